@@ -416,8 +416,13 @@ void guest_links_close(struct guest_links *links)
 	if (!links)
 		return;
 	links->is_shut = true;
-	while (!list_is_empty(&links->open))
-		leave(LIST_OF(links->open.next, struct guest_link, node), OK);
+	while (!list_is_empty(&links->open)) {
+		struct guest_link *link = LIST_OF(links->open.next, struct guest_link, node);
+
+		if (link->rtt_us == 0 && !link->is_finished)
+			say_end(link, ERROR_GRACEFUL);   /* else our guest would take us for dead */
+		leave(link, OK);
+	}
 	while (!list_is_empty(&links->strangers))
 		leave(LIST_OF(links->strangers.next, struct guest_link, node), OK);
 	if (links->door.data && !uv_is_closing((uv_handle_t *)&links->door))

@@ -136,7 +136,7 @@ without_reader() {
 		member=$pid
 		mosaik-catalog wait --group m -W "$(scaled 10)"
 		background mosaik-map -vvv "${arguments[@]}" 2>err
-		eventually grep -q "\(proven\|shared\) .*alpn=/mosaik/groups" err
+		eventually grep -q "\(proven\|shared\|host: open\) .*alpn=/mosaik/groups" err
 		kill "$member"
 		status_of "$pid"
 		[ "$exit_status $(grep -F 'error[' err)" = "75 mosaik-map: error[graceful]: map 'm': the member that was asked left in good order" ]

@@ -430,6 +430,7 @@ static void a_stopped_node_delays_once(void **state)
 
 	(void)state;
 	kill(node_process, SIGSTOP);
+	assert_int_equal(waitpid(node_process, NULL, WUNTRACED), node_process);
 	open_party(&guest, &guest_id);
 	assert_false(dial_node(&guest, 2));
 	begun = uv_hrtime();

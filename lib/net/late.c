@@ -4,12 +4,13 @@
 #include "net/late.h"
 
 #include <dlfcn.h>
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
-#define STATUS_OF_LOADER 127
+#include "base/check.h"
 
 void late_open(void)
 {
@@ -19,8 +20,10 @@ void late_open(void)
 	for (const char *name = late_names; library && *name; name += strlen(name) + 1, count++)
 		if (!(late_place[count] = dlsym(library, name)))
 			library = NULL;
-	if (library && mprotect(late_place, (count * sizeof *late_place + page - 1) / page * page, PROT_READ) == 0)
-		return;
-	fprintf(stderr, "error while loading shared libraries: %s\n", dlerror());
-	_exit(STATUS_OF_LOADER);
+	if (!library) {
+		fprintf(stderr, "%s: error[system]: cannot load a library: %s\n", program_invocation_short_name, dlerror());
+		_exit(CHECK_REFUSED);
+	}
+	if (mprotect(late_place, (count * sizeof *late_place + page - 1) / page * page, PROT_READ) != 0)
+		check_refused("load a library", errno);
 }

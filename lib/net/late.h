@@ -18,7 +18,7 @@ extern const char late_names[];      /* of the functions, in the same order; beh
 
 extern const char late_library[];    /* the file to open: the others are below it */
 
-/* Ends the process as the loader does if a library is missing. */
+/* Ends the process with CHECK_REFUSED if a library is missing, or a descriptor or memory for it. */
 void late_open(void);
 
 #endif

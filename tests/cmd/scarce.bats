@@ -42,6 +42,7 @@ setup() {
 		read -r -a words <<<"$command"
 		for count in {5..12}; do
 			limited -n "$count" "${words[@]}"
+			[ "$exit_status" != 127 ]   # also a library that is opened late
 			[ "$exit_status" != 71 ] || refused=$((refused + 1))
 		done
 	done

@@ -11,11 +11,7 @@
 
 #include <string.h>
 
-struct bytes bytes_of(const void *data, size_t size)
-{
-	ASSERT(data != NULL || size == 0);
-	return (struct bytes){data, size};
-}
+#define BUFFER_FIRST 256   /* bytes: most messages are written without moving */
 
 struct bytes bytes_of_text(const char *text)
 {
@@ -64,7 +60,10 @@ uint8_t *buffer_extend(struct buffer *buffer, size_t size)
 	uint8_t *at;
 
 	ASSERT(size <= SIZE_MAX - buffer->size);
-	buffer->data = memory_grow(buffer->data, &buffer->capacity, buffer->size + size, 1);
+	if (!buffer->data)
+		buffer->data = memory_grow(NULL, &buffer->capacity, size > BUFFER_FIRST ? size : BUFFER_FIRST, 1);
+	else if (size > buffer->capacity - buffer->size)
+		buffer->data = memory_grow(buffer->data, &buffer->capacity, buffer->size + size, 1);
 	at = buffer->data + buffer->size;
 	buffer->size += size;
 	return at;
@@ -76,11 +75,6 @@ void buffer_drop_front(struct buffer *buffer, size_t size)
 	buffer->size -= size;
 	if (size > 0 && buffer->size > 0)
 		memmove(buffer->data, buffer->data + size, buffer->size);
-}
-
-struct bytes buffer_bytes(const struct buffer *buffer)
-{
-	return (struct bytes){buffer->data, buffer->size};
 }
 
 void bytes_put_be32(uint8_t *at, uint32_t value)
@@ -142,10 +136,21 @@ static size_t utf8_sequence(struct bytes text)
 	return size;
 }
 
+/* Looks at eight bytes at once. */
+static bool begins_with_ascii(struct bytes text)
+{
+	uint64_t word;
+
+	if (text.size < sizeof word)
+		return false;
+	memcpy(&word, text.data, sizeof word);
+	return (word & UINT64_C(0x8080808080808080)) == 0;
+}
+
 bool bytes_are_utf8(struct bytes text)
 {
 	while (text.size > 0) {
-		size_t size = utf8_sequence(text);
+		size_t size = begins_with_ascii(text) ? sizeof(uint64_t) : utf8_sequence(text);
 
 		if (size == 0)
 			return false;

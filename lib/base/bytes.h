@@ -8,13 +8,20 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/check.h"
+
 /* Borrowed: valid for the call it is passed to, unless the receiver says otherwise. data may be NULL if size is 0. */
 struct bytes {
 	const uint8_t *data;
 	size_t size;
 };
 
-struct bytes bytes_of(const void *data, size_t size);
+static inline struct bytes bytes_of(const void *data, size_t size)
+{
+	ASSERT(data != NULL || size == 0);
+	return (struct bytes){data, size};
+}
+
 struct bytes bytes_of_text(const char *text);         /* without the NUL */
 bool bytes_equal(struct bytes a, struct bytes b);
 int bytes_compare(struct bytes a, struct bytes b);    /* as memcmp; a prefix sorts first */
@@ -31,7 +38,11 @@ void buffer_clear(struct buffer *buffer);             /* size 0, memory kept */
 void buffer_append(struct buffer *buffer, struct bytes tail);
 uint8_t *buffer_extend(struct buffer *buffer, size_t size);   /* adds size bytes, not zeroed; valid until the buffer grows */
 void buffer_drop_front(struct buffer *buffer, size_t size);
-struct bytes buffer_bytes(const struct buffer *buffer);
+
+static inline struct bytes buffer_bytes(const struct buffer *buffer)
+{
+	return (struct bytes){buffer->data, buffer->size};
+}
 
 void bytes_put_be32(uint8_t *at, uint32_t value);
 uint32_t bytes_get_be32(const uint8_t *at);

@@ -118,11 +118,6 @@ int id_compare(const struct id *a, const struct id *b)
 	return memcmp(a->byte, b->byte, ID_SIZE);
 }
 
-bool id_equal(const struct id *a, const struct id *b)
-{
-	return id_compare(a, b) == 0;
-}
-
 bool id_equal_secret(const struct id *a, const struct id *b)
 {
 	/* volatile: else the compiler might stop at the first difference, and the time taken would reveal its place. */
@@ -131,13 +126,6 @@ bool id_equal_secret(const struct id *a, const struct id *b)
 	for (size_t i = 0; i < ID_SIZE; i++)
 		difference = (uint8_t)(difference | (a->byte[i] ^ b->byte[i]));
 	return difference == 0;
-}
-
-bool id_is_zero(const struct id *id)
-{
-	static const struct id zero;
-
-	return id_equal(id, &zero);
 }
 
 void hash_init(struct hash *hash)

@@ -8,6 +8,7 @@
 #define BASE_ID_H
 
 #include <blake3.h>
+#include <string.h>
 
 #include "base/bytes.h"
 #include "base/error.h"
@@ -31,9 +32,17 @@ void id_format(const struct id *id, char out[ID_TEXT_SIZE]);
 void id_format_short(const struct id *id, char out[ID_SHORT_SIZE]);
 
 int id_compare(const struct id *a, const struct id *b);       /* as memcmp */
-bool id_equal(const struct id *a, const struct id *b);
 bool id_equal_secret(const struct id *a, const struct id *b); /* constant time */
-bool id_is_zero(const struct id *id);
+
+static inline bool id_equal(const struct id *a, const struct id *b)
+{
+	return memcmp(a->byte, b->byte, ID_SIZE) == 0;
+}
+
+static inline bool id_is_zero(const struct id *id)
+{
+	return id_equal(id, &(const struct id){{0}});
+}
 
 /* Incremental BLAKE3. hash_final may be called more than once. */
 struct hash {

@@ -51,7 +51,7 @@ static size_t head_size(uint64_t argument)
 /* --- writer --- */
 
 /* Written by hand, because it runs once per item, where a call into a library would be most of the work. */
-static size_t write_head(uint8_t out[CBOR_HEAD_MAX], uint8_t major, uint64_t argument)
+static size_t write_head(uint8_t *out, uint8_t major, uint64_t argument)
 {
 	if (argument < INFO_1) {
 		out[0] = (uint8_t)(major | argument);
@@ -84,11 +84,14 @@ static void put_head(struct buffer *out, const uint8_t *head, size_t size)
 	buffer_append(out, bytes_of(head, size));
 }
 
+static void put_common(struct buffer *out, uint8_t major, uint64_t argument)
+{
+	write_head(buffer_extend(out, head_size(argument)), major, argument);
+}
+
 void cbor_put_uint(struct buffer *out, uint64_t value)
 {
-	uint8_t head[CBOR_HEAD_MAX];
-
-	put_head(out, head, write_head(head, MAJOR_UINT, value));
+	put_common(out, MAJOR_UINT, value);
 }
 
 void cbor_put_int(struct buffer *out, int64_t value)
@@ -117,9 +120,7 @@ void cbor_put_null(struct buffer *out)
 
 void cbor_put_bytes(struct buffer *out, struct bytes value)
 {
-	uint8_t head[CBOR_HEAD_MAX];
-
-	put_head(out, head, cbor_bytes_head(head, value.size));
+	put_common(out, MAJOR_BYTES, value.size);
 	buffer_append(out, value);
 }
 
@@ -139,9 +140,7 @@ void cbor_put_text(struct buffer *out, struct bytes utf8)
 
 void cbor_put_array(struct buffer *out, size_t count)
 {
-	uint8_t head[CBOR_HEAD_MAX];
-
-	put_head(out, head, write_head(head, MAJOR_ARRAY, count));
+	put_common(out, MAJOR_ARRAY, count);
 }
 
 void cbor_put_map(struct buffer *out, size_t pairs)
@@ -158,7 +157,7 @@ size_t cbor_bytes_head(uint8_t out[CBOR_HEAD_MAX], size_t length)
 }
 
 /* Reads the argument of a head of any major type. Returns the head's size, 0 if it is cut off or not in shortest form. */
-static size_t read_head(struct bytes data, uint64_t *argument)
+static inline size_t read_head(struct bytes data, uint64_t *argument)
 {
 	unsigned info = data.data[0] & INFO_MASK;
 	uint64_t value = 0;
@@ -309,7 +308,7 @@ static const struct cbor_callbacks callbacks = {
  * Decodes numbers, byte strings and arrays by hand. Nearly every item is one of these, and most of the time to read one
  * was spent on the way through libcbor.
  */
-static size_t decode_common(struct bytes data, struct cbor_item *item)
+static inline size_t decode_common(struct bytes data, struct cbor_item *item)
 {
 	uint64_t argument = 0;
 	size_t head = read_head(data, &argument);
@@ -392,6 +391,12 @@ static bool open_level(struct cbor *in, const struct cbor_item *item)
 	return true;
 }
 
+static void close_levels(struct cbor *in)
+{
+	while (in->depth > 0 && in->level[in->depth - 1].left == 0)
+		in->depth--;
+}
+
 /* Accounts for one item in the level it belongs to, and opens a level if it is a container. */
 static bool take(struct cbor *in, const struct cbor_item *item, struct bytes encoded)
 {
@@ -411,8 +416,7 @@ static bool take(struct cbor *in, const struct cbor_item *item, struct bytes enc
 	in->at += encoded.size;
 	if (is_container(item) && !open_level(in, item))
 		return false;
-	while (in->depth > 0 && in->level[in->depth - 1].left == 0)
-		in->depth--;
+	close_levels(in);
 	return true;
 }
 
@@ -459,6 +463,25 @@ static struct cbor_item next_of(struct cbor *in, enum cbor_kind kind)
 	return (struct cbor_item){.kind = CBOR_NOTHING};
 }
 
+/* next_of for numbers and byte strings. Most are good ones in an array, and take this short way. */
+static inline struct cbor_item next_plain(struct cbor *in, enum cbor_kind kind)
+{
+	struct cbor_level *level = top(in);
+	struct cbor_item item;
+	size_t size;
+
+	if (in->failed || !level || level->is_map || in->at >= in->data.size || in->data.data[in->at] >> 5 != kind)
+		return next_of(in, kind);
+	size = decode_common((struct bytes){in->data.data + in->at, in->data.size - in->at}, &item);
+	if (size == 0 || in->items >= CBOR_ITEMS_MAX)
+		return next_of(in, kind);
+	in->items++;
+	in->at += size;
+	if (--level->left == 0)
+		close_levels(in);
+	return item;
+}
+
 /* --- reader --- */
 
 void cbor_init(struct cbor *in, struct bytes data)
@@ -488,7 +511,7 @@ enum cbor_kind cbor_peek(const struct cbor *in)
 
 uint64_t cbor_uint(struct cbor *in)
 {
-	return next_of(in, CBOR_UINT).argument;
+	return next_plain(in, CBOR_UINT).argument;
 }
 
 uint64_t cbor_uint_up_to(struct cbor *in, uint64_t most)
@@ -523,7 +546,7 @@ void cbor_null(struct cbor *in)
 
 struct bytes cbor_bytes(struct cbor *in)
 {
-	return next_of(in, CBOR_BYTES).string;
+	return next_plain(in, CBOR_BYTES).string;
 }
 
 struct bytes cbor_text(struct cbor *in)

@@ -97,6 +97,19 @@ static void utf8_takes_what_is_well_formed(void **state)
 	assert_true(utf8("\xF0\x90\x80\x80 \xF3\xBF\xBF\xBF \xF4\x8F\xBF\xBF"));
 }
 
+static void utf8_is_judged_at_every_place_of_a_long_text(void **state)
+{
+	(void)state;
+	for (size_t at = 0; at < 25; at++) {
+		char text[] = "abcdefghijklmnopqrstuvwxyz";
+
+		text[at] = '\xC3';
+		assert_false(utf8(text));
+		text[at + 1] = '\xA4';
+		assert_true(utf8(text));
+	}
+}
+
 static void utf8_refuses_the_rest(void **state)
 {
 	static const char *const bad[] = {
@@ -125,6 +138,7 @@ int main(void)
 		cmocka_unit_test(buffer_grows_and_shrinks),
 		cmocka_unit_test(be32_is_big_endian),
 		cmocka_unit_test(utf8_takes_what_is_well_formed),
+		cmocka_unit_test(utf8_is_judged_at_every_place_of_a_long_text),
 		cmocka_unit_test(utf8_refuses_the_rest),
 	};
 

@@ -163,11 +163,13 @@ WARN := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion -Wstric
 OPTIMISE ?= $(if $(SAN),-O1,-O2)
 CFLAGS ?= $(OPTIMISE) -g
 HARDEN := $(if $(SAN),,-D_FORTIFY_SOURCE=2) -fstack-protector-strong -fPIE
+# Calls go straight to their library, and a program has only the functions that it uses.
+LEAN := -fno-plt -ffunction-sections -fdata-sections
 SANFLAGS := $(if $(SAN),-fsanitize=$(SAN) -fno-sanitize-recover=all -fno-omit-frame-pointer)
 CPPFLAGS += -D_GNU_SOURCE -DMOSAIK_VERSION='"$(VERSION)"' -Ilib -I. \
 	$(if $(LIBBLAKE3),,-isystem $(BLAKE3_SOURCES)) $(patsubst -I%,-isystem %,$(shell pkg-config --cflags $(MODULES)))
-export ALL_CFLAGS := -std=c17 $(CPPFLAGS) $(WARN) $(HARDEN) $(SANFLAGS) $(CFLAGS)
-ALL_LDFLAGS = -pie -Wl,-z,relro,-z,now -Wl,--as-needed $(SANFLAGS) $(LDFLAGS)
+export ALL_CFLAGS := -std=c17 $(CPPFLAGS) $(WARN) $(HARDEN) $(LEAN) $(SANFLAGS) $(CFLAGS)
+ALL_LDFLAGS = -pie -Wl,-z,relro,-z,now -Wl,--as-needed,--gc-sections $(SANFLAGS) $(LDFLAGS)
 # libc comes first, because most of what the loader looks for is there: it asks one library after the other for each symbol.
 libraries = -lc $(shell pkg-config --libs $1) -lm
 LDLIBS := $(call libraries,$(MODULES))

@@ -296,15 +296,18 @@ static int write_all(struct store_file *file, struct persist *const *request, si
  */
 static bool disk_is_full(const char *directory)
 {
-	static const uint8_t some[ROOM_MIN] = {1};
 	int fd = open(directory, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
 	struct statvfs disk;
+	uint8_t *some;
 	bool is_full;
 
 	if (fd < 0)
 		return errno == ENOSPC || errno == EDQUOT ||
 			(statvfs(directory, &disk) == 0 && (uint64_t)disk.f_bavail * disk.f_frsize < ROOM_MIN);
-	is_full = write(fd, some, sizeof some) != (ssize_t)sizeof some || fsync(fd) != 0;
+	some = memory_new(ROOM_MIN);
+	some[0] = 1;
+	is_full = write(fd, some, ROOM_MIN) != (ssize_t)ROOM_MIN || fsync(fd) != 0;
+	memory_free(some);
 	close(fd);
 	return is_full;
 }

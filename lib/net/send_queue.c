@@ -1,5 +1,8 @@
 /*
  * send_queue.c - keeps items in blocks of 64, so that their prefixes never move.
+ *
+ * Each item costs both sides a STREAM frame, which is far more than copying a small message. So small messages that wait
+ * together are packed into one item, with their prefixes. One that comes alone, or is large, is not copied.
  */
 #include "net/send_queue.h"
 
@@ -7,11 +10,16 @@
 #include "base/memory.h"
 #include "wire/frame.h"
 
+#include <string.h>
+
 #define BLOCK_ITEMS 64
+#define SMALL_MAX 512    /* bytes of a message that is packed */
+#define PACK_MAX 16384
 
 struct send_item {
 	uint8_t prefix[FRAME_PREFIX_SIZE];
-	uint32_t prefix_size;
+	uint16_t prefix_size;
+	uint16_t packed;         /* a pack, which is ours alone: the bytes of its messages, without prefixes */
 	struct blob *message;
 };
 
@@ -30,7 +38,7 @@ static size_t item_size(const struct send_item *item)
 	return item->prefix_size + blob_size(item->message);
 }
 
-static void push(struct send_queue *queue, struct blob *message, uint32_t prefix_size)
+static void push(struct send_queue *queue, struct blob *message, uint16_t prefix_size)
 {
 	ASSERT(blob_size(message) > 0 && blob_size(message) <= UINT32_MAX);
 	if (!queue->last || (queue->end % BLOCK_ITEMS == 0 && queue->end != queue->acked)) {
@@ -46,13 +54,52 @@ static void push(struct send_queue *queue, struct blob *message, uint32_t prefix
 	struct send_item *item = item_of(queue->last, queue->end++);
 	bytes_put_be32(item->prefix, (uint32_t)blob_size(message));
 	item->prefix_size = prefix_size;
+	item->packed = 0;
 	item->message = message;
 	queue->waiting += item_size(item);
 }
 
+/* Returns the last item if the message may join it, or NULL. An item that ngtcp2 has seen a part of must stay as it is. */
+static struct send_item *companion_of(const struct send_queue *queue, const struct blob *message)
+{
+	if (blob_size(message) > SMALL_MAX || queue->next == queue->end)
+		return NULL;
+	struct send_item *last = item_of(queue->last, queue->end - 1);
+	if (queue->waiting < item_size(last) || item_size(last) + FRAME_PREFIX_SIZE + blob_size(message) > PACK_MAX)
+		return NULL;
+	return last->packed > 0 || (last->prefix_size > 0 && blob_size(last->message) <= SMALL_MAX) ? last : NULL;
+}
+
+static void pack(struct send_item *item, struct blob *message)
+{
+	size_t size = blob_size(message), at = item->message->end, end = at + FRAME_PREFIX_SIZE + size;
+
+	ASSERT(size > 0);
+	if (end > item->message->capacity)
+		item->message = blob_grow(item->message, 2 * end);
+	bytes_put_be32(item->message->data + at, (uint32_t)size);
+	memcpy(item->message->data + at + FRAME_PREFIX_SIZE, blob_bytes(message).data, size);
+	item->message->end = end;
+	item->packed = (uint16_t)(item->packed + size);
+	blob_drop(message);
+}
+
 void send_queue_push(struct send_queue *queue, struct blob *message)
 {
-	push(queue, message, FRAME_PREFIX_SIZE);
+	struct send_item *last = companion_of(queue, message);
+
+	if (!last) {
+		push(queue, message, FRAME_PREFIX_SIZE);
+		return;
+	}
+	if (last->packed == 0) {
+		struct blob *first = last->message;
+
+		*last = (struct send_item){.message = blob_new(0, SMALL_MAX)};
+		pack(last, first);
+	}
+	queue->waiting += FRAME_PREFIX_SIZE + blob_size(message);
+	pack(last, message);
 }
 
 void send_queue_push_raw(struct send_queue *queue, struct blob *bytes)
@@ -131,7 +178,7 @@ size_t send_queue_acknowledge(struct send_queue *queue, uint64_t bytes)
 			return released;
 		}
 		bytes -= left;
-		released += item->prefix_size > 0 ? blob_size(item->message) : 0;
+		released += item->prefix_size > 0 ? blob_size(item->message) : item->packed;
 		blob_drop(item->message);
 		item->message = NULL;
 		queue->acked_part = 0;

@@ -6,7 +6,8 @@
  *        [ ][ ][ ][ ][ ] [ ][ ][ ][ ]
  *
  * ngtcp2 keeps pointers into the data it was given until that is acknowledged. So items never move, and a blob is
- * dropped only when the acknowledgement covers it.
+ * dropped only when the acknowledgement covers it. Small messages that wait together are copied into one item, and
+ * are released together.
  */
 #ifndef NET_SEND_QUEUE_H
 #define NET_SEND_QUEUE_H

@@ -102,8 +102,9 @@ static void forgetting_keeps_what_may_be_sent_again(void **state)
 
 	(void)state;
 	send_queue_push(&queue, blob_keep(half));
-	send_queue_push(&queue, blob_keep(waiting));
 	take(&queue, &got, 8);
+	send_queue_push(&queue, blob_keep(waiting));
+	assert_int_equal(waiting->references, 2);
 	send_queue_forget_waiting(&queue);
 	assert_int_equal(half->references, 2);
 	assert_int_equal(waiting->references, 1);
@@ -114,6 +115,29 @@ static void forgetting_keeps_what_may_be_sent_again(void **state)
 	blob_drop(half);
 	blob_drop(waiting);
 	buffer_fini(&got);
+}
+
+static void small_messages_that_wait_together_are_one_piece(void **state)
+{
+	struct send_queue queue = {0};
+	struct blob *shared = filled(96, 1);
+	ngtcp2_vec vector[3];
+	size_t total;
+
+	(void)state;
+	for (int i = 0; i < 1000; i++)
+		send_queue_push(&queue, blob_keep(shared));
+	assert_int_equal(blob_size(shared), 96);
+	assert_int_equal(send_queue_gather(&queue, vector, 2, &total), 1);
+	assert_in_range(total, 64 * 100, 200 * 100);
+	assert_memory_equal(vector[0].base + 100, "\0\0\0\x60\1", 5);
+	/* The last pack is partly in a packet, and must stay as it is. */
+	send_queue_advance(&queue, 1000 * 100 - 1);
+	send_queue_push(&queue, shared);
+	assert_int_equal(send_queue_gather(&queue, vector, 3, &total), 3);
+	send_queue_advance(&queue, total);
+	assert_int_equal(send_queue_acknowledge(&queue, 1001 * 100), 1001 * 96);
+	send_queue_fini(&queue);
 }
 
 static void raw_bytes_have_no_length_in_front(void **state)
@@ -136,6 +160,7 @@ int main(void)
 		cmocka_unit_test(any_cuts_give_the_same_bytes),
 		cmocka_unit_test(a_blob_is_held_until_its_last_byte_is_acknowledged),
 		cmocka_unit_test(forgetting_keeps_what_may_be_sent_again),
+		cmocka_unit_test(small_messages_that_wait_together_are_one_piece),
 		cmocka_unit_test(raw_bytes_have_no_length_in_front),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -164,14 +164,22 @@ static nsec next_call(struct quic_connection *connection)
  */
 static bool is_all(const struct quic_connection *connection, size_t last)
 {
-	return connection->complete && !connection->expired && list_is_empty(&connection->sending) &&
+	return connection->proven && !connection->expired && list_is_empty(&connection->sending) &&
 	       last + FRAME_ROOM <= ngtcp2_conn_get_path_max_tx_udp_payload_size(connection->conn);
+}
+
+/* ngtcp2 0.12 pads the first packets to all the room that it is given. Within a host that would be much to encrypt and to screen. */
+static size_t packet_max(const struct quic_connection *connection)
+{
+	if (connection->unpaced && !connection->proven)
+		return NGTCP2_MAX_UDP_PAYLOAD_SIZE;
+	return ngtcp2_conn_get_max_tx_udp_payload_size(connection->conn);
 }
 
 void quic_write(struct quic_connection *connection)
 {
 	struct quic *quic = connection->quic;
-	struct packet_out out = {.room = ngtcp2_conn_get_max_tx_udp_payload_size(connection->conn)};
+	struct packet_out out = {.room = packet_max(connection)};
 	size_t budget = QUANTA_A_TURN * ngtcp2_conn_get_send_quantum(connection->conn);
 
 	/*

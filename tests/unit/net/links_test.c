@@ -227,6 +227,22 @@ static void many_links_share_a_connection_both_ways(void **state)
 	pair_fini(&pair);
 }
 
+static void a_handshake_is_not_padded_to_the_large_packets_of_a_host(void **state)
+{
+	struct pair pair;
+
+	(void)state;
+	struct side *a, *b;
+	pair_init_two(&pair, NULL, &a, &b);
+	struct dial dial = dial_to(b);
+	link_id id = connect_to(a, PROTOCOL_STREAMS, &dial);
+	UNTIL(&pair, note_of(a, id)->linked);
+	const struct udp_counters *traffic = links_traffic(a->links);
+	assert_true(traffic->bytes_sent <= 1500 * traffic->packets_sent);
+	assert_true(traffic->bytes_received <= 1500 * traffic->packets_received);
+	pair_fini(&pair);
+}
+
 static void reasons_travel_with_a_link(void **state)
 {
 	const enum error reasons[] = {ERROR_STREAM_NOT_FOUND, ERROR_NOT_ALLOWED, ERROR_NO_CAPACITY, ERROR_TOO_SLOW,
@@ -546,6 +562,7 @@ int main(void)
 		cmocka_unit_test(back_pressure_holds_large_messages),
 		cmocka_unit_test(credit_survives_the_ends_of_links),
 		cmocka_unit_test(many_links_share_a_connection_both_ways),
+		cmocka_unit_test(a_handshake_is_not_padded_to_the_large_packets_of_a_host),
 		cmocka_unit_test(reasons_travel_with_a_link),
 		cmocka_unit_test(an_error_from_the_reader_closes_the_connection),
 		cmocka_unit_test(leaving_ends_links_gracefully),

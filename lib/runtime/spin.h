@@ -13,6 +13,8 @@
  * That is tried for SPIN_TRIAL at the start of each SPIN_PERIOD of the shared clock, so all processes of a host try
  * at the same time. A steady stream pays for the trial only, an idle process nothing.
  *
+ * On a slow host every hop takes longer, and so does waking up. There both limits grow with the time that our own turns take.
+ *
  * Where other processes want the processors all the time, a process that yields waits long until it runs again. There
  * nobody polls.
  *
@@ -33,6 +35,8 @@
  */
 #define SPIN_NEAR (100 * (NSEC_PER_MSEC / 1000))     /* between turns: close enough to poll */
 #define SPIN_FAR (400 * (NSEC_PER_MSEC / 1000))      /* between turns: close enough to try it */
+#define SPIN_TURNS 16                                /* on a slow host, near is as long as so many turns, */
+#define SPIN_NEAR_MAX (3 * SPIN_NEAR)                /* up to this */
 #define SPIN_PERIOD (20 * NSEC_PER_MSEC)
 #define SPIN_TRIAL NSEC_PER_MSEC
 #define SPIN_LIGHT 4096                     /* most bytes in and out in a light turn */
@@ -40,6 +44,8 @@
 #define SPIN_EARNED 8                       /* turns in a row that must be near, or not far */
 
 struct spin {             /* starts as all zeros */
+	nsec woke_at;     /* when the last turn began */
+	nsec work;        /* how long turns take */
 	nsec rested_at;   /* when the last turn ended */
 	unsigned near;    /* near turns, minus a penalty for each that was not */
 	unsigned not_far; /* turns in a row that were not far */

@@ -119,6 +119,26 @@ static void what_is_far_is_never_looked_for(void **state)
 		assert_int_equal(turns(&spin, &now, 1, SPIN_FAR + 1), 0);
 }
 
+static nsec after_turns_of(nsec work, nsec gap)
+{
+	struct spin spin = {0};
+	nsec now = START + SPIN_TRIAL, patience = 0;
+
+	while (now < START + SPIN_PERIOD - SPIN_TRIAL) {
+		spin_wake(&spin, now += gap, MESSAGE);
+		patience = spin_rest(&spin, now += work);
+	}
+	return patience;
+}
+
+static void on_a_slow_host_more_is_near_but_not_everything(void **state)
+{
+	(void)state;
+	assert_int_equal(after_turns_of(5 * USEC, 2 * SPIN_NEAR), 0);
+	assert_int_equal(after_turns_of(30 * USEC, 2 * SPIN_NEAR), SPIN_NEAR_MAX);
+	assert_int_equal(after_turns_of(100 * USEC, SPIN_NEAR_MAX + 1), 0);
+}
+
 static void who_moves_much_sleeps(void **state)
 {
 	struct spin spin = {0};
@@ -255,6 +275,7 @@ int main(void)
 		cmocka_unit_test(what_is_not_far_is_tried_now_and_then),
 		cmocka_unit_test(what_a_trial_brings_near_stays),
 		cmocka_unit_test(what_is_far_is_never_looked_for),
+		cmocka_unit_test(on_a_slow_host_more_is_near_but_not_everything),
 		cmocka_unit_test(who_moves_much_sleeps),
 		cmocka_unit_test(who_looks_gives_up_when_its_time_is_over),
 		cmocka_unit_test(in_a_crowd_nobody_looks),

@@ -34,6 +34,8 @@
 #define RAFT_TRAILING_MAX 250                /* entries that a standby may lag behind and still be promoted */
 #define RAFT_READS_MAX 65536                 /* reads waiting here, our own and those of followers */
 #define RAFT_TELL_WITHIN 1                   /* msec from a commit until followers that do not wait for it are told */
+#define RAFT_BUNDLE_EVERY 5                  /* msec between appends to a follower that commits do not wait for, */
+#define RAFT_BUNDLE_BYTES (64u << 10)        /* unless so much has gathered for it */
 #define RAFT_ROUNDS_MAX 4                    /* heartbeat rounds for reads under way at once; further reads share the next */
 #define RAFT_DEAD_MAX 64                     /* members known to have ended that a configuration may still name */
 #define RAFT_DECLARED_MAX 32
@@ -93,6 +95,8 @@ struct peer {
 	uint64_t next;
 	uint64_t commit_told;
 	uint64_t waits_for;          /* something of this peer depends on the commit of this index */
+	bool is_spare;               /* the last commit came about without it */
+	msec bundle_at;              /* until then, new entries gather for a spare one */
 	uint64_t round;              /* the highest heartbeat round that it answered */
 	msec heard_at;               /* when it last answered in this term */
 	msec ready_since;            /* MSEC_NEVER: it is down, or lags */
@@ -181,6 +185,7 @@ struct raft {
 	msec heartbeat_at;
 	msec tell_at;                /* when followers that do not know the commit yet are told; MSEC_NEVER: all know it */
 	bool is_untold;              /* the last look at all peers found such a follower */
+	msec bundle_at;              /* the earliest of the peers for which entries gather; MSEC_NEVER: there is none */
 	uint64_t urgent;             /* leader: the newest entry that is no command */
 	msec autopilot_at;
 	msec shrinking_since;        /* since then the group could have fewer voters; MSEC_NEVER: it could not */

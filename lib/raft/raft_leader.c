@@ -36,7 +36,7 @@ void raft_leader_begin(struct raft *raft)
 	raft->autopilot_at = raft->now + AUTOPILOT_FIRST;
 	raft->changed_at = 0;
 	raft->shrinking_since = MSEC_NEVER;
-	raft->tell_at = MSEC_NEVER;
+	raft->tell_at = raft->bundle_at = MSEC_NEVER;
 	raft->urgent = 0;   /* the NOOP below sets it */
 	raft->transfer_to = raft->deaf = (struct member){0};
 	raft->transfer_failed = false;
@@ -131,6 +131,8 @@ void raft_leader_committed(struct raft *raft, uint64_t before)
 	size_t bytes = bytes_between(raft, before, raft->commit);
 	uint64_t index = raft_config_index(raft);
 
+	for (size_t i = 0; i < raft->peers.count; i++)
+		raft_peer_at(raft, i)->is_spare = raft_peer_at(raft, i)->match < raft->commit;
 	raft->uncommitted_bytes -= bytes < raft->uncommitted_bytes ? bytes : raft->uncommitted_bytes;
 	if (raft_log_term(&raft->log, before) != raft->hard.term)
 		raft->autopilot_at = raft->now;   /* operational from now on */
@@ -229,6 +231,7 @@ static bool is_at_rest(const struct raft *raft)
 void raft_leader_flush(struct raft *raft)
 {
 	raft->is_untold = false;
+	raft->bundle_at = MSEC_NEVER;
 	for (size_t i = 0; i < raft->peers.count; i++)
 		raft_progress_feed(raft, raft_peer_at(raft, i));
 	if (!is_at_rest(raft))

@@ -37,6 +37,7 @@ void raft_progress_reset(struct raft *raft, struct peer *peer)
 	probe_at(peer, raft_log_last(&raft->log) + 1);
 	peer->match = 0;
 	peer->commit_told = peer->waits_for = 0;
+	peer->is_spare = false;
 	peer->round = 0;
 	peer->heard_at = raft->now;   /* silence is counted from here */
 	peer->ready_since = MSEC_NEVER;
@@ -100,8 +101,28 @@ static bool has_window(const struct peer *peer)
 	return peer->flight_count < RAFT_WINDOW_MESSAGES && peer->flight_bytes < RAFT_WINDOW_BYTES;
 }
 
+/*
+ * A commit needs only the quickest majority. While commands follow each other closely, the other followers get them in
+ * bundles, which saves a message, an answer and a sync for each. If a quick one falters, the next bundle brings the commit,
+ * and the two have changed places. This only delays appends, as any network may.
+ */
+static bool may_send_later(const struct raft *raft, const struct peer *peer)
+{
+	size_t bytes;
+
+	if (!peer->is_spare || raft->now >= peer->bundle_at || peer->next > raft_log_last(&raft->log))
+		return false;
+	if (peer->waits_for >= peer->next || raft->urgent >= peer->next || !member_is_none(&raft->transfer_to))
+		return false;
+	return peer->next + fit(raft, peer->next, &bytes) > raft_log_last(&raft->log) && bytes < RAFT_BUNDLE_BYTES;
+}
+
 static void replicate(struct raft *raft, struct peer *peer)
 {
+	if (may_send_later(raft, peer)) {
+		raft->bundle_at = msec_min(raft->bundle_at, peer->bundle_at);
+		return;
+	}
 	/* B17: each append that is not empty begins right after the last entry sent, so it offers what the follower lacks. */
 	while (peer->next <= raft_log_last(&raft->log) && has_window(peer)) {
 		size_t bytes;
@@ -109,6 +130,7 @@ static void replicate(struct raft *raft, struct peer *peer)
 		uint32_t place = (peer->flight_first + peer->flight_count) % RAFT_WINDOW_MESSAGES;
 
 		send_append(raft, peer, count);
+		peer->bundle_at = raft->now + RAFT_BUNDLE_EVERY;
 		peer->next += count;
 		peer->flight[place] = (struct raft_flight){peer->next - 1, (uint32_t)bytes};
 		peer->flight_count++;

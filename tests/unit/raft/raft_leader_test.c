@@ -86,6 +86,58 @@ static void the_window_is_bounded(void **state)
 	lone_free(l);
 }
 
+/* Entry 3 was committed with follower 1 alone, and 4 and 5 follow at once. */
+static struct lone *with_a_spare_follower(void)
+{
+	struct lone *l = lone_new(3);
+
+	lone_rule(l, 3);
+	lone_tick(l, RAFT_BUNDLE_EVERY);
+	assert_int_equal(lone_propose(l, "a"), OK);
+	lone_drain(l);
+	assert_int_equal(lone_count(l, 2, RAFT_APPEND), 1);   /* what comes alone goes to all */
+	lone_ok(l, 1, 3);
+	lone_ok(l, 2, 3);
+	lone_forget(l);
+	for (size_t i = 0; i < 2; i++) {
+		assert_int_equal(lone_propose(l, "b"), OK);
+		lone_drain(l);
+	}
+	assert_int_equal(lone_count(l, 1, RAFT_APPEND), 2);
+	assert_int_equal(lone_count(l, 2, RAFT_APPEND), 0);
+	return l;
+}
+
+static void a_spare_follower_gets_bundles_and_replaces_one_that_falters(void **state)
+{
+	struct lone *l = with_a_spare_follower();
+
+	(void)state;
+	lone_tick(l, RAFT_BUNDLE_EVERY - 1);
+	assert_int_equal(raft_deadline(l->raft), l->now + 1);
+	lone_tick(l, 1);
+	assert_int_equal(lone_count(l, 2, RAFT_APPEND), 1);
+	assert_int_equal(lone_said(l, 2, RAFT_APPEND)->count, 2);
+	lone_ok(l, 2, 5);
+	assert_int_equal(raft_commit(l->raft), 5);
+	assert_int_equal(lone_propose(l, "c"), OK);
+	lone_drain(l);
+	assert_int_equal(lone_count(l, 2, RAFT_APPEND), 2);
+	lone_free(l);
+}
+
+static void a_spare_follower_gets_at_once_what_it_waits_for(void **state)
+{
+	struct lone *l = with_a_spare_follower();
+	struct member spare = lone_member(2);
+
+	(void)state;
+	raft_wants_commit(l->raft, &spare.peer, 4);
+	lone_drain(l);
+	assert_int_equal(lone_count(l, 2, RAFT_APPEND), 1);
+	lone_free(l);
+}
+
 static void propose_bytes(struct lone *l, size_t size, enum error expected)
 {
 	struct blob *blob = blob_new(0, size);
@@ -173,6 +225,7 @@ static void the_next_command_carries_the_commit(void **state)
 	(void)state;
 	lone_rule(l, 3);
 	propose_and_forget(l);
+	lone_tick(l, RAFT_BUNDLE_EVERY);
 	lone_ok(l, 1, 3);
 	lone_ok(l, 2, 3);
 	assert_int_equal(lone_propose(l, "b"), OK);
@@ -415,6 +468,8 @@ int main(void)
 		cmocka_unit_test(figure_8),
 		cmocka_unit_test(a_turn_is_one_append_and_one_persist),
 		cmocka_unit_test(the_window_is_bounded),
+		cmocka_unit_test(a_spare_follower_gets_bundles_and_replaces_one_that_falters),
+		cmocka_unit_test(a_spare_follower_gets_at_once_what_it_waits_for),
 		cmocka_unit_test(appends_and_what_is_in_flight_are_bounded),
 		cmocka_unit_test(too_much_uncommitted_is_busy),
 		cmocka_unit_test(a_commit_is_told_soon_to_who_has_it),

@@ -655,7 +655,7 @@ static void start(struct produce *produce)
 
 	session_open(&produce->session, &(struct session_options){.common = &settings->common, .program = &program,
 		.identity = spool_identity(&produce->spool, settings, produce->stream, &own),
-		.self = produce, .record_max = settings->max_record, .shares = settings->message != NULL});
+		.self = produce, .record_max = settings->max_record, .shares = settings->message && !settings_keep(settings)});
 	memory_wipe(&own, sizeof own);
 	produce->accounts.has_siding = settings->undelivered != NULL;
 	produce->accounts.tells_all = settings->common.verbose > 0;

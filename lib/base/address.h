@@ -41,6 +41,7 @@ enum way { WAY_NONE, WAY_DIRECT, WAY_RELAYED, WAY_PIPED };
 struct dial {
 	struct id peer;               /* zero: whoever answers (a bare HOST:PORT) */
 	uint64_t process;             /* when the process that lists these addresses started; 0: unknown */
+	bool shares;                  /* any connection to the peer will do, also one of another protocol */
 	size_t count;                 /* 0: the driver looks the peer's addresses up */
 	struct address address[DIAL_ADDRESSES_MAX];
 };

@@ -59,8 +59,8 @@ extern const struct machine_ops exchange_ops;
 
 /*
  * Neighbours come and go (facts of announce). One of them is drawn for a round every 1-2 s. The first round with a new one is
- * due soon, but not at once: a node that comes to say one thing and leaves would pay a handshake for it, which is as large as
- * all else that it does.
+ * due soon, but not at once: a node that comes to say one thing and leaves has no use for the whole catalog, and would
+ * verify every entry of it.
  */
 void exchange_neighbour_up(struct exchange *exchange, msec now, const struct id *peer);
 void exchange_neighbour_down(struct exchange *exchange, const struct id *peer, struct outbox *out);

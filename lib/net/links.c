@@ -136,6 +136,8 @@ void links_connect(struct links *links, enum protocol protocol, link_id id, cons
 	/* At a bare address the peer is unknown until it answers. */
 	if (!id_is_zero(&dial->peer))
 		connection = links_connection_preferred(links, protocol, &dial->peer);
+	if (!connection && dial->shares)
+		connection = links_connection_share(links, &dial->peer);
 	if (connection)
 		links_link_attach(link, connection);
 	else

@@ -2,6 +2,7 @@
  * links.h - links over QUIC: (protocol, peer) -> ordered messages, over one UDP socket.
  *
  * Two nodes have one connection per protocol (RFC 9000), shared by all their links of that protocol in both directions.
+ * Catalog-sync uses that of announce if there is one, and a short-lived program has one for everything (`shares`).
  * The dialer opens stream 0 and sends a HELLO; the acceptor checks its proof and answers with its own (hello.h). Until
  * both proofs are accepted, nothing else is sent and no link exists. Every further stream is a link and carries frames
  * (wire/frame.h). Either side may open links. When two nodes dial each other at the same time, both connections live,

@@ -54,10 +54,15 @@ static bool is_preferred(const struct connection *connection)
 	return connection->dialled == own_is_smaller;
 }
 
+/* Neighbours compare their catalogs over the connection that they have anyway: each further one costs a handshake and 110 KiB. */
 static bool carries(const struct connection *connection, enum protocol protocol)
 {
-	return connection->protocol == protocol ||
-		(connection->links->options.shares && connection->dialled && connection->version >= HELLO_NAMES_STREAMS);
+	if (connection->protocol == protocol)
+		return true;
+	if (connection->version < HELLO_NAMES_STREAMS)
+		return false;
+	return (connection->protocol == PROTOCOL_ANNOUNCE && protocol == PROTOCOL_CATALOG_SYNC) ||
+		(connection->links->options.shares && connection->dialled);
 }
 
 struct connection *links_connection_preferred(const struct links *links, enum protocol protocol, const struct id *peer)
@@ -74,6 +79,21 @@ struct connection *links_connection_preferred(const struct links *links, enum pr
 		found = connection;
 	}
 	return found;
+}
+
+struct connection *links_connection_share(const struct links *links, const struct id *peer)
+{
+	struct connection *newest = NULL;
+
+	LIST_EACH(node, &links->connections) {
+		struct connection *connection = LIST_OF(node, struct connection, node);
+		if (connection->proven && !connection->faulted && connection->version >= HELLO_NAMES_STREAMS &&
+			id_equal(&connection->peer, peer))
+			newest = connection;
+	}
+	if (newest)
+		quic_keep_alive(newest->quic, KEEP_ALIVE_GROUPS);
+	return newest;
 }
 
 void links_connection_check_idle(struct connection *connection)

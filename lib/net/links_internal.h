@@ -158,6 +158,8 @@ void links_connection_hello(struct connection *connection, struct blob *message)
 void links_connection_end(struct connection *connection, enum error reason);
 /* The QUIC connection is gone. */
 void links_connection_closed(struct connection *connection, const struct quic_end *end);
+/* A proven connection of any protocol that can carry all others, and is watched as closely as they need from now on. NULL: none. */
+struct connection *links_connection_share(const struct links *links, const struct id *peer);
 void links_connection_check_idle(struct connection *connection);
 /* Returns the connection that a new link should use, or NULL if none is proven. With options.shares it may be one of another protocol. */
 struct connection *links_connection_preferred(const struct links *links, enum protocol protocol, const struct id *peer);

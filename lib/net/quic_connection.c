@@ -396,7 +396,12 @@ void quic_prove(struct quic_connection *connection, nsec keep_alive)
 	leave_half_open(connection);
 	ngtcp2_conn_extend_max_offset(connection->conn, WINDOW_CONNECTION - WINDOW_UNPROVEN);
 	ngtcp2_conn_extend_max_streams_bidi(connection->conn, LINKS_PER_CONNECTION_MAX);
-	ngtcp2_conn_set_keep_alive_timeout(connection->conn, keep_alive);
+	quic_keep_alive(connection, keep_alive);
+}
+
+void quic_keep_alive(struct quic_connection *connection, nsec after)
+{
+	ngtcp2_conn_set_keep_alive_timeout(connection->conn, after);
 	quic_mark_dirty(connection);
 }
 

@@ -65,7 +65,7 @@ struct dial node_dial_of(const struct node *node, const struct card *theirs)
 {
 	const struct card *ours = announce_card(node->announce);
 	const struct address *observed = id_table_get(&node->observed, &theirs->peer);
-	struct dial dial = {.peer = theirs->peer, .process = theirs->version.start};
+	struct dial dial = {.peer = theirs->peer, .process = theirs->version.start, .shares = (theirs->skills & SKILL_ONE_CONNECTION) != 0};
 	bool same_host = ours->address_count > 0 && (lists_all_of(ours, theirs) || lists_all_of(theirs, ours));
 
 	if (same_host)

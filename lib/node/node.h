@@ -32,6 +32,7 @@ struct node_options {
 	bool guest;                        /* it asks, and leaves no trace: no entry, no gossip, no streams of its own */
 	msec purge_after;                  /* msec without news until a peer is dropped; 0: CATALOG_PURGE_AFTER */
 	bool relays;                       /* the driver carries packets for other nodes, and our entry says so */
+	bool shares;                       /* our entry asks peers to use the connection that there is: SKILL_ONE_CONNECTION */
 	bool no_names;                     /* keep the texts behind ids out of the entry */
 	const char *host;                  /* borrowed: what lists call the host; NULL: nothing */
 	struct entry_pool *pool;           /* borrowed; shared with other nodes of this process; NULL: none */

@@ -396,7 +396,7 @@ static void open_node(struct runtime *runtime)
 	struct node_options options = {.network = runtime->options.network, .identity = runtime->options.identity,
 		.crypto = runtime->options.guest ? &crypto_ed25519_second_hand : &crypto_ed25519, .log = &runtime->log,
 		.guest = runtime->options.guest, .no_names = runtime->options.no_names, .host = runtime->options.host, .relays = runtime->options.relay_rate > 0,
-		.purge_after = runtime->options.purge_after};
+		.shares = runtime->options.shares, .purge_after = runtime->options.purge_after};
 
 	key_entropy(&options.seed, sizeof options.seed);
 	runtime->node = node_new(&options, runtime_now(runtime), runtime_wall(runtime));

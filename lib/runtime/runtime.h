@@ -50,7 +50,7 @@ struct runtime_options {
 	bool local;                         /* same-host rendezvous */
 	bool leads;                         /* guests of this host ask us first: see local_lead */
 	bool has_store;                     /* they ask us if there is none that leads, and no other member before us */
-	bool shares;                        /* guests: see links_options */
+	bool shares;                        /* one connection to a peer for all protocols: see links_options, node_options */
 	bool brief;                         /* guests: a few small questions, which a node of this host gets without a network */
 	const char *service;                /* guests: token of a node that is asked first if the rendezvous has none; NULL: none */
 	bool lan;                           /* finds nodes of this LAN, and is found by them: see lan.h */

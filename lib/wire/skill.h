@@ -14,7 +14,9 @@ enum skill {
 	SKILL_REPORTING = 1 << 8,      /* node/report.h: the whole protocol */
 	SKILL_TRANSACTIONS = 1 << 9,   /* collections/map_wire.h: map_transaction */
 	SKILL_HOLDING = 1 << 10,       /* collections/hold.h */
-	SKILL_RELAYING = 1 << 11       /* net/relay.h: it carries packets for others */
+	SKILL_RELAYING = 1 << 11,      /* net/relay.h: it carries packets for others */
+	SKILL_ONE_CONNECTION = 1
+		<< 12 /* net/links.h: it has little to say, and any connection to it will do for any protocol */
 };
 
 #endif

@@ -16,6 +16,15 @@ load helper
 	[ "$exit_status" = 130 ]
 }
 
+@test "one message goes over the connection that its producer has made, and the goodbye too" {
+	MOSAIK_LOG=debug ready mosaik-consume hello >out 2>log
+	mosaik-produce -m one hello
+	[ "$(cat out)" = one ]
+	eventually grep -q "catalog: left" log
+	grep -q "net: shared .*streams" log
+	run -1 grep "net: proven .*streams" log
+}
+
 @test "a producer that starts first waits for its consumer" {
 	background mosaik-produce hello <<<"one record"
 	producer=$pid

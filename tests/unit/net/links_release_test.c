@@ -100,6 +100,33 @@ static void who_shares_needs_one_connection(void **state)
 	}
 }
 
+static void the_connection_of_neighbours_carries_catalogs_and_what_a_peer_asks_for(void **state)
+{
+	const struct {
+		struct hello_range speaks;
+		enum protocol protocol;
+		bool shares;
+		uint64_t handshakes;
+	} row[] = {{next, PROTOCOL_CATALOG_SYNC, false, 1}, {today, PROTOCOL_CATALOG_SYNC, false, 2},
+		{next, PROTOCOL_STREAMS, false, 2}, {next, PROTOCOL_STREAMS, true, 1}, {today, PROTOCOL_STREAMS, true, 2}};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof row / sizeof *row; i++) {
+		struct pair pair;
+
+		pair_init(&pair);
+		struct side *a = add(&pair, "a", row[i].speaks), *b = add(&pair, "b", next);
+		struct dial forth = dial_to(b), back = dial_to(a);
+		links_send(a->links, connect_to(a, PROTOCOL_ANNOUNCE, &forth), blob_copy(bytes_of_text("here")));
+		UNTIL(&pair, received(b, PROTOCOL_ANNOUNCE) == 1);
+		back.shares = row[i].shares;
+		links_send(b->links, connect_to(b, row[i].protocol, &back), blob_copy(bytes_of_text("question")));
+		UNTIL(&pair, received(a, row[i].protocol) == 1);
+		assert_int_equal(links_handshakes(a->links), row[i].handshakes);
+		pair_fini(&pair);
+	}
+}
+
 /* A later protocol, or nonsense: nobody here could answer on such a stream. */
 static void a_stream_of_no_protocol_ends_the_connection(void **state)
 {
@@ -122,6 +149,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(both_speak_the_highest_common_version),
 		cmocka_unit_test(who_shares_needs_one_connection),
+		cmocka_unit_test(the_connection_of_neighbours_carries_catalogs_and_what_a_peer_asks_for),
 		cmocka_unit_test(a_stream_of_no_protocol_ends_the_connection),
 		cmocka_unit_test(without_a_common_version_each_hears_which_is_older),
 	};

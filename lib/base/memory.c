@@ -33,7 +33,7 @@ void *memory_new(size_t size)
 
 void *memory_resize(void *old, size_t size)
 {
-	void *data = old ? realloc(old, at_least_one(size)) : malloc(at_least_one(size));
+	void *data = realloc(old, at_least_one(size));
 
 	if (!data)
 		check_refused("get memory", ENOMEM);

@@ -113,7 +113,7 @@ bool quic_export(const struct quic_connection *connection, const char *label, ui
  * keep-alive packets and cancels the handshake deadline.
  */
 void quic_prove(struct quic_connection *connection, nsec keep_alive);
-void quic_keep_alive(struct quic_connection *connection, nsec after);   /* changes that time */
+void quic_keep_alive(struct quic_connection *connection, nsec after);   /* pings after so long a silence */
 /*
  * The peer's proof was wrong. After many wrong ones from one source (sources.h), nobody there is let in for some seconds: they may
  * be guesses at the network's name.

@@ -14,7 +14,7 @@
 
 #define BLOCK_ITEMS 64
 #define SMALL_MAX 512    /* bytes of a message that is packed */
-#define PACK_MAX 16384
+#define PACK_MAX 16384   /* bytes of a pack: it is released only as a whole, and counted in 16 bits */
 
 struct send_item {
 	uint8_t prefix[FRAME_PREFIX_SIZE];

@@ -15,8 +15,7 @@ enum skill {
 	SKILL_TRANSACTIONS = 1 << 9,   /* collections/map_wire.h: map_transaction */
 	SKILL_HOLDING = 1 << 10,       /* collections/hold.h */
 	SKILL_RELAYING = 1 << 11,      /* net/relay.h: it carries packets for others */
-	SKILL_ONE_CONNECTION = 1
-		<< 12 /* net/links.h: it has little to say, and any connection to it will do for any protocol */
+	SKILL_ONE_CONNECTION = 1 << 12 /* net/links.h: any connection to it will do for any protocol */
 };
 
 #endif

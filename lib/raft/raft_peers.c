@@ -168,8 +168,11 @@ void raft_peer_down(struct raft *raft, msec now, const struct id *id, bool close
 	peer->ready_since = MSEC_NEVER;
 	if (closed)
 		peer->closed_at = now;
-	/* E3: there are no leases, so a voter is free of its stickiness when its own connection to the leader is closed. */
-	if (closed && !raft->stopped && member_equal(&raft->leader, &peer->member))
+	/*
+	 * E3: there are no leases, so a voter is free of its stickiness when its own connection to the leader is closed.
+	 * A silent leader it gives up by campaigning. Who never campaigns must do so here, or would follow it for ever.
+	 */
+	if ((closed || !raft_election_may(raft)) && !raft->stopped && member_equal(&raft->leader, &peer->member))
 		orphan(raft);
 	if (closed && raft->role == RAFT_IS_LEADER)
 		raft_pair_decide(raft);

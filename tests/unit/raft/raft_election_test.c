@@ -175,6 +175,20 @@ static void e3_a_closed_connection_ends_loyalty(void **state)
 	lone_free(l);
 }
 
+static void a_learner_forgets_a_leader_that_fell_silent(void **state)
+{
+	struct lone *l = lone_options(2, &(struct raft_options){0});
+	struct id leader = cluster_id(1);
+
+	(void)state;
+	raft_adopt(l->raft, l->now, &l->lineage);
+	lone_hear(l, 1, &(struct raft_message){.kind = RAFT_HEARTBEAT, .term = 2});
+	assert_true(id_equal(&l->raft->leader.peer, &leader));
+	raft_peer_down(l->raft, l->now, &leader, false);
+	assert_true(member_is_none(&l->raft->leader));
+	lone_free(l);
+}
+
 static void e5_b10_a_rejection_carries_the_term_and_is_adopted(void **state)
 {
 	struct lone *l = lone_new(3);
@@ -400,6 +414,7 @@ int main(void)
 		cmocka_unit_test(an_old_log_gets_no_vote),
 		cmocka_unit_test(e3_e4_a_content_voter_is_not_disturbed),
 		cmocka_unit_test(e3_a_closed_connection_ends_loyalty),
+		cmocka_unit_test(a_learner_forgets_a_leader_that_fell_silent),
 		cmocka_unit_test(e5_b10_a_rejection_carries_the_term_and_is_adopted),
 		cmocka_unit_test(e5_a_leader_of_the_past_learns_the_term),
 		cmocka_unit_test(e8_a_leader_without_a_quorum_steps_down),

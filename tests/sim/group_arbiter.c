@@ -37,6 +37,9 @@ static bool claim(const struct arbiter *arbiter, const struct id *pair, const st
 	struct world *world = self->world;
 	const struct pair_claim *first = find(world, pair);
 
+	for (size_t i = 0; i < world->options.places; i++)
+		if (&world->place[i].arbiter == self && world->place[i].leaving)
+			world_fail(world, "liveness: member %zu claims its pair, and would leave with it", i);
 	if (rng_below(&world->faults, 10) == 0 || !has_been_at(self, pair))
 		return false;
 	if (!first) {

@@ -84,6 +84,8 @@ struct work_op work_draw_command(struct rng *rng, const struct work_shape *shape
 	const struct work_moment *moment);
 struct work_op work_draw_query(struct rng *rng, const struct work_shape *shape, const struct work_content *seen);
 void work_encode(const struct work_shape *shape, const struct work_op *op, struct buffer *out);
+/* The first item whose hold the leader is about to end at `now` (usec); none: the count. */
+size_t content_find_late(const struct work_content *seen, int64_t now);
 /* Makes op one that has to do with holds. op has been drawn for a shape that holds, and has a sent_at. */
 void work_draw_hold(struct rng *rng, const struct work_shape *shape, const struct work_content *seen, struct work_op *op);
 void work_encode_hold(const struct work_shape *shape, const struct work_op *op, struct buffer *out);

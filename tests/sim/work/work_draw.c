@@ -190,7 +190,7 @@ struct work_op work_draw_command(struct rng *rng, const struct work_shape *shape
 		draw_expectation(rng, shape, seen, &op);
 	if (op.verb == WORK_REMOVE_RANGE)
 		draw_range(rng, &op);
-	if (!shape->holds || rng_below(rng, 4) > 0)
+	if (!shape->holds || (rng_below(rng, 4) > 0 && content_find_late(seen, op.sent_at) == seen->count))
 		return op;
 	op.with.value = first;
 	work_draw_hold(rng, shape, seen, &op);

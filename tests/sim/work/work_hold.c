@@ -12,7 +12,7 @@
 #include "collections/sequence.h"
 #include "wire/cbor.h"
 
-#define LATE 8500000             /* usec after which who holds something renews it or never */
+#define LATE (HOLD_SPAN * INT64_C(1000)) /* usec after which who holds something renews it or never */
 #define REST_MAX 3000            /* msec */
 #define TTL_MAX 12000
 #define FASTEST 11 / 10          /* the fastest clock of a member */
@@ -109,13 +109,22 @@ static void draw_new(struct rng *rng, const struct work_shape *shape, struct wor
 	}
 }
 
+size_t content_find_late(const struct work_content *seen, int64_t now)
+{
+	size_t at = 0;
+
+	while (at < seen->count && !(is_kept(&seen->item[at]) && now >= seen->item[at].kept_at + LATE))
+		at++;
+	return at;
+}
+
 void work_draw_hold(struct rng *rng, const struct work_shape *shape, const struct work_content *seen, struct work_op *op)
 {
-	size_t at = draw_kept(rng, seen);
+	size_t late = content_find_late(seen, op->sent_at), at = late < seen->count ? late : draw_kept(rng, seen);
 	const struct work_item *item = &seen->item[at];
 
 	op->many = 0;
-	if (at == seen->count || (op->sent_at < item->kept_at + LATE && rng_below(rng, 10) > 0)) {
+	if (at == seen->count || (at != late && rng_below(rng, 10) > 0)) {
 		draw_new(rng, shape, op);
 		return;
 	}

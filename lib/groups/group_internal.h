@@ -228,6 +228,11 @@ void group_out_fini(struct group *group);
 /* ---- group_turn.c ---- */
 
 void group_turn(struct group *group);
+/*
+ * The turn after entries came from the leader, who now waits for them to be written and acknowledged. So that goes out
+ * first: older entries, whose commit came with them, are applied in the next turn, which is due at once.
+ */
+void group_turn_appended(struct group *group);
 void group_tell_outcomes(struct group *group);           /* of commands, in our present history */
 bool group_has_lineage(const struct group *group);
 bool group_is_operational(const struct group *group);    /* it leads and may propose */

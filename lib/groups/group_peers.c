@@ -276,6 +276,7 @@ static enum error receive_ours(struct group *group, struct group_peer *peer, str
 enum error group_receive(struct group *group, msec now, const struct id *id, enum raft_lane lane, struct bytes message)
 {
 	struct group_peer *peer = group_peer_find(group, id);
+	uint64_t last = raft_last(group->raft);
 	enum error error = OK;
 
 	(void)lane;
@@ -286,6 +287,9 @@ enum error group_receive(struct group *group, msec now, const struct id *id, enu
 		error = receive_ours(group, peer, message);
 	else if (peer->in_raft)
 		error = raft_receive(group->raft, now, &(struct member){peer->id, peer->hello.incarnation}, message);
-	group_turn(group);
+	if (!group->leads && raft_last(group->raft) > last)
+		group_turn_appended(group);
+	else
+		group_turn(group);
 	return error;
 }

@@ -240,7 +240,7 @@ static void note_arbiter(struct group *group)
 	group->arbiter = place;
 }
 
-void group_turn(struct group *group)
+static void turn(struct group *group, bool applies)
 {
 	bool moved = true;
 
@@ -250,7 +250,7 @@ void group_turn(struct group *group)
 	/* Whoever has much to catch up with lets the others have their turn in between. */
 	for (int round = 0; moved && !group->more && round < ROUNDS_MAX; round++) {
 		moved = take_outputs(group);
-		moved = group_apply(group) || moved;
+		moved = (applies && group_apply(group)) || moved;
 		moved = note_online(group) || moved;
 		moved = send_proposals(group) || moved;
 		group_tell_outcomes(group);
@@ -260,4 +260,15 @@ void group_turn(struct group *group)
 		moved = group_life_turn(group) || moved;
 	}
 	group->more = group->more || moved;
+}
+
+void group_turn(struct group *group)
+{
+	turn(group, true);
+}
+
+void group_turn_appended(struct group *group)
+{
+	turn(group, false);
+	group->more = group->more || group->replica.index < raft_commit(group->raft);
 }

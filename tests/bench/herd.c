@@ -35,7 +35,6 @@
 #define HERD_MAX 512
 #define NAME_SIZE 16
 #define ID_SHORT 10              /* digits of a peer's id in our logs */
-#define PATIENCE 60.0            /* seconds until something that should happen has failed */
 #define STOPPED 0.5              /* seconds */
 #define CALM 30.0
 #define SETTLED 1.5              /* seconds between two events */
@@ -56,6 +55,7 @@ struct contestant {
 	const char *gone;
 	bool lists_itself;
 	void (*exec)(size_t at);
+	double patience;         /* seconds until something that should happen has failed */
 };
 
 static struct node herd[HERD_MAX];
@@ -103,8 +103,9 @@ static void exec_serf(size_t at)
 }
 
 static const struct contestant contestants[] = {
-	{"mosaik", "catalog: new peer=", "catalog: dead peer=", false, exec_mosaik},
-	{"serf", "EventMemberJoin: ", "EventMemberFailed: ", true, exec_serf},
+	{"mosaik", "catalog: new peer=", "catalog: dead peer=", false, exec_mosaik, 60},
+	/* What its gossip has missed, an agent learns when it compares all it knows with another one: in a large herd after minutes. */
+	{"serf", "EventMemberJoin: ", "EventMemberFailed: ", true, exec_serf, 400},
 };
 
 /* --- processes --- */
@@ -261,7 +262,7 @@ static _Noreturn void fail_unknown(const char *what)
 static double until(bool (*is_true)(void), double start_time, const char *what)
 {
 	while (!is_true()) {
-		if (now() - start_time > PATIENCE)
+		if (now() - start_time > contestant->patience)
 			fail_unknown(what);
 		listen_for(0.1);
 	}
@@ -411,7 +412,7 @@ static void join(size_t times)
 		await(contestant->came, "");
 		start();
 		/* A joiner of ours is known by name when it has said its token; nobody lists it before. */
-		while (herd[count - 1].name[0] == '\0' && now() - start_time < PATIENCE)
+		while (herd[count - 1].name[0] == '\0' && now() - start_time < contestant->patience)
 			listen_for(0.1);
 		snprintf(awaited_name, sizeof(awaited_name), "%s", herd[count - 1].name);
 		seconds[i] = until(all_know, start_time, "a newcomer was not listed by all");

@@ -383,6 +383,16 @@ static bool disk_survives(const struct world *world, const struct disk *disk, si
 	return true;
 }
 
+/*
+ * Where two copies are wanted, a lone voter takes any standby for its second, and then cannot do without it. It does so also in
+ * the moment between the death of that one and the time when its silence tells.
+ */
+static bool survives_its_next(const struct world *world, const struct configuration *configuration, size_t place)
+{
+	return world_survives(world, configuration, place) &&
+		(world->options.terms.copies_min < 2 || configuration->incoming.count != 1);
+}
+
 bool world_may_destroy(const struct world *world, size_t place)
 {
 	struct configuration committed;
@@ -396,7 +406,7 @@ bool world_may_destroy(const struct world *world, size_t place)
 			const struct raft *raft = group_raft(member->group);
 			uint64_t written;
 
-			if (!world_survives(world, raft_configuration(raft, raft_last(raft), &written), place))
+			if (!survives_its_next(world, raft_configuration(raft, raft_last(raft), &written), place))
 				return false;
 		} else if (!member->group && world->options.durable[other] && !disk_survives(world, &member->disk, place)) {
 			return false;

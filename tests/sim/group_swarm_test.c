@@ -40,12 +40,13 @@ static void a_seed_repeats_itself_and_another_does_not(void **unused)
  * A fetch that stood still refused what was offered next, because its content was the same: but chunks are asked for by the
  * index of the snapshot, and that had changed. The third is a mistake of the oracle's: of a history that had given way to a
  * second, a member that had not heard of it met a third. In the fourth a leader without a state made itself the only voter.
- * In the fifth a learner went on following a leader that had fallen silent, and then left for another history.
+ * In the fifth a learner went on following a leader that had fallen silent, and then left for another history. In
+ * the sixth the swarm destroyed a standby that a lone voter was about to take for its second copy.
  */
 static void seeds_that_failed_once(void **unused)
 {
 	static const struct group_how silent;
-	static const uint64_t seeds[] = {500767, 502360, 855159, 848146, 1587};
+	static const uint64_t seeds[] = {500767, 502360, 855159, 848146, 1587, 4960};
 	struct group_result result;
 
 	(void)unused;

@@ -3,7 +3,7 @@
  */
 #include "collections/locker.h"
 
-#define RENEW 2000               /* msec between renewals */
+#define RENEW 2000               /* msec from the sending of one renewal to that of the next */
 #define ASK_AGAIN 5000           /* msec between looks of who waits: it is told when its turn comes */
 #define SOON 500   /* msec until what failed is tried again */
 #define ANSWER_WITHIN 2500       /* msec until another keeper is asked */
@@ -93,7 +93,7 @@ void locker_met(struct locker *locker)
 void locker_moved(struct locker *locker, msec now, bool is_another)
 {
 	locker->agrees = locker->asks = locker->moves = false;
-	locker->ask_at = now + SOON;
+	locker->ask_at = (is_another ? now : locker->asked_at) + SOON;   /* who has waited for an answer needs no pause */
 	locker->looks_anew = !is_another;
 }
 
@@ -158,7 +158,7 @@ static enum locker_news held(struct locker *locker, msec now, const struct lock_
 		return LOCKER_NO_NEWS;
 	}
 	locker->lease_until = locker->asked_at + LOCKER_LEASE;
-	locker->ask_at = now + RENEW;
+	locker->ask_at = locker->asked_at + RENEW;
 	if (locker->runs)
 		return LOCKER_RENEWED;
 	if (standing->wait == 0)

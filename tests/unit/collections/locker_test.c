@@ -51,10 +51,10 @@ static void only_a_renewal_gives_the_right_to_run(void **unused)
 	assert_int_equal(locker_lease(&locker, 700), LOCKER_LEASE - 400);   /* since the renewal was sent */
 	assert_int_equal(locker_lease(&locker, 300 + LOCKER_LEASE), 0);
 	locker_runs(&locker);
-	assert_int_equal(locker_next(&locker, 2699, &order), LOCKER_WAITS);
-	assert_int_equal(locker_next(&locker, 2700, &order), LOCKER_ORDERS);
+	assert_int_equal(locker_next(&locker, 2299, &order), LOCKER_WAITS);
+	assert_int_equal(locker_next(&locker, 2300, &order), LOCKER_ORDERS);
 	assert_int_equal(locker_hear(&locker, 2800, &standing), LOCKER_RENEWED);
-	assert_int_equal(locker.lease_until, 2700 + LOCKER_LEASE);
+	assert_int_equal(locker.lease_until, 2300 + LOCKER_LEASE);
 	locker_end(&locker, 3000, false);
 	assert_int_equal(locker_next(&locker, 3000, &order), LOCKER_ORDERS);
 	assert_int_equal(order.verb, LOCK_RELEASE);
@@ -117,6 +117,24 @@ static void who_hears_nothing_asks_elsewhere(void **unused)
 	assert_int_equal(locker_next(&locker, 4000, &order), LOCKER_ASKS);
 }
 
+/* Keepers that lost their disks give the lock to another after 5 s: by then its holder has to have found them again. */
+static void a_holder_looks_for_silent_keepers_before_they_give_its_lock_away(void **unused)
+{
+	struct lock_standing standing = ours(0);
+	struct locker locker = begin(0);
+	struct lock_command order;
+
+	(void)unused;
+	locker_hear(&locker, 0, &standing);
+	assert_int_equal(locker_next(&locker, 0, &order), LOCKER_ORDERS);
+	locker_hear(&locker, 900, &standing);   /* their last word, which was long on its way */
+	locker_runs(&locker);
+	assert_int_equal(locker_next(&locker, 2000, &order), LOCKER_ORDERS);
+	assert_int_equal(locker_next(&locker, 4500, &order), LOCKER_MOVES);
+	locker_moved(&locker, 4500, false);
+	assert_int_equal(locker_next(&locker, 4500, &order), LOCKER_LOOKS_ANEW);
+}
+
 static void who_lost_the_lock_ends_its_command_and_gives_nothing_back(void **unused)
 {
 	struct lock_standing standing = ours(0);
@@ -161,6 +179,7 @@ int main(void)
 		cmocka_unit_test(the_token_that_is_asked_for_grows_with_the_clock),
 		cmocka_unit_test(the_work_of_an_expired_holder_is_waited_for),
 		cmocka_unit_test(who_hears_nothing_asks_elsewhere),
+		cmocka_unit_test(a_holder_looks_for_silent_keepers_before_they_give_its_lock_away),
 		cmocka_unit_test(who_lost_the_lock_ends_its_command_and_gives_nothing_back),
 		cmocka_unit_test(more_than_half_of_the_keepers_must_be_in_a_group),
 	};

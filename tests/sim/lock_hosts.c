@@ -51,6 +51,11 @@ static void began(struct lockers *lockers, size_t number)
 	struct world *world = lockers->world;
 	bool is_alone = other == LOCK_NOBODY || !lockers->host[other].job.runs || lockers->host[other].lock != host->lock;
 
+	/* Its turn is one of a history that was lost, and the new one has given a greater token since: that fences it off. */
+	if (host->is_forgotten && host->locker.token < lockers->token[host->lock]) {
+		world_say(world, "host %zu runs in a turn that is forgotten, lock %s", number, lock_name[host->lock]);
+		return;
+	}
 	if (!is_alone && !lockers->host[other].job.is_excused)
 		world_fail(world, "the command of host %zu begins while that of host %zu runs, lock %s", number, other,
 			lock_name[host->lock]);
@@ -287,6 +292,7 @@ void lock_host_hear(struct lockers *lockers, const struct lock_letter *letter)
 		host->job.until = host->locker.lease_until;
 	else if (host->locker.is_lost && host->job.runs && !host->job.is_ended)
 		host->job.until = now;
+	host->is_forgotten = host->is_forgotten && host->locker.is_ours;
 	if (host->job.runs)
 		arm_job(lockers, letter->host);
 	lock_host_step(lockers, letter->host);

@@ -136,12 +136,28 @@ static void isolate(struct lock_swarm *swarm, size_t keeper)
 	}
 }
 
+/* Until keepers have met, a majority of them may rest on the memory of one: without it, that one makes another majority. */
+static bool have_one_history(const struct lock_swarm *swarm)
+{
+	size_t seen = SIZE_MAX;
+
+	for (size_t i = 0; i < keepers(swarm); i++) {
+		size_t history = swarm->world->place[i].shadow.history;
+
+		if (history != SIZE_MAX && seen != SIZE_MAX && history != seen)
+			return false;
+		seen = history != SIZE_MAX ? history : seen;
+	}
+	return true;
+}
+
 /* Whether what this keeper promised may be forgotten now; the others must have had time to notice the last one. */
 static bool may_destroy(const struct lock_swarm *swarm, size_t keeper)
 {
 	const struct world *world = swarm->world;
 
-	return world->now > swarm->destroyed_at + world->options.idle + 3000000 && world_may_destroy(world, keeper);
+	return world->now > swarm->destroyed_at + world->options.idle + 3000000 && have_one_history(swarm) &&
+		world_may_destroy(world, keeper);
 }
 
 static void crash(struct lock_swarm *swarm, size_t keeper, bool wipes)

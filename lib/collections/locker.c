@@ -134,6 +134,8 @@ void locker_hear_group(struct locker *locker, bool agrees)
 	locker->agrees = agrees;
 	locker->moves = !agrees;
 	locker->ask_at = 0;
+	/* These keepers may have begun anew. A renewal would take the lock there before somebody whose command runs. */
+	locker->is_ours = locker->is_ours && locker->runs;
 }
 
 /* ---- answers ---- */
@@ -150,10 +152,12 @@ static enum locker_news wait_for_work(struct locker *locker, msec now, uint64_t 
 /* Only a renewal gives the right to run: the leader may have seen long ago that the lock is ours. */
 static enum locker_news held(struct locker *locker, msec now, const struct lock_standing *standing)
 {
+	if (standing->token != locker->token)
+		locker->run_at = 0;   /* another turn: what we waited for in the last one does not count */
 	locker->token = standing->token;
 	if (!locker->is_ours) {
 		locker->is_ours = true;
-		locker->lease_until = locker->run_at = 0;
+		locker->lease_until = 0;
 		locker->ask_at = 0;
 		return LOCKER_NO_NEWS;
 	}

@@ -35,6 +35,15 @@ static struct locker begin(msec now)
 	return locker;
 }
 
+/* *order: what it asks first of a keeper that it has just reached. */
+static void meet_again(struct locker *locker, msec now, struct lock_command *order)
+{
+	locker_met(locker);
+	assert_int_equal(locker_next(locker, now, order), LOCKER_ASKS);
+	locker_hear_group(locker, true);
+	assert_int_equal(locker_next(locker, now, order), LOCKER_ORDERS);
+}
+
 static void only_a_renewal_gives_the_right_to_run(void **unused)
 {
 	struct lock_standing standing = ours(0);
@@ -135,6 +144,28 @@ static void a_holder_looks_for_silent_keepers_before_they_give_its_lock_away(voi
 	assert_int_equal(locker_next(&locker, 4500, &order), LOCKER_LOOKS_ANEW);
 }
 
+static void only_who_runs_a_command_takes_a_lock_back(void **unused)
+{
+	struct lock_standing standing = ours(8000);
+	struct locker locker = begin(0);
+	struct lock_command order;
+
+	(void)unused;
+	locker_hear(&locker, 0, &standing);
+	assert_int_equal(locker_next(&locker, 0, &order), LOCKER_ORDERS);
+	locker_hear(&locker, 0, &standing);
+	meet_again(&locker, 1000, &order);
+	assert_int_equal(order.verb, LOCK_ACQUIRE);
+	locker_hear(&locker, 1000, &standing);   /* they are the same as before: its turn goes on */
+	assert_int_equal(locker_next(&locker, 1000, &order), LOCKER_ORDERS);
+	locker_hear(&locker, 1000, &standing);
+	assert_int_equal(locker_lease(&locker, 8499), 0);
+	assert_true(locker_lease(&locker, 8500) > 0);
+	locker_runs(&locker);
+	meet_again(&locker, 9000, &order);
+	assert_int_equal(order.verb, LOCK_RENEW);
+}
+
 static void who_lost_the_lock_ends_its_command_and_gives_nothing_back(void **unused)
 {
 	struct lock_standing standing = ours(0);
@@ -180,6 +211,7 @@ int main(void)
 		cmocka_unit_test(the_work_of_an_expired_holder_is_waited_for),
 		cmocka_unit_test(who_hears_nothing_asks_elsewhere),
 		cmocka_unit_test(a_holder_looks_for_silent_keepers_before_they_give_its_lock_away),
+		cmocka_unit_test(only_who_runs_a_command_takes_a_lock_back),
 		cmocka_unit_test(who_lost_the_lock_ends_its_command_and_gives_nothing_back),
 		cmocka_unit_test(more_than_half_of_the_keepers_must_be_in_a_group),
 	};

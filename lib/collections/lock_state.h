@@ -39,7 +39,7 @@ struct lock_command {
 	struct id owner;           /* a random number of whoever wants the lock; EXPIRE: the holder */
 	uint64_t token_min;        /* ACQUIRE, TRY: the token is at least this; the owner's wall clock in msec */
 	uint64_t grace;            /* ACQUIRE, TRY: msec for which the owner's work may outlive its right; RENEW: raises it */
-	uint64_t renewals;         /* EXPIRE: seen; RELEASE: not 0 if we still waited for an expired holder's work to end */
+	uint64_t renewals;         /* EXPIRE: seen; RELEASE: not 0 if an expired holder's work was not waited for */
 };
 
 /* The result of every command, and the answer to a query for a name: how the lock stands afterwards. */

@@ -39,7 +39,7 @@ static struct lock_command next_order(struct locker *locker, msec now)
 		.grace = (uint64_t)locker->options.grace};
 
 	if (order.verb == LOCK_RELEASE)
-		order.renewals = locker->run_at > now;   /* others have to wait for that work, too */
+		order.renewals = !locker->has_run;   /* we may not even have heard of work that others have to wait for */
 	locker->entered = true;
 	locker->woken = false;
 	return order;
@@ -227,7 +227,7 @@ msec locker_lease(const struct locker *locker, msec now)
 
 void locker_runs(struct locker *locker)
 {
-	locker->runs = true;
+	locker->runs = locker->has_run = true;
 }
 
 void locker_cannot_end(struct locker *locker)

@@ -44,6 +44,7 @@ struct locker {     /* for its own functions, but for what is said to be read */
 	bool woken;        /* since the last question: our turn has come */
 	bool is_ours;
 	bool runs;         /* our command */
+	bool has_run;                    /* it was begun, so the work of all before us is over */
 	bool is_lost;                    /* while it ran */
 	uint64_t token;                  /* read: of our command, once it may run */
 	msec lease_until;                /* read */

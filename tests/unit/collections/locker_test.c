@@ -67,6 +67,7 @@ static void only_a_renewal_gives_the_right_to_run(void **unused)
 	locker_end(&locker, 3000, false);
 	assert_int_equal(locker_next(&locker, 3000, &order), LOCKER_ORDERS);
 	assert_int_equal(order.verb, LOCK_RELEASE);
+	assert_int_equal(order.renewals, 0);
 	assert_int_equal(locker_hear(&locker, 3100, &(struct lock_standing){.is_open = true}), LOCKER_NO_NEWS);
 	assert_true(locker.is_over);
 }
@@ -166,6 +167,18 @@ static void only_who_runs_a_command_takes_a_lock_back(void **unused)
 	assert_int_equal(order.verb, LOCK_RENEW);
 }
 
+static void who_gives_up_unaware_of_its_turn_leaves_the_wait_to_the_next(void **unused)
+{
+	struct locker locker = begin(0);
+	struct lock_command order;
+
+	(void)unused;
+	locker_end(&locker, 100, false);
+	assert_int_equal(locker_next(&locker, 100, &order), LOCKER_ORDERS);
+	assert_int_equal(order.verb, LOCK_RELEASE);
+	assert_int_equal(order.renewals, 1);
+}
+
 static void who_lost_the_lock_ends_its_command_and_gives_nothing_back(void **unused)
 {
 	struct lock_standing standing = ours(0);
@@ -212,6 +225,7 @@ int main(void)
 		cmocka_unit_test(who_hears_nothing_asks_elsewhere),
 		cmocka_unit_test(a_holder_looks_for_silent_keepers_before_they_give_its_lock_away),
 		cmocka_unit_test(only_who_runs_a_command_takes_a_lock_back),
+		cmocka_unit_test(who_gives_up_unaware_of_its_turn_leaves_the_wait_to_the_next),
 		cmocka_unit_test(who_lost_the_lock_ends_its_command_and_gives_nothing_back),
 		cmocka_unit_test(more_than_half_of_the_keepers_must_be_in_a_group),
 	};

@@ -84,6 +84,11 @@ static void the_token_that_is_asked_for_grows_with_the_clock(void **unused)
 	assert_int_equal(locker_next(&locker, 6000, &order), LOCKER_ORDERS);
 	assert_int_equal(order.verb, LOCK_ACQUIRE);
 	assert_int_equal(order.token_min, 5005);
+	standing = ours(0);
+	standing.token = 2;
+	locker_hear(&locker, 6000, &standing);
+	meet_again(&locker, 7000, &order);
+	assert_int_equal(order.token_min, 6005);
 }
 
 static void the_work_of_an_expired_holder_is_waited_for(void **unused)

@@ -28,15 +28,15 @@ static enum lock_verb next_verb(const struct locker *locker)
 
 /*
  * Keepers that lost their disks know no token any more, and count from what we say. So it has to be above those that were given while we
- * waited, too: it grows like the wall clock, which no holder outruns. The token of an earlier turn of ours may lag far behind.
+ * waited, too: it grows like the wall clock, which no holder outruns.
  */
 static struct lock_command next_order(struct locker *locker, msec now)
 {
-	uint64_t highest = locker->token > locker->options.token ? locker->token : locker->options.token;
+	uint64_t by_clock = locker->options.token + (uint64_t)(now - locker->began_at);
 	struct lock_command order = {.verb = next_verb(locker),
 		.name = locker->options.name,
 		.owner = locker->options.owner,
-		.token_min = locker->is_ours ? locker->token : highest + (uint64_t)(now - locker->began_at),
+		.token_min = locker->is_ours || locker->token > by_clock ? locker->token : by_clock,
 		.grace = (uint64_t)locker->options.grace};
 
 	if (order.verb == LOCK_RELEASE)

@@ -89,6 +89,10 @@ static void the_token_that_is_asked_for_grows_with_the_clock(void **unused)
 	locker_hear(&locker, 6000, &standing);
 	meet_again(&locker, 7000, &order);
 	assert_int_equal(order.token_min, 6005);
+	standing.token = 6005;
+	locker_hear(&locker, 7000, &standing);
+	meet_again(&locker, 8000, &order);
+	assert_int_equal(order.token_min, 7005);
 }
 
 static void the_work_of_an_expired_holder_is_waited_for(void **unused)

@@ -106,11 +106,12 @@ void locker_woken(struct locker *locker)
 	locker->ask_at = 0;
 }
 
+/* A standby that has no entry yet follows any other group that it hears of: it would make a majority in both. */
 static bool is_in(const struct group_member *member, size_t members, const struct id *peer)
 {
 	for (size_t i = 0; i < members; i++)
 		if (id_equal(&member[i].member.peer, peer))
-			return member[i].voter || member[i].up;
+			return member[i].voter || (member[i].up && member[i].match > 0);
 	return false;
 }
 

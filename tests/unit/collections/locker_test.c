@@ -211,8 +211,8 @@ static void who_lost_the_lock_ends_its_command_and_gives_nothing_back(void **unu
 static void more_than_half_of_the_keepers_must_be_in_a_group(void **unused)
 {
 	static const struct id named[] = {{{1}}, {{2}}, {{0}}, {{4}}};
-	const struct group_member member[] = {{.member = {.peer = {{1}}}, .voter = true},
-		{.member = {.peer = {{2}}}, .up = true}, {.member = {.peer = {{4}}}}};
+	struct group_member member[] = {{.member = {.peer = {{1}}}, .voter = true},
+		{.member = {.peer = {{2}}}, .up = true, .match = 1}, {.member = {.peer = {{4}}}}};
 	size_t missing;
 
 	(void)unused;
@@ -223,6 +223,8 @@ static void more_than_half_of_the_keepers_must_be_in_a_group(void **unused)
 	assert_int_equal(missing, 1);
 	assert_true(locker_trusts(named, 2, member, 2, &missing));
 	assert_int_equal(missing, 2);
+	member[1].match = 0;   /* it has only just come */
+	assert_false(locker_trusts(named, 2, member, 2, &missing));
 }
 
 int main(void)

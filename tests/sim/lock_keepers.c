@@ -9,6 +9,7 @@
 #include "wire/cbor.h"
 
 #define PROPOSALS (UINT64_C(1) << 40)        /* tickets of keepers begin here */
+#define PROMPT 200000   /* usec that a letter takes at most where nothing goes wrong */
 #define AGAIN 300000    /* usec until a letter that met a cut is sent again */
 
 /* ---- events ---- */
@@ -21,7 +22,9 @@ void lockers_push(struct lockers *lockers, usec at, enum lock_event event, size_
 
 usec lockers_latency(struct lockers *lockers)
 {
-	return 200 + world_exponential(&lockers->rng, lockers->world->calm ? 2000 : lockers->latency);
+	usec latency = 200 + world_exponential(&lockers->rng, lockers->world->calm ? 2000 : lockers->latency);
+
+	return lockers->world->now < lockers->prompt_until && latency > PROMPT ? PROMPT : latency;
 }
 
 /* ---- letters ---- */

@@ -72,6 +72,7 @@ struct lockers {
 	struct lock_clock clock[GROUP_PLACES_MAX];
 	uint64_t proposed;            /* by keepers */
 	usec latency, think, work;    /* on average */
+	usec prompt_until;            /* letters are not slow until then */
 	msec grace_max;
 	bool held;      /* nobody begins to want a lock */
 

@@ -217,7 +217,7 @@ static void forget_all(struct lock_swarm *swarm)
 	}
 	world->saw[SAW_KEEPERS_FORGOT]++;
 	swarm->destroyed_at = world->now;
-	swarm->quiet_until = is_all ? 0 : world->now + TAKEN_BACK_WITHIN;
+	swarm->quiet_until = swarm->lockers->prompt_until = is_all ? 0 : world->now + TAKEN_BACK_WITHIN;
 	start_all(swarm);
 }
 

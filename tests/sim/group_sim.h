@@ -8,6 +8,7 @@
  *      group_sim.c       events in the order of (time, sequence); lives and turns of members; their clocks
  *      group_collections.c  members of an older release, and entries that time ends
  *      group_arbiter.c   who may go on of two members that share a host
+ *      group_needed.c    whom a group cannot do without
  *      group_disk.c      storage: whole requests, in order, late, failing; what a crash leaves
  *      group_net.c       bonds between members, and what cuts and losses do to them
  *

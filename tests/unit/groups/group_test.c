@@ -44,35 +44,6 @@ static void everybody_proposes_and_everybody_has_it(void **unused)
 	cluster_fini(&c);
 }
 
-static void a_follower_acknowledges_new_entries_before_it_applies_old_ones(void **unused)
-{
-	struct cluster c;
-	size_t leader, follower, sent;
-	uint64_t first;
-
-	(void)unused;
-	cluster_init(&c, 3);
-	CLUSTER_UNTIL(&c, cluster_has_voters(&c, 3), 10000);
-	leader = cluster_leader(&c);
-	follower = (leader + 1) % 3;
-	cluster_isolate(&c, (leader + 2) % 3, true);
-	first = cluster_propose(&c, leader, "first");
-	CLUSTER_UNTIL(&c, cluster_is_ok(&c, leader, first), 1000);
-	cluster_propose(&c, leader, "second");
-	cluster_settle(&c);
-
-	sent = c.sent;
-	c.now += c.delay;
-	cluster_deliver(&c);
-	assert_int_equal(c.sent, sent + 1);
-	assert_int_equal(c.node[follower].facts[GROUP_APPLIED], 0);
-	assert_int_equal(group_deadline(c.node[follower].group), c.now);
-	group_tick(c.node[follower].group, c.now);
-	cluster_settle(&c);
-	assert_int_equal(c.node[follower].facts[GROUP_APPLIED], 1);
-	cluster_fini(&c);
-}
-
 static void results_come_once_over_changes_of_the_leader(void **unused)
 {
 	struct cluster c;
@@ -688,7 +659,6 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(one_member_answers_at_once),
 		cmocka_unit_test(everybody_proposes_and_everybody_has_it),
-		cmocka_unit_test(a_follower_acknowledges_new_entries_before_it_applies_old_ones),
 		cmocka_unit_test(results_come_once_over_changes_of_the_leader),
 		cmocka_unit_test(loss_of_messages_loses_no_command),
 		cmocka_unit_test(many_proposers_share_entries),

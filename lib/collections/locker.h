@@ -12,6 +12,7 @@
  *
  *     do enough keepers agree?  ->  ACQUIRE, until it is ours  ->  RENEW  ->  RELEASE
  *
+ * Whenever keepers are asked anew whether they agree, a locker whose command does not run begins with ACQUIRE again.
  * The clock of the owner goes on while its machine sleeps.
  */
 #ifndef COLLECTIONS_LOCKER_H
@@ -75,7 +76,7 @@ void locker_moved(struct locker *locker, msec now, bool is_another);   /* false:
 void locker_woken(struct locker *locker);            /* the lock has a new holder: us */
 /*
  * Whether more than half of the keepers that are named are in a group. named: their ids; zero: one that nobody knows. *missing: the
- * first that is not in it, or `count`.
+ * first that is not in it, or `count`. A standby counts once it has entries, which only it and the leader can tell.
  */
 bool locker_trusts(const struct id *named, size_t count, const struct group_member *member, size_t members, size_t *missing);
 void locker_hear_group(struct locker *locker, bool agrees);   /* it is trusted, and has a leader */

@@ -9,7 +9,7 @@
 #include "wire/cbor.h"
 
 #define PROPOSALS (UINT64_C(1) << 40)        /* tickets of keepers begin here */
-#define PROMPT 200000   /* usec that a letter takes at most where nothing goes wrong */
+#define PROMPT 200000   /* usec for a letter in quiet times: a holder has about a second for two round trips */
 #define AGAIN 300000    /* usec until a letter that met a cut is sent again */
 
 /* ---- events ---- */
@@ -24,7 +24,7 @@ usec lockers_latency(struct lockers *lockers)
 {
 	usec latency = 200 + world_exponential(&lockers->rng, lockers->world->calm ? 2000 : lockers->latency);
 
-	return lockers->world->now < lockers->prompt_until && latency > PROMPT ? PROMPT : latency;
+	return lockers->world->now < lockers->quiet_until && latency > PROMPT ? PROMPT : latency;
 }
 
 /* ---- letters ---- */

@@ -72,7 +72,7 @@ struct lockers {
 	struct lock_clock clock[GROUP_PLACES_MAX];
 	uint64_t proposed;            /* by keepers */
 	usec latency, think, work;    /* on average */
-	usec prompt_until;            /* letters are not slow until then */
+	usec quiet_until;             /* holders are being taken back: no fault, and no slow letter */
 	msec grace_max;
 	bool held;      /* nobody begins to want a lock */
 

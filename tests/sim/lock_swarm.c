@@ -52,7 +52,7 @@ struct lock_swarm {
 	struct lockers *lockers;
 	struct group_result *result;
 	bool on[LOCK_FAULTS];
-	usec fault_mean, quiet_until, destroyed_at;
+	usec fault_mean, destroyed_at;
 	size_t killed;
 };
 
@@ -217,7 +217,7 @@ static void forget_all(struct lock_swarm *swarm)
 	}
 	world->saw[SAW_KEEPERS_FORGOT]++;
 	swarm->destroyed_at = world->now;
-	swarm->quiet_until = swarm->lockers->prompt_until = is_all ? 0 : world->now + TAKEN_BACK_WITHIN;
+	swarm->lockers->quiet_until = is_all ? 0 : world->now + TAKEN_BACK_WITHIN;
 	start_all(swarm);
 }
 
@@ -360,7 +360,7 @@ static void inflict(struct lock_swarm *swarm)
 
 	if (draw(swarm, 3) == 0)
 		fault = draw(swarm, 2) == 0 ? LOCK_FAULT_MEND : LOCK_FAULT_RESTART;
-	if (!swarm->on[fault] || swarm->world->now < swarm->quiet_until)
+	if (!swarm->on[fault] || swarm->world->now < swarm->lockers->quiet_until)
 		return;
 	world_say(swarm->world, "%s (%zu)", lock_fault_name[fault], keeper);
 	swarm->result->faults++;

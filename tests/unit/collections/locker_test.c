@@ -35,6 +35,16 @@ static struct locker begin(msec now)
 	return locker;
 }
 
+/* A locker that began at 0 hears that the lock is its own, and renews it. The answer to that comes at `answered`. */
+static void have_turn(struct locker *locker, msec answered, const struct lock_standing *standing)
+{
+	struct lock_command order;
+
+	locker_hear(locker, 0, standing);
+	assert_int_equal(locker_next(locker, 0, &order), LOCKER_ORDERS);
+	locker_hear(locker, answered, standing);
+}
+
 /* *order: what it asks first of a keeper that it has just reached. */
 static void meet_again(struct locker *locker, msec now, struct lock_command *order)
 {
@@ -102,9 +112,7 @@ static void the_work_of_an_expired_holder_is_waited_for(void **unused)
 	struct lock_command order;
 
 	(void)unused;
-	locker_hear(&locker, 0, &standing);
-	assert_int_equal(locker_next(&locker, 0, &order), LOCKER_ORDERS);
-	locker_hear(&locker, 0, &standing);
+	have_turn(&locker, 0, &standing);
 	assert_int_equal(locker_lease(&locker, 0), 0);
 	for (msec now = 2000; now < 30000; now += 2000) {
 		assert_int_equal(locker_next(&locker, now, &order), LOCKER_ORDERS);
@@ -144,9 +152,7 @@ static void a_holder_looks_for_silent_keepers_before_they_give_its_lock_away(voi
 	struct lock_command order;
 
 	(void)unused;
-	locker_hear(&locker, 0, &standing);
-	assert_int_equal(locker_next(&locker, 0, &order), LOCKER_ORDERS);
-	locker_hear(&locker, 900, &standing);   /* their last word, which was long on its way */
+	have_turn(&locker, 900, &standing);   /* their last word, which was long on its way */
 	locker_runs(&locker);
 	assert_int_equal(locker_next(&locker, 2000, &order), LOCKER_ORDERS);
 	assert_int_equal(locker_next(&locker, 4500, &order), LOCKER_MOVES);
@@ -161,9 +167,7 @@ static void only_who_runs_a_command_takes_a_lock_back(void **unused)
 	struct lock_command order;
 
 	(void)unused;
-	locker_hear(&locker, 0, &standing);
-	assert_int_equal(locker_next(&locker, 0, &order), LOCKER_ORDERS);
-	locker_hear(&locker, 0, &standing);
+	have_turn(&locker, 0, &standing);
 	meet_again(&locker, 1000, &order);
 	assert_int_equal(order.verb, LOCK_ACQUIRE);
 	locker_hear(&locker, 1000, &standing);   /* they are the same as before: its turn goes on */

@@ -357,9 +357,9 @@ bool crew_hear(struct subscription *worker, msec now, const struct stream_messag
 	return false;
 }
 
-void crew_take(struct subscription *worker, uint64_t given)
+void crew_take(struct subscription *worker, struct given_count given)
 {
-	while (!list_is_empty(&worker->held) && task_of(worker->held.next)->given < given) {
+	while (!list_is_empty(&worker->held) && task_of(worker->held.next)->given < given.records) {
 		struct task *task = task_of(worker->held.next);
 
 		take_from(worker, task);
@@ -523,9 +523,9 @@ uint64_t crew_leave(struct subscription *worker, msec now, const struct departur
 	uint64_t left = worker->held_count;
 
 	if (how->acknowledged)
-		crew_take(worker, UINT64_MAX);
+		crew_take(worker, (struct given_count){UINT64_MAX});
 	else if (how->has_parted)
-		crew_take(worker, how->next);
+		crew_take(worker, how->given);
 	while (!list_is_empty(&worker->held)) {
 		struct task *task = task_of(worker->held.next);
 
@@ -545,7 +545,7 @@ uint64_t crew_leave(struct subscription *worker, msec now, const struct departur
 
 void crew_abandon(struct subscription *worker)
 {
-	crew_take(worker, UINT64_MAX);
+	crew_take(worker, (struct given_count){UINT64_MAX});
 	worker->crew->workers--;
 	worker->crew = NULL;
 }

@@ -201,6 +201,9 @@ void producer_admit(struct producer *producer, msec now, struct outbox *out);
 /* Takes a link out of the line. The caller closes it, or it is gone. */
 void producer_unqueue(struct stream_link *link);
 /* Removes a subscription, whose link is gone or is closed next by the caller, and reports it. */
+struct given_count {
+	uint64_t records;                      /* of those sent to one group member on one link, in the order sent */
+};
 struct departure {
 	enum error reason;
 	const struct peer_verdict *verdict;    /* NOT_ALLOWED: the rule's verdict; else NULL */
@@ -208,6 +211,7 @@ struct departure {
 	bool verified;
 	bool has_parted;                       /* the subscriber sent LEFT or PARTED: */
 	uint64_t next;                         /* it took every record before this one */
+	struct given_count given;              /* a group member reports a count instead of an offset */
 	bool returns;                          /* it is here again, on another link */
 };
 void producer_depart(struct producer *producer, msec now, struct subscription *subscription, struct departure how);
@@ -346,7 +350,7 @@ void crew_abandon(struct subscription *worker);                /* the same, when
 /* DONE. false: it does not hold that record. */
 bool crew_hear(struct subscription *worker, msec now, const struct stream_message *done);
 void crew_note_status(struct subscription *worker, const struct stream_message *status);
-void crew_take(struct subscription *worker, uint64_t given);   /* the first so many that it was given are done */
+void crew_take(struct subscription *worker, struct given_count given);   /* the first so many that it was given are done */
 void crew_feed(struct crew *crew, msec now, struct outbox *out);               /* gives what there is to who has room */
 void crews_feed(struct producer *producer, msec now, struct outbox *out);
 void crew_forget(struct crew *crew);                           /* it has no workers, and nobody waits for any */

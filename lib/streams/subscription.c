@@ -256,10 +256,13 @@ static void part(struct subscription *subscription, msec now, const struct strea
 {
 	struct producer *producer = subscription->producer;
 	struct stream_link *link = subscription->link;
-	uint64_t next = message->sequence > subscription->from ? message->sequence : subscription->from;
+	struct departure how = {.has_parted = true, .reason = reason_of(message)};
 
-	producer_depart(producer, now, subscription, (struct departure){.has_parted = true, .next = next,
-		.reason = reason_of(message)});
+	if (subscription->crew != NULL)
+		how.given = (struct given_count){message->sequence};
+	else
+		how.next = message->sequence > subscription->from ? message->sequence : subscription->from;
+	producer_depart(producer, now, subscription, how);
 	streams_close_link(producer->streams, link, ERROR_CANCELLED, out);
 	producer_admit(producer, now, out);
 }
@@ -275,7 +278,7 @@ static enum error hear_worker(struct subscription *worker, msec now, const struc
 		return OK;
 	}
 	if (message->kind == STREAM_TAKEN)
-		crew_take(worker, message->sequence);
+		crew_take(worker, (struct given_count){message->sequence});
 	else if (message->kind == STREAM_ASK)
 		worker->is_busy = false;
 	else if (message->kind == STREAM_STATUS)

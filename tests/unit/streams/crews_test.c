@@ -250,6 +250,26 @@ static void a_crew_keeps_its_place(void **state)
 	scene_free(scene);
 }
 
+/* The number in PARTED is a count. A member that joined at offset 20 and acknowledged 3 records returns the other 7. */
+static void a_late_member_returns_its_unacknowledged_records(void **state)
+{
+	struct scene *scene = scene_new(4, defaults);
+	struct mesh_node *node = &scene->mesh->node[2];
+
+	(void)state;
+	come(scene, 1, 20);
+	put(scene, 20);
+	come(scene, 2, 50);
+	put(scene, 10);
+	assert_int_equal(scene->held[2], 10);
+	consumer_part(node->streams, scene->link[2], &(struct parting){.next = 3, .content = true}, &node->out);
+	consumer_free(node->streams, scene->worker[2], &node->out);
+	run(scene);
+	come(scene, 3, 50);
+	assert_true(scene->held[3] == 7 && scene->holds[3][0] == 23);
+	scene_free(scene);
+}
+
 /* Against a release that would send everything to each of them. */
 static void who_cannot_share_is_left_alone(void **state)
 {
@@ -320,6 +340,7 @@ int main(void)
 		cmocka_unit_test(a_record_that_fails_rests_and_is_given_up_in_the_end),
 		cmocka_unit_test(what_is_not_started_goes_to_another_at_once),
 		cmocka_unit_test(a_crew_keeps_its_place),
+		cmocka_unit_test(a_late_member_returns_its_unacknowledged_records),
 		cmocka_unit_test(who_cannot_share_is_left_alone),
 		cmocka_unit_test(every_record_is_done),
 	};

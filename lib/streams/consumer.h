@@ -38,6 +38,18 @@ struct origin {
 	uint64_t value;
 };
 
+/* Where a plain consumer's subscription ends, if not at the end of the stream. */
+enum stream_limit_kind {
+	LIMIT_NONE,
+	LIMIT_END,                 /* after the records that the producer has when the consumer first connects */
+	LIMIT_OFFSET               /* before this offset */
+};
+
+struct stream_limit {
+	enum stream_limit_kind kind;
+	uint64_t offset;
+};
+
 struct consumer_options {
 	struct id stream;
 	struct peer_rule producers;        /* applied by node/wiring.c: only these producers are found */
@@ -51,13 +63,19 @@ struct consumer_options {
 	uint64_t room;
 	bool answers;                      /* each record gets an answer */
 	struct origin from;                /* an age counts from consumer_new on. Older releases keep nothing, and do not know it */
+	/* The following need SKILL_ACCOUNTING at the producer. */
+	struct stream_limit to;            /* not with a group. An older producer is left with ERROR_OLDER_RELEASE */
+	const char *label;                 /* borrowed; the group's name for reports; NULL: none */
+	bool wants_stamps;                 /* CONSUMER_BATCH carries a stamp */
+	bool runs_commands;                /* see struct stream_intro */
 };
 
 /* What became of a record that a crew was given. */
 enum task_outcome {
 	TASK_DONE,
 	TASK_FAILED,               /* somebody tries again later */
-	TASK_NOT_STARTED           /* somebody else gets it at once; we get nothing more before consumer_ask */
+	TASK_NOT_STARTED,          /* somebody else gets it at once; we get nothing more before consumer_ask */
+	TASK_INTERRUPTED           /* as TASK_NOT_STARTED, but the redelivery is marked. It is not an attempt */
 };
 
 struct consumer *consumer_new(struct streams *streams, msec now, const struct consumer_options *options);
@@ -153,6 +171,7 @@ void consumer_acknowledge(struct streams *streams, link_id link, struct outbox *
  */
 struct parting {
 	uint64_t next;             /* every record before this one was taken, and none from there on */
+	uint64_t exposed;          /* same unit; records from `next` up to this one may have been output in part or in full */
 	bool content;              /* the reader had enough, or was stopped; false: it failed */
 	bool stopped;              /* before it had enough: the next one may go on from there */
 };

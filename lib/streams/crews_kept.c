@@ -173,3 +173,24 @@ bool crew_has_done(const struct crew *crew, uint64_t sequence)
 
 	return n / 8 < crew->done.size && (crew->done.data[n / 8] >> n % 8 & 1) != 0;
 }
+
+bool producer_group_backlog(const struct producer *producer, msec now, size_t n, struct group_backlog *out)
+{
+	const struct list *const lists[] = {&producer->crews, &producer->absent};
+
+	(void)now;
+	for (size_t i = 0; i < 2; i++)
+		LIST_EACH (node, lists[i]) {
+			const struct crew *crew = crew_of(node);
+
+			if (n-- > 0)
+				continue;
+			*out = (struct group_backlog){.name = crew->name,
+				.offset = first_undone(crew),
+				.records = producer->next - first_undone(crew),
+				.in_flight = crew->held,
+				.members = crew->workers};
+			return true;
+		}
+	return false;
+}

@@ -108,6 +108,22 @@ void producer_give_up(struct streams *streams, struct producer *producer);
 void producer_judge(struct streams *streams, msec now, struct producer *producer, const struct id *peer,
 	struct outbox *out);
 
+/* The unfinished records of one consumer group. */
+struct group_backlog {
+	struct id name;                    /* zero: the producer knows no group, and these are its unacknowledged records */
+	const char *label;                 /* borrowed; NULL: no member has sent the name */
+	uint64_t offset;                   /* of the first unfinished record */
+	uint64_t records;                  /* unfinished, including those in flight; with a filter, an upper bound */
+	uint64_t bytes;                    /* retained from `offset` on, approximately */
+	msec oldest_age;                   /* of the record at `offset`; 0: there is none */
+	uint64_t in_flight;                /* records that members hold */
+	uint64_t failed;                   /* records that reached the retry limit, since the group was created */
+	uint64_t members;                  /* connected now */
+};
+
+/* The n-th group, connected or absent. Returns false if there are not so many. */
+bool producer_group_backlog(const struct producer *producer, msec now, size_t n, struct group_backlog *out);
+
 struct subscription_stats {
 	struct id peer;
 	link_id link;

@@ -635,6 +635,11 @@ enum error source_receive(struct source *source, msec now, const struct arrival 
 	case STREAM_STATUS:
 	case STREAM_TAKEN:
 	case STREAM_PARTED:
+	case STREAM_INTRO:
+	case STREAM_EXPOSED:
+	case STREAM_SESSION:
+	case STREAM_STAMP:
+	case STREAM_OVERSIZED:
 		break;
 	}
 	return ERROR_MALFORMED;

@@ -14,7 +14,7 @@
 
 #include <string.h>
 
-#define FIELDS_MAX 7
+#define FIELDS_MAX 12
 
 /* The number of items in the array of each kind. 0: no such kind. */
 static size_t fields_of(uint64_t kind)
@@ -41,6 +41,11 @@ static size_t fields_of(uint64_t kind)
 		[STREAM_ANSWER] = 4,
 		[STREAM_SINCE] = 3,
 		[STREAM_STATUS] = 3,
+		[STREAM_INTRO] = 12,
+		[STREAM_SESSION] = 4,
+		[STREAM_STAMP] = 4,
+		[STREAM_OVERSIZED] = 3,
+		[STREAM_EXPOSED] = 2,
 	};
 
 	return kind < sizeof(fields) ? fields[kind] : 0;
@@ -188,6 +193,67 @@ struct blob *stream_wire_since(struct origin from)
 	put_kind(&out, STREAM_SINCE);
 	cbor_put_uint(&out, from.kind);
 	cbor_put_uint(&out, from.value);
+	return finish(&out);
+}
+
+struct blob *stream_wire_intro(const struct stream_intro *intro)
+{
+	struct buffer out = {0};
+
+	ASSERT(intro->uptime >= 0 && intro->record_max > 0);
+	put_kind(&out, STREAM_INTRO);
+	cbor_put_uint(&out, (uint64_t)intro->uptime);
+	cbor_put_uint(&out, intro->record_max);
+	cbor_put_bool(&out, intro->wants_stamps);
+	cbor_put_bool(&out, intro->runs_commands);
+	cbor_put_text(&out, intro->label);
+	cbor_put_uint(&out, intro->to.kind);
+	cbor_put_uint(&out, intro->to.offset);
+	cbor_put_uint(&out, intro->run);
+	cbor_put_uint(&out, intro->first);
+	cbor_put_uint(&out, intro->acknowledged);
+	cbor_put_uint(&out, intro->next);
+	return finish(&out);
+}
+
+struct blob *stream_wire_session(const struct stream_session *session)
+{
+	struct buffer out = {0};
+
+	put_kind(&out, STREAM_SESSION);
+	cbor_put_uint(&out, session->epoch);
+	cbor_put_uint(&out, session->limit);
+	cbor_put_bool(&out, session->is_restored);
+	return finish(&out);
+}
+
+struct blob *stream_wire_stamp(const struct stamp *stamp)
+{
+	struct buffer out = {0};
+
+	put_kind(&out, STREAM_STAMP);
+	cbor_put_uint(&out, stamp->produced > 0 ? (uint64_t)stamp->produced : 0);
+	cbor_put_bool(&out, stamp->again);
+	cbor_put_bytes(&out, stamp->origin != NULL ? blob_bytes(stamp->origin) : bytes_of(NULL, 0));
+	return finish(&out);
+}
+
+struct blob *stream_wire_oversized(uint64_t sequence, uint64_t size)
+{
+	struct buffer out = {0};
+
+	put_kind(&out, STREAM_OVERSIZED);
+	cbor_put_uint(&out, sequence);
+	cbor_put_uint(&out, size);
+	return finish(&out);
+}
+
+struct blob *stream_wire_exposed(uint64_t position)
+{
+	struct buffer out = {0};
+
+	put_kind(&out, STREAM_EXPOSED);
+	cbor_put_uint(&out, position);
 	return finish(&out);
 }
 
@@ -386,7 +452,7 @@ static void decode_done(struct cbor *in, struct stream_message *message)
 
 	message->sequence = cbor_uint(in);
 	outcome = cbor_uint(in);
-	if (outcome > TASK_NOT_STARTED)
+	if (outcome > TASK_INTERRUPTED)
 		cbor_fail(in);
 	else
 		message->outcome = (enum task_outcome)outcome;
@@ -424,6 +490,63 @@ static void decode_of_crew(struct cbor *in, struct stream_message *message)
 	}
 }
 
+static void decode_intro(struct cbor *in, struct stream_intro *intro)
+{
+	intro->uptime = (msec)cbor_uint_up_to(in, INT64_MAX);
+	intro->record_max = cbor_uint(in);
+	intro->wants_stamps = cbor_bool(in);
+	intro->runs_commands = cbor_bool(in);
+	intro->label = decode_name(in);
+	intro->to.kind = (enum stream_limit_kind)cbor_uint_up_to(in, LIMIT_OFFSET);
+	intro->to.offset = cbor_uint_up_to(in, INT64_MAX);
+	intro->run = cbor_uint(in);
+	intro->first = cbor_uint(in);
+	intro->acknowledged = cbor_uint(in);
+	intro->next = cbor_uint(in);
+	if (intro->record_max == 0 || intro->first > intro->acknowledged || intro->acknowledged > intro->next)
+		cbor_fail(in);
+}
+
+/* The messages of SKILL_ACCOUNTING. */
+static void decode_accounting(struct cbor *in, struct stream_message *message)
+{
+	if (message->kind == STREAM_INTRO) {
+		decode_intro(in, &message->intro);
+	} else if (message->kind == STREAM_SESSION) {
+		message->session.epoch = cbor_uint(in);
+		message->session.limit = cbor_uint(in);
+		message->session.is_restored = cbor_bool(in);
+	} else if (message->kind == STREAM_STAMP) {
+		message->produced = (msec)cbor_uint_up_to(in, INT64_MAX);
+		message->is_marked = cbor_bool(in);
+		message->origin = cbor_bytes(in);
+		if (!stamp_origin_is_valid(message->origin))
+			cbor_fail(in);
+	} else if (message->kind == STREAM_OVERSIZED) {
+		message->sequence = cbor_uint(in);
+		message->size = cbor_uint(in);
+	} else {
+		message->position = cbor_uint(in);
+	}
+}
+
+static void decode_placed(struct cbor *in, struct stream_message *message)
+{
+	message->sequence = cbor_uint(in);
+	message->run = cbor_uint(in);
+	message->again = cbor_uint(in);
+	if (message->run == 0)
+		cbor_fail(in);
+}
+
+static void decode_next(struct cbor *in, struct stream_message *message)
+{
+	message->sequence = cbor_uint(in);
+	message->skipped = cbor_uint(in);
+	if (message->skipped > message->sequence)
+		cbor_fail(in);
+}
+
 static void decode_fields(struct cbor *in, struct stream_message *message)
 {
 	switch (message->kind) {
@@ -459,10 +582,7 @@ static void decode_fields(struct cbor *in, struct stream_message *message)
 		decode_since(in, message);
 		break;
 	case STREAM_NEXT:
-		message->sequence = cbor_uint(in);
-		message->skipped = cbor_uint(in);
-		if (message->skipped > message->sequence)
-			cbor_fail(in);
+		decode_next(in, message);
 		break;
 	case STREAM_END:
 		message->sum.count = cbor_uint(in);
@@ -485,11 +605,14 @@ static void decode_fields(struct cbor *in, struct stream_message *message)
 		decode_attach(in, message);
 		break;
 	case STREAM_PLACED:
-		message->sequence = cbor_uint(in);
-		message->run = cbor_uint(in);
-		message->again = cbor_uint(in);
-		if (message->run == 0)
-			cbor_fail(in);
+		decode_placed(in, message);
+		break;
+	case STREAM_INTRO:
+	case STREAM_SESSION:
+	case STREAM_STAMP:
+	case STREAM_OVERSIZED:
+	case STREAM_EXPOSED:
+		decode_accounting(in, message);
 		break;
 	}
 }

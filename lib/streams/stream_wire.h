@@ -8,6 +8,7 @@
 #include "base/id.h"
 #include "streams/consumer.h"
 #include "streams/peer_rule.h"
+#include "wire/stamp.h"
 
 enum stream_message_kind {
 	STREAM_SUBSCRIBE = 1,
@@ -30,7 +31,12 @@ enum stream_message_kind {
 	STREAM_ASK = 18,
 	STREAM_ANSWER = 19,
 	STREAM_SINCE = 20,
-	STREAM_STATUS = 21
+	STREAM_STATUS = 21,
+	STREAM_INTRO = 22,
+	STREAM_SESSION = 23,
+	STREAM_STAMP = 24,
+	STREAM_OVERSIZED = 25,
+	STREAM_EXPOSED = 26
 };
 
 /* How a consumer that remembers introduces itself. */
@@ -38,6 +44,27 @@ struct reader_claim {
 	uint64_t key;              /* drawn by the consumer: tells it from others of its peer */
 	uint64_t run;              /* of the producer, as it said in PLACED; 0: this is the first time */
 	uint64_t next;             /* the first record of that run that the consumer has not received */
+};
+
+/* INTRO: the consumer's limits, and what it has read from this producer before. */
+struct stream_intro {
+	msec uptime;               /* since the consumer started */
+	uint64_t record_max;       /* bytes; the producer sends no larger record. Not 0 */
+	bool wants_stamps;
+	bool runs_commands;        /* a record can kill this group member, so a crash counts as an attempt */
+	struct bytes label;        /* the group's name (card_is_name), or empty; borrowed */
+	struct stream_limit to;
+	uint64_t run;              /* of the last PLACED; 0: first connection, and the next three are 0 */
+	uint64_t first;            /* plain consumer: offset at which it began to read this history */
+	uint64_t acknowledged;     /* plain consumer: first offset that it has not acknowledged; first <= acknowledged <= next */
+	uint64_t next;             /* one above the highest offset that it has received */
+};
+
+/* SESSION: the producer's answer to INTRO. */
+struct stream_session {
+	uint64_t epoch;            /* of the group; changes when finished records are to be processed again. 0: plain consumer */
+	uint64_t limit;            /* the subscription ends before this offset; UINT64_MAX: it has no limit */
+	bool is_restored;          /* the producer's data is older than what the consumer has read */
 };
 
 /* What END says about a subscription, and both sides count while it runs. */
@@ -74,6 +101,13 @@ struct stream_message {
 	bool stopped;              /* PARTED */
 	struct peer_lack lack;     /* REFUSED; its names are borrowed */
 	struct origin from;        /* SINCE */
+	struct stream_intro intro;       /* INTRO */
+	struct stream_session session;   /* SESSION */
+	msec produced;             /* STAMP: as in struct stamp */
+	struct bytes origin;       /* STAMP: stamp_origin_is_valid; borrowed */
+	bool is_marked;            /* STAMP: `again` of struct stamp */
+	uint64_t size;             /* OVERSIZED: bytes of the record at `sequence` */
+	uint64_t position;         /* EXPOSED: an offset, or from a group member a count as in TAKEN */
 };
 
 /* Each returns a new blob. */
@@ -84,6 +118,11 @@ struct blob *stream_wire_status(uint64_t sequence, uint64_t status);
 struct blob *stream_wire_ask(void);
 struct blob *stream_wire_answer(uint64_t sequence, uint64_t offset, struct bytes part);
 struct blob *stream_wire_since(struct origin from);
+struct blob *stream_wire_intro(const struct stream_intro *intro);
+struct blob *stream_wire_session(const struct stream_session *session);
+struct blob *stream_wire_stamp(const struct stamp *stamp);
+struct blob *stream_wire_oversized(uint64_t sequence, uint64_t size);
+struct blob *stream_wire_exposed(uint64_t position);
 struct blob *stream_wire_subscribe(const struct id *stream, struct bytes criteria);
 struct blob *stream_wire_attach(const struct id *stream, struct bytes criteria, const struct reader_claim *reader);
 struct blob *stream_wire_started(uint64_t sequence);

@@ -39,6 +39,16 @@
  *     C -> P  SINCE     [20, kind, value]          struct origin
  *     C -> P  STATUS    [21, sequence, status]     before a DONE that says that its command failed: what that ended with
  *
+ * With SKILL_ACCOUNTING, a consumer sends INTRO first. The rest is exchanged only on links that began with INTRO:
+ *
+ *     C -> P  INTRO     [22, uptime, record_max, stamps?, commands?, label, limit kind, limit, run, first, acknowledged, next]
+ *     P -> C  SESSION   [23, epoch, limit, restored?]     directly before PLACED; see struct stream_session
+ *     P -> C  STAMP     [24, produced, again?, origin]    if requested; applies to all records up to the next STAMP
+ *     P -> C  OVERSIZED [25, sequence, size]       this record exceeds record_max and is not sent. A plain consumer then sees a
+ *                       gap; for a group it is a failed attempt
+ *     C -> P  EXPOSED   [26, position]             before PARTED: the redelivery of records before this position must be marked
+ *     C -> P  DONE      with the outcome TASK_INTERRUPTED
+ *
  * `records` is a byte string that holds a CBOR sequence (RFC 8742) of byte strings, one for each record. hash is
  * BLAKE3(C(records of batch 1) || C(records of batch 2) || ...): a batch is hashed once, however many read it. C is XXH3
  * (checksum.h): TLS has authenticated every byte already, and BLAKE3 of all of them was a fifth of the work at either end.
@@ -61,6 +71,7 @@
 #include "streams/picking.h"
 #include "streams/producer.h"
 #include "streams/records.h"
+#include "wire/stamp.h"
 
 #define STREAM_REFUSAL_MAX 1000        /* msec that REFUSED may take to arrive before the link is closed */
 #define STREAM_HANDSHAKE_MAX 5000      /* msec for SUBSCRIBE to come on a new link, and for its answer to come back */
@@ -145,6 +156,8 @@ struct streams_fact {
 	struct peer_lack lack;     /* LOST with a message: what that says */
 	struct blob *message;      /* BATCH, UNDELIVERED, LOST: the reader drops it. BATCH: credit is blob_size(message) */
 	struct bytes records;      /* BATCH, UNDELIVERED: the records part, inside message */
+	/* BATCH, with wants_stamps. Borrowed until the next call of streams_next_fact; zero if the producer sends none */
+	struct stamp stamp;
 };
 
 struct producer *streams_producer(const struct streams *streams, size_t n);     /* the n-th by stream; NULL: not so many */

@@ -11,6 +11,7 @@ enum skill {
 	SKILL_RESUMING = 1 << 0,       /* streams/streams.h: the messages from ATTACH on */
 	SKILL_SHARING = 1 << 1,        /* and from JOIN on */
 	SKILL_KEEPING = 1 << 2,        /* and SINCE, STATUS */
+	SKILL_ACCOUNTING = 1 << 3,     /* and the messages from INTRO on */
 	SKILL_REPORTING = 1 << 8,      /* node/report.h: the whole protocol */
 	SKILL_TRANSACTIONS = 1 << 9,   /* collections/map_wire.h: map_transaction */
 	SKILL_HOLDING = 1 << 10,       /* collections/hold.h */

@@ -1,0 +1,40 @@
+/*
+ * stamp.h - metadata of consecutive records: where and when they were produced, and whether a collector received them twice.
+ *
+ * A stamp is stored in the journal and sent to consumers that request it (STAMP in streams/streams.h).
+ */
+#ifndef WIRE_STAMP_H
+#define WIRE_STAMP_H
+
+#include "base/blob.h"
+#include "base/id.h"
+#include "base/time.h"
+#include "wire/limits.h"
+
+#define STAMP_ORIGIN_MAX (ID_SIZE + ENTRY_HOST_MAX) /* bytes */
+
+/* Zero-initialised is valid: nothing is known. A stamp owns one reference to `origin`. */
+struct stamp {
+	msec produced;       /* when the first producer read the records, in msec since 1970; 0: unknown */
+	struct blob *origin; /* the first producer's peer id, then its host name; NULL: the producer that sends the records */
+	bool again;          /* the records were marked as redelivered when a collector stored them */
+};
+
+/* A stamp that applies from offset `first` up to the next span. */
+struct stamp_span {
+	uint64_t first;
+	struct stamp stamp;
+};
+
+struct stamp stamp_keep(const struct stamp *stamp); /* a copy with its own reference */
+void stamp_drop(struct stamp *stamp);               /* leaves it zeroed */
+bool stamp_equal(const struct stamp *a, const struct stamp *b);
+
+/* Returns a new value for `origin`. host: at most ENTRY_HOST_MAX bytes; NULL: unknown. */
+struct blob *stamp_origin_new(const struct id *peer, const char *host);
+/* Checks an origin from a peer or a file: empty, or a peer id and a host name in UTF-8 without control characters. */
+bool stamp_origin_is_valid(struct bytes origin);
+/* Decodes a valid, non-empty origin. `host` is empty if it is unknown. */
+void stamp_origin_read(const struct blob *origin, struct id *peer, char host[ENTRY_HOST_MAX + 1]);
+
+#endif

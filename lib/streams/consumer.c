@@ -4,7 +4,7 @@
  * The sources do the work; this file is the owner's way to them. The owner names peers when it repeats the catalog, and links
  * when it speaks of data, because the data of a link may outlive the link.
  */
-#include "streams/streams_internal.h"
+#include "streams/source.h"
 
 #include "base/check.h"
 #include "base/memory.h"

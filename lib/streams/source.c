@@ -20,7 +20,7 @@
  * Back-off. The wait grows with every attempt, and is reset only when a subscription outlived it: a producer that
  * accepts and drops at once is tried as rarely as one that refuses.
  */
-#include "streams/streams_internal.h"
+#include "streams/source.h"
 
 #include "base/check.h"
 #include "base/checksum.h"

@@ -15,6 +15,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "streams/source.h"
 #include "wire/protocol.h"
 
 #include <stdio.h>

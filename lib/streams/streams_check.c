@@ -5,6 +5,7 @@
 #include "streams/streams_internal.h"
 
 #include "base/check.h"
+#include "streams/source.h"
 
 /* A link and its user point at each other, or neither does. */
 static void check_link(const struct stream_link *link, link_id key)
@@ -103,44 +104,6 @@ static void check_producer(const struct producer *producer, const struct id *key
 	check_line(producer);
 }
 
-static void check_source(const struct source *source, const struct consumer *consumer)
-{
-	bool has_timer = source->state == SOURCE_SUBSCRIBING || source->state == SOURCE_WAITING;
-	bool must_have_link = source->state == SOURCE_CONNECTING || source->state == SOURCE_SUBSCRIBING ||
-		source->state == SOURCE_QUEUED || source->state == SOURCE_RUNNING || source->state == SOURCE_ENDING;
-	bool may_have_link = must_have_link || source->state == SOURCE_ENDED;
-
-	ASSERT(source->consumer == consumer);
-	ASSERT(stream_timer_is_set(&source->timer) == has_timer);
-	ASSERT(!must_have_link || source->link != NULL);
-	ASSERT(may_have_link || source->link == NULL);
-	ASSERT(source->link == NULL || source->link->source == source);
-	ASSERT(source->refusal == NULL || source->state == SOURCE_SUBSCRIBING || source->state == SOURCE_QUEUED);
-	ASSERT(source->retry >= CONSUMER_RETRY_MIN && source->retry <= CONSUMER_RETRY_MAX);
-	ASSERT(list_is_linked(&source->absent) == (source->state == SOURCE_ABSENT));
-	ASSERT(source->state != SOURCE_RUNNING || source->knows_next);
-	ASSERT(source->state != SOURCE_ABSENT || source->knows_next != source->end_seen);
-	ASSERT(!source->end_seen || source->state == SOURCE_ABSENT);
-	ASSERT(!source->doubted || source->unlisted);
-	ASSERT(!source->unlisted || source->state == SOURCE_RUNNING || source->state == SOURCE_ENDING ||
-		source->state == SOURCE_ENDED);
-	ASSERT(!source->unlisted || source->link != NULL);
-}
-
-static void check_consumer(const struct consumer *consumer)
-{
-	size_t absent = 0;
-
-	for (size_t i = 0; i < consumer->sources.count; i++) {
-		const struct source *source = consumer->sources.slot[i].value;
-
-		ASSERT(id_equal(&source->peer, &consumer->sources.slot[i].key));
-		check_source(source, consumer);
-		absent += source->state == SOURCE_ABSENT;
-	}
-	ASSERT(absent == consumer->absent_count);
-}
-
 static void check_facts(const struct queue *facts)
 {
 	for (size_t i = facts->first; i < facts->count; i++) {
@@ -163,6 +126,6 @@ void streams_check(const void *self)
 	for (size_t i = 0; i < streams->producers.count; i++)
 		check_producer(streams->producers.slot[i].value, &streams->producers.slot[i].key);
 	LIST_EACH(node, &streams->consumers)
-		check_consumer(LIST_OF(node, struct consumer, place));
+		consumer_check(LIST_OF(node, struct consumer, place));
 	check_facts(&streams->facts);
 }

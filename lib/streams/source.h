@@ -1,0 +1,87 @@
+/*
+ * source.h - the internal state of a consumer (consumer.c) and of its subscription to each producer (source.c).
+ */
+#ifndef STREAMS_SOURCE_H
+#define STREAMS_SOURCE_H
+
+#include "streams/streams_internal.h"
+
+struct consumer {
+	struct streams *streams;
+	struct consumer_options options;
+	struct id_table sources;               /* struct source, by peer */
+	struct list absent;                    /* sources in SOURCE_ABSENT, the longest absent first */
+	size_t absent_count;
+	struct list place;                     /* in streams.consumers */
+	uint64_t key;			  /* drawn: see struct reader_claim */
+	msec since;			    /* when it was made */
+	struct id_table places; /* peer -> struct last_place: of producers that go on after a restart, and are gone */
+};
+
+struct last_place {
+	uint64_t run, next;
+};
+
+enum source_state {
+	SOURCE_CONNECTING, /* being dialled */
+	SOURCE_SUBSCRIBING, /* SUBSCRIBE sent */
+	SOURCE_QUEUED, /* in line at the producer; STARTED comes when there is a place */
+	SOURCE_RUNNING, /* STARTED came */
+	SOURCE_ENDING, /* END came; our reader has not acknowledged it */
+	SOURCE_ENDED, /* nothing more is expected; the link may still be closing */
+	SOURCE_WAITING, /* for the next attempt */
+	SOURCE_ABSENT /* not listed: we remember only `next`, or that it ended, in case it comes back */
+};
+
+struct source {
+	struct consumer *consumer;
+	struct id peer;
+	enum source_state state;
+	struct stream_link *link; /* NULL: none */
+	struct stream_timer timer; /* SUBSCRIBING: for the answer; WAITING: for the next attempt */
+	struct stream_tally tally;
+	msec retry; /* msec of the next wait, before jitter */
+	msec started; /* RUNNING: since when */
+	uint64_t missed; /* records in gaps, over all links */
+	bool knows_next;
+	uint64_t next; /* sequence number of the record that we expect */
+	uint64_t run; /* of the producer that counts so; 0: it did not say. Both also after the end, */
+	uint64_t again; /* records before this one may have been seen by another reader */
+	link_id before; /* of the last subscription that started */
+	bool remembers; /* the peer understands ATTACH and what follows from it, */
+	bool shares; /* and JOIN, */
+	bool keeps; /* and SINCE */
+	struct blob *refusal; /* the REFUSED that came on this link; NULL: none */
+	struct peer_lack lack; /* what that says */
+	bool failed; /* an attempt failed since it last ran */
+	bool verified; /* ENDING: what we received matches END */
+	bool renewed; /* a newer incarnation showed up while a link to an older one may still live */
+	bool unlisted; /* RUNNING, ENDING, ENDED: gone from the catalog; dropped when the link ends */
+	bool doubted; /* unlisted because of a suspected crash: an end is worth remembering */
+	bool end_seen; /* ABSENT: it had ended, and was not restarted as far as we know */
+	struct list absent; /* in consumer.absent */
+};
+
+struct source *source_new(struct consumer *consumer, const struct id *peer);
+void source_drop(struct source *source); /* frees it, but not its link */
+void source_connect(struct source *source, msec now, struct outbox *out);
+void source_found(struct source *source, msec now, struct outbox *out); /* the catalog lists the peer, perhaps once more */
+void source_forgotten(struct source *source); /* an end that we remember of it no longer stands */
+void source_again(struct source *source, msec now, struct outbox *out); /* the peer has a newer incarnation */
+void source_doubt(struct source *source, msec now, struct outbox *out); /* the peer may have crashed */
+void source_leave(struct source *source, msec now, struct outbox *out); /* the peer is no longer listed */
+void source_linked(struct source *source, msec now, struct outbox *out);
+void source_unlinked(struct source *source, msec now, enum error reason);
+void source_tick(struct source *source, msec now, struct outbox *out);
+void source_acknowledge(struct source *source, struct outbox *out);
+void source_taken(struct source *source, uint64_t next, struct outbox *out);
+void source_part(struct source *source, const struct parting *parting, struct outbox *out);
+struct arrival {
+	struct blob *blob; /* borrowed */
+	const struct stream_message *message; /* decoded from it */
+};
+enum error source_receive(struct source *source, msec now, const struct arrival *arrival, struct outbox *out);
+void consumer_drop(struct consumer *consumer); /* frees it and its sources, but not the links */
+void consumer_check(const struct consumer *consumer); /* asserts the invariants of a consumer and its sources */
+
+#endif

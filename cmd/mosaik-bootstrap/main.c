@@ -38,7 +38,7 @@ struct bootstrap {
 	const char *name;            /* --advertise, if it names a host; NULL: it does not */
 	struct advertise *advertise; /* NULL: none */
 	struct stores *stores;       /* NULL: none */
-	struct scrape *metrics;      /* NULL: nobody collects them */
+	struct exporter *metrics;    /* NULL: nobody collects them */
 	struct outpost *outpost;     /* NULL: no --stdio */
 	bool is_ready;               /* and who waits for that knows it */
 	bool is_stopping;
@@ -70,11 +70,14 @@ static void turn(void *self, msec now)
 	struct node_fact fact;
 
 	while (node_next_fact(runtime_node(bootstrap->session.runtime), &fact)) {
+		if (exporter_hear(bootstrap->metrics, &fact))
+			continue;
 		if (!keeper_hear(bootstrap->keeper, now, &fact) && !stores_hear(bootstrap->stores, now, &fact) && session_hear(&bootstrap->session, &fact))
 			session_leave(&bootstrap->session, EXIT_REFUSED);
 	}
 	keeper_turn(bootstrap->keeper, now);
 	stores_turn(bootstrap->stores, now);
+	exporter_turn(bootstrap->metrics, now);
 	tell_ready(bootstrap);
 	if (bootstrap->is_stopping && stores_stop(bootstrap->stores, now))
 		session_leave(&bootstrap->session, EXIT_YES);   /* stopping a daemon is no failure */
@@ -90,6 +93,7 @@ static msec deadline(void *self)
 
 	msec due = msec_min(session_deadline(&bootstrap->session), keeper_deadline(bootstrap->keeper));
 
+	due = msec_min(due, exporter_deadline(bootstrap->metrics));
 	return msec_min(due, stores_deadline(bootstrap->stores));
 }
 
@@ -119,7 +123,8 @@ static void closing(void *self)
 
 	outpost_close(bootstrap->outpost);
 	advertise_stop(bootstrap->advertise);
-	scrape_close(bootstrap->metrics);
+	exporter_close(bootstrap->metrics);
+	bootstrap->metrics = NULL;
 	keeper_close(bootstrap->keeper);
 	stores_close(bootstrap->stores);
 }

@@ -25,6 +25,7 @@ static const struct catalog_route {
 	{"streams", list_run, 1, false, false},
 	{"groups", groups_run, 1, false, false},
 	{"consumers", consumers_run, 2, false, false},
+	{"backlog", backlog_run, 2, false, false},
 	{"metrics", metrics_run, 2, false, false},
 	{"top", top_run, 1, false, true},
 	{"me", self_run, 1, false, false},

@@ -2,7 +2,8 @@
  * metrics.c - how one node is, in the text format of Prometheus: for those who collect files, as its node_exporter does.
  *
  * Counters are of one process, so it is always the same one that is asked: unless the user names another, the bootstrap node of this
- * host or, where there is none, the node that has run for longest.
+ * host or, where there is none, the node that has run for longest. The backlog is that of every producer on the host, or only of the
+ * node that the user names.
  */
 #include <stdio.h>
 #include <string.h>
@@ -16,6 +17,7 @@
 #define WITHIN 2000              /* msec */
 
 struct measured {
+	struct id peer;
 	struct exposition exposition;
 	bool is_whole;
 };
@@ -24,16 +26,17 @@ static void told(void *self, const struct id *peer, const struct report_item *it
 {
 	struct measured *measured = self;
 
-	exposition_hear(&measured->exposition, peer, item);
+	if (item->kind == REPORT_BACKLOG || id_equal(peer, &measured->peer))
+		exposition_hear(&measured->exposition, peer, item);
 }
 
 static void ended(void *self, const struct id *peer, bool is_whole)
 {
 	struct measured *measured = self;
 
-	(void)peer;
 	(void)is_whole;
-	measured->is_whole = true;
+	if (id_equal(peer, &measured->peer))
+		measured->is_whole = true;
 }
 
 /* ---- which node ---- */
@@ -69,6 +72,16 @@ static const struct card *choose(const struct catalog *catalog, const char *pref
 	return chosen;
 }
 
+static void want_producers(struct survey *survey, const struct catalog *catalog, const char *host)
+{
+	const struct catalog_peer *peer;
+	size_t at = 0;
+
+	while ((peer = catalog_next(catalog, &at)) != NULL)
+		if (backlogs_is_producer_on(&peer->entry->card, host))
+			(void)survey_want(survey, &peer->entry->card.peer);
+}
+
 static int measure(struct guest *guest, const char *prefix)
 {
 	static const char *const hints[] = {"mosaik-catalog metrics PEER asks another one; mosaik-catalog peers lists them",
@@ -90,12 +103,15 @@ static int measure(struct guest *guest, const char *prefix)
 			prefix ? prefix : host);
 		return EXIT_UNAVAILABLE;
 	}
-	survey = survey_new(guest, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS, &ops, &measured);
+	measured.peer = card->peer;
+	survey = survey_new(guest, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS | REPORT_OF_BACKLOG, &ops, &measured);
+	if (!prefix)
+		want_producers(survey, guest_catalog(guest), host);
 	if (survey_want(survey, &card->peer))
 		survey_ask(survey, WITHIN);
 	survey_free(survey);
 	if (measured.is_whole)
-		exposition_print(&measured.exposition, card, stdout);
+		exposition_print(&measured.exposition, guest_catalog(guest), card, stdout);
 	else
 		report("no-answer", NULL, "the node does not say how it is: it does not answer, or runs an older release");
 	exposition_fini(&measured.exposition);

@@ -40,7 +40,8 @@ static const struct subcommand subcommands[] = {
 	{"tags", "", NULL},
 	{"streams", "", NULL},
 	{"groups", "", "every one, and how many peers have it"},
-	{"consumers", "[STREAM]", "who reads it, from whom, and how much"},
+	{"consumers", "[STREAM]", NULL},
+	{"backlog", "[STREAM]", "list consumers; list each consumer group's backlog"},
 	{"metrics", "[PEER]", NULL},
 	{"top", "", "how a node is, for Prometheus; how all are, live"},
 	{"me", "", NULL},
@@ -62,7 +63,7 @@ static const struct scope scopes[] = {
 	{"count", "ping watch top"},
 	{"initial retry settle", "watch"},
 	{"dot", "graph"},
-	{"columns", "peers tags streams groups consumers me watch ping explain graph doctor"},
+	{"columns", "peers tags streams groups consumers backlog me watch ping explain graph doctor"},
 	{.options = NULL}
 };
 

@@ -12,6 +12,7 @@ typedef int subcommand_run(const struct catalog_settings *settings, int count, c
 subcommand_run list_run;        /* peers, tags, streams */
 subcommand_run groups_run;
 subcommand_run consumers_run;
+subcommand_run backlog_run;
 subcommand_run metrics_run;
 subcommand_run top_run;
 subcommand_run self_run;        /* me */

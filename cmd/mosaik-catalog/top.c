@@ -15,6 +15,7 @@
 #include "cmd/client/status.h"
 #include "cmd/client/survey.h"
 #include "cmd/client/troubles.h"
+#include "cmd/mosaik-catalog/backlog.h"
 #include "cmd/mosaik-catalog/groups.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
@@ -45,6 +46,7 @@ struct top {
 	struct survey *survey;
 	struct id_table nodes, groups, streams;
 	struct troubles troubles;    /* of this time */
+	struct backlogs backlogs;    /* of this round */
 	msec asked_at, before;       /* when the counts were told, and those before them */
 	struct termios terminal;     /* as it was */
 	bool is_raw;
@@ -94,6 +96,9 @@ static void told(void *self, const struct id *peer, const struct report_item *it
 		row->producers++;
 	} else if (item->kind == REPORT_TROUBLE) {
 		troubles_add(&top->troubles, guest_catalog(&top->guest), peer, item->text);
+		return;
+	} else if (item->kind == REPORT_BACKLOG) {
+		backlogs_add(&top->backlogs, peer, item);
 		return;
 	} else {
 		return;
@@ -207,6 +212,33 @@ static void put_stream(const struct top *top, struct listing *listing, const str
 	put_rate(listing, 3, top, &row->first);
 }
 
+static void draw_backlogs(const struct top *top, FILE *file)
+{
+	static const struct column columns[] = {{"stream", COLUMN_NAME}, {"group", COLUMN_NAME}, {"members", COLUMN_NUMBER},
+		{"backlog", COLUMN_NUMBER}, {"oldest_s", COLUMN_NUMBER}, {"in_flight", COLUMN_NUMBER},
+		{"failed", COLUMN_NUMBER}, {.name = NULL}};
+	const char *unknown = NULL;
+	struct listing *listing = listing_new(file, LISTING_TABLE, columns, NULL, &unknown);
+	size_t rows = 0;
+
+	for (size_t i = 0; i < top->backlogs.count; i++) {
+		const struct backlog_row *row = &top->backlogs.row[i];
+
+		listing_name(listing, 0, &row->stream, bytes_of_text(name_of(top, &row->stream)));
+		backlog_print_group(listing, 1, row);
+		listing_number(listing, 2, row->members);
+		listing_number(listing, 3, row->records);
+		listing_number(listing, 4, (uint64_t)row->oldest_age / 1000);
+		listing_number(listing, 5, row->in_flight);
+		listing_number(listing, 6, row->failed);
+		listing_end_row(listing);
+	}
+	(void)!listing_finish(listing, &rows);       /* cannot fail: writes to memory */
+	listing_free(listing);
+	if (rows > 0)
+		fputs("\n", file);
+}
+
 /* Prints as much of the picture as the terminal has room for. */
 static void show(const struct top *top, const char *picture)
 {
@@ -243,6 +275,7 @@ static int draw(const struct top *top)
 	fputs("\n", file);
 	draw_table(top, file, &top->streams, stream_columns, put_stream);
 	fputs("\n", file);
+	draw_backlogs(top, file);
 	draw_table(top, file, &top->nodes, node_columns, put_node);
 	fclose(file);
 	show(top, picture);
@@ -308,7 +341,8 @@ int top_run(const struct catalog_settings *settings, int count, char **operand)
 	(void)operand;
 	guest_open(&top.guest);
 	if (guest_ask(&top.guest)) {
-		top.survey = survey_new(&top.guest, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS, &ops, &top);
+		top.survey = survey_new(&top.guest, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS | REPORT_OF_BACKLOG,
+			&ops, &top);
 		take_terminal(&top);
 		do {
 			msec next = guest_now(&top.guest) + EVERY;
@@ -317,10 +351,12 @@ int top_run(const struct catalog_settings *settings, int count, char **operand)
 			begin_round(&top.groups, false);
 			begin_round(&top.streams, true);
 			troubles_clear(&top.troubles);
+			backlogs_fini(&top.backlogs);
 			top.before = top.asked_at;
 			top.asked_at = guest_now(&top.guest);
 			survey_want_all(top.survey);
 			survey_ask(top.survey, EVERY);
+			backlogs_sum(&top.backlogs);
 			status = draw(&top);
 			shown++;
 			if (status != EXIT_YES || (settings->count > 0 && shown >= settings->count) || !pause_until(&top, next))
@@ -330,6 +366,7 @@ int top_run(const struct catalog_settings *settings, int count, char **operand)
 		survey_free(top.survey);
 	}
 	troubles_clear(&top.troubles);
+	backlogs_fini(&top.backlogs);
 	table_free(&top.nodes);
 	table_free(&top.groups);
 	table_free(&top.streams);

@@ -95,13 +95,38 @@ static const struct metric metrics[] = {
 	{REPORT_CONSUMER, "mosaik_consumed_producers", "Producers that the stream is read from.", parts},
 };
 
+static const struct backlog_metric {
+	const char *name, *help;
+} backlog_metrics[] = {
+	{"mosaik_backlog_records", "Records that the consumer group has not finished."},
+	{"mosaik_backlog_bytes", "Approximate size of the records from the group's offset on."},
+	{"mosaik_backlog_oldest_age_seconds", "Age of the group's oldest unfinished record."},
+	{"mosaik_backlog_in_flight_records", "Records that the group's members hold."},
+	{"mosaik_backlog_failed_records", "Records that reached the retry limit; falls when a producer exits."},
+	{"mosaik_backlog_members", "Connected members of the group."},
+};
+
+/* n: an index into backlog_metrics. */
+static uint64_t backlog_value(const struct backlog_row *row, size_t n)
+{
+	const uint64_t values[] = {row->records, row->bytes, (uint64_t)row->oldest_age / 1000, row->in_flight, row->failed,
+		row->members};
+
+	_Static_assert(sizeof values / sizeof *values == sizeof backlog_metrics / sizeof *backlog_metrics,
+		"one value for each metric");
+	return values[n];
+}
+
 /* Of what belongs to an item before it, only the number is kept. */
 void exposition_hear(void *self, const struct id *peer, const struct report_item *item)
 {
 	struct exposition *exposition = self;
 	struct exposed *last = exposition->count > 0 ? &exposition->item[exposition->count - 1] : NULL;
 
-	(void)peer;
+	if (item->kind == REPORT_BACKLOG) {
+		backlogs_add(&exposition->backlogs, peer, item);
+		return;
+	}
 	if (item->kind == REPORT_TROUBLE || item->kind == REPORT_CHANNEL) {
 		if (last)
 			last->parts += item->kind == REPORT_TROUBLE || item->state == CHANNEL_RUNNING;
@@ -117,6 +142,7 @@ void exposition_hear(void *self, const struct id *peer, const struct report_item
 void exposition_fini(struct exposition *exposition)
 {
 	memory_free(exposition->item);
+	backlogs_fini(&exposition->backlogs);
 	*exposition = (struct exposition){.count = 0};
 }
 
@@ -189,8 +215,37 @@ static void print_metric(const struct exposition *exposition, const struct metri
 	}
 }
 
-void exposition_print(const struct exposition *exposition, const struct card *card, FILE *out)
+static void print_backlog_labels(const struct catalog *catalog, const struct backlog_row *row, FILE *out)
+{
+	const char *name = backlogs_stream_name(catalog, row);
+	char stream[ID_SHORT_SIZE], group[ID_SHORT_SIZE] = "";
+
+	id_format_short(&row->stream, stream);
+	if (!id_is_zero(&row->group))
+		id_format_short(&row->group, group);
+	print_label("{stream", bytes_of_text(name ? name : stream), out);
+	print_label(",group", bytes_of_text(row->label[0] ? row->label : group), out);
+	putc('}', out);
+}
+
+static void print_backlog_metric(const struct backlogs *backlogs, const struct catalog *catalog, size_t n, FILE *out)
+{
+	const struct backlog_metric *metric = &backlog_metrics[n];
+
+	if (backlogs->count > 0)
+		fprintf(out, "# HELP %s %s\n# TYPE %s gauge\n", metric->name, metric->help, metric->name);
+	for (size_t i = 0; i < backlogs->count; i++) {
+		fputs(metric->name, out);
+		print_backlog_labels(catalog, &backlogs->row[i], out);
+		fprintf(out, " %" PRIu64 "\n", backlog_value(&backlogs->row[i], n));
+	}
+}
+
+void exposition_print(struct exposition *exposition, const struct catalog *catalog, const struct card *card, FILE *out)
 {
 	for (size_t i = 0; i < sizeof metrics / sizeof *metrics; i++)
 		print_metric(exposition, &metrics[i], card, out);
+	backlogs_sum(&exposition->backlogs);
+	for (size_t i = 0; i < sizeof backlog_metrics / sizeof *backlog_metrics; i++)
+		print_backlog_metric(&exposition->backlogs, catalog, i, out);
 }

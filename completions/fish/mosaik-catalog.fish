@@ -31,12 +31,13 @@ complete -c mosaik-catalog -l dot -d 'graph: for Graphviz'
 complete -c mosaik-catalog -l stats -d 'statistics on stderr'
 complete -c mosaik-catalog -l ready-fd -x -d 'write a newline there when ready'
 
-set -l subcommands peers tags streams groups consumers metrics top me id watch wait ping explain graph doctor announce
+set -l subcommands peers tags streams groups consumers backlog metrics top me id watch wait ping explain graph doctor announce
 complete -c mosaik-catalog -n "not __fish_seen_subcommand_from $subcommands" -a peers -d 'every peer'
 complete -c mosaik-catalog -n "not __fish_seen_subcommand_from $subcommands" -a tags -d 'every tag'
 complete -c mosaik-catalog -n "not __fish_seen_subcommand_from $subcommands" -a streams -d 'every stream'
 complete -c mosaik-catalog -n "not __fish_seen_subcommand_from $subcommands" -a groups -d 'every group, and how it is'
 complete -c mosaik-catalog -n "not __fish_seen_subcommand_from $subcommands" -a consumers -d 'who reads a stream'
+complete -c mosaik-catalog -n "not __fish_seen_subcommand_from $subcommands" -a backlog -d 'list the backlog of each consumer group'
 complete -c mosaik-catalog -n "not __fish_seen_subcommand_from $subcommands" -a metrics -d 'how a node is, for Prometheus'
 complete -c mosaik-catalog -n "not __fish_seen_subcommand_from $subcommands" -a top -d 'how all are, live'
 complete -c mosaik-catalog -n "not __fish_seen_subcommand_from $subcommands" -a me -d 'what this command would be'
@@ -50,4 +51,5 @@ complete -c mosaik-catalog -n "not __fish_seen_subcommand_from $subcommands" -a 
 complete -c mosaik-catalog -n "not __fish_seen_subcommand_from $subcommands" -a announce -d 'join with a tag while a command runs'
 complete -c mosaik-catalog -n '__fish_seen_subcommand_from id' -a 'network tag stream' -d kind
 complete -c mosaik-catalog -n '__fish_seen_subcommand_from explain' -a 'stream tag group' -d kind
+complete -c mosaik-catalog -n '__fish_seen_subcommand_from consumers backlog' -a '(__mosaik_names streams)' -d stream
 complete -c mosaik-catalog -l ticket -r -F -d 'present this ticket'

@@ -20,7 +20,13 @@
 #define REPORT_IDLE 60000                  /* msec without a question until a link is closed */
 #define REPORT_HOLD 5000                   /* msec between questions on a link that is only held */
 
-enum report_part { REPORT_OF_NODE = 1, REPORT_OF_GROUPS = 2, REPORT_OF_STREAMS = 4, REPORT_OF_LINKS = 8 };
+enum report_part {
+	REPORT_OF_NODE = 1,
+	REPORT_OF_GROUPS = 2,
+	REPORT_OF_STREAMS = 4,
+	REPORT_OF_LINKS = 8,
+	REPORT_OF_BACKLOG = 16             /* a node without SKILL_ACCOUNTING ignores it */
+};
 
 struct node;
 struct reports;

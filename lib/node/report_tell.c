@@ -19,7 +19,7 @@ struct telling {
 	struct outbox *out;
 	struct buffer items;                 /* of the next message */
 	size_t count;
-	size_t size;                         /* of what was sent */
+	size_t size;    /* of what was sent */
 	bool is_cut;
 };
 
@@ -208,6 +208,36 @@ static void tell_streams(struct telling *telling)
 		tell_consumer(telling, one);
 }
 
+static void tell_backlog(struct telling *telling, const struct producer *producer)
+{
+	struct group_backlog backlog;
+
+	for (size_t n = 0; producer_group_backlog(producer, telling->now, n, &backlog); n++) {
+		struct bytes label = bytes_of_text(backlog.label ? backlog.label : "");
+
+		tell(telling,
+			&(struct report_item){.kind = REPORT_BACKLOG,
+				.stream = producer_stream(producer),
+				.group = backlog.name,
+				.text = card_is_name(label) ? label : bytes_of_text(""),
+				.members = backlog.members,
+				.offset = backlog.offset,
+				.records = backlog.records,
+				.bytes = backlog.bytes,
+				.in_flight = backlog.in_flight,
+				.failed = backlog.failed,
+				.span = backlog.oldest_age > 0 ? msec_min(backlog.oldest_age, REPORT_SPAN_MAX) : 0});
+	}
+}
+
+static void tell_backlogs(struct telling *telling)
+{
+	const struct producer *producer;
+
+	for (size_t n = 0; (producer = streams_producer(telling->node->streams, n)) != NULL; n++)
+		tell_backlog(telling, producer);
+}
+
 static void tell_parts(struct telling *telling, uint64_t parts)
 {
 	if (parts & REPORT_OF_NODE) {
@@ -220,13 +250,15 @@ static void tell_parts(struct telling *telling, uint64_t parts)
 		tell_streams(telling);
 	if (parts & REPORT_OF_LINKS)
 		tell_links(telling);
+	if (parts & REPORT_OF_BACKLOG)
+		tell_backlogs(telling);
 }
 
 void node_report(const struct node *node, msec now, report_hearer *told, void *self)
 {
 	struct telling telling = {.node = node, .now = now, .told = told, .self = self};
 
-	tell_parts(&telling, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS);
+	tell_parts(&telling, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS | REPORT_OF_BACKLOG);
 }
 
 size_t report_tell(const struct node *node, msec now, uint64_t parts, link_id link, struct outbox *out)

@@ -19,7 +19,8 @@ static const uint8_t known_fields[REPORT_KINDS] = {[REPORT_NODE] = 9,
 	[REPORT_CHANNEL] = 8,
 	[REPORT_TROUBLE] = 2,
 	[REPORT_COUNTS] = 1 + COUNTS,
-	[REPORT_LINK] = 4};
+	[REPORT_LINK] = 4,
+	[REPORT_BACKLOG] = 11};
 
 /* ---- writing ---- */
 
@@ -39,6 +40,19 @@ static void put_group(struct buffer *out, const struct report_item *item)
 		cbor_put_null(out);
 	else
 		cbor_put_uint(out, item->entries);
+}
+
+static void put_backlog(struct buffer *out, const struct report_item *item)
+{
+	const uint64_t numbers[] = {item->members, item->offset, item->records, item->bytes, item->in_flight, item->failed,
+		(uint64_t)item->span};
+
+	cbor_put_id(out, &item->group);
+	if (item->text.size == 0)
+		cbor_put_null(out);
+	else
+		cbor_put_text(out, item->text);
+	put_numbers(out, numbers, sizeof numbers / sizeof *numbers);
 }
 
 void report_put_item(struct buffer *out, const struct report_item *item)
@@ -73,6 +87,8 @@ void report_put_item(struct buffer *out, const struct report_item *item)
 		put_numbers(out, channel, sizeof channel / sizeof *channel);
 	else if (item->kind == REPORT_LINK)
 		put_numbers(out, link, sizeof link / sizeof *link);
+	else if (item->kind == REPORT_BACKLOG)
+		put_backlog(out, item);
 }
 
 struct blob *report_encode_ask(uint64_t parts)
@@ -107,7 +123,7 @@ struct blob *report_encode_tell(enum report_rest rest, size_t count, struct byte
 
 static msec get_span(struct cbor *in)
 {
-	return (msec)cbor_uint_up_to(in, INT64_MAX);
+	return (msec)cbor_uint_up_to(in, REPORT_SPAN_MAX);
 }
 
 static void get_node(struct cbor *in, struct report_item *item)
@@ -136,7 +152,7 @@ static void get_group(struct cbor *in, struct report_item *item)
 }
 
 /* It is printed as it is. */
-static void get_trouble(struct cbor *in, struct report_item *item)
+static void get_text(struct cbor *in, struct report_item *item)
 {
 	item->text = cbor_text(in);
 	if (!card_is_name(item->text))
@@ -154,6 +170,23 @@ static void get_link(struct cbor *in, struct report_item *item)
 	item->peer = cbor_id(in);
 	item->way = (enum way)cbor_uint_up_to(in, WAY_PIPED);
 	item->rtt_us = cbor_uint(in);
+}
+
+static void get_backlog(struct cbor *in, struct report_item *item)
+{
+	item->stream = cbor_id(in);
+	item->group = cbor_id(in);
+	if (cbor_peek(in) == CBOR_NULL)
+		cbor_null(in);
+	else
+		get_text(in, item);
+	item->members = cbor_uint(in);
+	item->offset = cbor_uint(in);
+	item->records = cbor_uint(in);
+	item->bytes = cbor_uint(in);
+	item->in_flight = cbor_uint(in);
+	item->failed = cbor_uint(in);
+	item->span = get_span(in);
 }
 
 static void get_stream(struct cbor *in, struct report_item *item)
@@ -194,11 +227,13 @@ static bool get_item(struct cbor *in, struct report_item *item)
 	else if (kind == REPORT_GROUP)
 		get_group(in, item);
 	else if (kind == REPORT_TROUBLE)
-		get_trouble(in, item);
+		get_text(in, item);
 	else if (kind == REPORT_COUNTS)
 		get_counts(in, item);
 	else if (kind == REPORT_LINK)
 		get_link(in, item);
+	else if (kind == REPORT_BACKLOG)
+		get_backlog(in, item);
 	else if (is_known)
 		get_stream(in, item);
 	for (size_t i = known; !in->failed && i < fields; i++)

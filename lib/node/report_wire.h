@@ -12,6 +12,8 @@
  *     TROUBLE     [7, text]                                                   something that the node should do, and cannot
  *     COUNTS      [8, number...]                                              of the node since its start, see enum report_count
  *     LINK        [9, peer, way, rtt us]                                      a peer that the node is connected with; way: see base/address.h
+ *     BACKLOG     [10, stream, group, label or null, members, offset, records, bytes, in flight, failed, msec of the oldest]
+ *                                                                             one consumer group; see struct group_backlog
  */
 #ifndef NODE_REPORT_WIRE_H
 #define NODE_REPORT_WIRE_H
@@ -19,6 +21,8 @@
 #include "groups/group.h"
 #include "streams/consumer.h"
 #include "wire/cbor.h"
+
+#define REPORT_SPAN_MAX ((msec)1 << 53)      /* a longer time is malformed */
 
 enum report_kind {
 	REPORT_NODE = 1,
@@ -30,6 +34,7 @@ enum report_kind {
 	REPORT_TROUBLE,
 	REPORT_COUNTS,
 	REPORT_LINK,
+	REPORT_BACKLOG,
 	REPORT_KINDS
 };
 
@@ -48,7 +53,7 @@ enum report_count {
 
 struct report_item {
 	enum report_kind kind;
-	msec span;                       /* NODE: since its start. SUBSCRIBER, CHANNEL: since it runs; 0: it does not */
+	msec span;		       /* NODE: since its start. SUBSCRIBER, CHANNEL: since it runs; 0: it does not */
 	/* NODE */
 	uint64_t neighbours;
 	uint64_t peers;                  /* that it lists, itself included */
@@ -74,6 +79,8 @@ struct report_item {
 	uint64_t counted[COUNTS];        /* COUNTS */
 	enum way way;                    /* LINK */
 	uint64_t rtt_us;                 /* LINK */
+	/* BACKLOG also uses stream, group, members, records, bytes, span (the oldest record's age) and text (the label, or empty). */
+	uint64_t offset, in_flight, failed;
 };
 
 void report_put_item(struct buffer *out, const struct report_item *item);
@@ -83,10 +90,10 @@ enum report_rest { REPORT_ENDS, REPORT_GOES_ON, REPORT_IS_CUT }; /* the last mes
 
 struct report_message {
 	enum report_message_kind kind;
-	uint64_t parts;        /* ASK: enum report_part, added up; those of later releases are stepped over */
+	uint64_t parts; /* ASK: enum report_part, added up; those of later releases are stepped over */
 	enum report_rest rest; /* TELL */
-	size_t count;          /* TELL: items that were not taken yet, */
-	struct cbor items;     /* from here on; borrowed from the message */
+	size_t count; /* TELL: items that were not taken yet, */
+	struct cbor items; /* from here on; borrowed from the message */
 };
 
 struct blob *report_encode_ask(uint64_t parts);

@@ -60,6 +60,24 @@ daemon() { # OPTION...
 	run -69 mosaik-catalog metrics abcdefabcdef
 }
 
+@test "the daemon serves the backlog of the producers on its host, until they exit" {
+	daemon
+	background mosaik-produce -q --data here --keep all --linger inf jobs < <(seq 10)
+	local here=$pid
+	background mosaik-produce -q --data there --keep all --linger inf --name elsewhere jobs < <(seq 5)
+	background mosaik-consume -q --as workers --from begin jobs -- tail -f /dev/null
+	both_have_the_group() { [ "$(mosaik-catalog backlog -o members | xargs)" = "1 1" ]; }
+	eventually both_have_the_group
+	serves() { fetch 'GET /metrics' && [ "$(sed -n 's/^mosaik_backlog_\(records\|members\){stream="jobs",.*} //p' body | xargs)" = "$1" ]; }
+	eventually serves "10 1"
+	well_formed body
+	mosaik-catalog metrics >metrics
+	well_formed metrics
+	[ "$(grep '^mosaik_backlog_records' metrics)" = "$(grep '^mosaik_backlog_records' body)" ]
+	kill "$here"
+	eventually serves ""
+}
+
 @test "collectors that say nothing hold up nobody" {
 	daemon --serve 'map conf --lan'
 	for n in $(seq 10 30); do eval "exec $n<>/dev/tcp/127.0.0.1/$port"; done

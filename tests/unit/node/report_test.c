@@ -162,6 +162,96 @@ static void a_consumer_tells_whom_it_reads(void **state)
 	world_free(world);
 }
 
+static void a_producer_reports_the_backlog_of_a_group(void **state)
+{
+	struct world *world = world_new(3);
+	struct id stream = id_hash(bytes_of_text(STREAM)), group = id_hash(bytes_of_text("workers"));
+	struct report_message message;
+	struct report_item item;
+	struct producer *producer;
+	link_id link = 0;
+
+	(void)state;
+	world->node[GUEST].guest = true;
+	for (size_t n = 0; n < 3; n++)
+		world_start(world, n);
+	world_bootstrap(world, 1, 0);
+	producer = node_produce(world->node[0].node, world->now, STREAM, &(struct producer_options){.max_stall = MSEC_NEVER});
+	node_consume(world->node[1].node, world->now, STREAM,
+		&(struct consumer_options){.record_max = 1000, .crew = group, .room = 3, .label = "workers"});
+	node_ask(world->node[GUEST].node, world->now, &(struct dial){.count = 1, .address = {world->node[0].address[0]}});
+	world_run(world, 8000);
+	node_write(world->node[0].node, world->now, producer, world_batch(0, 10), 10);
+	world_run(world, 1000);
+	message = ask(world, 0, &link, REPORT_OF_BACKLOG);
+	item = next(&message, REPORT_BACKLOG);
+	assert_true(id_equal(&item.stream, &stream) && id_equal(&item.group, &group));
+	assert_int_equal(item.members, 1);
+	assert_int_equal(item.offset, 0);
+	assert_int_equal(item.records, 10);
+	assert_int_equal(item.in_flight, 3);
+	assert_int_equal(item.failed, 0);
+	assert_false(report_next_item(&message, &item));
+	world_free(world);
+}
+
+/* Encodes and decodes one item. The result borrows from *blob, which the caller drops. */
+static enum error round_trip(const struct report_item *item, struct blob **blob, struct report_message *out)
+{
+	struct buffer items = {0};
+
+	report_put_item(&items, item);
+	*blob = report_encode_tell(REPORT_ENDS, 1, buffer_bytes(&items));
+	buffer_fini(&items);
+	return report_decode(blob_bytes(*blob), out);
+}
+
+static void a_backlog_item_keeps_every_field(void **state)
+{
+	static const char *const labels[] = {"workers", ""};
+
+	(void)state;
+	for (size_t i = 0; i < 2; i++) {
+		struct report_item sent = {.kind = REPORT_BACKLOG,
+			.stream = {{1}},
+			.group = {{2}},
+			.text = bytes_of_text(labels[i]),
+			.members = 3,
+			.offset = 4,
+			.records = 5,
+			.bytes = 6,
+			.in_flight = 7,
+			.failed = 8,
+			.span = REPORT_SPAN_MAX};
+		struct report_message message;
+		struct report_item item;
+		struct blob *blob;
+
+		assert_int_equal(round_trip(&sent, &blob, &message), OK);
+		item = next(&message, REPORT_BACKLOG);
+		assert_true(id_equal(&item.stream, &sent.stream) && id_equal(&item.group, &sent.group));
+		assert_true(bytes_equal(item.text, sent.text));
+		assert_true(item.members == 3 && item.offset == 4 && item.records == 5 && item.bytes == 6);
+		assert_true(item.in_flight == 7 && item.failed == 8 && item.span == REPORT_SPAN_MAX);
+		blob_drop(blob);
+	}
+}
+
+static void an_unprintable_label_or_age_is_malformed(void **state)
+{
+	const struct report_item items[] = {{.kind = REPORT_BACKLOG, .text = bytes_of_text("two\nlines")},
+		{.kind = REPORT_BACKLOG, .span = REPORT_SPAN_MAX + 1}};
+
+	(void)state;
+	for (size_t i = 0; i < 2; i++) {
+		struct report_message message;
+		struct blob *blob;
+
+		assert_int_equal(round_trip(&items[i], &blob, &message), ERROR_MALFORMED);
+		blob_drop(blob);
+	}
+}
+
 /* Items and fields of a later release. */
 static void what_is_unknown_is_stepped_over(void **state)
 {
@@ -223,6 +313,9 @@ int main(void)
 		cmocka_unit_test(a_node_tells_how_it_is),
 		cmocka_unit_test(a_node_tells_how_it_reaches_others),
 		cmocka_unit_test(a_consumer_tells_whom_it_reads),
+		cmocka_unit_test(a_producer_reports_the_backlog_of_a_group),
+		cmocka_unit_test(a_backlog_item_keeps_every_field),
+		cmocka_unit_test(an_unprintable_label_or_age_is_malformed),
 		cmocka_unit_test(what_is_unknown_is_stepped_over),
 		cmocka_unit_test(a_relay_is_held_without_a_word),
 	};

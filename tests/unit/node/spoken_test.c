@@ -325,7 +325,10 @@ static void say_reports(void)
 		.text = bytes_of_text("trouble"),
 		.counted = {18, 19, 20, 21, 22, 23, 24, 25, 26},
 		.way = WAY_RELAYED,
-		.rtt_us = 27};
+		.rtt_us = 27,
+		.offset = 28,
+		.in_flight = 29,
+		.failed = 30};
 
 	say("report", REPORT_ASK, report_encode_ask(REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS), read_report);
 	for (unsigned kind = REPORT_NODE; kind < REPORT_KINDS; kind++) {

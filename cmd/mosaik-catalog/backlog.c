@@ -1,0 +1,169 @@
+/*
+ * backlog.c - the `backlog` subcommand: one row for each producer and consumer group.
+ *
+ * A missing producer would look like an empty backlog, so each one that does not report is an error.
+ */
+#include "cmd/mosaik-catalog/backlog.h"
+
+#include "base/memory.h"
+#include "cmd/client/survey.h"
+#include "cmd/mosaik-catalog/print.h"
+#include "cmd/mosaik-catalog/subcommands.h"
+
+#define WITHIN 2000              /* msec for the answers */
+
+enum backlog_answer { ANSWER_NONE, ANSWER_OLDER, ANSWER_CUT, ANSWER_WHOLE };
+
+struct asked_producer {
+	enum backlog_answer answer;
+	bool is_older;
+	char *host;                  /* NULL: not published */
+};
+
+struct backlog_query {
+	const char *name;            /* of the stream; NULL: all streams */
+	struct id stream;
+	struct id_table producers;   /* struct asked_producer */
+	struct backlogs backlogs;
+};
+
+enum { STREAM, GROUP, PRODUCER, HOST, MEMBERS, OFFSET, RECORDS, BYTES, OLDEST, IN_FLIGHT, FAILED };
+
+static const struct column columns[] = {{"stream", COLUMN_NAME}, {"group", COLUMN_NAME}, {"producer", COLUMN_ID},
+	{"host", COLUMN_TEXT}, {"members", COLUMN_NUMBER}, {"offset", COLUMN_NUMBER}, {"records", COLUMN_NUMBER},
+	{"bytes", COLUMN_NUMBER}, {"oldest_s", COLUMN_NUMBER}, {"in_flight", COLUMN_NUMBER}, {"failed", COLUMN_NUMBER},
+	{.name = NULL}};
+
+/* ---- asking ---- */
+
+static void told(void *self, const struct id *peer, const struct report_item *item)
+{
+	struct backlog_query *query = self;
+
+	if (item->kind == REPORT_BACKLOG && (!query->name || id_equal(&item->stream, &query->stream)))
+		backlogs_add(&query->backlogs, peer, item);
+}
+
+static void ended(void *self, const struct id *peer, bool is_whole)
+{
+	const struct backlog_query *query = self;
+	struct asked_producer *producer = id_table_get(&query->producers, peer);
+	const struct backlogs *rows = &query->backlogs;
+
+	if (producer->is_older && (rows->count == 0 || !id_equal(&rows->row[rows->count - 1].producer, peer)))
+		producer->answer = ANSWER_OLDER;
+	else
+		producer->answer = is_whole ? ANSWER_WHOLE : ANSWER_CUT;
+}
+
+static void ask(struct backlog_query *query, struct guest *guest)
+{
+	static const struct survey_ops ops = {.told = told, .ended = ended};
+	struct survey *survey = survey_new(guest, REPORT_OF_BACKLOG, &ops, query);
+	const struct catalog_peer *peer;
+	size_t at = 0;
+
+	while ((peer = catalog_next(guest_catalog(guest), &at)) != NULL) {
+		const struct card *card = &peer->entry->card;
+		struct asked_producer *producer;
+
+		if (query->name ? !id_set_has(&card->streams, &query->stream) : card->streams.count == 0)
+			continue;
+		producer = memory_new(sizeof *producer);
+		producer->host = card->host ? memory_copy_text(card->host) : NULL;
+		id_table_put(&query->producers, &card->peer, producer);
+		producer->is_older = (card->skills & SKILL_ACCOUNTING) == 0;
+		if (!survey_want(survey, &card->peer))
+			producer->answer = ANSWER_OLDER;
+	}
+	survey_ask(survey, WITHIN);
+	survey_free(survey);
+	backlogs_sort(&query->backlogs);
+}
+
+static void query_fini(struct backlog_query *query)
+{
+	for (size_t i = 0; i < query->producers.count; i++) {
+		struct asked_producer *producer = query->producers.slot[i].value;
+
+		memory_free(producer->host);
+		memory_free(producer);
+	}
+	id_table_fini(&query->producers);
+	backlogs_fini(&query->backlogs);
+}
+
+/* ---- printing ---- */
+
+void backlog_print_group(struct listing *listing, size_t column, const struct backlog_row *row)
+{
+	listing_name(listing, column, &row->group, bytes_of_text(id_is_zero(&row->group) ? "-" : row->label));
+}
+
+static int print_rows(const struct backlog_query *query, const struct guest *guest)
+{
+	struct listing *listing = listing_open(&guest->common, columns);
+
+	for (size_t i = 0; i < query->backlogs.count; i++) {
+		const struct backlog_row *row = &query->backlogs.row[i];
+		const struct asked_producer *producer = id_table_get(&query->producers, &row->producer);
+		const char *name = query->name ? query->name : backlogs_stream_name(guest_catalog(guest), row);
+
+		listing_name(listing, STREAM, &row->stream, bytes_of_text(name ? name : ""));
+		backlog_print_group(listing, GROUP, row);
+		listing_id(listing, PRODUCER, &row->producer);
+		if (producer->host)
+			listing_text(listing, HOST, bytes_of_text(producer->host));
+		listing_number(listing, MEMBERS, row->members);
+		listing_number(listing, OFFSET, row->offset);
+		listing_number(listing, RECORDS, row->records);
+		listing_number(listing, BYTES, row->bytes);
+		listing_real(listing, OLDEST, (double)row->oldest_age / 1000);
+		listing_number(listing, IN_FLIGHT, row->in_flight);
+		listing_number(listing, FAILED, row->failed);
+		listing_end_row(listing);
+	}
+	return print_close(listing);
+}
+
+/* Prints an error for each producer whose rows are missing. Returns whether there is one. */
+static bool report_missing(const struct backlog_query *query)
+{
+	static const char *const reasons[] = {[ANSWER_NONE] = "did not answer, so its backlog is not listed",
+		[ANSWER_OLDER] = "runs an older version that does not report its backlog; upgrade it",
+		[ANSWER_CUT] = "has more groups than fit in a report, so some are not listed"};
+	bool is_missing = false;
+
+	for (size_t i = 0; i < query->producers.count; i++) {
+		const struct asked_producer *producer = query->producers.slot[i].value;
+		char id[ID_SHORT_SIZE];
+
+		if (producer->answer == ANSWER_WHOLE)
+			continue;
+		id_format_short(&query->producers.slot[i].key, id);
+		report("no-answer", NULL, "producer %s%s%s %s", id, producer->host ? " on " : "",
+			producer->host ? producer->host : "", reasons[producer->answer]);
+		is_missing = true;
+	}
+	return is_missing;
+}
+
+int backlog_run(const struct catalog_settings *settings, int count, char **operand)
+{
+	struct guest guest = {.common = settings->common};
+	struct backlog_query query = {.name = count > 1 ? operand[1] : NULL};
+	int status = EXIT_YES;
+
+	if (query.name)
+		query.stream = options_id("stream", query.name);
+	listing_check(&settings->common, columns);
+	guest_open(&guest);
+	if (guest_ask(&guest)) {
+		ask(&query, &guest);
+		status = print_rows(&query, &guest);
+		if (report_missing(&query) && (status == EXIT_YES || status == EXIT_NO))
+			status = EXIT_UNAVAILABLE;
+	}
+	query_fini(&query);
+	return guest_close_or_fail(&guest, status);
+}

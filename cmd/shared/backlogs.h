@@ -1,0 +1,42 @@
+/*
+ * backlogs.h - collects the backlog of consumer groups from the reports of producers (REPORT_OF_BACKLOG).
+ */
+#ifndef CMD_BACKLOGS_H
+#define CMD_BACKLOGS_H
+
+#include "node/node.h"
+
+/* One consumer group at one producer. See struct group_backlog for the numbers. */
+struct backlog_row {
+	struct id stream;
+	struct id group;                   /* zero: the producer has no group */
+	struct id producer;
+	char label[ENTRY_NAME_MAX + 1];    /* the group's name; empty: unknown */
+	uint64_t members, offset, records, bytes, in_flight, failed;
+	msec oldest_age;
+};
+
+struct backlogs {        /* zero-initialised: empty */
+	struct backlog_row *row;
+	size_t count, capacity;
+};
+
+void backlogs_fini(struct backlogs *backlogs);       /* leaves it empty and valid */
+
+/* Copies a REPORT_BACKLOG item. A label that is not the name of the group's id is left out. */
+void backlogs_add(struct backlogs *backlogs, const struct id *producer, const struct report_item *item);
+void backlogs_append(struct backlogs *backlogs, const struct backlogs *more);
+/* Sorts by stream, group and producer. A label that one producer knows is copied to the other rows of that group. */
+void backlogs_sort(struct backlogs *backlogs);
+/*
+ * Leaves one row for each stream and group, with the sums over its producers. `members` and `oldest_age` are maxima, because a
+ * member connects to every producer. `producer` and `offset` are those of the first producer.
+ */
+void backlogs_sum(struct backlogs *backlogs);
+
+/* Returns the name of the row's stream, borrowed from the catalog, or NULL if the producer does not publish it. */
+const char *backlogs_stream_name(const struct catalog *catalog, const struct backlog_row *row);
+/* Whether this node produces a stream and has this host name. host: NULL matches no node. */
+bool backlogs_is_producer_on(const struct card *card, const char *host);
+
+#endif

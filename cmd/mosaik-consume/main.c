@@ -319,6 +319,7 @@ static void on_stream_fact(struct consume *consume, struct streams_fact *fact)
 	case CONSUMER_LOST:
 		on_lost(consume, fact);
 		break;
+	case CONSUMER_OVERSIZED:
 	case PRODUCER_SUBSCRIBED:
 	case PRODUCER_UNSUBSCRIBED:
 	case PRODUCER_FORGOT:

@@ -205,6 +205,7 @@ static void on_stream_fact(struct produce *produce, const struct streams_fact *f
 	case CONSUMER_QUEUED:
 	case CONSUMER_BATCH:
 	case CONSUMER_GAP:
+	case CONSUMER_OVERSIZED:
 	case CONSUMER_ENDED:
 	case CONSUMER_LOST:
 		produce->bytes += fact->records.size;

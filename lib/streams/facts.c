@@ -21,10 +21,12 @@ void facts_forget(struct queue *facts, const struct producer *producer, const st
 
 	ASSERT((producer == NULL) != (consumer == NULL));
 	for (size_t i = facts->first; i < facts->count; i++) {
-		if (producer != NULL ? fact[i].producer == producer : fact[i].consumer == consumer)
+		if (producer != NULL ? fact[i].producer == producer : fact[i].consumer == consumer) {
 			blob_drop(fact[i].message);
-		else
+			stamp_drop(&fact[i].stamp);
+		} else {
 			fact[kept++] = fact[i];
+		}
 	}
 	facts->count = kept;
 }
@@ -33,7 +35,9 @@ void facts_fini(struct queue *facts)
 {
 	struct streams_fact fact;
 
-	while (queue_take(facts, &fact, sizeof(fact)))
+	while (queue_take(facts, &fact, sizeof(fact))) {
 		blob_drop(fact.message);
+		stamp_drop(&fact.stamp);
+	}
 	queue_fini(facts);
 }

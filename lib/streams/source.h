@@ -51,6 +51,7 @@ struct source {
 	bool remembers; /* the peer understands ATTACH and what follows from it, */
 	bool shares; /* and JOIN, */
 	bool keeps; /* and SINCE */
+	bool accounts; /* and INTRO */
 	struct blob *refusal; /* the REFUSED that came on this link; NULL: none */
 	struct peer_lack lack; /* what that says */
 	bool failed; /* an attempt failed since it last ran */

@@ -152,6 +152,7 @@ static void learn_skills(struct source *source, const struct link *opened)
 	source->remembers = (opened->skills & SKILL_RESUMING) != 0;
 	source->shares = (opened->skills & SKILL_SHARING) != 0;
 	source->keeps = (opened->skills & SKILL_KEEPING) != 0;
+	source->accounts = (opened->skills & SKILL_ACCOUNTING) != 0;
 }
 
 static void linked(void *self, msec now, const struct link *opened, struct outbox *out)
@@ -321,6 +322,7 @@ void streams_free(struct streams *streams)
 	for (size_t i = 0; i < streams->links.count; i++)
 		memory_free(streams->links.slot[i].value);
 	facts_fini(&streams->facts);
+	stamp_drop(&streams->lent);
 	id_table_fini(&streams->producers);
 	number_table_fini(&streams->links);
 	memory_free(streams);
@@ -333,7 +335,11 @@ struct producer *streams_producer(const struct streams *streams, size_t n)
 
 bool streams_next_fact(struct streams *streams, struct streams_fact *fact)
 {
-	return queue_take(&streams->facts, fact, sizeof(*fact));
+	stamp_drop(&streams->lent);
+	if (!queue_take(&streams->facts, fact, sizeof(*fact)))
+		return false;
+	streams->lent = fact->stamp;
+	return true;
 }
 
 bool streams_has_fact(const struct streams *streams)

@@ -114,6 +114,8 @@ enum streams_fact_kind {
 	CONSUMER_QUEUED,           /* consumer, peer, link: that producer has no place, we are in line for one */
 	CONSUMER_BATCH,            /* consumer, peer, link, sequence, count, span, picked, message, records, again */
 	CONSUMER_GAP,              /* consumer, peer, link, sequence, count: this many records are missing from there on */
+	/* consumer, peer, link, sequence, size: the record exceeds record_max. A plain consumer also gets CONSUMER_GAP for it */
+	CONSUMER_OVERSIZED,
 	CONSUMER_ENDED,            /* consumer, peer, link, verified, count: the owner answers with consumer_acknowledge */
 	/*
 	 * consumer, peer, link, reason, retry_failed: no end was seen. The consumer tries again by itself, except after
@@ -137,6 +139,7 @@ struct streams_fact {
 	uint64_t sequence;         /* of the first record */
 	uint64_t count;            /* records */
 	uint64_t span;             /* BATCH: numbers that it covers; more than count, if criteria left out some */
+	uint64_t size;             /* OVERSIZED: bytes of the record */
 	uint64_t missed;           /* UNSUBSCRIBED: records dropped because it was too slow */
 	uint64_t status;           /* GAVE_UP: what the last command ended with; 0: nobody said */
 	uint64_t again;            /* SUBSCRIBED, BATCH: records before this one may have been seen by another consumer */

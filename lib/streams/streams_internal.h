@@ -96,6 +96,7 @@ struct streams {
 	struct list consumers;
 	struct heap timers;                    /* struct stream_timer */
 	struct queue facts;
+	struct stamp lent;                     /* of the fact that streams_next_fact returned last */
 };
 
 struct stream_link *streams_add_link(struct streams *streams, link_id id, const struct id *peer, enum link_role role);

@@ -511,6 +511,7 @@ void sim_streams_fact(struct sim *sim, struct sim_node *node, const struct strea
 	case PRODUCER_QUEUED:
 	case PRODUCER_REFUSED:
 	case PRODUCER_UNDELIVERED:
+	case CONSUMER_OVERSIZED:
 	case CONSUMER_LOST:
 		break;
 	}

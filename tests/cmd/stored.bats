@@ -76,3 +76,41 @@ third'
 	mosaik-map put sudden blue 4
 	run ! grep -q damaged err
 }
+
+# The samples of streams are described in tests/stores/make-streams.
+
+# resumed STREAM OPTION...: prints, on one line, the records that a consumer with these options gets until the end.
+resumed() {
+	local stream=$1
+	shift
+	background mosaik-consume -e -W "$(scaled 20)" "$@" "$stream" >resumed
+	mosaik-produce --data d --min-consumers 1 -W "$(scaled 20)" "$stream" </dev/null 2>>err || true
+	status_of "$pid"
+	[ "$exit_status" = 0 ] || return 1
+	sort -V resumed | paste -sd ' '
+}
+
+groups_resume() {
+	[ "$(resumed "$1" --as holes)" = 'r2 r6' ]
+	[ "$(resumed "$1" --as late)" = 'r9 r10 r11' ]
+	[ "$(resumed "$1" --as early)" = 'r4 r5 r6 r7 r8 r9 r10 r11' ]
+	for group in holes late early; do
+		records=$(resumed "$1" --as "$group")
+		[ -z "$records" ]
+	done
+	run ! grep -E 'damaged|lost' err
+}
+
+@test "streams 1: the groups of a spool resume at their offsets" {
+	opened streams-1
+	groups_resume jobs
+}
+
+@test "streams 1: a retained stream is whole, its groups resume at their offsets, and new records follow" {
+	opened streams-1
+	run -69 mosaik-produce --data d --keep all --linger 0 events </dev/null    # this format does not store the retention
+	groups_resume events
+	run mosaik-produce --data d --linger 0 -m r12 events
+	[ "$(resumed events --from begin)" = "$(seq -s ' ' -f r%g 0 12)" ]
+	[ "$(resumed events --from 12)" = r12 ]
+}

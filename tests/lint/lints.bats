@@ -360,3 +360,34 @@ program() { # LISTING
 	sees package 'mosaik.conf: mosaik-bootstrap has no option bind'
 	[[ $output == *"mosaik.service: mosaik-bootstrap has no option --file"* ]]
 }
+
+@test "model: each option is used or excused" {
+	mkdir -p B/bin tests/model
+	printf '#!/bin/sh\necho "-c --count N"\necho "--stats[=DUR]"\n' >B/bin/mosaik-x
+	chmod +x B/bin/mosaik-x
+	table() { { cat "$lint/../model/options.py"; echo "USED, EXCUSED = {'mosaik-x': $1}, {'mosaik-x': $2}"; } >tests/model/options.py; }
+	echo 'LIMIT = ["--count", "1"]' >tests/model/world.py
+	table "{'--count'}" "{'--stats': 'only prints'}"
+	passes model
+	table "{'--count'}" "{}"
+	sees model 'mosaik-x --stats is neither used nor excused'
+	table "{'--count'}" "{'--stats': ''}"
+	sees model 'mosaik-x --stats is neither used nor excused'
+	table "{'--count', '--stats'}" "{}"
+	sees model 'mosaik-x --stats is listed as used, but the test never passes it'
+	table "{'--count'}" "{'--stats': 'only prints', '--count': 'only counts'}"
+	sees model 'mosaik-x --count is both used and excused'
+	table "{'--count', '--gone'}" "{'--stats': 'only prints'}"
+	sees model 'mosaik-x has no option --gone'
+}
+
+@test "python: flake8 reads modules and scripts" {
+	command -v flake8 >/dev/null || skip "flake8 is not installed"
+	cp "$lint/../../.flake8" .
+	printf 'TEXT = "%0110d"\n' 0 >tests/a.py
+	passes python
+	echo 'import os' >tests/a.py
+	sees python 'tests/a.py:1:1: F401'
+	printf '#!/usr/bin/env python3\nprint(unknown)\n' >tests/script
+	sees python 'tests/script:2:7: F821'
+}

@@ -1,0 +1,25 @@
+#!/usr/bin/env bats
+# A short run of the model test. tests/README.md describes long runs.
+load helper
+
+@test "random stops, restarts and faults violate no delivery guarantee" {
+	run "$BATS_TEST_DIRNAME/../model/run" "$MOSAIK_BIN" --rounds 6 --jobs 6
+	echo "$output"
+	[ "$status" = 0 ]
+	[[ ${lines[-1]} == "6 rounds, 0 failed, "* ]]
+}
+
+@test "the model test fails if consumers filter out records that they should receive" {
+	mkdir faulty
+	ln -s "$MOSAIK_BIN/mosaik-produce" faulty/
+	cat >faulty/mosaik-consume <<-EOF
+		#!/bin/bash
+		exec "$MOSAIK_BIN/mosaik-consume" --where class=a "\$@"
+	EOF
+	chmod +x faulty/mosaik-consume
+	TMPDIR=$PWD run "$BATS_TEST_DIRNAME/../model/run" faulty --seed 15
+	echo "$output"
+	[ "$status" = 1 ]
+	[[ $output == *"seed 15: guarantee 1: "*" are missing"* ]]
+	[ -s mosaik-model-15.*/script ]
+}

@@ -1,0 +1,39 @@
+"""The options of the two programs: each is either used by the model test or excused with a reason."""
+import subprocess
+
+PRODUCE = "mosaik-produce"
+CONSUME = "mosaik-consume"
+
+COMMON = "--network --tag --bind --no-names --name --timeout --wait --framing --null --json --quiet --verbose --ready-fd " \
+    "--stats --max-rtt --max-record "
+
+USED = {
+    PRODUCE: set((COMMON + "--min-consumers --max-consumers --max-waiting --accept-tag --consumer-tag --on-slow --buffer "
+                  "--max-stall --keep --data --collect --rate --tee --undelivered --on-long --replies --retry --linger "
+                  "--enqueue --follow --rewind --delete-group").split()),
+    CONSUME: set((COMMON + "--count --as --reply --from --to --end --idle --for --producer-tag --prefix --where --parallel "
+                  "--strict --min-producers").split()),
+}
+
+EXCUSED_IN_BOTH = {
+    "--help": "prints a text and exits",
+    "--version": "prints a text and exits",
+    "--peer": "affects only discovery; the test uses local rendezvous files",
+    "--no-local": "affects only discovery; the test uses local rendezvous files",
+    "--discover": "affects only discovery, and sends packets beyond loopback",
+    "--network-file": "another way to give --network",
+    "--identity": "another way to give the key that --data stores",
+    "--ticket": "access control acts before a subscription exists",
+    "--require-ticket": "access control acts before a subscription exists",
+}
+
+EXCUSED = {
+    PRODUCE: {**EXCUSED_IN_BOTH, "--message": "replaces the input with one record; the test needs the input to send probes"},
+    CONSUME: {**EXCUSED_IN_BOTH, "--producer": "selects producers before a subscription exists, as --producer-tag does"},
+}
+
+
+def listed(bin_dir, program):
+    """Return the long options that a program accepts."""
+    text = subprocess.run([f"{bin_dir}/{program}", "--list-options"], check=True, capture_output=True, text=True).stdout
+    return {word.split("[")[0] for word in text.split() if word.startswith("--")}

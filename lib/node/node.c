@@ -551,6 +551,12 @@ void node_part(struct node *node, link_id link, const struct parting *parting)
 	consumer_part(node->streams, link, parting, &node->outbox);
 }
 
+void node_part_all(struct node *node, struct consumer *consumer, const struct parting *why)
+{
+	node->outbox.protocol = PROTOCOL_STREAMS;
+	consumer_leave(node->streams, consumer, why, &node->outbox);
+}
+
 static struct node_consumer **place_of(struct node *node, const struct consumer *consumer)
 {
 	struct node_consumer **place = &node->consumers;

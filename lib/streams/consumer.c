@@ -8,9 +8,6 @@
 
 #include "base/check.h"
 #include "base/memory.h"
-#include "wire/limits.h"
-
-#define ANSWER_PART (FRAME_SUBSCRIBE_MAX - 64)
 
 static struct source *source_at(const struct consumer *consumer, size_t n)
 {
@@ -24,11 +21,13 @@ struct consumer *consumer_new(struct streams *streams, msec now, const struct co
 
 	ASSERT(now >= 0);
 	ASSERT(options->record_max > 0);
+	ASSERT(options->room == 0 || options->to.kind == LIMIT_NONE);
 	consumer->streams = streams;
 	consumer->options = *options;
 	consumer->key = rng_next(&streams->keys);
 	consumer->since = now;
 	list_init(&consumer->absent);
+	read_states_init(&consumer->reads);
 	list_append(&streams->consumers, &consumer->place);
 	return consumer;
 }
@@ -55,9 +54,7 @@ void consumer_drop(struct consumer *consumer)
 	while (consumer->sources.count > 0)
 		source_drop(source_at(consumer, consumer->sources.count - 1));
 	ASSERT(list_is_empty(&consumer->absent) && consumer->absent_count == 0);
-	for (size_t i = 0; i < consumer->places.count; i++)
-		memory_free(consumer->places.slot[i].value);
-	id_table_fini(&consumer->places);
+	read_states_fini(&consumer->reads);
 	id_table_fini(&consumer->sources);
 	list_remove(&consumer->place);
 	memory_free(consumer);
@@ -181,85 +178,4 @@ void consumer_consumed(struct streams *streams, link_id id, size_t message_bytes
 	ASSERT(message_bytes <= link->uncredited);
 	link->uncredited -= message_bytes;
 	outbox_consumed(out, id, message_bytes);
-}
-
-void consumer_taken(struct streams *streams, link_id id, uint64_t next, struct outbox *out)
-{
-	struct stream_link *link = number_table_get(&streams->links, id);
-
-	if (link == NULL || link->role == LINK_CLOSED)
-		return;
-	ASSERT(link->role == LINK_SOURCE);
-	source_taken(link->source, next, out);
-}
-
-/* NULL: the link is gone. */
-static struct source *source_on(const struct streams *streams, link_id id)
-{
-	struct stream_link *link = number_table_get(&streams->links, id);
-
-	if (link == NULL || link->role == LINK_CLOSED)
-		return NULL;
-	ASSERT(link->role == LINK_SOURCE);
-	return link->source;
-}
-
-void consumer_done(struct streams *streams, link_id id, uint64_t sequence, enum task_outcome outcome, struct outbox *out)
-{
-	struct source *source = source_on(streams, id);
-
-	if (source != NULL && source->state == SOURCE_RUNNING)
-		outbox_send(out, id, stream_wire_done(sequence, outcome));
-}
-
-void consumer_status(struct streams *streams, link_id id, uint64_t sequence, unsigned status, struct outbox *out)
-{
-	struct source *source = source_on(streams, id);
-
-	if (source != NULL && source->state == SOURCE_RUNNING && source->keeps)
-		outbox_send(out, id, stream_wire_status(sequence, status));
-}
-
-/* In parts, as a subscriber's messages are small (FRAME_SUBSCRIBE_MAX). */
-void consumer_answer(struct streams *streams, link_id id, uint64_t sequence, struct bytes answer, struct outbox *out)
-{
-	struct source *source = source_on(streams, id);
-	size_t at = 0;
-
-	if (source == NULL || source->state != SOURCE_RUNNING)
-		return;
-	do {
-		size_t size = answer.size - at < ANSWER_PART ? answer.size - at : ANSWER_PART;
-
-		outbox_send(out, id, stream_wire_answer(sequence, at, bytes_of(answer.data + at, size)));
-		at += size;
-	} while (at < answer.size);
-}
-
-void consumer_ask(struct streams *streams, link_id id, struct outbox *out)
-{
-	struct source *source = source_on(streams, id);
-
-	if (source != NULL && source->state == SOURCE_RUNNING)
-		outbox_send(out, id, stream_wire_ask());
-}
-
-void consumer_acknowledge(struct streams *streams, link_id id, struct outbox *out)
-{
-	struct stream_link *link = number_table_get(&streams->links, id);
-
-	if (link == NULL || link->role == LINK_CLOSED)
-		return;
-	ASSERT(link->role == LINK_SOURCE);
-	source_acknowledge(link->source, out);
-}
-
-void consumer_part(struct streams *streams, link_id id, const struct parting *parting, struct outbox *out)
-{
-	struct stream_link *link = number_table_get(&streams->links, id);
-
-	if (link == NULL || link->role == LINK_CLOSED)
-		return;
-	ASSERT(link->role == LINK_SOURCE);
-	source_part(link->source, parting, out);
 }

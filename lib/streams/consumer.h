@@ -8,6 +8,10 @@
  * A producer remembers how far its consumers came. One whose link was lost goes on where it was, with nothing missing and
  * nothing twice; what one that died had not taken goes to the next.
  *
+ * The owner reports about a record with the link that delivered it, also after that link is lost. The report is stored, and is
+ * sent when there is a link again. A group member gets no fact for the redelivery of a record that it is processing or has
+ * recently finished (work_log.h); this needs SKILL_ACCOUNTING, and does not apply with `answers`.
+ *
  * Flow control is the owner's: a batch is credited to the producer when the owner says that it is done with it. So what a
  * consumer holds is bounded by the link's window, whatever stalls.
  */
@@ -54,7 +58,7 @@ struct consumer_options {
 	struct id stream;
 	struct peer_rule producers;        /* applied by node/wiring.c: only these producers are found */
 	struct bytes criteria;             /* borrowed as long as the consumer lives; from criteria_encode; empty: everything */
-	size_t record_max;                 /* a batch with a larger record ends the link with ERROR_FRAME_TOO_LARGE */
+	size_t record_max;                 /* bytes; a larger record is skipped and reported as CONSUMER_OVERSIZED */
 	/*
 	 * Consumers that name the same crew share the records: each gets some, at most `room` at a time, and says what became of
 	 * them. room 0: no crew. Producers of an older release do not know crews; they are left with ERROR_OLDER_RELEASE.
@@ -153,7 +157,7 @@ void consumer_taken(struct streams *streams, link_id link, uint64_t next, struct
 
 /*
  * For members of a crew: what became of one record, by its number. Or, of a crew whose members take records in order,
- * consumer_taken: `next` is then how many of those given on this link were taken so far. A link that is gone is fine.
+ * consumer_taken: `next` is then how many of the records in the facts of this link were taken so far. A link that is gone is fine.
  */
 void consumer_done(struct streams *streams, link_id link, uint64_t sequence, enum task_outcome outcome, struct outbox *out);
 /* Before consumer_done(TASK_FAILED): the exit status of the command, up to 255. Older releases are not told. */
@@ -176,5 +180,10 @@ struct parting {
 	bool stopped;              /* before it had enough: the next one may go on from there */
 };
 void consumer_part(struct streams *streams, link_id link, const struct parting *parting, struct outbox *out);
+/*
+ * Call this after consumer_part for each link (lost links first), and before consumer_free. It parts from the remaining
+ * subscriptions, such as those whose facts the owner has not read yet. Only `content` and `stopped` of `why` are used.
+ */
+void consumer_leave(struct streams *streams, struct consumer *consumer, const struct parting *why, struct outbox *out);
 
 #endif

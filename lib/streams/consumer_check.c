@@ -12,7 +12,9 @@ static void check_source(const struct source *source, const struct consumer *con
 		source->state == SOURCE_QUEUED || source->state == SOURCE_RUNNING || source->state == SOURCE_ENDING;
 	bool may_have_link = must_have_link || source->state == SOURCE_ENDED;
 
-	ASSERT(source->consumer == consumer);
+	ASSERT(source->consumer == consumer && source->read->source == source);
+	ASSERT((source->reading != NULL) == (source->state == SOURCE_RUNNING || source->state == SOURCE_ENDING));
+	ASSERT((source->read->work.link != 0) == (source->reading != NULL && consumer->options.room > 0));
 	ASSERT(stream_timer_is_set(&source->timer) == has_timer);
 	ASSERT(!must_have_link || source->link != NULL);
 	ASSERT(may_have_link || source->link == NULL);
@@ -41,4 +43,5 @@ void consumer_check(const struct consumer *consumer)
 		absent += source->state == SOURCE_ABSENT;
 	}
 	ASSERT(absent == consumer->absent_count);
+	read_states_check(&consumer->reads);
 }

@@ -23,7 +23,6 @@
 #include "streams/source.h"
 
 #include "base/check.h"
-#include "base/checksum.h"
 #include "base/memory.h"
 
 #define RETRY_JITTER 20          /* percent */
@@ -41,7 +40,7 @@ static void log_event_of(const struct source *source, msec now, const char *even
 		&(struct streams_event){event, &source->consumer->options.stream, &source->peer, reason, records});
 }
 
-static struct streams_fact *put_fact(struct source *source, enum streams_fact_kind kind)
+struct streams_fact *source_put_fact(struct source *source, enum streams_fact_kind kind)
 {
 	struct streams_fact *fact = facts_put(&streams_of(source)->facts, kind);
 
@@ -52,16 +51,36 @@ static struct streams_fact *put_fact(struct source *source, enum streams_fact_ki
 	return fact;
 }
 
-static void put_gap(struct source *source, msec now, uint64_t sequence)
+void source_put_gap(struct source *source, msec now, struct offset_range missed)
 {
 	struct streams_fact *fact;
 
-	ASSERT(sequence > source->next);
-	source->missed += sequence - source->next;
-	log_event_of(source, now, "gap", sequence - source->next, OK);
-	fact = put_fact(source, CONSUMER_GAP);
-	fact->sequence = source->next;
-	fact->count = sequence - source->next;
+	ASSERT(missed.end > missed.first);
+	source->missed += missed.end - missed.first;
+	log_event_of(source, now, "gap", missed.end - missed.first, OK);
+	fact = source_put_fact(source, CONSUMER_GAP);
+	fact->sequence = missed.first;
+	fact->count = missed.end - missed.first;
+}
+
+void source_put_oversized(struct source *source, uint64_t offset, uint64_t size)
+{
+	struct streams_fact *fact = source_put_fact(source, CONSUMER_OVERSIZED);
+
+	fact->sequence = offset;
+	fact->size = size;
+}
+
+/* From now on, the owner's results are only stored. */
+static void end_subscription(struct source *source)
+{
+	source->reading = NULL;
+	source->has_session = false;
+	work_log_detach(&source->read->work);
+	stamp_drop(&source->stamp);
+	blob_drop(source->refusal);
+	source->refusal = NULL;
+	stream_timer_set(streams_of(source), &source->timer, MSEC_NEVER);
 }
 
 /* Detaches the source from its link: the link is gone, or the caller closes it now. */
@@ -72,9 +91,7 @@ static void let_go(struct source *source)
 		source->link->source = NULL;
 		source->link = NULL;
 	}
-	blob_drop(source->refusal);
-	source->refusal = NULL;
-	stream_timer_set(streams_of(source), &source->timer, MSEC_NEVER);
+	end_subscription(source);
 }
 
 static void close_link(struct source *source, enum error reason, struct outbox *out)
@@ -107,7 +124,7 @@ static void wait_for_retry(struct source *source, msec now, enum error reason)
 /* A link is lost that did not see its end. It is still attached, so that the fact can name it. */
 static void put_lost(struct source *source, msec now, enum error reason)
 {
-	struct streams_fact *fact = put_fact(source, CONSUMER_LOST);
+	struct streams_fact *fact = source_put_fact(source, CONSUMER_LOST);
 
 	fact->reason = reason;
 	fact->was_there = source->state != SOURCE_CONNECTING;
@@ -181,35 +198,6 @@ static void give_up(struct source *source, msec now, enum error reason, struct o
 	after_loss(source, now, was_running, reason);
 }
 
-/* A producer that keeps its records on a disk is started again some day, and goes on. So do we. */
-static void remember(const struct source *source)
-{
-	struct id_table *places = &source->consumer->places;
-	struct last_place *place;
-
-	if (!stream_run_goes_on(source->run))
-		return;
-	place = memory_new(sizeof *place);
-	*place = (struct last_place){source->run, source->next};
-	id_table_put(places, &source->peer, place);
-	if (places->count > ABSENT_MAX) {
-		struct id first = places->slot[0].key;
-
-		memory_free(id_table_remove(places, &first));
-	}
-}
-
-static void recall(struct source *source)
-{
-	struct last_place *place = id_table_remove(&source->consumer->places, &source->peer);
-
-	if (place != NULL) {
-		source->run = place->run;
-		source->next = place->next;
-	}
-	memory_free(place);
-}
-
 struct source *source_new(struct consumer *consumer, const struct id *peer)
 {
 	struct source *source = memory_new(sizeof(*source));
@@ -221,7 +209,8 @@ struct source *source_new(struct consumer *consumer, const struct id *peer)
 	source->retry = CONSUMER_RETRY_MIN;
 	list_init(&source->absent);
 	id_table_put(&consumer->sources, peer, source);
-	recall(source);
+	source->read = read_state_acquire(&consumer->reads, peer, source);
+	source->next = source->read->next;
 	return source;
 }
 
@@ -234,7 +223,7 @@ void source_drop(struct source *source)
 		source->consumer->absent_count--;
 	list_remove(&source->absent);
 	let_go(source);
-	remember(source);
+	read_state_release(&source->consumer->reads, source->read);
 	memory_free(source);
 }
 
@@ -250,6 +239,10 @@ void source_connect(struct source *source, msec now, struct outbox *out)
 	list_remove(&source->absent);
 	stream_timer_set(streams, &source->timer, MSEC_NEVER);
 	source->renewed = false;
+	if (source->read->is_complete) {
+		source->state = SOURCE_ENDED;
+		return;
+	}
 	source->state = SOURCE_CONNECTING;
 	source->link = streams_add_link(streams, outbox_connect(out, &dial), &source->peer, LINK_SOURCE);
 	source->link->source = source;
@@ -268,8 +261,10 @@ void source_again(struct source *source, msec now, struct outbox *out)
 		break;   /* the link goes to the new incarnation already, or is about to be lost with the old one */
 	case SOURCE_ENDING:
 	case SOURCE_ENDED:
-		close_link(source, ERROR_CANCELLED, out);
 		source->unlisted = source->doubted = false;
+		if (source->read->is_complete)
+			break;
+		close_link(source, ERROR_CANCELLED, out);
 		source->retry = CONSUMER_RETRY_MIN;
 		source_connect(source, now, out);
 		break;
@@ -357,8 +352,8 @@ static struct blob *say_what_we_want(const struct source *source)
 			.answers = options->answers});
 	if (!source->remembers)
 		return stream_wire_subscribe(&options->stream, options->criteria);
-	if (source->knows_next || stream_run_goes_on(source->run)) {
-		reader.run = source->run;
+	if (source->knows_next || stream_run_goes_on(source->read->run)) {
+		reader.run = source->read->run;
 		reader.next = source->next;
 	}
 	return stream_wire_attach(&options->stream, options->criteria, &reader);
@@ -374,6 +369,21 @@ static struct blob *say_where_we_begin(const struct consumer *consumer, msec now
 	return stream_wire_since(from);
 }
 
+static struct blob *make_intro(const struct source *source, msec now)
+{
+	const struct consumer_options *options = &source->consumer->options;
+	const struct read_state *read = source->read;
+	struct stream_intro intro = {.uptime = now - source->consumer->since, .record_max = options->record_max,
+		.wants_stamps = options->wants_stamps, .runs_commands = options->runs_commands, .to = options->to,
+		.run = read->run, .first = read->first, .acknowledged = read->acknowledged, .next = read->next};
+
+	if (options->label != NULL)
+		intro.label = bytes_of_text(options->label);
+	if (options->to.kind == LIMIT_END && read->limit <= INT64_MAX)
+		intro.to = (struct stream_limit){LIMIT_OFFSET, read->limit};
+	return stream_wire_intro(&intro);
+}
+
 void source_linked(struct source *source, msec now, struct outbox *out)
 {
 	ASSERT(source->state == SOURCE_CONNECTING);
@@ -383,6 +393,12 @@ void source_linked(struct source *source, msec now, struct outbox *out)
 		give_up(source, now, ERROR_OLDER_RELEASE, out);
 		return;
 	}
+	if (source->consumer->options.to.kind != LIMIT_NONE && !source->accounts) {
+		give_up(source, now, ERROR_OLDER_RELEASE, out);
+		return;
+	}
+	if (source->accounts)
+		outbox_send(out, source->link->id, make_intro(source, now));
 	if (source->keeps && source->consumer->options.from.kind != ORIGIN_USUAL)
 		outbox_send(out, source->link->id, say_where_we_begin(source->consumer, now));
 	outbox_send(out, source->link->id, say_what_we_want(source));
@@ -417,28 +433,9 @@ void source_tick(struct source *source, msec now, struct outbox *out)
 		give_up(source, now, ERROR_NO_ANSWER, out);
 }
 
-void source_acknowledge(struct source *source, struct outbox *out)
+void source_finish(struct source *source)
 {
-	ASSERT(source->state == SOURCE_ENDING || source->state == SOURCE_ENDED);
-	if (source->state == SOURCE_ENDED)
-		return;
-	outbox_send(out, source->link->id, stream_wire_end_ack(source->verified));
-	source->state = SOURCE_ENDED;
-}
-
-void source_taken(struct source *source, uint64_t next, struct outbox *out)
-{
-	if (source->remembers && (source->state == SOURCE_RUNNING || source->state == SOURCE_ENDING))
-		outbox_send(out, source->link->id, stream_wire_taken(next));
-}
-
-void source_part(struct source *source, const struct parting *parting, struct outbox *out)
-{
-	if (source->state != SOURCE_RUNNING && source->state != SOURCE_ENDING)
-		return;
-	outbox_send(out, source->link->id, source->remembers ?
-		stream_wire_parted(parting->next, parting->content, parting->stopped) :
-		stream_wire_left(parting->next, parting->content));
+	end_subscription(source);
 	source->state = SOURCE_ENDED;
 }
 
@@ -449,7 +446,7 @@ static enum error take_queued(struct source *source, msec now)
 	stream_timer_set(streams_of(source), &source->timer, MSEC_NEVER);
 	source->state = SOURCE_QUEUED;
 	log_event_of(source, now, "source-queued", 0, OK);
-	put_fact(source, CONSUMER_QUEUED);
+	source_put_fact(source, CONSUMER_QUEUED);
 	return OK;
 }
 
@@ -463,30 +460,85 @@ static enum error take_refused(struct source *source, const struct arrival *arri
 	return OK;
 }
 
-/*
- * Do its numbers go on from those that we know? So they do within a run, and from one run to the next if the producer keeps its
- * records on a disk. It knows the runs before its own; if we have read in one that it does not know, it begins anew.
- */
-static bool is_same_history(const struct source *source, const struct stream_message *placed)
+static enum error take_session(struct source *source, const struct stream_message *message)
 {
-	bool goes_on = stream_run_goes_on(source->run) && stream_run_goes_on(placed->run);
+	if ((source->state != SOURCE_SUBSCRIBING && source->state != SOURCE_QUEUED) || !source->accounts || source->has_session)
+		return ERROR_MALFORMED;
+	source->session = message->session;
+	source->has_session = true;
+	return OK;
+}
 
-	if (source->run == placed->run)
-		return source->knows_next || goes_on;
-	return goes_on && placed->run >> 32 > source->run >> 32 && placed->sequence >= source->next;
+/*
+ * Offsets continue within a run, and from one run to the next if the producer has a data directory. A plain consumer detects a
+ * restored copy by itself: the run is not a later one, or it starts below the offset that was requested.
+ */
+static enum read_succession succession_of(const struct source *source, const struct stream_message *placed)
+{
+	uint64_t run = source->read->run;
+	bool is_durable = stream_run_goes_on(run) && stream_run_goes_on(placed->run);
+
+	if (is_durable && source->has_session && source->session.is_restored)
+		return READ_RESTORED;
+	if (source->consumer->options.room > 0)
+		return is_durable || placed->run == run ? READ_CONTINUED : READ_UNRELATED;
+	if (placed->run == run)
+		return source->knows_next || is_durable ? READ_CONTINUED : READ_UNRELATED;
+	if (!is_durable)
+		return READ_UNRELATED;
+	return placed->run >> 32 > run >> 32 && placed->sequence >= source->next ? READ_CONTINUED : READ_RESTORED;
+}
+
+static void start_reading(struct source *source, const struct stream_message *placed, enum read_succession succession)
+{
+	const struct consumer_options *options = &source->consumer->options;
+	struct read_start start = {.link = source->link->id, .succession = succession, .run = placed->run,
+		.first = options->room > 0 ? 0 : placed->sequence, .limit = UINT64_MAX};
+
+	if (source->has_session) {
+		start.epoch = source->session.epoch;
+		start.limit = source->session.limit;
+	}
+	source->reading = read_state_start(&source->consumer->reads, source->read, &start);
+	if (options->room > 0)
+		work_log_attach(&source->read->work, start.link, source->accounts && !options->answers);
+}
+
+void source_advance(struct source *source, uint64_t next)
+{
+	source->next = next;
+	if (next > source->read->next)
+		source->read->next = next;
+	if (source->consumer->options.room == 0)
+		source->reading->end = next;
+}
+
+/* A group member's position in PLACED and NEXT only measures gaps; it is not an offset that it has received. */
+static void move_to(struct source *source, uint64_t next)
+{
+	if (source->consumer->options.room > 0)
+		source->next = next;
+	else
+		source_advance(source, next);
 }
 
 /* STARTED, or PLACED from a producer that remembers: it goes on where we stopped. */
-static enum error take_started(struct source *source, msec now, const struct stream_message *message)
+static enum error take_started(struct source *source, msec now, const struct stream_message *message, struct outbox *out)
 {
 	bool is_crew = source->consumer->options.room > 0;
-	bool is_same = !is_crew && is_same_history(source, message);
+	enum read_succession succession = succession_of(source, message);
+	bool is_same = !is_crew && succession == READ_CONTINUED;
 	struct streams_fact *fact;
 
 	if ((source->state != SOURCE_SUBSCRIBING && source->state != SOURCE_QUEUED) || source->refusal != NULL)
 		return ERROR_MALFORMED;
 	if (source->remembers != (message->kind == STREAM_PLACED) || (source->remembers && is_same && message->sequence < source->next))
 		return ERROR_MALFORMED;
+	if (source->accounts != source->has_session)
+		return ERROR_MALFORMED;
+	/* STARTED has no run, so only a smaller offset shows a restart. */
+	if (is_same && message->sequence < source->next)
+		succession = READ_UNRELATED;
 	stream_timer_set(streams_of(source), &source->timer, MSEC_NEVER);
 	/* A new subscription has a new sum. Only `next` goes on from one to the next. */
 	source->state = SOURCE_RUNNING;
@@ -494,95 +546,60 @@ static enum error take_started(struct source *source, msec now, const struct str
 	source->started = now;
 	stream_tally_init(&source->tally);
 	log_event_of(source, now, "source-started", 0, OK);
-	fact = put_fact(source, CONSUMER_SUBSCRIBED);
+	fact = source_put_fact(source, CONSUMER_SUBSCRIBED);
 	fact->sequence = is_crew ? 0 : message->sequence;
 	fact->again = source->again = message->again;
 	fact->resumes = source->remembers && is_same;
 	fact->before = source->before;
-	fact->is_older = !is_crew && !is_same && stream_run_goes_on(source->run) && stream_run_goes_on(message->run);
+	fact->is_older = succession == READ_RESTORED;
 	source->before = source->link->id;
+	start_reading(source, message, succession);
 	if (is_same && message->sequence > source->next)
-		put_gap(source, now, message->sequence);
+		source_put_gap(source, now, (struct offset_range){source->next, message->sequence});
 	source->knows_next = true;
-	source->next = message->sequence;
-	source->run = message->run;
+	move_to(source, message->sequence);
+	/* The last acknowledgement may have been lost with its link, or made while there was none. */
+	if (source->remembers && is_same && source->read->acknowledged > source->read->first)
+		outbox_send(out, source->link->id, stream_wire_taken(source->read->acknowledged));
 	return OK;
 }
 
-/* The message covers everything from `sequence` on, and `skipped` records before it. false: some of that came before. */
-static bool reach(struct source *source, msec now, const struct stream_message *message)
+bool source_reach(struct source *source, msec now, const struct stream_message *message)
 {
 	uint64_t from = message->sequence - message->skipped;
 
 	if (from < source->next)
 		return false;
 	if (from > source->next)
-		put_gap(source, now, from);
+		source_put_gap(source, now, (struct offset_range){source->next, from});
 	return true;
-}
-
-/* Is the data filtered if, and only if, we asked for that? Otherwise it is not the stream that we subscribed to. */
-static bool is_as_asked(const struct source *source, const struct stream_message *message)
-{
-	return message->kind == STREAM_GIVEN || (message->kind == STREAM_PICKED) == (source->consumer->options.criteria.size > 0);
 }
 
 static enum error take_next(struct source *source, msec now, const struct stream_message *message)
 {
-	if (source->state != SOURCE_RUNNING || !reach(source, now, message))
+	if (source->state != SOURCE_RUNNING || !source_reach(source, now, message))
 		return ERROR_MALFORMED;
-	source->next = message->sequence;
+	move_to(source, message->sequence);
 	return OK;
 }
 
-static enum error take_batch(struct source *source, msec now, const struct arrival *arrival, struct outbox *out)
+static enum error take_stamp(struct source *source, const struct stream_message *message)
 {
-	const struct stream_message *message = arrival->message;
-	struct streams_fact *fact;
-	struct checksum digest;
-
-	if (source->state != SOURCE_RUNNING || !is_as_asked(source, message))
+	if (source->state != SOURCE_RUNNING || !source->accounts || !source->consumer->options.wants_stamps)
 		return ERROR_MALFORMED;
-	if (!records_check(message->records, message->count, source->consumer->options.record_max)) {
-		if (!records_check(message->records, message->count, SIZE_MAX))
-			return ERROR_MALFORMED;
-		/*
-		 * An honest batch, but too large for this reader: the other links of the connection must not suffer for it. Who
-		 * remembers us would send it again, so we go on behind it.
-		 */
-		if (source->remembers && message->kind != STREAM_GIVEN && message->sequence + message->span > source->next) {
-			put_gap(source, now, message->sequence + message->span);
-			source->next = message->sequence + message->span;
-		}
-		give_up(source, now, ERROR_FRAME_TOO_LARGE, out);
-		return OK;
-	}
-	if (!reach(source, now, message))
-		return ERROR_MALFORMED;
-	/* Hashed as it comes, while the bytes are in the cache, so that END costs nothing. */
-	digest = checksum_of(message->records);
-	stream_tally_add(&source->tally, &digest, message->records.size, message->count);
-	source->next = message->sequence + message->span;
-	source->link->uncredited += blob_size(arrival->blob);
-	fact = put_fact(source, CONSUMER_BATCH);
-	fact->sequence = message->sequence;
-	fact->count = message->count;
-	fact->span = message->span;
-	fact->picked = message->picked;
-	fact->again = source->again;
-	fact->message = blob_keep(arrival->blob);
-	fact->records = message->records;
+	stamp_drop(&source->stamp);
+	source->stamp.produced = message->produced;
+	source->stamp.again = message->is_marked;
+	source->stamp.origin = message->origin.size > 0 ? blob_copy(message->origin) : NULL;
 	return OK;
 }
 
-/* Of a crew, each gets some of the records, which may be older than the last. Its numbers say nothing about what is missing. */
-static enum error take_given(struct source *source, msec now, const struct arrival *arrival, struct outbox *out)
+static enum error take_oversized(struct source *source, const struct stream_message *message)
 {
-	if (source->consumer->options.room == 0)
+	if (source->state != SOURCE_RUNNING || !source->accounts)
 		return ERROR_MALFORMED;
-	source->next = arrival->message->sequence;
-	source->again = arrival->message->tries > 0 ? UINT64_MAX : 0;
-	return take_batch(source, now, arrival, out);
+	source_put_oversized(source, message->sequence, message->size);
+	return OK;
 }
 
 static enum error take_end(struct source *source, msec now, const struct stream_message *message)
@@ -593,10 +610,11 @@ static enum error take_end(struct source *source, msec now, const struct stream_
 		return ERROR_MALFORMED;
 	source->state = SOURCE_ENDING;
 	source->knows_next = false;   /* whatever follows is counted anew */
+	source->read->is_complete = source->consumer->options.to.kind != LIMIT_NONE;
 	source->verified = stream_tally_matches(&source->tally, &message->sum);
 	log_event_of(source, now, source->verified ? "source-ended" : "source-ended-unverified",
 		source->tally.count, OK);
-	fact = put_fact(source, CONSUMER_ENDED);
+	fact = source_put_fact(source, CONSUMER_ENDED);
 	fact->verified = source->verified;
 	fact->count = source->tally.count;
 	return OK;
@@ -607,7 +625,7 @@ enum error source_receive(struct source *source, msec now, const struct arrival 
 	switch (arrival->message->kind) {
 	case STREAM_STARTED:
 	case STREAM_PLACED:
-		return take_started(source, now, arrival->message);
+		return take_started(source, now, arrival->message, out);
 	case STREAM_QUEUED:
 		return take_queued(source, now);
 	case STREAM_REFUSED:
@@ -615,12 +633,15 @@ enum error source_receive(struct source *source, msec now, const struct arrival 
 	case STREAM_NEXT:
 		return take_next(source, now, arrival->message);
 	case STREAM_GIVEN:
-		return take_given(source, now, arrival, out);
 	case STREAM_BATCH:
 	case STREAM_PICKED:
-		if (source->consumer->options.room > 0)
-			return ERROR_MALFORMED;
-		return take_batch(source, now, arrival, out);
+		return source_take_records(source, now, arrival, out);
+	case STREAM_SESSION:
+		return take_session(source, arrival->message);
+	case STREAM_STAMP:
+		return take_stamp(source, arrival->message);
+	case STREAM_OVERSIZED:
+		return take_oversized(source, arrival->message);
 	case STREAM_END:
 		return take_end(source, now, arrival->message);
 	case STREAM_SUBSCRIBE:
@@ -637,9 +658,6 @@ enum error source_receive(struct source *source, msec now, const struct arrival 
 	case STREAM_PARTED:
 	case STREAM_INTRO:
 	case STREAM_EXPOSED:
-	case STREAM_SESSION:
-	case STREAM_STAMP:
-	case STREAM_OVERSIZED:
 		break;
 	}
 	return ERROR_MALFORMED;

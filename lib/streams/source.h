@@ -4,6 +4,7 @@
 #ifndef STREAMS_SOURCE_H
 #define STREAMS_SOURCE_H
 
+#include "streams/read_state.h"
 #include "streams/streams_internal.h"
 
 struct consumer {
@@ -13,13 +14,9 @@ struct consumer {
 	struct list absent;                    /* sources in SOURCE_ABSENT, the longest absent first */
 	size_t absent_count;
 	struct list place;                     /* in streams.consumers */
-	uint64_t key;			  /* drawn: see struct reader_claim */
-	msec since;			    /* when it was made */
-	struct id_table places; /* peer -> struct last_place: of producers that go on after a restart, and are gone */
-};
-
-struct last_place {
-	uint64_t run, next;
+	uint64_t key;     /* drawn: see struct reader_claim */
+	msec since;       /* when it was made */
+	struct read_states reads;
 };
 
 enum source_state {
@@ -45,7 +42,11 @@ struct source {
 	uint64_t missed; /* records in gaps, over all links */
 	bool knows_next;
 	uint64_t next; /* sequence number of the record that we expect */
-	uint64_t run; /* of the producer that counts so; 0: it did not say. Both also after the end, */
+	struct read_state *read;
+	struct read_link *reading; /* RUNNING, ENDING: the entry for `link`; else NULL */
+	struct stamp stamp; /* of the last STAMP on this link */
+	struct stream_session session; /* if has_session */
+	bool has_session; /* SESSION came on this link */
 	uint64_t again; /* records before this one may have been seen by another reader */
 	link_id before; /* of the last subscription that started */
 	bool remembers; /* the peer understands ATTACH and what follows from it, */
@@ -74,14 +75,20 @@ void source_leave(struct source *source, msec now, struct outbox *out); /* the p
 void source_linked(struct source *source, msec now, struct outbox *out);
 void source_unlinked(struct source *source, msec now, enum error reason);
 void source_tick(struct source *source, msec now, struct outbox *out);
-void source_acknowledge(struct source *source, struct outbox *out);
-void source_taken(struct source *source, uint64_t next, struct outbox *out);
-void source_part(struct source *source, const struct parting *parting, struct outbox *out);
+void source_finish(struct source *source); /* END_ACK or PARTED was sent, and nothing may follow it */
 struct arrival {
 	struct blob *blob; /* borrowed */
 	const struct stream_message *message; /* decoded from it */
 };
 enum error source_receive(struct source *source, msec now, const struct arrival *arrival, struct outbox *out);
+/* Handles BATCH, PICKED and GIVEN (source_records.c). */
+enum error source_take_records(struct source *source, msec now, const struct arrival *arrival, struct outbox *out);
+struct streams_fact *source_put_fact(struct source *source, enum streams_fact_kind kind); /* about the current link */
+void source_put_gap(struct source *source, msec now, struct offset_range missed);
+void source_put_oversized(struct source *source, uint64_t offset, uint64_t size);
+/* Reports a gap before the offsets that the message covers. Returns false if some of them were received before. */
+bool source_reach(struct source *source, msec now, const struct stream_message *message);
+void source_advance(struct source *source, uint64_t next); /* the current link has covered the offsets up to `next` */
 void consumer_drop(struct consumer *consumer); /* frees it and its sources, but not the links */
 void consumer_check(const struct consumer *consumer); /* asserts the invariants of a consumer and its sources */
 

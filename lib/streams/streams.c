@@ -147,7 +147,7 @@ static void learn_skills(struct source *source, const struct link *opened)
 {
 	const struct catalog *catalog = source->consumer->streams->catalog;
 
-	if (source->run != 0 && catalog != NULL && catalog_find(catalog, &opened->peer) == NULL)
+	if (source->read->run != 0 && catalog != NULL && catalog_find(catalog, &opened->peer) == NULL)
 		return;
 	source->remembers = (opened->skills & SKILL_RESUMING) != 0;
 	source->shares = (opened->skills & SKILL_SHARING) != 0;

@@ -76,7 +76,6 @@ static void on_fact(struct sim *sim, struct sim_node *node, const struct node_fa
 		print(scenario, "%c is done with reader %c%s\n", name_of(node), peer,
 			stream->acknowledged ? "" : ", unacknowledged");
 		break;
-	case CONSUMER_OVERSIZED:
 	case CONSUMER_QUEUED:
 		print(scenario, "%c waits for a place at %c\n", name_of(node), peer);
 		break;
@@ -94,6 +93,7 @@ static void on_fact(struct sim *sim, struct sim_node *node, const struct node_fa
 	case PRODUCER_QUEUED:
 	case PRODUCER_UNDELIVERED:
 	case CONSUMER_BATCH:
+	case CONSUMER_OVERSIZED:
 		break;
 	}
 }

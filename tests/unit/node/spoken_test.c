@@ -181,6 +181,21 @@ static void say_streams(void)
 	say("streams", STREAM_STATUS, stream_wire_status(300, 3), read_stream);
 }
 
+static void say_stream_accounting(void)
+{
+	struct id peer = named("peer");
+	struct stamp stamp = {.produced = 1700000000000, .origin = stamp_origin_new(&peer, "web1"), .again = true};
+	struct stream_intro intro = {.uptime = 700, .record_max = 1000, .wants_stamps = true, .label = bytes_of_text("crew"),
+		.to = {LIMIT_OFFSET, 90}, .run = 8, .first = 10, .acknowledged = 20, .next = 30};
+
+	say("streams", STREAM_INTRO, stream_wire_intro(&intro), read_stream);
+	say("streams", STREAM_SESSION, stream_wire_session(&(struct stream_session){9, 90, true}), read_stream);
+	say("streams", STREAM_STAMP, stream_wire_stamp(&stamp), read_stream);
+	say("streams", STREAM_OVERSIZED, stream_wire_oversized(300, 70000), read_stream);
+	say("streams", STREAM_EXPOSED, stream_wire_exposed(301), read_stream);
+	stamp_drop(&stamp);
+}
+
 static void say_bonds(void)
 {
 	struct group_hello hello = {.incarnation = 7, .lineage = named("lineage"), .preference = PREFER_NORMAL, .durable = true,
@@ -353,6 +368,7 @@ static void the_bytes_of_version_2_stay_as_they_are(void **state)
 	say_announce(entry);
 	say_exchange(entry);
 	say_streams();
+	say_stream_accounting();
 	say_bonds();
 	say_groups();
 	say_raft();

@@ -254,7 +254,7 @@ static void a_record_that_is_too_large_is_not_sent_twice(void **state)
 	run(&scene);
 	mesh_sleep(scene.mesh, 10000);
 	run(&scene);
-	assert_true(scene.resumed[1] && scene.next[1] == 3 && scene.missed[1] == 1);
+	assert_true(scene.next[1] == 3 && scene.missed[1] == 1);
 	scene_free(&scene);
 }
 

@@ -188,12 +188,10 @@ static void a_quiet_close_without_an_end_is_a_loss(void **state)
 	alone_free(&a);
 }
 
-static void a_record_too_large_ends_only_its_link(void **state)
+static void an_oversized_record_is_skipped_on_the_same_link(void **state)
 {
 	struct alone a = alone_new();
-	struct streams_fact fact;
 	link_id link;
-	msec wait;
 
 	(void)state;
 	found(&a, false);
@@ -201,14 +199,11 @@ static void a_record_too_large_ends_only_its_link(void **state)
 	assert_int_equal(give(&a, link, batch(0, 1, 1000)), OK);
 	expect_batch(&a, 0, 1);
 	assert_int_equal(give(&a, link, batch(1, 1, 1001)), OK);
-	fact = next_fact(&a, CONSUMER_LOST);
-	assert_true(fact.reason == ERROR_FRAME_TOO_LARGE && !fact.retry_failed);
-	assert_int_equal(next_effect(&a, EFFECT_CLOSE).reason, ERROR_FRAME_TOO_LARGE);
-	assert_int_equal(give(&a, link, batch(2, 1, 10)), OK);   /* crosses our close */
+	assert_int_equal(next_fact(&a, CONSUMER_OVERSIZED).size, 1001);
+	assert_int_equal(next_fact(&a, CONSUMER_GAP).count, 1);
+	assert_int_equal(give(&a, link, batch(2, 1, 10)), OK);
+	expect_batch(&a, 2, 1);
 	no_fact(&a);
-	lose(&a, link, ERROR_FRAME_TOO_LARGE);
-	wait = until_retry(&a);
-	assert_true(wait >= 4000 && wait <= 6000);
 	alone_free(&a);
 }
 
@@ -396,7 +391,7 @@ int main(void)
 		cmocka_unit_test(a_doubted_producer_goes_on_while_its_link_lives),
 		cmocka_unit_test(an_end_is_remembered_through_a_flicker),
 		cmocka_unit_test(a_quiet_close_without_an_end_is_a_loss),
-		cmocka_unit_test(a_record_too_large_ends_only_its_link),
+		cmocka_unit_test(an_oversized_record_is_skipped_on_the_same_link),
 		cmocka_unit_test(failures_back_off),
 		cmocka_unit_test(refusals_are_never_hammered),
 		cmocka_unit_test(only_a_lasting_subscription_resets_the_back_off),

@@ -92,7 +92,7 @@ static void what_a_crew_says_comes_back(void **state)
 	blob = stream_wire_done(300, TASK_NOT_STARTED);
 	assert_true(decode(blob).kind == STREAM_DONE && decode(blob).sequence == 300 && decode(blob).outcome == TASK_NOT_STARTED);
 	blob_drop(blob);
-	blob = stream_wire_done(300, (enum task_outcome)(TASK_NOT_STARTED + 1));
+	blob = stream_wire_done(300, (enum task_outcome)(TASK_INTERRUPTED + 1));
 	assert_int_equal(stream_wire_decode(blob_bytes(blob), &message), ERROR_MALFORMED);
 	blob_drop(blob);
 	blob = stream_wire_answer(300, 7, bytes_of_text("part"));
@@ -103,6 +103,60 @@ static void what_a_crew_says_comes_back(void **state)
 	blob = stream_wire_ask();
 	assert_int_equal(decode(blob).kind, STREAM_ASK);
 	blob_drop(blob);
+}
+
+static void intro_is_decoded_and_checked(void **state)
+{
+	struct stream_intro intro = {.uptime = 700, .record_max = 1000, .wants_stamps = true, .label = bytes_of_text("crew"),
+		.to = {LIMIT_OFFSET, 90}, .run = 8, .first = 10, .acknowledged = 20, .next = 30};
+	const struct stream_intro invalid[] = {
+		{.record_max = 1, .first = 1, .next = 1},
+		{.record_max = 1, .acknowledged = 1},
+		{.record_max = 1, .to = {(enum stream_limit_kind)(LIMIT_OFFSET + 1), 0}},
+		{.record_max = 1, .to = {LIMIT_OFFSET, UINT64_MAX}},
+		{.record_max = 1, .label = bytes_of_text("two\nlines")},
+	};
+	struct blob *blob = stream_wire_intro(&intro);
+	struct stream_message message = decode(blob);
+
+	(void)state;
+	intro = message.intro;
+	assert_true(message.kind == STREAM_INTRO && intro.uptime == 700 && intro.record_max == 1000);
+	assert_true(intro.wants_stamps && !intro.runs_commands && bytes_equal(intro.label, bytes_of_text("crew")));
+	assert_true(intro.to.kind == LIMIT_OFFSET && intro.to.offset == 90);
+	assert_true(intro.run == 8 && intro.first == 10 && intro.acknowledged == 20 && intro.next == 30);
+	blob_drop(blob);
+	for (size_t i = 0; i < sizeof invalid / sizeof invalid[0]; i++) {
+		blob = stream_wire_intro(&invalid[i]);
+		assert_int_equal(stream_wire_decode(blob_bytes(blob), &message), ERROR_MALFORMED);
+		blob_drop(blob);
+	}
+}
+
+static void the_other_accounting_messages_are_decoded(void **state)
+{
+	struct id peer = id_hash(bytes_of_text("peer"));
+	struct stamp stamp = {.produced = 1234, .origin = stamp_origin_new(&peer, "web1"), .again = true};
+	struct blob *blobs[] = {stream_wire_session(&(struct stream_session){9, UINT64_MAX, true}), stream_wire_stamp(&stamp),
+		stream_wire_oversized(300, 70000), stream_wire_exposed(301), stream_wire_done(302, TASK_INTERRUPTED), NULL};
+	struct stream_message message = decode(blobs[0]);
+
+	(void)state;
+	assert_true(message.kind == STREAM_SESSION && message.session.epoch == 9);
+	assert_true(message.session.limit == UINT64_MAX && message.session.is_restored);
+	message = decode(blobs[1]);
+	assert_true(message.kind == STREAM_STAMP && message.produced == 1234 && message.is_marked);
+	assert_true(bytes_equal(message.origin, blob_bytes(stamp.origin)));
+	message = decode(blobs[2]);
+	assert_true(message.kind == STREAM_OVERSIZED && message.sequence == 300 && message.size == 70000);
+	assert_true(decode(blobs[3]).kind == STREAM_EXPOSED && decode(blobs[3]).position == 301);
+	assert_int_equal(decode(blobs[4]).outcome, TASK_INTERRUPTED);
+	stamp.origin->end = ID_SIZE - 1;
+	blobs[5] = stream_wire_stamp(&stamp);
+	assert_int_equal(stream_wire_decode(blob_bytes(blobs[5]), &message), ERROR_MALFORMED);
+	for (size_t i = 0; i < sizeof blobs / sizeof blobs[0]; i++)
+		blob_drop(blobs[i]);
+	stamp_drop(&stamp);
 }
 
 static void a_refusal_comes_back(void **state)
@@ -230,6 +284,8 @@ int main(void)
 		cmocka_unit_test(control_messages_come_back),
 		cmocka_unit_test(what_readers_that_remember_say_comes_back),
 		cmocka_unit_test(what_a_crew_says_comes_back),
+		cmocka_unit_test(intro_is_decoded_and_checked),
+		cmocka_unit_test(the_other_accounting_messages_are_decoded),
 		cmocka_unit_test(a_refusal_comes_back),
 		cmocka_unit_test(batch_is_built_in_place),
 		cmocka_unit_test(refuses_other_shapes),

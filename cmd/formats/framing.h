@@ -87,6 +87,9 @@ struct record_origin {
 	msec wall;                   /* when it arrived, msec since 1970 */
 	uint64_t again;              /* records before this number may have been seen before, elsewhere */
 	const unsigned *status;      /* the record is what a command answered that ended with this; NULL: it is none */
+	const struct id *origin;     /* the producer that first read the record; NULL: not printed */
+	const char *origin_host;     /* its host name; NULL: unknown */
+	msec produced;               /* when it was first read, msec since 1970; 0: unknown */
 };
 
 /* The part of a batch that is to be written. */
@@ -112,5 +115,8 @@ MUST_CHECK enum error record_write_one(enum framing framing, struct output *outp
 /* Appends the same to a buffer: for those who read one record each, not a stream. */
 MUST_CHECK enum error record_frame(enum framing framing, struct bytes record, const struct record_origin *origin,
 	struct buffer *out);
+
+/* Returns the number of bytes that the framing writes for a record. */
+size_t record_framed_size(enum framing framing, struct bytes record, const struct record_origin *origin);
 
 #endif

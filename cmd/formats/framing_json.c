@@ -151,6 +151,25 @@ enum error framing_scan_json(struct record_reader *reader, struct found *found)
 
 /* ---- writing ---- */
 
+static void put_stamp(struct buffer *out, const struct record_origin *origin)
+{
+	char peer[ID_TEXT_SIZE], produced[NUMBERS_MAX];
+
+	if (origin->origin) {
+		id_format(origin->origin, peer);
+		buffer_append(out, bytes_of_text(",\"origin\":"));
+		jsontext_quote(out, bytes_of_text(peer));
+	}
+	if (origin->origin_host) {
+		buffer_append(out, bytes_of_text(",\"origin_host\":"));
+		jsontext_quote(out, bytes_of_text(origin->origin_host));
+	}
+	if (origin->produced > 0) {
+		snprintf(produced, sizeof produced, ",\"produced\":%lld", (long long)origin->produced);
+		buffer_append(out, bytes_of_text(produced));
+	}
+}
+
 /* How the line of a record begins; the same for all records of a batch. */
 static void put_front(struct buffer *out, const struct record_origin *origin)
 {
@@ -166,6 +185,7 @@ static void put_front(struct buffer *out, const struct record_origin *origin)
 		buffer_append(out, bytes_of_text(",\"host\":"));
 		jsontext_quote(out, bytes_of_text(origin->host));
 	}
+	put_stamp(out, origin);
 }
 
 static struct bytes numbers_of(const struct record_origin *origin, uint64_t at, char text[NUMBERS_MAX])

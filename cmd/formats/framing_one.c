@@ -43,3 +43,28 @@ enum error record_frame(
 	}
 	return OK;
 }
+
+size_t record_framed_size(enum framing framing, struct bytes record, const struct record_origin *origin)
+{
+	struct buffer line = {0};
+	size_t size = record.size;
+
+	switch (framing) {
+	case FRAMING_LINES:
+	case FRAMING_NULL:
+		return size + 1;
+	case FRAMING_U32:
+		return size + 4;
+	case FRAMING_CBOR:
+		return size + framing_head_size(size);
+	case FRAMING_JSON:
+		framing_put_json(&line, record, origin);
+		size = line.size;
+		buffer_fini(&line);
+		break;
+	case FRAMING_RAW:
+	case FRAMING_WHOLE:
+		break;
+	}
+	return size;
+}

@@ -30,11 +30,12 @@ void losses_tell_older(const struct streams_fact *subscribed)
 		peer);
 }
 
-bool losses_is_same(struct id *first, const struct origin *from, const struct streams_fact *subscribed)
+bool losses_is_same(struct id *first, const struct consume_settings *settings, const struct streams_fact *subscribed)
 {
 	char peer[ID_SHORT_SIZE], other[ID_SHORT_SIZE];
+	bool is_from = settings->from.kind == ORIGIN_RECORD;
 
-	if (from->kind != ORIGIN_RECORD || id_equal(first, &subscribed->peer))
+	if ((!is_from && settings->to.kind != LIMIT_OFFSET) || id_equal(first, &subscribed->peer))
 		return true;
 	if (id_is_zero(first)) {
 		*first = subscribed->peer;
@@ -43,7 +44,7 @@ bool losses_is_same(struct id *first, const struct origin *from, const struct st
 	id_format_short(first, peer);
 	id_format_short(&subscribed->peer, other);
 	report("producers", (const char *const[]){"--producer PEER reads from one of them", NULL},
-		"--from %llu is a number of one producer, and there are two: %s and %s", (unsigned long long)from->value, peer,
-		other);
+		"%s %llu is a number of one producer, and there are two: %s and %s", is_from ? "--from" : "--to",
+		(unsigned long long)(is_from ? settings->from.value : settings->to.offset), peer, other);
 	return false;
 }

@@ -4,6 +4,7 @@
 #ifndef CONSUME_LOSSES_H
 #define CONSUME_LOSSES_H
 
+#include "cmd/mosaik-consume/settings.h"
 #include "cmd/shared/rules.h"
 #include "node/node.h"
 
@@ -14,9 +15,9 @@ void losses_tell(const struct node *node, msec now, const struct rule *rule, con
 void losses_tell_older(const struct streams_fact *subscribed);
 
 /*
- * A record's number (--from) means something at one producer only. Returns false, and says why, if `subscribed` is about another
- * one than before. first: zero before the first call.
+ * An offset in --from or --to is valid for one producer only. Returns false, and reports why, if `subscribed` is about a second
+ * producer. first: zero before the first call.
  */
-bool losses_is_same(struct id *first, const struct origin *from, const struct streams_fact *subscribed);
+bool losses_is_same(struct id *first, const struct consume_settings *settings, const struct streams_fact *subscribed);
 
 #endif

@@ -14,6 +14,8 @@ struct reading {
 	uint64_t taken;              /* every record before this one was taken from the node, */
 	uint64_t written;            /* every one before this was written, or its command has run, */
 	uint64_t used;               /* and every one before this is where it stays */
+	uint64_t processed;          /* every record before this one was written whole, or its command has finished */
+	uint64_t exposed;            /* as in struct parting */
 	bool is_written;             /* after the end: all were written */
 };
 
@@ -35,10 +37,13 @@ void readings_begin(struct readings *readings, const struct streams_fact *subscr
 {
 	struct reading *reading = subscribed->resumes ? number_table_remove(&readings->lost, subscribed->before) : NULL;
 
+	if (!reading && subscribed->resumes)
+		reading = number_table_remove(&readings->ended, subscribed->before);
 	if (!reading) {
 		reading = memory_new(sizeof *reading);
-		*reading = (struct reading){.taken = subscribed->sequence, .written = subscribed->sequence, .used = subscribed->sequence};
+		reading->taken = reading->written = reading->used = reading->processed = subscribed->sequence;
 	}
+	reading->is_written = false;
 	number_table_put(&readings->running, subscribed->link, reading);
 }
 
@@ -68,14 +73,25 @@ uint64_t readings_take(struct readings *readings, const struct streams_fact *bat
 	return next;
 }
 
-void readings_reach(struct readings *readings, struct node *node, link_id link, uint64_t next)
+void readings_note(struct readings *readings, link_id link, const struct parting *reached)
 {
 	struct reading *reading = number_table_get(&readings->running, link);
 
+	if (!reading)
+		reading = number_table_get(&readings->ended, link);
+	if (!reading)
+		reading = number_table_get(&readings->lost, link);
+	if (reading && reached->next > reading->processed)
+		reading->processed = reached->next;
+	if (reading && reached->exposed > reading->exposed)
+		reading->exposed = reached->exposed;
+}
+
+void readings_reach(struct readings *readings, struct node *node, link_id link, uint64_t next)
+{
 	if (readings->is_shared && readings->has_commands)
 		return;   /* producers are told of each record by itself */
-	if (reading && readings->has_commands && next > reading->used)
-		reading->used = next;
+	readings_note(readings, link, &(struct parting){.next = next, .exposed = next});
 	node_taken(node, link, next);
 }
 
@@ -149,13 +165,14 @@ enum stdio_status readings_settle(struct readings *readings, struct node *node, 
 	bool is_awaited = is_last || readings->ended.count > 0;
 	enum stdio_status status;
 
-	if (readings->is_cut || (!readings->is_settling && !is_awaited && !output_is_settled(output)))
+	if (!readings->is_settling && !is_awaited && !output_is_settled(output))
 		return STDIO_OK;
-	if (!readings->is_settling)
+	if (!readings->is_settling && !readings->is_cut)
 		note_written(readings);
 	status = output_settle(output);
 	readings->is_settling = status == STDIO_AGAIN;
-	if (status == STDIO_OK)
+	readings->sync_failed = status == STDIO_FAILED;
+	if (status == STDIO_OK && !readings->is_cut)
 		note_used(readings, node);
 	return status;
 }
@@ -164,30 +181,29 @@ enum stdio_status readings_settle(struct readings *readings, struct node *node, 
  * We had enough, received nothing, or were stopped by a signal or the clock; or else we failed. Whoever stops us may start another
  * one that goes on. A reader that goes away, like head, had enough.
  */
-struct parting readings_why(int status, bool is_written)
+struct parting readings_why(int status, int signal_number)
 {
-	struct parting why = {.content = status <= EXIT_NO || status > 128, .stopped = status > 128 && status != 128 + SIGPIPE};
+	bool is_stopped = signal_number != 0 ? signal_number != SIGPIPE : status == EXIT_DEADLINE;
 
-	if (status == EXIT_DEADLINE)
-		why.content = is_written;   /* otherwise records that came are lost */
-	return why;
+	return (struct parting){.content = is_stopped || status <= EXIT_NO || signal_number == SIGPIPE, .stopped = is_stopped};
 }
 
-/* is_told: producers know already what became of each record. */
-static void part(const struct number_table *table, struct node *node, struct parting why, bool is_told)
+static void part(const struct readings *readings, const struct number_table *table, struct node *node, struct parting why)
 {
 	for (size_t i = 0; i < table->count; i++) {
 		const struct reading *reading = table->slot[i].value;
 
-		why.next = is_told ? 0 : reading->used;
+		why.next = readings->sync_failed ? reading->used : reading->processed;
+		why.exposed = reading->exposed;
 		node_part(node, table->slot[i].key, &why);
 	}
 }
 
 void readings_part(struct readings *readings, struct node *node, const struct parting *why)
 {
-	bool is_told = readings->is_shared && readings->has_commands;
-
-	part(&readings->running, node, *why, is_told);
-	part(&readings->ended, node, *why, is_told);
+	if (readings->is_shared && readings->has_commands)
+		return;   /* producers know already what became of each record */
+	part(readings, &readings->lost, node, *why);
+	part(readings, &readings->ended, node, *why);
+	part(readings, &readings->running, node, *why);
 }

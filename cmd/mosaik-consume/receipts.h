@@ -1,36 +1,61 @@
 /*
- * receipts.h - tells producers now and then what was taken, so that they need not keep it for us or for the next one.
+ * receipts.h - acknowledges the records that have been processed.
  *
- * Records are taken in the order in which they are handed out, whoever produced them. So a mark says: when so much of all that
- * was handed out is taken, this link is at that record. The amount is in bytes of output, or in commands.
+ * Records are processed in the order in which they are handed to stdout or to commands, whichever producer sent them. Progress
+ * is therefore one number, the amount: bytes of output, or commands. A receipt maps an amount to a position on a link.
  */
 #ifndef CONSUME_RECEIPTS_H
 #define CONSUME_RECEIPTS_H
 
 #include "base/queue.h"
 #include "cmd/mosaik-consume/readings.h"
+#include "cmd/mosaik-consume/written.h"
 
 struct receipts {
-	struct queue marks;          /* struct receipt_mark, as they were handed out */
-	uint64_t given;              /* amount so far */
-	uint64_t told;               /* of it: producers know that it is taken */
-	msec due; /* when to tell more; MSEC_NEVER: they know everything. Zero-initialised, it was never set */
-	msec pause; /* until then */
+	struct queue marks; /* struct receipt_mark, in the order handed out */
+	uint64_t given;     /* amount handed out */
+	uint64_t told;      /* amount that was processed at the last receipts_tell */
+	msec due;           /* of the next receipts_tell; MSEC_NEVER: everything is acknowledged */
+	msec pause;         /* between two calls; it grows while there is no progress */
+	msec pause_min;
 };
 
-struct receipts receipts_new(void);
+struct receipt {
+	link_id link;
+	uint64_t next;         /* position on the link after these records */
+	uint64_t amount;       /* of these records */
+	struct written *batch; /* taken; NULL: there is only one record */
+};
+
+/* is_urgent: the producer sends nothing more until records are acknowledged. */
+struct receipts receipts_new(bool is_urgent);
 void receipts_free(struct receipts *receipts);
 
-/* `amount` more was handed out: with it, everything on the link before record `next`. */
-void receipts_add(struct receipts *receipts, msec now, link_id link, uint64_t next, uint64_t amount);
-/* The subscription goes on on another link. */
+void receipts_add(struct receipts *receipts, msec now, const struct receipt *receipt);
+/* The subscription resumes on another link. */
 void receipts_move(struct receipts *receipts, link_id from, link_id to);
 bool receipts_are_due(const struct receipts *receipts, msec now);
+
 struct receipts_to {
 	struct readings *readings;
 	struct node *node;
 };
-/* `left` of what was handed out is not taken yet. */
+/* Acknowledges the receipts that are complete. left: the amount that was handed out and is not processed yet. */
 void receipts_tell(struct receipts *receipts, msec now, const struct receipts_to *to, uint64_t left);
+
+/* The parts of one record on both sides of an amount; both are 0 at a boundary between records. */
+struct split_record {
+	uint64_t head;
+	uint64_t tail;
+};
+struct split_record receipts_split(const struct receipts *receipts, uint64_t left);
+/* The last `amount` that was handed out will never be processed. Nothing may be added afterwards. */
+void receipts_withdraw(struct receipts *receipts, uint64_t amount);
+
+/*
+ * Stores the final position of each link in `readings`, exact to the record. Of the amount handed out, `left` is not processed
+ * and `unseen` has not reached stdout or a command.
+ */
+void receipts_conclude(const struct receipts *receipts, struct readings *readings, uint64_t left, uint64_t unseen);
 
 #endif

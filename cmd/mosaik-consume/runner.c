@@ -6,9 +6,6 @@
  */
 #include "cmd/mosaik-consume/runner.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -27,12 +24,13 @@ struct runner {
 	} *of;
 	struct queue outcomes;       /* struct runner_outcome */
 	uint64_t started;
+	bool is_stopping;            /* runner_interrupt was called */
+	uint64_t interrupted;        /* number of the oldest command that was interrupted; UINT64_MAX: none */
 	bool collects;
 	size_t parallel;
 	size_t running;
 	struct runner_job job;       /* message NULL: none */
-	uint64_t at;                 /* position of the next record, counting those not picked; its number is job.sequence + at */
-	msec wall;                   /* when the job came, msec since 1970 */
+	uint64_t at;                 /* position of the next record in the batch, counting those not picked */
 	struct buffer input;         /* of the command that is being started */
 };
 
@@ -45,6 +43,7 @@ struct runner *runner_new(struct runtime *runtime, char *const *argv, size_t par
 	runner->argv = argv;
 	runner->parallel = parallel;
 	runner->receipts = receipts;
+	runner->interrupted = UINT64_MAX;
 	runner->child = memory_new(parallel * sizeof(struct child *));
 	runner->of = memory_new(parallel * sizeof *runner->of);
 	return runner;
@@ -75,16 +74,21 @@ bool runner_has_job(const struct runner *runner)
 
 void runner_give(struct runner *runner, const struct runner_job *job)
 {
-	ASSERT(!runner_has_job(runner));
+	ASSERT(!runner_has_job(runner) && job->most > 0);
 	runner->job = *job;
 	runner->at = 0;
-	runner->wall = runtime_wall(runner->runtime);
 }
 
-void runner_drop_job(struct runner *runner)
+struct runner_rest runner_drop_job(struct runner *runner)
 {
+	struct runner_rest rest = {.link = runner->job.link, .count = runner->job.most};
+
+	if (runner_has_job(runner))
+		rest.sequence = runner->job.provenance->record.sequence + runner->at;
 	blob_drop(runner->job.message);
+	memory_free(runner->job.provenance);
 	runner->job = (struct runner_job){.message = NULL};
+	return rest;
 }
 
 bool runner_is_idle(const struct runner *runner)
@@ -92,38 +96,29 @@ bool runner_is_idle(const struct runner *runner)
 	return runner->running == 0 && !runner_has_job(runner);
 }
 
-static void set_variables(const struct runner *runner)
+struct runner_ended runner_reap(struct runner *runner)
 {
-	char peer[ID_TEXT_SIZE], sequence[24];
+	struct runner_ended ended = {0, 0};
 
-	id_format(&runner->job.producer, peer);
-	snprintf(sequence, sizeof sequence, "%" PRIu64, runner->job.sequence + runner->at);
-	setenv("MOSAIK_STREAM", runner->job.stream, 1);
-	setenv("MOSAIK_PRODUCER", peer, 1);
-	setenv("MOSAIK_SEQUENCE", sequence, 1);
-	if (runner->job.sequence + runner->at < runner->job.again)
-		setenv("MOSAIK_AGAIN", "1", 1);
-	else
-		unsetenv("MOSAIK_AGAIN");
-}
-
-static void reap(struct runner *runner, size_t *failed)
-{
 	for (size_t i = 0; i < runner->parallel; i++) {
-		int status;
+		struct runner_outcome *record = &runner->of[i].record;
 
-		if (!runner->child[i] || !child_has_ended(runner->child[i], &status))
+		if (!runner->child[i] || !child_has_ended(runner->child[i], &record->status))
 			continue;
 		child_free(runner->child[i]);
 		runner->child[i] = NULL;
 		runner->running--;
-		runner->of[i].record.status = status;
-		*(struct runner_outcome *)queue_put(&runner->outcomes, sizeof(struct runner_outcome)) = runner->of[i].record;
-		if (status == 0)
-			continue;
-		++*failed;
-		warn("'%s' ended with status %d", runner->argv[0], status);
+		if (record->status != 0) {
+			record->result = runner->is_stopping ? TASK_INTERRUPTED : TASK_FAILED;
+			warn("'%s' ended with status %d", runner->argv[0], record->status);
+		}
+		if (record->result == TASK_INTERRUPTED && runner->of[i].number < runner->interrupted)
+			runner->interrupted = runner->of[i].number;
+		ended.failed += record->result == TASK_FAILED;
+		ended.interrupted += record->result == TASK_INTERRUPTED;
+		*(struct runner_outcome *)queue_put(&runner->outcomes, sizeof *record) = *record;
 	}
+	return ended;
 }
 
 static struct child **free_place(struct runner *runner)
@@ -132,21 +127,6 @@ static struct child **free_place(struct runner *runner)
 		if (!runner->child[i])
 			return &runner->child[i];
 	return NULL;
-}
-
-/* Reads the next record of the job. Returns false, and drops the job, if there was none left. */
-static bool next_record(struct runner *runner, struct bytes *record)
-{
-	struct runner_job *job = &runner->job;
-
-	if (job->most == 0 || !records_next(&job->records, record)) {
-		runner_drop_job(runner);
-		return false;
-	}
-	job->most--;
-	while (runner->at / 8 < job->picked.size && !picking_bit(job->picked, runner->at))
-		runner->at++;
-	return true;
 }
 
 /*
@@ -159,13 +139,13 @@ static bool lacks_end(struct bytes record)
 }
 
 /* Frames the record for the command's stdin. Returns false, and says so, if the framing cannot hold it. */
-static bool frame(struct runner *runner, struct bytes record)
+static bool frame(struct runner *runner, struct bytes record, uint64_t sequence)
 {
 	const struct runner_job *job = &runner->job;
 	enum framing framing = job->framing == FRAMING_LINES && !lacks_end(record) ? FRAMING_RAW : job->framing;
-	struct record_origin origin = {.stream = job->stream, .from = job->producer, .sequence = job->sequence + runner->at,
-		.wall = runner->wall};
+	struct record_origin origin = job->provenance->record;
 
+	origin.sequence = sequence;
 	buffer_clear(&runner->input);
 	if (record_frame(framing, record, &origin, &runner->input) == OK)
 		return true;
@@ -173,47 +153,54 @@ static bool frame(struct runner *runner, struct bytes record)
 	return false;
 }
 
-int runner_turn(struct runner *runner, size_t *failed)
+/* Starts the command for the next record of the job. Returns as runner_start does. */
+static int start_next(struct runner *runner, struct child **place)
 {
-	struct child **place;
-	struct bytes record;
+	struct runner_job *job = &runner->job;
+	const struct record_origin *batch = &job->provenance->record;
+	struct runner_outcome outcome = {.link = job->link, .result = TASK_DONE, .output = -1};
+	struct bytes rest = job->records, record, input;
+	bool has_record = records_next(&rest, &record);
 	int status = 0;
 
-	*failed = 0;
-	reap(runner, failed);
-	while (runner_has_job(runner) && (place = free_place(runner)) != NULL && next_record(runner, &record)) {
-		struct bytes input;
-		int output = -1;
-
-		if (!frame(runner, record)) {
-			runner_drop_job(runner);
-			return EXIT_DATA;
-		}
-		set_variables(runner);
-		input = buffer_bytes(&runner->input);
-		if (runner->collects)
-			*place = command_start_answering(runner->runtime, runner->argv, &input, &output, &status);
-		else
-			*place = command_start(runner->runtime, runner->argv, &input, &status);
-		if (!*place) {
-			runner_drop_job(runner);
-			return status;
-		}
-		runner->of[place - runner->child] =
-			(struct started){++runner->started, {runner->job.link, runner->job.sequence + runner->at, 0, output}};
+	ASSERT(has_record);
+	while (runner->at / 8 < batch->picked.size && !picking_bit(batch->picked, runner->at))
 		runner->at++;
-		runner->running++;
-		receipts_add(runner->receipts, runtime_now(runner->runtime), runner->job.link, runner->job.sequence + runner->at, 1);
-	}
-	/* Once the last record of a job was started, the job is done, even if all places are taken. */
-	if (runner_has_job(runner) && (runner->job.most == 0 || runner->job.records.size == 0))
+	outcome.sequence = batch->sequence + runner->at;
+	if (!frame(runner, record, outcome.sequence))
+		return EXIT_DATA;
+	provenance_export(job->provenance, outcome.sequence);
+	input = buffer_bytes(&runner->input);
+	if (runner->collects)
+		*place = command_start_answering(runner->runtime, runner->argv, &input, &outcome.output, &status);
+	else
+		*place = command_start(runner->runtime, runner->argv, &input, &status);
+	if (!*place)
+		return status;
+	runner->of[place - runner->child] = (struct started){++runner->started, outcome};
+	runner->running++;
+	runner->at++;
+	job->records = rest;
+	receipts_add(runner->receipts, runtime_now(runner->runtime),
+		&(struct receipt){.link = job->link, .next = outcome.sequence + 1, .amount = 1});
+	if (--job->most == 0)
 		runner_drop_job(runner);
 	return 0;
 }
 
+int runner_start(struct runner *runner)
+{
+	struct child **place;
+	int status = 0;
+
+	while (status == 0 && runner_has_job(runner) && (place = free_place(runner)) != NULL)
+		status = start_next(runner, place);
+	return status;
+}
+
 uint64_t runner_unfinished(const struct runner *runner)
 {
-	uint64_t oldest = runner->started + 1;
+	uint64_t oldest = runner->interrupted <= runner->started ? runner->interrupted : runner->started + 1;
 
 	for (size_t i = 0; i < runner->parallel; i++)
 		if (runner->child[i] && runner->of[i].number < oldest)
@@ -231,8 +218,9 @@ bool runner_is_full(const struct runner *runner)
 	return runner->running == runner->parallel;
 }
 
-void runner_signal(struct runner *runner, int signal_number)
+void runner_interrupt(struct runner *runner, int signal_number)
 {
+	runner->is_stopping = true;
 	for (size_t i = 0; i < runner->parallel; i++)
 		if (runner->child[i])
 			child_signal(runner->child[i], signal_number);

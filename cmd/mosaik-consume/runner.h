@@ -22,15 +22,11 @@ void runner_free(struct runner *runner);          /* no command may be running; 
 struct runner_job {
 	/* Of the record on the command's stdin. LINES: a record that ends with a line feed, or has a NUL, gets none. */
 	enum framing framing;
-	const char *stream;          /* borrowed; MOSAIK_STREAM for the command */
 	link_id link;                /* for the receipts */
-	uint64_t again;              /* MOSAIK_AGAIN is set for records before this one */
-	struct id producer;          /* MOSAIK_PRODUCER */
-	uint64_t sequence;           /* of the first record; MOSAIK_SEQUENCE */
-	struct bytes picked;         /* inside message; see record_origin */
+	struct provenance *provenance;   /* taken */
 	struct blob *message;        /* taken */
 	struct bytes records;        /* inside message */
-	uint64_t most;               /* at most this many of them */
+	uint64_t most;               /* how many of them are run; not 0 */
 };
 
 /* A command has ended. */
@@ -38,6 +34,7 @@ struct runner_outcome {
 	link_id link;                /* its record: */
 	uint64_t sequence;
 	int status;
+	enum task_outcome result;    /* TASK_DONE, TASK_FAILED or TASK_INTERRUPTED */
 	int output;                  /* what it printed: a file, for the reader to close; -1: that went to stdout */
 };
 bool runner_next_outcome(struct runner *runner, struct runner_outcome *outcome);   /* false: there is none */
@@ -46,15 +43,28 @@ bool runner_is_full(const struct runner *runner);    /* as many run as may */
 bool runner_has_job(const struct runner *runner);
 void runner_give(struct runner *runner, const struct runner_job *job);   /* only if there is no job */
 
+/* Collects the commands that have exited, and returns how many had a status other than 0. */
+struct runner_ended {
+	size_t failed;
+	size_t interrupted;          /* after runner_interrupt */
+};
+struct runner_ended runner_reap(struct runner *runner);
 /*
- * Collects commands that have ended, and starts as many as there is room for. Returns 0; if the command cannot be run, or
- * the framing cannot hold a record, drops the job and returns the exit status for the program. *failed: how many commands
- * ended with a status other than 0.
+ * Starts as many commands as there is room for, and returns 0. If the command cannot be run, or the framing cannot hold a
+ * record, it returns the exit status for the program; that record stays in the job.
  */
-int runner_turn(struct runner *runner, size_t *failed);
-uint64_t runner_unfinished(const struct runner *runner);   /* commands from the oldest that runs on, ended or not */
+int runner_start(struct runner *runner);
+uint64_t runner_unfinished(const struct runner *runner);   /* commands from the oldest that runs or was interrupted on */
 bool runner_is_idle(const struct runner *runner);   /* no job, and nothing runs */
-void runner_drop_job(struct runner *runner);        /* commands that run go on */
-void runner_signal(struct runner *runner, int signal_number);
+
+/* The records of a job whose commands were not started. Their offsets are consecutive for a group member. */
+struct runner_rest {
+	link_id link;
+	uint64_t sequence;
+	uint64_t count;
+};
+struct runner_rest runner_drop_job(struct runner *runner);   /* commands that run go on */
+/* Sends the signal to the running commands. From now on, a status other than 0 is an interruption and not a failure. */
+void runner_interrupt(struct runner *runner, int signal_number);
 
 #endif

@@ -6,6 +6,8 @@
 #include <string.h>
 #include <time.h>
 
+#include "cmd/mosaik-consume/sharing.h"
+
 #define PARALLEL_MAX 256
 #define FIELD(member, type) OPTION_FIELD(struct consume_settings, member, type)
 
@@ -14,11 +16,11 @@ static const struct option_row rows[] = {
 	{0, "as", OPTION_TEXT, FIELD(as, const char *), "NAME", "MOSAIK_AS", "share the records with all that run as NAME"},
 	{0, "reply", OPTION_FLAG, FIELD(reply, bool), NULL, "MOSAIK_REPLY", NULL},
 	{0, "from", OPTION_TEXT, FIELD(from_text, const char *), "WHERE", "MOSAIK_FROM", "begin, end, a record's number, -10m or a time"},
+	{0, "to", OPTION_TEXT, FIELD(to_text, const char *), "end|OFFSET", NULL, "exit at the current end, or before OFFSET"},
 	{'e', "end", OPTION_FLAG, FIELD(end, bool), NULL, NULL, "exit when every producer seen has ended"},
 	{0, "idle", OPTION_DURATION, FIELD(idle, msec), "DUR", "MOSAIK_IDLE", "exit after DUR without a record"},
 	{0, "for", OPTION_DURATION, FIELD(run_for, msec), "DUR", "MOSAIK_FOR", "exit after DUR"},
-	{0, "producer-tag", OPTION_TEXTS, FIELD(producer_tags, struct texts), "TAG", "MOSAIK_PRODUCER_TAGS",
-		"only of producers that have TAG"},
+	{0, "producer-tag", OPTION_TEXTS, FIELD(producer_tags, struct texts), "TAG", "MOSAIK_PRODUCER_TAGS", NULL},
 	{0, "prefix", OPTION_TEXT, FIELD(prefix, const char *), "TEXT", "MOSAIK_PREFIX", "only records that begin with TEXT"},
 	{0, "where", OPTION_TEXTS, FIELD(where, struct texts), "FIELD=VALUE", NULL, "only JSON records in which FIELD is VALUE"},
 	{'P', "parallel", OPTION_POSITIVE, FIELD(parallel, uint64_t), "N", "MOSAIK_PARALLEL", "run N commands at a time (1)"},
@@ -43,6 +45,8 @@ static void check(const void *of)
 		usage_error("--reply sends back what a command prints: behind '--' stands none");
 	if (settings->reply && (settings->prefix || settings->where.count > 0))
 		usage_error("--reply answers every record: --prefix and --where leave some out");
+	if (settings->to_text && (settings->as || settings->reply))
+		usage_error("--to is for plain consumers: it cannot be used with --as or --reply");
 	if (settings->parallel > 1 && settings->common.behind == 0)
 		usage_error("-P is about commands: behind '--' stands none");
 }
@@ -64,7 +68,7 @@ static bool read_time(const char *text, msec *out)
 	return false;
 }
 
-void settings_read(struct consume_settings *settings)
+static void read_from(struct consume_settings *settings)
 {
 	const char *text = settings->from_text;
 	struct timespec wall;
@@ -87,6 +91,43 @@ void settings_read(struct consume_settings *settings)
 	else
 		usage_error("--from: '%s' is none of begin, end, a record's number, -10m, and a time that has passed (2026-01-31, 2026-01-31T12:00)",
 			text);
+}
+
+static struct stream_limit limit_of(const char *text)
+{
+	uint64_t offset;
+
+	if (strcmp(text, "end") == 0)
+		return (struct stream_limit){.kind = LIMIT_END};
+	if (text[strspn(text, "0123456789")] != '\0' || options_size(text, &offset) != OK || offset > INT64_MAX)
+		usage_error("--to: '%s' is neither end nor an offset", text);
+	return (struct stream_limit){LIMIT_OFFSET, offset};
+}
+
+void settings_read(struct consume_settings *settings)
+{
+	read_from(settings);
+	if (!settings->to_text)
+		return;
+	settings->to = limit_of(settings->to_text);
+	settings->end = true;
+}
+
+struct consumer_options settings_consumer(const struct consume_settings *settings, bool has_command)
+{
+	struct consumer_options options = {.record_max = settings->max_record, .from = settings->from, .to = settings->to,
+		.wants_stamps = has_command || settings->common.framing == FRAMING_JSON, .runs_commands = has_command};
+
+	if (!settings->as && !settings->reply)
+		return options;
+	options.crew = options_id("--as", settings->as ? settings->as : "--reply");
+	options.room = has_command ? settings->parallel : SHARING_RECORDS;
+	if (settings->count > 0 && settings->count < options.room)
+		options.room = settings->count;
+	options.answers = settings->reply;
+	if (settings->as && !settings->common.no_names && card_is_name(bytes_of_text(settings->as)))
+		options.label = settings->as;
+	return options;
 }
 
 static struct criterion where_of(const char *text)

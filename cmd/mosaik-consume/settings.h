@@ -14,6 +14,8 @@ struct consume_settings {
 	bool reply;                    /* what the command prints goes back */
 	const char *from_text;         /* --from; NULL: where we were, or as usual */
 	struct origin from;            /* from it */
+	const char *to_text;           /* --to; NULL: no limit */
+	struct stream_limit to;        /* parsed from to_text */
 	bool end;                      /* -e */
 	msec idle;                     /* stop after this long without a record; MSEC_NEVER: no limit */
 	msec run_for;                  /* --for; MSEC_NEVER: no limit */
@@ -32,8 +34,11 @@ struct consume_settings {
 extern const struct consume_settings settings_defaults;
 extern const struct command command;
 
-/* To be called after the options are parsed: interprets --from. Exits with 64 if it is invalid. */
+/* To be called after the options are parsed: interprets --from and --to. Exits with 64 if one is invalid. */
 void settings_read(struct consume_settings *settings);
+
+/* Returns the options for node_consume, except the rule and the criteria. */
+struct consumer_options settings_consumer(const struct consume_settings *settings, bool has_command);
 
 /*
  * Appends --prefix and --where in the form that producers read; appends nothing if neither is given. Exits with 64 if

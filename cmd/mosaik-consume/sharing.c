@@ -11,11 +11,24 @@ void sharing_free(struct sharing *sharing)
 
 void sharing_refuse(struct sharing *sharing, struct node *node, const struct streams_fact *batch)
 {
-	for (uint64_t n = 0; n < batch->count; n++)
-		node_done(node, batch->link, batch->sequence + n, TASK_NOT_STARTED);
+	sharing_return(sharing, node, &(struct runner_rest){batch->link, batch->sequence, batch->count});
 	node_consumed(node, batch->link, blob_size(batch->message));
-	number_table_put(&sharing->refused, batch->link, sharing);
 	blob_drop(batch->message);
+}
+
+void sharing_return(struct sharing *sharing, struct node *node, const struct runner_rest *rest)
+{
+	for (uint64_t n = 0; n < rest->count; n++)
+		node_done(node, rest->link, rest->sequence + n, TASK_NOT_STARTED);
+	number_table_put(&sharing->refused, rest->link, sharing);
+}
+
+void sharing_ask(struct sharing *sharing, struct node *node)
+{
+	while (sharing->refused.count > 0) {
+		node_request(node, sharing->refused.slot[0].key);
+		number_table_remove(&sharing->refused, sharing->refused.slot[0].key);
+	}
 }
 
 /* Returns whether the file could be read and its content is on its way. */
@@ -34,28 +47,21 @@ static bool answer(struct node *node, const struct runner_outcome *outcome)
 	return is_whole;
 }
 
-void sharing_report(struct sharing *sharing, struct node *node, struct runner *runner, bool was_stopped)
+void sharing_report(const struct sharing *sharing, struct node *node, struct runner *runner)
 {
 	struct runner_outcome outcome;
-	bool has_room = false;
 
 	while (runner_next_outcome(runner, &outcome)) {
-		enum task_outcome became = outcome.status == 0 ? TASK_DONE : TASK_FAILED;
+		enum task_outcome result = outcome.result;
 
-		if (was_stopped && outcome.status > 128)
-			became = TASK_NOT_STARTED;
-		if (became == TASK_DONE && sharing->answers && !answer(node, &outcome))
-			became = TASK_FAILED;
-		if (became == TASK_FAILED && sharing->answers)
-			node_status(node, outcome.link, outcome.sequence, (unsigned)outcome.status & UINT8_MAX);
+		if (result == TASK_DONE && sharing->answers && !answer(node, &outcome))
+			result = TASK_FAILED;
 		if (outcome.output >= 0)
 			close(outcome.output);
-		if (sharing->is_on)
-			node_done(node, outcome.link, outcome.sequence, became);
-		has_room = true;
-	}
-	while (has_room && sharing->refused.count > 0) {
-		node_request(node, sharing->refused.slot[0].key);
-		number_table_remove(&sharing->refused, sharing->refused.slot[0].key);
+		if (!sharing->is_on)
+			continue;
+		if (result == TASK_FAILED)
+			node_status(node, outcome.link, outcome.sequence, (unsigned)outcome.status & UINT8_MAX);
+		node_done(node, outcome.link, outcome.sequence, result);
 	}
 }

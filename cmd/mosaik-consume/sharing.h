@@ -23,7 +23,13 @@ void sharing_free(struct sharing *sharing);
  */
 void sharing_refuse(struct sharing *sharing, struct node *node, const struct streams_fact *batch);
 
-/* Tells what became of the records whose commands have ended. was_stopped: we ended them, so nobody failed. */
-void sharing_report(struct sharing *sharing, struct node *node, struct runner *runner, bool was_stopped);
+/* Returns records whose commands were not started. The producer sends no more until sharing_ask. */
+void sharing_return(struct sharing *sharing, struct node *node, const struct runner_rest *rest);
+
+/* A command can be started: requests records from the producers to which some were returned. */
+void sharing_ask(struct sharing *sharing, struct node *node);
+
+/* Reports the results of the commands that have exited. */
+void sharing_report(const struct sharing *sharing, struct node *node, struct runner *runner);
 
 #endif

@@ -77,6 +77,9 @@ struct output {
 	bool has_settled;         /* a sync has ended that nobody has asked about yet */
 	int lost;                 /* errno of a sync that failed; 0: none */
 	struct settling *settling;   /* NULL: none */
+	int pipe_size;            /* bytes, before output_hold_reserve; 0: no reserve is held */
+	off_t tail_end;           /* file offset after the last write that left something pending */
+	size_t tail_size;         /* bytes before tail_end that such writes produced without a gap */
 };
 
 static void free_handle(uv_handle_t *handle)
@@ -358,6 +361,15 @@ size_t output_unread(const struct output *output)
 	return output->is_pipe && ioctl(output->watch.fd, FIONREAD, &size) == 0 && size > 0 ? (size_t)size : 0;
 }
 
+/* Another process may append to the file between two of our writes. */
+static void note_tail(struct output *output, size_t size)
+{
+	off_t end = lseek(output->watch.fd, 0, SEEK_CUR);
+
+	output->tail_size = end - (off_t)size == output->tail_end ? output->tail_size + size : size;
+	output->tail_end = end;
+}
+
 enum stdio_status output_flush(struct output *output)
 {
 	if (output->lost != 0) {
@@ -380,6 +392,8 @@ enum stdio_status output_flush(struct output *output)
 		if (put >= 0) {
 			output->is_unsettled = output->is_file;
 			output_written(output, (size_t)put);
+			if (output->is_file && output->pending > 0)
+				note_tail(output, (size_t)put);
 			continue;
 		}
 		if (errno == EINTR)
@@ -392,6 +406,54 @@ enum stdio_status output_flush(struct output *output)
 		return STDIO_AGAIN;
 	}
 	return STDIO_OK;
+}
+
+void output_keep_pending(struct output *output, size_t size)
+{
+	while (output->pending > size) {
+		struct piece *last = piece_last(output);
+		size_t excess = output->pending - size, part;
+
+		ASSERT(last);
+		part = last->end - last->at < excess ? last->end - last->at : excess;
+		last->end -= part;
+		output->pending -= part;
+		if (last->end == last->at)
+			piece_free(output, last);
+	}
+}
+
+void output_hold_reserve(struct output *output)
+{
+	int size = output->is_pipe ? fcntl(output->watch.fd, F_GETPIPE_SZ) : 0;
+
+	if (size >= PIPE_SIZE_WANTED && fcntl(output->watch.fd, F_SETPIPE_SZ, size / 2) >= 0)
+		output->pipe_size = size;
+}
+
+void output_release_reserve(struct output *output)
+{
+	if (output->pipe_size > 0)
+		(void)fcntl(output->watch.fd, F_SETPIPE_SZ, output->pipe_size);
+	output->pipe_size = 0;
+}
+
+void output_retract(struct output *output, size_t size)
+{
+	struct stat about;
+
+	if (size == 0 || size > output->tail_size || fstat(output->watch.fd, &about) != 0)
+		return;
+	if (S_ISREG(about.st_mode) && about.st_size == output->tail_end && ftruncate(output->watch.fd, about.st_size - (off_t)size) == 0)
+		(void)lseek(output->watch.fd, 0, SEEK_END);
+	output->tail_size = 0;
+}
+
+bool output_has_lost_reader(const struct output *output)
+{
+	struct pollfd state = {.fd = output->watch.fd};
+
+	return output->is_pipe && poll(&state, 1, 0) == 1 && (state.revents & POLLERR) != 0;
 }
 
 /* ---- whether a file has it ---- */

@@ -51,6 +51,16 @@ void output_wrote(struct output *output, size_t size);
 size_t output_pending(const struct output *output);   /* bytes */
 size_t output_unread(const struct output *output);    /* bytes that a pipe took and its reader has not read; 0 for others */
 enum stdio_status output_flush(struct output *output);   /* writes as much as possible without blocking, in large writes */
+
+/* For a writer that must not leave a record incomplete: */
+void output_keep_pending(struct output *output, size_t size);   /* drops the pending bytes after the first `size` */
+/* Halves the capacity of a pipe. Releasing the other half lets a write finish although the reader is stalled. */
+void output_hold_reserve(struct output *output);
+void output_release_reserve(struct output *output);
+/* After STDIO_FAILED: truncates a regular file by the last `size` bytes written, if they are still at its end. */
+void output_retract(struct output *output, size_t size);
+bool output_has_lost_reader(const struct output *output);   /* it is a pipe that no process reads any more */
+
 /*
  * What write(2) took may still be lost: a disk or a server that has no room says so when the file is synced or closed. To be
  * called when nothing is pending, before anybody is told that the output has everything. STDIO_OK: it has what was written

@@ -1,0 +1,64 @@
+/*
+ * consume.h - the state of mosaik-consume. intake.c handles what producers send; main.c runs the loop and stops it.
+ */
+#ifndef CONSUME_CONSUME_H
+#define CONSUME_CONSUME_H
+
+#include "base/table.h"
+#include "cmd/mosaik-consume/refusals.h"
+#include "cmd/mosaik-consume/runner.h"
+#include "cmd/mosaik-consume/settings.h"
+#include "cmd/mosaik-consume/sharing.h"
+#include "cmd/shared/rules.h"
+#include "cmd/shared/session.h"
+#include "cmd/shared/stats.h"
+
+/* One STREAM of the command line. */
+struct consume_source {
+	const char *name;
+	struct consumer *consumer;
+};
+
+struct consume {
+	struct consume_settings settings;
+	struct session session;
+	struct consume_source *source;
+	size_t source_count;
+	struct output *output;
+	struct runner *runner; /* NULL: records go to stdout */
+	struct rule rule;
+	struct buffer criteria;
+	struct progress progress;
+	struct readings readings;
+	struct receipts receipts;
+	bool writable; /* false while output_flush must wait for ready() */
+	bool output_failed; /* a write failed, and the error was reported */
+	uint64_t records;
+	uint64_t bytes;
+	uint64_t gaps; /* records missed */
+	unsigned ends; /* end markers received */
+	struct id_table lost; /* peer -> struct consume_source *: left without an end marker, and is not back */
+	struct id counted; /* the producer whose offsets --from and --to use */
+	struct refusals refusals;
+	struct sharing sharing;
+	const char *data_error; /* why the output is incomplete or wrong; NULL: it is not */
+	bool done; /* accept no more records: finish what is pending, then exit with `status` */
+	int status;
+	msec last_record_at;
+};
+
+static inline struct node *consume_node(const struct consume *consume)
+{
+	return runtime_node(consume->session.runtime);
+}
+
+/* Accepts no more records. The first status is kept. */
+static inline void consume_finish(struct consume *consume, int status)
+{
+	if (consume->done)
+		return;
+	consume->done = true;
+	consume->status = status;
+}
+
+#endif

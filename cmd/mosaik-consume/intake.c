@@ -1,0 +1,235 @@
+/* intake.c - see intake.h. */
+#include "cmd/mosaik-consume/intake.h"
+
+#include "base/memory.h"
+#include "cmd/mosaik-consume/losses.h"
+
+#define PENDING_MAX ((size_t)512 * 1024) /* bytes waiting for stdout above which nothing more is pulled */
+#define TURN_BATCHES 64                  /* facts pulled in one turn, before the network gets its share */
+
+static struct consume_source *source_of(struct consume *consume, const struct consumer *consumer)
+{
+	for (size_t i = 0; i < consume->source_count; i++)
+		if (consume->source[i].consumer == consumer)
+			return &consume->source[i];
+	return NULL;
+}
+
+static struct provenance *provenance_of(struct consume *consume, const struct streams_fact *fact)
+{
+	const struct consume_source *source = source_of(consume, fact->consumer);
+
+	return provenance_new(&consume->session, fact, source != NULL ? source->name : "");
+}
+
+/* Queues the first `count` records of the batch for stdout. */
+static void write_batch(struct consume *consume, const struct streams_fact *fact, uint64_t count)
+{
+	enum framing framing = consume->settings.common.framing;
+	struct receipt receipt = {.link = fact->link, .next = readings_take(&consume->readings, fact, count)};
+	struct written batch = {.framing = framing,
+		.message = fact->message,
+		.records = fact->records,
+		.picked = fact->picked,
+		.provenance = framing == FRAMING_JSON ? provenance_of(consume, fact) : NULL,
+		.position = consume->sharing.is_on ? receipt.next - count : fact->sequence};
+	size_t before = output_pending(consume->output);
+	enum error error = record_write(framing, consume->output, &(struct record_batch){fact->message, fact->records, count},
+		batch.provenance != NULL ? &batch.provenance->record : NULL);
+
+	receipt.amount = output_pending(consume->output) - before;
+	if (error != OK) {
+		report("framing", NULL, "a record contains a NUL byte: it cannot be written with framing null");
+		receipt.next = written_locate(&batch, receipt.amount).before.position;
+		readings_cut(&consume->readings);
+		consume_finish(consume, EXIT_DATA);
+	}
+	if (count > 1) {
+		receipt.batch = memory_copy(&batch, sizeof batch);
+	} else {
+		blob_drop(batch.message);
+		memory_free(batch.provenance);
+	}
+	receipts_add(&consume->receipts, consume->last_record_at, &receipt);
+}
+
+static void run_batch(struct consume *consume, const struct streams_fact *fact, uint64_t count)
+{
+	if (consume->sharing.is_on && count < fact->count)
+		sharing_return(&consume->sharing, consume_node(consume),
+			&(struct runner_rest){fact->link, fact->sequence + count, fact->count - count});
+	runner_give(consume->runner,
+		&(struct runner_job){.framing = consume->settings.common.framing,
+			.link = fact->link,
+			.provenance = provenance_of(consume, fact),
+			.message = fact->message,
+			.records = fact->records,
+			.most = count});
+}
+
+static void on_batch(struct consume *consume, const struct streams_fact *fact)
+{
+	uint64_t wanted = consume->settings.count > 0 ? consume->settings.count - consume->records : UINT64_MAX;
+	uint64_t count = fact->count < wanted ? fact->count : wanted;
+
+	if (consume->sharing.is_on && consume->runner != NULL && runner_is_full(consume->runner)) {
+		sharing_refuse(&consume->sharing, consume_node(consume), fact);
+		return;
+	}
+	consume->records += count;
+	consume->bytes += fact->records.size;
+	consume->last_record_at = runtime_now(consume->session.runtime);
+	node_consumed(consume_node(consume), fact->link, blob_size(fact->message));
+	if (consume->runner != NULL)
+		run_batch(consume, fact, count);
+	else
+		write_batch(consume, fact, count);
+	if (count == wanted)
+		consume_finish(consume, EXIT_YES);
+}
+
+void intake_conclude(struct consume *consume)
+{
+	if (consume->done)
+		return;
+	if (consume->gaps > 0)
+		report("missed", NULL, "not all is here: %llu records were missed", (unsigned long long)consume->gaps);
+	else if (consume->data_error != NULL)
+		report("missed", NULL, "not all is here: %s", consume->data_error);
+	else if (consume->lost.count > 0)
+		report("vanished", NULL, "%zu producers went without an end, and did not come back", consume->lost.count);
+	if (consume->data_error != NULL)
+		consume_finish(consume, EXIT_DATA);
+	else
+		consume_finish(consume, consume->lost.count > 0 ? EXIT_IO : EXIT_YES);
+}
+
+static void note_data_error(struct consume *consume, const char *why)
+{
+	consume->data_error = why;
+	if (consume->settings.strict)
+		intake_conclude(consume);
+}
+
+static void on_gap(struct consume *consume, const struct streams_fact *fact, const char *peer)
+{
+	consume->gaps += fact->count;
+	warn("%llu records of producer %s were missed", (unsigned long long)fact->count, peer);
+	note_data_error(consume, "records were missed");
+}
+
+/* A group misses nothing: the producer counts a failed attempt, and another member may accept the record. */
+static void on_oversized(struct consume *consume, const struct streams_fact *fact, const char *peer)
+{
+	warn("record %llu of producer %s has %llu bytes and is skipped: --max-record is %llu",
+		(unsigned long long)fact->sequence, peer, (unsigned long long)fact->size,
+		(unsigned long long)consume->settings.max_record);
+	if (!consume->sharing.is_on)
+		note_data_error(consume, "a record exceeds --max-record");
+}
+
+static void on_ended(struct consume *consume, const struct streams_fact *fact, const char *peer)
+{
+	readings_end(&consume->readings, fact->link);
+	consume->ends++;
+	if (fact->verified)
+		return;
+	warn("what producer %s sent does not match its end record", peer);
+	note_data_error(consume, "what came does not match its end record");
+}
+
+static void on_subscribed(struct consume *consume, const struct streams_fact *fact)
+{
+	readings_begin(&consume->readings, fact);
+	if (fact->resumes)
+		receipts_move(&consume->receipts, fact->before, fact->link);
+	id_table_remove(&consume->lost, &fact->peer);
+	refusals_forget(&consume->refusals, &fact->peer);
+	if (fact->is_older) {
+		consume->data_error = "a producer was restored from an older copy of its data";
+		losses_tell_older(fact);
+	}
+	if (!losses_is_same(&consume->counted, &consume->settings, fact))
+		consume_finish(consume, EXIT_USAGE);
+}
+
+/* The peer or its connection is gone, which says nothing about this stream. */
+static bool is_departure(enum error reason)
+{
+	return reason == ERROR_GRACEFUL || reason == ERROR_CANCELLED || reason == ERROR_REFUSED || reason == ERROR_IDLE ||
+		reason == ERROR_UNEXPECTED_CLOSE;
+}
+
+static void on_lost(struct consume *consume, const struct streams_fact *fact, const char *peer)
+{
+	bool was_active = readings_lose(&consume->readings, fact->link);
+
+	if (fact->reason == ERROR_OLDER_RELEASE && consume->settings.to.kind != LIMIT_NONE) {
+		/* The capabilities of a producer that has left the catalog are unknown. */
+		if (catalog_find(node_catalog(consume_node(consume)), &fact->peer) == NULL)
+			return;
+		report("older-release", NULL, "producer %s runs an older version, which does not support --to: upgrade it",
+			peer);
+		consume_finish(consume, EXIT_PROTOCOL);
+		return;
+	}
+	/* A producer that never answered may be a stale catalog entry, and one that refuses us is still there: neither is lost. */
+	if (was_active || (fact->was_there && is_departure(fact->reason)))
+		id_table_put(&consume->lost, &fact->peer, source_of(consume, fact->consumer));
+	if (!refusals_hear(&consume->refusals, fact) && was_active)
+		losses_tell(consume_node(consume), runtime_now(consume->session.runtime), &consume->rule, fact);
+	blob_drop(fact->message);
+}
+
+static void on_event(struct consume *consume, const struct streams_fact *fact)
+{
+	char peer[ID_SHORT_SIZE];
+
+	id_format_short(&fact->peer, peer);
+	if (fact->kind == CONSUMER_SUBSCRIBED)
+		on_subscribed(consume, fact);
+	else if (fact->kind == CONSUMER_QUEUED)
+		warn("producer %s has no free place: waiting in line for one", peer);
+	else if (fact->kind == CONSUMER_GAP)
+		on_gap(consume, fact, peer);
+	else if (fact->kind == CONSUMER_OVERSIZED)
+		on_oversized(consume, fact, peer);
+	else if (fact->kind == CONSUMER_ENDED)
+		on_ended(consume, fact, peer);
+	else if (fact->kind == CONSUMER_LOST)
+		on_lost(consume, fact, peer);
+}
+
+/* The last commands of a group member may run for a long time. Other members can have the records that arrive meanwhile. */
+static void refuse_all(struct consume *consume)
+{
+	struct node_fact fact;
+
+	while (node_next_fact(consume_node(consume), &fact)) {
+		if (fact.kind == NODE_STREAM && fact.stream.kind == CONSUMER_BATCH)
+			sharing_refuse(&consume->sharing, consume_node(consume), &fact.stream);
+		else if (fact.kind == NODE_STREAM)
+			blob_drop(fact.stream.message);
+	}
+}
+
+bool intake_pull(struct consume *consume)
+{
+	struct node_fact fact;
+
+	if (consume->done && consume->sharing.is_on && consume->runner != NULL)
+		refuse_all(consume);
+	for (int i = 0; i < TURN_BATCHES && output_pending(consume->output) < PENDING_MAX; i++) {
+		if (consume->runner != NULL && runner_has_job(consume->runner))
+			return false;
+		if (consume->done || !node_next_fact(consume_node(consume), &fact))
+			return false;
+		if (session_hear(&consume->session, &fact))
+			consume_finish(consume, EXIT_REFUSED);
+		if (fact.kind == NODE_STREAM && fact.stream.kind == CONSUMER_BATCH)
+			on_batch(consume, &fact.stream);
+		else if (fact.kind == NODE_STREAM)
+			on_event(consume, &fact.stream);
+	}
+	return true;
+}

@@ -1,0 +1,18 @@
+/*
+ * intake.h - handles the node's facts: hands records to stdout or to commands, and reports gaps, ends and lost producers.
+ */
+#ifndef CONSUME_INTAKE_H
+#define CONSUME_INTAKE_H
+
+#include "cmd/mosaik-consume/consume.h"
+
+/*
+ * Reads facts until stdout or the commands are busy. Returns true if there may be more once the output is flushed. Returns false
+ * if there are no more now, or if a command must exit first.
+ */
+bool intake_pull(struct consume *consume);
+
+/* Finishes with the status that the streams have earned so far, and prints the error unless it is 0. */
+void intake_conclude(struct consume *consume);
+
+#endif

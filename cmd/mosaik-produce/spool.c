@@ -91,8 +91,8 @@ struct producer *spool_produce(struct spool *spool, struct session *session, con
 	trouble = journal_open(&(struct journal_options){.directory = settings->data,
 				       .stream = spool->stream,
 				       .loop = runtime_loop(session->runtime),
-				       .keep = settings->keep,
-				       .keep_for = settings->keep_for,
+				       .replaces_retention = settings->keep_text != NULL,
+				       .retention = {settings->keep, settings->keep_for},
 				       .needed_max = needed_max(settings)},
 		&spool->journal, &found);
 	if (trouble != STORE_NO_TROUBLE)
@@ -118,8 +118,10 @@ bool spool_has_room(const struct spool *spool, const struct producer *producer)
 
 void spool_write(struct spool *spool, msec now, struct producer *producer, struct blob *batch, uint64_t count)
 {
+	msec wall = runtime_wall(spool->session->runtime);
+
 	if (spool->journal)
-		journal_append(spool->journal, batch, count, runtime_wall(spool->session->runtime));
+		journal_append(spool->journal, batch, count, wall, &(struct stamp){.produced = wall});
 	else
 		node_write(runtime_node(spool->session->runtime), now, producer, batch, count);
 }
@@ -152,14 +154,19 @@ static void pass_on(struct spool *spool, msec now, struct producer *producer)
 {
 	struct node *node = runtime_node(spool->session->runtime);
 	struct journal_batch batch;
+	struct journal_part part;
 
-	while (producer_has_room(producer) && journal_next_stored(spool->journal, &batch))
+	while (producer_has_room(producer) && journal_next_stored(spool->journal, &batch)) {
 		node_write(node, now, producer, batch.records, batch.count);
-	while (journal_next_part(spool->journal, &batch)) {
-		if (!batch.records)
+		stamp_drop(&batch.stamp);
+	}
+	while (journal_next_part(spool->journal, &part)) {
+		if (!part.records)
 			warn("%llu records from number %llu on cannot be read in '%s': consumers miss them",
-				(unsigned long long)batch.count, (unsigned long long)batch.sequence, spool->settings->data);
-		node_supply(node, now, producer, (struct supply){batch.records, batch.count, batch.sequence});
+				(unsigned long long)part.count, (unsigned long long)part.sequence, spool->settings->data);
+		node_supply(node, now, producer, (struct supply){part.records, part.count, part.sequence});
+		part.records = NULL;
+		journal_part_fini(&part);
 	}
 }
 
@@ -198,7 +205,8 @@ static void let_old_ones_go(struct spool *spool, struct producer *producer)
 {
 	const struct produce_settings *settings = spool->settings;
 	uint64_t needed = settings->on_slow == SLOW_BLOCK ? producer_needed(producer, settings->keep == 0) : UINT64_MAX;
-	uint64_t first = journal_trim(spool->journal, needed, runtime_wall(spool->session->runtime), &spool->is_over);
+	uint64_t first = journal_trim(spool->journal, (struct journal_needs){needed, needed},
+		runtime_now(spool->session->runtime), runtime_wall(spool->session->runtime), &spool->is_over);
 
 	producer_kept_from(producer, first < producer_written(producer) ? first : producer_written(producer));
 }
@@ -217,7 +225,7 @@ int spool_turn(struct spool *spool, msec now, struct producer *producer)
 	spool->was_full = is_full;
 	spool->is_due = now < spool->due;
 	if (!spool->is_due) {
-		store_places(spool, producer);   /* first: who comes back after a crash must find what he has not done */
+		store_places(spool, producer); /* first: who comes back after a crash must find what he has not done */
 		let_old_ones_go(spool, producer);
 		spool->due = now + (spool->is_over ? LOOK_SOON : LOOK_EVERY);
 	}

@@ -1,62 +1,77 @@
 /*
- * journal_segment.h - one file of a journal: the batches of a stream as they were written, one behind the other.
+ * journal_segment.h - the format of a segment: a header, then the batches in the order in which they were written.
  *
- *      head     "mosaik stream 1\n" [16], id of the stream [32], number of the first record [8], checksum [16]
- *      batch    bytes of records [4], records [4], number of the first [8], when [8], checksum [16], records (streams/records.h)
- *      ...
+ *      header     "mosaik stream 2\n" [16], stream id [32], offset of the first record [8], checksum [16]
+ *      batch      bytes of records [4], records [4], first offset [8], written [8], produced [8], again [1], bytes of origin [1],
+ *                 checksum of the records [16], checksum of the batch header [8], origin, records (streams/records.h)
  *
- * Numbers are big-endian; times are msec since 1970. A checksum covers what is before it, and of a batch its records as well. The
- * first line of the file names its format: another release's has another number there.
+ * Numbers are big-endian; times are msec since 1970. The checksum of a batch header also covers the origin, the stream id, the
+ * segment's first offset and the batch's position in the file. A header that is quoted inside a record is therefore invalid.
+ * An empty file is a segment without records; a full disk may have no room for its header.
  *
- * All functions block, and return 0 or errno. Several may read while one writes behind them.
+ * Format 1 is only read. Its batches have no stamp, and one checksum covers header and records:
+ *
+ *      batch      bytes of records [4], records [4], first offset [8], written [8], checksum [16], records
+ *
+ * Functions that take a descriptor block, and return 0 or errno. journal_scan.h reads segments.
  */
 #ifndef STORE_JOURNAL_SEGMENT_H
 #define STORE_JOURNAL_SEGMENT_H
 
 #include "base/blob.h"
+#include "base/checksum.h"
 #include "base/id.h"
 #include "base/time.h"
+#include "wire/stamp.h"
 
 #define JOURNAL_SEGMENT_HEAD 72
-#define JOURNAL_NAME_SIZE 21           /* of a file: the number of its first record, in 20 digits */
+#define JOURNAL_BATCH_HEAD 58 /* without the origin */
+#define JOURNAL_BATCH_HEAD_1 40
+#define JOURNAL_BATCH_HEAD_MAX (JOURNAL_BATCH_HEAD + STAMP_ORIGIN_MAX)
+#define JOURNAL_NAME_SIZE 21 /* of a segment's file name: 20 digits */
+#define JOURNAL_HEADROOM 64  /* in front of records that were read: BATCH_HEADROOM of streams/producer.h */
 
-void journal_segment_name(uint64_t first, char out[JOURNAL_NAME_SIZE]);
-
-/* Creates the file, whole or not at all. It replaces one of that name, in which there are no records. */
-int journal_segment_create(int directory, const struct id *stream, uint64_t first, int *fd);
-/* EINVAL: the file is no segment, or not of this stream; ENOTSUP: a newer release wrote it. */
-int journal_segment_open(int directory, const struct id *stream, uint64_t first, int *fd);
-
-/* A batch as it is in memory: the records part alone is visible. */
 struct journal_batch {
-	struct blob *records;
+	struct blob *records; /* only the records are visible */
 	uint64_t sequence;
 	uint64_t count;
-	msec wall;
+	msec wall; /* when it was appended */
+	struct stamp stamp;
 };
 
-/* Writes batches at `offset` and syncs them. *offset: behind them; only then. */
-int journal_segment_write(int fd, const struct journal_batch *batch, size_t count, uint64_t *offset);
-
-/* Where a reader is in a segment. */
-struct journal_cursor {
-	uint64_t offset;
-	uint64_t sequence;             /* of the batch there */
+/* An open segment. */
+struct journal_file {
+	int fd;
+	struct id stream;
+	uint64_t first;
+	uint64_t size; /* bytes that may be read; batches are appended here */
 };
 
-/*
- * Moves to the batch that holds record `sequence`, or that was written at `wall` or later; or to the end of what is whole, before
- * `end` (an offset). `sequence` UINT64_MAX and `wall` MSEC_NEVER find that end. Only heads are looked at.
- */
-int journal_segment_seek(int fd, uint64_t end, uint64_t sequence, msec wall, struct journal_cursor *cursor);
+/* A decoded batch header. */
+struct journal_head {
+	uint64_t position; /* in the file */
+	uint32_t length;   /* bytes of the header, with the origin */
+	uint32_t size;     /* bytes of the records */
+	uint32_t count;
+	uint64_t sequence;
+	msec wall, produced;
+	bool again;
+	uint8_t origin_size;
+	uint8_t origin[STAMP_ORIGIN_MAX];
+	struct checksum sum;
+};
 
-/*
- * Reads what lies at the cursor: batches of at most `size` bytes in all as one, or one that is larger, with BATCH_HEADROOM in
- * front, and moves on. EBADMSG: it is damaged; the cursor is at the next one that may be whole. ENODATA: there is nothing before `end`.
- */
-int journal_segment_read(int fd, uint64_t end, size_t size, struct journal_cursor *cursor, struct journal_batch *out);
+void journal_segment_name(uint64_t first, char out[JOURNAL_NAME_SIZE]);
+void journal_segment_header(const struct journal_file *file, int format, uint8_t out[JOURNAL_SEGMENT_HEAD]);
 
-/* The same for the last segment after a crash: *end is where to go on, behind everything that was synced. */
-int journal_segment_recover(int fd, uint64_t size, struct journal_cursor *end);
+/* Decodes the batch header that `in` begins with. false: it is invalid. In format 1, only journal_segment_verify is conclusive. */
+bool journal_segment_decode(const struct journal_file *file, int format, struct bytes in, uint64_t position,
+	struct journal_head *out);
+bool journal_segment_verify(const struct journal_head *head, int format, struct bytes records);
+
+/* Replaces the content of the file with a header, without syncing. On failure the file is empty. */
+int journal_segment_begin(struct journal_file *file);
+/* Appends batches without syncing. *written: how many of them are whole, also on failure; file->size is after those. */
+int journal_segment_append(struct journal_file *file, const struct journal_batch *batch, size_t count, size_t *written);
 
 #endif

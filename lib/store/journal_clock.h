@@ -1,0 +1,36 @@
+/*
+ * journal_clock.h - the time by which records expire: the wall clock, except for an hour after it jumped forward.
+ *
+ * A jump is measured against the monotonic clock, and between two runs against the system's uptime. A reboot resets the uptime,
+ * so the whole pause then counts as a jump.
+ */
+#ifndef STORE_JOURNAL_CLOCK_H
+#define STORE_JOURNAL_CLOCK_H
+
+#include "base/id.h"
+#include "base/time.h"
+
+#define JOURNAL_CLOCK_HOLD ((msec)3600 * 1000)
+
+struct journal_boot {
+	struct id id; /* zero: unknown */
+	msec uptime;
+};
+
+/* The last observation, which is stored in `places`. Zero-initialised: there was none. */
+struct journal_clock {
+	struct journal_boot boot;
+	msec wall;
+	msec skew; /* how far the wall clock is ahead of the time by which records expire */
+	msec hold; /* how much longer the skew applies */
+};
+
+struct id journal_clock_boot_id(void); /* reads /proc */
+msec journal_clock_uptime(void);       /* includes suspension; precise to a second */
+
+/* The time since the stored observation, or 0 if the system was rebooted. */
+msec journal_clock_pause(const struct journal_clock *clock, const struct journal_boot *boot);
+/* Observes `wall`, `elapsed` after the last observation. Returns the size of a forward jump of more than `age`, or 0. */
+msec journal_clock_observe(struct journal_clock *clock, msec elapsed, msec wall, msec age);
+
+#endif

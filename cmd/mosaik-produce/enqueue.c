@@ -1,0 +1,185 @@
+/* enqueue.c - see enqueue.h. */
+#include "cmd/mosaik-produce/enqueue.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/signalfd.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "cmd/mosaik-produce/too_long.h"
+#include "cmd/shared/exit.h"
+#include "runtime/host.h"
+#include "runtime/runtime.h"
+#include "store/inbox.h"
+
+#define NOTHING "nothing was enqueued"
+
+/* The functions below return 0 to continue, or an exit status after they printed the reason. */
+struct enqueue {
+	const struct produce_settings *settings;
+	struct record_reader *reader;
+	struct inbox_writer *writer;
+	const char *message; /* the rest of -m */
+	msec deadline;
+	int signals; /* a signalfd */
+	int died_of;
+	uint64_t long_told;
+	bool has_ended;
+};
+
+static msec monotonic(void)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	return (msec)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+/* The signals stay blocked until the exit, so that none can arrive between the commit and status 0. */
+static int watch_signals(void)
+{
+	static const int stops[] = {SIGINT, SIGTERM, SIGHUP};
+	sigset_t set;
+
+	signal(SIGPIPE, SIG_IGN);
+	signal(SIGUSR1, SIG_IGN);
+	sigemptyset(&set);
+	for (size_t i = 0; i < sizeof stops / sizeof stops[0]; i++) {
+		struct sigaction action;
+
+		if (sigaction(stops[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN)
+			sigaddset(&set, stops[i]);
+	}
+	sigprocmask(SIG_BLOCK, &set, NULL);
+	return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+/* Checks for a signal and the deadline. With `wants_input`, it first waits until stdin is readable. */
+static int wait_for(struct enqueue *enqueue, bool wants_input)
+{
+	struct pollfd watched[] = {{.fd = enqueue->signals, .events = POLLIN}, {.fd = STDIN_FILENO, .events = POLLIN}};
+	struct signalfd_siginfo caught;
+
+	do {
+		msec left = msec_min(msec_max(0, enqueue->deadline - monotonic()), INT_MAX);
+
+		(void)poll(watched, 2, wants_input ? (int)left : 0);
+		if (read(enqueue->signals, &caught, sizeof caught) == (ssize_t)sizeof caught) {
+			enqueue->died_of = (int)caught.ssi_signo;
+			report("interrupted", NULL, "stopped by signal %d; " NOTHING, enqueue->died_of);
+			return 128 + enqueue->died_of;
+		}
+		if (monotonic() > enqueue->deadline) {
+			report("deadline", NULL, "not done within the timeout; " NOTHING);
+			return EXIT_DEADLINE;
+		}
+	} while (wants_input && watched[1].revents == 0);
+	return 0;
+}
+
+static int check_storage(const struct enqueue *enqueue, int error)
+{
+	if (error == 0)
+		return 0;
+	report("storage", NULL, "cannot write to '%s': %s; " NOTHING, enqueue->settings->data, strerror(error));
+	return EXIT_IO;
+}
+
+static int fill(struct enqueue *enqueue)
+{
+	int status = wait_for(enqueue, !enqueue->message);
+	size_t room;
+	uint8_t *space;
+	ssize_t size;
+
+	if (status != 0)
+		return status;
+	space = record_reader_space(enqueue->reader, &room);
+	if (enqueue->message) {
+		size = (ssize_t)strnlen(enqueue->message, room);
+		memcpy(space, enqueue->message, (size_t)size);
+		enqueue->message += size;
+	} else {
+		size = read(STDIN_FILENO, space, room);
+	}
+	if (size < 0 && errno != EAGAIN && errno != EINTR) {
+		report("stdin", NULL, "cannot read stdin: %s; " NOTHING, strerror(errno));
+		return EXIT_IO;
+	}
+	if (size > 0)
+		record_reader_filled(enqueue->reader, (size_t)size);
+	enqueue->has_ended = size == 0;
+	if (enqueue->has_ended)
+		record_reader_end(enqueue->reader);
+	return 0;
+}
+
+static int store_batches(struct enqueue *enqueue)
+{
+	static const char *const hints[] = {"--on-long skip leaves such records out, and --on-long cut shortens them",
+		"--max-record allows larger ones", NULL};
+	int status = 0;
+
+	while (status == 0) {
+		struct blob *batch = NULL;
+		uint64_t count = 0;
+		enum error error = record_reader_batch(enqueue->reader, &batch, &count);
+
+		too_long_tell(enqueue->reader, &enqueue->long_told);
+		if (error != OK) {
+			report("framing", error == ERROR_FRAME_TOO_LARGE ? hints : NULL, "%s; " NOTHING,
+				record_reader_where(enqueue->reader));
+			return EXIT_DATA;
+		}
+		if (!batch)
+			break;
+		status = check_storage(enqueue, inbox_writer_add(enqueue->writer, batch, count, host_wall()));
+		blob_drop(batch);
+	}
+	return status;
+}
+
+static int store_all(struct enqueue *enqueue, const struct id *stream)
+{
+	int status = check_storage(enqueue, inbox_writer_open(enqueue->settings->data, stream, &enqueue->writer));
+
+	while (status == 0 && !enqueue->has_ended) {
+		status = fill(enqueue);
+		if (status == 0)
+			status = store_batches(enqueue);
+	}
+	if (status == 0)
+		status = check_storage(enqueue, inbox_writer_sync(enqueue->writer));
+	/* Ctrl-C also ends the program that feeds the pipe, so the input may have ended early. */
+	if (status == 0)
+		status = wait_for(enqueue, false);
+	return status != 0 ? status : check_storage(enqueue, inbox_writer_commit(enqueue->writer));
+}
+
+int enqueue_run(const struct produce_settings *settings, const struct id *stream)
+{
+	struct enqueue enqueue = {.settings = settings, .message = settings->message, .signals = watch_signals()};
+	msec timeout = settings->common.timeout;
+	int status;
+
+	if (enqueue.signals < 0) {
+		report("system", NULL, "cannot watch for signals: %s; " NOTHING, strerror(errno));
+		return EXIT_SYSTEM;
+	}
+	enqueue.deadline = timeout > MSEC_NEVER / 2 ? MSEC_NEVER : monotonic() + timeout;
+	enqueue.reader = record_reader_new(settings->message ? FRAMING_WHOLE : settings->common.framing, settings->max_record);
+	record_reader_on_long(enqueue.reader, settings->on_long);
+	status = store_all(&enqueue, stream);
+	if (status == 0)
+		too_long_sum_up(enqueue.reader);
+	inbox_writer_close(enqueue.writer);
+	record_reader_free(enqueue.reader);
+	close(enqueue.signals);
+	if (enqueue.died_of != 0)
+		runtime_die_of(enqueue.died_of);
+	return status;
+}

@@ -44,6 +44,7 @@ static void copy_slice(struct streams_fact *fact, const struct stream_message *m
 	struct blob *copy = blob_new(0, slice->records.size + picked_size);
 	uint8_t *picked = copy->data + slice->records.size;
 
+	ASSERT(slice->records.data != NULL);
 	memcpy(copy->data, slice->records.data, slice->records.size);
 	memset(picked, 0, picked_size);
 	for (uint64_t i = 0; picked_size > 0 && i < fact->span; i++)

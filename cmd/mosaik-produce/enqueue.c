@@ -70,7 +70,7 @@ static int wait_for(struct enqueue *enqueue, bool wants_input)
 		(void)poll(watched, 2, wants_input ? (int)left : 0);
 		if (read(enqueue->signals, &caught, sizeof caught) == (ssize_t)sizeof caught) {
 			enqueue->died_of = (int)caught.ssi_signo;
-			report("interrupted", NULL, "stopped by signal %d; " NOTHING, enqueue->died_of);
+			report("stopped", NULL, "stopped by signal %d; " NOTHING, enqueue->died_of);
 			return 128 + enqueue->died_of;
 		}
 		if (monotonic() > enqueue->deadline) {

@@ -69,6 +69,10 @@ static void send_parted(struct source *source, const struct parting *parting, st
 
 	if (source->accounts && parting->exposed > parting->next)
 		outbox_send(out, link, stream_wire_exposed(parting->exposed));
+	/* An older producer with a data directory moves its stored offset only on TAKEN. */
+	if (source->remembers && !source->accounts && source->consumer->options.room == 0 &&
+		parting->next > source->read->first)
+		outbox_send(out, link, stream_wire_taken(parting->next));
 	if (source->remembers)
 		outbox_send(out, link, stream_wire_parted(parting->next, parting->content, parting->stopped));
 	else

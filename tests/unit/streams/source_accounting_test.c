@@ -158,6 +158,20 @@ static void an_older_producer_gets_and_sends_no_new_message(void **state)
 	alone_free(&a);
 }
 
+static void an_older_producer_gets_the_last_offset_in_taken(void **state)
+{
+	struct alone a = alone_with((struct consumer_options){.room = 0});
+	link_id link = start(&a, NULL, RUN(1), 0).link;
+
+	(void)state;
+	assert_int_equal(give(&a, link, batch(0, 5, 10)), OK);
+	expect_batch(&a, 0, 5);
+	consumer_part(a.streams, link, &(struct parting){.next = 2, .exposed = 3}, &a.out);
+	assert_int_equal(sent(&a, link, STREAM_TAKEN).sequence, 2);
+	assert_int_equal(sent(&a, link, STREAM_PARTED).sequence, 2);
+	alone_free(&a);
+}
+
 static void acknowledgements_without_a_link_reach_the_restarted_producer(void **state)
 {
 	struct alone a = alone_with((struct consumer_options){.room = 0});
@@ -532,6 +546,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(intro_comes_first_and_describes_the_consumer),
 		cmocka_unit_test(an_older_producer_gets_and_sends_no_new_message),
+		cmocka_unit_test(an_older_producer_gets_the_last_offset_in_taken),
 		cmocka_unit_test(acknowledgements_without_a_link_reach_the_restarted_producer),
 		cmocka_unit_test(an_end_that_was_acknowledged_too_late_is_reported_in_intro),
 		cmocka_unit_test(a_stamp_applies_until_the_next_one),

@@ -1,0 +1,172 @@
+#!/usr/bin/env bats
+# mosaik-consume: what is acknowledged, returned and marked when it stops.
+# shellcheck disable=SC2016,SC2154 # commands are quoted for sh -c; helper.bash sets pid and exit_status
+load helper
+
+# serve FILE [OPTION...]: a producer with --data that has stored the lines of FILE, and whose input stays open on descriptor 8.
+serve() {
+	local file=$1
+	shift
+	mosaik-produce --data queue --linger 0.1s "$@" s <"$file" 2>/dev/null || true # no consumer yet
+	mkfifo feed
+	exec 8<>feed
+	ready mosaik-produce --data queue "$@" s <feed 2>produce.err
+	producer=$pid
+}
+
+# drain OPTION...: ends the producer's input, and writes the remaining records to rest.json.
+drain() {
+	ready mosaik-consume -j -e "$@" s >rest.json 8>&-
+	local consumer=$pid
+	echo sentinel >&8
+	eventually grep -q sentinel rest.json
+	exec 8>&-
+	status_of "$consumer"
+	[ "$exit_status" = 0 ]
+	status_of "$producer"
+	[ "$exit_status" = 0 ]
+}
+
+rest() { jq -r 'select(.data != "sentinel") | .data' rest.json; }
+marked() { jq -r 'select(.again) | .data' rest.json; }
+
+# stop PID: sends SIGTERM and expects the matching status.
+stop() {
+	kill -TERM "$1"
+	status_of "$1"
+	[ "$exit_status" = 143 ]
+}
+
+# pipe_is_full: the FIFO named pipe takes no more data. Descriptor 6 is its read end.
+pipe_is_full() {
+	python3 -c 'import os, select, sys; sys.exit(bool(select.select([], [os.open("pipe", os.O_WRONLY)], [], 0)[1]))'
+}
+
+# stalled OPTION...: starts a consumer whose output nobody reads, and waits until the pipe is full.
+stalled() {
+	mkfifo pipe
+	exec 7<>pipe
+	exec 6<pipe 7>&-
+	background mosaik-consume "$@" s >pipe 6<&- 2>consume.err
+	consumer=$pid
+	eventually pipe_is_full
+}
+
+@test "a signal while the pipe is full leaves whole lines, and the next consumer continues after them" {
+	seq 400000 >in
+	serve in
+	stalled
+	stop "$consumer"
+	cat <&6 >first
+	drain
+	cmp in <(cat first && rest)
+	[ -z "$(marked)" ]
+}
+
+@test "a group member that is stopped with a full pipe acknowledges exactly its JSON lines" {
+	seq 20000 >in
+	serve in
+	stalled --as crew -j
+	stop "$consumer"
+	jq -r .data <&6 >first
+	drain --as crew
+	cmp in <({ cat first && rest; } | sort -n)
+}
+
+@test "-W stops a filtering consumer at a record boundary" {
+	seq 999999 >in
+	serve in
+	stalled --prefix 1 -W "$(scaled 3)"
+	status_of "$consumer"
+	[ "$exit_status" = 124 ]
+	cat <&6 >first
+	drain
+	cmp <(grep ^1 in) <({ cat first && rest; } | grep ^1)
+}
+
+@test "a file that fills up ends with a whole line, and nothing in it is redelivered" {
+	seq 10000 19999 >in
+	serve in
+	run bash -c 'ulimit -f 8; mosaik-consume s >>first'
+	[ "$status" = 74 ]
+	[ "$(stat -c %s first)" = $((8192 / 6 * 6)) ]
+	drain
+	cmp in <(cat first && rest)
+	[ "$(marked | wc -l)" -le 1 ]
+}
+
+@test "the records before one that -0 cannot write are acknowledged" {
+	printf 'a\nb\nc\0d\ne\n' >in
+	serve in
+	run -65 bash -c 'mosaik-consume -0 s >first'
+	drain
+	[ "$(jq -r .seq rest.json)" = "$(seq 2 4)" ]
+}
+
+@test "a command that is missing returns its records unmarked, also with -c" {
+	seq 3 >in
+	serve in --retry 1 --undelivered failed
+	run -127 mosaik-consume --as crew -P 2 -c 1 s -- ./missing
+	run -127 mosaik-consume --as crew -P 2 s -- ./missing
+	drain --as crew
+	[ "$(rest)" = "$(seq 3)" ]
+	[ -z "$(marked)" ]
+	[ ! -s failed ]
+}
+
+@test "--strict starts no command after the one that failed" {
+	seq 5 >in
+	serve in
+	run -65 mosaik-consume --strict s -- sh -c 'read -r n; echo "$n" >>started; [ "$n" != 2 ]'
+	[ "$(cat started)" = "$(seq 2)" ]
+	drain
+	[ "$(rest)" = "$(seq 3 5)" ]
+}
+
+@test "--for starts no more commands of a batch" {
+	seq 1000 >in
+	serve in --keep 1h
+	mosaik-consume --for "$(scaled 2)" --from begin s -- sh -c 'cat; sleep 0.1' >first
+	[ "$(wc -l <first)" -lt 1000 ]
+	cmp first <(head -n "$(wc -l <first)" in)
+}
+
+@test "group members with -c process every record once" {
+	seq 12 >in
+	serve in
+	{
+		mosaik-consume --as crew -c 1 s
+		mosaik-consume --as crew -c 3 s
+		mosaik-consume --as crew -c 1 -P 4 s -- cat
+		mosaik-consume --as crew -c 3 -P 2 s -- cat
+	} >first
+	[ "$(wc -l <first)" = 8 ]
+	drain --as crew
+	cmp in <({ cat first && rest; } | sort -n)
+	[ -z "$(marked)" ]
+}
+
+@test "an oversized record is skipped alone, and -e exits with status 65" {
+	{ echo a && printf '%2000s\n' x && echo b && printf '%3000s\n' x; } >in
+	ready mosaik-consume -e --max-record 1K s >out 2>consume.err
+	run -65 mosaik-produce s <in
+	status_of "$pid"
+	[ "$exit_status" = 65 ]
+	[ "$(cat out)" = $'a\nb' ]
+	grep -q 'record 1 of producer .* has 2000 bytes .* --max-record' consume.err
+	grep -q 'error\[missed\].* 2 records' consume.err
+}
+
+@test "a command inherits no stale variable" {
+	MOSAIK_AGAIN=1 MOSAIK_ORIGIN_HOST=stale ready_before mosaik-consume -e s -- \
+		sh -c 'echo "${MOSAIK_AGAIN-unset} ${MOSAIK_ORIGIN_HOST-unset}"' >out
+	mosaik-produce --no-names -m x s
+	[ "$(cat out)" = "unset unset" ]
+}
+
+@test "the JSON that a command reads is marked when it is redelivered" {
+	seq 1 >in
+	serve in
+	mosaik-consume -j --as crew -c 2 s -- sh -c 'cat; [ -n "$MOSAIK_AGAIN" ]' >out
+	[ "$(jq -r .again out)" = $'null\ntrue' ]
+}

@@ -1,6 +1,5 @@
 /*
- * aside.h - where records go besides the stream: stdout (--tee), and a file for those that no consumer took
- * (--undelivered).
+ * aside.h - where records go besides the stream: stdout (--tee, --replies).
  */
 #ifndef PRODUCE_ASIDE_H
 #define PRODUCE_ASIDE_H
@@ -9,16 +8,12 @@
 #include "runtime/stdio.h"
 
 struct aside {
-	const char *what;            /* "stdout" or the file's name, for error messages */
-	int fd;
 	struct output *output;       /* NULL: not wanted */
 	bool is_blocked;
-	bool owns_fd;
 };
 
-/* path: NULL for stdout. Returns false if the file cannot be opened; errno says why. */
-bool aside_open(struct aside *aside, struct uv_loop_s *loop, const char *path);
-/* Drops what cannot be written at once. Tells the user if the file did not keep the rest. Does nothing if it was not opened. */
+void aside_open(struct aside *aside, struct uv_loop_s *loop);
+/* Drops what is pending. Does nothing if it was not opened. */
 void aside_close(struct aside *aside);
 
 /* So much is pending that nothing more should be read. */

@@ -1,7 +1,8 @@
 /*
- * hub.h - --collect: the records come from another stream, of any number of producers, and not from standard input.
+ * hub.h - --collect: the records come from all producers of another stream instead of stdin.
  *
- * They tell their producers that a record is taken when it is on our disk. So it is in one place at least, whoever dies.
+ * The collector is a consumer group of one member. It acknowledges a record when the record is synced here, so a crash on either
+ * side leaves at least one copy. Each record keeps its origin and its redelivery mark.
  */
 #ifndef PRODUCE_HUB_H
 #define PRODUCE_HUB_H
@@ -11,17 +12,20 @@
 struct hub {
 	struct spool *spool;
 	struct session *session;
-	struct consumer *consumer;           /* NULL: there is no --collect */
-	struct number_table given;           /* link -> struct hub_link */
-	struct queue marks;                  /* struct hub_mark: what is not safe yet, the oldest first */
+	struct consumer *consumer; /* NULL: there is no --collect */
+	char label[ENTRY_NAME_MAX + 1];
+	struct number_table links; /* link -> struct hub_link */
+	struct queue arrived;      /* struct hub_batch: waiting for room in the journal */
+	struct queue unsynced;     /* struct hub_batch, without records */
+	uint64_t records, bytes;   /* written so far */
 	bool is_stopping;
 };
 
 void hub_open(struct hub *hub, struct spool *spool, struct session *session, const struct produce_settings *settings);
-/* A fact of the kind CONSUMER_*. Returns how many records were written on. */
-uint64_t hub_hear(struct hub *hub, msec now, struct producer *producer, const struct streams_fact *fact);
-void hub_turn(struct hub *hub, const struct producer *producer);       /* more may be safe */
-void hub_stop(struct hub *hub);     /* takes nothing more, but waits for what it has */
-void hub_close(struct hub *hub, msec now); /* gives back what is not safe; fine if it was never opened */
+void hub_hear(struct hub *hub, const struct streams_fact *fact); /* a fact of the kind CONSUMER_*; its message is taken */
+void hub_turn(struct hub *hub, msec now);                        /* writes what has arrived, and acknowledges what is synced */
+void hub_stop(struct hub *hub);                                  /* writes nothing more */
+/* Acknowledges the records before the offset `synced`, and returns the others to their producers. Fine without --collect. */
+void hub_close(struct hub *hub, msec now, uint64_t synced);
 
 #endif

@@ -17,23 +17,20 @@
 #include <unistd.h>
 
 #include "base/memory.h"
-#include "base/one_line.h"
-#include "cmd/formats/framing.h"
-#include "cmd/mosaik-produce/accounts.h"
-#include "cmd/mosaik-produce/aside.h"
-#include "cmd/mosaik-produce/spool.h"
+#include "cmd/mosaik-produce/dead_letters.h"
+#include "cmd/mosaik-produce/enqueue.h"
+#include "cmd/mosaik-produce/group_command.h"
 #include "cmd/mosaik-produce/hub.h"
-#include "cmd/mosaik-produce/pace.h"
+#include "cmd/mosaik-produce/intake.h"
+#include "cmd/mosaik-produce/messages.h"
 #include "cmd/mosaik-produce/replies.h"
-#include "cmd/mosaik-produce/settings.h"
 #include "cmd/mosaik-produce/too_long.h"
 #include "cmd/shared/awaited.h"
 #include "cmd/shared/rules.h"
-#include "cmd/shared/session.h"
 #include "cmd/shared/stats.h"
-#include "runtime/stdio.h"
 
 #define TURN_BYTES (1024 * 1024)   /* bytes read in one turn, before the network gets its share */
+#define PAUSE_AFTER 1000           /* msec after a signal until delivery from --data pauses, so that acknowledgements can arrive */
 #define HINT_SIZE 512
 
 enum produce_phase { WAITING, RUNNING, ENDING, BROKEN };
@@ -45,38 +42,27 @@ struct produce {
 	struct producer *producer;
 	struct rule accept;
 	struct rule counted;         /* --consumer-tag */
-	struct record_reader *reader;
+	struct intake intake;
 	struct pace pace;
 	bool is_held;                /* only the rate keeps us from sending */
 	struct spool spool;
 	struct hub hub;
 	struct replies replies;
-	struct aside answers;        /* --replies: stdout */
-	struct aside tee;
-	struct aside undelivered;
+	struct aside out;            /* --replies or --tee */
+	struct dead_letters dead_letters;
 	struct progress progress;
-	struct input *input;         /* NULL with -m, and once it has ended */
+	struct messages messages;
 	enum produce_phase phase;
+	bool has_run;                /* the phase was RUNNING at some time */
+	bool has_scanned;            /* the inbox, after the end of the input */
 	int broken;                  /* BROKEN: the exit status */
-	bool input_ended;
-	bool has_read;               /* something came from stdin */
-	bool is_cut;                 /* a signal came before the end of an input that is nothing without it */
-	bool reading;                /* false while input_read must wait for ready() */
-	struct accounts accounts;
+	msec drained_at;             /* BROKEN: since when only acknowledgements are missing; MSEC_NEVER: more is */
+	msec pause_at;               /* when delivery pauses; MSEC_NEVER: it does not */
+	bool is_paused;
 	msec waiting_since;
-	msec ended_at;
 	uint64_t records;
 	uint64_t bytes;
-	uint64_t undelivered_records;
-	uint64_t long_told;          /* how many records over the maximum there were when the user was last told */
 };
-
-static void on_input(void *self)
-{
-	struct produce *produce = self;
-
-	produce->reading = true;
-}
 
 static struct node *node_of(struct produce *produce)
 {
@@ -91,16 +77,19 @@ static const char *state_of(const struct subscription_stats *channel)
 static void print_stats(const struct produce *produce, msec now)
 {
 	struct stats stats = stats_begin("mosaik-produce", produce->settings.common.json);
+	struct stream_backlog backlog = produce->producer ? producer_backlog(produce->producer, now) : (struct stream_backlog){0, 0};
 	struct subscription_stats channel;
 
-	stats_number(&stats, "records", produce->records);
-	stats_number(&stats, "bytes", produce->bytes);
+	stats_number(&stats, "records", produce->records + produce->hub.records);
+	stats_number(&stats, "bytes", produce->bytes + produce->hub.bytes);
 	stats_number(&stats, "consumers", produce->producer ? producer_subscribers(produce->producer) : 0);
 	stats_number(&stats, "waiting", produce->producer ? producer_waiting(produce->producer) : 0);
-	stats_number(&stats, "refused", produce->accounts.refused);
-	stats_number(&stats, "undelivered", produce->undelivered_records);
-	stats_number(&stats, "skipped", record_reader_long(produce->reader).skipped);
-	stats_number(&stats, "cut", record_reader_long(produce->reader).cut);
+	stats_number(&stats, "refused", produce->messages.refused);
+	stats_number(&stats, "undelivered", produce->dead_letters.records);
+	stats_number(&stats, "skipped", record_reader_long(produce->intake.reader).skipped);
+	stats_number(&stats, "cut", record_reader_long(produce->intake.reader).cut);
+	stats_number(&stats, "backlog", backlog.records);
+	stats_number(&stats, "backlog_bytes", backlog.bytes);
 	stats_seconds(&stats, "seconds", now - produce->session.started_at);
 	for (size_t n = 0; produce->producer && producer_subscription(produce->producer, n, &channel); n++) {
 		stats_channel(&stats, &channel.peer);
@@ -115,312 +104,282 @@ static void print_stats(const struct produce *produce, msec now)
 	stats_print(&stats);
 }
 
-static void leave(struct produce *produce, int status)
-{
-	msec now = runtime_now(produce->session.runtime);
+/* ---- facts ---- */
 
-	too_long_sum_up(produce->reader);
-	if (session_stats_last(&produce->session))
-		print_stats(produce, now);
-	hub_close(&produce->hub, now);
-	spool_close(&produce->spool, produce->producer);
-	node_stop_producing(node_of(produce), now, produce->producer);
-	produce->producer = NULL;
-	input_close(produce->input);
-	produce->input = NULL;
-	aside_close(&produce->answers);
-	aside_close(&produce->tee);
-	aside_close(&produce->undelivered);
-	progress_end(&produce->progress);
-	session_leave(&produce->session, status);
+static struct record_origin origin_at(struct produce *produce, uint64_t sequence)
+{
+	return (struct record_origin){.stream = produce->stream, .from = produce->session.identity.public_key,
+		.sequence = sequence, .wall = runtime_wall(produce->session.runtime)};
 }
 
-/* ---- consumers come and go ---- */
-
-static void on_undelivered(struct produce *produce, const struct streams_fact *fact)
+static void on_dead_letter(struct produce *produce, const struct streams_fact *fact)
 {
-	struct record_origin origin = {.stream = produce->stream, .from = produce->session.identity.public_key,
-		.sequence = fact->sequence, .wall = runtime_wall(produce->session.runtime)};
+	struct record_origin origin = origin_at(produce, fact->sequence);
 
-	enum error error = OK;
-
-	if (produce->undelivered.output)   /* NULL: the file could not be written to */
-		error = record_write(produce->settings.common.framing, produce->undelivered.output,
-			&(struct record_batch){fact->message, fact->records, UINT64_MAX}, &origin);
-	if (error != OK)   /* -m and json records may contain a NUL, which -0 cannot write */
-		warn("an undelivered record contains a NUL byte: it cannot be written with this framing");
-	produce->undelivered_records += fact->count;
-	blob_drop(fact->message);
+	origin.picked = fact->picked;
+	dead_letters_put(&produce->dead_letters, &(struct record_batch){fact->message, fact->records, fact->count}, &origin,
+		fact->ticket);
 }
 
-/* No answer comes any more, or the last part of it is here: those whose turn it is are printed. */
+/* An answer is complete, or will never come. Answers are printed in the order of the records. */
 static void on_answered(struct produce *produce, const struct streams_fact *fact)
 {
-	struct record_origin origin = {.stream = produce->stream, .from = produce->session.identity.public_key,
-		.wall = runtime_wall(produce->session.runtime)};
+	struct record_origin origin = origin_at(produce, 0);
 
-	if (!produce->answers.output)
+	if (!produce->settings.replies || !produce->out.output)
 		return;
-	replies_close(&produce->replies, fact->sequence, fact->status);
-	if (replies_write(&produce->replies, produce->settings.common.framing, produce->answers.output, &origin) != OK)
+	if (fact->kind == PRODUCER_ANSWERED)
+		replies_close(&produce->replies, fact->sequence);
+	else if (fact->kind == PRODUCER_GAVE_UP)
+		replies_fail(&produce->replies, fact->sequence, fact->status);
+	else if (!id_is_zero(&fact->group) && !produce->messages.is_closing && producer_subscribers(produce->producer) == 0)
+		for (uint64_t question = produce->replies.next; question < producer_written(produce->producer); question++)
+			replies_fail(&produce->replies, question, EXIT_UNAVAILABLE);
+	if (replies_write(&produce->replies, produce->settings.common.framing, produce->out.output, &origin) != OK)
 		warn("an answer contains a NUL byte: it cannot be written with this framing, and is left out");
 }
 
 static void on_stream_fact(struct produce *produce, const struct streams_fact *fact)
 {
-	switch (fact->kind) {
-	case PRODUCER_UNSUBSCRIBED:
-		accounts_left(&produce->accounts, fact);
-		break;
-	case PRODUCER_REFUSED:
-		accounts_refused(&produce->accounts, fact);
-		break;
-	case PRODUCER_GAVE_UP:
-		accounts_gave_up(&produce->accounts, fact);
-		on_answered(produce, fact);
-		on_undelivered(produce, fact);
-		break;
-	case PRODUCER_ANSWER:
-		replies_hear(&produce->replies, fact);
-		blob_drop(fact->message);
-		break;
-	case PRODUCER_ANSWERED:
-		on_answered(produce, fact);
-		break;
-	case PRODUCER_UNDELIVERED:
-		on_undelivered(produce, fact);
-		break;
-	case PRODUCER_FORGOT:
-		accounts_forgot(&produce->accounts, fact);
-		break;
-	case PRODUCER_SUBSCRIBED:
-	case PRODUCER_WANTED:
-	case PRODUCER_SOUGHT:
-		spool_hear(&produce->spool, fact);
-		break;
-	case PRODUCER_QUEUED:
-	case PRODUCER_ROOM:
-		break;
-	case CONSUMER_SUBSCRIBED:
-	case CONSUMER_QUEUED:
-	case CONSUMER_BATCH:
-	case CONSUMER_GAP:
-	case CONSUMER_OVERSIZED:
-	case CONSUMER_ENDED:
-	case CONSUMER_LOST:
-		produce->bytes += fact->records.size;
-		produce->records += hub_hear(&produce->hub, runtime_now(produce->session.runtime), produce->producer, fact);
-		break;
+	enum streams_fact_kind kind = fact->kind;
+
+	if (fact->consumer) {
+		hub_hear(&produce->hub, fact);
+		return;
 	}
+	messages_hear(&produce->messages, runtime_now(produce->session.runtime), fact);
+	if (kind == PRODUCER_GAVE_UP || kind == PRODUCER_UNDELIVERED)
+		on_dead_letter(produce, fact);
+	if (kind == PRODUCER_GAVE_UP || kind == PRODUCER_ANSWERED || kind == PRODUCER_FORGOT)
+		on_answered(produce, fact);
+	if (kind == PRODUCER_ANSWER)
+		replies_hear(&produce->replies, fact);
+	if ((kind == PRODUCER_SUBSCRIBED || kind == PRODUCER_WANTED || kind == PRODUCER_SOUGHT) && !produce->messages.is_closing)
+		spool_hear(&produce->spool, fact);
+	blob_drop(fact->message);
 }
 
-static void pull_facts(struct produce *produce)
+/* Returns false if an older process has our identity. */
+static bool pull_facts(struct produce *produce)
 {
 	struct node_fact fact;
 
 	while (node_next_fact(node_of(produce), &fact)) {
-		if (session_hear(&produce->session, &fact)) {
-			leave(produce, EXIT_REFUSED);
-			return;
-		}
+		if (session_hear(&produce->session, &fact) && !produce->messages.is_closing)
+			return false;
 		if (fact.kind == NODE_STREAM)
 			on_stream_fact(produce, &fact.stream);
 	}
+	return true;
+}
+
+/* ---- leaving ---- */
+
+/* Records that were read and not yet sent go to --data or to --undelivered. Returns how many of them are not in --data. */
+static uint64_t put_unsent_aside(struct produce *produce, msec now)
+{
+	uint64_t unsent = 0, count;
+	struct blob *batch;
+
+	while (produce->has_run && (batch = intake_take_rest(&produce->intake, &count)) != NULL) {
+		struct record_origin origin = origin_at(produce, spool_written(&produce->spool) + unsent);
+
+		if (produce->settings.data && !produce->spool.has_failed && spool_has_room(&produce->spool, true)) {
+			spool_write(&produce->spool, now, batch, count, NULL);
+			continue;
+		}
+		dead_letters_put(&produce->dead_letters, &(struct record_batch){batch, blob_bytes(batch), count}, &origin, 0);
+		blob_drop(batch);
+		unsent += count;
+	}
+	return unsent;
+}
+
+/* Stores everything, and returns the exit status. status: as for messages_sum_up. */
+static int close_stream(struct produce *produce, msec now, int status)
+{
+	struct deletion_limits limits = spool_last_limits(&produce->spool);
+	struct stream_outcome outcome;
+	struct spool_closed closed;
+	uint64_t unsent;
+	bool is_stored;
+
+	produce->messages.is_closing = true;
+	node_shut_down_producer(node_of(produce), now, produce->producer);
+	(void)pull_facts(produce);
+	unsent = put_unsent_aside(produce, now);
+	is_stored = dead_letters_close(&produce->dead_letters);
+	node_dead_letters_stored(node_of(produce), now, produce->producer, produce->dead_letters.stored);
+	closed = spool_close(&produce->spool, now, limits);
+	(void)pull_facts(produce);
+	hub_close(&produce->hub, now, closed.synced);
+	closed.unwritten.lost += produce->dead_letters.unwritable + (is_stored && produce->settings.undelivered ? 0 : unsent);
+	outcome = producer_outcome(produce->producer, closed.unwritten);
+	if (status == EXIT_YES && (closed.has_failed || !is_stored))
+		status = EXIT_IO;
+	return messages_sum_up(&produce->messages, now, produce->producer, &outcome, status);
+}
+
+static void leave(struct produce *produce, int status)
+{
+	msec now = runtime_now(produce->session.runtime);
+
+	too_long_sum_up(produce->intake.reader);
+	if (session_stats_last(&produce->session))
+		print_stats(produce, now);
+	progress_end(&produce->progress);
+	intake_close(&produce->intake);
+	status = close_stream(produce, now, status == EXIT_YES && produce->session.died_of ? 128 + produce->session.died_of : status);
+	node_stop_producing(node_of(produce), now, produce->producer);
+	produce->producer = NULL;
+	aside_close(&produce->out);
+	session_leave(&produce->session, status);
 }
 
 /* What was sent is valid, and consumers still get it. But nobody may take it for everything, so no end record follows. */
 static void break_off(struct produce *produce, int status)
 {
-	input_close(produce->input);
-	produce->input = NULL;
+	if (produce->phase == BROKEN)
+		return;
+	intake_close(&produce->intake);
+	hub_stop(&produce->hub);
+	spool_stop_importing(&produce->spool);
 	produce->phase = BROKEN;
 	produce->broken = status;
 	runtime_again(produce->session.runtime);
 }
 
-/* Returns false if the program has left, or is about to. */
-static bool flush_aside(struct produce *produce, struct aside *aside)
+/* With --data, delivering more would only produce results that cannot be stored. */
+static void storage_failed(struct produce *produce, msec now)
 {
-	switch (aside_flush(aside)) {
-	case STDIO_OK:
-	case STDIO_AGAIN:
-		return true;
-	case STDIO_END:
-		produce->session.died_of = SIGPIPE;
-		leave(produce, 128 + SIGPIPE);
-		return false;
-	case STDIO_FAILED:
-		break;
-	}
-	report("output", NULL, "cannot write to %s: %s", aside->what, strerror(errno));
-	aside_close(aside);
+	if (produce->settings.data)
+		produce->pause_at = msec_min(produce->pause_at, now);
 	break_off(produce, EXIT_IO);
-	return false;
 }
 
-static bool flush_asides(struct produce *produce)
+/* Handles facts and writes what follows from them. Returns false if the program has left. */
+static bool serve_outputs(struct produce *produce, msec now)
 {
-	return flush_aside(produce, &produce->answers) && flush_aside(produce, &produce->tee) && flush_aside(produce, &produce->undelivered);
+	enum stdio_status out, letters;
+
+	if (!pull_facts(produce)) {
+		leave(produce, EXIT_REFUSED);
+		return false;
+	}
+	out = aside_flush(&produce->out);
+	if (out == STDIO_FAILED) {
+		report("output", NULL, "cannot write to stdout: %s", strerror(errno));
+		aside_close(&produce->out);
+		break_off(produce, EXIT_IO);
+	}
+	letters = dead_letters_turn(&produce->dead_letters);
+	if (letters == STDIO_FAILED)
+		storage_failed(produce, now);
+	node_dead_letters_stored(node_of(produce), now, produce->producer, produce->dead_letters.stored);
+	if (out != STDIO_END && letters != STDIO_END)
+		return true;
+	produce->session.died_of = SIGPIPE;
+	leave(produce, 128 + SIGPIPE);
+	return false;
 }
 
 /* ---- records ---- */
 
-static void input_failed(struct produce *produce)
-{
-	report("stdin", NULL, "cannot read stdin: %s", strerror(errno));
-	break_off(produce, EXIT_IO);
-}
-
-static void framing_failed(struct produce *produce, enum error error)
-{
-	static const char *const hints[] = {"--on-long skip goes on without such records, --on-long cut with the beginning of each",
-		"--max-record allows larger ones", NULL};
-
-	report("framing", error == ERROR_FRAME_TOO_LARGE ? hints : NULL, "%s", record_reader_where(produce->reader));
-	break_off(produce, EXIT_DATA);
-}
-
-static void input_is_over(struct produce *produce)
-{
-	input_close(produce->input);
-	produce->input = NULL;
-	produce->input_ended = true;
-	record_reader_end(produce->reader);
-}
-
-/*
- * A signal may come when half a record was read, and half a job or half a path must not pass for a whole one: the stream
- * ends behind the last whole record. What has no records ends nowhere but at the end of the input.
- */
-static void stop_reading(struct produce *produce)
-{
-	enum framing framing = produce->settings.common.framing;
-
-	if (input_is_at_end(produce->input)) {
-		input_is_over(produce);
-		return;
-	}
-	input_close(produce->input);
-	produce->input = NULL;
-	produce->input_ended = true;
-	produce->is_cut = framing == FRAMING_RAW || framing == FRAMING_WHOLE;
-}
-
-/* Windows and its shells write UTF-16. It is sent as it is, like everything, but few readers expect that. */
-static void tell_wide(struct produce *produce, struct bytes input)
-{
-	if (is_utf16(input) && !produce->has_read && produce->settings.common.framing == FRAMING_LINES)
-		warn("the input is UTF-16: it is sent as it is, and --where and --prefix find nothing in it ('iconv -f UTF-16 -t UTF-8' "
-			"makes it readable)");
-	produce->has_read = true;
-}
-
-/* Does one read(2) and adds its size to *moved. Returns false if nothing more can be read in this turn. */
-static bool fill(struct produce *produce, size_t *moved)
-{
-	size_t room, size;
-	uint8_t *space;
-
-	if (!produce->input || !produce->reading || aside_is_full(&produce->tee) || aside_is_full(&produce->undelivered))
-		return produce->input_ended;
-	space = record_reader_space(produce->reader, &room);
-	switch (input_read(produce->input, space, room, &size)) {
-	case STDIO_OK:
-		if (produce->tee.output)
-			output_put(produce->tee.output, bytes_of(space, size));
-		tell_wide(produce, bytes_of(space, size));
-		record_reader_filled(produce->reader, size);
-		*moved += size;
-		return true;
-	case STDIO_AGAIN:
-		produce->reading = false;
-		return false;
-	case STDIO_END:
-		input_is_over(produce);
-		return true;
-	case STDIO_FAILED:
-		break;
-	}
-	input_failed(produce);
-	return false;
-}
-
-static void end_stream(struct produce *produce)
+static void end_stream(struct produce *produce, msec now)
 {
 	produce->phase = ENDING;
-	produce->ended_at = runtime_now(produce->session.runtime);
-	produce->accounts.is_ending = true;
-	node_end(node_of(produce), runtime_now(produce->session.runtime), produce->producer);
+	spool_stop_importing(&produce->spool);
+	node_end(node_of(produce), now, produce->producer);
+	runtime_again(produce->session.runtime);
 }
 
-/* Everything that can be sent was sent. */
-static void conclude(struct produce *produce)
+/* Every record of the input was taken. Returns whether the inbox is imported and the producer has everything. */
+static bool is_all_written(struct produce *produce)
 {
-	if (!record_reader_is_empty(produce->reader))
+	if (produce->session.died_of != 0)
+		spool_stop_importing(&produce->spool);
+	else if (produce->settings.follow)
+		return false;
+	if (!produce->has_scanned) {
+		produce->has_scanned = true;
+		spool_scan(&produce->spool);
+		runtime_again(produce->session.runtime);
+	}
+	return spool_is_done(&produce->spool);   /* otherwise a turn follows when the disk has more */
+}
+
+static void conclude(struct produce *produce, msec now)
+{
+	if (!is_all_written(produce))
+		return;
+	if (!record_reader_is_empty(produce->intake.reader))
 		warn("stopped inside a record: what was read of it is not sent");
-	if (produce->is_cut)
+	if (produce->intake.is_cut)
 		break_off(produce, 128 + produce->session.died_of);
 	else
-		end_stream(produce);
+		end_stream(produce, now);
 }
 
-/* Sends what is framed. Returns false after an error, at the end, or if the rate allows no more now. */
-static bool send_batches(struct produce *produce)
+/* Sends the whole records that were read. Returns true if that was all of them, so that more can be read. */
+static bool send_batches(struct produce *produce, msec now)
 {
+	bool is_urgent = produce->settings.data && produce->session.died_of != 0;
 	struct blob *batch;
 	uint64_t count;
-	enum error error;
 
-	while (spool_has_room(&produce->spool, produce->producer)) {
-		msec now = runtime_now(produce->session.runtime);
-		uint64_t most = pace_allows(&produce->pace, now);
+	while (spool_has_room(&produce->spool, is_urgent)) {
+		uint64_t most = is_urgent ? UINT64_MAX : pace_allows(&produce->pace, now);
 
 		produce->is_held = most == 0;
 		if (produce->settings.replies && replies_allow(&produce->replies, produce->records) < most)
 			most = replies_allow(&produce->replies, produce->records);
 		if (most == 0)
 			return false;
-		record_reader_limit(produce->reader, most);
-		error = record_reader_batch(produce->reader, &batch, &count);
-		too_long_tell(produce->reader, &produce->long_told);
-		if (error != OK) {
-			framing_failed(produce, error);
+		if (!intake_take(&produce->intake, most, &batch, &count)) {
+			break_off(produce, EXIT_DATA);
 			return false;
 		}
 		if (!batch)
-			break;
-		pace_spend(&produce->pace, count);
+			return true;
+		pace_spend(&produce->pace, is_urgent ? 0 : count);
 		produce->records += count;
 		produce->bytes += blob_size(batch);
-		spool_write(&produce->spool, now, produce->producer, batch, count);
+		spool_write(&produce->spool, now, batch, count, NULL);
 	}
-	if (produce->input_ended && spool_has_room(&produce->spool, produce->producer)) {
-		if (!spool_is_done(&produce->spool))
-			return false;   /* a turn follows when the disk has more */
-		conclude(produce);
-		return false;
-	}
-	return true;
+	return false;
 }
 
-static void run(struct produce *produce)
+static void run(struct produce *produce, msec now)
 {
-	size_t moved = 0;
+	uint64_t imported = spool_import(&produce->spool);
+	enum stdio_status status = STDIO_OK;
+	size_t work = 0;
 
-	while (moved < TURN_BYTES) {
-		if (!send_batches(produce) || !spool_has_room(&produce->spool, produce->producer))
-			return;
-		if (!fill(produce, &moved))
-			return;
+	produce->has_run = true;
+	produce->records += imported;
+	while (status == STDIO_OK && work < TURN_BYTES) {
+		bool is_blocked = !produce->intake.has_ended && (aside_is_full(&produce->out) || dead_letters_are_full(&produce->dead_letters));
+
+		status = send_batches(produce, now) && !is_blocked ? intake_read(&produce->intake, now, &work) : STDIO_AGAIN;
 	}
-	runtime_again(produce->session.runtime);
+	if (status == STDIO_FAILED)
+		break_off(produce, EXIT_IO);
+	else if (status == STDIO_OK || imported > 0)
+		runtime_again(produce->session.runtime);
+	if (produce->phase != RUNNING)
+		return;
+	/* The end does not have to wait for room: the disk may be full, or the rate used up. */
+	if (status == STDIO_END || (produce->settings.data && !produce->settings.message && intake_is_exhausted(&produce->intake)))
+		conclude(produce, now);
+	else if (produce->session.died_of != 0 && record_reader_is_empty(produce->intake.reader))
+		spool_stop_importing(&produce->spool);
 }
 
 static size_t counted_consumers(const struct produce *produce)
 {
 	struct peer_rule rule = rule_of(&produce->counted);
 
-	return rule.count == 0 ? producer_subscribers(produce->producer) : producer_subscribers_of(produce->producer, runtime_now(produce->session.runtime), &rule);
+	return producer_subscribers_of(produce->producer, runtime_now(produce->session.runtime), &rule);
 }
 
 static bool enough_consumers(const struct produce *produce)
@@ -447,21 +406,16 @@ static void no_consumer(const struct produce *produce)
  * Everything was sent to a consumer that will not come back, and another one would only be told that the stream has ended; or what
  * that one did not take waits for the next, which has until --linger to come.
  */
-static bool is_through(const struct produce *produce)
+static bool is_through(struct produce *produce)
 {
-	bool is_left = produce->accounts.left_for_good || producer_away(produce->producer) > 0;
-
-	return produce->records > 0 && is_left && record_reader_is_empty(produce->reader) &&
-		(produce->input_ended || input_is_at_end(produce->input));
+	return produce->records > 0 && producer_was_left(produce->producer) && intake_is_exhausted(&produce->intake) &&
+		is_all_written(produce);
 }
 
 static void wait_for_consumers(struct produce *produce, msec now)
 {
 	if (is_through(produce)) {
-		if (produce->input)
-			input_is_over(produce);
-		produce->accounts.vanished += !produce->accounts.left_content;
-		end_stream(produce);
+		end_stream(produce, now);
 		return;
 	}
 	if (produce->phase == RUNNING) {
@@ -471,73 +425,64 @@ static void wait_for_consumers(struct produce *produce, msec now)
 	}
 	if (common_waits_bounded(produce->session.common) && now - produce->waiting_since >= produce->session.common->wait) {
 		no_consumer(produce);
-		node_give_up_readers(node_of(produce), produce->producer);
 		break_off(produce, session_found_nobody(&produce->session));
 	} else {
 		awaited_turn(&produce->session, now, &(struct awaited){AWAITED_CONSUMER, .thing = "stream", .name = produce->stream});
 	}
 }
 
-static bool asides_are_empty(const struct produce *produce)
+/* When the program can leave after the end, or after a failure; MSEC_NEVER: it waits for an event. */
+static msec leaves_at(const struct produce *produce)
 {
-	return aside_is_empty(&produce->answers) && aside_is_empty(&produce->tee) && aside_is_empty(&produce->undelivered);
-}
+	const struct produce_settings *settings = &produce->settings;
+	bool is_archive = settings->keep > 0 && settings->linger == MSEC_NEVER;
 
-/* --keep, --data: records that nobody took, though nobody had enough of them. */
-static uint64_t left_over(const struct produce *produce)
-{
-	uint64_t untaken = producer_untaken(produce->producer), new = producer_written(produce->producer) - produce->accounts.enough;
-
-	if (!settings_keep(&produce->settings))
+	if (!aside_is_empty(&produce->out))
+		return MSEC_NEVER;
+	if (produce->phase == BROKEN && produce->drained_at != MSEC_NEVER && producer_is_acknowledged(produce->producer))
 		return 0;
-	return untaken < new ? untaken : new;
-}
-
-/* After the end: nobody is here or awaited, and everything is written. */
-static bool is_deserted(const struct produce *produce)
-{
-	return produce->phase == ENDING && producer_subscribers(produce->producer) + producer_away(produce->producer) == 0 &&
-		asides_are_empty(produce);
-}
-
-/* Until when somebody may come for what is left over. */
-static msec gives_up_at(const struct produce *produce)
-{
-	msec linger = produce->settings.linger;
-
-	return linger == MSEC_NEVER ? MSEC_NEVER : produce->ended_at + linger;
-}
-
-/* --keep --linger inf: an archive, there for whoever comes. */
-static bool serves_on(const struct produce *produce)
-{
-	return produce->settings.keep_text && produce->settings.linger == MSEC_NEVER;
+	if (produce->phase == BROKEN)
+		return produce->drained_at == MSEC_NEVER || settings->linger == MSEC_NEVER ? MSEC_NEVER :
+			produce->drained_at + settings->linger;
+	/* After a signal, records in --data need not wait for a consumer that may come. */
+	if (produce->session.died_of != 0 && settings->data &&
+		(producer_subscribers(produce->producer) == 0 || (produce->is_paused && producer_is_acknowledged(produce->producer))))
+		return 0;
+	return is_archive ? MSEC_NEVER : producer_finishes_at(produce->producer);
 }
 
 static void finish(struct produce *produce, msec now)
 {
-	if (!is_deserted(produce) || serves_on(produce) || (left_over(produce) > 0 && now < gives_up_at(produce)))
+	if (produce->phase == BROKEN && produce->drained_at == MSEC_NEVER &&
+		(produce->is_paused || (spool_is_done(&produce->spool) && producer_is_drained(produce->producer))))
+		produce->drained_at = now;
+	if (now < leaves_at(produce))
 		return;
-	accounts_left_over(&produce->accounts, left_over(produce), produce->settings.data);
-	leave(produce, accounts_close(&produce->accounts));
+	if (produce->phase == ENDING)
+		spool_maintain(&produce->spool, now);   /* a command in the inbox may have rewound a group */
+	if (now >= leaves_at(produce))
+		leave(produce, produce->phase == BROKEN ? produce->broken : EXIT_YES);
 }
 
 static void move(struct produce *produce, msec now)
 {
 	produce->is_held = false;
+	if (now >= produce->pause_at && !produce->is_paused) {
+		produce->is_paused = true;
+		producer_pause(produce->producer);
+	}
 	if (session_is_late(&produce->session, now)) {
 		if (produce->session.died_of == 0)
 			report("deadline", NULL, "not done within the timeout");
 		leave(produce, EXIT_DEADLINE);
-	} else if (produce->phase == BROKEN) {
-		if (producer_is_drained(produce->producer) && asides_are_empty(produce))
-			leave(produce, produce->broken);
-	} else if (produce->phase == ENDING) {
+	} else if (produce->phase == BROKEN || produce->phase == ENDING) {
 		finish(produce, now);
-	} else if (enough_consumers(produce)) {
+	} else if (enough_consumers(produce) || (produce->session.died_of != 0 && produce->settings.data)) {
 		produce->phase = RUNNING;
-		run(produce);
+		hub_turn(&produce->hub, now);
+		run(produce, now);
 	} else {
+		hub_turn(&produce->hub, now);
 		wait_for_consumers(produce, now);
 	}
 }
@@ -546,23 +491,18 @@ static void turn(void *self, msec now)
 {
 	struct produce *produce = self;
 
-	pull_facts(produce);
-	if (produce->session.leaving || !flush_asides(produce))
+	if (!serve_outputs(produce, now))
 		return;
+	if (!spool_turn(&produce->spool, now))
+		storage_failed(produce, now);
 	if (session_stats_due(&produce->session, now))
 		print_stats(produce, now);
-	progress_show(&produce->progress, now, &(struct progress_now){produce->records, produce->bytes,
-		producer_subscribers(produce->producer), "consumers"});
-	if (spool_turn(&produce->spool, now, produce->producer) != 0 && produce->phase != BROKEN)
-		break_off(produce, EXIT_IO);
-	hub_turn(&produce->hub, produce->producer);
+	progress_show(&produce->progress, now, &(struct progress_now){produce->records + produce->hub.records,
+		produce->bytes + produce->hub.bytes, producer_subscribers(produce->producer), "consumers"});
 	move(produce, now);
 	/* Records just written may have had no consumer, and records just read must be passed on. */
-	if (!produce->session.leaving) {
-		pull_facts(produce);
-		if (!produce->session.leaving)
-			flush_asides(produce);
-	}
+	if (!produce->session.leaving)
+		(void)serve_outputs(produce, now);
 }
 
 static msec deadline(void *self)
@@ -574,8 +514,12 @@ static msec deadline(void *self)
 		due = msec_min(due, produce->waiting_since + produce->session.common->wait);
 	if (produce->is_held)
 		due = msec_min(due, pace_due(&produce->pace));
-	if (produce->producer && is_deserted(produce))
-		due = msec_min(due, gives_up_at(produce));
+	if (produce->producer && (produce->phase == ENDING || produce->phase == BROKEN))
+		due = msec_min(due, leaves_at(produce));
+	if (produce->intake.stop_by > runtime_now(produce->session.runtime))
+		due = msec_min(due, produce->intake.stop_by);
+	if (!produce->is_paused)
+		due = msec_min(due, produce->pause_at);
 	return msec_min(msec_min(due, spool_due(&produce->spool)), produce->progress.due);
 }
 
@@ -591,54 +535,37 @@ static void on_signal(void *self, int number)
 	/* On a signal, what was accepted is still sent, with an end record, for a limited time. */
 	produce->session.died_of = number;
 	produce->session.deadline = msec_min(produce->session.deadline, now + INTERRUPT_WITHIN);
+	if (produce->settings.data)
+		produce->pause_at = msec_min(produce->pause_at, now + PAUSE_AFTER);
 	hub_stop(&produce->hub);
-	if (produce->phase == RUNNING && produce->input)
-		stop_reading(produce);
-	else if (produce->phase == RUNNING)
-		produce->input_ended = true;
+	if (produce->phase == RUNNING || (produce->phase == WAITING && produce->has_run && produce->settings.data))
+		intake_stop(&produce->intake, now);
 	else if (produce->phase == WAITING)
 		leave(produce, 128 + number);
 }
 
 static const struct program program = {turn, deadline, on_signal};
 
-static void take_message(struct produce *produce, const char *message)
-{
-	size_t left = strlen(message);
-
-	while (left > 0) {
-		size_t room;
-		uint8_t *space = record_reader_space(produce->reader, &room);
-		size_t part = left < room ? left : room;
-
-		memcpy(space, message, part);
-		record_reader_filled(produce->reader, part);
-		message += part;
-		left -= part;
-	}
-	record_reader_end(produce->reader);
-	produce->input_ended = true;
-}
-
 static void open_asides(struct produce *produce)
 {
+	const struct produce_settings *settings = &produce->settings;
 	struct uv_loop_s *loop = runtime_loop(produce->session.runtime);
 
-	if (produce->settings.replies)
-		(void)aside_open(&produce->answers, loop, NULL);
-	if (produce->settings.tee && aside_open(&produce->tee, loop, NULL) && produce->settings.message)
-		output_put(produce->tee.output, bytes_of_text(produce->settings.message));
-	if (produce->settings.undelivered && !aside_open(&produce->undelivered, loop, produce->settings.undelivered))
-		fail(EXIT_IO, "undelivered", NULL, "cannot open '%s': %s", produce->settings.undelivered, strerror(errno));
+	if (settings->replies || settings->tee)
+		aside_open(&produce->out, loop);
+	if (settings->tee && settings->message)
+		output_put(produce->out.output, bytes_of_text(settings->message));
+	if (settings->undelivered)
+		dead_letters_open(&produce->dead_letters, loop, settings->undelivered, settings->common.framing);
 }
 
 static void open_producer(struct produce *produce)
 {
 	const struct produce_settings *settings = &produce->settings;
 	struct producer_options options = {.subscribers_max = settings->max_consumers, .waiting_max = settings->max_waiting,
-		.on_slow = settings->on_slow, .buffer = settings->buffer, .tell_undelivered = settings->undelivered != NULL && !settings_keep(settings),
+		.on_slow = settings->on_slow, .buffer = settings->buffer, .tell_undelivered = settings->undelivered != NULL,
 		.max_stall = settings->max_stall, .linger = settings->linger, .tries_max = settings->retry,
-		.wants_answers = settings->replies};
+		.wants_answers = settings->replies, .needs_consumer = settings->min_consumers > 0, .rate = settings->rate};
 
 	rule_add_tags(&produce->accept, &settings->accept_tags);
 	rule_add_rtt(&produce->accept, settings->max_rtt);
@@ -651,15 +578,14 @@ static void open_producer(struct produce *produce)
 static void start(struct produce *produce)
 {
 	const struct produce_settings *settings = &produce->settings;
-	enum framing framing = settings->message ? FRAMING_WHOLE : settings->common.framing;
 	struct keypair own;
 
 	session_open(&produce->session, &(struct session_options){.common = &settings->common, .program = &program,
 		.identity = spool_identity(&produce->spool, settings, produce->stream, &own),
 		.self = produce, .record_max = settings->max_record, .shares = settings->message && !settings_keep(settings)});
 	memory_wipe(&own, sizeof own);
-	produce->accounts.has_siding = settings->undelivered != NULL;
-	produce->accounts.tells_all = settings->common.verbose > 0;
+	produce->messages.settings = settings;
+	produce->drained_at = produce->pause_at = MSEC_NEVER;
 	produce->waiting_since = produce->session.started_at;
 	produce->pace = pace_new(settings->rate, produce->session.started_at);
 	produce->progress = settings->message || (settings->tee && isatty(STDOUT_FILENO)) ? progress_none() :
@@ -667,15 +593,17 @@ static void start(struct produce *produce)
 	open_asides(produce);
 	open_producer(produce);
 	hub_open(&produce->hub, &produce->spool, &produce->session, settings);
-	produce->reader = record_reader_new(framing, settings->max_record);
-	record_reader_on_long(produce->reader, settings->on_long);
-	if (settings->message) {
-		take_message(produce, settings->message);
-	} else if (!settings->collect) {
-		produce->input = input_open(runtime_loop(produce->session.runtime), STDIN_FILENO, on_input, produce);
-		produce->reading = true;
-	}
+	intake_open(&produce->intake, runtime_loop(produce->session.runtime), settings, settings->tee ? &produce->out : NULL);
 	session_ready(&produce->session);
+}
+
+static int write_to_inbox(const struct produce_settings *settings, const char *stream)
+{
+	struct id journal = spool_journal_id(settings, stream);
+
+	if (settings->keep_text)
+		warn("--keep has no effect here; give it to the producer that serves '%s'", settings->data);
+	return settings->enqueue ? enqueue_run(settings, &journal) : group_command_run(settings, stream, &journal);
 }
 
 int main(int argc, char **argv)
@@ -691,11 +619,15 @@ int main(int argc, char **argv)
 	if (produce.settings.collect && strcmp(produce.settings.collect, argv[first]) == 0)
 		usage_error("--collect: '%s' would be fed with itself", argv[first]);
 	produce.stream = argv[first];
-	start(&produce);
-	status = session_run(&produce.session);
-	rule_free(&produce.accept);
-	record_reader_free(produce.reader);
-	replies_free(&produce.replies);
+	if (produce.settings.enqueue || produce.settings.rewind || produce.settings.delete_group) {
+		status = write_to_inbox(&produce.settings, produce.stream);
+	} else {
+		start(&produce);
+		status = session_run(&produce.session);
+		rule_free(&produce.accept);
+		intake_free(&produce.intake);
+		replies_free(&produce.replies);
+	}
 	options_free(&command, &produce.settings);
 	return status;
 }

@@ -32,10 +32,13 @@ uint64_t replies_allow(const struct replies *replies, uint64_t sent)
 	return open >= OPEN_MAX || (open > 0 && replies->bytes >= BYTES_MAX) ? 0 : OPEN_MAX - open;
 }
 
+/* Returns NULL if the question has its answer already. A second consumer group may answer it again. */
 static struct reply *reply_to(struct replies *replies, uint64_t question)
 {
 	struct reply *reply = number_table_get(&replies->early, question);
 
+	if (question < replies->next || (reply && reply->is_whole))
+		return NULL;
 	if (!reply) {
 		reply = memory_new(sizeof *reply);
 		number_table_put(&replies->early, question, reply);
@@ -48,17 +51,31 @@ void replies_hear(struct replies *replies, const struct streams_fact *answer)
 {
 	struct reply *reply = reply_to(replies, answer->sequence);
 
+	if (!reply)
+		return;
 	replies->bytes -= reply->text.size;
-	if (answer->count == 0)
+	if (answer->answer_offset == 0)
 		buffer_clear(&reply->text);
-	buffer_append(&reply->text, answer->records);
+	buffer_append(&reply->text, answer->answer);
 	replies->bytes += reply->text.size;
 }
 
-void replies_close(struct replies *replies, uint64_t question, uint64_t status)
+void replies_close(struct replies *replies, uint64_t question)
 {
 	struct reply *reply = reply_to(replies, question);
 
+	if (reply)
+		reply->is_whole = true;
+}
+
+void replies_fail(struct replies *replies, uint64_t question, uint64_t status)
+{
+	struct reply *reply = reply_to(replies, question);
+
+	if (!reply)
+		return;
+	replies->bytes -= reply->text.size;
+	buffer_clear(&reply->text);
 	reply->is_whole = true;
 	reply->status = (unsigned)status;
 }

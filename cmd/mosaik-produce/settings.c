@@ -33,6 +33,10 @@ static const struct option_row rows[] = {
 	{0, "keep", OPTION_TEXT, FIELD(keep_text, const char *), "SIZE", "MOSAIK_KEEP", "keep records for consumers that come later"},
 	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "keep them on disk: a restart goes on there"},
 	{0, "collect", OPTION_TEXT, FIELD(collect, const char *), "STREAM", NULL, NULL},
+	{0, "enqueue", OPTION_FLAG, FIELD(enqueue, bool), NULL, NULL, NULL},
+	{0, "follow", OPTION_FLAG, FIELD(follow, bool), NULL, NULL, NULL},
+	{0, "rewind", OPTION_TEXT, FIELD(rewind, const char *), "NAME=WHERE", NULL, NULL},
+	{0, "delete-group", OPTION_TEXT, FIELD(delete_group, const char *), "NAME", NULL, NULL},
 	{0, "rate", OPTION_TEXT, FIELD(rate_text, const char *), "N/s", "MOSAIK_RATE", "send N records a second at most"},
 	{0, "tee", OPTION_FLAG, FIELD(tee, bool), NULL, NULL, "copy stdin to stdout as well"},
 	{0, "undelivered", OPTION_TEXT, FIELD(undelivered, const char *), "FILE", "MOSAIK_UNDELIVERED",
@@ -102,12 +106,12 @@ static void read_keep(struct produce_settings *settings)
 	size_t size = text ? strlen(text) : 0;
 	bool is_time = size > 0 && strchr("smhd", text[size - 1]) && options_duration(text, &settings->keep_for) == OK;
 
-	if (!text)
+	if (!text || strcmp(text, "none") == 0)
 		return;
 	if (is_time || strcmp(text, "all") == 0)
 		settings->keep = UINT64_MAX;
 	else if (options_size(text, &settings->keep) != OK || settings->keep == 0)
-		usage_error("--keep: '%s' is none of a size (64M), a time (7d) and 'all'", text);
+		usage_error("--keep: '%s' is not a size (64M), a time (7d), 'all' or 'none'", text);
 	if (settings->keep == UINT64_MAX && !settings->data)
 		usage_error("--keep %s has no end in memory: it needs --data DIR, or say a size", text);
 }
@@ -122,10 +126,25 @@ void settings_read(struct produce_settings *settings)
 		settings->min_consumers = settings_keep(settings) ? 0 : MIN_CONSUMERS_DEFAULT;
 }
 
+static void check_inbox(const struct produce_settings *settings)
+{
+	int actions = settings->enqueue + (settings->rewind != NULL) + (settings->delete_group != NULL);
+
+	if (actions + settings->follow > 1)
+		usage_error("--enqueue, --follow, --rewind and --delete-group exclude each other");
+	if (actions + settings->follow > 0 && !settings->data)
+		usage_error("--enqueue, --follow, --rewind and --delete-group need --data DIR");
+	if (actions > 0 && (settings->collect || settings->tee))
+		usage_error("--collect and --tee do not work with --enqueue, --rewind or --delete-group");
+	if (actions > 0 && !settings->enqueue && settings->message)
+		usage_error("--rewind and --delete-group send no record, so -m does not apply");
+}
+
 static void check(const void *of)
 {
 	const struct produce_settings *settings = of;
 
+	check_inbox(settings);
 	if (settings->max_record == 0 || settings->max_record > RECORD_SIZE_LIMIT)
 		usage_error("--max-record has to be between 1 and 1G");
 	if (settings->max_consumers > 0 && settings->max_consumers < settings->min_consumers &&

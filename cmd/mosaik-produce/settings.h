@@ -8,12 +8,6 @@
 #include "cmd/shared/options.h"
 #include "node/node.h"
 
-/* At most this many records per span. */
-struct rate {
-	uint64_t records;              /* 0: no limit */
-	msec span;
-};
-
 struct produce_settings {
 	struct common common;
 	const char *message;           /* -m: the only record; NULL: read stdin */
@@ -22,6 +16,10 @@ struct produce_settings {
 	msec keep_for;                 /* and: for this long */
 	const char *data;              /* directory; NULL: in memory only */
 	const char *collect;           /* the stream whose records we send; NULL: stdin */
+	bool enqueue;                  /* write the input to the inbox of `data`, and exit */
+	bool follow;                   /* import the inbox also after the input has ended */
+	const char *rewind;            /* NAME=WHERE; NULL: none */
+	const char *delete_group;      /* NULL: none */
 	uint64_t min_consumers;        /* do not read stdin before this many are attached, */
 	struct texts consumer_tags;    /* counting those that have all of these tags */
 	uint64_t max_consumers;        /* 0: no limit of ours */
@@ -51,7 +49,7 @@ extern const struct command command;
 /* Whether records stay for consumers that come later. */
 static inline bool settings_keep(const struct produce_settings *settings)
 {
-	return settings->keep_text != NULL || settings->data != NULL;
+	return settings->keep > 0 || settings->data != NULL;
 }
 
 /* To be called after the options are parsed: interprets their texts. Exits with 64 if one is invalid. */

@@ -2,22 +2,23 @@
 #include "cmd/mosaik-produce/spool.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/check.h"
 #include "cmd/shared/key_file.h"
-#include "store/journal.h"
+#include "store/inbox.h"
 #include "store/store_directory.h"
 
-#define MEMORY (4u << 20)      /* of records that are on the disk as well */
-#define NEEDED (32u << 20)     /* bytes on the disk that a slow consumer may need before the input waits, with --keep */
-#define LOOK_EVERY 1000        /* msec */
-#define LOOK_SOON 50           /* the same while the input waits for a look */
-#define AHEAD (8u << 20)       /* bytes of records on the disk that a reader has still to be sent: the input waits, */
-#define AHEAD_WAIT 200         /* msec at most */
+#define MEMORY (4u << 20)   /* bytes of records that stay in memory as a cache */
+#define NEEDED (32u << 20)  /* with --keep: bytes on the disk that a slow consumer may need before the input waits */
+#define MAINTAIN_EVERY 500  /* msec; a crash must lose at most a second of acknowledgements, including the sync */
+#define MAINTAIN_SOON 50    /* the same while the input waits for a deletion */
+#define FULL_WARNING_EVERY 60000 /* msec */
+#define AHEAD (8u << 20)    /* bytes that a reader may fall behind before the input waits, */
+#define AHEAD_WAIT 200      /* for this many msec at most */
 
 _Noreturn static void refuse(const char *directory, enum store_trouble trouble)
 {
@@ -43,18 +44,26 @@ _Noreturn static void refuse(const char *directory, enum store_trouble trouble)
 	fail(EXIT_IO, "storage", NULL, "cannot open '%s': %s", directory, strerror(reason));
 }
 
+struct id spool_journal_id(const struct produce_settings *settings, const char *stream)
+{
+	struct id both[2] = {settings->common.network};
+	enum error error = id_from_text(stream, &both[1]);
+
+	ASSERT(error == OK);
+	return id_hash(bytes_of(both, sizeof both));
+}
+
 const struct keypair *spool_identity(struct spool *spool, const struct produce_settings *settings, const char *stream,
 	struct keypair *own)
 {
-	struct id both[2] = {settings->common.network};
 	char path[STORE_PATH_MAX], id[ID_TEXT_SIZE];
-	int error = id_from_text(stream, &both[1]);
+	int error;
 
-	ASSERT(error == OK);   /* options_id has seen it */
 	*spool = (struct spool){.settings = settings,
 		.key_lock = -1,
 		.behind_since = MSEC_NEVER,
-		.stream = id_hash(bytes_of(both, sizeof both))};
+		.imports = true,
+		.stream = spool_journal_id(settings, stream)};
 	if (!settings->data || settings->common.identity_path)
 		return NULL;
 	id_format(&spool->stream, id);
@@ -66,7 +75,17 @@ const struct keypair *spool_identity(struct spool *spool, const struct produce_s
 	refuse(settings->data, store_trouble_of(error != 0 ? error : errno == EWOULDBLOCK ? EBUSY : errno));
 }
 
-/* Without --keep, all that nobody took waits for somebody, as long as the disk has room. */
+static struct node *node_of(const struct spool *spool)
+{
+	return runtime_node(spool->session->runtime);
+}
+
+static msec wall_of(const struct spool *spool)
+{
+	return runtime_wall(spool->session->runtime);
+}
+
+/* Without --keep, unfinished records stay for as long as the disk has room. */
 static uint64_t needed_max(const struct produce_settings *settings)
 {
 	if (settings->keep == 0)
@@ -74,179 +93,344 @@ static uint64_t needed_max(const struct produce_settings *settings)
 	return settings->keep > NEEDED ? settings->keep : NEEDED;
 }
 
+static struct journal_found open_journal(struct spool *spool)
+{
+	const struct produce_settings *settings = spool->settings;
+	struct journal_options options = {.directory = settings->data,
+		.stream = spool->stream,
+		.loop = runtime_loop(spool->session->runtime),
+		.replaces_retention = settings->keep_text != NULL,
+		.retention = {settings->keep, settings->keep_for},
+		.needed_max = needed_max(settings)};
+	struct journal_found found;
+	enum store_trouble trouble = journal_open(&options, &spool->journal, &found);
+
+	if (trouble != STORE_NO_TROUBLE)
+		refuse(settings->data, trouble);
+	if (!past_places_are_valid(found.places))
+		fail(EXIT_DATA, "damaged", NULL, "the stored offsets in '%s' are malformed; remove its file 'places' to start without them",
+			settings->data);
+	spool->inbox = inbox_open(settings->data, &spool->stream, spool->journal);
+	return found;
+}
+
 struct producer *spool_produce(struct spool *spool, struct session *session, const char *stream,
 	struct producer_options *options)
 {
 	const struct produce_settings *settings = spool->settings;
-	struct node *node = runtime_node(session->runtime);
 	struct stream_run run[STREAM_RUNS_MAX];
 	struct past past = {.run = run};
-	struct journal_found found;
-	enum store_trouble trouble;
 
 	spool->session = session;
 	options->keep = settings->keep > SIZE_MAX ? SIZE_MAX : (size_t)settings->keep;
-	if (!settings->data)
-		return node_produce(node, session->started_at, stream, options);
-	trouble = journal_open(&(struct journal_options){.directory = settings->data,
-				       .stream = spool->stream,
-				       .loop = runtime_loop(session->runtime),
-				       .replaces_retention = settings->keep_text != NULL,
-				       .retention = {settings->keep, settings->keep_for},
-				       .needed_max = needed_max(settings)},
-		&spool->journal, &found);
-	if (trouble != STORE_NO_TROUBLE)
-		refuse(settings->data, trouble);
-	for (; past.runs < found.runs; past.runs++)
-		run[past.runs] = (struct stream_run){found.run[past.runs].number, found.run[past.runs].first};
-	past.first = found.first;
-	past.next = found.next;
-	past.places = found.places;
-	options->keep = MEMORY;
-	options->past = &past;
-	return node_produce(node, session->started_at, stream, options);
+	if (settings->data) {
+		struct journal_found found = open_journal(spool);
+
+		for (; past.runs < found.runs; past.runs++)
+			run[past.runs] = (struct stream_run){found.run[past.runs].number, found.run[past.runs].first};
+		past.first = found.first;
+		past.next = found.next;
+		past.places = found.places;
+		past.was_clean = found.was_clean;
+		options->keep = MEMORY;
+		options->past = &past;
+	}
+	spool->producer = node_produce(node_of(spool), session->started_at, stream, options);
+	options->past = NULL;
+	return spool->producer;
 }
 
 /* ---- records ---- */
 
-bool spool_has_room(const struct spool *spool, const struct producer *producer)
+bool spool_has_room(const struct spool *spool, bool is_urgent)
 {
 	if (!spool->journal)
-		return producer_has_room(producer);
-	return journal_has_room(spool->journal) && !spool->is_over && !spool->is_ahead;
+		return producer_has_room(spool->producer);
+	if (inbox_is_importing(spool->inbox))
+		return false;
+	return is_urgent || (journal_has_room(spool->journal) && !spool->is_over && !spool->is_ahead);
 }
 
-void spool_write(struct spool *spool, msec now, struct producer *producer, struct blob *batch, uint64_t count)
+void spool_write(struct spool *spool, msec now, struct blob *batch, uint64_t count, const struct stamp *stamp)
 {
-	msec wall = runtime_wall(spool->session->runtime);
+	struct stamp own = {.produced = wall_of(spool)};
 
-	if (spool->journal)
-		journal_append(spool->journal, batch, count, wall, &(struct stamp){.produced = wall});
-	else
-		node_write(runtime_node(spool->session->runtime), now, producer, batch, count);
+	if (!spool->journal) {
+		producer_stamp(spool->producer, &own);
+		node_write(node_of(spool), now, spool->producer, batch, count);
+		return;
+	}
+	if (!stamp)
+		ranges_add(&spool->only_here, spool_written(spool), spool_written(spool) + count);
+	journal_append(spool->journal, batch, count, own.produced, stamp ? stamp : &own);
 }
 
 uint64_t spool_written(const struct spool *spool)
 {
-	return journal_written(spool->journal);
+	return spool->journal ? journal_written(spool->journal) : producer_written(spool->producer);
 }
 
 bool spool_is_done(const struct spool *spool)
 {
-	return !spool->journal || journal_is_idle(spool->journal);
+	return !spool->journal || (journal_is_idle(spool->journal) && !(spool->imports && inbox_is_importing(spool->inbox)));
 }
 
 void spool_hear(struct spool *spool, const struct streams_fact *fact)
 {
-	msec wall = runtime_wall(spool->session->runtime);
-
 	if (fact->kind == PRODUCER_SUBSCRIBED)
-		spool->due = 0;   /* what it gets from now on may be done when we are killed */
+		spool->due = 0; /* a new group has to be stored at once */
 	else if (fact->kind == PRODUCER_WANTED)
 		journal_read(spool->journal, fact->sequence);
 	else
-		node_sought(runtime_node(spool->session->runtime), runtime_now(spool->session->runtime), fact->link,
-			journal_since(spool->journal, wall - (msec)fact->count));
+		node_sought(node_of(spool), runtime_now(spool->session->runtime), fact->link,
+			journal_since(spool->journal, wall_of(spool) - fact->age));
 }
 
-/* What the disk has got, and what it was asked for. */
-static void pass_on(struct spool *spool, msec now, struct producer *producer)
+static void tell_notice(struct spool *spool, const struct journal_notice *notice)
 {
-	struct node *node = runtime_node(spool->session->runtime);
+	switch (notice->kind) {
+	case JOURNAL_TAIL_CUT:
+		warn("cut %" PRIu64 " bytes from the end of '%s': the last run did not finish writing them", notice->bytes, notice->file);
+		break;
+	case JOURNAL_DAMAGED:
+		producer_note_damage(spool->producer, notice->first, notice->count);
+		if (notice->count == 0)
+			warn("'%s' is damaged, but no record in it is known to be lost", notice->file);
+		else if (notice->first == UINT64_MAX)
+			report("damaged", NULL, "'%s' is damaged: %" PRIu64 " records cannot be imported", notice->file, notice->count);
+		else
+			report("damaged", NULL, "'%s' is damaged or incomplete: %" PRIu64 " records from offset %" PRIu64 " are skipped",
+				notice->file, notice->count, notice->first);
+		break;
+	case JOURNAL_PLACES_LOST:
+		spool->has_lost_offsets = true;
+		report("damaged", NULL,
+			"'%s' is damaged or missing: offsets and retention are lost, so all records are delivered again, marked, and "
+			"stay until --keep is given",
+			notice->file);
+		break;
+	case JOURNAL_CLOCK_JUMPED:
+		warn("the clock jumped forward by %" PRIu64 " s, more than the retention time; expiry ignores that for one hour",
+			notice->count / 1000);
+		break;
+	}
+}
+
+static void tell_notices(struct spool *spool)
+{
+	struct journal_notice notice;
+
+	while (journal_next_notice(spool->journal, &notice) || inbox_next_notice(spool->inbox, &notice))
+		tell_notice(spool, &notice);
+}
+
+/* Gives the producer what was synced, and what it asked for. */
+static void pass_on(struct spool *spool, msec now)
+{
 	struct journal_batch batch;
 	struct journal_part part;
 
-	while (producer_has_room(producer) && journal_next_stored(spool->journal, &batch)) {
-		node_write(node, now, producer, batch.records, batch.count);
+	while (journal_next_stored(spool->journal, &batch)) {
+		producer_stamp(spool->producer, &batch.stamp);
 		stamp_drop(&batch.stamp);
+		node_write(node_of(spool), now, spool->producer, batch.records, batch.count);
 	}
 	while (journal_next_part(spool->journal, &part)) {
-		if (!part.records)
-			warn("%llu records from number %llu on cannot be read in '%s': consumers miss them",
-				(unsigned long long)part.count, (unsigned long long)part.sequence, spool->settings->data);
-		node_supply(node, now, producer, (struct supply){part.records, part.count, part.sequence});
+		node_supply(node_of(spool), now, spool->producer,
+			(struct supply){part.records, part.count, part.sequence, &part.stamps});
 		part.records = NULL;
 		journal_part_fini(&part);
 	}
 }
 
 /*
- * Everybody reads at their own pace, from the disk if need be. But a reader that is nearly as fast as the input would have it read
- * as much as it is written, and both would be slower for it. So the input waits for one that falls behind: once, until it has
- * caught up, and so briefly that a slow one hardly matters.
+ * Each reader reads at its own pace, from the disk if necessary. But a reader that is nearly as fast as the input would make the
+ * disk read as much as it writes, which slows both. So the input waits briefly, and only once, for a reader that falls behind.
  */
-static void wait_for_readers(struct spool *spool, msec now, const struct producer *producer)
+static void wait_for_readers(struct spool *spool, msec now)
 {
-	if (producer_behind(producer) < AHEAD)
+	if (producer_behind(spool->producer) < AHEAD)
 		spool->behind_since = MSEC_NEVER;
 	else if (spool->behind_since == MSEC_NEVER)
 		spool->behind_since = now;
 	spool->is_ahead = spool->behind_since != MSEC_NEVER && now - spool->behind_since < AHEAD_WAIT;
 }
 
-/* ---- readers' places, and what may go ---- */
+/* ---- the ledger and deletion ---- */
 
-static void store_places(struct spool *spool, const struct producer *producer)
+static void store_ledger(struct spool *spool, bool is_forced)
 {
 	struct buffer places = {0};
 
-	producer_remember(producer, &places);
-	if (places.size == spool->places.size && memcmp(places.data, spool->places.data, places.size) == 0) {
-		buffer_fini(&places);
-		return;
-	}
-	journal_put_places(spool->journal, buffer_bytes(&places));
+	producer_remember(spool->producer, &places);
+	if (is_forced || !bytes_equal(buffer_bytes(&places), buffer_bytes(&spool->places)))
+		journal_put_places(spool->journal, buffer_bytes(&places));
 	buffer_fini(&spool->places);
 	spool->places = places;
 }
 
-/* With --keep, records go when newer ones need the room, but not from under who reads them; without it, when they were taken. */
-static void let_old_ones_go(struct spool *spool, struct producer *producer)
+/* A run without --keep deletes only finished records, even if the journal has a stored retention. */
+static struct deletion_limits limits_at(const struct spool *spool, msec now)
 {
 	const struct produce_settings *settings = spool->settings;
-	uint64_t needed = settings->on_slow == SLOW_BLOCK ? producer_needed(producer, settings->keep == 0) : UINT64_MAX;
-	uint64_t first = journal_trim(spool->journal, (struct journal_needs){needed, needed},
-		runtime_now(spool->session->runtime), runtime_wall(spool->session->runtime), &spool->is_over);
+	enum deletion_rule rule = settings->keep_for != MSEC_NEVER ? DELETE_BY_AGE : DELETE_BY_SIZE;
 
-	producer_kept_from(producer, first < producer_written(producer) ? first : producer_written(producer));
+	return producer_deletion_limits(spool->producer, now, settings->keep == 0 ? DELETE_FINISHED : rule);
 }
 
-int spool_turn(struct spool *spool, msec now, struct producer *producer)
+static void delete_segments(struct spool *spool, msec now, struct deletion_limits limits)
 {
-	bool is_full;
+	uint64_t written = producer_written(spool->producer);
+	struct journal_needs needs = {limits.needed < written ? limits.needed : written,
+		limits.wanted < written ? limits.wanted : written};
 
-	if (!spool->journal)
-		return 0;
-	pass_on(spool, now, producer);
-	wait_for_readers(spool, now, producer);
-	is_full = journal_is_full(spool->journal);
-	if (is_full && !spool->was_full)
-		warn("the disk of '%s' is full: nothing is read before there is room", spool->settings->data);
-	spool->was_full = is_full;
-	spool->is_due = now < spool->due;
-	if (!spool->is_due) {
-		store_places(spool, producer); /* first: who comes back after a crash must find what he has not done */
-		let_old_ones_go(spool, producer);
-		spool->due = now + (spool->is_over ? LOOK_SOON : LOOK_EVERY);
+	node_kept_from(node_of(spool), now, spool->producer,
+		journal_trim(spool->journal, needs, now, wall_of(spool), &spool->is_over));
+}
+
+static void measure_backlogs(struct spool *spool, msec now)
+{
+	struct group_backlog group;
+
+	for (size_t n = 0; producer_group_backlog(spool->producer, now, n, &group); n++) {
+		struct journal_extent extent = journal_measure(spool->journal, group.offset);
+
+		producer_set_backlog_size(spool->producer, n,
+			(struct backlog_size){extent.bytes, extent.wall > 0 ? now - (wall_of(spool) - extent.wall) : now});
 	}
-	return journal_error(spool->journal);
+}
+
+/* ---- the inbox ---- */
+
+static void apply(struct spool *spool, msec now, const struct inbox_command *order)
+{
+	struct group_change change = {.name = order->group, .deletes = order->kind == INBOX_DELETE_GROUP};
+	char name[ID_TEXT_SIZE];
+
+	if (order->kind == INBOX_REWIND_END)
+		change.offset = UINT64_MAX;
+	else if (order->kind == INBOX_REWIND_OFFSET)
+		change.offset = order->value;
+	else if (order->kind == INBOX_REWIND_TIME)
+		change.offset = journal_since(spool->journal, (msec)order->value);
+	id_format(&order->group, name);
+	if (!node_change_group(node_of(spool), now, spool->producer, &change))
+		warn("a command in the inbox is ignored: there is no consumer group %s", name);
+	store_ledger(spool, true);
+}
+
+static void read_inbox(struct spool *spool, msec now)
+{
+	struct inbox_command order;
+
+	inbox_scan(spool->inbox);
+	while (inbox_next_command(spool->inbox, &order))
+		apply(spool, now, &order);
+	if (spool->imports || spool->has_warned_of_inbox || spool->session->died_of != 0 || !inbox_is_importing(spool->inbox))
+		return;
+	warn("records were enqueued after the input ended; they wait for the next start (--follow imports them at once)");
+	spool->has_warned_of_inbox = true;
+}
+
+uint64_t spool_import(struct spool *spool)
+{
+	if (!spool->journal || !spool->imports || spool->is_over || spool->is_ahead || !inbox_is_importing(spool->inbox))
+		return 0;
+	return inbox_import(spool->inbox, wall_of(spool));
+}
+
+void spool_scan(struct spool *spool)
+{
+	if (spool->journal)
+		inbox_scan(spool->inbox);
+}
+
+void spool_stop_importing(struct spool *spool)
+{
+	spool->imports = false;
+}
+
+/* ---- turns ---- */
+
+void spool_maintain(struct spool *spool, msec now)
+{
+	if (!spool->journal)
+		return;
+	read_inbox(spool, now);
+	store_ledger(spool, false); /* before the deletion, so that no stored offset is below the first segment */
+	delete_segments(spool, now, limits_at(spool, now));
+	measure_backlogs(spool, now);
+	ranges_remove(&spool->only_here, 0, journal_synced(spool->journal));
+	spool->due = now + (spool->is_over || spool->was_full ? MAINTAIN_SOON : MAINTAIN_EVERY);
+}
+
+static void tell_failure(struct spool *spool, int error)
+{
+	if (!spool->has_failed)
+		report("storage", NULL, "cannot write to '%s': %s", spool->settings->data, strerror(error));
+	spool->has_failed = true;
+}
+
+bool spool_turn(struct spool *spool, msec now)
+{
+	if (!spool->journal)
+		return true;
+	tell_notices(spool);
+	pass_on(spool, now);
+	inbox_settle(spool->inbox);
+	wait_for_readers(spool, now);
+	if (journal_is_full(spool->journal) && !spool->was_full && now >= spool->full_quiet_until) {
+		warn("the disk of '%s' is full: the input waits until there is room", spool->settings->data);
+		spool->full_quiet_until = now + FULL_WARNING_EVERY;
+	}
+	spool->was_full = journal_is_full(spool->journal);
+	if (journal_error(spool->journal) != 0 || inbox_error(spool->inbox) != 0)
+		tell_failure(spool, journal_error(spool->journal) != 0 ? journal_error(spool->journal) : inbox_error(spool->inbox));
+	else if (now >= spool->due)
+		spool_maintain(spool, now);
+	return !spool->has_failed;
 }
 
 msec spool_due(const struct spool *spool)
 {
-	msec due = spool->is_ahead ? spool->behind_since + AHEAD_WAIT : MSEC_NEVER;
-
-	return spool->journal && spool->is_due ? msec_min(due, spool->due) : due;
+	if (!spool->journal || spool->has_failed)
+		return MSEC_NEVER;
+	return msec_min(spool->due, spool->is_ahead ? spool->behind_since + AHEAD_WAIT : MSEC_NEVER);
 }
 
-void spool_close(struct spool *spool, const struct producer *producer)
+struct deletion_limits spool_last_limits(const struct spool *spool)
 {
-	if (spool->journal)
-		store_places(spool, producer);
-	journal_close(spool->journal);
+	return spool->journal ? limits_at(spool, MSEC_NEVER) : (struct deletion_limits){0, 0};
+}
+
+struct spool_closed spool_close(struct spool *spool, msec now, struct deletion_limits limits)
+{
+	struct spool_closed result = {.has_failed = false};
+	struct journal_closed closed;
+
+	if (!spool->journal)
+		return result;
+	tell_notices(spool);
+	store_ledger(spool, false);
+	if (!spool->has_failed)
+		delete_segments(spool, now, limits);
+	closed = journal_close(spool->journal);
+	ranges_remove(&spool->only_here, 0, closed.next);
+	result.synced = closed.next;
+	result.unwritten = (struct unwritten){.lost = ranges_size(&spool->only_here),
+		.retained = closed.next - producer_written(spool->producer) + inbox_close(spool->inbox, &closed),
+		.has_damage = spool->has_lost_offsets};
+	if (closed.error != 0 && closed.error != ENOSPC && closed.error != EDQUOT)
+		tell_failure(spool, closed.error);
+	else if (!closed.has_places)
+		warn("the disk of '%s' is too full to store the offsets; the next run may deliver records again, marked",
+			spool->settings->data);
+	result.has_failed = spool->has_failed;
 	spool->journal = NULL;
+	spool->inbox = NULL;
 	buffer_fini(&spool->places);
+	ranges_fini(&spool->only_here);
 	if (spool->key_lock >= 0)
 		close(spool->key_lock);
-	spool->key_lock = -1;
+	return result;
 }

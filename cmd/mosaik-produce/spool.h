@@ -1,49 +1,77 @@
 /*
- * spool.h - --data: the records are on a disk before anybody gets them, and the next start goes on where this one stopped.
+ * spool.h - connects the producer to --data: records go to the journal first, and to the producer when they are synced. It also
+ * stores the ledger, deletes segments and imports the inbox.
  *
- * Without --data everything goes to the node at once, and whatever --keep says is in its memory.
+ * Without --data, records go to the producer directly.
  */
 #ifndef PRODUCE_SPOOL_H
 #define PRODUCE_SPOOL_H
 
 #include "cmd/mosaik-produce/settings.h"
 #include "cmd/shared/session.h"
+#include "streams/ranges.h"
 
+struct inbox;
 struct journal;
 
 struct spool {
 	const struct produce_settings *settings;
 	struct session *session;
-	struct id stream;                    /* with its network */
-	struct journal *journal;             /* NULL: no --data */
-	struct buffer places;                /* as the journal was last told them */
+	struct producer *producer;
+	struct id stream;        /* see spool_journal_id */
+	struct journal *journal; /* NULL: no --data */
+	struct inbox *inbox;
+	struct buffer places;    /* as last given to the journal */
+	struct ranges only_here; /* unsynced records that neither the inbox nor another producer has */
 	int key_lock;
-	msec due;                            /* of the next look at places and old segments, */
-	bool is_due;                         /* if anything has happened since the last one */
-	bool is_over;                        /* somebody needs more than should be kept: nothing is added */
+	msec due;     /* of the next maintenance: ledger, deletion, inbox */
+	bool is_over; /* readers need more than the retention allows, so the input waits */
 	bool was_full;
-	msec behind_since;                   /* a reader is; MSEC_NEVER: none */
-	bool is_ahead;                       /* the input waits for it */
+	msec full_quiet_until; /* no further warning about a full disk */
+	bool has_failed;
+	bool has_lost_offsets;
+	bool imports; /* false: records in the inbox wait for the next start */
+	bool has_warned_of_inbox;
+	msec behind_since; /* when a reader fell behind; MSEC_NEVER: none has */
+	bool is_ahead;     /* the input waits for that reader */
 };
 
-/* Before the session is opened: returns the identity that is kept with the data; NULL: there is none, or -i says another. */
+/* Identifies a stream and its network in a data directory. The name must have passed options_id. */
+struct id spool_journal_id(const struct produce_settings *settings, const char *stream);
+
+/* Call it before the session is opened. Returns the identity that is kept with the data; NULL without --data, or with -i. */
 const struct keypair *spool_identity(struct spool *spool, const struct produce_settings *settings, const char *stream,
 	struct keypair *own);
-/* Then: opens what is there, or ends the process, and begins to produce. */
+/* Opens the data, or ends the process with an error, and creates the producer. */
 struct producer *spool_produce(struct spool *spool, struct session *session, const char *stream,
 	struct producer_options *options);
 
-bool spool_has_room(const struct spool *spool, const struct producer *producer);     /* for another batch */
-void spool_write(struct spool *spool, msec now, struct producer *producer, struct blob *batch, uint64_t count);
-uint64_t spool_written(const struct spool *spool);          /* number of the next record; there is --data */
-bool spool_is_done(const struct spool *spool);       /* everything was handed to the node */
+/* is_urgent: the records must be stored before a stop, so limits on memory and retention do not count. */
+bool spool_has_room(const struct spool *spool, bool is_urgent);
+/* Accepts a batch, which is taken. stamp: from another producer, which keeps the records until they are synced; NULL: our input. */
+void spool_write(struct spool *spool, msec now, struct blob *batch, uint64_t count, const struct stamp *stamp);
+uint64_t spool_written(const struct spool *spool); /* the offset of the next record */
+bool spool_is_done(const struct spool *spool);     /* the producer has every record that was written or is being imported */
 
-/* Does what a turn may bring. Returns 0, or the errno of a disk that failed. */
-int spool_turn(struct spool *spool, msec now, struct producer *producer);
+uint64_t spool_import(struct spool *spool); /* imports a part of the inbox, and returns the number of records */
+void spool_scan(struct spool *spool);       /* looks for new files in the inbox now */
+void spool_stop_importing(struct spool *spool);
+
+bool spool_turn(struct spool *spool, msec now);     /* returns false if the disk has failed; the error is printed once */
+void spool_maintain(struct spool *spool, msec now); /* applies commands, stores the ledger and deletes now, not only when due */
 msec spool_due(const struct spool *spool);
-void spool_hear(struct spool *spool, const struct streams_fact *fact);   /* PRODUCER_SUBSCRIBED, _WANTED, _SOUGHT */
+void spool_hear(struct spool *spool, const struct streams_fact *fact); /* PRODUCER_SUBSCRIBED, _WANTED, _SOUGHT */
 
-/* Before the producer is freed. */
-void spool_close(struct spool *spool, const struct producer *producer);
+/* Call it before producer_shut_down, while the ledger still has the connected consumers. */
+struct deletion_limits spool_last_limits(const struct spool *spool);
+
+struct spool_closed {
+	struct unwritten unwritten;
+	uint64_t synced; /* the offset after the last synced record */
+	bool has_failed; /* the error is printed */
+};
+
+/* Call it after producer_shut_down. Blocks until the records and the ledger are stored. */
+struct spool_closed spool_close(struct spool *spool, msec now, struct deletion_limits limits);
 
 #endif

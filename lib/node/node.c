@@ -50,7 +50,8 @@ struct node *node_new(const struct node_options *options, msec now, msec wall)
 		node->catalog.purge_after = options->purge_after;
 	node->announce = announce_new(&(struct announce_options){.catalog = &node->catalog, .identity = options->identity,
 		.crypto = options->crypto, .log = options->log, .seed = rng_next(&rng), .guest = options->guest}, now, wall);
-	announce_card(node->announce)->skills |= SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING | SKILL_TRANSACTIONS | SKILL_HOLDING;
+	announce_card(node->announce)->skills |= SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING | SKILL_ACCOUNTING |
+		SKILL_TRANSACTIONS | SKILL_HOLDING;
 	node->exchange = exchange_new(&(struct exchange_options){.catalog = &node->catalog, .log = options->log,
 		.seed = rng_next(&rng), .guest = options->guest}, now);
 	node->streams = streams_new(&(struct streams_options){.self = options->identity->public_key, .log = options->log,
@@ -473,9 +474,28 @@ static void forget_producer(struct node *node, const struct producer *producer)
 	memory_free(gone);
 }
 
-void node_give_up_readers(struct node *node, struct producer *producer)
+void node_kept_from(struct node *node, msec now, struct producer *producer, uint64_t first)
 {
-	producer_give_up(node->streams, producer);
+	node->outbox.protocol = PROTOCOL_STREAMS;
+	producer_kept_from(node->streams, now, producer, first, &node->outbox);
+}
+
+void node_dead_letters_stored(struct node *node, msec now, struct producer *producer, uint64_t ticket)
+{
+	node->outbox.protocol = PROTOCOL_STREAMS;
+	producer_dead_letters_stored(node->streams, now, producer, ticket, &node->outbox);
+}
+
+bool node_change_group(struct node *node, msec now, struct producer *producer, const struct group_change *change)
+{
+	node->outbox.protocol = PROTOCOL_STREAMS;
+	return producer_change_group(node->streams, now, producer, change, &node->outbox);
+}
+
+void node_shut_down_producer(struct node *node, msec now, struct producer *producer)
+{
+	node->outbox.protocol = PROTOCOL_STREAMS;
+	producer_shut_down(node->streams, now, producer, &node->outbox);
 }
 
 void node_stop_producing(struct node *node, msec now, struct producer *producer)

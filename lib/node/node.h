@@ -119,7 +119,11 @@ void node_end(struct node *node, msec now, struct producer *producer);
 /* The answers to PRODUCER_WANTED and PRODUCER_SOUGHT: producer_supply, producer_sought. */
 void node_supply(struct node *node, msec now, struct producer *producer, struct supply batch);
 void node_sought(struct node *node, msec now, link_id link, uint64_t sequence);
-void node_give_up_readers(struct node *node, struct producer *producer);
+/* See producer_kept_from, producer_dead_letters_stored, producer_change_group and producer_shut_down. */
+void node_kept_from(struct node *node, msec now, struct producer *producer, uint64_t first);
+void node_dead_letters_stored(struct node *node, msec now, struct producer *producer, uint64_t ticket);
+bool node_change_group(struct node *node, msec now, struct producer *producer, const struct group_change *change);
+void node_shut_down_producer(struct node *node, msec now, struct producer *producer);
 void node_stop_producing(struct node *node, msec now, struct producer *producer);
 
 struct consumer *node_consume(struct node *node, msec now, const char *stream, const struct consumer_options *options);

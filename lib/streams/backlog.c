@@ -1,8 +1,8 @@
 /*
  * backlog.c - see backlog.h.
  *
- * A block of small batches has room in front for the head of a message, which it gets when it is read for the first time. From
- * then on it may be on a link, so nothing is added to it any more.
+ * The last block of small batches is open: more may be added to it, so a reader gets a copy of its records. It has room in front
+ * for the head of a message, which it gets when the next block begins.
  */
 #include "streams/backlog.h"
 
@@ -20,7 +20,8 @@
 struct backlog_block {
 	struct backlog_batch batch;
 	uint64_t before;               /* bytes of all blocks before it, also of those that are gone */
-	bool is_open;                  /* made here, and not read yet: more may be added */
+	uint64_t records_before;       /* the same of their records */
+	bool is_open;                  /* made here, and the last one: more may be added */
 };
 
 static struct backlog_block *block_at(const struct backlog *backlog, size_t n)
@@ -39,6 +40,21 @@ static struct bytes records_of(const struct backlog_batch *batch)
 	return bytes_of(batch->message->data + batch->message->end - batch->size, batch->size);
 }
 
+/* Keeps the span that applies to the first record, and the later ones. */
+static void trim_stamps(struct backlog *backlog)
+{
+	struct stamp_span *span, old;
+
+	while ((span = queue_first(&backlog->stamps, sizeof *span)) != NULL) {
+		bool is_last = backlog->stamps.count - backlog->stamps.first == 1;
+
+		if (backlog->from < backlog->end && (is_last || span[1].first > backlog->from))
+			return;
+		stamp_drop(&span->stamp);
+		(void)queue_take(&backlog->stamps, &old, sizeof old);
+	}
+}
+
 void backlog_drop_oldest(struct backlog *backlog)
 {
 	struct backlog_block block = {.is_open = false};
@@ -49,6 +65,14 @@ void backlog_drop_oldest(struct backlog *backlog)
 	backlog->bytes -= memory_of(&block);
 	backlog->dropped += memory_of(&block);
 	blob_drop(block.batch.message);
+	trim_stamps(backlog);
+}
+
+uint64_t backlog_oldest_end(const struct backlog *backlog)
+{
+	const struct backlog_block *oldest = block_at(backlog, backlog->blocks.first);
+
+	return oldest->batch.sequence + oldest->batch.count;
 }
 
 void backlog_trim(struct backlog *backlog, uint64_t sequence, size_t keep)
@@ -65,14 +89,20 @@ void backlog_fini(struct backlog *backlog)
 	backlog_trim(backlog, UINT64_MAX, 0);
 	queue_fini(&backlog->blocks);
 	queue_fini(&backlog->marks);
+	queue_fini(&backlog->stamps);
 	*backlog = (struct backlog){.from = 0};
 }
 
 static void put_block(struct backlog *backlog, const struct backlog_batch *batch, bool is_open)
 {
-	struct backlog_block *block = queue_put(&backlog->blocks, sizeof *block);
+	struct backlog_block *block = queue_is_empty(&backlog->blocks) ? NULL : block_at(backlog, backlog->blocks.count - 1);
 
-	*block = (struct backlog_block){*batch, backlog->dropped + backlog->bytes, is_open};
+	if (block != NULL && block->is_open) {
+		stream_wire_batch(block->batch.message, block->batch.sequence, block->batch.count);
+		block->is_open = false;
+	}
+	block = queue_put(&backlog->blocks, sizeof *block);
+	*block = (struct backlog_block){*batch, backlog->dropped + backlog->bytes, backlog->added, is_open};
 	backlog->bytes += memory_of(block);
 }
 
@@ -97,12 +127,21 @@ static void add_small(struct backlog *backlog, const struct backlog_batch *batch
 	last->batch.count += batch->count;
 }
 
-void backlog_add(struct backlog *backlog, const struct backlog_batch *batch)
+static void add_stamp(struct backlog *backlog, const struct stamp *stamp)
+{
+	const struct stamp_span *span = backlog->stamps.item;
+
+	if (queue_is_empty(&backlog->stamps) || !stamp_equal(&span[backlog->stamps.count - 1].stamp, stamp))
+		*(struct stamp_span *)queue_put(&backlog->stamps, sizeof *span) = (struct stamp_span){backlog->end, stamp_keep(stamp)};
+}
+
+void backlog_add(struct backlog *backlog, const struct backlog_batch *batch, const struct stamp *stamp)
 {
 	ASSERT(batch->count > 0 && batch->size >= batch->count && batch->size < blob_size(batch->message));
 	if (backlog->from == backlog->end)
 		backlog->from = backlog->end = batch->sequence;
 	ASSERT(batch->sequence == backlog->end);
+	add_stamp(backlog, stamp);
 	if (batch->size < SMALL_BYTES) {
 		add_small(backlog, batch);
 	} else {
@@ -110,6 +149,7 @@ void backlog_add(struct backlog *backlog, const struct backlog_batch *batch)
 		put_block(backlog, batch, false);
 	}
 	backlog->end += batch->count;
+	backlog->added += batch->size;
 }
 
 /* The block that holds this record. */
@@ -128,38 +168,27 @@ static struct backlog_block *find(const struct backlog *backlog, uint64_t sequen
 	return block_at(backlog, low);
 }
 
-/* The later part of a block that somebody took the beginning of. */
-static struct backlog_batch copy_tail(const struct backlog_batch *whole, uint64_t sequence)
+struct excerpt backlog_excerpt(const struct backlog *backlog, uint64_t sequence)
 {
-	struct bytes rest = records_of(whole), record;
-	struct backlog_batch tail = {.sequence = sequence, .count = whole->count - (sequence - whole->sequence)};
-
-	for (uint64_t n = whole->sequence; n < sequence; n++) {
-		bool has_more = records_next(&rest, &record);
-
-		ASSERT(has_more);
-	}
-	tail.size = rest.size;
-	tail.message = blob_new(BATCH_HEADROOM, rest.size);
-	memcpy(tail.message->data + tail.message->end, rest.data, rest.size);
-	tail.message->end += rest.size;
-	stream_wire_batch(tail.message, sequence, tail.count);
-	return tail;
-}
-
-struct backlog_batch backlog_read(struct backlog *backlog, uint64_t sequence)
-{
-	struct backlog_block *block;
+	const struct backlog_block *block;
+	struct excerpt excerpt;
 
 	ASSERT(sequence >= backlog->from && sequence < backlog->end);
 	block = find(backlog, sequence);
-	if (sequence > block->batch.sequence)
-		return copy_tail(&block->batch, sequence);
-	if (block->is_open)
-		stream_wire_batch(block->batch.message, sequence, block->batch.count);
-	block->is_open = false;
-	blob_keep(block->batch.message);
-	return block->batch;
+	excerpt = (struct excerpt){.first = block->batch.sequence,
+		.rest = records_of(&block->batch),
+		.offset = block->batch.sequence,
+		.end = block->batch.sequence + block->batch.count};
+	excerpt_advance(&excerpt, sequence - excerpt.offset);
+	if (block->is_open) {
+		excerpt.message = blob_copy(excerpt.rest);
+		excerpt.rest = blob_bytes(excerpt.message);
+		excerpt.first = UINT64_MAX;
+	} else {
+		excerpt.message = blob_keep(block->batch.message);
+	}
+	excerpt_add_stamps(&excerpt, &backlog->stamps);
+	return excerpt;
 }
 
 size_t backlog_bytes_from(const struct backlog *backlog, uint64_t sequence)
@@ -169,6 +198,17 @@ size_t backlog_bytes_from(const struct backlog *backlog, uint64_t sequence)
 	if (sequence <= backlog->from)
 		return backlog->bytes;
 	return (size_t)(backlog->dropped + backlog->bytes - find(backlog, sequence)->before);
+}
+
+uint64_t backlog_record_bytes_from(const struct backlog *backlog, uint64_t sequence)
+{
+	const struct backlog_block *block;
+
+	if (sequence >= backlog->end || backlog->from == backlog->end)
+		return 0;
+	sequence = sequence > backlog->from ? sequence : backlog->from;
+	block = find(backlog, sequence);
+	return backlog->added - block->records_before - (sequence - block->batch.sequence) * block->batch.size / block->batch.count;
 }
 
 /* ---- when ---- */
@@ -200,6 +240,18 @@ uint64_t backlog_since(const struct backlog *backlog, msec since, uint64_t next)
 		if (mark[i].at + MARK_EVERY > since)
 			return mark[i].sequence;
 	return next;
+}
+
+msec backlog_written_at(const struct backlog *backlog, msec now, uint64_t sequence)
+{
+	const struct backlog_mark *mark = backlog->marks.item;
+	size_t i = backlog->marks.first;
+
+	if (queue_is_empty(&backlog->marks))
+		return now;
+	while (i + 1 < backlog->marks.count && mark[i + 1].sequence <= sequence)
+		i++;
+	return mark[i].at;
 }
 
 void backlog_check(const struct backlog *backlog)

@@ -12,6 +12,7 @@
 #include "base/blob.h"
 #include "base/queue.h"
 #include "base/time.h"
+#include "streams/excerpt.h"
 
 /* Zero-initialised is empty and valid. */
 struct backlog {
@@ -20,7 +21,9 @@ struct backlog {
 	uint64_t end;                  /* from == end: empty */
 	size_t bytes;                  /* of memory, roughly */
 	uint64_t dropped;              /* the same of what is gone */
+	uint64_t added;                /* bytes of all records so far */
 	struct queue marks;            /* struct backlog_mark: when records were written; see backlog_date */
+	struct queue stamps;           /* struct stamp_span, ascending */
 };
 
 void backlog_fini(struct backlog *backlog);
@@ -35,7 +38,7 @@ struct backlog_batch {
 	uint64_t sequence;
 	uint64_t count;
 };
-void backlog_add(struct backlog *backlog, const struct backlog_batch *batch);
+void backlog_add(struct backlog *backlog, const struct backlog_batch *batch, const struct stamp *stamp);
 
 /* The first record that is there; `next` if there is none. */
 static inline uint64_t backlog_first(const struct backlog *backlog, uint64_t next)
@@ -47,15 +50,20 @@ static inline uint64_t backlog_first(const struct backlog *backlog, uint64_t nex
 void backlog_trim(struct backlog *backlog, uint64_t sequence, size_t keep);
 void backlog_drop_oldest(struct backlog *backlog);     /* a block; there is one */
 
-/* The records from `sequence` on, as far as they lie together: a BATCH message of their own. from <= sequence < end. */
-struct backlog_batch backlog_read(struct backlog *backlog, uint64_t sequence);   /* message: the caller drops it */
+uint64_t backlog_oldest_end(const struct backlog *backlog); /* the offset after that block */
+
+/* The records from `sequence` to the end of their block; the caller releases them. from <= sequence < end. */
+struct excerpt backlog_excerpt(const struct backlog *backlog, uint64_t sequence);
 
 size_t backlog_bytes_from(const struct backlog *backlog, uint64_t sequence);      /* of memory, with the whole block */
+uint64_t backlog_record_bytes_from(const struct backlog *backlog, uint64_t sequence); /* of records; estimated within a block */
 
 /* The next record is written now. Whoever wants to find records by their time says so for each batch. */
 void backlog_date(struct backlog *backlog, msec now, uint64_t next);
 /* The first record written at `since` or later, or one of the second before; `next` if there is none. */
 uint64_t backlog_since(const struct backlog *backlog, msec since, uint64_t next);
+/* When a record was written, up to a second early. For a record that is no longer here: the oldest time known, or `now`. */
+msec backlog_written_at(const struct backlog *backlog, msec now, uint64_t sequence);
 
 void backlog_check(const struct backlog *backlog);
 

@@ -100,6 +100,20 @@ static bool matches(const struct criterion *criterion, struct bytes record)
 	return begins_with(record, criterion->value) || begins_with(behind_mark(record), criterion->value);
 }
 
+struct bytes criteria_bytes(const struct criteria *criteria)
+{
+	return criteria != NULL ? bytes_of(criteria->encoded, criteria->size) : bytes_of(NULL, 0);
+}
+
+struct criteria *criteria_copy(const struct criteria *criteria)
+{
+	struct criteria *copy = NULL;
+	enum error error = criteria != NULL ? criteria_new(criteria_bytes(criteria), &copy) : OK;
+
+	ASSERT(error == OK);
+	return copy;
+}
+
 bool criteria_equal(const struct criteria *a, const struct criteria *b)
 {
 	if (a == NULL || b == NULL)

@@ -33,6 +33,9 @@ struct criteria;
 MUST_CHECK enum error criteria_new(struct bytes encoded, struct criteria **out);
 void criteria_free(struct criteria *criteria);   /* NULL is fine */
 
+struct criteria *criteria_copy(const struct criteria *criteria);  /* NULL gives NULL */
+struct bytes criteria_bytes(const struct criteria *criteria);     /* encoded, borrowed; NULL gives none */
+
 bool criteria_equal(const struct criteria *a, const struct criteria *b);   /* NULL: everything */
 
 bool criteria_match(const struct criteria *criteria, struct bytes record);

@@ -5,7 +5,6 @@
 
 #include "base/check.h"
 #include "base/memory.h"
-#include "wire/cbor.h"
 #include "wire/limits.h"
 
 #include <string.h>
@@ -14,23 +13,65 @@
 
 uint64_t producer_first(const struct producer *producer)
 {
-	return producer->past != NULL ? producer->past->first : backlog_first(&producer->backlog, producer->next);
+	return producer->past != NULL ? producer->ledger.first : backlog_first(&producer->backlog, producer->next);
 }
 
-void producer_kept_from(struct producer *producer, uint64_t first)
+void producer_kept_from(struct streams *streams, msec now, struct producer *producer, uint64_t first, struct outbox *out)
 {
-	ASSERT(first <= producer->next);
-	producer->past->first = first;
+	ASSERT(producer->streams == streams && producer->past != NULL && first <= producer->next);
+	if (first <= producer->ledger.first)
+		return;
+	ledger_expire(&producer->ledger, first);
+	crews_expire(producer);
+	crews_feed(producer, now, out);
+	window_update(producer);
 }
 
-uint64_t producer_needed(const struct producer *producer, bool keeps_untaken)
+void producer_note_damage(struct producer *producer, uint64_t first, uint64_t count)
 {
-	uint64_t needed = crews_needed(producer), untaken = producer->next - producer_untaken(producer);
+	uint64_t end = first < producer->next && count < producer->next - first ? first + count : producer->next;
 
-	LIST_EACH (node, &producer->readers)
-		if (LIST_OF(node, struct known_reader, place)->taken < needed)
-			needed = LIST_OF(node, struct known_reader, place)->taken;
-	return keeps_untaken && untaken < needed ? untaken : needed;
+	producer->counts.damaged += count;
+	ranges_add(&producer->ledger.finished, first, end);
+}
+
+static uint64_t lower(uint64_t a, uint64_t b)
+{
+	return a < b ? a : b;
+}
+
+/* The first record that must stay in a spool for the sake of this account. */
+static uint64_t needed_by(const struct producer *producer, const struct account *account)
+{
+	struct ranges only_copy = {.range = NULL};
+	uint64_t needed;
+
+	if (!account->is_group)
+		return producer->options.on_slow == SLOW_BLOCK ? account->cursor : UINT64_MAX;
+	if (account->presence != PRESENCE_ABSENT)
+		return account_offset(account);
+	ledger_only_copy(&producer->ledger, account, &only_copy);
+	needed = ranges_lowest(&only_copy, UINT64_MAX);
+	ranges_fini(&only_copy);
+	return needed;
+}
+
+struct deletion_limits producer_deletion_limits(const struct producer *producer, msec now, enum deletion_rule rule)
+{
+	const struct ledger *ledger = &producer->ledger;
+	uint64_t needed = UINT64_MAX;
+
+	if (rule != DELETE_FINISHED) {
+		if (producer->options.on_slow == SLOW_BLOCK)
+			needed = ledger_lowest(ledger, rule == DELETE_BY_AGE ? PRESENCE_CONNECTED : PRESENCE_AWAITED);
+		return (struct deletion_limits){needed, needed};
+	}
+	needed = ledger_first_unfinished(ledger);
+	LIST_EACH (node, &ledger->accounts)
+		needed = lower(needed, needed_by(producer, LIST_OF(node, struct account, place)));
+	if (now - producer->started_at < STREAM_STARTUP)
+		return (struct deletion_limits){needed, lower(needed, ledger->first)};
+	return (struct deletion_limits){needed, lower(needed, ledger_lowest(ledger, PRESENCE_ABSENT))};
 }
 
 /* ---- runs ---- */
@@ -40,13 +81,17 @@ void past_begin(struct producer *producer, const struct past *from)
 	struct known_past *past = memory_new(sizeof *past);
 
 	ASSERT(from->runs > 0 && from->runs <= STREAM_RUNS_MAX && from->first <= from->next);
-	past->first = from->first;
 	past->runs = from->runs;
 	memcpy(past->run, from->run, from->runs * sizeof from->run[0]);
 	producer->past = past;
 	producer->run = from->run[from->runs - 1].number;
 	producer->next = from->next;
-	past_recall(producer, from->places);
+	ledger_init(&producer->ledger, from->first, from->next);
+	if (!ledger_decode(&producer->ledger, from->places) || !from->was_clean)
+		ledger_mark_all(&producer->ledger);
+	producer->start_offset = ledger_first_unfinished(&producer->ledger);
+	crews_restore(producer, producer->started_at);
+	crews_expire(producer);
 }
 
 bool producer_was_read_by(const struct producer *producer, const struct reader_claim *claim)
@@ -67,50 +112,69 @@ void producer_want(struct producer *producer, uint64_t sequence)
 {
 	struct streams_fact *fact = facts_put(&producer->streams->facts, PRODUCER_WANTED);
 
-	ASSERT(producer->past != NULL && sequence >= producer->past->first && sequence < producer->next);
+	ASSERT(producer->past != NULL && sequence >= producer->ledger.first && sequence < producer->next);
 	fact->producer = producer;
 	fact->sequence = sequence;
 }
 
-/* To everybody who waits for one of these. */
-static void serve(struct producer *producer, msec now, struct backlog *part, struct outbox *out)
+/* part: NULL if the records in `range` are unreadable. */
+static void supply_subscription(struct subscription *subscription, const struct excerpt *part, struct range range)
+{
+	subscription->asks = false;
+	excerpt_fini(&subscription->excerpt);
+	if (part != NULL) {
+		subscription->excerpt = excerpt_share(part, subscription->unsent);
+		return;
+	}
+	range.end = lower(range.end, subscription->limit);
+	subscription->dropped += range.end - subscription->unsent;
+	subscription->unsent = range.end;
+}
+
+/* Serves every reader that waits for one of these records. */
+static void serve(struct producer *producer, msec now, const struct excerpt *part, struct range range, struct outbox *out)
 {
 	for (size_t i = 0; i < producer->subscriptions.count; i++) {
 		struct subscription *subscription = producer->subscriptions.slot[i].value;
-		bool was_quiet = subscription->outstanding == 0;
 
-		if (!subscription->asks || subscription->unsent < part->from || subscription->unsent >= part->end)
+		if (!subscription->asks || subscription->unsent < range.first || subscription->unsent >= range.end)
 			continue;
-		subscription->asks = false;
-		producer_follow_up(subscription, part, out);
-		if (was_quiet && subscription->outstanding > 0)
-			subscription_wake(subscription, now);
+		supply_subscription(subscription, part, range);
+		producer_catch_up(subscription, now, subscription->unsent, out);
 	}
-	crews_supply(producer, now, part, out);
+	LIST_EACH (node, &producer->crews) {
+		struct crew *crew = crew_of(node);
+
+		if (!crew->asks || crew->wanted < range.first || crew->wanted >= range.end)
+			continue;
+		crew_supply(crew, part, range);
+		if (crew->workers > 0)
+			crew_feed(crew, now, out);
+	}
 }
 
 void producer_supply(struct streams *streams, msec now, struct producer *producer, struct supply batch, struct outbox *out)
 {
-	struct backlog part = {.from = batch.sequence, .end = batch.sequence + batch.count};
+	struct range range = {batch.sequence, batch.sequence + batch.count};
+	struct excerpt part = {.message = batch.blob, .first = range.first, .offset = range.first, .end = range.end};
 
-	ASSERT(producer->streams == streams && batch.count > 0 && producer->past != NULL && part.end <= producer->next);
+	ASSERT(producer->streams == streams && batch.count > 0 && producer->past != NULL);
 	if (batch.blob != NULL) {
-		size_t size = blob_size(batch.blob);
-
-		part = (struct backlog){.from = 0};
+		part.rest = blob_bytes(batch.blob);
 		stream_wire_batch(batch.blob, batch.sequence, batch.count);
-		backlog_add(&part, &(struct backlog_batch){batch.blob, size, batch.sequence, batch.count});
-		blob_drop(batch.blob);
+		if (batch.stamps != NULL)
+			excerpt_add_stamps(&part, batch.stamps);
 	}
-	serve(producer, now, &part, out);
-	backlog_fini(&part);
+	ASSERT(range.end <= producer->next);
+	serve(producer, now, batch.blob != NULL ? &part : NULL, range, out);
+	excerpt_fini(&part);
 }
 
 /* ---- when ---- */
 
 bool producer_seek(struct producer *producer, msec now, struct stream_link *link, const struct wish *wish)
 {
-	bool is_known = wish->room > 0 ? crew_is_known(producer, &wish->name) : producer_was_read_by(producer, &wish->reader);
+	bool is_known = wish->room > 0 ? crew_find(producer, &wish->name) != NULL : producer_was_read_by(producer, &wish->reader);
 	struct streams_fact *fact;
 
 	if (producer->past == NULL || wish->from.kind != ORIGIN_AGE || is_known)
@@ -122,7 +186,7 @@ bool producer_seek(struct producer *producer, msec now, struct stream_link *link
 	fact->producer = producer;
 	fact->peer = link->peer;
 	fact->link = link->id;
-	fact->count = wish->from.value;
+	fact->age = (msec)wish->from.value;
 	return true;
 }
 
@@ -151,26 +215,38 @@ void producer_stop_seeking(struct stream_link *link)
 
 /* ---- what the next start knows ---- */
 
-/* [first that nobody took, [[name, where it began, first that it has not done, missed, done?...], ...]] */
 void producer_remember(const struct producer *producer, struct buffer *out)
 {
-	cbor_put_array(out, 2);
-	cbor_put_uint(out, producer->settled);
-	crews_remember(producer, out);
+	ledger_encode(&producer->ledger, out);
 }
 
-void past_recall(struct producer *producer, struct bytes places)
+bool past_places_are_valid(struct bytes places)
 {
-	struct cbor in;
-	uint64_t settled;
+	struct ledger ledger;
+	bool is_valid;
 
-	/* Without any, nobody has taken what is there. */
-	producer->settled = producer->past->first;
-	cbor_init(&in, places);
-	if (places.size == 0 || cbor_array(&in, 2) != 2)
-		return;
-	settled = cbor_uint(&in);
-	if (settled <= producer->next && settled > producer->settled)
-		producer->settled = settled;
-	crews_recall(producer, &in);
+	ledger_init(&ledger, 0, INT64_MAX);
+	is_valid = ledger_decode(&ledger, places);
+	ledger_fini(&ledger);
+	return is_valid;
+}
+
+bool past_find_group(struct bytes places, const char *label, struct id *name)
+{
+	struct ledger ledger;
+	bool is_known;
+
+	ledger_init(&ledger, 0, INT64_MAX);
+	(void)ledger_decode(&ledger, places);
+	is_known = ledger_find_group(&ledger, name) != NULL;
+	LIST_EACH (node, &ledger.accounts) {
+		const struct account *group = LIST_OF(node, struct account, place);
+
+		if (!is_known && group->label != NULL && strcmp(group->label, label) == 0) {
+			*name = group->name;
+			is_known = true;
+		}
+	}
+	ledger_fini(&ledger);
+	return is_known;
 }

@@ -30,24 +30,39 @@ struct past {
 	uint64_t first, next;                  /* numbers of the records that are there: first <= n < next */
 	const struct stream_run *run;          /* the last one begins now, with `next` */
 	size_t runs;
-	struct bytes places;                   /* as producer_remember gave them; what is malformed is ignored */
+	struct bytes places;                   /* from producer_remember; see past_places_are_valid */
+	bool was_clean;                        /* they were stored after producer_shut_down; otherwise unfinished records are marked */
 };
 
-/* Appends what the next start should know of readers: names and how far they came. It changes with every record that is taken. */
+/* Appends the ledger for the next start. It changes with every acknowledgement. */
 void producer_remember(const struct producer *producer, struct buffer *out);
+bool past_places_are_valid(struct bytes places);
+/* Looks for a group with the id *name, or else with this label, whose id is then stored in *name. Returns false if there is none. */
+bool past_find_group(struct bytes places, const char *label, struct id *name);
 
-/*
- * The first record that must not go: somebody who is here, or awaited, has not taken it. With `keeps_untaken` also what nobody
- * has taken.
- */
-uint64_t producer_needed(const struct producer *producer, bool keeps_untaken);
-void producer_kept_from(struct producer *producer, uint64_t first); /* older records are gone */
+enum deletion_rule {
+	DELETE_FINISHED, /* a spool */
+	DELETE_BY_SIZE,
+	DELETE_BY_AGE
+};
+
+struct deletion_limits {
+	uint64_t needed; /* records from this offset on must stay */
+	uint64_t wanted; /* those from here on should stay while there is room; wanted <= needed */
+};
+
+/* now: MSEC_NEVER when the producer is about to stop, so that no consumer can still arrive. */
+struct deletion_limits producer_deletion_limits(const struct producer *producer, msec now, enum deletion_rule rule);
+void producer_kept_from(struct streams *streams, msec now, struct producer *producer, uint64_t first, struct outbox *out);
+/* These records cannot be read. They count as lost; report each range once. */
+void producer_note_damage(struct producer *producer, uint64_t first, uint64_t count);
 
 /* Answers PRODUCER_WANTED: a batch with the record that is wanted. */
 struct supply {
 	struct blob *blob; /* as for producer_write, and taken; NULL: these records cannot be read */
 	uint64_t count;
-	uint64_t sequence; /* of the first */
+	uint64_t sequence;          /* of the first */
+	const struct queue *stamps; /* borrowed; struct stamp_span, ascending. NULL: none */
 };
 void producer_supply(struct streams *streams, msec now, struct producer *producer, struct supply batch, struct outbox *out);
 

@@ -29,12 +29,19 @@ static void log_peer(const struct producer *producer, msec now, const char *even
 		&(struct streams_event){event, &producer->options.stream, &link->peer, reason, 0});
 }
 
-static struct streams_fact *put_fact(struct producer *producer, enum streams_fact_kind kind,
-	const struct stream_link *link)
+struct streams_fact *producer_put_fact(struct producer *producer, enum streams_fact_kind kind)
 {
 	struct streams_fact *fact = facts_put(&producer->streams->facts, kind);
 
 	fact->producer = producer;
+	return fact;
+}
+
+static struct streams_fact *put_fact(struct producer *producer, enum streams_fact_kind kind,
+	const struct stream_link *link)
+{
+	struct streams_fact *fact = producer_put_fact(producer, kind);
+
 	if (link != NULL) {
 		fact->peer = link->peer;
 		fact->link = link->id;
@@ -52,15 +59,17 @@ struct producer *producer_new(struct streams *streams, msec now, const struct pr
 	producer->streams = streams;
 	producer->options = *options;
 	list_init(&producer->waiting);
-	list_init(&producer->sent);
+	ledger_init(&producer->ledger, 0, 0);
 	list_init(&producer->readers);
 	list_init(&producer->crews);
 	list_init(&producer->absent);
-	producer->slowest = UINT64_MAX;
+	producer->slowest = producer->counts.complete_at = UINT64_MAX;
+	producer->started_at = now;
 	producer->run = UINT64_C(1) << 63 | rng_next(&streams->keys);   /* not stream_run_goes_on */
 	if (options->past != NULL)
 		past_begin(producer, options->past);
 	producer->options.past = NULL;
+	window_update(producer);
 	if (options->waiting_max > STREAM_WAITING_MAX)
 		producer->options.waiting_max = STREAM_WAITING_MAX;
 	if (options->subscribers_max == 0 || options->subscribers_max > STREAM_SUBSCRIBERS_MAX)
@@ -137,54 +146,50 @@ static void enqueue(struct producer *producer, msec now, struct stream_link *lin
 	outbox_send(out, link->id, queued);
 }
 
-static void join(struct subscription *subscription, msec now, const struct wish *wish)
+static void send_session(struct subscription *subscription, msec now, const struct wish *wish, struct outbox *out)
 {
-	struct producer *producer = subscription->producer;
-	struct beginning begin = readers_beginning(subscription, now, wish->from);
+	struct stream_session session = {.epoch = subscription->account->epoch, .limit = subscription->limit,
+		.is_restored = start_offset_is_restored(subscription->producer, wish)};
 
-	subscription->from = begin.next;
-	subscription->reached = producer->next;
-	crew_join(subscription, wish, begin);
-	if (producer->subscriptions.count == 1)
-		readers_relieve(producer, subscription->crew->criteria);
-	readers_trim(producer);
+	subscription_send(subscription, now, stream_wire_session(&session), out);
 }
 
 /* Data follows with the next write, or from the backlog at once: the answer is always ahead of it on the link. */
 static void start(struct producer *producer, msec now, struct stream_link *link, const struct wish *wish, struct outbox *out)
 {
-	struct subscription *subscription = subscription_new(producer, now, link, wish->criteria);
+	struct subscription *subscription = subscription_new(producer, now, link, wish);
 	struct beginning begin = {.next = producer->next};
 	struct streams_fact *fact;
 
-	if (producer->subscriptions.count == 0 && producer->away == 0 && producer->options.keep == 0)
-		producer->settled = producer->next;
 	number_table_put(&producer->subscriptions, link->id, subscription);
 	producer->filtering += wish->criteria != NULL || wish->room > 0;
 	log_peer(producer, now, "subscriber-started", link, OK);
 	if (wish->room > 0)
-		join(subscription, now, wish);
+		crew_join(subscription, now, wish);
 	else if (wish->remembers)
 		begin = reader_begin(subscription, now, wish);
+	else
+		subscription->account = ledger_open_account(&producer->ledger, producer->next, subscription->criteria);
+	window_update(producer);
 	if (producer->subscriptions.count == 1) {
 		producer->is_unread = false;
-		readers_arm(producer, now);
+		if (producer->options.keep == 0)
+			readers_arm(producer, now);
 	}
 	fact = put_fact(producer, PRODUCER_SUBSCRIBED, link);
 	fact->sequence = begin.next;
 	fact->again = begin.again;
 	fact->resumes = begin.resumes;
+	if (wish->has_intro)
+		send_session(subscription, now, wish, out);
 	subscription_send(subscription, now, wish->remembers ?
 		stream_wire_placed(begin.next - begin.missed, producer->run, begin.again) : stream_wire_started(begin.next), out);
 	if (begin.missed > 0)
 		subscription_send(subscription, now, stream_wire_next(begin.next, 0), out);
-	if (subscription->crew != NULL) {
+	if (subscription->crew != NULL)
 		crew_feed(subscription->crew, now, out);
-		return;
-	}
-	producer_catch_up(subscription, now, begin.next, out);
-	if (producer->ended && producer->options.keep == 0)
-		subscription_end(subscription, now, out);
+	else
+		producer_catch_up(subscription, now, begin.next, out);
 }
 
 void producer_admit(struct producer *producer, msec now, struct outbox *out)
@@ -197,6 +202,7 @@ void producer_admit(struct producer *producer, msec now, struct outbox *out)
 		producer_unqueue(link);
 		start(producer, now, link, &wish, out);
 	}
+	crews_feed(producer, now, out);
 }
 
 void producer_free(struct streams *streams, struct producer *producer, struct outbox *out)
@@ -222,8 +228,10 @@ void producer_drop(struct producer *producer)
 	number_table_fini(&producer->subscriptions);
 	picking_fini(&producer->picking);
 	buffer_fini(&producer->delivered);
-	producer_untaken_fini(producer);
 	crews_fini(producer);
+	ledger_fini(&producer->ledger);
+	backlog_fini(&producer->backlog);
+	stamp_drop(&producer->stamp);
 	for (size_t i = 0; i < producer->streams->links.count; i++) {
 		struct stream_link *link = producer->streams->links.slot[i].value;
 
@@ -264,7 +272,8 @@ size_t producer_subscribers_of(const struct producer *producer, msec now, const 
 	size_t count = 0;
 
 	for (size_t i = 0; i < producer->subscriptions.count; i++)
-		count += peer_rule_judge(rule, now, producer->streams->catalog, &subscription_at(producer, i)->link->peer).allowed;
+		count += !subscription_at(producer, i)->ended &&
+			peer_rule_judge(rule, now, producer->streams->catalog, &subscription_at(producer, i)->link->peer).allowed;
 	return count;
 }
 
@@ -278,18 +287,61 @@ size_t producer_behind(const struct producer *producer)
 	uint64_t unsent = producer->next;
 
 	for (size_t i = 0; i < producer->subscriptions.count; i++)
-		if (subscription_at(producer, i)->lags && subscription_at(producer, i)->unsent < unsent)
+		if (subscription_at(producer, i)->lags && !subscription_at(producer, i)->ended &&
+			subscription_at(producer, i)->unsent < unsent)
 			unsent = subscription_at(producer, i)->unsent;
 	return backlog_bytes_from(&producer->backlog, unsent);
 }
 
 bool producer_is_drained(const struct producer *producer)
 {
-	/* Whatever is queued waits for a full link, which has bytes outstanding. */
-	for (size_t i = 0; i < producer->subscriptions.count; i++)
-		if (subscription_at(producer, i)->outstanding > 0)
+	for (size_t i = 0; i < producer->subscriptions.count; i++) {
+		const struct subscription *subscription = subscription_at(producer, i);
+
+		/* Whatever is queued waits for a full link, which has bytes outstanding. */
+		if (subscription->outstanding > 0 || (subscription->lags && !subscription->ended))
 			return false;
+		if (subscription->crew != NULL && !crew_is_done(subscription->crew))
+			return false;
+	}
 	return true;
+}
+
+bool producer_is_acknowledged(const struct producer *producer)
+{
+	for (size_t i = 0; i < producer->subscriptions.count; i++) {
+		const struct subscription *subscription = subscription_at(producer, i);
+
+		if (subscription->outstanding > 0 || subscription->held_count > 0)
+			return false;
+		if (subscription->reader != NULL &&
+			subscription->account->cursor + subscription->skipped < subscription_reach(subscription))
+			return false;
+	}
+	return true;
+}
+
+void producer_pause(struct producer *producer)
+{
+	producer->is_paused = true;
+}
+
+void producer_shut_down(struct streams *streams, msec now, struct producer *producer, struct outbox *out)
+{
+	ASSERT(producer->streams == streams);
+	producer->is_paused = true;
+	dismiss_line(producer, ERROR_GRACEFUL, out);
+	while (producer->subscriptions.count > 0) {
+		struct subscription *subscription = subscription_at(producer, producer->subscriptions.count - 1);
+		struct stream_link *link = subscription->link;
+
+		producer_depart(producer, now, subscription, (struct departure){.reason = ERROR_GRACEFUL, .is_ours = true});
+		streams_close_link(streams, link, ERROR_GRACEFUL, out);
+	}
+	while (!list_is_empty(&producer->readers))
+		reader_forget(LIST_OF(producer->readers.next, struct known_reader, place));
+	crews_give_up(producer);
+	crews_report_expired(producer);
 }
 
 void producer_end(struct streams *streams, msec now, struct producer *producer, struct outbox *out)
@@ -299,6 +351,9 @@ void producer_end(struct streams *streams, msec now, struct producer *producer, 
 		return;
 	/* Also without room: it is one small message more, and a slow subscriber must hear of the end some day. */
 	producer->ended = true;
+	producer->ended_at = now;
+	producer->counts.vanished += producer->options.needs_consumer && producer->subscriptions.count == 0 &&
+		!producer->counts.last_left_in_order;
 	for (size_t i = 0; i < producer->subscriptions.count; i++)
 		if (subscription_at(producer, i)->crew == NULL && !subscription_at(producer, i)->lags)
 			subscription_end(subscription_at(producer, i), now, out);
@@ -420,6 +475,7 @@ void producer_accept(struct producer *producer, msec now, struct stream_link *li
 		refusal = ERROR_NO_CAPACITY;
 	else
 		enqueue(producer, now, link, wish, out);
+	crews_feed(producer, now, out);   /* replace_link may have returned records */
 	if (refusal == OK) {
 		stream_timer_set(producer->streams, &link->timer, verdict.until);
 		return;
@@ -428,93 +484,41 @@ void producer_accept(struct producer *producer, msec now, struct stream_link *li
 	refuse(producer, now, link, (struct refusal){refusal, verdict.allowed ? NULL : &verdict}, out);
 }
 
-uint64_t producer_write_off(struct producer *producer, uint64_t from, uint64_t next)
-{
-	uint64_t first = next, end = producer->next;
-
-	if (from <= producer->settled && first > producer->settled)
-		producer->settled = first;
-	/*
-	 * With options.keep, whoever comes next can have it, and also what is older than all that this one asked for, and was taken by
-	 * nobody. What is left in the end, producer_untaken tells.
-	 */
-	if (producer->options.keep > 0 &&
-		(from > producer->settled || (producer->subscriptions.count == 0 && list_is_empty(&producer->readers))))
-		return 0;
-	for (size_t i = 0; i < producer->subscriptions.count; i++)
-		if (subscription_at(producer, i)->from < end)
-			end = subscription_at(producer, i)->from;
-	LIST_EACH(node, &producer->readers)
-		if (LIST_OF(node, struct known_reader, place)->from < end)
-			end = LIST_OF(node, struct known_reader, place)->from;
-	if (first < producer->settled)
-		first = producer->settled;
-	if (end <= first)
-		return 0;
-	producer->settled = end;
-	return end - first;
-}
-
-/* Of a subscriber that does not remember: the first record that it did not take, as far as we can tell. It is removed already. */
-static uint64_t first_untaken(const struct producer *producer, const struct subscription *gone, const struct departure *how)
-{
-	if (how->acknowledged || (how->has_parted && gone->criteria != NULL))
-		return producer->next;
-	if (how->has_parted)
-		return how->next;
-	return subscription_reach(gone) - gone->queued_records - transit_records(&gone->transit, gone->outstanding);
-}
-
-/*
- * What becomes of the records that it did not take: they wait for it, or for the next one; or they are lost, unless they were sent
- * to somebody else, who has everything from his first record on. What that one does not take is counted when he goes.
- */
-static void settle_accounts(struct producer *producer, msec now, struct subscription *gone, const struct departure *how,
-	struct streams_fact *fact)
-{
-	struct known_reader *reader = gone->reader;
-	uint64_t next;
-
-	if (gone->crew != NULL) {
-		fact->untaken = crew_leave(gone, now, how);
-		fact->is_awaited = fact->untaken > 0;
-		return;
-	}
-	next = reader != NULL ? reader_position(reader, how) : first_untaken(producer, gone, how);
-
-	if (how->has_parted && gone->criteria == NULL)
-		fact->untaken = producer->next - how->next;
-	if (reader != NULL && reader_leave(reader, now, how)) {
-		fact->is_awaited = true;
-		fact->untaken = producer->next - next;
-		return;
-	}
-	fact->lost = producer_write_off(producer, gone->from, next);
-	if (producer->options.tell_undelivered)
-		producer_untaken_departed(producer, gone, how);
-}
-
 void producer_depart(struct producer *producer, msec now, struct subscription *subscription, struct departure how)
 {
 	struct stream_link *link = subscription->link;
-	struct streams_fact *fact;
+	size_t facts = producer->streams->facts.count - producer->streams->facts.first;
+	struct streams_fact fact = {.kind = PRODUCER_UNSUBSCRIBED, .producer = producer, .peer = link->peer, .link = link->id};
 	void *removed = number_table_remove(&producer->subscriptions, link->id);
 
 	ASSERT(removed == subscription);
 	log_peer(producer, now, how.acknowledged ? "subscriber-done" : "subscriber-lost", link, how.reason);
 	producer->filtering -= subscription->criteria != NULL || subscription->crew != NULL;
-	fact = put_fact(producer, PRODUCER_UNSUBSCRIBED, link);
-	fact->reason = how.reason;
-	fact->returns = how.returns;
-	fact->acknowledged = how.acknowledged;
-	fact->verified = how.verified;
-	fact->count = subscription->tally.count;
-	fact->missed = subscription->dropped;
+	/* A consumer that is stopped while it subscribes closes the link without PARTED. It has not chosen to leave any record. */
+	if (subscription->has_intro && !how.has_parted && !how.is_ours &&
+		(how.reason == ERROR_CANCELLED || how.reason == ERROR_GRACEFUL))
+		how.reason = ERROR_READER_STOPPED;
+	fact.reason = how.reason;
+	fact.returns = how.returns;
+	fact.acknowledged = how.acknowledged;
+	fact.verified = how.verified;
+	fact.sent = subscription->tally.count;
+	fact.missed = subscription->dropped;
 	if (how.verdict != NULL)
-		fact->verdict = *how.verdict;
-	settle_accounts(producer, now, subscription, &how, fact);   /* may move the facts */
+		fact.verdict = *how.verdict;
+	/* The fact comes before those about the records that the subscriber leaves, and is completed afterwards. */
+	put_fact(producer, PRODUCER_UNSUBSCRIBED, link);
+	if (subscription->crew != NULL) {
+		fact.group = subscription->account->name;
+		fact.untaken = crew_leave(subscription, now, &how);
+		fact.is_awaited = fact.untaken > 0;
+	} else {
+		reader_leave(subscription, now, &how, &fact);
+	}
+	((struct streams_fact *)queue_first(&producer->streams->facts, sizeof fact))[facts] = fact;
 	producer_note_full(producer, subscription_holds_up(subscription), false);
 	subscription_drop(subscription);
+	window_update(producer);
 }
 
 void producer_note_full(struct producer *producer, bool was_full, bool is_full)

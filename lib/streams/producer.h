@@ -18,7 +18,9 @@
 #define STREAMS_PRODUCER_H
 
 #include "base/machine.h"
+#include "streams/pace.h"
 #include "streams/peer_rule.h"
+#include "wire/stamp.h"
 
 #define BATCH_HEADROOM 64              /* bytes in front of the records in a blob given to producer_write, at least */
 
@@ -37,7 +39,13 @@ struct producer_options {
 	uint64_t buffer;                   /* records in the queue of a full subscriber; not for SLOW_BLOCK */
 	uint64_t tries_max;                /* of a crew at one record, then PRODUCER_GAVE_UP; 0: no limit */
 	bool wants_answers;                /* only consumers that share the records and answer each are accepted */
-	bool tell_undelivered;             /* report PRODUCER_UNDELIVERED; not with `keep` */
+	/*
+	 * The owner stores dead letters: the records of PRODUCER_GAVE_UP and, without `keep`, of PRODUCER_UNDELIVERED. It answers with
+	 * producer_dead_letters_stored. Otherwise such records count as lost.
+	 */
+	bool tell_undelivered;
+	bool needs_consumer;               /* the owner writes only while a consumer is connected */
+	struct rate rate;                  /* for each group, and for each plain consumer that reads a backlog */
 	size_t keep;                       /* bytes of memory with records that stay for those who come later; 0: none do */
 	const struct past *past;     /* what the owner has on a disk, for producer_new; then `keep` is not 0. NULL: nothing */
 	/*
@@ -46,7 +54,7 @@ struct producer_options {
 	 */
 	msec max_stall;
 	/*
-	 * After the end: how long a subscriber that has received everything may take to acknowledge it. Then it is closed
+	 * After the end: how long a subscriber that has received everything may go without acknowledging anything. Then it is closed
 	 * with ERROR_TOO_SLOW, too, and reported as unacknowledged. One that is away, or its successor, has as long to come.
 	 */
 	msec linger;
@@ -64,13 +72,13 @@ size_t producer_subscribers(const struct producer *producer);
 size_t producer_waiting(const struct producer *producer);     /* in line */
 /* Subscribers that lost their links, or died, and for which, or for whose successors, records are kept. */
 size_t producer_away(const struct producer *producer);
-/* With options.keep: records that nobody has taken so far, here or gone. */
-uint64_t producer_untaken(const struct producer *producer);
-/* How many subscribers the rule allows, as the catalog knows them now. */
+/* How many subscribers the rule allows, as the catalog knows them now, without those that have reached their limit. */
 size_t producer_subscribers_of(const struct producer *producer, msec now, const struct peer_rule *rule);
 
-/* Nothing is queued for a subscriber or on its way to one: closing now, without an end, loses nothing. */
+/* Every plain consumer has received all records, and every group with a member is done. */
 bool producer_is_drained(const struct producer *producer);
+/* Every connected consumer has acknowledged what it was sent. */
+bool producer_is_acknowledged(const struct producer *producer);
 
 /* producer_write ASSERTs this. PRODUCER_ROOM tells when it becomes true again. */
 bool producer_has_room(const struct producer *producer);
@@ -86,6 +94,9 @@ struct batch {
 	uint64_t count;                    /* of the records in it */
 };
 
+/* Sets the stamp of the records that are written from now on; it is kept. */
+void producer_stamp(struct producer *producer, const struct stamp *stamp);
+
 /*
  * Sends a batch to every subscriber. The blob is taken, and nobody else may hold it: the message is built in place, in front of
  * the records, and every subscriber's link sends the same blob. Without a subscriber the batch is dropped, and the
@@ -97,8 +108,31 @@ void producer_write(struct streams *streams, msec now, struct producer *producer
 /* No more records: END to every subscriber. New subscribers get STARTED and END at once. A second call does nothing. */
 void producer_end(struct streams *streams, msec now, struct producer *producer, struct outbox *out);
 
-/* Nobody waits any longer for those who are away: PRODUCER_FORGOT for each. */
-void producer_give_up(struct streams *streams, struct producer *producer);
+/* Before a stop: delivers no more of any backlog, so that the records in flight can be acknowledged. */
+void producer_pause(struct producer *producer);
+
+/*
+ * Disconnects all consumers and stops waiting for absent ones. Records in flight stay unfinished and are marked; without `keep`
+ * they are dead-lettered or lost. The owner then pulls the facts, and may store dead letters and the ledger, ask for the outcome
+ * (outcome.h), and call producer_free.
+ */
+void producer_shut_down(struct streams *streams, msec now, struct producer *producer, struct outbox *out);
+
+/* The dead letters of all facts up to this ticket are synced. Until then they are not finished. */
+void producer_dead_letters_stored(struct streams *streams, msec now, struct producer *producer, uint64_t ticket,
+	struct outbox *out);
+
+/*
+ * Moves a group to `offset`, which is limited to the retained records, or deletes it. Its members are disconnected, and connect
+ * again by themselves. Returns false if the group is unknown.
+ */
+struct group_change {
+	struct id name;
+	bool deletes;
+	uint64_t offset;
+};
+bool producer_change_group(struct streams *streams, msec now, struct producer *producer, const struct group_change *change,
+	struct outbox *out);
 
 /*
  * The peer says something else about itself, or left. If `accept` no longer allows it, its links are closed with
@@ -123,6 +157,13 @@ struct group_backlog {
 
 /* The n-th group, connected or absent. Returns false if there are not so many. */
 bool producer_group_backlog(const struct producer *producer, msec now, size_t n, struct group_backlog *out);
+
+/* With options.past, only the owner can measure a backlog. It does so about once a second; n is as above. */
+struct backlog_size {
+	uint64_t bytes;
+	msec written_at;                   /* of the first unfinished record, on the clock of `now` */
+};
+void producer_set_backlog_size(struct producer *producer, size_t n, struct backlog_size size);
 
 struct subscription_stats {
 	struct id peer;

@@ -112,21 +112,40 @@ static void refuse(struct streams *streams, msec now, struct stream_link *link,
 	streams_close_link(streams, link, event->reason, out);
 }
 
+static void take_intro(struct wish *wish, msec now, const struct stream_intro *intro)
+{
+	wish->has_intro = true;
+	wish->started_at = now - intro->uptime;
+	wish->intro = *intro;
+	wish->intro.label = bytes_of(NULL, 0);
+	ASSERT(intro->label.size < sizeof wish->label);
+	if (intro->label.size > 0)
+		memcpy(wish->label, intro->label.data, intro->label.size);
+}
+
 static enum error receive_from_guest(struct streams *streams, msec now, struct stream_link *link,
 	const struct stream_message *message, struct outbox *out)
 {
 	struct producer *producer = id_table_get(&streams->producers, &message->stream);
 	struct streams_event refusal = {"guest-refused", &message->stream, &link->peer, OK, 0};
-	struct wish wish = {.remembers = message->kind == STREAM_ATTACH || message->kind == STREAM_JOIN, .reader = message->reader,
-		.name = message->name, .room = message->room, .answers = message->answers, .from = link->wish.from};
+	struct wish wish = link->wish;
 
+	wish.remembers = message->kind == STREAM_ATTACH || message->kind == STREAM_JOIN;
+	wish.reader = message->reader;
+	wish.name = message->name;
+	wish.room = message->room;
+	wish.answers = message->answers;
 	if (link->seeks != NULL)
 		return ERROR_MALFORMED;
 	if (message->kind == STREAM_SINCE && link->wish.from.kind == ORIGIN_USUAL) {
 		link->wish.from = message->from;
 		return OK;
 	}
-	if (message->kind != STREAM_SUBSCRIBE && !wish.remembers)
+	if (message->kind == STREAM_INTRO && !link->wish.has_intro) {
+		take_intro(&link->wish, now, &message->intro);
+		return OK;
+	}
+	if ((message->kind != STREAM_SUBSCRIBE || wish.has_intro) && !wish.remembers)
 		return ERROR_MALFORMED;
 	stream_timer_set(streams, &link->timer, MSEC_NEVER);
 	if (producer == NULL)
@@ -235,6 +254,7 @@ static void sent(void *self, link_id id, size_t bytes, struct outbox *out)
 
 static void tick_one(struct streams *streams, msec now, struct stream_timer *timer, struct outbox *out)
 {
+	struct subscription *subscription;
 	struct stream_link *link;
 
 	switch (timer->kind) {
@@ -255,6 +275,12 @@ static void tick_one(struct streams *streams, msec now, struct stream_timer *tim
 		break;
 	case TIMER_READER:
 		reader_forget(LIST_OF(timer, struct known_reader, timer));
+		break;
+	case TIMER_PACE:
+		subscription = LIST_OF(timer, struct subscription, pace_timer);
+		stream_timer_set(streams, timer, MSEC_NEVER);
+		if (subscription->lags)
+			producer_catch_up(subscription, now, subscription->unsent, out);
 		break;
 	case TIMER_CREW:
 		crew_tick(LIST_OF(timer, struct crew, timer), now, out);

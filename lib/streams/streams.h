@@ -67,6 +67,7 @@
 #include "base/machine.h"
 #include "streams/consumer.h"
 #include "streams/criteria.h"
+#include "streams/outcome.h"
 #include "streams/past.h"
 #include "streams/picking.h"
 #include "streams/producer.h"
@@ -93,23 +94,26 @@ extern const struct machine_ops streams_ops;
  */
 enum streams_fact_kind {
 	PRODUCER_SUBSCRIBED,       /* producer, peer, link, sequence, again, resumes */
-	/* producer, peer, link, reason, acknowledged, verified, count: sent, missed: dropped, untaken, is_awaited, returns, lost */
+	/* producer, peer, link, group, reason, acknowledged, verified, sent, missed, untaken, is_awaited, returns */
 	PRODUCER_UNSUBSCRIBED,
-	PRODUCER_FORGOT,           /* producer, peer, lost: it was awaited, and is no longer: in vain, or somebody took up its work */
+	PRODUCER_FORGOT,           /* producer, peer or group: it was awaited, and is no longer: in vain, or somebody took up its work */
+	PRODUCER_LOST,             /* producer, group, lost, is_excused: records are gone without an acknowledgement or a dead letter */
+	PRODUCER_EXPIRED,          /* producer, group, missed: records were deleted before this group had them */
+	PRODUCER_EVICTED,          /* producer, group, untaken: more than STREAM_NAMES_MAX groups are absent, so this one is deleted */
 	PRODUCER_QUEUED,           /* producer, peer, link: waits in line; SUBSCRIBED may follow */
 	PRODUCER_REFUSED,          /* producer, peer, link, reason */
 	/*
-	 * producer, sequence (of the first), count, message, records; only with tell_undelivered. Nobody was subscribed to these
+	 * producer, sequence, count, picked, message, records, ticket; only with tell_undelivered. Nobody was subscribed to these
 	 * records, nobody wanted them, or nobody took them before leaving
 	 */
 	PRODUCER_UNDELIVERED,
-	/* producer, sequence, count: 1, missed: tries, message, records: a record that its crew failed at too often (tries_max) */
+	/* producer, group, sequence, count, attempts, status, message, records, ticket: a record reached the retry limit */
 	PRODUCER_GAVE_UP,
-	PRODUCER_ANSWER,           /* producer, sequence: of the question, count: offset, message, records: a part of its answer */
+	PRODUCER_ANSWER,           /* producer, sequence, answer_offset, message, answer: a part of the answer to that record */
 	PRODUCER_ANSWERED,         /* producer, sequence: that was all of it */
 	PRODUCER_ROOM,             /* producer: it has room again after having had none */
 	PRODUCER_WANTED,           /* producer, sequence: answered with producer_supply; this and the next only with options.past */
-	PRODUCER_SOUGHT,           /* producer, peer, link, count: the first record of the last so many msec; producer_sought */
+	PRODUCER_SOUGHT,           /* producer, peer, link, age: answered with producer_sought */
 	CONSUMER_SUBSCRIBED,       /* consumer, peer, link, sequence (0 for one of a crew), again, resumes, before */
 	CONSUMER_QUEUED,           /* consumer, peer, link: that producer has no place, we are in line for one */
 	CONSUMER_BATCH,            /* consumer, peer, link, sequence, count, span, picked, message, records, again */
@@ -140,21 +144,25 @@ struct streams_fact {
 	uint64_t count;            /* records */
 	uint64_t span;             /* BATCH: numbers that it covers; more than count, if criteria left out some */
 	uint64_t size;             /* OVERSIZED: bytes of the record */
-	uint64_t missed;           /* UNSUBSCRIBED: records dropped because it was too slow */
+	uint64_t sent;             /* UNSUBSCRIBED: records */
+	uint64_t missed;           /* UNSUBSCRIBED, EXPIRED: records that this reader was not sent */
+	struct id group;           /* the consumer group; zero: the fact is about plain consumers */
+	uint64_t attempts;         /* GAVE_UP */
+	uint64_t ticket;           /* UNDELIVERED, GAVE_UP: for producer_dead_letters_stored */
+	uint64_t answer_offset;    /* ANSWER: bytes of the answer before this part */
+	struct bytes answer;       /* ANSWER: inside message */
+	msec age;                  /* SOUGHT: find the first record that is not older than this */
 	uint64_t status;           /* GAVE_UP: what the last command ended with; 0: nobody said */
 	uint64_t again;            /* SUBSCRIBED, BATCH: records before this one may have been seen by another consumer */
 	bool resumes;              /* SUBSCRIBED: the producer goes on from where the last subscription was lost, */
 	link_id before;            /* CONSUMER_SUBSCRIBED: on this link */
 	bool is_older;             /* CONSUMER_SUBSCRIBED: the producer goes on from an older copy of its records than we have read from */
-	uint64_t untaken;          /* UNSUBSCRIBED: records sent that the subscriber says it did not take; 0 with criteria */
+	uint64_t untaken;          /* UNSUBSCRIBED, EVICTED: unacknowledged records; with criteria, an upper bound */
 	bool is_awaited;           /* UNSUBSCRIBED: its records are kept for it, or for the next one: FORGOT may follow */
 	bool returns;              /* UNSUBSCRIBED: its SUBSCRIBED on another link follows at once */
-	/*
-	 * UNSUBSCRIBED, FORGOT: those of them that nobody else was sent. Of a subscriber of an older release that vanished without a word, the records that did
-	 * not reach its host, or somewhat more; what it had received counts as taken
-	 */
-	uint64_t lost;
-	struct bytes picked;       /* BATCH, with criteria: bit i, the lowest first, stands for record sequence + i */
+	uint64_t lost;             /* LOST: records. Of a subscriber that does not acknowledge, those that did not reach its host */
+	bool is_excused;           /* LOST: a plain consumer chose to leave them, so the outcome is not affected */
+	struct bytes picked;       /* BATCH, UNDELIVERED; empty: all. Bit i, the lowest first, stands for record sequence + i */
 	struct peer_verdict verdict;   /* UNSUBSCRIBED and REFUSED, with ERROR_NOT_ALLOWED: what the peer lacks */
 	struct peer_lack lack;     /* LOST with a message: what that says */
 	struct blob *message;      /* BATCH, UNDELIVERED, LOST: the reader drops it. BATCH: credit is blob_size(message) */

@@ -69,9 +69,9 @@ static void check_subscription(const struct subscription *subscription, const st
 	ASSERT(subscription->tally.count <= producer->next || subscription->crew != NULL);   /* what failed is given again */
 	ASSERT(subscription->tally.bytes >= subscription->tally.count);
 	check_queue(subscription);
-	ASSERT(subscription->ended == producer->ended ||
-		(producer->ended && (subscription->crew != NULL || subscription->lags)));
-	ASSERT(!subscription->lags || (options->keep > 0 && subscription->unsent <= producer->next));
+	ASSERT(subscription->ended == producer->ended || subscription->lags || (producer->ended && subscription->crew != NULL));
+	ASSERT(!subscription->lags || (subscription->crew == NULL && subscription->unsent <= producer->next));
+	ASSERT(excerpt_is_empty(&subscription->excerpt) || (subscription->lags && subscription->excerpt.offset == subscription->unsent));
 	/* Whatever has a time limit has a running timer. */
 	if (subscription->outstanding > 0 && options->max_stall != MSEC_NEVER)
 		ASSERT(stream_timer_is_set(&subscription->timer));
@@ -85,7 +85,7 @@ static void check_producer(const struct producer *producer, const struct id *key
 
 	ASSERT(id_equal(&producer->options.stream, key));
 	ASSERT(producer->subscriptions.count <= producer->options.subscribers_max);
-	ASSERT(producer->settled <= producer->next);
+	ASSERT(producer->ledger.next == producer->next);
 	for (size_t i = 0; i < producer->subscriptions.count; i++) {
 		const struct subscription *subscription = producer->subscriptions.slot[i].value;
 
@@ -98,7 +98,8 @@ static void check_producer(const struct producer *producer, const struct id *key
 	ASSERT(producer->full == full + producer->is_crowded);
 	ASSERT(producer->choked == (producer->full > 0));
 	ASSERT(producer->filtering == filtering);
-	producer_untaken_check(producer);
+	ledger_check(&producer->ledger);
+	window_check(producer);
 	readers_check(producer);
 	crews_check(producer);
 	check_line(producer);

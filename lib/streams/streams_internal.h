@@ -20,6 +20,7 @@
 #include "base/rng.h"
 #include "base/table.h"
 #include "streams/backlog.h"
+#include "streams/ledger.h"
 #include "streams/picking.h"
 #include "streams/stream_tally.h"
 #include "streams/stream_wire.h"
@@ -28,7 +29,7 @@
 
 /* ---- timers ---- */
 
-enum stream_timer_kind { TIMER_LINK, TIMER_SUBSCRIPTION, TIMER_SOURCE, TIMER_READER, TIMER_CREW };
+enum stream_timer_kind { TIMER_LINK, TIMER_SUBSCRIPTION, TIMER_SOURCE, TIMER_READER, TIMER_CREW, TIMER_PACE };
 
 struct stream_timer {
 	struct heap_node node;
@@ -59,6 +60,10 @@ struct wish {
 	struct id name;                        /* JOIN: of the crew */
 	bool answers;                          /* JOIN */
 	struct origin from;                    /* SINCE */
+	bool has_intro;
+	struct stream_intro intro;             /* without its label, */
+	char label[ENTRY_NAME_MAX + 1];        /* which is here */
+	msec started_at;                       /* with intro: when the consumer started, on our clock */
 };
 
 struct stream_link {
@@ -68,7 +73,7 @@ struct stream_link {
 	struct stream_timer timer;             /* GUEST: has to speak; REFUSED: has to hear; WAITING, SUBSCRIBER: is allowed */
 	struct producer *waits_for;            /* WAITING */
 	struct list place;                     /* WAITING: in waits_for->waiting */
-	struct wish wish;                      /* WAITING; GUEST: only `from`, or all while it */
+	struct wish wish;                      /* WAITING; GUEST: what SINCE and INTRO said, or all while it */
 	struct producer *seeks;                /* GUEST: waits until the owner of this one has found where it begins */
 	size_t early;                          /* bytes sent while WAITING or REFUSED, and not acknowledged: no subscription's */
 	struct subscription *subscription;     /* SUBSCRIBER */
@@ -118,6 +123,21 @@ void streams_check(const void *self);
 
 /* ---- producing ---- */
 
+/* What happened to consumers, and to records that are no longer in the ledger. See outcome.c. */
+struct delivery_counts {
+	uint64_t ends_acknowledged;
+	uint64_t vanished;                     /* consumers that failed or disappeared at the end of the stream */
+	uint64_t missed_consumers;             /* plain consumers that were not sent everything */
+	uint64_t complete_at;                  /* `next` when a consumer last left with nothing unfinished; UINT64_MAX: none did */
+	bool last_left_in_order;               /* the last consumer that left neither failed nor disappeared */
+	bool last_said_goodbye;
+	uint64_t lost;
+	uint64_t lost_excused;
+	uint64_t damaged;
+	uint64_t dead_letters;                 /* records handed to the owner; also the last ticket */
+	uint64_t dead_letters_stored;
+};
+
 struct producer {
 	struct streams *streams;
 	struct producer_options options;
@@ -125,28 +145,35 @@ struct producer {
 	struct list waiting;                   /* struct stream_link, the longest waiting first */
 	size_t waiting_count;
 	uint64_t next;                         /* sequence of the next record */
-	uint64_t settled;                      /* everything before this one was taken by somebody, or told as lost */
+	struct ledger ledger;
+	struct delivery_counts counts;
+	struct stamp stamp;                    /* of the records that are written next */
 	size_t full;                           /* subscriptions without room, and the backlog */
 	size_t filtering;                      /* subscriptions with criteria or a crew: they do not get every batch as it is */
 	struct picking picking;                /* for the batch and subscription at hand */
 	struct buffer delivered;               /* tell_undelivered: a bit for each record of the batch at hand that was sent */
-	struct list sent;                      /* tell_undelivered: struct sent_block, oldest first; see producer_untaken.c */
-	size_t sent_bytes;                     /* of all of them */
 	uint64_t run;                          /* drawn: tells this producer from others of its peer and stream */
 	struct known_past *past;         /* NULL: nothing is on a disk */
-	uint64_t seen;                         /* no record from this one on can have reached anybody who left */
+	msec started_at;
+	uint64_t start_offset;                 /* the first unfinished record at that time */
+	msec ended_at;
+	struct backlog_size unfinished_size;   /* with `past`: see producer_set_backlog_size */
 	struct list readers;                   /* struct known_reader, as they came; see readers.c */
 	size_t away;                           /* of them */
-	struct list crews;                     /* struct crew; see crews.c */
-	struct list absent;                    /* those that nobody waits for any more, the longest absent first: only their places are known */
+	struct list crews;                     /* struct crew, connected or awaited; see crews.c */
+	struct list absent;                    /* the other groups, the longest absent first */
 	size_t absent_count;
-	uint64_t slowest;                      /* what the slowest of all has not taken yet; UINT64_MAX: there is none */
+	uint64_t slowest;                      /* the first record that has to stay in memory; UINT64_MAX: there is none */
 	struct backlog backlog;                /* from there on, at least */
 	bool is_unread;                        /* something was written while nobody was subscribed */
 	bool is_crowded;                       /* the backlog is full: counted in `full` */
 	bool choked;                           /* room was lost, and PRODUCER_ROOM not yet given */
+	bool is_paused;                        /* see producer_pause */
 	bool ended;
 };
+
+/* Appends a fact about this producer; see facts_put. */
+struct streams_fact *producer_put_fact(struct producer *producer, enum streams_fact_kind kind);
 
 struct queued {
 	struct blob *message;
@@ -159,9 +186,19 @@ struct subscription {
 	struct stream_link *link;
 	struct known_reader *reader;           /* NULL: it does not remember, or has a crew */
 	uint64_t key;                          /* of a subscriber that remembers: see struct reader_claim */
+	struct account *account;               /* its own, or its group's */
 	struct crew *crew;                     /* NULL: it shares with nobody */
-	struct list held;                      /* crew: struct task, as they were given */
+	struct list held;                      /* crew: struct open_record, as they were given */
 	size_t held_count;
+	size_t held_bytes;
+	bool reclaims;                         /* crew: it has not yet been sent the records that it held on an earlier link */
+	bool has_intro;                        /* the next five come from INTRO, or are defaults: */
+	bool wants_stamps;
+	bool runs_commands;
+	uint64_t record_max;
+	uint64_t limit;                        /* it ends before this offset; UINT64_MAX: with the stream */
+	uint64_t exposed;                      /* from EXPOSED */
+	struct stamp stamp;                    /* the last one sent */
 	uint64_t room;                         /* of them at a time */
 	uint64_t given;                        /* so far */
 	uint64_t reached;                      /* the record behind the last that it was given, or where it was placed */
@@ -169,7 +206,6 @@ struct subscription {
 	bool is_busy;                          /* it gave one back, and has not asked since */
 	struct stream_tally tally;
 	struct criteria *criteria;             /* NULL: everything */
-	uint64_t from;                         /* sequence of the first record that it was to get, on this link or an earlier one */
 	uint64_t skipped;                      /* records before `producer->next` that it did not ask for, since its last message */
 	uint64_t dropped;
 	struct queue queue;                    /* struct queued: messages that wait for the link; none with SLOW_BLOCK */
@@ -179,9 +215,13 @@ struct subscription {
 	bool catches_up;                       /* it has not had all of that yet: being behind is no sign that it is slow */
 	size_t outstanding;                    /* bytes of everything sent on the link, not acknowledged */
 	struct transit transit;                /* the same in records */
-	bool lags;                             /* options.keep: it is not sent what is written, but what is kept, */
+	bool lags;                             /* it is not sent what is written, but what is kept, */
 	uint64_t unsent;                       /* from this record on, as its link has room; */
 	bool asks;                             /* that one is not in memory, and the owner was asked for it */
+	uint64_t joined_at;                    /* the producer's `next` when a plain consumer that remembers connected */
+	struct excerpt excerpt;                /* lags: empty, or the records from `unsent` on */
+	struct pace pace;
+	struct stream_timer pace_timer;
 	msec since;
 	msec quiet_since;                      /* when a timer last saw progress */
 	bool progressed;                       /* acknowledgements came since then: sent() is not told the time */
@@ -191,13 +231,22 @@ struct subscription {
 
 /* A guest says what it wants (its criteria are taken): its link becomes a subscription, waits in line, or is closed. */
 void producer_accept(struct producer *producer, msec now, struct stream_link *link, const struct wish *wish, struct outbox *out);
-/* Sends a subscriber what was written from `next` on: all of it is in the backlog. With options.keep: as its link has room. */
+/* Sends a subscriber what was written from `next` on, as far as its link and the rate allow. */
 void producer_catch_up(struct subscription *subscription, msec now, uint64_t next, struct outbox *out);
-/* One that lags: its link has moved. part: what the owner was asked for; NULL: nothing. */
-void producer_follow_up(struct subscription *subscription, struct backlog *part, struct outbox *out);
+/* The same for one that lags, without a clock: its link has moved. */
+void producer_follow_up(struct subscription *subscription, struct outbox *out);
+/* Sends or queues the records of a piece that the subscriber's criteria pick. false: it is too slow for them. */
+struct offer;
+struct piece {
+	struct bytes records;
+	uint64_t sequence;                     /* of the first */
+	uint64_t count;
+};
+bool producer_send_picked(struct subscription *subscription, msec now, const struct piece *piece, const struct offer *how,
+	struct outbox *out);
 /* The time is over for which a link, in line or subscribed, was allowed. */
 void producer_judge_link(struct stream_link *link, msec now, struct outbox *out);
-/* A place may have become free: admits those in line. */
+/* A subscriber may have left: admits those in line, and gives the records that it held to other members. */
 void producer_admit(struct producer *producer, msec now, struct outbox *out);
 /* Takes a link out of the line. The caller closes it, or it is gone. */
 void producer_unqueue(struct stream_link *link);
@@ -214,13 +263,9 @@ struct departure {
 	uint64_t next;                         /* it took every record before this one */
 	struct given_count given;              /* a group member reports a count instead of an offset */
 	bool returns;                          /* it is here again, on another link */
+	bool is_ours;                          /* the producer stops, or moves its group */
 };
 void producer_depart(struct producer *producer, msec now, struct subscription *subscription, struct departure how);
-/*
- * Nobody is left who was to get the records from `from` on and took those before `next`. Returns how many of the others nobody
- * else was to get; they are counted once.
- */
-uint64_t producer_write_off(struct producer *producer, uint64_t from, uint64_t next);
 /* A subscription, or the backlog, may have gained or lost room. */
 void producer_note_full(struct producer *producer, bool was_full, bool is_full);
 void producer_drop(struct producer *producer);   /* frees it and its subscriptions; the links are left */
@@ -228,13 +273,11 @@ void producer_drop(struct producer *producer);   /* frees it and its subscriptio
 /* ---- what is on a disk: past.c ---- */
 
 struct known_past {
-	uint64_t first;                        /* record that is there */
 	size_t runs;
 	struct stream_run run[STREAM_RUNS_MAX];
 };
 
 void past_begin(struct producer *producer, const struct past *from);
-void past_recall(struct producer *producer, struct bytes places);
 uint64_t producer_first(const struct producer *producer);      /* the first record that is kept; `next`: there is none */
 void producer_want(struct producer *producer, uint64_t sequence);
 /* Has a reader read from us, in this run or an earlier one? Not if it has read more than there was: that was another copy of us. */
@@ -243,18 +286,17 @@ bool producer_was_read_by(const struct producer *producer, const struct reader_c
 bool producer_seek(struct producer *producer, msec now, struct stream_link *link, const struct wish *wish);
 void producer_stop_seeking(struct stream_link *link);
 
-/* ---- readers that remember: how far they came ---- */
+/* ---- plain consumers: readers.c ---- */
 
 struct known_reader {
 	struct list place;                     /* in producer.readers */
 	struct producer *producer;
 	struct id peer;
 	uint64_t key;                          /* as in struct reader_claim */
-	uint64_t from;                         /* the first record that it was to get */
-	uint64_t taken;                        /* it took every record before this one */
+	struct account *account;
+	uint64_t again;                        /* as in the last PLACED */
 	struct subscription *subscription;     /* NULL: away */
 	/* Away: */
-	struct criteria *criteria;             /* what it wants; NULL: everything */
 	bool may_return;                       /* it did not say goodbye, and its process is not known to be dead */
 	struct stream_timer timer;             /* until nobody waits for it any more */
 };
@@ -267,127 +309,131 @@ struct beginning {
 	bool resumes;                          /* it goes on where it was itself */
 };
 
-/* The subscription is in the producer's table: gives it a new reader, or the one that it had. */
+/* The subscription is in the producer's table: gives it a new reader and account, or those that it had. */
 struct beginning reader_begin(struct subscription *subscription, msec now, const struct wish *wish);
-struct known_reader *reader_find(const struct producer *producer, const struct id *peer, uint64_t key);   /* NULL: not known */
-void reader_take(struct known_reader *reader, uint64_t next);        /* it took everything before this record */
-/*
- * Its subscription ends, and is out of the producer's table. reader_position: the first record that it did not take. reader_leave
- * returns whether that stays known; if not, the reader is gone.
- */
-uint64_t reader_position(const struct known_reader *reader, const struct departure *how);
-bool reader_leave(struct known_reader *reader, msec now, const struct departure *how);
+void reader_take(struct known_reader *reader, uint64_t next);        /* it acknowledged everything before this record */
+/* A plain subscription ends, and is out of the producer's table. Fills in `untaken` and `is_awaited`; may put further facts. */
+void reader_leave(struct subscription *gone, msec now, const struct departure *how, struct streams_fact *fact);
 void reader_forget(struct known_reader *reader);                     /* it is away, and nobody waits for it any more */
 void readers_arm(struct producer *producer, msec now);         /* how long we wait for those that are away has changed */
-/* A batch was written and counted: what somebody has still to take is kept. */
-void readers_keep(struct producer *producer, msec now, const struct backlog_batch *batch);
-void readers_trim(struct producer *producer);                  /* somebody took more: what nobody needs any longer goes */
 msec readers_patience(const struct producer *producer);        /* how long we wait for somebody who is away; or MSEC_NEVER */
-/* Where somebody new begins, whose subscription is in the table; and after that: the dead whose work he takes up are forgotten. */
-struct beginning readers_beginning(const struct subscription *subscription, msec now, struct origin from);
+/* Forgets the consumers with these criteria that cannot return: a new one takes over from them. */
 void readers_relieve(struct producer *producer, const struct criteria *criteria);
 void readers_fini(struct producer *producer);
 void readers_check(const struct producer *producer);
 
-/* ---- readers that share the work ---- */
+/* ---- where a new reader begins: start_offset.c ---- */
+
+#define STREAM_STARTUP 30000 /* msec after the producer's start in which consumers that were already running get its backlog */
+
+/* The subscription is in the producer's table. */
+struct beginning start_offset_choose(const struct subscription *subscription, msec now, const struct wish *wish);
+bool start_offset_is_sole(const struct subscription *subscription); /* of plain consumers, no other is connected */
+/* Has the consumer read further than this copy of the data reaches? */
+bool start_offset_is_restored(const struct producer *producer, const struct wish *wish);
+
+/* ---- which records stay in memory: window.c ---- */
+
+/* A batch was written and counted: it is kept if a reader may need it. */
+void window_add(struct producer *producer, msec now, const struct backlog_batch *batch);
+void window_update(struct producer *producer); /* an account has moved, was opened or was closed */
+void window_check(const struct producer *producer);
+
+/* ---- records that no reader will acknowledge: write_off.c. Only without options.keep ---- */
+
+/* The plain account is about to be closed. is_excused: its consumer chose to leave. */
+void write_off_account(struct producer *producer, const struct account *account, bool is_excused);
+void write_off_due(struct producer *producer);  /* dead-letters or counts what closed accounts left and others have passed */
+/* Dead-letters or counts the group's whole backlog, and finishes it. */
+void write_off_group(struct producer *producer, struct account *group);
+/* For a batch that was just offered to the subscribers: handles the records that no reader will get. */
+void write_off_unwanted(struct producer *producer, const struct piece *batch, bool is_delivered);
+/* Hands one open record to the owner, and returns the fact. With any options. */
+struct streams_fact *write_off_record(struct producer *producer, const struct open_record *record, enum streams_fact_kind kind);
+
+/* ---- consumer groups: crews.c (members), crew_records.c (reading), crew_delivery.c (giving, results) ---- */
 
 struct crew {
 	struct list place;                     /* in producer.crews or .absent */
 	struct producer *producer;
-	struct id name;
-	struct criteria *criteria;             /* NULL: everything */
-	uint64_t fresh;                        /* records from this one on are still in the backlog */
-	struct list ready;                     /* struct task: to be given, the oldest first */
-	struct list resting;                   /* struct task: failed, the next that is due first */
-	uint64_t from;                         /* where it began */
-	uint64_t missed;                       /* records that are gone, and no worker was told so yet */
-	bool asks;                             /* `fresh` is not in memory, and the owner was asked for it */
-	struct buffer done;                    /* a bit for each record from `done_from` on that was done before a restart; */
-	uint64_t done_from;
-	uint64_t seen;                         /* and what lies before this one may have been */
+	struct account *account;
+	/* Each open record of the account is held by a member, or is in one of these lists: */
+	struct list unloaded;                  /* after a restart: to be read from the disk, by offset */
+	struct list ready;                     /* to be given, by offset */
+	struct list resting;                   /* failed, by the time of the next attempt */
+	struct list dead;                      /* failed for good; the owner has not stored the dead letter yet. By ticket */
+	struct excerpt fresh;                  /* empty, or the records from the account's cursor on */
+	bool asks;                             /* the owner was asked to read */
+	uint64_t wanted;                       /* this record */
 	size_t workers;
-	size_t held;                           /* tasks, by all workers */
-	uint64_t turns;                        /* messages with tasks so far */
-	struct stream_timer timer;             /* a task has rested; or, without workers: nobody waits for them any more */
+	size_t held;                           /* records, by all workers */
+	uint64_t turns;                        /* messages with records so far */
+	struct pace pace;
+	msec reclaim_until;                    /* after a restart, delivery waits this long for members that held records */
+	uint64_t expired, expired_reported;    /* records that were dropped before delivery */
+	struct backlog_size size;              /* see producer_set_backlog_size */
+	struct stream_timer timer;             /* delivery can go on; or, without workers: nobody waits for them any more */
 };
 
-/* A record that somebody of a crew has to take. */
-struct task {
-	struct list place;                     /* in crew.ready, crew.resting or subscription.held */
-	uint64_t sequence;
-	uint64_t given;                        /* held: how many its worker was given before this one */
-	uint64_t tries;                        /* that failed, or whose worker vanished */
-	msec due;                              /* resting */
-	uint64_t status;                       /* of the last command that failed; 0: nobody said */
-	size_t size;
-	uint8_t record[];                      /* encoded, as in a batch */
-};
+static inline struct crew *crew_of(struct list *node)
+{
+	return LIST_OF(node, struct crew, place);
+}
 
-struct crew *crew_new(struct producer *producer, const struct id *name, struct beginning begin);
-void crew_let_go(struct crew *crew);                           /* nobody waits for it any more, but its place stays known */
-void crew_refill(struct crew *crew, struct backlog *from);     /* makes tasks of what lies together from `fresh` on, or skips it */
-bool crew_is_known(const struct producer *producer, const struct id *name);
+static inline struct open_record *crew_record_of(struct list *node)
+{
+	return LIST_OF(node, struct open_record, queue);
+}
 
-/* crews_kept.c */
-struct cbor;
-struct crew_place {
-	uint64_t first;
-	struct buffer done;
-};
-uint64_t crews_needed(const struct producer *producer);        /* the first record that one of them has not done, or UINT64_MAX */
-void crews_supply(struct producer *producer, msec now, struct backlog *part, struct outbox *out);
-void crews_remember(const struct producer *producer, struct buffer *out);
-void crews_recall(struct producer *producer, struct cbor *in);
-bool crew_has_done(const struct crew *crew, uint64_t sequence);
-
-/* Makes a subscriber, whose criteria are taken, one of a crew. begin: where the crew begins if it is new. */
-struct crew *crew_join(struct subscription *worker, const struct wish *wish, struct beginning begin);
+void crews_restore(struct producer *producer, msec now);       /* makes a crew of each group in the ledger */
+struct crew *crew_find(const struct producer *producer, const struct id *name); /* NULL: unknown */
+bool crew_is_done(const struct crew *crew);
 /* false: the crew wants other records, or the producer and the subscriber disagree about answers. */
 bool crew_accepts(const struct producer *producer, const struct wish *wish);
-bool crew_answer(const struct subscription *worker, const struct stream_message *answer);     /* false: as crew_hear */
+/* Makes a subscriber, which is in the producer's table, a member of its group. Its criteria are freed. */
+void crew_join(struct subscription *worker, msec now, const struct wish *wish);
 /* Its subscription ends. Returns how many records it gives back. */
 uint64_t crew_leave(struct subscription *worker, msec now, const struct departure *how);
-void crew_abandon(struct subscription *worker);                /* the same, when all is freed: nothing is given back */
-/* DONE. false: it does not hold that record. */
-bool crew_hear(struct subscription *worker, msec now, const struct stream_message *done);
-void crew_note_status(struct subscription *worker, const struct stream_message *status);
-void crew_take(struct subscription *worker, struct given_count given);   /* the first so many that it was given are done */
-void crew_feed(struct crew *crew, msec now, struct outbox *out);               /* gives what there is to who has room */
-void crews_feed(struct producer *producer, msec now, struct outbox *out);
-void crew_forget(struct crew *crew);                           /* it has no workers, and nobody waits for any */
 void crew_tick(struct crew *crew, msec now, struct outbox *out);
 void crews_arm(struct producer *producer, msec now);           /* as readers_arm */
-uint64_t crews_behind(const struct producer *producer);        /* the first record that one of them has not fetched, or UINT64_MAX */
+void crews_give_up(struct producer *producer);                 /* stops waiting for groups without members */
 bool crews_are_full(const struct producer *producer);          /* enough is kept for one of them */
-size_t crews_away(const struct producer *producer);            /* without workers, and not done */
+uint64_t crews_behind(const struct producer *producer);        /* the lowest cursor that memory has to serve, or UINT64_MAX */
+size_t crews_away(const struct producer *producer);            /* awaited, and not done */
 void crews_fini(struct producer *producer);
 void crews_check(const struct producer *producer);
 
-/* ---- what was sent, and perhaps not taken ---- */
+/* Returns false while open records wait for the disk. */
+bool crew_load(struct crew *crew);
+/* The next record to give, opened if necessary. NULL: there is none now. */
+struct open_record *crew_next_record(struct crew *crew, msec now);
+/* part: what the owner read, or NULL if the records in `range` are unreadable. */
+void crew_supply(struct crew *crew, const struct excerpt *part, struct range range);
+void crews_expire(struct producer *producer);                  /* moves groups past records that are no longer retained */
+void crews_report_expired(struct producer *producer);          /* those that crews_expire has not reported yet */
 
-/* What somebody was to get: from this record on, all that match. */
-struct portion {
-	uint64_t from;
-	const struct criteria *criteria;       /* NULL: everything */
-};
+void crew_feed(struct crew *crew, msec now, struct outbox *out);               /* gives what there is to who has room */
+void crews_feed(struct producer *producer, msec now, struct outbox *out);
+void crew_make_ready(struct crew *crew, struct open_record *record);           /* or dead-letters it, at the retry limit */
+bool crew_hear(struct subscription *worker, msec now, const struct stream_message *done); /* false: it does not hold that record */
+bool crew_answer(const struct subscription *worker, const struct stream_message *answer); /* false: as crew_hear */
+void crew_note_status(struct subscription *worker, const struct stream_message *status);
+void crew_take(struct subscription *worker, struct given_count given);         /* the first so many that it was given are done */
+void crew_take_back(struct subscription *worker, msec now, const struct departure *how); /* everything that it holds */
 
-/* Remembers a batch. delivered: a bit for each record that was sent (the others were reported already); NULL: all were. */
-void producer_untaken_add(struct producer *producer, struct bytes records, uint64_t count, const struct buffer *delivered);
-/* A subscriber left. Called after it was removed from the producer's subscriptions. */
-void producer_untaken_departed(struct producer *producer, const struct subscription *gone, const struct departure *how);
-/* Somebody who was away, and is forgotten, took what lies before `next`. */
-void producer_untaken_settle(struct producer *producer, const struct portion *portion, uint64_t next);
-void producer_untaken_fini(struct producer *producer);
-void producer_untaken_check(const struct producer *producer);
+/* ---- outcome.c ---- */
 
-/* criteria: taken. */
-struct subscription *subscription_new(struct producer *producer, msec now, struct stream_link *link,
-	struct criteria *criteria);
+/* Counts the end of a subscription, whose account is up to date. */
+void outcome_count_departure(const struct subscription *gone, const struct departure *how);
+
+/* The criteria of the wish are taken. */
+struct subscription *subscription_new(struct producer *producer, msec now, struct stream_link *link, const struct wish *wish);
 void subscription_drop(struct subscription *subscription);
 bool subscription_is_full(const struct subscription *subscription);
 bool subscription_holds_up(const struct subscription *subscription);   /* it is full, and what is written would have to wait */
 /* message: taken. */
 void subscription_send(struct subscription *subscription, msec now, struct blob *message, struct outbox *out);
+void subscription_queue(struct subscription *subscription, struct blob *message); /* taken; subscription_push follows */
 /* Sends or queues a message with records; kept. false: it was left out, because the subscriber is too slow. */
 struct offer {
 	struct blob *message;
@@ -396,6 +442,7 @@ struct offer {
 	uint64_t records;
 	bool is_late;                          /* from the backlog: a queue takes it whatever its bounds are, */
 	bool is_queued;                        /* and until subscription_push it stays there */
+	const struct stamp *stamp;             /* of its records; NULL: none */
 };
 bool subscription_offer(struct subscription *subscription, msec now, const struct offer *offer, struct outbox *out);
 void subscription_push(struct subscription *subscription, struct outbox *out);

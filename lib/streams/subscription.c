@@ -5,7 +5,8 @@
  *           \_____________\___________\______ LEFT, link lost, or nothing acknowledged for too long: departed
  *
  * Patience. While bytes are outstanding, the subscriber has max_stall from one acknowledgement of the transport to the next.
- * When everything is acknowledged and END was sent, it has linger to send END_ACK. Acknowledgements come without a time
+ * When everything is acknowledged and END was sent, it has linger from one TAKEN to the next, and to END_ACK.
+ * Acknowledgements come without a time
  * (machine.h: sent), so they only leave a mark, and a timer that fires every quarter of the patience gives the mark its time. A
  * stall is therefore never noticed early, and at most a quarter late.
  *
@@ -45,17 +46,24 @@ static void arm(struct subscription *subscription, msec now)
 	stream_timer_set(subscription->producer->streams, &subscription->timer, due);
 }
 
-struct subscription *subscription_new(struct producer *producer, msec now, struct stream_link *link,
-	struct criteria *criteria)
+struct subscription *subscription_new(struct producer *producer, msec now, struct stream_link *link, const struct wish *wish)
 {
 	struct subscription *subscription = memory_new(sizeof(*subscription));
 
 	ASSERT((link->role == LINK_GUEST || link->role == LINK_WAITING) && link->subscription == NULL);
 	ASSERT(link->waits_for == NULL);
-	subscription->criteria = criteria;
+	subscription->criteria = wish->criteria;
 	subscription->producer = producer;
 	subscription->link = link;
-	subscription->from = producer->next;
+	subscription->has_intro = wish->has_intro;
+	subscription->wants_stamps = wish->has_intro && wish->intro.wants_stamps;
+	subscription->runs_commands = !wish->has_intro || wish->intro.runs_commands;
+	subscription->record_max = wish->has_intro ? wish->intro.record_max : UINT64_MAX;
+	subscription->limit = UINT64_MAX;
+	if (wish->has_intro && wish->room == 0 && wish->intro.to.kind != LIMIT_NONE)
+		subscription->limit = wish->intro.to.kind == LIMIT_END ? producer->next : wish->intro.to.offset;
+	subscription->pace = pace_new(producer->options.rate, now);
+	subscription->pace_timer.kind = TIMER_PACE;
 	subscription->since = subscription->quiet_since = now;
 	subscription->timer.kind = TIMER_SUBSCRIPTION;
 	list_init(&subscription->held);
@@ -70,8 +78,11 @@ void subscription_drop(struct subscription *subscription)
 	struct queued queued;
 
 	ASSERT(subscription->link->subscription == subscription);
-	if (subscription->crew != NULL)
-		crew_abandon(subscription);
+	LIST_EACH_SAFE(node, after, &subscription->held)
+		list_remove(node);
+	excerpt_fini(&subscription->excerpt);
+	stamp_drop(&subscription->stamp);
+	stream_timer_set(subscription->producer->streams, &subscription->pace_timer, MSEC_NEVER);
 	subscription->link->subscription = NULL;
 	stream_timer_set(subscription->producer->streams, &subscription->timer, MSEC_NEVER);
 	while (queue_take(&subscription->queue, &queued, sizeof queued))
@@ -139,6 +150,11 @@ void subscription_send(struct subscription *subscription, msec now, struct blob 
 		enqueue(subscription, &(struct queued){.message = message});
 }
 
+void subscription_queue(struct subscription *subscription, struct blob *message)
+{
+	enqueue(subscription, &(struct queued){.message = message});
+}
+
 static bool queue_takes(const struct subscription *subscription, const struct offer *offer)
 {
 	if (queue_is_empty(&subscription->queue))
@@ -174,6 +190,14 @@ bool subscription_offer(struct subscription *subscription, msec now, const struc
 	}
 	stream_tally_add(&subscription->tally, &offer->digest, offer->bytes, offer->records);
 	subscription->catches_up = subscription->catches_up || (waits && offer->is_late);
+	if (subscription->wants_stamps && offer->stamp != NULL && !stamp_equal(offer->stamp, &subscription->stamp)) {
+		stamp_drop(&subscription->stamp);
+		subscription->stamp = stamp_keep(offer->stamp);
+		if (waits)
+			subscription_queue(subscription, stream_wire_stamp(offer->stamp));
+		else
+			subscription_send(subscription, now, stream_wire_stamp(offer->stamp), out);
+	}
 	if (waits)
 		enqueue(subscription, &(struct queued){blob_keep(offer->message), offer->records, offer->is_late});
 	else
@@ -188,7 +212,7 @@ void subscription_queue_end(struct subscription *subscription)
 	/* Without a later record, the subscriber would not see that the last ones were left out. */
 	if (subscription->dropped > 0)
 		enqueue(subscription,
-			&(struct queued){.message = stream_wire_next(subscription->producer->next, subscription->skipped)});
+			&(struct queued){.message = stream_wire_next(subscription_reach(subscription), subscription->skipped)});
 	enqueue(subscription, &(struct queued){.message = stream_wire_end(&sum)});
 	subscription->ended = true;
 }
@@ -214,7 +238,7 @@ void subscription_sent(struct subscription *subscription, size_t bytes, struct o
 	subscription->progressed = true;
 	subscription_push(subscription, out);
 	if (subscription->lags)
-		producer_follow_up(subscription, NULL, out);
+		producer_follow_up(subscription, out);
 	producer_note_full(subscription->producer, was_full, subscription_holds_up(subscription));
 	/* From here on the other patience counts, and the timer may be far away: it has to look at the clock now. */
 	if (subscription->outstanding == 0 && subscription->ended)
@@ -226,7 +250,7 @@ void subscription_tick(struct subscription *subscription, msec now, struct outbo
 	struct producer *producer = subscription->producer;
 	struct stream_link *link = subscription->link;
 	msec limit = patience(subscription);
-	bool is_left_behind = subscription->lags && producer->options.on_slow == SLOW_DISCONNECT &&
+	bool is_left_behind = subscription->lags && !subscription->ended && producer->options.on_slow == SLOW_DISCONNECT &&
 		subscription->unsent < producer_first(producer);
 
 	if (subscription->progressed) {
@@ -261,7 +285,7 @@ static void part(struct subscription *subscription, msec now, const struct strea
 	if (subscription->crew != NULL)
 		how.given = (struct given_count){message->sequence};
 	else
-		how.next = message->sequence > subscription->from ? message->sequence : subscription->from;
+		how.next = message->sequence > subscription->account->first ? message->sequence : subscription->account->first;
 	producer_depart(producer, now, subscription, how);
 	streams_close_link(producer->streams, link, ERROR_CANCELLED, out);
 	producer_admit(producer, now, out);
@@ -274,9 +298,9 @@ static enum error hear_worker(struct subscription *worker, msec now, const struc
 
 	if (message->kind == STREAM_PARTED) {
 		part(worker, now, message, out);
-		crews_feed(crew->producer, now, out);
 		return OK;
 	}
+	worker->progressed = true;
 	if (message->kind == STREAM_TAKEN)
 		crew_take(worker, (struct given_count){message->sequence});
 	else if (message->kind == STREAM_ASK)
@@ -300,6 +324,10 @@ enum error subscription_receive(struct subscription *subscription, msec now, con
 	/* It may still be at work on records of an earlier link, from before those that it was to get on this one. */
 	bool is_position = message->sequence <= producer->next;
 
+	if (message->kind == STREAM_EXPOSED && subscription->has_intro) {
+		subscription->exposed = message->position;
+		return OK;
+	}
 	if (subscription->crew != NULL && message->kind != STREAM_END_ACK)
 		return hear_worker(subscription, now, message, out);
 	if (message->kind == (subscription->reader != NULL ? STREAM_PARTED : STREAM_LEFT) && is_position) {
@@ -307,6 +335,7 @@ enum error subscription_receive(struct subscription *subscription, msec now, con
 		return OK;
 	}
 	if (message->kind == STREAM_TAKEN && subscription->reader != NULL && is_position) {
+		subscription->progressed |= message->sequence > subscription->account->cursor;
 		reader_take(subscription->reader, message->sequence);
 		return OK;
 	}

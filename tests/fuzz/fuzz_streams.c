@@ -198,7 +198,7 @@ static void supply(struct world *world, uint64_t sequence)
 	records = blob_new(BATCH_HEADROOM, (size_t)count);
 	memset(records->data + records->end, 0x40, (size_t)count);
 	records->end += (size_t)count;
-	producer_supply(world->streams, world->now, world->producer, (struct supply){records, count, sequence}, &world->out);
+	producer_supply(world->streams, world->now, world->producer, (struct supply){records, count, sequence, NULL}, &world->out);
 }
 
 static void take_facts(struct world *world)
@@ -216,7 +216,7 @@ static void take_facts(struct world *world)
 		} else if (fact.kind == PRODUCER_WANTED) {
 			supply(world, fact.sequence);
 		} else if (fact.kind == PRODUCER_SOUGHT) {
-			producer_sought(world->streams, world->now, fact.link, fact.count % 50, &world->out);
+			producer_sought(world->streams, world->now, fact.link, (uint64_t)fact.age % 50, &world->out);
 		} else if (fact.kind == CONSUMER_ENDED) {
 			consumer_acknowledge(world->streams, fact.link, &world->out);
 		} else if (fact.kind == CONSUMER_LOST && fact.message != NULL) {

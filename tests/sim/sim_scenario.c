@@ -90,6 +90,9 @@ static void on_fact(struct sim *sim, struct sim_node *node, const struct node_fa
 	case PRODUCER_WANTED:
 	case PRODUCER_SOUGHT:
 	case PRODUCER_FORGOT:
+	case PRODUCER_LOST:
+	case PRODUCER_EXPIRED:
+	case PRODUCER_EVICTED:
 	case PRODUCER_QUEUED:
 	case PRODUCER_UNDELIVERED:
 	case CONSUMER_BATCH:

@@ -213,7 +213,7 @@ static void read_disk(struct sim *sim, struct sim_flow *flow, const struct strea
 	}
 	count = count < RECORDS_A_BATCH ? count : RECORDS_A_BATCH;
 	node_supply(flow->node->node, sim->now, flow->producer,
-		(struct supply){make_batch(sim, flow, fact->sequence, count), count, fact->sequence});
+		(struct supply){make_batch(sim, flow, fact->sequence, count), count, fact->sequence, NULL});
 }
 
 /* ---- reading ---- */
@@ -476,12 +476,13 @@ void sim_streams_fact(struct sim *sim, struct sim_node *node, const struct strea
 	case PRODUCER_UNSUBSCRIBED:
 		sim->count.dropped += fact->missed;
 		sim->count.too_slow += fact->reason == ERROR_TOO_SLOW;
-		flow->lost += fact->lost;
 		if (!fact->is_awaited)
 			id_table_put(&flow->given_up, &fact->peer, flow);
 		break;
-	case PRODUCER_FORGOT:
+	case PRODUCER_LOST:
 		flow->lost += fact->lost;
+		break;
+	case PRODUCER_FORGOT:
 		id_table_put(&flow->given_up, &fact->peer, flow);
 		break;
 	case PRODUCER_SUBSCRIBED:
@@ -505,6 +506,8 @@ void sim_streams_fact(struct sim *sim, struct sim_node *node, const struct strea
 		reading_of(flow, &fact->peer)->link = fact->link;
 		break;
 	case PRODUCER_GAVE_UP:
+	case PRODUCER_EXPIRED:
+	case PRODUCER_EVICTED:
 	case PRODUCER_ANSWER:
 	case PRODUCER_ANSWERED:
 	case PRODUCER_ROOM:
@@ -536,9 +539,12 @@ uint64_t sim_records_written(const struct sim_node *node)
 /* With `keep`: what a producer that has ended tells when nobody comes any more. */
 static uint64_t left_over(const struct sim_flow *flow)
 {
+	struct stream_outcome outcome;
+
 	if (!flow || !flow->producer || !flow->ended || producer_subscribers(flow->producer) + producer_away(flow->producer) > 0)
 		return 0;
-	return producer_untaken(flow->producer);
+	outcome = producer_outcome(flow->producer, (struct unwritten){.lost = 0});
+	return outcome.unprocessed + outcome.lost + outcome.left_by_choice + outcome.expired;
 }
 
 uint64_t sim_records_unaccounted(const struct sim_node *node)

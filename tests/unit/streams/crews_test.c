@@ -78,7 +78,7 @@ static void run(struct scene *scene)
 	mesh_run(scene->mesh);
 	while (streams_next_fact(scene->mesh->node[0].streams, &fact)) {
 		scene->gave_up += fact.kind == PRODUCER_GAVE_UP;
-		scene->lost += fact.kind == PRODUCER_FORGOT ? fact.lost : 0;
+		scene->lost += fact.kind == PRODUCER_LOST ? fact.lost : 0;
 		blob_drop(fact.message);
 	}
 }

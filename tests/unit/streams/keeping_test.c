@@ -37,7 +37,7 @@ static void who_comes_late_begins_where_he_asks(void **state)
 		put(&scene, 10, 20);
 		mesh_sleep(scene.mesh, 5000);
 		put(&scene, 10, 20);
-		assert_true(producer_untaken(scene.producer) == 20);
+		assert_true(producer_backlog(scene.producer, scene.mesh->now).records == 20);
 		come_as(&scene, 2, from(row[i].from.kind, row[i].from.value));
 		assert_true(scene.first[2] == row[i].next && scene.next[2] == 30 && scene.missed[2] == row[i].missed);
 		end(&scene);
@@ -59,7 +59,7 @@ static void what_nobody_asked_for_is_not_forgotten(void **state)
 	for (size_t n = 1; n <= 2; n++) {
 		consumer_free(scene.mesh->node[n].streams, scene.consumer[n], &scene.mesh->node[n].out);
 		run(&scene);
-		assert_true(producer_untaken(scene.producer) >= 10);
+		assert_true(producer_backlog(scene.producer, scene.mesh->now).records >= 10);
 	}
 	come_as(&scene, 3, from(ORIGIN_USUAL, 0));
 	assert_true(scene.first[3] == 0 && scene.next[3] == 15);

@@ -330,14 +330,17 @@ static void what_a_leaver_did_not_take_is_told_when_nobody_else_has_it(void **st
 		mesh_expect(mesh, 0, PRODUCER_SUBSCRIBED);
 	part(mesh, 1, first, (struct parting){.next = 1, .content = true});
 	fact = mesh_expect(mesh, 0, PRODUCER_UNSUBSCRIBED);
-	assert_true(fact.reason == ERROR_CANCELLED && fact.untaken == 8 && fact.lost == 2);
+	assert_true(fact.reason == ERROR_CANCELLED && fact.untaken == 8);
+	expect_untaken(mesh, 1, "bc");
 	part(mesh, 2, second, (struct parting){.next = 5, .content = false});
 	fact = mesh_expect(mesh, 0, PRODUCER_UNSUBSCRIBED);
-	assert_true(fact.reason == ERROR_READER_FAILED && fact.untaken == 4 && fact.lost == 1);
-	mesh_expect_none(mesh, 0);       /* all of it lies together, and the third may still take some */
+	assert_true(fact.reason == ERROR_READER_FAILED && fact.untaken == 4);
+	expect_untaken(mesh, 5, "f");
+	mesh_expect_none(mesh, 0);       /* the third may still take some of the rest */
 	part(mesh, 3, third, (struct parting){.next = 7, .content = true});
-	assert_int_equal(mesh_expect(mesh, 0, PRODUCER_UNSUBSCRIBED).untaken, 0);
-	expect_untaken(mesh, 1, "bcfgk");
+	assert_int_equal(mesh_expect(mesh, 0, PRODUCER_UNSUBSCRIBED).untaken, 2);
+	expect_untaken(mesh, 7, "g");
+	expect_untaken(mesh, 8, "k");
 	mesh_expect_none(mesh, 0);
 	mesh_free(mesh);
 	buffer_fini(&criteria);
@@ -358,7 +361,7 @@ static void of_who_vanishes_counts_what_reached_it(void **state)
 	mesh_cut(mesh, mesh_wire_of(mesh, 1), ERROR_IDLE, ERROR_IDLE);
 	mesh_expect(mesh, 0, PRODUCER_SUBSCRIBED);
 	assert_int_equal(mesh_expect(mesh, 0, PRODUCER_UNSUBSCRIBED).reason, ERROR_IDLE);
-	expect_untaken(mesh, 23, "xyz0123456789");     /* the head of the message counts as three records */
+	expect_untaken(mesh, 26, "0123456789");
 	mesh_free(mesh);
 }
 
@@ -383,11 +386,14 @@ static void what_did_not_reach_who_vanishes_is_lost_unless_another_was_sent_it(v
 		mesh_expect(mesh, 0, PRODUCER_SUBSCRIBED);
 	mesh_cut(mesh, mesh_wire_of(mesh, 1), ERROR_IDLE, ERROR_IDLE);
 	fact = mesh_expect(mesh, 0, PRODUCER_UNSUBSCRIBED);
-	assert_true(fact.reason == ERROR_IDLE && fact.lost == 0);      /* the second was sent them, too */
+	assert_true(fact.reason == ERROR_IDLE);
+	mesh_expect_none(mesh, 0);       /* the second was sent them, too */
 	mesh_cut(mesh, mesh_wire_of(mesh, 2), ERROR_IDLE, ERROR_IDLE);
-	assert_int_equal(mesh_expect(mesh, 0, PRODUCER_UNSUBSCRIBED).lost, 5);
+	mesh_expect(mesh, 0, PRODUCER_UNSUBSCRIBED);
+	assert_int_equal(mesh_expect(mesh, 0, PRODUCER_LOST).lost, 5);
 	mesh_cut(mesh, mesh_wire_of(mesh, 3), ERROR_IDLE, ERROR_IDLE);
-	assert_int_equal(mesh_expect(mesh, 0, PRODUCER_UNSUBSCRIBED).lost, 0);
+	mesh_expect(mesh, 0, PRODUCER_UNSUBSCRIBED);
+	mesh_expect_none(mesh, 0);
 	mesh_free(mesh);
 }
 

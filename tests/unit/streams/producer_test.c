@@ -255,6 +255,7 @@ static void a_stalled_subscriber_is_too_slow(void **state)
 	assert_int_equal(next_effect(&a, EFFECT_CLOSE, 1).reason, ERROR_TOO_SLOW);
 	next_fact(&a, PRODUCER_SUBSCRIBED);
 	assert_int_equal(next_fact(&a, PRODUCER_UNSUBSCRIBED).reason, ERROR_TOO_SLOW);
+	assert_int_equal(next_fact(&a, PRODUCER_LOST).lost, 2);
 	streams_ops.sent(a.streams, 1, 500, &a.out);   /* crosses the close: ignored */
 	streams_ops.unlinked(a.streams, closed, 1, ERROR_TOO_SLOW, &a.out);
 	no_fact(&a);
@@ -306,7 +307,7 @@ static void the_end_is_acknowledged(void **state)
 	no_fact(&a);
 	assert_int_equal(give(&a, 1, 1, stream_wire_end_ack(true)), OK);
 	fact = next_fact(&a, PRODUCER_UNSUBSCRIBED);
-	assert_true(fact.acknowledged && fact.verified && fact.reason == OK && fact.count == 3);
+	assert_true(fact.acknowledged && fact.verified && fact.reason == OK && fact.sent == 3);
 	assert_int_equal(next_effect(&a, EFFECT_CLOSE, 1).reason, OK);
 	streams_ops.unlinked(a.streams, 2, 1, OK, &a.out);
 	no_fact(&a);

@@ -136,6 +136,8 @@ static void on_producer_fact(struct world *world, size_t n, const struct streams
 		assert_true(world->subscribed[n] > 0);
 		assert_true(!fact->acknowledged || (fact->verified && world->ended[n]));
 		world->subscribed[n]--;
+	} else if (fact->kind == PRODUCER_LOST) {
+		assert_true(fact->lost > 0 && fact->lost <= producer_written(fact->producer));
 	} else {
 		assert_int_equal(fact->kind, PRODUCER_ROOM);
 		assert_false(world->room[n]);

@@ -184,8 +184,9 @@ static void a_reader_that_stops_too_long_is_left(void **state)
 	mesh_sleep(mesh, 9000);
 	assert_true(producer_has_room(producer));
 	fact = mesh_expect(mesh, 0, PRODUCER_UNSUBSCRIBED);
-	assert_true(fact.reason == ERROR_TOO_SLOW && !fact.acknowledged && fact.count == written);
+	assert_true(fact.reason == ERROR_TOO_SLOW && !fact.acknowledged && fact.sent == written);
 	mesh_expect(mesh, 0, PRODUCER_ROOM);
+	assert_true(mesh_expect(mesh, 0, PRODUCER_LOST).lost > 0);
 	mesh_expect(mesh, 0, PRODUCER_SUBSCRIBED);   /* the consumer came back by itself */
 	/* What had arrived is still read, then the loss, then what is missing. */
 	for (uint64_t read = 0;; read++) {

@@ -1,10 +1,16 @@
 /*
  * pace.h - limits records to so many in a span of time: --rate.
  */
-#ifndef PRODUCE_PACE_H
-#define PRODUCE_PACE_H
+#ifndef STREAMS_PACE_H
+#define STREAMS_PACE_H
 
-#include "cmd/mosaik-produce/settings.h"
+#include "base/time.h"
+
+/* At most this many records per span. */
+struct rate {
+	uint64_t records;              /* 0: no limit */
+	msec span;
+};
 
 struct pace {
 	struct rate rate;

@@ -1,0 +1,37 @@
+/*
+ * dead_letters.h - the file of --undelivered. A record counts as dead-lettered only when the file is synced.
+ */
+#ifndef PRODUCE_DEAD_LETTERS_H
+#define PRODUCE_DEAD_LETTERS_H
+
+#include "cmd/formats/framing.h"
+#include "runtime/stdio.h"
+
+/* Zero-initialised: there is no file, and every function does nothing. */
+struct dead_letters {
+	const char *path;
+	enum framing framing;
+	int fd;
+	struct output *output; /* NULL: closed, also after a failure */
+	uint64_t records;      /* given to the file */
+	uint64_t unwritable;   /* of these: left out, because the framing cannot hold them */
+	/* Tickets of the producer (streams/streams.h): the last one that was put, that is being synced, and that is synced. */
+	uint64_t put, syncing, stored;
+	bool is_syncing;
+	bool is_dirty;        /* records were put since the last sync began */
+	int64_t whole_size;   /* of the file before the pending records; negative: it is not a regular file */
+	uint64_t since_whole; /* bytes that were put since then */
+};
+
+/* Exits with status 74 if the file cannot be opened. path: borrowed. */
+void dead_letters_open(struct dead_letters *letters, struct uv_loop_s *loop, const char *path, enum framing framing);
+/* ticket: 0 for records that the producer never had. */
+void dead_letters_put(struct dead_letters *letters, const struct record_batch *batch, const struct record_origin *origin,
+	uint64_t ticket);
+bool dead_letters_are_full(const struct dead_letters *letters); /* so much is pending that the input should wait */
+/* Writes and syncs without blocking. STDIO_OK also while that goes on. A failure is printed, and closes the file. */
+enum stdio_status dead_letters_turn(struct dead_letters *letters);
+/* Writes what it can without waiting for a reader, syncs and closes. Returns false if a record that was put is not stored. */
+bool dead_letters_close(struct dead_letters *letters);
+
+#endif

@@ -1,0 +1,12 @@
+/*
+ * group_command.h - --rewind and --delete-group: leaves a command for the producer in the inbox of --data.
+ */
+#ifndef PRODUCE_GROUP_COMMAND_H
+#define PRODUCE_GROUP_COMMAND_H
+
+#include "cmd/mosaik-produce/settings.h"
+
+/* journal: see spool_journal_id. Returns the exit status, after printing any error. */
+int group_command_run(const struct produce_settings *settings, const char *stream, const struct id *journal);
+
+#endif

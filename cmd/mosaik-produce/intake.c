@@ -1,0 +1,162 @@
+/* intake.c - see intake.h. */
+#include "cmd/mosaik-produce/intake.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/one_line.h"
+#include "cmd/mosaik-produce/too_long.h"
+
+#define FINISH_WITHIN 1000 /* msec for the rest of a record after a stop */
+#define BYTE_READ_COST 256 /* bytes of work that reading a single byte counts as */
+
+static void on_input(void *self)
+{
+	struct intake *intake = self;
+
+	intake->is_readable = true;
+}
+
+void intake_close(struct intake *intake)
+{
+	input_close(intake->input);
+	intake->input = NULL;
+	intake->stop_by = MSEC_NEVER;
+}
+
+static void reach_end(struct intake *intake)
+{
+	intake_close(intake);
+	intake->has_ended = true;
+	record_reader_end(intake->reader);
+}
+
+static void take_message(struct intake *intake, const char *message)
+{
+	size_t left = strlen(message);
+
+	while (left > 0) {
+		size_t room;
+		uint8_t *space = record_reader_space(intake->reader, &room);
+		size_t part = left < room ? left : room;
+
+		memcpy(space, message, part);
+		record_reader_filled(intake->reader, part);
+		message += part;
+		left -= part;
+	}
+	reach_end(intake);
+}
+
+void intake_open(struct intake *intake, struct uv_loop_s *loop, const struct produce_settings *settings, struct aside *tee)
+{
+	*intake = (struct intake){.settings = settings, .tee = tee, .stop_by = MSEC_NEVER, .is_readable = true};
+	intake->reader = record_reader_new(settings->message ? FRAMING_WHOLE : settings->common.framing, settings->max_record);
+	record_reader_on_long(intake->reader, settings->on_long);
+	if (settings->message)
+		take_message(intake, settings->message);
+	else if (!settings->collect)
+		intake->input = input_open(loop, STDIN_FILENO, on_input, intake);
+}
+
+void intake_free(struct intake *intake)
+{
+	record_reader_free(intake->reader);
+}
+
+bool intake_take(struct intake *intake, uint64_t most, struct blob **batch, uint64_t *count)
+{
+	static const char *const hints[] = {"--on-long skip goes on without such records, --on-long cut with the beginning of each",
+		"--max-record allows larger ones", NULL};
+	enum error error;
+
+	record_reader_limit(intake->reader, most);
+	error = record_reader_batch(intake->reader, batch, count);
+	too_long_tell(intake->reader, &intake->long_told);
+	if (error != OK)
+		report("framing", error == ERROR_FRAME_TOO_LARGE ? hints : NULL, "%s", record_reader_where(intake->reader));
+	return error == OK;
+}
+
+struct blob *intake_take_rest(struct intake *intake, uint64_t *count)
+{
+	struct blob *batch = NULL;
+
+	record_reader_limit(intake->reader, UINT64_MAX);
+	return record_reader_batch(intake->reader, &batch, count) == OK ? batch : NULL;
+}
+
+/* Windows and its shells write UTF-16. It is sent as it is, like everything, but few readers expect that. */
+static void warn_of_utf16(struct intake *intake, struct bytes input)
+{
+	if (is_utf16(input) && !intake->has_read && intake->settings->common.framing == FRAMING_LINES)
+		warn("the input is UTF-16: it is sent as it is, and --where and --prefix find nothing in it ('iconv -f UTF-16 -t UTF-8' "
+		     "makes it readable)");
+	intake->has_read = true;
+}
+
+static void stop_here(struct intake *intake)
+{
+	intake_close(intake);
+	intake->has_ended = true;
+}
+
+enum stdio_status intake_read(struct intake *intake, msec now, size_t *work)
+{
+	bool is_stopping = intake->stop_by != MSEC_NEVER;
+	enum stdio_status status;
+	size_t room, size;
+	uint8_t *space;
+
+	if (is_stopping && (record_reader_is_empty(intake->reader) || now >= intake->stop_by))
+		stop_here(intake);
+	if (intake->has_ended)
+		return STDIO_END;
+	if (!intake->input || !intake->is_readable)
+		return STDIO_AGAIN;
+	space = record_reader_space(intake->reader, &room);
+	status = input_read(intake->input, space, is_stopping ? 1 : room, &size);
+	if (status == STDIO_OK) {
+		if (intake->tee && intake->tee->output)
+			output_put(intake->tee->output, bytes_of(space, size));
+		warn_of_utf16(intake, bytes_of(space, size));
+		record_reader_filled(intake->reader, size);
+		*work += is_stopping ? BYTE_READ_COST : size;
+	} else if (status == STDIO_AGAIN) {
+		intake->is_readable = false;
+	} else if (status == STDIO_FAILED) {
+		report("stdin", NULL, "cannot read stdin: %s", strerror(errno));
+	} else if (is_stopping) {
+		stop_here(intake); /* the same signal may have ended the writer in the middle of the record */
+	} else {
+		reach_end(intake);
+		return STDIO_OK; /* a last record may lack its separator */
+	}
+	return status;
+}
+
+bool intake_is_exhausted(struct intake *intake)
+{
+	if (!record_reader_is_empty(intake->reader))
+		return false;
+	if (intake->input && input_is_at_end(intake->input))
+		reach_end(intake);
+	return intake->has_ended;
+}
+
+void intake_stop(struct intake *intake, msec now)
+{
+	enum framing framing = intake->settings->common.framing;
+
+	if (!intake->input) {
+		intake->has_ended = true;
+	} else if (input_is_at_end(intake->input)) {
+		reach_end(intake);
+	} else if (framing == FRAMING_RAW || framing == FRAMING_WHOLE) {
+		intake->is_cut = true;
+		stop_here(intake);
+	} else {
+		intake->stop_by = now + FINISH_WITHIN;
+	}
+}

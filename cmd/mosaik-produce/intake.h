@@ -1,0 +1,46 @@
+/*
+ * intake.h - the producer's input: reads stdin or -m, copies it to --tee, and cuts it into batches.
+ *
+ * It reads only when the last read's whole records were taken, so what the stream cannot accept stays in the pipe.
+ */
+#ifndef PRODUCE_INTAKE_H
+#define PRODUCE_INTAKE_H
+
+#include "cmd/mosaik-produce/aside.h"
+#include "cmd/mosaik-produce/settings.h"
+
+struct intake {
+	const struct produce_settings *settings;
+	struct aside *tee;
+	struct record_reader *reader;
+	struct input *input; /* NULL: nothing more is read */
+	bool has_ended;      /* at the end of the input, or after a stop */
+	bool is_readable;    /* false until the input is ready again */
+	bool has_read;
+	bool is_cut;        /* stopped before the end of a byte stream, which is incomplete without it */
+	msec stop_by;       /* after a stop: until when the rest of the current record may arrive; MSEC_NEVER otherwise */
+	uint64_t long_told; /* see too_long_tell */
+};
+
+/* With --collect there is no input, and it ends only through intake_stop. tee: borrowed; NULL: none. */
+void intake_open(struct intake *intake, struct uv_loop_s *loop, const struct produce_settings *settings, struct aside *tee);
+void intake_close(struct intake *intake); /* stops reading; the records that were read can still be taken */
+void intake_free(struct intake *intake);
+
+/*
+ * Takes the next batch of at most `most` records; the caller owns it. *batch NULL: intake_read has to come first. Returns false
+ * if the input is bad; the error is printed.
+ */
+MUST_CHECK bool intake_take(struct intake *intake, uint64_t most, struct blob **batch, uint64_t *count);
+/* The same at the exit, when an error no longer matters. Returns NULL if no whole record is left. */
+struct blob *intake_take_rest(struct intake *intake, uint64_t *count);
+
+/* Reads once, and adds the work done, in bytes, to *work. STDIO_END: nothing more follows. A failure is printed. */
+enum stdio_status intake_read(struct intake *intake, msec now, size_t *work);
+/* Every record was taken, and the input is at its end. If the end was not read yet, this reads it. */
+bool intake_is_exhausted(struct intake *intake);
+
+/* After a signal: reads only the rest of the current record, so that a later reader of the input starts with a whole one. */
+void intake_stop(struct intake *intake, msec now);
+
+#endif

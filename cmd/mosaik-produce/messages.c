@@ -1,0 +1,159 @@
+/* messages.c - see messages.h. */
+#include "cmd/mosaik-produce/messages.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "cmd/shared/exit.h"
+#include "cmd/shared/rules.h"
+
+#define GROUP_TEXT_SIZE (ENTRY_NAME_MAX + 1)
+
+static const char *name_of(const struct group_backlog *group, char out[GROUP_TEXT_SIZE])
+{
+	if (group->label)
+		return group->label;
+	id_format(&group->name, out);
+	return out;
+}
+
+static const char *group_name(const struct streams_fact *fact, msec now, char out[GROUP_TEXT_SIZE])
+{
+	struct group_backlog group;
+
+	for (size_t n = 0; producer_group_backlog(fact->producer, now, n, &group); n++)
+		if (id_equal(&group.name, &fact->group))
+			return name_of(&group, out);
+	return name_of(&(struct group_backlog){.name = fact->group}, out);
+}
+
+static void tell_awaited(const char *peer, const struct streams_fact *fact)
+{
+	const char *why = fact->reason == ERROR_CANCELLED ? "it has enough" : error_text(fact->reason);
+
+	if (fact->untaken > 0)
+		warn("consumer %s is gone: %s; %" PRIu64 " records wait for it, or for the next one", peer, why, fact->untaken);
+	else if (fact->reason != ERROR_READER_STOPPED)
+		warn("consumer %s is gone: %s", peer, why);
+}
+
+static void tell_departure(const struct messages *messages, const struct streams_fact *fact)
+{
+	bool is_orderly = fact->reason == OK || fact->reason == ERROR_GRACEFUL || fact->reason == ERROR_CANCELLED ||
+		fact->reason == ERROR_READER_STOPPED;
+	char peer[ID_SHORT_SIZE], words[RULE_WORDS_SIZE];
+
+	id_format_short(&fact->peer, peer);
+	if (fact->missed > 0)
+		warn("consumer %s missed %" PRIu64 " records: it was too slow, or they were too large for it or unreadable", peer,
+			fact->missed);
+	if (fact->returns || messages->is_closing)
+		return;
+	if (fact->acknowledged && !fact->verified) {
+		warn("consumer %s did not receive exactly what was sent", peer);
+	} else if (fact->reason == ERROR_TOO_SLOW) {
+		warn("consumer %s was too slow and is disconnected: %s (10413)", peer,
+			id_is_zero(&fact->group) ? "it missed data" : "its records return to its group");
+	} else if (fact->reason == ERROR_NOT_ALLOWED) {
+		rule_words(&fact->verdict, words);
+		warn("consumer %s is no longer accepted, and is disconnected: %s (10403)", peer, words);
+	} else if (fact->is_awaited) {
+		tell_awaited(peer, fact);
+	} else if (!is_orderly) {
+		warn("consumer %s is gone: %s; it left %" PRIu64 " records unacknowledged", peer, error_text(fact->reason),
+			fact->untaken);
+	}
+}
+
+static void tell_refusal(struct messages *messages, const struct streams_fact *fact)
+{
+	char peer[ID_SHORT_SIZE], words[RULE_WORDS_SIZE];
+
+	id_format_short(&fact->peer, peer);
+	if (fact->verdict.lacks)
+		rule_words(&fact->verdict, words);
+	else
+		snprintf(words, sizeof words, "--replies needs consumers with --reply, and a group's members need the same filter");
+	/* A refused consumer tries again and again. */
+	if (messages->refused++ == 0 || messages->settings->common.verbose > 0)
+		warn("consumer %s is refused: %s (%" PRIu64 ")", peer,
+			fact->reason == ERROR_NO_CAPACITY ? "all places are taken, and the line for them is full" : words,
+			error_close_code(fact->reason));
+}
+
+static void tell_lost(const struct messages *messages, msec now, const struct streams_fact *fact)
+{
+	const char *hint = messages->settings->undelivered ? "" : "; --undelivered FILE keeps such records";
+	char name[GROUP_TEXT_SIZE];
+
+	if (!id_is_zero(&fact->group))
+		warn("consumer group '%s' has no member, so its %" PRIu64 " records are dropped%s", group_name(fact, now, name),
+			fact->lost, hint);
+	else
+		warn("a consumer left %" PRIu64 " records that no other consumer acknowledged%s", fact->lost, hint);
+}
+
+void messages_hear(struct messages *messages, msec now, const struct streams_fact *fact)
+{
+	char name[GROUP_TEXT_SIZE];
+
+	if (fact->kind == PRODUCER_UNSUBSCRIBED)
+		tell_departure(messages, fact);
+	else if (fact->kind == PRODUCER_REFUSED)
+		tell_refusal(messages, fact);
+	else if (fact->kind == PRODUCER_LOST)
+		tell_lost(messages, now, fact);
+	else if (fact->kind == PRODUCER_GAVE_UP)
+		warn("record %" PRIu64 " is given up: it failed %" PRIu64 " times%s", fact->sequence, fact->attempts,
+			messages->settings->undelivered ? "" : "; --undelivered FILE keeps such records");
+	else if (fact->kind == PRODUCER_EXPIRED)
+		warn("%" PRIu64 " records were deleted before consumer group '%s' received them", fact->missed,
+			group_name(fact, now, name));
+	else if (fact->kind == PRODUCER_EVICTED)
+		warn("consumer group '%s' is deleted with a backlog of %" PRIu64 " records: more than %d groups are absent",
+			group_name(fact, now, name), fact->untaken, STREAM_NAMES_MAX);
+}
+
+/* ---- at the exit ---- */
+
+static void tell_exempt(const struct messages *messages, msec now, const struct producer *producer,
+	const struct stream_outcome *outcome)
+{
+	const char *data = messages->settings->data;
+	struct group_backlog group;
+	char name[GROUP_TEXT_SIZE];
+
+	for (size_t n = 0; settings_keep(messages->settings) && producer_group_backlog(producer, now, n, &group); n++)
+		if (group.records > 0 && !id_is_zero(&group.name))
+			warn("consumer group '%s' has a backlog of %" PRIu64 " records%s", name_of(&group, name), group.records,
+				data ? "; it stays until a member connects, or until --delete-group" : "");
+	if (outcome->expired > 0)
+		warn("retention deleted %" PRIu64 " records that no consumer had acknowledged", outcome->expired);
+	if (outcome->left_by_choice > 0 && settings_keep(messages->settings))
+		warn("a consumer had enough and left %" PRIu64 " records%s", outcome->left_by_choice,
+			data ? "; they stay for the next one" : "");
+}
+
+int messages_sum_up(const struct messages *messages, msec now, const struct producer *producer,
+	const struct stream_outcome *outcome, int status)
+{
+	bool lacks_consumer = outcome->verdict == VERDICT_NO_CONSUMER;
+	const char *word = status != EXIT_YES ? "unfinished" : lacks_consumer ? "no-consumer" : "missed";
+
+	tell_exempt(messages, now, producer, outcome);
+	if (outcome->missed_consumers > 0)
+		report("missed", NULL, "%" PRIu64 " consumers missed records", outcome->missed_consumers);
+	if (outcome->lost > 0)
+		report(word, NULL, "%" PRIu64 " records were lost; %s", outcome->lost,
+			outcome->damaged == outcome->lost ? "their file is damaged" : "they were not acknowledged, and are not stored");
+	if (outcome->unprocessed > 0)
+		report(word, NULL, "%" PRIu64 " records are unprocessed; the next run with --data %s delivers them",
+			outcome->unprocessed, messages->settings->data);
+	if (status != EXIT_YES)
+		return status;
+	if (lacks_consumer && outcome->lacks_acknowledgement)
+		report(word, NULL, "no consumer was left to acknowledge the end");
+	if (outcome->verdict == VERDICT_COMPLETE)
+		return EXIT_YES;
+	return lacks_consumer ? EXIT_UNAVAILABLE : EXIT_DATA;
+}

@@ -1,0 +1,212 @@
+/* outcome.c - see outcome.h. */
+#include "streams/outcome.h"
+
+#include "streams/streams_internal.h"
+
+static struct account *account_of(struct list *node)
+{
+	return LIST_OF(node, struct account, place);
+}
+
+void outcome_count_departure(const struct subscription *gone, const struct departure *how)
+{
+	struct producer *producer = gone->producer;
+	struct delivery_counts *counts = &producer->counts;
+	bool was_disconnected = how->reason == ERROR_TOO_SLOW || how->reason == ERROR_NOT_ALLOWED;
+	bool is_cut_off = how->reason == ERROR_TOO_SLOW || how->reason == ERROR_FRAME_TOO_LARGE;
+
+	/* A group member's records return to its group, so only a plain consumer can miss any. */
+	counts->missed_consumers += gone->dropped > 0 || (how->acknowledged && !how->verified) || (gone->crew == NULL && is_cut_off);
+	if (how->returns || how->is_ours)
+		return;
+	counts->last_left_in_order = how->reason == OK || how->reason == ERROR_GRACEFUL || how->reason == ERROR_CANCELLED ||
+		how->reason == ERROR_READER_STOPPED;
+	counts->last_said_goodbye = counts->last_left_in_order || how->reason == ERROR_READER_FAILED;
+	counts->vanished += producer->ended && !counts->last_left_in_order && !was_disconnected;
+	counts->ends_acknowledged += how->acknowledged && how->verified && producer->ended && gone->limit >= producer->next;
+	if (counts->last_left_in_order && gone->tally.count > 0 && account_backlog(gone->account, producer->next) == 0)
+		counts->complete_at = producer->next;
+}
+
+/* Records that are still retained and that keep the verdict from being complete. */
+struct leftovers {
+	uint64_t all;
+	uint64_t of_groups;
+	uint64_t excused; /* not in `all` */
+};
+
+static struct leftovers leftovers_of(const struct producer *producer)
+{
+	const struct ledger *ledger = &producer->ledger;
+	struct ranges unfinished = {.range = NULL}, of_groups = {.range = NULL};
+	struct leftovers left = {.all = 0};
+
+	if (producer->options.keep == 0)
+		return left;
+	LIST_EACH (node, &ledger->accounts) {
+		struct ranges only_copy = {.range = NULL};
+
+		if (!account_of(node)->is_group)
+			continue;
+		/* A backlog in memory is lost at the exit, so it does not help that another reader has the records. */
+		if (producer->past == NULL)
+			left.of_groups += account_backlog(account_of(node), producer->next);
+		ledger_only_copy(ledger, account_of(node), &only_copy);
+		ranges_unite(&of_groups, &only_copy);
+		ranges_fini(&only_copy);
+	}
+	if (producer->past != NULL)
+		left.of_groups = ranges_size(&of_groups);
+	ledger_unfinished(ledger, &unfinished);
+	ranges_subtract(&unfinished, &of_groups);
+	left.excused = ranges_size(&unfinished);
+	ranges_remove(&unfinished, 0, ledger->excused);
+	left.excused -= ranges_size(&unfinished);
+	left.all = left.of_groups + ranges_size(&unfinished);
+	ranges_fini(&unfinished);
+	ranges_fini(&of_groups);
+	return left;
+}
+
+struct stream_outcome producer_outcome(const struct producer *producer, struct unwritten unwritten)
+{
+	const struct delivery_counts *counts = &producer->counts;
+	struct leftovers left = leftovers_of(producer);
+	bool is_unacknowledged = counts->ends_acknowledged == 0;
+	struct stream_outcome outcome = {.unprocessed = unwritten.retained,
+		.lost = counts->lost + counts->damaged + unwritten.lost,
+		.damaged = counts->damaged,
+		.missed_consumers = counts->missed_consumers,
+		.lacks_acknowledgement = is_unacknowledged && counts->vanished > 0 && counts->complete_at != producer->next,
+		.left_by_choice = counts->lost_excused + left.excused,
+		.expired = producer->ledger.expired};
+
+	if (producer->past != NULL)
+		outcome.unprocessed += left.all;
+	else
+		outcome.lost += left.all + counts->dead_letters - counts->dead_letters_stored;
+	if (outcome.missed_consumers > 0 || outcome.damaged > 0 || unwritten.has_damage)
+		outcome.verdict = VERDICT_INCOMPLETE;
+	else if (outcome.lacks_acknowledgement || (is_unacknowledged && left.all > 0))
+		outcome.verdict = VERDICT_NO_CONSUMER;
+	else if (outcome.lost > 0 || left.all > left.of_groups)
+		outcome.verdict = VERDICT_INCOMPLETE;
+	else
+		outcome.verdict = outcome.unprocessed > 0 ? VERDICT_NO_CONSUMER : VERDICT_COMPLETE;
+	return outcome;
+}
+
+msec producer_finishes_at(const struct producer *producer)
+{
+	if (!producer->ended || producer->subscriptions.count > 0 || producer_away(producer) > 0 ||
+		producer->counts.dead_letters_stored < producer->counts.dead_letters)
+		return MSEC_NEVER;
+	return leftovers_of(producer).all > 0 ? stream_timer_after(producer->ended_at, producer->options.linger) : 0;
+}
+
+bool producer_was_left(const struct producer *producer)
+{
+	return producer->counts.last_said_goodbye || producer_away(producer) > 0;
+}
+
+/* ---- the backlog ---- */
+
+static struct crew *crew_at(const struct producer *producer, size_t n)
+{
+	const struct list *const lists[] = {&producer->crews, &producer->absent};
+
+	for (size_t i = 0; i < 2; i++)
+		LIST_EACH (node, lists[i])
+			if (n-- == 0)
+				return crew_of(node);
+	return NULL;
+}
+
+static struct backlog_size size_in_memory(const struct producer *producer, msec now, uint64_t offset)
+{
+	return (struct backlog_size){backlog_record_bytes_from(&producer->backlog, offset),
+		backlog_written_at(&producer->backlog, now, offset)};
+}
+
+static void set_size(struct group_backlog *backlog, msec now, struct backlog_size size)
+{
+	if (backlog->records == 0)
+		return;
+	backlog->bytes = size.bytes;
+	backlog->oldest_age = msec_max(now - size.written_at, 0);
+}
+
+static struct group_backlog backlog_of_group(const struct crew *crew, msec now)
+{
+	const struct producer *producer = crew->producer;
+	const struct account *account = crew->account;
+	struct backlog_size size = crew->size;
+	struct group_backlog backlog = {.name = account->name,
+		.label = account->label,
+		.offset = account_offset(account),
+		.records = account_backlog(account, producer->next),
+		.in_flight = crew->held,
+		.failed = account->failed,
+		.members = crew->workers};
+
+	if (producer->past == NULL) {
+		size = size_in_memory(producer, now, backlog.offset);
+		size.bytes = account->open_bytes + backlog_record_bytes_from(&producer->backlog, account->cursor);
+		if (producer->options.keep == 0 && account->open_count > 0)
+			size.written_at = LIST_OF(account->open.next, struct open_record, place)->written_at;
+	}
+	set_size(&backlog, now, size);
+	return backlog;
+}
+
+/* What plain consumers have not acknowledged, and with retention what no reader has finished. */
+static struct group_backlog backlog_without_group(const struct producer *producer, msec now)
+{
+	struct group_backlog backlog = {.offset = producer->next, .members = producer->subscriptions.count};
+	struct ranges unfinished = {.range = NULL};
+
+	if (producer->options.keep > 0)
+		ledger_unfinished(&producer->ledger, &unfinished);
+	LIST_EACH (node, &producer->readers) {
+		const struct known_reader *reader = LIST_OF(node, struct known_reader, place);
+		uint64_t cursor = reader->account->cursor;
+		uint64_t reach = reader->subscription != NULL ? subscription_reach(reader->subscription) : cursor;
+
+		ranges_add(&unfinished, cursor, producer->next);
+		if (reach > cursor && reach - cursor > backlog.in_flight)
+			backlog.in_flight = reach - cursor;
+	}
+	backlog.offset = ranges_lowest(&unfinished, producer->next);
+	backlog.records = ranges_size(&unfinished);
+	ranges_fini(&unfinished);
+	set_size(&backlog, now, producer->past != NULL ? producer->unfinished_size : size_in_memory(producer, now, backlog.offset));
+	return backlog;
+}
+
+bool producer_group_backlog(const struct producer *producer, msec now, size_t n, struct group_backlog *out)
+{
+	const struct crew *crew = crew_at(producer, n);
+
+	if (crew == NULL && n > 0)
+		return false;
+	*out = crew != NULL ? backlog_of_group(crew, now) : backlog_without_group(producer, now);
+	return true;
+}
+
+void producer_set_backlog_size(struct producer *producer, size_t n, struct backlog_size size)
+{
+	struct crew *crew = crew_at(producer, n);
+
+	*(crew != NULL ? &crew->size : &producer->unfinished_size) = size;
+}
+
+struct stream_backlog producer_backlog(const struct producer *producer, msec now)
+{
+	struct group_backlog backlog = backlog_without_group(producer, now);
+	struct stream_backlog largest = {backlog.records, backlog.bytes};
+
+	for (size_t n = 0; producer_group_backlog(producer, now, n, &backlog); n++)
+		if (backlog.records >= largest.records)
+			largest = (struct stream_backlog){backlog.records, backlog.bytes};
+	return largest;
+}

@@ -1,0 +1,179 @@
+/*
+ * producer_catch_up.c - a plain consumer that lags reads the backlog, from memory or from the disk.
+ *
+ * A block is sent as it is where possible. It is cut into pieces at a change of stamp, at the subscriber's limit, around a record
+ * above its maximum size, and where the rate requires it. Messages are queued and then pushed, because the caller may have no clock.
+ */
+#include "streams/streams_internal.h"
+
+#include <string.h>
+
+#include "base/check.h"
+#include "base/checksum.h"
+
+static bool is_wanted(const struct subscription *subscription, struct bytes record)
+{
+	return subscription->criteria == NULL || criteria_match(subscription->criteria, record);
+}
+
+/* How many of the next `most` records can go into one message. *allowed: records that the rate permits; it is reduced. */
+static uint64_t piece_length(const struct subscription *subscription, uint64_t most, uint64_t *allowed)
+{
+	struct bytes rest = subscription->excerpt.rest, record;
+	uint64_t count = 0;
+
+	if (*allowed == UINT64_MAX && rest.size <= subscription->record_max)
+		return most;
+	for (; count < most && records_next(&rest, &record); count++) {
+		if (!is_wanted(subscription, record))
+			continue;
+		if (*allowed == 0 || record.size > subscription->record_max)
+			break;
+		*allowed -= *allowed != UINT64_MAX;
+	}
+	return count;
+}
+
+static struct blob *batch_of(const struct piece *piece)
+{
+	struct blob *message = blob_new(BATCH_HEADROOM, piece->records.size);
+
+	memcpy(message->data + message->end, piece->records.data, piece->records.size);
+	message->end += piece->records.size;
+	stream_wire_batch(message, piece->sequence, piece->count);
+	return message;
+}
+
+static void send_piece(struct subscription *subscription, uint64_t count, const struct stamp *stamp, struct outbox *out)
+{
+	struct excerpt *excerpt = &subscription->excerpt;
+	bool is_whole = excerpt->offset == excerpt->first && excerpt->offset + count == excerpt->end;
+	struct offer offer = {.records = count, .is_late = true, .is_queued = true, .stamp = stamp};
+	struct piece piece = {.sequence = excerpt->offset, .count = count};
+	bool taken;
+
+	piece.records = excerpt_advance(excerpt, count);
+	if (subscription->criteria != NULL) {
+		taken = producer_send_picked(subscription, 0, &piece, &offer, out);
+	} else {
+		offer.message = is_whole ? blob_keep(excerpt->message) : batch_of(&piece);
+		offer.digest = checksum_of(piece.records);
+		offer.bytes = piece.records.size;
+		taken = subscription_offer(subscription, 0, &offer, out);
+		blob_drop(offer.message);
+	}
+	ASSERT(taken);
+}
+
+/* The first NEXT keeps records that the criteria left out from counting as part of the gap. */
+static void skip_oversized(struct subscription *subscription, size_t size)
+{
+	uint64_t offset = subscription->excerpt.offset;
+
+	if (subscription->skipped > 0)
+		subscription_queue(subscription, stream_wire_next(offset, subscription->skipped));
+	subscription_queue(subscription, stream_wire_oversized(offset, size));
+	subscription_queue(subscription, stream_wire_next(offset + 1, 0));
+	subscription->skipped = 0;
+	subscription->dropped++;
+	excerpt_advance(&subscription->excerpt, 1);
+}
+
+/* Queues the next piece of the excerpt. Returns false if the rate permits nothing now. */
+static bool send_next(struct subscription *subscription, struct outbox *out)
+{
+	struct excerpt *excerpt = &subscription->excerpt;
+	uint64_t allowed = pace_allows(&subscription->pace, subscription->pace.last), left = allowed, end, count;
+	const struct stamp *stamp = excerpt_stamp(excerpt, &end);
+	struct bytes encoded;
+
+	if (!subscription->wants_stamps)
+		end = excerpt->end;
+	if (end > subscription->limit)
+		end = subscription->limit;
+	count = piece_length(subscription, end - excerpt->offset, &left);
+	pace_spend(&subscription->pace, allowed - left);
+	if (count > 0)
+		send_piece(subscription, count, stamp, out);
+	else if (allowed > 0)
+		skip_oversized(subscription, excerpt_peek(excerpt, &encoded).size);
+	subscription->unsent = excerpt->offset;
+	if (excerpt_is_empty(excerpt))
+		excerpt_fini(excerpt);
+	return count > 0 || allowed > 0;
+}
+
+/* What is no longer kept is missed: the next message shows it. With policy disconnect, subscription_tick ends it for that. */
+static bool skip_what_is_gone(struct subscription *subscription)
+{
+	struct producer *producer = subscription->producer;
+	uint64_t first = producer_first(producer);
+
+	if (subscription->unsent >= first)
+		return true;
+	if (producer->options.on_slow == SLOW_DISCONNECT) {
+		stream_timer_set(producer->streams, &subscription->timer, 0);
+		return false;
+	}
+	first = first < subscription->limit ? first : subscription->limit;
+	subscription->dropped += first - subscription->unsent;
+	subscription->unsent = first;
+	subscription->skipped = 0;
+	return true;
+}
+
+/* Does one step. Returns false if the subscriber has to wait. */
+static bool step(struct subscription *subscription, struct outbox *out)
+{
+	struct producer *producer = subscription->producer;
+
+	if (subscription->unsent >= subscription->limit) {
+		excerpt_fini(&subscription->excerpt);
+		subscription_queue_end(subscription);
+	} else if (subscription->unsent == producer->next) {
+		subscription->lags = false;
+		if (producer->ended)
+			subscription_queue_end(subscription);
+	} else if (producer->is_paused) {
+		return false;
+	} else if (!excerpt_is_empty(&subscription->excerpt)) {
+		if (send_next(subscription, out))
+			return true;
+		stream_timer_set(producer->streams, &subscription->pace_timer, pace_due(&subscription->pace));
+		return false;
+	} else if (subscription->unsent < producer_first(producer)) {
+		return skip_what_is_gone(subscription);
+	} else if (subscription->unsent < backlog_first(&producer->backlog, producer->next)) {
+		subscription->asks = true;
+		producer_want(producer, subscription->unsent);
+	} else {
+		subscription->excerpt = backlog_excerpt(&producer->backlog, subscription->unsent);
+	}
+	return true;
+}
+
+static bool may_go_on(const struct subscription *subscription)
+{
+	return subscription->lags && !subscription->asks && !subscription->ended && !subscription_is_full(subscription);
+}
+
+void producer_follow_up(struct subscription *subscription, struct outbox *out)
+{
+	while (may_go_on(subscription) && step(subscription, out))
+		subscription_push(subscription, out);
+}
+
+void producer_catch_up(struct subscription *subscription, msec now, uint64_t next, struct outbox *out)
+{
+	bool was_quiet = subscription->outstanding == 0;
+	bool was_full = subscription_holds_up(subscription);
+
+	ASSERT(!subscription->lags || next == subscription->unsent);
+	subscription->lags = true;
+	subscription->unsent = next;
+	(void)pace_allows(&subscription->pace, now);
+	producer_follow_up(subscription, out);
+	producer_note_full(subscription->producer, was_full, subscription_holds_up(subscription));
+	if (was_quiet && subscription->outstanding > 0)
+		subscription_wake(subscription, now);
+}

@@ -1,0 +1,38 @@
+/*
+ * ranges.h - a set of offsets, stored as sorted ranges that neither overlap nor touch.
+ */
+#ifndef STREAMS_RANGES_H
+#define STREAMS_RANGES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* The offsets from `first` up to, but not including, `end`. It is empty if end <= first. */
+struct range {
+	uint64_t first;
+	uint64_t end;
+};
+
+/* Zero-initialised is empty and valid. */
+struct ranges {
+	struct range *range;
+	size_t count;
+	size_t capacity;
+};
+
+void ranges_fini(struct ranges *set); /* leaves it empty and valid */
+
+/* Adding at the top of the set takes constant time. All other changes take linear time. */
+void ranges_add(struct ranges *set, uint64_t first, uint64_t end);
+void ranges_remove(struct ranges *set, uint64_t first, uint64_t end);
+void ranges_unite(struct ranges *set, const struct ranges *other);
+void ranges_subtract(struct ranges *set, const struct ranges *other);
+
+uint64_t ranges_size(const struct ranges *set);                   /* the number of offsets */
+uint64_t ranges_lowest(const struct ranges *set, uint64_t empty); /* returns `empty` for an empty set */
+uint64_t ranges_skip(const struct ranges *set, uint64_t offset);  /* the first offset from this one on that is not in the set */
+
+void ranges_check(const struct ranges *set);
+
+#endif

@@ -1,0 +1,127 @@
+/*
+ * start_offset.c - where a plain consumer or a group begins that the producer does not know.
+ *
+ *      it names an offset or a time                          there
+ *      no other consumer is connected                        at the first unfinished record
+ *      a plain consumer beside groups only                   where an awaited predecessor stopped
+ *      it was already running when the producer started      at the backlog of that time, if that is earlier
+ *      otherwise                                             at the end
+ */
+#include "streams/streams_internal.h"
+
+static struct account *account_of(struct list *node)
+{
+	return LIST_OF(node, struct account, place);
+}
+
+bool start_offset_is_sole(const struct subscription *subscription)
+{
+	const struct number_table *table = &subscription->producer->subscriptions;
+
+	for (size_t i = 0; i < table->count; i++) {
+		const struct subscription *other = table->slot[i].value;
+
+		if (other != subscription && other->crew == NULL)
+			return false;
+	}
+	return true;
+}
+
+bool start_offset_is_restored(const struct producer *producer, const struct wish *wish)
+{
+	struct reader_claim claim = {.run = wish->intro.run, .next = wish->intro.next};
+
+	return wish->has_intro && stream_run_goes_on(claim.run) && producer->past != NULL && !producer_was_read_by(producer, &claim);
+}
+
+/* The first record that plain consumers with these criteria left unacknowledged, if one of them is awaited; else `next`. */
+static uint64_t left_by_predecessors(const struct producer *producer, const struct criteria *criteria)
+{
+	struct ranges acknowledged = {.range = NULL};
+	uint64_t next = producer->next;
+
+	LIST_EACH (node, &producer->ledger.accounts) {
+		const struct account *account = account_of(node);
+
+		if (account->is_group || account->presence != PRESENCE_AWAITED || !criteria_equal(account->criteria, criteria))
+			continue;
+		next = account->cursor < next ? account->cursor : next;
+		account_add_done(account, &acknowledged);
+	}
+	ranges_unite(&acknowledged, &producer->ledger.acknowledged);
+	next = ranges_skip(&acknowledged, next);
+	ranges_fini(&acknowledged);
+	return next;
+}
+
+/* A successor starts at the first gap in what plain consumers acknowledged, so it may get acknowledged records again. */
+static uint64_t seen_by_predecessors(const struct producer *producer)
+{
+	uint64_t seen = producer->ledger.exposed > producer->ledger.consumed ? producer->ledger.exposed : producer->ledger.consumed;
+
+	LIST_EACH (node, &producer->readers) {
+		const struct account *account = LIST_OF(node, struct known_reader, place)->account;
+
+		if (account->presence == PRESENCE_AWAITED && account->cursor > account->first && account->cursor > seen)
+			seen = account->cursor;
+	}
+	return seen;
+}
+
+/* Only a consumer that asks for an offset is told how many records are missing from there on. */
+static struct beginning where_asked(const struct producer *producer, msec now, struct origin from)
+{
+	uint64_t first = producer_first(producer), next = producer->next;
+
+	if (from.kind == ORIGIN_OLDEST)
+		next = first;
+	else if (from.kind == ORIGIN_AGE)
+		next = backlog_since(&producer->backlog, now - (msec)from.value, producer->next);
+	else if (from.kind == ORIGIN_RECORD && from.value < producer->next)
+		next = from.value;
+	if (next >= first)
+		return (struct beginning){.next = next};
+	return (struct beginning){.next = first, .missed = from.kind == ORIGIN_RECORD ? first - next : 0};
+}
+
+static bool was_running_first(const struct producer *producer, msec now, const struct wish *wish)
+{
+	return producer->options.keep > 0 && wish->has_intro && wish->started_at < producer->started_at &&
+		now - producer->started_at <= STREAM_STARTUP;
+}
+
+static struct beginning where_usual(const struct subscription *subscription, msec now, const struct wish *wish)
+{
+	const struct producer *producer = subscription->producer;
+	struct beginning begin = {.next = producer->next, .again = seen_by_predecessors(producer)};
+	bool is_alone = producer->subscriptions.count == 1;
+	uint64_t first = producer_first(producer);
+
+	if (is_alone || (wish->room == 0 && start_offset_is_sole(subscription)))
+		begin.next = left_by_predecessors(producer, subscription->criteria);
+	if (is_alone && producer->options.keep > 0) {
+		uint64_t unfinished = ledger_first_unfinished(&producer->ledger);
+
+		begin.next = unfinished < begin.next ? unfinished : begin.next;
+	}
+	if (was_running_first(producer, now, wish) && producer->start_offset < begin.next)
+		begin.next = producer->start_offset;
+	begin.next = begin.next < first ? first : begin.next;
+	return begin;
+}
+
+struct beginning start_offset_choose(const struct subscription *subscription, msec now, const struct wish *wish)
+{
+	const struct producer *producer = subscription->producer;
+	bool is_asked = wish->from.kind != ORIGIN_USUAL;
+	struct beginning begin = is_asked ? where_asked(producer, now, wish->from) : where_usual(subscription, now, wish);
+	uint64_t first = producer_first(producer);
+
+	/* The offsets after the end of a restored copy are used again, for records that this consumer has not seen. */
+	if (start_offset_is_restored(producer, wish) && producer->start_offset < begin.next && begin.missed == 0)
+		begin.next = producer->start_offset > first ? producer->start_offset : first;
+	/* The group may have been lost in a crash just after it was created. */
+	if (wish->room > 0)
+		begin.again = producer->ledger.exposed;
+	return begin;
+}

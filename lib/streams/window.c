@@ -1,0 +1,147 @@
+/*
+ * window.c - which records a producer keeps in memory, and when that memory holds back its input.
+ *
+ *      without retention     from the slowest account on, up to STREAM_BACKLOG_BYTES_MAX
+ *      retention in memory   the last options.keep bytes, and more while a reader needs them
+ *      on a disk             a cache for readers that are nearly up to date; it never holds back the input
+ */
+#include "streams/streams_internal.h"
+
+#include "base/check.h"
+#include "wire/limits.h"
+
+#define CACHE_BYTES_MAX (12u * MIB)
+
+static struct known_reader *reader_of(struct list *node)
+{
+	return LIST_OF(node, struct known_reader, place);
+}
+
+static struct subscription *subscription_at(const struct producer *producer, size_t n)
+{
+	return producer->subscriptions.slot[n].value;
+}
+
+/* A subscriber that sent SUBSCRIBE acknowledges nothing before it leaves. */
+static bool is_silent(const struct subscription *subscription)
+{
+	return subscription->reader == NULL && subscription->crew == NULL;
+}
+
+static uint64_t slowest_of(const struct producer *producer)
+{
+	uint64_t slowest = crews_behind(producer);
+
+	LIST_EACH (node, &producer->readers)
+		if (reader_of(node)->account->cursor < slowest)
+			slowest = reader_of(node)->account->cursor;
+	for (size_t i = 0; producer->options.tell_undelivered && producer->options.keep == 0 && i < producer->subscriptions.count; i++)
+		if (is_silent(subscription_at(producer, i)) && subscription_at(producer, i)->account->cursor < slowest)
+			slowest = subscription_at(producer, i)->account->cursor;
+	return slowest;
+}
+
+static size_t room_of(const struct producer *producer)
+{
+	if (producer->past != NULL)
+		return CACHE_BYTES_MAX;
+	return producer->options.keep > STREAM_BACKLOG_BYTES_MAX ? producer->options.keep : STREAM_BACKLOG_BYTES_MAX;
+}
+
+/*
+ * With policy block and without retention, a full window holds back the input for consumers that are away or read a
+ * backlog. A consumer that is up to date fills its link long before, unless its filter picks little; its part may be dropped.
+ */
+static bool may_hold_up(const struct producer *producer)
+{
+	if (producer->options.on_slow != SLOW_BLOCK)
+		return false;
+	for (size_t i = 0; i < producer->subscriptions.count; i++)
+		if (subscription_at(producer, i)->account->cursor < subscription_at(producer, i)->joined_at)
+			return true;
+	return producer->away > 0;
+}
+
+static bool is_crowded(const struct producer *producer)
+{
+	const struct backlog *backlog = &producer->backlog;
+
+	if (producer->past != NULL)
+		return false;
+	if (producer->options.keep > 0)
+		return producer->options.on_slow == SLOW_BLOCK && backlog->bytes >= room_of(producer) &&
+			backlog_bytes_from(backlog, producer->slowest) >= room_of(producer);
+	return crews_are_full(producer) || (backlog->bytes >= STREAM_BACKLOG_BYTES_MAX && may_hold_up(producer));
+}
+
+/* Is there a block before `sequence` that has to be dropped, although a reader has not acknowledged it? */
+static bool must_make_room(const struct producer *producer, uint64_t sequence)
+{
+	if (producer->backlog.bytes < room_of(producer) || backlog_oldest_end(&producer->backlog) > sequence)
+		return false;
+	if (producer->options.keep > 0)
+		return producer->options.on_slow != SLOW_BLOCK || producer->past != NULL;
+	return !may_hold_up(producer) && backlog_oldest_end(&producer->backlog) <= crews_behind(producer);
+}
+
+/* A silent subscriber cannot be a whole window behind, so it has these records. */
+static void drop_oldest(struct producer *producer)
+{
+	uint64_t end = backlog_oldest_end(&producer->backlog);
+
+	for (size_t i = 0; producer->options.keep == 0 && i < producer->subscriptions.count; i++)
+		if (is_silent(subscription_at(producer, i)) && subscription_at(producer, i)->account->cursor < end)
+			subscription_at(producer, i)->account->cursor = end;
+	write_off_due(producer);
+	backlog_drop_oldest(&producer->backlog);
+}
+
+/* A consumer that cannot return is awaited beside connected groups only while that holds up nothing. */
+static void forget_stopped(struct producer *producer)
+{
+	LIST_EACH_SAFE (node, after, &producer->readers)
+		if (reader_of(node)->subscription == NULL && !reader_of(node)->may_return)
+			reader_forget(reader_of(node));
+}
+
+void window_update(struct producer *producer)
+{
+	bool was_crowded = producer->is_crowded;
+
+	write_off_due(producer);
+	producer->slowest = slowest_of(producer);
+	backlog_trim(&producer->backlog, producer->slowest, producer->options.keep);
+	if (producer->options.keep > 0 && producer_first(producer) > producer->ledger.first) {
+		ledger_expire(&producer->ledger, producer_first(producer));
+		crews_expire(producer);
+		producer->slowest = slowest_of(producer);
+	}
+	producer->is_crowded = is_crowded(producer);
+	producer_note_full(producer, was_crowded, producer->is_crowded);
+}
+
+void window_add(struct producer *producer, msec now, const struct backlog_batch *batch)
+{
+	if (producer->options.keep == 0 && producer->slowest == UINT64_MAX)
+		return;
+	backlog_date(&producer->backlog, now, batch->sequence);
+	backlog_add(&producer->backlog, batch, &producer->stamp);
+	for (size_t i = 0; producer->filtering > 0 && i < producer->subscriptions.count; i++)
+		if (subscription_at(producer, i)->reader != NULL && subscription_at(producer, i)->skipped > 0)
+			reader_take(subscription_at(producer, i)->reader, subscription_at(producer, i)->account->cursor);
+	if (producer->away > 0 && producer->subscriptions.count > 0 && producer->past == NULL &&
+		backlog_bytes_from(&producer->backlog, producer->slowest) >= room_of(producer))
+		forget_stopped(producer);
+	while (must_make_room(producer, batch->sequence))
+		drop_oldest(producer);
+	window_update(producer);
+}
+
+void window_check(const struct producer *producer)
+{
+	ASSERT(producer->slowest == slowest_of(producer));
+	ASSERT(producer->is_crowded == is_crowded(producer));
+	ASSERT(backlog_first(&producer->backlog, producer->next) <= producer->next);
+	ASSERT(producer->backlog.from == producer->backlog.end || producer->backlog.end == producer->next);
+	backlog_check(&producer->backlog);
+}

@@ -273,15 +273,28 @@ static struct sim_flow *writer_of(const struct sim *sim, const struct id *peer, 
 	return writer && writer->producer && writer->life == life ? writer : NULL;
 }
 
+/* The oracle's list of unprocessed records. While a producer with a disk is down, its spool holds the list. NULL: it is gone. */
+static struct buffer *owed_by(struct sim *sim, const struct id *peer, uint64_t life)
+{
+	struct sim_flow *writer = writer_of(sim, peer, life);
+	size_t place = sim_place_of(sim, peer);
+
+	if (writer)
+		return &writer->owed;
+	if (sim->streams.on_disk && place < sim->options.places && sim->spool[place].life == life)
+		return &sim->spool[place].owed;
+	return NULL;
+}
+
 /* Batches are done with in any order, but a position is the first record that was not taken. */
 static void take(struct sim *sim, struct sim_flow *flow, const struct chewing *done)
 {
 	const struct reading *reading = reading_of(flow, &done->peer);
-	struct sim_flow *writer = writer_of(sim, &done->peer, done->life);
+	struct buffer *owed = owed_by(sim, &done->peer, done->life);
 	uint64_t next = reading->expected;
 
-	for (uint64_t n = done->from; writer && n < done->next; n++)
-		writer->owed.data[n] = false;
+	for (uint64_t n = done->from; owed && n < done->next; n++)
+		owed->data[n] = false;
 	for (uint64_t n = done->from; flow->shares && n < done->next; n++)
 		node_done(flow->node->node, done->link, n, TASK_DONE);
 	if (flow->shares)

@@ -24,6 +24,12 @@ static void test_seeds_that_failed_once(void **state)
 	assert_int_equal(swarm_run_many(1952, 1, false), 0);   /* likewise, when the old life had been held for dead */
 }
 
+static void test_work_finished_while_the_producer_is_down_counts(void **state)
+{
+	(void)state;
+	assert_int_equal(swarm_run_many(278, 1, false), 0);
+}
+
 static void test_seeds_differ(void **state)
 {
 	struct swarm_result one, other;
@@ -125,6 +131,7 @@ int main(void)
 		cmocka_unit_test(test_who_stops_for_a_moment_lives),
 		cmocka_unit_test(test_seeds_differ),
 		cmocka_unit_test(test_seeds),
+		cmocka_unit_test(test_work_finished_while_the_producer_is_down_counts),
 		cmocka_unit_test(test_seeds_that_failed_once),
 	};
 

@@ -1,0 +1,317 @@
+#!/usr/bin/env bats
+# The data directory of a stream: full disks, failed syncs, damage and retention.
+load helper
+load delivery
+
+# ---- full disks ----
+
+@test "a fast input that fills the disk makes the producer warn and wait" {
+	small_disk 2m
+	wide 1 6000 >input
+	for round in $(seq 12); do
+		background mosaik-produce --data d s <input 2>producer.err
+		eventually grep -q full producer.err
+		stop "$pid" KILL
+		[ "$exit_status" = 137 ]
+		rm -r d/*
+	done
+}
+
+@test "-W on a full disk exits with status 124 and accounts for every record that was read" {
+	small_disk 2m
+	wide 1 6000 >input
+	run -124 mosaik-produce --data d --stats=1h -W "$(scaled 1)" s <input
+	accepted=$(sed -n 's/.* stats records=\([0-9]*\) .*/\1/p' <<<"$output")
+	lost=$(sed -n 's/.*: \([0-9]*\) records were lost.*/\1/p' <<<"$output")
+	stored=$(sed -n 's/.*: \([0-9]*\) records are unprocessed.*/\1/p' <<<"$output")
+	[ "$lost" -gt 0 ]
+	[ $((lost + stored)) = "$accepted" ]
+	drain
+	[ "$produced $consumed" = '0 0' ]
+	cmp out <(wide 1 "${stored:-0}")
+}
+
+# starts_on_full_disk OPTION...: of the consumer.
+starts_on_full_disk() {
+	small_disk 1m
+	seq 4000 | store
+	fill_disk
+	drain "$@" -W "$(scaled 5)"
+	[ "$produced $consumed" = '0 0' ]
+	is out "$(seq 4000)"
+}
+
+@test "a producer starts on a full disk and sends its spool to a plain consumer" {
+	starts_on_full_disk
+}
+
+@test "a producer starts on a full disk and sends its spool to a new group" {
+	starts_on_full_disk --as g
+}
+
+@test "a spool that has filled its disk drains when a consumer connects, and the input resumes" {
+	small_disk 3m
+	serve --data d
+	for part in 0 1; do
+		wide $((part * 1100 + 1)) $((part * 1100 + 1100)) >&8
+		eventually counter_is records $((part * 1100 + 1100))
+	done
+	background wide 2201 5000 >feed
+	end_input
+	eventually grep -q full producer.err
+	mosaik-consume -e --as g -W "$(scaled 15)" s >out
+	exits 0 "$producer"
+	cmp out <(wide 1 5000)
+}
+
+@test "an input larger than the disk flows through a spool" {
+	small_disk 2m
+	wide 1 5000 >input
+	ready mosaik-consume -e s >out
+	run -0 mosaik-produce --data d -W "$(scaled 15)" "${patient[@]}" s <input
+	exits 0 "$pid"
+	cmp out input
+}
+
+@test "the input resumes when another file on the full disk is deleted" {
+	small_disk 1m
+	serve --data d
+	fill_disk
+	wide 1 20 >&8
+	eventually grep -q full producer.err
+	rm disk/filler
+	end_input
+	mosaik-consume -e s >out
+	exits 0 "$producer"
+	cmp out <(wide 1 20)
+}
+
+# ---- failed syncs ----
+
+@test "a record whose sync failed is counted as lost and is never sent" {
+	needs_strace
+	echo synced | store
+	# The first sync of the segment may belong to the start, so the fault is injected into the running producer.
+	serve --data d
+	background strace -f -p "$producer" -o trace -P "$PWD/$(segments | tail -n 1)" -e trace=fsync,fdatasync \
+		-e inject=fsync,fdatasync:error=EIO 2>strace.err
+	eventually test -s strace.err
+	grep -q attached strace.err || skip "needs permission to attach strace"
+	echo unsynced >&8
+	exits 74 "$producer"
+	grep -q 'Input/output error' producer.err
+	grep -q ': 1 record.* lost' producer.err
+	drain
+	is out synced
+}
+
+@test "a restart syncs the last segment before it sends from it" {
+	needs_strace
+	echo first | store
+	segment=$PWD/$(segments | tail -n 1)
+	run -137 strace -f -o trace -P "$segment" -e trace=fsync,fdatasync -e inject=fsync,fdatasync:signal=KILL \
+		mosaik-produce --data d --linger 0 s <<<second
+	ready mosaik-consume s >out
+	run -74 strace -f -o trace -P "$segment" -e trace=fsync,fdatasync -e inject=fsync,fdatasync:error=EIO \
+		mosaik-produce --data d --min-consumers 1 s </dev/null
+	run ! grep second out
+}
+
+# ---- damage ----
+
+# five_batches: stores records r0 to r9 in batches of two. Sets $segment, and start[N] to the position of batch N in it.
+five_batches() {
+	store_nothing
+	segment=$(segments)
+	for batch in 0 1 2 3 4; do
+		start[batch]=$(stat -c %s "$segment")
+		printf 'record-%s\n' $((2 * batch)) $((2 * batch + 1)) | store
+	done
+	[ "$(segments)" = "$segment" ]
+}
+
+store_nothing() { mosaik-produce --data d --linger 0 s </dev/null; }
+
+# three_segments: stores 1100 wide records in each of three segments, and lists the files in $files.
+three_segments() {
+	for part in 0 1 2; do
+		wide $((part * 1100 + 1)) $((part * 1100 + 1100)) | store
+	done
+	mapfile -t files < <(segments)
+	[ "${#files[@]}" -ge 3 ]
+}
+
+# flip FILE POSITION: inverts one bit.
+flip() {
+	local byte
+	byte=$(od -An -tu1 -j "$2" -N 1 "$1")
+	printf '%b' "\\0$(printf %o $((byte ^ 16)))" | dd of="$1" bs=1 seek="$2" conv=notrunc status=none
+}
+
+position_of() { grep -abo "$1" "$segment" | cut -d : -f 1; }
+
+# reports_loss COUNT FILE: the drained producer exited with status 65, and named the file and the number of records.
+reports_loss() {
+	[ "$produced" = 65 ]
+	grep -q "${2##*/}" producer.err
+	grep -q "error\[.*\]: $1 records were lost" producer.err
+}
+
+# next_offset_is OFFSET: a new record gets this offset.
+next_offset_is() {
+	ready mosaik-consume -e -j s >next 2>consumer.err
+	run mosaik-produce --data d --min-consumers 1 "${patient[@]}" s <<<new
+	status_of "$pid"
+	[ "$(jq 'select(.data == "new") | .seq' next)" = "$1" ]
+}
+
+@test "damage anywhere in a batch header loses only that batch" {
+	five_batches
+	mv d intact
+	for field in 0 3 7 15 23 30; do
+		cp -a intact d
+		flip "$segment" $((start[1] + field))
+		drain
+		is out "$(printf 'record-%s\n' 0 1 4 5 6 7 8 9)"
+		reports_loss 2 "$segment"
+		next_offset_is 10
+		rm -r d
+	done
+}
+
+@test "damage in a payload loses only that batch, also for a group" {
+	five_batches
+	flip "$segment" "$(position_of record-5)"
+	drain --as g
+	is out "$(printf 'record-%s\n' 0 1 2 3 6 7 8 9)"
+	reports_loss 2 "$segment"
+}
+
+@test "damage in the last synced batch is not mistaken for a torn tail" {
+	five_batches
+	flip "$segment" "$(position_of record-9)"
+	drain
+	is out "$(seq -f record-%g 0 7)"
+	reports_loss 2 "$segment"
+	next_offset_is 10
+}
+
+@test "damage in a segment header is reported, and the batches after it are delivered" {
+	five_batches
+	flip "$segment" 20
+	drain -W "$(scaled 5)"
+	is out "$(seq -f record-%g 0 9)"
+	[ "$produced" = 65 ]
+	grep -q "${segment##*/}" producer.err
+	next_offset_is 10
+}
+
+@test "a short copy is reported, whether it ends inside a batch or between two" {
+	five_batches
+	mv d intact
+	for size in "${start[3]}" $((start[3] + 9)) $((start[4] - 1)); do
+		cp -a intact d
+		truncate -s "$size" "$segment"
+		drain
+		is out "$(seq -f record-%g 0 5)"
+		reports_loss 4 "$segment"
+		next_offset_is 10
+		rm -r d
+	done
+}
+
+@test "a missing first, middle or last segment is reported, and the other segments are delivered" {
+	three_segments
+	mv d intact
+	for missing in 0 1 $((${#files[@]} - 1)); do
+		cp -a intact d
+		rm "${files[missing]}"
+		first=$((10#${files[missing]##*/}))
+		next=${files[missing + 1]:-3300}
+		next=$((10#${next##*/}))
+		drain
+		cmp out <(wide 1 "$first"; wide $((next + 1)) 3300)
+		reports_loss $((next - first)) "${files[missing]}"
+		next_offset_is 3300
+		rm -r d
+	done
+}
+
+@test "a damaged file of offsets is reported, and every stored record is delivered" {
+	five_batches
+	flip d/*/places 40
+	drain --as g -W "$(scaled 5)"
+	is out "$(seq -f record-%g 0 9)"
+	[ "$produced" = 65 ]
+	grep -q places producer.err
+	next_offset_is 10
+}
+
+@test "a torn tail after the last recorded sync is cut with a warning" {
+	five_batches
+	cp -a d before
+	echo torn-record | store
+	head -c -4 "$segment" >"before/${segment#d/}"
+	rm -r d
+	mv before d
+	drain
+	[ "$produced $consumed" = '0 0' ]
+	is out "$(seq -f record-%g 0 9)"
+	grep -q "${segment##*/}" producer.err
+	run ! grep 'error\[' producer.err
+	next_offset_is 10
+}
+
+# ---- retention ----
+
+# acknowledged_segments OPTION...: 3300 wide records in at least three segments, which a plain consumer has acknowledged.
+acknowledged_segments() {
+	ready mosaik-consume s >/dev/null
+	for part in 0 1 2; do
+		wide $((part * 1100 + 1)) $((part * 1100 + 1100)) | mosaik-produce --data d "${patient[@]}" "$@" s
+	done
+	stop "$pid"
+}
+
+is_stored() { segments | xargs grep -qaF "$1"; }
+is_deleted() { ! is_stored "$1"; }
+
+@test "a run without --keep applies the stored retention, and --keep none removes it" {
+	acknowledged_segments --keep 8M
+	serve --data d --max-stall 0.5
+	after_housekeeping
+	cmp <(mosaik-consume --from begin -c 3300 -W "$(scaled 5)" s) <(wide 1 3300)
+	stop "$producer"
+	serve --data d --max-stall 0.5 --keep none
+	eventually is_deleted "$(wide 1 1)"
+}
+
+@test "a new --keep replaces the stored retention" {
+	acknowledged_segments --keep 8M
+	serve --data d --max-stall 0.5 --keep 1M
+	eventually is_deleted "$(wide 1 1)"
+	is_stored "$(wide 3300 3300)"
+}
+
+@test "a run without --keep deletes no unacknowledged record, although the stored retention has expired it" {
+	echo old | store --keep 1s
+	eventually time_is_past $(($(now_ms) + 300))
+	serve --data d --max-stall 0.5
+	echo new >&8    # starts a new segment
+	after_housekeeping
+	stop "$producer"
+	drain
+	[ "$produced $consumed" = '0 0' ]
+	is out $'old\nnew'
+}
+
+@test "--keep TIME expires the records of an idle stream, and their offsets are not reused" {
+	ready mosaik-produce --data d --keep 1s --linger inf s <<<$'expiring\nexpiring' 2>producer.err
+	producer=$pid
+	eventually is_stored expiring
+	stored_at=$(now_ms)
+	eventually is_deleted expiring
+	[ $(($(now_ms) - stored_at)) -le $((1125 + $(scaled 2500))) ]
+	stop "$producer"
+	next_offset_is 2
+}

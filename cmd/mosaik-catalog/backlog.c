@@ -16,7 +16,6 @@ enum backlog_answer { ANSWER_NONE, ANSWER_OLDER, ANSWER_CUT, ANSWER_WHOLE };
 
 struct asked_producer {
 	enum backlog_answer answer;
-	bool is_older;
 	char *host;                  /* NULL: not published */
 };
 
@@ -48,12 +47,8 @@ static void ended(void *self, const struct id *peer, bool is_whole)
 {
 	const struct backlog_query *query = self;
 	struct asked_producer *producer = id_table_get(&query->producers, peer);
-	const struct backlogs *rows = &query->backlogs;
 
-	if (producer->is_older && (rows->count == 0 || !id_equal(&rows->row[rows->count - 1].producer, peer)))
-		producer->answer = ANSWER_OLDER;
-	else
-		producer->answer = is_whole ? ANSWER_WHOLE : ANSWER_CUT;
+	producer->answer = is_whole ? ANSWER_WHOLE : ANSWER_CUT;
 }
 
 static void ask(struct backlog_query *query, struct guest *guest)
@@ -72,8 +67,7 @@ static void ask(struct backlog_query *query, struct guest *guest)
 		producer = memory_new(sizeof *producer);
 		producer->host = card->host ? memory_copy_text(card->host) : NULL;
 		id_table_put(&query->producers, &card->peer, producer);
-		producer->is_older = (card->skills & SKILL_ACCOUNTING) == 0;
-		if (!survey_want(survey, &card->peer))
+		if ((card->skills & SKILL_ACCOUNTING) == 0 || !survey_want(survey, &card->peer))
 			producer->answer = ANSWER_OLDER;
 	}
 	survey_ask(survey, WITHIN);

@@ -17,14 +17,20 @@ blocked_worker() {
 	background mosaik-consume --as "$1" --from begin jobs -- sh -c '[ "$(cat)" -lt "$0" ] || exec tail -f /dev/null' "$2" 2>"$1.err"
 }
 
-@test "backlog: one row for each group, also after its members have left" {
+@test "backlog: one row for each group, also after its members have left and the producer has restarted" {
 	producer data --name web1
+	local first=$pid
 	blocked_worker slow 4
 	local slow=$pid
 	blocked_worker fast 9
-	eventually shows host,members,offset,records "web1 1 3 7 web1 1 8 2"
+	eventually shows group,host,members,offset,records,in_flight "fast web1 1 8 2 1 slow web1 1 3 7 1"
 	kill "$slow"
-	eventually shows members,offset,records,in_flight "0 3 7 0 1 8 2 $(mosaik-catalog backlog -j | jq 'select(.offset == 8).in_flight')"
+	eventually shows group,members,offset,records,in_flight "fast 1 8 2 1 slow 0 3 7 0"
+	kill "$first"
+	status_of "$first"
+	background mosaik-produce --data data --linger inf jobs </dev/null 2>data.err
+	eventually shows group,members,offset,records,in_flight "fast 1 8 2 1 slow 0 3 7 0"
+	mosaik-catalog backlog -j | jq -es 'all(.bytes > 0 and .oldest_s > 0 and .oldest_s < 600 and .failed == 0)'
 	[ "$(mosaik-catalog backlog -j | jq -r 'keys_unsorted | join(" ")' | uniq)" = \
 		"stream group producer host members offset records bytes oldest_s in_flight failed" ]
 	[ "$(mosaik-catalog backlog | awk -F '\t' '{ print NF, $1, $3 }' | uniq)" = "11 jobs $(mosaik-catalog peers --stream jobs -o id)" ]
@@ -32,6 +38,19 @@ blocked_worker() {
 	[ -z "$output" ]
 	run -64 mosaik-catalog backlog -o lag
 	run -64 mosaik-catalog backlog jobs other
+}
+
+@test "backlog: a producer without a group has one row, and a finished group has no age" {
+	producer data
+	eventually shows group,members,offset,records "- 0 0 10"
+	mosaik-consume --as workers -c 10 jobs >/dev/null
+	eventually shows group,offset,records,bytes,oldest_s,in_flight "workers 10 0 0 0 0"
+}
+
+@test "backlog: failed records are counted, and --no-names hides the name of a group" {
+	producer data --retry 1 --undelivered failed
+	background mosaik-consume --no-names --as secret jobs -- grep -qvx '[37]' 2>worker.err
+	eventually shows group,offset,records,failed "$(mosaik-catalog id stream secret) 10 0 2"
 }
 
 @test "backlog: a producer that does not answer is an error, and the others are listed" {
@@ -55,10 +74,10 @@ blocked_worker() {
 	eventually shows records,members "10 1 10 1"
 	mosaik-catalog top -c 1 >picture
 	grep -Ex 'stream +group +members +backlog +oldest_s +in_flight +failed' picture
-	grep -E '^jobs +[^ ]+ +1 +20 ' picture
+	grep -E '^jobs +workers +1 +20 ' picture
 	mosaik-catalog metrics >host
-	grep -Ex 'mosaik_backlog_records\{stream="jobs",group="[^"]+"\} 20' host
-	grep -Ex 'mosaik_backlog_members\{stream="jobs",group="[^"]+"\} 1' host
+	grep -Fx 'mosaik_backlog_records{stream="jobs",group="workers"} 20' host
+	grep -Fx 'mosaik_backlog_members{stream="jobs",group="workers"} 1' host
 	mosaik-catalog metrics "$(mosaik-catalog backlog -o producer | head -n 1)" >node
-	grep -Ex 'mosaik_backlog_records\{stream="jobs",group="[^"]+"\} 10' node
+	grep -Fx 'mosaik_backlog_records{stream="jobs",group="workers"} 10' node
 }

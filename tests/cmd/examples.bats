@@ -58,6 +58,11 @@ near() { MOSAIK_RUNTIME_DIR=$PWD/$host/run "$@"; }
 	for tags in worker worker worker,eu; do
 		MOSAIK_TAGS=$tags near background mosaik-consume -n demo -q jobs
 	done
+	near ready mosaik-produce -n demo -q --keep 1M --linger inf orders < <(seq 1000)
+	near mosaik-consume -n demo -q --as audit --from begin -c 120 orders >/dev/null
+	near background mosaik-consume -n demo -q --as billing --from begin orders >/dev/null
+	is_billed() { near mosaik-catalog -n demo backlog orders -o offset | grep -qx 1000; }
+	eventually is_billed
 	try "$man/mosaik-catalog.1" EXAMPLES
 	eventually appears '$' started
 }
@@ -80,6 +85,9 @@ near() { MOSAIK_RUNTIME_DIR=$PWD/$host/run "$@"; }
 	at "disk.img"
 	for copy in 1 2; do near background mosaik-consume -q -n demo -e -F raw image >"copy.$copy"; done
 	near mosaik-consume -q -W "$limit" -n demo -e -F raw image | cmp - "$host/disk.img"
+	at "--follow"
+	near mosaik-produce -n demo --data "$host/q" --enqueue -m 'a job' jobs
+	[ "$(near mosaik-consume -q -W "$limit" -n demo --as workers -c 1 jobs)" = 'a job' ]
 	at "-n two"
 	printf 'any\nbytes\0' | near background mosaik-produce -q -n one -0 s
 	near mosaik-consume -q -W "$limit" -n two -F raw -c 1 s | cmp - <(printf 'any\nbytes')
@@ -101,6 +109,9 @@ near() { MOSAIK_RUNTIME_DIR=$PWD/$host/run "$@"; }
 	says hello 'one record'
 	at "demo logs"
 	says logs 'a line'
+	at "--to end"
+	near background mosaik-produce -q -n demo --keep 1M --linger inf -m 'an event' events
+	eventually is_ready "$host"
 	at "copy.img"
 	seq 20000 | near mosaik-produce -q -n demo -F raw image
 	eventually is_ready "$host"

@@ -190,6 +190,9 @@ static void a_producer_reports_the_backlog_of_a_group(void **state)
 	assert_int_equal(item.offset, 0);
 	assert_int_equal(item.records, 10);
 	assert_int_equal(item.in_flight, 3);
+	assert_true(bytes_equal(item.text, bytes_of_text("workers")));
+	assert_true(item.bytes > 0);
+	assert_in_range(item.span, 1000, 1100);
 	assert_int_equal(item.failed, 0);
 	assert_false(report_next_item(&message, &item));
 	world_free(world);

@@ -1,0 +1,149 @@
+#!/usr/bin/env bats
+# The log and queue recipes of mosaik(1), with stops and restarts. The commands are taken from the page.
+load helper
+
+# start WORDS: runs the one command of the RECIPES section that contains WORDS, in the background.
+start() {
+	local line
+	line=$(sed -n '/^\.Sh RECIPES/,/^\.Sh NETWORKS/p' "$BATS_TEST_DIRNAME/../../man/mosaik.1" |
+		sed -e '/\\e$/{N;s/\\e\n *//}' | sed -n 's/ &$//; s/^[a-z]*\$ //p' | grep -F -- "$1")
+	[ "$(wc -l <<<"$line")" = 1 ]
+	background bash -c "exec $line" 2>>recipe.err
+}
+
+# finish WORDS: the same, and waits for status 0.
+finish() {
+	start "$1"
+	status_of "$pid"
+	[ "$exit_status" = 0 ]
+}
+
+stop() { # SIGNAL PID
+	kill "-$1" "$2"
+	status_of "$2"
+}
+
+# rotate FIRST LAST: enqueues a log file with these lines, and deletes it.
+rotate() {
+	seq "$1" "$2" >app.log.1
+	finish '--enqueue logs'
+	rm app.log.1
+}
+
+has_lines() { [ "$(sort -u "$1" | wc -l)" -ge "$2" ]; }
+is_drained() { [ "$(mosaik-catalog backlog "$1" -o records)" = 0 ]; }
+
+# The job "bad" always fails. Jobs above 20 block while the file `hold` exists.
+write_worker() {
+	cat >work <<'END'
+#!/bin/sh
+echo "$1 ${MOSAIK_AGAIN:-0}" >>started
+[ "$1" != bad ] || exit 1
+[ "$1" -le 20 ] || [ ! -e hold ] || exec tail -f /dev/null
+echo "$1" >>finished
+END
+	chmod +x work
+	touch started finished hold
+}
+
+@test "log recipe: every line is archived once across graceful restarts" {
+	rotate 1 1000
+	start '--follow logs'
+	local producer=$pid
+	start '--as archive'
+	local archive=$pid
+	eventually has_lines all.log 1000
+	stop TERM "$archive"
+	rotate 1001 2000
+	stop TERM "$producer"
+	rotate 2001 3000
+	start '--follow logs'
+	start '--as archive'
+	rotate 3001 4000
+	eventually has_lines all.log 4000
+	eventually is_drained logs
+	cmp all.log <(seq 4000)
+}
+
+@test "log recipe: no line is lost when either side is killed" {
+	local producer archive round
+	start '--follow logs'
+	producer=$pid
+	start '--as archive'
+	archive=$pid
+	for round in 0 1 2; do
+		rotate "$((round * 20000 + 1))" "$((round * 20000 + 20000))"
+		eventually has_lines all.log "$((round * 20000 + 1))"
+		stop KILL "$producer"
+		[ "$round" != 1 ] || stop KILL "$archive"
+		start '--follow logs'
+		producer=$pid
+		[ "$round" != 1 ] || start '--as archive'
+	done
+	eventually grep -qx 60000 all.log
+	eventually is_drained logs
+	# A killed consumer can leave half a line in front of the first line of its successor.
+	comm -13 <(sort -u all.log) <(seq 60000 | sort) >unmatched
+	[ "$(wc -l <unmatched)" -le 1 ]
+	[ ! -s unmatched ] || grep -qx "[0-9]\{1,5\}$(cat unmatched)" all.log
+}
+
+@test "log recipe: the collector retains the lines after their producer has gone" {
+	start '--collect logs'
+	local collector=$pid
+	start '--follow logs'
+	local producer=$pid
+	printf '%s\n' 'INFO one' 'ERROR two' >app.log.1
+	finish '--enqueue logs'
+	collected() { [ "$(mosaik-consume --from begin --to end -W 5 all-logs | wc -l)" = 2 ]; }
+	eventually collected
+	stop TERM "$producer"
+	stop TERM "$collector"
+	start '--collect logs'
+	finish '--from -1h' >errors
+	[ "$(cat errors)" = 'ERROR two' ]
+}
+
+@test "queue recipe: every job is done once although the worker and the producer are stopped" {
+	write_worker
+	seq 40 >jobs.txt
+	finish '--enqueue jobs'
+	start '--linger inf'
+	local producer=$pid
+	start '--as workers'
+	local worker=$pid
+	eventually has_lines started 24
+	stop TERM "$worker"
+	stop TERM "$producer"
+	[ "$exit_status" = 143 ]
+	grep -F '20 records are unprocessed' recipe.err
+	rm hold
+	start '--as workers'
+	finish '--linger inf'
+	cmp <(sort -n finished) <(seq 40)
+	[ "$(grep -cx '2[1-4] 1' started)" = 4 ]
+	[ ! -s failed ]
+	finish '--linger inf'
+	[ "$(wc -l <finished)" = 40 ]
+}
+
+@test "queue recipe: jobs survive kill -9, and a job that fails five times is dead-lettered" {
+	write_worker
+	{ seq 40 && echo bad; } >jobs.txt
+	finish '--enqueue jobs'
+	start '--linger inf'
+	local producer=$pid
+	start '--as workers'
+	local worker=$pid
+	eventually has_lines started 24
+	stop KILL "$producer"
+	stop KILL "$worker"
+	rm hold
+	start '--as workers'
+	start '--linger inf'
+	status_of "$pid" 90
+	[ "$exit_status" = 0 ]
+	cmp <(sort -nu finished) <(seq 40)
+	[ "$(cat failed)" = bad ]
+	[ "$(grep -c '^bad' started)" = 5 ]
+}

@@ -4,7 +4,8 @@
 #include "cmd/mosaik-consume/settings.h"
 
 #include <string.h>
-#include <time.h>
+
+#include "cmd/shared/stream_offset.h"
 
 #include "cmd/mosaik-consume/sharing.h"
 
@@ -51,48 +52,6 @@ static void check(const void *of)
 		usage_error("-P is about commands: behind '--' stands none");
 }
 
-/* A day, and perhaps a time of it, of this host; or with a Z of UTC. */
-static bool read_time(const char *text, msec *out)
-{
-	static const char *const shapes[] = {"%Y-%m-%dT%H:%M:%S", "%Y-%m-%d %H:%M:%S", "%Y-%m-%dT%H:%M", "%Y-%m-%d %H:%M", "%Y-%m-%d"};
-
-	for (size_t i = 0; i < sizeof shapes / sizeof shapes[0]; i++) {
-		struct tm parts = {.tm_isdst = -1};
-		const char *rest = strptime(text, shapes[i], &parts);
-
-		if (!rest || (*rest != '\0' && strcmp(rest, "Z") != 0))
-			continue;
-		*out = (msec)(*rest == 'Z' ? timegm(&parts) : mktime(&parts)) * 1000;
-		return true;
-	}
-	return false;
-}
-
-static void read_from(struct consume_settings *settings)
-{
-	const char *text = settings->from_text;
-	struct timespec wall;
-	uint64_t number;
-	msec time;
-
-	if (!text)
-		return;
-	clock_gettime(CLOCK_REALTIME, &wall);
-	if (strcmp(text, "begin") == 0)
-		settings->from.kind = ORIGIN_OLDEST;
-	else if (strcmp(text, "end") == 0)
-		settings->from.kind = ORIGIN_NEW;
-	else if (text[strspn(text, "0123456789")] == '\0' && options_size(text, &number) == OK && number <= INT64_MAX)
-		settings->from = (struct origin){ORIGIN_RECORD, number};
-	else if (*text == '-' && options_duration(text + 1, &time) == OK && time != MSEC_NEVER)
-		settings->from = (struct origin){ORIGIN_AGE, (uint64_t)time};
-	else if (read_time(text, &time) && time <= wall.tv_sec * 1000 + 999)
-		settings->from = (struct origin){ORIGIN_AGE, (uint64_t)(wall.tv_sec * 1000 + wall.tv_nsec / 1000000 - time)};
-	else
-		usage_error("--from: '%s' is none of begin, end, a record's number, -10m, and a time that has passed (2026-01-31, 2026-01-31T12:00)",
-			text);
-}
-
 static struct stream_limit limit_of(const char *text)
 {
 	uint64_t offset;
@@ -106,7 +65,8 @@ static struct stream_limit limit_of(const char *text)
 
 void settings_read(struct consume_settings *settings)
 {
-	read_from(settings);
+	if (settings->from_text)
+		settings->from = stream_offset_parse("--from", settings->from_text);
 	if (!settings->to_text)
 		return;
 	settings->to = limit_of(settings->to_text);

@@ -18,8 +18,8 @@ struct dead_letters {
 	/* Tickets of the producer (streams/streams.h): the last one that was put, that is being synced, and that is synced. */
 	uint64_t put, syncing, stored;
 	bool is_syncing;
-	bool is_dirty;        /* records were put since the last sync began */
-	int64_t whole_size;   /* of the file before the pending records; negative: it is not a regular file */
+	bool is_dirty; /* records were put since the last sync began */
+	int64_t whole_size; /* of the file before the pending records; negative: it is not a regular file */
 	uint64_t since_whole; /* bytes that were put since then */
 };
 

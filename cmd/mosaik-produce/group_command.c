@@ -67,6 +67,7 @@ int group_command_run(const struct produce_settings *settings, const char *strea
 	error = inbox_put_command(settings->data, journal, &change);
 	if (error == 0)
 		return EXIT_YES;
-	report("storage", NULL, "cannot write to the inbox of '%s': %s; the group is unchanged", settings->data, strerror(error));
+	report("storage", NULL, "cannot write to the inbox of '%s': %s; the group is unchanged", settings->data,
+		strerror(error));
 	return EXIT_IO;
 }

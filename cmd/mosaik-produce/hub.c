@@ -97,8 +97,8 @@ static void warn_of(const struct streams_fact *fact)
 	if (fact->kind == CONSUMER_GAP)
 		warn("%" PRIu64 " records of producer %s were missed", fact->count, peer);
 	else if (fact->kind == CONSUMER_OVERSIZED)
-		warn("record %" PRIu64 " of producer %s has %" PRIu64 " bytes, more than --max-record allows here", fact->sequence,
-			peer, fact->size);
+		warn("record %" PRIu64 " of producer %s has %" PRIu64 " bytes, more than --max-record allows here",
+			fact->sequence, peer, fact->size);
 	else if (fact->kind == CONSUMER_LOST && !fact->retry_failed)
 		warn("producer %s: %s", peer, error_text(fact->reason));
 	else if (fact->kind == CONSUMER_SUBSCRIBED && fact->is_older)

@@ -23,8 +23,8 @@ struct hub {
 
 void hub_open(struct hub *hub, struct spool *spool, struct session *session, const struct produce_settings *settings);
 void hub_hear(struct hub *hub, const struct streams_fact *fact); /* a fact of the kind CONSUMER_*; its message is taken */
-void hub_turn(struct hub *hub, msec now);                        /* writes what has arrived, and acknowledges what is synced */
-void hub_stop(struct hub *hub);                                  /* writes nothing more */
+void hub_turn(struct hub *hub, msec now); /* writes what has arrived, and acknowledges what is synced */
+void hub_stop(struct hub *hub); /* writes nothing more */
 /* Acknowledges the records before the offset `synced`, and returns the others to their producers. Fine without --collect. */
 void hub_close(struct hub *hub, msec now, uint64_t synced);
 

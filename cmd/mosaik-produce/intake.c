@@ -67,7 +67,8 @@ void intake_free(struct intake *intake)
 
 bool intake_take(struct intake *intake, uint64_t most, struct blob **batch, uint64_t *count)
 {
-	static const char *const hints[] = {"--on-long skip goes on without such records, --on-long cut with the beginning of each",
+	static const char *const hints[] = {
+		"--on-long skip goes on without such records, --on-long cut with the beginning of each",
 		"--max-record allows larger ones", NULL};
 	enum error error;
 

@@ -45,8 +45,8 @@ static void tell_departure(const struct messages *messages, const struct streams
 
 	id_format_short(&fact->peer, peer);
 	if (fact->missed > 0)
-		warn("consumer %s missed %" PRIu64 " records: it was too slow, or they were too large for it or unreadable", peer,
-			fact->missed);
+		warn("consumer %s missed %" PRIu64 " records: it was too slow, or they were too large for it or unreadable",
+			peer, fact->missed);
 	if (fact->returns || messages->is_closing)
 		return;
 	if (fact->acknowledged && !fact->verified) {
@@ -73,7 +73,8 @@ static void tell_refusal(struct messages *messages, const struct streams_fact *f
 	if (fact->verdict.lacks)
 		rule_words(&fact->verdict, words);
 	else
-		snprintf(words, sizeof words, "--replies needs consumers with --reply, and a group's members need the same filter");
+		snprintf(words, sizeof words,
+			"--replies needs consumers with --reply, and a group's members need the same filter");
 	/* A refused consumer tries again and again. */
 	if (messages->refused++ == 0 || messages->settings->common.verbose > 0)
 		warn("consumer %s is refused: %s (%" PRIu64 ")", peer,
@@ -145,7 +146,8 @@ int messages_sum_up(const struct messages *messages, msec now, const struct prod
 		report("missed", NULL, "%" PRIu64 " consumers missed records", outcome->missed_consumers);
 	if (outcome->lost > 0)
 		report(word, NULL, "%" PRIu64 " records were lost; %s", outcome->lost,
-			outcome->damaged == outcome->lost ? "their file is damaged" : "they were not acknowledged, and are not stored");
+			outcome->damaged == outcome->lost ? "their file is damaged"
+							  : "they were not acknowledged, and are not stored");
 	if (outcome->unprocessed > 0)
 		report(word, NULL, "%" PRIu64 " records are unprocessed; the next run with --data %s delivers them",
 			outcome->unprocessed, messages->settings->data);

@@ -20,7 +20,7 @@ void replies_free(struct replies *replies);
 uint64_t replies_allow(const struct replies *replies, uint64_t sent);
 
 void replies_hear(struct replies *replies, const struct streams_fact *answer); /* a part of it */
-void replies_close(struct replies *replies, uint64_t question);                /* the answer is complete */
+void replies_close(struct replies *replies, uint64_t question); /* the answer is complete */
 void replies_fail(struct replies *replies, uint64_t question, uint64_t status); /* its answer is empty, unless it has one */
 
 /* Writes those whose turn has come. ERROR_BAD_TEXT: the framing cannot hold one, which is left out. */

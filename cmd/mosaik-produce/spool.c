@@ -108,7 +108,8 @@ static struct journal_found open_journal(struct spool *spool)
 	if (trouble != STORE_NO_TROUBLE)
 		refuse(settings->data, trouble);
 	if (!past_places_are_valid(found.places))
-		fail(EXIT_DATA, "damaged", NULL, "the stored offsets in '%s' are malformed; remove its file 'places' to start without them",
+		fail(EXIT_DATA, "damaged", NULL,
+			"the stored offsets in '%s' are malformed; remove its file 'places' to start without them",
 			settings->data);
 	spool->inbox = inbox_open(settings->data, &spool->stream, spool->journal);
 	return found;
@@ -190,16 +191,19 @@ static void tell_notice(struct spool *spool, const struct journal_notice *notice
 {
 	switch (notice->kind) {
 	case JOURNAL_TAIL_CUT:
-		warn("cut %" PRIu64 " bytes from the end of '%s': the last run did not finish writing them", notice->bytes, notice->file);
+		warn("cut %" PRIu64 " bytes from the end of '%s': the last run did not finish writing them", notice->bytes,
+			notice->file);
 		break;
 	case JOURNAL_DAMAGED:
 		producer_note_damage(spool->producer, notice->first, notice->count);
 		if (notice->count == 0)
 			warn("'%s' is damaged, but no record in it is known to be lost", notice->file);
 		else if (notice->first == UINT64_MAX)
-			report("damaged", NULL, "'%s' is damaged: %" PRIu64 " records cannot be imported", notice->file, notice->count);
+			report("damaged", NULL, "'%s' is damaged: %" PRIu64 " records cannot be imported", notice->file,
+				notice->count);
 		else
-			report("damaged", NULL, "'%s' is damaged or incomplete: %" PRIu64 " records from offset %" PRIu64 " are skipped",
+			report("damaged", NULL,
+				"'%s' is damaged or incomplete: %" PRIu64 " records from offset %" PRIu64 " are skipped",
 				notice->file, notice->count, notice->first);
 		break;
 	case JOURNAL_PLACES_LOST:
@@ -210,7 +214,8 @@ static void tell_notice(struct spool *spool, const struct journal_notice *notice
 			notice->file);
 		break;
 	case JOURNAL_CLOCK_JUMPED:
-		warn("the clock jumped forward by %" PRIu64 " s, more than the retention time; expiry ignores that for one hour",
+		warn("the clock jumped forward by %" PRIu64
+		     " s, more than the retention time; expiry ignores that for one hour",
 			notice->count / 1000);
 		break;
 	}
@@ -236,8 +241,9 @@ static void pass_on(struct spool *spool, msec now)
 		node_write(node_of(spool), now, spool->producer, batch.records, batch.count);
 	}
 	while (journal_next_part(spool->journal, &part)) {
-		node_supply(node_of(spool), now, spool->producer,
-			(struct supply){part.records, part.count, part.sequence, &part.stamps});
+		if (part.count > 0)
+			node_supply(node_of(spool), now, spool->producer,
+				(struct supply){part.records, part.count, part.sequence, &part.stamps});
 		part.records = NULL;
 		journal_part_fini(&part);
 	}
@@ -367,7 +373,7 @@ void spool_maintain(struct spool *spool, msec now)
 static void tell_failure(struct spool *spool, int error)
 {
 	if (!spool->has_failed)
-		report("storage", NULL, "cannot write to '%s': %s", spool->settings->data, strerror(error));
+		report("storage", NULL, "cannot read or write the files in '%s': %s", spool->settings->data, strerror(error));
 	spool->has_failed = true;
 }
 
@@ -385,7 +391,8 @@ bool spool_turn(struct spool *spool, msec now)
 	}
 	spool->was_full = journal_is_full(spool->journal);
 	if (journal_error(spool->journal) != 0 || inbox_error(spool->inbox) != 0)
-		tell_failure(spool, journal_error(spool->journal) != 0 ? journal_error(spool->journal) : inbox_error(spool->inbox));
+		tell_failure(spool,
+			journal_error(spool->journal) != 0 ? journal_error(spool->journal) : inbox_error(spool->inbox));
 	else if (now >= spool->due)
 		spool_maintain(spool, now);
 	return !spool->has_failed;

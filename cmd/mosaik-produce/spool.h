@@ -51,13 +51,13 @@ bool spool_has_room(const struct spool *spool, bool is_urgent);
 /* Accepts a batch, which is taken. stamp: from another producer, which keeps the records until they are synced; NULL: our input. */
 void spool_write(struct spool *spool, msec now, struct blob *batch, uint64_t count, const struct stamp *stamp);
 uint64_t spool_written(const struct spool *spool); /* the offset of the next record */
-bool spool_is_done(const struct spool *spool);     /* the producer has every record that was written or is being imported */
+bool spool_is_done(const struct spool *spool); /* the producer has every record that was written or is being imported */
 
 uint64_t spool_import(struct spool *spool); /* imports a part of the inbox, and returns the number of records */
-void spool_scan(struct spool *spool);       /* looks for new files in the inbox now */
+void spool_scan(struct spool *spool); /* looks for new files in the inbox now */
 void spool_stop_importing(struct spool *spool);
 
-bool spool_turn(struct spool *spool, msec now);     /* returns false if the disk has failed; the error is printed once */
+bool spool_turn(struct spool *spool, msec now); /* returns false if the disk has failed; the error is printed once */
 void spool_maintain(struct spool *spool, msec now); /* applies commands, stores the ledger and deletes now, not only when due */
 msec spool_due(const struct spool *spool);
 void spool_hear(struct spool *spool, const struct streams_fact *fact); /* PRODUCER_SUBSCRIBED, _WANTED, _SOUGHT */

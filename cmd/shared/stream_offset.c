@@ -47,5 +47,6 @@ struct origin stream_offset_parse(const char *option, const char *text)
 		return (struct origin){ORIGIN_AGE, (uint64_t)time};
 	if (read_time(text, &time) && time <= wall)
 		return (struct origin){ORIGIN_AGE, (uint64_t)(wall - time)};
-	usage_error("%s: '%s' is not begin, end, an offset, an age (-10m) or a past time (2026-01-31, 2026-01-31T12:00)", option, text);
+	usage_error("%s: '%s' is not begin, end, an offset, an age (-10m) or a past time (2026-01-31, 2026-01-31T12:00)",
+		option, text);
 }

@@ -53,7 +53,7 @@ enum report_count {
 
 struct report_item {
 	enum report_kind kind;
-	msec span;		       /* NODE: since its start. SUBSCRIBER, CHANNEL: since it runs; 0: it does not */
+	msec span;         /* NODE: since its start. SUBSCRIBER, CHANNEL: since it runs; 0: it does not */
 	/* NODE */
 	uint64_t neighbours;
 	uint64_t peers;                  /* that it lists, itself included */

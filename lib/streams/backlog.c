@@ -132,7 +132,8 @@ static void add_stamp(struct backlog *backlog, const struct stamp *stamp)
 	const struct stamp_span *span = backlog->stamps.item;
 
 	if (queue_is_empty(&backlog->stamps) || !stamp_equal(&span[backlog->stamps.count - 1].stamp, stamp))
-		*(struct stamp_span *)queue_put(&backlog->stamps, sizeof *span) = (struct stamp_span){backlog->end, stamp_keep(stamp)};
+		*(struct stamp_span *)queue_put(&backlog->stamps, sizeof *span) = (struct stamp_span){backlog->end,
+			stamp_keep(stamp)};
 }
 
 void backlog_add(struct backlog *backlog, const struct backlog_batch *batch, const struct stamp *stamp)
@@ -208,7 +209,8 @@ uint64_t backlog_record_bytes_from(const struct backlog *backlog, uint64_t seque
 		return 0;
 	sequence = sequence > backlog->from ? sequence : backlog->from;
 	block = find(backlog, sequence);
-	return backlog->added - block->records_before - (sequence - block->batch.sequence) * block->batch.size / block->batch.count;
+	return backlog->added - block->records_before -
+		(sequence - block->batch.sequence) * block->batch.size / block->batch.count;
 }
 
 /* ---- when ---- */

@@ -259,7 +259,8 @@ static msec deliver(struct crew *crew, msec now, struct outbox *out)
 	if (crew->producer->is_paused || !crew_load(crew))
 		return MSEC_NEVER;
 	for (size_t i = 0; i < crew->producer->subscriptions.count; i++)
-		if (subscription_at(crew, i)->crew == crew && subscription_at(crew, i)->reclaims && !subscription_at(crew, i)->ended)
+		if (subscription_at(crew, i)->crew == crew && subscription_at(crew, i)->reclaims &&
+			!subscription_at(crew, i)->ended)
 			give_back(subscription_at(crew, i), now, out);
 	if (awaits_holders(crew, now))
 		return crew->reclaim_until;

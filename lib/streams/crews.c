@@ -344,7 +344,8 @@ static void check_crew(const struct crew *crew)
 	}
 	ASSERT(workers == crew->workers && held == crew->held && (workers > 0) == (account->presence == PRESENCE_CONNECTED));
 	ASSERT(account->open_count ==
-		held + length_of(&crew->unloaded) + length_of(&crew->ready) + length_of(&crew->resting) + length_of(&crew->dead));
+		held + length_of(&crew->unloaded) + length_of(&crew->ready) + length_of(&crew->resting) +
+			length_of(&crew->dead));
 	ASSERT(account->cursor >= producer_first(producer));
 	ASSERT(excerpt_is_empty(&crew->fresh) || crew->fresh.offset == account->cursor);
 }

@@ -16,7 +16,8 @@ void outcome_count_departure(const struct subscription *gone, const struct depar
 	bool is_cut_off = how->reason == ERROR_TOO_SLOW || how->reason == ERROR_FRAME_TOO_LARGE;
 
 	/* A group member's records return to its group, so only a plain consumer can miss any. */
-	counts->missed_consumers += gone->dropped > 0 || (how->acknowledged && !how->verified) || (gone->crew == NULL && is_cut_off);
+	counts->missed_consumers += gone->dropped > 0 || (how->acknowledged && !how->verified) ||
+		(gone->crew == NULL && is_cut_off);
 	if (how->returns || how->is_ours)
 		return;
 	counts->last_left_in_order = how->reason == OK || how->reason == ERROR_GRACEFUL || how->reason == ERROR_CANCELLED ||
@@ -179,7 +180,8 @@ static struct group_backlog backlog_without_group(const struct producer *produce
 	backlog.offset = ranges_lowest(&unfinished, producer->next);
 	backlog.records = ranges_size(&unfinished);
 	ranges_fini(&unfinished);
-	set_size(&backlog, now, producer->past != NULL ? producer->unfinished_size : size_in_memory(producer, now, backlog.offset));
+	set_size(&backlog, now,
+		producer->past != NULL ? producer->unfinished_size : size_in_memory(producer, now, backlog.offset));
 	return backlog;
 }
 

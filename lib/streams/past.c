@@ -174,7 +174,8 @@ void producer_supply(struct streams *streams, msec now, struct producer *produce
 
 bool producer_seek(struct producer *producer, msec now, struct stream_link *link, const struct wish *wish)
 {
-	bool is_known = wish->room > 0 ? crew_find(producer, &wish->name) != NULL : producer_was_read_by(producer, &wish->reader);
+	bool is_known = wish->room > 0 ? crew_find(producer, &wish->name) != NULL
+				       : producer_was_read_by(producer, &wish->reader);
 	struct streams_fact *fact;
 
 	if (producer->past == NULL || wish->from.kind != ORIGIN_AGE || is_known)

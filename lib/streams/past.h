@@ -22,7 +22,7 @@ static inline bool stream_run_goes_on(uint64_t run)
 
 struct stream_run {
 	uint64_t number;                       /* stream_run_goes_on */
-	uint64_t first;                        /* its first record */
+	uint64_t first;			/* its first record */
 };
 
 /* For producer_new; everything is copied. */
@@ -31,7 +31,7 @@ struct past {
 	const struct stream_run *run;          /* the last one begins now, with `next` */
 	size_t runs;
 	struct bytes places;                   /* from producer_remember; see past_places_are_valid */
-	bool was_clean;                        /* they were stored after producer_shut_down; otherwise unfinished records are marked */
+	bool was_clean; /* they were stored after producer_shut_down; otherwise unfinished records are marked */
 };
 
 /* Appends the ledger for the next start. It changes with every acknowledgement. */
@@ -61,7 +61,7 @@ void producer_note_damage(struct producer *producer, uint64_t first, uint64_t co
 struct supply {
 	struct blob *blob; /* as for producer_write, and taken; NULL: these records cannot be read */
 	uint64_t count;
-	uint64_t sequence;          /* of the first */
+	uint64_t sequence; /* of the first */
 	const struct queue *stamps; /* borrowed; struct stamp_span, ascending. NULL: none */
 };
 void producer_supply(struct streams *streams, msec now, struct producer *producer, struct supply batch, struct outbox *out);

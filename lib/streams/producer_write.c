@@ -109,7 +109,10 @@ void producer_stamp(struct producer *producer, const struct stamp *stamp)
 void producer_write(struct streams *streams, msec now, struct producer *producer, struct batch batch, struct outbox *out)
 {
 	struct piece piece = {.records = blob_bytes(batch.blob), .sequence = producer->next, .count = batch.count};
-	struct offer offer = {.message = batch.blob, .bytes = piece.records.size, .records = batch.count, .stamp = &producer->stamp};
+	struct offer offer = {.message = batch.blob,
+		.bytes = piece.records.size,
+		.records = batch.count,
+		.stamp = &producer->stamp};
 	size_t bits = (size_t)((batch.count + 7) / 8);
 	bool is_delivered;
 

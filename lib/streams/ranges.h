@@ -31,7 +31,7 @@ void ranges_subtract(struct ranges *set, const struct ranges *other);
 
 uint64_t ranges_size(const struct ranges *set);                   /* the number of offsets */
 uint64_t ranges_lowest(const struct ranges *set, uint64_t empty); /* returns `empty` for an empty set */
-uint64_t ranges_skip(const struct ranges *set, uint64_t offset);  /* the first offset from this one on that is not in the set */
+uint64_t ranges_skip(const struct ranges *set, uint64_t offset); /* the first offset from this one on that is not in the set */
 
 void ranges_check(const struct ranges *set);
 

@@ -289,7 +289,8 @@ void readers_check(const struct producer *producer)
 
 		ASSERT(reader->producer == producer && !reader->account->is_group);
 		ASSERT((reader->subscription != NULL) == (reader->account->presence == PRESENCE_CONNECTED));
-		ASSERT(reader->subscription == NULL || (reader->subscription->reader == reader && !stream_timer_is_set(&reader->timer)));
+		ASSERT(reader->subscription == NULL ||
+			(reader->subscription->reader == reader && !stream_timer_is_set(&reader->timer)));
 		away += reader->subscription == NULL;
 	}
 	ASSERT(away == producer->away);

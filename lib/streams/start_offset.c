@@ -31,7 +31,8 @@ bool start_offset_is_restored(const struct producer *producer, const struct wish
 {
 	struct reader_claim claim = {.run = wish->intro.run, .next = wish->intro.next};
 
-	return wish->has_intro && stream_run_goes_on(claim.run) && producer->past != NULL && !producer_was_read_by(producer, &claim);
+	return wish->has_intro && stream_run_goes_on(claim.run) && producer->past != NULL &&
+		!producer_was_read_by(producer, &claim);
 }
 
 /* The first record that plain consumers with these criteria left unacknowledged, if one of them is awaited; else `next`. */
@@ -57,7 +58,8 @@ static uint64_t left_by_predecessors(const struct producer *producer, const stru
 /* A successor starts at the first gap in what plain consumers acknowledged, so it may get acknowledged records again. */
 static uint64_t seen_by_predecessors(const struct producer *producer)
 {
-	uint64_t seen = producer->ledger.exposed > producer->ledger.consumed ? producer->ledger.exposed : producer->ledger.consumed;
+	uint64_t seen = producer->ledger.exposed > producer->ledger.consumed ? producer->ledger.exposed
+									     : producer->ledger.consumed;
 
 	LIST_EACH (node, &producer->readers) {
 		const struct account *account = LIST_OF(node, struct known_reader, place)->account;

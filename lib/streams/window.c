@@ -35,7 +35,8 @@ static uint64_t slowest_of(const struct producer *producer)
 	LIST_EACH (node, &producer->readers)
 		if (reader_of(node)->account->cursor < slowest)
 			slowest = reader_of(node)->account->cursor;
-	for (size_t i = 0; producer->options.tell_undelivered && producer->options.keep == 0 && i < producer->subscriptions.count; i++)
+	for (size_t i = 0;
+		producer->options.tell_undelivered && producer->options.keep == 0 && i < producer->subscriptions.count; i++)
 		if (is_silent(subscription_at(producer, i)) && subscription_at(producer, i)->account->cursor < slowest)
 			slowest = subscription_at(producer, i)->account->cursor;
 	return slowest;

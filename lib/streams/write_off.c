@@ -106,8 +106,9 @@ static void hand_over(struct producer *producer, const struct ranges *set)
 		buffer_clear(&others);
 		memset(buffer_extend(&others, (size_t)(span + 7) / 8), 0xff, (size_t)(span + 7) / 8);
 		for (; i < set->count && set->range[i].first < excerpt.end; i++) {
-			for (uint64_t n = higher(set->range[i].first, excerpt.offset); n < lower(set->range[i].end, excerpt.end); n++)
-				others.data[(n - excerpt.offset) / 8] &= (uint8_t) ~(1u << (n - excerpt.offset) % 8);
+			for (uint64_t n = higher(set->range[i].first, excerpt.offset);
+				n < lower(set->range[i].end, excerpt.end); n++)
+				others.data[(n - excerpt.offset) / 8] &= (uint8_t)~(1u << (n - excerpt.offset) % 8);
 			if (set->range[i].end > excerpt.end)
 				break;
 		}
@@ -149,7 +150,8 @@ void write_off_account(struct producer *producer, const struct account *account,
 	if (ledger->acknowledged.count > ACKNOWLEDGED_RANGES_MAX)
 		ranges_remove(&ledger->acknowledged, 0, first_in_memory(producer));
 	if (account->criteria != NULL)
-		add_matching(producer, account->criteria, (struct range){account->first, account->cursor}, &ledger->acknowledged);
+		add_matching(producer, account->criteria, (struct range){account->first, account->cursor},
+			&ledger->acknowledged);
 }
 
 /* Removes the records that another reader acknowledged, or that a group answers for. */
@@ -253,7 +255,8 @@ static bool is_claimed(struct producer *producer, const struct piece *batch)
 {
 	LIST_EACH (node, &producer->ledger.accounts) {
 		const struct account *account = LIST_OF(node, struct account, place);
-		bool reads_later = account->is_group ? account->presence != PRESENCE_ABSENT : account->presence == PRESENCE_AWAITED;
+		bool reads_later = account->is_group ? account->presence != PRESENCE_ABSENT
+						     : account->presence == PRESENCE_AWAITED;
 
 		if (reads_later && claim(producer, batch, account->criteria, UINT64_MAX))
 			return true;

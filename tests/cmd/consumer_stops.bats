@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# mosaik-consume: what is acknowledged, returned and marked when it stops.
+# mosaik-consume: what is acknowledged, returned and marked when it stops; --to; record origins.
 # shellcheck disable=SC2016,SC2154 # commands are quoted for sh -c; helper.bash sets pid and exit_status
 load helper
 
@@ -7,7 +7,7 @@ load helper
 serve() {
 	local file=$1
 	shift
-	mosaik-produce --data queue --linger 0.1s "$@" s <"$file" 2>/dev/null || true # no consumer yet
+	mosaik-produce --data queue --enqueue s <"$file"
 	mkfifo feed
 	exec 8<>feed
 	ready mosaik-produce --data queue "$@" s <feed 2>produce.err
@@ -84,6 +84,16 @@ stalled() {
 	cmp <(grep ^1 in) <({ cat first && rest; } | grep ^1)
 }
 
+@test "records that were still in a closed pipe are redelivered and marked" {
+	seq 100 >in
+	serve in
+	run bash -c 'mosaik-consume --as crew s | { read -r _; read -r _; }; exit "${PIPESTATUS[0]}"'
+	[ "$status" = 141 ]
+	drain --as crew
+	[ "$(rest)" = "$(seq 3 100)" ]
+	[ "$(marked)" = "$(seq 3 100)" ]
+}
+
 @test "a file that fills up ends with a whole line, and nothing in it is redelivered" {
 	seq 10000 19999 >in
 	serve in
@@ -101,6 +111,39 @@ stalled() {
 	run -65 bash -c 'mosaik-consume -0 s >first'
 	drain
 	[ "$(jq -r .seq rest.json)" = "$(seq 2 4)" ]
+}
+
+@test "a plain consumer's interrupted command is redelivered and marked, but finished ones are not" {
+	seq 5 >in
+	serve in
+	background mosaik-consume s -- sh -c 'read -r n; [ "$n" = 3 ] || exit 0; trap "exit 1" TERM; touch busy; sleep 600 & wait'
+	eventually test -e busy
+	stop "$pid"
+	drain
+	[ "$(rest)" = "$(seq 3 5)" ]
+	[ "$(marked)" = 3 ]
+}
+
+@test "a command that succeeds after the signal is acknowledged, and one that fails uses no retry" {
+	seq 2 >in
+	serve in --retry 1 --undelivered failed
+	background mosaik-consume --as crew -P 2 s -- sh -c 'read -r n; trap "exit $((n - 1))" TERM; touch "busy$n"; sleep 600 & wait'
+	eventually test -e busy1 -a -e busy2
+	stop "$pid"
+	drain --as crew
+	[ "$(rest)" = 2 ]
+	[ "$(marked)" = 2 ]
+	[ ! -s failed ]
+}
+
+@test "-W that kills the command of -c gives status 124 and uses no retry" {
+	seq 1 >in
+	serve in --retry 1 --undelivered failed
+	run -124 mosaik-consume --as crew -c 1 -W "$(scaled 2)" s -- sh -c 'touch busy; exec sleep 600'
+	[ -e busy ]
+	drain --as crew
+	[ "$(marked)" = 1 ]
+	[ ! -s failed ]
 }
 
 @test "a command that is missing returns its records unmarked, also with -c" {
@@ -146,6 +189,21 @@ stalled() {
 	[ -z "$(marked)" ]
 }
 
+@test "a command that outlives a restart of the producer is not run again" {
+	seq 2 >in
+	serve in
+	mkfifo gate
+	background mosaik-consume --as crew s -- sh -c 'read -r n; echo "$n" >>started; [ "$n" != 1 ] || read -r _ <gate'
+	eventually test -s started
+	kill -KILL "$producer"
+	status_of "$producer"
+	ready mosaik-produce --data queue --linger inf s </dev/null 2>produce.err
+	echo go >gate
+	status_of "$pid"
+	[ "$exit_status" = 0 ]
+	[ "$(cat started)" = "$(seq 2)" ]
+}
+
 @test "an oversized record is skipped alone, and -e exits with status 65" {
 	{ echo a && printf '%2000s\n' x && echo b && printf '%3000s\n' x; } >in
 	ready mosaik-consume -e --max-record 1K s >out 2>consume.err
@@ -155,6 +213,50 @@ stalled() {
 	[ "$(cat out)" = $'a\nb' ]
 	grep -q 'record 1 of producer .* has 2000 bytes .* --max-record' consume.err
 	grep -q 'error\[missed\].* 2 records' consume.err
+}
+
+@test "--to reads up to the current end or an offset, and exits" {
+	seq 0 9 >in
+	serve in --keep 1h
+	[ "$(mosaik-consume -W "$(scaled 20)" --from begin --to end s)" = "$(seq 0 9)" ]
+	[ "$(mosaik-consume -W "$(scaled 20)" --from 3 --to 6 s)" = "$(seq 3 5)" ]
+	[ "$(mosaik-consume -W "$(scaled 20)" --from begin --to 8 --prefix 2 s -- cat)" = 2 ]
+	run -0 mosaik-consume -W "$(scaled 20)" --from end --to end s
+	[ -z "$output" ]
+	background mosaik-consume --from 9 --to 11 s >out
+	seq 10 12 >&8
+	status_of "$pid"
+	[ "$exit_status" = 0 ]
+	[ "$(cat out)" = "$(seq 9 10)" ]
+}
+
+@test "--to rejects groups, other words, and an offset with two producers" {
+	run -64 mosaik-consume --to end --as crew s
+	run -64 mosaik-consume --to end --reply s -- cat
+	run -64 mosaik-consume --to begin s
+	run -64 mosaik-consume --to 1K s
+	run -64 mosaik-consume --to '' s
+	mkfifo feed
+	exec 8<>feed
+	ready mosaik-produce s <feed
+	ready mosaik-produce s <feed
+	run -64 mosaik-consume -W "$(scaled 20)" --to 5 s
+	[[ $output == *"--to 5 "* ]]
+}
+
+@test "-j and a command get the origin of a record" {
+	local before key
+	before=$(date +%s%3N)
+	mosaik-key gen producer.key >/dev/null
+	key=$(mosaik-key pub producer.key)
+	ready mosaik-consume -e -j s >direct.json
+	ready_before mosaik-consume -e -j s -- sh -c 'cat; echo "$MOSAIK_ORIGIN $MOSAIK_ORIGIN_HOST $MOSAIK_PRODUCED" >variables' >command.json
+	mosaik-produce -i producer.key --name web1 --min-consumers 2 -m x s
+	for file in direct.json command.json; do
+		[ "$(jq -r '"\(.origin) \(.origin_host) \(.produced)"' "$file")" = "$(cat variables)" ]
+		jq -e --arg key "$key" --argjson before "$before" \
+			'.origin == $key and .host == "web1" and .origin_host == "web1" and .produced >= $before - 1000' "$file"
+	done
 }
 
 @test "a command inherits no stale variable" {

@@ -44,7 +44,8 @@ static void answer(struct scene *scene, struct disk *disk, const struct streams_
 
 	disk->asked++;
 	if (fact->kind == PRODUCER_SOUGHT)
-		producer_sought(node->streams, scene->mesh->now, fact->link, scene->written - (uint64_t)fact->age / 1000, &node->out);
+		producer_sought(node->streams, scene->mesh->now, fact->link, scene->written - (uint64_t)fact->age / 1000,
+			&node->out);
 	else if (fact->sequence >= disk->bad && fact->sequence < disk->bad + disk->bad_count)
 		producer_supply(node->streams, scene->mesh->now, scene->producer,
 			(struct supply){NULL, disk->bad_count, disk->bad, NULL}, &node->out);

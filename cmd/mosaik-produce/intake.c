@@ -13,26 +13,26 @@
 
 static void on_input(void *self)
 {
-	struct intake *intake = self;
+	struct record_intake *intake = self;
 
 	intake->is_readable = true;
 }
 
-void intake_close(struct intake *intake)
+void intake_close(struct record_intake *intake)
 {
 	input_close(intake->input);
 	intake->input = NULL;
 	intake->stop_by = MSEC_NEVER;
 }
 
-static void reach_end(struct intake *intake)
+static void reach_end(struct record_intake *intake)
 {
 	intake_close(intake);
 	intake->has_ended = true;
 	record_reader_end(intake->reader);
 }
 
-static void take_message(struct intake *intake, const char *message)
+static void take_message(struct record_intake *intake, const char *message)
 {
 	size_t left = strlen(message);
 
@@ -49,9 +49,10 @@ static void take_message(struct intake *intake, const char *message)
 	reach_end(intake);
 }
 
-void intake_open(struct intake *intake, struct uv_loop_s *loop, const struct produce_settings *settings, struct aside *tee)
+void intake_open(struct record_intake *intake, struct uv_loop_s *loop, const struct produce_settings *settings,
+	struct aside *tee)
 {
-	*intake = (struct intake){.settings = settings, .tee = tee, .stop_by = MSEC_NEVER, .is_readable = true};
+	*intake = (struct record_intake){.settings = settings, .tee = tee, .stop_by = MSEC_NEVER, .is_readable = true};
 	intake->reader = record_reader_new(settings->message ? FRAMING_WHOLE : settings->common.framing, settings->max_record);
 	record_reader_on_long(intake->reader, settings->on_long);
 	if (settings->message)
@@ -60,12 +61,12 @@ void intake_open(struct intake *intake, struct uv_loop_s *loop, const struct pro
 		intake->input = input_open(loop, STDIN_FILENO, on_input, intake);
 }
 
-void intake_free(struct intake *intake)
+void intake_free(struct record_intake *intake)
 {
 	record_reader_free(intake->reader);
 }
 
-bool intake_take(struct intake *intake, uint64_t most, struct blob **batch, uint64_t *count)
+bool intake_take(struct record_intake *intake, uint64_t most, struct blob **batch, uint64_t *count)
 {
 	static const char *const hints[] = {
 		"--on-long skip goes on without such records, --on-long cut with the beginning of each",
@@ -80,7 +81,7 @@ bool intake_take(struct intake *intake, uint64_t most, struct blob **batch, uint
 	return error == OK;
 }
 
-struct blob *intake_take_rest(struct intake *intake, uint64_t *count)
+struct blob *intake_take_rest(struct record_intake *intake, uint64_t *count)
 {
 	struct blob *batch = NULL;
 
@@ -89,7 +90,7 @@ struct blob *intake_take_rest(struct intake *intake, uint64_t *count)
 }
 
 /* Windows and its shells write UTF-16. It is sent as it is, like everything, but few readers expect that. */
-static void warn_of_utf16(struct intake *intake, struct bytes input)
+static void warn_of_utf16(struct record_intake *intake, struct bytes input)
 {
 	if (is_utf16(input) && !intake->has_read && intake->settings->common.framing == FRAMING_LINES)
 		warn("the input is UTF-16: it is sent as it is, and --where and --prefix find nothing in it ('iconv -f UTF-16 -t UTF-8' "
@@ -97,13 +98,13 @@ static void warn_of_utf16(struct intake *intake, struct bytes input)
 	intake->has_read = true;
 }
 
-static void stop_here(struct intake *intake)
+static void stop_here(struct record_intake *intake)
 {
 	intake_close(intake);
 	intake->has_ended = true;
 }
 
-enum stdio_status intake_read(struct intake *intake, msec now, size_t *work)
+enum stdio_status intake_read(struct record_intake *intake, msec now, size_t *work)
 {
 	bool is_stopping = intake->stop_by != MSEC_NEVER;
 	enum stdio_status status;
@@ -137,7 +138,7 @@ enum stdio_status intake_read(struct intake *intake, msec now, size_t *work)
 	return status;
 }
 
-bool intake_is_exhausted(struct intake *intake)
+bool intake_is_exhausted(struct record_intake *intake)
 {
 	if (!record_reader_is_empty(intake->reader))
 		return false;
@@ -146,7 +147,7 @@ bool intake_is_exhausted(struct intake *intake)
 	return intake->has_ended;
 }
 
-void intake_stop(struct intake *intake, msec now)
+void intake_stop(struct record_intake *intake, msec now)
 {
 	enum framing framing = intake->settings->common.framing;
 

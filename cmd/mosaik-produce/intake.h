@@ -9,7 +9,7 @@
 #include "cmd/mosaik-produce/aside.h"
 #include "cmd/mosaik-produce/settings.h"
 
-struct intake {
+struct record_intake {
 	const struct produce_settings *settings;
 	struct aside *tee;
 	struct record_reader *reader;
@@ -23,24 +23,25 @@ struct intake {
 };
 
 /* With --collect there is no input, and it ends only through intake_stop. tee: borrowed; NULL: none. */
-void intake_open(struct intake *intake, struct uv_loop_s *loop, const struct produce_settings *settings, struct aside *tee);
-void intake_close(struct intake *intake); /* stops reading; the records that were read can still be taken */
-void intake_free(struct intake *intake);
+void intake_open(struct record_intake *intake, struct uv_loop_s *loop, const struct produce_settings *settings,
+	struct aside *tee);
+void intake_close(struct record_intake *intake); /* stops reading; the records that were read can still be taken */
+void intake_free(struct record_intake *intake);
 
 /*
  * Takes the next batch of at most `most` records; the caller owns it. *batch NULL: intake_read has to come first. Returns false
  * if the input is bad; the error is printed.
  */
-MUST_CHECK bool intake_take(struct intake *intake, uint64_t most, struct blob **batch, uint64_t *count);
+MUST_CHECK bool intake_take(struct record_intake *intake, uint64_t most, struct blob **batch, uint64_t *count);
 /* The same at the exit, when an error no longer matters. Returns NULL if no whole record is left. */
-struct blob *intake_take_rest(struct intake *intake, uint64_t *count);
+struct blob *intake_take_rest(struct record_intake *intake, uint64_t *count);
 
 /* Reads once, and adds the work done, in bytes, to *work. STDIO_END: nothing more follows. A failure is printed. */
-enum stdio_status intake_read(struct intake *intake, msec now, size_t *work);
+enum stdio_status intake_read(struct record_intake *intake, msec now, size_t *work);
 /* Every record was taken, and the input is at its end. If the end was not read yet, this reads it. */
-bool intake_is_exhausted(struct intake *intake);
+bool intake_is_exhausted(struct record_intake *intake);
 
 /* After a signal: reads only the rest of the current record, so that a later reader of the input starts with a whole one. */
-void intake_stop(struct intake *intake, msec now);
+void intake_stop(struct record_intake *intake, msec now);
 
 #endif

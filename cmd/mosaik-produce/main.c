@@ -42,7 +42,7 @@ struct produce {
 	struct producer *producer;
 	struct rule accept;
 	struct rule counted;         /* --consumer-tag */
-	struct intake intake;
+	struct record_intake intake;
 	struct pace pace;
 	bool is_held;                /* only the rate keeps us from sending */
 	struct spool spool;
@@ -74,12 +74,15 @@ static const char *state_of(const struct subscription_stats *channel)
 	return channel->ended ? "ended" : channel->queued > 0 ? "behind" : "running";
 }
 
-static void print_stats(const struct produce *produce, msec now)
+static void print_stats(struct produce *produce, msec now)
 {
 	struct stats stats = stats_begin("mosaik-produce", produce->settings.common.json);
-	struct stream_backlog backlog = produce->producer ? producer_backlog(produce->producer, now) : (struct stream_backlog){0, 0};
+	struct stream_backlog backlog = {0, 0};
 	struct subscription_stats channel;
 
+	spool_measure(&produce->spool, now);
+	if (produce->producer)
+		backlog = producer_backlog(produce->producer, now);
 	stats_number(&stats, "records", produce->records + produce->hub.records);
 	stats_number(&stats, "bytes", produce->bytes + produce->hub.bytes);
 	stats_number(&stats, "consumers", produce->producer ? producer_subscribers(produce->producer) : 0);

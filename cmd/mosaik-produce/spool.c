@@ -195,9 +195,10 @@ static void tell_notice(struct spool *spool, const struct journal_notice *notice
 			notice->file);
 		break;
 	case JOURNAL_DAMAGED:
+		spool->has_damage = true;
 		producer_note_damage(spool->producer, notice->first, notice->count);
 		if (notice->count == 0)
-			warn("'%s' is damaged, but no record in it is known to be lost", notice->file);
+			report("damaged", NULL, "'%s' is damaged, but no record in it is known to be lost", notice->file);
 		else if (notice->first == UINT64_MAX)
 			report("damaged", NULL, "'%s' is damaged: %" PRIu64 " records cannot be imported", notice->file,
 				notice->count);
@@ -207,7 +208,7 @@ static void tell_notice(struct spool *spool, const struct journal_notice *notice
 				notice->file, notice->count, notice->first);
 		break;
 	case JOURNAL_PLACES_LOST:
-		spool->has_lost_offsets = true;
+		spool->has_damage = true;
 		report("damaged", NULL,
 			"'%s' is damaged or missing: offsets and retention are lost, so all records are delivered again, marked, and "
 			"stay until --keep is given",
@@ -294,11 +295,11 @@ static void delete_segments(struct spool *spool, msec now, struct deletion_limit
 		journal_trim(spool->journal, needs, now, wall_of(spool), &spool->is_over));
 }
 
-static void measure_backlogs(struct spool *spool, msec now)
+void spool_measure(struct spool *spool, msec now)
 {
 	struct group_backlog group;
 
-	for (size_t n = 0; producer_group_backlog(spool->producer, now, n, &group); n++) {
+	for (size_t n = 0; spool->journal && producer_group_backlog(spool->producer, now, n, &group); n++) {
 		struct journal_extent extent = journal_measure(spool->journal, group.offset);
 
 		producer_set_backlog_size(spool->producer, n,
@@ -365,7 +366,7 @@ void spool_maintain(struct spool *spool, msec now)
 	read_inbox(spool, now);
 	store_ledger(spool, false); /* before the deletion, so that no stored offset is below the first segment */
 	delete_segments(spool, now, limits_at(spool, now));
-	measure_backlogs(spool, now);
+	spool_measure(spool, now);
 	ranges_remove(&spool->only_here, 0, journal_synced(spool->journal));
 	spool->due = now + (spool->is_over || spool->was_full ? MAINTAIN_SOON : MAINTAIN_EVERY);
 }
@@ -426,7 +427,7 @@ struct spool_closed spool_close(struct spool *spool, msec now, struct deletion_l
 	result.synced = closed.next;
 	result.unwritten = (struct unwritten){.lost = ranges_size(&spool->only_here),
 		.retained = closed.next - producer_written(spool->producer) + inbox_close(spool->inbox, &closed),
-		.has_damage = spool->has_lost_offsets};
+		.has_damage = spool->has_damage};
 	if (closed.error != 0 && closed.error != ENOSPC && closed.error != EDQUOT)
 		tell_failure(spool, closed.error);
 	else if (!closed.has_places)

@@ -9,7 +9,6 @@
 
 #include "cmd/mosaik-produce/settings.h"
 #include "cmd/shared/session.h"
-#include "streams/ranges.h"
 
 struct inbox;
 struct journal;
@@ -29,7 +28,7 @@ struct spool {
 	bool was_full;
 	msec full_quiet_until; /* no further warning about a full disk */
 	bool has_failed;
-	bool has_lost_offsets;
+	bool has_damage;
 	bool imports; /* false: records in the inbox wait for the next start */
 	bool has_warned_of_inbox;
 	msec behind_since; /* when a reader fell behind; MSEC_NEVER: none has */
@@ -59,6 +58,7 @@ void spool_stop_importing(struct spool *spool);
 
 bool spool_turn(struct spool *spool, msec now); /* returns false if the disk has failed; the error is printed once */
 void spool_maintain(struct spool *spool, msec now); /* applies commands, stores the ledger and deletes now, not only when due */
+void spool_measure(struct spool *spool, msec now); /* updates the sizes of the backlogs, as spool_maintain does */
 msec spool_due(const struct spool *spool);
 void spool_hear(struct spool *spool, const struct streams_fact *fact); /* PRODUCER_SUBSCRIBED, _WANTED, _SOUGHT */
 

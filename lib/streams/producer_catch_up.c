@@ -34,7 +34,7 @@ static uint64_t piece_length(const struct subscription *subscription, uint64_t m
 	return count;
 }
 
-static struct blob *batch_of(const struct piece *piece)
+static struct blob *batch_of(const struct record_run *piece)
 {
 	struct blob *message = blob_new(BATCH_HEADROOM, piece->records.size);
 
@@ -49,7 +49,7 @@ static void send_piece(struct subscription *subscription, uint64_t count, const 
 	struct excerpt *excerpt = &subscription->excerpt;
 	bool is_whole = excerpt->offset == excerpt->first && excerpt->offset + count == excerpt->end;
 	struct offer offer = {.records = count, .is_late = true, .is_queued = true, .stamp = stamp};
-	struct piece piece = {.sequence = excerpt->offset, .count = count};
+	struct record_run piece = {.sequence = excerpt->offset, .count = count};
 	bool taken;
 
 	piece.records = excerpt_advance(excerpt, count);

@@ -29,7 +29,7 @@ static void disconnect(struct producer *producer, msec now, struct subscription 
 }
 
 /* The subscriber gets a selection of its own, so message, digest and tally are its own, too. */
-bool producer_send_picked(struct subscription *subscription, msec now, const struct piece *piece, const struct offer *how,
+bool producer_send_picked(struct subscription *subscription, msec now, const struct record_run *piece, const struct offer *how,
 	struct outbox *out)
 {
 	struct producer *producer = subscription->producer;
@@ -58,7 +58,7 @@ bool producer_send_picked(struct subscription *subscription, msec now, const str
 }
 
 /* Does the subscriber have to read this batch from the backlog, later or in pieces? */
-static bool falls_behind(const struct subscription *subscription, const struct piece *batch)
+static bool falls_behind(const struct subscription *subscription, const struct record_run *batch)
 {
 	const struct producer_options *options = &subscription->producer->options;
 
@@ -68,7 +68,7 @@ static bool falls_behind(const struct subscription *subscription, const struct p
 }
 
 /* Returns whether a subscriber without criteria took the batch. */
-static bool write_to_all(struct producer *producer, msec now, const struct piece *batch, const struct offer *offer,
+static bool write_to_all(struct producer *producer, msec now, const struct record_run *batch, const struct offer *offer,
 	struct outbox *out)
 {
 	bool is_delivered = false;
@@ -108,7 +108,7 @@ void producer_stamp(struct producer *producer, const struct stamp *stamp)
 
 void producer_write(struct streams *streams, msec now, struct producer *producer, struct batch batch, struct outbox *out)
 {
-	struct piece piece = {.records = blob_bytes(batch.blob), .sequence = producer->next, .count = batch.count};
+	struct record_run piece = {.records = blob_bytes(batch.blob), .sequence = producer->next, .count = batch.count};
 	struct offer offer = {.message = batch.blob,
 		.bytes = piece.records.size,
 		.records = batch.count,

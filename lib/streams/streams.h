@@ -71,6 +71,7 @@
 #include "streams/past.h"
 #include "streams/picking.h"
 #include "streams/producer.h"
+#include "streams/ranges.h"
 #include "streams/records.h"
 #include "wire/stamp.h"
 

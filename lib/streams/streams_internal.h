@@ -237,12 +237,12 @@ void producer_catch_up(struct subscription *subscription, msec now, uint64_t nex
 void producer_follow_up(struct subscription *subscription, struct outbox *out);
 /* Sends or queues the records of a piece that the subscriber's criteria pick. false: it is too slow for them. */
 struct offer;
-struct piece {
+struct record_run {
 	struct bytes records;
 	uint64_t sequence;                     /* of the first */
 	uint64_t count;
 };
-bool producer_send_picked(struct subscription *subscription, msec now, const struct piece *piece, const struct offer *how,
+bool producer_send_picked(struct subscription *subscription, msec now, const struct record_run *piece, const struct offer *how,
 	struct outbox *out);
 /* The time is over for which a link, in line or subscribed, was allowed. */
 void producer_judge_link(struct stream_link *link, msec now, struct outbox *out);
@@ -347,7 +347,7 @@ void write_off_due(struct producer *producer);  /* dead-letters or counts what c
 /* Dead-letters or counts the group's whole backlog, and finishes it. */
 void write_off_group(struct producer *producer, struct account *group);
 /* For a batch that was just offered to the subscribers: handles the records that no reader will get. */
-void write_off_unwanted(struct producer *producer, const struct piece *batch, bool is_delivered);
+void write_off_unwanted(struct producer *producer, const struct record_run *batch, bool is_delivered);
 /* Hands one open record to the owner, and returns the fact. With any options. */
 struct streams_fact *write_off_record(struct producer *producer, const struct open_record *record, enum streams_fact_kind kind);
 

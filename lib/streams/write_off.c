@@ -239,7 +239,8 @@ void write_off_group(struct producer *producer, struct account *group)
 /* ---- new records ---- */
 
 /* Sets the bits in producer->delivered of the records that a reader gets later. Returns true if it gets all of them. */
-static bool claim(struct producer *producer, const struct piece *batch, const struct criteria *criteria, uint64_t record_max)
+static bool claim(struct producer *producer, const struct record_run *batch, const struct criteria *criteria,
+	uint64_t record_max)
 {
 	struct bytes rest = batch->records, record;
 
@@ -251,7 +252,7 @@ static bool claim(struct producer *producer, const struct piece *batch, const st
 	return false;
 }
 
-static bool is_claimed(struct producer *producer, const struct piece *batch)
+static bool is_claimed(struct producer *producer, const struct record_run *batch)
 {
 	LIST_EACH (node, &producer->ledger.accounts) {
 		const struct account *account = LIST_OF(node, struct account, place);
@@ -271,7 +272,7 @@ static bool is_claimed(struct producer *producer, const struct piece *batch)
 }
 
 /* An absent group misses new records. That is a loss, unless the owner writes without any consumer. */
-static void pass_absent_group(struct producer *producer, struct account *group, const struct piece *batch)
+static void pass_absent_group(struct producer *producer, struct account *group, const struct record_run *batch)
 {
 	uint64_t count = batch->count;
 
@@ -285,7 +286,7 @@ static void pass_absent_group(struct producer *producer, struct account *group, 
 		producer->counts.lost += count;
 }
 
-void write_off_unwanted(struct producer *producer, const struct piece *batch, bool is_delivered)
+void write_off_unwanted(struct producer *producer, const struct record_run *batch, bool is_delivered)
 {
 	ASSERT(producer->options.keep == 0 && batch->sequence + batch->count == producer->next);
 	LIST_EACH (node, &producer->absent)

@@ -116,7 +116,7 @@ stalled() {
 @test "a plain consumer's interrupted command is redelivered and marked, but finished ones are not" {
 	seq 5 >in
 	serve in
-	background mosaik-consume s -- sh -c 'read -r n; [ "$n" = 3 ] || exit 0; trap "exit 1" TERM; touch busy; sleep 600 & wait'
+	background mosaik-consume s -- sh -c 'read -r n; [ "$n" = 3 ] || exit 0; trap "exit 1" TERM; touch busy; tail -f /dev/null & wait'
 	eventually test -e busy
 	stop "$pid"
 	drain
@@ -127,7 +127,7 @@ stalled() {
 @test "a command that succeeds after the signal is acknowledged, and one that fails uses no retry" {
 	seq 2 >in
 	serve in --retry 1 --undelivered failed
-	background mosaik-consume --as crew -P 2 s -- sh -c 'read -r n; trap "exit $((n - 1))" TERM; touch "busy$n"; sleep 600 & wait'
+	background mosaik-consume --as crew -P 2 s -- sh -c 'read -r n; trap "exit $((n - 1))" TERM; touch "busy$n"; tail -f /dev/null & wait'
 	eventually test -e busy1 -a -e busy2
 	stop "$pid"
 	drain --as crew
@@ -139,7 +139,7 @@ stalled() {
 @test "-W that kills the command of -c gives status 124 and uses no retry" {
 	seq 1 >in
 	serve in --retry 1 --undelivered failed
-	run -124 mosaik-consume --as crew -c 1 -W "$(scaled 2)" s -- sh -c 'touch busy; exec sleep 600'
+	run -124 mosaik-consume --as crew -c 1 -W "$(scaled 2)" s -- sh -c 'touch busy; exec tail -f /dev/null'
 	[ -e busy ]
 	drain --as crew
 	[ "$(marked)" = 1 ]
@@ -169,7 +169,7 @@ stalled() {
 @test "--for starts no more commands of a batch" {
 	seq 1000 >in
 	serve in --keep 1h
-	mosaik-consume --for "$(scaled 2)" --from begin s -- sh -c 'cat; sleep 0.1' >first
+	mosaik-consume --for "$(scaled 2)" --from begin s -- sh -c 'cat; timeout 0.1 tail -f /dev/null; true' >first
 	[ "$(wc -l <first)" -lt 1000 ]
 	cmp first <(head -n "$(wc -l <first)" in)
 }

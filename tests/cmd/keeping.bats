@@ -23,7 +23,7 @@ load helper
 	status_of "$producer"
 	[ "$exit_status" = 0 ]
 	run -69 mosaik-produce --keep 1M --linger 0.1 logs < <(seq 3)
-	[[ $output == *"nobody came for 3 records"* ]]
+	[[ $output == *"3 records were lost"* ]]
 	run -64 mosaik-consume --from yesterday logs
 }
 
@@ -45,7 +45,7 @@ load helper
 	exec 8>&-
 	cmp all <(seq 1001 1999; seq 2001 2999; seq 3001 3999)
 	run -69 mosaik-produce --data disk --linger 0.1 -m late logs
-	[[ $output == *"the next one that runs with --data disk sends them"* ]]
+	[[ $output == *"the next run with --data disk delivers them"* ]]
 	background mosaik-produce --data disk --keep 7d --linger inf logs </dev/null
 	[ "$(mosaik-consume -e --from 2996 logs)" = $'3999\nlate' ]
 	[ "$(mosaik-consume -c 1 --from begin logs)" = 1001 ]

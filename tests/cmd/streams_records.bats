@@ -66,7 +66,7 @@ load helper
 @test "without --undelivered a consumer that leaves some behind is told of, with the count" {
 	ready mosaik-consume -c 1 s >one
 	seq 1000 | mosaik-produce s 2>err
-	grep -q "left 999 records that were on their way to it, and nobody else had them" err
+	grep -q "left 999 records that no other consumer acknowledged" err
 	ready mosaik-consume -c 1 s >one
 	echo 1 | mosaik-produce s 2>err
 	[ ! -s err ]
@@ -102,7 +102,7 @@ load helper
 	exec 8>&-
 	status_of "$producer"
 	[ "$exit_status" = 69 ]
-	grep -q "nobody has the [1-8] records that waited for them" err
+	grep -q "error.no-consumer.: [1-8] records were lost" err
 }
 
 @test "a consumer that failed has not had enough: with nobody else the producer exits 69" {
@@ -188,7 +188,7 @@ load helper
 	grep -q "records of producer .* were missed" slow.err
 	status_of "$producer" 40
 	[ "$exit_status" = 65 ]
-	grep -q "was too slow: [0-9]* records were left out" produce.err
+	grep -q "missed [0-9]* records: it was too slow" produce.err
 	missed=$(sed -n 's/.*warning: \([0-9]*\) records of producer.*/\1/p' slow.err | awk '{ n += $1 } END { print n }')
 	[ $((missed + $(wc -l <slow))) = 60001 ]
 }

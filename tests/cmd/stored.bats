@@ -114,3 +114,42 @@ groups_resume() {
 	[ "$(resumed events --from begin)" = "$(seq -s ' ' -f r%g 0 12)" ]
 	[ "$(resumed events --from 12)" = r12 ]
 }
+
+@test "streams 2: the groups of a spool resume at their offsets" {
+	opened streams-2
+	groups_resume jobs
+}
+
+@test "streams 2: a retained stream keeps its retention, its groups resume at their offsets, and new records follow" {
+	opened streams-2
+	groups_resume events
+	run -69 mosaik-produce --data d --linger 0 -m r12 events
+	[ "$(resumed events --from begin)" = "$(seq -s ' ' -f r%g 0 12)" ]
+	[ "$(resumed events --from 12)" = r12 ]
+}
+
+@test "streams 2: a failed attempt still counts" {
+	opened streams-2
+	background mosaik-consume -e -W "$(scaled 20)" --as workers retries -- sh -c 'echo "again=$MOSAIK_AGAIN"; exit 1' >attempts
+	mosaik-produce --data d --min-consumers 1 --retry 2 --undelivered failed -W "$(scaled 20)" retries </dev/null
+	status_of "$pid"
+	holds attempts again=1
+	holds failed failing
+}
+
+@test "streams 2: the inbox is imported once, after the records of the spool" {
+	opened streams-2
+	[ "$(resumed queued --as workers)" = 'r0 r1 r2' ]
+	holds resumed $'r0\nr1\nr2'
+	records=$(resumed queued --as workers)
+	[ -z "$records" ]
+	run ! grep -E 'damaged|lost' err
+}
+
+@test "streams 2: a collector's records keep their origins and times" {
+	opened streams-2
+	resumed all -j --from begin
+	[ "$(jq -r '.origin_host + ": " + .data' resumed)" = $'web1: from web1\nweb2: from web2' ]
+	[ "$(jq -s 'map(.origin, .from) | unique | length' resumed)" = 3 ]
+	[ "$(jq -c .produced resumed | paste -sd ' ')" = '1798247306409 1798247306469' ]
+}

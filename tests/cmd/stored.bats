@@ -108,7 +108,9 @@ groups_resume() {
 
 @test "streams 1: a retained stream is whole, its groups resume at their offsets, and new records follow" {
 	opened streams-1
-	run -69 mosaik-produce --data d --keep all --linger 0 events </dev/null    # this format does not store the retention
+	# This format does not store the retention. Some group has acknowledged each record, so the backlogs are only warnings.
+	run -0 mosaik-produce --data d --keep all --linger 0 events </dev/null
+	[ "$(grep -o 'backlog of [0-9]*' <<<"$output" | cut -d ' ' -f 3 | sort -n | paste -sd ' ')" = '2 3 8' ]
 	groups_resume events
 	run mosaik-produce --data d --linger 0 -m r12 events
 	[ "$(resumed events --from begin)" = "$(seq -s ' ' -f r%g 0 12)" ]

@@ -10,12 +10,14 @@
 #include "base/check.h"
 #include "streams/stream_wire.h"
 #include "streams/streams.h"
+#include "wire/skill.h"
 
 #include <string.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 #define LINKS 16
+#define PAST_RUN (UINT64_C(1) << 32 | 7)
 
 enum step_kind {
 	STEP_OPEN,         /* a peer opens a link */
@@ -32,7 +34,8 @@ enum step_kind {
 	STEP_NEW_PRODUCER,
 	STEP_NEW_CONSUMER,
 	STEP_SUBSCRIBE,    /* a peer says a good SUBSCRIBE, ATTACH or JOIN: no input would guess the id of the stream */
-	STEP_TAKEN         /* 1 byte of link: the owner took what it read there */
+	STEP_TAKEN,        /* 1 byte of link: the owner took what it read there */
+	STEP_ACCOUNTING    /* answers a connect with SKILL_ACCOUNTING; on an open link, the peer sends a valid INTRO (7 bytes) */
 };
 
 struct slot {
@@ -93,7 +96,7 @@ static struct bytes take_bytes(struct world *world, size_t size)
 /* Of what it keeps, and of a disk with 50 records, it is told places that the input makes up. */
 static struct past past_of(struct world *world)
 {
-	static const struct stream_run run = {UINT64_C(1) << 32 | 7, 50};
+	static const struct stream_run run = {PAST_RUN, 50};
 
 	return (struct past){.next = run.first, .run = &run, .runs = 1, .places = take_bytes(world, take_byte(world))};
 }
@@ -115,7 +118,8 @@ static void new_consumer(struct world *world)
 {
 	consumer_free(world->streams, world->consumer, &world->out);
 	world->consumer = consumer_new(world->streams, world->now,
-		&(struct consumer_options){.stream = stream_id(), .record_max = 100, .room = world->now / 100 % 4 == 3 ? 5 : 0});
+		&(struct consumer_options){.stream = stream_id(), .record_max = 100, .wants_stamps = true,
+			.room = world->now / 100 % 4 == 3 ? 5 : 0});
 }
 
 static struct slot *slot_of(struct world *world, link_id id)
@@ -249,13 +253,13 @@ static void open_guest(struct world *world, struct slot *slot)
 	streams_ops.linked(world->streams, world->now, &(struct link){.id = slot->id, .peer = slot->peer}, &world->out);
 }
 
-static void answer_connect(struct world *world, struct slot *slot)
+static void answer_connect(struct world *world, struct slot *slot, uint64_t skills)
 {
 	if (slot->id == 0 || slot->open)
 		return;
 	slot->open = true;
-	streams_ops.linked(world->streams, world->now, &(struct link){.id = slot->id, .peer = slot->peer,
-		.skills = (uint64_t)world->now / 100 % 3}, &world->out);
+	streams_ops.linked(world->streams, world->now, &(struct link){.id = slot->id, .peer = slot->peer, .skills = skills},
+		&world->out);
 }
 
 static void acknowledge(struct world *world, struct slot *slot)
@@ -294,6 +298,24 @@ static void subscribe(struct world *world, struct slot *slot)
 		give(world, slot, stream_wire_join(&join));
 }
 
+static void introduce(struct world *world, struct slot *slot)
+{
+	uint8_t flags = take_byte(world);
+	struct stream_intro intro = {.wants_stamps = (flags & 1) != 0, .runs_commands = (flags & 2) != 0,
+		.label = bytes_of_text(flags & 4 ? "workers" : ""), .record_max = flags & 8 ? 1 : 100,
+		.to.kind = (enum stream_limit_kind)((flags >> 4) % 3)};
+
+	intro.uptime = take_byte(world) * 100;
+	intro.to.offset = take_byte(world);
+	intro.run = take_byte(world);
+	if (intro.run == UINT8_MAX)
+		intro.run = PAST_RUN;
+	intro.first = take_byte(world);
+	intro.acknowledged = intro.first + take_byte(world);
+	intro.next = intro.acknowledged + take_byte(world);
+	give(world, slot, stream_wire_intro(&intro));
+}
+
 static void step_on_link(struct world *world, enum step_kind kind, struct slot *slot)
 {
 	if (kind == STEP_MESSAGE) {
@@ -309,7 +331,11 @@ static void step_on_link(struct world *world, enum step_kind kind, struct slot *
 	} else if (kind == STEP_SENT) {
 		acknowledge(world, slot);
 	} else if (kind == STEP_LINKED) {
-		answer_connect(world, slot);
+		answer_connect(world, slot, (uint64_t)world->now / 100 % 3);
+	} else if (kind == STEP_ACCOUNTING && slot->open) {
+		introduce(world, slot);
+	} else if (kind == STEP_ACCOUNTING) {
+		answer_connect(world, slot, SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING | SKILL_ACCOUNTING);
 	} else if (kind == STEP_OPEN) {
 		open_guest(world, slot);
 	} else {
@@ -330,6 +356,7 @@ static void step(struct world *world)
 	case STEP_SENT:
 	case STEP_LINKED:
 	case STEP_SUBSCRIBE:
+	case STEP_ACCOUNTING:
 		step_on_link(world, (enum step_kind)(byte & 15), slot);
 		break;
 	case STEP_TIME:

@@ -85,6 +85,7 @@ struct sim_streams {
 	size_t keep;                      /* bytes; readers then ask for old records, too */
 	bool on_disk;                     /* with `keep`: producers have disks, and go on where they were */
 	unsigned crew_percent;            /* per cent of readers that share the records among them */
+	bool members_stop;                /* group members are stopped, and half of them acknowledge by count */
 	unsigned filter_percent;          /* per cent of readers that ask for a third of the records */
 };
 
@@ -96,6 +97,7 @@ struct sim_counters {
 	uint64_t missed, queued, filtered;   /* records in gaps; readers that waited for a place; records that were picked */
 	uint64_t resumed, inherited;      /* readers that came back to a producer; those that took up the work of another */
 	uint64_t dropped, too_slow;       /* records left out for slow readers; readers that were removed */
+	uint64_t stops_by_count, stops_by_record;   /* of members that held unprocessed records, by how they acknowledge */
 	uint64_t watched[PROTOCOL_COUNT]; /* messages that contained sim.watch */
 };
 
@@ -181,5 +183,12 @@ uint64_t sim_records_written(const struct sim_node *node);
 /* Written by this node while somebody read or was awaited, taken by nobody, and not reported as lost either. */
 uint64_t sim_records_unaccounted(const struct sim_node *node);
 size_t sim_ends_verified(const struct sim_node *node);
+
+/* ---- group members: sim_member.c ---- */
+
+/* Stops the group member of this place gracefully, as a signal or -c does. Returns false if none runs there. */
+bool sim_member_stop(struct sim *sim, size_t place);
+/* Starts a new member on a node whose member was stopped. Returns false if there is no such node in this place. */
+bool sim_member_replace(struct sim *sim, size_t place, const char *stream);
 
 #endif

@@ -10,7 +10,7 @@
  * that nobody has it. Who takes up the work of a dead reader is told which records that one may have seen. Who was awaited and
  * comes back misses nothing.
  */
-#include "tests/sim/sim.h"
+#include "tests/sim/sim_flow.h"
 
 #include <string.h>
 
@@ -35,39 +35,6 @@ struct reading {
 	bool fresh;                /* subscribed, and no record since */
 	link_id link;              /* of the last subscription */
 	size_t ends;
-};
-
-/* A batch that the reader is not done with. */
-struct chewing {
-	struct sim_event done;
-	struct sim_flow *flow;
-	struct list place;
-	struct id peer;
-	link_id link;
-	size_t bytes;
-	uint64_t life;             /* of the producer */
-	uint64_t from, next;       /* numbers of its first record, and of the one behind it */
-};
-
-struct sim_flow {
-	struct sim_node *node;
-	struct producer *producer;
-	uint64_t life;             /* of this producer, in the whole world */
-	uint64_t written;
-	uint64_t records;          /* to write; 0: for ever */
-	struct buffer owed;        /* a byte for each record: nobody has taken it yet, and somebody should */
-	uint64_t lost;             /* as it was told */
-	uint64_t seen;             /* the last record that anybody has read, and 1 */
-	bool shares;               /* it has a crew */
-	struct id_table given_up;  /* readers that nobody waits for, though they may come again; values are not looked at */
-	bool ended;
-	struct sim_event write;
-	struct consumer *consumer;
-	bool asks_for_one;         /* for a record by its number, which may be gone */
-	struct buffer criteria;    /* empty: it reads everything */
-	struct id_table reading;   /* peer -> struct reading */
-	struct list chewing;
-	msec pace;
 };
 
 static struct sim_flow *flow_of(struct sim_node *node)
@@ -242,7 +209,9 @@ void sim_consume(struct sim *sim, size_t place, const char *stream, msec pace)
 
 	ASSERT(!flow->consumer);
 	flow->pace = pace;
-	flow->shares = sim->streams.crew_percent > 0 && rng_below(&sim->workload, 100) < sim->streams.crew_percent;
+	if (!flow->shares)   /* the successor of a stopped member is a member */
+		flow->shares = sim->streams.crew_percent > 0 && rng_below(&sim->workload, 100) < sim->streams.crew_percent;
+	flow->acknowledges_by_count = flow->shares && sim->streams.members_stop && rng_below(&sim->workload, 2) == 0;
 	if (!flow->shares && sim->streams.filter_percent > 0 && rng_below(&sim->workload, 100) < sim->streams.filter_percent)
 		ask_for_a_class(flow);
 	from = draw_origin(sim);
@@ -286,19 +255,30 @@ static struct buffer *owed_by(struct sim *sim, const struct id *peer, uint64_t l
 	return NULL;
 }
 
+void sim_flow_note(struct sim *sim, const struct chewing *batch, uint64_t count, enum record_event event)
+{
+	struct sim_flow *writer = writer_of(sim, &batch->peer, batch->life);
+	struct buffer *owed = owed_by(sim, &batch->peer, batch->life);
+
+	for (uint64_t n = batch->from; n < batch->from + count; n++) {
+		if (owed && event == RECORD_PROCESSED)
+			owed->data[n] = false;
+		if (writer && batch->flow->shares)
+			sim_member_note(writer, n, event);
+	}
+}
+
 /* Batches are done with in any order, but a position is the first record that was not taken. */
 static void take(struct sim *sim, struct sim_flow *flow, const struct chewing *done)
 {
 	const struct reading *reading = reading_of(flow, &done->peer);
-	struct buffer *owed = owed_by(sim, &done->peer, done->life);
 	uint64_t next = reading->expected;
 
-	for (uint64_t n = done->from; owed && n < done->next; n++)
-		owed->data[n] = false;
-	for (uint64_t n = done->from; flow->shares && n < done->next; n++)
-		node_done(flow->node->node, done->link, n, TASK_DONE);
-	if (flow->shares)
+	sim_flow_note(sim, done, done->next - done->from, RECORD_PROCESSED);
+	if (flow->shares) {
+		sim_member_acknowledge(sim, done);
 		return;
+	}
 	LIST_EACH(place, &flow->chewing) {
 		const struct chewing *other = LIST_OF(place, struct chewing, place);
 
@@ -329,6 +309,8 @@ static void chew(struct sim *sim, struct sim_flow *flow, const struct streams_fa
 		.life = reading_of(flow, &fact->peer)->life, .from = fact->sequence, .next = fact->sequence + fact->span,
 		.done = {.happen = on_chewed, .subject = chewing}};
 	list_append(&flow->chewing, &chewing->place);
+	if (flow->shares)
+		sim_member_receive(chewing);
 	sim_at(sim, &chewing->done, sim->now + (msec)rng_below(&sim->workload, (uint64_t)flow->pace + 1));
 }
 
@@ -370,6 +352,13 @@ static bool is_done(const struct sim_flow *writer, uint64_t number)
 	return writer && number < writer->owed.size && !writer->owed.data[number];
 }
 
+/* Has this group member, or another one, begun the record before? */
+static bool is_repeated(const struct sim *sim, const struct sim_flow *flow, const struct sim_flow *writer, uint64_t number)
+{
+	return flow->shares && writer &&
+		(sim_member_has_begun(writer, number) || (sim->streams.crew_percent == 100 && is_done(writer, number)));
+}
+
 static void read_batch(struct sim *sim, struct sim_flow *flow, const struct streams_fact *fact)
 {
 	struct reading *reading = reading_of(flow, &fact->peer);
@@ -393,8 +382,8 @@ static void read_batch(struct sim *sim, struct sim_flow *flow, const struct stre
 				.ends = reading->ends};
 		}
 		ASSERT(none_between(flow, reading->expected, number));   /* a duplicate, or a gap that nobody reported */
-		/* Where all share the records, none of them comes unmarked that somebody has done. */
-		ASSERT(sim->streams.crew_percent < 100 || fact->again > number || !is_done(writer_of(sim, &fact->peer, life), number) ||
+		/* A redelivery to a group is marked. */
+		ASSERT(fact->again > number || !is_repeated(sim, flow, writer_of(sim, &fact->peer, life), number) ||
 			(reading->link != 0 && fact->link != reading->link) ||
 			!is_linked(writer_of(sim, &fact->peer, life), &flow->node->identity.public_key));
 		reading->expected = number + 1;
@@ -496,6 +485,8 @@ void sim_streams_fact(struct sim *sim, struct sim_node *node, const struct strea
 		flow->lost += fact->lost;
 		break;
 	case PRODUCER_FORGOT:
+		if (!id_equal(&fact->group, &(struct id){{0}}))
+			sim_member_write_off(flow);
 		id_table_put(&flow->given_up, &fact->peer, flow);
 		break;
 	case PRODUCER_SUBSCRIBED:
@@ -566,6 +557,8 @@ uint64_t sim_records_unaccounted(const struct sim_node *node)
 
 	for (size_t n = 0; node->flow && n < node->flow->owed.size; n++)
 		owed += node->flow->owed.data[n];
+	if (node->flow && sim_member_returned(node->flow) > owed)
+		owed = sim_member_returned(node->flow);
 	return owed > 0 && owed > node->flow->lost + left_over(node->flow) ? owed - node->flow->lost : 0;
 }
 
@@ -601,6 +594,7 @@ void sim_flow_free(struct sim *sim, struct sim_node *node)
 		memory_free(flow->reading.slot[i].value);
 	id_table_fini(&flow->reading);
 	id_table_fini(&flow->given_up);
+	sim_member_fini(flow);
 	buffer_fini(&flow->owed);
 	buffer_fini(&flow->criteria);
 	memory_free(flow);

@@ -28,6 +28,7 @@ struct swarm {
 	FILE *log;
 	bool on[FAULT_COUNT];
 	bool of_the_dead;
+	struct rng stops;              /* of group members; separate, so that they do not change the faults */
 	msec start_skew[PLACES_MAX];   /* of the wall clock when its identity last started */
 	uint64_t gone[PLACES_MAX][PLACES_MAX];   /* by who was told, and who left: the start of the life that ended; or 0 */
 	bool produces[PLACES_MAX], consumes[PLACES_MAX];
@@ -171,6 +172,17 @@ static void inflict(struct swarm *swarm)
 	}
 }
 
+/* A successor starts at once or some steps later. */
+static void stop_members(struct swarm *swarm)
+{
+	for (size_t i = 0; swarm->sim->streams.members_stop && i < places(swarm); i++) {
+		if (rng_below(&swarm->stops, 5) == 0 && sim_member_stop(swarm->sim, i))
+			say(swarm, "member stopped", i, 0);
+		if (rng_below(&swarm->stops, 2) == 0 && sim_member_replace(swarm->sim, i, STREAM))
+			say(swarm, "member replaced", i, 0);
+	}
+}
+
 /* ---- the three phases ---- */
 
 /* Links get full only with large records, and those cost time: one seed in twelve. */
@@ -205,6 +217,8 @@ static void draw_streams(struct swarm *swarm, uint64_t seed)
 		streams->crew_percent = rng_below(&shape, 2) == 0 ? 100 : 0;
 		streams->filter_percent = 0;
 	}
+	streams->members_stop = streams->crew_percent > 0 && seed % 2 == 1;
+	rng_init(&swarm->stops, seed ^ 0x5709);
 }
 
 static void open_world(struct swarm *swarm, uint64_t seed)
@@ -256,6 +270,7 @@ static void safety(struct swarm *swarm)
 		sim_run_until(sim, sim->now + 100 + (msec)draw(swarm, 1500));
 		watch_the_departed(swarm);
 		inflict(swarm);
+		stop_members(swarm);
 	}
 }
 
@@ -287,6 +302,8 @@ static void heal(struct swarm *swarm)
 			node->paused_until = sim->now;
 		if (!node->node && (!swarm->of_the_dead || i < 2 || draw(swarm, 2) == 0))
 			start(swarm, i, true);
+		if (sim_member_replace(sim, i, STREAM))
+			say(swarm, "member replaced", i, 0);
 	}
 	for (size_t i = 0; i < 2; i++)
 		ASSERT(sim->node[i].node && !sim->node[i].departing);

@@ -73,6 +73,8 @@ uint64_t swarm_run_many(uint64_t first, uint64_t seeds, bool stop)
 		sum.dropped += result.count.dropped;
 		sum.too_slow += result.count.too_slow;
 		sum.ends += result.count.ends;
+		sum.stops_by_count += result.count.stops_by_count;
+		sum.stops_by_record += result.count.stops_by_record;
 		faults += result.faults;
 		simulated += 2 * result.simulated;
 		if (!result.of_the_dead && !result.failure) {
@@ -82,7 +84,8 @@ uint64_t swarm_run_many(uint64_t first, uint64_t seeds, bool stop)
 		}
 	}
 	/* What never happens is not tested, however many seeds pass. */
-	if (seeds >= RARE_WITHIN && (sum.queued == 0 || sum.filtered == 0 || sum.too_slow == 0 || sum.dropped == 0)) {
+	if (seeds >= RARE_WITHIN && (sum.queued == 0 || sum.filtered == 0 || sum.too_slow == 0 || sum.dropped == 0 ||
+			sum.stops_by_count == 0 || sum.stops_by_record == 0)) {
 		fprintf(stderr, "of what is rare in streams, something never happened\n");
 		failed++;
 	}
@@ -92,6 +95,8 @@ uint64_t swarm_run_many(uint64_t first, uint64_t seeds, bool stop)
 	printf("# %" PRIu64 " records picked by criteria, %" PRIu64 " missed and reported, %" PRIu64 " readers stood in line, %" PRIu64
 		" put out as too slow, %" PRIu64 " records left out for slow ones\n", sum.filtered, sum.missed, sum.queued,
 		sum.too_slow, sum.dropped);
+	printf("# members stopped with unprocessed records: %" PRIu64 " that acknowledge by count, %" PRIu64 " by record\n",
+		sum.stops_by_count, sum.stops_by_record);
 	printf("# %" PRIu64 " faults, %" PRIu64 " records read, %" PRIu64 " gaps reported, %" PRIu64 " ends verified; agreed %"
 		PRId64 " ms after the heal on average, %" PRId64 " ms at most\n", faults, sum.records, sum.gaps, sum.ends,
 		agreed > 0 ? together / (msec)agreed : 0, slowest);

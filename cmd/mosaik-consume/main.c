@@ -116,9 +116,9 @@ static bool is_used_up(const struct consume *consume)
 /* Drops the output that is not written yet, except for its first `kept` bytes. */
 static void drop_output(struct consume *consume, size_t kept)
 {
-	size_t dropped = output_pending(consume->output) - kept;
+	size_t pending = output_pending(consume->output), dropped = pending > kept ? pending - kept : 0;
 
-	if (dropped == 0)
+	if (dropped == 0)   /* after a failed write, the rest of the current record is already gone */
 		return;
 	readings_cut(&consume->readings);
 	receipts_withdraw(&consume->receipts, dropped);

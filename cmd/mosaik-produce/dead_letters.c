@@ -35,6 +35,13 @@ static int64_t size_of(int fd)
 	return fstat(fd, &about) == 0 && S_ISREG(about.st_mode) ? about.st_size : -1;
 }
 
+static void close_file(struct dead_letters *letters)
+{
+	output_close(letters->output);
+	letters->output = NULL;
+	close(letters->fd);
+}
+
 /* Only the null framing can refuse a record, and it does not need `origin`. */
 static void put_each(struct dead_letters *letters, struct bytes rest, const struct record_origin *origin)
 {
@@ -43,7 +50,7 @@ static void put_each(struct dead_letters *letters, struct bytes rest, const stru
 	while (records_next(&rest, &record)) {
 		if (record_write_one(letters->framing, letters->output, record, origin) == OK)
 			continue;
-		if (letters->unwritable++ == 0)
+		if (letters->unwritable++ == 0 && !letters->needs_all)
 			warn("a record contains a NUL byte, so it cannot be written to '%s' with this framing", letters->path);
 	}
 }
@@ -68,18 +75,17 @@ void dead_letters_put(struct dead_letters *letters, const struct record_batch *b
 	letters->records += batch->most;
 	letters->put = ticket > letters->put ? ticket : letters->put;
 	letters->is_dirty = true;
+	if (letters->needs_all && letters->unwritable > 0) {
+		report("output", NULL, "cannot write a record to %s with this framing; it stays in --data", letters->path);
+		letters->unwritable = 0;
+		letters->has_failed = true;
+		close_file(letters);
+	}
 }
 
 bool dead_letters_are_full(const struct dead_letters *letters)
 {
 	return letters->output && output_pending(letters->output) >= PENDING_MAX;
-}
-
-static void close_file(struct dead_letters *letters)
-{
-	output_close(letters->output);
-	letters->output = NULL;
-	close(letters->fd);
 }
 
 /* Half a record would merge with the first one of the next run. It is cut off unless another process has appended too. */
@@ -116,6 +122,8 @@ enum stdio_status dead_letters_turn(struct dead_letters *letters)
 {
 	enum stdio_status status = letters->output ? output_flush(letters->output) : STDIO_OK;
 
+	if (letters->has_failed)
+		return STDIO_FAILED;
 	if (letters->output && (status == STDIO_OK || status == STDIO_AGAIN))
 		status = sync_written(letters);
 	if (status == STDIO_FAILED)

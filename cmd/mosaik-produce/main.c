@@ -135,7 +135,9 @@ static void on_answered(struct produce *produce, const struct streams_fact *fact
 		replies_close(&produce->replies, fact->sequence);
 	else if (fact->kind == PRODUCER_GAVE_UP)
 		replies_fail(&produce->replies, fact->sequence, fact->status);
-	else if (!id_is_zero(&fact->group) && !produce->messages.is_closing && producer_subscribers(produce->producer) == 0)
+	else if (produce->messages.is_closing)
+		replies_fail_gaps(&produce->replies, EXIT_UNAVAILABLE);
+	else if (!id_is_zero(&fact->group) && producer_subscribers(produce->producer) == 0)
 		for (uint64_t question = produce->replies.next; question < producer_written(produce->producer); question++)
 			replies_fail(&produce->replies, question, EXIT_UNAVAILABLE);
 	if (replies_write(&produce->replies, produce->settings.common.framing, produce->out.output, &origin) != OK)
@@ -235,6 +237,8 @@ static void leave(struct produce *produce, int status)
 	status = close_stream(produce, now, status == EXIT_YES && produce->session.died_of ? 128 + produce->session.died_of : status);
 	node_stop_producing(node_of(produce), now, produce->producer);
 	produce->producer = NULL;
+	if (produce->settings.replies && aside_flush(&produce->out) == STDIO_OK && produce->out.is_blocked)
+		report("output", NULL, "stdout did not take the last replies");
 	aside_close(&produce->out);
 	session_leave(&produce->session, status);
 }
@@ -352,6 +356,14 @@ static bool send_batches(struct produce *produce, msec now)
 	return false;
 }
 
+static bool may_read(struct produce *produce)
+{
+	if (produce->intake.has_ended)
+		return true;
+	return !aside_is_full(&produce->out) && !dead_letters_are_full(&produce->dead_letters) &&
+		(produce->session.died_of != 0 || spool_may_read(&produce->spool));
+}
+
 static void run(struct produce *produce, msec now)
 {
 	uint64_t imported = spool_import(&produce->spool);
@@ -359,11 +371,10 @@ static void run(struct produce *produce, msec now)
 	size_t work = 0;
 
 	produce->has_run = true;
+	producer_gather(produce->producer, false);
 	produce->records += imported;
 	while (status == STDIO_OK && work < TURN_BYTES) {
-		bool is_blocked = !produce->intake.has_ended && (aside_is_full(&produce->out) || dead_letters_are_full(&produce->dead_letters));
-
-		status = send_batches(produce, now) && !is_blocked ? intake_read(&produce->intake, now, &work) : STDIO_AGAIN;
+		status = send_batches(produce, now) && may_read(produce) ? intake_read(&produce->intake, now, &work) : STDIO_AGAIN;
 	}
 	if (status == STDIO_FAILED)
 		break_off(produce, EXIT_IO);
@@ -560,6 +571,7 @@ static void open_asides(struct produce *produce)
 		output_put(produce->out.output, bytes_of_text(settings->message));
 	if (settings->undelivered)
 		dead_letters_open(&produce->dead_letters, loop, settings->undelivered, settings->common.framing);
+	produce->dead_letters.needs_all = settings->data != NULL;
 }
 
 static void open_producer(struct produce *produce)
@@ -576,6 +588,7 @@ static void open_producer(struct produce *produce)
 	rule_add_tags(&produce->counted, &settings->consumer_tags);
 	options.accept = rule_of(&produce->accept);
 	produce->producer = spool_produce(&produce->spool, &produce->session, produce->stream, &options);
+	producer_gather(produce->producer, settings->data && settings->min_consumers > 1);
 }
 
 static void start(struct produce *produce)

@@ -87,6 +87,8 @@ static void tell_lost(const struct messages *messages, msec now, const struct st
 	const char *hint = messages->settings->undelivered ? "" : "; --undelivered FILE keeps such records";
 	char name[GROUP_TEXT_SIZE];
 
+	if (messages->is_closing)
+		return; /* messages_sum_up prints the total */
 	if (!id_is_zero(&fact->group))
 		warn("consumer group '%s' has no member, so its %" PRIu64 " records are dropped%s", group_name(fact, now, name),
 			fact->lost, hint);
@@ -127,7 +129,7 @@ static void tell_exempt(const struct messages *messages, msec now, const struct 
 	for (size_t n = 0; settings_keep(messages->settings) && producer_group_backlog(producer, now, n, &group); n++)
 		if (group.records > 0 && !id_is_zero(&group.name))
 			warn("consumer group '%s' has a backlog of %" PRIu64 " records%s", name_of(&group, name), group.records,
-				data ? "; it stays until a member connects, or until --delete-group" : "");
+				data ? "; they stay until the group acknowledges them or is deleted" : "");
 	if (outcome->expired > 0)
 		warn("retention deleted %" PRIu64 " records that no consumer had acknowledged", outcome->expired);
 	if (outcome->left_by_choice > 0 && settings_keep(messages->settings))

@@ -80,6 +80,17 @@ void replies_fail(struct replies *replies, uint64_t question, uint64_t status)
 	reply->status = (unsigned)status;
 }
 
+void replies_fail_gaps(struct replies *replies, uint64_t status)
+{
+	uint64_t end = replies->next;
+
+	for (size_t i = 0; i < replies->early.count; i++)
+		if (((const struct reply *)replies->early.slot[i].value)->is_whole)
+			end = replies->early.slot[i].key;
+	for (uint64_t question = replies->next; question < end; question++)
+		replies_fail(replies, question, status);
+}
+
 /* Commands end their lines; the framing does so too. */
 static struct bytes without_end(struct bytes text)
 {

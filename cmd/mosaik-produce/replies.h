@@ -22,6 +22,8 @@ uint64_t replies_allow(const struct replies *replies, uint64_t sent);
 void replies_hear(struct replies *replies, const struct streams_fact *answer); /* a part of it */
 void replies_close(struct replies *replies, uint64_t question); /* the answer is complete */
 void replies_fail(struct replies *replies, uint64_t question, uint64_t status); /* its answer is empty, unless it has one */
+/* Before the exit: gives an empty answer to each open question that keeps a complete answer from being printed. */
+void replies_fail_gaps(struct replies *replies, uint64_t status);
 
 /* Writes those whose turn has come. ERROR_BAD_TEXT: the framing cannot hold one, which is left out. */
 MUST_CHECK enum error replies_write(struct replies *replies, enum framing framing, struct output *output,

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -16,6 +17,7 @@
 #define NEEDED (32u << 20)  /* with --keep: bytes on the disk that a slow consumer may need before the input waits */
 #define MAINTAIN_EVERY 500  /* msec; a crash must lose at most a second of acknowledgements, including the sync */
 #define MAINTAIN_SOON 50    /* the same while the input waits for a deletion */
+#define SPACE_MARGIN (2u << 20) /* bytes; with less free space, the input is read only when all earlier records are synced */
 #define FULL_WARNING_EVERY 60000 /* msec */
 #define AHEAD (8u << 20)    /* bytes that a reader may fall behind before the input waits, */
 #define AHEAD_WAIT 200      /* for this many msec at most */
@@ -152,6 +154,21 @@ bool spool_has_room(const struct spool *spool, bool is_urgent)
 	return is_urgent || (journal_has_room(spool->journal) && !spool->is_over && !spool->is_ahead);
 }
 
+/* Records that were read and do not fit on the disk are lost at a stop, so the input must not run ahead of the free space. */
+bool spool_may_read(struct spool *spool)
+{
+	struct statvfs disk;
+	uint64_t free_bytes;
+
+	if (!spool->journal || spool->space > SPACE_MARGIN || journal_is_idle(spool->journal))
+		return true;
+	if (statvfs(spool->settings->data, &disk) != 0 || disk.f_blocks == 0)
+		return true;
+	free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
+	spool->space = free_bytes > spool->unsynced ? free_bytes - spool->unsynced : 0;
+	return spool->space > SPACE_MARGIN;
+}
+
 void spool_write(struct spool *spool, msec now, struct blob *batch, uint64_t count, const struct stamp *stamp)
 {
 	struct stamp own = {.produced = wall_of(spool)};
@@ -161,6 +178,8 @@ void spool_write(struct spool *spool, msec now, struct blob *batch, uint64_t cou
 		node_write(node_of(spool), now, spool->producer, batch, count);
 		return;
 	}
+	spool->unsynced += blob_size(batch);
+	spool->space -= spool->space < blob_size(batch) ? spool->space : blob_size(batch);
 	if (!stamp)
 		ranges_add(&spool->only_here, spool_written(spool), spool_written(spool) + count);
 	journal_append(spool->journal, batch, count, own.produced, stamp ? stamp : &own);
@@ -237,6 +256,7 @@ static void pass_on(struct spool *spool, msec now)
 	struct journal_part part;
 
 	while (journal_next_stored(spool->journal, &batch)) {
+		spool->unsynced -= spool->unsynced < blob_size(batch.records) ? spool->unsynced : blob_size(batch.records);
 		producer_stamp(spool->producer, &batch.stamp);
 		stamp_drop(&batch.stamp);
 		node_write(node_of(spool), now, spool->producer, batch.records, batch.count);
@@ -368,6 +388,7 @@ void spool_maintain(struct spool *spool, msec now)
 	delete_segments(spool, now, limits_at(spool, now));
 	spool_measure(spool, now);
 	ranges_remove(&spool->only_here, 0, journal_synced(spool->journal));
+	spool->space = 0; /* other programs use the disk too */
 	spool->due = now + (spool->is_over || spool->was_full ? MAINTAIN_SOON : MAINTAIN_EVERY);
 }
 

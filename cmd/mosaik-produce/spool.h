@@ -22,6 +22,8 @@ struct spool {
 	struct inbox *inbox;
 	struct buffer places;    /* as last given to the journal */
 	struct ranges only_here; /* unsynced records that neither the inbox nor another producer has */
+	uint64_t unsynced; /* bytes */
+	uint64_t space;    /* bytes that are known to be free for further records */
 	int key_lock;
 	msec due;     /* of the next maintenance: ledger, deletion, inbox */
 	bool is_over; /* readers need more than the retention allows, so the input waits */
@@ -47,6 +49,7 @@ struct producer *spool_produce(struct spool *spool, struct session *session, con
 
 /* is_urgent: the records must be stored before a stop, so limits on memory and retention do not count. */
 bool spool_has_room(const struct spool *spool, bool is_urgent);
+bool spool_may_read(struct spool *spool); /* false: the input waits for the next sync, because the disk is nearly full */
 /* Accepts a batch, which is taken. stamp: from another producer, which keeps the records until they are synced; NULL: our input. */
 void spool_write(struct spool *spool, msec now, struct blob *batch, uint64_t count, const struct stamp *stamp);
 uint64_t spool_written(const struct spool *spool); /* the offset of the next record */

@@ -201,6 +201,22 @@ uint64_t ledger_first_unfinished(const struct ledger *ledger)
 	return first;
 }
 
+/* A group can still deliver the open records that it has a copy of. */
+static void remove_copies(const struct ledger *ledger, struct ranges *set)
+{
+	LIST_EACH (node, &ledger->accounts) {
+		struct ranges copies = {.range = NULL};
+
+		if (set->count == 0)
+			return;
+		LIST_EACH (open, &account_of(node)->open)
+			if (record_of(open)->encoded.size > 0)
+				ranges_add(&copies, record_of(open)->offset, record_of(open)->offset + 1);
+		ranges_subtract(set, &copies);
+		ranges_fini(&copies);
+	}
+}
+
 void ledger_expire(struct ledger *ledger, uint64_t first)
 {
 	struct ranges unfinished = {.range = NULL};
@@ -208,6 +224,7 @@ void ledger_expire(struct ledger *ledger, uint64_t first)
 	ASSERT(first >= ledger->first && first <= ledger->next);
 	ledger_unfinished(ledger, &unfinished);
 	ranges_remove(&unfinished, first, UINT64_MAX);
+	remove_copies(ledger, &unfinished);
 	ledger->expired += ranges_size(&unfinished);
 	ranges_fini(&unfinished);
 	ranges_remove(&ledger->finished, 0, first);

@@ -69,7 +69,7 @@ struct deletion_limits producer_deletion_limits(const struct producer *producer,
 	needed = ledger_first_unfinished(ledger);
 	LIST_EACH (node, &ledger->accounts)
 		needed = lower(needed, needed_by(producer, LIST_OF(node, struct account, place)));
-	if (now - producer->started_at < STREAM_STARTUP)
+	if (now - producer->started_at < STREAM_STARTUP || producer->is_gathering)
 		return (struct deletion_limits){needed, lower(needed, ledger->first)};
 	return (struct deletion_limits){needed, lower(needed, ledger_lowest(ledger, PRESENCE_ABSENT))};
 }

@@ -321,6 +321,11 @@ bool producer_is_acknowledged(const struct producer *producer)
 	return true;
 }
 
+void producer_gather(struct producer *producer, bool is_gathering)
+{
+	producer->is_gathering = is_gathering;
+}
+
 void producer_pause(struct producer *producer)
 {
 	producer->is_paused = true;

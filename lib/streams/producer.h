@@ -108,6 +108,9 @@ void producer_write(struct streams *streams, msec now, struct producer *producer
 /* No more records: END to every subscriber. New subscribers get STARTED and END at once. A second call does nothing. */
 void producer_end(struct streams *streams, msec now, struct producer *producer, struct outbox *out);
 
+/* While the owner waits for more consumers, each new one gets the backlog that the producer started with. */
+void producer_gather(struct producer *producer, bool is_gathering);
+
 /* Before a stop: delivers no more of any backlog, so that the records in flight can be acknowledged. */
 void producer_pause(struct producer *producer);
 

@@ -5,6 +5,7 @@
  *      no other consumer is connected                        at the first unfinished record
  *      a plain consumer beside groups only                   where an awaited predecessor stopped
  *      it was already running when the producer started      at the backlog of that time, if that is earlier
+ *      the owner still waits for more consumers              the same
  *      otherwise                                             at the end
  */
 #include "streams/streams_internal.h"
@@ -106,7 +107,8 @@ static struct beginning where_usual(const struct subscription *subscription, mse
 
 		begin.next = unfinished < begin.next ? unfinished : begin.next;
 	}
-	if (was_running_first(producer, now, wish) && producer->start_offset < begin.next)
+	if ((was_running_first(producer, now, wish) || (producer->is_gathering && (wish->room > 0 || !is_alone))) &&
+		producer->start_offset < begin.next)
 		begin.next = producer->start_offset;
 	begin.next = begin.next < first ? first : begin.next;
 	return begin;

@@ -168,6 +168,7 @@ struct producer {
 	bool is_unread;                        /* something was written while nobody was subscribed */
 	bool is_crowded;                       /* the backlog is full: counted in `full` */
 	bool choked;                           /* room was lost, and PRODUCER_ROOM not yet given */
+	bool is_gathering;                     /* see producer_gather */
 	bool is_paused;                        /* see producer_pause */
 	bool ended;
 };

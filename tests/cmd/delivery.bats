@@ -415,3 +415,36 @@ is_paced() {
 	jq -cs 'sort_by(.seq)[]' out other >both
 	is_paced both
 }
+
+@test "--min-consumers gives each group the backlog that is already stored" {
+	seq 100 | store
+	serve --data d --min-consumers 2
+	background mosaik-consume -e --as first s >first
+	eventually has_lines 100 first
+	end_input
+	mosaik-consume -e --as second s >second
+	exits 0 "$producer"
+	cmp second <(seq 100)
+}
+
+@test "a stop prints the replies that wait for an earlier one" {
+	close_gate
+	ready_before mosaik-consume --reply -P 2 s -- sh -c 'read -r n; [ "$n" != 2 ] || flock -s gate true; echo "r$n"'
+	seq 4 >in
+	serve --replies --undelivered left >out
+	cat in >&8
+	eventually has_lines 1 out
+	eventually counter_is backlog 1
+	stop "$producer"
+	is out $'r1\n\nr3\nr4'
+	is left 2
+}
+
+@test "a failed job that the dead-letter framing cannot hold stays in the data directory" {
+	ready_before mosaik-consume --as crew s -- false 2>worker.err
+	printf 'a\0b\n' | mosaik-produce --data d --enqueue s
+	run -74 mosaik-produce -0 --data d --retry 1 --undelivered left "${patient[@]}" s </dev/null
+	[[ $output == *"1 records are unprocessed"* ]]
+	run -0 mosaik-produce --data d --retry 1 --undelivered left "${patient[@]}" s </dev/null
+	cmp left <(printf 'a\0b\n')
+}

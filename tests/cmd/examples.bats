@@ -58,7 +58,9 @@ near() { MOSAIK_RUNTIME_DIR=$PWD/$host/run "$@"; }
 	for tags in worker worker worker,eu; do
 		MOSAIK_TAGS=$tags near background mosaik-consume -n demo -q jobs
 	done
-	near ready mosaik-produce -n demo -q --keep 1M --linger inf orders < <(seq 1000)
+	mkfifo orders
+	near ready mosaik-produce -n demo -q --keep 1M orders <>orders
+	seq 1000 >orders
 	near mosaik-consume -n demo -q --as audit --from begin -c 120 orders >/dev/null
 	near background mosaik-consume -n demo -q --as billing --from begin orders >/dev/null
 	is_billed() { near mosaik-catalog -n demo backlog orders -o offset | grep -qx 1000; }

@@ -315,3 +315,13 @@ is_deleted() { ! is_stored "$1"; }
 	stop "$producer"
 	next_offset_is 2
 }
+
+@test "the input is not read far ahead of a disk that fills up" {
+	small_disk 1m
+	wide 1 6000 >in
+	exec 5<in
+	background mosaik-produce --data d s <&5 2>producer.err
+	eventually grep -q 'is full' producer.err
+	stop "$pid"
+	[ "$(wc -l <&5)" -ge 4500 ]
+}

@@ -70,8 +70,10 @@ static void an_open_record_is_unfinished_until_any_reader_finishes_it(void **sta
 	ledger_close_account(&ledger, plain);
 	assert_true(unfinished(&ledger) == 30 && only_copy(&ledger, group) == 30);
 	assert_true(account_offset(group) == 7 && account_backlog(group, ledger.next) == 41);
+	group->cursor = 71;
+	account_open(group, 70, bytes_of("\x41x", 2)); /* the group's copy outlives the retention */
 	ledger_expire(&ledger, 80);
-	assert_true(ledger.expired == 10 && unfinished(&ledger) == 20);
+	assert_true(ledger.expired == 9 && unfinished(&ledger) == 20);
 	ledger_fini(&ledger);
 }
 

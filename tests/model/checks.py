@@ -100,7 +100,8 @@ class Path:
         """An upper bound for the attempts that a record lost to crashes and lost links."""
         if not self.reader.command:
             return 0
-        ends = [process.exited for process in self.consumers if process.killed]
+        # A producer gives records to a dead member until it notices the lost link.
+        ends = [process.exited + SLACK for process in self.consumers if process.killed]
         ends += [fault.end + SLACK for fault in self.had("pause", "cut", "overload")] * self.reader.slots
         return sum(end > record.offered for end in ends)
 

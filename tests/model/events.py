@@ -121,6 +121,16 @@ class Round:
             self.feed()
             self.system.wait(self.rng.choice([0, 0.1, 0.5]))
 
+    def flood(self):
+        """Offer many records, so that the next event meets full batches and a backlog."""
+        process = self.pick([process for process in self.servers() if process.input and not process.input.closing])
+        if not process:
+            return False
+        size = 40 if any(reader.command for reader in self.world.readers) else 400
+        self.system.offer(process, [("ok", self.rng.random() < 0.7) for _ in range(size)])
+        self.system.wait(self.rng.uniform(0, 0.01), tick=0.001)
+        self.rng.choice([self.stop_consumer, self.stop_server, self.restart_some, self.limit_consumer])()
+
     def limit_consumer(self):
         """Replace a consumer, once or several times, by one that exits by itself."""
         reader, slot = self.rng.choice(self.system.slots())
@@ -183,6 +193,9 @@ class Round:
             size = os.path.getsize(f"{process.name}.out") + self.rng.randint(0, 900)
             resource.prlimit(process.child.pid, resource.RLIMIT_FSIZE, (size, size))
         self.feed()
+        if self.rng.random() < 0.5:     # a signal while it syncs the records that still fitted
+            self.system.wait(0.3, lambda: any("cannot write" in message for message in process.messages), tick=0.001)
+            self.system.stop(process)
         self.system.wait(0.8, lambda: not process.running)
 
     def miss_command(self):
@@ -217,8 +230,17 @@ class Round:
         if not server or "--rewind" not in self.available or self.has_bulk:
             return False
         self.await_stored_groups()
-        self.fault("rewind", reader)
+        deliveries = self.system.seen.deliveries[reader]
+        before = {record: len(found) for record, found in deliveries.items() if record.state != "void"
+                  and server in (record.history.server, self.world.collector) and found[-1].result == "done"}
+        fault = self.fault("rewind", reader)
         self.system.use_inbox(server, ["--rewind", f"{reader.name}=begin"])
+        if self.rng.random() < 0.5:
+            self.restart_some()
+        self.heal()
+        self.system.expect(5, f"{server.name} does not repeat its records for {reader.name} after --rewind",
+                           lambda: all(len(deliveries[record]) > number for record, number in before.items()))
+        fault.end = self.system.now()
 
     def delete_group(self):
         system = self.system
@@ -362,7 +384,7 @@ class Round:
     # The weights of the events.
     ORDINARY = {idle: 6, start_one: 22, stop_consumer: 10, stop_server: 6, restart_some: 14, limit_consumer: 10,
                 limit_server: 2, end_input: 4, stall_output: 5, break_output: 4, miss_command: 3, add_reader: 10,
-                enqueue: 6, rewind_group: 2, delete_group: 1}
+                flood: 6, enqueue: 6, rewind_group: 6, delete_group: 3}
     VIOLENT = {kill_consumer: 8, kill_server: 6, pause: 3, cut_link: 3, restore_copy: 3, start_on_full_disk: 3,
                overflow_spool: 3}
 

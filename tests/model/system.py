@@ -123,7 +123,7 @@ class System:
             self.seen.faults.append(Fault("overload", None, self.last_tick, self.now()))
         self.last_tick = self.now()
 
-    def wait(self, seconds, condition=lambda: False):
+    def wait(self, seconds, condition=lambda: False, tick=TICK):
         """Return whether the condition came true in time."""
         end = self.now() + seconds
         while True:
@@ -132,7 +132,7 @@ class System:
                 return True
             if self.now() >= end:
                 return False
-            time.sleep(TICK)
+            time.sleep(tick)
 
     def hang(self, guarantee, text):
         self.seen.violate(guarantee, f"hang: {text}")

@@ -115,6 +115,11 @@ void account_add_done(const struct account *account, struct ranges *set)
 	ranges_fini(&done);
 }
 
+bool account_has_all(const struct account *account)
+{
+	return account->criteria == NULL && !account->has_gaps;
+}
+
 static void free_account(struct account *account)
 {
 	finish_all(account);
@@ -145,7 +150,7 @@ static void limit(struct ranges *set)
 void ledger_close_account(struct ledger *ledger, struct account *account)
 {
 	account_add_done(account, &ledger->finished);
-	if (account->criteria == NULL)
+	if (account_has_all(account))
 		account_add_done(account, &ledger->acknowledged);
 	if (account->is_group)
 		raise_to(&ledger->exposed, account->cursor > account->exposed ? account->cursor : account->exposed);
@@ -247,7 +252,8 @@ void ledger_only_copy(const struct ledger *ledger, const struct account *group, 
 	LIST_EACH (node, &ledger->accounts) {
 		const struct account *other = account_of(node);
 
-		if (other != group && (other->criteria == NULL || criteria_equal(other->criteria, group->criteria)))
+		if (other != group &&
+			(account_has_all(other) || (!other->has_gaps && criteria_equal(other->criteria, group->criteria))))
 			account_add_done(other, &elsewhere);
 	}
 	ranges_subtract(out, &elsewhere);

@@ -59,6 +59,7 @@ struct account {
 	struct criteria *criteria; /* NULL: no filter */
 	uint64_t first;
 	uint64_t cursor;
+	bool has_gaps; /* a plain consumer was not sent some of its records, so its cursor does not prove that it has them */
 	/* Groups only. */
 	bool is_group;
 	struct id name;
@@ -114,6 +115,7 @@ void account_finish(struct account *account, struct open_record *record); /* rem
 
 /* Adds the records that the account is done with, including those that its filter left out. */
 void account_add_done(const struct account *account, struct ranges *set);
+bool account_has_all(const struct account *account); /* it has every record that it is done with: no filter and no gaps */
 
 /* ---- what follows from the accounts ---- */
 

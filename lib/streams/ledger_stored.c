@@ -105,7 +105,7 @@ void ledger_encode(const struct ledger *ledger, struct buffer *out)
 		if (account->is_group || account->cursor == account->first)
 			continue;
 		account_add_done(account, &finished);
-		if (account->criteria == NULL)
+		if (account_has_all(account))
 			account_add_done(account, &acknowledged);
 		consumed = account->cursor > consumed ? account->cursor : consumed;
 	}

@@ -76,6 +76,7 @@ static void skip_oversized(struct subscription *subscription, size_t size)
 	subscription_queue(subscription, stream_wire_next(offset + 1, 0));
 	subscription->skipped = 0;
 	subscription->dropped++;
+	subscription->account->has_gaps = subscription->producer->past != NULL;
 	excerpt_advance(&subscription->excerpt, 1);
 }
 

@@ -448,3 +448,13 @@ is_paced() {
 	run -0 mosaik-produce --data d --retry 1 --undelivered left "${patient[@]}" s </dev/null
 	cmp left <(printf 'a\0b\n')
 }
+
+@test "a record that a plain consumer skipped still counts as unprocessed for an absent group" {
+	ready mosaik-consume -e --as absent s >/dev/null
+	run -0 mosaik-produce --data d --min-consumers 1 s <<<first
+	wide 1 1 | store
+	drain --max-record 100 -- --linger 0.5
+	[ "$produced" = 65 ]
+	run -69 mosaik-produce --data d --linger 0 s </dev/null
+	[[ $output == *"1 records are unprocessed"* ]]
+}

@@ -98,6 +98,7 @@ struct sim_counters {
 	uint64_t resumed, inherited;      /* readers that came back to a producer; those that took up the work of another */
 	uint64_t dropped, too_slow;       /* records left out for slow readers; readers that were removed */
 	uint64_t stops_by_count, stops_by_record;   /* of members that held unprocessed records, by how they acknowledge */
+	uint64_t producer_stops;          /* graceful ones */
 	uint64_t watched[PROTOCOL_COUNT]; /* messages that contained sim.watch */
 };
 
@@ -174,6 +175,8 @@ msec sim_latency(struct sim *sim);
 /* Writes `records` numbered records in batches, about one every `pace` msec, and then ends; 0: never ends. */
 void sim_produce(struct sim *sim, size_t place, const char *stream, uint64_t records, msec pace);
 void sim_produce_end(struct sim *sim, size_t place);   /* now */
+/* Shuts down a producer that has a disk, stores its ledger, and ends its node. */
+void sim_produce_stop(struct sim *sim, size_t place);
 /* Reads a stream; each batch takes up to `pace` msec. */
 void sim_consume(struct sim *sim, size_t place, const char *stream, msec pace);
 void sim_streams_fact(struct sim *sim, struct sim_node *node, const struct streams_fact *fact);

@@ -5,6 +5,8 @@
 
 struct past sim_spool_open(struct sim_spool *spool, const struct id *owner, uint64_t life, uint64_t drawn)
 {
+	bool was_clean;
+
 	if (!id_equal(&spool->owner, owner)) {
 		sim_spool_fini(spool);
 		spool->owner = *owner;
@@ -13,10 +15,13 @@ struct past sim_spool_open(struct sim_spool *spool, const struct id *owner, uint
 	ASSERT(spool->runs < STREAM_RUNS_MAX);
 	spool->run[spool->runs] = (struct stream_run){(uint64_t)(spool->runs + 1) << 32 | (uint32_t)drawn, spool->next};
 	spool->runs++;
+	was_clean = spool->was_clean;
+	spool->was_clean = false;
 	return (struct past){.next = spool->next,
 		.run = spool->run,
 		.runs = spool->runs,
-		.places = buffer_bytes(&spool->places)};
+		.places = buffer_bytes(&spool->places),
+		.was_clean = was_clean};
 }
 
 void sim_spool_remember(struct sim_spool *spool, msec now, const struct producer *producer)
@@ -26,6 +31,13 @@ void sim_spool_remember(struct sim_spool *spool, msec now, const struct producer
 	buffer_clear(&spool->places);
 	producer_remember(producer, &spool->places);
 	spool->remembered = now;
+}
+
+void sim_spool_close(struct sim_spool *spool, const struct producer *producer)
+{
+	buffer_clear(&spool->places);
+	producer_remember(producer, &spool->places);
+	spool->was_clean = true;
 }
 
 void sim_spool_fini(struct sim_spool *spool)

@@ -17,12 +17,14 @@ struct sim_spool {
 	size_t runs;
 	struct buffer places;
 	msec remembered;           /* when they were written */
+	bool was_clean;            /* `places` were stored at a graceful stop, and no producer has started since */
 	struct buffer owed;        /* of the oracle: see struct sim_flow */
 };
 
 /* The node of `owner` starts to produce. Returns what it finds, which borrows from the spool. */
 struct past sim_spool_open(struct sim_spool *spool, const struct id *owner, uint64_t life, uint64_t drawn);
 void sim_spool_remember(struct sim_spool *spool, msec now, const struct producer *producer);       /* now and then */
+void sim_spool_close(struct sim_spool *spool, const struct producer *producer);   /* after producer_shut_down */
 void sim_spool_fini(struct sim_spool *spool);
 
 #endif

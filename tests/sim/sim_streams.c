@@ -168,6 +168,18 @@ void sim_produce_end(struct sim *sim, size_t place)
 		end_writing(sim, flow);
 }
 
+void sim_produce_stop(struct sim *sim, size_t place)
+{
+	struct sim_flow *flow = sim->node[place].flow;
+
+	ASSERT(sim->streams.on_disk && flow && flow->producer);
+	node_shut_down_producer(flow->node->node, sim->now, flow->producer);
+	sim_turn(sim, flow->node);
+	sim_spool_close(&sim->spool[place], flow->producer);
+	sim->count.producer_stops++;
+	sim_crash(sim, place, false);
+}
+
 /* What its node has no longer in memory comes from the disk. */
 static void read_disk(struct sim *sim, struct sim_flow *flow, const struct streams_fact *fact)
 {

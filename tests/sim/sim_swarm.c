@@ -28,7 +28,7 @@ struct swarm {
 	FILE *log;
 	bool on[FAULT_COUNT];
 	bool of_the_dead;
-	struct rng stops;              /* of group members; separate, so that they do not change the faults */
+	struct rng stops;              /* chooses the graceful stops of group members and producers */
 	msec start_skew[PLACES_MAX];   /* of the wall clock when its identity last started */
 	uint64_t gone[PLACES_MAX][PLACES_MAX];   /* by who was told, and who left: the start of the life that ended; or 0 */
 	bool produces[PLACES_MAX], consumes[PLACES_MAX];
@@ -183,6 +183,28 @@ static void stop_members(struct swarm *swarm)
 	}
 }
 
+/* Crashes are mixed in, because a graceful stop must pass on the marks that an earlier crash caused. */
+static void restart_producers(struct swarm *swarm)
+{
+	struct sim *sim = swarm->sim;
+
+	for (size_t i = 0; sim->streams.members_stop && sim->streams.on_disk && i < places(swarm); i++) {
+		const struct sim_node *node = &sim->node[i];
+		bool is_graceful;
+
+		if (!swarm->produces[i] || !node->node || node->departing || node->paused_until > sim->now ||
+			rng_below(&swarm->stops, 4) > 0)
+			continue;
+		is_graceful = rng_below(&swarm->stops, 3) > 0;
+		say(swarm, is_graceful ? "producer stopped" : "producer killed", i, 0);
+		if (is_graceful)
+			sim_produce_stop(sim, i);
+		else
+			sim_crash(sim, i, false);
+		start(swarm, i, true);
+	}
+}
+
 /* ---- the three phases ---- */
 
 /* Links get full only with large records, and those cost time: one seed in twelve. */
@@ -271,6 +293,7 @@ static void safety(struct swarm *swarm)
 		watch_the_departed(swarm);
 		inflict(swarm);
 		stop_members(swarm);
+		restart_producers(swarm);
 	}
 }
 

@@ -75,6 +75,7 @@ uint64_t swarm_run_many(uint64_t first, uint64_t seeds, bool stop)
 		sum.ends += result.count.ends;
 		sum.stops_by_count += result.count.stops_by_count;
 		sum.stops_by_record += result.count.stops_by_record;
+		sum.producer_stops += result.count.producer_stops;
 		faults += result.faults;
 		simulated += 2 * result.simulated;
 		if (!result.of_the_dead && !result.failure) {
@@ -95,8 +96,8 @@ uint64_t swarm_run_many(uint64_t first, uint64_t seeds, bool stop)
 	printf("# %" PRIu64 " records picked by criteria, %" PRIu64 " missed and reported, %" PRIu64 " readers stood in line, %" PRIu64
 		" put out as too slow, %" PRIu64 " records left out for slow ones\n", sum.filtered, sum.missed, sum.queued,
 		sum.too_slow, sum.dropped);
-	printf("# members stopped with unprocessed records: %" PRIu64 " that acknowledge by count, %" PRIu64 " by record\n",
-		sum.stops_by_count, sum.stops_by_record);
+	printf("# members stopped with unprocessed records: %" PRIu64 " that acknowledge by count, %" PRIu64 " by record; %"
+		PRIu64 " producers stopped gracefully\n", sum.stops_by_count, sum.stops_by_record, sum.producer_stops);
 	printf("# %" PRIu64 " faults, %" PRIu64 " records read, %" PRIu64 " gaps reported, %" PRIu64 " ends verified; agreed %"
 		PRId64 " ms after the heal on average, %" PRId64 " ms at most\n", faults, sum.records, sum.gaps, sum.ends,
 		agreed > 0 ? together / (msec)agreed : 0, slowest);

@@ -30,6 +30,17 @@ static void test_work_finished_while_the_producer_is_down_counts(void **state)
 	assert_int_equal(swarm_run_many(278, 1, false), 0);
 }
 
+static void test_members_and_producers_stop_gracefully(void **state)
+{
+	struct swarm_result result;
+
+	(void)state;
+	swarm_run(139, NULL, &result);
+	assert_null(result.failure);
+	assert_true(result.count.producer_stops > 0);
+	assert_true(result.count.stops_by_count + result.count.stops_by_record > 0);
+}
+
 static void test_seeds_differ(void **state)
 {
 	struct swarm_result one, other;
@@ -132,6 +143,7 @@ int main(void)
 		cmocka_unit_test(test_seeds_differ),
 		cmocka_unit_test(test_seeds),
 		cmocka_unit_test(test_work_finished_while_the_producer_is_down_counts),
+		cmocka_unit_test(test_members_and_producers_stop_gracefully),
 		cmocka_unit_test(test_seeds_that_failed_once),
 	};
 

@@ -17,9 +17,9 @@ load helper
 		exec "$MOSAIK_BIN/mosaik-consume" --where class=a "\$@"
 	EOF
 	chmod +x faulty/mosaik-consume
-	TMPDIR=$PWD run "$BATS_TEST_DIRNAME/../model/run" faulty --seed 15
+	TMPDIR=$PWD run "$BATS_TEST_DIRNAME/../model/run" faulty --seed 521
 	echo "$output"
 	[ "$status" = 1 ]
-	[[ $output == *"seed 15: guarantee 1: "*" are missing"* ]]
-	[ -s mosaik-model-15.*/script ]
+	[[ $output == *"seed 521: guarantee 1: "*" are missing"* ]]
+	[ -s mosaik-model-521.*/script ]
 }

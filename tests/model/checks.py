@@ -243,9 +243,6 @@ class Checker:
                    and (record.source is run or record.source.exited <= run.started)]
         if history.server.data:
             records = [record for record in records if not any(path.is_done(record, run.exited) for path in paths)]
-            if count(MISSED, [run]):    # the error covers what a plain consumer skipped; a group's backlog is then a warning
-                records = [record for record in records
-                           if not any(path.too_big(record) and not path.reader.group for path in paths)]
         if any(other.killed for other in earlier):
             records = [record for record in records if not any(path.may_have_failed(record) for path in paths)]
         left = records if run.purpose == "preload" else [

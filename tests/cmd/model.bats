@@ -21,5 +21,5 @@ load helper
 	echo "$output"
 	[ "$status" = 1 ]
 	[[ $output == *"seed 521: guarantee 1: "*" are missing"* ]]
-	[ -s mosaik-model-521.*/script ]
+	grep -q . mosaik-model-521.*/script
 }

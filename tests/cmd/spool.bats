@@ -325,3 +325,19 @@ is_deleted() { ! is_stored "$1"; }
 	stop "$pid"
 	[ "$(wc -l <&5)" -ge 4500 ]
 }
+
+@test "a signal while a consumer syncs its full output file does not crash it, and its records return" {
+	needs_strace
+	small_disk 64k
+	serve --data queue
+	wide 1 200 >&8
+	background strace -f -o /dev/null -e trace=fsync -e inject=fsync:delay_enter=2s \
+		sh -c 'echo $$ >consumer; exec mosaik-consume --as crew s' >disk/first 2>consumer.err
+	eventually grep -q 'cannot write to stdout' consumer.err
+	kill "$(cat consumer)"
+	status_of "$pid"
+	[[ $exit_status == 74 || $exit_status == 143 ]]
+	end_input
+	mosaik-consume -e --as crew s >rest
+	cmp <(cat disk/first rest) <(wide 1 200)
+}

@@ -32,14 +32,14 @@ load helper
 }
 
 @test "a consumer goes on behind a record over its own maximum" {
-	ready mosaik-consume --max-record 1K s >out
+	ready mosaik-consume --max-record 1K s >out 2>consumer.err
 	mkfifo feed
 	exec 8<>feed    # both ends: opening one alone would block
 	background mosaik-produce s <feed 2>err
 	echo first >&8
 	eventually grep -qx first out
 	printf '%0200000d\n' 0 >&8
-	eventually grep -q "waiting for one" err
+	eventually grep -q "record 1 .* is skipped" consumer.err
 	echo third >&8
 	eventually grep -qx third out
 	exec 8>&-

@@ -188,7 +188,7 @@ static void records_go_from_end_to_end(void **state)
 	assert_int_equal(fact.count, 30);
 	fact = world_last_stream(world, 1, PRODUCER_UNSUBSCRIBED);
 	assert_true(fact.acknowledged && fact.verified);
-	assert_int_equal(fact.count, 30);
+	assert_int_equal(fact.sent, 30);
 	assert_int_equal(world_stream_facts(world, 2, CONSUMER_GAP), 0);
 	assert_int_equal(world->violations, 0);
 	world_free(world);
@@ -276,7 +276,8 @@ static void a_consumer_that_stops_leaves_the_others_alone(void **state)
 	node_stop_consuming(world->node[1].node, world->now, first);
 	world_run(world, 100);
 	assert_int_equal(producer_subscribers(producer), 0);
-	assert_int_equal(world_last_stream(world, 0, PRODUCER_UNSUBSCRIBED).reason, ERROR_CANCELLED);
+	/* Without PARTED it has not said that it had enough, so its records would wait for a successor. */
+	assert_int_equal(world_last_stream(world, 0, PRODUCER_UNSUBSCRIBED).reason, ERROR_READER_STOPPED);
 	world_free(world);
 }
 

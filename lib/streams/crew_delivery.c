@@ -274,7 +274,7 @@ static msec deliver(struct crew *crew, msec now, struct outbox *out)
 	return MSEC_NEVER;
 }
 
-/* Members cannot see a gap in the offsets that they get, so one of them is told. */
+/* Members cannot see a gap in the offsets that they get, so the producer reports it to one of them. */
 static void tell_members(struct crew *crew, msec now, struct outbox *out)
 {
 	bool has_ended = crew->producer->ended && crew_is_done(crew);

@@ -5,7 +5,7 @@
  *
  * A member that connects makes the group connected again. While a group is awaited, its records stay, and after the end of the
  * stream the producer waits for it. An absent group keeps its offset. With retention it also keeps its backlog; without, the
- * backlog is written off, and its next member is told how many records it missed.
+ * backlog is written off, and its next member receives the number of missed records.
  */
 #include "streams/streams_internal.h"
 

@@ -71,7 +71,7 @@ static uint64_t seen_by_predecessors(const struct producer *producer)
 	return seen;
 }
 
-/* Only a consumer that asks for an offset is told how many records are missing from there on. */
+/* Only a consumer that asks for an offset gets a gap for the records that are missing from there on. */
 static struct beginning where_asked(const struct producer *producer, msec now, struct origin from)
 {
 	uint64_t first = producer_first(producer), next = producer->next;

@@ -12,7 +12,7 @@
 
 #define ACKNOWLEDGED_RANGES_MAX 1024 /* above this, ranges that no account can still need are dropped */
 
-/* Who left the records. */
+/* The reader that left the records. */
 struct cause {
 	const struct account *group; /* NULL: plain consumers */
 	bool is_excused;

@@ -42,7 +42,7 @@ pipe_is_full() {
 	python3 -c 'import os, select, sys; sys.exit(bool(select.select([], [os.open("pipe", os.O_WRONLY)], [], 0)[1]))'
 }
 
-# stalled OPTION...: starts a consumer whose output nobody reads, and waits until the pipe is full.
+# stalled OPTION...: starts a consumer whose output is not read, and waits until the pipe is full.
 stalled() {
 	mkfifo pipe
 	exec 7<>pipe

@@ -143,7 +143,7 @@ int lock_run_here(struct wanted_lock *lock)
 {
 	char token[24];
 	struct guardian_options options = {.argv = lock->argv,
-		.lease = MSEC_NEVER,
+		.lease_until = MSEC_NEVER,
 		.grace = lock->settings->grace,
 		.token = token,
 		.host_lock = &lock->here};

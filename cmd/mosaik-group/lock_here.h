@@ -5,8 +5,8 @@
 #ifndef GROUP_LOCK_HERE_H
 #define GROUP_LOCK_HERE_H
 
-#include "cmd/mosaik-group/guardian.h"
 #include "cmd/mosaik-group/settings.h"
+#include "cmd/shared/guardian.h"
 
 struct wanted_lock {
 	const struct group_settings *settings;

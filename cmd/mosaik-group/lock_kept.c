@@ -174,7 +174,7 @@ static void hear_standing(struct kept_lock *kept, const struct client_fact *fact
 		kept->told_queue = true;
 		break;
 	case LOCKER_RENEWED:
-		guardian_renew(kept->guardian, kept->locker.lease_until - guardian_clock());
+		guardian_renew(kept->guardian, kept->locker.lease_until);
 		break;
 	case LOCKER_LOST:
 		report("lost", NULL, "the lock '%s%s%s' was lost", lock->group, slash, lock->name);
@@ -213,13 +213,14 @@ static void run_command(struct kept_lock *kept)
 {
 	char token[24];
 	uint64_t above;
+	msec now = guardian_clock();
 	struct guardian_options options = {.argv = kept->lock->argv,
-		.lease = locker_lease(&kept->locker, guardian_clock()),
+		.lease_until = now + locker_lease(&kept->locker, now),
 		.grace = kept->lock->settings->grace,
 		.token = token,
 		.host_lock = &kept->lock->here};
 
-	if (options.lease == 0)
+	if (options.lease_until == now)
 		return;
 	snprintf(token, sizeof token, "%" PRIu64, kept->locker.token);
 	if (local_count_on(&kept->lock->common.network, kept->locker.token, &above) != OK)

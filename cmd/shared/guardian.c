@@ -4,17 +4,18 @@
  *     we  --orders-->  guardian  --fork, exec-->  command (its own process group)
  *         <--report--
  *
- * An order is one struct: a lease, or a signal to pass on. A report is one struct, when the command was stopped on the
- * terminal that it shares with us, and when it has ended. Both go through pipes, in one write each, which is atomic for so
- * few bytes.
+ * An order renews the lease, passes on a signal, or spares the rest of the group. A report announces that the command
+ * has started, could not be executed, was stopped on the terminal, cannot be signalled, or has ended. Each is one
+ * struct, written to a pipe in one call, which is atomic for so few bytes.
  */
-#include "cmd/mosaik-group/guardian.h"
+#include "cmd/shared/guardian.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/timerfd.h>
@@ -36,38 +37,43 @@
 struct order {
 	msec lease_until;        /* of the guardian's clock; 0: no word about it */
 	int signal;              /* 0: none */
+	bool spares;
 };
 
+enum guardian_event { GUARDIAN_STARTED, GUARDIAN_EXEC_FAILED, GUARDIAN_STOPPED, GUARDIAN_CANNOT_END, GUARDIAN_ENDED };
+
 struct report {
-	pid_t command;
-	int stopped_by;          /* 0: it was not stopped */
-	bool cannot_end;         /* it runs as another user */
-	struct guardian_end end;
+	enum guardian_event event;
+	int detail;              /* STARTED: the command's process group. STOPPED: the signal */
+	struct guardian_end end; /* ENDED */
 };
 
 struct guardian {
 	pid_t pid;
+	pid_t command;           /* 0: not started yet */
 	int orders;
 	int reports;
 	struct input *input;
 	struct guardian_end end;
 	bool readable;
 	bool ended;
+	bool exec_failed;
 	bool cannot_end;
 };
 
 /* ---- the guardian's side ---- */
 
 struct guard {
-	const char *name;
+	const struct guardian_options *options;
 	pid_t command;
 	msec lease_until;
 	msec kill_at;            /* MSEC_NEVER: not before the lease is over */
-	msec grace;
 	msec killed_at;          /* 0: it was not killed */
 	bool lease_was_over;
 	bool has_ended;          /* the command; others of its group may be there still */
 	bool left_others;
+	bool awaits_verdict;     /* the command succeeded and its end was reported; the rest of its group still runs */
+	bool is_spared;
 	bool cannot_end;         /* it runs as another user, */
 	bool is_told;            /* and ours was told so */
 	bool shares_terminal;
@@ -86,11 +92,19 @@ msec guardian_clock(void)
 	return (msec)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-_Noreturn static void become_command(const struct guardian_options *options, bool is_in_front)
+static void send_report(const struct guard *guard, const struct report *report)
 {
+	(void)!write(guard->reports, report, sizeof *report);
+}
+
+_Noreturn static void become_command(const struct guard *guard, pid_t guardian, bool is_in_front)
+{
+	const struct guardian_options *options = guard->options;
 	sigset_t none;
+	int status;
 
 	setpgid(0, 0);
+	send_report(guard, &(struct report){.event = GUARDIAN_STARTED, .detail = getpid()});
 	if (is_in_front)
 		terminal_give(getpid());
 	for (int number = 1; number < NSIG; number++)
@@ -98,11 +112,16 @@ _Noreturn static void become_command(const struct guardian_options *options, boo
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
-	if (options->host_lock->file >= 0)
-		(void)fcntl(options->host_lock->file, F_SETFD, 0);   /* it holds the lock even if we are killed and it is not */
-	setenv("MOSAIK_LOCK_TOKEN", options->token, 1);
+	if (getppid() != guardian)
+		_exit(EXIT_WRAPPER);   /* the guardian died before the death signal was set */
+	if (options->host_lock && options->host_lock->file >= 0)
+		(void)fcntl(options->host_lock->file, F_SETFD, 0); /* it holds the lock even if we are killed and it is not */
+	if (options->token)
+		setenv("MOSAIK_LOCK_TOKEN", options->token, 1);
 	execvp(options->argv[0], options->argv);
-	_exit(command_failed(options->argv[0]));
+	status = command_failed(options->argv[0]);
+	send_report(guard, &(struct report){.event = GUARDIAN_EXEC_FAILED});
+	_exit(status);
 }
 
 /* What sudo runs belongs to somebody else, and goes on whatever we send. Whoever gives the lock must know that in time. */
@@ -113,7 +132,7 @@ static bool is_there(struct guard *guard)
 	if (errno != EPERM)
 		return false;
 	if (!guard->cannot_end)
-		(void)!write(guard->reports, &(struct report){.command = guard->command, .cannot_end = true}, sizeof(struct report));
+		send_report(guard, &(struct report){.event = GUARDIAN_CANNOT_END});
 	guard->cannot_end = true;
 	return true;
 }
@@ -124,20 +143,30 @@ static void send_signal(struct guard *guard, int number)
 	if (kill(-guard->command, number) == 0 || !is_there(guard) || !guard->cannot_end || guard->is_told)
 		return;
 	guard->is_told = true;
-	report("not-ended", NULL, "'%s' runs as another user, and cannot be ended by us: nobody else gets the lock before it has ended",
-		guard->name);
+	report("not-ended", NULL, "'%s' runs as another user, and cannot be ended by us: %s", guard->options->argv[0],
+		guard->options->host_lock ? "nobody else gets the lock before it has ended"
+					  : "it may still run when its lease has expired");
 }
 
 static void end_group(struct guard *guard, msec now)
 {
-	guard->kill_at = guard->grace == MSEC_NEVER ? MSEC_NEVER : now + guard->grace;
+	msec grace = guard->options->grace;
+	msec from = guard->options->has_strict_grace ? msec_min(now, guard->lease_until) : now;
+
+	guard->kill_at = grace == MSEC_NEVER ? MSEC_NEVER : from + grace;
 	send_signal(guard, SIGTERM);
 	(void)kill(-guard->command, SIGCONT);
 }
 
+/* Returns whether the group has been sent SIGTERM. */
+static bool is_ending(const struct guard *guard)
+{
+	return guard->lease_was_over || guard->left_others;
+}
+
 static void lease_is_over(struct guard *guard, msec now)
 {
-	if (guard->lease_was_over || guard->has_ended)
+	if (is_ending(guard))
 		return;
 	guard->lease_was_over = true;
 	end_group(guard, now);
@@ -158,24 +187,23 @@ static void take_order(struct guard *guard, msec now)
 	if (size < 0 && (errno == EINTR || errno == EAGAIN))
 		return;
 	if (size != (ssize_t)sizeof order) {
-		guard->orders = -1;   /* whoever gave them is dead */
+		guard->orders = -1; /* the caller has died, or has freed the guardian */
 		lease_is_over(guard, now);
 		return;
 	}
 	if (order.lease_until != 0 && now < guard->lease_until)
-		guard->lease_until = order.lease_until;   /* one that comes too late revives nothing */
+		guard->lease_until = order.lease_until; /* a late renewal does not revive the lease */
 	(void)is_there(guard);
 	if (order.signal != 0)
 		send_signal(guard, order.signal);
+	guard->is_spared |= order.spares && !is_ending(guard);
 }
 
 /* Whoever waits for our job is to hear of it, too; the lease goes on, and ends when nobody renews it. */
 static void command_stopped(const struct guard *guard, int signal_number)
 {
-	struct report report = {.command = guard->command, .stopped_by = signal_number};
-
 	if (!guard->lease_was_over)
-		(void)!write(guard->reports, &report, sizeof report);
+		send_report(guard, &(struct report){.event = GUARDIAN_STOPPED, .detail = signal_number});
 }
 
 /* Children are the command, and what it left behind: see PR_SET_CHILD_SUBREAPER. */
@@ -208,7 +236,7 @@ static msec next_step(const struct guard *guard, msec now)
 {
 	if (guard->killed_at != 0)
 		return now < guard->killed_at + DEAD_WITHIN ? guard->killed_at + DEAD_WITHIN : MSEC_NEVER;
-	return guard->lease_was_over || guard->has_ended ? guard->kill_at : guard->lease_until;
+	return is_ending(guard) ? guard->kill_at : guard->lease_until;
 }
 
 /* The timer goes on while the machine sleeps, as the time that poll(2) waits does not. */
@@ -228,19 +256,29 @@ static void wait_for_events(struct guard *guard, msec due)
 		reap(guard);
 }
 
-/* Until nothing of the command's group is left: the lock goes to somebody else. */
+/* The command has exited under its lease, but its group is not empty. */
+static void handle_leftovers(struct guard *guard, msec now)
+{
+	if (guard->options->may_spare && guard->status == 0) {
+		guard->awaits_verdict = true;
+		send_report(guard, &(struct report){.event = GUARDIAN_ENDED});
+		return;
+	}
+	guard->left_others = true;
+	end_group(guard, now);
+}
+
+/* Returns when the command's group is empty or spared. */
 static void guard_command(struct guard *guard)
 {
 	msec now = guardian_clock();
 
-	while (!guard->has_ended || is_group_there(guard, now)) {
-		if (guard->has_ended && !guard->left_others) {
-			guard->left_others = true;
-			if (!guard->lease_was_over)
-				end_group(guard, now);
+	while (!guard->has_ended || (!guard->is_spared && is_group_there(guard, now))) {
+		if (guard->has_ended && !is_ending(guard) && !guard->awaits_verdict) {
+			handle_leftovers(guard, now);
 		} else if (now >= guard->kill_at) {
 			kill_group(guard, now);
-		} else if (now >= guard->lease_until && !guard->lease_was_over && !guard->has_ended) {
+		} else if (now >= guard->lease_until && !is_ending(guard)) {
 			lease_is_over(guard, now);
 		} else {
 			wait_for_events(guard, next_step(guard, now));
@@ -254,8 +292,9 @@ static void close_ours(int orders, int reports, const struct local_lock *host_lo
 {
 	for (int fd = STDERR_FILENO + 1; fd < OURS_MAX; fd++) {
 		int flags = fcntl(fd, F_GETFD);
+		bool is_needed = fd == orders || fd == reports || (host_lock && local_lock_has(host_lock, fd));
 
-		if (fd != orders && fd != reports && !local_lock_has(host_lock, fd) && flags >= 0 && (flags & FD_CLOEXEC))
+		if (!is_needed && flags >= 0 && (flags & FD_CLOEXEC))
 			close(fd);
 	}
 }
@@ -272,30 +311,68 @@ static int watch_children(void)
 	return signalfd(-1, &children, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-_Noreturn static void be_guardian(const struct guardian_options *options, msec lease_until, int orders, int reports)
+/* Makes the input our stdin. A file in memory blocks no writer if the command never reads it. */
+static bool replace_stdin(struct bytes input)
 {
-	struct guard guard = {.name = options->argv[0], .lease_until = lease_until, .kill_at = MSEC_NEVER, .grace = options->grace,
-		.shares_terminal = isatty(STDIN_FILENO), .orders = orders, .reports = reports};
-	bool is_in_front = terminal_is_ours();
+	int fd = memfd_create("input", MFD_CLOEXEC);
+
+	return fd >= 0 && write(fd, input.data, input.size) == (ssize_t)input.size && lseek(fd, 0, SEEK_SET) == 0 &&
+		dup2(fd, STDIN_FILENO) >= 0;
+}
+
+/* Returns false if the command was not started; *end then has the reason. */
+static bool start_command(struct guard *guard, bool is_in_front, struct guardian_end *end)
+{
+	const struct guardian_options *options = guard->options;
+	bool has_input = !options->input || replace_stdin(*options->input);
+	pid_t guardian = getpid();
+
+	*end = (struct guardian_end){.status = EXIT_WRAPPER, .was_not_started = true};
+	if (has_input) {
+		close_ours(guard->orders, guard->reports, options->host_lock);
+		guard->children = watch_children();
+		guard->timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
+	}
+	end->lease_was_over = guardian_clock() >= guard->lease_until;
+	if (end->lease_was_over)
+		return false;
+	guard->command = !has_input || guard->children < 0 || guard->timer < 0 ? -1 : fork();
+	if (guard->command == 0)
+		become_command(guard, guardian, is_in_front);
+	if (guard->command < 0) {
+		(void)command_failed(options->argv[0]);
+		return false;
+	}
+	setpgid(guard->command, guard->command); /* the command may not have done so yet, and a signal must find the group */
+	return true;
+}
+
+_Noreturn static void be_guardian(const struct guardian_options *options, int orders, int reports)
+{
+	struct guard guard = {.options = options,
+		.lease_until = options->lease_until,
+		.kill_at = MSEC_NEVER,
+		.shares_terminal = !options->input && isatty(STDIN_FILENO),
+		.orders = orders,
+		.reports = reports};
+	bool is_in_front = guard.shares_terminal && terminal_is_ours();
 	pid_t job = getpgrp();
-	struct report report = {0};
+	struct report report = {.event = GUARDIAN_ENDED};
 
 	setpgid(0, 0);
-	close_ours(orders, reports, options->host_lock);
-	guard.children = watch_children();
-	guard.timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
-	guard.command = guard.children < 0 || guard.timer < 0 ? -1 : fork();
-	if (guard.command == 0)
-		become_command(options, is_in_front);
-	if (guard.command < 0)
-		_exit(command_failed(options->argv[0]));
-	setpgid(guard.command, guard.command);   /* whoever is first: a signal to the group must find it */
-	guard_command(&guard);
-	report.end = (struct guardian_end){.status = guard.status, .lease_was_over = guard.lease_was_over,
-		.left_others = guard.left_others && !guard.lease_was_over};
-	local_lock_release(options->host_lock);
-	terminal_return(guard.command, job);
-	(void)!write(reports, &report, sizeof report);
+	prctl(PR_SET_NAME, "mosaik-guardian"); /* a signal to all processes with the caller's name must miss the guardian */
+	if (start_command(&guard, is_in_front, &report.end)) {
+		guard_command(&guard);
+		report.end = (struct guardian_end){.status = guard.status,
+			.lease_was_over = guard.lease_was_over,
+			.left_others = guard.left_others};
+	}
+	if (options->host_lock)
+		local_lock_release(options->host_lock);
+	if (guard.shares_terminal && guard.command > 0)
+		terminal_return(guard.command, job);
+	if (!guard.awaits_verdict)
+		send_report(&guard, &report);
 	_exit(0);
 }
 
@@ -313,7 +390,6 @@ enum error guardian_start(struct uv_loop_s *loop, const struct guardian_options 
 	struct guardian *guardian;
 	int orders[2], reports[2];
 	sigset_t all, before;
-	msec lease_until = options->lease == MSEC_NEVER ? MSEC_NEVER : guardian_clock() + options->lease;
 	pid_t pid;
 
 	if (pipe2(orders, O_CLOEXEC) != 0)
@@ -324,12 +400,12 @@ enum error guardian_start(struct uv_loop_s *loop, const struct guardian_options 
 		return ERROR_SYSTEM;
 	}
 	sigfillset(&all);
-	sigprocmask(SIG_SETMASK, &all, &before);   /* handlers of the loop would write into pipes that it shares with us */
+	sigprocmask(SIG_SETMASK, &all, &before); /* handlers of the loop would write into pipes that it shares with us */
 	pid = fork();
 	if (pid == 0) {
 		close(orders[1]);
 		close(reports[0]);
-		be_guardian(options, lease_until, orders[0], reports[1]);
+		be_guardian(options, orders[0], reports[1]);
 	}
 	sigprocmask(SIG_SETMASK, &before, NULL);
 	close(orders[0]);
@@ -339,7 +415,8 @@ enum error guardian_start(struct uv_loop_s *loop, const struct guardian_options 
 		close(reports[0]);
 		return ERROR_SYSTEM;
 	}
-	local_lock_close(options->host_lock);
+	if (options->host_lock)
+		local_lock_close(options->host_lock);
 	guardian = memory_new(sizeof *guardian);
 	guardian->pid = pid;
 	guardian->orders = orders[1];
@@ -357,9 +434,9 @@ static void give_order(struct guardian *guardian, const struct order *order)
 		(void)!write(guardian->orders, order, sizeof *order);
 }
 
-void guardian_renew(struct guardian *guardian, msec lease)
+void guardian_renew(struct guardian *guardian, msec lease_until)
 {
-	give_order(guardian, &(struct order){.lease_until = guardian_clock() + lease});
+	give_order(guardian, &(struct order){.lease_until = msec_max(lease_until, 1)});
 }
 
 void guardian_signal(struct guardian *guardian, int signal_number)
@@ -367,20 +444,37 @@ void guardian_signal(struct guardian *guardian, int signal_number)
 	give_order(guardian, &(struct order){.signal = signal_number});
 }
 
-static void take_report(struct guardian *guardian, const struct report *report, size_t size)
+static void take_report(struct guardian *guardian, const struct report *report)
 {
-	if (size == sizeof *report && report->stopped_by != 0) {
-		if (terminal_command_stopped(report->command, report->stopped_by))
+	switch (report->event) {
+	case GUARDIAN_STARTED:
+		guardian->command = report->detail;
+		break;
+	case GUARDIAN_EXEC_FAILED:
+		guardian->exec_failed = true;
+		break;
+	case GUARDIAN_STOPPED:
+		if (terminal_command_stopped(guardian->command, report->detail))
 			guardian_signal(guardian, SIGCONT);
-		return;
-	}
-	if (size == sizeof *report && report->cannot_end) {
+		break;
+	case GUARDIAN_CANNOT_END:
 		guardian->cannot_end = true;
-		return;
+		break;
+	case GUARDIAN_ENDED:
+		guardian->ended = true;
+		guardian->end = report->end;
+		guardian->end.was_not_started |= guardian->exec_failed;
+		break;
 	}
+}
+
+/* The kernel kills the command together with its guardian, but not the rest of the command's group. */
+static void guardian_died(struct guardian *guardian)
+{
+	if (guardian->command > 0)
+		(void)kill(-guardian->command, SIGKILL);
 	guardian->ended = true;
-	guardian->end = report->end;
-	guardian->end.unknown = size != sizeof *report;
+	guardian->end = (struct guardian_end){.status = EXIT_WRAPPER, .unknown = true};
 }
 
 bool guardian_has_ended(struct guardian *guardian, struct guardian_end *out)
@@ -392,15 +486,17 @@ bool guardian_has_ended(struct guardian *guardian, struct guardian_end *out)
 
 		switch (input_read(guardian->input, (uint8_t *)&report, sizeof report, &size)) {
 		case STDIO_OK:
-			take_report(guardian, &report, size);
+			if (size == sizeof report)
+				take_report(guardian, &report);
+			else
+				guardian_died(guardian);
 			break;
 		case STDIO_AGAIN:
 			guardian->readable = false;
 			break;
 		case STDIO_END:
 		case STDIO_FAILED:
-			guardian->ended = true;
-			guardian->end = (struct guardian_end){.status = EXIT_WRAPPER, .unknown = true};
+			guardian_died(guardian);
 			break;
 		}
 	}
@@ -414,13 +510,19 @@ bool guardian_cannot_end(const struct guardian *guardian)
 	return guardian->cannot_end;
 }
 
+void guardian_spare(struct guardian *guardian)
+{
+	ASSERT(guardian->ended);
+	(void)!write(guardian->orders, &(struct order){.spares = true}, sizeof(struct order));
+}
+
 void guardian_free(struct guardian *guardian)
 {
 	if (!guardian)
 		return;
 	ASSERT(guardian->ended);
 	input_close(guardian->input);
-	close(guardian->orders);
+	close(guardian->orders); /* ends the lease of processes that were not spared */
 	close(guardian->reports);
 	while (waitpid(guardian->pid, NULL, 0) < 0 && errno == EINTR)
 		continue;

@@ -8,11 +8,12 @@
 
 #include "cmd/shared/group_name.h"
 #include "cmd/shared/near.h"
+#include "wire/skill.h"
 
 #define GROUPS_MAX 16 /* of one name; any more of them are not looked at */
 
 /* What makes a member the better one to ask. */
-enum { RANK_ANY = 1, RANK_NEAREST = 2, RANK_MACHINE = 4 };
+enum { RANK_ANY = 1, RANK_NEAREST = 2, RANK_CURRENT = 4, RANK_MACHINE = 8 };
 
 struct find_search {
 	const struct find_wish *wish;
@@ -92,7 +93,9 @@ static void look_at(struct find_search *search, const struct card *card, const s
 	group->skills &= card->skills;
 	rank |= has_machine ? RANK_MACHINE : 0;
 	rank |= id_equal(&card->peer, wish->nearest) ? RANK_NEAREST : 0;
-	if (rank <= group->rank || id_table_get(wish->tried, &card->peer))
+	/* A member of an older version may be excluded from its group. */
+	rank |= (card->skills & SKILL_HISTORIES) != 0 ? RANK_CURRENT : 0;
+	if (rank <= group->rank || id_table_get(wish->tried, &card->peer) || (wish->skills & ~card->skills) != 0)
 		return;
 	group->rank = rank;
 	group->peer = card->peer;

@@ -21,6 +21,7 @@ struct find_wish {
 	const struct id *present;       /* the group that was asked before, and stays the one while it is listed; NULL: none */
 	const struct id_table *tried;   /* peers that are not to be picked */
 	const struct id *nearest;       /* picked before others: there is a connection to it */
+	uint64_t skills;                /* enum skill: members that lack one of these are not picked */
 	bool needs_machine;             /* if some members run the group's machine, no other will do */
 };
 

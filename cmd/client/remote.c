@@ -43,6 +43,7 @@ struct client *remote_dial(struct remote *remote, struct id *peer)
 		.id = remote->wanted.id,
 		.present = remote->client || remote->probing == PROBE_ONE_OF_TWO ? &remote->group : NULL,
 		.tried = &remote->tried,
+		.skills = remote->needs,
 		.nearest = &guest->member,
 		.needs_machine = remote->wanted.needs_machine};
 	struct client_options options = {.key = remote->key, .self = guest->session.identity.public_key};
@@ -469,6 +470,8 @@ bool remote_retry(struct remote *remote, enum error reason)
 {
 	if (reason == ERROR_NOT_ALLOWED)
 		return remote_move(remote); /* this one only reads */
+	if (reason == ERROR_OLDER_MEMBER)
+		return false; /* the caller may have an older command to use instead */
 	if (!is_certain(reason) || !may_wait(remote) || (remote->wanted.is_local && is_refused(reason)))
 		return false;
 	remote->is_unasked = true;

@@ -51,8 +51,13 @@ int remote_free(struct remote *remote, int status);
 struct runtime *remote_runtime(struct remote *remote); /* for stdin, stdout and CMD, whose events end remote_wait */
 struct session *remote_session(struct remote *remote);
 const struct catalog *remote_catalog(const struct remote *remote); /* of the last look for a member */
+/*
+ * Whether every listed member has these capabilities (enum skill). Prints nothing. After it has returned true, no member
+ * without them is dialled.
+ */
+bool remote_has_capabilities(struct remote *remote, uint64_t skills);
 /* Whether every member that is listed understands this: enum skill. If not, tells the user. */
-bool remote_understands(const struct remote *remote, uint64_t skill);
+bool remote_understands(struct remote *remote, uint64_t skill);
 /* From now on INT, TERM and HUP are noted in *number, and end no wait: they are meant for a command of ours. */
 void remote_heed(struct remote *remote, int *number);
 

@@ -28,6 +28,7 @@ struct remote {
 	bool was_up;                     /* a member was up at some time */
 	struct id member;
 	struct id_table tried;           /* members that failed us since the last look at the catalog */
+	uint64_t needs;                  /* enum skill: capabilities that the caller relies on */
 	enum error failure;              /* why the last member failed */
 	bool is_warned;                  /* who waits knows that nobody has it */
 	bool is_refused;                 /* by a member with another key */

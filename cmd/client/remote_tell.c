@@ -106,9 +106,17 @@ int remote_malformed(void)
 	return EXIT_PROTOCOL;
 }
 
-bool remote_understands(const struct remote *remote, uint64_t skill)
+bool remote_has_capabilities(struct remote *remote, uint64_t skills)
 {
-	if ((remote->found.group.skills & skill) == skill)
+	if ((remote->found.group.skills & skills) != skills)
+		return false;
+	remote->needs |= skills;
+	return true;
+}
+
+bool remote_understands(struct remote *remote, uint64_t skill)
+{
+	if (remote_has_capabilities(remote, skill))
 		return true;
 	(void)remote_outcome(remote, ERROR_OLDER_MEMBER);
 	return false;
@@ -142,7 +150,8 @@ static int tell(const struct remote *remote, enum error reason)
 		return EXIT_REFUSED;
 	case ERROR_OLDER_MEMBER:
 		report("older-member",
-			(const char *const[]){"update all members; until then, only what that release knows works", NULL},
+			(const char *const[]){"update all members; until then, only what that release knows works",
+				"a voter that is down counts as older until the other members have seen its version", NULL},
 			"a member of %s '%s' runs an older release, which does not know this command; nothing was changed",
 			kind, name);
 		return EXIT_PROTOCOL;

@@ -317,6 +317,15 @@ static void tell_dissolved(const struct participant *participant, const struct g
 			(unsigned long long)fact->position, fate);
 }
 
+static void warn_excluded(const struct participant *participant, const struct id *peer)
+{
+	char member[ID_SHORT_SIZE];
+
+	id_format_short(peer, member);
+	warn("member %s of %s '%s' runs an older version that cannot apply the log; it receives no data until it is upgraded", member,
+		participant->options.kind, participant->options.name);
+}
+
 static void end(struct participant *participant, int status)
 {
 	if (participant->options.over)
@@ -352,6 +361,9 @@ static void on_fact(struct participant *participant, msec now, const struct grou
 		break;
 	case GROUP_SPLIT:
 		warn("%s '%s' has two histories: they are being made one", participant->options.kind, participant->options.name);
+		break;
+	case GROUP_EXCLUDED:
+		warn_excluded(participant, &fact->peer);
 		break;
 	case GROUP_DIVERGED:
 		warn("our copy of %s '%s' differs from the others': it is fetched anew", participant->options.kind, participant->options.name);

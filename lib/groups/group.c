@@ -100,6 +100,9 @@ enum error group_new(const struct group_options *options, const struct image *im
 	}
 	ASSERT(group->self.incarnation != 0);
 	group_raft_start(group, remembers && !id_is_zero(&image->hard.lineage) ? image : NULL);
+	group_require_content(group);
+	for (size_t i = 0; remembers && i < image->count; i++)
+		group_require_entry(group, image->entry[i].head.kind, blob_bytes(image->entry[i].payload));
 	start_genesis(group);
 	if (remembers && restore_promise(group, image) != OK) {
 		group_free(group);
@@ -123,6 +126,7 @@ void group_free(struct group *group)
 	group_fold_fini(group);
 	group_snapshots_drop(group);
 	group_peers_fini(group);
+	group_capabilities_fini(group);
 	sync_fini(&group->sync);
 	restore_fini(&group->restore);
 	genesis_fini(&group->genesis);
@@ -134,23 +138,10 @@ void group_free(struct group *group)
 	memory_free(group);
 }
 
-void group_understood(struct group *group, uint64_t skills)
-{
-	group->unknown = ~skills;
-}
-
-/* Replicas that do not know a command would ignore it, and differ from then on. */
-static bool is_known(const struct group *group, struct bytes command)
-{
-	const struct state *state = &group->replica.state;
-
-	return group->unknown == 0 || state->ops->needs == NULL || (state->ops->needs(state->self, command) & group->unknown) == 0;
-}
-
 void group_propose(struct group *group, msec now, uint64_t ticket, struct bytes command)
 {
 	bool only_reads = group->options.observers_read && group->options.preference == PREFER_OBSERVER;
-	bool known = is_known(group, command);
+	bool known = group_accepts(group, command);
 	struct group_fact *fact;
 
 	ASSERT(ticket != 0);

@@ -50,6 +50,7 @@ struct group_options {
 	 * those that other observers send anyway.
 	 */
 	bool observers_read;
+	uint64_t lacks;                  /* enum skill: behave like a version without these; for tests of mixed versions */
 	uint32_t compact_entries;        /* of the log, from one compaction to the next; 0: GROUP_COMPACT_ENTRIES */
 	const struct arbiter *arbiter;   /* borrowed; only for members without storage; NULL: none */
 	const struct log *log;           /* borrowed; NULL: silent */
@@ -91,8 +92,11 @@ uint64_t group_hello_version(const struct group *group);
 void group_peer_expected(struct group *group, msec now, const struct id *peer, bool expected);
 void group_peer_up(struct group *group, msec now, const struct id *peer, const struct group_hello *hello);   /* or changed */
 void group_peer_down(struct group *group, msec now, const struct id *peer, bool closed);
-/* What every other member understands: enum skill (wire/skill.h), added up. Until the first call: everything. */
-void group_understood(struct group *group, uint64_t skills);
+/*
+ * Records the capabilities (wire/skill.h) of a peer. A peer that lacks one which our log or state needs receives no entries
+ * and no snapshot, and neither does a peer whose capabilities have not been recorded yet.
+ */
+void group_peer_capabilities(struct group *group, msec now, const struct id *peer, uint64_t skills);
 MUST_CHECK enum error group_receive(struct group *group, msec now, const struct id *peer, enum raft_lane lane,
 	struct bytes message);
 
@@ -106,6 +110,11 @@ msec group_deadline(const struct group *group);
 void group_propose(struct group *group, msec now, uint64_t ticket, struct bytes command);
 /* Whether another command can be proposed now without ERROR_BUSY. If not, GROUP_ROOM tells when. */
 bool group_has_room(const struct group *group);
+/*
+ * The capabilities that commands may use now: those that every member has, including voters that are down, and those that
+ * the log or the state already needs.
+ */
+uint64_t group_capabilities(const struct group *group);
 
 enum query_level {
 	QUERY_LOCAL,                     /* what this member has now, once it has `position` */
@@ -154,7 +163,7 @@ enum group_fact_kind {
 	 * ticket, reason, position, lineage, bytes. OK: committed and applied at that position of that history; bytes
 	 * is the result. The history may still lose to another later, or in this very turn (GROUP_DISSOLVED).
 	 * ERROR_BUSY, ERROR_NOT_LEADER, ERROR_FROZEN, ERROR_FULL (too large a command), ERROR_NOT_ALLOWED
-	 * (observers_read), ERROR_OLDER_MEMBER (group_understood): certainly not applied, and never will be. ERROR_INDETERMINATE: nobody can tell.
+	 * (observers_read), ERROR_OLDER_MEMBER (group_capabilities): certainly not applied, and never will be. ERROR_INDETERMINATE: nobody can tell.
 	 */
 	GROUP_RESULT,
 	GROUP_ANSWER,            /* ticket, reason, bytes; position at which it was read, and the lineage of that position */
@@ -185,6 +194,7 @@ enum group_fact_kind {
 	 */
 	GROUP_DISSOLVED,
 	GROUP_DIVERGED,          /* our state is not the others' at position, or is an older copy: this member starts anew */
+	GROUP_EXCLUDED,          /* peer: it runs a version that cannot apply our log, and takes no part until it is upgraded */
 	GROUP_LEFT,
 	GROUP_HALTED             /* reason: storage failed; the group cannot be used any more */
 };

@@ -65,6 +65,7 @@ static void fetched(struct group *group)
 	}
 	sync_stop(&group->sync);
 	restore_fini(&group->restore);
+	group_require_content(group);
 	group_snapshots_supersede(group, meta.index);
 	raft_install(group->raft, group->now, &meta);   /* refused if our log has reached that far meanwhile: just as good */
 	set_restoring(group, false);

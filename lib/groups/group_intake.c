@@ -80,6 +80,7 @@ static enum intake take_commands(struct group *group, const struct sending *send
 		blob_drop(sending->payload);
 		return command->sequence <= last ? INTAKE_TAKEN : INTAKE_LATER;
 	}
+	group_require_entry(group, sending->kind, blob_bytes(sending->payload));
 	intake = append(group, sending);
 	if (intake == INTAKE_TAKEN)
 		note(group, command);

@@ -6,6 +6,7 @@
  *      group_intake.c     what a leader takes into the log
  *      group_apply.c      committed entries into the replica
  *      group_peers.c      the others: hellos, messages
+ *      group_capabilities.c  members of different versions
  *      group_query.c      reads
  *      group_snapshot.c   snapshots: made, stored, served; compaction
  *      group_fetch.c      snapshots of the others
@@ -61,6 +62,7 @@ struct group_peer {
 	bool expected;
 	bool up;
 	bool in_raft;
+	bool is_excluded;                /* GROUP_EXCLUDED was reported, and still applies */
 	struct group_hello hello;
 	msec asks_until;                 /* leader: the peer wants to be offered a snapshot until then */
 	msec asks_since;                 /* and has been asking since then */
@@ -145,7 +147,8 @@ struct group {
 	struct restore restore;
 	struct id_table peers;           /* struct group_peer * */
 	msec now;                        /* of the latest input */
-	uint64_t unknown;                /* enum skill: what some other member does not understand */
+	struct id_table capabilities;    /* uint64_t *: enum skill, of peers and of voters that are down */
+	uint64_t required;               /* enum skill: needed to apply our log and to restore our state */
 	bool dirty;                      /* requests were made since the last turn */
 	bool more;                       /* the last turn left work */
 	bool halted;
@@ -261,6 +264,21 @@ void group_peers_to_raft(struct group *group);           /* tells raft of those 
 void group_peers_forget(struct group *group);            /* there is a new raft that knows none */
 void group_peers_fini(struct group *group);
 void group_note_dead(struct group *group);               /* tells raft which voters' lives are over */
+
+/* ---- group_capabilities.c ---- */
+
+bool group_peer_has(const struct group *group, const struct id *peer, uint64_t skills);   /* false if not recorded */
+bool group_excludes(const struct group *group, const struct id *peer);   /* it is known to lack a required capability */
+bool group_accepts(const struct group *group, struct bytes command);
+/* To be called before an entry enters our log, and after the state was restored from a snapshot. */
+void group_require_entry(struct group *group, enum entry_kind kind, struct bytes payload);
+void group_require_content(struct group *group);
+/*
+ * Whether a proposal must not be sent because a leader of an older version was elected after it was accepted. The commands
+ * that the leader does not know are then voided, and the handle offers the proposal again.
+ */
+bool group_withholds(struct group *group, const struct sending *sending);
+void group_capabilities_fini(struct group *group);
 
 /* ---- group_query.c ---- */
 

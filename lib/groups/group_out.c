@@ -66,6 +66,9 @@ void group_store(struct group *group, struct persist *persist, uint64_t raft_tok
 {
 	bool is_chunk = persist->chunk != NULL;
 
+	for (size_t i = 0; i < persist->count; i++)
+		group_require_entry(group, persist->entry[i].head.kind, blob_bytes(persist->entry[i].payload));
+	persist->needs = group->required;
 	if (!group->options.durable) {
 		persist_free(persist);
 		if (raft_token != 0)

@@ -82,7 +82,9 @@ void group_note_dead(struct group *group)
 
 static void tell_raft(struct group *group, struct group_peer *peer)
 {
-	bool belongs = peer->up && group_has_lineage(group) && id_equal(&peer->hello.lineage, raft_lineage(group->raft));
+	bool is_ours = peer->up && group_has_lineage(group) && id_equal(&peer->hello.lineage, raft_lineage(group->raft));
+	bool belongs = is_ours && group_peer_has(group, &peer->id, group->required);
+	bool is_excluded = is_ours && group_excludes(group, &peer->id);
 	struct raft_peer as_raft = {{peer->id, peer->hello.incarnation}, peer->hello.preference, peer->hello.durable,
 		peer->hello.arbiter};
 
@@ -94,6 +96,9 @@ static void tell_raft(struct group *group, struct group_peer *peer)
 		sync_source_down(&group->sync, &peer->id);
 	}
 	peer->in_raft = belongs;
+	if (is_excluded && !peer->is_excluded)
+		group_tell(group, GROUP_EXCLUDED)->peer = peer->id;
+	peer->is_excluded = is_excluded;
 }
 
 void group_peers_to_raft(struct group *group)
@@ -201,7 +206,7 @@ void group_peer_down(struct group *group, msec now, const struct id *id, bool cl
 		sync_source_down(&group->sync, id);
 	}
 	genesis_peer_gone(&group->genesis, now, id);
-	peer->in_raft = peer->up = false;
+	peer->in_raft = peer->up = peer->is_excluded = false;
 	if (!peer->expected)
 		memory_free(id_table_remove(&group->peers, id));
 	count_missing(group);
@@ -238,7 +243,7 @@ static enum error receive_propose(struct group *group, struct group_peer *peer, 
 		return ERROR_MALFORMED;
 	if (group->options.observers_read && peer->hello.preference == PREFER_OBSERVER)
 		return ERROR_NOT_ALLOWED;   /* its own group_propose would have refused it */
-	if (!id_equal(&message->lineage, raft_lineage(group->raft))) {
+	if (!id_equal(&message->lineage, raft_lineage(group->raft)) || peer->is_excluded) {
 		refuse(group, peer, &message->lineage);
 		return OK;
 	}

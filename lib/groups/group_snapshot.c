@@ -323,7 +323,7 @@ static void offer_to_all(struct group *group, struct frozen_image *image)
 	for (size_t i = 0; i < group->peers.count; i++) {
 		struct group_peer *peer = group->peers.slot[i].value;
 
-		if (peer->up && group->now < peer->asks_until)
+		if (peer->in_raft && group->now < peer->asks_until)
 			offer(group, &peer->id, image);
 		peer->asks_until = group->now;
 	}
@@ -409,6 +409,8 @@ static void receive_chunk_ask(struct group *group, const struct group_peer *peer
 void group_snapshot_receive(struct group *group, struct group_peer *peer, const struct group_message *message)
 {
 	if (!group_has_lineage(group) || !id_equal(&message->lineage, raft_lineage(group->raft)))
+		return;
+	if (!group_peer_has(group, &peer->id, group->required))
 		return;
 	if (message->kind == MESSAGE_SNAPSHOT_ASK)
 		receive_ask(group, peer, message->index);

@@ -142,7 +142,8 @@ static void hand_to_leader(struct group *group, const struct sending *sending)
 	struct group_message message = {.kind = MESSAGE_PROPOSE, .lineage = *raft_lineage(group->raft),
 		.what = sending->kind, .number = sending->commands, .bytes = blob_bytes(sending->payload)};
 
-	group_say(group, &group->leader, LANE_APPEND, &message);
+	if (!group_withholds(group, sending))
+		group_say(group, &group->leader, LANE_APPEND, &message);
 	blob_drop(sending->payload);
 }
 

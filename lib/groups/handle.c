@@ -119,11 +119,35 @@ static struct bytes commands_of(const struct command_batch *batch, const struct 
 	return bytes_of(payload->data + payload->end - batch->size, batch->size);
 }
 
+/* The commands to void: those with a ticket, or those that match a predicate. */
+struct selection {
+	uint64_t ticket;
+	bool (*matches)(const void *context, struct bytes command);
+	const void *context;
+};
+
+static bool is_selected(const struct selection *selection, uint64_t ticket, struct bytes command)
+{
+	return selection->matches != NULL ? selection->matches(selection->context, command) : ticket == selection->ticket;
+}
+
+static bool has_selected(const struct command_batch *batch, const struct selection *selection)
+{
+	struct bytes rest = commands_of(batch, batch->payload), command;
+
+	for (size_t i = 0; i < batch->count && session_command_next(&rest, &command); i++)
+		if (is_selected(selection, batch->ticket[i], command))
+			return true;
+	return false;
+}
+
 /* What was sent may be in somebody's log: it stays as it is, and a copy changes. */
-static void void_commands(struct command_batch *batch, uint64_t ticket)
+static void void_commands(struct command_batch *batch, const struct selection *selection)
 {
 	struct bytes rest, command;
 
+	if (!has_selected(batch, selection))
+		return;
 	if (batch->sequence != 0) {
 		struct blob *copy = blob_copy(blob_bytes(batch->payload));
 
@@ -135,21 +159,20 @@ static void void_commands(struct command_batch *batch, uint64_t ticket)
 	}
 	rest = commands_of(batch, batch->payload);
 	for (size_t i = 0; i < batch->count && session_command_next(&rest, &command); i++)
-		if (batch->ticket[i] == ticket)
+		if (is_selected(selection, batch->ticket[i], command))
 			memset(batch->payload->data + (command.data - batch->payload->data), 0, command.size);
 }
 
 void handle_void(struct handle *handle, uint64_t ticket)
 {
-	LIST_EACH(node, &handle->batches) {
-		struct command_batch *batch = batch_of(node);
-		size_t at = 0;
+	LIST_EACH(node, &handle->batches)
+		void_commands(batch_of(node), &(struct selection){.ticket = ticket});
+}
 
-		while (at < batch->count && batch->ticket[at] != ticket)
-			at++;
-		if (at < batch->count)
-			void_commands(batch, ticket);
-	}
+void handle_void_matching(struct handle *handle, bool (*matches)(const void *context, struct bytes command), const void *context)
+{
+	LIST_EACH(node, &handle->batches)
+		void_commands(batch_of(node), &(struct selection){.matches = matches, .context = context});
 }
 
 /* Gives a batch its sequence number. */

@@ -58,6 +58,8 @@ void handle_propose(struct handle *handle, msec now, uint64_t ticket, struct byt
  * state carries out.
  */
 void handle_void(struct handle *handle, uint64_t ticket);
+/* Voids the commands for which `matches` returns true. */
+void handle_void_matching(struct handle *handle, bool (*matches)(const void *context, struct bytes command), const void *context);
 /* What to send to the leader now, in order. payload is taken by the caller. false: nothing. */
 struct sending {
 	enum entry_kind kind;

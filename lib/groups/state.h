@@ -16,6 +16,8 @@
 
 #define STATE_RESULT_MAX (64u << 10)    /* bytes; the state itself refuses a command whose result would be longer */
 #define STATE_ITEM_MAX (16u << 20)      /* bytes, encoded */
+/* A change whose first item is a number of at least this value is sent only to clients that request all changes. */
+#define STATE_CHANGE_OPTIONAL 64
 
 /* The place of a command in the history. */
 struct state_moment {
@@ -29,6 +31,8 @@ struct state_ops {
 
 	/* What every member must understand to carry out this command: enum skill (wire/skill.h), added up. NULL: nothing new. */
 	uint64_t (*needs)(const void *self, struct bytes command);
+	/* The capabilities that a member needs to restore a snapshot of the present content. NULL: none. */
+	uint64_t (*content_needs)(const void *self);
 
 	/*
 	 * Carries out one command. Appends its result to *result, and to *changes one CBOR item for each change (NULL:

@@ -106,6 +106,8 @@ struct persist {
 	 * truncate_from if no entries stay. Entries appended with it follow those that stay.
 	 */
 	uint64_t log_first;
+	/* The capabilities (wire/skill.h) that a program needs to read the store once this request is written. */
+	uint64_t needs;
 };
 
 struct persist *persist_new(uint64_t token);

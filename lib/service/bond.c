@@ -231,6 +231,9 @@ static void open_lane(struct bond *bond, msec now, struct bond_lane *lane, const
 	hosted->hello_due = true;
 	log_bond(bond, now, "bonded", OK);
 	hosted->status_changed = true;
+	/* The catalog may have the peer's entry although that does not list the group yet. */
+	if (!bond->listed && lane->link->link.skills != 0)
+		group_peer_capabilities(hosted->group, now, &bond->peer, lane->link->link.skills);
 	group_peer_up(hosted->group, now, &bond->peer, hello);
 	groups_touch(hosted);
 }

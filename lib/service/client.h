@@ -8,7 +8,7 @@
  *     C -> M  QUERY   [2, ticket, level, position, wait, query]     wait: msec until it is answered with a timeout, at
  *                                                              most 10 min; 0: 10 min
  *     C -> M  STATUS  [3, ticket]
- *     C -> M  FOLLOW  [4, ticket, what, position, filter]      what: 0 log, 1 changes, 2 status; from that position on
+ *     C -> M  FOLLOW  [4, ticket, what, position, filter]      what: 0 log, 1 changes, 2 status, 3 all changes; from that position on
  *     C -> M  ADMIN   [6, ticket, verb, peer]                  verb: 1 declare dead
  *     M -> C  RESULT  [1, ticket, outcome, position, result]   to everything but FOLLOW; to FOLLOW only if it is refused
  *     M -> C  EVENT   [2, ticket, kind, position, term, bytes] for FOLLOW, without end. kind: 0 record, 1 change, 2 reset,
@@ -58,7 +58,8 @@ enum client_request_kind {
 	REQUEST_ADMIN = 6
 };
 enum client_verb { VERB_TRANSFER, VERB_DECLARE_DEAD, VERB_ADOPT };   /* only DECLARE_DEAD is not refused */
-enum follow_what { FOLLOW_LOG, FOLLOW_CHANGES, FOLLOW_STATUS };
+/* FOLLOW_ALL_CHANGES includes the optional changes (STATE_CHANGE_OPTIONAL). The member needs SKILL_JOBS for it. */
+enum follow_what { FOLLOW_LOG, FOLLOW_CHANGES, FOLLOW_STATUS, FOLLOW_ALL_CHANGES };
 
 struct client_request {
 	enum client_request_kind kind;

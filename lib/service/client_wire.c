@@ -100,7 +100,7 @@ static void decode_fields(struct cbor *in, struct client_request *request)
 		request->bytes = cbor_bytes(in);
 		break;
 	case REQUEST_FOLLOW:
-		request->what = (enum follow_what)cbor_uint_up_to(in, FOLLOW_STATUS);
+		request->what = (enum follow_what)cbor_uint_up_to(in, FOLLOW_ALL_CHANGES);
 		request->position = cbor_uint(in);
 		request->bytes = cbor_bytes(in);
 		break;

@@ -148,6 +148,7 @@ static void note_fact(struct hosted *hosted, msec now, const struct group_fact *
 	case GROUP_SPLIT:
 	case GROUP_DISSOLVED:
 	case GROUP_DIVERGED:
+	case GROUP_EXCLUDED:
 	case GROUP_HALTED:
 		break;
 	}
@@ -523,19 +524,6 @@ static void set_listed(struct hosted *hosted, msec now, const struct id *peer, b
 	groups_timer_set(hosted->groups, &hosted->timer, now);
 }
 
-/* What all other members understand. */
-static void tell_understood(struct hosted *hosted)
-{
-	uint64_t skills = UINT64_MAX;
-
-	for (size_t i = 0; i < hosted->bonds.count; i++) {
-		const struct bond *bond = hosted->bonds.slot[i].value;
-
-		skills &= bond->listed ? bond->skills : UINT64_MAX;
-	}
-	group_understood(hosted->group, skills);
-}
-
 bool groups_listed(const struct groups *groups, const struct id *group, size_t n, struct id *peer)
 {
 	const struct hosted *hosted = id_table_get(&groups->hosted, group);
@@ -554,14 +542,11 @@ bool groups_listed(const struct groups *groups, const struct id *group, size_t n
 void groups_peer_found(struct groups *groups, msec now, const struct id *group, const struct id *peer, uint64_t skills)
 {
 	struct hosted *hosted = id_table_get(&groups->hosted, group);
-	struct bond *bond;
 
 	ASSERT(hosted);
+	group_peer_capabilities(hosted->group, now, peer, skills);
 	set_listed(hosted, now, peer, true);
-	bond = id_table_get(&hosted->bonds, peer);
-	if (bond)
-		bond->skills = skills;
-	tell_understood(hosted);
+	groups_timer_set(groups, &hosted->timer, now);
 }
 
 void groups_peer_gone(struct groups *groups, msec now, const struct id *group, const struct id *peer)
@@ -570,7 +555,6 @@ void groups_peer_gone(struct groups *groups, msec now, const struct id *group, c
 
 	ASSERT(hosted);
 	set_listed(hosted, now, peer, false);
-	tell_understood(hosted);
 }
 
 void groups_turn(struct groups *groups, msec now, const struct id *group, struct outbox *out)

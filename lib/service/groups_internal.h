@@ -125,8 +125,7 @@ struct bond_lane {
 struct bond {
 	struct hosted *hosted;
 	struct id peer;
-	bool listed;                         /* its entry says that it is in this group, */
-	uint64_t skills;                     /* and what it understands: enum skill */
+	bool listed;                         /* its entry says that it is in this group */
 	bool told;                           /* the group's log says so */
 	enum bond_state state;
 	bool ours;                           /* we opened it */

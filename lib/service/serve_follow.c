@@ -65,6 +65,7 @@ void follow_note(struct hosted *hosted, const struct group_fact *fact)
 	case GROUP_VOTERS:
 	case GROUP_SPLIT:
 	case GROUP_LEFT:
+	case GROUP_EXCLUDED:
 	case GROUP_HALTED:
 		hosted->status_changed = true;
 		break;
@@ -163,11 +164,24 @@ static void tell_reset(struct served *served, struct follow *follow, struct outb
 	tell_gap(served, follow, history->floor, out);
 }
 
+static bool is_optional(const struct history_event *change)
+{
+	struct cbor in;
+
+	if (!change->bytes)
+		return false;
+	cbor_init(&in, blob_bytes(change->bytes));
+	cbor_array(&in, SIZE_MAX);
+	return cbor_peek(&in) == CBOR_UINT && cbor_uint(&in) >= STATE_CHANGE_OPTIONAL;
+}
+
 static void tell_event(struct served *served, const struct follow *follow, const struct history_event *event, struct outbox *out)
 {
 	bool wanted = follow->what == FOLLOW_LOG ? event->kind == EVENT_RECORD : event->kind == EVENT_CHANGE;
 
 	if (!wanted || (event->kind == EVENT_CHANGE && !passes(follow, event)))
+		return;
+	if (follow->what == FOLLOW_CHANGES && is_optional(event))
 		return;
 	tell(served, &(struct client_reply){.kind = REPLY_EVENT, .ticket = follow->ticket, .event = (enum client_event)event->kind,
 		.position = event->position, .term = event->term,

@@ -93,6 +93,7 @@ static void up(struct world *world, const struct id *peer)
 		.position = which,
 	};
 
+	group_peer_capabilities(world->group, world->now, peer, UINT64_MAX);
 	group_peer_up(world->group, world->now, peer, &hello);
 }
 

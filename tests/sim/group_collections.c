@@ -24,10 +24,11 @@ struct state world_state(struct world *world, size_t place)
 void release_begin(struct world *world, size_t place)
 {
 	struct place *member = &world->place[place];
-	bool upgrades = member->older && member->has_lived && rng_below(&world->releases, 3) == 0;
+	bool upgrades = member->older && member->has_lived && (rng_below(&world->releases, 3) == 0 || member->is_excluded);
 
 	world->saw[SAW_UPGRADE] += upgrades;
 	member->older = member->older && !upgrades;
+	member->is_excluded = false;
 }
 
 /* Who is down may come back as it was. A client of an older member asks for nothing new, either. */
@@ -35,10 +36,22 @@ void release_tell(struct world *world)
 {
 	world->has_older = false;
 	for (size_t place = 0; place < world->options.places; place++)
-		world->has_older |= world->place[place].older && !world->place[place].dead;
-	for (size_t place = 0; place < world->options.places && world->workload; place++)
-		if (world->place[place].group)
-			group_understood(world->place[place].group, world->has_older ? 0 : UINT64_MAX);
+		world->has_older |= world->place[place].older;
+	for (size_t place = 0; place < world->options.places; place++)
+		for (size_t other = 0; world->place[place].group && other < world->options.places; other++)
+			if (world->place[other].has_lived)
+				group_peer_capabilities(world->place[place].group, world_clock(world, place), &world->place[other].peer,
+					world->place[other].older ? 0 : UINT64_MAX);
+}
+
+void release_upgrade_excluded(struct world *world)
+{
+	for (size_t place = 0; place < world->options.places && !world->failed; place++) {
+		if (!world->place[place].group || !world->place[place].older || !world->place[place].is_excluded)
+			continue;
+		world_crash(world, place, false);
+		world_start(world, place);
+	}
 }
 
 /* ---- time ---- */

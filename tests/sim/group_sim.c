@@ -226,6 +226,7 @@ void world_start(struct world *world, size_t place)
 		.external = world->options.external, .expect = world->options.expect, .durable = world->options.durable[place],
 		.tell_applied = !world->lockers, .tell_changes = world->lockers != NULL,
 		.arbiter = arbiter_begin(world, place),
+		.lacks = member->older ? UINT64_MAX : 0,
 		.compact_entries = world->options.compact_entries,
 		.log = world->options.log ? &world->log[place] : NULL, .seed = rng_next(&world->names)};
 
@@ -425,6 +426,9 @@ static bool take_fact(struct world *world, size_t place, const struct group_fact
 		break;
 	case GROUP_DISSOLVED:
 		world->saw[SAW_DISSOLVED]++;
+		break;
+	case GROUP_EXCLUDED:
+		world->place[world_place_of(world, &fact->peer)].is_excluded = true;
 		break;
 	case GROUP_LEFT:
 		return true;

@@ -164,6 +164,7 @@ struct place {
 	bool expect_halt;                     /* its disk failed */
 	bool has_lived;                       /* it has been given an incarnation */
 	bool older;                           /* still of that release */
+	bool is_excluded;                     /* a member has reported that, so its next start is an upgrade */
 	uint64_t rate;                        /* pace of its clock, in millionths */
 	int64_t skew;                         /* usec */
 	usec paused_until;
@@ -293,6 +294,7 @@ bool world_is_stale_leader(const struct world *world, size_t place);   /* a late
 struct state world_state(struct world *world, size_t place);        /* what a new life of a member replicates */
 void release_begin(struct world *world, size_t place);              /* before that: it may have been updated */
 void release_tell(struct world *world);                             /* tells all members what the others understand */
+void release_upgrade_excluded(struct world *world);                 /* restarts those members with the newer version */
 void world_outlast_holds(struct world *world);                      /* for one seed in four: nobody renews, so time ends all that it can */
 
 /* group_arbiter.c */

@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "base/memory.h"
 
 #define SETTLE_WITHIN 60000000      /* usec after the heal */
@@ -571,17 +570,17 @@ static void liveness(struct swarm *swarm)
 	size_t who = 0;
 
 	while (!world->failed && why && world->now < until) {
+		release_upgrade_excluded(world);
 		clients_probe(world->clients);
 		world_run_until(world, world->now + 300000, UINT64_MAX);
 		why = unsettled(swarm, &who);
 		if (!why)
 			why = wrong_voters(swarm);
 	}
-	if (why)
+	if (why) {
 		describe(swarm);
-	if (why)
-		world_fail(world, "liveness: member %zu %s, %" PRId64 " s after the heal", who, why,
-			(world->now - healed) / 1000000);
+		world_fail(world, "liveness: member %zu %s, %" PRId64 " s after the heal", who, why, (world->now - healed) / 1000000);
+	}
 	swarm->result->settled_after = world->now - healed;
 	if (!world->failed)
 		oracle_finish(world->oracle);

@@ -1,8 +1,6 @@
 /*
  * What a group takes in and keeps is bounded, whatever others ask of it.
  */
-#include "collections/collection.h"
-#include "collections/map_wire.h"
 #include "groups/group_wire.h"
 #include "groups/handle.h"
 #include "groups_cluster.h"
@@ -152,41 +150,6 @@ static void questions_without_an_answer_are_bounded(void **unused)
 	cluster_fini(&c);
 }
 
-static struct state new_map(void)
-{
-	return collection_new(&(struct collection_shape){.kind = COLLECTION_MAP});
-}
-
-static enum error propose_map(struct cluster *c, void (*command)(struct buffer *out, struct bytes bytes))
-{
-	uint64_t ticket = ++c->last_ticket;
-	struct buffer out = {0};
-
-	command(&out, bytes_of(NULL, 0));
-	group_propose(c->node[0].group, c->now, ticket, buffer_bytes(&out));
-	buffer_fini(&out);
-	CLUSTER_UNTIL(c, c->node[0].result[ticket].answers == 1, 1000);
-	return c->node[0].result[ticket].reason;
-}
-
-static void no_command_goes_to_a_member_that_does_not_know_it(void **unused)
-{
-	struct cluster c;
-
-	(void)unused;
-	cluster_init_empty(&c, 1);
-	c.new_state = new_map;
-	cluster_start(&c, 0);
-	CLUSTER_UNTIL(&c, cluster_leader(&c) == 0, 5000);
-	assert_int_equal(propose_map(&c, map_transaction), OK);
-	group_understood(c.node[0].group, 0);
-	assert_int_equal(propose_map(&c, map_transaction), ERROR_OLDER_MEMBER);
-	assert_int_equal(propose_map(&c, map_put_many), OK);
-	group_understood(c.node[0].group, SKILL_TRANSACTIONS);
-	assert_int_equal(propose_map(&c, map_transaction), OK);
-	cluster_fini(&c);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -194,7 +157,6 @@ int main(void)
 		cmocka_unit_test(no_member_sends_more_commands_than_fit_a_batch),
 		cmocka_unit_test(an_owner_that_does_not_answer_is_not_waited_for),
 		cmocka_unit_test(questions_without_an_answer_are_bounded),
-		cmocka_unit_test(no_command_goes_to_a_member_that_does_not_know_it),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

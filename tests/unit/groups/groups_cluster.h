@@ -49,6 +49,7 @@ struct disk {
 	struct log_entry *entry;
 	size_t count;
 	size_t capacity;
+	uint64_t needs;              /* of the latest request */
 };
 
 struct outcome_told {
@@ -72,6 +73,7 @@ struct node {
 	bool join_only;
 	bool observers_read;
 	uint32_t compact_entries;
+	uint64_t lacks;              /* capabilities that it does not have: enum skill */
 	struct disk disk;
 	struct persist *storing[1024];
 	size_t storing_count;
@@ -161,6 +163,7 @@ static inline void disk_write(struct disk *disk, const struct persist *persist)
 {
 	size_t gone = 0;
 
+	disk->needs = persist->needs;
 	if (persist->has_hard)
 		disk->hard = persist->hard;
 	while (persist->truncate_from > 0 && disk->count > 0
@@ -199,6 +202,7 @@ static inline void cluster_hello(struct cluster *c, size_t of, size_t to)
 	struct group_hello hello;
 
 	group_hello(c->node[of].group, &hello);
+	group_peer_capabilities(c->node[to].group, c->now, &c->node[of].id, ~c->node[of].lacks);
 	group_peer_up(c->node[to].group, c->now, &c->node[of].id, &hello);
 }
 

@@ -373,7 +373,7 @@ static void a_group_is_joined_once(void **state)
 	mesh_free(two.mesh);
 }
 
-static void the_group_hears_what_all_others_understand(void **state)
+static void the_group_learns_the_capabilities_of_each_peer(void **state)
 {
 	struct two two = two_members(15);
 	struct groups *groups = two.mesh->node[0].groups;
@@ -381,13 +381,13 @@ static void the_group_hears_what_all_others_understand(void **state)
 
 	(void)state;
 	groups_peer_found(groups, two.mesh->now, group_id(two.a), &two.mesh->node[1].id, 7);
-	assert_int_equal(two.a->understood, 7);
+	assert_int_equal(fake_peer(two.a, &two.mesh->node[1].id)->skills, 7);
 	groups_peer_found(groups, two.mesh->now, group_id(two.a), &other, 5 | 64);
-	assert_int_equal(two.a->understood, 5);
+	assert_int_equal(fake_peer(two.a, &other)->skills, 5 | 64);
 	groups_peer_found(groups, two.mesh->now, group_id(two.a), &other, 2 | 64);   /* it came back with another release */
-	assert_int_equal(two.a->understood, 2);
+	assert_int_equal(fake_peer(two.a, &other)->skills, 2 | 64);
 	groups_peer_gone(groups, two.mesh->now, group_id(two.a), &other);
-	assert_int_equal(two.a->understood, 7);
+	assert_int_equal(fake_peer(two.a, &other)->skills, 2 | 64);
 	mesh_free(two.mesh);
 }
 
@@ -433,7 +433,7 @@ int main(void)
 		cmocka_unit_test(who_leaves_says_so),
 		cmocka_unit_test(groups_of_one_pair_do_not_disturb_each_other),
 		cmocka_unit_test(a_group_is_joined_once),
-		cmocka_unit_test(the_group_hears_what_all_others_understand),
+		cmocka_unit_test(the_group_learns_the_capabilities_of_each_peer),
 		cmocka_unit_test(storage_goes_through_the_owner),
 	};
 

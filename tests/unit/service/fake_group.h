@@ -23,6 +23,7 @@ struct fake_peer {
 	struct id id;
 	bool expected, up, closed;
 	unsigned ups, downs, messages;
+	uint64_t skills;
 	enum raft_lane lane;             /* of the last message */
 	struct group_hello hello;
 };
@@ -43,7 +44,6 @@ struct group {
 	struct state state;              /* of no kind, unless a test says so */
 	struct group_query query;        /* the last */
 	size_t room;                     /* commands until it has none */
-	uint64_t understood;
 	struct id voter[FAKE_PEERS];
 	size_t voters;
 	enum error verdict;              /* of messages */
@@ -121,9 +121,10 @@ void group_peer_expected(struct group *group, msec now, const struct id *peer, b
 	fake_peer(group, peer)->expected = expected;
 }
 
-void group_understood(struct group *group, uint64_t skills)
+void group_peer_capabilities(struct group *group, msec now, const struct id *peer, uint64_t skills)
 {
-	group->understood = skills;
+	(void)now;
+	fake_peer(group, peer)->skills = skills;
 }
 
 void group_peer_up(struct group *group, msec now, const struct id *peer, const struct group_hello *hello)

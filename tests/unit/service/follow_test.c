@@ -132,6 +132,30 @@ static void what_is_about_every_key_passes_every_filter(void **state)
 	shop_free(&shop);
 }
 
+/* Returns the position of the first event after an optional change at position 1 and a plain one at position 2. */
+static uint64_t first_of_two_changes(enum follow_what what)
+{
+	static const uint8_t optional[] = {0x81, 0x18, STATE_CHANGE_OPTIONAL};
+	struct shop shop = shop_open();
+	struct client_fact fact;
+
+	follow(&shop, what, 0, "");
+	fake_say(shop.group, &(struct group_fact){.kind = GROUP_CHANGED, .position = 1, .bytes = blob_copy(bytes_of(optional, 3))});
+	change(&shop, 2, "a");
+	run(&shop, 100);
+	fact = next(&shop);
+	blob_drop(fact.message);
+	shop_free(&shop);
+	return fact.position;
+}
+
+static void optional_changes_are_sent_only_on_request(void **state)
+{
+	(void)state;
+	assert_int_equal(first_of_two_changes(FOLLOW_CHANGES), 2);
+	assert_int_equal(first_of_two_changes(FOLLOW_ALL_CHANGES), 1);
+}
+
 static unsigned status_events(struct shop *shop, uint64_t *position)
 {
 	struct client_status status;
@@ -250,6 +274,7 @@ int main(void)
 		cmocka_unit_test(what_is_gone_of_a_log_comes_from_its_state),
 		cmocka_unit_test(changes_are_filtered_by_key),
 		cmocka_unit_test(what_is_about_every_key_passes_every_filter),
+		cmocka_unit_test(optional_changes_are_sent_only_on_request),
 		cmocka_unit_test(the_status_is_followed_at_a_bounded_rate),
 		cmocka_unit_test(a_follower_that_does_not_read_costs_little),
 		cmocka_unit_test(who_asks_and_does_not_read_is_dropped),

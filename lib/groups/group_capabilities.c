@@ -1,0 +1,179 @@
+/*
+ * group_capabilities.c - keeps members of different versions from diverging.
+ *
+ * A replica that does not know a command ignores it and differs from the others afterwards. Two rules prevent that:
+ *
+ *   1. The first command that needs a capability is accepted only if every member has the capability. Voters that are
+ *      down count too, so that the group does not lose its quorum by rule 2.
+ *   2. From then on the capability is required. A peer that lacks it is excluded: Raft does not see it, so it receives no
+ *      entry, and it is not offered a snapshot.
+ *
+ * Rule 2 alone gives safety. Each member enforces it for its own log and state, so it needs no agreement.
+ */
+#include "groups/group_internal.h"
+
+#include "base/memory.h"
+#include "wire/skill.h"
+
+/*
+ * Assumed of a voter that has not been seen since this process started. Without the assumption, a restart while one voter
+ * is down would disable commands that have been in use for several versions.
+ */
+#define ASSUMED (SKILL_TRANSACTIONS | SKILL_HOLDING)
+#define SPARE_RECORDS 64 /* records of former peers that are kept before the table is pruned */
+
+static bool names(const struct voters *voters, const struct id *peer)
+{
+	for (size_t i = 0; i < voters->count; i++)
+		if (id_equal(&voters->member[i].peer, peer))
+			return true;
+	return false;
+}
+
+static const struct configuration *latest_configuration(const struct group *group)
+{
+	static const struct configuration none;
+
+	return group_has_lineage(group) && raft_last(group->raft) > 0 ? group_configuration(group, raft_last(group->raft))
+								      : &none;
+}
+
+static uint64_t recorded(const struct group *group, const struct id *peer, uint64_t otherwise)
+{
+	const uint64_t *skills = id_table_get(&group->capabilities, peer);
+
+	return skills != NULL ? *skills : otherwise;
+}
+
+static void prune(struct group *group)
+{
+	const struct configuration *latest = latest_configuration(group);
+
+	for (size_t i = group->capabilities.count; i-- > 0;) {
+		struct id peer = group->capabilities.slot[i].key;
+
+		if (group_peer_find(group, &peer) == NULL && !names(&latest->incoming, &peer) &&
+			!names(&latest->outgoing, &peer))
+			memory_free(id_table_remove(&group->capabilities, &peer));
+	}
+}
+
+void group_peer_capabilities(struct group *group, msec now, const struct id *peer, uint64_t skills)
+{
+	uint64_t *record = id_table_get(&group->capabilities, peer);
+
+	if (id_equal(peer, &group->self.peer) || (record != NULL && *record == skills))
+		return;
+	if (record == NULL) {
+		if (group->capabilities.count > group->peers.count + SPARE_RECORDS)
+			prune(group);
+		record = memory_new(sizeof *record);
+		id_table_put(&group->capabilities, peer, record);
+	}
+	*record = skills;
+	group->now = now;
+	group->dirty = true;
+	group_peers_to_raft(group);
+}
+
+static uint64_t shared_by(const struct group *group, const struct voters *voters)
+{
+	uint64_t skills = UINT64_MAX;
+
+	for (size_t i = 0; i < voters->count; i++)
+		if (!id_equal(&voters->member[i].peer, &group->self.peer))
+			skills &= recorded(group, &voters->member[i].peer, ASSUMED);
+	return skills;
+}
+
+uint64_t group_capabilities(const struct group *group)
+{
+	const struct configuration *latest = latest_configuration(group);
+	uint64_t skills = shared_by(group, &latest->incoming) & shared_by(group, &latest->outgoing);
+
+	for (size_t i = 0; i < group->peers.count; i++)
+		skills &= recorded(group, &group->peers.slot[i].key, UINT64_MAX);
+	return (skills | group->required) & ~group->options.lacks;
+}
+
+bool group_peer_has(const struct group *group, const struct id *peer, uint64_t skills)
+{
+	return (skills & ~recorded(group, peer, 0)) == 0;
+}
+
+bool group_excludes(const struct group *group, const struct id *peer)
+{
+	return (group->required & ~recorded(group, peer, UINT64_MAX)) != 0;
+}
+
+static uint64_t command_needs(const struct group *group, struct bytes command)
+{
+	const struct state *state = &group->replica.state;
+
+	return state->ops->needs != NULL ? state->ops->needs(state->self, command) : 0;
+}
+
+bool group_accepts(const struct group *group, struct bytes command)
+{
+	uint64_t needs = command_needs(group, command) & ~group->required;
+
+	return needs == 0 || (needs & ~group_capabilities(group)) == 0;
+}
+
+static uint64_t entry_needs(const struct group *group, enum entry_kind kind, struct bytes payload)
+{
+	struct session_command batch;
+	struct bytes command;
+	uint64_t needs = 0;
+
+	if (kind != ENTRY_COMMANDS || group->replica.state.ops->needs == NULL || session_command_decode(payload, &batch) != OK)
+		return 0;
+	while (session_command_next(&batch.commands, &command))
+		needs |= command_needs(group, command);
+	return needs;
+}
+
+static void require(struct group *group, uint64_t skills)
+{
+	skills &= ~group->options.lacks;
+	if ((skills & ~group->required) == 0)
+		return;
+	group->required |= skills;
+	group_peers_to_raft(group);
+}
+
+void group_require_entry(struct group *group, enum entry_kind kind, struct bytes payload)
+{
+	require(group, entry_needs(group, kind, payload));
+}
+
+void group_require_content(struct group *group)
+{
+	const struct state *state = &group->replica.state;
+
+	if (state->ops->content_needs != NULL)
+		require(group, state->ops->content_needs(state->self));
+}
+
+static bool is_unknown_to_leader(const void *context, struct bytes command)
+{
+	const struct group *group = context;
+
+	return (command_needs(group, command) & ~recorded(group, &group->leader, ASSUMED)) != 0;
+}
+
+bool group_withholds(struct group *group, const struct sending *sending)
+{
+	if ((entry_needs(group, sending->kind, blob_bytes(sending->payload)) & ~recorded(group, &group->leader, ASSUMED)) == 0)
+		return false;
+	handle_void_matching(&group->handle, is_unknown_to_leader, group);
+	handle_again(&group->handle);
+	return true;
+}
+
+void group_capabilities_fini(struct group *group)
+{
+	for (size_t i = 0; i < group->capabilities.count; i++)
+		memory_free(group->capabilities.slot[i].value);
+	id_table_fini(&group->capabilities);
+}

@@ -54,9 +54,8 @@ static _Noreturn void refuse(const struct participant_options *options, enum sto
 int participant_recover(const struct common *common, const struct participant_options *options, bool sure)
 {
 	struct store_recovery recovery = {.directory = options->data, .seed = participant_random(), .is_trial = !sure};
-	struct recovered found;
+	struct store_recovery_result result = {.trouble = STORE_NO_TROUBLE};
 	enum store_recovered done;
-	enum store_trouble trouble;
 	struct keypair pair;
 	int lock = -1;
 
@@ -71,12 +70,17 @@ int participant_recover(const struct common *common, const struct participant_op
 		participant_keep_identity(options, &recovery.group, &pair, &lock);
 	recovery.peer = pair.public_key;
 	memory_wipe(&pair, sizeof pair);
-	done = store_recover(&recovery, &found, &trouble);
+	done = store_recover(&recovery, &result);
 	if (lock >= 0)
 		close(lock);
 	if (done != STORE_RECOVERED)
-		refuse(options, done, trouble);
+		refuse(options, done, result.trouble);
+	if (result.quarantined[0])
+		warn("using the quarantined store '%s', because the current one has no commands", result.quarantined);
+	if (result.is_wal_lost)
+		warn("the write-ahead log of %s '%s' is missing or damaged, so its last writes may be lost; prefer an intact survivor",
+			options->kind, options->name);
 	if (!sure)
-		ask(options, &found);
-	return tell(options, &found);
+		ask(options, &result.found);
+	return tell(options, &result.found);
 }

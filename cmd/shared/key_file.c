@@ -13,6 +13,7 @@
 #include "base/memory.h"
 #include "cmd/shared/exit.h"
 #include "cmd/shared/options.h"
+#include "cmd/shared/state_folder.h"
 #include "runtime/key.h"
 
 /* Returns the exit status for a file that no program can use and, if `wanted`, for errors of the system; else EXIT_YES. */
@@ -63,11 +64,24 @@ void key_file_load(const char *path, struct keypair *out)
 	check(key_load(path, out), path, true);
 }
 
+/* key_save also creates the directory, but does not sync its parent. It reports any failure. */
+static void make_directory_of(const char *path)
+{
+	char *directory = memory_copy_text(path), *slash = strrchr(directory, '/');
+
+	if (slash) {
+		*slash = '\0';
+		(void)state_folder_make(directory);
+	}
+	memory_free(directory);
+}
+
 bool key_file_keep(const char *path, struct keypair *out, int *lock)
 {
 	enum error error = key_load(path, out);
 
 	if (error == ERROR_SYSTEM && errno == ENOENT) {
+		make_directory_of(path);
 		key_random(out);
 		error = key_save(path, out);
 		if (error == ERROR_SYSTEM && errno == EEXIST)

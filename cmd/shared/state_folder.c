@@ -41,15 +41,32 @@ bool state_path(const struct id *network, const char *name, char out[STATE_PATH_
 	return snprintf(out, STATE_PATH_SIZE, "%s%s%s", chosen, name ? "/" : "", name ? name : "") < STATE_PATH_SIZE;
 }
 
-static bool make_with_parents(const char *path)
+/* A parent that cannot be opened or synced still holds the new directory, so that is no error. */
+static void sync_parent(const char *path)
+{
+	char parent[STATE_PATH_SIZE + 4];
+	int fd;
+
+	snprintf(parent, sizeof parent, "%s/..", path);
+	fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (fd < 0)
+		return;
+	(void)fsync(fd);
+	close(fd);
+}
+
+bool state_folder_make(const char *path)
 {
 	char part[STATE_PATH_SIZE];
 
+	errno = ENAMETOOLONG;
 	if (snprintf(part, sizeof part, "%s/", path) >= (int)sizeof part)
 		return false;
 	for (char *slash = strchr(part + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
 		*slash = '\0';
-		if (mkdir(part, 0700) != 0 && errno != EEXIST)
+		if (mkdir(part, 0700) == 0)
+			sync_parent(part);
+		else if (errno != EEXIST)
 			return false;
 		*slash = '/';
 	}
@@ -58,7 +75,7 @@ static bool make_with_parents(const char *path)
 
 int state_folder_take(const char *path)
 {
-	int folder = make_with_parents(path) ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1, reason;
+	int folder = state_folder_make(path) ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1, reason;
 
 	if (folder < 0 || flock(folder, LOCK_EX | LOCK_NB) == 0)
 		return folder;

@@ -17,6 +17,9 @@
  */
 bool state_path(const struct id *network, const char *name, char out[STATE_PATH_SIZE]);
 
+/* Creates a directory and its missing parents, and syncs each new name. If it returns false, errno has the reason. */
+bool state_folder_make(const char *path);
+
 /*
  * Makes such a folder, with those above it, and locks it for as long as the descriptor that it returns is open. -1: it cannot be made,
  * or another process uses it (errno: EWOULDBLOCK).

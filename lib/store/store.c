@@ -56,15 +56,6 @@ struct store {
 
 /* ---- start ---- */
 
-/* What damaged stores of the group are called, but for their number. */
-static void aside_stem(const struct id *group, char out[ID_TEXT_SIZE])
-{
-	char text[ID_TEXT_SIZE];
-
-	id_format(group, text);
-	snprintf(out, ID_TEXT_SIZE, "damaged-%.10s", text);
-}
-
 /* Creates and locks the directory. */
 static int enter(struct store *store)
 {
@@ -87,7 +78,7 @@ static int begin_anew(struct store *store, char aside[STORE_PATH_MAX])
 	char stem[ID_TEXT_SIZE];
 	int error;
 
-	aside_stem(&store->options.group, stem);
+	store_directory_stem("damaged", &store->options.group, stem);
 	error = store_directory_set_aside(store->directory, store->path, stem, aside);
 	close(store->lock);
 	store->lock = -1;
@@ -126,7 +117,9 @@ static int begin_file(struct store *store)
 {
 	int error = store_file_put_owner(&store->file, &store->options.group, &store->options.peer);
 
-	return error == 0 ? store_directory_sync(store->path) : error;
+	if (error == 0)
+		error = store_directory_sync(store->path);
+	return error == 0 ? store_directory_sync_parent(store->directory) : error;
 }
 
 static enum store_trouble start(struct store *store, struct image *image, struct store_found *found)
@@ -141,10 +134,12 @@ static enum store_trouble start(struct store *store, struct image *image, struct
 	if (read == STORE_READ_FOREIGN || read == STORE_READ_NEWER)
 		return read == STORE_READ_NEWER ? STORE_NEWER : STORE_FOREIGN;
 	found->state = read == STORE_READ_WHOLE ? STORE_INTACT : read == STORE_READ_EMPTY ? STORE_NEW : STORE_SET_ASIDE;
+	found->is_wal_lost = read == STORE_READ_WAL_LOST;
 	if (found->state == STORE_SET_ASIDE)
 		error = begin_anew(store, found->aside);
 	if (error == 0)
 		error = store_file_open(store->path, &store->file);
+	found->lacks_recent = store->file.recent.is_missing;
 	if (error == 0)
 		error = found->state == STORE_INTACT ? read_image(store, image) : begin_file(store);
 	return store_trouble_of(error);
@@ -183,7 +178,7 @@ enum store_trouble store_open(const struct store_options *options, struct store 
 		errno = reason;
 		return trouble;
 	}
-	aside_stem(&options->group, stem);
+	store_directory_stem("damaged", &options->group, stem);
 	(void)store_directory_find_aside(store->directory, stem, found->aside);
 	if (options->loop)
 		store_attach(store, options->loop);

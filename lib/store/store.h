@@ -2,12 +2,12 @@
  * store.h - durable storage of one group: an LMDB environment in DIRECTORY/<group id>, locked while it is open.
  *
  * A request is carried out in a single transaction, or, if it has only entries, by one write to a file that the next
- * transaction takes them from (store_recent.h). Requests that come in while one is under way share the next one, so one disk
+ * transaction takes them from (store_wal.h). Requests that come in while one is under way share the next one, so one disk
  * commit serves them all. They are written in libuv's thread pool and answered on the loop, in order. Every record carries a
  * checksum that is bound to its key.
  *
- * When the disk is full, requests stay unanswered until there is room. Any other failure is final. Disk is given back
- * when the store is opened, and after a snapshot that leaves little of what there was.
+ * When the disk is full, requests stay unanswered until there is room. Any other failure is final, and so is the removal
+ * of the directory. Disk is given back when the store is opened, and after a snapshot that leaves little of what there was.
  */
 #ifndef STORE_STORE_H
 #define STORE_STORE_H
@@ -51,6 +51,8 @@ struct store_found {
 	enum store_state state;
 	/* Where the newest damaged store is, found now or at an earlier start; empty: there is none any more. */
 	char aside[STORE_PATH_MAX];
+	bool is_wal_lost;                /* SET_ASIDE: only the write-ahead log is missing or damaged; see store_recover.h */
+	bool lacks_recent;               /* INTACT, but an earlier version wrote it and its recent.log is missing or shortened */
 };
 
 /* *image: what the store holds; its incarnation is 0 if the store is empty. */

@@ -31,6 +31,25 @@ int store_directory_sync(const char *path)
 	return error;
 }
 
+int store_directory_sync_parent(const char *path)
+{
+	char parent[STORE_PATH_MAX + 4];
+	int error;
+
+	snprintf(parent, sizeof parent, "%s/..", path);
+	error = store_directory_sync(parent);
+	/* The parent of a mount point may be on a file system that cannot sync. */
+	return error == EACCES || error == EINVAL || error == EROFS ? 0 : error;
+}
+
+void store_directory_stem(const char *reason, const struct id *group, char out[ID_TEXT_SIZE])
+{
+	char text[ID_TEXT_SIZE];
+
+	id_format(group, text);
+	snprintf(out, ID_TEXT_SIZE, "%s-%.10s", reason, text);
+}
+
 int store_directory_make(const char *path)
 {
 	return mkdir(path, 0700) == 0 || errno == EEXIST ? 0 : errno;

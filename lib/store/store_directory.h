@@ -10,6 +10,10 @@
 
 int store_directory_make(const char *path);              /* fine if it exists */
 int store_directory_sync(const char *path);
+/* Makes the name of a new directory durable. A parent that we may not read is no error. */
+int store_directory_sync_parent(const char *path);
+/* The stem of the names of a group's quarantined stores. reason: "damaged" or "replaced". */
+void store_directory_stem(const char *reason, const struct id *group, char out[ID_TEXT_SIZE]);
 /*
  * Locks the directory for this process until the descriptor *out is closed. A process that was killed a moment ago
  * may still hold the lock, so this tries for a second before it returns EBUSY. ENOLCK: the file system has no locks.

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 
 #include "base/check.h"
@@ -272,7 +273,7 @@ static int end_write(MDB_txn *txn, const struct store_file *file, struct buffer 
 static int write_all(struct store_file *file, struct persist *const *request, size_t count, uint64_t salt)
 {
 	struct buffer scratch = {0};
-	uint64_t transaction;
+	uint64_t transaction, needs = store_needs_after(file, request, count);
 	MDB_txn *txn;
 	int error = mdb_txn_begin(file->env, NULL, 0, &txn);
 
@@ -280,14 +281,16 @@ static int write_all(struct store_file *file, struct persist *const *request, si
 		return error;
 	transaction = mdb_txn_id(txn);
 	error = store_take_recent(txn, file);
-	if (error == 0 && salt != file->salt)
-		error = store_owner_salt(txn, file, salt);
+	if (error == 0 && (salt != file->salt || needs != file->needs))
+		error = store_owner_change(txn, file, salt, needs);
 	for (size_t i = 0; i < count && error == 0; i++)
 		error = write_one(txn, file, request[i], &scratch);
 	error = end_write(txn, file, &scratch, error);
-	if (error == 0)
-		store_begin_recent(file, salt, transaction);
-	return error;
+	if (error != 0)
+		return error;
+	file->needs = needs;
+	store_begin_recent(file, salt, transaction);
+	return 0;
 }
 
 /*
@@ -317,6 +320,27 @@ static bool is_for_room(const struct store_file *file, int error)
 	return error == ENOSPC || error == EDQUOT || (error == EIO && disk_is_full(file->directory));
 }
 
+static int inode_of(const char *directory, ino_t *out)
+{
+	char path[PATH_MAX];
+	struct stat about;
+
+	snprintf(path, sizeof path, "%s/" STORE_DATA, directory);
+	if (stat(path, &about) != 0)
+		return errno;
+	*out = about.st_ino;
+	return 0;
+}
+
+/* Writes to a removed file succeed, but the next start would not find them. */
+static int check_in_place(const struct store_file *file)
+{
+	ino_t inode = 0;
+	int error = inode_of(file->directory, &inode);
+
+	return error == 0 && file->env && inode != file->inode ? ENOENT : error;
+}
+
 static int open_again(struct store_file *file)
 {
 	struct store_file again;
@@ -324,6 +348,10 @@ static int open_again(struct store_file *file)
 
 	if (error != 0)
 		return error;
+	if (again.is_wal_lost) {
+		store_file_close(&again);
+		return MDB_CORRUPTED;
+	}
 	again.is_in_doubt = true;
 	memory_free(file->directory);
 	*file = again;
@@ -354,7 +382,7 @@ static int write_or_grow(struct store_file *file, struct persist *const *request
 		file->is_in_doubt = false;
 	if (!is_for_room(file, error))
 		return error;
-	store_recent_close(&file->recent);
+	store_close_recent(file);
 	mdb_env_close(file->env);
 	file->env = NULL;
 	return ENOSPC;
@@ -362,19 +390,26 @@ static int write_or_grow(struct store_file *file, struct persist *const *request
 
 int store_file_write(struct store_file *file, struct persist *const *request, size_t count)
 {
-	int error = file->env ? 0 : open_again(file);
-	bool is_recent;
+	int error = check_in_place(file);
 
+	if (error == 0 && !file->env)
+		error = open_again(file);
 	if (error != 0)
 		return is_for_room(file, error) ? ENOSPC : error;
-	is_recent = store_is_recent(file, request, count);
-	if (is_recent && store_append_recent(file, request, count))
+	if (file->salt == 0)
+		return write_or_grow(file, request, count, store_is_recent(file, request, count) ? store_create_wal(file) : 0);
+	/* The owner's record must stop naming an unusable log before a later write can create a new one. */
+	if (file->is_wal_lost || !file->wal.is_open || !store_wal_is_in_place(&file->wal, file->directory))
+		return write_or_grow(file, request, count, 0);
+	if (store_is_recent(file, request, count) && store_append_recent(file, request, count))
 		return 0;
-	return write_or_grow(file, request, count, is_recent && file->salt == 0 ? store_new_salt() : file->salt);
+	return write_or_grow(file, request, count, file->salt);
 }
 
 int store_file_settle(struct store_file *file)
 {
+	if (file->is_wal_lost)
+		return MDB_CORRUPTED;
 	return file->env && file->salt != 0 ? write_or_grow(file, NULL, 0, 0) : 0;
 }
 
@@ -388,7 +423,7 @@ static int write_frame(struct store_file *file, const struct id *group, const st
 	if (error != 0)
 		return error;
 	if (group)
-		error = store_owner_put(txn, file, &(struct store_owner){*group, *peer, 0});
+		error = store_owner_put(txn, file, &(struct store_owner){.group = *group, .peer = *peer});
 	return end_write(txn, file, &scratch, error);
 }
 
@@ -485,7 +520,9 @@ int store_file_open(const char *directory, struct store_file *out)
 	if (error != 0)
 		return error;
 	out->directory = memory_copy_text(directory);
-	error = store_find_recent(out);
+	error = inode_of(directory, &out->inode);
+	if (error == 0)
+		error = store_find_recent(out);
 	if (error != 0)
 		store_file_close(out);
 	return error;
@@ -493,7 +530,7 @@ int store_file_open(const char *directory, struct store_file *out)
 
 void store_file_close(struct store_file *file)
 {
-	store_recent_close(&file->recent);
+	store_close_recent(file);
 	if (file->env)
 		mdb_env_close(file->env);
 	memory_free(file->directory);

@@ -3,7 +3,10 @@
  *
  *     log     index                     [term, kind, commands, position, chain, payload]
  *     chunk   snapshot index, number    bytes
- *     state   "owner"                   [1, group, peer], or [2, group, peer, salt] while recent.log may have entries
+ *     state   "owner"                   [1, group, peer]: LMDB's file holds everything, and every version can read it
+ *                                       [2, group, peer, salt]: recent.log may have entries. Only earlier versions write it
+ *                                       [3, group, peer, salt, needs]: unless the salt is 0, the write-ahead log must exist;
+ *                                       needs: the capabilities (wire/skill.h) that a reader must have
  *             "hard"                    [lineage, incarnation, term, vote peer, vote incarnation, had three]
  *             "tail"                    [transaction, last index]
  *             "snapshot"                [index, term, position, chain, configuration, its index, chunks, root]
@@ -16,17 +19,24 @@
 #define STORE_STORE_FILE_H
 
 #include <lmdb.h>
+#include <sys/types.h>
 
 #include "raft/persist.h"
 #include "store/store_recent.h"
+#include "store/store_wal.h"
 
 struct store_file {
 	MDB_env *env;                    /* NULL after ENOSPC, until the next store_file_write */
 	MDB_dbi log, chunk, state;
 	size_t map_size;
 	char *directory;
+	ino_t inode;                     /* of LMDB's file */
 	uint64_t salt;                   /* of the owner's record; 0: it has none */
-	struct store_recent recent;
+	uint64_t needs;                  /* of the owner's record */
+	struct store_wal wal;
+	struct store_recent recent;      /* owner format 2, until the first transaction */
+	bool is_wal_lost;                /* the write-ahead log is missing or damaged. The next write accepts the loss */
+	unsigned wal_pause;              /* writes until the next attempt to create the write-ahead log */
 	bool is_in_doubt;                /* whether what failed for want of room was written after all */
 };
 
@@ -37,13 +47,15 @@ int store_file_open(const char *directory, struct store_file *out);   /* the dir
 void store_file_close(struct store_file *file);
 
 /*
- * Writes all of `request[0 .. count)` in one transaction, or, if they are but a few entries, behind the recent ones. Grows the map as needed. ENOSPC: the disk or a quota is full;
- * the same requests may be tried again.
+ * Writes all of `request[0 .. count)` in one transaction, or to the write-ahead log if they are only a few entries. Grows the map
+ * as needed. ENOSPC: the disk or a quota is full; the same requests may be tried again. ENOENT: LMDB's file was removed or
+ * replaced.
  */
 int store_file_write(struct store_file *file, struct persist *const *request, size_t count);
 
 /*
- * Brings the recent entries into LMDB's file, which then needs no other beside it, so that earlier releases can open it.
+ * Moves the entries of the write-ahead log into LMDB's file, which then needs no other file. Earlier versions can open it,
+ * unless it needs a capability that they lack.
  * ENOSPC as above.
  */
 int store_file_settle(struct store_file *file);
@@ -55,10 +67,11 @@ enum store_read {
 	STORE_READ_WHOLE,
 	STORE_READ_FOREIGN,              /* another peer's */
 	STORE_READ_NEWER,                /* whole as far as checksums tell, but with records that are not known here */
+	STORE_READ_WAL_LOST,             /* LMDB's file is whole, but the write-ahead log is missing or damaged */
 	STORE_READ_DAMAGED
 };
 /*
- * image: filled in if the store is WHOLE, then the caller's (image_fini). NULL: the store is only judged, which takes
+ * image: filled in if the store is WHOLE or WAL_LOST, then the caller's (image_fini). NULL: the store is only judged, which takes
  * little memory. Any error says nothing about the store.
  */
 int store_file_read(struct store_file *file, const struct id *group, const struct id *peer, struct image *image,

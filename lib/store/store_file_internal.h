@@ -6,9 +6,13 @@
 
 #include "store/store_file.h"
 #include "wire/cbor.h"
+#include "wire/skill.h"
 
 #define STORE_FORMAT 1
 #define STORE_FORMAT_RECENT 2            /* not all is in this file: earlier releases must leave it alone */
+#define STORE_FORMAT_WAL 3               /* the same with store_wal.h, or the content needs a capability */
+/* Capabilities that the owner's record lists. Versions that know only formats 1 and 2 would misread their log entries. */
+#define STORE_NEEDS ((uint64_t)(SKILL_JOBS | SKILL_LOCK_SERVERS))
 #define STORE_SUM_SIZE 8
 #define STORE_CHUNK_KEY_SIZE 12
 #define STORE_CHUNKS_MAX (1u << 20)
@@ -39,18 +43,24 @@ int store_file_write_tail(struct store_file *file);                  /* in a tra
 struct store_owner {
 	struct id group, peer;
 	uint64_t salt;                   /* 0: none */
+	uint64_t needs;                  /* a subset of STORE_NEEDS */
+	bool has_recent;                 /* read in format 2 */
 };
 
 void store_owner_get(struct cbor *in, struct store_owner *out);      /* fails `in` if the format is unknown */
 int store_owner_put(MDB_txn *txn, const struct store_file *file, const struct store_owner *owner);
-int store_owner_salt(MDB_txn *txn, const struct store_file *file, uint64_t salt);   /* changes the one that is there */
-uint64_t store_new_salt(void);
+int store_owner_change(MDB_txn *txn, const struct store_file *file, uint64_t salt, uint64_t needs);
+uint64_t store_needs_after(const struct store_file *file, struct persist *const *request, size_t count);
 
-/* Looks for recent entries beside a file that was just opened. MDB_CORRUPTED: they are damaged. */
+/* Looks for recent entries beside a file that was just opened, and sets is_wal_lost. */
 int store_find_recent(struct store_file *file);
+void store_close_recent(struct store_file *file);
+/* Creates the write-ahead log, which the next transaction must name. Returns its salt, or 0 if it cannot be created. */
+uint64_t store_create_wal(struct store_file *file);
+int store_read_recent(const struct store_file *file, struct buffer *out);   /* appends the entries that LMDB's log lacks */
 bool store_is_recent(const struct store_file *file, struct persist *const *request, size_t count);   /* only a few entries */
 bool store_append_recent(struct store_file *file, struct persist *const *request, size_t count);     /* false: to be written elsewhere */
-/* Takes the first entry off what store_recent_read gave. false: there is none that is whole. */
+/* Takes the first entry off what store_read_recent gave. false: there is none that is whole. */
 bool store_next_recent(struct bytes *in, size_t *index, struct bytes *value);
 int store_take_recent(MDB_txn *txn, const struct store_file *file);   /* into the log */
 /* After that transaction was committed. */

@@ -206,7 +206,7 @@ static enum store_finding read_recent(struct store_reading *reading, struct stor
 {
 	enum store_finding found = FOUND;
 	struct buffer all = {0};
-	int error = store_recent_read(&reading->file->recent, &all);
+	int error = store_read_recent(reading->file, &all);
 	struct bytes left = buffer_bytes(&all);
 
 	while (error == 0 && found == FOUND && left.size > 0) {
@@ -310,6 +310,8 @@ static enum store_read read_all(struct store_reading *reading, const struct id *
 		found = read_rest(reading);
 	else if (found == ABSENT)
 		found = check_emptiness(reading);
+	if (found == FOUND && reading->file->is_wal_lost)
+		return STORE_READ_WAL_LOST;
 	return found == FOUND ? STORE_READ_WHOLE : found == ABSENT ? STORE_READ_EMPTY :
 		found == UNKNOWN ? STORE_READ_NEWER : STORE_READ_DAMAGED;
 }
@@ -331,7 +333,7 @@ int store_file_read(struct store_file *file, const struct id *group, const struc
 		return error;
 	*out = read_all(&reading, group, peer);
 	mdb_txn_abort(reading.txn);
-	if (image && *out == STORE_READ_WHOLE)
+	if (image && (*out == STORE_READ_WHOLE || *out == STORE_READ_WAL_LOST))
 		*image = whole;
 	else
 		drop(&whole);

@@ -11,6 +11,7 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -144,11 +145,32 @@ static int judge_apart(const char *path, const struct id *group, const struct id
 	return error;
 }
 
+static bool is_absent_or_empty(const char *path, const char *file)
+{
+	char name[STORE_PATH_MAX + 16];
+	struct stat about;
+
+	snprintf(name, sizeof name, "%s/%s", path, file);
+	return stat(name, &about) == 0 ? about.st_size == 0 : errno == ENOENT;
+}
+
+/* LMDB would create its file again. The other files of a store are only created after LMDB's first transaction. */
+static bool has_lost_data_file(const char *path)
+{
+	return is_absent_or_empty(path, "data.mdb") &&
+		!(is_absent_or_empty(path, STORE_WAL_FILE) && is_absent_or_empty(path, RECENT_FILE));
+}
+
 int store_judge(const char *path, const struct id *group, const struct id *peer, enum store_read *out)
 {
-	struct store_verdict *verdict = mmap(NULL, sizeof *verdict, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	struct store_verdict *verdict;
 	int status = 0, error;
 
+	if (has_lost_data_file(path)) {
+		*out = STORE_READ_DAMAGED;
+		return 0;
+	}
+	verdict = mmap(NULL, sizeof *verdict, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	if (verdict == MAP_FAILED)
 		return errno;
 	error = judge_apart(path, group, peer, verdict, &status);

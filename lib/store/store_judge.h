@@ -8,8 +8,8 @@
 #include "store/store_file.h"
 
 /*
- * Reads every record. Only what LMDB or a checksum calls corrupt, or a child that died of SIGBUS, SIGSEGV or SIGABRT, is
- * STORE_READ_DAMAGED. Returns 0, or errno if the system refused something, which says nothing about the store. ECANCELED: the
+ * Reads every record. Only a missing file, what LMDB or a checksum calls corrupt, or a child that died of SIGBUS, SIGSEGV or
+ * SIGABRT, is damage. Returns 0, or errno if the system refused something, which says nothing about the store. ECANCELED: the
  * child was killed.
  */
 int store_judge(const char *path, const struct id *group, const struct id *peer, enum store_read *out);

@@ -11,6 +11,11 @@
 #include "store/store_directory.h"
 #include "store/store_judge.h"
 
+static bool is_usable(enum store_read read)
+{
+	return read == STORE_READ_WHOLE || read == STORE_READ_WAL_LOST;
+}
+
 static int change(struct store_file *file, const struct store_recovery *recovery, struct recovered *out, enum store_recovered *done)
 {
 	enum store_read read = STORE_READ_DAMAGED;
@@ -20,7 +25,7 @@ static int change(struct store_file *file, const struct store_recovery *recovery
 	int error = store_file_read(file, &recovery->group, &recovery->peer, &image, &read);
 
 	*done = STORE_RECOVER_DAMAGED;
-	if (error != 0 || read != STORE_READ_WHOLE)
+	if (error != 0 || !is_usable(read))
 		return error;
 	outcome = recovery_plan(&image, &recovery->peer, recovery->seed, out, &request);
 	image_fini(&image);
@@ -31,32 +36,75 @@ static int change(struct store_file *file, const struct store_recovery *recovery
 	return error;
 }
 
-static enum store_trouble when_locked(const char *path, const struct store_recovery *recovery, struct recovered *out,
-	enum store_recovered *done)
+static enum store_recovered recover_at(const char *path, const struct store_recovery *recovery, struct store_recovery_result *out)
 {
+	enum store_recovered done = STORE_RECOVER_TROUBLE;
 	struct store_file file;
 	enum store_read read = STORE_READ_EMPTY;
 	int error = store_judge(path, &recovery->group, &recovery->peer, &read);
 
-	if (error != 0)
-		return store_trouble_of(error);
-	if (read == STORE_READ_FOREIGN || read == STORE_READ_NEWER)
-		return read == STORE_READ_NEWER ? STORE_NEWER : STORE_FOREIGN;
-	*done = read == STORE_READ_EMPTY ? STORE_RECOVER_EMPTY : STORE_RECOVER_DAMAGED;
-	if (read != STORE_READ_WHOLE)
-		return STORE_NO_TROUBLE;
+	*out = (struct store_recovery_result){.trouble = store_trouble_of(error), .is_wal_lost = read == STORE_READ_WAL_LOST};
+	if (error == 0 && (read == STORE_READ_FOREIGN || read == STORE_READ_NEWER))
+		out->trouble = read == STORE_READ_NEWER ? STORE_NEWER : STORE_FOREIGN;
+	if (out->trouble != STORE_NO_TROUBLE)
+		return STORE_RECOVER_TROUBLE;
+	if (!is_usable(read))
+		return read == STORE_READ_EMPTY ? STORE_RECOVER_EMPTY : STORE_RECOVER_DAMAGED;
 	error = store_file_open(path, &file);
 	if (error == 0) {
-		error = change(&file, recovery, out, done);
+		error = change(&file, recovery, &out->found, &done);
 		store_file_close(&file);
 	}
-	return store_trouble_of(error);
+	out->trouble = store_trouble_of(error);
+	return error == 0 ? done : STORE_RECOVER_TROUBLE;
 }
 
-enum store_recovered store_recover(const struct store_recovery *recovery, struct recovered *out, enum store_trouble *trouble)
+/* Returns whether the quarantined store has commands and the one at `path` has none. */
+static bool prefers_quarantined(const char *path, const char *quarantined, const struct store_recovery *recovery)
+{
+	struct store_recovery trial = *recovery;
+	struct store_recovery_result result;
+	enum store_recovered done;
+
+	trial.is_trial = true;
+	done = recover_at(path, &trial, &result);
+	if (done != STORE_RECOVER_EMPTY && (done != STORE_RECOVERED || result.found.position > 0))
+		return false;
+	return recover_at(quarantined, &trial, &result) == STORE_RECOVERED && result.found.position > 0;
+}
+
+static int move_back(const char *path, const char *quarantined, const struct store_recovery *recovery)
+{
+	char stem[ID_TEXT_SIZE], replaced[STORE_PATH_MAX];
+	int error;
+
+	store_directory_stem("replaced", &recovery->group, stem);
+	error = store_directory_set_aside(recovery->directory, path, stem, replaced);
+	if (error == 0 && rename(quarantined, path) != 0)
+		error = errno;
+	return error == 0 ? store_directory_sync(recovery->directory) : error;
+}
+
+static enum store_recovered when_locked(const char *path, const struct store_recovery *recovery, struct store_recovery_result *out)
+{
+	char stem[ID_TEXT_SIZE], quarantined[STORE_PATH_MAX];
+	enum store_recovered done;
+
+	store_directory_stem("damaged", &recovery->group, stem);
+	if (!store_directory_find_aside(recovery->directory, stem, quarantined) || !prefers_quarantined(path, quarantined, recovery))
+		return recover_at(path, recovery, out);
+	done = recover_at(quarantined, recovery, out);
+	snprintf(out->quarantined, sizeof out->quarantined, "%s", quarantined);
+	if (done != STORE_RECOVERED || recovery->is_trial)
+		return done;
+	out->trouble = store_trouble_of(move_back(path, quarantined, recovery));
+	return out->trouble == STORE_NO_TROUBLE ? done : STORE_RECOVER_TROUBLE;
+}
+
+enum store_recovered store_recover(const struct store_recovery *recovery, struct store_recovery_result *out)
 {
 	char path[STORE_PATH_MAX], group[ID_TEXT_SIZE];
-	enum store_recovered done = STORE_RECOVER_ABSENT;
+	enum store_recovered done;
 	struct stat there;
 	int lock, error = 0;
 
@@ -70,10 +118,10 @@ enum store_recovered store_recover(const struct store_recovery *recovery, struct
 	if (error == 0)
 		error = store_directory_lock(path, &lock);
 	if (error != 0) {
-		*trouble = store_trouble_of(error);
+		out->trouble = store_trouble_of(error);
 		return STORE_RECOVER_TROUBLE;
 	}
-	*trouble = when_locked(path, recovery, out, &done);
+	done = when_locked(path, recovery, out);
 	close(lock);
-	return *trouble == STORE_NO_TROUBLE ? done : STORE_RECOVER_TROUBLE;
+	return done;
 }

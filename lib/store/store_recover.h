@@ -1,7 +1,10 @@
 /*
  * store_recover.h - carries out what groups/recovery.h plans, on a store that nobody uses.
  *
- * Blocks. Changes nothing unless the outcome is STORE_RECOVERED, and nothing else in the directory even then.
+ * A store that has lost only its write-ahead log is accepted, because it may be the only copy. A start in between has
+ * quarantined such a store. So if the store in use has no commands, the newest quarantined one takes its place.
+ *
+ * Blocks. Changes nothing unless the outcome is STORE_RECOVERED.
  */
 #ifndef STORE_STORE_RECOVER_H
 #define STORE_STORE_RECOVER_H
@@ -23,11 +26,16 @@ enum store_recovered {
 	STORE_RECOVER_DAMAGED,
 	STORE_RECOVER_EMPTY,             /* this and the next as in groups/recovery.h */
 	STORE_RECOVER_DISSOLVED,
-	STORE_RECOVER_TROUBLE            /* *trouble says which, and errno */
+	STORE_RECOVER_TROUBLE            /* the result says which, and errno */
 };
 
-/* *out: set if the outcome is STORE_RECOVERED. */
-MUST_CHECK enum store_recovered store_recover(const struct store_recovery *recovery, struct recovered *out,
-	enum store_trouble *trouble);
+struct store_recovery_result {
+	struct recovered found;          /* RECOVERED */
+	bool is_wal_lost;                /* RECOVERED: entries after `found` may have been acknowledged */
+	char quarantined[STORE_PATH_MAX];   /* RECOVERED: the quarantined store that is used; empty: none */
+	enum store_trouble trouble;      /* TROUBLE */
+};
+
+MUST_CHECK enum store_recovered store_recover(const struct store_recovery *recovery, struct store_recovery_result *out);
 
 #endif

@@ -45,25 +45,11 @@ static void make_right(uint8_t *file, size_t size)
 
 static void check(const char *directory)
 {
-	struct store_recent recent, again;
-	struct buffer before = {0}, after = {0};
+	struct store_recent recent;
 
-	if (store_recent_open(directory, SALT, TRANSACTION, &recent) != 0)
-		return;
-	ASSERT(recent.is_there && recent.size <= RECENT_SIZE);
-	ASSERT(store_recent_read(&recent, &before) == 0);
-	if (store_recent_has_room(&recent, 3) && store_recent_append(&recent, bytes_of("new", 3)) == 0) {
-		/* What stood behind the last good record may count as later ones now. */
-		if (store_recent_open(directory, SALT, TRANSACTION, &again) == 0) {
-			ASSERT(again.count >= recent.count);
-			store_recent_close(&again);
-		}
-		ASSERT(store_recent_read(&recent, &after) == 0 && after.size == before.size + 3);
-		ASSERT(before.size == 0 || memcmp(before.data, after.data, before.size) == 0);
-	}
-	buffer_fini(&before);
-	buffer_fini(&after);
-	store_recent_close(&recent);
+	ASSERT(store_recent_read(directory, SALT, TRANSACTION, &recent) == 0);
+	ASSERT(!recent.is_missing && recent.records.size <= RECENT_SIZE);
+	buffer_fini(&recent.records);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

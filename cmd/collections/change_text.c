@@ -202,15 +202,21 @@ static void set_field(const char *name, const char *name_base64, const struct fi
 void change_text_environment(const struct collection_shape *shape, const struct change_told *told, struct buffer *value)
 {
 	static const struct change nothing;
-	struct field field[CHANGE_COLUMNS];
-	struct buffer key = {0}, priority = {0};
 	char version[24];
 
-	fields_of(shape, told->change ? told->change : &nothing, field);
-	show_fields(field, &key, &priority);
 	snprintf(version, sizeof version, "%" PRIu64, told->version);
 	setenv("MOSAIK_VERSION", version, 1);
 	setenv("MOSAIK_OP", op_of(told), 1);
+	change_text_entry_environment(shape, told->change ? told->change : &nothing, value);
+}
+
+void change_text_entry_environment(const struct collection_shape *shape, const struct change *change, struct buffer *value)
+{
+	struct field field[CHANGE_COLUMNS];
+	struct buffer key = {0}, priority = {0};
+
+	fields_of(shape, change, field);
+	show_fields(field, &key, &priority);
 	set_field("MOSAIK_KEY", "MOSAIK_KEY_B64", &field[CHANGE_KEY]);
 	set_field("MOSAIK_PRIORITY", "MOSAIK_PRIORITY_B64", &field[CHANGE_PRIORITY]);
 	if (field[CHANGE_VALUE].is_there)

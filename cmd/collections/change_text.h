@@ -41,5 +41,7 @@ void change_text_put(const struct collection_shape *shape, const struct change_f
  * its stdin.
  */
 void change_text_environment(const struct collection_shape *shape, const struct change_told *told, struct buffer *value);
+/* The same without MOSAIK_VERSION and MOSAIK_OP. */
+void change_text_entry_environment(const struct collection_shape *shape, const struct change *change, struct buffer *value);
 
 #endif

@@ -102,6 +102,8 @@ static void check_options(enum collection_kind kind, const char *name, struct co
 		usage_error("--absent and --from contradict each other");
 	if (settings->delete && settings->to)
 		usage_error("--delete and --to contradict each other");
+	if (settings->delete && settings->ttl > 0)
+		usage_error("--delete and --ttl contradict each other");
 	if (settings->expect > 9)
 		usage_error("--expect: a group begins with at most 9 members");
 	/* Members list the keys of a map or set in order, but those of a queue by priority, so there is no prefix to look for. */

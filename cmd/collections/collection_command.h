@@ -81,6 +81,9 @@ struct client_request collection_query(const struct collection_settings *setting
 /* Asks one question after the other, as the call says. Returns the exit status; what is to be printed is in *output. */
 int collection_ask(struct remote *remote, const struct collection_settings *settings, struct verb_call *call, struct buffer *output);
 
+/* After a full pqueue has refused a push: reports the failed jobs that occupy it, if there are any. */
+void collection_explain_full(struct remote *remote, const struct collection_settings *settings, const struct collection_shape *shape);
+
 /* Appends what --print-version shows. */
 void collection_put_version(uint64_t version, struct buffer *output);
 

@@ -46,8 +46,9 @@ struct collection_settings {
 	bool highest;                  /* --max */
 	bool descending;               /* --desc */
 	bool taken, failed;            /* ls: those items */
+	bool outcomes;                 /* watch: also report how jobs end */
 	bool holds;                    /* put, add: --while */
-	msec ttl;                      /* the same; 0: not given */
+	msec ttl;                      /* put, add, cas, txn; 0: not given */
 };
 
 extern const struct collection_settings collection_settings_defaults;

@@ -8,7 +8,7 @@
  *
  * CMD may run several times, so it should do nothing but compute. If its output ends with a newline that the old
  * value did not have, the newline is removed: programs that compute print lines. -W limits each wait for a member,
- * not the time that CMD takes.
+ * not the time that CMD takes. A key of a map keeps its TTL or lease.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -19,9 +19,11 @@
 
 #include "cmd/collections/collection_command.h"
 #include "cmd/collections/collection_value.h"
+#include "cmd/collections/fallback.h"
 #include "cmd/collections/values.h"
 #include "cmd/shared/command.h"
 #include "cmd/shared/printed.h"
+#include "collections/hold.h"
 #include "collections/result.h"
 #include "runtime/child.h"
 #include "runtime/stdio.h"
@@ -38,6 +40,7 @@ struct updating {
 	uint64_t version;                /* that the new value made */
 	const struct verb *verb;         /* that makes the next value; NULL: CMD does */
 	struct verb_call call;
+	struct fallback fallback;
 	/* CMD, while it runs. */
 	struct child *child;             /* NULL: CMD does not run */
 	int pipes[2];                    /* to and from CMD; -1: closed */
@@ -236,6 +239,28 @@ static int read_value(struct updating *updating)
 	return !is_there && updating->shape.kind == COLLECTION_PQUEUE ? EXIT_NO : EXIT_YES;
 }
 
+/* Returns the errors of remote_ask, or ERROR_FULL if the command is too large. */
+static enum error propose_swap(struct updating *updating, const struct value_swap *swap, struct client_fact *answer)
+{
+	struct buffer plain = {0}, keeping = {0};
+	enum error error;
+
+	value_swap(&updating->shape, swap, &plain);
+	if (updating->shape.kind == COLLECTION_MAP)
+		hold_with_lifetime(&keeping, HOLD_KEEP_LIFETIME, buffer_bytes(&plain));
+	if (plain.size > GROUP_COMMAND_MAX || keeping.size > GROUP_COMMAND_MAX)
+		error = ERROR_FULL;
+	else if (keeping.size > 0)
+		error = fallback_propose(&updating->fallback, updating->remote, buffer_bytes(&keeping), buffer_bytes(&plain),
+			answer);
+	else
+		error = remote_ask(updating->remote,
+			&(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&plain)}, answer);
+	buffer_fini(&plain);
+	buffer_fini(&keeping);
+	return error;
+}
+
 /*
  * Stores the next value, if the one before is still there. Returns the exit status. *is_done false: somebody else has changed it, and
  * the value that is there now was read.
@@ -246,21 +271,16 @@ static int swap(struct updating *updating, struct bytes after, bool *is_done)
 		.was_there = updating->was_there,
 		.before = buffer_bytes(&updating->before),
 		.after = after};
-	struct buffer command = {0};
 	struct client_fact answer;
 	struct result result;
 	enum error error;
 
 	*is_done = true;
-	value_swap(&updating->shape, &swap, &command);
-	if (command.size > GROUP_COMMAND_MAX) {
+	error = propose_swap(updating, &swap, &answer);
+	if (error == ERROR_FULL) {
 		report("too-large", NULL, "the old value and the new one have more than %u bytes", GROUP_COMMAND_MAX);
-		buffer_fini(&command);
 		return EXIT_DATA;
 	}
-	error = remote_ask(updating->remote, &(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&command)},
-		&answer);
-	buffer_fini(&command);
 	if (error != OK)
 		return remote_outcome(updating->remote, error);
 	if (result_decode(answer.bytes, &result) != OK)
@@ -319,6 +339,7 @@ int collection_update_run(const struct collection_invocation *invocation)
 	struct verb_options options = collection_verb_options(invocation->settings);
 	struct updating updating = {.invocation = invocation,
 		.verb = verb_find(invocation->kind, invocation->verb),
+		.fallback = {.consequence = "if the key has a TTL or a --while lease, it becomes permanent"},
 		.pipes = {-1, -1}};
 	int status;
 

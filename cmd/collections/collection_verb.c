@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "cmd/collections/collection_command.h"
+#include "cmd/collections/job_claim.h"
 #include "cmd/collections/values.h"
 #include "cmd/formats/text_in.h"
 #include "collections/hold.h"
@@ -65,6 +66,54 @@ void collection_put_version(uint64_t version, struct buffer *output)
 	buffer_fini(&stored);
 }
 
+/* Handles the answer to a request. Returns the exit status. */
+static int show_answer(const struct collection_settings *settings, struct verb_call *call, struct bytes answer,
+	uint64_t version, struct buffer *output)
+{
+	int status = verb_answer(call, answer, output);
+
+	if (status != EXIT_YES && status != EXIT_NO)
+		report("refused", NULL, "%s", call->problem);
+	else if (settings->print_version && status == EXIT_YES)
+		collection_put_version(version, output);
+	else if (!settings->print_version && output->size > 0)
+		collection_end_value(call, output);
+	return status == EXIT_YES && output->size >= PRINT_AT ? collection_print(output) : status;
+}
+
+static int take_large(struct remote *remote, const struct collection_settings *settings, struct verb_call *call,
+	struct buffer *output)
+{
+	struct job_claim claim;
+	struct buffer result = {0};
+	uint64_t version = 0;
+	int status;
+
+	job_claim_init(&claim, remote, call->shape);
+	status = job_claim_remove(&claim, settings->highest, &result, &version);
+	if (status == EXIT_YES)
+		status = show_answer(settings, call, buffer_bytes(&result), version, output);
+	job_claim_fini(&claim);
+	buffer_fini(&result);
+	return status;
+}
+
+/* Like show_answer, but follows up the two refusals of a pqueue that need further requests. */
+static int handle_answer(struct remote *remote, const struct collection_settings *settings, struct verb_call *call,
+	const struct client_fact *answer, struct buffer *output)
+{
+	struct result result = {.outcome = OUTCOME_MALFORMED};
+	bool is_queue = call->shape->kind == COLLECTION_PQUEUE && result_decode(answer->bytes, &result) == OK;
+	int status;
+
+	if (is_queue && result.outcome == OUTCOME_LARGE && strcmp(call->verb->name, "take") == 0)
+		return take_large(remote, settings, call, output);
+	status = show_answer(settings, call, answer->bytes, answer->position, output);
+	if (is_queue && result.outcome == OUTCOME_FULL)
+		collection_explain_full(remote, settings, call->shape);
+	return status;
+}
+
 int collection_ask(struct remote *remote, const struct collection_settings *settings, struct verb_call *call,
 	struct buffer *output)
 {
@@ -84,15 +133,7 @@ int collection_ask(struct remote *remote, const struct collection_settings *sett
 		} else if ((error = remote_ask(remote, &request, &answer)) != OK) {
 			last = remote_outcome(remote, error);
 		} else {
-			last = verb_answer(call, answer.bytes, output);
-			if (last != EXIT_YES && last != EXIT_NO)
-				report("refused", NULL, "%s", call->problem);
-			else if (settings->print_version && last == EXIT_YES)
-				collection_put_version(answer.position, output);
-			else if (!settings->print_version && output->size > 0)
-				collection_end_value(call, output);
-			if (last == EXIT_YES && output->size >= PRINT_AT)
-				last = collection_print(output);
+			last = handle_answer(remote, settings, call, &answer, output);
 		}
 		status = last != EXIT_YES ? last : status;
 		buffer_clear(&text);
@@ -139,19 +180,20 @@ int collection_verb_run(const struct collection_invocation *invocation)
 	struct buffer input = {0}, output = {0};
 	struct bytes whole;
 	struct remote *remote;
+	bool is_swap = strcmp(invocation->verb, "cas") == 0;
 	int status, printed = EXIT_YES;
 
 	ASSERT(verb);
 	if (!verb_takes(verb, call.count))
 		usage_error("%s takes STORE%s%s", verb->name, *verb->usage ? " " : "", verb->usage);
-	if (strcmp(verb->name, "cas") == 0 && (settings->absent == !!settings->from || settings->delete == !!settings->to))
+	if (is_swap && (settings->absent == !!settings->from || settings->delete == !!settings->to))
 		usage_error("cas needs --absent or --from V, and --to V or --delete");
 	if (call.count > 0 && strchr(verb->usage, '-') && strcmp(call.operand[call.count - 1], "-") == 0) {
 		read_input(invocation->kind, &input);
 		options.input = &whole;
 	}
 	remote = collection_find(invocation, (struct remote_wanted){.writes = verb->writes, .is_brief = true}, &shape);
-	if (settings->ttl > 0 && !remote_understands(remote, SKILL_HOLDING))
+	if (settings->ttl > 0 && !remote_understands(remote, is_swap ? SKILL_JOBS : SKILL_HOLDING))
 		return remote_free(remote, EXIT_PROTOCOL);
 	if (options.input)
 		whole = input_of(shape.type[PART_VALUE], &input);

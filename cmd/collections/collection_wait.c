@@ -9,6 +9,9 @@
 #include "cmd/collections/collection_value.h"
 #include "cmd/collections/values.h"
 #include "collections/document.h"
+#include "collections/hold.h"
+
+#define POLL_EVERY 500           /* msec */
 
 struct awaited_value {
 	const struct collection_invocation *invocation;
@@ -75,13 +78,17 @@ static int ask(struct remote *remote, const struct awaited_value *awaited, uint6
 	return is_so(awaited, is_there, value) ? EXIT_YES : EXIT_NO;
 }
 
-/* Waits until it may be so. Returns the version of the last change; 0: another member is up, which may lag behind. */
-static bool await_change(struct remote *remote, uint64_t *changed_at)
+/*
+ * Waits until it may be so, and returns false if the waits have ended. *changed_at: the version of the last change; 0: none is known,
+ * for example because another member is up, which may lag behind.
+ */
+static bool await_change(struct remote *remote, bool polls, uint64_t *changed_at)
 {
 	struct client_fact fact;
 
-	if (!remote_next(remote, MSEC_NEVER, &fact))
-		return false;
+	*changed_at = 0;
+	if (!remote_next(remote, polls ? remote_now(remote) + POLL_EVERY : MSEC_NEVER, &fact))
+		return !remote_is_over(remote);
 	do
 		*changed_at = fact.kind == CLIENT_EVENT ? fact.position : 0;
 	while (remote_take(remote, &fact));
@@ -125,11 +132,15 @@ int collection_wait_run(const struct collection_invocation *invocation)
 			status_await(&(struct status_awaited){.members = invocation->settings->members}, remote));
 	status = read_operands(&awaited);
 	if (status == EXIT_YES) {
-		remote_follow(remote, FOLLOW_CHANGES, 0,
+		/* Only an outcome reports the end of a job that a worker has taken. An older member sends none, so it is polled. */
+		bool is_queue = invocation->kind == COLLECTION_PQUEUE;
+		bool polls = is_queue && !remote_has_capabilities(remote, SKILL_JOBS);
+
+		remote_follow(remote, is_queue && !polls ? FOLLOW_ALL_CHANGES : FOLLOW_CHANGES, 0,
 			invocation->kind == COLLECTION_VEC ? bytes_of(NULL, 0) : buffer_bytes(&awaited.key));
 		do
 			status = ask(remote, &awaited, changed_at);
-		while (status == EXIT_NO && await_change(remote, &changed_at));
+		while (status == EXIT_NO && await_change(remote, polls, &changed_at));
 	}
 	status = remote_free(remote, status);
 	buffer_fini(&awaited.key);

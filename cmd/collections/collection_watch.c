@@ -16,6 +16,7 @@
 #include "cmd/collections/collection_events.h"
 #include "cmd/collections/collection_pages.h"
 #include "cmd/collections/values.h"
+#include "collections/hold.h"
 
 #define TRIES_MAX 1000           /* attempts to read the content without a change between its pages */
 
@@ -29,12 +30,13 @@ struct watching {
 	const struct collection_invocation *invocation;
 	struct remote *remote;
 	struct collection_shape shape;
+	enum follow_what follows;
 	struct buffer filter;            /* in stored form; empty: everything */
-	bool exact;                      /* the filter is a whole key, not a prefix */
+	bool exact;		      /* the filter is a whole key, not a prefix */
 	struct collection_events *events;
 	struct list entries;
 	bool is_single;                  /* one key, or a cell or once */
-	bool knows;                      /* `last` is what the reader knows */
+	bool knows;		      /* `last` is what the reader knows */
 	struct buffer last;              /* the change that made the single value; empty: there is none */
 };
 
@@ -172,7 +174,7 @@ static int begin(struct watching *watching, bool is_first)
 	buffer_fini(&end);
 	drop_entries(watching);
 	if (status == EXIT_YES)
-		remote_follow(watching->remote, FOLLOW_CHANGES, version + 1, buffer_bytes(&watching->filter));
+		remote_follow(watching->remote, watching->follows, version + 1, buffer_bytes(&watching->filter));
 	return status;
 }
 
@@ -187,8 +189,10 @@ static int hear_change(struct watching *watching, const struct client_fact *fact
 		return remote_malformed();
 	if (change.has_key && !is_wanted(watching, change.key) && watching->shape.kind != COLLECTION_VEC)
 		return EXIT_YES;
-	watching->knows = change.op == CHANGE_PUT || change.op == CHANGE_REMOVE || change.op == CHANGE_CLEAR;
-	buffer_clear(&watching->last);
+	if (!change_is_outcome(change.op)) {
+		watching->knows = change.op == CHANGE_PUT || change.op == CHANGE_REMOVE || change.op == CHANGE_CLEAR;
+		buffer_clear(&watching->last);
+	}
 	if (watching->is_single && change.op == CHANGE_PUT)
 		buffer_append(&watching->last, fact->bytes);
 	return events_add(watching->events, fact->position, fact->bytes) == OK ? EXIT_YES : remote_malformed();
@@ -287,13 +291,16 @@ static void check(const struct collection_invocation *invocation)
 int collection_watch_run(const struct collection_invocation *invocation)
 {
 	const struct collection_settings *settings = invocation->settings;
-	struct watching watching = {.invocation = invocation};
+	struct watching watching = {.invocation = invocation,
+		.follows = settings->outcomes ? FOLLOW_ALL_CHANGES : FOLLOW_CHANGES};
 	uint64_t from = settings->from ? first_wanted(settings->from) : 0;
 	int status;
 
 	check(invocation);
 	list_init(&watching.entries);
 	watching.remote = collection_find(invocation, (struct remote_wanted){.stays = true}, &watching.shape);
+	if (settings->outcomes && !remote_understands(watching.remote, SKILL_JOBS))
+		return remote_free(watching.remote, EXIT_PROTOCOL);
 	watching.events = events_new(&(struct collection_events_options){.runtime = remote_runtime(watching.remote),
 		.shape = watching.shape,
 		.form = {collection_verb_options(settings).form, settings->columns},
@@ -305,7 +312,7 @@ int collection_watch_run(const struct collection_invocation *invocation)
 		invocation->kind == COLLECTION_ONCE;
 	status = read_filter(&watching);
 	if (status == EXIT_YES && settings->from)
-		remote_follow(watching.remote, FOLLOW_CHANGES, from > 0 ? from : 1, buffer_bytes(&watching.filter));
+		remote_follow(watching.remote, watching.follows, from > 0 ? from : 1, buffer_bytes(&watching.filter));
 	else if (status == EXIT_YES)
 		status = begin(&watching, true);
 	if (status == EXIT_YES) {

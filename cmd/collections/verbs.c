@@ -315,11 +315,18 @@ static bool read_operands(struct verb_call *call)
 		(!options->to || parse_part(call, PART_VALUE, bytes_of_text(options->to), &call->to));
 }
 
-/* With --ttl, only for put and add: one entry. */
+/* With --ttl: put and add of one entry, and cas. */
 static void encode_for(const struct verb_call *call, struct buffer *out)
 {
 	struct bytes key = buffer_bytes(&call->part[PART_KEY]), many = buffer_bytes(&call->many);
+	struct buffer command = {0};
 
+	if (call->verb->other == swap) {
+		swap(call, &command);
+		hold_with_lifetime(out, (uint64_t)call->options->ttl, buffer_bytes(&command));
+		buffer_fini(&command);
+		return;
+	}
 	if (call->verb->repeats)
 		(void)sequence_next(&many, &key);
 	hold_put_for(out, key, buffer_bytes(&call->part[PART_VALUE]), (uint64_t)call->options->ttl);

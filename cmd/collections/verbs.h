@@ -31,7 +31,7 @@ struct verb_options {
 	const char *from, *to;       /* cas; NULL: not given */
 	const char *prefix;          /* of keys; NULL: all */
 	const char *value;           /* what else the verb needs to know; NULL: not given */
-	msec ttl;                    /* put, add: the entry goes after so long; 0: it stays */
+	msec ttl;                    /* put, add, cas: the entry goes after so long; 0: it stays */
 	bool highest;                /* take the highest, not the lowest */
 	bool descending;
 	const struct bytes *input;   /* what `-` as the last operand stands for; NULL: `-` itself */

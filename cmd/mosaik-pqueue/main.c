@@ -22,7 +22,7 @@ static const struct subcommand verbs[] = {
 	{"update", "STORE KEY -- CMD", "CMD makes the new value of the old one"},
 	{"dump", "STORE", NULL},
 	{"load", "STORE", "all of it as JSON lines, and back"},
-	{"watch", "STORE [KEY|--prefix P] [-- CMD]", "changes: --initial --from VERSION -c N"},
+	{"watch", "STORE [KEY|--prefix P] [-- CMD]", "--initial --outcomes --from VERSION -c N"},
 	{"wait", "STORE KEY", "till it is so; --value V, --absent, --min-version N"},
 	{"status", "STORE", NULL},
 	{"members", "STORE [-f]", "who leads, who is up, how many crashes it survives"},
@@ -42,7 +42,7 @@ static const struct collection_program program = {
 	.examples = examples,
 	.subcommands = verbs,
 	.options = "types key data from-survivors expect reader capacity lan id local min-version print-version "
-		"from to absent delete max desc initial retry settle count prefix value follow members taken failed",
+		"from to absent delete max desc initial retry settle count prefix value follow members taken failed outcomes",
 };
 
 int main(int argc, char **argv)

@@ -6,6 +6,11 @@
 #include "base/check.h"
 #include "wire/cbor.h"
 
+static bool is_op(uint64_t op)
+{
+	return op <= CHANGE_TRUNCATE || (op >= CHANGE_DONE && op < CHANGE_OPS);
+}
+
 const char *change_name(enum change_op op)
 {
 	static const char *const names[CHANGE_OPS] = {
@@ -15,9 +20,12 @@ const char *change_name(enum change_op op)
 		[CHANGE_INSERT] = "insert",
 		[CHANGE_SWAP] = "swap",
 		[CHANGE_TRUNCATE] = "truncate",
+		[CHANGE_DONE] = "done",
+		[CHANGE_FAILED] = "failed",
+		[CHANGE_DELETED] = "deleted",
 	};
 
-	ASSERT(op < CHANGE_OPS);
+	ASSERT(is_op(op));
 	return names[op];
 }
 
@@ -31,7 +39,7 @@ static void put_optional(struct buffer *out, bool present, struct bytes value)
 
 void change_put(struct buffer *out, const struct change *change)
 {
-	ASSERT(change->op < CHANGE_OPS);
+	ASSERT(is_op(change->op));
 	cbor_put_array(out, change->has_priority ? 4 : 3);
 	cbor_put_uint(out, change->op);
 	put_optional(out, change->has_key, change->key);
@@ -65,7 +73,7 @@ enum error change_decode(struct bytes encoded, struct change *out)
 	change.has_priority = parts == 4;
 	if (change.has_priority)
 		change.priority = cbor_bytes(&in);
-	if (cbor_end(&in) != OK || op >= CHANGE_OPS)
+	if (cbor_end(&in) != OK || !is_op(op))
 		return ERROR_MALFORMED;
 	change.op = (enum change_op)op;
 	*out = change;

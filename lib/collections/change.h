@@ -4,12 +4,16 @@
  *      [op, key, value]  or  [op, key, value, priority]        null for what a change does not have
  *
  * A watcher that applies all changes to an empty collection ends up with the same content.
+ *
+ * An outcome reports the end of a job that has already left the queue with CHANGE_REMOVE, because a worker took it. Older clients
+ * cannot decode outcomes, so they are sent only on request (STATE_CHANGE_OPTIONAL).
  */
 #ifndef COLLECTIONS_CHANGE_H
 #define COLLECTIONS_CHANGE_H
 
 #include "base/bytes.h"
 #include "base/error.h"
+#include "groups/state.h"
 
 enum change_op {
 	CHANGE_PUT,              /* key and value (set: key; cell, once: value; pqueue: all): also replaces an old entry */
@@ -18,8 +22,16 @@ enum change_op {
 	CHANGE_INSERT,           /* vec: index and value; the entries from there on move up by one */
 	CHANGE_SWAP,             /* vec: index and, as value, the other index */
 	CHANGE_TRUNCATE,         /* vec: the new length as key */
+	CHANGE_DONE = STATE_CHANGE_OPTIONAL,     /* outcomes. Key: the job has finished */
+	CHANGE_FAILED,           /* key, value and priority: the job has used up its attempts */
+	CHANGE_DELETED,          /* key: the job was removed while it was running, delayed or failed */
 	CHANGE_OPS
 };
+
+static inline bool change_is_outcome(enum change_op op)
+{
+	return op >= CHANGE_DONE;
+}
 
 struct change {
 	enum change_op op;

@@ -236,7 +236,7 @@ void call_clear(struct call *call)
 		return;
 	tree_fini(&call->self->tree);
 	tree_fini(&call->self->order);
-	tree_fini(&call->self->holds);
+	hold_clear(call->self);
 	expiry_clear(call->self);
 	call_outcome(call, count > 0 ? OUTCOME_DONE : OUTCOME_NOTHING, count);
 	if (count > 0)
@@ -298,7 +298,7 @@ static uint64_t needs(const void *self, struct bytes command)
 	if (in.failed)
 		return 0;
 	if (op >= HOLD_PUT)
-		return SKILL_HOLDING;
+		return op >= HOLD_CLAIM ? SKILL_HOLDING | SKILL_JOBS : SKILL_HOLDING;
 	return collection->kind->needs == NULL ? 0 : collection->kind->needs(op);
 }
 
@@ -558,7 +558,7 @@ static enum error restore_beside(struct collection *self, struct cbor *in)
 		return expiry_restore(self, key, known);
 	if (self->due.root != NULL || hold_restore(self, key, known) != OK)
 		return ERROR_MALFORMED;
-	if (!(self->kind->mask & WITH_PRIORITY) || !hold_takes_out(self, key))
+	if (!(self->kind->mask & WITH_PRIORITY) || !hold_takes_out(self, key) || tree_get(&self->tree, key) == NULL)
 		return OK;
 	parts = pqueue_parts(tree_get(&self->tree, key));
 	pqueue_leave(self, &parts);
@@ -624,6 +624,7 @@ static uint64_t count(const void *self)
 static const struct state_ops ops = {
 	.signature = signature,
 	.needs = needs,
+	.content_needs = hold_content_needs,
 	.due = hold_due,
 	.due_at = hold_due_at,
 	.idle = hold_idle,

@@ -21,7 +21,11 @@ enum map_op { MAP_PUT, MAP_PUT_MANY, MAP_REMOVE, MAP_REMOVE_MANY, MAP_CLEAR, MAP
 enum set_op { SET_ADD, SET_ADD_MANY, SET_REMOVE, SET_REMOVE_MANY, SET_CLEAR };
 enum keyed_query { KEYED_GET, KEYED_LEN, KEYED_RANK, KEYED_LIST, KEYED_HAS_ALL };   /* of map and set */
 /* Those of hold.h, for map, set and pqueue. */
-enum hold_op { HOLD_PUT = 32, HOLD_RENEW, HOLD_RELEASE, HOLD_END, HOLD_TAKE, HOLD_BACK, HOLD_PUT_FOR, HOLD_PASS, HOLD_OPS_END };
+enum hold_op {
+	HOLD_PUT = 32, HOLD_RENEW, HOLD_RELEASE, HOLD_END, HOLD_TAKE, HOLD_BACK, HOLD_PUT_FOR, HOLD_PASS,
+	HOLD_CLAIM, HOLD_JOIN, HOLD_LIFETIME,        /* these need SKILL_JOBS */
+	HOLD_OPS_END
+};
 enum vec_op {
 	VEC_PUSH, VEC_PUSH_FRONT, VEC_POP, VEC_POP_FRONT, VEC_INSERT, VEC_REMOVE, VEC_SWAP, VEC_TRUNCATE, VEC_EXTEND,
 	VEC_CLEAR
@@ -34,11 +38,13 @@ enum pqueue_op {
 	PQUEUE_PUSH, PQUEUE_PUSH_MANY, PQUEUE_SET_PRIORITY, PQUEUE_SET_VALUE, PQUEUE_CAS, PQUEUE_REMOVE, PQUEUE_REMOVE_MANY,
 	PQUEUE_REMOVE_RANGE, PQUEUE_TAKE_MIN, PQUEUE_TAKE_MAX, PQUEUE_CLEAR
 };
-enum pqueue_query { PQUEUE_GET, PQUEUE_LEN, PQUEUE_MIN, PQUEUE_MAX, PQUEUE_LIST, PQUEUE_HELD };
+enum pqueue_query { PQUEUE_GET, PQUEUE_LEN, PQUEUE_MIN, PQUEUE_MAX, PQUEUE_LIST, PQUEUE_HELD, PQUEUE_CLAIMED, PQUEUE_QUERIES };
 
 /* What the leader has seen of holds, and since when: see collection_time.c. */
 struct hold_clock {
 	struct silence silence;      /* of holders */
+	size_t shared_at;            /* the next holder to check, if the key at silence.at has several */
+	msec commit_took;            /* from proposing the last HOLD_PASS until it was applied */
 	msec passed_at;              /* from when on time is counted; 0: it is not */
 	bool passes;                 /* what has passed is on its way into the log, since passed_at; */
 	uint64_t passed;             /* then: so many had been carried out before */
@@ -63,6 +69,8 @@ struct call {
 	struct cbor in;              /* after the op */
 	struct buffer *result;
 	struct buffer *changes;      /* NULL: nobody watches */
+	bool keeps_lifetime;         /* set by hold_with_lifetime: keys that are written keep their TTL or lease, */
+	uint64_t ttl;                /* or get this TTL in msec; 0: none */
 };
 
 /* Some of the parts of an entry. Borrowed. */
@@ -146,17 +154,34 @@ struct parts parts_of_pair(struct bytes key, struct bytes value);
 
 /* In hold.c. */
 struct hold;
-bool hold_find(const struct collection *self, struct bytes key, struct hold *out);
+/* The first byte of a value in `holds` is an enum hold_state, or one of these. */
+enum hold_tag { HOLD_TAG_CLAIMED = 4, HOLD_TAG_REVOKED, HOLD_TAG_SHARED };
+bool hold_find(const struct collection *self, struct bytes key, struct hold *out);   /* false also for shared leases */
 void hold_set(struct collection *self, struct bytes key, const struct hold *hold);
 void hold_forget(struct collection *self, struct bytes key);                /* its time to live as well */
+/* pqueue: revokes the claim on a job that is being changed or removed. Returns false if the job has no claim. */
+bool hold_revoke(struct collection *self, struct bytes key);
+void hold_clear(struct collection *self);                 /* drops all leases except claims, which it revokes */
+uint64_t hold_content_needs(const void *self);            /* as content_needs in state.h */
 bool hold_takes_out(const struct collection *self, struct bytes key);      /* pqueue: the item is not in the order */
 bool hold_is_of(const struct collection *self, struct bytes key, const struct id *holder, struct hold *out);
 MUST_CHECK enum error hold_restore(struct collection *self, struct bytes key, struct bytes packed);
 uint64_t hold_check(const struct collection *self);       /* returns how many items are not in the order */
 void hold_renews(struct call *call);                      /* the complete command */
+/* In hold_shared.c. `packed` is a value in `holds`. */
+size_t shared_count(struct bytes packed);                 /* of holders; 0: the lease is not shared */
+struct hold shared_at(struct bytes packed, size_t n);
+bool shared_is_valid(struct bytes packed);
+bool shared_find(const struct collection *self, struct bytes key, const struct id *holder, struct hold *out);
+void shared_set(struct collection *self, struct bytes key, const struct hold *hold);
+/* Removes one of the key's holders. Returns false and changes nothing if it is the only one. */
+bool shared_leave(struct collection *self, struct bytes key, const struct id *holder);
+void shared_joins(struct call *call);                     /* the complete command */
 /* In collection_time.c. */
-void expiry_puts(struct call *call);                      /* these two: complete commands */
+void expiry_puts(struct call *call);                      /* these three: complete commands */
 void expiry_passes(struct call *call);
+void expiry_wraps(struct call *call);
+void expiry_begin(struct collection *self, struct bytes key, uint64_t ttl);   /* the key must have no TTL yet */
 void expiry_forget(struct collection *self, struct bytes key);
 MUST_CHECK enum error expiry_restore(struct collection *self, struct bytes key, struct bytes due);
 void expiry_check(const struct collection *self);

@@ -4,9 +4,12 @@
  *      due      key       ->  the age of the store at which the entry goes (8 bytes); or FRESH and its time to live
  *      by_due   age, key  ->  nothing; derived
  *
- * Replicas have no clock, so time is in the log. The leader commits how much has passed when an entry is due, and once a minute. What
- * passes during an election or a pause of the leader is not counted: that only prolongs. A store has an age only while it has such
- * entries. An entry is fresh until time next passes, which is at once: what had passed before it came does not count for it.
+ * Replicas have no clock, so time is in the log. The leader commits the elapsed time when an entry is due, and every tenth of
+ * the shortest remaining TTL, within 1 to 60 s. An election or restart therefore extends a TTL by at most one interval plus the time
+ * without a leader. A store has an age only while it has entries with a TTL.
+ *
+ * A new entry is fresh until the next commit of time, so that time which elapsed before it was written does not count for it. For
+ * the same reason the duration of that commit is never counted.
  *
  * A pause of the leader is no silence of a holder either: then, as after an election, it counts anew.
  */
@@ -16,6 +19,9 @@
 #include "collections/keyed_internal.h"
 
 #define PAUSE 2000           /* msec by which a look is late only if we were stopped */
+#define PASS_LEAST 1000      /* msec between periodic commits of time, at least */
+#define PASSES_PER_TTL 10
+#define FRESH_GAP 50         /* commit durations between two commits of time for fresh entries */
 #define PASS_MOST 60000      /* msec that pass at once */
 #define PASS_WAIT 5000       /* msec until a leader that does not see its command carried out counts anew */
 #define AGE_SIZE 8u
@@ -69,6 +75,30 @@ static void set_due(struct collection *self, struct bytes key, uint64_t due)
 	buffer_fini(&place);
 }
 
+void expiry_begin(struct collection *self, struct bytes key, uint64_t ttl)
+{
+	set_due(self, key, FRESH | ttl);
+}
+
+void expiry_wraps(struct call *call)
+{
+	const struct kind *kind = call->self->kind;
+	struct call inner = {.self = call->self, .result = call->result, .changes = call->changes};
+	uint64_t op;
+
+	inner.ttl = cbor_uint_up_to(&call->in, HOLD_TTL_MAX);
+	inner.keeps_lifetime = inner.ttl == HOLD_KEEP_LIFETIME;
+	cbor_init(&inner.in, cbor_bytes(&call->in));
+	if (cbor_end(&call->in) != OK)
+		return;
+	cbor_array(&inner.in, SIZE_MAX);
+	op = cbor_uint_up_to(&inner.in, kind->command_count - 1);
+	if (!inner.in.failed)
+		kind->commands[op](&inner);
+	if (cbor_end(&inner.in) != OK)
+		cbor_fail(&call->in);
+}
+
 void expiry_puts(struct call *call)
 {
 	struct bytes key = cbor_bytes(&call->in), value = cbor_bytes(&call->in);
@@ -79,9 +109,15 @@ void expiry_puts(struct call *call)
 	if (cbor_end(&call->in) != OK || !call_accepts(call, &parts))
 		return;
 	keyed_put(call, &parts, &old);
-	set_due(call->self, key, FRESH | ttl);
+	expiry_begin(call->self, key, ttl);
 	call_outcome(call, OUTCOME_DONE, old == NULL);
 	tree_entry_drop(old);
+}
+
+static void stop_clock(struct hold_clock *clock)
+{
+	clock->passed_at = 0;
+	clock->passes = false;
 }
 
 /* The time of fresh entries begins. */
@@ -114,6 +150,8 @@ void expiry_passes(struct call *call)
 		tree_entry_drop(first);
 	}
 	begin_fresh(self);
+	if (self->due.root == NULL)
+		stop_clock(&self->clock);    /* the leader may not look again before the next TTL is written */
 	call_outcome(call, gone > 0 ? OUTCOME_DONE : OUTCOME_NOTHING, gone);
 }
 
@@ -150,17 +188,31 @@ void expiry_check(const struct collection *self)
 	}
 }
 
+/*
+ * Returns how long after one commit of time the next is due. Fresh entries need one soon. But commits that follow each other without
+ * a gap would count no time, and no key would expire while keys with a TTL are being written.
+ */
+static msec pass_interval(const struct collection *self)
+{
+	uint64_t due = first_due(self) > self->age ? first_due(self) - self->age : 0;
+	msec left = (msec)(due < HOLD_TTL_MAX ? due : HOLD_TTL_MAX);
+	msec interval = msec_min(msec_max(left / PASSES_PER_TTL, PASS_LEAST), PASS_MOST);
+
+	if (has_fresh(self))
+		interval = msec_min(FRESH_GAP * self->clock.commit_took, PASS_LEAST);
+	return msec_min(interval, left);
+}
+
 /* When the leader has something to do for these entries. */
 static msec pass_at(const struct collection *self)
 {
 	const struct hold_clock *clock = &self->clock;
-	uint64_t left = first_due(self) > self->age ? first_due(self) - self->age : 0;
 
 	if (clock->passed_at == 0 || (clock->passes && clock->passed != self->passed))
 		return 0;
 	if (clock->passes)
 		return clock->passed_at + PASS_WAIT;
-	return has_fresh(self) ? clock->passed_at : clock->passed_at + (msec)(left < PASS_MOST ? left : PASS_MOST);
+	return clock->passed_at + pass_interval(self);
 }
 
 /* Time is counted from when the last command was seen carried out: no entry that came before it is older than that. */
@@ -170,13 +222,13 @@ static bool pass(struct collection *self, msec now, struct buffer *command)
 	msec passed;
 
 	if (self->due.root == NULL) {
-		clock->passed_at = 0;
-		clock->passes = false;
+		stop_clock(clock);
 		return false;
 	}
 	if (now < pass_at(self))
 		return false;
 	if (clock->passes || clock->passed_at == 0) {
+		clock->commit_took = clock->passes ? now - clock->passed_at : 0;
 		clock->passes = false;
 		clock->passed_at = now;
 		if (now < pass_at(self))
@@ -192,6 +244,24 @@ static bool pass(struct collection *self, msec now, struct buffer *command)
 
 /* ---- holds ---- */
 
+/* Returns whether a shared lease of this key has expired. The next call continues after that holder. */
+static bool next_shared_over(struct hold_clock *clock, msec now, const struct tree_entry *entry, struct hold *hold)
+{
+	struct buffer name = {0};
+	bool is_over = false;
+
+	while (!is_over && clock->shared_at < shared_count(tree_entry_value(entry))) {
+		*hold = shared_at(tree_entry_value(entry), clock->shared_at++);
+		buffer_clear(&name);
+		buffer_append(&name, tree_entry_key(entry));
+		buffer_append(&name, bytes_of(hold->holder.byte, ID_SIZE));
+		is_over = silence_is_over(&clock->silence, now,
+			&(struct silence_holder){buffer_bytes(&name), hold->holder, hold->renewals, hold->span});
+	}
+	buffer_fini(&name);
+	return is_over;
+}
+
 /* The next one that is over. */
 static bool next_over(struct collection *self, msec now, struct bytes *key, struct hold *hold)
 {
@@ -200,11 +270,18 @@ static bool next_over(struct collection *self, msec now, struct bytes *key, stru
 	if (!silence->looks && now > silence->look_at + PAUSE)
 		silence_forget(silence);
 	while (silence_looks(silence, now) && silence->at < tree_count(&self->holds)) {
-		*key = tree_entry_key(tree_at(&self->holds, silence->at++));
+		const struct tree_entry *entry = tree_at(&self->holds, silence->at);
+
+		*key = tree_entry_key(entry);
+		if (next_shared_over(&self->clock, now, entry, hold))
+			return true;
+		self->clock.shared_at = 0;
+		silence->at++;
 		if (hold_find(self, *key, hold) && hold->state != HOLD_FAILED && hold->state != HOLD_FREE &&
 			silence_is_over(silence, now, &(struct silence_holder){*key, hold->holder, hold->renewals, hold->span}))
 			return true;
 	}
+	self->clock.shared_at = 0;
 	silence_end(silence);
 	return false;
 }

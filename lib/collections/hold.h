@@ -1,15 +1,20 @@
 /*
- * hold.h - entries that live as long as a process does, and items of a queue that a worker has.
+ * hold.h - leases and TTLs: entries that live as long as a process or for a given time, and jobs that workers run.
  *
- *      map, set      an entry that is held goes when its holder does
- *      pqueue        an item that is held is out of the queue. It is done, or it comes back: at once, or after a rest; and after so
- *                    many tries it stays aside as failed
+ *      map, set      an entry under a lease is removed when the lease ends. An element of a set may have several leases
+ *      pqueue        a job under a lease is out of the queue. It finishes, or returns at once or after a delay; after too many
+ *                    attempts it is marked as failed
  *
- * A state has no clock. The holder renews its hold. The leader watches (state_ops.due) and releases who has not renewed for long
- * enough; the release names the last renewal that it saw, so one that was faster wins. Whoever changes a held entry takes it over,
- * and the holder hears at its next renewal that it holds nothing any more.
+ * A state has no clock. The holder renews its lease. The leader (state_ops.due) releases a lease that was not renewed in time. The
+ * release names the last renewal that the leader saw, so a renewal that commits first wins.
  *
- * Every member needs SKILL_HOLDING. A store without holds has the content, the hash and the snapshots that it has without this file.
+ * Changing an entry ends its lease, and the holder's next renewal fails. A claim (hold_claim) is the exception: it is only
+ * revoked. It cannot be renewed, but its key stays out of the queue until the worker returns it or it expires, even if the job
+ * is removed and pushed again. So the rule holds for every command that changes a job, and no such command has changed its
+ * meaning for any state that an older version can reach.
+ *
+ * Every member needs SKILL_HOLDING, and SKILL_JOBS where a command says so. Leases and TTLs that have ended leave no trace in
+ * the content, the hash or the snapshots.
  */
 #ifndef COLLECTIONS_HOLD_H
 #define COLLECTIONS_HOLD_H
@@ -20,6 +25,7 @@
 #define HOLD_SPAN 10500              /* msec that a hold lasts without a renewal */
 #define HOLD_RENEW_EVERY 3000        /* msec */
 #define HOLD_WHO_MAX 64              /* bytes that say who holds, for people */
+#define HOLD_SHARED_MAX 4096         /* leases on one element of a set */
 #define HOLD_TTL_MAX (UINT64_C(1) << 53)     /* msec */
 
 enum hold_state {
@@ -27,6 +33,13 @@ enum hold_state {
 	HOLD_RESTING,                /* pqueue: the item comes back when its span is over */
 	HOLD_FAILED,                 /* pqueue: nobody gets the item, until somebody changes it */
 	HOLD_FREE		    /* pqueue: the item is in the queue, and was tried before */
+};
+
+enum hold_form {
+	HOLD_SINGLE,                 /* of hold_put or hold_take. The other forms occur only in the state HOLD_KEPT */
+	HOLD_CLAIMED,                /* of hold_claim */
+	HOLD_REVOKED,                /* a claim on a job that was changed or removed since */
+	HOLD_SHARED                  /* of hold_join */
 };
 
 struct hold {
@@ -37,6 +50,7 @@ struct hold {
 	uint32_t tries;              /* of an item, that have begun */
 	uint32_t tries_max;          /* 0: no bound */
 	struct bytes who;            /* borrowed */
+	enum hold_form form;
 };
 
 /* Commands: answers are results (result.h). NOTHING: the holder does not hold this key (any more). */
@@ -49,13 +63,24 @@ struct hold_put {
 	bool absent;
 };
 void hold_put(struct buffer *out, const struct hold_put *put);
+/*
+ * set, with SKILL_JOBS: adds the element and a lease on it, beside the leases that it has. returns: the holder has lost an earlier
+ * lease; then the outcome is MISMATCH if the element is present without any lease. FULL: it has HOLD_SHARED_MAX leases.
+ */
+void hold_join(struct buffer *out, struct bytes key, const struct id *holder, bool returns);
 void hold_renew(struct buffer *out, struct bytes key, const struct id *holder);
 void hold_release(struct buffer *out, struct bytes key, const struct hold *seen);    /* for the leader */
-/* The entry goes; the item is done. */
+/* Removes the entry, unless it has other leases, or the finished job. MISMATCH: the claim is revoked; nothing was changed. */
 void hold_end(struct buffer *out, struct bytes key, const struct id *holder);
 
 /* map, set: puts an entry that goes when so many msec have passed for the store, unless it is put anew before. */
 void hold_put_for(struct buffer *out, struct bytes key, struct bytes value, uint64_t ttl);
+/*
+ * With SKILL_JOBS: wraps a command of map_wire.h or set_wire.h, and has its result. Each key that the command writes gets this
+ * TTL in msec. With HOLD_KEEP_LIFETIME, the key keeps its TTL or lease instead.
+ */
+#define HOLD_KEEP_LIFETIME 0
+void hold_with_lifetime(struct buffer *out, uint64_t ttl, struct bytes command);
 void hold_pass(struct buffer *out, uint64_t passed);         /* for the leader: so many msec have passed */
 
 /*
@@ -69,7 +94,17 @@ struct hold_take {
 	struct bytes who;
 };
 void hold_take(struct buffer *out, const struct hold_take *take);
-/* pqueue: gives the item back, after a rest of so many msec. undone: the try does not count. */
+/*
+ * The same as a claim, with SKILL_JOBS. It is never LARGE: a job that does not fit the result is left out of it, and hold_claimed
+ * reads it. last_key: of the jobs with the highest priority, take the one with the highest key, as pqueue_take_max does.
+ */
+void hold_claim(struct buffer *out, const struct hold_take *take, bool last_key);
+/* pqueue, a query: DONE with the job that this holder has claimed. NOTHING: the claim is revoked or has ended. */
+void hold_claimed(struct buffer *out, const struct id *holder);
+/*
+ * pqueue: returns the job to the queue after `rest` msec. undone: the attempt does not count. MISMATCH: the claim was revoked. It
+ * has ended now, and the changed job, if there is one, is in the queue.
+ */
 void hold_back(struct buffer *out, struct bytes key, const struct id *holder, uint32_t rest, bool undone);
 
 /*
@@ -78,5 +113,7 @@ void hold_back(struct buffer *out, struct bytes key, const struct id *holder, ui
  * there are more.
  */
 void hold_list(struct buffer *out, bool failed, struct bytes after);
+/* The same after the empty key, with SKILL_JOBS. */
+void hold_list_after_empty(struct buffer *out, bool failed);
 
 #endif

@@ -5,8 +5,7 @@
 
 #include "collections/hold.h"
 
-#define END_BEFORE 2500          /* msec before the hold is over, at which the work is told to end; */
-#define LATE_BEFORE 500          /* and is late */
+#define KILL_BEFORE 500          /* msec from SIGKILL to the end of the lease */
 
 void holder_init(struct holder *holder, bool is_item, msec sent_at)
 {
@@ -56,11 +55,20 @@ void holder_answered(struct holder *holder, msec now, bool is_done)
 	}
 }
 
+msec holder_stop_at(const struct holder *holder)
+{
+	msec at = holder->renewed_at + HOLD_SPAN - KILL_BEFORE - HOLDER_GRACE;
+
+	if (!holder->is_item)
+		return MSEC_NEVER;
+	return holder->is_over ? msec_min(at, holder->over_at) : at;
+}
+
 enum holder_work holder_work(const struct holder *holder, msec now)
 {
-	msec over_at = holder->is_over ? holder->over_at + END_BEFORE : holder->renewed_at + HOLD_SPAN;
+	msec stop_at = holder_stop_at(holder);
 
-	if (!holder->is_item || now < over_at - END_BEFORE)
+	if (now < stop_at)
 		return HOLDER_WORKS;
-	return now < over_at - LATE_BEFORE ? HOLDER_ENDS : HOLDER_IS_LATE;
+	return now < stop_at + HOLDER_GRACE ? HOLDER_ENDS : HOLDER_IS_LATE;
 }

@@ -12,7 +12,10 @@
 void keyed_put(struct call *call, const struct parts *parts, struct tree_entry **old)
 {
 	*old = tree_put(&call->self->tree, parts->part[PART_KEY], parts->part[PART_VALUE]);
-	hold_forget(call->self, parts->part[PART_KEY]);
+	if (!call->keeps_lifetime)
+		hold_forget(call->self, parts->part[PART_KEY]);
+	if (call->ttl > 0)
+		expiry_begin(call->self, parts->part[PART_KEY], call->ttl);
 	if (*old == NULL || (parts->mask & WITH_VALUE))
 		call_changed(call, CHANGE_PUT, parts);
 }
@@ -91,7 +94,7 @@ static void put_held(struct call *call)
 	tree_entry_drop(old);
 }
 
-/* The entry goes, if this one holds it and has not renewed since. */
+/* Ends the holder's lease, unless it was renewed since the leader looked. The entry is removed with its last lease. */
 static void let_go(struct call *call, bool by_leader)
 {
 	struct bytes key = cbor_bytes(&call->in);
@@ -104,7 +107,7 @@ static void let_go(struct call *call, bool by_leader)
 		return;
 	goes = hold_is_of(call->self, key, &holder, &hold) && (!by_leader || hold.renewals == renewals);
 	call_outcome(call, goes ? OUTCOME_DONE : OUTCOME_NOTHING, goes);
-	if (goes)
+	if (goes && !shared_leave(call->self, key, &holder))
 		tree_entry_drop(keyed_take(call, key));
 }
 
@@ -125,6 +128,8 @@ command_function *const keyed_hold_commands[HOLD_OPS_END - HOLD_PUT] = {
 	[HOLD_END - HOLD_PUT] = end_held,
 	[HOLD_PUT_FOR - HOLD_PUT] = expiry_puts,
 	[HOLD_PASS - HOLD_PUT] = expiry_passes,
+	[HOLD_JOIN - HOLD_PUT] = shared_joins,
+	[HOLD_LIFETIME - HOLD_PUT] = expiry_wraps,
 };
 
 /* --- queries --- */

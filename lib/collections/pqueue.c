@@ -139,6 +139,8 @@ static struct tree_entry *put(struct call *call, const struct parts *parts)
 
 		pqueue_leave(call->self, &before);
 	}
+	if (hold_revoke(call->self, parts->part[PART_KEY]))
+		return old;          /* the job enters the order when its worker's claim ends */
 	hold_forget(call->self, parts->part[PART_KEY]);
 	pqueue_enter(call->self, parts);
 	call_changed(call, CHANGE_PUT, parts);
@@ -155,12 +157,12 @@ static struct tree_entry *take(struct call *call, struct bytes key)
 	if (old == NULL)
 		return NULL;
 	parts = pqueue_parts(old);
-	hold_forget(call->self, parts.part[PART_KEY]);
-	if (was_out)
-		return old;          /* nobody saw it any more */
-	pqueue_leave(call->self, &parts);
+	if (!hold_revoke(call->self, parts.part[PART_KEY]))
+		hold_forget(call->self, parts.part[PART_KEY]);
+	if (!was_out)
+		pqueue_leave(call->self, &parts);
 	parts.mask = WITH_KEY;
-	call_changed(call, CHANGE_REMOVE, &parts);
+	call_changed(call, was_out ? CHANGE_DELETED : CHANGE_REMOVE, &parts);
 	return old;
 }
 
@@ -434,5 +436,5 @@ const struct kind pqueue_kind = {
 	.command_count = sizeof commands / sizeof commands[0],
 	.hold_commands = pqueue_hold_commands,
 	.queries = pqueue_queries,
-	.query_count = PQUEUE_HELD + 1,
+	.query_count = PQUEUE_QUERIES,
 };

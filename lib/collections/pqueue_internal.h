@@ -7,9 +7,10 @@
 #include "collections/collection_internal.h"
 #include "collections/pqueue_wire.h"
 
-extern query_function *const pqueue_queries[PQUEUE_HELD + 1];
+extern query_function *const pqueue_queries[PQUEUE_QUERIES];
 extern command_function *const pqueue_hold_commands[HOLD_OPS_END - HOLD_PUT];          /* pqueue_hold.c */
 void pqueue_query_held(const struct collection *self, struct cbor *in, struct buffer *answer);
+void pqueue_query_claimed(const struct collection *self, struct cbor *in, struct buffer *answer);
 
 /* The result DONE with all parts of an entry; borrowed. */
 struct result pqueue_found(const struct tree_entry *entry, uint64_t count);

@@ -137,13 +137,14 @@ static void query_list(const struct collection *self, struct cbor *in, struct bu
 	page_answer(&page, list.descending ? rank > 0 : rank < count, answer);
 }
 
-query_function *const pqueue_queries[PQUEUE_HELD + 1] = {
+query_function *const pqueue_queries[PQUEUE_QUERIES] = {
 	[PQUEUE_GET] = query_get,
 	[PQUEUE_LEN] = query_len,
 	[PQUEUE_MIN] = query_min,
 	[PQUEUE_MAX] = query_max,
 	[PQUEUE_LIST] = query_list,
 	[PQUEUE_HELD] = pqueue_query_held,
+	[PQUEUE_CLAIMED] = pqueue_query_claimed,
 };
 
 void pqueue_check(const struct collection *self)

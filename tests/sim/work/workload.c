@@ -289,6 +289,13 @@ static uint64_t needs(const void *self, struct bytes command)
 	return named->inner.ops->needs(named->inner.self, bytes_of(command.data + NAME_SIZE, command.size - NAME_SIZE));
 }
 
+static uint64_t content_needs(const void *self)
+{
+	const struct named *named = self;
+
+	return named->inner.ops->content_needs(named->inner.self);
+}
+
 static void apply(void *self, const struct state_moment *moment, struct bytes command, struct buffer *result,
 	struct buffer *changes)
 {
@@ -396,7 +403,8 @@ static void release(void *self)
 	memory_free(named);
 }
 
-static const struct state_ops ops = {.signature = signature, .needs = needs, .apply = apply, .due = due, .due_at = due_at, .idle = idle, .query = query, .freeze = freeze,
+static const struct state_ops ops = {.signature = signature, .needs = needs, .content_needs = content_needs,
+	.apply = apply, .due = due, .due_at = due_at, .idle = idle, .query = query, .freeze = freeze,
 	.items = items, .thaw = thaw, .clear = clear, .restore = restore, .hash = hash, .free = release};
 
 struct state workload_state(struct workload *workload, uint64_t skills)

@@ -83,6 +83,20 @@ static void an_entry_that_somebody_else_has_put_is_his(void **unused)
 	assert_int_equal(holder_work(&holder, 100000), HOLDER_WORKS);
 }
 
+static void a_late_refusal_does_not_extend_the_lease(void **unused)
+{
+	struct holder holder;
+
+	(void)unused;
+	for (msec refused_at = HOLD_RENEW_EVERY; refused_at < HOLD_SPAN; refused_at += 500) {
+		holder_init(&holder, true, 0);
+		assert_int_equal(holder_next(&holder, HOLD_RENEW_EVERY), HOLDER_RENEWS);
+		holder_answered(&holder, refused_at, false);
+		assert_true(holder_stop_at(&holder) <= refused_at);
+		assert_true(holder_stop_at(&holder) + HOLDER_GRACE < HOLD_SPAN);
+	}
+}
+
 /* Whatever becomes of the renewals: who works on an item has renewed it within HOLD_SPAN, and has time to end. */
 static void nobody_works_on_an_item_that_may_be_another_s(void **unused)
 {
@@ -129,6 +143,7 @@ int main(void)
 		cmocka_unit_test(an_entry_that_was_lost_is_put_back_once),
 		cmocka_unit_test(an_entry_that_is_back_without_our_knowing_is_still_held),
 		cmocka_unit_test(an_entry_that_somebody_else_has_put_is_his),
+		cmocka_unit_test(a_late_refusal_does_not_extend_the_lease),
 		cmocka_unit_test(nobody_works_on_an_item_that_may_be_another_s),
 	};
 

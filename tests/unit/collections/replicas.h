@@ -142,12 +142,16 @@ static inline void replicas_follow(struct replicas *r)
 
 	while (rest.size > 0) {
 		assert_int_equal(change_decode(replicas_next_change(&rest), &change), OK);
+		if (change_is_outcome(change.op))
+			continue;
 		buffer_clear(&command);
 		buffer_clear(&result);
 		replicas_command_of(r->shape.kind, &change, &command);
 		r->follower.ops->apply(r->follower.self, &moment, buffer_bytes(&command), &result, NULL);
 		assert_int_equal(result_decode(buffer_bytes(&result), &decoded), OK);
-		assert_int_equal(decoded.outcome, OUTCOME_DONE);
+		/* A queue whose jobs are all taken looks empty before it is cleared. */
+		if (!r->holds || change.op != CHANGE_CLEAR)
+			assert_int_equal(decoded.outcome, OUTCOME_DONE);
 	}
 	buffer_fini(&command);
 	buffer_fini(&result);

@@ -169,6 +169,22 @@ static const struct spoken spoken_commands[] = {
 		"830719012c82436b65794576616c7565"},
 	{"a value that was left out", 0,
 		"83000081f6"},
+	{"hold claim", 0,
+		"8618285820ff8e2bab3b26e0c127002127905539b47eb421de85d554e15f55a446459b52b4f503456f74686572f4"},
+	{"hold claimed", 0,
+		"82065820ff8e2bab3b26e0c127002127905539b47eb421de85d554e15f55a446459b52b4"},
+	{"hold list after empty", 0,
+		"8305f5f6"},
+	{"hold join", 0,
+		"841829436b65795820ff8e2bab3b26e0c127002127905539b47eb421de85d554e15f55a446459b52b4f5"},
+	{"hold with lifetime", 0,
+		"83182a19ea60456f74686572"},
+	{"done", 0,
+		"831840436b6579f6"},
+	{"failed", 0,
+		"831841436b6579f6"},
+	{"deleted", 0,
+		"831842436b6579f6"},
 };
 
 #endif

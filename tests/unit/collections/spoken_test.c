@@ -5,6 +5,7 @@
  * for ever, also when a later release says it in another way. See spoken.h.
  */
 #include "collections/cell_wire.h"
+#include "collections/change.h"
 #include "collections/hold.h"
 #include "collections/map_wire.h"
 #include "collections/once_wire.h"
@@ -109,6 +110,26 @@ static void say_holds(void)
 	say("hold back");
 	hold_list(&said, true, KEY);
 	say("hold list");
+}
+
+static void say_claims_and_lifetimes(void)
+{
+	struct id holder = id_hash(KEY);
+
+	hold_claim(&said, &(struct hold_take){holder, true, 3, OTHER}, false);
+	say("hold claim");
+	hold_claimed(&said, &holder);
+	say("hold claimed");
+	hold_list_after_empty(&said, true);
+	say("hold list after empty");
+	hold_join(&said, KEY, &holder, true);
+	say("hold join");
+	hold_with_lifetime(&said, 60000, OTHER);
+	say("hold with lifetime");
+	for (enum change_op op = CHANGE_DONE; op < CHANGE_OPS; op++) {
+		change_put(&said, &(struct change){.op = op, .has_key = true, .key = KEY});
+		say(change_name(op));
+	}
 }
 
 static void say_set(struct bytes many)
@@ -239,6 +260,7 @@ static void every_command_is_said_as_ever(void **state)
 	say_pqueue(buffer_bytes(&many));
 	say_holds();
 	say_results();
+	say_claims_and_lifetimes();
 	speech_end(&speech);
 	buffer_fini(&many);
 	buffer_fini(&said);

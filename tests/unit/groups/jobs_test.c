@@ -1,6 +1,6 @@
 /*
  * jobs_test.c - workers take the items of a queue from a whole group, while members crash and workers are cut off, killed and
- * stopped. Every job is done, and no two workers are ever at one job.
+ * stopped, and running jobs are changed. Every job is done, and no two workers are ever at one job.
  *
  * The workers do what `mosaik-pqueue take -- CMD` does, with the same holder.h, in simulated time.
  */
@@ -86,7 +86,7 @@ static void take(struct workshop *shop, struct worker *worker)
 
 	worker->holder = (struct id){{0}};
 	bytes_put_be64(worker->holder.byte, ++shop->holders);
-	hold_take(&command, &(struct hold_take){.holder = worker->holder});
+	hold_claim(&command, &(struct hold_take){.holder = worker->holder}, false);
 	ask(shop, worker, &command);
 	worker->state = WORKER_TAKES;
 }
@@ -133,7 +133,7 @@ static void hear(struct workshop *shop, struct worker *worker, struct bytes answ
 		worker->job = (unsigned)(result.value[1].data[0] - '0') * 10 + (unsigned)(result.value[1].data[1] - '0');
 		holder_init(&worker->hold, true, worker->asked_at);
 		begin_work(shop, worker);
-	} else if (result.outcome == OUTCOME_NOTHING) {
+	} else if (result.outcome != OUTCOME_DONE) {
 		stop_work(shop, worker);
 	} else if (worker->state == WORKER_ENDS) {
 		shop->done[worker->job]++;
@@ -171,6 +171,17 @@ static void work(struct workshop *shop, struct worker *worker)
 		take(shop, worker);
 }
 
+static void change_job(struct workshop *shop, unsigned job)
+{
+	size_t member = shop->member_down == 0 ? 1 : 0;
+	struct buffer command = {0};
+	char key[4];
+
+	pqueue_set_priority(&command, key_of(job, key), bytes_of_text("0"));
+	group_propose(shop->c.node[member].group, shop->c.now, ++shop->c.last_ticket, buffer_bytes(&command));
+	buffer_fini(&command);
+}
+
 static void trouble(struct workshop *shop)
 {
 	struct worker *worker = &shop->worker[rng_below(&shop->rng, WORKERS)];
@@ -182,7 +193,7 @@ static void trouble(struct workshop *shop)
 	}
 	if (now > TROUBLE || rng_below(&shop->rng, 3000) > 0)
 		return;
-	switch (rng_below(&shop->rng, 3)) {
+	switch (rng_below(&shop->rng, 4)) {
 	case 0:
 		if (shop->member_down < MEMBERS)
 			break;
@@ -195,6 +206,9 @@ static void trouble(struct workshop *shop)
 		break;
 	case 1:
 		stop_work(shop, worker);         /* killed with its CMD; another one comes */
+		break;
+	case 2:
+		change_job(shop, worker->job);
 		break;
 	default:
 		worker->away_until = now + (msec)rng_below(&shop->rng, 25000);

@@ -1,0 +1,244 @@
+/*
+ * collection_job.c - `take -- CMD`: a worker that runs one job of a pqueue under a lease.
+ *
+ *      take -> run CMD under a guardian, and renew -> status 0: acknowledge, then spare CMD's child processes
+ *                                                  -> otherwise: end the child processes, then return the job
+ *
+ * No process of CMD's group runs when another worker can take the job. The guardian enforces that even if the worker is stopped or
+ * killed; collections/holder.h sets its deadline.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cmd/collections/collection_command.h"
+#include "cmd/collections/job_claim.h"
+#include "cmd/shared/guardian.h"
+#include "cmd/shared/hook.h"
+
+#define DELAY_FIRST 1000         /* msec before the second attempt; the delay then doubles, */
+#define DELAY_MAX 300000         /* up to this */
+
+struct job_worker {
+	const struct collection_invocation *invocation;
+	struct remote *remote;
+	struct collection_shape shape;
+	struct job_claim claim;
+	struct guardian *guardian;       /* NULL: none runs */
+	struct guardian_end end;
+	bool is_lost;                    /* the loss of the lease was reported */
+	int signal;                      /* received, and not yet passed on to CMD */
+	int died_of;
+};
+
+/* Takes a job, and waits for one until `until`; 0: does not wait. Returns the exit status. */
+static int await_job(struct job_worker *worker, msec until)
+{
+	const struct collection_settings *settings = worker->invocation->settings;
+	struct job_choice choice = {.highest = settings->highest};
+	struct client_fact fact;
+	int status;
+
+	if (settings->retries != HOOK_RETRY_NEVER)
+		choice.attempts_max = settings->retries < UINT32_MAX ? (uint32_t)settings->retries + 1 : UINT32_MAX;
+	if (until > 0)
+		remote_follow(worker->remote, FOLLOW_CHANGES, 0, bytes_of(NULL, 0));
+	while ((status = job_claim_take(&worker->claim, &choice)) == EXIT_NO) {
+		if (!remote_next(worker->remote, until, &fact))
+			return remote_is_over(worker->remote) ? remote_outcome(worker->remote, ERROR_CANCELLED) : EXIT_NO;
+		while (remote_take(worker->remote, &fact))
+			continue;
+	}
+	if (status == EXIT_YES && until > 0)
+		remote_unfollow(worker->remote);
+	return status;
+}
+
+/* ---- CMD ---- */
+
+static void set_number(const char *name, uint64_t number)
+{
+	char text[24];
+
+	snprintf(text, sizeof text, "%" PRIu64, number);
+	setenv(name, text, 1);
+}
+
+/* Returns false if the guardian could not be started, which was reported. */
+static bool start_command(struct job_worker *worker)
+{
+	const struct job_claim *claim = &worker->claim;
+	struct buffer value = {0};
+	struct bytes input;
+	struct guardian_options options = {.argv = worker->invocation->command,
+		.input = &input,
+		.lease_until = holder_stop_at(&claim->lease.timing),
+		.grace = HOLDER_GRACE,
+		.has_strict_grace = true,
+		.may_spare = true};
+	enum error error;
+
+	change_text_entry_environment(&worker->shape,
+		&(struct change){.has_key = true,
+			.has_value = true,
+			.has_priority = true,
+			.key = buffer_bytes(&claim->lease.key),
+			.value = buffer_bytes(&claim->value),
+			.priority = buffer_bytes(&claim->priority)},
+		&value);
+	set_number("MOSAIK_TRY", claim->attempt);
+	set_number("MOSAIK_TOKEN", claim->version);
+	input = buffer_bytes(&value);
+	error = guardian_start(runtime_loop(remote_runtime(worker->remote)), &options, &worker->guardian);
+	if (error != OK)
+		report("command", NULL, "cannot run '%s': %s", options.argv[0], strerror(errno));
+	buffer_fini(&value);
+	return error == OK;
+}
+
+static void report_loss(struct job_worker *worker)
+{
+	if (!worker->is_lost)
+		report("lost", NULL, "%s: stopping '%s' before another worker can take the job",
+			worker->claim.lease.timing.is_over ? "the job was changed or removed, or its lease has expired"
+							   : "the job's lease could not be renewed in time",
+			worker->invocation->command[0]);
+	worker->is_lost = true;
+}
+
+static void renew(struct job_worker *worker)
+{
+	struct lease *lease = &worker->claim.lease;
+	msec stop_at = holder_stop_at(&lease->timing);
+	struct buffer command = {0};
+
+	lease_receive(lease);
+	if (holder_stop_at(&lease->timing) != stop_at)
+		guardian_renew(worker->guardian, holder_stop_at(&lease->timing));
+	if (holder_work(&lease->timing, guardian_clock()) != HOLDER_WORKS)
+		report_loss(worker);
+	if (holder_next(&lease->timing, guardian_clock()) == HOLDER_WAITS)
+		return;
+	hold_renew(&command, buffer_bytes(&lease->key), &lease->holder);
+	lease_send(lease, &command);
+}
+
+/* Runs CMD to its end, and fills in worker->end. */
+static void run_command(struct job_worker *worker)
+{
+	remote_deadline(worker->remote, MSEC_NEVER);
+	remote_repeats(worker->remote, true);      /* all further commands are idempotent */
+	remote_heed(worker->remote, &worker->signal);
+	if (!start_command(worker))
+		worker->end = (struct guardian_end){.status = EXIT_WRAPPER, .was_not_started = true};
+	while (worker->guardian && !guardian_has_ended(worker->guardian, &worker->end)) {
+		renew(worker);
+		if (worker->signal != 0) {
+			worker->died_of = worker->signal;
+			guardian_signal(worker->guardian, worker->signal);
+			worker->signal = 0;
+		}
+		lease_wait(&worker->claim.lease);
+	}
+	if (worker->end.lease_was_over)
+		report_loss(worker);
+	if (worker->end.unknown)
+		report("command", NULL, "the process that supervised '%s' has died, so the job was killed",
+			worker->invocation->command[0]);
+	remote_deadline(worker->remote, remote_now(worker->remote) + worker->invocation->settings->common.timeout);
+}
+
+/* ---- the result ---- */
+
+/* Ends what is left of CMD's process group, unless it was spared. */
+static void dismiss_guardian(struct job_worker *worker)
+{
+	guardian_free(worker->guardian);
+	worker->guardian = NULL;
+}
+
+/* Returns whether the last request ended the lease as asked. */
+static bool is_settled(const struct job_worker *worker, const struct lease_answer *answer)
+{
+	/* The lease cannot have expired yet, so it was an earlier copy of the request that ended it. */
+	bool was_repeated = remote_was_repeated(worker->remote) &&
+		holder_work(&worker->claim.lease.timing, guardian_clock()) == HOLDER_WORKS;
+
+	return answer->result.outcome == OUTCOME_DONE || (answer->result.outcome == OUTCOME_NOTHING && was_repeated);
+}
+
+/* Returns the exit status of the request; EXIT_LOST: the lease had been lost. */
+static int acknowledge(struct job_worker *worker)
+{
+	struct lease *lease = &worker->claim.lease;
+	struct buffer command = {0};
+	struct lease_answer answer;
+	int status;
+
+	hold_end(&command, buffer_bytes(&lease->key), &lease->holder);
+	status = lease_propose(lease, &command, &answer);
+	if (status == EXIT_YES && !is_settled(worker, &answer))
+		status = EXIT_LOST;
+	if (status == EXIT_YES)
+		guardian_spare(worker->guardian);
+	dismiss_guardian(worker);
+	if (answer.result.outcome == OUTCOME_MISMATCH)
+		(void)job_claim_return(&worker->claim, 0, true, &answer);      /* if this fails, the claim expires */
+	return status;
+}
+
+/* The same for a CMD that has failed. */
+static int give_back(struct job_worker *worker)
+{
+	/* The job is not at fault if CMD cannot be started here, or if the worker was told to end. */
+	bool undone = worker->died_of != 0 || worker->end.was_not_started;
+	uint64_t doublings = worker->claim.attempt - 1;
+	uint32_t delay = doublings < 9 ? (uint32_t)DELAY_FIRST << doublings : DELAY_MAX;
+	struct lease_answer answer;
+	int status;
+
+	dismiss_guardian(worker);
+	status = job_claim_return(&worker->claim, undone ? 0 : delay, undone, &answer);
+	return status == EXIT_YES && !is_settled(worker, &answer) ? EXIT_LOST : status;
+}
+
+static int work(struct job_worker *worker, msec until)
+{
+	int status = remote_understands(worker->remote, SKILL_HOLDING) ? await_job(worker, until) : EXIT_PROTOCOL;
+
+	if (status != EXIT_YES)
+		return status;
+	run_command(worker);
+	status = worker->end.status == 0 ? acknowledge(worker) : give_back(worker);
+	if (worker->is_lost)
+		return EXIT_LOST;
+	if (status == EXIT_LOST)
+		report("lost", NULL, "'%s' has ended, but the job had been changed or removed, or its lease had expired",
+			worker->invocation->command[0]);
+	return status == EXIT_YES ? worker->end.status : status;
+}
+
+int collection_job_run(const struct collection_invocation *invocation)
+{
+	struct common common = invocation->settings->common;
+	struct job_worker worker = {.invocation = invocation};
+	msec until = 0;
+	int status;
+
+	if (invocation->count != 0)
+		usage_error("take takes STORE -- CMD");
+	if (common.has_wait && !common.has_timeout)
+		common.timeout = MSEC_NEVER;      /* -w is the limit */
+	worker.remote = collection_find(invocation, (struct remote_wanted){.common = &common, .writes = true, .stays = true},
+		&worker.shape);
+	if (common.has_wait)
+		until = common.wait == MSEC_NEVER ? MSEC_NEVER : remote_started(worker.remote) + common.wait;
+	job_claim_init(&worker.claim, worker.remote, &worker.shape);
+	status = remote_free(worker.remote, work(&worker, until));
+	job_claim_fini(&worker.claim);
+	if (worker.died_of != 0)
+		runtime_die_of(worker.died_of);
+	return status;
+}

@@ -8,7 +8,6 @@
 
 #include "cmd/shared/group_name.h"
 #include "cmd/shared/near.h"
-#include "wire/skill.h"
 
 #define GROUPS_MAX 16 /* of one name; any more of them are not looked at */
 

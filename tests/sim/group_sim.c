@@ -26,7 +26,7 @@ const char *const group_event_name[SAW_EVENTS] = {
 	"stale-leader", "pair", "pair-claimed", "pair-refused", "cleaned",
 	"command-too-new", "upgrade", "released", "expired",
 	"command-of-lock", "command-ended", "holder-expired", "holder-killed", "waiter-killed", "locker-stopped", "heard-late", "locker-gave-up", "locker-moved",
-	"locks-opened", "keepers-forgot"};
+	"locks-opened", "keepers-forgot", "visitor-left", "server-retired", "locks-recovered", "locks-paused", "older-server"};
 
 /* ---- words ---- */
 

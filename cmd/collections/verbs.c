@@ -360,6 +360,11 @@ bool verb_next(struct verb_call *call, struct buffer *request)
 	if (call->ended || (!call->resumes && call->asked == requests))
 		return false;
 	call->problem[0] = '\0';
+	if (call->verb->next) {
+		snprintf(call->problem, sizeof call->problem, "'%s' works only as a subcommand", call->verb->name);
+		call->ended = true;
+		return false;
+	}
 	if (!call->resumes && !read_operands(call)) {
 		call->ended = true;
 		return false;

@@ -106,6 +106,7 @@ static void map_verbs(void **state)
 	open_shop(&shop, COLLECTION_MAP, "str:u64");
 	assert_run(&shop, "put b 2", EXIT_YES, "");
 	assert_run(&shop, "put a 1", EXIT_YES, "");
+	assert_run(&shop, "incr a", EXIT_USAGE, "");     /* it has no single request */
 	assert_run(&shop, "get a", EXIT_YES, "1\n");
 	assert_run(&shop, "get a x b", EXIT_NO, "1\n2\n");
 	assert_int_equal(shop.requests, 3);

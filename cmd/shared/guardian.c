@@ -28,10 +28,12 @@
 #include "cmd/shared/command.h"
 #include "cmd/shared/exit.h"
 #include "cmd/shared/options.h"
+#include "cmd/shared/strays.h"
 #include "runtime/stdio.h"
 #include "runtime/terminal.h"
 
 #define DEAD_WITHIN 10000 /* msec from a SIGKILL on; what is left of the group then are zombies that nobody reaps */
+#define KILL_AGAIN 50 /* msec between two SIGKILLs for strays */
 #define OURS_MAX 1024    /* descriptors; what we open has the first numbers */
 
 struct order {
@@ -148,6 +150,12 @@ static void send_signal(struct guard *guard, int number)
 					  : "it may still run when its lease has expired");
 }
 
+/* A lock's command that exits under its lease may leave strays running. */
+static size_t signal_strays(const struct guard *guard, int number)
+{
+	return guard->lease_was_over || guard->options->may_spare ? strays_signal(guard->command, number) : 0;
+}
+
 static void end_group(struct guard *guard, msec now)
 {
 	msec grace = guard->options->grace;
@@ -155,7 +163,9 @@ static void end_group(struct guard *guard, msec now)
 
 	guard->kill_at = grace == MSEC_NEVER ? MSEC_NEVER : from + grace;
 	send_signal(guard, SIGTERM);
+	(void)signal_strays(guard, SIGTERM);
 	(void)kill(-guard->command, SIGCONT);
+	(void)signal_strays(guard, SIGCONT);
 }
 
 /* Returns whether the group has been sent SIGTERM. */
@@ -227,7 +237,7 @@ static void reap(struct guard *guard)
 /* A zombie whose parent does not care for it counts as there, but nobody has to wait for it. */
 static bool is_group_there(struct guard *guard, msec now)
 {
-	if (!is_there(guard))
+	if (!is_there(guard) && signal_strays(guard, 0) == 0)
 		return false;
 	return guard->cannot_end || guard->killed_at == 0 || now < guard->killed_at + DEAD_WITHIN;
 }
@@ -235,7 +245,7 @@ static bool is_group_there(struct guard *guard, msec now)
 static msec next_step(const struct guard *guard, msec now)
 {
 	if (guard->killed_at != 0)
-		return now < guard->killed_at + DEAD_WITHIN ? guard->killed_at + DEAD_WITHIN : MSEC_NEVER;
+		return now < guard->killed_at + DEAD_WITHIN ? now + KILL_AGAIN : MSEC_NEVER;
 	return is_ending(guard) ? guard->kill_at : guard->lease_until;
 }
 
@@ -281,6 +291,8 @@ static void guard_command(struct guard *guard)
 		} else if (now >= guard->lease_until && !is_ending(guard)) {
 			lease_is_over(guard, now);
 		} else {
+			if (guard->killed_at != 0)
+				(void)signal_strays(guard, SIGKILL);
 			wait_for_events(guard, next_step(guard, now));
 		}
 		now = guardian_clock();

@@ -4,11 +4,13 @@ load ../helper
 load ../collections
 
 # A job that ignores SIGTERM, as does its child. The child holds a kernel lock on QUEUE.lock as long as it lives.
+# timeout(1) moves the child to another process group, except where the guardian is to be killed.
 stubborn_job() {
 	cat >job <<-'END'
 		#!/bin/sh
 		trap '' TERM
-		flock "$1.lock" sh -c 'echo >"$0.began"; exec cat silence' "$1" &
+		[ "$1" = unguarded ] || wrapper='timeout 100'
+		$wrapper flock "$1.lock" sh -c 'trap "" TERM; echo >"$0.began"; exec cat silence' "$1" &
 		wait
 	END
 	chmod +x job
@@ -54,6 +56,9 @@ stubborn_job() {
 	child='exec 7>lock; flock 7; cat silence >/dev/null 2>&1 3>&- & echo $! >child'
 	mosaik-pqueue push q 1 a "$child; exit 3"
 	run -3 mosaik-pqueue take q --retry 0 -- sh
+	flock -n lock true
+	printf '%s\n' 'set -m' "$child; exit 3" | mosaik-pqueue push q 1 a -      # the child gets its own process group
+	run -3 mosaik-pqueue take q --retry 0 -- bash
 	flock -n lock true
 	mosaik-pqueue push q 1 a "$child; mosaik-pqueue set q a 'echo changed'"
 	run -123 mosaik-pqueue take q -- sh

@@ -3,6 +3,7 @@
  * them has on its disk.
  */
 #include "cmd/collections/collection_command.h"
+#include "cmd/collections/values.h"
 #include "cmd/member/participant_data.h"
 
 static struct state make_state(void *self)
@@ -14,10 +15,16 @@ int collection_recover_run(const struct collection_invocation *invocation)
 {
 	const struct collection_settings *settings = invocation->settings;
 	struct collection_shape shape = collection_wanted(invocation);
+	struct buffer listed = {0};
+	int status;
 
 	if (invocation->count > 0)
 		usage_error("recover takes one store");
-	return participant_recover(&settings->common, &(struct participant_options){.kind = collection_kind_name(shape.kind),
-		.name = invocation->store, .listed = invocation->store, .key_path = settings->key_path, .data = settings->data,
+	values_listed(&shape, bytes_of_text(invocation->store), &listed);
+	buffer_append(&listed, bytes_of("\0", 1));
+	status = participant_recover(&settings->common, &(struct participant_options){.kind = collection_kind_name(shape.kind),
+		.name = invocation->store, .listed = (const char *)listed.data, .key_path = settings->key_path, .data = settings->data,
 		.state = make_state, .self = &shape, .lan = settings->lan}, settings->from_survivors);
+	buffer_fini(&listed);
+	return status;
 }

@@ -10,6 +10,7 @@
 #include "base/memory.h"
 #include "cmd/collections/serve_lines.h"
 #include "cmd/collections/values.h"
+#include "cmd/member/data_label.h"
 #include "cmd/member/participant.h"
 #include "cmd/shared/group_name.h"
 #include "runtime/needs.h"
@@ -240,6 +241,7 @@ static void start(struct serve *serve, bool reads_lines)
 
 	for (size_t i = 0; i < serve->count; i++)
 		join(&serve->replica[i], i == 0 ? &how : NULL);
+	data_label_warn_missing(serve->invocation->settings->data);
 	if (reads_lines)
 		serve->lines = serve_lines_open(&(struct serve_lines_options){.invocation = serve->invocation, .shape = serve->shape,
 			.runtime = serve->session.runtime, .ticket = TICKET_READY, .woken = on_output, .self = serve});
@@ -251,6 +253,9 @@ static void add_store(struct serve *serve, const char *store)
 	for (size_t i = 0; i < serve->count; i++)
 		if (strcmp(serve->replica[i].store, store) == 0)
 			usage_error("serve: '%s' is there twice", store);
+	if (serve->count > 0 && serve->invocation->settings->key_path)
+		usage_error("serve: '%s' and '%s' would be one store, because both use the key in '%s' (-k, MOSAIK_GROUP_KEY); "
+			"serve each with its own key", serve->replica[0].store, store, serve->invocation->settings->key_path);
 	serve->replica[serve->count++] = (struct store_replica){.serve = serve, .store = store};
 }
 

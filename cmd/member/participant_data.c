@@ -7,11 +7,16 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/memory.h"
+#include "cmd/member/data_key.h"
+#include "cmd/member/data_label.h"
 #include "cmd/shared/group_key.h"
 #include "cmd/shared/key_file.h"
 #include "runtime/key.h"
+#include "store/store_directory.h"
+#include "store/store_survey.h"
 
 uint64_t participant_random(void)
 {
@@ -72,14 +77,46 @@ bool participant_has_data(const struct participant_options *options, const struc
 	return exists(options, group, "");
 }
 
-void participant_keep_identity(const struct participant_options *options, const struct id *group, struct keypair *out, int *lock)
+/* Finds the key file of the store's owner. A store that cannot be read has no known owner. */
+static bool find_key(const struct participant_options *options, const struct id *group, char out[STORE_PATH_MAX])
+{
+	struct store_summary summary;
+
+	/* The usual case needs no look into the store. */
+	snprintf(out, STORE_PATH_MAX, "%s/" DATA_KEY_DAEMON, options->data);
+	if (access(out, F_OK) != 0 && exists(options, group, ".key")) {
+		path_of(options, group, ".key", out);
+		return true;
+	}
+	return store_survey_summary(options->data, group, &summary) &&
+		(data_key_of_daemon(options->data, &summary.peer, out) || data_key_of_serve(options->data, &summary.peer, out));
+}
+
+static _Noreturn void refuse_without_key(const struct participant_options *options, const struct id *group)
 {
 	static const char *const hints[] = {"say -i FILE as before, or another --data DIR", NULL};
+	char path[STORE_PATH_MAX];
+	int lock = -1, error;
+
+	path_of(options, group, "", path);
+	error = store_directory_lock(path, &lock);
+	if (error != 0)
+		participant_trouble(options, store_trouble_of(error));
+	fail(EXIT_CONFIG, "identity", hints, "the data in '%s' belongs to an identity that -i named", options->data);
+}
+
+void participant_keep_identity(const struct participant_options *options, const struct id *group, struct keypair *out, int *lock)
+{
 	char key[STORE_PATH_MAX];
 
-	path_of(options, group, ".key", key);
-	if (participant_has_data(options, group) && !exists(options, group, ".key"))
-		fail(EXIT_CONFIG, "identity", hints, "the data in '%s' belongs to an identity that -i named", options->data);
+	if (!participant_has_data(options, group)) {
+		data_label_check(options, group);   /* a refused store leaves no key behind */
+		path_of(options, group, ".key", key);
+	} else if (!find_key(options, group, key)) {
+		if (!exists(options, group, ".key"))
+			refuse_without_key(options, group);
+		path_of(options, group, ".key", key);
+	}
 	if (key_file_keep(key, out, lock))
 		return;
 	if (errno == EWOULDBLOCK)

@@ -13,9 +13,9 @@ struct id participant_group(const struct common *common, const struct participan
 /* Returns whether there is data of this group. Ends the process if the path is too long. */
 bool participant_has_data(const struct participant_options *options, const struct id *group);
 /*
- * Loads the key in DATA/<group id>.key and locks it for as long as *lock stays open. If there is no data yet, the key
- * is created. If there is data but no key, the data was written under -i, and another identity could only set it
- * aside: that ends the process, as does any other failure.
+ * Loads the key that owns the store (data_key.h) and locks it for as long as *lock stays open. If there is no data yet,
+ * DATA/<group id>.key is created. If there is data but no key, the data was written under -i, and another
+ * identity could only set it aside: that ends the process, as does any other failure.
  */
 void participant_keep_identity(const struct participant_options *options, const struct id *group, struct keypair *out, int *lock);
 /* Says why the data cannot be used, which is as it was. STORE_FAILED: errno says why. Returns the exit status; the other one ends the process. */

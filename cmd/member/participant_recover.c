@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/memory.h"
+#include "cmd/member/data_label.h"
 #include "cmd/member/participant_data.h"
 #include "cmd/shared/key_file.h"
 #include "store/store_recover.h"
@@ -62,6 +63,7 @@ int participant_recover(const struct common *common, const struct participant_op
 	if (!options->data)
 		usage_error("recover: --data DIR says what of");
 	recovery.group = participant_group(common, options);
+	data_label_check(options, &recovery.group);
 	if (!participant_has_data(options, &recovery.group))
 		absent(options);
 	if (common->identity_path)

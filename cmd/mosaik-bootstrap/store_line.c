@@ -7,9 +7,11 @@
 
 #include "base/memory.h"
 #include "cmd/collections/collection_command.h"
+#include "cmd/member/participant_data.h"
 #include "cmd/shared/words.h"
 #include "cmd/shared/group_name.h"
 #include "groups/log_state.h"
+#include "runtime/key.h"
 
 #define EXPECT_MAX 9
 
@@ -171,4 +173,17 @@ struct participant_options store_line_options(struct store_line *line)
 		.preference = line->preference,
 		.join_only = line->join_only,
 		.keeps_no_locks = true};
+}
+
+bool store_line_group(struct store_line *line, const struct common *common, struct id *out)
+{
+	struct participant_options options = store_line_options(line);
+	struct keypair pair;
+	bool has_key = !line->key_path || key_load(line->key_path, &pair) == OK;
+
+	memory_wipe(&pair, sizeof pair);
+	options.self = line;
+	if (has_key)
+		*out = participant_group(common, &options);
+	return has_key;
 }

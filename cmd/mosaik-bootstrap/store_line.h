@@ -30,5 +30,7 @@ bool store_line_equal(const struct store_line *a, const struct store_line *b);
 void store_line_fini(struct store_line *line);
 /* What the participant is to do, without its data, `over` and `self`: that has to begin with the line. Borrowed from the line. */
 struct participant_options store_line_options(struct store_line *line);
+/* Computes the id of the store's group. Returns false, without a message, if its key file cannot be used. */
+bool store_line_group(struct store_line *line, const struct common *common, struct id *out);
 
 #endif

@@ -9,7 +9,11 @@
 #include <unistd.h>
 
 #include "base/memory.h"
+#include "cmd/member/data_key.h"
+#include "cmd/member/data_label.h"
 #include "cmd/mosaik-bootstrap/store_line.h"
+#include "cmd/mosaik-bootstrap/takeover.h"
+#include "runtime/key.h"
 #include "runtime/needs.h"
 
 #define RETRY_MIN 1000           /* msec until a store that cannot be opened is tried again; doubled each time */
@@ -20,6 +24,7 @@
 enum store_phase {
 	STORE_CLOSED,                /* to be opened at retry_at */
 	STORE_OPENING,
+	STORE_TAKEN_OVER,            /* another key owns its data: see takeover.h */
 	STORE_SERVED,
 	STORE_LEAVING,
 	STORE_OVER     /* to be closed, and then opened again or forgotten */
@@ -30,7 +35,10 @@ struct served_store {
 	struct served_store *next;
 	struct stores *stores;
 	struct participant participant;
+	struct takeover *takeover;   /* STORE_TAKEN_OVER */
 	enum store_phase phase;
+	bool must_join;              /* it had a history, so an empty directory must not bootstrap another */
+	bool has_failed;             /* STORE_OVER: it did not leave in good order */
 	bool is_named;               /* by a line, */
 	bool differs;                /* which says something else than the one that it was begun with */
 	msec pause, retry_at;
@@ -42,6 +50,8 @@ struct stores {
 	const char *data;
 	struct served_store *first;
 	msec stop_at;                /* MSEC_NEVER: we go on */
+	bool has_checked_labels;
+	char key[STORE_PATH_MAX];    /* the file of the node's key, if it is kept with the data; else empty */
 };
 
 struct stores *stores_new(struct session *session, const char *data)
@@ -49,6 +59,8 @@ struct stores *stores_new(struct session *session, const char *data)
 	struct stores *stores = memory_new(sizeof *stores);
 
 	*stores = (struct stores){.session = session, .data = data, .stop_at = MSEC_NEVER};
+	if (!data_key_of_daemon(data, &session->identity.public_key, stores->key))
+		stores->key[0] = '\0';
 	return stores;
 }
 
@@ -56,14 +68,15 @@ struct stores *stores_new(struct session *session, const char *data)
 
 static bool is_open(const struct served_store *store)
 {
-	return store->phase != STORE_CLOSED && store->phase != STORE_OPENING;
+	return store->phase != STORE_CLOSED && store->phase != STORE_OPENING && store->phase != STORE_TAKEN_OVER;
 }
 
 static void over(void *self, int status)
 {
 	struct served_store *store = self;
 
-	(void)status;                /* the user was told why */
+	store->has_failed = status != EXIT_YES;   /* the user was told why */
+	store->must_join |= status == EXIT_IO;
 	store->phase = STORE_OVER;
 }
 
@@ -76,6 +89,9 @@ static void set_trouble(const struct served_store *store, struct session *sessio
 	if (store->phase == STORE_CLOSED && store->pause > 0)
 		snprintf(text, sizeof text, "%s '%s' is not served: its data cannot be used", store->line.kind,
 			store->line.name);
+	else if (store->phase == STORE_TAKEN_OVER)
+		snprintf(text, sizeof text, "%s '%s' is not served: another key owns its data, and no leader was found",
+			store->line.kind, store->line.name);
 	else if (aside)
 		snprintf(text, sizeof text, "%s '%s' was begun anew: its damaged data lies in '%s'", store->line.kind,
 			store->line.name, folder ? folder + 1 : aside);
@@ -114,7 +130,7 @@ static bool may_leave(const struct served_store *store)
 
 static void leave(struct served_store *store, msec now)
 {
-	if (store->phase == STORE_CLOSED) {
+	if (store->phase == STORE_CLOSED || store->phase == STORE_TAKEN_OVER) {
 		store->phase = STORE_OVER;
 		return;
 	}
@@ -128,41 +144,85 @@ static void leave(struct served_store *store, msec now)
 	participant_leave(&store->participant, now, EXIT_YES);
 }
 
+static void opened(void *self, int status);
+
+static struct participant_options options_of(struct served_store *store)
+{
+	struct participant_options options = store_line_options(&store->line);
+
+	options.data = store->stores->data;
+	options.join_only |= store->must_join;
+	options.over = over;
+	options.opened = opened;
+	options.self = store;
+	return options;
+}
+
+static void retry_later(struct served_store *store, msec now)
+{
+	store->phase = STORE_CLOSED;
+	store->pause = store->pause > 0 ? msec_min(2 * store->pause, RETRY_MAX) : RETRY_MIN;
+	store->retry_at = now + store->pause;
+	set_trouble(store, store->stores->session);
+	warn("%s '%s' is not served: it is tried again in %lld s; the others are", store->line.kind, store->line.name,
+		(long long)store->pause / 1000);
+}
+
+static bool begin_takeover(struct served_store *store)
+{
+	struct participant_options options = options_of(store);
+	struct session *session = store->stores->session;
+	struct id group;
+
+	if (store->is_named && store_line_group(&store->line, session->common, &group))
+		store->takeover = takeover_new(session, &options);
+	if (!store->takeover)
+		return false;
+	store->phase = STORE_TAKEN_OVER;
+	set_trouble(store, session);
+	return true;
+}
+
+static void end_takeover(struct served_store *store)
+{
+	takeover_free(store->takeover);
+	store->takeover = NULL;
+}
+
 static void opened(void *self, int status)
 {
 	struct served_store *store = self;
 	struct session *session = store->stores->session;
 	msec now = runtime_now(session->runtime);
-	bool was_tried = store->pause > 0;
 
-	if (status == EXIT_YES) {
-		store->phase = STORE_SERVED;
-		store->pause = 0;
-		store->look_at = now + LOOK_ASIDE;
-		set_trouble(store, session);
-		if (was_tried)
-			warn("%s '%s' is served again", store->line.kind, store->line.name);
-		if (!store->is_named)
-			leave(store, now);
+	if (status != EXIT_YES) {
+		retry_later(store, now);
 		return;
 	}
-	store->phase = STORE_CLOSED;
-	store->pause = was_tried ? msec_min(2 * store->pause, RETRY_MAX) : RETRY_MIN;
-	store->retry_at = now + store->pause;
+	store->phase = STORE_SERVED;
+	store->look_at = now + LOOK_ASIDE;
 	set_trouble(store, session);
-	warn("%s '%s' is not served: it is tried again in %lld s; the others are", store->line.kind, store->line.name,
-		(long long)store->pause / 1000);
+	if (store->pause > 0)
+		warn("%s '%s' is served again", store->line.kind, store->line.name);
+	if (!store->is_named)
+		leave(store, now);
+}
+
+/* If the data directory was removed, the next start would have another key, and could not use what is stored from now on. */
+static void restore_key(const struct stores *stores)
+{
+	if (stores->key[0] && access(stores->key, F_OK) != 0 && key_save(stores->key, &stores->session->identity) != OK)
+		warn("the key file '%s' is gone and cannot be written again: %s", stores->key, strerror(errno));
 }
 
 static void open(struct served_store *store)
 {
-	struct participant_options options = store_line_options(&store->line);
+	struct participant_options options = options_of(store);
 	int status;
 
-	options.data = store->stores->data;
-	options.over = over;
-	options.opened = opened;
-	options.self = store;
+	if (begin_takeover(store))
+		return;
+	restore_key(store->stores);
 	store->phase = STORE_OPENING;
 	status = participant_try(&store->participant, store->stores->session, &options);
 	if (status != EXIT_YES)
@@ -203,6 +263,28 @@ static void add(void *self, const struct store_line *line)
 	*place = store;
 }
 
+/* With a key file, the name is not part of a store's id. */
+static void refuse_shared_keys(const struct stores *stores)
+{
+	struct id_table seen = {0};
+
+	for (struct served_store *store = stores->first; store; store = store->next) {
+		const struct served_store *other;
+		struct id group;
+
+		if (!store->is_named || !store->line.key_path ||
+			!store_line_group(&store->line, stores->session->common, &group))
+			continue;
+		other = id_table_get(&seen, &group);
+		if (other)
+			usage_error("--serve: '%s' and '%s' would be one store, because both use the key in '%s' (-k, "
+				    "MOSAIK_GROUP_KEY); give each its own key",
+				other->line.name, store->line.name, store->line.key_path);
+		id_table_put(&seen, &group, store);
+	}
+	id_table_fini(&seen);
+}
+
 void stores_name(struct stores *stores, const struct texts *lines)
 {
 	size_t count = 0;
@@ -215,6 +297,7 @@ void stores_name(struct stores *stores, const struct texts *lines)
 		count++;
 	if (count >= NODE_LISTED_MAX)
 		usage_error("--serve: a node has at most %u stores, not %zu", NODE_LISTED_MAX - 1, count);
+	refuse_shared_keys(stores);
 }
 
 void stores_begin(struct stores *stores)
@@ -259,12 +342,32 @@ bool stores_hear(struct stores *stores, msec now, const struct node_fact *fact)
 	if (!stores || stores->session->leaving)
 		return false;
 	for (struct served_store *store = stores->first; store; store = store->next) {
+		if (store->takeover && takeover_hear(store->takeover, fact))
+			return true;
 		if (!is_open(store) || !participant_fact(&store->participant, now, fact, &news))
 			continue;
 		blob_drop(news.bytes);
 		return true;
 	}
 	return false;
+}
+
+static void store_turn(struct served_store *store, msec now)
+{
+	if (store->phase == STORE_CLOSED && now >= store->retry_at && may_open(store->stores))
+		open(store);
+	if (store->phase == STORE_TAKEN_OVER && takeover_turn(store->takeover, now)) {
+		store->must_join = takeover_had_history(store->takeover);
+		end_takeover(store);
+		store->phase = STORE_CLOSED;
+	}
+	look_aside(store, store->stores->session, now);
+	if (is_open(store))
+		participant_turn(&store->participant, now);
+	if (is_open(store) && store->participant.is_online)
+		store->pause = 0;
+	if (is_open(store) && store->line.is_log && log_keep_turn(&store->line.keep, store->participant.group, now))
+		participant_turn(&store->participant, now);
 }
 
 void stores_turn(struct stores *stores, msec now)
@@ -275,6 +378,7 @@ void stores_turn(struct stores *stores, msec now)
 		struct served_store *store = *place;
 
 		if (store->phase == STORE_OVER) {
+			end_takeover(store);
 			if (store->participant.session)
 				participant_close(&store->participant);
 			store->participant = (struct participant){0};
@@ -287,15 +391,15 @@ void stores_turn(struct stores *stores, msec now)
 				memory_free(store);
 				continue;
 			}
+			if (store->has_failed)
+				retry_later(store, now);
 		}
-		if (store->phase == STORE_CLOSED && now >= store->retry_at && may_open(stores))
-			open(store);
-		look_aside(store, stores->session, now);
-		if (is_open(store))
-			participant_turn(&store->participant, now);
-		if (is_open(store) && store->line.is_log && log_keep_turn(&store->line.keep, store->participant.group, now))
-			participant_turn(&store->participant, now);
+		store_turn(store, now);
 		place = &store->next;
+	}
+	if (stores && !stores->has_checked_labels && stores_are_tried(stores)) {
+		stores->has_checked_labels = true;
+		data_label_warn_missing(stores->data);
 	}
 }
 
@@ -328,6 +432,8 @@ msec stores_deadline(const struct stores *stores)
 	for (const struct served_store *store = stores ? stores->first : NULL; store; store = store->next)
 		if (store->phase == STORE_CLOSED && may_open(stores))
 			due = msec_min(due, store->retry_at);
+		else if (store->phase == STORE_TAKEN_OVER)
+			due = msec_min(due, takeover_deadline(store->takeover));
 		else if (store->participant.aside)
 			due = msec_min(due, store->look_at);
 	return due;
@@ -354,6 +460,7 @@ void stores_close(struct stores *stores)
 		return;
 	for (struct served_store *store = stores->first, *next; store; store = next) {
 		next = store->next;
+		end_takeover(store);
 		store->participant.group = NULL;         /* the node has departed, and quit all groups */
 		if (store->participant.session)
 			participant_close(&store->participant);

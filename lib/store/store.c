@@ -17,6 +17,7 @@
 #include "runtime/needs.h"
 #include "store/store_directory.h"
 #include "store/store_judge.h"
+#include "store/store_survey.h"
 
 #define FULL_RETRY 500   /* msec */
 
@@ -142,6 +143,9 @@ static enum store_trouble start(struct store *store, struct image *image, struct
 	found->lacks_recent = store->file.recent.is_missing;
 	if (error == 0)
 		error = found->state == STORE_INTACT ? read_image(store, image) : begin_file(store);
+	/* A full disk must not keep a store from opening. The next start writes the label. */
+	if (error == 0 && store->options.label.value[STORE_LABEL_KIND][0])
+		(void)store_label_write(store->path, &store->options.label);
 	return store_trouble_of(error);
 }
 
@@ -169,7 +173,10 @@ enum store_trouble store_open(const struct store_options *options, struct store 
 	store->lock = -1;
 	*found = (struct store_found){.state = STORE_NEW};
 	*image = (struct image){0};
-	trouble = start(store, image, found);
+	if (!store_survey_check(options->directory, &options->group, &options->label, &found->rival))
+		trouble = STORE_FOREIGN;
+	else
+		trouble = start(store, image, found);
 	if (trouble != STORE_NO_TROUBLE) {
 		int reason = errno;
 

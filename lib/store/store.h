@@ -13,6 +13,7 @@
 #define STORE_STORE_H
 
 #include "raft/persist.h"
+#include "store/store_label.h"
 
 struct uv_loop_s;
 struct store;
@@ -23,6 +24,7 @@ struct store_options {
 	const char *directory;           /* created if it is missing; shared by the groups of a node */
 	struct id group;
 	struct id peer;                  /* whose promises are stored here; another peer's are of no use */
+	struct store_label label;        /* without a kind: the store has no label, and none is checked */
 	struct uv_loop_s *loop;          /* NULL: another thread opens it; see store_attach */
 	/* Never called from within store_put. status: OK, or ERROR_SYSTEM, and errno says why. */
 	void (*done)(void *self, uint64_t token, enum error status);
@@ -33,7 +35,7 @@ struct store_options {
 enum store_trouble {
 	STORE_NO_TROUBLE,
 	STORE_IN_USE,                    /* by another process, and still was after a second */
-	STORE_FOREIGN,                   /* it holds the promises of another peer */
+	STORE_FOREIGN,                   /* it holds the promises of another peer, or its label is refused: see store_found */
 	STORE_NEWER,                     /* a newer release wrote it */
 	STORE_KILLED,                    /* the process that looked at it was killed */
 	STORE_NO_LOCKS,                  /* the file system has no flock(2), */
@@ -47,12 +49,20 @@ enum store_state {
 	STORE_SET_ASIDE                  /* damaged: moved to `aside`, and a new one begun */
 };
 
+/* The store because of which a label is refused: see store_survey_check. */
+struct store_rival {
+	enum { STORE_NO_RIVAL, STORE_OTHER_OPTIONS, STORE_OTHER_NAME } kind;
+	struct id group;
+	struct store_label label;
+};
+
 struct store_found {
 	enum store_state state;
 	/* Where the newest damaged store is, found now or at an earlier start; empty: there is none any more. */
 	char aside[STORE_PATH_MAX];
 	bool is_wal_lost;                /* SET_ASIDE: only the write-ahead log is missing or damaged; see store_recover.h */
 	bool lacks_recent;               /* INTACT, but an earlier version wrote it and its recent.log is missing or shortened */
+	struct store_rival rival;
 };
 
 /* *image: what the store holds; its incarnation is 0 if the store is empty. */

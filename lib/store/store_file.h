@@ -23,6 +23,7 @@
 
 #include "raft/persist.h"
 #include "store/store_recent.h"
+#include "store/store_survey.h"
 #include "store/store_wal.h"
 
 struct store_file {
@@ -76,6 +77,9 @@ enum store_read {
  */
 int store_file_read(struct store_file *file, const struct id *group, const struct id *peer, struct image *image,
 	enum store_read *out);
+
+/* Reads only the owner and the history. MDB_CORRUPTED: one of these records is damaged, or of a newer format. */
+int store_file_summary(const struct store_file *file, struct store_summary *out);
 
 struct store_size {
 	size_t used, unused;             /* bytes of pages with records, and of free ones */

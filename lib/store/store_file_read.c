@@ -339,3 +339,26 @@ int store_file_read(struct store_file *file, const struct id *group, const struc
 		drop(&whole);
 	return reading.error;
 }
+
+int store_file_summary(const struct store_file *file, struct store_summary *out)
+{
+	struct store_reading reading = {.file = file};
+	struct store_owner owner = {0};
+	struct hard_state hard = {0};
+	enum store_finding found;
+	struct cbor in;
+	int error = mdb_txn_begin(file->env, NULL, MDB_RDONLY, &reading.txn);
+
+	if (error != 0)
+		return error;
+	found = open_record(&reading, STORE_KEY_OWNER, &in);
+	if (found == FOUND) {
+		store_owner_get(&in, &owner);
+		found = known(&in);
+	}
+	if (found == FOUND)
+		found = read_hard(&reading, &hard);
+	mdb_txn_abort(reading.txn);
+	*out = (struct store_summary){.peer = owner.peer, .lineage = hard.lineage};
+	return found == BROKEN || found == UNKNOWN ? MDB_CORRUPTED : reading.error;
+}

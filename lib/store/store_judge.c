@@ -25,6 +25,7 @@ struct store_verdict {
 	bool is_given;
 	int error;                       /* errno, MDB_VERSION_MISMATCH, or 0: `read` is what the store is worth */
 	enum store_read read;
+	struct store_summary summary;    /* only for store_judge_summary */
 };
 
 static void say(struct store_verdict *verdict, int error, enum store_read read)
@@ -65,20 +66,23 @@ static void leave_signals_to_parent(void)
 	sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
+/* Without a peer, reads only the summary. */
 static void judge(const char *path, const struct id *group, const struct id *peer, struct store_verdict *verdict)
 {
 	const struct rlimit no_core = {0, 0};
 	enum store_read read = STORE_READ_EMPTY;
+	struct store_summary summary = {0};
 	struct store_file file;
 	int error;
 
 	setrlimit(RLIMIT_CORE, &no_core);   /* that it may crash is expected */
 	error = store_file_open(path, &file);
 	if (error == 0) {
-		error = store_file_read(&file, group, peer, NULL, &read);
+		error = peer ? store_file_read(&file, group, peer, NULL, &read) : store_file_summary(&file, &summary);
 		store_file_close(&file);
 	}
 	say(verdict, error, read);
+	verdict->summary = summary;
 }
 
 /* A page that cannot be read ends who touches it with SIGBUS, and so does one that is missing. Reading tells the two apart. */
@@ -151,17 +155,18 @@ static bool is_absent_or_empty(const char *path, const char *file)
 	struct stat about;
 
 	snprintf(name, sizeof name, "%s/%s", path, file);
-	return stat(name, &about) == 0 ? about.st_size == 0 : errno == ENOENT;
+	return stat(name, &about) == 0 ? S_ISREG(about.st_mode) && about.st_size == 0 : errno == ENOENT;
 }
 
 /* LMDB would create its file again. The other files of a store are only created after LMDB's first transaction. */
 static bool has_lost_data_file(const char *path)
 {
 	return is_absent_or_empty(path, "data.mdb") &&
-		!(is_absent_or_empty(path, STORE_WAL_FILE) && is_absent_or_empty(path, RECENT_FILE));
+		!(is_absent_or_empty(path, STORE_WAL_FILE) && is_absent_or_empty(path, RECENT_FILE) &&
+			is_absent_or_empty(path, STORE_LABEL_FILE));
 }
 
-int store_judge(const char *path, const struct id *group, const struct id *peer, enum store_read *out)
+static int examine(const char *path, const struct id *group, const struct id *peer, enum store_read *out, struct store_summary *summary)
 {
 	struct store_verdict *verdict;
 	int status = 0, error;
@@ -176,6 +181,21 @@ int store_judge(const char *path, const struct id *group, const struct id *peer,
 	error = judge_apart(path, group, peer, verdict, &status);
 	if (error == 0)
 		error = hear(path, status, verdict, out);
+	*summary = verdict->summary;
 	munmap(verdict, sizeof *verdict);
 	return error;
+}
+
+int store_judge(const char *path, const struct id *group, const struct id *peer, enum store_read *out)
+{
+	struct store_summary unused;
+
+	return examine(path, group, peer, out, &unused);
+}
+
+bool store_judge_summary(const char *path, struct store_summary *out)
+{
+	enum store_read read = STORE_READ_DAMAGED;
+
+	return examine(path, NULL, NULL, &read, out) == 0 && read != STORE_READ_DAMAGED && read != STORE_READ_NEWER;
 }

@@ -14,4 +14,7 @@
  */
 int store_judge(const char *path, const struct id *group, const struct id *peer, enum store_read *out);
 
+/* Reads only the owner and the history. Returns false if that fails for any reason. */
+bool store_judge_summary(const char *path, struct store_summary *out);
+
 #endif

@@ -1,0 +1,222 @@
+/*
+ * takeover.c - see takeover.h.
+ */
+#include "cmd/mosaik-bootstrap/takeover.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#include "base/memory.h"
+#include "cmd/member/data_key.h"
+#include "cmd/member/participant_data.h"
+#include "cmd/mosaik-bootstrap/store_line.h"
+#include "runtime/key.h"
+#include "store/store_directory.h"
+#include "store/store_survey.h"
+
+#define ASK_EVERY 1000      /* msec between two status requests */
+#define ANSWER_MAX 5000     /* msec until the next member is asked */
+
+/* ---- adopting the key ---- */
+
+struct owner_search {
+	const struct common *common;
+	const char *data;
+	struct id owner;                 /* zero: no store was found */
+	bool has_several;
+};
+
+static void note_owner(void *self, const struct store_line *taken)
+{
+	struct owner_search *search = self;
+	struct store_line line = *taken;
+	struct store_summary summary;
+	struct id group;
+
+	if (store_line_group(&line, search->common, &group) && store_survey_summary(search->data, &group, &summary) &&
+		!id_is_zero(&summary.peer)) {
+		search->has_several |= !id_is_zero(&search->owner) && !id_equal(&search->owner, &summary.peer);
+		search->owner = summary.peer;
+	}
+	store_line_fini(&line);
+}
+
+/* A hard link shares the lock on the key, so `serve` cannot run under the same key at the same time. */
+static bool link_or_copy(const char *from, const char *to)
+{
+	struct keypair pair;
+	bool is_done = link(from, to) == 0 || (key_load(from, &pair) == OK && key_save(to, &pair) == OK);
+
+	memory_wipe(&pair, sizeof pair);
+	return is_done;
+}
+
+void takeover_key(const struct common *common, const struct texts *lines, const char *data, const char *key)
+{
+	struct owner_search search = {.common = common, .data = data};
+	char path[STORE_PATH_MAX];
+
+	if (access(key, F_OK) == 0)
+		return;
+	for (size_t i = 0; i < lines->count; i++)
+		store_line_read(lines->text[i], note_owner, &search);
+	if (search.has_several || !data_key_of_serve(data, &search.owner, path) || !link_or_copy(path, key))
+		return;
+	(void)store_directory_sync(data);   /* if a crash loses the link, the next start creates it again */
+	warn("the stores in '%s' belong to the key in '%s': this node now uses that key", data, path);
+}
+
+/* ---- joining as a new member ---- */
+
+struct takeover {
+	struct session *session;
+	struct participant_options options;
+	struct client_options client_options;
+	struct id lineage;               /* of the old copy; zero: it has no history */
+	struct client *client;           /* NULL: no request is open */
+	size_t asked;                    /* members asked so far; they take turns */
+	msec due;
+	bool has_answer;
+	bool has_leader;
+	bool has_warned;
+};
+
+struct takeover *takeover_new(struct session *session, const struct participant_options *options)
+{
+	struct id group = participant_group(session->common, options);
+	struct store_summary summary;
+	struct takeover *takeover;
+	char path[STORE_PATH_MAX];
+
+	/* The first test spares most daemons the second, which blocks. */
+	if (!data_key_has_other(options->data, &session->identity.public_key) ||
+		!store_survey_summary(options->data, &group, &summary) ||
+		id_equal(&summary.peer, &session->identity.public_key) ||
+		!data_key_of_serve(options->data, &summary.peer, path))
+		return NULL;
+	takeover = memory_new(sizeof *takeover);
+	*takeover = (struct takeover){.session = session,
+		.options = *options,
+		.client_options = {.group = group, .key = participant_terms(session->common, options).key},
+		.lineage = summary.lineage,
+		.has_leader = id_is_zero(&summary.lineage)};
+	warn("%s '%s' belongs to the key in '%s': this node joins as a new member when it finds the store's leader. If there is "
+	     "no other member, serve the store with -i '%s'",
+		options->kind, options->name, path, path);
+	return takeover;
+}
+
+static void hang_up(struct takeover *takeover)
+{
+	if (takeover->client)
+		node_client_free(runtime_node(takeover->session->runtime), takeover->client);
+	takeover->client = NULL;
+}
+
+void takeover_free(struct takeover *takeover)
+{
+	if (!takeover)
+		return;
+	hang_up(takeover);
+	memory_wipe(takeover, sizeof *takeover);
+	memory_free(takeover);
+}
+
+/* Returns the next peer that lists the group, or NULL if there is none. */
+static const struct id *next_member(struct takeover *takeover, const struct catalog *catalog)
+{
+	const struct id *first = NULL;
+	const struct catalog_peer *peer;
+	size_t at = 0, count = 0;
+
+	while ((peer = catalog_next(catalog, &at)) != NULL) {
+		const struct card *card = &peer->entry->card;
+
+		if (!id_set_has(&card->groups, &takeover->client_options.group))
+			continue;
+		if (count++ == takeover->asked) {
+			takeover->asked++;
+			return &card->peer;
+		}
+		first = first ? first : &card->peer;
+	}
+	takeover->asked = 1;
+	return first;
+}
+
+static void ask(struct takeover *takeover, msec now)
+{
+	struct node *node = runtime_node(takeover->session->runtime);
+	const struct id *peer = next_member(takeover, node_catalog(node));
+
+	hang_up(takeover);
+	takeover->due = now + ASK_EVERY;
+	if (!peer)
+		return;
+	takeover->client = node_client(node, now, &takeover->client_options, &(struct dial){.peer = *peer});
+	if (node_client_ask(node, takeover->client, &(struct client_request){.kind = REQUEST_STATUS, .ticket = 1}) == OK)
+		takeover->due = now + ANSWER_MAX;
+}
+
+static void hear_status(struct takeover *takeover, struct bytes bytes)
+{
+	struct client_status answer;
+
+	if (client_status_decode(bytes, &answer) != OK)
+		return;
+	takeover->has_leader = answer.status.online && id_equal(&answer.status.lineage, &takeover->lineage);
+	client_status_fini(&answer);
+}
+
+bool takeover_hear(struct takeover *takeover, const struct node_fact *fact)
+{
+	const struct client_fact *news = &fact->client_fact;
+
+	if (fact->kind != NODE_CLIENT || fact->client != takeover->client)
+		return false;
+	if (news->kind == CLIENT_RESULT && news->reason == OK)
+		hear_status(takeover, news->bytes);
+	takeover->has_answer |= news->kind == CLIENT_RESULT;
+	blob_drop(news->message);
+	return true;
+}
+
+static bool quarantine(struct takeover *takeover)
+{
+	const struct participant_options *options = &takeover->options;
+	char path[STORE_PATH_MAX];
+	int error = store_survey_quarantine(options->data, &takeover->client_options.group, path);
+
+	if (error == 0)
+		warn("%s '%s' is fetched from its leader. The old copy is in '%s' and can be removed afterwards", options->kind,
+			options->name, path);
+	else if (!takeover->has_warned)
+		warn("cannot quarantine the old copy of %s '%s': %s; retrying", options->kind, options->name, strerror(error));
+	takeover->has_warned = true;
+	return error == 0;
+}
+
+bool takeover_turn(struct takeover *takeover, msec now)
+{
+	if (takeover->has_leader && quarantine(takeover))
+		return true;
+	takeover->has_leader = false;
+	if (takeover->has_answer) {
+		takeover->has_answer = false;
+		takeover->due = now + ASK_EVERY;
+		hang_up(takeover);
+	}
+	if (now >= takeover->due)
+		ask(takeover, now);
+	return false;
+}
+
+bool takeover_had_history(const struct takeover *takeover)
+{
+	return !id_is_zero(&takeover->lineage);
+}
+
+msec takeover_deadline(const struct takeover *takeover)
+{
+	return takeover->due;
+}

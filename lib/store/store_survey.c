@@ -1,0 +1,120 @@
+/*
+ * store_survey.c - see store_survey.h.
+ */
+#include "store/store_survey.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "store/store_directory.h"
+#include "store/store_judge.h"
+
+static bool path_of(const char *directory, const struct id *group, const char *file, char out[STORE_PATH_MAX])
+{
+	char hex[ID_TEXT_SIZE];
+
+	id_format(group, hex);
+	return snprintf(out, STORE_PATH_MAX, "%s/%s%s", directory, hex, file) < STORE_PATH_MAX;
+}
+
+static bool read_label(const char *directory, const struct id *group, struct store_label *out)
+{
+	char path[STORE_PATH_MAX];
+
+	return path_of(directory, group, "", path) && store_label_read(path, out);
+}
+
+/* Returns the next subdirectory that is named by an id. Those of streams have such names too. listing may be NULL. */
+static bool next_id(DIR *listing, struct id *out)
+{
+	const struct dirent *entry;
+
+	while (listing && (entry = readdir(listing)) != NULL)
+		if (id_from_hex(entry->d_name, out) == OK)
+			return true;
+	return false;
+}
+
+bool store_survey_summary(const char *directory, const struct id *group, struct store_summary *out)
+{
+	char path[STORE_PATH_MAX];
+	bool is_read;
+	int lock, error = path_of(directory, group, "", path) ? store_directory_lock(path, &lock) : ENAMETOOLONG;
+
+	*out = (struct store_summary){0};
+	if (error != 0)
+		return error == ENOENT;
+	is_read = store_judge_summary(path, out);
+	close(lock);
+	return is_read;
+}
+
+static bool may_have_history(const char *directory, const struct id *group)
+{
+	struct store_summary summary;
+
+	return !store_survey_summary(directory, group, &summary) || !id_is_zero(&summary.lineage);
+}
+
+/* Finds another store of the same kind and name that may have a history. */
+static bool find_rival(const char *directory, const struct id *group, const struct store_label *label, struct store_rival *out)
+{
+	DIR *listing = opendir(directory);
+	bool is_found = false;
+
+	while (!is_found && next_id(listing, &out->group))
+		is_found = !id_equal(&out->group, group) && read_label(directory, &out->group, &out->label) &&
+			store_label_same_name(&out->label, label) && may_have_history(directory, &out->group);
+	if (listing)
+		closedir(listing);
+	return is_found;
+}
+
+bool store_survey_check(const char *directory, const struct id *group, const struct store_label *label,
+	struct store_rival *rival)
+{
+	*rival = (struct store_rival){.kind = STORE_NO_RIVAL, .group = *group};
+	if (label->value[STORE_LABEL_KIND][0] == '\0')
+		return true;
+	if (!may_have_history(directory, group))
+		rival->kind = find_rival(directory, group, label, rival) ? STORE_OTHER_OPTIONS : STORE_NO_RIVAL;
+	else if (read_label(directory, group, &rival->label) && !store_label_same_name(&rival->label, label))
+		rival->kind = STORE_OTHER_NAME;
+	return rival->kind == STORE_NO_RIVAL;
+}
+
+size_t store_survey_unlabelled(const char *directory, struct id *example)
+{
+	DIR *listing = opendir(directory);
+	struct id group;
+	size_t count = 0;
+
+	while (next_id(listing, &group)) {
+		char data[STORE_PATH_MAX];
+		struct store_label label;
+
+		if (!path_of(directory, &group, "/data.mdb", data) || access(data, F_OK) != 0 ||
+			read_label(directory, &group, &label))
+			continue;
+		*example = group;
+		count++;
+	}
+	if (listing)
+		closedir(listing);
+	return count;
+}
+
+int store_survey_quarantine(const char *directory, const struct id *group, char out[STORE_PATH_MAX])
+{
+	char path[STORE_PATH_MAX], stem[ID_TEXT_SIZE];
+	int lock, error = path_of(directory, group, "", path) ? store_directory_lock(path, &lock) : ENAMETOOLONG;
+
+	if (error != 0)
+		return error;
+	store_directory_stem("replaced", group, stem);
+	error = store_directory_set_aside(directory, path, stem, out);
+	close(lock);
+	return error;
+}

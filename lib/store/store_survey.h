@@ -1,0 +1,35 @@
+/*
+ * store_survey.h - examines the stores of a data directory without opening them for use.
+ *
+ * All functions block. A store that another process has locked takes up to a second.
+ */
+#ifndef STORE_STORE_SURVEY_H
+#define STORE_STORE_SURVEY_H
+
+#include "store/store.h"
+
+/* Both ids are zero if the store does not exist or is new. */
+struct store_summary {
+	struct id peer;                  /* the node that owns the store */
+	struct id lineage;               /* zero: the store has no history */
+};
+
+/* Returns false if the store exists but cannot be read: it is in use, damaged or of a newer format, for example. */
+bool store_survey_summary(const char *directory, const struct id *group, struct store_summary *out);
+
+/*
+ * Returns whether `directory` may hold the store `group` under this label, as it always may if the label has no kind.
+ * Otherwise *rival has the reason:
+ * - STORE_OTHER_NAME: that store has a history under another name, which happens when two names share a key.
+ * - STORE_OTHER_OPTIONS: that store has no history, and another one of the same kind and name may have one.
+ */
+bool store_survey_check(const char *directory, const struct id *group, const struct store_label *label,
+	struct store_rival *rival);
+
+/* Returns the number of stores without a label, and sets *example to the group of one of them. */
+size_t store_survey_unlabelled(const char *directory, struct id *example);
+
+/* Renames the store to "replaced-ID-N" in the same directory, and returns that path in `out`. Returns 0 or an errno value. */
+int store_survey_quarantine(const char *directory, const struct id *group, char out[STORE_PATH_MAX]);
+
+#endif

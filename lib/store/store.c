@@ -81,7 +81,7 @@ static int begin_anew(struct store *store, char aside[STORE_PATH_MAX])
 
 	store_directory_stem("damaged", &store->options.group, stem);
 	error = store_directory_set_aside(store->directory, store->path, stem, aside);
-	close(store->lock);
+	store_directory_unlock(store->lock);
 	store->lock = -1;
 	return error == 0 ? enter(store) : error;
 }
@@ -152,7 +152,7 @@ static enum store_trouble start(struct store *store, struct image *image, struct
 static void store_free(struct store *store)
 {
 	if (store->lock >= 0)
-		close(store->lock);
+		store_directory_unlock(store->lock);
 	for (size_t i = 0; i < store->waiting.count; i++)
 		persist_free(store->waiting.request[i]);
 	memory_free(store->waiting.request);

@@ -86,6 +86,12 @@ int store_directory_lock(const char *path, int *out)
 	return 0;
 }
 
+void store_directory_unlock(int lock)
+{
+	(void)flock(lock, LOCK_UN);
+	close(lock);
+}
+
 int store_directory_set_aside(const char *directory, const char *path, const char *stem, char out[STORE_PATH_MAX])
 {
 	struct stat there;

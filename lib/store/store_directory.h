@@ -19,6 +19,8 @@ void store_directory_stem(const char *reason, const struct id *group, char out[I
  * may still hold the lock, so this tries for a second before it returns EBUSY. ENOLCK: the file system has no locks.
  */
 int store_directory_lock(const char *path, int *out);
+/* Closes the descriptor. That alone would leave the lock with any child that is checking another store. */
+void store_directory_unlock(int lock);
 /* Moves `path` to "<directory>/<stem>-<number>", with the first number that is free. */
 int store_directory_set_aside(const char *directory, const char *path, const char *stem, char out[STORE_PATH_MAX]);
 /* Finds the newest "<directory>/<stem>-<number>". */

@@ -47,7 +47,7 @@ bool store_survey_summary(const char *directory, const struct id *group, struct 
 	if (error != 0)
 		return error == ENOENT;
 	is_read = store_judge_summary(path, out);
-	close(lock);
+	store_directory_unlock(lock);
 	return is_read;
 }
 
@@ -115,6 +115,6 @@ int store_survey_quarantine(const char *directory, const struct id *group, char 
 		return error;
 	store_directory_stem("replaced", group, stem);
 	error = store_directory_set_aside(directory, path, stem, out);
-	close(lock);
+	store_directory_unlock(lock);
 	return error;
 }

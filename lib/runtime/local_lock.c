@@ -22,10 +22,13 @@
 #include <unistd.h>
 
 #include "runtime/local_internal.h"
+#include "runtime/socket_owner.h"
 
 #define LOCK_PATH_SIZE (LOCAL_PATH_SIZE + ID_TEXT_SIZE + 8)
 #define COUNT_SIZE 24
-#define NAME_AGAIN 10            /* msec, when the owner of a name does not listen yet */
+#define NAME_AGAIN 10            /* msec, when the owner of a name is not known */
+#define NAME_TRIES 100           /* after so many of those, the owner is no holder: a holder listens right after binding */
+#define NAME_AGAIN_OURS 100      /* msec, when our own holder takes no connection */
 
 static void close_one(int *fd)
 {
@@ -106,47 +109,77 @@ static socklen_t name_of(const struct local_lock *lock, struct sockaddr_un *out)
 	return (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + (size_t)size);
 }
 
-/* Until the owner of the name is gone: it listens, and never accepts. false: the name is in the hands of another user. */
-static bool wait_for_owner(const struct sockaddr_un *name, socklen_t size, bool waits)
-{
-	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	struct ucred owner = {.uid = geteuid()};
-	socklen_t owner_size = sizeof owner;
-	char byte;
+enum name_owner { OWNER_LISTENS, OWNER_IS_US, OWNER_IS_OTHER, OWNER_IS_GONE, OWNER_IS_UNKNOWN };
 
-	if (fd >= 0 && connect(fd, (const struct sockaddr *)name, size) == 0) {
-		(void)getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &owner, &owner_size);
-		if (waits && owner.uid == geteuid())
-			(void)!read(fd, &byte, 1);
-	} else if (waits) {
-		(void)poll(NULL, 0, NAME_AGAIN);
+/*
+ * A holder of any version listens and never accepts. Another user may also bind the name without listening, or with a full
+ * backlog. The backlog of our own holder can be full, too, so only the kernel can say whose such a socket is.
+ */
+static enum name_owner find_owner(int fd, const struct sockaddr_un *name, socklen_t size)
+{
+	struct ucred peer = {.uid = geteuid()};
+	socklen_t peer_size = sizeof peer;
+	enum error error;
+	bool is_full;
+	uid_t owner;
+
+	if (connect(fd, (const struct sockaddr *)name, size) == 0) {
+		(void)getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &peer_size);
+		return peer.uid == geteuid() ? OWNER_LISTENS : OWNER_IS_OTHER;
 	}
-	close_one(&fd);
-	return owner.uid == geteuid();
+	is_full = errno == EAGAIN;
+	error = socket_owner_find(bytes_of(name->sun_path, size - offsetof(struct sockaddr_un, sun_path)), &owner);
+	if (error == OK)
+		return owner == geteuid() ? OWNER_IS_US : OWNER_IS_OTHER;
+	if (error == ERROR_STALE)
+		return OWNER_IS_GONE;
+	return is_full ? OWNER_IS_US : OWNER_IS_UNKNOWN;
 }
 
+/* ERROR_BUSY: the name is in use. */
+static enum error bind_name(struct local_lock *lock, const struct sockaddr_un *name, socklen_t size)
+{
+	lock->name = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	if (lock->name < 0)
+		return ERROR_SYSTEM;
+	if (bind(lock->name, (const struct sockaddr *)name, size) == 0)
+		return listen(lock->name, SOMAXCONN) == 0 ? OK : ERROR_SYSTEM;
+	close_one(&lock->name);
+	return errno == EADDRINUSE ? ERROR_BUSY : ERROR_SYSTEM;
+}
+
+/* Also returns OK, without the name, if another user has it. The file alone is the lock then. */
 static enum error take_name(struct local_lock *lock, bool waits)
 {
 	struct sockaddr_un name;
 	socklen_t size = name_of(lock, &name);
+	unsigned unexplained = 0;
+	enum error error;
 
-	for (;;) {
-		lock->name = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-		if (lock->name < 0)
+	while ((error = bind_name(lock, &name, size)) == ERROR_BUSY) {
+		struct pollfd link = {.fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), .events = POLLIN};
+		enum name_owner owner;
+		bool is_ours;
+		int woken = 0;
+
+		if (link.fd < 0)
 			return ERROR_SYSTEM;
-		if (bind(lock->name, (const struct sockaddr *)&name, size) == 0)
-			return listen(lock->name, SOMAXCONN) == 0 ? OK : ERROR_SYSTEM;
-		close_one(&lock->name);
-		if (errno != EADDRINUSE)
+		owner = find_owner(link.fd, &name, size);
+		is_ours = owner == OWNER_LISTENS || owner == OWNER_IS_US;
+		unexplained = is_ours ? 0 : unexplained + 1;
+		if (owner == OWNER_LISTENS && waits)
+			woken = poll(&link, 1, -1);   /* until the holder is gone */
+		else if (is_ours ? waits : owner != OWNER_IS_OTHER)
+			woken = poll(NULL, 0, is_ours ? NAME_AGAIN_OURS : NAME_AGAIN);
+		close_one(&link.fd);
+		if (woken < 0)
 			return ERROR_SYSTEM;
-		errno = 0;
-		if (!wait_for_owner(&name, size, waits))
+		if (owner == OWNER_IS_OTHER || unexplained == NAME_TRIES)
 			return OK;
-		if (!waits)
+		if (is_ours && !waits)
 			return ERROR_BUSY;
-		if (errno == EINTR)
-			return ERROR_SYSTEM;
 	}
+	return error;
 }
 
 /* ---- all of it ---- */

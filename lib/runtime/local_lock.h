@@ -5,6 +5,8 @@
  * Who has it holds a lock on a file in the network's folder (flock; who waits sleeps in the kernel, which wakes one at a time),
  * and an abstract socket name. The name keeps others out when the file was cleaned away, or when they see another /tmp
  * (PrivateTmp). Where processes of an earlier release look, their files are locked, too.
+ *
+ * Any user can bind an abstract name. A name that another user holds is ignored, and the file alone is the lock.
  */
 #ifndef RUNTIME_LOCAL_LOCK_H
 #define RUNTIME_LOCAL_LOCK_H

@@ -18,7 +18,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -54,9 +56,14 @@ static int remove_one(const char *path, const struct stat *about, int kind, stru
 	return remove(path);
 }
 
+/* A waiter that has just started may create its file again meanwhile. */
 static void clean(const char *path)
 {
-	assert_int_equal(nftw(path, remove_one, 8, FTW_DEPTH | FTW_PHYS), 0);
+	int status = -1;
+
+	for (int i = 0; i < 5 && status != 0; i++)
+		status = nftw(path, remove_one, 8, FTW_DEPTH | FTW_PHYS);
+	assert_int_equal(status, 0);
 }
 
 /* Whether the lock has a file where today's release looks. */
@@ -304,6 +311,90 @@ static void numbers_grow_whatever_the_clock_says(void **state)
 	assert_int_equal(count_on(place, 7), 5000000000001);
 }
 
+enum squatter { SQUATTER_BINDS, SQUATTER_LISTENS, SQUATTER_IS_FULL, SQUATTERS };
+
+/* Connects until the listener's backlog is full. A closed connection keeps its place. */
+static void fill_backlog(const struct sockaddr_un *name, socklen_t size)
+{
+	int status = 0;
+
+	for (int i = 0; i <= 2 * SOMAXCONN && status == 0; i++) {
+		int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0);
+
+		status = connect(fd, (const struct sockaddr *)name, size);
+		close(fd);
+	}
+	assert_int_not_equal(status, 0);
+}
+
+static socklen_t name_of(const struct local_lock *lock, struct sockaddr_un *out)
+{
+	socklen_t size = sizeof *out;
+
+	assert_int_equal(getsockname(lock->name, (struct sockaddr *)out, &size), 0);
+	return size;
+}
+
+/* Returns a socket of the user nobody that has the name. */
+static int squat(const struct sockaddr_un *name, socklen_t size, enum squatter kind)
+{
+	int fd, status;
+
+	assert_int_equal(seteuid(65534), 0);
+	fd = socket(AF_UNIX, SOCK_STREAM, 0);
+	status = bind(fd, (const struct sockaddr *)name, size) | (kind == SQUATTER_BINDS ? 0 : listen(fd, 1));
+	assert_int_equal(seteuid(0), 0);
+	assert_int_equal(status, 0);
+	if (kind == SQUATTER_IS_FULL)
+		fill_backlog(name, size);
+	return fd;
+}
+
+static void another_user_who_has_the_name_does_not_block_it(void **state)
+{
+	const struct place *place = *state;
+	struct local_lock lock, second;
+	struct sockaddr_un name;
+	socklen_t size;
+
+	if (geteuid() != 0 || seteuid(65534) != 0 || seteuid(0) != 0)
+		skip();
+	assert_int_equal(try(place, &lock), OK);
+	size = name_of(&lock, &name);
+	local_lock_release(&lock);
+	for (enum squatter kind = 0; kind < SQUATTERS; kind++) {
+		int fd = squat(&name, size, kind);
+
+		alarm(20);
+		assert_int_equal(local_lock_take(&place->network, &place->lock, true, &lock), OK);
+		assert_int_equal(try(place, &second), ERROR_BUSY);
+		local_lock_release(&lock);
+		assert_int_equal(try(place, &lock), OK);
+		local_lock_release(&lock);
+		alarm(0);
+		close(fd);
+	}
+}
+
+static void a_holder_with_a_full_backlog_still_holds_it(void **state)
+{
+	const struct place *place = *state;
+	struct local_lock lock, second;
+	struct sockaddr_un name;
+	socklen_t size;
+	pid_t waiter;
+
+	assert_int_equal(try(place, &lock), OK);
+	size = name_of(&lock, &name);
+	fill_backlog(&name, size);
+	clean(place->base);
+	assert_int_equal(try(place, &second), ERROR_BUSY);
+	waiter = wait_elsewhere(place, &lock);
+	assert_int_equal(waitpid(waiter, NULL, WNOHANG), 0);
+	local_lock_release(&lock);
+	assert_gets_it(waiter);
+}
+
 #define LOCK_TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -317,6 +408,8 @@ int main(void)
 		LOCK_TEST(it_holds_for_earlier_releases_too),
 		LOCK_TEST(a_folder_that_cannot_be_made_is_an_error),
 		LOCK_TEST(numbers_grow_whatever_the_clock_says),
+		LOCK_TEST(another_user_who_has_the_name_does_not_block_it),
+		LOCK_TEST(a_holder_with_a_full_backlog_still_holds_it),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -319,6 +319,8 @@ void lan_close(struct lan *lan)
 	if (!lan)
 		return;
 	avahi.avahi_server_free(lan->server);   /* with all that belongs to it */
+	if (logs == lan->options.log)
+		logs = NULL;   /* another node of this process may still use libavahi */
 	memory_free(lan);
 }
 

@@ -42,6 +42,7 @@ struct bootstrap {
 	struct outpost *outpost;     /* NULL: no --stdio */
 	bool is_ready;               /* and who waits for that knows it */
 	bool is_stopping;
+	bool is_late;                /* -W has passed */
 	char data[STATE_PATH_SIZE];  /* where they are kept; "": nowhere */
 	char key[STATE_PATH_SIZE];   /* and our key */
 	const char *config;          /* the file that SIGHUP reads again; NULL: none */
@@ -79,11 +80,16 @@ static void turn(void *self, msec now)
 	stores_turn(bootstrap->stores, now);
 	exporter_turn(bootstrap->metrics, now);
 	tell_ready(bootstrap);
-	if (bootstrap->is_stopping && stores_stop(bootstrap->stores, now))
+	if (session_is_late(&bootstrap->session, now)) {
+		bootstrap->session.deadline = MSEC_NEVER;
+		bootstrap->is_late = true;
+	}
+	/* The lock server leaves first, because stores_stop removes all groups from our entry. */
+	if (bootstrap->is_stopping && keeper_stop(bootstrap->keeper, now) && stores_stop(bootstrap->stores, now))
 		session_leave(&bootstrap->session, EXIT_YES);   /* stopping a daemon is no failure */
 	if (session_stats_due(&bootstrap->session, now))
 		tell_stats(bootstrap);
-	if (session_is_late(&bootstrap->session, now))
+	if (bootstrap->is_late && keeper_stop(bootstrap->keeper, now))
 		session_leave(&bootstrap->session, EXIT_DEADLINE);
 }
 
@@ -209,13 +215,18 @@ static void keep_locks(struct bootstrap *bootstrap)
 	const struct bootstrap_settings *settings = &bootstrap->settings;
 	bool is_lasting = settings->seed || settings->common.identity_path || bootstrap->key_lock >= 0;
 	size_t others = settings->common.peers.count;
+	struct keeper_options options = {.expect = others < 16 ? (uint8_t)(others / 2 + 1) : 9, .owner_stops = true};
 	char path[STATE_PATH_SIZE];
+	const char *home;
 
 	if (settings->stdio || (settings->common.bind_text && !keeper_has_port(&settings->common)))
 		return;
-	is_lasting = is_lasting && state_path(&settings->common.network, NULL, path);
-	bootstrap->keeper = keeper_open(&bootstrap->session, NULL,
-		&(struct keeper_options){.above = is_lasting ? path : NULL, .expect = others < 16 ? (uint8_t)(others / 2 + 1) : 9});
+	home = state_path(&settings->common.network, NULL, path) ? path : NULL;
+	if (is_lasting) {
+		options.above = settings->data ? settings->data : home;
+		options.earlier = settings->data ? home : NULL;   /* earlier versions ignored --data here */
+	}
+	bootstrap->keeper = keeper_open(&bootstrap->session, NULL, &options);
 }
 
 /* ---- stores ---- */

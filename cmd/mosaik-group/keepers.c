@@ -12,13 +12,15 @@
 
 #include "base/memory.h"
 #include "cmd/member/keeper.h"
-#include "cmd/shared/group_name.h"
-#include "collections/locker.h"
-#include "runtime/resolve.h"
+#include "cmd/member/lock_notes.h"
+#include "cmd/shared/discover.h"
+#include "cmd/shared/host_service.h"
+#include "runtime/host.h"
 
 #define FILE_NAME "keepers"
 #define PATH_SIZE (LOCAL_PATH_SIZE + 16)
 #define INTRODUCTION 1500        /* msec */
+#define OWN_ADDRESSES_MAX 64
 
 /* ---- whom to ask ---- */
 
@@ -83,8 +85,20 @@ static void read_remembered(const struct common *common, struct texts *out)
 		fclose(file);
 }
 
+static bool is_permanent(const char *token, const struct client_status *status)
+{
+	struct dial dial;
+
+	if (local_parse_token(token, &dial) != OK)
+		return false;
+	for (size_t i = 0; i < status->member_count; i++)
+		if (id_equal(&status->member[i].member.peer, &dial.peer))
+			return status->member[i].preference == PREFER_NORMAL;
+	return false;
+}
+
 /* Written completely or not at all: others may read it at any time, or write it, too. */
-void keepers_remember(const struct common *common)
+static void write_remembered(const struct common *common, const struct texts *servers)
 {
 	int folder = common->no_local ? -1 : local_folder(&common->network), fd = -1;
 	char own[sizeof FILE_NAME + 16];
@@ -94,8 +108,8 @@ void keepers_remember(const struct common *common)
 	if (folder >= 0)
 		fd = openat(folder, own, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
 	is_written = fd >= 0;
-	for (size_t i = 0; i < common->peers.count && is_written; i++)
-		is_written = dprintf(fd, "%s\n", common->peers.text[i]) > 0;
+	for (size_t i = 0; i < servers->count && is_written; i++)
+		is_written = dprintf(fd, "%s\n", servers->text[i]) > 0;
 	if (fd >= 0)
 		close(fd);
 	if (fd >= 0 && (!is_written || renameat(folder, own, folder, FILE_NAME) != 0))
@@ -104,164 +118,135 @@ void keepers_remember(const struct common *common)
 		close(folder);
 }
 
-static bool keeps_locks(const struct card *card)
+void keepers_remember(const struct common *common, const struct client_status *status)
 {
-	const char *types;
+	struct texts servers = {.count = 0};
 
-	for (size_t i = 0; i < card->groups.count; i++) {
-		const char *listed = card_name(card, &card->groups.id[i]);
+	for (size_t i = 0; i < common->peers.count; i++)
+		if (!status || is_permanent(common->peers.text[i], status))
+			add(&servers, common->peers.text[i]);
+	if (servers.count > 0)
+		write_remembered(common, &servers);
+	keepers_forget(&servers);
+}
 
-		if (listed && group_name_matches(listed, KEEPER_KIND, KEEPER_NAME, &types))
-			return true;
+/* ---- the catalog ---- */
+
+static void add_listed(const struct catalog *catalog, bool are_visitors, struct texts *out)
+{
+	const struct catalog_peer *peer;
+	char token[LOCAL_TOKEN_SIZE];
+	size_t at = 0;
+
+	while ((peer = catalog_next(catalog, &at)) != NULL) {
+		const struct card *card = &peer->entry->card;
+		struct dial dial = {.peer = card->peer};
+
+		if (!lock_notes_is_server(card) || lock_notes_is_visitor(card) != are_visitors)
+			continue;
+		for (size_t i = 0; i < card->address_count; i++)
+			dial_add(&dial, &card->address[i]);
+		local_format_token(&dial, token);
+		add(out, token);
 	}
+}
+
+static bool is_ours(const struct address *address, const struct address *own, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (memcmp(own[i].ip, address->ip, sizeof address->ip) == 0)
+			return true;
+	return address_is_loopback(address);
+}
+
+static bool seems_remote(const struct card *card, const struct address *own, size_t count)
+{
+	char host[ENTRY_HOST_MAX + 1] = "";
+
+	for (size_t i = 0; i < card->address_count; i++)
+		if (!is_ours(&card->address[i], own, count))
+			return true;
+	return card->host && gethostname(host, ENTRY_HOST_MAX) == 0 && strcmp(card->host, host) != 0;
+}
+
+static bool is_in_rendezvous(const struct id *peer, const struct dial *local, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (id_equal(&local[i].peer, peer))
+			return true;
 	return false;
 }
 
-/* Asks the nodes of this host. Those that do not answer know nobody. */
-static void ask_here(const struct common *common, struct texts *out)
+/* A node of this host may list a relay or have a --name, so the rendezvous has the last word. */
+static bool has_other_hosts(const struct common *common, const struct catalog *catalog)
 {
-	struct guest guest = {.common = *common, .is_silent = true};
+	struct dial *local = NULL;
+	struct address any, own[OWN_ADDRESSES_MAX];
+	size_t owned = host_parse_bind("*:0", &any) == OK ? host_addresses(&any, own, OWN_ADDRESSES_MAX) : 0, locals = 0,
+	       at = 0;
 	const struct catalog_peer *peer;
-	char token[LOCAL_TOKEN_SIZE];
-	struct dial dial;
-	size_t at = 0;
+	bool has_others = false;
 
-	if (common->no_local || local_find(&common->network, NULL, &dial, 1) == 0)
-		return;
-	guest_open(&guest);
-	if (guest_ask(&guest)) {
-		while ((peer = catalog_next(guest_catalog(&guest), &at)) != NULL) {
-			const struct card *card = &peer->entry->card;
-
-			if (!keeps_locks(card))
-				continue;
-			dial = (struct dial){.peer = card->peer, .count = card->address_count};
-			memcpy(dial.address, card->address, card->address_count * sizeof *card->address);
-			local_format_token(&dial, token);
-			add(out, token);
+	while (!has_others && (peer = catalog_next(catalog, &at)) != NULL) {
+		if (!seems_remote(&peer->entry->card, own, owned))
+			continue;
+		if (!local) {
+			local = memory_new(catalog->live * sizeof *local);
+			locals = local_find(&common->network, NULL, local, catalog->live);
 		}
+		has_others = !is_in_rendezvous(&peer->entry->card.peer, local, locals);
 	}
-	(void)guest_close(&guest, EXIT_YES);
+	memory_free(local);
+	return has_others;
 }
 
-bool keepers_find(struct common *common, struct texts *found)
+static enum keepers_found read_catalog(const struct common *common, const struct catalog *catalog, struct texts *out)
 {
+	add_listed(catalog, false, out);
+	if (out->count == 0)
+		add_listed(catalog, true, out);
+	if (out->count > 0)
+		return KEEPERS_LISTED;
+	return has_other_hosts(common, catalog) ? KEEPERS_NONE_FOR_HOSTS : KEEPERS_NONE;
+}
+
+/* Asks the nodes of this host, its service, and the nodes that --discover finds. */
+static enum keepers_found ask_catalog(const struct common *common, struct texts *out)
+{
+	struct guest guest = {.common = *common, .is_silent = true};
+	char token[LOCAL_TOKEN_SIZE];
+	struct dial dial;
+	bool has_service = !common->no_local && host_service_token(&common->network, token);
+	bool has_nodes = !common->no_local && local_find(&common->network, NULL, &dial, 1) > 0;
+	enum keepers_found found = common->ways != 0 ? KEEPERS_NONE_DISCOVERED : KEEPERS_NONE;
+
+	if (!has_service && !has_nodes && common->ways == 0)
+		return KEEPERS_NONE;
+	guest_open(&guest);
+	/* A note in the DHT outlives its node, but an answer on the LAN does not. */
+	if (guest_ask(&guest))
+		found = read_catalog(common, guest_catalog(&guest), out);
+	else if (has_service || guest.over == EXIT_DEADLINE || (common->ways == DISCOVER_MDNS && !guest.nobody))
+		found = KEEPERS_SILENT;
+	(void)guest_close(&guest, EXIT_YES);
+	if (found != KEEPERS_LISTED && has_nodes && local_leader(&common->network, LOCAL_LOCKS, &dial))
+		return KEEPERS_SILENT;
+	return found;
+}
+
+enum keepers_found keepers_find(struct common *common, struct texts *found)
+{
+	enum keepers_found outcome = KEEPERS_NAMED;
+
 	*found = (struct texts){.count = 0};
 	if (common->peers.count > 0)
-		return true;
+		return KEEPERS_NAMED;
 	if (!common->no_local)
 		read_remembered(common, found);
 	if (found->count == 0)
-		ask_here(common, found);
+		outcome = ask_catalog(common, found);
 	common->peers = *found;
-	return found->count > 0;
-}
-
-/* ---- whether they agree ---- */
-
-struct named {
-	const char *text;
-	struct dial dial;                /* no address: its name is still looked up */
-	struct resolver *resolver;
-};
-
-struct keepers {
-	size_t count;
-	struct named named[];
-};
-
-static void resolved(void *self, const struct dial *dial)
-{
-	struct named *named = self;
-
-	named->dial = *dial;
-}
-
-static void failed(void *self, const char *peer, const char *reason)
-{
-	(void)self;
-	(void)peer;
-	(void)reason;   /* whoever dials it says so */
-}
-
-struct keepers *keepers_open(struct uv_loop_s *loop, const struct texts *named)
-{
-	static const struct resolve_ops ops = {resolved, failed};
-	struct keepers *keepers = memory_new(sizeof *keepers + named->count * sizeof keepers->named[0]);
-
-	keepers->count = named->count;
-	for (size_t i = 0; i < named->count; i++) {
-		struct named *one = &keepers->named[i];
-
-		one->text = named->text[i];
-		if (resolve_peer(loop, one->text, &ops, one, &one->resolver) != OK)
-			one->resolver = NULL;   /* the runtime has refused it already */
-	}
-	return keepers;
-}
-
-void keepers_close(struct keepers *keepers)
-{
-	if (!keepers)
-		return;
-	for (size_t i = 0; i < keepers->count; i++)
-		resolve_cancel(keepers->named[i].resolver);
-	memory_free(keepers);
-}
-
-static bool is_at(const struct named *named, const struct card *card)
-{
-	if (!id_is_zero(&named->dial.peer))
-		return id_equal(&named->dial.peer, &card->peer);
-	for (size_t i = 0; i < named->dial.count; i++)
-		for (size_t j = 0; j < card->address_count; j++)
-			if (address_equal(&named->dial.address[i], &card->address[j]))
-				return true;
-	return false;
-}
-
-/* Once it is known who answers at an address, it stays known when the catalog forgets. */
-static const struct catalog_peer *find(struct named *named, const struct catalog *catalog)
-{
-	const struct catalog_peer *peer;
-	size_t at = 0;
-
-	while ((peer = catalog_next(catalog, &at)) != NULL && !is_at(named, &peer->entry->card))
-		continue;
-	if (peer)
-		named->dial.peer = peer->entry->card.peer;
-	return peer;
-}
-
-static bool is_member(const struct client_status *status, const struct id *peer)
-{
-	size_t missing;
-
-	return locker_trusts(peer, 1, status->member, status->member_count, &missing);
-}
-
-bool keepers_agree(struct keepers *keepers, const struct catalog *catalog, const struct client_status *status,
-	const char **missing)
-{
-	struct id *counted = memory_new((keepers->count + 1) * sizeof *counted);
-	const char **text = memory_new((keepers->count + 1) * sizeof *text);
-	size_t count = 0, at;
-	bool agree;
-
-	for (size_t i = 0; i < keepers->count; i++) {
-		struct named *named = &keepers->named[i];
-		const struct catalog_peer *peer = find(named, catalog);
-
-		if (peer && !keeps_locks(&peer->entry->card) && !is_member(status, &named->dial.peer))
-			continue;   /* it only knows the way */
-		counted[count] = named->dial.peer;
-		text[count++] = named->text;
-	}
-	agree = locker_trusts(counted, count, status->member, status->member_count, &at);
-	*missing = text[at];         /* NULL after the last one */
-	memory_free(counted);
-	memory_free(text);
-	return agree;
+	return outcome;
 }
 
 /* ---- introducing them ---- */
@@ -309,6 +294,7 @@ void keepers_introduce(const struct common *common, int *signalled)
 	ours.stats = MSEC_NEVER;
 	if (keeper_has_port(common))
 		ours.bind_text = NULL;       /* we have that port already */
+	ours.ways = 0;                       /* only the named servers are introduced */
 	ours.identity_path = NULL;           /* whoever has that key goes on */
 	ours.network_is_word = false;        /* that is no news for who asks for a lock */
 	session_open(&introduction.session,

@@ -1,41 +1,37 @@
 /*
- * keepers.h - which nodes decide about the locks of a network (cmd/member/keeper.h), and whether enough of them are of one mind.
+ * keepers.h - finds the lock servers (cmd/member/keeper.h) that a lock client uses, and remembers them for this host.
  *
- * They are those of -p. Without -p they are those that a lock was asked of on this host before, or that nodes of this host know. So
- * who once had keepers has them for good: that they are silent never means that there are none.
+ * They are the peers of -p. Without -p, they are the servers that this host remembers. Otherwise they are the permanent servers
+ * in the catalog, which comes from a node of this host or from --discover. A remembered server that is silent still counts.
  */
 #ifndef GROUP_KEEPERS_H
 #define GROUP_KEEPERS_H
 
 #include "cmd/client/remote.h"
 
-struct keepers;
+enum keepers_found {
+	KEEPERS_NAMED,                   /* by -p, or remembered */
+	KEEPERS_LISTED,                  /* in the catalog */
+	KEEPERS_SILENT,                  /* a node that is or may be a lock server does not answer */
+	KEEPERS_NONE,                    /* this host decides alone */
+	KEEPERS_NONE_FOR_HOSTS,          /* the same, but the network has other hosts */
+	KEEPERS_NONE_DISCOVERED          /* the same, but --discover is set and found no node */
+};
 
-/*
- * Finds out whom to ask, and puts them into common->peers, which then borrows them from *found. Returns false if nobody is known: this host
- * decides alone.
- */
-bool keepers_find(struct common *common, struct texts *found);
+/* For NAMED and LISTED, puts the servers into common->peers, which borrows them from *found. */
+enum keepers_found keepers_find(struct common *common, struct texts *found);
 void keepers_forget(struct texts *found);                            /* frees what keepers_find found */
-void keepers_remember(const struct common *common);                  /* for those who ask without -p */
+/* Remembers common->peers for clients without -p. With a status, only those that it shows as permanent, if there are any. */
+void keepers_remember(const struct common *common, const struct client_status *status);
 void keepers_are_gone(const struct common *common);                  /* for good: nothing is remembered */
 /* Where they come from if they are remembered, for messages. */
 #define KEEPERS_SOURCE_SIZE (LOCAL_PATH_SIZE + 64)
 void keepers_source(const struct common *common, char out[KEEPERS_SOURCE_SIZE]);
 
-/* Looks up the peers of -p. texts and loop are borrowed. */
-struct keepers *keepers_open(struct uv_loop_s *loop, const struct texts *named);
-/*
- * Whether more than half of those that are named are in the group that a member tells of. Named nodes that are up and keep no locks
- * do not count. *missing: the first that is not in it, or NULL.
- */
-bool keepers_agree(struct keepers *keepers, const struct catalog *catalog, const struct client_status *status,
-	const char **missing);
 /*
  * Makes the keepers that are named known to each other, if they are not: for a moment we are a node that knows them all. A signal that
  * comes meanwhile ends this, and is noted in *signalled.
  */
 void keepers_introduce(const struct common *common, int *signalled);
-void keepers_close(struct keepers *keepers);                         /* the loop must run once more; NULL is fine */
 
 #endif

@@ -20,6 +20,7 @@
 
 static const char
 	no_keeper[] = "--expect says that others ask for the lock, too, but no keeper of locks is known here: name one with -p";
+static const char silent_keeper[] = "a lock server of this host or LAN does not answer";
 
 /* GROUP[/NAME]; text: of NAME_SIZE bytes, kept by the lock. */
 static void read_name(const struct invocation *invocation, char *text, struct wanted_lock *lock)
@@ -36,23 +37,43 @@ static void read_name(const struct invocation *invocation, char *text, struct wa
 	lock->id = lock_id(lock->settings, lock->group, lock->name);
 }
 
-/* Returns false if this host decides alone. Who says with --expect that others ask as well is not let in by the kernel. */
-static bool find_keepers(struct wanted_lock *lock, struct texts *found)
+static bool has_servers(enum keepers_found found)
 {
+	return found == KEEPERS_NAMED || found == KEEPERS_LISTED;
+}
+
+static void warn_if_others_are_uncovered(enum keepers_found found)
+{
+	if (found == KEEPERS_NONE_FOR_HOSTS)
+		warn("this lock covers this host only: the network has other hosts, but no lock server; "
+		     "run mosaik-bootstrap and name it with -p");
+	else if (found == KEEPERS_NONE_DISCOVERED)
+		warn("this lock covers this host only: --discover found no lock server; --expect 2 waits for one");
+}
+
+/* Returns false if this host decides alone. Who says with --expect that others ask as well is not let in by the kernel. */
+static bool find_keepers(struct wanted_lock *lock, struct texts *texts)
+{
+	enum keepers_found found;
 	bool is_told = false;
 
-	while (!keepers_find(&lock->common, found)) {
-		if (lock->settings->expect <= 1)
+	while (!has_servers(found = keepers_find(&lock->common, texts))) {
+		const char *reason = found == KEEPERS_SILENT ? silent_keeper : no_keeper;
+
+		if (found != KEEPERS_SILENT && lock->settings->expect <= 1) {
+			warn_if_others_are_uncovered(found);
 			return false;
+		}
 		if (lock->settings->try)
-			fail(EXIT_UNAVAILABLE, "no-keeper", NULL, "%s", no_keeper);
+			fail(EXIT_UNAVAILABLE, "no-keeper", NULL, "%s", reason);
 		if (guardian_clock() >= lock->deadline)
 			lock_is_late();
 		if (!is_told)
-			warn("still waiting: %s", no_keeper);
+			warn("still waiting: %s", reason);
 		is_told = true;
 		(void)poll(NULL, 0, LOOK_AGAIN);
 	}
+	lock->are_listed = found == KEEPERS_LISTED;
 	return true;
 }
 
@@ -90,12 +111,16 @@ int lock_free_run(const struct invocation *invocation)
 	struct wanted_lock lock = {.settings = invocation->settings, .common = invocation->settings->common};
 	char name[NAME_SIZE], remembered[KEEPERS_SOURCE_SIZE];
 	struct texts found;
+	enum keepers_found outcome;
 	int status = EXIT_NO;
 
 	read_name(invocation, name, &lock);
 	keepers_source(&lock.common, remembered);
 	lock.remembered = remembered;
-	if (keepers_find(&lock.common, &found))
+	outcome = keepers_find(&lock.common, &found);
+	if (outcome == KEEPERS_SILENT)
+		fail(EXIT_UNAVAILABLE, "no-keeper", NULL, "%s", silent_keeper);
+	if (has_servers(outcome))
 		status = lock_free(&lock);
 	else
 		report("no-keeper", NULL,

@@ -12,6 +12,7 @@ struct wanted_lock {
 	const struct group_settings *settings;
 	struct common common;            /* a copy, with the keepers as peers */
 	const char *remembered;          /* where the keepers come from that were asked before, for messages */
+	bool are_listed;                 /* they come from the catalog, so only the permanent ones are remembered */
 	const char *group;
 	const char *name;                /* of the lock in the group; "" */
 	char *const *argv;

@@ -14,6 +14,7 @@
 #include "base/memory.h"
 #include "cmd/member/keeper.h"
 #include "cmd/mosaik-group/keepers.h"
+#include "cmd/mosaik-group/lock_quorum.h"
 #include "collections/locker.h"
 #include "runtime/key.h"
 
@@ -24,7 +25,7 @@ struct kept_lock {
 	struct wanted_lock *lock;
 	struct locker locker;
 	struct remote *remote;
-	struct keepers *keepers;
+	struct lock_quorum *quorum;
 	struct guardian *guardian;   /* NULL: CMD does not run */
 	int signal;                  /* that we got, and have not passed on */
 	int died_of;                 /* a signal that came before CMD ran; 0: none */
@@ -36,6 +37,7 @@ struct kept_lock {
 	msec introduce_at;           /* those that do not agree may not know each other */
 	bool told;     /* the user knows why nobody gets the lock, */
 	bool told_queue;             /* and that others are before us */
+	bool told_wait;              /* and that an earlier holder's command may still run */
 };
 
 static msec now_of(const struct kept_lock *kept)
@@ -141,12 +143,44 @@ static void hear_group(struct kept_lock *kept, const struct client_fact *fact)
 		locker_hear_group(&kept->locker, false);
 		return;
 	}
-	agrees = keepers_agree(kept->keepers, remote_catalog(kept->remote), &status, &kept->missing) && status.status.online;
+	agrees = lock_quorum_holds(kept->quorum, &status, &kept->missing) && status.status.online;
+	if (agrees)
+		keepers_remember(&kept->lock->common, kept->lock->are_listed ? &status : NULL);
 	client_status_fini(&status);
 	locker_hear_group(&kept->locker, agrees);
+	locker_hear_version(&kept->locker, !remote_has_capabilities(kept->remote, SKILL_LOCK_SERVERS));
 	kept->disagree = !agrees;
-	if (agrees)
-		keepers_remember(&kept->lock->common);
+}
+
+#define PAUSE_TEXT "the lock servers grant no lock for about %" PRIu64 " s, because holders of an earlier history may still run"
+#define WAIT_TEXT "the command of the last holder may still run"
+
+static void too_early(struct kept_lock *kept, const struct lock_standing *standing)
+{
+	const struct wanted_lock *lock = kept->lock;
+	char limit[48] = "";
+
+	if (standing->wait < LOCK_ENDLESS)
+		snprintf(limit, sizeof limit, " for up to %" PRIu64 " s", standing->wait / 1000);
+	if (standing->is_open || standing->wait >= LOCK_ENDLESS)
+		report("busy", NULL, WAIT_TEXT "%s; if it has ended, run 'mosaik-group declare-dead %s%s%s'", limit,
+			lock->group, lock->name[0] ? "/" : "", lock->name);
+	else
+		report("busy", NULL, PAUSE_TEXT, standing->wait / 1000);
+	end(kept, EXIT_TEMPORARY);
+}
+
+static void tell_wait(struct kept_lock *kept, const struct lock_standing *standing)
+{
+	if (kept->told_wait || kept->locker.has_run || kept->locker.release_by != MSEC_NEVER ||
+		standing->wait <= LOCKER_TRY_WAIT_MAX || standing->wait >= LOCK_ENDLESS)
+		return;
+	kept->told_wait = !standing->is_open || kept->locker.is_ours;
+	if (!standing->is_open)
+		warn("waiting: " PAUSE_TEXT, standing->wait / 1000);
+	else if (kept->locker.is_ours)
+		warn("waiting: " WAIT_TEXT " for up to %" PRIu64 " s%s", standing->wait / 1000,
+			kept->lock->settings->try ? "; --try waits, too, because a lock server has an older version" : "");
 }
 
 static void refused(struct kept_lock *kept, const struct lock_standing *standing)
@@ -167,6 +201,10 @@ static void hear_standing(struct kept_lock *kept, const struct client_fact *fact
 
 	switch (locker_hear(&kept->locker, guardian_clock(), is_known ? &standing : NULL)) {
 	case LOCKER_NO_NEWS:
+		tell_wait(kept, &standing);
+		break;
+	case LOCKER_TOO_EARLY:
+		too_early(kept, &standing);
 		break;
 	case LOCKER_QUEUED:
 		if (!kept->told_queue && lock->common.verbose > 0)
@@ -319,7 +357,7 @@ static void open_kept(struct kept_lock *kept)
 	kept->remote = find_keeper(kept->lock, !kept->lock->settings->try);
 	remote_deadline(kept->remote, MSEC_NEVER);
 	remote_heed(kept->remote, &kept->signal);
-	kept->keepers = keepers_open(runtime_loop(remote_runtime(kept->remote)), &kept->lock->common.peers);
+	kept->quorum = lock_quorum_open(kept->remote, &kept->lock->common);
 	follow(kept);
 }
 
@@ -336,7 +374,7 @@ int lock_run_kept(struct wanted_lock *lock)
 			hear(&kept, &fact);
 		step(&kept);
 	} while (!kept.locker.is_over && remote_wait(kept.remote, true, due(&kept)));
-	keepers_close(kept.keepers);
+	lock_quorum_close(kept.quorum);
 	kept.status = remote_free(kept.remote, kept.status);
 	local_lock_release(&lock->here);
 	if (kept.died_of != 0)
@@ -362,6 +400,8 @@ int lock_free(const struct wanted_lock *lock)
 	if (error == OK && standing.wait > 0)
 		error = remote_ask(remote, &(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&order)},
 			&answer);
+	if (error == OK && !standing.is_open && standing.wait > 0)
+		warn("the lock servers are paused, and declare-dead does not end the pause");
 	buffer_fini(&query);
 	buffer_fini(&order);
 	return remote_free(remote, error != OK ? remote_outcome(remote, error) : standing.wait > 0 ? EXIT_YES : EXIT_NO);

@@ -7,6 +7,7 @@
 #include "cmd/mosaik-group/subcommands.h"
 #include "cmd/shared/exit.h"
 #include "cmd/shared/group_name.h"
+#include "collections/lock_legacy.h"
 
 static const struct group_route {
 	const char *name;
@@ -42,11 +43,20 @@ static int run(struct group_settings *settings, int count, char **operand)
 	struct invocation invocation = {.settings = settings, .group = operand[1], .operand = operand + 2, .count = count - 2};
 
 	settings->common.json = settings->common.json || settings->common.framing == FRAMING_JSON;
+	settings->has_grace = settings->grace != GRACE_NOT_GIVEN;
+	if (!settings->has_grace)
+		settings->grace = LOCK_GRACE_DEFAULT;
+	if (settings->has_grace && route->run == recover_run && !settings->locks)
+		usage_error("recover takes --grace only with --locks");
+	if ((route->endless || settings->follow) && !settings->common.has_timeout)
+		settings->common.timeout = MSEC_NEVER;
+	if (settings->locks && count > 1)
+		usage_error("--locks takes the place of the group: '%s' is one operand too many", operand[1]);
+	if (settings->locks)
+		return lock_servers_run(settings, name);
 	if (count < 2)
 		usage_error("%s which group?", route->name);
 	group_name_check("group", invocation.group);
-	if ((route->endless || settings->follow) && !settings->common.has_timeout)
-		settings->common.timeout = MSEC_NEVER;
 	return route->run(&invocation);
 }
 

@@ -31,6 +31,7 @@ static const struct option_row rows[] = {
 	{0, "forget-keepers", OPTION_FLAG, FIELD(forget_keepers, bool), NULL, NULL, NULL},
 	{0, "from-survivors", OPTION_FLAG, FIELD(from_survivors, bool), NULL, NULL, NULL},
 	{0, "grace", OPTION_DURATION, FIELD(grace, msec), "DUR", NULL, NULL},
+	{0, "locks", OPTION_FLAG, FIELD(locks, bool), NULL, NULL, NULL},
 	{.name = NULL}
 };
 
@@ -46,7 +47,7 @@ static void check(const void *of)
 		usage_error("--expect: a group begins with at most 9 members");
 }
 
-const struct group_settings settings_defaults = {.common = COMMON_DEFAULTS(TIMEOUT_DEFAULT), .grace = 5000,
+const struct group_settings settings_defaults = {.common = COMMON_DEFAULTS(TIMEOUT_DEFAULT), .grace = GRACE_NOT_GIVEN,
 	.snapshot_every = 20000};
 
 static const struct subcommand subcommands[] = {
@@ -60,7 +61,7 @@ static const struct subcommand subcommands[] = {
 	{"wait", "GROUP --leader", "also --members N, --committed I: until it is so"},
 	{"lock", "GROUP[/NAME] [--try] -- CMD", "run CMD while nobody else does; --grace DUR"},
 	{"declare-dead", "GROUP PEER | LOCK", NULL},
-	{"recover", "GROUP [PEER]", "a voter is lost for ever; a whole majority"},
+	{"recover", "GROUP|--locks [PEER]", "a voter or the quorum is lost"},
 	{.name = NULL}
 };
 
@@ -78,7 +79,9 @@ static const struct scope scopes[] = {
 	{"follow", "log status members leader"},
 	{"from count", "log"},
 	{"leader members committed", "wait"},
-	{"try grace forget-keepers", "lock"},
+	{"try forget-keepers", "lock"},
+	{"grace", "lock recover"},
+	{"locks", "status members recover"},
 	{"columns", "status members"},
 	{.options = NULL}
 };

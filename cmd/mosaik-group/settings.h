@@ -33,8 +33,12 @@ struct group_settings {
 	bool from_survivors;           /* recover */
 	bool leader;                   /* wait */
 	bool try;                      /* lock */
+	bool locks;                    /* status, members, recover: the lock group instead of GROUP */
+	bool has_grace;                /* --grace was given */
 	bool forget_keepers;           /* lock */
 };
+
+#define GRACE_NOT_GIVEN (-1)
 
 extern const struct group_settings settings_defaults;
 

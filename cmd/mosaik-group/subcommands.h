@@ -29,4 +29,7 @@ subcommand_run lock_free_run;      /* declare-dead without a PEER */
 subcommand_run declare_dead_run;
 subcommand_run recover_run;
 
+/* With --locks, which takes the place of the group. subcommand: "status", "members" or "recover". */
+int lock_servers_run(const struct group_settings *settings, const char *subcommand);
+
 #endif

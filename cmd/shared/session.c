@@ -68,10 +68,21 @@ static bool is_on_this_host_only(const struct session *session)
 	return true;
 }
 
+static void linger(struct session *session, msec now, bool takes_facts)
+{
+	session->is_lingering = session->linger.turn(session->linger.self, now, takes_facts);
+	if (!session->is_lingering)
+		runtime_leave(session->runtime, LEAVE_WITHIN);
+}
+
 static void turn(void *self, msec now)
 {
 	struct session *session = self;
 
+	if (session->is_lingering) {
+		linger(session, now, true);
+		return;
+	}
 	if (now >= session->judge_at) {
 		session->judge_at = MSEC_NEVER;
 		if (!is_on_this_host_only(session))
@@ -86,6 +97,8 @@ static msec deadline(void *self)
 	struct session *session = self;
 	msec due = msec_min(session->judge_at, awaited_deadline(runtime_now(session->runtime)));
 
+	if (session->is_lingering)
+		return session->linger.deadline(session->linger.self);
 	return session->program->deadline ? msec_min(due, session->program->deadline(session->player)) : due;
 }
 
@@ -207,7 +220,11 @@ void session_leave(struct session *session, int status)
 	session->status = status;
 	if (status == 128 + SIGPIPE)
 		session->died_of = SIGPIPE;
-	runtime_leave(session->runtime, LEAVE_WITHIN);
+	session->is_lingering = session->linger.turn && status != EXIT_REFUSED;
+	if (session->is_lingering)
+		linger(session, runtime_now(session->runtime), false);
+	else
+		runtime_leave(session->runtime, LEAVE_WITHIN);
 }
 
 void session_leave_signal(struct session *session, int signal_number)

@@ -14,6 +14,14 @@
 #define LEAVE_WITHIN 1000        /* msec for goodbyes and flushes at the end */
 #define INTERRUPT_WITHIN 2000    /* msec to deliver what was accepted before a signal */
 
+/* Work that delays the node's departure after session_leave. Meanwhile it gets the turns instead of the program. */
+struct session_linger {
+	/* Returns true while it needs more turns. takes_facts: false in the first call, which is inside the program's turn. */
+	bool (*turn)(void *self, msec now, bool takes_facts);
+	msec (*deadline)(void *self);
+	void *self;
+};
+
 struct session {
 	char service[LOCAL_TOKEN_SIZE], *service_peer;    /* see host_service.h */
 	struct runtime *runtime;
@@ -32,6 +40,8 @@ struct session {
 	size_t told_capacity;
 	bool release_differs;        /* a peer that we dialled runs a release that cannot talk to this one */
 	bool leaving;
+	struct session_linger linger;   /* may be set after session_open; skipped for EXIT_REFUSED */
+	bool is_lingering;
 	void (*closing)(void *self);
 	void *self;
 };

@@ -25,16 +25,28 @@ static bool next_expired(struct lock_clock *clock, msec now, const struct state 
 	return false;
 }
 
-/* ---- the beginning of a history ---- */
+/* ---- the start of a history, and pauses ---- */
+
+#define MARGIN 500           /* msec added to a pause, */
+#define DRIFT 500            /* and the fraction of the grace that is added for clock drift */
+
+msec lock_clock_pause(uint64_t grace)
+{
+	return LOCK_EXPIRY + (msec)(grace + grace / DRIFT) + MARGIN;
+}
 
 static bool must_open(struct lock_clock *clock, msec now, const struct state *state)
 {
-	bool is_due = now >= clock->open_at;
+	struct lock_pause pause = lock_state_pause(state);
+	bool is_due = now >= clock->open_at && pause.number == clock->pause;
 
 	if (lock_state_is_open(state))
 		clock->open_at = MSEC_NEVER;
+	else if (pause.number != clock->pause)
+		clock->open_at = now + (pause.number != 0 ? lock_clock_pause(pause.grace) : OPEN_AFTER);
 	else if (clock->open_at == MSEC_NEVER || is_due)
 		clock->open_at = now + OPEN_AFTER;
+	clock->pause = pause.number;
 	return is_due && clock->open_at != MSEC_NEVER;
 }
 
@@ -43,6 +55,7 @@ static bool must_open(struct lock_clock *clock, msec now, const struct state *st
 bool lock_clock_next(struct lock_clock *clock, msec now, const struct state *state, struct lock_command *out)
 {
 	struct lock_holding holding;
+	uint64_t pause = lock_state_pause(state).number;
 
 	if (next_expired(clock, now, state, &holding)) {
 		*out = (struct lock_command){.verb = LOCK_EXPIRE,
@@ -51,7 +64,7 @@ bool lock_clock_next(struct lock_clock *clock, msec now, const struct state *sta
 			.renewals = holding.renewals};
 		return true;
 	}
-	*out = (struct lock_command){.verb = LOCK_OPEN};
+	*out = (struct lock_command){.verb = pause != 0 ? LOCK_RESUME : LOCK_OPEN, .renewals = pause};
 	return must_open(clock, now, state);
 }
 

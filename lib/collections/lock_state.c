@@ -7,7 +7,14 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "collections/lock_clock.h"
+#include "collections/lock_legacy.h"
 #include "wire/cbor.h"
+#include "wire/skill.h"
+
+#define WAIT_MARGIN 500          /* msec that the leader adds to a wait, */
+#define WAIT_DRIFT 500           /* and the fraction of the wait that it adds for clock drift */
+#define TOKENS_MISSED 10000      /* skipped after a pause: the other history may have granted more than is known */
 
 struct owner {
 	struct id id;
@@ -22,6 +29,7 @@ struct lock {
 	uint64_t token;                  /* of the holder; if there is none, the last one given */
 	uint64_t renewals;
 	uint64_t wait;                   /* grace of the previous holder, if it was expired */
+	msec wait_ends_at;               /* by the leader's clock, and not part of the content; 0: not timed yet */
 };
 
 struct locks {
@@ -30,6 +38,7 @@ struct locks {
 	size_t capacity;
 	uint64_t last;                   /* greatest token that was given out, for any lock */
 	bool is_open;
+	struct lock_pause pause;
 };
 
 /* ---- the set of locks ---- */
@@ -167,25 +176,69 @@ static void renew(struct locks *locks, struct lock *lock, const struct lock_comm
 		lock->queue[0].grace = command->grace;
 }
 
+static uint64_t larger(uint64_t a, uint64_t b)
+{
+	return a > b ? a : b;
+}
+
+static void expire(struct locks *locks, struct lock *lock)
+{
+	lock->wait_ends_at = 0;
+	dequeue(locks, lock, 0, larger(lock->queue[0].grace, lock->wait));
+}
+
+/* A holder that still runs takes its lock back with its next renewal, whichever history granted the lock. */
+static void begin_pause(struct locks *locks, uint64_t position, const struct lock_command *command)
+{
+	locks->is_open = false;
+	locks->pause.number = position;
+	if (command->grace < LOCK_ENDLESS)
+		locks->pause.grace = larger(locks->pause.grace, command->grace);
+	locks->last = larger(locks->last, command->token_min);
+	for (size_t i = 0; i < locks->count; i++) {
+		struct lock *lock = &locks->lock[i];
+
+		lock->wait_ends_at = 0;
+		if (lock->count > 0)
+			lock->wait = larger(lock->wait, lock->queue[0].grace);
+		lock->count = 0;
+	}
+}
+
+static void end_pause(struct locks *locks, uint64_t number)
+{
+	if (number == 0 || number != locks->pause.number)
+		return;
+	locks->pause = (struct lock_pause){0};
+	locks->is_open = true;
+	locks->last += TOKENS_MISSED;
+}
+
 /* Returns the lock that a command is about, and makes it if it can be held now. NULL: there is none. */
 static struct lock *lock_of(struct locks *locks, const struct lock_command *command)
 {
 	bool enters = command->verb == LOCK_ACQUIRE || command->verb == LOCK_TRY;
+	bool adds = enters || command->verb == LOCK_RENEW || (command->verb == LOCK_PAUSE && command->name.size > 0);
 	struct lock *lock = find(locks, command->name);
 
 	if (enters && !locks->is_open)
 		return NULL;
-	if (!lock && (enters || command->verb == LOCK_RENEW) && (locks->count < LOCK_QUEUE_MAX || forget_one(locks)))
+	if (!lock && adds && (locks->count < LOCK_QUEUE_MAX || forget_one(locks)))
 		lock = add(locks, command->name);
 	return lock;
 }
 
-static void carry_out(struct locks *locks, const struct lock_command *command)
+static void carry_out(struct locks *locks, uint64_t position, const struct lock_command *command)
 {
 	struct lock *lock = lock_of(locks, command);
 	size_t at;
 
-	locks->is_open = locks->is_open || command->verb == LOCK_OPEN;
+	if (command->verb == LOCK_OPEN && locks->pause.number == 0)
+		locks->is_open = true;
+	else if (command->verb == LOCK_PAUSE)
+		begin_pause(locks, position, command);
+	else if (command->verb == LOCK_RESUME)
+		end_pause(locks, command->renewals);
 	if (!lock)
 		return;
 	at = queue_place(lock, &command->owner);
@@ -207,12 +260,17 @@ static void carry_out(struct locks *locks, const struct lock_command *command)
 		break;
 	case LOCK_EXPIRE:
 		if (lock->count > 0 && at == 0 && lock->renewals == command->renewals)
-			dequeue(locks, lock, 0, lock->queue[0].grace > lock->wait ? lock->queue[0].grace : lock->wait);
+			expire(locks, lock);
 		break;
 	case LOCK_FREE:
 		lock->wait = 0;
 		break;
+	case LOCK_PAUSE:
+		if (command->name.size > 0)
+			lock->wait = (uint64_t)MSEC_NEVER;
+		break;
 	case LOCK_OPEN:
+	case LOCK_RESUME:
 		break;
 	}
 }
@@ -243,7 +301,7 @@ enum error lock_command_decode(struct bytes encoded, struct lock_command *out)
 	read.grace = cbor_uint(&in);
 	read.renewals = cbor_uint(&in);
 	/* Tokens are counted up from here, so there must be room above. Half of the range is more than any clock needs. */
-	if (cbor_end(&in) != OK || verb > LOCK_FREE || read.name.size > LOCK_NAME_MAX || read.token_min > UINT64_MAX / 2)
+	if (cbor_end(&in) != OK || verb > LOCK_RESUME || read.name.size > LOCK_NAME_MAX || read.token_min > UINT64_MAX / 2)
 		return ERROR_MALFORMED;
 	read.verb = (enum lock_verb)verb;
 	*out = read;
@@ -254,6 +312,7 @@ static void encode_standing(const struct locks *locks, struct bytes name, const 
 {
 	const struct lock *lock = find(locks, name);
 	size_t count = lock ? lock->count : 0, at = lock ? queue_place(lock, owner) : 0;
+	uint64_t pause = locks->pause.number != 0 ? LOCK_EXPIRY + locks->pause.grace : 0;
 
 	cbor_put_array(out, 8);
 	cbor_put_bool(out, locks->is_open);
@@ -261,7 +320,7 @@ static void encode_standing(const struct locks *locks, struct bytes name, const 
 	cbor_put_id(out, count > 0 ? &lock->queue[0].id : &(struct id){0});
 	cbor_put_uint(out, lock ? lock->token : 0);
 	cbor_put_uint(out, lock ? lock->renewals : 0);
-	cbor_put_uint(out, lock ? lock->wait : 0);
+	cbor_put_uint(out, larger(lock ? lock->wait : 0, pause));
 	cbor_put_bool(out, at < count);
 	cbor_put_uint(out, at < count ? at : count);
 }
@@ -332,17 +391,78 @@ static void apply(void *self, const struct state_moment *moment, struct bytes co
 	const struct lock *lock;
 	uint64_t token;
 
-	(void)moment;
 	if (lock_command_decode(command, &read) != OK)
 		return;
 	lock = find(locks, read.name);
 	token = lock ? lock->token : 0;
-	carry_out(locks, &read);
+	carry_out(locks, moment->position, &read);
 	encode_standing(locks, read.name, &read.owner, result);
 	lock = find(locks, read.name);
 	if (changes && lock && lock->count > 0 && (lock->token != token || read.verb == LOCK_FREE))
 		tell_holder(lock, changes);
 }
+
+static uint64_t needs(const void *self, struct bytes command)
+{
+	struct lock_command read;
+
+	(void)self;
+	return lock_command_decode(command, &read) == OK && read.verb >= LOCK_PAUSE ? SKILL_LOCK_SERVERS : 0;
+}
+
+static uint64_t content_needs(const void *self)
+{
+	return ((const struct locks *)self)->pause.number != 0 ? SKILL_LOCK_SERVERS : 0;
+}
+
+/* ---- waits that have passed ---- */
+
+/* Only a free lock is cleared: an expiry of a holder could be under way, and LOCK_FREE would clear its wait, too. */
+static msec wait_due_at(const struct locks *locks, const struct lock *lock)
+{
+	if (!locks->is_open || lock->wait == 0 || lock->wait >= LOCK_ENDLESS)
+		return MSEC_NEVER;
+	return lock->wait_ends_at == 0 || lock->count == 0 ? lock->wait_ends_at : MSEC_NEVER;
+}
+
+static bool due(void *self, msec now, struct buffer *command)
+{
+	struct locks *locks = self;
+
+	for (size_t i = 0; i < locks->count; i++) {
+		struct lock *lock = &locks->lock[i];
+		bool has_passed = lock->wait_ends_at != 0;
+
+		if (wait_due_at(locks, lock) > now)
+			continue;
+		lock->wait_ends_at = now + (msec)(lock->wait + lock->wait / WAIT_DRIFT) + WAIT_MARGIN;
+		if (has_passed) {
+			lock_command_encode(&(struct lock_command){.verb = LOCK_FREE, .name = buffer_bytes(&lock->name)}, command);
+			return true;
+		}
+	}
+	return false;
+}
+
+static msec due_at(const void *self)
+{
+	const struct locks *locks = self;
+	msec at = MSEC_NEVER;
+
+	for (size_t i = 0; i < locks->count; i++)
+		at = msec_min(at, wait_due_at(locks, &locks->lock[i]));
+	return at;
+}
+
+static void idle(void *self)
+{
+	struct locks *locks = self;
+
+	for (size_t i = 0; i < locks->count; i++)
+		locks->lock[i].wait_ends_at = 0;
+}
+
+/* ---- queries and snapshots ---- */
 
 static enum error query(const void *self, struct bytes query, struct buffer *answer)
 {
@@ -371,9 +491,13 @@ static void *freeze(const void *self)
 	struct frozen *frozen = memory_new(sizeof *frozen);
 	struct buffer item = {0};
 
-	cbor_put_array(&item, 2);
+	cbor_put_array(&item, locks->pause.number != 0 ? 4 : 2);
 	cbor_put_uint(&item, locks->last);
 	cbor_put_bool(&item, locks->is_open);
+	if (locks->pause.number != 0) {
+		cbor_put_uint(&item, locks->pause.number);
+		cbor_put_uint(&item, locks->pause.grace);
+	}
 	cbor_put_bytes(&frozen->items, buffer_bytes(&item));
 	for (size_t i = 0; i < locks->count; i++) {
 		buffer_clear(&item);
@@ -422,13 +546,19 @@ static bool restore_common(struct locks *locks, struct bytes item)
 {
 	struct locks read = {0};
 	struct cbor in;
+	size_t count;
 
 	cbor_init(&in, item);
-	cbor_array_of(&in, 2);
+	count = cbor_array(&in, 4);
 	read.last = cbor_uint(&in);
 	read.is_open = cbor_bool(&in);
-	if (cbor_end(&in) != OK || locks->count > 0)
+	if (count == 4) {
+		read.pause.number = cbor_uint(&in);
+		read.pause.grace = cbor_uint_up_to(&in, LOCK_ENDLESS - 1);
+	}
+	if (cbor_end(&in) != OK || locks->count > 0 || (count != 2 && (read.pause.number == 0 || read.is_open)))
 		return false;
+	locks->pause = read.pause;
 	locks->last = read.last;
 	locks->is_open = read.is_open;
 	return true;
@@ -487,7 +617,8 @@ static void locks_free(void *self)
 }
 
 static const struct state_ops ops = {.signature = signature, .apply = apply, .query = query, .freeze = freeze, .items = items,
-	.thaw = thaw, .clear = clear, .restore = restore, .hash = hash_of, .free = locks_free};
+	.thaw = thaw, .clear = clear, .restore = restore, .hash = hash_of, .free = locks_free, .needs = needs,
+	.content_needs = content_needs, .due = due, .due_at = due_at, .idle = idle};
 
 size_t lock_state_held(const struct state *state, size_t from, struct lock_holding *out)
 {
@@ -505,6 +636,28 @@ size_t lock_state_held(const struct state *state, size_t from, struct lock_holdi
 bool lock_state_is_open(const struct state *state)
 {
 	return ((const struct locks *)state->self)->is_open;
+}
+
+struct lock_pause lock_state_pause(const struct state *state)
+{
+	return ((const struct locks *)state->self)->pause;
+}
+
+void lock_state_legacy(const struct state *state, struct lock_legacy *legacy)
+{
+	const struct locks *locks = state->self;
+
+	legacy->has_holder |= locks->pause.number != 0;
+	legacy->token = larger(legacy->token, locks->last);
+	legacy->grace = larger(legacy->grace, locks->pause.grace);
+	for (size_t i = 0; i < locks->count; i++) {
+		const struct lock *lock = &locks->lock[i];
+
+		if (lock->wait > 0)
+			lock_legacy_add(legacy, buffer_bytes(&lock->name), lock->wait);
+		for (size_t at = 0; at < lock->count; at++)
+			lock_legacy_add(legacy, buffer_bytes(&lock->name), lock->queue[at].grace);
+	}
 }
 
 struct state lock_state_new(void)

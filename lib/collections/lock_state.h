@@ -9,7 +9,9 @@
  * since.
  *
  * A new history does not know who holds what. It gives no lock before somebody opens it. Until then running holders renew, and so
- * take their locks back.
+ * take their locks back. LOCK_PAUSE closes an open history in the same way, when another history may have running holders.
+ *
+ * The leader clears the `wait` of a free lock once that time has passed (state_ops.due).
  *
  * Each change of a holder is told (state.h) as [name, holder], so that a waiting owner can follow its own turn alone.
  */
@@ -20,6 +22,7 @@
 
 #define LOCK_NAME_MAX 128
 #define LOCK_QUEUE_MAX 1024          /* in one queue; also locks that are held, or that an expired holder may still use */
+#define LOCK_ENDLESS ((uint64_t)MSEC_NEVER / 2)   /* a grace or wait of this many msec, or more, never ends by itself */
 
 struct state lock_state_new(void);
 
@@ -30,7 +33,14 @@ enum lock_verb {
 	LOCK_RELEASE,      /* leaves the queue, holding the lock or not */
 	LOCK_EXPIRE,       /* removes the holder if it is still at `renewals`: not a clean release */
 	LOCK_OPEN,         /* locks are given from now on; name, owner: empty */
-	LOCK_FREE          /* the work of an expired holder is over: nobody has to wait for it */
+	LOCK_FREE,         /* the work of an expired holder is over: nobody has to wait for it */
+	/*
+	 * Grants nothing until LOCK_RESUME, empties all queues, and treats every holder as expired. grace: the longest that
+	 * is known of the other history. token_min: its greatest token. name, unless empty: a lock whose wait becomes
+	 * endless. This verb and the next need SKILL_LOCK_SERVERS.
+	 */
+	LOCK_PAUSE,
+	LOCK_RESUME        /* ends the pause whose number is in `renewals` */
 };
 
 struct lock_command {
@@ -50,6 +60,7 @@ struct lock_standing {
 	uint64_t token;
 	uint64_t renewals;         /* of the holder */
 	uint64_t wait;             /* msec that the work of an expired previous holder may go on; 0: it released cleanly */
+	/* During a pause, `wait` is at least the length of the pause. */
 	/*
 	 * The owner of the command is in the queue, holding the lock or waiting. false after ACQUIRE: it is not open; the queue
 	 * is full; or nobody holds this lock and all locks are in use.
@@ -73,5 +84,14 @@ struct lock_holding {
 };
 size_t lock_state_held(const struct state *state, size_t from, struct lock_holding *out);
 bool lock_state_is_open(const struct state *state);
+
+struct lock_pause {
+	uint64_t number;           /* position of the latest LOCK_PAUSE; 0: not paused */
+	uint64_t grace;            /* msec, below LOCK_ENDLESS */
+};
+struct lock_pause lock_state_pause(const struct state *state);
+
+struct lock_legacy;
+void lock_state_legacy(const struct state *state, struct lock_legacy *legacy);   /* adds the present content to *legacy */
 
 #endif

@@ -110,24 +110,35 @@ void locker_woken(struct locker *locker)
 static bool is_in(const struct group_member *member, size_t members, const struct id *peer)
 {
 	for (size_t i = 0; i < members; i++)
-		if (id_equal(&member[i].member.peer, peer))
+		if (id_equal(&member[i].member.peer, peer) && member[i].preference != PREFER_OBSERVER)
 			return member[i].voter || (member[i].up && member[i].match > 0);
+	return false;
+}
+
+static bool is_repeated(const struct id *named, size_t at)
+{
+	for (size_t i = 0; i < at && !id_is_zero(&named[at]); i++)
+		if (id_equal(&named[i], &named[at]))
+			return true;
 	return false;
 }
 
 bool locker_trusts(const struct id *named, size_t count, const struct group_member *member, size_t members, size_t *missing)
 {
-	size_t agreed = 0;
+	size_t agreed = 0, servers = 0;
 
 	*missing = count;
 	for (size_t i = 0; i < count; i++) {
 		bool agrees = is_in(member, members, &named[i]);
 
+		if (is_repeated(named, i))
+			continue;
+		servers++;
 		agreed += agrees;
 		if (!agrees && *missing == count)
 			*missing = i;
 	}
-	return agreed * 2 > count || count == 0;
+	return agreed * 2 > servers || servers == 0;
 }
 
 void locker_hear_group(struct locker *locker, bool agrees)
@@ -140,12 +151,24 @@ void locker_hear_group(struct locker *locker, bool agrees)
 	locker->is_ours = locker->is_ours && locker->runs;
 }
 
+void locker_hear_version(struct locker *locker, bool has_old_server)
+{
+	locker->has_old_server = has_old_server;
+}
+
 /* ---- answers ---- */
+
+static bool is_too_early(const struct locker *locker, const struct lock_standing *standing)
+{
+	if (!locker->options.tries || locker->runs || standing->wait <= LOCKER_TRY_WAIT_MAX)
+		return false;
+	return !locker->has_old_server || standing->wait >= LOCK_ENDLESS;
+}
 
 /* The command of an expired holder may go on for so long. */
 static enum locker_news wait_for_work(struct locker *locker, msec now, uint64_t wait)
 {
-	bool ends = wait < (uint64_t)MSEC_NEVER / 2;
+	bool ends = wait < LOCK_ENDLESS;
 
 	locker->run_at = ends ? now + (msec)wait + MARGIN : MSEC_NEVER;
 	return ends ? LOCKER_NO_NEWS : LOCKER_WAITS_FOR_EVER;
@@ -167,6 +190,10 @@ static enum locker_news held(struct locker *locker, msec now, const struct lock_
 	locker->ask_at = locker->asked_at + RENEW;
 	if (locker->runs)
 		return LOCKER_RENEWED;
+	if (!standing->is_open) {
+		locker->lease_until = locker->run_at = 0;   /* a holder of another history may still run */
+		return LOCKER_NO_NEWS;
+	}
 	if (standing->wait == 0)
 		locker->run_at = 0;
 	else if (locker->run_at == 0)
@@ -212,7 +239,9 @@ enum locker_news locker_hear(struct locker *locker, msec now, const struct lock_
 		return LOCKER_NO_NEWS;
 	}
 	if (standing->held && id_equal(&standing->holder, &locker->options.owner))
-		return held(locker, now, standing);
+		return is_too_early(locker, standing) ? LOCKER_TOO_EARLY : held(locker, now, standing);
+	if (!standing->is_open && is_too_early(locker, standing))
+		return LOCKER_TOO_EARLY;
 	if (locker->is_ours)
 		return lost(locker);
 	return standing->queued ? queued(locker, now) : refused(locker, standing);

@@ -23,6 +23,7 @@
 #include "groups/group.h"
 
 #define LOCKER_LEASE 10000           /* msec from the sending of a renewal on */
+#define LOCKER_TRY_WAIT_MAX 10000    /* msec: the longest grace of an expired holder that a locker with `tries` waits for */
 
 struct locker_options {
 	struct bytes name;               /* of the lock; borrowed */
@@ -42,6 +43,7 @@ struct locker {     /* for its own functions, but for what is said to be read */
 	bool looks_anew;                 /* read: nobody agrees, and all are asked again */
 	bool moves;
 	bool entered;                    /* the keepers may know us */
+	bool has_old_server;             /* a lock server has an older version, which never clears a wait */
 	bool woken;        /* since the last question: our turn has come */
 	bool is_ours;
 	bool runs;         /* our command */
@@ -77,9 +79,12 @@ void locker_woken(struct locker *locker);            /* the lock has a new holde
 /*
  * Whether more than half of the keepers that are named are in a group. named: their ids; zero: one that nobody knows. *missing: the
  * first that is not in it, or `count`. A standby counts once it has entries, which only it and the leader can tell.
+ * An observer does not count (lock_server.h). An id that is named twice counts once.
  */
 bool locker_trusts(const struct id *named, size_t count, const struct group_member *member, size_t members, size_t *missing);
 void locker_hear_group(struct locker *locker, bool agrees);   /* it is trusted, and has a leader */
+/* Older lock servers keep a wait until a locker has waited for it. With them, a locker with `tries` has to wait, too. */
+void locker_hear_version(struct locker *locker, bool has_old_server);
 
 enum locker_news {
 	LOCKER_NO_NEWS,
@@ -87,6 +92,7 @@ enum locker_news {
 	LOCKER_RENEWED,                  /* our command may go on until lease_until */
 	LOCKER_LOST,       /* our command must end: the lock is not ours any more */
 	LOCKER_WAITS_FOR_EVER, /* the work of the last holder cannot be ended; an operator may say that it is over */
+	LOCKER_TOO_EARLY, /* with `tries`: the work of an earlier holder may run for too long; call locker_end */
 	LOCKER_REFUSED /* somebody has the lock, or too many wait, or too many locks are in use: it is over */
 };
 /* standing: NULL if the member could not say. */

@@ -21,7 +21,7 @@
 #include "runtime/key.h"
 
 /* Links to the file of the node that is asked first. */
-static const char *const leader_link[] = {[LOCAL_MEMBER] = ".member", [LOCAL_FIRST] = "first"};
+static const char *const leader_link[] = {[LOCAL_MEMBER] = ".member", [LOCAL_FIRST] = "first", [LOCAL_LOCKS] = ".locks"};
 
 struct local {
 	int fd;

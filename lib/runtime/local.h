@@ -1,7 +1,7 @@
 /*
  * local.h - the same-host rendezvous: how nodes of one user on one machine meet without any option.
  *
- * Beside the files, the link `first` names a node that stays, and `.member` one that serves a store.
+ * Beside the files, the link `first` names a node that stays, `.member` one that serves a store, and `.locks` a lock server.
  *
  * Every node keeps one file, <base>/<network>/<peer id>, which holds its address token. <network> is derived from the
  * network's id, and does not tell it. The node holds a lock on the file (flock) for as long as it lives. If somebody else
@@ -33,7 +33,8 @@ MUST_CHECK enum error local_publish(const struct id *network, const struct dial 
 /* Whom this host's commands ask first. Of each kind, the last one that says so counts. */
 enum local_rank {
 	LOCAL_MEMBER,                       /* it has a store, which is what most ask for */
-	LOCAL_FIRST                         /* it stays, and knows the others */
+	LOCAL_FIRST,                        /* it stays, and knows the others */
+	LOCAL_LOCKS                         /* it is a lock server; only lock clients look for it */
 };
 void local_lead(const struct local *local, enum local_rank rank);
 bool local_leader(const struct id *network, enum local_rank rank, struct dial *out);   /* false: there is none, or it has ended */

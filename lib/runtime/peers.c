@@ -7,6 +7,7 @@
 
 #include <uv.h>
 
+#include "base/check.h"
 #include "base/memory.h"
 #include "node/node.h"
 #include "runtime/resolve.h"
@@ -21,6 +22,7 @@ struct sought {
 	struct resolver *resolver; /* NULL: numeric, nothing to look up */
 	struct tunnel *tunnel;     /* NULL: no command */
 	struct dial dial;          /* count 0: not found yet */
+	struct id answered;        /* the last key that was proven at one of its addresses */
 	size_t number;             /* among the bootstrap peers of the node */
 	bool has_failed;
 	msec look_at;              /* 0: the node does not miss it */
@@ -145,6 +147,25 @@ void peers_seek_all(struct peers *peers)
 	for (size_t i = 0; i < peers->options.count; i++)
 		if (peers->peer[i].resolver)
 			resolve_again(peers->peer[i].resolver);
+}
+
+void peers_met(struct peers *peers, const struct id *key, const struct address *at)
+{
+	for (size_t i = 0; peers && i < peers->options.count; i++)
+		for (size_t j = 0; j < peers->peer[i].dial.count; j++)
+			if (address_equal(&peers->peer[i].dial.address[j], at))
+				peers->peer[i].answered = *key;
+}
+
+struct dial peers_named(const struct peers *peers, size_t index)
+{
+	struct dial dial;
+
+	ASSERT(index < peers->options.count);
+	dial = peers->peer[index].dial;
+	if (id_is_zero(&dial.peer))
+		dial.peer = peers->peer[index].answered;
+	return dial;
 }
 
 const struct dial *peers_dial(const struct peers *peers, size_t peer)

@@ -38,6 +38,10 @@ void peers_close(struct peers *peers); /* then the loop must run until the handl
 void peers_seek_missed(struct peers *peers, msec now, const struct node *node);
 void peers_seek_all(struct peers *peers);
 
+/* A node proved its key at this address. NULL is fine. */
+void peers_met(struct peers *peers, const struct id *key, const struct address *at);
+struct dial peers_named(const struct peers *peers, size_t index);   /* see runtime_named_peer */
+
 const struct dial *peers_dial(const struct peers *peers, size_t peer); /* NULL: so many are not found yet */
 size_t peers_sought(const struct peers *peers); /* how many are not found yet */
 /* Through the commands among them: other ways to these addresses, and where we are reached ourselves. */

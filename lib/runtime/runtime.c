@@ -71,6 +71,8 @@ static void on_met(void *self, const struct id *peer, const struct address *from
 	const struct address where = relay_named(from);
 
 	runtime->events++;
+	if (hello.size > 0)
+		peers_met(runtime->peers, peer, from);
 	node_met(runtime->node, runtime_now(runtime), peer, &where, hello);
 	runtime->has_met_relay |= (catalog_skills(node_catalog(runtime->node), peer) & SKILL_RELAYING) != 0;
 	note_way(runtime, peer);
@@ -236,6 +238,8 @@ static void keep_house(struct runtime *runtime, msec now)
 	local_renew(runtime->local);
 	if (runtime->options.has_store && !local_leader(&runtime->options.network, LOCAL_MEMBER, &(struct dial){0}))
 		local_lead(runtime->local, LOCAL_MEMBER);
+	if (runtime->serves_locks)
+		runtime_serve_locks(runtime);
 	arbiter_refresh(runtime->arbiter, &runtime->options.network);
 	runtime_look_around(runtime, now);
 }

@@ -108,6 +108,14 @@ void runtime_leave(struct runtime *runtime, msec within);
  */
 void runtime_mind_reader(struct runtime *runtime);
 
+/*
+ * The peer with this index in runtime_options.peer: its addresses (none: not resolved yet) and its key. That is the key in
+ * its token, otherwise the last key that answered at one of its addresses, otherwise zero.
+ */
+struct dial runtime_named_peer(const struct runtime *runtime, size_t index);
+/* Marks this node as a lock server in the rendezvous, so that lock clients of this host wait for it if it is silent. */
+void runtime_serve_locks(struct runtime *runtime);
+
 /* Our own token: our id, and the addresses at which others can dial us. */
 struct dial runtime_token(const struct runtime *runtime);
 /*

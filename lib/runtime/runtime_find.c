@@ -204,6 +204,18 @@ enum error runtime_open_peers(struct runtime *runtime, const char **what)
 		&runtime->peers, what);
 }
 
+struct dial runtime_named_peer(const struct runtime *runtime, size_t index)
+{
+	return peers_named(runtime->peers, index);
+}
+
+void runtime_serve_locks(struct runtime *runtime)
+{
+	runtime->serves_locks = true;
+	if (runtime->local && !local_leader(&runtime->options.network, LOCAL_LOCKS, &(struct dial){0}))
+		local_lead(runtime->local, LOCAL_LOCKS);
+}
+
 /* Publish our file first, then look for others: if two nodes start together, at least one of them sees the other. */
 void runtime_open_local(struct runtime *runtime)
 {

@@ -64,6 +64,7 @@ struct runtime {
 	msec others_at;              /* and the others then */
 	size_t ask_more;             /* how many of this host to ask next */
 	msec ask_more_at;            /* when to ask them, if nobody has answered */
+	bool serves_locks;
 	bool again;
 	bool leaving;
 	bool shut;

@@ -223,6 +223,13 @@ no_overlap() {
 	kill -KILL "$pid_a"
 	TEST_TIME_FACTOR=3 eventually grep -q "'mosaik-group declare-dead l' says that it is over" b.err
 	[ ! -e second ]
+	kill "$pid_b"
+	ends_with "$pid_b" 143
+	on c run -75 mosaik-group lock l --try -- touch second
+	[[ $output == *"may still run"*"declare-dead l"* ]]
+	on b background mosaik-group lock l -- touch second 2>b.err
+	pid_b=$pid
+	eventually grep -q "declare-dead" b.err
 	on c run -0 mosaik-group declare-dead l
 	ends_with "$pid_b" 0
 	[ -e second ]

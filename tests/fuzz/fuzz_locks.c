@@ -67,7 +67,7 @@ static void order(struct rig *rig, uint8_t verb, struct bytes *rest)
 		.owner = id_hash(bytes_of(&who, 1)),
 		.token_min = verb == LOCK_RENEW ? rig->token[lock] : number,
 		.grace = number,
-		.renewals = number % 4};
+		.renewals = verb == LOCK_RESUME ? lock_state_pause(&rig->state).number - number % 2 : number % 4U};
 	struct buffer encoded = {0};
 	struct lock_standing standing;
 
@@ -132,6 +132,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 		if (what <= LOCK_FREE)
 			order(&rig, what, &rest);
+		else if (what == 13 || what == 14)
+			order(&rig, what == 13 ? LOCK_PAUSE : LOCK_RESUME, &rest);
 		else if (what < 15)
 			renew_twin(&rig, what);
 		else

@@ -282,13 +282,18 @@ void lock_host_hear(struct lockers *lockers, const struct lock_letter *letter)
 {
 	struct lock_host *host = &lockers->host[letter->host];
 	msec now = lock_host_clock(lockers, letter->host);
+	enum locker_news news = LOCKER_NO_NEWS;
 
 	if (!host->is_up || host->life != letter->life || host->question != letter->question || !host->locker.asks)
 		return;
 	if (!letter->is_order)
 		locker_hear_group(&host->locker, letter->agrees);
-	else if (locker_hear(&host->locker, now, letter->is_known ? &letter->standing : NULL) == LOCKER_RENEWED &&
-		!host->job.is_ended)
+	else
+		news = locker_hear(&host->locker, now, letter->is_known ? &letter->standing : NULL);
+	locker_hear_version(&host->locker, lockers->world->has_older);
+	if (news == LOCKER_TOO_EARLY)
+		locker_end(&host->locker, now, false);
+	else if (news == LOCKER_RENEWED && !host->job.is_ended)
 		host->job.until = host->locker.lease_until;
 	else if (host->locker.is_lost && host->job.runs && !host->job.is_ended)
 		host->job.until = now;
@@ -334,8 +339,6 @@ struct lockers *lockers_new(struct world *world, size_t hosts)
 	lockers->world = world;
 	lockers->hosts = hosts;
 	rng_init(&lockers->rng, world->options.seed * 5 + 6);
-	for (size_t i = 0; i < GROUP_PLACES_MAX; i++)
-		lockers->clock[i] = (struct lock_clock)LOCK_CLOCK_NEW;
 	for (size_t i = 0; i < LOCKS_MAX; i++)
 		lockers->runner[i] = LOCK_NOBODY;
 	return lockers;
@@ -345,8 +348,10 @@ void lockers_free(struct lockers *lockers)
 {
 	if (!lockers)
 		return;
-	for (size_t i = 0; i < GROUP_PLACES_MAX; i++)
-		lock_clock_stop(&lockers->clock[i]);
+	for (size_t i = 0; i < GROUP_PLACES_MAX; i++) {
+		lock_servers_life_ended(lockers, i);
+		buffer_fini(&lockers->server[i].record);
+	}
 	memory_free(lockers->letter);
 	memory_free(lockers);
 }

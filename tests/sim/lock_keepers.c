@@ -8,7 +8,6 @@
 #include "base/memory.h"
 #include "wire/cbor.h"
 
-#define PROPOSALS (UINT64_C(1) << 40)        /* tickets of keepers begin here */
 #define PROMPT 200000   /* usec for a letter in quiet times: a holder has about a second for two round trips */
 #define AGAIN 300000    /* usec until a letter that met a cut is sent again */
 
@@ -78,19 +77,32 @@ static bool comes_through(struct lockers *lockers, size_t at, enum lock_event ev
 	return false;
 }
 
-static bool knows_majority(const struct lockers *lockers, const struct group *group)
+/* A host reads in the catalog that a server is in another history. The catalog has the servers that the asked one is bonded with. */
+static bool is_elsewhere(const struct lockers *lockers, size_t keeper, const struct group_member *member)
 {
+	const struct world *world = lockers->world;
+	size_t place = world_place_of(world, &member->member.peer);
+	const struct simulated_server *server = &lockers->server[place];
+
+	return !member->up && world->place[keeper].side[place].up && server->is_running &&
+		!id_is_zero(&server->machine.record.lineage) &&
+		!id_equal(&server->machine.record.lineage, raft_lineage(group_raft(world->place[keeper].group)));
+}
+
+static bool knows_majority(const struct lockers *lockers, size_t keeper)
+{
+	const struct group *group = lockers->world->place[keeper].group;
 	struct group_member member[GROUP_PLACES_MAX * 2];
 	struct id named[GROUP_PLACES_MAX];
 	struct group_status status;
 	size_t members = 0, missing;
 
-	for (size_t i = 0; i < lockers->world->options.places; i++)
+	for (size_t i = 0; i < lockers->named; i++)
 		named[i] = lockers->world->place[i].peer;
-	while (members < GROUP_PLACES_MAX * 2 && group_member_at(group, members, &member[members]))
-		members++;
+	for (; members < GROUP_PLACES_MAX * 2 && group_member_at(group, members, &member[members]); members++)
+		member[members].voter &= !is_elsewhere(lockers, keeper, &member[members]);
 	group_status(group, &status);
-	return locker_trusts(named, lockers->world->options.places, member, members, &missing) && status.online;
+	return locker_trusts(named, lockers->named, member, members, &missing) && status.online;
 }
 
 static void answer(struct lockers *lockers, size_t at)
@@ -112,7 +124,7 @@ void lock_keeper_letter(struct lockers *lockers, size_t at)
 		return;
 	}
 	if (!letter->is_order) {
-		letter->agrees = knows_majority(lockers, member->group);
+		letter->agrees = knows_majority(lockers, letter->keeper);
 		answer(lockers, at);
 		return;
 	}
@@ -144,7 +156,7 @@ void lockers_event(struct lockers *lockers, const struct world_event *event)
 		later.at = world->place[lockers->letter[event->token].keeper].paused_until;
 	else if (kind == LOCK_ANSWER)
 		host = lockers->letter[event->token].host;
-	if (kind != LOCK_LETTER && kind != LOCK_JOB)
+	if (kind != LOCK_LETTER && kind != LOCK_JOB && kind != LOCK_EXIT)
 		later.at = lockers->host[host].paused_until;
 	if (kind != LOCK_JOB && later.at > world->now) {     /* with its old sequence: nobody overtakes it */
 		world_push(world, later);
@@ -171,6 +183,9 @@ void lockers_event(struct lockers *lockers, const struct world_event *event)
 		break;
 	case LOCK_CUT:
 		lockers->host[host].cut = lockers->held ? 0 : UINT64_MAX;    /* all is well again */
+		break;
+	case LOCK_EXIT:
+		lock_servers_exit(lockers, (size_t)event->token);
 		break;
 	}
 }
@@ -205,12 +220,15 @@ bool lockers_fact(struct lockers *lockers, size_t keeper, const struct group_fac
 
 	if (fact->kind == GROUP_CHANGED)
 		tell_turn(lockers, keeper, blob_bytes(fact->bytes));
-	if (fact->kind != GROUP_RESULT || fact->ticket >= PROPOSALS)
-		return fact->kind == GROUP_RESULT || fact->kind == GROUP_CHANGED;
+	if (lock_servers_fact(lockers, keeper, fact))
+		return true;
+	if (fact->kind != GROUP_RESULT)
+		return fact->kind == GROUP_CHANGED;
 	letter = &lockers->letter[fact->ticket - 1];
 	letter->is_asked = false;
 	letter->is_known = fact->reason == OK && fact->bytes &&
 		lock_standing_decode(blob_bytes(fact->bytes), &letter->standing) == OK;
+	lockers->world->saw[SAW_HOLDER_EXPIRED] += letter->is_known && letter->standing.is_open && letter->standing.wait > 0;
 	answer(lockers, (size_t)fact->ticket - 1);
 	return true;
 }
@@ -220,37 +238,5 @@ void lockers_life_ended(struct lockers *lockers, size_t keeper)
 	for (size_t i = 0; i < lockers->letters; i++)
 		if (lockers->letter[i].is_asked && lockers->letter[i].keeper == keeper)
 			lockers->letter[i] = (struct lock_letter){.host = LOCK_NOBODY};
-	lock_clock_stop(&lockers->clock[keeper]);
-}
-
-/* ---- the clock of the locks ---- */
-
-bool lockers_lead(struct lockers *lockers, size_t keeper)
-{
-	struct world *world = lockers->world;
-	struct group *group = world->place[keeper].group;
-	struct lock_command command;
-	bool has_proposed = false;
-
-	if (!group_leads(group)) {
-		lock_clock_stop(&lockers->clock[keeper]);
-		return false;
-	}
-	while (lock_clock_next(&lockers->clock[keeper], world_clock(world, keeper), group_state(group), &command)) {
-		struct buffer encoded = {0};
-
-		world->saw[command.verb == LOCK_EXPIRE ? SAW_HOLDER_EXPIRED : SAW_LOCKS_OPENED]++;
-		lock_command_encode(&command, &encoded);
-		group_propose(group, world_clock(world, keeper), PROPOSALS + ++lockers->proposed, buffer_bytes(&encoded));
-		buffer_fini(&encoded);
-		has_proposed = true;
-	}
-	return has_proposed;
-}
-
-msec lockers_deadline(const struct lockers *lockers, size_t keeper)
-{
-	const struct group *group = lockers->world->place[keeper].group;
-
-	return group_leads(group) ? lock_clock_deadline(&lockers->clock[keeper], group_state(group)) : MSEC_NEVER;
+	lock_servers_life_ended(lockers, keeper);
 }

@@ -3,13 +3,14 @@
  * a host of its own, with a clock of its own, a command under a lease, and a link to one keeper at a time.
  *
  *      lock_hosts.c      what a host does: it asks, runs its command, and ends it when the lease is over, as the guardian would
- *      lock_keepers.c    what a keeper does besides being a member: links of lockers, and the clock of the locks
+ *      lock_keepers.c    the links between lockers and keepers
+ *      lock_servers.c    what a keeper does besides being a member (collections/lock_server.h), and what operators do to it
  *      lock_swarm.c      what goes wrong, and what must be true in the end
  */
 #ifndef TESTS_SIM_LOCK_SIM_H
 #define TESTS_SIM_LOCK_SIM_H
 
-#include "collections/lock_clock.h"
+#include "collections/lock_server.h"
 #include "collections/locker.h"
 #include "tests/sim/group_swarm.h"
 
@@ -62,6 +63,15 @@ struct lock_letter {
 	struct lock_standing standing;
 };
 
+struct simulated_server {
+	struct lock_server machine;
+	bool is_running;              /* the machine is initialised */
+	struct buffer record;         /* on its disk; empty: none */
+	uint64_t names;               /* the servers in its -p, one bit each */
+	usec exit_at;                 /* while its member is `leaving` */
+	bool was_open;
+};
+
 struct lockers {
 	struct world *world;
 	struct rng rng;
@@ -69,8 +79,9 @@ struct lockers {
 	struct lock_host host[LOCK_HOSTS_MAX];
 	struct lock_letter *letter;
 	size_t letters, letters_capacity;
-	struct lock_clock clock[GROUP_PLACES_MAX];
-	uint64_t proposed;            /* by keepers */
+	struct simulated_server server[GROUP_PLACES_MAX];
+	size_t named;                 /* hosts name the servers below this number; the others are visitors at first */
+	bool has_paused;              /* a server has owed a pause */
 	usec latency, think, work;    /* on average */
 	usec quiet_until;             /* holders are being taken back: no fault, and no slow letter */
 	msec grace_max;
@@ -84,7 +95,7 @@ struct lockers {
 
 /* ---- events: EVENT_CLIENT of a world with lockers; .lane says which ---- */
 
-enum lock_event { LOCK_STEP, LOCK_JOB, LOCK_BEGIN, LOCK_LETTER, LOCK_ANSWER, LOCK_WAKE, LOCK_CUT };
+enum lock_event { LOCK_STEP, LOCK_JOB, LOCK_BEGIN, LOCK_LETTER, LOCK_ANSWER, LOCK_WAKE, LOCK_CUT, LOCK_EXIT };
 void lockers_push(struct lockers *lockers, usec at, enum lock_event event, size_t token);
 void lockers_event(struct lockers *lockers, const struct world_event *event);
 usec lockers_latency(struct lockers *lockers);
@@ -111,6 +122,14 @@ bool lockers_lead(struct lockers *lockers, size_t keeper); /* to be called in ea
 msec lockers_deadline(const struct lockers *lockers, size_t keeper);
 bool lockers_fact(struct lockers *lockers, size_t keeper, const struct group_fact *fact); /* false: for others */
 void lockers_life_ended(struct lockers *lockers, size_t keeper);
+
+bool lock_servers_fact(struct lockers *lockers, size_t place, const struct group_fact *fact);   /* false: for others */
+void lock_servers_life_ended(struct lockers *lockers, size_t place);
+void lock_servers_stop(struct lockers *lockers, size_t place, bool retires);   /* cleanly; LOCK_EXIT follows */
+void lock_servers_exit(struct lockers *lockers, size_t place);
+void lock_servers_wipe(struct lockers *lockers, size_t place);                 /* the server must be down */
+/* Runs `recover` on a server that is down. Returns the grace that its pause covers. */
+msec lock_servers_recover(struct lockers *lockers, size_t place);
 
 /* ---- the whole ---- */
 

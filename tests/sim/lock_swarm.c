@@ -4,9 +4,11 @@
  *     safety     keepers and hosts are cut off, stopped, killed and begun again, while many want few locks
  *     heal       all of that ends
  *     liveness   everybody who wants a lock gets it, and the turn never stands still for longer than the last holder may need
+ *     departure  the visitors stop cleanly and one named server is retired; locks are still granted without them
  *
  * Always: no command begins while another one runs under the same lock, and each gets a greater token than the last. When the keepers lose
- * their disks, commands whose lockers could not tell them in time are excused, as the manual says.
+ * their disks, commands whose lockers could not tell them in time are excused, as the manual says. After `recover`, only
+ * commands with a longer grace than the survivor knew are excused.
  */
 #include "tests/sim/lock_sim.h"
 
@@ -19,6 +21,9 @@
 #define LIVENESS_MAX 3000000000
 #define WITHOUT_TURN 20000000        /* usec besides a grace: an expiry, an election and the margins */
 #define TAKEN_BACK_WITHIN 12000000   /* usec after the keepers forgot all: then their faults go on */
+#define JOINED_WITHIN 5000000        /* usec without faults in which servers find the history of a survivor */
+#define SETTLED_WITHIN 15000000      /* usec in which the leader adjusts the voters */
+#define RECOVERIES_MAX 4
 #define KILLED_MAX 20                /* lockers: each one that waited costs an expiry */
 
 enum lock_fault {
@@ -39,13 +44,17 @@ enum lock_fault {
 	LOCK_FAULT_STOP_LOCKERS,
 	LOCK_FAULT_KILL_HOLDER,
 	LOCK_FAULT_KILL_LOCKER,
+	LOCK_FAULT_STOP_CLEANLY,
+	LOCK_FAULT_ADD_SERVER,
+	LOCK_FAULT_RETIRE,
+	LOCK_FAULT_RECOVER,
 	LOCK_FAULTS
 };
 
 static const char *const lock_fault_name[LOCK_FAULTS] = {"all keepers apart", "isolate a keeper", "mend", "crash a keeper",
 	"power loss", "restart", "wipe a keeper", "all keepers forget", "stop a keeper", "cut hosts", "cut a holder",
 	"stop a holder", "a holder hears late, and no more", "who has his turn gives up", "stop lockers", "kill a holder",
-	"kill a locker"};
+	"kill a locker", "stop a server cleanly", "add a server", "retire a server", "recover"};
 
 struct lock_swarm {
 	struct world *world;
@@ -54,6 +63,7 @@ struct lock_swarm {
 	bool on[LOCK_FAULTS];
 	usec fault_mean, destroyed_at;
 	size_t killed;
+	size_t survivor;                 /* LOCK_NOBODY, or the server that was recovered; the others are down and may come back */
 };
 
 static uint64_t draw(struct lock_swarm *swarm, uint64_t below)
@@ -68,16 +78,20 @@ static size_t keepers(const struct lock_swarm *swarm)
 
 /* ---- the world of a seed ---- */
 
-static void draw_keepers(struct rng *shape, struct world_options *options)
+/* Returns how many servers the hosts name. */
+static size_t draw_keepers(struct rng *shape, struct world_options *options)
 {
 	static const uint8_t sizes[] = {1, 3, 3, 3, 3, 3, 5};
-	bool durable = group_chance(shape, 85);
+	bool durable = group_chance(shape, 85), has_visitors = group_chance(shape, 40), is_mixed = group_chance(shape, 20);
+	size_t named = has_visitors && group_chance(shape, 40) ? 1 : sizes[rng_below(shape, sizeof sizes)];
 
-	options->places = sizes[rng_below(shape, sizeof sizes)];
+	options->places = named + (has_visitors ? 2 + rng_below(shape, 3) : 0);
 	/* Those that do not name each other begin alone. */
-	options->expect = group_chance(shape, 30) ? 1 : (uint8_t)((options->places - 1) / 2 + 1);
-	for (size_t i = 0; i < options->places; i++)
+	options->expect = group_chance(shape, 30) ? 1 : (uint8_t)((named - 1) / 2 + 1);
+	for (size_t i = 0; i < options->places; i++) {
 		options->durable[i] = durable;
+		options->older[i] = is_mixed && group_chance(shape, 50);
+	}
 	options->terms = (struct group_terms){.timing = raft_timing_lan, .voters_cap = 5, .voters_min = 3, .copies_min = 1};
 	options->latency_min = 100;
 	options->latency_mean = 200 + (usec)rng_below(shape, 10000);
@@ -87,12 +101,13 @@ static void draw_keepers(struct rng *shape, struct world_options *options)
 	options->keys = 3;
 	options->state = "cells";
 	options->lockers = true;
+	return named;
 }
 
 static void draw_lockers(struct rng *shape, struct lock_swarm *swarm)
 {
 	struct lockers *lockers;
-	bool clocks = !swarm->on[LOCK_FAULT_FORGET];         /* then tokens have nothing but those */
+	bool clocks = !swarm->on[LOCK_FAULT_FORGET] && !swarm->on[LOCK_FAULT_RECOVER];   /* then tokens have nothing but those */
 
 	lockers = lockers_new(swarm->world, 2 + rng_below(shape, group_chance(shape, 30) ? LOCK_HOSTS_MAX - 2 : 30));
 	lockers->locks = 1 + rng_below(shape, LOCKS_MAX);
@@ -112,18 +127,26 @@ static void open_world(struct lock_swarm *swarm, uint64_t seed, const struct gro
 {
 	struct world_options options = {.seed = seed, .log = how->log, .messages = how->log && how->messages};
 	struct rng shape;
+	size_t named;
 
 	rng_init(&shape, seed ^ 0x10c2);
-	draw_keepers(&shape, &options);
+	named = draw_keepers(&shape, &options);
 	for (int i = 0; i < LOCK_FAULTS; i++)
 		swarm->on[i] = group_chance(&shape, 50);
 	swarm->on[LOCK_FAULT_MEND] = swarm->on[LOCK_FAULT_RESTART] = true;
 	swarm->on[LOCK_FAULT_FORGET] = group_chance(&shape, 30);
+	swarm->on[LOCK_FAULT_RECOVER] = group_chance(&shape, 35);
 	swarm->fault_mean = 300000 + (usec)rng_below(&shape, 6000000);
 	swarm->world = world_new(&options);
 	for (size_t i = 0; i < options.places; i++)
 		swarm->world->place[i].rate = 999500 + rng_below(&shape, 1001);
 	draw_lockers(&shape, swarm);
+	swarm->lockers->named = named;
+	/* Visitors name the first server. The others name each other unless they begin alone. */
+	for (size_t i = 0; i < options.places; i++)
+		swarm->lockers->server[i].names = i >= named || options.expect == 1
+			? i >= named
+			: ((UINT64_C(1) << named) - 1) & ~(UINT64_C(1) << i);
 }
 
 /* ---- faults of keepers ---- */
@@ -156,6 +179,9 @@ static bool may_destroy(const struct lock_swarm *swarm, size_t keeper)
 {
 	const struct world *world = swarm->world;
 
+	/* If the only named server forgets, all named servers do. forget_all has the rules for that. */
+	if (swarm->survivor != LOCK_NOBODY || (keeper == 0 && swarm->lockers->named == 1))
+		return false;
 	return world->now > swarm->destroyed_at + world->options.idle + 3000000 && have_one_history(swarm) &&
 		world_may_destroy(world, keeper);
 }
@@ -171,14 +197,21 @@ static void crash(struct lock_swarm *swarm, size_t keeper, bool wipes)
 		swarm->destroyed_at = world->now;
 	world_crash(world, keeper, draw(swarm, 2) == 0);
 	if (wipes)
-		world_wipe(world, keeper);
+		lock_servers_wipe(swarm->lockers, keeper);
+}
+
+static void start(struct lock_swarm *swarm, size_t keeper)
+{
+	bool is_lost = swarm->survivor != LOCK_NOBODY && keeper != swarm->survivor;
+
+	if (!swarm->world->failed && !swarm->world->place[keeper].group && !is_lost)
+		world_start(swarm->world, keeper);
 }
 
 static void start_all(struct lock_swarm *swarm)
 {
-	for (size_t i = 0; i < keepers(swarm) && !swarm->world->failed; i++)
-		if (!swarm->world->place[i].group)
-			world_start(swarm->world, i);
+	for (size_t i = 0; i < keepers(swarm); i++)
+		start(swarm, i);
 }
 
 static void power_loss(struct lock_swarm *swarm)
@@ -201,9 +234,10 @@ static void forget_all(struct lock_swarm *swarm)
 
 	for (size_t i = 0; i < keepers(swarm); i++) {
 		world_crash(world, i, true);
-		world_wipe(world, i);
+		lock_servers_wipe(swarm->lockers, i);
 		world->place[i].paused_until = 0;
 	}
+	swarm->survivor = LOCK_NOBODY;
 	net_heal(world);
 	for (size_t i = 0; i < swarm->lockers->hosts; i++) {
 		struct lock_host *host = &swarm->lockers->host[i];
@@ -228,6 +262,77 @@ static void stop_keeper(struct lock_swarm *swarm, size_t keeper)
 
 	member->paused_until = until > member->paused_until ? until : member->paused_until;
 	swarm->world->saw[SAW_PAUSE]++;
+}
+
+/* ---- operators ---- */
+
+static void stop_cleanly(struct lock_swarm *swarm, size_t keeper, bool retires)
+{
+	const struct world *world = swarm->world;
+
+	if (world->options.durable[keeper] && world->place[keeper].disk.has_hard)
+		lock_servers_stop(swarm->lockers, keeper, retires);
+}
+
+static void add_server(struct lock_swarm *swarm, size_t keeper)
+{
+	if (keeper >= swarm->lockers->named && draw(swarm, 4) == 0)
+		swarm->lockers->server[0].names |= UINT64_C(1) << keeper;
+	start(swarm, keeper);
+}
+
+/* The manual requires that they reach the survivor. Apart from it, they would be a second history that hosts trust. */
+static void start_after_recovery(struct lock_swarm *swarm)
+{
+	struct world *world = swarm->world;
+	size_t survivor = swarm->survivor;
+
+	if (world->place[survivor].leaving)
+		world_crash(world, survivor, false);
+	net_heal(world);
+	world->place[survivor].paused_until = 0;
+	start(swarm, survivor);
+	swarm->survivor = LOCK_NOBODY;
+	swarm->destroyed_at = world->now;
+	swarm->lockers->quiet_until = world->now + JOINED_WITHIN;
+	start_all(swarm);
+}
+
+static void excuse_longer_graces(struct lock_swarm *swarm, msec known)
+{
+	for (size_t i = 0; i < swarm->lockers->hosts; i++) {
+		struct lock_host *host = &swarm->lockers->host[i];
+
+		host->job.is_excused |= host->job.grace > known;
+		host->is_forgotten |= host->locker.is_ours && host->locker.options.grace > known;
+	}
+}
+
+/* The other servers are replaced with empty disks, or they stay down for now and later return with their old history. */
+static void recover(struct lock_swarm *swarm)
+{
+	struct world *world = swarm->world;
+	size_t survivor = draw(swarm, swarm->lockers->named);
+	bool may_return = draw(swarm, 2) == 0;
+
+	if (swarm->survivor != LOCK_NOBODY) {
+		start_after_recovery(swarm);
+		return;
+	}
+	if (world->has_older || !world->options.durable[survivor] || !world->place[survivor].disk.has_hard ||
+		!have_one_history(swarm) || world->saw[SAW_LOCKS_RECOVERED] == RECOVERIES_MAX)
+		return;
+	for (size_t i = 0; i < keepers(swarm); i++) {
+		world_crash(world, i, true);
+		if (i != survivor && !may_return)
+			lock_servers_wipe(swarm->lockers, i);
+	}
+	excuse_longer_graces(swarm, lock_servers_recover(swarm->lockers, survivor));
+	swarm->survivor = survivor;
+	if (may_return)
+		start(swarm, survivor);
+	else
+		start_after_recovery(swarm);
 }
 
 /* ---- faults of hosts ---- */
@@ -300,6 +405,16 @@ static void mend(struct lock_swarm *swarm)
 		swarm->lockers->host[i].cut = 0;
 }
 
+static void operate(struct lock_swarm *swarm, enum lock_fault fault, size_t keeper)
+{
+	if (fault == LOCK_FAULT_ADD_SERVER)
+		add_server(swarm, keeper);
+	else if (fault == LOCK_FAULT_RECOVER)
+		recover(swarm);
+	else
+		stop_cleanly(swarm, keeper, fault == LOCK_FAULT_RETIRE);
+}
+
 static void inflict_on(struct lock_swarm *swarm, enum lock_fault fault, size_t keeper)
 {
 	switch (fault) {
@@ -321,8 +436,7 @@ static void inflict_on(struct lock_swarm *swarm, enum lock_fault fault, size_t k
 		power_loss(swarm);
 		break;
 	case LOCK_FAULT_RESTART:
-		if (!swarm->world->place[keeper].group)
-			world_start(swarm->world, keeper);
+		start(swarm, keeper);
 		break;
 	case LOCK_FAULT_FORGET:
 		if (draw(swarm, 3) == 0)
@@ -347,6 +461,12 @@ static void inflict_on(struct lock_swarm *swarm, enum lock_fault fault, size_t k
 	case LOCK_FAULT_END_HOLDER:
 	case LOCK_FAULT_KILL_HOLDER:
 		inflict_on_holder(swarm, fault);
+		break;
+	case LOCK_FAULT_STOP_CLEANLY:
+	case LOCK_FAULT_ADD_SERVER:
+	case LOCK_FAULT_RETIRE:
+	case LOCK_FAULT_RECOVER:
+		operate(swarm, fault, keeper);
 		break;
 	case LOCK_FAULTS:
 		break;
@@ -384,7 +504,9 @@ static void safety(struct lock_swarm *swarm, uint64_t events)
 
 	if (world->options.expect == 1 && draw(swarm, 2) == 0)
 		inflict_on(swarm, draw(swarm, 2) == 0 ? LOCK_FAULT_APART : LOCK_FAULT_ISOLATE, draw(swarm, keepers(swarm)));
-	start_all(swarm);
+	for (size_t i = 0; i < keepers(swarm); i++)
+		if (i < swarm->lockers->named || draw(swarm, 3) != 0)
+			start(swarm, i);
 	for (size_t i = 0; i < swarm->lockers->hosts; i++)
 		lockers_push(swarm->lockers, world->now + world_exponential(&world->work, swarm->lockers->think), LOCK_BEGIN,
 			i);
@@ -402,6 +524,11 @@ static void heal(struct lock_swarm *swarm)
 	world_say(world, "heal");
 	world->calm = swarm->lockers->held = true;
 	mend(swarm);
+	if (swarm->survivor != LOCK_NOBODY)
+		start_after_recovery(swarm);
+	for (size_t i = 0; i < keepers(swarm); i++)
+		if (world->place[i].leaving)
+			run_until(swarm, swarm->lockers->server[i].exit_at + 1, UINT64_MAX);
 	start_all(swarm);
 	for (size_t i = 0; i < keepers(swarm); i++)
 		run_until(swarm, world->place[i].paused_until, UINT64_MAX);
@@ -430,31 +557,65 @@ static void liveness(struct lock_swarm *swarm)
 {
 	struct lockers *lockers = swarm->lockers;
 	struct world *world = swarm->world;
-	usec healed = world->now;
+	usec healed = world->now, pause = 0;
 
 	lockers->turn_at = healed;
 	while (!world->failed && waiting(swarm) != LOCK_NOBODY) {
 		run_until(swarm, world->now + 500000, UINT64_MAX);
+		release_upgrade_excluded(world);
+		if (lockers->has_paused)
+			pause = lock_clock_pause((uint64_t)msec_max(lockers->grace_max, LOCK_GRACE_DEFAULT)) * 1000;
 		if (anybody_runs(swarm))
 			lockers->turn_at = world->now;
-		if (world->now > lockers->turn_at + WITHOUT_TURN + 2 * lockers->grace_max * 1000)
+		if (world->now > lockers->turn_at + WITHOUT_TURN + pause + 2 * lockers->grace_max * 1000)
 			world_fail(world, "liveness: host %zu waits, and nobody got a lock for %" PRId64 " s", waiting(swarm),
 				(world->now - lockers->turn_at) / 1000000);
 		if (world->now > healed + LIVENESS_MAX)
 			world_fail(world, "liveness: host %zu waits for ever", waiting(swarm));
 	}
-	swarm->result->settled_after = world->now - healed;
+}
+
+static void stop_and_wait(struct lock_swarm *swarm, size_t keeper, bool retires)
+{
+	world_say(swarm->world, "%s %zu for good", retires ? "retire" : "stop", keeper);
+	lock_servers_stop(swarm->lockers, keeper, retires);
+	run_until(swarm, swarm->world->now + LOCK_SERVER_LEAVE_MAX * 1000 + 1, UINT64_MAX);
+}
+
+static void departure(struct lock_swarm *swarm)
+{
+	struct lockers *lockers = swarm->lockers;
+	struct world *world = swarm->world;
+	bool retires = lockers->named >= 3 && swarm->on[LOCK_FAULT_RETIRE];
+
+	if (world->failed || world->has_older || (keepers(swarm) == lockers->named && !retires))
+		return;
+	run_until(swarm, world->now + SETTLED_WITHIN, UINT64_MAX);
+	for (size_t i = lockers->named; i < keepers(swarm) && !world->failed; i++)
+		if (!lockers->server[i].machine.record.is_founder && (lockers->server[0].names >> i & 1) == 0)
+			stop_and_wait(swarm, i, false);
+	if (retires && !world->failed)
+		stop_and_wait(swarm, draw(swarm, lockers->named), true);
+	lockers->held = false;
+	lock_host_begin(lockers, 0);
+	lock_host_begin(lockers, 1);
+	lockers->held = true;
+	liveness(swarm);
 }
 
 void lock_swarm_run(uint64_t seed, uint64_t events, const struct group_how *how, struct group_result *out)
 {
-	struct lock_swarm swarm = {.result = out};
+	struct lock_swarm swarm = {.result = out, .survivor = LOCK_NOBODY};
+	usec healed;
 
 	*out = (struct group_result){.state = "locks"};
 	open_world(&swarm, seed, how);
 	safety(&swarm, events);
 	heal(&swarm);
+	healed = swarm.world->now;
 	liveness(&swarm);
+	out->settled_after = swarm.world->now - healed;
+	departure(&swarm);
 	out->failed = swarm.world->failed;
 	memcpy(out->why, swarm.world->failure, sizeof out->why);
 	out->hash = swarm.world->hash;

@@ -12,6 +12,7 @@
 
 #include "base/rng.h"
 #include "wire/cbor.h"
+#include "wire/skill.h"
 
 struct bench {
 	struct state state;
@@ -318,6 +319,77 @@ static void nonsense_changes_nothing(void **state)
 	bench_fini(&bench);
 }
 
+static uint64_t content_needs(const struct bench *bench)
+{
+	return bench->state.ops->content_needs(bench->state.self);
+}
+
+static void a_pause_grants_nothing_but_holders_take_their_locks_back(void **state)
+{
+	struct bench bench;
+	struct lock_standing standing;
+	uint64_t first;
+
+	(void)state;
+	bench_init(&bench);
+	verb(&bench, LOCK_ACQUIRE, 1, 0);
+	verb(&bench, LOCK_ACQUIRE, 2, 0);
+	assert_int_equal(content_needs(&bench), 0);
+	run(&bench, &(struct lock_command){.verb = LOCK_PAUSE, .token_min = 500, .grace = 7000});
+	first = bench.position;
+	assert_int_equal(content_needs(&bench), SKILL_LOCK_SERVERS);
+	standing = verb(&bench, LOCK_ACQUIRE, 2, 0);
+	assert_true(!standing.is_open && !standing.held && standing.wait > 17000);
+	assert_true(renew(&bench, 3, 400, 0).held);
+	assert_false(verb(&bench, LOCK_RELEASE, 3, 0).held);
+	run(&bench, &(struct lock_command){.verb = LOCK_PAUSE});
+	assert_int_equal(lock_state_pause(&bench.state).grace, 7000);
+	assert_false(run(&bench, &(struct lock_command){.verb = LOCK_OPEN}).is_open);
+	assert_false(run(&bench, &(struct lock_command){.verb = LOCK_RESUME, .renewals = first}).is_open);
+	run(&bench, &(struct lock_command){.verb = LOCK_RESUME, .renewals = lock_state_pause(&bench.state).number});
+	standing = verb(&bench, LOCK_ACQUIRE, 2, 0);
+	assert_true(standing.held && standing.token > 500 && standing.wait == 0);
+	assert_int_equal(content_needs(&bench), 0);
+	bench_fini(&bench);
+}
+
+/* Applies what the leader would propose at this time. Returns the wait of lock "a". */
+static uint64_t wait_at(struct bench *bench, msec now)
+{
+	struct buffer due = {0};
+	struct lock_command command;
+
+	if (bench->state.ops->due_at(bench->state.self) <= now && bench->state.ops->due(bench->state.self, now, &due)) {
+		assert_int_equal(lock_command_decode(buffer_bytes(&due), &command), OK);
+		run(bench, &command);
+	}
+	buffer_fini(&due);
+	return verb(bench, LOCK_RELEASE, 99, 1).wait;
+}
+
+static void the_leader_clears_a_wait_that_has_passed(void **state)
+{
+	struct bench bench;
+
+	(void)state;
+	bench_init(&bench);
+	verb(&bench, LOCK_ACQUIRE, 30, 0);
+	verb(&bench, LOCK_EXPIRE, 30, 0);
+	assert_int_equal(wait_at(&bench, 1000), 30000);
+	verb(&bench, LOCK_TRY, 1, 0);
+	verb(&bench, LOCK_EXPIRE, 1, 0);         /* another expiry starts the wait again, */
+	assert_int_equal(wait_at(&bench, 32000), 30000);
+	verb(&bench, LOCK_TRY, 2, 0);
+	verb(&bench, LOCK_RELEASE, 2, 1);        /* but a client that gives up does not */
+	assert_int_equal(wait_at(&bench, 62000), 30000);
+	assert_int_equal(wait_at(&bench, 63000), 0);
+	verb(&bench, LOCK_ACQUIRE, 3, 0);
+	renew(&bench, 3, 0, (uint64_t)MSEC_NEVER);
+	verb(&bench, LOCK_EXPIRE, 3, 1);
+	assert_int_equal(bench.state.ops->due_at(bench.state.self), MSEC_NEVER);
+	bench_fini(&bench);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -332,6 +404,8 @@ int main(void)
 		cmocka_unit_test(locks_in_use_are_not_forgotten),
 		cmocka_unit_test(a_snapshot_restores_every_lock),
 		cmocka_unit_test(nonsense_changes_nothing),
+		cmocka_unit_test(a_pause_grants_nothing_but_holders_take_their_locks_back),
+		cmocka_unit_test(the_leader_clears_a_wait_that_has_passed),
 	};
 
 	return cmocka_run_group_tests_name("lock_state", tests, NULL, NULL);

@@ -231,6 +231,54 @@ static void more_than_half_of_the_keepers_must_be_in_a_group(void **unused)
 	assert_false(locker_trusts(named, 2, member, 2, &missing));
 }
 
+static void a_server_counts_once_and_an_observer_does_not_count(void **unused)
+{
+	const struct id twice[] = {self, self, other}, silent[] = {self, {{0}}, {{0}}};
+	struct group_member member = {.member.peer = self, .up = true, .match = 1};
+	size_t missing;
+
+	(void)unused;
+	assert_true(locker_trusts(twice, 2, &member, 1, &missing));
+	assert_false(locker_trusts(twice, 3, &member, 1, &missing));
+	assert_int_equal(missing, 2);
+	assert_false(locker_trusts(silent, 3, &member, 1, &missing));
+	member.preference = PREFER_OBSERVER;
+	assert_false(locker_trusts(twice, 1, &member, 1, &missing));
+}
+
+static enum locker_news try_with(const struct lock_standing *standing, bool has_old_server)
+{
+	struct locker locker = begin(0);
+
+	locker.options.tries = true;
+	locker_hear_version(&locker, has_old_server);
+	return locker_hear(&locker, 0, standing);
+}
+
+static void a_try_does_not_wait_for_a_long_grace_or_a_pause(void **unused)
+{
+	const struct lock_standing brief = ours(LOCKER_TRY_WAIT_MAX), hour = ours(3600000), endless = ours(LOCK_ENDLESS);
+
+	(void)unused;
+	assert_int_equal(try_with(&brief, false), LOCKER_NO_NEWS);
+	assert_int_equal(try_with(&hour, false), LOCKER_TOO_EARLY);
+	assert_int_equal(try_with(&hour, true), LOCKER_NO_NEWS);
+	assert_int_equal(try_with(&endless, true), LOCKER_TOO_EARLY);
+	assert_int_equal(try_with(&(struct lock_standing){.wait = 15500}, false), LOCKER_TOO_EARLY);
+	assert_int_equal(try_with(&(struct lock_standing){.wait = 0}, false), LOCKER_NO_NEWS);
+}
+
+static void no_command_starts_while_the_history_is_closed(void **unused)
+{
+	struct lock_standing standing = ours(0);
+	struct locker locker = begin(0);
+
+	(void)unused;
+	standing.is_open = false;
+	have_turn(&locker, 100, &standing);
+	assert_int_equal(locker_lease(&locker, 100), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -243,6 +291,9 @@ int main(void)
 		cmocka_unit_test(who_gives_up_unaware_of_its_turn_leaves_the_wait_to_the_next),
 		cmocka_unit_test(who_lost_the_lock_ends_its_command_and_gives_nothing_back),
 		cmocka_unit_test(more_than_half_of_the_keepers_must_be_in_a_group),
+		cmocka_unit_test(a_server_counts_once_and_an_observer_does_not_count),
+		cmocka_unit_test(a_try_does_not_wait_for_a_long_grace_or_a_pause),
+		cmocka_unit_test(no_command_starts_while_the_history_is_closed),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,76 @@
+/*
+ * lock_notes.c - see lock_notes.h.
+ */
+#include "cmd/member/lock_notes.h"
+
+#include <string.h>
+
+#include "cmd/member/keeper.h"
+#include "cmd/shared/group_name.h"
+#include "node/node_note.h"
+
+#define VISITOR "lock server: visitor"
+#define HISTORY "lock server: history"
+#define PEER "lock server: peer"
+
+static struct id note_of(const struct id *about, const char *subject)
+{
+	return id_derive(about, bytes_of_text(subject));
+}
+
+static const char *read_note(const struct card *card, const struct id *about, const char *subject)
+{
+	struct id note = note_of(about, subject);
+
+	return card_name(card, &note);
+}
+
+void lock_notes_publish_role(struct node *node, msec now, bool is_permanent, const struct id *lineage)
+{
+	const struct id *self = &node_catalog(node)->self;
+	struct id visitor = note_of(self, VISITOR), history = note_of(self, HISTORY);
+	char text[ID_SHORT_SIZE];
+
+	id_format_short(lineage, text);
+	node_note_set(node, now, &visitor, is_permanent ? NULL : "yes");
+	node_note_set(node, now, &history, id_is_zero(lineage) ? NULL : text);
+}
+
+void lock_notes_publish_peer(struct node *node, msec now, const struct id *peer)
+{
+	struct id note = note_of(peer, PEER);
+
+	node_note_set(node, now, &note, "yes");
+}
+
+bool lock_notes_is_server(const struct card *card)
+{
+	const char *types;
+
+	for (size_t i = 0; i < card->groups.count; i++) {
+		const char *listed = card_name(card, &card->groups.id[i]);
+
+		if (listed && group_name_matches(listed, KEEPER_KIND, KEEPER_NAME, &types))
+			return true;
+	}
+	return false;
+}
+
+bool lock_notes_is_visitor(const struct card *card)
+{
+	return read_note(card, &card->peer, VISITOR) != NULL;
+}
+
+bool lock_notes_names(const struct card *card, const struct id *peer)
+{
+	return read_note(card, peer, PEER) != NULL;
+}
+
+bool lock_notes_is_elsewhere(const struct card *card, const struct id *lineage)
+{
+	const char *published = read_note(card, &card->peer, HISTORY);
+	char text[ID_SHORT_SIZE];
+
+	id_format_short(lineage, text);
+	return published && strcmp(published, text) != 0;
+}

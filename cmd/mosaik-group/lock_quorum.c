@@ -1,0 +1,174 @@
+/*
+ * lock_quorum.c - see lock_quorum.h.
+ */
+#include "cmd/mosaik-group/lock_quorum.h"
+
+#include "base/memory.h"
+#include "cmd/member/keeper.h"
+#include "cmd/member/lock_notes.h"
+#include "cmd/shared/group_key.h"
+#include "collections/locker.h"
+
+#define PROBE_AGAIN 2500   /* msec */
+
+struct named_server {
+	struct id key;               /* zero: unknown */
+	struct id listed;            /* the peer whose entry listed the address; kept when the catalog forgets it */
+	struct client *probe;        /* NULL: none */
+	msec probe_at;
+};
+
+struct lock_quorum {
+	struct remote *remote;
+	const struct common *common;
+	struct named_server server[];
+};
+
+struct lock_quorum *lock_quorum_open(struct remote *remote, const struct common *common)
+{
+	struct lock_quorum *quorum = memory_new(sizeof *quorum + common->peers.count * sizeof quorum->server[0]);
+
+	quorum->remote = remote;
+	quorum->common = common;
+	return quorum;
+}
+
+static struct node *node_of(const struct lock_quorum *quorum)
+{
+	return runtime_node(remote_runtime(quorum->remote));
+}
+
+void lock_quorum_close(struct lock_quorum *quorum)
+{
+	for (size_t i = 0; i < quorum->common->peers.count; i++)
+		if (quorum->server[i].probe)
+			node_client_free(node_of(quorum), quorum->server[i].probe);
+	memory_free(quorum);
+}
+
+/* ---- keys ---- */
+
+/* Every entry lists loopback. That address identifies a node only if the node has no other. */
+static bool lists(const struct card *card, const struct address *address)
+{
+	bool is_listed = false, has_other = false;
+
+	for (size_t i = 0; i < card->address_count; i++) {
+		is_listed |= address_equal(&card->address[i], address);
+		has_other |= !address_is_loopback(&card->address[i]);
+	}
+	return is_listed && !(has_other && address_is_loopback(address));
+}
+
+static void find_listed(struct named_server *server, const struct dial *dial, const struct catalog *catalog)
+{
+	const struct catalog_peer *peer;
+	size_t at = 0, count = 0;
+
+	while ((peer = catalog_next(catalog, &at)) != NULL) {
+		bool is_there = false;
+
+		for (size_t i = 0; i < dial->count; i++)
+			is_there |= lists(&peer->entry->card, &dial->address[i]);
+		if (is_there)
+			server->listed = count++ == 0 ? peer->entry->card.peer : (struct id){{0}};
+	}
+}
+
+static bool is_taken(const struct lock_quorum *quorum, const struct id *key)
+{
+	for (size_t i = 0; i < quorum->common->peers.count; i++)
+		if (id_equal(&quorum->server[i].key, key))
+			return true;
+	return false;
+}
+
+/* An entry is only a claim, so it never makes two names one server. */
+static void identify(struct lock_quorum *quorum)
+{
+	const struct runtime *runtime = remote_runtime(quorum->remote);
+
+	for (size_t i = 0; i < quorum->common->peers.count; i++)
+		quorum->server[i].key = runtime_named_peer(runtime, i).peer;
+	for (size_t i = 0; i < quorum->common->peers.count; i++) {
+		struct named_server *server = &quorum->server[i];
+		struct dial dial = runtime_named_peer(runtime, i);
+
+		if (!id_is_zero(&server->key))
+			continue;
+		find_listed(server, &dial, remote_catalog(quorum->remote));
+		if (!is_taken(quorum, &server->listed))
+			server->key = server->listed;
+	}
+}
+
+/* The handshake reveals the key. The probe's own facts are ignored. */
+static void probe(struct lock_quorum *quorum, size_t number)
+{
+	struct named_server *server = &quorum->server[number];
+	struct dial dial = runtime_named_peer(remote_runtime(quorum->remote), number);
+	msec now = remote_now(quorum->remote);
+	struct client_options options;
+
+	if (dial.count == 0 || now < server->probe_at)
+		return;
+	if (server->probe)
+		node_client_free(node_of(quorum), server->probe);
+	options = (struct client_options){.group = keeper_group(quorum->common),
+		.key = group_key(quorum->common, KEEPER_KIND, KEEPER_NAME, NULL)};
+	dial.peer = (struct id){{0}};   /* another server may have taken over the address */
+	server->probe = node_client(node_of(quorum), now, &options, &dial);
+	server->probe_at = now + PROBE_AGAIN;
+	memory_wipe(&options, sizeof options);
+}
+
+/* ---- the check ---- */
+
+/* A history keeps a voter that `recover` has moved to another history, until the two meet. */
+static void clear_moved_votes(struct client_status *status, const struct catalog *catalog)
+{
+	for (size_t i = 0; i < status->member_count; i++) {
+		struct group_member *member = &status->member[i];
+		const struct catalog_peer *peer = catalog_find(catalog, &member->member.peer);
+
+		if (!member->up && peer && lock_notes_is_elsewhere(&peer->entry->card, &status->status.lineage))
+			member->voter = false;
+	}
+}
+
+static bool is_member(const struct client_status *status, const struct id *peer)
+{
+	size_t missing;
+
+	return locker_trusts(peer, 1, status->member, status->member_count, &missing);
+}
+
+bool lock_quorum_holds(struct lock_quorum *quorum, struct client_status *status, const char **missing)
+{
+	const struct catalog *catalog = remote_catalog(quorum->remote);
+	const struct texts *named = &quorum->common->peers;
+	struct id *counted = memory_new((named->count + 1) * sizeof *counted);
+	const char **text = memory_new((named->count + 1) * sizeof *text);
+	size_t count = 0, at;
+	bool holds;
+
+	identify(quorum);
+	clear_moved_votes(status, catalog);
+	for (size_t i = 0; i < named->count; i++) {
+		const struct id *key = &quorum->server[i].key;
+		const struct catalog_peer *peer = catalog_find(catalog, key);
+
+		if (peer && !lock_notes_is_server(&peer->entry->card) && !is_member(status, key))
+			continue;   /* it only leads into the network */
+		counted[count] = *key;
+		text[count++] = named->text[i];
+	}
+	holds = locker_trusts(counted, count, status->member, status->member_count, &at);
+	*missing = text[at];         /* NULL after the last one */
+	for (size_t i = 0; i < named->count && !holds; i++)
+		if (!is_member(status, &quorum->server[i].key))
+			probe(quorum, i);
+	memory_free(counted);
+	memory_free(text);
+	return holds;
+}

@@ -1,0 +1,13 @@
+/*
+ * directory_move.h - moves a directory of regular files and directories, also to another file system.
+ */
+#ifndef CMD_SHARED_DIRECTORY_MOVE_H
+#define CMD_SHARED_DIRECTORY_MOVE_H
+
+/*
+ * `to` must be absent or empty, and its parent must exist. After a crash, `to` is either complete and synced, or unchanged.
+ * Blocks. Returns 0, or errno, and then `from` is unchanged.
+ */
+int directory_move(const char *from, const char *to);
+
+#endif

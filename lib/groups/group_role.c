@@ -1,0 +1,47 @@
+/*
+ * group_role.c - see group_role.h.
+ */
+#include "groups/group_role.h"
+
+#include "groups/group_internal.h"
+
+struct group_role group_role(const struct group *group)
+{
+	struct group_role role = {.lineage = *raft_lineage(group->raft),
+		.position = group->replica.position,
+		.preference = group->options.preference,
+		.has_entries = group_has_lineage(group) && raft_last(group->raft) > 0,
+		.is_online = group->online,
+		.is_frozen = group->replica.frozen};
+
+	role.is_voter = role.has_entries && configuration_has(group_configuration(group, raft_last(group->raft)), &group->self);
+	return role;
+}
+
+void group_role_prefer(struct group *group, msec now, enum preference preference)
+{
+	group->now = now;
+	group->options.preference = group->genesis.options.self.preference = preference;
+	raft_set_preference(group->raft, now, preference);
+	group->hello_version++;
+	group->dirty = true;
+}
+
+bool group_role_is_founder(const struct group *group)
+{
+	struct group_role role = group_role(group);
+	const struct log_entry *entry = role.has_entries ? raft_entry(group->raft, 1) : NULL;
+	struct configuration first;
+
+	if (!entry)
+		return role.is_voter;
+	if (configuration_decode(blob_bytes(entry->payload), &first) != OK || !configuration_has(&first, &group->self))
+		return false;
+	for (size_t i = 0; i < first.incoming.count; i++) {
+		const struct group_peer *peer = group_peer_find(group, &first.incoming.member[i].peer);
+
+		if (peer && peer->up && peer->hello.preference == PREFER_NORMAL)
+			return false;
+	}
+	return true;
+}

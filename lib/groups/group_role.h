@@ -1,0 +1,30 @@
+/*
+ * group_role.h - the role of this member in its group, for owners that change their preference while they run.
+ */
+#ifndef GROUPS_GROUP_ROLE_H
+#define GROUPS_GROUP_ROLE_H
+
+#include "groups/group.h"
+
+struct group_role {
+	struct id lineage;           /* zero: none yet */
+	uint64_t position;           /* users' commands applied here */
+	enum preference preference;
+	bool has_entries;
+	bool is_voter;               /* in the last configuration of the log */
+	bool is_online;
+	bool is_frozen;              /* the history applies no command, because it may give way (lineage.h) */
+};
+
+struct group_role group_role(const struct group *group);   /* O(1), unlike group_status */
+
+/* Changes the preference and announces it to the other members. The leader adjusts the voters. */
+void group_role_prefer(struct group *group, msec now, enum preference preference);
+
+/*
+ * Returns whether this member bootstrapped its history: it is one of the first voters, and no other first voter that is
+ * connected has PREFER_NORMAL. If the first entry has been compacted, returns whether it is a voter.
+ */
+bool group_role_is_founder(const struct group *group);
+
+#endif

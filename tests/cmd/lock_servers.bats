@@ -1,0 +1,129 @@
+#!/usr/bin/env bats
+# Lock servers that come and go, how lock clients identify them, and recovery. A host here is a runtime directory of its own.
+load hosts
+
+on() { # HOST COMMAND...
+	local host=$1
+	shift
+	MOSAIK_RUNTIME_DIR=$PWD/run.$host XDG_STATE_HOME=$PWD/state.$host "$@"
+}
+
+# server NAME [OPTION...]: sets $pid_NAME and $at_NAME. A restart keeps the address.
+server() {
+	local name=$1 at=at_$1
+	[ -n "${!at:-}" ] || declare -g "$at=$(free_address)"
+	on "$name" ready mosaik-bootstrap -b "${!at}" --write-addr "$name.token" "${@:2}" >/dev/null 2>>"$name.err"
+	declare -g "pid_$name=$pid"
+}
+
+stop() {
+	kill "$1"
+	status_of "$1"
+	[ "$exit_status" = 0 ]
+}
+
+has_voters() { [ "$(on hub mosaik-group members --locks | grep -cE 'voter|leader')" = "$1" ]; }
+
+@test "visitors leave the lock group and are not remembered; a named server keeps its vote" {
+	server hub
+	server daemon -p "$at_hub"
+	on replica ready mosaik-map -b "$(free_address)" -p "$at_hub" serve m --data data </dev/null 2>replica.err
+	replica=$pid
+	eventually has_voters 3
+	on daemon run -0 mosaik-group lock l -- true
+	[ "$(cat run.daemon/*/keepers)" = "$(cat hub.token)" ]
+	stop "$pid_hub"
+	on daemon run -0 mosaik-group members --locks
+	[ "$(grep -cE 'voter|leader' <<<"$output")" = 3 ]
+	server hub
+	eventually on hub mosaik-group lock l --try -- true
+	stop "$replica"
+	stop "$pid_daemon"
+	has_voters 1
+	on daemon run -0 mosaik-group lock l --try -- true
+
+	# The same server under two names counts once, so a silent second server leaves no majority.
+	on other run -69 mosaik-group -p "$at_hub" -p "$(cat hub.token)" -p "$at_daemon" lock l --try -- true
+	[[ $output == *"error[no-majority]"*"$at_daemon"* ]]
+}
+
+@test "after quorum loss, recover grants nothing until a cut-off holder has ended, and tokens keep growing" {
+	server hub --data hub.data
+	server b -p "$at_hub"
+	server c -p "$at_hub"
+	eventually has_voters 3
+	export MOSAIK_PEERS=$at_hub
+	on holder background mosaik-group lock l --grace 1 -- bash -c \
+		'exec 7>held; flock 7; trap "" TERM; echo $MOSAIK_LOCK_TOKEN >first; exec tail -f /dev/null' 2>holder.err
+	holder=$pid
+	eventually test -s first
+	kill -STOP "$holder"
+	kill -KILL "$pid_b" "$pid_c"
+	run -78 mosaik-group recover --locks --data hub.data --from-survivors
+	[[ $output == *"error[in-use]"* ]]
+	stop "$pid_hub"
+	run -78 mosaik-group recover --locks --data elsewhere --from-survivors
+	run -78 mosaik-group -n other recover --locks --data hub.data --from-survivors
+	run -64 mosaik-group recover --locks --data hub.data
+	[[ $output == *"grants no lock for the first 17 s"* ]]
+	run -0 mosaik-group recover --locks --data hub.data --from-survivors --grace 1
+	[[ $output == *"--grace above 1 s can still overlap"* ]]
+	server hub --data hub.data
+	on next run -75 mosaik-group lock l --try -w 5 -- true
+	[[ $output == *"grant no lock for about 11 s"* ]]
+	on next run -0 mosaik-group lock l -W "$(scaled 40)" -- sh -c 'flock -n held true && echo $MOSAIK_LOCK_TOKEN >second'
+	[ "$(cat second)" -gt "$(cat first)" ]
+}
+
+@test "the daemon moves the lock state of an earlier version below --data, also from another file system" {
+	export MOSAIK_NETWORK=stored
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/locks-1.tar.gz" --strip-components=1 --no-same-owner
+	homes=$PWD
+	if [ -w /dev/shm ]; then homes+=" $(mktemp -d /dev/shm/mosaik-test.XXXXXX)"; fi
+	for home in $homes; do
+		rm -rf data
+		cp -R home/mosaik "$home"
+		ln -sfn "$home" state.hub
+		server hub -i key --data data/hub
+		left=$(find "$home/mosaik" -name 'locks-*')
+		rm -r "$home/mosaik"
+		[ "$home" = "$PWD" ] || rmdir "$home"
+		[ -z "$left" ]
+		eventually on hub mosaik-group status --locks
+		[ "$(on hub mosaik-group status --locks -o lineage)" = "$(cat lineage)" ]
+		[ "$(on hub mosaik-group members --locks -o preference)" = normal ]
+		on hub run -75 mosaik-group lock l --try -- true
+		stop "$pid_hub"
+	done
+
+	# The stored record owes a pause for that holder's grace.
+	cp lock-server data/hub/locks-*/
+	server hub -i key --data data/hub
+	eventually eval 'on hub mosaik-group lock other --try -- true 2>&1 | grep -q "grant no lock for about 40 s"'
+}
+
+@test "a lock that covers one of several hosts warns, and a silent lock server of this host blocks it" {
+	at=$(free_address)
+	on a ready mosaik-consume -b "$at" --name a logs >/dev/null 2>a.err
+	on a run -0 mosaik-group lock l -- true
+	[ -z "$output" ]
+	on b ready mosaik-consume -p "$at" --name b logs >/dev/null 2>b.err
+	eventually eval 'on a mosaik-group lock l -- true 2>&1 | grep -q "this lock covers this host only"'
+	server hub
+	kill -STOP "$pid_hub"
+	on hub run -124 mosaik-group lock l -W 1 -- touch ran
+	[ ! -e ran ]
+}
+
+inside() { exec ip netns exec "mosaik-$$-$1" env MOSAIK_BIND="*:$2" MOSAIK_RUNTIME_DIR="$PWD/run.$1" "${@:3}"; }
+
+@test "lock finds its server by --discover, and at an address that the server does not list" {
+	[ "$(id -u)" = 0 ] && command -v ip >/dev/null && host 1 || skip "needs root and ip netns"
+	host 2
+	ready inside 1 6677 mosaik-bootstrap --discover mdns >token 2>hub.err
+	(inside 2 0 mosaik-group --discover mdns lock l -W "$(scaled 30)" -- true)
+	grep -q "^$(cut -d@ -f1 token)@" run.2/*/keepers
+	(inside 1 0 mosaik-group --no-local -p 127.0.0.9:6677 lock l -W "$(scaled 10)" -- true)
+	# A client that introduces its servers runs a second node for a moment.
+	run -69 inside 2 0 mosaik-group --discover mdns -p 10.98.0.1:6677 -p 10.98.0.1:6678 lock l --try -- true
+}

@@ -1,0 +1,213 @@
+/*
+ * lock_servers.c - see lock_sim.h.
+ *
+ * Each server runs collections/lock_server.h as cmd/member/keeper.c does. A server of an older version runs only the clock.
+ */
+#include "tests/sim/lock_sim.h"
+
+#include "base/check.h"
+#include "collections/lock_recovery.h"
+#include "groups/group_role.h"
+
+static void store_record(struct lockers *lockers, size_t place)
+{
+	struct simulated_server *server = &lockers->server[place];
+
+	if (!server->machine.is_changed)
+		return;
+	server->machine.is_changed = false;
+	buffer_clear(&server->record);
+	if (lockers->world->options.durable[place])
+		lock_record_encode(&server->machine.record, &server->record);
+}
+
+static struct lock_record stored_record(const struct lockers *lockers, size_t place)
+{
+	const struct buffer *stored = &lockers->server[place].record;
+	struct lock_record record = {.peer = lockers->world->place[place].peer};
+	enum error error = stored->size > 0 ? lock_record_decode(buffer_bytes(stored), &record) : OK;
+
+	ASSERT(error == OK);
+	return record;
+}
+
+/* The world starts a member without asking us, so the server begins in the member's first turn. */
+static void begin(struct lockers *lockers, size_t place)
+{
+	struct simulated_server *server = &lockers->server[place];
+	struct world *world = lockers->world;
+	struct lock_record record = stored_record(lockers, place);
+
+	server->is_running = true;
+	lock_server_init(&server->machine, &record);
+	if (world->place[place].older)
+		world->saw[SAW_OLDER_SERVER]++;
+	else
+		lock_server_attach(&server->machine, world_clock(world, place), world->place[place].group);
+}
+
+void lock_servers_life_ended(struct lockers *lockers, size_t place)
+{
+	struct simulated_server *server = &lockers->server[place];
+
+	if (server->is_running)
+		lock_server_fini(&server->machine);
+	server->is_running = false;
+}
+
+/* ---- turns ---- */
+
+static bool is_named(const struct lockers *lockers, size_t place)
+{
+	const struct world *world = lockers->world;
+
+	for (size_t other = 0; other < world->options.places; other++)
+		if ((lockers->server[other].names >> place & 1) != 0 && world->place[place].side[other].up &&
+			!world->place[other].older)
+			return true;
+	return false;
+}
+
+static bool lead_as_older(struct lockers *lockers, size_t place)
+{
+	struct lock_server *server = &lockers->server[place].machine;
+	struct group *group = lockers->world->place[place].group;
+	msec now = world_clock(lockers->world, place);
+	uint64_t before = server->ticket;
+	struct lock_command command;
+
+	if (!group_leads(group))
+		lock_clock_stop(&server->clock);
+	while (group_leads(group) && lock_clock_next(&server->clock, now, group_state(group), &command)) {
+		struct buffer encoded = {0};
+
+		lock_command_encode(&command, &encoded);
+		group_propose(group, now, ++server->ticket, buffer_bytes(&encoded));
+		buffer_fini(&encoded);
+	}
+	return server->ticket != before;
+}
+
+static void count_events(struct lockers *lockers, size_t place)
+{
+	const struct state *state = group_state(lockers->world->place[place].group);
+	struct simulated_server *server = &lockers->server[place];
+	bool is_open = lock_state_is_open(state);
+
+	lockers->world->saw[SAW_LOCKS_OPENED] += is_open && !server->was_open;
+	lockers->world->saw[SAW_LOCKS_PAUSED] += server->was_open && lock_state_pause(state).number != 0;
+	lockers->has_paused |= server->machine.record.owed.has_holder;
+	server->was_open = is_open;
+}
+
+bool lockers_lead(struct lockers *lockers, size_t keeper)
+{
+	struct simulated_server *server = &lockers->server[keeper];
+	struct world *world = lockers->world;
+	bool has_acted = !server->is_running;
+
+	if (!server->is_running)
+		begin(lockers, keeper);
+	if (world->place[keeper].older)
+		return lead_as_older(lockers, keeper);
+	if (is_named(lockers, keeper))
+		lock_server_named(&server->machine);
+	has_acted |= lock_server_turn(&server->machine, world_clock(world, keeper), world->place[keeper].group);
+	store_record(lockers, keeper);
+	count_events(lockers, keeper);
+	return has_acted;
+}
+
+msec lockers_deadline(const struct lockers *lockers, size_t keeper)
+{
+	const struct simulated_server *server = &lockers->server[keeper];
+	msec at = server->is_running ? lock_server_deadline(&server->machine, lockers->world->place[keeper].group) : MSEC_NEVER;
+
+	return server->is_running && at == server->machine.leave_by ? MSEC_NEVER : at;   /* LOCK_EXIT comes then */
+}
+
+bool lock_servers_fact(struct lockers *lockers, size_t place, const struct group_fact *fact)
+{
+	struct simulated_server *server = &lockers->server[place];
+	struct world *world = lockers->world;
+
+	if (fact->kind != GROUP_LEFT)
+		return server->is_running && lock_server_hear(&server->machine, world_clock(world, place), fact);
+	world->saw[SAW_VISITOR_LEFT] += !group_role(world->place[place].group).is_voter;
+	server->exit_at = world->now;
+	lockers_push(lockers, world->now, LOCK_EXIT, place);
+	return true;
+}
+
+/* ---- operators ---- */
+
+void lock_servers_exit(struct lockers *lockers, size_t place)
+{
+	struct world *world = lockers->world;
+
+	if (!world->place[place].group || !world->place[place].leaving || world->now < lockers->server[place].exit_at)
+		return;
+	world_crash(world, place, false);
+	world->place[place].leaving = false;
+	for (size_t other = 0; other < world->options.places; other++) {
+		if (!world->place[other].group)
+			continue;
+		group_peer_expected(world->place[other].group, world_clock(world, other), &world->place[place].peer, false);
+		world_turn(world, other);
+	}
+}
+
+void lock_servers_stop(struct lockers *lockers, size_t place, bool retires)
+{
+	struct simulated_server *server = &lockers->server[place];
+	struct world *world = lockers->world;
+	struct place *member = &world->place[place];
+	bool was_permanent;
+
+	if (!member->group || member->leaving || member->paused_until > world->now || (retires && member->older))
+		return;
+	was_permanent = server->machine.record.is_founder || server->machine.record.is_named;
+	if (retires)
+		lock_server_retire(&server->machine, world_clock(world, place), member->group);
+	else if (!member->older && lock_server_stop(&server->machine, world_clock(world, place), member->group) &&
+		was_permanent)
+		world_fail(world, "permanent server %zu leaves the group when it stops", place);
+	world->saw[SAW_SERVER_RETIRED] += retires;
+	if (server->machine.is_leaving)
+		oracle_left(world->oracle);
+	member->leaving = true;
+	server->exit_at = world->now + (server->machine.is_leaving ? LOCK_SERVER_LEAVE_MAX * 1000 : 0);
+	lockers_push(lockers, server->exit_at, LOCK_EXIT, place);
+	world_turn(world, place);
+}
+
+void lock_servers_wipe(struct lockers *lockers, size_t place)
+{
+	world_wipe(lockers->world, place);
+	buffer_clear(&lockers->server[place].record);
+}
+
+/* A crash may lose the request. The operator then runs the command again. */
+msec lock_servers_recover(struct lockers *lockers, size_t place)
+{
+	struct world *world = lockers->world;
+	struct disk *disk = &world->place[place].disk;
+	struct lock_record record = stored_record(lockers, place);
+	msec grace;
+
+	do {
+		struct image image = {0};
+
+		(void)disk_image(disk, &image);
+		disk_accept(world, place, lock_recovery_plan(&image, rng_next(&lockers->rng), &record));
+		image_fini(&image);
+		disk_crash(world, place);
+	} while (!id_equal(&disk->hard.lineage, &record.lineage));
+	buffer_clear(&lockers->server[place].record);
+	lock_record_encode(&record, &lockers->server[place].record);
+	grace = (msec)record.owed.grace;
+	lock_record_fini(&record);
+	world->starters += world->options.expect;   /* the operator's word stands for them */
+	world->saw[SAW_LOCKS_RECOVERED]++;
+	return grace;
+}

@@ -17,6 +17,7 @@
 #include "cmd/mosaik-bootstrap/config.h"
 #include "cmd/mosaik-bootstrap/exporter.h"
 #include "cmd/mosaik-bootstrap/settings.h"
+#include "cmd/mosaik-bootstrap/takeover.h"
 #include "cmd/member/keeper.h"
 #include "cmd/shared/host_service.h"
 #include "cmd/shared/key_file.h"
@@ -183,6 +184,8 @@ static const struct keypair *choose_key(struct bootstrap *bootstrap)
 	}
 	if (settings->common.identity_path)
 		return NULL;   /* the session loads it */
+	if (settings->data)
+		takeover_key(&settings->common, &settings->serve, settings->data, path);
 	if (settings->stdio) {
 		key_random(pair);
 	} else if (*path == '\0') {

@@ -20,6 +20,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "cmd/shared/group_key.h"
+#include "cmd/shared/history_text.h"
 
 #define LOOK_AGAIN 100   /* msec between looks at the catalog */
 #define LOOK_SELDOM 1000
@@ -46,7 +47,9 @@ struct client *remote_dial(struct remote *remote, struct id *peer)
 		.skills = remote->needs,
 		.nearest = &guest->member,
 		.needs_machine = remote->wanted.needs_machine};
-	struct client_options options = {.key = remote->key, .self = guest->session.identity.public_key};
+	struct client_options options = {.key = remote->key,
+		.self = guest->session.identity.public_key,
+		.access = remote->access};
 
 	find_member(node_catalog(guest->node), &wish, &remote->found);
 	if (remote->found.outcome != FIND_MEMBER)
@@ -128,6 +131,9 @@ static void look_later(struct remote *remote)
 	id_table_fini(&remote->tried);
 	if (remote->is_refused) {
 		give_up(remote, EXIT_REFUSED);
+	} else if (remote->is_redirected && remote->wanted.access == REMOTE_PREFER_SERVING && remote->access == 0) {
+		remote->access = CLIENT_ANY_HISTORY;
+		dial_member(remote);
 	} else if (may_wait(remote) || is_orphan(remote) || (remote->found.group.members == 0 && is_member_new(remote))) {
 		guest_ask_at(&remote->guest,
 			runtime_now(remote->guest.runtime) + (warn_of_missing(remote) ? LOOK_SELDOM : LOOK_AGAIN));
@@ -233,6 +239,7 @@ void remote_down(struct remote *remote, enum error reason)
 	remote_hang_up(remote);
 	remote->failure = reason;
 	remote->is_refused |= reason == ERROR_BOND_PROOF;
+	remote->is_redirected |= reason == ERROR_CONFLICT;
 	/* The caller goes on with another member, so one is waited for. */
 	if (was_up && remote->wanted.stays)
 		remote->guest.patient = true;
@@ -369,7 +376,8 @@ uint64_t remote_send(struct remote *remote, const struct client_request *request
 	sent.ticket = remote->ticket + 1;
 	if (!remote->is_up || node_client_ask(remote->guest.node, remote->client, &sent) != OK)
 		return 0;
-	remote->writes = request->kind == REQUEST_PROPOSE || request->kind == REQUEST_ADMIN;
+	if (request->kind != REQUEST_HISTORIES)
+		remote->writes = request->kind == REQUEST_PROPOSE || request->kind == REQUEST_ADMIN;
 	remote->may_move = remote->repeats || (request->kind == REQUEST_QUERY && request->level == QUERY_STRONG);
 	if (remote->repeats)
 		remote_believe(remote);      /* it was silent because nobody asked */
@@ -431,7 +439,18 @@ void remote_ask_troubles(struct remote *remote, const struct id *peer, size_t co
 		&(struct troubles_about){.kind = remote->wanted.kind,
 			.name = remote->wanted.name,
 			.peer = peer,
-			.count = count});
+			.count = count,
+			.group = &remote->asked});
+}
+
+int remote_histories(struct remote *remote, struct client_histories *out)
+{
+	struct client_fact answer;
+	enum error error = remote_ask(remote, &(struct client_request){.kind = REQUEST_HISTORIES}, &answer);
+
+	if (error != OK)
+		return remote_outcome(remote, error);
+	return client_histories_decode(answer.bytes, out) == OK ? EXIT_YES : remote_malformed();
 }
 
 /* Returns whether this answer means that the question certainly had no effect. */
@@ -505,6 +524,13 @@ struct remote *remote_find(struct remote_wanted *wanted)
 			.is_bulky = !wanted->is_brief,
 			.names_tried = wanted->missing,
 			.named_by = wanted->named_by}};
+	remote->access = wanted->access == REMOTE_ANY_HISTORY ? CLIENT_ANY_HISTORY : 0;
+	if (wanted->history) {
+		struct id history = history_text_parse("--history", wanted->history);
+
+		remote->access = client_one_history(&history);
+		remote->needs = SKILL_HISTORIES; /* an older member would answer for any history */
+	}
 	remote->writes = wanted->writes;
 	remote->is_unasked = true;
 	remote->key = group_key(wanted->common, wanted->kind, wanted->name, wanted->key_path);

@@ -23,6 +23,13 @@
 
 struct remote;
 
+/* Which members may be asked while the group has conflicting histories. */
+enum remote_access {
+	REMOTE_SERVING,                  /* those of the history that serves clients */
+	REMOTE_PREFER_SERVING,           /* any other, if none of those can be reached */
+	REMOTE_ANY_HISTORY
+};
+
 struct remote_wanted {               /* borrowed until remote_free */
 	const struct common *common;
 	const char *kind;                /* "group", "map", ...: see group_name.h */
@@ -32,12 +39,14 @@ struct remote_wanted {               /* borrowed until remote_free */
 	const char *named_by; /* where the peers of common come from if not from -p, for who hears that none answers; NULL */
 	const char *types;               /* ask only a group that is listed with these; NULL: any */
 	const char *id;                  /* --id: ask only a group whose id begins so; NULL: any */
-	bool needs_machine;              /* for questions to the state machine, and for commands, whose results it gives */
-	bool waits;                      /* for a group that is not there yet, as if -w had no end */
-	bool is_local;                   /* -L: what the member has is good enough, also if it hears no leader */
-	bool writes;                     /* something is to be changed: if no member is ever asked, it certainly was not */
-	bool is_brief;                   /* a few small messages: then there is one connection for the catalog and the group */
-	bool stays;                      /* if the member goes away, wait for another one as long as -W allows, not for seconds only */
+	const char *history; /* --history: ask only members of the history whose id begins so; NULL: see `access` */
+	enum remote_access access;
+	bool needs_machine; /* for questions to the state machine, and for commands, whose results it gives */
+	bool waits; /* for a group that is not there yet, as if -w had no end */
+	bool is_local; /* -L: what the member has is good enough, also if it hears no leader */
+	bool writes; /* something is to be changed: if no member is ever asked, it certainly was not */
+	bool is_brief; /* a few small messages: then there is one connection for the catalog and the group */
+	bool stays; /* if the member goes away, wait for another one as long as -W allows, not for seconds only */
 };
 
 /*
@@ -56,6 +65,9 @@ const struct catalog *remote_catalog(const struct remote *remote); /* of the las
  * without them is dialled.
  */
 bool remote_has_capabilities(struct remote *remote, uint64_t skills);
+/* Whether the member that is asked now has these capabilities. */
+bool remote_member_has(const struct remote *remote, uint64_t skills);
+void remote_require(struct remote *remote, uint64_t skills); /* no member without them is dialled from now on */
 /* Whether every member that is listed understands this: enum skill. If not, tells the user. */
 bool remote_understands(struct remote *remote, uint64_t skill);
 /* From now on INT, TERM and HUP are noted in *number, and end no wait: they are meant for a command of ours. */
@@ -70,9 +82,11 @@ void remote_heed(struct remote *remote, int *number);
  */
 MUST_CHECK enum error remote_ask(struct remote *remote, const struct client_request *request, struct client_fact *answer);
 /*
- * Asks these peers what they say about the group: see troubles.h. This is the last question: afterwards there is only remote_free.
+ * Asks these peers, and all that list the group, what they say about it: see troubles.h. This is the last question: afterwards there is only remote_free.
  */
 void remote_ask_troubles(struct remote *remote, const struct id *peer, size_t count, struct troubles *out);
+/* Asks for the histories of the group; the member needs SKILL_HISTORIES. Returns the exit status, as remote_outcome does. */
+int remote_histories(struct remote *remote, struct client_histories *out);
 /* Tells the user what went wrong, if anything. Returns the exit status. */
 int remote_outcome(const struct remote *remote, enum error reason);
 /* The same for an answer that is not what it should be. */

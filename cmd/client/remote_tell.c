@@ -7,7 +7,7 @@
 #include "cmd/client/remote_internal.h"
 #include "cmd/shared/group_name.h"
 
-#define HINTS 4		  /* more nodes that are named */
+#define HINTS 4    /* more nodes that are named */
 
 static void tell_two(const struct remote *remote)
 {
@@ -80,6 +80,21 @@ static void tell_unlisted(const struct remote *remote)
 		wanted->kind, wanted->name, common->network_text);
 }
 
+static void tell_redirected(const struct remote *remote)
+{
+	const struct remote_wanted *wanted = &remote->wanted;
+
+	if (wanted->history)
+		report("no-history", NULL,
+			"no member of %s '%s' that runs this version is in history %s; status lists the histories",
+			wanted->kind, wanted->name, wanted->history);
+	else
+		report("conflict", NULL,
+			"%s '%s' has conflicting histories, and no member of the one that serves clients answered; "
+			"status lists them",
+			wanted->kind, wanted->name);
+}
+
 void remote_tell_missing(struct remote *remote, int status)
 {
 	const struct remote_wanted *wanted = &remote->wanted;
@@ -91,6 +106,8 @@ void remote_tell_missing(struct remote *remote, int status)
 		tell_two(remote);
 	else if (remote->found.has_other && remote->found.group.members == 0)
 		tell_other(remote);
+	else if (remote->found.group.members > 0 && (remote->is_redirected || (wanted->history && remote->failure == OK)))
+		tell_redirected(remote);
 	else if (remote->found.group.members > 0)
 		report("no-answer", NULL, "no member of %s '%s' answered: %s", wanted->kind, wanted->name,
 			error_text(remote->failure));
@@ -110,8 +127,18 @@ bool remote_has_capabilities(struct remote *remote, uint64_t skills)
 {
 	if ((remote->found.group.skills & skills) != skills)
 		return false;
-	remote->needs |= skills;
+	remote_require(remote, skills);
 	return true;
+}
+
+bool remote_member_has(const struct remote *remote, uint64_t skills)
+{
+	return (catalog_skills(guest_catalog(&remote->guest), &remote->member) & skills) == skills;
+}
+
+void remote_require(struct remote *remote, uint64_t skills)
+{
+	remote->needs |= skills;
 }
 
 bool remote_understands(struct remote *remote, uint64_t skill)
@@ -133,8 +160,9 @@ static int tell(const struct remote *remote, enum error reason)
 	case OK:
 		return EXIT_YES;
 	case ERROR_NOT_LEADER:
-		report("no-leader", NULL, "%s '%s' has no leader now: %s", kind, name,
-			remote->writes ? "nothing was changed" : "a majority of its voters is needed");
+		report("no-leader", NULL, "%s '%s' has no leader now: %s%s", kind, name,
+			remote->writes ? "nothing was changed" : "a majority of its voters is needed",
+			remote->is_redirected ? "; it has conflicting histories, which status lists" : "");
 		return remote->writes ? EXIT_TEMPORARY : EXIT_UNAVAILABLE;
 	case ERROR_TIMEOUT:
 		report("deadline", NULL, "%s '%s' did not answer in time", kind, name);

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/memory.h"
+#include "cmd/shared/history_text.h"
 #include "cmd/shared/listing.h"
 #include "cmd/shared/printed.h"
 
@@ -43,13 +44,14 @@ static int finish(struct listing *listing)
 
 /* ---- status: one object, or one line per field ---- */
 
-enum { STATUS_TROUBLES = 16 };
+enum { STATUS_TROUBLES = 16, STATUS_CONFLICTS };
 
 static const struct column status_columns[] = {{"member", COLUMN_ID}, {"role", COLUMN_TEXT}, {"leader", COLUMN_ID},
 	{"term", COLUMN_NUMBER}, {"committed", COLUMN_NUMBER}, {"log_first", COLUMN_NUMBER}, {"log_last", COLUMN_NUMBER},
 	{"voters", COLUMN_NUMBER}, {"voters_up", COLUMN_NUMBER}, {"crashes_tolerated", COLUMN_NUMBER}, {"online", COLUMN_TEXT},
 	{"confirmed", COLUMN_TEXT}, {"changing", COLUMN_TEXT}, {"split", COLUMN_TEXT}, {"lineage", COLUMN_ID},
-	{"state_hash", COLUMN_ID}, [STATUS_TROUBLES] = {"troubles", COLUMN_TEXTS}, {.name = NULL}};
+	{"state_hash", COLUMN_ID}, [STATUS_TROUBLES] = {"troubles", COLUMN_TEXTS},
+	[STATUS_CONFLICTS] = {"conflicts", COLUMN_TEXTS}, {.name = NULL}};
 
 unsigned status_survives(const struct group_status *status)
 {
@@ -77,10 +79,30 @@ static struct troubles find_troubles(const struct looking *looking, const struct
 	return troubles;
 }
 
+/* One line for each history, if there is a conflict. To be called before find_troubles. */
+struct conflicts {
+	char line[GROUP_HISTORIES_MAX][HISTORY_TEXT_SIZE];
+	size_t count;
+};
+
+static struct conflicts find_conflicts(const struct looking *looking, const struct group_status *status)
+{
+	struct conflicts conflicts = {.count = 0};
+	struct client_histories histories;
+
+	if (!status->frozen || !remote_member_has(looking->remote, SKILL_HISTORIES) ||
+		remote_histories(looking->remote, &histories) != EXIT_YES || histories.count == 1)
+		return conflicts;
+	for (; conflicts.count < histories.count; conflicts.count++)
+		history_text(&histories.history[conflicts.count], conflicts.line[conflicts.count]);
+	return conflicts;
+}
+
 static int print_object(const struct looking *looking, const struct client_status *answer)
 {
 	const struct group_status *status = &answer->status;
 	struct listing *listing = listing_open(looking->wish->common, status_columns);
+	struct conflicts conflicts = find_conflicts(looking, status);
 	struct troubles troubles = {.count = 0};
 	size_t at = 0;
 
@@ -109,6 +131,8 @@ static int print_object(const struct looking *looking, const struct client_statu
 	for (size_t i = 0; i < troubles.count; i++)
 		listing_text(listing, STATUS_TROUBLES, bytes_of_text(troubles.line[i]));
 	troubles_clear(&troubles);
+	for (size_t i = 0; i < conflicts.count; i++)
+		listing_text(listing, STATUS_CONFLICTS, bytes_of_text(conflicts.line[i]));
 	listing_end_row(listing);
 	return finish(listing);
 }
@@ -126,6 +150,7 @@ static void number(const char *name, uint64_t value)
 static int print_fields(const struct looking *looking, const struct client_status *answer)
 {
 	const struct group_status *status = &answer->status;
+	struct conflicts conflicts = find_conflicts(looking, status);
 	struct troubles troubles = find_troubles(looking, answer);
 	char id[ID_TEXT_SIZE];
 
@@ -149,6 +174,8 @@ static int print_fields(const struct looking *looking, const struct client_statu
 	field("lineage", id);
 	id_format(&status->state_hash, id);
 	field("state_hash", id);
+	for (size_t i = 0; i < conflicts.count; i++)
+		field("conflict", conflicts.line[i]);
 	for (size_t i = 0; i < troubles.count; i++)
 		field("trouble", troubles.line[i]);
 	troubles_clear(&troubles);

@@ -58,6 +58,16 @@ static void want_nodes(struct survey *survey, const struct catalog *catalog)
 			(void)survey_want(survey, &peer->entry->card.peer);
 }
 
+static void want_members(struct survey *survey, const struct catalog *catalog, const struct id *group)
+{
+	const struct catalog_peer *peer;
+	size_t at = 0;
+
+	while ((peer = catalog_next(catalog, &at)) != NULL)
+		if (id_set_has(&peer->entry->card.groups, group))
+			(void)survey_want(survey, &peer->entry->card.peer);
+}
+
 void troubles_ask(struct troubles *troubles, struct guest *guest, const struct troubles_about *about)
 {
 	static const struct survey_ops ops = {.told = told};
@@ -67,7 +77,9 @@ void troubles_ask(struct troubles *troubles, struct guest *guest, const struct t
 	snprintf(asking.begins, sizeof asking.begins, "%s '%s' ", about->kind, about->name);
 	for (size_t i = 0; about->peer && i < about->count; i++)
 		(void)survey_want(survey, &about->peer[i]);
-	if (!about->peer)
+	if (about->peer)
+		want_members(survey, asking.catalog, about->group);
+	else
 		want_nodes(survey, asking.catalog);
 	survey_ask(survey, WITHIN);
 	survey_free(survey);

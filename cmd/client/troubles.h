@@ -23,6 +23,8 @@ struct troubles_about {
 	const char *kind, *name;
 	const struct id *peer;
 	size_t count;
+	const struct id
+		*group; /* with `peer`: the nodes that list this group are asked too, as they may be in another history */
 };
 void troubles_ask(struct troubles *troubles, struct guest *guest, const struct troubles_about *about);
 

@@ -4,7 +4,6 @@
 #include "cmd/member/participant.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,7 +20,6 @@
 #include "cmd/shared/session_stats.h"
 #include "runtime/errand.h"
 #include "store/store.h"
-#include "store/store_directory.h"
 
 static struct node *node_of(const struct participant *participant)
 {
@@ -102,6 +100,7 @@ static void prepare(struct participant *participant, msec now, struct opening *o
 	struct group_options options = {.state = wanted->state(wanted->self), .external = wanted->external,
 		.preference = wanted->preference, .expect = wanted->expect, .join_only = wanted->join_only,
 		.tell_applied = wanted->tell_applied, .tell_changes = wanted->tell_changes, .observers_read = wanted->observers_read,
+		.always_merges = strcmp(wanted->kind, KEEPER_KIND) == 0,
 		.durable = wanted->data != NULL, .incarnation = participant_random(), .seed = participant_random()};
 
 	options.terms = participant_terms(participant->session->common, wanted);
@@ -133,6 +132,7 @@ static int take_part(struct participant *participant, msec now, const struct ope
 			.is_common = wanted->is_common, .options = &opening->options, .has_machine = wanted->has_machine}, opening->group);
 	if (error == OK) {
 		participant->group = opening->group;
+		participant_history_open(participant, now);
 		return EXIT_YES;
 	}
 	report("storage", NULL, "the data in '%s' is not of this %s: %s", wanted->data, wanted->kind, error_text(error));
@@ -256,74 +256,11 @@ static void close_store(struct participant *participant)
 
 static void quit(struct participant *participant, msec now)
 {
-	if (participant->group)
+	if (participant->group) {
+		participant_history_close(participant);
 		node_group_quit(node_of(participant), now, participant->group);
-	participant->group = NULL;
-}
-
-static bool write_all(int fd, struct bytes data)
-{
-	while (data.size > 0) {
-		ssize_t size = write(fd, data.data, data.size);
-
-		if (size < 0 && errno == EINTR)
-			continue;
-		if (size < 0)
-			return false;
-		data = bytes_of(data.data + size, data.size - (size_t)size);
 	}
-	return true;
-}
-
-/* The store forgets this history next. So it must be on the disk by then, and so must its name. */
-static bool append_to(const char *directory, int fd, struct bytes data)
-{
-	bool is_new = lseek(fd, 0, SEEK_END) == 0;
-
-	if (!write_all(fd, data) || fsync(fd) != 0)
-		return false;
-	errno = is_new ? store_directory_sync(directory) : 0;
-	return errno == 0;
-}
-
-/* Our history lost against another one: its content is kept beside the data, where an operator can find it. */
-static void archive(struct participant *participant, const struct group_fact *fact)
-{
-	char path[4096], lineage[ID_SHORT_SIZE];
-	bool written;
-	int fd;
-
-	if (!participant->options.data || !fact->bytes)
-		return;
-	id_format_short(&fact->lineage, lineage);
-	snprintf(path, sizeof path, "%s/archive-%s.snapshot", participant->options.data, lineage);
-	fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-	written = fd >= 0 && append_to(participant->options.data, fd, blob_bytes(fact->bytes));
-	if (!written)
-		warn("cannot write '%s': %s", path, strerror(errno));
-	if (fd >= 0)
-		close(fd);
-	participant->archive_failed |= !written;
-}
-
-static void tell_dissolved(const struct participant *participant, const struct group_fact *fact)
-{
-	const struct participant_options *options = &participant->options;
-	const char *fate = !options->data ? "gone (in memory only)" : participant->archive_failed ? "not, or not all, archived" :
-		"archived beside the data";
-
-	if (fact->position > 0)
-		warn("two histories of %s '%s' met: ours lost, and its %llu commands are %s", options->kind, options->name,
-			(unsigned long long)fact->position, fate);
-}
-
-static void warn_excluded(const struct participant *participant, const struct id *peer)
-{
-	char member[ID_SHORT_SIZE];
-
-	id_format_short(peer, member);
-	warn("member %s of %s '%s' runs an older version that cannot apply the log; it receives no data until it is upgraded", member,
-		participant->options.kind, participant->options.name);
+	participant->group = NULL;
 }
 
 static void end(struct participant *participant, int status)
@@ -345,12 +282,6 @@ static void on_fact(struct participant *participant, msec now, const struct grou
 		participant->snapshots++;
 		participant->snapshot_version = fact->position;
 		break;
-	case GROUP_ARCHIVE:
-		archive(participant, fact);
-		break;
-	case GROUP_DISSOLVED:
-		tell_dissolved(participant, fact);
-		break;
 	case GROUP_HALTED:
 		quit(participant, now);
 		end(participant, EXIT_IO);
@@ -359,16 +290,8 @@ static void on_fact(struct participant *participant, msec now, const struct grou
 		quit(participant, now);
 		end(participant, participant->session->status);
 		break;
-	case GROUP_SPLIT:
-		warn("%s '%s' has two histories: they are being made one", participant->options.kind, participant->options.name);
-		break;
-	case GROUP_EXCLUDED:
-		warn_excluded(participant, &fact->peer);
-		break;
-	case GROUP_DIVERGED:
-		warn("our copy of %s '%s' differs from the others': it is fetched anew", participant->options.kind, participant->options.name);
-		break;
 	default:
+		participant_history_fact(participant, now, fact);
 		break;
 	}
 }
@@ -471,6 +394,7 @@ void participant_turn(struct participant *participant, msec now)
 	if (!participant->options.over && session_stats_due(participant->session, now))
 		participant_stats(participant);
 	tell_if_full(participant);
+	participant_history_turn(participant, now);
 	look_for_others(participant);
 	if (participant->group && !participant->is_online && !participant->is_leaving)
 		awaited_turn(participant->session, now, &(struct awaited){AWAITED_MEMBER, participant->options.kind, participant->options.name,

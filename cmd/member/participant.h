@@ -4,6 +4,7 @@
 #ifndef CMD_PARTICIPANT_H
 #define CMD_PARTICIPANT_H
 
+#include "cmd/member/participant_history.h"
 #include "cmd/shared/session.h"
 
 struct errand;
@@ -59,7 +60,7 @@ struct participant {
 	uint64_t snapshot_version;
 	bool told_others;
 	size_t seen;                     /* how many peers there were at the last search for other groups of this name */
-	bool archive_failed;             /* part of a history that lost could not be archived */
+	struct participant_history history;
 };
 
 /*

@@ -35,7 +35,7 @@ static int show(const struct invocation *invocation, enum status_shown shown)
 
 	refuse_operands(invocation);
 	status_check(&wish);
-	remote = find(invocation, (struct remote_wanted){.is_local = true});
+	remote = find(invocation, (struct remote_wanted){.is_local = true, .access = REMOTE_PREFER_SERVING});
 	return remote_free(remote, status_show(&wish, remote));
 }
 

@@ -35,6 +35,7 @@ enum error {
 	ERROR_GROUP_NOT_FOUND,     /* 30404 */
 	ERROR_BOND_PROOF,          /* 30405 the peer has a different group key */
 	ERROR_BOND_TIMEOUT,        /* 30408 */
+	ERROR_CONFLICT,            /* 30409 the member does not serve clients: another history of its group does */
 	ERROR_ALREADY_BONDED,      /* 30429 */
 
 	/* reported locally, never sent to a peer */

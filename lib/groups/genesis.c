@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/list.h"
 #include "base/memory.h"
+#include "groups/lineage_id.h"
 #include "wire/cbor.h"
 
 #include <stdlib.h>
@@ -138,15 +139,18 @@ static enum error decode_birth(struct bytes encoded, struct birth *out)
 	return configuration_is_joint(&out->first) ? ERROR_MALFORMED : OK;
 }
 
-static struct id lineage_of(const struct genesis *genesis, struct bytes proposal)
+static struct id lineage_of(const struct genesis *genesis, msec now, struct bytes proposal)
 {
+	msec ahead = genesis->options.wall_ahead;
 	struct hash hash;
+	struct id random;
 
 	hash_init(&hash);
 	hash_update(&hash, bytes_of_text("lineage"));
 	hash_update(&hash, bytes_of(genesis->options.group.byte, ID_SIZE));
 	hash_update(&hash, proposal);
-	return hash_final(&hash);
+	random = hash_final(&hash);
+	return lineage_id_new(&random, ahead != 0 ? now + ahead : 0);
 }
 
 /* ---- the promise on disk: [lineage, proposer, proposal] ---- */
@@ -390,7 +394,7 @@ static void propose(struct genesis *genesis, msec now, struct ranked *ranked, si
 
 	choose(genesis, ranked, count, &genesis->birth);
 	encode_birth(&genesis->birth, rng_next(&genesis->rng), &proposal);
-	message.lineage = genesis->birth.lineage = lineage_of(genesis, buffer_bytes(&proposal));
+	message.lineage = genesis->birth.lineage = lineage_of(genesis, now, buffer_bytes(&proposal));
 	message.bytes = buffer_bytes(&proposal);
 	for (size_t i = 0; i < genesis->birth.count; i++) {
 		struct genesis_participant *participant = &genesis->birth.participant[i];

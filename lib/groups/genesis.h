@@ -50,6 +50,7 @@ struct genesis_options {
 	uint8_t voters_cap;
 	uint8_t copies_min;
 	msec delay;                      /* the candidates have settled when nothing changed for so long */
+	msec wall_ahead;                 /* as in group.h */
 	uint64_t seed;
 };
 

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "wire/cbor.h"
+#include "wire/skill.h"
 
 struct id group_id_of(const struct group_terms *terms, const struct state *state)
 {
@@ -42,6 +43,7 @@ static void start_genesis(struct group *group)
 		.voters_cap = options->terms.voters_cap > 0 ? options->terms.voters_cap : 5,
 		.copies_min = options->terms.copies_min,
 		.delay = options->terms.timing.election_timeout * 3 / 2,
+		.wall_ahead = options->wall_ahead,
 		.seed = rng_next(&group->rng),
 	}, group->now);
 	if (group_has_lineage(group))
@@ -66,12 +68,13 @@ static struct group *group_alone(const struct group_options *options, msec now)
 	group->now = now;
 	group->self = (struct member){options->peer, options->incarnation};
 	group->id = group_id_of(&options->terms, &options->state);
-	group->note_dead_at = group->questions_due = MSEC_NEVER;
+	group->note_dead_at = group->questions_due = group->meeting_at = MSEC_NEVER;
+	group->offline_since = now;
 	group->hello_version = 1;
 	group->arbiter = options->arbiter ? options->arbiter->place : 0;
 	rng_init(&group->rng, options->seed);
 	replica_init(&group->replica, &options->state);
-	lineage_init(&group->lineage);
+	lineage_init(&group->lineage, options->always_merges || (options->lacks & SKILL_HISTORIES) != 0);
 	handle_init(&group->handle, rng_next(&group->rng), 2 * options->terms.timing.election_timeout);
 	return group;
 }
@@ -146,7 +149,8 @@ void group_propose(struct group *group, msec now, uint64_t ticket, struct bytes 
 
 	ASSERT(ticket != 0);
 	group->now = now;
-	if (known && !only_reads && !group->halted && !group->left && command.size <= GROUP_COMMAND_MAX && handle_has_room(&group->handle)) {
+	if (known && !only_reads && !group_redirects(group) && !group->halted && !group->left && command.size <= GROUP_COMMAND_MAX
+		&& handle_has_room(&group->handle)) {
 		handle_propose(&group->handle, now, ticket, command);
 		group->dirty = true;
 		return;
@@ -162,6 +166,8 @@ void group_propose(struct group *group, msec now, uint64_t ticket, struct bytes 
 		fact->reason = ERROR_FULL;
 	else if (group->halted || group->left)
 		fact->reason = ERROR_NOT_LEADER;
+	else if (group_redirects(group))
+		fact->reason = ERROR_FROZEN;
 }
 
 void group_transfer(struct group *group, msec now)
@@ -197,8 +203,12 @@ void group_tick(struct group *group, msec now)
 {
 	group->now = now;
 	if (!group->halted && !group->left) {
-		raft_tick(group->raft, now);
+		if (group->ending.is_archiving)
+			group_archive_tick(group);
+		else
+			raft_tick(group->raft, now);
 		group_life_tick(group);
+		group_meeting_tick(group);
 		group_due(group);
 	}
 	group_turn(group);
@@ -213,9 +223,11 @@ msec group_deadline(const struct group *group)
 	at = group_queries_deadline(group);
 	if (group->halted || group->left)
 		return at;
+	at = msec_min(at, msec_min(group_life_deadline(group), group_meeting_deadline(group)));
+	if (group->ending.is_archiving)
+		return msec_min(at, group->ending.retry_at);
 	at = msec_min(at, raft_deadline(group->raft));
 	at = msec_min(at, group_snapshots_deadline(group));
 	at = msec_min(at, group_fold_deadline(group));
-	at = msec_min(at, group_due_at(group));
-	return msec_min(at, group_life_deadline(group));
+	return msec_min(at, group_due_at(group));
 }

@@ -14,6 +14,8 @@
 #ifndef GROUPS_GROUP_H
 #define GROUPS_GROUP_H
 
+#include "groups/archive.h"
+#include "groups/profile.h"
 #include "groups/state.h"
 #include "raft/raft.h"
 
@@ -50,6 +52,8 @@ struct group_options {
 	 * those that other observers send anyway.
 	 */
 	bool observers_read;
+	bool always_merges;              /* of two histories the weaker one gives way, whatever it holds, and is not archived */
+	msec wall_ahead;                 /* wall clock minus `now`, for the creation time of a history; 0: not known */
 	uint64_t lacks;                  /* enum skill: behave like a version without these; for tests of mixed versions */
 	uint32_t compact_entries;        /* of the log, from one compaction to the next; 0: GROUP_COMPACT_ENTRIES */
 	const struct arbiter *arbiter;   /* borrowed; only for members without storage; NULL: none */
@@ -126,6 +130,7 @@ struct group_query {
 	uint64_t position;               /* wait until this has been applied; or 0 */
 	msec deadline;                   /* an instant; then GROUP_ANSWER with ERROR_TIMEOUT. MSEC_NEVER */
 	struct bytes query;              /* empty: only the barrier and the position */
+	bool any_history;                /* answer even while group_redirects */
 };
 void group_query(struct group *group, msec now, const struct group_query *query);
 /* External groups: the owner answers a GROUP_QUESTION, or gives the result for a GROUP_APPLIED that has a ticket. */
@@ -144,6 +149,31 @@ bool group_is_folding(const struct group *group);
 void group_leave(struct group *group, msec now);
 void group_transfer(struct group *group, msec now);                          /* hands leadership to another member */
 void group_declare_dead(struct group *group, msec now, const struct id *peer);
+
+/* ---- other histories of the group: see lineage.h ---- */
+
+/*
+ * Whether another history serves clients instead of ours. Commands, and queries that are not empty, are then refused with
+ * ERROR_FROZEN.
+ */
+bool group_redirects(const struct group *group);
+/*
+ * Lists our history, followed by those that conflict with it, and returns their number. `redirects` is false for the one that
+ * serves clients.
+ */
+#define GROUP_HISTORIES_MAX 9
+size_t group_histories(const struct group *group, struct profile out[GROUP_HISTORIES_MAX]);
+/*
+ * Passes on an operator's order that one of these histories gives way. The order lapses after 5 s, so it has to be repeated
+ * until the history is gone. ERROR_STREAM_NOT_FOUND: that history is in no conflict. ERROR_NOT_LEADER: no other history has a
+ * leader. ERROR_OLDER_MEMBER: one of its members runs an older version.
+ */
+MUST_CHECK enum error group_discard(struct group *group, msec now, const struct id *lineage);
+bool group_is_archiving(const struct group *group);      /* since GROUP_ARCHIVE; the next two need that */
+/* Writes the archive (archive.h). Returns false if the sink did. */
+bool group_archive(const struct group *group, archive_sink *sink, void *self);
+/* The archive is complete and synced, so the store may be erased. */
+void group_archived(struct group *group, msec now);
 
 /* ---- effects: carried out by the owner, in order ---- */
 
@@ -180,11 +210,12 @@ enum group_fact_kind {
 	GROUP_ONLINE,            /* commands and queries can proceed here: a leader is known and we follow it, or we lead */
 	GROUP_OFFLINE,
 	GROUP_VOTERS,            /* the committed voters changed */
-	GROUP_SPLIT,             /* lineage, position: of the other lineage that ours met */
+	GROUP_BOOTSTRAPPED,      /* lineage: this member took part in creating it */
+	GROUP_SPLIT,             /* lineage, position: of another history; one of the two is about to give way */
+	GROUP_CONFLICT,          /* a conflict began, changed or ended: see group_histories */
 	/*
-	 * Our history loses against another. Before we forget it, its state is told as the chunks of a
-	 * snapshot (snapshot.h), one fact for each chunk, in order. lineage: ours. The owner keeps them
-	 * where an operator finds them.
+	 * lineage, position: this member is about to erase its copy of that history. It does nothing more until the owner has
+	 * called group_archive and group_archived, and repeats this fact every few seconds. Members without storage do not archive.
 	 */
 	GROUP_ARCHIVE,
 	/*
@@ -228,7 +259,7 @@ struct group_status {
 	uint8_t crashes_tolerated;       /* by the committed voters if all are up */
 	bool online;
 	bool joint;
-	bool frozen;
+	bool frozen;                     /* or in conflict with another history */
 	struct id state_hash;
 };
 void group_status(const struct group *group, struct group_status *out);      /* hashes the whole state */

@@ -93,8 +93,10 @@ static bool after_entry(struct group *group, const struct log_entry *entry, cons
 		to = group->replica.to;
 		group_dissolved(group, &to, true);
 	}
-	if (life != group->life)
+	if (life != group->life || group->ending.is_archiving)
 		return false;
+	if (applied->was_frozen_now)
+		group_meeting_soon(group);
 	if (applied->was_frozen_now && !group->replica.frozen)
 		handle_again(&group->handle);
 	after_checkpoint(group);
@@ -123,6 +125,8 @@ bool group_apply(struct group *group)
 	struct buffer changes = {0};
 	bool goes_on = !group->restoring && !group->halted;
 
+	if (group->ending.is_archiving)
+		return false;
 	while (goes_on && group->replica.index < raft_commit(group->raft)) {
 		const struct log_entry *entry = raft_entry(group->raft, group->replica.index + 1);
 

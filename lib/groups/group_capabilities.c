@@ -22,22 +22,6 @@
 #define ASSUMED (SKILL_TRANSACTIONS | SKILL_HOLDING)
 #define SPARE_RECORDS 64 /* records of former peers that are kept before the table is pruned */
 
-static bool names(const struct voters *voters, const struct id *peer)
-{
-	for (size_t i = 0; i < voters->count; i++)
-		if (id_equal(&voters->member[i].peer, peer))
-			return true;
-	return false;
-}
-
-static const struct configuration *latest_configuration(const struct group *group)
-{
-	static const struct configuration none;
-
-	return group_has_lineage(group) && raft_last(group->raft) > 0 ? group_configuration(group, raft_last(group->raft))
-								      : &none;
-}
-
 static uint64_t recorded(const struct group *group, const struct id *peer, uint64_t otherwise)
 {
 	const uint64_t *skills = id_table_get(&group->capabilities, peer);
@@ -47,13 +31,10 @@ static uint64_t recorded(const struct group *group, const struct id *peer, uint6
 
 static void prune(struct group *group)
 {
-	const struct configuration *latest = latest_configuration(group);
-
 	for (size_t i = group->capabilities.count; i-- > 0;) {
 		struct id peer = group->capabilities.slot[i].key;
 
-		if (group_peer_find(group, &peer) == NULL && !names(&latest->incoming, &peer) &&
-			!names(&latest->outgoing, &peer))
+		if (group_peer_find(group, &peer) == NULL && !group_is_voter(group, &peer))
 			memory_free(id_table_remove(&group->capabilities, &peer));
 	}
 }
@@ -74,6 +55,7 @@ void group_peer_capabilities(struct group *group, msec now, const struct id *pee
 	group->now = now;
 	group->dirty = true;
 	group_peers_to_raft(group);
+	group_meeting_soon(group);
 }
 
 static uint64_t shared_by(const struct group *group, const struct voters *voters)
@@ -88,7 +70,7 @@ static uint64_t shared_by(const struct group *group, const struct voters *voters
 
 uint64_t group_capabilities(const struct group *group)
 {
-	const struct configuration *latest = latest_configuration(group);
+	const struct configuration *latest = group_latest_configuration(group);
 	uint64_t skills = shared_by(group, &latest->incoming) & shared_by(group, &latest->outgoing);
 
 	for (size_t i = 0; i < group->peers.count; i++)

@@ -5,7 +5,7 @@
 
 static bool has_clock(const struct group *group)
 {
-	return group->replica.state.ops->due != NULL && group->leads && group->online && !group->restoring;
+	return group->replica.state.ops->due != NULL && group->leads && group->online && !group->restoring && !group->redirects;
 }
 
 void group_due(struct group *group)

@@ -13,7 +13,9 @@
  *      group_tally.c      hashes of the state, compared
  *      group_fold.c       what commands came to outside, into the log
  *      group_due.c        what the state wants because time has passed
- *      group_life.c       beginnings and ends: genesis, lineages that meet, a new incarnation, leaving
+ *      group_life.c       beginnings and ends: genesis, a new incarnation, leaving
+ *      group_meeting.c    other histories: merges and conflicts
+ *      group_archive.c    the archive that is written before a store is erased
  *      group_out.c        queues of effects and facts
  *      group_look.c       status, members, invariants
  */
@@ -132,6 +134,16 @@ struct asked {
 	struct id lineage;
 };
 
+/* How this member's life in its history ends. */
+struct ending {
+	struct id next;                  /* the history of its next life */
+	bool is_diverged;                /* that is the same history; only our copy is replaced */
+	bool is_complete;                /* we have applied the whole history: see handle_reborn */
+	bool is_archiving;               /* we wait for group_archived */
+	bool is_delayed;                 /* the owner's first attempt has failed */
+	msec retry_at, retry_span;       /* of GROUP_ARCHIVE */
+};
+
 struct group {
 	struct group_options options;
 	struct id id;
@@ -207,6 +219,13 @@ struct group {
 	uint64_t step_index;             /* of the latest FREEZE, THAW or DISSOLVE that we proposed; 0: none */
 	msec statement_at;
 	bool stating;                    /* a statement waits for its read */
+	msec meeting_at;                 /* when to send unconfirmed profiles next; MSEC_NEVER: no other history is around */
+	msec offline_since;
+	size_t conflicts;                /* as last reported */
+	bool redirects;
+	struct chain hashed_chain;       /* of the entry after which group_hash_at_log_end returned hashed_state */
+	struct id hashed_state;
+	struct ending ending;
 	msec note_dead_at;
 	struct number_table idle;        /* leader: session -> struct idle * */
 	msec idle_at;
@@ -241,6 +260,8 @@ bool group_has_lineage(const struct group *group);
 bool group_is_operational(const struct group *group);    /* it leads and may propose */
 /* The configuration in force at an index; empty before the first one. */
 const struct configuration *group_configuration(const struct group *group, uint64_t index);
+const struct configuration *group_latest_configuration(const struct group *group);   /* at the end of the log */
+bool group_is_voter(const struct group *group, const struct id *peer);   /* by the latest configuration, in any incarnation */
 
 /* ---- group_intake.c ---- */
 
@@ -339,8 +360,30 @@ void group_life_receive(struct group *group, struct group_peer *peer, const stru
 void group_reborn(struct group *group, const struct id *lineage);    /* a new incarnation, in that lineage */
 void group_dissolved(struct group *group, const struct surrender *to, bool is_complete);
 bool group_is_known(const struct group *group);          /* the owner has heard of commands of our history */
+bool group_has_nothing(const struct group *group);       /* we have never received anything from our history */
+bool group_was_left_behind(const struct group *group);   /* our history can never have a quorum again */
 void group_removed(struct group *group);
 void group_join_or_begin(struct group *group);           /* without a lineage: takes that of a peer, if any has one */
+
+/* ---- group_meeting.c ---- */
+
+/* For STATEMENT, DISSOLVED, PROFILE and DISCARD. */
+MUST_CHECK enum error group_meeting_receive(struct group *group, const struct group_peer *peer,
+	const struct group_message *message);
+void group_meeting_confirmed(struct group *group);       /* the read of group_read_for_statement has succeeded */
+void group_meeting_soon(struct group *group);            /* members of other histories should get our profile now */
+void group_meeting_peer_moved(struct group *group, const struct id *from);   /* a peer has left that history for another */
+void group_meeting_restart(struct group *group);         /* we have entered another history */
+void group_meeting_tick(struct group *group);
+bool group_meeting_turn(struct group *group);
+msec group_meeting_deadline(const struct group *group);
+
+/* ---- group_archive.c ---- */
+
+/* Ends this life: at once, or when the owner has archived our copy. */
+void group_end(struct group *group, const struct ending *ending);
+void group_archive_tick(struct group *group);            /* only while archiving */
+struct id group_hash_at_log_end(struct group *group);    /* of the state, if every entry were applied; O(size of the state) */
 
 /* group_due.c */
 void group_due(struct group *group);

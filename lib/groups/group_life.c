@@ -37,7 +37,9 @@ static void has_begun(struct group *group)
 	group->replica.lineage = *raft_lineage(group->raft);
 	genesis_over(&group->genesis);
 	group->hello_version++;
+	group_meeting_restart(group);
 	group_peers_to_raft(group);
+	group_meeting_soon(group);
 }
 
 static void adopt(struct group *group, const struct id *lineage)
@@ -91,6 +93,7 @@ static bool take_genesis(struct group *group)
 		else
 			raft_adopt(group->raft, group->now, &output.lineage);
 		has_begun(group);
+		group_tell(group, GROUP_BOOTSTRAPPED)->lineage = output.lineage;
 	}
 	return moved;
 }
@@ -182,22 +185,6 @@ void group_reborn(struct group *group, const struct id *lineage)
 	}
 }
 
-static void archive(struct group *group)
-{
-	struct snapshot_meta meta = group_meta(group);
-	struct snapshot *snapshot = snapshot_freeze(&group->replica, &meta);
-	struct blob *chunk;
-
-	while ((chunk = snapshot_next(snapshot)) != NULL) {
-		struct group_fact *fact = group_tell(group, GROUP_ARCHIVE);
-
-		fact->lineage = *raft_lineage(group->raft);
-		fact->position = group->replica.position;
-		fact->bytes = chunk;
-	}
-	snapshot_free(snapshot);
-}
-
 static void tell_members(struct group *group, const struct id *ours, const struct surrender *to)
 {
 	struct group_message message = {.kind = MESSAGE_DISSOLVED, .lineage = *ours, .index = to->position,
@@ -211,98 +198,19 @@ static void tell_members(struct group *group, const struct id *ours, const struc
 	}
 }
 
-/* An owner that has heard of commands of ours must hear that positions begin anew, even if our replica is empty just now. */
-static void tell_dissolved(struct group *group, const struct id *to)
-{
-	struct group_fact *fact;
-
-	if (!group_is_known(group))
-		return;
-	fact = group_tell(group, GROUP_DISSOLVED);
-	fact->lineage = *to;
-	fact->position = group->replica.position;
-}
-
 void group_dissolved(struct group *group, const struct surrender *to, bool is_complete)
 {
 	struct id ours = *raft_lineage(group->raft);
 
 	lineage_note_dissolved(&group->lineage, &ours, to);
-	group_tell_outcomes(group);   /* what was carried out here is told before the history ends */
-	if (group->replica.position > 0 && !group->restoring)
-		archive(group);
-	tell_dissolved(group, &to->lineage);
 	tell_members(group, &ours, to);
-	handle_reborn(&group->handle, is_complete);
-	group_reborn(group, &to->lineage);
+	group_end(group, &(struct ending){.next = to->lineage, .is_complete = is_complete});
 }
 
-/* ---- lineages that meet ---- */
-
-static bool sees_another(const struct group *group)
-{
-	for (size_t i = 0; i < group->peers.count; i++) {
-		const struct group_peer *peer = group->peers.slot[i].value;
-
-		if (peer->up && !id_is_zero(&peer->hello.lineage)
-			&& !id_equal(&peer->hello.lineage, raft_lineage(group->raft)))
-			return true;
-	}
-	return false;
-}
-
-static bool state_ours(struct group *group)
-{
-	if (!group_is_operational(group) || group->stating || group->now < group->statement_at || !sees_another(group))
-		return false;
-	group->stating = true;
-	group->statement_at = group->now + group->options.terms.timing.heartbeat;
-	group_read_for_statement(group);
-	return true;
-}
-
-static bool propose_step(struct group *group, enum entry_kind kind, const struct surrender *to)
-{
-	struct proposal proposal = {.kind = kind};
-	struct buffer payload = {0};
-	bool done;
-
-	if (kind != ENTRY_THAW)
-		surrender_encode(to, &payload);
-	proposal.payload = blob_copy(buffer_bytes(&payload));
-	buffer_fini(&payload);
-	done = raft_propose(group->raft, group->now, &proposal, &group->step_index) == OK;
-	if (!done)
-		group->step_index = 0;
-	return done;
-}
-
-static bool is_stepping(const struct group *group)
-{
-	return group->step_index > group->replica.index;
-}
-
-static bool take_step(struct group *group)
-{
-	struct surrender to = {0};
-
-	if (!group_is_operational(group) || is_stepping(group))
-		return false;
-	switch (lineage_next(&group->lineage, group->now, &group->replica, &to)) {
-	case LINEAGE_FREEZE:
-		return propose_step(group, ENTRY_FREEZE, &to);
-	case LINEAGE_THAW:
-		return propose_step(group, ENTRY_THAW, &to);
-	case LINEAGE_DISSOLVE:
-		return propose_step(group, ENTRY_DISSOLVE, &to);
-	case LINEAGE_STAY:
-		break;
-	}
-	return false;
-}
+/* ---- histories that cannot go on ---- */
 
 /* We are a learner of a lineage from which we never received anything, so any other one is as good. */
-static bool has_nothing(const struct group *group)
+bool group_has_nothing(const struct group *group)
 {
 	return raft_last(group->raft) == 0 && id_is_zero(&group->leader) && !group->restoring;
 }
@@ -345,60 +253,24 @@ static bool is_at_its_end(const struct group *group, uint64_t index)
 
 /*
  * Our history lost against another while we were down, and nobody remembers. We infer it: so many of its voters now
- * live as another incarnation or in another lineage that it can never have a majority again. Giving up is safe even if
- * we lag: to the others it is as if this member had died.
+ * live as another incarnation or in another lineage that it can never have a majority again. The same is true if they
+ * lost their disks, and then our copy may be the only one.
  */
-static bool was_left_behind(const struct group *group)
+bool group_was_left_behind(const struct group *group)
 {
 	/* After a restart we do not know what was committed. */
 	return raft_last(group->raft) > 0 && !group->restoring && is_at_its_end(group, raft_last(group->raft))
 		&& (raft_commit(group->raft) == 0 || is_at_its_end(group, raft_commit(group->raft)));
 }
 
-static void receive_statement(struct group *group, const struct group_message *message)
-{
-	struct group_message on = *message;
-	struct surrender other = {message->lineage, message->index};
-	struct group_fact *fact;
-
-	if (!group_has_lineage(group) || id_equal(&message->lineage, raft_lineage(group->raft)))
-		return;
-	if (has_nothing(group)) {
-		tell_dissolved(group, &message->lineage);   /* in another life we may have had something, */
-		handle_reborn(&group->handle, false);       /* and a session that belongs to that history */
-		group_reborn(group, &message->lineage);
-		return;
-	}
-	if (was_left_behind(group)) {
-		group_dissolved(group, &other, false);
-		return;
-	}
-	if (!group_is_operational(group)) {
-		on.number = 1;
-		if (message->number == 0 && group->online)
-			group_say(group, &group->leader, LANE_CONTROL, &on);
-		return;
-	}
-	if (lineage_heard(&group->lineage, group->now, &other) && group->replica.position > 0) {
-		fact = group_tell(group, GROUP_SPLIT);
-		fact->lineage = other.lineage;
-		fact->position = other.position;
-	}
-}
-
 void group_life_receive(struct group *group, struct group_peer *peer, const struct group_message *message)
 {
-	struct surrender to = {message->root, message->index};
 	bool is_of_ours = group_has_lineage(group) && id_equal(&message->lineage, raft_lineage(group->raft));
 
-	if (message->kind == MESSAGE_STATEMENT)
-		receive_statement(group, message);
-	else if (message->kind == MESSAGE_BIRTH_ASK && is_of_ours)
+	if (message->kind == MESSAGE_BIRTH_ASK && is_of_ours)
 		return;   /* our hello says that we have it */
-	else if (message->kind != MESSAGE_DISSOLVED && group->is_named)
+	if (group->is_named)
 		genesis_receive(&group->genesis, group->now, &peer->id, message);
-	else if (message->kind == MESSAGE_DISSOLVED && is_of_ours && !id_is_zero(&to.lineage))
-		group_dissolved(group, &to, false);
 }
 
 /* ---- the end ---- */
@@ -444,7 +316,7 @@ void group_leave(struct group *group, msec now)
 	group->leaving = true;
 	group->leave_by = now + GROUP_LEAVE_MAX;
 	group->dirty = true;
-	if (is_alone(group) || !counts(group))
+	if (is_alone(group) || !counts(group) || group->ending.is_archiving)
 		leave_now(group);
 	else
 		raft_leave(group->raft, now);
@@ -538,7 +410,7 @@ static bool is_stuck(const struct group *group)
 
 static void refuse_late(struct group *group)
 {
-	enum error reason = group->replica.frozen ? ERROR_FROZEN : ERROR_NOT_LEADER;
+	enum error reason = group->replica.frozen || group->ending.is_archiving ? ERROR_FROZEN : ERROR_NOT_LEADER;
 
 	if (is_stuck(group))
 		handle_refuse(&group->handle, group->now - patience(group) + 1, reason);
@@ -567,15 +439,13 @@ bool group_life_turn(struct group *group)
 	if (group->halted || group->left)
 		return false;
 	if (group->diverged) {
-		group_tell(group, GROUP_DIVERGED)->position = group->replica.position;
-		group_reborn(group, &lineage);
+		group_end(group, &(struct ending){.next = lineage, .is_diverged = true});
 		return true;
 	}
 	moved = take_genesis(group);
 	if (!group_has_lineage(group))
 		group_join_or_begin(group);
-	moved = state_ours(group) || moved;
-	return take_step(group) || moved;
+	return group_meeting_turn(group) || moved;
 }
 
 msec group_life_deadline(const struct group *group)
@@ -589,9 +459,5 @@ msec group_life_deadline(const struct group *group)
 		at = msec_min(at, group->leave_by);
 	if (is_stuck(group) && waiting != MSEC_NEVER)
 		at = msec_min(at, waiting + patience(group));
-	if (group_is_operational(group) && !is_stepping(group))
-		at = msec_min(at, lineage_deadline(&group->lineage));
-	if (group_is_operational(group) && !group->stating && sees_another(group))
-		at = msec_min(at, group->statement_at);
 	return at;
 }

@@ -71,7 +71,7 @@ void group_status(const struct group *group, struct group_status *out)
 		.log_first = raft_first(group->raft),
 		.log_last = raft_last(group->raft),
 		.online = group->online,
-		.frozen = group->replica.frozen,
+		.frozen = group->replica.frozen || group->conflicts > 0,
 		.state_hash = group->replica.state.ops->hash(group->replica.state.self),
 	};
 	if (!group_has_lineage(group) || out->commit == 0)
@@ -135,12 +135,12 @@ void group_check(const struct group *group)
 
 	raft_check(group->raft);
 	handle_check(&group->handle);
-	if (!group->restoring) {
+	if (!group->restoring && !group->ending.is_archiving) {
 		ASSERT(replica->index <= raft_commit(group->raft));
 		ASSERT(id_equal(&replica->lineage, raft_lineage(group->raft)));
 	}
 	ASSERT(!(replica->frozen && replica->dissolved));
-	ASSERT(!replica->dissolved);   /* dissolving ended the life that it belonged to */
+	ASSERT(!replica->dissolved || group->ending.is_archiving);   /* dissolving ended the life that it belonged to */
 	ASSERT(group->options.durable || queue_is_empty(&group->storing));
 	ASSERT(!group->restoring || group->needs_snapshot);
 	for (size_t i = 0; i < group->peers.count; i++) {

@@ -83,7 +83,9 @@ void group_note_dead(struct group *group)
 static void tell_raft(struct group *group, struct group_peer *peer)
 {
 	bool is_ours = peer->up && group_has_lineage(group) && id_equal(&peer->hello.lineage, raft_lineage(group->raft));
-	bool belongs = is_ours && group_peer_has(group, &peer->id, group->required);
+	/* A history that does not serve takes no new members. They move to the one that does. */
+	bool is_held_back = group->redirects && group->leads && !peer->in_raft && !group_is_voter(group, &peer->id);
+	bool belongs = is_ours && !is_held_back && group_peer_has(group, &peer->id, group->required);
 	bool is_excluded = is_ours && group_excludes(group, &peer->id);
 	struct raft_peer as_raft = {{peer->id, peer->hello.incarnation}, peer->hello.preference, peer->hello.durable,
 		peer->hello.arbiter};
@@ -164,6 +166,7 @@ static void tell_dissolved(struct group *group, const struct group_peer *peer)
 void group_peer_up(struct group *group, msec now, const struct id *id, const struct group_hello *hello)
 {
 	struct group_peer *peer;
+	struct id before;
 	bool is_changed;
 
 	if (id_equal(id, &group->self.peer))
@@ -173,7 +176,8 @@ void group_peer_up(struct group *group, msec now, const struct id *id, const str
 	is_changed = !peer->up || peer->hello.incarnation != hello->incarnation
 		|| peer->hello.preference != hello->preference || peer->hello.arbiter != hello->arbiter
 		|| !id_equal(&peer->hello.lineage, &hello->lineage);
-	if (peer->up && is_changed && peer->in_raft && !id_equal(&peer->hello.lineage, &hello->lineage)) {
+	if (peer->up && is_changed && peer->in_raft
+		&& (!id_equal(&peer->hello.lineage, &hello->lineage) || (group->redirects && group->leads))) {
 		raft_peer_down(group->raft, now, id, true);
 		sync_source_down(&group->sync, id);
 		peer->in_raft = false;
@@ -181,6 +185,7 @@ void group_peer_up(struct group *group, msec now, const struct id *id, const str
 	if (is_changed && peer->in_raft)
 		peer->in_raft = false;   /* so that raft is told again */
 	peer->up = true;
+	before = peer->hello.lineage;
 	peer->hello = *hello;
 	count_missing(group);
 	tell_genesis(group, peer);
@@ -189,6 +194,9 @@ void group_peer_up(struct group *group, msec now, const struct id *id, const str
 	if (is_changed)
 		note_dead(group, peer);
 	tell_dissolved(group, peer);
+	if (!id_is_zero(&before) && !id_equal(&before, &hello->lineage))
+		group_meeting_peer_moved(group, &before);
+	group_meeting_soon(group);
 	if (id_equal(id, &group->leader))
 		handle_again(&group->handle);   /* what was sent over the old bond may be lost */
 	group_turn(group);
@@ -267,6 +275,10 @@ static enum error receive_ours(struct group *group, struct group_peer *peer, str
 
 	if (group_wire_decode(bytes, &message) != OK)
 		return ERROR_MALFORMED;
+	if (message.kind >= MESSAGE_STATEMENT)
+		return group_meeting_receive(group, peer, &message);
+	if (group->ending.is_archiving)
+		return OK;
 	if (message.kind == MESSAGE_PROPOSE)
 		return receive_propose(group, peer, &message);
 	if (message.kind == MESSAGE_REFUSED)
@@ -290,7 +302,7 @@ enum error group_receive(struct group *group, msec now, const struct id *id, enu
 	group->now = now;
 	if (group_wire_is_ours(message))
 		error = receive_ours(group, peer, message);
-	else if (peer->in_raft)
+	else if (peer->in_raft && !group->ending.is_archiving)
 		error = raft_receive(group->raft, now, &(struct member){peer->id, peer->hello.incarnation}, message);
 	if (!group->leads && raft_last(group->raft) > last)
 		group_turn_appended(group);

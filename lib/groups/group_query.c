@@ -74,6 +74,10 @@ void group_query(struct group *group, msec now, const struct group_query *query)
 		fail(group, query->ticket, ERROR_BUSY);
 		return;
 	}
+	if (group_redirects(group) && query->query.size > 0 && !query->any_history) {
+		fail(group, query->ticket, ERROR_FROZEN);
+		return;
+	}
 	add(group, &(struct pending_query){
 		.ticket = query->ticket,
 		.level = query->level,
@@ -119,21 +123,6 @@ void group_query_failed(struct group *group, uint64_t read)
 	query->ask_at = group->now + group->options.terms.timing.heartbeat / 4 + 1;
 }
 
-static void state_position(struct group *group, const struct pending_query *query)
-{
-	struct group_message message = {.kind = MESSAGE_STATEMENT, .lineage = *raft_lineage(group->raft),
-		.index = group->replica.position};
-
-	ASSERT(query->ticket == 0);
-	group->stating = false;
-	for (size_t i = 0; i < group->peers.count; i++) {
-		const struct group_peer *peer = group->peers.slot[i].value;
-
-		if (peer->up && !id_is_zero(&peer->hello.lineage) && !id_equal(&peer->hello.lineage, &message.lineage))
-			group_say(group, &peer->id, LANE_CONTROL, &message);
-	}
-}
-
 static void answer(struct group *group, struct pending_query *query)
 {
 	struct buffer out = {0};
@@ -141,7 +130,7 @@ static void answer(struct group *group, struct pending_query *query)
 	enum error reason = OK;
 
 	if (query->ticket == 0) {
-		state_position(group, query);
+		group_meeting_confirmed(group);
 		return;
 	}
 	if (group->options.external && query->bytes != NULL) {
@@ -167,7 +156,7 @@ static void answer(struct group *group, struct pending_query *query)
 
 static bool is_due(const struct group *group, const struct pending_query *query)
 {
-	return query->passed && !group->restoring && group->replica.index >= query->index
+	return query->passed && !group->restoring && !group->ending.is_archiving && group->replica.index >= query->index
 		&& group->replica.position >= query->position;
 }
 
@@ -178,7 +167,8 @@ static bool step(struct group *group, struct pending_query *query)
 		answer(group, query);
 		return true;
 	}
-	if (!query->passed && group->replica.frozen && query->ticket != 0) {
+	/* Empty histories merge whenever several nodes start at once, which should not fail a read. */
+	if (!query->passed && group->replica.frozen && group->replica.live_position > 0 && query->ticket != 0) {
 		fail(group, query->ticket, ERROR_FROZEN);
 		return true;
 	}

@@ -470,19 +470,9 @@ msec group_snapshots_deadline(const struct group *group)
 
 enum error group_restore_image(struct group *group, const struct image *image)
 {
-	struct restore restore;
-	enum error error = OK;
+	enum error error = snapshot_restore_image(image, &group->replica);
 
-	group->replica.lineage = image->hard.lineage;
-	if (image->meta.index == 0)
-		return OK;
-	restore_begin(&restore, &group->replica);
-	for (uint32_t i = 0; error == OK && i < image->meta.chunks; i++)
-		error = restore_chunk(&restore, blob_bytes(image->chunk[i]));
-	if (error == OK)
-		error = restore_end(&restore, &image->meta, &image->hard.lineage);
-	restore_fini(&restore);
-	if (error == OK)
+	if (error == OK && image->meta.index > 0)
 		group_snapshot_kept(group, &image->meta);
 	return error;
 }

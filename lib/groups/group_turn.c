@@ -18,7 +18,7 @@ bool group_has_lineage(const struct group *group)
 
 bool group_is_operational(const struct group *group)
 {
-	return !group->halted && raft_is_operational(group->raft);
+	return !group->halted && !group->ending.is_archiving && raft_is_operational(group->raft);
 }
 
 const struct configuration *group_configuration(const struct group *group, uint64_t index)
@@ -26,6 +26,28 @@ const struct configuration *group_configuration(const struct group *group, uint6
 	uint64_t written;
 
 	return raft_configuration(group->raft, index, &written);
+}
+
+const struct configuration *group_latest_configuration(const struct group *group)
+{
+	static const struct configuration none;
+
+	return raft_last(group->raft) > 0 ? group_configuration(group, raft_last(group->raft)) : &none;
+}
+
+static bool names(const struct voters *voters, const struct id *peer)
+{
+	for (size_t i = 0; i < voters->count; i++)
+		if (id_equal(&voters->member[i].peer, peer))
+			return true;
+	return false;
+}
+
+bool group_is_voter(const struct group *group, const struct id *peer)
+{
+	const struct configuration *latest = group_latest_configuration(group);
+
+	return names(&latest->incoming, peer) || names(&latest->outgoing, peer);
 }
 
 /* ---- outputs of raft ---- */
@@ -54,14 +76,6 @@ static void configured(struct group *group)
 		return;
 	group->voters = *committed;
 	group_tell(group, GROUP_VOTERS);
-}
-
-static void diverged(struct group *group)
-{
-	struct id lineage = *raft_lineage(group->raft);
-
-	group_tell(group, GROUP_DIVERGED)->position = group->replica.position;
-	group_reborn(group, &lineage);
 }
 
 /*
@@ -110,7 +124,7 @@ static void take_output(struct group *group, struct raft_output *output)
 		regressed(group);
 		break;
 	case RAFT_DIVERGED:
-		diverged(group);
+		group_end(group, &(struct ending){.next = *raft_lineage(group->raft), .is_diverged = true});
 		break;
 	case RAFT_HALTED:
 		group_halt(group, output->reason);
@@ -123,7 +137,7 @@ static bool take_outputs(struct group *group)
 	struct raft_output output;
 	bool moved = false;
 
-	while (raft_next(group->raft, &output)) {
+	while (!group->ending.is_archiving && raft_next(group->raft, &output)) {
 		take_output(group, &output);
 		moved = true;
 	}
@@ -202,7 +216,7 @@ void group_tell_outcomes(struct group *group)
 
 static bool is_online(const struct group *group)
 {
-	if (group->halted || group->left || !group_has_lineage(group) || id_is_zero(&group->leader))
+	if (group->halted || group->left || group->ending.is_archiving || !group_has_lineage(group) || id_is_zero(&group->leader))
 		return false;
 	return !id_equal(&group->leader, &group->self.peer) || raft_is_operational(group->raft);
 }
@@ -228,6 +242,8 @@ static bool note_online(struct group *group)
 	group->leads = leads;
 	if (online != group->online)
 		group_tell(group, online ? GROUP_ONLINE : GROUP_OFFLINE);
+	if (group->online && !online)
+		group->offline_since = group->now;
 	group->online = online;
 	return moved;
 }
@@ -256,11 +272,13 @@ static void turn(struct group *group, bool applies)
 		moved = send_proposals(group) || moved;
 		group_tell_outcomes(group);
 		moved = group_queries_turn(group) || moved;
+		if (group->ending.is_archiving)
+			break;
 		moved = group_snapshots_turn(group) || moved;
 		moved = group_fold_turn(group) || moved;
 		moved = group_life_turn(group) || moved;
 	}
-	group->more = group->more || moved;
+	group->more = group->more || (moved && (!group->ending.is_archiving || group->online));
 }
 
 void group_turn(struct group *group)
@@ -271,5 +289,5 @@ void group_turn(struct group *group)
 void group_turn_appended(struct group *group)
 {
 	turn(group, false);
-	group->more = group->more || group->replica.index < raft_commit(group->raft);
+	group->more = group->more || (group->replica.index < raft_commit(group->raft) && !group->ending.is_archiving);
 }

@@ -26,6 +26,9 @@ enum group_message_kind {
 	MESSAGE_BIRTH_UNSEALED,      /* lineage */
 	MESSAGE_STATEMENT,           /* lineage, index: its position, number: 1 if a member passed it on to its leader */
 	MESSAGE_DISSOLVED,           /* lineage, index: position, root: of the lineage that it gave way to */
+	/* Only to peers with SKILL_HISTORIES. number: as for STATEMENT. */
+	MESSAGE_PROFILE,             /* lineage, number, bytes: see profile.h */
+	MESSAGE_DISCARD,             /* lineage, number: an operator orders that it be discarded */
 	MESSAGE_END
 };
 

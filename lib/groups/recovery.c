@@ -5,7 +5,8 @@
 
 #include "base/check.h"
 #include "base/rng.h"
-#include "groups/replica.h"
+#include "groups/lineage_id.h"
+#include "groups/snapshot.h"
 #include "raft/raft.h"
 
 /* Whether a member of that lineage, applying the log, would come to an entry at which it gives way. See lineage.h. */
@@ -40,8 +41,28 @@ static uint64_t leftover_of(const struct raft *raft, const struct image *image)
 	return is_leftover ? raft_last(raft) + 1 : 0;
 }
 
+/* The hash of the state after the last entry. Zero if there is no state, or if the snapshot is not one of it. */
+static struct id hash_of(const struct raft *raft, const struct recovery_input *input)
+{
+	const struct image *image = input->image;
+	struct replica replica;
+	struct applied applied;
+	struct id hash = {{0}};
+
+	if (input->state.ops == NULL)
+		return hash;
+	replica_init(&replica, &input->state);
+	if (snapshot_restore_image(image, &replica) == OK) {
+		while (replica.index < raft_last(raft))
+			replica_apply(&replica, raft_entry(raft, replica.index + 1), NULL, &applied);
+		hash = replica.state.ops->hash(replica.state.self);
+	}
+	replica_clear(&replica);
+	return hash;
+}
+
 /* Draws a lineage that gives way nowhere in the log. Where a DISSOLVE names a history as long as ours, the ids decide. */
-static struct id new_lineage(const struct raft *raft, struct rng *rng)
+static struct id new_lineage(const struct raft *raft, const struct lineage_point *parent, struct rng *rng)
 {
 	struct id lineage;
 
@@ -51,6 +72,7 @@ static struct id new_lineage(const struct raft *raft, struct rng *rng)
 		bytes_put_be64(nonce, rng_next(rng));
 		bytes_put_be64(nonce + sizeof(uint64_t), rng_next(rng));
 		lineage = id_derive(raft_lineage(raft), bytes_of(nonce, sizeof nonce));
+		lineage = lineage_id_fork(&lineage, parent);
 	} while (gives_way(raft, &lineage));
 	return lineage;
 }
@@ -74,29 +96,30 @@ static void append_configuration(const struct raft *raft, const struct recovered
 	blob_drop(entry.payload);
 }
 
-static struct persist *make_request(const struct raft *raft, const struct image *image, const struct id *peer, uint64_t seed,
-	const struct recovered *from)
+static struct persist *make_request(const struct raft *raft, const struct recovery_input *input, const struct recovered *from)
 {
+	const struct lineage_point parent = {*raft_lineage(raft), from->position, hash_of(raft, input)};
+	const struct image *image = input->image;
 	struct persist *request = persist_new(1);
 	struct rng rng;
 
-	rng_init(&rng, seed ^ image->hard.incarnation);
+	rng_init(&rng, input->seed ^ image->hard.incarnation);
 	request->has_hard = true;
-	request->hard.lineage = new_lineage(raft, &rng);
+	request->hard.lineage = new_lineage(raft, &parent, &rng);
 	request->hard.term = image->hard.term + 1;
 	request->hard.had_three = image->hard.had_three;
 	do
 		request->hard.incarnation = rng_next(&rng);
 	while (request->hard.incarnation == 0 || request->hard.incarnation == image->hard.incarnation);
 	request->truncate_from = leftover_of(raft, image);
-	append_configuration(raft, from, &request->hard, peer, request);
+	append_configuration(raft, from, &request->hard, &input->peer, request);
 	return request;
 }
 
-enum recovery recovery_plan(const struct image *image, const struct id *peer, uint64_t seed, struct recovered *out,
-	struct persist **request)
+enum recovery recovery_fork(const struct recovery_input *input, struct recovered *out, struct persist **request)
 {
-	struct raft_options options = {.self = {*peer, image->hard.incarnation}, .timing = raft_timing_default};
+	const struct image *image = input->image;
+	struct raft_options options = {.self = {input->peer, image->hard.incarnation}, .timing = raft_timing_default};
 	enum recovery outcome = RECOVERY_POSSIBLE;
 	struct raft *raft;
 	uint64_t written;
@@ -112,7 +135,7 @@ enum recovery recovery_plan(const struct image *image, const struct id *peer, ui
 		*out = (struct recovered){.index = raft_last(raft), .position = position_of(raft, image),
 			.voters = raft_configuration(raft, raft_last(raft), &written)->incoming.count};
 		out->term = raft_entry(raft, out->index) != NULL ? raft_entry(raft, out->index)->head.term : image->meta.term;
-		*request = make_request(raft, image, peer, seed, out);
+		*request = make_request(raft, input, out);
 	}
 	raft_free(raft);
 	return outcome;

@@ -7,12 +7,14 @@
  *
  * All entries and the snapshot stay as they are, and with them positions and sessions. What was acknowledged after
  * `last` is lost. What is in the log without having been committed counts from now on. L is not told: if a majority of
- * it comes back after all, two histories meet (lineage.h). Any other members left of L have no say in L', because
+ * it comes back after all, two histories meet (lineage.h), and the id of L' shows where they parted (lineage_id.h).
+ * Any other members left of L have no say in L', because
  * their promises name L. They join as learners.
  */
 #ifndef GROUPS_RECOVERY_H
 #define GROUPS_RECOVERY_H
 
+#include "groups/state.h"
 #include "raft/persist.h"
 
 struct recovered {
@@ -27,11 +29,15 @@ enum recovery {
 	RECOVERY_DISSOLVED               /* it gave way to another history, whose members have what counts */
 };
 
-/*
- * image: what the store of `peer` holds; nobody may be using that store. POSSIBLE: *request is taken by the caller,
- * and must be written there as one transaction before the next start. seed: random.
- */
-MUST_CHECK enum recovery recovery_plan(const struct image *image, const struct id *peer, uint64_t seed, struct recovered *out,
-	struct persist **request);
+struct recovery_input {
+	const struct image *image;       /* what the store holds; nobody may be using that store */
+	struct id peer;                  /* its owner */
+	uint64_t seed;                   /* random */
+	/* An empty state of the group, borrowed and left empty. Without it (no ops), L never gives way to L' by itself. */
+	struct state state;
+};
+
+/* POSSIBLE: *request is taken by the caller, and must be written to the store as one transaction before the next start. */
+MUST_CHECK enum recovery recovery_fork(const struct recovery_input *input, struct recovered *out, struct persist **request);
 
 #endif

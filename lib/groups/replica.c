@@ -146,6 +146,7 @@ static void apply_freeze(struct replica *replica, const struct log_entry *entry,
 	if (replica->frozen || replica->dissolved || surrender_decode(blob_bytes(entry->payload), &to) != OK)
 		return;
 	replica->frozen = out->was_frozen_now = true;
+	replica->frozen_index = entry->head.index;
 	replica->to = to;
 }
 
@@ -222,6 +223,8 @@ void replica_apply(struct replica *replica, const struct log_entry *entry, struc
 	replica->index = entry->head.index;
 	replica->term = entry->head.term;
 	replica->position = entry->head.position + entry->head.commands;
+	if (!replica->frozen && !replica->dissolved)
+		replica->live_position = replica->position;
 	if (replica->index % REPLICA_CHECKPOINT_EVERY == 0)
 		note_checkpoint(replica);
 }

@@ -25,6 +25,8 @@ struct replica {
 	uint64_t index;                  /* applied up to here */
 	uint64_t term;                   /* of the entry at index */
 	uint64_t position;               /* users' commands up to here */
+	uint64_t live_position;          /* the same, without those that were refused since the present FREEZE or DISSOLVE */
+	uint64_t frozen_index;           /* if frozen: of that FREEZE, or of the snapshot that contained it */
 	bool frozen;                     /* commands are not carried out */
 	bool dissolved;                  /* for ever */
 	struct surrender to;             /* if frozen or dissolved */

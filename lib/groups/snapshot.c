@@ -201,6 +201,25 @@ void restore_fini(struct restore *restore)
 	*restore = (struct restore){0};
 }
 
+enum error snapshot_signature(struct bytes snapshot, struct bytes *out)
+{
+	size_t length, head = cbor_bytes_head_read(snapshot, &length);
+	struct bytes signature;
+	struct cbor in;
+
+	if (head == 0 || length > snapshot.size - head)
+		return ERROR_MALFORMED;
+	cbor_init(&in, bytes_of(snapshot.data + head, length));
+	cbor_array_of(&in, 5);
+	if (cbor_uint(&in) != SNAPSHOT_VERSION)
+		return ERROR_MALFORMED;
+	signature = cbor_bytes(&in);
+	if (in.failed)
+		return ERROR_MALFORMED;
+	*out = signature;
+	return OK;
+}
+
 static enum error restore_head(struct replica *into, struct bytes item)
 {
 	struct buffer signature = {0};
@@ -284,6 +303,8 @@ enum error restore_end(struct restore *restore, const struct snapshot_meta *meta
 {
 	struct replica *into = restore->into;
 
+	into->frozen_index = meta->index;
+	into->live_position = meta->position;
 	if (restore->items < 2 || restore->carry.size > 0)
 		return ERROR_MALFORMED;
 	for (size_t i = 0; i < into->sessions.by_id.count; i++) {
@@ -295,4 +316,21 @@ enum error restore_end(struct restore *restore, const struct snapshot_meta *meta
 	into->position = meta->position;
 	into->lineage = *lineage;
 	return OK;
+}
+
+enum error snapshot_restore_image(const struct image *image, struct replica *into)
+{
+	struct restore restore;
+	enum error error = OK;
+
+	into->lineage = image->hard.lineage;
+	if (image->meta.index == 0)
+		return OK;
+	restore_begin(&restore, into);
+	for (uint32_t i = 0; error == OK && i < image->meta.chunks; i++)
+		error = restore_chunk(&restore, blob_bytes(image->chunk[i]));
+	if (error == OK)
+		error = restore_end(&restore, &image->meta, &image->hard.lineage);
+	restore_fini(&restore);
+	return error;
 }

@@ -47,6 +47,8 @@ struct restore {
 	uint64_t items;
 };
 
+/* Reads the signature of the state from the start of a snapshot. *out is borrowed from it. ERROR_MALFORMED. */
+MUST_CHECK enum error snapshot_signature(struct bytes snapshot, struct bytes *out);
 /* Empties the replica, which cannot be used until restore_end has returned OK. */
 void restore_begin(struct restore *restore, struct replica *into);
 void restore_fini(struct restore *restore);
@@ -54,5 +56,7 @@ void restore_fini(struct restore *restore);
 MUST_CHECK enum error restore_chunk(struct restore *restore, struct bytes chunk);
 /* To be called after the last chunk. OK: the replica is at meta->index. ERROR_MALFORMED. */
 MUST_CHECK enum error restore_end(struct restore *restore, const struct snapshot_meta *meta, const struct id *lineage);
+/* Restores the snapshot of a store, if it has one, into an empty replica. ERROR_MALFORMED. */
+MUST_CHECK enum error snapshot_restore_image(const struct image *image, struct replica *into);
 
 #endif

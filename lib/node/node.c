@@ -334,7 +334,17 @@ void node_remove_ticket(struct node *node, msec now, struct bytes token)
 
 size_t node_add_bootstrap(struct node *node, msec now, const struct dial *dial)
 {
+	node->bootstraps += !node->options.guest;
 	return announce_add_bootstrap(node->announce, now, dial);
+}
+
+size_t node_bootstraps_reached(const struct node *node)
+{
+	size_t reached = 0;
+
+	for (size_t number = 0; number < node->bootstraps; number++)
+		reached += !node_misses_bootstrap(node, number);
+	return reached;
 }
 
 bool node_misses_bootstrap(const struct node *node, size_t number)

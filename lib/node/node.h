@@ -76,6 +76,7 @@ void node_remove_ticket(struct node *node, msec now, struct bytes token);
 /* This peer is dialled for ever, while it is neither a neighbour nor listed; see announce_add_bootstrap. Returns its number. */
 size_t node_add_bootstrap(struct node *node, msec now, const struct dial *dial);
 bool node_misses_bootstrap(const struct node *node, size_t number);
+size_t node_bootstraps_reached(const struct node *node);   /* how many of them are not missed */
 void node_move_bootstrap(struct node *node, msec now, size_t number, const struct dial *dial);   /* it has other addresses */
 /* This peer is dialled once, because it is probably there: one on the same host, for example. */
 void node_add_hint(struct node *node, msec now, const struct dial *dial);

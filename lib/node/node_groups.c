@@ -79,6 +79,7 @@ struct group_options node_group_options(struct node *node, const struct group_op
 	ASSERT(!node->options.guest);
 	own.peer = node->options.identity->public_key;
 	own.log = node->options.log;
+	own.wall_ahead = node->catalog.wall_ahead != MSEC_NEVER ? node->catalog.wall_ahead : 0;
 	own.seed ^= node->group_seed++;
 	return own;
 }

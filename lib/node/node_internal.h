@@ -58,6 +58,7 @@ struct node {
 	struct reports *reports;
 	struct node_traffic traffic;
 	struct node_trouble *troubles;
+	size_t bootstraps;               /* added by node_add_bootstrap */
 	msec started_at;
 	struct node_client *clients;
 	struct number_table client_links;   /* link of a client, until its last event -> struct client *, later &nobody */

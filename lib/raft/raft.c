@@ -305,6 +305,7 @@ bool raft_progress(const struct raft *raft, size_t n, struct raft_progress *out)
 		.preference = peer->preference,
 		.voter = configuration_has(raft_config_committed(raft), &peer->member),
 		.up = peer->up,
+		.in_memory = peer->in_memory,
 		.match = leads ? peer->match : 0,
 	};
 	return true;

@@ -210,6 +210,7 @@ struct raft_progress {
 	enum preference preference;
 	bool voter;
 	bool up;
+	bool in_memory;              /* it was seen, and had no storage */
 	uint64_t match;
 };
 /* The n-th other member by peer id, as the leader sees it. On other members, match is 0. false: there are fewer. */

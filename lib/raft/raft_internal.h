@@ -80,6 +80,7 @@ struct peer {
 	struct member member;
 	enum preference preference;
 	bool durable;
+	bool in_memory;              /* not just the opposite: both are false until the peer has been up */
 	uint64_t arbiter;            /* place of the arbiter that it asks; 0: none */
 	bool up;
 	bool leaving;                /* the peer wants to go */

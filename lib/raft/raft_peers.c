@@ -145,6 +145,7 @@ void raft_peer_up(struct raft *raft, msec now, const struct raft_peer *said)
 		peer->leaving = false;
 	peer->preference = said->preference;
 	peer->durable = said->durable;
+	peer->in_memory = !said->durable;
 	peer->arbiter = said->arbiter;
 	peer->up = true;
 	peer->closed_at = MSEC_NEVER;

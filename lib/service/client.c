@@ -208,7 +208,7 @@ static struct id proof_of(const struct client *client, const struct prover *prov
 {
 	handshake->group = client->options.group;
 	handshake->role = BOND_CLIENT;
-	handshake->number = client->number;
+	handshake->number = client->options.access != 0 ? client->options.access : client->number;
 	return bond_wire_proof(&client->proof_key, prover, handshake);
 }
 

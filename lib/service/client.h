@@ -9,10 +9,16 @@
  *                                                              most 10 min; 0: 10 min
  *     C -> M  STATUS  [3, ticket]
  *     C -> M  FOLLOW  [4, ticket, what, position, filter]      what: 0 log, 1 changes, 2 status, 3 all changes; from that position on
- *     C -> M  ADMIN   [6, ticket, verb, peer]                  verb: 1 declare dead
+ *     C -> M  ADMIN   [6, ticket, verb, peer]                  verb: 1 declare dead; 3 discard the history `peer`
+ *     C -> M  HISTORIES [7, ticket]                            result: [profile ...], see group_histories
  *     M -> C  RESULT  [1, ticket, outcome, position, result]   to everything but FOLLOW; to FOLLOW only if it is refused
  *     M -> C  EVENT   [2, ticket, kind, position, term, bytes] for FOLLOW, without end. kind: 0 record, 1 change, 2 reset,
  *                                                              3 status
+ *
+ * HISTORIES and the verb 3 need SKILL_HISTORIES at the member.
+ *
+ * A member whose history does not serve clients (group_redirects) refuses the handshake with 30409, and closes the links that it
+ * has. Clients of every version then try the next member. The number in the handshake can override that: see `access` below.
  *
  * feed: RESULT OK with position 0 comes as soon as the member has begun with the command. Nothing follows it.
  *
@@ -34,7 +40,12 @@
 
 struct client;
 
+#define CLIENT_ANY_HISTORY (UINT64_C(1) << 62)
+uint64_t client_one_history(const struct id *lineage);   /* only its first 5 bytes count */
+
 struct client_options {
+	/* Which members accept this client. 0: those that serve clients; CLIENT_ANY_HISTORY: all; or client_one_history. */
+	uint64_t access;
 	struct id self;
 	struct id group;
 	struct id key;                       /* the group's secret */
@@ -55,9 +66,10 @@ enum client_request_kind {
 	REQUEST_STATUS = 3,
 	REQUEST_FOLLOW = 4,
 	REQUEST_LEAVE = 5,                   /* refused */
-	REQUEST_ADMIN = 6
+	REQUEST_ADMIN = 6,
+	REQUEST_HISTORIES = 7
 };
-enum client_verb { VERB_TRANSFER, VERB_DECLARE_DEAD, VERB_ADOPT };   /* only DECLARE_DEAD is not refused */
+enum client_verb { VERB_TRANSFER, VERB_DECLARE_DEAD, VERB_ADOPT, VERB_DISCARD };   /* TRANSFER and ADOPT are refused */
 /* FOLLOW_ALL_CHANGES includes the optional changes (STATE_CHANGE_OPTIONAL). The member needs SKILL_JOBS for it. */
 enum follow_what { FOLLOW_LOG, FOLLOW_CHANGES, FOLLOW_STATUS, FOLLOW_ALL_CHANGES };
 
@@ -124,5 +136,12 @@ struct client_status {
 };
 MUST_CHECK enum error client_status_decode(struct bytes bytes, struct client_status *out);   /* ERROR_MALFORMED */
 void client_status_fini(struct client_status *status);
+
+/* The answer to REQUEST_HISTORIES. */
+struct client_histories {
+	size_t count;                        /* at least 1 */
+	struct profile history[GROUP_HISTORIES_MAX];   /* the member's own comes first */
+};
+MUST_CHECK enum error client_histories_decode(struct bytes bytes, struct client_histories *out);   /* ERROR_MALFORMED */
 
 #endif

@@ -47,6 +47,7 @@ static size_t request_fields(uint64_t kind)
 		[REQUEST_FOLLOW] = 5,
 		[REQUEST_LEAVE] = 2,
 		[REQUEST_ADMIN] = 4,
+		[REQUEST_HISTORIES] = 2,
 	};
 
 	return kind < sizeof fields ? fields[kind] : 0;
@@ -81,6 +82,7 @@ struct blob *client_wire_request(const struct client_request *request)
 		break;
 	case REQUEST_STATUS:
 	case REQUEST_LEAVE:
+	case REQUEST_HISTORIES:
 		break;
 	}
 	return finish(&out);
@@ -105,11 +107,12 @@ static void decode_fields(struct cbor *in, struct client_request *request)
 		request->bytes = cbor_bytes(in);
 		break;
 	case REQUEST_ADMIN:
-		request->verb = (enum client_verb)cbor_uint_up_to(in, VERB_ADOPT);
+		request->verb = (enum client_verb)cbor_uint_up_to(in, VERB_DISCARD);
 		request->peer = cbor_id(in);
 		break;
 	case REQUEST_STATUS:
 	case REQUEST_LEAVE:
+	case REQUEST_HISTORIES:
 		break;
 	}
 	if (request->bytes.size > GROUP_COMMAND_MAX)
@@ -297,4 +300,36 @@ void client_status_fini(struct client_status *status)
 {
 	memory_free(status->member);
 	*status = (struct client_status){0};
+}
+
+/* ---- histories ---- */
+
+uint64_t client_one_history(const struct id *lineage)
+{
+	return UINT64_C(1) << 63 | bytes_get_be64(lineage->byte) >> 24;
+}
+
+void client_wire_histories(const struct group *group, struct buffer *out)
+{
+	struct profile history[GROUP_HISTORIES_MAX];
+	size_t count = group_histories(group, history);
+
+	cbor_put_array(out, count);
+	for (size_t i = 0; i < count; i++)
+		profile_put(out, &history[i]);
+}
+
+enum error client_histories_decode(struct bytes bytes, struct client_histories *out)
+{
+	struct client_histories read = {0};
+	struct cbor in;
+
+	cbor_init(&in, bytes);
+	read.count = cbor_array(&in, GROUP_HISTORIES_MAX);
+	for (size_t i = 0; i < read.count; i++)
+		read.history[i] = profile_get(&in);
+	if (cbor_end(&in) != OK || read.count == 0)
+		return ERROR_MALFORMED;
+	*out = read;
+	return OK;
 }

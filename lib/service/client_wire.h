@@ -30,5 +30,7 @@ void client_wire_put_status(struct buffer *out, const struct group_status *statu
 struct group_status client_wire_get_status(struct cbor *in);
 /* Appends what client_status_decode reads. */
 void client_wire_status(const struct group *group, const struct id *self, struct buffer *out);
+/* Appends what client_histories_decode reads. */
+void client_wire_histories(const struct group *group, struct buffer *out);
 
 #endif

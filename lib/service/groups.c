@@ -145,7 +145,9 @@ static void note_fact(struct hosted *hosted, msec now, const struct group_fact *
 	case GROUP_LEADER:
 	case GROUP_ONLINE:
 	case GROUP_OFFLINE:
+	case GROUP_BOOTSTRAPPED:
 	case GROUP_SPLIT:
+	case GROUP_CONFLICT:
 	case GROUP_DISSOLVED:
 	case GROUP_DIVERGED:
 	case GROUP_EXCLUDED:

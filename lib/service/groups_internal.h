@@ -191,6 +191,7 @@ struct served {
 	size_t waiting_bytes;
 	struct follow follow[FOLLOWS_MAX];
 	size_t follow_count;
+	uint64_t access;                     /* the number of its handshake: see client.h */
 	bool drowned;                        /* it does not read, and is to be dropped */
 };
 
@@ -213,7 +214,7 @@ void served_drop(struct served *served);                    /* its link is gone,
 /* A result or an answer for a ticket of ours. */
 void served_answer(struct groups *groups, const struct group_fact *fact, struct outbox *out);
 void served_feed(struct hosted *hosted, msec now, struct outbox *out);             /* proposes commands that waited for room */
-void served_sweep(struct hosted *hosted, struct outbox *out);      /* drops the clients that do not read */
+void served_sweep(struct hosted *hosted, struct outbox *out);      /* drops the clients that do not read, or are redirected */
 void served_forget(struct hosted *hosted);                  /* drops the requests of a group that is being removed */
 
 /* serve_follow.c */

@@ -109,6 +109,7 @@ static void ask_to_query(struct served *served, msec now, const struct client_re
 {
 	bool has_limit = asked->wait > 0 && asked->wait < QUERY_WAIT_MAX;
 	struct group_query query = {.level = asked->level, .position = asked->position, .query = asked->bytes,
+		.any_history = served->access >= CLIENT_ANY_HISTORY,
 		.deadline = now + (has_limit ? (msec)asked->wait : QUERY_WAIT_MAX)};
 
 	query.ticket = number_request(request_new(served, asked));
@@ -125,8 +126,22 @@ static void tell_status(struct served *served, uint64_t ticket, struct outbox *o
 	buffer_fini(&status);
 }
 
+static void tell_histories(struct served *served, uint64_t ticket, struct outbox *out)
+{
+	struct buffer list = {0};
+
+	client_wire_histories(served->hosted->group, &list);
+	reply(served, &(struct client_reply){.kind = REPLY_RESULT, .ticket = ticket, .bytes = buffer_bytes(&list)}, out);
+	buffer_fini(&list);
+}
+
 static void obey(struct served *served, msec now, const struct client_request *asked, struct outbox *out)
 {
+	if (asked->verb == VERB_DISCARD) {
+		answer(served, asked->ticket, group_discard(served->hosted->group, now, &asked->peer), out);
+		groups_touch(served->hosted);
+		return;
+	}
 	if (asked->verb != VERB_DECLARE_DEAD) {
 		answer(served, asked->ticket, ERROR_NOT_ALLOWED, out);
 		return;
@@ -159,6 +174,9 @@ enum error served_receive(struct served *served, msec now, struct blob *message,
 		break;
 	case REQUEST_STATUS:
 		tell_status(served, asked.ticket, out);
+		break;
+	case REQUEST_HISTORIES:
+		tell_histories(served, asked.ticket, out);
 		break;
 	case REQUEST_FOLLOW:
 		if (!follow_begin(served, &asked, out))
@@ -227,6 +245,16 @@ static size_t clients_of(const struct hosted *hosted)
 	return count;
 }
 
+static bool admits(const struct hosted *hosted, uint64_t access)
+{
+	struct group_hello hello;
+
+	if (access <= CLIENT_ANY_HISTORY)
+		return access == CLIENT_ANY_HISTORY || !group_redirects(hosted->group);
+	group_hello(hosted->group, &hello);
+	return access == client_one_history(&hello.lineage);
+}
+
 void served_accept(struct hosted *hosted, struct groups_link *link, const struct handshake *handshake, struct outbox *out)
 {
 	struct handshake answered = {.role = BOND_CLIENT, .number = handshake->number};
@@ -236,8 +264,12 @@ void served_accept(struct hosted *hosted, struct groups_link *link, const struct
 		groups_close_link(hosted->groups, link, ERROR_BOND_NOT_ALLOWED, out);
 		return;
 	}
+	if (!admits(hosted, handshake->number)) {
+		groups_close_link(hosted->groups, link, ERROR_CONFLICT, out);
+		return;
+	}
 	served = memory_new(sizeof *served);
-	*served = (struct served){.hosted = hosted, .link = link};
+	*served = (struct served){.hosted = hosted, .link = link, .access = handshake->number};
 	list_init(&served->requests);
 	list_init(&served->waiting);
 	list_append(&hosted->clients, &served->place);
@@ -272,11 +304,12 @@ void served_sweep(struct hosted *hosted, struct outbox *out)
 	LIST_EACH_SAFE(place, after, &hosted->clients) {
 		struct served *served = LIST_OF(place, struct served, place);
 		struct groups_link *link = served->link;
+		enum error reason = served->drowned ? ERROR_TOO_SLOW : OK;   /* OK: after the answers that it was sent */
 
-		if (!served->drowned)
+		if (!served->drowned && (admits(hosted, served->access) || served->request_count > 0))
 			continue;
 		served_drop(served);
-		groups_close_link(hosted->groups, link, ERROR_TOO_SLOW, out);
+		groups_close_link(hosted->groups, link, reason, out);
 	}
 }
 

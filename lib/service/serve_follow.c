@@ -63,7 +63,9 @@ void follow_note(struct hosted *hosted, const struct group_fact *fact)
 	case GROUP_ONLINE:
 	case GROUP_OFFLINE:
 	case GROUP_VOTERS:
+	case GROUP_BOOTSTRAPPED:
 	case GROUP_SPLIT:
+	case GROUP_CONFLICT:
 	case GROUP_LEFT:
 	case GROUP_EXCLUDED:
 	case GROUP_HALTED:

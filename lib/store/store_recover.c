@@ -27,7 +27,7 @@ static int change(struct store_file *file, const struct store_recovery *recovery
 	*done = STORE_RECOVER_DAMAGED;
 	if (error != 0 || !is_usable(read))
 		return error;
-	outcome = recovery_plan(&image, &recovery->peer, recovery->seed, out, &request);
+	outcome = recovery_fork(&(struct recovery_input){&image, recovery->peer, recovery->seed, recovery->state}, out, &request);
 	image_fini(&image);
 	*done = outcome == RECOVERY_POSSIBLE ? STORE_RECOVERED : outcome == RECOVERY_EMPTY ? STORE_RECOVER_EMPTY : STORE_RECOVER_DISSOLVED;
 	if (outcome == RECOVERY_POSSIBLE && !recovery->is_trial)

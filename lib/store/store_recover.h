@@ -17,6 +17,7 @@ struct store_recovery {
 	struct id group;
 	struct id peer;
 	uint64_t seed;                   /* random */
+	struct state state;              /* as in struct recovery_input */
 	bool is_trial;                   /* only find out whether it is possible */
 };
 

@@ -148,6 +148,12 @@ static struct blob *build(struct world *world, const struct id *peer)
 		put_birth(peer, (uint8_t)message.number, &birth);
 		message.bytes = buffer_bytes(&birth);
 	}
+	if (message.kind == MESSAGE_PROFILE && message.what % 2 == 1) {
+		profile_put(&birth, &(struct profile){.lineage = message.lineage, .position = message.index, .echo = message.root.byte[0],
+			.voters = 1, .on_disk = message.what & 2, .has_leader = message.what & 4, .confirmed = message.what & 8,
+			.frozen = message.what & 16, .redirects = message.what & 32, .ending = message.what & 64});
+		message.bytes = buffer_bytes(&birth);
+	}
 	built = group_wire_encode(&message);
 	buffer_fini(&birth);
 	return built;
@@ -259,6 +265,8 @@ static void settle(struct world *world)
 	while (group_next_fact(world->group, &fact)) {
 		if (fact.kind == GROUP_RESULT || fact.kind == GROUP_ANSWER)
 			world->answered++;
+		if (fact.kind == GROUP_ARCHIVE && group_is_archiving(world->group))
+			group_archived(world->group, world->now);
 		blob_drop(fact.bytes);
 	}
 	ASSERT(world->answered <= world->ticket);

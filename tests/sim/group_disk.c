@@ -35,7 +35,7 @@ static void drop_all_staged(struct disk *disk, uint64_t index)
 			drop_staged(&disk->staged[i]);
 }
 
-static void truncate_from(struct disk *disk, uint64_t index)
+void disk_truncate(struct disk *disk, uint64_t index)
 {
 	while (disk->count > 0 && disk->entry[disk->count - 1].head.index >= index)
 		blob_drop(disk->entry[--disk->count].payload);
@@ -134,16 +134,18 @@ static void append(struct world *world, size_t place, const struct log_entry *en
 	disk->entry[disk->count++] = (struct log_entry){entry->head, blob_keep(entry->payload)};
 }
 
-static void carry_out(struct world *world, size_t place, const struct persist *persist)
+void disk_write(struct world *world, size_t place, const struct persist *persist)
 {
 	struct disk *disk = &world->place[place].disk;
 
+	if (persist->has_meta && persist->meta.index == 0)
+		oracle_erases(world->oracle, place);
 	if (persist->has_hard) {
 		disk->hard = persist->hard;
 		disk->has_hard = true;
 	}
 	if (persist->truncate_from > 0)
-		truncate_from(disk, persist->truncate_from);
+		disk_truncate(disk, persist->truncate_from);
 	if (persist->chunk_of > 0)
 		stage(disk, persist);
 	if (persist->has_meta)
@@ -196,7 +198,7 @@ void disk_done(struct world *world, size_t place, uint64_t token)
 
 	ASSERT(disk->requests > 0 && disk->request[0].persist->token == token);
 	if (!fails || rng_below(&world->disks, 2) == 0)
-		carry_out(world, place, disk->request[0].persist);
+		disk_write(world, place, disk->request[0].persist);
 	take_oldest(disk);
 	if (fails) {
 		world_say(world, "the disk of %zu fails", place);
@@ -217,7 +219,7 @@ void disk_crash(struct world *world, size_t place)
 	world->saw[SAW_PERSIST_KEPT] += kept > 0;
 	world->saw[SAW_PERSIST_LOST] += kept < disk->requests;
 	for (size_t i = 0; i < kept; i++) {
-		carry_out(world, place, disk->request[0].persist);
+		disk_write(world, place, disk->request[0].persist);
 		take_oldest(disk);
 	}
 	while (disk->requests > 0)
@@ -232,7 +234,7 @@ void disk_wipe(struct disk *disk)
 		take_oldest(disk);
 	drop_all_staged(disk, UINT64_MAX);
 	drop_chunks(&disk->chunk, disk->meta.chunks);
-	truncate_from(disk, 0);
+	disk_truncate(disk, 0);
 	disk->meta = (struct snapshot_meta){0};
 	disk->hard = (struct hard_state){0};
 	disk->has_hard = disk->failing = false;
@@ -258,6 +260,16 @@ bool disk_image(const struct disk *disk, struct image *out)
 	for (size_t i = 0; i < disk->count; i++)
 		out->entry[i] = (struct log_entry){disk->entry[i].head, blob_keep(disk->entry[i].payload)};
 	return true;
+}
+
+void disk_copy(const struct disk *from, struct disk *to)
+{
+	struct image image;
+
+	disk_fini(to);
+	if (disk_image(from, &image))
+		*to = (struct disk){.hard = image.hard, .has_hard = true, .meta = image.meta, .chunk = image.chunk, .entry = image.entry,
+			.count = image.count, .capacity = image.count + 1};
 }
 
 struct id disk_promise(const struct disk *disk)

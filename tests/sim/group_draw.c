@@ -1,6 +1,8 @@
 /* group_draw.c - the world of a seed: who is there, on what disks and links, and what is asked of them. */
 #include "tests/sim/group_swarm.h"
 
+#include <string.h>
+
 bool group_chance(struct rng *shape, unsigned of_a_hundred)
 {
 	return rng_below(shape, 100) < of_a_hundred;
@@ -109,6 +111,21 @@ static void draw_releases(uint64_t seed, struct world_options *options)
 		options->older[i] = group_chance(&shape, 40);
 }
 
+/* The oracle can follow a fork only with the cells as its state. */
+static void draw_mistakes(uint64_t seed, struct world_options *options)
+{
+	struct rng shape;
+
+	rng_init(&shape, seed ^ 0x0097);
+	if (!group_chance(&shape, 15) || options->places < 2 || (options->state && strcmp(options->state, "cells") != 0))
+		return;
+	options->mistakes = options->scattered = true;
+	options->state = "cells";
+	options->expect = 1;
+	for (size_t i = 0; i < options->places; i++)
+		options->durable[i] = true;
+}
+
 void group_draw(struct rng *shape, uint64_t seed, struct world_options *options)
 {
 	draw_members(shape, options);
@@ -116,4 +133,5 @@ void group_draw(struct rng *shape, uint64_t seed, struct world_options *options)
 	draw_expectation(seed, options);
 	draw_hosts(seed, options);
 	draw_releases(seed, options);
+	draw_mistakes(seed, options);
 }

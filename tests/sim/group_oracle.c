@@ -71,7 +71,7 @@ size_t oracle_history(const struct oracle *oracle, const struct id *lineage)
 	return SIZE_MAX;
 }
 
-static size_t history_of(struct oracle *oracle, const struct id *lineage)
+size_t oracle_history_of(struct oracle *oracle, const struct id *lineage)
 {
 	size_t at = oracle_history(oracle, lineage);
 
@@ -114,7 +114,7 @@ static void enter_lineage(struct oracle *oracle, size_t place)
 	forget(shadow);
 	shadow->incarnation = oracle->world->place[place].incarnation;
 	shadow->lineage = *lineage;
-	shadow->history = history_of(oracle, lineage);
+	shadow->history = oracle_history_of(oracle, lineage);
 }
 
 /* ---- logs ---- */
@@ -141,7 +141,7 @@ void oracle_began(struct oracle *oracle, size_t place, const struct image *image
 	forget(shadow);
 	shadow->incarnation = oracle->world->place[place].incarnation;
 	shadow->lineage = image ? image->hard.lineage : (struct id){{0}};
-	shadow->history = history_of(oracle, &shadow->lineage);
+	shadow->history = oracle_history_of(oracle, &shadow->lineage);
 	if (!image || id_is_zero(&image->hard.lineage))
 		return;
 	shadow->base = image->count > 0 ? image->entry[0].head.index - 1 : image->meta.index;
@@ -331,7 +331,7 @@ static void check_state(struct oracle *oracle, size_t place)
 	const struct state *state = group_state(world->place[place].group);
 	struct history *history = history_at(oracle, place);
 	struct id hash;
-	struct applied *applied;
+	struct applied_position *applied;
 
 	if (!history || shadow->reported == 0 || shadow->reported == shadow->applied || shadow->reported > history->positions)
 		return;
@@ -355,6 +355,7 @@ void oracle_look(struct oracle *oracle, size_t place)
 	enter_lineage(oracle, place);
 	if (shadow->history == SIZE_MAX)
 		return;
+	oracle->history[shadow->history].had_older |= world->place[place].older;
 	concerns = follow_log(oracle, place);
 	if (world->failed)
 		return;
@@ -394,13 +395,13 @@ static struct linear_state cell_at(const struct history *history, uint64_t posit
 	return low == 0 ? linear_state_first : cell->version[low - 1].state;
 }
 
-static struct applied *position_of(struct history *history, uint64_t position)
+static struct applied_position *position_of(struct history *history, uint64_t position)
 {
 	if (position > history->positions) {
 		size_t old = history->positions;
 
-		history->applied = memory_grow(history->applied, &history->applied_capacity, position, sizeof(struct applied));
-		memset(history->applied + old, 0, (position - old) * sizeof(struct applied));
+		history->applied = memory_grow(history->applied, &history->applied_capacity, position, sizeof(struct applied_position));
+		memset(history->applied + old, 0, (position - old) * sizeof(struct applied_position));
 		history->positions = position;
 	}
 	return &history->applied[position - 1];
@@ -410,7 +411,7 @@ static struct applied *position_of(struct history *history, uint64_t position)
 static void check_gap(struct oracle *oracle, size_t place, struct history *history, uint64_t to)
 {
 	for (uint64_t position = oracle->world->place[place].shadow.reported + 1; position < to; position++) {
-		struct applied *between = position_of(history, position);
+		struct applied_position *between = position_of(history, position);
 
 		if (between->known && between->name != 0)
 			world_fail(oracle->world, "I5: member %zu leaves out the command of position %" PRIu64, place, position);
@@ -423,7 +424,7 @@ static bool read_command(const struct world *world, struct bytes command, struct
 	return world->workload ? workload_read_name(command, name) : states_read_command(command, op, name);
 }
 
-static void apply_to_cell(struct history *history, uint64_t position, const struct linear_op *op, struct applied *applied)
+static void apply_to_cell(struct history *history, uint64_t position, const struct linear_op *op, struct applied_position *applied)
 {
 	struct linear_state state = cell_at(history, position, op->key);
 
@@ -439,7 +440,7 @@ static void check_applied(struct oracle *oracle, size_t place, const struct grou
 	struct shadow *shadow = &world->place[place].shadow;
 	struct history *history = history_at(oracle, place);
 	struct linear_op op = {.blind = true};
-	struct applied *applied;
+	struct applied_position *applied;
 	const char *wrong;
 	uint64_t name;
 
@@ -457,7 +458,7 @@ static void check_applied(struct oracle *oracle, size_t place, const struct grou
 		world_fail(world, "I5: position %" PRIu64 " holds another command at member %zu", fact->position, place);
 	if (applied->known || world->failed)
 		return;
-	*applied = (struct applied){.name = name, .known = true};
+	*applied = (struct applied_position){.name = name, .known = true};
 	if (world->workload && workload_is_void(name))
 		return;
 	if (!(world->workload && workload_is_due(name)) && !clients_applied(world->clients, name, fact->position))
@@ -473,36 +474,13 @@ static void check_applied(struct oracle *oracle, size_t place, const struct grou
 	world->saw[SAW_EXPIRED] = workload_ended(world->workload).expired;
 }
 
-/*
- * I23: only the weaker of two histories gives way, so never each to the other. This is all there ever will
- * be of ours; the other can only have grown since. Who did not hear of that, and finds that the others have left, goes with
- * whichever history it meets first, and that one may be about to give way itself.
- */
-static void check_surrender(struct oracle *oracle, size_t place, const struct group_fact *fact)
-{
-	struct history *ours = history_at(oracle, place);
-	const struct history *other = numbered(oracle, oracle_history(oracle, &fact->lineage));
-	bool is_decided = ours && ours->gave_way;
-
-	if (!ours || !other)
-		return;
-	ours->gave_way = true;
-	if (is_decided || fact->position < other->position
-		|| (fact->position == other->position && id_compare(&ours->lineage, &other->lineage) < 0))
-		return;
-	world_fail(oracle->world, "I23: member %zu gives up a history of %" PRIu64 " commands for one of %" PRIu64, place,
-		fact->position, other->position);
-}
-
 void oracle_fact(struct oracle *oracle, size_t place, const struct group_fact *fact)
 {
 	struct world *world = oracle->world;
 	struct shadow *shadow = &world->place[place].shadow;
 
 	if (fact->kind == GROUP_DISSOLVED)
-		check_surrender(oracle, place, fact);
-	if (fact->kind == GROUP_DISSOLVED && history_at(oracle, place) && fact->position > history_at(oracle, place)->archived)
-		history_at(oracle, place)->archived = fact->position;
+		oracle_dissolved(oracle, place, fact);
 	/* What is told before the end of a lineage is of that one, whatever the member is by now. */
 	if (shadow->history == SIZE_MAX || fact->kind == GROUP_DISSOLVED)
 		enter_lineage(oracle, place);
@@ -578,20 +556,6 @@ void oracle_left(struct oracle *oracle)
 	oracle->may_shrink = true;
 }
 
-/* I23: what was acknowledged in a history that gave way was archived by somebody. */
-static void check_archives(struct oracle *oracle)
-{
-	for (size_t i = 0; i < oracle->histories; i++) {
-		bool stays = false;
-
-		for (size_t place = 0; place < oracle->world->options.places; place++)
-			stays |= oracle->world->place[place].group && oracle->world->place[place].shadow.history == i;
-		if (!stays && oracle->history[i].acknowledged > oracle->history[i].archived)
-			world_fail(oracle->world, "I23: lineage %zu is gone, %" PRIu64 " commands were acknowledged, %" PRIu64
-				" archived", i, oracle->history[i].acknowledged, oracle->history[i].archived);
-	}
-}
-
 static void check_content(struct oracle *oracle, size_t place)
 {
 	struct world *world = oracle->world;
@@ -607,7 +571,7 @@ void oracle_finish(struct oracle *oracle)
 {
 	struct world *world = oracle->world;
 
-	check_archives(oracle);
+	oracle_check_archives(oracle);
 	for (size_t place = 0; place < world->options.places; place++) {
 		const struct place *member = &world->place[place];
 

@@ -16,7 +16,7 @@ struct committed {                            /* a committed index, which never 
 	bool known;                           /* false: its leader compacted it in the same turn that committed it */
 };
 
-struct applied {                              /* an applied position */
+struct applied_position {                     /* an applied position */
 	uint64_t name;                        /* of the operation; 0: the members agree that nothing was applied here */
 	bool known;
 	bool has_hash;
@@ -48,7 +48,7 @@ struct history {
 	struct committed *log;                /* of index 1, ... */
 	size_t committed, log_capacity;
 	uint64_t position;                    /* how many commands of users were committed, carried out or not */
-	struct applied *applied;              /* of position 1, ... */
+	struct applied_position *applied;     /* of position 1, ... */
 	size_t positions, applied_capacity;
 	struct cell_versions cell[64];
 	struct marks written;                 /* (index, term) -> chain */
@@ -56,6 +56,12 @@ struct history {
 	uint64_t acknowledged;
 	bool gave_way;                        /* some member gave it up for another one */
 	uint64_t archived;                    /* up to which position a member that gave it up has archived it */
+	const struct history *dissolved_into; /* by its leader's decision; NULL: none */
+	const struct history *parent;         /* from which `recover` forked it; NULL: none */
+	uint64_t forked_at;                   /* position */
+	bool is_discarded;                    /* an operator has ordered that */
+	bool is_damaged;                      /* an operator has destroyed or replaced one of its disks */
+	bool had_older;                       /* a member of an older version */
 	struct configuration configuration;   /* latest committed */
 	uint64_t configuration_index;         /* 0: none yet */
 	bool had_three;
@@ -68,6 +74,7 @@ struct oracle {
 	size_t histories;
 	struct marks votes;                   /* (member, term) -> whom it voted for */
 	bool may_shrink;
+	bool is_damaged;                      /* an operator may have cost some history its quorum */
 };
 
 /* Returns the value remembered for key, or remembers and returns `value` if there was none. */
@@ -75,6 +82,9 @@ uint64_t marks_put(struct marks *marks, const uint64_t key[3], uint64_t value);
 void marks_fini(struct marks *marks);
 uint64_t oracle_short(const void *bytes);      /* eight bytes as a number */
 
+size_t oracle_history_of(struct oracle *oracle, const struct id *lineage);   /* as oracle_history, but adds a new one */
+void oracle_dissolved(struct oracle *oracle, size_t place, const struct group_fact *fact);
+void oracle_check_archives(struct oracle *oracle);
 void oracle_committed(struct oracle *oracle, size_t place, uint64_t from, uint64_t to);   /* indices from+1 .. to */
 /* Reads an entry of this member's log by its index. Returns false if the shadow does not have it, or no longer. */
 bool oracle_shadow(const struct shadow *shadow, uint64_t index, struct shadow_entry *out);

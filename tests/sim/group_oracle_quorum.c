@@ -161,7 +161,7 @@ static void check_beginnings(struct oracle *oracle)
 	size_t begun = 0;
 
 	for (size_t i = 0; i < oracle->histories; i++)
-		begun += oracle->history[i].committed > 0;
+		begun += oracle->history[i].committed > 0 && !oracle->history[i].parent;
 	if (begun * world->options.expect > world->starters)
 		world_fail(world, "I11: %zu lineages, and %zu members that started; each is to have %u", begun, world->starters,
 			world->options.expect);
@@ -264,6 +264,8 @@ void oracle_before_send(struct oracle *oracle, size_t place, const struct group_
 
 	if (is_ours(bytes, MESSAGE_BIRTH_READY))
 		check_bound(oracle, place, bytes);
+	if (is_ours(bytes, MESSAGE_OFFER) && to < world->options.places)
+		world->place[to].was_offered = true;
 	if (is_ours(bytes, MESSAGE_CHUNK) && to < world->options.places)
 		world->place[to].fed_by |= UINT32_C(1) << place;
 	if (bytes.size < 2 || bytes.data[0] >> 5 != 4 || bytes.data[1] == 0 || bytes.data[1] >= RAFT_KINDS)

@@ -12,6 +12,7 @@
 #include "tests/sim/work/states.h"
 
 #define CHECK_EVERY 8          /* events: then a member asserts all that it knows of itself, which takes long */
+#define WALL_START 1700000000000   /* msec since 1970 */
 #define EFFECTS_MAX 100000     /* of one turn: more is a machine that never comes to rest */
 
 const char *const group_event_name[SAW_EVENTS] = {
@@ -23,8 +24,9 @@ const char *const group_event_name[SAW_EVENTS] = {
 	"command-on-follower", "two-lineages", "dissolved", "observer", "seven-voters",
 	"restart-with-log", "stepped-down", "dead-for-ever", "declared-dead", "install-from-several",
 	"removed-leader", "stranded-leader", "freeze", "thaw", "crash-while-bound", "restart-bound", "fewer-expected",
-	"stale-leader", "pair", "pair-claimed", "pair-refused", "cleaned",
-	"command-too-new", "upgrade", "released", "expired",
+	"stale-leader", "pair", "pair-claimed", "pair-refused", "cleaned", "conflict", "discarded", "archived",
+	"command-too-new", "started-alone", "disks-replaced", "recovered", "backup-restored", "archive-failed",
+	"upgrade", "released", "expired",
 	"command-of-lock", "command-ended", "holder-expired", "holder-killed", "waiter-killed", "locker-stopped", "heard-late", "locker-gave-up", "locker-moved",
 	"locks-opened", "keepers-forgot", "visitor-left", "server-retired", "locks-recovered", "locks-paused", "older-server"};
 
@@ -226,7 +228,7 @@ void world_start(struct world *world, size_t place)
 		.external = world->options.external, .expect = world->options.expect, .durable = world->options.durable[place],
 		.tell_applied = !world->lockers, .tell_changes = world->lockers != NULL,
 		.arbiter = arbiter_begin(world, place),
-		.lacks = member->older ? UINT64_MAX : 0,
+		.lacks = member->older ? UINT64_MAX : 0, .always_merges = world->lockers != NULL,
 		.compact_entries = world->options.compact_entries,
 		.log = world->options.log ? &world->log[place] : NULL, .seed = rng_next(&world->names)};
 
@@ -235,8 +237,9 @@ void world_start(struct world *world, size_t place)
 	member->skew = (int64_t)rng_below(&world->names, 1000000000000);
 	member->life++;
 	member->has_lived = true;
+	options.wall_ahead = member->older ? 0 : WALL_START - member->skew / 1000;
 	world->starters += !has_image && world->options.preference[place] != PREFER_OBSERVER;
-	member->gone = member->leaving = member->expect_halt = false;
+	member->gone = member->leaving = member->expect_halt = member->was_offered = false;
 	member->asked = member->former = 0;
 	member->paused_until = 0;
 	member->sleeps = false;
@@ -426,6 +429,19 @@ static bool take_fact(struct world *world, size_t place, const struct group_fact
 		break;
 	case GROUP_DISSOLVED:
 		world->saw[SAW_DISSOLVED]++;
+		break;
+	case GROUP_CONFLICT:
+		world->saw[SAW_CONFLICT]++;
+		break;
+	case GROUP_RESTORED:
+		member->was_offered = false;
+		break;
+	case GROUP_ARCHIVE:
+		world->saw[member->is_full ? SAW_ARCHIVE_FAILED : SAW_ARCHIVED]++;
+		if (member->is_full || !group_is_archiving(member->group))
+			break;
+		oracle_archive(world->oracle, place);
+		group_archived(member->group, world_clock(world, place));
 		break;
 	case GROUP_EXCLUDED:
 		world->place[world_place_of(world, &fact->peer)].is_excluded = true;

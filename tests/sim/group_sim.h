@@ -3,6 +3,7 @@
  * network between them, clients, and an oracle that sees everything.
  *
  *      group_swarm.c     what goes wrong, and what must be true in the end
+ *      group_operator.c  an operator's mistakes and repairs
  *      group_clients.c   commands and queries of many handles; what they saw becomes a history
  *      group_oracle.c    what must be true after every step
  *      group_sim.c       events in the order of (time, sequence); lives and turns of members; their clocks
@@ -44,8 +45,9 @@ enum group_event {
 	SAW_RESTART_WITH_LOG, SAW_STEPPED_DOWN, SAW_DEAD_FOR_EVER, SAW_DECLARED_DEAD, SAW_INSTALL_FROM_SEVERAL,
 	SAW_REMOVED_LEADER, SAW_STRANDED_LEADER, SAW_FREEZE, SAW_THAW, SAW_CRASH_WHILE_BOUND, SAW_RESTART_BOUND,
 	SAW_FEWER_EXPECTED, SAW_STALE_LEADER, SAW_PAIR, SAW_PAIR_CLAIMED, SAW_PAIR_REFUSED,
-	SAW_CLEANED,
-	SAW_COMMAND_TOO_NEW, SAW_UPGRADE, SAW_RELEASED, SAW_EXPIRED,
+	SAW_CLEANED, SAW_CONFLICT, SAW_DISCARDED, SAW_ARCHIVED,
+	SAW_COMMAND_TOO_NEW, SAW_STARTED_ALONE, SAW_DISKS_REPLACED, SAW_RECOVERED, SAW_BACKUP_RESTORED, SAW_ARCHIVE_FAILED,
+	SAW_UPGRADE, SAW_RELEASED, SAW_EXPIRED,
 	SAW_COMMAND_OF_LOCK, SAW_COMMAND_ENDED, SAW_HOLDER_EXPIRED, SAW_HOLDER_KILLED, SAW_WAITER_KILLED,
 	SAW_LOCKER_STOPPED, SAW_HEARD_LATE, SAW_LOCKER_GAVE_UP, SAW_LOCKER_MOVED, SAW_LOCKS_OPENED, SAW_KEEPERS_FORGOT,
 	SAW_VISITOR_LEFT, SAW_SERVER_RETIRED, SAW_LOCKS_RECOVERED, SAW_LOCKS_PAUSED, SAW_OLDER_SERVER, SAW_EVENTS
@@ -64,6 +66,7 @@ struct world_options {
 	struct group_terms terms;
 	uint8_t expect;
 	bool external;                        /* results come from a state that the owner of each member keeps outside the group */
+	bool mistakes;                        /* an operator makes mistakes: see group_operator.h; implies scattered */
 	bool scattered;                       /* members begin apart, and each part may found a lineage */
 	/*
 	 * Raft's messages travel as datagrams: lost, doubled, replayed much later, in any order. false: bonds are
@@ -166,6 +169,10 @@ struct place {
 	bool has_lived;                       /* it has been given an incarnation */
 	bool older;                           /* still of that release */
 	bool is_excluded;                     /* a member has reported that, so its next start is an upgrade */
+	bool is_full;                         /* archives cannot be written */
+	bool was_offered;                     /* a snapshot, in this life, since it last installed one */
+	struct id archived;                   /* the history of its latest archive */
+	uint64_t archived_position;
 	uint64_t rate;                        /* pace of its clock, in millionths */
 	int64_t skew;                         /* usec */
 	usec paused_until;
@@ -309,6 +316,10 @@ void disk_accept(struct world *world, size_t place, struct persist *persist);
 void disk_done(struct world *world, size_t place, uint64_t token);
 void disk_crash(struct world *world, size_t place);                 /* requests under way are kept or lost */
 void disk_wipe(struct disk *disk);
+/* For an operator, while the member is down. */
+void disk_write(struct world *world, size_t place, const struct persist *persist);
+void disk_truncate(struct disk *disk, uint64_t index);              /* drops the entries from this one on */
+void disk_copy(const struct disk *from, struct disk *to);           /* what is durable; `from` may be in use */
 void disk_fini(struct disk *disk);
 bool disk_image(const struct disk *disk, struct image *out);        /* false: the disk is empty */
 struct id disk_promise(const struct disk *disk);                    /* the lineage whose beginning it is bound to; zero: none */
@@ -349,6 +360,21 @@ size_t oracle_lineages(const struct oracle *oracle);
 bool oracle_configuration(const struct oracle *oracle, struct configuration *out);
 void oracle_left(struct oracle *oracle);                            /* a member wants to leave, so the group may get smaller */
 void oracle_finish(struct oracle *oracle);                          /* checks what must be true in the end */
+
+/* group_oracle_archive.c */
+struct recovered;
+void oracle_damaged(struct oracle *oracle, size_t place);           /* an operator is about to change this disk */
+void oracle_discarded(struct oracle *oracle, const struct id *lineage);
+bool oracle_is_damaged(const struct oracle *oracle);                /* since either of these */
+/* The index up to which the log on this disk is committed and was applied by some member. */
+uint64_t oracle_applied_prefix(struct oracle *oracle, size_t place);
+void oracle_forked(struct oracle *oracle, const struct id *parent, const struct id *child, const struct recovered *at);
+void oracle_archive(struct oracle *oracle, size_t place);           /* has the member write the archive that it requested */
+void oracle_erases(struct oracle *oracle, size_t place);            /* the member's own request is about to empty its disk */
+
+/* group_settled.c */
+const char *world_unsettled(struct world *world, size_t *who);      /* NULL: it has settled; else why not, and at which place */
+void world_describe(struct world *world);                           /* logs the state of every member */
 
 /* group_clients.c */
 struct clients *clients_new(struct world *world);

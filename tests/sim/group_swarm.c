@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/memory.h"
+#include "tests/sim/group_operator.h"
 
 #define SETTLE_WITHIN 60000000      /* usec after the heal */
 #define SAFETY_MAX 900000000        /* usec: where few members and slow clients do little in a second */
@@ -26,6 +27,7 @@ struct swarm {
 	usec destroyed_at;
 	bool stormy;
 	usec fault_mean;
+	struct group_operator admin;
 	struct rng own;              /* for faults that leave the others as they were */
 };
 
@@ -62,6 +64,7 @@ static void open_world(struct swarm *swarm, const struct group_how *how)
 		swarm->stormy = true;
 	}
 	swarm->world = world_new(&options);
+	operator_init(&swarm->admin, swarm->world);
 	for (size_t i = 0; i < options.places; i++) {
 		swarm->world->saw[SAW_OBSERVER] += options.preference[i] == PREFER_OBSERVER;
 		swarm->world->saw[SAW_FEWER_EXPECTED] += i == 0 && options.scattered && options.expect > 1;
@@ -280,6 +283,10 @@ static void inflict(struct swarm *swarm)
 	size_t place = (size_t)draw(swarm, places(swarm));
 
 	arbiters_clean(swarm->world, &swarm->own);
+	if (operator_act(&swarm->admin)) {
+		swarm->result->faults++;
+		return;
+	}
 	/* Power comes back, cuts are mended, and more often than all else. */
 	if (draw(swarm, swarm->stormy ? 2 : 4) == 0)
 		fault = draw(swarm, 2) == 0 ? FAULT_MEND : FAULT_RESTART;
@@ -440,14 +447,15 @@ static void safety(struct swarm *swarm, uint64_t events)
 {
 	struct world *world = swarm->world;
 	bool slowly = draw(swarm, 3) == 0;
+	bool apart = world->options.scattered && (!world->options.mistakes || swarm->seed % 4 == 0);
 
-	if (world->options.scattered)
+	if (apart)
 		cut_group(swarm, 1 + draw(swarm, (UINT64_C(1) << places(swarm)) - 2), false);
 	for (size_t i = 0; i < places(swarm); i++) {
 		world_start(world, i);
 		begin_until(swarm, world->now + (usec)draw(swarm, slowly ? 2000000 : 20000), events);
 	}
-	if (world->options.scattered && draw(swarm, 4) > 0)
+	if (apart && draw(swarm, 4) > 0)
 		meet_early(swarm);
 	while (!world->failed && world->now < SAFETY_MAX && world->events < events) {
 		world_run_until(world, world->now + 10000 + world_exponential(&world->faults, swarm->fault_mean), events);
@@ -484,101 +492,21 @@ static void heal(struct swarm *swarm)
 	clients_stop(world->clients);
 }
 
-/* NULL: all is as it should be; else why not, and *who it is. */
-static const char *unsettled(struct swarm *swarm, size_t *who)
-{
-	struct world *world = swarm->world;
-	struct group_status first = {0}, status;
-	bool any = false;
-
-	*who = clients_unprobed(world->clients);
-	if (*who < places(swarm))
-		return "cannot write";
-	for (size_t i = 0; i < places(swarm); i++) {
-		if (!world->place[i].group)
-			continue;
-		*who = i;
-		group_status(world->place[i].group, &status);
-		if (!any)
-			first = status;
-		any = true;
-		if (!status.online)
-			return "is not online";
-		if (status.joint)
-			return "keeps a joint configuration";
-		if (!id_equal(&status.lineage, &first.lineage) || status.position != first.position
-			|| !id_equal(&status.leader, &first.leader))
-			return "differs";
-		if (!id_equal(&status.state_hash, &first.state_hash))
-			return "has another state";
-	}
-	return NULL;
-}
-
-/* As many as the cap allows, and nobody in vain; NULL: so it is. */
-static const char *wrong_voters(const struct swarm *swarm)
-{
-	struct world *world = swarm->world;
-	struct configuration configuration;
-	size_t able = 0, live = 0, cap = world->options.terms.voters_cap;
-
-	if (!oracle_configuration(world->oracle, &configuration))
-		return "was not born";
-	for (size_t i = 0; i < places(swarm); i++)
-		able += world->place[i].group && world->options.preference[i] != PREFER_OBSERVER;
-	for (size_t i = 0; i < configuration.incoming.count; i++) {
-		size_t place = world_place_of(world, &configuration.incoming.member[i].peer);
-
-		live += world->place[place].group && world->place[place].incarnation == configuration.incoming.member[i].incarnation;
-	}
-	able = able < cap ? able : cap;
-	if (able % 2 == 0 && !(world->options.terms.copies_min == 2 && able == 2))
-		able--;
-	return live < able ? "has too few voters" : NULL;
-}
-
-static void describe(struct swarm *swarm)
-{
-	struct world *world = swarm->world;
-	struct group_status status;
-
-	for (size_t i = 0; i < places(swarm) && world->options.log; i++) {
-		const struct place *member = &world->place[i];
-		char bonds[GROUP_PLACES_MAX + 1] = "";
-
-		for (size_t other = 0; other < places(swarm); other++)
-			bonds[other] = !member->side[other].up ? '-' : member->side[other].epoch
-				== world->pair[i < other ? i : other][i < other ? other : i].epoch ? '+' : 'x';
-		if (!member->group) {
-			world_say(world, "%zu: %s", i, member->dead ? "dead" : member->gone ? "gone" : "down");
-			continue;
-		}
-		group_status(member->group, &status);
-		world_say(world, "%zu: %s role %d term %" PRIu64 " commit %" PRIu64 " log %" PRIu64 "-%" PRIu64 " position %" PRIu64
-			" leader %zu lineage %02x%02x bonds %s%s%s", i, status.online ? "online" : "offline", status.role, status.term, status.commit,
-			status.log_first, status.log_last, status.position, world_place_of(world, &status.leader),
-			status.lineage.byte[0], status.lineage.byte[1], bonds,
-			status.joint ? " joint" : "", status.frozen ? " frozen" : "");
-	}
-}
-
 static void liveness(struct swarm *swarm)
 {
 	struct world *world = swarm->world;
-	usec healed = world->now, until = healed + SETTLE_WITHIN;
+	usec healed = world->now, until = healed + (world->options.mistakes ? 2 : 1) * (usec)SETTLE_WITHIN;
 	const char *why = "did nothing";
 	size_t who = 0;
 
 	while (!world->failed && why && world->now < until) {
-		release_upgrade_excluded(world);
+		operator_repair(&swarm->admin);
 		clients_probe(world->clients);
 		world_run_until(world, world->now + 300000, UINT64_MAX);
-		why = unsettled(swarm, &who);
-		if (!why)
-			why = wrong_voters(swarm);
+		why = world_unsettled(world, &who);
 	}
 	if (why) {
-		describe(swarm);
+		world_describe(world);
 		world_fail(world, "liveness: member %zu %s, %" PRId64 " s after the heal", who, why, (world->now - healed) / 1000000);
 	}
 	swarm->result->settled_after = world->now - healed;
@@ -695,5 +623,6 @@ void group_swarm_run(uint64_t seed, uint64_t events, const struct group_how *how
 	out->acknowledged = clients_acknowledged(swarm.world->clients);
 	out->state = workload_name(swarm.world->workload);
 	memcpy(out->saw, swarm.world->saw, sizeof(out->saw));
+	operator_fini(&swarm.admin);
 	world_free(swarm.world);
 }

@@ -61,6 +61,15 @@ static void empty_histories_become_one_silently(void **unused)
 	cluster_fini(&c);
 }
 
+/* Starts all members of a group that has no veto, as the lock group. group_meeting_test.c tests the veto. */
+static void cluster_start_merging(struct cluster *c)
+{
+	for (size_t n = 0; n < c->count; n++) {
+		c->node[n].always_merges = true;
+		cluster_start(c, n);
+	}
+}
+
 /* One member and two, with histories of their own, that meet. */
 static void split(struct cluster *c, size_t commands_0, size_t commands_1)
 {
@@ -75,7 +84,7 @@ static void split(struct cluster *c, size_t commands_0, size_t commands_1)
 	cluster_isolate(c, 0, false);
 }
 
-static void the_shorter_history_gives_way_and_is_archived(void **unused)
+static void the_shorter_history_in_memory_gives_way(void **unused)
 {
 	struct cluster c;
 	uint64_t ticket;
@@ -85,7 +94,6 @@ static void the_shorter_history_gives_way_and_is_archived(void **unused)
 	CLUSTER_UNTIL(&c, c.node[0].facts[GROUP_DISSOLVED] == 1, 5000);
 	assert_int_equal(c.node[0].last[GROUP_DISSOLVED].position, 10);
 	assert_int_equal(c.node[0].facts[GROUP_SPLIT], 1);
-	assert_true(c.node[0].archived > 10 * 60);
 	CLUSTER_UNTIL(&c, cluster_has_voters(&c, 3), 10000);
 	ticket = cluster_propose(&c, 0, "together");
 	CLUSTER_UNTIL(&c, cluster_is_ok(&c, 0, ticket), 2000);
@@ -122,8 +130,7 @@ static void split_with_a_laggard(struct cluster *c)
 		c->node[n].durable = true;
 		c->node[n].compact_entries = 50;
 	}
-	for (size_t n = 0; n < 4; n++)
-		cluster_start(c, n);
+	cluster_start_merging(c);
 	CLUSTER_UNTIL(c, cluster_status(c, 3).online, 5000);
 	cluster_fill(c, 3, 400);
 	cluster_isolate(c, 3, true);
@@ -158,7 +165,7 @@ static void who_is_being_filled_is_told_of_the_end_too(void **unused)
 	CLUSTER_UNTIL(&c, cluster_status(&c, 2).position == 400, 10000);
 	assert_int_equal(c.node[2].facts[GROUP_DISSOLVED], 1);
 	assert_int_equal(c.node[2].last[GROUP_DISSOLVED].position, 0);
-	assert_int_equal(c.node[2].archived, 0);
+	assert_int_equal(c.node[2].facts[GROUP_ARCHIVE], 0);
 	cluster_fini(&c);
 }
 
@@ -208,8 +215,7 @@ static void a_member_that_was_away_hears_that_its_history_is_over(void **unused)
 	cluster_init_empty(&c, 4);
 	for (size_t n = 1; n < 4; n++)
 		c.cut[0][n] = c.cut[n][0] = true;
-	for (size_t n = 0; n < 4; n++)
-		cluster_start(&c, n);
+	cluster_start_merging(&c);
 	CLUSTER_UNTIL(&c, raft_is_operational(group_raft(c.node[0].group)), 5000);
 	for (size_t n = 1; n < 4; n++)
 		CLUSTER_UNTIL(&c, c.node[n].facts[GROUP_ONLINE] == 1, 5000);
@@ -254,8 +260,7 @@ static void what_was_frozen_in_the_log_is_done_after_the_thaw(void **unused)
 	cluster_init_empty(&c, 2);
 	c.cut[0][1] = c.cut[1][0] = true;
 	c.node[0].durable = true;
-	for (size_t n = 0; n < 2; n++)
-		cluster_start(&c, n);
+	cluster_start_merging(&c);
 	for (size_t n = 0; n < 2; n++)
 		CLUSTER_UNTIL(&c, raft_is_operational(group_raft(c.node[n].group)), 5000);
 	cluster_fill(&c, 0, 10);
@@ -287,8 +292,7 @@ static void lose_in_the_turn_of_a_result(bool external)
 	c.external = external;
 	c.cut[0][1] = c.cut[1][0] = true;
 	c.node[0].durable = true;
-	for (size_t n = 0; n < 2; n++)
-		cluster_start(&c, n);
+	cluster_start_merging(&c);
 	for (size_t n = 0; n < 2; n++)
 		CLUSTER_UNTIL(&c, raft_is_operational(group_raft(c.node[n].group)), 5000);
 	cluster_fill(&c, 1, 20);
@@ -531,6 +535,16 @@ static void power_fails_at_the_only_voter_of_a_birth(void **unused)
 	}
 }
 
+static void discard_what_does_not_serve(struct cluster *c)
+{
+	struct profile history[GROUP_HISTORIES_MAX];
+
+	for (size_t n = 0; n < c->count; n++)
+		if (group_histories(c->node[n].group, history) > 1 && history[0].redirects
+			&& group_discard(c->node[n].group, c->now, &history[0].lineage) == OK)
+			return;
+}
+
 /* Random bonds, so that histories begin and meet in all ways; in the end there is one, and nothing vanished silently. */
 static void chaos(uint64_t seed)
 {
@@ -568,7 +582,10 @@ static void chaos(uint64_t seed)
 	proposed = c.last_ticket;
 	for (size_t n = 0; n < 5; n++)
 		cluster_isolate(&c, n, false);
-	cluster_run(&c, 60000);
+	for (int second = 0; second < 60; second++) {
+		discard_what_does_not_serve(&c);
+		cluster_run(&c, 1000);
+	}
 	for (size_t n = 0; n < 5; n++) {
 		uint64_t last = cluster_propose(&c, n, "last");
 
@@ -629,7 +646,7 @@ int main(void)
 		cmocka_unit_test(expect_waits_for_so_many),
 		cmocka_unit_test(who_only_joins_begins_nothing),
 		cmocka_unit_test(empty_histories_become_one_silently),
-		cmocka_unit_test(the_shorter_history_gives_way_and_is_archived),
+		cmocka_unit_test(the_shorter_history_in_memory_gives_way),
 		cmocka_unit_test(all_members_of_the_loser_follow),
 		cmocka_unit_test(who_is_being_filled_is_told_of_the_end_too),
 		cmocka_unit_test(who_has_an_old_copy_tells_that_it_begins_anew),

@@ -21,6 +21,7 @@
 #include "base/rng.h"
 #include "groups/group.h"
 #include "groups/log_state.h"
+#include "wire/skill.h"
 
 #define NODES 9
 #define TICKETS 12000
@@ -80,7 +81,9 @@ struct node {
 	struct outcome_told *result;       /* [TICKETS] */
 	unsigned facts[GROUP_HALTED + 1];
 	struct group_fact last[GROUP_HALTED + 1];   /* bytes dropped */
-	size_t archived;             /* bytes of GROUP_ARCHIVE */
+	struct buffer archive;       /* the latest one */
+	bool is_full;                /* archives cannot be written */
+	bool always_merges;
 	uint64_t applied;            /* GROUP_APPLIED facts */
 	msec disk_delay;
 	msec stored_at;
@@ -271,6 +274,9 @@ static inline struct group_options cluster_options(const struct cluster *c, size
 		.join_only = node->join_only,
 		.observers_read = node->observers_read,
 		.durable = node->durable,
+		.always_merges = node->always_merges,
+		.lacks = node->lacks & SKILL_HISTORIES,
+		.wall_ahead = node->lacks & SKILL_HISTORIES ? 0 : 1700000000000,
 		.compact_entries = node->compact_entries,
 		.tell_applied = true,
 		.tell_changes = true,
@@ -342,6 +348,7 @@ static inline void cluster_fini(struct cluster *c)
 		if (node->group != NULL)
 			cluster_stop(c, n);
 		disk_fini(&node->disk);
+		buffer_fini(&node->archive);
 		for (size_t i = 0; i < TICKETS; i++)
 			blob_drop(node->result[i].bytes);
 		memory_free(node->result);
@@ -368,6 +375,15 @@ static inline void cluster_post(struct cluster *c, size_t from, const struct gro
 		c->now + c->delay};
 }
 
+static inline bool cluster_archive_part(void *self, struct bytes part)
+{
+	struct node *node = self;
+
+	if (!node->is_full)
+		buffer_append(&node->archive, part);
+	return !node->is_full;
+}
+
 static inline void cluster_fact(struct cluster *c, struct node *node, struct group_fact *fact)
 {
 	struct outcome_told *result = &node->result[fact->ticket];
@@ -384,7 +400,9 @@ static inline void cluster_fact(struct cluster *c, struct node *node, struct gro
 		assert_null(result->bytes);
 		result->bytes = fact->bytes != NULL ? blob_keep(fact->bytes) : NULL;
 	} else if (fact->kind == GROUP_ARCHIVE) {
-		node->archived += blob_size(fact->bytes);
+		buffer_clear(&node->archive);
+		if (group_archive(node->group, cluster_archive_part, node))
+			group_archived(node->group, c->now);
 	} else if (fact->kind == GROUP_APPLIED) {
 		assert_true(fact->position > node->applied || node->facts[GROUP_DIVERGED] + node->facts[GROUP_DISSOLVED] > 0);
 		node->applied = fact->position;

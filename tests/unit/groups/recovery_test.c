@@ -111,7 +111,7 @@ static enum recovery plan(struct bench *bench, uint64_t seed)
 
 	persist_free(bench->request);
 	bench->request = NULL;
-	return recovery_plan(&bench->image, &peer, seed, &bench->found, &bench->request);
+	return recovery_fork(&(struct recovery_input){.image = &bench->image, .peer = peer, .seed = seed}, &bench->found, &bench->request);
 }
 
 /* As the store does. */

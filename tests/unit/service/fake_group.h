@@ -47,6 +47,8 @@ struct group {
 	struct id voter[FAKE_PEERS];
 	size_t voters;
 	enum error verdict;              /* of messages */
+	bool redirects;
+	struct id discarded;
 	unsigned ticks, left, transferred;
 	unsigned turns;                  /* that it was asked what follows */
 	uint64_t position;
@@ -213,6 +215,24 @@ void group_declare_dead(struct group *group, msec now, const struct id *peer)
 {
 	(void)now;
 	group->dead = *peer;
+}
+
+bool group_redirects(const struct group *group)
+{
+	return group->redirects;
+}
+
+size_t group_histories(const struct group *group, struct profile out[GROUP_HISTORIES_MAX])
+{
+	out[0] = (struct profile){.lineage = group->hello.lineage, .position = group->position, .redirects = group->redirects};
+	return 1;
+}
+
+enum error group_discard(struct group *group, msec now, const struct id *lineage)
+{
+	(void)now;
+	group->discarded = *lineage;
+	return group->verdict;
 }
 
 bool group_next_effect(struct group *group, struct group_effect *out)

@@ -1,0 +1,39 @@
+/*
+ * lineage_id.h - what the id of a history records about its origin.
+ *
+ *      bytes  0-21  random                          | bytes  0-7   random
+ *                                                   |        8-11  hash of the parent's id
+ *                                                   |       12-16  hash of the parent's id, position and state
+ *                                                   |       17-21  the parent's position
+ *            22-27  creation time                   |       22-27  the parent's creation time
+ *            28-31  marker of a bootstrap           |       28-31  marker of a fork
+ *
+ * The id reaches every member and every disk, also through older versions, so this needs no new stored record. An id
+ * from an older version is random throughout. The hashes guard against accidents only: members trust each other.
+ */
+#ifndef GROUPS_LINEAGE_ID_H
+#define GROUPS_LINEAGE_ID_H
+
+#include "base/id.h"
+#include "base/time.h"
+
+/* The state of a history from which `recover` forks another. */
+struct lineage_point {
+	struct id lineage;
+	uint64_t position;
+	struct id state_hash;
+};
+
+/* Returns `random` with a creation time. wall: msec since 1970; if it is not positive, `random` is returned as it is. */
+struct id lineage_id_new(const struct id *random, msec wall);
+/* Returns `random` with the parent's creation time and a record of the fork. */
+struct id lineage_id_fork(const struct id *random, const struct lineage_point *parent);
+
+/* Returns msec since 1970, or 0 for a history that an older version created. */
+msec lineage_id_created(const struct id *lineage);
+/* Whether `fork` was forked from `parent` when that had `position` commands. */
+bool lineage_id_forked_at(const struct id *fork, const struct id *parent, uint64_t position);
+/* The same, and the parent's state was also the same. */
+bool lineage_id_forked_from(const struct id *fork, const struct lineage_point *parent);
+
+#endif

@@ -21,6 +21,7 @@
 #include "base/memory.h"
 #include "cmd/shared/group_key.h"
 #include "cmd/shared/history_text.h"
+#include "cmd/shared/shared_key.h"
 
 #define LOOK_AGAIN 100   /* msec between looks at the catalog */
 #define LOOK_SELDOM 1000
@@ -511,6 +512,16 @@ enum error remote_status(const struct client_fact *fact, struct client_status *o
 
 /* ---- opening and closing ---- */
 
+static void warn_of_shared_key(const struct remote *remote)
+{
+	const struct catalog *catalog = remote_catalog(remote);
+	const struct catalog_peer *member = catalog_find(catalog, &remote->member);
+	const char *listed = member ? card_name(&member->entry->card, &remote->group) : NULL;
+
+	if (remote->wanted.key_path && listed)
+		shared_key_warn(&(struct shared_key){catalog, &remote->group, listed, remote->wanted.key_path});
+}
+
 struct remote *remote_find(struct remote_wanted *wanted)
 {
 	struct remote *remote = memory_new(sizeof *remote);
@@ -540,6 +551,7 @@ struct remote *remote_find(struct remote_wanted *wanted)
 		if (!remote_wait(remote, true, MSEC_NEVER))
 			exit(remote_free(remote, EXIT_UNAVAILABLE));
 	wanted->types = remote->types;
+	warn_of_shared_key(remote);
 	return remote;
 }
 

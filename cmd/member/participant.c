@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/memory.h"
+#include "cmd/member/data_label.h"
 #include "cmd/member/keeper.h"
 #include "cmd/member/opening.h"
 #include "cmd/member/participant_data.h"
@@ -18,6 +19,7 @@
 #include "cmd/shared/group_name.h"
 #include "cmd/shared/key_file.h"
 #include "cmd/shared/session_stats.h"
+#include "cmd/shared/shared_key.h"
 #include "runtime/errand.h"
 #include "store/store.h"
 
@@ -109,6 +111,7 @@ static void prepare(struct participant *participant, msec now, struct opening *o
 	*out = (struct opening){.options = node_group_options(node_of(participant), &options), .now = now,
 		.stored = {.directory = wanted->data, .group = participant->id, .peer = participant->session->identity.public_key,
 			.done = on_stored, .self = participant}};
+	data_label_of(wanted, &out->stored.label);
 }
 
 /* Takes part with what was opened. Returns EXIT_YES, or another exit status, and the user was told why. */
@@ -116,10 +119,10 @@ static int take_part(struct participant *participant, msec now, const struct ope
 {
 	const struct participant_options *wanted = &participant->options;
 	enum error error = opening->error;
+	int status = opening_report(opening, wanted);
 
-	errno = opening->reason;
-	if (opening->trouble != STORE_NO_TROUBLE)
-		return participant_tell_trouble(wanted, opening->trouble);
+	if (status != EXIT_YES)
+		return status;
 	participant->store = opening->store;
 	if (participant->store)
 		store_attach(participant->store, runtime_loop(participant->session->runtime));
@@ -129,6 +132,7 @@ static int take_part(struct participant *participant, msec now, const struct ope
 	}
 	if (error == OK)
 		error = node_group_adopt(node_of(participant), now, &(struct node_group){.name = wanted->listed,
+			.checks_name = wanted->key_path != NULL,
 			.is_common = wanted->is_common, .options = &opening->options, .has_machine = wanted->has_machine}, opening->group);
 	if (error == OK) {
 		participant->group = opening->group;
@@ -244,6 +248,8 @@ void participant_open(struct participant *participant, struct session *session, 
 	if (how && keeps_locks(options, session->common))
 		participant->keeper = keeper_open(session, NULL,
 			&(struct keeper_options){.above = options->data, .expect = options->expect / 2 + 1});
+	if (!options->over)
+		data_label_warn_missing(options->data);
 	if (!options->data && !options->quiet && !session->common->quiet)
 		warn("%s '%s' is kept in memory only: --data DIR keeps it on disk", options->kind, options->name);
 }
@@ -296,11 +302,30 @@ static void on_fact(struct participant *participant, msec now, const struct grou
 	}
 }
 
+static void on_other_name(struct participant *participant, msec now, enum error reason)
+{
+	const struct shared_key store = {.catalog = node_catalog(node_of(participant)), .group = &participant->id,
+		.listed = participant->listed, .key_path = participant->options.key_path};
+
+	if (reason == OK) {
+		shared_key_warn(&store);
+	} else if (participant->group) {
+		int status = shared_key_refuse(&store);
+
+		quit(participant, now);
+		end(participant, status);
+	}
+}
+
 bool participant_fact(struct participant *participant, msec now, const struct node_fact *fact, struct group_fact *out)
 {
 	*out = (struct group_fact){.kind = GROUP_ROOM};
 	if (keeper_hear(participant->keeper, now, fact))
 		return false;
+	if (fact->kind == NODE_GROUP_NAME && id_equal(&fact->group, &participant->id)) {
+		on_other_name(participant, now, fact->reason);
+		return true;
+	}
 	if ((fact->kind != NODE_GROUP && fact->kind != NODE_GROUP_PERSIST) || !id_equal(&fact->group, &participant->id))
 		return false;
 	if (fact->kind == NODE_GROUP_PERSIST) {

@@ -233,6 +233,7 @@ msec node_deadline(const struct node *node)
 	msec due = msec_min(catalog_deadline(&node->catalog), node_clients_deadline(node));
 
 	due = msec_min(due, node_tickets_deadline(node));
+	due = msec_min(due, node_names_deadline(node));
 	for (enum protocol protocol = 0; protocol < PROTOCOL_COUNT; protocol++) {
 		struct port port = port_of(node, protocol, 0);
 

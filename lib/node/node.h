@@ -150,6 +150,11 @@ struct node_group {
 	const struct group_options *options;   /* its peer and log are replaced by ours; state: taken */
 	const struct image *image;             /* what the store held; NULL: nothing */
 	bool has_machine;                      /* our owner runs the state machine, which other members may do without */
+	/*
+	 * The id does not depend on the name, so another store may have it. A member without a history then appears in our entry
+	 * only after a check of the catalog. See NODE_GROUP_NAME.
+	 */
+	bool checks_name;
 };
 
 /*
@@ -217,6 +222,8 @@ struct node_fact {
 		NODE_LIST_FAILED,          /* reason */
 		NODE_GROUP,                /* group, group_fact: see group.h; its bytes are taken by the reader */
 		NODE_GROUP_PERSIST,        /* group, persist: taken; answered by node_group_persisted */
+		/* group, reason: a peer lists it under another name. OK: we go on. Otherwise the owner must quit the group. */
+		NODE_GROUP_NAME,
 		NODE_CLIENT,               /* client, client_fact: see client.h; its message is taken by the reader */
 		NODE_REPORT,               /* report: its message is taken by the reader */
 		NODE_DUPLICATE             /* address: where another live process has our key; is_newer: we are the newer one */

@@ -32,6 +32,8 @@ void node_tell_groups(struct node *node, msec now, const struct card *card, bool
 			groups_peer_found(node->groups, now, group, &card->peer, card->skills);
 		else
 			groups_peer_gone(node->groups, now, group, &card->peer);
+		if (!departed && id_set_has(&card->groups, group))
+			groups_peer_named(node->groups, group, &card->peer, card_name(card, group));
 	}
 }
 
@@ -59,7 +61,7 @@ void node_introduce_groups(struct node *node, msec now)
 
 /* ---- groups ---- */
 
-static void show(struct node *node, msec now, const struct id *group, const struct node_group *join)
+void node_show_group(struct node *node, msec now, const struct id *group, const struct node_group *join)
 {
 	struct card *card = announce_card(node->announce);
 
@@ -90,7 +92,10 @@ enum error node_group_adopt(struct node *node, msec now, const struct node_group
 
 	if (error != OK)
 		return error;
-	show(node, now, group_id(group), join);
+	if (join->checks_name)
+		node_names_add(node, now, group_id(group), join);
+	else
+		node_show_group(node, now, group_id(group), join);
 	node_introduce_groups(node, now);
 	return OK;
 }
@@ -119,6 +124,7 @@ static void quit(struct node *node, msec now, struct id group)
 	struct card *card = announce_card(node->announce);
 
 	node->outbox.protocol = PROTOCOL_GROUPS;
+	node_names_remove(node, &group);
 	groups_remove(node->groups, now, &group, &node->outbox);
 	id_set_remove(&card->machines, &group);
 	node_card_remove(node, now, &card->groups, &group);
@@ -143,6 +149,7 @@ void node_refuse_clients(struct node *node, msec now)
 	const struct id *group;
 
 	groups_refuse_clients(node->groups);
+	node_names_clear(node);
 	for (size_t n = 0; (group = groups_at(node->groups, n)) != NULL; n++) {
 		id_set_remove(&card->machines, group);
 		node_card_remove(node, now, &card->groups, group);
@@ -285,5 +292,6 @@ void node_free_groups(struct node *node)
 		memory_free(one);
 	}
 	number_table_fini(&node->client_links);
+	node_names_clear(node);
 	groups_free(node->groups);
 }

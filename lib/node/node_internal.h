@@ -60,6 +60,7 @@ struct node {
 	struct node_trouble *troubles;
 	size_t bootstraps;               /* added by node_add_bootstrap */
 	msec started_at;
+	struct id_table name_checks;   /* group -> struct name_check *, of node_names.c */
 	struct node_client *clients;
 	struct number_table client_links;   /* link of a client, until its last event -> struct client *, later &nobody */
 	char nobody;
@@ -112,6 +113,14 @@ bool node_has_client_fact(const struct node *node);
 void node_tell_groups(struct node *node, msec now, const struct card *card, bool departed);
 void node_introduce_groups(struct node *node, msec now);    /* after events were lost: goes through the whole catalog again */
 void node_quit_all_groups(struct node *node, msec now);
+void node_show_group(struct node *node, msec now, const struct id *group, const struct node_group *join);   /* in our entry */
+
+/* node_names.c: groups with checks_name. node_names_add takes the place of node_show_group. */
+void node_names_add(struct node *node, msec now, const struct id *group, const struct node_group *join);
+void node_names_remove(struct node *node, const struct id *group);   /* any group is fine */
+void node_names_review(struct node *node, msec now);
+msec node_names_deadline(const struct node *node);
+void node_names_clear(struct node *node);
 
 /* node.c: removes an id from our entry, and its text as well, unless the id still stands for something else there. */
 void node_card_remove(struct node *node, msec now, struct id_set *set, const struct id *id);

@@ -405,4 +405,5 @@ void node_settle(struct node *node, msec now)
 	while (settle_announce(node, now) || settle_exchange(node, now) || settle_rival(node, now) || settle_catalog(node, now))
 		;
 	settle_lost_events(node, now);
+	node_names_review(node, now);
 }

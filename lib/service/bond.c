@@ -226,6 +226,7 @@ static void open_lane(struct bond *bond, msec now, struct bond_lane *lane, const
 	if (bond->state == BOND_UP)
 		return;
 	bond->state = BOND_UP;
+	bond->lineage = hello->lineage;
 	bond->since = now;
 	/* The peer knows our hello as of its first handshake, and ignores those of lanes that open later. */
 	hosted->hello_due = true;
@@ -245,7 +246,9 @@ static enum error judge(const struct bond *bond, const struct groups_link *link,
 		answer->lane != (uint8_t)link->lane || answer->number != bond->number ||
 		!id_equal(&answer->group, &bond->hosted->id))
 		return ERROR_BOND_HANDSHAKE;
-	return bond_proof_holds(&bond->hosted->proof_key, link, answer, BOND_ACCEPTOR) ? OK : ERROR_BOND_PROOF;
+	if (!bond_proof_holds(&bond->hosted->proof_key, link, answer, BOND_ACCEPTOR))
+		return ERROR_BOND_PROOF;
+	return bond_name_admits(bond, &answer->hello) ? OK : ERROR_BOND_NOT_ALLOWED;
 }
 
 static void hear_answer(struct bond *bond, msec now, struct groups_link *link, struct bytes message, struct outbox *out)
@@ -271,6 +274,8 @@ static void hear_first_hello(struct bond *bond, msec now, struct groups_link *li
 
 	if (bond_wire_kind(message) != BOND_HELLO || bond_wire_decode(message, &hello) != OK)
 		bond_end(bond, now, ERROR_BOND_HANDSHAKE, out);
+	else if (!bond_name_admits(bond, &hello))
+		bond_end(bond, now, ERROR_BOND_NOT_ALLOWED, out);
 	else
 		open_lane(bond, now, &bond->lane[link->lane], &hello, out);
 }
@@ -293,6 +298,8 @@ static enum error hear_own(struct bond *bond, msec now, struct groups_link *link
 
 	if (link->lane != LANE_CONTROL || bond_wire_decode(message, &hello) != OK)
 		return ERROR_MALFORMED;
+	if (kind == BOND_HELLO)
+		bond->lineage = hello.lineage;
 	if (kind == BOND_HELLO)
 		group_peer_up(bond->hosted->group, now, &bond->peer, &hello);
 	else if (kind == BOND_PING)

@@ -65,6 +65,11 @@ void groups_peer_found(struct groups *groups, msec now, const struct id *group, 
 bool groups_listed(const struct groups *groups, const struct id *group, size_t n, struct id *peer);   /* the n-th found */
 void groups_peer_gone(struct groups *groups, msec now, const struct id *group, const struct id *peer);
 
+/* From now on, members with another name bond only within one history: see bond_names.c. */
+void groups_require_name(struct groups *groups, const struct id *group, const char *name);
+/* After groups_peer_found: the name under which the peer lists the group. NULL: it lists none. */
+void groups_peer_named(struct groups *groups, const struct id *group, const struct id *peer, const char *name);
+
 /* Sends out what follows from requests of group.h to this group. To be called after any such request from outside. */
 void groups_turn(struct groups *groups, msec now, const struct id *group, struct outbox *out);
 

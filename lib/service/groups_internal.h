@@ -89,6 +89,7 @@ struct hosted {
 	struct group *group;
 	struct id id;
 	struct id proof_key;
+	struct id name;                      /* hash of the name that members must have; zero: any */
 	uint64_t hello_version;              /* of the hello that the bonds were told */
 	bool hello_due;                      /* bonds that came up since may not know it */
 	struct id_table bonds;               /* struct bond, by peer */
@@ -127,6 +128,8 @@ struct bond {
 	struct id peer;
 	bool listed;                         /* its entry says that it is in this group */
 	bool told;                           /* the group's log says so */
+	struct id name;                      /* hash of its name for the group; zero: not known */
+	struct id lineage;                   /* of its last hello */
 	enum bond_state state;
 	bool ours;                           /* we opened it */
 	bool pinged;
@@ -153,6 +156,9 @@ void bond_ping(struct bond *bond, msec now, struct outbox *out);
 void bond_free(struct bond *bond);                                                       /* leaves its links alone */
 void bond_detach(struct bond *bond, enum error reason, struct outbox *out);             /* closes its links */
 bool bond_is_through(const struct bond *bond);                                           /* all lanes are open */
+
+/* bond_names.c: whether a peer with this hello may open a lane. */
+bool bond_name_admits(const struct bond *bond, const struct group_hello *theirs);
 
 /* bond_accept.c: a guest's handshake as a member, after its proof was found right. */
 void bond_accept(struct hosted *hosted, msec now, struct groups_link *link, const struct handshake *handshake,

@@ -1,0 +1,131 @@
+/*
+ * node_names.c - checks that no other store uses the key of one of our groups: see node_group.checks_name.
+ *
+ * A member without a history stays out of our entry until a peer lists the group under the same name, or until the catalog has
+ * had time to arrive. Otherwise a client could reach it under the wrong name. That time is a third of the wait before a
+ * bootstrap, so members that start together still find each other. If they have different names, the later one is refused.
+ */
+#include "node/node_internal.h"
+
+#include "base/memory.h"
+#include "node/group_names.h"
+
+struct name_check {
+	struct id group;
+	char *name;
+	bool has_machine;
+	bool is_listed;
+	bool is_taken;                   /* the catalog has the id only under another name */
+	bool has_reported;
+	msec period;		     /* how long a finding must last before it counts */
+	msec due;			/* MSEC_NEVER: no decision is pending */
+	uint64_t revision;               /* of the catalog at the last look */
+};
+
+static void list(struct node *node, msec now, struct name_check *check)
+{
+	if (!check->is_listed)
+		node_show_group(node, now, &check->group,
+			&(struct node_group){.name = check->name, .has_machine = check->has_machine});
+	check->is_listed = true;
+	check->due = MSEC_NEVER;
+}
+
+static void report(struct node *node, struct name_check *check, enum error reason)
+{
+	node_fact_put(node, &(struct node_fact){.kind = NODE_GROUP_NAME, .group = check->group, .reason = reason});
+	check->has_reported = true;
+	check->due = MSEC_NEVER;
+}
+
+static bool has_history(const struct node *node, const struct id *group)
+{
+	struct group_hello hello;
+
+	group_hello(groups_find(node->groups, group), &hello);
+	return !id_is_zero(&hello.lineage);
+}
+
+static bool started_before_us(const struct node *node, const struct card *card)
+{
+	const struct catalog_peer *self = catalog_find(&node->catalog, &node->catalog.self);
+
+	if (!self || card->version.start != self->entry->card.version.start)
+		return !self || card->version.start < self->entry->card.version.start;
+	return id_compare(&card->peer, &node->catalog.self) < 0;
+}
+
+static void review(struct node *node, msec now, struct name_check *check)
+{
+	struct group_names names = group_names_in(&node->catalog, &check->group, check->name);
+	bool is_new = !check->is_listed || !has_history(node, &check->group);
+	bool is_taken = is_new && names.other && !names.has_ours &&
+		(!check->is_listed || started_before_us(node, names.other_peer));
+
+	check->revision = node->catalog.revision;
+	if (is_taken && !check->is_taken)
+		check->due = now + check->period;   /* an entry with our name may still be on its way */
+	check->is_taken = is_taken;
+	if (is_taken && now >= check->due)
+		report(node, check, ERROR_NOT_ALLOWED);
+	else if (!is_taken && (check->is_listed || names.has_ours || now >= check->due))
+		list(node, now, check);
+	if (!is_new && names.other)
+		report(node, check, OK);
+}
+
+void node_names_add(struct node *node, msec now, const struct id *group, const struct node_group *join)
+{
+	struct name_check *check = memory_new(sizeof *check);
+	msec period = join->options->terms.timing.election_timeout / 2;
+
+	*check = (struct name_check){.group = *group,
+		.name = memory_copy_text(join->name),
+		.has_machine = join->has_machine,
+		.period = period,
+		.due = now + period};
+	id_table_put(&node->name_checks, group, check);
+	groups_require_name(node->groups, group, join->name);
+	if (has_history(node, group))
+		list(node, now, check);
+	review(node, now, check);
+}
+
+void node_names_remove(struct node *node, const struct id *group)
+{
+	struct name_check *check = id_table_remove(&node->name_checks, group);
+
+	if (!check)
+		return;
+	memory_free(check->name);
+	memory_free(check);
+}
+
+void node_names_review(struct node *node, msec now)
+{
+	for (size_t i = 0; i < node->name_checks.count; i++) {
+		struct name_check *check = node->name_checks.slot[i].value;
+
+		if (!check->has_reported && (check->revision != node->catalog.revision || now >= check->due))
+			review(node, now, check);
+	}
+}
+
+msec node_names_deadline(const struct node *node)
+{
+	msec due = MSEC_NEVER;
+
+	for (size_t i = 0; i < node->name_checks.count; i++)
+		due = msec_min(due, ((const struct name_check *)node->name_checks.slot[i].value)->due);
+	return due;
+}
+
+void node_names_clear(struct node *node)
+{
+	while (node->name_checks.count > 0) {
+		struct id group = node->name_checks.slot[0].key;
+
+		node_names_remove(node, &group);
+	}
+	id_table_fini(&node->name_checks);
+}

@@ -13,6 +13,7 @@
 #include "cmd/member/participant_data.h"
 #include "cmd/shared/directory_move.h"
 #include "collections/lock_server.h"
+#include "groups/group_role.h"
 #include "runtime/host.h"
 
 #define WRITE_AGAIN 1000   /* msec after the record could not be written */
@@ -148,6 +149,12 @@ static char *take_directory(struct keeper *keeper, const struct keeper_options *
 
 /* ---- stopping with the session ---- */
 
+static void warn_if_voter(const struct keeper *keeper)
+{
+	if (keeper->participant.group && group_role(keeper->participant.group).is_voter)
+		warn("this lock server could not leave the lock group and remains a voter; locks may need it to start again");
+}
+
 static bool linger(void *self, msec now, bool takes_facts)
 {
 	struct keeper *keeper = self;
@@ -236,7 +243,11 @@ bool keeper_hear(struct keeper *keeper, msec now, const struct node_fact *fact)
 {
 	struct group_fact news;
 
-	if (!keeper || has_departed(keeper) || !participant_fact(&keeper->participant, now, fact, &news))
+	if (!keeper || has_departed(keeper))
+		return false;
+	if (fact->kind == NODE_GROUP && fact->group_fact.kind == GROUP_LEFT && id_equal(&fact->group, &keeper->participant.id))
+		warn_if_voter(keeper);
+	if (!participant_fact(&keeper->participant, now, fact, &news))
 		return false;
 	(void)lock_server_hear(&keeper->server, now, &news);
 	blob_drop(news.bytes);
@@ -284,7 +295,7 @@ bool keeper_stop(struct keeper *keeper, msec now)
 		return false;
 	keeper->server.leave_by = MSEC_NEVER;
 	keeper->server.is_leaving = false;
-	warn("this lock server could not leave the lock group in time and remains a voter: start it again");
+	warn_if_voter(keeper);
 	return true;
 }
 

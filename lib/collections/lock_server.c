@@ -80,7 +80,8 @@ static msec waived_at(const struct lock_server *server, const struct group *grou
 
 static msec pause_due_at(const struct lock_server *server, const struct group *group)
 {
-	bool may_propose = owes_pause(server) && server->pause_first == 0 && group_role(group).is_online;
+	struct group_role role = group_role(group);
+	bool may_propose = owes_pause(server) && server->pause_first == 0 && role.is_online && role.has_entries;
 
 	return may_propose && all_are_capable(group) ? server->propose_at : MSEC_NEVER;
 }
@@ -143,6 +144,7 @@ static bool lead(struct lock_server *server, msec now, struct group *group)
 bool lock_server_turn(struct lock_server *server, msec now, struct group *group)
 {
 	struct group_role role = group_role(group);
+	enum preference preference;
 	bool has_acted = false;
 
 	if (!id_is_zero(&role.lineage) && !id_equal(&role.lineage, &server->record.lineage))
@@ -150,14 +152,20 @@ bool lock_server_turn(struct lock_server *server, msec now, struct group *group)
 	observe(server, group, &role);
 	if (now >= waived_at(server, group))
 		settle_pause(server);
-	if (preference_of(server, &role) != role.preference) {
-		group_role_prefer(group, now, preference_of(server, &role));
+	preference = preference_of(server, &role);
+	if (preference != role.preference) {
+		group_role_prefer(group, now, preference);
+		if (preference == PREFER_OBSERVER)
+			group_role_refuse_unsent(group);
 		has_acted = true;
 	}
 	if (now >= pause_due_at(server, group)) {
+		group_role_refuse_commands(group, false);
 		propose_pause(server, now, group);
 		has_acted = true;
 	}
+	/* A client that trusted the old history is still connected. The refusal makes it check the new one. */
+	group_role_refuse_commands(group, preference == PREFER_OBSERVER);
 	return lead(server, now, group) || has_acted;
 }
 

@@ -6,10 +6,10 @@
  * other server is a visitor: it has PREFER_RELUCTANT, and it leaves the group when it stops.
  *
  * A server that moves to another history owes a pause, unless it knows that the old history had no holder. Until the pause
- * is committed, the server is an observer, which lock clients do not count (locker_trusts). A client trusts a history only
- * if most of its named servers are in it. So before a client can trust the new history, a server that made it trust the
- * old one has paused the new one. If older members prevent the pause, the server stays an observer for as long as the
- * pause would have lasted.
+ * is committed, the server is an observer: it refuses the commands of lock clients, and they do not count it
+ * (locker_trusts). A client trusts a history only if most of its named servers are in it. So before a client can trust the
+ * new history, a server that made it trust the old one has paused the new one. If older members prevent the pause, the
+ * server stays an observer for as long as the pause would have lasted.
  *
  *     lock_server_init, lock_server_prepare, group_new, lock_server_attach
  *     each turn:  lock_server_hear for each fact of the group; lock_server_turn; store the record if it has changed

@@ -27,6 +27,17 @@ void group_role_prefer(struct group *group, msec now, enum preference preference
 	group->dirty = true;
 }
 
+void group_role_refuse_commands(struct group *group, bool refuses)
+{
+	group->options.observers_read = refuses;
+}
+
+void group_role_refuse_unsent(struct group *group)
+{
+	handle_refuse(&group->handle, MSEC_NEVER, ERROR_NOT_ALLOWED);
+	group->dirty = true;
+}
+
 bool group_role_is_founder(const struct group *group)
 {
 	struct group_role role = group_role(group);

@@ -21,6 +21,11 @@ struct group_role group_role(const struct group *group);   /* O(1), unlike group
 /* Changes the preference and announces it to the other members. The leader adjusts the voters. */
 void group_role_prefer(struct group *group, msec now, enum preference preference);
 
+/* For an observer: sets whether group_propose refuses commands (group_options.observers_read). */
+void group_role_refuse_commands(struct group *group, bool refuses);
+/* Answers all commands that have not been sent to a leader of the present history with ERROR_NOT_ALLOWED. */
+void group_role_refuse_unsent(struct group *group);
+
 /*
  * Returns whether this member bootstrapped its history: it is one of the first voters, and no other first voter that is
  * connected has PREFER_NORMAL. If the first entry has been compacted, returns whether it is a voter.

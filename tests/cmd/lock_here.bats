@@ -109,6 +109,13 @@ order_is() { [ "$(awk '{ print $1, $2 }' log | xargs)" = "$*" ]; }
 tidy() { rm -r "$(mosaik-catalog -v peers 2>&1 | grep -o "/tmp/mosaik-$(id -u)/[0-9a-f]*" | head -n 1)"; }
 
 # As su, sudo and system services have none, and a logout removes it.
+@test "a child in another process group ends before the next holder begins" {
+	background mosaik-group -q lock l -- sh -c 'timeout 100 flock child sh -c "echo >began; exec tail -f /dev/null"; :'
+	eventually test -s began
+	kill -KILL "$pid"
+	mosaik-group -q lock l -W "$(scaled 20)" -- flock -n child true
+}
+
 @test "cron and a login shell ask for the same lock" {
 	unset MOSAIK_RUNTIME_DIR
 	mkdir -m 700 login

@@ -40,6 +40,7 @@ has_voters() { [ "$(on hub mosaik-group members --locks | grep -cE 'voter|leader
 	stop "$replica"
 	stop "$pid_daemon"
 	has_voters 1
+	run ! grep "remains a voter" replica.err daemon.err
 	on daemon run -0 mosaik-group lock l --try -- true
 
 	# The same server under two names counts once, so a silent second server leaves no majority.

@@ -249,6 +249,32 @@ static void a_history_pauses_before_it_admits_one_with_a_holder(void **unused)
 	world_free(world);
 }
 
+/* A waiter that trusted the old history goes on asking its server, also in the instant of the move. */
+static void no_command_of_a_client_overtakes_the_pause(void **unused)
+{
+	struct lock_command acquire = {.verb = LOCK_ACQUIRE, .name = bytes_of_text("a"), .owner = waiter, .token_min = TOKEN + 1};
+	struct buffer encoded = {0};
+
+	(void)unused;
+	lock_command_encode(&acquire, &encoded);
+	for (int has_older = 0; has_older < 2; has_older++) {
+		struct world *world = open_apart(has_older);
+
+		take(world, 1, "a", 3000);
+		net_heal(world);
+		for (uint64_t i = 0; i < 4000; i++) {
+			if (group_role(world->place[1].group).is_frozen || !is_permanent(world, 1))
+				group_propose(world->place[1].group, world_clock(world, 1), UNHEARD + i, buffer_bytes(&encoded));
+			world_turn(world, 1);
+			run_for(world, 1);
+		}
+		assert_false(is_permanent(world, 1));
+		assert_int_equal(standing_of(world, 0, "a").token, 0);
+		world_free(world);
+	}
+	buffer_fini(&encoded);
+}
+
 static void a_history_without_a_holder_causes_no_pause(void **unused)
 {
 	struct world *world = open_apart(false);
@@ -278,6 +304,7 @@ int main(void)
 		cmocka_unit_test(no_server_leaves_beside_an_older_version),
 		cmocka_unit_test(recovery_waits_for_the_longest_known_grace),
 		cmocka_unit_test(a_history_pauses_before_it_admits_one_with_a_holder),
+		cmocka_unit_test(no_command_of_a_client_overtakes_the_pause),
 		cmocka_unit_test(a_history_without_a_holder_causes_no_pause),
 		cmocka_unit_test(beside_an_older_version_the_server_waits_instead),
 	};

@@ -35,6 +35,7 @@ static const struct route {
 	{"subset", COLLECTION_SET, collection_subset_run, false, false},
 	{"serve", EVERY_KIND, collection_serve_run, true, false},
 	{"recover", EVERY_KIND, collection_recover_run, false, false},
+	{"resolve", EVERY_KIND, collection_resolve_run, false, false},
 	{"dump", EVERY_KIND, collection_dump_run, true, false},
 	{"load", EVERY_KIND, collection_load_run, true, false},
 	{"watch", EVERY_KIND, collection_watch_run, true, true},
@@ -133,6 +134,12 @@ static int run(enum collection_kind kind, const struct command *command, struct 
 		invocation.command = words->operand + words->count - behind;
 		invocation.count -= behind;
 	}
+	if (settings->archive && words->count > 1)
+		usage_error("dump --archive reads a file, and takes no STORE");
+	if (settings->archive) {
+		check_options(kind, verb, settings);
+		return collection_dump_archive(kind, settings);
+	}
 	if (invocation.count < 0)
 		usage_error("%s which %s?", verb, collection_kind_name(kind));
 	group_name_check(collection_kind_name(kind), invocation.store);
@@ -208,6 +215,7 @@ struct remote *collection_find(const struct collection_invocation *invocation, s
 	wanted.common = wanted.common ? wanted.common : &settings->common;
 	wanted.kind = collection_kind_name(invocation->kind);
 	wanted.id = wanted.name ? NULL : settings->id;      /* it is about STORE */
+	wanted.history = wanted.name ? NULL : settings->history;
 	wanted.name = wanted.name ? wanted.name : invocation->store;
 	wanted.key_path = settings->key_path;
 	wanted.types = settings->types;

@@ -21,6 +21,9 @@ struct collection_program {
 	const char *options;                       /* names of rows of collection_settings.h: "types data expect" */
 };
 
+/* `dump --archive FILE`. Returns the exit status, or ends the process. */
+int collection_dump_archive(enum collection_kind kind, const struct collection_settings *settings);
+
 int collection_main(const struct collection_program *program, int argc, char **argv);
 
 struct collection_invocation {
@@ -43,6 +46,7 @@ bool collection_takes_keys(const struct collection_invocation *invocation);
 
 collection_run collection_serve_run;
 collection_run collection_recover_run;
+collection_run collection_resolve_run;
 collection_run collection_verb_run;
 collection_run collection_watch_run;
 collection_run collection_wait_run;

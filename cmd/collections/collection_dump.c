@@ -5,10 +5,13 @@
  * stderr says so.
  */
 #include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
 
 #include "cmd/collections/collection_command.h"
 #include "cmd/collections/collection_pages.h"
 #include "cmd/collections/values.h"
+#include "cmd/member/archive_load.h"
 #include "cmd/shared/printed.h"
 
 #define PRINT_AT (64u * 1024)    /* bytes of output that are collected before they are written */
@@ -56,4 +59,59 @@ int collection_dump_run(const struct collection_invocation *invocation)
 	pages_fini(&pages);
 	buffer_fini(&dumping.output);
 	return status;
+}
+
+/* ---- dump --archive ---- */
+
+/* A signature is the kind, the types and perhaps the capacity, separated by spaces. self: a shape that has only its kind. */
+static bool make_state(void *self, struct bytes signature, struct state *out)
+{
+	struct collection_shape *shape = self;
+	const char *kind = collection_kind_name(shape->kind);
+	size_t size = strlen(kind);
+	char types[128];
+
+	if (signature.size <= size || signature.size >= sizeof types || memcmp(signature.data, kind, size) != 0)
+		return false;
+	snprintf(types, sizeof types, "%.*s", (int)(signature.size - size - 1), (const char *)signature.data + size + 1);
+	for (char *space = strchr(types, ' '); space != NULL; space = strchr(space, ' ')) {
+		bool is_capacity = shape->kind == COLLECTION_PQUEUE && space[1] >= '0' && space[1] <= '9';
+
+		shape->capacity = is_capacity ? strtoull(space + 1, NULL, 10) : 0;
+		*space = is_capacity ? '\0' : ':';
+	}
+	if (collection_types_from_text(bytes_of_text(types), shape) != OK)
+		return false;
+	*out = collection_new(shape);
+	return true;
+}
+
+int collection_dump_archive(enum collection_kind kind, const struct collection_settings *settings)
+{
+	struct dumping dumping = {.shape.kind = kind, .status = EXIT_YES};
+	struct collection_pages pages = {.shape = &dumping.shape,
+		.entry = on_entry,
+		.self = &dumping,
+		.prefix = settings->prefix ? bytes_of_text(settings->prefix) : bytes_of(NULL, 0)};
+	struct buffer query = {0}, answer = {0};
+	struct replica replica;
+
+	archive_load(&(struct archive_request){settings->archive, collection_kind_name(kind), make_state, &dumping.shape},
+		&replica);
+	while (dumping.status == EXIT_YES && pages_ask(&pages, &query)) {
+		if (replica.state.ops->query(replica.state.self, buffer_bytes(&query), &answer) != OK ||
+			pages_answer(&pages, replica.position, buffer_bytes(&answer)) != OK)
+			fail(EXIT_DATA, "damaged", NULL, "the archive '%s' contains an entry that cannot be read",
+				settings->archive);
+		buffer_clear(&query);
+		buffer_clear(&answer);
+	}
+	if (dumping.status == EXIT_YES)
+		dumping.status = printed_whole(collection_print(&dumping.output));
+	replica_fini(&replica);
+	pages_fini(&pages);
+	buffer_fini(&query);
+	buffer_fini(&answer);
+	buffer_fini(&dumping.output);
+	return printed_end(dumping.status);
 }

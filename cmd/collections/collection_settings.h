@@ -25,6 +25,9 @@ struct collection_settings {
 	bool reader;
 	bool lan;
 	bool from_survivors;           /* recover */
+	const char *discard;           /* resolve; this and the next two: NULL if not given */
+	const char *history;           /* dump, status, members */
+	const char *archive;           /* dump */
 	/* reads and writes */
 	bool local;                    /* -L */
 	uint64_t min_version;          /* 0: any; for `wait`, the version to wait for */

@@ -5,7 +5,8 @@
 
 static const struct subcommand verbs[] = {
 	{"serve", "STORE... [-T V] [-]", "a replica: --data DIR --expect N --reader --lan"},
-	{"recover", "STORE", "the last way out: --data DIR --from-survivors"},
+	{"resolve", "STORE", NULL},
+	{"recover", "STORE", "--discard HISTORY; --data DIR --from-survivors"},
 	{"get", "STORE", "1: there is none"},
 	{"set", "STORE VALUE|-", "- is stdin; --print-version"},
 	{"cas", "STORE", "(--absent|--from V) (--to V|--delete)"},
@@ -32,7 +33,7 @@ static const struct collection_program program = {
 	.name = "mosaik-cell",
 	.examples = examples,
 	.subcommands = verbs,
-	.options = "types key data from-survivors expect reader lan id local min-version print-version from to absent delete initial retry settle count value follow members",
+	.options = "types key data from-survivors discard history archive expect reader lan id local min-version print-version from to absent delete initial retry settle count value follow members",
 };
 
 int main(int argc, char **argv)

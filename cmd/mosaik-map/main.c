@@ -5,7 +5,8 @@
 
 static const struct subcommand verbs[] = {
 	{"serve", "STORE... [-T K:V] [-]", "a replica: --data DIR --expect N --reader --lan"},
-	{"recover", "STORE", "the last way out: --data DIR --from-survivors"},
+	{"resolve", "STORE", NULL},
+	{"recover", "STORE", "--discard HISTORY; --data DIR --from-survivors"},
 	{"get", "STORE KEY...", NULL},
 	{"has", "STORE KEY", "0: it is there, 1: not"},
 	{"put", "STORE KEY VALUE|-", "- is stdin; --ttl DUR, --while -- CMD"},
@@ -40,7 +41,7 @@ static const struct collection_program program = {
 	.name = "mosaik-map",
 	.examples = examples,
 	.subcommands = verbs,
-	.options = "types key data from-survivors expect reader lan id local min-version print-version "
+	.options = "types key data from-survivors discard history archive expect reader lan id local min-version print-version "
 		"prefix from to absent delete initial retry settle count value by follow members while ttl",
 };
 

@@ -5,7 +5,8 @@
 
 static const struct subcommand verbs[] = {
 	{"serve", "STORE... [-T V] [-]", "a replica: --data DIR --expect N --reader --lan"},
-	{"recover", "STORE", "the last way out: --data DIR --from-survivors"},
+	{"resolve", "STORE", NULL},
+	{"recover", "STORE", "--discard HISTORY; --data DIR --from-survivors"},
 	{"set", "STORE VALUE|-", "prints what stands; 0: ours, 1: another's"},
 	{"get", "STORE", "1: nobody has set it"},
 	{"dump", "STORE", NULL},
@@ -29,7 +30,7 @@ static const struct collection_program program = {
 	.name = "mosaik-once",
 	.examples = examples,
 	.subcommands = verbs,
-	.options = "types key data from-survivors expect reader lan id local min-version print-version initial retry settle from count value absent follow members",
+	.options = "types key data from-survivors discard history archive expect reader lan id local min-version print-version initial retry settle from count value absent follow members",
 };
 
 int main(int argc, char **argv)

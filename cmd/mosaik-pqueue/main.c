@@ -5,7 +5,8 @@
 
 static const struct subcommand verbs[] = {
 	{"serve", "STORE... [-T P:K:V] [-]", "a replica; --capacity N: full, the lowest goes"},
-	{"recover", "STORE", "the last way out: --data DIR --from-survivors"},
+	{"resolve", "STORE", NULL},
+	{"recover", "STORE", "--discard HISTORY; --data DIR --from-survivors"},
 	{"push", "STORE PRIO KEY VALUE|-", "- is stdin; --print-version"},
 	{"take", "STORE [--max] [-- CMD]", "the lowest; if CMD fails or dies, it is back"},
 	{"min", "STORE", NULL},
@@ -41,7 +42,7 @@ static const struct collection_program program = {
 	.name = "mosaik-pqueue",
 	.examples = examples,
 	.subcommands = verbs,
-	.options = "types key data from-survivors expect reader capacity lan id local min-version print-version "
+	.options = "types key data from-survivors discard history archive expect reader capacity lan id local min-version print-version "
 		"from to absent delete max desc initial retry settle count prefix value follow members taken failed outcomes",
 };
 

@@ -5,7 +5,8 @@
 
 static const struct subcommand verbs[] = {
 	{"serve", "STORE... [-T K] [-]", "a replica: --data DIR --expect N --reader --lan"},
-	{"recover", "STORE", "the last way out: --data DIR --from-survivors"},
+	{"resolve", "STORE", NULL},
+	{"recover", "STORE", "--discard HISTORY; --data DIR --from-survivors"},
 	{"add", "STORE KEY...|-", "--ttl DUR; --while -- CMD: till CMD ends"},
 	{"rm", "STORE KEY...|-", "--print-version"},
 	{"has", "STORE KEY", "0: it is there, 1: not"},
@@ -34,7 +35,7 @@ static const struct collection_program program = {
 	.name = "mosaik-set",
 	.examples = examples,
 	.subcommands = verbs,
-	.options = "types key data from-survivors expect reader lan id local min-version print-version prefix initial retry settle from count absent value follow members while ttl",
+	.options = "types key data from-survivors discard history archive expect reader lan id local min-version print-version prefix initial retry settle from count absent value follow members while ttl",
 };
 
 int main(int argc, char **argv)

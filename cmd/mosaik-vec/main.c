@@ -5,7 +5,8 @@
 
 static const struct subcommand verbs[] = {
 	{"serve", "STORE... [-T V] [-]", "a replica: --data DIR --expect N --reader --lan"},
-	{"recover", "STORE", "the last way out: --data DIR --from-survivors"},
+	{"resolve", "STORE", NULL},
+	{"recover", "STORE", "--discard HISTORY; --data DIR --from-survivors"},
 	{"push", "STORE VALUE...|-", NULL},
 	{"push-front", "STORE VALUE|-", "- is stdin; --print-version"},
 	{"pop", "STORE", NULL},
@@ -41,7 +42,7 @@ static const struct collection_program program = {
 	.name = "mosaik-vec",
 	.examples = examples,
 	.subcommands = verbs,
-	.options = "types key data from-survivors expect reader lan id local min-version print-version initial retry settle from count follow value absent members",
+	.options = "types key data from-survivors discard history archive expect reader lan id local min-version print-version initial retry settle from count follow value absent members",
 };
 
 int main(int argc, char **argv)

@@ -252,7 +252,10 @@ static void a_history_pauses_before_it_admits_one_with_a_holder(void **unused)
 /* A waiter that trusted the old history goes on asking its server, also in the instant of the move. */
 static void no_command_of_a_client_overtakes_the_pause(void **unused)
 {
-	struct lock_command acquire = {.verb = LOCK_ACQUIRE, .name = bytes_of_text("a"), .owner = waiter, .token_min = TOKEN + 1};
+	struct lock_command acquire = {.verb = LOCK_ACQUIRE,
+		.name = bytes_of_text("a"),
+		.owner = waiter,
+		.token_min = TOKEN + 1};
 	struct buffer encoded = {0};
 
 	(void)unused;
@@ -264,7 +267,8 @@ static void no_command_of_a_client_overtakes_the_pause(void **unused)
 		net_heal(world);
 		for (uint64_t i = 0; i < 4000; i++) {
 			if (group_role(world->place[1].group).is_frozen || !is_permanent(world, 1))
-				group_propose(world->place[1].group, world_clock(world, 1), UNHEARD + i, buffer_bytes(&encoded));
+				group_propose(world->place[1].group, world_clock(world, 1), UNHEARD + i,
+					buffer_bytes(&encoded));
 			world_turn(world, 1);
 			run_for(world, 1);
 		}

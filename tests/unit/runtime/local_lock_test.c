@@ -321,7 +321,8 @@ static void fill_backlog(const struct sockaddr_un *name, socklen_t size)
 	for (int i = 0; i <= 2 * SOMAXCONN && status == 0; i++) {
 		int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0);
 
-		status = connect(fd, (const struct sockaddr *)name, size);
+		assert_true(fd >= 0);
+		status = fd < 0 ? -1 : connect(fd, (const struct sockaddr *)name, size);
 		close(fd);
 	}
 	assert_int_not_equal(status, 0);
@@ -342,7 +343,9 @@ static int squat(const struct sockaddr_un *name, socklen_t size, enum squatter k
 
 	assert_int_equal(seteuid(65534), 0);
 	fd = socket(AF_UNIX, SOCK_STREAM, 0);
-	status = bind(fd, (const struct sockaddr *)name, size) | (kind == SQUATTER_BINDS ? 0 : listen(fd, 1));
+	status = fd < 0 ? -1 : bind(fd, (const struct sockaddr *)name, size);
+	if (status == 0 && kind != SQUATTER_BINDS)
+		status = listen(fd, 1);
 	assert_int_equal(seteuid(0), 0);
 	assert_int_equal(status, 0);
 	if (kind == SQUATTER_IS_FULL)

@@ -139,6 +139,7 @@ int log_run(const struct invocation *invocation)
 		.name = invocation->group,
 		.key_path = settings->key_path,
 		.id = settings->id,
+		.history = settings->history,
 		.is_local = settings->local,
 		.stays = true});
 	runtime_mind_reader(remote_runtime(remote));

@@ -25,6 +25,8 @@ static const struct group_route {
 	{"lock", lock_run, true},
 	{"declare-dead", declare_dead_run, false},
 	{"recover", recover_run, false},
+	{"resolve", resolve_run, false},
+	{"dump", NULL, false},
 };
 
 static const struct group_route *route_of(const char *name)
@@ -42,6 +44,8 @@ static int run(struct group_settings *settings, int count, char **operand)
 	const struct group_route *route = route_of(name);
 	struct invocation invocation = {.settings = settings, .group = operand[1], .operand = operand + 2, .count = count - 2};
 
+	if (strcmp(name, "dump") == 0)
+		return dump_run(settings, count - 1);
 	settings->common.json = settings->common.json || settings->common.framing == FRAMING_JSON;
 	settings->has_grace = settings->grace != GRACE_NOT_GIVEN;
 	if (!settings->has_grace)

@@ -31,6 +31,9 @@ struct group_settings {
 	bool local;
 	bool feed;
 	bool from_survivors;           /* recover */
+	const char *discard;           /* resolve; this and the next two: NULL if not given */
+	const char *history;           /* log, status, members, leader */
+	const char *archive;           /* dump */
 	bool leader;                   /* wait */
 	bool try;                      /* lock */
 	bool locks;                    /* status, members, recover: the lock group instead of GROUP */

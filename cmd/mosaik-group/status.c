@@ -14,6 +14,7 @@ static struct remote *find(const struct invocation *invocation, struct remote_wa
 	wanted.name = invocation->group;
 	wanted.key_path = settings->key_path;
 	wanted.id = settings->id;
+	wanted.history = settings->history;
 	wanted.stays = wanted.is_brief = true;
 	return remote_find(&wanted);
 }

@@ -28,6 +28,8 @@ subcommand_run lock_run;
 subcommand_run lock_free_run;      /* declare-dead without a PEER */
 subcommand_run declare_dead_run;
 subcommand_run recover_run;
+subcommand_run resolve_run;
+int dump_run(const struct group_settings *settings, int operands);   /* it takes no group */
 
 /* With --locks, which takes the place of the group. subcommand: "status", "members" or "recover". */
 int lock_servers_run(const struct group_settings *settings, const char *subcommand);

@@ -1,0 +1,101 @@
+/*
+ * histories.c - resolve, which ends a conflict between two histories of a group, and dump, which prints an archive.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/memory.h"
+#include "cmd/client/resolve.h"
+#include "cmd/member/archive_load.h"
+#include "cmd/mosaik-group/entries.h"
+#include "cmd/mosaik-group/subcommands.h"
+#include "cmd/shared/printed.h"
+#include "groups/log_state.h"
+
+#define SIGNATURE "log" /* followed by the text of --sm-id */
+
+int resolve_run(const struct invocation *invocation)
+{
+	const struct group_settings *settings = invocation->settings;
+
+	if (invocation->count > 0)
+		usage_error("'%s' is one operand too many", invocation->operand[0]);
+	return resolve_discard((struct remote_wanted){.common = &settings->common,
+				       .kind = "group",
+				       .name = invocation->group,
+				       .key_path = settings->key_path,
+				       .id = settings->id},
+		settings->discard);
+}
+
+static bool make_state(void *self, struct bytes signature, struct state *out)
+{
+	size_t size = strlen(SIGNATURE);
+	char *machine;
+
+	(void)self;
+	if (signature.size < size || memcmp(signature.data, SIGNATURE, size) != 0)
+		return false;
+	machine = memory_new(signature.size - size + 1);
+	memcpy(machine, signature.data + size, signature.size - size);
+	*out = log_state_named(machine);
+	memory_free(machine);
+	return true;
+}
+
+static void print_line(const struct log_place *place, const char *name, struct bytes data)
+{
+	struct buffer member = {0};
+
+	entries_member(name, data, &member);
+	printf("{\"index\":%" PRIu64 ",\"term\":%" PRIu64 ",", place->index, place->term);
+	fwrite(member.data, 1, member.size, stdout);
+	puts("}");
+	buffer_fini(&member);
+}
+
+static void print_base(const struct log_base *base)
+{
+	struct buffer content = {0};
+
+	for (uint32_t i = 0; i < base->have; i++)
+		buffer_append(&content, log_base_part(base, i).bytes);
+	if (content.size > 0)
+		print_line(&(struct log_place){base->position, base->term}, "snapshot", buffer_bytes(&content));
+	buffer_fini(&content);
+}
+
+/* Prints one page of commands, and moves *next past them. Returns false if there were none. */
+static bool print_page(const struct state *state, uint64_t *next)
+{
+	struct buffer query = {0}, answer = {0};
+	struct log_record record;
+	struct bytes rest;
+	bool has_any = false;
+
+	log_state_query(*next, UINT64_MAX, &query);
+	if (state->ops->query(state->self, buffer_bytes(&query), &answer) == OK) {
+		for (rest = buffer_bytes(&answer); log_record_next(&rest, &record); has_any = true) {
+			print_line(&(struct log_place){record.position, record.term}, "data", record.command);
+			*next = record.position + 1;
+		}
+	}
+	buffer_fini(&query);
+	buffer_fini(&answer);
+	return has_any;
+}
+
+int dump_run(const struct group_settings *settings, int operands)
+{
+	struct replica replica;
+	uint64_t next = 1;
+
+	if (settings->archive == NULL || operands > 0)
+		usage_error("dump takes --archive FILE and no operand; log prints the commands of a running group");
+	archive_load(&(struct archive_request){.path = settings->archive, .kind = "group", .state = make_state}, &replica);
+	print_base(log_state_base(&replica.state));
+	while (!ferror(stdout) && print_page(&replica.state, &next) && next != 0)
+		;
+	replica_fini(&replica);
+	return printed_end(printed_whole(EXIT_YES));
+}

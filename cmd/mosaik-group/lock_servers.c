@@ -30,6 +30,7 @@ static int show(const struct group_settings *settings, enum status_shown shown)
 	remote = remote_find(&(struct remote_wanted){.common = &settings->common,
 		.kind = KEEPER_KIND,
 		.name = KEEPER_NAME,
+		.history = settings->history,
 		.missing = "no lock server can be reached",
 		.is_local = true,
 		.is_brief = true,

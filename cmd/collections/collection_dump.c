@@ -13,6 +13,7 @@
 #include "cmd/collections/values.h"
 #include "cmd/member/archive_load.h"
 #include "cmd/shared/printed.h"
+#include "collections/hold.h"
 
 #define PRINT_AT (64u * 1024)    /* bytes of output that are collected before they are written */
 
@@ -38,6 +39,7 @@ int collection_dump_run(const struct collection_invocation *invocation)
 	const char *prefix = invocation->settings->prefix;
 	struct dumping dumping = {.status = EXIT_YES};
 	struct collection_pages pages = {.shape = &dumping.shape,
+		.last_list = PAGES_FAILED,
 		.entry = on_entry,
 		.self = &dumping,
 		.prefix = prefix ? bytes_of_text(prefix) : bytes_of(NULL, 0)};
@@ -47,6 +49,8 @@ int collection_dump_run(const struct collection_invocation *invocation)
 	if (invocation->count > 0)
 		usage_error("'%s' is one operand too many", invocation->operand[0]);
 	remote = collection_find(invocation, (struct remote_wanted){.stays = true}, &dumping.shape);
+	if (invocation->kind == COLLECTION_PQUEUE && !remote_has_capabilities(remote, SKILL_HOLDING))
+		pages.last_list = PAGES_READY;
 	do
 		status = collection_read_page(remote, invocation->settings, &pages);
 	while (status == EXIT_YES && dumping.status == EXIT_YES);
@@ -90,6 +94,7 @@ int collection_dump_archive(enum collection_kind kind, const struct collection_s
 {
 	struct dumping dumping = {.shape.kind = kind, .status = EXIT_YES};
 	struct collection_pages pages = {.shape = &dumping.shape,
+		.last_list = PAGES_FAILED,
 		.entry = on_entry,
 		.self = &dumping,
 		.prefix = settings->prefix ? bytes_of_text(settings->prefix) : bytes_of(NULL, 0)};

@@ -4,121 +4,82 @@
 #include <inttypes.h>
 
 #include "cmd/collections/collection_command.h"
+#include "cmd/collections/collection_pages.h"
 #include "cmd/collections/values.h"
 #include "collections/hold.h"
-#include "collections/sequence.h"
 
-/* Reads the list of hold_list, page by page. */
 struct held_list {
-	struct remote *remote;
-	const struct collection_settings *settings;
-	const struct collection_shape *shape;
-	bool failed;
-	bool has_more;
-	uint64_t count;                  /* of jobs read so far */
-	struct buffer last_key;
+	struct collection_shape shape;
+	struct collection_pages pages;
+	bool is_json;
+	struct buffer output;
 };
 
-struct held_job {
-	struct bytes part[PARTS], host, tries;
-};
-
-static bool read_job(const struct collection_shape *shape, struct bytes *rest, struct held_job *job)
+static void show_job(void *self, uint64_t index, const struct bytes part[PARTS])
 {
-	for (unsigned i = 0; i < PARTS; i++)
-		if (!sequence_next(rest, &job->part[i]) || !type_holds(shape->type[i], job->part[i]))
-			return false;
-	return sequence_next(rest, &job->host) && sequence_next(rest, &job->tries) && type_holds(TYPE_U64, job->tries);
-}
+	struct held_list *list = self;
+	struct buffer *output = &list->output;
 
-static void show_job(const struct held_list *list, const struct held_job *job, struct buffer *output)
-{
-	if (list->settings->common.json) {
-		values_entry(list->shape, job->part, output);
-		output->size--;              /* the brace */
+	(void)index;
+	if (list->is_json) {
+		values_entry(&list->shape, part, output);
+		output->size--; /* the brace */
 		buffer_append(output, bytes_of_text(","));
-		values_member("host", TYPE_BYTES, job->host, output);
+		values_member("host", TYPE_BYTES, list->pages.host, output);
 		buffer_append(output, bytes_of_text(","));
-		values_member("try", TYPE_U64, job->tries, output);
+		values_member("try", TYPE_U64, list->pages.tries, output);
 		buffer_append(output, bytes_of_text("}\n"));
 		return;
 	}
 	for (unsigned i = 0; i < PARTS; i++) {
-		values_field(list->shape->type[i], job->part[i], output);
+		values_field(list->shape.type[i], part[i], output);
 		buffer_append(output, bytes_of_text("\t"));
 	}
-	values_field(TYPE_BYTES, job->host, output);
+	values_field(TYPE_BYTES, list->pages.host, output);
 	buffer_append(output, bytes_of_text("\t"));
-	values_field(TYPE_U64, job->tries, output);
+	values_field(TYPE_U64, list->pages.tries, output);
 	buffer_append(output, bytes_of_text("\n"));
-}
-
-/* Reads the next page, and appends its jobs to *output unless that is NULL. Returns the errors of remote_ask. */
-static enum error read_page(struct held_list *list, struct buffer *output)
-{
-	struct buffer query = {0};
-	struct client_request request;
-	struct client_fact answer;
-	struct result result;
-	struct held_job job;
-	enum error error;
-
-	if (list->count > 0 && list->last_key.size == 0)
-		hold_list_after_empty(&query, list->failed);
-	else
-		hold_list(&query, list->failed, buffer_bytes(&list->last_key));
-	request = collection_query(list->settings, buffer_bytes(&query));
-	error = remote_ask(list->remote, &request, &answer);
-	buffer_fini(&query);
-	if (error != OK)
-		return error;
-	if (result_decode(answer.bytes, &result) != OK || result.values != 1)
-		return ERROR_MALFORMED;
-	list->has_more = result.count > 0 && result.value[0].size > 0;
-	for (struct bytes rest = result.value[0]; rest.size > 0; list->count++) {
-		if (!read_job(list->shape, &rest, &job))
-			return ERROR_MALFORMED;
-		buffer_clear(&list->last_key);
-		buffer_append(&list->last_key, job.part[PART_KEY]);
-		if (output)
-			show_job(list, &job, output);
-	}
-	return OK;
 }
 
 int collection_held_run(const struct collection_invocation *invocation)
 {
 	const struct collection_settings *settings = invocation->settings;
-	struct collection_shape shape;
-	struct held_list list = {.settings = settings, .shape = &shape, .failed = settings->failed, .has_more = true};
-	struct buffer output = {0};
+	enum pages_list which = settings->failed ? PAGES_FAILED : PAGES_TAKEN;
+	struct held_list list = {.is_json = settings->common.json,
+		.pages = {.shape = &list.shape, .list = which, .last_list = which, .entry = show_job, .self = &list}};
+	struct remote *remote;
 	int status = EXIT_YES;
 
 	if (invocation->count != 0 || (settings->taken && settings->failed))
 		usage_error("ls takes STORE, and --taken or --failed");
-	list.remote = collection_find(invocation, (struct remote_wanted){.stays = false}, &shape);
-	if (!remote_understands(list.remote, SKILL_HOLDING))
-		return remote_free(list.remote, EXIT_PROTOCOL);
-	while (status == EXIT_YES && list.has_more) {
-		enum error error = read_page(&list, &output);
-
-		status = error == OK ? collection_print(&output) : remote_outcome(list.remote, error);
-	}
-	status = collection_end(list.remote, &output, status);
-	buffer_fini(&list.last_key);
-	buffer_fini(&output);
+	remote = collection_find(invocation, (struct remote_wanted){.stays = false}, &list.shape);
+	if (!remote_understands(remote, SKILL_HOLDING))
+		return remote_free(remote, EXIT_PROTOCOL);
+	while (status == EXIT_YES && (status = collection_read_page(remote, settings, &list.pages)) == EXIT_YES)
+		status = collection_print(&list.output);
+	status = collection_end(remote, &list.output, status == EXIT_NO ? EXIT_YES : status);
+	pages_fini(&list.pages);
+	buffer_fini(&list.output);
 	return status;
+}
+
+static void skip_job(void *self, uint64_t index, const struct bytes part[PARTS])
+{
+	(void)self;
+	(void)index;
+	(void)part;
 }
 
 void collection_explain_full(struct remote *remote, const struct collection_settings *settings,
 	const struct collection_shape *shape)
 {
-	struct held_list list = {.remote = remote, .settings = settings, .shape = shape, .failed = true};
+	struct collection_pages pages = {.shape = shape, .list = PAGES_FAILED, .last_list = PAGES_FAILED, .entry = skip_job};
 
 	/* One page keeps a refused push quick, however many jobs have failed. */
-	if (remote_has_capabilities(remote, SKILL_HOLDING) && read_page(&list, NULL) == OK && list.count > 0)
+	if (remote_has_capabilities(remote, SKILL_HOLDING) && collection_read_page(remote, settings, &pages) == EXIT_YES &&
+		pages.index > 0)
 		report("full", NULL,
 			"the queue is full: %s%" PRIu64 " failed job%s toward its --capacity; see 'ls --failed' and 'rm'",
-			list.has_more ? "at least " : "", list.count, list.count == 1 ? " counts" : "s count");
-	buffer_fini(&list.last_key);
+			pages.resumes ? "at least " : "", pages.index, pages.index == 1 ? " counts" : "s count");
+	pages_fini(&pages);
 }

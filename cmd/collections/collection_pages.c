@@ -4,6 +4,7 @@
 #include "cmd/collections/collection_pages.h"
 
 #include "collections/cell_wire.h"
+#include "collections/hold.h"
 #include "collections/map_wire.h"
 #include "collections/once_wire.h"
 #include "collections/pqueue_wire.h"
@@ -16,6 +17,13 @@ static void encode(const struct collection_pages *pages, struct buffer *query)
 {
 	struct bytes after = buffer_bytes(&pages->after_key);
 
+	if (pages->list != PAGES_READY) {
+		if (pages->resumes && after.size == 0)
+			hold_list_after_empty(query, pages->list == PAGES_FAILED);
+		else
+			hold_list(query, pages->list == PAGES_FAILED, pages->resumes ? after : bytes_of(NULL, 0));
+		return;
+	}
 	switch (pages->shape->kind) {
 	case COLLECTION_MAP:
 		map_list(query, &(struct map_list){.prefix = pages->prefix, .resumes = pages->resumes, .after = after, .parts = MAP_PAIRS});
@@ -43,8 +51,11 @@ static void encode(const struct collection_pages *pages, struct buffer *query)
 
 bool pages_ask(struct collection_pages *pages, struct buffer *query)
 {
-	if (pages->asked && !pages->resumes)
-		return false;
+	if (pages->asked && !pages->resumes) {
+		if (pages->shape->kind != COLLECTION_PQUEUE || pages->list == pages->last_list)
+			return false;
+		pages->list++;
+	}
 	if (!pages->asked)
 		pages->index = pages->from;
 	encode(pages, query);
@@ -65,13 +76,18 @@ static bool next_entry(const struct collection_shape *shape, struct bytes *rest,
 	return true;
 }
 
+static bool next_lease(struct collection_pages *pages, struct bytes *rest)
+{
+	return sequence_next(rest, &pages->host) && sequence_next(rest, &pages->tries) && type_holds(TYPE_U64, pages->tries);
+}
+
 static enum error read_page(struct collection_pages *pages, struct bytes rest, bool more)
 {
 	struct bytes part[PARTS] = {{0}};
 	bool any = false;
 
 	while (rest.size > 0) {
-		if (!next_entry(pages->shape, &rest, part))
+		if (!next_entry(pages->shape, &rest, part) || (pages->list != PAGES_READY && !next_lease(pages, &rest)))
 			return ERROR_MALFORMED;
 		pages->entry(pages->self, pages->index++, part);
 		any = true;

@@ -12,11 +12,15 @@
 
 #include "collections/collection.h"
 
+/* The jobs of a pqueue are in three lists. Other kinds have only the first. */
+enum pages_list { PAGES_READY, PAGES_TAKEN, PAGES_FAILED };
+
 struct collection_pages {
 	/* Filled in by the owner; borrowed. */
 	const struct collection_shape *shape;
 	struct bytes prefix;             /* of keys, in stored form; empty: all */
 	uint64_t from;                   /* vec: the first index */
+	enum pages_list list, last_list; /* pqueue: the first and the last list to read; `list` advances */
 	/* Called for each entry, with the parts that the shape has. index: for a vec. */
 	void (*entry)(void *self, uint64_t index, const struct bytes part[PARTS]);
 	void *self;
@@ -25,6 +29,7 @@ struct collection_pages {
 	bool asked, resumes;
 	uint64_t index;                  /* of the next entry */
 	struct buffer after_priority, after_key;
+	struct bytes host, tries;        /* during `entry`, of a taken or failed job: its last host, and its attempts as a u64 */
 	uint64_t first, last;            /* versions of the first and the last page */
 };
 

@@ -131,6 +131,19 @@ stubborn_job() {
 	[ "${lines[2]}" = '{"op":"failed","key":"b","value":"false","priority":2}' ]
 }
 
+@test "dump includes running and failed jobs, also if they need several pages" {
+	replicas pqueue q a
+	head -c 600000 /dev/zero | tr '\0' v >value
+	for key in '' failed; do
+		mosaik-pqueue push q 1 "$key" - <value
+		run -1 mosaik-pqueue take q --retry 0 -- false
+	done
+	mosaik-pqueue push q 1 running v
+	mosaik-pqueue push q 2 ready v
+	mosaik-pqueue take q -- mosaik-pqueue dump q >dump
+	[ "$(jq -cs 'map(.key)' dump)" = '["ready","running","","failed"]' ]
+}
+
 @test "a refused push names the failed jobs that fill the queue" {
 	replicas pqueue q a -- --capacity 2
 	mosaik-pqueue push q 5 a v

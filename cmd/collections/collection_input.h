@@ -4,14 +4,16 @@
  *
  *      {"key":"a","value":17}      one object a line, or over several lines, or in one array
  *      a TAB 17                    columns, as `ls` prints them or as a spreadsheet saves them
+ *      a,17                        CSV, with commas or semicolons
  *      a                           a line alone, where an entry has one part; or all of them as ["a","b"]
  *
- * The first line decides which of these it is. Where a line could mean two things, it is taken as `ls` would have
- * printed it, and a warning says so once.
+ * Unless the options name the format, the first line decides. A line that could mean two things is refused if one reading
+ * would drop data. Otherwise it is taken as `ls` would have printed it, with one warning.
  */
 #ifndef CMD_COLLECTION_INPUT_H
 #define CMD_COLLECTION_INPUT_H
 
+#include "cmd/collections/input_format.h"
 #include "cmd/shared/feed.h"
 #include "collections/collection.h"
 
@@ -20,6 +22,7 @@ struct collection_input;
 struct collection_input_options {
 	struct uv_loop_s *loop;
 	const struct collection_shape *shape;
+	struct input_format format;
 	bool has_keys; /* keys alone, not entries */
 	bool has_nul;  /* each of them ends with NUL, and no byte means anything else */
 };

@@ -100,6 +100,15 @@ static bool sort_words(enum collection_kind kind, char **word, size_t count, str
 	return *problem == NULL;
 }
 
+bool collection_line_is_blank(struct bytes record)
+{
+	size_t at = 0;
+
+	while (at < record.size && (record.data[at] == ' ' || record.data[at] == '\t'))
+		at++;
+	return at == record.size;
+}
+
 bool collection_words(struct bytes record, struct buffer *text, char *word[LINE_OPERANDS_MAX], size_t *count, const char **problem)
 {
 	size_t at = 0;

@@ -35,4 +35,7 @@ bool collection_line_read(enum collection_kind kind, struct bytes record, struct
 	const char **problem);
 void collection_line_fini(struct collection_line *line);
 
+/* Returns whether the line is empty or has only blanks and TABs. Such a line is skipped. */
+bool collection_line_is_blank(struct bytes record);
+
 #endif

@@ -336,6 +336,8 @@ static void tell_how_far(const struct loading *loading)
 
 int collection_load_run(const struct collection_invocation *invocation)
 {
+	const struct collection_settings *settings = invocation->settings;
+	struct input_format format = input_format_parse(settings->format, settings->separator, settings->header);
 	struct loading loading = {.invocation = invocation, .has_keys = collection_takes_keys(invocation)};
 	int status;
 
@@ -349,11 +351,14 @@ int collection_load_run(const struct collection_invocation *invocation)
 		loading.input = collection_input_open(
 			&(struct collection_input_options){.loop = runtime_loop(remote_runtime(loading.remote)),
 				.shape = &loading.shape,
+				.format = format,
 				.has_keys = loading.has_keys,
 				.has_nul = loading.has_keys && invocation->settings->common.null});
 		status = load(&loading);
 		if (loading.refused > 0)
 			warn("%" PRIu64 " entries were not taken: the queue is full of what is not lower", loading.refused);
+		if (loading.refused > 0 && status == EXIT_YES)
+			collection_explain_full(loading.remote, invocation->settings, &loading.shape);
 		if (status != EXIT_YES)
 			tell_how_far(&loading);
 		collection_input_close(loading.input);

@@ -46,6 +46,9 @@ static const struct option_row rows[] = {
 	{0, "taken", OPTION_FLAG, FIELD(taken, bool), NULL, NULL, NULL},
 	{0, "failed", OPTION_FLAG, FIELD(failed, bool), NULL, NULL, NULL},
 	{0, "desc", OPTION_FLAG, FIELD(descending, bool), NULL, NULL, NULL},
+	{0, "format", OPTION_TEXT, FIELD(format, const char *), "FORMAT", NULL, NULL},
+	{0, "separator", OPTION_TEXT, FIELD(separator, const char *), "CHAR", NULL, NULL},
+	{0, "header", OPTION_FLAG, FIELD(header, bool), NULL, NULL, NULL},
 };
 
 #define ROWS (sizeof rows / sizeof rows[0])
@@ -75,12 +78,13 @@ const struct scope collection_settings_scopes[] = {
 	{"initial settle outcomes", "watch"},
 	{"retry", "watch take"},
 	{"while", "put add"},
-	{"ttl", "put add cas"},
+	{"ttl", "put add cas txn"},
 	{"taken failed", "ls"},
 	{"follow", "tail status members"},
 	{"count", "watch tail"},
 	{"max", "take"},
 	{"desc", "ls"},
+	{"format separator header", "load"},
 	{.options = NULL}
 };
 

@@ -45,6 +45,10 @@ struct collection_settings {
 	msec settle;
 	bool follow;
 	uint64_t count;                /* -c; 0: all */
+	/* load: see input_format.h */
+	const char *format;
+	const char *separator;
+	bool header;
 	/* pqueue */
 	bool highest;                  /* --max */
 	bool descending;               /* --desc */

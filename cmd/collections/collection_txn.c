@@ -19,6 +19,7 @@
 #include "cmd/collections/collection_line.h"
 #include "cmd/collections/values.h"
 #include "cmd/formats/text_in.h"
+#include "collections/hold.h"
 #include "collections/map_wire.h"
 
 #define READ_SIZE (64u * 1024)
@@ -139,7 +140,7 @@ static int make_steps(struct transaction *transaction, struct text_in *text)
 	while (!wrong && text_in_next(text, &record) == TEXT_RECORD) {
 		struct buffer words = {0};
 
-		if (record.size > 0 && collection_words(record, &words, word, &count, &wrong))
+		if (!collection_line_is_blank(record) && collection_words(record, &words, word, &count, &wrong))
 			wrong = add_words(transaction, word, count, problem);
 		buffer_fini(&words);
 	}
@@ -170,15 +171,18 @@ static int commit(struct remote *remote, const struct collection_settings *setti
 	struct buffer *output)
 {
 	struct client_request request = {.kind = REQUEST_PROPOSE};
-	struct buffer command = {0};
+	struct buffer command = {0}, timed = {0};
 	struct client_fact answer;
 	struct result result = {.outcome = OUTCOME_MALFORMED};
 	enum error error;
 
 	map_transaction(&command, buffer_bytes(&transaction->steps));
-	request.bytes = buffer_bytes(&command);
+	if (settings->ttl > 0)
+		hold_with_lifetime(&timed, (uint64_t)settings->ttl, buffer_bytes(&command));
+	request.bytes = buffer_bytes(settings->ttl > 0 ? &timed : &command);
 	error = remote_ask(remote, &request, &answer);
 	buffer_fini(&command);
+	buffer_fini(&timed);
 	if (error != OK)
 		return remote_outcome(remote, error);
 	if (result_decode(answer.bytes, &result) != OK || result.outcome == OUTCOME_MALFORMED)
@@ -212,7 +216,7 @@ int collection_txn_run(const struct collection_invocation *invocation)
 	remote = collection_find(invocation, (struct remote_wanted){.writes = true}, &shape);
 	status = make_steps(&transaction, text);
 	if (status == EXIT_YES)
-		status = remote_understands(remote, SKILL_TRANSACTIONS)
+		status = remote_understands(remote, invocation->settings->ttl > 0 ? SKILL_JOBS : SKILL_TRANSACTIONS)
 			? commit(remote, invocation->settings, &transaction, &output)
 			: EXIT_PROTOCOL;
 	status = collection_end(remote, &output, status);

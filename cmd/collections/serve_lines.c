@@ -120,15 +120,6 @@ static void put_next(struct serve_lines *lines, struct line *line, struct group 
 	buffer_fini(&request);
 }
 
-static bool is_blank(struct bytes record)
-{
-	size_t at = 0;
-
-	while (at < record.size && record.data[at] == ' ')
-		at++;
-	return at == record.size;
-}
-
 /* Parses a record into `next`. If it is invalid, reports that and skips it. */
 static void read_line(struct serve_lines *lines, struct bytes record)
 {
@@ -136,7 +127,7 @@ static void read_line(struct serve_lines *lines, struct bytes record)
 	const char *problem;
 
 	lines->number++;
-	if (is_blank(record))
+	if (collection_line_is_blank(record))
 		return;
 	line = memory_new(sizeof *line);
 	line->number = lines->number;

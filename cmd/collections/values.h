@@ -65,8 +65,6 @@ enum values_quotes {
  */
 MUST_CHECK enum error values_read_columns(const struct collection_shape *shape, enum values_quotes quotes, struct bytes line,
 	struct buffer part[PARTS], char problem[VALUES_PROBLEM_SIZE]);
-/* Returns whether a field of the line begins with a quote that the line does not close: the field has several lines. */
-bool values_is_open(struct bytes line);
 
 /* Says why a text is not of a type: "the key '17x' is not of type u64". what: "the key ", or "". */
 void values_explain(const char *what, enum type type, struct bytes text, char problem[VALUES_PROBLEM_SIZE]);

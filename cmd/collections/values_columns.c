@@ -78,20 +78,6 @@ static struct bytes take_field(enum values_quotes quotes, struct bytes *line)
 	return field;
 }
 
-bool values_is_open(struct bytes line)
-{
-	if (line.size == 0 || !memchr(line.data, '"', line.size))
-		return false;
-	while (line.size > 0) {
-		if (quoted_size(line) > line.size)
-			return true;
-		(void)take_field(VALUES_QUOTES_GO, &line);
-		if (line.size > 0)
-			line = bytes_of(line.data + 1, line.size - 1);
-	}
-	return false;
-}
-
 /* Brings a field into the text that it stands for. `is_alone`: it was printed without escapes. */
 static enum error read_text(enum values_quotes quotes, bool is_alone, struct bytes field, struct buffer *text,
 	char problem[VALUES_PROBLEM_SIZE])
@@ -114,7 +100,7 @@ static enum error read_text(enum values_quotes quotes, bool is_alone, struct byt
 			"'%s' has a backslash that stands for nothing: \\\\ is a backslash, \\t \\n \\r \\0 are TAB, LF, CR, NUL", shown);
 	else
 		snprintf(problem, VALUES_PROBLEM_SIZE, "'%s' has a backslash in a file from Windows or a spreadsheet, "
-			"where it may mean itself or begin an escape: JSON can say which", shown);
+			"where it may mean itself or begin an escape: --separator tab takes it as itself", shown);
 	return ERROR_MALFORMED;
 }
 

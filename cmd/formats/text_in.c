@@ -51,6 +51,7 @@ struct text_in {
 	size_t searched;    /* bytes after start that hold no end of a line */
 	uint64_t joined;    /* ends of lines inside the next record */
 	size_t joined_size; /* what was read of it before; it must be more now */
+	size_t no_crlf;     /* no CR LF begins between `start` and this position in `data` */
 	bool has_lf;        /* one was found */
 	bool is_old_mac;    /* CR ends a line */
 	enum layout layout;
@@ -200,6 +201,7 @@ void text_in_put(struct text_in *text, struct bytes input)
 {
 	ASSERT(!text->ended);
 	buffer_drop_front(&text->data, text->start);
+	text->no_crlf -= text->no_crlf < text->start ? text->no_crlf : text->start;
 	text->start = text->last.start = 0;
 	if (text->fault)
 		return;
@@ -229,6 +231,7 @@ static enum text_status fail(struct text_in *text, const char *problem)
 }
 
 static const char too_long[] = "what begins here is longer than the maximum";
+static const char open_quote[] = "a quote opens a field and is never closed";
 
 static size_t left(const struct text_in *text)
 {
@@ -239,7 +242,7 @@ static size_t left(const struct text_in *text)
 static enum text_status wait_or_end(struct text_in *text)
 {
 	if (left(text) > text->record_max)
-		return fail(text, too_long);
+		return fail(text, text->joined > 0 ? open_quote : too_long);
 	if (text->fault)
 		return fail(text, text->fault);
 	return text->ended ? TEXT_END : TEXT_WAIT;
@@ -281,7 +284,7 @@ static enum text_status next_line(struct text_in *text, struct bytes *record)
 	if (!has_end && (!text->ended || text->fault || left(text) == 0))
 		return wait_or_end(text);
 	if (!has_end && text->joined > 0 && left(text) == text->joined_size)
-		return fail(text, "the text ends before what begins here does");
+		return fail(text, open_quote);
 	size = end - text->start;
 	text->has_lf = text->has_lf || (has_end && !text->is_old_mac);
 	if (size > 0 && text->data.data[end - 1] == '\r' && (has_end || text->is_foreign)) {
@@ -289,7 +292,7 @@ static enum text_status next_line(struct text_in *text, struct bytes *record)
 		size--;
 	}
 	if (size > text->record_max)
-		return fail(text, too_long);
+		return fail(text, text->joined > 0 ? open_quote : too_long);
 	*record = bytes_of(text->data.data + text->start, size);
 	text->start = end + has_end;
 	text->searched = 0;
@@ -571,9 +574,21 @@ bool text_in_is_foreign(const struct text_in *text)
 	return text->is_foreign;
 }
 
-bool text_in_sees_crlf(const struct text_in *text)
+bool text_in_sees_crlf(struct text_in *text)
 {
-	return left(text) > 0 && memmem(text->data.data + text->start, left(text), "\r\n", 2);
+	size_t from = text->no_crlf > text->start ? text->no_crlf : text->start;
+	const uint8_t *found;
+
+	if (from >= text->data.size)
+		return false;
+	found = memmem(text->data.data + from, text->data.size - from, "\r\n", 2);
+	text->no_crlf = found ? (size_t)(found - text->data.data) : text->data.size - 1;
+	return found != NULL;
+}
+
+bool text_in_has_json_lines(const struct text_in *text)
+{
+	return text->form == TEXT_JSON && text->layout == LAYOUT_LINES;
 }
 
 void text_in_again(struct text_in *text, enum text_form form)

@@ -54,13 +54,15 @@ const char *text_in_problem(const struct text_in *text); /* "a JSON value that b
 bool text_in_is_foreign(const struct text_in *text);
 
 /* Returns whether CR LF comes behind the last record, as far as the input is here. */
-bool text_in_sees_crlf(const struct text_in *text);
+bool text_in_sees_crlf(struct text_in *text);
+/* Returns whether the last record was read as JSON with one value a line. */
+bool text_in_has_json_lines(const struct text_in *text);
 
 /* ---- for those who know only after the first record what they read ---- */
 
 /* The last record is read again, and in this form. */
 void text_in_again(struct text_in *text, enum text_form form);
-/* The last line goes on in the next: both are read as one record, with what ends the first between them. */
+/* The last line has an open quote: it and the next are read as one record, with what ends the first between them. */
 void text_in_join(struct text_in *text);
 /*
  * Returns in *all everything from the next record on, which is not taken. TEXT_WAIT until the input has ended; TEXT_BAD

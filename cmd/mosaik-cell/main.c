@@ -13,7 +13,7 @@ static const struct subcommand verbs[] = {
 	{"clear", "STORE", "take it away"},
 	{"update", "STORE -- CMD", "CMD makes the new value of the old one"},
 	{"dump", "STORE", NULL},
-	{"load", "STORE", "all of it as JSON lines, and back"},
+	{"load", "STORE", "JSON lines and back; --format csv --header"},
 	{"watch", "STORE [-- CMD]", "changes: --initial --from VERSION -c N"},
 	{"wait", "STORE", "till it is so; --value V, --absent, --min-version N"},
 	{"status", "STORE", NULL},
@@ -33,7 +33,7 @@ static const struct collection_program program = {
 	.name = "mosaik-cell",
 	.examples = examples,
 	.subcommands = verbs,
-	.options = "types key data from-survivors discard history archive expect reader lan id local min-version print-version from to absent delete initial retry settle count value follow members",
+	.options = "types key format separator header data from-survivors discard history archive expect reader lan id local min-version print-version from to absent delete initial retry settle count value follow members",
 };
 
 int main(int argc, char **argv)

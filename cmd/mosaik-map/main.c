@@ -21,7 +21,7 @@ static const struct subcommand verbs[] = {
 	{"ls", "STORE [--prefix P]", "how many, and what"},
 	{"update", "STORE KEY -- CMD", "CMD makes the new value of the old one"},
 	{"dump", "STORE", NULL},
-	{"load", "STORE", "all of it as JSON lines, and back"},
+	{"load", "STORE", "JSON lines and back; --format csv --header"},
 	{"watch", "STORE [KEY|--prefix P] [-- CMD]", "changes: --initial --from VERSION -c N"},
 	{"wait", "STORE KEY", "till it is so; --value V, --absent, --min-version N"},
 	{"status", "STORE", NULL},
@@ -41,7 +41,7 @@ static const struct collection_program program = {
 	.name = "mosaik-map",
 	.examples = examples,
 	.subcommands = verbs,
-	.options = "types key data from-survivors discard history archive expect reader lan id local min-version print-version "
+	.options = "types key format separator header data from-survivors discard history archive expect reader lan id local min-version print-version "
 		"prefix from to absent delete initial retry settle count value by follow members while ttl",
 };
 

@@ -10,7 +10,7 @@ static const struct subcommand verbs[] = {
 	{"set", "STORE VALUE|-", "prints what stands; 0: ours, 1: another's"},
 	{"get", "STORE", "1: nobody has set it"},
 	{"dump", "STORE", NULL},
-	{"load", "STORE", "all of it as JSON lines, and back"},
+	{"load", "STORE", "JSON lines and back; --format csv --header"},
 	{"watch", "STORE [-- CMD]", "changes: --initial --from VERSION -c N"},
 	{"wait", "STORE", "till it is so; --value V, --absent, --min-version N"},
 	{"status", "STORE", NULL},
@@ -30,7 +30,7 @@ static const struct collection_program program = {
 	.name = "mosaik-once",
 	.examples = examples,
 	.subcommands = verbs,
-	.options = "types key data from-survivors discard history archive expect reader lan id local min-version print-version initial retry settle from count value absent follow members",
+	.options = "types key format separator header data from-survivors discard history archive expect reader lan id local min-version print-version initial retry settle from count value absent follow members",
 };
 
 int main(int argc, char **argv)

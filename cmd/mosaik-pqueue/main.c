@@ -22,7 +22,7 @@ static const struct subcommand verbs[] = {
 	{"clear", "STORE", "take away; LOW..=HIGH with HIGH"},
 	{"update", "STORE KEY -- CMD", "CMD makes the new value of the old one"},
 	{"dump", "STORE", NULL},
-	{"load", "STORE", "all of it as JSON lines, and back"},
+	{"load", "STORE", "JSON lines and back; --format csv --header"},
 	{"watch", "STORE [KEY|--prefix P] [-- CMD]", "--initial --outcomes --from VERSION -c N"},
 	{"wait", "STORE KEY", "till it is so; --value V, --absent, --min-version N"},
 	{"status", "STORE", NULL},
@@ -42,7 +42,7 @@ static const struct collection_program program = {
 	.name = "mosaik-pqueue",
 	.examples = examples,
 	.subcommands = verbs,
-	.options = "types key data from-survivors discard history archive expect reader capacity lan id local min-version print-version "
+	.options = "types key format separator header data from-survivors discard history archive expect reader capacity lan id local min-version print-version "
 		"from to absent delete max desc initial retry settle count prefix value follow members taken failed outcomes",
 };
 

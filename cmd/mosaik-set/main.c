@@ -15,7 +15,7 @@ static const struct subcommand verbs[] = {
 	{"clear", "STORE", "take all away"},
 	{"subset", "STORE OTHER", "0: OTHER has all that STORE has"},
 	{"dump", "STORE", NULL},
-	{"load", "STORE", "all of it as JSON lines, and back"},
+	{"load", "STORE", "JSON lines and back; --format csv --header"},
 	{"watch", "STORE [KEY|--prefix P] [-- CMD]", "changes: --initial --from VERSION -c N"},
 	{"wait", "STORE KEY", "until it is there; --absent, --min-version N"},
 	{"status", "STORE", NULL},
@@ -35,7 +35,7 @@ static const struct collection_program program = {
 	.name = "mosaik-set",
 	.examples = examples,
 	.subcommands = verbs,
-	.options = "types key data from-survivors discard history archive expect reader lan id local min-version print-version prefix initial retry settle from count absent value follow members while ttl",
+	.options = "types key format separator header data from-survivors discard history archive expect reader lan id local min-version print-version prefix initial retry settle from count absent value follow members while ttl",
 };
 
 int main(int argc, char **argv)

@@ -22,7 +22,7 @@ static const struct subcommand verbs[] = {
 	{"clear", "STORE", "take the end away, or all"},
 	{"tail", "STORE [-c N] [-f]", "the last ones (10), and those to come"},
 	{"dump", "STORE", NULL},
-	{"load", "STORE", "all of it as JSON lines, and back"},
+	{"load", "STORE", "JSON lines and back; --format csv --header"},
 	{"watch", "STORE [-- CMD]", "changes: --initial --from VERSION -c N"},
 	{"wait", "STORE INDEX", "till it is so; --value V, --absent, --min-version N"},
 	{"status", "STORE", NULL},
@@ -42,7 +42,7 @@ static const struct collection_program program = {
 	.name = "mosaik-vec",
 	.examples = examples,
 	.subcommands = verbs,
-	.options = "types key data from-survivors discard history archive expect reader lan id local min-version print-version initial retry settle from count follow value absent members",
+	.options = "types key format separator header data from-survivors discard history archive expect reader lan id local min-version print-version initial retry settle from count follow value absent members",
 };
 
 int main(int argc, char **argv)

@@ -92,7 +92,6 @@ static void read_columns(const struct collection_shape *shape, enum values_quote
 		buffer_fini(&again[i]);
 	}
 	buffer_fini(&written);
-	(void)values_is_open(line);
 }
 
 static void read_listed(struct bytes text)

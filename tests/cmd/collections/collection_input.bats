@@ -53,7 +53,7 @@ same() {
 	printf 'alice\t17\r\n' | mosaik-map load m
 	[ "$(mosaik-map get m alice)" = 17 ]
 	refused 'a\t1\nb\t17\rx\n' "*the value '17\\\\rx' is not of type u64: line 2 is no entry*"
-	refused 'a;1\n' "*it has 1 column between TABs, not 2: line 1 is no entry*"
+	refused 'a 1\n' "*it has 1 column between TABs, not 2: line 1 is no entry*"
 	refused 'a\t1\n\xfc\t1\n' "*the key '\\\\xfc' is not of type str: it is not in UTF-8*line 2*"
 	refused '{"key":"a"}\n' '*it has no member "value": line 1*'
 	refused '[{"key":"a","value":1},\n{"key":"b","value":-1}]' "*the value -1 is not of type u64: line 2*"

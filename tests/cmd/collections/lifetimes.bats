@@ -13,7 +13,8 @@ load ../collections
 	mosaik-map cas m created --absent --to 1 --ttl "$ttl"
 	run -1 mosaik-map cas m created --absent --to 2 --ttl 1h
 	run -64 mosaik-map cas m created --from 1 --delete --ttl 1h
-	for key in counted updated created; do mosaik-map wait m $key --absent -W "$(scaled 20)"; done
+	printf 'put both1 1\nput both2 2\n' | mosaik-map txn m --ttl "$ttl"
+	for key in counted updated created both1 both2; do mosaik-map wait m $key --absent -W "$(scaled 20)"; done
 	[ "$(mosaik-map keys m)" = swapped ]
 }
 

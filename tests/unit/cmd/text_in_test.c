@@ -205,7 +205,7 @@ static void lines_are_joined(void **state)
 	text_in_join(text);
 	assert_int_equal(text_in_next(text, &record), TEXT_BAD);
 	assert_int_equal(text_in_line(text), 6);
-	assert_string_equal(text_in_problem(text), "the text ends before what begins here does");
+	assert_string_equal(text_in_problem(text), "a quote opens a field and is never closed");
 	text_in_free(text);
 }
 

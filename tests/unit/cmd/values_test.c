@@ -337,12 +337,7 @@ static void columns_of_spreadsheets(void **state)
 	assert_columns("str:json", go, "a\t\"{\"\"b\"\": 1}\"", "a|{\"b\":1}");
 	assert_columns("str:json", go, "a\t\"b\"", "a|\"b\"");
 	assert_columns("str:str", go, "a\tC:\\temp", "'C:\\temp' has a backslash in a file from Windows or a spreadsheet, "
-		"where it may mean itself or begin an escape: JSON can say which");
-	assert_true(values_is_open(T("a\t\"b")));
-	assert_true(values_is_open(T("\"a\"\"")));
-	assert_false(values_is_open(T("a\t\"b\"")));
-	assert_false(values_is_open(T("a\t5\"")));
-	assert_false(values_is_open(T("\"a\" b\tc")));
+		"where it may mean itself or begin an escape: --separator tab takes it as itself");
 }
 
 static void entry_has_the_parts_of_its_kind(void **state)

@@ -1,0 +1,92 @@
+#!/usr/bin/env bats
+# load reads CSV, and refuses input that it could misread.
+load ../helper
+load ../collections
+
+# loads TEXT LISTING [OPTION...]: loading TEXT into the empty map m prints nothing and gives this output of ls.
+loads() {
+	mosaik-map clear m
+	run -0 mosaik-map load m "${@:3}" < <(printf '%b' "$1")
+	[ -z "$output" ]
+	[ "$(mosaik-map ls m)" = "$2" ]
+}
+
+# refuses TEXT MESSAGE [OPTION...]
+refuses() {
+	run -65 timeout "$(scaled 20)" mosaik-map load m "${@:3}" < <(printf '%b' "$1")
+	[[ ${lines[0]} = *"$2"* ]]
+}
+
+@test "CSV with commas, semicolons, quotes and headers" {
+	replicas map m a -- -T str:u64
+	listing=$'a, "b"\t17\nc\\\\d\t4'
+	loads '"a, ""b""",17\r\nc\\d,4\r\n' "$listing"
+	loads '\xef\xbb\xbf"a, ""b""";17;;\n;;;\nc\\d;4;;' "$listing"
+	loads 'sep=|\r\na, "b"|17\r\nc\\d|4\r\n' "$listing"
+	loads 'Value,Note,Key\n17,,"a, ""b"""\n4,x,c\\d\n' "$listing"
+	loads 'name,age\n"a, ""b""",17\nc\\d,4\n' "$listing" --header
+	loads 'name\tage\r\na, "b"\t17\r\nc\\d\t4\r\n' "$listing" --header --separator tab
+	loads 'name\tage\nb\t4\n' $'b\t4' --header
+	loads 'Value\tKey\n4\tb\n' $'b\t4'
+	loads '"two\nlines",1\n' $'two\\nlines\t1' --format csv
+	refuses 'name,age\nb,4\n' 'use --header'
+	refuses 'a,1,2\n' "it has 3 CSV columns separated by ',', not 2"
+	refuses 'a,1\nb;2\n' "separated by ',', not 2: line 2"
+	refuses 'a;1,5\n' 'could be the comma or the semicolon'
+	refuses 'a,1\n"b"c,2\n' 'text after its closing quote'
+	run -64 mosaik-map load m --format xml </dev/null
+	run -64 mosaik-map load m --separator ab </dev/null
+}
+
+@test "a CSV row of texts that may be a header or a sentence is reported" {
+	replicas map m a -- -T str:str
+	run -0 mosaik-map load m <<<$'name,city\nalice,Rome'
+	[[ $output = *"line 1 is read as CSV and taken as an entry: use --header"* ]]
+	loads 'alice,Rome\n' $'alice\tRome' --format csv
+	run -0 mosaik-map load m --header <<<$'Report,\nname,city'
+	[[ $output = *"if it is a title"* ]]
+	refuses 'alice Hello, world\n' 'a blank follows its comma'
+	replicas pqueue q b -- -T u64:str:json
+	mosaik-pqueue load q <<<'2;job;"{""to"": ""a;b""}"'
+	[ "$(mosaik-pqueue ls q)" = $'2\tjob\t{"to":"a;b"}' ]
+}
+
+@test "a stray quote is named quickly, and never swallows rows silently" {
+	replicas map m a
+	{ printf 'bolt\tM8\r\npipe\t"12 inch\r\n' && seq -f $'part%g\tsome value\r' 200000; } >table
+	run -65 timeout "$(scaled 20)" mosaik-map load m <table
+	[[ ${lines[0]} = *"line 2: a quote opens a field and is never closed" ]]
+	refuses 'a,"12 inch\nb,"x"\n' 'the next quote, in a later line, does not end it'
+	run -0 mosaik-map load m < <(printf 'a\t"12 inch\r\nb\t6"\r\n')
+	[[ $output = *"line 1 has a quoted field with lines that look like rows"* ]]
+	loads 'a\t"12 inch\r\nb\t6"\r\n' $'a\t"12 inch\nb\t6"' --format ls
+}
+
+@test "ls | load never drops members of a JSON value silently" {
+	replicas vec v a -- -T json
+	printf '%s\n' '{"sensor":"t1","value":21}' '{"value":60}' '{"other":1}' >events
+	run -65 mosaik-vec load v <events
+	[[ $output = *'members besides "value"'*'--format ls'*'line 1'* ]]
+	mosaik-vec load v --format ls <events
+	mosaik-vec ls v | cmp - events
+	mosaik-vec dump v >dumped
+	mosaik-vec ls v -j >>dumped
+	mosaik-vec clear v
+	run -0 mosaik-vec load v < <(tail -n 3 dumped)
+	[ -z "$output" ]
+	mosaik-vec ls v | cmp - events
+	run -65 mosaik-vec load v < <(head -n 1 dumped && head -n 1 events)
+	run -0 mosaik-vec load v <<<'{"key":"k","value":1}'
+	[[ $output = *"its other members are dropped"* ]]
+	mosaik-vec clear v
+	head -n 1 events | mosaik-vec load v --format dump
+	[ "$(mosaik-vec ls v)" = 21 ]
+	replicas set s b -- -T str
+	run -65 mosaik-set load s <<<'{"key":"a","owner":"b"}'
+}
+
+@test "txn skips lines of blanks" {
+	replicas map m a
+	printf ' \nput a 1\n\t\nput b 2\n \t ' | mosaik-map txn m
+	[ "$(mosaik-map len m)" = 2 ]
+}

@@ -75,12 +75,11 @@ static void report_options(const struct participant_options *options, const stru
 	data_label_of(options, &label);
 	describe(&rival->label, &label, stored);
 	describe(&label, &rival->label, given);
-	/* The label omits the secrets, so one of them differs if everything else is equal. */
+	/* The label omits the key, so that differs if everything else is equal. */
 	if (stored[0])
 		snprintf(difference, sizeof difference, "%s, but is now started with %s", stored, given);
 	else
-		snprintf(difference, sizeof difference, "%s",
-			options->key_path ? "another --key (-k)" : "another network secret");
+		snprintf(difference, sizeof difference, "another --key (-k)");
 	report("options", NULL,
 		"%s '%s' in '%s/%s' was created with %s. Start it with the original options. To migrate, %s a new %s in another "
 		"data directory",

@@ -30,10 +30,13 @@ int opening_report(const struct opening *opening, const struct participant_optio
 	const struct store_found *found = &opening->found;
 
 	errno = opening->reason;
-	if (found->rival.kind != STORE_NO_RIVAL)
+	if (found->rival.kind == STORE_OTHER_OPTIONS || found->rival.kind == STORE_OTHER_NAME)
 		return data_label_report(options, &found->rival);
 	if (opening->trouble != STORE_NO_TROUBLE)
 		return participant_tell_trouble(options, opening->trouble);
+	if (found->rival.kind == STORE_OTHER_NETWORK)
+		warn("'%s' holds %s '%s' of another network, which is left untouched. In this network the store has no data here yet",
+			options->data, options->kind, options->name);
 	if (found->is_wal_lost)
 		report("damaged", NULL,
 			"the write-ahead log of %s '%s' is missing or damaged. If no other member has the data, stop this node before "

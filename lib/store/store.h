@@ -49,9 +49,9 @@ enum store_state {
 	STORE_SET_ASIDE                  /* damaged: moved to `aside`, and a new one begun */
 };
 
-/* The store because of which a label is refused: see store_survey_check. */
+/* A store whose label conflicts with ours: see store_survey_check. */
 struct store_rival {
-	enum { STORE_NO_RIVAL, STORE_OTHER_OPTIONS, STORE_OTHER_NAME } kind;
+	enum { STORE_NO_RIVAL, STORE_OTHER_NETWORK, STORE_OTHER_OPTIONS, STORE_OTHER_NAME } kind;
 	struct id group;
 	struct store_label label;
 };

@@ -6,6 +6,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "store/store_directory.h"
@@ -58,18 +59,27 @@ static bool may_have_history(const char *directory, const struct id *group)
 	return !store_survey_summary(directory, group, &summary) || !id_is_zero(&summary.lineage);
 }
 
-/* Finds another store of the same kind and name that may have a history. */
-static bool find_rival(const char *directory, const struct id *group, const struct store_label *label, struct store_rival *out)
+/* Without a key file, equal labels leave only the network to make two ids differ. */
+static bool is_of_other_network(const struct store_label *ours, const struct store_label *theirs)
+{
+	return ours->value[STORE_LABEL_KEY][0] == '\0' && memcmp(ours, theirs, sizeof *ours) == 0;
+}
+
+/* Looks for other stores of the same kind and name that may have a history. */
+static void find_rival(const char *directory, const struct id *group, const struct store_label *label, struct store_rival *out)
 {
 	DIR *listing = opendir(directory);
-	bool is_found = false;
+	struct store_rival other;
 
-	while (!is_found && next_id(listing, &out->group))
-		is_found = !id_equal(&out->group, group) && read_label(directory, &out->group, &out->label) &&
-			store_label_same_name(&out->label, label) && may_have_history(directory, &out->group);
+	while (out->kind != STORE_OTHER_OPTIONS && next_id(listing, &other.group)) {
+		if (id_equal(&other.group, group) || !read_label(directory, &other.group, &other.label) ||
+			!store_label_same_name(&other.label, label) || !may_have_history(directory, &other.group))
+			continue;
+		other.kind = is_of_other_network(label, &other.label) ? STORE_OTHER_NETWORK : STORE_OTHER_OPTIONS;
+		*out = other;
+	}
 	if (listing)
 		closedir(listing);
-	return is_found;
 }
 
 bool store_survey_check(const char *directory, const struct id *group, const struct store_label *label,
@@ -79,10 +89,10 @@ bool store_survey_check(const char *directory, const struct id *group, const str
 	if (label->value[STORE_LABEL_KIND][0] == '\0')
 		return true;
 	if (!may_have_history(directory, group))
-		rival->kind = find_rival(directory, group, label, rival) ? STORE_OTHER_OPTIONS : STORE_NO_RIVAL;
+		find_rival(directory, group, label, rival);
 	else if (read_label(directory, group, &rival->label) && !store_label_same_name(&rival->label, label))
 		rival->kind = STORE_OTHER_NAME;
-	return rival->kind == STORE_NO_RIVAL;
+	return rival->kind == STORE_NO_RIVAL || rival->kind == STORE_OTHER_NETWORK;
 }
 
 size_t store_survey_unlabelled(const char *directory, struct id *example)

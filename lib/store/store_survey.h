@@ -22,6 +22,8 @@ bool store_survey_summary(const char *directory, const struct id *group, struct 
  * Otherwise *rival has the reason:
  * - STORE_OTHER_NAME: that store has a history under another name, which happens when two names share a key.
  * - STORE_OTHER_OPTIONS: that store has no history, and another one of the same kind and name may have one.
+ * If that other store differs only in the network, it returns true with STORE_OTHER_NETWORK: operators change the network secret
+ * and keep the directory.
  */
 bool store_survey_check(const char *directory, const struct id *group, const struct store_label *label,
 	struct store_rival *rival);

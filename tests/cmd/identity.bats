@@ -37,9 +37,14 @@ patiently() { "$@" -w "$(scaled 20)" -W "$(scaled 20)"; }
 	refused '--lan, but is now started with no --lan' serve --capacity 100 -i other.key
 	refused '--types (-T) u64:bytes:bytes, but is now started with --types (-T) u64:str:str' serve --lan --capacity 100 -T u64:str:str
 	refused 'no --key (-k), but is now started with --key (-k)' serve --lan --capacity 100 -k team.key
-	refused 'another network secret' serve --lan --capacity 100 -n "another-$MOSAIK_NETWORK"
 	ls d >after
 	cmp before after
+}
+
+@test "another network may use the directory, with a warning" {
+	written mosaik-map serve conf --lan
+	ready mosaik-map serve conf --lan --data d -n "another-$MOSAIK_NETWORK" <>silence 2>serve.err
+	grep -q "holds map 'conf' of another network" serve.err
 }
 
 @test "a changed --sm-id or key file of a group is refused" {

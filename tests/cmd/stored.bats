@@ -75,6 +75,28 @@ third'
 	[ "$(mosaik-map dump sudden -w "$(scaled 20)" | jq -r '.key + .value')" = $'blue3\ngreen2\nred1' ]
 	mosaik-map put sudden blue 4
 	run ! grep -q damaged err
+	label=$(ls d/*/label)
+	[ ! -e "${label%label}recent.log" ]
+}
+
+@test "format 4: a store without its recent.log opens with a warning" {
+	opened format-4
+	rm d/*/recent.log
+	member mosaik-map serve sudden
+	mosaik-map put sudden blue 4 -w "$(scaled 20)"
+	grep -q "recent.log of map 'sudden' in 'd' is missing" err
+	run ! grep -q damaged err
+}
+
+@test "format 5: a write-ahead log with sector checksums, labels, and a store that needs a capability" {
+	opened format-5
+	grep -qa blue d/*/wal
+	run -78 mosaik-map serve sudden --data d </dev/null
+	member mosaik-map -q serve sudden
+	member mosaik-map -q serve counters -T str:u64
+	[ "$(mosaik-map dump sudden -w "$(scaled 20)" | jq -r '.key + .value')" = $'blue3\ngreen2\nred1' ]
+	[ "$(mosaik-map incr counters hits -w "$(scaled 20)")" = 3 ]
+	run ! grep -q damaged err
 }
 
 # The samples of streams are described in tests/stores/make-streams.

@@ -72,7 +72,9 @@ int participant_recover(const struct common *common, const struct participant_op
 		participant_keep_identity(options, &recovery.group, &pair, &lock);
 	recovery.peer = pair.public_key;
 	memory_wipe(&pair, sizeof pair);
+	recovery.state = options->state(options->self);
 	done = store_recover(&recovery, &result);
+	recovery.state.ops->free(recovery.state.self);
 	if (lock >= 0)
 		close(lock);
 	if (done != STORE_RECOVERED)

@@ -69,6 +69,12 @@ static bool is_on_disk(const struct group *group, const struct configuration *co
 		!are_in_memory(group, &configuration->outgoing);
 }
 
+static bool has_leader(const struct group *group)
+{
+	return group->online && !group->ending.is_archiving &&
+		group->now < raft_led_at(group->raft, group->now) + group->options.terms.timing.election_timeout;
+}
+
 /* Our history as far as this member has applied it. */
 static struct profile applied_profile(const struct group *group)
 {
@@ -82,7 +88,7 @@ static struct profile applied_profile(const struct group *group)
 		.index = group->ending.is_archiving ? 0 : replica->index,
 		.voters = latest->incoming.count,
 		.on_disk = is_on_disk(group, latest),
-		.has_leader = group->online && !group->ending.is_archiving,
+		.has_leader = has_leader(group),
 		.frozen = replica->frozen,
 		.redirects = group->redirects,
 		.ending = group->ending.is_delayed,
@@ -106,13 +112,14 @@ static struct profile logged_profile(const struct group *group)
 /* Computing the hash at the end of the log is expensive, and matters only if the other history was forked exactly there. */
 static void hash_log_if_forked(struct group *group, const struct id *other)
 {
-	struct profile ours = logged_profile(group);
+	const struct log_entry *last = raft_entry(group->raft, raft_last(group->raft));
 
-	if (group->online || group->restoring || group->ending.is_archiving || !id_is_zero(&ours.state_hash) ||
-		!lineage_id_forked_at(other, &ours.lineage, ours.position))
+	if (last == NULL || last->head.index == group->replica.index || chain_equal(&last->head.chain, &group->hashed_chain) ||
+		has_leader(group) || group->restoring || group->ending.is_archiving ||
+		!lineage_id_forked_at(other, raft_lineage(group->raft), last->head.position + last->head.commands))
 		return;
 	group->hashed_state = group_hash_at_log_end(group);
-	group->hashed_chain = raft_entry(group->raft, raft_last(group->raft))->head.chain;
+	group->hashed_chain = last->head.chain;
 }
 
 /* An older version sends no profile, so the hellos of its members stand in for one. */
@@ -128,6 +135,7 @@ static struct profile estimate(const struct group *group, const struct id *linea
 			continue;
 		members++;
 		profile.on_disk = profile.on_disk || peer->hello.durable;
+		profile.has_leader = profile.has_leader || !id_is_zero(&peer->hello.leader);
 		if (peer->hello.preference != PREFER_OBSERVER && profile.voters < VOTERS_MAX)
 			profile.voters++;
 		if (peer->hello.position > profile.position)
@@ -345,9 +353,9 @@ static bool take_step(struct group *group)
 static void discard_without_leader(struct group *group)
 {
 	const struct rival *successor = lineage_successor(&group->lineage, group->now);
+	msec silence = group->now - msec_max(raft_led_at(group->raft, group->now), group->offline_since);
 
-	if (successor != NULL && !group->online &&
-		group->now >= group->offline_since + 2 * group->options.terms.timing.election_timeout)
+	if (successor != NULL && silence >= 2 * group->options.terms.timing.election_timeout)
 		group_end(group, &(struct ending){.next = successor->profile.lineage});
 }
 

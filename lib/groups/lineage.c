@@ -130,7 +130,7 @@ static enum lineage_verdict verdict_on(const struct rival *rival, msec now, cons
 		return LINEAGE_MERGING;
 	if (ours->ending || rival->is_ending)
 		return it_can ? LINEAGE_RIVAL_SERVES : LINEAGE_WE_SERVE;
-	if (ours->frozen || theirs->frozen)
+	if ((ours->frozen || theirs->frozen) && (rival->verdict != LINEAGE_MERGING || now < rival->since + MERGE_WITHIN))
 		return rival->verdict;   /* positions count refused commands now */
 	/* A merge needs a leader on both sides. One that does not happen is reported as a conflict, and may still happen. */
 	if (may_merge && we_can && it_can && rival->verdict == LINEAGE_MERGING && now < rival->since + MERGE_WITHIN)

@@ -92,5 +92,6 @@ bool lineage_id_forked_at(const struct id *fork, const struct id *parent, uint64
 
 bool lineage_id_forked_from(const struct id *fork, const struct lineage_point *parent)
 {
-	return lineage_id_forked_at(fork, &parent->lineage, parent->position) && get(fork, point_field) == point_hash(parent);
+	return !id_is_zero(&parent->state_hash) && lineage_id_forked_at(fork, &parent->lineage, parent->position) &&
+		get(fork, point_field) == point_hash(parent);
 }

@@ -21,7 +21,7 @@
 struct lineage_point {
 	struct id lineage;
 	uint64_t position;
-	struct id state_hash;
+	struct id state_hash; /* zero: not known, which matches no state */
 };
 
 /* Returns `random` with a creation time. wall: msec since 1970; if it is not positive, `random` is returned as it is. */

@@ -310,3 +310,8 @@ bool raft_progress(const struct raft *raft, size_t n, struct raft_progress *out)
 	};
 	return true;
 }
+
+msec raft_led_at(const struct raft *raft, msec now)
+{
+	return raft->role == RAFT_IS_LEADER ? now : raft->heard_at;
+}

@@ -198,6 +198,8 @@ uint64_t raft_commit(const struct raft *raft);
 uint64_t raft_first(const struct raft *raft);                 /* index of the oldest entry held */
 uint64_t raft_last(const struct raft *raft);
 uint64_t raft_durable(const struct raft *raft);               /* entries up to it are on disk here */
+/* The last instant at which we led, or received a message from a leader. A learner keeps its leader even when that is silent. */
+msec raft_led_at(const struct raft *raft, msec now);
 bool raft_is_operational(const struct raft *raft);            /* true: a leader whose NOOP of this term is committed */
 /* An entry that is held, borrowed until the next input. NULL: compacted away, or beyond the last. */
 const struct log_entry *raft_entry(const struct raft *raft, uint64_t index);

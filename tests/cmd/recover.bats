@@ -105,7 +105,9 @@ told() { cat -- "$@" | grep -q 'ours lost, and its [0-9]* commands are archived'
 	run -64 mosaik-group --lan -i a.key recover g --data a            # nothing was changed
 	[[ "$output" == *", voters 1)"* ]]
 	run -78 mosaik-group -i a.key recover g --from-survivors --data a  # without --lan it is another group
-	[[ "$output" == *"there is no data of group 'g' in 'a'"* ]]
+	[[ "$output" == *"group 'g' in 'a/"*" was created with "*--lan* ]]
+	run -78 mosaik-group --lan -i a.key recover h --from-survivors --data a
+	[[ "$output" == *"there is no data of group 'h' in 'a'"* ]]
 	mosaik-key gen other.key >/dev/null
 	run -78 mosaik-group --lan -i other.key recover g --from-survivors --data a
 	run -64 mosaik-group --lan recover g --from-survivors
@@ -127,7 +129,7 @@ told() { cat -- "$@" | grep -q 'ours lost, and its [0-9]* commands are archived'
 	mosaik-pqueue push jobs 1 first job
 	crash a
 	run -78 mosaik-pqueue --lan recover jobs --from-survivors --data a
-	[[ "$output" == *"there is no data of pqueue 'jobs' in 'a'"* ]]
+	[[ "$output" == *"pqueue 'jobs' in 'a/"*" was created with "*"--capacity 3"* ]]
 	run -0 --separate-stderr mosaik-pqueue --lan recover jobs --from-survivors --data a --capacity 3
 	replica pqueue jobs a --data a --capacity 3
 	run -0 mosaik-pqueue get jobs first -w "$(scaled 10)"

@@ -139,7 +139,8 @@ static void define(struct oracle *oracle, size_t place, struct history *history,
 
 	if (!known && !leads)
 		world_fail(world, "I9: member %zu has a snapshot of what nobody committed, %" PRIu64, place, index);
-	if (!leads && index > 1)
+	/* A leader that commits a DISSOLVE is in another history before the oracle looks at it. */
+	if (!leads && index > 1 && !history->gave_way)
 		world_fail(world, "I9: member %zu commits %" PRIu64 " before any leader does", place, index);
 	history->log = memory_grow(history->log, &history->log_capacity, index, sizeof(*history->log));
 	history->log[index - 1] = (struct committed){entry.term, raft_term(raft), entry.chain, known};

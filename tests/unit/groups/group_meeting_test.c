@@ -289,6 +289,33 @@ static void a_member_left_behind_at_the_fork_joins_by_itself(void **unused)
 	cluster_fini(&c);
 }
 
+/* An observer keeps its leader for as long as the two are connected, even after that has stepped down. */
+static void a_history_without_a_quorum_is_discarded_with_its_observer(void **unused)
+{
+	struct cluster c;
+	size_t leader;
+
+	(void)unused;
+	prepare(&c, true);
+	c.node[4].preference = PREFER_OBSERVER;
+	establish(&c, 5);
+	cluster_start(&c, 4);
+	CLUSTER_UNTIL(&c, are_together(&c, 0, 4), 5000);
+	leader = cluster_leader(&c);
+	cluster_stop(&c, (leader + 1) % 3);
+	cluster_stop(&c, (leader + 2) % 3);
+	cluster_run(&c, 2000);
+	start_alone(&c, NEWCOMER, 10);
+	cluster_isolate(&c, NEWCOMER, false);
+	cluster_run(&c, 6000);
+	assert_int_equal(write_at(&c, NEWCOMER), OK);
+	assert_int_equal(discard(&c, NEWCOMER, NEWCOMER), ERROR_NOT_LEADER);
+	assert_int_equal(discard(&c, NEWCOMER, leader), OK);
+	CLUSTER_UNTIL(&c, are_together(&c, leader, NEWCOMER) && are_together(&c, 4, NEWCOMER), 4000);
+	assert_int_equal(archived_commands(&c, 4), 5);
+	cluster_fini(&c);
+}
+
 static void an_older_version_is_not_told_to_give_way(void **unused)
 {
 	struct cluster c;
@@ -360,6 +387,7 @@ int main(void)
 		cmocka_unit_test(a_survivor_keeps_its_data_until_it_is_discarded),
 		cmocka_unit_test(an_empty_history_gives_way_to_a_recovered_survivor),
 		cmocka_unit_test(a_member_left_behind_at_the_fork_joins_by_itself),
+		cmocka_unit_test(a_history_without_a_quorum_is_discarded_with_its_observer),
 		cmocka_unit_test(an_older_version_is_not_told_to_give_way),
 		cmocka_unit_test(an_older_newcomer_joins_only_if_it_is_empty),
 		cmocka_unit_test(a_truncated_or_damaged_archive_is_refused),

@@ -57,6 +57,26 @@ static void commands_wait_for_room(void **state)
 	shop_free(&shop);
 }
 
+static void a_member_that_redirects_answers_open_requests_and_then_refuses_clients(void **state)
+{
+	struct shop shop = shop_open();
+
+	(void)state;
+	propose(&shop, 1, "a");
+	run(&shop, 200);
+	shop.group->redirects = true;
+	run(&shop, 200);
+	expect_nothing(&shop);
+	answer(&shop, 0, OK, "one");
+	run(&shop, 200);
+	expect_result(&shop, 1, OK, "one");
+	assert_int_equal(next(&shop).kind, CLIENT_DOWN);
+	dial(shop.mesh, CALLER);
+	run(&shop, 200);
+	assert_int_equal(next(&shop).reason, ERROR_CONFLICT);
+	shop_free(&shop);
+}
+
 /* What came before is answered, and what comes then has certainly no effect. */
 static void a_member_that_is_about_to_stop_refuses_what_is_new(void **state)
 {
@@ -455,6 +475,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(commands_keep_their_order),
 		cmocka_unit_test(commands_wait_for_room),
+		cmocka_unit_test(a_member_that_redirects_answers_open_requests_and_then_refuses_clients),
 		cmocka_unit_test(a_member_that_is_about_to_stop_refuses_what_is_new),
 		cmocka_unit_test(too_many_open_commands_are_busy),
 		cmocka_unit_test(large_commands_are_held_back_not_refused),

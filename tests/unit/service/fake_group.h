@@ -48,7 +48,6 @@ struct group {
 	size_t voters;
 	enum error verdict;              /* of messages */
 	bool redirects;
-	struct id discarded;
 	unsigned ticks, left, transferred;
 	unsigned turns;                  /* that it was asked what follows */
 	uint64_t position;
@@ -231,7 +230,7 @@ size_t group_histories(const struct group *group, struct profile out[GROUP_HISTO
 enum error group_discard(struct group *group, msec now, const struct id *lineage)
 {
 	(void)now;
-	group->discarded = *lineage;
+	(void)lineage;
 	return group->verdict;
 }
 

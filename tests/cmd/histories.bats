@@ -1,0 +1,148 @@
+#!/usr/bin/env bats
+# Two histories of one store meet: conflicts, resolve, and archives.
+load helper
+load group_helper
+load collections
+
+setup() { group_setup; }
+
+# alone KIND NAME OPTIONS COMMAND...: a replica bootstraps a history of its own, runs the command and stops. The id of the
+# history is left in NAME.history.
+alone() {
+	local kind=$1 name=$2 options
+	read -ra options <<<"$3"
+	shift 3
+	replicas "$kind" conf "$name" -- --data %NAME "${options[@]}"
+	"$@"
+	"mosaik-$kind" status conf -o lineage | cut -c 1-10 >"$name.history"
+	crash "$name"
+}
+
+fill() { for n in $(seq "$2"); do mosaik-map put conf "$1$n" "$1"; done; }
+has_conflict() { [ "$("mosaik-$1" status "${2:-conf}" | grep -c '^conflict')" = 2 ]; }
+status_has() { mosaik-map status conf | grep -q -- "$1"; }
+status_lacks() { ! status_has "$1"; }
+keys_are() { [ "$(mosaik-map keys conf | tr '\n' ' ')" = "$1 " ]; }
+has_members() { [ "$(mosaik-map members conf | wc -l)" = "$1" ]; }
+
+@test "a newcomer with more writes does not replace a store, and redirects clients until it is discarded" {
+	address=$(free_address)
+	alone map a '' fill old 2
+	alone map b '' fill new 3
+	replica map conf a --data a
+	replica map conf b --data b -b "$address"
+	eventually has_conflict map
+	run -0 mosaik-map status conf
+	[[ "$output" == *"conflict	$(cat a.history): 2 commands, 1 voter, created 2"*", serves clients"* ]]
+	[[ "$output" == *"conflict	$(cat b.history): 3 commands, 1 voter, created 2"*", does not serve"* ]]
+	for name in a b; do eventually grep -q 'error\[conflict\].*mosaik-map resolve conf --discard' $name.err; done
+	printf 'loaded\tvalue\n' | mosaik-map -p "$address" --no-local load conf
+	[ "$(mosaik-map -p "$address" --no-local get conf old1)" = old ]
+	[ "$(mosaik-map dump conf --history "$(cat b.history)" | grep -c new)" = 3 ]
+
+	run -64 mosaik-map resolve conf
+	run -64 mosaik-map resolve conf --discard 12
+	run -75 mosaik-map resolve conf --discard 0123456789
+	run -69 mosaik-map dump conf --history 0123456789
+	run -0 mosaik-map resolve conf --discard "$(cat b.history)"
+	eventually has_members 2
+	keys_are 'loaded old1 old2'
+	run -75 mosaik-map resolve conf --discard "$(cat a.history)"
+	archive=$(ls b/archive-*.snapshot)
+	[ "$(mosaik-map dump --archive "$archive" | grep -c new)" = 3 ]
+
+	crash b
+	replica map conf b --data b
+	eventually status_has "trouble.*has an archive: ${archive#b/} in 'b'"
+	mosaik-map dump --archive "$archive" | mosaik-map load conf
+	keys_are 'loaded new1 new2 new3 old1 old2'
+	rm "$archive"
+	eventually status_lacks trouble
+}
+
+@test "resolve on a full disk erases nothing, and finishes when there is room" {
+	unshare -rm true 2>/dev/null || skip "needs user namespaces"
+	alone map a '' fill old 2
+	alone map b '' fill new 3
+	mkdir small
+	background unshare -rm sh -c 'mount -t tmpfs -o size=32m none small && cp -a b small/b &&
+		exec mosaik-map serve conf -q --lan --data small/b' <>silence 2>b.err
+	small=/proc/$pid/root$PWD/small
+	replica map conf a --data a
+	eventually has_conflict map
+	run ! cp /dev/zero "$small/filler"
+	run -74 mosaik-map resolve conf --discard "$(cat b.history)"
+	[[ "$output" == *"cannot write its archive"* ]]
+	status_has 'cannot be archived: No space left on device'
+	run ! compgen -G "$small/b/*archive*"
+	keys_are 'old1 old2'
+	rm "$small/filler"
+	eventually has_members 2
+	[ "$(mosaik-map dump --archive "$small"/b/archive-*.snapshot | grep -c new)" = 3 ]
+}
+
+@test "the only survivor of three keeps its data; discarding it archives the entries that it had not applied" {
+	replicas map conf a b c -- --data %NAME -i %NAME.key
+	fill old 3
+	eventually replicas_vote a b c
+	history=$(mosaik-map status conf -o lineage)
+	kill -USR1 "$pid_c"
+	eventually grep -q ' committed=3 ' c.err
+	crash a b c
+	rm -r a b
+	replicas map conf a b -- --data %NAME -i %NAME.key
+	replica map conf c --data c -i c.key
+	eventually status_has "conflict	${history:0:10}: 3 commands, 3 voters, .*no leader"
+	run ! mosaik-map get conf old1 -W "$(scaled 1)"
+	[[ "$output" == *"conflicting histories"* ]]
+	run -0 mosaik-map resolve conf --discard "$history"
+	[ "$(mosaik-map dump --archive c/archive-*.snapshot | grep -c old)" = 3 ]
+	mosaik-map put conf fresh start -w "$(scaled 10)"
+}
+
+@test "dump --archive reads typed queues and groups, and refuses other files" {
+	options='-T i64:str:json --capacity 7'
+	alone pqueue a "$options" mosaik-pqueue push conf 1 first '{"a":1}'
+	alone pqueue b "$options" mosaik-pqueue push conf 2 second '{"b":2}'
+	for name in c d; do
+		members $name -- --data %NAME --sm-id counter
+		mosaik-group propose g "from $name"
+		history=$(mosaik-group status g -o lineage)
+		crash $name
+	done
+	for name in a b; do replica pqueue conf $name --data $name -T i64:str:json --capacity 7; done
+	for name in c d; do member $name --data $name --sm-id counter; done
+	eventually has_conflict pqueue
+	eventually has_conflict group g
+	before=$(mosaik-pqueue dump conf --history "$(cat b.history)")
+	mosaik-pqueue resolve conf --discard "$(cat b.history)"
+	mosaik-group resolve g --discard "$history"
+	archive=$(ls b/archive-*.snapshot)
+	[[ "$before" == *second* ]]
+	[ "$(mosaik-pqueue dump --archive "$archive")" = "$before" ]
+	[ "$(mosaik-group dump --archive d/archive-*.snapshot | jq -r .data)" = 'from d' ]
+
+	run -65 mosaik-map dump --archive "$archive"
+	[[ "$output" == *"is the archive of a pqueue, not of a map"* ]]
+	head -c -1 "$archive" >short
+	run -65 mosaik-pqueue dump --archive short
+	[[ "$output" == *"truncated or damaged"* ]]
+	run -65 mosaik-pqueue dump --archive a.key
+	run -74 mosaik-pqueue dump --archive absent
+	run -64 mosaik-pqueue dump conf --archive "$archive"
+}
+
+@test "a node that bootstraps although a named peer is silent logs a warning" {
+	background mosaik-map serve conf --lan -p "$(free_address)" <>silence 2>a.err
+	eventually grep -q "bootstrapped a new, empty map 'conf' although 1 of 1 named peers did not answer" a.err
+}
+
+# Both samples are of a map of str:u64 that gave way. Format 0 is the bare snapshot that older versions wrote.
+@test "archives of every format can be read" {
+	expected=$'{"key":"alice","value":17}\n{"key":"bob","value":17}'
+	run -0 --separate-stderr mosaik-map dump --archive "$BATS_TEST_DIRNAME/../stores/archive-0.snapshot"
+	[ "$output" = "$expected" ]
+	[[ "$stderr" == *"written by an older version"* ]]
+	run -0 mosaik-map dump --archive "$BATS_TEST_DIRNAME/../stores/archive-1.snapshot"
+	[ "$output" = "$expected" ]
+}

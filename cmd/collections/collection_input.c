@@ -341,15 +341,19 @@ static bool names_separator(struct bytes line)
 }
 
 /* A line without a TAB cannot be a line of columns. */
-static enum form choose_table(const struct collection_input *input, struct bytes line)
+static enum form choose_table(struct collection_input *input, struct bytes line)
 {
-	bool is_csv = !is_alone(input) && !has_byte(line, '\t') &&
+	const uint8_t *tab = line.size > 0 ? memchr(line.data, '\t', line.size) : NULL;
+	bool is_csv = !is_alone(input) && !tab &&
 		      (has_byte(line, ',') || has_byte(line, ';') || names_separator(line));
 
+	if (tab && !is_alone(input) && line.data[0] != '"' &&
+			csv_is_open(&(struct csv_scan){0}, bytes_of(line.data, (size_t)(tab - line.data)), ",;"))
+		tell(input, DOUBT_OPEN_QUOTE, "looks like CSV with a TAB in quotes: it is split at the TAB; --format csv reads CSV");
 	return is_csv ? FORM_CSV : FORM_COLUMNS;
 }
 
-static enum form choose(const struct collection_input *input, struct bytes line, struct buffer part[PARTS])
+static enum form choose(struct collection_input *input, struct bytes line, struct buffer part[PARTS])
 {
 	bool is_json = input->shape.type[first_part(input)] == TYPE_JSON, is_whole, begins;
 	char problem[VALUES_PROBLEM_SIZE];
@@ -406,9 +410,12 @@ static bool check_members(struct collection_input *input, struct bytes record)
 {
 	enum values_members members =
 		may_be_ls(input) ? values_members_of(record, first_part(input), input->count) : VALUES_MEMBERS_EXACT;
+	bool has_lines = text_in_has_json_lines(text_feed_text(input->text));
 
-	if (members == VALUES_MEMBERS_FOREIGN && text_in_has_json_lines(text_feed_text(input->text)))
+	if (members == VALUES_MEMBERS_FOREIGN && has_lines)
 		return false;
+	if (has_lines && may_be_ls(input) && input->count > 0 && record.data[0] != '{')
+		tell(input, DOUBT_MEMBERS, "is a value alone, but earlier lines were read as lines of dump; --format ls keeps whole lines");
 	if (members != VALUES_MEMBERS_EXACT)
 		tell(input, DOUBT_MEMBERS,
 			"is read as a line of dump, and its other members are dropped; --format ls keeps whole lines");
@@ -512,7 +519,7 @@ static enum row_step join_lines(struct collection_input *input, struct bytes rec
 	}
 	if (is_open && !is_alone(input))
 		tell(input, DOUBT_OPEN_QUOTE, "has a quote that is not closed: it is taken as text; --separator tab reads quoted fields");
-	if (is_joined && !is_alone(input) && looks_like_row(added, separators[0]))
+	if (is_joined && (added.data[0] == '\r' || (!is_alone(input) && looks_like_row(added, separators[0]))))
 		tell(input, DOUBT_OPEN_QUOTE, "has a quoted field with lines that look like rows: they are taken as one field");
 	input->scan = (struct csv_scan){0};
 	return ROW_TAKE;

@@ -19,7 +19,7 @@
 
 /* ---- adopting the key ---- */
 
-struct owner_search {
+struct takeover_search {
 	const struct common *common;
 	const char *data;
 	struct id owner;                 /* zero: no store was found */
@@ -28,7 +28,7 @@ struct owner_search {
 
 static void note_owner(void *self, const struct store_line *taken)
 {
-	struct owner_search *search = self;
+	struct takeover_search *search = self;
 	struct store_line line = *taken;
 	struct store_summary summary;
 	struct id group;
@@ -53,7 +53,7 @@ static bool link_or_copy(const char *from, const char *to)
 
 void takeover_key(const struct common *common, const struct texts *lines, const char *data, const char *key)
 {
-	struct owner_search search = {.common = common, .data = data};
+	struct takeover_search search = {.common = common, .data = data};
 	char path[STORE_PATH_MAX];
 
 	if (access(key, F_OK) == 0)

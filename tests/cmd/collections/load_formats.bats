@@ -59,6 +59,11 @@ refuses() {
 	refuses 'a,"12 inch\nb,"x"\n' 'the next quote, in a later line, does not end it'
 	run -0 mosaik-map load m < <(printf 'a\t"12 inch\r\nb\t6"\r\n')
 	[[ $output = *"line 1 has a quoted field with lines that look like rows"* ]]
+	run -0 mosaik-map load m < <(printf 'a,"x\ty"\n')
+	[[ $output = *"line 1 looks like CSV with a TAB in quotes"* ]]
+	replicas set s b
+	run -0 mosaik-set load s < <(printf '"12 inch\r\n6"\r\n')
+	[[ $output = *"line 1 has a quoted field with lines that look like rows"* ]]
 	loads 'a\t"12 inch\r\nb\t6"\r\n' $'a\t"12 inch\nb\t6"' --format ls
 }
 
@@ -78,6 +83,8 @@ refuses() {
 	run -65 mosaik-vec load v < <(head -n 1 dumped && head -n 1 events)
 	run -0 mosaik-vec load v <<<'{"key":"k","value":1}'
 	[[ $output = *"its other members are dropped"* ]]
+	run -0 mosaik-vec load v <<<$'{"value":1}\n2'
+	[[ $output = *"line 2 is a value alone"* ]]
 	mosaik-vec clear v
 	head -n 1 events | mosaik-vec load v --format dump
 	[ "$(mosaik-vec ls v)" = 21 ]

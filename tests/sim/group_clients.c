@@ -63,6 +63,7 @@ struct clients {
 	uint64_t seen[STATES_CELLS];       /* a value that was read lately: what a compare-and-swap expects */
 	uint64_t local[GROUP_PLACES_MAX];  /* last position that a local query of this life was answered at, */
 	size_t local_in[GROUP_PLACES_MAX]; /* in that lineage */
+	uint64_t local_as[GROUP_PLACES_MAX];      /* incarnation: a member that leaves a history and returns starts again */
 	uint64_t probe[GROUP_PLACES_MAX];
 	uint64_t acknowledged;
 	bool stopped, held;
@@ -382,9 +383,11 @@ static void answered(struct clients *clients, uint64_t name, const struct pendin
 		world->saw[SAW_READ_FAILED]++;
 		return;
 	}
-	if (clients->local_in[operation->place] != pending->history)
+	if (clients->local_in[operation->place] != pending->history
+		|| clients->local_as[operation->place] != world->place[operation->place].incarnation)
 		clients->local[operation->place] = 0;
 	clients->local_in[operation->place] = pending->history;
+	clients->local_as[operation->place] = world->place[operation->place].incarnation;
 	op.kind = op.key % 3 == 0 ? LINEAR_READ : op.key % 3 == 1 ? LINEAR_COUNT : LINEAR_LIST;
 	op.blind = false;
 	if (world->workload ? !judge(clients, name, pending)

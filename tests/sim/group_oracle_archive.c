@@ -36,8 +36,8 @@ static uint64_t last_carried_out(const struct history *history, uint64_t positio
 /* The last entry on a disk that is committed and was applied somewhere. Its position is the one after that entry. */
 static struct entry_head applied_end(const struct history *history, const struct disk *disk)
 {
-	for (size_t i = disk->count; i-- > 0 && disk->entry[i].head.index > disk->meta.index;) {
-		struct entry_head head = disk->entry[i].head;
+	for (size_t i = disk->count; i > 0 && disk->entry[i - 1].head.index > disk->meta.index; i--) {
+		struct entry_head head = disk->entry[i - 1].head;
 
 		head.position += head.commands;
 		if (is_committed(history, &head) && head.position <= history->positions)
@@ -52,18 +52,18 @@ void oracle_damaged(struct oracle *oracle, size_t place)
 {
 	struct history *history = find(oracle, &oracle->world->place[place].disk.hard.lineage);
 
+	oracle->is_damaged = true;
 	if (history != NULL)
 		history->is_damaged = true;
-	oracle->is_damaged = true;
 }
 
 void oracle_discarded(struct oracle *oracle, const struct id *lineage)
 {
 	struct history *history = find(oracle, lineage);
 
+	oracle->is_damaged = true;
 	if (history != NULL)
 		history->is_discarded = true;
-	oracle->is_damaged = true;
 }
 
 bool oracle_is_damaged(const struct oracle *oracle)

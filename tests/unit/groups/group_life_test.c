@@ -326,6 +326,33 @@ static void a_result_belongs_to_the_history_that_it_was_told_of(void **unused)
 	lose_in_the_turn_of_a_result(true);
 }
 
+/* Without a veto, an empty history is dissolved without a FREEZE. Commands that are already in its log then make it stay. */
+static void a_history_that_outgrew_the_other_before_its_dissolve_stays(void **unused)
+{
+	struct cluster c;
+	uint64_t last;
+
+	(void)unused;
+	cluster_init_empty(&c, 2);
+	c.cut[0][1] = c.cut[1][0] = true;
+	c.node[0].durable = true;
+	cluster_start_merging(&c);
+	for (size_t n = 0; n < 2; n++)
+		CLUSTER_UNTIL(&c, raft_is_operational(group_raft(c.node[n].group)), 5000);
+	cluster_fill(&c, 1, 1);
+	last = cluster_status(&c, 0).log_last;
+	c.node[0].disk_delay = 200;
+	for (int i = 0; i < 3; i++)
+		cluster_propose(&c, 0, "not committed yet");
+	CLUSTER_UNTIL(&c, cluster_status(&c, 0).log_last == last + 2, 1000);   /* its session, and the commands */
+	cluster_cut(&c, 0, 1, false);
+	CLUSTER_UNTIL(&c, cluster_status(&c, 0).log_last == last + 3, 150);
+	assert_int_equal(raft_entry(group_raft(c.node[0].group), last + 3)->head.kind, ENTRY_DISSOLVE);
+	CLUSTER_UNTIL(&c, c.node[1].facts[GROUP_DISSOLVED] == 1, 5000);
+	assert_int_equal(c.node[0].facts[GROUP_DISSOLVED], 0);
+	cluster_fini(&c);
+}
+
 static void who_leaves_is_out_and_the_rest_goes_on(void **unused)
 {
 	struct cluster c;
@@ -654,6 +681,7 @@ int main(void)
 		cmocka_unit_test(a_silent_winner_lets_the_other_go_on),
 		cmocka_unit_test(what_was_frozen_in_the_log_is_done_after_the_thaw),
 		cmocka_unit_test(a_result_belongs_to_the_history_that_it_was_told_of),
+		cmocka_unit_test(a_history_that_outgrew_the_other_before_its_dissolve_stays),
 		cmocka_unit_test(who_leaves_is_out_and_the_rest_goes_on),
 		cmocka_unit_test(who_is_alone_leaves_at_once),
 		cmocka_unit_test(power_fails_at_any_moment_of_a_birth),

@@ -349,6 +349,7 @@ static void a_history_that_outgrew_the_other_before_its_dissolve_stays(void **un
 	CLUSTER_UNTIL(&c, cluster_status(&c, 0).log_last == last + 3, 150);
 	assert_int_equal(raft_entry(group_raft(c.node[0].group), last + 3)->head.kind, ENTRY_DISSOLVE);
 	CLUSTER_UNTIL(&c, c.node[1].facts[GROUP_DISSOLVED] == 1, 5000);
+	cluster_run(&c, 1000);
 	assert_int_equal(c.node[0].facts[GROUP_DISSOLVED], 0);
 	cluster_fini(&c);
 }

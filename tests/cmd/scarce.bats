@@ -131,7 +131,7 @@ confined() {
 	[ "$output" = "mosaik-map: error[stdout]: cannot write to stdout: File too large" ]
 	run -74 bash -c 'ulimit -f 0 && exec mosaik-key gen key'
 	crash a
-	limited -f 1 mosaik-map serve m -q -T str:str --data data -W 5
+	limited -f 1 mosaik-map serve m -q --lan -T str:str --data data -W 5
 	[ "$exit_status" = 74 ]
 	grep -Eq "cannot (open|write to) 'data': (File too large|No space left on device)" err
 	[ "$(ls data | grep -c damaged)" = 0 ]

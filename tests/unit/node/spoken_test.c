@@ -213,6 +213,16 @@ static void say_bonds(void)
 	say("bond", BOND_PONG, bond_wire_sign(BOND_PONG), read_bond);
 }
 
+static void say_profile(void)
+{
+	struct buffer encoded = {0};
+
+	profile_put(&encoded, &(struct profile){.lineage = named("lineage"), .position = 250, .state_hash = named("state"),
+		.index = 300, .echo = 20, .voters = 3, .on_disk = true, .confirmed = true, .redirects = true});
+	speech_say(&speech, "profile", 0, buffer_bytes(&encoded));
+	buffer_fini(&encoded);
+}
+
 static void say_groups(void)
 {
 	for (unsigned kind = MESSAGE_PROPOSE; kind < MESSAGE_END; kind++) {
@@ -224,6 +234,7 @@ static void say_groups(void)
 
 		say("group", kind, group_wire_encode(&message), read_group);
 	}
+	say_profile();
 }
 
 static void say_raft(void)
@@ -251,6 +262,9 @@ static void say_choices(void)
 		{.kind = REQUEST_QUERY, .ticket = 1, .level = QUERY_STRONG},      /* a barrier */
 		{.kind = REQUEST_FOLLOW, .ticket = 1, .what = FOLLOW_LOG, .position = 300},
 		{.kind = REQUEST_FOLLOW, .ticket = 1, .what = FOLLOW_STATUS},
+		{.kind = REQUEST_FOLLOW, .ticket = 1, .what = FOLLOW_ALL_CHANGES},
+		{.kind = REQUEST_ADMIN, .ticket = 1, .verb = VERB_DISCARD, .peer = named("lineage")},
+		{.kind = REQUEST_HISTORIES, .ticket = 1},
 	};
 
 	for (size_t i = 0; i < sizeof request / sizeof *request; i++)

@@ -440,6 +440,11 @@ void sim_connection_abandon(struct sim *sim, struct sim_connection *connection)
 {
 	ASSERT(connection->held > 0);
 	connection->held--;
+	/* The acceptor may have opened a link already, and the dialer has to learn of its end. */
+	if (!list_is_empty(&connection->links)) {
+		doom(sim, &connection->side[0], sim->now, ERROR_UNEXPECTED_CLOSE);
+		return;
+	}
 	connection->side[0].over = true;
 	sim_cancel(sim, &connection->side[0].death);
 	doom(sim, &connection->side[1], sim->now + sim->options.idle, ERROR_UNEXPECTED_CLOSE);

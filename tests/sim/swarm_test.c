@@ -30,6 +30,12 @@ static void test_work_finished_while_the_producer_is_down_counts(void **state)
 	assert_int_equal(swarm_run_many(278, 1, false), 0);
 }
 
+static void test_a_link_on_an_abandoned_connection_ends(void **state)
+{
+	(void)state;
+	assert_int_equal(swarm_run_many(4883, 1, false), 0);
+}
+
 static void test_members_and_producers_stop_gracefully(void **state)
 {
 	struct swarm_result result;
@@ -140,6 +146,7 @@ int main(void)
 		cmocka_unit_test(test_tampered_signatures_fail),
 		cmocka_unit_test(test_agreement_is_noticed),
 		cmocka_unit_test(test_who_stops_for_a_moment_lives),
+		cmocka_unit_test(test_a_link_on_an_abandoned_connection_ends),
 		cmocka_unit_test(test_seeds_differ),
 		cmocka_unit_test(test_seeds),
 		cmocka_unit_test(test_work_finished_while_the_producer_is_down_counts),

@@ -85,6 +85,7 @@ struct consumer_options settings_consumer(const struct consume_settings *setting
 	if (settings->count > 0 && settings->count < options.room)
 		options.room = settings->count;
 	options.answers = settings->reply;
+	options.rejoins = !settings->end;
 	if (settings->as && !settings->common.no_names && card_is_name(bytes_of_text(settings->as)))
 		options.label = settings->as;
 	return options;

@@ -55,6 +55,18 @@ static void put_each(struct dead_letters *letters, struct bytes rest, const stru
 	}
 }
 
+static void warn_of_line_feed(struct dead_letters *letters, struct bytes rest)
+{
+	struct bytes record;
+
+	while (letters->framing == FRAMING_LINES && !letters->has_split && records_next(&rest, &record)) {
+		letters->has_split = record.size > 0 && memchr(record.data, '\n', record.size) != NULL;
+		if (letters->has_split)
+			warn("a record contains a line feed, so it takes several lines in '%s'; -F json keeps it whole",
+				letters->path);
+	}
+}
+
 void dead_letters_put(struct dead_letters *letters, const struct record_batch *batch, const struct record_origin *origin,
 	uint64_t ticket)
 {
@@ -62,6 +74,7 @@ void dead_letters_put(struct dead_letters *letters, const struct record_batch *b
 
 	if (!letters->output)
 		return;
+	warn_of_line_feed(letters, batch->records);
 	before = output_pending(letters->output);
 	if (before == 0) {
 		letters->whole_size = size_of(letters->fd);

@@ -18,6 +18,7 @@ struct dead_letters {
 	uint64_t unwritable;   /* of these: left out, because the framing cannot hold them */
 	/* Tickets of the producer (streams/streams.h): the last one that was put, that is being synced, and that is synced. */
 	uint64_t put, syncing, stored;
+	bool has_split; /* a record with a line feed was written as lines */
 	bool has_failed; /* because of needs_all */
 	bool is_syncing;
 	bool is_dirty; /* records were put since the last sync began */

@@ -10,6 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "cmd/mosaik-produce/spool.h"
 #include "cmd/mosaik-produce/too_long.h"
 #include "cmd/shared/exit.h"
 #include "runtime/host.h"
@@ -147,6 +148,8 @@ static int store_all(struct enqueue *enqueue, const struct id *stream)
 {
 	int status = check_storage(enqueue, inbox_writer_open(enqueue->settings->data, stream, &enqueue->writer));
 
+	if (status == 0)
+		spool_create_identity(enqueue->settings, stream);
 	while (status == 0 && !enqueue->has_ended) {
 		status = fill(enqueue);
 		if (status == 0)

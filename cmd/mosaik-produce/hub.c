@@ -41,7 +41,8 @@ void hub_open(struct hub *hub, struct spool *spool, struct session *session, con
 		.room = ROOM,
 		.from = {.kind = ORIGIN_OLDEST},
 		.label = hub->label,
-		.wants_stamps = true};
+		.wants_stamps = true,
+		.rejoins = true};
 	char peer[ID_SHORT_SIZE];
 
 	hub->spool = spool;

@@ -52,7 +52,10 @@ static void take_message(struct record_intake *intake, const char *message)
 void intake_open(struct record_intake *intake, struct uv_loop_s *loop, const struct produce_settings *settings,
 	struct aside *tee)
 {
-	*intake = (struct record_intake){.settings = settings, .tee = tee, .stop_by = MSEC_NEVER, .is_readable = true};
+	*intake = (struct record_intake){.settings = settings,
+		.tee = tee,
+		.stop_by = MSEC_NEVER,
+		.is_readable = !settings->collect};
 	intake->reader = record_reader_new(settings->message ? FRAMING_WHOLE : settings->common.framing, settings->max_record);
 	record_reader_on_long(intake->reader, settings->on_long);
 	if (settings->message)
@@ -104,7 +107,7 @@ static void stop_here(struct record_intake *intake)
 	intake->has_ended = true;
 }
 
-enum stdio_status intake_read(struct record_intake *intake, msec now, size_t *work)
+enum stdio_status intake_read(struct record_intake *intake, msec now, size_t most, size_t *work)
 {
 	bool is_stopping = intake->stop_by != MSEC_NEVER;
 	enum stdio_status status;
@@ -118,7 +121,8 @@ enum stdio_status intake_read(struct record_intake *intake, msec now, size_t *wo
 	if (!intake->input || !intake->is_readable)
 		return STDIO_AGAIN;
 	space = record_reader_space(intake->reader, &room);
-	status = input_read(intake->input, space, is_stopping ? 1 : room, &size);
+	most = is_stopping ? 1 : most;
+	status = input_read(intake->input, space, room < most ? room : most, &size);
 	if (status == STDIO_OK) {
 		if (intake->tee && intake->tee->output)
 			output_put(intake->tee->output, bytes_of(space, size));

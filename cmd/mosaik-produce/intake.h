@@ -36,8 +36,8 @@ MUST_CHECK bool intake_take(struct record_intake *intake, uint64_t most, struct 
 /* The same at the exit, when an error no longer matters. Returns NULL if no whole record is left. */
 struct blob *intake_take_rest(struct record_intake *intake, uint64_t *count);
 
-/* Reads once, and adds the work done, in bytes, to *work. STDIO_END: nothing more follows. A failure is printed. */
-enum stdio_status intake_read(struct record_intake *intake, msec now, size_t *work);
+/* Reads up to `most` bytes, and adds the work done to *work. STDIO_END: nothing more follows. A failure is printed. */
+enum stdio_status intake_read(struct record_intake *intake, msec now, size_t most, size_t *work);
 /* Every record was taken, and the input is at its end. If the end was not read yet, this reads it. */
 bool intake_is_exhausted(struct record_intake *intake);
 

@@ -356,12 +356,16 @@ static bool send_batches(struct produce *produce, msec now)
 	return false;
 }
 
-static bool may_read(struct produce *produce)
+/* Returns how many bytes may be read now. */
+static size_t may_read(struct produce *produce)
 {
 	if (produce->intake.has_ended)
-		return true;
-	return !aside_is_full(&produce->out) && !dead_letters_are_full(&produce->dead_letters) &&
-		(produce->session.died_of != 0 || spool_may_read(&produce->spool));
+		return SIZE_MAX;
+	if (aside_is_full(&produce->out) || dead_letters_are_full(&produce->dead_letters))
+		return 0;
+	if (produce->session.died_of != 0 || !produce->intake.is_readable)
+		return SIZE_MAX;
+	return spool_may_read(&produce->spool, record_reader_is_empty(produce->intake.reader));
 }
 
 static void run(struct produce *produce, msec now)
@@ -374,7 +378,9 @@ static void run(struct produce *produce, msec now)
 	producer_gather(produce->producer, false);
 	produce->records += imported;
 	while (status == STDIO_OK && work < TURN_BYTES) {
-		status = send_batches(produce, now) && may_read(produce) ? intake_read(&produce->intake, now, &work) : STDIO_AGAIN;
+		size_t most = send_batches(produce, now) ? may_read(produce) : 0;
+
+		status = most > 0 ? intake_read(&produce->intake, now, most, &work) : STDIO_AGAIN;
 	}
 	if (status == STDIO_FAILED)
 		break_off(produce, EXIT_IO);

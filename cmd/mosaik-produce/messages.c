@@ -37,7 +37,7 @@ static void tell_awaited(const char *peer, const struct streams_fact *fact)
 		warn("consumer %s is gone: %s", peer, why);
 }
 
-static void tell_departure(const struct messages *messages, const struct streams_fact *fact)
+static void tell_departure(const struct streams_fact *fact)
 {
 	bool is_orderly = fact->reason == OK || fact->reason == ERROR_GRACEFUL || fact->reason == ERROR_CANCELLED ||
 		fact->reason == ERROR_READER_STOPPED;
@@ -47,7 +47,7 @@ static void tell_departure(const struct messages *messages, const struct streams
 	if (fact->missed > 0)
 		warn("consumer %s missed %" PRIu64 " records: it was too slow, or they were too large for it or unreadable",
 			peer, fact->missed);
-	if (fact->returns || messages->is_closing)
+	if (fact->returns || fact->is_ours)
 		return;
 	if (fact->acknowledged && !fact->verified) {
 		warn("consumer %s did not receive exactly what was sent", peer);
@@ -101,7 +101,7 @@ void messages_hear(struct messages *messages, msec now, const struct streams_fac
 	char name[GROUP_TEXT_SIZE];
 
 	if (fact->kind == PRODUCER_UNSUBSCRIBED)
-		tell_departure(messages, fact);
+		tell_departure(fact);
 	else if (fact->kind == PRODUCER_REFUSED)
 		tell_refusal(messages, fact);
 	else if (fact->kind == PRODUCER_LOST)
@@ -141,7 +141,8 @@ int messages_sum_up(const struct messages *messages, msec now, const struct prod
 	const struct stream_outcome *outcome, int status)
 {
 	bool lacks_consumer = outcome->verdict == VERDICT_NO_CONSUMER;
-	const char *word = status != EXIT_YES ? "unfinished" : lacks_consumer ? "no-consumer" : "missed";
+	bool is_unfinished = status != EXIT_YES || (lacks_consumer && outcome->is_only_unsent);
+	const char *word = is_unfinished ? "unfinished" : lacks_consumer ? "no-consumer" : "missed";
 
 	tell_exempt(messages, now, producer, outcome);
 	if (outcome->missed_consumers > 0)

@@ -9,7 +9,9 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "cmd/shared/key_file.h"
+#include "runtime/key.h"
 #include "store/inbox.h"
 #include "store/store_directory.h"
 
@@ -18,6 +20,8 @@
 #define MAINTAIN_EVERY 500  /* msec; a crash must lose at most a second of acknowledgements, including the sync */
 #define MAINTAIN_SOON 50    /* the same while the input waits for a deletion */
 #define SPACE_MARGIN (2u << 20) /* bytes; with less free space, the input is read only when all earlier records are synced */
+#define SPACE_RESERVE (32u << 10) /* bytes that stay free, so that the current record can be stored at a stop */
+#define READ_MIN 2048             /* bytes */
 #define FULL_WARNING_EVERY 60000 /* msec */
 #define AHEAD (8u << 20)    /* bytes that a reader may fall behind before the input waits, */
 #define AHEAD_WAIT 200      /* for this many msec at most */
@@ -55,10 +59,34 @@ struct id spool_journal_id(const struct produce_settings *settings, const char *
 	return id_hash(bytes_of(both, sizeof both));
 }
 
+static void key_path(const struct produce_settings *settings, const struct id *stream, char path[STORE_PATH_MAX])
+{
+	char id[ID_TEXT_SIZE];
+
+	id_format(stream, id);
+	if (snprintf(path, STORE_PATH_MAX, "%s/%s.key", settings->data, id) >= STORE_PATH_MAX)
+		fail(EXIT_CONFIG, "storage", NULL, "'%s' is too long a path", settings->data);
+}
+
+void spool_create_identity(const struct produce_settings *settings, const struct id *stream)
+{
+	char path[STORE_PATH_MAX];
+	struct keypair pair;
+	enum error error;
+
+	key_path(settings, stream, path);
+	if (settings->common.identity_path || access(path, F_OK) == 0)
+		return;
+	key_random(&pair);
+	error = key_save(path, &pair);
+	(void)error; /* the producer tries again, and reports the cause */
+	memory_wipe(&pair, sizeof pair);
+}
+
 const struct keypair *spool_identity(struct spool *spool, const struct produce_settings *settings, const char *stream,
 	struct keypair *own)
 {
-	char path[STORE_PATH_MAX], id[ID_TEXT_SIZE];
+	char path[STORE_PATH_MAX];
 	int error;
 
 	*spool = (struct spool){.settings = settings,
@@ -68,9 +96,7 @@ const struct keypair *spool_identity(struct spool *spool, const struct produce_s
 		.stream = spool_journal_id(settings, stream)};
 	if (!settings->data || settings->common.identity_path)
 		return NULL;
-	id_format(&spool->stream, id);
-	if (snprintf(path, sizeof path, "%s/%s.key", settings->data, id) >= (int)sizeof path)
-		fail(EXIT_CONFIG, "storage", NULL, "'%s' is too long a path", settings->data);
+	key_path(settings, &spool->stream, path);
 	error = store_directory_make(settings->data);
 	if (error == 0 && key_file_keep(path, own, &spool->key_lock))
 		return own;
@@ -113,6 +139,7 @@ static struct journal_found open_journal(struct spool *spool)
 		fail(EXIT_DATA, "damaged", NULL,
 			"the stored offsets in '%s' are malformed; remove its file 'places' to start without them",
 			settings->data);
+	spool->has_retention = found.retention.bytes > 0;
 	spool->inbox = inbox_open(settings->data, &spool->stream, spool->journal);
 	return found;
 }
@@ -154,19 +181,31 @@ bool spool_has_room(const struct spool *spool, bool is_urgent)
 	return is_urgent || (journal_has_room(spool->journal) && !spool->is_over && !spool->is_ahead);
 }
 
-/* Records that were read and do not fit on the disk are lost at a stop, so the input must not run ahead of the free space. */
-bool spool_may_read(struct spool *spool)
+static void measure_space(struct spool *spool)
 {
+	uint64_t free_bytes = UINT64_MAX;
 	struct statvfs disk;
-	uint64_t free_bytes;
 
-	if (!spool->journal || spool->space > SPACE_MARGIN || journal_is_idle(spool->journal))
-		return true;
-	if (statvfs(spool->settings->data, &disk) != 0 || disk.f_blocks == 0)
-		return true;
-	free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
+	if (statvfs(spool->settings->data, &disk) == 0 && disk.f_blocks > 0)
+		free_bytes = (uint64_t)(geteuid() == 0 ? disk.f_bfree : disk.f_bavail) * disk.f_frsize;
 	spool->space = free_bytes > spool->unsynced ? free_bytes - spool->unsynced : 0;
-	return spool->space > SPACE_MARGIN;
+	spool->lacks_space = free_bytes <= SPACE_RESERVE;
+}
+
+/* Records that were read and do not fit on the disk are lost at a stop, so the input must not run ahead of the free space. */
+size_t spool_may_read(struct spool *spool, bool is_between_records)
+{
+	if (!spool->journal)
+		return SIZE_MAX;
+	if (spool->space <= SPACE_MARGIN || journal_is_idle(spool->journal))
+		measure_space(spool);
+	if (spool->space > SPACE_MARGIN)
+		return SIZE_MAX;
+	if (!journal_is_idle(spool->journal))
+		return 0;
+	if (spool->space <= SPACE_RESERVE)
+		return is_between_records ? 1 : 0; /* only a read shows the end of some inputs */
+	return (size_t)(spool->space - SPACE_RESERVE) / 2 + READ_MIN;
 }
 
 void spool_write(struct spool *spool, msec now, struct blob *batch, uint64_t count, const struct stamp *stamp)
@@ -309,7 +348,7 @@ static void delete_segments(struct spool *spool, msec now, struct deletion_limit
 {
 	uint64_t written = producer_written(spool->producer);
 	struct journal_needs needs = {limits.needed < written ? limits.needed : written,
-		limits.wanted < written ? limits.wanted : written};
+		limits.wanted < written ? limits.wanted : written, spool->lacks_space};
 
 	node_kept_from(node_of(spool), now, spool->producer,
 		journal_trim(spool->journal, needs, now, wall_of(spool), &spool->is_over));
@@ -379,17 +418,22 @@ void spool_stop_importing(struct spool *spool)
 
 /* ---- turns ---- */
 
+static bool is_full(const struct spool *spool)
+{
+	return spool->lacks_space || journal_is_full(spool->journal);
+}
+
 void spool_maintain(struct spool *spool, msec now)
 {
 	if (!spool->journal)
 		return;
 	read_inbox(spool, now);
+	measure_space(spool); /* other programs use the disk too */
 	store_ledger(spool, false); /* before the deletion, so that no stored offset is below the first segment */
 	delete_segments(spool, now, limits_at(spool, now));
 	spool_measure(spool, now);
 	ranges_remove(&spool->only_here, 0, journal_synced(spool->journal));
-	spool->space = 0; /* other programs use the disk too */
-	spool->due = now + (spool->is_over || spool->was_full ? MAINTAIN_SOON : MAINTAIN_EVERY);
+	spool->due = now + (spool->is_over || is_full(spool) ? MAINTAIN_SOON : MAINTAIN_EVERY);
 }
 
 static void tell_failure(struct spool *spool, int error)
@@ -397,6 +441,19 @@ static void tell_failure(struct spool *spool, int error)
 	if (!spool->has_failed)
 		report("storage", NULL, "cannot read or write the files in '%s': %s", spool->settings->data, strerror(error));
 	spool->has_failed = true;
+}
+
+static void tell_full(struct spool *spool, msec now)
+{
+	bool is_new = is_full(spool) && !spool->was_full;
+
+	spool->was_full = is_full(spool);
+	if (!is_new || now < spool->full_quiet_until)
+		return;
+	warn("the disk of '%s' is full: the input waits until there is room%s", spool->settings->data,
+		spool->has_retention ? "; acknowledged records stay until the retention ends, so free space or lower --keep"
+				     : "");
+	spool->full_quiet_until = now + FULL_WARNING_EVERY;
 }
 
 bool spool_turn(struct spool *spool, msec now)
@@ -407,11 +464,7 @@ bool spool_turn(struct spool *spool, msec now)
 	pass_on(spool, now);
 	inbox_settle(spool->inbox);
 	wait_for_readers(spool, now);
-	if (journal_is_full(spool->journal) && !spool->was_full && now >= spool->full_quiet_until) {
-		warn("the disk of '%s' is full: the input waits until there is room", spool->settings->data);
-		spool->full_quiet_until = now + FULL_WARNING_EVERY;
-	}
-	spool->was_full = journal_is_full(spool->journal);
+	tell_full(spool, now);
 	if (journal_error(spool->journal) != 0 || inbox_error(spool->inbox) != 0)
 		tell_failure(spool,
 			journal_error(spool->journal) != 0 ? journal_error(spool->journal) : inbox_error(spool->inbox));

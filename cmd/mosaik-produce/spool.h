@@ -27,6 +27,8 @@ struct spool {
 	int key_lock;
 	msec due;     /* of the next maintenance: ledger, deletion, inbox */
 	bool is_over; /* readers need more than the retention allows, so the input waits */
+	bool lacks_space; /* only a small reserve is free, so the input waits */
+	bool has_retention;
 	bool was_full;
 	msec full_quiet_until; /* no further warning about a full disk */
 	bool has_failed;
@@ -40,6 +42,12 @@ struct spool {
 /* Identifies a stream and its network in a data directory. The name must have passed options_id. */
 struct id spool_journal_id(const struct produce_settings *settings, const char *stream);
 
+/*
+ * Creates the producer's key if it is missing, for --enqueue. The first start then needs no free space, and a backup from before
+ * that start has the identity by which consumers recognise it.
+ */
+void spool_create_identity(const struct produce_settings *settings, const struct id *stream);
+
 /* Call it before the session is opened. Returns the identity that is kept with the data; NULL without --data, or with -i. */
 const struct keypair *spool_identity(struct spool *spool, const struct produce_settings *settings, const char *stream,
 	struct keypair *own);
@@ -49,7 +57,8 @@ struct producer *spool_produce(struct spool *spool, struct session *session, con
 
 /* is_urgent: the records must be stored before a stop, so limits on memory and retention do not count. */
 bool spool_has_room(const struct spool *spool, bool is_urgent);
-bool spool_may_read(struct spool *spool); /* false: the input waits for the next sync, because the disk is nearly full */
+/* Returns the number of bytes for the next read of the input; 0: the disk is full or nearly full. */
+size_t spool_may_read(struct spool *spool, bool is_between_records);
 /* Accepts a batch, which is taken. stamp: from another producer, which keeps the records until they are synced; NULL: our input. */
 void spool_write(struct spool *spool, msec now, struct blob *batch, uint64_t count, const struct stamp *stamp);
 uint64_t spool_written(const struct spool *spool); /* the offset of the next record */

@@ -84,6 +84,7 @@ uint64_t journal_places_synced(const struct journal *journal);
 struct journal_needs {
 	uint64_t needed; /* records from this offset on are never deleted */
 	uint64_t wanted; /* those from here up to `needed` only beyond 1 GiB, or one segment at a time on a full disk */
+	bool is_full; /* the caller holds back its input for lack of space; this counts as a full disk */
 };
 
 /*

@@ -35,7 +35,7 @@ static bool is_expired(const struct journal *journal, msec wall)
 }
 
 /* Whether the retention allows the oldest segment to be deleted. */
-static bool is_beyond_retention(const struct journal *journal, msec wall)
+static bool is_beyond_retention(const struct journal *journal, msec wall, bool is_full)
 {
 	bool is_surplus = journal_table_bytes(journal, 1) >= journal->state.retention.bytes;
 
@@ -44,18 +44,18 @@ static bool is_beyond_retention(const struct journal *journal, msec wall)
 	/* The last segment stays while it has no records, or while the writer thread appends to it. */
 	if (journal_table_at(journal, 0)->first == journal->state.next || !queue_is_empty(&journal->job.batches))
 		return false;
-	return is_expired(journal, wall) || (is_surplus && journal_is_full(journal));
+	return is_expired(journal, wall) || (is_surplus && is_full);
 }
 
 /* Whether the oldest segment may be deleted although an absent reader wants its records. */
-static bool may_evict(const struct journal *journal, uint64_t needed)
+static bool may_evict(const struct journal *journal, uint64_t needed, bool is_full)
 {
 	uint64_t later = journal_table_bytes(journal, 1), needed_bytes = journal_measure(journal, needed).bytes;
 
 	if (later >= needed_bytes && later - needed_bytes >= WANTED_MAX)
 		return true;
 	/* A deletion that is under way may already make enough room. */
-	return journal_is_full(journal) && queue_is_empty(&journal->gone) && !journal->is_deleting;
+	return is_full && queue_is_empty(&journal->gone) && !journal->is_deleting;
 }
 
 static void delete_oldest(struct journal *journal)
@@ -71,10 +71,11 @@ static void delete_oldest(struct journal *journal)
 uint64_t journal_trim(struct journal *journal, struct journal_needs needs, msec now, msec wall, bool *is_over)
 {
 	msec expiry_wall = observe_clock(journal, now, wall);
+	bool is_full = needs.is_full || journal_is_full(journal);
 
 	ASSERT(!journal->is_closed);
 	*is_over = false;
-	while (journal->error == 0 && is_beyond_retention(journal, expiry_wall)) {
+	while (journal->error == 0 && is_beyond_retention(journal, expiry_wall, is_full)) {
 		uint64_t end = journal_table_end(journal, 0), bytes = journal_table_bytes(journal, 0);
 
 		if (end > needs.needed) {
@@ -82,7 +83,7 @@ uint64_t journal_trim(struct journal *journal, struct journal_needs needs, msec 
 				bytes - journal->options.needed_max > 2 * journal_table_segment_max(journal);
 			break;
 		}
-		if (end > needs.wanted && !may_evict(journal, needs.needed))
+		if (end > needs.wanted && !may_evict(journal, needs.needed, is_full))
 			break;
 		delete_oldest(journal);
 	}

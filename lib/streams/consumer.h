@@ -24,6 +24,7 @@
 #define CONSUMER_RETRY_MIN 250         /* msec; x 1.5 up to the maximum, each +- 20 % */
 #define CONSUMER_RETRY_REFUSED 5000    /* msec; the first wait after a refusal */
 #define CONSUMER_RETRY_MAX 60000
+#define CONSUMER_REJOIN_EVERY 2000     /* msec; see consumer_options.rejoins */
 
 struct streams;
 struct consumer;
@@ -72,6 +73,7 @@ struct consumer_options {
 	const char *label;                 /* borrowed; the group's name for reports; NULL: none */
 	bool wants_stamps;                 /* CONSUMER_BATCH carries a stamp */
 	bool runs_commands;                /* see struct stream_intro */
+	bool rejoins;                      /* a group member reconnects after the end of a stored stream, to notice a rewind */
 };
 
 /* What became of a record that a crew was given. */

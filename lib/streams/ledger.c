@@ -156,6 +156,8 @@ void ledger_close_account(struct ledger *ledger, struct account *account)
 		raise_to(&ledger->exposed, account->cursor > account->exposed ? account->cursor : account->exposed);
 	else if (account->cursor > account->first)
 		raise_to(&ledger->consumed, account->cursor);
+	if (account->has_successors)
+		succession_add(&ledger->succession, account->criteria, (struct range){account->first, account->cursor});
 	limit(&ledger->finished);
 	free_account(account);
 }
@@ -234,6 +236,7 @@ void ledger_expire(struct ledger *ledger, uint64_t first)
 	ranges_fini(&unfinished);
 	ranges_remove(&ledger->finished, 0, first);
 	ranges_remove(&ledger->acknowledged, 0, first);
+	succession_expire(&ledger->succession, first);
 	ledger->first = first;
 }
 
@@ -295,6 +298,7 @@ void ledger_fini(struct ledger *ledger)
 		free_account(account_of(node));
 	ranges_fini(&ledger->acknowledged);
 	ranges_fini(&ledger->finished);
+	succession_fini(&ledger->succession);
 	ranges_fini(&ledger->owed);
 	ranges_fini(&ledger->owed_excused);
 }
@@ -320,6 +324,8 @@ void ledger_check(const struct ledger *ledger)
 	ASSERT(ledger->first <= ledger->next && ledger->exposed <= ledger->next && ledger->consumed <= ledger->next);
 	ranges_check(&ledger->acknowledged);
 	ranges_check(&ledger->finished);
+	ranges_check(&ledger->succession.done);
+	ranges_check(&ledger->succession.skips);
 	ranges_check(&ledger->owed);
 	ranges_check(&ledger->owed_excused);
 	LIST_EACH (node, &ledger->accounts)

@@ -24,6 +24,7 @@
 #include "base/list.h"
 #include "streams/criteria.h"
 #include "streams/ranges.h"
+#include "streams/succession.h"
 #include "wire/stamp.h"
 
 #define LEDGER_OPEN_MAX 65536 /* records of one group; at this limit, its cursor waits */
@@ -60,6 +61,7 @@ struct account {
 	uint64_t first;
 	uint64_t cursor;
 	bool has_gaps; /* a plain consumer was not sent some of its records, so its cursor does not prove that it has them */
+	bool has_successors; /* a plain consumer that counts in ledger.succession */
 	/* Groups only. */
 	bool is_group;
 	struct id name;
@@ -83,6 +85,7 @@ struct ledger {
 	uint64_t exposed;  /* a consumer that is gone may have seen unacknowledged records before this offset */
 	uint64_t consumed; /* plain consumers acknowledged no record from this offset on */
 	uint64_t excused;  /* a plain consumer chose to leave the records before this offset */
+	struct succession succession; /* only with retention */
 	/* Without retention: records that closed plain accounts did not acknowledge and that other readers still may. */
 	struct ranges owed;
 	struct ranges owed_excused; /* a subset: left by choice */

@@ -1,7 +1,8 @@
 /*
  * ledger_stored.c - the ledger as it is stored in the file `places`. Both formats are CBOR arrays.
  *
- * Format 2   [2, exposed, consumed, finished, acknowledged, [group, ...]]
+ * Format 2   [2, exposed, consumed, finished, acknowledged, [group, ...], plain]
+ *   plain    [criteria, done, successor, skips], see succession.h; it is left out if both sets are empty
  *   group    [name, label, criteria, first, cursor, exposed, missed, failed, epoch, open]
  *   sets     a byte string of ranges: first [8], end [8]
  *   open     a byte string of runs of equal records: offset [8], holder [8], count [4], attempts [4], status [1], marked [1]
@@ -19,8 +20,9 @@
 #include "wire/cbor.h"
 
 #define FORMAT 2
-#define FIELDS 6
+#define FIELDS 6 /* without `plain` */
 #define GROUP_FIELDS 10
+#define SUCCESSION_FIELDS 4
 #define FORMAT_1_FIELDS 2
 #define FORMAT_1_GROUP_FIELDS 6
 #define GROUPS_MAX (STREAM_NAMES_MAX + STREAM_SUBSCRIBERS_MAX)
@@ -90,11 +92,22 @@ static void put_group(struct buffer *out, const struct account *group)
 	put_open(out, group);
 }
 
+static void put_succession(struct buffer *out, const struct succession *succession)
+{
+	cbor_put_array(out, SUCCESSION_FIELDS);
+	cbor_put_bytes(out, criteria_bytes(succession->criteria));
+	put_ranges(out, &succession->done);
+	cbor_put_uint(out, succession->successor);
+	put_ranges(out, &succession->skips);
+}
+
 void ledger_encode(const struct ledger *ledger, struct buffer *out)
 {
 	struct ranges finished = {.range = NULL}, acknowledged = {.range = NULL};
+	struct succession succession = succession_copy(&ledger->succession);
 	uint64_t consumed = ledger->consumed;
 	size_t groups = 0;
+	bool has_succession;
 
 	ranges_unite(&finished, &ledger->finished);
 	ranges_unite(&acknowledged, &ledger->acknowledged);
@@ -107,9 +120,12 @@ void ledger_encode(const struct ledger *ledger, struct buffer *out)
 		account_add_done(account, &finished);
 		if (account_has_all(account))
 			account_add_done(account, &acknowledged);
+		if (account->has_successors)
+			succession_add(&succession, account->criteria, (struct range){account->first, account->cursor});
 		consumed = account->cursor > consumed ? account->cursor : consumed;
 	}
-	cbor_put_array(out, FIELDS);
+	has_succession = succession.done.count > 0 || succession.skips.count > 0;
+	cbor_put_array(out, has_succession ? FIELDS + 1 : FIELDS);
 	cbor_put_uint(out, FORMAT);
 	cbor_put_uint(out, ledger->exposed);
 	cbor_put_uint(out, consumed);
@@ -119,6 +135,9 @@ void ledger_encode(const struct ledger *ledger, struct buffer *out)
 	LIST_EACH (node, &ledger->accounts)
 		if (LIST_OF(node, struct account, place)->is_group)
 			put_group(out, LIST_OF(node, struct account, place));
+	if (has_succession)
+		put_succession(out, &succession);
+	succession_fini(&succession);
 	ranges_fini(&finished);
 	ranges_fini(&acknowledged);
 }
@@ -237,6 +256,20 @@ static void get_format_2(struct cbor *in, struct ledger *ledger)
 		get_group(in, ledger);
 }
 
+static void get_succession(struct cbor *in, struct ledger *ledger)
+{
+	struct succession *succession = &ledger->succession;
+	struct bytes criteria;
+
+	cbor_array_of(in, SUCCESSION_FIELDS);
+	criteria = cbor_bytes(in);
+	if (criteria.size > 0 && criteria_new(criteria, &succession->criteria) != OK)
+		cbor_fail(in);
+	get_ranges(in, ledger, &succession->done);
+	succession->successor = cbor_uint(in);
+	get_ranges(in, ledger, &succession->skips);
+}
+
 static void get_format_1_group(struct cbor *in, struct ledger *ledger)
 {
 	uint64_t first, unfinished, missed, exposed, span;
@@ -282,12 +315,14 @@ bool ledger_decode(struct ledger *ledger, struct bytes stored)
 	if (stored.size == 0)
 		return true;
 	cbor_init(&in, stored);
-	fields = cbor_array(&in, FIELDS);
-	if (fields == FIELDS)
+	fields = cbor_array(&in, FIELDS + 1);
+	if (fields >= FIELDS)
 		get_format_2(&in, ledger);
 	else if (fields == FORMAT_1_FIELDS)
 		get_format_1(&in, ledger);
 	else
 		return false;
+	if (fields > FIELDS)
+		get_succession(&in, ledger);
 	return cbor_end(&in) == OK;
 }

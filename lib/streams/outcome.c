@@ -82,6 +82,7 @@ struct stream_outcome producer_outcome(const struct producer *producer, struct u
 		.left_by_choice = counts->lost_excused + left.excused,
 		.expired = producer->ledger.expired};
 
+	outcome.is_only_unsent = unwritten.retained > 0 && left.all == 0 && !outcome.lacks_acknowledgement;
 	if (producer->past != NULL)
 		outcome.unprocessed += left.all;
 	else

@@ -27,6 +27,7 @@ struct stream_outcome {
 	uint64_t damaged;
 	uint64_t missed_consumers; /* plain consumers that were not sent all their records */
 	bool lacks_acknowledgement; /* the last consumer failed or disappeared before it acknowledged the end */
+	bool is_only_unsent;        /* only records that arrived after the end are unprocessed, so no consumer was missing */
 	/* These do not affect the verdict. */
 	uint64_t left_by_choice; /* by plain consumers that had enough; retained if the producer has retention */
 	uint64_t expired;        /* dropped by retention before any reader finished them */

@@ -505,6 +505,7 @@ void producer_depart(struct producer *producer, msec now, struct subscription *s
 		how.reason = ERROR_READER_STOPPED;
 	fact.reason = how.reason;
 	fact.returns = how.returns;
+	fact.is_ours = how.is_ours;
 	fact.acknowledged = how.acknowledged;
 	fact.verified = how.verified;
 	fact.sent = subscription->tally.count;

@@ -2,7 +2,8 @@
  * producer_catch_up.c - a plain consumer that lags reads the backlog, from memory or from the disk.
  *
  * A block is sent as it is where possible. It is cut into pieces at a change of stamp, at the subscriber's limit, around a record
- * above its maximum size, and where the rate requires it. Messages are queued and then pushed, because the caller may have no clock.
+ * above its maximum size, before records that a predecessor acknowledged, and where the rate requires it. Messages are queued and
+ * then pushed, because the caller may have no clock.
  */
 #include "streams/streams_internal.h"
 
@@ -56,6 +57,9 @@ static void send_piece(struct subscription *subscription, uint64_t count, const 
 	if (subscription->criteria != NULL) {
 		taken = producer_send_picked(subscription, 0, &piece, &offer, out);
 	} else {
+		if (subscription->skipped > 0) /* only PICKED can carry the number */
+			subscription_queue(subscription, stream_wire_next(piece.sequence, subscription->skipped));
+		subscription->skipped = 0;
 		offer.message = is_whole ? blob_keep(excerpt->message) : batch_of(&piece);
 		offer.digest = checksum_of(piece.records);
 		offer.bytes = piece.records.size;
@@ -80,6 +84,27 @@ static void skip_oversized(struct subscription *subscription, size_t size)
 	excerpt_advance(&subscription->excerpt, 1);
 }
 
+static struct range next_skip(const struct subscription *subscription)
+{
+	if (subscription->reader == NULL)
+		return (struct range){UINT64_MAX, UINT64_MAX};
+	return succession_next_skip(&subscription->producer->ledger.succession, subscription->key, subscription->unsent);
+}
+
+/* Passes the records that a predecessor acknowledged, like those that a filter leaves out. */
+static void skip_acknowledged(struct subscription *subscription, uint64_t end)
+{
+	struct producer *producer = subscription->producer;
+
+	end = end < subscription->limit ? end : subscription->limit;
+	if (producer->past != NULL && ranges_skip(&producer->ledger.acknowledged, subscription->unsent) < end)
+		subscription->account->has_gaps |= subscription->criteria == NULL;
+	excerpt_fini(&subscription->excerpt);
+	subscription->skipped += end - subscription->unsent;
+	subscription->unsent = end;
+	reader_take(subscription->reader, subscription->account->cursor);
+}
+
 /* Queues the next piece of the excerpt. Returns false if the rate permits nothing now. */
 static bool send_next(struct subscription *subscription, struct outbox *out)
 {
@@ -92,6 +117,8 @@ static bool send_next(struct subscription *subscription, struct outbox *out)
 		end = excerpt->end;
 	if (end > subscription->limit)
 		end = subscription->limit;
+	if (end > next_skip(subscription).first)
+		end = next_skip(subscription).first;
 	count = piece_length(subscription, end - excerpt->offset, &left);
 	pace_spend(&subscription->pace, allowed - left);
 	if (count > 0)
@@ -137,6 +164,8 @@ static bool step(struct subscription *subscription, struct outbox *out)
 			subscription_queue_end(subscription);
 	} else if (producer->is_paused) {
 		return false;
+	} else if (next_skip(subscription).first == subscription->unsent) {
+		skip_acknowledged(subscription, next_skip(subscription).end);
 	} else if (!excerpt_is_empty(&subscription->excerpt)) {
 		if (send_next(subscription, out))
 			return true;

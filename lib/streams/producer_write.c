@@ -64,6 +64,8 @@ static bool falls_behind(const struct subscription *subscription, const struct r
 
 	if (batch->records.size > subscription->record_max || batch->sequence + batch->count >= subscription->limit)
 		return true;
+	if (subscription->criteria == NULL && subscription->skipped > 0)
+		return true;
 	return options->keep > 0 && (subscription_is_full(subscription) || options->rate.records > 0);
 }
 

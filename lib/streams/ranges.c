@@ -104,6 +104,14 @@ uint64_t ranges_skip(const struct ranges *set, uint64_t offset)
 	return offset;
 }
 
+struct range ranges_next(const struct ranges *set, uint64_t offset)
+{
+	for (size_t i = 0; i < set->count; i++)
+		if (offset < set->range[i].end)
+			return (struct range){offset > set->range[i].first ? offset : set->range[i].first, set->range[i].end};
+	return (struct range){UINT64_MAX, UINT64_MAX};
+}
+
 void ranges_check(const struct ranges *set)
 {
 	for (size_t i = 0; i < set->count; i++) {

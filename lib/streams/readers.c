@@ -224,6 +224,7 @@ static struct known_reader *reader_new(struct subscription *subscription, const 
 	reader->peer = subscription->link->peer;
 	reader->key = wish->reader.key;
 	reader->account = ledger_open_account(&producer->ledger, begin.next, subscription->criteria);
+	reader->account->has_successors = producer->options.keep > 0 && wish->from.kind == ORIGIN_USUAL;
 	reader->timer.kind = TIMER_READER;
 	list_append(&producer->readers, &reader->place);
 	/* The producer has restarted, or stopped waiting. The consumer still acknowledges what it received before. */
@@ -271,6 +272,8 @@ struct beginning reader_begin(struct subscription *subscription, msec now, const
 	subscription->joined_at = producer->next;
 	if (!is_back && start_offset_is_sole(subscription))
 		readers_relieve(producer, subscription->criteria);
+	if (!has_begun && start_offset_is_sole(subscription) && reader->account->has_successors && wish->has_intro)
+		succession_begin(&producer->ledger.succession, who->key, subscription->criteria, begin.next);
 	return begin;
 }
 

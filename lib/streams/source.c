@@ -180,6 +180,16 @@ static void remember_end(struct source *source)
 	become_absent(source);
 }
 
+/* The source has ended and has no link, and its producer is still listed. */
+static void rest_after_end(struct source *source, msec now)
+{
+	struct streams *streams = streams_of(source);
+
+	source->state = SOURCE_ENDED;
+	if (source->consumer->options.rejoins && source->accounts && stream_run_goes_on(source->read->run))
+		stream_timer_set(streams, &source->timer, now + rng_jitter(&streams->rng, CONSUMER_REJOIN_EVERY, RETRY_JITTER));
+}
+
 static void after_loss(struct source *source, msec now, bool was_running, enum error reason)
 {
 	if (source->unlisted)
@@ -299,7 +309,7 @@ void source_found(struct source *source, msec now, struct outbox *out)
 	source->consumer->absent_count--;
 	list_remove(&source->absent);
 	source->end_seen = false;
-	source->state = SOURCE_ENDED;
+	rest_after_end(source, now);
 }
 
 void source_forgotten(struct source *source)
@@ -417,6 +427,8 @@ void source_unlinked(struct source *source, msec now, enum error reason)
 			remember_end(source);
 		else if (source->unlisted)
 			source_drop(source);
+		else
+			rest_after_end(source, now);
 		return;
 	}
 	put_lost(source, now, reason);
@@ -426,8 +438,8 @@ void source_unlinked(struct source *source, msec now, enum error reason)
 
 void source_tick(struct source *source, msec now, struct outbox *out)
 {
-	ASSERT(source->state == SOURCE_WAITING || source->state == SOURCE_SUBSCRIBING);
-	if (source->state == SOURCE_WAITING)
+	ASSERT(source->state == SOURCE_WAITING || source->state == SOURCE_SUBSCRIBING || source->state == SOURCE_ENDED);
+	if (source->state != SOURCE_SUBSCRIBING)
 		source_connect(source, now, out);
 	else
 		give_up(source, now, ERROR_NO_ANSWER, out);

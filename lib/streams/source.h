@@ -35,7 +35,7 @@ struct source {
 	struct id peer;
 	enum source_state state;
 	struct stream_link *link; /* NULL: none */
-	struct stream_timer timer; /* SUBSCRIBING: for the answer; WAITING: for the next attempt */
+	struct stream_timer timer; /* SUBSCRIBING: for the answer; WAITING, ENDED: for the next attempt */
 	struct stream_tally tally;
 	msec retry; /* msec of the next wait, before jitter */
 	msec started; /* RUNNING: since when */

@@ -56,7 +56,7 @@ static uint64_t left_by_predecessors(const struct producer *producer, const stru
 	return next;
 }
 
-/* A successor starts at the first gap in what plain consumers acknowledged, so it may get acknowledged records again. */
+/* A successor gets acknowledged records again if it cannot skip them; see succession.h. */
 static uint64_t seen_by_predecessors(const struct producer *producer)
 {
 	uint64_t seen = producer->ledger.exposed > producer->ledger.consumed ? producer->ledger.exposed

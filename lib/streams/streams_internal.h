@@ -207,7 +207,7 @@ struct subscription {
 	bool is_busy;                          /* it gave one back, and has not asked since */
 	struct stream_tally tally;
 	struct criteria *criteria;             /* NULL: everything */
-	uint64_t skipped;                      /* records before `producer->next` that it did not ask for, since its last message */
+	uint64_t skipped;                      /* records before `producer->next` that it did not ask for or skips, since its last message */
 	uint64_t dropped;
 	struct queue queue;                    /* struct queued: messages that wait for the link; none with SLOW_BLOCK */
 	uint64_t queued_records;

@@ -458,3 +458,10 @@ is_paced() {
 	run -69 mosaik-produce --data d --linger 0 s </dev/null
 	[[ $output == *"1 records are unprocessed"* ]]
 }
+
+@test "a dead letter with a line feed causes a warning when it is written as lines" {
+	mosaik-produce --data d --enqueue -m $'two\nlines' s
+	background mosaik-consume -e --as g s -- false 2>consumer.err
+	run -0 mosaik-produce --data d --min-consumers 1 --retry 1 --undelivered dead s </dev/null
+	[[ $output == *"several lines in 'dead'"* ]]
+}

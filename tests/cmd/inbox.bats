@@ -130,13 +130,13 @@ enqueue() { mosaik-produce --data d --enqueue "$@" s; }
 	seq 3 | enqueue
 	open_gate
 	exits 69 "$producer"
-	grep -q 'error\[.*\]: 3 records are unprocessed' producer.err
+	grep -q 'error\[unfinished\]: 3 records are unprocessed' producer.err
 	drain --as g
 	[ "$produced $consumed" = '0 0' ]
 	is out "$(seq 3)"
 }
 
-# ---- rewinding and deleting groups ----
+# ---- rewinding groups ----
 
 # consumed_by_group: a retained stream of records 0 to 5, which the group "g" has acknowledged.
 consumed_by_group() {
@@ -180,6 +180,75 @@ consumed_by_group() {
 	is <(marks rewound) $'0\n1\n2\n3\n2 again\n3 again\n4'
 	is <(marks other) "$(seq 0 4)"
 }
+
+@test "--rewind reaches a member that has received the end of the stream" {
+	ready mosaik-consume -j --as g --stats=50ms s >out 2>consumer.err
+	seq 0 2 >input
+	ready mosaik-produce --data d --keep all --linger inf s <input 2>producer.err
+	eventually grep -q ended consumer.err
+	eventually mosaik-produce --data d --rewind g=1 s
+	eventually has_lines 5 out
+	is <(marks out) $'0\n1\n2\n1 again\n2 again'
+	is producer.err ''
+}
+
+@test "a backup from before the first start is recognised when it is restored" {
+	echo first | enqueue
+	cp -a d backup
+	ready mosaik-consume -j s >out 2>consumer.err
+	mosaik-produce --data d --min-consumers 1 s </dev/null
+	rm -r d
+	mv backup d
+	mosaik-produce --data d --min-consumers 1 s </dev/null
+	is <(marks out) $'first\nfirst again'
+}
+
+# ---- successors ----
+
+# hole_then_acknowledged OPTION...: records 1 to 3 are unfinished, and a plain consumer with the options has acknowledged 4 to 6.
+hole_then_acknowledged() {
+	close_gate
+	background mosaik-consume --as g s -- sh -c 'touch busy; flock -s gate true'
+	local member=$pid
+	serve --data d --min-consumers 1
+	seq 3 >&8
+	eventually test -e busy
+	eventually counter_is records 3
+	ready mosaik-consume -c 3 "$@" s >first
+	eventually counter_is consumers 2
+	seq 4 6 >&8
+	exits 0 "$pid"
+	stop "$member"
+	open_gate
+	stop "$producer"
+	end_input
+	mosaik-produce --data d --delete-group g s
+	is first "$(seq 4 6)"
+}
+
+@test "a sole plain consumer skips the records that its predecessor acknowledged after a gap" {
+	hole_then_acknowledged
+	seq 7 8 | store
+	drain
+	[ "$produced $consumed" = '0 0' ]
+	is out $'1\n2\n3\n7\n8'
+	is consumer.err ''
+}
+
+@test "a sole plain consumer acknowledges skipped records at the end of the stream" {
+	hole_then_acknowledged
+	drain
+	[ "$produced $consumed" = '0 0' ]
+	is out "$(seq 3)"
+}
+
+@test "a consumer with --from leaves no gap in the output of the next one" {
+	hole_then_acknowledged --from end
+	drain
+	is out "$(seq 6)"
+}
+
+# ---- deleting groups ----
 
 @test "--delete-group forgets the offset and the backlog of a group" {
 	consumed_by_group

@@ -17,18 +17,60 @@ load delivery
 	done
 }
 
-@test "-W on a full disk exits with status 124 and accounts for every record that was read" {
+@test "-W on a full disk exits with status 124 and has stored every record that was read" {
 	small_disk 2m
 	wide 1 6000 >input
 	run -124 mosaik-produce --data d --stats=1h -W "$(scaled 1)" s <input
 	accepted=$(sed -n 's/.* stats records=\([0-9]*\) .*/\1/p' <<<"$output")
-	lost=$(sed -n 's/.*: \([0-9]*\) records were lost.*/\1/p' <<<"$output")
 	stored=$(sed -n 's/.*: \([0-9]*\) records are unprocessed.*/\1/p' <<<"$output")
-	[ "$lost" -gt 0 ]
-	[ $((lost + stored)) = "$accepted" ]
+	[[ $output != *lost* ]]
+	[ "$stored" = "$accepted" ]
 	drain
 	[ "$produced $consumed" = '0 0' ]
 	cmp out <(wide 1 "${stored:-0}")
+}
+
+@test "a stop on a full disk leaves the rest of the input in the pipe" {
+	small_disk 1m
+	serve --data d
+	background wide 1 3000 >feed
+	eventually grep -q full producer.err
+	exec 9<feed
+	stop "$producer"
+	[ "$exit_status" = 143 ]
+	run ! grep lost producer.err
+	end_input
+	cat <&9 >rest
+	drain
+	cmp <(cat out rest) <(wide 1 3000)
+}
+
+@test "a record that does not fit on the disk is counted as lost at a stop" {
+	small_disk 1m
+	printf '%02000000d\n' 1 >input
+	run -124 mosaik-produce --data d -W "$(scaled 1)" s <input
+	[[ $output == *': 1 records were lost'* ]]
+}
+
+@test "the warning about a full disk names a retention that is too large" {
+	small_disk 1m
+	ready mosaik-consume s >out
+	wide 1 3000 >input
+	background mosaik-produce --data d --keep 1G s <input 2>producer.err
+	eventually grep -q 'is full.*lower --keep' producer.err
+}
+
+@test "the first start on a full disk delivers what was enqueued before" {
+	small_disk 1m
+	seq 100 | mosaik-produce --data d --enqueue s
+	head -c 64K /dev/zero >disk/room
+	fill_disk
+	ready mosaik-consume -e s >out
+	background mosaik-produce --data d --min-consumers 1 "${patient[@]}" s </dev/null 2>producer.err
+	eventually grep -q full producer.err
+	rm disk/room
+	exits 0 "$pid"
+	is out "$(seq 100)"
 }
 
 # starts_on_full_disk OPTION...: of the consumer.

@@ -272,7 +272,7 @@ class Checker:
             self.violate(2, f"{run.name} exited with status {run.status} although no record can have failed")
 
     def check_gaps(self, path):
-        """Guarantees 1 and 2: a plain consumer receives consecutive records, or the producer reports an error."""
+        """Guarantees 1 and 2: a plain consumer skips only what a predecessor had, or the producer reports an error."""
         for process in path.consumers:
             received = {record for record, found in path.deliveries.items() if any(d.process is process for d in found)}
             spans = {}
@@ -280,7 +280,9 @@ class Checker:
                 low, high = spans.get(record.source, (INFINITY, -1))
                 spans[record.source] = min(low, record.index), max(high, record.index)
             gap = [record for record in self.accepted(path.history) if record.source in spans and path.wants(record)
-                   and spans[record.source][0] < record.index < spans[record.source][1] and record not in received]
+                   and spans[record.source][0] < record.index < spans[record.source][1] and record not in received
+                   and not any(d.result == "done" and d.process.started < process.started
+                               for d in path.deliveries.get(record, []))]
             if path.had("full", "restore") or not gap:
                 continue
             if not path.last.lossy and not all(map(path.too_big, gap)):

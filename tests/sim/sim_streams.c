@@ -16,6 +16,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "streams/ranges.h"
 #include "wire/cbor.h"
 
 #define RECORDS_A_BATCH 8
@@ -35,6 +36,7 @@ struct reading {
 	bool fresh;                /* subscribed, and no record since */
 	link_id link;              /* of the last subscription */
 	size_t ends;
+	struct ranges skippable;   /* processed before this plain consumer first subscribed to a producer with retention */
 };
 
 static struct sim_flow *flow_of(struct sim_node *node)
@@ -331,12 +333,14 @@ static bool is_wanted(const struct sim_flow *flow, uint64_t number)
 	return flow->criteria.size == 0 || number % CLASSES == CLASS_WANTED;
 }
 
-/* Of what this reader asked for; true: `to` may be what comes next when `from` is expected. */
-static bool none_between(const struct sim_flow *flow, uint64_t from, uint64_t to)
+/* Of what this reader asked for; true: `to` may be what comes next. */
+static bool none_between(const struct sim_flow *flow, const struct reading *reading, uint64_t to)
 {
+	uint64_t from = reading->expected;
+
 	if (from > to)
 		return false;
-	while (from < to && !is_wanted(flow, from))
+	while (from < to && (!is_wanted(flow, from) || ranges_skip(&reading->skippable, from) > from))
 		from++;
 	return from == to;
 }
@@ -391,9 +395,9 @@ static void read_batch(struct sim *sim, struct sim_flow *flow, const struct stre
 		if (!reading->begun || reading->life != life) {
 			ASSERT(!reading->begun || life > reading->life);   /* never back to an older life */
 			*reading = (struct reading){.life = life, .begun = true, .expected = number, .read = reading->read,
-				.ends = reading->ends};
+				.ends = reading->ends, .skippable = reading->skippable};
 		}
-		ASSERT(none_between(flow, reading->expected, number));   /* a duplicate, or a gap that nobody reported */
+		ASSERT(none_between(flow, reading, number));   /* a duplicate, or a gap that nobody reported */
 		/* A redelivery to a group is marked. */
 		ASSERT(fact->again > number || !is_repeated(sim, flow, writer_of(sim, &fact->peer, life), number) ||
 			(reading->link != 0 && fact->link != reading->link) ||
@@ -435,7 +439,7 @@ static void read_gap(struct sim *sim, struct sim_flow *flow, const struct stream
 	sim->count.gaps++;
 	sim->count.missed += fact->count;
 	/* Of a producer that started anew we learn with its first record. */
-	if (none_between(flow, reading->expected, fact->sequence))
+	if (none_between(flow, reading, fact->sequence))
 		reading->expected = fact->sequence + fact->count;
 }
 
@@ -448,7 +452,7 @@ static void read_end(struct sim *sim, struct sim_flow *flow, const struct stream
 
 	ASSERT(fact->verified);   /* the transport is honest: what arrived is what was sent */
 	if (!flow->shares && reading->begun && writer && writer->producer && writer->life == reading->life && fact->count > 0)
-		ASSERT(none_between(flow, reading->expected, writer->written));
+		ASSERT(none_between(flow, reading, writer->written));
 	reading->ends++;
 	sim->count.ends++;
 	node_acknowledge(flow->node->node, fact->link);
@@ -466,6 +470,21 @@ static void check_heir(const struct sim *sim, const struct sim_flow *flow, const
 	for (uint64_t n = 0; n < fact->sequence; n++)
 		owed += flow->owed.data[n];
 	ASSERT(owed <= flow->lost);
+}
+
+/* With retention, a new plain consumer may skip the records that were processed before it subscribed. */
+static void note_skippable(struct sim *sim, const struct sim_flow *writer, const struct streams_fact *fact)
+{
+	size_t place = sim_place_of(sim, &fact->peer);
+	struct sim_flow *reader = place < sim->options.places ? sim->node[place].flow : NULL;
+	struct ranges done = {.range = NULL};
+
+	if (!reader || reader->shares || fact->resumes || sim->streams.keep == 0)
+		return;
+	for (uint64_t n = fact->sequence; n < writer->owed.size; n++)
+		ranges_add(&done, n, n + is_done(writer, n));
+	ranges_unite(&reading_of(reader, &writer->node->identity.public_key)->skippable, &done);
+	ranges_fini(&done);
 }
 
 void sim_streams_fact(struct sim *sim, struct sim_node *node, const struct streams_fact *fact)
@@ -503,6 +522,7 @@ void sim_streams_fact(struct sim *sim, struct sim_node *node, const struct strea
 		break;
 	case PRODUCER_SUBSCRIBED:
 		check_heir(sim, flow, fact);
+		note_skippable(sim, flow, fact);
 		if (sim->streams.filter_percent + sim->streams.crew_percent + sim->streams.keep == 0 && !fact->resumes)
 			ASSERT(fact->sequence >= flow->seen || fact->again >= flow->seen);
 		if (sim->streams.on_disk) {   /* what it gets from now on may be done before the next look */
@@ -602,8 +622,10 @@ void sim_flow_free(struct sim *sim, struct sim_node *node)
 		sim_cancel(sim, &chewing->done);
 		memory_free(chewing);
 	}
-	for (size_t i = 0; i < flow->reading.count; i++)
+	for (size_t i = 0; i < flow->reading.count; i++) {
+		ranges_fini(&((struct reading *)flow->reading.slot[i].value)->skippable);
 		memory_free(flow->reading.slot[i].value);
+	}
 	id_table_fini(&flow->reading);
 	id_table_fini(&flow->given_up);
 	sim_member_fini(flow);

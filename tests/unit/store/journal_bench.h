@@ -344,7 +344,7 @@ static inline uint64_t trim(struct journal_scene *scene, uint64_t needed, uint64
 {
 	bool is_over;
 
-	return journal_trim(scene->journal, (struct journal_needs){needed, wanted}, scene->now, wall, &is_over);
+	return journal_trim(scene->journal, (struct journal_needs){needed, wanted, false}, scene->now, wall, &is_over);
 }
 
 #endif

@@ -130,11 +130,11 @@ static void retention_by_size_spares_needed_records(void **state)
 	scene->options.needed_max = 4 << 20;
 	scene_open_with(scene, (struct journal_retention){4 << 20, MSEC_NEVER});
 	put_synced(scene, 120, 1000, 1);
-	assert_int_equal(journal_trim(scene->journal, (struct journal_needs){0, 0}, 0, 200, &is_over), 0);
+	assert_int_equal(journal_trim(scene->journal, (struct journal_needs){0, 0, false}, 0, 200, &is_over), 0);
 	assert_true(is_over);
 	assert_int_equal(trim(scene, 25000, 25000, 200), 22000);
 	assert_int_equal(trim(scene, UINT64_MAX, 40000, 200), 33000);
-	assert_int_equal(journal_trim(scene->journal, (struct journal_needs){UINT64_MAX, UINT64_MAX}, 0, 200, &is_over), 77000);
+	assert_int_equal(journal_trim(scene->journal, (struct journal_needs){UINT64_MAX, UINT64_MAX, false}, 0, 200, &is_over), 77000);
 	assert_false(is_over);
 	assert_int_equal(read_all(scene, 100), 76900);
 	part = read_part(scene, 120000);

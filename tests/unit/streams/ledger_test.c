@@ -150,6 +150,39 @@ static void the_stored_form_keeps_attempts_marks_and_filters(void **state)
 	buffer_fini(&again);
 }
 
+static void a_successor_skips_what_was_done_before_it_started_also_after_a_restart(void **state)
+{
+	struct ledger ledger, restored;
+	struct buffer stored = {0};
+	struct account *plain;
+
+	(void)state;
+	ledger_init(&ledger, 0, 100);
+	plain = ledger_open_account(&ledger, 10, NULL);
+	plain->has_successors = true;
+	plain->cursor = 20;
+	ledger_close_account(&ledger, plain);
+	succession_begin(&ledger.succession, 7, NULL, 0);
+	plain = ledger_open_account(&ledger, 20, NULL);
+	plain->has_successors = true;
+	plain->cursor = 30;
+	ledger_encode(&ledger, &stored);
+	ledger_init(&restored, 0, 100);
+	assert_true(ledger_decode(&restored, buffer_bytes(&stored)));
+	assert_int_equal(succession_next_skip(&restored.succession, 7, 0).first, 10);
+	assert_int_equal(succession_next_skip(&restored.succession, 7, 0).end, 20);
+	assert_true(succession_next_skip(&restored.succession, 8, 0).first == UINT64_MAX);
+	succession_begin(&restored.succession, 8, NULL, 0);
+	assert_int_equal(succession_next_skip(&restored.succession, 8, 0).end, 30);
+	plain = ledger_open_account(&restored, 0, NULL);
+	give_filter(plain);
+	succession_begin(&restored.succession, 9, plain->criteria, 0);
+	assert_true(succession_next_skip(&restored.succession, 9, 0).first == UINT64_MAX);
+	buffer_fini(&stored);
+	ledger_fini(&ledger);
+	ledger_fini(&restored);
+}
+
 static void format_1_keeps_finished_records_after_an_unfinished_one(void **state)
 {
 	struct id name = id_hash(bytes_of_text("crew"));
@@ -185,6 +218,7 @@ int main(void)
 		cmocka_unit_test(a_filtered_reader_does_not_cover_a_group_with_another_filter),
 		cmocka_unit_test(a_rewound_group_owes_its_records_again_and_they_are_marked),
 		cmocka_unit_test(the_stored_form_keeps_attempts_marks_and_filters),
+		cmocka_unit_test(a_successor_skips_what_was_done_before_it_started_also_after_a_restart),
 		cmocka_unit_test(format_1_keeps_finished_records_after_an_unfinished_one),
 	};
 

@@ -45,6 +45,7 @@ struct consume {
 	bool done; /* accept no more records: finish what is pending, then exit with `status` */
 	int status;
 	msec last_record_at;
+	msec catalog_due; /* with --to: until when the exit waits for the first catalog exchange; MSEC_NEVER: it does not yet */
 };
 
 static inline struct node *consume_node(const struct consume *consume)

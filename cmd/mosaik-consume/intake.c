@@ -41,6 +41,9 @@ static void write_batch(struct consume *consume, const struct streams_fact *fact
 	if (error != OK) {
 		report("framing", NULL, "a record contains a NUL byte: it cannot be written with framing null");
 		receipt.next = written_locate(&batch, receipt.amount).before.position;
+		if (consume->sharing.is_on)
+			sharing_fail(consume_node(consume), fact->link, fact->sequence + (receipt.next - batch.position),
+				EXIT_DATA);
 		readings_cut(&consume->readings);
 		consume_finish(consume, EXIT_DATA);
 	}

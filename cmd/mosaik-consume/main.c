@@ -20,6 +20,7 @@
 #include "runtime/stdio.h"
 
 #define SETTLE_WITHIN 5000         /* msec behind the deadline in which a file may still be synced */
+#define CATALOG_WITHIN 1000        /* msec; see knows_all_producers */
 
 static void on_output(void *self)
 {
@@ -213,6 +214,16 @@ static bool all_ended(const struct consume *consume)
 	return true;
 }
 
+/* With --to, one producer can be read to its end before the catalog lists the others. So the exit waits for the catalog. */
+static bool knows_all_producers(struct consume *consume, msec now)
+{
+	if (consume->settings.to.kind == LIMIT_NONE || node_count(consume_node(consume)).exchange.completed > 0)
+		return true;
+	if (consume->catalog_due == MSEC_NEVER)
+		consume->catalog_due = now + CATALOG_WITHIN;
+	return now >= consume->catalog_due;
+}
+
 static bool is_given(msec span)
 {
 	return span != MSEC_NEVER;
@@ -264,10 +275,18 @@ static bool was_served(const struct consume *consume)
 	return consume->readings.running.count > 0 || consume->records > 0 || consume->ends > 0;
 }
 
+/* A group member gets more records only when it has acknowledged those that it holds. */
+static bool holds_records(const struct consume *consume)
+{
+	if (!consume->sharing.is_on)
+		return false;
+	return consume->runner ? !runner_is_idle(consume->runner) : !queue_is_empty(&consume->receipts.marks);
+}
+
 /* While stdout or a command is busy, nothing more is taken. Silence then says nothing about the producers. */
 static bool is_busy(const struct consume *consume)
 {
-	return !consume->writable || (consume->runner && runner_has_job(consume->runner));
+	return !consume->writable || (consume->runner && runner_has_job(consume->runner)) || holds_records(consume);
 }
 
 /* is_dry: everything that has arrived was taken. */
@@ -316,8 +335,11 @@ static bool run_commands(struct consume *consume)
 		finish_with_error(consume, EXIT_DATA);
 	}
 	status = runner_start(consume->runner);
-	if (status != 0)
+	if (status != 0) {
+		sharing_report(&consume->sharing, consume_node(consume), consume->runner);
+		readings_cut(&consume->readings);
 		finish_with_error(consume, status);
+	}
 	if (!consume->done && !runner_is_full(consume->runner))
 		sharing_ask(&consume->sharing, consume_node(consume));
 	return had_job && !runner_has_job(consume->runner);
@@ -342,6 +364,8 @@ static void turn(void *self, msec now)
 	struct consume *consume = self;
 	bool more = intake_pull(consume), is_written;
 
+	if (holds_records(consume))
+		consume->last_record_at = now;   /* --idle counts from the last acknowledgement */
 	if (consume->runner)
 		more |= run_commands(consume);
 	if (session_stats_due(&consume->session, now))
@@ -367,7 +391,7 @@ static void turn(void *self, msec now)
 	(void)settle(consume);
 	if (consume->session.leaving)
 		return;
-	if (consume->settings.end && all_ended(consume))
+	if (consume->settings.end && all_ended(consume) && knows_all_producers(consume, now))
 		intake_conclude(consume);
 	if (!consume->done || !is_used_up(consume))
 		return;
@@ -389,6 +413,8 @@ static msec deadline(void *self)
 		return due;
 	if (is_given(settings->idle) && !is_busy(consume))
 		due = msec_min(due, consume->last_record_at + settings->idle);
+	if (consume->catalog_due > runtime_now(consume->session.runtime))
+		due = msec_min(due, consume->catalog_due);
 	if (is_given(settings->run_for))
 		due = msec_min(due, consume->session.started_at + settings->run_for);
 	if (common_waits_bounded(&consume->settings.common) && !was_served(consume))
@@ -447,6 +473,7 @@ static void start(struct consume *consume, int count, char **stream, char **argv
 	consume->last_record_at = consume->session.started_at;
 	consume->output = output_open(runtime_loop(consume->session.runtime), STDOUT_FILENO, on_output, consume);
 	consume->writable = true;
+	consume->catalog_due = MSEC_NEVER;
 	if (argv) {
 		consume->runner = runner_new(consume->session.runtime, argv, settings->parallel, &consume->receipts);
 	} else {

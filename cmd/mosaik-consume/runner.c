@@ -153,6 +153,15 @@ static bool frame(struct runner *runner, struct bytes record, uint64_t sequence)
 	return false;
 }
 
+/* rest: the records after the job's next one. */
+static void pass_record(struct runner *runner, struct bytes rest)
+{
+	runner->at++;
+	runner->job.records = rest;
+	if (--runner->job.most == 0)
+		runner_drop_job(runner);
+}
+
 /* Starts the command for the next record of the job. Returns as runner_start does. */
 static int start_next(struct runner *runner, struct child **place)
 {
@@ -167,8 +176,13 @@ static int start_next(struct runner *runner, struct child **place)
 	while (runner->at / 8 < batch->picked.size && !picking_bit(batch->picked, runner->at))
 		runner->at++;
 	outcome.sequence = batch->sequence + runner->at;
-	if (!frame(runner, record, outcome.sequence))
+	if (!frame(runner, record, outcome.sequence)) {
+		outcome.result = TASK_FAILED;
+		outcome.status = EXIT_DATA;
+		*(struct runner_outcome *)queue_put(&runner->outcomes, sizeof outcome) = outcome;
+		pass_record(runner, rest);
 		return EXIT_DATA;
+	}
 	provenance_export(job->provenance, outcome.sequence);
 	input = buffer_bytes(&runner->input);
 	if (runner->collects)
@@ -179,12 +193,9 @@ static int start_next(struct runner *runner, struct child **place)
 		return status;
 	runner->of[place - runner->child] = (struct started){++runner->started, outcome};
 	runner->running++;
-	runner->at++;
-	job->records = rest;
 	receipts_add(runner->receipts, runtime_now(runner->runtime),
 		&(struct receipt){.link = job->link, .next = outcome.sequence + 1, .amount = 1});
-	if (--job->most == 0)
-		runner_drop_job(runner);
+	pass_record(runner, rest);
 	return 0;
 }
 

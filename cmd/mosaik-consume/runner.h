@@ -51,7 +51,7 @@ struct runner_ended {
 struct runner_ended runner_reap(struct runner *runner);
 /*
  * Starts as many commands as there is room for, and returns 0. If the command cannot be run, or the framing cannot hold a
- * record, it returns the exit status for the program; that record stays in the job.
+ * record, it returns the exit status for the program. In the first case the record stays in the job; in the second, it has failed.
  */
 int runner_start(struct runner *runner);
 uint64_t runner_unfinished(const struct runner *runner);   /* commands from the oldest that runs or was interrupted on */

@@ -23,6 +23,12 @@ void sharing_return(struct sharing *sharing, struct node *node, const struct run
 	number_table_put(&sharing->refused, rest->link, sharing);
 }
 
+void sharing_fail(struct node *node, link_id link, uint64_t offset, int status)
+{
+	node_status(node, link, offset, (unsigned)status & UINT8_MAX);
+	node_done(node, link, offset, TASK_FAILED);
+}
+
 void sharing_ask(struct sharing *sharing, struct node *node)
 {
 	while (sharing->refused.count > 0) {
@@ -61,7 +67,8 @@ void sharing_report(const struct sharing *sharing, struct node *node, struct run
 		if (!sharing->is_on)
 			continue;
 		if (result == TASK_FAILED)
-			node_status(node, outcome.link, outcome.sequence, (unsigned)outcome.status & UINT8_MAX);
-		node_done(node, outcome.link, outcome.sequence, result);
+			sharing_fail(node, outcome.link, outcome.sequence, outcome.status);
+		else
+			node_done(node, outcome.link, outcome.sequence, result);
 	}
 }

@@ -31,5 +31,7 @@ void sharing_ask(struct sharing *sharing, struct node *node);
 
 /* Reports the results of the commands that have exited. */
 void sharing_report(const struct sharing *sharing, struct node *node, struct runner *runner);
+/* Reports a failed attempt. status: an exit status. */
+void sharing_fail(struct node *node, link_id link, uint64_t offset, int status);
 
 #endif

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/memory.h"
+#include "cmd/shared/backlogs.h"
 
 #define ROOM 4096 /* records that one producer gives us at a time */
 
@@ -48,7 +49,7 @@ void hub_open(struct hub *hub, struct spool *spool, struct session *session, con
 	hub->spool = spool;
 	hub->session = session;
 	id_format_short(&session->identity.public_key, peer);
-	snprintf(hub->label, sizeof hub->label, "collector-%s", peer);
+	snprintf(hub->label, sizeof hub->label, COLLECTOR_LABEL "%s", peer);
 	if (settings->collect)
 		hub->consumer = node_consume(node_of(hub), session->started_at, settings->collect, &options);
 }

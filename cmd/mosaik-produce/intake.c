@@ -9,6 +9,7 @@
 #include "cmd/mosaik-produce/too_long.h"
 
 #define FINISH_WITHIN 1000 /* msec for the rest of a record after a stop */
+#define FINISH_BYTES_MAX (256 * 1024) /* the same at the exit, which does not wait */
 #define BYTE_READ_COST 256 /* bytes of work that reading a single byte counts as */
 
 static void on_input(void *self)
@@ -84,14 +85,6 @@ bool intake_take(struct record_intake *intake, uint64_t most, struct blob **batc
 	return error == OK;
 }
 
-struct blob *intake_take_rest(struct record_intake *intake, uint64_t *count)
-{
-	struct blob *batch = NULL;
-
-	record_reader_limit(intake->reader, UINT64_MAX);
-	return record_reader_batch(intake->reader, &batch, count) == OK ? batch : NULL;
-}
-
 /* Windows and its shells write UTF-16. It is sent as it is, like everything, but few readers expect that. */
 static void warn_of_utf16(struct record_intake *intake, struct bytes input)
 {
@@ -140,6 +133,39 @@ enum stdio_status intake_read(struct record_intake *intake, msec now, size_t mos
 		return STDIO_OK; /* a last record may lack its separator */
 	}
 	return status;
+}
+
+/* Reads one byte of the current record, if it is there already. */
+static bool read_on(struct record_intake *intake)
+{
+	size_t work = 0;
+
+	if (!intake->input || record_reader_is_empty(intake->reader) || intake->settings->common.framing == FRAMING_WHOLE)
+		return false;
+	intake->stop_by = MSEC_NEVER - 1;
+	intake->is_readable = true;
+	if (intake->read_at_exit++ < FINISH_BYTES_MAX && intake_read(intake, 0, 1, &work) == STDIO_OK)
+		return true;
+	intake_warn_of_cut(intake);
+	return false;
+}
+
+struct blob *intake_take_rest(struct record_intake *intake, uint64_t *count)
+{
+	struct blob *batch = NULL;
+
+	record_reader_limit(intake->reader, UINT64_MAX);
+	do
+		if (record_reader_batch(intake->reader, &batch, count) != OK)
+			return NULL;
+	while (!batch && read_on(intake));
+	return batch;
+}
+
+void intake_warn_of_cut(const struct record_intake *intake)
+{
+	if (!record_reader_is_empty(intake->reader))
+		warn("stopped inside a record: what was read of it is not sent");
 }
 
 bool intake_is_exhausted(struct record_intake *intake)

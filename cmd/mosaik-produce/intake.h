@@ -19,6 +19,7 @@ struct record_intake {
 	bool has_read;
 	bool is_cut;        /* stopped before the end of a byte stream, which is incomplete without it */
 	msec stop_by;       /* after a stop: until when the rest of the current record may arrive; MSEC_NEVER otherwise */
+	size_t read_at_exit; /* bytes */
 	uint64_t long_told; /* see too_long_tell */
 };
 
@@ -33,8 +34,12 @@ void intake_free(struct record_intake *intake);
  * if the input is bad; the error is printed.
  */
 MUST_CHECK bool intake_take(struct record_intake *intake, uint64_t most, struct blob **batch, uint64_t *count);
-/* The same at the exit, when an error no longer matters. Returns NULL if no whole record is left. */
+/*
+ * The same at the exit, when an error no longer matters. It completes the last record from input that is there already. Returns
+ * NULL if no whole record is left.
+ */
 struct blob *intake_take_rest(struct record_intake *intake, uint64_t *count);
+void intake_warn_of_cut(const struct record_intake *intake); /* if a part of a record was read */
 
 /* Reads up to `most` bytes, and adds the work done to *work. STDIO_END: nothing more follows. A failure is printed. */
 enum stdio_status intake_read(struct record_intake *intake, msec now, size_t most, size_t *work);

@@ -31,6 +31,7 @@
 
 #define TURN_BYTES (1024 * 1024)   /* bytes read in one turn, before the network gets its share */
 #define PAUSE_AFTER 1000           /* msec after a signal until delivery from --data pauses, so that acknowledgements can arrive */
+#define LINGER_WARNING_AFTER 6000   /* msec after the end of the input; longer than the default of --linger */
 #define HINT_SIZE 512
 
 enum produce_phase { WAITING, RUNNING, ENDING, BROKEN };
@@ -59,6 +60,7 @@ struct produce {
 	msec drained_at;             /* BROKEN: since when only acknowledgements are missing; MSEC_NEVER: more is */
 	msec pause_at;               /* when delivery pauses; MSEC_NEVER: it does not */
 	bool is_paused;
+	msec warn_at;                /* ENDING: when to say why the producer still runs; MSEC_NEVER: it was said */
 	msec waiting_since;
 	uint64_t records;
 	uint64_t bytes;
@@ -213,6 +215,7 @@ static int close_stream(struct produce *produce, msec now, int status)
 	node_shut_down_producer(node_of(produce), now, produce->producer);
 	(void)pull_facts(produce);
 	unsent = put_unsent_aside(produce, now);
+	intake_close(&produce->intake);
 	is_stored = dead_letters_close(&produce->dead_letters);
 	node_dead_letters_stored(node_of(produce), now, produce->producer, produce->dead_letters.stored);
 	closed = spool_close(&produce->spool, now, limits);
@@ -233,11 +236,10 @@ static void leave(struct produce *produce, int status)
 	if (session_stats_last(&produce->session))
 		print_stats(produce, now);
 	progress_end(&produce->progress);
-	intake_close(&produce->intake);
 	status = close_stream(produce, now, status == EXIT_YES && produce->session.died_of ? 128 + produce->session.died_of : status);
 	node_stop_producing(node_of(produce), now, produce->producer);
 	produce->producer = NULL;
-	if (produce->settings.replies && aside_flush(&produce->out) == STDIO_OK && produce->out.is_blocked)
+	if (aside_flush(&produce->out) == STDIO_OK && produce->settings.replies && produce->out.is_blocked)
 		report("output", NULL, "stdout did not take the last replies");
 	aside_close(&produce->out);
 	session_leave(&produce->session, status);
@@ -295,6 +297,7 @@ static bool serve_outputs(struct produce *produce, msec now)
 static void end_stream(struct produce *produce, msec now)
 {
 	produce->phase = ENDING;
+	produce->warn_at = now + LINGER_WARNING_AFTER;
 	spool_stop_importing(&produce->spool);
 	node_end(node_of(produce), now, produce->producer);
 	runtime_again(produce->session.runtime);
@@ -319,8 +322,7 @@ static void conclude(struct produce *produce, msec now)
 {
 	if (!is_all_written(produce))
 		return;
-	if (!record_reader_is_empty(produce->intake.reader))
-		warn("stopped inside a record: what was read of it is not sent");
+	intake_warn_of_cut(&produce->intake);
 	if (produce->intake.is_cut)
 		break_off(produce, 128 + produce->session.died_of);
 	else
@@ -473,6 +475,11 @@ static msec leaves_at(const struct produce *produce)
 
 static void finish(struct produce *produce, msec now)
 {
+	if (now >= produce->warn_at && producer_subscribers(produce->producer) == 0) {
+		produce->warn_at = MSEC_NEVER;
+		if (produce->settings.keep == 0)
+			messages_tell_lingering(produce->producer);
+	}
 	if (produce->phase == BROKEN && produce->drained_at == MSEC_NEVER &&
 		(produce->is_paused || (spool_is_done(&produce->spool) && producer_is_drained(produce->producer))))
 		produce->drained_at = now;
@@ -538,6 +545,8 @@ static msec deadline(void *self)
 		due = msec_min(due, leaves_at(produce));
 	if (produce->intake.stop_by > runtime_now(produce->session.runtime))
 		due = msec_min(due, produce->intake.stop_by);
+	if (produce->warn_at > runtime_now(produce->session.runtime))
+		due = msec_min(due, produce->warn_at);
 	if (!produce->is_paused)
 		due = msec_min(due, produce->pause_at);
 	return msec_min(msec_min(due, spool_due(&produce->spool)), produce->progress.due);
@@ -607,7 +616,7 @@ static void start(struct produce *produce)
 		.self = produce, .record_max = settings->max_record, .shares = settings->message && !settings_keep(settings)});
 	memory_wipe(&own, sizeof own);
 	produce->messages.settings = settings;
-	produce->drained_at = produce->pause_at = MSEC_NEVER;
+	produce->drained_at = produce->warn_at = produce->pause_at = MSEC_NEVER;
 	produce->waiting_since = produce->session.started_at;
 	produce->pace = pace_new(settings->rate, produce->session.started_at);
 	produce->progress = settings->message || (settings->tee && isatty(STDOUT_FILENO)) ? progress_none() :

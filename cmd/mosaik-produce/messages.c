@@ -31,13 +31,30 @@ static void tell_awaited(const char *peer, const struct streams_fact *fact)
 {
 	const char *why = fact->reason == ERROR_CANCELLED ? "it has enough" : error_text(fact->reason);
 
-	if (fact->untaken > 0)
+	if (!id_is_zero(&fact->group))
+		warn("consumer %s is gone: %s; the %" PRIu64 " records that it held return to its group", peer, why,
+			fact->untaken);
+	else if (fact->untaken > 0)
 		warn("consumer %s is gone: %s; %" PRIu64 " records wait for it, or for the next one", peer, why, fact->untaken);
 	else if (fact->reason != ERROR_READER_STOPPED)
 		warn("consumer %s is gone: %s", peer, why);
 }
 
-static void tell_departure(const struct streams_fact *fact)
+static void tell_too_slow(const struct messages *messages, const char *peer, const struct streams_fact *fact)
+{
+	const char *result = "it missed data";
+
+	if (!id_is_zero(&fact->group))
+		result = "its records return to its group";
+	else if (fact->has_lingered)
+		result =
+			"it received everything, but acknowledged nothing within --linger; raise --linger for slow commands or readers";
+	else if (settings_keep(messages->settings))
+		result = "its unacknowledged records are delivered again if they are still retained";
+	warn("consumer %s was too slow and is disconnected: %s (10413)", peer, result);
+}
+
+static void tell_departure(const struct messages *messages, const struct streams_fact *fact)
 {
 	bool is_orderly = fact->reason == OK || fact->reason == ERROR_GRACEFUL || fact->reason == ERROR_CANCELLED ||
 		fact->reason == ERROR_READER_STOPPED;
@@ -52,8 +69,7 @@ static void tell_departure(const struct streams_fact *fact)
 	if (fact->acknowledged && !fact->verified) {
 		warn("consumer %s did not receive exactly what was sent", peer);
 	} else if (fact->reason == ERROR_TOO_SLOW) {
-		warn("consumer %s was too slow and is disconnected: %s (10413)", peer,
-			id_is_zero(&fact->group) ? "it missed data" : "its records return to its group");
+		tell_too_slow(messages, peer, fact);
 	} else if (fact->reason == ERROR_NOT_ALLOWED) {
 		rule_words(&fact->verdict, words);
 		warn("consumer %s is no longer accepted, and is disconnected: %s (10403)", peer, words);
@@ -101,7 +117,7 @@ void messages_hear(struct messages *messages, msec now, const struct streams_fac
 	char name[GROUP_TEXT_SIZE];
 
 	if (fact->kind == PRODUCER_UNSUBSCRIBED)
-		tell_departure(fact);
+		tell_departure(messages, fact);
 	else if (fact->kind == PRODUCER_REFUSED)
 		tell_refusal(messages, fact);
 	else if (fact->kind == PRODUCER_LOST)
@@ -115,6 +131,16 @@ void messages_hear(struct messages *messages, msec now, const struct streams_fac
 	else if (fact->kind == PRODUCER_EVICTED)
 		warn("consumer group '%s' is deleted with a backlog of %" PRIu64 " records: more than %d groups are absent",
 			group_name(fact, now, name), fact->untaken, STREAM_NAMES_MAX);
+}
+
+void messages_tell_lingering(const struct producer *producer)
+{
+	struct stream_outcome outcome = producer_outcome(producer, (struct unwritten){.lost = 0});
+
+	if (outcome.unprocessed > 0)
+		warn("%" PRIu64
+		     " records wait for a consumer (--linger); start a member of their group, or a new plain consumer",
+			outcome.unprocessed);
 }
 
 /* ---- at the exit ---- */

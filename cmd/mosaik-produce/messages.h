@@ -21,5 +21,7 @@ void messages_hear(struct messages *messages, msec now, const struct streams_fac
  */
 int messages_sum_up(const struct messages *messages, msec now, const struct producer *producer,
 	const struct stream_outcome *outcome, int status);
+/* The input has ended, and no consumer has connected for a while: says what the producer waits for. */
+void messages_tell_lingering(const struct producer *producer);
 
 #endif

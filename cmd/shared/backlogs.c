@@ -71,7 +71,10 @@ void backlogs_add(struct backlogs *backlogs, const struct id *producer, const st
 	if (item->text.size > 0) {
 		struct id named = id_hash(item->text);
 
-		if (id_equal(&named, &item->group))
+		/* A collector's group is derived from its key, so its label cannot be verified. */
+		if (id_equal(&named, &item->group) ||
+			(item->text.size > strlen(COLLECTOR_LABEL) &&
+				memcmp(item->text.data, COLLECTOR_LABEL, strlen(COLLECTOR_LABEL)) == 0))
 			memcpy(row.label, item->text.data, item->text.size);
 	}
 	put(backlogs, &row);

@@ -6,6 +6,8 @@
 
 #include "node/node.h"
 
+#define COLLECTOR_LABEL "collector-" /* followed by the short id of the collector */
+
 /* One consumer group at one producer. See struct group_backlog for the numbers. */
 struct backlog_row {
 	struct id stream;

@@ -119,6 +119,7 @@ static void session_close(struct exchange *exchange, struct exchange_session *se
 void exchange_round_over(struct exchange *exchange, struct exchange_session *session, struct outbox *out)
 {
 	ASSERT(session_is_ours(session) && session->state == SESSION_IDLE);
+	exchange->counters.completed++;
 	if (session->has_differed)
 		exchange->round_at = msec_min(exchange->round_at, exchange->now +
 			rng_jitter(&exchange->rng, EXCHANGE_AGAIN, EXCHANGE_AGAIN_JITTER));

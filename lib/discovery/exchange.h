@@ -101,6 +101,7 @@ struct exchange_counters {
 	uint64_t bytes_sent, bytes_received;
 	uint64_t rounds;                   /* begun by us */
 	uint64_t syncs;                    /* those of them in which the digests differed */
+	uint64_t completed;                /* those of them that have run to their end */
 };
 struct exchange_counters exchange_count(const struct exchange *exchange);
 

@@ -238,6 +238,7 @@ static int recover_last(struct journal_recovery *recovery, bool *is_reusable)
 {
 	struct journal *journal = recovery->journal;
 	struct journal_entry *last = journal_table_last(journal);
+	size_t damaged_before = journal->damaged.count;
 	struct journal_cursor good;
 	struct journal_scan scan;
 	int error = open_last(journal, &scan);
@@ -258,7 +259,9 @@ static int recover_last(struct journal_recovery *recovery, bool *is_reusable)
 	if (scan.error != 0 && good.position < last->size)
 		return scan.error; /* bytes that could not be read are not known to be a torn tail */
 	journal->state.next = good.sequence;
-	*is_reusable = scan.format == 2 && !scan.has_bad_header && last->size >= JOURNAL_SEGMENT_HEAD;
+	/* A damaged segment is sealed, so that later starts do not report the same loss again. */
+	*is_reusable = scan.format == 2 && !scan.has_bad_header && last->size >= JOURNAL_SEGMENT_HEAD &&
+		journal->damaged.count == damaged_before;
 	return cut_and_sync(journal, good.position);
 }
 

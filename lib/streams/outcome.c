@@ -18,15 +18,23 @@ void outcome_count_departure(const struct subscription *gone, const struct depar
 	/* A group member's records return to its group, so only a plain consumer can miss any. */
 	counts->missed_consumers += gone->dropped > 0 || (how->acknowledged && !how->verified) ||
 		(gone->crew == NULL && is_cut_off);
+	if (how->reason == ERROR_TOO_SLOW && gone->reader != NULL && gone->dropped == 0 && producer->options.keep > 0 &&
+		counts->cut_off.count < STREAM_SUBSCRIBERS_MAX && number_table_get(&counts->cut_off, gone->key) == NULL)
+		number_table_put(&counts->cut_off, gone->key, producer);
 	if (how->returns || how->is_ours)
 		return;
 	counts->last_left_in_order = how->reason == OK || how->reason == ERROR_GRACEFUL || how->reason == ERROR_CANCELLED ||
-		how->reason == ERROR_READER_STOPPED;
+		how->reason == ERROR_READER_STOPPED || (gone->crew != NULL && how->reason == ERROR_READER_FAILED);
 	counts->last_said_goodbye = counts->last_left_in_order || how->reason == ERROR_READER_FAILED;
 	counts->vanished += producer->ended && !counts->last_left_in_order && !was_disconnected;
 	counts->ends_acknowledged += how->acknowledged && how->verified && producer->ended && gone->limit >= producer->next;
 	if (counts->last_left_in_order && gone->tally.count > 0 && account_backlog(gone->account, producer->next) == 0)
 		counts->complete_at = producer->next;
+}
+
+void outcome_count_return(struct producer *producer, uint64_t key)
+{
+	producer->counts.missed_consumers -= number_table_remove(&producer->counts.cut_off, key) != NULL;
 }
 
 /* Records that are still retained and that keep the verdict from being complete. */

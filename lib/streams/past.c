@@ -90,6 +90,7 @@ void past_begin(struct producer *producer, const struct past *from)
 	if (!ledger_decode(&producer->ledger, from->places) || !from->was_clean)
 		ledger_mark_all(&producer->ledger);
 	producer->start_offset = ledger_first_unfinished(&producer->ledger);
+	producer->start_succession = succession_copy(&producer->ledger.succession);
 	crews_restore(producer, producer->started_at);
 	crews_expire(producer);
 }

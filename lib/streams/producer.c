@@ -226,9 +226,11 @@ void producer_drop(struct producer *producer)
 	while (producer->waiting_count > 0)
 		producer_unqueue(first_in_line(producer));
 	number_table_fini(&producer->subscriptions);
+	number_table_fini(&producer->counts.cut_off);
 	picking_fini(&producer->picking);
 	buffer_fini(&producer->delivered);
 	crews_fini(producer);
+	succession_fini(&producer->start_succession);
 	ledger_fini(&producer->ledger);
 	backlog_fini(&producer->backlog);
 	stamp_drop(&producer->stamp);
@@ -506,6 +508,7 @@ void producer_depart(struct producer *producer, msec now, struct subscription *s
 	fact.reason = how.reason;
 	fact.returns = how.returns;
 	fact.is_ours = how.is_ours;
+	fact.has_lingered = how.reason == ERROR_TOO_SLOW && subscription->ended && subscription->outstanding == 0;
 	fact.acknowledged = how.acknowledged;
 	fact.verified = how.verified;
 	fact.sent = subscription->tally.count;

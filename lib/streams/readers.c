@@ -260,6 +260,8 @@ struct beginning reader_begin(struct subscription *subscription, msec now, const
 		begin = start_offset_choose(subscription, now, wish);
 	else if (!is_back)
 		begin.again = reader->again;
+	if (is_back && next >= first)
+		outcome_count_return(producer, who->key);
 	if (reader != NULL)
 		come_back(reader, subscription->criteria);
 	else
@@ -273,7 +275,9 @@ struct beginning reader_begin(struct subscription *subscription, msec now, const
 	if (!is_back && start_offset_is_sole(subscription))
 		readers_relieve(producer, subscription->criteria);
 	if (!has_begun && start_offset_is_sole(subscription) && reader->account->has_successors && wish->has_intro)
-		succession_begin(&producer->ledger.succession, who->key, subscription->criteria, begin.next);
+		succession_begin(&producer->ledger.succession,
+			begin.is_early ? &producer->start_succession : &producer->ledger.succession, who->key,
+			subscription->criteria);
 	return begin;
 }
 

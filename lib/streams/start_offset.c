@@ -107,8 +107,8 @@ static struct beginning where_usual(const struct subscription *subscription, mse
 
 		begin.next = unfinished < begin.next ? unfinished : begin.next;
 	}
-	if ((was_running_first(producer, now, wish) || (producer->is_gathering && (wish->room > 0 || !is_alone))) &&
-		producer->start_offset < begin.next)
+	begin.is_early = was_running_first(producer, now, wish) || (producer->is_gathering && (wish->room > 0 || !is_alone));
+	if (begin.is_early && producer->start_offset < begin.next)
 		begin.next = producer->start_offset;
 	begin.next = begin.next < first ? first : begin.next;
 	return begin;

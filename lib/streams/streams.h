@@ -95,7 +95,7 @@ extern const struct machine_ops streams_ops;
  */
 enum streams_fact_kind {
 	PRODUCER_SUBSCRIBED,       /* producer, peer, link, sequence, again, resumes */
-	/* producer, peer, link, group, reason, acknowledged, verified, sent, missed, untaken, is_awaited, returns, is_ours */
+	/* producer, peer, link, group, reason, acknowledged, verified, sent, missed, untaken, is_awaited, returns, is_ours, has_lingered */
 	PRODUCER_UNSUBSCRIBED,
 	PRODUCER_FORGOT,           /* producer, peer or group: it was awaited, and is no longer: in vain, or somebody took up its work */
 	PRODUCER_LOST,             /* producer, group, lost, is_excused: records are gone without an acknowledgement or a dead letter */
@@ -162,6 +162,7 @@ struct streams_fact {
 	bool is_awaited;           /* UNSUBSCRIBED: its records are kept for it, or for the next one: FORGOT may follow */
 	bool returns;              /* UNSUBSCRIBED: its SUBSCRIBED on another link follows at once */
 	bool is_ours;              /* UNSUBSCRIBED: the producer stops, or has moved or deleted the group */
+	bool has_lingered;         /* UNSUBSCRIBED: it had received the end, and acknowledged nothing for options.linger */
 	uint64_t lost;             /* LOST: records. Of a subscriber that does not acknowledge, those that did not reach its host */
 	bool is_excused;           /* LOST: a plain consumer chose to leave them, so the outcome is not affected */
 	struct bytes picked;       /* BATCH, UNDELIVERED; empty: all. Bit i, the lowest first, stands for record sequence + i */

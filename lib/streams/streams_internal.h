@@ -128,6 +128,7 @@ struct delivery_counts {
 	uint64_t ends_acknowledged;
 	uint64_t vanished;                     /* consumers that failed or disappeared at the end of the stream */
 	uint64_t missed_consumers;             /* plain consumers that were not sent everything */
+	struct number_table cut_off;           /* by key: those of them that stalled, and can still resume; values are unused */
 	uint64_t complete_at;                  /* `next` when a consumer last left with nothing unfinished; UINT64_MAX: none did */
 	bool last_left_in_order;               /* the last consumer that left neither failed nor disappeared */
 	bool last_said_goodbye;
@@ -156,6 +157,7 @@ struct producer {
 	struct known_past *past;         /* NULL: nothing is on a disk */
 	msec started_at;
 	uint64_t start_offset;                 /* the first unfinished record at that time */
+	struct succession start_succession;    /* and what plain consumers had acknowledged */
 	msec ended_at;
 	struct backlog_size unfinished_size;   /* with `past`: see producer_set_backlog_size */
 	struct list readers;                   /* struct known_reader, as they came; see readers.c */
@@ -308,6 +310,7 @@ struct beginning {
 	uint64_t missed;                       /* records before that, which it should have got, and which are gone */
 	uint64_t again;                        /* what lies before this may have been seen by another reader */
 	bool resumes;                          /* it goes on where it was itself */
+	bool is_early;                         /* it is owed the backlog of the producer's start, whatever others did since */
 };
 
 /* The subscription is in the producer's table: gives it a new reader and account, or those that it had. */
@@ -426,6 +429,8 @@ void crew_take_back(struct subscription *worker, msec now, const struct departur
 
 /* Counts the end of a subscription, whose account is up to date. */
 void outcome_count_departure(const struct subscription *gone, const struct departure *how);
+/* A plain consumer resumes without a gap. If it was disconnected for a stall, it has missed nothing after all. */
+void outcome_count_return(struct producer *producer, uint64_t key);
 
 /* The criteria of the wish are taken. */
 struct subscription *subscription_new(struct producer *producer, msec now, struct stream_link *link, const struct wish *wish);

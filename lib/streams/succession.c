@@ -34,13 +34,14 @@ void succession_add(struct succession *succession, const struct criteria *criter
 		ranges_remove(&succession->done, 0, succession->done.range[0].end);
 }
 
-void succession_begin(struct succession *succession, uint64_t key, const struct criteria *criteria, uint64_t first)
+void succession_begin(struct succession *succession, const struct succession *before, uint64_t key,
+	const struct criteria *criteria)
 {
-	if (!criteria_equal(succession->criteria, criteria) || ranges_next(&succession->done, first).first == UINT64_MAX)
+	if (!criteria_equal(before->criteria, criteria) || before->done.count == 0)
 		return;
 	succession->successor = key;
 	ranges_fini(&succession->skips);
-	ranges_unite(&succession->skips, &succession->done);
+	ranges_unite(&succession->skips, &before->done);
 }
 
 struct range succession_next_skip(const struct succession *succession, uint64_t key, uint64_t offset)

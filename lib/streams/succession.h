@@ -26,8 +26,9 @@ struct succession succession_copy(const struct succession *succession); /* the c
 
 /* A consumer is gone. criteria: copied. */
 void succession_add(struct succession *succession, const struct criteria *criteria, struct range done);
-/* A sole consumer starts at `first`. */
-void succession_begin(struct succession *succession, uint64_t key, const struct criteria *criteria, uint64_t first);
+/* A sole consumer starts. It skips what is done in `before`, which is the succession itself or an earlier copy of it. */
+void succession_begin(struct succession *succession, const struct succession *before, uint64_t key,
+	const struct criteria *criteria);
 /* Returns the next records from `offset` on that the consumer skips; {UINT64_MAX, UINT64_MAX} if there are none. */
 struct range succession_next_skip(const struct succession *succession, uint64_t key, uint64_t offset);
 void succession_expire(struct succession *succession, uint64_t first); /* forgets the records before `first` */

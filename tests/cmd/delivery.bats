@@ -465,3 +465,71 @@ is_paced() {
 	run -0 mosaik-produce --data d --min-consumers 1 --retry 1 --undelivered dead s </dev/null
 	[[ $output == *"several lines in 'dead'"* ]]
 }
+
+@test "--idle does not count the time that a member spends on a command" {
+	seq 3 | store
+	ready mosaik-produce --data d "${patient[@]}" s </dev/null
+	run -0 mosaik-consume --as g --idle "$(scaled 1)" s -- sh -c "cat; timeout $((TEST_TIME_FACTOR + 1)) tail -f /dev/null; true"
+	[ "$output" = "$(seq 3)" ]
+	exits 0 "$pid"
+}
+
+# nul_is_dead_lettered WORD...: the words follow the stream of a member with -0.
+nul_is_dead_lettered() {
+	printf 'a\nb\0c\nd\n' | store
+	ready mosaik-produce --data d --retry 1 --undelivered dead "${patient[@]}" s </dev/null
+	status=0
+	mosaik-consume -0 --as g s "$@" >out || status=$?
+	[ "$status" = 65 ]
+	mosaik-consume -0 -e --as g s "$@" >>out
+	exits 0 "$pid"
+	cmp out <(printf 'a\0d\0')
+	cmp dead <(printf 'b\0c\n')
+}
+
+@test "a record that a member cannot write with -0 is a failed attempt" {
+	nul_is_dead_lettered
+}
+
+@test "a record that a member cannot give to its command with -0 is a failed attempt" {
+	nul_is_dead_lettered -- cat
+}
+
+@test "a producer that is stopped with unsent input leaves no partial record behind" {
+	seq -f 'record-%06.0f' 50000 >input
+	exec 9<input
+	ready mosaik-consume --as g s >out
+	run -124 mosaik-produce --undelivered dead --rate 100/s -W "$(scaled 1)" s <&9
+	cat <&9 >rest
+	stop "$pid"
+	cmp <(sort -u out dead rest) input
+}
+
+@test "a plain consumer that resumes from --data after --max-stall has missed nothing" {
+	wide 1 30000 >input
+	mkfifo pipe
+	close_gate
+	background sh -c 'exec <pipe; flock -s gate true; exec cat >out'
+	reader=$pid
+	background mosaik-consume -e s >pipe 2>consumer.err
+	background mosaik-produce --data d --min-consumers 1 --max-stall 0.3 "${patient[@]}" s <input 2>producer.err
+	eventually grep -q 'too slow' producer.err
+	open_gate
+	exits 0 "$pid"
+	exits 0 "$reader"
+	cmp out input
+}
+
+@test "the warning about a command that outlasts --linger names the option" {
+	close_gate
+	background mosaik-consume s -- flock -s gate true
+	run -65 mosaik-produce --linger 0.2 -m job s
+	[[ $output == *'raise --linger'* ]]
+}
+
+@test "a --strict member that fails on the last job does not fail a finished queue" {
+	echo job | store
+	background mosaik-consume --strict --as g s -- false 2>consumer.err
+	run -0 mosaik-produce --data d --min-consumers 1 --retry 1 --undelivered dead --linger inf s </dev/null
+	is dead job
+}

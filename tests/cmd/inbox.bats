@@ -248,6 +248,34 @@ hole_then_acknowledged() {
 	is out "$(seq 6)"
 }
 
+@test "a plain consumer that started first gets the records that another one finished before it connected" {
+	seq 5 | store
+	ready mosaik-consume -e s >late
+	late=$pid
+	kill -STOP "$late"
+	ready mosaik-produce --data d --follow s </dev/null
+	mosaik-consume -c 5 s >out
+	kill -CONT "$late"
+	eventually has_lines 5 late
+}
+
+@test "a producer that waits for a consumer after the end of its input says so" {
+	seq 5 | store
+	background mosaik-produce --data d --linger inf s </dev/null 2>producer.err
+	eventually grep -q '5 records wait for a consumer' producer.err
+}
+
+@test "--to end reads every producer that the catalog of its first peer lists" {
+	first=$(free_address)
+	ready mosaik-produce --no-local -b "$first" --data a --keep all --follow -m first s
+	ready mosaik-produce --no-local -p "$first" --data b --keep all --follow -m second s
+	mosaik-consume --no-local -p "$first" --from begin --to end --min-producers 2 s >out
+	for _ in $(seq 10); do
+		mosaik-consume --no-local -p "$first" --from begin --to end s >out
+		is <(sort out) $'first\nsecond'
+	done
+}
+
 # ---- deleting groups ----
 
 @test "--delete-group forgets the offset and the backlog of a group" {

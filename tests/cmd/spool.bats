@@ -20,11 +20,13 @@ load delivery
 @test "-W on a full disk exits with status 124 and has stored every record that was read" {
 	small_disk 2m
 	wide 1 6000 >input
-	run -124 mosaik-produce --data d --stats=1h -W "$(scaled 1)" s <input
+	exec 9<input
+	run -124 mosaik-produce --data d --stats=1h -W "$(scaled 1)" s <&9
 	accepted=$(sed -n 's/.* stats records=\([0-9]*\) .*/\1/p' <<<"$output")
 	stored=$(sed -n 's/.*: \([0-9]*\) records are unprocessed.*/\1/p' <<<"$output")
 	[[ $output != *lost* ]]
-	[ "$stored" = "$accepted" ]
+	[ "$stored" -ge "$accepted" ]
+	[ $((stored * 1001)) = "$(sed -n 's/^pos:\s*//p' /proc/self/fdinfo/9)" ]
 	drain
 	[ "$produced $consumed" = '0 0' ]
 	cmp out <(wide 1 "${stored:-0}")
@@ -227,6 +229,15 @@ next_offset_is() {
 	drain --as g
 	is out "$(printf 'record-%s\n' 0 1 2 3 6 7 8 9)"
 	reports_loss 2 "$segment"
+}
+
+@test "damage in retained records is reported once, and later runs succeed" {
+	five_batches
+	flip "$segment" "$(position_of record-5)"
+	drain --as g -- --keep all
+	reports_loss 2 "$segment"
+	drain --as g
+	[ "$produced $consumed" = '0 0' ]
 }
 
 @test "damage in the last synced batch is not mistaken for a torn tail" {

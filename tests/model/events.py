@@ -12,6 +12,7 @@ from world import SOURCE
 SMALL_DISK = "4m"
 LARGE_DISK = "128m"
 BULK = [("bulk", True)] * 100       # 6 MB, more than the small disk holds
+GAP_WAIT = 15       # seconds
 KINDS = {"ok": 86, "slow": 6, "once": 3, "bad": 3, "big": 2}
 STOP_SIGNALS = [signal.SIGTERM] * 4 + [signal.SIGINT, signal.SIGHUP]
 
@@ -435,6 +436,13 @@ class Round:
         process.attended = server.data or server.linger == "inf"
         return process
 
+    def serve_gap(self, process):
+        """One of two plain consumers can leave records that the other has passed. Only a new consumer receives those."""
+        for reader in self.system.readers_of(process.role):
+            if not reader.group and reader.slots > 1 and not self.system.wait(GAP_WAIT, lambda: not process.running):
+                self.system.stop(self.system.live((reader, 0)))
+                self.start((reader, 0))
+
     def drain(self):
         system = self.system
         system.heading = "final drain"
@@ -442,6 +450,7 @@ class Round:
         self.feed()
         for servers in (self.world.producers, self.world.servers[len(self.world.producers):]):
             for process in [self.drain_server(server) for server in servers]:
+                self.serve_gap(process)
                 system.expect(2, f"{process.name} does not exit after the end of its input", lambda: not process.running)
         system.stop(*self.consumers())
         system.seen.drained = True

@@ -162,7 +162,7 @@ static void a_successor_skips_what_was_done_before_it_started_also_after_a_resta
 	plain->has_successors = true;
 	plain->cursor = 20;
 	ledger_close_account(&ledger, plain);
-	succession_begin(&ledger.succession, 7, NULL, 0);
+	succession_begin(&ledger.succession, &ledger.succession, 7, NULL);
 	plain = ledger_open_account(&ledger, 20, NULL);
 	plain->has_successors = true;
 	plain->cursor = 30;
@@ -172,11 +172,11 @@ static void a_successor_skips_what_was_done_before_it_started_also_after_a_resta
 	assert_int_equal(succession_next_skip(&restored.succession, 7, 0).first, 10);
 	assert_int_equal(succession_next_skip(&restored.succession, 7, 0).end, 20);
 	assert_true(succession_next_skip(&restored.succession, 8, 0).first == UINT64_MAX);
-	succession_begin(&restored.succession, 8, NULL, 0);
+	succession_begin(&restored.succession, &restored.succession, 8, NULL);
 	assert_int_equal(succession_next_skip(&restored.succession, 8, 0).end, 30);
 	plain = ledger_open_account(&restored, 0, NULL);
 	give_filter(plain);
-	succession_begin(&restored.succession, 9, plain->criteria, 0);
+	succession_begin(&restored.succession, &restored.succession, 9, plain->criteria);
 	assert_true(succession_next_skip(&restored.succession, 9, 0).first == UINT64_MAX);
 	buffer_fini(&stored);
 	ledger_fini(&ledger);

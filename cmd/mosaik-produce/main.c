@@ -143,7 +143,7 @@ static void on_answered(struct produce *produce, const struct streams_fact *fact
 		for (uint64_t question = produce->replies.next; question < producer_written(produce->producer); question++)
 			replies_fail(&produce->replies, question, EXIT_UNAVAILABLE);
 	if (replies_write(&produce->replies, produce->settings.common.framing, produce->out.output, &origin) != OK)
-		warn("an answer contains a NUL byte: it cannot be written with this framing, and is left out");
+		warn("an answer contains a NUL byte: it cannot be written with this framing, so it is lost and printed as empty");
 }
 
 static void on_stream_fact(struct produce *produce, const struct streams_fact *fact)
@@ -222,6 +222,7 @@ static int close_stream(struct produce *produce, msec now, int status)
 	(void)pull_facts(produce);
 	hub_close(&produce->hub, now, closed.synced);
 	closed.unwritten.lost += produce->dead_letters.unwritable + (is_stored && produce->settings.undelivered ? 0 : unsent);
+	closed.unwritten.lost += produce->replies.unwritable;
 	outcome = producer_outcome(produce->producer, closed.unwritten);
 	if (status == EXIT_YES && (closed.has_failed || !is_stored))
 		status = EXIT_IO;

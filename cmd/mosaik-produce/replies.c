@@ -91,10 +91,13 @@ void replies_fail_gaps(struct replies *replies, uint64_t status)
 		replies_fail(replies, question, status);
 }
 
-/* Commands end their lines; the framing does so too. */
-static struct bytes without_end(struct bytes text)
+/* Commands end their output with a separator, and the framing adds its own. */
+static struct bytes without_end(enum framing framing, struct bytes text)
 {
-	return text.size > 0 && text.data[text.size - 1] == '\n' ? bytes_of(text.data, text.size - 1) : text;
+	bool has_end = text.size > 0 &&
+		(text.data[text.size - 1] == '\n' || (framing == FRAMING_NULL && text.data[text.size - 1] == '\0'));
+
+	return has_end && framing != FRAMING_RAW ? bytes_of(text.data, text.size - 1) : text;
 }
 
 enum error replies_write(struct replies *replies, enum framing framing, struct output *output,
@@ -111,8 +114,12 @@ enum error replies_write(struct replies *replies, enum framing framing, struct o
 			break;
 		from.sequence = replies->next++;
 		from.status = &reply->status;
-		if (record_write_one(framing, output, framing == FRAMING_RAW ? text : without_end(text), &from) != OK)
-			error = ERROR_BAD_TEXT;
+		if (record_write_one(framing, output, without_end(framing, text), &from) != OK) {
+			enum error placeholder = record_write_one(framing, output, bytes_of_text(""), &from);
+
+			error = placeholder != OK ? placeholder : ERROR_BAD_TEXT;
+			replies->unwritable++;
+		}
 		replies->bytes -= text.size;
 		number_table_remove(&replies->early, from.sequence);
 		drop(reply);

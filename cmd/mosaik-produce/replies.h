@@ -12,6 +12,7 @@ struct replies {
 	struct number_table early;   /* number of the question -> struct reply: not printed yet */
 	uint64_t next;               /* number of the question whose answer is printed next */
 	size_t bytes;                /* of those that wait */
+	uint64_t unwritable;         /* replies that the framing could not hold */
 };
 
 void replies_free(struct replies *replies);
@@ -25,7 +26,7 @@ void replies_fail(struct replies *replies, uint64_t question, uint64_t status); 
 /* Before the exit: gives an empty answer to each open question that keeps a complete answer from being printed. */
 void replies_fail_gaps(struct replies *replies, uint64_t status);
 
-/* Writes those whose turn has come. ERROR_BAD_TEXT: the framing cannot hold one, which is left out. */
+/* Writes those whose turn has come. ERROR_BAD_TEXT: the framing cannot hold one, which is written as an empty reply. */
 MUST_CHECK enum error replies_write(struct replies *replies, enum framing framing, struct output *output,
 	const struct record_origin *origin);
 

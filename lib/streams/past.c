@@ -107,6 +107,16 @@ bool producer_was_read_by(const struct producer *producer, const struct reader_c
 	return false;
 }
 
+bool producer_ran_without(const struct producer *producer, const struct reader_claim *claim)
+{
+	const struct known_past *past = producer->past;
+
+	for (size_t i = 0; past != NULL && i + 2 < past->runs; i++)
+		if (past->run[i].number == claim->run)
+			return true;
+	return false;
+}
+
 /* ---- what comes from the disk ---- */
 
 void producer_want(struct producer *producer, uint64_t sequence)

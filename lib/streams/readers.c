@@ -260,6 +260,8 @@ struct beginning reader_begin(struct subscription *subscription, msec now, const
 		begin = start_offset_choose(subscription, now, wish);
 	else if (!is_back)
 		begin.again = reader->again;
+	else if (producer_ran_without(producer, who))
+		begin.again = start_offset_seen(producer);
 	if (is_back && next >= first)
 		outcome_count_return(producer, who->key);
 	if (reader != NULL)

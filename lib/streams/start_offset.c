@@ -57,7 +57,7 @@ static uint64_t left_by_predecessors(const struct producer *producer, const stru
 }
 
 /* A successor gets acknowledged records again if it cannot skip them; see succession.h. */
-static uint64_t seen_by_predecessors(const struct producer *producer)
+uint64_t start_offset_seen(const struct producer *producer)
 {
 	uint64_t seen = producer->ledger.exposed > producer->ledger.consumed ? producer->ledger.exposed
 									     : producer->ledger.consumed;
@@ -96,7 +96,7 @@ static bool was_running_first(const struct producer *producer, msec now, const s
 static struct beginning where_usual(const struct subscription *subscription, msec now, const struct wish *wish)
 {
 	const struct producer *producer = subscription->producer;
-	struct beginning begin = {.next = producer->next, .again = seen_by_predecessors(producer)};
+	struct beginning begin = {.next = producer->next, .again = start_offset_seen(producer)};
 	bool is_alone = producer->subscriptions.count == 1;
 	uint64_t first = producer_first(producer);
 

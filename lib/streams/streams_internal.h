@@ -285,6 +285,8 @@ uint64_t producer_first(const struct producer *producer);      /* the first reco
 void producer_want(struct producer *producer, uint64_t sequence);
 /* Has a reader read from us, in this run or an earlier one? Not if it has read more than there was: that was another copy of us. */
 bool producer_was_read_by(const struct producer *producer, const struct reader_claim *claim);
+/* Has a whole run passed since the claimed one? The consumer may have read that run under another identity of the producer. */
+bool producer_ran_without(const struct producer *producer, const struct reader_claim *claim);
 /* Where the subscriber begins is not known yet: returns true, and producer_accept follows later. The criteria are taken then. */
 bool producer_seek(struct producer *producer, msec now, struct stream_link *link, const struct wish *wish);
 void producer_stop_seeking(struct stream_link *link);
@@ -333,6 +335,7 @@ void readers_check(const struct producer *producer);
 /* The subscription is in the producer's table. */
 struct beginning start_offset_choose(const struct subscription *subscription, msec now, const struct wish *wish);
 bool start_offset_is_sole(const struct subscription *subscription); /* of plain consumers, no other is connected */
+uint64_t start_offset_seen(const struct producer *producer); /* plain consumers may have seen the records before this offset */
 /* Has the consumer read further than this copy of the data reaches? */
 bool start_offset_is_restored(const struct producer *producer, const struct wish *wish);
 

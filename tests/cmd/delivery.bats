@@ -533,3 +533,20 @@ nul_is_dead_lettered() {
 	run -0 mosaik-produce --data d --min-consumers 1 --retry 1 --undelivered dead --linger inf s </dev/null
 	is dead job
 }
+
+@test "--replies with -0 removes a final NUL, and fails for a reply that has another one" {
+	background mosaik-consume -0 --reply s -- tr X '\0'
+	status=0
+	printf 'a\0bXc\0d\0' | mosaik-produce -0 --replies s >out 2>producer.err || status=$?
+	[ "$status" = 65 ]
+	cmp out <(printf 'a\0\0d\0')
+}
+
+@test "records that a consumer got from --data under another identity are marked" {
+	mosaik-key gen other.key >/dev/null
+	ready mosaik-consume -j s >out 2>consumer.err
+	mosaik-produce --data d --keep all --min-consumers 1 -m 1 s
+	mosaik-produce --data d --min-consumers 1 -i other.key -m 2 s
+	mosaik-produce --data d --min-consumers 1 -m 3 s
+	is <(marks out) $'1\n2\n2 again\n3'
+}

@@ -34,6 +34,20 @@ static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
 		dumping->status = collection_print(&dumping->output);
 }
 
+/* Without a leader, a member cannot tell whether the last commands in its log were committed. Returns the exit status. */
+static int warn_of_unapplied(const struct collection_invocation *invocation, struct remote *remote, uint64_t version)
+{
+	struct client_histories histories;
+	const struct profile *own = &histories.history[0];
+	int status = remote_histories(remote, &histories);
+
+	if (status == EXIT_YES && !own->has_leader && own->position > version)
+		warn("this dump of %s '%s' lacks the last %" PRIu64 " of the member's %" PRIu64 " commands: it has no leader, "
+		     "and cannot tell whether they were committed; recover keeps them",
+			collection_kind_name(invocation->kind), invocation->store, own->position - version, own->position);
+	return status;
+}
+
 int collection_dump_run(const struct collection_invocation *invocation)
 {
 	const char *prefix = invocation->settings->prefix;
@@ -59,6 +73,9 @@ int collection_dump_run(const struct collection_invocation *invocation)
 			collection_kind_name(invocation->kind), invocation->store, pages.first, pages.last);
 	if (status == EXIT_NO)
 		dumping.status = printed_whole(collection_print(&dumping.output));
+	if (status == EXIT_NO && dumping.status == EXIT_YES && invocation->settings->local &&
+		remote_member_has(remote, SKILL_HISTORIES))
+		dumping.status = warn_of_unapplied(invocation, remote, pages.last);
 	status = remote_free(remote, status == EXIT_NO || status == EXIT_YES ? dumping.status : status);
 	pages_fini(&pages);
 	buffer_fini(&dumping.output);

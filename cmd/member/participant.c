@@ -260,8 +260,17 @@ static void close_store(struct participant *participant)
 	participant->store = NULL;
 }
 
+static void note_commit(struct participant *participant)
+{
+	struct chain chain;
+
+	if (participant->store && participant->group && group_committed(participant->group, &chain))
+		store_note_commit(participant->store, &chain);
+}
+
 static void quit(struct participant *participant, msec now)
 {
+	note_commit(participant);
 	if (participant->group) {
 		participant_history_close(participant);
 		node_group_quit(node_of(participant), now, participant->group);
@@ -427,6 +436,7 @@ void participant_turn(struct participant *participant, msec now)
 	keeper_turn(participant->keeper, now);
 	if (participant->group)
 		node_group_turn(node_of(participant), now, &participant->id);
+	note_commit(participant);
 }
 
 void participant_leave(struct participant *participant, msec now, int status)

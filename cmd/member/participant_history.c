@@ -141,9 +141,9 @@ static void warn_if_peers_are_silent(const struct participant *participant)
 
 	if (answered < named && !participant->options.is_common)
 		warn("bootstrapped a new, empty %s '%s' although %zu of %zu named peers did not answer; if they have this %s, "
-		     "writes here cause a conflict (--expect N prevents that)",
+		     "writes here cause a conflict%s",
 			participant->options.kind, participant->options.name, named - answered, named,
-			participant->options.kind);
+			participant->options.kind, participant->options.expect > 1 ? "" : " (--expect N prevents that)");
 }
 
 static void warn_excluded(const struct participant *participant, const struct id *peer)

@@ -263,6 +263,8 @@ struct group_status {
 	struct id state_hash;
 };
 void group_status(const struct group *group, struct group_status *out);      /* hashes the whole state */
+/* What the owner stores for image.committed. Returns false if there is nothing to store. O(1). */
+bool group_committed(const struct group *group, struct chain *out);
 bool group_leads(const struct group *group);             /* we are the leader, and online */
 
 struct group_member {

@@ -6,7 +6,7 @@
  * The store is not written to while the member is archiving, so a restart finds the history as it was.
  *
  * An archive includes the entries that the member has not applied. After a restart these can be all of them, because the
- * commit index is not stored. Some of them may never have been committed.
+ * stored commit index is only a hint. Some of them may never have been committed.
  */
 #include "groups/group_internal.h"
 

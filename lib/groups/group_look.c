@@ -84,6 +84,16 @@ void group_status(const struct group *group, struct group_status *out)
 		(uint8_t)(out->voters - voters_majority(&committed->incoming));
 }
 
+bool group_committed(const struct group *group, struct chain *out)
+{
+	uint64_t commit = raft_commit(group->raft);
+
+	if (commit > raft_durable(group->raft))
+		commit = raft_durable(group->raft);   /* the next start has to find the entry */
+	/* A group that always merges has no data to protect. */
+	return !group->options.always_merges && commit > 0 && raft_chain(group->raft, commit, out);
+}
+
 bool group_leads(const struct group *group)
 {
 	return group->online && raft_role(group->raft) == RAFT_IS_LEADER;

@@ -121,6 +121,7 @@ struct image {
 	struct blob **chunk;                     /* [meta.chunks] */
 	struct log_entry *entry;                 /* contiguous; the first has index <= meta.index + 1 */
 	size_t count;
+	struct chain committed;                  /* at an entry that was committed; ignored if no entry has it */
 };
 
 void image_fini(struct image *image);

@@ -86,6 +86,26 @@ static uint64_t first_conflict(const struct raft *raft, const struct raft_messag
 	return 0;
 }
 
+/*
+ * Whether the message has an entry with the index and term of one of ours, but other content. Then two leaders had that term,
+ * which happens when a voter is restored from a backup.
+ */
+static bool reuses_term(const struct raft *raft, const struct raft_message *message)
+{
+	struct cbor walk = message->walk;
+
+	for (uint32_t i = 0; i < message->count && message->prev_index + i < raft_log_last(&raft->log); i++) {
+		const struct log_entry *ours = raft_log_entry(&raft->log, message->prev_index + i + 1);
+		struct raft_wire_entry entry = raft_wire_next(&walk);
+
+		if (entry.term != ours->head.term)
+			return false;
+		if (entry.kind != ours->head.kind || !bytes_equal(entry.payload, blob_bytes(ours->payload)))
+			return true;
+	}
+	return false;
+}
+
 static void take_entries(struct raft *raft, const struct raft_message *message)
 {
 	struct cbor walk = message->walk;
@@ -120,7 +140,7 @@ static enum error on_append(struct raft *raft, const struct raft_message *messag
 		refuse(raft, prev, raft_log_not_after(&raft->log, prev, message->prev_term));
 		return OK;
 	}
-	if (!chain_equal(&raft_log_head(&raft->log, prev)->chain, &message->prev_chain)) {
+	if (!chain_equal(&raft_log_head(&raft->log, prev)->chain, &message->prev_chain) || reuses_term(raft, message)) {
 		raft_stop(raft, RAFT_DIVERGED, OK, prev);
 		return OK;
 	}

@@ -91,6 +91,17 @@ static void follow_snapshot(struct raft *raft)
 	raft_config_rebased(raft, &raft->meta);
 }
 
+/*
+ * Raft does not need the commit index after a restart. With it, the member can answer local reads without a leader, and it
+ * notices a leader that has lost committed entries, for example because a voter was restored from a backup.
+ */
+static void restore_commit(struct raft *raft, const struct chain *committed)
+{
+	for (uint64_t index = raft_log_last(&raft->log); index > raft->commit; index--)
+		if (chain_equal(&raft_log_head(&raft->log, index)->chain, committed))
+			raft_commit_to(raft, index);
+}
+
 static void load(struct raft *raft, const struct image *image)
 {
 	ASSERT(image->hard.incarnation == raft->options.self.incarnation);
@@ -102,6 +113,7 @@ static void load(struct raft *raft, const struct image *image)
 	raft->commit = raft->applied = raft->meta.index;
 	raft->handed = raft->durable = raft_log_last(&raft->log);
 	raft->was_voter = configuration_has(raft_config_committed(raft), &raft->options.self);
+	restore_commit(raft, &image->committed);
 	raft_know_voters(raft);
 	raft_election_reset(raft);
 	if (raft_config_effective(raft)->incoming.count == 1 && !configuration_is_joint(raft_config_effective(raft)))

@@ -15,11 +15,13 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "runtime/needs.h"
+#include "store/store_commit.h"
 #include "store/store_directory.h"
 #include "store/store_judge.h"
 #include "store/store_survey.h"
 
 #define FULL_RETRY 500   /* msec */
+#define COMMIT_DELAY 200 /* msec from store_note_commit until the file is written */
 
 /*
  * When free pages are given back. A store that is written to always has some: snapshots take turns in them. Copying holds
@@ -43,10 +45,15 @@ struct store {
 	int lock;
 	struct store_file file;
 	uv_work_t work;
-	uv_timer_t retry;
+	uv_timer_t retry;                /* while the disk is full; otherwise for COMMIT_DELAY */
 	struct requests waiting;
 	struct requests busy;            /* belong to the thread while `working` */
 	int result;                      /* of the last transaction: 0, errno or an error of LMDB */
+	struct chain commit;             /* the latest of store_note_commit */
+	struct chain busy_commit;        /* what the thread writes if `writes_commit` */
+	bool has_commit;                 /* store_note_commit was called */
+	bool is_commit_due;
+	bool writes_commit;
 	bool working;
 	bool is_thrifty;                 /* the next work begins by giving back disk, if there is much to give */
 	int broken;                      /* why that closed the file: the answer to the next request */
@@ -111,6 +118,8 @@ static int read_image(struct store *store, struct image *image)
 		error = memory_for(size.used);
 	if (error == 0)
 		error = store_file_read(&store->file, &store->options.group, &store->options.peer, image, &read);
+	if (error == 0)
+		image->committed = store_commit_read(store->path);
 	return error == 0 && read != STORE_READ_WHOLE ? EIO : error;   /* it was whole a moment ago */
 }
 
@@ -225,6 +234,8 @@ static void in_thread(uv_work_t *work)
 	store->result = 0;
 	if (store->busy.count > 0)
 		store->result = store->broken != 0 ? store->broken : store_file_write(&store->file, store->busy.request, store->busy.count);
+	if (store->writes_commit)
+		store_commit_write(store->path, &store->busy_commit);
 }
 
 static void after_thread(uv_work_t *work, int status);
@@ -232,6 +243,9 @@ static void after_thread(uv_work_t *work, int status);
 static void start_work(struct store *store)
 {
 	store->working = true;
+	store->writes_commit = store->is_commit_due;
+	store->busy_commit = store->commit;
+	store->is_commit_due = false;
 	uv_queue_work(store->options.loop, &store->work, in_thread, after_thread);
 }
 
@@ -239,7 +253,7 @@ static void start_waiting(struct store *store)
 {
 	struct requests none = store->busy;
 
-	if (store->working || store->full || (store->waiting.count == 0 && !store->is_thrifty))
+	if (store->working || store->full || (store->waiting.count == 0 && !store->is_thrifty && !store->is_commit_due))
 		return;
 	ASSERT(none.count == 0);
 	store->busy = store->waiting;
@@ -249,7 +263,10 @@ static void start_waiting(struct store *store)
 
 static void again(uv_timer_t *timer)
 {
-	start_work(timer->data);
+	struct store *store = timer->data;
+
+	store->is_commit_due = store->has_commit;
+	start_work(store);
 }
 
 static void answer_all(struct store *store)
@@ -275,6 +292,8 @@ static void closed(uv_handle_t *handle)
 
 	if (!store->failed)
 		(void)store_file_settle(&store->file);   /* if it cannot, the next start finds them where they are */
+	if (!store->failed && store->has_commit)
+		store_commit_write(store->path, &store->commit);
 	store_file_close(&store->file);
 	store_free(store);
 }
@@ -319,6 +338,26 @@ void store_put(struct store *store, struct persist *request)
 	waiting->request[waiting->count++] = request;
 	if (!store->failed)
 		start_waiting(store);
+}
+
+static void commit_due(uv_timer_t *timer)
+{
+	struct store *store = timer->data;
+
+	store->is_commit_due = true;
+	if (!store->failed)
+		start_waiting(store);
+}
+
+void store_note_commit(struct store *store, const struct chain *chain)
+{
+	ASSERT(!store->closing);
+	if (chain_equal(chain, &store->commit))
+		return;
+	store->commit = *chain;
+	store->has_commit = true;
+	if (!uv_is_active((uv_handle_t *)&store->retry))
+		uv_timer_start(&store->retry, commit_due, COMMIT_DELAY, 0);
 }
 
 bool store_is_full(const struct store *store)

@@ -71,6 +71,8 @@ MUST_CHECK enum store_trouble store_open(const struct store_options *options, st
 /* Before anything else is asked of a store that was opened without a loop; on the thread of this one. */
 void store_attach(struct store *store, struct uv_loop_s *loop);
 void store_put(struct store *store, struct persist *request);    /* taken; answered by done() */
+/* Sets image.committed for the next start. It is written within 200 ms and at close, but not synced (store_commit.h). */
+void store_note_commit(struct store *store, const struct chain *chain);
 bool store_is_full(const struct store *store);                   /* true while it waits for room on the disk */
 /*
  * Closes the store after the transaction under way, which is still answered; waiting requests are dropped. The loop

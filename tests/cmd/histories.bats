@@ -89,15 +89,43 @@ has_members() { [ "$(mosaik-map members conf | wc -l)" = "$1" ]; }
 	kill -USR1 "$pid_c"
 	eventually grep -q ' committed=3 ' c.err
 	crash a b c
-	rm -r a b
+	rm -rf a b c/*/commit
 	replicas map conf a b -- --data %NAME -i %NAME.key
 	replica map conf c --data c -i c.key
 	eventually status_has "conflict	${history:0:10}: 3 commands, 3 voters, .*no leader"
 	run ! mosaik-map get conf old1 -W "$(scaled 1)"
 	[[ "$output" == *"conflicting histories"* ]]
+	run -0 mosaik-map dump conf --history "$history" -L
+	[[ "$output" == *"lacks the last 3 of the member's 3 commands"* ]]
 	run -0 mosaik-map resolve conf --discard "$history"
 	[ "$(mosaik-map dump --archive c/archive-*.snapshot | grep -c old)" = 3 ]
 	mosaik-map put conf fresh start -w "$(scaled 10)"
+}
+
+@test "a restarted member has its data without a quorum, and archives the writes that a restored copy has lost" {
+	replicas map conf a b c -- --data %NAME
+	fill old 2
+	eventually replicas_vote a b c
+	crash b c
+	cp -a c copy
+	replica map conf c --data c
+	eventually mosaik-map put conf lost value
+	crash c
+	kill "$pid_a"
+	wait "$pid_a"
+	replica map conf a --data a
+	has_lost() { [ "$(mosaik-map get conf lost -L)" = value ]; }
+	eventually has_lost
+	crash a
+
+	rm -r c
+	mv copy c
+	for name in b c; do replica map conf $name --data $name; done
+	eventually keys_are 'old1 old2'
+	replica map conf a --data a
+	eventually mosaik-map put conf next value
+	eventually status_has 'trouble.*has an archive'
+	mosaik-map dump --archive a/archive-*.snapshot | grep -q lost
 }
 
 @test "dump --archive reads typed queues and groups, and refuses other files" {

@@ -289,6 +289,60 @@ static void a_member_left_behind_at_the_fork_joins_by_itself(void **unused)
 	cluster_fini(&c);
 }
 
+static void stop_cleanly(struct cluster *c, size_t n)
+{
+	assert_true(group_committed(c->node[n].group, &c->node[n].disk.committed));
+	cluster_stop(c, n);
+}
+
+static void a_restarted_member_applies_only_what_it_knew_to_be_committed(void **unused)
+{
+	struct cluster c;
+
+	(void)unused;
+	prepare(&c, true);
+	establish(&c, 5);
+	assert_true(group_committed(c.node[0].group, &c.node[0].disk.committed));
+	cluster_fill(&c, 0, 3);
+	for (size_t n = 0; n < 3; n++)
+		cluster_stop(&c, n);
+	for (uint8_t damage = 0; damage < 2; damage++) {
+		c.node[0].disk.committed.byte[0] ^= damage;
+		cluster_start(&c, 0);
+		cluster_run(&c, 1000);
+		assert_int_equal(cluster_status(&c, 0).position, damage ? 0 : 5);
+		cluster_stop(&c, 0);
+	}
+	cluster_fini(&c);
+}
+
+static void an_intact_member_archives_what_a_restored_voter_has_lost(void **unused)
+{
+	struct cluster c;
+	struct disk *restored = &c.node[2].disk;
+	size_t copied;
+
+	(void)unused;
+	prepare(&c, true);
+	establish(&c, 5);
+	stop_cleanly(&c, 1);
+	copied = c.node[1].disk.count;
+	cluster_run(&c, 3000);
+	assert_int_equal(write_at(&c, 0), OK);
+	stop_cleanly(&c, 0);
+	cluster_stop(&c, 2);
+	while (restored->count > copied)
+		blob_drop(restored->entry[--restored->count].payload);
+	cluster_start(&c, 1);
+	cluster_start(&c, 2);
+	CLUSTER_UNTIL(&c, are_together(&c, 1, 2), 10000);
+	cluster_start(&c, 0);
+	CLUSTER_UNTIL(&c, c.node[0].facts[GROUP_DIVERGED] == 1 && are_together(&c, 0, 1), 10000);
+	assert_int_equal(cluster_status(&c, 0).position, 5);
+	assert_int_equal(archived_commands(&c, 0), 6);
+	cluster_fini(&c);
+}
+
 /* An observer keeps its leader for as long as the two are connected, even after that has stepped down. */
 static void a_history_without_a_quorum_is_discarded_with_its_observer(void **unused)
 {
@@ -387,6 +441,8 @@ int main(void)
 		cmocka_unit_test(a_survivor_keeps_its_data_until_it_is_discarded),
 		cmocka_unit_test(an_empty_history_gives_way_to_a_recovered_survivor),
 		cmocka_unit_test(a_member_left_behind_at_the_fork_joins_by_itself),
+		cmocka_unit_test(a_restarted_member_applies_only_what_it_knew_to_be_committed),
+		cmocka_unit_test(an_intact_member_archives_what_a_restored_voter_has_lost),
 		cmocka_unit_test(a_history_without_a_quorum_is_discarded_with_its_observer),
 		cmocka_unit_test(an_older_version_is_not_told_to_give_way),
 		cmocka_unit_test(an_older_newcomer_joins_only_if_it_is_empty),

@@ -51,6 +51,7 @@ struct disk {
 	size_t count;
 	size_t capacity;
 	uint64_t needs;              /* of the latest request */
+	struct chain committed;      /* for the image; only tests set it */
 };
 
 struct outcome_told {
@@ -287,7 +288,7 @@ static inline struct group_options cluster_options(const struct cluster *c, size
 static inline struct image disk_image(const struct disk *disk)
 {
 	return (struct image){.hard = disk->hard, .meta = disk->meta, .chunk = disk->chunks.chunk, .entry = disk->entry,
-		.count = disk->count};
+		.count = disk->count, .committed = disk->committed};
 }
 
 static inline void cluster_start(struct cluster *c, size_t n)

@@ -152,6 +152,21 @@ static void another_chain_under_the_same_term_stops_us(void **state)
 	lone_free(l);
 }
 
+static void another_entry_under_the_same_term_stops_us(void **state)
+{
+	struct lone *l = lone_new(3);
+	struct log_entry ours[] = {lone_entry(2, ""), lone_entry(2, "a")};
+	struct log_entry other[] = {lone_entry(2, ""), lone_entry(2, "b")};
+
+	(void)state;
+	lone_append(l, 1, &(struct lone_append){.term = 2, .prev = 1, .entry = ours, .count = 2});
+	lone_forget(l);
+	lone_append(l, 1, &(struct lone_append){.term = 2, .prev = 1, .entry = other, .count = 2});
+	assert_int_equal(l->seen[RAFT_DIVERGED], 1);
+	assert_int_equal(lone_count(l, 1, RAFT_APPEND_OK), 0);
+	lone_free(l);
+}
+
 static void a_leader_that_takes_back_what_it_showed_is_a_liar(void **state)
 {
 	struct lone *l = lone_new(3);
@@ -432,6 +447,7 @@ int main(void)
 		cmocka_unit_test(every_entry_is_compared),
 		cmocka_unit_test(b26_what_is_committed_stays),
 		cmocka_unit_test(another_chain_under_the_same_term_stops_us),
+		cmocka_unit_test(another_entry_under_the_same_term_stops_us),
 		cmocka_unit_test(a_leader_that_takes_back_what_it_showed_is_a_liar),
 		cmocka_unit_test(a_gap_is_refused_with_a_hint),
 		cmocka_unit_test(a_member_that_forgot_what_it_acknowledged_stops),

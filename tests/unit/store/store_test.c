@@ -39,6 +39,25 @@ static void what_was_answered_is_there_again(void **state)
 	bench_fini(&bench);
 }
 
+static void the_commit_hint_is_written_while_idle_and_at_close(void **state)
+{
+	const struct chain first = {{1}}, second = {{2}};
+	struct bench bench;
+
+	(void)state;
+	bench_init(&bench);
+	put_entries(&bench, 1, 3, 1);
+	store_note_commit(bench.store, &first);
+	uv_run(&bench.loop, UV_RUN_DEFAULT);
+	bench_kill(&bench);
+	assert_int_equal(open_as(&bench, "me"), STORE_NO_TROUBLE);
+	assert_true(chain_equal(&bench.image.committed, &first));
+	store_note_commit(bench.store, &second);
+	bench_again(&bench);
+	assert_true(chain_equal(&bench.image.committed, &second));
+	bench_fini(&bench);
+}
+
 static void a_conflict_is_rewritten(void **state)
 {
 	struct bench bench;
@@ -243,6 +262,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_new_store_is_empty),
 		cmocka_unit_test(what_was_answered_is_there_again),
+		cmocka_unit_test(the_commit_hint_is_written_while_idle_and_at_close),
 		cmocka_unit_test(a_conflict_is_rewritten),
 		cmocka_unit_test(a_snapshot_takes_the_place_of_the_log_before_it),
 		cmocka_unit_test(a_newer_snapshot_may_come_in_while_an_older_one_is_completed),

@@ -84,6 +84,7 @@ struct guard {
 	int reports;
 	int children;            /* a signalfd */
 	int timer;
+	int kill_switch[2];      /* a pipe; see arm_kill_switch */
 };
 
 msec guardian_clock(void)
@@ -97,6 +98,19 @@ msec guardian_clock(void)
 static void send_report(const struct guard *guard, const struct report *report)
 {
 	(void)!write(guard->reports, report, sizeof *report);
+}
+
+/*
+ * Makes the kernel kill the group when the guardian dies, even if the caller dies with it. Only the guardian keeps this pipe
+ * open. When either end is closed, the other end signals its owner; see O_ASYNC in fcntl(2). Group 0 disarms the switch.
+ */
+static void arm_kill_switch(const struct guard *guard, pid_t group)
+{
+	for (size_t i = 0; i < 2; i++) {
+		(void)fcntl(guard->kill_switch[i], F_SETSIG, SIGKILL);
+		(void)fcntl(guard->kill_switch[i], F_SETOWN, -group);
+		(void)fcntl(guard->kill_switch[i], F_SETFL, group != 0 ? O_ASYNC : 0);
+	}
 }
 
 _Noreturn static void become_command(const struct guard *guard, pid_t guardian, bool is_in_front)
@@ -338,17 +352,19 @@ static bool start_command(struct guard *guard, bool is_in_front, struct guardian
 	const struct guardian_options *options = guard->options;
 	bool has_input = !options->input || replace_stdin(*options->input);
 	pid_t guardian = getpid();
+	bool is_ready = false;
 
 	*end = (struct guardian_end){.status = EXIT_WRAPPER, .was_not_started = true};
 	if (has_input) {
 		close_ours(guard->orders, guard->reports, options->host_lock);
 		guard->children = watch_children();
 		guard->timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
+		is_ready = guard->children >= 0 && guard->timer >= 0 && pipe2(guard->kill_switch, O_CLOEXEC) == 0;
 	}
 	end->lease_was_over = guardian_clock() >= guard->lease_until;
 	if (end->lease_was_over)
 		return false;
-	guard->command = !has_input || guard->children < 0 || guard->timer < 0 ? -1 : fork();
+	guard->command = is_ready ? fork() : -1;
 	if (guard->command == 0)
 		become_command(guard, guardian, is_in_front);
 	if (guard->command < 0) {
@@ -356,6 +372,7 @@ static bool start_command(struct guard *guard, bool is_in_front, struct guardian
 		return false;
 	}
 	setpgid(guard->command, guard->command); /* the command may not have done so yet, and a signal must find the group */
+	arm_kill_switch(guard, guard->command);
 	return true;
 }
 
@@ -375,6 +392,7 @@ _Noreturn static void be_guardian(const struct guardian_options *options, int or
 	prctl(PR_SET_NAME, "mosaik-guardian"); /* a signal to all processes with the caller's name must miss the guardian */
 	if (start_command(&guard, is_in_front, &report.end)) {
 		guard_command(&guard);
+		arm_kill_switch(&guard, 0);
 		report.end = (struct guardian_end){.status = guard.status,
 			.lease_was_over = guard.lease_was_over,
 			.left_others = guard.left_others};
@@ -480,7 +498,7 @@ static void take_report(struct guardian *guardian, const struct report *report)
 	}
 }
 
-/* The kernel kills the command together with its guardian, but not the rest of the command's group. */
+/* Repeats what the kill switch does, for kernels without O_ASYNC on pipes. */
 static void guardian_died(struct guardian *guardian)
 {
 	if (guardian->command > 0)

@@ -108,7 +108,14 @@ order_is() { [ "$(awk '{ print $1, $2 }' log | xargs)" = "$*" ]; }
 # Removes the folder of our network, which is none of the test's own without MOSAIK_RUNTIME_DIR.
 tidy() { rm -r "$(mosaik-catalog -v peers 2>&1 | grep -o "/tmp/mosaik-$(id -u)/[0-9a-f]*" | head -n 1)"; }
 
-# As su, sudo and system services have none, and a logout removes it.
+@test "the children of CMD end if the holder and its guardian are killed together" {
+	background mosaik-group -q lock l -- sh -c 'flock child sh -c "echo >began; exec tail -f /dev/null"; :'
+	eventually test -s began
+	kill -STOP "$pid"
+	kill -KILL "$(pgrep -P "$pid")" "$pid"
+	flock -w "$(scaled 10)" child true
+}
+
 @test "a child in another process group ends before the next holder begins" {
 	background mosaik-group -q lock l -- sh -c 'timeout 100 flock child sh -c "echo >began; exec tail -f /dev/null"; :'
 	eventually test -s began
@@ -116,6 +123,7 @@ tidy() { rm -r "$(mosaik-catalog -v peers 2>&1 | grep -o "/tmp/mosaik-$(id -u)/[
 	mosaik-group -q lock l -W "$(scaled 20)" -- flock -n child true
 }
 
+# As su, sudo and system services have none, and a logout removes it.
 @test "cron and a login shell ask for the same lock" {
 	unset MOSAIK_RUNTIME_DIR
 	mkdir -m 700 login

@@ -9,7 +9,7 @@ stubborn_job() {
 	cat >job <<-'END'
 		#!/bin/sh
 		trap '' TERM
-		[ "$1" = unguarded ] || wrapper='timeout 100'
+		[ "$1" = unguarded ] || [ "$1" = abandoned ] || wrapper='timeout 100'
 		$wrapper flock "$1.lock" sh -c 'trap "" TERM; echo >"$0.began"; exec cat silence' "$1" &
 		wait
 	END
@@ -17,7 +17,7 @@ stubborn_job() {
 }
 
 @test "a job and its children end before the next attempt: stopped or killed worker, killed guardian, changed job" {
-	local queue queues=(stopped killed unguarded changed removed)
+	local queue queues=(stopped killed unguarded abandoned changed removed)
 	local -A first second
 	stubborn_job
 	mkfifo silence
@@ -30,8 +30,9 @@ stubborn_job() {
 		background mosaik-pqueue take "$queue" -w "$(scaled 30)" -- flock -n "$queue.lock" cat >"$queue.out"
 		second[$queue]=$pid
 	done
-	kill -STOP "${first[stopped]}"
+	kill -STOP "${first[stopped]}" "${first[abandoned]}"
 	kill -KILL "${first[killed]}" "$(pgrep -P "${first[unguarded]}")"
+	kill -KILL "$(pgrep -P "${first[abandoned]}")" "${first[abandoned]}"
 	mosaik-pqueue set changed a new
 	mosaik-pqueue rm removed a
 	mosaik-pqueue push removed 1 a new
@@ -39,7 +40,7 @@ stubborn_job() {
 		status_of "${second[$queue]}"
 		[ "$queue $exit_status" = "$queue 0" ]
 	done
-	[ "$(cat stopped.out killed.out unguarded.out changed.out removed.out)" = oldoldoldnewnew ]
+	[ "$(cat stopped.out killed.out unguarded.out abandoned.out changed.out removed.out)" = oldoldoldoldnewnew ]
 	kill -CONT "${first[stopped]}"
 	for queue in stopped changed removed; do
 		status_of "${first[$queue]}"

@@ -165,7 +165,8 @@ struct blob *intake_take_rest(struct record_intake *intake, uint64_t *count)
 void intake_warn_of_cut(const struct record_intake *intake)
 {
 	if (!record_reader_is_empty(intake->reader))
-		warn("stopped inside a record: what was read of it is not sent");
+		report("unfinished", NULL,
+			"stopped inside a record: what was read of it is not sent, and its rest stays in the input");
 }
 
 bool intake_is_exhausted(struct record_intake *intake)

@@ -288,7 +288,7 @@ void ledger_mark_all(struct ledger *ledger)
 void ledger_init(struct ledger *ledger, uint64_t first, uint64_t next)
 {
 	ASSERT(first <= next);
-	*ledger = (struct ledger){.first = first, .next = next};
+	*ledger = (struct ledger){.first = first, .next = next, .laggard.offset = UINT64_MAX};
 	list_init(&ledger->accounts);
 }
 

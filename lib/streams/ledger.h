@@ -75,6 +75,12 @@ struct account {
 	uint64_t missed;  /* records that were dropped before delivery; no member has been told yet */
 };
 
+/* The slowest reader that was connected, and had a backlog, when the producer stopped. The next run waits briefly for it. */
+struct laggard {
+	uint64_t offset; /* its first unfinished record; UINT64_MAX: there is no such reader */
+	uint64_t key;    /* of a plain consumer; 0: it is a group */
+};
+
 struct ledger {
 	uint64_t first; /* the oldest retained record */
 	uint64_t next;
@@ -86,6 +92,7 @@ struct ledger {
 	uint64_t consumed; /* plain consumers acknowledged no record from this offset on */
 	uint64_t excused;  /* a plain consumer chose to leave the records before this offset */
 	struct succession succession; /* only with retention */
+	struct laggard laggard;
 	/* Without retention: records that closed plain accounts did not acknowledge and that other readers still may. */
 	struct ranges owed;
 	struct ranges owed_excused; /* a subset: left by choice */

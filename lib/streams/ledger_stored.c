@@ -1,8 +1,9 @@
 /*
  * ledger_stored.c - the ledger as it is stored in the file `places`. Both formats are CBOR arrays.
  *
- * Format 2   [2, exposed, consumed, finished, acknowledged, [group, ...], plain]
- *   plain    [criteria, done, successor, skips], see succession.h; it is left out if both sets are empty
+ * Format 2   [2, exposed, consumed, finished, acknowledged, [group, ...], plain, laggard]
+ *   plain    [criteria, done, successor, skips], see succession.h; left out if both sets are empty and nothing follows
+ *   laggard  [offset, key]; left out if there is none
  *   group    [name, label, criteria, first, cursor, exposed, missed, failed, epoch, open]
  *   sets     a byte string of ranges: first [8], end [8]
  *   open     a byte string of runs of equal records: offset [8], holder [8], count [4], attempts [4], status [1], marked [1]
@@ -20,7 +21,7 @@
 #include "wire/cbor.h"
 
 #define FORMAT 2
-#define FIELDS 6 /* without `plain` */
+#define FIELDS 6 /* without `plain` and `laggard` */
 #define GROUP_FIELDS 10
 #define SUCCESSION_FIELDS 4
 #define FORMAT_1_FIELDS 2
@@ -107,7 +108,7 @@ void ledger_encode(const struct ledger *ledger, struct buffer *out)
 	struct succession succession = succession_copy(&ledger->succession);
 	uint64_t consumed = ledger->consumed;
 	size_t groups = 0;
-	bool has_succession;
+	bool has_laggard = ledger->laggard.offset != UINT64_MAX, has_succession;
 
 	ranges_unite(&finished, &ledger->finished);
 	ranges_unite(&acknowledged, &ledger->acknowledged);
@@ -124,8 +125,8 @@ void ledger_encode(const struct ledger *ledger, struct buffer *out)
 			succession_add(&succession, account->criteria, (struct range){account->first, account->cursor});
 		consumed = account->cursor > consumed ? account->cursor : consumed;
 	}
-	has_succession = succession.done.count > 0 || succession.skips.count > 0;
-	cbor_put_array(out, has_succession ? FIELDS + 1 : FIELDS);
+	has_succession = has_laggard || succession.done.count > 0 || succession.skips.count > 0;
+	cbor_put_array(out, FIELDS + (size_t)has_succession + (size_t)has_laggard);
 	cbor_put_uint(out, FORMAT);
 	cbor_put_uint(out, ledger->exposed);
 	cbor_put_uint(out, consumed);
@@ -137,6 +138,11 @@ void ledger_encode(const struct ledger *ledger, struct buffer *out)
 			put_group(out, LIST_OF(node, struct account, place));
 	if (has_succession)
 		put_succession(out, &succession);
+	if (has_laggard) {
+		cbor_put_array(out, 2);
+		cbor_put_uint(out, ledger->laggard.offset);
+		cbor_put_uint(out, ledger->laggard.key);
+	}
 	succession_fini(&succession);
 	ranges_fini(&finished);
 	ranges_fini(&acknowledged);
@@ -315,7 +321,7 @@ bool ledger_decode(struct ledger *ledger, struct bytes stored)
 	if (stored.size == 0)
 		return true;
 	cbor_init(&in, stored);
-	fields = cbor_array(&in, FIELDS + 1);
+	fields = cbor_array(&in, FIELDS + 2);
 	if (fields >= FIELDS)
 		get_format_2(&in, ledger);
 	else if (fields == FORMAT_1_FIELDS)
@@ -324,5 +330,10 @@ bool ledger_decode(struct ledger *ledger, struct bytes stored)
 		return false;
 	if (fields > FIELDS)
 		get_succession(&in, ledger);
+	if (fields > FIELDS + 1) {
+		cbor_array_of(&in, 2);
+		ledger->laggard.offset = get_offset(&in, ledger);
+		ledger->laggard.key = cbor_uint(&in);
+	}
 	return cbor_end(&in) == OK;
 }

@@ -108,10 +108,16 @@ struct stream_outcome producer_outcome(const struct producer *producer, struct u
 
 msec producer_finishes_at(const struct producer *producer)
 {
+	msec lingers_until = stream_timer_after(producer->ended_at, producer->options.linger);
+
 	if (!producer->ended || producer->subscriptions.count > 0 || producer_away(producer) > 0 ||
 		producer->counts.dead_letters_stored < producer->counts.dead_letters)
 		return MSEC_NEVER;
-	return leftovers_of(producer).all > 0 ? stream_timer_after(producer->ended_at, producer->options.linger) : 0;
+	if (leftovers_of(producer).all > 0)
+		return lingers_until;
+	if (producer->ledger.laggard.offset != UINT64_MAX && producer->ledger.laggard.key != 0)
+		return msec_min(lingers_until, producer->started_at + LAGGARD_WAIT);
+	return 0;
 }
 
 bool producer_was_left(const struct producer *producer)

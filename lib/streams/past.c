@@ -19,6 +19,8 @@ uint64_t producer_first(const struct producer *producer)
 void producer_kept_from(struct streams *streams, msec now, struct producer *producer, uint64_t first, struct outbox *out)
 {
 	ASSERT(producer->streams == streams && producer->past != NULL && first <= producer->next);
+	if (now - producer->started_at >= LAGGARD_WAIT)
+		producer->ledger.laggard.offset = UINT64_MAX;
 	if (first <= producer->ledger.first)
 		return;
 	ledger_expire(&producer->ledger, first);
@@ -59,14 +61,14 @@ static uint64_t needed_by(const struct producer *producer, const struct account 
 struct deletion_limits producer_deletion_limits(const struct producer *producer, msec now, enum deletion_rule rule)
 {
 	const struct ledger *ledger = &producer->ledger;
-	uint64_t needed = UINT64_MAX;
+	uint64_t held = producer->options.on_slow == SLOW_BLOCK ? ledger->laggard.offset : UINT64_MAX, needed = UINT64_MAX;
 
 	if (rule != DELETE_FINISHED) {
 		if (producer->options.on_slow == SLOW_BLOCK)
 			needed = ledger_lowest(ledger, rule == DELETE_BY_AGE ? PRESENCE_CONNECTED : PRESENCE_AWAITED);
-		return (struct deletion_limits){needed, needed};
+		return (struct deletion_limits){lower(needed, held), lower(needed, held)};
 	}
-	needed = ledger_first_unfinished(ledger);
+	needed = lower(ledger_first_unfinished(ledger), held);
 	LIST_EACH (node, &ledger->accounts)
 		needed = lower(needed, needed_by(producer, LIST_OF(node, struct account, place)));
 	if (now - producer->started_at < STREAM_STARTUP || producer->is_gathering)
@@ -226,6 +228,21 @@ void producer_stop_seeking(struct stream_link *link)
 }
 
 /* ---- what the next start knows ---- */
+
+void past_note_laggard(struct producer *producer)
+{
+	struct laggard laggard = {.offset = UINT64_MAX};
+
+	for (size_t i = 0; producer->past != NULL && i < producer->subscriptions.count; i++) {
+		const struct subscription *subscription = producer->subscriptions.slot[i].value;
+		uint64_t offset = account_offset(subscription->account);
+
+		if ((subscription->reader != NULL || subscription->crew != NULL) &&
+			offset < lower(laggard.offset, producer->next))
+			laggard = (struct laggard){offset, subscription->crew != NULL ? 0 : subscription->key};
+	}
+	producer->ledger.laggard = laggard;
+}
 
 void producer_remember(const struct producer *producer, struct buffer *out)
 {

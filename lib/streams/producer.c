@@ -337,6 +337,7 @@ void producer_shut_down(struct streams *streams, msec now, struct producer *prod
 {
 	ASSERT(producer->streams == streams);
 	producer->is_paused = true;
+	past_note_laggard(producer);
 	dismiss_line(producer, ERROR_GRACEFUL, out);
 	while (producer->subscriptions.count > 0) {
 		struct subscription *subscription = subscription_at(producer, producer->subscriptions.count - 1);

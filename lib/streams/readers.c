@@ -262,6 +262,11 @@ struct beginning reader_begin(struct subscription *subscription, msec now, const
 		begin.again = reader->again;
 	else if (producer_ran_without(producer, who))
 		begin.again = start_offset_seen(producer);
+	/* The laggard is back, or this consumer takes over its records. */
+	if (producer->ledger.laggard.key != 0 &&
+		(who->key == producer->ledger.laggard.key ||
+			(!has_begun && begin.next <= producer->ledger.laggard.offset && wish->from.kind == ORIGIN_USUAL)))
+		producer->ledger.laggard.offset = UINT64_MAX;
 	if (is_back && next >= first)
 		outcome_count_return(producer, who->key);
 	if (reader != NULL)

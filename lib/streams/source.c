@@ -145,6 +145,10 @@ static void recover(struct source *source, msec now, bool was_running, enum erro
 	if (reason == ERROR_GRACEFUL && !source->renewed) {
 		/* The producer said that it leaves. A reconnect would only find nobody until the catalog knows that, too. */
 		source->state = SOURCE_ENDED;
+		/* If it stays listed, it only closed an unused connection after it had disconnected us. */
+		source->was_cut_off = was_running && source->remembers;
+		if (source->was_cut_off)
+			stream_timer_set(streams_of(source), &source->timer, now + CONSUMER_REJOIN_EVERY);
 		source->knows_next = false;
 	} else {
 		wait_for_retry(source, now, reason);
@@ -248,7 +252,7 @@ void source_connect(struct source *source, msec now, struct outbox *out)
 		source->consumer->absent_count--;
 	list_remove(&source->absent);
 	stream_timer_set(streams, &source->timer, MSEC_NEVER);
-	source->renewed = false;
+	source->renewed = source->was_cut_off = false;
 	if (source->read->is_complete) {
 		source->state = SOURCE_ENDED;
 		return;
@@ -439,6 +443,8 @@ void source_unlinked(struct source *source, msec now, enum error reason)
 void source_tick(struct source *source, msec now, struct outbox *out)
 {
 	ASSERT(source->state == SOURCE_WAITING || source->state == SOURCE_SUBSCRIBING || source->state == SOURCE_ENDED);
+	if (source->state == SOURCE_ENDED && source->was_cut_off)
+		source->knows_next = true;
 	if (source->state != SOURCE_SUBSCRIBING)
 		source_connect(source, now, out);
 	else

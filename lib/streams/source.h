@@ -40,6 +40,7 @@ struct source {
 	msec retry; /* msec of the next wait, before jitter */
 	msec started; /* RUNNING: since when */
 	uint64_t missed; /* records in gaps, over all links */
+	bool was_cut_off; /* ENDED without an end marker: it reconnects if the producer stays listed */
 	bool knows_next;
 	uint64_t next; /* sequence number of the record that we expect */
 	struct read_state *read;

@@ -394,3 +394,37 @@ is_deleted() { ! is_stored "$1"; }
 	mosaik-consume -e --as crew s >rest
 	cmp <(cat disk/first rest) <(wide 1 200)
 }
+
+# ---- restarts ----
+
+# restart_before_slow_reader OPTION...: a plain consumer has a backlog at the stop, and is paused while the next run starts.
+restart_before_slow_reader() {
+	wide 1 20000 >input
+	mkfifo pipe
+	close_gate
+	background sh -c 'exec <pipe; flock -s gate true; exec cat >out'
+	ready mosaik-consume s >pipe 2>consumer.err
+	local slow=$pid
+	ready mosaik-consume s >fast 2>fast.err
+	serve --data d --min-consumers 2 "$@"
+	cat input >&8
+	eventually has_lines 20000 fast
+	stop "$producer"
+	end_input
+	kill -STOP "$slow"
+	ready mosaik-produce --data d --stats=50ms "${patient[@]}" "$@" s </dev/null 2>producer.err
+	after_housekeeping
+	kill -CONT "$slow"
+	open_gate
+	exits 0 "$pid"
+	eventually has_lines 20000 out
+	cmp out input
+}
+
+@test "a restarted spool waits for the slower of two plain consumers" {
+	restart_before_slow_reader
+}
+
+@test "a restart does not let the retention drop the backlog of a connected consumer" {
+	restart_before_slow_reader --keep 1M
+}

@@ -541,10 +541,31 @@ static void a_member_parts_before_its_join_is_answered(void **state)
 	alone_free(&a);
 }
 
+/* A producer closes the unused connection of a paused consumer that it has disconnected. */
+static void a_graceful_close_by_a_listed_producer_is_followed_by_a_reconnect(void **state)
+{
+	struct alone a = alone_with((struct consumer_options){.room = 0});
+	link_id link = start(&a, &plain, RUN(1), 5).link;
+	struct start again;
+
+	(void)state;
+	discard_effects(&a);
+	lose(&a, link, ERROR_GRACEFUL);
+	next_fact(&a, CONSUMER_LOST);
+	a.now = streams_ops.deadline(a.streams);
+	assert_true(a.now != MSEC_NEVER);
+	streams_ops.tick(a.streams, a.now, &a.out);
+	again = start(&a, &plain, RUN(1), 9);
+	assert_true(again.fact.resumes);
+	assert_int_equal(next_fact(&a, CONSUMER_GAP).count, 4);
+	alone_free(&a);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(intro_comes_first_and_describes_the_consumer),
+		cmocka_unit_test(a_graceful_close_by_a_listed_producer_is_followed_by_a_reconnect),
 		cmocka_unit_test(an_older_producer_gets_and_sends_no_new_message),
 		cmocka_unit_test(an_older_producer_gets_the_last_offset_in_taken),
 		cmocka_unit_test(acknowledgements_without_a_link_reach_the_restarted_producer),

@@ -5,39 +5,50 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/memory.h"
 #include "cmd/member/lock_directory.h"
 #include "cmd/member/lock_notes.h"
 #include "cmd/member/participant_data.h"
+#include "cmd/shared/copy_stamp.h"
 #include "cmd/shared/directory_move.h"
 #include "collections/lock_server.h"
 #include "groups/group_role.h"
 #include "runtime/host.h"
 
 #define WRITE_AGAIN 1000   /* msec after the record could not be written */
+#define CHECK_EVERY 1000   /* msec between two checks that the directory exists, at least */
+#define REOPEN_MIN 1000    /* msec after a storage failure; the delay then doubles, */
+#define REOPEN_MAX 30000   /* up to this */
 
 struct keeper {
-	struct participant participant;
+	struct session *session;
+	struct participant participant;   /* its session is NULL while it is closed */
 	struct lock_server server;
+	uint8_t expect;
+	msec reopen_at;              /* after a storage failure; MSEC_NEVER: there was none, or the store is being read */
+	msec reopen_delay;
+	msec check_at;
 	char *data;                  /* NULL: none */
 	int folder;                  /* descriptor that locks it; -1: none */
 	msec write_at;               /* 0: the last write of the record succeeded */
 	uint64_t revision;           /* of the catalog, when it was last searched for a server that names us */
 	struct id *published;        /* for each peer of -p, the key in our notes */
+	msec warn_at;                /* when to report that the group has no leader; 0: it has one; MSEC_NEVER: reported */
 	bool is_stopping;
 };
 
 static struct node *node_of(const struct keeper *keeper)
 {
-	return runtime_node(keeper->participant.session->runtime);
+	return runtime_node(keeper->session->runtime);
 }
 
 /* The node has quit all groups, and freed ours. */
 static bool has_departed(const struct keeper *keeper)
 {
-	const struct session *session = keeper->participant.session;
+	const struct session *session = keeper->session;
 
 	return session->leaving && !session->is_lingering;
 }
@@ -52,8 +63,12 @@ static void read_record(struct keeper *keeper)
 	if (error != 0 && error != ENOENT)
 		warn("cannot read '%s/" LOCK_DIRECTORY_RECORD "': %s; it is rebuilt from the log", keeper->data,
 			error == EBADMSG ? "the file is damaged" : strerror(error));
+	if (keeper->data && copy_stamp_is_copy(keeper->data)) {
+		lock_legacy_add(&record.owed, bytes_of(NULL, 0), LOCK_GRACE_DEFAULT);
+		warn("'%s' is a copy and may lack the latest holders: no lock is granted for about %d s", keeper->data,
+			(int)(lock_clock_pause(record.owed.grace) / 1000));
+	}
 	lock_server_init(&keeper->server, &record);
-	keeper->server.is_changed = true;
 }
 
 static void store_record(struct keeper *keeper, msec now)
@@ -71,11 +86,20 @@ static void store_record(struct keeper *keeper, msec now)
 	keeper->write_at = error != 0 ? now + WRITE_AGAIN : 0;
 }
 
+/* The stamp of a copy stays until the stored record owes the pause. */
+static void renew_stamp(const struct keeper *keeper)
+{
+	int error = keeper->data && !keeper->server.is_changed ? copy_stamp_write(keeper->data) : 0;
+
+	if (error != 0)
+		warn("cannot write to '%s': %s", keeper->data, strerror(error));
+}
+
 /* ---- peers ---- */
 
 static void publish_peers(struct keeper *keeper, msec now)
 {
-	const struct session *session = keeper->participant.session;
+	const struct session *session = keeper->session;
 
 	for (size_t i = 0; i < session->common->peers.count; i++) {
 		struct id key = runtime_named_peer(session->runtime, i).peer;
@@ -102,6 +126,41 @@ static void look_for_naming(struct keeper *keeper)
 			lock_server_named(&keeper->server);
 }
 
+/* ---- quorum loss ---- */
+
+static bool has_other_history(const struct keeper *keeper)
+{
+	const struct catalog *catalog = node_catalog(node_of(keeper));
+	const struct catalog_peer *peer;
+	size_t at = 0;
+
+	while ((peer = catalog_next(catalog, &at)) != NULL)
+		if (lock_notes_is_elsewhere(&peer->entry->card, &keeper->server.record.lineage))
+			return true;
+	return false;
+}
+
+/* A history without a quorum can neither replace its voters nor merge, so an operator may have to act. */
+static void watch_quorum(struct keeper *keeper, msec now)
+{
+	struct group_role role = group_role(keeper->participant.group);
+
+	if (role.is_online || !role.has_entries || keeper->is_stopping)
+		keeper->warn_at = 0;
+	else if (keeper->warn_at == 0)
+		keeper->warn_at = now + LOCK_EXPIRY;
+	if (keeper->warn_at == 0 || now < keeper->warn_at)
+		return;
+	keeper->warn_at = MSEC_NEVER;
+	if (keeper->data && has_other_history(keeper))
+		warn("this lock server has no quorum, and another has a different history; if that history grants locks, "
+		     "stop this server, remove '%s' and start it again",
+			keeper->data);
+	else
+		warn("the lock group has no quorum, so this server grants no lock; if most voters or their disks are lost "
+		     "for good, see 'recover --locks' in mosaik-group(1)");
+}
+
 /* ---- the directory ---- */
 
 /* Returns false if the directory stays at `from`. An empty directory in its place would have lost the server's vote. */
@@ -114,6 +173,12 @@ static bool move_directory(const char *from, const char *to)
 	source = state_folder_take(from);
 	target = source >= 0 ? state_folder_take(to) : -1;   /* creates the parents */
 	error = target >= 0 ? directory_move(from, to) : errno;
+	/* An earlier version has run since the move, and has started again at `from`. */
+	if ((error == ENOTEMPTY || error == EEXIST) && directory_written_at(from) > directory_written_at(to)) {
+		warn("lock state is in both '%s' and '%s': the second is newer and replaces the first", to, from);
+		directory_remove(to);
+		error = directory_move(from, to);
+	}
 	if (source >= 0)
 		close(source);
 	if (target >= 0)
@@ -183,10 +248,40 @@ static struct state make_state(void *self)
 	return lock_state_new();
 }
 
+static void reopen_later(struct keeper *keeper)
+{
+	keeper->reopen_delay = msec_min(msec_max(2 * keeper->reopen_delay, REOPEN_MIN), REOPEN_MAX);
+	keeper->reopen_at = runtime_now(keeper->session->runtime) + keeper->reopen_delay;
+}
+
+/* The reason was reported, and whatever else the node does goes on. */
 static void over(void *self, int status)
 {
-	(void)self;
-	(void)status;   /* the user was told why; whatever else the node does goes on */
+	if (status == EXIT_IO)
+		reopen_later(self);
+}
+
+static void attach(struct keeper *keeper)
+{
+	msec now = runtime_now(keeper->session->runtime);
+
+	lock_server_attach(&keeper->server, now, keeper->participant.group);
+	keeper->server.is_changed = true;
+	keeper->write_at = 0;
+	store_record(keeper, now);
+	renew_stamp(keeper);
+}
+
+static void reopened(void *self, int status)
+{
+	struct keeper *keeper = self;
+
+	if (status != EXIT_YES) {
+		reopen_later(keeper);
+		return;
+	}
+	attach(keeper);
+	warn("the lock server runs again in '%s'", keeper->data);
 }
 
 static const struct participant_options member = {.kind = KEEPER_KIND,
@@ -194,11 +289,61 @@ static const struct participant_options member = {.kind = KEEPER_KIND,
 	.listed = KEEPER_KIND " " KEEPER_NAME,
 	.state = make_state,
 	.over = over,
+	.opened = reopened,
 	.lan = true,
 	.tell_changes = true,
 	.keeps_no_locks = true,
 	.is_common = true,
 	.quiet = true};
+
+static struct participant_options options_of(struct keeper *keeper)
+{
+	struct participant_options options = member;
+
+	options.self = keeper;
+	options.data = keeper->data;
+	options.expect = keeper->expect;
+	lock_server_prepare(&keeper->server, &options.preference, &options.join_only);
+	return options;
+}
+
+static void close_participant(struct keeper *keeper)
+{
+	if (keeper->participant.session)
+		participant_close(&keeper->participant);
+	keeper->participant = (struct participant){.session = NULL};
+}
+
+/* The directory may have been removed. The record is still in memory, so a new history starts with a pause. */
+static void reopen(struct keeper *keeper)
+{
+	struct participant_options options = options_of(keeper);
+
+	keeper->reopen_at = MSEC_NEVER;
+	close_participant(keeper);
+	if (keeper->is_stopping || keeper->session->leaving)
+		return;
+	if (keeper->folder >= 0) {
+		close(keeper->folder);
+		keeper->folder = state_folder_take(keeper->data);
+	}
+	if (participant_try(&keeper->participant, keeper->session, &options) != EXIT_YES)
+		reopen_later(keeper);
+}
+
+/* The store notices its removal only at the next write. An idle group could lose most of its voters before that. */
+static void check_directory(struct keeper *keeper, msec now)
+{
+	struct stat status;
+
+	if (now < keeper->check_at || keeper->folder < 0 || keeper->reopen_at != MSEC_NEVER)
+		return;
+	keeper->check_at = now + CHECK_EVERY;
+	if (fstat(keeper->folder, &status) != 0 || status.st_nlink > 0)
+		return;
+	warn("'%s' was removed: the lock server starts again with an empty log", keeper->data);
+	keeper->reopen_at = now + REOPEN_MIN;   /* its parents may still be being removed */
+}
 
 bool keeper_has_port(const struct common *common)
 {
@@ -215,24 +360,22 @@ struct id keeper_group(const struct common *common)
 struct keeper *keeper_open(struct session *session, const struct session_options *how, const struct keeper_options *options)
 {
 	struct keeper *keeper = memory_new(sizeof *keeper);
-	struct participant_options wanted = member;
-	msec now;
+	struct participant_options wanted;
 
+	keeper->session = session;
+	keeper->expect = options->expect;
+	keeper->reopen_at = MSEC_NEVER;
 	keeper->folder = -1;
 	if (options->above)
 		keeper->data = take_directory(keeper, options, &session->identity.public_key);
 	else if (options->data)
 		keeper->data = memory_copy_text(options->data);
 	read_record(keeper);
-	wanted.data = keeper->data;
-	wanted.expect = options->expect;
-	lock_server_prepare(&keeper->server, &wanted.preference, &wanted.join_only);
+	wanted = options_of(keeper);
 	participant_open(&keeper->participant, session, how, &wanted);
-	now = runtime_now(session->runtime);
 	keeper->published = memory_new((session->common->peers.count + 1) * sizeof *keeper->published);
 	keeper->server.record.peer = session->identity.public_key;
-	lock_server_attach(&keeper->server, now, keeper->participant.group);
-	store_record(keeper, now);
+	attach(keeper);
 	runtime_serve_locks(session->runtime);
 	if (!options->owner_stops)
 		session->linger = (struct session_linger){linger, linger_deadline, keeper};
@@ -243,7 +386,7 @@ bool keeper_hear(struct keeper *keeper, msec now, const struct node_fact *fact)
 {
 	struct group_fact news;
 
-	if (!keeper || has_departed(keeper))
+	if (!keeper || !keeper->participant.session || has_departed(keeper))
 		return false;
 	if (fact->kind == NODE_GROUP && fact->group_fact.kind == GROUP_LEFT && id_equal(&fact->group, &keeper->participant.id))
 		warn_if_voter(keeper);
@@ -260,12 +403,16 @@ void keeper_turn(struct keeper *keeper, msec now)
 		return;
 	if (has_departed(keeper))
 		keeper->participant.group = NULL;
-	if (keeper->participant.group) {
-		publish_peers(keeper, now);
-		look_for_naming(keeper);
-		(void)lock_server_turn(&keeper->server, now, keeper->participant.group);
-		store_record(keeper, now);
-	}
+	if (now >= keeper->reopen_at)
+		reopen(keeper);
+	if (!keeper->participant.group)
+		return;
+	check_directory(keeper, now);
+	publish_peers(keeper, now);
+	look_for_naming(keeper);
+	(void)lock_server_turn(&keeper->server, now, keeper->participant.group);
+	store_record(keeper, now);
+	watch_quorum(keeper, now);
 	participant_turn(&keeper->participant, now);
 }
 
@@ -273,9 +420,13 @@ msec keeper_deadline(const struct keeper *keeper)
 {
 	msec at;
 
-	if (!keeper || !keeper->participant.group || has_departed(keeper))
+	if (!keeper || has_departed(keeper))
 		return MSEC_NEVER;
-	at = lock_server_deadline(&keeper->server, keeper->participant.group);
+	if (!keeper->participant.group)
+		return keeper->reopen_at;
+	at = msec_min(keeper->reopen_at, lock_server_deadline(&keeper->server, keeper->participant.group));
+	if (keeper->warn_at != 0)
+		at = msec_min(at, keeper->warn_at);
 	return keeper->server.is_changed ? msec_min(at, keeper->write_at) : at;
 }
 
@@ -287,7 +438,7 @@ bool keeper_stop(struct keeper *keeper, msec now)
 		keeper->is_stopping = true;
 		keeper->participant.is_leaving = lock_server_stop(&keeper->server, now, keeper->participant.group);
 		keeper_turn(keeper, now);
-		runtime_again(keeper->participant.session->runtime);
+		runtime_again(keeper->session->runtime);
 	}
 	if (!keeper->server.is_leaving)
 		return true;
@@ -304,7 +455,7 @@ void keeper_close(struct keeper *keeper)
 	if (!keeper)
 		return;
 	keeper->participant.group = NULL; /* as in keeper_turn */
-	participant_close(&keeper->participant);
+	close_participant(keeper);
 	lock_server_fini(&keeper->server);
 	if (keeper->folder >= 0)
 		close(keeper->folder);

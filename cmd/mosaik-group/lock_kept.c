@@ -19,6 +19,7 @@
 #include "runtime/key.h"
 
 #define INTRODUCE_AGAIN 30000    /* msec */
+#define ROUND_MAX 15000          /* msec; the remote restarts its round when a dial fails, so the round may never end */
 #define TELL_AFTER 2000          /* msec until the user hears why nothing happens */
 
 struct kept_lock {
@@ -34,6 +35,8 @@ struct kept_lock {
 	uint64_t asked;              /* ticket of the last question */
 	bool disagree;               /* the member that was asked last is not with the majority of the keepers; */
 	const char *missing;         /* this one is not with it. NULL: it lacks a leader */
+	bool has_leader;             /* of the member that was asked last */
+	bool has_agreed;             /* some member was with the majority */
 	msec introduce_at;           /* those that do not agree may not know each other */
 	bool told;     /* the user knows why nobody gets the lock, */
 	bool told_queue;             /* and that others are before us */
@@ -77,22 +80,27 @@ static void follow(struct kept_lock *kept)
 	remote_follow(kept->remote, FOLLOW_CHANGES, 0, bytes_of(owner->byte, sizeof owner->byte));
 }
 
+#define RECOVER_TEXT "; if most voters are lost for good, see 'recover --locks' in mosaik-group(1)"
+
 static void tell_disagreement(struct kept_lock *kept)
 {
 	const struct common *common = &kept->lock->common;
-	const char *missing = kept->missing ? kept->missing : "a leader is missing, who";
 	msec waited = now_of(kept) - remote_started(kept->remote);
 	bool gives_up = kept->lock->settings->try && !kept->guardian && waited >= TELL_AFTER &&
 		waited >= (common->has_wait ? common->wait : 0);
+	const char *advice = kept->has_leader ? "" : RECOVER_TEXT;
+	char reason[512] = "the lock group has no quorum";
 
+	if (kept->missing)
+		snprintf(reason, sizeof reason,
+			"%smore than half of the named lock servers must be in the lock group, and %s is not",
+			kept->has_leader ? "" : "there is no quorum: ", kept->missing);
 	if (gives_up) {
-		report("no-majority", NULL,
-			"nobody gets the lock: more than half of the keepers that are named have to agree, and %s does not",
-			missing);
+		report("no-majority", NULL, "the lock cannot be granted: %s%s", reason, advice);
 		kept->status = EXIT_UNAVAILABLE;
 		locker_end(&kept->locker, guardian_clock(), true);
 	} else if (!kept->told && waited >= TELL_AFTER) {
-		warn("waiting: more than half of the keepers that are named have to agree, and %s does not", missing);
+		warn("waiting: %s%s", reason, advice);
 		kept->told = true;
 	}
 }
@@ -100,8 +108,10 @@ static void tell_disagreement(struct kept_lock *kept)
 /* The member does not answer, or is not where the majority is. */
 static void go_elsewhere(struct kept_lock *kept)
 {
+	bool is_overdue = now_of(kept) - remote_started(kept->remote) >= ROUND_MAX;
+
 	locker_moved(&kept->locker, guardian_clock(), remote_move(kept->remote));
-	if (!kept->disagree || !kept->locker.looks_anew)
+	if (!kept->disagree || !(kept->locker.looks_anew || (is_overdue && !kept->has_agreed)))
 		return;
 	if (kept->missing && !kept->guardian && now_of(kept) >= kept->introduce_at) {
 		keepers_introduce(&kept->lock->common, &kept->signal);
@@ -143,13 +153,15 @@ static void hear_group(struct kept_lock *kept, const struct client_fact *fact)
 		locker_hear_group(&kept->locker, false);
 		return;
 	}
-	agrees = lock_quorum_holds(kept->quorum, &status, &kept->missing) && status.status.online;
+	kept->has_leader = status.status.online;
+	agrees = lock_quorum_holds(kept->quorum, &status, &kept->missing) && kept->has_leader;
 	if (agrees)
 		keepers_remember(&kept->lock->common, kept->lock->are_listed ? &status : NULL);
 	client_status_fini(&status);
 	locker_hear_group(&kept->locker, agrees);
 	locker_hear_version(&kept->locker, !remote_has_capabilities(kept->remote, SKILL_LOCK_SERVERS));
 	kept->disagree = !agrees;
+	kept->has_agreed |= agrees;
 }
 
 #define PAUSE_TEXT "the lock servers grant no lock for about %" PRIu64 " s, because holders of an earlier history may still run"

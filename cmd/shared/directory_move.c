@@ -90,7 +90,7 @@ static int copy_tree(const char *from, const char *to)
 	return error;
 }
 
-static void remove_tree(const char *path)
+void directory_remove(const char *path)
 {
 	FTS *tree = open_tree(path, 0);
 	const FTSENT *entry;
@@ -103,6 +103,24 @@ static void remove_tree(const char *path)
 	fts_close(tree);
 }
 
+int64_t directory_written_at(const char *path)
+{
+	FTS *tree = open_tree(path, FTS_COMFOLLOW);
+	const FTSENT *entry;
+	int64_t latest = 0;
+
+	if (!tree)
+		return 0;
+	while ((entry = fts_read(tree)) != NULL) {
+		const struct timespec *at = entry->fts_info == FTS_F ? &entry->fts_statp->st_mtim : &(struct timespec){0};
+		int64_t written_at = (int64_t)at->tv_sec * 1000 + at->tv_nsec / 1000000;
+
+		latest = written_at > latest ? written_at : latest;
+	}
+	fts_close(tree);
+	return latest;
+}
+
 static int move_by_copy(const char *from, const char *to)
 {
 	char temporary[PATH_MAX];
@@ -110,14 +128,14 @@ static int move_by_copy(const char *from, const char *to)
 
 	if (snprintf(temporary, sizeof temporary, "%s.moving", to) >= (int)sizeof temporary)
 		return ENAMETOOLONG;
-	remove_tree(temporary);
+	directory_remove(temporary);
 	error = copy_tree(from, temporary);
 	if (error == 0 && rename(temporary, to) != 0)
 		error = errno;
 	if (error != 0)
-		remove_tree(temporary);
+		directory_remove(temporary);
 	else if (sync_directory(to, "/..") == 0)
-		remove_tree(from);
+		directory_remove(from);
 	return error;
 }
 

@@ -204,6 +204,9 @@ void lock_server_attach(struct lock_server *server, msec now, struct group *grou
 {
 	struct group_role role = group_role(group);
 
+	lock_clock_stop(&server->clock);
+	server->pause_first = server->pause_last = 0;
+	server->is_complete = false;
 	server->safe_at = now + lock_clock_pause(server->record.owed.grace);
 	/* A crash can leave the record and the log in different histories. The log then says nothing about the recorded one. */
 	server->had_entries = !id_is_zero(&server->record.lineage) && !id_equal(&role.lineage, &server->record.lineage);

@@ -44,6 +44,7 @@ struct lock_server {
 void lock_server_init(struct lock_server *server, struct lock_record *record);
 void lock_server_fini(struct lock_server *server);
 void lock_server_prepare(const struct lock_server *server, enum preference *preference, bool *join_only);   /* for group_new */
+/* May be called again with a new group, after the storage of the last one has failed. */
 void lock_server_attach(struct lock_server *server, msec now, struct group *group);
 
 bool lock_server_is_permanent(const struct lock_server *server);

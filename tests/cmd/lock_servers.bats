@@ -76,6 +76,83 @@ has_voters() { [ "$(on hub mosaik-group members --locks | grep -cE 'voter|leader
 	[ "$(cat second)" -gt "$(cat first)" ]
 }
 
+@test "a server that was restored from a backup does not grant a lock that it has forgotten" {
+	server hub --data hub.data
+	export MOSAIK_PEERS=$at_hub
+	on holder run -0 mosaik-group lock l -W "$(scaled 30)" -- true
+	stop "$pid_hub"
+	cp -a hub.data backup
+	mv hub.data renamed
+	server hub --data renamed
+	on holder background mosaik-group lock l -- sh -c 'echo >began; exec tail -f /dev/null' 2>holder.err
+	holder=$pid
+	eventually test -s began
+	run ! grep "is a copy" hub.err
+	kill -STOP "$holder"
+	stop "$pid_hub"
+	server hub --data backup
+	grep "is a copy" hub.err
+	on next run -75 mosaik-group lock l --try -w 5 -- true
+	[[ $output == *"grant no lock for about 15 s"* ]]
+}
+
+@test "a server whose directory is removed while it runs comes back, and pauses for the holder that it had" {
+	server hub --data hub.data
+	export MOSAIK_PEERS=$at_hub
+	on holder background mosaik-group lock l --grace 30 -- sh -c 'echo >began; exec tail -f /dev/null' 2>holder.err
+	eventually test -s began
+	kill -STOP "$pid"
+	rm -r hub.data
+	eventually eval 'on next mosaik-group lock l --try -- touch ran 2>&1 | grep -q "grant no lock for about 40 s"'
+	[ ! -e ran ]
+	stop "$pid_hub"
+}
+
+@test "an idle lock group survives the removal of one directory after another" {
+	server hub --data hub.data
+	server b -p "$at_hub" --data b.data
+	server c -p "$at_hub" --data c.data
+	eventually has_voters 3
+	for name in b c; do
+		last=$(on hub mosaik-group status --locks -o log_last)
+		rm -r "$name.data"
+		eventually grep "runs again" "$name.err"
+		eventually eval '[ "$(on hub mosaik-group status --locks -o log_last)" -gt "$last" ]'
+		eventually eval '[ "$(on hub mosaik-group status --locks -o voters_up,changing | xargs)" = "3 no" ]'
+	done
+	on hub run -0 mosaik-group lock l -W "$(scaled 30)" -- true
+}
+
+@test "lock state that was written outside --data after a rollback replaces the stale state" {
+	mosaik-key gen key >/dev/null
+	server hub -i key --data hub.data
+	stop "$pid_hub"
+	# Without --data, the state is where earlier versions keep it.
+	server hub -i key
+	eventually eval '[ "$(on hub mosaik-group status --locks -o online)" = yes ]'
+	history=$(on hub mosaik-group status --locks -o lineage)
+	stop "$pid_hub"
+	server hub -i key --data hub.data
+	eventually eval '[ "$(on hub mosaik-group status --locks -o lineage)" = "$history" ]'
+	[ -z "$(find state.hub -name 'locks-*')" ]
+}
+
+@test "a survivor and its clients say what to do when the other servers return with empty disks" {
+	server hub --data hub.data
+	server b -p "$at_hub" --data b.data
+	server c -p "$at_hub" --data c.data
+	eventually has_voters 3
+	kill -KILL "$pid_b" "$pid_c"
+	status_of "$pid_b"
+	status_of "$pid_c"
+	server b -p "$at_hub" --data b.empty
+	server c -p "$at_hub" --data c.empty
+	eventually eval '[ "$(on hub mosaik-group status --locks -o online)" = no ]'
+	on next run -69 mosaik-group -p "$at_hub" -p "$at_b" -p "$at_c" lock l --try -W "$(scaled 40)" -- true
+	[[ $output == *"error[no-majority]"*"no quorum"*"recover --locks"* ]]
+	eventually grep "no quorum" hub.err
+}
+
 @test "the daemon moves the lock state of an earlier version below --data, also from another file system" {
 	export MOSAIK_NETWORK=stored
 	tar -xzf "$BATS_TEST_DIRNAME/../stores/locks-1.tar.gz" --strip-components=1 --no-same-owner

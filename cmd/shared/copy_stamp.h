@@ -1,0 +1,17 @@
+/*
+ * copy_stamp.h - detects that a directory was restored from a copy.
+ *
+ * The stamp is a file that contains its own inode number and creation time. A copy of the file has others. A renamed
+ * directory keeps its stamp, and so does a snapshot of the file system. Both functions block.
+ */
+#ifndef CMD_COPY_STAMP_H
+#define CMD_COPY_STAMP_H
+
+#include <stdbool.h>
+
+/* Replaces the directory's stamp with a new file. Returns 0 or errno. */
+int copy_stamp_write(const char *directory);
+/* Returns false if the stamp is the original, is missing or cannot be read. */
+bool copy_stamp_is_copy(const char *directory);
+
+#endif

@@ -63,11 +63,6 @@ static void read_record(struct keeper *keeper)
 	if (error != 0 && error != ENOENT)
 		warn("cannot read '%s/" LOCK_DIRECTORY_RECORD "': %s; it is rebuilt from the log", keeper->data,
 			error == EBADMSG ? "the file is damaged" : strerror(error));
-	if (keeper->data && copy_stamp_is_copy(keeper->data)) {
-		lock_legacy_add(&record.owed, bytes_of(NULL, 0), LOCK_GRACE_DEFAULT);
-		warn("'%s' is a copy and may lack the latest holders: no lock is granted for about %d s", keeper->data,
-			(int)(lock_clock_pause(record.owed.grace) / 1000));
-	}
 	lock_server_init(&keeper->server, &record);
 }
 
@@ -84,6 +79,17 @@ static void store_record(struct keeper *keeper, msec now)
 		warn("cannot write '%s/" LOCK_DIRECTORY_RECORD "': %s; retrying", keeper->data, strerror(error));
 	server->is_changed = error != 0;
 	keeper->write_at = error != 0 ? now + WRITE_AGAIN : 0;
+}
+
+static void pause_if_copy(struct keeper *keeper)
+{
+	struct lock_legacy *owed = &keeper->server.record.owed;
+
+	if (!keeper->data || !copy_stamp_is_copy(keeper->data))
+		return;
+	lock_legacy_add(owed, bytes_of(NULL, 0), LOCK_GRACE_DEFAULT);
+	warn("'%s' is a copy and may lack the latest holders: no lock is granted for about %d s", keeper->data,
+		(int)(lock_clock_pause(owed->grace) / 1000));
 }
 
 /* The stamp of a copy stays until the stored record owes the pause. */
@@ -265,6 +271,7 @@ static void attach(struct keeper *keeper)
 {
 	msec now = runtime_now(keeper->session->runtime);
 
+	pause_if_copy(keeper);
 	lock_server_attach(&keeper->server, now, keeper->participant.group);
 	keeper->server.is_changed = true;
 	keeper->write_at = 0;

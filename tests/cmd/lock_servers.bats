@@ -94,6 +94,14 @@ has_voters() { [ "$(on hub mosaik-group members --locks | grep -cE 'voter|leader
 	grep "is a copy" hub.err
 	on next run -75 mosaik-group lock l --try -w 5 -- true
 	[[ $output == *"grant no lock for about 15 s"* ]]
+
+	# The same if the directory is replaced while the server runs.
+	kill -STOP "$pid_hub"
+	rm -r backup
+	cp -a renamed backup
+	kill -CONT "$pid_hub"
+	eventually eval 'on next mosaik-group lock l --try -- touch ran; [ "$(grep -c "is a copy" hub.err)" = 2 ]'
+	[ ! -e ran ]
 }
 
 @test "a server whose directory is removed while it runs comes back, and pauses for the holder that it had" {

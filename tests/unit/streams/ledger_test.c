@@ -183,6 +183,24 @@ static void a_successor_skips_what_was_done_before_it_started_also_after_a_resta
 	ledger_fini(&restored);
 }
 
+static void a_stored_succession_and_laggard_are_read(void **state)
+{
+	static const uint8_t stored[] = {0x88, 2, 0, 0, 0x40, 0x40, 0x80, 0x84, 0x40, 0x40, 7, 0x50, 0, 0, 0, 0, 0, 0, 0, 10, 0,
+		0, 0, 0, 0, 0, 0, 20, 0x82, 5, 9};
+	struct buffer again = {0};
+	struct ledger ledger;
+
+	(void)state;
+	ledger_init(&ledger, 0, 100);
+	assert_true(ledger_decode(&ledger, bytes_of(stored, sizeof stored)));
+	assert_int_equal(succession_next_skip(&ledger.succession, 7, 0).end, 20);
+	assert_true(ledger.laggard.offset == 5 && ledger.laggard.key == 9);
+	ledger_encode(&ledger, &again);
+	assert_true(bytes_equal(buffer_bytes(&again), bytes_of(stored, sizeof stored)));
+	buffer_fini(&again);
+	ledger_fini(&ledger);
+}
+
 static void format_1_keeps_finished_records_after_an_unfinished_one(void **state)
 {
 	struct id name = id_hash(bytes_of_text("crew"));
@@ -219,6 +237,7 @@ int main(void)
 		cmocka_unit_test(a_rewound_group_owes_its_records_again_and_they_are_marked),
 		cmocka_unit_test(the_stored_form_keeps_attempts_marks_and_filters),
 		cmocka_unit_test(a_successor_skips_what_was_done_before_it_started_also_after_a_restart),
+		cmocka_unit_test(a_stored_succession_and_laggard_are_read),
 		cmocka_unit_test(format_1_keeps_finished_records_after_an_unfinished_one),
 	};
 

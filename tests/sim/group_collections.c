@@ -40,8 +40,8 @@ void release_tell(struct world *world)
 	for (size_t place = 0; place < world->options.places; place++)
 		for (size_t other = 0; world->place[place].group && other < world->options.places; other++)
 			if (world->place[other].has_lived)
-				group_peer_capabilities(world->place[place].group, world_clock(world, place), &world->place[other].peer,
-					world->place[other].older ? 0 : UINT64_MAX);
+				group_peer_capabilities(world->place[place].group, world_clock(world, place),
+					&world->place[other].peer, world->place[other].older ? 0 : UINT64_MAX);
 }
 
 void release_upgrade_excluded(struct world *world)

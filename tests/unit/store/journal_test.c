@@ -134,7 +134,8 @@ static void retention_by_size_spares_needed_records(void **state)
 	assert_true(is_over);
 	assert_int_equal(trim(scene, 25000, 25000, 200), 22000);
 	assert_int_equal(trim(scene, UINT64_MAX, 40000, 200), 33000);
-	assert_int_equal(journal_trim(scene->journal, (struct journal_needs){UINT64_MAX, UINT64_MAX, false}, 0, 200, &is_over), 77000);
+	assert_int_equal(journal_trim(scene->journal, (struct journal_needs){UINT64_MAX, UINT64_MAX, false}, 0, 200, &is_over),
+		77000);
 	assert_false(is_over);
 	assert_int_equal(read_all(scene, 100), 76900);
 	part = read_part(scene, 120000);

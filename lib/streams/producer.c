@@ -362,9 +362,14 @@ void producer_end(struct streams *streams, msec now, struct producer *producer, 
 	producer->ended_at = now;
 	producer->counts.vanished += producer->options.needs_consumer && producer->subscriptions.count == 0 &&
 		!producer->counts.last_left_in_order;
-	for (size_t i = 0; i < producer->subscriptions.count; i++)
-		if (subscription_at(producer, i)->crew == NULL && !subscription_at(producer, i)->lags)
-			subscription_end(subscription_at(producer, i), now, out);
+	for (size_t i = 0; i < producer->subscriptions.count; i++) {
+		struct subscription *subscription = subscription_at(producer, i);
+
+		if (subscription->ended && subscription->outstanding == 0)
+			subscription_wake(subscription, now);   /* it has reached its limit; now the linger time begins */
+		else if (subscription->crew == NULL && !subscription->lags)
+			subscription_end(subscription, now, out);
+	}
 	crews_feed(producer, now, out);
 	readers_arm(producer, now);
 	/* Nothing would ever come for those in line. */

@@ -75,7 +75,7 @@ static void check_subscription(const struct subscription *subscription, const st
 	/* Whatever has a time limit has a running timer. */
 	if (subscription->outstanding > 0 && options->max_stall != MSEC_NEVER)
 		ASSERT(stream_timer_is_set(&subscription->timer));
-	if (subscription->outstanding == 0 && subscription->ended && options->linger != MSEC_NEVER)
+	if (subscription->outstanding == 0 && subscription->ended && subscription->producer->ended && options->linger != MSEC_NEVER)
 		ASSERT(stream_timer_is_set(&subscription->timer));
 }
 

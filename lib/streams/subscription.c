@@ -30,7 +30,8 @@ static msec patience(const struct subscription *subscription)
 
 	if (subscription->outstanding > 0)
 		return options->max_stall;
-	return subscription->ended ? options->linger : MSEC_NEVER;
+	/* A subscriber with a limit can get END while the input goes on. Nothing waits for it then. */
+	return subscription->ended && subscription->producer->ended ? options->linger : MSEC_NEVER;
 }
 
 static void arm(struct subscription *subscription, msec now)

@@ -550,3 +550,17 @@ nul_is_dead_lettered() {
 	mosaik-produce --data d --min-consumers 1 -m 3 s
 	is <(marks out) $'1\n2\n2 again\n3'
 }
+
+@test "--linger does not limit a consumer with --to while the input goes on" {
+	echo job | store
+	close_gate
+	patient=(--linger 0.1)
+	serve --data d
+	background mosaik-consume --to end s -- sh -c 'cat >out; flock -s gate true'
+	eventually test -s out
+	after_housekeeping
+	open_gate
+	exits 0 "$pid"
+	end_input
+	exits 0 "$producer"
+}

@@ -161,7 +161,7 @@ interrupted() {
 
 @test "a signal never makes a record of half a record, nor a whole of half a byte stream" {
 	interrupted lines 'rm /tmp/a\nrm /' 'rm /tmp/a'
-	[ "$exit_status $(cat told)" = "0 mosaik-produce: warning: stopped inside a record: what was read of it is not sent" ]
+	[ "$exit_status $(cat told)" = "0 mosaik-produce: error[unfinished]: stopped inside a record: what was read of it is not sent, and its rest stays in the input" ]
 	interrupted u32 '\0\0\0\1a\0\0\0\5bc' a
 	[ "$exit_status" = 0 ]
 	interrupted null 'a\0' a

@@ -36,7 +36,8 @@ struct kept_lock {
 	bool disagree;               /* the member that was asked last is not with the majority of the keepers; */
 	const char *missing;         /* this one is not with it. NULL: it lacks a leader */
 	bool has_leader;             /* of the member that was asked last */
-	bool has_agreed;             /* some member was with the majority */
+	bool is_searching;           /* no member has been with the majority */
+	msec searching_since;        /* since then */
 	msec introduce_at;           /* those that do not agree may not know each other */
 	bool told;     /* the user knows why nobody gets the lock, */
 	bool told_queue;             /* and that others are before us */
@@ -108,10 +109,11 @@ static void tell_disagreement(struct kept_lock *kept)
 /* The member does not answer, or is not where the majority is. */
 static void go_elsewhere(struct kept_lock *kept)
 {
-	bool is_overdue = now_of(kept) - remote_started(kept->remote) >= ROUND_MAX;
-
+	if (!kept->is_searching)
+		kept->searching_since = now_of(kept);
+	kept->is_searching = true;
 	locker_moved(&kept->locker, guardian_clock(), remote_move(kept->remote));
-	if (!kept->disagree || !(kept->locker.looks_anew || (is_overdue && !kept->has_agreed)))
+	if (!(kept->disagree && kept->locker.looks_anew) && now_of(kept) - kept->searching_since < ROUND_MAX)
 		return;
 	if (kept->missing && !kept->guardian && now_of(kept) >= kept->introduce_at) {
 		keepers_introduce(&kept->lock->common, &kept->signal);
@@ -161,7 +163,7 @@ static void hear_group(struct kept_lock *kept, const struct client_fact *fact)
 	locker_hear_group(&kept->locker, agrees);
 	locker_hear_version(&kept->locker, !remote_has_capabilities(kept->remote, SKILL_LOCK_SERVERS));
 	kept->disagree = !agrees;
-	kept->has_agreed |= agrees;
+	kept->is_searching &= !agrees;
 }
 
 #define PAUSE_TEXT "the lock servers grant no lock for about %" PRIu64 " s, because holders of an earlier history may still run"

@@ -51,7 +51,7 @@
 #define ANNOUNCE_DRIFT_MAX 10000       /* msec between a peer's wall clock and ours */
 #define ANNOUNCE_RETRY_MIN 250         /* back-off: x 1.5 up to the cap, +- 50 % */
 #define ANNOUNCE_RETRY_MAX 15000
-#define ANNOUNCE_ALONE_MAX 2000        /* the cap for a silent bootstrap peer: with the jitter, 3 s */
+#define ANNOUNCE_ALONE_MAX 2000        /* the cap for a silent bootstrap peer while we have no neighbour: with the jitter, 3 s */
 #define ANNOUNCE_STEADY 5000           /* a link that was up for this long was a success: back-off starts over */
 #define ANNOUNCE_BAD_MAX 16            /* bad entries on one link before it is closed; until then they are skipped */
 

@@ -147,7 +147,9 @@ void announce_contacts_failed(struct announce *announce, struct contact *contact
 
 void announce_contacts_unanswered(struct announce *announce, struct contact *contact)
 {
-	put_off(announce, contact, contact->kind == CONTACT_BOOTSTRAP ? ANNOUNCE_ALONE_MAX : ANNOUNCE_RETRY_MAX);
+	bool is_alone = contact->kind == CONTACT_BOOTSTRAP && announce->neighbours.count == 0;
+
+	put_off(announce, contact, is_alone ? ANNOUNCE_ALONE_MAX : ANNOUNCE_RETRY_MAX);
 }
 
 void announce_contacts_succeeded(struct announce *announce)

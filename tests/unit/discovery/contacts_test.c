@@ -84,32 +84,6 @@ static void a_bootstrap_peer_that_moved_is_dialled_there(void **state)
 	solo_fini(&solo);
 }
 
-/* Nodes that have found each other may otherwise bootstrap a store while the peer that has it is already back. */
-static void a_silent_bootstrap_peer_is_redialled_soon_even_with_a_neighbour(void **state)
-{
-	struct solo solo;
-	unsigned dials = 0;
-
-	(void)state;
-	solo_init(&solo, false);
-	announce_add_bootstrap(solo.announce, solo.now, &(struct dial){.count = 1, .address = {{.port = 1}}});
-	tick(&solo);
-	link_up(&solo, drain(&solo).connected, 1);
-	announce_add_bootstrap(solo.announce, solo.now, &(struct dial){.count = 1, .address = {{.port = 2}}});
-	for (msec until = solo.now + 60000; solo.now < until; solo.now += 10) {
-		struct counts counts;
-
-		tick(&solo);
-		counts = drain(&solo);
-		if (counts.connects == 0 || counts.dial.address[0].port != 2)
-			continue;
-		dials++;
-		link_down(&solo, counts.connected, ERROR_REFUSED);
-	}
-	assert_in_range(dials, 20, 70);
-	solo_fini(&solo);
-}
-
 /* Whoever is full says so after the link is up: that is no success, or we would come back four times a second. */
 static void a_short_link_is_no_success(void **state)
 {
@@ -141,7 +115,6 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(bootstrap_dials_back_off_and_never_end),
 		cmocka_unit_test(a_bootstrap_peer_that_moved_is_dialled_there),
-		cmocka_unit_test(a_silent_bootstrap_peer_is_redialled_soon_even_with_a_neighbour),
 		cmocka_unit_test(a_short_link_is_no_success),
 	};
 

@@ -192,7 +192,7 @@ static int acknowledge(struct job_worker *worker)
 /* The same for a CMD that has failed. */
 static int give_back(struct job_worker *worker)
 {
-	/* The job is not at fault if CMD cannot be started here, or if the worker was told to end. */
+	/* The job is not at fault if CMD cannot be started here, or if the worker got a signal. */
 	bool undone = worker->died_of != 0 || worker->end.was_not_started;
 	uint64_t doublings = worker->claim.attempt - 1;
 	uint32_t delay = doublings < 9 ? (uint32_t)DELAY_FIRST << doublings : DELAY_MAX;

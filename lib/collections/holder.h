@@ -46,7 +46,7 @@ enum holder_wish holder_next(struct holder *holder, msec now);
 void holder_unsent(struct holder *holder, msec now);                  /* there was no room, or no member */
 void holder_unanswered(struct holder *holder, msec now);              /* or nobody knows what came of it */
 void holder_answered(struct holder *holder, msec now, bool is_done);
-/* Returns when a job must be told to stop. It is killed HOLDER_GRACE later, which is still before its lease expires. */
+/* Returns when a job must get its signal. It is killed HOLDER_GRACE later, which is still before its lease expires. */
 msec holder_stop_at(const struct holder *holder);
 enum holder_work holder_work(const struct holder *holder, msec now);
 

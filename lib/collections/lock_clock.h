@@ -1,7 +1,7 @@
 /*
  * lock_clock.h - the clock of replicated locks (lock_state.h), which the leader of their keepers has. It expires a holder that has not
  * renewed its lock for LOCK_EXPIRY, and gives locks in a new history once running holders had time to take theirs back. Each leader
- * counts anew. It ends a pause after lock_clock_pause.
+ * restarts the count. It ends a pause after lock_clock_pause.
  *
  *     while (lock_clock_next(&clock, now, state, &command))
  *             propose(&command);

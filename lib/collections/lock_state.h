@@ -33,7 +33,7 @@ enum lock_verb {
 	LOCK_RELEASE,      /* leaves the queue, holding the lock or not */
 	LOCK_EXPIRE,       /* removes the holder if it is still at `renewals`: not a clean release */
 	LOCK_OPEN,         /* locks are given from now on; name, owner: empty */
-	LOCK_FREE,         /* the work of an expired holder is over: nobody has to wait for it */
+	LOCK_FREE,         /* the work of an expired holder is over: no client waits for it */
 	/*
 	 * Grants nothing until LOCK_RESUME, empties all queues, and treats every holder as expired. grace: the longest that
 	 * is known of the other history. token_min: its greatest token. name, unless empty: a lock whose wait becomes

@@ -30,7 +30,7 @@ enum recovery {
 };
 
 struct recovery_input {
-	const struct image *image;       /* what the store holds; nobody may be using that store */
+	const struct image *image;       /* what the store holds; that store must not be in use */
 	struct id peer;                  /* its owner */
 	uint64_t seed;                   /* random */
 	/* An empty state of the group, borrowed and left empty. Without it (no ops), L never gives way to L' by itself. */

@@ -259,7 +259,7 @@ hole_then_acknowledged() {
 	eventually has_lines 5 late
 }
 
-@test "a producer that waits for a consumer after the end of its input says so" {
+@test "a producer that waits for a consumer after the end of its input warns" {
 	seq 5 | store
 	background mosaik-produce --data d --linger inf s </dev/null 2>producer.err
 	eventually grep -q '5 records wait for a consumer' producer.err

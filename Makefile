@@ -1,6 +1,6 @@
 # mosaik: small cooperating programs for leaderless networks.
 #
-#   make                 build every program into build/release/bin
+#   make                 build every program into build/release/bin, and the guides into build/release/man
 #   make demo            install what is missing, build, run the main job on real input
 #   make check           install what is missing, build, run every lint and test; T=WORD: only those named like it
 #   make install         programs, man pages, completions below $(DESTDIR)$(PREFIX); uninstall takes them away
@@ -34,10 +34,11 @@ B := build/$(if $(SAN),san-$(subst $(comma),-,$(SAN)),release)$(if $(IS_CLANG),-
 
 PROGRAMS := $(patsubst cmd/%/main.c,%,$(wildcard cmd/mosaik*/main.c))
 BINARIES := $(PROGRAMS:%=$B/bin/%)
+GUIDES := $(patsubst %.md,$B/%,$(wildcard man/*.[1-8].md))
 
 # ---- what must be here: name=package. Names are looked up with command -v, modules with pkg-config. ----
 
-BUILD_TOOLS := $(firstword $(CC))=$(if $(IS_CLANG),clang,gcc) pkg-config=pkg-config
+BUILD_TOOLS := $(firstword $(CC))=$(if $(IS_CLANG),clang,gcc) pkg-config=pkg-config lowdown=lowdown
 BUILD_MODULES := libngtcp2=libngtcp2-dev libngtcp2_crypto_gnutls=libngtcp2-crypto-gnutls-dev gnutls=libgnutls28-dev \
 	nettle=nettle-dev hogweed=nettle-dev libuv=libuv1-dev libcbor=libcbor-dev lmdb=liblmdb-dev avahi-core=libavahi-core-dev libmicrohttpd=libmicrohttpd-dev libxxhash=libxxhash-dev jansson=libjansson-dev
 TEST_TOOLS := bats=bats mandoc=mandoc jq=jq pkill=procps valgrind=valgrind \
@@ -137,7 +138,7 @@ help:
 
 # What is installed: source=target below PREFIX, for install and uninstall alike.
 INSTALLED := $(foreach p,$(PROGRAMS),$B/bin/$p=bin/$p) \
-	$(foreach m,$(wildcard man/*.[1-8]),$m=share/man/man$(subst .,,$(suffix $m))/$(notdir $m)) \
+	$(foreach m,$(wildcard man/*.[1-8]) $(GUIDES),$m=share/man/man$(subst .,,$(suffix $m))/$(notdir $m)) \
 	$(foreach f,$(wildcard completions/bash/*),$f=share/bash-completion/completions/$(notdir $f)) \
 	$(foreach f,$(wildcard completions/zsh/*),$f=$(ZSH_FUNCTIONS)/$(notdir $f)) \
 	$(foreach f,$(wildcard completions/fish/*.fish),$f=share/fish/vendor_completions.d/$(notdir $f)) \
@@ -189,8 +190,13 @@ UNIT := $(patsubst %.c,$B/%,$(wildcard tests/unit/*/*_test.c tests/sim/*_test.c 
 FUZZ := $(patsubst %.c,$B/%,$(wildcard tests/fuzz/fuzz_*.c))
 TOOLS := $(patsubst %.c,$B/%,$(wildcard tests/net/hostile*.c tests/net/group_*.c tests/net/dht_*.c tests/bench/*.c))
 
-all: $(BINARIES)
+all: $(BINARIES) $(GUIDES)
 tests: $(UNIT) $(FUZZ) $(TOOLS) $(SIM)
+
+$B/man/%: man/%.md cmd/package/guide
+	@mkdir -p $(@D)
+	$(if $(V),,@echo "  man   $<")
+	$Qcmd/package/guide $< $(SOURCE_DATE) >$@.new && mv $@.new $@
 
 $B/%.o: %.c
 	@mkdir -p $(@D)
@@ -257,7 +263,7 @@ bench: all tests
 	@tests/bench/run $B $(T)
 
 install: all
-	$Q$(foreach f,$(INSTALLED),install -D -m $(if $(filter $B/%,$f),755,644) $(firstword $(subst =, ,$f)) $(call target,$f) &&) :
+	$Q$(foreach f,$(INSTALLED),install -D -m $(if $(filter $B/bin/%,$f),755,644) $(firstword $(subst =, ,$f)) $(call target,$f) &&) :
 
 -include $(shell find $B -name '*.d' 2>/dev/null)
 endif

@@ -1,6 +1,6 @@
 # typist.bash - types the examples of a page into terminals, as its reader does, and looks for what the page shows.
 #
-# An example is a block that is set off from the rendered text:
+# An example is an indented block of a manual page, or a ```console block of a Markdown file:
 #
 #     $ COMMAND          is typed; `a$`, `b$`, ... are hosts of their own, with a terminal each
 #     anything else      is typed if the shell asks for more, and has to appear on that terminal if not
@@ -16,7 +16,10 @@ host_a=127.$((RANDOM % 255)).$((RANDOM % 255)).$((1 + RANDOM % 253))
 # rendered PAGE: as a reader sees it, and the examples alone set off by eight columns or more
 rendered() {
 	case $1 in
-	*.md) sed -E 's/^    /        /; t; s/^#+ //; t; s/^/  /' "$1" ;;
+	*.md) awk '
+		/^ *```/ { if (fenced) print "  ."; fenced = !fenced; typed = /```console$/; margin = index($0, "`"); next }
+		fenced { if (typed) print "        " substr($0, margin); next }
+		{ print sub(/^#+ /, "") ? $0 : NF ? "  ." $0 : "" }' "$1" ;;
 	*) mandoc -T utf8 "$1" | col -bx | sed 's/^   //' ;;
 	esac
 }

@@ -216,6 +216,17 @@ long_function() { # NAME LINES, at least 3
 	sees mandoc 'man/x.1'
 }
 
+@test "mandoc: a guide becomes a page that fits a terminal and loses no text" {
+	printf '# x - does x\n\n## Use\n\n| A | B |\n|---|---|\n| `--a` | %s |\n' "$(seq -s ' ' 60)" >man/x.7.md
+	passes mandoc
+	printf '\n```text\n%080d\n```\n' 0 >>man/x.7.md
+	sees mandoc 'man/x.7.md: wider than 80 columns: '
+	printf '# x - does x\n\n## Use\n\nType <NAME> here.\n' >man/x.7.md
+	sees mandoc 'man/x.7.md:5: <NAME> is HTML'
+	echo '# y - does y' >man/x.7.md
+	sees mandoc 'the first line must be "# x - description"'
+}
+
 # A program of one option table, its manual and its completions.
 program() { # LISTING
 	mkdir -p B/bin
@@ -241,7 +252,7 @@ program() { # LISTING
 	[[ $output == *"completions/zsh/_mosaik-x: lacks --fresh"* ]]
 	[[ $output == *"completions/fish/mosaik-x.fish: lacks --fresh"* ]]
 	program $'-n --network NAME\nsubcommand put'
-	sees options 'describes --no-local, which mosaik-x --list-options does not print'
+	sees options 'man/mosaik-x.1: describes --no-local, which no program of this page has'
 	program $'-n --network NAME\n--no-local\nsubcommand put\nsubcommand take'
 	sees options 'does not mention the subcommand take'
 	program $'network NAME\n--no-local'
@@ -251,6 +262,29 @@ program() { # LISTING
 	sees options 'completions/fish/mosaik-x.fish: missing'
 	rm man/mosaik-x.1
 	sees options 'man/mosaik-x.1: missing'
+}
+
+@test "options: a shared option is described once, in mosaik(1)" {
+	program $'-n --network NAME\n--no-local\nsubcommand put'
+	sed -i '/no-local/d' man/mosaik-x.1
+	sees options 'no item for --no-local'
+	echo '.It Fl -no-local' >man/mosaik.1
+	passes options
+	echo '.It Fl -gone' >>man/mosaik.1
+	sees options 'man/mosaik.1: describes --gone'
+}
+
+@test "options: mosaik-store(1) counts for a collection, and not for other programs" {
+	program $'-n --network NAME\n--no-local\nsubcommand put'
+	sed -i '/no-local/d; /put/d' man/mosaik-x.1
+	printf '.It Fl -no-local\n.It Cm put Ar KEY\n' >man/mosaik-store.1
+	sees options 'man/mosaik-x.1: no item for --no-local'
+	[[ $output == *"does not mention the subcommand put"* ]]
+	for file in cmd/*-x B/bin/* man/*-x.1 completions/*/*; do mv "$file" "${file/mosaik-x/mosaik-map}"; done
+	sed -i s/mosaik-x/mosaik-map/ tests/lint/listed
+	passes options
+	echo '.It Fl -gone' >>man/mosaik-store.1
+	sees options 'man/mosaik-store.1: describes --gone'
 }
 
 @test "options: what scripts rely on stays" {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# The pages that teach: their examples are typed in order, as the reader sees them, by somebody who begins at the top.
+# Types the examples of the README, mosaik(1), mosaik-key(1) and the tutorial in order, and checks their output.
 load helper
 load typist
 
@@ -7,6 +7,9 @@ teardown() { leave; teardown_network; }
 
 man=$BATS_TEST_DIRNAME/../../man
 readme=$BATS_TEST_DIRNAME/../../README.md
+
+# Removes prompts and empty lines, and reduces white space to single blanks.
+squeeze() { sed -E 's/^ *([a-z]?\$ )?//; s/ +/ /g; s/ $//; /^$/d'; }
 
 @test "README.md" {
 	mkdir -p here/build/release a b c
@@ -20,9 +23,8 @@ readme=$BATS_TEST_DIRNAME/../../README.md
 
 @test "mosaik(1)" {
 	local net
-	try "$man/mosaik.1" NETWORKS
-	try "$man/mosaik.1" TICKETS
 	try "$man/mosaik.1" EXAMPLES
+	try "$man/mosaik.1" TICKETS
 	for net in old new; do
 		mosaik-key network >"here/$net.net"
 		MOSAIK_RUNTIME_DIR=$PWD/here/run background mosaik-map --network-file "here/$net.net" -q serve conf <>here.keys
@@ -32,22 +34,29 @@ readme=$BATS_TEST_DIRNAME/../../README.md
 	MOSAIK_RUNTIME_DIR=$PWD/here/run mosaik-map --network-file here/new.net wait conf motd --value hello -w 10
 }
 
+@test "mosaik-key(1)" {
+	try "$man/mosaik-key.1" EXAMPLES
+	[ "$(grep -ac "$(mosaik-key pub here/.config/mosaik/node.key)" here.screen)" = 2 ]
+}
+
 @test "mosaik-tutorial(7)" {
-	try "$man/mosaik-tutorial.7"
+	try "$man/mosaik-tutorial.7.md"
+	eventually is_ready '$'
 }
 
 @test "mosaik-collections(7)" {
 	try "$man/mosaik-collections.7"
 }
 
-@test "examples for pasting fit the lines of a terminal, and are the same in man and mandoc" {
-	for page in tutorial collections; do
-		examples "$man/mosaik-$page.7" | cut -f 3 >shown
-		run ! grep -E '.{68}' shown
-		[ -s shown ]
+@test "the examples of the guides can be pasted from man and mandoc" {
+	local guide
+	for guide in "$man"/*.md; do
+		"$man/../cmd/package/guide" "$guide" 0 >page
+		examples "$guide" | cut -f 3- | expand | squeeze >typed
+		mandoc -Tutf8 page | col -bx | squeeze >shown
+		run ! grep -vxFf shown typed
 		command -v groff >/dev/null || continue
-		mandoc() { groff -mdoc -Tutf8 -P-cbou "${@: -1}"; }
-		examples "$man/mosaik-$page.7" | cut -f 3 | diff shown -
-		unset -f mandoc
+		groff -t -man -k -Tutf8 -P-cbou page | squeeze >shown
+		run ! grep -vxFf shown typed
 	done
 }

@@ -1,0 +1,108 @@
+#!/usr/bin/env bats
+# Types the examples of mosaik-operations(7), mosaik-security(7) and mosaik-files(5).
+load helper
+load typist
+
+teardown() { leave; teardown_network; }
+
+man=$BATS_TEST_DIRNAME/../../man
+operations=$man/mosaik-operations.7.md
+
+# The test's own commands and the terminal share a network and a host.
+share_host() {
+	mkdir here
+	mosaik-key network >net
+	unset MOSAIK_NETWORK
+	export MOSAIK_NETWORK_FILE=$PWD/net MOSAIK_RUNTIME_DIR=$PWD/here/run
+}
+
+# block LANGUAGE: prints the guide's code blocks in that language.
+block() { awk -v start="\`\`\`$1" '/^```/ { inside = $0 == start; next } inside' "$operations"; }
+
+# deploy SUBNET N: starts the service of host SUBNET.N with the guide's configuration file.
+deploy() {
+	mkdir "host$2" "host$2/service"
+	block ini |
+		sed "s|/etc/mosaik/network|$PWD/net|; s/^bind \*/bind $1.$2/; s/^metrics /&$1.$2:/
+			s/a\.example\.org/$1.1/; s/b\.example\.org/$1.2/; s/c\.example\.org/$1.3/" >"host$2/conf"
+	background env -u MOSAIK_BIND RUNTIME_DIRECTORY="$PWD/host$2/service" MOSAIK_RUNTIME_DIR="$PWD/host$2/run" \
+		XDG_STATE_HOME="$PWD/host$2" mosaik-bootstrap --config "host$2/conf" >/dev/null 2>"host$2.err"
+}
+
+is_healthy() { [ "$(mosaik-catalog groups -o health,voters | grep -cx 'good.3')" = 2 ]; }
+
+# Health reports wait only one second for a member, so a loaded machine gets a second attempt.
+try_report() { try "$@" || try "$@"; }
+
+@test "mosaik-operations(7): deploy, monitor, lock, back up" {
+	local subnet=127.$((1 + RANDOM % 254)).$((RANDOM % 255))
+	unset MOSAIK_NETWORK
+	mosaik-key network >net
+	for n in 1 2 3; do deploy "$subnet" "$n"; done
+	export MOSAIK_SERVICE_DIR=$PWD/host1/service
+	eventually is_healthy
+	for heading in Deploy 'Monitor and alert' Metrics 'Lock servers'; do
+		try_report "$operations" "$heading"
+	done
+	try "$operations" 'Dump a running store'
+}
+
+@test "mosaik-operations(7): recover from quorum loss" {
+	local daemons=()
+	share_host
+	for data in lost1 lost2 here/data; do
+		background mosaik-bootstrap --data "$data" --serve 'map conf --expect 3' >/dev/null 2>>daemons.err
+		daemons+=("$pid")
+	done
+	mosaik-map put conf motd hello -w "$(scaled 30)"
+	mosaik-map get conf motd -L --min-version 1 -w "$(scaled 30)" --no-local \
+		-p "$(cat here/run/*/"$(mosaik-key pub here/data/bootstrap.key)")"
+	kill -KILL "${daemons[@]:0:2}"
+	kill "${daemons[2]}"
+	for daemon in "${daemons[@]}"; do status_of "$daemon"; done
+	try "$operations" 'Recover from quorum loss'
+}
+
+# create_history DIR KEY=VALUE...: a replica bootstraps alone, takes these writes and stops. Sets $history.
+create_history() {
+	local entry
+	ready mosaik-map serve conf -q --expect 1 --data "$1"
+	for entry in "${@:2}"; do mosaik-map put conf "${entry%=*}" "${entry#*=}" -w "$(scaled 30)"; done
+	history=$(mosaik-map status conf -L -o lineage | cut -c 1-10)
+	kill "$pid"
+	status_of "$pid"
+}
+
+has_conflict() {
+	mosaik-map status conf >report
+	grep '^conflict.* 2 commands.*serves clients' report && grep '^conflict.* 1 command.*does not serve' report
+}
+
+@test "mosaik-operations(7): resolve a split brain, and load the archive" {
+	share_host
+	create_history first motd=hello port=80
+	sed "s/2f5f52e557/$history/" "$operations" >guide.md
+	create_history here/data colour=blue
+	sed -i "s/34cdf17d38/$history/" guide.md
+	for data in first here/data; do background mosaik-map serve conf --data "$data" 2>>replicas.err; done
+	eventually has_conflict
+	try guide.md 'Resolve a split brain'
+	eventually compgen -G 'here/data/archive-*.snapshot'
+	try guide.md Archives
+}
+
+@test "mosaik-operations(7): the alert rules use only metrics that exist" {
+	block yaml | grep -o 'mosaik_[a-z_]*' >used
+	[ -s used ]
+	while read -r metric; do
+		grep -qF "\"$metric\"" "$man/../cmd/shared/exposition.c"
+	done <used
+}
+
+@test "mosaik-security(7)" {
+	try "$man/mosaik-security.7.md"
+}
+
+@test "mosaik-files(5)" {
+	try "$man/mosaik-files.5.md"
+}

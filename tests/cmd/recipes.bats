@@ -1,13 +1,19 @@
 #!/usr/bin/env bats
-# The log and queue recipes of mosaik(1), with stops and restarts. The commands are taken from the page.
+# The recipes of mosaik-produce(1), with stops and restarts. The commands are taken from the page.
 load helper
 
-# start WORDS: runs the one command of the RECIPES section that contains WORDS, in the background.
+# recipe WORDS: prints the one command of the RECIPES section that contains WORDS.
+recipe() {
+	local line
+	line=$(sed -n '/^\.Sh RECIPES/,/^\.Sh STATISTICS/p' "$BATS_TEST_DIRNAME/../../man/mosaik-produce.1" |
+		sed -e '/\\e$/{N;s/\\e\n *//}' | sed -n 's/ &$//; s/^[a-z]*\$ //p' | grep -F -- "$1")
+	[ -n "$line" ] && [ "$(wc -l <<<"$line")" = 1 ] && echo "$line"
+}
+
+# start WORDS: runs that command in the background.
 start() {
 	local line
-	line=$(sed -n '/^\.Sh RECIPES/,/^\.Sh NETWORKS/p' "$BATS_TEST_DIRNAME/../../man/mosaik.1" |
-		sed -e '/\\e$/{N;s/\\e\n *//}' | sed -n 's/ &$//; s/^[a-z]*\$ //p' | grep -F -- "$1")
-	[ "$(wc -l <<<"$line")" = 1 ]
+	line=$(recipe "$1")
 	background bash -c "exec $line" 2>>recipe.err
 }
 
@@ -104,6 +110,18 @@ END
 	[ "$(cat errors)" = 'ERROR two' ]
 }
 
+@test "log recipe: tail sends lines as they are written" {
+	echo 'an old line' >app.log
+	mkfifo lines
+	# Each side of the pipeline is a child of the test, so that teardown ends both.
+	background bash -c "exec $(recipe 'tail -n 0' | cut -d '|' -f 1) >lines"
+	background bash -c "exec $(recipe 'tail -n 0' | cut -d '|' -f 2) <lines" 2>>recipe.err
+	start '--as archive'
+	is_following() { echo 'a new line' >>app.log && [ -s all.log ]; }
+	eventually is_following
+	[ "$(head -n 1 all.log)" = 'a new line' ]
+}
+
 @test "queue recipe: every job is done once although the worker and the producer are stopped" {
 	write_worker
 	seq 40 >jobs.txt
@@ -146,4 +164,13 @@ END
 	cmp <(sort -nu finished) <(seq 40)
 	[ "$(cat failed)" = bad ]
 	[ "$(grep -c '^bad' started)" = 5 ]
+}
+
+@test "request recipe: the replies are in the order of the requests" {
+	touch {1..9}.png
+	printf '#!/bin/sh\necho "resized $1"\n' >resize
+	chmod +x resize
+	start '--reply -P 4'
+	finish '--replies resize'
+	cmp ./done <(printf 'resized %s.png\n' {1..9})
 }

@@ -12,13 +12,15 @@ readme=$BATS_TEST_DIRNAME/../../README.md
 squeeze() { sed -E 's/^ *([a-z]?\$ )?//; s/ +/ /g; s/ $//; /^$/d'; }
 
 @test "README.md" {
-	mkdir -p here/build/release a b c
-	ln -s "$MOSAIK_BIN" here/build/release/bin
-	try "$readme" "A first session"
-	for host in a b c; do cp -p here/net "$host"; done
-	try "$readme" "Between hosts"
-	eventually cmp b/net c/copy/net
-	try "$readme" "State that survives"
+	mkdir -p here a b/photos c
+	seq 100000 >b/photos/cat.jpg
+	for host in a b c; do ln -s ../here/net "$host"; done
+	try "$readme" "Create a network"
+	eventually is_ready '$'
+	try "$readme" "Pipe data"
+	eventually cmp b/photos/cat.jpg c/photos/cat.jpg
+	try "$readme" "Run a job queue"
+	try "$readme" "Replicate a map"
 }
 
 @test "mosaik(1)" {

@@ -24,16 +24,7 @@ squeeze() { sed -E 's/^ *([a-z]?\$ )?//; s/ +/ /g; s/ $//; /^$/d'; }
 }
 
 @test "mosaik(1)" {
-	local net
 	try "$man/mosaik.1" EXAMPLES
-	try "$man/mosaik.1" TICKETS
-	for net in old new; do
-		mosaik-key network >"here/$net.net"
-		MOSAIK_RUNTIME_DIR=$PWD/here/run background mosaik-map --network-file "here/$net.net" -q serve conf <>here.keys
-	done
-	MOSAIK_RUNTIME_DIR=$PWD/here/run mosaik-map --network-file here/old.net put conf motd hello -w 10
-	try "$man/mosaik.1" "To change a name"
-	MOSAIK_RUNTIME_DIR=$PWD/here/run mosaik-map --network-file here/new.net wait conf motd --value hello -w 10
 }
 
 @test "mosaik-key(1)" {

@@ -23,20 +23,3 @@ meet() {
 @test "mosaik-key(1)" {
 	try "$man/mosaik-key.1" EXAMPLES
 }
-
-@test "mosaik-map(1)" {
-	meet
-	try "$man/mosaik-map.1" EXAMPLES
-}
-
-@test "mosaik-group(1)" {
-	meet
-	try "$man/mosaik-group.1" EXAMPLES
-}
-
-@test "mosaik-vec(1), -set, -cell, -once, -pqueue" {
-	local page
-	for page in vec set cell once pqueue; do
-		try "$man/mosaik-$page.1" EXAMPLES
-	done
-}

@@ -37,10 +37,6 @@ squeeze() { sed -E 's/^ *([a-z]?\$ )?//; s/ +/ /g; s/ $//; /^$/d'; }
 	eventually is_ready '$'
 }
 
-@test "mosaik-collections(7)" {
-	try "$man/mosaik-collections.7"
-}
-
 @test "the examples of the guides can be pasted from man and mandoc" {
 	local guide
 	for guide in "$man"/*.md; do

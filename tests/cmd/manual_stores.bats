@@ -1,0 +1,198 @@
+#!/usr/bin/env bats
+# Types the examples of mosaik-store(1), the six store pages, mosaik-group(1) and mosaik-collections(7), and checks that the
+# recipes of that guide survive the failures that they claim to handle.
+load helper
+load collections
+load typist
+
+teardown() { leave; teardown_network; }
+
+man=$BATS_TEST_DIRNAME/../../man
+guide=$man/mosaik-collections.7.md
+
+# The list items whose examples need a prepared failure.
+conflict_items='^.It Cm (resolve|dump Fl -archive)'
+dead_voter_item='^.It Cm declare-dead Ar GROUP PEER'
+
+# try_blocks PAGE CONDITION [SED_SCRIPT]: types the literal blocks for which the awk condition holds. In it, `item` is the last
+# heading or list item before the block. The typist alone would take the indented text of a list for an example.
+try_blocks() {
+	awk '
+		/^\.(Dd|Dt|Os)/ { print }
+		/^\.Os/ { print ".Sh EXAMPLES" }
+		/^\.(Sh|Ss|It) / { item = $0 }
+		/^\.Bd -literal/ && ('"$2"') { inside = 1; print "Next:\n.Bd -literal -offset indent"; next }
+		inside { print }
+		/^\.Ed/ { inside = 0 }' "$man/$1" | sed "${3:-}" >blocks.1
+	try blocks.1 EXAMPLES
+}
+
+# The terminal `$` and the test share one network and one working directory.
+share_terminal() {
+	mkdir -p here
+	export MOSAIK_RUNTIME_DIR=$BATS_TEST_TMPDIR/here/run MOSAIK_NETWORK=demo
+	type_line '$' 'export MOSAIK_NETWORK=demo'
+}
+
+setup() {
+	setup_network
+	declare -gA keys shell screen entered since last
+}
+
+@test "mosaik-store(1)" {
+	try_blocks mosaik-store.1 "item !~ /$conflict_items/"
+}
+
+@test "mosaik-map(1), -set, -vec, -cell, -once and -pqueue" {
+	local kind
+	share_terminal
+	# Start all stores first, so that they bootstrap at the same time.
+	for kind in map set vec cell once pqueue; do try_blocks "mosaik-$kind.1" 'item == ".Sh DESCRIPTION"'; done
+	for kind in map set vec cell once pqueue; do try_blocks "mosaik-$kind.1" 'item != ".Sh DESCRIPTION"'; done
+}
+
+@test "mosaik-group(1)" {
+	mosaik-key network >net
+	export MOSAIK_NETWORK_FILE=$PWD/net
+	MOSAIK_NETWORK='' ready mosaik-bootstrap -q -b "$(free_address)" >address
+	MOSAIK_PEERS=$(cat address)
+	export MOSAIK_PEERS
+	try_blocks mosaik-group.1 "item !~ /$conflict_items|$dead_voter_item/"
+}
+
+# has_voters_up NAME COUNT
+has_voters_up() {
+	local member=pid_$1
+	kill -USR1 "${!member}"
+	grep ' voters=' "$1.err" | tail -n 1 | grep -q " voters=3 voters_up=$2 "
+}
+
+@test "mosaik-group(1): declare-dead removes a lost voter" {
+	local name
+	share_terminal
+	for name in a b c; do
+		background mosaik-group join jobs -q --lan --expect 3 </dev/null 2>"$name.err"
+		declare -g "pid_$name=$pid"
+	done
+	mosaik-group wait jobs --leader --members 3 -W "$(scaled 20)"
+	eventually replicas_vote a b c
+	crash c
+	for name in a b; do eventually has_voters_up "$name" 2; done
+	mosaik-group propose jobs alive -w "$(scaled 20)"
+	try_blocks mosaik-group.1 "item ~ /$dead_voter_item/"
+}
+
+has_conflict() { [ "$("mosaik-$1" status "$2" | grep -c '^conflict')" = 2 ]; }
+
+# start_members DIRECTORY: of the map conf and the group jobs; their pids are added to $members
+start_members() {
+	background mosaik-map serve conf -q --lan --data "$1/conf.d" 2>>map.err
+	members+=("$pid")
+	background mosaik-group join jobs -q --lan --data "$1/jobs.d" </dev/null >/dev/null 2>>group.err
+	members+=("$pid")
+}
+
+@test "mosaik-store(1), mosaik-group(1): resolve and dump --archive" {
+	local members=() side member map_history group_history
+	share_terminal
+	mkdir other
+	for side in here other; do MOSAIK_RUNTIME_DIR=$PWD/$side/alone start_members "$side"; done
+	for side in other here; do
+		MOSAIK_RUNTIME_DIR=$PWD/$side/alone mosaik-map put conf color green -w "$(scaled 20)"
+		MOSAIK_RUNTIME_DIR=$PWD/$side/alone mosaik-group propose jobs 'build 99' -w "$(scaled 20)"
+	done
+	map_history=$(MOSAIK_RUNTIME_DIR=$PWD/here/alone mosaik-map status conf -o lineage)
+	group_history=$(MOSAIK_RUNTIME_DIR=$PWD/here/alone mosaik-group status jobs -o lineage)
+	kill "${members[@]}"
+	for member in "${members[@]}"; do status_of "$member"; done
+
+	for side in here other; do start_members "$side"; done
+	eventually has_conflict map conf
+	eventually has_conflict group jobs
+	try_blocks mosaik-store.1 "item ~ /$conflict_items/" "s/34cdf17d38/${map_history:0:10}/"
+	try_blocks mosaik-group.1 "item ~ /$conflict_items/" "s/34cdf17d38/${group_history:0:10}/"
+}
+
+@test "mosaik-collections(7)" {
+	try "$guide"
+}
+
+# recipe HEADING: types the setup and this recipe, and moves the test into the network and directory of the terminal
+recipe() {
+	try "$guide" 'Before you start'
+	try "$guide" 'Start the stores'
+	try "$guide" "$1"
+	eventually is_ready '$'
+	unset MOSAIK_NETWORK
+	export MOSAIK_RUNTIME_DIR=$PWD/here/run MOSAIK_NETWORK_FILE=$PWD/here/office.net
+	cd here
+}
+
+@test "the configuration watcher replaces its file atomically, and keeps it when the key is deleted" {
+	recipe 'Distribute a configuration file'
+	ln motd opened
+	mosaik-map put conf motd second -w "$(scaled 20)"
+	eventually holds motd second
+	holds opened 'Closed on Monday'
+
+	# Changes are handled in order, so the deletions are over when the next value arrives. Every installation logs a line.
+	ln -f motd opened
+	mosaik-map del conf motd -w "$(scaled 20)"
+	mosaik-map clear conf -w "$(scaled 20)"
+	mosaik-map put conf motd third -w "$(scaled 20)"
+	eventually holds motd third
+	holds opened second
+	installed_thrice() { [ "$(grep -ac 'motd updated' "${screen[\$]}")" = 3 ]; }
+	eventually installed_thrice
+	for op in remove clear; do
+		MOSAIK_OP=$op ./install-motd </dev/null
+		holds motd third
+	done
+}
+
+@test "the worker loop continues after a failing job" {
+	recipe 'Run a job queue'
+	mosaik-pqueue push jobs 9 broken "xargs rejects this ' quote"
+	mosaik-pqueue push jobs 1 next v18
+	eventually appears '$' 'building v18'
+	run -0 mosaik-pqueue get jobs broken -o key
+	[ "$output" = broken ]
+}
+
+@test "the daily job runs once from its crontab, and the other hosts exit silently" {
+	local entry host
+	recipe 'Run a cron job'
+	entry=$(sed -n 's/^0 3 \* \* \* //p' "$guide")
+	[[ -n $entry && $entry != *%* ]]
+	# A fixed date keeps midnight out of the test.
+	printf '#!/bin/sh\necho 2031-01-01\n' >date
+	printf '#!/bin/sh\necho sent >>reports\n' >send-report
+	chmod +x date send-report
+	local runs=()
+	for host in 1 2 3; do
+		PATH=$PWD:$PATH background sh -c "$entry" >"mail.$host" 2>&1
+		runs+=("$pid")
+	done
+	for host in 1 2 3; do
+		status_of "${runs[host - 1]}"
+		[ "$exit_status" = 0 ]
+		[ ! -s "mail.$host" ]
+	done
+	holds reports sent
+
+	# Any other failure is reported, and the job does not run.
+	MOSAIK_NETWORK_FILE=missing PATH=$PWD:$PATH run -78 sh -c "$entry"
+	[[ $output == *'error['* ]]
+	holds reports sent
+}
+
+@test "a failed export keeps the last dump, and an import without a dump clears nothing" {
+	recipe 'Export and import'
+	mosaik-map put conf kept 1 -w "$(scaled 20)"
+	echo last >conf.json
+	MOSAIK_NETWORK_FILE=missing run -78 bash -c "$(sed -n 's/^\$ \(mosaik-map dump .*\)/\1/p' "$guide")"
+	holds conf.json last
+	rm conf.json
+	run -1 bash -c "$(sed -n 's/^\$ \(.*mosaik-map clear .*\)/\1/p' "$guide")"
+	mosaik-map has conf kept -w "$(scaled 20)"
+}

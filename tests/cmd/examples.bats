@@ -11,15 +11,6 @@ man=$BATS_TEST_DIRNAME/../../man
 eval "$(declare -f rendered | sed '1s/rendered/printed/')"
 rendered() { printed "$@" | sed -E 's/\b[0-9a-f]{10}\b|\b[0-9a-f]{64}$|192\.0\.2\.[79]:[0-9]+/.../g; s/(-|[0-9.]+) +[0-9]+\.[0-9]+( +[a-z0-9]+)?$/... ...\2/'; }
 
-# meet: all terminals have the network file, and know a peer
-meet() {
-	mosaik-key network >net
-	export MOSAIK_NETWORK_FILE=$PWD/net
-	MOSAIK_NETWORK='' ready mosaik-bootstrap -q -b "$(free_address)" >address
-	MOSAIK_PEERS=$(cat address)
-	export MOSAIK_PEERS
-}
-
 @test "mosaik-key(1)" {
 	try "$man/mosaik-key.1" EXAMPLES
 }

@@ -68,17 +68,20 @@ has_voters_up() {
 }
 
 @test "mosaik-group(1): declare-dead removes a lost voter" {
-	local name
+	local name leader victim=c
 	share_terminal
 	for name in a b c; do
-		background mosaik-group join jobs -q --lan --expect 3 </dev/null 2>"$name.err"
+		mosaik-key gen "$name.key" >/dev/null
+		background mosaik-group join jobs -q -i "$name.key" --expect 3 </dev/null 2>"$name.err"
 		declare -g "pid_$name=$pid"
 	done
 	mosaik-group wait jobs --leader --members 3 -W "$(scaled 20)"
 	eventually replicas_vote a b c
-	crash c
-	for name in a b; do eventually has_voters_up "$name" 2; done
-	mosaik-group propose jobs alive -w "$(scaled 20)"
+	# Crash a follower, so that no election follows.
+	leader=$(mosaik-group leader jobs)
+	[ "$leader" != "$(mosaik-key pub c.key)" ] || victim=b
+	crash "$victim"
+	for name in a b c; do [ "$name" = "$victim" ] || eventually has_voters_up "$name" 2; done
 	try_blocks mosaik-group.1 "item ~ /$dead_voter_item/"
 }
 
@@ -113,68 +116,45 @@ start_members() {
 	try_blocks mosaik-group.1 "item ~ /$conflict_items/" "s/34cdf17d38/${group_history:0:10}/"
 }
 
-@test "mosaik-collections(7)" {
-	try "$guide"
-}
-
-# recipe HEADING: types the setup and this recipe, and moves the test into the network and directory of the terminal
-recipe() {
-	try "$guide" 'Before you start'
-	try "$guide" 'Start the stores'
-	try "$guide" "$1"
-	eventually is_ready '$'
-	unset MOSAIK_NETWORK
-	export MOSAIK_RUNTIME_DIR=$PWD/here/run MOSAIK_NETWORK_FILE=$PWD/here/office.net
-	cd here
-}
-
-@test "the configuration watcher replaces its file atomically, and keeps it when the key is deleted" {
-	recipe 'Distribute a configuration file'
-	ln motd opened
-	mosaik-map put conf motd second -w "$(scaled 20)"
+check_watcher_is_atomic_and_ignores_deletions() {
+	mosaik-map put conf motd second
 	eventually holds motd second
-	holds opened 'Closed on Monday'
-
-	# Changes are handled in order, so the deletions are over when the next value arrives. Every installation logs a line.
-	ln -f motd opened
-	mosaik-map del conf motd -w "$(scaled 20)"
-	mosaik-map clear conf -w "$(scaled 20)"
-	mosaik-map put conf motd third -w "$(scaled 20)"
+	ln motd opened
+	mosaik-map put conf motd third
 	eventually holds motd third
 	holds opened second
-	installed_thrice() { [ "$(grep -ac 'motd updated' "${screen[\$]}")" = 3 ]; }
-	eventually installed_thrice
-	for op in remove clear; do
-		MOSAIK_OP=$op ./install-motd </dev/null
-		holds motd third
-	done
+
+	# Record what the script leaves behind after each change, while the watcher keeps running.
+	mv install-motd original
+	printf '#!/bin/sh\n./original\necho "$MOSAIK_OP $(cat motd)" >>seen\n' >install-motd
+	chmod +x install-motd
+	mosaik-map del conf motd
+	mosaik-map put conf motd fourth
+	mosaik-map clear conf
+	eventually holds seen $'remove third\nput fourth\nclear fourth'
 }
 
-@test "the worker loop continues after a failing job" {
-	recipe 'Run a job queue'
+check_worker_continues_after_a_failing_job() {
 	mosaik-pqueue push jobs 9 broken "xargs rejects this ' quote"
 	mosaik-pqueue push jobs 1 next v18
 	eventually appears '$' 'building v18'
-	run -0 mosaik-pqueue get jobs broken -o key
-	[ "$output" = broken ]
+	[ "$(mosaik-pqueue get jobs broken -o key)" = broken ]
 }
 
-@test "the daily job runs once from its crontab, and the other hosts exit silently" {
-	local entry host
-	recipe 'Run a cron job'
+check_daily_job_runs_once_and_causes_no_mail() {
+	local entry host runs=()
 	entry=$(sed -n 's/^0 3 \* \* \* //p' "$guide")
 	[[ -n $entry && $entry != *%* ]]
 	# A fixed date keeps midnight out of the test.
-	printf '#!/bin/sh\necho 2031-01-01\n' >date
+	printf '#!/bin/sh\necho 2001-01-01\n' >./date
 	printf '#!/bin/sh\necho sent >>reports\n' >send-report
 	chmod +x date send-report
-	local runs=()
-	for host in 1 2 3; do
+	for host in 0 1 2; do
 		PATH=$PWD:$PATH background sh -c "$entry" >"mail.$host" 2>&1
 		runs+=("$pid")
 	done
-	for host in 1 2 3; do
-		status_of "${runs[host - 1]}"
+	for host in 0 1 2; do
+		status_of "${runs[host]}"
 		[ "$exit_status" = 0 ]
 		[ ! -s "mail.$host" ]
 	done
@@ -186,13 +166,30 @@ recipe() {
 	holds reports sent
 }
 
-@test "a failed export keeps the last dump, and an import without a dump clears nothing" {
-	recipe 'Export and import'
-	mosaik-map put conf kept 1 -w "$(scaled 20)"
+check_failed_export_and_import_destroy_nothing() {
+	mosaik-map put conf kept 1
 	echo last >conf.json
 	MOSAIK_NETWORK_FILE=missing run -78 bash -c "$(sed -n 's/^\$ \(mosaik-map dump .*\)/\1/p' "$guide")"
 	holds conf.json last
 	rm conf.json
 	run -1 bash -c "$(sed -n 's/^\$ \(.*mosaik-map clear .*\)/\1/p' "$guide")"
-	mosaik-map has conf kept -w "$(scaled 20)"
+	mosaik-map has conf kept
+}
+
+@test "mosaik-collections(7), and its recipes under failures" {
+	sed '/^## Clean up/,$d' "$guide" >recipes.md
+	try recipes.md
+	eventually is_ready '$'
+
+	unset MOSAIK_NETWORK
+	MOSAIK_WAIT=$(scaled 20)
+	export MOSAIK_WAIT MOSAIK_RUNTIME_DIR=$PWD/here/run MOSAIK_NETWORK_FILE=$PWD/here/office.net
+	cd here
+	check_watcher_is_atomic_and_ignores_deletions
+	check_worker_continues_after_a_failing_job
+	check_daily_job_runs_once_and_causes_no_mail
+	check_failed_export_and_import_destroy_nothing
+
+	try "$guide" 'Clean up'
+	eventually is_ready '$'
 }

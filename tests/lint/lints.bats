@@ -425,3 +425,63 @@ program() { # LISTING
 	printf '#!/usr/bin/env python3\nprint(unknown)\n' >tests/script
 	sees python 'tests/script:2:7: F821'
 }
+
+@test "documented: error words and metrics are defined in mosaik-operations(7)" {
+	cat >cmd/mosaik-x/main.c <<-'END'
+		/* report("in-a-comment", NULL, "text") */
+		fail(status_of(a, b), "direct", NULL, "text");
+		report(plain ? "this" : "that", hints, "text");
+		const char *word = "variable";
+		report(word, NULL, "text");
+		{"mosaik_things_total", "Things."},
+	END
+	echo '[ERROR_A] = {"from-table", "text", 0}, "%s: error[literal]: text"' >lib/base/error.c
+	local word words=(direct this that variable from-table literal mosaik_things_total)
+	printf '`%s`\n' "${words[@]}" >complete
+	cp complete man/mosaik-operations.7.md
+	passes documented
+	for word in "${words[@]}"; do
+		sed "s/^\`$word\`/$word/" complete >man/mosaik-operations.7.md
+		sees documented " $word"
+	done
+}
+
+@test "documented: columns, statistics and JSON members are defined in the program's page, not only in an example" {
+	cat >cmd/mosaik-x/main.c <<-'END'
+		{"match", COLUMN_NUMBER},
+		stats_number(&stats, "lag", 0);
+		put(out, "{\"seq\":1}");
+		values_member("try", TYPE_U64, tries, out);
+	END
+	printf '.It Li match\n.Li lag , seq\n.Cm try\n' >man/mosaik-x.1
+	passes documented
+	mv man/mosaik-x.1 man/mosaik-y.1
+	printf '.Bd -literal\n.Li match\n.Ed\nlag seq try\n' >man/mosaik-x.1
+	sees documented 'cmd/mosaik-x/main.c: mosaik-x(1) does not define the column match'
+	[[ $output == *"statistics field lag"* && $output == *"JSON member seq"* && $output == *"JSON member try"* ]]
+}
+
+@test "repeats: under 5 % of the lines repeat another page" {
+	{ printf '# mosaik-a - first\n\n## Text\n\n'; printf 'Fact %s of mosaik-a.\n\n' {1..20}; } >man/mosaik-a.7.md
+	{ printf '.Dd May 1, 2026\n.Dt B 1\n.Os\n.Sh TEXT\n'; printf 'Fact %s of mosaik-b.\n.Pp\n' {20..39}; } >man/mosaik-b.1
+	passes repeats
+	printf 'Fact %s of mosaik-b.\n.Pp\n' 1 2 >>man/mosaik-b.1
+	sees repeats 'mosaik-a(7) mosaik-b(1): Fact 2 of mosaik-*.'
+	[[ $output == *"3 of 43 lines repeat another page"* ]]
+}
+
+@test "references: pages, sections and links exist" {
+	printf '# mosaik-a - a\n\n## Back up\n\nSee OPTIONS in mosaik-b(1) and ssh(1).\n' >man/mosaik-a.7.md
+	printf '.Sh OPTIONS\n.Sx OPTIONS ,\n.Dq Back up\nin\n.Xr mosaik-a 7\n' >man/mosaik-b.1
+	echo 'See "Back up" in [mosaik-a(7)](man/mosaik-a.7.md#back-up).' >README.md
+	passes references
+	sed -i 's/Back up/Restore/' man/mosaik-a.7.md
+	sed -i 's/^.Sh OPTIONS/.Sh FLAGS/' man/mosaik-b.1
+	sees references 'man/mosaik-b.1:3: man/mosaik-a.7.md has no section "back up"'
+	[[ $output == *'man/mosaik-b.1:2: man/mosaik-b.1 has no section "options"'* ]]
+	[[ $output == *'man/mosaik-a.7.md:5: man/mosaik-b.1 has no section "options"'* ]]
+	[ "$(grep -c '^README.md:1: .* no section "back up"' <<<"$output")" = 2 ]
+	rm man/mosaik-a.7.md
+	sees references 'man/mosaik-b.1:5: there is no page mosaik-a(7)'
+	[[ $output == *"README.md:1: there is no page mosaik-a(7)"* && $output == *"there is no file man/mosaik-a.7.md"* ]]
+}

@@ -36,9 +36,11 @@ static uint64_t position_of(const struct raft *raft, const struct image *image)
  */
 static uint64_t leftover_of(const struct raft *raft, const struct image *image)
 {
-	bool is_leftover = image->count > 0 && image->entry[image->count - 1].head.index > raft_last(raft);
+	struct chain last;
 
-	return is_leftover ? raft_last(raft) + 1 : 0;
+	if (image->count == 0 || !raft_chain(raft, raft_last(raft), &last))
+		return 0;
+	return chain_equal(&last, &image->entry[image->count - 1].head.chain) ? 0 : image->entry[0].head.index;
 }
 
 /* The hash of the state after the last entry. Zero if there is no state, or if the snapshot is not one of it. */
@@ -106,7 +108,7 @@ static struct persist *make_request(const struct raft *raft, const struct recove
 	rng_init(&rng, input->seed ^ image->hard.incarnation);
 	request->has_hard = true;
 	request->hard.lineage = new_lineage(raft, &parent, &rng);
-	request->hard.term = image->hard.term + 1;
+	request->hard.term = raft_term(raft) + 1;   /* the snapshot may have a later term than the hard state */
 	request->hard.had_three = image->hard.had_three;
 	do
 		request->hard.incarnation = rng_next(&rng);

@@ -227,7 +227,26 @@ static void entries_that_contradict_the_snapshot_go(void **state)
 	assert_int_equal(plan(&bench, 1), RECOVERY_POSSIBLE);
 	assert_int_equal(bench.found.index, 9);
 	assert_int_equal(bench.found.position, 11);
-	assert_int_equal(bench.request->truncate_from, 10);
+	write_down(&bench);
+	assert_int_equal(commit_alone(&bench), 11);
+	bench_fini(&bench);
+}
+
+/* A snapshot can reach the disk before the entries and the term that it covers. */
+static void a_snapshot_ahead_of_the_log_is_recovered(void **state)
+{
+	struct bench bench;
+
+	(void)state;
+	bench_init(&bench);
+	fill(&bench, 3);
+	bench.image.meta = (struct snapshot_meta){.index = 9, .term = 8, .position = 11, .chain = {{1, 2, 3}}, .configuration = three(),
+		.configuration_index = 1};
+	assert_int_equal(plan(&bench, 1), RECOVERY_POSSIBLE);
+	assert_int_equal(bench.request->hard.term, 9);
+	write_down(&bench);
+	assert_int_equal(bench.image.count, 1);
+	assert_int_equal(commit_alone(&bench), 11);
 	bench_fini(&bench);
 }
 
@@ -294,6 +313,7 @@ int main(void)
 		cmocka_unit_test(every_time_it_is_another_history),
 		cmocka_unit_test(a_snapshot_is_enough),
 		cmocka_unit_test(entries_that_contradict_the_snapshot_go),
+		cmocka_unit_test(a_snapshot_ahead_of_the_log_is_recovered),
 		cmocka_unit_test(where_nothing_is_nothing_is_recovered),
 		cmocka_unit_test(who_gave_way_does_not_come_back),
 		cmocka_unit_test(what_once_stayed_stays_under_its_new_name),

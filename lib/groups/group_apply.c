@@ -44,9 +44,11 @@ static void tell_commands(struct group *group, const struct log_entry *entry, co
 	if (!group->options.tell_applied && !group->options.tell_changes && !group->options.external)
 		return;
 	for (size_t i = 0; session_command_next(&commands, &command); i++) {
+		bool is_awaited = tickets != NULL && !handle_was_withheld(&group->handle, i, command);
+
 		moment.position++;
 		if (group->options.tell_applied || group->options.external)
-			tell_command(group, &moment, command, tickets != NULL ? tickets[i] : 0);
+			tell_command(group, &moment, command, is_awaited ? tickets[i] : 0);
 		if (group->options.tell_changes && session_command_next(&changes, &change))
 			tell_changes(group, moment.position, change);
 	}

@@ -137,18 +137,26 @@ void group_require_content(struct group *group)
 		require(group, state->ops->content_needs(state->self));
 }
 
-static bool is_unknown_to_leader(const void *context, struct bytes command)
+/* A command may have been accepted before this member knew the others, so rule 1 is checked again when it is sent. */
+static uint64_t sendable(const struct group *group)
 {
-	const struct group *group = context;
+	uint64_t of_leader = group_is_operational(group) ? UINT64_MAX : recorded(group, &group->leader, ASSUMED);
 
-	return (command_needs(group, command) & ~recorded(group, &group->leader, ASSUMED)) != 0;
+	return (group->required | group_capabilities(group)) & of_leader;
+}
+
+static bool is_unsendable(const void *context, struct bytes command)
+{
+	return (command_needs(context, command) & ~sendable(context)) != 0;
 }
 
 bool group_withholds(struct group *group, const struct sending *sending)
 {
-	if ((entry_needs(group, sending->kind, blob_bytes(sending->payload)) & ~recorded(group, &group->leader, ASSUMED)) == 0)
+	uint64_t needs = entry_needs(group, sending->kind, blob_bytes(sending->payload));
+
+	if (needs == 0 || (needs & ~sendable(group)) == 0)
 		return false;
-	handle_void_matching(&group->handle, is_unknown_to_leader, group);
+	handle_withhold(&group->handle, is_unsendable, group);
 	handle_again(&group->handle);
 	return true;
 }

@@ -295,8 +295,8 @@ bool group_accepts(const struct group *group, struct bytes command);
 void group_require_entry(struct group *group, enum entry_kind kind, struct bytes payload);
 void group_require_content(struct group *group);
 /*
- * Whether a proposal must not be sent because a leader of an older version was elected after it was accepted. The commands
- * that the leader does not know are then voided, and the handle offers the proposal again.
+ * Whether a proposal must not be sent because a member or leader of an older version has appeared since it was accepted.
+ * The commands that it does not know are then voided (handle_withhold), and the handle offers the proposal again.
  */
 bool group_withholds(struct group *group, const struct sending *sending);
 void group_capabilities_fini(struct group *group);

@@ -156,8 +156,7 @@ static void hand_to_leader(struct group *group, const struct sending *sending)
 	struct group_message message = {.kind = MESSAGE_PROPOSE, .lineage = *raft_lineage(group->raft),
 		.what = sending->kind, .number = sending->commands, .bytes = blob_bytes(sending->payload)};
 
-	if (!group_withholds(group, sending))
-		group_say(group, &group->leader, LANE_APPEND, &message);
+	group_say(group, &group->leader, LANE_APPEND, &message);
 	blob_drop(sending->payload);
 }
 
@@ -168,7 +167,9 @@ static bool send_proposals(struct group *group)
 
 	while (may_propose(group) && handle_next(&group->handle, group->now, &sending)) {
 		moved = true;
-		if (!group_is_operational(group)) {
+		if (group_withholds(group, &sending)) {
+			blob_drop(sending.payload);
+		} else if (!group_is_operational(group)) {
 			hand_to_leader(group, &sending);
 		} else if (group_intake(group, &sending) != INTAKE_TAKEN) {
 			/* The proposals after this one would leave a gap, so all are tried again. */

@@ -23,6 +23,7 @@ struct command_batch {
 	uint64_t *ticket;        /* [count] */
 	size_t count;
 	size_t capacity;
+	struct buffer withheld;  /* a byte for each command, not 0 if handle_withhold voided it; may be shorter than count */
 	msec since;              /* when its first command came */
 };
 
@@ -46,6 +47,7 @@ static void batch_free(struct command_batch *batch)
 	blob_drop(batch->payload);
 	blob_drop(batch->first);
 	memory_free(batch->ticket);
+	buffer_fini(&batch->withheld);
 	memory_free(batch);
 }
 
@@ -141,6 +143,29 @@ static bool has_selected(const struct command_batch *batch, const struct selecti
 	return false;
 }
 
+static void mark_withheld(struct command_batch *batch, size_t number)
+{
+	while (batch->withheld.size <= number)
+		buffer_append(&batch->withheld, bytes_of("", 1));
+	batch->withheld.data[number] = 1;
+}
+
+static bool is_marked_withheld(const struct command_batch *batch, size_t number)
+{
+	return number < batch->withheld.size && batch->withheld.data[number] != 0;
+}
+
+/* A copy that was sent earlier may have reached the log, so the command as it was applied decides. */
+static bool was_withheld(const struct command_batch *batch, size_t number, struct bytes applied)
+{
+	if (!is_marked_withheld(batch, number))
+		return false;
+	for (size_t i = 0; i < applied.size; i++)
+		if (applied.data[i] != 0)
+			return false;
+	return true;
+}
+
 /* What was sent may be in somebody's log: it stays as it is, and a copy changes. */
 static void void_commands(struct command_batch *batch, const struct selection *selection)
 {
@@ -158,9 +183,13 @@ static void void_commands(struct command_batch *batch, const struct selection *s
 		batch->payload = copy;
 	}
 	rest = commands_of(batch, batch->payload);
-	for (size_t i = 0; i < batch->count && session_command_next(&rest, &command); i++)
-		if (is_selected(selection, batch->ticket[i], command))
-			memset(batch->payload->data + (command.data - batch->payload->data), 0, command.size);
+	for (size_t i = 0; i < batch->count && session_command_next(&rest, &command); i++) {
+		if (!is_selected(selection, batch->ticket[i], command))
+			continue;
+		memset(batch->payload->data + (command.data - batch->payload->data), 0, command.size);
+		if (selection->matches != NULL)
+			mark_withheld(batch, i);
+	}
 }
 
 void handle_void(struct handle *handle, uint64_t ticket)
@@ -169,7 +198,7 @@ void handle_void(struct handle *handle, uint64_t ticket)
 		void_commands(batch_of(node), &(struct selection){.ticket = ticket});
 }
 
-void handle_void_matching(struct handle *handle, bool (*matches)(const void *context, struct bytes command), const void *context)
+void handle_withhold(struct handle *handle, bool (*matches)(const void *context, struct bytes command), const void *context)
 {
 	LIST_EACH(node, &handle->batches)
 		void_commands(batch_of(node), &(struct selection){.matches = matches, .context = context});
@@ -325,14 +354,19 @@ static void fail(struct handle *handle, struct command_batch *batch, enum error 
 	forget(handle, batch);
 }
 
-/* results: a byte string for each command. position: users' commands before the first. */
-static void succeed(struct handle *handle, struct command_batch *batch, struct bytes results, uint64_t position)
+/* commands: as they were applied; empty if it is not known which copy of the batch was. */
+static void succeed(struct handle *handle, struct command_batch *batch, struct bytes commands, struct session_results known)
 {
 	for (size_t i = 0; i < batch->count; i++) {
-		struct handle_outcome outcome = {.ticket = batch->ticket[i], .position = position + 1 + i};
-		struct bytes result = {0};
+		struct handle_outcome outcome = {.ticket = batch->ticket[i], .position = known.position + 1 + i};
+		struct bytes command = {0}, result = {0};
+		bool has_command = session_command_next(&commands, &command);
+		bool has_result = session_command_next(&known.results, &result) && result.size > 0;
 
-		if (session_command_next(&results, &result) && result.size > 0)
+		if (was_withheld(batch, i, command))
+			outcome = (struct handle_outcome){.ticket = batch->ticket[i],
+				.reason = has_command ? ERROR_OLDER_MEMBER : ERROR_INDETERMINATE};
+		else if (has_result)
 			outcome.result = blob_copy(result);
 		tell(handle, &outcome);
 	}
@@ -410,6 +444,11 @@ const uint64_t *handle_tickets(const struct handle *handle, const struct applied
 	return batch != NULL && carries(applied, batch) ? batch->ticket : NULL;
 }
 
+bool handle_was_withheld(const struct handle *handle, size_t number, struct bytes command)
+{
+	return was_withheld(oldest(handle), number, command);
+}
+
 void handle_applied(struct handle *handle, msec now, const struct applied *applied, uint64_t position)
 {
 	struct command_batch *batch = batch_applied(handle, applied);
@@ -420,7 +459,8 @@ void handle_applied(struct handle *handle, msec now, const struct applied *appli
 		handle_again_at(handle, now + handle->retry);
 	} else if (batch != NULL) {
 		if (carries(applied, batch))
-			succeed(handle, batch, applied->results, position);
+			succeed(handle, batch, applied->command.commands,
+				(struct session_results){.results = applied->results, .position = position});
 		else
 			fail(handle, batch, ERROR_INDETERMINATE);   /* its sequence is used up: it is never carried out */
 		handle->again_at = handle->flight > 0 ? now + handle->retry : MSEC_NEVER;
@@ -452,7 +492,7 @@ void handle_restored(struct handle *handle, const struct sessions *sessions)
 			break;
 		verdict = sessions_look(sessions, handle->session, batch->sequence, &known);
 		if (verdict == SESSION_REPEATED)
-			succeed(handle, batch, known.results, known.position);
+			succeed(handle, batch, batch->first == NULL ? commands_of(batch, batch->payload) : (struct bytes){0}, known);
 		else if (verdict != SESSION_NEW)
 			fail(handle, batch, ERROR_INDETERMINATE);
 	}

@@ -27,7 +27,7 @@
 
 struct handle_outcome {
 	uint64_t ticket;
-	enum error reason;               /* OK; NOT_LEADER, FROZEN: certainly not done; INDETERMINATE */
+	enum error reason;               /* OK; NOT_LEADER, FROZEN, OLDER_MEMBER: certainly not done; INDETERMINATE */
 	uint64_t position;               /* OK */
 	struct blob *result;             /* OK; NULL: empty. Taken by the caller */
 };
@@ -58,8 +58,11 @@ void handle_propose(struct handle *handle, msec now, uint64_t ticket, struct byt
  * state carries out.
  */
 void handle_void(struct handle *handle, uint64_t ticket);
-/* Voids the commands for which `matches` returns true. */
-void handle_void_matching(struct handle *handle, bool (*matches)(const void *context, struct bytes command), const void *context);
+/*
+ * Voids the commands for which `matches` returns true. Their outcome is ERROR_OLDER_MEMBER, unless a copy that was sent
+ * earlier is applied.
+ */
+void handle_withhold(struct handle *handle, bool (*matches)(const void *context, struct bytes command), const void *context);
 /* What to send to the leader now, in order. payload is taken by the caller. false: nothing. */
 struct sending {
 	enum entry_kind kind;
@@ -81,6 +84,8 @@ void handle_applied(struct handle *handle, msec now, const struct applied *appli
 void handle_sessions_changed(struct handle *handle, const struct sessions *sessions);
 /* The tickets of an entry that is about to be handed to handle_applied; NULL: not ours, or not NEW. */
 const uint64_t *handle_tickets(const struct handle *handle, const struct applied *applied);
+/* Whether this command of such an entry was voided by handle_withhold. number: from 0. */
+bool handle_was_withheld(const struct handle *handle, size_t number, struct bytes command);
 /* A snapshot replaced the state of the replica. */
 void handle_restored(struct handle *handle, const struct sessions *sessions);
 /* This history is over. is_complete: we have applied all of it, so what is in flight was certainly not carried out. */

@@ -161,9 +161,31 @@ static void an_accepted_command_is_not_sent_to_an_older_leader(void **unused)
 	ticket = cluster_propose(&c, follower, "!new");
 	group_peer_capabilities(c.node[follower].group, c.now, &c.node[leader].id, ~(uint64_t)SKILL_JOBS);
 	CLUSTER_UNTIL(&c, c.node[follower].result[ticket].answers == 1, 5000);
+	assert_int_equal(c.node[follower].result[ticket].reason, ERROR_OLDER_MEMBER);
 	assert_int_equal(cluster_times(&c, leader, "!new"), 0);
 	assert_int_equal(outcome(&c, follower, "plain"), OK);
 	cluster_fini(&c);
+}
+
+static void an_accepted_command_does_not_exclude_a_voter_that_turns_out_older(void **unused)
+{
+	(void)unused;
+	for (size_t offset = 0; offset < 2; offset++) {
+		struct cluster c;
+		uint64_t ticket;
+		size_t asked, older;
+
+		start_three(&c, 0);
+		asked = (cluster_leader(&c) + offset) % 3;
+		older = (cluster_leader(&c) + 2) % 3;
+		ticket = cluster_propose(&c, asked, "!new");
+		group_peer_capabilities(c.node[asked].group, c.now, &c.node[older].id, ~(uint64_t)SKILL_JOBS);
+		CLUSTER_UNTIL(&c, c.node[asked].result[ticket].answers == 1, 5000);
+		assert_int_equal(c.node[asked].result[ticket].reason, ERROR_OLDER_MEMBER);
+		assert_int_equal(outcome(&c, older, "plain"), OK);
+		assert_int_equal(cluster_times(&c, older, "!new"), 0);
+		cluster_fini(&c);
+	}
 }
 
 int main(void)
@@ -174,6 +196,7 @@ int main(void)
 		cmocka_unit_test(an_older_member_that_joins_later_receives_no_entries),
 		cmocka_unit_test(an_older_member_that_joins_later_receives_no_snapshot),
 		cmocka_unit_test(an_accepted_command_is_not_sent_to_an_older_leader),
+		cmocka_unit_test(an_accepted_command_does_not_exclude_a_voter_that_turns_out_older),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -348,6 +348,35 @@ static void a_void_command_is_zeros_where_no_log_has_it(void **unused)
 	}
 }
 
+static bool is_new(const void *unused, struct bytes command)
+{
+	(void)unused;
+	return bytes_equal(command, bytes_of_text("new"));
+}
+
+static void a_withheld_command_is_refused_unless_its_first_copy_is_applied(void **unused)
+{
+	(void)unused;
+	for (int copy = 0; copy < 2; copy++) {
+		struct handle handle;
+		struct sending sent[2];
+
+		open_handle(&handle);
+		handle_propose(&handle, 0, 2, bytes_of_text("new"));
+		handle_propose(&handle, 0, 3, bytes_of("\0\0", 2));
+		assert_int_equal(next_all(&handle, 0, sent, 2), 1);
+		handle_withhold(&handle, is_new, NULL);
+		handle_again(&handle);
+		assert_int_equal(next_all(&handle, 0, sent + 1, 1), 1);
+		apply(&handle, &sent[copy], SESSION_NEW, 0);
+		expect_outcome(&handle, 1, OK, 1);
+		expect_outcome(&handle, 2, copy == 0 ? OK : ERROR_OLDER_MEMBER, copy == 0 ? 2 : 0);
+		expect_outcome(&handle, 3, OK, 3);
+		drop(sent, 2);
+		handle_fini(&handle);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -361,6 +390,7 @@ int main(void)
 		cmocka_unit_test(another_life_begins_with_what_is_certainly_undone),
 		cmocka_unit_test(a_session_that_somebody_else_uses_harms_nobody),
 		cmocka_unit_test(a_void_command_is_zeros_where_no_log_has_it),
+		cmocka_unit_test(a_withheld_command_is_refused_unless_its_first_copy_is_applied),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -27,6 +27,12 @@ static bool owes_pause(const struct lock_server *server)
 	return server->record.owed.has_holder;
 }
 
+/* A pause, or only that tokens continue above those of an earlier history. */
+static bool owes_anything(const struct lock_server *server)
+{
+	return owes_pause(server) || server->record.owed.token > 0;
+}
+
 /* ---- the history ---- */
 
 static void observe(struct lock_server *server, const struct group *group, const struct group_role *role)
@@ -48,10 +54,9 @@ static void change_history(struct lock_server *server, msec now, const struct gr
 
 	if (server->had_entries && !server->is_complete)
 		lock_legacy_add(&server->known, bytes_of(NULL, 0), LOCK_GRACE_DEFAULT);
-	if (server->known.has_holder) {
-		lock_legacy_merge(&record->owed, &server->known);
+	lock_legacy_merge(&record->owed, &server->known);
+	if (server->known.has_holder)
 		server->safe_at = now + lock_clock_pause(record->owed.grace);
-	}
 	lock_legacy_fini(&server->known);
 	lock_clock_stop(&server->clock);
 	server->known_position = server->pause_first = server->pause_last = 0;
@@ -70,6 +75,15 @@ static void settle_pause(struct lock_server *server)
 	server->is_changed = true;
 }
 
+/* The commands of the earlier histories have ended by now, but their tokens still count. */
+static void waive_pause(struct lock_server *server)
+{
+	uint64_t token = server->record.owed.token;
+
+	settle_pause(server);
+	server->record.owed.token = token;
+}
+
 /* Time does not end a command with an endless grace, so that pause stays owed for as long as it can be proposed. */
 static msec waived_at(const struct lock_server *server, const struct group *group)
 {
@@ -81,9 +95,16 @@ static msec waived_at(const struct lock_server *server, const struct group *grou
 static msec pause_due_at(const struct lock_server *server, const struct group *group)
 {
 	struct group_role role = group_role(group);
-	bool may_propose = owes_pause(server) && server->pause_first == 0 && role.is_online && role.has_entries;
+	bool may_propose = owes_anything(server) && server->pause_first == 0 && role.is_online && role.has_entries;
 
-	return may_propose && all_are_capable(group) ? server->propose_at : MSEC_NEVER;
+	return may_propose && (!owes_pause(server) || all_are_capable(group)) ? server->propose_at : MSEC_NEVER;
+}
+
+/* Takes and releases the lock with the empty name, which no client uses. Older versions know both commands. */
+static void propose_token(struct lock_server *server, msec now, struct group *group, uint64_t token)
+{
+	propose(server, now, group, &(struct lock_command){.verb = LOCK_RENEW, .token_min = token});
+	propose(server, now, group, &(struct lock_command){.verb = LOCK_RELEASE});
 }
 
 static void propose_pause(struct lock_server *server, msec now, struct group *group)
@@ -95,9 +116,12 @@ static void propose_pause(struct lock_server *server, msec now, struct group *gr
 	command.token_min = owed->token < UINT64_MAX / 2 ? owed->token : UINT64_MAX / 2;
 	server->pause_first = server->ticket + 1;
 	server->pause_committed = 0;
-	do
+	if (owes_pause(server))
 		propose(server, now, group, &command);
-	while (lock_legacy_next_endless(&rest, &command.name));
+	else
+		propose_token(server, now, group, command.token_min);
+	while (lock_legacy_next_endless(&rest, &command.name))
+		propose(server, now, group, &command);
 	server->pause_last = server->ticket;
 }
 
@@ -121,7 +145,7 @@ bool lock_server_hear(struct lock_server *server, msec now, const struct group_f
 
 static enum preference preference_of(const struct lock_server *server, const struct group_role *role)
 {
-	if (owes_pause(server) && !id_is_zero(&role->lineage) && !role->is_voter)
+	if (owes_anything(server) && !id_is_zero(&role->lineage) && !role->is_voter)
 		return PREFER_OBSERVER;
 	return lock_server_is_permanent(server) ? PREFER_NORMAL : PREFER_RELUCTANT;
 }
@@ -151,7 +175,7 @@ bool lock_server_turn(struct lock_server *server, msec now, struct group *group)
 		change_history(server, now, group, &role.lineage);
 	observe(server, group, &role);
 	if (now >= waived_at(server, group))
-		settle_pause(server);
+		waive_pause(server);
 	preference = preference_of(server, &role);
 	if (preference != role.preference) {
 		group_role_prefer(group, now, preference);

@@ -9,7 +9,8 @@
  * is committed, the server is an observer: it refuses the commands of lock clients, and they do not count it
  * (locker_trusts). A client trusts a history only if most of its named servers are in it. So before a client can trust the
  * new history, a server that made it trust the old one has paused the new one. If older members prevent the pause, the
- * server stays an observer for as long as the pause would have lasted.
+ * server stays an observer for as long as the pause would have lasted. Where no pause is committed, the server raises
+ * the new history's fencing token to that of the old one instead, and is an observer until then.
  *
  *     lock_server_init, lock_server_prepare, group_new, lock_server_attach
  *     each turn:  lock_server_hear for each fact of the group; lock_server_turn; store the record if it has changed

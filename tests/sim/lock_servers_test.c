@@ -289,6 +289,27 @@ static void a_history_without_a_holder_causes_no_pause(void **unused)
 	world_free(world);
 }
 
+static void tokens_keep_growing_after_a_merge_without_a_pause(void **unused)
+{
+	struct lock_command acquire = {.verb = LOCK_ACQUIRE, .name = bytes_of_text("a"), .owner = waiter, .token_min = 1};
+
+	(void)unused;
+	for (int variant = 0; variant < 3; variant++) {
+		bool has_older = variant > 0, is_released = variant < 2;
+		struct world *world = open_apart(has_older);
+
+		take(world, 1, "a", 3000);
+		if (is_released)
+			order(world, 1, &(struct lock_command){.verb = LOCK_RELEASE, .name = acquire.name, .owner = holder});
+		assert_int_equal(meet(world) < LOCKER_LEASE / 2, is_released);
+		order(world, 0, &acquire);
+		assert_true(standing_of(world, 0, "a").held);
+		assert_true(standing_of(world, 0, "a").token > TOKEN);
+		assert_false(standing_of(world, 0, "").held);
+		world_free(world);
+	}
+}
+
 static void beside_an_older_version_the_server_waits_instead(void **unused)
 {
 	struct world *world = open_apart(true);
@@ -310,6 +331,7 @@ int main(void)
 		cmocka_unit_test(a_history_pauses_before_it_admits_one_with_a_holder),
 		cmocka_unit_test(no_command_of_a_client_overtakes_the_pause),
 		cmocka_unit_test(a_history_without_a_holder_causes_no_pause),
+		cmocka_unit_test(tokens_keep_growing_after_a_merge_without_a_pause),
 		cmocka_unit_test(beside_an_older_version_the_server_waits_instead),
 	};
 

@@ -48,6 +48,7 @@ struct pending_fact {
 
 struct order {                     /* of the commands of one life */
 	uint64_t last;
+	size_t history;            /* in which it was applied */
 };
 
 struct clients {
@@ -445,7 +446,7 @@ void clients_settle(struct clients *clients)
 }
 
 /* I13, I14 */
-bool clients_applied(struct clients *clients, uint64_t name, uint64_t position)
+bool clients_applied(struct clients *clients, size_t history, uint64_t name, uint64_t position)
 {
 	struct world *world = clients->world;
 	struct operation *operation;
@@ -470,9 +471,12 @@ bool clients_applied(struct clients *clients, uint64_t name, uint64_t position)
 		memset(clients->order[place] + lives, 0, (clients->order_capacity[place] - lives) * sizeof(struct order));
 	}
 	order = &clients->order[place][operation->life];
+	/* A member that leaves a history reports its open commands as indeterminate. That history may still apply them. */
+	if (operation->order <= order->last && operation->outcome == UNKNOWN && history != order->history)
+		return !world->failed;
 	if (operation->order <= order->last)
 		world_fail(world, "I14: command %" PRIu64 " of member %zu is applied after a later one", name, place);
-	order->last = operation->order;
+	*order = (struct order){operation->order, history};
 	return !world->failed;
 }
 

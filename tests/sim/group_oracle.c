@@ -461,7 +461,7 @@ static void check_applied(struct oracle *oracle, size_t place, const struct grou
 	*applied = (struct applied_position){.name = name, .known = true};
 	if (world->workload && workload_is_void(name))
 		return;
-	if (!(world->workload && workload_is_due(name)) && !clients_applied(world->clients, name, fact->position))
+	if (!(world->workload && workload_is_due(name)) && !clients_applied(world->clients, shadow->history, name, fact->position))
 		return;
 	if (!world->workload) {
 		apply_to_cell(history, fact->position, &op, applied);

@@ -218,13 +218,15 @@ void oracle_check_archives(struct oracle *oracle)
 {
 	for (size_t i = 0; i < oracle->histories; i++) {
 		const struct history *history = &oracle->history[i];
+		/* A read is acknowledged at a position too, which may count commands that a frozen history refused. */
+		uint64_t written = last_carried_out(history, history->acknowledged);
 		bool stays = false;
 
 		for (size_t place = 0; place < oracle->world->options.places; place++)
 			stays |= oracle->world->place[place].group && oracle->world->place[place].shadow.history == i;
-		if (!stays && !history->is_damaged && history->acknowledged > history->archived)
+		if (!stays && !history->is_damaged && written > history->archived)
 			world_fail(oracle->world,
 				"I23: lineage %zu is gone, %" PRIu64 " commands were acknowledged, %" PRIu64 " archived", i,
-				history->acknowledged, history->archived);
+				written, history->archived);
 	}
 }

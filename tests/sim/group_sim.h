@@ -395,7 +395,7 @@ uint64_t clients_asked(const struct clients *clients);              /* operation
  * Called when a member is the first to apply an operation (known by its name). Returns false, and reports a failure,
  * if it must not be applied.
  */
-bool clients_applied(struct clients *clients, uint64_t name, uint64_t position);
+bool clients_applied(struct clients *clients, size_t history, uint64_t name, uint64_t position);
 uint64_t clients_acknowledged(const struct clients *clients);
 
 #endif

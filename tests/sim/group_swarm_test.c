@@ -42,11 +42,14 @@ static void a_seed_repeats_itself_and_another_does_not(void **unused)
  * second, a member that had not heard of it met a third. In the fourth a leader without a state made itself the only voter.
  * In the fifth a learner went on following a leader that had fallen silent, and then left for another history. In
  * the sixth the swarm destroyed a standby that a lone voter was about to take for its second copy.
+ *
+ * 522: a command that was withheld from an older leader was acknowledged. 565: `recover` left a gap in the log. 1011: the
+ * oracle took a read of a frozen history for a write. 2798: a command that was accepted early excluded an older voter.
  */
 static void seeds_that_failed_once(void **unused)
 {
 	static const struct group_how silent;
-	static const uint64_t seeds[] = {500767, 502360, 855159, 848146, 1587, 4960};
+	static const uint64_t seeds[] = {500767, 502360, 855159, 848146, 1587, 4960, 522, 565, 1011, 2798};
 	struct group_result result;
 
 	(void)unused;

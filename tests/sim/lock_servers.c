@@ -195,6 +195,7 @@ msec lock_servers_recover(struct lockers *lockers, size_t place)
 	struct lock_record record = stored_record(lockers, place);
 	msec grace;
 
+	oracle_damaged(world->oracle, place);
 	do {
 		struct image image = {0};
 

@@ -25,10 +25,25 @@ static void hundreds_of_lockers_never_overlap_and_none_waits_for_ever(void **unu
 	assert_int_equal(group_swarm_run_many(&runs), 0);
 }
 
+/* 1175: tokens went back after a merge without a holder. 1523: the oracle forbade that a server joins a recovered history. */
+static void seeds_that_failed_once(void **unused)
+{
+	static const struct group_how locks = {.state = "locks"};
+	static const uint64_t seeds[] = {1175, 1523};
+	struct group_result result;
+
+	(void)unused;
+	for (size_t i = 0; i < sizeof seeds / sizeof seeds[0]; i++) {
+		group_seed_run(seeds[i], 20000, &locks, &result);
+		assert_false(result.failed);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(hundreds_of_lockers_never_overlap_and_none_waits_for_ever),
+		cmocka_unit_test(seeds_that_failed_once),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -251,6 +251,15 @@ static bool is_at_its_end(const struct group *group, uint64_t index)
 	return cannot_agree(group, &configuration->incoming) || cannot_agree(group, &configuration->outgoing);
 }
 
+/* The commit index may be stale. But a configuration is appended only after the one before it is committed (C1, C3). */
+static uint64_t known_commit(const struct group *group)
+{
+	uint64_t written, commit = raft_commit(group->raft);
+
+	(void)raft_configuration(group->raft, raft_last(group->raft), &written);
+	return written > commit ? written - 1 : commit;
+}
+
 /*
  * Our history lost against another while we were down, and nobody remembers. We infer it: so many of its voters now
  * live as another incarnation or in another lineage that it can never have a majority again. The same is true if they
@@ -260,7 +269,7 @@ bool group_was_left_behind(const struct group *group)
 {
 	/* After a restart we do not know what was committed. */
 	return raft_last(group->raft) > 0 && !group->restoring && is_at_its_end(group, raft_last(group->raft))
-		&& (raft_commit(group->raft) == 0 || is_at_its_end(group, raft_commit(group->raft)));
+		&& (raft_commit(group->raft) == 0 || is_at_its_end(group, known_commit(group)));
 }
 
 void group_life_receive(struct group *group, struct group_peer *peer, const struct group_message *message)

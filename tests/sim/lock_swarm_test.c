@@ -25,11 +25,14 @@ static void hundreds_of_lockers_never_overlap_and_none_waits_for_ever(void **unu
 	assert_int_equal(group_swarm_run_many(&runs), 0);
 }
 
-/* 1175: tokens went back after a merge without a holder. 1523: the oracle forbade that a server joins a recovered history. */
+/*
+ * 1175: tokens went back after a merge without a holder. 1523: the oracle forbade that a server joins a recovered history.
+ * 3282: servers with a stale commit index never joined one.
+ */
 static void seeds_that_failed_once(void **unused)
 {
 	static const struct group_how locks = {.state = "locks"};
-	static const uint64_t seeds[] = {1175, 1523};
+	static const uint64_t seeds[] = {1175, 1523, 3282};
 	struct group_result result;
 
 	(void)unused;

@@ -51,22 +51,27 @@ try_report() { try "$@" || try "$@"; }
 	local daemons=()
 	share_host
 	for data in lost1 lost2 here/data; do
-		background mosaik-bootstrap --data "$data" --serve 'map conf --expect 3' >/dev/null 2>>daemons.err
+		background mosaik-bootstrap --data "$data" -b "$(free_address)" --serve 'map conf --expect 3' >/dev/null 2>>daemons.err
 		daemons+=("$pid")
 	done
 	mosaik-map put conf motd hello -w "$(scaled 30)"
 	mosaik-map get conf motd -L --min-version 1 -w "$(scaled 30)" --no-local \
 		-p "$(cat here/run/*/"$(mosaik-key pub here/data/bootstrap.key)")"
+	eventually is_healthy
 	kill -KILL "${daemons[@]:0:2}"
 	kill "${daemons[2]}"
 	for daemon in "${daemons[@]}"; do status_of "$daemon"; done
+	# This example prints an expected warning that the typist would treat as a failure.
+	examples "$operations" 'Recover the lock group' | awk -F '\t' '$1 == "typed" { print $3 }' >recover-locks
+	(cd here && sh -e ../recover-locks) 2>recover.err
+	grep "warning: 'data/locks-.*' has a new lock history; " recover.err
 	try "$operations" 'Recover from quorum loss'
 }
 
 # create_history DIR KEY=VALUE...: a replica bootstraps alone, takes these writes and stops. Sets $history.
 create_history() {
 	local entry
-	ready mosaik-map serve conf -q --expect 1 --data "$1"
+	ready mosaik-map serve conf -q --lan --data "$1"
 	for entry in "${@:2}"; do mosaik-map put conf "${entry%=*}" "${entry#*=}" -w "$(scaled 30)"; done
 	history=$(mosaik-map status conf -L -o lineage | cut -c 1-10)
 	kill "$pid"
@@ -84,7 +89,7 @@ has_conflict() {
 	sed "s/2f5f52e557/$history/" "$operations" >guide.md
 	create_history here/data colour=blue
 	sed -i "s/34cdf17d38/$history/" guide.md
-	for data in first here/data; do background mosaik-map serve conf --data "$data" 2>>replicas.err; done
+	for data in first here/data; do background mosaik-map serve conf --lan --data "$data" 2>>replicas.err; done
 	eventually has_conflict
 	try guide.md 'Resolve a split brain'
 	eventually compgen -G 'here/data/archive-*.snapshot'

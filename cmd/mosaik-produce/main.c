@@ -161,7 +161,7 @@ static void on_stream_fact(struct produce *produce, const struct streams_fact *f
 		on_answered(produce, fact);
 	if (kind == PRODUCER_ANSWER)
 		replies_hear(&produce->replies, fact);
-	if ((kind == PRODUCER_SUBSCRIBED || kind == PRODUCER_WANTED || kind == PRODUCER_SOUGHT) && !produce->messages.is_closing)
+	if (!produce->messages.is_closing)
 		spool_hear(&produce->spool, fact);
 	blob_drop(fact->message);
 }

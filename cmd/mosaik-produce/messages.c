@@ -131,6 +131,14 @@ void messages_hear(struct messages *messages, msec now, const struct streams_fac
 	else if (fact->kind == PRODUCER_EVICTED)
 		warn("consumer group '%s' is deleted with a backlog of %" PRIu64 " records: more than %d groups are absent",
 			group_name(fact, now, name), fact->untaken, STREAM_NAMES_MAX);
+	else if (fact->kind == PRODUCER_FILTER_CHANGED)
+		warn("consumer group '%s' has a new filter: of its %" PRIu64
+		     " waiting records, those that do not match are skipped for good",
+			group_name(fact, now, name), fact->untaken);
+	else if (fact->kind == PRODUCER_LAGGARD_ABSENT)
+		warn("a plain consumer did not reconnect after the restart: %" PRIu64
+		     " records that it had not acknowledged are no longer held for it; a consumer with --as keeps its backlog",
+			fact->untaken);
 }
 
 void messages_tell_lingering(const struct producer *producer)

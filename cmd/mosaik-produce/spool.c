@@ -234,15 +234,26 @@ bool spool_is_done(const struct spool *spool)
 	return !spool->journal || (journal_is_idle(spool->journal) && !(spool->imports && inbox_is_importing(spool->inbox)));
 }
 
+/* The offset after all accepted records, including those in the inbox that this run will import. */
+static uint64_t accepted_end(struct spool *spool)
+{
+	if (!spool->imports)
+		return journal_written(spool->journal);
+	runtime_again(spool->session->runtime); /* the scan may find new files */
+	return journal_written(spool->journal) + inbox_backlog(spool->inbox);
+}
+
 void spool_hear(struct spool *spool, const struct streams_fact *fact)
 {
 	if (fact->kind == PRODUCER_SUBSCRIBED)
 		spool->due = 0; /* a new group has to be stored at once */
 	else if (fact->kind == PRODUCER_WANTED)
 		journal_read(spool->journal, fact->sequence);
-	else
+	else if (fact->kind == PRODUCER_SOUGHT)
 		node_sought(node_of(spool), runtime_now(spool->session->runtime), fact->link,
 			journal_since(spool->journal, wall_of(spool) - fact->age));
+	else if (fact->kind == PRODUCER_END_SOUGHT)
+		node_sought(node_of(spool), runtime_now(spool->session->runtime), fact->link, accepted_end(spool));
 }
 
 static void tell_notice(struct spool *spool, const struct journal_notice *notice)
@@ -463,6 +474,8 @@ bool spool_turn(struct spool *spool, msec now)
 	tell_notices(spool);
 	pass_on(spool, now);
 	inbox_settle(spool->inbox);
+	if (spool->has_damage && spool->imports && spool_is_done(spool))
+		node_reach_end(node_of(spool), now, spool->producer);
 	wait_for_readers(spool, now);
 	tell_full(spool, now);
 	if (journal_error(spool->journal) != 0 || inbox_error(spool->inbox) != 0)

@@ -72,7 +72,7 @@ bool spool_turn(struct spool *spool, msec now); /* returns false if the disk has
 void spool_maintain(struct spool *spool, msec now); /* applies commands, stores the ledger and deletes now, not only when due */
 void spool_measure(struct spool *spool, msec now); /* updates the sizes of the backlogs, as spool_maintain does */
 msec spool_due(const struct spool *spool);
-void spool_hear(struct spool *spool, const struct streams_fact *fact); /* PRODUCER_SUBSCRIBED, _WANTED, _SOUGHT */
+void spool_hear(struct spool *spool, const struct streams_fact *fact); /* answers the facts that need the disk */
 
 /* Call it before producer_shut_down, while the ledger still has the connected consumers. */
 struct deletion_limits spool_last_limits(const struct spool *spool);

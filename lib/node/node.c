@@ -473,6 +473,12 @@ void node_sought(struct node *node, msec now, link_id link, uint64_t sequence)
 	producer_sought(node->streams, now, link, sequence, &node->outbox);
 }
 
+void node_reach_end(struct node *node, msec now, struct producer *producer)
+{
+	node->outbox.protocol = PROTOCOL_STREAMS;
+	producer_reach_end(node->streams, now, producer, &node->outbox);
+}
+
 static void forget_producer(struct node *node, const struct producer *producer)
 {
 	struct node_producer **place = &node->producers, *gone;

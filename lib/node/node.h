@@ -120,6 +120,7 @@ void node_end(struct node *node, msec now, struct producer *producer);
 /* The answers to PRODUCER_WANTED and PRODUCER_SOUGHT: producer_supply, producer_sought. */
 void node_supply(struct node *node, msec now, struct producer *producer, struct supply batch);
 void node_sought(struct node *node, msec now, link_id link, uint64_t sequence);
+void node_reach_end(struct node *node, msec now, struct producer *producer); /* see producer_reach_end */
 /* See producer_kept_from, producer_dead_letters_stored, producer_change_group and producer_shut_down. */
 void node_kept_from(struct node *node, msec now, struct producer *producer, uint64_t first);
 void node_dead_letters_stored(struct node *node, msec now, struct producer *producer, uint64_t ticket);

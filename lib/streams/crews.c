@@ -218,6 +218,14 @@ static struct crew *found(const struct subscription *worker, msec now, const str
 /* The first member after a pause sets the filter. Open records that it leaves out are finished. */
 static void change_criteria(struct crew *crew, const struct criteria *criteria)
 {
+	uint64_t backlog = account_backlog(crew->account, crew->producer->next);
+
+	if (criteria != NULL && backlog > 0) {
+		struct streams_fact *fact = producer_put_fact(crew->producer, PRODUCER_FILTER_CHANGED);
+
+		fact->group = crew->account->name;
+		fact->untaken = backlog;
+	}
 	account_set_criteria(crew->account, criteria);
 	LIST_EACH_SAFE (node, after, &crew->account->open) {
 		struct open_record *open = LIST_OF(node, struct open_record, place);

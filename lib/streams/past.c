@@ -16,11 +16,29 @@ uint64_t producer_first(const struct producer *producer)
 	return producer->past != NULL ? producer->ledger.first : backlog_first(&producer->backlog, producer->next);
 }
 
+/* Reports the laggard's records that other readers have finished, because nothing else keeps those from being deleted. */
+static void release_laggard(struct producer *producer)
+{
+	struct laggard *laggard = &producer->ledger.laggard;
+	struct ranges unheld = {.range = NULL}, unfinished = {.range = NULL};
+
+	if (laggard->offset != UINT64_MAX && laggard->key != 0) {
+		ranges_add(&unheld, laggard->offset, producer->past->run[producer->past->runs - 1].first);
+		ledger_unfinished(&producer->ledger, &unfinished);
+		ranges_subtract(&unheld, &unfinished);
+	}
+	if (ranges_size(&unheld) > 0)
+		producer_put_fact(producer, PRODUCER_LAGGARD_ABSENT)->untaken = ranges_size(&unheld);
+	ranges_fini(&unheld);
+	ranges_fini(&unfinished);
+	laggard->offset = UINT64_MAX;
+}
+
 void producer_kept_from(struct streams *streams, msec now, struct producer *producer, uint64_t first, struct outbox *out)
 {
 	ASSERT(producer->streams == streams && producer->past != NULL && first <= producer->next);
 	if (now - producer->started_at >= LAGGARD_WAIT)
-		producer->ledger.laggard.offset = UINT64_MAX;
+		release_laggard(producer);
 	if (first <= producer->ledger.first)
 		return;
 	ledger_expire(&producer->ledger, first);
@@ -185,22 +203,36 @@ void producer_supply(struct streams *streams, msec now, struct producer *produce
 
 /* ---- when ---- */
 
+static bool needs_start(const struct producer *producer, const struct wish *wish)
+{
+	if (wish->from.kind != ORIGIN_AGE)
+		return false;
+	return wish->room > 0 ? crew_find(producer, &wish->name) == NULL : !producer_was_read_by(producer, &wish->reader);
+}
+
+static bool needs_end(const struct wish *wish)
+{
+	return wish->has_intro && wish->room == 0 && wish->intro.to.kind == LIMIT_END && wish->from.kind != ORIGIN_NEW &&
+		!wish->has_end;
+}
+
 bool producer_seek(struct producer *producer, msec now, struct stream_link *link, const struct wish *wish)
 {
-	bool is_known = wish->room > 0 ? crew_find(producer, &wish->name) != NULL
-				       : producer_was_read_by(producer, &wish->reader);
+	bool is_start = needs_start(producer, wish);
 	struct streams_fact *fact;
 
-	if (producer->past == NULL || wish->from.kind != ORIGIN_AGE || is_known)
+	if (producer->past == NULL || (!is_start && !needs_end(wish)))
 		return false;
 	link->wish = *wish;
+	link->wish.has_end = !is_start;
 	link->seeks = producer;
 	stream_timer_set(producer->streams, &link->timer, stream_timer_after(now, STREAM_HANDSHAKE_MAX));
-	fact = facts_put(&producer->streams->facts, PRODUCER_SOUGHT);
+	fact = facts_put(&producer->streams->facts, is_start ? PRODUCER_SOUGHT : PRODUCER_END_SOUGHT);
 	fact->producer = producer;
 	fact->peer = link->peer;
 	fact->link = link->id;
-	fact->age = (msec)wish->from.value;
+	if (is_start)
+		fact->age = (msec)wish->from.value;
 	return true;
 }
 
@@ -213,11 +245,28 @@ void producer_sought(struct streams *streams, msec now, link_id id, uint64_t seq
 	if (producer == NULL)
 		return;
 	wish = link->wish;
-	wish.from = (struct origin){ORIGIN_RECORD, sequence < producer_first(producer) ? producer_first(producer) : sequence};
+	if (wish.has_end)
+		wish.end = sequence;
+	else
+		wish.from = (struct origin){ORIGIN_RECORD,
+			sequence < producer_first(producer) ? producer_first(producer) : sequence};
 	link->wish = (struct wish){.criteria = NULL};
 	link->seeks = NULL;
 	stream_timer_set(streams, &link->timer, MSEC_NEVER);
 	producer_accept(producer, now, link, &wish, out);
+}
+
+void producer_reach_end(struct streams *streams, msec now, struct producer *producer, struct outbox *out)
+{
+	ASSERT(producer->streams == streams && producer->past != NULL);
+	for (size_t i = 0; i < producer->subscriptions.count; i++) {
+		struct subscription *subscription = producer->subscriptions.slot[i].value;
+
+		if (!subscription->stops_at_end || subscription->ended || subscription->limit <= producer->next)
+			continue;
+		subscription->limit = producer->next;
+		producer_catch_up(subscription, now, subscription->lags ? subscription->unsent : producer->next, out);
+	}
 }
 
 void producer_stop_seeking(struct stream_link *link)
@@ -241,6 +290,7 @@ void past_note_laggard(struct producer *producer)
 			offset < lower(laggard.offset, producer->next))
 			laggard = (struct laggard){offset, subscription->crew != NULL ? 0 : subscription->key};
 	}
+	release_laggard(producer);
 	producer->ledger.laggard = laggard;
 }
 

@@ -22,7 +22,7 @@ static inline bool stream_run_goes_on(uint64_t run)
 
 struct stream_run {
 	uint64_t number;                       /* stream_run_goes_on */
-	uint64_t first;			/* its first record */
+	uint64_t first;   /* its first record */
 };
 
 /* For producer_new; everything is copied. */
@@ -66,7 +66,13 @@ struct supply {
 };
 void producer_supply(struct streams *streams, msec now, struct producer *producer, struct supply batch, struct outbox *out);
 
-/* Answers PRODUCER_SOUGHT: this is the first record that is so young, or somewhat older. A link that is gone is fine. */
+/*
+ * Answers PRODUCER_SOUGHT with the first record of that age, or a somewhat older one. Answers PRODUCER_END_SOUGHT with the offset
+ * after all records that the owner has accepted, including those that it has not written yet. A link that is gone is fine.
+ */
 void producer_sought(struct streams *streams, msec now, link_id link, uint64_t sequence, struct outbox *out);
+
+/* Fewer records were written than an answer to PRODUCER_END_SOUGHT counted. Ends those subscriptions at the current end. */
+void producer_reach_end(struct streams *streams, msec now, struct producer *producer, struct outbox *out);
 
 #endif

@@ -115,6 +115,9 @@ enum streams_fact_kind {
 	PRODUCER_ROOM,             /* producer: it has room again after having had none */
 	PRODUCER_WANTED,           /* producer, sequence: answered with producer_supply; this and the next only with options.past */
 	PRODUCER_SOUGHT,           /* producer, peer, link, age: answered with producer_sought */
+	PRODUCER_END_SOUGHT,       /* producer, peer, link: answered with producer_sought */
+	PRODUCER_LAGGARD_ABSENT,   /* producer, untaken: the records of a plain consumer are no longer held for it after a restart */
+	PRODUCER_FILTER_CHANGED,   /* producer, group, untaken: a new filter applies to this backlog */
 	CONSUMER_SUBSCRIBED,       /* consumer, peer, link, sequence (0 for one of a crew), again, resumes, before */
 	CONSUMER_QUEUED,           /* consumer, peer, link: that producer has no place, we are in line for one */
 	CONSUMER_BATCH,            /* consumer, peer, link, sequence, count, span, picked, message, records, again */

@@ -64,6 +64,8 @@ struct wish {
 	struct stream_intro intro;             /* without its label, */
 	char label[ENTRY_NAME_MAX + 1];        /* which is here */
 	msec started_at;                       /* with intro: when the consumer started, on our clock */
+	bool has_end;                          /* LIMIT_END: the owner was asked for `end` */
+	uint64_t end;                          /* the offset after the records that the owner has accepted */
 };
 
 struct stream_link {
@@ -200,6 +202,7 @@ struct subscription {
 	bool runs_commands;
 	uint64_t record_max;
 	uint64_t limit;                        /* it ends before this offset; UINT64_MAX: with the stream */
+	bool stops_at_end;                     /* the limit is from LIMIT_END */
 	uint64_t exposed;                      /* from EXPOSED */
 	struct stamp stamp;                    /* the last one sent */
 	uint64_t room;                         /* of them at a time */

@@ -61,8 +61,11 @@ struct subscription *subscription_new(struct producer *producer, msec now, struc
 	subscription->runs_commands = !wish->has_intro || wish->intro.runs_commands;
 	subscription->record_max = wish->has_intro ? wish->intro.record_max : UINT64_MAX;
 	subscription->limit = UINT64_MAX;
-	if (wish->has_intro && wish->room == 0 && wish->intro.to.kind != LIMIT_NONE)
-		subscription->limit = wish->intro.to.kind == LIMIT_END ? producer->next : wish->intro.to.offset;
+	subscription->stops_at_end = wish->has_intro && wish->room == 0 && wish->intro.to.kind == LIMIT_END;
+	if (subscription->stops_at_end)
+		subscription->limit = wish->end > producer->next ? wish->end : producer->next;
+	else if (wish->has_intro && wish->room == 0 && wish->intro.to.kind == LIMIT_OFFSET)
+		subscription->limit = wish->intro.to.offset;
 	subscription->pace = pace_new(producer->options.rate, now);
 	subscription->pace_timer.kind = TIMER_PACE;
 	subscription->since = subscription->quiet_since = now;

@@ -390,6 +390,15 @@ abandoned_queue() {
 	is dead $'b1\nb2'
 }
 
+@test "the producer warns when a group with a backlog gets a new filter" {
+	printf '%s\n' a1 b1 a2 b2 | store
+	serve --data d
+	mosaik-consume --as g -c 1 s >out
+	mosaik-consume --as g --prefix a -c 1 s >>out
+	is out $'a1\na2'
+	eventually grep -q "group 'g' has a new filter: of its 3 waiting records" producer.err
+}
+
 # ---- --rate ----
 
 # is_paced FILE: it holds records 1 to 30, and they took most of the 1.45 s that 20 a second need.

@@ -327,6 +327,26 @@ hole_then_acknowledged() {
 	run -64 mosaik-consume --to begin s
 }
 
+@test "--to end includes the records that are still in the inbox" {
+	seq 5 | enqueue
+	serve --data d --keep 1h --min-consumers 1    # imports nothing before a consumer connects
+	mosaik-consume --from begin --to end s >out
+	is out "$(seq 5)"
+	seq 6 9 | enqueue
+	mosaik-consume --from -1h --to end s >out
+	is out "$(seq 9)"
+}
+
+@test "--to end does not wait for enqueued records that are damaged" {
+	seq 5 | enqueue
+	wide 6 9 | enqueue
+	truncate -s -100 "$(find d -path '*/inbox/*' -size +2)"
+	serve --data d --keep 1h --min-consumers 1
+	mosaik-consume --from begin --to end s >out
+	is out "$(seq 5)"
+	grep -q 'error\[damaged\].* 4 records cannot be imported' producer.err
+}
+
 @test "--to acknowledges the records that it reads and leaves the others in the spool" {
 	seq 0 9 | store
 	drain --to 4

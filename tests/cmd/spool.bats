@@ -397,14 +397,14 @@ is_deleted() { ! is_stored "$1"; }
 
 # ---- restarts ----
 
-# restart_before_slow_reader OPTION...: a plain consumer has a backlog at the stop, and is paused while the next run starts.
-restart_before_slow_reader() {
+# stop_before_slow_reader OPTION...: a plain consumer has a backlog when the producer stops, and is then paused. Sets $slow.
+stop_before_slow_reader() {
 	wide 1 20000 >input
 	mkfifo pipe
 	close_gate
 	background sh -c 'exec <pipe; flock -s gate true; exec cat >out'
 	ready mosaik-consume s >pipe 2>consumer.err
-	local slow=$pid
+	slow=$pid
 	ready mosaik-consume s >fast 2>fast.err
 	serve --data d --min-consumers 2 "$@"
 	cat input >&8
@@ -412,6 +412,10 @@ restart_before_slow_reader() {
 	stop "$producer"
 	end_input
 	kill -STOP "$slow"
+}
+
+restart_before_slow_reader() {
+	stop_before_slow_reader "$@"
 	ready mosaik-produce --data d --stats=50ms "${patient[@]}" "$@" s </dev/null 2>producer.err
 	after_housekeeping
 	kill -CONT "$slow"
@@ -427,4 +431,11 @@ restart_before_slow_reader() {
 
 @test "a restart does not let the retention drop the backlog of a connected consumer" {
 	restart_before_slow_reader --keep 1M
+}
+
+@test "a restarted spool reports the backlog of a plain consumer that does not reconnect" {
+	stop_before_slow_reader
+	run mosaik-produce --data d --linger 0.2 s </dev/null
+	kill -CONT "$slow"
+	[[ $output == *'a plain consumer did not reconnect after the restart: '* ]]
 }

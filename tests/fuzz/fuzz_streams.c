@@ -221,6 +221,8 @@ static void take_facts(struct world *world)
 			supply(world, fact.sequence);
 		} else if (fact.kind == PRODUCER_SOUGHT) {
 			producer_sought(world->streams, world->now, fact.link, (uint64_t)fact.age % 50, &world->out);
+		} else if (fact.kind == PRODUCER_END_SOUGHT) {
+			producer_sought(world->streams, world->now, fact.link, producer_written(fact.producer) + 3, &world->out);
 		} else if (fact.kind == CONSUMER_ENDED) {
 			consumer_acknowledge(world->streams, fact.link, &world->out);
 		} else if (fact.kind == CONSUMER_LOST && fact.message != NULL) {

@@ -487,6 +487,22 @@ static void note_skippable(struct sim *sim, const struct sim_flow *writer, const
 	ranges_fini(&done);
 }
 
+static void on_subscribed(struct sim *sim, struct sim_node *node, const struct streams_fact *fact)
+{
+	struct sim_flow *flow = node->flow;
+
+	check_heir(sim, flow, fact);
+	note_skippable(sim, flow, fact);
+	if (sim->streams.filter_percent + sim->streams.crew_percent + sim->streams.keep == 0 && !fact->resumes)
+		ASSERT(fact->sequence >= flow->seen || fact->again >= flow->seen);
+	if (sim->streams.on_disk) {   /* what it gets from now on may be done before the next look */
+		sim->spool[node->place].remembered = -1000;
+		sim_spool_remember(&sim->spool[node->place], sim->now, flow->producer);
+	}
+	sim->count.inherited += fact->again > 0;
+	sim->count.resumed += fact->resumes;
+}
+
 void sim_streams_fact(struct sim *sim, struct sim_node *node, const struct streams_fact *fact)
 {
 	struct sim_flow *flow = node->flow;
@@ -521,16 +537,7 @@ void sim_streams_fact(struct sim *sim, struct sim_node *node, const struct strea
 		id_table_put(&flow->given_up, &fact->peer, flow);
 		break;
 	case PRODUCER_SUBSCRIBED:
-		check_heir(sim, flow, fact);
-		note_skippable(sim, flow, fact);
-		if (sim->streams.filter_percent + sim->streams.crew_percent + sim->streams.keep == 0 && !fact->resumes)
-			ASSERT(fact->sequence >= flow->seen || fact->again >= flow->seen);
-		if (sim->streams.on_disk) {   /* what it gets from now on may be done before the next look */
-			sim->spool[node->place].remembered = -1000;
-			sim_spool_remember(&sim->spool[node->place], sim->now, flow->producer);
-		}
-		sim->count.inherited += fact->again > 0;
-		sim->count.resumed += fact->resumes;
+		on_subscribed(sim, node, fact);
 		break;
 	case PRODUCER_WANTED:
 	case PRODUCER_SOUGHT:
@@ -544,6 +551,9 @@ void sim_streams_fact(struct sim *sim, struct sim_node *node, const struct strea
 	case PRODUCER_GAVE_UP:
 	case PRODUCER_EXPIRED:
 	case PRODUCER_EVICTED:
+	case PRODUCER_END_SOUGHT:
+	case PRODUCER_LAGGARD_ABSENT:
+	case PRODUCER_FILTER_CHANGED:
 	case PRODUCER_ANSWER:
 	case PRODUCER_ANSWERED:
 	case PRODUCER_ROOM:

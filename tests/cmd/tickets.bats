@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# Tickets between real processes: who may subscribe, whom to read from, until when. Numbers are those of tests/README.md.
+# Tickets between real processes: who may subscribe, whom to read from, until when.
 load helper
 
 setup() {
@@ -41,7 +41,7 @@ accepted() {
 	[ "$(cat accepted.out)" = record ]
 }
 
-@test "S15, T3: a producer takes only consumers with a ticket" {
+@test "a producer takes only consumers with a ticket" {
 	ticket issuer "$reader" >good.jwt
 	ticket other "$reader" >wrong.jwt
 	ticket issuer "$writer" >stolen.jwt
@@ -59,7 +59,7 @@ accepted() {
 	grep -q "is refused: a ticket is required, and it is missing (10403)" produce.err
 }
 
-@test "S20, T1: a consumer reads only from producers with a ticket" {
+@test "a consumer reads only from producers with a ticket" {
 	ticket issuer "$writer" >good.jwt
 	ticket issuer "$writer" --expires 1s >short.jwt
 	ready mosaik-consume -c 1 --require-ticket "$issuer" s >out 2>err
@@ -85,7 +85,7 @@ expired() { [ "$(date +%s)" -ge "$(cut -d. -f2 "$1" | tr '_-' '/+' | base64 -d 2
 	[[ $stderr == *"1 producers of stream 's'"*"but none that is wanted"*"a ticket is required, and it is missing"* ]]
 }
 
-@test "S35: on both sides at once" {
+@test "on both sides at once" {
 	ticket issuer "$reader" >reader.jwt
 	ticket issuer "$writer" >writer.jwt
 	ready mosaik-consume -e -i reader.key --ticket reader.jwt --require-ticket "$issuer" s >out
@@ -94,7 +94,7 @@ expired() { [ "$(date +%s)" -ge "$(cut -d. -f2 "$1" | tr '_-' '/+' | base64 -d 2
 	[ "$(cat out)" = both ]
 }
 
-@test "S36, T5: a producer wants tickets of two issuers" {
+@test "a producer wants tickets of two issuers" {
 	ticket issuer "$reader" >one.jwt
 	ticket other "$reader" >two.jwt
 	feed
@@ -104,7 +104,7 @@ expired() { [ "$(date +%s)" -ge "$(cut -d. -f2 "$1" | tr '_-' '/+' | base64 -d 2
 	accepted --ticket one.jwt --ticket two.jwt
 }
 
-@test "T4: a consumer wants tickets of two issuers" {
+@test "a consumer wants tickets of two issuers" {
 	ticket issuer "$writer" >one.jwt
 	ticket other "$writer" >two.jwt
 	ready mosaik-consume -c 1 --require-ticket "$issuer" --require-ticket "$other" s >out
@@ -135,7 +135,7 @@ ended_in_time() { # OUTPUT TICKET
 	[ "${last%.*}" -ge "$((end - 3))" ]
 }
 
-@test "T6: a ticket that expires ends the subscription, at the producer's" {
+@test "a ticket that expires ends the subscription, at the producer's" {
 	ticket issuer "$reader" --expires "$(scaled 5)s" >short.jwt
 	feed
 	ready mosaik-produce --require-ticket "$issuer" s <feed 2>produce.err
@@ -149,7 +149,7 @@ ended_in_time() { # OUTPUT TICKET
 	ended_in_time out short.jwt
 }
 
-@test "T2: a ticket that expires ends the subscription, at the consumer's" {
+@test "a ticket that expires ends the subscription, at the consumer's" {
 	ticket issuer "$writer" --expires "$(scaled 5)s" >short.jwt
 	feed
 	ready mosaik-consume --require-ticket "$issuer" s >out 2>err
@@ -183,7 +183,7 @@ ended_in_time() { # OUTPUT TICKET
 	eventually grep -q "the one that is there\|it is missing (10403)" produce.err
 }
 
-@test "T7, T8, T9: ES256, by a PEM file and by hex digits" {
+@test "ES256, by a PEM file and by hex digits" {
 	point=$(hostile_tickets new secret.pem public.pem)
 	hostile_tickets es256 secret.pem "$(claims "$reader" 3600)" >good.jwt
 	hostile_tickets es256 secret.pem "$(claims "$reader" -1)" >expired.jwt

@@ -74,6 +74,7 @@ struct guard {
 	bool lease_was_over;
 	bool has_ended;          /* the command; others of its group may be there still */
 	bool left_others;
+	bool was_stopped;        /* the caller passed on a signal that asks the command to end */
 	bool awaits_verdict;     /* the command succeeded and its end was reported; the rest of its group still runs */
 	bool is_spared;
 	bool cannot_end;         /* it runs as another user, */
@@ -164,10 +165,12 @@ static void send_signal(struct guard *guard, int number)
 					  : "it may still run when its lease has expired");
 }
 
-/* A lock's command that exits under its lease may leave strays running. */
+/* A lock's command may leave strays running only if it exits under its lease, and not because of a signal. */
 static size_t signal_strays(const struct guard *guard, int number)
 {
-	return guard->lease_was_over || guard->options->may_spare ? strays_signal(guard->command, number) : 0;
+	bool was_interrupted = guard->lease_was_over || guard->was_stopped || (guard->has_ended && guard->status > 128);
+
+	return was_interrupted || guard->options->may_spare ? strays_signal(guard->command, number) : 0;
 }
 
 static void end_group(struct guard *guard, msec now)
@@ -220,6 +223,7 @@ static void take_order(struct guard *guard, msec now)
 	(void)is_there(guard);
 	if (order.signal != 0)
 		send_signal(guard, order.signal);
+	guard->was_stopped |= order.signal == SIGTERM || order.signal == SIGINT || order.signal == SIGHUP;
 	guard->is_spared |= order.spares && !is_ending(guard);
 }
 

@@ -123,6 +123,17 @@ tidy() { rm -r "$(mosaik-catalog -v peers 2>&1 | grep -o "/tmp/mosaik-$(id -u)/[
 	mosaik-group -q lock l -W "$(scaled 20)" -- flock -n child true
 }
 
+@test "a child in another process group also ends when SIGTERM stops the command" {
+	for prefix in : 'trap "exit 0" TERM'; do
+		rm -f began
+		background mosaik-group -q lock l -- sh -c "$prefix"'
+			timeout 100 flock child sh -c "echo >began; exec tail -f /dev/null" & wait'
+		eventually test -s began
+		kill -TERM "$pid"
+		mosaik-group -q lock l -W "$(scaled 20)" -- flock -n child true
+	done
+}
+
 # As su, sudo and system services have none, and a logout removes it.
 @test "cron and a login shell ask for the same lock" {
 	unset MOSAIK_RUNTIME_DIR

@@ -150,7 +150,7 @@ struct runtime_traffic {
 struct runtime_traffic runtime_traffic(const struct runtime *runtime);
 
 /*
- * For guests: asks a few of the known members (from the rendezvous and from -p) at once. While none answers, more
+ * For guests: asks every peer of -p, and a few members of the rendezvous, at once. While none answers, more
  * members of this host are asked. Peers whose names are still being looked up are asked when their addresses are
  * known. The first answer counts. Returns how many are being asked or looked up; 0: there is nobody to ask. May be
  * called again after NODE_LIST_FAILED.

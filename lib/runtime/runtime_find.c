@@ -398,11 +398,11 @@ static size_t ask_all(struct runtime *runtime)
 	const struct dial *dial;
 	size_t count = 0;
 
-	for (; count < ASK_AT_ONCE && (dial = peers_dial(runtime->peers, count)) != NULL; count++)
+	for (; (dial = peers_dial(runtime->peers, count)) != NULL; count++) /* all: any named peer may be the only live one */
 		node_ask(runtime->node, now, dial);
 	if (runtime->asking)
 		peers_seek_all(runtime->peers);
-	count += ask_local(runtime, ASK_AT_ONCE - count);
+	count += ask_local(runtime, count < ASK_AT_ONCE ? ASK_AT_ONCE - count : 0);
 	for (size_t i = 0; i < runtime->near_count && count < ASK_AT_ONCE; i++, count++)
 		node_ask(runtime->node, now, &(struct dial){.count = 1, .address = {runtime->near[i]}});
 	for (size_t i = 0; i < runtime->posted_count && i < RUNTIME_POSTED_MAX && count < ASK_AT_ONCE; i++, count++)

@@ -113,3 +113,13 @@ linked() { [ "$(mosaik-catalog graph | awk -F'\t' '$2 != "" && $3 > 0' | wc -l)"
 	run -0 env MOSAIK_LOG=debug mosaik-catalog --no-local -p "$(cat token)" peers
 	[[ $output == *"net: proven"* && $output != *"host: open"* ]]
 }
+
+@test "a client reaches the only live peer, however many dead ones are named before it" {
+	ready mosaik-bootstrap -b 127.0.0.1:0 >address
+	peers=()
+	for host in 2 3 4 5 6; do
+		peers+=(-p "127.0.0.$host:9")
+	done
+	run -0 mosaik-catalog --no-local "${peers[@]}" -p "$(cat address)" -W "$(scaled 20)" peers
+	[[ $output == *"$(cut -c 1-10 address)"* ]]
+}

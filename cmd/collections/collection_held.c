@@ -11,9 +11,17 @@
 struct held_list {
 	struct collection_shape shape;
 	struct collection_pages pages;
-	bool is_json;
+	struct verb_options options;
 	struct buffer output;
 };
+
+static void put_field(struct held_list *list, enum type type, struct bytes value, const char *separator)
+{
+	bool has_nul = list->options.form == VERB_NUL;
+
+	(has_nul ? type_print : values_field)(type, value, &list->output);
+	buffer_append(&list->output, bytes_of(has_nul ? "" : separator, 1));
+}
 
 static void show_job(void *self, uint64_t index, const struct bytes part[PARTS])
 {
@@ -21,7 +29,11 @@ static void show_job(void *self, uint64_t index, const struct bytes part[PARTS])
 	struct buffer *output = &list->output;
 
 	(void)index;
-	if (list->is_json) {
+	if (list->options.columns.count > 0) {
+		verb_show_job(&(struct verb_call){.shape = &list->shape, .options = &list->options}, part, output);
+		return;
+	}
+	if (list->options.form == VERB_JSON) {
 		values_entry(&list->shape, part, output);
 		output->size--; /* the brace */
 		buffer_append(output, bytes_of_text(","));
@@ -31,21 +43,17 @@ static void show_job(void *self, uint64_t index, const struct bytes part[PARTS])
 		buffer_append(output, bytes_of_text("}\n"));
 		return;
 	}
-	for (unsigned i = 0; i < PARTS; i++) {
-		values_field(list->shape.type[i], part[i], output);
-		buffer_append(output, bytes_of_text("\t"));
-	}
-	values_field(TYPE_BYTES, list->pages.host, output);
-	buffer_append(output, bytes_of_text("\t"));
-	values_field(TYPE_U64, list->pages.tries, output);
-	buffer_append(output, bytes_of_text("\n"));
+	for (unsigned i = 0; i < PARTS; i++)
+		put_field(list, list->shape.type[i], part[i], "\t");
+	put_field(list, TYPE_BYTES, list->pages.host, "\t");
+	put_field(list, TYPE_U64, list->pages.tries, "\n");
 }
 
 int collection_held_run(const struct collection_invocation *invocation)
 {
 	const struct collection_settings *settings = invocation->settings;
 	enum pages_list which = settings->failed ? PAGES_FAILED : PAGES_TAKEN;
-	struct held_list list = {.is_json = settings->common.json,
+	struct held_list list = {.options = collection_verb_options(settings),
 		.pages = {.shape = &list.shape, .list = which, .last_list = which, .entry = show_job, .self = &list}};
 	struct remote *remote;
 	int status = EXIT_YES;

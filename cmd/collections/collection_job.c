@@ -29,7 +29,7 @@ struct job_worker {
 	struct guardian *guardian;       /* NULL: none runs */
 	struct guardian_end end;
 	bool is_lost;                    /* the loss of the lease was reported */
-	int signal;                      /* received, and not yet passed on to CMD */
+	int signal;        /* received, and not yet passed on to CMD */
 	int died_of;
 };
 
@@ -147,7 +147,7 @@ static void run_command(struct job_worker *worker)
 	if (worker->end.unknown)
 		report("command", NULL, "the process that supervised '%s' has died, so the job was killed",
 			worker->invocation->command[0]);
-	remote_deadline(worker->remote, remote_now(worker->remote) + worker->invocation->settings->common.timeout);
+	remote_deadline(worker->remote, msec_after(remote_now(worker->remote), worker->invocation->settings->common.timeout));
 }
 
 /* ---- the result ---- */
@@ -240,5 +240,5 @@ int collection_job_run(const struct collection_invocation *invocation)
 	job_claim_fini(&worker.claim);
 	if (worker.died_of != 0)
 		runtime_die_of(worker.died_of);
-	return status;
+	return worker.is_lost && status == EXIT_DEADLINE ? EXIT_LOST : status; /* returning a lost job may time out as well */
 }

@@ -52,7 +52,7 @@ struct loading {
 	bool has_keys;                   /* each record is a key, unescaped, and nothing else */
 	bool removes;                    /* the keys are to be removed */
 	bool is_held;                    /* the entry in `part` is not in a batch yet */
-	bool ended;                      /* nothing more is read */
+	bool ended;        /* nothing more is read */
 	bool has_failed;                 /* a batch failed; later ones are ignored */
 	int status;
 };
@@ -356,11 +356,15 @@ int collection_load_run(const struct collection_invocation *invocation)
 				.has_nul = loading.has_keys && invocation->settings->common.null});
 		status = load(&loading);
 		if (loading.refused > 0)
-			warn("%" PRIu64 " entries were not taken: the queue is full of what is not lower", loading.refused);
-		if (loading.refused > 0 && status == EXIT_YES)
-			collection_explain_full(loading.remote, invocation->settings, &loading.shape);
-		if (status != EXIT_YES)
+			report("full", NULL,
+				"%" PRIu64 " entries were not stored: the queue is full, and their priorities are too low",
+				loading.refused);
+		if (status != EXIT_YES) {
 			tell_how_far(&loading);
+		} else if (loading.refused > 0) {
+			collection_explain_full(loading.remote, invocation->settings, &loading.shape);
+			status = EXIT_NO;
+		}
 		collection_input_close(loading.input);
 	}
 	status = remote_free(loading.remote, status);

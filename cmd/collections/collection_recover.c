@@ -5,6 +5,7 @@
 #include "cmd/collections/collection_command.h"
 #include "cmd/collections/values.h"
 #include "cmd/member/participant_data.h"
+#include "collections/hold.h"
 
 static struct state make_state(void *self)
 {
@@ -24,7 +25,8 @@ int collection_recover_run(const struct collection_invocation *invocation)
 	buffer_append(&listed, bytes_of("\0", 1));
 	status = participant_recover(&settings->common, &(struct participant_options){.kind = collection_kind_name(shape.kind),
 		.name = invocation->store, .listed = (const char *)listed.data, .key_path = settings->key_path, .data = settings->data,
-		.state = make_state, .self = &shape, .lan = settings->lan}, settings->from_survivors);
+		.state = make_state, .self = &shape, .lan = settings->lan,
+		.lease_span = shape.kind == COLLECTION_PQUEUE ? HOLD_SPAN : 0}, settings->from_survivors);
 	buffer_fini(&listed);
 	return status;
 }

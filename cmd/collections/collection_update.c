@@ -152,7 +152,7 @@ static int run_command(struct updating *updating)
 	else if (remote_is_over(updating->remote))
 		status = remote_outcome(updating->remote, ERROR_CANCELLED);
 	else if (!common->has_timeout)
-		remote_deadline(updating->remote, remote_now(updating->remote) + common->timeout);
+		remote_deadline(updating->remote, msec_after(remote_now(updating->remote), common->timeout));
 	close_to(updating);
 	close_from(updating);
 	child_stop(updating->child, STOP_WITHIN);

@@ -69,7 +69,7 @@ static int run_command(struct held_entry *entry)
 		lease_wait(&entry->lease);
 	}
 	child_free(child);
-	remote_deadline(remote, remote_now(remote) + entry->invocation->settings->common.timeout);
+	remote_deadline(remote, msec_after(remote_now(remote), entry->invocation->settings->common.timeout));
 	return status;
 }
 

@@ -171,6 +171,14 @@ void verb_show(const struct verb_call *call, struct bytes value, struct buffer *
 	show_value(call, value, 0, output);
 }
 
+void verb_show_job(const struct verb_call *call, const struct bytes part[PARTS], struct buffer *output)
+{
+	struct shown shown = {.mask = MASK(PART_PRIORITY) | MASK(PART_KEY) | MASK(PART_VALUE)};
+
+	memcpy(shown.part, part, sizeof shown.part);
+	show(call, &shown, output);
+}
+
 static void show_count(const struct verb_call *call, uint64_t count, struct buffer *out)
 {
 	char text[40];

@@ -37,6 +37,7 @@ struct participant_options {
 	bool keeps_no_locks;             /* see participant_open */
 	bool is_common;                  /* as in node.h */
 	bool quiet;                      /* do not warn that the data is in memory only */
+	msec lease_span;                 /* participant_recover: how long a lease of the lost history can last; 0: it has none */
 	enum preference preference;
 	uint8_t expect;
 	uint8_t copies_min;

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/memory.h"
@@ -52,6 +53,16 @@ static _Noreturn void refuse(const struct participant_options *options, enum sto
 		options->kind, options->name);
 }
 
+/* The survivor may not know the last leases. They cannot be renewed without a quorum, so they expire during this wait. */
+static void wait_for_leases(msec span)
+{
+	struct timespec rest = {.tv_sec = span / 1000, .tv_nsec = span % 1000 * 1000000};
+
+	warn("waiting %.1f s until the workers of the lost replicas have stopped their jobs", (double)span / 1000);
+	while (nanosleep(&rest, &rest) != 0 && errno == EINTR)
+		continue;
+}
+
 int participant_recover(const struct common *common, const struct participant_options *options, bool sure)
 {
 	struct store_recovery recovery = {.directory = options->data, .seed = participant_random(), .is_trial = !sure};
@@ -72,6 +83,8 @@ int participant_recover(const struct common *common, const struct participant_op
 		participant_keep_identity(options, &recovery.group, &pair, &lock);
 	recovery.peer = pair.public_key;
 	memory_wipe(&pair, sizeof pair);
+	if (sure && options->lease_span > 0)
+		wait_for_leases(options->lease_span);
 	recovery.state = options->state(options->self);
 	done = store_recover(&recovery, &result);
 	recovery.state.ops->free(recovery.state.self);

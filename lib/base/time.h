@@ -22,4 +22,10 @@ static inline msec msec_max(msec a, msec b)
 	return a > b ? a : b;
 }
 
+/* start + span, or MSEC_NEVER if that is too far. span >= 0. */
+static inline msec msec_after(msec start, msec span)
+{
+	return start > MSEC_NEVER - span ? MSEC_NEVER : start + span;
+}
+
 #endif

@@ -127,10 +127,17 @@ told() { cat -- "$@" | grep -q 'ours lost, and its [0-9]* commands are archived'
 @test "what a group or a queue was begun with is asked for again: --sm-id, --capacity" {
 	replicas pqueue jobs a -- --data %NAME --capacity 3
 	mosaik-pqueue push jobs 1 first job
+	mosaik-pqueue push jobs 0 running job
+	background mosaik-pqueue take jobs -- flock running sh -c 'echo yes >began; exec tail -f /dev/null' 2>worker.err
+	worker=$pid
+	eventually test -s began
 	crash a
 	run -78 mosaik-pqueue --lan recover jobs --from-survivors --data a
 	[[ "$output" == *"pqueue 'jobs' in 'a/"*" was created with "*"--capacity 3"* ]]
 	run -0 --separate-stderr mosaik-pqueue --lan recover jobs --from-survivors --data a --capacity 3
+	flock -n running true    # recover has waited until the job's lease expired
+	status_of "$worker"
+	[ "$exit_status" = 123 ]
 	replica pqueue jobs a --data a --capacity 3
 	run -0 mosaik-pqueue get jobs first -w "$(scaled 10)"
 	members b -- --data %NAME --sm-id counter

@@ -1,0 +1,41 @@
+#!/usr/bin/env bats
+# mosaik-pqueue: options in combination, and results that must not look like success.
+# shellcheck disable=SC2154 # bats sets stderr
+load ../helper
+load ../collections
+
+@test "-w inf and -W inf do not time out after the command" {
+	replicas pqueue q a
+	replicas map m b
+	for option in -w -W; do
+		mosaik-pqueue push q 1 key value
+		run -0 mosaik-pqueue take q "$option" inf -- cat
+		[ "$output" = value ]
+		mosaik-map put m here up "$option" inf --while -- true
+		mosaik-map update m key "$option" inf -- echo new
+	done
+	[ "$(mosaik-pqueue len q)$(mosaik-pqueue ls q --taken)" = 0 ]
+}
+
+@test "load exits with status 1 if a full queue refuses entries" {
+	replicas pqueue q a -- --capacity 2
+	run -1 --separate-stderr mosaik-pqueue -q load q < <(printf '%s\t%s\tv\n' 4 a 3 b 2 c 1 d)
+	[[ $stderr == *'error[full]: 2 entries were not stored'* ]]
+	[ "$(mosaik-pqueue ls q -o key)" = $'b\na' ]
+}
+
+@test "ls --failed honours -o and -0" {
+	replicas pqueue q a
+	mosaik-pqueue push q 7 key $'two\nlines'
+	run -1 mosaik-pqueue take q --retry 0 -- false
+	[ "$(mosaik-pqueue ls q --failed -o key)" = key ]
+	[ "$(mosaik-pqueue ls q --failed -j -o key,priority)" = '{"key":"key","priority":7}' ]
+	[[ $(mosaik-pqueue ls q --failed -0 | tr '\0' '|') == $'7|key|two\nlines|'*'|1|' ]]
+}
+
+@test "take reports that the entry is removed if it cannot be printed" {
+	replicas pqueue q a
+	mosaik-pqueue push q 1 key value
+	run -74 sh -c 'mosaik-pqueue take q >/dev/full'
+	[[ $output == *"'take' changed the store"* ]]
+}

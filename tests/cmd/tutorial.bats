@@ -49,3 +49,12 @@ squeeze() { sed -E 's/^ *([a-z]?\$ )?//; s/ +/ /g; s/ $//; /^$/d'; }
 		run ! grep -vxFf shown typed
 	done
 }
+
+@test "the typist accepts only whole lines that were printed after the command" {
+	declare -A screen=([t]=screen) since=([t]=9)
+	printf 'earlier\n%s12ab  [a.b] (c|d) \\ {1}\r\nlast' "$mark_ready" >screen
+	appears t '  12ab [a.b]   (c|d) \ {1}'
+	appears t 'ff... (c|d) ...'
+	appears t last
+	for text in earlier las 12ab '... [a.c] ...' '... (c|e) ...' 'l.st'; do run ! appears t "$text"; done
+}

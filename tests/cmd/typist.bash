@@ -64,15 +64,27 @@ sit() {
 	keys[$1]=$fd shell[$1]=$pid screen[$1]=$home.screen entered[$1]=0 since[$1]=1 last[$1]=typed
 }
 
-prompts() { tr -dc "$mark_ready$mark_more" <"${screen[$1]}"; }
-is_ready() { local seen; seen=$(prompts "$1"); [ ${#seen} -gt "${entered[$1]}" ]; }
-wants_more() { local seen; seen=$(prompts "$1"); [ ${#seen} -gt "${entered[$1]}" ] && [ "${seen: -1}" = "$mark_more" ]; }
+# These checks run in polling loops, so they start as few processes as possible.
+# read_prompts TERMINAL: sets $seen to the marks of its prompts so far
+read_prompts() { seen=$(LC_ALL=C exec tr -dc "$mark_ready$mark_more" <"${screen[$1]}"); }
+is_ready() { local seen; read_prompts "$1"; [ ${#seen} -gt "${entered[$1]}" ]; }
+wants_more() { local seen; read_prompts "$1"; [ ${#seen} -gt "${entered[$1]}" ] && [ "${seen: -1}" = "$mark_more" ]; }
 
 # appears TERMINAL TEXT: since something else was typed; white space counts as one blank
 appears() {
-	local pattern
-	pattern=$(sed -E 's/[[:space:]]+/ /g; s/^ | $//g; s/[][\\.*^$]/\\&/g; s/[0-9a-f]*\\\.\\\.\\\./.*/g' <<<"$2")
-	tail -c "+${since[$1]}" "${screen[$1]}" | tr -d "\r$mark_ready$mark_more" | sed -E 's/[[:space:]]+/ /g; s/^ | $//g' | grep -qx -- "$pattern"
+	WANTED=$2 LC_ALL=C awk -v skip=$((since[$1] - 1)) -v marks="[\r$mark_ready$mark_more]" '
+		function squeezed(text) { gsub(/[ \t\v\f]+/, " ", text); gsub(/^ | $/, "", text); return text }
+		BEGIN {
+			pattern = squeezed(ENVIRON["WANTED"])
+			gsub(/[0-9a-f]*\.\.\./, "\n", pattern)
+			gsub(/[][\\.*^$+?(){}|]/, "\\\\&", pattern)
+			gsub(/\n/, ".*", pattern)
+			pattern = "^" pattern "$"
+		}
+		skip > length($0) { skip -= length($0) + 1; next }
+		{ $0 = substr($0, skip + 1); skip = 0; gsub(marks, "") }
+		squeezed($0) ~ pattern { found = 1; exit }
+		END { exit !found }' "${screen[$1]}"
 }
 
 type_line() {

@@ -446,7 +446,9 @@ const uint64_t *handle_tickets(const struct handle *handle, const struct applied
 
 bool handle_was_withheld(const struct handle *handle, size_t number, struct bytes command)
 {
-	return was_withheld(oldest(handle), number, command);
+	const struct command_batch *batch = oldest(handle);
+
+	return batch != NULL && was_withheld(batch, number, command);
 }
 
 void handle_applied(struct handle *handle, msec now, const struct applied *applied, uint64_t position)

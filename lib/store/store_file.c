@@ -332,13 +332,28 @@ static int inode_of(const char *directory, ino_t *out)
 	return 0;
 }
 
-/* Writes to a removed file succeed, but the next start would not find them. */
+/* cp(1) overwrites a file in place, so a restored copy has the same inode. */
+static bool was_rewound(const struct store_file *file)
+{
+	MDB_envinfo info;
+
+	if (!file->env || file->salt == 0 || !file->wal.is_open)
+		return false;
+	return (mdb_env_info(file->env, &info) == 0 && info.me_last_txnid < file->wal.transaction) ||
+		store_wal_was_rewound(&file->wal);
+}
+
+/* Writes to a removed or overwritten file succeed, but the next start would not find them. */
 static int check_in_place(const struct store_file *file)
 {
 	ino_t inode = 0;
 	int error = inode_of(file->directory, &inode);
 
-	return error == 0 && file->env && inode != file->inode ? ENOENT : error;
+	if (error != 0)
+		return error;
+	if (file->env && inode != file->inode)
+		return ENOENT;
+	return was_rewound(file) ? ESTALE : 0;
 }
 
 static int open_again(struct store_file *file)

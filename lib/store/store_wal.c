@@ -248,6 +248,17 @@ bool store_wal_is_in_place(const struct store_wal *wal, const char *directory)
 		named.st_ino == opened.st_ino && opened.st_size == (off_t)STORE_WAL_SIZE;
 }
 
+bool store_wal_was_rewound(const struct store_wal *wal)
+{
+	uint8_t sector[STORE_WAL_SECTOR];
+
+	if (!wal->is_open || wal->used == 0)
+		return false;
+	if (pread(wal->fd, sector, sizeof sector, (off_t)((wal->used - 1) * STORE_WAL_SECTOR)) != (ssize_t)sizeof sector)
+		return false; /* store_wal_is_in_place and store_wal_read report that */
+	return bytes_get_be64(sector + 8) != wal->salt || bytes_get_be64(sector + 16) != wal->transaction;
+}
+
 bool store_wal_has_room(const struct store_wal *wal, size_t record_size)
 {
 	return wal->is_open && record_size <= (SECTORS - wal->used) * PAYLOAD;

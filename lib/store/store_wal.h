@@ -32,7 +32,7 @@ struct store_wal {
 	int fd;
 	uint64_t salt;                   /* random, never 0; LMDB's owner record has the same */
 	uint64_t transaction;            /* of LMDB; current records follow it */
-	size_t used;		     /* sectors that hold current records */
+	size_t used;       /* sectors that hold current records */
 };
 
 /*
@@ -50,6 +50,8 @@ void store_wal_close(struct store_wal *wal);
 
 /* Returns false if the open file was removed, replaced or resized. */
 bool store_wal_is_in_place(const struct store_wal *wal, const char *directory);
+/* Returns whether another process has overwritten the last record, for example with an older copy of the file. */
+bool store_wal_was_rewound(const struct store_wal *wal);
 bool store_wal_has_room(const struct store_wal *wal, size_t record_size);
 
 /* Appends and syncs a record, which must not be empty. After an error, the record may or may not be found at the next start. */

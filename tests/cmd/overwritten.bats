@@ -1,0 +1,32 @@
+#!/usr/bin/env bats
+# A backup that is copied over the directory of a running member.
+# shellcheck disable=SC2154 # collections.bash sets pid_a, and helper.bash sets exit_status
+load helper
+load collections
+
+refuses_after_overwrite() {
+	mosaik-map put bank second 2
+	cp -a backup/. d/
+	run ! mosaik-map put bank third 3
+	status_of "$pid_a"
+	[ "$exit_status" = 74 ]
+	replicas map bank a -- --data d
+	[ "$(mosaik-map keys bank)" = first ]
+}
+
+@test "a member acknowledges no write after the copy of a stopped member has overwritten its files" {
+	replicas map bank a -- --data d
+	mosaik-map put bank first 1
+	kill -TERM "$pid_a"
+	status_of "$pid_a"
+	cp -a d backup
+	replicas map bank a -- --data d
+	refuses_after_overwrite
+}
+
+@test "the same after a copy that was taken while it ran" {
+	replicas map bank a -- --data d
+	mosaik-map put bank first 1
+	cp -a d backup
+	refuses_after_overwrite
+}

@@ -35,7 +35,7 @@ static void failed(void *self, const char *host, const char *reason)
 	struct advertise *advertise = self;
 
 	if (!advertise->was_told)
-		warn("--advertise: '%s' is not found: %s; it is looked up again and again", host, reason);
+		warn("--advertise: cannot resolve '%s': %s; retrying", host, reason);
 	advertise->was_told = true;
 }
 

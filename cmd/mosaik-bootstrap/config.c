@@ -62,7 +62,7 @@ static void parse(const char *path, struct bytes text, struct word_list *out)
 
 	if (wrong > 0)
 		fail(EXIT_CONFIG, "config", NULL,
-			"'%s', line %u: this is no option: NAME VALUE, as on the command line without --", path, wrong);
+			"'%s', line %u: invalid option; write NAME VALUE, as on the command line but without --", path, wrong);
 }
 
 void config_read(const char *path, int argc, char **argv, struct word_list *out)
@@ -97,7 +97,7 @@ static void name_stores(const struct config_again *again)
 	parse(again->path, again->text, &words);
 	add_line(&words, again->argc, again->argv);
 	if (options_parse_inner(&command, words.count, words.word, &settings) != words.count)
-		usage_error("'%s' has an operand", again->path);
+		usage_error("'%s' contains an operand; only options are allowed", again->path);
 	stores_name(again->stores, &settings.serve);
 	options_free(&command, &settings);
 	words_fini(&words);
@@ -126,9 +126,9 @@ void config_reload(const char *path, int argc, char **argv, struct stores *store
 
 	again.text = buffer_bytes(&text);
 	if (!is_read)
-		warn("'%s' cannot be read again: %s; nothing was changed", path, strerror(errno));
+		warn("cannot reload '%s': %s; nothing was changed", path, strerror(errno));
 	else if (text.size == 0 || !is_right(&again))
-		warn("'%s' is %s: nothing was changed", path, text.size == 0 ? "empty" : "wrong");
+		warn("'%s' is %s: nothing was changed", path, text.size == 0 ? "empty" : "invalid");
 	else
 		name_stores(&again);
 	buffer_fini(&text);

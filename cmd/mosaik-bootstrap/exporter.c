@@ -132,7 +132,7 @@ static void tell(void *self, struct buffer *out)
 
 struct exporter *exporter_start(struct runtime *runtime, const char *text)
 {
-	static const char *const hints[] = {"another program has that port: choose one with --metrics PORT", NULL};
+	static const char *const hints[] = {"another program uses that port: choose a free one with --metrics PORT", NULL};
 	struct exporter *exporter = memory_new(sizeof *exporter);
 	struct scrape_options options = {.loop = runtime_loop(runtime), .tell = tell, .self = exporter};
 	char whole[ADDRESS_TEXT_SIZE];
@@ -140,7 +140,7 @@ struct exporter *exporter_start(struct runtime *runtime, const char *text)
 	exporter->runtime = runtime;
 	snprintf(whole, sizeof whole, "%s%s", strchr(text, ':') ? "" : "127.0.0.1:", text);
 	if (strlen(text) >= sizeof whole - sizeof "127.0.0.1:" || address_parse(whole, &options.at) != OK)
-		usage_error("--metrics: '%s' is not [HOST:]PORT, with a number for the host", text);
+		usage_error("--metrics: '%s' is not [HOST:]PORT, where HOST is an IP address", text);
 	if (scrape_open(&options, &exporter->scrape) != OK)
 		fail(EXIT_SYSTEM, "bind", errno == EADDRINUSE ? hints : NULL, "cannot listen for --metrics on %s: %s", whole,
 			strerror(errno));

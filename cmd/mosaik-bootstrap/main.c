@@ -149,20 +149,20 @@ static void find_folders(struct bootstrap *bootstrap)
 	if (settings->data) {
 		snprintf(bootstrap->data, sizeof bootstrap->data, "%s", settings->data);
 		if (snprintf(bootstrap->key, sizeof bootstrap->key, "%s/bootstrap.key", settings->data) >= STATE_PATH_SIZE)
-			usage_error("--data: '%s' is too long a path", settings->data);
+			usage_error("--data: the path '%s' is too long", settings->data);
 	} else if (!state_path(network, "stores", bootstrap->data) || !state_path(network, "bootstrap.key", bootstrap->key)) {
 		bootstrap->data[0] = bootstrap->key[0] = '\0';
 	}
 	if (settings->serve.count > 0 && bootstrap->data[0] == '\0')
-		fail(EXIT_CONFIG, "storage", NULL, "there is no home for what --serve keeps: say --data DIR");
+		fail(EXIT_CONFIG, "storage", NULL, "--serve needs a data directory, and there is no home directory: use --data DIR");
 }
 
 /* What a store has promised, it has promised under its key: with another one, its data is of no use. */
 _Noreturn static void refuse_without_key(const char *path)
 {
 	if (errno == EWOULDBLOCK)
-		fail(EXIT_CONFIG, "in-use", NULL, "another node uses '%s', and the stores beside it", path);
-	fail(EXIT_IO, "storage", key_file_hints(errno), "cannot keep a key in '%s', and --serve needs one: %s", path, strerror(errno));
+		fail(EXIT_CONFIG, "in-use", NULL, "another node uses '%s' and the stores in its directory", path);
+	fail(EXIT_IO, "storage", key_file_hints(errno), "cannot store a key in '%s', and --serve needs one: %s", path, strerror(errno));
 }
 
 static const struct keypair *choose_key(struct bootstrap *bootstrap)
@@ -174,9 +174,9 @@ static const struct keypair *choose_key(struct bootstrap *bootstrap)
 
 	if (settings->seed) {
 		if (id_from_hex(settings->seed, &literal) == OK)
-			warn("a seed on the command line or in the environment can be read by others on this host; -i FILE cannot");
+			warn("other users of this host can read a seed on the command line or in the environment; use -i FILE");
 		else
-			warn("others can guess the key that is made from the seed text, and then be this node; -i FILE has one that nobody guesses");
+			warn("a key derived from a seed text can be guessed, which lets an attacker impersonate this node; use -i FILE");
 		key_from_seed_text(settings->seed, pair);
 		options_hide(settings->seed);
 		memory_wipe(&literal, sizeof literal);
@@ -189,19 +189,19 @@ static const struct keypair *choose_key(struct bootstrap *bootstrap)
 	if (settings->stdio) {
 		key_random(pair);
 	} else if (*path == '\0') {
-		warn("no home for a key (XDG_STATE_HOME, HOME): the id will be another one after a restart");
+		warn("no directory to store the key in (set XDG_STATE_HOME or HOME): the peer id will change after a restart");
 		key_random(pair);
 	} else if (!key_file_keep(path, pair, &bootstrap->key_lock)) {
 		if (errno == ENOLCK) {
-			warn("the file system of '%s' has no locks: a second node that keeps its key there has the same id", path);
+			warn("the file system of '%s' has no locks: a second node that uses this key file would have the same peer id", path);
 			return pair;
 		}
 		if (settings->serve.count > 0)
 			refuse_without_key(path);
 		if (errno == EWOULDBLOCK)
-			warn("'%s' is in use by another bootstrap node: taking an id for this run only", path);
+			warn("'%s' is in use by another bootstrap node: using a temporary peer id for this run", path);
 		else
-			warn("cannot keep a key in '%s': %s; the id will be another one after a restart", path, strerror(errno));
+			warn("cannot store a key in '%s': %s; the peer id will change after a restart", path, strerror(errno));
 		key_random(pair);
 	}
 	return pair;
@@ -257,7 +257,7 @@ static void open_outpost(struct bootstrap *bootstrap)
 		.ended = on_left, .self = bootstrap};
 
 	if (isatty(STDOUT_FILENO))
-		usage_error("--stdio speaks to a program: on the other host, say -p 'exec:ssh HOST mosaik-bootstrap --stdio'");
+		usage_error("--stdio cannot use a terminal: on the other host, use -p 'exec:ssh HOST mosaik-bootstrap --stdio'");
 	if (outpost_open(&options, &bootstrap->outpost) != OK)
 		fail(EXIT_SYSTEM, "bind", NULL, "cannot open a second UDP socket: %s", strerror(errno));
 }
@@ -336,7 +336,7 @@ int main(int argc, char **argv)
 		words = (struct word_list){.word = argv, .count = argc};
 	first = options_parse(&command, words.count, words.word, &bootstrap.settings);
 	if (first != words.count)
-		usage_error("no operand is expected: '%s'", words.word[first]);
+		usage_error("unexpected operand '%s'", words.word[first]);
 	find_folders(&bootstrap);
 	pair = choose_key(&bootstrap);
 	if (pair)

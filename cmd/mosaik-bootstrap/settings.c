@@ -14,20 +14,20 @@
 
 static const struct option_row rows[] = {
 	{'s', "seed", OPTION_TEXT, FIELD(seed, const char *), "SEED", "MOSAIK_BOOTSTRAP_SECRET",
-		"key from 64 hex digits or a text; prefer -i"},
+		"derive the key from hex digits or text; prefer -i"},
 	{0, "advertise", OPTION_TEXT, FIELD(advertise, const char *), "ADDR", "MOSAIK_ADVERTISE",
-		"address that others should dial"},
+		"advertise ADDR as this node's public address"},
 	{0, "write-addr", OPTION_TEXT, FIELD(write_addr, const char *), "FILE", "MOSAIK_WRITE_ADDR",
-		"also write the address token to FILE"},
+		"also write this node's address to FILE"},
 	{0, "purge-after", OPTION_DURATION, FIELD(purge_after, msec), "DUR", "MOSAIK_PURGE_AFTER",
-		"forget who was silent for so long (5m)"},
-	{0, "relay", OPTION_SIZE, FIELD(relay, uint64_t), "RATE", "MOSAIK_RELAY", "carry up to RATE bytes a second for others (8M)"},
-	{0, "no-relay", OPTION_FLAG, FIELD(no_relay, bool), NULL, "MOSAIK_NO_RELAY", "carry nothing between others"},
-	{0, "serve", OPTION_TEXTS, FIELD(serve, struct texts), "WORDS", NULL, "a replica, too: 'map conf --expect 3'"},
-	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", "MOSAIK_DATA", "where they are kept"},
-	{0, "stdio", OPTION_FLAG, FIELD(stdio, bool), NULL, NULL, "be the far end of -p 'exec:ssh HOST ...' there"},
-	{0, "config", OPTION_TEXT, FIELD(config, const char *), "FILE", "MOSAIK_CONFIG", "options, one a line; SIGHUP reads it again"},
-	{0, "metrics", OPTION_TEXT, FIELD(metrics, const char *), "[HOST:]PORT", "MOSAIK_METRICS", "for Prometheus: http://127.0.0.1:PORT/metrics"},
+		"remove nodes that are silent for DUR (default 5m)"},
+	{0, "relay", OPTION_SIZE, FIELD(relay, uint64_t), "RATE", "MOSAIK_RELAY", "relay up to RATE bytes per second (default 8M)"},
+	{0, "no-relay", OPTION_FLAG, FIELD(no_relay, bool), NULL, "MOSAIK_NO_RELAY", "do not relay traffic between other nodes"},
+	{0, "serve", OPTION_TEXTS, FIELD(serve, struct texts), "WORDS", NULL, "run store replicas, such as 'map conf --expect 3'"},
+	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", "MOSAIK_DATA", "store the key and the replicas in DIR"},
+	{0, "stdio", OPTION_FLAG, FIELD(stdio, bool), NULL, NULL, "run as the remote end of -p 'exec:ssh HOST ...'"},
+	{0, "config", OPTION_TEXT, FIELD(config, const char *), "FILE", "MOSAIK_CONFIG", "read options from FILE, and reload it on SIGHUP"},
+	{0, "metrics", OPTION_TEXT, FIELD(metrics, const char *), "[HOST:]PORT", "MOSAIK_METRICS", "serve Prometheus metrics (default HOST 127.0.0.1)"},
 	{.name = NULL}
 };
 
@@ -36,19 +36,19 @@ static void check(const void *of)
 	const struct bootstrap_settings *settings = of;
 
 	if (settings->seed && settings->common.identity_path)
-		usage_error("--seed and --identity contradict each other");
+		usage_error("--seed and --identity exclude each other");
 	if (settings->stdio && (settings->serve.count > 0 || settings->config))
-		usage_error("--stdio: a node that lives as long as a connection serves no stores, and has no --config");
+		usage_error("--stdio cannot be used with --serve or --config, because the node exits when its connection closes");
 	if (settings->relay < RELAY_MIN)
-		usage_error("--relay has to be 64K or more; --no-relay carries nothing");
+		usage_error("--relay must be at least 64K; use --no-relay to disable relaying");
 	if (settings->purge_after < 1000 || settings->purge_after > PURGE_AFTER_MAX)
-		usage_error("--purge-after has to be between 1s and 24h");
+		usage_error("--purge-after must be between 1s and 24h");
 }
 
 const struct bootstrap_settings settings_defaults = {.common = COMMON_DEFAULTS(MSEC_NEVER), .purge_after = 300000, .relay = RELAY_DEFAULT};
 
 static const char *const examples[] = {
-	"mosaik-key network >net                   once; copy the file to the others",
+	"mosaik-key network >net                   create the shared network secret",
 	"mosaik-bootstrap --network-file net       print PEERID@HOST:PORT and serve",
 	"mosaik-bootstrap --network-file net --advertise node.example.org:6677",
 	NULL

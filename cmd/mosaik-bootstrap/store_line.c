@@ -40,7 +40,7 @@ static const struct option_row rows[] = {{'T', "types", OPTION_TEXT, FIELD(types
 
 static const struct subcommand kinds[] = {{"map", "STORE... [-T K:V]", NULL}, {"vec", "STORE... [-T V]", NULL},
 	{"set", "STORE... [-T K]", NULL}, {"cell", "STORE... [-T V]", NULL}, {"once", "STORE... [-T V]", NULL},
-	{"pqueue", "STORE... [-T P:K:V]", "a replica: --expect N --reader --capacity N"},
+	{"pqueue", "STORE... [-T P:K:V]", "run a replica: --expect N --reader --capacity N"},
 	{"group", "GROUP...", "a log: --expect N --keep N --observer --reluctant --join-only"}, {.name = NULL}};
 
 static const struct scope scopes[] = {{"types reader", "map vec set cell once pqueue"}, {"capacity", "pqueue"},
@@ -98,9 +98,9 @@ static struct store_line line_of(const char *kind, const char *name, const struc
 static void check(const struct store_words *words)
 {
 	if (words->expect > EXPECT_MAX)
-		usage_error("--expect: a group begins with at most %d members", EXPECT_MAX);
+		usage_error("--expect: a group can start with at most %d members", EXPECT_MAX);
 	if (words->observer && words->reluctant)
-		usage_error("--observer never votes, --reluctant votes: choose one");
+		usage_error("--observer and --reluctant exclude each other: an observer never votes");
 }
 
 void store_line_read(const char *text, void (*each)(void *self, const struct store_line *line), void *self)
@@ -117,7 +117,7 @@ void store_line_read(const char *text, void (*each)(void *self, const struct sto
 	kind = options_subcommand(&command, &settings.common, words.word[first])->name;
 	check(&settings);
 	if (first + 1 == words.count)
-		usage_error("--serve \"%s\": which %s?", text, kind);
+		usage_error("--serve \"%s\": the name of the %s is missing", text, kind);
 	for (int i = first + 1; i < words.count; i++) {
 		struct store_line line;
 

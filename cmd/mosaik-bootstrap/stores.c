@@ -137,7 +137,7 @@ static void leave(struct served_store *store, msec now)
 	if (store->phase != STORE_SERVED)
 		return;                  /* if it is being opened, it leaves afterwards */
 	if (!may_leave(store)) {
-		warn("%s '%s' is still served: no other member has what it holds", store->line.kind, store->line.name);
+		warn("%s '%s' is still served: no other member has its data", store->line.kind, store->line.name);
 		return;
 	}
 	store->phase = STORE_LEAVING;
@@ -164,7 +164,7 @@ static void retry_later(struct served_store *store, msec now)
 	store->pause = store->pause > 0 ? msec_min(2 * store->pause, RETRY_MAX) : RETRY_MIN;
 	store->retry_at = now + store->pause;
 	set_trouble(store, store->stores->session);
-	warn("%s '%s' is not served: it is tried again in %lld s; the others are", store->line.kind, store->line.name,
+	warn("%s '%s' is not served: retrying in %lld s; other stores are not affected", store->line.kind, store->line.name,
 		(long long)store->pause / 1000);
 }
 
@@ -252,7 +252,7 @@ static void add(void *self, const struct store_line *line)
 		if (strcmp(store->line.kind, line->kind) != 0 || strcmp(store->line.name, line->name) != 0)
 			continue;
 		if (store->is_named)
-			usage_error("--serve: %s '%s' is there twice", line->kind, line->name);
+			usage_error("--serve: %s '%s' is given twice", line->kind, line->name);
 		store->differs = !store_line_equal(&store->line, line);
 		store->is_named = true;
 		store_line_fini(&taken);
@@ -310,7 +310,7 @@ void stores_begin(struct stores *stores)
 		if (!store->is_named)
 			leave(store, now);
 		else if (store->differs)
-			warn("%s '%s' goes on as it was begun: its options count after a restart", store->line.kind,
+			warn("%s '%s' keeps its current options: the new ones apply after a restart", store->line.kind,
 				store->line.name);
 		store->differs = false;
 	}

@@ -87,7 +87,7 @@ int announce_run(const struct catalog_settings *settings, int count, char **oper
 		.command = options_command_words(&settings->common, count, operand, 1)};
 
 	if (!announcement.command)
-		usage_error("announce takes a command: -t TAG -- CMD...");
+		usage_error("announce needs a command: -t TAG -- CMD...");
 	announcement.common.tags = settings->tags;
 	session_open(&announcement.session, &(struct session_options){.common = &announcement.common, .program = &program,
 		.self = &announcement});

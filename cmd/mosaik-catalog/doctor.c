@@ -49,7 +49,7 @@ static void check_key(struct doctor *doctor)
 	char text[ID_TEXT_SIZE];
 
 	if (!path) {
-		doctor_say(doctor, DOCTOR_OK, "key", "none given: a new identity each run");
+		doctor_say(doctor, DOCTOR_OK, "key", "none given: each run uses a new identity");
 		return;
 	}
 	switch ((int)key_load(path, &pair)) {
@@ -60,13 +60,13 @@ static void check_key(struct doctor *doctor)
 		doctor_say(doctor, DOCTOR_OK, "key", "'%s' is the key of %s", path, text);
 		break;
 	case ERROR_NOT_ALLOWED:
-		doctor_say(doctor, DOCTOR_FAIL, "key", "'%s' can be read by others, or is not yours: chmod 600 it", path);
+		doctor_say(doctor, DOCTOR_FAIL, "key", "'%s' is readable by other users, or belongs to another user: run chmod 600 on it, and check its owner", path);
 		break;
 	case ERROR_SYSTEM:
-		doctor_say(doctor, DOCTOR_FAIL, "key", "'%s': %s (mosaik-key gen makes one)", path, strerror(errno));
+		doctor_say(doctor, DOCTOR_FAIL, "key", "'%s': %s (mosaik-key gen creates a key)", path, strerror(errno));
 		break;
 	default:
-		doctor_say(doctor, DOCTOR_FAIL, "key", "'%s' is not a key file (mosaik-key gen makes one)", path);
+		doctor_say(doctor, DOCTOR_FAIL, "key", "'%s' is not a key file (mosaik-key gen creates one)", path);
 	}
 }
 
@@ -82,9 +82,9 @@ static void check_rendezvous(struct doctor *doctor)
 	local_path(&doctor->common.network, path);
 	local_inspect(&doctor->common.network, &state);
 	if (state.exists && !state.is_safe)
-		doctor_say(doctor, DOCTOR_FAIL, "rendezvous", "%s is not safely yours: nodes do not use it (chmod 700, chown)", path);
+		doctor_say(doctor, DOCTOR_FAIL, "rendezvous", "%s has an unsafe owner or mode, so nodes do not use it (chmod 700, chown)", path);
 	else if (state.stale > 0)
-		doctor_say(doctor, DOCTOR_WARN, "rendezvous", "%zu stale files in %s, such as %s: their nodes died without a goodbye",
+		doctor_say(doctor, DOCTOR_WARN, "rendezvous", "%zu stale files in %s, such as %s: their nodes did not exit cleanly",
 			state.stale, path, state.stale_name);
 	else
 		doctor_say(doctor, DOCTOR_OK, "rendezvous", "%zu live nodes in %s", state.live, path);
@@ -106,11 +106,10 @@ static void check_members(struct doctor *doctor)
 	}
 	count += doctor_lan(doctor) + doctor_dht(doctor);
 	if (count + doctor->settings->common.peers.count == 0)
-		doctor_say(doctor, DOCTOR_FAIL, "members", "nobody of network '%s' is known here: no node of this host, and no -p (--discover mdns "
-			"looks on this LAN, dht anywhere)",
+		doctor_say(doctor, DOCTOR_FAIL, "members", "no node of network '%s' is known: none runs on this host, and -p is not given (--discover mdns searches this LAN, dht the Internet)",
 			doctor->common.network_text);
 	else if (doctor->answers == 0)
-		doctor_say(doctor, DOCTOR_FAIL, "members", "of those named here nobody of network '%s' answers",
+		doctor_say(doctor, DOCTOR_FAIL, "members", "none of the known nodes of network '%s' answers",
 			doctor->common.network_text);
 }
 

@@ -31,11 +31,11 @@ static void say_seen(struct doctor *doctor, const struct address *seen)
 	address_format(seen, text);
 	*strrchr(text, ':') = '\0'; /* the port is that of this question only */
 	if (is_ours(seen))
-		doctor_say(doctor, DOCTOR_OK, "dht", "it sees this host at its own address %s, where others can find its nodes",
-			text);
+		doctor_say(doctor, DOCTOR_OK, "dht",
+			"the DHT sees this host at its own address %s, where other hosts can find its nodes", text);
 	else
 		doctor_say(doctor, DOCTOR_WARN, "dht",
-			"it sees this host at %s, behind a NAT: a node here finds others, and is found itself only with --advertise of mosaik-bootstrap",
+			"the DHT sees this host at %s, behind a NAT: its nodes can find other nodes, but can be found only with mosaik-bootstrap --advertise",
 			text);
 }
 
@@ -48,16 +48,17 @@ size_t doctor_dht(struct doctor *doctor)
 	if (!(doctor->settings->common.ways & DISCOVER_DHT))
 		return 0;
 	if (!dht_search(&doctor->common.network, &bound, discover_routers(), &search, &why)) {
-		doctor_say(doctor, DOCTOR_FAIL, "dht", "not asked: %s", why);
+		doctor_say(doctor, DOCTOR_FAIL, "dht", "not searched: %s", why);
 		return 0;
 	}
 	if (search.answers == 0) {
 		doctor_say(doctor, DOCTOR_FAIL, "dht",
-			"none of its nodes answers: let UDP out, or name others in MOSAIK_DHT_ROUTERS");
+			"no DHT node answers: allow outgoing UDP, or name other routers in MOSAIK_DHT_ROUTERS");
 		return 0;
 	}
 	say_seen(doctor, &search.seen);
-	doctor_say(doctor, search.count > 0 ? DOCTOR_OK : DOCTOR_WARN, "dht", "%zu nodes have left a note there", search.count);
+	doctor_say(doctor, search.count > 0 ? DOCTOR_OK : DOCTOR_WARN, "dht", "%zu nodes are announced in the DHT",
+		search.count);
 	doctor->reads_notes = true;
 	for (size_t i = 0; i < search.count; i++) {
 		char token[LOCAL_TOKEN_SIZE];

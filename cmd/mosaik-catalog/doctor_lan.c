@@ -35,10 +35,10 @@ size_t doctor_lan(struct doctor *doctor)
 	}
 	if (count == 0)
 		doctor_say(doctor, DOCTOR_WARN, "lan",
-			"nobody of network '%s' is heard by multicast: start others with --discover mdns, and let UDP port 5353 through",
+			"no node of network '%s' answers by multicast: start the other nodes with --discover mdns, and allow UDP port 5353",
 			doctor->common.network_text);
 	else
-		doctor_say(doctor, DOCTOR_OK, "lan", "%zu nodes say that they are there", count);
+		doctor_say(doctor, DOCTOR_OK, "lan", "%zu nodes are announced on this LAN", count);
 	for (size_t i = 0; i < count; i++) {
 		char token[LOCAL_TOKEN_SIZE];
 

@@ -14,31 +14,29 @@ void doctor_outside(struct doctor *doctor)
 	case OUTSIDE_UNKNOWN:
 		return;   /* members of this host say nothing about it */
 	case OUTSIDE_SEEN:
-		doctor_say(doctor, DOCTOR_OK, "nat", "none is seen: a member sees this command at %s, an address of this host",
-			at);
+		doctor_say(doctor, DOCTOR_OK, "nat",
+			"no NAT detected: a member sees this command at %s, an address of this host", at);
 		return;
 	case OUTSIDE_PUBLIC:
 		doctor_say(doctor, DOCTOR_OK, "nat",
-			"none is seen: a member sees this command at %s, an address of this host, and reaches it", at);
+			"no NAT detected: a member sees this command at %s, an address of this host, and reaches it", at);
 		return;
 	case OUTSIDE_FIREWALL:
 		doctor_say(doctor, outside.is_relayed ? DOCTOR_OK : DOCTOR_WARN, "firewall",
 			outside.is_relayed
-				? "one lets in only answers: nobody can dial %s; others reach nodes of this host through a member that relays"
-				: "one lets in only answers: nobody can dial %s, and nobody relays: let a UDP port through and start nodes with "
-				  "-b '*:PORT', or let a mosaik-bootstrap run where all can dial it",
+				? "a NAT or firewall blocks incoming connections to %s; other hosts reach this host's nodes through a relay"
+				: "a NAT or firewall blocks incoming connections to %s, and there is no relay: open a UDP port and start nodes with -b '*:PORT', or run mosaik-bootstrap on a host that all nodes can reach",
 			at);
 		return;
 	case OUTSIDE_NAT:
 		doctor_say(doctor, outside.is_relayed ? DOCTOR_OK : DOCTOR_WARN, "nat",
 			outside.is_relayed
-				? "this host is behind one, at %s: others reach its nodes through a member that relays"
-				: "this host is behind one, at %s, and nobody relays: let a mosaik-bootstrap run where all can dial it",
+				? "this host is behind a NAT, at %s: other hosts reach its nodes through a relay"
+				: "this host is behind a NAT, at %s, and there is no relay: run mosaik-bootstrap on a host that all nodes can reach",
 			at);
 		return;
 	case OUTSIDE_BLOCKED:
 		doctor_say(doctor, DOCTOR_FAIL, "udp",
-			"nodes of other hosts are known, and none answers: UDP is blocked on the way. If ssh gets "
-			"there: -p 'exec:ssh HOST mosaik-bootstrap --stdio'");
+			"nodes on other hosts are known, but none answers: UDP is blocked. If ssh works, use -p 'exec:ssh HOST mosaik-bootstrap --stdio'");
 	}
 }

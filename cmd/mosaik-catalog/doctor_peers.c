@@ -33,7 +33,7 @@ void doctor_peers_clocks(struct doctor *doctor)
 	}
 	/* If all others are wrong in the same way, our own clock is wrong. */
 	if (doctor->claim_count > 1 && (ahead == doctor->claim_count || behind == doctor->claim_count)) {
-		doctor_say(doctor, DOCTOR_FAIL, "clock", "the clock of this host is %lld s %s that of everybody else",
+		doctor_say(doctor, DOCTOR_FAIL, "clock", "the clock of this host is %lld s %s the clocks of all other nodes",
 			llabs(doctor->claim[0].skew) / 1000, ahead > 0 ? "behind" : "ahead of");
 		return;
 	}
@@ -48,7 +48,7 @@ void doctor_peers_clocks(struct doctor *doctor)
 			claim->skew > 0 ? "ahead" : "behind");
 	}
 	if (ahead + behind == 0)
-		doctor_say(doctor, DOCTOR_OK, "clock", "everybody's agrees with ours to %d s", SKEW_MAX / 1000);
+		doctor_say(doctor, DOCTOR_OK, "clock", "all clocks are within %d s of this host's clock", SKEW_MAX / 1000);
 }
 
 /* Two processes use one key if two members know that peer with different start times. */
@@ -81,7 +81,7 @@ void doctor_peers_identities(struct doctor *doctor)
 			text);
 	}
 	if (in_use)
-		doctor_say(doctor, DOCTOR_WARN, "identity", "the key of -i is in use by a live node: a second one with it is a duplicate");
+		doctor_say(doctor, DOCTOR_WARN, "identity", "the key of -i is in use by a live node: a second node with this key would be a duplicate");
 	else if (all_well)
 		doctor_say(doctor, DOCTOR_OK, "identity", "no key is used twice");
 }

@@ -35,29 +35,26 @@ static void tell_failure(struct doctor *doctor, const char *token, int status, e
 	if (status == EXIT_DEADLINE)
 		failure = ERROR_NO_ANSWER;
 	if (doctor->reads_notes && is_silence(failure)) {
-		doctor_say(doctor, DOCTOR_WARN, "dht", "%s left a note there and does not answer: it died without a goodbye in the last two hours, "
-			"or UDP is blocked on the way", token);
+		doctor_say(doctor, DOCTOR_WARN, "dht", "%s is announced in the DHT but does not answer: it stopped uncleanly in the last two hours, or UDP is blocked", token);
 		return;
 	}
 	switch ((int)failure) {
 	case ERROR_DIFFERENT_NETWORK:
-		doctor_say(doctor, DOCTOR_FAIL, "network", "%s is a node of another network than '%s': check -n", token,
+		doctor_say(doctor, DOCTOR_FAIL, "network", "%s does not belong to network '%s': check -n", token,
 			doctor->common.network_text);
 		break;
 	case ERROR_WRONG_PEER:
-		doctor_say(doctor, DOCTOR_FAIL, "peer-key", "%s: who answers there has another key; a new node took the address, or the id "
-			"is mistyped", token);
+		doctor_say(doctor, DOCTOR_FAIL, "peer-key", "%s: the node at this address has another key; a new node took the address, or the id is mistyped", token);
 		break;
 	case ERROR_REFUSED:
-		doctor_say(doctor, DOCTOR_FAIL, "reach", "%s: nobody listens on that UDP port", token);
+		doctor_say(doctor, DOCTOR_FAIL, "reach", "%s: no process listens on that UDP port", token);
 		break;
 	case ERROR_NO_ANSWER:
 	case ERROR_IDLE:
-		doctor_say(doctor, DOCTOR_FAIL, "udp", "%s: nothing comes back; UDP is blocked on the way, or the host is down. If ssh gets there: "
-			"-p 'exec:ssh HOST mosaik-bootstrap --stdio'", token);
+		doctor_say(doctor, DOCTOR_FAIL, "udp", "%s: no response; UDP is blocked, or the host is down. If ssh works, use -p 'exec:ssh HOST mosaik-bootstrap --stdio'", token);
 		break;
 	case ERROR_UNREACHABLE:
-		doctor_say(doctor, DOCTOR_FAIL, "reach", "%s: there is no way to that address", token);
+		doctor_say(doctor, DOCTOR_FAIL, "reach", "%s: there is no route to that address", token);
 		break;
 	default:
 		doctor_say(doctor, DOCTOR_FAIL, "reach", "%s: %s", token, error_text(failure));

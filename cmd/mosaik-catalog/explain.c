@@ -286,7 +286,7 @@ int explain_id(const struct catalog_settings *settings, int count, char **operan
 	(void)count;
 	explanation.kind = kind_called(operand[1]);
 	if (!explanation.kind || !explanation.kind->is_group)
-		usage_error("'%s' is nothing that has an id (network, %s)", operand[1], kind_names);
+		usage_error("id: unknown kind '%s'; use one of network, %s", operand[1], kind_names);
 	group_name_check(operand[1], operand[2]);
 	options_require_network(&settings->common);
 	return run(&explanation);
@@ -297,10 +297,10 @@ int explain_run(const struct catalog_settings *settings, int count, char **opera
 	struct explanation explanation = {.settings = settings};
 
 	if (count != 3)
-		usage_error("explain takes a kind (%s) and a name", kind_names);
+		usage_error("explain needs a kind (%s) and a name", kind_names);
 	explanation.kind = kind_called(operand[1]);
 	if (!explanation.kind)
-		usage_error("'%s' is nothing that can be explained (%s)", operand[1], kind_names);
+		usage_error("explain: unknown kind '%s'; use one of %s", operand[1], kind_names);
 	explanation.name = operand[2];
 	explanation.id = options_id(operand[1], operand[2]);
 	explanation.has_id = !explanation.kind->is_group || id_from_hex(operand[2], &explanation.id) == OK;

@@ -154,7 +154,7 @@ static void ask_rest(struct graph *graph, time_t from)
 		if (member->has_links)
 			continue;
 		if ((msec)(time(NULL) - from) * 1000 > graph->settings->common.timeout) {
-			warn("only %zu of %zu peers were asked within the timeout (-W)", i, graph->members);
+			warn("only %zu of %zu peers were queried within the timeout (-W)", i, graph->members);
 			break;
 		}
 		if (!member->has_answered || !ask_for_round_trips(graph, member))

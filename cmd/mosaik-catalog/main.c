@@ -56,7 +56,7 @@ static int run(struct catalog_settings *settings, int count, char **operand)
 	if (!route->offline)
 		options_require_network(&settings->common);
 	if (route->operands_max != ANY_NUMBER && count > route->operands_max)
-		usage_error("'%s' is one operand too many", operand[route->operands_max]);
+		usage_error("unexpected operand '%s'", operand[route->operands_max]);
 	if (route->endless && !settings->common.has_timeout)
 		settings->common.timeout = MSEC_NEVER;
 	if (route->run == announce_run) {

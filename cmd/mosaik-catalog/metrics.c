@@ -84,8 +84,8 @@ static void want_producers(struct survey *survey, const struct catalog *catalog,
 
 static int measure(struct guest *guest, const char *prefix)
 {
-	static const char *const hints[] = {"mosaik-catalog metrics PEER asks another one; mosaik-catalog peers lists them",
-		NULL};
+	static const char *const hints[] = {
+		"mosaik-catalog metrics PEER queries another node; mosaik-catalog peers lists the nodes", NULL};
 	static const struct survey_ops ops = {.told = told, .ended = ended};
 	const char *name = guest->common.host_name;
 	struct measured measured = {.is_whole = false};
@@ -113,7 +113,7 @@ static int measure(struct guest *guest, const char *prefix)
 	if (measured.is_whole)
 		exposition_print(&measured.exposition, guest_catalog(guest), card, stdout);
 	else
-		report("no-answer", NULL, "the node does not say how it is: it does not answer, or runs an older release");
+		report("no-answer", NULL, "the node did not report its metrics: it does not answer, or runs an older version");
 	exposition_fini(&measured.exposition);
 	return measured.is_whole ? printed(EXIT_YES) : EXIT_UNAVAILABLE;
 }

@@ -132,14 +132,14 @@ int ping_run(const struct catalog_settings *settings, int count, char **operand)
 	int status, printed;
 
 	if (count < 2)
-		usage_error("ping whom? The beginning of an id, or HOST:PORT");
+		usage_error("ping needs a peer: an id prefix or HOST:PORT");
 	listing_check(&settings->common, columns);
 	open_to(&guest, settings, &operand[1]);
 	ping = measure(&guest, settings->count > 0 ? settings->count : ROUNDS);
 	status = guest_close(&guest, EXIT_YES);
 	if (ping.count == 0 && (status == EXIT_UNAVAILABLE || status == EXIT_DEADLINE))
 		fail(EXIT_UNAVAILABLE, "no-answer", NULL, "'%s' does not answer: %s", operand[1],
-			status == EXIT_DEADLINE ? "nothing came back within the timeout" : error_text(guest.failure));
+			status == EXIT_DEADLINE ? "no response within the timeout (-W)" : error_text(guest.failure));
 	if (ping.count == 0 && (status == EXIT_REFUSED || status == EXIT_PROTOCOL))
 		guest_fail(&guest, status);
 	if (ping.count == 0)

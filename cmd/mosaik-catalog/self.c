@@ -46,7 +46,7 @@ int self_id(const struct catalog_settings *settings, int count, char **operand)
 	struct id id;
 
 	if (count != 3)
-		usage_error("id takes a kind and a name");
+		usage_error("id needs a kind and a name");
 	for (const char *const *known = kinds; *known; known++) {
 		if (strcmp(*known, operand[1]) != 0)
 			continue;

@@ -9,9 +9,9 @@
 
 /* Rows without a help text are shown with the subcommand that they belong to. */
 static const struct option_row rows[] = {
-	{'t', "tag", OPTION_TEXTS, FIELD(tags, struct texts), "TAG", NULL, "peers: only those with this tag; announce: have it"},
-	{0, "stream", OPTION_TEXT, FIELD(stream, const char *), "STREAM", NULL, "peers: only producers of this stream"},
-	{0, "group", OPTION_TEXT, FIELD(group, const char *), "GROUP", NULL, "peers: only members of this group"},
+	{'t', "tag", OPTION_TEXTS, FIELD(tags, struct texts), "TAG", NULL, "peers: filter by TAG; announce: advertise TAG"},
+	{0, "stream", OPTION_TEXT, FIELD(stream, const char *), "STREAM", NULL, "peers: list only the producers of STREAM"},
+	{0, "group", OPTION_TEXT, FIELD(group, const char *), "GROUP", NULL, "peers: list only the members of GROUP"},
 	{0, "consumers", OPTION_TEXT, FIELD(consumers, const char *), "STREAM", NULL, NULL},
 	{0, "peers", OPTION_POSITIVE, FIELD(peers, uint64_t), "N", NULL, NULL},
 	{'c', "count", OPTION_POSITIVE, FIELD(count, uint64_t), "N", NULL, NULL},
@@ -36,23 +36,23 @@ static void check(const void *of)
 const struct catalog_settings settings_defaults = {.common = COMMON_DEFAULTS(TIMEOUT_DEFAULT), .retries = HOOK_RETRY_NEVER};
 
 static const struct subcommand subcommands[] = {
-	{"peers", "[PEER]", "every peer, or the one whose id begins with PEER"},
+	{"peers", "[PEER]", "list all nodes, or those with the id prefix PEER"},
 	{"tags", "", NULL},
 	{"streams", "", NULL},
-	{"groups", "", "every one, and how many peers have it"},
+	{"groups", "", "list each name with its number of nodes"},
 	{"consumers", "[STREAM]", NULL},
 	{"backlog", "[STREAM]", "list consumers; list each consumer group's backlog"},
 	{"metrics", "[PEER]", NULL},
-	{"top", "", "how a node is, for Prometheus; how all are, live"},
+	{"top", "", "print Prometheus metrics; show a live overview"},
 	{"me", "", NULL},
-	{"id", "KIND NAME", "who this command would be; what a name stands for"},
-	{"watch", "[--initial] [-- CMD]", "who comes, changes, goes; CMD is run for each"},
-	{"wait", "[--peers N] [-t T=N]", "until so many are there; --stream S=N, --group G=N"},
-	{"ping", "PEER [-c N]", "round trips to a peer: an id, or HOST:PORT"},
-	{"explain", "KIND NAME", "who has a stream, tag, group, map ...; names alike"},
-	{"graph", "[--dot]", "who is connected to whom"},
-	{"doctor", "", "what is wrong, one line a check"},
-	{"announce", "-t TAG -- CMD", "join with a tag for as long as CMD runs"},
+	{"id", "KIND NAME", "show this host's addresses; print a name's id"},
+	{"watch", "[--initial] [-- CMD]", "print nodes that join, change or leave, or run CMD"},
+	{"wait", "[--peers N] [-t T=N]", "wait for nodes; also --stream S=N, --group G=N"},
+	{"ping", "PEER [-c N]", "measure round trips to a peer id or HOST:PORT"},
+	{"explain", "KIND NAME", "check why a stream, tag or store is not found"},
+	{"graph", "[--dot]", "list the connections between nodes"},
+	{"doctor", "", "check why nodes do not connect"},
+	{"announce", "-t TAG -- CMD", "advertise TAG while CMD runs"},
 	{.name = NULL}
 };
 
@@ -68,7 +68,7 @@ static const struct scope scopes[] = {
 };
 
 static const char *const examples[] = {
-	"mosaik-catalog -n demo peers --stream logs   who produces it",
+	"mosaik-catalog -n demo peers --stream logs   list the producers of a stream",
 	"mosaik-catalog -n demo -j peers | jq -r .id",
 	"mosaik-catalog -n demo wait --peers 3 -W 1m",
 	NULL

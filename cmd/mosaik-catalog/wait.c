@@ -70,7 +70,7 @@ static void add_all(struct catalog_waiting *waiting, const struct catalog_settin
 	if (settings->consumers)
 		add_text(waiting, "consumer", settings->consumers);
 	if (waiting->count == 0)
-		usage_error("wait for what? --peers N, --tag T[=N], --stream S[=N], --group G[=N], --consumers S[=N]");
+		usage_error("wait needs a condition: --peers N, --tag T[=N], --stream S[=N], --group G[=N] or --consumers S[=N]");
 }
 
 static bool counts(const struct condition *condition, const struct card *card)
@@ -149,7 +149,7 @@ int wait_run(const struct catalog_settings *settings, int count, char **operand)
 			readers_close(&waiting.condition[i].readers);
 	status = guest_close(&guest, EXIT_YES);
 	if (status == EXIT_DEADLINE && guest.answers == 0)
-		report("deadline", NULL, "nobody of network '%s' answered in time", settings->common.network_text);
+		report("deadline", NULL, "no node of network '%s' answered in time", settings->common.network_text);
 	else if (status == EXIT_DEADLINE)
 		tell_missing(&waiting, settings->common.network_text);
 	for (size_t i = 0; i < waiting.count; i++)

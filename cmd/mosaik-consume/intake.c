@@ -96,11 +96,12 @@ void intake_conclude(struct consume *consume)
 	if (consume->done)
 		return;
 	if (consume->gaps > 0)
-		report("missed", NULL, "not all is here: %llu records were missed", (unsigned long long)consume->gaps);
+		report("missed", NULL, "the output is incomplete: %llu records were missed", (unsigned long long)consume->gaps);
 	else if (consume->data_error != NULL)
-		report("missed", NULL, "not all is here: %s", consume->data_error);
+		report("missed", NULL, "the output is incomplete: %s", consume->data_error);
 	else if (consume->lost.count > 0)
-		report("vanished", NULL, "%zu producers went without an end, and did not come back", consume->lost.count);
+		report("vanished", NULL, "%zu producers disconnected without an end marker and did not reconnect",
+			consume->lost.count);
 	if (consume->data_error != NULL)
 		consume_finish(consume, EXIT_DATA);
 	else
@@ -137,8 +138,8 @@ static void on_ended(struct consume *consume, const struct streams_fact *fact, c
 	consume->ends++;
 	if (fact->verified)
 		return;
-	warn("what producer %s sent does not match its end record", peer);
-	note_data_error(consume, "what came does not match its end record");
+	warn("the data of producer %s does not match the hash in its end marker", peer);
+	note_data_error(consume, "the received data does not match the hash in the end marker");
 }
 
 static void on_subscribed(struct consume *consume, const struct streams_fact *fact)
@@ -192,7 +193,7 @@ static void on_event(struct consume *consume, const struct streams_fact *fact)
 	if (fact->kind == CONSUMER_SUBSCRIBED)
 		on_subscribed(consume, fact);
 	else if (fact->kind == CONSUMER_QUEUED)
-		warn("producer %s has no free place: waiting in line for one", peer);
+		warn("producer %s has reached its --max-consumers: waiting for admission", peer);
 	else if (fact->kind == CONSUMER_GAP)
 		on_gap(consume, fact, peer);
 	else if (fact->kind == CONSUMER_OVERSIZED)

@@ -15,7 +15,7 @@ void losses_tell(const struct node *node, msec now, const struct rule *rule, con
 		rule_words(&verdict, lack);
 		warn("producer %s is no longer read: %s", peer, lack);
 	} else if (lost->reason == ERROR_GRACEFUL) {
-		warn("producer %s left without an end record: it may have had more to send", peer);
+		warn("producer %s left without an end marker: it may have had more to send", peer);
 	} else {
 		warn("producer %s: %s", peer, error_text(lost->reason));
 	}
@@ -26,7 +26,7 @@ void losses_tell_older(const struct streams_fact *subscribed)
 	char peer[ID_SHORT_SIZE];
 
 	id_format_short(&subscribed->peer, peer);
-	warn("producer %s goes on from an older copy of its records than we have read: some may be missing, others come again",
+	warn("producer %s was restored from an older copy of its data: some records may be missing, and others may be redelivered",
 		peer);
 }
 
@@ -44,7 +44,7 @@ bool losses_is_same(struct id *first, const struct consume_settings *settings, c
 	id_format_short(first, peer);
 	id_format_short(&subscribed->peer, other);
 	report("producers", (const char *const[]){"--producer PEER reads from one of them", NULL},
-		"%s %llu is a number of one producer, and there are two: %s and %s", is_from ? "--from" : "--to",
+		"%s %llu is an offset of one producer, but there are two: %s and %s", is_from ? "--from" : "--to",
 		(unsigned long long)(is_from ? settings->from.value : settings->to.offset), peer, other);
 	return false;
 }

@@ -261,7 +261,7 @@ static void interrupt(struct consume *consume, int signal_number, int status)
 	if (consume->status <= EXIT_NO && (!is_used_up(consume) || output_pending(consume->output) > 0))
 		consume->done = false;
 	if (!consume->done && status == EXIT_DEADLINE && consume->session.died_of == 0)
-		report("deadline", NULL, "not done within the timeout");
+		report("deadline", NULL, "the timeout (-W) expired");
 	consume_finish(consume, status);
 	start_no_more(consume);
 	if (consume->runner)
@@ -349,7 +349,7 @@ static bool run_commands(struct consume *consume)
 static void give_up_reader(struct consume *consume)
 {
 	if (consume->session.died_of == 0 && consume->status != EXIT_DEADLINE)
-		report("deadline", NULL, "stdout did not take everything within the timeout");
+		report("deadline", NULL, "the timeout (-W) expired while stdout was blocked");
 	leave(consume, EXIT_DEADLINE);
 }
 
@@ -503,7 +503,7 @@ int main(int argc, char **argv)
 	int status;
 
 	if (first == last)
-		usage_error("which stream?");
+		usage_error("missing operand: STREAM");
 	for (int i = first; i < last; i++)
 		options_id("stream", argv[i]);
 	settings_read(&consume.settings);

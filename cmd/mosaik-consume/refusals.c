@@ -13,12 +13,12 @@ static struct word {
 	enum error reason;
 	const char *text;
 } words[] = {
-	{ERROR_NOT_ALLOWED, "does not accept us"},
-	{ERROR_STREAM_NOT_FOUND, "does not have that stream any more"},
-	{ERROR_NO_CAPACITY, "has no place for another consumer"},
-	{ERROR_TOO_SLOW, "found us too slow and went on without us: what it writes until we are back is missed"},
-	{ERROR_OLDER_RELEASE, "is of a release that cannot share its records among several (--as)"},
-	{ERROR_FRAME_TOO_LARGE, "sends records above --max-record"},
+	{ERROR_NOT_ALLOWED, "does not accept this consumer"},
+	{ERROR_STREAM_NOT_FOUND, "no longer has this stream"},
+	{ERROR_NO_CAPACITY, "has no capacity for another consumer"},
+	{ERROR_TOO_SLOW, "disconnected this consumer as too slow; records may be missed until it reconnects"},
+	{ERROR_OLDER_RELEASE, "runs an older version, which does not support consumer groups (--as)"},
+	{ERROR_FRAME_TOO_LARGE, "sends records that exceed --max-record"},
 };
 
 static struct word *word_of(enum error reason)
@@ -38,7 +38,7 @@ static void tell(struct refusals *refusals, const struct streams_fact *fact, str
 	id_table_put(&refusals->told, &fact->peer, word);
 	refusals->not_allowed |= fact->reason == ERROR_NOT_ALLOWED;
 	if (!again)
-		warn("producer %s %s (%llu): it is asked again later", peer, text, (unsigned long long)error_close_code(fact->reason));
+		warn("producer %s %s (%llu): retrying later", peer, text, (unsigned long long)error_close_code(fact->reason));
 }
 
 /* The producer said what we lack. Each condition counts as a different answer, and so does each fault of a ticket. */
@@ -48,7 +48,7 @@ static void tell_lack(struct refusals *refusals, const struct streams_fact *fact
 	char lack[RULE_WORDS_SIZE], text[RULE_WORDS_SIZE + 32];
 
 	rule_lack_words(&fact->lack, lack);
-	snprintf(text, sizeof text, "does not accept us: %s", lack);
+	snprintf(text, sizeof text, "does not accept this consumer: %s", lack);
 	tell(refusals, fact, &lacks[fact->lack.kind + fact->lack.fault], text);
 }
 

@@ -110,7 +110,7 @@ struct runner_ended runner_reap(struct runner *runner)
 		runner->running--;
 		if (record->status != 0) {
 			record->result = runner->is_stopping ? TASK_INTERRUPTED : TASK_FAILED;
-			warn("'%s' ended with status %d", runner->argv[0], record->status);
+			warn("'%s' exited with status %d", runner->argv[0], record->status);
 		}
 		if (record->result == TASK_INTERRUPTED && runner->of[i].number < runner->interrupted)
 			runner->interrupted = runner->of[i].number;

@@ -13,19 +13,19 @@
 #define FIELD(member, type) OPTION_FIELD(struct consume_settings, member, type)
 
 static const struct option_row rows[] = {
-	{'c', "count", OPTION_POSITIVE, FIELD(count, uint64_t), "N", NULL, "exit 0 after N records"},
-	{0, "as", OPTION_TEXT, FIELD(as, const char *), "NAME", "MOSAIK_AS", "share the records with all that run as NAME"},
+	{'c', "count", OPTION_POSITIVE, FIELD(count, uint64_t), "N", NULL, "exit with status 0 after N records"},
+	{0, "as", OPTION_TEXT, FIELD(as, const char *), "NAME", "MOSAIK_AS", "share the records in the consumer group NAME"},
 	{0, "reply", OPTION_FLAG, FIELD(reply, bool), NULL, "MOSAIK_REPLY", NULL},
-	{0, "from", OPTION_TEXT, FIELD(from_text, const char *), "WHERE", "MOSAIK_FROM", "begin, end, a record's number, -10m or a time"},
+	{0, "from", OPTION_TEXT, FIELD(from_text, const char *), "WHERE", "MOSAIK_FROM", "start at begin, end, an offset, -10m or a time"},
 	{0, "to", OPTION_TEXT, FIELD(to_text, const char *), "end|OFFSET", NULL, "exit at the current end, or before OFFSET"},
-	{'e', "end", OPTION_FLAG, FIELD(end, bool), NULL, NULL, "exit when every producer seen has ended"},
+	{'e', "end", OPTION_FLAG, FIELD(end, bool), NULL, NULL, "exit when all known producers have ended"},
 	{0, "idle", OPTION_DURATION, FIELD(idle, msec), "DUR", "MOSAIK_IDLE", "exit after DUR without a record"},
 	{0, "for", OPTION_DURATION, FIELD(run_for, msec), "DUR", "MOSAIK_FOR", "exit after DUR"},
 	{0, "producer-tag", OPTION_TEXTS, FIELD(producer_tags, struct texts), "TAG", "MOSAIK_PRODUCER_TAGS", NULL},
-	{0, "prefix", OPTION_TEXT, FIELD(prefix, const char *), "TEXT", "MOSAIK_PREFIX", "only records that begin with TEXT"},
-	{0, "where", OPTION_TEXTS, FIELD(where, struct texts), "FIELD=VALUE", NULL, "only JSON records in which FIELD is VALUE"},
-	{'P', "parallel", OPTION_POSITIVE, FIELD(parallel, uint64_t), "N", "MOSAIK_PARALLEL", "run N commands at a time (1)"},
-	{0, "strict", OPTION_FLAG, FIELD(strict, bool), NULL, "MOSAIK_STRICT", "a record missed is fatal (65)"},
+	{0, "prefix", OPTION_TEXT, FIELD(prefix, const char *), "TEXT", "MOSAIK_PREFIX", "select records that start with TEXT"},
+	{0, "where", OPTION_TEXTS, FIELD(where, struct texts), "FIELD=VALUE", NULL, "select JSON records in which FIELD is VALUE"},
+	{'P', "parallel", OPTION_POSITIVE, FIELD(parallel, uint64_t), "N", "MOSAIK_PARALLEL", "run up to N commands at a time (default 1)"},
+	{0, "strict", OPTION_FLAG, FIELD(strict, bool), NULL, "MOSAIK_STRICT", "exit with status 65 if a record is missed"},
 	{0, "producer", OPTION_TEXTS, FIELD(producers, struct texts), "PEER", "MOSAIK_PRODUCERS", NULL},
 	{0, "min-producers", OPTION_POSITIVE, FIELD(min_producers, uint64_t), "N", "MOSAIK_MIN_PRODUCERS", NULL},
 	{0, "require-ticket", OPTION_TEXTS, FIELD(tickets, struct texts), "KEY", NULL, NULL},
@@ -39,17 +39,17 @@ static void check(const void *of)
 	const struct consume_settings *settings = of;
 
 	if (settings->max_record == 0 || settings->max_record > RECORD_SIZE_LIMIT)
-		usage_error("--max-record has to be between 1 and 1G");
+		usage_error("--max-record must be between 1 and 1G");
 	if (settings->parallel == 0 || settings->parallel > PARALLEL_MAX)
-		usage_error("-P has to be between 1 and %d", PARALLEL_MAX);
+		usage_error("-P must be between 1 and %d", PARALLEL_MAX);
 	if (settings->reply && settings->common.behind == 0)
-		usage_error("--reply sends back what a command prints: behind '--' stands none");
+		usage_error("--reply needs a command after '--'");
 	if (settings->reply && (settings->prefix || settings->where.count > 0))
-		usage_error("--reply answers every record: --prefix and --where leave some out");
+		usage_error("--reply must reply to every record, so it cannot be used with --prefix or --where");
 	if (settings->to_text && (settings->as || settings->reply))
 		usage_error("--to is for plain consumers: it cannot be used with --as or --reply");
 	if (settings->parallel > 1 && settings->common.behind == 0)
-		usage_error("-P is about commands: behind '--' stands none");
+		usage_error("-P needs a command after '--'");
 }
 
 static struct stream_limit limit_of(const char *text)
@@ -106,13 +106,13 @@ void settings_criteria(const struct consume_settings *settings, struct buffer *o
 	size_t count = 0;
 
 	if (settings->where.count + (settings->prefix != NULL) > CRITERIA_MAX)
-		usage_error("more than %d conditions on records", CRITERIA_MAX);
+		usage_error("--prefix and --where: at most %d conditions are allowed", CRITERIA_MAX);
 	if (settings->prefix)
 		criterion[count++] = (struct criterion){.kind = CRITERION_PREFIX, .value = bytes_of_text(settings->prefix)};
 	for (size_t i = 0; i < settings->where.count; i++)
 		criterion[count++] = where_of(settings->where.text[i]);
 	if (count > 0 && criteria_encode(criterion, count, out) != OK)
-		usage_error("the conditions on records are longer than %d bytes", CRITERIA_SIZE_MAX);
+		usage_error("--prefix and --where: the conditions are longer than %d bytes", CRITERIA_SIZE_MAX);
 }
 
 const struct consume_settings settings_defaults = {
@@ -126,11 +126,11 @@ const struct consume_settings settings_defaults = {
 };
 
 static const char *const examples[] = {
-	"mosaik-consume -n demo logs                    every record of every producer",
-	"mosaik-consume -n demo -c 1 -W 5s hello        one record, or 124 after 5 s",
-	"mosaik-consume -n demo -e -F raw backup > copy until the end, verified",
-	"mosaik-consume -n demo -j logs audit | jq .    two streams, told apart",
-	"mosaik-consume -n demo -P 4 jobs -- ./work     a command for each record",
+	"mosaik-consume -n demo logs                     print every record",
+	"mosaik-consume -n demo -c 1 -W 5s hello         wait up to 5 s for one record",
+	"mosaik-consume -n demo -e -F raw backup >copy   receive and verify a file",
+	"mosaik-consume -n demo -j logs audit | jq .     read two streams as JSON",
+	"mosaik-consume -n demo -P 4 jobs -- ./work      run a command for each record",
 	NULL
 };
 

@@ -37,17 +37,19 @@ void unserved_report(const struct unserved *unserved)
 
 	options_network_words(unserved->common, words);
 	snprintf(start, sizeof start, "to start one: mosaik-produce %s %s", words, name);
-	snprintf(near, sizeof near, "what is named like it: mosaik-catalog %s explain stream %s", words, name);
+	snprintf(near, sizeof near, "to list similar names: mosaik-catalog %s explain stream %s", words, name);
 	if (unserved->not_allowed)
-		report("refused", NULL, "no producer of stream '%s'%s on network '%s' accepts us", name, others, network);
+		report("refused", NULL, "no producer of stream '%s'%s on network '%s' accepts this consumer", name, others,
+			network);
 	else if (unserved->listed > 0)
-		report("no-producer", NULL, "none of %zu producers of stream '%s'%s on network '%s' served us within the wait",
+		report("no-producer", NULL,
+			"none of %zu producers of stream '%s'%s on network '%s' served this consumer within the wait (-w)",
 			unserved->listed, name, others, network);
 	else if (unwanted > 0)
 		report("no-producer", NULL,
-			"%zu producers of stream '%s' on network '%s' are there, but none that is wanted: of the last of them, %s",
+			"%zu producers of stream '%s' on network '%s' were found, but none meets the requirements; the last one: %s",
 			unwanted, name, network, lack);
 	else
-		report("no-producer", hints, "no producer of stream '%s'%s on network '%s' within the wait", name, others,
-			network);
+		report("no-producer", hints, "no producer of stream '%s'%s on network '%s' was found within the wait (-w)",
+			name, others, network);
 }

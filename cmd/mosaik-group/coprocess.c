@@ -290,7 +290,7 @@ static bool take_line(struct coprocess *coprocess, size_t size, struct coprocess
 	coprocess->at += size + 1;
 	kind = parse(coprocess, line, out);
 	if (kind == LINE_STRANGE && !coprocess->told) {
-		warn("the command printed a line that is no reply (ok TAB ID TAB RESULT): it is ignored, like all others");
+		warn("the command printed a line that is not a reply (ok TAB ID TAB RESULT); such lines are ignored");
 		coprocess->told = true;
 	}
 	return kind == LINE_REPLY;

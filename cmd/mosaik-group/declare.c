@@ -18,7 +18,7 @@ static int judge(const struct client_status *status, const struct id *peer, cons
 		if (!member->up)
 			return EXIT_YES;
 		id_format(peer, id);
-		report("alive", NULL, "%s is up, and a voter of group '%s': nothing was changed", id, group);
+		report("alive", NULL, "voter %s of group '%s' is still up: nothing was changed", id, group);
 		return EXIT_TEMPORARY;
 	}
 	return EXIT_NO;
@@ -59,9 +59,10 @@ int declare_dead_run(const struct invocation *invocation)
 	if (invocation->count == 0)
 		return lock_free_run(invocation);
 	if (invocation->count != 1)
-		usage_error("declare-dead which voter? Its id, as members prints it");
+		usage_error("declare-dead needs the id of one voter; 'mosaik-group members GROUP' lists the ids");
 	if (id_from_hex(invocation->operand[0], &order.peer) != OK)
-		usage_error("'%s' is no id: 64 hexadecimal digits, as members prints them", invocation->operand[0]);
+		usage_error("'%s' is not a peer id: give 64 hexadecimal digits, as printed by 'mosaik-group members'",
+			invocation->operand[0]);
 	remote = remote_find(&(struct remote_wanted){.common = &settings->common,
 		.kind = "group",
 		.name = invocation->group,

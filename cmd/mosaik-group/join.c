@@ -252,8 +252,8 @@ static void on_applied(struct join *join, msec now, const struct group_fact *fac
 static void put_base(struct join *join, const struct log_base *base)
 {
 	if (!join->machine) {
-		warn("commands %" PRIu64 " to %" PRIu64 " are not to be had any more: %s", join->applied + 1, base->position,
-			log_base_size(base) > 0 ? "the members keep what a CMD made of them" : "the members keep only what came later");
+		warn("commands %" PRIu64 " to %" PRIu64 " are no longer available: %s", join->applied + 1, base->position,
+			log_base_size(base) > 0 ? "the members replaced them with a snapshot of CMD" : "the members retain only later commands");
 	} else {
 		coprocess_restore(join->machine, log_base_size(base));
 		for (uint32_t i = 0; i < base->count; i++)
@@ -514,14 +514,14 @@ static void talk(struct join *join, msec now)
 	settle(join, now, 0);
 	ask_for_snapshot(join);
 	if (coprocess_is_broken(join->machine) && !join->told_broken) {
-		warn("'%s' printed a line of more than 4 MiB, or a snapshot of more than %zu: it is stopped", join->argv[0], LOG_BASE_MAX);
+		warn("'%s' printed a line of more than 4 MiB, or a snapshot of more than %zu bytes: stopping it", join->argv[0], LOG_BASE_MAX);
 		join->told_broken = true;
 		coprocess_signal(join->machine, SIGTERM);
 	}
 	if (!coprocess_has_ended(join->machine, &status))
 		return;
 	if (!join->participant.is_leaving)
-		warn("'%s' has ended with status %d: this member leaves", join->argv[0], status);
+		warn("'%s' exited with status %d: this member leaves the group", join->argv[0], status);
 	coprocess_free(join->machine);
 	join->machine = NULL;
 	stop(join, status);
@@ -628,7 +628,7 @@ int join_run(const struct invocation *invocation)
 	int status;
 
 	if (join.argv && join.settings->keep)
-		usage_error("--keep: what CMD has made a snapshot of goes by itself (--snapshot-every)");
+		usage_error("--keep cannot be used with CMD, whose snapshots compact the log (--snapshot-every)");
 	join.keep = log_keep_read(join.settings->keep);
 	start(&join, invocation->group);
 	status = session_run(&join.session);

@@ -57,7 +57,7 @@ void keepers_source(const struct common *common, char out[KEEPERS_SOURCE_SIZE])
 	char path[PATH_SIZE];
 
 	path_of(common, path);
-	snprintf(out, KEEPERS_SOURCE_SIZE, "%s (if they are gone for good: --forget-keepers)", path);
+	snprintf(out, KEEPERS_SOURCE_SIZE, "%s (if permanently gone, use --forget-keepers)", path);
 }
 
 void keepers_are_gone(const struct common *common)

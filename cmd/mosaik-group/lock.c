@@ -19,7 +19,7 @@
 #define LOOK_AGAIN 1000          /* msec between looks for keepers */
 
 static const char
-	no_keeper[] = "--expect says that others ask for the lock, too, but no keeper of locks is known here: name one with -p";
+	no_keeper[] = "--expect requires a lock across hosts, but no lock server is known: name one with -p";
 static const char silent_keeper[] = "a lock server of this host or LAN does not answer";
 
 /* GROUP[/NAME]; text: of NAME_SIZE bytes, kept by the lock. */
@@ -92,7 +92,7 @@ int lock_run(const struct invocation *invocation)
 	int status;
 
 	if (!lock.argv)
-		usage_error("lock takes a command: lock GROUP[/NAME] -- CMD...");
+		usage_error("lock needs a command: lock GROUP[/NAME] -- CMD...");
 	read_name(invocation, name, &lock);
 	keepers_source(&lock.common, remembered);
 	lock.remembered = remembered;
@@ -124,7 +124,7 @@ int lock_free_run(const struct invocation *invocation)
 		status = lock_free(&lock);
 	else
 		report("no-keeper", NULL,
-			"no keeper of locks is known here: the kernel decides, and it knows when a command has ended");
+			"no lock server is known, and a lock on one host needs no declare-dead: the kernel releases it when its command ends");
 	keepers_forget(&found);
 	return status;
 }

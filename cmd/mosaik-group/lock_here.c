@@ -28,23 +28,23 @@ struct run_here {
 /* This host cannot decide. error: what local_lock_take returned; ERROR_SYSTEM: errno. */
 _Noreturn static void fail_here(const struct common *common, enum error error)
 {
-	static const char *const hints[] = {"MOSAIK_RUNTIME_DIR names another folder, the same for all who ask for the lock",
+	static const char *const hints[] = {"set MOSAIK_RUNTIME_DIR to another directory, the same for all clients of the lock",
 		NULL};
 	int reason = errno;
 	char path[LOCAL_PATH_SIZE];
 	const char *fault = local_fault(&common->network, path);
 
 	if (error == ERROR_SYSTEM)
-		fail(EXIT_SYSTEM, "lock", hints, "locks need the folder '%s', which cannot be used: %s", path,
+		fail(EXIT_SYSTEM, "lock", hints, "locks need the directory '%s', which cannot be used: %s", path,
 			strerror(reason));
-	fail(EXIT_SYSTEM, "lock", hints, "locks need the folder '%s', which %s", path,
-		fault ? fault : "was not safe a moment ago");
+	fail(EXIT_SYSTEM, "lock", hints, "locks need the directory '%s', which %s", path,
+		fault ? fault : "failed a safety check");
 }
 
 void lock_tell_others(const struct guardian_end *end, const char *what)
 {
 	if (end->left_others)
-		warn("'%s' has ended, and what it left running was ended with it: setsid(1) starts something that is to live on",
+		warn("'%s' has exited, and its remaining processes were killed; use setsid(1) for a process that must outlive it",
 			what);
 }
 
@@ -85,7 +85,7 @@ static void wait_at_most(msec timeout)
 
 void lock_is_late(void)
 {
-	fail(EXIT_DEADLINE, "deadline", NULL, "the lock was not got within the timeout");
+	fail(EXIT_DEADLINE, "deadline", NULL, "the lock was not acquired within the timeout");
 }
 
 void lock_take_here(struct wanted_lock *lock)
@@ -98,7 +98,7 @@ void lock_take_here(struct wanted_lock *lock)
 		wait_at_most(msec_max(lock->deadline - guardian_clock(), 1));      /* a timer of 0 would never ring */
 	error = local_lock_take(&common->network, &lock->id, !lock->settings->try, &lock->here);
 	if (error == ERROR_BUSY)
-		fail(EXIT_TEMPORARY, "busy", NULL, "somebody else holds the lock, or waits for it");
+		fail(EXIT_TEMPORARY, "busy", NULL, "another process holds the lock or waits for it");
 	if (error == ERROR_SYSTEM && errno == EINTR)
 		lock_is_late();
 	if (error != OK)

@@ -117,7 +117,7 @@ void lock_keeper_start(struct wanted_lock *lock)
 	if (lock->settings->expect == 0 || !keeper_has_port(&lock->common))
 		return;
 	if (pipe2(ready, O_CLOEXEC) != 0 || (child = fork()) < 0)
-		fail(EXIT_SYSTEM, "keeper", NULL, "no process can be made that keeps the locks: %s", strerror(errno));
+		fail(EXIT_SYSTEM, "keeper", NULL, "cannot start a lock server process: %s", strerror(errno));
 	if (child == 0) {
 		close(ready[0]);
 		keep(lock, ready[1]);

@@ -199,10 +199,10 @@ static void tell_wait(struct kept_lock *kept, const struct lock_standing *standi
 
 static void refused(struct kept_lock *kept, const struct lock_standing *standing)
 {
-	const char *taken = kept->lock->settings->try ? "somebody else holds the lock"
-						      : "as many as can wait for the lock do already";
+	const char *taken = kept->lock->settings->try ? "another client holds the lock"
+						      : "the maximum number of clients is already waiting for the lock";
 
-	report("busy", NULL, "%s", standing->held ? taken : "as many locks are in use as can be");
+	report("busy", NULL, "%s", standing->held ? taken : "the maximum number of locks is in use");
 	kept->status = EXIT_TEMPORARY;
 }
 
@@ -222,7 +222,7 @@ static void hear_standing(struct kept_lock *kept, const struct client_fact *fact
 		break;
 	case LOCKER_QUEUED:
 		if (!kept->told_queue && lock->common.verbose > 0)
-			warn("waiting for the lock: %" PRIu64 " before us", standing.ahead);
+			warn("waiting for the lock: %" PRIu64 " ahead in the queue", standing.ahead);
 		kept->told_queue = true;
 		break;
 	case LOCKER_RENEWED:
@@ -234,7 +234,7 @@ static void hear_standing(struct kept_lock *kept, const struct client_fact *fact
 		guardian_renew(kept->guardian, 0);
 		break;
 	case LOCKER_WAITS_FOR_EVER:
-		warn("the command of the last holder may still run, and nobody can end it: 'mosaik-group declare-dead %s%s%s' says that it is over",
+		warn("the command of the last holder may still run, and cannot be stopped from here; if it has ended, run 'mosaik-group declare-dead %s%s%s'",
 			lock->group, slash, lock->name);
 		break;
 	case LOCKER_REFUSED:
@@ -337,7 +337,7 @@ static void step(struct kept_lock *kept)
 	if (kept->guardian) {
 		watch_command(kept);
 	} else if (kept->locker.release_by == MSEC_NEVER && guardian_clock() >= kept->lock->deadline) {
-		report("deadline", NULL, "the lock was not got within the timeout");
+		report("deadline", NULL, "the lock was not acquired within the timeout");
 		end(kept, EXIT_DEADLINE);
 	} else {
 		run_command(kept);
@@ -350,7 +350,7 @@ static struct remote *find_keeper(const struct wanted_lock *lock, bool waits)
 	return remote_find(&(struct remote_wanted){.common = &lock->common,
 		.kind = KEEPER_KIND,
 		.name = KEEPER_NAME,
-		.missing = "no node that can be reached keeps locks: mosaik-bootstrap does, at a port that stays the same",
+		.missing = "no lock server can be reached: run mosaik-bootstrap on a fixed port",
 		.named_by = lock->settings->common.peers.count == 0 ? lock->remembered : NULL,
 		.waits = waits,
 		.stays = true});

@@ -69,10 +69,10 @@ static int hear_record(struct log_reading *reading, const struct client_fact *fa
 static int hear_gap(struct log_reading *reading, uint64_t position)
 {
 	if (reading->settings->from > 0 || reading->printed > 0) {
-		report("gap", NULL, "commands %" PRIu64 " to %" PRIu64 " are not to be had any more", reading->next, position);
+		report("gap", NULL, "commands %" PRIu64 " to %" PRIu64 " are no longer available", reading->next, position);
 		return EXIT_DATA;
 	}
-	warn("commands 1 to %" PRIu64 " are not to be had any more: the log begins behind them", position);
+	warn("commands 1 to %" PRIu64 " are no longer available: the log starts after them", position);
 	reading->next = position + 1;
 	reading->done = reading->until != 0 && reading->next > reading->until;
 	return EXIT_YES;
@@ -82,10 +82,10 @@ static int hear_gap(struct log_reading *reading, uint64_t position)
 static int hear_another(struct log_reading *reading, uint64_t position)
 {
 	if (!reading->settings->follow) {
-		report("gap", NULL, "the group began anew while its log was read");
+		report("gap", NULL, "the group started a new history while its log was read");
 		return EXIT_DATA;
 	}
-	warn("the group began anew: what follows %" PRIu64 " is another history", position);
+	warn("the group started a new history: commands after %" PRIu64 " belong to the new one", position);
 	reading->next = position + 1;
 	return EXIT_YES;
 }
@@ -133,7 +133,7 @@ int log_run(const struct invocation *invocation)
 	int status;
 
 	if (invocation->count > 0)
-		usage_error("'%s' is one operand too many", invocation->operand[0]);
+		usage_error("unexpected operand '%s'", invocation->operand[0]);
 	remote = remote_find(&(struct remote_wanted){.common = &settings->common,
 		.kind = "group",
 		.name = invocation->group,

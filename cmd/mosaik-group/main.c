@@ -55,11 +55,11 @@ static int run(struct group_settings *settings, int count, char **operand)
 	if ((route->endless || settings->follow) && !settings->common.has_timeout)
 		settings->common.timeout = MSEC_NEVER;
 	if (settings->locks && count > 1)
-		usage_error("--locks takes the place of the group: '%s' is one operand too many", operand[1]);
+		usage_error("unexpected operand '%s': --locks replaces the group name", operand[1]);
 	if (settings->locks)
 		return lock_servers_run(settings, name);
 	if (count < 2)
-		usage_error("%s which group?", route->name);
+		usage_error("%s: missing operand: GROUP", route->name);
 	group_name_check("group", invocation.group);
 	return route->run(&invocation);
 }

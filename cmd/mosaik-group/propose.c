@@ -66,7 +66,7 @@ static void keep(struct propose *propose, struct bytes data)
 
 	propose->records++;
 	if (data.size > GROUP_COMMAND_MAX) {
-		report("too-large", NULL, "command %" PRIu64 " has %zu bytes, at most %u go", propose->records, data.size,
+		report("too-large", NULL, "command %" PRIu64 " has %zu bytes; the maximum is %u", propose->records, data.size,
 			GROUP_COMMAND_MAX);
 		propose->status = EXIT_DATA;
 		return;
@@ -139,7 +139,7 @@ static bool read_next(struct propose *propose)
 		break;
 	case FEED_BAD:
 		if (propose->records == 0 && propose->settings->common.framing == FRAMING_JSON)
-			warn("with -j alone, stdin has one JSON object a record; -F lines -j takes lines as they are");
+			warn("with -j alone, each record on stdin must be a JSON object; use -F lines -j to read plain lines");
 		propose->status = EXIT_DATA;
 		break;
 	case FEED_FAILED:
@@ -230,7 +230,7 @@ static int fail_or_retry(struct propose *propose)
 	status = remote_outcome(propose->remote, propose->reason);
 	if (!propose->is_text)
 		report("stopped", NULL, "command %" PRIu64 " was not confirmed%s", first,
-			propose->confirmed > first ? ", but some after it were" : ", and none after it");
+			propose->confirmed > first ? ", but some after it were" : ", nor was any later command");
 	return status;
 }
 
@@ -268,7 +268,7 @@ int propose_run(const struct invocation *invocation)
 	int status;
 
 	if (invocation->count != 1)
-		usage_error("propose what? One TEXT, or - for records from stdin");
+		usage_error("propose needs one TEXT, or - to read records from stdin");
 	propose.is_text = strcmp(invocation->operand[0], "-") != 0;
 	if (!propose.is_text && !common.has_timeout)
 		common.timeout = MSEC_NEVER; /* a pipe lasts as long as its writer */

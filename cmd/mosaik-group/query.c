@@ -56,11 +56,11 @@ static int ask(struct remote *remote, const struct invocation *invocation, struc
 	enum error error;
 
 	if (question.size == 0) {   /* members would take it for a barrier and not pass it to CMD */
-		report("empty", NULL, "an empty question asks nothing");
+		report("empty", NULL, "the query is empty");
 		return EXIT_DATA;
 	}
 	if (question.size > GROUP_COMMAND_MAX) {
-		report("too-large", NULL, "a question has at most %u bytes", GROUP_COMMAND_MAX);
+		report("too-large", NULL, "the query is too large; the maximum is %u bytes", GROUP_COMMAND_MAX);
 		return EXIT_DATA;
 	}
 	error = remote_ask(remote,
@@ -73,7 +73,8 @@ static int ask(struct remote *remote, const struct invocation *invocation, struc
 		return printed(EXIT_YES);
 	}
 	if (error == ERROR_STREAM_NOT_FOUND) {
-		report("no-machine", NULL, "the members of group '%s' run no CMD that could be asked", invocation->group);
+		report("no-machine", NULL, "the members of group '%s' run no CMD, so there is no state machine to query",
+			invocation->group);
 		return EXIT_UNAVAILABLE;
 	}
 	if (error != ERROR_BAD_TEXT)
@@ -93,7 +94,7 @@ int query_run(const struct invocation *invocation)
 	int status = EXIT_YES;
 
 	if (invocation->count != 1)
-		usage_error("query what? One TEXT, or - for stdin");
+		usage_error("query needs one TEXT, or - to read it from stdin");
 	remote = remote_find(&(struct remote_wanted){.common = &settings->common,
 		.kind = "group",
 		.name = invocation->group,

@@ -7,10 +7,10 @@
 
 /* Rows without a help text are shown with the subcommand that they belong to. */
 static const struct option_row rows[] = {
-	{'k', "key", OPTION_TEXT, FIELD(key_path, const char *), "FILE", "MOSAIK_GROUP_KEY", "the group's secret (made by mosaik-key gen)"},
-	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "join: keep the log on disk; recover: what is there"},
-	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "join: a new group begins with N members, not one"},
-	{0, "observer", OPTION_FLAG, FIELD(observer, bool), NULL, NULL, "join: follow, never vote"},
+	{'k', "key", OPTION_TEXT, FIELD(key_path, const char *), "FILE", "MOSAIK_GROUP_KEY", "read the group key from FILE (mosaik-key gen)"},
+	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "join, recover: use DIR as the data directory"},
+	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "join: start a new group with N members (default 1)"},
+	{0, "observer", OPTION_FLAG, FIELD(observer, bool), NULL, NULL, "join: replicate the log, but never vote"},
 	{0, "reluctant", OPTION_FLAG, FIELD(reluctant, bool), NULL, NULL, NULL},
 	{0, "join-only", OPTION_FLAG, FIELD(join_only, bool), NULL, NULL, NULL},
 	{0, "lan", OPTION_FLAG, FIELD(lan, bool), NULL, NULL, NULL},
@@ -43,30 +43,30 @@ static void check(const void *of)
 	const struct group_settings *settings = of;
 
 	if (settings->observer && settings->reluctant)
-		usage_error("--observer never votes, --reluctant votes: choose one");
+		usage_error("--observer and --reluctant exclude each other: an observer never votes");
 	if (settings->strong && settings->local)
-		usage_error("--strong and --local contradict each other");
+		usage_error("--strong and --local exclude each other");
 	if (settings->expect > 9)
-		usage_error("--expect: a group begins with at most 9 members");
+		usage_error("--expect: a group can start with at most 9 members");
 }
 
 const struct group_settings settings_defaults = {.common = COMMON_DEFAULTS(TIMEOUT_DEFAULT), .grace = GRACE_NOT_GIVEN,
 	.snapshot_every = 20000};
 
 static const struct subcommand subcommands[] = {
-	{"join", "GROUP [--data DIR] [-- CMD]", "a member: stdin is proposed, the log printed"},
-	{"propose", "GROUP TEXT|- [--feed]", "append; prints the index when it is committed"},
-	{"query", "GROUP TEXT [--strong|-L]", "ask the state machine that members run as CMD"},
-	{"log", "GROUP [--from I] [-c N] [-f]", "what was committed, and with -f what will be"},
-	{"status", "GROUP [-f]", "leader, term, index, how many crashes it survives"},
+	{"join", "GROUP [--data DIR] [-- CMD]", "run a member: propose stdin, print the log"},
+	{"propose", "GROUP TEXT|- [--feed]", "append a command and print its index"},
+	{"query", "GROUP TEXT [--strong|-L]", "query the members' state machine (CMD)"},
+	{"log", "GROUP [--from I] [-c N] [-f]", "print committed commands; -f follows the log"},
+	{"status", "GROUP [-f]", "show the leader, term, index and fault tolerance"},
 	{"dump", "--archive FILE", NULL},
 	{"resolve", "--archive FILE|GROUP", "print an archive; --discard HISTORY"},
 	{"members", "GROUP", NULL},
-	{"leader", "GROUP", "who is in it; who leads"},
-	{"wait", "GROUP --leader", "also --members N, --committed I: until it is so"},
-	{"lock", "GROUP[/NAME] [--try] -- CMD", "run CMD while nobody else does; --grace DUR"},
+	{"leader", "GROUP", "list the members; print the leader"},
+	{"wait", "GROUP --leader", "wait for a leader, --members N or --committed I"},
+	{"lock", "GROUP[/NAME] [--try] -- CMD", "run CMD under a lock; see also --grace DUR"},
 	{"declare-dead", "GROUP PEER | LOCK", NULL},
-	{"recover", "GROUP|--locks [PEER]", "a voter or the quorum is lost"},
+	{"recover", "GROUP|--locks [PEER]", "handle a lost voter or quorum"},
 	{.name = NULL}
 };
 

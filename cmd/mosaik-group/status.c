@@ -22,7 +22,7 @@ static struct remote *find(const struct invocation *invocation, struct remote_wa
 static void refuse_operands(const struct invocation *invocation)
 {
 	if (invocation->count > 0)
-		usage_error("'%s' is one operand too many", invocation->operand[0]);
+		usage_error("unexpected operand '%s'", invocation->operand[0]);
 }
 
 static int show(const struct invocation *invocation, enum status_shown shown)
@@ -65,7 +65,7 @@ int wait_run(const struct invocation *invocation)
 
 	refuse_operands(invocation);
 	if (!settings->leader && settings->members == 0 && settings->committed == 0)
-		usage_error("wait for what? --leader, --members N, --committed INDEX");
+		usage_error("wait needs a condition: --leader, --members N or --committed INDEX");
 	remote = find(invocation, (struct remote_wanted){.waits = true});
 	return remote_free(remote, status_await(&awaited, remote));
 }

@@ -75,7 +75,7 @@ static int wait_for(struct enqueue *enqueue, bool wants_input)
 			return 128 + enqueue->died_of;
 		}
 		if (monotonic() > enqueue->deadline) {
-			report("deadline", NULL, "not done within the timeout; " NOTHING);
+			report("deadline", NULL, "the timeout (-W) expired; " NOTHING);
 			return EXIT_DEADLINE;
 		}
 	} while (wants_input && watched[1].revents == 0);
@@ -121,8 +121,8 @@ static int fill(struct enqueue *enqueue)
 
 static int store_batches(struct enqueue *enqueue)
 {
-	static const char *const hints[] = {"--on-long skip leaves such records out, and --on-long cut shortens them",
-		"--max-record allows larger ones", NULL};
+	static const char *const hints[] = {"--on-long skip drops such records, and --on-long cut truncates them",
+		"--max-record raises the limit", NULL};
 	int status = 0;
 
 	while (status == 0) {

@@ -99,12 +99,12 @@ static void warn_of(const struct streams_fact *fact)
 	if (fact->kind == CONSUMER_GAP)
 		warn("%" PRIu64 " records of producer %s were missed", fact->count, peer);
 	else if (fact->kind == CONSUMER_OVERSIZED)
-		warn("record %" PRIu64 " of producer %s has %" PRIu64 " bytes, more than --max-record allows here",
+		warn("record %" PRIu64 " of producer %s has %" PRIu64 " bytes, which exceeds --max-record of this collector",
 			fact->sequence, peer, fact->size);
 	else if (fact->kind == CONSUMER_LOST && !fact->retry_failed)
 		warn("producer %s: %s", peer, error_text(fact->reason));
 	else if (fact->kind == CONSUMER_SUBSCRIBED && fact->is_older)
-		warn("producer %s was restored from an older copy; records that may repeat are marked", peer);
+		warn("producer %s was restored from an older copy; records that may repeat are marked as redelivered", peer);
 }
 
 void hub_hear(struct hub *hub, const struct streams_fact *fact)

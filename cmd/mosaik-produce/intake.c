@@ -72,9 +72,8 @@ void intake_free(struct record_intake *intake)
 
 bool intake_take(struct record_intake *intake, uint64_t most, struct blob **batch, uint64_t *count)
 {
-	static const char *const hints[] = {
-		"--on-long skip goes on without such records, --on-long cut with the beginning of each",
-		"--max-record allows larger ones", NULL};
+	static const char *const hints[] = {"--on-long skip drops such records, and --on-long cut truncates them",
+		"--max-record raises the limit", NULL};
 	enum error error;
 
 	record_reader_limit(intake->reader, most);
@@ -89,8 +88,7 @@ bool intake_take(struct record_intake *intake, uint64_t most, struct blob **batc
 static void warn_of_utf16(struct record_intake *intake, struct bytes input)
 {
 	if (is_utf16(input) && !intake->has_read && intake->settings->common.framing == FRAMING_LINES)
-		warn("the input is UTF-16: it is sent as it is, and --where and --prefix find nothing in it ('iconv -f UTF-16 -t UTF-8' "
-		     "makes it readable)");
+		warn("the input is UTF-16 and is sent unchanged, so --where and --prefix will not match; convert it with 'iconv -f UTF-16 -t UTF-8'");
 	intake->has_read = true;
 }
 
@@ -166,7 +164,7 @@ void intake_warn_of_cut(const struct record_intake *intake)
 {
 	if (!record_reader_is_empty(intake->reader))
 		report("unfinished", NULL,
-			"stopped inside a record: what was read of it is not sent, and its rest stays in the input");
+			"stopped inside a record: the part that was read is not sent, and the rest stays in the input");
 }
 
 bool intake_is_exhausted(struct record_intake *intake)

@@ -143,7 +143,7 @@ static void on_answered(struct produce *produce, const struct streams_fact *fact
 		for (uint64_t question = produce->replies.next; question < producer_written(produce->producer); question++)
 			replies_fail(&produce->replies, question, EXIT_UNAVAILABLE);
 	if (replies_write(&produce->replies, produce->settings.common.framing, produce->out.output, &origin) != OK)
-		warn("an answer contains a NUL byte: it cannot be written with this framing, so it is lost and printed as empty");
+		warn("a reply contains a NUL byte, which this framing cannot hold; it is lost and printed as empty");
 }
 
 static void on_stream_fact(struct produce *produce, const struct streams_fact *fact)
@@ -241,7 +241,7 @@ static void leave(struct produce *produce, int status)
 	node_stop_producing(node_of(produce), now, produce->producer);
 	produce->producer = NULL;
 	if (aside_flush(&produce->out) == STDIO_OK && produce->settings.replies && produce->out.is_blocked)
-		report("output", NULL, "stdout did not take the last replies");
+		report("output", NULL, "cannot write the last replies: stdout is blocked");
 	aside_close(&produce->out);
 	session_leave(&produce->session, status);
 }
@@ -420,8 +420,8 @@ static void no_consumer(const struct produce *produce)
 
 	options_network_words(&produce->settings.common, words);
 	snprintf(start, sizeof start, "to start one: mosaik-consume %s %s", words, produce->stream);
-	report("no-consumer", (const char *const[]){start, "--min-consumers 0 waits for nobody", NULL},
-		"%zu of %llu consumers of stream '%s' on network '%s' came within the wait", counted_consumers(produce),
+	report("no-consumer", (const char *const[]){start, "--min-consumers 0 does not wait for consumers", NULL},
+		"%zu of %llu consumers of stream '%s' on network '%s' connected within the wait (-w)", counted_consumers(produce),
 		(unsigned long long)produce->settings.min_consumers, produce->stream, network);
 }
 
@@ -501,7 +501,7 @@ static void move(struct produce *produce, msec now)
 	}
 	if (session_is_late(&produce->session, now)) {
 		if (produce->session.died_of == 0)
-			report("deadline", NULL, "not done within the timeout");
+			report("deadline", NULL, "the timeout (-W) expired");
 		leave(produce, EXIT_DEADLINE);
 	} else if (produce->phase == BROKEN || produce->phase == ENDING) {
 		finish(produce, now);
@@ -645,11 +645,11 @@ int main(int argc, char **argv)
 	int status;
 
 	if (first != argc - 1)
-		usage_error(first == argc ? "which stream?" : "one stream only: '%s' is one too many", argv[argc - 1]);
+		usage_error(first == argc ? "missing operand: STREAM" : "unexpected operand '%s': a producer has only one stream", argv[argc - 1]);
 	options_id("stream", argv[first]);
 	settings_read(&produce.settings);
 	if (produce.settings.collect && strcmp(produce.settings.collect, argv[first]) == 0)
-		usage_error("--collect: '%s' would be fed with itself", argv[first]);
+		usage_error("--collect: stream '%s' cannot collect itself; choose another name for the output stream", argv[first]);
 	produce.stream = argv[first];
 	if (produce.settings.enqueue || produce.settings.rewind || produce.settings.delete_group) {
 		status = write_to_inbox(&produce.settings, produce.stream);

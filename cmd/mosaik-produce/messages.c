@@ -29,20 +29,21 @@ static const char *group_name(const struct streams_fact *fact, msec now, char ou
 
 static void tell_awaited(const char *peer, const struct streams_fact *fact)
 {
-	const char *why = fact->reason == ERROR_CANCELLED ? "it has enough" : error_text(fact->reason);
+	const char *why = fact->reason == ERROR_CANCELLED ? "it stopped reading" : error_text(fact->reason);
 
 	if (!id_is_zero(&fact->group))
-		warn("consumer %s is gone: %s; the %" PRIu64 " records that it held return to its group", peer, why,
+		warn("consumer %s is gone: %s; %" PRIu64 " records that it had not acknowledged return to its group", peer, why,
 			fact->untaken);
 	else if (fact->untaken > 0)
-		warn("consumer %s is gone: %s; %" PRIu64 " records wait for it, or for the next one", peer, why, fact->untaken);
+		warn("consumer %s is gone: %s; %" PRIu64 " records are held for it or for the next consumer", peer, why,
+			fact->untaken);
 	else if (fact->reason != ERROR_READER_STOPPED)
 		warn("consumer %s is gone: %s", peer, why);
 }
 
 static void tell_too_slow(const struct messages *messages, const char *peer, const struct streams_fact *fact)
 {
-	const char *result = "it missed data";
+	const char *result = "it missed records";
 
 	if (!id_is_zero(&fact->group))
 		result = "its records return to its group";
@@ -94,7 +95,7 @@ static void tell_refusal(struct messages *messages, const struct streams_fact *f
 	/* A refused consumer tries again and again. */
 	if (messages->refused++ == 0 || messages->settings->common.verbose > 0)
 		warn("consumer %s is refused: %s (%" PRIu64 ")", peer,
-			fact->reason == ERROR_NO_CAPACITY ? "all places are taken, and the line for them is full" : words,
+			fact->reason == ERROR_NO_CAPACITY ? "--max-consumers and --max-waiting are both reached" : words,
 			error_close_code(fact->reason));
 }
 
@@ -123,7 +124,7 @@ void messages_hear(struct messages *messages, msec now, const struct streams_fac
 	else if (fact->kind == PRODUCER_LOST)
 		tell_lost(messages, now, fact);
 	else if (fact->kind == PRODUCER_GAVE_UP)
-		warn("record %" PRIu64 " is given up: it failed %" PRIu64 " times%s", fact->sequence, fact->attempts,
+		warn("record %" PRIu64 " is dead-lettered: it failed %" PRIu64 " times%s", fact->sequence, fact->attempts,
 			messages->settings->undelivered ? "" : "; --undelivered FILE keeps such records");
 	else if (fact->kind == PRODUCER_EXPIRED)
 		warn("%" PRIu64 " records were deleted before consumer group '%s' received them", fact->missed,
@@ -133,7 +134,7 @@ void messages_hear(struct messages *messages, msec now, const struct streams_fac
 			group_name(fact, now, name), fact->untaken, STREAM_NAMES_MAX);
 	else if (fact->kind == PRODUCER_FILTER_CHANGED)
 		warn("consumer group '%s' has a new filter: of its %" PRIu64
-		     " waiting records, those that do not match are skipped for good",
+		     " waiting records, those that do not match are skipped permanently",
 			group_name(fact, now, name), fact->untaken);
 	else if (fact->kind == PRODUCER_LAGGARD_ABSENT)
 		warn("a plain consumer did not reconnect after the restart: %" PRIu64
@@ -167,8 +168,8 @@ static void tell_exempt(const struct messages *messages, msec now, const struct 
 	if (outcome->expired > 0)
 		warn("retention deleted %" PRIu64 " records that no consumer had acknowledged", outcome->expired);
 	if (outcome->left_by_choice > 0 && settings_keep(messages->settings))
-		warn("a consumer had enough and left %" PRIu64 " records%s", outcome->left_by_choice,
-			data ? "; they stay for the next one" : "");
+		warn("a consumer stopped reading and left %" PRIu64 " records%s", outcome->left_by_choice,
+			data ? "; they are retained for the next consumer" : "");
 }
 
 int messages_sum_up(const struct messages *messages, msec now, const struct producer *producer,

@@ -21,26 +21,26 @@
 
 static const struct option_row rows[] = {
 	{'m', "message", OPTION_TEXT, FIELD(message, const char *), "TEXT", NULL,
-		"send TEXT as one record; stdin is not read"},
+		"send TEXT as one record, and do not read stdin"},
 	{0, "min-consumers", OPTION_NUMBER, FIELD(min_consumers, uint64_t), "N", "MOSAIK_MIN_CONSUMERS",
-		"read stdin once N consumers are attached (1)"},
+		"wait for N consumers before reading (default 1)"},
 	{0, "max-consumers", OPTION_POSITIVE, FIELD(max_consumers, uint64_t), "N", "MOSAIK_MAX_CONSUMERS",
-		"serve N consumers; others wait for a place"},
+		"serve at most N consumers; further ones wait"},
 	{0, "accept-tag", OPTION_TEXTS, FIELD(accept_tags, struct texts), "TAG", "MOSAIK_ACCEPT_TAGS",
 		"refuse consumers without TAG"},
 	{0, "on-slow", OPTION_TEXT, FIELD(on_slow_text, const char *), "POLICY", "MOSAIK_ON_SLOW",
-		"block, disconnect or drop (block)"},
-	{0, "keep", OPTION_TEXT, FIELD(keep_text, const char *), "SIZE", "MOSAIK_KEEP", "keep records for consumers that come later"},
-	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "keep them on disk: a restart goes on there"},
+		"slow consumers: block (default), disconnect, drop"},
+	{0, "keep", OPTION_TEXT, FIELD(keep_text, const char *), "SIZE", "MOSAIK_KEEP", "retain records for consumers that connect later"},
+	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "store records in DIR, and resume after a restart"},
 	{0, "collect", OPTION_TEXT, FIELD(collect, const char *), "STREAM", NULL, NULL},
 	{0, "enqueue", OPTION_FLAG, FIELD(enqueue, bool), NULL, NULL, NULL},
 	{0, "follow", OPTION_FLAG, FIELD(follow, bool), NULL, NULL, NULL},
 	{0, "rewind", OPTION_TEXT, FIELD(rewind, const char *), "NAME=WHERE", NULL, NULL},
 	{0, "delete-group", OPTION_TEXT, FIELD(delete_group, const char *), "NAME", NULL, NULL},
-	{0, "rate", OPTION_TEXT, FIELD(rate_text, const char *), "N/s", "MOSAIK_RATE", "send N records a second at most"},
-	{0, "tee", OPTION_FLAG, FIELD(tee, bool), NULL, NULL, "copy stdin to stdout as well"},
+	{0, "rate", OPTION_TEXT, FIELD(rate_text, const char *), "N/s", "MOSAIK_RATE", "send at most N records per second"},
+	{0, "tee", OPTION_FLAG, FIELD(tee, bool), NULL, NULL, "also copy stdin to stdout"},
 	{0, "undelivered", OPTION_TEXT, FIELD(undelivered, const char *), "FILE", "MOSAIK_UNDELIVERED",
-		"append what no consumer took"},
+		"append dead letters to FILE"},
 	{0, "consumer-tag", OPTION_TEXTS, FIELD(consumer_tags, struct texts), "TAG", "MOSAIK_CONSUMER_TAGS", NULL},
 	{0, "max-waiting", OPTION_NUMBER, FIELD(max_waiting, uint64_t), "N", "MOSAIK_MAX_WAITING", NULL},
 	{0, "require-ticket", OPTION_TEXTS, FIELD(tickets, struct texts), "KEY", NULL, NULL},
@@ -63,7 +63,7 @@ static size_t choose(const char *option, const char *text, const char *const nam
 	for (size_t i = 0; i < CHOICES; i++)
 		if (strcmp(text, names[i]) == 0)
 			return i;
-	usage_error("--%s: '%s' is none of %s, %s and %s", option, text, names[0], names[1], names[2]);
+	usage_error("--%s: '%s' must be %s, %s or %s", option, text, names[0], names[1], names[2]);
 }
 
 static void read_choices(struct produce_settings *settings)
@@ -113,7 +113,7 @@ static void read_keep(struct produce_settings *settings)
 	else if (options_size(text, &settings->keep) != OK || settings->keep == 0)
 		usage_error("--keep: '%s' is not a size (64M), a time (7d), 'all' or 'none'", text);
 	if (settings->keep == UINT64_MAX && !settings->data)
-		usage_error("--keep %s has no end in memory: it needs --data DIR, or say a size", text);
+		usage_error("--keep %s needs --data DIR; without it, give a size such as 64M", text);
 }
 
 void settings_read(struct produce_settings *settings)
@@ -146,22 +146,22 @@ static void check(const void *of)
 
 	check_inbox(settings);
 	if (settings->max_record == 0 || settings->max_record > RECORD_SIZE_LIMIT)
-		usage_error("--max-record has to be between 1 and 1G");
+		usage_error("--max-record must be between 1 and 1G");
 	if (settings->max_consumers > 0 && settings->max_consumers < settings->min_consumers &&
 		settings->min_consumers != MIN_CONSUMERS_UNSAID)
 		usage_error("--max-consumers is less than --min-consumers");
 	if (settings->max_stall == 0)
-		usage_error("--max-stall 0 would disconnect everybody; 'inf' waits for ever");
+		usage_error("--max-stall 0 would disconnect every consumer; use 'inf' to wait forever");
 	if (settings->replies && settings->tee)
 		usage_error("--replies and --tee both write to stdout");
 	if (settings->replies && settings->data)
-		usage_error("--replies prints answers to who asks now: --data is for records that outlive that");
+		usage_error("--replies cannot be used with --data, because replies are not stored");
 	if (settings->collect && !settings->data)
-		usage_error("--collect takes records from others when they are on disk here: it needs --data DIR");
+		usage_error("--collect needs --data DIR, because it acknowledges records only when they are on disk");
 	if (settings->collect && (settings->message || settings->tee || settings->replies || settings->rate_text))
-		usage_error("--collect reads no stdin: -m, --tee, --replies and --rate do not go with it");
+		usage_error("--collect does not read stdin, so it cannot be used with -m, --tee, --replies or --rate");
 	if (settings->message && (settings->common.null || settings->common.json))
-		usage_error("-m is one record as it stands: no framing applies");
+		usage_error("-m sends its text as one record, so it cannot be used with -0 or -j");
 }
 
 const struct produce_settings settings_defaults = {
@@ -180,10 +180,10 @@ const struct produce_settings settings_defaults = {
 };
 
 static const char *const examples[] = {
-	"tail -f app.log | mosaik-produce -n demo logs     every line is a record",
-	"mosaik-produce -n demo -m 'hi there' hello        one record, no stdin",
-	"mosaik-produce -n demo -F raw backup < disk.img   a byte stream",
-	"mosaik-produce -n demo --keep 64M logs            for later readers, too",
+	"tail -f app.log | mosaik-produce -n demo logs     send each line as a record",
+	"mosaik-produce -n demo -m 'hi there' hello        send one record",
+	"mosaik-produce -n demo -F raw backup < disk.img   send a byte stream",
+	"mosaik-produce -n demo --keep 64M logs            retain the last 64 MiB",
 	NULL
 };
 

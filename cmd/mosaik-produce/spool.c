@@ -34,10 +34,11 @@ _Noreturn static void refuse(const char *directory, enum store_trouble trouble)
 	case STORE_IN_USE:
 		fail(EXIT_CONFIG, "in-use", NULL, "another process uses '%s' for this stream", directory);
 	case STORE_NEWER:
-		fail(EXIT_CONFIG, "newer", NULL, "the data in '%s' was written by a newer release than this one", directory);
+		fail(EXIT_CONFIG, "newer", NULL, "the data in '%s' was written by a newer version; upgrade this program",
+			directory);
 	case STORE_NO_LOCKS:
 		fail(EXIT_IO, "storage", NULL,
-			"the file system of '%s' has no locks, and without them two processes could write there", directory);
+			"the file system of '%s' has no locks, which --data needs to prevent concurrent writes", directory);
 	case STORE_NO_TROUBLE:
 	case STORE_FOREIGN:
 	case STORE_KILLED:
@@ -65,7 +66,7 @@ static void key_path(const struct produce_settings *settings, const struct id *s
 
 	id_format(stream, id);
 	if (snprintf(path, STORE_PATH_MAX, "%s/%s.key", settings->data, id) >= STORE_PATH_MAX)
-		fail(EXIT_CONFIG, "storage", NULL, "'%s' is too long a path", settings->data);
+		fail(EXIT_CONFIG, "storage", NULL, "the path '%s' is too long", settings->data);
 }
 
 void spool_create_identity(const struct produce_settings *settings, const struct id *stream)
@@ -279,8 +280,7 @@ static void tell_notice(struct spool *spool, const struct journal_notice *notice
 	case JOURNAL_PLACES_LOST:
 		spool->has_damage = true;
 		report("damaged", NULL,
-			"'%s' is damaged or missing: offsets and retention are lost, so all records are delivered again, marked, and "
-			"stay until --keep is given",
+			"'%s' is damaged or missing: offsets and retention are lost, so all records are redelivered, and are retained until --keep is given",
 			notice->file);
 		break;
 	case JOURNAL_CLOCK_JUMPED:
@@ -518,7 +518,7 @@ struct spool_closed spool_close(struct spool *spool, msec now, struct deletion_l
 	if (closed.error != 0 && closed.error != ENOSPC && closed.error != EDQUOT)
 		tell_failure(spool, closed.error);
 	else if (!closed.has_places)
-		warn("the disk of '%s' is too full to store the offsets; the next run may deliver records again, marked",
+		warn("the disk of '%s' is too full to store the offsets; the next run may redeliver records",
 			spool->settings->data);
 	result.has_failed = spool->has_failed;
 	spool->journal = NULL;

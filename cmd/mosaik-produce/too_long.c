@@ -12,7 +12,7 @@ void too_long_tell(const struct record_reader *reader, uint64_t *told)
 		return;
 	*told = count;
 	warn("%s: %s (%llu such records so far)", record_reader_where(reader),
-		found.last_is_cut ? "it is cut" : "it is left out", (unsigned long long)count);
+		found.last_is_cut ? "it is truncated" : "it is skipped", (unsigned long long)count);
 }
 
 void too_long_sum_up(const struct record_reader *reader)
@@ -20,6 +20,6 @@ void too_long_sum_up(const struct record_reader *reader)
 	struct long_records found = record_reader_long(reader);
 
 	if (found.skipped + found.cut > 0)
-		warn("of the records over the maximum, %llu were left out and %llu were cut", (unsigned long long)found.skipped,
-			(unsigned long long)found.cut);
+		warn("of the records over --max-record, %llu were skipped and %llu were truncated",
+			(unsigned long long)found.skipped, (unsigned long long)found.cut);
 }

@@ -130,7 +130,7 @@ all_know() {
 	run -77 timeout "$(scaled 15)" mosaik-group --no-local --lan -i key -p "$(cat hub)" join g </dev/null
 	[[ $output == *"in use by an older process"* ]]
 	MOSAIK_BIND='' run -69 timeout "$(scaled 15)" mosaik-group --no-local -i key -p "$(cat hub)" lock l --try -- true
-	[[ $output == *"keeps locks: mosaik-bootstrap does"* ]]
+	[[ $output == *"no lock server can be reached: run mosaik-bootstrap"* ]]
 	eventually grep -q "in use twice: a newer process" older.err
 	kill -0 "$pid"
 }

@@ -23,7 +23,7 @@ says() {
 @test "doctor 1: wrong network" {
 	ready mosaik-bootstrap -b 127.0.0.1:0 >token
 	MOSAIK_NETWORK=other run -1 mosaik-catalog doctor -p "$(cat token)"
-	says FAIL network "another network than 'other'"
+	says FAIL network "does not belong to network 'other'"
 	says FAIL members
 }
 
@@ -37,9 +37,9 @@ says() {
 
 @test "doctor 3: nobody there" {
 	run -1 mosaik-catalog doctor
-	says FAIL members "nobody of network '$MOSAIK_NETWORK'"
+	says FAIL members "no node of network '$MOSAIK_NETWORK'"
 	run -1 mosaik-catalog doctor -p 127.0.0.1:9
-	says FAIL reach "nobody listens"
+	says FAIL reach "no process listens"
 }
 
 @test "doctor 4: UDP swallowed, while others answer" {
@@ -101,7 +101,7 @@ make_ahead() {
 	mosaik-key gen key >/dev/null
 	chmod 644 key
 	run -1 mosaik-catalog doctor -i key
-	says FAIL key "can be read by others"
+	says FAIL key "is readable by other users"
 	says ok member
 	run -1 mosaik-catalog doctor -i missing
 	says FAIL key "No such file"
@@ -124,5 +124,5 @@ make_ahead() {
 	run -0 mosaik-catalog doctor
 	chmod 777 run
 	run -1 mosaik-catalog doctor
-	says FAIL rendezvous "not safely yours"
+	says FAIL rendezvous "has an unsafe owner or mode"
 }

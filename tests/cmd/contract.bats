@@ -103,9 +103,9 @@ without_reader() {
 	done
 	run -64 mosaik-produce --max-stall 0 s
 	run -69 mosaik-consume -w 100ms first second
-	[ "$output" = "mosaik-consume: error[no-producer]: no producer of stream 'first' and others on network '$MOSAIK_NETWORK' within the wait" ]
+	[ "$output" = "mosaik-consume: error[no-producer]: no producer of stream 'first' and others on network '$MOSAIK_NETWORK' was found within the wait (-w)" ]
 	run -69 mosaik-produce -w 100ms -m x s
-	[ "$output" = "mosaik-produce: error[no-consumer]: 0 of 1 consumers of stream 's' on network '$MOSAIK_NETWORK' came within the wait" ]
+	[ "$output" = "mosaik-produce: error[no-consumer]: 0 of 1 consumers of stream 's' on network '$MOSAIK_NETWORK' connected within the wait (-w)" ]
 	# A producer that dies.
 	ready mosaik-consume -q -e s >out 2>err
 	local consumer=$pid
@@ -117,7 +117,7 @@ without_reader() {
 	kill -KILL "$pid"
 	wait "$pid" || true
 	status_of "$consumer"
-	[ "$exit_status $(cat err)" = "74 mosaik-consume: error[vanished]: 1 producers went without an end, and did not come back" ]
+	[ "$exit_status $(cat err)" = "74 mosaik-consume: error[vanished]: 1 producers disconnected without an end marker and did not reconnect" ]
 	# A command that fails.
 	strict() { exec mosaik-consume -q --strict "$@" s -- false; }
 	ready strict 2>err

@@ -41,7 +41,7 @@ worker() {
 	[ "$exit_status" = 0 ]
 	[ "$(sort two)" = $'first 1\nlast ' ]
 	[ "$(cat left)" = bad ]
-	grep -q "record 1 is given up: it failed 2 times" err
+	grep -q "record 1 is dead-lettered: it failed 2 times" err
 }
 
 @test "without a command, workers share what they write; the name keeps its place" {

@@ -54,7 +54,7 @@ health() { mosaik-catalog groups -j | jq -r "select(.name == \"$1\") | \"\(.heal
 	done
 	printf '%s\n' "data $PWD/data" >conf.1       # nobody else has what is in conf
 	kill -HUP "$host_1"
-	eventually grep -q "no other member has what it holds" host1.err
+	eventually grep -q "no other member has its data" host1.err
 	says 0 value mosaik-map get conf key
 }
 

@@ -24,8 +24,8 @@ says() { [ "$(tail -n 1 world)" = "$1" ]; }
 	background mosaik-consume --discover dht logs >out 2>consumer.err
 	[ "$(mosaik-catalog -w 30 --discover dht peers | wc -l)" = 1 ]
 	mosaik-catalog --discover dht doctor >checks
-	grep -q '^ok.dht.it sees this host at its own address 127.0.0.1' checks
-	grep -q '^ok.dht.1 nodes have left a note there' checks
+	grep -q '^ok.dht.the DHT sees this host at its own address 127.0.0.1' checks
+	grep -q '^ok.dht.1 nodes are announced in the DHT' checks
 	grep -q '^ok.member.* answers and knows ' checks
 	mosaik-produce -w 30 --discover mdns,dht -m hello logs
 	eventually diff out <(echo hello)
@@ -33,7 +33,7 @@ says() { [ "$(tail -n 1 world)" = "$1" ]; }
 	[[ $output == *"error[no-peer]: nobody of network "*" is known here"* ]]
 	kill -9 "$pid"
 	run -1 mosaik-catalog --discover dht doctor
-	grep -q '^warn.dht.* left a note there and does not answer' <<<"$output"
+	grep -q '^warn.dht.* is announced in the DHT but does not answer' <<<"$output"
 }
 
 @test "libtorrent reads the items that we store, and we read its own" {

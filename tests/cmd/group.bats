@@ -295,7 +295,7 @@ picky() { # a machine that refuses what is not a number
 	run -0 mosaik-group query g total -w "$(scaled 20)" -W "$(scaled 20)"
 	[ "$output" = 215 ]
 	run -65 mosaik-group query g ""
-	[ "$output" = "mosaik-group: error[empty]: an empty question asks nothing" ]
+	[ "$output" = "mosaik-group: error[empty]: the query is empty" ]
 	run -65 mosaik-group query g - </dev/null
 }
 
@@ -383,7 +383,7 @@ snapshots() {
 	printf '%s\n' two three >&8
 	# Without -w, and asked after them, it ends and says where; so they were told the same.
 	run -75 mosaik-group "${asked[@]}" propose g - -W "$(scaled 15)" <<<$'later\nlast'
-	[[ $output == *"error[stopped]: command 1 was not confirmed, and none after it" ]]
+	[[ $output == *"error[stopped]: command 1 was not confirmed, nor was any later command" ]]
 	kill -CONT "${stopped[@]}"
 	echo four >&8
 	exec 8>&-
@@ -421,7 +421,7 @@ seven_megabytes() {
 	[[ $output =~ ^15\ seen\ [0-9]\ restored\ yes$ ]]
 	run -0 --separate-stderr mosaik-group log g
 	[ "${#lines[@]}" -lt 15 ]
-	[[ $stderr == *"the log begins behind them"* ]]
+	[[ $stderr == *"the log starts after them"* ]]
 	run -65 mosaik-group log g --from 1
 	[[ $output == *gap* ]]
 }
@@ -514,7 +514,7 @@ long_lines() { for i in $(seq "$1" "$2"); do printf '%s ' "$i"; head -c 100000 /
 	members b
 	mosaik-group propose g three -w 10
 	eventually has followed $'one\ntwo\nthree'
-	grep -q "began anew" warned
+	grep -q "started a new history" warned
 }
 
 @test "log --follow goes on, from where it was, when its member dies" {

@@ -42,7 +42,7 @@ echoes() { # a machine that answers with what it was asked
 	run -0 mosaik-group propose -j g - <<<'{"data":"x"}'
 	[ "$output" = '{"index":4,"result":"x"}' ]
 	run -65 mosaik-group propose -j g - <<<'build 17'
-	[[ $output == *"-F lines -j takes lines as they are" ]]
+	[[ $output == *"use -F lines -j to read plain lines" ]]
 }
 
 @test "join and log: plain lines in and JSON out" {

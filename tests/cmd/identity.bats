@@ -111,7 +111,7 @@ patiently() { "$@" -w "$(scaled 20)" -W "$(scaled 20)"; }
 	[[ $output = *"'users' and 'scratch' would be one store"* ]]
 	ready mosaik-map -q serve users --lan -k team.key <>silence
 	daemon --data d --serve 'map scratch --lan -k team.key' --serve 'map conf --lan'
-	eventually grep -q 'tried again in 2 s' daemon.err
+	eventually grep -q 'retrying in 2 s' daemon.err
 	mosaik-map put conf a 1
 }
 

@@ -13,9 +13,9 @@ load helper
 		status_of "$pid"
 		[ "$(cat out)" = "${lines[$action]}" ]
 	done
-	[[ $output == *"0 were left out and 1 were cut"* && $output == *" skipped=0 cut=1 "* ]]
+	[[ $output == *"0 were skipped and 1 were truncated"* && $output == *" skipped=0 cut=1 "* ]]
 	run -64 mosaik-produce --on-long drop s
-	[[ $output == *"none of fail, skip and cut"* ]]
+	[[ $output == *"must be fail, skip or cut"* ]]
 }
 
 @test "a log that is forwarded goes on behind a long line, by the environment too" {
@@ -28,7 +28,7 @@ load helper
 	eventually grep -qx third out
 	echo fourth >>app.log
 	eventually grep -qx fourth out
-	grep -q "it is left out (1 such records so far)" err
+	grep -q "it is skipped (1 such records so far)" err
 }
 
 @test "a consumer goes on behind a record over its own maximum" {
@@ -137,8 +137,8 @@ given() {
 		cmp "$file" out
 	done
 	[ "$(cat err.crlf err.mark err.nul err.latin1)" = "" ]
-	grep -q "the input is UTF-16: it is sent as it is" err.utf16be
-	grep -q "the input is UTF-16: it is sent as it is" err.utf16le
+	grep -q "the input is UTF-16 and is sent unchanged" err.utf16be
+	grep -q "the input is UTF-16 and is sent unchanged" err.utf16le
 }
 
 # interrupted KIND INPUT SEEN: a producer gets INPUT and, when SEEN has arrived, a signal. Its consumer's status is in $exit_status.
@@ -161,7 +161,7 @@ interrupted() {
 
 @test "a signal never makes a record of half a record, nor a whole of half a byte stream" {
 	interrupted lines 'rm /tmp/a\nrm /' 'rm /tmp/a'
-	[ "$exit_status $(cat told)" = "0 mosaik-produce: error[unfinished]: stopped inside a record: what was read of it is not sent, and its rest stays in the input" ]
+	[ "$exit_status $(cat told)" = "0 mosaik-produce: error[unfinished]: stopped inside a record: the part that was read is not sent, and the rest stays in the input" ]
 	interrupted u32 '\0\0\0\1a\0\0\0\5bc' a
 	[ "$exit_status" = 0 ]
 	interrupted null 'a\0' a

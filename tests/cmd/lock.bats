@@ -221,7 +221,7 @@ no_overlap() {
 	on b background mosaik-group lock l -- touch second 2>b.err
 	pid_b=$pid
 	kill -KILL "$pid_a"
-	TEST_TIME_FACTOR=3 eventually grep -q "'mosaik-group declare-dead l' says that it is over" b.err
+	TEST_TIME_FACTOR=3 eventually grep -q "cannot be stopped from here; if it has ended, run 'mosaik-group declare-dead l'" b.err
 	[ ! -e second ]
 	kill "$pid_b"
 	ends_with "$pid_b" 143

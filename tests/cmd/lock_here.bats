@@ -53,7 +53,7 @@ order_is() { [ "$(awk '{ print $1, $2 }' log | xargs)" = "$*" ]; }
 	eventually says 'begin a .*'
 	# Becoming a keeper takes longer than this.
 	run -124 timeout "$(scaled 10)" mosaik-group -b "$(free_address)" lock l --expect 1 -W 1ms -- true
-	[[ $output == *"error[deadline]: the lock was not got within the timeout" ]]
+	[[ $output == *"error[deadline]: the lock was not acquired within the timeout" ]]
 	touch a.go
 	ends_with "$pid_a" 0
 }
@@ -163,7 +163,7 @@ tidy() { rm -r "$(mosaik-catalog -v peers 2>&1 | grep -o "/tmp/mosaik-$(id -u)/[
 
 @test "--expect says that there are others: without keepers nobody gets the lock" {
 	run -69 mosaik-group lock l --expect 3 --try -- touch ran
-	[[ "$output" == *"no keeper of locks is known here: name one with -p"* ]]
+	[[ "$output" == *"no lock server is known: name one with -p"* ]]
 	run -124 mosaik-group lock l --expect 3 -W 0.5 -- touch ran
 	[ ! -e ran ]
 	run -0 mosaik-group lock l --expect 1 --try -- touch ran
@@ -172,7 +172,7 @@ tidy() { rm -r "$(mosaik-catalog -v peers 2>&1 | grep -o "/tmp/mosaik-$(id -u)/[
 @test "a folder that cannot be used is an error, and CMD does not run" {
 	: >run
 	run -71 mosaik-group lock l -- touch ran
-	[[ "$output" == *"locks need the folder '$PWD/run', which is no folder"* ]]
+	[[ "$output" == *"locks need the directory '$PWD/run', which is no folder"* ]]
 	rm run
 	mkdir -m 777 run
 	chmod 777 run
@@ -211,7 +211,7 @@ tidy() { rm -r "$(mosaik-catalog -v peers 2>&1 | grep -o "/tmp/mosaik-$(id -u)/[
 	END
 	chmod +x deploy
 	run -0 mosaik-group lock l -- ./deploy
-	[[ "$output" == *"what it left running was ended with it: setsid(1)"* ]]
+	[[ "$output" == *"its remaining processes were killed; use setsid(1)"* ]]
 	asked() { [ "$(xargs <log)" = "up asked" ]; }
 	eventually asked
 	run -0 mosaik-group lock l -- sh -c "setsid sh -c 'echo \$\$ >pid; exec tail -f /dev/null' >/dev/null 2>&1 3>&- & until [ -s pid ]; do :; done"

@@ -14,9 +14,9 @@ propose() { seq "$1" "$2" | mosaik-group propose log - -w "$(scaled 20)" >/dev/n
 	daemon
 	propose 1 1000
 	eventually ends_with 800 200 1000
-	grep 'the log begins behind them' said
+	grep 'the log starts after them' said
 	run -65 mosaik-group log log --from 1
-	[[ "$output" == *"are not to be had any more"* ]]
+	[[ "$output" == *"are no longer available"* ]]
 	kill "$pid"
 	status_of "$pid"
 	daemon

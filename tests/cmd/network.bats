@@ -151,7 +151,7 @@ $secret" ]
 @test "mosaik-bootstrap: --advertise takes a host's name, and a key from a text gets a warning" {
 	ready mosaik-bootstrap -b 127.0.0.1:0 --advertise localhost:6677 -s "a text" >token 2>err
 	[[ "$(cat token)" =~ ^[0-9a-f]{64}@localhost:6677$ ]]
-	grep -q "others can guess the key" err
+	grep -q "a key derived from a seed text can be guessed" err
 	[[ "$(tr '\0' ' ' <"/proc/$pid/cmdline")" != *"a text"* ]]
 	listed() { mosaik-catalog -j peers | grep -qE '"addrs?":\[?"(127.0.0.1|\[::1\]):6677"'; }
 	eventually listed

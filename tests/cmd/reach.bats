@@ -86,7 +86,7 @@ speaks_mdns() { ip netns exec "mosaik-$$-$1" ss -Hlun 'sport = :5353' | grep -q 
 	grep -q 10.98.0.2 peers
 	on 1 0 mosaik-catalog --discover mdns doctor >checks 2>asker.err &
 	status_of $!
-	grep -q '^ok.lan.1 nodes say that they are there' checks
+	grep -q '^ok.lan.1 nodes are announced on this LAN' checks
 	grep -q '^ok.member.* answers and knows ' checks
 	speaks_mdns 2
 	[ ! -s strange ]
@@ -200,12 +200,12 @@ is_way() { [ "$( (on 1 0 mosaik-catalog -o way graph) | sort -u | xargs)" = "$1"
 	cmp sent got
 	(on 2 0 mosaik-catalog doctor) >checks || true
 	[[ $( (on 2 0 mosaik-catalog -j me)) == *'"reach":"nat","seen":"10.98.0.2:'* ]]
-	grep -q '^ok.nat.this host is behind one, at 10.98.0.2:[0-9]*: others reach its nodes through a member that relays' checks
+	grep -q '^ok.nat.this host is behind a NAT, at 10.98.0.2:[0-9]*: other hosts reach its nodes through a relay' checks
 }
 
 # is_reached WORD: that is what a command on host 2 says of itself. A busy member knocks late, and then nothing is known
 is_reached() { [ "$( (on 2 0 mosaik-catalog -o reach "${@:2}" me))" = "$1" ]; }
-is_advised() { (on 2 0 mosaik-catalog doctor) | grep "^ok.firewall.one lets in only answers: nobody can dial 10.98.0.2:[0-9]*; others reach"; }
+is_advised() { (on 2 0 mosaik-catalog doctor) | grep "^ok.firewall.a NAT or firewall blocks incoming connections to 10.98.0.2:[0-9]*; other hosts reach"; }
 
 @test "a firewall that lets in only answers is noticed, and stands in nobody's way" {
 	[ "$(id -u)" = 0 ] && command -v ip nft >/dev/null && host 1 && host 2 && wall 2 || skip "needs root, ip netns and nft"

@@ -11,7 +11,7 @@ key() { mosaik-key gen "$1" >/dev/null && mosaik-key pub "$1"; }
 	ready mosaik-produce --accept-tag gold --accept-tag paid s <feed 2>produce.err
 	run --separate-stderr mosaik-consume -t gold -w 1 s
 	[ "$status" = 77 ]
-	[[ $stderr == *"does not accept us (10403)"* ]]
+	[[ $stderr == *"does not accept this consumer (10403)"* ]]
 	[[ $stderr == *"error[refused]"* ]]
 	ready mosaik-consume -t paid -t gold -c 1 s >out
 	reader=$pid
@@ -33,9 +33,9 @@ key() { mosaik-key gen "$1" >/dev/null && mosaik-key pub "$1"; }
 		reader[i]=$pid
 	done
 	eventually taken "$producer" 3 4
-	[ "$(cat err? | grep -c "has no free place: waiting in line")" = 4 ]
+	[ "$(cat err? | grep -c "has reached its --max-consumers: waiting for admission")" = 4 ]
 	for i in 1 2 3 4 5 6 7; do
-		grep -q "waiting in line" "err$i" || { kill -TERM "${reader[i]}"; break; }
+		grep -q "waiting for admission" "err$i" || { kill -TERM "${reader[i]}"; break; }
 	done
 	eventually taken "$producer" 3 3
 	exec 8>&-
@@ -60,7 +60,7 @@ taken() {
 	two=$pid
 	ready mosaik-consume -c 1 s >third 2>third.err
 	three=$pid
-	eventually grep -q "waiting in line" third.err
+	eventually grep -q "waiting for admission" third.err
 	echo 2 >&8
 	status_of "$two"
 	echo 3 >&8
@@ -78,9 +78,9 @@ taken() {
 	eventually test -s first
 	run --separate-stderr mosaik-consume -w 1 s
 	[ "$status" = 69 ]
-	[[ $stderr == *"has no place for another consumer (10509)"* ]]
+	[[ $stderr == *"has no capacity for another consumer (10509)"* ]]
 	[[ $stderr == *"none of 1 producers"* ]]
-	grep -q "is refused: all places are taken, and the line for them is full (10509)" produce.err
+	grep -q "is refused: --max-consumers and --max-waiting are both reached (10509)" produce.err
 	exec 8>&-
 }
 

@@ -86,7 +86,7 @@ load helper
 	sent() { kill -USR1 "$producer" && grep -q "records=6" err; }
 	eventually sent
 	kill -KILL "$consumer"
-	eventually grep -q "[56] records wait for it, or for the next one" err
+	eventually grep -q "[56] records are held for it or for the next consumer" err
 	ready mosaik-consume -j s >two
 	eventually grep -q '"6"' two
 	echo 7 >&8
@@ -205,9 +205,9 @@ load helper
 	eventually grep -q . slow
 	kill -STOP "$slow"
 	timeout "$(scaled 60)" bash -c 'yes "$(printf %1000s)" | head -n 60000 >&8' 8>&8
-	eventually grep -q "was too slow and is disconnected: it missed data (10413)" produce.err
+	eventually grep -q "was too slow and is disconnected: it missed records (10413)" produce.err
 	kill -CONT "$slow"
-	eventually grep -q "found us too slow" slow.err
+	eventually grep -q "disconnected this consumer as too slow" slow.err
 	grep -q "(10413)" slow.err
 	exec 8>&-
 }
@@ -237,7 +237,7 @@ load helper
 	seq 2 | mosaik-produce s
 	status_of "$reader"
 	[ "$exit_status" = 0 ]
-	[ "$(grep -c "'false' ended with status 1" err)" = 2 ]
+	[ "$(grep -c "'false' exited with status 1" err)" = 2 ]
 	ready_before mosaik-consume -e --strict s -- false
 	reader=$pid
 	seq 2 | mosaik-produce s || true

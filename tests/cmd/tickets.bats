@@ -48,7 +48,7 @@ accepted() {
 	feed
 	ready mosaik-produce --require-ticket "$issuer" s <feed 2>produce.err
 	refused
-	[[ $stderr == *"does not accept us: a ticket is required, and it is missing (10403): it is asked again later"* ]]
+	[[ $stderr == *"does not accept this consumer: a ticket is required, and it is missing (10403): retrying later"* ]]
 	refused --ticket wrong.jwt
 	[[ $stderr == *"is not signed by the issuer's key (10403)"* ]]
 	refused --ticket stolen.jwt
@@ -82,7 +82,7 @@ expired() { [ "$(date +%s)" -ge "$(cut -d. -f2 "$1" | tr '_-' '/+' | base64 -d 2
 	ready mosaik-produce s <feed
 	run --separate-stderr mosaik-consume --require-ticket "$issuer" -w 1 s
 	[ "$status" = 69 ]
-	[[ $stderr == *"1 producers of stream 's'"*"but none that is wanted"*"a ticket is required, and it is missing"* ]]
+	[[ $stderr == *"1 producers of stream 's'"*"but none meets the requirements"*"a ticket is required, and it is missing"* ]]
 }
 
 @test "on both sides at once" {
@@ -144,8 +144,8 @@ ended_in_time() { # OUTPUT TICKET
 	children+=($!)
 	eventually grep -q "no longer accepted, and is disconnected: a ticket is required, and the one that is there has expired (10403)" produce.err
 	touch over
-	eventually grep -q "does not accept us (10403)" err
-	eventually grep -q "does not accept us: a ticket is required, and the one that is there has expired (10403)" err
+	eventually grep -q "does not accept this consumer (10403)" err
+	eventually grep -q "does not accept this consumer: a ticket is required, and the one that is there has expired (10403)" err
 	ended_in_time out short.jwt
 }
 
@@ -293,7 +293,7 @@ ended_in_time() { # OUTPUT TICKET
 	feed
 	ready mosaik-produce --max-rtt 0 s <feed 2>produce.err    # everybody is, once the round trip is measured
 	refused
-	[[ $stderr == *"does not accept us: the round trip is longer than --max-rtt allows, 0 ms (10403)"* ]]
+	[[ $stderr == *"does not accept this consumer: the round trip is longer than --max-rtt allows, 0 ms (10403)"* ]]
 	grep -q "is refused: the round trip is longer than --max-rtt allows, 0 ms (10403)" produce.err
 }
 

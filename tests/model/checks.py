@@ -13,7 +13,7 @@ from world import SOURCE
 # The second wording of each is that of versions before record accounting.
 LOST = re.compile(r"error\[.*?\]: (\d+) records (?:were lost|were taken by nobody)")
 UNPROCESSED = re.compile(r"error\[.*?\]: (\d+) records are unprocessed|nobody came for (\d+) records")
-ANY_COUNT = re.compile(r"(\d+) records(?! are unprocessed| wait for)")
+ANY_COUNT = re.compile(r"(\d+) records(?! are unprocessed| wait for| are held for)")
 MISSED = re.compile(r"error\[missed\]: (\d+) consumers")
 INFINITY = float("inf")
 STOP_TIMEOUT = 1.8      # seconds; a program that takes longer after a signal has given up waiting, which it does after 2 s

@@ -45,8 +45,8 @@ static msec wait_until(const struct guest *guest)
 
 void guest_warn(const struct guest *guest)
 {
-	warn("nobody of network '%s' answers yet: %s%s", guest->common.network_text,
-		error_is_of_release(guest->failure) ? "the node that was asked " : "", error_text(guest->failure));
+	warn("no node of network '%s' answers yet: %s%s", guest->common.network_text,
+		error_is_of_release(guest->failure) ? "the contacted node " : "", error_text(guest->failure));
 }
 
 /* A user who waits for others may wait for ever, and nothing else would say why. */
@@ -61,7 +61,7 @@ static void tell_silence(struct guest *guest, msec now)
 	if (has_peers)
 		guest_warn(guest);
 	else
-		warn("still waiting: nobody of network '%s' is known here; a node on another host is named with -p HOST:PORT",
+		warn("still waiting: no node of network '%s' was found; use -p HOST:PORT for a node on another host",
 			guest->common.network_text);
 }
 
@@ -302,7 +302,7 @@ void guest_turn_to(struct guest *guest, const struct id *peer)
 /* The addresses of -p, without the ids before them, as many as fit in. */
 static void write_tried(const struct texts *peers, char out[TRIED_SIZE])
 {
-	size_t size = (size_t)snprintf(out, TRIED_SIZE, "looked at %s", peers->count == 0 ? "no peer (-p)" : "");
+	size_t size = (size_t)snprintf(out, TRIED_SIZE, "tried %s", peers->count == 0 ? "no peer (-p)" : "");
 
 	for (size_t i = 0; i < peers->count; i++) {
 		const char *at = strchr(peers->text[i], '@'), *address = at ? at + 1 : peers->text[i];
@@ -322,8 +322,9 @@ _Noreturn void guest_fail(const struct guest *guest, int status)
 	char where[LOCAL_PATH_SIZE], tried[TRIED_SIZE], looked[TRIED_SIZE + LOCAL_PATH_SIZE + 32];
 	char named[TRIED_SIZE + LOCAL_PATH_SIZE + 32];
 	const char *const hints[] = {looked,
-		"start a node there, or name one: -p PEERID@HOST:PORT (mosaik-bootstrap prints it); --discover mdns finds those of a LAN",
-		"-w 10s waits for one; mosaik-catalog doctor looks for the reason", NULL};
+		"start a node, or give its address with -p PEERID@HOST:PORT (mosaik-bootstrap prints it); "
+		"on a LAN, use --discover mdns",
+		"use -w 10s to wait for a node, or run 'mosaik-catalog doctor' to find the cause", NULL};
 
 	local_path(&common->network, where);
 	write_tried(&common->peers, tried);
@@ -332,19 +333,19 @@ _Noreturn void guest_fail(const struct guest *guest, int status)
 	if (common->no_local)
 		snprintf(looked, sizeof looked, "%s; --no-local is set", tried);
 	else
-		snprintf(looked, sizeof looked, "%s, and in %s", tried, where);
+		snprintf(looked, sizeof looked, "%s, and the local nodes in %s", tried, where);
 	if (status == EXIT_DEADLINE)
 		fail(status, "deadline", hints, "no answer from network '%s' within the timeout%s%s", common->network_text,
 			guest->names_tried ? "; " : "", guest->names_tried ? named : "");
 	if (guest->nobody)
-		fail(status, "no-peer", hints, "nobody of network '%s' is known here", common->network_text);
+		fail(status, "no-peer", hints, "no node of network '%s' was found", common->network_text);
 	if (status == EXIT_PROTOCOL)
-		fail(status, error_name(guest->failure), NULL, "the node that was asked %s", error_text(guest->failure));
+		fail(status, error_name(guest->failure), NULL, "the contacted node %s", error_text(guest->failure));
 	if (status == EXIT_REFUSED)
 		fail(status, error_name(guest->failure), NULL,
-			"the peer that was asked %s: not network '%s', or not the key in -p", error_text(guest->failure),
-			common->network_text);
-	fail(status, "no-answer", hints, "no member of network '%s' answered: %s%s%s", common->network_text,
+			"the contacted node %s: it is not in network '%s', or its peer id differs from the one in -p",
+			error_text(guest->failure), common->network_text);
+	fail(status, "no-answer", hints, "no node of network '%s' answered: %s%s%s", common->network_text,
 		error_text(guest->failure), guest->names_tried ? "; " : "", guest->names_tried ? named : "");
 }
 

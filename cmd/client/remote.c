@@ -528,7 +528,7 @@ struct remote *remote_find(struct remote_wanted *wanted)
 	struct client_fact fact;
 
 	if (wanted->id && wanted->id[strspn(wanted->id, "0123456789abcdef")] != '\0')
-		usage_error("--id '%s': an id has the digits 0 to 9 and a to f", wanted->id);
+		usage_error("--id '%s': an id consists of the digits 0 to 9 and a to f", wanted->id);
 	*remote = (struct remote){.wanted = *wanted,
 		.guest = {.common = *wanted->common,
 			.patient = wanted->waits,

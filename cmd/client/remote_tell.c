@@ -21,11 +21,13 @@ static void tell_two(const struct remote *remote)
 	id_format_short(&other->id, id[1]);
 	/* A capacity may follow the types, and -T does not mention it. */
 	if (size == strcspn(other->types, " ") && memcmp(one->types, other->types, size) == 0)
-		report("ambiguous", NULL, "there are two: %s '%s' on network '%s' is %s%s%s and %s%s%s; say which with --id",
-			wanted->kind, wanted->name, network, id[0], *one->types ? " of " : "", one->types, id[1],
-			*other->types ? " of " : "", other->types);
+		report("ambiguous", NULL,
+			"%s '%s' on network '%s' is ambiguous: it matches %s%s%s and %s%s%s; choose one with --id",
+			wanted->kind, wanted->name, network, id[0], *one->types ? " of types " : "", one->types, id[1],
+			*other->types ? " of types " : "", other->types);
 	else
-		report("types", NULL, "there are two: %s '%s' on network '%s' is of %s and of %s; say which with -T",
+		report("types", NULL,
+			"%s '%s' on network '%s' is ambiguous: it exists with types %s and with types %s; choose one with -T",
 			wanted->kind, wanted->name, network, one->types, other->types);
 }
 
@@ -36,7 +38,7 @@ static void tell_other(const struct remote *remote)
 	const char *network = remote->guest.common.network_text;
 
 	if (wanted->types && !group_name_types_match(remote->found.other_types, wanted->types))
-		report("types", NULL, "%s '%s' on network '%s' is of %s, not of %s", wanted->kind, wanted->name, network,
+		report("types", NULL, "%s '%s' on network '%s' has types %s, not %s", wanted->kind, wanted->name, network,
 			remote->found.other_types, wanted->types);
 	else
 		report("id", NULL, "no %s '%s' on network '%s' has an id that begins with '%s'", wanted->kind, wanted->name,
@@ -65,15 +67,15 @@ static void tell_unlisted(const struct remote *remote)
 	const struct remote_wanted *wanted = &remote->wanted;
 	const struct common *common = &remote->guest.common;
 	char looked[160], near[ENTRY_NAME_MAX + 64] = "", type_this[512], network[OPTIONS_NETWORK_SIZE];
-	const char *hints[5] = {looked, type_this, "-w 10s waits for one", NULL, NULL};
+	const char *hints[5] = {looked, type_this, "use -w 10s to wait for one", NULL, NULL};
 	bool plain = strcmp(wanted->kind, "group") == 0;
 
-	snprintf(looked, sizeof looked, "looked at the entries of %zu peers", guest_catalog(&remote->guest)->live);
+	snprintf(looked, sizeof looked, "searched the catalog entries of %zu peers", guest_catalog(&remote->guest)->live);
 	options_network_words(common, network);
 	snprintf(type_this, sizeof type_this, "to start one: mosaik-%s %s %s %s", wanted->kind, network,
 		plain ? "join" : "serve", wanted->name);
 	if (remote->found.near[0] != '\0') {
-		snprintf(near, sizeof near, "there is '%s'", remote->found.near);
+		snprintf(near, sizeof near, "did you mean '%s'?", remote->found.near);
 		hints[3] = near;
 	}
 	report(plain ? "no-group" : "no-replica", hints, "no live %s of %s '%s' on network '%s'", plain ? "member" : "replica",
@@ -100,8 +102,8 @@ void remote_tell_missing(struct remote *remote, int status)
 	const struct remote_wanted *wanted = &remote->wanted;
 
 	if (status == EXIT_REFUSED)
-		report("wrong-key", (const char *const[]){"-k FILE names the key that the members were started with", NULL},
-			"the members of %s '%s' have another key", wanted->kind, wanted->name);
+		report("wrong-key", (const char *const[]){"use -k FILE with the key that the members were started with", NULL},
+			"the members of %s '%s' use a different key", wanted->kind, wanted->name);
 	else if (remote->found.outcome == FIND_TWO)
 		tell_two(remote);
 	else if (remote->found.has_other && remote->found.group.members == 0)
@@ -119,7 +121,7 @@ void remote_tell_missing(struct remote *remote, int status)
 
 int remote_malformed(void)
 {
-	report("malformed", NULL, "the member's answer cannot be understood");
+	report("malformed", NULL, "the member sent a malformed response");
 	return EXIT_PROTOCOL;
 }
 
@@ -161,30 +163,31 @@ static int tell(const struct remote *remote, enum error reason)
 		return EXIT_YES;
 	case ERROR_NOT_LEADER:
 		report("no-leader", NULL, "%s '%s' has no leader now: %s%s", kind, name,
-			remote->writes ? "nothing was changed" : "a majority of its voters is needed",
+			remote->writes ? "nothing was changed" : "a quorum of its voters must be up",
 			remote->is_redirected ? "; it has conflicting histories, which status lists" : "");
 		return remote->writes ? EXIT_TEMPORARY : EXIT_UNAVAILABLE;
 	case ERROR_TIMEOUT:
 		report("deadline", NULL, "%s '%s' did not answer in time", kind, name);
 		return EXIT_DEADLINE;
 	case ERROR_INDETERMINATE:
-		report("indeterminate", NULL, "%s '%s': the member that was asked cannot tell whether it was done", kind, name);
+		report("indeterminate", NULL, "%s '%s': the outcome is unknown; the write may or may not have been applied",
+			kind, name);
 		return EXIT_DEADLINE;
 	case ERROR_MALFORMED:
-		report("malformed", NULL, "%s '%s' does not understand the question", kind, name);
+		report("malformed", NULL, "%s '%s' rejected the request as malformed", kind, name);
 		return EXIT_PROTOCOL;
 	case ERROR_NOT_ALLOWED:
-		report("not-allowed", NULL, "%s '%s': whoever can be reached only reads", kind, name);
+		report("not-allowed", NULL, "%s '%s': only read-only members can be reached", kind, name);
 		return EXIT_REFUSED;
 	case ERROR_OLDER_MEMBER:
 		report("older-member",
-			(const char *const[]){"update all members; until then, only what that release knows works",
+			(const char *const[]){"upgrade all members; until then, only the commands of the older version work",
 				"a voter that is down counts as older until the other members have seen its version", NULL},
-			"a member of %s '%s' runs an older release, which does not know this command; nothing was changed",
+			"a member of %s '%s' runs an older version, which does not support this command; nothing was changed",
 			kind, name);
 		return EXIT_PROTOCOL;
 	default:
-		report(error_name(reason), NULL, "%s '%s': the member that was asked %s%s", kind, name, error_text(reason),
+		report(error_name(reason), NULL, "%s '%s': the contacted member %s%s", kind, name, error_text(reason),
 			remote->writes ? "; nothing was changed" : "");
 		return EXIT_TEMPORARY;
 	}
@@ -199,8 +202,8 @@ static void tell_late(const struct remote *remote)
 {
 	if (remote->open == 0 && remote->was_up)
 		report("deadline", NULL,
-			remote->writes ? "not done within the timeout, and nothing is under way"
-				       : "not yet so within the timeout");
+			remote->writes ? "the command did not finish within the timeout; no write is pending"
+				       : "the condition was not met within the timeout");
 	else if (remote->open == 0)
 		report("deadline", NULL, "no member of %s '%s' was found within the timeout", remote->wanted.kind,
 			remote->wanted.name);
@@ -220,7 +223,8 @@ void remote_tell_end(struct remote *remote)
 	else if (guest->over == EXIT_DEADLINE && guest->answers > 0)
 		tell_late(remote);
 	else if (guest->over == EXIT_UNAVAILABLE && guest->answers > 0)
-		report("no-answer", NULL, "%s '%s': nobody answers any more", remote->wanted.kind, remote->wanted.name);
+		report("no-answer", NULL, "%s '%s': all members have stopped answering", remote->wanted.kind,
+			remote->wanted.name);
 	if (guest->over == EXIT_DEADLINE && remote->writes && remote->is_unasked) {
 		guest->over = EXIT_UNAVAILABLE;   /* nothing was written */
 		guest->failure = ERROR_NO_ANSWER;

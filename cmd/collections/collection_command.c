@@ -83,7 +83,7 @@ static bool takes_records(const struct collection_invocation *invocation)
 	if (!collection_takes_keys(invocation))
 		return false;
 	if (invocation->count > 1)
-		usage_error("'-' stands alone: all keys come from stdin then, one a line");
+		usage_error("'-' reads all keys from stdin, one per line, and cannot be combined with other keys");
 	return true;
 }
 
@@ -100,16 +100,16 @@ static void check_options(enum collection_kind kind, const char *name, struct co
 	bool watches = strcmp(name, "watch") == 0;
 
 	if (settings->absent && settings->from)
-		usage_error("--absent and --from contradict each other");
+		usage_error("--absent and --from cannot be combined");
 	if (settings->delete && settings->to)
-		usage_error("--delete and --to contradict each other");
+		usage_error("--delete and --to cannot be combined");
 	if (settings->delete && settings->ttl > 0)
-		usage_error("--delete and --ttl contradict each other");
+		usage_error("--delete and --ttl cannot be combined");
 	if (settings->expect > 9)
-		usage_error("--expect: a group begins with at most 9 members");
+		usage_error("--expect: a store can be bootstrapped with at most 9 replicas");
 	/* Members list the keys of a map or set in order, but those of a queue by priority, so there is no prefix to look for. */
 	if (settings->prefix && kind == COLLECTION_PQUEUE && !watches)
-		usage_error("'%s' of a pqueue takes no --prefix", name);
+		usage_error("'%s' of a pqueue does not accept --prefix", name);
 	if (!wanted || (route_of(kind, name) && route_of(kind, name)->run == collection_status_run))
 		return;
 	if (!watches && (!verb || (verb->shown != SHOWN_ENTRIES && verb->shown != SHOWN_VALUE)))
@@ -117,7 +117,7 @@ static void check_options(enum collection_kind kind, const char *name, struct co
 	if (!(watches ? change_columns_read : verb_columns_read)(kind, wanted, &settings->columns, &unknown))
 		usage_error("there is no column '%.*s'", (int)strcspn(unknown, ","), unknown);
 	if (strcmp(name, "keys") == 0 && (settings->columns.count > 1 || settings->columns.one[0] != COLUMN_OF_KEY))
-		usage_error("-o: 'keys' prints keys alone; 'ls' has more");
+		usage_error("-o: 'keys' prints only the column 'key'; use 'ls' for other columns");
 }
 
 static int run(enum collection_kind kind, const struct command *command, struct collection_settings *settings,
@@ -141,12 +141,12 @@ static int run(enum collection_kind kind, const struct command *command, struct 
 		return collection_dump_archive(kind, settings);
 	}
 	if (invocation.count < 0)
-		usage_error("%s which %s?", verb, collection_kind_name(kind));
+		usage_error("'%s' needs the name of a %s", verb, collection_kind_name(kind));
 	group_name_check(collection_kind_name(kind), invocation.store);
 	check_options(kind, verb, settings);
 	if (settings->ttl > 0 && (settings->holds || settings->ttl == MSEC_NEVER || takes_records(&invocation) ||
 		(kind == COLLECTION_SET && invocation.count != 1)))
-		usage_error("--ttl: for one entry a call, without --while, and for less than ever");
+		usage_error("--ttl needs a finite duration and exactly one entry, and cannot be combined with --while");
 	if (((route && route->endless) || settings->follow) && !settings->common.has_timeout)
 		settings->common.timeout = MSEC_NEVER;
 	if (takes_records(&invocation)) {
@@ -224,7 +224,8 @@ struct remote *collection_find(const struct collection_invocation *invocation, s
 	snprintf(listed, sizeof listed, "%s %s %s", wanted.kind, wanted.name, wanted.types);
 	if (values_read_listed(bytes_of_text(listed), shape, &name) == OK)
 		return remote;
-	report("types", NULL, "%s '%s' says that its types are '%s', which nobody here knows", wanted.kind, wanted.name, wanted.types);
+	report("types", NULL, "%s '%s' has the types '%s', which this version does not support",
+		wanted.kind, wanted.name, wanted.types);
 	exit(remote_free(remote, EXIT_PROTOCOL));
 }
 
@@ -239,7 +240,8 @@ struct collection_shape collection_shape_of(enum collection_kind kind, const cha
 	shape.type[PART_PRIORITY] = TYPE_U64;
 	shape.type[PART_KEY] = shape.type[PART_VALUE] = TYPE_BYTES;
 	if (types && collection_types_from_text(bytes_of_text(types), &shape) != OK)
-		usage_error("-T '%s': a %s has %s, of bytes str u64 i64 f64 bool json", types, collection_kind_name(kind), forms[kind]);
+		usage_error("-T '%s': the types of a %s have the form %s; each is bytes, str, u64, i64, f64, bool or json",
+			types, collection_kind_name(kind), forms[kind]);
 	return shape;
 }
 

@@ -61,7 +61,7 @@ int collection_dump_run(const struct collection_invocation *invocation)
 	int status;
 
 	if (invocation->count > 0)
-		usage_error("'%s' is one operand too many", invocation->operand[0]);
+		usage_error("unexpected operand '%s'", invocation->operand[0]);
 	remote = collection_find(invocation, (struct remote_wanted){.stays = true}, &dumping.shape);
 	if (invocation->kind == COLLECTION_PQUEUE && !remote_has_capabilities(remote, SKILL_HOLDING))
 		pages.last_list = PAGES_READY;

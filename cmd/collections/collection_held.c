@@ -59,7 +59,7 @@ int collection_held_run(const struct collection_invocation *invocation)
 	int status = EXIT_YES;
 
 	if (invocation->count != 0 || (settings->taken && settings->failed))
-		usage_error("ls takes STORE, and --taken or --failed");
+		usage_error("ls takes STORE and at most one of --taken and --failed");
 	remote = collection_find(invocation, (struct remote_wanted){.stays = false}, &list.shape);
 	if (!remote_understands(remote, SKILL_HOLDING))
 		return remote_free(remote, EXIT_PROTOCOL);

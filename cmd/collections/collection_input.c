@@ -118,7 +118,7 @@ static enum feed_status refuse(const struct collection_input *input, const char 
 
 	store.kind = input->kind;
 	collection_types_print(&store, &types);
-	report("entry", NULL, "%s: line %" PRIu64 " is no %s of a %s of types %.*s", problem, input->line,
+	report("entry", NULL, "%s: line %" PRIu64 " is not a valid %s for a %s of types %.*s", problem, input->line,
 		input->has_keys ? "key" : "entry", collection_kind_name(input->kind), (int)types.size,
 		(const char *)types.data);
 	buffer_fini(&types);
@@ -227,7 +227,9 @@ static void doubt_title(struct collection_input *input, struct bytes value)
 	if (input->count == 0 && value.size == 0)
 		input->bare = input->line;
 	if (input->count == 1 && value.size > 0 && input->bare > 0)
-		warn("line %" PRIu64 " has an empty value, the next one has not: if it is a title, remove its key", input->bare);
+		warn("line %" PRIu64
+			" has an empty value, unlike the next line: if it is a title, remove its key from the store",
+			input->bare);
 }
 
 static void doubt(struct collection_input *input, struct bytes line, const struct buffer part[PARTS])
@@ -237,27 +239,27 @@ static void doubt(struct collection_input *input, struct bytes line, const struc
 	bool is_binary = has_control(line), has_tab;
 
 	if (input->count == 0 && has_key && has_value && !input->format.has_header && is_word(key, "key") && is_word(value, "value"))
-		tell(input, DOUBT_NAMES, "looks like the names of the columns: it is taken as an entry; --header skips it");
+		tell(input, DOUBT_NAMES, "looks like a header but is loaded as an entry; --header skips it");
 	if (has_key && has_value)
 		doubt_title(input, value);
 	if (is_alone(input) && is_text(input, first_part(input)) && looks_like_array(line))
-		tell(input, DOUBT_ARRAY, "looks like a JSON array, but the input as a whole is none: it is taken as it stands");
+		tell(input, DOUBT_ARRAY, "looks like a JSON array, but the whole input is not one: the line is read as text");
 	if (input->has_keys && has_key && looks_like_entry(line))
-		tell(input, DOUBT_ENTRY, "looks like a line of dump: all of it is taken as the key");
+		tell(input, DOUBT_ENTRY, "looks like a line of dump: the whole line is used as the key");
 	if (input->shape.kind == COLLECTION_VEC && is_text(input, PART_VALUE) && is_blank(line, &has_tab))
-		tell(input, DOUBT_EMPTY, "is blank: it is taken as a value");
+		tell(input, DOUBT_EMPTY, "is blank: it is loaded as a value");
 	if (is_binary && takes_bytes(input))
 		return; /* nobody takes it for a text */
 	if (!bytes_are_utf8(line))
-		tell(input, DOUBT_ENCODING, "is not in UTF-8: its bytes are taken as they are");
+		tell(input, DOUBT_ENCODING, "is not valid UTF-8: its bytes are used unchanged");
 	if (is_binary)
-		tell(input, DOUBT_CONTROL, "has control characters: they are taken as they are");
+		tell(input, DOUBT_CONTROL, "has control characters: they are used unchanged");
 	if (has_key && has_blank_end(key))
-		tell(input, DOUBT_BLANKS, "has a key that begins or ends with a blank: it is part of the key");
+		tell(input, DOUBT_BLANKS, "has a key that begins or ends with whitespace: the whitespace is part of the key");
 	if (input->form == FORM_CSV)
 		return;
 	if ((has_key && is_quoted(key)) || (has_value && is_quoted(value) && memmem(value.data, value.size, "\"\"", 2)))
-		tell(input, DOUBT_QUOTES, "has a text in quotes: they are taken as part of it");
+		tell(input, DOUBT_QUOTES, "has a field in quotes: the quotes are part of the data");
 }
 
 /* ---- blank lines ---- */
@@ -312,7 +314,8 @@ static enum feed_status decide_list(struct collection_input *input)
 	/* `ls` prints a single text that looks like an array in the same way. */
 	if (is_json && !input->has_keys && is_text(input, first_part(input)) && array.data[1] == '"' &&
 			!memchr(all.data, '\n', all.size - 1))
-		tell(input, DOUBT_ARRAY, "is a JSON array: each element is taken as an entry; --format ls takes it as one text");
+		tell(input, DOUBT_ARRAY,
+			"is a JSON array: each element is loaded as an entry; --format ls loads it as one entry");
 	text_in_again(text_feed_text(input->text), is_json ? TEXT_JSON : TEXT_LINES);
 	buffer_fini(&array);
 	return FEED_RECORD;
@@ -415,7 +418,8 @@ static bool check_members(struct collection_input *input, struct bytes record)
 	if (members == VALUES_MEMBERS_FOREIGN && has_lines)
 		return false;
 	if (has_lines && may_be_ls(input) && input->count > 0 && record.data[0] != '{')
-		tell(input, DOUBT_MEMBERS, "is a value alone, but earlier lines were read as lines of dump; --format ls keeps whole lines");
+		tell(input, DOUBT_MEMBERS,
+			"is a bare value, but earlier lines were read as lines of dump; --format ls keeps whole lines");
 	if (members != VALUES_MEMBERS_EXACT)
 		tell(input, DOUBT_MEMBERS,
 			"is read as a line of dump, and its other members are dropped; --format ls keeps whole lines");
@@ -463,7 +467,8 @@ static enum feed_status read_row(struct collection_input *input, struct bytes re
 	if (error != OK)
 		return refuse(input, problem);
 	if (input->form == FORM_CSV && input->format.kind == INPUT_DETECT && may_be_header && has_only_texts(input))
-		tell(input, DOUBT_NAMES, "is read as CSV and taken as an entry: use --header to skip it, or --format csv to confirm");
+		tell(input, DOUBT_NAMES,
+			"is read as CSV and loaded as an entry: use --header to skip it, or --format csv to confirm");
 	if (input->format.kind != INPUT_LS)
 		doubt(input, record, part);
 	return FEED_RECORD;
@@ -518,9 +523,10 @@ static enum row_step join_lines(struct collection_input *input, struct bytes rec
 		return ROW_SKIP;
 	}
 	if (is_open && !is_alone(input))
-		tell(input, DOUBT_OPEN_QUOTE, "has a quote that is not closed: it is taken as text; --separator tab reads quoted fields");
+		tell(input, DOUBT_OPEN_QUOTE,
+			"has a quote that is not closed: it is read as text; --separator tab reads quoted fields");
 	if (is_joined && (added.data[0] == '\r' || (!is_alone(input) && looks_like_row(added, separators[0]))))
-		tell(input, DOUBT_OPEN_QUOTE, "has a quoted field with lines that look like rows: they are taken as one field");
+		tell(input, DOUBT_OPEN_QUOTE, "has a quoted field with lines that look like rows: they are read as one field");
 	input->scan = (struct csv_scan){0};
 	return ROW_TAKE;
 }
@@ -541,7 +547,7 @@ static bool find_separator(struct collection_input *input, struct bytes row)
 	/* In "alice Hello, world" the comma is punctuation. Spreadsheets write no blank after a separator. */
 	if (input->format.kind == INPUT_CSV || has_byte(row, '"') || !memmem(row.data, row.size, pair, 2))
 		return true;
-	(void)refuse(input, "it has no TAB, and a blank follows its comma or semicolon (if it is CSV, use --format csv)");
+	(void)refuse(input, "it has no TAB, and a space follows its comma or semicolon (if it is CSV, use --format csv)");
 	return false;
 }
 
@@ -565,7 +571,8 @@ static void doubt_header(struct collection_input *input, struct bytes row)
 		names += text.size > 0;
 	buffer_fini(&text);
 	if (names < input->csv.columns)
-		tell(input, DOUBT_NAMES, "is skipped as the header but lacks a name: if it is a title, the header is taken as an entry");
+		tell(input, DOUBT_NAMES,
+			"is skipped as the header but lacks a column name: if it is a title, the header is loaded as an entry");
 }
 
 /* Skips what is no entry: the name of the separator, empty rows and the header. */
@@ -654,7 +661,7 @@ enum feed_status collection_input_next(struct collection_input *input, struct bu
 			continue;
 		if (input->skipped > 0 && is_text(input, PART_KEY) && input->shape.kind == COLLECTION_SET) {
 			input->line = input->skipped;
-			tell(input, DOUBT_EMPTY, "is blank: it is no key");
+			tell(input, DOUBT_EMPTY, "is blank and is skipped");
 			input->line = text_in_line(text_feed_text(input->text));
 		}
 		return take(input, record, part);

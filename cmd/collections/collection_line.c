@@ -84,17 +84,17 @@ static bool sort_words(enum collection_kind kind, char **word, size_t count, str
 {
 	line->verb = verb_find(kind, word[0]);
 	if (!line->verb) {
-		*problem = "there is no such verb";
+		*problem = "unknown verb";
 		return false;
 	}
 	for (size_t at = 1; at < count;) {
 		if (!take_option(line, word, count, &at)) {
-			*problem = "the option at the end lacks its value";
+			*problem = "the last option needs a value";
 			return false;
 		}
 	}
 	if (!verb_takes(line->verb, line->count))
-		*problem = "that is not what the verb takes";
+		*problem = "wrong number of operands for this verb";
 	else if (strcmp(line->verb->name, "cas") == 0 && !line->options.from && !line->options.to)
 		*problem = "cas needs --from V or --to V";
 	return *problem == NULL;
@@ -116,9 +116,9 @@ bool collection_words(struct bytes record, struct buffer *text, char *word[LINE_
 	*problem = NULL;
 	*count = 0;
 	if (!split(record, text, count))
-		*problem = "a backslash stands before \\ t n or r, and there is no NUL";
+		*problem = "the line contains a NUL byte or an invalid escape; the escapes are \\\\, \\t, \\n and \\r";
 	else if (*count == 0 || *count > LINE_OPERANDS_MAX)
-		*problem = "a line has 1 to 64 words";
+		*problem = "a line must have 1 to 64 words";
 	for (size_t i = 0; !*problem && i < *count; i++) {
 		word[i] = (char *)text->data + at;
 		at += strlen(word[i]) + 1;

@@ -250,13 +250,14 @@ static bool is_taken(struct loading *loading, const struct load_batch *batch, st
 		return false;
 	}
 	if (result.outcome == OUTCOME_MISMATCH) {
-		report("set-before", NULL, "%s '%s' was set before", collection_kind_name(loading->shape.kind),
+		report("set-before", NULL, "%s '%s' is already set", collection_kind_name(loading->shape.kind),
 			loading->invocation->store);
 		stop_reading(loading, EXIT_NO);
 		return false;
 	}
 	if (outcome_is_refusal(result.outcome)) {
-		report("refused", NULL, "lines up to %" PRIu64 ": %s", batch->last_line, outcome_name(result.outcome));
+		report("refused", NULL, "the batch that ends at line %" PRIu64 " was refused: %s", batch->last_line,
+			outcome_name(result.outcome));
 		stop_reading(loading, EXIT_DATA);
 		return false;
 	}
@@ -342,7 +343,7 @@ int collection_load_run(const struct collection_invocation *invocation)
 	int status;
 
 	if (invocation->count > 0)
-		usage_error("'%s' is one operand too many: entries come from stdin", invocation->operand[0]);
+		usage_error("unexpected operand '%s': entries are read from stdin", invocation->operand[0]);
 	list_init(&loading.batches);
 	loading.removes = loading.has_keys && strcmp(invocation->verb, "add") != 0;
 	loading.remote = collection_find(invocation, (struct remote_wanted){.writes = true}, &loading.shape);

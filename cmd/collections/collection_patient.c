@@ -33,7 +33,7 @@ int collection_patient_run(const struct collection_invocation *invocation)
 	int status;
 
 	if (invocation->count > 0)
-		usage_error("'%s' is one operand too many", invocation->operand[0]);
+		usage_error("unexpected operand '%s'", invocation->operand[0]);
 	if (!common.has_timeout)
 		common.timeout = MSEC_NEVER;      /* -w is the limit */
 	remote = collection_find(invocation, (struct remote_wanted){.common = &common, .writes = verb->writes, .stays = true},

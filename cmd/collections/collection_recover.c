@@ -20,7 +20,7 @@ int collection_recover_run(const struct collection_invocation *invocation)
 	int status;
 
 	if (invocation->count > 0)
-		usage_error("recover takes one store");
+		usage_error("recover takes exactly one STORE");
 	values_listed(&shape, bytes_of_text(invocation->store), &listed);
 	buffer_append(&listed, bytes_of("\0", 1));
 	status = participant_recover(&settings->common, &(struct participant_options){.kind = collection_kind_name(shape.kind),

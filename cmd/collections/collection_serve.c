@@ -252,7 +252,7 @@ static void add_store(struct serve *serve, const char *store)
 	group_name_check(collection_kind_name(serve->shape.kind), store);
 	for (size_t i = 0; i < serve->count; i++)
 		if (strcmp(serve->replica[i].store, store) == 0)
-			usage_error("serve: '%s' is there twice", store);
+			usage_error("serve: store '%s' is named twice", store);
 	if (serve->count > 0 && serve->invocation->settings->key_path)
 		usage_error("serve: '%s' and '%s' would be one store, because both use the key in '%s' (-k, MOSAIK_GROUP_KEY); "
 			"serve each with its own key", serve->replica[0].store, store, serve->invocation->settings->key_path);
@@ -266,9 +266,10 @@ int collection_serve_run(const struct collection_invocation *invocation)
 	int status;
 
 	if (reads_lines && invocation->count > 1)
-		usage_error("serve: '-' goes with one store, as a line does not say which");
+		usage_error("serve: '-' works with only one store, because input lines do not name a store");
 	if (invocation->count - reads_lines >= (int)NODE_LISTED_MAX)
-		usage_error("serve: one process has at most %u stores, not %d", NODE_LISTED_MAX, invocation->count - reads_lines + 1);
+		usage_error("serve: one process can serve at most %u stores, not %d",
+			NODE_LISTED_MAX, invocation->count - reads_lines + 1);
 	if (invocation->settings->data)
 		needs_stores((size_t)invocation->count);
 	serve.replica = memory_new((size_t)(invocation->count + 1) * sizeof *serve.replica);

@@ -11,7 +11,7 @@
 /* Rows without a help text are shown with the verb that they belong to. */
 static const struct option_row rows[] = {
 	{'T', "types", OPTION_TEXT, FIELD(types, const char *), "TYPES", "MOSAIK_TYPES",
-		"of bytes str u64 i64 f64 bool json, joined by :"},
+		"set the types: bytes str u64 i64 f64 bool json"},
 	{'k', "key", OPTION_TEXT, FIELD(key_path, const char *), "FILE", "MOSAIK_GROUP_KEY", NULL},
 	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, NULL},
 	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, NULL},
@@ -23,7 +23,7 @@ static const struct option_row rows[] = {
 	{0, "discard", OPTION_TEXT, FIELD(discard, const char *), "HISTORY", NULL, NULL},
 	{0, "history", OPTION_TEXT, FIELD(history, const char *), "HISTORY", NULL, NULL},
 	{0, "archive", OPTION_TEXT, FIELD(archive, const char *), "FILE", NULL, NULL},
-	{'L', "local", OPTION_FLAG, FIELD(local, bool), NULL, NULL, "read what the member that is asked has"},
+	{'L', "local", OPTION_FLAG, FIELD(local, bool), NULL, NULL, "read without a quorum; the result may be stale"},
 	{0, "min-version", OPTION_NUMBER, FIELD(min_version, uint64_t), "N", NULL, NULL},
 	{0, "print-version", OPTION_FLAG, FIELD(print_version, bool), NULL, NULL, NULL},
 	{0, "prefix", OPTION_TEXT, FIELD(prefix, const char *), "P", NULL, NULL},

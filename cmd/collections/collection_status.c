@@ -17,7 +17,7 @@ int collection_status_run(const struct collection_invocation *invocation)
 	struct remote *remote;
 
 	if (invocation->count > 0)
-		usage_error("'%s' is one operand too many", invocation->operand[0]);
+		usage_error("unexpected operand '%s'", invocation->operand[0]);
 	status_check(&wish);
 	remote = collection_find(invocation,
 		(struct remote_wanted){.is_local = true, .is_brief = true, .stays = true, .access = REMOTE_PREFER_SERVING},

@@ -86,8 +86,8 @@ static int ask_second(const struct collection_invocation *invocation, const stru
 	int status = EXIT_YES;
 
 	if (shape.type[PART_KEY] != type) {
-		report("types", NULL, "set '%s' is of type %s, set '%s' of %s", invocation->store, type_name(type),
-			invocation->operand[0], type_name(shape.type[PART_KEY]));
+		report("types", NULL, "the types differ: set '%s' is of type %s, but set '%s' is of type %s", invocation->store,
+			type_name(type), invocation->operand[0], type_name(shape.type[PART_KEY]));
 		return remote_free(remote, EXIT_UNAVAILABLE);
 	}
 	LIST_EACH (place, batches) {
@@ -105,7 +105,7 @@ int collection_subset_run(const struct collection_invocation *invocation)
 	int status;
 
 	if (invocation->count != 1)
-		usage_error("subset STORE OTHER: that is not what was given");
+		usage_error("subset takes STORE OTHER");
 	list_init(&batches);
 	status = read_first(invocation, &batches, &type);
 	if (status == EXIT_YES)

@@ -149,7 +149,7 @@ int collection_tail_run(const struct collection_invocation *invocation)
 	int status;
 
 	if (invocation->count > 0)
-		usage_error("'%s' is one operand too many", invocation->operand[0]);
+		usage_error("unexpected operand '%s'", invocation->operand[0]);
 	remote = collection_find(invocation, (struct remote_wanted){.stays = true}, &tailing.shape);
 	runtime_mind_reader(remote_runtime(remote));
 	status = read_length(&tailing, remote, true);

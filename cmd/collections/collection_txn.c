@@ -56,7 +56,7 @@ static struct text_in *read_lines(void)
 			continue;
 		all += (size_t)size;
 		if (all > TEXT_MAX)
-			fail(EXIT_DATA, "too-large", NULL, "a transaction has at most %u bytes", GROUP_COMMAND_MAX);
+			fail(EXIT_DATA, "too-large", NULL, "the transaction exceeds the limit of %u bytes", GROUP_COMMAND_MAX);
 		text_in_put(text, bytes_of(some, (size_t)size));
 	}
 	if (size < 0)
@@ -103,12 +103,12 @@ static const char *add_words(struct transaction *transaction, char *const *word,
 	const struct step_verb *verb = verb_of(word[0]);
 
 	if (!verb)
-		return "a line begins with is, has, absent, put or del";
+		return "a line must begin with is, has, absent, put or del";
 	if (verb->has_value ? count != 3 : count < 2)
-		return verb->has_value ? "'is' and 'put' take KEY VALUE; with blanks in them, a TAB stands between the words"
+		return verb->has_value ? "'is' and 'put' take KEY VALUE; if these contain spaces, separate the words with TABs"
 				       : "'has', 'absent' and 'del' take KEY...";
 	if (!map_step_changes(verb->kind) && transaction->changes)
-		return "conditions come before changes";
+		return "conditions must come before changes";
 	transaction->changes = map_step_changes(verb->kind);
 	for (size_t i = 1; i < count; i += verb->has_value ? 2 : 1) {
 		const char *value = verb->has_value ? word[i + 1] : NULL;
@@ -147,9 +147,10 @@ static int make_steps(struct transaction *transaction, struct text_in *text)
 	if (wrong)
 		report("line", NULL, "line %" PRIu64 " of stdin: %s; nothing was changed", text_in_line(text), wrong);
 	else if (transaction->steps.size == 0)
-		report("empty", NULL, "stdin has no line: is, has, absent, put or del");
+		report("empty", NULL,
+			"the transaction on stdin is empty; write one step per line: is, has, absent, put or del");
 	else if (transaction->steps.size > GROUP_COMMAND_MAX - 64)
-		report("too-large", NULL, "a transaction has at most %u bytes", GROUP_COMMAND_MAX - 64);
+		report("too-large", NULL, "the transaction exceeds the limit of %u bytes", GROUP_COMMAND_MAX - 64);
 	else
 		return EXIT_YES;
 	return EXIT_DATA;
@@ -211,7 +212,7 @@ int collection_txn_run(const struct collection_invocation *invocation)
 	int status;
 
 	if (invocation->count > 1 || (invocation->count == 1 && strcmp(invocation->operand[0], "-") != 0))
-		usage_error("txn takes STORE alone; its lines come from stdin");
+		usage_error("txn takes only STORE; the steps are read from stdin");
 	text = read_lines();
 	remote = collection_find(invocation, (struct remote_wanted){.writes = true}, &shape);
 	status = make_steps(&transaction, text);

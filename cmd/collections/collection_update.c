@@ -173,7 +173,7 @@ static const char *why_nothing(const struct updating *updating)
 {
 	bool has_line = type_size(updating->shape.type[PART_VALUE]) == 0 && ends_line(buffer_bytes(&updating->before));
 
-	return has_line ? "" : " (if it is a shell's 'while read': that needs a line feed, and the value ends with none)";
+	return has_line ? "" : " (a shell's 'while read' skips a value without a final line feed; use $(cat))";
 }
 
 /* Reads what CMD said as a stored value. Returns the exit status. */
@@ -189,7 +189,7 @@ static int read_said(const struct updating *updating, struct buffer *after)
 		said.size--;
 	if (values_parse(type, said, after) != OK) {
 		values_explain("", type, buffer_bytes(&updating->said), problem);
-		report("value", NULL, "what '%s' wrote is no value: %s%s", program, problem,
+		report("value", NULL, "the output of '%s' is not a valid value: %s%s", program, problem,
 			says_nothing ? why_nothing(updating) : "");
 		return EXIT_DATA;
 	}
@@ -278,7 +278,7 @@ static int swap(struct updating *updating, struct bytes after, bool *is_done)
 	*is_done = true;
 	error = propose_swap(updating, &swap, &answer);
 	if (error == ERROR_FULL) {
-		report("too-large", NULL, "the old value and the new one have more than %u bytes", GROUP_COMMAND_MAX);
+		report("too-large", NULL, "the old and new values together exceed the limit of %u bytes", GROUP_COMMAND_MAX);
 		return EXIT_DATA;
 	}
 	if (error != OK)
@@ -344,8 +344,7 @@ int collection_update_run(const struct collection_invocation *invocation)
 	int status;
 
 	if (invocation->count != (has_key ? 1 : 0) || !(invocation->command || updating.verb))
-		usage_error("%s STORE%s%s: that is not what was given", invocation->verb, has_key ? " KEY" : "",
-			updating.verb ? "" : " -- CMD");
+		usage_error("%s takes STORE%s%s", invocation->verb, has_key ? " KEY" : "", updating.verb ? "" : " -- CMD");
 	updating.call = (struct verb_call){.shape = &updating.shape, .verb = updating.verb, .options = &options};
 	updating.remote = collection_find(invocation, (struct remote_wanted){.is_brief = true, .stays = true, .writes = true},
 		&updating.shape);

@@ -51,7 +51,7 @@ static void tell_large(const struct verb_call *call)
 
 	values_limit(call->shape->kind, limit);
 	if (has_many)
-		report("too-large", NULL, "what goes to a member at once has at most %u bytes", GROUP_COMMAND_MAX);
+		report("too-large", NULL, "the request exceeds the limit of %u bytes", GROUP_COMMAND_MAX);
 	else
 		report("too-large", NULL, "%s", limit);
 }

@@ -102,19 +102,19 @@ static void check(const struct collection_invocation *invocation)
 
 	if (settings->members > 0) {
 		if (invocation->count > 0 || settings->min_version > 0 || settings->absent || settings->value)
-			usage_error("--members stands alone: wait for one thing after the other");
+			usage_error("--members cannot be combined with another condition; run wait once for each");
 		return;
 	}
 	if (invocation->count > (has_key ? 1 : 0))
-		usage_error("'%s' is one operand too many", invocation->operand[has_key ? 1 : 0]);
+		usage_error("unexpected operand '%s'", invocation->operand[has_key ? 1 : 0]);
 	if (has_key && invocation->count == 0 && settings->min_version == 0)
-		usage_error("wait for what? STORE KEY, --min-version N, or --members N");
+		usage_error("wait needs a condition: STORE KEY, --min-version N or --members N");
 	if (settings->absent && settings->value)
-		usage_error("--absent and --value contradict each other");
+		usage_error("--absent and --value cannot be combined");
 	if (has_key && invocation->count == 0 && (settings->absent || settings->value))
-		usage_error("%s of which key?", settings->absent ? "--absent" : "--value");
+		usage_error("%s needs a KEY", settings->absent ? "--absent" : "--value");
 	if (settings->value && invocation->kind == COLLECTION_SET)
-		usage_error("--value: a set has keys only");
+		usage_error("--value: a set has no values");
 }
 
 int collection_wait_run(const struct collection_invocation *invocation)

@@ -264,7 +264,7 @@ static uint64_t first_wanted(const char *from)
 	uint64_t version;
 
 	if (type_from_text(TYPE_U64, bytes_of_text(from), &stored) != OK)
-		usage_error("--from '%s': a version is a number", from);
+		usage_error("--from '%s': the version must be a number", from);
 	version = type_get_u64(stored.data);
 	buffer_fini(&stored);
 	return version;
@@ -276,14 +276,14 @@ static void check(const struct collection_invocation *invocation)
 	bool has_keys = collection_has(invocation->kind, PART_KEY);
 
 	if (invocation->count > (has_keys ? 1 : 0))
-		usage_error("'%s' is one operand too many", invocation->operand[has_keys ? 1 : 0]);
+		usage_error("unexpected operand '%s'", invocation->operand[has_keys ? 1 : 0]);
 	if (invocation->count > 0 && settings->prefix)
-		usage_error("KEY and --prefix: choose one");
+		usage_error("KEY and --prefix cannot be combined");
 	if (invocation->command && settings->common.columns)
-		usage_error("-o chooses what is printed, and CMD gets all of it");
+		usage_error("-o cannot be combined with CMD, which always receives the whole change");
 	hook_check(invocation->command, settings->retries, settings->settle);
 	if (settings->initial && settings->from)
-		usage_error("--initial begins with what there is, --from with a version: choose one");
+		usage_error("--initial and --from cannot be combined");
 	if (settings->prefix && !has_keys)
 		usage_error("--prefix: a %s has no keys", collection_kind_name(invocation->kind));
 }

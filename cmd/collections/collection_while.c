@@ -126,7 +126,7 @@ static int hold_while_running(struct held_entry *entry)
 	status = run_command(entry);
 	hold_end(&command, buffer_bytes(&entry->lease.key), &entry->lease.holder);
 	if (lease_propose(&entry->lease, &command, &answer) != EXIT_YES)
-		warn("the entry's lease expires %d s after its last renewal", HOLD_SPAN / 1000);
+		warn("cannot remove the entry; its lease expires %d s after the last renewal", HOLD_SPAN / 1000);
 	return status;
 }
 

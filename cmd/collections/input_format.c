@@ -22,7 +22,7 @@ struct input_format input_format_parse(const char *format, const char *separator
 	if (separator && result.kind != INPUT_CSV)
 		usage_error("--separator needs --format csv");
 	if (has_header && result.kind == INPUT_DUMP)
-		usage_error("--header: the format dump has no header");
+		usage_error("--header cannot be combined with --format dump");
 	if (separator && (strcmp(separator, "tab") == 0 || strcmp(separator, "\\t") == 0))
 		separator = "\t";
 	if (separator && (strlen(separator) != 1 || strchr("\"\r\n", separator[0])))

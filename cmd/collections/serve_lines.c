@@ -4,6 +4,7 @@
 #include "cmd/collections/serve_lines.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #include "base/list.h"
@@ -214,7 +215,9 @@ void serve_lines_answer(struct serve_lines *lines, struct group *group, msec now
 	if (fact->reason == OK)
 		status = verb_answer(&line->call, fact->bytes ? blob_bytes(fact->bytes) : bytes_of(NULL, 0), &line->shown);
 	if (fact->reason != OK || (status != EXIT_YES && status != EXIT_NO)) {
-		complain(line, fact->reason != OK ? error_text(fact->reason) : line->call.problem);
+		if (fact->reason != OK)
+			snprintf(line->call.problem, sizeof line->call.problem, "this replica %s", error_text(fact->reason));
+		complain(line, line->call.problem);
 		line->is_done = true;
 	} else if (group) {
 		put_next(lines, line, group, now);

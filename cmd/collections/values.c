@@ -191,6 +191,6 @@ void values_limit(enum collection_kind kind, char text[VALUES_LIMIT_SIZE])
 	static const char *const together[COLLECTION_KINDS] = {[COLLECTION_MAP] = ", key and value together",
 		[COLLECTION_PQUEUE] = ", priority, key and value together"};
 
-	snprintf(text, VALUES_LIMIT_SIZE, "%s has at most %u bytes%s", subject[kind], COLLECTION_ENTRY_MAX,
+	snprintf(text, VALUES_LIMIT_SIZE, "%s is limited to %u bytes%s", subject[kind], COLLECTION_ENTRY_MAX,
 		together[kind] ? together[kind] : "");
 }

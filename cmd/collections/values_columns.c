@@ -97,10 +97,11 @@ static enum error read_text(enum values_quotes quotes, bool is_alone, struct byt
 	values_quote(field, shown);
 	if (quotes == VALUES_QUOTES_STAY)
 		snprintf(problem, VALUES_PROBLEM_SIZE,
-			"'%s' has a backslash that stands for nothing: \\\\ is a backslash, \\t \\n \\r \\0 are TAB, LF, CR, NUL", shown);
+			"'%s' has an invalid escape: \\\\ is a backslash, and \\t \\n \\r \\0 are TAB, LF, CR, NUL", shown);
 	else
-		snprintf(problem, VALUES_PROBLEM_SIZE, "'%s' has a backslash in a file from Windows or a spreadsheet, "
-			"where it may mean itself or begin an escape: --separator tab takes it as itself", shown);
+		snprintf(problem, VALUES_PROBLEM_SIZE,
+			"'%s' has a backslash, which is ambiguous in a file from Windows or a spreadsheet: --separator tab "
+			"reads it literally", shown);
 	return ERROR_MALFORMED;
 }
 
@@ -171,7 +172,7 @@ enum error values_read_columns(const struct collection_shape *shape, enum values
 	enum error status = OK;
 
 	if (reader.wanted > 1 && (width.columns < reader.wanted || width.filled > reader.wanted)) {
-		snprintf(problem, VALUES_PROBLEM_SIZE, "it has %u column%s between TABs, not %u", width.columns,
+		snprintf(problem, VALUES_PROBLEM_SIZE, "it has %u TAB-separated column%s, not %u", width.columns,
 			width.columns == 1 ? "" : "s", reader.wanted);
 		return ERROR_MALFORMED;
 	}

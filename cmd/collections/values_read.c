@@ -47,7 +47,7 @@ void values_explain(const char *what, enum type type, struct bytes text, char pr
 
 	values_quote(text, shown);
 	if (type == TYPE_STR)
-		fault.what = "it is not in UTF-8; iconv can change that for who knows what it is in";
+		fault.what = "it is not valid UTF-8; convert it with iconv";
 	else if (type == TYPE_JSON)
 		(void)document_read(text, DOCUMENT_AS_GIVEN, &out, &fault);
 	snprintf(problem, VALUES_PROBLEM_SIZE, "%s'%s' is not of type %s%s%s", what, shown, type_name(type),
@@ -84,7 +84,7 @@ enum error values_read_alone(const struct collection_shape *shape, enum part whi
 	buffer_clear(out);
 	values_quote(json, shown);
 	if (!document_read(json, DOCUMENT_AS_GIVEN, &stored, &fault))
-		snprintf(problem, VALUES_PROBLEM_SIZE, "'%s' is no JSON: %s", shown, fault.what);
+		snprintf(problem, VALUES_PROBLEM_SIZE, "'%s' is not valid JSON: %s", shown, fault.what);
 	else if ((status = read_value(which, shape->type[which], buffer_bytes(&stored), out)) != OK)
 		snprintf(problem, VALUES_PROBLEM_SIZE, "the %s %s is not of type %s", values_part_name((enum part)which), shown,
 			type_name(shape->type[which]));
@@ -117,7 +117,7 @@ static enum error read_member(struct bytes object, enum part part, enum type typ
 	snprintf(problem, VALUES_PROBLEM_SIZE, "the %s %s is not of type %s%s", name, shown, type_name(type),
 		has_value                    ? ""
 			: type == TYPE_BYTES ? ", in base64"
-					     : ", and only that may stand in base64");
+					     : ", the only type that accepts base64");
 	return ERROR_BAD_TEXT;
 }
 
@@ -131,7 +131,7 @@ enum error values_read_entry(const struct collection_shape *shape, struct bytes 
 	if (values_line_read(shape, line, part))
 		return OK;
 	if (!document_read(line, DOCUMENT_AS_GIVEN, &object, &fault) || object.data[0] != '{') {
-		snprintf(problem, VALUES_PROBLEM_SIZE, "it is no JSON object%s%s", fault.what ? ": " : "",
+		snprintf(problem, VALUES_PROBLEM_SIZE, "it is not a JSON object%s%s", fault.what ? ": " : "",
 			fault.what ? fault.what : "");
 		status = ERROR_MALFORMED;
 	}

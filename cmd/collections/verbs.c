@@ -310,7 +310,7 @@ static bool read_operands(struct verb_call *call)
 			call->given[at] = which;
 	}
 	if (verb->other == swap && call->shape->kind == COLLECTION_PQUEUE && !options->from)
-		return complain(call, "--absent", "for a queue: a new entry needs a priority");
+		return complain(call, "--absent", "valid for a queue: a new entry needs a priority");
 	return (!options->from || parse_part(call, PART_VALUE, bytes_of_text(options->from), &call->from)) &&
 		(!options->to || parse_part(call, PART_VALUE, bytes_of_text(options->to), &call->to));
 }

@@ -275,24 +275,24 @@ static bool show_entry(struct verb_call *call, const struct result *result, stru
 static int refuse(struct verb_call *call, const struct result *result)
 {
 	static const char *const texts[OUTCOMES] = {
-		[OUTCOME_TYPE] = "is not of the type of the store",
-		[OUTCOME_LARGE] = "is too large for one answer",
-		[OUTCOME_MALFORMED] = "is not understood by the member that was asked",
+		[OUTCOME_TYPE] = "does not match the types of the store",
+		[OUTCOME_LARGE] = "has a result that is too large for one response",
+		[OUTCOME_MALFORMED] = "was rejected as malformed by the replica",
 	};
 
 	if (result->outcome == OUTCOME_RANGE)
-		snprintf(call->problem, sizeof call->problem, "the index is beyond the end: there are %llu",
+		snprintf(call->problem, sizeof call->problem, "the index is out of range: the length is %llu",
 			(unsigned long long)result->count);
 	else if (result->outcome == OUTCOME_LARGE && call->verb->writes && call->count > 0)
 		values_limit(call->shape->kind, call->problem);
 	else
-		snprintf(call->problem, sizeof call->problem, "what was asked for %s", texts[result->outcome]);
+		snprintf(call->problem, sizeof call->problem, "the request %s", texts[result->outcome]);
 	return result->outcome == OUTCOME_MALFORMED ? EXIT_PROTOCOL : EXIT_DATA;
 }
 
 static int nonsense(struct verb_call *call)
 {
-	snprintf(call->problem, sizeof call->problem, "the member that was asked gave an answer that makes no sense");
+	snprintf(call->problem, sizeof call->problem, "the replica sent a malformed response");
 	call->ended = true;
 	return EXIT_PROTOCOL;
 }

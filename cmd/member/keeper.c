@@ -213,7 +213,7 @@ static char *take_directory(struct keeper *keeper, const struct keeper_options *
 	if (keeper->folder >= 0)
 		return memory_copy_text(chosen);
 	if (errno != EWOULDBLOCK)
-		warn("cannot keep locks on disk, in '%s': %s; a restart forgets who holds them", options->above,
+		warn("cannot store locks in '%s': %s; this server loses its lock state when it restarts", options->above,
 			strerror(errno));
 	return NULL;
 }

@@ -22,9 +22,9 @@ struct log_keep log_keep_read(const char *text)
 	if (text && options_size(text, &number) != OK)
 		usage_error("--keep: '%s' is neither a number of commands nor a size (64K, 1M)", text);
 	if (text && number == 0)
-		usage_error("--keep: a log keeps at least one command");
+		usage_error("--keep: the log must retain at least one command");
 	if (is_size && number > LOG_KEEP_SIZE_MAX)
-		usage_error("--keep: members have the log in memory, at most 256M of it");
+		usage_error("--keep: the limit is 256M, because members hold the log in memory");
 	*(is_size ? &keep.bytes : &keep.commands) = number;
 	return keep;
 }

@@ -45,8 +45,9 @@ static void tell_aside(const struct participant *participant, const struct store
 {
 	const struct participant_options *options = &participant->options;
 
-	report("damaged", NULL, "%s of %s '%s' in '%s' %s damaged and lies in '%s': what other members have comes back by itself; "
-		"what nobody else has is only in a backup; remove or rename that folder when you have looked",
+	report("damaged", NULL,
+		"%s of %s '%s' in '%s' %s damaged and is quarantined in '%s'. Data that other members have is fetched again; "
+		"restore any other data from a backup. Then remove or rename that directory",
 		found->state == STORE_SET_ASIDE ? "the data" : "earlier data", options->kind, options->name, options->data,
 		found->state == STORE_SET_ASIDE ? "is" : "was", found->aside);
 }
@@ -139,7 +140,8 @@ static int take_part(struct participant *participant, msec now, const struct ope
 		participant_history_open(participant, now);
 		return EXIT_YES;
 	}
-	report("storage", NULL, "the data in '%s' is not of this %s: %s", wanted->data, wanted->kind, error_text(error));
+	report("storage", NULL, "the data in '%s' does not belong to this %s: %s",
+		wanted->data, wanted->kind, error_text(error));
 	return EXIT_DATA;
 }
 
@@ -251,7 +253,7 @@ void participant_open(struct participant *participant, struct session *session, 
 	if (!options->over)
 		data_label_warn_missing(options->data);
 	if (!options->data && !options->quiet && !session->common->quiet)
-		warn("%s '%s' is kept in memory only: --data DIR keeps it on disk", options->kind, options->name);
+		warn("%s '%s' is kept in memory only: use --data DIR to store it on disk", options->kind, options->name);
 }
 
 static void close_store(struct participant *participant)
@@ -355,7 +357,8 @@ static void tell_if_full(struct participant *participant)
 
 	if (full == participant->told_full)
 		return;
-	warn(full ? "the disk of '%s' is full: waiting for room" : "the disk of '%s' has room again", participant->options.data);
+	warn(full ? "the disk of '%s' is full: waiting for free space" : "the disk of '%s' has free space again",
+		participant->options.data);
 	participant->told_full = full;
 }
 
@@ -390,10 +393,11 @@ static void tell_other(struct participant *participant, const char *listed)
 
 	participant->told_others = true;
 	if (strcmp(listed, options->listed) == 0)
-		warn("another %s '%s' is there, with another --key or --lan, or another state: they are two", options->kind, options->name);
+		warn("another %s '%s' exists with a different --key, --lan or state machine; the two do not share data",
+			options->kind, options->name);
 	else
-		warn("another %s '%s' is there, of other types: '%s', not '%s': they are two", options->kind, options->name, listed,
-			options->listed);
+		warn("another %s '%s' exists with different types ('%s', not '%s'); the two do not share data",
+			options->kind, options->name, listed, options->listed);
 }
 
 /*

@@ -55,7 +55,7 @@ static void path_of(const struct participant_options *options, const struct id *
 
 	id_format(group, hex);
 	if (snprintf(out, STORE_PATH_MAX, "%s/%s%s", options->data, hex, tail) >= STORE_PATH_MAX)
-		fail(EXIT_CONFIG, "storage", NULL, "'%s' is too long a path", options->data);
+		fail(EXIT_CONFIG, "storage", NULL, "the path '%s' is too long", options->data);
 }
 
 /* What cannot be looked at may be there, so only a path that leads to nothing counts as absent. */
@@ -94,7 +94,7 @@ static bool find_key(const struct participant_options *options, const struct id 
 
 static _Noreturn void refuse_without_key(const struct participant_options *options, const struct id *group)
 {
-	static const char *const hints[] = {"say -i FILE as before, or another --data DIR", NULL};
+	static const char *const hints[] = {"use the same -i FILE as before, or another --data DIR", NULL};
 	char path[STORE_PATH_MAX];
 	int lock = -1, error;
 
@@ -102,7 +102,7 @@ static _Noreturn void refuse_without_key(const struct participant_options *optio
 	error = store_directory_lock(path, &lock);
 	if (error != 0)
 		participant_trouble(options, store_trouble_of(error));
-	fail(EXIT_CONFIG, "identity", hints, "the data in '%s' belongs to an identity that -i named", options->data);
+	fail(EXIT_CONFIG, "identity", hints, "the data in '%s' belongs to a node key that was given with -i", options->data);
 }
 
 void participant_keep_identity(const struct participant_options *options, const struct id *group, struct keypair *out, int *lock)
@@ -124,6 +124,7 @@ void participant_keep_identity(const struct participant_options *options, const 
 	if (errno == ENOLCK)
 		participant_trouble(options, STORE_NO_LOCKS);
 	if (errno == EPERM)
-		fail(EXIT_IO, "storage", key_file_hints(errno), "cannot keep a key in '%s': %s", options->data, strerror(errno));
+		fail(EXIT_IO, "storage", key_file_hints(errno), "cannot store a node key in '%s': %s",
+			options->data, strerror(errno));
 	participant_trouble(options, STORE_FAILED);
 }

@@ -103,10 +103,12 @@ static void log_diverged(const struct participant *participant)
 	const char *archive = participant->history.written.text;
 
 	if (archive[0] != '\0')
-		warn("our copy of %s '%s' differs from the others': it is archived in '%s/%s' and fetched again", options->kind,
-			options->name, options->data, archive);
+		warn("this member's copy of %s '%s' differs from the other members': it is archived in '%s/%s' and "
+		     "fetched again",
+			options->kind, options->name, options->data, archive);
 	else
-		warn("our copy of %s '%s' differs from the others': it is fetched again", options->kind, options->name);
+		warn("this member's copy of %s '%s' differs from the other members': it is fetched again", options->kind,
+			options->name);
 }
 
 /* ---- conflicts ---- */
@@ -168,7 +170,7 @@ void participant_history_fact(struct participant *participant, msec now, const s
 	else if (fact->kind == GROUP_CONFLICT && participant->group)
 		report_conflict(participant);
 	else if (fact->kind == GROUP_SPLIT)
-		warn("%s '%s' has two histories: they are being made one", participant->options.kind,
+		warn("%s '%s' has two histories: selecting the one to keep", participant->options.kind,
 			participant->options.name);
 	else if (fact->kind == GROUP_DISSOLVED)
 		log_dissolved(participant, fact);

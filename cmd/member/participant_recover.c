@@ -15,24 +15,28 @@
 
 static _Noreturn void absent(const struct participant_options *options)
 {
-	static const char *const hints[] = {"what it was begun with counts: network, name, --key, --lan, types (-T), --capacity or --sm-id", NULL};
+	static const char *const hints[] = {
+		"use the same options as at its creation: network, name, --key, --lan, types (-T), --capacity or --sm-id",
+		NULL};
 
 	fail(EXIT_CONFIG, "no-data", hints, "there is no data of %s '%s' in '%s'", options->kind, options->name, options->data);
 }
 
 static _Noreturn void ask(const struct participant_options *options, const struct recovered *found)
 {
-	static const char *const hints[] = {"only when a majority of its voters will never come back",
-		"on the one survivor whose term, and then index, is the greatest", NULL};
+	static const char *const hints[] = {"recover only if a majority of the voters is permanently lost",
+		"run it on one survivor only: the one with the highest term, and then the highest index", NULL};
 
-	fail(EXIT_USAGE, "survivors", hints, "%s '%s' goes up to %llu here (term %llu, index %llu, voters %zu): "
-		"--from-survivors makes this one its only voter", options->kind, options->name, (unsigned long long)found->position,
+	fail(EXIT_USAGE, "survivors", hints,
+		"%s '%s' is at version %llu here (term %llu, index %llu, voters %zu): add --from-survivors to make this "
+		"member the only voter", options->kind, options->name, (unsigned long long)found->position,
 		(unsigned long long)found->term, (unsigned long long)found->index, found->voters);
 }
 
 static int tell(const struct participant_options *options, const struct recovered *found)
 {
-	warn("%s '%s' goes on from %llu, with this member alone: acknowledged writes after that may be lost", options->kind, options->name,
+	warn("%s '%s' continues from version %llu with this member as the only voter: "
+		"acknowledged writes after that may be lost", options->kind, options->name,
 		(unsigned long long)found->position);
 	if (printf("%llu\n", (unsigned long long)found->position) < 0 || fflush(stdout) != 0)
 		fail(EXIT_IO, "stdout", NULL, "cannot write to stdout: %s", strerror(errno));
@@ -48,8 +52,10 @@ static _Noreturn void refuse(const struct participant_options *options, enum sto
 	if (why == STORE_RECOVER_DAMAGED)
 		fail(EXIT_DATA, "damaged", NULL, "the data in '%s' is damaged: nothing was changed", options->data);
 	if (why == STORE_RECOVER_EMPTY)
-		fail(EXIT_DATA, "empty", NULL, "'%s' holds nothing of %s '%s' yet: nothing was changed", options->data, options->kind, options->name);
-	fail(EXIT_DATA, "gave-way", NULL, "%s '%s' gave way to another history here, whose members have what counts: nothing was changed",
+		fail(EXIT_DATA, "empty", NULL, "'%s' has no data of %s '%s' yet: nothing was changed",
+			options->data, options->kind, options->name);
+	fail(EXIT_DATA, "gave-way", NULL,
+		"this copy of %s '%s' gave way to another history, whose members have the current data: nothing was changed",
 		options->kind, options->name);
 }
 
@@ -72,7 +78,7 @@ int participant_recover(const struct common *common, const struct participant_op
 	int lock = -1;
 
 	if (!options->data)
-		usage_error("recover: --data DIR says what of");
+		usage_error("recover needs --data DIR");
 	recovery.group = participant_group(common, options);
 	data_label_check(options, &recovery.group);
 	if (!participant_has_data(options, &recovery.group))

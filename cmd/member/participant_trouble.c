@@ -18,10 +18,13 @@ static bool is_short_of_something(int reason)
 
 static const char *const *hints_for(int reason)
 {
-	static const char *const memory[] = {"the data is mapped into memory: ulimit -v, MemoryMax= of the service", NULL};
-	static const char *const files[] = {"ulimit -n, LimitNOFILE= of the service", NULL};
-	static const char *const processes[] = {"a process is made to check the data: ulimit -u, TasksMax= of the service", NULL};
-	static const char *const owner[] = {"it may belong to whoever restored it: ls -ln, chown -R", NULL};
+	static const char *const memory[] = {"the data is mapped into memory: raise ulimit -v, or MemoryMax= of the service",
+		NULL};
+	static const char *const files[] = {"raise ulimit -n, or LimitNOFILE= of the service", NULL};
+	static const char *const processes[] = {
+		"a child process checks the data: raise ulimit -u, or TasksMax= of the service", NULL};
+	static const char *const owner[] = {
+		"restored files may belong to another user: check with ls -ln, and fix with chown -R", NULL};
 
 	switch (reason) {
 	case ENOMEM:
@@ -41,7 +44,7 @@ static const char *const *hints_for(int reason)
 
 static int tell_failed(const struct participant_options *options, int reason)
 {
-	const char *what = reason == EAGAIN ? "no process can be made to check it" : strerror(reason);
+	const char *what = reason == EAGAIN ? "cannot start the process that checks the data" : strerror(reason);
 
 	report("storage", hints_for(reason), "cannot open '%s': %s", options->data, what);
 	return is_short_of_something(reason) ? EXIT_SYSTEM : EXIT_IO;
@@ -49,8 +52,8 @@ static int tell_failed(const struct participant_options *options, int reason)
 
 int participant_tell_trouble(const struct participant_options *options, enum store_trouble trouble)
 {
-	static const char *const identity[] = {"say -i FILE as before, or another --data DIR", NULL};
-	static const char *const local[] = {"keep the data on a disk of this host", NULL};
+	static const char *const identity[] = {"use the same -i FILE as before, or another --data DIR", NULL};
+	static const char *const local[] = {"put the data directory on a local disk", NULL};
 	const char *data = options->data;
 	int reason = errno;
 
@@ -59,17 +62,18 @@ int participant_tell_trouble(const struct participant_options *options, enum sto
 		report("in-use", NULL, "another process uses '%s' for this %s", data, options->kind);
 		return EXIT_CONFIG;
 	case STORE_FOREIGN:
-		report("identity", identity, "the data in '%s' is another identity's", data);
+		report("identity", identity, "the data in '%s' belongs to another node key", data);
 		return EXIT_CONFIG;
 	case STORE_NEWER:
-		report("newer", NULL, "the data in '%s' was written by a newer release than this one", data);
+		report("newer", NULL, "the data in '%s' was written by a newer version of mosaik", data);
 		return EXIT_CONFIG;
 	case STORE_KILLED:
 		report("killed", NULL, "the process that checked the data in '%s' was killed", data);
 		return EXIT_SYSTEM;
 	case STORE_NO_LOCKS:
-		report("storage", local, "the file system of '%s' has no locks, and without them two processes could write there (flock: %s)", data,
-			strerror(reason));
+		report("storage", local,
+			"the file system of '%s' does not support file locks, which prevent two processes from writing there "
+			"(flock: %s)", data, strerror(reason));
 		return EXIT_IO;
 	case STORE_NO_MAPS:
 		report("storage", local, "the file system of '%s' cannot map files into memory, which the store needs", data);

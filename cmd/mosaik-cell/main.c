@@ -4,20 +4,20 @@
 #include "cmd/collections/collection_command.h"
 
 static const struct subcommand verbs[] = {
-	{"serve", "STORE... [-T V] [-]", "a replica: --data DIR --expect N --reader --lan"},
+	{"serve", "STORE... [-T V] [-]", "run a replica; --data DIR stores it on disk"},
 	{"resolve", "STORE", NULL},
-	{"recover", "STORE", "--discard HISTORY; --data DIR --from-survivors"},
-	{"get", "STORE", "1: there is none"},
-	{"set", "STORE VALUE|-", "- is stdin; --print-version"},
-	{"cas", "STORE", "(--absent|--from V) (--to V|--delete)"},
-	{"clear", "STORE", "take it away"},
-	{"update", "STORE -- CMD", "CMD makes the new value of the old one"},
+	{"recover", "STORE", "end a split brain; recover from quorum loss"},
+	{"get", "STORE", "print the value; exit with status 1 if unset"},
+	{"set", "STORE VALUE|-", "set the value (- is stdin)"},
+	{"cas", "STORE", "compare and swap: replace --from OLD with --to NEW"},
+	{"clear", "STORE", "remove the value"},
+	{"update", "STORE -- CMD", "replace the value with the output of CMD"},
 	{"dump", "STORE", NULL},
-	{"load", "STORE", "JSON lines and back; --format csv --header"},
-	{"watch", "STORE [-- CMD]", "changes: --initial --from VERSION -c N"},
-	{"wait", "STORE", "till it is so; --value V, --absent, --min-version N"},
+	{"load", "STORE", "export JSON lines; merge JSON lines, TSV or CSV"},
+	{"watch", "STORE [-- CMD]", "print each change, or run CMD for it"},
+	{"wait", "STORE", "wait until a value is set (--absent: until cleared)"},
 	{"status", "STORE", NULL},
-	{"members", "STORE [-f]", "who leads, who is up, how many crashes it survives"},
+	{"members", "STORE [-f]", "show health; list replicas (-f: follow changes)"},
 	{.name = NULL}
 };
 

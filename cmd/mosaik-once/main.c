@@ -4,23 +4,23 @@
 #include "cmd/collections/collection_command.h"
 
 static const struct subcommand verbs[] = {
-	{"serve", "STORE... [-T V] [-]", "a replica: --data DIR --expect N --reader --lan"},
+	{"serve", "STORE... [-T V] [-]", "run a replica; --data DIR stores it on disk"},
 	{"resolve", "STORE", NULL},
-	{"recover", "STORE", "--discard HISTORY; --data DIR --from-survivors"},
-	{"set", "STORE VALUE|-", "prints what stands; 0: ours, 1: another's"},
-	{"get", "STORE", "1: nobody has set it"},
+	{"recover", "STORE", "end a split brain; recover from quorum loss"},
+	{"set", "STORE VALUE|-", "set if unset, else exit 1; print the stored value"},
+	{"get", "STORE", "print the value; exit with status 1 if unset"},
 	{"dump", "STORE", NULL},
-	{"load", "STORE", "JSON lines and back; --format csv --header"},
-	{"watch", "STORE [-- CMD]", "changes: --initial --from VERSION -c N"},
-	{"wait", "STORE", "till it is so; --value V, --absent, --min-version N"},
+	{"load", "STORE", "export JSON lines; merge JSON lines, TSV or CSV"},
+	{"watch", "STORE [-- CMD]", "print each change, or run CMD for it"},
+	{"wait", "STORE", "wait until the value is set"},
 	{"status", "STORE", NULL},
-	{"members", "STORE [-f]", "who leads, who is up, how many crashes it survives"},
+	{"members", "STORE [-f]", "show health; list replicas (-f: follow changes)"},
 	{.name = NULL}
 };
 
 static const char *const examples[] = {
 	"mosaik-once -n demo serve chief -T str &",
-	"mosaik-once -n demo set chief \"$HOSTNAME\" -w 10s && echo we are the one",
+	"mosaik-once -n demo set chief \"$HOSTNAME\" -w 10s && echo elected",
 	"mosaik-once -n demo get chief",
 	NULL
 };

@@ -4,22 +4,22 @@
 #include "cmd/collections/collection_command.h"
 
 static const struct subcommand verbs[] = {
-	{"serve", "STORE... [-T K] [-]", "a replica: --data DIR --expect N --reader --lan"},
+	{"serve", "STORE... [-T K] [-]", "run a replica; --data DIR stores it on disk"},
 	{"resolve", "STORE", NULL},
-	{"recover", "STORE", "--discard HISTORY; --data DIR --from-survivors"},
-	{"add", "STORE KEY...|-", "--ttl DUR; --while -- CMD: till CMD ends"},
+	{"recover", "STORE", "end a split brain; recover from quorum loss"},
+	{"add", "STORE KEY...|-", "add keys (- is stdin); --ttl DUR expires one"},
 	{"rm", "STORE KEY...|-", "--print-version"},
-	{"has", "STORE KEY", "0: it is there, 1: not"},
+	{"has", "STORE KEY", "remove keys; test whether KEY exists"},
 	{"len", "STORE", NULL},
-	{"ls", "STORE [--prefix P]", "how many, and which"},
-	{"clear", "STORE", "take all away"},
-	{"subset", "STORE OTHER", "0: OTHER has all that STORE has"},
+	{"ls", "STORE [--prefix P]", "count or list keys; --prefix selects them"},
+	{"clear", "STORE", "remove all keys"},
+	{"subset", "STORE OTHER", "test whether OTHER has every key of STORE"},
 	{"dump", "STORE", NULL},
-	{"load", "STORE", "JSON lines and back; --format csv --header"},
-	{"watch", "STORE [KEY|--prefix P] [-- CMD]", "changes: --initial --from VERSION -c N"},
-	{"wait", "STORE KEY", "until it is there; --absent, --min-version N"},
+	{"load", "STORE", "export JSON lines; merge JSON lines, TSV or CSV"},
+	{"watch", "STORE [KEY|--prefix P] [-- CMD]", "print changes, or run CMD for each"},
+	{"wait", "STORE KEY", "wait until KEY exists (--absent: until it is gone)"},
 	{"status", "STORE", NULL},
-	{"members", "STORE [-f]", "who leads, who is up, how many crashes it survives"},
+	{"members", "STORE [-f]", "show health; list replicas (-f: follow changes)"},
 	{.name = NULL}
 };
 

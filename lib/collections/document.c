@@ -162,14 +162,14 @@ static bool read_string(struct reader *reader, struct buffer *out)
 			scan->at++;
 		buffer_append(out, bytes_of(from, (size_t)(scan->at - from)));
 		if (scan->at == scan->end)
-			return fail(reader, "a string has no end");
+			return fail(reader, "a string has no closing quote");
 		if (json_take_here(scan, '"'))
 			return true;
 		if (!json_take_here(scan, '\\'))
 			return fail(reader, "a string has a control character that is not escaped");
 		size = json_escape(scan, decoded);
 		if (size == 0)
-			return fail(reader, "a string has an escape that JSON does not know");
+			return fail(reader, "a string has an invalid escape");
 		buffer_append(out, bytes_of(decoded, size));
 	}
 }
@@ -231,7 +231,7 @@ static bool end_object(struct reader *reader, size_t first)
 		qsort(reader->member + first, count, sizeof *reader->member, compare_members);
 		for (size_t i = first + 1; i < reader->members; i++)
 			if (compare_members(&reader->member[i - 1], &reader->member[i]) == 0)
-				return fail(reader, "an object has two members of one name");
+				return fail(reader, "an object has two members with the same name");
 		rearrange(reader, first, from);
 	}
 	reader->names.size = names_before;
@@ -252,7 +252,7 @@ static bool read_member(struct reader *reader)
 	if (!copy_string(reader, &member.name_at))
 		return false;
 	if (!json_take(&reader->scan, ':'))
-		return fail(reader, "there is no colon behind the name of a member");
+		return fail(reader, "a colon is missing after a member name");
 	put(reader, ":");
 	reader->member = memory_grow(reader->member, &reader->members_room, at + 1, sizeof member);
 	reader->member[reader->members++] = member;
@@ -275,7 +275,7 @@ static bool read_object(struct reader *reader)
 		if (!read_member(reader))
 			return false;
 	} while (json_take(&reader->scan, ','));
-	return json_take(&reader->scan, '}') ? end_object(reader, first) : fail(reader, "an object has no end");
+	return json_take(&reader->scan, '}') ? end_object(reader, first) : fail(reader, "expected ',' or '}' in an object");
 }
 
 static bool read_array(struct reader *reader)
@@ -289,7 +289,7 @@ static bool read_array(struct reader *reader)
 				return false;
 		} while (json_take(&reader->scan, ','));
 		if (!json_take(&reader->scan, ']'))
-			return fail(reader, "an array has no end");
+			return fail(reader, "expected ',' or ']' in an array");
 	}
 	put(reader, "]");
 	return true;
@@ -348,7 +348,7 @@ bool document_read(struct bytes text, enum document_numbers numbers, struct buff
 	is_fine = read_value(&reader);
 	json_skip_space(&reader.scan);
 	if (is_fine && reader.scan.at != reader.scan.end)
-		is_fine = fail(&reader, "something follows the JSON value");
+		is_fine = fail(&reader, "unexpected text follows the JSON value");
 	if (!is_fine)
 		out->size = before;
 	buffer_fini(&reader.names);

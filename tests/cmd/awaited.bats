@@ -27,7 +27,7 @@ tells() {
 	tells producer "still waiting for a consumer of stream 'logs': $alone-2' is known"
 	tells map "still waiting for members of map 'conf': $alone-3' is known"
 	tells group "still waiting for members of group 'book': $alone-4' is known"
-	tells asker "still waiting: nobody of network '$net-6' is known here"
+	tells asker "still waiting: no node of network '$net-6' was found"
 	tells one "still waiting for members of set 'online': 2 of 3 are here (--expect)"
 	tells two "still waiting for members of set 'online': 2 of 3 are here (--expect)"
 	tells dialler "the peer at $address does not answer: start mosaik-bootstrap there, or let UDP through its firewall"

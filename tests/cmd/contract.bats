@@ -139,7 +139,7 @@ without_reader() {
 		eventually grep -q "\(proven\|shared\|host: open\) .*alpn=/mosaik/groups" err
 		kill "$member"
 		status_of "$pid"
-		[ "$exit_status $(grep -F 'error[' err)" = "75 mosaik-map: error[graceful]: map 'm': the member that was asked left in good order" ]
+		[ "$exit_status $(grep -F 'error[' err)" = "75 mosaik-map: error[graceful]: map 'm': the contacted member left in good order" ]
 		status_of "$member"
 	done
 }
@@ -165,7 +165,7 @@ without_reader() {
 	for words in "catalog watch touch" "catalog announce touch made" "group lock b touch made" "group join x touch -- true" "map watch m k touch"; do
 		read -r -a arguments <<<"$words"
 		run -64 "mosaik-${arguments[0]}" "${arguments[@]:1}" </dev/null
-		[[ ${lines[0]} == *"error[usage]: 'touch' is one operand too many"* ]]
+		[[ ${lines[0]} == *"error[usage]: 'touch' is one operand too many"* || ${lines[0]} == *"error[usage]: unexpected operand 'touch'"* ]]
 		[ "${arguments[0]}" = map ] || [[ ${lines[0]} == *"a command stands behind --" ]]
 	done
 	[ ! -e made ]
@@ -236,7 +236,7 @@ without_reader() {
 
 @test "a host that nobody knows is no reason to wait for the deadline" {
 	run -69 mosaik-catalog -q -p nobody.invalid:5 peers
-	[ "$output" = "mosaik-catalog: error[no-answer]: no member of network '$MOSAIK_NETWORK' answered: cannot be reached at any known address" ]
+	[ "$output" = "mosaik-catalog: error[no-answer]: no node of network '$MOSAIK_NETWORK' answered: cannot be reached at any known address" ]
 	run -69 mosaik-map -q -p nobody.invalid:5 get s k -w 200ms
 	ready mosaik-bootstrap -b 127.0.0.1:0 >token
 	known=127.0.0.1
@@ -282,7 +282,7 @@ without_reader() {
 		read -r -a arguments <<<"$words"
 		run --separate-stderr "mosaik-${arguments[0]}" --no-local -p 127.0.0.1:1 -w inf -W 2 "${arguments[@]:1}"
 		[ "$status" = 124 ]
-		[[ ${stderr_lines[0]} == "mosaik-${arguments[0]}: warning: nobody of network '$MOSAIK_NETWORK' answers yet: nobody listens on that port" ]]
+		[[ ${stderr_lines[0]} == "mosaik-${arguments[0]}: warning: no node of network '$MOSAIK_NETWORK' answers yet: nobody listens on that port" ]]
 	done
 	run --separate-stderr -124 mosaik-consume -q --no-local -p 127.0.0.1:1 -W 2 s
 	[[ $stderr != *warning* ]]

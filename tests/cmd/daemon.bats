@@ -90,7 +90,7 @@ health() { mosaik-catalog groups -j | jq -r "select(.name == \"$1\") | \"\(.heal
 	status_of "$host_1"
 	truncate -s 12288 "data/$id/data.mdb"
 	host 1
-	grep -q "damaged and lies in" host1.err
+	grep -q "damaged and is quarantined in" host1.err
 	for store in one three; do says 0 value mosaik-map get $store key -w "$(scaled 20)"; done
 	mosaik-map status two -w "$(scaled 20)" | grep -F "trouble	host1: $said"
 	[[ "$(mosaik-map status two -j | jq -r '.troubles[0]')" == "host1: $said"* ]]

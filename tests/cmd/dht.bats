@@ -30,7 +30,7 @@ says() { [ "$(tail -n 1 world)" = "$1" ]; }
 	mosaik-produce -w 30 --discover mdns,dht -m hello logs
 	eventually diff out <(echo hello)
 	run -69 mosaik-catalog -n "$(mosaik-key network)" --discover dht peers
-	[[ $output == *"error[no-peer]: nobody of network "*" is known here"* ]]
+	[[ $output == *"error[no-peer]: no node of network "*" was found"* ]]
 	kill -9 "$pid"
 	run -1 mosaik-catalog --discover dht doctor
 	grep -q '^warn.dht.* is announced in the DHT but does not answer' <<<"$output"

@@ -137,7 +137,7 @@ no_overlap() {
 	[[ "$output" == *"${peers% *}"* ]]
 	on a run -124 mosaik-group lock l -W 3 -- touch ran
 	peers='' on a run -69 mosaik-group lock l --try -- touch ran
-	[[ "$output" == *"looked at ${peers% *}"*", from $PWD/hosts/a/"*"/keepers"* ]]
+	[[ "$output" == *"tried ${peers% *}"*", from $PWD/hosts/a/"*"/keepers"* ]]
 	[ ! -e ran ]
 	peers='' on b run -0 mosaik-group lock l --try -- true      # nobody told this host of them
 	peers='' on a run -0 mosaik-group lock l --try --forget-keepers -- true

@@ -101,7 +101,7 @@ told() { cat -- "$@" | grep -q 'ours lost, and its [0-9]* commands are archived'
 	[[ "$output" == *"another process uses 'a'"* ]]
 	crash a
 	run -64 mosaik-group --lan -i a.key recover g --data a
-	[[ "$output" == *"goes up to 1 here (term "*"--from-survivors"* ]]
+	[[ "$output" == *"is at version 1 here (term "*"--from-survivors"* ]]
 	run -64 mosaik-group --lan -i a.key recover g --data a            # nothing was changed
 	[[ "$output" == *", voters 1)"* ]]
 	run -78 mosaik-group -i a.key recover g --from-survivors --data a  # without --lan it is another group
@@ -116,7 +116,7 @@ told() { cat -- "$@" | grep -q 'ours lost, and its [0-9]* commands are archived'
 	eventually compgen -G 'b/*/data.mdb'
 	crash b
 	run -65 mosaik-group --lan -i b.key recover g --from-survivors --data b
-	[[ "$output" == *"holds nothing"* ]]
+	[[ "$output" == *"has no data of"* ]]
 	dd if=/dev/urandom of="$(ls a/*/data.mdb)" bs=4096 seek=2 count=40 conv=notrunc status=none
 	sum=$(cat a/*/data.mdb | cksum)
 	run -65 mosaik-group --lan -i a.key recover g --from-survivors --data a

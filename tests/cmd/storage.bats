@@ -48,7 +48,7 @@ start() { "$@" mosaik-map -q --lan serve bank --data d </dev/null; }
 	cp -r d before
 	mosaik-key gen other.key >/dev/null
 	run -78 start env MOSAIK_IDENTITY=other.key
-	[[ $output = *"the data in 'd' is another identity's"* ]]
+	[[ $output = *"the data in 'd' belongs to another node key"* ]]
 	diff -r before d
 	intact
 }
@@ -82,7 +82,7 @@ make_refusals() {
 	make_refusals
 	filled
 	run -74 refuses flock
-	[[ $output = *"the file system of 'd' has no locks"* ]]
+	[[ $output = *"the file system of 'd' does not support file locks"* ]]
 	run -74 refuses mmap
 	[[ $output = *"the file system of 'd' cannot map files"* ]]
 	intact
@@ -142,7 +142,7 @@ make_refusals() {
 		: >a.err
 		replicas map bank a -- --data d
 		aside=$(find d -name 'damaged-*')
-		grep -q "damaged and lies in '$aside'" a.err
+		grep -q "damaged and is quarantined in '$aside'" a.err
 		kill -TERM "$pid_a"
 		status_of "$pid_a"
 	done

@@ -54,7 +54,7 @@ said_once() { [ "$(grep -c "$1" "$2")" = 1 ]; }
 	local first=${EPOCHREALTIME/./}
 	eventually was_dialled 19
 	[ $((${EPOCHREALTIME/./} - first)) -gt 2200000 ]   # every 100 ms: 1.8 s
-	said_once "answers yet: the node that was asked runs an older release" watch.err
+	said_once "answers yet: the contacted node runs an older release" watch.err
 }
 
 @test "a node that is dialled by other releases says so once, and lets the next one in" {

@@ -33,9 +33,9 @@ same() {
 	sed 's/$/\r/' array.json | iconv -f UTF-8 -t UTF-16 >little.json
 	same clean mark crlf cr little big blank quotes columns ./*.json
 	printf 'Key\tValue\na\tb\n' | mosaik-map load m 2>said
-	grep -q 'line 1 looks like the names of the columns' said
+	grep -q 'line 1 looks like a header' said
 	printf 'Report\t\n\t\na\tb\n' | mosaik-map load m 2>said
-	grep -q 'line 1 has an empty value, the next one has not: if it is a title' said
+	grep -q 'line 1 has an empty value, unlike the next line: if it is a title' said
 	printf 'a\t\nb\t\n' | mosaik-map load m 2>said
 	[ ! -s said ]
 	printf 'a\t"one\ntwo ""2"""\r\n' >wanted.txt
@@ -52,9 +52,9 @@ same() {
 	}
 	printf 'alice\t17\r\n' | mosaik-map load m
 	[ "$(mosaik-map get m alice)" = 17 ]
-	refused 'a\t1\nb\t17\rx\n' "*the value '17\\\\rx' is not of type u64: line 2 is no entry*"
-	refused 'a 1\n' "*it has 1 column between TABs, not 2: line 1 is no entry*"
-	refused 'a\t1\n\xfc\t1\n' "*the key '\\\\xfc' is not of type str: it is not in UTF-8*line 2*"
+	refused 'a\t1\nb\t17\rx\n' "*the value '17\\\\rx' is not of type u64: line 2 is not a valid entry*"
+	refused 'a 1\n' "*it has 1 TAB-separated column, not 2: line 1 is not a valid entry*"
+	refused 'a\t1\n\xfc\t1\n' "*the key '\\\\xfc' is not of type str: it is not valid UTF-8*line 2*"
 	refused '{"key":"a"}\n' '*it has no member "value": line 1*'
 	refused '[{"key":"a","value":1},\n{"key":"b","value":-1}]' "*the value -1 is not of type u64: line 2*"
 	refused '[{"key":"a","value":1},]' "*line 1: there is a comma too many in the JSON array"
@@ -72,7 +72,7 @@ same() {
 	[ "$(mosaik-map ls m)" = $'a\ttrue\nb\tfalse' ]
 	replicas vec v b -- -T str
 	run -0 mosaik-vec load v < <(printf 'a\n\nb\n\n')
-	[[ $output == *"line 2 is blank: it is taken as a value" ]]
+	[[ $output == *"line 2 is blank: it is loaded as a value" ]]
 	[ "$(mosaik-vec len v)" = 4 ]
 }
 
@@ -92,13 +92,13 @@ same() {
 	mosaik-set ls s | cmp - objects
 	mosaik-set rm s - <objects
 	run -0 mosaik-set rm s - <<<'{"key":"a"}'
-	[[ $output == *"line 1 looks like a line of dump: all of it is taken as the key" ]]
+	[[ $output == *"line 1 looks like a line of dump: the whole line is used as the key" ]]
 	printf '\na\n' | mosaik-set add s -
 	mosaik-set ls s | cmp - <(printf '\na\n')
 	printf 'a\r\0' | mosaik-set add s - -0
 	mosaik-set has s $'a\r'
 	run -0 mosaik-set add s - < <(printf 'x\n\ny \n')
-	[[ $output == *"line 2 is blank: it is no key"*"line 3 has a key that begins or ends with a blank"* ]]
+	[[ $output == *"line 2 is blank and is skipped"*"line 3 has a key that begins or ends with whitespace"* ]]
 }
 
 @test "dump | load: any value comes back, byte for byte" {

@@ -86,7 +86,7 @@ milliseconds() { # COMMAND...: how long it takes, in $took
 	says 0 "" mosaik-vec push-front v zero
 	says 0 $'zero\na\nb\nc' mosaik-vec ls v
 	says 0 "" mosaik-vec insert v 4 end
-	says 65 "mosaik-vec: error[refused]: the index is beyond the end: there are 5" mosaik-vec insert v 6 x
+	says 65 "mosaik-vec: error[refused]: the index is out of range: the length is 5" mosaik-vec insert v 6 x
 	says 1 a mosaik-vec get v 1 9
 	says 0 "" mosaik-vec swap v 0 4
 	says 1 "" mosaik-vec swap v 0 5
@@ -162,7 +162,7 @@ milliseconds() { # COMMAND...: how long it takes, in $took
 	answered() { [ "$(tail -n 1 out)" = 3 ]; }
 	eventually answered
 	[ "$(cat out)" = $'before\na\t1\nthere\tbefore\ntwo words\tx\\ny\n2\n3' ]
-	[ "$(cat err)" = "mosaik-map: error[line]: line 5 of stdin: there is no such verb" ]
+	[ "$(cat err)" = "mosaik-map: error[line]: line 5 of stdin: unknown verb" ]
 	exec {in}>&-
 	says 0 2 mosaik-map get m a
 }
@@ -195,7 +195,7 @@ milliseconds() { # COMMAND...: how long it takes, in $took
 	[ "$(mosaik-map ls m)" = "$(cat all)" ]
 	for bad in 'd' $'d\tx' $'d\t1\t2' $'d\\x\t1'; do
 		run -65 mosaik-map put m - <<<"$bad"
-		[[ ${lines[0]} == "mosaik-map: error[entry]: "?*": line 1 is no entry of a map of types bytes:u64" ]]
+		[[ ${lines[0]} == "mosaik-map: error[entry]: "?*": line 1 is not a valid entry for a map of types bytes:u64" ]]
 	done
 	says 0 3 mosaik-map len m
 	serve 1 pqueue q
@@ -248,11 +248,11 @@ milliseconds() { # COMMAND...: how long it takes, in $took
 	done
 	[ "$(grep -c "store=b .*committed=2 .*snapshots=0" err)" = 2 ]
 	run -64 mosaik-map serve a b a
-	[ "${lines[0]}" = "mosaik-map: error[usage]: serve: 'a' is there twice" ]
+	[ "${lines[0]}" = "mosaik-map: error[usage]: serve: store 'a' is named twice" ]
 	run -64 mosaik-map serve a b -
-	[ "${lines[0]}" = "mosaik-map: error[usage]: serve: '-' goes with one store, as a line does not say which" ]
+	[ "${lines[0]}" = "mosaik-map: error[usage]: serve: '-' works with only one store, because input lines do not name a store" ]
 	run -64 mosaik-map serve $(seq 1025)
-	[ "${lines[0]}" = "mosaik-map: error[usage]: serve: one process has at most 1024 stores, not 1025" ]
+	[ "${lines[0]}" = "mosaik-map: error[usage]: serve: one process can serve at most 1024 stores, not 1025" ]
 }
 
 @test "a reader reads, refuses writes, and one-shots that write go past it" {
@@ -267,7 +267,7 @@ milliseconds() { # COMMAND...: how long it takes, in $took
 	# Wherever it arrives first; four of five only read.
 	for i in {1..10}; do says 0 "" mosaik-map put m "k$i" "$i"; done
 	echo "put b 2" >&"$in"
-	refused() { [ "$(cat err)" = "mosaik-map: error[line]: line 1 of stdin: is not allowed to do that" ]; }
+	refused() { [ "$(cat err)" = "mosaik-map: error[line]: line 1 of stdin: this replica is not allowed to do that" ]; }
 	eventually refused
 	echo "get a" >&"$in"
 	read_it() { [ "$(cat out)" = 1 ]; }
@@ -284,19 +284,19 @@ milliseconds() { # COMMAND...: how long it takes, in $took
 	mosaik-map put users a 1
 	milliseconds run mosaik-map get users a -T str:str
 	[ "$status" -eq 69 ]
-	[ "$output" = "mosaik-map: error[types]: map 'users' on network '$MOSAIK_NETWORK' is of str:u64, not of str:str" ]
+	[ "$output" = "mosaik-map: error[types]: map 'users' on network '$MOSAIK_NETWORK' has types str:u64, not str:str" ]
 	[ -n "$SANITIZED" ] || [ "$took" -lt 5000 ]
 	mosaik-key gen other.key
-	says 77 "mosaik-map: error[wrong-key]: the members of map 'users' have another key" mosaik-map get users a -k other.key
+	says 77 "mosaik-map: error[wrong-key]: the members of map 'users' use a different key" mosaik-map get users a -k other.key
 	run -69 mosaik-map -v get user a
 	[ "${lines[0]}" = "mosaik-map: error[no-replica]: no live replica of map 'user' on network '$MOSAIK_NETWORK'" ]
-	[[ $output == *"there is 'map users str:u64'"* ]]
+	[[ $output == *"did you mean 'map users str:u64'?"* ]]
 	run -69 mosaik-vec -v ls users
-	[[ $output == *"there is 'map users str:u64'"* ]]
+	[[ $output == *"did you mean 'map users str:u64'?"* ]]
 	# Two stores of one name are two stores.
 	serve 1 map users -T str:str
 	run -69 mosaik-map get users a
-	[[ $output == *"say which with -T" ]]
+	[[ $output == *"choose one with -T" ]]
 	says 0 1 mosaik-map get users a -T str:u64
 	says 1 "" mosaik-map get users a -T str:str
 }
@@ -306,9 +306,9 @@ milliseconds() { # COMMAND...: how long it takes, in $took
 	ready mosaik-map -q serve conf -T str:str <silence
 	eventually mosaik-catalog wait --group "conf=2"
 	run -69 mosaik-map put conf a b
-	[[ $output == *"there are two: map 'conf' on network '$MOSAIK_NETWORK' is "*" of str:str and "*"; say which with --id" ]]
+	[[ $output == *"map 'conf' on network '$MOSAIK_NETWORK' is ambiguous: it matches "*" of types str:str and "*"; choose one with --id" ]]
 	run -69 mosaik-map put conf a b -w 5 -T str:str
-	[[ $output == *"; say which with --id" ]]
+	[[ $output == *"; choose one with --id" ]]
 	read -r one other < <(mosaik-catalog -o id groups | xargs)
 	mosaik-map put conf a 1 --id "$one"
 	mosaik-map put conf a 2 --id "${other:0:8}"
@@ -320,7 +320,7 @@ milliseconds() { # COMMAND...: how long it takes, in $took
 	serve 1 pqueue jobs --capacity 10
 	serve 1 pqueue jobs --capacity 20
 	run -69 mosaik-pqueue push jobs 1 a b
-	[[ $output == *" 10"*"; say which with --id" ]]
+	[[ $output == *" 10"*"; choose one with --id" ]]
 	# Whoever has the key of one can only mean that one.
 	mosaik-key gen shared.key
 	serve 1 map users
@@ -344,7 +344,7 @@ milliseconds() { # COMMAND...: how long it takes, in $took
 	mosaik-key gen shared.key
 	serve 1 map m -k shared.key
 	says 0 "" mosaik-map put m a 1 -k shared.key
-	says 77 "mosaik-map: error[wrong-key]: the members of map 'm' have another key" mosaik-map put m a 2
+	says 77 "mosaik-map: error[wrong-key]: the members of map 'm' use a different key" mosaik-map put m a 2
 	says 0 1 mosaik-map get m a -k shared.key
 }
 
@@ -418,7 +418,7 @@ milliseconds() { # COMMAND...: how long it takes, in $took
 	status_of "$pid"
 	rm data/*.key
 	run -78 mosaik-map serve m --lan --data data </dev/null
-	[ "$output" = "mosaik-map: error[identity]: the data in 'data' belongs to an identity that -i named" ]
+	[ "$output" = "mosaik-map: error[identity]: the data in 'data' belongs to a node key that was given with -i" ]
 }
 
 @test "load takes what ls prints as well as what dump prints; wait takes --version" {
@@ -453,10 +453,10 @@ milliseconds() { # COMMAND...: how long it takes, in $took
 	serve 1 map m -T str:u64
 	told() { grep -q "$1" err; }
 	background mosaik-map serve m --lan --reader <>silence 2>err
-	eventually told "warning: another map 'm' is there, of other types: 'map m str:u64', not 'map m bytes:bytes': they are two"
+	eventually told "warning: another map 'm' exists with different types ('map m str:u64', not 'map m bytes:bytes'); the two do not share data"
 	kill -TERM "$pid" && status_of "$pid"
 	background mosaik-map serve m -T str:u64 --reader <>silence 2>err
-	eventually told "warning: another map 'm' is there, with another --key or --lan, or another state: they are two"
+	eventually told "warning: another map 'm' exists with a different --key, --lan or state machine; the two do not share data"
 	kill -TERM "$pid" && status_of "$pid"
 	alone() { [ "$(mosaik-catalog -o id peers | wc -l)" = 1 ]; }
 	eventually alone
@@ -468,7 +468,7 @@ milliseconds() { # COMMAND...: how long it takes, in $took
 @test "an explicit -W bounds an update with its command" {
 	serve 1 cell c
 	mosaik-cell set c x
-	says 124 "mosaik-cell: error[deadline]: not yet so within the timeout" mosaik-cell update c -W 300ms -- tail -f /dev/null
+	says 124 "mosaik-cell: error[deadline]: the condition was not met within the timeout" mosaik-cell update c -W 300ms -- tail -f /dev/null
 	says 0 x mosaik-cell get c
 }
 

@@ -41,11 +41,11 @@ refuses() {
 @test "a CSV row of texts that may be a header or a sentence is reported" {
 	replicas map m a -- -T str:str
 	run -0 mosaik-map load m <<<$'name,city\nalice,Rome'
-	[[ $output = *"line 1 is read as CSV and taken as an entry: use --header"* ]]
+	[[ $output = *"line 1 is read as CSV and loaded as an entry: use --header"* ]]
 	loads 'alice,Rome\n' $'alice\tRome' --format csv
 	run -0 mosaik-map load m --header <<<$'Report,\nname,city'
 	[[ $output = *"if it is a title"* ]]
-	refuses 'alice Hello, world\n' 'a blank follows its comma'
+	refuses 'alice Hello, world\n' 'a space follows its comma'
 	replicas pqueue q b -- -T u64:str:json
 	mosaik-pqueue load q <<<'2;job;"{""to"": ""a;b""}"'
 	[ "$(mosaik-pqueue ls q)" = $'2\tjob\t{"to":"a;b"}' ]
@@ -84,7 +84,7 @@ refuses() {
 	run -0 mosaik-vec load v <<<'{"key":"k","value":1}'
 	[[ $output = *"its other members are dropped"* ]]
 	run -0 mosaik-vec load v <<<$'{"value":1}\n2'
-	[[ $output = *"line 2 is a value alone"* ]]
+	[[ $output = *"line 2 is a bare value"* ]]
 	mosaik-vec clear v
 	head -n 1 events | mosaik-vec load v --format dump
 	[ "$(mosaik-vec ls v)" = 21 ]

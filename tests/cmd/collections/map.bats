@@ -92,7 +92,7 @@ load ../collections
 	mosaik-map dump one | mosaik-map load two
 	mosaik-map dump two | cmp - entries
 	run -65 mosaik-map load two < <(printf '{"key":"fine","value":1}\nnonsense\n')
-	[[ $output == *"line 2 is no entry"* ]]
+	[[ $output == *"line 2 is not a valid entry"* ]]
 	[[ $output == *"lines 1 to 1 are in map 'two'"* ]]
 	run -65 mosaik-map load two <<<nonsense
 	[[ $output == *"no line is in map 'two'"* ]]
@@ -130,7 +130,7 @@ load ../collections
 	run -64 mosaik-map put bank carol 1 --ttl inf
 	mosaik-map wait bank carol --absent -W "$(scaled 10)"
 	run -65 mosaik-map txn bank <<<$'put bob 0\nhas alice'
-	[ "$output" = "mosaik-map: error[line]: line 2 of stdin: conditions come before changes; nothing was changed" ]
+	[ "$output" = "mosaik-map: error[line]: line 2 of stdin: conditions must come before changes; nothing was changed" ]
 	transfer() {   # one each, whatever the others do meanwhile
 		local from to done=0
 		while [ "$done" -lt 8 ]; do
@@ -199,7 +199,7 @@ load ../collections
 	run -64 mosaik-map update m n
 	mosaik-map put m word one
 	run -0 mosaik-map update m word -- sh -c 'while read -r word; do echo "$word"; done'
-	[[ $output == *"'sh' wrote nothing, so the value becomes empty (if it is a shell's 'while read'"* ]]
+	[[ $output == *"'sh' wrote nothing, so the value becomes empty (a shell's 'while read'"* ]]
 }
 
 @test "watch: with -j and -0, CMD reads what would be printed" {
@@ -393,11 +393,11 @@ so"
 	mosaik-map get m new | cmp - value
 	for size in 1048510 1048575 2000000; do
 		run -65 mosaik-map put m key - < <(head -c "$size" /dev/zero)
-		[[ $output == *": an entry has at most 1048512 bytes, key and value together" ]]
+		[[ $output == *": an entry is limited to 1048512 bytes, key and value together" ]]
 	done
 	run -65 mosaik-map update m key -- sh -c 'cat; printf x'
 	run -65 mosaik-map load m < <(printf 'keys\t' && cat value && echo)
-	[[ ${lines[0]} == *"line 1: an entry has at most 1048512 bytes, key and value together" ]]
+	[[ ${lines[0]} == *"line 1: an entry is limited to 1048512 bytes, key and value together" ]]
 }
 
 @test "del -: the keys come from stdin" {
@@ -407,7 +407,7 @@ so"
 	run -0 mosaik-map keys m
 	[ "$output" = 1000 ]
 	run -65 mosaik-map del m - <<<word
-	[[ ${lines[0]} == *"line 1 is no key of a map of types u64:str" ]]
+	[[ ${lines[0]} == *"line 1 is not a valid key for a map of types u64:str" ]]
 }
 
 @test "load is pipelined: a hundred thousand entries, and a reader that comes later has the same" {
@@ -460,7 +460,7 @@ asked() {
 		# shellcheck disable=SC2086
 		run -69 --separate-stderr mosaik-map -W "$(scaled 2)" $read
 		# shellcheck disable=SC2154
-		[ "$stderr" = "mosaik-map: error[no-leader]: map 'm' has no leader now: a majority of its voters is needed" ]
+		[ "$stderr" = "mosaik-map: error[no-leader]: map 'm' has no leader now: a quorum of its voters must be up" ]
 		[ "$output" = "" ]
 	done
 	run -69 timeout "$(scaled 20)" mosaik-map dump m

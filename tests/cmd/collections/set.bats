@@ -36,7 +36,7 @@ load ../collections
 	run -0 mosaik-set ls s
 	[ "$output" = 1 ]
 	run -64 mosaik-set add s a - </dev/null
-	[[ $output == *"'-' stands alone"* ]]
+	[[ $output == *"'-' reads all keys from stdin"* ]]
 	mosaik-set add s - </dev/null
 	run -0 mosaik-set len s
 	[ "$output" = 1 ]

@@ -257,9 +257,9 @@ static void refusals_name_their_cause(void **state)
 		{"{\"key\":\"a\",\"value\":1,\"value_b64\":\"\"}", "it has two members for \"value\""},
 		{"{\"key\":\"a\",\"value\":-1}", "the value -1 is not of type u64"},
 		{"{\"key\":7,\"value\":1}", "the key 7 is not of type str"},
-		{"{\"key_b64\":\"YQ==\",\"value\":1}", "the key \"YQ==\" is not of type str, and only that may stand in base64"},
-		{"{\"key\":\"a\",\"value\":1} x", "it is no JSON object: something follows the JSON value"},
-		{"[]", "it is no JSON object"},
+		{"{\"key_b64\":\"YQ==\",\"value\":1}", "the key \"YQ==\" is not of type str, the only type that accepts base64"},
+		{"{\"key\":\"a\",\"value\":1} x", "it is not a JSON object: unexpected text follows the JSON value"},
+		{"[]", "it is not a JSON object"},
 	};
 	struct collection_shape map = {.kind = COLLECTION_MAP, .type = {[PART_KEY] = TYPE_STR, [PART_VALUE] = TYPE_U64}};
 	struct buffer part[PARTS] = {{0}};
@@ -317,11 +317,11 @@ static void columns_of_our_own(void **state)
 	assert_columns("str:u64", stay, " a\t 17 ", " a|17");
 	assert_columns("str:json", stay, "a\t{\"b\": 1.50}", "a|{\"b\":1.50}");
 	assert_columns("json:json", stay, "1.50\t1.50", "1.5|1.50");
-	assert_columns("str:str", stay, "a", "it has 1 column between TABs, not 2");
-	assert_columns("str:str", stay, "a\tb\tc", "it has 3 columns between TABs, not 2");
+	assert_columns("str:str", stay, "a", "it has 1 TAB-separated column, not 2");
+	assert_columns("str:str", stay, "a\tb\tc", "it has 3 TAB-separated columns, not 2");
 	assert_columns("str:u64", stay, "a\t17x\r", "the value '17x\\r' is not of type u64");
 	assert_columns("str:str", stay, "a\tC:\\Users",
-		"'C:\\Users' has a backslash that stands for nothing: \\\\ is a backslash, \\t \\n \\r \\0 are TAB, LF, CR, NUL");
+		"'C:\\Users' has an invalid escape: \\\\ is a backslash, and \\t \\n \\r \\0 are TAB, LF, CR, NUL");
 	assert_columns("str:json", stay, "a\t{b}", "the value '{b}' is not of type json: a member of an object has no name in quotes");
 }
 
@@ -336,8 +336,8 @@ static void columns_of_spreadsheets(void **state)
 	assert_columns("str:u64", go, "\"a\"\t\"17\"", "a|17");
 	assert_columns("str:json", go, "a\t\"{\"\"b\"\": 1}\"", "a|{\"b\":1}");
 	assert_columns("str:json", go, "a\t\"b\"", "a|\"b\"");
-	assert_columns("str:str", go, "a\tC:\\temp", "'C:\\temp' has a backslash in a file from Windows or a spreadsheet, "
-		"where it may mean itself or begin an escape: --separator tab takes it as itself");
+	assert_columns("str:str", go, "a\tC:\\temp", "'C:\\temp' has a backslash, which is ambiguous "
+		"in a file from Windows or a spreadsheet: --separator tab reads it literally");
 }
 
 static void entry_has_the_parts_of_its_kind(void **state)

@@ -224,7 +224,7 @@ static void vec_verbs(void **state)
 	assert_run(&shop, "push-front a", EXIT_YES, "");
 	assert_run(&shop, "insert 3 d", EXIT_YES, "");
 	assert_run(&shop, "insert 9 x", EXIT_DATA, "");
-	assert_string_equal(shop.problem, "the index is beyond the end: there are 4");
+	assert_string_equal(shop.problem, "the index is out of range: the length is 4");
 	assert_run(&shop, "ls", EXIT_YES, "a\nb\nc\nd\n");
 	assert_run(&shop, "get 1 9 3", EXIT_NO, "b\nd\n");
 	assert_run(&shop, "swap 0 3", EXIT_YES, "");

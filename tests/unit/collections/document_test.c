@@ -108,19 +108,19 @@ static void what_is_no_json_is_refused_with_its_reason(void **state)
 	(void)state;
 	assert_refused(T(""), "there is no JSON value", 0);
 	assert_refused(T("nul"), "there is no JSON value", 0);
-	assert_refused(T("01"), "something follows the JSON value", 1);
-	assert_refused(T("1 2"), "something follows the JSON value", 2);
+	assert_refused(T("01"), "unexpected text follows the JSON value", 1);
+	assert_refused(T("1 2"), "unexpected text follows the JSON value", 2);
 	assert_refused(T("1."), "a number has no digits behind its point", 2);
 	assert_refused(T("1e+"), "a number has no digits in its exponent", 3);
 	assert_refused(T("\"a\nb\""), "a string has a control character that is not escaped", 2);
-	assert_refused(T("\"a"), "a string has no end", 2);
-	assert_refused(T("\"\\x\""), "a string has an escape that JSON does not know", 3);
-	assert_refused(T("\"\\ud83d\""), "a string has an escape that JSON does not know", 7);
+	assert_refused(T("\"a"), "a string has no closing quote", 2);
+	assert_refused(T("\"\\x\""), "a string has an invalid escape", 3);
+	assert_refused(T("\"\\ud83d\""), "a string has an invalid escape", 7);
 	assert_refused(T("{a:1}"), "a member of an object has no name in quotes", 1);
-	assert_refused(T("{\"a\" 1}"), "there is no colon behind the name of a member", 5);
-	assert_refused(T("{\"a\":1,\"b\":2,\"\\u0061\":3}"), "an object has two members of one name", 24);
-	assert_refused(T("[1,2"), "an array has no end", 4);
-	assert_refused(T("{\"a\":1"), "an object has no end", 6);
+	assert_refused(T("{\"a\" 1}"), "a colon is missing after a member name", 5);
+	assert_refused(T("{\"a\":1,\"b\":2,\"\\u0061\":3}"), "an object has two members with the same name", 24);
+	assert_refused(T("[1,2"), "expected ',' or ']' in an array", 4);
+	assert_refused(T("{\"a\":1"), "expected ',' or '}' in an object", 6);
 	assert_refused(T("[1,]"), "there is no JSON value", 3);
 	assert_refused(T("\"\xFF\""), "the text is not UTF-8", 0);
 }

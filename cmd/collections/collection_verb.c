@@ -200,7 +200,7 @@ int collection_verb_run(const struct collection_invocation *invocation)
 	status = collection_ask(remote, settings, &call, &output);
 	if (output.size > 0)
 		printed = collection_print(&output);
-	if (printed != EXIT_YES && status == EXIT_YES && verb->writes)
+	if (printed != EXIT_YES && status == EXIT_YES && verb->writes && !settings->print_version)
 		warn("'%s' changed the store, but its result could not be printed", verb->name);
 	status = remote_free(remote, printed != EXIT_YES ? printed : status);
 	verb_fini(&call);

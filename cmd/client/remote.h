@@ -65,6 +65,8 @@ const struct catalog *remote_catalog(const struct remote *remote); /* of the las
  * without them is dialled.
  */
 bool remote_has_capabilities(struct remote *remote, uint64_t skills);
+/* The same question, but members without the capabilities may still be dialled later. */
+bool remote_members_have(const struct remote *remote, uint64_t skills);
 /* Whether the member that is asked now has these capabilities. */
 bool remote_member_has(const struct remote *remote, uint64_t skills);
 void remote_require(struct remote *remote, uint64_t skills); /* no member without them is dialled from now on */

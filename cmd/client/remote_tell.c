@@ -125,9 +125,14 @@ int remote_malformed(void)
 	return EXIT_PROTOCOL;
 }
 
+bool remote_members_have(const struct remote *remote, uint64_t skills)
+{
+	return (remote->found.group.skills & skills) == skills;
+}
+
 bool remote_has_capabilities(struct remote *remote, uint64_t skills)
 {
-	if ((remote->found.group.skills & skills) != skills)
+	if (!remote_members_have(remote, skills))
 		return false;
 	remote_require(remote, skills);
 	return true;

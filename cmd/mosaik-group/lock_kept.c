@@ -161,7 +161,7 @@ static void hear_group(struct kept_lock *kept, const struct client_fact *fact)
 		keepers_remember(&kept->lock->common, kept->lock->are_listed ? &status : NULL);
 	client_status_fini(&status);
 	locker_hear_group(&kept->locker, agrees);
-	locker_hear_version(&kept->locker, !remote_has_capabilities(kept->remote, SKILL_LOCK_SERVERS));
+	locker_hear_version(&kept->locker, !remote_members_have(kept->remote, SKILL_LOCK_SERVERS));
 	kept->disagree = !agrees;
 	kept->is_searching &= !agrees;
 }

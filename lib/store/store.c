@@ -281,7 +281,8 @@ static void answer_all(struct store *store)
 
 		persist_free(answered.request[i]);
 		errno = store->failed ? (store->result > 0 ? store->result : EIO) : 0;
-		store->options.done(store->options.self, token, store->failed ? ERROR_SYSTEM : OK);
+		if (!store->closing) /* the owner may be freed */
+			store->options.done(store->options.self, token, store->failed ? ERROR_SYSTEM : OK);
 	}
 	memory_free(answered.request);
 }

@@ -75,7 +75,7 @@ void store_put(struct store *store, struct persist *request);    /* taken; answe
 void store_note_commit(struct store *store, const struct chain *chain);
 bool store_is_full(const struct store *store);                   /* true while it waits for room on the disk */
 /*
- * Closes the store after the transaction under way, which is still answered; waiting requests are dropped. The loop
+ * Closes the store after the transaction under way; waiting requests are dropped. done() is not called again. The loop
  * must run until the store is closed. One without a loop is closed on return. NULL is fine.
  */
 void store_close(struct store *store);

@@ -160,6 +160,23 @@ static void many_requests_are_answered_in_order(void **state)
 	bench_fini(&bench);
 }
 
+static void a_closed_store_finishes_its_write_but_does_not_call_its_owner(void **state)
+{
+	struct bench bench;
+	struct persist *persist;
+
+	(void)state;
+	bench_init(&bench);
+	persist = request(&bench);
+	set_hard(persist, 1);
+	append(persist, 1, 1, "x");
+	store_put(bench.store, persist);
+	bench_again(&bench);
+	assert_int_equal(bench.answered, 0);
+	assert_int_equal(bench.image.count, 1);
+	bench_fini(&bench);
+}
+
 static void a_second_process_is_refused(void **state)
 {
 	struct bench bench;
@@ -268,6 +285,7 @@ int main(void)
 		cmocka_unit_test(a_newer_snapshot_may_come_in_while_an_older_one_is_completed),
 		cmocka_unit_test(a_snapshot_without_its_meta_is_none),
 		cmocka_unit_test(many_requests_are_answered_in_order),
+		cmocka_unit_test(a_closed_store_finishes_its_write_but_does_not_call_its_owner),
 		cmocka_unit_test(a_second_process_is_refused),
 		cmocka_unit_test(another_peers_promises_are_left_alone),
 		cmocka_unit_test(a_flipped_bit_is_never_believed),

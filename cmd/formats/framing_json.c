@@ -56,7 +56,7 @@ static const char *fault_of(const json_error_t *problem)
 		const char *text;
 	} faults[] = {
 		{json_error_stack_overflow, "it is nested too deeply"},
-		{json_error_duplicate_key, "a member of an object is there twice"},
+		{json_error_duplicate_key, "an object has a duplicate member"},
 		{json_error_numeric_overflow, "a number is too large"},
 		{json_error_null_byte_in_key, "the name of a member contains a NUL"},
 		{json_error_invalid_utf8, "it is not UTF-8"},
@@ -111,7 +111,7 @@ static enum error refuse_text(struct record_reader *reader, struct found *found)
 
 	if (!text_in_pass_long(reader->text))
 		return framing_fail(reader, ERROR_MALFORMED, "%s", text_in_problem(reader->text));
-	error = framing_fail(reader, ERROR_FRAME_TOO_LARGE, "a JSON text of more than %zu bytes: the maximum of a record is %zu",
+	error = framing_fail(reader, ERROR_FRAME_TOO_LARGE, "the JSON text exceeds %zu bytes; the maximum record size is %zu",
 		framing_json_line_max(reader->record_max), reader->record_max);
 	found->is_whole = true;
 	found->fate = LONG_SKIP;

@@ -59,7 +59,7 @@ enum error framing_scan_whole(struct record_reader *reader, struct found *found)
 
 static enum error ends_inside(struct record_reader *reader, size_t size, uint64_t length)
 {
-	return framing_fail(reader, ERROR_MALFORMED, "the input ends inside a record: %zu of %llu bytes are here", size,
+	return framing_fail(reader, ERROR_MALFORMED, "the input ends inside a record: got %zu of %llu bytes", size,
 		(unsigned long long)length);
 }
 

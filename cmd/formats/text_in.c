@@ -112,7 +112,7 @@ static bool find_mark(struct bytes head, bool ended, struct mark *mark)
 	static const struct mark marks[] = {
 		{"\xEF\xBB\xBF", 3, ENCODING_BYTES, NULL},
 		{"\xFF\xFE\0\0", 4, ENCODING_BYTES,
-			"the file is in UTF-32: iconv -f UTF-32 -t UTF-8 makes it readable"},
+			"the file is in UTF-32: convert it with iconv -f UTF-32 -t UTF-8"},
 		{"\xFF\xFE", 2, ENCODING_LITTLE, NULL},
 		{"\xFE\xFF", 2, ENCODING_BIG, NULL},
 	};
@@ -130,8 +130,8 @@ static bool find_mark(struct bytes head, bool ended, struct mark *mark)
 	if (!has_gaps(head, 0) && !has_gaps(head, 1))
 		return true;
 	if (head.size >= GAPS_SIZE)
-		mark->fault = "the text looks like UTF-16 without a byte-order mark: iconv -f UTF-16LE -t UTF-8 makes "
-			      "it readable";
+		mark->fault = "the text looks like UTF-16 without a byte-order mark: convert it with "
+			      "iconv -f UTF-16LE -t UTF-8";
 	return head.size >= GAPS_SIZE || ended;
 }
 
@@ -162,7 +162,7 @@ static void decode_units(struct text_in *text)
 			break;
 		low = is_high ? unit_at(text, at + 2) : 0;
 		if ((unit >= 0xDC00 && unit < 0xE000) || (is_high && (low < 0xDC00 || low >= 0xE000)))
-			text->fault = "half of a character stands alone in text that begins as UTF-16 does";
+			text->fault = "the UTF-16 text contains an unpaired surrogate";
 		else
 			put_utf8(text, is_high ? 0x10000 + ((unit - 0xD800) << 10) + (low - 0xDC00) : unit);
 		at += is_high ? 4 : 2;
@@ -219,7 +219,7 @@ void text_in_end(struct text_in *text)
 	if (text->encoding == ENCODING_OPEN)
 		begin(text);
 	if (!text->fault && text->raw.size > 0)
-		text->fault = "the text, which begins as UTF-16 does, ends inside a character";
+		text->fault = "the UTF-16 text ends inside a character";
 }
 
 /* ---- what both forms need ---- */
@@ -230,7 +230,7 @@ static enum text_status fail(struct text_in *text, const char *problem)
 	return TEXT_BAD;
 }
 
-static const char too_long[] = "what begins here is longer than the maximum";
+static const char too_long[] = "the record that begins here is longer than the maximum";
 static const char open_quote[] = "a quote opens a field and is never closed";
 
 static size_t left(const struct text_in *text)
@@ -366,7 +366,7 @@ static enum text_status scan_value(struct text_in *text)
 		if (scan->is_word && (scan->at > 0 || text->is_passing) && is_one_of(byte, " \t\r\n,]"))
 			return TEXT_RECORD;
 		if (scan->in_string && byte == '\n')
-			return fail(text, "a JSON string has no end on its line");
+			return fail(text, "a JSON string is not closed on its line");
 		scan->at++;
 		if (!scan->is_word && scan_byte(scan, byte))
 			return TEXT_RECORD;
@@ -374,7 +374,7 @@ static enum text_status scan_value(struct text_in *text)
 	if (scan->is_word && text->ended && !text->fault)
 		return TEXT_RECORD;
 	if (text->ended && !text->fault)
-		return fail(text, "a JSON value begins here and has no end");
+		return fail(text, "the JSON value that begins here is incomplete");
 	return wait_or_end(text);
 }
 
@@ -429,7 +429,7 @@ static enum text_status step_in_array(struct text_in *text)
 	uint8_t byte = text->data.data[text->start];
 
 	if (text->layout == LAYOUT_OVER)
-		return fail(text, "something follows the JSON array");
+		return fail(text, "unexpected text follows the JSON array");
 	if (byte == ']' && text->layout != LAYOUT_ELEMENT)
 		text->layout = LAYOUT_OVER;
 	else if (byte == ',' && text->layout == LAYOUT_BETWEEN)
@@ -437,7 +437,7 @@ static enum text_status step_in_array(struct text_in *text)
 	else
 		return fail(text, text->layout == LAYOUT_BETWEEN
 					  ? "there is no comma between two elements of the JSON array"
-					  : "there is a comma too many in the JSON array");
+					  : "there is an extra comma in the JSON array");
 	pass(text, 1);
 	return TEXT_RECORD;
 }
@@ -451,7 +451,7 @@ static enum text_status next_value(struct text_in *text, struct bytes *record)
 		if (left(text) == 0) {
 			bool is_open = text->layout >= LAYOUT_FIRST && text->layout != LAYOUT_OVER;
 
-			return is_open && text->ended && !text->fault ? fail(text, "the JSON array has no end")
+			return is_open && text->ended && !text->fault ? fail(text, "the JSON array is not closed")
 								      : wait_or_end(text);
 		}
 		if (text->layout == LAYOUT_OPEN) {

@@ -49,7 +49,7 @@ static void add_text(struct catalog_waiting *waiting, const char *kind, const ch
 	struct condition *condition;
 
 	if (has_number && wanted == 0)      /* this would always be true */
-		usage_error("--%s: '0' is not a number from 1 on", kind);
+		usage_error("--%s: '0' is not a positive number", kind);
 	add(waiting, kind, text, has_number ? wanted : 1);
 	condition = &waiting->condition[waiting->count - 1];
 	if (has_number)

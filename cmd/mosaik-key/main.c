@@ -53,7 +53,7 @@ static void keep_stdout_private(void)
 	if (fstat(STDOUT_FILENO, &about) != 0 || !S_ISREG(about.st_mode) || about.st_size != 0 || (about.st_mode & 077) == 0)
 		return;
 	if (fchmod(STDOUT_FILENO, 0600) != 0)
-		warn("others on this host can read the secret in this file, and its mode cannot be changed: %s", strerror(errno));
+		warn("other users can read the secret in the output file, and its mode cannot be changed: %s", strerror(errno));
 }
 
 static void print_secret(const struct keypair *pair)
@@ -85,7 +85,7 @@ static bool generate(const char *path, const char *lost, struct keypair *pair)
 	}
 	error = key_save(path, pair);
 	if (error == ERROR_SYSTEM && errno == EEXIST)
-		fail(EXIT_IO, "exists", (const char *const[]){lost, NULL}, "'%s' exists; it is left as it is", path);
+		fail(EXIT_IO, "exists", (const char *const[]){lost, NULL}, "'%s' exists, and was not overwritten", path);
 	if (error != OK)
 		fail(EXIT_IO, "key", error == ERROR_SYSTEM ? key_file_hints(errno) : NULL, "cannot write '%s': %s", path,
 			error == ERROR_SYSTEM ? strerror(errno) : error_text(error));
@@ -120,8 +120,8 @@ static void load(const char *path, struct keypair *pair)
 		fail(EXIT_IO, "key", NULL, "cannot read '%s': %s", path, strerror(errno));
 	if (error == ERROR_NOT_ALLOWED)
 		fail(EXIT_REFUSED, "key-mode",
-			(const char *const[]){"a secret key is for its owner alone: chmod 600, chown", NULL},
-			"key file '%s' can be read by others, or is not yours", path);
+			(const char *const[]){"make yourself the file's owner with chown, and run chmod 600 on it", NULL},
+			"key file '%s' is readable by other users, or belongs to another user", path);
 	if (error != OK)
 		fail(EXIT_DATA, "key", NULL, "'%s' is not a key file (64 hex digits)", path);
 }
@@ -136,7 +136,7 @@ static void put(struct buffer *out, const char *text)
 static void put_name(struct buffer *out, const char *name)
 {
 	if (*name == '\0' || !bytes_are_utf8(bytes_of_text(name)))
-		usage_error("a name in a ticket is not empty, and UTF-8");
+		usage_error("--iss and --aud need a non-empty UTF-8 name");
 	jsontext_quote(out, bytes_of_text(name));
 }
 
@@ -192,18 +192,18 @@ int main(int argc, char **argv)
 	struct id subject;
 
 	if (first + 2 + is_ticket < argc)
-		usage_error("'%s': one file at a time", argv[first + 2 + is_ticket]);
+		usage_error("unexpected operand '%s'; give only one file", argv[first + 2 + is_ticket]);
 	if (is_ticket) {
 		if (first + 2 >= argc)
-			usage_error("ticket needs the issuer's key file, and the peer that it is for");
+			usage_error("ticket needs the issuer's key file and a peer id");
 		subject = options_peer(argv[first + 2]);
 		load(path, &pair);
 		print_ticket(&settings, &pair, &subject);
 	} else if (strcmp(word, "gen") == 0) {
-		if (generate(path, "a lost key is a lost peer id: move the file away first", &pair))
+		if (generate(path, "move the file away first; a lost key cannot be recovered", &pair))
 			print_peer_id(&pair);
 	} else if (strcmp(word, "network") == 0) {
-		(void)generate(path, "without its name nobody joins a network again: move the file away first", &pair);
+		(void)generate(path, "move the file away first; no node can join a network without its secret", &pair);
 	} else if (!path) {
 		usage_error("pub needs a key file, or - for stdin");
 	} else if (strcmp(path, "-") == 0) {

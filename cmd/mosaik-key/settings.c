@@ -7,19 +7,19 @@
 #define FIELD(member, type) OPTION_FIELD(struct key_settings, member, type)
 
 static const struct option_row rows[] = {
-	{0, "expires", OPTION_DURATION, FIELD(expires, msec), "DUR", NULL, "how long a ticket is good (1h)"},
-	{0, "iss", OPTION_TEXT, FIELD(issuer, const char *), "NAME", NULL, "who issues it, by name"},
-	{0, "aud", OPTION_TEXTS, FIELD(audiences, struct texts), "NAME", NULL, "what it is for; repeatable"},
+	{0, "expires", OPTION_DURATION, FIELD(expires, msec), "DUR", NULL, "let the ticket expire after DUR (1h)"},
+	{0, "iss", OPTION_TEXT, FIELD(issuer, const char *), "NAME", NULL, "set the name of the ticket's issuer"},
+	{0, "aud", OPTION_TEXTS, FIELD(audiences, struct texts), "NAME", NULL, "add NAME to the ticket's audience; repeatable"},
 	{.name = NULL}
 };
 
 const struct key_settings settings_defaults = {.common = COMMON_DEFAULTS(MSEC_NEVER), .expires = EXPIRES_DEFAULT};
 
 static const struct subcommand subcommands[] = {
-	{"gen", "[FILE|-]", "a new key: FILE gets the secret, stdout the peer id"},
-	{"pub", "FILE|-", "the peer id of a key file, or of a secret on stdin"},
-	{"network", "[FILE|-]", "the name of a new network, for --network-file"},
-	{"ticket", "FILE PEER", "a ticket (JWT) for PEER, signed by the key in FILE"},
+	{"gen", "[FILE|-]", "generate a key; with FILE, print its peer id"},
+	{"pub", "FILE|-", "print the peer id of the key in FILE or on stdin"},
+	{"network", "[FILE|-]", "generate a network secret, for --network-file"},
+	{"ticket", "FILE PEER", "print a ticket for PEER, signed with the key FILE"},
 	{.name = NULL}
 };
 
@@ -29,10 +29,10 @@ static const struct scope scopes[] = {
 };
 
 static const char *const examples[] = {
-	"mosaik-key gen node.key       mode 0600, never over an existing file",
-	"mosaik-key pub node.key       what others write before the @",
-	"mosaik-key pub - < node.key   the same, from stdin",
-	"mosaik-key network >net       64 random digits: who has them is a member",
+	"mosaik-key gen node.key       create a node key with mode 0600",
+	"mosaik-key pub node.key       print its peer id",
+	"mosaik-key pub - < node.key   read the key from stdin",
+	"mosaik-key network >net       create a network secret",
 	"mosaik-key ticket issuer.key $(mosaik-key pub node.key) > node.jwt",
 	NULL
 };
@@ -42,7 +42,7 @@ static void check(const void *of)
 	const struct key_settings *settings = of;
 
 	if (settings->expires < 1000 || settings->expires == MSEC_NEVER)
-		usage_error("--expires: a ticket is good for a second at least, and not for ever");
+		usage_error("--expires: the duration must be at least 1s, and cannot be inf");
 }
 
 const struct command command = {

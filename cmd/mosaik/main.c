@@ -51,7 +51,7 @@ _Noreturn static void unknown(const char *word)
 		near_offer(&near, row->name);
 	if (near.best)
 		usage_error("unknown command '%s'; did you mean '%s'?", word, near.best);
-	usage_error("unknown command '%s': there is no mosaik-%s beside this program or in PATH", word, word);
+	usage_error("unknown command '%s': mosaik-%s is not in this program's directory or in PATH", word, word);
 }
 
 /* A command is one plain word: "../x" would leave the folder, "-x" would be an option. */
@@ -86,7 +86,7 @@ _Noreturn static void help(const char *word)
 	if (word && strcmp(word, "help") != 0 && strcmp(word, "-h") != 0 && strcmp(word, "--help") != 0)
 		dispatch(word, argv);
 	(void)options_parse(&command, 2, argv, &(struct mosaik_settings){.common = COMMON_DEFAULTS(MSEC_NEVER)});
-	fail(EXIT_BUG, "help", NULL, "the help did not end the program");
+	fail(EXIT_BUG, "help", NULL, "internal error: -h did not exit");
 }
 
 int main(int argc, char **argv)
@@ -95,7 +95,7 @@ int main(int argc, char **argv)
 	int first = options_parse(&command, argc, argv, &settings);
 
 	if (first == argc)
-		usage_error("which command? bootstrap, produce, consume, group, map, vec, set, cell, once, pqueue, catalog, key, help");
+		usage_error("missing command; use one of: bootstrap, produce, consume, group, map, vec, set, cell, once, pqueue, catalog, key, help");
 	if (strcmp(argv[first], "help") == 0)
 		help(first + 1 < argc ? argv[first + 1] : NULL);
 	dispatch(argv[first], argv + first);

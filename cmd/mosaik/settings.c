@@ -6,19 +6,19 @@
 const struct mosaik_settings settings_defaults = {.common = COMMON_DEFAULTS(MSEC_NEVER)};
 
 static const struct subcommand subcommands[] = {
-	{"bootstrap", "", "a stable node that others dial first"},
-	{"produce", "STREAM", "stdin becomes a stream"},
-	{"consume", "STREAM...", "streams come out on stdout"},
-	{"group", "SUBCOMMAND", "consensus: a replicated log, a leader, a lock"},
-	{"map", "VERB STORE", NULL},
-	{"vec", "VERB STORE", NULL},
-	{"set", "VERB STORE", NULL},
-	{"cell", "VERB STORE", NULL},
-	{"once", "VERB STORE", NULL},
-	{"pqueue", "VERB STORE", "replicated collections"},
-	{"catalog", "SUBCOMMAND", "who is there, and what they offer"},
-	{"key", "SUBCOMMAND", "keys, names of networks, tickets"},
-	{"help", "[COMMAND]", "what a command does, in a few lines"},
+	{"bootstrap", "", "run the daemon: first contact, relay, lock server"},
+	{"produce", "STREAM", "publish stdin as a stream of records"},
+	{"consume", "STREAM...", "print records, or run a command for each"},
+	{"group", "SUBCOMMAND", "replicate a log, or run a command under a lock"},
+	{"map", "VERB STORE", "use a replicated key-value map"},
+	{"vec", "VERB STORE", "use a replicated list"},
+	{"set", "VERB STORE", "use a replicated set"},
+	{"cell", "VERB STORE", "use a replicated single value"},
+	{"once", "VERB STORE", "use a replicated write-once value"},
+	{"pqueue", "VERB STORE", "use a replicated priority queue"},
+	{"catalog", "SUBCOMMAND", "list nodes, streams and stores"},
+	{"key", "SUBCOMMAND", "generate network secrets, node keys and tickets"},
+	{"help", "[COMMAND]", "print a summary of COMMAND"},
 	{.name = NULL}
 };
 

@@ -96,21 +96,21 @@ static size_t find_awaited(const struct catalog *catalog, const struct id *self,
 static void our_words(const struct session *session, char out[OUR_WORDS_SIZE])
 {
 	static const char *const dht[] = {[RUNTIME_DHT_OFF] = "", [RUNTIME_DHT_SILENT] = "the DHT does not answer; ",
-		[RUNTIME_DHT_EMPTY] = "nobody is in the DHT (mosaik-bootstrap --discover dht on a host that others can reach would be); ",
-		[RUNTIME_DHT_NAMED] = "those in the DHT do not answer; ", [RUNTIME_DHT_LISTED] = "others find this node in the DHT; "};
-	const char *lan = session->common->ways & DISCOVER_MDNS ? "" : "--discover mdns finds those of this LAN; ";
+		[RUNTIME_DHT_EMPTY] = "the DHT lists no node (run mosaik-bootstrap --discover dht on a reachable host); ",
+		[RUNTIME_DHT_NAMED] = "the nodes listed in the DHT do not answer; ", [RUNTIME_DHT_LISTED] = "this node is listed in the DHT; "};
+	const char *lan = session->common->ways & DISCOVER_MDNS ? "" : "--discover mdns finds nodes on this LAN; ";
 	struct dial token = runtime_token(session->runtime);
 	const struct address *best = best_address(token.address, token.count);
 	char text[LOCAL_TOKEN_SIZE];
 
 	if (!best || address_is_loopback(best)) {
-		snprintf(out, OUR_WORDS_SIZE, "this one can be reached on this host only (-b)");
+		snprintf(out, OUR_WORDS_SIZE, "this node is reachable only from this host (-b)");
 		return;
 	}
 	token.address[0] = *best;
 	token.count = 1;
 	local_format_token(&token, text);
-	snprintf(out, OUR_WORDS_SIZE, "%s%son other hosts type -p %s", dht[runtime_dht(session->runtime)], lan, text);
+	snprintf(out, OUR_WORDS_SIZE, "%s%son other hosts use -p %s", dht[runtime_dht(session->runtime)], lan, text);
 }
 
 static bool tell_alone(const struct session *session, const char *what)
@@ -138,10 +138,10 @@ static bool look(const struct session *session, const struct awaited *awaited)
 	if (node_catalog(node)->live <= 1 && node_neighbours(node) == 0)
 		return tell_alone(session, what);
 	if (silent.count > 0 && (silent.count == count || awaited->kind != AWAITED_PRODUCER))
-		warn("still waiting for %s: nobody answers at %s: does a firewall drop UDP? Start that program on a port that is let through, "
-			"as with -b '*:6678'", what, silent.text);
+		warn("still waiting for %s: no answer from %s; if a firewall drops UDP, start that program on an open port, "
+			"for example with -b '*:6678'", what, silent.text);
 	else if (count + 1 < awaited->expect)
-		warn("still waiting for %s: %zu of %u are here (--expect)", what, count + 1, awaited->expect);
+		warn("still waiting for %s: found %zu of %u (--expect)", what, count + 1, awaited->expect);
 	else
 		return false;
 	return true;

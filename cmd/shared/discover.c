@@ -28,7 +28,7 @@ unsigned discover_read(const char *text)
 		while (i < sizeof ways / sizeof *ways && (strlen(ways[i].name) != size || memcmp(ways[i].name, at, size) != 0))
 			i++;
 		if (i == sizeof ways / sizeof *ways)
-			usage_error("--discover: '%.*s' is neither mdns, dht nor none", (int)size, at);
+			usage_error("--discover: '%.*s' is not mdns, dht or none", (int)size, at);
 		found |= ways[i].way;
 		at = at[size] ? at + size + 1 : NULL;
 	}

@@ -67,9 +67,9 @@ void group_name_check(const char *kind, const char *name)
 	size_t size = strlen(name);
 
 	if (size == 0 || size > NAME_MAX_BYTES)
-		usage_error("the name of a %s has 1 to %d bytes", kind, NAME_MAX_BYTES);
+		usage_error("the name of a %s must have 1 to %d bytes", kind, NAME_MAX_BYTES);
 	if (!bytes_are_utf8(bytes_of_text(name)))
 		usage_error("the name of a %s is not UTF-8", kind);
 	if (strchr(name, ' ') || !card_is_name(bytes_of_text(name)))
-		usage_error("the name of a %s has no spaces and no control characters", kind);
+		usage_error("the name of a %s must not contain spaces or control characters", kind);
 }

@@ -160,8 +160,8 @@ static void send_signal(struct guard *guard, int number)
 	if (kill(-guard->command, number) == 0 || !is_there(guard) || !guard->cannot_end || guard->is_told)
 		return;
 	guard->is_told = true;
-	report("not-ended", NULL, "'%s' runs as another user, and cannot be ended by us: %s", guard->options->argv[0],
-		guard->options->host_lock ? "nobody else gets the lock before it has ended"
+	report("not-ended", NULL, "cannot stop '%s', because it runs as another user: %s", guard->options->argv[0],
+		guard->options->host_lock ? "the lock stays held until it exits"
 					  : "it may still run when its lease has expired");
 }
 

@@ -48,11 +48,11 @@ static void forget(struct news *news)
 void hook_check(char *const *argv, uint64_t retries, msec settle)
 {
 	if (!argv && retries != HOOK_RETRY_NEVER)
-		usage_error("--retry is for a CMD after '--'");
+		usage_error("--retry requires a CMD after '--'");
 	if (!argv && settle > 0)
-		usage_error("--settle is for a CMD after '--'");
+		usage_error("--settle requires a CMD after '--'");
 	if (settle == MSEC_NEVER)
-		usage_error("--settle inf would never run it");
+		usage_error("--settle cannot be inf: CMD would never run");
 }
 
 struct hook *hook_new(const struct hook_options *options)
@@ -135,11 +135,11 @@ static bool failed(struct hook *hook, msec now, int status)
 
 	if (retries != HOOK_RETRY_NEVER && hook->tries < retries) {
 		hook->again_at = now + pause_after(++hook->tries);
-		warn("'%s' ended with status %d and is tried again (%llu of %llu)", name, status,
-			(unsigned long long)hook->tries, (unsigned long long)retries);
+		warn("'%s' exited with status %d; retrying (%llu of %llu)", name, status, (unsigned long long)hook->tries,
+			(unsigned long long)retries);
 		return true;
 	}
-	warn("'%s' ended with status %d", name, status);
+	warn("'%s' exited with status %d", name, status);
 	hook->failure = status;
 	forget(&hook->told);
 	return retries == HOOK_RETRY_NEVER;

@@ -92,5 +92,5 @@ void host_service_leave(const struct id *network, const struct dial *self)
 	local_format_token(&near, token);
 	id_format(network, text);
 	if (!put(where, name, token) || !put(where, "network", text))
-		warn("users of this host have to name the network: '%s': %s", where, strerror(errno));
+		warn("cannot publish the network secret in '%s': %s; local users need --network-file", where, strerror(errno));
 }

@@ -19,13 +19,13 @@
 /* Returns the exit status for a file that no program can use and, if `wanted`, for errors of the system; else EXIT_YES. */
 static int judge(enum error error, const char *path, bool wanted)
 {
-	static const char *const make_hints[] = {"mosaik-key gen FILE makes one", NULL};
-	static const char *const mode_hints[] = {"a secret key is for its owner alone: chmod 600, and chown to yourself", NULL};
+	static const char *const make_hints[] = {"create a key with: mosaik-key gen FILE", NULL};
+	static const char *const mode_hints[] = {"make yourself the file's owner with chown, and run chmod 600 on it", NULL};
 
 	if (error == OK || (error == ERROR_SYSTEM && !wanted))
 		return EXIT_YES;
 	if (error == ERROR_NOT_ALLOWED)
-		report("key-mode", mode_hints, "key file '%s' can be read by others, or is not yours", path);
+		report("key-mode", mode_hints, "key file '%s' is readable by other users, or belongs to another user", path);
 	else if (error == ERROR_SYSTEM)
 		report("key", make_hints, "key file '%s': %s", path, strerror(errno));
 	else
@@ -54,7 +54,7 @@ int key_file_try(const char *path)
 
 const char *const *key_file_hints(int reason)
 {
-	static const char *const hints[] = {"its file system must hide files from other users: FAT does so with umask=077", NULL};
+	static const char *const hints[] = {"the file system must support private files; mount FAT with umask=077", NULL};
 
 	return reason == EPERM ? hints : NULL;
 }

@@ -18,7 +18,7 @@
 
 _Noreturn static void refuse(const char *path, const char *why)
 {
-	static const char *const hints[] = {"mosaik-key network >FILE makes one", NULL};
+	static const char *const hints[] = {"create a network secret with: mosaik-key network FILE", NULL};
 
 	fail(EXIT_CONFIG, "network-file", hints, "network file '%s': %s", path, why);
 }
@@ -38,11 +38,11 @@ static size_t read_whole(const char *path, uint8_t *text)
 	if (got < 0)
 		refuse(path, strerror(errno));
 	if (size == FILE_SIZE_MAX)
-		refuse(path, "it holds more than the name of a network");
+		refuse(path, "it is too large for a network secret");
 	if (S_ISREG(about.st_mode) && (about.st_mode & S_IROTH) != 0)
-		warn("everybody on this host can read the network file '%s', and so join: chmod o-r", path);
+		warn("all users of this host can read the network file '%s' and join the network; run chmod o-r on it", path);
 	if (S_ISREG(about.st_mode) && (about.st_mode & S_IWOTH) != 0)
-		warn("everybody on this host can change the network file '%s', and so move us to another network: chmod o-w", path);
+		warn("all users of this host can change the secret in the network file '%s'; run chmod o-w on it", path);
 	close(fd);
 	return size;
 }
@@ -72,14 +72,14 @@ struct id network_file_read(const char *path, bool *is_word)
 		refuse(path, "it is empty");
 	memcpy(name, line.data, line.size);
 	if (strlen(name) < line.size)
-		refuse(path, "it holds more than the name of a network, or is no plain text");
+		refuse(path, "it is not plain text: it contains a NUL byte");
 	if (strpbrk(name, "\r\n"))
-		refuse(path, "it has several lines, and a network one name");   /* a comment in front would be a name that others guess */
+		refuse(path, "it has several lines, but must contain only the network secret");   /* a comment in front would be a name that others guess */
 	*is_word = id_from_hex(name, &id) != OK;
 	if (*is_word && id_from_text(name, &id) != OK)
-		refuse(path, "it holds hex digits, but not the 64 of a network's id");
+		refuse(path, "a hexadecimal network secret must have exactly 64 digits");
 	if (*is_word && has_id_inside(name))
-		refuse(path, "beside the 64 digits of a network's id it holds other text, perhaps quotes");
+		refuse(path, "it contains other text, such as quotes, around the 64 digits of the network secret");
 	memory_wipe(text, sizeof text);
 	memory_wipe(name, sizeof name);
 	return id;

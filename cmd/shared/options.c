@@ -36,36 +36,36 @@
 
 static const struct option_row common_rows[] = {
 	{'n', "network", OPTION_TEXT, FIELD(network_text, const char *), "NAME", "MOSAIK_NETWORK MOSAIK_NETWORK_ID",
-		"network name, or 64 hex digits taken literally"},
+		"use NAME as the network secret"},
 	{'p', "peer", OPTION_PEERS, FIELD(peers, struct texts), "ADDR", "MOSAIK_PEERS",
-		"peer to dial: [PEERID@]HOST:PORT"},
-	{'t', "tag", OPTION_TEXTS, FIELD(tags, struct texts), "TAG", "MOSAIK_TAGS", "tag to advertise"},
+		"connect to [PEERID@]HOST:PORT; repeatable"},
+	{'t', "tag", OPTION_TEXTS, FIELD(tags, struct texts), "TAG", "MOSAIK_TAGS", "publish TAG for this node; repeatable"},
 	{'i', "identity", OPTION_TEXT, FIELD(identity_path, const char *), "FILE", "MOSAIK_IDENTITY",
-		"secret key file"},
-	{'b', "bind", OPTION_TEXT, FIELD(bind_text, const char *), "ADDR", "MOSAIK_BIND", "UDP address to listen on"},
+		"read the node key from FILE"},
+	{'b', "bind", OPTION_TEXT, FIELD(bind_text, const char *), "ADDR", "MOSAIK_BIND", "listen on this UDP address"},
 	{0, "ticket", OPTION_TEXTS, FIELD(tickets, struct texts), "FILE", "MOSAIK_TICKET",
-		"ticket to present to others"},
+		"present the ticket in FILE to peers"},
 	{0, "network-file", OPTION_TEXT, FIELD(network_file, const char *), "FILE", "MOSAIK_NETWORK_FILE",
-		"file with the network's name"},
-	{0, "no-local", OPTION_FLAG, FIELD(no_local, bool), NULL, "MOSAIK_NO_LOCAL", "no same-host rendezvous"},
+		"read the network secret from FILE"},
+	{0, "no-local", OPTION_FLAG, FIELD(no_local, bool), NULL, "MOSAIK_NO_LOCAL", "do not look for nodes on this host"},
 	{0, "discover", OPTION_TEXT, FIELD(discover, const char *), "HOW", "MOSAIK_DISCOVER",
-		"mdns: find nodes of this LAN; dht: anywhere"},
+		"find nodes by mdns (LAN) or dht (internet)"},
 	{0, "no-names", OPTION_FLAG, FIELD(no_names, bool), NULL, "MOSAIK_NO_NAMES", "publish ids of tags and streams, not their names"},
-	{0, "name", OPTION_TEXT, FIELD(host_name, const char *), "NAME", "MOSAIK_NAME", "what lists call this host"},
+	{0, "name", OPTION_TEXT, FIELD(host_name, const char *), "NAME", "MOSAIK_NAME", "publish NAME as the host name"},
 	{'W', "timeout", OPTION_DURATION, FIELD(timeout, msec), "DUR", "MOSAIK_TIMEOUT",
-		"deadline of the whole operation"},
-	{'w', "wait", OPTION_DURATION, FIELD(wait, msec), "DUR", "MOSAIK_WAIT", "wait this long for preconditions"},
+		"set a deadline for the whole operation"},
+	{'w', "wait", OPTION_DURATION, FIELD(wait, msec), "DUR", "MOSAIK_WAIT", "wait up to DUR for the other side"},
 	{'F', "framing", OPTION_FRAMING, FIELD(framing, enum framing), "KIND", "MOSAIK_FRAMING",
 		"lines, null, u32, raw, whole, json or cbor"},
 	{'0', "null", OPTION_FLAG, FIELD(null, bool), NULL, NULL, "same as -F null"},
-	{'j', "json", OPTION_FLAG, FIELD(json, bool), NULL, NULL, "JSON, one object a line"},
+	{'j', "json", OPTION_FLAG, FIELD(json, bool), NULL, NULL, "use one JSON object per line"},
 	{'o', "columns", OPTION_TEXT, FIELD(columns, const char *), "COLS", NULL,
-		"columns to print, separated by commas"},
-	{'q', "quiet", OPTION_FLAG, FIELD(quiet, bool), NULL, NULL, "errors only on stderr"},
-	{'v', "verbose", OPTION_COUNT, FIELD(verbose, unsigned), NULL, NULL, "more on stderr; repeatable"},
+		"print only these comma-separated columns"},
+	{'q', "quiet", OPTION_FLAG, FIELD(quiet, bool), NULL, NULL, "print only errors on stderr"},
+	{'v', "verbose", OPTION_COUNT, FIELD(verbose, unsigned), NULL, NULL, "log more on stderr; repeatable"},
 	{0, "ready-fd", OPTION_NUMBER, FIELD(ready_fd, uint64_t), "N", "MOSAIK_READY_FD",
-		"write a newline there when ready"},
-	{0, "stats", OPTION_OPTIONAL_DURATION, FIELD(stats, msec), "DUR", "MOSAIK_STATS", "statistics on stderr"},
+		"write a newline to descriptor N when ready"},
+	{0, "stats", OPTION_OPTIONAL_DURATION, FIELD(stats, msec), "DUR", "MOSAIK_STATS", "print statistics on stderr every DUR (1s)"},
 	{.name = NULL}
 };
 
@@ -164,7 +164,7 @@ static size_t find_row(const struct parse *parse, int code)
 /* What else may be wrong with an option that is unknown: "mosaik -n demo consume s". */
 static const char *misplaced(const struct parse *parse)
 {
-	return parse->command->stop_at_operand ? "; the options of a command stand behind it" : "";
+	return parse->command->stop_at_operand ? "; put options after the command" : "";
 }
 
 /* element is a long option; exits unless it is spelled out. */
@@ -199,7 +199,7 @@ _Noreturn static void refuse(const struct parse *parse, int code)
 	if (optopt >= CODE_HELP && optopt < CODE_ROW)
 		usage_error("option '--%s' takes no value", parse->longs[optopt - CODE_HELP].name);
 	if (isdigit(optopt))
-		usage_error("unknown option '-%c'; what is below zero stands behind --", optopt);
+		usage_error("unknown option '-%c'; put -- before a negative number", optopt);
 	usage_error("unknown option '-%c'%s", optopt, misplaced(parse));
 }
 
@@ -358,11 +358,11 @@ struct id options_id(const char *kind, const char *name)
 		usage_error("the name of a %s is empty", kind);
 	if (id_from_text(name, &id) != OK) {
 		options_shorten(name, shown);
-		usage_error("%s '%s' has %zu hex digits: a mistyped id? (an id has 64, a hex name under 32)",
+		usage_error("%s '%s' has %zu hex digits: probably a mistyped id (an id has 64, a hex name fewer than 32)",
 			kind, shown, strlen(name));
 	}
 	if (strchr(" \t\r\n", name[strlen(name) - 1]))
-		warn("the name of this %s ends with white space, which counts: who says it without means another one", kind);
+		warn("the name of this %s ends with white space, so it differs from the same name without it", kind);
 	return id;
 }
 
@@ -370,7 +370,7 @@ struct id options_id(const char *kind, const char *name)
 void options_check_tags(const struct texts *tags)
 {
 	if (tags->count >= NODE_LISTED_MAX)
-		usage_error("a node has at most %u tags, not %zu", NODE_LISTED_MAX - 1, tags->count);
+		usage_error("a node can have at most %u tags, not %zu", NODE_LISTED_MAX - 1, tags->count);
 	for (size_t i = 0; i < tags->count; i++)
 		(void)options_id("tag", tags->text[i]);
 }
@@ -384,7 +384,7 @@ struct id options_peer(const char *text)
 	if (size == ID_TEXT_SIZE - 1 && (text[size] == '@' || text[size + strspn(text + size, " \t\r\n")] == '\0'))
 		memcpy(hex, text, size);
 	if (id_from_hex(hex, &id) != OK)
-		usage_error("'%s' is not a peer: 64 hex digits, or PEERID@HOST:PORT", text);
+		usage_error("'%s' is not a peer: expected 64 hex digits or PEERID@HOST:PORT", text);
 	return id;
 }
 
@@ -393,13 +393,13 @@ static void refuse_link_local(const char *option, const char *text)
 {
 	for (const char *at = text; (at = strchr(at, '[')) != NULL; at++)
 		if (strncasecmp(at + 1, "fe", 2) == 0 && strchr("89abAB", at[3]) && at[3] != '\0' && isxdigit((unsigned char)at[4]))
-			usage_error("%s '%s' is a link-local address, which other hosts cannot use: name another one of that host", option, text);
+			usage_error("%s '%s' is a link-local address, which other hosts cannot use: give another address of that host", option, text);
 }
 
 void options_require_network(const struct common *common)
 {
 	if (!common->has_network)
-		usage_error("no network given: say -n NAME or --network-file FILE, or set MOSAIK_NETWORK");
+		usage_error("no network given: use --network-file FILE or -n NAME, or set MOSAIK_NETWORK");
 }
 
 /* The variable applies to all programs at once, so a program that does not know this framing ignores it. */
@@ -410,7 +410,7 @@ static void check_framing(const struct parse *parse, struct common *common)
 	if (!wanted || options_has_word(wanted, framing_name(common->framing)))
 		return;
 	if (given(parse, "framing") == BY_LINE)
-		usage_error("-F %s: here it is one of %s", framing_name(common->framing), wanted);
+		usage_error("-F %s is not supported here; use one of: %s", framing_name(common->framing), wanted);
 	common->framing = FRAMING_LINES;
 }
 
@@ -425,12 +425,12 @@ static void settle_framing(const struct parse *parse, struct common *common)
 
 	check_framing(parse, common);
 	if (common->json && common->null)
-		usage_error("-0 and -j contradict each other");
+		usage_error("-0 and -j cannot be used together");
 	if ((!common->json && !common->null) || is_apart)
 		return;
 	if (given(parse, "framing") == BY_LINE && common->framing != said)
 		usage_error(
-			"-F %s and -%c contradict each other", framing_name(common->framing), common->json ? 'j' : '0');
+			"-F %s and -%c cannot be used together", framing_name(common->framing), common->json ? 'j' : '0');
 	common->framing = said;
 }
 
@@ -440,7 +440,7 @@ static void settle_network(const struct parse *parse, struct common *common)
 	enum given name = given(parse, "network"), file = given(parse, "network-file");
 
 	if (name == BY_LINE && file == BY_LINE)
-		usage_error("-n and --network-file contradict each other");
+		usage_error("-n and --network-file cannot be used together");
 	common->has_network = name != BY_NOBODY || file != BY_NOBODY;
 	if (common->has_network)
 		options_take_network(common, file == BY_LINE || name == BY_NOBODY, name == BY_LINE);
@@ -459,8 +459,8 @@ static void settle_discovery(struct common *common)
 {
 	common->ways = discover_read(common->discover);
 	if ((common->ways & DISCOVER_DHT) && common->has_network && common->network_is_word)
-		usage_error("--discover dht: the name of network '%s' can be guessed, and the whole internet may try: "
-			    "mosaik-key network makes one that cannot", common->network_text);
+		usage_error("--discover dht: the secret of network '%s' can be guessed, and the DHT is public; "
+			    "create a secret with mosaik-key network", common->network_text);
 }
 
 static void settle(const struct parse *parse, struct common *common)
@@ -597,7 +597,7 @@ int options_parse(const struct command *command, int argc, char **argv, void *se
 char **options_command_words(const struct common *common, int count, char **operand, int own)
 {
 	if (count - common->behind > own)
-		usage_error("'%s' is one operand too many; a command stands behind --", operand[own]);
+		usage_error("unexpected operand '%s'; put -- before a command", operand[own]);
 	return count > own ? operand + own : NULL;
 }
 
@@ -616,7 +616,7 @@ static void refuse_out_of_scope(const struct command *command, const struct comm
 	options_rows(command, &rows);
 	for (size_t i = 0; i < rows.count; i++)
 		if ((common->said >> i & 1) != 0 && !is_in_scope(command, rows.row[i]->name, subcommand))
-			usage_error("'%s' takes no --%s", subcommand, rows.row[i]->name);
+			usage_error("'%s' does not accept --%s", subcommand, rows.row[i]->name);
 }
 
 const struct subcommand *options_subcommand(const struct command *command, const struct common *common, const char *word)
@@ -625,7 +625,7 @@ const struct subcommand *options_subcommand(const struct command *command, const
 
 	ASSERT(command->subcommands);
 	if (!word)
-		usage_error("which subcommand? %s %s", command->name, command->usage);
+		usage_error("missing subcommand; usage: %s %s", command->name, command->usage);
 	for (const struct subcommand *row = command->subcommands; row->name; row++) {
 		if (strcmp(row->name, word) == 0) {
 			refuse_out_of_scope(command, common, word);

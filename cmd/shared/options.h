@@ -45,7 +45,7 @@ struct option_row {
 	size_t offset;               /* into the command's settings struct */
 	const char *value;           /* placeholder in help: "NAME"; NULL for flags */
 	const char *environment;     /* variables, separated by spaces, of which the first that is set counts; NULL: none */
-	const char *help;            /* one line; NULL: -h shows it with its subcommand or, if there are none, only its name */
+	const char *help;            /* one line; NULL: -h has no line for it */
 };
 
 /* Evaluates to the offset of the field. Does not compile if the field has another type. */

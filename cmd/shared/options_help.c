@@ -2,8 +2,7 @@
  * options_help.c - -h for users, and --list-options for the tests that compare it with man pages and completions.
  *
  * -h fits a small terminal: examples first, because they answer most questions; then the program's own options, one
- * per line; then the common ones. Options for which there is no line left are only named: they are the same
- * everywhere, and the man page explains them.
+ * per line; then the common ones. Options for which there is no line left are omitted; the man page describes them.
  */
 #include "cmd/shared/options_internal.h"
 
@@ -45,15 +44,14 @@ static size_t page_lines(const struct help_page *page)
 	return lines;
 }
 
-/* Formats "-n, --network NAME" or "--stats[=DUR]". `brief` leaves out the long name if there is a letter. */
-static void row_format(const struct option_row *row, bool brief, char *out, size_t size)
+/* Formats "-n, --network NAME" or "--stats[=DUR]". */
+static void row_format(const struct option_row *row, char *out, size_t size)
 {
 	char letter[] = {'-', row->letter, '\0'};
-	bool named = row->letter == 0 || !brief;
 	const char *value = row->value ? row->value : "";
 
-	snprintf(out, size, "%s%s%s%s%s%s%s%s", row->letter ? letter : "", row->letter && named ? ", " : "",
-		named ? "--" : "", named ? row->name : "", row->kind == OPTION_OPTIONAL_DURATION ? "[=" : "",
+	snprintf(out, size, "%s%s--%s%s%s%s%s", row->letter ? letter : "", row->letter ? ", " : "",
+		row->name, row->kind == OPTION_OPTIONAL_DURATION ? "[=" : "",
 		row->value && row->kind != OPTION_OPTIONAL_DURATION ? " " : "", value,
 		row->kind == OPTION_OPTIONAL_DURATION ? "]" : "");
 }
@@ -63,7 +61,7 @@ static void add_row(struct help_page *page, const struct option_row *row)
 	char left[LINE_MAX_SIZE];
 
 	ASSERT(row->help);
-	row_format(row, false, left, sizeof left);
+	row_format(row, left, sizeof left);
 	page_add(page, "  %-*s %s\n", LEFT_COLUMN, left, row->help);
 }
 
@@ -82,45 +80,11 @@ static const struct subcommand *add_subcommand(struct help_page *page, const str
 	return row;
 }
 
-/*
- * Adds names side by side: own rows without help, unless they are shown with a subcommand, and common rows from
- * `first` on. Returns how many lines that takes. page: NULL to only count them. What does not fit into `most` lines is left out.
- */
-static size_t add_names(struct help_page *page, const struct option_rows *rows, size_t first, bool with_own, size_t most)
-{
-	size_t column = 0, lines = 0;
-
-	for (size_t i = 0; i < rows->count; i++) {
-		char text[LINE_MAX_SIZE];
-
-		if (i < rows->own ? !with_own || rows->row[i]->help : i < first)
-			continue;
-		row_format(rows->row[i], true, text, sizeof text);
-		if (column + strlen(text) + 2 > LINE_MAX_SIZE)
-			column = 0;
-		if (column == 0 && lines == most)
-			break;
-		if (page)
-			page_add(page, "%s%s", column > 0 ? "  " : lines > 0 ? "\n  " : "  ", text);
-		lines += column == 0;
-		column += strlen(text) + 2;
-	}
-	if (page && lines > 0)
-		page_add(page, "\n");
-	return lines;
-}
-
 /* Adds the common options in the order of their table, which begins with the most important ones. */
-static void add_common(struct help_page *page, const struct option_rows *rows, bool with_own)
+static void add_common(struct help_page *page, const struct option_rows *rows)
 {
-	size_t left = OPTIONS_HELP_LINES_MAX - FOOT_LINES - page_lines(page);
-	size_t full = rows->count - rows->own;
-
-	while (full > 0 && full + add_names(NULL, rows, rows->own + full, with_own, SIZE_MAX) > left)
-		full--;
-	for (size_t i = 0; i < full; i++)
-		add_row(page, rows->row[rows->own + i]);
-	add_names(page, rows, rows->own + full, with_own, left - full);
+	for (size_t i = rows->own; i < rows->count && page_lines(page) + FOOT_LINES < OPTIONS_HELP_LINES_MAX; i++)
+		add_row(page, rows->row[i]);
 }
 
 void options_print_help(const struct command *command, const struct option_rows *rows)
@@ -137,8 +101,8 @@ void options_print_help(const struct command *command, const struct option_rows 
 		if (rows->row[i]->help)
 			add_row(&page, rows->row[i]);
 	ASSERT(page_lines(&page) + FOOT_LINES <= OPTIONS_HELP_LINES_MAX);
-	add_common(&page, rows, command->subcommands == NULL);
-	page_add(&page, "'man %s' says the rest.\n", command->name);
+	add_common(&page, rows);
+	page_add(&page, "See 'man %s' for all options.\n", command->name);
 	ASSERT(page_lines(&page) <= OPTIONS_HELP_LINES_MAX);
 	fwrite(page.text, 1, page.size, stdout);
 }

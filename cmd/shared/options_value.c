@@ -192,7 +192,7 @@ static const char *wanted(enum option_kind kind)
 	case OPTION_COUNT:
 		return "a number";
 	case OPTION_POSITIVE:
-		return "a number from 1 on";
+		return "a positive number";
 	case OPTION_SIZE:
 		return "a size (4096, 64K, 1M, 2G)";
 	case OPTION_DURATION:

@@ -68,7 +68,7 @@ static void split_ticket(char *text, struct ticket_text *out)
 			if (strncmp(comma, parts[i].name, size) != 0)
 				continue;
 			if (*parts[i].value || comma[size] == '\0' || comma[size] == ',')
-				usage_error("--require-ticket: '%s' has to be there once, and not empty", parts[i].name + 1);
+				usage_error("--require-ticket: '%s' must appear only once, and needs a value", parts[i].name + 1);
 			*comma = '\0';
 			*parts[i].value = comma + size;
 			break;
@@ -110,14 +110,14 @@ static void read_digits(const char *text, struct jwt_rule *jwt)
 
 static void read_public(const char *path, struct jwt_rule *jwt)
 {
-	static const char *const hints[] = {"an issuer's key: 64 hex digits, a PEM file with a public key, or hs256:FILE", NULL};
+	static const char *const hints[] = {"an issuer's key is 64 hex digits, a PEM file with a public key, or hs256:FILE", NULL};
 	struct public_key key;
 	enum error error = key_load_public(path, &key);
 
 	if (error == ERROR_SYSTEM)
 		fail(EXIT_CONFIG, "issuer", hints, "key file '%s': %s", path, strerror(errno));
 	if (error != OK)
-		fail(EXIT_CONFIG, "issuer", hints, "'%s' holds no public key in PEM that is of Ed25519 or P-256", path);
+		fail(EXIT_CONFIG, "issuer", hints, "'%s' contains no Ed25519 or P-256 public key in PEM format", path);
 	jwt->algorithm = key.kind == PUBLIC_KEY_P256 ? JWT_ES256 : JWT_EDDSA;
 	jwt->key = key.ed25519;
 	jwt->point = key.p256;
@@ -128,11 +128,11 @@ static void read_secret(const char *path, struct buffer *secret, struct jwt_rule
 	enum error error = key_load_secret(path, 2 * JWT_SECRET_MAX + UNSEEN_MAX, secret);
 
 	if (error == ERROR_NOT_ALLOWED)
-		fail(EXIT_REFUSED, "key-mode", NULL, "secret file '%s' can be read by others, or is not yours", path);
+		fail(EXIT_REFUSED, "key-mode", NULL, "secret file '%s' is readable by other users, or belongs to another user", path);
 	if (error == ERROR_SYSTEM)
 		fail(EXIT_CONFIG, "issuer", NULL, "secret file '%s': %s", path, strerror(errno));
 	if (error != OK || secret->size < JWT_SECRET_MIN || secret->size > JWT_SECRET_MAX)
-		fail(EXIT_CONFIG, "issuer", NULL, "'%s': a secret has %d to %d bytes", path, JWT_SECRET_MIN, JWT_SECRET_MAX);
+		fail(EXIT_CONFIG, "issuer", NULL, "'%s': a secret must have %d to %d bytes", path, JWT_SECRET_MIN, JWT_SECRET_MAX);
 	jwt->algorithm = JWT_HS256;
 	jwt->secret = buffer_bytes(secret);
 }
@@ -148,9 +148,9 @@ static struct ticket_rule *ticket_of(char *text)
 	jwt.issuer = parts.issuer;
 	jwt.audience = parts.audience;
 	if (parts.leeway && (options_duration(parts.leeway, &jwt.leeway) != OK || jwt.leeway == MSEC_NEVER))
-		usage_error("--require-ticket: '%s' is not a leeway (5s)", parts.leeway);
+		usage_error("--require-ticket: '%s' is not a valid leeway; use a duration such as 5s", parts.leeway);
 	if (*parts.key == '\0')
-		usage_error("--require-ticket: whose ticket?");
+		usage_error("--require-ticket: the issuer's key is missing");
 	if (strncmp(parts.key, SECRET_PREFIX, strlen(SECRET_PREFIX)) == 0)
 		read_secret(parts.key + strlen(SECRET_PREFIX), &secret, &jwt);
 	else if (is_hex(parts.key) && strlen(parts.key) >= ID_SIZE)
@@ -186,11 +186,11 @@ static void ticket_words(const struct peer_lack *lack, char out[RULE_WORDS_SIZE]
 	char issuer[ENTRY_NAME_MAX + 32] = "", audience[ENTRY_NAME_MAX + 32] = "";
 
 	if (lack->issuer.size > 0)
-		snprintf(issuer, sizeof issuer, " of issuer '%.*s'", (int)lack->issuer.size, (const char *)lack->issuer.data);
+		snprintf(issuer, sizeof issuer, " from issuer '%.*s'", (int)lack->issuer.size, (const char *)lack->issuer.data);
 	if (lack->audience.size > 0)
 		snprintf(audience, sizeof audience, " for audience '%.*s'", (int)lack->audience.size, (const char *)lack->audience.data);
 	snprintf(out, RULE_WORDS_SIZE, "a ticket%s%s is required, and %s %s", issuer, audience,
-		lack->fault == JWT_ABSENT ? "it" : "the one that is there", jwt_fault_text(lack->fault));
+		lack->fault == JWT_ABSENT ? "it" : "the presented ticket", jwt_fault_text(lack->fault));
 }
 
 void rule_lack_words(const struct peer_lack *lack, char out[RULE_WORDS_SIZE])
@@ -200,11 +200,11 @@ void rule_lack_words(const struct peer_lack *lack, char out[RULE_WORDS_SIZE])
 		ticket_words(lack, out);
 		break;
 	case PEER_RTT_WITHIN:
-		snprintf(out, RULE_WORDS_SIZE, "the round trip is longer than --max-rtt allows, %g ms", (double)lack->rtt_us / 1000);
+		snprintf(out, RULE_WORDS_SIZE, "the round-trip time exceeds the --max-rtt limit of %g ms", (double)lack->rtt_us / 1000);
 		break;
 	case PEER_HAS_TAG:
 	case PEER_IS:
-		snprintf(out, RULE_WORDS_SIZE, "it is not one that is accepted");
+		snprintf(out, RULE_WORDS_SIZE, "its peer id or tags are not accepted");
 	}
 }
 

@@ -17,7 +17,7 @@
 #include "runtime/bearer.h"
 #include "runtime/key.h"
 
-static const char *const bind_hints[] = {"another program holds that port: choose one with -b HOST:PORT, or -b HOST:0 for any", NULL};
+static const char *const bind_hints[] = {"the port is in use: choose another with -b HOST:PORT, or any free port with -b HOST:0", NULL};
 
 static void load_identity(struct session *session, const char *path)
 {
@@ -32,8 +32,8 @@ static void warn_of_others_tickets(const struct bearer *bearer, const struct com
 {
 	for (size_t i = 0; i < common->tickets.count; i++)
 		if (!jwt_names(bearer_ticket(bearer, i), self))
-			warn("the ticket in '%s' is for another peer than us%s", common->tickets.text[i],
-				common->identity_path ? "" : ": without -i our id is new each time");
+			warn("the ticket in '%s' is for another peer id%s", common->tickets.text[i],
+				common->identity_path ? "" : "; without -i, this node has a new id on each run");
 }
 
 static struct bearer *open_bearer(const struct session *session)
@@ -47,11 +47,11 @@ static struct bearer *open_bearer(const struct session *session)
 		return NULL;
 	error = bearer_open(common->tickets.text, common->tickets.count, &bearer, &path);
 	if (error == ERROR_FULL)
-		usage_error("--ticket: a peer can present %d tickets, '%s' is one too many", CARD_TICKETS_MAX, path);
+		usage_error("--ticket: a node can present at most %d tickets; '%s' is one too many", CARD_TICKETS_MAX, path);
 	if (error == ERROR_SYSTEM)
 		fail(EXIT_CONFIG, "ticket", NULL, "ticket file '%s': %s", path, strerror(errno));
 	if (error != OK)
-		fail(EXIT_CONFIG, "ticket", NULL, "'%s' holds no ticket (a JWT)", path);
+		fail(EXIT_CONFIG, "ticket", NULL, "'%s' does not contain a ticket (JWT)", path);
 	warn_of_others_tickets(bearer, common, &session->identity.public_key);
 	return bearer;
 }
@@ -86,8 +86,8 @@ static void turn(void *self, msec now)
 	if (now >= session->judge_at) {
 		session->judge_at = MSEC_NEVER;
 		if (!is_on_this_host_only(session))
-			warn("others can guess the name of network '%s', and whoever has it is a member: 'mosaik-key network >FILE' makes one for "
-				"--network-file", session->common->network_text);
+			warn("the secret of network '%s' can be guessed, which lets an attacker join; create one with 'mosaik-key network FILE' "
+				"and use --network-file", session->common->network_text);
 	}
 	session->program->turn(session->player, now);
 }
@@ -118,7 +118,7 @@ static const char *name_host(const struct common *common, char out[ENTRY_HOST_MA
 	if (name && strlen(name) > ENTRY_HOST_MAX)
 		usage_error("--name: '%s' has more than %u bytes", name, ENTRY_HOST_MAX);
 	if (name && *name != '\0' && !card_is_name(bytes_of_text(name)))
-		usage_error("--name: the name of a host is UTF-8 without control characters");
+		usage_error("--name: the host name must be UTF-8 without control characters");
 	if (name || common->hides_host)
 		return name && *name != '\0' ? name : NULL;
 	out[ENTRY_HOST_MAX] = '\0';
@@ -246,9 +246,9 @@ static const char *trouble_words(enum error reason)
 	if (reason == ERROR_DIFFERENT_NETWORK)
 		return "is in another network (-n)";
 	if (reason == ERROR_WRONG_PEER)
-		return "has another key than the one that -p names: it is another node, or has a new key";
-	return reason == ERROR_REFUSED ? "does not answer: nobody listens on that port" :
-		"does not answer: start mosaik-bootstrap there, or let UDP through its firewall";
+		return "does not have the peer id given in -p: it is another node, or has a new key";
+	return reason == ERROR_REFUSED ? "does not answer: no process listens on that port" :
+		"does not answer: start mosaik-bootstrap there, or allow UDP in its firewall";
 }
 
 /* The address is tried for ever, and nothing else would say why nothing happens. */
@@ -268,7 +268,7 @@ static void tell_trouble(struct session *session, const struct node_fact *fact)
 	if (error_is_of_release(fact->reason))
 		return;   /* the user was told when the node was met */
 	address_format(&fact->address, address);
-	warn("no node of network '%s' is found: the peer at %s %s; it is tried again and again", session->common->network_text, address,
+	warn("found no node of network '%s': the peer at %s %s; retrying", session->common->network_text, address,
 		trouble_words(fact->reason));
 }
 
@@ -287,10 +287,10 @@ bool session_hear(struct session *session, const struct node_fact *fact)
 	if (own.count > 0)
 		address_format(&own.address[0], ours);
 	if (!fact->is_newer) {
-		warn("identity %s is in use twice: a newer process at %s was refused, we are at %s", id, theirs, ours);
+		warn("identity %s is in use twice: a newer process at %s was refused; this node is at %s", id, theirs, ours);
 		return false;
 	}
-	report("duplicate-identity", NULL, "identity %s is in use by an older process at %s; we are at %s", id, theirs, ours);
+	report("duplicate-identity", NULL, "identity %s is in use by an older process at %s; this node is at %s", id, theirs, ours);
 	node_give_way(runtime_node(session->runtime));
 	return true;
 }

@@ -3,11 +3,11 @@
 complete -c mosaik-key -f
 complete -c mosaik-key -s h -l help -d 'print a short help'
 complete -c mosaik-key -s V -l version -d 'print the version'
-complete -c mosaik-key -n 'not __fish_seen_subcommand_from gen pub network ticket' -a gen -d 'a new key'
-complete -c mosaik-key -n 'not __fish_seen_subcommand_from gen pub network ticket' -a pub -d 'the peer id of a key'
+complete -c mosaik-key -n 'not __fish_seen_subcommand_from gen pub network ticket' -a gen -d 'generate a key'
+complete -c mosaik-key -n 'not __fish_seen_subcommand_from gen pub network ticket' -a pub -d 'print the peer id of a key'
 complete -c mosaik-key -n '__fish_seen_subcommand_from gen pub network ticket' -F
-complete -c mosaik-key -n 'not __fish_seen_subcommand_from gen pub network ticket' -a network -d 'the name of a new network'
-complete -c mosaik-key -n 'not __fish_seen_subcommand_from gen pub network ticket' -a ticket -d 'a ticket for a peer'
-complete -c mosaik-key -l expires -x -d 'how long a ticket is good'
-complete -c mosaik-key -l iss -x -d 'who issues it'
-complete -c mosaik-key -l aud -x -d 'what it is for'
+complete -c mosaik-key -n 'not __fish_seen_subcommand_from gen pub network ticket' -a network -d 'generate a network secret'
+complete -c mosaik-key -n 'not __fish_seen_subcommand_from gen pub network ticket' -a ticket -d 'print a ticket for a peer'
+complete -c mosaik-key -l expires -x -d 'let the ticket expire after this time'
+complete -c mosaik-key -l iss -x -d 'set the name of the issuer'
+complete -c mosaik-key -l aud -x -d 'add a name to the audience'

@@ -3,14 +3,14 @@
 complete -c mosaik -f
 complete -c mosaik -n __fish_use_subcommand -s h -l help -d 'print a short help'
 complete -c mosaik -n __fish_use_subcommand -s V -l version -d 'print the version'
-complete -c mosaik -n __fish_use_subcommand -a bootstrap -d 'a stable node that others dial first'
-complete -c mosaik -n __fish_use_subcommand -a produce -d 'stdin becomes a stream'
-complete -c mosaik -n __fish_use_subcommand -a consume -d 'streams come out on stdout'
-complete -c mosaik -n __fish_use_subcommand -a group -d 'a replicated log, a leader, a lock'
-complete -c mosaik -n __fish_use_subcommand -a 'map vec set cell once pqueue' -d 'replicated collections'
-complete -c mosaik -n __fish_use_subcommand -a catalog -d 'who is there, and what they offer'
-complete -c mosaik -n __fish_use_subcommand -a key -d 'secret keys and peer ids'
-complete -c mosaik -n __fish_use_subcommand -a help -d 'what a command does'
+complete -c mosaik -n __fish_use_subcommand -a bootstrap -d 'run the daemon'
+complete -c mosaik -n __fish_use_subcommand -a produce -d 'publish stdin as a stream of records'
+complete -c mosaik -n __fish_use_subcommand -a consume -d 'print records, or run a command for each'
+complete -c mosaik -n __fish_use_subcommand -a group -d 'replicate a log, or run a command under a lock'
+complete -c mosaik -n __fish_use_subcommand -a 'map vec set cell once pqueue' -d 'use a replicated store'
+complete -c mosaik -n __fish_use_subcommand -a catalog -d 'list nodes, streams and stores'
+complete -c mosaik -n __fish_use_subcommand -a key -d 'generate network secrets, node keys and tickets'
+complete -c mosaik -n __fish_use_subcommand -a help -d 'print a summary of a command'
 complete -c mosaik -n '__fish_seen_subcommand_from help' -a 'bootstrap produce consume group map vec set cell once pqueue catalog key'
 
 # mosaik produce ... completes as mosaik-produce ... does.

@@ -27,7 +27,7 @@ void *memory_new(size_t size)
 	void *data = calloc(1, at_least_one(size));
 
 	if (!data)
-		check_refused("get memory", ENOMEM);
+		check_refused("allocate memory", ENOMEM);
 	return data;
 }
 
@@ -36,7 +36,7 @@ void *memory_resize(void *old, size_t size)
 	void *data = realloc(old, at_least_one(size));
 
 	if (!data)
-		check_refused("get memory", ENOMEM);
+		check_refused("allocate memory", ENOMEM);
 	return data;
 }
 

@@ -131,7 +131,7 @@ static void meet_rival(struct catalog *catalog, msec now, struct entry *entry)
 	entry_drop(catalog->rival_entry);
 	catalog->rival_entry = entry_keep(entry);
 	log_event(catalog->log, LOG_WARN, now < 0 ? 0 : now, protocol,
-		"duplicate-identity another process signs with our key, or our clock was set back");
+		"duplicate-identity another process uses this node's key, or the clock was set back");
 }
 
 /* --- changing --- */
@@ -254,7 +254,7 @@ static void tell_full(struct catalog *catalog, msec now, const struct id *peer)
 	catalog->told_full = true;
 	id_format_short(peer, text);
 	log_event(catalog->log, LOG_WARN, now < 0 ? 0 : now, protocol,
-		"full: what nodes say about themselves is more than %zu MiB; the largest are left out, first peer=%s",
+		"full: the catalog entries exceed %zu MiB; the largest are dropped, first peer=%s",
 		catalog->bytes_max / MIB, text);
 }
 

@@ -32,15 +32,15 @@ const char *jwt_fault_text(enum jwt_fault fault)
 	static const char *const texts[] = {
 		[JWT_ABSENT] = "is missing",
 		[JWT_MALFORMED] = "is not a JWT",
-		[JWT_OTHER_ALGORITHM] = "is signed by another algorithm",
+		[JWT_OTHER_ALGORITHM] = "is signed with another algorithm",
 		[JWT_BAD_SIGNATURE] = "is not signed by the issuer's key",
 		[JWT_OTHER_SUBJECT] = "is for another peer",
-		[JWT_OTHER_ISSUER] = "is of another issuer",
+		[JWT_OTHER_ISSUER] = "is from another issuer",
 		[JWT_OTHER_AUDIENCE] = "is for another audience",
-		[JWT_BAD_TIMES] = "does not say when it expires",
+		[JWT_BAD_TIMES] = "has no valid expiry time",
 		[JWT_EARLY] = "is not valid yet",
 		[JWT_EXPIRED] = "has expired",
-		[JWT_FINE] = "is fine",
+		[JWT_FINE] = "is valid",
 	};
 
 	ASSERT((size_t)fault < sizeof(texts) / sizeof(texts[0]));

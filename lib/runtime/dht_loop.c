@@ -129,7 +129,7 @@ static bool can_be_asked(const struct dht_loop *dht, const struct address *route
 static void warn(struct dht_loop *dht, const char *about, const char *reason)
 {
 	if (!dht->has_warned && dht->options.warn)
-		dht->options.warn("the DHT is not asked for other nodes: %s%s", about, reason);
+		dht->options.warn("cannot use the DHT: %s%s", about, reason);
 	dht->has_warned = true;
 }
 
@@ -145,7 +145,7 @@ static void on_resolved(void *self, const struct dial *found)
 		}
 	if (count == 0)
 		warn(dht, "",
-			address_is_loopback(&dht->options.bound) ? "this node listens on its host only (-b)"
+			address_is_loopback(&dht->options.bound) ? "this node listens only on loopback (-b)"
 								 : "its routers have no IPv4 address");
 	settle(dht);
 }
@@ -153,7 +153,7 @@ static void on_resolved(void *self, const struct dial *found)
 static void on_failed(void *self, const char *routers, const char *reason)
 {
 	(void)routers;
-	warn(self, "its routers are not found, and are looked up again and again: ", reason);
+	warn(self, "cannot resolve its routers (retrying): ", reason);
 }
 
 static const struct resolve_ops ops = {on_resolved, on_failed};
@@ -220,7 +220,7 @@ struct dht_loop *dht_loop_open(const struct dht_loop_options *options, const cha
 	else if (find_routers(dht) == OK)
 		return dht;
 	else
-		*why = "MOSAIK_DHT_ROUTERS is no list of HOST:PORT";
+		*why = "MOSAIK_DHT_ROUTERS is not a list of HOST:PORT";
 	dht_loop_close(dht);
 	return NULL;
 }

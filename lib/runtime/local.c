@@ -264,10 +264,10 @@ static const char *fault_of(const char *path)
 	if (lstat(path, &about) != 0)
 		return NULL;
 	if (!S_ISDIR(about.st_mode))
-		return "is no folder";
+		return "is not a directory";
 	if (about.st_uid != geteuid())
-		return "belongs to somebody else";
-	return (about.st_mode & 022) != 0 ? "can be written to by others" : NULL;
+		return "belongs to another user";
+	return (about.st_mode & 022) != 0 ? "is writable by other users" : NULL;
 }
 
 const char *local_fault(const struct id *network, char path[LOCAL_PATH_SIZE])
@@ -290,16 +290,16 @@ void local_complain(const struct id *network, enum error error, warner *warn)
 
 	if (error == ERROR_SYSTEM) {
 		base_path(base);
-		warn("other nodes of this host cannot find us: no file can be left in '%s': %s (MOSAIK_RUNTIME_DIR names another folder)", base,
+		warn("other nodes on this host cannot find this node: cannot create a file in '%s': %s (set MOSAIK_RUNTIME_DIR to another directory)", base,
 			strerror(reason));
 		return;
 	}
 	fault = local_fault(network, path);
 	if (fault)
-		warn("nodes of this host do not find each other: their folder '%s' %s (chmod 700 it, or name another one with MOSAIK_RUNTIME_DIR)",
+		warn("nodes on this host cannot find each other: '%s' %s (run chmod 700 on it, or set MOSAIK_RUNTIME_DIR to another directory)",
 			path, fault);
 	else if (!is_readable(path))
-		warn("nodes of this host cannot be found: '%s' cannot be read: %s", path, strerror(errno));
+		warn("cannot find nodes on this host: cannot read '%s': %s", path, strerror(errno));
 }
 
 bool local_is_same_file(int fd, int folder, const char *name)

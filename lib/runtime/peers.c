@@ -65,7 +65,7 @@ static void on_failed(void *self, const char *peer, const char *reason)
 
 	log_event(options->log, LOG_INFO, (msec)uv_now(options->loop), "resolve", "failed peer=%s reason=\"%s\"", peer, reason);
 	if (!is_told(one->peers, peer) && options->warn)
-		options->warn("the host of peer '%s' is not found: %s; it is looked up again and again", peer, reason);
+		options->warn("cannot resolve the host of peer '%s': %s; retrying", peer, reason);
 	one->has_failed = true;
 	options->failed(options->self);
 }

@@ -282,7 +282,7 @@ void runtime_open_lan(struct runtime *runtime)
 		.is_silent = runtime->options.guest,
 		.found = on_near,
 		.self = runtime};
-	const char *why = "it listens on this host only (-b)";
+	const char *why = "this node listens only on loopback (-b)";
 
 	if (!runtime->options.lan)
 		return;
@@ -290,7 +290,7 @@ void runtime_open_lan(struct runtime *runtime)
 		runtime->lan = lan_open(&options, &why);
 	runtime->lan_by = runtime_now(runtime) + LAN_ANSWERS_IN;
 	if (!runtime->lan && runtime->options.warn)
-		runtime->options.warn("nodes of the LAN are not looked for: %s", why);
+		runtime->options.warn("cannot use mDNS: %s", why);
 }
 
 /* The advertised addresses; else the one at which the DHT sees us, if it is ours and others can dial it: no translator or firewall is in between. */
@@ -359,7 +359,7 @@ void runtime_open_dht(struct runtime *runtime)
 	runtime->dht = dht_loop_open(&options, &why);
 	runtime->dht_by = runtime_now(runtime) + DHT_ANSWERS_IN;
 	if (!runtime->dht && runtime->options.warn)
-		runtime->options.warn("the DHT is not asked for other nodes: %s", why);
+		runtime->options.warn("cannot use the DHT: %s", why);
 }
 
 enum runtime_dht runtime_dht(const struct runtime *runtime)

@@ -65,7 +65,7 @@ static enum MHD_Result answer(void *self, struct MHD_Connection *connection, con
 	if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0)
 		return send_text(connection, MHD_HTTP_METHOD_NOT_ALLOWED, "text/plain", bytes_of_text("GET /metrics\n"));
 	if (strcmp(path, "/metrics") != 0)
-		return send_text(connection, MHD_HTTP_NOT_FOUND, "text/plain", bytes_of_text("there is only /metrics\n"));
+		return send_text(connection, MHD_HTTP_NOT_FOUND, "text/plain", bytes_of_text("not found; use /metrics\n"));
 	scrape->options.tell(scrape->options.self, &text);
 	result = send_text(connection, MHD_HTTP_OK, "text/plain; version=0.0.4; charset=utf-8", buffer_bytes(&text));
 	buffer_fini(&text);

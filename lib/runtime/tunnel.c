@@ -85,8 +85,8 @@ static void on_over(uv_timer_t *timer)
 	bool was_heard = tunnel->own.count > 0;
 	char text[160];
 
-	snprintf(text, sizeof text, "the command has ended with status %d%s; it is started again and again", stop(tunnel),
-		was_heard ? "" : ", and no mosaik-bootstrap --stdio was heard");
+	snprintf(text, sizeof text, "the command exited with status %d%s; restarting it", stop(tunnel),
+		was_heard ? "" : " without a greeting from mosaik-bootstrap --stdio");
 	complain(tunnel, text);
 	detour_cut(tunnel->options.endpoint, tunnel->detour);
 	start_later(tunnel);
@@ -169,7 +169,7 @@ static const struct detour_ops detour_ops = {on_send, on_flush};
 
 static void on_silence(uv_timer_t *timer)
 {
-	complain(timer->data, "the command says nothing yet; it must not ask for a password or the like");
+	complain(timer->data, "the command has sent no greeting yet; it must not prompt for a password or other input");
 }
 
 static void start(struct tunnel *tunnel)

@@ -76,7 +76,7 @@ const char *json_number(struct json_scan *scan)
 	if (!json_take_here(scan, '0') && !skip_digits(scan))
 		return "there is no JSON value";
 	if (json_take_here(scan, '.') && !skip_digits(scan))
-		return "a number has no digits behind its point";
+		return "a number has no digits after its decimal point";
 	if (!json_take_here(scan, 'e') && !json_take_here(scan, 'E'))
 		return NULL;
 	if (!json_take_here(scan, '+'))

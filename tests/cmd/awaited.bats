@@ -23,14 +23,14 @@ tells() {
 	kill -STOP "$pid"
 	address=$(cut -d @ -f 2 token)
 	background mosaik-consume --no-local -p "$address" logs 2>dialler.err
-	tells consumer "still waiting for a producer of stream 'logs': $alone-1' is known; this one can be reached on this host only (-b)"
+	tells consumer "still waiting for a producer of stream 'logs': $alone-1' is known; this node is reachable only from this host (-b)"
 	tells producer "still waiting for a consumer of stream 'logs': $alone-2' is known"
 	tells map "still waiting for members of map 'conf': $alone-3' is known"
 	tells group "still waiting for members of group 'book': $alone-4' is known"
 	tells asker "still waiting: no node of network '$net-6' was found"
-	tells one "still waiting for members of set 'online': 2 of 3 are here (--expect)"
-	tells two "still waiting for members of set 'online': 2 of 3 are here (--expect)"
-	tells dialler "the peer at $address does not answer: start mosaik-bootstrap there, or let UDP through its firewall"
+	tells one "still waiting for members of set 'online': found 2 of 3 (--expect)"
+	tells two "still waiting for members of set 'online': found 2 of 3 (--expect)"
+	tells dialler "the peer at $address does not answer: start mosaik-bootstrap there, or allow UDP in its firewall"
 	run ! grep "still waiting" dialler.err
 	[ ! -s quiet.err ]
 }
@@ -53,10 +53,10 @@ drop() { ip -n "mosaik-$$-$1" neigh replace "10.98.0.$2" lladdr 02:00:00:00:00:9
 	export MOSAIK_PEERS=10.98.0.1:6677
 	background on 2 6678 mosaik-produce logs <>silence 2>producer.err
 	background on 3 0 mosaik-consume logs 2>consumer.err
-	tells consumer "still waiting for a producer of stream 'logs': nobody answers at 10.98.0.2:6678: does a firewall drop UDP?"
-	tells producer "still waiting for a consumer of stream 'logs': nobody answers at 10.98.0.3:"
-	tells alone "; on other hosts type -p "
-	words=$(sed -n 's/.* type //p' alone.err)
+	tells consumer "still waiting for a producer of stream 'logs': no answer from 10.98.0.2:6678; if a firewall drops UDP"
+	tells producer "still waiting for a consumer of stream 'logs': no answer from 10.98.0.3:"
+	tells alone "; on other hosts use -p "
+	words=$(sed -n 's/.* on other hosts use //p' alone.err)
 	# shellcheck disable=SC2086
 	[ "$(on 1 0 mosaik-catalog -n "$MOSAIK_NETWORK-other" $words -j peers | grep -c 10.98.0.3)" = 1 ]
 }

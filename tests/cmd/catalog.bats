@@ -93,7 +93,7 @@ has_peers() { [ "$(mosaik-catalog peers | grep -c '^[0-9a-f]\{64\}')" = "$1" ]; 
 	mkdir -p run
 	chmod 777 run
 	ready mosaik-bootstrap -b 127.0.0.1:0 >/dev/null 2>err
-	said="warning: nodes of this host do not find each other: their folder '$MOSAIK_RUNTIME_DIR' can be written to by others (chmod 700 it"
+	said="warning: nodes on this host cannot find each other: '$MOSAIK_RUNTIME_DIR' is writable by other users (run chmod 700 on it"
 	grep -qF "mosaik-bootstrap: $said" err
 	run -69 mosaik-catalog peers
 	[[ $output == "mosaik-catalog: $said"* ]]

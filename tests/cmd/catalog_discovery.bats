@@ -105,8 +105,8 @@ all_know() {
 	children+=($!)
 	status_of $!
 	[ "$exit_status" = 77 ]
-	grep -q "error\[duplicate-identity\].*older process at $(cut -d@ -f2 older); we are at $(cut -d@ -f2 newer)" newer.err
-	eventually grep -q "in use twice: a newer process at $(cut -d@ -f2 newer) was refused, we are at $(cut -d@ -f2 older)" older.err
+	grep -q "error\[duplicate-identity\].*older process at $(cut -d@ -f2 older); this node is at $(cut -d@ -f2 newer)" newer.err
+	eventually grep -q "in use twice: a newer process at $(cut -d@ -f2 newer) was refused; this node is at $(cut -d@ -f2 older)" older.err
 	lists_older() { [ "$(at hub -o addr,tags peers "$(cut -d@ -f1 older)")" = "$(cut -d@ -f2 older)"$'\t'older ]; }
 	eventually lists_older
 }

@@ -99,7 +99,7 @@ without_reader() {
 	for words in "consume s -c 0" "map watch s -c 0" "catalog ping x -c 0" "group log g -c 0" "catalog wait --tag x=0" "catalog wait --stream x=0" "map serve s --expect 0" "pqueue serve s --capacity 0"; do
 		read -r -a arguments <<<"$words"
 		run -64 "mosaik-${arguments[0]}" "${arguments[@]:1}"
-		[[ ${lines[0]} == *"'0' is not a number from 1 on" ]]
+		[[ ${lines[0]} == *"'0' is not a positive number" ]]
 	done
 	run -64 mosaik-produce --max-stall 0 s
 	run -69 mosaik-consume -w 100ms first second
@@ -139,7 +139,7 @@ without_reader() {
 		eventually grep -q "\(proven\|shared\|host: open\) .*alpn=/mosaik/groups" err
 		kill "$member"
 		status_of "$pid"
-		[ "$exit_status $(grep -F 'error[' err)" = "75 mosaik-map: error[graceful]: map 'm': the contacted member left in good order" ]
+		[ "$exit_status $(grep -F 'error[' err)" = "75 mosaik-map: error[graceful]: map 'm': the contacted member shut down cleanly" ]
 		status_of "$member"
 	done
 }
@@ -165,8 +165,8 @@ without_reader() {
 	for words in "catalog watch touch" "catalog announce touch made" "group lock b touch made" "group join x touch -- true" "map watch m k touch"; do
 		read -r -a arguments <<<"$words"
 		run -64 "mosaik-${arguments[0]}" "${arguments[@]:1}" </dev/null
-		[[ ${lines[0]} == *"error[usage]: 'touch' is one operand too many"* || ${lines[0]} == *"error[usage]: unexpected operand 'touch'"* ]]
-		[ "${arguments[0]}" = map ] || [[ ${lines[0]} == *"a command stands behind --" ]]
+		[[ ${lines[0]} == *"error[usage]: unexpected operand 'touch'"* ]]
+		[ "${arguments[0]}" = map ] || [[ ${lines[0]} == *"put -- before a command" ]]
 	done
 	[ ! -e made ]
 }
@@ -177,7 +177,7 @@ without_reader() {
 		MOSAIK_FRAMING=$framing mosaik-map put m k "$framing"
 		[ "$(MOSAIK_FRAMING=$framing mosaik-map get m k)" = "$framing" ]
 		run -64 mosaik-map get m k -F "$framing"
-		[ "${lines[0]}" = "mosaik-map: error[usage]: -F $framing: here it is one of lines null json" ]
+		[ "${lines[0]}" = "mosaik-map: error[usage]: -F $framing is not supported here; use one of: lines null json" ]
 	done
 	[ "$(MOSAIK_FRAMING=json mosaik-map get m k)" = '{"key":"k","value":"cbor"}' ]
 }
@@ -198,7 +198,9 @@ without_reader() {
 		for word in "" $("$program" --list-options | sed -n 's/^subcommand //p'); do
 			run -0 --separate-stderr "$program" $word -h
 			[[ "$output" == "usage: "* && "$output" != *"(null)"* && "$stderr" == "" ]] || { echo "$program $word -h: $output"; false; }
-			! grep -qE '^  -.* $' <<<"$output"
+			# Each option line has a description, which starts in column 30 or later.
+			if grep '^  -' <<<"$output" | grep -vE '^.{28,} [^ ]'; then false; fi
+			if grep -E '^  -.*( $|  --?[a-z].*  --?[a-z])' <<<"$output"; then false; fi
 		done
 	done
 }
@@ -224,7 +226,7 @@ without_reader() {
 		read -r -a arguments <<<"$words"
 		[ "${arguments[0]}" = key ] || arguments+=(-w inf)
 		run -64 "mosaik-${arguments[0]}" "${arguments[@]:1}" </dev/null
-		[[ ${lines[0]} == *"error[usage]: '${arguments[1]}'"*" takes no --"* ]]
+		[[ ${lines[0]} == *"error[usage]: '${arguments[1]}'"*" does not accept --"* ]]
 	done
 	[ ! -e new ]
 	for words in "map keys m -o value" "map keys m -o key,value" "map len m -o key" "map put m k v -o key" "map watch m -o bogus" \
@@ -250,7 +252,7 @@ without_reader() {
 
 @test "a host of -p that nobody knows is told of once, in words, by who goes on looking for it" {
 	run -124 mosaik-consume --no-local -p nobody.invalid:5 -W 3 s    # looked up three times
-	[[ ${lines[0]} == "mosaik-consume: warning: the host of peer 'nobody.invalid:5' is not found: "*"; it is looked up again and again" ]]
+	[[ ${lines[0]} == "mosaik-consume: warning: cannot resolve the host of peer 'nobody.invalid:5': "*"; retrying" ]]
 	[ "${#lines[@]}" = 2 ]
 }
 
@@ -262,16 +264,16 @@ without_reader() {
 	# lost PEER REASON PROGRAM...: runs it for three seconds, in the background.
 	lost() {
 		background "mosaik-$3" --no-local -p "$1" -W 3 "${@:4}" <>silence >/dev/null 2>"err.${#said[@]}"
-		said+=("mosaik-$3: warning: no node of network '$MOSAIK_NETWORK' is found: the peer at $2; it is tried again and again")
+		said+=("mosaik-$3: warning: found no node of network '$MOSAIK_NETWORK': the peer at $2; retrying")
 		who+=("$pid")
 	}
 	said=() who=()
 	lost "$(cat token)" "$address is in another network (-n)" consume s
 	lost "$(mosaik-key pub k)@$address" \
-		"$address has another key than the one that -p names: it is another node, or has a new key" consume s
+		"$address does not have the peer id given in -p: it is another node, or has a new key" consume s
 	for words in "consume s" "produce s" "bootstrap -b 127.0.0.1:0" "group join g" "map serve m"; do
 		read -r -a arguments <<<"$words"
-		lost 127.0.0.1:1 "127.0.0.1:1 does not answer: nobody listens on that port" "${arguments[@]}"
+		lost 127.0.0.1:1 "127.0.0.1:1 does not answer: no process listens on that port" "${arguments[@]}"
 	done
 	for i in "${!who[@]}"; do
 		status_of "${who[i]}"
@@ -282,7 +284,7 @@ without_reader() {
 		read -r -a arguments <<<"$words"
 		run --separate-stderr "mosaik-${arguments[0]}" --no-local -p 127.0.0.1:1 -w inf -W 2 "${arguments[@]:1}"
 		[ "$status" = 124 ]
-		[[ ${stderr_lines[0]} == "mosaik-${arguments[0]}: warning: no node of network '$MOSAIK_NETWORK' answers yet: nobody listens on that port" ]]
+		[[ ${stderr_lines[0]} == "mosaik-${arguments[0]}: warning: no node of network '$MOSAIK_NETWORK' answers yet: no process listens on that port" ]]
 	done
 	run --separate-stderr -124 mosaik-consume -q --no-local -p 127.0.0.1:1 -W 2 s
 	[[ $stderr != *warning* ]]

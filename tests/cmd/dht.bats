@@ -51,10 +51,10 @@ says() { [ "$(tail -n 1 world)" = "$1" ]; }
 
 @test "a name that can be guessed does not get into the DHT" {
 	run -64 mosaik-consume -n demo --discover dht logs
-	[[ ${lines[0]} == *"--discover dht: the name of network 'demo' can be guessed"* ]]
+	[[ ${lines[0]} == *"--discover dht: the secret of network 'demo' can be guessed"* ]]
 	run -64 mosaik-consume --discover mdns,dhd logs
-	[[ ${lines[0]} == *"--discover: 'dhd' is neither mdns, dht nor none"* ]]
+	[[ ${lines[0]} == *"--discover: 'dhd' is not mdns, dht or none"* ]]
 	MOSAIK_NETWORK=$(mosaik-key network)
 	MOSAIK_DHT_ROUTERS=nowhere run -69 mosaik-catalog --discover dht peers
-	[[ $output == *"the DHT is not asked for other nodes: MOSAIK_DHT_ROUTERS is no list of HOST:PORT"* ]]
+	[[ $output == *"cannot use the DHT: MOSAIK_DHT_ROUTERS is not a list of HOST:PORT"* ]]
 }

@@ -172,12 +172,12 @@ tidy() { rm -r "$(mosaik-catalog -v peers 2>&1 | grep -o "/tmp/mosaik-$(id -u)/[
 @test "a folder that cannot be used is an error, and CMD does not run" {
 	: >run
 	run -71 mosaik-group lock l -- touch ran
-	[[ "$output" == *"locks need the directory '$PWD/run', which is no folder"* ]]
+	[[ "$output" == *"locks need the directory '$PWD/run', which is not a directory"* ]]
 	rm run
 	mkdir -m 777 run
 	chmod 777 run
 	run -71 mosaik-group lock l -- touch ran
-	[[ "$output" == *"can be written to by others"* ]]
+	[[ "$output" == *"is writable by other users"* ]]
 	[ ! -e ran ]
 }
 
@@ -254,7 +254,7 @@ tidy() { rm -r "$(mosaik-catalog -v peers 2>&1 | grep -o "/tmp/mosaik-$(id -u)/[
 	pid_b=$pid
 	eventually sleeps "$pid_b"
 	kill -KILL "$pid_a"
-	eventually grep -q "'./other' runs as another user, and cannot be ended" err
+	eventually grep -q "cannot stop './other', because it runs as another user" err
 	[ ! -e second ]
 	touch other.go
 	ends_with "$pid_b" 0

@@ -41,7 +41,7 @@ load helper
 	echo other >file
 	export MOSAIK_NETWORK=one
 	run -64 mosaik-consume -n one --network-file file s
-	[[ "$output" == *"contradict"* ]]
+	[[ "$output" == *"cannot be used together"* ]]
 	run -78 mosaik-consume --network-file none s
 	[[ "$output" == *"'none': No such file"* ]]
 	: >empty
@@ -49,10 +49,10 @@ load helper
 	[[ "$output" == *"it is empty"* ]]
 	{ echo '# our network' && mosaik-key network; } >commented
 	run -78 mosaik-consume --network-file commented s
-	[[ "$output" == *"'commented': it has several lines, and a network one name"* ]]
+	[[ "$output" == *"'commented': it has several lines, but must contain only the network secret"* ]]
 	echo "\"$(mosaik-key network)\"" >quoted
 	run -78 mosaik-consume --network-file quoted s
-	[[ "$output" == *"'quoted': beside the 64 digits of a network's id it holds other text, perhaps quotes"* ]]
+	[[ "$output" == *"'quoted': it contains other text, such as quotes, around the 64 digits"* ]]
 	MOSAIK_NETWORK_FILE=none run -124 mosaik-consume -W 100ms s
 	unset MOSAIK_NETWORK
 	MOSAIK_NETWORK_FILE=none run -78 mosaik-consume -W 100ms s
@@ -85,7 +85,7 @@ load helper
 	wait $!
 	chmod 644 net
 	run -0 --separate-stderr mosaik-catalog id --network-file net network x
-	[[ "$stderr" == *"everybody on this host can read the network file 'net'"*"chmod o-r"* ]]
+	[[ "$stderr" == *"all users of this host can read the network file 'net'"*"chmod o-r"* ]]
 }
 
 @test "a secret name stands in no process list, message, path or environment" {
@@ -140,7 +140,7 @@ $secret" ]
 	ready mosaik-bootstrap -b 127.0.0.1:0 -n quiet -q >/dev/null 2>quiet.err
 	ready mosaik-produce -n here s <>silence 2>loopback.err
 	ready mosaik-bootstrap -b 127.0.0.1:0 -n word -i "$(mosaik-key gen key >id; echo key)" >/dev/null 2>word.err
-	eventually grep -q "others can guess the name of network 'word'.*mosaik-key network >FILE" word.err
+	eventually grep -q "the secret of network 'word' can be guessed.*mosaik-key network FILE" word.err
 	[ "$(wc -l <word.err)" = 1 ]
 	# these have run for longer
 	[ ! -s digits.err ]
@@ -187,7 +187,7 @@ $secret" ]
 	peers() { (on mosaik-catalog -j -p 127.0.0.1:7000 peers); }
 	ready on mosaik-bootstrap -q -b 10.2.0.1:7001 >other
 	ready on mosaik-bootstrap -b '*:7000' -s late --advertise localhost:6677 -p late:7001 >token 2>err
-	eventually grep -q "host of peer 'late:7001' is not found" err
+	eventually grep -q "cannot resolve the host of peer 'late:7001'" err
 	echo "10.2.0.1 late" >>hosts
 	both() { [ "$(peers | wc -l)" = 2 ]; }
 	eventually both

@@ -37,7 +37,7 @@ are_at() { diff <(on 1 0 mosaik-catalog -j peers | grep -o '10\.98\.0\.[0-9]*' |
 
 @test "a link-local address names a host on one link only" {
 	run -64 mosaik-consume -p '[fe80::1]:6677' logs
-	[[ ${lines[0]} == *"'[fe80::1]:6677' is a link-local address, which other hosts cannot use: name another one of that host" ]]
+	[[ ${lines[0]} == *"'[fe80::1]:6677' is a link-local address, which other hosts cannot use: give another address of that host" ]]
 	run -64 mosaik-consume -b '[FEBf::1]:6677' logs
 	run -69 mosaik-consume -w 10ms -p '[fec0::1]:6677' logs
 }
@@ -165,7 +165,7 @@ strays() { ip netns exec "mosaik-$$-2" nft list counter inet spy strays | sed -n
 
 @test "a command that is no way into the network is named, and started again" {
 	background mosaik-consume -p 'exec:echo hello; exit 3' logs 2>consumer.err
-	eventually grep -q "peer 'exec:echo hello; exit 3': the command has ended with status 3, and no mosaik-bootstrap --stdio was heard" consumer.err
+	eventually grep -q "peer 'exec:echo hello; exit 3': the command exited with status 3 without a greeting from mosaik-bootstrap --stdio" consumer.err
 	run -69 mosaik-catalog --no-local -w 0 -p exec:false peers
 	run -64 mosaik-bootstrap --stdio --serve 'map conf'
 }

@@ -56,7 +56,7 @@ setup() {
 		case $exit_status in
 		0) found=1 ;;
 		71) ;;
-		*) [ "$exit_status" = 69 ] && grep -q "cannot be read: Too many open files" err ;;
+		*) [ "$exit_status" = 69 ] && grep -q "cannot find nodes on this host: cannot read .*: Too many open files" err ;;
 		esac
 	done
 	[ "$found" = 1 ]

@@ -30,12 +30,12 @@ said_once() { [ "$(grep -c "$1" "$2")" = 1 ]; }
 @test "a node of the first release is named as such: one line, and 76" {
 	stranger 400
 	run -76 mosaik-catalog --no-local -p "$there" peers
-	[[ $output == *"runs an older release"* ]]
+	[[ $output == *"runs an older, incompatible version"* ]]
 	[ "${#lines[@]}" = 1 ]
 	background mosaik-consume -p "$there" events 2>consume.err
-	eventually said_once "the node at $there runs an older release" consume.err
+	eventually said_once "the node at $there runs an older, incompatible version" consume.err
 	eventually was_dialled 3
-	said_once "older release" consume.err
+	said_once "older, incompatible version" consume.err
 	run -76 mosaik-consume --no-local -p "$there" -w 300ms events
 	run -76 mosaik-produce --no-local -p "$there" -w 300ms events </dev/null
 }
@@ -43,7 +43,7 @@ said_once() { [ "$(grep -c "$1" "$2")" = 1 ]; }
 @test "a node of a later release that speaks nothing of ours is named as such" {
 	stranger 100
 	run -76 mosaik-map --no-local -p "$there" get store key
-	[[ $output == *"runs a newer release"* ]]
+	[[ $output == *"runs a newer, incompatible version"* ]]
 	[ "${#lines[@]}" = 1 ]
 }
 
@@ -54,7 +54,7 @@ said_once() { [ "$(grep -c "$1" "$2")" = 1 ]; }
 	local first=${EPOCHREALTIME/./}
 	eventually was_dialled 19
 	[ $((${EPOCHREALTIME/./} - first)) -gt 2200000 ]   # every 100 ms: 1.8 s
-	said_once "answers yet: the contacted node runs an older release" watch.err
+	said_once "answers yet: the contacted node runs an older, incompatible version" watch.err
 }
 
 @test "a node that is dialled by other releases says so once, and lets the next one in" {
@@ -66,7 +66,7 @@ said_once() { [ "$(grep -c "$1" "$2")" = 1 ]; }
 	done
 	run -0 hostile later-release "$(cat address)" "$MOSAIK_NETWORK"
 	[ "$output" = "closed: application 104" ]
-	said_once "releases differ.*older release" bootstrap.err
+	said_once "releases differ.*older, incompatible version" bootstrap.err
 	run -0 hostile next-release "$(cat address)" "$MOSAIK_NETWORK"
 	[ "$output" = "let in" ]
 }

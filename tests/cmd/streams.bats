@@ -19,7 +19,7 @@ key() { mosaik-key gen "$1" >/dev/null && mosaik-key pub "$1"; }
 	status_of "$reader"
 	[ "$exit_status" = 0 ]
 	[ "$(cat out)" = welcome ]
-	grep -q "is refused: it is not one that is accepted (10403)" produce.err
+	grep -q "is refused: its peer id or tags are not accepted (10403)" produce.err
 	exec 8>&-
 }
 

@@ -52,7 +52,7 @@ accepted() {
 	refused --ticket wrong.jwt
 	[[ $stderr == *"is not signed by the issuer's key (10403)"* ]]
 	refused --ticket stolen.jwt
-	[[ $stderr == *"'stolen.jwt' is for another peer than us"* ]]
+	[[ $stderr == *"'stolen.jwt' is for another peer id"* ]]
 	accepted --ticket good.jwt
 	accepted --ticket wrong.jwt --ticket good.jwt
 	MOSAIK_TICKET=good.jwt accepted
@@ -142,10 +142,10 @@ ended_in_time() { # OUTPUT TICKET
 	ready mosaik-consume -i reader.key --ticket short.jwt s >out 2>err
 	tick 3>&- &
 	children+=($!)
-	eventually grep -q "no longer accepted, and is disconnected: a ticket is required, and the one that is there has expired (10403)" produce.err
+	eventually grep -q "no longer accepted, and is disconnected: a ticket is required, and the presented ticket has expired (10403)" produce.err
 	touch over
 	eventually grep -q "does not accept this consumer (10403)" err
-	eventually grep -q "does not accept this consumer: a ticket is required, and the one that is there has expired (10403)" err
+	eventually grep -q "does not accept this consumer: a ticket is required, and the presented ticket has expired (10403)" err
 	ended_in_time out short.jwt
 }
 
@@ -158,7 +158,7 @@ ended_in_time() { # OUTPUT TICKET
 	children+=($!)
 	eventually grep -q "no consumer is left" produce.err
 	touch over
-	eventually grep -q "is no longer read: a ticket is required, and the one that is there has expired" err
+	eventually grep -q "is no longer read: a ticket is required, and the presented ticket has expired" err
 	ended_in_time out short.jwt
 }
 
@@ -180,7 +180,7 @@ ended_in_time() { # OUTPUT TICKET
 	eventually grep -q after out
 	[ ! -s produce.err ]
 	rm now.jwt
-	eventually grep -q "the one that is there\|it is missing (10403)" produce.err
+	eventually grep -q "the presented ticket\|it is missing (10403)" produce.err
 }
 
 @test "ES256, by a PEM file and by hex digits" {
@@ -258,7 +258,7 @@ ended_in_time() { # OUTPUT TICKET
 	refused --ticket mail.jwt
 	refused --ticket comma.jwt
 	accepted --ticket good.jwt
-	grep -q "a ticket of issuer 'office' for audience 'logs' is required, and the one that is there is for another audience" produce.err
+	grep -q "a ticket from issuer 'office' for audience 'logs' is required, and the presented ticket is for another audience" produce.err
 }
 
 @test "what is wrong on the command line is said" {
@@ -293,8 +293,8 @@ ended_in_time() { # OUTPUT TICKET
 	feed
 	ready mosaik-produce --max-rtt 0 s <feed 2>produce.err    # everybody is, once the round trip is measured
 	refused
-	[[ $stderr == *"does not accept this consumer: the round trip is longer than --max-rtt allows, 0 ms (10403)"* ]]
-	grep -q "is refused: the round trip is longer than --max-rtt allows, 0 ms (10403)" produce.err
+	[[ $stderr == *"does not accept this consumer: the round-trip time exceeds the --max-rtt limit of 0 ms (10403)"* ]]
+	grep -q "is refused: the round-trip time exceeds the --max-rtt limit of 0 ms (10403)" produce.err
 }
 
 @test "tickets, keys and secrets say the same however an editor saved them" {

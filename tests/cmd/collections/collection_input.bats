@@ -57,7 +57,7 @@ same() {
 	refused 'a\t1\n\xfc\t1\n' "*the key '\\\\xfc' is not of type str: it is not valid UTF-8*line 2*"
 	refused '{"key":"a"}\n' '*it has no member "value": line 1*'
 	refused '[{"key":"a","value":1},\n{"key":"b","value":-1}]' "*the value -1 is not of type u64: line 2*"
-	refused '[{"key":"a","value":1},]' "*line 1: there is a comma too many in the JSON array"
+	refused '[{"key":"a","value":1},]' "*line 1: there is an extra comma in the JSON array"
 	refused 'a\0\t\0\x31\0\n\0' "*line 1: the text looks like UTF-16 without a byte-order mark*"
 	printf '17x\r\n' >value
 	run -64 mosaik-map put m alice - <value

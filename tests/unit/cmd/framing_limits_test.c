@@ -41,9 +41,9 @@ static const struct bad mistakes[] = {
 	BAD(FRAMING_JSON, "{\"data\":\"a\",\"data_b64\":\"YQ==\"}\n", 0, ERROR_MALFORMED,
 		"record 1, line 1: needs one of"),
 	BAD(FRAMING_JSON, "{\"data\":\"a\",\"data\":\"b\"}\n", 0, ERROR_MALFORMED,
-		"record 1, line 1: a member of an object is there twice (column 18)"),
+		"record 1, line 1: an object has a duplicate member (column 18)"),
 	BAD(FRAMING_JSON, "{\"data\":\"\\ud800\"}\n", 0, ERROR_MALFORMED, "record 1, line 1: not JSON (column "),
-	BAD(FRAMING_JSON, "{\"data\":\"a\"", 0, ERROR_MALFORMED, "record 1, line 1: a JSON value begins here and has no end"),
+	BAD(FRAMING_JSON, "{\"data\":\"a\"", 0, ERROR_MALFORMED, "record 1, line 1: the JSON value that begins here is incomplete"),
 	BAD(FRAMING_JSON, "{\"data\":\"a\"}\n{\"data\":\"b\"} x\n", 1, ERROR_MALFORMED, "record 2, line 2: not JSON"),
 	BAD(FRAMING_JSON, "{\"data\":\"\xE9\"}\n", 0, ERROR_MALFORMED, "record 1, line 1: it is not UTF-8"),
 	BAD(FRAMING_JSON, "{\"data_b64\":\"YQ=\"}\n", 0, ERROR_MALFORMED,
@@ -52,7 +52,7 @@ static const struct bad mistakes[] = {
 		"record 1, line 1: \"data_b64\" is not base64"),
 	BAD(FRAMING_JSON, "{\"data_b64\":\"Y===\"}\n", 0, ERROR_MALFORMED,
 		"record 1, line 1: \"data_b64\" is not base64"),
-	BAD(FRAMING_JSON, "[{\"data\":\"a\"},\n{\"data\":\"b\"}", 2, ERROR_MALFORMED, "record 3, line 2: the JSON array has no end"),
+	BAD(FRAMING_JSON, "[{\"data\":\"a\"},\n{\"data\":\"b\"}", 2, ERROR_MALFORMED, "record 3, line 2: the JSON array is not closed"),
 };
 
 /* What is good in front of a mistake comes out, then the mistake, again and again, with its place. */

@@ -311,8 +311,8 @@ static void test_framing_shorthands(void **state)
 	assert_int_equal(settings.common.framing, FRAMING_NULL);
 	parse(&plain, "-n net -F json -j", &settings);
 	assert_int_equal(settings.common.framing, FRAMING_JSON);
-	expect_usage(&plain, "-n net -F raw -j", "-F raw and -j contradict each other");
-	expect_usage(&plain, "-n net -0j", "-0 and -j contradict each other");
+	expect_usage(&plain, "-n net -F raw -j", "-F raw and -j cannot be used together");
+	expect_usage(&plain, "-n net -0j", "-0 and -j cannot be used together");
 	setenv("MOSAIK_FRAMING", "raw", 1);
 	parse(&plain, "-n net -j", &settings);
 	assert_int_equal(settings.common.framing, FRAMING_JSON);
@@ -350,10 +350,10 @@ static void test_network(void **state)
 	snprintf(line, sizeof line, "-n %.63s", hex);
 	expect_usage(&plain, line,
 		"network '0011223344...' has 63 hex digits: "
-		"a mistyped id? (an id has 64, a hex name under 32)");
+		"probably a mistyped id (an id has 64, a hex name fewer than 32)");
 	expect_usage(&plain, "-n _", "the name of a network is empty");
-	expect_usage(&plain, "thing", "no network given: say -n NAME or --network-file FILE, or set MOSAIK_NETWORK");
-	expect_usage(&no_network, "thing", "no network given: say -n NAME or --network-file FILE, or set MOSAIK_NETWORK");
+	expect_usage(&plain, "thing", "no network given: use --network-file FILE or -n NAME, or set MOSAIK_NETWORK");
+	expect_usage(&no_network, "thing", "no network given: use --network-file FILE or -n NAME, or set MOSAIK_NETWORK");
 	parse(&no_network, "thing", &settings);
 	assert_false(settings.common.has_network);
 }
@@ -369,7 +369,7 @@ static void test_mistakes(void **state)
 	expect_usage(&plain, "--network", "option '--network' needs a value: NAME");
 	expect_usage(&plain, "--fast=yes", "option '--fast' takes no value");
 	expect_usage(&plain, "--help=yes", "option '--help' takes no value");
-	expect_usage(&plain, "-n net peers -7", "unknown option '-7'; what is below zero stands behind --");
+	expect_usage(&plain, "-n net peers -7", "unknown option '-7'; put -- before a negative number");
 	expect_usage(&plain, "-n net -W 5x", "--timeout: '5x' is not a duration (250ms, 5s, 2m, 1h, inf)");
 	expect_usage(&plain, "-n net --size=1P", "--size: '1P' is not a size (4096, 64K, 1M, 2G)");
 	expect_usage(&plain, "-n net -c -1", "--count: '-1' is not a number");
@@ -380,10 +380,10 @@ static void test_mistakes(void **state)
 	expect_usage(&plain, "-n net --stats=0", "--stats: the period cannot be 0");
 	expect_usage(&plain, "-n net -t _", "--tag: '' is not a value");
 	expect_usage(&plain, "-n net -t 00112233445566778899aabbccddeeff",
-		"tag '0011223344...' has 32 hex digits: a mistyped id? "
-		"(an id has 64, a hex name under 32)");
-	expect_usage(&bare, "-n net", "unknown option '-n'; the options of a command stand behind it");
-	expect_usage(&bare, "--network net", "unknown option '--network'; the options of a command stand behind it");
+		"tag '0011223344...' has 32 hex digits: probably a mistyped id "
+		"(an id has 64, a hex name fewer than 32)");
+	expect_usage(&bare, "-n net", "unknown option '-n'; put options after the command");
+	expect_usage(&bare, "--network net", "unknown option '--network'; put options after the command");
 }
 
 /* Every proper beginning of a long name is refused, however unambiguous. */
@@ -426,9 +426,9 @@ static void test_subcommands(void **state)
 	assert_int_equal(run(&plain, "-n net peers").status, 200);
 	expect_usage(&plain, "-n net pers", "unknown subcommand 'pers'; did you mean 'peers'?");
 	expect_usage(&plain, "-n net xyzzy", "unknown subcommand 'xyzzy'");
-	expect_usage(&plain, "-n net", "which subcommand? mosaik-test [options] THING");
+	expect_usage(&plain, "-n net", "missing subcommand; usage: mosaik-test [options] THING");
 	/* An option of another one; what only the environment says is meant for whom it concerns. */
-	expect_usage(&plain, "-n net peers --deep", "'peers' takes no --deep");
+	expect_usage(&plain, "-n net peers --deep", "'peers' does not accept --deep");
 	assert_int_equal(run(&plain, "-n net streams --deep --fast").status, 200);
 	setenv("MOSAIK_DEEP", "1", 1);
 	assert_int_equal(run(&plain, "-n net peers --fast").status, 200);
@@ -545,7 +545,8 @@ static void test_help(void **state)
 	assert_string_equal(ending.err, "");
 	assert_int_equal(strncmp(ending.out, "usage: mosaik-test [options] THING\n  mosaik-test -n x y\n", 56), 0);
 	assert_non_null(strstr(ending.out, "  -c, --count N "));
-	assert_non_null(strstr(ending.out, "  --stats[=DUR]"));
+	assert_non_null(strstr(ending.out, "  -n, --network NAME "));
+	assert_non_null(strstr(ending.out, "\nSee 'man mosaik-test' for all options.\n"));
 	for (const char *at = ending.out; *at; at++)
 		lines += *at == '\n';
 	assert_true(lines <= 24);

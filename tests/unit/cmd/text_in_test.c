@@ -97,19 +97,19 @@ static void utf16_becomes_utf8(void **state)
 		"<a\xC3\xA4><\xE2\x82\xAC>");
 	LINES("\xFE\xFF\0a\0\n\xD8\x3D\xDE\x00", "<a><\xF0\x9F\x98\x80>");
 	LINES("\xFE\xFF\0a\0\n\xDE\x00\0b",
-		"<a>2: half of a character stands alone in text that begins as UTF-16 does");
+		"<a>2: the UTF-16 text contains an unpaired surrogate");
 	LINES("\xFE\xFF\0a\0\n\xD8\x3D\0b",
-		"<a>2: half of a character stands alone in text that begins as UTF-16 does");
+		"<a>2: the UTF-16 text contains an unpaired surrogate");
 	LINES("\xFF\xFE"
 	      "a\0\n",
-		"1: the text, which begins as UTF-16 does, ends inside a character");
-	LINES("a\0b\0\n\0", "1: the text looks like UTF-16 without a byte-order mark: iconv -f UTF-16LE -t UTF-8 makes "
-			    "it readable");
+		"1: the UTF-16 text ends inside a character");
+	LINES("a\0b\0\n\0", "1: the text looks like UTF-16 without a byte-order mark: convert it with "
+			    "iconv -f UTF-16LE -t UTF-8");
 	LINES("a\0\t\0b\0",
-		"1: the text looks like UTF-16 without a byte-order mark: iconv -f UTF-16LE -t UTF-8 makes it readable");
-	LINES("\0a\0b", "1: the text looks like UTF-16 without a byte-order mark: iconv -f UTF-16LE -t UTF-8 makes it "
-			"readable");
-	LINES("\xFF\xFE\0\0a\0\0\0", "1: the file is in UTF-32: iconv -f UTF-32 -t UTF-8 makes it readable");
+		"1: the text looks like UTF-16 without a byte-order mark: convert it with iconv -f UTF-16LE -t UTF-8");
+	LINES("\0a\0b", "1: the text looks like UTF-16 without a byte-order mark: convert it with "
+			"iconv -f UTF-16LE -t UTF-8");
+	LINES("\xFF\xFE\0\0a\0\0\0", "1: the file is in UTF-32: convert it with iconv -f UTF-32 -t UTF-8");
 	JSON("\xFF\xFE{\0}\0\r\0\n\0", "<{}>");
 }
 
@@ -131,13 +131,13 @@ static void json_in_every_layout(void **state)
 static void json_that_is_none_is_named_with_its_line(void **state)
 {
 	(void)state;
-	JSON("[1,]", "<1>1: there is a comma too many in the JSON array");
-	JSON("[1\n,,2]", "<1>2: there is a comma too many in the JSON array");
+	JSON("[1,]", "<1>1: there is an extra comma in the JSON array");
+	JSON("[1\n,,2]", "<1>2: there is an extra comma in the JSON array");
 	JSON("[1 2]", "<1>1: there is no comma between two elements of the JSON array");
-	JSON("[1]\n2", "<1>2: something follows the JSON array");
-	JSON("[1,\n", "<1>2: the JSON array has no end");
-	JSON("{\n\"a\":1", "1: a JSON value begins here and has no end");
-	JSON("{\"a\n\":1}", "1: a JSON string has no end on its line");
+	JSON("[1]\n2", "<1>2: unexpected text follows the JSON array");
+	JSON("[1,\n", "<1>2: the JSON array is not closed");
+	JSON("{\n\"a\":1", "1: the JSON value that begins here is incomplete");
+	JSON("{\"a\n\":1}", "1: a JSON string is not closed on its line");
 }
 
 static void too_long_is_said_at_once(void **state)
@@ -147,9 +147,9 @@ static void too_long_is_said_at_once(void **state)
 	(void)state;
 	memset(input, 'x', sizeof input);
 	input[0] = '\n';
-	assert_read(TEXT_LINES, bytes_of(input, sizeof input), "<>2: what begins here is longer than the maximum");
+	assert_read(TEXT_LINES, bytes_of(input, sizeof input), "<>2: the record that begins here is longer than the maximum");
 	input[0] = '{';
-	assert_read(TEXT_JSON, bytes_of(input, sizeof input), "1: what begins here is longer than the maximum");
+	assert_read(TEXT_JSON, bytes_of(input, sizeof input), "1: the record that begins here is longer than the maximum");
 }
 
 static struct text_in *text_of(const char *input)

@@ -110,7 +110,7 @@ static void what_is_no_json_is_refused_with_its_reason(void **state)
 	assert_refused(T("nul"), "there is no JSON value", 0);
 	assert_refused(T("01"), "unexpected text follows the JSON value", 1);
 	assert_refused(T("1 2"), "unexpected text follows the JSON value", 2);
-	assert_refused(T("1."), "a number has no digits behind its point", 2);
+	assert_refused(T("1."), "a number has no digits after its decimal point", 2);
 	assert_refused(T("1e+"), "a number has no digits in its exponent", 3);
 	assert_refused(T("\"a\nb\""), "a string has a control character that is not escaped", 2);
 	assert_refused(T("\"a"), "a string has no closing quote", 2);

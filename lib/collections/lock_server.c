@@ -60,7 +60,7 @@ static void change_history(struct lock_server *server, msec now, const struct gr
 	lock_legacy_fini(&server->known);
 	lock_clock_stop(&server->clock);
 	server->known_position = server->pause_first = server->pause_last = 0;
-	server->had_entries = false;
+	server->had_entries = server->has_raised_token = false;
 	record->lineage = *lineage;
 	record->is_founder = group_role_is_founder(group);
 	server->is_changed = true;
@@ -82,6 +82,31 @@ static void waive_pause(struct lock_server *server)
 
 	settle_pause(server);
 	server->record.owed.token = token;
+}
+
+static bool has_holder_up_to(const struct group *group, uint64_t token)
+{
+	struct lock_holding holding;
+
+	for (size_t at = 0; (at = lock_state_held(group_state(group), at, &holding)) > 0;)
+		if (holding.token <= token)
+			return true;
+	return false;
+}
+
+/* A holder of the present history may not have started its command yet. Only a pause makes it ask for a new token. */
+static void settle_token(struct lock_server *server, msec now, const struct group *group)
+{
+	struct lock_legacy *owed = &server->record.owed;
+
+	server->has_raised_token = false;
+	if (!all_are_capable(group) || !has_holder_up_to(group, owed->token)) {
+		settle_pause(server);
+		return;
+	}
+	owed->has_holder = server->is_changed = true;
+	server->safe_at = now + lock_clock_pause(owed->grace);
+	server->pause_first = server->pause_last = 0;
 }
 
 /* Time does not end a command with an endless grace, so that pause stays owed for as long as it can be proposed. */
@@ -136,7 +161,10 @@ bool lock_server_hear(struct lock_server *server, msec now, const struct group_f
 		server->propose_at = now + PROPOSE_AGAIN;
 	} else if (++server->pause_committed > server->pause_last - server->pause_first) {
 		lock_legacy_merge(&server->known, &server->record.owed);   /* the history may end before the next turn */
-		settle_pause(server);
+		if (owes_pause(server))
+			settle_pause(server);
+		else
+			server->has_raised_token = true;
 	}
 	return true;
 }
@@ -174,6 +202,8 @@ bool lock_server_turn(struct lock_server *server, msec now, struct group *group)
 	if (!id_is_zero(&role.lineage) && !id_equal(&role.lineage, &server->record.lineage))
 		change_history(server, now, group, &role.lineage);
 	observe(server, group, &role);
+	if (server->has_raised_token)
+		settle_token(server, now, group);
 	if (now >= waived_at(server, group))
 		waive_pause(server);
 	preference = preference_of(server, &role);
@@ -230,7 +260,7 @@ void lock_server_attach(struct lock_server *server, msec now, struct group *grou
 
 	lock_clock_stop(&server->clock);
 	server->pause_first = server->pause_last = 0;
-	server->is_complete = false;
+	server->is_complete = server->has_raised_token = false;
 	server->safe_at = now + lock_clock_pause(server->record.owed.grace);
 	/* A crash can leave the record and the log in different histories. The log then says nothing about the recorded one. */
 	server->had_entries = !id_is_zero(&server->record.lineage) && !id_equal(&role.lineage, &server->record.lineage);

@@ -10,7 +10,8 @@
  * (locker_trusts). A client trusts a history only if most of its named servers are in it. So before a client can trust the
  * new history, a server that made it trust the old one has paused the new one. If older members prevent the pause, the
  * server stays an observer for as long as the pause would have lasted. Where no pause is committed, the server raises
- * the new history's fencing token to that of the old one instead, and is an observer until then.
+ * the new history's fencing token to that of the old one instead, and is an observer until then. If the new history then has
+ * a holder with a lower token, the server owes a pause after all.
  *
  *     lock_server_init, lock_server_prepare, group_new, lock_server_attach
  *     each turn:  lock_server_hear for each fact of the group; lock_server_turn; store the record if it has changed
@@ -37,6 +38,7 @@ struct lock_server {
 	uint64_t ticket;                 /* the last one used */
 	uint64_t pause_first, pause_last;   /* tickets of the attempt that is under way; 0: none */
 	uint64_t pause_committed;        /* how many of them are */
+	bool has_raised_token;           /* that attempt is committed, and was for the token only */
 	bool is_leaving;
 	msec leave_by;
 };

@@ -310,6 +310,24 @@ static void tokens_keep_growing_after_a_merge_without_a_pause(void **unused)
 	}
 }
 
+static void a_history_pauses_if_its_holder_has_a_lower_token(void **unused)
+{
+	struct lock_command command = {.verb = LOCK_ACQUIRE, .name = bytes_of_text("a"), .owner = waiter, .token_min = 1};
+	struct world *world = open_apart(false);
+
+	(void)unused;
+	order(world, 0, &command);
+	take(world, 1, "a", 3000);
+	order(world, 1, &(struct lock_command){.verb = LOCK_RELEASE, .name = command.name, .owner = holder});
+	assert_true(meet(world) < LOCKER_LEASE / 2);
+	assert_false(standing_of(world, 0, "a").is_open);
+	assert_false(standing_of(world, 0, "a").held);
+	run_for(world, LOCK_EXPIRY + 1000);
+	order(world, 0, &command);
+	assert_true(standing_of(world, 0, "a").token > TOKEN);
+	world_free(world);
+}
+
 static void beside_an_older_version_the_server_waits_instead(void **unused)
 {
 	struct world *world = open_apart(true);
@@ -332,6 +350,7 @@ int main(void)
 		cmocka_unit_test(no_command_of_a_client_overtakes_the_pause),
 		cmocka_unit_test(a_history_without_a_holder_causes_no_pause),
 		cmocka_unit_test(tokens_keep_growing_after_a_merge_without_a_pause),
+		cmocka_unit_test(a_history_pauses_if_its_holder_has_a_lower_token),
 		cmocka_unit_test(beside_an_older_version_the_server_waits_instead),
 	};
 

@@ -75,7 +75,9 @@ struct account {
 	uint64_t missed;  /* records that were dropped before delivery; no member has been told yet */
 };
 
-/* The slowest reader that was connected, and had a backlog, when the producer stopped. The next run waits briefly for it. */
+#define LAGGARD_STOPPED UINT64_MAX /* as a key: a plain consumer had stopped, and its successor takes over at the offset */
+
+/* The slowest reader that had a backlog when the producer stopped. The next run holds its records briefly. */
 struct laggard {
 	uint64_t offset; /* its first unfinished record; UINT64_MAX: there is no such reader */
 	uint64_t key;    /* of a plain consumer; 0: it is a group */

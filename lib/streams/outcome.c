@@ -108,6 +108,7 @@ struct stream_outcome producer_outcome(const struct producer *producer, struct u
 
 msec producer_finishes_at(const struct producer *producer)
 {
+	const struct laggard *laggard = &producer->ledger.laggard;
 	msec lingers_until = stream_timer_after(producer->ended_at, producer->options.linger);
 
 	if (!producer->ended || producer->subscriptions.count > 0 || producer_away(producer) > 0 ||
@@ -115,7 +116,7 @@ msec producer_finishes_at(const struct producer *producer)
 		return MSEC_NEVER;
 	if (leftovers_of(producer).all > 0)
 		return lingers_until;
-	if (producer->ledger.laggard.offset != UINT64_MAX && producer->ledger.laggard.key != 0)
+	if (laggard->offset != UINT64_MAX && laggard->key != 0 && laggard->key != LAGGARD_STOPPED)
 		return msec_min(lingers_until, producer->started_at + LAGGARD_WAIT);
 	return 0;
 }

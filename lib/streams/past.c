@@ -280,6 +280,7 @@ void producer_stop_seeking(struct stream_link *link)
 
 void past_note_laggard(struct producer *producer)
 {
+	bool has_groups = producer->past != NULL && (!list_is_empty(&producer->crews) || producer->absent_count > 0);
 	struct laggard laggard = {.offset = UINT64_MAX};
 
 	for (size_t i = 0; producer->past != NULL && i < producer->subscriptions.count; i++) {
@@ -289,6 +290,14 @@ void past_note_laggard(struct producer *producer)
 		if ((subscription->reader != NULL || subscription->crew != NULL) &&
 			offset < lower(laggard.offset, producer->next))
 			laggard = (struct laggard){offset, subscription->crew != NULL ? 0 : subscription->key};
+	}
+	/* Without a group, nothing can finish the records of an awaited consumer, so they stay anyway. */
+	LIST_EACH (node, &producer->readers) {
+		const struct known_reader *reader = LIST_OF(node, struct known_reader, place);
+
+		if (has_groups && reader->subscription == NULL && reader->account->cursor < producer->next)
+			laggard = (struct laggard){lower(laggard.offset, reader->account->cursor),
+				reader->may_return ? reader->key : LAGGARD_STOPPED};
 	}
 	release_laggard(producer);
 	producer->ledger.laggard = laggard;

@@ -439,3 +439,21 @@ restart_before_slow_reader() {
 	kill -CONT "$slow"
 	[[ $output == *'a plain consumer did not reconnect after the restart: '* ]]
 }
+
+@test "beside a group, the successor of a stopped plain consumer takes over after a restart" {
+	ready mosaik-consume --as crew s >crew
+	close_gate
+	background mosaik-consume s -- sh -c 'cat >first; flock -s gate true'
+	local plain=$pid
+	serve --data d --min-consumers 2
+	seq 5 >&8
+	eventually has_lines 5 crew
+	eventually test -s first
+	stop "$plain"
+	eventually grep -q '5 records' producer.err
+	stop "$producer"
+	end_input
+	serve --data d
+	mosaik-consume -j -c 5 s >second
+	is <(jq -r .data second) "$(seq 5)"
+}

@@ -19,7 +19,7 @@ said_once() { [ "$(grep -c "$1" "$2")" = 1 ]; }
 	background mosaik-produce -p "$there" -t secret-tag secret-stream 2>produce.err </dev/null
 	eventually was_dialled 1
 	background mosaik-consume -p "$there" -t secret-tag secret-stream 2>consume.err
-	run -77 mosaik-catalog --no-local -p "$there" peers
+	run -77 mosaik-catalog --no-local -p "$there" -W "$(scaled 30)" peers
 	eventually was_dialled 3
 	cat heard
 	run ! grep with heard

@@ -140,6 +140,17 @@ static const struct program program = {turn, deadline, on_signal};
 
 /* ---- the key ---- */
 
+/* A daemon that gets --data for the first time would otherwise serve empty stores without notice. */
+static void warn_of_default_stores(const struct bootstrap *bootstrap)
+{
+	char stores[STATE_PATH_SIZE];
+
+	if (access(bootstrap->key, F_OK) != 0 && state_path(&bootstrap->settings.common.network, "stores", stores) &&
+		access(stores, F_OK) == 0 && strcmp(stores, bootstrap->data) != 0)
+		warn("the stores in '%s' are not used with --data '%s'; to keep them, see 'Move the data directory' in "
+		     "mosaik-operations(7)", stores, bootstrap->data);
+}
+
 /* Finds the place of what is kept: the folder of --data, or one below the user's home. */
 static void find_folders(struct bootstrap *bootstrap)
 {
@@ -150,6 +161,8 @@ static void find_folders(struct bootstrap *bootstrap)
 		snprintf(bootstrap->data, sizeof bootstrap->data, "%s", settings->data);
 		if (snprintf(bootstrap->key, sizeof bootstrap->key, "%s/bootstrap.key", settings->data) >= STATE_PATH_SIZE)
 			usage_error("--data: the path '%s' is too long", settings->data);
+		if (settings->serve.count > 0)
+			warn_of_default_stores(bootstrap);
 	} else if (!state_path(network, "stores", bootstrap->data) || !state_path(network, "bootstrap.key", bootstrap->key)) {
 		bootstrap->data[0] = bootstrap->key[0] = '\0';
 	}

@@ -93,7 +93,7 @@ static void set_trouble(const struct served_store *store, struct session *sessio
 		snprintf(text, sizeof text, "%s '%s' is not served: another key owns its data, and no leader was found",
 			store->line.kind, store->line.name);
 	else if (aside)
-		snprintf(text, sizeof text, "%s '%s' was begun anew: its damaged data lies in '%s'", store->line.kind,
+		snprintf(text, sizeof text, "%s '%s' restarted empty: its damaged data is in '%s'", store->line.kind,
 			store->line.name, folder ? folder + 1 : aside);
 	node_set_trouble(runtime_node(session->runtime), store->line.listed, text[0] ? text : NULL);
 }

@@ -81,7 +81,7 @@ health() { mosaik-catalog groups -j | jq -r "select(.name == \"$1\") | \"\(.heal
 }
 
 @test "a damaged file is named until somebody has looked, and the other stores serve" {
-	local id said="map 'two' was begun anew: its damaged data lies in"
+	local id said="map 'two' restarted empty: its damaged data is in"
 	printf '%s\n' "data $PWD/data" 'serve map one two three --lan' >conf.1
 	host 1
 	for store in one two three; do mosaik-map put $store key value -w "$(scaled 20)"; done
@@ -160,4 +160,22 @@ health() { mosaik-catalog groups -j | jq -r "select(.name == \"$1\") | \"\(.heal
 	says 0 $'first\nsecond' eval "mosaik-catalog peers -p $(cat other) -o host | sort"
 	kill -KILL "$first"
 	eventually says 0 second eval "mosaik-catalog peers -p $(cat other) -o host"
+}
+
+@test "a daemon that first gets --data warns about its earlier stores, and serves them once they are moved" {
+	export XDG_STATE_HOME=$PWD/state
+	echo 'serve map conf --lan' >conf.1
+	host 1
+	mosaik-map put conf key value -w "$(scaled 20)"
+	kill "$host_1"
+	status_of "$host_1"
+	mkdir -m 700 moved
+	cp -a state/mosaik/*/bootstrap.key state/mosaik/*/stores/* moved/
+	host 1 --data moved
+	says 0 value mosaik-map get conf key -w "$(scaled 20)"
+	run ! grep 'are not used' host1.err
+	kill "$host_1"
+	status_of "$host_1"
+	host 1 --data empty
+	grep -q "the stores in '$PWD/state/.*' are not used with --data 'empty'" host1.err
 }

@@ -37,6 +37,7 @@ static void release_laggard(struct producer *producer)
 void producer_kept_from(struct streams *streams, msec now, struct producer *producer, uint64_t first, struct outbox *out)
 {
 	ASSERT(producer->streams == streams && producer->past != NULL && first <= producer->next);
+	write_off_skipped(producer);
 	if (now - producer->started_at >= LAGGARD_WAIT)
 		release_laggard(producer);
 	if (first <= producer->ledger.first)

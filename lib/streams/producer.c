@@ -337,6 +337,7 @@ void producer_shut_down(struct streams *streams, msec now, struct producer *prod
 {
 	ASSERT(producer->streams == streams);
 	producer->is_paused = true;
+	write_off_skipped(producer);
 	past_note_laggard(producer);
 	dismiss_line(producer, ERROR_GRACEFUL, out);
 	while (producer->subscriptions.count > 0) {
@@ -348,6 +349,8 @@ void producer_shut_down(struct streams *streams, msec now, struct producer *prod
 	}
 	while (!list_is_empty(&producer->readers))
 		reader_forget(LIST_OF(producer->readers.next, struct known_reader, place));
+	if (producer->past != NULL)
+		ranges_fini(&producer->ledger.owed);   /* the next run holds them for the laggard */
 	crews_give_up(producer);
 	crews_report_expired(producer);
 }

@@ -111,6 +111,8 @@ void reader_forget(struct known_reader *reader)
 	ASSERT(reader->subscription == NULL);
 	producer_put_fact(producer, PRODUCER_FORGOT)->peer = reader->peer;
 	drop(reader);
+	if (producer->past != NULL)
+		write_off_note_left(producer, account);
 	close_account(producer, account, false);
 	window_update(producer);
 	producer->counts.vanished += producer->ended && producer->counts.lost > lost;
@@ -202,6 +204,9 @@ void reader_leave(struct subscription *gone, msec now, const struct departure *h
 	}
 	if (reader != NULL)
 		drop(reader);
+	/* A consumer that was too slow is reported as such, and may resume. */
+	if (producer->past != NULL && !had_enough(gone, how) && how->reason != ERROR_TOO_SLOW)
+		write_off_note_left(producer, account);
 	close_account(producer, account, had_enough(gone, how));
 }
 
@@ -281,6 +286,8 @@ struct beginning reader_begin(struct subscription *subscription, msec now, const
 	subscription->joined_at = producer->next;
 	if (!is_back && start_offset_is_sole(subscription))
 		readers_relieve(producer, subscription->criteria);
+	if (producer->past != NULL)
+		ranges_remove(&producer->ledger.owed, begin.next, UINT64_MAX); /* this consumer gets them */
 	if (!has_begun && start_offset_is_sole(subscription) && reader->account->has_successors && wish->has_intro)
 		succession_begin(&producer->ledger.succession,
 			begin.is_early ? &producer->start_succession : &producer->ledger.succession, who->key,

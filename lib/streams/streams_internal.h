@@ -357,6 +357,10 @@ void window_check(const struct producer *producer);
 /* The plain account is about to be closed. is_excused: its consumer chose to leave. */
 void write_off_account(struct producer *producer, const struct account *account, bool is_excused);
 void write_off_due(struct producer *producer);  /* dead-letters or counts what closed accounts left and others have passed */
+/* With a disk: the plain account is about to be closed, and its consumer did not choose to leave its backlog. */
+void write_off_note_left(struct producer *producer, const struct account *account);
+/* With a disk: dead-letters or counts those records once they are finished, unless a reader acknowledged them. */
+void write_off_skipped(struct producer *producer);
 /* Dead-letters or counts the group's whole backlog, and finishes it. */
 void write_off_group(struct producer *producer, struct account *group);
 /* For a batch that was just offered to the subscribers: handles the records that no reader will get. */

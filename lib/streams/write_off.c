@@ -3,6 +3,8 @@
  *
  * Without retention, a plain consumer that is gone leaves its unacknowledged records in ledger.owed. Another reader may still
  * acknowledge them. They are written off when every remaining account has passed them, just before the window drops them.
+ *
+ * On a disk they stay until a reader has finished them. They are written off only if that reader's filter skipped them.
  */
 #include "streams/streams_internal.h"
 
@@ -177,7 +179,7 @@ void write_off_due(struct producer *producer)
 	struct ranges due = {.range = NULL}, unexcused = {.range = NULL};
 	uint64_t passed = UINT64_MAX;
 
-	if (ledger->owed.count == 0)
+	if (producer->past != NULL || ledger->owed.count == 0)
 		return;
 	LIST_EACH (node, &ledger->accounts)
 		if (LIST_OF(node, struct account, place)->presence != PRESENCE_ABSENT)
@@ -196,6 +198,40 @@ void write_off_due(struct producer *producer)
 	write_off(producer, &due, (struct cause){.is_excused = true});
 	ranges_fini(&due);
 	ranges_fini(&unexcused);
+}
+
+void write_off_note_left(struct producer *producer, const struct account *account)
+{
+	struct ledger *ledger = &producer->ledger;
+
+	ASSERT(producer->past != NULL && !account->is_group);
+	LIST_EACH (node, &ledger->accounts) {
+		const struct account *other = LIST_OF(node, struct account, place);
+
+		if (other != account && other->first <= account->cursor && criteria_equal(other->criteria, account->criteria))
+			return;
+	}
+	ranges_add(&ledger->owed, account->cursor, first_in_memory(producer));
+	add_matching(producer, account->criteria, (struct range){account->cursor, producer->next}, &ledger->owed);
+}
+
+void write_off_skipped(struct producer *producer)
+{
+	struct ledger *ledger = &producer->ledger;
+	struct ranges due = {.range = NULL}, unfinished = {.range = NULL};
+
+	if (producer->past == NULL || ledger->owed.count == 0)
+		return;
+	ranges_remove(&ledger->owed, 0, ledger->first); /* retention reports what it deletes */
+	ledger_unfinished(ledger, &unfinished);
+	ranges_unite(&due, &ledger->owed);
+	ranges_subtract(&due, &unfinished);
+	ranges_subtract(&ledger->owed, &due);
+	if (due.count > 0)
+		remove_handled(producer, &due);
+	write_off(producer, &due, (struct cause){.is_excused = false});
+	ranges_fini(&due);
+	ranges_fini(&unfinished);
 }
 
 struct streams_fact *write_off_record(struct producer *producer, const struct open_record *record, enum streams_fact_kind kind)

@@ -457,3 +457,35 @@ restart_before_slow_reader() {
 	mosaik-consume -j -c 5 s >second
 	is <(jq -r .data second) "$(seq 5)"
 }
+
+# ---- records that only a filter has passed ----
+
+# stop_beside_filter CONSUMER_OPTIONS PRODUCER_OPTION...: a plain consumer is stopped with 5 records, of which the other one wants 1.
+stop_beside_filter() {
+	# shellcheck disable=SC2086 # the options are several words
+	ready mosaik-consume $1 --prefix 3 s >other
+	close_gate
+	background mosaik-consume s -- sh -c 'cat >first; flock -s gate true'
+	local plain=$pid
+	patient=(--linger 0.5)
+	serve --data d --min-consumers 2 "${@:2}"
+	seq 5 >&8
+	eventually has_lines 1 other
+	eventually test -s first
+	stop "$plain"
+}
+
+@test "records of a stopped plain consumer are lost, not finished, if a group's filter only skipped them" {
+	stop_beside_filter '--as alerts'
+	eventually grep -q '5 records' producer.err
+	end_input
+	status_of "$producer"
+	[ "$exit_status" != 0 ]
+	grep -q ' 4 records were lost' producer.err
+}
+
+@test "they go to --undelivered, also if the filter is another plain consumer's" {
+	stop_beside_filter '' --undelivered dead
+	eventually has_lines 4 dead
+	is dead $'1\n2\n4\n5'
+}

@@ -59,14 +59,14 @@ static const struct subcommand subcommands[] = {
 	{"query", "GROUP TEXT [--strong|-L]", "query the members' state machine (CMD)"},
 	{"log", "GROUP [--from I] [-c N] [-f]", "print committed commands; -f follows the log"},
 	{"status", "GROUP [-f]", "show the leader, term, index and fault tolerance"},
-	{"dump", "--archive FILE", NULL},
-	{"resolve", "--archive FILE|GROUP", "print an archive; --discard HISTORY"},
+	{"dump", "--archive FILE", "print the commands in an archive"},
+	{"resolve", "GROUP --discard HISTORY", "end a split brain"},
 	{"members", "GROUP", NULL},
 	{"leader", "GROUP", "list the members; print the leader"},
 	{"wait", "GROUP --leader", "wait for a leader, --members N or --committed I"},
 	{"lock", "GROUP[/NAME] [--try] -- CMD", "run CMD under a lock; see also --grace DUR"},
-	{"declare-dead", "GROUP PEER | LOCK", NULL},
-	{"recover", "GROUP|--locks [PEER]", "handle a lost voter or quorum"},
+	{"declare-dead", "GROUP PEER | LOCK", "remove a lost voter, or unblock a lock"},
+	{"recover", "GROUP|--locks", "recover from quorum loss"},
 	{.name = NULL}
 };
 

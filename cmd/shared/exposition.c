@@ -82,7 +82,7 @@ static const struct metric metrics[] = {
 		member_bytes_received},
 	{REPORT_NODE, "mosaik_troubles", "Stores that cannot be served, or were damaged; mosaik-catalog top names them.",
 		parts},
-	{REPORT_GROUP, "mosaik_store_online", "Whether the store can be read and written here.", online},
+	{REPORT_GROUP, "mosaik_store_online", "Whether this member is the leader or is in contact with one.", online},
 	{REPORT_GROUP, "mosaik_store_leads", "Whether this node is the store's leader.", leads},
 	{REPORT_GROUP, "mosaik_store_voters", "Members that vote.", voters},
 	{REPORT_GROUP, "mosaik_store_voters_up", "Voters that are up.", voters_up},

@@ -50,7 +50,7 @@ static const struct option_row common_rows[] = {
 	{0, "no-local", OPTION_FLAG, FIELD(no_local, bool), NULL, "MOSAIK_NO_LOCAL", "do not look for nodes on this host"},
 	{0, "discover", OPTION_TEXT, FIELD(discover, const char *), "HOW", "MOSAIK_DISCOVER",
 		"find nodes by mdns (LAN) or dht (internet)"},
-	{0, "no-names", OPTION_FLAG, FIELD(no_names, bool), NULL, "MOSAIK_NO_NAMES", "publish ids of tags and streams, not their names"},
+	{0, "no-names", OPTION_FLAG, FIELD(no_names, bool), NULL, "MOSAIK_NO_NAMES", "publish only the ids of tags, streams and stores"},
 	{0, "name", OPTION_TEXT, FIELD(host_name, const char *), "NAME", "MOSAIK_NAME", "publish NAME as the host name"},
 	{'W', "timeout", OPTION_DURATION, FIELD(timeout, msec), "DUR", "MOSAIK_TIMEOUT",
 		"set a deadline for the whole operation"},

@@ -137,17 +137,19 @@ stopped_at_full_pipe() {
 @test "a spool keeps the segment of an interrupted job while the group is absent" {
 	close_gate
 	worker -P 2
-	serve --data d --max-stall 0.5
+	serve --data d
 	echo slow >&8
 	for job in 1 2 3; do
 		printf '%s %01100000d\n' "$job" 0 >&8    # each fills a segment
 		eventually grep -qx "$job" finished
 	done
 	stop "$worker"
+	stop "$producer"
+	serve --data d --max-stall 0.5    # the group is absent after that time
 	echo 4 >&8
 	after_housekeeping
 	echo 5 >&8
-	eventually counter_is records 6
+	eventually counter_is records 2
 	stop "$producer"
 	drain --as g
 	[ "$produced $consumed" = '0 0' ]

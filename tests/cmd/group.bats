@@ -583,7 +583,7 @@ long_lines() { for i in $(seq "$1" "$2"); do printf '%s ' "$i"; head -c 100000 /
 	eventually all_vote 3
 	mosaik-group propose g one -w 10 >/dev/null
 	run -75 mosaik-group declare-dead g "$(mosaik-key pub c.key)"
-	[[ $output == *"is up"* ]]
+	[[ $output == *"is still up"* ]]
 	run -64 mosaik-group declare-dead g c
 	kill -KILL "$pid_c"
 	dead() { mosaik-group declare-dead g "$(mosaik-key pub c.key)" -w 5; }   # as soon as its leader has noticed

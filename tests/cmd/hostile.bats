@@ -89,7 +89,7 @@ attack() {
 	other=$(mosaik-key gen other.key)
 	wrong="$other@${address#*@}"
 	run -77 mosaik-catalog --no-local -p "$wrong" -W 3s peers
-	[[ $output == *key* ]]
+	[[ $output == *"unexpected peer id"* ]]
 	undisturbed
 }
 

@@ -35,8 +35,8 @@ struct kept_lock {
 	uint64_t asked;              /* ticket of the last question */
 	bool disagree;               /* the member that was asked last is not with the majority of the keepers; */
 	const char *missing;         /* this one is not with it. NULL: it lacks a leader */
-	bool has_leader;             /* of the member that was asked last */
-	bool is_searching;           /* no member has been with the majority */
+	bool lacks_quorum;           /* in this search, a member had no leader or did not answer a command */
+	bool is_searching;           /* no command has been answered */
 	msec searching_since;        /* since then */
 	msec introduce_at;           /* those that do not agree may not know each other */
 	bool told;     /* the user knows why nobody gets the lock, */
@@ -89,13 +89,13 @@ static void tell_disagreement(struct kept_lock *kept)
 	msec waited = now_of(kept) - remote_started(kept->remote);
 	bool gives_up = kept->lock->settings->try && !kept->guardian && waited >= TELL_AFTER &&
 		waited >= (common->has_wait ? common->wait : 0);
-	const char *advice = kept->has_leader ? "" : RECOVER_TEXT;
+	const char *advice = kept->lacks_quorum ? RECOVER_TEXT : "";
 	char reason[512] = "the lock group has no quorum";
 
 	if (kept->missing)
 		snprintf(reason, sizeof reason,
 			"%smore than half of the named lock servers must be in the lock group, and %s is not",
-			kept->has_leader ? "" : "there is no quorum: ", kept->missing);
+			kept->lacks_quorum ? "there is no quorum: " : "", kept->missing);
 	if (gives_up) {
 		report("no-majority", NULL, "the lock cannot be granted: %s%s", reason, advice);
 		kept->status = EXIT_UNAVAILABLE;
@@ -112,6 +112,11 @@ static void go_elsewhere(struct kept_lock *kept)
 	if (!kept->is_searching)
 		kept->searching_since = now_of(kept);
 	kept->is_searching = true;
+	if (kept->locker.agrees) {
+		/* A standby can report a leader that has stepped down, so only an answered command proves a quorum. */
+		kept->lacks_quorum = true;
+		kept->missing = NULL;
+	}
 	locker_moved(&kept->locker, guardian_clock(), remote_move(kept->remote));
 	if (!(kept->disagree && kept->locker.looks_anew) && now_of(kept) - kept->searching_since < ROUND_MAX)
 		return;
@@ -155,15 +160,14 @@ static void hear_group(struct kept_lock *kept, const struct client_fact *fact)
 		locker_hear_group(&kept->locker, false);
 		return;
 	}
-	kept->has_leader = status.status.online;
-	agrees = lock_quorum_holds(kept->quorum, &status, &kept->missing) && kept->has_leader;
+	kept->lacks_quorum |= !status.status.online;
+	agrees = lock_quorum_holds(kept->quorum, &status, &kept->missing) && status.status.online;
 	if (agrees)
 		keepers_remember(&kept->lock->common, kept->lock->are_listed ? &status : NULL);
 	client_status_fini(&status);
 	locker_hear_group(&kept->locker, agrees);
 	locker_hear_version(&kept->locker, !remote_members_have(kept->remote, SKILL_LOCK_SERVERS));
 	kept->disagree = !agrees;
-	kept->is_searching &= !agrees;
 }
 
 #define PAUSE_TEXT "the lock servers grant no lock for about %" PRIu64 " s, because holders of an earlier history may still run"
@@ -213,6 +217,8 @@ static void hear_standing(struct kept_lock *kept, const struct client_fact *fact
 	struct lock_standing standing = {.held = false};
 	bool is_known = fact->reason == OK && lock_standing_decode(fact->bytes, &standing) == OK;
 
+	if (is_known)
+		kept->is_searching = kept->lacks_quorum = false;
 	switch (locker_hear(&kept->locker, guardian_clock(), is_known ? &standing : NULL)) {
 	case LOCKER_NO_NEWS:
 		tell_wait(kept, &standing);

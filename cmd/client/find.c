@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/shared/group_name.h"
-#include "cmd/shared/near.h"
+#include "cmd/options/group_name.h"
+#include "cmd/options/near.h"
 
 #define GROUPS_MAX 16 /* of one name; any more of them are not looked at */
 

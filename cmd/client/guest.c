@@ -11,9 +11,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/shared/awaited.h"
-#include "cmd/shared/session_stats.h"
-#include "runtime/local.h"
+#include "cmd/session/awaited.h"
+#include "cmd/session/session_stats.h"
+#include "local/local.h"
 
 #define ASK_AGAIN_MIN 100   /* msec between questions that failed */
 #define ASK_AGAIN_MAX 2000

@@ -12,7 +12,7 @@
 #ifndef CMD_GUEST_H
 #define CMD_GUEST_H
 
-#include "cmd/shared/session.h"
+#include "cmd/session/session.h"
 
 struct guest {
 	/* Filled in by the caller. */

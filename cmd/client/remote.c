@@ -19,9 +19,9 @@
 
 #include "base/check.h"
 #include "base/memory.h"
-#include "cmd/shared/group_key.h"
-#include "cmd/shared/history_text.h"
-#include "cmd/shared/shared_key.h"
+#include "cmd/options/group_key.h"
+#include "cmd/options/history_text.h"
+#include "cmd/options/shared_key.h"
 
 #define LOOK_AGAIN 100   /* msec between looks at the catalog */
 #define LOOK_SELDOM 1000

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cmd/client/remote_internal.h"
-#include "cmd/shared/group_name.h"
+#include "cmd/options/group_name.h"
 
 #define HINTS 4    /* more nodes that are named */
 

@@ -7,7 +7,7 @@
 
 #include <stdio.h>
 
-#include "cmd/shared/history_text.h"
+#include "cmd/options/history_text.h"
 
 #define TIMEOUT 30000 /* msec, unless -W is given: a history without a leader first waits for an election */
 #define POLL_EVERY 200 /* msec */

@@ -12,9 +12,9 @@
 #include <string.h>
 
 #include "base/memory.h"
-#include "cmd/shared/history_text.h"
-#include "cmd/shared/listing.h"
-#include "cmd/shared/printed.h"
+#include "cmd/options/history_text.h"
+#include "cmd/io/listing.h"
+#include "cmd/options/printed.h"
 
 #define BARRIER_WITHIN 1000   /* msec; a group that can answer strong reads needs a fraction of that */
 

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/collections/values.h"
+#include "cmd/values/values.h"
 #include "cmd/formats/jsontext.h"
 
 #define VARIABLE_SIZE_MAX (128u * 1024)      /* bytes of NAME=TEXT with the final NUL */

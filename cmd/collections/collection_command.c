@@ -12,10 +12,10 @@
 
 #include "base/check.h"
 #include "cmd/collections/collection_pages.h"
-#include "cmd/collections/values.h"
-#include "cmd/shared/exit.h"
-#include "cmd/shared/group_name.h"
-#include "cmd/shared/printed.h"
+#include "cmd/values/values.h"
+#include "cmd/options/exit.h"
+#include "cmd/options/group_name.h"
+#include "cmd/options/printed.h"
 
 /* The subcommands that are not a single verb of verbs.h. Rows for one kind come before rows for every kind. */
 #define EVERY_KIND COLLECTION_KINDS

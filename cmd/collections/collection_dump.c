@@ -10,9 +10,9 @@
 
 #include "cmd/collections/collection_command.h"
 #include "cmd/collections/collection_pages.h"
-#include "cmd/collections/values.h"
+#include "cmd/values/values.h"
 #include "cmd/member/archive_load.h"
-#include "cmd/shared/printed.h"
+#include "cmd/options/printed.h"
 #include "collections/hold.h"
 
 #define PRINT_AT (64u * 1024)    /* bytes of output that are collected before they are written */

@@ -7,10 +7,10 @@
 
 #include "base/list.h"
 #include "base/memory.h"
-#include "cmd/shared/exit.h"
-#include "cmd/shared/options.h"
-#include "cmd/shared/printed.h"
-#include "runtime/stdio.h"
+#include "cmd/options/exit.h"
+#include "cmd/options/options.h"
+#include "cmd/options/printed.h"
+#include "os/stdio.h"
 
 #define PRINT_AHEAD (256u * 1024)    /* bytes of text that may wait for stdout */
 

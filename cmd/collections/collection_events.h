@@ -6,7 +6,7 @@
 #define CMD_COLLECTION_EVENTS_H
 
 #include "cmd/collections/change_text.h"
-#include "cmd/shared/hook.h"
+#include "cmd/io/hook.h"
 #include "runtime/runtime.h"
 
 #define EVENTS_BYTES_MAX (16u << 20)     /* in the queue; above this, the caller should stop listening until there is less */

@@ -5,7 +5,7 @@
 
 #include "cmd/collections/collection_command.h"
 #include "cmd/collections/collection_pages.h"
-#include "cmd/collections/values.h"
+#include "cmd/values/values.h"
 #include "collections/hold.h"
 
 struct held_list {

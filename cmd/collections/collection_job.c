@@ -14,9 +14,9 @@
 #include <string.h>
 
 #include "cmd/collections/collection_command.h"
-#include "cmd/collections/job_claim.h"
-#include "cmd/shared/guardian.h"
-#include "cmd/shared/hook.h"
+#include "cmd/lease/job_claim.h"
+#include "cmd/lease/guardian.h"
+#include "cmd/io/hook.h"
 
 #define DELAY_FIRST 1000         /* msec before the second attempt; the delay then doubles, */
 #define DELAY_MAX 300000         /* up to this */

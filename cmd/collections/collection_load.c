@@ -15,7 +15,7 @@
 #include "base/list.h"
 #include "base/memory.h"
 #include "cmd/collections/collection_command.h"
-#include "cmd/collections/collection_input.h"
+#include "cmd/values/collection_input.h"
 #include "collections/cell_wire.h"
 #include "collections/map_wire.h"
 #include "collections/once_wire.h"

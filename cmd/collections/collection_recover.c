@@ -3,7 +3,7 @@
  * them has on its disk.
  */
 #include "cmd/collections/collection_command.h"
-#include "cmd/collections/values.h"
+#include "cmd/values/values.h"
 #include "cmd/member/participant_data.h"
 #include "collections/hold.h"
 

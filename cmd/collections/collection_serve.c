@@ -9,11 +9,11 @@
 
 #include "base/memory.h"
 #include "cmd/collections/serve_lines.h"
-#include "cmd/collections/values.h"
+#include "cmd/values/values.h"
 #include "cmd/member/data_label.h"
 #include "cmd/member/participant.h"
-#include "cmd/shared/group_name.h"
-#include "runtime/needs.h"
+#include "cmd/options/group_name.h"
+#include "os/needs.h"
 
 #define READY_AGAIN 100                /* msec until the group is asked again whether we have everything */
 

@@ -4,7 +4,7 @@
 #include "cmd/collections/collection_settings.h"
 
 #include "base/check.h"
-#include "cmd/shared/hook.h"
+#include "cmd/io/hook.h"
 
 #define FIELD(member, type) OPTION_FIELD(struct collection_settings, member, type)
 

@@ -7,7 +7,7 @@
 
 #include "cmd/collections/change_text.h"
 #include "cmd/collections/verbs.h"
-#include "cmd/shared/options.h"
+#include "cmd/options/options.h"
 
 #define COLLECTION_TIMEOUT 5000   /* msec for a whole one-shot, unless -W is given */
 #define COLLECTION_ROWS_MAX 48

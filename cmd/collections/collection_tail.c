@@ -10,7 +10,7 @@
 
 #include "cmd/collections/collection_command.h"
 #include "cmd/collections/collection_pages.h"
-#include "cmd/collections/values.h"
+#include "cmd/values/values.h"
 #include "collections/change.h"
 #include "collections/result.h"
 #include "collections/vec_wire.h"

@@ -17,7 +17,7 @@
 #include "base/check.h"
 #include "cmd/collections/collection_command.h"
 #include "cmd/collections/collection_line.h"
-#include "cmd/collections/values.h"
+#include "cmd/values/values.h"
 #include "cmd/formats/text_in.h"
 #include "collections/hold.h"
 #include "collections/map_wire.h"

@@ -19,14 +19,14 @@
 
 #include "cmd/collections/collection_command.h"
 #include "cmd/collections/collection_value.h"
-#include "cmd/collections/fallback.h"
-#include "cmd/collections/values.h"
-#include "cmd/shared/command.h"
-#include "cmd/shared/printed.h"
+#include "cmd/lease/fallback.h"
+#include "cmd/values/values.h"
+#include "cmd/io/command.h"
+#include "cmd/options/printed.h"
 #include "collections/hold.h"
 #include "collections/result.h"
-#include "runtime/child.h"
-#include "runtime/stdio.h"
+#include "os/child.h"
+#include "os/stdio.h"
 
 #define STOP_WITHIN 1000         /* msec that a CMD has to end when the program does */
 #define READ_SIZE (64u * 1024)

@@ -4,7 +4,7 @@
 #include "cmd/collections/collection_value.h"
 
 #include "base/check.h"
-#include "cmd/collections/values.h"
+#include "cmd/values/values.h"
 #include "collections/cell_wire.h"
 #include "collections/map_wire.h"
 #include "collections/once_wire.h"

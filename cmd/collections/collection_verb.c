@@ -12,8 +12,8 @@
 
 #include "base/check.h"
 #include "cmd/collections/collection_command.h"
-#include "cmd/collections/job_claim.h"
-#include "cmd/collections/values.h"
+#include "cmd/lease/job_claim.h"
+#include "cmd/values/values.h"
 #include "cmd/formats/text_in.h"
 #include "collections/hold.h"
 

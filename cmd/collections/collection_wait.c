@@ -7,8 +7,8 @@
 #include "cmd/client/status.h"
 #include "cmd/collections/collection_command.h"
 #include "cmd/collections/collection_value.h"
-#include "cmd/collections/values.h"
-#include "collections/document.h"
+#include "cmd/values/values.h"
+#include "values/document.h"
 #include "collections/hold.h"
 
 #define POLL_EVERY 500           /* msec */

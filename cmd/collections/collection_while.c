@@ -5,10 +5,10 @@
  * written again when a member can be reached.
  */
 #include "cmd/collections/collection_command.h"
-#include "cmd/collections/lease.h"
-#include "cmd/collections/values.h"
-#include "cmd/shared/command.h"
-#include "cmd/shared/guardian.h"
+#include "cmd/lease/lease.h"
+#include "cmd/values/values.h"
+#include "cmd/io/command.h"
+#include "cmd/lease/guardian.h"
 
 struct held_entry {
 	const struct collection_invocation *invocation;

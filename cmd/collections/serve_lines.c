@@ -10,9 +10,9 @@
 #include "base/list.h"
 #include "base/memory.h"
 #include "cmd/collections/collection_line.h"
-#include "cmd/shared/printed.h"
-#include "cmd/shared/text_feed.h"
-#include "runtime/stdio.h"
+#include "cmd/options/printed.h"
+#include "cmd/io/text_feed.h"
+#include "os/stdio.h"
 
 #define PENDING_MAX (1024 * 1024)      /* bytes waiting for stdout above which no more lines are begun */
 #define UNDER_WAY_MAX 512              /* lines at a time */

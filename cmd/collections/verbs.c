@@ -9,7 +9,7 @@
 
 #include "base/check.h"
 #include "cmd/collections/collection_value.h"
-#include "cmd/collections/values.h"
+#include "cmd/values/values.h"
 #include "collections/cell_wire.h"
 #include "collections/hold.h"
 #include "collections/map_wire.h"

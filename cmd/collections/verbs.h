@@ -9,7 +9,7 @@
 #ifndef CMD_VERBS_H
 #define CMD_VERBS_H
 
-#include "cmd/collections/values.h"
+#include "cmd/values/values.h"
 #include "cmd/formats/columns.h"
 #include "collections/collection.h"
 #include "collections/pqueue_wire.h"

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cmd/collections/values.h"
-#include "cmd/shared/exit.h"
+#include "cmd/values/values.h"
+#include "cmd/options/exit.h"
 #include "collections/sequence.h"
 
 #define MASK(part) (1u << (part))

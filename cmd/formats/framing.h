@@ -20,7 +20,7 @@
 #include "base/id.h"
 #include "base/time.h"
 
-struct output;   /* runtime/stdio.h */
+struct output;   /* os/stdio.h */
 
 #define RECORD_SIZE_MAX (16u * 1024 * 1024)       /* of one record, unless --max-record says otherwise */
 #define RECORD_SIZE_LIMIT (1024u * 1024 * 1024)   /* most that --max-record accepts: as FRAME_MAX of wire/limits.h */

@@ -17,7 +17,7 @@
 #include "base/check.h"
 #include "cmd/formats/jsontext.h"
 #include "node/node.h"
-#include "runtime/stdio.h"
+#include "os/stdio.h"
 
 #define ESCAPE_SLICE (PEN_ROOM / JSONTEXT_ESCAPED_MAX)
 #define BASE64_SLICE (PEN_ROOM / 4 * 3)   /* a multiple of 3, so that slices join without padding */

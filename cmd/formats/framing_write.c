@@ -11,7 +11,7 @@
 
 #include "base/check.h"
 #include "node/node.h"
-#include "runtime/stdio.h"
+#include "os/stdio.h"
 
 #define DIRECT_MIN (16 * 1024)
 

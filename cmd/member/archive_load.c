@@ -5,9 +5,9 @@
 
 #include <string.h>
 
-#include "cmd/shared/exit.h"
-#include "cmd/shared/options.h"
-#include "groups/archive.h"
+#include "cmd/options/exit.h"
+#include "cmd/options/options.h"
+#include "replica/archive.h"
 #include "store/archive_file.h"
 
 static _Noreturn void refuse_kind(const struct archive_request *request, struct bytes signature)

@@ -1,10 +1,10 @@
 /*
- * archive_load.h - reads an archive (groups/archive.h) for `dump --archive`.
+ * archive_load.h - reads an archive (replica/archive.h) for `dump --archive`.
  */
 #ifndef CMD_ARCHIVE_LOAD_H
 #define CMD_ARCHIVE_LOAD_H
 
-#include "groups/replica.h"
+#include "replica/replica.h"
 
 /* Creates an empty state with this signature. Returns false if it is that of another kind of store. */
 typedef bool archive_state(void *self, struct bytes signature, struct state *out);

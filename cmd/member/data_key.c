@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/memory.h"
-#include "runtime/key.h"
+#include "keys/key.h"
 
 static bool holds_key(const char *data, const char *name, const struct id *owner, char path[STORE_PATH_MAX])
 {

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/shared/group_name.h"
+#include "cmd/options/group_name.h"
 #include "store/store_survey.h"
 
 #define OPTIONS_TEXT_SIZE 512

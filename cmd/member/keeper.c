@@ -12,11 +12,11 @@
 #include "cmd/member/lock_directory.h"
 #include "cmd/member/lock_notes.h"
 #include "cmd/member/participant_data.h"
-#include "cmd/shared/copy_stamp.h"
-#include "cmd/shared/directory_move.h"
-#include "collections/lock_server.h"
+#include "os/copy_stamp.h"
+#include "os/directory_move.h"
+#include "locks/lock_server.h"
 #include "groups/group_role.h"
-#include "runtime/host.h"
+#include "os/host.h"
 
 #define WRITE_AGAIN 1000   /* msec after the record could not be written */
 #define CHECK_EVERY 1000   /* msec between two checks that the directory exists, at least */

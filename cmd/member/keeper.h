@@ -1,13 +1,13 @@
 /*
  * keeper.h - a lock server: a node that grants the locks of its network, beside whatever else it does.
  *
- * All lock servers are members of one group, whose state is every lock (collections/lock_state.h). Lock clients are clients of
- * that group. collections/lock_server.h makes the decisions; this file connects it to the node, the catalog and the disk.
+ * All lock servers are members of one group, whose state is every lock (locks/lock_state.h). Lock clients are clients of
+ * that group. locks/lock_server.h makes the decisions; this file connects it to the node, the catalog and the disk.
  */
 #ifndef CMD_KEEPER_H
 #define CMD_KEEPER_H
 
-#include "cmd/shared/session.h"
+#include "cmd/session/session.h"
 
 #define KEEPER_KIND "locks"          /* how members list the group: see group_name.h */
 #define KEEPER_NAME "all"

@@ -6,8 +6,8 @@
 #ifndef CMD_MEMBER_LOCK_DIRECTORY_H
 #define CMD_MEMBER_LOCK_DIRECTORY_H
 
-#include "cmd/shared/state_folder.h"
-#include "collections/lock_record.h"
+#include "cmd/options/state_folder.h"
+#include "locks/lock_record.h"
 
 #define LOCK_DIRECTORY_PREFIX "locks-"
 #define LOCK_DIRECTORY_RECORD "lock-server"

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "cmd/member/keeper.h"
-#include "cmd/shared/group_name.h"
+#include "cmd/options/group_name.h"
 #include "node/node_note.h"
 
 #define VISITOR "lock server: visitor"

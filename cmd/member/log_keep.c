@@ -1,14 +1,14 @@
 /*
  * log_keep.c - see log_keep.h.
  *
- * The first commands are folded into nothing, as those of a machine are folded into its snapshot (groups/log_base.h). So every member
+ * The first commands are folded into nothing, as those of a machine are folded into its snapshot (replica/log_base.h). So every member
  * drops the same ones, and a newcomer begins with what is left.
  */
 #include "cmd/member/log_keep.h"
 
 #include <string.h>
 
-#include "groups/log_state.h"
+#include "replica/log_state.h"
 
 #define PORTION_MIN 64           /* commands; each portion is an entry of the log, and a snapshot */
 #define PORTION_SIZE_MIN (64u << 10)

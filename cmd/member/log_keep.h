@@ -5,7 +5,7 @@
 #ifndef CMD_MEMBER_LOG_KEEP_H
 #define CMD_MEMBER_LOG_KEEP_H
 
-#include "cmd/shared/session.h"
+#include "cmd/session/session.h"
 
 #define LOG_KEEP_SIZE_MAX ((uint64_t)256 << 20)
 

@@ -15,12 +15,12 @@
 #include "cmd/member/keeper.h"
 #include "cmd/member/opening.h"
 #include "cmd/member/participant_data.h"
-#include "cmd/shared/awaited.h"
-#include "cmd/shared/group_name.h"
-#include "cmd/shared/key_file.h"
-#include "cmd/shared/session_stats.h"
-#include "cmd/shared/shared_key.h"
-#include "runtime/errand.h"
+#include "cmd/session/awaited.h"
+#include "cmd/options/group_name.h"
+#include "cmd/options/key_file.h"
+#include "cmd/session/session_stats.h"
+#include "cmd/options/shared_key.h"
+#include "os/errand.h"
 #include "store/store.h"
 
 static struct node *node_of(const struct participant *participant)

@@ -5,7 +5,7 @@
 #define CMD_PARTICIPANT_H
 
 #include "cmd/member/participant_history.h"
-#include "cmd/shared/session.h"
+#include "cmd/session/session.h"
 
 struct errand;
 struct keeper;

@@ -12,9 +12,9 @@
 #include "base/memory.h"
 #include "cmd/member/data_key.h"
 #include "cmd/member/data_label.h"
-#include "cmd/shared/group_key.h"
-#include "cmd/shared/key_file.h"
-#include "runtime/key.h"
+#include "cmd/options/group_key.h"
+#include "cmd/options/key_file.h"
+#include "keys/key.h"
 #include "store/store_directory.h"
 #include "store/store_survey.h"
 

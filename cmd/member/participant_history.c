@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "cmd/member/participant.h"
-#include "cmd/shared/history_text.h"
+#include "cmd/options/history_text.h"
 
 #define ARCHIVES_MAX 16 /* reported for one store */
 #define LIST_EVERY 500 /* msec */

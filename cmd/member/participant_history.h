@@ -6,7 +6,7 @@
 #ifndef CMD_PARTICIPANT_HISTORY_H
 #define CMD_PARTICIPANT_HISTORY_H
 
-#include "cmd/shared/session.h"
+#include "cmd/session/session.h"
 #include "store/archive_file.h"
 
 struct participant;

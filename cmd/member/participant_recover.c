@@ -10,7 +10,7 @@
 #include "base/memory.h"
 #include "cmd/member/data_label.h"
 #include "cmd/member/participant_data.h"
-#include "cmd/shared/key_file.h"
+#include "cmd/options/key_file.h"
 #include "store/store_recover.h"
 
 static _Noreturn void absent(const struct participant_options *options)

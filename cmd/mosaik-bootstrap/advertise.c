@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "base/memory.h"
-#include "cmd/shared/options.h"
-#include "runtime/resolve.h"
+#include "cmd/options/options.h"
+#include "locate/resolve.h"
 
 #define FOUND_MAX 4              /* addresses of the name; our own need room, too */
 #define LOOK_AGAIN 30000         /* msec: a router gets another address, and nobody tells us */

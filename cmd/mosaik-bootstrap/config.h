@@ -5,7 +5,7 @@
 #define BOOTSTRAP_CONFIG_H
 
 #include "cmd/mosaik-bootstrap/stores.h"
-#include "cmd/shared/words.h"
+#include "cmd/options/words.h"
 
 /* The file that the command line names, or MOSAIK_CONFIG; NULL: none. */
 const char *config_path(int argc, char **argv);

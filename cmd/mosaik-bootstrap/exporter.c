@@ -9,9 +9,9 @@
 #include <string.h>
 
 #include "base/memory.h"
-#include "cmd/shared/exit.h"
-#include "cmd/shared/exposition.h"
-#include "cmd/shared/options.h"
+#include "cmd/options/exit.h"
+#include "cmd/metrics/exposition.h"
+#include "cmd/options/options.h"
 #include "runtime/scrape.h"
 
 #define POLL_EVERY 2000          /* msec; also the time that a producer has to answer */

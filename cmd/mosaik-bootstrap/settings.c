@@ -7,7 +7,7 @@
 #include "cmd/mosaik-bootstrap/settings.h"
 
 #define RELAY_DEFAULT (8 << 20)
-#define RELAY_MIN (64 << 10)     /* a few packets in each slot of its time: net/relay.c */
+#define RELAY_MIN (64 << 10)     /* a few packets in each slot of its time: quic/relay.c */
 #define PURGE_AFTER_MAX (24 * 3600 * 1000)
 
 #define FIELD(member, type) OPTION_FIELD(struct bootstrap_settings, member, type)

@@ -8,10 +8,10 @@
 #include "base/memory.h"
 #include "cmd/collections/collection_command.h"
 #include "cmd/member/participant_data.h"
-#include "cmd/shared/words.h"
-#include "cmd/shared/group_name.h"
-#include "groups/log_state.h"
-#include "runtime/key.h"
+#include "cmd/options/words.h"
+#include "cmd/options/group_name.h"
+#include "replica/log_state.h"
+#include "keys/key.h"
 
 #define EXPECT_MAX 9
 

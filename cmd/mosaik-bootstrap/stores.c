@@ -13,8 +13,8 @@
 #include "cmd/member/data_label.h"
 #include "cmd/mosaik-bootstrap/store_line.h"
 #include "cmd/mosaik-bootstrap/takeover.h"
-#include "runtime/key.h"
-#include "runtime/needs.h"
+#include "keys/key.h"
+#include "os/needs.h"
 
 #define RETRY_MIN 1000           /* msec until a store that cannot be opened is tried again; doubled each time */
 #define RETRY_MAX 300000

@@ -11,7 +11,7 @@
 #ifndef BOOTSTRAP_STORES_H
 #define BOOTSTRAP_STORES_H
 
-#include "cmd/shared/session.h"
+#include "cmd/session/session.h"
 
 struct stores;
 

@@ -10,7 +10,7 @@
 #include "cmd/member/data_key.h"
 #include "cmd/member/participant_data.h"
 #include "cmd/mosaik-bootstrap/store_line.h"
-#include "runtime/key.h"
+#include "keys/key.h"
 #include "store/store_directory.h"
 #include "store/store_survey.h"
 

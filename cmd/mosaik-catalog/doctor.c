@@ -14,8 +14,8 @@
 #include "base/memory.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "runtime/key.h"
-#include "runtime/local.h"
+#include "keys/key.h"
+#include "local/local.h"
 
 #define LOCAL_PROBES 8   /* nodes of this host to ask */
 

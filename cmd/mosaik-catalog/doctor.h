@@ -11,7 +11,7 @@
 #ifndef CATALOG_DOCTOR_H
 #define CATALOG_DOCTOR_H
 
-#include "cmd/shared/listing.h"
+#include "cmd/io/listing.h"
 #include "cmd/client/guest.h"
 #include "cmd/mosaik-catalog/settings.h"
 

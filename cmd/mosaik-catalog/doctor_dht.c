@@ -5,10 +5,10 @@
 
 #include <string.h>
 
-#include "cmd/shared/discover.h"
-#include "runtime/dht_loop.h"
-#include "runtime/host.h"
-#include "runtime/local.h"
+#include "cmd/options/discover.h"
+#include "locate/dht_loop.h"
+#include "os/host.h"
+#include "local/local.h"
 
 static bool is_ours(const struct address *seen)
 {

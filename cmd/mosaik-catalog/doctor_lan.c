@@ -2,10 +2,10 @@
  * doctor_lan.c - with --discover mdns: who of the network says on this LAN that it is there, and do they answer?
  */
 #include "cmd/mosaik-catalog/doctor.h"
-#include "cmd/shared/discover.h"
-#include "runtime/host.h"
-#include "runtime/lan.h"
-#include "runtime/local.h"
+#include "cmd/options/discover.h"
+#include "os/host.h"
+#include "locate/lan.h"
+#include "local/local.h"
 
 #define NEAR_MAX 8
 

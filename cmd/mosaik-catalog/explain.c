@@ -11,9 +11,9 @@
 #include "cmd/client/guest.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "cmd/shared/group_name.h"
-#include "cmd/shared/near.h"
-#include "cmd/shared/printed.h"
+#include "cmd/options/group_name.h"
+#include "cmd/options/near.h"
+#include "cmd/options/printed.h"
 
 static const struct name_kind {
 	const char *name;

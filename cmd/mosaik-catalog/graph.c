@@ -13,7 +13,7 @@
 #include "cmd/client/survey.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "cmd/shared/printed.h"
+#include "cmd/options/printed.h"
 
 #define WITHIN 3000     /* msec for all who understand the question; some are reached through others */
 #define PATIENCE 1000   /* msec for each of the others */

@@ -8,8 +8,8 @@
 
 #include "cmd/mosaik-catalog/settings.h"
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "cmd/shared/exit.h"
-#include "cmd/shared/printed.h"
+#include "cmd/options/exit.h"
+#include "cmd/options/printed.h"
 
 #define ANY_NUMBER 0
 

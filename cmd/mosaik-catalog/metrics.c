@@ -11,8 +11,8 @@
 
 #include "cmd/client/survey.h"
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "cmd/shared/exposition.h"
-#include "cmd/shared/printed.h"
+#include "cmd/metrics/exposition.h"
+#include "cmd/options/printed.h"
 
 #define WITHIN 2000              /* msec */
 

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "runtime/local.h"
+#include "local/local.h"
 
 #define PATIENCE 2000   /* msec for one member: a handshake, and a second to find out whether it reaches us */
 #define REACHED_WITHIN 1000

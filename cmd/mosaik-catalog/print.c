@@ -9,9 +9,9 @@
 #include "base/memory.h"
 #include "base/table.h"
 #include "cmd/mosaik-catalog/outside.h"
-#include "cmd/shared/group_name.h"
-#include "cmd/shared/listing.h"
-#include "cmd/shared/printed.h"
+#include "cmd/options/group_name.h"
+#include "cmd/io/listing.h"
+#include "cmd/options/printed.h"
 
 enum { PEER_ID, PEER_ADDR, PEER_TAGS, PEER_STREAMS, PEER_GROUPS, PEER_RTT, PEER_AGE, PEER_HOST };
 

@@ -5,8 +5,8 @@
 #define CATALOG_PRINT_H
 
 #include "cmd/mosaik-catalog/settings.h"
-#include "cmd/shared/exit.h"
-#include "cmd/shared/listing.h"
+#include "cmd/options/exit.h"
+#include "cmd/io/listing.h"
 #include "node/node.h"
 
 /* Exits with 64 if -o names a column that this list (or that of "me") does not have. */

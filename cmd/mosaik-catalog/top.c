@@ -19,7 +19,7 @@
 #include "cmd/mosaik-catalog/groups.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "cmd/shared/printed.h"
+#include "cmd/options/printed.h"
 
 #define EVERY 1000               /* msec between questions */
 #define LOOK 100   /* msec between looks at the keyboard */

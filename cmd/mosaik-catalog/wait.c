@@ -9,7 +9,7 @@
 #include "base/memory.h"
 #include "cmd/mosaik-catalog/readers.h"
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "cmd/shared/group_name.h"
+#include "cmd/options/group_name.h"
 
 #define INTERVAL 50   /* msec between questions; while nothing changes, each is one small message */
 #define INTERVAL_OF_ALL 250   /* if every node is asked, about its consumers */

@@ -19,9 +19,9 @@
 #include "cmd/mosaik-catalog/changes.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
-#include "cmd/shared/hook.h"
-#include "cmd/shared/printed.h"
-#include "runtime/stdio.h"
+#include "cmd/io/hook.h"
+#include "cmd/options/printed.h"
+#include "os/stdio.h"
 
 #define INTERVAL 250       /* msec between questions */
 #define LAG 1000           /* msec between answers above which more may have happened than their difference shows */

@@ -9,9 +9,9 @@
 #include "cmd/mosaik-consume/runner.h"
 #include "cmd/mosaik-consume/settings.h"
 #include "cmd/mosaik-consume/sharing.h"
-#include "cmd/shared/rules.h"
-#include "cmd/shared/session.h"
-#include "cmd/shared/stats.h"
+#include "cmd/options/rules.h"
+#include "cmd/session/session.h"
+#include "cmd/io/stats.h"
 
 /* One STREAM of the command line. */
 struct consume_source {

@@ -1,7 +1,7 @@
 /* losses.c - see losses.h. */
 #include "cmd/mosaik-consume/losses.h"
 
-#include "cmd/shared/options.h"
+#include "cmd/options/options.h"
 
 void losses_tell(const struct node *node, msec now, const struct rule *rule, const struct streams_fact *lost)
 {

@@ -5,7 +5,7 @@
 #define CONSUME_LOSSES_H
 
 #include "cmd/mosaik-consume/settings.h"
-#include "cmd/shared/rules.h"
+#include "cmd/options/rules.h"
 #include "node/node.h"
 
 /* A subscription that ran is over: the producer left, or we left it because our rule no longer allows it. */

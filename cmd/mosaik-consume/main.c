@@ -16,8 +16,8 @@
 #include "base/memory.h"
 #include "cmd/mosaik-consume/intake.h"
 #include "cmd/mosaik-consume/unserved.h"
-#include "cmd/shared/awaited.h"
-#include "runtime/stdio.h"
+#include "cmd/session/awaited.h"
+#include "os/stdio.h"
 
 #define SETTLE_WITHIN 5000         /* msec behind the deadline in which a file may still be synced */
 #define CATALOG_WITHIN 1000        /* msec; see knows_all_producers */

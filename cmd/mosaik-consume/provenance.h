@@ -5,7 +5,7 @@
 #define CONSUME_PROVENANCE_H
 
 #include "cmd/formats/framing.h"
-#include "cmd/shared/session.h"
+#include "cmd/session/session.h"
 
 /* A record_origin with the memory that it points to, so that it outlives the fact and the catalog entry. */
 struct provenance {

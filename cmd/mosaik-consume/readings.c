@@ -6,7 +6,7 @@
 #include <signal.h>
 
 #include "base/memory.h"
-#include "cmd/shared/exit.h"
+#include "cmd/options/exit.h"
 
 #define LOST_MAX 256             /* producers that never come back must not add up */
 

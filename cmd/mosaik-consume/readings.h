@@ -7,7 +7,7 @@
 
 #include "base/table.h"
 #include "node/node.h"
-#include "runtime/stdio.h"
+#include "os/stdio.h"
 
 struct readings {
 	struct number_table running;     /* link -> struct reading */

@@ -5,8 +5,8 @@
 
 #include <stdio.h>
 
-#include "cmd/shared/options.h"
-#include "cmd/shared/rules.h"
+#include "cmd/options/options.h"
+#include "cmd/options/rules.h"
 
 /* What a producer says about us, in words for the user. The close code is printed as well, for looking it up. */
 static struct word {

@@ -10,8 +10,8 @@
 
 #include "base/check.h"
 #include "base/memory.h"
-#include "cmd/shared/exit.h"
-#include "cmd/shared/options.h"
+#include "cmd/options/exit.h"
+#include "cmd/options/options.h"
 
 struct runner {
 	struct runtime *runtime;

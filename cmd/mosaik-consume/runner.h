@@ -6,7 +6,7 @@
 
 #include "cmd/formats/framing.h"
 #include "cmd/mosaik-consume/receipts.h"
-#include "cmd/shared/command.h"
+#include "cmd/io/command.h"
 
 struct runner;
 

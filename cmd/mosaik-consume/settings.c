@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "cmd/shared/stream_offset.h"
+#include "cmd/options/stream_offset.h"
 
 #include "cmd/mosaik-consume/sharing.h"
 

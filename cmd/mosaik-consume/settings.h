@@ -4,7 +4,7 @@
 #ifndef CONSUME_SETTINGS_H
 #define CONSUME_SETTINGS_H
 
-#include "cmd/shared/options.h"
+#include "cmd/options/options.h"
 #include "node/node.h"
 
 struct consume_settings {

@@ -9,10 +9,10 @@
 #include <unistd.h>
 
 #include "base/memory.h"
-#include "cmd/shared/options.h"
-#include "groups/log_base.h"
-#include "runtime/child.h"
-#include "runtime/stdio.h"
+#include "cmd/options/options.h"
+#include "replica/log_base.h"
+#include "os/child.h"
+#include "os/stdio.h"
 
 #define END_WITHIN 1000                     /* msec that the command has to end after its stdin is closed */
 #define READ_SIZE (64u * 1024)

@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "cmd/formats/jsontext.h"
-#include "runtime/stdio.h"
+#include "os/stdio.h"
 
 void entries_member(const char *name, struct bytes data, struct buffer *line)
 {

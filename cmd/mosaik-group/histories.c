@@ -9,8 +9,8 @@
 #include "cmd/member/archive_load.h"
 #include "cmd/mosaik-group/entries.h"
 #include "cmd/mosaik-group/subcommands.h"
-#include "cmd/shared/printed.h"
-#include "groups/log_state.h"
+#include "cmd/options/printed.h"
+#include "replica/log_state.h"
 
 #define SIGNATURE "log" /* followed by the text of --sm-id */
 

@@ -28,11 +28,11 @@
 #include "cmd/mosaik-group/coprocess.h"
 #include "cmd/mosaik-group/entries.h"
 #include "cmd/mosaik-group/subcommands.h"
-#include "cmd/shared/command.h"
-#include "cmd/shared/feed.h"
-#include "cmd/shared/printed.h"
-#include "groups/log_state.h"
-#include "runtime/stdio.h"
+#include "cmd/io/command.h"
+#include "cmd/io/feed.h"
+#include "cmd/options/printed.h"
+#include "replica/log_state.h"
+#include "os/stdio.h"
 
 #define PENDING_MAX (1024 * 1024)      /* bytes waiting for stdout or CMD above which it gets no more */
 /*

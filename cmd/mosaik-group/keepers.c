@@ -13,9 +13,9 @@
 #include "base/memory.h"
 #include "cmd/member/keeper.h"
 #include "cmd/member/lock_notes.h"
-#include "cmd/shared/discover.h"
-#include "cmd/shared/host_service.h"
-#include "runtime/host.h"
+#include "cmd/options/discover.h"
+#include "cmd/options/host_service.h"
+#include "os/host.h"
 
 #define FILE_NAME "keepers"
 #define PATH_SIZE (LOCAL_PATH_SIZE + 16)

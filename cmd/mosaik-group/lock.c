@@ -12,8 +12,8 @@
 #include "cmd/mosaik-group/lock_keeper.h"
 #include "cmd/mosaik-group/lock_kept.h"
 #include "cmd/mosaik-group/subcommands.h"
-#include "cmd/shared/exit.h"
-#include "cmd/shared/group_name.h"
+#include "cmd/options/exit.h"
+#include "cmd/options/group_name.h"
 
 #define NAME_SIZE 300
 #define LOOK_AGAIN 1000          /* msec between looks for keepers */

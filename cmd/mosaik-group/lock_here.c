@@ -14,10 +14,10 @@
 #include <time.h>
 
 #include "cmd/member/participant_data.h"
-#include "cmd/shared/exit.h"
-#include "cmd/shared/options.h"
-#include "collections/lock_state.h"
-#include "runtime/bare_loop.h"
+#include "cmd/options/exit.h"
+#include "cmd/options/options.h"
+#include "locks/lock_state.h"
+#include "os/bare_loop.h"
 #include "runtime/runtime.h"
 
 struct run_here {

@@ -6,7 +6,7 @@
 #define GROUP_LOCK_HERE_H
 
 #include "cmd/mosaik-group/settings.h"
-#include "cmd/shared/guardian.h"
+#include "cmd/lease/guardian.h"
 
 struct wanted_lock {
 	const struct group_settings *settings;

@@ -14,8 +14,8 @@
 #include <unistd.h>
 
 #include "cmd/member/keeper.h"
-#include "cmd/shared/state_folder.h"
-#include "runtime/host.h"
+#include "cmd/options/state_folder.h"
+#include "os/host.h"
 
 static pid_t child;                  /* 0: we keep no locks */
 

@@ -1,7 +1,7 @@
 /*
  * lock_kept.c - see lock_kept.h.
  *
- * What to ask next, and when CMD may run, is decided by collections/locker.h.
+ * What to ask next, and when CMD may run, is decided by locks/locker.h.
  */
 #include "cmd/mosaik-group/lock_kept.h"
 
@@ -15,8 +15,8 @@
 #include "cmd/member/keeper.h"
 #include "cmd/mosaik-group/keepers.h"
 #include "cmd/mosaik-group/lock_quorum.h"
-#include "collections/locker.h"
-#include "runtime/key.h"
+#include "locks/locker.h"
+#include "keys/key.h"
 
 #define INTRODUCE_AGAIN 30000    /* msec */
 #define ROUND_MAX 15000          /* msec; the remote restarts its round when a dial fails, so the round may never end */

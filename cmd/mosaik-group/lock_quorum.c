@@ -6,8 +6,8 @@
 #include "base/memory.h"
 #include "cmd/member/keeper.h"
 #include "cmd/member/lock_notes.h"
-#include "cmd/shared/group_key.h"
-#include "collections/locker.h"
+#include "cmd/options/group_key.h"
+#include "locks/locker.h"
 
 #define PROBE_AGAIN 2500   /* msec */
 

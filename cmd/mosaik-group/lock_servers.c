@@ -12,9 +12,9 @@
 #include "cmd/member/lock_directory.h"
 #include "cmd/member/participant_data.h"
 #include "cmd/mosaik-group/subcommands.h"
-#include "collections/lock_clock.h"
-#include "collections/lock_recovery.h"
-#include "runtime/bare_loop.h"
+#include "locks/lock_clock.h"
+#include "locks/lock_recovery.h"
+#include "os/bare_loop.h"
 
 /* ---- status, members ---- */
 

@@ -14,8 +14,8 @@
 #include "cmd/client/remote.h"
 #include "cmd/mosaik-group/entries.h"
 #include "cmd/mosaik-group/subcommands.h"
-#include "cmd/shared/printed.h"
-#include "runtime/stdio.h"
+#include "cmd/options/printed.h"
+#include "os/stdio.h"
 
 #define PRINT_AHEAD (256u * 1024)   /* bytes that may wait for stdout */
 

@@ -5,9 +5,9 @@
 
 #include "cmd/mosaik-group/settings.h"
 #include "cmd/mosaik-group/subcommands.h"
-#include "cmd/shared/exit.h"
-#include "cmd/shared/group_name.h"
-#include "collections/lock_legacy.h"
+#include "cmd/options/exit.h"
+#include "cmd/options/group_name.h"
+#include "locks/lock_legacy.h"
 
 static const struct group_route {
 	const char *name;

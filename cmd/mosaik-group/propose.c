@@ -21,9 +21,9 @@
 #include "cmd/mosaik-group/coprocess.h"
 #include "cmd/mosaik-group/entries.h"
 #include "cmd/mosaik-group/subcommands.h"
-#include "cmd/shared/feed.h"
-#include "cmd/shared/printed.h"
-#include "runtime/stdio.h"
+#include "cmd/io/feed.h"
+#include "cmd/options/printed.h"
+#include "os/stdio.h"
 
 #define PENDING_MAX (64u * 1024)   /* bytes of indices waiting for stdout above which nothing more is proposed */
 

@@ -8,8 +8,8 @@
 #include "cmd/client/remote.h"
 #include "cmd/mosaik-group/entries.h"
 #include "cmd/mosaik-group/subcommands.h"
-#include "cmd/shared/feed.h"
-#include "cmd/shared/printed.h"
+#include "cmd/io/feed.h"
+#include "cmd/options/printed.h"
 
 /* Reads all of stdin. Returns the exit status. */
 static int read_question(struct remote *remote, struct buffer *question)

@@ -18,11 +18,11 @@
 #include "base/one_line.h"
 #include "cmd/formats/jsontext.h"
 #include "cmd/mosaik-key/settings.h"
-#include "cmd/shared/exit.h"
-#include "cmd/shared/key_file.h"
-#include "cmd/shared/printed.h"
+#include "cmd/options/exit.h"
+#include "cmd/options/key_file.h"
+#include "cmd/options/printed.h"
 #include "discovery/jwt.h"
-#include "runtime/key.h"
+#include "keys/key.h"
 
 #define SECRET_INPUT_SIZE 256   /* 64 digits, also in UTF-16, and room to notice that there are more */
 

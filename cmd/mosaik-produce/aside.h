@@ -5,7 +5,7 @@
 #define PRODUCE_ASIDE_H
 
 #include "base/bytes.h"
-#include "runtime/stdio.h"
+#include "os/stdio.h"
 
 struct aside {
 	struct output *output;       /* NULL: not wanted */

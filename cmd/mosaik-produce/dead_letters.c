@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cmd/shared/exit.h"
-#include "cmd/shared/options.h"
+#include "cmd/options/exit.h"
+#include "cmd/options/options.h"
 #include "node/node.h"
 
 #define PENDING_MAX (512 * 1024)

@@ -5,7 +5,7 @@
 #define PRODUCE_DEAD_LETTERS_H
 
 #include "cmd/formats/framing.h"
-#include "runtime/stdio.h"
+#include "os/stdio.h"
 
 /* Zero-initialised: there is no file, and every function does nothing. */
 struct dead_letters {

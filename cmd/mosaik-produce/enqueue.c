@@ -12,10 +12,10 @@
 
 #include "cmd/mosaik-produce/spool.h"
 #include "cmd/mosaik-produce/too_long.h"
-#include "cmd/shared/exit.h"
-#include "runtime/host.h"
+#include "cmd/options/exit.h"
+#include "os/host.h"
 #include "runtime/runtime.h"
-#include "store/inbox.h"
+#include "journal/inbox.h"
 
 #define NOTHING "nothing was enqueued"
 

@@ -1,5 +1,5 @@
 /*
- * enqueue.h - mosaik-produce --enqueue: stores the input as one file in the inbox of --data (store/inbox.h).
+ * enqueue.h - mosaik-produce --enqueue: stores the input as one file in the inbox of --data (journal/inbox.h).
  */
 #ifndef PRODUCE_ENQUEUE_H
 #define PRODUCE_ENQUEUE_H

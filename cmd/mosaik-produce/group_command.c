@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "base/memory.h"
-#include "cmd/shared/exit.h"
-#include "cmd/shared/stream_offset.h"
-#include "store/inbox.h"
+#include "cmd/options/exit.h"
+#include "cmd/options/stream_offset.h"
+#include "journal/inbox.h"
 
 static struct inbox_command rewind_to(struct origin where)
 {

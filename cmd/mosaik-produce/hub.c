@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/memory.h"
-#include "cmd/shared/backlogs.h"
+#include "cmd/metrics/backlogs.h"
 
 #define ROOM 4096 /* records that one producer gives us at a time */
 

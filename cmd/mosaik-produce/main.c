@@ -25,9 +25,9 @@
 #include "cmd/mosaik-produce/messages.h"
 #include "cmd/mosaik-produce/replies.h"
 #include "cmd/mosaik-produce/too_long.h"
-#include "cmd/shared/awaited.h"
-#include "cmd/shared/rules.h"
-#include "cmd/shared/stats.h"
+#include "cmd/session/awaited.h"
+#include "cmd/options/rules.h"
+#include "cmd/io/stats.h"
 
 #define TURN_BYTES (1024 * 1024)   /* bytes read in one turn, before the network gets its share */
 #define PAUSE_AFTER 1000           /* msec after a signal until delivery from --data pauses, so that acknowledgements can arrive */

@@ -4,8 +4,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "cmd/shared/exit.h"
-#include "cmd/shared/rules.h"
+#include "cmd/options/exit.h"
+#include "cmd/options/rules.h"
 
 #define GROUP_TEXT_SIZE (ENTRY_NAME_MAX + 1)
 

@@ -5,7 +5,7 @@
 #define PRODUCE_SETTINGS_H
 
 #include "cmd/formats/framing.h"
-#include "cmd/shared/options.h"
+#include "cmd/options/options.h"
 #include "node/node.h"
 
 struct produce_settings {

@@ -10,9 +10,9 @@
 
 #include "base/check.h"
 #include "base/memory.h"
-#include "cmd/shared/key_file.h"
-#include "runtime/key.h"
-#include "store/inbox.h"
+#include "cmd/options/key_file.h"
+#include "keys/key.h"
+#include "journal/inbox.h"
 #include "store/store_directory.h"
 
 #define MEMORY (4u << 20)   /* bytes of records that stay in memory as a cache */

@@ -8,7 +8,7 @@
 #define PRODUCE_SPOOL_H
 
 #include "cmd/mosaik-produce/settings.h"
-#include "cmd/shared/session.h"
+#include "cmd/session/session.h"
 
 struct inbox;
 struct journal;

@@ -1,7 +1,7 @@
 /* too_long.c - see too_long.h. */
 #include "cmd/mosaik-produce/too_long.h"
 
-#include "cmd/shared/options.h"
+#include "cmd/options/options.h"
 
 void too_long_tell(const struct record_reader *reader, uint64_t *told)
 {

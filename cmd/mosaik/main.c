@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "cmd/mosaik/settings.h"
-#include "cmd/shared/exit.h"
-#include "cmd/shared/near.h"
+#include "cmd/options/exit.h"
+#include "cmd/options/near.h"
 
 #define NAME_MAX_SIZE 64   /* of a command's name */
 

@@ -11,7 +11,7 @@
 struct address {
 	uint8_t ip[16];
 	uint16_t port;     /* host byte order */
-	uint16_t detour;   /* 0: our socket leads there. Else another way does, whose number means something in this process only (net/detour.h) */
+	uint16_t detour;   /* 0: our socket leads there. Else another way does, whose number means something in this process only (quic/detour.h) */
 };
 
 /* Parses "1.2.3.4:567" or "[::1]:567"; host names are not resolved. ERROR_BAD_TEXT. */

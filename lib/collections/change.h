@@ -13,7 +13,7 @@
 
 #include "base/bytes.h"
 #include "base/error.h"
-#include "groups/state.h"
+#include "replica/state.h"
 
 enum change_op {
 	CHANGE_PUT,              /* key and value (set: key; cell, once: value; pqueue: all): also replaces an old entry */

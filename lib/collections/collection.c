@@ -6,7 +6,7 @@
  * are foreign bytes: each is decoded and checked as a whole before anything is changed.
  */
 #include "collections/collection_internal.h"
-#include "collections/document.h"
+#include "values/document.h"
 
 #include "base/check.h"
 #include "base/memory.h"

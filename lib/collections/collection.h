@@ -1,5 +1,5 @@
 /*
- * collection.h - the collections that a group replicates: six kinds, each a state (groups/state.h).
+ * collection.h - the collections that a group replicates: six kinds, each a state (replica/state.h).
  *
  *      map      keys to values                          set      keys
  *      vec      a sequence of values                    cell     one value or none
@@ -11,8 +11,8 @@
 #ifndef COLLECTIONS_COLLECTION_H
 #define COLLECTIONS_COLLECTION_H
 
-#include "collections/type.h"
-#include "groups/state.h"
+#include "values/type.h"
+#include "replica/state.h"
 
 enum collection_kind {
 	COLLECTION_MAP,

@@ -4,7 +4,7 @@
 #ifndef COLLECTIONS_COLLECTION_INTERNAL_H
 #define COLLECTIONS_COLLECTION_INTERNAL_H
 
-#include "base/tree.h"
+#include "tree/tree.h"
 #include "collections/change.h"
 #include "collections/collection.h"
 #include "collections/result.h"

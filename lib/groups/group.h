@@ -14,9 +14,9 @@
 #ifndef GROUPS_GROUP_H
 #define GROUPS_GROUP_H
 
-#include "groups/archive.h"
+#include "replica/archive.h"
 #include "groups/profile.h"
-#include "groups/state.h"
+#include "replica/state.h"
 #include "raft/raft.h"
 
 #define GROUP_COMPACT_ENTRIES 20000

@@ -5,7 +5,7 @@
 #include "groups/group_internal.h"
 
 #include "base/check.h"
-#include "groups/log_base.h"
+#include "replica/log_base.h"
 
 void group_fold_fini(struct group *group)
 {

@@ -30,7 +30,7 @@
 #include "groups/group_wire.h"
 #include "groups/handle.h"
 #include "groups/lineage.h"
-#include "groups/snapshot.h"
+#include "replica/snapshot.h"
 #include "groups/sync.h"
 
 #define GROUP_DUE_TICKET UINT64_MAX        /* of commands that are due; nobody hears their results */

@@ -14,7 +14,7 @@
 #include "base/list.h"
 #include "base/queue.h"
 #include "base/time.h"
-#include "groups/replica.h"
+#include "replica/replica.h"
 
 #define HANDLE_COMMANDS_MAX 65536          /* commands outstanding */
 #define HANDLE_SIZE_MAX (8u << 20)         /* their bytes; above either limit there is no room */

@@ -27,7 +27,7 @@
 
 #include "base/time.h"
 #include "groups/profile.h"
-#include "groups/replica.h"
+#include "replica/replica.h"
 
 #define LINEAGE_STATEMENT_TTL 5000         /* msec for which a profile, a statement or an operator's order is valid */
 #define LINEAGE_PROFILE_EVERY 500          /* msec between the unconfirmed profiles that every member sends */

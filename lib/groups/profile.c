@@ -4,7 +4,7 @@
 #include "groups/profile.h"
 
 #include "groups/lineage_id.h"
-#include "groups/replica.h"
+#include "replica/replica.h"
 #include "wire/cbor.h"
 
 #define ITEMS 7

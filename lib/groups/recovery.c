@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "base/rng.h"
 #include "groups/lineage_id.h"
-#include "groups/snapshot.h"
+#include "replica/snapshot.h"
 #include "raft/raft.h"
 
 /* Whether a member of that lineage, applying the log, would come to an entry at which it gives way. See lineage.h. */

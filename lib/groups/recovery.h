@@ -14,7 +14,7 @@
 #ifndef GROUPS_RECOVERY_H
 #define GROUPS_RECOVERY_H
 
-#include "groups/state.h"
+#include "replica/state.h"
 #include "raft/persist.h"
 
 struct recovered {

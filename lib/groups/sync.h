@@ -15,7 +15,7 @@
 
 #include "base/table.h"
 #include "base/time.h"
-#include "groups/snapshot.h"
+#include "replica/snapshot.h"
 
 #define SYNC_WINDOW 64                     /* chunks; 16 MiB */
 #define SYNC_PER_SOURCE 4                  /* chunks asked of one member at a time */

@@ -7,7 +7,7 @@
 #ifndef NET_ALLOWANCE_H
 #define NET_ALLOWANCE_H
 
-#include "net/timers.h"
+#include "os/timers.h"
 
 struct allowance_rule {
 	unsigned most;

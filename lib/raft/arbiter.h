@@ -9,7 +9,7 @@
  * and its number and name begin with the same 16 bits as that place. An arbiter that does not know the place any more gives
  * the pair to nobody.
  *
- * The owner of a group hands in the arbiter, as it does the clock and the random seed. runtime/arbiter.h has the real one.
+ * The owner of a group hands in the arbiter, as it does the clock and the random seed. local/arbiter.h has the real one.
  */
 #ifndef RAFT_ARBITER_H
 #define RAFT_ARBITER_H

@@ -11,7 +11,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "base/one_line.h"
-#include "runtime/key.h"
+#include "keys/key.h"
 #include "wire/limits.h"
 
 #define FILE_MAX (2 * ENTRY_TICKET_MAX + 64)   /* UTF-16, a mark, blank lines */

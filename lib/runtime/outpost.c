@@ -10,13 +10,13 @@
 
 #include "base/check.h"
 #include "base/memory.h"
-#include "net/links.h"
+#include "links/links.h"
 #include "net/routes.h"
 #include "net/udp.h"
-#include "runtime/host.h"
-#include "runtime/key.h"
-#include "runtime/local.h"
-#include "runtime/packet_pipe.h"
+#include "os/host.h"
+#include "keys/key.h"
+#include "local/local.h"
+#include "locate/packet_pipe.h"
 #include "runtime/runtime_internal.h"
 
 #define KNOWN_MAX 4096           /* addresses */

@@ -3,9 +3,9 @@
  */
 #include "runtime/relays.h"
 
-#include "net/knock.h"
-#include "net/links.h"
-#include "net/relay.h"
+#include "quic/knock.h"
+#include "links/links.h"
+#include "quic/relay.h"
 #include "runtime/runtime_internal.h"
 
 #define HOLD_FOR 30000           /* msec after a dial */

@@ -13,7 +13,7 @@
 
 #include "base/log.h"
 #include "node/node.h"
-#include "runtime/local.h"
+#include "local/local.h"
 
 struct uv_loop_s;
 struct runtime;

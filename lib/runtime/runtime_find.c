@@ -3,13 +3,13 @@
  */
 #include "runtime/runtime_internal.h"
 
-#include "net/links.h"
-#include "runtime/arbiter.h"
-#include "runtime/bell.h"
-#include "runtime/dht_loop.h"
-#include "runtime/host.h"
-#include "runtime/lan.h"
-#include "runtime/peers.h"
+#include "links/links.h"
+#include "local/arbiter.h"
+#include "os/bell.h"
+#include "locate/dht_loop.h"
+#include "os/host.h"
+#include "locate/lan.h"
+#include "locate/peers.h"
 
 #define HINTS_MAX 3              /* local nodes dialled at the start; gossip finds the others */
 #define LAN_ANSWERS_IN 2000      /* msec */

@@ -26,7 +26,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "net/timers.h"
+#include "os/timers.h"
 
 /*
  * Measured with round trips through four processes on two processors of a slow virtual machine: 190 us when all of

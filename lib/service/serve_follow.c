@@ -12,7 +12,7 @@
 #include "service/groups_internal.h"
 
 #include "base/check.h"
-#include "groups/log_state.h"
+#include "replica/log_state.h"
 #include "wire/cbor.h"
 
 #define STATUS_EVERY 100   /* msec */

@@ -1,5 +1,5 @@
 /*
- * archive_file.h - the archives (groups/archive.h) in a data directory.
+ * archive_file.h - the archives (replica/archive.h) in a data directory.
  *
  * An archive is named "archive-GROUP-HISTORY.snapshot", with the first 10 digits of each id. If that name is taken, "-2",
  * "-3", ... is appended to HISTORY. A file gets such a name only when it is complete and synced. All functions block.

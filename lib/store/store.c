@@ -14,7 +14,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
-#include "runtime/needs.h"
+#include "os/needs.h"
 #include "store/store_commit.h"
 #include "store/store_directory.h"
 #include "store/store_judge.h"

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "base/memory.h"
-#include "runtime/key.h"
+#include "keys/key.h"
 
 #define ENTRY_HEAD 12
 #define RECENT_MAX ((size_t)64 << 10)   /* bytes; more would be written twice for little */

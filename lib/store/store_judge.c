@@ -15,7 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "runtime/orphans.h"
+#include "os/orphans.h"
 #include "store/store.h"
 
 #define MEMORY_LEFT ((size_t)1 << 20)   /* bytes; with less than this, what failed failed for want of memory */

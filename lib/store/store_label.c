@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "runtime/key.h"
+#include "keys/key.h"
 #include "store/store_directory.h"
 
 #define FILE_MAX 4096   /* bytes */

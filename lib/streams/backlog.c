@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "streams/producer.h"
-#include "streams/records.h"
+#include "records/records.h"
 #include "streams/stream_wire.h"
 
 #include <string.h>

@@ -66,13 +66,13 @@
 #include "base/log.h"
 #include "base/machine.h"
 #include "streams/consumer.h"
-#include "streams/criteria.h"
+#include "records/criteria.h"
 #include "streams/outcome.h"
 #include "streams/past.h"
-#include "streams/picking.h"
+#include "records/picking.h"
 #include "streams/producer.h"
-#include "streams/ranges.h"
-#include "streams/records.h"
+#include "ledger/ranges.h"
+#include "records/records.h"
 #include "wire/stamp.h"
 
 #define STREAM_REFUSAL_MAX 1000        /* msec that REFUSED may take to arrive before the link is closed */

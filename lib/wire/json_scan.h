@@ -1,6 +1,6 @@
 /*
  * json_scan.h - scanning a JSON text forward, once (RFC 8259). Shared by the strict reader of small objects (json.h),
- * the quick search for one field (streams/json_field.h) and the values of collections (collections/document.h).
+ * the quick search for one field (records/json_field.h) and the values of collections (values/document.h).
  */
 #ifndef WIRE_JSON_SCAN_H
 #define WIRE_JSON_SCAN_H

@@ -15,11 +15,11 @@ enum skill {
 	SKILL_REPORTING = 1 << 8,      /* node/report.h: the whole protocol */
 	SKILL_TRANSACTIONS = 1 << 9,   /* collections/map_wire.h: map_transaction */
 	SKILL_HOLDING = 1 << 10,       /* collections/hold.h */
-	SKILL_RELAYING = 1 << 11,      /* net/relay.h: it carries packets for others */
-	SKILL_ONE_CONNECTION = 1 << 12, /* net/links.h: any connection to it will do for any protocol */
+	SKILL_RELAYING = 1 << 11,      /* quic/relay.h: it carries packets for others */
+	SKILL_ONE_CONNECTION = 1 << 12, /* links/links.h: any connection to it will do for any protocol */
 	SKILL_HISTORIES = 1 << 13,     /* groups/lineage.h: conflicts between histories, and their resolution */
 	SKILL_JOBS = 1 << 14,          /* collections: the commands that keep lifetimes, share holds and change running jobs */
-	SKILL_LOCK_SERVERS = 1 << 15   /* collections/lock_state.h: lock servers that leave, and histories that pause */
+	SKILL_LOCK_SERVERS = 1 << 15   /* locks/lock_state.h: lock servers that leave, and histories that pause */
 };
 
 #endif

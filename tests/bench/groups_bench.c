@@ -12,7 +12,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "groups/group.h"
-#include "groups/replica.h"
+#include "replica/replica.h"
 #include "wire/cbor.h"
 
 #define COMMANDS 1000000

@@ -1,5 +1,5 @@
 /*
- * links_bench.c - how fast messages pass between two processes over lib/net, on the loopback device.
+ * links_bench.c - how fast messages pass between two processes over lib/links, on the loopback device.
  *
  *     links_bench [MEGABYTES [ADDRESS]]      both ends here
  *     links_bench serve ADDRESS              one end, for ever
@@ -9,7 +9,7 @@
  * answers echoes and counts; the parent keeps LINK_OUTSTANDING_MAX bytes under way, as a protocol would.
  */
 #include "base/memory.h"
-#include "net/links.h"
+#include "links/links.h"
 #include "wire/limits.h"
 
 #include <signal.h>

@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "cmd/shared/group_name.h"
+#include "cmd/options/group_name.h"
 #include "discovery/card.h"
 
 /* The next of a row of numbers; *state is not 0. */

@@ -6,7 +6,7 @@
  */
 #include "base/check.h"
 #include "base/memory.h"
-#include "groups/log_state.h"
+#include "replica/log_state.h"
 #include "service/bond_wire.h"
 #include "service/groups.h"
 #include "wire/limits.h"

@@ -6,8 +6,8 @@
  */
 #include "base/check.h"
 #include "base/memory.h"
-#include "streams/criteria.h"
-#include "streams/json_field.h"
+#include "records/criteria.h"
+#include "records/json_field.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

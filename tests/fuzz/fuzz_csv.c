@@ -2,8 +2,8 @@
  * fuzz_csv.c - a row of CSV: its fields survive quoting and reading again, and reading it as an entry explains every refusal.
  */
 #include "base/check.h"
-#include "cmd/collections/values_csv.h"
-#include "cmd/collections/values_members.h"
+#include "cmd/values/values_csv.h"
+#include "cmd/values/values_members.h"
 #include "cmd/formats/csv.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

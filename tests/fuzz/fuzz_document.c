@@ -3,7 +3,7 @@
  * members are found.
  */
 #include "base/check.h"
-#include "collections/document.h"
+#include "values/document.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,7 +2,7 @@
  * fuzz_greeting.c - the first frame of a guest on this host: what decodes lies within it, and nobody gets in without the network's name.
  */
 #include "base/check.h"
-#include "runtime/greeting.h"
+#include "links/greeting.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

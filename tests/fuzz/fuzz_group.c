@@ -9,7 +9,7 @@
 #include "base/check.h"
 #include "groups/group.h"
 #include "groups/group_wire.h"
-#include "groups/log_state.h"
+#include "replica/log_state.h"
 #include "wire/cbor.h"
 
 #include <string.h>

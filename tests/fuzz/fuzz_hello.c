@@ -3,7 +3,7 @@
  * sealed for us. The first byte chooses the versions that we speak.
  */
 #include "base/check.h"
-#include "net/hello.h"
+#include "links/hello.h"
 #include "wire/limits.h"
 
 #define SPOKEN_MAX 4

@@ -2,8 +2,8 @@
  * fuzz_histories.c - the input is read as a list of histories, as an archive, and as an archive with a correct checksum.
  */
 #include "base/check.h"
-#include "groups/log_state.h"
-#include "groups/replica.h"
+#include "replica/log_state.h"
+#include "replica/replica.h"
 #include "service/client.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
-#include "store/inbox_name.h"
+#include "journal/inbox_name.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,7 +2,7 @@
  * fuzz_ledger.c - the stored ledger of a producer. Whatever is read from it is a valid ledger, and is stored again unchanged.
  */
 #include "base/check.h"
-#include "streams/ledger.h"
+#include "ledger/ledger.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

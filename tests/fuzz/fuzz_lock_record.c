@@ -2,7 +2,7 @@
  * fuzz_lock_record.c - any bytes as the record of a lock server. The input is a record without its checksum.
  */
 #include "base/check.h"
-#include "collections/lock_record.h"
+#include "locks/lock_record.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

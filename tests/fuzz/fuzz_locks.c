@@ -10,7 +10,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
-#include "collections/lock_state.h"
+#include "locks/lock_state.h"
 #include "wire/cbor.h"
 
 #define LOCKS 4

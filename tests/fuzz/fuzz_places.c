@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "store/journal_places.h"
+#include "journal/journal_places.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,7 +4,7 @@
  * The first byte is the count that is claimed, the second chooses the largest record allowed, the rest is the part.
  */
 #include "base/check.h"
-#include "streams/records.h"
+#include "records/records.h"
 #include "wire/cbor.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -1,5 +1,5 @@
 /*
- * fuzz_relay.c - whatever a relay, a peer behind one, or a stranger says in datagrams of net/relay.h: the header, where peers may be
+ * fuzz_relay.c - whatever a relay, a peer behind one, or a stranger says in datagrams of quic/relay.h: the header, where peers may be
  * (punch.c), and who knocks (knock.c).
  *
  * The input is packets for `a` and for the relay, each behind 5 bytes: who gets it,

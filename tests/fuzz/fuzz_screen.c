@@ -5,7 +5,7 @@
  * whatever else is in the packet, unless the last frame goes on to the end.
  */
 #include "base/check.h"
-#include "net/quic_screen.h"
+#include "quic/quic_screen.h"
 
 #include <string.h>
 

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "store/journal_scan.h"
+#include "journal/journal_scan.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

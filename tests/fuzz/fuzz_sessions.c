@@ -4,7 +4,7 @@
  * The first byte chooses. What is accepted is encoded again to the same bytes, and can be worked with.
  */
 #include "base/check.h"
-#include "groups/session.h"
+#include "replica/session.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -5,8 +5,8 @@
  * The first byte is the size of the chunks, less one.
  */
 #include "base/check.h"
-#include "groups/log_state.h"
-#include "groups/snapshot.h"
+#include "replica/log_state.h"
+#include "replica/snapshot.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

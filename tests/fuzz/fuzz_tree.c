@@ -5,7 +5,7 @@
  * is repeated 1 to 16 times with neighbouring arguments, so that few bytes fill and empty whole nodes.
  */
 #include "base/check.h"
-#include "base/tree.h"
+#include "tree/tree.h"
 
 #include <string.h>
 

@@ -5,7 +5,7 @@
  * Three bytes choose kind, verb and types, one more the form of the output; the rest is each of these in turn.
  */
 #include "base/check.h"
-#include "cmd/collections/values.h"
+#include "cmd/values/values.h"
 #include "cmd/collections/verbs.h"
 
 #include <string.h>

@@ -6,7 +6,7 @@ bats_require_minimum_version 1.5.0
 setup() {
 	lint=$PWD/tests/lint
 	cd "$BATS_TEST_TMPDIR" || return
-	mkdir -p lib/base lib/wire lib/net lib/node lib/runtime cmd/shared cmd/formats cmd/mosaik-x tests/cmd tests/unit/node man B
+	mkdir -p lib/base lib/wire lib/net lib/node lib/os lib/runtime cmd/options cmd/formats cmd/mosaik-x tests/cmd tests/unit/node man B
 	mkdir -p completions/bash completions/zsh completions/fish tests/lint
 	cp "$lint/../../lib/FLOORS" lib/
 	cp "$lint/symbols" tests/lint/
@@ -46,23 +46,23 @@ object() { # PATH: compiles a source where the build would
 }
 
 @test "floors: programs see runtime, node and what they share, not each other" {
-	printf '#include "runtime/runtime.h"\n#include "cmd/shared/exit.h"\n#include "cmd/mosaik-x/own.h"\n' >cmd/mosaik-x/main.c
+	printf '#include "runtime/runtime.h"\n#include "cmd/options/exit.h"\n#include "cmd/mosaik-x/own.h"\n' >cmd/mosaik-x/main.c
 	passes floors
-	echo '#include "net/links.h"' >cmd/mosaik-x/main.c
-	sees floors '"net/links.h" is above or beside cmd/mosaik-x'
+	echo '#include "links/links.h"' >cmd/mosaik-x/main.c
+	sees floors '"links/links.h" is above or beside cmd/mosaik-x'
 	echo '#include "cmd/mosaik-y/other.h"' >cmd/mosaik-x/main.c
 	sees floors '"cmd/mosaik-y/other.h" is above or beside cmd/mosaik-x'
-	echo '#include "cmd/shared/exit.h"' >lib/node/a.c
+	echo '#include "cmd/options/exit.h"' >lib/node/a.c
 	rm cmd/mosaik-x/main.c
-	sees floors '"cmd/shared/exit.h" is above or beside node'
+	sees floors '"cmd/options/exit.h" is above or beside node'
 }
 
 @test "floors: what programs share has floors too" {
-	echo '#include "cmd/formats/framing.h"' >cmd/shared/a.c
+	echo '#include "cmd/formats/framing.h"' >cmd/options/a.c
 	passes floors
-	echo '#include "cmd/shared/options.h"' >cmd/formats/a.c
-	sees floors '"cmd/shared/options.h" is above or beside cmd/formats'
-	echo '#include "cmd/formats/framing_internal.h"' >cmd/shared/a.c
+	echo '#include "cmd/options/options.h"' >cmd/formats/a.c
+	sees floors '"cmd/options/options.h" is above or beside cmd/formats'
+	echo '#include "cmd/formats/framing_internal.h"' >cmd/options/a.c
 	sees floors 'private to its folder'
 }
 
@@ -72,10 +72,16 @@ object() { # PATH: compiles a source where the build would
 	passes floors
 	echo '#include "node/node_internal.h"' >lib/runtime/a.c
 	sees floors 'private to its folder'
+	rm lib/runtime/a.c
+	mkdir tests/net
+	echo '#include "quic/quic_internal.h"' >tests/net/a.c
+	passes floors
+	echo '#include "net/udp_internal.h"' >tests/net/a.c
+	sees floors 'private to its folder'
 }
 
 @test "floors: each outside library has its place" {
-	echo '#include <uv.h>' | tee lib/net/a.c >lib/runtime/a.c
+	echo '#include <uv.h>' | tee lib/os/a.c >lib/runtime/a.c
 	echo '#include <jansson.h>' >cmd/formats/a.c
 	passes floors
 	echo '#include <uv.h>' >lib/node/a.c

@@ -4,10 +4,10 @@
  * A HOUSE is a member: links, groups and one group of the real kind. Strangers are endpoints of pair.h: they belong to the
  * network, and say on their links what the test wants.
  */
-#include "tests/unit/net/pair.h"
+#include "tests/unit/links/pair.h"
 
-#include "groups/log_state.h"
-#include "net/quic_internal.h"
+#include "replica/log_state.h"
+#include "quic/quic_internal.h"
 #include "service/bond_wire.h"
 #include "service/groups.h"
 

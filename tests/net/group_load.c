@@ -22,7 +22,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "cmd/client/guest.h"
-#include "cmd/shared/group_key.h"
+#include "cmd/options/group_key.h"
 #include "collections/map_wire.h"
 #include "collections/result.h"
 #include "tests/bench/load.h"

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "runtime/key.h"
+#include "keys/key.h"
 #include "runtime/runtime.h"
 
 struct liar {

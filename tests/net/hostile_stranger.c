@@ -13,10 +13,10 @@
  * Runs until it is killed.
  */
 #include "base/memory.h"
-#include "net/hello.h"
-#include "net/quic_internal.h"
-#include "net/links.h"
-#include "runtime/key.h"
+#include "links/hello.h"
+#include "quic/quic_internal.h"
+#include "links/links.h"
+#include "keys/key.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -5,9 +5,9 @@
 #define TESTS_RELAYED_H
 
 #include "base/check.h"
-#include "net/quic_internal.h"
-#include "net/relay.h"
-#include "net/links_internal.h"
+#include "quic/quic_internal.h"
+#include "quic/relay.h"
+#include "links/links_internal.h"
 
 #include <string.h>
 

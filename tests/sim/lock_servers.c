@@ -1,12 +1,12 @@
 /*
  * lock_servers.c - see lock_sim.h.
  *
- * Each server runs collections/lock_server.h as cmd/member/keeper.c does. A server of an older version runs only the clock.
+ * Each server runs locks/lock_server.h as cmd/member/keeper.c does. A server of an older version runs only the clock.
  */
 #include "tests/sim/lock_sim.h"
 
 #include "base/check.h"
-#include "collections/lock_recovery.h"
+#include "locks/lock_recovery.h"
 #include "groups/group_role.h"
 
 static void store_record(struct lockers *lockers, size_t place)

@@ -1,5 +1,5 @@
 /*
- * lock_servers_test.c - collections/lock_server.h and lock_recovery.h in fixed scenarios, on the simulator's network and disks.
+ * lock_servers_test.c - locks/lock_server.h and lock_recovery.h in fixed scenarios, on the simulator's network and disks.
  */
 #include <setjmp.h>
 #include <stdarg.h>

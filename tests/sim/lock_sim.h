@@ -1,17 +1,17 @@
 /*
- * lock_sim.h - who wants locks of a simulated group whose members keep them: hundreds of lockers (collections/locker.h, as it is), each on
+ * lock_sim.h - who wants locks of a simulated group whose members keep them: hundreds of lockers (locks/locker.h, as it is), each on
  * a host of its own, with a clock of its own, a command under a lease, and a link to one keeper at a time.
  *
  *      lock_hosts.c      what a host does: it asks, runs its command, and ends it when the lease is over, as the guardian would
  *      lock_keepers.c    the links between lockers and keepers
- *      lock_servers.c    what a keeper does besides being a member (collections/lock_server.h), and what operators do to it
+ *      lock_servers.c    what a keeper does besides being a member (locks/lock_server.h), and what operators do to it
  *      lock_swarm.c      what goes wrong, and what must be true in the end
  */
 #ifndef TESTS_SIM_LOCK_SIM_H
 #define TESTS_SIM_LOCK_SIM_H
 
-#include "collections/lock_server.h"
-#include "collections/locker.h"
+#include "locks/lock_server.h"
+#include "locks/locker.h"
 #include "tests/sim/group_swarm.h"
 
 #define LOCKS_MAX 3

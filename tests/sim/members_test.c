@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "base/check.h"
-#include "groups/log_state.h"
+#include "replica/log_state.h"
 #include "tests/sim/sim.h"
 
 #define PLACES 5

@@ -16,7 +16,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
-#include "streams/ranges.h"
+#include "ledger/ranges.h"
 #include "wire/cbor.h"
 
 #define RECORDS_A_BATCH 8

@@ -12,7 +12,7 @@
 #define TESTS_SIM_WORKLOAD_H
 
 #include "base/rng.h"
-#include "groups/state.h"
+#include "replica/state.h"
 #include "tests/sim/work/linear.h"
 
 struct workload;

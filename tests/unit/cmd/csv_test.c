@@ -10,7 +10,7 @@
 
 #include <string.h>
 
-#include "cmd/collections/values_csv.h"
+#include "cmd/values/values_csv.h"
 #include "cmd/formats/csv.h"
 
 static const struct collection_shape texts = {.kind = COLLECTION_MAP, .type = {[PART_KEY] = TYPE_STR, [PART_VALUE] = TYPE_STR}};

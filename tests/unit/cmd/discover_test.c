@@ -1,7 +1,7 @@
 /*
  * discover_test.c - the words of --discover, and whom the DHT is asked through. Nobody is asked here.
  */
-#include "cmd/shared/discover.h"
+#include "cmd/options/discover.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -22,7 +22,7 @@
 #include "base/rng.h"
 #include "cmd/formats/framing.h"
 #include "node/node.h"
-#include "runtime/stdio.h"
+#include "os/stdio.h"
 #include "tests/unit/cmd/records.h"
 
 /* ---- writing ---- */

@@ -14,7 +14,7 @@
 
 #include <jansson.h>
 
-#include "cmd/shared/listing.h"
+#include "cmd/io/listing.h"
 
 enum { ID, ADDR, TAGS, RTT };
 

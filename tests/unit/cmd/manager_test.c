@@ -1,7 +1,7 @@
 /*
  * manager_test.c - what a service manager hears.
  */
-#include "cmd/shared/manager.h"
+#include "cmd/session/manager.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -11,8 +11,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cmd/shared/near.h"
-#include "cmd/shared/options.h"
+#include "cmd/options/near.h"
+#include "cmd/options/options.h"
 
 #include <cmocka.h>   /* last: it has a macro that is called fail, too */
 

@@ -7,7 +7,7 @@
 #include "cmd/collections/collection_pages.h"
 #include "cmd/collections/collection_value.h"
 #include "cmd/collections/verbs.h"
-#include "cmd/shared/exit.h"
+#include "cmd/options/exit.h"
 #include "collections/sequence.h"
 
 #include "spoken_requests.h"

@@ -1,8 +1,8 @@
 /*
  * values_test.c - typed values as texts, fields, members and entries; what is written reads back.
  */
-#include "cmd/collections/values.h"
-#include "cmd/collections/values_line.h"
+#include "cmd/values/values.h"
+#include "cmd/values/values_line.h"
 
 #include "base/rng.h"
 

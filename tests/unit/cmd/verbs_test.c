@@ -3,7 +3,7 @@
  */
 #include "cmd/collections/verbs.h"
 
-#include "cmd/shared/exit.h"
+#include "cmd/options/exit.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

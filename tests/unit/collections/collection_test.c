@@ -4,7 +4,7 @@
 #include "replicas.h"
 
 #include "base/rng.h"
-#include "base/tree.h"
+#include "tree/tree.h"
 
 static struct collection_shape shape_of(enum collection_kind kind, enum type type)
 {

@@ -6,7 +6,7 @@
 #include "tests/unit/groups/groups_cluster.h"
 
 #include "groups/recovery.h"
-#include "groups/replica.h"
+#include "replica/replica.h"
 
 #define NEWCOMER 3
 

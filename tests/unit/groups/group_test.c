@@ -2,10 +2,10 @@
  * Whole groups over a network in memory: who proposes where, what comes of it, and what every member has in the end.
  */
 #include "groups/group_wire.h"
-#include "groups/snapshot.h"
+#include "replica/snapshot.h"
 #include "groups/sync.h"
 #include "groups_cluster.h"
-#include "sum_state.h"
+#include "tests/unit/replica/sum_state.h"
 
 static void one_member_answers_at_once(void **unused)
 {

@@ -20,7 +20,7 @@
 #include "base/memory.h"
 #include "base/rng.h"
 #include "groups/group.h"
-#include "groups/log_state.h"
+#include "replica/log_state.h"
 #include "wire/skill.h"
 
 #define NODES 9

@@ -12,7 +12,7 @@
 #include <cmocka.h>
 
 #include "base/memory.h"
-#include "groups/replica.h"
+#include "replica/replica.h"
 #include "raft/raft.h"
 
 #define SURVIVOR 7       /* incarnation */

@@ -3,7 +3,7 @@
  */
 #include "tests/unit/node/world.h"
 
-#include "groups/log_state.h"
+#include "replica/log_state.h"
 
 static struct group *join(struct world *world, size_t n, const char *name, uint8_t expect)
 {

@@ -3,7 +3,7 @@
  */
 #include "tests/unit/node/world.h"
 
-#include "groups/log_state.h"
+#include "replica/log_state.h"
 
 #define STREAM "logs"
 #define GUEST 2

@@ -6,12 +6,12 @@
  * Whoever needs others raises HELLO_HIGHEST, goes on writing these to peers that speak only this version (hello_version), and adds
  * a table for the new one. See spoken.h.
  */
-#include "collections/lock_state.h"
+#include "locks/lock_state.h"
 #include "discovery/announce_wire.h"
 #include "discovery/entry.h"
 #include "discovery/exchange_wire.h"
 #include "groups/group_wire.h"
-#include "net/hello.h"
+#include "links/hello.h"
 #include "node/report.h"
 #include "raft/raft_wire.h"
 #include "service/bond_wire.h"

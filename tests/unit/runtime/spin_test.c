@@ -16,7 +16,7 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "runtime/key.h"
+#include "keys/key.h"
 #include "runtime/runtime.h"
 
 #define USEC (NSEC_PER_MSEC / 1000)

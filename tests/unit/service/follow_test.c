@@ -1,7 +1,7 @@
 /*
  * follow_test.c - clients that follow: every event once, or a reset; and nothing grows for who does not read.
  */
-#include "groups/log_state.h"
+#include "replica/log_state.h"
 #include "shop.h"
 
 static void the_log_is_followed_from_now_on(void **state)

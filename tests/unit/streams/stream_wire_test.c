@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "streams/criteria.h"
+#include "records/criteria.h"
 #include "streams/stream_wire.h"
 #include "wire/cbor.h"
 

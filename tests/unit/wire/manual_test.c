@@ -13,21 +13,21 @@
 #include <string.h>
 
 /* These come first, because they declare a function fail(), and cmocka defines a macro of that name. */
-#include "cmd/shared/group_key.h"
-#include "cmd/shared/options.h"
+#include "cmd/options/group_key.h"
+#include "cmd/options/options.h"
 
 #include <cmocka.h>
 
 #include "collections/map_wire.h"
 #include "collections/result.h"
-#include "collections/type.h"
+#include "values/type.h"
 #include "discovery/exchange_wire.h"
-#include "net/hello.h"
-#include "net/links.h"
+#include "links/hello.h"
+#include "links/links.h"
 #include "node/node.h"
 #include "service/bond_wire.h"
 #include "service/client_wire.h"
-#include "streams/criteria.h"
+#include "records/criteria.h"
 #include "streams/stream_tally.h"
 #include "wire/frame.h"
 #include "wire/protocol.h"

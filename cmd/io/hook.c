@@ -1,0 +1,219 @@
+/*
+ * hook.c - see hook.h.
+ */
+#include "cmd/io/hook.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "base/memory.h"
+#include "cmd/io/command.h"
+#include "cmd/options/options.h"
+
+#define VARIABLES_MAX 8
+#define GATHERED_MAX (1u << 20)   /* bytes of input above which a burst takes no more */
+#define PATIENCE 10               /* a burst that does not end is told after so many times --settle */
+#define RETRY_FIRST 250           /* msec until the second try; the pause doubles each time, */
+#define RETRY_LAST 30000          /* up to this */
+#define STOP_WITHIN 1000          /* msec that a CMD has to end when the program does */
+
+/* What one CMD is told. */
+struct news {
+	uint64_t events;             /* 0: none */
+	struct buffer input;
+	char *value[VARIABLES_MAX];  /* in the order of the names; NULL: not set */
+};
+
+struct hook {
+	struct hook_options options;
+	struct news gathered;        /* for the next run */
+	msec first_at, last_at;      /* when its first and its last event were added */
+	struct news told;            /* to the CMD that runs, or that is tried again */
+	struct child *child;         /* NULL: none runs */
+	uint64_t tries;              /* that failed, of this CMD */
+	msec again_at;               /* the next try */
+	bool is_stopped;
+	int failure;
+};
+
+static void forget(struct news *news)
+{
+	buffer_fini(&news->input);
+	for (size_t i = 0; i < VARIABLES_MAX; i++)
+		memory_free(news->value[i]);
+	*news = (struct news){.events = 0};
+}
+
+void hook_check(char *const *argv, uint64_t retries, msec settle)
+{
+	if (!argv && retries != HOOK_RETRY_NEVER)
+		usage_error("--retry requires a CMD after '--'");
+	if (!argv && settle > 0)
+		usage_error("--settle requires a CMD after '--'");
+	if (settle == MSEC_NEVER)
+		usage_error("--settle cannot be inf: CMD would never run");
+}
+
+struct hook *hook_new(const struct hook_options *options)
+{
+	struct hook *hook = memory_new(sizeof *hook);
+	size_t count = 0;
+
+	while (options->variables[count])
+		count++;
+	ASSERT(count <= VARIABLES_MAX);
+	*hook = (struct hook){.options = *options};
+	return hook;
+}
+
+void hook_free(struct hook *hook)
+{
+	if (!hook)
+		return;
+	if (hook->child) {
+		child_stop(hook->child, STOP_WITHIN);
+		child_free(hook->child);
+	}
+	forget(&hook->gathered);
+	forget(&hook->told);
+	memory_free(hook);
+}
+
+bool hook_has_room(const struct hook *hook)
+{
+	if (hook->options.settle > 0)
+		return hook->gathered.input.size < GATHERED_MAX;
+	return hook_is_idle(hook);
+}
+
+void hook_add(struct hook *hook, msec now, struct bytes input)
+{
+	struct news *news = &hook->gathered;
+
+	ASSERT(hook_has_room(hook));
+	if (news->events++ == 0)
+		hook->first_at = now;
+	hook->last_at = now;
+	buffer_append(&news->input, input);
+	for (size_t i = 0; hook->options.variables[i]; i++) {
+		const char *value = getenv(hook->options.variables[i]);
+
+		memory_free(news->value[i]);
+		news->value[i] = value ? memory_copy_text(value) : NULL;
+	}
+}
+
+static void set_variables(const struct hook *hook)
+{
+	char events[24];
+
+	for (size_t i = 0; hook->options.variables[i]; i++) {
+		if (hook->told.value[i])
+			setenv(hook->options.variables[i], hook->told.value[i], 1);
+		else
+			unsetenv(hook->options.variables[i]);
+	}
+	snprintf(events, sizeof events, "%llu", (unsigned long long)hook->told.events);
+	setenv("MOSAIK_EVENTS", events, 1);
+}
+
+static msec pause_after(uint64_t tries)
+{
+	msec pause = RETRY_FIRST;
+
+	while (--tries > 0 && pause < RETRY_LAST)
+		pause *= 2;
+	return pause < RETRY_LAST ? pause : RETRY_LAST;
+}
+
+/* Returns false if this was one failure too many. */
+static bool failed(struct hook *hook, msec now, int status)
+{
+	const char *name = hook->options.argv[0];
+	uint64_t retries = hook->options.retries;
+
+	if (retries != HOOK_RETRY_NEVER && hook->tries < retries) {
+		hook->again_at = now + pause_after(++hook->tries);
+		warn("'%s' exited with status %d; retrying (%llu of %llu)", name, status, (unsigned long long)hook->tries,
+			(unsigned long long)retries);
+		return true;
+	}
+	warn("'%s' exited with status %d", name, status);
+	hook->failure = status;
+	forget(&hook->told);
+	return retries == HOOK_RETRY_NEVER;
+}
+
+/* Returns false, with *status, if the program has to end. */
+static bool reap(struct hook *hook, msec now, int *status)
+{
+	int ended;
+
+	if (!hook->child || !child_has_ended(hook->child, &ended))
+		return true;
+	child_free(hook->child);
+	hook->child = NULL;
+	if (ended != 0 && !hook->is_stopped && !failed(hook, now, ended)) {
+		*status = ended;
+		return false;
+	}
+	if (ended == 0 || hook->is_stopped)
+		forget(&hook->told);
+	return true;
+}
+
+static msec gathered_until(const struct hook *hook)
+{
+	return msec_min(hook->last_at + hook->options.settle, hook->first_at + PATIENCE * hook->options.settle);
+}
+
+msec hook_due(const struct hook *hook)
+{
+	if (hook->child || hook->is_stopped)
+		return MSEC_NEVER;
+	if (hook->told.events > 0)
+		return hook->again_at;
+	return hook->gathered.events > 0 ? gathered_until(hook) : MSEC_NEVER;
+}
+
+bool hook_turn(struct hook *hook, msec now, int *status)
+{
+	struct bytes input;
+
+	if (!reap(hook, now, status))
+		return false;
+	if (now < hook_due(hook))
+		return true;
+	if (hook->told.events == 0) {
+		hook->told = hook->gathered;
+		hook->gathered = (struct news){.events = 0};
+		hook->tries = 0;
+	}
+	set_variables(hook);
+	input = buffer_bytes(&hook->told.input);
+	hook->child = command_start(hook->options.runtime, hook->options.argv, &input, status);
+	return hook->child != NULL;
+}
+
+bool hook_is_idle(const struct hook *hook)
+{
+	return hook->told.events == 0 && hook->gathered.events == 0;
+}
+
+void hook_stop(struct hook *hook, int signal_number)
+{
+	int status;
+
+	hook->is_stopped = true;
+	if (hook->child)
+		child_signal(hook->child, signal_number);
+	while (hook->child && reap(hook, 0, &status))
+		if (hook->child)
+			runtime_wait(hook->options.runtime);
+}
+
+int hook_failure(const struct hook *hook)
+{
+	return hook->failure;
+}

@@ -1,0 +1,564 @@
+/*
+ * guardian.c - see guardian.h.
+ *
+ *     we  --orders-->  guardian  --fork, exec-->  command (its own process group)
+ *         <--report--
+ *
+ * An order renews the lease, passes on a signal, or spares the rest of the group. A report announces that the command
+ * has started, could not be executed, was stopped on the terminal, cannot be signalled, or has ended. Each is one
+ * struct, written to a pipe in one call, which is atomic for so few bytes.
+ */
+#include "cmd/lease/guardian.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/timerfd.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/memory.h"
+#include "cmd/io/command.h"
+#include "cmd/options/exit.h"
+#include "cmd/options/options.h"
+#include "os/strays.h"
+#include "os/stdio.h"
+#include "os/terminal.h"
+
+#define DEAD_WITHIN 10000 /* msec from a SIGKILL on; what is left of the group then are zombies that nobody reaps */
+#define KILL_AGAIN 50 /* msec between two SIGKILLs for strays */
+#define OURS_MAX 1024    /* descriptors; what we open has the first numbers */
+
+struct order {
+	msec lease_until;        /* of the guardian's clock; 0: no word about it */
+	int signal;              /* 0: none */
+	bool spares;
+};
+
+enum guardian_event { GUARDIAN_STARTED, GUARDIAN_EXEC_FAILED, GUARDIAN_STOPPED, GUARDIAN_CANNOT_END, GUARDIAN_ENDED };
+
+struct report {
+	enum guardian_event event;
+	int detail;              /* STARTED: the command's process group. STOPPED: the signal */
+	struct guardian_end end; /* ENDED */
+};
+
+struct guardian {
+	pid_t pid;
+	pid_t command;           /* 0: not started yet */
+	int orders;
+	int reports;
+	struct input *input;
+	struct guardian_end end;
+	bool readable;
+	bool ended;
+	bool exec_failed;
+	bool cannot_end;
+};
+
+/* ---- the guardian's side ---- */
+
+struct guard {
+	const struct guardian_options *options;
+	pid_t command;
+	msec lease_until;
+	msec kill_at;            /* MSEC_NEVER: not before the lease is over */
+	msec killed_at;          /* 0: it was not killed */
+	bool lease_was_over;
+	bool has_ended;          /* the command; others of its group may be there still */
+	bool left_others;
+	bool was_stopped;        /* the caller passed on a signal that asks the command to end */
+	bool awaits_verdict;     /* the command succeeded and its end was reported; the rest of its group still runs */
+	bool is_spared;
+	bool cannot_end;         /* it runs as another user, */
+	bool is_told;            /* and ours was told so */
+	bool shares_terminal;
+	int status;              /* of the command, once it has ended */
+	int orders;              /* -1: nobody gives any */
+	int reports;
+	int children;            /* a signalfd */
+	int timer;
+	int kill_switch[2];      /* a pipe; see arm_kill_switch */
+};
+
+msec guardian_clock(void)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_BOOTTIME, &now);
+	return (msec)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+static void send_report(const struct guard *guard, const struct report *report)
+{
+	(void)!write(guard->reports, report, sizeof *report);
+}
+
+/*
+ * Makes the kernel kill the group when the guardian dies, even if the caller dies with it. Only the guardian keeps this pipe
+ * open. When either end is closed, the other end signals its owner; see O_ASYNC in fcntl(2). Group 0 disarms the switch.
+ */
+static void arm_kill_switch(const struct guard *guard, pid_t group)
+{
+	for (size_t i = 0; i < 2; i++) {
+		(void)fcntl(guard->kill_switch[i], F_SETSIG, SIGKILL);
+		(void)fcntl(guard->kill_switch[i], F_SETOWN, -group);
+		(void)fcntl(guard->kill_switch[i], F_SETFL, group != 0 ? O_ASYNC : 0);
+	}
+}
+
+_Noreturn static void become_command(const struct guard *guard, pid_t guardian, bool is_in_front)
+{
+	const struct guardian_options *options = guard->options;
+	sigset_t none;
+	int status;
+
+	setpgid(0, 0);
+	send_report(guard, &(struct report){.event = GUARDIAN_STARTED, .detail = getpid()});
+	if (is_in_front)
+		terminal_give(getpid());
+	for (int number = 1; number < NSIG; number++)
+		signal(number, SIG_DFL);
+	sigemptyset(&none);
+	sigprocmask(SIG_SETMASK, &none, NULL);
+	prctl(PR_SET_PDEATHSIG, SIGKILL);
+	if (getppid() != guardian)
+		_exit(EXIT_WRAPPER);   /* the guardian died before the death signal was set */
+	if (options->host_lock && options->host_lock->file >= 0)
+		(void)fcntl(options->host_lock->file, F_SETFD, 0); /* it holds the lock even if we are killed and it is not */
+	if (options->token)
+		setenv("MOSAIK_LOCK_TOKEN", options->token, 1);
+	execvp(options->argv[0], options->argv);
+	status = command_failed(options->argv[0]);
+	send_report(guard, &(struct report){.event = GUARDIAN_EXEC_FAILED});
+	_exit(status);
+}
+
+/* What sudo runs belongs to somebody else, and goes on whatever we send. Whoever gives the lock must know that in time. */
+static bool is_there(struct guard *guard)
+{
+	if (kill(-guard->command, 0) == 0)
+		return true;
+	if (errno != EPERM)
+		return false;
+	if (!guard->cannot_end)
+		send_report(guard, &(struct report){.event = GUARDIAN_CANNOT_END});
+	guard->cannot_end = true;
+	return true;
+}
+
+/* To all of the command's group. */
+static void send_signal(struct guard *guard, int number)
+{
+	if (kill(-guard->command, number) == 0 || !is_there(guard) || !guard->cannot_end || guard->is_told)
+		return;
+	guard->is_told = true;
+	report("not-ended", NULL, "cannot stop '%s', because it runs as another user: %s", guard->options->argv[0],
+		guard->options->host_lock ? "the lock stays held until it exits"
+					  : "it may still run when its lease has expired");
+}
+
+/* A lock's command may leave strays running only if it exits under its lease, and not because of a signal. */
+static size_t signal_strays(const struct guard *guard, int number)
+{
+	bool was_interrupted = guard->lease_was_over || guard->was_stopped || (guard->has_ended && guard->status > 128);
+
+	return was_interrupted || guard->options->may_spare ? strays_signal(guard->command, number) : 0;
+}
+
+static void end_group(struct guard *guard, msec now)
+{
+	msec grace = guard->options->grace;
+	msec from = guard->options->has_strict_grace ? msec_min(now, guard->lease_until) : now;
+
+	guard->kill_at = grace == MSEC_NEVER ? MSEC_NEVER : from + grace;
+	send_signal(guard, SIGTERM);
+	(void)signal_strays(guard, SIGTERM);
+	(void)kill(-guard->command, SIGCONT);
+	(void)signal_strays(guard, SIGCONT);
+}
+
+/* Returns whether the group has been sent SIGTERM. */
+static bool is_ending(const struct guard *guard)
+{
+	return guard->lease_was_over || guard->left_others;
+}
+
+static void lease_is_over(struct guard *guard, msec now)
+{
+	if (is_ending(guard))
+		return;
+	guard->lease_was_over = true;
+	end_group(guard, now);
+}
+
+static void kill_group(struct guard *guard, msec now)
+{
+	guard->killed_at = now;
+	guard->kill_at = MSEC_NEVER;
+	send_signal(guard, SIGKILL);
+}
+
+static void take_order(struct guard *guard, msec now)
+{
+	struct order order;
+	ssize_t size = read(guard->orders, &order, sizeof order);
+
+	if (size < 0 && (errno == EINTR || errno == EAGAIN))
+		return;
+	if (size != (ssize_t)sizeof order) {
+		guard->orders = -1; /* the caller has died, or has freed the guardian */
+		lease_is_over(guard, now);
+		return;
+	}
+	if (order.lease_until != 0 && now < guard->lease_until)
+		guard->lease_until = order.lease_until; /* a late renewal does not revive the lease */
+	(void)is_there(guard);
+	if (order.signal != 0)
+		send_signal(guard, order.signal);
+	guard->was_stopped |= order.signal == SIGTERM || order.signal == SIGINT || order.signal == SIGHUP;
+	guard->is_spared |= order.spares && !is_ending(guard);
+}
+
+/* Whoever waits for our job is to hear of it, too; the lease goes on, and ends when nobody renews it. */
+static void command_stopped(const struct guard *guard, int signal_number)
+{
+	if (!guard->lease_was_over)
+		send_report(guard, &(struct report){.event = GUARDIAN_STOPPED, .detail = signal_number});
+}
+
+/* Children are the command, and what it left behind: see PR_SET_CHILD_SUBREAPER. */
+static void reap(struct guard *guard)
+{
+	struct signalfd_siginfo info;
+	int status;
+	pid_t pid;
+
+	(void)!read(guard->children, &info, sizeof info);
+	while ((pid = waitpid(-1, &status, WNOHANG | (guard->shares_terminal ? WUNTRACED : 0))) > 0) {
+		if (pid == guard->command && WIFSTOPPED(status)) {
+			command_stopped(guard, WSTOPSIG(status));
+		} else if (pid == guard->command) {
+			guard->has_ended = true;
+			guard->status = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
+		}
+	}
+}
+
+/* A zombie whose parent does not care for it counts as there, but nobody has to wait for it. */
+static bool is_group_there(struct guard *guard, msec now)
+{
+	if (!is_there(guard) && signal_strays(guard, 0) == 0)
+		return false;
+	return guard->cannot_end || guard->killed_at == 0 || now < guard->killed_at + DEAD_WITHIN;
+}
+
+static msec next_step(const struct guard *guard, msec now)
+{
+	if (guard->killed_at != 0)
+		return now < guard->killed_at + DEAD_WITHIN ? now + KILL_AGAIN : MSEC_NEVER;
+	return is_ending(guard) ? guard->kill_at : guard->lease_until;
+}
+
+/* The timer goes on while the machine sleeps, as the time that poll(2) waits does not. */
+static void wait_for_events(struct guard *guard, msec due)
+{
+	struct pollfd wait[3] = {{.fd = guard->orders, .events = POLLIN}, {.fd = guard->children, .events = POLLIN},
+		{.fd = guard->timer, .events = POLLIN}};
+	struct itimerspec at = {.it_value = {0}};
+
+	if (due != MSEC_NEVER)
+		at.it_value = (struct timespec){due / 1000, due % 1000 * 1000000 + 1};
+	(void)timerfd_settime(guard->timer, TFD_TIMER_ABSTIME, &at, NULL);
+	(void)poll(wait, 3, -1);
+	if (wait[0].revents != 0)
+		take_order(guard, guardian_clock());
+	if (wait[1].revents != 0)
+		reap(guard);
+}
+
+/* The command has exited under its lease, but its group is not empty. */
+static void handle_leftovers(struct guard *guard, msec now)
+{
+	if (guard->options->may_spare && guard->status == 0) {
+		guard->awaits_verdict = true;
+		send_report(guard, &(struct report){.event = GUARDIAN_ENDED});
+		return;
+	}
+	guard->left_others = true;
+	end_group(guard, now);
+}
+
+/* Returns when the command's group is empty or spared. */
+static void guard_command(struct guard *guard)
+{
+	msec now = guardian_clock();
+
+	while (!guard->has_ended || (!guard->is_spared && is_group_there(guard, now))) {
+		if (guard->has_ended && !is_ending(guard) && !guard->awaits_verdict) {
+			handle_leftovers(guard, now);
+		} else if (now >= guard->kill_at) {
+			kill_group(guard, now);
+		} else if (now >= guard->lease_until && !is_ending(guard)) {
+			lease_is_over(guard, now);
+		} else {
+			if (guard->killed_at != 0)
+				(void)signal_strays(guard, SIGKILL);
+			wait_for_events(guard, next_step(guard, now));
+		}
+		now = guardian_clock();
+	}
+}
+
+/* Our port and our data are not in use when we are dead, though the command still ends. What CMD is to inherit stays. */
+static void close_ours(int orders, int reports, const struct local_lock *host_lock)
+{
+	for (int fd = STDERR_FILENO + 1; fd < OURS_MAX; fd++) {
+		int flags = fcntl(fd, F_GETFD);
+		bool is_needed = fd == orders || fd == reports || (host_lock && local_lock_has(host_lock, fd));
+
+		if (!is_needed && flags >= 0 && (flags & FD_CLOEXEC))
+			close(fd);
+	}
+}
+
+static int watch_children(void)
+{
+	sigset_t all, children;
+
+	sigfillset(&all);
+	sigprocmask(SIG_SETMASK, &all, NULL);
+	sigemptyset(&children);
+	sigaddset(&children, SIGCHLD);
+	prctl(PR_SET_CHILD_SUBREAPER, 1);
+	return signalfd(-1, &children, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+/* Makes the input our stdin. A file in memory blocks no writer if the command never reads it. */
+static bool replace_stdin(struct bytes input)
+{
+	int fd = memfd_create("input", MFD_CLOEXEC);
+
+	return fd >= 0 && write(fd, input.data, input.size) == (ssize_t)input.size && lseek(fd, 0, SEEK_SET) == 0 &&
+		dup2(fd, STDIN_FILENO) >= 0;
+}
+
+/* Returns false if the command was not started; *end then has the reason. */
+static bool start_command(struct guard *guard, bool is_in_front, struct guardian_end *end)
+{
+	const struct guardian_options *options = guard->options;
+	bool has_input = !options->input || replace_stdin(*options->input);
+	pid_t guardian = getpid();
+	bool is_ready = false;
+
+	*end = (struct guardian_end){.status = EXIT_WRAPPER, .was_not_started = true};
+	if (has_input) {
+		close_ours(guard->orders, guard->reports, options->host_lock);
+		guard->children = watch_children();
+		guard->timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
+		is_ready = guard->children >= 0 && guard->timer >= 0 && pipe2(guard->kill_switch, O_CLOEXEC) == 0;
+	}
+	end->lease_was_over = guardian_clock() >= guard->lease_until;
+	if (end->lease_was_over)
+		return false;
+	guard->command = is_ready ? fork() : -1;
+	if (guard->command == 0)
+		become_command(guard, guardian, is_in_front);
+	if (guard->command < 0) {
+		(void)command_failed(options->argv[0]);
+		return false;
+	}
+	setpgid(guard->command, guard->command); /* the command may not have done so yet, and a signal must find the group */
+	arm_kill_switch(guard, guard->command);
+	return true;
+}
+
+_Noreturn static void be_guardian(const struct guardian_options *options, int orders, int reports)
+{
+	struct guard guard = {.options = options,
+		.lease_until = options->lease_until,
+		.kill_at = MSEC_NEVER,
+		.shares_terminal = !options->input && isatty(STDIN_FILENO),
+		.orders = orders,
+		.reports = reports};
+	bool is_in_front = guard.shares_terminal && terminal_is_ours();
+	pid_t job = getpgrp();
+	struct report report = {.event = GUARDIAN_ENDED};
+
+	setpgid(0, 0);
+	prctl(PR_SET_NAME, "mosaik-guardian"); /* a signal to all processes with the caller's name must miss the guardian */
+	if (start_command(&guard, is_in_front, &report.end)) {
+		guard_command(&guard);
+		arm_kill_switch(&guard, 0);
+		report.end = (struct guardian_end){.status = guard.status,
+			.lease_was_over = guard.lease_was_over,
+			.left_others = guard.left_others};
+	}
+	if (options->host_lock)
+		local_lock_release(options->host_lock);
+	if (guard.shares_terminal && guard.command > 0)
+		terminal_return(guard.command, job);
+	if (!guard.awaits_verdict)
+		send_report(&guard, &report);
+	_exit(0);
+}
+
+/* ---- our side ---- */
+
+static void on_report(void *self)
+{
+	struct guardian *guardian = self;
+
+	guardian->readable = true;
+}
+
+enum error guardian_start(struct uv_loop_s *loop, const struct guardian_options *options, struct guardian **out)
+{
+	struct guardian *guardian;
+	int orders[2], reports[2];
+	sigset_t all, before;
+	pid_t pid;
+
+	if (pipe2(orders, O_CLOEXEC) != 0)
+		return ERROR_SYSTEM;
+	if (pipe2(reports, O_CLOEXEC) != 0) {
+		close(orders[0]);
+		close(orders[1]);
+		return ERROR_SYSTEM;
+	}
+	sigfillset(&all);
+	sigprocmask(SIG_SETMASK, &all, &before); /* handlers of the loop would write into pipes that it shares with us */
+	pid = fork();
+	if (pid == 0) {
+		close(orders[1]);
+		close(reports[0]);
+		be_guardian(options, orders[0], reports[1]);
+	}
+	sigprocmask(SIG_SETMASK, &before, NULL);
+	close(orders[0]);
+	close(reports[1]);
+	if (pid < 0) {
+		close(orders[1]);
+		close(reports[0]);
+		return ERROR_SYSTEM;
+	}
+	if (options->host_lock)
+		local_lock_close(options->host_lock);
+	guardian = memory_new(sizeof *guardian);
+	guardian->pid = pid;
+	guardian->orders = orders[1];
+	guardian->reports = reports[0];
+	guardian->readable = true;
+	guardian->input = input_open(loop, guardian->reports, on_report, guardian);
+	*out = guardian;
+	return OK;
+}
+
+static void give_order(struct guardian *guardian, const struct order *order)
+{
+	/* It may be gone by now: its report is on the way. */
+	if (!guardian->ended)
+		(void)!write(guardian->orders, order, sizeof *order);
+}
+
+void guardian_renew(struct guardian *guardian, msec lease_until)
+{
+	give_order(guardian, &(struct order){.lease_until = msec_max(lease_until, 1)});
+}
+
+void guardian_signal(struct guardian *guardian, int signal_number)
+{
+	give_order(guardian, &(struct order){.signal = signal_number});
+}
+
+static void take_report(struct guardian *guardian, const struct report *report)
+{
+	switch (report->event) {
+	case GUARDIAN_STARTED:
+		guardian->command = report->detail;
+		break;
+	case GUARDIAN_EXEC_FAILED:
+		guardian->exec_failed = true;
+		break;
+	case GUARDIAN_STOPPED:
+		if (terminal_command_stopped(guardian->command, report->detail))
+			guardian_signal(guardian, SIGCONT);
+		break;
+	case GUARDIAN_CANNOT_END:
+		guardian->cannot_end = true;
+		break;
+	case GUARDIAN_ENDED:
+		guardian->ended = true;
+		guardian->end = report->end;
+		guardian->end.was_not_started |= guardian->exec_failed;
+		break;
+	}
+}
+
+/* Repeats what the kill switch does, for kernels without O_ASYNC on pipes. */
+static void guardian_died(struct guardian *guardian)
+{
+	if (guardian->command > 0)
+		(void)kill(-guardian->command, SIGKILL);
+	guardian->ended = true;
+	guardian->end = (struct guardian_end){.status = EXIT_WRAPPER, .unknown = true};
+}
+
+bool guardian_has_ended(struct guardian *guardian, struct guardian_end *out)
+{
+	size_t size = 0;
+
+	while (!guardian->ended && guardian->readable) {
+		struct report report = {0};
+
+		switch (input_read(guardian->input, (uint8_t *)&report, sizeof report, &size)) {
+		case STDIO_OK:
+			if (size == sizeof report)
+				take_report(guardian, &report);
+			else
+				guardian_died(guardian);
+			break;
+		case STDIO_AGAIN:
+			guardian->readable = false;
+			break;
+		case STDIO_END:
+		case STDIO_FAILED:
+			guardian_died(guardian);
+			break;
+		}
+	}
+	if (guardian->ended)
+		*out = guardian->end;
+	return guardian->ended;
+}
+
+bool guardian_cannot_end(const struct guardian *guardian)
+{
+	return guardian->cannot_end;
+}
+
+void guardian_spare(struct guardian *guardian)
+{
+	ASSERT(guardian->ended);
+	(void)!write(guardian->orders, &(struct order){.spares = true}, sizeof(struct order));
+}
+
+void guardian_free(struct guardian *guardian)
+{
+	if (!guardian)
+		return;
+	ASSERT(guardian->ended);
+	input_close(guardian->input);
+	close(guardian->orders); /* ends the lease of processes that were not spared */
+	close(guardian->reports);
+	while (waitpid(guardian->pid, NULL, 0) < 0 && errno == EINTR)
+		continue;
+	memory_free(guardian);
+}

@@ -1,0 +1,253 @@
+/*
+ * exposition.c - see exposition.h.
+ */
+#include "cmd/metrics/exposition.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/memory.h"
+#include "cmd/options/group_name.h"
+
+struct exposed {
+	struct report_item item;
+	uint64_t parts;              /* NODE: troubles. CONSUMER: producers that it reads from */
+};
+
+/* ---- what is told ---- */
+
+struct metric {
+	enum report_kind of;
+	const char *name, *help;
+	uint64_t (*value)(const struct exposed *exposed);        /* UINT64_MAX: there is none */
+};
+
+#define METRIC(name, expression) \
+	static uint64_t name(const struct exposed *exposed) \
+	{ \
+		return (uint64_t)(expression); \
+	}
+
+METRIC(uptime, exposed->item.span / 1000)
+METRIC(peers, exposed->item.peers)
+METRIC(neighbours, exposed->item.neighbours)
+METRIC(sent, exposed->item.sent)
+METRIC(received, exposed->item.received)
+METRIC(messages, exposed->item.messages)
+METRIC(news, exposed->item.news)
+METRIC(refused, exposed->item.refused)
+METRIC(connections, exposed->item.counted[COUNT_CONNECTIONS])
+METRIC(discovered, exposed->item.counted[COUNT_DISCOVERED])
+METRIC(updated, exposed->item.counted[COUNT_UPDATED])
+METRIC(departed, exposed->item.counted[COUNT_DEPARTED])
+METRIC(comparisons, exposed->item.counted[COUNT_COMPARISONS])
+METRIC(member_messages_sent, exposed->item.counted[COUNT_MEMBER_MESSAGES_SENT])
+METRIC(member_messages_received, exposed->item.counted[COUNT_MEMBER_MESSAGES_RECEIVED])
+METRIC(member_bytes_sent, exposed->item.counted[COUNT_MEMBER_BYTES_SENT])
+METRIC(member_bytes_received, exposed->item.counted[COUNT_MEMBER_BYTES_RECEIVED])
+METRIC(parts, exposed->parts)
+METRIC(online, exposed->item.status.online)
+METRIC(leads, exposed->item.status.role == RAFT_IS_LEADER)
+METRIC(voters, exposed->item.status.voters)
+METRIC(voters_up, exposed->item.status.voters_up)
+METRIC(members, exposed->item.members)
+METRIC(members_up, exposed->item.members_up)
+METRIC(term, exposed->item.status.term)
+METRIC(version, exposed->item.status.position)
+METRIC(entries, exposed->item.entries)
+METRIC(records, exposed->item.records)
+METRIC(subscribers, exposed->item.subscribers)
+METRIC(waiting, exposed->item.waiting)
+
+/* Names that end with _total only grow while the node runs. */
+static const struct metric metrics[] = {
+	{REPORT_NODE, "mosaik_uptime_seconds", "Time since the node started.", uptime},
+	{REPORT_NODE, "mosaik_peers", "Nodes in the catalog, including this node.", peers},
+	{REPORT_NODE, "mosaik_neighbours", "Gossip neighbours of this node.", neighbours},
+	{REPORT_NODE, "mosaik_sent_bytes_total", "UDP payload bytes sent.", sent},
+	{REPORT_NODE, "mosaik_received_bytes_total", "UDP payload bytes received.", received},
+	{REPORT_COUNTS, "mosaik_connections_total", "Connections that were opened, by either side.", connections},
+	{REPORT_NODE, "mosaik_discovery_messages_total", "Discovery messages sent.", messages},
+	{REPORT_COUNTS, "mosaik_comparisons_total", "Catalog comparisons that found a difference.", comparisons},
+	{REPORT_NODE, "mosaik_news_total", "Announcements received.", news},
+	{REPORT_COUNTS, "mosaik_peers_discovered_total", "Nodes that joined.", discovered},
+	{REPORT_COUNTS, "mosaik_peers_updated_total", "Updates of catalog entries.", updated},
+	{REPORT_COUNTS, "mosaik_peers_departed_total", "Nodes that left or were lost.", departed},
+	{REPORT_NODE, "mosaik_refused_entries_total", "Catalog entries refused as malformed or badly signed.", refused},
+	{REPORT_COUNTS, "mosaik_member_messages_sent_total", "Messages sent to other store members.", member_messages_sent},
+	{REPORT_COUNTS, "mosaik_member_messages_received_total", "Messages received from other store members.",
+		member_messages_received},
+	{REPORT_COUNTS, "mosaik_member_sent_bytes_total", "Bytes sent to other store members.", member_bytes_sent},
+	{REPORT_COUNTS, "mosaik_member_received_bytes_total", "Bytes received from other store members.",
+		member_bytes_received},
+	{REPORT_NODE, "mosaik_troubles", "Stores that cannot be served, or were damaged; mosaik-catalog top names them.",
+		parts},
+	{REPORT_GROUP, "mosaik_store_online", "Whether this member is the leader or is in contact with one.", online},
+	{REPORT_GROUP, "mosaik_store_leads", "Whether this node is the store's leader.", leads},
+	{REPORT_GROUP, "mosaik_store_voters", "Members that vote.", voters},
+	{REPORT_GROUP, "mosaik_store_voters_up", "Voters that are up.", voters_up},
+	{REPORT_GROUP, "mosaik_store_members", "Members.", members},
+	{REPORT_GROUP, "mosaik_store_members_up", "Members that are up.", members_up},
+	{REPORT_GROUP, "mosaik_store_term", "Raft term; grows with every election.", term},
+	{REPORT_GROUP, "mosaik_store_version", "Commands that were committed and applied on this node.", version},
+	{REPORT_GROUP, "mosaik_store_entries", "Entries of the collection.", entries},
+	{REPORT_PRODUCER, "mosaik_produced_records_total", "Records written to the stream, whether consumed or not.", records},
+	{REPORT_PRODUCER, "mosaik_produced_consumers", "Connected consumers.", subscribers},
+	{REPORT_PRODUCER, "mosaik_produced_waiting", "Consumers that wait for a free slot.", waiting},
+	{REPORT_CONSUMER, "mosaik_consumed_producers", "Producers that the stream is read from.", parts},
+};
+
+static const struct backlog_metric {
+	const char *name, *help;
+} backlog_metrics[] = {
+	{"mosaik_backlog_records", "Records that the consumer group has not finished."},
+	{"mosaik_backlog_bytes", "Approximate size of the records from the group's offset on."},
+	{"mosaik_backlog_oldest_age_seconds", "Age of the group's oldest unfinished record."},
+	{"mosaik_backlog_in_flight_records", "Records that the group's members hold."},
+	{"mosaik_backlog_failed_records", "Records that reached the retry limit; falls when a producer exits."},
+	{"mosaik_backlog_members", "Connected members of the group."},
+};
+
+/* n: an index into backlog_metrics. */
+static uint64_t backlog_value(const struct backlog_row *row, size_t n)
+{
+	const uint64_t values[] = {row->records, row->bytes, (uint64_t)row->oldest_age / 1000, row->in_flight, row->failed,
+		row->members};
+
+	_Static_assert(sizeof values / sizeof *values == sizeof backlog_metrics / sizeof *backlog_metrics,
+		"one value for each metric");
+	return values[n];
+}
+
+/* Of what belongs to an item before it, only the number is kept. */
+void exposition_hear(void *self, const struct id *peer, const struct report_item *item)
+{
+	struct exposition *exposition = self;
+	struct exposed *last = exposition->count > 0 ? &exposition->item[exposition->count - 1] : NULL;
+
+	if (item->kind == REPORT_BACKLOG) {
+		backlogs_add(&exposition->backlogs, peer, item);
+		return;
+	}
+	if (item->kind == REPORT_TROUBLE || item->kind == REPORT_CHANNEL) {
+		if (last)
+			last->parts += item->kind == REPORT_TROUBLE || item->state == CHANNEL_RUNNING;
+		return;
+	}
+	if (item->kind == REPORT_SUBSCRIBER)
+		return;
+	exposition->item = memory_grow(exposition->item, &exposition->capacity, exposition->count + 1,
+		sizeof *exposition->item);
+	exposition->item[exposition->count++] = (struct exposed){.item = *item};
+}
+
+void exposition_fini(struct exposition *exposition)
+{
+	memory_free(exposition->item);
+	backlogs_fini(&exposition->backlogs);
+	*exposition = (struct exposition){.count = 0};
+}
+
+/* ---- printing ---- */
+
+static void print_label(const char *name, struct bytes value, FILE *out)
+{
+	fprintf(out, "%s=\"", name);
+	for (size_t i = 0; i < value.size; i++) {
+		if (value.data[i] == '\\' || value.data[i] == '"')
+			putc('\\', out);
+		putc(value.data[i] == '\n' ? ' ' : value.data[i], out);
+	}
+	putc('"', out);
+}
+
+/* Without a name, as with --no-names, there is the beginning of the id. */
+static void print_labels(const struct card *card, const struct report_item *item, FILE *out)
+{
+	const struct id *id = item->kind == REPORT_GROUP ? &item->group : &item->stream;
+	const char *name = card_name(card, id);
+	char short_id[ID_SHORT_SIZE];
+
+	id_format_short(id, short_id);
+	if (item->kind == REPORT_GROUP) {
+		struct group_name read = group_name_read(name ? name : short_id);
+
+		print_label("{kind", read.kind, out);
+		print_label(",store", read.name, out);
+	} else {
+		print_label("{stream", bytes_of_text(name ? name : short_id), out);
+	}
+	putc('}', out);
+}
+
+/* Two stores may differ in nothing but their types or keys. Of these only the first is told: no two lines may have the same labels. */
+static bool is_told_already(const struct exposition *exposition, const struct card *card, size_t at)
+{
+	const char *name = card_name(card, &exposition->item[at].item.group), *other;
+	struct group_name read = group_name_read(name ? name : ""), earlier;
+
+	for (size_t i = 0; name && i < at; i++) {
+		other = exposition->item[i].item.kind == REPORT_GROUP ? card_name(card, &exposition->item[i].item.group) : NULL;
+		earlier = group_name_read(other ? other : "");
+		if (other && bytes_equal(read.kind, earlier.kind) && bytes_equal(read.name, earlier.name))
+			return true;
+	}
+	return false;
+}
+
+static void print_metric(const struct exposition *exposition, const struct metric *metric, const struct card *card, FILE *out)
+{
+	size_t size = strlen(metric->name), total = sizeof "_total" - 1;
+	bool is_counter = size > total && strcmp(metric->name + size - total, "_total") == 0, is_first = true;
+
+	for (size_t i = 0; i < exposition->count; i++) {
+		const struct report_item *item = &exposition->item[i].item;
+		uint64_t value = item->kind == metric->of ? metric->value(&exposition->item[i]) : UINT64_MAX;
+
+		if (value == UINT64_MAX || (item->kind == REPORT_GROUP && is_told_already(exposition, card, i)))
+			continue;
+		if (is_first)
+			fprintf(out, "# HELP %s %s\n# TYPE %s %s\n", metric->name, metric->help, metric->name,
+				is_counter ? "counter" : "gauge");
+		is_first = false;
+		fputs(metric->name, out);
+		if (item->kind != REPORT_NODE && item->kind != REPORT_COUNTS)
+			print_labels(card, item, out);
+		fprintf(out, " %" PRIu64 "\n", value);
+	}
+}
+
+static void print_backlog_labels(const struct catalog *catalog, const struct backlog_row *row, FILE *out)
+{
+	const char *name = backlogs_stream_name(catalog, row);
+	char stream[ID_SHORT_SIZE], group[ID_SHORT_SIZE] = "";
+
+	id_format_short(&row->stream, stream);
+	if (!id_is_zero(&row->group))
+		id_format_short(&row->group, group);
+	print_label("{stream", bytes_of_text(name ? name : stream), out);
+	print_label(",group", bytes_of_text(row->label[0] ? row->label : group), out);
+	putc('}', out);
+}
+
+static void print_backlog_metric(const struct backlogs *backlogs, const struct catalog *catalog, size_t n, FILE *out)
+{
+	const struct backlog_metric *metric = &backlog_metrics[n];
+
+	if (backlogs->count > 0)
+		fprintf(out, "# HELP %s %s\n# TYPE %s gauge\n", metric->name, metric->help, metric->name);
+	for (size_t i = 0; i < backlogs->count; i++) {
+		fputs(metric->name, out);
+		print_backlog_labels(catalog, &backlogs->row[i], out);
+		fprintf(out, " %" PRIu64 "\n", backlog_value(&backlogs->row[i], n));
+	}
+}
+
+void exposition_print(struct exposition *exposition, const struct catalog *catalog, const struct card *card, FILE *out)
+{
+	for (size_t i = 0; i < sizeof metrics / sizeof *metrics; i++)
+		print_metric(exposition, &metrics[i], card, out);
+	backlogs_sum(&exposition->backlogs);
+	for (size_t i = 0; i < sizeof backlog_metrics / sizeof *backlog_metrics; i++)
+		print_backlog_metric(&exposition->backlogs, catalog, i, out);
+}

@@ -1,0 +1,44 @@
+/*
+ * discover.c - see discover.h.
+ */
+#include "cmd/options/discover.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "cmd/options/options.h"
+
+/* Who runs them lets everybody begin there. They are asked only if --discover dht says so. */
+#define PUBLIC_ROUTERS \
+	"router.bittorrent.com:6881,dht.transmissionbt.com:6881,dht.libtorrent.org:25401,router.utorrent.com:6881"
+
+static const struct {
+	const char *name;
+	unsigned way;
+} ways[] = {{"mdns", DISCOVER_MDNS}, {"dht", DISCOVER_DHT}, {"none", 0}};
+
+unsigned discover_read(const char *text)
+{
+	const char *at = text;
+	unsigned found = 0;
+
+	while (at) {
+		size_t size = strcspn(at, ","), i = 0;
+
+		while (i < sizeof ways / sizeof *ways && (strlen(ways[i].name) != size || memcmp(ways[i].name, at, size) != 0))
+			i++;
+		if (i == sizeof ways / sizeof *ways)
+			usage_error("--discover: '%.*s' is not mdns, dht or none", (int)size, at);
+		found |= ways[i].way;
+		at = at[size] ? at + size + 1 : NULL;
+	}
+	return found;
+}
+
+/* If it is set and empty, nobody is asked. */
+const char *discover_routers(void)
+{
+	const char *routers = getenv("MOSAIK_DHT_ROUTERS");
+
+	return routers ? routers : PUBLIC_ROUTERS;
+}

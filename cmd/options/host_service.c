@@ -1,0 +1,96 @@
+/*
+ * host_service.c - see host_service.h.
+ */
+#include "cmd/options/host_service.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cmd/options/options.h"
+
+#define FOLDER "/run/mosaik"
+#define PATH_SIZE 4096
+
+/* NULL: we are the service. */
+static const char *folder(void)
+{
+	const char *own = getenv("MOSAIK_SERVICE_DIR");
+
+	if (getenv("RUNTIME_DIRECTORY"))
+		return NULL;
+	return own && *own != '\0' ? own : FOLDER;
+}
+
+static void token_name(const struct id *network, char out[ID_TEXT_SIZE])
+{
+	struct id name = id_derive(network, bytes_of_text("service"));
+
+	id_format(&name, out);
+}
+
+const char *host_service_network(void)
+{
+	static char path[PATH_SIZE];
+
+	if (!folder() || snprintf(path, sizeof path, "%s/network", folder()) >= PATH_SIZE || access(path, R_OK) != 0)
+		return NULL;
+	return path;
+}
+
+bool host_service_token(const struct id *network, char out[LOCAL_TOKEN_SIZE])
+{
+	char path[PATH_SIZE], name[ID_TEXT_SIZE];
+	struct dial dial;
+	ssize_t size;
+	int fd;
+
+	token_name(network, name);
+	if (!folder() || snprintf(path, sizeof path, "%s/%s", folder(), name) >= PATH_SIZE)
+		return false;
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return false;
+	size = read(fd, out, LOCAL_TOKEN_SIZE - 1);
+	close(fd);
+	out[size > 0 ? size : 0] = '\0';
+	out[strcspn(out, "\n")] = '\0';
+	return local_parse_token(out, &dial) == OK && !id_is_zero(&dial.peer);
+}
+
+/* ---- for the service ---- */
+
+/* The group may read it, whatever the mask says, and nobody else, not even for a moment. */
+static bool put(const char *folder, const char *name, const char *line)
+{
+	char path[PATH_SIZE], temporary[PATH_SIZE];
+	int fd = -1;
+	bool is_written;
+
+	if (snprintf(path, sizeof path, "%s/%s", folder, name) < PATH_SIZE &&
+		snprintf(temporary, sizeof temporary, "%s/.%s", folder, name) < PATH_SIZE)
+		fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+	if (fd < 0)
+		return false;
+	is_written = fchmod(fd, 0640) == 0 && dprintf(fd, "%s\n", line) > 0;
+	return close(fd) == 0 && is_written && rename(temporary, path) == 0;
+}
+
+void host_service_leave(const struct id *network, const struct dial *self)
+{
+	const char *where = getenv("RUNTIME_DIRECTORY");
+	char token[LOCAL_TOKEN_SIZE], name[ID_TEXT_SIZE], text[ID_TEXT_SIZE];
+	struct dial near = local_near(self);
+
+	if (!where || *where == '\0')
+		return;
+	token_name(network, name);
+	local_format_token(&near, token);
+	id_format(network, text);
+	if (!put(where, name, token) || !put(where, "network", text))
+		warn("cannot publish the network secret in '%s': %s; local users need --network-file", where, strerror(errno));
+}

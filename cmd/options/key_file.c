@@ -1,0 +1,99 @@
+/*
+ * key_file.c - see key_file.h.
+ */
+#include "cmd/options/key_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "base/memory.h"
+#include "cmd/options/exit.h"
+#include "cmd/options/options.h"
+#include "cmd/options/state_folder.h"
+#include "keys/key.h"
+
+/* Returns the exit status for a file that no program can use and, if `wanted`, for errors of the system; else EXIT_YES. */
+static int judge(enum error error, const char *path, bool wanted)
+{
+	static const char *const make_hints[] = {"create a key with: mosaik-key gen FILE", NULL};
+	static const char *const mode_hints[] = {"make yourself the file's owner with chown, and run chmod 600 on it", NULL};
+
+	if (error == OK || (error == ERROR_SYSTEM && !wanted))
+		return EXIT_YES;
+	if (error == ERROR_NOT_ALLOWED)
+		report("key-mode", mode_hints, "key file '%s' is readable by other users, or belongs to another user", path);
+	else if (error == ERROR_SYSTEM)
+		report("key", make_hints, "key file '%s': %s", path, strerror(errno));
+	else
+		report("key", make_hints, "'%s' is not a key file", path);
+	return error == ERROR_NOT_ALLOWED ? EXIT_REFUSED : EXIT_CONFIG;
+}
+
+/* Ends the process if there is anything to be said. */
+static void check(enum error error, const char *path, bool wanted)
+{
+	int reason = errno, status = judge(error, path, wanted);
+
+	if (status != EXIT_YES)
+		exit(status);
+	errno = reason;
+}
+
+int key_file_try(const char *path)
+{
+	struct keypair pair;
+	int status = judge(key_load(path, &pair), path, true);
+
+	memory_wipe(&pair, sizeof pair);
+	return status;
+}
+
+const char *const *key_file_hints(int reason)
+{
+	static const char *const hints[] = {"the file system must support private files; mount FAT with umask=077", NULL};
+
+	return reason == EPERM ? hints : NULL;
+}
+
+void key_file_load(const char *path, struct keypair *out)
+{
+	check(key_load(path, out), path, true);
+}
+
+/* key_save also creates the directory, but does not sync its parent. It reports any failure. */
+static void make_directory_of(const char *path)
+{
+	char *directory = memory_copy_text(path), *slash = strrchr(directory, '/');
+
+	if (slash) {
+		*slash = '\0';
+		(void)state_folder_make(directory);
+	}
+	memory_free(directory);
+}
+
+bool key_file_keep(const char *path, struct keypair *out, int *lock)
+{
+	enum error error = key_load(path, out);
+
+	if (error == ERROR_SYSTEM && errno == ENOENT) {
+		make_directory_of(path);
+		key_random(out);
+		error = key_save(path, out);
+		if (error == ERROR_SYSTEM && errno == EEXIST)
+			error = key_load(path, out);   /* another process created it meanwhile */
+	}
+	check(error, path, false);
+	if (error != OK)
+		return false;
+	*lock = open(path, O_RDONLY | O_CLOEXEC);
+	if (*lock < 0 || flock(*lock, LOCK_EX | LOCK_NB) == 0)
+		return *lock >= 0;
+	if (errno != EWOULDBLOCK)
+		errno = ENOLCK;   /* which file systems say in several ways */
+	return false;
+}

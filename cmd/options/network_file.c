@@ -1,0 +1,86 @@
+/*
+ * network_file.c - see network_file.h.
+ */
+#include "cmd/options/network_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/memory.h"
+#include "base/one_line.h"
+#include "cmd/options/exit.h"
+#include "cmd/options/options.h"
+
+#define FILE_SIZE_MAX 4096           /* a name is a word or 64 digits; a larger file was meant for something else */
+
+_Noreturn static void refuse(const char *path, const char *why)
+{
+	static const char *const hints[] = {"create a network secret with: mosaik-key network FILE", NULL};
+
+	fail(EXIT_CONFIG, "network-file", hints, "network file '%s': %s", path, why);
+}
+
+/* Fills FILE_SIZE_MAX bytes with the file, at most. Returns its size. */
+static size_t read_whole(const char *path, uint8_t *text)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	struct stat about;
+	size_t size = 0;
+	ssize_t got = -1;
+
+	if (fd < 0 || fstat(fd, &about) != 0)
+		refuse(path, strerror(errno));
+	while (size < FILE_SIZE_MAX && ((got = read(fd, text + size, FILE_SIZE_MAX - size)) > 0 || (got < 0 && errno == EINTR)))
+		size += got > 0 ? (size_t)got : 0;
+	if (got < 0)
+		refuse(path, strerror(errno));
+	if (size == FILE_SIZE_MAX)
+		refuse(path, "it is too large for a network secret");
+	if (S_ISREG(about.st_mode) && (about.st_mode & S_IROTH) != 0)
+		warn("all users of this host can read the network file '%s' and join the network; run chmod o-r on it", path);
+	if (S_ISREG(about.st_mode) && (about.st_mode & S_IWOTH) != 0)
+		warn("all users of this host can change the secret in the network file '%s'; run chmod o-w on it", path);
+	close(fd);
+	return size;
+}
+
+/* Returns whether an id stands among other text, such as quotes or NAME=. All of it would be another name. */
+static bool has_id_inside(const char *name)
+{
+	for (;;) {
+		size_t digits = strspn(name, "0123456789abcdefABCDEF");
+
+		if (digits == 2 * ID_SIZE)
+			return true;
+		if (name[digits] == '\0')
+			return false;
+		name += digits + 1;
+	}
+}
+
+struct id network_file_read(const char *path, bool *is_word)
+{
+	uint8_t text[FILE_SIZE_MAX];
+	struct bytes line = one_line(text, read_whole(path, text));
+	char name[FILE_SIZE_MAX + 1] = "";
+	struct id id;
+
+	if (line.size == 0)
+		refuse(path, "it is empty");
+	memcpy(name, line.data, line.size);
+	if (strlen(name) < line.size)
+		refuse(path, "it is not plain text: it contains a NUL byte");
+	if (strpbrk(name, "\r\n"))
+		refuse(path, "it has several lines, but must contain only the network secret");   /* a comment in front would be a name that others guess */
+	*is_word = id_from_hex(name, &id) != OK;
+	if (*is_word && id_from_text(name, &id) != OK)
+		refuse(path, "a hexadecimal network secret must have exactly 64 digits");
+	if (*is_word && has_id_inside(name))
+		refuse(path, "it contains other text, such as quotes, around the 64 digits of the network secret");
+	memory_wipe(text, sizeof text);
+	memory_wipe(name, sizeof name);
+	return id;
+}

@@ -1,0 +1,139 @@
+/*
+ * options_tell.c - what a program says on stderr besides its log.
+ *
+ * An error says what happened, where the program looked, and what to type next. The first line is for machines and
+ * people. The hints after it are for people only (on a terminal, or with -v), so that log files do not fill with
+ * advice.
+ */
+#include "cmd/options/options_internal.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "cmd/options/exit.h"
+
+#define HINTS_MAX 4
+#define LINE_SIZE 4096
+#define VISIBLE_SIZE (LINE_SIZE * 4)     /* a control character takes up to four */
+
+/* A process is one program with one stderr, so here a global variable describes reality. */
+static struct {
+	const char *name;
+	bool quiet;
+	bool verbose;
+	bool is_over;          /* an unfinished line of progress is on the terminal */
+} speaker;
+
+static const char *speaker_name(void)
+{
+	return speaker.name ? speaker.name : program_invocation_short_name;
+}
+
+void options_tell_as(const char *name, bool quiet, bool verbose)
+{
+	speaker.name = name;
+	speaker.quiet = quiet;
+	speaker.verbose = verbose;
+}
+
+void options_tell_over(bool is_open)
+{
+	speaker.is_over = is_open;
+}
+
+void options_tell_clear(void)
+{
+	if (speaker.is_over && tcgetpgrp(STDERR_FILENO) == getpgrp())   /* in the background, the line is a shell's by now */
+		fputs("\r\033[K", stderr);
+	speaker.is_over = false;
+}
+
+/*
+ * Writes control characters as \r or \x1b. A message may quote a file, a peer or another program, and none of these is to
+ * move the cursor of whoever reads it.
+ */
+static void make_visible(const char *text, char out[VISIBLE_SIZE])
+{
+	size_t at = 0;
+
+	for (; *text; text++) {
+		uint8_t byte = (uint8_t)*text;
+
+		if (byte == '\r' || byte == '\n')
+			at += (size_t)snprintf(out + at, VISIBLE_SIZE - at, "\\%c", byte == '\r' ? 'r' : 'n');
+		else if ((byte < 0x20 && byte != '\t') || byte == 0x7F)
+			at += (size_t)snprintf(out + at, VISIBLE_SIZE - at, "\\x%02x", byte);
+		else
+			out[at++] = *text;
+	}
+	out[at] = '\0';
+}
+
+/* Prints a line with one write, because other programs may use the same stderr. */
+__attribute__((format(printf, 2, 0)))
+static void say(const char *kind, const char *format, va_list arguments)
+{
+	char text[LINE_SIZE], visible[VISIBLE_SIZE];
+
+	vsnprintf(text, sizeof text, format, arguments);
+	make_visible(text, visible);
+	dprintf(STDERR_FILENO, "%s: %s: %s\n", speaker_name(), kind, visible);
+}
+
+__attribute__((format(printf, 3, 0)))
+static void tell(const char *slug, const char *const *hints, const char *format, va_list arguments)
+{
+	char kind[64];
+
+	options_tell_clear();
+	snprintf(kind, sizeof kind, "error[%s]", slug);
+	say(kind, format, arguments);
+	if (hints && (speaker.verbose || isatty(STDERR_FILENO)))
+		for (size_t i = 0; i < HINTS_MAX && hints[i]; i++)
+			fprintf(stderr, "  %s\n", hints[i]);
+}
+
+void fail(int status, const char *slug, const char *const *hints, const char *format, ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	tell(slug, hints, format, arguments);
+	va_end(arguments);
+	exit(status);
+}
+
+void report(const char *slug, const char *const *hints, const char *format, ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	tell(slug, hints, format, arguments);
+	va_end(arguments);
+}
+
+void warn(const char *format, ...)
+{
+	va_list arguments;
+
+	if (speaker.quiet)
+		return;
+	options_tell_clear();
+	va_start(arguments, format);
+	say("warning", format, arguments);
+	va_end(arguments);
+}
+
+void usage_error(const char *format, ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	say("error[usage]", format, arguments);
+	va_end(arguments);
+	fprintf(stderr, "try: %s -h\n", speaker_name());
+	exit(EXIT_USAGE);
+}

@@ -1,0 +1,331 @@
+/*
+ * session.c - see session.h.
+ */
+#include "cmd/session/session.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/memory.h"
+#include "cmd/session/awaited.h"
+#include "cmd/options/discover.h"
+#include "cmd/options/key_file.h"
+#include "cmd/options/host_service.h"
+#include "cmd/session/manager.h"
+#include "runtime/bearer.h"
+#include "keys/key.h"
+
+static const char *const bind_hints[] = {"the port is in use: choose another with -b HOST:PORT, or any free port with -b HOST:0", NULL};
+
+static void load_identity(struct session *session, const char *path)
+{
+	if (path)
+		key_file_load(path, &session->identity);
+	else
+		key_random(&session->identity);
+}
+
+/* Only the peer that a ticket names can present it, and without -i we are a new peer each time. */
+static void warn_of_others_tickets(const struct bearer *bearer, const struct common *common, const struct id *self)
+{
+	for (size_t i = 0; i < common->tickets.count; i++)
+		if (!jwt_names(bearer_ticket(bearer, i), self))
+			warn("the ticket in '%s' is for another peer id%s", common->tickets.text[i],
+				common->identity_path ? "" : "; without -i, this node has a new id on each run");
+}
+
+static struct bearer *open_bearer(const struct session *session)
+{
+	const struct common *common = session->common;
+	struct bearer *bearer = NULL;
+	const char *path;
+	enum error error;
+
+	if (common->tickets.count == 0)
+		return NULL;
+	error = bearer_open(common->tickets.text, common->tickets.count, &bearer, &path);
+	if (error == ERROR_FULL)
+		usage_error("--ticket: a node can present at most %d tickets; '%s' is one too many", CARD_TICKETS_MAX, path);
+	if (error == ERROR_SYSTEM)
+		fail(EXIT_CONFIG, "ticket", NULL, "ticket file '%s': %s", path, strerror(errno));
+	if (error != OK)
+		fail(EXIT_CONFIG, "ticket", NULL, "'%s' does not contain a ticket (JWT)", path);
+	warn_of_others_tickets(bearer, common, &session->identity.public_key);
+	return bearer;
+}
+
+/* ---- turns: the session's, then the program's ---- */
+
+static bool is_on_this_host_only(const struct session *session)
+{
+	struct dial own = runtime_token(session->runtime);
+
+	for (size_t i = 0; i < own.count; i++)
+		if (!address_is_loopback(&own.address[i]))
+			return false;
+	return true;
+}
+
+static void linger(struct session *session, msec now, bool takes_facts)
+{
+	session->is_lingering = session->linger.turn(session->linger.self, now, takes_facts);
+	if (!session->is_lingering)
+		runtime_leave(session->runtime, LEAVE_WITHIN);
+}
+
+static void turn(void *self, msec now)
+{
+	struct session *session = self;
+
+	if (session->is_lingering) {
+		linger(session, now, true);
+		return;
+	}
+	if (now >= session->judge_at) {
+		session->judge_at = MSEC_NEVER;
+		if (!is_on_this_host_only(session))
+			warn("the secret of network '%s' can be guessed, which lets an attacker join; create one with 'mosaik-key network FILE' "
+				"and use --network-file", session->common->network_text);
+	}
+	session->program->turn(session->player, now);
+}
+
+static msec deadline(void *self)
+{
+	struct session *session = self;
+	msec due = msec_min(session->judge_at, awaited_deadline(runtime_now(session->runtime)));
+
+	if (session->is_lingering)
+		return session->linger.deadline(session->linger.self);
+	return session->program->deadline ? msec_min(due, session->program->deadline(session->player)) : due;
+}
+
+static void on_signal(void *self, int number)
+{
+	struct session *session = self;
+
+	if (session->program->signal)
+		session->program->signal(session->player, number);
+}
+
+/* What others read in lists. Writes to out the host's own name if the user gives none. */
+static const char *name_host(const struct common *common, char out[ENTRY_HOST_MAX + 1])
+{
+	const char *name = common->host_name;
+
+	if (name && strlen(name) > ENTRY_HOST_MAX)
+		usage_error("--name: '%s' has more than %u bytes", name, ENTRY_HOST_MAX);
+	if (name && *name != '\0' && !card_is_name(bytes_of_text(name)))
+		usage_error("--name: the host name must be UTF-8 without control characters");
+	if (name || common->hides_host)
+		return name && *name != '\0' ? name : NULL;
+	out[ENTRY_HOST_MAX] = '\0';
+	return gethostname(out, ENTRY_HOST_MAX) == 0 ? out : NULL;
+}
+
+static const struct program around = {turn, deadline, on_signal};
+
+static void open_runtime(struct session *session, const struct session_options *options)
+{
+	const struct common *common = options->common;
+	char host[ENTRY_HOST_MAX + 1];
+	bool is_served = !common->no_local && host_service_token(&common->network, session->service);
+	struct runtime_options wanted = {.network = common->network, .identity = &session->identity,
+		.bind = common->bind_text ? common->bind_text : options->bind, .peer = common->peers.text,
+		.peer_count = common->peers.count, .tag = common->tags.text, .tag_count = common->tags.count, .bearer = open_bearer(session),
+		.advertise = options->advertise, .guest = options->guest, .local = !common->no_local, .leads = options->leads,
+		.has_store = options->has_store, .shares = options->shares, .brief = options->brief, .lan = common->ways & DISCOVER_MDNS,
+		.dht_routers = common->ways & DISCOVER_DHT ? discover_routers() : NULL, .no_names = common->no_names,
+		.host = options->guest ? NULL : name_host(common, host),
+		.record_max = options->record_max, .relay_rate = options->relay_rate, .purge_after = options->purge_after, .stays_on_hangup = options->stays_on_hangup, .log_level = options_log_level(common),
+		.program_name = program_invocation_short_name, .warn = warn, .program = &around, .self = session};
+	const char *what = "";
+	enum error error;
+
+	if (is_served && options->guest) {
+		wanted.service = session->service;
+	} else if (is_served && common->peers.count == 0) {
+		session->service_peer = session->service;
+		wanted.peer = &session->service_peer;
+		wanted.peer_count = 1;
+	}
+	error = runtime_open(&wanted, &session->runtime, &what);
+	if (error == OK)
+		return;
+	if (error == ERROR_SYSTEM)
+		fail(EXIT_SYSTEM, "bind", errno == EADDRINUSE ? bind_hints : NULL, "cannot open a UDP socket on %s: %s", what, strerror(errno));
+	if (error == ERROR_BAD_TEXT)
+		usage_error("'%s' is not an address (HOST:PORT, or PEERID@HOST:PORT for a peer)", what);
+	fail(EXIT_SYSTEM, error_name(error), NULL, "cannot start: %s", error_text(error));
+}
+
+void session_open(struct session *session, const struct session_options *options)
+{
+	const struct common *common = options->common;
+
+	memset(session, 0, sizeof *session);
+	session->common = common;
+	session->closing = options->closing;
+	session->self = options->self;
+	session->program = options->program;
+	session->player = options->self;
+	session->judge_at = MSEC_NEVER;
+	if (options->identity)
+		session->identity = *options->identity;
+	else
+		load_identity(session, common->identity_path);
+	open_runtime(session, options);
+	session->started_at = runtime_now(session->runtime);
+	if (common->network_is_word && !options->guest)
+		session->judge_at = session->started_at + (common->ways & DISCOVER_MDNS ? 0 : LONG_RUNNING);   /* the LAN can test guesses at once */
+	session->deadline = MSEC_NEVER;
+	if (common->timeout != MSEC_NEVER && common->timeout > 0)
+		session->deadline = session->started_at + common->timeout;
+	session->stats_due = MSEC_NEVER;
+	if (common->stats != MSEC_NEVER)
+		session->stats_due = session->started_at + common->stats;
+}
+
+int session_run(struct session *session)
+{
+	runtime_run(session->runtime);
+	if (session->closing)
+		session->closing(session->self);
+	runtime_close(session->runtime);
+	memory_wipe(&session->identity, sizeof session->identity);
+	memory_free(session->told);
+	if (session->died_of != 0)
+		runtime_die_of(session->died_of);
+	return session->status;
+}
+
+void session_ready(struct session *session)
+{
+	manager_tell("READY=1");
+	if (session->common->ready_fd == UINT64_MAX)
+		return;
+	if (write((int)session->common->ready_fd, "\n", 1) != 1)
+		warn("cannot write to descriptor %llu of --ready-fd: %s", (unsigned long long)session->common->ready_fd, strerror(errno));
+	else if (session->common->ready_fd > STDERR_FILENO)
+		close((int)session->common->ready_fd);
+}
+
+void session_leave(struct session *session, int status)
+{
+	if (session->leaving)
+		return;
+	session->leaving = true;
+	session->status = status;
+	if (status == 128 + SIGPIPE)
+		session->died_of = SIGPIPE;
+	session->is_lingering = session->linger.turn && status != EXIT_REFUSED;
+	if (session->is_lingering)
+		linger(session, runtime_now(session->runtime), false);
+	else
+		runtime_leave(session->runtime, LEAVE_WITHIN);
+}
+
+void session_leave_signal(struct session *session, int signal_number)
+{
+	if (!session->leaving)
+		session->died_of = signal_number;
+	session_leave(session, 128 + signal_number);
+}
+
+static bool is_alone(const struct session *session)
+{
+	struct node *node = runtime_node(session->runtime);
+
+	return node_catalog(node)->live <= 1 && node_neighbours(node) == 0;   /* the one that is listed is us */
+}
+
+static const char *trouble_words(enum error reason)
+{
+	if (reason == ERROR_DIFFERENT_NETWORK)
+		return "is in another network (-n)";
+	if (reason == ERROR_WRONG_PEER)
+		return "does not have the peer id given in -p: it is another node, or has a new key";
+	return reason == ERROR_REFUSED ? "does not answer: no process listens on that port" :
+		"does not answer: start mosaik-bootstrap there, or allow UDP in its firewall";
+}
+
+/* The address is tried for ever, and nothing else would say why nothing happens. */
+static void tell_trouble(struct session *session, const struct node_fact *fact)
+{
+	char address[ADDRESS_TEXT_SIZE];
+
+	session->release_differs = session->release_differs || error_is_of_release(fact->reason);
+	/* Others may be found in a moment, on this host or through another -p. */
+	if (runtime_now(session->runtime) - session->started_at < ALONE_FOR || !is_alone(session))
+		return;
+	for (size_t i = 0; i < session->told_count; i++)
+		if (address_equal(&session->told[i], &fact->address))
+			return;
+	session->told = memory_grow(session->told, &session->told_capacity, session->told_count + 1, sizeof *session->told);
+	session->told[session->told_count++] = fact->address;
+	if (error_is_of_release(fact->reason))
+		return;   /* the user was told when the node was met */
+	address_format(&fact->address, address);
+	warn("found no node of network '%s': the peer at %s %s; retrying", session->common->network_text, address,
+		trouble_words(fact->reason));
+}
+
+bool session_hear(struct session *session, const struct node_fact *fact)
+{
+	struct dial own;
+	char theirs[ADDRESS_TEXT_SIZE], ours[ADDRESS_TEXT_SIZE] = "an unknown address", id[ID_SHORT_SIZE];
+
+	if (fact->kind == NODE_BOOTSTRAP_FAILED && !session->leaving)
+		tell_trouble(session, fact);
+	if (fact->kind != NODE_DUPLICATE || session->leaving)
+		return false;
+	own = runtime_token(session->runtime);
+	id_format_short(&fact->peer, id);
+	address_format(&fact->address, theirs);
+	if (own.count > 0)
+		address_format(&own.address[0], ours);
+	if (!fact->is_newer) {
+		warn("identity %s is in use twice: a newer process at %s was refused; this node is at %s", id, theirs, ours);
+		return false;
+	}
+	report("duplicate-identity", NULL, "identity %s is in use by an older process at %s; this node is at %s", id, theirs, ours);
+	node_give_way(runtime_node(session->runtime));
+	return true;
+}
+
+const char *session_host_of(const struct session *session, const struct id *peer)
+{
+	const struct catalog_peer *known = catalog_find(node_catalog(runtime_node(session->runtime)), peer);
+
+	return known ? known->entry->card.host : NULL;
+}
+
+int session_found_nobody(const struct session *session)
+{
+	return session->release_differs && is_alone(session) ? EXIT_PROTOCOL : EXIT_UNAVAILABLE;
+}
+
+bool session_is_late(const struct session *session, msec now)
+{
+	return now >= session->deadline;
+}
+
+bool session_stats_due(struct session *session, msec now)
+{
+	if (now < session->stats_due)
+		return false;
+	session->stats_due = now + session->common->stats;
+	return true;
+}
+
+bool session_stats_last(const struct session *session)
+{
+	return session->common->stats != MSEC_NEVER && !session->leaving;
+}
+
+msec session_deadline(const struct session *session)
+{
+	return msec_min(session->deadline, session->stats_due);
+}

@@ -1,0 +1,159 @@
+/*
+ * journal_internal.h - the state that the parts of the journal share.
+ *
+ *      journal.c          opening, closing, notices
+ *      journal_table.c    the list of segments, and estimates from it
+ *      journal_recover.c  what the files hold at the start
+ *      journal_write.c    appending; decides what the writer thread does next
+ *      journal_job.c      the writer thread's system calls
+ *      journal_trim.c     retention
+ *      journal_read.c     reading, in another thread
+ *
+ * Only the loop touches `struct journal`. A thread uses its own job and nothing else; synced bytes never change.
+ */
+#ifndef STORE_JOURNAL_INTERNAL_H
+#define STORE_JOURNAL_INTERNAL_H
+
+#include <uv.h>
+
+#include "journal/journal.h"
+#include "journal/journal_places.h"
+#include "journal/journal_scan.h"
+
+#define JOURNAL_CURSORS 16       /* readers that continue without a search */
+#define JOURNAL_AGE_PARTS 8      /* a segment spans at most this fraction of the retention */
+#define JOURNAL_MARKER ".first"  /* suffix of the file that records a deletion in place of `places` */
+#define JOURNAL_MARKER_SIZE (JOURNAL_NAME_SIZE + sizeof JOURNAL_MARKER)
+
+/* One round of the writer thread. */
+struct journal_job {
+	int directory;
+	struct journal_file
+		tail; /* the last segment; fd -1: it is still to be created, unless `size` says that it has a header */
+	uint64_t marker;          /* the offset in the name of the marker file; 0: there is none */
+
+	struct buffer places; /* the file to write; empty: none */
+	struct queue gone;    /* uint64_t: segments to delete */
+	uint64_t first;       /* the first offset that remains after that */
+	struct queue batches; /* struct journal_batch, borrowed from `waiting` */
+	bool needs_places;    /* batches may be written only after the places */
+
+	size_t written; /* batches that were synced */
+	int places_error, batches_error;
+};
+
+struct journal_reading {
+	int directory;
+	struct id stream;
+	struct journal_entry segment;
+	uint64_t end;      /* offset after the segment's last record */
+	uint64_t sequence; /* that was requested */
+	struct journal_cursor cursor;
+
+	struct journal_part part; /* without records: the whole damaged range, which may begin before `sequence` */
+	bool has_bad_header;
+	int error;
+};
+
+/* Work in the thread pool that journal_close can wait for without running the loop. */
+struct journal_task {
+	uv_work_t work;
+	uv_sem_t done;
+	bool is_running; /* its result was not collected yet */
+	bool is_queued;  /* libuv has not called back yet */
+};
+
+/* A notice without its long path. */
+struct journal_event {
+	enum journal_notice_kind kind;
+	uint64_t segment;
+	uint64_t first, count, bytes;
+};
+
+struct journal_range {
+	uint64_t first, end;
+};
+
+/* When the batch at this offset was written. */
+struct journal_mark {
+	uint64_t sequence;
+	msec wall;
+};
+
+struct journal {
+	struct journal_options options;
+	int directory;
+	int lock;
+	int error;
+	struct journal_places state; /* what the next version of `places` will hold; it always has a segment */
+	struct queue marks;          /* struct journal_mark, ascending */
+	struct queue events;         /* struct journal_event */
+	struct queue damaged;        /* struct journal_range: reported in this run */
+	struct id boot_id;
+	msec trimmed_at; /* MSEC_NEVER: not in this run */
+
+	uint64_t next;        /* offset of the next record to be appended */
+	struct queue waiting; /* struct journal_batch: not synced yet */
+	size_t pending;       /* bytes of memory that these take */
+	struct queue stored;  /* struct journal_batch: synced, not returned yet */
+	struct queue gone;    /* uint64_t: segments that are still to be deleted */
+	uint64_t places_given, places_in_job, places_synced;
+	bool is_stale;  /* `places` lacks something, and is written when `record` fires */
+	bool is_urgent; /* it is written with the next job */
+	bool has_run;   /* it holds this run */
+	bool is_deleting;
+	int places_full, batches_full; /* ENOSPC or EDQUOT if the last attempt did not fit, else 0 */
+	bool may_retry;
+	struct journal_job job;
+	struct journal_task writer;
+	uv_timer_t retry, record;
+
+	struct queue wanted; /* uint64_t: offsets to read */
+	struct queue parts;  /* struct journal_part */
+	struct {
+		uint64_t segment;
+		struct journal_cursor at;
+	} cursor[JOURNAL_CURSORS];
+	size_t next_cursor;
+	struct journal_reading reading;
+	struct journal_task reader;
+
+	bool is_closed;
+	int open_timers;
+};
+
+/* journal.c */
+void journal_notify(struct journal *journal, struct journal_event event);
+/* Gives notices for the parts of the range that were not reported before. */
+void journal_report_damage(struct journal *journal, uint64_t segment, struct journal_range range);
+void journal_report_header(struct journal *journal, struct journal_entry *segment);
+void journal_task_start(struct journal *journal, struct journal_task *task, uv_work_cb work, uv_after_work_cb after);
+/* For the callback of a task. false: the journal was closed meanwhile, and may be freed now. */
+bool journal_task_end(struct journal *journal, struct journal_task *task);
+
+/* journal_table.c */
+size_t journal_table_count(const struct journal *journal);
+struct journal_entry *journal_table_at(const struct journal *journal, size_t n);
+struct journal_entry *journal_table_last(const struct journal *journal);
+uint64_t journal_table_end(const struct journal *journal, size_t n);         /* offset after the records of segment n */
+size_t journal_table_find(const struct journal *journal, uint64_t sequence); /* the segment that holds it, or the nearest */
+uint64_t journal_table_bytes(const struct journal *journal, size_t n);       /* of segment n and all later ones */
+uint64_t journal_table_segment_max(const struct journal *journal);           /* bytes after which a segment is complete */
+void journal_table_add(struct journal *journal, struct journal_entry entry);
+void journal_table_note(struct journal *journal, uint64_t sequence, msec wall); /* the last segment has a batch there */
+
+/* journal_recover.c: compares the stored list of segments with the files, and corrects it. Returns 0 or errno. */
+int journal_recover(struct journal *journal, bool has_lost_places);
+
+/* journal_write.c */
+void journal_write_start(struct journal *journal);   /* starts a job if there is work and none is running */
+void journal_write_collect(struct journal *journal); /* takes over the result of a job */
+void journal_write_now(struct journal *journal);     /* runs jobs in this thread for as long as they make progress */
+void journal_write_roll(struct journal *journal);    /* begins a new segment at the synced end */
+
+/* journal_job.c */
+void journal_job_run(struct journal_job *job);
+void journal_job_marker_name(uint64_t first, char out[JOURNAL_MARKER_SIZE]);
+bool journal_job_is_full(int error);
+
+#endif

@@ -1,0 +1,143 @@
+/*
+ * journal_job.c - one round of the writer thread: the last segment's header, `places`, deletions, batches.
+ *
+ * `places` is written before segments are deleted, so that a missing file always means damage. If the disk has no room for it, an
+ * empty marker file records the deletion instead. Deletions precede batches, because they make room.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "journal/journal_internal.h"
+
+bool journal_job_is_full(int error)
+{
+	return error == ENOSPC || error == EDQUOT;
+}
+
+void journal_job_marker_name(uint64_t first, char out[JOURNAL_MARKER_SIZE])
+{
+	snprintf(out, JOURNAL_MARKER_SIZE, "%020llu" JOURNAL_MARKER, (unsigned long long)first);
+}
+
+/* Opens the last segment, and gives it a synced header if it has none. Without room for that, the empty file remains. */
+static int prepare_tail(struct journal_job *job)
+{
+	struct journal_file *tail = &job->tail;
+	char name[JOURNAL_NAME_SIZE];
+	int error;
+
+	if (tail->fd < 0) {
+		journal_segment_name(tail->first, name);
+		tail->fd = openat(job->directory, name, O_WRONLY | O_CLOEXEC | (tail->size == 0 ? O_CREAT : 0), 0600);
+		if (tail->fd < 0)
+			return errno;
+	}
+	if (tail->size > 0)
+		return 0;
+	error = journal_segment_begin(tail);
+	if (fsync(tail->fd) != 0 || fsync(job->directory) != 0) {
+		error = errno;
+		tail->size = 0;
+	}
+	return error;
+}
+
+static void remove_marker(struct journal_job *job)
+{
+	char name[JOURNAL_MARKER_SIZE];
+
+	if (job->marker == 0)
+		return;
+	journal_job_marker_name(job->marker, name);
+	(void)unlinkat(job->directory, name, 0);
+	job->marker = 0;
+}
+
+static void put_marker(struct journal_job *job)
+{
+	char name[JOURNAL_MARKER_SIZE];
+	int fd;
+
+	if (job->marker == job->first)
+		return;
+	journal_job_marker_name(job->first, name);
+	fd = openat(job->directory, name, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	if (fd < 0)
+		return;
+	close(fd);
+	(void)fsync(job->directory);
+	remove_marker(job);
+	job->marker = job->first;
+}
+
+static void delete_segments(struct journal_job *job)
+{
+	char name[JOURNAL_NAME_SIZE];
+	uint64_t first;
+
+	while (queue_take(&job->gone, &first, sizeof first)) {
+		if (job->places_error != 0)
+			put_marker(job); /* if no inode is free, this succeeds after the first deletion */
+		journal_segment_name(first, name);
+		(void)unlinkat(job->directory, name, 0); /* if it stays, the next start deletes it */
+	}
+	if (job->places_error != 0) {
+		put_marker(job);
+		(void)fsync(job->directory); /* some file systems reuse blocks only after a commit */
+	}
+}
+
+static void write_places(struct journal_job *job)
+{
+	job->places_error = journal_places_write(job->directory, buffer_bytes(&job->places));
+	if (job->places_error == 0)
+		remove_marker(job);
+}
+
+/* Syncs as many whole batches as fit. Everything else is cut, so that a later sync cannot make it look stored. */
+static int write_batches(struct journal_job *job)
+{
+	struct journal_file *tail = &job->tail;
+	uint64_t before = tail->size;
+	int error = journal_segment_append(tail, job->batches.item, job->batches.count, &job->written);
+
+	if (error != 0 && ftruncate(tail->fd, (off_t)tail->size) != 0)
+		error = errno;
+	if (job->written == 0 || fdatasync(tail->fd) == 0)
+		return error;
+	error = errno;
+	job->written = 0;
+	tail->size = before;
+	if (ftruncate(tail->fd, (off_t)before) != 0)
+		return errno;
+	(void)fdatasync(tail->fd);
+	return error;
+}
+
+void journal_job_run(struct journal_job *job)
+{
+	/* The new segment comes first: older versions refuse it before they change anything, and it preserves the next offset. */
+	int tail_error = prepare_tail(job);
+
+	job->written = 0;
+	job->places_error = 0;
+	if (job->places.size > 0)
+		write_places(job);
+	if (!queue_is_empty(&job->gone) && (job->places_error == 0 || journal_job_is_full(job->places_error))) {
+		delete_segments(job);
+		if (job->places_error != 0)
+			write_places(job);
+		if (journal_job_is_full(tail_error))
+			tail_error = prepare_tail(job);
+	}
+	if (queue_is_empty(&job->batches))
+		job->batches_error = journal_job_is_full(tail_error) ? 0 : tail_error;
+	else if (tail_error != 0)
+		job->batches_error = tail_error;
+	else if (job->needs_places && job->places_error != 0)
+		job->batches_error = job->places_error;
+	else
+		job->batches_error = write_batches(job);
+}

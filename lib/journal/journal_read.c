@@ -1,0 +1,251 @@
+/*
+ * journal_read.c - reading, one request at a time in the thread pool.
+ *
+ *     journal_read -> wanted -> reading -> parts -> journal_next_part
+ */
+#include <errno.h>
+
+#include "base/check.h"
+#include "journal/journal_internal.h"
+
+void journal_part_fini(struct journal_part *part)
+{
+	struct stamp_span span;
+
+	while (queue_take(&part->stamps, &span, sizeof span))
+		stamp_drop(&span.stamp);
+	queue_fini(&part->stamps);
+	blob_drop(part->records);
+	part->records = NULL;
+}
+
+static int open_segment(struct journal_scan *scan, const struct journal_reading *reading)
+{
+	char name[JOURNAL_NAME_SIZE];
+	int error;
+
+	journal_segment_name(reading->segment.first, name);
+	error = journal_scan_open(scan, reading->directory, name, &reading->stream, reading->segment.first);
+	if (error != 0)
+		return error;
+	if (scan->file.size > reading->segment.size)
+		scan->file.size = reading->segment.size;
+	scan->end = reading->end;
+	scan->at = reading->cursor;
+	return 0;
+}
+
+/* ---- in the thread ---- */
+
+static void add_stamp(struct journal_part *part, const struct journal_head *head)
+{
+	const struct stamp_span *span = part->stamps.item;
+	const struct stamp *last = part->stamps.count > 0 ? &span[part->stamps.count - 1].stamp : NULL;
+	struct bytes origin = bytes_of(head->origin, head->origin_size);
+	struct stamp stamp = {.produced = head->produced, .again = head->again};
+
+	if (origin.size > 0 && last && last->origin && bytes_equal(blob_bytes(last->origin), origin))
+		stamp.origin = blob_keep(last->origin);
+	else if (origin.size > 0)
+		stamp.origin = blob_copy(origin);
+	if (last && stamp_equal(last, &stamp))
+		stamp_drop(&stamp);
+	else
+		*(struct stamp_span *)queue_put(&part->stamps, sizeof *span) = (struct stamp_span){head->sequence, stamp};
+}
+
+/* Merges consecutive intact batches, beginning with `head`. false: that one is damaged. */
+static bool gather(struct journal_scan *scan, struct journal_head *head, struct journal_part *part)
+{
+	uint64_t start = head->position, left = scan->file.size - start;
+	size_t room = left < JOURNAL_PART_MAX ? (size_t)left : JOURNAL_PART_MAX;
+
+	room = room < head->size ? head->size : room;
+	*part = (struct journal_part){.records = blob_new(JOURNAL_HEADROOM, room), .sequence = head->sequence};
+	while (journal_scan_load(scan, head, part->records->data + part->records->end)) {
+		part->records->end += head->size;
+		part->count += head->count;
+		add_stamp(part, head);
+		journal_scan_pass(scan, head);
+		/* Headers count towards the limit, which bounds the stamps of many tiny batches. */
+		if (!journal_scan_find(scan, head) || head->sequence != scan->at.sequence ||
+			head->position + head->size - start > room)
+			break;
+	}
+	if (part->count == 0)
+		journal_part_fini(part);
+	return part->count > 0;
+}
+
+static void read_part(struct journal_scan *scan, uint64_t sequence, struct journal_part *part)
+{
+	struct journal_head head;
+	bool is_found;
+	uint64_t first;
+
+	while ((is_found = journal_scan_find(scan, &head)) && head.sequence + head.count <= sequence)
+		journal_scan_pass(scan, &head);
+	first = scan->at.sequence;
+	if (is_found && head.sequence <= sequence) {
+		if (gather(scan, &head, part))
+			return;
+		first = head.sequence;
+	}
+	/* The damage extends to the next intact batch. */
+	while (is_found && !(head.sequence > sequence && journal_scan_load(scan, &head, NULL))) {
+		journal_scan_pass(scan, &head);
+		is_found = journal_scan_find(scan, &head);
+	}
+	if (is_found)
+		scan->at = (struct journal_cursor){head.position, head.sequence};
+	*part = (struct journal_part){.sequence = first, .count = (is_found ? head.sequence : scan->end) - first};
+}
+
+static void read_segment(struct journal_reading *reading)
+{
+	struct journal_scan scan;
+	int error = open_segment(&scan, reading);
+
+	if (error == 0) {
+		read_part(&scan, reading->sequence, &reading->part);
+		reading->cursor = scan.at;
+		reading->has_bad_header = scan.has_bad_header;
+		error = scan.error;
+		journal_scan_close(&scan);
+	} else {
+		reading->part = (struct journal_part){.sequence = reading->segment.first,
+			.count = reading->end - reading->segment.first};
+	}
+	/* These say something about the file. Others, such as EMFILE or EACCES, must not make intact records count as lost. */
+	reading->error = error == ENOENT || error == EINVAL || error == EIO || error == EBADMSG || error == EUCLEAN ? 0 : error;
+}
+
+static bool is_in_segment(const struct journal_reading *reading)
+{
+	return reading->sequence >= reading->segment.first && reading->sequence < reading->end;
+}
+
+static void in_thread(uv_work_t *work)
+{
+	struct journal *journal = work->data;
+
+	if (is_in_segment(&journal->reading))
+		read_segment(&journal->reading);
+	uv_sem_post(&journal->reader.done);
+}
+
+/* ---- in the loop ---- */
+
+static void put_part(struct journal *journal, struct journal_part part)
+{
+	*(struct journal_part *)queue_put(&journal->parts, sizeof part) = part;
+}
+
+static struct journal_reading plan(const struct journal *journal, size_t n, uint64_t sequence)
+{
+	struct journal_reading reading = {.directory = journal->directory,
+		.stream = journal->options.stream,
+		.segment = *journal_table_at(journal, n),
+		.end = journal_table_end(journal, n),
+		.sequence = sequence};
+
+	reading.cursor = (struct journal_cursor){JOURNAL_SEGMENT_HEAD, reading.segment.first};
+	for (size_t i = 0; i < JOURNAL_CURSORS; i++) {
+		struct journal_cursor at = journal->cursor[i].at;
+
+		if (journal->cursor[i].segment == reading.segment.first && at.sequence <= sequence &&
+			at.sequence > reading.cursor.sequence)
+			reading.cursor = at;
+	}
+	return reading;
+}
+
+static void collect(struct journal *journal)
+{
+	struct journal_reading *reading = &journal->reading;
+	struct journal_part part = reading->part;
+	bool is_deleted = reading->segment.first < journal_table_at(journal, 0)->first;
+
+	reading->part = (struct journal_part){.records = NULL};
+	if (!is_in_segment(reading)) {
+		part.sequence = reading->sequence;
+		part.count = reading->sequence < reading->segment.first ? reading->segment.first - reading->sequence : 0;
+		put_part(journal, part);
+		return;
+	}
+	if (reading->error != 0) {
+		journal->error = journal->error != 0 ? journal->error : reading->error;
+		journal_part_fini(&part);
+		return;
+	}
+	if (reading->has_bad_header && !is_deleted && part.records)
+		journal_report_header(journal, journal_table_at(journal, journal_table_find(journal, reading->sequence)));
+	if (!part.records) {
+		uint64_t end = part.sequence + part.count;
+
+		ASSERT(part.sequence <= reading->sequence && reading->sequence < end && end <= journal->state.next);
+		if (!is_deleted)
+			journal_report_damage(journal, reading->segment.first, (struct journal_range){part.sequence, end});
+		part = (struct journal_part){.sequence = reading->sequence, .count = end - reading->sequence};
+	}
+	put_part(journal, part);
+	journal->cursor[journal->next_cursor].segment = reading->segment.first;
+	journal->cursor[journal->next_cursor].at = reading->cursor;
+	journal->next_cursor = (journal->next_cursor + 1) % JOURNAL_CURSORS;
+}
+
+static void after_thread(uv_work_t *work, int status);
+
+/* Every request goes through the thread pool, even one without records, so that each answer wakes the loop. */
+static void start(struct journal *journal)
+{
+	uint64_t sequence;
+
+	if (journal->reader.is_running || !queue_take(&journal->wanted, &sequence, sizeof sequence))
+		return;
+	journal->reading = plan(journal, journal_table_find(journal, sequence), sequence);
+	journal_task_start(journal, &journal->reader, in_thread, after_thread);
+}
+
+static void after_thread(uv_work_t *work, int status)
+{
+	struct journal *journal = work->data;
+
+	(void)status;
+	if (!journal_task_end(journal, &journal->reader))
+		return;
+	collect(journal);
+	start(journal);
+}
+
+void journal_read(struct journal *journal, uint64_t sequence)
+{
+	ASSERT(!journal->is_closed);
+	*(uint64_t *)queue_put(&journal->wanted, sizeof sequence) = sequence;
+	start(journal);
+}
+
+bool journal_next_part(struct journal *journal, struct journal_part *out)
+{
+	return queue_take(&journal->parts, out, sizeof *out);
+}
+
+uint64_t journal_since(const struct journal *journal, msec wall)
+{
+	struct journal_reading reading;
+	struct journal_scan scan;
+	struct journal_head head;
+	size_t n = 0;
+
+	while (n < journal_table_count(journal) && journal_table_at(journal, n)->until < wall)
+		n++;
+	if (n == journal_table_count(journal))
+		return journal->state.next;
+	reading = plan(journal, n, 0);
+	if (open_segment(&scan, &reading) != 0)
+		return reading.segment.first;
+	while (journal_scan_find(&scan, &head) && head.wall < wall)
+		journal_scan_pass(&scan, &head);
+	journal_scan_close(&scan);
+	return scan.at.sequence;
+}

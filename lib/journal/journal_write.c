@@ -1,0 +1,257 @@
+/*
+ * journal_write.c - appending, and the choice of the writer thread's next job.
+ *
+ *     journal_append -> waiting -> (written and synced by a job) -> stored -> journal_next_stored
+ */
+#include <unistd.h>
+
+#include "base/check.h"
+#include "journal/journal_internal.h"
+
+#define PENDING_MAX (8u * 1024 * 1024) /* bytes of memory in batches that wait for the disk */
+#define FULL_RETRY 500                 /* msec */
+#define RECORD_WITHIN 900              /* msec from a sync until `places` records it */
+
+static size_t memory_of(const struct blob *records)
+{
+	return records->capacity + sizeof(struct journal_batch);
+}
+
+/* Whether a batch of this time would make a segment that began at `since` span too long for its retention. */
+static bool is_too_late(const struct journal *journal, msec since, msec wall)
+{
+	msec age = journal->state.retention.age;
+
+	return age != MSEC_NEVER && (wall > since ? wall - since : since - wall) > age / JOURNAL_AGE_PARTS;
+}
+
+void journal_write_roll(struct journal *journal)
+{
+	journal_table_add(journal, (struct journal_entry){.first = journal->state.next, .since = MSEC_NEVER});
+}
+
+static void choose_batches(struct journal *journal)
+{
+	const struct journal_batch *batch = queue_first(&journal->waiting, sizeof *batch);
+	const struct journal_entry *last = journal_table_last(journal);
+	size_t count = journal->waiting.count - journal->waiting.first;
+	msec since;
+
+	if (last->first < journal->state.next &&
+		(last->size >= journal_table_segment_max(journal) || is_too_late(journal, last->since, batch->wall)))
+		journal_write_roll(journal);
+	last = journal_table_last(journal);
+	since = last->first < journal->state.next ? last->since : batch->wall;
+	for (size_t i = 0; i < count && !is_too_late(journal, since, batch[i].wall); i++)
+		*(struct journal_batch *)queue_put(&journal->job.batches, sizeof *batch) = batch[i];
+}
+
+/* Fills in the job. false: there is nothing to do now. */
+static bool plan(struct journal *journal)
+{
+	struct journal_job *job = &journal->job;
+	bool deletes = !queue_is_empty(&journal->gone), retries = journal->may_retry || deletes;
+	bool has_batches = !queue_is_empty(&journal->waiting) && (retries || (journal->batches_full == 0 && journal->has_run));
+	bool has_places = deletes || (journal->is_urgent && (retries || journal->places_full == 0));
+	struct queue empty = job->gone;
+
+	if (journal->error != 0 || (!has_batches && !has_places))
+		return false;
+	ASSERT(queue_is_empty(&job->batches) && queue_is_empty(&job->gone) && job->places.size == 0);
+	if (has_batches)
+		choose_batches(journal);
+	if (job->tail.first != journal_table_last(journal)->first) {
+		if (job->tail.fd >= 0)
+			close(job->tail.fd);
+		job->tail = (struct journal_file){-1, journal->options.stream, journal_table_last(journal)->first, 0};
+	}
+	if (has_places) {
+		journal_places_encode(&journal->state, &journal->options.stream, &job->places);
+		journal->places_in_job = journal->places_given;
+		journal->is_stale = journal->is_urgent = false;
+	}
+	job->gone = journal->gone;
+	job->first = journal_table_at(journal, 0)->first;
+	job->needs_places = !journal->has_run;
+	journal->gone = empty;
+	journal->is_deleting = deletes;
+	journal->may_retry = false;
+	return true;
+}
+
+/* Returns the error if it means a full disk, which is temporary. Any other error is final. */
+static int judge(struct journal *journal, int error)
+{
+	if (journal_job_is_full(error))
+		return error;
+	if (journal->error == 0)
+		journal->error = error;
+	return 0;
+}
+
+void journal_write_collect(struct journal *journal)
+{
+	struct journal_job *job = &journal->job;
+	struct journal_batch batch;
+	int batches_full = judge(journal, job->batches_error);
+
+	if (job->places.size > 0) {
+		journal->places_full = judge(journal, job->places_error);
+		journal->is_urgent = journal->is_urgent || job->places_error != 0;
+		if (job->places_error == 0) {
+			journal->places_synced = journal->places_in_job;
+			journal->has_run = true;
+		}
+	}
+	if (!queue_is_empty(&job->batches))
+		journal->batches_full = batches_full;
+	/* While a job without batches ran, journal_trim may have begun another segment. */
+	if (journal_table_last(journal)->first == job->tail.first)
+		journal_table_last(journal)->size = job->tail.size;
+	for (size_t i = 0; i < job->written && queue_take(&journal->waiting, &batch, sizeof batch); i++) {
+		journal_table_note(journal, batch.sequence, batch.wall);
+		journal->state.next = batch.sequence + batch.count;
+		journal->pending -= memory_of(batch.records);
+		journal->is_stale = true;
+		*(struct journal_batch *)queue_put(&journal->stored, sizeof batch) = batch;
+	}
+	job->batches.count = 0;
+	buffer_fini(&job->places);
+	journal->is_deleting = false;
+}
+
+void journal_write_now(struct journal *journal)
+{
+	bool has_batches = true;
+
+	journal->may_retry = true;
+	while (plan(journal)) {
+		journal_job_run(&journal->job);
+		journal_write_collect(journal);
+		has_batches = has_batches && journal->batches_full == 0 && !queue_is_empty(&journal->waiting);
+		if (!has_batches && journal->is_stale)
+			journal->is_urgent = true;
+	}
+}
+
+/* ---- in the background ---- */
+
+static void on_retry(uv_timer_t *timer)
+{
+	struct journal *journal = timer->data;
+
+	journal->may_retry = true;
+	journal_write_start(journal);
+}
+
+static void on_record(uv_timer_t *timer)
+{
+	struct journal *journal = timer->data;
+
+	journal->is_urgent = journal->is_urgent || journal->is_stale;
+	journal_write_start(journal);
+}
+
+static void in_thread(uv_work_t *work)
+{
+	struct journal *journal = work->data;
+
+	journal_job_run(&journal->job);
+	uv_sem_post(&journal->writer.done);
+}
+
+static void after_thread(uv_work_t *work, int status)
+{
+	struct journal *journal = work->data;
+
+	(void)status;
+	if (!journal_task_end(journal, &journal->writer))
+		return;
+	journal_write_collect(journal);
+	journal_write_start(journal);
+}
+
+void journal_write_start(struct journal *journal)
+{
+	if (!journal->writer.is_running && plan(journal))
+		journal_task_start(journal, &journal->writer, in_thread, after_thread);
+	if (journal->error != 0)
+		return;
+	if (journal_is_full(journal) && !uv_is_active((uv_handle_t *)&journal->retry))
+		uv_timer_start(&journal->retry, on_retry, FULL_RETRY, 0);
+	if (!journal->is_stale)
+		uv_timer_stop(&journal->record);
+	else if (!journal->is_urgent && !uv_is_active((uv_handle_t *)&journal->record))
+		uv_timer_start(&journal->record, on_record, RECORD_WITHIN, 0);
+}
+
+/* ---- the interface ---- */
+
+bool journal_has_room(const struct journal *journal)
+{
+	return journal->pending < PENDING_MAX && !journal_is_full(journal) && journal->error == 0;
+}
+
+void journal_append(struct journal *journal, struct blob *records, uint64_t count, msec wall, const struct stamp *stamp)
+{
+	struct journal_batch batch = {records, journal->next, count, msec_max(0, wall), stamp_keep(stamp)};
+
+	ASSERT(!journal->is_closed && count > 0 && blob_size(records) >= count);
+	*(struct journal_batch *)queue_put(&journal->waiting, sizeof batch) = batch;
+	journal->next += count;
+	journal->pending += memory_of(records);
+	journal_write_start(journal);
+}
+
+bool journal_next_stored(struct journal *journal, struct journal_batch *out)
+{
+	return queue_take(&journal->stored, out, sizeof *out);
+}
+
+uint64_t journal_written(const struct journal *journal)
+{
+	return journal->next;
+}
+
+uint64_t journal_synced(const struct journal *journal)
+{
+	return journal->state.next;
+}
+
+bool journal_is_idle(const struct journal *journal)
+{
+	return queue_is_empty(&journal->waiting) && queue_is_empty(&journal->stored);
+}
+
+bool journal_is_full(const struct journal *journal)
+{
+	return journal->error == 0 && (journal->batches_full != 0 || journal->places_full != 0);
+}
+
+int journal_error(const struct journal *journal)
+{
+	return journal->error;
+}
+
+void journal_put_places(struct journal *journal, struct bytes places)
+{
+	struct buffer copy = {0}; /* `places` may be the bytes that journal_open lent */
+
+	ASSERT(!journal->is_closed);
+	buffer_append(&copy, places);
+	buffer_fini(&journal->state.places);
+	journal->state.places = copy;
+	journal->places_given++;
+	journal->is_urgent = true;
+	journal_write_start(journal);
+}
+
+uint64_t journal_places_given(const struct journal *journal)
+{
+	return journal->places_given;
+}
+
+uint64_t journal_places_synced(const struct journal *journal)
+{
+	return journal->places_synced;
+}

@@ -1,0 +1,280 @@
+/*
+ * key.c - creating, loading and saving keys.
+ *
+ * Whoever can read a key file can be the node. So a file that others can read, or that somebody else owns, is refused
+ * rather than repaired: a person has to decide. A new file is written completely under another name and then gets its
+ * own, which fails if that exists. So no key is ever half written or overwritten.
+ */
+#include "keys/key.h"
+
+#include "base/check.h"
+#include "base/memory.h"
+#include "base/one_line.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define KEY_FILE_SIZE (2 * SEED_SIZE + 1)   /* hex digits and a newline */
+#define FILE_MAX 65536                      /* of a key, however it was saved */
+
+void key_entropy(void *out, size_t size)
+{
+	ssize_t got = getrandom(out, size, 0);
+	ASSERT(got == (ssize_t)size);   /* without random numbers there can be no key */
+}
+
+void key_random(struct keypair *out)
+{
+	key_entropy(out->seed, sizeof out->seed);
+	crypto_ed25519.derive(out);
+}
+
+static void from_id(struct id *seed, struct keypair *out)
+{
+	memcpy(out->seed, seed->byte, sizeof out->seed);
+	memory_wipe(seed, sizeof *seed);
+	crypto_ed25519.derive(out);
+}
+
+void key_from_seed_text(const char *text, struct keypair *out)
+{
+	struct id seed;
+
+	if (id_from_hex(text, &seed) != OK)
+		seed = id_hash(bytes_of_text(text));
+	from_id(&seed, out);
+}
+
+/* Checks that this is a regular file that we own and that nobody else may access. */
+static enum error check_file(int fd)
+{
+	struct stat stat;
+
+	if (fstat(fd, &stat) != 0)
+		return ERROR_SYSTEM;
+	if (!S_ISREG(stat.st_mode))
+		return ERROR_BAD_TEXT;
+	if (stat.st_uid != geteuid() || (stat.st_mode & (S_IRWXG | S_IRWXO)) != 0)
+		return ERROR_NOT_ALLOWED;
+	return OK;
+}
+
+/* Reads up to `size` bytes, fewer only at the end of the file. Returns -1 on failure, with errno set. */
+static ssize_t read_all(int fd, char *out, size_t size)
+{
+	size_t have = 0;
+
+	while (have < size) {
+		ssize_t got = read(fd, out + have, size - have);
+		if (got < 0 && errno == EINTR)
+			continue;
+		if (got < 0)
+			return -1;
+		if (got == 0)
+			break;
+		have += (size_t)got;
+	}
+	return (ssize_t)have;
+}
+
+enum error key_read_file(const char *path, bool only_ours, size_t most, struct buffer *out)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK), saved;   /* a pipe in its place must not block us */
+	size_t start = out->size;
+	enum error error = OK;
+	ssize_t size;
+
+	if (fd < 0)
+		return ERROR_SYSTEM;
+	if (only_ours)
+		error = check_file(fd);
+	if (error == OK) {
+		/* Ask for one byte more than allowed, to notice a larger file. */
+		size = read_all(fd, (char *)buffer_extend(out, most + 1), most + 1);
+		out->size = start + (size > 0 ? (size_t)size : 0);
+		error = size < 0 ? ERROR_SYSTEM : (size_t)size > most ? ERROR_FULL : OK;
+	}
+	saved = errno;
+	close(fd);
+	errno = saved;
+	return error;
+}
+
+enum error key_load(const char *path, struct keypair *out)
+{
+	struct buffer text = {0};
+	enum error error = key_read_file(path, true, FILE_MAX, &text);
+
+	if (error == OK) {
+		struct bytes line = one_line(text.data, text.size);
+		char digits[ID_TEXT_SIZE] = "";
+		struct id seed;
+
+		if (line.size == ID_TEXT_SIZE - 1)
+			memcpy(digits, line.data, line.size);
+		error = id_from_hex(digits, &seed);
+		if (error == OK)
+			from_id(&seed, out);
+		memory_wipe(digits, sizeof digits);
+	}
+	memory_wipe(text.data, text.size);
+	buffer_fini(&text);
+	return error == ERROR_FULL ? ERROR_BAD_TEXT : error;
+}
+
+enum error key_load_public(const char *path, struct public_key *out)
+{
+	struct buffer pem = {0};
+	enum error error = key_read_file(path, false, FILE_MAX, &pem);
+
+	if (error == OK)
+		error = public_key_parse(one_line(pem.data, pem.size), out);
+	buffer_fini(&pem);
+	return error == ERROR_FULL ? ERROR_BAD_TEXT : error;
+}
+
+/* Turns ASCII in UTF-16, as PowerShell and Notepad write it, into what it says. Returns whether it was that. */
+static bool narrow(struct buffer *secret)
+{
+	struct bytes line = is_utf16(buffer_bytes(secret)) ? one_line(secret->data, secret->size) : (struct bytes){NULL, 0};
+
+	if (line.size == 0 || line.data[0] > 0x7F)
+		return false;
+	buffer_drop_front(secret, (size_t)(line.data - secret->data));
+	secret->size = line.size;
+	return true;
+}
+
+/* Drops what people do not see of a line of text: its end, blank lines behind it, a byte-order mark. Other data stays as it is. */
+static void drop_unseen(struct buffer *secret)
+{
+	static const char mark[] = "\xEF\xBB\xBF";
+	size_t front = secret->size >= strlen(mark) && memcmp(secret->data, mark, strlen(mark)) == 0 ? strlen(mark) : 0;
+	size_t size = secret->size;
+
+	while (size > front && (secret->data[size - 1] == '\n' || secret->data[size - 1] == '\r'))
+		size--;
+	for (size_t i = front; i < size; i++)
+		if (secret->data[i] < 0x20 || secret->data[i] > 0x7E)
+			return;
+	secret->size = size;
+	buffer_drop_front(secret, front);
+}
+
+enum error key_load_secret(const char *path, size_t most, struct buffer *out)
+{
+	enum error error = key_read_file(path, true, most, out);
+
+	if (error == OK && !narrow(out))
+		drop_unseen(out);
+	return error;
+}
+
+static bool make_parents(const char *path)
+{
+	char *folder = memory_copy_text(path);
+	bool made = true;
+
+	for (char *slash = strchr(folder + 1, '/'); slash && made; slash = strchr(slash + 1, '/')) {
+		*slash = '\0';
+		made = mkdir(folder, 0700) == 0 || errno == EEXIST;
+		*slash = '/';
+	}
+	memory_free(folder);
+	return made;
+}
+
+static bool write_all(int fd, const char *data, size_t size)
+{
+	while (size > 0) {
+		ssize_t done = write(fd, data, size);
+		if (done < 0 && errno == EINTR)
+			continue;
+		if (done < 0)
+			return false;
+		data += done;
+		size -= (size_t)done;
+	}
+	return true;
+}
+
+/* A new name is durable only after its folder was synced. */
+static bool sync_folder(const char *path)
+{
+	char *folder = memory_copy_text(path);
+	char *slash = strrchr(folder, '/');
+
+	if (slash)
+		slash[slash == folder ? 1 : 0] = '\0';
+	int fd = open(slash ? folder : ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	memory_free(folder);
+	if (fd < 0)
+		return false;
+	bool done = fsync(fd) == 0;
+	close(fd);
+	return done;
+}
+
+static bool write_new(const char *path, const char *text)
+{
+	int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+
+	if (fd < 0)
+		return false;
+	/* fchmod, because a strict umask may have removed our own permissions. It never adds any. */
+	bool done = fchmod(fd, 0600) == 0 && write_all(fd, text, KEY_FILE_SIZE) && fsync(fd) == 0;
+	int saved = errno;
+	if (close(fd) != 0 && done) {
+		done = false;
+		saved = errno;
+	}
+	errno = saved;
+	return done;
+}
+
+/* Renames a file unless the other name exists. FAT has no hard links, and some file systems have nothing else that does it. */
+static bool name_new(const char *from, const char *to)
+{
+	int reason;
+
+	if (link(from, to) == 0)
+		return true;
+	reason = errno;
+	if (reason == EEXIST || renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE) == 0)
+		return reason != EEXIST;
+	if (errno == EINVAL || errno == ENOSYS)
+		errno = reason;
+	return false;
+}
+
+enum error key_save(const char *path, const struct keypair *pair)
+{
+	char text[ID_TEXT_SIZE + 1], temporary[PATH_MAX];
+	struct id seed;
+	int size = snprintf(temporary, sizeof temporary, "%s.%ld.new", path, (long)getpid());
+
+	if (size < 0 || (size_t)size >= sizeof temporary) {
+		errno = ENAMETOOLONG;
+		return ERROR_SYSTEM;
+	}
+	memcpy(seed.byte, pair->seed, sizeof seed.byte);
+	id_format(&seed, text);
+	text[KEY_FILE_SIZE - 1] = '\n';
+	bool done = make_parents(path) && write_new(temporary, text) && name_new(temporary, path);
+	int saved = errno;
+	unlink(temporary);
+	memory_wipe(text, sizeof text);
+	memory_wipe(&seed, sizeof seed);
+	if (done && !sync_folder(path)) {
+		done = false;
+		saved = errno;
+	}
+	errno = saved;
+	return done ? OK : ERROR_SYSTEM;
+}

@@ -1,0 +1,333 @@
+/*
+ * ledger.c - see ledger.h.
+ *
+ * Delivering and acknowledging change only one account. The sets over all accounts are computed when they are needed: about once
+ * a second, and when a consumer connects or leaves.
+ */
+#include "ledger/ledger.h"
+
+#include <string.h>
+
+#include "base/check.h"
+#include "base/memory.h"
+
+/* Of `finished`. Beyond it, the newest ranges are forgotten, so their records are delivered again. */
+#define FINISHED_RANGES_MAX (2 * LEDGER_OPEN_MAX)
+
+static struct account *account_of(struct list *node)
+{
+	return LIST_OF(node, struct account, place);
+}
+
+static struct open_record *record_of(struct list *node)
+{
+	return LIST_OF(node, struct open_record, place);
+}
+
+static void raise_to(uint64_t *value, uint64_t least)
+{
+	if (*value < least)
+		*value = least;
+}
+
+/* ---- accounts ---- */
+
+void account_set_criteria(struct account *account, const struct criteria *criteria)
+{
+	criteria_free(account->criteria);
+	account->criteria = criteria_copy(criteria);
+}
+
+void account_set_label(struct account *account, struct bytes label)
+{
+	if (label.size == 0)
+		return;
+	memory_free(account->label);
+	account->label = memory_new(label.size + 1);
+	memcpy(account->label, label.data, label.size);
+}
+
+uint64_t account_offset(const struct account *account)
+{
+	return account->open_count > 0 ? record_of(account->open.next)->offset : account->cursor;
+}
+
+uint64_t account_backlog(const struct account *account, uint64_t next)
+{
+	return account->open_count + (next - account->cursor);
+}
+
+struct open_record *account_open(struct account *account, uint64_t offset, struct bytes encoded)
+{
+	struct open_record *record = memory_new(sizeof *record + encoded.size);
+
+	ASSERT(account->is_group && account->open_count < LEDGER_OPEN_MAX);
+	ASSERT(account->open_count == 0 || record_of(account->open.prev)->offset < offset);
+	record->offset = offset;
+	record->is_marked = offset < account->exposed;
+	if (encoded.size > 0)
+		memcpy(record->own, encoded.data, encoded.size);
+	record->encoded = bytes_of(record->own, encoded.size);
+	list_init(&record->queue);
+	list_append(&account->open, &record->place);
+	account->open_count++;
+	account->open_bytes += encoded.size;
+	return record;
+}
+
+void account_load(struct account *account, struct open_record *record, struct bytes encoded)
+{
+	ASSERT(record->encoded.size == 0 && encoded.size > 0);
+	record->loaded = memory_copy(encoded.data, encoded.size);
+	record->encoded = bytes_of(record->loaded, encoded.size);
+	account->open_bytes += encoded.size;
+}
+
+void account_finish(struct account *account, struct open_record *record)
+{
+	ASSERT(account->open_count > 0 && account->open_bytes >= record->encoded.size);
+	list_remove(&record->place);
+	list_remove(&record->queue);
+	account->open_count--;
+	account->open_bytes -= record->encoded.size;
+	stamp_drop(&record->stamp);
+	memory_free(record->loaded);
+	memory_free(record);
+}
+
+static void finish_all(struct account *account)
+{
+	LIST_EACH_SAFE (node, after, &account->open)
+		account_finish(account, record_of(node));
+}
+
+void account_add_done(const struct account *account, struct ranges *set)
+{
+	struct ranges done = {.range = NULL};
+	uint64_t first = account->first;
+
+	LIST_EACH (node, &account->open) {
+		ranges_add(&done, first, record_of(node)->offset);
+		first = record_of(node)->offset + 1;
+	}
+	ranges_add(&done, first, account->cursor);
+	ranges_unite(set, &done);
+	ranges_fini(&done);
+}
+
+bool account_has_all(const struct account *account)
+{
+	return account->criteria == NULL && !account->has_gaps;
+}
+
+static void free_account(struct account *account)
+{
+	finish_all(account);
+	list_remove(&account->place);
+	criteria_free(account->criteria);
+	memory_free(account->label);
+	memory_free(account);
+}
+
+struct account *ledger_open_account(struct ledger *ledger, uint64_t first, const struct criteria *criteria)
+{
+	struct account *account = memory_new(sizeof *account);
+
+	ASSERT(first <= ledger->next);
+	account->first = account->cursor = first;
+	account->criteria = criteria_copy(criteria);
+	list_init(&account->open);
+	list_append(&ledger->accounts, &account->place);
+	return account;
+}
+
+static void limit(struct ranges *set)
+{
+	if (set->count > FINISHED_RANGES_MAX)
+		set->count = FINISHED_RANGES_MAX;
+}
+
+void ledger_close_account(struct ledger *ledger, struct account *account)
+{
+	account_add_done(account, &ledger->finished);
+	if (account_has_all(account))
+		account_add_done(account, &ledger->acknowledged);
+	if (account->is_group)
+		raise_to(&ledger->exposed, account->cursor > account->exposed ? account->cursor : account->exposed);
+	else if (account->cursor > account->first)
+		raise_to(&ledger->consumed, account->cursor);
+	if (account->has_successors)
+		succession_add(&ledger->succession, account->criteria, (struct range){account->first, account->cursor});
+	limit(&ledger->finished);
+	free_account(account);
+}
+
+struct account *ledger_find_group(const struct ledger *ledger, const struct id *name)
+{
+	LIST_EACH (node, &ledger->accounts)
+		if (account_of(node)->is_group && id_equal(&account_of(node)->name, name))
+			return account_of(node);
+	return NULL;
+}
+
+void ledger_rewind(struct ledger *ledger, struct account *account, uint64_t offset)
+{
+	ASSERT(account->is_group && offset <= ledger->next);
+	account_add_done(account, &ledger->finished);
+	ranges_add(&ledger->finished, account->first, offset);
+	limit(&ledger->finished);
+	finish_all(account);
+	raise_to(&account->exposed, account->cursor);
+	account->first = account->cursor = offset;
+	account->missed = 0;
+}
+
+/* ---- what follows from the accounts ---- */
+
+void ledger_unfinished(const struct ledger *ledger, struct ranges *out)
+{
+	struct ranges done = {.range = NULL};
+
+	ASSERT(out->count == 0);
+	LIST_EACH (node, &ledger->accounts)
+		account_add_done(account_of(node), &done);
+	ranges_add(out, ledger->first, ledger->next);
+	ranges_subtract(out, &ledger->finished);
+	ranges_subtract(out, &done);
+	ranges_fini(&done);
+}
+
+uint64_t ledger_first_unfinished(const struct ledger *ledger)
+{
+	struct ranges unfinished = {.range = NULL};
+	uint64_t first;
+
+	ledger_unfinished(ledger, &unfinished);
+	first = ranges_lowest(&unfinished, ledger->next);
+	ranges_fini(&unfinished);
+	return first;
+}
+
+/* A group can still deliver the open records that it has a copy of. */
+static void remove_copies(const struct ledger *ledger, struct ranges *set)
+{
+	LIST_EACH (node, &ledger->accounts) {
+		struct ranges copies = {.range = NULL};
+
+		if (set->count == 0)
+			return;
+		LIST_EACH (open, &account_of(node)->open)
+			if (record_of(open)->encoded.size > 0)
+				ranges_add(&copies, record_of(open)->offset, record_of(open)->offset + 1);
+		ranges_subtract(set, &copies);
+		ranges_fini(&copies);
+	}
+}
+
+void ledger_expire(struct ledger *ledger, uint64_t first)
+{
+	struct ranges unfinished = {.range = NULL};
+
+	ASSERT(first >= ledger->first && first <= ledger->next);
+	ledger_unfinished(ledger, &unfinished);
+	ranges_remove(&unfinished, first, UINT64_MAX);
+	remove_copies(ledger, &unfinished);
+	ledger->expired += ranges_size(&unfinished);
+	ranges_fini(&unfinished);
+	ranges_remove(&ledger->finished, 0, first);
+	ranges_remove(&ledger->acknowledged, 0, first);
+	succession_expire(&ledger->succession, first);
+	ledger->first = first;
+}
+
+void ledger_only_copy(const struct ledger *ledger, const struct account *group, struct ranges *out)
+{
+	struct ranges elsewhere = {.range = NULL};
+
+	ASSERT(out->count == 0 && group->is_group);
+	LIST_EACH (node, &group->open)
+		ranges_add(out, record_of(node)->offset, record_of(node)->offset + 1);
+	ranges_add(out, group->cursor, ledger->next);
+	ranges_remove(out, 0, ledger->first);
+	ranges_subtract(out, &ledger->acknowledged);
+	if (out->count == 0)
+		return;
+	LIST_EACH (node, &ledger->accounts) {
+		const struct account *other = account_of(node);
+
+		if (other != group &&
+			(account_has_all(other) || (!other->has_gaps && criteria_equal(other->criteria, group->criteria))))
+			account_add_done(other, &elsewhere);
+	}
+	ranges_subtract(out, &elsewhere);
+	ranges_fini(&elsewhere);
+}
+
+uint64_t ledger_lowest(const struct ledger *ledger, enum presence presence)
+{
+	uint64_t lowest = UINT64_MAX;
+
+	LIST_EACH (node, &ledger->accounts)
+		if (account_of(node)->presence <= presence && account_offset(account_of(node)) < lowest)
+			lowest = account_offset(account_of(node));
+	return lowest;
+}
+
+void ledger_mark_all(struct ledger *ledger)
+{
+	ledger->exposed = ledger->next;
+	LIST_EACH (node, &ledger->accounts) {
+		account_of(node)->exposed = ledger->next;
+		LIST_EACH (open, &account_of(node)->open)
+			record_of(open)->is_marked = true;
+	}
+}
+
+/* ---- the whole ---- */
+
+void ledger_init(struct ledger *ledger, uint64_t first, uint64_t next)
+{
+	ASSERT(first <= next);
+	*ledger = (struct ledger){.first = first, .next = next, .laggard.offset = UINT64_MAX};
+	list_init(&ledger->accounts);
+}
+
+void ledger_fini(struct ledger *ledger)
+{
+	LIST_EACH_SAFE (node, after, &ledger->accounts)
+		free_account(account_of(node));
+	ranges_fini(&ledger->acknowledged);
+	ranges_fini(&ledger->finished);
+	succession_fini(&ledger->succession);
+	ranges_fini(&ledger->owed);
+	ranges_fini(&ledger->owed_excused);
+}
+
+static void check_account(const struct account *account, uint64_t next)
+{
+	uint64_t least = account->first;
+	size_t count = 0, bytes = 0;
+
+	LIST_EACH (node, &account->open) {
+		ASSERT(record_of(node)->offset >= least);
+		least = record_of(node)->offset + 1;
+		bytes += record_of(node)->encoded.size;
+		count++;
+	}
+	ASSERT(least <= account->cursor && account->cursor <= next);
+	ASSERT(count == account->open_count && bytes == account->open_bytes && count <= LEDGER_OPEN_MAX);
+	ASSERT(account->is_group || (count == 0 && account->presence != PRESENCE_ABSENT));
+}
+
+void ledger_check(const struct ledger *ledger)
+{
+	ASSERT(ledger->first <= ledger->next && ledger->exposed <= ledger->next && ledger->consumed <= ledger->next);
+	ranges_check(&ledger->acknowledged);
+	ranges_check(&ledger->finished);
+	ranges_check(&ledger->succession.done);
+	ranges_check(&ledger->succession.skips);
+	ranges_check(&ledger->owed);
+	ranges_check(&ledger->owed_excused);
+	LIST_EACH (node, &ledger->accounts)
+		check_account(account_of(node), ledger->next);
+}

@@ -1,0 +1,156 @@
+/*
+ * ledger.h - the one record of what the readers of a stream have finished. A producer derives its exit status, the deletion of
+ * segments, dead letters, stored offsets and the backlog from it.
+ *
+ * Each consumer group and each plain consumer has an account:
+ *
+ *      first                                      cursor
+ *        | done | done | open | done | open | done |  not delivered yet ...  | next
+ *
+ * A plain consumer acknowledges in order, so it has no open records and its cursor is its first unacknowledged record. A group's
+ * cursor is the next record to deliver for the first time. A record before the cursor stays open until a member acknowledges it,
+ * or until it is dead-lettered or counted as lost.
+ *
+ * When an account is closed, the ledger keeps what it finished in sets of offsets. A record is
+ *
+ *      acknowledged   if a reader without a filter is done with it; this makes it safe to drop for an absent group
+ *      finished       if any reader is done with it or filtered it out, or if it is damaged; a spool may delete it
+ *
+ * The ledger is only data: it has no links, no timers and no records except the copies in open records.
+ */
+#ifndef STREAMS_LEDGER_H
+#define STREAMS_LEDGER_H
+
+#include "base/list.h"
+#include "records/criteria.h"
+#include "ledger/ranges.h"
+#include "ledger/succession.h"
+#include "wire/stamp.h"
+
+#define LEDGER_OPEN_MAX 65536 /* records of one group; at this limit, its cursor waits */
+
+struct open_record {
+	struct list place; /* in account.open */
+	uint64_t offset;
+	uint64_t holder;   /* key of the member that had it when its link ended, and may still have it; 0: none */
+	uint32_t attempts; /* that failed */
+	uint8_t status;    /* exit status of the last attempt; 0: unknown */
+	bool is_marked;    /* a member may have seen it */
+	/* The rest is not stored. */
+	bool is_held;
+	struct list queue;    /* in one of the lists of its group or member */
+	uint64_t turn;        /* held: its number on the member's link. Failed for good: its dead-letter ticket */
+	msec due;             /* of the next attempt */
+	msec written_at;      /* on the monotonic clock, if it was opened from memory */
+	struct stamp stamp;
+	struct bytes encoded; /* as in a batch; empty: it has to be read from the disk */
+	void *loaded;         /* holds `encoded` after account_load */
+	uint8_t own[];        /* holds it otherwise */
+};
+
+enum presence {
+	PRESENCE_CONNECTED,
+	PRESENCE_AWAITED, /* not connected, but expected back */
+	PRESENCE_ABSENT   /* groups only */
+};
+
+struct account {
+	struct list place; /* in ledger.accounts */
+	enum presence presence;
+	struct criteria *criteria; /* NULL: no filter */
+	uint64_t first;
+	uint64_t cursor;
+	bool has_gaps; /* a plain consumer was not sent some of its records, so its cursor does not prove that it has them */
+	bool has_successors; /* a plain consumer that counts in ledger.succession */
+	/* Groups only. */
+	bool is_group;
+	struct id name;
+	char *label;      /* the name as text; NULL: unknown */
+	uint64_t epoch;   /* see struct stream_session */
+	struct list open; /* struct open_record, by offset */
+	size_t open_count;
+	size_t open_bytes;
+	uint64_t exposed; /* records before this offset are marked when they are delivered */
+	uint64_t failed;  /* records that reached the retry limit */
+	uint64_t missed;  /* records that were dropped before delivery; no member has been told yet */
+};
+
+#define LAGGARD_STOPPED UINT64_MAX /* as a key: a plain consumer had stopped, and its successor takes over at the offset */
+
+/* The slowest reader that had a backlog when the producer stopped. The next run holds its records briefly. */
+struct laggard {
+	uint64_t offset; /* its first unfinished record; UINT64_MAX: there is no such reader */
+	uint64_t key;    /* of a plain consumer; 0: it is a group */
+};
+
+struct ledger {
+	uint64_t first; /* the oldest retained record */
+	uint64_t next;
+	struct list accounts;
+	/* Of closed accounts. */
+	struct ranges acknowledged;
+	struct ranges finished;
+	uint64_t exposed;  /* a consumer that is gone may have seen unacknowledged records before this offset */
+	uint64_t consumed; /* plain consumers acknowledged no record from this offset on */
+	uint64_t excused;  /* a plain consumer chose to leave the records before this offset */
+	struct succession succession; /* only with retention */
+	struct laggard laggard;
+	/* Records that closed plain accounts did not acknowledge and that other readers still may; see write_off.c. Not stored. */
+	struct ranges owed;
+	struct ranges owed_excused; /* a subset: left by choice */
+	uint64_t expired;           /* records that retention dropped before any reader finished them */
+};
+
+void ledger_init(struct ledger *ledger, uint64_t first, uint64_t next);
+void ledger_fini(struct ledger *ledger);
+void ledger_check(const struct ledger *ledger);
+
+/* ---- accounts ---- */
+
+/* Opens an account at `first`. criteria: copied; NULL: no filter. */
+struct account *ledger_open_account(struct ledger *ledger, uint64_t first, const struct criteria *criteria);
+/* Frees the account and its open records. The ledger keeps what it finished. */
+void ledger_close_account(struct ledger *ledger, struct account *account);
+struct account *ledger_find_group(const struct ledger *ledger, const struct id *name); /* NULL: unknown */
+/* Moves a group to `offset` and frees its open records. Records that it skips count as finished. */
+void ledger_rewind(struct ledger *ledger, struct account *account, uint64_t offset);
+
+void account_set_criteria(struct account *account, const struct criteria *criteria); /* copied */
+void account_set_label(struct account *account, struct bytes label);                 /* copied; empty: unchanged */
+uint64_t account_offset(const struct account *account);                              /* its first unfinished record */
+uint64_t account_backlog(const struct account *account, uint64_t next);              /* its unfinished records */
+
+/* Opens a record above all open ones. encoded: copied; it may be empty. */
+struct open_record *account_open(struct account *account, uint64_t offset, struct bytes encoded);
+void account_load(struct account *account, struct open_record *record, struct bytes encoded); /* for an empty one; copied */
+void account_finish(struct account *account, struct open_record *record); /* removes it from its queue and frees it */
+
+/* Adds the records that the account is done with, including those that its filter left out. */
+void account_add_done(const struct account *account, struct ranges *set);
+bool account_has_all(const struct account *account); /* it has every record that it is done with: no filter and no gaps */
+
+/* ---- what follows from the accounts ---- */
+
+/* Records before `first` are no longer retained. The caller moves the groups that had not reached it. */
+void ledger_expire(struct ledger *ledger, uint64_t first);
+/* Sets *out, which must be empty, to the retained records that no reader has finished. */
+void ledger_unfinished(const struct ledger *ledger, struct ranges *out);
+uint64_t ledger_first_unfinished(const struct ledger *ledger); /* `next` if there is none */
+/* Sets *out, which must be empty, to the group's retained backlog without the records that another reader acknowledged. */
+void ledger_only_copy(const struct ledger *ledger, const struct account *group, struct ranges *out);
+/* The lowest offset of the accounts whose presence is `presence` or better; UINT64_MAX if there is none. */
+uint64_t ledger_lowest(const struct ledger *ledger, enum presence presence);
+
+/* ---- stored form: ledger_stored.c ---- */
+
+/* Appends what the next start needs. Accounts of plain consumers are stored as if they were closed. */
+void ledger_encode(const struct ledger *ledger, struct buffer *out);
+/*
+ * Reads both stored formats into a ledger that ledger_init just made; empty input is a new ledger. Offsets above `next` are lowered
+ * to it. Groups are PRESENCE_AWAITED. Returns false if the input is malformed; the ledger then holds the part before the fault.
+ */
+bool ledger_decode(struct ledger *ledger, struct bytes stored);
+/* After a crash: every unfinished record may have been delivered. */
+void ledger_mark_all(struct ledger *ledger);
+
+#endif

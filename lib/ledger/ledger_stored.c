@@ -1,0 +1,339 @@
+/*
+ * ledger_stored.c - the ledger as it is stored in the file `places`. Both formats are CBOR arrays.
+ *
+ * Format 2   [2, exposed, consumed, finished, acknowledged, [group, ...], plain, laggard]
+ *   plain    [criteria, done, successor, skips], see succession.h; left out if both sets are empty and nothing follows
+ *   laggard  [offset, key]; left out if there is none
+ *   group    [name, label, criteria, first, cursor, exposed, missed, failed, epoch, open]
+ *   sets     a byte string of ranges: first [8], end [8]
+ *   open     a byte string of runs of equal records: offset [8], holder [8], count [4], attempts [4], status [1], marked [1]
+ *
+ * Format 1   [first unfinished record, [group, ...]]
+ *   group    [name, first, first unfinished record, missed, exposed, done]
+ *   done     a byte string with one bit for each record from the first unfinished one on, lowest bit first
+ *
+ * Numbers in byte strings are big-endian.
+ */
+#include "ledger/ledger.h"
+
+#include "discovery/card.h"
+#include "records/picking.h"
+#include "wire/cbor.h"
+
+#define FORMAT 2
+#define FIELDS 6 /* without `plain` and `laggard` */
+#define GROUP_FIELDS 10
+#define SUCCESSION_FIELDS 4
+#define FORMAT_1_FIELDS 2
+#define FORMAT_1_GROUP_FIELDS 6
+#define GROUPS_MAX (STREAM_NAMES_MAX + STREAM_SUBSCRIBERS_MAX)
+#define RANGE_SIZE 16
+#define RUN_SIZE 26
+
+/* ---- writing ---- */
+
+static void put_ranges(struct buffer *out, const struct ranges *set)
+{
+	struct buffer encoded = {0};
+
+	for (size_t i = 0; i < set->count; i++) {
+		uint8_t *at = buffer_extend(&encoded, RANGE_SIZE);
+
+		bytes_put_be64(at, set->range[i].first);
+		bytes_put_be64(at + 8, set->range[i].end);
+	}
+	cbor_put_bytes(out, buffer_bytes(&encoded));
+	buffer_fini(&encoded);
+}
+
+static bool continues(const struct open_record *last, const struct open_record *record)
+{
+	return last != NULL && record->offset == last->offset + 1 && record->holder == last->holder &&
+		record->attempts == last->attempts && record->status == last->status && record->is_marked == last->is_marked;
+}
+
+static void put_open(struct buffer *out, const struct account *group)
+{
+	const struct open_record *last = NULL;
+	struct buffer encoded = {0};
+	uint8_t *run = NULL;
+
+	LIST_EACH (node, &group->open) {
+		const struct open_record *record = LIST_OF(node, struct open_record, place);
+
+		if (continues(last, record)) {
+			bytes_put_be32(run + 16, bytes_get_be32(run + 16) + 1);
+		} else {
+			run = buffer_extend(&encoded, RUN_SIZE);
+			bytes_put_be64(run, record->offset);
+			bytes_put_be64(run + 8, record->holder);
+			bytes_put_be32(run + 16, 1);
+			bytes_put_be32(run + 20, record->attempts);
+			run[24] = record->status;
+			run[25] = record->is_marked;
+		}
+		last = record;
+	}
+	cbor_put_bytes(out, buffer_bytes(&encoded));
+	buffer_fini(&encoded);
+}
+
+static void put_group(struct buffer *out, const struct account *group)
+{
+	cbor_put_array(out, GROUP_FIELDS);
+	cbor_put_id(out, &group->name);
+	cbor_put_text(out, bytes_of_text(group->label != NULL ? group->label : ""));
+	cbor_put_bytes(out, criteria_bytes(group->criteria));
+	cbor_put_uint(out, group->first);
+	cbor_put_uint(out, group->cursor);
+	cbor_put_uint(out, group->exposed);
+	cbor_put_uint(out, group->missed);
+	cbor_put_uint(out, group->failed);
+	cbor_put_uint(out, group->epoch);
+	put_open(out, group);
+}
+
+static void put_succession(struct buffer *out, const struct succession *succession)
+{
+	cbor_put_array(out, SUCCESSION_FIELDS);
+	cbor_put_bytes(out, criteria_bytes(succession->criteria));
+	put_ranges(out, &succession->done);
+	cbor_put_uint(out, succession->successor);
+	put_ranges(out, &succession->skips);
+}
+
+void ledger_encode(const struct ledger *ledger, struct buffer *out)
+{
+	struct ranges finished = {.range = NULL}, acknowledged = {.range = NULL};
+	struct succession succession = succession_copy(&ledger->succession);
+	uint64_t consumed = ledger->consumed;
+	size_t groups = 0;
+	bool has_laggard = ledger->laggard.offset != UINT64_MAX, has_succession;
+
+	ranges_unite(&finished, &ledger->finished);
+	ranges_unite(&acknowledged, &ledger->acknowledged);
+	LIST_EACH (node, &ledger->accounts) {
+		const struct account *account = LIST_OF(node, struct account, place);
+
+		groups += account->is_group;
+		if (account->is_group || account->cursor == account->first)
+			continue;
+		account_add_done(account, &finished);
+		if (account_has_all(account))
+			account_add_done(account, &acknowledged);
+		if (account->has_successors)
+			succession_add(&succession, account->criteria, (struct range){account->first, account->cursor});
+		consumed = account->cursor > consumed ? account->cursor : consumed;
+	}
+	has_succession = has_laggard || succession.done.count > 0 || succession.skips.count > 0;
+	cbor_put_array(out, FIELDS + (size_t)has_succession + (size_t)has_laggard);
+	cbor_put_uint(out, FORMAT);
+	cbor_put_uint(out, ledger->exposed);
+	cbor_put_uint(out, consumed);
+	put_ranges(out, &finished);
+	put_ranges(out, &acknowledged);
+	cbor_put_array(out, groups);
+	LIST_EACH (node, &ledger->accounts)
+		if (LIST_OF(node, struct account, place)->is_group)
+			put_group(out, LIST_OF(node, struct account, place));
+	if (has_succession)
+		put_succession(out, &succession);
+	if (has_laggard) {
+		cbor_put_array(out, 2);
+		cbor_put_uint(out, ledger->laggard.offset);
+		cbor_put_uint(out, ledger->laggard.key);
+	}
+	succession_fini(&succession);
+	ranges_fini(&finished);
+	ranges_fini(&acknowledged);
+}
+
+/* ---- reading ---- */
+
+static uint64_t lower(uint64_t a, uint64_t b)
+{
+	return a < b ? a : b;
+}
+
+static uint64_t get_offset(struct cbor *in, const struct ledger *ledger)
+{
+	return lower(cbor_uint(in), ledger->next);
+}
+
+static void get_ranges(struct cbor *in, const struct ledger *ledger, struct ranges *set)
+{
+	struct bytes encoded = cbor_bytes(in);
+	uint64_t least = 0;
+
+	if (encoded.size % RANGE_SIZE != 0)
+		cbor_fail(in);
+	for (size_t at = 0; !in->failed && at < encoded.size; at += RANGE_SIZE) {
+		uint64_t first = bytes_get_be64(encoded.data + at), end = bytes_get_be64(encoded.data + at + 8);
+
+		if (first < least || end <= first)
+			cbor_fail(in);
+		else
+			ranges_add(set, first, lower(end, ledger->next));
+		least = end;
+	}
+}
+
+/* Returns NULL if the input is malformed so far, or names the group twice. */
+static struct account *open_group(struct cbor *in, struct ledger *ledger, const struct id *name, uint64_t first)
+{
+	struct account *group;
+
+	if (ledger_find_group(ledger, name) != NULL)
+		cbor_fail(in);
+	if (in->failed)
+		return NULL;
+	group = ledger_open_account(ledger, first, NULL);
+	group->is_group = true;
+	group->name = *name;
+	group->presence = PRESENCE_AWAITED;
+	return group;
+}
+
+static void get_open(struct cbor *in, struct account *group)
+{
+	struct bytes encoded = cbor_bytes(in);
+	uint64_t least = group->first;
+
+	if (encoded.size % RUN_SIZE != 0)
+		cbor_fail(in);
+	for (size_t at = 0; !in->failed && at < encoded.size; at += RUN_SIZE) {
+		const uint8_t *run = encoded.data + at;
+		uint64_t offset = bytes_get_be64(run), count = bytes_get_be32(run + 16);
+
+		if (offset < least || offset > INT64_MAX || count > LEDGER_OPEN_MAX - group->open_count) {
+			cbor_fail(in);
+			return;
+		}
+		least = offset + count;
+		for (; offset < lower(least, group->cursor); offset++) {
+			struct open_record *record = account_open(group, offset, bytes_of(NULL, 0));
+
+			record->holder = bytes_get_be64(run + 8);
+			record->attempts = bytes_get_be32(run + 20);
+			record->status = run[24];
+			record->is_marked = run[25] != 0;
+		}
+	}
+}
+
+static void get_group(struct cbor *in, struct ledger *ledger)
+{
+	struct bytes label, criteria;
+	struct account *group;
+	uint64_t first, cursor;
+	struct id name;
+
+	cbor_array_of(in, GROUP_FIELDS);
+	name = cbor_id(in);
+	label = cbor_text(in);
+	criteria = cbor_bytes(in);
+	first = get_offset(in, ledger);
+	cursor = get_offset(in, ledger);
+	if (cursor < first || (label.size > 0 && !card_is_name(label)))
+		cbor_fail(in);
+	group = open_group(in, ledger, &name, first);
+	if (group == NULL)
+		return;
+	account_set_label(group, label);
+	if (criteria.size > 0 && criteria_new(criteria, &group->criteria) != OK)
+		cbor_fail(in);
+	group->cursor = cursor;
+	group->exposed = get_offset(in, ledger);
+	group->missed = cbor_uint_up_to(in, INT64_MAX);
+	group->failed = cbor_uint(in);
+	group->epoch = cbor_uint(in);
+	get_open(in, group);
+}
+
+static void get_format_2(struct cbor *in, struct ledger *ledger)
+{
+	if (cbor_uint(in) != FORMAT)
+		cbor_fail(in);
+	ledger->exposed = get_offset(in, ledger);
+	ledger->consumed = get_offset(in, ledger);
+	get_ranges(in, ledger, &ledger->finished);
+	get_ranges(in, ledger, &ledger->acknowledged);
+	for (size_t count = cbor_array(in, GROUPS_MAX); count > 0 && !in->failed; count--)
+		get_group(in, ledger);
+}
+
+static void get_succession(struct cbor *in, struct ledger *ledger)
+{
+	struct succession *succession = &ledger->succession;
+	struct bytes criteria;
+
+	cbor_array_of(in, SUCCESSION_FIELDS);
+	criteria = cbor_bytes(in);
+	if (criteria.size > 0 && criteria_new(criteria, &succession->criteria) != OK)
+		cbor_fail(in);
+	get_ranges(in, ledger, &succession->done);
+	succession->successor = cbor_uint(in);
+	get_ranges(in, ledger, &succession->skips);
+}
+
+static void get_format_1_group(struct cbor *in, struct ledger *ledger)
+{
+	uint64_t first, unfinished, missed, exposed, span;
+	struct account *group;
+	struct bytes done;
+	struct id name;
+
+	cbor_array_of(in, FORMAT_1_GROUP_FIELDS);
+	name = cbor_id(in);
+	first = cbor_uint(in);
+	unfinished = get_offset(in, ledger);
+	missed = cbor_uint_up_to(in, INT64_MAX);
+	exposed = get_offset(in, ledger);
+	done = cbor_bytes(in);
+	group = open_group(in, ledger, &name, lower(first, unfinished));
+	if (group == NULL)
+		return;
+	group->missed = missed;
+	group->exposed = exposed;
+	span = lower(lower(8 * (uint64_t)done.size, LEDGER_OPEN_MAX), ledger->next - unfinished);
+	while (span > 0 && !picking_bit(done, span - 1))
+		span--;
+	group->cursor = unfinished + span;
+	for (uint64_t n = 0; n < span; n++)
+		if (!picking_bit(done, n))
+			account_open(group, unfinished + n, bytes_of(NULL, 0));
+}
+
+/* Format 1 does not say which records plain consumers have seen, nor whether they had a filter. */
+static void get_format_1(struct cbor *in, struct ledger *ledger)
+{
+	ranges_add(&ledger->finished, 0, get_offset(in, ledger));
+	ledger->exposed = ledger->next;
+	for (size_t count = cbor_array(in, GROUPS_MAX); count > 0 && !in->failed; count--)
+		get_format_1_group(in, ledger);
+}
+
+bool ledger_decode(struct ledger *ledger, struct bytes stored)
+{
+	struct cbor in;
+	size_t fields;
+
+	if (stored.size == 0)
+		return true;
+	cbor_init(&in, stored);
+	fields = cbor_array(&in, FIELDS + 2);
+	if (fields >= FIELDS)
+		get_format_2(&in, ledger);
+	else if (fields == FORMAT_1_FIELDS)
+		get_format_1(&in, ledger);
+	else
+		return false;
+	if (fields > FIELDS)
+		get_succession(&in, ledger);
+	if (fields > FIELDS + 1) {
+		cbor_array_of(&in, 2);
+		ledger->laggard.offset = get_offset(&in, ledger);
+		ledger->laggard.key = cbor_uint(&in);
+	}
+	return cbor_end(&in) == OK;
+}

@@ -1,0 +1,323 @@
+/*
+ * links_dial.c - attempts: the addresses of a peer, one after the other, until one connection is proven.
+ *
+ * All links that want the same protocol of the same peer wait for one attempt. The next address is tried a moment after
+ * the previous one (happy eyeballs, RFC 8305) or as soon as one has failed; connections in progress are kept. An
+ * inbound connection that is proven meanwhile serves the waiting links, but the attempt's own connections go on: if
+ * both sides cancelled theirs in favour of the other's, none would be left.
+ *
+ * An entry may claim up to 16 addresses, and nobody has verified them: they may be out of date, or a stranger's. Once a peer was
+ * dialled at many in vain, an attempt tries the best one and a random other one, so that whoever lives there is left in peace.
+ */
+#include "links/links.h"
+
+#include "base/check.h"
+#include "base/memory.h"
+#include "links/links_internal.h"
+
+#include <string.h>
+
+#define TRIED_ALWAYS 2           /* addresses */
+#define VAINLY_DIALLED_MAX 1024   /* peers */
+
+static const struct allowance_rule vain_dial_rule = {.most = 32, .pace = 30 * NSEC_PER_SEC};
+
+void links_dial_init(struct links *links)
+{
+	list_init(&links->attempts);
+	allowances_init(&links->vain_dials, &vain_dial_rule, VAINLY_DIALLED_MAX);
+}
+
+void links_dial_fini(struct links *links)
+{
+	allowances_fini(&links->vain_dials);
+}
+
+/* A process that was started since then is another one: it may be where the last one was not. */
+static uint64_t key_of(const struct dial *dial)
+{
+	return bytes_get_be64(dial->peer.byte) ^ dial->process;
+}
+
+static bool is_in_vain(const struct attempt *attempt)
+{
+	return allowances_are_spent(&attempt->links->vain_dials, key_of(&attempt->dial), uv_hrtime());
+}
+
+/* Within the host nobody else is bothered. */
+static void note_dial(const struct attempt *attempt, const struct address *address)
+{
+	if (!id_is_zero(&attempt->dial.peer) && !address_is_loopback(address))
+		allowances_spend(&attempt->links->vain_dials, key_of(&attempt->dial), uv_hrtime());
+}
+
+static void attempt_free(struct attempt *attempt)
+{
+	ASSERT(list_is_empty(&attempt->waiting) && list_is_empty(&attempt->connections));
+	timers_cancel(quic_timers(attempt->links->quic), &attempt->alarm);
+	list_remove(&attempt->node);
+	memory_free(attempt);
+}
+
+/* How much a failure tells us: an answer from the peer beats a closed port, which beats silence, which beats "no route". */
+static int weight(enum error reason)
+{
+	if (reason == OK)
+		return 0;
+	if (reason == ERROR_UNREACHABLE)
+		return 1;
+	if (reason == ERROR_NO_ANSWER)
+		return 2;
+	return reason == ERROR_REFUSED ? 3 : 4;
+}
+
+static void note_failure(struct attempt *attempt, enum error reason)
+{
+	if (weight(reason) > weight(attempt->reason))
+		attempt->reason = reason;
+}
+
+static void end_waiting(struct attempt *attempt, enum error reason)
+{
+	while (!list_is_empty(&attempt->waiting)) {
+		struct net_link *link = LIST_OF(attempt->waiting.next, struct net_link, node);
+		link->attempt = NULL;
+		links_link_end(link, reason);
+	}
+}
+
+static enum error dial_one(struct attempt *attempt, const struct address *address)
+{
+	struct connection *connection = links_connection_new(attempt->links, attempt->protocol);
+	struct quic_dial dial = {
+		.alpn = protocol_alpn(attempt->protocol),
+		.peer = attempt->dial.peer,
+		.address = *address,
+		.bulk = attempt->protocol == PROTOCOL_STREAMS || attempt->protocol == PROTOCOL_GROUPS,
+		.owner = connection,
+	};
+
+	connection->dialled = true;
+	connection->peer = attempt->dial.peer;
+	enum error error = quic_connect(attempt->links->quic, &dial, &connection->quic);
+	if (error != OK) {
+		connection->quic = NULL;
+		links_connection_end(connection, error);
+		return error;
+	}
+	note_dial(attempt, address);
+	connection->attempt = attempt;
+	list_append(&attempt->connections, &connection->attempt_node);
+	return OK;
+}
+
+static bool has_another(const struct attempt *attempt)
+{
+	return attempt->next < attempt->dial.count && (attempt->next < TRIED_ALWAYS || !is_in_vain(attempt));
+}
+
+/* Dials the next address that can be dialled. If none is left and no connection is in progress, the attempt has failed. */
+static void dial_next(struct attempt *attempt)
+{
+	struct links *links = attempt->links;
+	bool dialled = !has_another(attempt);
+
+	/* An address without a route costs nobody anything. */
+	while (!dialled && attempt->next < attempt->dial.count) {
+		enum error error = dial_one(attempt, &attempt->dial.address[attempt->next++]);
+		note_failure(attempt, error);
+		dialled = error == OK;
+	}
+	if (has_another(attempt)) {
+		nsec at = uv_hrtime() + (nsec)links->tuning.next_address_after * NSEC_PER_MSEC;
+		timers_set(quic_timers(links->quic), &attempt->alarm, at);
+	}
+	if (!list_is_empty(&attempt->connections))
+		return;
+	end_waiting(attempt, attempt->reason == OK ? ERROR_UNREACHABLE : attempt->reason);
+	attempt_free(attempt);
+}
+
+static void on_next_address(struct alarm *alarm, nsec now)
+{
+	struct attempt *attempt = ALARM_OF(alarm, struct attempt, alarm);
+
+	(void)now;
+	if (!list_is_empty(&attempt->waiting))
+		dial_next(attempt);
+}
+
+static struct attempt *find(const struct links *links, enum protocol protocol, const struct id *peer)
+{
+	LIST_EACH(node, &links->attempts) {
+		struct attempt *attempt = LIST_OF(node, struct attempt, node);
+		if (attempt->protocol == protocol && id_equal(&attempt->dial.peer, peer))
+			return attempt;
+	}
+	return NULL;
+}
+
+/* Appends the addresses that the attempt does not know yet. */
+static void merge(struct attempt *attempt, const struct dial *dial)
+{
+	struct dial *known = &attempt->dial;
+
+	for (size_t i = 0; i < dial->count && known->count < DIAL_ADDRESSES_MAX; i++) {
+		bool is_new = true;
+		for (size_t j = 0; j < known->count; j++)
+			is_new = is_new && !address_equal(&known->address[j], &dial->address[i]);
+		if (is_new)
+			known->address[known->count++] = dial->address[i];
+	}
+}
+
+/* All but the first, which is the best one. */
+static void shuffle_others(struct dial *dial)
+{
+	for (size_t left = dial->count; left > 2; left--) {
+		struct address last = dial->address[left - 1];
+		uint32_t random;
+		quic_random(&random, sizeof random);
+		size_t chosen = 1 + random % (left - 1);
+		dial->address[left - 1] = dial->address[chosen];
+		dial->address[chosen] = last;
+	}
+}
+
+static void wait_for(struct net_link *link, struct attempt *attempt)
+{
+	link->attempt = attempt;
+	list_append(&attempt->waiting, &link->node);
+}
+
+void links_dial_join(struct net_link *link, const struct dial *dial)
+{
+	struct links *links = link->links;
+	/* At a bare address we do not know who will answer, so such dials are never shared. */
+	struct attempt *attempt = id_is_zero(&dial->peer) ? NULL : find(links, link->protocol, &dial->peer);
+
+	ASSERT(dial->count <= DIAL_ADDRESSES_MAX);
+	if (attempt) {
+		merge(attempt, dial);
+		wait_for(link, attempt);
+		return;
+	}
+	attempt = memory_new(sizeof *attempt);
+	attempt->links = links;
+	attempt->protocol = link->protocol;
+	list_append(&links->attempts, &attempt->node);
+	list_init(&attempt->connections);
+	list_init(&attempt->waiting);
+	attempt->alarm.fire = on_next_address;
+	attempt->dial.peer = dial->peer;
+	attempt->dial.process = dial->process;
+	merge(attempt, dial);
+	if (is_in_vain(attempt))
+		shuffle_others(&attempt->dial);
+	wait_for(link, attempt);
+	dial_next(attempt);
+}
+
+/* Closes connections whose handshake is incomplete: the peer cannot have seen them proven. The others may become idle. */
+static void drop_young(struct attempt *attempt)
+{
+	LIST_EACH_SAFE(node, after, &attempt->connections) {
+		struct connection *connection = LIST_OF(node, struct connection, attempt_node);
+		list_remove(&connection->attempt_node);
+		connection->attempt = NULL;
+		if (!connection->ready)
+			links_connection_end(connection, ERROR_CANCELLED);
+	}
+}
+
+void links_dial_abandon(struct attempt *attempt, enum error reason)
+{
+	end_waiting(attempt, reason);
+	drop_young(attempt);
+	attempt_free(attempt);
+}
+
+void links_dial_leave(struct net_link *link)
+{
+	struct attempt *attempt = link->attempt;
+
+	link->attempt = NULL;
+	list_remove(&link->node);
+	if (attempt && list_is_empty(&attempt->waiting))
+		links_dial_abandon(attempt, ERROR_CANCELLED);
+}
+
+static void serve(struct attempt *attempt, struct connection *connection)
+{
+	while (!list_is_empty(&attempt->waiting))
+		links_link_attach(LIST_OF(attempt->waiting.next, struct net_link, node), connection);
+}
+
+/* Dials this address at once, unless that was done. Of a full list, the last one makes room. */
+static void dial_also(struct attempt *attempt, const struct address *address)
+{
+	struct dial *dial = &attempt->dial;
+	size_t at = 0;
+
+	while (at < dial->count && !address_equal(&dial->address[at], address))
+		at++;
+	if (at < attempt->next)
+		return;
+	if (at == DIAL_ADDRESSES_MAX)
+		at--;
+	else if (at == dial->count)
+		dial->count++;
+	if (at >= attempt->next) {
+		dial->address[at] = dial->address[attempt->next];
+		at = attempt->next++;
+	}
+	dial->address[at] = *address;
+	note_failure(attempt, dial_one(attempt, address));
+}
+
+/* A peer that was started again is dialled at the addresses of its last life until somebody knows better: it is here. */
+static void tell_others(const struct connection *connection)
+{
+	const struct address at = quic_remote(connection->quic);
+
+	LIST_EACH(node, &connection->links->attempts) {
+		struct attempt *attempt = LIST_OF(node, struct attempt, node);
+		if (attempt->protocol != connection->protocol && id_equal(&attempt->dial.peer, &connection->peer) &&
+			!list_is_empty(&attempt->waiting))
+			dial_also(attempt, &at);
+	}
+}
+
+void links_dial_proven(struct connection *connection)
+{
+	struct links *links = connection->links;
+	struct attempt *own = connection->attempt;
+	struct connection *preferred = links_connection_preferred(links, connection->protocol, &connection->peer);
+
+	ASSERT(preferred);
+	if (own) {
+		allowances_restore(&links->vain_dials, key_of(&own->dial));
+		connection->attempt = NULL;
+		list_remove(&connection->attempt_node);
+		serve(own, preferred);
+		drop_young(own);
+		attempt_free(own);
+	}
+	struct attempt *other = find(links, connection->protocol, &connection->peer);
+	if (other)
+		serve(other, preferred);
+	tell_others(connection);
+}
+
+void links_dial_failed(struct connection *connection, enum error reason)
+{
+	struct attempt *attempt = connection->attempt;
+
+	connection->attempt = NULL;
+	list_remove(&connection->attempt_node);
+	note_failure(attempt, reason);
+	if (!list_is_empty(&attempt->waiting))
+		dial_next(attempt);
+	else if (list_is_empty(&attempt->connections))
+		attempt_free(attempt);
+}

@@ -1,0 +1,336 @@
+/*
+ * dht_loop.c - see dht_loop.h. After each event the board is told what the node knows, and what it wants is done.
+ */
+#include "locate/dht_loop.h"
+
+#include <string.h>
+
+#include <uv.h>
+
+#include "base/memory.h"
+#include "net/sockaddr.h"
+#include "os/host.h"
+#include "keys/key.h"
+#include "os/needs.h"
+#include "locate/resolve.h"
+
+#define HANDLES 2
+
+struct dht_loop {
+	struct dht_loop_options options;
+	struct dht_board *board;
+	uv_udp_t socket;
+	uv_timer_t timer;
+	unsigned closed;             /* how many of the two handles are closed */
+	struct resolver *resolver;   /* of the routers; NULL: they are numeric */
+	char *routers;
+	bool is_alone, has_warned;
+	char packet[DHT_PACKET_MAX + 1]; /* a longer one is cut off, and no answer any more */
+};
+
+static msec now_of(const struct dht_loop *dht)
+{
+	return (msec)uv_now(dht->options.loop);
+}
+
+/* ---- what the node knows, and what the board wants ---- */
+
+static void tell_board(struct dht_loop *dht)
+{
+	const struct dht_loop_options *options = &dht->options;
+	const struct address seen = dht_board_seen(dht->board);
+	struct dial own = {.count = 0};
+
+	options->own(options->self, &seen, &own);
+	dht_board_set_wall(dht->board, now_of(dht), host_wall());
+	dht_board_set_own(dht->board, now_of(dht), &own);
+	dht_board_set_alone(dht->board, now_of(dht), dht->is_alone);
+	for (size_t i = 0; i < DHT_BOARD_NOTES_MAX; i++) {
+		const struct dht_note *note = dht_board_note(dht->board, i);
+
+		if (note)
+			dht_board_judge(dht->board, now_of(dht), i, options->is_member(options->self, &note->who.peer));
+	}
+}
+
+static void send_packet(struct dht_loop *dht, const struct dht_packet *packet)
+{
+	uv_buf_t data = uv_buf_init((char *)(uintptr_t)packet->data, (unsigned)packet->size);
+	struct sockaddr_storage to;
+
+	sockaddr_from_address(&packet->to, AF_INET, &to);
+	(void)uv_udp_try_send(&dht->socket, &data, 1, (const struct sockaddr *)&to); /* as good as lost, if it fails */
+}
+
+static void send_packets(struct dht_loop *dht)
+{
+	struct dht_packet packet;
+
+	while (dht_board_next_packet(dht->board, &packet))
+		send_packet(dht, &packet);
+}
+
+static void on_timer(uv_timer_t *timer);
+
+static void settle(struct dht_loop *dht)
+{
+	struct dial dial;
+	msec due;
+
+	tell_board(dht);
+	while (dht_board_next_dial(dht->board, &dial))
+		dht->options.found(dht->options.self, &dial);
+	send_packets(dht);
+	due = dht_board_deadline(dht->board);
+	if (due == MSEC_NEVER)
+		uv_timer_stop(&dht->timer);
+	else
+		uv_timer_start(&dht->timer, on_timer, due > now_of(dht) ? (uint64_t)(due - now_of(dht)) : 0, 0);
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+	struct dht_loop *dht = timer->data;
+
+	dht_board_tick(dht->board, now_of(dht));
+	settle(dht);
+}
+
+static void on_room(uv_handle_t *handle, size_t size, uv_buf_t *out)
+{
+	struct dht_loop *dht = handle->data;
+
+	(void)size;
+	*out = uv_buf_init(dht->packet, sizeof dht->packet);
+}
+
+static void on_packet(uv_udp_t *socket, ssize_t size, const uv_buf_t *data, const struct sockaddr *from, unsigned flags)
+{
+	struct dht_loop *dht = socket->data;
+	struct sockaddr_storage storage = {.ss_family = AF_INET};
+	struct address address;
+
+	if (size <= 0 || !from || (flags & UV_UDP_PARTIAL))
+		return;
+	memcpy(&storage, from, sizeof(struct sockaddr_in));
+	sockaddr_to_address(&storage, &address);
+	dht_board_received(dht->board, now_of(dht), &address, bytes_of(data->base, (size_t)size));
+	settle(dht);
+}
+
+/* ---- routers ---- */
+
+/* A node that listens on this host only asks nobody elsewhere. */
+static bool can_be_asked(const struct dht_loop *dht, const struct address *router)
+{
+	return address_is_ipv4(router) && (!address_is_loopback(&dht->options.bound) || address_is_loopback(router));
+}
+
+static void warn(struct dht_loop *dht, const char *about, const char *reason)
+{
+	if (!dht->has_warned && dht->options.warn)
+		dht->options.warn("cannot use the DHT: %s%s", about, reason);
+	dht->has_warned = true;
+}
+
+static void on_resolved(void *self, const struct dial *found)
+{
+	struct dht_loop *dht = self;
+	size_t count = 0;
+
+	for (size_t i = 0; i < found->count; i++)
+		if (can_be_asked(dht, &found->address[i])) {
+			dht_board_add_router(dht->board, now_of(dht), &found->address[i]);
+			count++;
+		}
+	if (count == 0)
+		warn(dht, "",
+			address_is_loopback(&dht->options.bound) ? "this node listens only on loopback (-b)"
+								 : "its routers have no IPv4 address");
+	settle(dht);
+}
+
+static void on_failed(void *self, const char *routers, const char *reason)
+{
+	(void)routers;
+	warn(self, "cannot resolve its routers (retrying): ", reason);
+}
+
+static const struct resolve_ops ops = {on_resolved, on_failed};
+
+#define BETWEEN ", \t\n"
+
+/* One comma between two of them, and no blanks: as resolve_peer wants them. */
+static char *copy_routers(const char *text)
+{
+	char *copy = memory_copy_text(text), *to = copy;
+
+	for (text += strspn(text, BETWEEN); *text; text += strspn(text, BETWEEN)) {
+		size_t size = strcspn(text, BETWEEN);
+
+		if (to > copy)
+			*to++ = ',';
+		memcpy(to, text, size);
+		to += size;
+		text += size;
+	}
+	*to = '\0';
+	return copy;
+}
+
+static enum error find_routers(struct dht_loop *dht)
+{
+	return resolve_peer(dht->options.loop, dht->routers, &ops, dht, &dht->resolver);
+}
+
+/* ---- beginning and end ---- */
+
+/* The socket is on the same address as the node's, so that nodes of the DHT see the same host. */
+static int bind_socket(struct dht_loop *dht)
+{
+	struct address at = dht->options.bound;
+	struct sockaddr_storage storage;
+
+	if (!address_is_ipv4(&at))
+		address_set_ipv4(&at, (const uint8_t[4]){0});
+	at.port = 0;
+	sockaddr_from_address(&at, AF_INET, &storage);
+	return uv_udp_bind(&dht->socket, (const struct sockaddr *)&storage, 0);
+}
+
+struct dht_loop *dht_loop_open(const struct dht_loop_options *options, const char **why)
+{
+	struct dht_board_options board = {.network = options->network, .crypto = &crypto_ed25519, .log = options->log};
+	struct dht_loop *dht = memory_new(sizeof *dht);
+	int failed;
+
+	dht->options = *options;
+	dht->routers = copy_routers(options->routers);
+	dht->is_alone = true;
+	key_entropy(&board.seed, sizeof board.seed);
+	dht->board = dht_board_new(&board, now_of(dht), host_wall());
+	uv_udp_init(options->loop, &dht->socket);
+	uv_timer_init(options->loop, &dht->timer);
+	dht->socket.data = dht->timer.data = dht;
+	failed = bind_socket(dht);
+	if (failed == 0)
+		failed = uv_udp_recv_start(&dht->socket, on_room, on_packet);
+	if (failed != 0)
+		*why = uv_strerror(failed);
+	else if (find_routers(dht) == OK)
+		return dht;
+	else
+		*why = "MOSAIK_DHT_ROUTERS is not a list of HOST:PORT";
+	dht_loop_close(dht);
+	return NULL;
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+	struct dht_loop *dht = handle->data;
+
+	if (++dht->closed < HANDLES)
+		return;
+	dht_board_free(dht->board);
+	memory_free(dht->routers);
+	memory_free(dht);
+}
+
+void dht_loop_close(struct dht_loop *dht)
+{
+	if (!dht)
+		return;
+	resolve_cancel(dht->resolver);
+	dht->resolver = NULL;
+	uv_close((uv_handle_t *)&dht->socket, on_closed);
+	uv_close((uv_handle_t *)&dht->timer, on_closed);
+}
+
+void dht_loop_refresh(struct dht_loop *dht, bool is_alone)
+{
+	dht->is_alone = is_alone;
+	settle(dht);
+}
+
+void dht_loop_leave(struct dht_loop *dht)
+{
+	if (!dht)
+		return;
+	uv_timer_stop(&dht->timer);
+	uv_udp_recv_stop(&dht->socket);
+	dht_board_leave(dht->board, now_of(dht));
+	send_packets(dht);
+}
+
+struct dht_board_state dht_loop_state(const struct dht_loop *dht)
+{
+	struct dht_board_state state = dht_board_state(dht->board);
+
+	state.read += dht->has_warned; /* nobody need wait for it */
+	return state;
+}
+
+/* ---- for those who only ask ---- */
+
+#define SEARCH 10000 /* msec */
+
+static void own_nothing(void *self, const struct address *seen, struct dial *out)
+{
+	struct dht_search *search = self;
+
+	search->seen = *seen;
+	out->count = 0;
+}
+
+static bool know_nobody(void *self, const struct id *peer)
+{
+	(void)self;
+	(void)peer;
+	return false;
+}
+
+static void on_found(void *self, const struct dial *dial)
+{
+	struct dht_search *search = self;
+
+	if (search->count < DHT_BOARD_DIALS)
+		search->found[search->count++] = *dial;
+}
+
+static void on_over(uv_timer_t *timer)
+{
+	*(bool *)timer->data = true;
+}
+
+bool dht_search(const struct id *network, const struct address *bound, const char *routers, struct dht_search *out,
+	const char **why)
+{
+	uv_loop_t loop;
+	const struct dht_loop_options options = {.loop = &loop,
+		.network = *network,
+		.bound = *bound,
+		.routers = routers,
+		.own = own_nothing,
+		.is_member = know_nobody,
+		.found = on_found,
+		.self = out};
+	bool is_over = false;
+	uv_timer_t timer;
+	struct dht_loop *dht;
+
+	*out = (struct dht_search){.count = 0};
+	needs_loop(&loop);
+	uv_timer_init(&loop, &timer);
+	timer.data = &is_over;
+	uv_timer_start(&timer, on_over, SEARCH, 0);
+	dht = dht_loop_open(&options, why);
+	while (dht && !is_over && dht_loop_state(dht).read == 0)
+		uv_run(&loop, UV_RUN_ONCE);
+	if (dht)
+		out->answers = dht_loop_state(dht).answers;
+	dht_loop_close(dht);
+	uv_close((uv_handle_t *)&timer, NULL);
+	uv_run(&loop, UV_RUN_DEFAULT);
+	uv_loop_close(&loop);
+	return dht != NULL;
+}

@@ -1,0 +1,309 @@
+/*
+ * resolve.c - see resolve.h.
+ *
+ * A resolver looks up the hosts of one peer, one after the other. A lookup cannot be stopped, and takes many seconds
+ * if the name server does not answer. A program that wants to exit must not wait for that. So every lookup has its
+ * own thread, which shares nothing: the thread sends its answer through a socket and ends, whether or not anybody is
+ * still there to read it.
+ */
+#include "locate/resolve.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <uv.h>
+
+#include "base/check.h"
+#include "base/crypto.h"
+#include "base/memory.h"
+#include "base/time.h"
+#include "local/local.h"
+
+#define RETRY_MIN 1000   /* msec; grows by half each time, up to RETRY_MAX */
+#define RETRY_MAX 3000
+#define HOST_SIZE 256
+
+struct resolver {
+	uv_timer_t timer;
+	uv_poll_t poll;              /* of end[0], while a lookup is under way */
+	uv_thread_t thread;          /* of the lookup under way */
+	int end[2];                  /* a socket pair: answers arrive at end[0]; each lookup has its own copy of end[1] */
+	const char *text;
+	const char *host;            /* the one being looked up; points into text */
+	struct dial dial;
+	const struct resolve_ops *ops;
+	void *self;
+	msec retry;
+	msec refresh;                /* looked up again so long after an answer; 0: only when asked to */
+	bool is_busy;                /* a lookup is under way, or waits for its retry */
+	unsigned closed;             /* how many of the two handles are closed */
+};
+
+/* The work of one thread, which owns this. */
+struct lookup {
+	char host[HOST_SIZE];
+	char port[8];
+	int to;
+};
+
+struct answer {
+	int status;                  /* 0 or libuv's error */
+	struct dial found;
+};
+
+static void ask(struct resolver *resolver);
+
+/* Splits "host:port", which ends at a comma or at the end of the text. */
+static bool split_host(const char *text, char host[HOST_SIZE], char port[8])
+{
+	size_t size = strcspn(text, ",");
+	const char *colon = memrchr(text, ':', size);
+	size_t host_size, port_size;
+
+	if (!colon)
+		return false;
+	host_size = (size_t)(colon - text);
+	port_size = size - host_size - 1;
+	if (port_size == 0 || port_size > 5 || strspn(colon + 1, "0123456789") < port_size ||
+			strtoul(colon + 1, NULL, 10) > UINT16_MAX)
+		return false;   /* getaddrinfo would take a port modulo 65536 */
+	if (host_size >= 2 && text[0] == '[' && text[host_size - 1] == ']') {
+		text++;
+		host_size -= 2;
+	} else if (text[0] == '[' || memchr(text, ':', host_size)) {
+		return false;
+	}
+	if (host_size == 0 || host_size >= HOST_SIZE || !bytes_are_utf8(bytes_of(text, host_size)))
+		return false;
+	memcpy(host, text, host_size);
+	host[host_size] = '\0';
+	memcpy(port, colon + 1, port_size);
+	port[port_size] = '\0';
+	return true;
+}
+
+static void take_addresses(const struct addrinfo *found, struct dial *dial)
+{
+	for (; found && dial->count < DIAL_ADDRESSES_MAX; found = found->ai_next) {
+		struct address *address = &dial->address[dial->count];
+
+		if (found->ai_family == AF_INET) {
+			struct sockaddr_in in;
+
+			memcpy(&in, found->ai_addr, sizeof in);
+			address_set_ipv4(address, &in.sin_addr);
+			address->port = ntohs(in.sin_port);
+			dial->count++;
+		} else if (found->ai_family == AF_INET6) {
+			struct sockaddr_in6 in6;
+
+			memcpy(&in6, found->ai_addr, sizeof in6);
+			if (IN6_IS_ADDR_LINKLOCAL(&in6.sin6_addr))
+				continue;   /* as names of .local have them; without an interface they lead nowhere */
+			memcpy(address->ip, &in6.sin6_addr, 16);
+			address->port = ntohs(in6.sin6_port);
+			dial->count++;
+		}
+	}
+}
+
+/* Runs in its own thread, on its own loop. Without a callback, uv_getaddrinfo blocks until it has the answer. */
+static void look_up(void *context)
+{
+	const struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_DGRAM};
+	struct lookup *lookup = context;
+	struct answer answer = {0};
+	uv_getaddrinfo_t request;
+	uv_loop_t loop;
+
+	answer.status = uv_loop_init(&loop);
+	if (answer.status == 0) {
+		answer.status = uv_getaddrinfo(&loop, &request, NULL, lookup->host, lookup->port, &hints);
+		if (answer.status == 0) {
+			take_addresses(request.addrinfo, &answer.found);
+			uv_freeaddrinfo(request.addrinfo);
+		}
+		uv_loop_close(&loop);
+	}
+	(void)send(lookup->to, &answer, sizeof answer, MSG_NOSIGNAL);
+	close(lookup->to);
+	memory_free(lookup);
+}
+
+/* Returns 0 or libuv's error. The thread blocks all signals, which leaves them to the threads that handle them. */
+static int start_thread(uv_thread_t *thread, struct lookup *lookup)
+{
+	sigset_t all, before;
+	int failure;
+
+	sigfillset(&all);
+	pthread_sigmask(SIG_SETMASK, &all, &before);
+	failure = uv_thread_create(thread, look_up, lookup);
+	pthread_sigmask(SIG_SETMASK, &before, NULL);
+	return failure;
+}
+
+/* Looks up the hosts of the text, from the first one on. */
+static void begin(struct resolver *resolver)
+{
+	const char *at = strchr(resolver->text, '@');
+
+	resolver->is_busy = true;
+	resolver->host = at ? at + 1 : resolver->text;
+	resolver->dial.count = 0;
+	ask(resolver);
+}
+
+static void on_retry(uv_timer_t *timer)
+{
+	begin(timer->data);
+}
+
+/* Goes on to the next host of the text, or reports the outcome. */
+static void go_on(struct resolver *resolver, int status)
+{
+	resolver->host += strcspn(resolver->host, ",");
+	if (*resolver->host == ',') {
+		resolver->host++;
+		ask(resolver);
+	} else if (resolver->dial.count > 0) {
+		resolver->is_busy = false;
+		resolver->retry = RETRY_MIN;
+		if (resolver->refresh > 0)
+			uv_timer_start(&resolver->timer, on_retry, (uint64_t)resolver->refresh, 0);
+		resolver->ops->resolved(resolver->self, &resolver->dial);
+	} else {
+		resolver->ops->failed(resolver->self, resolver->text, status == 0 ? "it has link-local addresses only" : uv_strerror(status));
+		uv_timer_start(&resolver->timer, on_retry, (uint64_t)resolver->retry, 0);
+		resolver->retry = msec_min(resolver->retry * 3 / 2, RETRY_MAX);
+	}
+}
+
+static void on_answer(uv_poll_t *poll, int status, int events)
+{
+	struct resolver *resolver = poll->data;
+	struct dial *dial = &resolver->dial;
+	struct answer answer;
+
+	(void)status;
+	(void)events;
+	if (recv(resolver->end[0], &answer, sizeof answer, MSG_DONTWAIT) != (ssize_t)sizeof answer)
+		return;
+	uv_poll_stop(poll);
+	uv_thread_join(&resolver->thread);   /* does not block: the thread has nothing left to do */
+	for (size_t i = 0; i < answer.found.count && dial->count < DIAL_ADDRESSES_MAX; i++)
+		dial->address[dial->count++] = answer.found.address[i];
+	go_on(resolver, answer.status);
+}
+
+static void ask(struct resolver *resolver)
+{
+	struct lookup *lookup = memory_new(sizeof *lookup);
+	bool whole = split_host(resolver->host, lookup->host, lookup->port);
+	int status;
+
+	ASSERT(whole);   /* checked by resolve_peer */
+	lookup->to = fcntl(resolver->end[1], F_DUPFD_CLOEXEC, 0);
+	status = lookup->to >= 0 ? start_thread(&resolver->thread, lookup) : -errno;
+	if (status == 0) {
+		uv_poll_start(&resolver->poll, UV_READABLE, on_answer);
+		return;
+	}
+	if (lookup->to >= 0)
+		close(lookup->to);
+	memory_free(lookup);
+	go_on(resolver, status);
+}
+
+static enum error check_hosts(const char *text)
+{
+	char host[HOST_SIZE], port[8];
+
+	for (;; text++) {
+		if (!split_host(text, host, port))
+			return ERROR_BAD_TEXT;
+		text += strcspn(text, ",");
+		if (*text == '\0')
+			return OK;
+	}
+}
+
+static void open_handles(struct resolver *resolver, uv_loop_t *loop)
+{
+	int failed;
+
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, resolver->end) != 0)
+		check_refused("look up host names", errno);
+	failed = uv_poll_init(loop, &resolver->poll, resolver->end[0]);
+	ASSERT(!failed);
+	uv_timer_init(loop, &resolver->timer);
+	resolver->poll.data = resolver->timer.data = resolver;
+}
+
+enum error resolve_peer(uv_loop_t *loop, const char *text, const struct resolve_ops *ops, void *self, struct resolver **out)
+{
+	const char *at = strchr(text, '@');
+	struct resolver *resolver;
+	struct dial dial = {0};
+
+	*out = NULL;
+	if (local_parse_token(text, &dial) == OK) {
+		ops->resolved(self, &dial);
+		return OK;
+	}
+	if (at) {
+		char hex[ID_TEXT_SIZE] = "";
+
+		if (at - text != ID_TEXT_SIZE - 1)
+			return ERROR_BAD_TEXT;
+		memcpy(hex, text, ID_TEXT_SIZE - 1);
+		if (id_from_hex(hex, &dial.peer) != OK || !crypto_key_is_usable(&dial.peer))
+			return ERROR_BAD_TEXT;
+	}
+	if (check_hosts(at ? at + 1 : text) != OK)
+		return ERROR_BAD_TEXT;
+	resolver = memory_new(sizeof *resolver);
+	*resolver = (struct resolver){.text = text, .dial = dial, .ops = ops, .self = self, .retry = RETRY_MIN};
+	open_handles(resolver, loop);
+	begin(resolver);
+	*out = resolver;
+	return OK;
+}
+
+void resolve_every(struct resolver *resolver, msec interval)
+{
+	resolver->refresh = interval;
+}
+
+void resolve_again(struct resolver *resolver)
+{
+	if (!resolver->is_busy)
+		begin(resolver);
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+	struct resolver *resolver = handle->data;
+
+	if (++resolver->closed < 2)
+		return;
+	close(resolver->end[0]);
+	close(resolver->end[1]);
+	memory_free(resolver);
+}
+
+/* If a lookup is still under way, its thread is left behind and never joined: it ends by itself, or with the process. */
+void resolve_cancel(struct resolver *resolver)
+{
+	if (!resolver)
+		return;
+	uv_close((uv_handle_t *)&resolver->poll, on_closed);
+	uv_close((uv_handle_t *)&resolver->timer, on_closed);
+}

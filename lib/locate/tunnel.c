@@ -1,0 +1,253 @@
+/*
+ * tunnel.c - see tunnel.h.
+ */
+#include "locate/tunnel.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <uv.h>
+
+#include "base/memory.h"
+#include "quic/detour.h"
+#include "os/child.h"
+#include "locate/packet_pipe.h"
+
+#define AGAIN_MIN 500            /* msec until the command is started again; grows by half each time, up to AGAIN_MAX */
+#define AGAIN_MAX 3000
+#define SILENT_FOR 10000         /* msec; then the user is told */
+#define END_WITHIN 1000          /* msec from SIGTERM to SIGKILL */
+/* What is meant for this process. With the peers, the command would start itself again and again. */
+#define NOT_FOR_COMMAND "PEERS IDENTITY TICKET READY_FD STATS"
+
+struct tunnel {
+	struct tunnel_options options;
+	uv_timer_t timer;            /* the command is silent, or is to be started again */
+	struct child *child;         /* NULL: does not run */
+	struct packet_pipe *pipe;
+	int end[2];
+	uint16_t detour;
+	struct dial own;             /* count 0: nothing was heard yet */
+	msec again;
+	bool was_told;
+};
+
+static void start(struct tunnel *tunnel);
+
+static void complain(struct tunnel *tunnel, const char *what)
+{
+	const struct tunnel_options *options = &tunnel->options;
+
+	log_event(options->log, LOG_INFO, (msec)uv_now(options->loop), "tunnel", "failed reason=\"%s\"", what);
+	if (!tunnel->was_told && options->warn)
+		options->warn("peer '%s': %s", options->text, what);
+	tunnel->was_told = true;
+}
+
+/* ---- the end of the command ---- */
+
+/* Returns the exit status of the command. */
+static int stop(struct tunnel *tunnel)
+{
+	int status = 0;
+
+	packet_pipe_close(tunnel->pipe);
+	tunnel->pipe = NULL;
+	tunnel->own.count = 0;
+	if (!tunnel->child)
+		return status;
+	close(tunnel->end[0]);
+	close(tunnel->end[1]);
+	child_stop(tunnel->child, END_WITHIN);
+	(void)child_has_ended(tunnel->child, &status);
+	child_free(tunnel->child);
+	tunnel->child = NULL;
+	return status;
+}
+
+static void on_again(uv_timer_t *timer)
+{
+	start(timer->data);
+}
+
+static void start_later(struct tunnel *tunnel)
+{
+	uv_timer_start(&tunnel->timer, on_again, (uint64_t)tunnel->again, 0);
+	tunnel->again = msec_min(tunnel->again * 3 / 2, AGAIN_MAX);
+	tunnel->options.failed(tunnel->options.self);
+}
+
+static void on_over(uv_timer_t *timer)
+{
+	struct tunnel *tunnel = timer->data;
+	bool was_heard = tunnel->own.count > 0;
+	char text[160];
+
+	snprintf(text, sizeof text, "the command exited with status %d%s; restarting it", stop(tunnel),
+		was_heard ? "" : " without a greeting from mosaik-bootstrap --stdio");
+	complain(tunnel, text);
+	detour_cut(tunnel->options.endpoint, tunnel->detour);
+	start_later(tunnel);
+}
+
+/* ---- what comes through the pipe ---- */
+
+/* The pipe may be in use right now. */
+static void on_ended(void *self)
+{
+	struct tunnel *tunnel = self;
+
+	uv_timer_start(&tunnel->timer, on_over, 0, 0);
+}
+
+static bool on_greeted(void *self, const char *greeting)
+{
+	struct tunnel *tunnel = self;
+	char token[LOCAL_TOKEN_SIZE];
+	size_t size = strcspn(greeting, " ");
+	struct dial node, own;
+
+	if (size >= sizeof token || greeting[size] == '\0')
+		return false;
+	memcpy(token, greeting, size);
+	token[size] = '\0';
+	if (local_parse_token(token, &node) != OK || local_parse_token(greeting + size + 1, &own) != OK)
+		return false;
+	uv_timer_stop(&tunnel->timer);
+	tunnel->own = own;
+	tunnel->again = AGAIN_MIN;
+	tunnel->was_told = false;
+	for (size_t i = 0; i < node.count; i++)
+		node.address[i].detour = tunnel->detour;
+	tunnel->options.reached(tunnel->options.self, &node);
+	return true;
+}
+
+static void on_frame(void *self, const struct piped *frame)
+{
+	struct tunnel *tunnel = self;
+	struct udp_packet packet = {.from = frame->address, .data = frame->data, .ecn = frame->kind};
+
+	packet.from.detour = tunnel->detour;
+	if (frame->kind <= PIPED_PACKET + 3 && frame->data.size > 0)
+		detour_take(tunnel->options.endpoint, &packet);
+	else if (frame->kind == PIPED_REFUSED || frame->kind == PIPED_UNREACHABLE)
+		detour_refuse(tunnel->options.endpoint, &packet.from,
+			frame->kind == PIPED_REFUSED ? ERROR_REFUSED : ERROR_UNREACHABLE, frame->data);
+}
+
+static void on_frames(void *self)
+{
+	struct tunnel *tunnel = self;
+
+	detour_taken(tunnel->options.endpoint);
+}
+
+/* ---- what goes into it ---- */
+
+static void on_send(void *self, const struct udp_target *target, struct bytes packet)
+{
+	struct tunnel *tunnel = self;
+
+	if (tunnel->pipe)
+		packet_pipe_put(tunnel->pipe, &(struct piped){.kind = target->ecn, .address = target->to, .data = packet});
+}
+
+static void on_flush(void *self)
+{
+	struct tunnel *tunnel = self;
+
+	if (tunnel->pipe)
+		packet_pipe_flush(tunnel->pipe);
+}
+
+static const struct detour_ops detour_ops = {on_send, on_flush};
+
+/* ---- the command ---- */
+
+static void on_silence(uv_timer_t *timer)
+{
+	complain(timer->data, "the command has sent no greeting yet; it must not prompt for a password or other input");
+}
+
+static void start(struct tunnel *tunnel)
+{
+	static char shell[] = "/bin/sh", option[] = "-c";
+	static char script[] = "for v in " NOT_FOR_COMMAND "; do unset MOSAIK_$v MOSAIK_BOOTSTRAP_$v; done; eval \"$0\"";
+	char *argv[] = {shell, option, script, (char *)(uintptr_t)tunnel->options.text + sizeof TUNNEL_PREFIX - 1, NULL};
+	const struct child_options options = {.argv = argv, .pipes = tunnel->end};
+
+	if (child_start(tunnel->options.loop, &options, &tunnel->child) != OK) {
+		complain(tunnel, strerror(errno));
+		start_later(tunnel);
+		return;
+	}
+	uv_timer_start(&tunnel->timer, on_silence, SILENT_FOR, 0);
+	tunnel->pipe = packet_pipe_open(&(struct packet_pipe_options){.loop = tunnel->options.loop,
+		.in = tunnel->end[1],
+		.out = tunnel->end[0],
+		.greeted = on_greeted,
+		.came = on_frame,
+		.came_all = on_frames,
+		.ended = on_ended,
+		.self = tunnel});
+}
+
+bool tunnel_is(const char *text)
+{
+	return strncmp(text, TUNNEL_PREFIX, sizeof TUNNEL_PREFIX - 1) == 0;
+}
+
+struct tunnel *tunnel_open(const struct tunnel_options *options)
+{
+	struct tunnel *tunnel = memory_new(sizeof *tunnel);
+
+	tunnel->options = *options;
+	tunnel->again = AGAIN_MIN;
+	tunnel->detour = detour_open(options->endpoint, &detour_ops, tunnel);
+	if (tunnel->detour == 0) {
+		memory_free(tunnel);
+		return NULL;
+	}
+	uv_timer_init(options->loop, &tunnel->timer);
+	tunnel->timer.data = tunnel;
+	start(tunnel);
+	return tunnel;
+}
+
+static void on_closed(uv_handle_t *timer)
+{
+	memory_free(timer->data);
+}
+
+void tunnel_close(struct tunnel *tunnel)
+{
+	if (!tunnel)
+		return;
+	(void)stop(tunnel);
+	uv_close((uv_handle_t *)&tunnel->timer, on_closed);
+}
+
+void tunnel_add_ways(const struct tunnel *tunnel, struct dial *dial)
+{
+	const struct dial before = *dial;
+
+	if (!tunnel->pipe)
+		return;   /* else it keeps the first packets until somebody reads them */
+	dial->count = 0;
+	for (size_t i = 0; i < before.count; i++) {
+		struct address there = before.address[i];
+
+		dial_add(dial, &before.address[i]);
+		there.detour = tunnel->detour;
+		if (before.address[i].detour == 0)
+			dial_add(dial, &there);
+	}
+}
+
+const struct dial *tunnel_own(const struct tunnel *tunnel)
+{
+	return &tunnel->own;
+}

@@ -1,0 +1,49 @@
+/*
+ * detour.c - see detour.h.
+ */
+#include "quic/detour.h"
+
+#include "base/check.h"
+#include "quic/quic_internal.h"
+
+uint16_t detour_open(struct quic *quic, const struct detour_ops *ops, void *self)
+{
+	if (quic->detour_count == DETOURS_MAX)
+		return 0;
+	quic->detour[quic->detour_count++] = (struct quic_detour){ops, self};
+	return (uint16_t)quic->detour_count;
+}
+
+void detour_cut(struct quic *quic, uint16_t detour)
+{
+	quic_tick(quic);
+	LIST_EACH_SAFE (node, after, &quic->connections) {
+		struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
+		if (connection->state == QUIC_LIVE && quic_remote(connection).detour == detour)
+			quic_connection_lost(connection, connection->complete ? ERROR_IDLE : ERROR_UNREACHABLE);
+	}
+}
+
+void detour_take(struct quic *quic, const struct udp_packet *packet)
+{
+	struct udp_packet whole = *packet;
+
+	ASSERT(packet->from.detour > 0 && packet->from.detour <= quic->detour_count);
+	if (quic->shut)
+		return;
+	quic_tick(quic);
+	whole.to = quic_end_of(quic, packet->from.detour);
+	quic_on_packet(quic, &whole);
+}
+
+void detour_refuse(struct quic *quic, const struct address *to, enum error reason, struct bytes quoted)
+{
+	if (!quic->shut)
+		quic_on_unreachable(quic, to, reason, quoted);
+}
+
+void detour_taken(struct quic *quic)
+{
+	if (!quic->shut)
+		quic->options.ops->turn(quic->options.self);
+}

@@ -1,0 +1,142 @@
+/*
+ * relay_internal.h - what the endpoint keeps for relay.c.
+ */
+#ifndef NET_RELAY_INTERNAL_H
+#define NET_RELAY_INTERNAL_H
+
+#include "quic/knock.h"
+#include "quic/relay.h"
+#include "quic/relay_lines.h"
+#include "net/routes.h"
+#include "os/timers.h"
+
+#include <string.h>
+
+#define RELAY_DETOUR 1           /* the first detour of every endpoint */
+
+/* A peer that we have a proven connection with, and where. */
+struct relay_seat {
+	uint8_t name[RELAY_NAME_SIZE];
+	struct address address;
+	nsec heard_at;
+	uint8_t met[RELAY_NAME_SIZE]; /* whom it was told of last, and when */
+	nsec met_at;
+	nsec knocked_at;         /* it asked us to: see knock.h. The first time in this period, and how often */
+	unsigned knocks;
+};
+
+struct relay {
+	struct quic *quic;
+	uint64_t carried;
+	struct relay_lines lines;
+	struct alarm alarm;      /* for the next packet that waits */
+	struct relay_seat *seat;
+	size_t count;
+	struct routes by_name, by_address; /* -> struct relay_seat */
+	nsec made_at;            /* when the seats were gathered; 0: never */
+};
+
+#define RELAY_VERSION 0x6D736B01 /* of no QUIC (RFC 9000 section 15) */
+#define RELAY_HEAD_SIZE (5 + RELAY_NAME_SIZE)   /* 0x80 + type, version, name */
+
+static inline bool relay_is_packet(struct bytes data)
+{
+	return (data.data[0] & 0x80) != 0 && data.size >= RELAY_HEAD_SIZE && bytes_get_be32(data.data + 1) == RELAY_VERSION;
+}
+
+enum relay_type {
+	RELAY_GO = 0x81,
+	RELAY_COME,
+	RELAY_LOST,
+	RELAY_MEET,
+	RELAY_HOLE,
+	RELAY_ASK,
+	RELAY_KNOCK,
+	RELAY_KNOCKED
+};   /* the first byte */
+
+static inline void relay_put_head(uint8_t *out, enum relay_type type, const uint8_t *name)
+{
+	out[0] = (uint8_t)type;
+	bytes_put_be32(out + 1, RELAY_VERSION);
+	memcpy(out + 5, name, RELAY_NAME_SIZE);
+}
+
+#define RELAY_ADDRESS_SIZE 18
+
+static inline struct bytes relay_put_address(uint8_t out[RELAY_ADDRESS_SIZE], const struct address *address)
+{
+	memcpy(out, address->ip, sizeof address->ip);
+	out[16] = (uint8_t)(address->port >> 8);
+	out[17] = (uint8_t)address->port;
+	return bytes_of(out, RELAY_ADDRESS_SIZE);
+}
+
+static inline struct address relay_get_address(const uint8_t *in)
+{
+	struct address address = {.port = (uint16_t)(in[16] << 8 | in[17])};
+
+	memcpy(address.ip, in, sizeof address.ip);
+	return address;
+}
+
+void relay_init(struct quic *quic, uint64_t secret);
+void relay_stop(struct quic *quic);
+void relay_fini(struct quic *quic);
+void relay_take(struct quic *quic, const struct udp_packet *packet);
+/* ICMP says that nobody listens where this packet of ours went: was it for a relay? Then connections through it end with the next review. */
+bool relay_is_refused(struct quic *quic, const struct address *to, struct bytes quoted);
+
+/* Sends something of our own to a peer that we have a connection with, if there is one. */
+void relay_send(struct quic *quic, const uint8_t *name, enum relay_type type, struct bytes content);
+void relay_answer(struct quic *quic, const struct relay_seat *to, enum relay_type type, struct bytes content);
+
+/* knock.c */
+#define KNOCKS_MAX 4
+#define KNOCK_CODE_SIZE 16
+
+struct knocking {
+	struct quic *quic;
+	struct alarm alarm;
+	enum knock_verdict verdict;
+	nsec again_at;        /* not before */
+	bool is_asking;
+	struct id peer;       /* whom */
+	uint8_t code[KNOCK_CODE_SIZE];
+	struct address seen;  /* where it sees us; port 0: it has not said */
+	unsigned asked, told; /* how often, and how often it says that it has knocked */
+};
+
+void knock_init(struct quic *quic);
+void knock_stop(struct quic *quic);
+void knock_heard(struct quic *quic, struct bytes said); /* a RELAY_KNOCK, from anywhere */
+void knock_told(struct quic *quic, struct bytes said); /* a RELAY_KNOCKED */
+void knock_for(struct quic *quic, struct relay_seat *who, struct bytes code); /* a RELAY_ASK */
+
+/* punch.c: two that talk through a relay look for a direct way. */
+#define PUNCHES_MAX 256 /* peers in PUNCH_PERIOD; others stay at the relay */
+#define PUNCHED_MAX 4 /* addresses for each */
+
+struct punch {
+	uint8_t peer[RELAY_NAME_SIZE];
+	nsec since;                      /* 0: nobody */
+	struct address at;               /* where it may be reached */
+	unsigned left;                   /* how many more packets go there */
+	struct address tried[PUNCHED_MAX]; /* where relays said that it is */
+	size_t tried_count;
+	unsigned answered;               /* packets that went where the peer itself was heard */
+};
+
+struct punching {
+	struct quic *quic;
+	struct alarm alarm;
+	struct punch punch[PUNCHES_MAX];
+};
+
+void punch_init(struct quic *quic);
+void punch_stop(struct quic *quic);
+void punch_meet(struct quic *quic, const struct relay_seat *relay, const uint8_t *peer,
+	struct address at); /* a relay says where it sees the peer */
+void punch_heard(struct quic *quic, const struct udp_packet *packet); /* a RELAY_HOLE: perhaps the peer itself */
+
+#endif

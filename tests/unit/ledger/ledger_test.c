@@ -1,0 +1,245 @@
+/* What the ledger derives from its accounts, and its stored forms. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "ledger/ledger.h"
+#include "wire/cbor.h"
+
+static const struct bytes none = {0};
+
+static struct account *group_at(struct ledger *ledger, const char *name, uint64_t first, uint64_t cursor)
+{
+	struct account *group = ledger_open_account(ledger, first, NULL);
+
+	group->is_group = true;
+	group->name = id_hash(bytes_of_text(name));
+	group->cursor = cursor;
+	account_set_label(group, bytes_of_text(name));
+	return group;
+}
+
+static void give_filter(struct account *account)
+{
+	struct criterion prefix = {.kind = CRITERION_PREFIX, .value = bytes_of_text("a")};
+	struct buffer encoded = {0};
+
+	assert_int_equal(criteria_encode(&prefix, 1, &encoded), OK);
+	assert_int_equal(criteria_new(buffer_bytes(&encoded), &account->criteria), OK);
+	buffer_fini(&encoded);
+}
+
+static uint64_t unfinished(const struct ledger *ledger)
+{
+	struct ranges set = {.range = NULL};
+	uint64_t size;
+
+	ledger_check(ledger);
+	ledger_unfinished(ledger, &set);
+	size = ranges_size(&set);
+	ranges_fini(&set);
+	return size;
+}
+
+static uint64_t only_copy(const struct ledger *ledger, const struct account *group)
+{
+	struct ranges set = {.range = NULL};
+	uint64_t size;
+
+	ledger_only_copy(ledger, group, &set);
+	size = ranges_size(&set);
+	ranges_fini(&set);
+	return size;
+}
+
+static void an_open_record_is_unfinished_until_any_reader_finishes_it(void **state)
+{
+	struct account *group, *plain;
+	struct ledger ledger;
+
+	(void)state;
+	ledger_init(&ledger, 0, 100);
+	group = group_at(&ledger, "crew", 0, 60);
+	account_open(group, 7, none);
+	assert_true(unfinished(&ledger) == 41 && ledger_first_unfinished(&ledger) == 7 && only_copy(&ledger, group) == 41);
+	plain = ledger_open_account(&ledger, 5, NULL);
+	plain->cursor = 70;
+	ledger_close_account(&ledger, plain);
+	assert_true(unfinished(&ledger) == 30 && only_copy(&ledger, group) == 30);
+	assert_true(account_offset(group) == 7 && account_backlog(group, ledger.next) == 41);
+	group->cursor = 71;
+	account_open(group, 70, bytes_of("\x41x", 2)); /* the group's copy outlives the retention */
+	ledger_expire(&ledger, 80);
+	assert_true(ledger.expired == 9 && unfinished(&ledger) == 20);
+	ledger_fini(&ledger);
+}
+
+static void a_filtered_reader_does_not_cover_a_group_with_another_filter(void **state)
+{
+	struct account *absent;
+	struct ledger ledger;
+
+	(void)state;
+	ledger_init(&ledger, 0, 100);
+	give_filter(group_at(&ledger, "errors", 0, 100));
+	absent = group_at(&ledger, "archive", 0, 10);
+	assert_true(unfinished(&ledger) == 0 && only_copy(&ledger, absent) == 90);
+	give_filter(absent);
+	assert_true(only_copy(&ledger, absent) == 0);
+	ledger_fini(&ledger);
+}
+
+static void a_rewound_group_owes_its_records_again_and_they_are_marked(void **state)
+{
+	struct account *group;
+	struct ledger ledger;
+
+	(void)state;
+	ledger_init(&ledger, 0, 100);
+	group = group_at(&ledger, "crew", 0, 60);
+	ledger_rewind(&ledger, group, 20);
+	assert_true(only_copy(&ledger, group) == 80);
+	group->cursor = 61;
+	assert_true(account_open(group, 59, none)->is_marked);
+	assert_false(account_open(group, 60, none)->is_marked);
+	ledger_rewind(&ledger, group, 100);
+	assert_true(unfinished(&ledger) == 0 && account_backlog(group, ledger.next) == 0);
+	ledger_fini(&ledger);
+}
+
+static void the_stored_form_keeps_attempts_marks_and_filters(void **state)
+{
+	struct buffer stored = {0}, again = {0};
+	const struct open_record *record;
+	struct ledger ledger, copy;
+	struct account *group;
+
+	(void)state;
+	ledger_init(&ledger, 0, 1000000);
+	ledger_open_account(&ledger, 3, NULL)->cursor = 9;
+	group = group_at(&ledger, "crew", 0, 900000);
+	give_filter(group);
+	account_open(group, 1, none)->attempts = 4;
+	for (uint64_t offset = 800000; offset < 804096; offset++)
+		account_open(group, offset, none)->is_marked = true;
+	ledger_encode(&ledger, &stored);
+	assert_true(stored.size < 200);
+	ledger_init(&copy, 0, 1000000);
+	assert_true(ledger_decode(&copy, buffer_bytes(&stored)));
+	group = ledger_find_group(&copy, &group->name);
+	record = LIST_OF(group->open.next, struct open_record, place);
+	assert_true(record->offset == 1 && record->attempts == 4 && !record->is_marked);
+	assert_true(LIST_OF(group->open.prev, struct open_record, place)->is_marked);
+	assert_true(group->open_count == 4097 && group->criteria != NULL && unfinished(&copy) == unfinished(&ledger));
+	assert_string_equal(group->label, "crew");
+	ledger_encode(&copy, &again);
+	assert_true(bytes_equal(buffer_bytes(&stored), buffer_bytes(&again)));
+	ledger_fini(&copy);
+	/* Every truncation is noticed, and a shorter journal lowers the offsets. */
+	for (size_t size = 1; size <= stored.size; size++) {
+		ledger_init(&copy, 0, 500);
+		assert_int_equal(ledger_decode(&copy, bytes_of(stored.data, size)), size == stored.size);
+		ledger_check(&copy);
+		ledger_fini(&copy);
+	}
+	ledger_fini(&ledger);
+	buffer_fini(&stored);
+	buffer_fini(&again);
+}
+
+static void a_successor_skips_what_was_done_before_it_started_also_after_a_restart(void **state)
+{
+	struct ledger ledger, restored;
+	struct buffer stored = {0};
+	struct account *plain;
+
+	(void)state;
+	ledger_init(&ledger, 0, 100);
+	plain = ledger_open_account(&ledger, 10, NULL);
+	plain->has_successors = true;
+	plain->cursor = 20;
+	ledger_close_account(&ledger, plain);
+	succession_begin(&ledger.succession, &ledger.succession, 7, NULL);
+	plain = ledger_open_account(&ledger, 20, NULL);
+	plain->has_successors = true;
+	plain->cursor = 30;
+	ledger_encode(&ledger, &stored);
+	ledger_init(&restored, 0, 100);
+	assert_true(ledger_decode(&restored, buffer_bytes(&stored)));
+	assert_int_equal(succession_next_skip(&restored.succession, 7, 0).first, 10);
+	assert_int_equal(succession_next_skip(&restored.succession, 7, 0).end, 20);
+	assert_true(succession_next_skip(&restored.succession, 8, 0).first == UINT64_MAX);
+	succession_begin(&restored.succession, &restored.succession, 8, NULL);
+	assert_int_equal(succession_next_skip(&restored.succession, 8, 0).end, 30);
+	plain = ledger_open_account(&restored, 0, NULL);
+	give_filter(plain);
+	succession_begin(&restored.succession, &restored.succession, 9, plain->criteria);
+	assert_true(succession_next_skip(&restored.succession, 9, 0).first == UINT64_MAX);
+	buffer_fini(&stored);
+	ledger_fini(&ledger);
+	ledger_fini(&restored);
+}
+
+static void a_stored_succession_and_laggard_are_read(void **state)
+{
+	static const uint8_t stored[] = {0x88, 2, 0, 0, 0x40, 0x40, 0x80, 0x84, 0x40, 0x40, 7, 0x50, 0, 0, 0, 0, 0, 0, 0, 10, 0,
+		0, 0, 0, 0, 0, 0, 20, 0x82, 5, 9};
+	struct buffer again = {0};
+	struct ledger ledger;
+
+	(void)state;
+	ledger_init(&ledger, 0, 100);
+	assert_true(ledger_decode(&ledger, bytes_of(stored, sizeof stored)));
+	assert_int_equal(succession_next_skip(&ledger.succession, 7, 0).end, 20);
+	assert_true(ledger.laggard.offset == 5 && ledger.laggard.key == 9);
+	ledger_encode(&ledger, &again);
+	assert_true(bytes_equal(buffer_bytes(&again), bytes_of(stored, sizeof stored)));
+	buffer_fini(&again);
+	ledger_fini(&ledger);
+}
+
+static void format_1_keeps_finished_records_after_an_unfinished_one(void **state)
+{
+	struct id name = id_hash(bytes_of_text("crew"));
+	struct buffer stored = {0};
+	struct account *group;
+	struct ledger ledger;
+
+	(void)state;
+	cbor_put_array(&stored, 2);
+	cbor_put_uint(&stored, 4);
+	cbor_put_array(&stored, 1);
+	cbor_put_array(&stored, 6);
+	cbor_put_id(&stored, &name);
+	cbor_put_uint(&stored, 0);
+	cbor_put_uint(&stored, 10);
+	cbor_put_uint(&stored, 0);
+	cbor_put_uint(&stored, 12);
+	cbor_put_bytes(&stored, bytes_of("\x16", 1)); /* 11, 12 and 14 are finished */
+	ledger_init(&ledger, 0, 20);
+	assert_true(ledger_decode(&ledger, buffer_bytes(&stored)));
+	group = ledger_find_group(&ledger, &name);
+	assert_true(group->cursor == 15 && group->open_count == 2 && account_offset(group) == 10 && unfinished(&ledger) == 7);
+	assert_true(LIST_OF(group->open.next, struct open_record, place)->is_marked);
+	assert_false(LIST_OF(group->open.prev, struct open_record, place)->is_marked);
+	ledger_fini(&ledger);
+	buffer_fini(&stored);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(an_open_record_is_unfinished_until_any_reader_finishes_it),
+		cmocka_unit_test(a_filtered_reader_does_not_cover_a_group_with_another_filter),
+		cmocka_unit_test(a_rewound_group_owes_its_records_again_and_they_are_marked),
+		cmocka_unit_test(the_stored_form_keeps_attempts_marks_and_filters),
+		cmocka_unit_test(a_successor_skips_what_was_done_before_it_started_also_after_a_restart),
+		cmocka_unit_test(a_stored_succession_and_laggard_are_read),
+		cmocka_unit_test(format_1_keeps_finished_records_after_an_unfinished_one),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

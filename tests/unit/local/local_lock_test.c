@@ -1,0 +1,419 @@
+/*
+ * local_lock_test.c - a lock of the kernel's, whatever becomes of the files that it uses.
+ */
+#include "local/local_lock.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/memory.h"
+
+/* A fresh place for the base, which the code makes itself. */
+struct place {
+	char top[64];
+	char base[80];
+	struct id network, lock;
+};
+
+static int set_up(void **state)
+{
+	struct place *place = memory_new(sizeof *place);
+
+	snprintf(place->top, sizeof place->top, "/tmp/mosaik-lock-test.XXXXXX");
+	if (!mkdtemp(place->top))
+		return -1;
+	snprintf(place->base, sizeof place->base, "%s/base", place->top);
+	setenv("MOSAIK_RUNTIME_DIR", place->base, 1);
+	place->network = id_hash(bytes_of_text(place->top));
+	place->lock = id_hash(bytes_of_text("lock"));
+	*state = place;
+	return 0;
+}
+
+static int remove_one(const char *path, const struct stat *about, int kind, struct FTW *place)
+{
+	(void)about;
+	(void)kind;
+	(void)place;
+	return remove(path);
+}
+
+/* A waiter that has just started may create its file again meanwhile. */
+static void clean(const char *path)
+{
+	int status = -1;
+
+	for (int i = 0; i < 5 && status != 0; i++)
+		status = nftw(path, remove_one, 8, FTW_DEPTH | FTW_PHYS);
+	assert_int_equal(status, 0);
+}
+
+/* Whether the lock has a file where today's release looks. */
+static bool has_file(const struct place *place)
+{
+	char folder[LOCAL_PATH_SIZE], path[LOCAL_PATH_SIZE + ID_TEXT_SIZE + 8], name[ID_TEXT_SIZE];
+
+	local_path(&place->network, folder);
+	id_format(&place->lock, name);
+	snprintf(path, sizeof path, "%s/lock.%s", folder, name);
+	return access(path, F_OK) == 0;
+}
+
+static int tear_down(void **state)
+{
+	struct place *place = *state;
+
+	clean(place->top);
+	memory_free(place);
+	return 0;
+}
+
+static enum error try(const struct place *place, struct local_lock *out)
+{
+	return local_lock_take(&place->network, &place->lock, false, out);
+}
+
+/*
+ * Waits for the lock in a process of its own, which ends with status 0 when it has it. Returns when it is about to ask. held: ours,
+ * which it is not to inherit.
+ */
+static pid_t wait_elsewhere(const struct place *place, struct local_lock *held)
+{
+	int ready[2];
+	char byte;
+	pid_t pid;
+
+	assert_int_equal(pipe2(ready, O_CLOEXEC), 0);
+	pid = fork();
+	if (pid == 0) {
+		struct local_lock lock;
+
+		alarm(20);
+		local_lock_close(held);
+		close(ready[0]);
+		(void)!write(ready[1], "", 1);
+		_exit(local_lock_take(&place->network, &place->lock, true, &lock) == OK ? 0 : 1);
+	}
+	close(ready[1]);
+	assert_int_equal(read(ready[0], &byte, 1), 1);
+	close(ready[0]);
+	return pid;
+}
+
+static void assert_gets_it(pid_t pid)
+{
+	int status;
+
+	assert_int_equal(waitpid(pid, &status, 0), pid);
+	assert_int_equal(status, 0);
+}
+
+static void it_is_one_process_s_until_it_is_given_back(void **state)
+{
+	const struct place *place = *state;
+	struct id other = id_hash(bytes_of_text("other"));
+	struct local_lock first, second, third;
+	struct dial found;
+
+	assert_int_equal(try(place, &first), OK);
+	assert_true(has_file(place));
+	assert_int_equal(try(place, &second), ERROR_BUSY);
+	assert_int_equal(second.file, -1);
+	assert_int_equal(local_lock_take(&place->network, &other, false, &third), OK);
+	assert_int_equal(local_find(&place->network, NULL, &found, 1), 0);   /* a lock is no node */
+	local_lock_release(&first);
+	assert_int_equal(try(place, &second), OK);
+	local_lock_release(&second);
+	local_lock_release(&third);
+	local_lock_release(&third);
+	assert_false(has_file(place)); /* nothing is left behind */
+}
+
+static void who_waits_gets_it(void **state)
+{
+	const struct place *place = *state;
+	struct local_lock lock;
+	pid_t waiter[5];
+
+	assert_int_equal(try(place, &lock), OK);
+	for (size_t i = 0; i < 5; i++)
+		waiter[i] = wait_elsewhere(place, &lock);
+	assert_int_equal(waitpid(waiter[0], NULL, WNOHANG), 0);
+	local_lock_release(&lock);
+	for (size_t i = 0; i < 5; i++)
+		assert_gets_it(waiter[i]);
+	assert_int_equal(try(place, &lock), OK);
+	local_lock_release(&lock);
+}
+
+/* As cleaners of /tmp do, and a logout with /run/user. */
+static void it_holds_when_its_files_are_cleaned_away(void **state)
+{
+	const struct place *place = *state;
+	struct local_lock lock, second;
+	pid_t early, late;
+
+	assert_int_equal(try(place, &lock), OK);
+	early = wait_elsewhere(place, &lock);
+	clean(place->base);
+	assert_int_equal(try(place, &second), ERROR_BUSY);
+	late = wait_elsewhere(place, &lock);
+	assert_int_equal(waitpid(late, NULL, WNOHANG), 0);
+	local_lock_release(&lock);
+	assert_gets_it(early);
+	assert_gets_it(late);
+}
+
+/* A command inherits the file: if everybody between it and us is killed, it has the lock still. */
+static void a_child_that_has_the_file_has_the_lock(void **state)
+{
+	const struct place *place = *state;
+	struct local_lock lock, second;
+	int hold[2];
+	pid_t pid;
+
+	assert_int_equal(pipe2(hold, O_CLOEXEC), 0);
+	assert_int_equal(try(place, &lock), OK);
+	pid = fork();
+	if (pid == 0) {
+		char byte;
+
+		close(hold[1]);
+		close(lock.name);
+		(void)!read(hold[0], &byte, 1);
+		_exit(0);
+	}
+	close(hold[0]);
+	local_lock_close(&lock);
+	assert_int_equal(try(place, &second), ERROR_BUSY);
+	close(hold[1]);
+	assert_gets_it(pid);
+	assert_int_equal(try(place, &second), OK);
+	local_lock_release(&second);
+}
+
+static void on_alarm(int number)
+{
+	(void)number;
+}
+
+static void a_signal_ends_the_wait(void **state)
+{
+	const struct place *place = *state;
+	struct sigaction action = {.sa_handler = on_alarm}, before;
+	struct local_lock lock;
+	pid_t pid;
+	int status;
+
+	assert_int_equal(try(place, &lock), OK);
+	sigaction(SIGALRM, &action, &before);
+	pid = fork();
+	if (pid == 0) {
+		struct local_lock second;
+
+		local_lock_close(&lock);
+		ualarm(1000, 1000);
+		_exit(local_lock_take(&place->network, &place->lock, true, &second) == ERROR_SYSTEM && errno == EINTR ? 0 : 1);
+	}
+	assert_int_equal(waitpid(pid, &status, 0), pid);
+	assert_int_equal(status, 0);
+	sigaction(SIGALRM, &before, NULL);
+	local_lock_release(&lock);
+}
+
+/* Returns whether a process of the first release would get the lock, which it looks for in the folder named by the network's id. */
+static bool earlier_release_gets(const struct place *place)
+{
+	char path[256], hex[ID_TEXT_SIZE], name[ID_TEXT_SIZE];
+	bool is_free;
+	int fd;
+
+	id_format(&place->network, hex);
+	id_format(&place->lock, name);
+	snprintf(path, sizeof path, "%s/%s/lock.%s", place->base, hex, name);
+	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	assert_true(fd >= 0);
+	is_free = flock(fd, LOCK_EX | LOCK_NB) == 0;
+	close(fd); /* as if it died: the file stays */
+	return is_free;
+}
+
+static void it_holds_for_earlier_releases_too(void **state)
+{
+	const struct place *place = *state;
+	char folder[256], hex[ID_TEXT_SIZE];
+	struct local_lock lock;
+
+	id_format(&place->network, hex);
+	snprintf(folder, sizeof folder, "%s/%s", place->base, hex);
+	assert_int_equal(mkdir(place->base, 0700), 0);
+	assert_int_equal(mkdir(folder, 0700), 0);
+	assert_int_equal(try(place, &lock), OK);
+	assert_false(earlier_release_gets(place));
+	local_lock_close(&lock); /* we died, */
+	assert_true(earlier_release_gets(place));
+	assert_int_equal(try(place, &lock), OK); /* and the next one takes over what they left */
+	assert_false(earlier_release_gets(place));
+	local_lock_release(&lock);
+	assert_int_equal(rmdir(folder), 0);
+}
+
+static void a_folder_that_cannot_be_made_is_an_error(void **state)
+{
+	const struct place *place = *state;
+	struct local_lock lock;
+	uint64_t number;
+
+	setenv("MOSAIK_RUNTIME_DIR", "/dev/null/none", 1);
+	assert_int_equal(try(place, &lock), ERROR_SYSTEM);
+	assert_int_equal(errno, ENOTDIR);
+	assert_int_equal(local_count_on(&place->network, 1, &number), ERROR_SYSTEM);
+	setenv("MOSAIK_RUNTIME_DIR", place->base, 1);
+	assert_int_equal(mkdir(place->base, 0700), 0);
+	assert_int_equal(chmod(place->base, 0777), 0);
+	assert_int_equal(try(place, &lock), ERROR_NOT_ALLOWED);
+}
+
+static uint64_t count_on(const struct place *place, uint64_t least)
+{
+	uint64_t number = 0;
+
+	assert_int_equal(local_count_on(&place->network, least, &number), OK);
+	return number;
+}
+
+static void numbers_grow_whatever_the_clock_says(void **state)
+{
+	const struct place *place = *state;
+
+	assert_int_equal(count_on(place, 1000), 1000);
+	assert_int_equal(count_on(place, 5), 1001);
+	assert_int_equal(count_on(place, 1001), 1002);
+	assert_int_equal(count_on(place, 5000000000000), 5000000000000);
+	assert_int_equal(count_on(place, 7), 5000000000001);
+}
+
+enum squatter { SQUATTER_BINDS, SQUATTER_LISTENS, SQUATTER_IS_FULL, SQUATTERS };
+
+/* Connects until the listener's backlog is full. A closed connection keeps its place. */
+static void fill_backlog(const struct sockaddr_un *name, socklen_t size)
+{
+	int status = 0;
+
+	for (int i = 0; i <= 2 * SOMAXCONN && status == 0; i++) {
+		int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0);
+
+		assert_true(fd >= 0);
+		status = fd < 0 ? -1 : connect(fd, (const struct sockaddr *)name, size);
+		close(fd);
+	}
+	assert_int_not_equal(status, 0);
+}
+
+static socklen_t name_of(const struct local_lock *lock, struct sockaddr_un *out)
+{
+	socklen_t size = sizeof *out;
+
+	assert_int_equal(getsockname(lock->name, (struct sockaddr *)out, &size), 0);
+	return size;
+}
+
+/* Returns a socket of the user nobody that has the name. */
+static int squat(const struct sockaddr_un *name, socklen_t size, enum squatter kind)
+{
+	int fd, status;
+
+	assert_int_equal(seteuid(65534), 0);
+	fd = socket(AF_UNIX, SOCK_STREAM, 0);
+	status = fd < 0 ? -1 : bind(fd, (const struct sockaddr *)name, size);
+	if (status == 0 && kind != SQUATTER_BINDS)
+		status = listen(fd, 1);
+	assert_int_equal(seteuid(0), 0);
+	assert_int_equal(status, 0);
+	if (kind == SQUATTER_IS_FULL)
+		fill_backlog(name, size);
+	return fd;
+}
+
+static void another_user_who_has_the_name_does_not_block_it(void **state)
+{
+	const struct place *place = *state;
+	struct local_lock lock, second;
+	struct sockaddr_un name;
+	socklen_t size;
+
+	if (geteuid() != 0 || seteuid(65534) != 0 || seteuid(0) != 0)
+		skip();
+	assert_int_equal(try(place, &lock), OK);
+	size = name_of(&lock, &name);
+	local_lock_release(&lock);
+	for (enum squatter kind = 0; kind < SQUATTERS; kind++) {
+		int fd = squat(&name, size, kind);
+
+		alarm(20);
+		assert_int_equal(local_lock_take(&place->network, &place->lock, true, &lock), OK);
+		assert_int_equal(try(place, &second), ERROR_BUSY);
+		local_lock_release(&lock);
+		assert_int_equal(try(place, &lock), OK);
+		local_lock_release(&lock);
+		alarm(0);
+		close(fd);
+	}
+}
+
+static void a_holder_with_a_full_backlog_still_holds_it(void **state)
+{
+	const struct place *place = *state;
+	struct local_lock lock, second;
+	struct sockaddr_un name;
+	socklen_t size;
+	pid_t waiter;
+
+	assert_int_equal(try(place, &lock), OK);
+	size = name_of(&lock, &name);
+	fill_backlog(&name, size);
+	clean(place->base);
+	assert_int_equal(try(place, &second), ERROR_BUSY);
+	waiter = wait_elsewhere(place, &lock);
+	assert_int_equal(waitpid(waiter, NULL, WNOHANG), 0);
+	local_lock_release(&lock);
+	assert_gets_it(waiter);
+}
+
+#define LOCK_TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		LOCK_TEST(it_is_one_process_s_until_it_is_given_back),
+		LOCK_TEST(who_waits_gets_it),
+		LOCK_TEST(it_holds_when_its_files_are_cleaned_away),
+		LOCK_TEST(a_child_that_has_the_file_has_the_lock),
+		LOCK_TEST(a_signal_ends_the_wait),
+		LOCK_TEST(it_holds_for_earlier_releases_too),
+		LOCK_TEST(a_folder_that_cannot_be_made_is_an_error),
+		LOCK_TEST(numbers_grow_whatever_the_clock_says),
+		LOCK_TEST(another_user_who_has_the_name_does_not_block_it),
+		LOCK_TEST(a_holder_with_a_full_backlog_still_holds_it),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,346 @@
+/*
+ * relay_test.c - packets that a third node carries between two, and what it does not carry.
+ */
+#include "translator.h"
+
+#include "quic/quic_internal.h"
+#include "net/sockaddr.h"
+
+#define RATE (8 << 20)
+
+struct scene {
+	struct pair pair;
+	struct side *relay, *a, *b;
+};
+
+/* Two that have a connection with a third. */
+static void scene_init(struct scene *scene, uint64_t rate)
+{
+	memset(scene, 0, sizeof *scene);
+	pair_init(&scene->pair);
+	scene->relay = pair_add(&scene->pair, "relay", "net", "127.0.0.1:0", NULL);
+	scene->a = pair_add(&scene->pair, "a", "net", "127.0.0.1:0", NULL);
+	scene->b = pair_add(&scene->pair, "b", "net", "127.0.0.1:0", NULL);
+	relay_carry(links_endpoint(scene->relay->links), rate);
+	struct dial dial = dial_to(scene->relay);
+	link_id a = connect_to(scene->a, PROTOCOL_ANNOUNCE, &dial), b = connect_to(scene->b, PROTOCOL_ANNOUNCE, &dial);
+	UNTIL(&scene->pair, note_of(scene->a, a)->linked && note_of(scene->b, b)->linked && scene->relay->note_count == 2);
+}
+
+static struct dial dial_through(const struct side *relay, const struct side *peer)
+{
+	const struct address through = address_through(&relay->keys.public_key);
+
+	return (struct dial){.peer = peer->keys.public_key,
+		.count = 1,
+		.address = {relay_way(&through, &peer->keys.public_key)}};
+}
+
+static struct quic_connection *connection_through(const struct side *side)
+{
+	LIST_EACH (node, &side->links->quic->connections) {
+		struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
+		if (quic_remote(connection).detour == RELAY_DETOUR)
+			return connection;
+	}
+	return NULL;
+}
+
+static void two_that_know_a_third_talk_through_it(void **state)
+{
+	struct scene scene;
+
+	(void)state;
+	scene_init(&scene, RATE);
+	struct dial dial = dial_through(scene.relay, scene.b);
+	scene.b->answer = ANSWER_ECHO;
+	link_id link = connect_to(scene.a, PROTOCOL_STREAMS, &dial);
+	links_send(scene.a->links, link, message_of(50000));
+	UNTIL(&scene.pair, note_of(scene.a, link)->received == 1);
+	assert_int_equal(note_of(scene.a, link)->received_bytes, 50000);
+	assert_true(relay_carried(links_endpoint(scene.relay->links)) > 100000);
+	assert_int_equal(scene.relay->note_count, 2);   /* the relay saw no link of theirs */
+	const struct quic_connection *connection = connection_through(scene.b);
+	assert_non_null(connection);
+	const struct address seen = quic_remote(connection), named = relay_named(&seen);
+	assert_true(address_names_relay(&named, &scene.relay->keys.public_key));
+	assert_true(relay_is_used(links_endpoint(scene.b->links), &scene.relay->keys.public_key));
+	assert_false(relay_is_used(links_endpoint(scene.relay->links), &scene.a->keys.public_key));
+	pair_fini(&scene.pair);
+}
+
+static bool is_direct(const struct side *side)
+{
+	return side->links->quic->connection_count > 1 && !connection_through(side);
+}
+
+/* Nothing translates here, so the first small packet is heard. The stream goes on without the relay, which may go. */
+static void two_that_reach_each_other_leave_the_relay(void **state)
+{
+	struct scene scene;
+
+	(void)state;
+	scene_init(&scene, RATE);
+	struct dial dial = dial_through(scene.relay, scene.b);
+	scene.b->answer = ANSWER_ECHO;
+	link_id link = connect_to(scene.a, PROTOCOL_STREAMS, &dial);
+	for (size_t sent = 1; !is_direct(scene.a) || !is_direct(scene.b); sent++) {
+		links_send(scene.a->links, link, message_of(1000));
+		UNTIL(&scene.pair, note_of(scene.a, link)->received == sent || note_of(scene.a, link)->unlinked);
+		assert_false(note_of(scene.a, link)->unlinked);
+		pair_run(&scene.pair, 10);
+	}
+	pair_run(&scene.pair, 100);
+	uint64_t carried = relay_carried(links_endpoint(scene.relay->links));
+	pair_run(&scene.pair, 300);   /* the acceptor looks back a few times, but nobody goes back there */
+	assert_true(relay_carried(links_endpoint(scene.relay->links)) < carried + 8 * 1200);
+	relay_carry(links_endpoint(scene.relay->links), 0);
+	size_t heard = note_of(scene.a, link)->received;
+	links_send(scene.a->links, link, message_of(100000));
+	UNTIL(&scene.pair, note_of(scene.a, link)->received > heard);
+	pair_fini(&scene.pair);
+}
+
+struct meddler {
+	unsigned carried, spoilt, read;
+};
+
+/* A relay that reads what it carries, and turns a bit of every fifth packet. The messages of these tests are full of twos. */
+static void meddle(void *self, const uv_buf_t *packet)
+{
+	static const uint8_t content[16] = {2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2};
+	struct meddler *meddler = self;
+
+	if ((uint8_t)packet->base[0] != RELAY_COME)
+		return;
+	meddler->read += memmem(packet->base, packet->len, content, sizeof content) != NULL;
+	if (++meddler->carried % 5 != 0)
+		return;
+	packet->base[RELAY_HEAD_SIZE + meddler->carried % (packet->len - RELAY_HEAD_SIZE)] ^= 1;
+	meddler->spoilt++;
+}
+
+static void no_relay_reads_or_changes_a_byte(void **state)
+{
+	struct scene scene;
+	struct translator translator;
+	struct meddler meddler = {0};
+
+	(void)state;
+	scene_init(&scene, RATE);
+	const struct address at = links_address(scene.relay->links);
+	struct side *c = pair_add(&scene.pair, "c", "net", "127.0.0.1:0", NULL);
+	struct dial to_relay = dial_to(scene.relay), dial = dial_through(scene.relay, scene.b);
+	translator_open(&translator, &scene.pair.loop, &at);
+	translator.meddle = meddle;
+	translator.self = &meddler;
+	to_relay.address[0] = translator_address(&translator);
+	link_id first = connect_to(c, PROTOCOL_ANNOUNCE, &to_relay);
+	UNTIL(&scene.pair, note_of(c, first)->linked);
+	scene.b->answer = ANSWER_ECHO;
+	c->keeps = true;
+	link_id link = connect_to(c, PROTOCOL_STREAMS, &dial);
+	links_send(c->links, link, message_of(100000));
+	UNTIL(&scene.pair, note_of(c, link)->received == 1);
+	struct blob *sent = message_of(100000);
+	assert_true(bytes_equal(blob_bytes(sent), blob_bytes(note_of(c, link)->last)));
+	blob_drop(sent);
+	assert_true(meddler.spoilt > 0);
+	assert_int_equal(meddler.read, 0);
+	translator_close(&translator);
+	pair_fini(&scene.pair);
+}
+
+#define VICTIMS 10
+
+static void victim_hears(uv_udp_t *victim, ssize_t size, const uv_buf_t *buffer, const struct sockaddr *from, unsigned flags)
+{
+	unsigned *packets = victim->data;
+
+	(void)buffer;
+	(void)flags;
+	if (!from)
+		return;
+	assert_in_range(size, 1, 60);
+	++*packets;
+}
+
+static void victim_buffer(uv_handle_t *victim, size_t size, uv_buf_t *out)
+{
+	static char room[UINT16_MAX];
+
+	(void)victim;
+	(void)size;
+	*out = uv_buf_init(room, sizeof room);
+}
+
+/* 127.0.0.HOST */
+static void victim_open(uv_udp_t *victim, uv_loop_t *loop, uint8_t host, unsigned *packets)
+{
+	struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK - 1 + host)};
+
+	uv_udp_init(loop, victim);
+	victim->data = packets;
+	assert_int_equal(uv_udp_bind(victim, (const struct sockaddr *)&at, 0), 0);
+	uv_udp_recv_start(victim, victim_buffer, victim_hears);
+}
+
+static struct address victim_address(const uv_udp_t *victim)
+{
+	struct sockaddr_storage at = {0};
+	struct address address;
+	int size = sizeof at;
+
+	assert_int_equal(uv_udp_getsockname(victim, (struct sockaddr *)&at, &size), 0);
+	sockaddr_to_address(&at, &address);
+	return address;
+}
+
+/* A relay names third parties, again and again: hosts, and ports of them. */
+static void a_relay_that_lies_costs_others_little(void **state)
+{
+	struct scene scene;
+	uv_udp_t victim[VICTIMS];
+	unsigned packets[VICTIMS] = {0}, hosts = 0;
+
+	(void)state;
+	scene_init(&scene, RATE);
+	struct dial dial = dial_through(scene.relay, scene.b);
+	const struct udp_target target = {.to = links_address(scene.a->links)};
+	link_id link = connect_to(scene.a, PROTOCOL_STREAMS, &dial);
+	UNTIL(&scene.pair, note_of(scene.a, link)->linked);
+	for (size_t i = 0; i < scene.relay->links->quic->relay.count; i++)
+		scene.relay->links->quic->relay.seat[i].met_at = UINT64_MAX / 2;   /* it says nothing true */
+	for (size_t i = 0; i < VICTIMS; i++)
+		victim_open(&victim[i], &scene.pair.loop, (uint8_t)(10 + i), &packets[i]);
+	for (size_t i = 0; i < 100; i++) {
+		const struct address at = victim_address(&victim[i % VICTIMS]);
+		uint8_t lie[RELAY_HEAD_SIZE + 18];
+
+		relay_put_head(lie, RELAY_MEET, scene.b->keys.public_key.byte);
+		memcpy(lie + RELAY_HEAD_SIZE, at.ip, 16);
+		lie[RELAY_HEAD_SIZE + 16] = (uint8_t)(at.port >> 8);
+		lie[RELAY_HEAD_SIZE + 17] = (uint8_t)at.port;
+		quic_send_now(scene.relay->links->quic, &target, bytes_of(lie, sizeof lie));
+		pair_run(&scene.pair, 6);
+	}
+	assert_non_null(connection_through(scene.a));
+	for (size_t i = 0; i < VICTIMS; i++) {
+		assert_in_range(packets[i], 0, 4);
+		hosts += packets[i] > 0;
+		uv_close((uv_handle_t *)&victim[i], NULL);
+	}
+	assert_in_range(hosts, 1, PUNCHED_MAX);
+	pair_fini(&scene.pair);
+}
+
+/* Who does not relay says so, and who relays says that somebody is not there. */
+static void what_is_not_carried_fails_at_once(void **state)
+{
+	(void)state;
+	for (int relays = 0; relays <= 1; relays++) {
+		struct scene scene;
+		scene_init(&scene, relays ? RATE : 0);
+		struct dial dial = dial_through(scene.relay, scene.b);
+		if (relays)
+			dial.address[0].ip[15] ^= 1;
+		uint64_t from = uv_hrtime();
+		link_id link = connect_to(scene.a, PROTOCOL_ANNOUNCE, &dial);
+		UNTIL(&scene.pair, note_of(scene.a, link)->unlinked);
+		assert_int_equal(note_of(scene.a, link)->reason, ERROR_UNREACHABLE);
+		assert_true(uv_hrtime() - from < (uint64_t)links_tuning_default.handshake_max * NSEC_PER_MSEC);
+		assert_int_equal(relay_carried(links_endpoint(scene.relay->links)), 0);
+		pair_fini(&scene.pair);
+	}
+}
+
+/* Sends a packet as it would go to the relay. */
+static void push(const struct scene *scene, const struct side *from, uint8_t type, size_t size)
+{
+	const struct udp_target target = {.to = links_address(scene->relay->links)};
+	uint8_t packet[1200] = {type};
+
+	bytes_put_be32(packet + 1, RELAY_VERSION);
+	memcpy(packet + 5, scene->b->keys.public_key.byte, RELAY_NAME_SIZE);
+	quic_send_now(from->links->quic, &target, bytes_of(packet, size));
+}
+
+static void nothing_is_carried_for_strangers(void **state)
+{
+	struct scene scene;
+
+	(void)state;
+	scene_init(&scene, RATE);
+	const struct side *stranger = pair_add(&scene.pair, "stranger", "other", "127.0.0.1:0", NULL);
+	const struct udp_counters *got = links_traffic(stranger->links);
+	for (size_t size = RELAY_HEAD_SIZE - 1; size < 100; size++)
+		for (uint8_t type = 0x80; type < 0x85; type++)
+			push(&scene, stranger, type, size);
+	push(&scene, scene.a, 0x81, 500);
+	UNTIL(&scene.pair, relay_carried(links_endpoint(scene.relay->links)) > 0);
+	assert_int_equal(relay_carried(links_endpoint(scene.relay->links)), 500 - RELAY_HEAD_SIZE);
+	assert_int_equal(got->packets_received, 0);
+	pair_fini(&scene.pair);
+}
+
+/* A flood leaves others their part, and never more than the rate goes out. */
+static void a_flood_stays_below_the_rate_and_keeps_nobody_out(void **state)
+{
+	struct scene scene;
+
+	(void)state;
+	scene_init(&scene, RATE / 8);
+	struct quic *relay = links_endpoint(scene.relay->links);
+	struct side *modest = pair_add(&scene.pair, "modest", "net", "127.0.0.1:0", NULL);
+	struct dial to_relay = dial_to(scene.relay), dial = dial_through(scene.relay, scene.b);
+	link_id first = connect_to(modest, PROTOCOL_ANNOUNCE, &to_relay);
+	UNTIL(&scene.pair, note_of(modest, first)->linked);
+	uint64_t from = uv_hrtime(), before = relay_carried(relay);
+	link_id link = connect_to(modest, PROTOCOL_ANNOUNCE, &dial);
+	while (!note_of(modest, link)->linked || relay_carried(relay) < before + RATE / 8 / 20) {
+		for (size_t i = 0; i < 100; i++)
+			push(&scene, scene.a, 0x81, 1200);
+		pair_run(&scene.pair, 1);
+		assert_false(note_of(modest, link)->unlinked);
+	}
+	uint64_t slots = (uv_hrtime() - from) / (50 * NSEC_PER_MSEC) + 2;
+	assert_true(relay_carried(relay) <= before + slots * (RATE / 8 / 20));
+	pair_fini(&scene.pair);
+}
+
+static void a_relay_that_is_gone_takes_its_connections_along(void **state)
+{
+	struct scene scene;
+
+	(void)state;
+	scene_init(&scene, RATE);
+	struct dial dial = dial_through(scene.relay, scene.b);
+	link_id link = connect_to(scene.a, PROTOCOL_STREAMS, &dial);
+	UNTIL(&scene.pair, note_of(scene.a, link)->linked);
+	links_shut(scene.relay->links);
+	UNTIL(&scene.pair, scene.a->note[0].unlinked && scene.b->note[0].unlinked);
+	relay_review(links_endpoint(scene.a->links));
+	assert_false(note_of(scene.a, link)->unlinked);   /* another connection with the relay may come in a moment */
+	struct quic_connection *connection = connection_through(scene.a);
+	assert_non_null(connection);
+	if (connection)
+		connection->heard_at = 0;
+	UNTIL(&scene.pair, (relay_review(links_endpoint(scene.a->links)), note_of(scene.a, link)->unlinked));
+	assert_int_equal(note_of(scene.a, link)->reason, ERROR_IDLE);
+	pair_fini(&scene.pair);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(two_that_know_a_third_talk_through_it),
+		cmocka_unit_test(two_that_reach_each_other_leave_the_relay),
+		cmocka_unit_test(no_relay_reads_or_changes_a_byte),
+		cmocka_unit_test(a_relay_that_lies_costs_others_little),
+		cmocka_unit_test(what_is_not_carried_fails_at_once),
+		cmocka_unit_test(nothing_is_carried_for_strangers),
+		cmocka_unit_test(a_flood_stays_below_the_rate_and_keeps_nobody_out),
+		cmocka_unit_test(a_relay_that_is_gone_takes_its_connections_along),
+	};
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -174,7 +174,7 @@ ALL_LDFLAGS = -pie -Wl,-z,relro,-z,now -Wl,--as-needed,--gc-sections $(SANFLAGS)
 # libc comes first, because most of what the loader looks for is there: it asks one library after the other for each symbol.
 libraries = -lc $(shell pkg-config --libs $1) -lm
 LDLIBS := $(call libraries,$(MODULES))
-# What programs open when they need it: see lib/quic/late.h.
+# What programs open when they need it: see lib/quic/lazy_load.h.
 LATE := $(if $(SAN),,$(if $(filter x86_64,$(MACHINE)),libngtcp2 libngtcp2_crypto_gnutls gnutls))
 LATE_LIBRARY = $(shell objdump -p "$$($(CC) -print-file-name=libngtcp2_crypto_gnutls.so)" | awk '$$1 == "SONAME" { print $$2 }')
 PROGRAM_LDLIBS := $(if $(LATE),$(call libraries,$(filter-out $(LATE),$(MODULES))),$(LDLIBS))
@@ -217,8 +217,8 @@ $B/blake3/%.o: $(BLAKE3_SOURCES)/%.S
 	$(BLAKE3_CC)
 endif
 
-$B/late.o: $(patsubst %.c,$B/%.o,$(wildcard lib/keys/*.c lib/quic/*.c)) lib/quic/late.awk
-	$Qnm -u $(filter %.o,$^) | awk '$$2 ~ /^(gnutls|ngtcp2)_/ { print $$2 }' | sort -u | awk -v library=$(LATE_LIBRARY) -f lib/quic/late.awk | $(CC) -x assembler -c -o $@ -
+$B/late.o: $(patsubst %.c,$B/%.o,$(wildcard lib/keys/*.c lib/quic/*.c)) lib/quic/lazy_load.awk
+	$Qnm -u $(filter %.o,$^) | awk '$$2 ~ /^(gnutls|ngtcp2)_/ { print $$2 }' | sort -u | awk -v library=$(LATE_LIBRARY) -f lib/quic/lazy_load.awk | $(CC) -x assembler -c -o $@ -
 
 $(LIB): $(LIB_SRC:%.c=$B/%.o) $(BLAKE3_OBJ)
 $(COMMON): $(patsubst %.c,$B/%.o,$(filter-out cmd/mosaik%,$(wildcard cmd/*/*.c)))

@@ -8,7 +8,7 @@
  * Facts are taken one by one, and only when the caller takes what has come or waits for it. So it hears why a question failed before
  * the link's end is acted upon, and a follower that takes nothing slows down its member, and nobody else.
  *
- * remote_doubt.c finds out whether a member that is silent hears a leader, or lives; remote_follow.c keeps the place in what is
+ * remote_health.c finds out whether a member that is silent hears a leader, or lives; remote_follow.c keeps the place in what is
  * followed.
  */
 #include "cmd/client/remote_internal.h"

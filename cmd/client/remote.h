@@ -18,7 +18,7 @@
 #ifndef CMD_REMOTE_H
 #define CMD_REMOTE_H
 
-#include "cmd/client/guest.h"
+#include "cmd/client/catalog_client.h"
 #include "cmd/client/troubles.h"
 
 struct remote;

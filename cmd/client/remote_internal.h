@@ -3,8 +3,8 @@
  *
  *     remote.c         finding a member, questions
  *     remote_follow.c  what is followed, from member to member
- *     remote_doubt.c   a member that hears no leader, or says nothing
- *     remote_tell.c    what the user is told
+ *     remote_health.c   a member that hears no leader, or says nothing
+ *     remote_errors.c    what the user is told
  */
 #ifndef CMD_REMOTE_INTERNAL_H
 #define CMD_REMOTE_INTERNAL_H

@@ -12,7 +12,7 @@
 #ifndef CMD_CLIENT_SURVEY_H
 #define CMD_CLIENT_SURVEY_H
 
-#include "cmd/client/guest.h"
+#include "cmd/client/catalog_client.h"
 
 struct survey;
 

@@ -4,7 +4,7 @@
 #ifndef CMD_CLIENT_TROUBLES_H
 #define CMD_CLIENT_TROUBLES_H
 
-#include "cmd/client/guest.h"
+#include "cmd/client/catalog_client.h"
 
 struct troubles {
 	char **line;                 /* "web1: map 'conf' is not served: ..." */

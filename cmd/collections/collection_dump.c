@@ -13,7 +13,7 @@
 #include "cmd/values/values.h"
 #include "cmd/member/archive_load.h"
 #include "cmd/options/printed.h"
-#include "collections/hold.h"
+#include "collections/lease.h"
 
 #define PRINT_AT (64u * 1024)    /* bytes of output that are collected before they are written */
 

@@ -5,7 +5,7 @@
  *                                                  -> otherwise: end the child processes, then return the job
  *
  * No process of CMD's group runs when another worker can take the job. The guardian enforces that even if the worker is stopped or
- * killed; collections/holder.h sets its deadline.
+ * killed; collections/lease_client.h sets its deadline.
  */
 #include <errno.h>
 #include <inttypes.h>

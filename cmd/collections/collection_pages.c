@@ -4,7 +4,7 @@
 #include "cmd/collections/collection_pages.h"
 
 #include "collections/cell_wire.h"
-#include "collections/hold.h"
+#include "collections/lease.h"
 #include "collections/map_wire.h"
 #include "collections/once_wire.h"
 #include "collections/pqueue_wire.h"

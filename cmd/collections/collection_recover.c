@@ -5,7 +5,7 @@
 #include "cmd/collections/collection_command.h"
 #include "cmd/values/values.h"
 #include "cmd/member/participant_data.h"
-#include "collections/hold.h"
+#include "collections/lease.h"
 
 static struct state make_state(void *self)
 {

@@ -19,7 +19,7 @@
 #include "cmd/collections/collection_line.h"
 #include "cmd/values/values.h"
 #include "cmd/formats/text_in.h"
-#include "collections/hold.h"
+#include "collections/lease.h"
 #include "collections/map_wire.h"
 
 #define READ_SIZE (64u * 1024)

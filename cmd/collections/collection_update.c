@@ -23,7 +23,7 @@
 #include "cmd/values/values.h"
 #include "cmd/io/command.h"
 #include "cmd/options/printed.h"
-#include "collections/hold.h"
+#include "collections/lease.h"
 #include "collections/result.h"
 #include "os/child.h"
 #include "os/stdio.h"

@@ -15,7 +15,7 @@
 #include "cmd/lease/job_claim.h"
 #include "cmd/values/values.h"
 #include "cmd/formats/text_in.h"
-#include "collections/hold.h"
+#include "collections/lease.h"
 
 #define PRINT_AT (64u * 1024)     /* bytes of output that are collected before they are written */
 #define READ_SIZE (64u * 1024)

@@ -9,7 +9,7 @@
 #include "cmd/collections/collection_value.h"
 #include "cmd/values/values.h"
 #include "values/document.h"
-#include "collections/hold.h"
+#include "collections/lease.h"
 
 #define POLL_EVERY 500           /* msec */
 

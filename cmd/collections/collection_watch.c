@@ -16,7 +16,7 @@
 #include "cmd/collections/collection_events.h"
 #include "cmd/collections/collection_pages.h"
 #include "cmd/values/values.h"
-#include "collections/hold.h"
+#include "collections/lease.h"
 
 #define TRIES_MAX 1000           /* attempts to read the content without a change between its pages */
 

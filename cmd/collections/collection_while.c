@@ -5,7 +5,7 @@
  * written again when a member can be reached.
  */
 #include "cmd/collections/collection_command.h"
-#include "cmd/lease/lease.h"
+#include "cmd/lease/lease_renewer.h"
 #include "cmd/values/values.h"
 #include "cmd/io/command.h"
 #include "cmd/lease/guardian.h"

@@ -11,7 +11,7 @@
 #include "cmd/collections/collection_value.h"
 #include "cmd/values/values.h"
 #include "collections/cell_wire.h"
-#include "collections/hold.h"
+#include "collections/lease.h"
 #include "collections/map_wire.h"
 #include "collections/once_wire.h"
 #include "collections/sequence.h"

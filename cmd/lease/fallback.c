@@ -4,7 +4,7 @@
 #include "cmd/lease/fallback.h"
 
 #include "cmd/options/options.h"
-#include "collections/hold.h"
+#include "collections/lease.h"
 
 void fallback_activate(struct fallback *fallback)
 {

@@ -28,7 +28,7 @@
 #include "cmd/io/command.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/options.h"
-#include "os/strays.h"
+#include "os/descendants.h"
 #include "os/stdio.h"
 #include "os/terminal.h"
 

@@ -4,7 +4,7 @@
  * The calling process may be stopped, hang or be killed. So a separate small process, the guardian, starts the command
  * in a new process group and enforces the lease by itself. When the lease expires or the caller dies, the guardian sends
  * SIGTERM to the group, and SIGKILL after the grace period. When the command exits, the rest of its group is ended in
- * the same way. Strays (strays.h) count as part of the group after a signal or once the lease is over, and always with
+ * the same way. Strays (descendants.h) count as part of the group after a signal or once the lease is over, and always with
  * `may_spare`.
  * If the guardian itself is killed, the kernel sends SIGKILL to the group, but not to strays.
  */

@@ -5,7 +5,7 @@
 #ifndef CMD_JOB_CLAIM_H
 #define CMD_JOB_CLAIM_H
 
-#include "cmd/lease/lease.h"
+#include "cmd/lease/lease_renewer.h"
 #include "collections/collection.h"
 
 struct job_claim {

@@ -6,7 +6,7 @@
 #ifndef CMD_MEMBER_LOCK_DIRECTORY_H
 #define CMD_MEMBER_LOCK_DIRECTORY_H
 
-#include "cmd/options/state_folder.h"
+#include "cmd/options/state_directory.h"
 #include "locks/lock_record.h"
 
 #define LOCK_DIRECTORY_PREFIX "locks-"

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "cmd/member/keeper.h"
+#include "cmd/member/lock_service.h"
 #include "cmd/options/group_name.h"
 #include "node/node_note.h"
 

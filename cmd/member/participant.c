@@ -12,15 +12,15 @@
 
 #include "base/memory.h"
 #include "cmd/member/data_label.h"
-#include "cmd/member/keeper.h"
-#include "cmd/member/opening.h"
+#include "cmd/member/lock_service.h"
+#include "cmd/member/async_open.h"
 #include "cmd/member/participant_data.h"
 #include "cmd/session/awaited.h"
 #include "cmd/options/group_name.h"
 #include "cmd/options/key_file.h"
 #include "cmd/session/session_stats.h"
 #include "cmd/options/shared_key.h"
-#include "os/errand.h"
+#include "os/async_job.h"
 #include "store/store.h"
 
 static struct node *node_of(const struct participant *participant)

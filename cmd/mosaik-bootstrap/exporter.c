@@ -12,7 +12,7 @@
 #include "cmd/options/exit.h"
 #include "cmd/metrics/exposition.h"
 #include "cmd/options/options.h"
-#include "runtime/scrape.h"
+#include "runtime/http_server.h"
 
 #define POLL_EVERY 2000          /* msec; also the time that a producer has to answer */
 

@@ -18,15 +18,15 @@
 #include "cmd/mosaik-bootstrap/exporter.h"
 #include "cmd/mosaik-bootstrap/settings.h"
 #include "cmd/mosaik-bootstrap/takeover.h"
-#include "cmd/member/keeper.h"
+#include "cmd/member/lock_service.h"
 #include "cmd/options/host_service.h"
 #include "cmd/options/key_file.h"
 #include "cmd/options/printed.h"
 #include "cmd/session/session_stats.h"
-#include "cmd/options/state_folder.h"
+#include "cmd/options/state_directory.h"
 #include "keys/key.h"
 #include "local/local.h"
-#include "runtime/outpost.h"
+#include "runtime/tunnel_server.h"
 
 #define BIND_DEFAULT "*:6677"
 #define BIND_PASSING "*:0"       /* with --stdio: nobody dials a node first that is soon gone */

@@ -5,7 +5,7 @@
 #ifndef BOOTSTRAP_STORE_LINE_H
 #define BOOTSTRAP_STORE_LINE_H
 
-#include "cmd/member/log_keep.h"
+#include "cmd/member/log_retention.h"
 #include "cmd/member/participant.h"
 #include "collections/collection.h"
 

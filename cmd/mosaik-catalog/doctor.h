@@ -3,16 +3,16 @@
  *
  *     doctor.c         the order of checks, and their lines
  *     doctor_probe.c   asks one member, and says what a missing answer means
- *     doctor_lan.c     who is on the LAN
+ *     doctor_mdns.c     who is on the LAN
  *     doctor_dht.c     who left a note in the DHT
  *     doctor_peers.c   what all answers together say about clocks and identities
- *     doctor_outside.c whether others reach this host
+ *     doctor_reachability.c whether others reach this host
  */
 #ifndef CATALOG_DOCTOR_H
 #define CATALOG_DOCTOR_H
 
 #include "cmd/io/listing.h"
-#include "cmd/client/guest.h"
+#include "cmd/client/catalog_client.h"
 #include "cmd/mosaik-catalog/settings.h"
 
 enum doctor_level { DOCTOR_OK, DOCTOR_WARN, DOCTOR_FAIL };

@@ -1,7 +1,7 @@
 /*
  * list.c - peers, tags, streams: one question, one list.
  */
-#include "cmd/client/guest.h"
+#include "cmd/client/catalog_client.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
 

@@ -8,7 +8,7 @@
 
 #include "base/memory.h"
 #include "base/table.h"
-#include "cmd/mosaik-catalog/outside.h"
+#include "cmd/mosaik-catalog/reachability.h"
 #include "cmd/options/group_name.h"
 #include "cmd/io/listing.h"
 #include "cmd/options/printed.h"

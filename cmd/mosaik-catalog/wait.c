@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/memory.h"
-#include "cmd/mosaik-catalog/readers.h"
+#include "cmd/mosaik-catalog/consumers.h"
 #include "cmd/mosaik-catalog/subcommands.h"
 #include "cmd/options/group_name.h"
 

@@ -15,7 +15,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
-#include "cmd/client/guest.h"
+#include "cmd/client/catalog_client.h"
 #include "cmd/mosaik-catalog/changes.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"

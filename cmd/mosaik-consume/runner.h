@@ -5,7 +5,7 @@
 #define CONSUME_RUNNER_H
 
 #include "cmd/formats/framing.h"
-#include "cmd/mosaik-consume/receipts.h"
+#include "cmd/mosaik-consume/acks.h"
 #include "cmd/io/command.h"
 
 struct runner;

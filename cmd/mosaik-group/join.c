@@ -23,7 +23,7 @@
 
 #include "base/memory.h"
 #include "base/queue.h"
-#include "cmd/member/log_keep.h"
+#include "cmd/member/log_retention.h"
 #include "cmd/member/participant_data.h"
 #include "cmd/mosaik-group/coprocess.h"
 #include "cmd/mosaik-group/entries.h"

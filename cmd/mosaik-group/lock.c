@@ -1,16 +1,16 @@
 /*
  * lock.c - run CMD while nobody else who asks for the same lock does.
  *
- * The kernel decides on one host (lock_here.h), keepers decide between hosts (lock_kept.h). A silent keeper never hands the decision
+ * The kernel decides on one host (lock_local.h), keepers decide between hosts (lock_remote.h). A silent keeper never hands the decision
  * back to the kernel.
  */
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/mosaik-group/keepers.h"
-#include "cmd/mosaik-group/lock_keeper.h"
-#include "cmd/mosaik-group/lock_kept.h"
+#include "cmd/mosaik-group/lock_server_list.h"
+#include "cmd/mosaik-group/lock_server_child.h"
+#include "cmd/mosaik-group/lock_remote.h"
 #include "cmd/mosaik-group/subcommands.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/group_name.h"

@@ -4,10 +4,10 @@
 #include "cmd/mosaik-group/lock_quorum.h"
 
 #include "base/memory.h"
-#include "cmd/member/keeper.h"
+#include "cmd/member/lock_service.h"
 #include "cmd/member/lock_notes.h"
 #include "cmd/options/group_key.h"
-#include "locks/locker.h"
+#include "locks/lock_client.h"
 
 #define PROBE_AGAIN 2500   /* msec */
 

@@ -7,7 +7,7 @@
 #include "cmd/mosaik-group/subcommands.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/group_name.h"
-#include "locks/lock_legacy.h"
+#include "locks/lock_carryover.h"
 
 static const struct group_route {
 	const char *name;

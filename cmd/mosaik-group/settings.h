@@ -16,7 +16,7 @@ struct group_settings {
 	const char *id;                /* of the group that is asked, or how it begins; NULL: not given */
 	uint64_t expect;
 	uint64_t snapshot_every;       /* join: ask CMD for a snapshot after this many commands; 0: never */
-	const char *keep;              /* join: see log_keep.h; NULL: the whole log */
+	const char *keep;              /* join: see log_retention.h; NULL: the whole log */
 	uint64_t from;                 /* log: first index; 0: the oldest that is kept */
 	uint64_t count;                /* log: at most this many; 0: all */
 	uint64_t members;              /* wait */

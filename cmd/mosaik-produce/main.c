@@ -20,7 +20,7 @@
 #include "cmd/mosaik-produce/dead_letters.h"
 #include "cmd/mosaik-produce/enqueue.h"
 #include "cmd/mosaik-produce/group_command.h"
-#include "cmd/mosaik-produce/hub.h"
+#include "cmd/mosaik-produce/collector.h"
 #include "cmd/mosaik-produce/intake.h"
 #include "cmd/mosaik-produce/messages.h"
 #include "cmd/mosaik-produce/replies.h"

@@ -13,7 +13,7 @@
 #include "base/memory.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/options.h"
-#include "cmd/options/state_folder.h"
+#include "cmd/options/state_directory.h"
 #include "keys/key.h"
 
 /* Returns the exit status for a file that no program can use and, if `wanted`, for errors of the system; else EXIT_YES. */

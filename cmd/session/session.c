@@ -13,7 +13,7 @@
 #include "cmd/options/discover.h"
 #include "cmd/options/key_file.h"
 #include "cmd/options/host_service.h"
-#include "cmd/session/manager.h"
+#include "cmd/session/sd_notify.h"
 #include "runtime/bearer.h"
 #include "keys/key.h"
 

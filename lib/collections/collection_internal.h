@@ -8,7 +8,7 @@
 #include "collections/change.h"
 #include "collections/collection.h"
 #include "collections/result.h"
-#include "collections/silence.h"
+#include "collections/lease_expiry.h"
 #include "wire/cbor.h"
 
 #define PART_BIT(part) (1u << (part))
@@ -20,7 +20,7 @@
 enum map_op { MAP_PUT, MAP_PUT_MANY, MAP_REMOVE, MAP_REMOVE_MANY, MAP_CLEAR, MAP_CAS, MAP_TRANSACTION };
 enum set_op { SET_ADD, SET_ADD_MANY, SET_REMOVE, SET_REMOVE_MANY, SET_CLEAR };
 enum keyed_query { KEYED_GET, KEYED_LEN, KEYED_RANK, KEYED_LIST, KEYED_HAS_ALL };   /* of map and set */
-/* Those of hold.h, for map, set and pqueue. */
+/* Those of lease.h, for map, set and pqueue. */
 enum hold_op {
 	HOLD_PUT = 32, HOLD_RENEW, HOLD_RELEASE, HOLD_END, HOLD_TAKE, HOLD_BACK, HOLD_PUT_FOR, HOLD_PASS,
 	HOLD_CLAIM, HOLD_JOIN, HOLD_LIFETIME,        /* these need SKILL_JOBS */
@@ -40,7 +40,7 @@ enum pqueue_op {
 };
 enum pqueue_query { PQUEUE_GET, PQUEUE_LEN, PQUEUE_MIN, PQUEUE_MAX, PQUEUE_LIST, PQUEUE_HELD, PQUEUE_CLAIMED, PQUEUE_QUERIES };
 
-/* What the leader has seen of holds, and since when: see collection_time.c. */
+/* What the leader has seen of holds, and since when: see collection_expiry.c. */
 struct hold_clock {
 	struct silence silence;      /* of holders */
 	size_t shared_at;            /* the next holder to check, if the key at silence.at has several */
@@ -55,8 +55,8 @@ struct collection {
 	struct collection_shape shape;
 	struct tree tree;            /* the content: key to value; pqueue: see pqueue.c; vec, cell, once: empty keys */
 	struct tree order;           /* pqueue: by priority, then key, without those that are held; others: empty */
-	struct tree holds;           /* key to struct hold: see hold.c; mostly empty */
-	struct tree due;             /* key to the age at which it goes: these three see collection_time.c; mostly empty */
+	struct tree holds;           /* key to struct hold: see lease.c; mostly empty */
+	struct tree due;             /* key to the age at which it goes: these three see collection_expiry.c; mostly empty */
 	struct tree by_due;
 	uint64_t age;                /* msec */
 	struct hold_clock clock;     /* not part of the content; nor is this: */
@@ -152,7 +152,7 @@ struct parts parts_of_key(struct bytes key);
 struct parts parts_of_value(struct bytes value);
 struct parts parts_of_pair(struct bytes key, struct bytes value);
 
-/* In hold.c. */
+/* In lease.c. */
 struct hold;
 /* The first byte of a value in `holds` is an enum hold_state, or one of these. */
 enum hold_tag { HOLD_TAG_CLAIMED = 4, HOLD_TAG_REVOKED, HOLD_TAG_SHARED };
@@ -168,7 +168,7 @@ bool hold_is_of(const struct collection *self, struct bytes key, const struct id
 MUST_CHECK enum error hold_restore(struct collection *self, struct bytes key, struct bytes packed);
 uint64_t hold_check(const struct collection *self);       /* returns how many items are not in the order */
 void hold_renews(struct call *call);                      /* the complete command */
-/* In hold_shared.c. `packed` is a value in `holds`. */
+/* In lease_shared.c. `packed` is a value in `holds`. */
 size_t shared_count(struct bytes packed);                 /* of holders; 0: the lease is not shared */
 struct hold shared_at(struct bytes packed, size_t n);
 bool shared_is_valid(struct bytes packed);
@@ -177,7 +177,7 @@ void shared_set(struct collection *self, struct bytes key, const struct hold *ho
 /* Removes one of the key's holders. Returns false and changes nothing if it is the only one. */
 bool shared_leave(struct collection *self, struct bytes key, const struct id *holder);
 void shared_joins(struct call *call);                     /* the complete command */
-/* In collection_time.c. */
+/* In collection_expiry.c. */
 void expiry_puts(struct call *call);                      /* these three: complete commands */
 void expiry_passes(struct call *call);
 void expiry_wraps(struct call *call);

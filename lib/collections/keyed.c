@@ -4,7 +4,7 @@
 #include "collections/keyed_internal.h"
 
 #include "base/check.h"
-#include "collections/hold.h"
+#include "collections/lease.h"
 #include "collections/sequence.h"
 
 /* --- commands --- */
@@ -70,7 +70,7 @@ void keyed_remove_many(struct call *call)
 	call_remove_many(call, keyed_take);
 }
 
-/* --- holds: see hold.h --- */
+/* --- holds: see lease.h --- */
 
 static void put_held(struct call *call)
 {

@@ -4,7 +4,7 @@
  *      tree     key                          ->  size of the priority (4 bytes), priority, value
  *      order    priority made orderable, key ->  nothing
  *
- * The tree is the content. The order is derived from it, without the items that are held (hold.h), and is part of neither
+ * The tree is the content. The order is derived from it, without the items that are held (lease.h), and is part of neither
  * snapshots nor the hash. A priority of
  * fixed size is used in the order as it is. In any other, each 0 byte becomes 0 1, and 0 0 ends the priority. So a
  * priority cannot be confused with the key that follows it, and the keys of the order sort by priority. Entries of

@@ -8,7 +8,7 @@
 #include "collections/pqueue_wire.h"
 
 extern query_function *const pqueue_queries[PQUEUE_QUERIES];
-extern command_function *const pqueue_hold_commands[HOLD_OPS_END - HOLD_PUT];          /* pqueue_hold.c */
+extern command_function *const pqueue_hold_commands[HOLD_OPS_END - HOLD_PUT];          /* pqueue_lease.c */
 void pqueue_query_held(const struct collection *self, struct cbor *in, struct buffer *answer);
 void pqueue_query_claimed(const struct collection *self, struct cbor *in, struct buffer *answer);
 

@@ -12,9 +12,9 @@
  *      group_fetch.c      snapshots of the others
  *      group_tally.c      hashes of the state, compared
  *      group_fold.c       what commands came to outside, into the log
- *      group_due.c        what the state wants because time has passed
+ *      group_expiry.c        what the state wants because time has passed
  *      group_life.c       beginnings and ends: genesis, a new incarnation, leaving
- *      group_meeting.c    other histories: merges and conflicts
+ *      group_conflict.c    other histories: merges and conflicts
  *      group_archive.c    the archive that is written before a store is erased
  *      group_out.c        queues of effects and facts
  *      group_look.c       status, members, invariants
@@ -365,7 +365,7 @@ bool group_was_left_behind(const struct group *group);   /* our history can neve
 void group_removed(struct group *group);
 void group_join_or_begin(struct group *group);           /* without a lineage: takes that of a peer, if any has one */
 
-/* ---- group_meeting.c ---- */
+/* ---- group_conflict.c ---- */
 
 /* For STATEMENT, DISSOLVED, PROFILE and DISCARD. */
 MUST_CHECK enum error group_meeting_receive(struct group *group, const struct group_peer *peer,
@@ -385,7 +385,7 @@ void group_end(struct group *group, const struct ending *ending);
 void group_archive_tick(struct group *group);            /* only while archiving */
 struct id group_hash_at_log_end(struct group *group);    /* of the state, if every entry were applied; O(size of the state) */
 
-/* group_due.c */
+/* group_expiry.c */
 void group_due(struct group *group);
 msec group_due_at(const struct group *group);
 

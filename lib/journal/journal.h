@@ -2,7 +2,7 @@
  * journal.h - the records of a stream and its readers' offsets on disk. The directory DIR/ID is locked while it is open:
  *
  *      lock
- *      places                     runs, retention, list of segments, synced end, the caller's offsets (journal_places.h)
+ *      places                     runs, retention, list of segments, synced end, the caller's offsets (journal_offsets.h)
  *      places.spare               preallocated space for the next version of `places`
  *      clean                      empty; exists only after a clean shutdown
  *      00000000000000000000       segments (journal_segment.h), each named by the offset of its first record

@@ -17,7 +17,7 @@
 #include <uv.h>
 
 #include "journal/journal.h"
-#include "journal/journal_places.h"
+#include "journal/journal_offsets.h"
 #include "journal/journal_scan.h"
 
 #define JOURNAL_CURSORS 16       /* readers that continue without a search */

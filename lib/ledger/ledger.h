@@ -95,7 +95,7 @@ struct ledger {
 	uint64_t excused;  /* a plain consumer chose to leave the records before this offset */
 	struct succession succession; /* only with retention */
 	struct laggard laggard;
-	/* Records that closed plain accounts did not acknowledge and that other readers still may; see write_off.c. Not stored. */
+	/* Records that closed plain accounts did not acknowledge and that other readers still may; see dead_letter.c. Not stored. */
 	struct ranges owed;
 	struct ranges owed_excused; /* a subset: left by choice */
 	uint64_t expired;           /* records that retention dropped before any reader finished them */

@@ -9,7 +9,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
-#include "quic/knock.h"
+#include "quic/dialback.h"
 #include "links/links_internal.h"
 #include "quic/relay.h"
 

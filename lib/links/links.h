@@ -80,7 +80,7 @@ struct quic *links_endpoint(struct links *links);   /* for detour.h and relay.h 
  */
 enum links_view {
 	LINKS_UNSEEN,
-	LINKS_SEEN_ONCE,             /* we have another address since it said so; it says more when it has knocked (knock.h) */
+	LINKS_SEEN_ONCE,             /* we have another address since it said so; it says more when it has knocked (dialback.h) */
 	LINKS_SEEN,
 	LINKS_SEEN_TRANSLATED
 };

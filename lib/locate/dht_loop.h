@@ -1,13 +1,13 @@
 /*
  * dht_loop.h - nodes of one network find each other through BitTorrent's DHT, wherever they are: --discover dht.
  *
- * The board of dht/dht_board.h with a UDP socket of its own, IPv4 only. Nothing is sent before somebody opens it.
+ * The board of dht/dht_rendezvous.h with a UDP socket of its own, IPv4 only. Nothing is sent before somebody opens it.
  */
 #ifndef RUNTIME_DHT_LOOP_H
 #define RUNTIME_DHT_LOOP_H
 
 #include "base/log.h"
-#include "dht/dht_board.h"
+#include "dht/dht_rendezvous.h"
 #include "local/local.h"
 
 struct uv_loop_s;

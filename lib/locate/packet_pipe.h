@@ -1,12 +1,12 @@
 /*
- * packet_pipe.h - packets through a pair of descriptors, as wire/piped.h has them; either end.
+ * packet_pipe.h - packets through a pair of descriptors, as wire/tunnel_wire.h has them; either end.
  *
  * A pipe keeps what it is given, and packets that come late are worse than none. So what does not fit into a short queue is dropped.
  */
 #ifndef RUNTIME_PACKET_PIPE_H
 #define RUNTIME_PACKET_PIPE_H
 
-#include "wire/piped.h"
+#include "wire/tunnel_wire.h"
 
 struct uv_loop_s;
 struct packet_pipe;

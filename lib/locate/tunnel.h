@@ -1,7 +1,7 @@
 /*
  * tunnel.h - a peer that is a command, "exec:ssh host mosaik-bootstrap --stdio": packets go through its stdin and stdout.
  *
- * On the other host the command is a node, and has a socket for us (outpost.h). Through that one we reach everybody who can be reached there,
+ * On the other host the command is a node, and has a socket for us (tunnel_server.h). Through that one we reach everybody who can be reached there,
  * and are reached. When the command ends, it is started again.
  */
 #ifndef RUNTIME_TUNNEL_H

@@ -11,7 +11,7 @@
 
 #include "base/time.h"
 #include "locks/lock_state.h"
-#include "collections/silence.h"
+#include "collections/lease_expiry.h"
 
 #define LOCK_EXPIRY 10500            /* msec without a renewal */
 

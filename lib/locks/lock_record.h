@@ -8,7 +8,7 @@
 #ifndef COLLECTIONS_LOCK_RECORD_H
 #define COLLECTIONS_LOCK_RECORD_H
 
-#include "locks/lock_legacy.h"
+#include "locks/lock_carryover.h"
 
 #define LOCK_RECORD_SIZE_MAX (256u << 10)
 

@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "locks/lock_clock.h"
-#include "locks/lock_legacy.h"
+#include "locks/lock_carryover.h"
 #include "wire/cbor.h"
 #include "wire/skill.h"
 

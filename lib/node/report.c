@@ -1,5 +1,5 @@
 /*
- * report.c - see report.h. Links only; report_tell.c knows what there is to tell.
+ * report.c - see report.h. Links only; report_build.c knows what there is to tell.
  */
 #include "node/report.h"
 

@@ -1,5 +1,5 @@
 /*
- * report_internal.h - for report.c and report_tell.c alone.
+ * report_internal.h - for report.c and report_build.c alone.
  */
 #ifndef NODE_REPORT_INTERNAL_H
 #define NODE_REPORT_INTERNAL_H

@@ -11,7 +11,7 @@
  *      quic_stream.c       streams
  *      detour.c            packets that our socket does not carry
  *      relay.c             packets that we carry for others, and others for us
- *      punch.c             how two get rid of their relay
+ *      hole_punch.c             how two get rid of their relay
  */
 #ifndef NET_QUIC_INTERNAL_H
 #define NET_QUIC_INTERNAL_H

@@ -4,7 +4,7 @@
  * Seats are gathered anew from the endpoint's connections once a second while there is traffic, and sooner if a peer is not found: it may have come
  * just now. So a packet costs two look-ups, and a stranger's packet at most a look at the connections now and then.
  *
- * What is above the rate waits (relay_lines.h) and is dropped if that takes too long: QUIC slows down.
+ * What is above the rate waits (fair_queue.h) and is dropped if that takes too long: QUIC slows down.
  */
 #include "quic/relay.h"
 
@@ -130,7 +130,7 @@ static void tell(struct quic *quic, const struct relay_seat *whom, const struct 
 	put(quic, whom, RELAY_MEET, of->name, &(struct udp_packet){.data = relay_put_address(room, &of->address)});
 }
 
-/* Tells two that talk through us where they are: see punch.c. */
+/* Tells two that talk through us where they are: see hole_punch.c. */
 static void introduce(struct quic *quic, struct relay_seat *a, struct relay_seat *b)
 {
 	bool is_known = memcmp(a->met, b->name, RELAY_NAME_SIZE) == 0;

@@ -4,9 +4,9 @@
 #ifndef NET_RELAY_INTERNAL_H
 #define NET_RELAY_INTERNAL_H
 
-#include "quic/knock.h"
+#include "quic/dialback.h"
 #include "quic/relay.h"
-#include "quic/relay_lines.h"
+#include "quic/fair_queue.h"
 #include "net/routes.h"
 #include "os/timers.h"
 
@@ -21,7 +21,7 @@ struct relay_seat {
 	nsec heard_at;
 	uint8_t met[RELAY_NAME_SIZE]; /* whom it was told of last, and when */
 	nsec met_at;
-	nsec knocked_at;         /* it asked us to: see knock.h. The first time in this period, and how often */
+	nsec knocked_at;         /* it asked us to: see dialback.h. The first time in this period, and how often */
 	unsigned knocks;
 };
 
@@ -91,7 +91,7 @@ bool relay_is_refused(struct quic *quic, const struct address *to, struct bytes 
 void relay_send(struct quic *quic, const uint8_t *name, enum relay_type type, struct bytes content);
 void relay_answer(struct quic *quic, const struct relay_seat *to, enum relay_type type, struct bytes content);
 
-/* knock.c */
+/* dialback.c */
 #define KNOCKS_MAX 4
 #define KNOCK_CODE_SIZE 16
 
@@ -113,7 +113,7 @@ void knock_heard(struct quic *quic, struct bytes said); /* a RELAY_KNOCK, from a
 void knock_told(struct quic *quic, struct bytes said); /* a RELAY_KNOCKED */
 void knock_for(struct quic *quic, struct relay_seat *who, struct bytes code); /* a RELAY_ASK */
 
-/* punch.c: two that talk through a relay look for a direct way. */
+/* hole_punch.c: two that talk through a relay look for a direct way. */
 #define PUNCHES_MAX 256 /* peers in PUNCH_PERIOD; others stay at the relay */
 #define PUNCHED_MAX 4 /* addresses for each */
 

@@ -3,7 +3,7 @@
  */
 #include "runtime/relays.h"
 
-#include "quic/knock.h"
+#include "quic/dialback.h"
 #include "links/links.h"
 #include "quic/relay.h"
 #include "runtime/runtime_internal.h"

@@ -1,7 +1,7 @@
 /*
  * relays.h - the nodes that carry packets between us and others, where a translator or a firewall is in between (quic/relay.h).
  *
- * A node that relays says so in its entry. If it sees us at an address that is none of ours, or cannot reach us there by itself (quic/knock.h), others cannot
+ * A node that relays says so in its entry. If it sees us at an address that is none of ours, or cannot reach us there by itself (quic/dialback.h), others cannot
  * dial us, and we keep a connection with it and list it among our addresses. With two of them, one may go.
  */
 #ifndef RUNTIME_RELAYS_H

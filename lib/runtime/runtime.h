@@ -53,7 +53,7 @@ struct runtime_options {
 	bool shares;                        /* one connection to a peer for all protocols: see links_options, node_options */
 	bool brief;                         /* guests: a few small questions, which a node of this host gets without a network */
 	const char *service;                /* guests: token of a node that is asked first if the rendezvous has none; NULL: none */
-	bool lan;                           /* finds nodes of this LAN, and is found by them: see lan.h */
+	bool lan;                           /* finds nodes of this LAN, and is found by them: see mdns.h */
 	const char *dht_routers;            /* HOST:PORT,...: finds nodes anywhere, and is found by them: see dht_loop.h. NULL: does not */
 	bool stays_on_hangup;               /* SIGHUP asks for something, as SIGUSR1 does, and ends nothing */
 	bool no_names;                      /* this and the next one: see node_options */

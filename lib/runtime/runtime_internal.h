@@ -2,7 +2,7 @@
  * runtime_internal.h - what the parts of the runtime share.
  *
  *     runtime.c         the loop, the turn, signals, opening and closing
- *     runtime_find.c    how we find others, and how they find us
+ *     runtime_locate.c    how we find others, and how they find us
  */
 #ifndef RUNTIME_RUNTIME_INTERNAL_H
 #define RUNTIME_RUNTIME_INTERNAL_H
@@ -70,7 +70,7 @@ struct runtime {
 	bool shut;
 };
 
-/* runtime_find.c. In the order in which they are called: first our own addresses are known, last our file is published. */
+/* runtime_locate.c. In the order in which they are called: first our own addresses are known, last our file is published. */
 void runtime_open_addresses(struct runtime *runtime);
 void runtime_take_addresses(struct runtime *runtime);     /* again: others find us elsewhere by now */
 MUST_CHECK enum error runtime_open_peers(struct runtime *runtime, const char **what);

@@ -269,7 +269,7 @@ static int end_write(MDB_txn *txn, const struct store_file *file, struct buffer 
 	return error;
 }
 
-/* salt: for the records of recent entries from now on; 0: there will be none. See store_file_recent.c. */
+/* salt: for the records of recent entries from now on; 0: there will be none. See store_file_wal.c. */
 static int write_all(struct store_file *file, struct persist *const *request, size_t count, uint64_t salt)
 {
 	struct buffer scratch = {0};

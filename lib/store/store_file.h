@@ -22,7 +22,7 @@
 #include <sys/types.h>
 
 #include "raft/persist.h"
-#include "store/store_recent.h"
+#include "store/store_wal_legacy.h"
 #include "store/store_survey.h"
 #include "store/store_wal.h"
 

@@ -38,7 +38,7 @@ int store_last_index(MDB_txn *txn, MDB_dbi table, size_t *out);      /* *out: 0 
 int store_file_open_at(const char *path, struct store_file *out);
 int store_file_write_tail(struct store_file *file);                  /* in a transaction of its own */
 
-/* ---- store_file_recent.c ---- */
+/* ---- store_file_wal.c ---- */
 
 struct store_owner {
 	struct id group, peer;

@@ -12,7 +12,7 @@
 #include "base/blob.h"
 #include "base/queue.h"
 #include "base/time.h"
-#include "records/excerpt.h"
+#include "records/record_cursor.h"
 
 /* Zero-initialised is empty and valid. */
 struct backlog {

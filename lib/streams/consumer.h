@@ -10,7 +10,7 @@
  *
  * The owner reports about a record with the link that delivered it, also after that link is lost. The report is stored, and is
  * sent when there is a link again. A group member gets no fact for the redelivery of a record that it is processing or has
- * recently finished (work_log.h); this needs SKILL_ACCOUNTING, and does not apply with `answers`.
+ * recently finished (dedup_log.h); this needs SKILL_ACCOUNTING, and does not apply with `answers`.
  *
  * Flow control is the owner's: a batch is credited to the producer when the owner says that it is done with it. So what a
  * consumer holds is bounded by the link's window, whatever stalls.

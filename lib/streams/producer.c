@@ -1,6 +1,6 @@
 /*
  * producer.c - one stream of this node: who may subscribe, who waits for a place, and who leaves. producer_write.c numbers the
- * records and hands them to every subscriber; readers.c knows how far each came.
+ * records and hands them to every subscriber; plain_consumers.c knows how far each came.
  *
  * Room is counted, not searched for: `full` is the number of subscriptions that reached LINK_OUTSTANDING_MAX, so asking
  * costs the same with one subscriber and with a thousand. One slow subscriber stops the stream for all (policy block)

@@ -8,7 +8,7 @@
  *   drop         the same, but records that find no place in the queue are left out; the subscriber sees the gap
  *
  * So memory is bounded by the link's maximum, the queue and one batch for each subscriber, and by STREAM_BACKLOG_BYTES_MAX for
- * all of them together: what one of them has not taken is kept, for it or for its successor (readers.c). Who is away counts as
+ * all of them together: what one of them has not taken is kept, for it or for its successor (plain_consumers.c). Who is away counts as
  * slow when that is full, for max_stall or 30 s at most.
  *
  * A producer that keeps records (options.keep) lets each subscriber read at its own pace, and begin with older ones. Then only

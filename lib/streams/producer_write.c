@@ -3,7 +3,7 @@
  *
  * A batch is encoded and hashed once, whoever reads it. Subscribers with criteria get messages of their own; without such, a
  * batch costs nothing of that. Groups, and subscribers that cannot take the batch as it is, read it from the backlog
- * (crew_records.c, producer_catch_up.c).
+ * (consumer_group_records.c, producer_catch_up.c).
  */
 #include "streams/streams_internal.h"
 

@@ -3,7 +3,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
-#include "streams/past.h"
+#include "streams/persisted_log.h"
 
 static void link_free(struct read_states *states, struct read_link *link)
 {

@@ -8,7 +8,7 @@
 #define STREAMS_READ_STATE_H
 
 #include "base/table.h"
-#include "streams/work_log.h"
+#include "streams/dedup_log.h"
 
 #define READ_STATES_IDLE_MAX 256 /* states of producers that are gone; the one that left first is forgotten first */
 #define READ_LINKS_MAX 256       /* links of one plain consumer to one producer that have unacknowledged records */

@@ -24,7 +24,7 @@
  *     C -> P  TAKEN     [13, sequence]             now and then: it took everything before that
  *     C -> P  PARTED    [14, sequence, content?, stopped?]     as LEFT. stopped: by a signal; the next one may go on from there
  *
- * With SKILL_SHARING, consumers that name the same crew share the records (crews.c). PLACED answers here, too:
+ * With SKILL_SHARING, consumers that name the same crew share the records (consumer_group.c). PLACED answers here, too:
  *
  *     C -> P  JOIN      [15, stream, criteria, crew, key, room, answers?]     room: how many records it holds at a time.
  *                       answers?: to each record; refused (10403) if the producer wants none, as one without if it does
@@ -55,7 +55,7 @@
  * A batch is encoded once, into one blob that every subscriber's link sends.
  *
  * A sequence number counts the records of a producer from its start, whether they were read or not; a subscriber begins at the
- * next one, or where readers.c says. Numbers that are missing, within a link or between one link and the next, are a gap and are
+ * next one, or where plain_consumers.c says. Numbers that are missing, within a link or between one link and the next, are a gap and are
  * reported. Between links, a gap counts everything that was written meanwhile, asked for or not.
  *
  * Refusals end the link: 10404 StreamNotFound, 10403 NotAllowed, 10509 NoCapacity, 10413 TooSlow.
@@ -68,7 +68,7 @@
 #include "streams/consumer.h"
 #include "records/criteria.h"
 #include "streams/outcome.h"
-#include "streams/past.h"
+#include "streams/persisted_log.h"
 #include "records/picking.h"
 #include "streams/producer.h"
 #include "ledger/ranges.h"

@@ -24,7 +24,7 @@
 #include "records/picking.h"
 #include "streams/stream_tally.h"
 #include "streams/stream_wire.h"
-#include "streams/transit.h"
+#include "streams/inflight.h"
 #include "streams/streams.h"
 
 /* ---- timers ---- */
@@ -162,9 +162,9 @@ struct producer {
 	struct succession start_succession;    /* and what plain consumers had acknowledged */
 	msec ended_at;
 	struct backlog_size unfinished_size;   /* with `past`: see producer_set_backlog_size */
-	struct list readers;                   /* struct known_reader, as they came; see readers.c */
+	struct list readers;                   /* struct known_reader, as they came; see plain_consumers.c */
 	size_t away;                           /* of them */
-	struct list crews;                     /* struct crew, connected or awaited; see crews.c */
+	struct list crews;                     /* struct crew, connected or awaited; see consumer_group.c */
 	struct list absent;                    /* the other groups, the longest absent first */
 	size_t absent_count;
 	uint64_t slowest;                      /* the first record that has to stay in memory; UINT64_MAX: there is none */
@@ -276,7 +276,7 @@ void producer_depart(struct producer *producer, msec now, struct subscription *s
 void producer_note_full(struct producer *producer, bool was_full, bool is_full);
 void producer_drop(struct producer *producer);   /* frees it and its subscriptions; the links are left */
 
-/* ---- what is on a disk: past.c ---- */
+/* ---- what is on a disk: persisted_log.c ---- */
 
 struct known_past {
 	size_t runs;
@@ -297,7 +297,7 @@ bool producer_ran_without(const struct producer *producer, const struct reader_c
 bool producer_seek(struct producer *producer, msec now, struct stream_link *link, const struct wish *wish);
 void producer_stop_seeking(struct stream_link *link);
 
-/* ---- plain consumers: readers.c ---- */
+/* ---- plain consumers: plain_consumers.c ---- */
 
 struct known_reader {
 	struct list place;                     /* in producer.readers */
@@ -352,7 +352,7 @@ void window_add(struct producer *producer, msec now, const struct backlog_batch 
 void window_update(struct producer *producer); /* an account has moved, was opened or was closed */
 void window_check(const struct producer *producer);
 
-/* ---- records that no reader will acknowledge: write_off.c. Only without options.keep ---- */
+/* ---- records that no reader will acknowledge: dead_letter.c. Only without options.keep ---- */
 
 /* The plain account is about to be closed. is_excused: its consumer chose to leave. */
 void write_off_account(struct producer *producer, const struct account *account, bool is_excused);
@@ -368,7 +368,7 @@ void write_off_unwanted(struct producer *producer, const struct record_run *batc
 /* Hands one open record to the owner, and returns the fact. With any options. */
 struct streams_fact *write_off_record(struct producer *producer, const struct open_record *record, enum streams_fact_kind kind);
 
-/* ---- consumer groups: crews.c (members), crew_records.c (reading), crew_delivery.c (giving, results) ---- */
+/* ---- consumer groups: consumer_group.c (members), consumer_group_records.c (reading), consumer_group_delivery.c (giving, results) ---- */
 
 struct crew {
 	struct list place;                     /* in producer.crews or .absent */

@@ -14,7 +14,7 @@ enum skill {
 	SKILL_ACCOUNTING = 1 << 3,     /* and the messages from INTRO on */
 	SKILL_REPORTING = 1 << 8,      /* node/report.h: the whole protocol */
 	SKILL_TRANSACTIONS = 1 << 9,   /* collections/map_wire.h: map_transaction */
-	SKILL_HOLDING = 1 << 10,       /* collections/hold.h */
+	SKILL_HOLDING = 1 << 10,       /* collections/lease.h */
 	SKILL_RELAYING = 1 << 11,      /* quic/relay.h: it carries packets for others */
 	SKILL_ONE_CONNECTION = 1 << 12, /* links/links.h: any connection to it will do for any protocol */
 	SKILL_HISTORIES = 1 << 13,     /* groups/lineage.h: conflicts between histories, and their resolution */

@@ -1,6 +1,6 @@
 /*
  * fuzz_relay.c - whatever a relay, a peer behind one, or a stranger says in datagrams of quic/relay.h: the header, where peers may be
- * (punch.c), and who knocks (knock.c).
+ * (hole_punch.c), and who knocks (dialback.c).
  *
  * The input is packets for `a` and for the relay, each behind 5 bytes: who gets it,
  * from whom it seems to be, its type, the peer that it names, its size.

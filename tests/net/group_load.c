@@ -21,7 +21,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
-#include "cmd/client/guest.h"
+#include "cmd/client/catalog_client.h"
 #include "cmd/options/group_key.h"
 #include "collections/map_wire.h"
 #include "collections/result.h"

@@ -1,7 +1,7 @@
 /*
  * lock_hosts.c - see lock_sim.h.
  *
- * A host is what mosaik-group(1) does for a lock: locker.h decides, and what it wishes is done as cmd/mosaik-group/lock_kept.c does it. A
+ * A host is what mosaik-group(1) does for a lock: lock_client.h decides, and what it wishes is done as cmd/mosaik-group/lock_remote.c does it. A
  * command that ignores its TERM is killed when the grace is over. The oracle watches every command that begins.
  */
 #include "tests/sim/lock_sim.h"

@@ -1,7 +1,7 @@
 /*
  * lock_servers.c - see lock_sim.h.
  *
- * Each server runs locks/lock_server.h as cmd/member/keeper.c does. A server of an older version runs only the clock.
+ * Each server runs locks/lock_server.h as cmd/member/lock_service.c does. A server of an older version runs only the clock.
  */
 #include "tests/sim/lock_sim.h"
 

@@ -1,5 +1,5 @@
 /*
- * lock_sim.h - who wants locks of a simulated group whose members keep them: hundreds of lockers (locks/locker.h, as it is), each on
+ * lock_sim.h - who wants locks of a simulated group whose members keep them: hundreds of lockers (locks/lock_client.h, as it is), each on
  * a host of its own, with a clock of its own, a command under a lease, and a link to one keeper at a time.
  *
  *      lock_hosts.c      what a host does: it asks, runs its command, and ends it when the lease is over, as the guardian would
@@ -11,7 +11,7 @@
 #define TESTS_SIM_LOCK_SIM_H
 
 #include "locks/lock_server.h"
-#include "locks/locker.h"
+#include "locks/lock_client.h"
 #include "tests/sim/group_swarm.h"
 
 #define LOCKS_MAX 3

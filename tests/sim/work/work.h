@@ -3,7 +3,7 @@
  *
  *      work_draw.c       operations drawn at random, all verbs of a kind, on few keys; their form on the wire
  *      work_model.c      the content as a plain array, and the result of every operation on it
- *      work_hold.c       the same of holds and times to live (collections/hold.h), and what the leader makes of time
+ *      work_hold.c       the same of holds and times to live (collections/lease.h), and what the leader makes of time
  *      work_history.c    what clients saw, key by key, for linear_check
  *      workload.c        the content after every position of every lineage; the state that members replicate
  *
@@ -15,7 +15,7 @@
 
 #include "base/rng.h"
 #include "collections/collection.h"
-#include "collections/hold.h"
+#include "collections/lease.h"
 #include "collections/pqueue_wire.h"
 #include "collections/result.h"
 #include "tests/sim/work/linear.h"

@@ -1,7 +1,7 @@
 /*
  * claim_test.c - jobs of a pqueue under a claim: changes while a job runs, large jobs, and outcomes.
  */
-#include "collections/hold.h"
+#include "collections/lease.h"
 
 #include "base/rng.h"
 #include "replicas.h"

@@ -1,7 +1,7 @@
 /*
  * lifetime_test.c - TTLs across elections and under load, writes that keep or set a lifetime, and shared leases in a set.
  */
-#include "collections/hold.h"
+#include "collections/lease.h"
 
 #include "replicas.h"
 

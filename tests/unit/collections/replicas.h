@@ -34,7 +34,7 @@ struct replicas {
 	struct state twin;
 	struct state follower;
 	uint64_t position;
-	bool holds;                  /* the follower hears nothing of holds (hold.h): only what can be seen must be equal */
+	bool holds;                  /* the follower hears nothing of holds (lease.h): only what can be seen must be equal */
 	struct buffer command;       /* the next one: filled by a builder, emptied when it is carried out or asked */
 	struct buffer answer;        /* of the last one; `result` borrows from it */
 	struct buffer changes;       /* of the last command */

@@ -6,7 +6,7 @@
  */
 #include "collections/cell_wire.h"
 #include "collections/change.h"
-#include "collections/hold.h"
+#include "collections/lease.h"
 #include "collections/map_wire.h"
 #include "collections/once_wire.h"
 #include "collections/pqueue_wire.h"

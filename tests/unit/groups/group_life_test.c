@@ -61,7 +61,7 @@ static void empty_histories_become_one_silently(void **unused)
 	cluster_fini(&c);
 }
 
-/* Starts all members of a group that has no veto, as the lock group. group_meeting_test.c tests the veto. */
+/* Starts all members of a group that has no veto, as the lock group. group_conflict_test.c tests the veto. */
 static void cluster_start_merging(struct cluster *c)
 {
 	for (size_t n = 0; n < c->count; n++) {

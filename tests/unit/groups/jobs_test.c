@@ -2,13 +2,13 @@
  * jobs_test.c - workers take the items of a queue from a whole group, while members crash and workers are cut off, killed and
  * stopped, and running jobs are changed. Every job is done, and no two workers are ever at one job.
  *
- * The workers do what `mosaik-pqueue take -- CMD` does, with the same holder.h, in simulated time.
+ * The workers do what `mosaik-pqueue take -- CMD` does, with the same lease_client.h, in simulated time.
  */
 #include "groups_cluster.h"
 
 #include "collections/collection.h"
-#include "collections/hold.h"
-#include "collections/holder.h"
+#include "collections/lease.h"
+#include "collections/lease_client.h"
 #include "collections/pqueue_wire.h"
 #include "collections/result.h"
 

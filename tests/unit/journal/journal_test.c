@@ -3,7 +3,7 @@
  */
 #include "journal_bench.h"
 
-#include "journal/journal_places.h"
+#include "journal/journal_offsets.h"
 
 #define DAY ((msec)24 * 3600 * 1000)
 #define TODAY (20000 * DAY)

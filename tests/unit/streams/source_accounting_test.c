@@ -5,7 +5,7 @@
 #include "alone.h"
 
 #include "streams/stream_tally.h"
-#include "streams/work_log.h"
+#include "streams/dedup_log.h"
 #include "wire/skill.h"
 
 #define OLDER (SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING)

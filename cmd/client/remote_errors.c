@@ -1,0 +1,237 @@
+/*
+ * remote_errors.c - what the user is told about a question that was not answered, and the exit status for it.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "cmd/client/remote_internal.h"
+#include "cmd/options/group_name.h"
+
+#define HINTS 4    /* more nodes that are named */
+
+static void tell_two(const struct remote *remote)
+{
+	const struct remote_wanted *wanted = &remote->wanted;
+	const struct found_group *one = &remote->found.group, *other = &remote->found.other;
+	const char *network = remote->guest.common.network_text;
+	size_t size = strcspn(one->types, " ");
+	char id[2][ID_SHORT_SIZE];
+
+	id_format_short(&one->id, id[0]);
+	id_format_short(&other->id, id[1]);
+	/* A capacity may follow the types, and -T does not mention it. */
+	if (size == strcspn(other->types, " ") && memcmp(one->types, other->types, size) == 0)
+		report("ambiguous", NULL,
+			"%s '%s' on network '%s' is ambiguous: it matches %s%s%s and %s%s%s; choose one with --id",
+			wanted->kind, wanted->name, network, id[0], *one->types ? " of types " : "", one->types, id[1],
+			*other->types ? " of types " : "", other->types);
+	else
+		report("types", NULL,
+			"%s '%s' on network '%s' is ambiguous: it exists with types %s and with types %s; choose one with -T",
+			wanted->kind, wanted->name, network, one->types, other->types);
+}
+
+/* There is a group of this name, but not the wanted one. */
+static void tell_other(const struct remote *remote)
+{
+	const struct remote_wanted *wanted = &remote->wanted;
+	const char *network = remote->guest.common.network_text;
+
+	if (wanted->types && !group_name_types_match(remote->found.other_types, wanted->types))
+		report("types", NULL, "%s '%s' on network '%s' has types %s, not %s", wanted->kind, wanted->name, network,
+			remote->found.other_types, wanted->types);
+	else
+		report("id", NULL, "no %s '%s' on network '%s' has an id that begins with '%s'", wanted->kind, wanted->name,
+			network, wanted->id);
+}
+
+/* Who has a node that should serve it needs to hear why that does not, and not to start another one. */
+static bool tell_troubles(struct remote *remote)
+{
+	const char *hints[HINTS + 1] = {NULL};
+	struct troubles troubles = {.count = 0};
+	bool is_told;
+
+	remote_ask_troubles(remote, NULL, 0, &troubles);
+	for (size_t i = 1; i < troubles.count && i <= HINTS; i++)
+		hints[i - 1] = troubles.line[i];
+	is_told = troubles.count > 0;
+	if (is_told)
+		report("not-served", hints, "network '%s': %s", remote->guest.common.network_text, troubles.line[0]);
+	troubles_clear(&troubles);
+	return is_told;
+}
+
+static void tell_unlisted(const struct remote *remote)
+{
+	const struct remote_wanted *wanted = &remote->wanted;
+	const struct common *common = &remote->guest.common;
+	char looked[160], near[ENTRY_NAME_MAX + 64] = "", type_this[512], network[OPTIONS_NETWORK_SIZE];
+	const char *hints[5] = {looked, type_this, "use -w 10s to wait for one", NULL, NULL};
+	bool plain = strcmp(wanted->kind, "group") == 0;
+
+	snprintf(looked, sizeof looked, "searched the catalog entries of %zu peers", guest_catalog(&remote->guest)->live);
+	options_network_words(common, network);
+	snprintf(type_this, sizeof type_this, "to start one: mosaik-%s %s %s %s", wanted->kind, network,
+		plain ? "join" : "serve", wanted->name);
+	if (remote->found.near[0] != '\0') {
+		snprintf(near, sizeof near, "did you mean '%s'?", remote->found.near);
+		hints[3] = near;
+	}
+	report(plain ? "no-group" : "no-replica", hints, "no live %s of %s '%s' on network '%s'", plain ? "member" : "replica",
+		wanted->kind, wanted->name, common->network_text);
+}
+
+static void tell_redirected(const struct remote *remote)
+{
+	const struct remote_wanted *wanted = &remote->wanted;
+
+	if (wanted->history)
+		report("no-history", NULL,
+			"no member of %s '%s' that runs this version is in history %s; status lists the histories",
+			wanted->kind, wanted->name, wanted->history);
+	else
+		report("conflict", NULL,
+			"%s '%s' has conflicting histories, and no member of the one that serves clients answered; "
+			"status lists them",
+			wanted->kind, wanted->name);
+}
+
+void remote_tell_missing(struct remote *remote, int status)
+{
+	const struct remote_wanted *wanted = &remote->wanted;
+
+	if (status == EXIT_REFUSED)
+		report("wrong-key", (const char *const[]){"use -k FILE with the key that the members were started with", NULL},
+			"the members of %s '%s' use a different key", wanted->kind, wanted->name);
+	else if (remote->found.outcome == FIND_TWO)
+		tell_two(remote);
+	else if (remote->found.has_other && remote->found.group.members == 0)
+		tell_other(remote);
+	else if (remote->found.group.members > 0 && (remote->is_redirected || (wanted->history && remote->failure == OK)))
+		tell_redirected(remote);
+	else if (remote->found.group.members > 0)
+		report("no-answer", NULL, "no member of %s '%s' answered: %s", wanted->kind, wanted->name,
+			error_text(remote->failure));
+	else if (wanted->missing)
+		report("missing", NULL, "network '%s': %s", remote->guest.common.network_text, wanted->missing);
+	else if (!tell_troubles(remote))
+		tell_unlisted(remote);
+}
+
+int remote_malformed(void)
+{
+	report("malformed", NULL, "the member sent a malformed response");
+	return EXIT_PROTOCOL;
+}
+
+bool remote_members_have(const struct remote *remote, uint64_t skills)
+{
+	return (remote->found.group.skills & skills) == skills;
+}
+
+bool remote_has_capabilities(struct remote *remote, uint64_t skills)
+{
+	if (!remote_members_have(remote, skills))
+		return false;
+	remote_require(remote, skills);
+	return true;
+}
+
+bool remote_member_has(const struct remote *remote, uint64_t skills)
+{
+	return (catalog_skills(guest_catalog(&remote->guest), &remote->member) & skills) == skills;
+}
+
+void remote_require(struct remote *remote, uint64_t skills)
+{
+	remote->needs |= skills;
+}
+
+bool remote_understands(struct remote *remote, uint64_t skill)
+{
+	if (remote_has_capabilities(remote, skill))
+		return true;
+	(void)remote_outcome(remote, ERROR_OLDER_MEMBER);
+	return false;
+}
+
+static int tell(const struct remote *remote, enum error reason)
+{
+	const char *kind = remote->wanted.kind, *name = remote->wanted.name;
+
+	/* The member waited for a leader as long as we did. */
+	if (reason == ERROR_TIMEOUT && !remote->writes && remote->leaderless_since != 0)
+		reason = ERROR_NOT_LEADER;
+	switch ((int)reason) {
+	case OK:
+		return EXIT_YES;
+	case ERROR_NOT_LEADER:
+		report("no-leader", NULL, "%s '%s' has no leader now: %s%s", kind, name,
+			remote->writes ? "nothing was changed" : "a quorum of its voters must be up",
+			remote->is_redirected ? "; it has conflicting histories, which status lists" : "");
+		return remote->writes ? EXIT_TEMPORARY : EXIT_UNAVAILABLE;
+	case ERROR_TIMEOUT:
+		report("deadline", NULL, "%s '%s' did not answer in time", kind, name);
+		return EXIT_DEADLINE;
+	case ERROR_INDETERMINATE:
+		report("indeterminate", NULL, "%s '%s': the outcome is unknown; the write may or may not have been applied",
+			kind, name);
+		return EXIT_DEADLINE;
+	case ERROR_MALFORMED:
+		report("malformed", NULL, "%s '%s' rejected the request as malformed", kind, name);
+		return EXIT_PROTOCOL;
+	case ERROR_NOT_ALLOWED:
+		report("not-allowed", NULL, "%s '%s': only read-only members can be reached", kind, name);
+		return EXIT_REFUSED;
+	case ERROR_OLDER_MEMBER:
+		report("older-member",
+			(const char *const[]){"upgrade all members; until then, only the commands of the older version work",
+				"a voter that is down counts as older until the other members have seen its version", NULL},
+			"a member of %s '%s' runs an older version, which does not support this command; nothing was changed",
+			kind, name);
+		return EXIT_PROTOCOL;
+	default:
+		report(error_name(reason), NULL, "%s '%s': the contacted member %s%s", kind, name, error_text(reason),
+			remote->writes ? "; nothing was changed" : "");
+		return EXIT_TEMPORARY;
+	}
+}
+
+int remote_outcome(const struct remote *remote, enum error reason)
+{
+	return remote->guest.over != 0 ? remote->guest.over : tell(remote, reason);
+}
+
+static void tell_late(const struct remote *remote)
+{
+	if (remote->open == 0 && remote->was_up)
+		report("deadline", NULL,
+			remote->writes ? "the command did not finish within the timeout; no write is pending"
+				       : "the condition was not met within the timeout");
+	else if (remote->open == 0)
+		report("deadline", NULL, "no member of %s '%s' was found within the timeout", remote->wanted.kind,
+			remote->wanted.name);
+	else
+		report("deadline", NULL, "no answer within the timeout%s", remote->writes ? ": the outcome is unknown" : "");
+}
+
+void remote_tell_end(struct remote *remote)
+{
+	struct guest *guest = &remote->guest;
+
+	if (remote->is_told)
+		return;
+	remote->is_told = true;
+	if (guest->over == EXIT_DEADLINE && remote_is_leaderless(remote))
+		guest->over = tell(remote, ERROR_NOT_LEADER);
+	else if (guest->over == EXIT_DEADLINE && guest->answers > 0)
+		tell_late(remote);
+	else if (guest->over == EXIT_UNAVAILABLE && guest->answers > 0)
+		report("no-answer", NULL, "%s '%s': all members have stopped answering", remote->wanted.kind,
+			remote->wanted.name);
+	if (guest->over == EXIT_DEADLINE && remote->writes && remote->is_unasked) {
+		guest->over = EXIT_UNAVAILABLE;   /* nothing was written */
+		guest->failure = ERROR_NO_ANSWER;
+	}
+}

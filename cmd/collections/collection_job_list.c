@@ -1,0 +1,93 @@
+/*
+ * collection_job_list.c - the jobs of a pqueue that are out of the queue: `ls --taken`, `ls --failed`, and their part in a full queue.
+ */
+#include <inttypes.h>
+
+#include "cmd/collections/collection_command.h"
+#include "cmd/collections/collection_pages.h"
+#include "cmd/values/values.h"
+#include "collections/lease.h"
+
+struct held_list {
+	struct collection_shape shape;
+	struct collection_pages pages;
+	struct verb_options options;
+	struct buffer output;
+};
+
+static void put_field(struct held_list *list, enum type type, struct bytes value, const char *separator)
+{
+	bool has_nul = list->options.form == VERB_NUL;
+
+	(has_nul ? type_print : values_field)(type, value, &list->output);
+	buffer_append(&list->output, bytes_of(has_nul ? "" : separator, 1));
+}
+
+static void show_job(void *self, uint64_t index, const struct bytes part[PARTS])
+{
+	struct held_list *list = self;
+	struct buffer *output = &list->output;
+
+	(void)index;
+	if (list->options.columns.count > 0) {
+		verb_show_job(&(struct verb_call){.shape = &list->shape, .options = &list->options}, part, output);
+		return;
+	}
+	if (list->options.form == VERB_JSON) {
+		values_entry(&list->shape, part, output);
+		output->size--; /* the brace */
+		buffer_append(output, bytes_of_text(","));
+		values_member("host", TYPE_BYTES, list->pages.host, output);
+		buffer_append(output, bytes_of_text(","));
+		values_member("try", TYPE_U64, list->pages.tries, output);
+		buffer_append(output, bytes_of_text("}\n"));
+		return;
+	}
+	for (unsigned i = 0; i < PARTS; i++)
+		put_field(list, list->shape.type[i], part[i], "\t");
+	put_field(list, TYPE_BYTES, list->pages.host, "\t");
+	put_field(list, TYPE_U64, list->pages.tries, "\n");
+}
+
+int collection_held_run(const struct collection_invocation *invocation)
+{
+	const struct collection_settings *settings = invocation->settings;
+	enum pages_list which = settings->failed ? PAGES_FAILED : PAGES_TAKEN;
+	struct held_list list = {.options = collection_verb_options(settings),
+		.pages = {.shape = &list.shape, .list = which, .last_list = which, .entry = show_job, .self = &list}};
+	struct remote *remote;
+	int status = EXIT_YES;
+
+	if (invocation->count != 0 || (settings->taken && settings->failed))
+		usage_error("ls takes STORE and at most one of --taken and --failed");
+	remote = collection_find(invocation, (struct remote_wanted){.stays = false}, &list.shape);
+	if (!remote_understands(remote, SKILL_HOLDING))
+		return remote_free(remote, EXIT_PROTOCOL);
+	while (status == EXIT_YES && (status = collection_read_page(remote, settings, &list.pages)) == EXIT_YES)
+		status = collection_print(&list.output);
+	status = collection_end(remote, &list.output, status == EXIT_NO ? EXIT_YES : status);
+	pages_fini(&list.pages);
+	buffer_fini(&list.output);
+	return status;
+}
+
+static void skip_job(void *self, uint64_t index, const struct bytes part[PARTS])
+{
+	(void)self;
+	(void)index;
+	(void)part;
+}
+
+void collection_explain_full(struct remote *remote, const struct collection_settings *settings,
+	const struct collection_shape *shape)
+{
+	struct collection_pages pages = {.shape = shape, .list = PAGES_FAILED, .last_list = PAGES_FAILED, .entry = skip_job};
+
+	/* One page keeps a refused push quick, however many jobs have failed. */
+	if (remote_has_capabilities(remote, SKILL_HOLDING) && collection_read_page(remote, settings, &pages) == EXIT_YES &&
+		pages.index > 0)
+		report("full", NULL,
+			"the queue is full: %s%" PRIu64 " failed job%s toward its --capacity; see 'ls --failed' and 'rm'",
+			pages.resumes ? "at least " : "", pages.index, pages.index == 1 ? " counts" : "s count");
+	pages_fini(&pages);
+}

@@ -1,0 +1,49 @@
+/*
+ * doctor_mdns.c - with --discover mdns: who of the network says on this LAN that it is there, and do they answer?
+ */
+#include "cmd/mosaik-catalog/doctor.h"
+#include "cmd/options/discover.h"
+#include "os/host.h"
+#include "locate/mdns.h"
+#include "local/local.h"
+
+#define NEAR_MAX 8
+
+struct address doctor_bound(const struct doctor *doctor)
+{
+	struct address bound = {.port = 0};
+
+	/* A text that is no address has its own error, when the first member is asked. */
+	if (doctor->common.bind_text && host_parse_bind(doctor->common.bind_text, &bound) != OK)
+		bound = (struct address){.port = 0};
+	return bound;
+}
+
+size_t doctor_lan(struct doctor *doctor)
+{
+	struct address near[NEAR_MAX], bound = doctor_bound(doctor);
+	const char *why = "this command listens on this host only (-b)";
+	size_t count = SIZE_MAX;
+
+	if (!(doctor->settings->common.ways & DISCOVER_MDNS))
+		return 0;
+	if (!address_is_loopback(&bound))
+		count = lan_search(&doctor->common.network, &bound, near, NEAR_MAX, &why);
+	if (count == SIZE_MAX) {
+		doctor_say(doctor, DOCTOR_FAIL, "lan", "not searched: %s", why);
+		return 0;
+	}
+	if (count == 0)
+		doctor_say(doctor, DOCTOR_WARN, "lan",
+			"no node of network '%s' answers by multicast: start the other nodes with --discover mdns, and allow UDP port 5353",
+			doctor->common.network_text);
+	else
+		doctor_say(doctor, DOCTOR_OK, "lan", "%zu nodes are announced on this LAN", count);
+	for (size_t i = 0; i < count; i++) {
+		char token[LOCAL_TOKEN_SIZE];
+
+		local_format_token(&(struct dial){.count = 1, .address = {near[i]}}, token);
+		doctor_probe(doctor, token);
+	}
+	return count;
+}

@@ -1,0 +1,43 @@
+/* output_batch.c - see output_batch.h. */
+#include "cmd/mosaik-consume/output_batch.h"
+
+#include "base/memory.h"
+
+/* index: of the record in the batch, counting those that were not picked. */
+static size_t framed_size(const struct written *batch, struct bytes record, uint64_t index)
+{
+	struct record_origin origin = {.stream = NULL};
+
+	if (batch->provenance != NULL) {
+		origin = batch->provenance->record;
+		origin.sequence += index;
+	}
+	return record_framed_size(batch->framing, record, &origin);
+}
+
+struct boundaries written_locate(const struct written *batch, uint64_t bytes)
+{
+	struct boundary before = {0, batch->position};
+	struct bytes rest = batch->records, record;
+
+	for (uint64_t index = 0; before.bytes < bytes && records_next(&rest, &record); index++) {
+		struct boundary after;
+
+		while (index / 8 < batch->picked.size && !picking_bit(batch->picked, index))
+			index++;
+		after = (struct boundary){before.bytes + framed_size(batch, record, index), batch->position + index + 1};
+		if (after.bytes > bytes)
+			return (struct boundaries){before, after};
+		before = after;
+	}
+	return (struct boundaries){before, before};
+}
+
+void written_free(struct written *batch)
+{
+	if (batch == NULL)
+		return;
+	blob_drop(batch->message);
+	memory_free(batch->provenance);
+	memory_free(batch);
+}

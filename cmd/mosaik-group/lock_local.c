@@ -1,0 +1,163 @@
+/*
+ * lock_local.c - see lock_local.h.
+ *
+ * Who waits sleeps in the kernel and handles no signal, so that a signal simply ends it.
+ */
+#include "cmd/mosaik-group/lock_local.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/time.h>
+#include <time.h>
+
+#include "cmd/member/participant_data.h"
+#include "cmd/options/exit.h"
+#include "cmd/options/options.h"
+#include "locks/lock_state.h"
+#include "os/bare_loop.h"
+#include "runtime/runtime.h"
+
+struct run_here {
+	struct guardian *guardian;
+	bool was_signalled;
+};
+
+/* This host cannot decide. error: what local_lock_take returned; ERROR_SYSTEM: errno. */
+_Noreturn static void fail_here(const struct common *common, enum error error)
+{
+	static const char *const hints[] = {"set MOSAIK_RUNTIME_DIR to another directory, the same for all clients of the lock",
+		NULL};
+	int reason = errno;
+	char path[LOCAL_PATH_SIZE];
+	const char *fault = local_fault(&common->network, path);
+
+	if (error == ERROR_SYSTEM)
+		fail(EXIT_SYSTEM, "lock", hints, "locks need the directory '%s', which cannot be used: %s", path,
+			strerror(reason));
+	fail(EXIT_SYSTEM, "lock", hints, "locks need the directory '%s', which %s", path,
+		fault ? fault : "failed a safety check");
+}
+
+void lock_tell_others(const struct guardian_end *end, const char *what)
+{
+	if (end->left_others)
+		warn("'%s' has exited, and its remaining processes were killed; use setsid(1) for a process that must outlive it",
+			what);
+}
+
+/* ---- waiting ---- */
+
+static struct state make_state(void *self)
+{
+	(void)self;
+	return lock_state_new();
+}
+
+struct id lock_id(const struct group_settings *settings, const char *group, const char *name)
+{
+	struct id id = participant_group(&settings->common,
+		&(struct participant_options){.kind = "lock",
+			.name = group,
+			.key_path = settings->key_path,
+			.lan = true,
+			.state = make_state});
+
+	return id_derive(&id, bytes_of_text(name));
+}
+
+static void on_alarm(int number)
+{
+	(void)number;   /* ends the system call that waits */
+}
+
+/* Again and again, because the first alarm may come before the process sleeps. */
+static void wait_at_most(msec timeout)
+{
+	struct sigaction action = {.sa_handler = on_alarm};
+	struct itimerval timer = {.it_interval = {.tv_usec = 50000}, .it_value = {timeout / 1000, timeout % 1000 * 1000}};
+
+	sigaction(SIGALRM, &action, NULL);
+	setitimer(ITIMER_REAL, &timer, NULL);
+}
+
+void lock_is_late(void)
+{
+	fail(EXIT_DEADLINE, "deadline", NULL, "the lock was not acquired within the timeout");
+}
+
+void lock_take_here(struct wanted_lock *lock)
+{
+	const struct common *common = &lock->common;
+	bool is_bounded = lock->deadline != MSEC_NEVER;
+	enum error error;
+
+	if (is_bounded)
+		wait_at_most(msec_max(lock->deadline - guardian_clock(), 1));      /* a timer of 0 would never ring */
+	error = local_lock_take(&common->network, &lock->id, !lock->settings->try, &lock->here);
+	if (error == ERROR_BUSY)
+		fail(EXIT_TEMPORARY, "busy", NULL, "another process holds the lock or waits for it");
+	if (error == ERROR_SYSTEM && errno == EINTR)
+		lock_is_late();
+	if (error != OK)
+		fail_here(common, error);
+	if (is_bounded)
+		setitimer(ITIMER_REAL, &(struct itimerval){.it_value = {0}}, NULL);
+}
+
+/* ---- running ---- */
+
+static void on_signal(void *self, int number)
+{
+	struct run_here *run = self;
+
+	if (number == SIGUSR1)
+		return;              /* there are no statistics of this host alone */
+	if (run->was_signalled)
+		runtime_die_of(number); /* the guardian ends the command */
+	run->was_signalled = true;
+	guardian_signal(run->guardian, number);
+}
+
+static uint64_t wall(void)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_REALTIME, &now);
+	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+uint64_t lock_count_on(const struct wanted_lock *lock)
+{
+	uint64_t count;
+	enum error error = local_count_on(&lock->common.network, wall(), &count);
+
+	if (error != OK)
+		fail_here(&lock->common, error);
+	return count;
+}
+
+int lock_run_here(struct wanted_lock *lock)
+{
+	char token[24];
+	struct guardian_options options = {.argv = lock->argv,
+		.lease_until = MSEC_NEVER,
+		.grace = lock->settings->grace,
+		.token = token,
+		.host_lock = &lock->here};
+	struct guardian_end end;
+	struct run_here run = {.guardian = NULL};
+	struct bare_loop *loop = bare_loop_open(on_signal, &run);
+
+	snprintf(token, sizeof token, "%" PRIu64, lock_count_on(lock));
+	if (guardian_start(bare_loop_of(loop), &options, &run.guardian) != OK)
+		fail(EXIT_WRAPPER, "command", NULL, "cannot run '%s': %s", lock->argv[0], strerror(errno));
+	while (!guardian_has_ended(run.guardian, &end))
+		bare_loop_wait(loop);
+	guardian_free(run.guardian);
+	bare_loop_close(loop);
+	lock_tell_others(&end, lock->argv[0]);
+	return end.status;
+}

@@ -1,0 +1,140 @@
+/*
+ * lock_server_child.c - see lock_server_child.h.
+ */
+#include "cmd/mosaik-group/lock_server_child.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "cmd/member/lock_service.h"
+#include "cmd/options/state_directory.h"
+#include "os/host.h"
+
+static pid_t child;                  /* 0: we keep no locks */
+
+struct keeping {
+	struct session session;
+	struct keeper *keeper;
+};
+
+static void turn(void *self, msec now)
+{
+	struct keeping *run = self;
+	struct node_fact fact;
+
+	while (node_next_fact(runtime_node(run->session.runtime), &fact))
+		if (!keeper_hear(run->keeper, now, &fact) && session_hear(&run->session, &fact))
+			session_leave(&run->session, EXIT_REFUSED);
+	keeper_turn(run->keeper, now);
+}
+
+static msec deadline(void *self)
+{
+	const struct keeping *run = self;
+
+	return keeper_deadline(run->keeper);
+}
+
+static void on_signal(void *self, int number)
+{
+	struct keeping *run = self;
+
+	if (number != SIGUSR1)
+		session_leave(&run->session, EXIT_YES);
+}
+
+static void closing(void *self)
+{
+	struct keeping *run = self;
+
+	keeper_close(run->keeper);
+}
+
+/* Where --data says, else below the user's home. Several on one host have a port each. */
+static const char *data_of(const struct wanted_lock *lock, char path[STATE_PATH_SIZE])
+{
+	char name[80];
+
+	if (lock->settings->data)
+		return lock->settings->data;
+	snprintf(name, sizeof name, "locks-%.64s", lock->common.bind_text);
+	return state_path(&lock->common.network, name, path) && state_folder_take(path) >= 0 ? path : NULL;
+}
+
+_Noreturn static void keep(const struct wanted_lock *lock, int ready)
+{
+	static const struct program program = {turn, deadline, on_signal};
+	char path[STATE_PATH_SIZE];
+	struct keeping run = {.keeper = NULL};
+	struct common common = lock->common;
+	int null = open("/dev/null", O_RDWR | O_CLOEXEC);
+
+	prctl(PR_SET_PDEATHSIG, SIGKILL);
+	setpgid(0, 0);               /* Ctrl-C is for CMD */
+	if (null >= 0) {
+		dup2(null, STDIN_FILENO);
+		dup2(null, STDOUT_FILENO);
+	}
+	common.timeout = common.stats = MSEC_NEVER;
+	run.keeper = keeper_open(&run.session,
+		&(struct session_options){.common = &common, .program = &program, .self = &run, .closing = closing},
+		&(struct keeper_options){.data = data_of(lock, path), .expect = (uint8_t)lock->settings->expect});
+	(void)!write(ready, "", 1);
+	close(ready);
+	exit(session_run(&run.session));
+}
+
+/* Others are named with their ports, and so are we. */
+static void ask_from_elsewhere(struct wanted_lock *lock)
+{
+	static char own_bind[ADDRESS_TEXT_SIZE + 8], own_peer[ADDRESS_TEXT_SIZE + 16], *peers[] = {own_peer};
+	const char *bind = lock->common.bind_text, *port = strrchr(bind, ':');
+	size_t host = port ? (size_t)(port - bind) : 0;
+	struct address address;
+
+	if (host_parse_bind(bind, &address) == OK && address_is_wildcard(&address))
+		snprintf(own_peer, sizeof own_peer, "127.0.0.1:%u", (unsigned)address.port);
+	else
+		snprintf(own_peer, sizeof own_peer, "%s", bind);
+	snprintf(own_bind, sizeof own_bind, "%.*s:0", (int)host, bind);
+	lock->common.bind_text = own_bind;
+	if (lock->common.peers.count == 0)
+		lock->common.peers = (struct texts){peers, 1};
+}
+
+void lock_keeper_start(struct wanted_lock *lock)
+{
+	int ready[2], status;
+	char byte;
+
+	if (lock->settings->expect == 0 || !keeper_has_port(&lock->common))
+		return;
+	if (pipe2(ready, O_CLOEXEC) != 0 || (child = fork()) < 0)
+		fail(EXIT_SYSTEM, "keeper", NULL, "cannot start a lock server process: %s", strerror(errno));
+	if (child == 0) {
+		close(ready[0]);
+		keep(lock, ready[1]);
+	}
+	close(ready[1]);
+	if (read(ready[0], &byte, 1) != 1) {
+		waitpid(child, &status, 0);
+		exit(WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_SYSTEM);   /* it has said why */
+	}
+	close(ready[0]);
+	ask_from_elsewhere(lock);
+}
+
+void lock_keeper_stop(void)
+{
+	if (child <= 0)
+		return;
+	(void)kill(child, SIGTERM);
+	(void)waitpid(child, NULL, 0);
+}

@@ -1,0 +1,303 @@
+/*
+ * lock_server_list.c - see lock_server_list.h.
+ */
+#include "cmd/mosaik-group/lock_server_list.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/memory.h"
+#include "cmd/member/lock_service.h"
+#include "cmd/member/lock_notes.h"
+#include "cmd/options/discover.h"
+#include "cmd/options/host_service.h"
+#include "os/host.h"
+
+#define FILE_NAME "keepers"
+#define PATH_SIZE (LOCAL_PATH_SIZE + 16)
+#define INTRODUCTION 1500        /* msec */
+#define OWN_ADDRESSES_MAX 64
+
+/* ---- whom to ask ---- */
+
+static void add(struct texts *texts, const char *text)
+{
+	char **more = memory_new((texts->count + 1) * sizeof *more);
+
+	if (texts->count > 0)
+		memcpy(more, texts->text, texts->count * sizeof *more);
+	more[texts->count] = memory_copy_text(text);
+	memory_free(texts->text);
+	texts->text = more;
+	texts->count++;
+}
+
+void keepers_forget(struct texts *found)
+{
+	for (size_t i = 0; i < found->count; i++)
+		memory_free(found->text[i]);
+	memory_free(found->text);
+	*found = (struct texts){.count = 0};
+}
+
+static void path_of(const struct common *common, char out[PATH_SIZE])
+{
+	char folder[LOCAL_PATH_SIZE];
+
+	local_path(&common->network, folder);
+	snprintf(out, PATH_SIZE, "%s/" FILE_NAME, folder);
+}
+
+void keepers_source(const struct common *common, char out[KEEPERS_SOURCE_SIZE])
+{
+	char path[PATH_SIZE];
+
+	path_of(common, path);
+	snprintf(out, KEEPERS_SOURCE_SIZE, "%s (if permanently gone, use --forget-keepers)", path);
+}
+
+void keepers_are_gone(const struct common *common)
+{
+	char path[PATH_SIZE];
+
+	path_of(common, path);
+	if (unlink(path) != 0 && errno != ENOENT)
+		warn("cannot remove '%s': %s", path, strerror(errno));
+}
+
+static void read_remembered(const struct common *common, struct texts *out)
+{
+	char path[PATH_SIZE], line[LOCAL_TOKEN_SIZE + 256];
+	FILE *file;
+
+	path_of(common, path);
+	file = fopen(path, "re");
+	while (file && fgets(line, sizeof line, file)) {
+		line[strcspn(line, "\n")] = '\0';
+		if (line[0] != '\0')
+			add(out, line);
+	}
+	if (file)
+		fclose(file);
+}
+
+static bool is_permanent(const char *token, const struct client_status *status)
+{
+	struct dial dial;
+
+	if (local_parse_token(token, &dial) != OK)
+		return false;
+	for (size_t i = 0; i < status->member_count; i++)
+		if (id_equal(&status->member[i].member.peer, &dial.peer))
+			return status->member[i].preference == PREFER_NORMAL;
+	return false;
+}
+
+/* Written completely or not at all: others may read it at any time, or write it, too. */
+static void write_remembered(const struct common *common, const struct texts *servers)
+{
+	int folder = common->no_local ? -1 : local_folder(&common->network), fd = -1;
+	char own[sizeof FILE_NAME + 16];
+	bool is_written;
+
+	snprintf(own, sizeof own, "." FILE_NAME ".%ld", (long)getpid());
+	if (folder >= 0)
+		fd = openat(folder, own, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+	is_written = fd >= 0;
+	for (size_t i = 0; i < servers->count && is_written; i++)
+		is_written = dprintf(fd, "%s\n", servers->text[i]) > 0;
+	if (fd >= 0)
+		close(fd);
+	if (fd >= 0 && (!is_written || renameat(folder, own, folder, FILE_NAME) != 0))
+		(void)unlinkat(folder, own, 0);
+	if (folder >= 0)
+		close(folder);
+}
+
+void keepers_remember(const struct common *common, const struct client_status *status)
+{
+	struct texts servers = {.count = 0};
+
+	for (size_t i = 0; i < common->peers.count; i++)
+		if (!status || is_permanent(common->peers.text[i], status))
+			add(&servers, common->peers.text[i]);
+	if (servers.count > 0)
+		write_remembered(common, &servers);
+	keepers_forget(&servers);
+}
+
+/* ---- the catalog ---- */
+
+static void add_listed(const struct catalog *catalog, bool are_visitors, struct texts *out)
+{
+	const struct catalog_peer *peer;
+	char token[LOCAL_TOKEN_SIZE];
+	size_t at = 0;
+
+	while ((peer = catalog_next(catalog, &at)) != NULL) {
+		const struct card *card = &peer->entry->card;
+		struct dial dial = {.peer = card->peer};
+
+		if (!lock_notes_is_server(card) || lock_notes_is_visitor(card) != are_visitors)
+			continue;
+		for (size_t i = 0; i < card->address_count; i++)
+			dial_add(&dial, &card->address[i]);
+		local_format_token(&dial, token);
+		add(out, token);
+	}
+}
+
+static bool is_ours(const struct address *address, const struct address *own, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (memcmp(own[i].ip, address->ip, sizeof address->ip) == 0)
+			return true;
+	return address_is_loopback(address);
+}
+
+static bool seems_remote(const struct card *card, const struct address *own, size_t count)
+{
+	char host[ENTRY_HOST_MAX + 1] = "";
+
+	for (size_t i = 0; i < card->address_count; i++)
+		if (!is_ours(&card->address[i], own, count))
+			return true;
+	return card->host && gethostname(host, ENTRY_HOST_MAX) == 0 && strcmp(card->host, host) != 0;
+}
+
+static bool is_in_rendezvous(const struct id *peer, const struct dial *local, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (id_equal(&local[i].peer, peer))
+			return true;
+	return false;
+}
+
+/* A node of this host may list a relay or have a --name, so the rendezvous has the last word. */
+static bool has_other_hosts(const struct common *common, const struct catalog *catalog)
+{
+	struct dial *local = NULL;
+	struct address any, own[OWN_ADDRESSES_MAX];
+	size_t owned = host_parse_bind("*:0", &any) == OK ? host_addresses(&any, own, OWN_ADDRESSES_MAX) : 0, locals = 0,
+	       at = 0;
+	const struct catalog_peer *peer;
+	bool has_others = false;
+
+	while (!has_others && (peer = catalog_next(catalog, &at)) != NULL) {
+		if (!seems_remote(&peer->entry->card, own, owned))
+			continue;
+		if (!local) {
+			local = memory_new(catalog->live * sizeof *local);
+			locals = local_find(&common->network, NULL, local, catalog->live);
+		}
+		has_others = !is_in_rendezvous(&peer->entry->card.peer, local, locals);
+	}
+	memory_free(local);
+	return has_others;
+}
+
+static enum keepers_found read_catalog(const struct common *common, const struct catalog *catalog, struct texts *out)
+{
+	add_listed(catalog, false, out);
+	if (out->count == 0)
+		add_listed(catalog, true, out);
+	if (out->count > 0)
+		return KEEPERS_LISTED;
+	return has_other_hosts(common, catalog) ? KEEPERS_NONE_FOR_HOSTS : KEEPERS_NONE;
+}
+
+/* Asks the nodes of this host, its service, and the nodes that --discover finds. */
+static enum keepers_found ask_catalog(const struct common *common, struct texts *out)
+{
+	struct guest guest = {.common = *common, .is_silent = true};
+	char token[LOCAL_TOKEN_SIZE];
+	struct dial dial;
+	bool has_service = !common->no_local && host_service_token(&common->network, token);
+	bool has_nodes = !common->no_local && local_find(&common->network, NULL, &dial, 1) > 0;
+	enum keepers_found found = common->ways != 0 ? KEEPERS_NONE_DISCOVERED : KEEPERS_NONE;
+
+	if (!has_service && !has_nodes && common->ways == 0)
+		return KEEPERS_NONE;
+	guest_open(&guest);
+	/* A note in the DHT outlives its node, but an answer on the LAN does not. */
+	if (guest_ask(&guest))
+		found = read_catalog(common, guest_catalog(&guest), out);
+	else if (has_service || guest.over == EXIT_DEADLINE || (common->ways == DISCOVER_MDNS && !guest.nobody))
+		found = KEEPERS_SILENT;
+	(void)guest_close(&guest, EXIT_YES);
+	if (found != KEEPERS_LISTED && has_nodes && local_leader(&common->network, LOCAL_LOCKS, &dial))
+		return KEEPERS_SILENT;
+	return found;
+}
+
+enum keepers_found keepers_find(struct common *common, struct texts *found)
+{
+	enum keepers_found outcome = KEEPERS_NAMED;
+
+	*found = (struct texts){.count = 0};
+	if (common->peers.count > 0)
+		return KEEPERS_NAMED;
+	if (!common->no_local)
+		read_remembered(common, found);
+	if (found->count == 0)
+		outcome = ask_catalog(common, found);
+	common->peers = *found;
+	return outcome;
+}
+
+/* ---- introducing them ---- */
+
+struct introduction {
+	struct session session;
+	int *signalled;
+};
+
+static void turn(void *self, msec now)
+{
+	struct introduction *introduction = self;
+	struct node_fact fact;
+
+	while (node_next_fact(runtime_node(introduction->session.runtime), &fact))
+		continue;
+	if (session_is_late(&introduction->session, now))
+		session_leave(&introduction->session, EXIT_YES);
+}
+
+static msec deadline(void *self)
+{
+	const struct introduction *introduction = self;
+
+	return session_deadline(&introduction->session);
+}
+
+static void on_signal(void *self, int number)
+{
+	struct introduction *introduction = self;
+
+	if (number == SIGUSR1)
+		return;
+	*introduction->signalled = number;
+	session_leave(&introduction->session, EXIT_YES);
+}
+
+void keepers_introduce(const struct common *common, int *signalled)
+{
+	static const struct program program = {turn, deadline, on_signal};
+	struct introduction introduction = {.signalled = signalled};
+	struct common ours = *common;
+
+	ours.timeout = INTRODUCTION;
+	ours.stats = MSEC_NEVER;
+	if (keeper_has_port(common))
+		ours.bind_text = NULL;       /* we have that port already */
+	ours.ways = 0;                       /* only the named servers are introduced */
+	ours.identity_path = NULL;           /* whoever has that key goes on */
+	ours.network_is_word = false;        /* that is no news for who asks for a lock */
+	session_open(&introduction.session,
+		&(struct session_options){.common = &ours, .program = &program, .self = &introduction});
+	(void)session_run(&introduction.session);
+}

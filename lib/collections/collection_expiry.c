@@ -1,0 +1,317 @@
+/*
+ * collection_expiry.c - what time does to a collection: entries with a time to live go, and holds whose holder is silent end.
+ *
+ *      due      key       ->  the age of the store at which the entry goes (8 bytes); or FRESH and its time to live
+ *      by_due   age, key  ->  nothing; derived
+ *
+ * Replicas have no clock, so time is in the log. The leader commits the elapsed time when an entry is due, and every tenth of
+ * the shortest remaining TTL, within 1 to 60 s. An election or restart therefore extends a TTL by at most one interval plus the time
+ * without a leader. A store has an age only while it has entries with a TTL.
+ *
+ * A new entry is fresh until the next commit of time, so that time which elapsed before it was written does not count for it. For
+ * the same reason the duration of that commit is never counted.
+ *
+ * A pause of the leader is no silence of a holder either: then, as after an election, it counts anew.
+ */
+#include "collections/lease.h"
+
+#include "base/check.h"
+#include "collections/keyed_internal.h"
+
+#define PAUSE 2000           /* msec by which a look is late only if we were stopped */
+#define PASS_LEAST 1000      /* msec between periodic commits of time, at least */
+#define PASSES_PER_TTL 10
+#define FRESH_GAP 50         /* commit durations between two commits of time for fresh entries */
+#define PASS_MOST 60000      /* msec that pass at once */
+#define PASS_WAIT 5000       /* msec until a leader that does not see its command carried out counts anew */
+#define AGE_SIZE 8u
+#define FRESH (UINT64_C(1) << 63)
+
+/* ---- times to live ---- */
+
+static uint64_t first_due(const struct collection *self)
+{
+	return bytes_get_be64(tree_entry_key(tree_at(&self->by_due, 0)).data);
+}
+
+static bool has_fresh(const struct collection *self)
+{
+	uint64_t count = tree_count(&self->by_due);
+
+	return count > 0 && (bytes_get_be64(tree_entry_key(tree_at(&self->by_due, count - 1)).data) & FRESH) != 0;
+}
+
+static void by_due_key(uint64_t due, struct bytes key, struct buffer *out)
+{
+	bytes_put_be64(buffer_extend(out, AGE_SIZE), due);
+	buffer_append(out, key);
+}
+
+void expiry_forget(struct collection *self, struct bytes key)
+{
+	struct tree_entry *due = self->due.root != NULL ? tree_remove(&self->due, key) : NULL;
+	struct buffer place = {0};
+
+	if (due == NULL)
+		return;
+	by_due_key(bytes_get_be64(tree_entry_value(due).data), key, &place);
+	tree_entry_drop(tree_remove(&self->by_due, buffer_bytes(&place)));
+	tree_entry_drop(due);
+	buffer_fini(&place);
+	if (self->due.root == NULL)
+		self->age = 0;
+}
+
+/* The entry goes when the store has this age. */
+static void set_due(struct collection *self, struct bytes key, uint64_t due)
+{
+	struct buffer place = {0};
+	uint8_t age[AGE_SIZE];
+
+	bytes_put_be64(age, due);
+	by_due_key(due, key, &place);
+	tree_entry_drop(tree_put(&self->due, key, bytes_of(age, sizeof age)));
+	tree_entry_drop(tree_put(&self->by_due, buffer_bytes(&place), bytes_of(NULL, 0)));
+	buffer_fini(&place);
+}
+
+void expiry_begin(struct collection *self, struct bytes key, uint64_t ttl)
+{
+	set_due(self, key, FRESH | ttl);
+}
+
+void expiry_wraps(struct call *call)
+{
+	const struct kind *kind = call->self->kind;
+	struct call inner = {.self = call->self, .result = call->result, .changes = call->changes};
+	uint64_t op;
+
+	inner.ttl = cbor_uint_up_to(&call->in, HOLD_TTL_MAX);
+	inner.keeps_lifetime = inner.ttl == HOLD_KEEP_LIFETIME;
+	cbor_init(&inner.in, cbor_bytes(&call->in));
+	if (cbor_end(&call->in) != OK)
+		return;
+	cbor_array(&inner.in, SIZE_MAX);
+	op = cbor_uint_up_to(&inner.in, kind->command_count - 1);
+	if (!inner.in.failed)
+		kind->commands[op](&inner);
+	if (cbor_end(&inner.in) != OK)
+		cbor_fail(&call->in);
+}
+
+void expiry_puts(struct call *call)
+{
+	struct bytes key = cbor_bytes(&call->in), value = cbor_bytes(&call->in);
+	uint64_t ttl = cbor_uint_up_to(&call->in, HOLD_TTL_MAX);
+	struct parts parts = call->self->kind->mask & WITH_VALUE ? parts_of_pair(key, value) : parts_of_key(key);
+	struct tree_entry *old;
+
+	if (cbor_end(&call->in) != OK || !call_accepts(call, &parts))
+		return;
+	keyed_put(call, &parts, &old);
+	expiry_begin(call->self, key, ttl);
+	call_outcome(call, OUTCOME_DONE, old == NULL);
+	tree_entry_drop(old);
+}
+
+static void stop_clock(struct hold_clock *clock)
+{
+	clock->passed_at = 0;
+	clock->passes = false;
+}
+
+/* The time of fresh entries begins. */
+static void begin_fresh(struct collection *self)
+{
+	while (has_fresh(self)) {
+		struct tree_entry *last = tree_remove_at(&self->by_due, tree_count(&self->by_due) - 1);
+		struct bytes place = tree_entry_key(last);
+
+		set_due(self, bytes_of(place.data + AGE_SIZE, place.size - AGE_SIZE),
+			self->age + (bytes_get_be64(place.data) & ~FRESH));
+		tree_entry_drop(last);
+	}
+}
+
+void expiry_passes(struct call *call)
+{
+	uint64_t passed = cbor_uint_up_to(&call->in, PASS_MOST), gone = 0;
+	struct collection *self = call->self;
+
+	if (cbor_end(&call->in) != OK)
+		return;
+	self->passed++;
+	self->age += self->due.root != NULL ? passed : 0;
+	for (; self->due.root != NULL && first_due(self) <= self->age; gone++) {
+		struct tree_entry *first = tree_remove_at(&self->by_due, 0);
+		struct bytes place = tree_entry_key(first);
+
+		tree_entry_drop(keyed_take(call, bytes_of(place.data + AGE_SIZE, place.size - AGE_SIZE)));
+		tree_entry_drop(first);
+	}
+	begin_fresh(self);
+	if (self->due.root == NULL)
+		stop_clock(&self->clock);    /* the leader may not look again before the next TTL is written */
+	call_outcome(call, gone > 0 ? OUTCOME_DONE : OUTCOME_NOTHING, gone);
+}
+
+enum error expiry_restore(struct collection *self, struct bytes key, struct bytes due)
+{
+	uint64_t count = tree_count(&self->due);
+
+	if (self->kind->hold_commands == NULL || self->kind->mask & WITH_PRIORITY || due.size != AGE_SIZE)
+		return ERROR_MALFORMED;
+	if (tree_get(&self->tree, key) == NULL ||
+		(count > 0 && bytes_compare(tree_entry_key(tree_at(&self->due, count - 1)), key) >= 0))
+		return ERROR_MALFORMED;
+	set_due(self, key, bytes_get_be64(due.data));
+	return OK;
+}
+
+void expiry_check(const struct collection *self)
+{
+	struct tree_cursor cursor = tree_seek(&self->due, 0);
+	const struct tree_entry *entry;
+
+	tree_check(&self->due);
+	tree_check_order(&self->due);
+	tree_check_order(&self->by_due);
+	ASSERT(tree_count(&self->due) == tree_count(&self->by_due));
+	ASSERT(self->due.root != NULL || self->age == 0);
+	while ((entry = tree_next(&cursor)) != NULL) {
+		struct buffer place = {0};
+
+		by_due_key(bytes_get_be64(tree_entry_value(entry).data), tree_entry_key(entry), &place);
+		ASSERT(tree_get(&self->by_due, buffer_bytes(&place)) != NULL);
+		ASSERT(tree_get(&self->tree, tree_entry_key(entry)) != NULL);
+		buffer_fini(&place);
+	}
+}
+
+/*
+ * Returns how long after one commit of time the next is due. Fresh entries need one soon. But commits that follow each other without
+ * a gap would count no time, and no key would expire while keys with a TTL are being written.
+ */
+static msec pass_interval(const struct collection *self)
+{
+	uint64_t due = first_due(self) > self->age ? first_due(self) - self->age : 0;
+	msec left = (msec)(due < HOLD_TTL_MAX ? due : HOLD_TTL_MAX);
+	msec interval = msec_min(msec_max(left / PASSES_PER_TTL, PASS_LEAST), PASS_MOST);
+
+	if (has_fresh(self))
+		interval = msec_min(FRESH_GAP * self->clock.commit_took, PASS_LEAST);
+	return msec_min(interval, left);
+}
+
+/* When the leader has something to do for these entries. */
+static msec pass_at(const struct collection *self)
+{
+	const struct hold_clock *clock = &self->clock;
+
+	if (clock->passed_at == 0 || (clock->passes && clock->passed != self->passed))
+		return 0;
+	if (clock->passes)
+		return clock->passed_at + PASS_WAIT;
+	return clock->passed_at + pass_interval(self);
+}
+
+/* Time is counted from when the last command was seen carried out: no entry that came before it is older than that. */
+static bool pass(struct collection *self, msec now, struct buffer *command)
+{
+	struct hold_clock *clock = &self->clock;
+	msec passed;
+
+	if (self->due.root == NULL) {
+		stop_clock(clock);
+		return false;
+	}
+	if (now < pass_at(self))
+		return false;
+	if (clock->passes || clock->passed_at == 0) {
+		clock->commit_took = clock->passes ? now - clock->passed_at : 0;
+		clock->passes = false;
+		clock->passed_at = now;
+		if (now < pass_at(self))
+			return false;
+	}
+	passed = now - clock->passed_at;
+	hold_pass(command, (uint64_t)(passed < PASS_MOST ? passed : PASS_MOST));
+	clock->passes = true;
+	clock->passed = self->passed;
+	clock->passed_at = now;
+	return true;
+}
+
+/* ---- holds ---- */
+
+/* Returns whether a shared lease of this key has expired. The next call continues after that holder. */
+static bool next_shared_over(struct hold_clock *clock, msec now, const struct tree_entry *entry, struct hold *hold)
+{
+	struct buffer name = {0};
+	bool is_over = false;
+
+	while (!is_over && clock->shared_at < shared_count(tree_entry_value(entry))) {
+		*hold = shared_at(tree_entry_value(entry), clock->shared_at++);
+		buffer_clear(&name);
+		buffer_append(&name, tree_entry_key(entry));
+		buffer_append(&name, bytes_of(hold->holder.byte, ID_SIZE));
+		is_over = silence_is_over(&clock->silence, now,
+			&(struct silence_holder){buffer_bytes(&name), hold->holder, hold->renewals, hold->span});
+	}
+	buffer_fini(&name);
+	return is_over;
+}
+
+/* The next one that is over. */
+static bool next_over(struct collection *self, msec now, struct bytes *key, struct hold *hold)
+{
+	struct silence *silence = &self->clock.silence;
+
+	if (!silence->looks && now > silence->look_at + PAUSE)
+		silence_forget(silence);
+	while (silence_looks(silence, now) && silence->at < tree_count(&self->holds)) {
+		const struct tree_entry *entry = tree_at(&self->holds, silence->at);
+
+		*key = tree_entry_key(entry);
+		if (next_shared_over(&self->clock, now, entry, hold))
+			return true;
+		self->clock.shared_at = 0;
+		silence->at++;
+		if (hold_find(self, *key, hold) && hold->state != HOLD_FAILED && hold->state != HOLD_FREE &&
+			silence_is_over(silence, now, &(struct silence_holder){*key, hold->holder, hold->renewals, hold->span}))
+			return true;
+	}
+	self->clock.shared_at = 0;
+	silence_end(silence);
+	return false;
+}
+
+bool hold_due(void *self, msec now, struct buffer *command)
+{
+	struct collection *collection = self;
+	struct bytes key;
+	struct hold hold;
+
+	if (pass(collection, now, command))
+		return true;
+	if (collection->holds.root == NULL || !next_over(collection, now, &key, &hold))
+		return false;
+	hold_release(command, key, &hold);
+	return true;
+}
+
+msec hold_due_at(const void *self)
+{
+	const struct collection *collection = self;
+	msec at = collection->holds.root != NULL ? collection->clock.silence.look_at : MSEC_NEVER;
+
+	return collection->due.root != NULL ? msec_min(at, pass_at(collection)) : at;
+}
+
+void hold_idle(void *self)
+{
+	struct hold_clock *clock = &((struct collection *)self)->clock;
+
+	silence_forget(&clock->silence);
+	*clock = (struct hold_clock){.passed_at = 0};
+}

@@ -1,0 +1,256 @@
+/*
+ * pqueue_lease.c - items of a pqueue that workers have: see lease.h.
+ *
+ *      in the order --take--> KEPT --end--> gone
+ *            ^                 |  back, or released because the worker is silent
+ *            +--------<--------+--> RESTING --(its span is over)--> in the order
+ *                              +--> FAILED, after tries_max tries
+ *
+ * A revoked claim is KEPT too. When it ends, the changed job enters the order as a new one.
+ *
+ * Watchers see what `ls` shows: a job that is taken is removed, and one that returns is put. Outcomes (change.h) report the rest.
+ */
+#include "collections/lease.h"
+#include "collections/pqueue_internal.h"
+
+#include "base/check.h"
+#include "collections/sequence.h"
+
+#define LISTED_MAX (COLLECTION_ANSWER_MAX - 24u)     /* bytes of listed jobs that fit an answer */
+
+/* Returns the lowest job, or else the first or last by key of those with the highest priority. */
+static const struct tree_entry *next_item(const struct collection *self, bool highest, bool last_key)
+{
+	uint64_t count = tree_count(&self->order), rank = 0;
+
+	if (count > 0 && highest && last_key) {
+		rank = count - 1;
+	} else if (count > 0 && highest) {
+		struct parts last = pqueue_parts(pqueue_at(self, count - 1));
+		struct buffer prefix = {0};
+
+		pqueue_order_prefix(self, last.part[PART_PRIORITY], &prefix);
+		rank = tree_rank(&self->order, buffer_bytes(&prefix));
+		buffer_fini(&prefix);
+	}
+	return count > 0 ? pqueue_at(self, rank) : NULL;
+}
+
+static void begin_lease(struct call *call, enum hold_form form)
+{
+	struct hold hold = {.state = HOLD_KEPT, .form = form, .span = HOLD_SPAN, .holder = cbor_id(&call->in)}, before;
+	bool highest = cbor_bool(&call->in);
+	uint64_t tries_max = cbor_uint_up_to(&call->in, UINT32_MAX);
+	const struct tree_entry *entry;
+	struct result result;
+	struct parts parts;
+	bool last_key;
+
+	hold.who = cbor_bytes(&call->in);
+	last_key = form == HOLD_CLAIMED && cbor_bool(&call->in);
+	if (hold.who.size > HOLD_WHO_MAX)
+		cbor_fail(&call->in);
+	if (cbor_end(&call->in) != OK)
+		return;
+	entry = next_item(call->self, highest, last_key);
+	if (entry == NULL) {
+		call_outcome(call, OUTCOME_NOTHING, 0);
+		return;
+	}
+	parts = pqueue_parts(entry);
+	hold.tries = hold_find(call->self, parts.part[PART_KEY], &before) ? before.tries + 1 : 1;
+	hold.tries_max = (uint32_t)tries_max;
+	result = pqueue_found(entry, hold.tries);
+	if (form != HOLD_CLAIMED && !result_fits(&result, STATE_RESULT_MAX)) {
+		call_outcome(call, OUTCOME_LARGE, 0);
+		return;
+	}
+	call_answer(call, &result);
+	pqueue_leave(call->self, &parts);
+	hold_set(call->self, parts.part[PART_KEY], &hold);
+	parts.mask = WITH_KEY;
+	call_changed(call, CHANGE_REMOVE, &parts);
+}
+
+static void take(struct call *call)
+{
+	begin_lease(call, HOLD_SINGLE);
+}
+
+static void claim(struct call *call)
+{
+	begin_lease(call, HOLD_CLAIMED);
+}
+
+/* Answers the call. Returns whether the holder has a lease on the job, which may be a revoked claim. */
+static bool settles(struct call *call, struct bytes key, const struct id *holder, struct hold *out)
+{
+	bool holds;
+
+	if (cbor_end(&call->in) != OK)
+		return false;
+	holds = hold_is_of(call->self, key, holder, out);
+	if (holds && out->form == HOLD_REVOKED)
+		call_outcome(call, OUTCOME_MISMATCH, 0);
+	else
+		call_outcome(call, holds ? OUTCOME_DONE : OUTCOME_NOTHING, holds);
+	return holds;
+}
+
+static void end(struct call *call)
+{
+	struct bytes key = cbor_bytes(&call->in);
+	struct id holder = cbor_id(&call->in);
+	struct parts parts = parts_of_key(key);
+	struct hold hold;
+
+	/* A revoked claim stays: the worker must first end the job's child processes, and then calls give_back. */
+	if (!settles(call, key, &holder, &hold) || hold.form == HOLD_REVOKED)
+		return;
+	hold_forget(call->self, key);
+	tree_entry_drop(tree_remove(&call->self->tree, key));
+	call_changed(call, CHANGE_DONE, &parts);
+}
+
+/* An item that was out goes where its tries say: aside, to rest, or into the order. */
+static void come_back(struct call *call, struct bytes key, struct hold *hold, uint32_t rest)
+{
+	const struct tree_entry *entry = tree_get(&call->self->tree, key);
+	struct parts parts;
+
+	if (entry == NULL) {
+		hold_forget(call->self, key);
+		return;
+	}
+	parts = pqueue_parts(entry);
+	if (hold->form == HOLD_REVOKED) {
+		hold->tries = 0;     /* a changed job is a new job */
+		rest = 0;
+	}
+	hold->form = HOLD_SINGLE;
+	hold->renewals++;
+	hold->span = rest;
+	if (hold->tries_max > 0 && hold->tries >= hold->tries_max)
+		hold->state = HOLD_FAILED;
+	else
+		hold->state = rest > 0 ? HOLD_RESTING : HOLD_FREE;
+	if (hold->state == HOLD_FREE && hold->tries == 0)
+		hold_forget(call->self, key);
+	else
+		hold_set(call->self, key, hold);
+	if (hold->state == HOLD_FAILED)
+		call_changed(call, CHANGE_FAILED, &parts);
+	if (hold->state != HOLD_FREE)
+		return;
+	pqueue_enter(call->self, &parts);
+	call_changed(call, CHANGE_PUT, &parts);
+}
+
+static void give_back(struct call *call)
+{
+	struct bytes key = cbor_bytes(&call->in);
+	struct id holder = cbor_id(&call->in);
+	uint64_t rest = cbor_uint_up_to(&call->in, UINT32_MAX);
+	bool undone = cbor_bool(&call->in);
+	struct hold hold;
+
+	if (!settles(call, key, &holder, &hold))
+		return;
+	hold.tries -= undone;
+	come_back(call, key, &hold, (uint32_t)rest);
+}
+
+static void release(struct call *call)
+{
+	struct bytes key = cbor_bytes(&call->in);
+	struct id holder = cbor_id(&call->in);
+	uint64_t renewals = cbor_uint(&call->in);
+	struct hold hold;
+	bool is_over;
+
+	if (cbor_end(&call->in) != OK)
+		return;
+	is_over = hold_find(call->self, key, &hold) && (hold.state == HOLD_KEPT || hold.state == HOLD_RESTING) &&
+		id_equal(&hold.holder, &holder) && hold.renewals == renewals;
+	call_outcome(call, is_over ? OUTCOME_DONE : OUTCOME_NOTHING, is_over);
+	if (is_over)
+		come_back(call, key, &hold, 0);
+}
+
+command_function *const pqueue_hold_commands[HOLD_OPS_END - HOLD_PUT] = {
+	[HOLD_RENEW - HOLD_PUT] = hold_renews,
+	[HOLD_RELEASE - HOLD_PUT] = release,
+	[HOLD_END - HOLD_PUT] = end,
+	[HOLD_TAKE - HOLD_PUT] = take,
+	[HOLD_BACK - HOLD_PUT] = give_back,
+	[HOLD_CLAIM - HOLD_PUT] = claim,
+};
+
+/* Appends a job to a list. Returns false if it does not fit. The first job always fits, if necessary without its host's name. */
+static bool list_job(const struct parts *parts, const struct hold *hold, struct buffer *found)
+{
+	uint8_t tries[TYPE_NUMBER_SIZE];
+	struct bytes who = hold->who;
+	size_t size = found->size + sequence_size(bytes_of(tries, sizeof tries));
+
+	type_put_u64(hold->tries, tries);
+	for (unsigned part = 0; part < PARTS; part++)
+		size += sequence_size(parts->part[part]);
+	if (size + sequence_size(who) > LISTED_MAX) {
+		if (found->size > 0)
+			return false;
+		who.size = 0;
+	}
+	for (unsigned part = 0; part < PARTS; part++)
+		sequence_put(found, parts->part[part]);
+	sequence_put(found, who);
+	sequence_put(found, bytes_of(tries, sizeof tries));
+	return true;
+}
+
+/* [failed, the last key that was listed]; the empty key stands for the start, and null for the empty key. */
+void pqueue_query_held(const struct collection *self, struct cbor *in, struct buffer *answer)
+{
+	bool failed = cbor_bool(in), has_after;
+	struct bytes after = call_optional(in, &has_after);
+	struct buffer found = {0};
+	uint64_t count = tree_count(&self->holds), at = 0;
+
+	if (cbor_end(in) != OK)
+		return;
+	if (after.size > 0 || !has_after)
+		at = tree_rank(&self->holds, after) + (tree_get(&self->holds, after) != NULL);
+	for (; at < count && found.size <= COLLECTION_ENTRY_MAX / 2; at++) {
+		struct bytes key = tree_entry_key(tree_at(&self->holds, at));
+		const struct tree_entry *entry = tree_get(&self->tree, key);
+		struct parts parts;
+		struct hold hold;
+
+		if (entry == NULL || !hold_find(self, key, &hold) || hold.state == HOLD_FREE ||
+			(hold.state == HOLD_FAILED) != failed)
+			continue;
+		parts = pqueue_parts(entry);
+		if (!list_job(&parts, &hold, &found))
+			break;
+	}
+	answer_put(answer,
+		&(struct result){.outcome = OUTCOME_DONE, .count = at < count, .value = {buffer_bytes(&found)}, .values = 1});
+	buffer_fini(&found);
+}
+
+/* [holder]. The key cannot select the job, because it may itself be too long for the result of the claim. */
+void pqueue_query_claimed(const struct collection *self, struct cbor *in, struct buffer *answer)
+{
+	struct id holder = cbor_id(in);
+	struct tree_cursor cursor = tree_seek(&self->holds, 0);
+	struct result result = {.outcome = OUTCOME_NOTHING};
+	const struct tree_entry *entry;
+	struct hold hold;
+
+	if (cbor_end(in) != OK)
+		return;
+	while (result.outcome == OUTCOME_NOTHING && (entry = tree_next(&cursor)) != NULL)
+		if (hold_is_of(self, tree_entry_key(entry), &holder, &hold) && hold.form == HOLD_CLAIMED)
+			result = pqueue_found(tree_get(&self->tree, tree_entry_key(entry)), hold.tries);
+	answer_put(answer, &result);
+}

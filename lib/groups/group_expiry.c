@@ -1,0 +1,28 @@
+/*
+ * group_expiry.c - commands that a state wants because time has passed: the leader proposes them (state.h).
+ */
+#include "groups/group_internal.h"
+
+static bool has_clock(const struct group *group)
+{
+	return group->replica.state.ops->due != NULL && group->leads && group->online && !group->restoring && !group->redirects;
+}
+
+void group_due(struct group *group)
+{
+	const struct state *state = &group->replica.state;
+	struct buffer command = {0};
+
+	if (has_clock(group))
+		while (handle_has_room(&group->handle) && state->ops->due(state->self, group->now, &command)) {
+			handle_propose(&group->handle, group->now, GROUP_DUE_TICKET, buffer_bytes(&command));
+			buffer_clear(&command);
+			group->dirty = true;
+		}
+	buffer_fini(&command);
+}
+
+msec group_due_at(const struct group *group)
+{
+	return has_clock(group) ? group->replica.state.ops->due_at(group->replica.state.self) : MSEC_NEVER;
+}

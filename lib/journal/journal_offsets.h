@@ -1,0 +1,51 @@
+/*
+ * journal_offsets.h - the file `places`: everything in a journal except the records.
+ *
+ *      "mosaik places 2\n", [stream, [number, first, ...], places, [bytes, age], clock, next, segments], checksum [16]
+ *      clock      [boot id, uptime, wall, skew, hold]
+ *      segments   a byte string; for each segment: first [8], size [8], since [8], until [8], big-endian
+ *
+ * Format 1 is only read: "mosaik places 1\n", [stream, [number, first, ...], places], checksum [16].
+ *
+ * A new version is written into `places.spare`, and then the two names are exchanged. Both files have preallocated space, so this
+ * works on a full disk unless the content grows a lot. Functions that take a directory block, and return 0 or errno.
+ */
+#ifndef STORE_JOURNAL_PLACES_H
+#define STORE_JOURNAL_PLACES_H
+
+#include "journal/journal.h"
+#include "journal/journal_clock.h"
+
+#define JOURNAL_PLACES_NAME "places"
+#define JOURNAL_RUNS_MAX 1024 /* only the last ones are stored */
+
+/* A segment holds the offsets from `first` up to the next segment, or up to the synced end. */
+struct journal_entry {
+	uint64_t first;
+	uint64_t size;     /* synced bytes */
+	msec since, until; /* when its first and its newest batch were written; MSEC_NEVER and 0 if it has none */
+	uint64_t before;   /* not stored: the bytes of all earlier segments of this run, including deleted ones */
+	bool was_reported; /* not stored: its header is damaged, and a notice was given */
+};
+
+/* Zero-initialised is empty. */
+struct journal_places {
+	struct journal_run run[JOURNAL_RUNS_MAX];
+	size_t runs;
+	struct buffer places; /* the caller's bytes */
+	struct journal_retention retention;
+	struct journal_clock clock;
+	uint64_t next;         /* the synced end */
+	struct queue segments; /* struct journal_entry, ascending; empty in format 1 */
+};
+
+void journal_places_fini(struct journal_places *places);
+
+void journal_places_encode(const struct journal_places *places, const struct id *stream, struct buffer *out);
+/* *out is empty before, and after a failure. EBADMSG: damaged. EINVAL: of another stream. ENOTSUP: a newer format. */
+MUST_CHECK int journal_places_decode(struct bytes file, const struct id *stream, struct journal_places *out);
+
+MUST_CHECK int journal_places_read(int directory, const struct id *stream, struct journal_places *out); /* also ENOENT */
+MUST_CHECK int journal_places_write(int directory, struct bytes file); /* atomic and synced */
+
+#endif

@@ -1,0 +1,165 @@
+/*
+ * unix_handshake.c - see unix_handshake.h.
+ */
+#include "links/unix_handshake.h"
+
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/time.h>
+#include <unistd.h>
+
+#include "base/memory.h"
+#include "keys/key.h"
+#include "wire/frame.h"
+#include "wire/limits.h"
+
+#define OPENING_SIZE (1 + 2 * ID_SIZE)   /* before the hello */
+
+socklen_t greeting_name(const struct id *network, const struct id *peer, struct sockaddr_un *out)
+{
+	struct id key = id_derive(network, bytes_of_text("host")), name = id_keyed(&key, bytes_of(peer->byte, ID_SIZE));
+	char hex[ID_TEXT_SIZE];
+	int size;
+
+	id_format(&name, hex);
+	*out = (struct sockaddr_un){.sun_family = AF_UNIX};
+	size = snprintf(out->sun_path + 1, sizeof out->sun_path - 1, "mosaik-node-%s", hex);
+	return (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + (size_t)size);
+}
+
+bool greeting_is_ours(int fd)
+{
+	struct ucred other;
+	socklen_t size = sizeof other;
+
+	return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &other, &size) == 0 && other.uid == geteuid();
+}
+
+struct id greeting_secret(const struct id *nonce_of_node, const struct id *nonce_of_guest)
+{
+	return id_derive(nonce_of_node, bytes_of(nonce_of_guest->byte, ID_SIZE));
+}
+
+struct hello_speaker greeting_speaker(const struct id *secret, enum hello_role role, const struct id *peer)
+{
+	struct hello_speaker out = {.role = role, .peer = *peer};
+
+	memcpy(out.exporter, secret->byte, sizeof out.exporter);
+	return out;
+}
+
+struct blob *greeting_hello(const struct greeting_party *self, const struct id *secret, enum hello_role role)
+{
+	struct hello_speaker us = greeting_speaker(secret, role, &self->id);
+	struct blob *sealed = hello_seal(&self->keys, &us, buffer_bytes(self->entry)), *encoded;
+
+	encoded = hello_encode(&(struct hello){.speaks = {HELLO_LOWEST, HELLO_HIGHEST},
+		.proof = hello_proof(&self->keys, &us),
+		.sealed = blob_bytes(sealed)});
+	blob_drop(sealed);
+	return encoded;
+}
+
+enum error greeting_judge(const struct greeting_party *self, const struct hello_speaker *peer, struct bytes hello,
+	struct buffer *entry)
+{
+	struct id right = hello_proof(&self->keys, peer);
+	struct hello said;
+	enum error error = hello_decode(hello, (struct hello_range){HELLO_LOWEST, HELLO_HIGHEST}, &said);
+
+	if (error != OK)
+		return error;
+	if (!id_equal_secret(&right, &said.proof))
+		return ERROR_DIFFERENT_NETWORK;
+	return hello_open(&self->keys, peer, said.sealed, entry);
+}
+
+enum error greeting_decode(struct bytes frame, struct greeting_opening *out)
+{
+	if (frame.size <= OPENING_SIZE || frame.data[0] >= PROTOCOL_COUNT)
+		return ERROR_MALFORMED;
+	out->protocol = (enum protocol)frame.data[0];
+	memcpy(out->nonce.byte, frame.data + 1, ID_SIZE);
+	memcpy(out->peer.byte, frame.data + 1 + ID_SIZE, ID_SIZE);
+	out->hello = bytes_of(frame.data + OPENING_SIZE, frame.size - OPENING_SIZE);
+	return OK;
+}
+
+/* ---- the guest's side ---- */
+
+static int connect_to(const struct greeting_call *call)
+{
+	const struct timeval most = {.tv_usec = GREETING_WITHIN * 1000};
+	struct sockaddr_un name;
+	socklen_t size = greeting_name(&call->network, &call->peer, &name);
+	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+	if (fd < 0)
+		return -1;
+	(void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &most, sizeof most);
+	(void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &most, sizeof most);
+	if (connect(fd, (const struct sockaddr *)&name, size) == 0 && greeting_is_ours(fd))
+		return fd;
+	close(fd);
+	return -1;
+}
+
+static bool receive(int fd, void *out, size_t size)
+{
+	return recv(fd, out, size, MSG_WAITALL) == (ssize_t)size;
+}
+
+static bool send_opening(int fd, const struct greeting_call *call, const struct id *nonce, const struct greeting_party *self,
+	const struct id *secret)
+{
+	struct blob *hello = greeting_hello(self, secret, HELLO_DIALER);
+	struct buffer frame = {0};
+	bool sent;
+
+	bytes_put_be32(buffer_extend(&frame, FRAME_PREFIX_SIZE), (uint32_t)(OPENING_SIZE + blob_size(hello)));
+	*buffer_extend(&frame, 1) = (uint8_t)call->protocol;
+	buffer_append(&frame, bytes_of(nonce->byte, ID_SIZE));
+	buffer_append(&frame, bytes_of(self->id.byte, ID_SIZE));
+	buffer_append(&frame, blob_bytes(hello));
+	blob_drop(hello);
+	sent = send(fd, frame.data, frame.size, MSG_NOSIGNAL) == (ssize_t)frame.size;
+	buffer_fini(&frame);
+	return sent;
+}
+
+static bool hear_hello(int fd, const struct greeting_party *self, const struct hello_speaker *node, struct buffer *entry)
+{
+	uint8_t prefix[FRAME_PREFIX_SIZE];
+	struct buffer hello = {0};
+	bool is_right = false;
+	size_t size;
+
+	if (!receive(fd, prefix, sizeof prefix))
+		return false;
+	size = bytes_get_be32(prefix);
+	if (size > 0 && size <= FRAME_HELLO_MAX && receive(fd, buffer_extend(&hello, size), size))
+		is_right = hello.data[0] == SAYS_HELLO &&
+			greeting_judge(self, node, bytes_of(hello.data + 1, size - 1), entry) == OK;
+	buffer_fini(&hello);
+	return is_right;
+}
+
+int greeting_dial(const struct greeting_party *self, const struct greeting_call *call, struct id *secret, struct buffer *entry)
+{
+	struct id theirs, ours;
+	struct hello_speaker node;
+	int fd = connect_to(call);
+
+	if (fd < 0)
+		return -1;
+	key_entropy(&ours, sizeof ours);
+	if (receive(fd, &theirs, sizeof theirs)) {
+		*secret = greeting_secret(&theirs, &ours);
+		node = greeting_speaker(secret, HELLO_ACCEPTOR, &call->peer);
+		if (send_opening(fd, call, &ours, self, secret) && hear_hello(fd, self, &node, entry))
+			return fd;
+	}
+	close(fd);
+	return -1;
+}

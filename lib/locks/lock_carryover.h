@@ -1,0 +1,34 @@
+/*
+ * lock_carryover.h - what a lock history leaves behind when it ends: commands that may still run under its locks.
+ *
+ * The next history must grant nothing until those commands have ended or their holders have renewed there (lock_server.h).
+ */
+#ifndef COLLECTIONS_LOCK_LEGACY_H
+#define COLLECTIONS_LOCK_LEGACY_H
+
+#include "groups/group.h"
+
+#define LOCK_GRACE_DEFAULT 5000      /* msec; also assumed for a holder that a lock server may have missed */
+
+/* Zero-initialised is empty and valid. */
+struct lock_legacy {
+	bool has_holder;             /* a lock is held, an expired holder's command may run, or the history is paused */
+	uint64_t token;              /* the greatest that was granted */
+	uint64_t grace;              /* msec: the longest that is below LOCK_ENDLESS */
+	struct buffer endless;       /* names of the locks with an endless grace, at most LOCK_QUEUE_MAX; a CBOR sequence */
+};
+
+void lock_legacy_fini(struct lock_legacy *legacy);   /* leaves it empty and valid */
+/* Adds a holder, waiter or expired holder of the lock `name`. grace: msec. */
+void lock_legacy_add(struct lock_legacy *legacy, struct bytes name, uint64_t grace);
+void lock_legacy_merge(struct lock_legacy *legacy, const struct lock_legacy *other);
+/* Takes the next name from *rest, which starts as the bytes of `endless`. *name is borrowed. false: no name is left. */
+bool lock_legacy_next_endless(struct bytes *rest, struct bytes *name);
+
+/*
+ * Adds what a member of the lock group has, including log entries that it has not applied. with_past: also add the finite
+ * grace of every command in the log, whose owner may have asked again. Returns the position at the end of the log.
+ */
+uint64_t lock_legacy_read(struct lock_legacy *legacy, const struct group *group, bool with_past);
+
+#endif

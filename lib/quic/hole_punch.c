@@ -1,0 +1,215 @@
+/*
+ * hole_punch.c - a direct way for two nodes that talk through a relay.
+ *
+ *      relay      MEET   tells each of the two where it sees the other one, again and again while they talk
+ *      both       HOLE   a few small packets there: the first opens our own translator for theirs
+ *      dialer            whoever hears a HOLE has a way. Its connections validate that (RFC 9000 section 8.2) and leave the relay
+ *
+ * A HOLE has a code from the exporter of a connection between the two, so it comes from the other one, and its real source counts. The acceptor answers there:
+ * one of the two may have begun when the other had given up. A relay that lies makes us send HOLES small packets to each of PUNCHED_MAX hosts, and no more,
+ * however often it names them in PUNCH_PERIOD.
+ */
+#include "quic/relay_internal.h"
+
+#include "base/check.h"
+#include "quic/quic_internal.h"
+
+#include <string.h>
+
+#define EXPORTER "EXPORTER-mosaik-hole"
+#define CODE_SIZE 16
+#define HOLES 4
+#define ANSWERS_MAX 8
+#define PUNCH_PERIOD (600 * NSEC_PER_SEC)    /* then all is forgotten, and tried again */
+#define HOLES_PACE (100 * NSEC_PER_MSEC)
+
+/* A live connection with this peer through a relay, after `last`. relay: which; NULL: any. */
+static struct quic_connection *next_through(struct quic *quic, struct list *last, const uint8_t *relay, const uint8_t *peer)
+{
+	for (struct list *node = last->next; node != &quic->connections; node = node->next) {
+		struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
+		const struct address remote = quic_remote(connection);
+
+		if (connection->state == QUIC_LIVE && connection->proven && remote.detour == RELAY_DETOUR &&
+			memcmp(remote.ip + RELAY_NAME_SIZE, peer, RELAY_NAME_SIZE) == 0 &&
+			(!relay || memcmp(remote.ip, relay, RELAY_NAME_SIZE) == 0))
+			return connection;
+	}
+	return NULL;
+}
+
+/* Each side has a code of its own, so nobody can send one back. */
+static struct id code_of(const struct quic_connection *connection, bool of_dialer)
+{
+	uint8_t exported[32];
+	struct id code = {{0}};
+	bool is_exported = quic_export(connection, EXPORTER, exported);
+
+	ASSERT(is_exported);
+	memcpy(code.byte, exported + (of_dialer ? 0 : CODE_SIZE), CODE_SIZE);
+	return code;
+}
+
+static void send_hole(struct quic *quic, struct punch *punch)
+{
+	const struct udp_target target = {.to = punch->at};
+	const struct quic_connection *connection = next_through(quic, &quic->connections, NULL, punch->peer);
+	uint8_t packet[RELAY_HEAD_SIZE + CODE_SIZE];
+
+	punch->left--;
+	if (!connection) {
+		punch->left = 0;   /* it has gone there, or is over */
+		return;
+	}
+	relay_put_head(packet, RELAY_HOLE, quic->options.identity->public_key.byte);
+	memcpy(packet + RELAY_HEAD_SIZE, code_of(connection, connection->dialled).byte, CODE_SIZE);
+	quic_send_now(quic, &target, bytes_of(packet, sizeof packet));
+}
+
+static void on_pace(struct alarm *alarm, nsec now)
+{
+	struct punching *punching = ALARM_OF(alarm, struct punching, alarm);
+	bool goes_on = false;
+
+	for (size_t i = 0; i < PUNCHES_MAX; i++) {
+		if (punching->punch[i].left > 0)
+			send_hole(punching->quic, &punching->punch[i]);
+		goes_on = goes_on || punching->punch[i].left > 0;
+	}
+	if (goes_on)
+		timers_set(punching->quic->timers, &punching->alarm, now + HOLES_PACE);
+}
+
+/* What we know of this peer; NULL: nothing, or it is too long ago. */
+static struct punch *punch_of(struct quic *quic, const uint8_t *peer)
+{
+	for (size_t i = 0; i < PUNCHES_MAX; i++) {
+		struct punch *punch = &quic->punching.punch[i];
+
+		if (punch->since != 0 && quic->now < punch->since + PUNCH_PERIOD &&
+			memcmp(punch->peer, peer, RELAY_NAME_SIZE) == 0)
+			return punch;
+	}
+	return NULL;
+}
+
+/* NULL: there are too many. */
+static struct punch *punch_new(struct quic *quic, const uint8_t *peer)
+{
+	for (size_t i = 0; i < PUNCHES_MAX; i++) {
+		struct punch *punch = &quic->punching.punch[i];
+
+		if (punch->since != 0 && quic->now < punch->since + PUNCH_PERIOD)
+			continue;
+		*punch = (struct punch){.since = quic->now};
+		memcpy(punch->peer, peer, RELAY_NAME_SIZE);
+		return punch;
+	}
+	return NULL;
+}
+
+/* The peer was heard from there: that is no third party, and may be tried again. */
+static void confirm(struct punch *punch, const struct address *at)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < punch->tried_count; i++)
+		if (memcmp(punch->tried[i].ip, at->ip, sizeof at->ip) != 0)
+			punch->tried[kept++] = punch->tried[i];
+	punch->tried_count = kept;
+}
+
+/* Each host is tried once, whatever the port. */
+static bool is_worth_trying(struct punch *punch, const struct address *at)
+{
+	for (size_t i = 0; i < punch->tried_count; i++)
+		if (memcmp(punch->tried[i].ip, at->ip, sizeof at->ip) == 0)
+			return false;
+	if (punch->tried_count == PUNCHED_MAX)
+		return false;
+	punch->tried[punch->tried_count++] = *at;
+	punch->answered = 0;
+	return true;
+}
+
+static void begin(struct quic *quic, struct punch *punch, const struct address *at, unsigned holes)
+{
+	punch->at = *at;
+	punch->left = holes;
+	timers_set(quic->timers, &quic->punching.alarm, quic->now);
+}
+
+/* No relay has to tell us of what is on this host, unless it is there itself. */
+static bool is_plausible(const struct address *at, const struct address *relay)
+{
+	return at->port != 0 && !address_is_wildcard(at) && !address_is_through(at) &&
+		(!address_is_loopback(at) || address_is_loopback(relay));
+}
+
+void punch_meet(struct quic *quic, const struct relay_seat *relay, const uint8_t *peer, struct address at)
+{
+	struct punch *punch = punch_of(quic, peer);
+
+	if (!next_through(quic, &quic->connections, relay->name, peer) || !is_plausible(&at, &relay->address))
+		return;
+	if (!punch)
+		punch = punch_new(quic, peer);
+	if (punch && is_worth_trying(punch, &at))
+		begin(quic, punch, &at, HOLES);
+}
+
+static bool is_genuine(struct quic *quic, const uint8_t *peer, struct bytes said)
+{
+	struct list *last = &quic->connections;
+	struct quic_connection *connection;
+	struct id code = {{0}};
+
+	if (said.size != CODE_SIZE)
+		return false;
+	memcpy(code.byte, said.data, CODE_SIZE);
+	while ((connection = next_through(quic, last, NULL, peer)) != NULL) {
+		struct id right = code_of(connection, !connection->dialled);
+
+		if (id_equal_secret(&code, &right))
+			return true;
+		last = &connection->node;
+	}
+	return false;
+}
+
+void punch_heard(struct quic *quic, const struct udp_packet *packet)
+{
+	const uint8_t *peer = packet->data.data + RELAY_HEAD_SIZE - RELAY_NAME_SIZE;
+	struct punch *punch = punch_of(quic, peer);
+	struct list *last = &quic->connections;
+	struct quic_connection *connection;
+	bool is_accepted = false;
+
+	if (!punch ||
+		!is_genuine(quic, peer, bytes_of(packet->data.data + RELAY_HEAD_SIZE, packet->data.size - RELAY_HEAD_SIZE)))
+		return;
+	while ((connection = next_through(quic, last, NULL, peer)) != NULL) {
+		quic_path_try(connection, packet);
+		is_accepted = is_accepted || !connection->dialled;
+		last = &connection->node;
+	}
+	confirm(punch, &packet->from);
+	/* If it is elsewhere than the relay said, its translator took another port for us. */
+	if (punch->left > 0 && address_equal(&punch->at, &packet->from))
+		return;
+	if (punch->answered < ANSWERS_MAX && (is_accepted || !address_equal(&punch->at, &packet->from))) {
+		punch->answered++;
+		begin(quic, punch, &packet->from, 1);
+	}
+}
+
+void punch_init(struct quic *quic)
+{
+	quic->punching.quic = quic;
+	quic->punching.alarm.fire = on_pace;
+}
+
+void punch_stop(struct quic *quic)
+{
+	timers_cancel(quic->timers, &quic->punching.alarm);
+}

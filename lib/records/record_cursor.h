@@ -1,0 +1,41 @@
+/*
+ * record_cursor.h - a read position in consecutive records and their stamps: one block of the backlog, or one part read from the disk.
+ *
+ * An excerpt keeps its records alive, so it stays valid when the backlog drops them.
+ */
+#ifndef STREAMS_EXCERPT_H
+#define STREAMS_EXCERPT_H
+
+#include "base/queue.h"
+#include "wire/stamp.h"
+
+/* Zero-initialised is empty and valid. */
+struct excerpt {
+	struct blob *message; /* holds `rest` */
+	uint64_t first;       /* if `message` is a BATCH: the offset at which it begins; else UINT64_MAX */
+	struct bytes rest;    /* the encoded records from `offset` on */
+	uint64_t offset;
+	uint64_t end;
+	struct queue stamps; /* struct stamp_span, ascending; none: the records have no stamp */
+};
+
+void excerpt_fini(struct excerpt *excerpt); /* leaves it empty and valid */
+
+static inline bool excerpt_is_empty(const struct excerpt *excerpt)
+{
+	return excerpt->offset == excerpt->end;
+}
+
+/* Copies those of the spans (struct stamp_span, ascending) that apply to the excerpt's records. */
+void excerpt_add_stamps(struct excerpt *excerpt, const struct queue *spans);
+/* Returns a second read position in the same records, at `offset`, which must be one of them. */
+struct excerpt excerpt_share(const struct excerpt *excerpt, uint64_t offset);
+
+/* The stamp of the next record, borrowed until the excerpt changes. *end: the offset at which the stamp stops applying. */
+const struct stamp *excerpt_stamp(struct excerpt *excerpt, uint64_t *end);
+/* The next record, which must exist. *encoded: the same with its head. Both are borrowed from the excerpt. */
+struct bytes excerpt_peek(const struct excerpt *excerpt, struct bytes *encoded);
+/* Moves on by `count` records and returns them encoded, borrowed from the excerpt. */
+struct bytes excerpt_advance(struct excerpt *excerpt, uint64_t count);
+
+#endif

@@ -1,0 +1,176 @@
+/*
+ * http_server.c - see http_server.h.
+ *
+ * libmicrohttpd has an epoll descriptor of its own, which is one descriptor in our loop: there is no thread.
+ */
+#include "runtime/http_server.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <microhttpd.h>
+#include <uv.h>
+
+#include "base/memory.h"
+#include "net/sockaddr.h"
+
+#define CONNECTIONS_MAX 16u      /* collectors are few */
+#define CONNECTION_MEMORY ((size_t)8 << 10)      /* for the head of a request */
+#define SILENT_MAX 10u           /* seconds */
+#define BACKLOG 16
+
+struct scrape {
+	struct scrape_options options;
+	struct MHD_Daemon *daemon;
+	uv_poll_t poll;
+	uv_timer_t timer;
+	unsigned handles;
+};
+
+static enum MHD_Result send_text(struct MHD_Connection *connection, unsigned status, const char *type, struct bytes text)
+{
+	struct MHD_Response *response = MHD_create_response_from_buffer(text.size, (void *)(uintptr_t)text.data,
+		MHD_RESPMEM_MUST_COPY);
+	enum MHD_Result result;
+
+	if (!response)
+		return MHD_NO;
+	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, type);
+	if (status == MHD_HTTP_METHOD_NOT_ALLOWED)
+		(void)MHD_add_response_header(response, MHD_HTTP_HEADER_ALLOW, "GET, HEAD");
+	result = MHD_queue_response(connection, status, response);
+	MHD_destroy_response(response);
+	return result;
+}
+
+/* Called once for the head of a request, and then until there is an answer. */
+static enum MHD_Result answer(void *self, struct MHD_Connection *connection, const char *path, const char *method,
+	const char *version, const char *upload, size_t *upload_size, void **state)
+{
+	const struct scrape *scrape = self;
+	struct buffer text = {0};
+	enum MHD_Result result;
+
+	(void)version;
+	(void)upload;
+	if (!*state) {
+		*state = self;
+		return MHD_YES;
+	}
+	if (*upload_size > 0) {
+		*upload_size = 0;        /* nobody wants it */
+		return MHD_YES;
+	}
+	if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0)
+		return send_text(connection, MHD_HTTP_METHOD_NOT_ALLOWED, "text/plain", bytes_of_text("GET /metrics\n"));
+	if (strcmp(path, "/metrics") != 0)
+		return send_text(connection, MHD_HTTP_NOT_FOUND, "text/plain", bytes_of_text("not found; use /metrics\n"));
+	scrape->options.tell(scrape->options.self, &text);
+	result = send_text(connection, MHD_HTTP_OK, "text/plain; version=0.0.4; charset=utf-8", buffer_bytes(&text));
+	buffer_fini(&text);
+	return result;
+}
+
+/* ---- the loop ---- */
+
+static void run(struct scrape *scrape);
+
+static void on_timer(uv_timer_t *timer)
+{
+	run(timer->data);
+}
+
+static void on_poll(uv_poll_t *poll, int status, int events)
+{
+	(void)status;
+	(void)events;
+	run(poll->data);
+}
+
+static void run(struct scrape *scrape)
+{
+	MHD_UNSIGNED_LONG_LONG wait;
+
+	(void)MHD_run(scrape->daemon);
+	if (MHD_get_timeout(scrape->daemon, &wait) == MHD_YES)
+		uv_timer_start(&scrape->timer, on_timer, wait, 0);
+	else
+		uv_timer_stop(&scrape->timer);
+}
+
+/* ---- opening and closing ---- */
+
+/* Returns the descriptor; -1: errno says why there is none. */
+static int listen_at(const struct address *at)
+{
+	sa_family_t family = address_is_ipv4(at) ? AF_INET : AF_INET6;
+	struct sockaddr_storage name;
+	socklen_t size = sockaddr_from_address(at, family, &name);
+	int fd = socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), on = 1, reason;
+
+	if (fd < 0)
+		return -1;
+	(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+	if (bind(fd, (const struct sockaddr *)&name, size) == 0 && listen(fd, BACKLOG) == 0)
+		return fd;
+	reason = errno;
+	close(fd);
+	errno = reason;
+	return -1;
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+	struct scrape *scrape = handle->data;
+
+	if (--scrape->handles == 0)
+		memory_free(scrape);
+}
+
+enum error scrape_open(const struct scrape_options *options, struct scrape **out)
+{
+	int fd = listen_at(&options->at);
+	struct scrape *scrape;
+
+	if (fd < 0)
+		return ERROR_SYSTEM;
+	scrape = memory_new(sizeof *scrape);
+	*scrape = (struct scrape){.options = *options, .handles = 2};
+	scrape->daemon = MHD_start_daemon(MHD_USE_EPOLL, 0, NULL, NULL, answer, scrape, MHD_OPTION_LISTEN_SOCKET, fd,
+		MHD_OPTION_CONNECTION_LIMIT, CONNECTIONS_MAX, MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_MEMORY,
+		MHD_OPTION_CONNECTION_TIMEOUT, SILENT_MAX, MHD_OPTION_END);
+	if (!scrape->daemon) {
+		memory_free(scrape);     /* the socket belongs to libmicrohttpd by now, which may have closed it */
+		errno = ENOMEM;          /* or there is no descriptor left, which it does not say */
+		return ERROR_SYSTEM;
+	}
+	uv_poll_init(options->loop, &scrape->poll, MHD_get_daemon_info(scrape->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd);
+	uv_timer_init(options->loop, &scrape->timer);
+	scrape->poll.data = scrape->timer.data = scrape;
+	uv_poll_start(&scrape->poll, UV_READABLE, on_poll);
+	*out = scrape;
+	return OK;
+}
+
+struct address scrape_address(const struct scrape *scrape)
+{
+	int fd = MHD_get_daemon_info(scrape->daemon, MHD_DAEMON_INFO_LISTEN_FD)->listen_fd;
+	struct sockaddr_storage name = {0};
+	socklen_t size = sizeof name;
+	struct address address;
+
+	(void)getsockname(fd, (struct sockaddr *)&name, &size);
+	sockaddr_to_address(&name, &address);
+	return address;
+}
+
+void scrape_close(struct scrape *scrape)
+{
+	if (!scrape)
+		return;
+	uv_poll_stop(&scrape->poll);
+	MHD_stop_daemon(scrape->daemon);
+	uv_close((uv_handle_t *)&scrape->poll, on_closed);
+	uv_close((uv_handle_t *)&scrape->timer, on_closed);
+}

@@ -1,0 +1,489 @@
+/*
+ * runtime_locate.c - how we find others, and how they find us: named peers, the same-host rendezvous, the LAN, the DHT, our own addresses as they change.
+ */
+#include "runtime/runtime_internal.h"
+
+#include "links/links.h"
+#include "local/arbiter.h"
+#include "os/netmon.h"
+#include "locate/dht_loop.h"
+#include "os/host.h"
+#include "locate/mdns.h"
+#include "locate/named_peers.h"
+
+#define HINTS_MAX 3              /* local nodes dialled at the start; gossip finds the others */
+#define LAN_ANSWERS_IN 2000      /* msec */
+#define DHT_ANSWERS_IN 8000
+#define NEAR_PAUSE 5000 /* msec between dials of those who said on the LAN that they are there, while nobody else is */
+#define ASK_AT_ONCE 3 /* members that a guest asks first; if none answers, twice as many of this host */
+#define OTHERS_AFTER 100 /* msec that the node of this host that is asked first has for itself */
+#define ASK_MORE_AFTER 500 /* msec until more are asked, each time */
+#define ASK_MOST 24 /* members in the last and largest round: 45 dials in all at most, if none of them answers */
+
+static void hint_local(struct runtime *runtime, msec now)
+{
+	struct dial found[HINTS_MAX];
+	size_t count = local_find(&runtime->options.network, &runtime->options.identity->public_key, found, HINTS_MAX);
+
+	for (size_t i = 0; i < count; i++)
+		node_add_hint(runtime->node, now, &found[i]);
+}
+
+static size_t ask_local(struct runtime *runtime, size_t most)
+{
+	struct dial member[ASK_MOST];
+	size_t count = runtime->options.local ? local_find(&runtime->options.network, NULL, member, most) : 0;
+
+	for (size_t i = 0; i < count; i++)
+		node_ask(runtime->node, runtime_now(runtime), &member[i]);
+	return count;
+}
+
+static bool may_ask_more(const struct runtime *runtime)
+{
+	return runtime->ask_more > 0 && runtime->ask_more <= ASK_MOST && node_awaits_answer(runtime->node);
+}
+
+/* Until then somebody may answer whom nobody named; MSEC_NEVER: that is over. */
+static msec looks_until(const struct runtime *runtime)
+{
+	msec now = (msec)uv_now(&runtime->loop), until = MSEC_NEVER;
+
+	if (runtime->lan && now < runtime->lan_by)
+		until = runtime->lan_by;
+	if (runtime->dht && now < runtime->dht_by && dht_loop_state(runtime->dht).read == 0)
+		until = msec_min(until, runtime->dht_by);
+	return until;
+}
+
+static bool is_looking(const struct runtime *runtime)
+{
+	return looks_until(runtime) != MSEC_NEVER;
+}
+
+msec runtime_ask_deadline(const struct runtime *runtime)
+{
+	msec due = may_ask_more(runtime) ? runtime->ask_more_at : MSEC_NEVER;
+
+	if (runtime->asked_one && node_awaits_answer(runtime->node))
+		due = msec_min(due, runtime->others_at);
+
+	if (!runtime->asking || (runtime->asked > 0 && !runtime->only_looks))
+		return due;
+	return msec_min(due, looks_until(runtime));
+}
+
+/* Asks more members of this host: one that is stopped counts as live, but does not answer. */
+void runtime_ask_more(struct runtime *runtime, msec now)
+{
+	if (!node_awaits_answer(runtime->node)) {
+		runtime->ask_more = 0; /* the next question may go over the link that answered, and to nobody else */
+		runtime->others_at = MSEC_NEVER;
+	}
+	if (runtime->asked_one && now >= runtime->others_at)
+		(void)runtime_ask_others(runtime);
+	if (!may_ask_more(runtime) || now < runtime->ask_more_at)
+		return;
+	ask_local(runtime, runtime->ask_more);
+	runtime->ask_more *= 2;
+	runtime->ask_more_at = now + ASK_MORE_AFTER;
+}
+
+static void add_some(struct dial *token, const struct dial *ours, bool loopback)
+{
+	for (size_t i = 0; i < ours->count; i++)
+		if (address_is_loopback(&ours->address[i]) == loopback)
+			dial_add(token, &ours->address[i]);
+}
+
+/* Gathers what others may dial, best first: they take our addresses in the order of our list. Returns whether that is news. */
+static bool take_addresses(struct runtime *runtime)
+{
+	const struct dial *peer = runtime->options.guest || !runtime->peers ? NULL : peers_dial(runtime->peers, 0);
+	struct address bound = links_address(runtime->links), seen;
+	struct dial token = runtime->advertised, ours = {.count = 0};
+
+	token.peer = runtime->options.identity->public_key;
+	/* Where the first peer of -p finds us, others probably do, too. */
+	if (token.count == 0 && peer && peer->address[0].detour == 0 &&
+		links_source(runtime->links, &peer->address[0], &seen) == OK && !address_is_loopback(&seen))
+		dial_add(&token, &seen);
+	host_list(&bound, &ours);
+	add_some(&token, &(struct dial){.count = ours.count > 0, .address = {ours.address[0]}}, false);
+	relays_add_own(runtime, &token);
+	add_some(&token, &ours, false);
+	if (runtime->peers)
+		peers_add_own(runtime->peers, &token);
+	add_some(&token, &ours, true);
+	if (dial_equal(&token, &runtime->token))
+		return false;
+	runtime->token = token;
+	node_set_addresses(runtime->node, runtime_now(runtime), token.address, token.count);
+	return true;
+}
+
+static void on_peer(void *self, size_t peer, const struct dial *dial, bool is_moved)
+{
+	struct runtime *runtime = self;
+	msec now = runtime_now(runtime);
+
+	if (runtime->options.guest) {
+		if (is_moved ? node_awaits_answer(runtime->node) : runtime->asking)
+			node_ask(runtime->node, now, dial);
+		return;
+	}
+	(void)take_addresses(runtime);
+	if (is_moved)
+		node_move_bootstrap(runtime->node, now, peer, dial);
+	else
+		(void)node_add_bootstrap(runtime->node, now, dial);
+}
+
+static void on_peer_unknown(void *self)
+{
+	(void)take_addresses(self);   /* a command that has ended leads nobody to us */
+	runtime_again(self);
+}
+
+/* Our file first tells the new addresses, and then the old one goes. */
+static void publish_again(struct runtime *runtime)
+{
+	struct local *before = runtime->local;
+
+	if (before && local_publish(&runtime->options.network, &runtime->token, &runtime->local) == OK)
+		local_withdraw(before);
+}
+
+static void on_bell(void *self)
+{
+	struct runtime *runtime = self;
+
+	if (runtime->shut)
+		return;
+	if (take_addresses(runtime) && !runtime->leaving)
+		publish_again(runtime);
+	if (runtime->lan)
+		lan_refresh(runtime->lan);
+	if (runtime->dht)
+		dht_loop_refresh(runtime->dht, node_neighbours(runtime->node) == 0);
+	links_review_paths(runtime->links);
+}
+
+void runtime_take_addresses(struct runtime *runtime)
+{
+	(void)take_addresses(runtime);
+	runtime_again(runtime);
+}
+
+void runtime_advertise(struct runtime *runtime, const struct dial *first)
+{
+	runtime->advertised = *first;
+	(void)take_addresses(runtime);
+	runtime_again(runtime);
+}
+
+void runtime_open_addresses(struct runtime *runtime)
+{
+	if (runtime->options.advertise && local_parse_token(runtime->options.advertise, &runtime->advertised) != OK)
+		runtime->advertised.count = 0; /* a host's name */
+	(void)take_addresses(runtime);
+	runtime->bell = bell_open(&runtime->loop, on_bell, runtime);
+}
+
+enum error runtime_open_peers(struct runtime *runtime, const char **what)
+{
+	return peers_open(&(struct peers_options){.loop = &runtime->loop,
+				  .endpoint = links_endpoint(runtime->links),
+				  .log = &runtime->log,
+				  .warn = runtime->options.warn,
+				  .text = runtime->options.peer,
+				  .count = runtime->options.peer_count,
+				  .found = on_peer,
+				  .failed = on_peer_unknown,
+				  .self = runtime},
+		&runtime->peers, what);
+}
+
+struct dial runtime_named_peer(const struct runtime *runtime, size_t index)
+{
+	return peers_named(runtime->peers, index);
+}
+
+void runtime_serve_locks(struct runtime *runtime)
+{
+	runtime->serves_locks = true;
+	if (runtime->local && !local_leader(&runtime->options.network, LOCAL_LOCKS, &(struct dial){0}))
+		local_lead(runtime->local, LOCAL_LOCKS);
+}
+
+/* Publish our file first, then look for others: if two nodes start together, at least one of them sees the other. */
+void runtime_open_local(struct runtime *runtime)
+{
+	enum error error;
+
+	if (!runtime->options.local || runtime->options.guest)
+		return;
+	error = local_publish(&runtime->options.network, &runtime->token, &runtime->local);
+	if (error == OK && runtime->options.leads)
+		local_lead(runtime->local, LOCAL_FIRST);
+	if (error == OK)
+		runtime->arbiter = arbiter_open(local_folder(&runtime->options.network));
+	else if (runtime->options.warn)
+		local_complain(&runtime->options.network, error, runtime->options.warn);
+	hint_local(runtime, runtime_now(runtime));
+}
+
+bool runtime_is_listed(const struct runtime *runtime, const struct address *at)
+{
+	const struct catalog_peer *peer;
+	size_t place = 0;
+
+	while ((peer = catalog_next(node_catalog(runtime->node), &place)) != NULL)
+		for (size_t i = 0; i < peer->entry->card.address_count; i++)
+			if (address_equal(&peer->entry->card.address[i], at))
+				return true;
+	return false;
+}
+
+static void dial_near(struct runtime *runtime, msec now, const struct address *at)
+{
+	const struct dial dial = {.count = 1, .address = {*at}};
+
+	if (!runtime->options.guest)
+		node_add_hint(runtime->node, now, &dial);
+	else if (runtime->asking)
+		node_ask(runtime->node, now, &dial);
+}
+
+static void on_near(void *self, const struct address *at)
+{
+	struct runtime *runtime = self;
+	msec now = runtime_now(runtime);
+	char text[ADDRESS_TEXT_SIZE];
+
+	if (runtime->leaving || runtime_is_listed(runtime, at))
+		return;
+	for (size_t i = 0; i < runtime->near_count && i < RUNTIME_NEAR_MAX; i++)
+		if (address_equal(&runtime->near[i], at) && now < runtime->near_at)
+			return; /* over IPv4 and IPv6, and on each link that we share */
+	address_format(at, text);
+	log_event(&runtime->log, LOG_DEBUG, now, "mdns", "found address=%s", text);
+	runtime->near[runtime->near_count++ % RUNTIME_NEAR_MAX] = *at;
+	runtime->near_at = now + NEAR_PAUSE;
+	dial_near(runtime, now, at);
+}
+
+void runtime_open_lan(struct runtime *runtime)
+{
+	const struct lan_options options = {.loop = &runtime->loop,
+		.log = &runtime->log,
+		.network = runtime->options.network,
+		.bound = links_address(runtime->links),
+		.is_silent = runtime->options.guest,
+		.found = on_near,
+		.self = runtime};
+	const char *why = "this node listens only on loopback (-b)";
+
+	if (!runtime->options.lan)
+		return;
+	if (!address_is_loopback(&options.bound))
+		runtime->lan = lan_open(&options, &why);
+	runtime->lan_by = runtime_now(runtime) + LAN_ANSWERS_IN;
+	if (!runtime->lan && runtime->options.warn)
+		runtime->options.warn("cannot use mDNS: %s", why);
+}
+
+/* The advertised addresses; else the one at which the DHT sees us, if it is ours and others can dial it: no translator or firewall is in between. */
+static void tell_dht(void *self, const struct address *seen, struct dial *out)
+{
+	const struct runtime *runtime = self;
+	const struct address bound = links_address(runtime->links);
+	struct dial ours = {.count = 0};
+
+	*out = (struct dial){.count = 0};
+	if (runtime->options.guest || runtime->leaving)
+		return;
+	if (runtime->advertised.count > 0)
+		*out = runtime->advertised;
+	else if (!runtime->relays.is_hidden)
+		host_list(&bound, &ours);
+	for (size_t i = 0; i < ours.count; i++)
+		if (seen->port != 0 && bytes_equal(bytes_of(ours.address[i].ip, 16), bytes_of(seen->ip, 16)))
+			dial_add(out, &ours.address[i]);
+	out->peer = runtime->token.peer;
+}
+
+static bool is_member(void *self, const struct id *peer)
+{
+	const struct runtime *runtime = self;
+	const struct catalog_peer *found = catalog_find(node_catalog(runtime->node), peer);
+
+	return found != NULL;
+}
+
+static void on_posted(void *self, const struct dial *dial)
+{
+	struct runtime *runtime = self;
+	char peer[ID_SHORT_SIZE], address[ADDRESS_TEXT_SIZE];
+
+	if (runtime->leaving)
+		return;
+	id_format_short(&dial->peer, peer);
+	address_format(&dial->address[0], address);
+	log_event(&runtime->log, LOG_DEBUG, runtime_now(runtime), "dht", "found peer=%s address=%s", peer, address);
+	if (!runtime->options.guest) {
+		node_add_hint(runtime->node, runtime_now(runtime), dial);
+		return;
+	}
+	runtime->posted[runtime->posted_count++ % RUNTIME_POSTED_MAX] = *dial;
+	if (runtime->asking)
+		node_ask(runtime->node, runtime_now(runtime), dial);
+}
+
+void runtime_open_dht(struct runtime *runtime)
+{
+	const struct dht_loop_options options = {.loop = &runtime->loop,
+		.log = &runtime->log,
+		.warn = runtime->options.warn,
+		.network = runtime->options.network,
+		.bound = links_address(runtime->links),
+		.routers = runtime->options.dht_routers,
+		.own = tell_dht,
+		.is_member = is_member,
+		.found = on_posted,
+		.self = runtime};
+	const char *why = "";
+
+	if (!options.routers || runtime->dht || runtime->leaving)
+		return;
+	runtime->dht = dht_loop_open(&options, &why);
+	runtime->dht_by = runtime_now(runtime) + DHT_ANSWERS_IN;
+	if (!runtime->dht && runtime->options.warn)
+		runtime->options.warn("cannot use the DHT: %s", why);
+}
+
+enum runtime_dht runtime_dht(const struct runtime *runtime)
+{
+	struct dht_board_state state;
+
+	if (!runtime->dht)
+		return RUNTIME_DHT_OFF;
+	state = dht_loop_state(runtime->dht);
+	if (state.answers == 0 || state.notes > 0)
+		return state.answers == 0 ? RUNTIME_DHT_SILENT : RUNTIME_DHT_NAMED;
+	return state.is_reachable ? RUNTIME_DHT_LISTED : RUNTIME_DHT_EMPTY;
+}
+
+void runtime_look_around(struct runtime *runtime, msec now)
+{
+	size_t known = runtime->near_count < RUNTIME_NEAR_MAX ? runtime->near_count : RUNTIME_NEAR_MAX;
+
+	if (runtime->lan)
+		lan_refresh(runtime->lan);
+	if (runtime->dht)
+		dht_loop_refresh(runtime->dht, node_neighbours(runtime->node) == 0);
+	if (node_neighbours(runtime->node) > 0)
+		return;
+	if (runtime->options.local)
+		hint_local(runtime, now);
+	if (known == 0 || now < runtime->near_at)
+		return;
+	runtime->near_at = now + NEAR_PAUSE;
+	dial_near(runtime, now, &runtime->near[(size_t)(now / NEAR_PAUSE) % known]);
+}
+
+static size_t ask_all(struct runtime *runtime)
+{
+	msec now = runtime_now(runtime);
+	const struct dial *dial;
+	size_t count = 0;
+
+	for (; (dial = peers_dial(runtime->peers, count)) != NULL; count++) /* all: any named peer may be the only live one */
+		node_ask(runtime->node, now, dial);
+	if (runtime->asking)
+		peers_seek_all(runtime->peers);
+	count += ask_local(runtime, count < ASK_AT_ONCE ? ASK_AT_ONCE - count : 0);
+	for (size_t i = 0; i < runtime->near_count && count < ASK_AT_ONCE; i++, count++)
+		node_ask(runtime->node, now, &(struct dial){.count = 1, .address = {runtime->near[i]}});
+	for (size_t i = 0; i < runtime->posted_count && i < RUNTIME_POSTED_MAX && count < ASK_AT_ONCE; i++, count++)
+		node_ask(runtime->node, now, &runtime->posted[i]);
+	if (count == 0)
+		runtime_open_dht(runtime); /* a question that somebody nearby answers leaves no trace there */
+	if (count == 0 && !runtime->asking && runtime->options.local && runtime->options.warn)
+		local_complain(&runtime->options.network, OK, runtime->options.warn);
+	runtime->ask_more = 2 * ASK_AT_ONCE;
+	runtime->ask_more_at = now + ASK_MORE_AFTER;
+	runtime->asking = true;
+	runtime->only_looks = false;
+	runtime->asked = count;
+	runtime_again(runtime);
+	return count + peers_sought(runtime->peers) + is_looking(runtime);
+}
+
+/* Members of stores count only for who names nobody with -p. */
+static bool find_first(const struct runtime *runtime, struct dial *out)
+{
+	const struct runtime_options *options = &runtime->options;
+
+	return local_leader(&options->network, LOCAL_FIRST, out) ||
+		(options->service && local_parse_token(options->service, out) == OK) ||
+		(options->peer_count == 0 && local_leader(&options->network, LOCAL_MEMBER, out));
+}
+
+/* It mostly has what is asked for, too: then one handshake is enough. */
+static bool ask_first(struct runtime *runtime, msec now)
+{
+	struct dial first;
+
+	if (runtime->asking || !runtime->options.local || !find_first(runtime, &first))
+		return false;
+	node_ask(runtime->node, now, &first);
+	runtime->asked = 1;
+	runtime->others_at = now + OTHERS_AFTER;
+	return true;
+}
+
+size_t runtime_ask(struct runtime *runtime)
+{
+	runtime->asked_one = ask_first(runtime, runtime_now(runtime));
+	if (!runtime->asked_one)
+		return ask_all(runtime);
+	runtime->asking = true;
+	runtime_again(runtime);
+	return 1;
+}
+
+size_t runtime_ask_others(struct runtime *runtime)
+{
+	if (runtime->asked_one) {
+		runtime->asked_one = false;
+		return ask_all(runtime);
+	}
+	runtime_open_dht(runtime);
+	runtime->only_looks = is_looking(runtime);
+	return runtime->only_looks;
+}
+
+void runtime_ask_peer(struct runtime *runtime, const struct id *peer)
+{
+	runtime->asked_one = false;
+	runtime->ask_more = 0;
+	node_ask(runtime->node, runtime_now(runtime), &(struct dial){.peer = *peer});
+	runtime_again(runtime);
+}
+
+bool runtime_is_asking_in_vain(const struct runtime *runtime)
+{
+	if (node_awaits_answer(runtime->node) || is_looking(runtime))
+		return false;
+	if (runtime->only_looks)
+		return true;
+	return runtime->asking && runtime->asked == 0 && !peers_dial(runtime->peers, 0) &&
+		peers_are_sought_in_vain(runtime->peers);
+}
+
+bool runtime_found_nobody(const struct runtime *runtime)
+{
+	return runtime->options.peer_count == 0 && runtime->asked == 0 && runtime->near_count == 0 &&
+		runtime->posted_count == 0;
+}

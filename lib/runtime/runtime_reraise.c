@@ -1,0 +1,19 @@
+/*
+ * runtime_reraise.c - how a process that a signal ends tells its parent so: it dies of that signal.
+ */
+#include <signal.h>
+#include <unistd.h>
+
+#include "runtime/runtime.h"
+
+void runtime_die_of(int signal_number)
+{
+	sigset_t set;
+
+	signal(signal_number, SIG_DFL);
+	sigemptyset(&set);
+	sigaddset(&set, signal_number);
+	sigprocmask(SIG_UNBLOCK, &set, NULL);
+	raise(signal_number);
+	_exit(128 + signal_number);
+}

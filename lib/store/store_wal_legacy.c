@@ -1,0 +1,124 @@
+/*
+ * store_wal_legacy.c - see store_wal_legacy.h.
+ */
+#include "store/store_wal_legacy.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/crypto.h"
+
+#define MARK 0x6d724c67u
+#define HEAD_SIZE 32
+#define SUM_SIZE 8
+#define ALIGNMENT 8
+
+struct recent_scan {
+	uint64_t salt;
+	uint64_t transaction;
+	uint64_t count;                  /* of current records, */
+	size_t size;		     /* and their bytes */
+};
+
+static size_t record_size(size_t body)
+{
+	return (HEAD_SIZE + body + SUM_SIZE + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
+}
+
+static void sum_of(struct bytes record, uint8_t out[SUM_SIZE])
+{
+	struct id sum = id_hash(record);
+
+	memcpy(out, sum.byte, SUM_SIZE);
+}
+
+/* Whether a record of this salt and transaction is there, and whole. */
+static bool read_record(const struct recent_scan *recent, struct bytes at, uint64_t *number, struct bytes *body)
+{
+	uint8_t sum[SUM_SIZE];
+	size_t size;
+
+	if (at.size < HEAD_SIZE + SUM_SIZE || bytes_get_be32(at.data) != MARK)
+		return false;
+	size = bytes_get_be32(at.data + 4);
+	if (size > at.size - HEAD_SIZE - SUM_SIZE || bytes_get_be64(at.data + 8) != recent->salt ||
+		bytes_get_be64(at.data + 16) != recent->transaction)
+		return false;
+	*number = bytes_get_be64(at.data + 24);
+	*body = bytes_of(at.data + HEAD_SIZE, size);
+	sum_of(bytes_of(at.data, HEAD_SIZE + size), sum);
+	return memcmp(sum, at.data + HEAD_SIZE + size, SUM_SIZE) == 0;
+}
+
+/* Reads into the empty buffer. A file that does not exist is empty. */
+static int read_file(const char *path, struct buffer *out)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC), error = 0;
+	uint8_t *data = buffer_extend(out, RECENT_SIZE);
+
+	out->size = 0;
+	if (fd < 0)
+		return errno == ENOENT ? 0 : errno;
+	while (out->size < RECENT_SIZE) {
+		ssize_t got = read(fd, data + out->size, RECENT_SIZE - out->size);
+
+		if (got < 0 && errno == EINTR)
+			continue;
+		if (got <= 0) {
+			error = got < 0 ? errno : 0;
+			break;
+		}
+		out->size += (size_t)got;
+	}
+	close(fd);
+	return error;
+}
+
+static void take_records(struct recent_scan *recent, struct bytes file, struct buffer *out)
+{
+	struct bytes body;
+	uint64_t number;
+
+	while (recent->size < file.size &&
+		read_record(recent, bytes_of(file.data + recent->size, file.size - recent->size), &number, &body) &&
+		number == recent->count) {
+		recent->count++;
+		recent->size += record_size(body.size);
+		buffer_append(out, body);
+	}
+}
+
+static bool has_later_ones(const struct recent_scan *recent, struct bytes file)
+{
+	struct bytes body;
+	uint64_t number;
+
+	for (size_t at = recent->size; at < file.size; at += ALIGNMENT)
+		if (read_record(recent, bytes_of(file.data + at, file.size - at), &number, &body) && number > recent->count)
+			return true;
+	return false;
+}
+
+int store_recent_read(const char *directory, uint64_t salt, uint64_t transaction, struct store_recent *out)
+{
+	struct recent_scan scan = {.salt = salt, .transaction = transaction};
+	struct buffer file = {0};
+	char path[PATH_MAX];
+	int error;
+
+	*out = (struct store_recent){0};
+	if (snprintf(path, sizeof path, "%s/" RECENT_FILE, directory) >= (int)sizeof path)
+		return ENAMETOOLONG;
+	error = read_file(path, &file);
+	if (error == 0) {
+		take_records(&scan, buffer_bytes(&file), &out->records);
+		out->is_missing = file.size < RECENT_SIZE;
+		out->is_damaged = has_later_ones(&scan, buffer_bytes(&file));
+	}
+	buffer_fini(&file);
+	return error;
+}

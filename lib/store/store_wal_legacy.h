@@ -1,0 +1,28 @@
+/*
+ * store_wal_legacy.h - reads `recent.log`, the write-ahead log of owner format 2. This version writes store_wal.h instead.
+ *
+ * The file has a fixed size and contains one record after the other:
+ *
+ *     [mark 4][size of the body 4][salt 8][transaction 8][number 8][body][sum 8], padded to 8 bytes
+ *
+ * A record is current if it has the salt of the owner record, follows LMDB's newest transaction, and all records before it
+ * are present. A broken last record counts as torn by a crash. A broken record before a good one is damage.
+ */
+#ifndef STORE_STORE_RECENT_H
+#define STORE_STORE_RECENT_H
+
+#include "base/bytes.h"
+
+#define RECENT_FILE "recent.log"
+#define RECENT_SIZE ((size_t)512 << 10)  /* bytes of the file */
+
+struct store_recent {
+	struct buffer records;           /* the bodies of all current records; the caller frees it */
+	bool is_missing;                 /* or shortened. An intact store of this format can lack the file */
+	bool is_damaged;                 /* `records` has those before the damage */
+};
+
+/* Blocks. Returns 0 or an errno value. */
+int store_recent_read(const char *directory, uint64_t salt, uint64_t transaction, struct store_recent *out);
+
+#endif

@@ -1,0 +1,372 @@
+/*
+ * consumer_group.c - consumer groups and their members. A group is called a crew in the code, and has an account in the ledger.
+ *
+ *      connected --- the last member leaves ---> awaited --- the wait is over ---> absent
+ *
+ * A member that connects makes the group connected again. While a group is awaited, its records stay, and after the end of the
+ * stream the producer waits for it. An absent group keeps its offset. With retention it also keeps its backlog; without, the
+ * backlog is written off, and its next member receives the number of missed records.
+ */
+#include "streams/streams_internal.h"
+
+#include "base/check.h"
+#include "base/memory.h"
+#include "wire/limits.h"
+
+#define AHEAD_BYTES (1u * MIB) /* without retention: kept for a group before the input is held back */
+#define RECLAIM_WITHIN 2000    /* msec after a restart in which members can claim the records that they held */
+
+bool crew_is_done(const struct crew *crew)
+{
+	return account_backlog(crew->account, crew->producer->next) == 0;
+}
+
+uint64_t crews_behind(const struct producer *producer)
+{
+	uint64_t slowest = UINT64_MAX;
+
+	LIST_EACH (node, &producer->crews)
+		if (crew_of(node)->account->cursor < slowest && (producer->past == NULL || crew_of(node)->workers > 0))
+			slowest = crew_of(node)->account->cursor;
+	return slowest;
+}
+
+bool crews_are_full(const struct producer *producer)
+{
+	const struct backlog *backlog = &producer->backlog;
+
+	return producer->options.keep == 0 && !list_is_empty(&producer->crews) &&
+		backlog_record_bytes_from(backlog, crews_behind(producer)) >= AHEAD_BYTES;
+}
+
+size_t crews_away(const struct producer *producer)
+{
+	size_t away = 0;
+
+	LIST_EACH (node, &producer->crews)
+		away += crew_of(node)->workers == 0 && !crew_is_done(crew_of(node));
+	return away;
+}
+
+struct crew *crew_find(const struct producer *producer, const struct id *name)
+{
+	const struct list *const lists[] = {&producer->crews, &producer->absent};
+
+	for (size_t i = 0; i < 2; i++)
+		LIST_EACH (node, lists[i])
+			if (id_equal(&crew_of(node)->account->name, name))
+				return crew_of(node);
+	return NULL;
+}
+
+/* ---- creating and deleting ---- */
+
+static uint64_t new_epoch(struct producer *producer)
+{
+	return rng_next(&producer->streams->keys) | 1;
+}
+
+static struct crew *crew_new(struct producer *producer, msec now, struct account *account)
+{
+	struct crew *crew = memory_new(sizeof *crew);
+
+	crew->producer = producer;
+	crew->account = account;
+	crew->pace = pace_new(producer->options.rate, now);
+	crew->size.written_at = now;
+	crew->timer.kind = TIMER_CREW;
+	list_init(&crew->unloaded);
+	list_init(&crew->ready);
+	list_init(&crew->resting);
+	list_init(&crew->dead);
+	list_append(&producer->crews, &crew->place);
+	if (account->epoch == 0)
+		account->epoch = new_epoch(producer);
+	return crew;
+}
+
+/* Leaves the account in the ledger. */
+static void crew_free(struct crew *crew)
+{
+	struct list *const lists[] = {&crew->unloaded, &crew->ready, &crew->resting, &crew->dead};
+
+	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
+		LIST_EACH_SAFE (node, after, lists[i])
+			list_remove(node);
+	crew->producer->absent_count -= crew->account->presence == PRESENCE_ABSENT;
+	stream_timer_set(crew->producer->streams, &crew->timer, MSEC_NEVER);
+	list_remove(&crew->place);
+	excerpt_fini(&crew->fresh);
+	memory_free(crew);
+}
+
+static void crew_delete(struct crew *crew)
+{
+	struct producer *producer = crew->producer;
+	struct account *account = crew->account;
+
+	ASSERT(crew->workers == 0);
+	crew_free(crew);
+	ledger_close_account(&producer->ledger, account);
+}
+
+/* ---- without members ---- */
+
+static void await(struct crew *crew, msec now)
+{
+	struct producer *producer = crew->producer;
+
+	ASSERT(crew->workers == 0);
+	crew->account->presence = PRESENCE_AWAITED;
+	stream_timer_set(producer->streams, &crew->timer, stream_timer_after(now, readers_patience(producer)));
+}
+
+static void evict_longest_absent(struct producer *producer)
+{
+	struct crew *crew = crew_of(producer->absent.next);
+	struct streams_fact *fact = producer_put_fact(producer, PRODUCER_EVICTED);
+
+	fact->group = crew->account->name;
+	fact->untaken = account_backlog(crew->account, producer->next);
+	crew_delete(crew);
+}
+
+static void stop_waiting(struct crew *crew)
+{
+	struct producer *producer = crew->producer;
+	uint64_t lost = producer->counts.lost;
+
+	ASSERT(crew->account->presence == PRESENCE_AWAITED);
+	stream_timer_set(producer->streams, &crew->timer, MSEC_NEVER);
+	excerpt_fini(&crew->fresh);
+	crew->asks = false;
+	if (producer->options.keep == 0) {
+		producer_put_fact(producer, PRODUCER_FORGOT)->group = crew->account->name;
+		write_off_group(producer, crew->account);
+		producer->counts.vanished += producer->ended && producer->counts.lost > lost;
+	}
+	crew->account->presence = PRESENCE_ABSENT;
+	list_remove(&crew->place);
+	list_append(&producer->absent, &crew->place);
+	if (++producer->absent_count > STREAM_NAMES_MAX)
+		evict_longest_absent(producer);
+	window_update(producer);
+}
+
+void crews_restore(struct producer *producer, msec now)
+{
+	LIST_EACH (node, &producer->ledger.accounts) {
+		struct crew *crew = crew_new(producer, now, LIST_OF(node, struct account, place));
+
+		LIST_EACH (open, &crew->account->open) {
+			struct open_record *record = LIST_OF(open, struct open_record, place);
+
+			list_append(&crew->unloaded, &record->queue);
+			if (record->holder != 0)
+				crew->reclaim_until = now + RECLAIM_WITHIN;
+		}
+		await(crew, now);
+	}
+}
+
+void crew_tick(struct crew *crew, msec now, struct outbox *out)
+{
+	if (crew->workers == 0)
+		stop_waiting(crew);
+	else
+		crew_feed(crew, now, out);
+}
+
+void crews_arm(struct producer *producer, msec now)
+{
+	LIST_EACH (node, &producer->crews)
+		if (crew_of(node)->workers == 0)
+			await(crew_of(node), now);
+}
+
+void crews_give_up(struct producer *producer)
+{
+	LIST_EACH_SAFE (node, after, &producer->crews)
+		if (crew_of(node)->workers == 0)
+			stop_waiting(crew_of(node));
+}
+
+/* ---- members ---- */
+
+bool crew_accepts(const struct producer *producer, const struct wish *wish)
+{
+	const struct crew *crew = wish->room > 0 ? crew_find(producer, &wish->name) : NULL;
+
+	if (wish->answers != producer->options.wants_answers)
+		return false;
+	return crew == NULL || crew->workers == 0 || criteria_equal(crew->account->criteria, wish->criteria);
+}
+
+static struct crew *found(const struct subscription *worker, msec now, const struct wish *wish)
+{
+	struct producer *producer = worker->producer;
+	struct beginning begin = start_offset_choose(worker, now, wish);
+	struct account *account = ledger_open_account(&producer->ledger, begin.next, worker->criteria);
+
+	account->is_group = true;
+	account->name = wish->name;
+	account->missed = begin.missed;
+	account->exposed = begin.again;
+	return crew_new(producer, now, account);
+}
+
+/* The first member after a pause sets the filter. Open records that it leaves out are finished. */
+static void change_criteria(struct crew *crew, const struct criteria *criteria)
+{
+	uint64_t backlog = account_backlog(crew->account, crew->producer->next);
+
+	if (criteria != NULL && backlog > 0) {
+		struct streams_fact *fact = producer_put_fact(crew->producer, PRODUCER_FILTER_CHANGED);
+
+		fact->group = crew->account->name;
+		fact->untaken = backlog;
+	}
+	account_set_criteria(crew->account, criteria);
+	LIST_EACH_SAFE (node, after, &crew->account->open) {
+		struct open_record *open = LIST_OF(node, struct open_record, place);
+		struct bytes rest = open->encoded, record;
+
+		if (criteria != NULL && records_next(&rest, &record) && !criteria_match(criteria, record))
+			account_finish(crew->account, open);
+	}
+}
+
+void crew_join(struct subscription *worker, msec now, const struct wish *wish)
+{
+	struct producer *producer = worker->producer;
+	struct crew *crew = crew_find(producer, &wish->name);
+	bool is_new = crew == NULL;
+
+	if (is_new)
+		crew = found(worker, now, wish);
+	if (crew->account->presence == PRESENCE_ABSENT) {
+		list_remove(&crew->place);
+		list_append(&producer->crews, &crew->place);
+		producer->absent_count--;
+	}
+	if (!criteria_equal(crew->account->criteria, worker->criteria))
+		change_criteria(crew, worker->criteria);
+	crew->account->presence = PRESENCE_CONNECTED;
+	account_set_label(crew->account, bytes_of_text(wish->label));
+	crew->workers++;
+	criteria_free(worker->criteria);
+	worker->criteria = NULL;
+	worker->crew = crew;
+	worker->account = crew->account;
+	worker->room = wish->room;
+	worker->key = wish->reader.key;
+	worker->reached = producer->next;
+	worker->reclaims = worker->has_intro;
+	if (is_new && producer->subscriptions.count == 1)
+		readers_relieve(producer, crew->account->criteria);
+}
+
+uint64_t crew_leave(struct subscription *worker, msec now, const struct departure *how)
+{
+	struct crew *crew = worker->crew;
+	uint64_t left;
+
+	if (how->has_parted)
+		crew_take(worker, how->given);
+	left = worker->held_count;
+	crew_take_back(worker, now, how);
+	outcome_count_departure(worker, how);
+	if (--crew->workers == 0)
+		await(crew, now);
+	return left;
+}
+
+/* ---- commands of the operator ---- */
+
+static void disconnect_members(struct crew *crew, msec now, struct outbox *out)
+{
+	struct producer *producer = crew->producer;
+
+	for (size_t i = producer->subscriptions.count; i-- > 0;) {
+		struct subscription *worker = producer->subscriptions.slot[i].value;
+		struct stream_link *link = worker->link;
+
+		if (worker->crew != crew)
+			continue;
+		producer_depart(producer, now, worker, (struct departure){.reason = ERROR_CANCELLED, .is_ours = true});
+		streams_close_link(producer->streams, link, ERROR_CANCELLED, out);
+	}
+}
+
+bool producer_change_group(struct streams *streams, msec now, struct producer *producer, const struct group_change *change,
+	struct outbox *out)
+{
+	struct crew *crew = crew_find(producer, &change->name);
+	uint64_t first = producer_first(producer), offset = change->offset > first ? change->offset : first;
+
+	ASSERT(producer->streams == streams && producer->options.keep > 0);
+	if (crew == NULL)
+		return false;
+	disconnect_members(crew, now, out);
+	if (change->deletes) {
+		crew_delete(crew);
+	} else {
+		ledger_rewind(&producer->ledger, crew->account, offset < producer->next ? offset : producer->next);
+		excerpt_fini(&crew->fresh);
+		crew->asks = false;
+		crew->account->epoch = new_epoch(producer);
+	}
+	window_update(producer);
+	producer_admit(producer, now, out);
+	return true;
+}
+
+void crews_fini(struct producer *producer)
+{
+	while (!list_is_empty(&producer->crews))
+		crew_free(crew_of(producer->crews.next));
+	while (!list_is_empty(&producer->absent))
+		crew_free(crew_of(producer->absent.next));
+}
+
+static size_t length_of(const struct list *list)
+{
+	size_t length = 0;
+
+	LIST_EACH (node, list)
+		length++;
+	return length;
+}
+
+static void check_crew(const struct crew *crew)
+{
+	const struct producer *producer = crew->producer;
+	const struct account *account = crew->account;
+	size_t workers = 0, held = 0;
+
+	for (size_t i = 0; i < producer->subscriptions.count; i++) {
+		const struct subscription *worker = producer->subscriptions.slot[i].value;
+
+		workers += worker->crew == crew;
+		held += worker->crew == crew ? worker->held_count : 0;
+	}
+	ASSERT(workers == crew->workers && held == crew->held && (workers > 0) == (account->presence == PRESENCE_CONNECTED));
+	ASSERT(account->open_count ==
+		held + length_of(&crew->unloaded) + length_of(&crew->ready) + length_of(&crew->resting) +
+			length_of(&crew->dead));
+	ASSERT(account->cursor >= producer_first(producer));
+	ASSERT(excerpt_is_empty(&crew->fresh) || crew->fresh.offset == account->cursor);
+}
+
+void crews_check(const struct producer *producer)
+{
+	LIST_EACH (node, &producer->crews) {
+		ASSERT(crew_of(node)->account->presence != PRESENCE_ABSENT);
+		check_crew(crew_of(node));
+	}
+	LIST_EACH (node, &producer->absent) {
+		ASSERT(crew_of(node)->account->presence == PRESENCE_ABSENT && !stream_timer_is_set(&crew_of(node)->timer));
+		check_crew(crew_of(node));
+	}
+	ASSERT(length_of(&producer->absent) == producer->absent_count);
+}

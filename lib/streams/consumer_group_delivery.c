@@ -1,0 +1,433 @@
+/*
+ * consumer_group_delivery.c - a group gives each record to one member, and handles the result.
+ *
+ *      backlog ---> ready ---> held by a member ---> finished
+ *                     ^             |      |
+ *                     +-------------+      | failed
+ *                     | returned           v
+ *                     +--------------- resting, or at the retry limit: dead ---> finished, once the dead letter is stored
+ *
+ * A member holds a record until it reports a result or its link ends. A lost link counts as a failed attempt only if the member
+ * runs commands, because then the record may have killed it. A member that reconnects gets its own records back first: it may
+ * still be processing them, or have their results.
+ */
+#include "streams/streams_internal.h"
+
+#include "base/check.h"
+#include "base/checksum.h"
+#include "wire/limits.h"
+
+#define GIVE_BYTES (64u * KIB)     /* in one message, unless a record is larger */
+#define HELD_BYTES_MAX (8u * MIB)  /* of a member that runs no commands */
+#define PAUSE_MIN 1000             /* msec after the first failure; doubled after each further one */
+#define PAUSE_MAX 60000
+#define STATUS_OVERSIZED 65        /* reported for a record above a member's maximum size */
+
+static struct subscription *subscription_at(const struct crew *crew, size_t n)
+{
+	return crew->producer->subscriptions.slot[n].value;
+}
+
+/* ---- queues ---- */
+
+static void give_up(struct crew *crew, struct open_record *record)
+{
+	struct producer *producer = crew->producer;
+	struct streams_fact *fact = write_off_record(producer, record, PRODUCER_GAVE_UP);
+
+	fact->group = crew->account->name;
+	producer->counts.lost += !producer->options.tell_undelivered;
+	/* On a disk, the record stays open until its dead letter is synced, so a crash or a full disk cannot lose it. */
+	if (producer->options.tell_undelivered && producer->past != NULL) {
+		record->turn = fact->ticket;
+		record->holder = 0;
+		list_append(&crew->dead, &record->queue);
+		return;
+	}
+	crew->account->failed++;
+	account_finish(crew->account, record);
+}
+
+static bool is_exhausted(const struct crew *crew, const struct open_record *record)
+{
+	return crew->producer->options.tries_max > 0 && record->attempts >= crew->producer->options.tries_max;
+}
+
+void crew_make_ready(struct crew *crew, struct open_record *record)
+{
+	struct list *before;
+
+	list_remove(&record->queue);
+	if (is_exhausted(crew, record)) {
+		give_up(crew, record);
+		return;
+	}
+	before = crew->ready.prev;
+	while (before != &crew->ready && crew_record_of(before)->offset > record->offset)
+		before = before->prev;
+	list_append(before->next, &record->queue);
+}
+
+static void let_rest(struct crew *crew, struct open_record *record, msec due)
+{
+	struct list *before = crew->resting.prev;
+
+	list_remove(&record->queue);
+	record->due = due;
+	while (before != &crew->resting && crew_record_of(before)->due > due)
+		before = before->prev;
+	list_append(before->next, &record->queue);
+}
+
+static void fail(struct crew *crew, msec now, struct open_record *record)
+{
+	msec pause = PAUSE_MIN;
+
+	record->attempts += record->attempts < UINT32_MAX;
+	record->is_marked = true;
+	if (is_exhausted(crew, record)) {
+		crew_make_ready(crew, record);
+		return;
+	}
+	for (uint32_t n = 1; n < record->attempts && pause < PAUSE_MAX; n++)
+		pause *= 2;
+	let_rest(crew, record, now + msec_min(pause, PAUSE_MAX));
+}
+
+/* ---- giving ---- */
+
+/* The field `tries` of GIVEN; a member marks the records unless it is 0. */
+static uint64_t tries_of(const struct open_record *record)
+{
+	return record->attempts > 0 ? record->attempts : record->is_marked || record->stamp.again;
+}
+
+static size_t size_of(const struct open_record *open)
+{
+	struct bytes rest = open->encoded, record = {0};
+
+	(void)records_next(&rest, &record);
+	return record.size;
+}
+
+static bool is_oversized(const struct subscription *worker, const struct open_record *record)
+{
+	return record->encoded.size > worker->record_max && size_of(record) > worker->record_max;
+}
+
+static bool has_room(const struct subscription *worker)
+{
+	return worker->held_count < worker->room && (worker->runs_commands || worker->held_bytes < HELD_BYTES_MAX);
+}
+
+/* A message with consecutive records that is being built. */
+struct giving {
+	const struct open_record *first;
+	uint64_t count;
+	struct buffer records;
+};
+
+static bool fits(const struct subscription *worker, const struct giving *giving, const struct open_record *record)
+{
+	const struct open_record *first = giving->first;
+
+	return record != NULL && record->offset == first->offset + giving->count &&
+		giving->records.size + record->encoded.size <= GIVE_BYTES && tries_of(record) == tries_of(first) &&
+		(!worker->wants_stamps || stamp_equal(&record->stamp, &first->stamp)) && !is_oversized(worker, record);
+}
+
+static void hold(struct subscription *worker, struct giving *giving, struct open_record *record)
+{
+	giving->first = giving->count++ == 0 ? record : giving->first;
+	buffer_append(&giving->records, record->encoded);
+	list_remove(&record->queue);
+	list_append(&worker->held, &record->queue);
+	record->is_held = true;
+	record->holder = 0;
+	record->turn = worker->given++;
+	worker->held_count++;
+	worker->held_bytes += record->encoded.size;
+	worker->crew->held++;
+}
+
+static void send_given(struct subscription *worker, msec now, struct giving *giving, struct outbox *out)
+{
+	const struct open_record *first = giving->first;
+	struct bytes records = buffer_bytes(&giving->records);
+	struct offer offer = {.message = stream_wire_given(first->offset, giving->count, tries_of(first), records),
+		.digest = checksum_of(records),
+		.bytes = records.size,
+		.records = giving->count,
+		.is_late = true,
+		.stamp = &first->stamp};
+
+	worker->turn = ++worker->crew->turns;
+	worker->reached = first->offset + giving->count;
+	(void)subscription_offer(worker, now, &offer, out);
+	blob_drop(offer.message);
+	buffer_fini(&giving->records);
+	*giving = (struct giving){.first = NULL};
+}
+
+/* It is a failed attempt, unless another member accepts records of this size. */
+static void refuse_oversized(struct subscription *worker, msec now, struct open_record *record, struct outbox *out)
+{
+	struct crew *crew = worker->crew;
+
+	worker->turn = ++crew->turns;
+	for (size_t i = 0; i < crew->producer->subscriptions.count; i++) {
+		if (subscription_at(crew, i)->crew == crew && !is_oversized(subscription_at(crew, i), record)) {
+			let_rest(crew, record, now + PAUSE_MIN);
+			return;
+		}
+	}
+	subscription_send(worker, now, stream_wire_oversized(record->offset, size_of(record)), out);
+	record->status = STATUS_OVERSIZED;
+	fail(crew, now, record);
+}
+
+/* Gives the first ready record and those that follow it, `most` at most. */
+static void give(struct subscription *worker, msec now, uint64_t most, struct outbox *out)
+{
+	struct crew *crew = worker->crew;
+	struct open_record *record = crew_record_of(crew->ready.next);
+	struct giving giving = {.first = NULL};
+
+	if (is_oversized(worker, record)) {
+		refuse_oversized(worker, now, record, out);
+		return;
+	}
+	do
+		hold(worker, &giving, record);
+	while (giving.count < most && has_room(worker) && fits(worker, &giving, record = crew_next_record(crew, now)));
+	pace_spend(&crew->pace, giving.count);
+	send_given(worker, now, &giving, out);
+}
+
+/* Gives a member the records that it held on its last link, whatever its room and the rate are. */
+static void give_back(struct subscription *worker, msec now, struct outbox *out)
+{
+	struct giving giving = {.first = NULL};
+
+	worker->reclaims = false;
+	LIST_EACH (node, &worker->account->open) {
+		struct open_record *record = LIST_OF(node, struct open_record, place);
+
+		if (record->holder != worker->key || worker->key == 0 || record->is_held || is_oversized(worker, record))
+			continue;
+		if (giving.count > 0 && !fits(worker, &giving, record))
+			send_given(worker, now, &giving, out);
+		hold(worker, &giving, record);
+	}
+	if (giving.count > 0)
+		send_given(worker, now, &giving, out);
+}
+
+/* After a restart, other members must not get the records of one that is about to reconnect, nor later ones out of order. */
+static bool awaits_holders(struct crew *crew, msec now)
+{
+	if (now < crew->reclaim_until)
+		LIST_EACH (node, &crew->ready)
+			if (crew_record_of(node)->holder != 0)
+				return true;
+	crew->reclaim_until = 0;
+	return false;
+}
+
+/* Picks the member with the fewest records in flight; ties are broken round-robin. */
+static struct subscription *next_worker(const struct crew *crew)
+{
+	struct subscription *best = NULL;
+
+	for (size_t i = 0; i < crew->producer->subscriptions.count; i++) {
+		struct subscription *worker = subscription_at(crew, i);
+
+		if (worker->crew != crew || worker->ended || worker->is_busy || !has_room(worker))
+			continue;
+		if (best == NULL || worker->held_count < best->held_count ||
+			(worker->held_count == best->held_count && worker->turn < best->turn))
+			best = worker;
+	}
+	return best;
+}
+
+/* Returns when delivery can continue without another event, or MSEC_NEVER. */
+static msec deliver(struct crew *crew, msec now, struct outbox *out)
+{
+	struct subscription *worker;
+
+	if (crew->producer->is_paused || !crew_load(crew))
+		return MSEC_NEVER;
+	for (size_t i = 0; i < crew->producer->subscriptions.count; i++)
+		if (subscription_at(crew, i)->crew == crew && subscription_at(crew, i)->reclaims &&
+			!subscription_at(crew, i)->ended)
+			give_back(subscription_at(crew, i), now, out);
+	if (awaits_holders(crew, now))
+		return crew->reclaim_until;
+	while ((worker = next_worker(crew)) != NULL && crew_next_record(crew, now) != NULL) {
+		uint64_t most = pace_allows(&crew->pace, now);
+
+		if (most == 0)
+			return pace_due(&crew->pace);
+		give(worker, now, most, out);
+	}
+	return MSEC_NEVER;
+}
+
+/* Members cannot see a gap in the offsets that they get, so the producer reports it to one of them. */
+static void tell_members(struct crew *crew, msec now, struct outbox *out)
+{
+	bool has_ended = crew->producer->ended && crew_is_done(crew);
+
+	for (size_t i = 0; (crew->account->missed > 0 || has_ended) && i < crew->producer->subscriptions.count; i++) {
+		struct subscription *worker = subscription_at(crew, i);
+
+		if (worker->crew != crew || worker->ended)
+			continue;
+		if (crew->account->missed > 0) {
+			worker->reached += crew->account->missed;
+			crew->account->missed = 0;
+			subscription_send(worker, now, stream_wire_next(worker->reached, 0), out);
+		}
+		if (has_ended)
+			subscription_end(worker, now, out);
+	}
+}
+
+void crew_feed(struct crew *crew, msec now, struct outbox *out)
+{
+	msec due;
+
+	ASSERT(crew->workers > 0);
+	while (!list_is_empty(&crew->resting) && crew_record_of(crew->resting.next)->due <= now)
+		crew_make_ready(crew, crew_record_of(crew->resting.next));
+	due = deliver(crew, now, out);
+	window_update(crew->producer);
+	tell_members(crew, now, out);
+	if (!list_is_empty(&crew->resting))
+		due = msec_min(due, crew_record_of(crew->resting.next)->due);
+	stream_timer_set(crew->producer->streams, &crew->timer, due);
+}
+
+void crews_feed(struct producer *producer, msec now, struct outbox *out)
+{
+	LIST_EACH (node, &producer->crews)
+		if (crew_of(node)->workers > 0)
+			crew_feed(crew_of(node), now, out);
+}
+
+/* ---- results ---- */
+
+static struct open_record *find_held(const struct subscription *worker, uint64_t offset)
+{
+	LIST_EACH (node, &worker->held)
+		if (crew_record_of(node)->offset == offset)
+			return crew_record_of(node);
+	return NULL;
+}
+
+static void release(struct subscription *worker, struct open_record *record)
+{
+	list_remove(&record->queue);
+	record->is_held = false;
+	worker->held_count--;
+	worker->held_bytes -= record->encoded.size;
+	worker->crew->held--;
+}
+
+bool crew_answer(const struct subscription *worker, const struct stream_message *answer)
+{
+	struct streams_fact *fact;
+
+	if (find_held(worker, answer->sequence) == NULL)
+		return false;
+	fact = producer_put_fact(worker->producer, PRODUCER_ANSWER);
+	fact->sequence = answer->sequence;
+	fact->answer_offset = answer->offset;
+	fact->message = blob_copy(answer->records);
+	fact->answer = blob_bytes(fact->message);
+	return true;
+}
+
+void crew_note_status(struct subscription *worker, const struct stream_message *status)
+{
+	struct open_record *record = find_held(worker, status->sequence);
+
+	if (record != NULL)
+		record->status = (uint8_t)status->status;
+}
+
+bool crew_hear(struct subscription *worker, msec now, const struct stream_message *done)
+{
+	struct open_record *record = find_held(worker, done->sequence);
+
+	if (record == NULL)
+		return false;
+	release(worker, record);
+	worker->is_busy = done->outcome == TASK_NOT_STARTED || done->outcome == TASK_INTERRUPTED;
+	record->is_marked |= done->outcome == TASK_INTERRUPTED;
+	if (done->outcome == TASK_DONE && worker->producer->options.wants_answers)
+		producer_put_fact(worker->producer, PRODUCER_ANSWERED)->sequence = done->sequence;
+	if (done->outcome == TASK_DONE)
+		account_finish(worker->account, record);
+	else if (done->outcome == TASK_FAILED)
+		fail(worker->crew, now, record);
+	else
+		crew_make_ready(worker->crew, record);
+	return true;
+}
+
+void crew_take(struct subscription *worker, struct given_count given)
+{
+	while (!list_is_empty(&worker->held) && crew_record_of(worker->held.next)->turn < given.records) {
+		struct open_record *record = crew_record_of(worker->held.next);
+
+		release(worker, record);
+		account_finish(worker->account, record);
+	}
+}
+
+/* Did the member disappear, as opposed to being stopped, reconnecting, or being disconnected by us? */
+static bool has_crashed(const struct departure *how)
+{
+	return !how->has_parted && !how->returns && !how->is_ours && how->reason != ERROR_READER_STOPPED &&
+		how->reason != ERROR_TOO_SLOW && how->reason != ERROR_NOT_ALLOWED;
+}
+
+void crew_take_back(struct subscription *worker, msec now, const struct departure *how)
+{
+	while (!list_is_empty(&worker->held)) {
+		struct open_record *record = crew_record_of(worker->held.next);
+
+		release(worker, record);
+		record->is_marked |= !how->has_parted || record->turn < worker->exposed;
+		if (worker->has_intro && !how->has_parted && how->reason != ERROR_REFUSED)
+			record->holder = worker->key;
+		if (worker->runs_commands && has_crashed(how))
+			fail(worker->crew, now, record);
+		else
+			crew_make_ready(worker->crew, record);
+	}
+}
+
+static void finish_dead(struct crew *crew, uint64_t ticket)
+{
+	while (!list_is_empty(&crew->dead) && crew_record_of(crew->dead.next)->turn <= ticket) {
+		crew->account->failed++;
+		account_finish(crew->account, crew_record_of(crew->dead.next));
+	}
+}
+
+void producer_dead_letters_stored(struct streams *streams, msec now, struct producer *producer, uint64_t ticket,
+	struct outbox *out)
+{
+	ASSERT(producer->streams == streams && ticket <= producer->counts.dead_letters);
+	if (ticket <= producer->counts.dead_letters_stored)
+		return;
+	producer->counts.dead_letters_stored = ticket;
+	LIST_EACH (node, &producer->crews)
+		finish_dead(crew_of(node), ticket);
+	LIST_EACH (node, &producer->absent)
+		finish_dead(crew_of(node), ticket);
+	crews_feed(producer, now, out);
+}

@@ -1,0 +1,186 @@
+/*
+ * consumer_group_records.c - how a group gets the records that it delivers: from the backlog in memory or from the disk.
+ *
+ * A record is opened, and copied, only when a member is about to get it. After a restart, the open records are read from the disk
+ * before anything else is delivered.
+ */
+#include "streams/streams_internal.h"
+
+#include "base/check.h"
+#include "wire/limits.h"
+
+#define OPEN_BYTES_MAX (256u * MIB) /* of one group; at this limit, its cursor waits */
+
+static void ask(struct crew *crew, uint64_t offset)
+{
+	if (crew->asks)
+		return;
+	crew->asks = true;
+	crew->wanted = offset;
+	producer_want(crew->producer, offset);
+}
+
+static bool is_wanted(const struct crew *crew, struct bytes record)
+{
+	return crew->account->criteria == NULL || criteria_match(crew->account->criteria, record);
+}
+
+static void copy_stamp(struct open_record *open, struct excerpt *excerpt)
+{
+	uint64_t end;
+
+	open->stamp = stamp_keep(excerpt_stamp(excerpt, &end));
+}
+
+bool crew_load(struct crew *crew)
+{
+	if (list_is_empty(&crew->unloaded))
+		return true;
+	ask(crew, crew_record_of(crew->unloaded.next)->offset);
+	return false;
+}
+
+/* Makes `fresh` hold the record at the cursor. Returns false if there is none, or if the disk has to be read first. */
+static bool fetch(struct crew *crew)
+{
+	struct producer *producer = crew->producer;
+	uint64_t cursor = crew->account->cursor;
+
+	if (!excerpt_is_empty(&crew->fresh))
+		return true;
+	excerpt_fini(&crew->fresh);
+	if (cursor == producer->next)
+		return false;
+	if (cursor < backlog_first(&producer->backlog, producer->next)) {
+		ask(crew, cursor);
+		return false;
+	}
+	crew->fresh = backlog_excerpt(&producer->backlog, cursor);
+	return true;
+}
+
+struct open_record *crew_next_record(struct crew *crew, msec now)
+{
+	struct account *account = crew->account;
+
+	while (list_is_empty(&crew->ready)) {
+		struct bytes encoded;
+
+		if (account->open_count == LEDGER_OPEN_MAX || account->open_bytes >= OPEN_BYTES_MAX || !fetch(crew))
+			return NULL;
+		if (is_wanted(crew, excerpt_peek(&crew->fresh, &encoded))) {
+			struct open_record *open = account_open(account, account->cursor, encoded);
+
+			copy_stamp(open, &crew->fresh);
+			if (crew->producer->options.keep == 0)
+				open->written_at = backlog_written_at(&crew->producer->backlog, now, account->cursor);
+			list_append(&crew->ready, &open->queue);
+		}
+		excerpt_advance(&crew->fresh, 1);
+		account->cursor++;
+	}
+	return crew_record_of(crew->ready.next);
+}
+
+/* ---- records that are gone ---- */
+
+/* Gives up on the records in the range that the group has no copy of. Returns their number. */
+static uint64_t skip(struct crew *crew, struct range range)
+{
+	struct account *account = crew->account;
+	uint64_t count = 0;
+
+	LIST_EACH_SAFE (node, after, &crew->unloaded) {
+		if (crew_record_of(node)->offset >= range.end)
+			break;
+		if (crew_record_of(node)->offset >= range.first) {
+			account_finish(account, crew_record_of(node));
+			count++;
+		}
+	}
+	if (account->cursor >= range.first && account->cursor < range.end) {
+		count += range.end - account->cursor;
+		account->cursor = range.end;
+		excerpt_fini(&crew->fresh);
+	}
+	if (crew->wanted >= range.first && crew->wanted < range.end)
+		crew->asks = false;
+	account->missed += count;
+	return count;
+}
+
+static void report_expired(struct crew *crew)
+{
+	struct streams_fact *fact;
+
+	if (crew->expired == crew->expired_reported)
+		return;
+	fact = producer_put_fact(crew->producer, PRODUCER_EXPIRED);
+	fact->group = crew->account->name;
+	fact->missed = crew->expired - crew->expired_reported;
+	crew->expired_reported = crew->expired;
+}
+
+/* Retention can drop records with every write, so a report waits until the total has doubled. */
+void crews_expire(struct producer *producer)
+{
+	const struct list *const lists[] = {&producer->crews, &producer->absent};
+
+	for (size_t i = 0; i < 2; i++)
+		LIST_EACH (node, lists[i]) {
+			struct crew *crew = crew_of(node);
+
+			crew->expired += skip(crew, (struct range){0, producer->ledger.first});
+			if (crew->expired >= 2 * crew->expired_reported)
+				report_expired(crew);
+		}
+}
+
+void crews_report_expired(struct producer *producer)
+{
+	const struct list *const lists[] = {&producer->crews, &producer->absent};
+
+	for (size_t i = 0; i < 2; i++)
+		LIST_EACH (node, lists[i])
+			report_expired(crew_of(node));
+}
+
+/* ---- from the disk ---- */
+
+static void load_open(struct crew *crew, const struct excerpt *part)
+{
+	struct excerpt excerpt = excerpt_share(part, part->offset);
+
+	LIST_EACH_SAFE (node, after, &crew->unloaded) {
+		struct open_record *open = crew_record_of(node);
+		struct bytes encoded;
+
+		if (open->offset < excerpt.offset || open->offset >= excerpt.end)
+			break;
+		excerpt_advance(&excerpt, open->offset - excerpt.offset);
+		if (!is_wanted(crew, excerpt_peek(&excerpt, &encoded))) {
+			account_finish(crew->account, open);
+			continue;
+		}
+		account_load(crew->account, open, encoded);
+		copy_stamp(open, &excerpt);
+		crew_make_ready(crew, open);
+	}
+	excerpt_fini(&excerpt);
+}
+
+void crew_supply(struct crew *crew, const struct excerpt *part, struct range range)
+{
+	uint64_t cursor = crew->account->cursor;
+
+	crew->asks = false;
+	if (part == NULL) {
+		(void)skip(crew, range);
+		return;
+	}
+	load_open(crew, part);
+	if (excerpt_is_empty(&crew->fresh) && cursor >= range.first && cursor < range.end) {
+		excerpt_fini(&crew->fresh);
+		crew->fresh = excerpt_share(part, cursor);
+	}
+}

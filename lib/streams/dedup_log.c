@@ -1,0 +1,298 @@
+/* dedup_log.c - see dedup_log.h. */
+#include "streams/dedup_log.h"
+
+#include "base/check.h"
+#include "base/memory.h"
+#include "streams/stream_wire.h"
+
+/* Open records with consecutive offsets and positions. */
+struct work_range {
+	struct list in_link; /* in work_link.open */
+	struct list in_log;  /* in work_log.bound or work_log.unbound */
+	uint64_t first;      /* offset */
+	uint64_t count;
+	uint64_t delivered_at; /* position of the first record on the link that delivered it to the owner */
+	uint64_t sent_at;      /* if is_bound: its position on the current link */
+	bool is_bound;
+};
+
+static uint64_t least(uint64_t a, uint64_t b)
+{
+	return a < b ? a : b;
+}
+
+static void range_free(struct work_range *range)
+{
+	list_remove(&range->in_link);
+	list_remove(&range->in_log);
+	memory_free(range);
+}
+
+/* Leaves at most `count` records in the range. The rest becomes its successor in both lists. */
+static void range_limit(struct work_range *range, uint64_t count)
+{
+	struct work_range *rest;
+
+	ASSERT(count > 0);
+	if (count >= range->count)
+		return;
+	rest = memory_copy(range, sizeof *range);
+	rest->first += count;
+	rest->count -= count;
+	rest->delivered_at += count;
+	rest->sent_at += count;
+	range->count = count;
+	list_append(range->in_link.next, &rest->in_link);
+	list_append(range->in_log.next, &rest->in_log);
+}
+
+/* Splits a range as needed, and returns the part that begins at records.first and ends at records.end or earlier. */
+static struct work_range *range_isolate(struct work_range *range, struct offset_range records)
+{
+	if (records.first > range->first) {
+		range_limit(range, records.first - range->first);
+		range = LIST_OF(range->in_link.next, struct work_range, in_link);
+	}
+	range_limit(range, records.end - records.first);
+	return range;
+}
+
+static struct work_range *range_of(const struct work_link *link, uint64_t offset)
+{
+	LIST_EACH (node, &link->open) {
+		struct work_range *range = LIST_OF(node, struct work_range, in_link);
+
+		if (offset >= range->first && offset - range->first < range->count)
+			return range;
+	}
+	return NULL;
+}
+
+static void bind_range(struct work_log *log, struct work_range *range)
+{
+	ASSERT(log->link != 0);
+	range->is_bound = true;
+	range->sent_at = log->sent;
+	log->sent += range->count;
+	list_append(&log->bound, &range->in_log);
+}
+
+static void send_done(const struct work_log *log, struct offset_range records, enum task_outcome outcome, struct outbox *out)
+{
+	ASSERT(log->link != 0);
+	for (uint64_t offset = records.first; offset < records.end; offset++)
+		outbox_send(out, log->link, stream_wire_done(offset, outcome));
+}
+
+static void log_success(struct work_log *log, struct offset_range records)
+{
+	struct offset_range *ranges = log->succeeded.item, oldest;
+
+	if (!log->deduplicates)
+		return;
+	if (records.end > log->succeeded_end)
+		log->succeeded_end = records.end;
+	if (!queue_is_empty(&log->succeeded) && ranges[log->succeeded.count - 1].end == records.first) {
+		ranges[log->succeeded.count - 1].end = records.end;
+		return;
+	}
+	if (log->succeeded.count - log->succeeded.first == WORK_LOG_RANGES_MAX)
+		(void)queue_take(&log->succeeded, &oldest, sizeof oldest);
+	*(struct offset_range *)queue_put(&log->succeeded, sizeof records) = records;
+}
+
+/* Shortens `records` so that `known` covers all or none of them. Returns true for all. */
+static bool clip(struct offset_range *records, struct offset_range known)
+{
+	if (known.end <= records->first)
+		return false;
+	records->end = least(records->end, known.first <= records->first ? known.end : known.first);
+	return known.first <= records->first;
+}
+
+static bool rebind(struct work_log *log, struct offset_range *records)
+{
+	LIST_EACH (node, &log->unbound) {
+		struct work_range *range = LIST_OF(node, struct work_range, in_log);
+
+		if (!clip(records, (struct offset_range){range->first, range->first + range->count}))
+			continue;
+		range = range_isolate(range, *records);
+		list_remove(&range->in_log);
+		bind_range(log, range);
+		return true;
+	}
+	return false;
+}
+
+static bool has_succeeded(const struct work_log *log, struct offset_range *records)
+{
+	const struct offset_range *ranges = log->succeeded.item;
+
+	if (records->first >= log->succeeded_end)
+		return false;
+	for (size_t i = log->succeeded.count; i > log->succeeded.first; i--)
+		if (clip(records, ranges[i - 1]))
+			return true;
+	return false;
+}
+
+void work_log_init(struct work_log *log)
+{
+	*log = (struct work_log){.link = 0};
+	list_init(&log->bound);
+	list_init(&log->unbound);
+}
+
+void work_log_clear(struct work_log *log)
+{
+	queue_fini(&log->succeeded);
+	log->succeeded_end = 0;
+}
+
+void work_log_attach(struct work_log *log, link_id link, bool deduplicates)
+{
+	ASSERT(log->link == 0 && link != 0);
+	log->link = link;
+	log->deduplicates = deduplicates;
+	log->sent = log->acknowledged = log->exposed = log->reported = 0;
+}
+
+void work_log_detach(struct work_log *log)
+{
+	LIST_EACH_SAFE (node, after, &log->bound) {
+		LIST_OF(node, struct work_range, in_log)->is_bound = false;
+		list_remove(node);
+		list_append(&log->unbound, node);
+	}
+	log->link = 0;
+}
+
+void work_link_init(struct work_link *link)
+{
+	list_init(&link->open);
+	link->delivered = 0;
+}
+
+void work_link_fini(struct work_link *link)
+{
+	LIST_EACH_SAFE (node, after, &link->open)
+		range_free(LIST_OF(node, struct work_range, in_link));
+}
+
+uint64_t work_log_receive(struct work_log *log, struct offset_range records, bool is_marked, bool *is_new, struct outbox *out)
+{
+	ASSERT(records.first < records.end);
+	*is_new = false;
+	if (log->deduplicates && rebind(log, &records))
+		return records.end;
+	if (log->deduplicates && is_marked && has_succeeded(log, &records)) {
+		log->sent += records.end - records.first;
+		send_done(log, records, TASK_DONE, out);
+		return records.end;
+	}
+	*is_new = true;
+	return records.end;
+}
+
+void work_log_open(struct work_log *log, struct work_link *link, struct offset_range records)
+{
+	struct work_range *range = memory_new(sizeof *range);
+
+	ASSERT(records.first < records.end);
+	range->first = records.first;
+	range->count = records.end - records.first;
+	range->delivered_at = link->delivered;
+	link->delivered += range->count;
+	list_append(&link->open, &range->in_link);
+	bind_range(log, range);
+}
+
+void work_log_reject(struct work_log *log, uint64_t offset, struct outbox *out)
+{
+	log->sent++;
+	send_done(log, (struct offset_range){offset, offset + 1}, TASK_FAILED, out);
+}
+
+void work_log_succeed(struct work_log *log, struct work_link *link, uint64_t count, struct outbox *out)
+{
+	struct list *node = link->open.next;
+
+	while (node != &link->open && LIST_OF(node, struct work_range, in_link)->delivered_at < count) {
+		struct work_range *range = LIST_OF(node, struct work_range, in_link);
+		struct offset_range records;
+
+		range_limit(range, count - range->delivered_at);
+		records = (struct offset_range){range->first, range->first + range->count};
+		log_success(log, records);
+		/* TAKEN covers every earlier record of the link, so it cannot pass one that is still open. */
+		if (log->bound.next == &range->in_log)
+			log->acknowledged = range->sent_at + range->count;
+		else if (range->is_bound)
+			send_done(log, records, TASK_DONE, out);
+		node = node->next;
+		range_free(range);
+	}
+}
+
+void work_log_report(struct work_log *log, struct outbox *out)
+{
+	if (log->link == 0 || log->reported == log->acknowledged)
+		return;
+	log->reported = log->acknowledged;
+	outbox_send(out, log->link, stream_wire_taken(log->acknowledged));
+}
+
+void work_log_expose(struct work_log *log, const struct work_link *link, uint64_t count)
+{
+	LIST_EACH (node, &link->open) {
+		const struct work_range *range = LIST_OF(node, struct work_range, in_link);
+		uint64_t end;
+
+		if (range->delivered_at >= count)
+			break;
+		end = range->sent_at + least(range->count, count - range->delivered_at);
+		if (range->is_bound && end > log->exposed)
+			log->exposed = end;
+	}
+}
+
+void work_log_finish(struct work_log *log, struct work_link *link, uint64_t offset, enum task_outcome outcome,
+	struct outbox *out)
+{
+	struct work_range *range = range_of(link, offset);
+	struct offset_range record = {offset, offset + 1};
+
+	if (range == NULL)
+		return;
+	range = range_isolate(range, record);
+	if (outcome == TASK_DONE)
+		log_success(log, record);
+	if (range->is_bound)
+		send_done(log, record, outcome, out);
+	range_free(range);
+}
+
+bool work_link_is_bound(const struct work_link *link, uint64_t offset)
+{
+	const struct work_range *range = range_of(link, offset);
+
+	return range != NULL && range->is_bound;
+}
+
+void work_log_check(const struct work_log *log)
+{
+	uint64_t position = log->acknowledged;
+
+	ASSERT(log->link != 0 || list_is_empty(&log->bound));
+	LIST_EACH (node, &log->bound) {
+		const struct work_range *range = LIST_OF(node, struct work_range, in_log);
+
+		ASSERT(range->is_bound && range->count > 0 && range->sent_at >= position);
+		position = range->sent_at + range->count;
+	}
+	LIST_EACH (node, &log->unbound)
+		ASSERT(!LIST_OF(node, struct work_range, in_log)->is_bound);
+	ASSERT(position <= log->sent && log->exposed <= log->sent && log->reported <= log->acknowledged);
+	ASSERT(log->succeeded.count - log->succeeded.first <= WORK_LOG_RANGES_MAX);
+}

@@ -1,0 +1,76 @@
+/*
+ * dedup_log.h - the records that a group member has received from one producer, so that it processes none of them twice.
+ *
+ * A record is open from its delivery to the owner until the owner reports a result. The owner names a record by the link that
+ * delivered it, and by its offset or its position among the records delivered on that link. The producer names it by its offset
+ * or its position among the records sent on the current link. The log translates between the two:
+ *
+ *     GIVEN, new record           open; the owner gets it
+ *     GIVEN, open on a lost link  bound to the current link, which will carry its result
+ *     GIVEN, marked, succeeded    answered with DONE
+ *
+ * Failures are not logged, so a record that failed is new when it is redelivered. Flow control bounds the open records.
+ */
+#ifndef STREAMS_WORK_LOG_H
+#define STREAMS_WORK_LOG_H
+
+#include "base/list.h"
+#include "base/queue.h"
+#include "streams/consumer.h"
+
+#define WORK_LOG_RANGES_MAX 32768 /* ranges of succeeded records; the range that was logged first is forgotten first */
+
+/* The owner's view of one link. */
+struct work_link {
+	struct list open;   /* struct work_range, in order of delivery */
+	uint64_t delivered; /* records that the owner was given */
+};
+
+struct work_log {
+	link_id link;           /* the current link; 0: none */
+	bool deduplicates;      /* false: every record that the current link carries is new */
+	struct list bound;      /* struct work_range: open records that the current link carried, in the order sent */
+	struct list unbound;    /* struct work_range: the other open records */
+	struct queue succeeded; /* struct offset_range, in order of completion */
+	uint64_t succeeded_end; /* one above the highest offset that ever succeeded */
+	uint64_t sent;          /* records that the current link carried */
+	uint64_t acknowledged;  /* position on the current link: all earlier records have a result */
+	uint64_t exposed;       /* position on the current link: earlier records may have been output */
+	uint64_t reported;      /* `acknowledged` as last sent in TAKEN */
+};
+
+struct offset_range {
+	uint64_t first;
+	uint64_t end; /* exclusive */
+};
+
+void work_log_init(struct work_log *log);
+/* Forgets the succeeded records and frees their memory. The log stays usable. */
+void work_log_clear(struct work_log *log);
+void work_log_attach(struct work_log *log, link_id link, bool deduplicates);
+void work_log_detach(struct work_log *log); /* the current link is gone; its open records become unbound */
+
+void work_link_init(struct work_link *link);
+void work_link_fini(struct work_link *link); /* forgets its open records */
+
+/*
+ * Processes the longest prefix of received records that is wholly new or wholly known, and returns the offset after it.
+ * Known records are bound or answered. If *is_new, the caller must open or reject each record of the prefix, in order.
+ */
+uint64_t work_log_receive(struct work_log *log, struct offset_range records, bool is_marked, bool *is_new, struct outbox *out);
+void work_log_open(struct work_log *log, struct work_link *link, struct offset_range records);
+void work_log_reject(struct work_log *log, uint64_t offset, struct outbox *out); /* reports a failed attempt */
+
+/* The first `count` records of the link succeeded. Call work_log_report next, or send `acknowledged` in PARTED. */
+void work_log_succeed(struct work_log *log, struct work_link *link, uint64_t count, struct outbox *out);
+void work_log_report(struct work_log *log, struct outbox *out); /* sends TAKEN if there is something new */
+void work_log_expose(struct work_log *log, const struct work_link *link, uint64_t count);
+
+/* Closes one open record, and sends DONE if it is bound. A record that is not open is ignored. */
+void work_log_finish(struct work_log *log, struct work_link *link, uint64_t offset, enum task_outcome outcome,
+	struct outbox *out);
+bool work_link_is_bound(const struct work_link *link, uint64_t offset); /* the record is open and bound */
+
+void work_log_check(const struct work_log *log);
+
+#endif

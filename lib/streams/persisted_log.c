@@ -1,0 +1,341 @@
+/* persisted_log.c - see persisted_log.h. */
+#include "streams/persisted_log.h"
+
+#include "streams/streams_internal.h"
+
+#include "base/check.h"
+#include "base/memory.h"
+#include "wire/limits.h"
+
+#include <string.h>
+
+/* ---- what is there ---- */
+
+uint64_t producer_first(const struct producer *producer)
+{
+	return producer->past != NULL ? producer->ledger.first : backlog_first(&producer->backlog, producer->next);
+}
+
+/* Reports the laggard's records that other readers have finished, because nothing else keeps those from being deleted. */
+static void release_laggard(struct producer *producer)
+{
+	struct laggard *laggard = &producer->ledger.laggard;
+	struct ranges unheld = {.range = NULL}, unfinished = {.range = NULL};
+
+	if (laggard->offset != UINT64_MAX && laggard->key != 0) { /* NOLINTNEXTLINE(*NullDereference): a laggard implies past */
+		ranges_add(&unheld, laggard->offset, producer->past->run[producer->past->runs - 1].first);
+		ledger_unfinished(&producer->ledger, &unfinished);
+		ranges_subtract(&unheld, &unfinished);
+	}
+	if (ranges_size(&unheld) > 0)
+		producer_put_fact(producer, PRODUCER_LAGGARD_ABSENT)->untaken = ranges_size(&unheld);
+	ranges_fini(&unheld);
+	ranges_fini(&unfinished);
+	laggard->offset = UINT64_MAX;
+}
+
+void producer_kept_from(struct streams *streams, msec now, struct producer *producer, uint64_t first, struct outbox *out)
+{
+	ASSERT(producer->streams == streams && producer->past != NULL && first <= producer->next);
+	write_off_skipped(producer);
+	if (now - producer->started_at >= LAGGARD_WAIT)
+		release_laggard(producer);
+	if (first <= producer->ledger.first)
+		return;
+	ledger_expire(&producer->ledger, first);
+	crews_expire(producer);
+	crews_feed(producer, now, out);
+	window_update(producer);
+}
+
+void producer_note_damage(struct producer *producer, uint64_t first, uint64_t count)
+{
+	uint64_t end = first < producer->next && count < producer->next - first ? first + count : producer->next;
+
+	producer->counts.damaged += count;
+	ranges_add(&producer->ledger.finished, first, end);
+}
+
+static uint64_t lower(uint64_t a, uint64_t b)
+{
+	return a < b ? a : b;
+}
+
+/* The first record that must stay in a spool for the sake of this account. */
+static uint64_t needed_by(const struct producer *producer, const struct account *account)
+{
+	struct ranges only_copy = {.range = NULL};
+	uint64_t needed;
+
+	if (!account->is_group)
+		return producer->options.on_slow == SLOW_BLOCK ? account->cursor : UINT64_MAX;
+	if (account->presence != PRESENCE_ABSENT)
+		return account_offset(account);
+	ledger_only_copy(&producer->ledger, account, &only_copy);
+	needed = ranges_lowest(&only_copy, UINT64_MAX);
+	ranges_fini(&only_copy);
+	return needed;
+}
+
+struct deletion_limits producer_deletion_limits(const struct producer *producer, msec now, enum deletion_rule rule)
+{
+	const struct ledger *ledger = &producer->ledger;
+	uint64_t held = producer->options.on_slow == SLOW_BLOCK ? ledger->laggard.offset : UINT64_MAX, needed = UINT64_MAX;
+
+	if (rule != DELETE_FINISHED) {
+		if (producer->options.on_slow == SLOW_BLOCK)
+			needed = ledger_lowest(ledger, rule == DELETE_BY_AGE ? PRESENCE_CONNECTED : PRESENCE_AWAITED);
+		return (struct deletion_limits){lower(needed, held), lower(needed, held)};
+	}
+	needed = lower(ledger_first_unfinished(ledger), held);
+	LIST_EACH (node, &ledger->accounts)
+		needed = lower(needed, needed_by(producer, LIST_OF(node, struct account, place)));
+	if (now - producer->started_at < STREAM_STARTUP || producer->is_gathering)
+		return (struct deletion_limits){needed, lower(needed, ledger->first)};
+	return (struct deletion_limits){needed, lower(needed, ledger_lowest(ledger, PRESENCE_ABSENT))};
+}
+
+/* ---- runs ---- */
+
+void past_begin(struct producer *producer, const struct past *from)
+{
+	struct known_past *past = memory_new(sizeof *past);
+
+	ASSERT(from->runs > 0 && from->runs <= STREAM_RUNS_MAX && from->first <= from->next);
+	past->runs = from->runs;
+	memcpy(past->run, from->run, from->runs * sizeof from->run[0]);
+	producer->past = past;
+	producer->run = from->run[from->runs - 1].number;
+	producer->next = from->next;
+	ledger_init(&producer->ledger, from->first, from->next);
+	if (!ledger_decode(&producer->ledger, from->places) || !from->was_clean)
+		ledger_mark_all(&producer->ledger);
+	producer->start_offset = ledger_first_unfinished(&producer->ledger);
+	producer->start_succession = succession_copy(&producer->ledger.succession);
+	crews_restore(producer, producer->started_at);
+	crews_expire(producer);
+}
+
+bool producer_was_read_by(const struct producer *producer, const struct reader_claim *claim)
+{
+	const struct known_past *past = producer->past;
+
+	if (claim->run == producer->run && claim->next <= producer->next)
+		return true;
+	for (size_t i = 0; past != NULL && i + 1 < past->runs; i++)
+		if (past->run[i].number == claim->run && claim->next <= past->run[i + 1].first)
+			return true;
+	return false;
+}
+
+bool producer_ran_without(const struct producer *producer, const struct reader_claim *claim)
+{
+	const struct known_past *past = producer->past;
+
+	for (size_t i = 0; past != NULL && i + 2 < past->runs; i++)
+		if (past->run[i].number == claim->run)
+			return true;
+	return false;
+}
+
+/* ---- what comes from the disk ---- */
+
+void producer_want(struct producer *producer, uint64_t sequence)
+{
+	struct streams_fact *fact = facts_put(&producer->streams->facts, PRODUCER_WANTED);
+
+	ASSERT(producer->past != NULL && sequence >= producer->ledger.first && sequence < producer->next);
+	fact->producer = producer;
+	fact->sequence = sequence;
+}
+
+/* part: NULL if the records in `range` are unreadable. */
+static void supply_subscription(struct subscription *subscription, const struct excerpt *part, struct range range)
+{
+	subscription->asks = false;
+	excerpt_fini(&subscription->excerpt);
+	if (part != NULL) {
+		subscription->excerpt = excerpt_share(part, subscription->unsent);
+		return;
+	}
+	range.end = lower(range.end, subscription->limit);
+	subscription->dropped += range.end - subscription->unsent;
+	subscription->unsent = range.end;
+}
+
+/* Serves every reader that waits for one of these records. */
+static void serve(struct producer *producer, msec now, const struct excerpt *part, struct range range, struct outbox *out)
+{
+	for (size_t i = 0; i < producer->subscriptions.count; i++) {
+		struct subscription *subscription = producer->subscriptions.slot[i].value;
+
+		if (!subscription->asks || subscription->unsent < range.first || subscription->unsent >= range.end)
+			continue;
+		supply_subscription(subscription, part, range);
+		producer_catch_up(subscription, now, subscription->unsent, out);
+	}
+	LIST_EACH (node, &producer->crews) {
+		struct crew *crew = crew_of(node);
+
+		if (!crew->asks || crew->wanted < range.first || crew->wanted >= range.end)
+			continue;
+		crew_supply(crew, part, range);
+		if (crew->workers > 0)
+			crew_feed(crew, now, out);
+	}
+}
+
+void producer_supply(struct streams *streams, msec now, struct producer *producer, struct supply batch, struct outbox *out)
+{
+	struct range range = {batch.sequence, batch.sequence + batch.count};
+	struct excerpt part = {.message = batch.blob, .first = range.first, .offset = range.first, .end = range.end};
+
+	ASSERT(producer->streams == streams && batch.count > 0 && producer->past != NULL);
+	if (batch.blob != NULL) {
+		part.rest = blob_bytes(batch.blob);
+		stream_wire_batch(batch.blob, batch.sequence, batch.count);
+		if (batch.stamps != NULL)
+			excerpt_add_stamps(&part, batch.stamps);
+	}
+	ASSERT(range.end <= producer->next);
+	serve(producer, now, batch.blob != NULL ? &part : NULL, range, out);
+	excerpt_fini(&part);
+}
+
+/* ---- when ---- */
+
+static bool needs_start(const struct producer *producer, const struct wish *wish)
+{
+	if (wish->from.kind != ORIGIN_AGE)
+		return false;
+	return wish->room > 0 ? crew_find(producer, &wish->name) == NULL : !producer_was_read_by(producer, &wish->reader);
+}
+
+static bool needs_end(const struct wish *wish)
+{
+	return wish->has_intro && wish->room == 0 && wish->intro.to.kind == LIMIT_END && wish->from.kind != ORIGIN_NEW &&
+		!wish->has_end;
+}
+
+bool producer_seek(struct producer *producer, msec now, struct stream_link *link, const struct wish *wish)
+{
+	bool is_start = needs_start(producer, wish);
+	struct streams_fact *fact;
+
+	if (producer->past == NULL || (!is_start && !needs_end(wish)))
+		return false;
+	link->wish = *wish;
+	link->wish.has_end = !is_start;
+	link->seeks = producer;
+	stream_timer_set(producer->streams, &link->timer, stream_timer_after(now, STREAM_HANDSHAKE_MAX));
+	fact = facts_put(&producer->streams->facts, is_start ? PRODUCER_SOUGHT : PRODUCER_END_SOUGHT);
+	fact->producer = producer;
+	fact->peer = link->peer;
+	fact->link = link->id;
+	if (is_start)
+		fact->age = (msec)wish->from.value;
+	return true;
+}
+
+void producer_sought(struct streams *streams, msec now, link_id id, uint64_t sequence, struct outbox *out)
+{
+	struct stream_link *link = number_table_get(&streams->links, id);
+	struct producer *producer = link != NULL ? link->seeks : NULL;
+	struct wish wish;
+
+	if (producer == NULL)
+		return;
+	wish = link->wish;
+	if (wish.has_end)
+		wish.end = sequence;
+	else
+		wish.from = (struct origin){ORIGIN_RECORD,
+			sequence < producer_first(producer) ? producer_first(producer) : sequence};
+	link->wish = (struct wish){.criteria = NULL};
+	link->seeks = NULL;
+	stream_timer_set(streams, &link->timer, MSEC_NEVER);
+	producer_accept(producer, now, link, &wish, out);
+}
+
+void producer_reach_end(struct streams *streams, msec now, struct producer *producer, struct outbox *out)
+{
+	ASSERT(producer->streams == streams && producer->past != NULL);
+	for (size_t i = 0; i < producer->subscriptions.count; i++) {
+		struct subscription *subscription = producer->subscriptions.slot[i].value;
+
+		if (!subscription->stops_at_end || subscription->ended || subscription->limit <= producer->next)
+			continue;
+		subscription->limit = producer->next;
+		producer_catch_up(subscription, now, subscription->lags ? subscription->unsent : producer->next, out);
+	}
+}
+
+void producer_stop_seeking(struct stream_link *link)
+{
+	criteria_free(link->wish.criteria);
+	link->wish.criteria = NULL;
+	link->seeks = NULL;
+}
+
+/* ---- what the next start knows ---- */
+
+void past_note_laggard(struct producer *producer)
+{
+	bool has_groups = producer->past != NULL && (!list_is_empty(&producer->crews) || producer->absent_count > 0);
+	struct laggard laggard = {.offset = UINT64_MAX};
+
+	for (size_t i = 0; producer->past != NULL && i < producer->subscriptions.count; i++) {
+		const struct subscription *subscription = producer->subscriptions.slot[i].value;
+		uint64_t offset = account_offset(subscription->account);
+
+		if ((subscription->reader != NULL || subscription->crew != NULL) &&
+			offset < lower(laggard.offset, producer->next))
+			laggard = (struct laggard){offset, subscription->crew != NULL ? 0 : subscription->key};
+	}
+	/* Without a group, nothing can finish the records of an awaited consumer, so they stay anyway. */
+	LIST_EACH (node, &producer->readers) {
+		const struct known_reader *reader = LIST_OF(node, struct known_reader, place);
+
+		if (has_groups && reader->subscription == NULL && reader->account->cursor < producer->next)
+			laggard = (struct laggard){lower(laggard.offset, reader->account->cursor),
+				reader->may_return ? reader->key : LAGGARD_STOPPED};
+	}
+	release_laggard(producer);
+	producer->ledger.laggard = laggard;
+}
+
+void producer_remember(const struct producer *producer, struct buffer *out)
+{
+	ledger_encode(&producer->ledger, out);
+}
+
+bool past_places_are_valid(struct bytes places)
+{
+	struct ledger ledger;
+	bool is_valid;
+
+	ledger_init(&ledger, 0, INT64_MAX);
+	is_valid = ledger_decode(&ledger, places);
+	ledger_fini(&ledger);
+	return is_valid;
+}
+
+bool past_find_group(struct bytes places, const char *label, struct id *name)
+{
+	struct ledger ledger;
+	bool is_known;
+
+	ledger_init(&ledger, 0, INT64_MAX);
+	(void)ledger_decode(&ledger, places);
+	is_known = ledger_find_group(&ledger, name) != NULL;
+	LIST_EACH (node, &ledger.accounts) {
+		const struct account *group = LIST_OF(node, struct account, place);
+
+		if (!is_known && group->label != NULL && strcmp(group->label, label) == 0) {
+			*name = group->name;
+			is_known = true;
+		}
+	}
+	ledger_fini(&ledger);
+	return is_known;
+}

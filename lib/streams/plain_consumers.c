@@ -1,0 +1,318 @@
+/*
+ * plain_consumers.c - the plain consumers of a producer, also while they are away. Each has an account in the ledger.
+ *
+ *      connected --- link lost, stopped, failed ---> away --- returns ---> connected
+ *         |                                           |
+ *         | has the end, had enough, too slow         | the wait is over, or a successor takes over
+ *         v                                           v
+ *       closed                                      closed
+ *
+ * A consumer whose link was lost may return. It reports what it has received, and continues from there. A consumer that is
+ * stopped or dead is awaited only if no other plain consumer is connected; its successor then begins at its offset.
+ *
+ * Without retention, the records of a closed account are written off (dead_letter.c), and the wait has no limit while nothing is
+ * written. With retention they stay for later consumers.
+ *
+ * A subscriber that sent SUBSCRIBE has an account but no reader. It is never awaited, and unless it says otherwise, the records
+ * that reached its host count as acknowledged.
+ */
+#include "streams/streams_internal.h"
+
+#include "base/check.h"
+#include "base/memory.h"
+
+#define AWAY_MAX 30000 /* msec that others are held up at most, also if max_stall is longer */
+
+static struct known_reader *reader_of(struct list *node)
+{
+	return LIST_OF(node, struct known_reader, place);
+}
+
+/* Records that its criteria left out after the last one that it was sent are acknowledged with that one. */
+static uint64_t with_skipped(const struct subscription *subscription, uint64_t next)
+{
+	uint64_t reach = subscription_reach(subscription);
+
+	return next + subscription->skipped >= reach ? reach : next;
+}
+
+void reader_take(struct known_reader *reader, uint64_t next)
+{
+	next = with_skipped(reader->subscription, next);
+	if (next <= reader->account->cursor)
+		return;
+	reader->account->cursor = next;
+	window_update(reader->producer);
+}
+
+/* is_excused: the consumer chose to leave its unacknowledged records. */
+static void close_account(struct producer *producer, struct account *account, bool is_excused)
+{
+	if (producer->options.keep == 0)
+		write_off_account(producer, account, is_excused);
+	else if (is_excused)
+		producer->ledger.excused = producer->next;
+	ledger_close_account(&producer->ledger, account);
+}
+
+/* ---- away ---- */
+
+msec readers_patience(const struct producer *producer)
+{
+	if (producer->ended)
+		return producer->options.linger;
+	if (producer->subscriptions.count > 0 || producer->is_unread || producer->options.keep > 0)
+		return msec_min(producer->options.max_stall, AWAY_MAX);
+	return MSEC_NEVER;
+}
+
+static void arm(struct known_reader *reader, msec now)
+{
+	struct producer *producer = reader->producer;
+
+	ASSERT(reader->subscription == NULL);
+	stream_timer_set(producer->streams, &reader->timer, stream_timer_after(now, readers_patience(producer)));
+}
+
+void readers_arm(struct producer *producer, msec now)
+{
+	LIST_EACH_SAFE (node, after, &producer->readers) {
+		struct known_reader *reader = reader_of(node);
+
+		if (reader->subscription != NULL)
+			continue;
+		if (producer->ended && !reader->may_return && reader->account->cursor == producer->next)
+			reader_forget(reader);
+		else
+			arm(reader, now);
+	}
+	crews_arm(producer, now);
+}
+
+static void drop(struct known_reader *reader)
+{
+	struct producer *producer = reader->producer;
+
+	if (reader->subscription != NULL)
+		reader->subscription->reader = NULL;
+	else
+		producer->away--;
+	stream_timer_set(producer->streams, &reader->timer, MSEC_NEVER);
+	list_remove(&reader->place);
+	memory_free(reader);
+}
+
+void reader_forget(struct known_reader *reader)
+{
+	struct producer *producer = reader->producer;
+	struct account *account = reader->account;
+	uint64_t lost = producer->counts.lost;
+
+	ASSERT(reader->subscription == NULL);
+	producer_put_fact(producer, PRODUCER_FORGOT)->peer = reader->peer;
+	drop(reader);
+	if (producer->past != NULL)
+		write_off_note_left(producer, account);
+	close_account(producer, account, false);
+	window_update(producer);
+	producer->counts.vanished += producer->ended && producer->counts.lost > lost;
+}
+
+void readers_relieve(struct producer *producer, const struct criteria *criteria)
+{
+	LIST_EACH_SAFE (node, after, &producer->readers) {
+		struct known_reader *reader = reader_of(node);
+
+		if (reader->subscription == NULL && !reader->may_return && criteria_equal(reader->account->criteria, criteria))
+			reader_forget(reader);
+	}
+}
+
+/* ---- leaving ---- */
+
+/* The first record that the subscriber did not acknowledge. It may be below an earlier report: a disk can refuse a sync. */
+static uint64_t final_offset(const struct subscription *gone, const struct departure *how)
+{
+	uint64_t reach = subscription_reach(gone), unreached;
+
+	if (how->acknowledged)
+		return reach;
+	if (gone->reader != NULL)
+		return how->has_parted ? with_skipped(gone, how->next) : gone->account->cursor;
+	if (how->has_parted)
+		return gone->criteria != NULL && !gone->producer->options.tell_undelivered ? reach : how->next;
+	unreached = gone->queued_records + transit_records(&gone->transit, gone->outstanding);
+	return reach - gone->account->cursor > unreached ? reach - unreached : gone->account->cursor;
+}
+
+/* A consumer that said goodbye reports what it has output. Any other may have seen everything that was put on its link. */
+static void note_exposure(const struct subscription *gone, const struct departure *how)
+{
+	struct ledger *ledger = &gone->producer->ledger;
+	uint64_t sent = subscription_reach(gone) - gone->queued_records;
+	uint64_t seen = how->has_parted && gone->exposed < sent ? gone->exposed : sent;
+
+	if (gone->reader != NULL && seen > gone->account->cursor && seen > ledger->exposed)
+		ledger->exposed = seen;
+}
+
+static bool is_awaited(const struct subscription *gone, enum error reason)
+{
+	const struct producer *producer = gone->producer;
+
+	if (gone->reader == NULL || reason == OK || reason == ERROR_CANCELLED || reason == ERROR_GRACEFUL ||
+		reason == ERROR_TOO_SLOW || reason == ERROR_NOT_ALLOWED)
+		return false;
+	if (gone->reader->may_return)
+		return true;
+	if (!start_offset_is_sole(gone))
+		return false;
+	/* With nothing left, its offset still matters if the input continues without it. */
+	return gone->account->cursor < producer->next ||
+		(!producer->ended && (producer->options.keep > 0 || !list_is_empty(&producer->crews)));
+}
+
+/* It stopped reading by its own choice: after a count, a time or a limit, or because its output was closed. */
+static bool had_enough(const struct subscription *gone, const struct departure *how)
+{
+	if (how->acknowledged)
+		return gone->limit <= gone->producer->next;
+	return !how->is_ours && (how->reason == ERROR_CANCELLED || how->reason == ERROR_GRACEFUL);
+}
+
+void reader_leave(struct subscription *gone, msec now, const struct departure *how, struct streams_fact *fact)
+{
+	struct producer *producer = gone->producer;
+	struct known_reader *reader = gone->reader;
+	struct account *account = gone->account;
+
+	account->cursor = final_offset(gone, how);
+	account->first = account->first < account->cursor ? account->first : account->cursor;
+	note_exposure(gone, how);
+	outcome_count_departure(gone, how);
+	if (reader != NULL)
+		reader->may_return = !how->has_parted && how->reason != ERROR_REFUSED && how->reason != ERROR_READER_STOPPED;
+	fact->untaken = producer->next - account->cursor;
+	fact->is_awaited = reader != NULL && is_awaited(gone, how->reason);
+	if (fact->is_awaited) {
+		account->presence = PRESENCE_AWAITED;
+		reader->subscription = NULL;
+		gone->reader = NULL;
+		producer->away++;
+		arm(reader, now);
+		return;
+	}
+	if (reader != NULL)
+		drop(reader);
+	/* A consumer that was too slow is reported as such, and may resume. */
+	if (producer->past != NULL && !had_enough(gone, how) && how->reason != ERROR_TOO_SLOW)
+		write_off_note_left(producer, account);
+	close_account(producer, account, had_enough(gone, how));
+}
+
+/* ---- connecting ---- */
+
+static struct known_reader *find(const struct producer *producer, const struct id *peer, uint64_t key)
+{
+	LIST_EACH (node, &producer->readers)
+		if (reader_of(node)->key == key && id_equal(&reader_of(node)->peer, peer))
+			return reader_of(node);
+	return NULL;
+}
+
+static struct known_reader *reader_new(struct subscription *subscription, const struct wish *wish, struct beginning begin)
+{
+	struct producer *producer = subscription->producer;
+	struct known_reader *reader = memory_new(sizeof *reader);
+
+	reader->producer = producer;
+	reader->peer = subscription->link->peer;
+	reader->key = wish->reader.key;
+	reader->account = ledger_open_account(&producer->ledger, begin.next, subscription->criteria);
+	reader->account->has_successors = producer->options.keep > 0 && wish->from.kind == ORIGIN_USUAL;
+	reader->timer.kind = TIMER_READER;
+	list_append(&producer->readers, &reader->place);
+	/* The producer has restarted, or stopped waiting. The consumer still acknowledges what it received before. */
+	if (begin.resumes && wish->has_intro && wish->intro.run == wish->reader.run && wish->intro.acknowledged <= begin.next &&
+		producer->options.keep > 0) {
+		reader->account->first = wish->intro.first;
+		reader->account->cursor = wish->intro.acknowledged;
+	}
+	return reader;
+}
+
+static void come_back(struct known_reader *reader, const struct criteria *criteria)
+{
+	reader->producer->away--;
+	reader->account->presence = PRESENCE_CONNECTED;
+	account_set_criteria(reader->account, criteria);
+	stream_timer_set(reader->producer->streams, &reader->timer, MSEC_NEVER);
+}
+
+struct beginning reader_begin(struct subscription *subscription, msec now, const struct wish *wish)
+{
+	struct producer *producer = subscription->producer;
+	const struct reader_claim *who = &wish->reader;
+	struct known_reader *reader = find(producer, &subscription->link->peer, who->key);
+	bool is_back = producer_was_read_by(producer, who);
+	uint64_t first = producer_first(producer);
+	/* A known reader that names no run lost its link before PLACED arrived. */
+	bool has_begun = is_back || (reader != NULL && who->run == 0);
+	uint64_t next = is_back ? who->next : has_begun ? reader->account->cursor : 0;
+	struct beginning begin = {.next = next < first ? first : next, .resumes = true};
+
+	if (!has_begun)
+		begin = start_offset_choose(subscription, now, wish);
+	else if (!is_back)
+		begin.again = reader->again;
+	else if (producer_ran_without(producer, who))
+		begin.again = start_offset_seen(producer);
+	/* The laggard is back, or this consumer takes over its records. */
+	if (producer->ledger.laggard.key != 0 &&
+		(who->key == producer->ledger.laggard.key ||
+			(!has_begun && begin.next <= producer->ledger.laggard.offset && wish->from.kind == ORIGIN_USUAL)))
+		producer->ledger.laggard.offset = UINT64_MAX;
+	if (is_back && next >= first)
+		outcome_count_return(producer, who->key);
+	if (reader != NULL)
+		come_back(reader, subscription->criteria);
+	else
+		reader = reader_new(subscription, wish, begin);
+	reader->again = begin.again;
+	reader->subscription = subscription;
+	subscription->reader = reader;
+	subscription->account = reader->account;
+	subscription->key = who->key;
+	subscription->joined_at = producer->next;
+	if (!is_back && start_offset_is_sole(subscription))
+		readers_relieve(producer, subscription->criteria);
+	if (producer->past != NULL)
+		ranges_remove(&producer->ledger.owed, begin.next, UINT64_MAX); /* this consumer gets them */
+	if (!has_begun && start_offset_is_sole(subscription) && reader->account->has_successors && wish->has_intro)
+		succession_begin(&producer->ledger.succession,
+			begin.is_early ? &producer->start_succession : &producer->ledger.succession, who->key,
+			subscription->criteria);
+	return begin;
+}
+
+void readers_fini(struct producer *producer)
+{
+	while (!list_is_empty(&producer->readers))
+		drop(reader_of(producer->readers.next));
+}
+
+void readers_check(const struct producer *producer)
+{
+	size_t away = 0;
+
+	LIST_EACH (node, &producer->readers) {
+		const struct known_reader *reader = reader_of(node);
+
+		ASSERT(reader->producer == producer && !reader->account->is_group);
+		ASSERT((reader->subscription != NULL) == (reader->account->presence == PRESENCE_CONNECTED));
+		ASSERT(reader->subscription == NULL ||
+			(reader->subscription->reader == reader && !stream_timer_is_set(&reader->timer)));
+		away += reader->subscription == NULL;
+	}
+	ASSERT(away == producer->away);
+}

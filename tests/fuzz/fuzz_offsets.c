@@ -1,0 +1,42 @@
+/*
+ * fuzz_offsets.c - the file `places` of a journal, as it is and with a corrected checksum. The corpus has the stream id 0.
+ */
+#include <string.h>
+
+#include "base/check.h"
+#include "journal/journal_offsets.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+/* A file of format 2 is encoded again to the same bytes. */
+static void check(struct bytes file)
+{
+	const struct id stream = {{0}};
+	struct journal_places places = {.runs = 0};
+	struct buffer again = {0};
+
+	if (journal_places_decode(file, &stream, &places) != 0) {
+		ASSERT(places.runs == 0 && places.places.size == 0 && queue_is_empty(&places.segments));
+		return;
+	}
+	journal_places_encode(&places, &stream, &again);
+	ASSERT(queue_is_empty(&places.segments) || bytes_equal(file, buffer_bytes(&again)));
+	buffer_fini(&again);
+	journal_places_fini(&places);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	struct buffer file = {0};
+	struct checksum sum;
+
+	check(bytes_of(data, size));
+	if (size <= CHECKSUM_SIZE)
+		return 0;
+	buffer_append(&file, bytes_of(data, size - CHECKSUM_SIZE));
+	sum = checksum_of(buffer_bytes(&file));
+	buffer_append(&file, bytes_of(sum.byte, CHECKSUM_SIZE));
+	check(buffer_bytes(&file));
+	buffer_fini(&file);
+	return 0;
+}

@@ -1,0 +1,24 @@
+/*
+ * fuzz_unix_handshake.c - the first frame of a guest on this host: what decodes lies within it, and nobody gets in without the network's name.
+ */
+#include "base/check.h"
+#include "links/unix_handshake.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	struct id network = id_hash(bytes_of_text("net")), secret = {{0}};
+	struct buffer none = {0}, entry = {0};
+	struct greeting_party self = {.keys = hello_keys(&network), .entry = &none};
+	struct hello_speaker guest;
+	struct greeting_opening opening;
+
+	if (greeting_decode(bytes_of(data, size), &opening) != OK)
+		return 0;
+	ASSERT(opening.protocol < PROTOCOL_COUNT);
+	ASSERT(opening.hello.size > 0 && opening.hello.data + opening.hello.size == data + size);
+	guest = greeting_speaker(&secret, HELLO_DIALER, &opening.peer);
+	ASSERT(greeting_judge(&self, &guest, opening.hello, &entry) != OK && entry.size == 0);
+	return 0;
+}

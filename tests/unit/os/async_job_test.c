@@ -1,0 +1,114 @@
+/*
+ * async_job_test.c - work in a thread ends on the loop, or is dropped by whoever comes last.
+ */
+#include "os/async_job.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+#include <uv.h>
+
+struct work {
+	uv_loop_t loop;
+	uv_sem_t may_run, has_run, is_dropped;
+	uv_thread_t runner, ender;
+	int done;
+};
+
+static void run(void *self)
+{
+	struct work *work = self;
+
+	work->runner = uv_thread_self();
+	uv_sem_wait(&work->may_run);
+	uv_sem_post(&work->has_run);
+}
+
+static void done(void *self)
+{
+	struct work *work = self;
+
+	work->ender = uv_thread_self();
+	work->done++;
+}
+
+static void drop(void *self)
+{
+	struct work *work = self;
+
+	uv_sem_post(&work->is_dropped);
+}
+
+static const struct errand_ops ops = {run, done, drop};
+
+static void begin(struct work *work)
+{
+	*work = (struct work){.done = 0};
+	uv_loop_init(&work->loop);
+	uv_sem_init(&work->may_run, 0);
+	uv_sem_init(&work->has_run, 0);
+	uv_sem_init(&work->is_dropped, 0);
+}
+
+static void end(struct work *work)
+{
+	uv_run(&work->loop, UV_RUN_DEFAULT);
+	assert_int_equal(uv_loop_close(&work->loop), 0);
+	uv_sem_destroy(&work->may_run);
+	uv_sem_destroy(&work->has_run);
+	uv_sem_destroy(&work->is_dropped);
+}
+
+static void the_loop_goes_on_and_hears_of_the_end(void **state)
+{
+	uv_thread_t here = uv_thread_self();
+	struct work work;
+
+	(void)state;
+	begin(&work);
+	assert_non_null(errand_start(&work.loop, &ops, &work));
+	uv_run(&work.loop, UV_RUN_NOWAIT);
+	assert_int_equal(work.done, 0);
+	uv_sem_post(&work.may_run);
+	uv_run(&work.loop, UV_RUN_DEFAULT);
+	assert_int_equal(work.done, 1);
+	assert_true(uv_thread_equal(&work.ender, &here));
+	assert_false(uv_thread_equal(&work.runner, &here));
+	assert_int_not_equal(uv_sem_trywait(&work.is_dropped), 0);
+	end(&work);
+}
+
+static void what_is_abandoned_is_dropped_once(void **state)
+{
+	struct errand *errand;
+	struct work work;
+
+	(void)state;
+	for (int has_run = 0; has_run < 2; has_run++) {
+		begin(&work);
+		errand = errand_start(&work.loop, &ops, &work);
+		if (has_run) {
+			uv_sem_post(&work.may_run);
+			uv_sem_wait(&work.has_run);
+		}
+		errand_abandon(errand);
+		if (!has_run)
+			uv_sem_post(&work.may_run);
+		uv_sem_wait(&work.is_dropped);
+		assert_int_equal(work.done, 0);
+		end(&work);
+		assert_int_equal(work.done, 0);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(the_loop_goes_on_and_hears_of_the_end),
+		cmocka_unit_test(what_is_abandoned_is_dropped_once),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

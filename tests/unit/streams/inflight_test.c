@@ -1,0 +1,58 @@
+/*
+ * inflight_test.c - how many records are in the bytes that are on their way.
+ */
+#include "streams/inflight.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+static void a_message_is_on_its_way_until_its_last_byte_is_acknowledged(void **state)
+{
+	struct transit transit = {.count = 0};
+
+	(void)state;
+	assert_int_equal(transit_records(&transit, 0), 0);
+	transit_send(&transit, 0, 10, 0); /* no records in it */
+	transit_send(&transit, 10, 100, 7);
+	transit_send(&transit, 110, 50, 3);
+	transit_send(&transit, 160, 5, 0);
+	assert_int_equal(transit_records(&transit, 165), 10);
+	assert_int_equal(transit_records(&transit, 56), 10);
+	assert_int_equal(transit_records(&transit, 55), 3);
+	assert_int_equal(transit_records(&transit, 6), 3);
+	assert_int_equal(transit_records(&transit, 5), 0);
+}
+
+/* However many messages are on their way, the answer is never too small, and exact for the last ones. */
+static void many_messages_are_counted_roughly(void **state)
+{
+	(void)state;
+	for (size_t window = 1; window <= 5000; window = window * 3 / 2 + 1) {
+		struct transit transit = {.count = 0};
+		size_t outstanding = 0;
+
+		for (int i = 0; i < 10000; i++) {
+			uint64_t records;
+
+			transit_send(&transit, outstanding, 10, 2);
+			outstanding = outstanding + 10 > 10 * window ? 10 * window : outstanding + 10;
+			records = transit_records(&transit, outstanding);
+			assert_true(records >= outstanding / 5);
+			assert_true(records <= outstanding / 5 + (window <= TRANSIT_MARKS / 2 ? 0 : outstanding / 5));
+		}
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_message_is_on_its_way_until_its_last_byte_is_acknowledged),
+		cmocka_unit_test(many_messages_are_counted_roughly),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -12,27 +12,27 @@
 #include "cmd/options/options.h"
 
 #define VARIABLES_MAX 8
-#define GATHERED_MAX (1u << 20)   /* bytes of input above which a burst takes no more */
-#define PATIENCE 10               /* a burst that does not end is told after so many times --settle */
-#define RETRY_FIRST 250           /* msec until the second try; the pause doubles each time, */
-#define RETRY_LAST 30000          /* up to this */
-#define STOP_WITHIN 1000          /* msec that a CMD has to end when the program does */
+#define GATHERED_MAX (1u << 20)   /* bytes of input at which a burst accepts no more events */
+#define PATIENCE 10               /* CMD runs after at most this many times --settle, even if the burst continues */
+#define RETRY_FIRST 250           /* msec; first backoff, doubled after each failure */
+#define RETRY_LAST 30000          /* msec; longest backoff */
+#define STOP_WITHIN 1000          /* msec that CMD gets to exit when the program exits */
 
-/* What one CMD is told. */
+/* The events for one run of CMD. */
 struct news {
 	uint64_t events;             /* 0: none */
 	struct buffer input;
-	char *value[VARIABLES_MAX];  /* in the order of the names; NULL: not set */
+	char *value[VARIABLES_MAX];  /* parallel to options.variables; NULL: not set */
 };
 
 struct hook {
 	struct hook_options options;
 	struct news gathered;        /* for the next run */
-	msec first_at, last_at;      /* when its first and its last event were added */
-	struct news told;            /* to the CMD that runs, or that is tried again */
-	struct child *child;         /* NULL: none runs */
-	uint64_t tries;              /* that failed, of this CMD */
-	msec again_at;               /* the next try */
+	msec first_at, last_at;      /* when the first and the last pending event were added */
+	struct news told;            /* for the CMD that is running or will be retried */
+	struct child *child;         /* NULL: not running */
+	uint64_t tries;              /* retries so far for the current events */
+	msec again_at;               /* when the next retry is due */
 	bool is_stopped;
 	int failure;
 };
@@ -127,7 +127,7 @@ static msec pause_after(uint64_t tries)
 	return pause < RETRY_LAST ? pause : RETRY_LAST;
 }
 
-/* Returns false if this was one failure too many. */
+/* Schedules a retry if any is left. Returns false if --retry is exhausted. */
 static bool failed(struct hook *hook, msec now, int status)
 {
 	const char *name = hook->options.argv[0];
@@ -145,7 +145,7 @@ static bool failed(struct hook *hook, msec now, int status)
 	return retries == HOOK_RETRY_NEVER;
 }
 
-/* Returns false, with *status, if the program has to end. */
+/* Returns false, and sets *status, if the program must exit. */
 static bool reap(struct hook *hook, msec now, int *status)
 {
 	int ended;

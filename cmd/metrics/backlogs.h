@@ -1,5 +1,5 @@
 /*
- * backlogs.h - collects the backlog of consumer groups from the reports of producers (REPORT_OF_BACKLOG).
+ * backlogs.h - collects the backlog (lag) of consumer groups from the reports of producers (REPORT_OF_BACKLOG).
  */
 #ifndef CMD_BACKLOGS_H
 #define CMD_BACKLOGS_H
@@ -25,10 +25,10 @@ struct backlogs {        /* zero-initialised: empty */
 
 void backlogs_fini(struct backlogs *backlogs);       /* leaves it empty and valid */
 
-/* Copies a REPORT_BACKLOG item. A label that is not the name of the group's id is left out. */
+/* Copies a REPORT_BACKLOG item. A label that does not hash to the group's id is omitted, unless it is a collector's. */
 void backlogs_add(struct backlogs *backlogs, const struct id *producer, const struct report_item *item);
 void backlogs_append(struct backlogs *backlogs, const struct backlogs *more);
-/* Sorts by stream, group and producer. A label that one producer knows is copied to the other rows of that group. */
+/* Sorts by stream, group and producer. A label from one producer is copied to the other rows of that group. */
 void backlogs_sort(struct backlogs *backlogs);
 /*
  * Leaves one row for each stream and group, with the sums over its producers. `members` and `oldest_age` are maxima, because a

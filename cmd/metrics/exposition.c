@@ -11,15 +11,15 @@
 
 struct exposed {
 	struct report_item item;
-	uint64_t parts;              /* NODE: troubles. CONSUMER: producers that it reads from */
+	uint64_t parts;              /* REPORT_NODE: faults. REPORT_CONSUMER: producers that it reads from */
 };
 
-/* ---- what is told ---- */
+/* ---- metrics ---- */
 
 struct metric {
 	enum report_kind of;
 	const char *name, *help;
-	uint64_t (*value)(const struct exposed *exposed);        /* UINT64_MAX: there is none */
+	uint64_t (*value)(const struct exposed *exposed);        /* UINT64_MAX: no value */
 };
 
 #define METRIC(name, expression) \
@@ -59,7 +59,7 @@ METRIC(records, exposed->item.records)
 METRIC(subscribers, exposed->item.subscribers)
 METRIC(waiting, exposed->item.waiting)
 
-/* Names that end with _total only grow while the node runs. */
+/* Names that end with _total are counters; the others are gauges. */
 static const struct metric metrics[] = {
 	{REPORT_NODE, "mosaik_uptime_seconds", "Time since the node started.", uptime},
 	{REPORT_NODE, "mosaik_peers", "Nodes in the catalog, including this node.", peers},
@@ -119,7 +119,7 @@ static uint64_t backlog_value(const struct backlog_row *row, size_t n)
 	return values[n];
 }
 
-/* Of what belongs to an item before it, only the number is kept. */
+/* Faults and channels are only counted, in the item that precedes them. */
 void exposition_hear(void *self, const struct id *peer, const struct report_item *item)
 {
 	struct exposition *exposition = self;
@@ -161,7 +161,7 @@ static void print_label(const char *name, struct bytes value, FILE *out)
 	putc('"', out);
 }
 
-/* Without a name, as with --no-names, there is the beginning of the id. */
+/* Uses the short id if there is no name, as with --no-names. */
 static void print_labels(const struct card *card, const struct report_item *item, FILE *out)
 {
 	const struct id *id = item->kind == REPORT_GROUP ? &item->group : &item->stream;
@@ -180,7 +180,7 @@ static void print_labels(const struct card *card, const struct report_item *item
 	putc('}', out);
 }
 
-/* Two stores may differ in nothing but their types or keys. Of these only the first is told: no two lines may have the same labels. */
+/* Label sets must be unique, so of stores that differ only in their types or keys, only the first is printed. */
 static bool is_told_already(const struct exposition *exposition, const struct card *card, size_t at)
 {
 	const char *name = card_name(card, &exposition->item[at].item.group), *other;

@@ -1,8 +1,8 @@
 /*
  * config.c - see config.h.
  *
- * A mistake in options ends the process that reads them. A node that runs must not end for that, so a child reads the file first, as
- * the node would, and only if that goes well, the node reads the same text.
+ * An invalid option exits the process that parses it, and a running node must survive an invalid file. On a reload, a forked
+ * child therefore parses the text first. The node parses the same text only if the child succeeds.
  */
 #include "cmd/mosaik-bootstrap/config.h"
 
@@ -31,7 +31,7 @@ const char *config_path(int argc, char **argv)
 	return path && *path != '\0' ? path : NULL;
 }
 
-/* Returns false if the file cannot be read; errno says why. */
+/* Returns false, with errno set, if the file cannot be read. */
 static bool read_file(const char *path, struct buffer *out)
 {
 	int fd = open(path, O_RDONLY | O_CLOEXEC), reason;
@@ -77,7 +77,7 @@ void config_read(const char *path, int argc, char **argv, struct word_list *out)
 	add_line(out, argc, argv);
 }
 
-/* ---- again ---- */
+/* ---- reloading ---- */
 
 struct config_again {
 	const char *path;
@@ -87,7 +87,7 @@ struct config_again {
 	struct stores *stores;
 };
 
-/* Names what is to be served. A mistake ends the process. */
+/* Passes the --serve lines to stores_configure. An invalid option exits the process. */
 static void name_stores(const struct config_again *again)
 {
 	struct bootstrap_settings settings = settings_defaults;
@@ -103,7 +103,7 @@ static void name_stores(const struct config_again *again)
 	words_fini(&words);
 }
 
-/* Returns whether a process that reads the text comes to its end. */
+/* Validates the text by parsing it in a forked child. */
 static bool is_right(const struct config_again *again)
 {
 	int status = 0;

@@ -1,5 +1,5 @@
 /*
- * config.h - --config FILE: options of the command line in a file, one a line (words.h), which SIGHUP reads again.
+ * config.h - --config FILE: a configuration file with one command-line option per line (words.h). SIGHUP reloads it.
  */
 #ifndef BOOTSTRAP_CONFIG_H
 #define BOOTSTRAP_CONFIG_H
@@ -7,11 +7,11 @@
 #include "cmd/mosaik-bootstrap/stores.h"
 #include "cmd/options/words.h"
 
-/* The file that the command line names, or MOSAIK_CONFIG; NULL: none. */
+/* Returns the path from --config or MOSAIK_CONFIG, or NULL if there is none. */
 const char *config_path(int argc, char **argv);
-/* The options of the file, and behind them, where they win, those of the command line. A wrong file ends the process. */
+/* Collects the file's options, then those of the command line, which take precedence. An invalid file exits the process. */
 void config_read(const char *path, int argc, char **argv, struct word_list *out);
-/* Reads the file again, and serves what it says now. If anything in it is wrong, the user is told, and nothing changes. */
+/* Reloads the file and applies its --serve lines. If the file is invalid, prints a warning and changes nothing. */
 void config_reload(const char *path, int argc, char **argv, struct stores *stores);
 
 #endif

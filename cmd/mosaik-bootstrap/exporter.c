@@ -14,13 +14,13 @@
 #include "cmd/options/options.h"
 #include "runtime/http_server.h"
 
-#define POLL_EVERY 2000          /* msec; also the time that a producer has to answer */
+#define POLL_EVERY 2000          /* msec; also the timeout for a producer's response */
 
 struct polled_producer {
 	link_id link;
-	bool is_asked;               /* its answer is not complete yet */
+	bool is_asked;               /* the response is not complete yet */
 	struct backlogs arriving;
-	struct backlogs latest;      /* its last complete answer */
+	struct backlogs latest;      /* the last complete response */
 };
 
 struct exporter {
@@ -62,7 +62,7 @@ static void ask(struct exporter *exporter, const struct id *peer)
 	producer->is_asked = true;
 }
 
-/* The figures of a producer that missed a poll are dropped, so that stale ones are never served. */
+/* The metrics of a producer that missed a poll are dropped, so that stale values are never served. */
 static void poll_producers(struct exporter *exporter)
 {
 	const struct catalog *catalog = node_catalog(runtime_node(exporter->runtime));

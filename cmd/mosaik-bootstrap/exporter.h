@@ -1,5 +1,5 @@
 /*
- * exporter.h - --metrics [HOST:]PORT: serves the metrics of this node and the backlog of the producers on its host.
+ * exporter.h - --metrics [HOST:]PORT: the Prometheus exporter for this node and for the backlog of the producers on its host.
  *
  * A scrape is answered at once, so the producers are polled in the background. Except for exporter_start, every function
  * accepts NULL.
@@ -11,11 +11,11 @@
 
 struct exporter;
 
-/* Ends the process if it cannot listen there. */
+/* text: [HOST:]PORT. Exits the process if it cannot listen on that address. */
 struct exporter *exporter_start(struct runtime *runtime, const char *text);
 void exporter_close(struct exporter *exporter);      /* the loop must run once more */
 
-/* Returns whether the fact is a report, whose message is then taken. */
+/* Returns true if the fact is a report, and then takes ownership of its message. */
 bool exporter_hear(struct exporter *exporter, const struct node_fact *fact);
 void exporter_turn(struct exporter *exporter, msec now);
 msec exporter_deadline(const struct exporter *exporter);

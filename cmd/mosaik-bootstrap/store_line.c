@@ -59,7 +59,7 @@ static enum collection_kind kind_of(const char *name)
 	unsigned kind = 0;
 
 	while (strcmp(collection_kind_name((enum collection_kind)kind), name) != 0)
-		kind++;                  /* it is there: the word was found in the table above */
+		kind++;                  /* terminates: the name was validated against `kinds` */
 	return (enum collection_kind)kind;
 }
 

@@ -16,10 +16,10 @@
 #include "keys/key.h"
 #include "os/needs.h"
 
-#define RETRY_MIN 1000           /* msec until a store that cannot be opened is tried again; doubled each time */
+#define RETRY_MIN 1000           /* msec; first backoff for a store that cannot be opened, doubled each time */
 #define RETRY_MAX 300000
-#define OPENING_MAX 16           /* at a time */
-#define LOOK_ASIDE 5000          /* msec between looks whether damaged data is still there */
+#define OPENING_MAX 16           /* stores that are opened concurrently */
+#define LOOK_ASIDE 5000          /* msec between checks whether quarantined data still exists */
 
 enum store_phase {
 	STORE_CLOSED,                /* to be opened at retry_at */
@@ -27,31 +27,31 @@ enum store_phase {
 	STORE_TAKEN_OVER,            /* another key owns its data: see takeover.h */
 	STORE_SERVED,
 	STORE_LEAVING,
-	STORE_OVER     /* to be closed, and then opened again or forgotten */
+	STORE_OVER     /* to be closed, and then reopened or removed */
 };
 
 struct served_store {
-	struct store_line line;      /* the first member: the participant makes its state of it */
+	struct store_line line;      /* must be first: make_state receives this struct as a store_line */
 	struct served_store *next;
 	struct stores *stores;
 	struct participant participant;
 	struct takeover *takeover;   /* STORE_TAKEN_OVER */
 	enum store_phase phase;
 	bool must_join;              /* it had a history, so an empty directory must not bootstrap another */
-	bool has_failed;             /* STORE_OVER: it did not leave in good order */
-	bool is_named;               /* by a line, */
-	bool differs;                /* which says something else than the one that it was begun with */
+	bool has_failed;             /* STORE_OVER: it ended with an error */
+	bool is_named;               /* a current --serve line lists it */
+	bool differs;                /* that line differs from `line` */
 	msec pause, retry_at;
-	msec look_at;                /* whether damaged data is still there */
+	msec look_at;                /* when to check for quarantined data again */
 };
 
 struct stores {
 	struct session *session;
 	const char *data;
 	struct served_store *first;
-	msec stop_at;                /* MSEC_NEVER: we go on */
+	msec stop_at;                /* deadline of the shutdown; MSEC_NEVER: not stopping */
 	bool has_checked_labels;
-	char key[STORE_PATH_MAX];    /* the file of the node's key, if it is kept with the data; else empty */
+	char key[STORE_PATH_MAX];    /* path of the node's key if it is in the data directory; otherwise empty */
 };
 
 struct stores *stores_new(struct session *session, const char *data)
@@ -75,12 +75,12 @@ static void over(void *self, int status)
 {
 	struct served_store *store = self;
 
-	store->has_failed = status != EXIT_YES;   /* the user was told why */
+	store->has_failed = status != EXIT_YES;   /* the error was already printed */
 	store->must_join |= status == EXIT_IO;
 	store->phase = STORE_OVER;
 }
 
-/* Tells who asks the node how it is. */
+/* Sets or clears the store's fault in the node's health report. */
 static void set_trouble(const struct served_store *store, struct session *session)
 {
 	const char *aside = store->participant.aside, *folder = aside ? strrchr(aside, '/') : NULL;
@@ -98,7 +98,7 @@ static void set_trouble(const struct served_store *store, struct session *sessio
 	node_set_trouble(runtime_node(session->runtime), store->line.listed, text[0] ? text : NULL);
 }
 
-/* Whoever has looked at damaged data removes it, or renames its folder. */
+/* Clears the fault once the operator has removed or renamed the quarantined directory. */
 static void look_aside(struct served_store *store, struct session *session, msec now)
 {
 	struct participant *participant = &store->participant;
@@ -113,7 +113,7 @@ static void look_aside(struct served_store *store, struct session *session, msec
 	set_trouble(store, session);
 }
 
-/* Whoever has the only copy does not leave with it. Returns whether it may go. */
+/* Returns false if this member may have the only copy of the data. */
 static bool may_leave(const struct served_store *store)
 {
 	struct group_status status;
@@ -135,7 +135,7 @@ static void leave(struct served_store *store, msec now)
 		return;
 	}
 	if (store->phase != STORE_SERVED)
-		return;                  /* if it is being opened, it leaves afterwards */
+		return;                  /* a store that is being opened leaves afterwards */
 	if (!may_leave(store)) {
 		warn("%s '%s' is still served: no other member has its data", store->line.kind, store->line.name);
 		return;
@@ -208,7 +208,8 @@ static void opened(void *self, int status)
 		leave(store, now);
 }
 
-/* If the data directory was removed, the next start would have another key, and could not use what is stored from now on. */
+/* Rewrites a deleted key file. Otherwise the next start would create a new key, which could not use the data stored from now
+ * on. */
 static void restore_key(const struct stores *stores)
 {
 	if (stores->key[0] && access(stores->key, F_OK) != 0 && key_save(stores->key, &stores->session->identity) != OK)
@@ -229,7 +230,7 @@ static void open(struct served_store *store)
 		opened(store, status);
 }
 
-/* Each takes a thread and, while it is judged, a process. */
+/* Each open needs a thread, and a child process while the data is verified. */
 static bool may_open(const struct stores *stores)
 {
 	size_t opening = 0;
@@ -239,7 +240,7 @@ static bool may_open(const struct stores *stores)
 	return opening < OPENING_MAX;
 }
 
-/* ---- which ones ---- */
+/* ---- configuration ---- */
 
 static void add(void *self, const struct store_line *line)
 {
@@ -318,7 +319,7 @@ void stores_begin(struct stores *stores)
 	stores_turn(stores, now);
 }
 
-/* Returns whether a store is led from here that others could lead. */
+/* Returns whether this node leads a store in which another voter could take over. */
 static bool leads_any(const struct stores *stores)
 {
 	struct group_status status;
@@ -461,7 +462,7 @@ void stores_close(struct stores *stores)
 	for (struct served_store *store = stores->first, *next; store; store = next) {
 		next = store->next;
 		end_takeover(store);
-		store->participant.group = NULL;         /* the node has departed, and quit all groups */
+		store->participant.group = NULL;         /* the node has already left the network and all its groups */
 		if (store->participant.session)
 			participant_close(&store->participant);
 		store_line_fini(&store->line);

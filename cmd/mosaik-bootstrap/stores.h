@@ -1,12 +1,12 @@
 /*
- * stores.h - the stores that a bootstrap node serves, each a member of its group: --serve.
+ * stores.h - --serve: the stores of which a bootstrap node runs a replica.
  *
- *     line ---> opened ---> served ---> the line is gone: leaves its group, and keeps its data
- *       ^          | cannot be: told, and tried again
- *       +----------+
+ *      configured ---> opened ---> served ---> no longer configured: leaves its group, and keeps its data
+ *        ^               | fails: a warning, and a retry with backoff
+ *        +---------------+
  *
- * All have the node's key, and their data in one folder. When the node stops, they stay members: their votes are waited for, and nothing
- * has to be copied when they come back.
+ * All replicas use the node's key and one data directory. They remain members when the node stops: they still count for the
+ * quorum, and they need no new copy of the data after a restart.
  */
 #ifndef BOOTSTRAP_STORES_H
 #define BOOTSTRAP_STORES_H
@@ -15,22 +15,20 @@
 
 struct stores;
 
-/* data: the folder, borrowed. Nothing is served yet. */
+/* data: the data directory, borrowed. No store is served yet. */
 struct stores *stores_new(struct session *session, const char *data);
-/* What is to be served from now on. A line that is wrong ends the process. */
+/* Replaces the configuration with these --serve lines. An invalid line exits the process. */
 void stores_name(struct stores *stores, const struct texts *lines);
-/* Opens what was named, each in a thread of its own, and leaves what is named no more. */
+/* Opens the configured stores, each in its own thread, and leaves the groups of those that are no longer configured. */
 void stores_begin(struct stores *stores);
-/* Each that is named is served, or could not be opened yet. */
+/* Returns whether the first attempt to open each configured store has finished. */
 bool stores_are_tried(const struct stores *stores);
-/* To be called for every fact of the node. Returns whether it was about a store. stores: NULL, here and below, if there are none. */
+/* Call it for every fact of the node. Returns whether the fact was for a store. Here and below, `stores` may be NULL. */
 bool stores_hear(struct stores *stores, msec now, const struct node_fact *fact);
 void stores_turn(struct stores *stores, msec now);
 msec stores_deadline(const struct stores *stores);
-/*
- * Begins to stop: whoever leads hands over, and what clients have asked is answered. Returns whether that is done, at most STORES_STOP later;
- * until then it is to be called once a turn.
- */
+/* Starts a graceful shutdown: transfers leadership and answers pending client requests. Call it once per turn until it returns
+ * true, which takes at most STORES_STOP msec. */
 #define STORES_STOP 1000
 bool stores_stop(struct stores *stores, msec now);
 void stores_stats(struct stores *stores);

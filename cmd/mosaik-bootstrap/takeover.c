@@ -15,7 +15,7 @@
 #include "store/store_survey.h"
 
 #define ASK_EVERY 1000      /* msec between two status requests */
-#define ANSWER_MAX 5000     /* msec until the next member is asked */
+#define ANSWER_MAX 5000     /* msec until the next member is tried */
 
 /* ---- adopting the key ---- */
 
@@ -73,8 +73,8 @@ struct takeover {
 	struct participant_options options;
 	struct client_options client_options;
 	struct id lineage;               /* of the old copy; zero: it has no history */
-	struct client *client;           /* NULL: no request is open */
-	size_t asked;                    /* members asked so far; they take turns */
+	struct client *client;           /* NULL: no request is in flight */
+	size_t asked;                    /* index of the next member to query, round-robin */
 	msec due;
 	bool has_answer;
 	bool has_leader;
@@ -88,7 +88,7 @@ struct takeover *takeover_new(struct session *session, const struct participant_
 	struct takeover *takeover;
 	char path[STORE_PATH_MAX];
 
-	/* The first test spares most daemons the second, which blocks. */
+	/* The second test blocks, and the first one avoids it for most daemons. */
 	if (!data_key_has_other(options->data, &session->identity.public_key) ||
 		!store_survey_summary(options->data, &group, &summary) ||
 		id_equal(&summary.peer, &session->identity.public_key) ||

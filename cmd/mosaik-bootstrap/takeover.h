@@ -23,9 +23,9 @@ struct takeover;
  * options are copied, and their texts are borrowed until takeover_free.
  */
 struct takeover *takeover_new(struct session *session, const struct participant_options *options);
-void takeover_free(struct takeover *takeover);   /* NULL is fine */
+void takeover_free(struct takeover *takeover);   /* accepts NULL */
 
-/* To be called for every fact of the node. Returns whether it took the fact. */
+/* Call it for every fact of the node. Returns whether it consumed the fact. */
 bool takeover_hear(struct takeover *takeover, const struct node_fact *fact);
 
 /* Returns true when the old copy has been quarantined. The store can then be opened. */

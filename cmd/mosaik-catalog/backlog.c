@@ -1,5 +1,5 @@
 /*
- * backlog.c - the `backlog` subcommand: one row for each producer and consumer group.
+ * backlog.c - the `backlog` subcommand: consumer lag, with one row for each producer and consumer group.
  *
  * A missing producer would look like an empty backlog, so each one that does not report is an error.
  */
@@ -10,7 +10,7 @@
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
 
-#define WITHIN 2000              /* msec for the answers */
+#define WITHIN 2000              /* msec */
 
 enum backlog_answer { ANSWER_NONE, ANSWER_OLDER, ANSWER_CUT, ANSWER_WHOLE };
 
@@ -33,7 +33,7 @@ static const struct column columns[] = {{"stream", COLUMN_NAME}, {"group", COLUM
 	{"bytes", COLUMN_NUMBER}, {"oldest_s", COLUMN_NUMBER}, {"in_flight", COLUMN_NUMBER}, {"failed", COLUMN_NUMBER},
 	{.name = NULL}};
 
-/* ---- asking ---- */
+/* ---- querying ---- */
 
 static void told(void *self, const struct id *peer, const struct report_item *item)
 {

@@ -1,5 +1,5 @@
 /*
- * consumers.c - see consumers.h. Also `consumers`, which lists them.
+ * consumers.c - see consumers.h. Also implements the `consumers` subcommand.
  */
 #include "cmd/mosaik-catalog/consumers.h"
 
@@ -9,7 +9,7 @@
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
 
-#define WITHIN 1000              /* msec for the answers */
+#define WITHIN 1000              /* msec */
 
 static void told(void *self, const struct id *peer, const struct report_item *item)
 {
@@ -19,7 +19,7 @@ static void told(void *self, const struct id *peer, const struct report_item *it
 	if ((item->kind != REPORT_CONSUMER && item->kind != REPORT_CHANNEL) ||
 		(!id_is_zero(&readers->stream) && !id_equal(&item->stream, &readers->stream)))
 		return;
-	/* The first producer completes the line of its consumer. */
+	/* A consumer's first channel completes its row; each further channel adds a row. */
 	if (item->kind == REPORT_CONSUMER || !last || last->has_channel || !id_equal(&last->peer, peer)) {
 		readers->reader = memory_grow(readers->reader, &readers->capacity, readers->count + 1, sizeof *readers->reader);
 		last = &readers->reader[readers->count++];
@@ -72,7 +72,7 @@ void readers_close(struct readers *readers)
 	memory_free(readers->reader);
 }
 
-/* ---- consumers ---- */
+/* ---- the subcommand ---- */
 
 enum { STREAM, PEER, HOST, STATE, PRODUCER, RECORDS, BYTES, MISSED, SINCE };
 

@@ -1,5 +1,5 @@
 /*
- * consumers.h - who reads a stream. The catalog lists only producers, so every node is asked what it consumes.
+ * consumers.h - finds the consumers of a stream. The catalog lists only producers, so every node is queried.
  */
 #ifndef CATALOG_READERS_H
 #define CATALOG_READERS_H
@@ -9,21 +9,21 @@
 struct stream_reader {
 	struct id stream;
 	struct id peer;
-	bool has_channel;            /* a producer is there: the item says of which, and how it goes */
+	bool has_channel;            /* a producer was found; `channel` has its id and the state of the subscription */
 	struct report_item channel;
 };
 
 struct readers {
-	struct stream_reader *reader;       /* by stream, peer and producer */
+	struct stream_reader *reader;       /* sorted by stream, peer and producer */
 	size_t count, capacity;
-	struct id stream;            /* only this one; zero: all */
+	struct id stream;            /* filter; zero: all streams */
 	struct survey *survey;
 };
 
-/* stream: NULL: all. The guest has an answer already. */
+/* stream: NULL for all streams. The client must already have received the catalog. */
 void readers_open(struct readers *readers, struct guest *guest, const struct id *stream);
-void readers_ask(struct readers *readers);                 /* anew; what was known before is forgotten */
-size_t readers_peers(const struct readers *readers); /* how many peers read something of it, with a producer or without */
+void readers_ask(struct readers *readers);                 /* replaces the previous result */
+size_t readers_peers(const struct readers *readers); /* distinct peers, with or without a producer */
 void readers_close(struct readers *readers);
 
 #endif

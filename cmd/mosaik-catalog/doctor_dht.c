@@ -1,5 +1,5 @@
 /*
- * doctor_dht.c - with --discover dht: does the DHT answer, how does it see this host, and do those answer who left a note there?
+ * doctor_dht.c - checks for --discover dht: DHT connectivity, this host's external address, and the announced nodes.
  */
 #include "cmd/mosaik-catalog/doctor.h"
 
@@ -29,7 +29,7 @@ static void say_seen(struct doctor *doctor, const struct address *seen)
 	if (seen->port == 0)
 		return;
 	address_format(seen, text);
-	*strrchr(text, ':') = '\0'; /* the port is that of this question only */
+	*strrchr(text, ':') = '\0'; /* the port belongs to this lookup only */
 	if (is_ours(seen))
 		doctor_say(doctor, DOCTOR_OK, "dht",
 			"the DHT sees this host at its own address %s, where other hosts can find its nodes", text);

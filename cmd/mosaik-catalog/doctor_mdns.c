@@ -1,5 +1,5 @@
 /*
- * doctor_mdns.c - with --discover mdns: who of the network says on this LAN that it is there, and do they answer?
+ * doctor_mdns.c - checks for --discover mdns: finds the network's nodes on this LAN, and probes each of them.
  */
 #include "cmd/mosaik-catalog/doctor.h"
 #include "cmd/options/discover.h"
@@ -13,7 +13,7 @@ struct address doctor_bound(const struct doctor *doctor)
 {
 	struct address bound = {.port = 0};
 
-	/* A text that is no address has its own error, when the first member is asked. */
+	/* An invalid address is reported when the first member is probed. */
 	if (doctor->common.bind_text && host_parse_bind(doctor->common.bind_text, &bound) != OK)
 		bound = (struct address){.port = 0};
 	return bound;

@@ -1,5 +1,5 @@
 /*
- * doctor_reachability.c - do others reach this host, and what can be done if not?
+ * doctor_reachability.c - reports whether a NAT or firewall blocks connections to this host, and how to fix that.
  */
 #include "cmd/mosaik-catalog/doctor.h"
 #include "cmd/mosaik-catalog/reachability.h"
@@ -12,7 +12,7 @@ void doctor_outside(struct doctor *doctor)
 	address_format(&outside.seen, at);
 	switch (outside.kind) {
 	case OUTSIDE_UNKNOWN:
-		return;   /* members of this host say nothing about it */
+		return;   /* members on this host cannot observe its external address */
 	case OUTSIDE_SEEN:
 		doctor_say(doctor, DOCTOR_OK, "nat",
 			"no NAT detected: a member sees this command at %s, an address of this host", at);

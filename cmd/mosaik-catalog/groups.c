@@ -1,5 +1,5 @@
 /*
- * groups.c - every group and store, and how it is: one of its members is asked, and if that hears no leader, the others, too.
+ * groups.c - lists groups and stores with their health. Queries one member of each, and all members if it reports no leader.
  */
 #include <string.h>
 
@@ -10,7 +10,7 @@
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
 
-#define WITHIN 1000              /* msec for the answers of one round */
+#define WITHIN 1000              /* msec for each round of queries */
 
 enum { NAME, ID, PEERS, HEALTH, VOTERS, UP, SURVIVES, VERSION, ENTRIES, LEADER };
 
@@ -21,13 +21,13 @@ static const struct column columns[] = {{"name", COLUMN_NAME}, {"id", COLUMN_ID}
 
 struct listed_group {
 	uint64_t peers;
-	const char *name;            /* the first that a peer gives it; NULL: none. Borrowed from the catalog */
-	bool is_asked;               /* a member was */
+	const char *name;            /* the first name that a peer publishes; NULL: none. Borrowed from the catalog */
+	bool is_asked;               /* at least one member was queried */
 	bool is_told;
-	struct report_item report;   /* of the member that knows most */
+	struct report_item report;   /* the most recent status; see groups_is_fresher */
 };
 
-/* ---- what the catalog says ---- */
+/* ---- reading the catalog ---- */
 
 static struct listed_group *group_of(struct id_table *groups, const struct id *id)
 {
@@ -57,7 +57,7 @@ static void list_groups(struct id_table *groups, const struct catalog *catalog)
 	}
 }
 
-/* ---- what members say ---- */
+/* ---- querying members ---- */
 
 bool groups_knows_more(const struct group_status *a, const struct group_status *b)
 {
@@ -75,7 +75,7 @@ static void told(void *self, const struct id *peer, const struct report_item *it
 	group->report = *item;
 }
 
-/* Wants a member of each group of which nobody was asked yet or, the second time, all members of those without a leader. */
+/* Selects peers to query. First round: one member of each group. Second round: all members of groups without a leader. */
 static void want(struct survey *survey, const struct id_table *groups, const struct catalog *catalog, bool is_second)
 {
 	const struct catalog_peer *peer;

@@ -1,5 +1,5 @@
 /*
- * groups.h - judging what members say about their group.
+ * groups.h - evaluates the status that members report for their group.
  */
 #ifndef CATALOG_GROUPS_H
 #define CATALOG_GROUPS_H
@@ -7,7 +7,7 @@
 #include "groups/group.h"
 
 const char *groups_health(const struct group_status *status);        /* "good", "weak", "down" */
-/* A member that hears a leader knows more than one that does not, and one that has heard of a later term more than others. */
+/* Returns whether status `a` is preferable to `b`: first a member in contact with a leader, then the higher Raft term. */
 bool groups_knows_more(const struct group_status *a, const struct group_status *b);
 
 #endif

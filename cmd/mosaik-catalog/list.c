@@ -1,5 +1,5 @@
 /*
- * list.c - peers, tags, streams: one question, one list.
+ * list.c - the `peers`, `tags` and `streams` subcommands: fetches the catalog once and prints it.
  */
 #include "cmd/client/catalog_client.h"
 #include "cmd/mosaik-catalog/print.h"
@@ -7,7 +7,7 @@
 
 int list_run(const struct catalog_settings *settings, int count, char **operand)
 {
-	const char *what = operand[0], *peer = count > 1 ? operand[1] : NULL;      /* the beginning of an id */
+	const char *what = operand[0], *peer = count > 1 ? operand[1] : NULL;      /* an id prefix */
 	struct guest guest = {.common = settings->common};
 	int status = EXIT_YES;
 

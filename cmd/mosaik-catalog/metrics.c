@@ -1,9 +1,8 @@
 /*
- * metrics.c - how one node is, in the text format of Prometheus: for those who collect files, as its node_exporter does.
+ * metrics.c - prints the metrics of one node in the Prometheus text format, for the textfile collector of node_exporter.
  *
- * Counters are of one process, so it is always the same one that is asked: unless the user names another, the bootstrap node of this
- * host or, where there is none, the node that has run for longest. The backlog is that of every producer on the host, or only of the
- * node that the user names.
+ * Counters belong to one process, so each run must select the same node. The default is the bootstrap node of this host or, if
+ * there is none, its oldest node. The backlog covers every producer on the host, or only the node that the user specifies.
  */
 #include <stdio.h>
 #include <string.h>
@@ -39,7 +38,7 @@ static void ended(void *self, const struct id *peer, bool is_whole)
 		measured->is_whole = true;
 }
 
-/* ---- which node ---- */
+/* ---- selecting the node ---- */
 
 static bool is_meant(const struct card *card, const char *prefix, const char *host)
 {

@@ -1,5 +1,5 @@
 /*
- * reachability.c - see reachability.h. Any member tells who else is there. Those that relay are asked first: they run where others can dial them.
+ * reachability.c - see reachability.h. Relays are probed before other members, because they accept incoming connections.
  */
 #include "cmd/mosaik-catalog/reachability.h"
 
@@ -7,16 +7,16 @@
 
 #include "local/local.h"
 
-#define PATIENCE 2000   /* msec for one member: a handshake, and a second to find out whether it reaches us */
+#define PATIENCE 2000   /* msec for each member: a handshake, and one second for its dial-back */
 #define REACHED_WITHIN 1000
 #define ASKED_MAX 2
 
 struct others {
 	char token[ASKED_MAX][LOCAL_TOKEN_SIZE];
 	size_t count;
-	size_t relays;               /* of these; who does not relay may have a firewall itself */
+	size_t relays;               /* among `count`; other members may be behind a firewall themselves */
 	bool is_relayed;
-	bool is_silent;              /* not even those answer that are named */
+	bool is_silent;              /* not even the peers of -p respond */
 };
 
 static bool is_ours(const struct dial *ours, const struct address *address)
@@ -27,7 +27,7 @@ static bool is_ours(const struct dial *ours, const struct address *address)
 	return false;
 }
 
-/* Where it can be dialled from another host. Returns whether it is on one. */
+/* Collects the peer's direct, non-loopback addresses. Returns false if there are none, or if the peer is on this host. */
 static bool find_way(const struct card *card, const struct dial *ours, struct dial *out)
 {
 	*out = (struct dial){.peer = card->peer};
@@ -76,7 +76,7 @@ static void find_others(const struct common *common, struct others *out)
 	(void)guest_close(&guest, EXIT_YES);
 }
 
-/* Returns whether it answered. */
+/* Returns whether the member responded. */
 static bool ask(const struct common *common, char *token, struct outside *out)
 {
 	struct guest guest = {.common = *common, .stays = true};

@@ -1,5 +1,5 @@
 /*
- * reachability.h - how this host looks from outside: a member on another host says where it sees us, and whether it reaches us there.
+ * reachability.h - NAT and firewall detection: a member on another host reports our observed address and tries to dial it.
  */
 #ifndef CATALOG_OUTSIDE_H
 #define CATALOG_OUTSIDE_H
@@ -7,21 +7,21 @@
 #include "cmd/client/catalog_client.h"
 
 enum outside_kind {
-	OUTSIDE_UNKNOWN,             /* no member on another host says it */
-	OUTSIDE_SEEN,                /* at an address of ours; that member runs an earlier release, and says no more */
-	OUTSIDE_PUBLIC,              /* there others can dial us */
-	OUTSIDE_FIREWALL,            /* there they cannot: only answers come in */
-	OUTSIDE_NAT,                 /* at another address */
-	OUTSIDE_BLOCKED              /* no member that relays on another host answers */
+	OUTSIDE_UNKNOWN,             /* no member on another host reported an address */
+	OUTSIDE_SEEN,                /* observed at one of our addresses, by an older version that cannot dial back */
+	OUTSIDE_PUBLIC,              /* observed at one of our addresses, which accepts incoming connections */
+	OUTSIDE_FIREWALL,            /* observed at one of our addresses, where only responses get in */
+	OUTSIDE_NAT,                 /* observed at another address */
+	OUTSIDE_BLOCKED              /* no relay on another host responds */
 };
 
 struct outside {
 	enum outside_kind kind;
-	struct address seen;         /* where; port 0: nobody sees us */
-	bool is_relayed;             /* some member carries packets for those whom others do not reach */
+	struct address seen;         /* the observed address; port 0: none */
+	bool is_relayed;             /* the network has a relay */
 };
 
-/* Takes about a second if others can dial us, and a few at most. common: what to ask, borrowed. */
+/* Blocks for about a second if this host is reachable, and for a few seconds at most. common: borrowed. */
 struct outside outside_look(const struct common *common);
 
 #endif

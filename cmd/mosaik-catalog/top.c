@@ -1,6 +1,5 @@
 /*
- * top.c - how all nodes, stores and streams are, live in a terminal: every second all nodes are asked, and what they counted since
- * the last time is shown as a rate. `q` leaves.
+ * top.c - a live view of all nodes, stores and streams. Polls every node once a second and shows counters as rates. `q` quits.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -21,23 +20,23 @@
 #include "cmd/mosaik-catalog/subcommands.h"
 #include "cmd/options/printed.h"
 
-#define EVERY 1000               /* msec between questions */
-#define LOOK 100   /* msec between looks at the keyboard */
+#define EVERY 1000               /* msec between polls of the nodes */
+#define LOOK 100   /* msec between polls of the keyboard */
 #define CLEAR "\033[H\033[J"
 #define OTHER_SCREEN "\033[?1049h\033[?25l"
 #define OWN_SCREEN "\033[?25h\033[?1049l"
 
-/* A number that grows, as it was at the last answers. */
+/* A counter's value in this round and in the previous one. */
 struct counted {
 	uint64_t count, before;
-	bool is_new;                 /* there is nothing to compare it with */
+	bool is_new;                 /* there is no previous value */
 };
 
-struct top_row {       /* of a node, a group or a stream, by its id */
-	bool is_told;                /* this time */
-	struct report_item report;   /* a group: of the member that knows most */
+struct top_row {       /* a node, a group or a stream */
+	bool is_told;                /* in this round */
+	struct report_item report;   /* for a group, the most recent status */
 	struct counted first,
-		second;   /* a node: sent, received. A group: version. A stream: records, and its consumers as they are */
+		second;   /* node: bytes sent, received. Group: version. Stream: records, consumers (a gauge) */
 	uint64_t producers;
 };
 
@@ -45,14 +44,14 @@ struct top {
 	struct guest guest;
 	struct survey *survey;
 	struct id_table nodes, groups, streams;
-	struct troubles troubles;    /* of this time */
+	struct troubles troubles;    /* of this round */
 	struct backlogs backlogs;    /* of this round */
-	msec asked_at, before;       /* when the counts were told, and those before them */
-	struct termios terminal;     /* as it was */
+	msec asked_at, before;       /* start of this round and of the previous one */
+	struct termios terminal;     /* the settings to restore */
 	bool is_raw;
 };
 
-/* ---- what nodes say ---- */
+/* ---- collecting reports ---- */
 
 static struct top_row *row_of(struct id_table *table, const struct id *id)
 {
@@ -106,7 +105,7 @@ static void told(void *self, const struct id *peer, const struct report_item *it
 	row->is_told = true;
 }
 
-/* Forgets who was not heard of, and gets the others ready for the next answers. */
+/* Removes the rows that had no report in the last round, and prepares the others for the next one. */
 static void begin_round(struct id_table *table, bool adds_up)
 {
 	for (size_t i = table->count; i-- > 0;) {
@@ -127,7 +126,7 @@ static void begin_round(struct id_table *table, bool adds_up)
 	}
 }
 
-/* ---- one picture ---- */
+/* ---- drawing ---- */
 
 static void put_rate(struct listing *listing, size_t column, const struct top *top, const struct counted *rate)
 {
@@ -239,7 +238,7 @@ static void draw_backlogs(const struct top *top, FILE *file)
 		fputs("\n", file);
 }
 
-/* Prints as much of the picture as the terminal has room for. */
+/* Prints the frame, clipped to the size of the terminal. */
 static void show(const struct top *top, const char *picture)
 {
 	struct winsize size = {.ws_row = 0};
@@ -255,7 +254,7 @@ static void show(const struct top *top, const char *picture)
 		size_t length = strcspn(picture, "\n"), shown = length < columns ? length : columns;
 
 		while (shown < length && shown > 0 && ((unsigned char)picture[shown] & 0xC0) == 0x80)
-			shown--;     /* not inside a character */
+			shown--;     /* do not split a UTF-8 character */
 		printf("%.*s%s", (int)shown, picture, top->is_raw ? "\r\n" : "\n");
 		picture += length + (picture[length] == '\n');
 	}
@@ -285,7 +284,7 @@ static int draw(const struct top *top)
 
 /* ---- the terminal ---- */
 
-/* Keys are wanted at once and without an echo. Ctrl-C and Ctrl-Z do what they always do. */
+/* Disables line buffering and echo. Ctrl-C and Ctrl-Z still send their signals. */
 static void take_terminal(struct top *top)
 {
 	struct termios raw;
@@ -309,7 +308,7 @@ static void return_terminal(const struct top *top)
 	tcsetattr(STDIN_FILENO, TCSANOW, &top->terminal);
 }
 
-/* Waits for the next round. Returns false if the user or the time has ended it all. */
+/* Waits for the next round. Returns false if the user quits or the timeout expires. */
 static bool pause_until(struct top *top, msec until)
 {
 	char key;

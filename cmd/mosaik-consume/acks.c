@@ -1,8 +1,8 @@
 /*
  * acks.c - see acks.h.
  *
- * A consumer that is killed causes a redelivery of what it had not acknowledged, so it acknowledges after 50 ms or 1 MiB. A pipe
- * gives no event when it is read. It is polled with backoff, because its reader may never continue.
+ * If a consumer is killed, its unacknowledged records are redelivered, so it acknowledges after 50 ms or 1 MiB. A pipe gives no
+ * event when it is read. It is polled with backoff, because its reader may never continue.
  */
 #include "cmd/mosaik-consume/acks.h"
 
@@ -13,7 +13,7 @@
 
 struct receipt_mark {
 	struct receipt receipt;
-	uint64_t end; /* amount handed out, including this receipt */
+	uint64_t end; /* amount delivered, including this ack */
 };
 
 static uint64_t start_of(const struct receipt_mark *mark)
@@ -21,13 +21,13 @@ static uint64_t start_of(const struct receipt_mark *mark)
 	return mark->end - mark->receipt.amount;
 }
 
-/* `left` can exceed the amount handed out if other processes write to the same pipe. */
+/* `left` can exceed the amount delivered if other processes write to the same pipe. */
 static uint64_t all_but(const struct receipts *receipts, uint64_t left)
 {
 	return left < receipts->given ? receipts->given - left : 0;
 }
 
-/* amount: strictly inside the receipt. The position before its first record is given as 0 if it is unknown. */
+/* amount: strictly inside the ack's range. The position before its first record is returned as 0 if it is unknown. */
 static struct boundaries locate(const struct receipt_mark *mark, uint64_t amount)
 {
 	if (mark->receipt.batch == NULL)
@@ -75,7 +75,7 @@ bool receipts_are_due(const struct receipts *receipts, msec now)
 	return now >= receipts->due || receipts->given >= receipts->told + AMOUNT_MAX;
 }
 
-/* Returns whether anything was acknowledged. Consecutive receipts of one link need only one message. */
+/* Returns whether anything was acknowledged. Consecutive acks of one link need only one message. */
 static bool tell(struct receipts *receipts, const struct receipts_to *to)
 {
 	const struct receipt_mark *next;
@@ -127,7 +127,7 @@ void receipts_withdraw(struct receipts *receipts, uint64_t amount)
 	receipts->given -= amount;
 }
 
-/* Returns the positions around an amount: the receipt's end if it is complete, and 0 if it was not started. */
+/* Returns the positions around an amount: the ack's end if it is complete, and 0 if it was not started. */
 static struct boundaries positions_at(const struct receipt_mark *mark, uint64_t amount)
 {
 	if (mark->end <= amount)

@@ -1,8 +1,8 @@
 /*
  * acks.h - acknowledges the records that have been processed.
  *
- * Records are processed in the order in which they are handed to stdout or to commands, whichever producer sent them. Progress
- * is therefore one number, the amount: bytes of output, or commands. A receipt maps an amount to a position on a link.
+ * Records are processed in the order in which they are delivered to stdout or to commands, whichever producer sent them.
+ * Progress is therefore one number, the amount: bytes of output, or commands. A pending ack maps an amount to an offset.
  */
 #ifndef CONSUME_RECEIPTS_H
 #define CONSUME_RECEIPTS_H
@@ -12,10 +12,10 @@
 #include "cmd/mosaik-consume/output_batch.h"
 
 struct receipts {
-	struct queue marks; /* struct receipt_mark, in the order handed out */
-	uint64_t given;     /* amount handed out */
-	uint64_t told;      /* amount that was processed at the last receipts_tell */
-	msec due;           /* of the next receipts_tell; MSEC_NEVER: everything is acknowledged */
+	struct queue marks; /* struct ack_mark, in delivery order */
+	uint64_t given;     /* total amount */
+	uint64_t told;      /* amount that was processed at the last acks_send */
+	msec due;           /* of the next acks_send; MSEC_NEVER: everything is acknowledged */
 	msec pause;         /* between two calls; it grows while there is no progress */
 	msec pause_min;
 };
@@ -24,7 +24,7 @@ struct receipt {
 	link_id link;
 	uint64_t next;         /* position on the link after these records */
 	uint64_t amount;       /* of these records */
-	struct written *batch; /* taken; NULL: there is only one record */
+	struct written *batch; /* owned; NULL: there is only one record */
 };
 
 /* is_urgent: the producer sends nothing more until records are acknowledged. */
@@ -40,7 +40,7 @@ struct receipts_to {
 	struct readings *readings;
 	struct node *node;
 };
-/* Acknowledges the receipts that are complete. left: the amount that was handed out and is not processed yet. */
+/* Sends the acks whose records are processed. left: the amount that was delivered and is not processed yet. */
 void receipts_tell(struct receipts *receipts, msec now, const struct receipts_to *to, uint64_t left);
 
 /* The parts of one record on both sides of an amount; both are 0 at a boundary between records. */
@@ -49,13 +49,11 @@ struct split_record {
 	uint64_t tail;
 };
 struct split_record receipts_split(const struct receipts *receipts, uint64_t left);
-/* The last `amount` that was handed out will never be processed. Nothing may be added afterwards. */
+/* Cancels the last `amount` that was delivered; it will never be processed. Nothing may be added afterwards. */
 void receipts_withdraw(struct receipts *receipts, uint64_t amount);
 
-/*
- * Stores the final position of each link in `readings`, exact to the record. Of the amount handed out, `left` is not processed
- * and `unseen` has not reached stdout or a command.
- */
+/* Stores the final position of each link in `readings`, exact to the record. Of the amount delivered, `left` is not processed
+ * and `unseen` has not reached stdout or a command. */
 void receipts_conclude(const struct receipts *receipts, struct readings *readings, uint64_t left, uint64_t unseen);
 
 #endif

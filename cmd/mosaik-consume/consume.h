@@ -37,7 +37,7 @@ struct consume {
 	uint64_t bytes;
 	uint64_t gaps; /* records missed */
 	unsigned ends; /* end markers received */
-	struct id_table lost; /* peer -> struct consume_source *: left without an end marker, and is not back */
+	struct id_table lost; /* peer -> struct consume_source *: left without an end marker, and has not reconnected */
 	struct id counted; /* the producer whose offsets --from and --to use */
 	struct refusals refusals;
 	struct sharing sharing;
@@ -45,7 +45,7 @@ struct consume {
 	bool done; /* accept no more records: finish what is pending, then exit with `status` */
 	int status;
 	msec last_record_at;
-	msec catalog_due; /* with --to: until when the exit waits for the first catalog exchange; MSEC_NEVER: it does not yet */
+	msec catalog_due; /* with --to: deadline for the first catalog exchange before the exit; MSEC_NEVER: not set yet */
 };
 
 static inline struct node *consume_node(const struct consume *consume)

@@ -37,7 +37,7 @@ void sharing_ask(struct sharing *sharing, struct node *node)
 	}
 }
 
-/* Returns whether the file could be read and its content is on its way. */
+/* Sends the command's output as the reply. Returns false if its file cannot be read. */
 static bool answer(struct node *node, const struct runner_outcome *outcome)
 {
 	struct buffer text = {0};

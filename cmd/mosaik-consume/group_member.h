@@ -1,5 +1,5 @@
 /*
- * group_member.h - what one of several that share the records (--as) tells the producers.
+ * group_member.h - a member of a consumer group (--as): reports the outcome of each record to its producer.
  */
 #ifndef CONSUME_SHARING_H
 #define CONSUME_SHARING_H
@@ -7,26 +7,24 @@
 #include "base/table.h"
 #include "cmd/mosaik-consume/runner.h"
 
-#define SHARING_RECORDS 4096   /* that one may hold at a time without a command */
+#define SHARING_RECORDS 4096   /* maximum number of records in flight without a command */
 
 struct sharing {
 	bool is_on;
-	bool answers;                /* --reply: what a command prints goes back */
-	struct number_table refused; /* links that gave us more than we had room for; the values are not looked at */
+	bool answers;                /* --reply: the output of each command is sent to the producer */
+	struct number_table refused; /* set of links to which records were returned; the values are unused */
 };
 
 void sharing_free(struct sharing *sharing);
 
-/*
- * Several producers may each give us as much as we can do. What is too much goes back at once: another one of us may have time.
- * The message of the batch is dropped.
- */
+/* Returns a whole batch to its producer for another member, and drops its message. Each producer may use our full capacity, so
+ * several of them together can exceed it. */
 void sharing_refuse(struct sharing *sharing, struct node *node, const struct streams_fact *batch);
 
-/* Returns records whose commands were not started. The producer sends no more until sharing_ask. */
+/* Returns records whose commands were not started. The producer sends no more until group_member_request. */
 void sharing_return(struct sharing *sharing, struct node *node, const struct runner_rest *rest);
 
-/* A command can be started: requests records from the producers to which some were returned. */
+/* Call it when a command can be started. Requests more records from the producers to which some were returned. */
 void sharing_ask(struct sharing *sharing, struct node *node);
 
 /* Reports the results of the commands that have exited. */

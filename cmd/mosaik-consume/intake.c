@@ -4,8 +4,8 @@
 #include "base/memory.h"
 #include "cmd/mosaik-consume/losses.h"
 
-#define PENDING_MAX ((size_t)512 * 1024) /* bytes waiting for stdout above which nothing more is pulled */
-#define TURN_BATCHES 64                  /* facts pulled in one turn, before the network gets its share */
+#define PENDING_MAX ((size_t)512 * 1024) /* bytes pending for stdout at which backpressure starts */
+#define TURN_BATCHES 64                  /* facts handled in one turn, before the network is served again */
 
 static struct consume_source *source_of(struct consume *consume, const struct consumer *consumer)
 {
@@ -122,7 +122,7 @@ static void on_gap(struct consume *consume, const struct streams_fact *fact, con
 	note_data_error(consume, "records were missed");
 }
 
-/* A group misses nothing: the producer counts a failed attempt, and another member may accept the record. */
+/* For a consumer group this is no gap: the producer counts a failed attempt, and another member may accept the record. */
 static void on_oversized(struct consume *consume, const struct streams_fact *fact, const char *peer)
 {
 	warn("record %llu of producer %s has %llu bytes and is skipped: --max-record is %llu",
@@ -157,7 +157,7 @@ static void on_subscribed(struct consume *consume, const struct streams_fact *fa
 		consume_finish(consume, EXIT_USAGE);
 }
 
-/* The peer or its connection is gone, which says nothing about this stream. */
+/* Returns whether the reason concerns the peer or its connection, and not this stream. */
 static bool is_departure(enum error reason)
 {
 	return reason == ERROR_GRACEFUL || reason == ERROR_CANCELLED || reason == ERROR_REFUSED || reason == ERROR_IDLE ||
@@ -177,7 +177,7 @@ static void on_lost(struct consume *consume, const struct streams_fact *fact, co
 		consume_finish(consume, EXIT_PROTOCOL);
 		return;
 	}
-	/* A producer that never answered may be a stale catalog entry, and one that refuses us is still there: neither is lost. */
+	/* Not lost: a producer that never answered (it may be a stale catalog entry), and one that refused us. */
 	if (was_active || (fact->was_there && is_departure(fact->reason)))
 		id_table_put(&consume->lost, &fact->peer, source_of(consume, fact->consumer));
 	if (!refusals_hear(&consume->refusals, fact) && was_active)

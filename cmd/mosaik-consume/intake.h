@@ -6,13 +6,11 @@
 
 #include "cmd/mosaik-consume/consume.h"
 
-/*
- * Reads facts until stdout or the commands are busy. Returns true if there may be more once the output is flushed. Returns false
- * if there are no more now, or if a command must exit first.
- */
+/* Reads facts until stdout or the commands are busy. Returns true if there may be more once the output is flushed. Returns
+ * false if there are no more now, or if a command must exit first. */
 bool intake_pull(struct consume *consume);
 
-/* Finishes with the status that the streams have earned so far, and prints the error unless it is 0. */
+/* Finishes with the exit status for the gaps and losses so far, and prints the error unless the status is 0. */
 void intake_conclude(struct consume *consume);
 
 #endif

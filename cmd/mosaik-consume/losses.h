@@ -1,5 +1,5 @@
 /*
- * losses.h - what the user is told when a producer is lost, or is not the one that he meant.
+ * losses.h - messages about a producer that is lost, was restored from a backup, or makes an offset ambiguous.
  */
 #ifndef CONSUME_LOSSES_H
 #define CONSUME_LOSSES_H
@@ -8,10 +8,10 @@
 #include "cmd/options/rules.h"
 #include "node/node.h"
 
-/* A subscription that ran is over: the producer left, or we left it because our rule no longer allows it. */
+/* Warns that an active subscription ended: the producer left, or our rule no longer allows it. */
 void losses_tell(const struct node *node, msec now, const struct rule *rule, const struct streams_fact *lost);
 
-/* A producer was restored from a copy: what it sent after that was made is not there any more, and its numbers come again. */
+/* Warns that a producer was restored from a backup: its later records are gone, and their offsets will be reused. */
 void losses_tell_older(const struct streams_fact *subscribed);
 
 /*

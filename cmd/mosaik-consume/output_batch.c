@@ -3,7 +3,7 @@
 
 #include "base/memory.h"
 
-/* index: of the record in the batch, counting those that were not picked. */
+/* index: of the record in the batch, counting those that the filter excluded. */
 static size_t framed_size(const struct written *batch, struct bytes record, uint64_t index)
 {
 	struct record_origin origin = {.stream = NULL};

@@ -1,6 +1,6 @@
 /*
- * output_batch.h - a batch that was queued for stdout. It is kept until it is acknowledged, so that a stop can find the record that
- * contains a given byte of the output. Nothing is computed for each record before then.
+ * output_batch.h - a batch that was queued for stdout. It is kept until it is acknowledged, so that a stop can find the record
+ * that contains a given byte of the output. Nothing is computed for each record before then.
  */
 #ifndef CONSUME_WRITTEN_H
 #define CONSUME_WRITTEN_H
@@ -16,13 +16,13 @@ struct written {
 	uint64_t position;             /* before the first record: an offset, or for a group member a count */
 };
 
-/* A place between two records. */
+/* A point between two records. */
 struct boundary {
 	uint64_t bytes;    /* of output since the start of the batch */
 	uint64_t position; /* of the next record */
 };
 
-/* The boundaries around a place in the output. They are equal if the place is a boundary. */
+/* The record boundaries around a byte of the output. They are equal if that byte is at a boundary. */
 struct boundaries {
 	struct boundary before;
 	struct boundary after;
@@ -30,6 +30,6 @@ struct boundaries {
 
 /* bytes: of output since the start of the batch. */
 struct boundaries written_locate(const struct written *batch, uint64_t bytes);
-void written_free(struct written *batch); /* NULL is fine */
+void written_free(struct written *batch); /* accepts NULL */
 
 #endif

@@ -5,7 +5,7 @@
 
 #define HINT_SIZE 512
 
-/* Counts producers of the stream that do not satisfy the user's conditions. lack: what the last of them is missing. */
+/* Counts the stream's producers that do not meet the user's requirements. lack: what the last of them is missing. */
 static size_t count_unwanted(const struct unserved *unserved, char lack[RULE_WORDS_SIZE])
 {
 	struct peer_rule rule = rule_of(unserved->rule);

@@ -1,5 +1,5 @@
 /*
- * unserved.h - why no producer has served us within the wait, in words.
+ * unserved.h - prints the error that explains why no producer served this consumer within the wait (-w).
  */
 #ifndef CONSUME_UNSERVED_H
 #define CONSUME_UNSERVED_H
@@ -12,11 +12,11 @@ struct unserved {
 	const struct common *common;
 	const struct catalog *catalog;
 	msec now;
-	const struct rule *rule;     /* which producers are wanted */
-	const char *stream;          /* the first of */
-	size_t streams;              /* so many */
-	size_t listed;               /* producers of them that are wanted */
-	bool not_allowed;            /* one of them refused us */
+	const struct rule *rule;     /* requirements for producers */
+	const char *stream;          /* name of the first stream */
+	size_t streams;              /* number of streams */
+	size_t listed;               /* their producers that meet the requirements */
+	bool not_allowed;            /* a producer refused this consumer */
 };
 
 void unserved_report(const struct unserved *unserved);

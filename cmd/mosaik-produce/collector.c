@@ -8,12 +8,12 @@
 #include "base/memory.h"
 #include "cmd/metrics/backlogs.h"
 
-#define ROOM 4096 /* records that one producer gives us at a time */
+#define ROOM 4096 /* maximum number of records in flight from one producer */
 
 struct hub_link {
 	struct blob *origin; /* for records that have none yet */
 	uint64_t received;   /* records */
-	uint64_t written;    /* of these: given to the journal */
+	uint64_t written;    /* of these: appended to the journal */
 	uint64_t synced;
 };
 
@@ -33,7 +33,7 @@ static struct node *node_of(const struct hub *hub)
 	return runtime_node(hub->session->runtime);
 }
 
-/* The group's name is derived from the identity and the stream, so each collector gets everything and resumes after a restart. */
+/* The group's name derives from the identity and the stream, so each collector gets everything and resumes after a restart. */
 void hub_open(struct hub *hub, struct spool *spool, struct session *session, const struct produce_settings *settings)
 {
 	struct id both[2] = {session->identity.public_key, spool->stream};

@@ -1,8 +1,8 @@
 /*
  * collector.h - --collect: the records come from all producers of another stream instead of stdin.
  *
- * The collector is a consumer group of one member. It acknowledges a record when the record is synced here, so a crash on either
- * side leaves at least one copy. Each record keeps its origin and its redelivery mark.
+ * The collector is a consumer group of one member. It acknowledges a record when the record is synced here, so a crash on
+ * either side leaves at least one copy. Each record keeps its origin and its redelivery mark.
  */
 #ifndef PRODUCE_HUB_H
 #define PRODUCE_HUB_H
@@ -14,18 +14,18 @@ struct hub {
 	struct session *session;
 	struct consumer *consumer; /* NULL: there is no --collect */
 	char label[ENTRY_NAME_MAX + 1];
-	struct number_table links; /* link -> struct hub_link */
-	struct queue arrived;      /* struct hub_batch: waiting for room in the journal */
-	struct queue unsynced;     /* struct hub_batch, without records */
+	struct number_table links; /* link -> struct collector_link */
+	struct queue arrived;      /* struct collector_batch: waiting for room in the journal */
+	struct queue unsynced;     /* struct collector_batch, without records */
 	uint64_t records, bytes;   /* written so far */
 	bool is_stopping;
 };
 
 void hub_open(struct hub *hub, struct spool *spool, struct session *session, const struct produce_settings *settings);
-void hub_hear(struct hub *hub, const struct streams_fact *fact); /* a fact of the kind CONSUMER_*; its message is taken */
+void hub_hear(struct hub *hub, const struct streams_fact *fact); /* CONSUMER_*; drops its message */
 void hub_turn(struct hub *hub, msec now); /* writes what has arrived, and acknowledges what is synced */
 void hub_stop(struct hub *hub); /* writes nothing more */
-/* Acknowledges the records before the offset `synced`, and returns the others to their producers. Fine without --collect. */
+/* Acknowledges the records before offset `synced`, and returns the others to their producers. A no-op without --collect. */
 void hub_close(struct hub *hub, msec now, uint64_t synced);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * dead_letters.h - the file of --undelivered. A record counts as dead-lettered only when the file is synced.
+ * dead_letters.h - the dead-letter file (--undelivered). A record counts as dead-lettered only when the file is synced.
  */
 #ifndef PRODUCE_DEAD_LETTERS_H
 #define PRODUCE_DEAD_LETTERS_H
@@ -16,7 +16,8 @@ struct dead_letters {
 	uint64_t records;      /* given to the file */
 	bool needs_all;        /* set by the owner: a record that the framing cannot hold is a failure of the file */
 	uint64_t unwritable;   /* of these: left out, because the framing cannot hold them */
-	/* Tickets of the producer (streams/streams.h): the last one that was put, that is being synced, and that is synced. */
+	/* Tickets of the producer (streams/streams.h): the last one appended, the last one being synced, and the last one
+	 * synced. */
 	uint64_t put, syncing, stored;
 	bool has_split; /* a record with a line feed was written as lines */
 	bool has_failed; /* because of needs_all */
@@ -31,8 +32,8 @@ void dead_letters_open(struct dead_letters *letters, struct uv_loop_s *loop, con
 /* ticket: 0 for records that the producer never had. */
 void dead_letters_put(struct dead_letters *letters, const struct record_batch *batch, const struct record_origin *origin,
 	uint64_t ticket);
-bool dead_letters_are_full(const struct dead_letters *letters); /* so much is pending that the input should wait */
-/* Writes and syncs without blocking. STDIO_OK also while that goes on. A failure is printed, and closes the file. */
+bool dead_letters_are_full(const struct dead_letters *letters); /* backpressure: the input should wait */
+/* Writes and syncs without blocking; returns STDIO_OK also while in progress. A failure is printed, and closes the file. */
 enum stdio_status dead_letters_turn(struct dead_letters *letters);
 /* Writes what it can without waiting for a reader, syncs and closes. Returns false if a record that was put is not stored. */
 bool dead_letters_close(struct dead_letters *letters);

@@ -21,7 +21,7 @@ static struct inbox_command rewind_to(struct origin where)
 	return (struct inbox_command){.kind = INBOX_REWIND_END};
 }
 
-/* A mistyped name must not pass for a change that was made. */
+/* Verifies that the consumer group exists, so that a mistyped name is an error. Returns an exit status. */
 static int find_group(const struct produce_settings *settings, const char *stream, const struct id *journal, const char *name,
 	struct id *out)
 {

@@ -1,5 +1,5 @@
 /*
- * group_command.h - --rewind and --delete-group: leaves a command for the producer in the inbox of --data.
+ * group_command.h - --rewind and --delete-group: writes a command for the producer to the inbox of --data.
  */
 #ifndef PRODUCE_GROUP_COMMAND_H
 #define PRODUCE_GROUP_COMMAND_H

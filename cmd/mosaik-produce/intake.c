@@ -9,8 +9,8 @@
 #include "cmd/mosaik-produce/too_long.h"
 
 #define FINISH_WITHIN 1000 /* msec for the rest of a record after a stop */
-#define FINISH_BYTES_MAX (256 * 1024) /* the same at the exit, which does not wait */
-#define BYTE_READ_COST 256 /* bytes of work that reading a single byte counts as */
+#define FINISH_BYTES_MAX (256 * 1024) /* limit for the rest of a record at the exit, which does not wait */
+#define BYTE_READ_COST 256 /* a one-byte read counts as this many bytes of work */
 
 static void on_input(void *self)
 {
@@ -84,7 +84,7 @@ bool intake_take(struct record_intake *intake, uint64_t most, struct blob **batc
 	return error == OK;
 }
 
-/* Windows and its shells write UTF-16. It is sent as it is, like everything, but few readers expect that. */
+/* Windows shells write UTF-16. It is sent unchanged, but few consumers expect it. */
 static void warn_of_utf16(struct record_intake *intake, struct bytes input)
 {
 	if (is_utf16(input) && !intake->has_read && intake->settings->common.framing == FRAMING_LINES)
@@ -133,7 +133,7 @@ enum stdio_status intake_read(struct record_intake *intake, msec now, size_t mos
 	return status;
 }
 
-/* Reads one byte of the current record, if it is there already. */
+/* Reads one more byte of the current record, if that is possible without blocking. */
 static bool read_on(struct record_intake *intake)
 {
 	size_t work = 0;

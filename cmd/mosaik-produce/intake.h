@@ -1,7 +1,7 @@
 /*
- * intake.h - the producer's input: reads stdin or -m, copies it to --tee, and cuts it into batches.
+ * intake.h - the producer's input: reads stdin or -m, copies it to --tee, and splits it into batches.
  *
- * It reads only when the last read's whole records were taken, so what the stream cannot accept stays in the pipe.
+ * Backpressure: it reads only after the whole records of the last read were taken, so the excess stays in the pipe.
  */
 #ifndef PRODUCE_INTAKE_H
 #define PRODUCE_INTAKE_H
@@ -18,9 +18,9 @@ struct record_intake {
 	bool is_readable;    /* false until the input is ready again */
 	bool has_read;
 	bool is_cut;        /* stopped before the end of a byte stream, which is incomplete without it */
-	msec stop_by;       /* after a stop: until when the rest of the current record may arrive; MSEC_NEVER otherwise */
+	msec stop_by;       /* after a stop: deadline for the rest of the current record; MSEC_NEVER otherwise */
 	size_t read_at_exit; /* bytes */
-	uint64_t long_told; /* see too_long_tell */
+	uint64_t long_told; /* see too_long_warn */
 };
 
 /* With --collect there is no input, and it ends only through intake_stop. tee: borrowed; NULL: none. */
@@ -29,21 +29,17 @@ void intake_open(struct record_intake *intake, struct uv_loop_s *loop, const str
 void intake_close(struct record_intake *intake); /* stops reading; the records that were read can still be taken */
 void intake_free(struct record_intake *intake);
 
-/*
- * Takes the next batch of at most `most` records; the caller owns it. *batch NULL: intake_read has to come first. Returns false
- * if the input is bad; the error is printed.
- */
+/* Takes the next batch of at most `most` records; the caller owns it. If *batch is NULL, call intake_read first. Returns false
+ * if the input is invalid; the error is printed. */
 MUST_CHECK bool intake_take(struct record_intake *intake, uint64_t most, struct blob **batch, uint64_t *count);
-/*
- * The same at the exit, when an error no longer matters. It completes the last record from input that is there already. Returns
- * NULL if no whole record is left.
- */
+/* Like intake_take, for use at the exit; errors are ignored. Completes the last record from input that is already available.
+ * Returns NULL if no whole record is left. */
 struct blob *intake_take_rest(struct record_intake *intake, uint64_t *count);
 void intake_warn_of_cut(const struct record_intake *intake); /* if a part of a record was read */
 
 /* Reads up to `most` bytes, and adds the work done to *work. STDIO_END: nothing more follows. A failure is printed. */
 enum stdio_status intake_read(struct record_intake *intake, msec now, size_t most, size_t *work);
-/* Every record was taken, and the input is at its end. If the end was not read yet, this reads it. */
+/* Returns whether every record was taken and the input is at its end. Reads the end if that has not happened yet. */
 bool intake_is_exhausted(struct record_intake *intake);
 
 /* After a signal: reads only the rest of the current record, so that a later reader of the input starts with a whole one. */

@@ -92,7 +92,7 @@ static void tell_refusal(struct messages *messages, const struct streams_fact *f
 	else
 		snprintf(words, sizeof words,
 			"--replies needs consumers with --reply, and a group's members need the same filter");
-	/* A refused consumer tries again and again. */
+	/* A refused consumer keeps retrying, so warn only once unless -v is given. */
 	if (messages->refused++ == 0 || messages->settings->common.verbose > 0)
 		warn("consumer %s is refused: %s (%" PRIu64 ")", peer,
 			fact->reason == ERROR_NO_CAPACITY ? "--max-consumers and --max-waiting are both reached" : words,
@@ -105,7 +105,7 @@ static void tell_lost(const struct messages *messages, msec now, const struct st
 	char name[GROUP_TEXT_SIZE];
 
 	if (messages->is_closing)
-		return; /* messages_sum_up prints the total */
+		return; /* messages_print_outcome prints the total */
 	if (!id_is_zero(&fact->group))
 		warn("consumer group '%s' has no member, so its %" PRIu64 " records are dropped%s", group_name(fact, now, name),
 			fact->lost, hint);

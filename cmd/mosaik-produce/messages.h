@@ -1,5 +1,5 @@
 /*
- * messages.h - what mosaik-produce prints about its consumers and about the outcome. It decides nothing: see streams/outcome.h.
+ * messages.h - prints the warnings about consumers and the outcome of mosaik-produce. streams/outcome.h decides the outcome.
  */
 #ifndef PRODUCE_MESSAGES_H
 #define PRODUCE_MESSAGES_H
@@ -8,7 +8,7 @@
 
 struct messages {
 	const struct produce_settings *settings;
-	uint64_t refused; /* consumers, each time they tried */
+	uint64_t refused; /* refused subscription attempts */
 	bool is_closing;  /* the producer is disconnecting its consumers */
 };
 
@@ -21,7 +21,7 @@ void messages_hear(struct messages *messages, msec now, const struct streams_fac
  */
 int messages_sum_up(const struct messages *messages, msec now, const struct producer *producer,
 	const struct stream_outcome *outcome, int status);
-/* The input has ended, and no consumer has connected for a while: says what the producer waits for. */
+/* Prints what the producer is waiting for. For use when the input has ended and no consumer has connected for a while. */
 void messages_tell_lingering(const struct producer *producer);
 
 #endif

@@ -3,8 +3,8 @@
 
 #include "base/memory.h"
 
-#define OPEN_MAX 1024              /* questions without an answer that is printed */
-#define BYTES_MAX (64u << 20)      /* of answers that wait for an earlier one */
+#define OPEN_MAX 1024              /* requests whose reply is not printed yet */
+#define BYTES_MAX (64u << 20)      /* of replies that wait for an earlier one */
 
 struct reply {
 	struct buffer text;
@@ -32,7 +32,7 @@ uint64_t replies_allow(const struct replies *replies, uint64_t sent)
 	return open >= OPEN_MAX || (open > 0 && replies->bytes >= BYTES_MAX) ? 0 : OPEN_MAX - open;
 }
 
-/* Returns NULL if the question has its answer already. A second consumer group may answer it again. */
+/* Returns NULL if the request already has a complete reply. A second consumer group may reply to it again. */
 static struct reply *reply_to(struct replies *replies, uint64_t question)
 {
 	struct reply *reply = number_table_get(&replies->early, question);
@@ -46,7 +46,7 @@ static struct reply *reply_to(struct replies *replies, uint64_t question)
 	return reply;
 }
 
-/* Whoever began an answer may have died in the middle of it: the next one begins anew. */
+/* A consumer may crash in the middle of a reply. The next attempt starts at offset 0 and replaces the partial text. */
 void replies_hear(struct replies *replies, const struct streams_fact *answer)
 {
 	struct reply *reply = reply_to(replies, answer->sequence);

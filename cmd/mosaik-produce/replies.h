@@ -1,5 +1,5 @@
 /*
- * replies.h - what consumers answer (--replies), in the order of the questions.
+ * replies.h - request-reply (--replies): a reorder buffer that prints the consumers' replies in request order.
  */
 #ifndef PRODUCE_REPLIES_H
 #define PRODUCE_REPLIES_H
@@ -9,24 +9,24 @@
 #include "node/node.h"
 
 struct replies {
-	struct number_table early;   /* number of the question -> struct reply: not printed yet */
-	uint64_t next;               /* number of the question whose answer is printed next */
-	size_t bytes;                /* of those that wait */
+	struct number_table early;   /* request number -> struct reply: not printed yet */
+	uint64_t next;               /* number of the request whose reply is printed next */
+	size_t bytes;                /* of the buffered replies */
 	uint64_t unwritable;         /* replies that the framing could not hold */
 };
 
 void replies_free(struct replies *replies);
 
-/* How many questions more may be sent, `sent` being on their way or answered. 0: the first of them has to be answered before. */
+/* Returns how many more requests may be sent; 0: wait for the oldest reply. sent: all requests so far. */
 uint64_t replies_allow(const struct replies *replies, uint64_t sent);
 
-void replies_hear(struct replies *replies, const struct streams_fact *answer); /* a part of it */
-void replies_close(struct replies *replies, uint64_t question); /* the answer is complete */
-void replies_fail(struct replies *replies, uint64_t question, uint64_t status); /* its answer is empty, unless it has one */
-/* Before the exit: gives an empty answer to each open question that keeps a complete answer from being printed. */
+void replies_hear(struct replies *replies, const struct streams_fact *answer); /* adds a fragment of a reply */
+void replies_close(struct replies *replies, uint64_t question); /* marks the reply as complete */
+void replies_fail(struct replies *replies, uint64_t question, uint64_t status); /* empty reply, unless it is complete */
+/* Before the exit: gives an empty reply to each open request that keeps a complete reply from being printed. */
 void replies_fail_gaps(struct replies *replies, uint64_t status);
 
-/* Writes those whose turn has come. ERROR_BAD_TEXT: the framing cannot hold one, which is written as an empty reply. */
+/* Writes the replies that are next in order. ERROR_BAD_TEXT: the framing cannot hold one, which is written as empty. */
 MUST_CHECK enum error replies_write(struct replies *replies, enum framing framing, struct output *output,
 	const struct record_origin *origin);
 

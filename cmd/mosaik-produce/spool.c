@@ -16,15 +16,15 @@
 #include "store/store_directory.h"
 
 #define MEMORY (4u << 20)   /* bytes of records that stay in memory as a cache */
-#define NEEDED (32u << 20)  /* with --keep: bytes on the disk that a slow consumer may need before the input waits */
+#define NEEDED (32u << 20)  /* with --keep: bytes on disk that a slow consumer may lag before the input waits */
 #define MAINTAIN_EVERY 500  /* msec; a crash must lose at most a second of acknowledgements, including the sync */
-#define MAINTAIN_SOON 50    /* the same while the input waits for a deletion */
-#define SPACE_MARGIN (2u << 20) /* bytes; with less free space, the input is read only when all earlier records are synced */
+#define MAINTAIN_SOON 50    /* msec; the interval while the input waits for a deletion */
+#define SPACE_MARGIN (2u << 20) /* bytes; with less free space, input is read only after all records are synced */
 #define SPACE_RESERVE (32u << 10) /* bytes that stay free, so that the current record can be stored at a stop */
 #define READ_MIN 2048             /* bytes */
 #define FULL_WARNING_EVERY 60000 /* msec */
-#define AHEAD (8u << 20)    /* bytes that a reader may fall behind before the input waits, */
-#define AHEAD_WAIT 200      /* for this many msec at most */
+#define AHEAD (8u << 20)    /* bytes that a consumer may lag before the input pauses */
+#define AHEAD_WAIT 200      /* msec; the longest such pause */
 
 _Noreturn static void refuse(const char *directory, enum store_trouble trouble)
 {
@@ -299,7 +299,7 @@ static void tell_notices(struct spool *spool)
 		tell_notice(spool, &notice);
 }
 
-/* Gives the producer what was synced, and what it asked for. */
+/* Passes the synced batches and the results of disk reads to the producer. */
 static void pass_on(struct spool *spool, msec now)
 {
 	struct journal_batch batch;
@@ -320,10 +320,8 @@ static void pass_on(struct spool *spool, msec now)
 	}
 }
 
-/*
- * Each reader reads at its own pace, from the disk if necessary. But a reader that is nearly as fast as the input would make the
- * disk read as much as it writes, which slows both. So the input waits briefly, and only once, for a reader that falls behind.
- */
+/* Each consumer reads at its own pace, from the disk if necessary. But one that is nearly as fast as the input would make the
+ * disk read as much as it writes, which slows both. So the input pauses briefly, and only once, for a consumer that lags. */
 static void wait_for_readers(struct spool *spool, msec now)
 {
 	if (producer_behind(spool->producer) < AHEAD)

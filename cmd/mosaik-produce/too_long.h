@@ -1,12 +1,12 @@
 /*
- * too_long.h - what the user is told of records over the maximum that --on-long leaves out or cuts.
+ * too_long.h - warnings about records over --max-record that --on-long skips or truncates.
  */
 #ifndef PRODUCE_TOO_LONG_H
 #define PRODUCE_TOO_LONG_H
 
 #include "cmd/formats/framing.h"
 
-/* Tells of the first one, of the tenth, the hundredth and so on: a log may be full of them. told: 0 at first. */
+/* Warns about the 1st, 10th, 100th ... such record, because a log may be full of them. *warned: initially 0. */
 void too_long_tell(const struct record_reader *reader, uint64_t *told);
 void too_long_sum_up(const struct record_reader *reader);
 

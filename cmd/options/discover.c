@@ -8,7 +8,7 @@
 
 #include "cmd/options/options.h"
 
-/* Who runs them lets everybody begin there. They are asked only if --discover dht says so. */
+/* Public bootstrap routers of the BitTorrent DHT. They are contacted only with --discover dht. */
 #define PUBLIC_ROUTERS \
 	"router.bittorrent.com:6881,dht.transmissionbt.com:6881,dht.libtorrent.org:25401,router.utorrent.com:6881"
 
@@ -35,7 +35,7 @@ unsigned discover_read(const char *text)
 	return found;
 }
 
-/* If it is set and empty, nobody is asked. */
+/* If the variable is set and empty, no router is contacted. */
 const char *discover_routers(void)
 {
 	const char *routers = getenv("MOSAIK_DHT_ROUTERS");

@@ -1,12 +1,12 @@
 /*
- * discover.h - what --discover asks for: where nodes look for each other besides their own host and the peers of -p.
+ * discover.h - parses --discover: how nodes find peers, in addition to their own host and the peers of -p.
  */
 #ifndef CMD_SHARED_DISCOVER_H
 #define CMD_SHARED_DISCOVER_H
 
 enum discover_way { DISCOVER_MDNS = 1, DISCOVER_DHT = 2 };
 
-unsigned discover_read(const char *text); /* the ways in it; NULL: none. Ends the program if it is none of those that exist */
-const char *discover_routers(void); /* nodes of BitTorrent's DHT to begin with: MOSAIK_DHT_ROUTERS, or the usual public ones */
+unsigned discover_read(const char *text); /* returns a mask of discover_way, 0 for NULL; exits on an unknown name */
+const char *discover_routers(void); /* DHT bootstrap nodes: MOSAIK_DHT_ROUTERS, or BitTorrent's public routers */
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * history_text.h - histories of a group as operators read and type them.
+ * history_text.h - formats a group's history for operators, and parses the prefix of its id.
  */
 #ifndef CMD_SHARED_HISTORY_TEXT_H
 #define CMD_SHARED_HISTORY_TEXT_H

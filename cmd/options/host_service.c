@@ -16,7 +16,7 @@
 #define FOLDER "/run/mosaik"
 #define PATH_SIZE 4096
 
-/* NULL: we are the service. */
+/* Returns the service's runtime directory, or NULL if this process is the service. */
 static const char *folder(void)
 {
 	const char *own = getenv("MOSAIK_SERVICE_DIR");
@@ -64,7 +64,7 @@ bool host_service_token(const struct id *network, char out[LOCAL_TOKEN_SIZE])
 
 /* ---- for the service ---- */
 
-/* The group may read it, whatever the mask says, and nobody else, not even for a moment. */
+/* Writes the file atomically with mode 0640, regardless of the umask. Other users can never read it. */
 static bool put(const char *folder, const char *name, const char *line)
 {
 	char path[PATH_SIZE], temporary[PATH_SIZE];

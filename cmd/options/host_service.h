@@ -1,9 +1,9 @@
 /*
- * host_service.h - what the node that runs as a service leaves for the users of its host: the network's name, and where it listens.
- * Whoever may read its folder, as the group mosaik may, needs neither -n nor -p.
+ * host_service.h - a node that runs as a system service publishes the network secret and its address for local users. Users who
+ * can read its directory, such as the group mosaik, need neither -n nor -p.
  *
- *     /run/mosaik/network             as --network-file takes it
- *     /run/mosaik/<rendezvous id>     the node's token; who knows the network knows the name of this file
+ *      /run/mosaik/network             the network secret, in the format of --network-file
+ *      /run/mosaik/<rendezvous id>     the node's address; the file name is derived from the network secret
  */
 #ifndef CMD_HOST_SERVICE_H
 #define CMD_HOST_SERVICE_H
@@ -12,12 +12,12 @@
 
 #include "local/local.h"
 
-/* The file with the network's name, borrowed until the next call. NULL: there is none that we may read. */
+/* Returns the path of the file with the network secret, valid until the next call, or NULL if it is not readable. */
 const char *host_service_network(void);
-/* The token of the service, if it is in this network. */
+/* Reads the address of the service. Returns false if the service is not in this network. */
 bool host_service_token(const struct id *network, char out[LOCAL_TOKEN_SIZE]);
 
-/* For the service itself: leaves both where the manager of services says (RUNTIME_DIRECTORY), or does nothing. It removes them, too. */
+/* For the service: writes both files to $RUNTIME_DIRECTORY, if that is set. The service manager removes them. */
 void host_service_leave(const struct id *network, const struct dial *self);
 
 #endif

@@ -24,10 +24,8 @@ static bool folder_of(const struct id *name, char out[STATE_PATH_SIZE])
 	return home && *home && snprintf(out, STATE_PATH_SIZE, "%s/.local/state/mosaik/%s", home, hex) < STATE_PATH_SIZE;
 }
 
-/*
- * Whoever knows a network's id is a member, and a path stands in messages and backups, so the folder has a derived
- * name. Earlier releases named it by the id: such a folder is renamed, or used as it is if that fails.
- */
+/* The network id is a credential, and paths appear in messages and backups, so the directory has a derived name. Older versions
+ * used the id itself: such a directory is renamed, or used unchanged if the rename fails. */
 bool state_path(const struct id *network, const char *name, char out[STATE_PATH_SIZE])
 {
 	struct id derived = id_derive(network, bytes_of_text("state"));

@@ -1,5 +1,5 @@
 /*
- * state_directory.h - where programs keep what they need after a restart and nobody named a folder for.
+ * state_directory.h - the default directory for state that must survive a restart.
  */
 #ifndef CMD_STATE_FOLDER_H
 #define CMD_STATE_FOLDER_H
@@ -10,20 +10,15 @@
 
 #define STATE_PATH_SIZE 4096
 
-/*
- * Writes the path of a file or folder of that name for this network (NULL: of the folder for all of them):
- * $XDG_STATE_HOME/mosaik/NETWORK/<name>, else below
- * ~/.local/state. false: there is no home, or its path is too long. Creates nothing.
- */
+/* Formats the path $XDG_STATE_HOME/mosaik/NETWORK/<name>, by default under ~/.local/state. name: NULL for the network's
+ * directory. Returns false if there is no home directory or the path is too long. Creates nothing. */
 bool state_path(const struct id *network, const char *name, char out[STATE_PATH_SIZE]);
 
 /* Creates a directory and its missing parents, and syncs each new name. If it returns false, errno has the reason. */
 bool state_folder_make(const char *path);
 
-/*
- * Makes such a folder, with those above it, and locks it for as long as the descriptor that it returns is open. -1: it cannot be made,
- * or another process uses it (errno: EWOULDBLOCK).
- */
+/* Creates a directory and its parents, and locks it until the returned descriptor is closed. Returns -1 if it cannot be
+ * created, or if another process holds the lock (errno is EWOULDBLOCK). */
 int state_folder_take(const char *path);
 
 #endif

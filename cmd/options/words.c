@@ -41,7 +41,7 @@ bool words_split(struct word_list *words, const char *line)
 {
 	struct buffer word = {0};
 	char quote = '\0';
-	bool is_open = false;            /* a word is; it may be empty */
+	bool is_open = false;            /* inside a word, which may be empty */
 
 	for (; *line; line++) {
 		if (quote == '\0' && strchr(BLANKS, *line)) {
@@ -84,7 +84,7 @@ static struct bytes trimmed(struct bytes text)
 	return text;
 }
 
-/* "--name=value" for "name value". */
+/* Converts the line "name value" to the word "--name=value". */
 static bool add_option(struct word_list *words, struct bytes line)
 {
 	struct buffer option = {0};

@@ -1,5 +1,5 @@
 /*
- * words.h - text that holds the words of a command line: what follows --serve, and the file of --config.
+ * words.h - builds an argument vector from text: the argument of --serve, or the file of --config.
  */
 #ifndef CMD_WORDS_H
 #define CMD_WORDS_H
@@ -9,10 +9,10 @@
 #include "base/bytes.h"
 
 struct word_list {
-	char **word; /* the first is the program's name, the last NULL. Whoever parses them may change their order */
-	int count; /* without that NULL */
+	char **word; /* like argv: the program's name first, NULL last. A parser may permute it */
+	int count; /* excluding the NULL */
 	size_t capacity;
-	char **owned; /* the same, as they came */
+	char **owned; /* the same strings in their original order */
 	size_t owned_capacity;
 };
 
@@ -20,14 +20,12 @@ void words_begin(struct word_list *words, const char *program);
 void words_add(struct word_list *words, struct bytes word); /* copied */
 void words_fini(struct word_list *words);
 
-/* Adds the words of a line: between blanks, or inside '...' or "..."; \ takes the next character as it is. false: a quote is open. */
+/* Splits a line at blanks, with shell-like '...', "..." and \ quoting. Returns false if a quote is not closed. */
 bool words_split(struct word_list *words, const char *line);
 
-/*
- * Adds the options of a file: one a line, its long name and, after a blank or =, its value as it stands there. Blank lines, and those
- * that begin with #, say nothing. Lines may end with CR LF, and a byte-order mark may come first. Returns 0, or the number of the first
- * line that is no option.
- */
+/* Adds the options of a file. Each line has a long option name and, after a blank or =, its literal value. Blank lines and
+ * lines that start with # are ignored. CR LF and a leading byte-order mark are accepted. Returns 0, or the number of the first
+ * invalid line. */
 unsigned words_of_file(struct word_list *words, struct bytes text);
 
 #endif

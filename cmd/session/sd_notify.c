@@ -21,7 +21,7 @@ void manager_tell(const char *state)
 		return;
 	memcpy(manager.sun_path, path, size);
 	if (path[0] == '@')
-		manager.sun_path[0] = '\0';      /* an abstract name */
+		manager.sun_path[0] = '\0';      /* the abstract socket namespace */
 	fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	if (fd < 0)
 		return;

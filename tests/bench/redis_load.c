@@ -1,11 +1,11 @@
 /*
- * redis_load.c - many clients of redis at once, as map_load measures ours.
+ * redis_load.c - a load generator with many concurrent Redis clients, for comparison with map_load.
  *
- *     redis_load --to HOST:PORT [--clients 64] [--for 5] [--warm 1] [--keys 10000] [--size 100] [--get]
+ *      redis_load --to HOST:PORT [--clients 64] [--for 5] [--warm 1] [--keys 10000] [--size 100] [--get]
  *
- * Prints `RATE P50 P99`: operations a second, and microseconds. A put is SET and WAIT 2 in one write: it is over when two
- * replicas have it. WAIT holds up its connection, so each client has one of its own. --get: GET, of which nobody knows whether
- * it is the newest. Keys are taken as map_load takes them.
+ * Prints `RATE P50 P99`: operations per second, and latencies in microseconds. A put is SET and WAIT 2 in one write, and
+ * completes when two replicas have it. WAIT blocks its connection, so each client has its own. --get sends GET, which is not a
+ * linearizable read. Keys are chosen as in map_load.
  */
 #include <poll.h>
 #include <stdbool.h>
@@ -20,8 +20,8 @@
 
 struct client {
 	gnutls_session_t session;
-	uint64_t began;              /* 0: it asks nothing */
-	size_t lines;                /* of the answer that are still to come */
+	uint64_t began;              /* 0: no request in flight */
+	size_t lines;                /* remaining lines of the response */
 };
 
 struct load {

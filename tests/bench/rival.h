@@ -1,5 +1,5 @@
 /*
- * rival.h - what the loads for other servers have in common: options, and connections with TLS 1.3 and AES-128-GCM.
+ * rival.h - shared by the load generators for other servers: options, and connections with TLS 1.3 and AES-128-GCM.
  */
 #ifndef BENCH_RIVAL_H
 #define BENCH_RIVAL_H

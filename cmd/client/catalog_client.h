@@ -1,13 +1,13 @@
 /*
- * catalog_client.h - a network, seen from outside. A guest joins nothing: it asks one member for the catalog, once or again and again.
+ * catalog_client.h - fetches a network's catalog from one node, once or repeatedly, without joining the network.
  *
- *     guest_open(&guest);
- *     if (guest_ask(&guest))                        waits for the answer
- *             status = print(guest_catalog(&guest));
- *     return guest_close_or_fail(&guest, status);   if nobody answered, the user is told why
+ *      catalog_client_open(&client);
+ *      if (catalog_client_fetch(&client))                      blocks until the response arrives
+ *              status = print(catalog_client_catalog(&client));
+ *      return catalog_client_close_or_fail(&client, status);   prints an error if no node responded
  *
- * Calls that wait run the event loop meanwhile, so they must not come from a callback. -W, INT, TERM and HUP end every wait:
- * go to guest_close then.
+ * Blocking calls run the event loop, so they must not be called from a callback. -W, INT, TERM and HUP cancel the client: every
+ * blocking call then fails, and the caller must close it.
  */
 #ifndef CMD_GUEST_H
 #define CMD_GUEST_H
@@ -16,72 +16,70 @@
 
 struct guest {
 	/* Filled in by the caller. */
-	struct common common;        /* a copy of the settings', so that one question can go elsewhere than the others */
-	bool patient;                /* if nobody is there or nobody answers, ask again until -W has passed */
-	msec patient_until;          /* and until then in any case, if that is later than -w */
-	bool is_bulky;               /* much is asked of members of groups: they get connections of their own, with large packets */
-	bool stays;                  /* keep the link: later questions then bring only what changed */
-	bool is_silent;              /* the caller itself tells the user that nobody answers */
-	bool names_tried;            /* if nobody answers, the line that says so names the peers of -p */
-	const char *named_by;        /* where they come from, if not from -p; NULL */
-	int *signalled;              /* INT, TERM and HUP are noted here, and end no wait; NULL: they do */
+	struct common common;        /* a copy, so that one client can use other peers than the rest of the program */
+	bool patient;                /* if no node is found or responds, retry until -W expires */
+	msec patient_until;          /* retry at least until this time, even if -w expires earlier */
+	bool is_bulky;               /* for bulk traffic: group members get dedicated connections with large packets */
+	bool stays;                  /* keep the link open, so that later fetches are incremental */
+	bool is_silent;              /* do not warn while no node responds; the caller does */
+	bool names_tried;            /* if no node responds, the error message lists the peers of -p */
+	const char *named_by;        /* the source of those peers, if not -p; may be NULL */
+	int *signalled;              /* if not NULL, INT, TERM and HUP are stored here and do not cancel the client */
 
-	/* State of the questions. */
+	/* Request state. */
 	struct session session;
 	struct runtime *runtime;     /* of the session */
 	struct node *node;
 	bool under_way;
-	msec ask_at;                 /* when the next question is due; MSEC_NEVER: not before guest_ask_at */
-	msec silent_since;           /* the last answer; before the first, the first question */
-	enum error failure;          /* why the last question failed */
-	bool nobody;                 /* there was nobody to ask */
-	bool is_told;                /* the user was told that nobody answers */
+	msec ask_at;                 /* time of the next request; MSEC_NEVER: none is scheduled */
+	msec silent_since;           /* time of the last response, or of the first request */
+	enum error failure;          /* why the last request failed */
+	bool nobody;                 /* no node was found to send the request to */
+	bool is_told;                /* the warning that no node responds was printed */
 	size_t answers;
-	struct id member;            /* the one that answered last */
-	bool is_compared;            /* the question under way asks only for changes */
-	struct id only;              /* who is asked; zero: any member */
+	struct id member;            /* the node that responded last */
+	bool is_compared;            /* the request in flight is for changes only */
+	struct id only;              /* the only node to contact; zero: any node */
 
-	/* State of the waiting. */
-	int over;                    /* why every wait has ended: EXIT_DEADLINE, 128 + a signal, ...; 0: it has not */
-	bool has_fact;               /* the loop has found one, and it was not taken yet */
+	/* Wait state. */
+	int over;                    /* why the client was cancelled: EXIT_DEADLINE, 128 + a signal, ...; 0: not cancelled */
+	bool has_fact;               /* `fact` holds a fact that the caller has not read yet */
 	struct node_fact fact;
-	bool takes;                  /* the loop need not sleep if there is a fact */
-	msec due;                    /* when to look again though nothing has happened */
+	bool takes;                  /* a pending fact keeps the loop from sleeping */
+	msec due;                    /* when the current wait times out */
 };
 
-/* The first question is under way on return. Ends the process if the node cannot start. */
+/* The first request is in flight on return. Exits if the node cannot start. */
 void guest_open(struct guest *guest);
-/* Leaves in good order and closes everything. Returns the exit status, or dies of the signal that ended the waits. */
+/* Shuts down gracefully. Returns the exit status, or re-raises the signal that cancelled the client. */
 int guest_close(struct guest *guest, int status);
-/* The same, but if nobody has ever answered, says so and exits. */
+/* Like catalog_client_close, but prints an error and exits if no node ever responded. */
 int guest_close_or_fail(struct guest *guest, int status);
-/* After guest_close: says why there was no answer, and exits with this status. */
+/* Prints why no node responded, and exits with this status. Call it after catalog_client_close. */
 _Noreturn void guest_fail(const struct guest *guest, int status);
 
-/* Waits for the next answer, which fills in the catalog. false: there will be none; guest->over says why. */
+/* Blocks until the next response has updated the catalog. Returns false if the client is cancelled; `over` has the reason. */
 bool guest_ask(struct guest *guest);
-/* Asks again at that time, for guest_next to report. */
+/* Schedules the next request. catalog_client_next reports its outcome. */
 void guest_ask_at(struct guest *guest, msec at);
 const struct catalog *guest_catalog(const struct guest *guest);
-/* Asks this peer only; before guest_open. token: any form of -p, borrowed. */
+/* Contacts only this peer. Call it before catalog_client_open. token: any form that -p accepts; borrowed. */
 void guest_only(struct guest *guest, char **token);
-/* From now on asks this peer of the catalog, also if it is behind a NAT, and keeps the link. After an answer. */
+/* After a response: sends later requests to this peer of the catalog, even behind a NAT, and keeps the link open. */
 void guest_turn_to(struct guest *guest, const struct id *peer);
-/* Warns that nobody answers yet, and says why. */
+/* Warns that no node has responded yet, with the reason. */
 void guest_warn(const struct guest *guest);
 
 /* ---- for callers that wait for more than the catalog ---- */
 
 enum guest_news { GUEST_NOTHING, GUEST_LISTED, GUEST_FAILED, GUEST_FACT };
 
-/* What has happened, one thing a call. Does not wait. *fact is filled in for GUEST_FACT. */
+/* Returns the next event without blocking. *fact is filled in for CATALOG_CLIENT_FACT. */
 enum guest_news guest_next(struct guest *guest, struct node_fact *fact);
-/*
- * Sleeps until something may have happened, or until that time. With `takes`, news that nobody has taken yet count, too. false: the
- * waits have ended.
- */
+/* Blocks until there may be an event, or until `until`. With `wakes_on_fact`, an unread fact also ends the wait. Returns false
+ * if the client is cancelled. */
 bool guest_sleep(struct guest *guest, bool takes, msec until);
-/* Ends the waits with this status. Only the first call counts. */
+/* Cancels the client with this exit status. Only the first call has an effect. */
 void guest_end(struct guest *guest, int status);
 msec guest_now(const struct guest *guest);
 

@@ -9,9 +9,9 @@
 #include "cmd/options/group_name.h"
 #include "cmd/options/near.h"
 
-#define GROUPS_MAX 16 /* of one name; any more of them are not looked at */
+#define GROUPS_MAX 16 /* with one name; further groups are ignored */
 
-/* What makes a member the better one to ask. */
+/* The member with the highest sum is preferred. */
 enum { RANK_ANY = 1, RANK_NEAREST = 2, RANK_CURRENT = 4, RANK_MACHINE = 8 };
 
 struct find_search {
@@ -22,7 +22,7 @@ struct find_search {
 	size_t count;
 };
 
-/* Notes names that are similar but not meant, for a user who does not find the one that was meant. */
+/* Records a similar name, as a suggestion in case the wanted name is not found. */
 static void note_other(struct find_search *search, const char *listed)
 {
 	const struct find_wish *wish = search->wish;
@@ -100,7 +100,7 @@ static void look_at(struct find_search *search, const struct card *card, const s
 	group->peer = card->peer;
 }
 
-/* Of several groups, only those count that have a member left to ask. */
+/* Chooses among the groups that still have an untried member. */
 static void choose(struct find_search *search)
 {
 	struct find_result *result = search->result;
@@ -137,7 +137,7 @@ void find_member(const struct catalog *catalog, const struct find_wish *wish, st
 		for (size_t i = 0; i < card->groups.count; i++)
 			look_at(&search, card, &card->groups.id[i]);
 	}
-	/* Mostly there is one. */
+	/* The usual case is a single group. */
 	out->group = search.group[0];
 	out->outcome = out->group.rank > 0 ? FIND_MEMBER : FIND_NOBODY;
 	if (search.count > 1 || wish->needs_machine)

@@ -1,19 +1,19 @@
 /*
- * remote.h - a group elsewhere, asked from outside. A member is found in the catalog, both sides prove the key, and then
- * questions go to it one after the other, as to a file:
+ * remote.h - a blocking client of a group. It finds a member in the catalog, both sides prove that they have the group key, and
+ * requests are then sent one at a time:
  *
- *     struct remote *remote = remote_find(&wanted);
+ *      struct remote *remote = remote_find(&wanted);
  *
- *     error = remote_ask(remote, &request, &answer);
- *     status = error == OK ? print(answer.bytes) : remote_outcome(remote, error);
- *     return remote_free(remote, status);
+ *      error = remote_ask(remote, &request, &answer);
+ *      status = error == OK ? print(answer.bytes) : remote_outcome(remote, error);
+ *      return remote_free(remote, status);
  *
- * If two groups fit, the one that has a leader is asked; if both have one, neither is, and the user has to say which.
- * If a member cannot be reached, the next one is tried. If it hears no leader but another one does, a read moves there. -W, INT,
- * TERM and HUP end every wait: the calls then fail, and the way to remote_free is all that is left.
+ * If two groups match, the one with a leader is used; if both have a leader, the user must choose. The client fails over to the
+ * next member if one is unreachable. A read also fails over if its member has no leader and another member has one. -W, INT,
+ * TERM and HUP cancel the client: all calls then fail, and the caller must call remote_free.
  *
- * Calls that wait run the event loop meanwhile, so they must not come from a callback. Whoever waits for something else must do it
- * in remote_wait, or the link dies after a minute.
+ * Blocking calls run the event loop, so they must not be called from a callback. Use remote_wait to wait for anything else;
+ * otherwise the link times out after a minute.
  */
 #ifndef CMD_REMOTE_H
 #define CMD_REMOTE_H
@@ -23,10 +23,10 @@
 
 struct remote;
 
-/* Which members may be asked while the group has conflicting histories. */
+/* Which members may be used while the group has conflicting histories. */
 enum remote_access {
 	REMOTE_SERVING,                  /* those of the history that serves clients */
-	REMOTE_PREFER_SERVING,           /* any other, if none of those can be reached */
+	REMOTE_PREFER_SERVING,           /* also others, if no member of the serving history is reachable */
 	REMOTE_ANY_HISTORY
 };
 
@@ -35,114 +35,101 @@ struct remote_wanted {               /* borrowed until remote_free */
 	const char *kind;                /* "group", "map", ...: see group_name.h */
 	const char *name;
 	const char *key_path;            /* -k; NULL: none */
-	const char *missing;             /* says that nobody has it, in place of the usual words, also to who waits; NULL */
-	const char *named_by; /* where the peers of common come from if not from -p, for who hears that none answers; NULL */
-	const char *types;               /* ask only a group that is listed with these; NULL: any */
-	const char *id;                  /* --id: ask only a group whose id begins so; NULL: any */
-	const char *history; /* --history: ask only members of the history whose id begins so; NULL: see `access` */
+	const char *missing;             /* replaces the message that the group was not found, also while waiting; may be NULL */
+	const char *named_by; /* for error messages: the source of common->peers, if not -p; may be NULL */
+	const char *types;               /* use only a group that is listed with these types; NULL: any */
+	const char *id;                  /* --id: use only a group whose id has this prefix; NULL: any */
+	const char *history; /* --history: use only the history whose id has this prefix; NULL: see `access` */
 	enum remote_access access;
-	bool needs_machine; /* for questions to the state machine, and for commands, whose results it gives */
-	bool waits; /* for a group that is not there yet, as if -w had no end */
-	bool is_local; /* -L: what the member has is good enough, also if it hears no leader */
-	bool writes; /* something is to be changed: if no member is ever asked, it certainly was not */
-	bool is_brief; /* a few small messages: then there is one connection for the catalog and the group */
-	bool stays; /* if the member goes away, wait for another one as long as -W allows, not for seconds only */
+	bool needs_machine; /* the member must run the state machine, to answer queries and return command results */
+	bool waits; /* wait indefinitely for the group to appear, regardless of -w */
+	bool is_local; /* -L: accept the member's local state, even if it has no leader */
+	bool writes; /* the caller will write; if no request is ever sent, the failure is reported as definite */
+	bool is_brief; /* only a few small messages, so the catalog and the group share one connection */
+	bool stays; /* if the member is lost, wait for another until -W expires, instead of a few seconds */
 };
 
-/*
- * Waits for a member. If there is none, tells the user why, and ends the process. wanted->types: on return those of the
- * group that was found, as its members list them; borrowed until remote_free.
- */
+/* Blocks until a member is connected. If there is none, prints an error and exits. Sets wanted->types to the types of the group
+ * that was found, as its members list them; borrowed until remote_free. */
 struct remote *remote_find(struct remote_wanted *wanted);
-/* Leaves and closes everything. Returns the exit status, or dies of the signal that ended the waits. */
+/* Shuts down and frees the client. Returns the exit status, or re-raises the signal that cancelled it. */
 int remote_free(struct remote *remote, int status);
 
 struct runtime *remote_runtime(struct remote *remote); /* for stdin, stdout and CMD, whose events end remote_wait */
 struct session *remote_session(struct remote *remote);
-const struct catalog *remote_catalog(const struct remote *remote); /* of the last look for a member */
+const struct catalog *remote_catalog(const struct remote *remote); /* as of the last search for a member */
 /*
  * Whether every listed member has these capabilities (enum skill). Prints nothing. After it has returned true, no member
  * without them is dialled.
  */
 bool remote_has_capabilities(struct remote *remote, uint64_t skills);
-/* The same question, but members without the capabilities may still be dialled later. */
+/* Like remote_has_capabilities, but members without the capabilities may still be dialled later. */
 bool remote_members_have(const struct remote *remote, uint64_t skills);
-/* Whether the member that is asked now has these capabilities. */
+/* Whether the current member has these capabilities. */
 bool remote_member_has(const struct remote *remote, uint64_t skills);
 void remote_require(struct remote *remote, uint64_t skills); /* no member without them is dialled from now on */
-/* Whether every member that is listed understands this: enum skill. If not, tells the user. */
+/* Like remote_has_capabilities, but prints an error if it returns false. */
 bool remote_understands(struct remote *remote, uint64_t skill);
-/* From now on INT, TERM and HUP are noted in *number, and end no wait: they are meant for a command of ours. */
+/* From now on INT, TERM and HUP are stored in *number, for forwarding to a child command, and do not cancel the client. */
 void remote_heed(struct remote *remote, int *number);
 
-/* ---- one question ---- */
+/* ---- single requests ---- */
 
-/*
- * Asks, and waits for the answer. A strong read moves to a member that hears a leader. What was certainly not done is asked
- * again as long as -w allows. *answer is borrowed until the next call. Returns what client.h says about CLIENT_RESULT, or
- * ERROR_CANCELLED if the waits have ended. Events that come meanwhile are kept for remote_take.
- */
+/* Sends a request and blocks until the response. A linearizable read fails over to a member that has a leader. A request that
+ * definitely had no effect is retried as long as -w allows. *answer is borrowed until the next call. Returns the reason of the
+ * CLIENT_RESULT (client.h), or ERROR_CANCELLED. Events that arrive meanwhile are queued for remote_take. */
 MUST_CHECK enum error remote_ask(struct remote *remote, const struct client_request *request, struct client_fact *answer);
-/*
- * Asks these peers, and all that list the group, what they say about it: see troubles.h. This is the last question: afterwards there is only remote_free.
- */
+/* Fetches the group's faults (troubles.h) from these peers and all nodes that list it. Only remote_free may follow. */
 void remote_ask_troubles(struct remote *remote, const struct id *peer, size_t count, struct troubles *out);
-/* Asks for the histories of the group; the member needs SKILL_HISTORIES. Returns the exit status, as remote_outcome does. */
+/* Fetches the histories of the group; the member needs SKILL_HISTORIES. Returns the exit status, as remote_outcome does. */
 int remote_histories(struct remote *remote, struct client_histories *out);
-/* Tells the user what went wrong, if anything. Returns the exit status. */
+/* Prints an error unless `reason` is OK. Returns the exit status. */
 int remote_outcome(const struct remote *remote, enum error reason);
-/* The same for an answer that is not what it should be. */
+/* Like remote_outcome, for a malformed response. */
 int remote_malformed(void);
 
-/* ---- what is followed ---- */
+/* ---- following events ---- */
 
-/*
- * Every event from this position on comes once and in order, whichever member tells it. If no member knows them all any more, an
- * EVENT_RESET comes: its position is the last one of those that are missing. from 0: only what happens from now on, and what
- * happens while no member is up is not told. filter: as in client.h, copied. One thing can be followed at a time.
- */
+/* Delivers every event from position `from` on, once and in order, across failovers. If no member retains all of them, delivers
+ * an EVENT_RESET with the position of the last missing event. With `from` 0, only new events are delivered, and events that
+ * occur while no member is connected are lost. filter: see client.h; copied. Only one follow can be active. */
 void remote_follow(struct remote *remote, enum follow_what what, uint64_t from, struct bytes filter);
-/* Follows nothing any more. This takes a new link; the next question waits for it. */
+/* Stops following. This needs a new link, and the next request waits for it. */
 void remote_unfollow(struct remote *remote);
 
-/*
- * Takes what has come: CLIENT_EVENT; CLIENT_RESULT of remote_send; CLIENT_ROOM; CLIENT_UP: another member is up, so what was sent
- * and not answered is void. *fact is borrowed until the next call. remote_take does not wait; remote_next waits until that time.
- * false: there is nothing, or the waits have ended.
- */
+/* Returns the next fact: CLIENT_EVENT, the CLIENT_RESULT of a remote_send, CLIENT_ROOM, or CLIENT_UP. CLIENT_UP means a
+ * failover: unanswered requests will get no response. *fact is borrowed until the next call. remote_take does not block;
+ * remote_next blocks until `until`. Both return false if there is no fact or the client is cancelled. */
 bool remote_take(struct remote *remote, struct client_fact *fact);
 bool remote_next(struct remote *remote, msec until, struct client_fact *fact);
-/*
- * Sleeps until something may have happened, here or at a descriptor of the runtime's loop, or until that time. With `takes`, what
- * has come already counts, too. false: the waits have ended.
- */
+/* Blocks until there may be an event, here or on a descriptor of the runtime's loop, or until `until`. With `wakes_on_fact`, an
+ * unread fact also ends the wait. Returns false if the client is cancelled. */
 bool remote_wait(struct remote *remote, bool takes, msec until);
-bool remote_is_over(const struct remote *remote); /* the waits have ended */
+bool remote_is_over(const struct remote *remote);
 
-/* ---- many questions at once ---- */
+/* ---- pipelined requests ---- */
 
-/* Sends a request, which is not repeated. Returns its ticket. 0: there is no room, or no member is up; try again after a fact. */
+/* Sends a request without retries. Returns its ticket, or 0 if there is no room or no member; try again after a fact. */
 uint64_t remote_send(struct remote *remote, const struct client_request *request);
-/*
- * true: what is asked or sent from now on may be carried out twice. If the member is silent, another one is looked for, and CLIENT_UP comes.
- */
+/* Sets whether later requests may safely be executed twice. If so, the client fails over from an unresponsive member, and
+ * delivers CLIENT_UP. */
 void remote_repeats(struct remote *remote, bool repeats);
-/* The last question of remote_ask was asked more than once, and what was answered may be about a copy. */
+/* Whether the last remote_ask sent its request more than once, so that the response may be that of a duplicate. */
 bool remote_was_repeated(const struct remote *remote);
-/*
- * To be called with the outcome of the only question that is open. Returns whether it certainly had no effect, and -w allows to ask
- * again: CLIENT_UP then comes from the next member.
- */
+/* Call it with the outcome of the only request in flight. Returns true if the request definitely had no effect and -w allows a
+ * retry; the next member then delivers CLIENT_UP. */
 bool remote_retry(struct remote *remote, enum error reason);
-/* Goes to another member that has not failed us, and waits for it. false: there is none, and the present one stays. */
+/* Fails over to a member that has not been tried yet. Returns false, and keeps the current member, if there is none. */
 bool remote_move(struct remote *remote);
 
 msec remote_started(const struct remote *remote);
-/* Moves the end of -W. */
+/* Replaces the deadline of -W. */
 void remote_deadline(struct remote *remote, msec at);
 msec remote_now(const struct remote *remote);
 
-/* Reads the group's status from an answer or event. If it is malformed, the user is told. Release *out with client_status_fini. */
+/*
+ * Decodes the group's status from a response or event; prints an error if it is malformed. Free *out with client_status_fini.
+ */
 MUST_CHECK enum error remote_status(const struct client_fact *fact, struct client_status *out);
 
 #endif

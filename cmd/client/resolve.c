@@ -1,7 +1,7 @@
 /*
  * resolve.c - see resolve.h.
  *
- * The order is repeated until the history is gone, because it lapses and because the history may change its leader.
+ * The discard request is repeated until the history is gone, because it expires and the history's leader may change.
  */
 #include "cmd/client/resolve.h"
 
@@ -106,7 +106,7 @@ static int step(struct resolution *resolution)
 	resolution->target = *target;
 	error = remote_ask(resolution->remote,
 		&(struct client_request){.kind = REQUEST_ADMIN, .verb = VERB_DISCARD, .peer = target->lineage}, &answer);
-	/* Once an order was accepted, a refusal no longer means that nothing was changed. */
+	/* Once a request was accepted, a refusal no longer means that nothing was changed. */
 	if (error != OK && (!resolution->is_ordered || error == ERROR_CANCELLED))
 		return refuse_order(resolution, error);
 	resolution->is_ordered = true;

@@ -18,7 +18,7 @@ uint64_t resume_again(struct resume *resume)
 bool resume_takes(struct resume *resume, uint64_t version)
 {
 	if (version < resume->at)
-		return false;      /* this member is behind the last one, and repeats what it catches up with */
+		return false;      /* this member lags the previous one, and replays changes as it catches up */
 	if (version > resume->at) {
 		*resume = (struct resume){.at = version, .told = 1};
 		return true;

@@ -1,14 +1,13 @@
 /*
- * resume.h - the place in the changes of a group, so that each change is told once although members come
- * and go.
+ * resume.h - a cursor in the changes of a group, which deduplicates changes after a failover.
  *
- * One command may change many things. All its changes have the same version, and come in the same order from every
- * member. So a place is a version, and how many changes of that version were told.
+ * One command may cause many changes. They all have the same version, and every member sends them in the same order. The cursor
+ * is therefore a version and the number of changes of that version that were delivered.
  *
- *      resume_init(&resume, first version wanted)
- *      follow from resume_again(&resume)            for every new member
- *      resume_takes(&resume, version)               for each change that comes: false, it was told before
- *      resume_reset(&resume, version)               the member cannot tell the changes up to that version
+ *       resume_init(&resume, first version wanted)
+ *       follow from resume_restart(&resume)          for every new member
+ *       resume_accept(&resume, version)              for each change received; false: it is a duplicate
+ *       resume_reset(&resume, version)               the member no longer has the changes up to that version
  */
 #ifndef CMD_RESUME_H
 #define CMD_RESUME_H
@@ -17,9 +16,9 @@
 #include <stdint.h>
 
 struct resume {
-	uint64_t at;         /* version of the last change that was told, or the first one wanted */
-	uint64_t told;       /* how many changes of that version were told */
-	uint64_t skip;       /* how many of them the present member will repeat */
+	uint64_t at;         /* version of the last change delivered, or the first one wanted */
+	uint64_t told;       /* changes of that version that were delivered */
+	uint64_t skip;       /* duplicates still expected from the current member */
 };
 
 void resume_init(struct resume *resume, uint64_t first);

@@ -1,9 +1,8 @@
 /*
  * status.c - see status.h.
  *
- * `status` first asks for a strong read, because a member that has just come back knows less than is committed. If the
- * read fails, as in a minority, status prints what the member sees and says that this is not confirmed. --local skips
- * the read.
+ * `status` starts with a linearizable read, because a member that has just restarted may lag. If the read fails, as it does
+ * without a quorum, status prints the member's local view and marks it as not confirmed. --local skips the read.
  */
 #include "cmd/client/status.h"
 
@@ -16,12 +15,12 @@
 #include "cmd/io/listing.h"
 #include "cmd/options/printed.h"
 
-#define BARRIER_WITHIN 1000   /* msec; a group that can answer strong reads needs a fraction of that */
+#define BARRIER_WITHIN 1000   /* msec; a healthy group answers a linearizable read much faster */
 
 struct looking {
 	const struct status_wish *wish;
 	struct remote *remote;
-	const struct catalog *catalog; /* says what hosts are called */
+	const struct catalog *catalog; /* for host names */
 	bool wants_barrier;            /* first make sure that the member is up to date */
 	bool confirmed;                /* it is up to date */
 };
@@ -65,7 +64,8 @@ static const char *yes_no(bool yes)
 	return yes ? "yes" : "no";
 }
 
-/* Also members that are down are asked: a node may be there, and not serve the store. Whoever follows goes on with the same link. */
+/* Members that are down are queried too: their node may run without serving the store. Skipped when following, which needs the
+ * link. */
 static struct troubles find_troubles(const struct looking *looking, const struct client_status *answer)
 {
 	struct troubles troubles = {.count = 0};
@@ -240,7 +240,7 @@ static int print_leader(const struct client_status *answer)
 	return printed(EXIT_YES);
 }
 
-/* ---- asking ---- */
+/* ---- requests ---- */
 
 static int print(const struct looking *looking, const struct client_status *answer)
 {
@@ -279,7 +279,7 @@ static int show_once(struct looking *looking, struct remote *remote)
 	return result;
 }
 
-/* Waits until a member tells how the group is. Returns EXIT_YES, or the exit status if nothing more will come. */
+/* Waits for the next status event. Returns EXIT_YES, or the exit status if no more events will arrive. */
 static int hear(struct remote *remote, struct client_status *out)
 {
 	struct client_fact fact;
@@ -293,7 +293,7 @@ static int hear(struct remote *remote, struct client_status *out)
 	return remote_outcome(remote, ERROR_CANCELLED);
 }
 
-/* Prints what changes. A leader is printed only when it is another one. Returns the exit status. */
+/* Prints every change; `leader` prints only changes of the leader. Returns the exit status. */
 static int show_changes(const struct looking *looking, struct remote *remote)
 {
 	struct id last_leader = {{0}};

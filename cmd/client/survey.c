@@ -1,8 +1,8 @@
 /*
  * survey.c - see survey.h.
  *
- *     wanted ---> a few at a time: dialled, or asked on the link of last time ---> told ... ended
- *                                                                             \-> failed, or too slow: forgotten
+ *      WANTED ---> OPEN (at most IN_FLIGHT_MAX; an existing link is reused) ---> on_item ... on_end ---> IDLE
+ *                                                                           \-> failed or timed out: dropped
  */
 #include "cmd/client/survey.h"
 
@@ -141,7 +141,7 @@ void survey_ask(struct survey *survey, msec within)
 			if (fact.kind == NODE_REPORT)
 				hear(survey, &fact.report);
 			blob_drop(fact.report.message);
-			blob_drop(fact.client_fact.message);     /* of a link that the caller needs no more */
+			blob_drop(fact.client_fact.message);     /* from a link that the caller no longer needs */
 		}
 		ask_more(survey);
 	} while (survey->open > 0 && guest_now(survey->guest) < until && guest_sleep(survey->guest, true, until));

@@ -9,13 +9,13 @@
 #include "base/memory.h"
 #include "cmd/client/survey.h"
 
-#define WITHIN 500               /* msec; a node that is stopped does not answer */
-#define FEW 64     /* nodes that are all asked; of more, those that say that they are there to stay */
+#define WITHIN 500               /* msec; a suspended node never responds */
+#define FEW 64     /* up to this many nodes, all are queried; above it, only bootstrap nodes */
 
 struct asking {
 	struct troubles *troubles;
 	const struct catalog *catalog;
-	char begins[ENTRY_NAME_MAX + 16];    /* what is said about the store: "map 'conf' " */
+	char begins[ENTRY_NAME_MAX + 16];    /* of the faults of this store: "map 'conf' " */
 };
 
 void troubles_add(struct troubles *troubles, const struct catalog *catalog, const struct id *peer, struct bytes text)

@@ -1,5 +1,5 @@
 /*
- * troubles.h - stores that a node should serve and cannot, or whose data was found damaged: nodes say so when they are asked.
+ * troubles.h - collects the faults that nodes report for a store: it cannot be served, or its data was found damaged.
  */
 #ifndef CMD_CLIENT_TROUBLES_H
 #define CMD_CLIENT_TROUBLES_H
@@ -11,20 +11,18 @@ struct troubles {
 	size_t count, capacity;
 };
 
-/* Adds what a peer says. It is called by its host's name, if it has one. */
+/* Adds a peer's fault, prefixed with its host name or, if it has none, its short id. */
 void troubles_add(struct troubles *troubles, const struct catalog *catalog, const struct id *peer, struct bytes text);
-void troubles_clear(struct troubles *troubles);   /* also releases it */
+void troubles_clear(struct troubles *troubles);   /* also frees the memory */
 
-/*
- * Asks these peers about one store, all at once and not for long; peer NULL: the nodes that serve stores. The guest has an answer
- * already. What else comes for it meanwhile is dropped.
- */
+/* Queries these peers about one store, concurrently and with a short timeout; `peer` NULL: the nodes that serve stores. The
+ * catalog client must have fetched the catalog. Its other facts are dropped meanwhile. */
 struct troubles_about {
 	const char *kind, *name;
 	const struct id *peer;
 	size_t count;
 	const struct id
-		*group; /* with `peer`: the nodes that list this group are asked too, as they may be in another history */
+		*group; /* with `peer`: also query the nodes that list this group, which may be in another history */
 };
 void troubles_ask(struct troubles *troubles, struct guest *guest, const struct troubles_about *about);
 

@@ -66,7 +66,7 @@ static void start_next_life(struct group *group)
 		group_reborn(group, &ending.next);
 		return;
 	}
-	/* An owner that has seen commands must learn that positions restart, even if our replica is empty just now. */
+	/* An owner that has seen commands must be notified that positions restart, even if our replica is empty now. */
 	if (group_is_known(group)) {
 		fact = group_tell(group, GROUP_DISSOLVED);
 		fact->lineage = ending.next;

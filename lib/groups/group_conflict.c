@@ -158,10 +158,9 @@ static void send_profile(struct group *group, const struct id *peer, const struc
 	buffer_fini(&encoded);
 }
 
-/*
- * An older member gives way on a STATEMENT without any veto, so we apply the veto for it. To a history that is only allowed
- * because it is empty, we state the least strength that beats an empty one: it then stays if it has taken a command since.
- */
+/* An older member gives way on a STATEMENT without any veto, so we apply the veto for it. If its history may give way only
+ * because it is empty, we state the lowest position that beats an empty history. It then stays if it has since gained a
+ * command. */
 static void send_statement(struct group *group, const struct group_peer *peer, const struct profile *ours)
 {
 	struct group_message message = {.kind = MESSAGE_STATEMENT, .lineage = ours->lineage, .index = ours->position};
@@ -233,7 +232,7 @@ static void send_unconfirmed(struct group *group)
 
 /* ---- conflicts ---- */
 
-/* A member that has received nothing from its history, or has not stored its beginning yet, cannot describe it. */
+/* A member that has received nothing from its history, or has not stored its bootstrap yet, cannot describe it. */
 static bool can_describe(const struct group *group)
 {
 	return !group->lineage.always_merges && !group->unborn && raft_last(group->raft) > 0;
@@ -246,7 +245,7 @@ static void set_redirects(struct group *group, bool redirects)
 	if (redirects == group->redirects)
 		return;
 	group->redirects = redirects;
-	/* Time stands still in a history that does not serve: its leases cannot be renewed. */
+	/* Leases do not expire in a history that redirects, because clients cannot renew them. */
 	if (state->ops->idle != NULL) {
 		handle_void(&group->handle, GROUP_DUE_TICKET);
 		state->ops->idle(state->self);
@@ -495,7 +494,7 @@ static void receive_statement(struct group *group, const struct group_message *m
 	hear(group, &other, LINEAGE_ESTIMATED | (message->number != 0 ? LINEAGE_RELAYED : 0));
 }
 
-/* An older member also sends DISSOLVED when it has merely given up on our history by itself. */
+/* An older member also sends DISSOLVED when it has abandoned our history without a leader's decision. */
 static void receive_dissolved(struct group *group, const struct group_peer *peer, const struct group_message *message)
 {
 	struct profile other = estimate(group, &message->root);

@@ -1,5 +1,5 @@
 /*
- * group_expiry.c - commands that a state wants because time has passed: the leader proposes them (state.h).
+ * group_expiry.c - the leader proposes the state machine's timed commands, such as the expiry of a lease (state.h).
  */
 #include "groups/group_internal.h"
 

@@ -69,7 +69,7 @@ struct id lineage_id_fork(const struct id *random, const struct lineage_point *p
 	put(&id, created_field, (uint64_t)lineage_id_created(&parent->lineage));
 	put(&id, marker_field, MARKER_BOOTSTRAP);
 	if (parent->position >> 8 * position_field.size != 0)
-		return id; /* the fork cannot be recorded, so a meeting with the parent will be a conflict */
+		return id; /* the position does not fit, so the fork will conflict with its parent */
 	put(&id, parent_field, parent_hash(&parent->lineage));
 	put(&id, point_field, point_hash(parent));
 	put(&id, position_field, parent->position);

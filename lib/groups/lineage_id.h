@@ -31,9 +31,9 @@ struct id lineage_id_fork(const struct id *random, const struct lineage_point *p
 
 /* Returns msec since 1970, or 0 for a history that an older version created. */
 msec lineage_id_created(const struct id *lineage);
-/* Whether `fork` was forked from `parent` when that had `position` commands. */
+/* Whether `fork` was forked from `parent` at `position`. */
 bool lineage_id_forked_at(const struct id *fork, const struct id *parent, uint64_t position);
-/* The same, and the parent's state was also the same. */
+/* Like lineage_id_forked_at, but the parent's state hash must match too. */
 bool lineage_id_forked_from(const struct id *fork, const struct lineage_point *parent);
 
 #endif

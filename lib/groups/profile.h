@@ -32,7 +32,7 @@ struct profile profile_get(struct cbor *in);
 
 /* Returns msec since 1970, or 0 for a history that an older version created. */
 msec profile_created(const struct profile *profile);
-/* Whether `a` comes before `b` in the order of histories (commands, then id). Only such a history gives way by itself. */
+/* Whether `a` sorts before `b` (by commands, then by id). Only the weaker history gives way automatically. */
 bool profile_is_weaker(const struct profile *a, const struct profile *b);
 /* The veto: whether `ours` may give way to `other` without an operator's order. */
 bool profile_may_give_way(const struct profile *ours, const struct profile *other);

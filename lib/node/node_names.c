@@ -19,7 +19,7 @@ struct name_check {
 	bool has_reported;
 	msec period;		     /* how long a finding must last before it counts */
 	msec due;			/* MSEC_NEVER: no decision is pending */
-	uint64_t revision;               /* of the catalog at the last look */
+	uint64_t revision;               /* of the catalog at the last review */
 };
 
 static void list(struct node *node, msec now, struct name_check *check)

@@ -1,5 +1,5 @@
 /*
- * report.c - see report.h. Links only; report_build.c knows what there is to tell.
+ * report.c - the links of the report protocol; see report.h. report_build.c builds the reports.
  */
 #include "node/report.h"
 
@@ -9,17 +9,17 @@
 #include "node/report_internal.h"
 #include "wire/protocol.h"
 
-/* Answers that a peer has not read. It may ask again a little before it has acknowledged the last one. */
+/* Limit on unacknowledged bytes. A peer may send its next request just before it acknowledges the last report. */
 #define OUTSTANDING_MAX (2 * (size_t)REPORT_SIZE_MAX)
 
 struct report_link {
 	struct id peer;
 	bool is_ours;
-	bool is_held;                    /* ours: for the connection alone */
-	msec ask_at;                     /* held: the next question; MSEC_NEVER: it is not open yet */
-	uint64_t parts;                  /* ours: the question that waits for the link; 0: none */
-	size_t outstanding;              /* theirs: bytes sent and not acknowledged */
-	msec idle_at;                    /* theirs: closed then; MSEC_NEVER: it was */
+	bool is_held;                    /* outgoing: only keeps the connection alive */
+	msec ask_at;                     /* held: time of the next keepalive; MSEC_NEVER: not open yet */
+	uint64_t parts;                  /* outgoing: the parts to request once the link is open */
+	size_t outstanding;              /* incoming: bytes sent and not acknowledged */
+	msec idle_at;                    /* incoming: idle deadline; MSEC_NEVER: already closed */
 };
 
 struct reports {
@@ -60,7 +60,7 @@ bool reports_has_fact(const struct reports *reports)
 	return !queue_is_empty(&reports->facts);
 }
 
-/* ---- asking ---- */
+/* ---- requests ---- */
 
 link_id reports_ask(struct reports *reports, const struct dial *dial, uint64_t parts, struct outbox *out)
 {
@@ -91,7 +91,7 @@ void reports_hang_up(struct reports *reports, link_id link, struct outbox *out)
 	memory_free(gone);
 }
 
-/* ---- holding ---- */
+/* ---- keepalive ---- */
 
 static link_id held_link(const struct reports *reports, const struct id *peer)
 {
@@ -192,7 +192,7 @@ static enum error receive(void *self, msec now, link_id id, struct blob *blob, s
 	struct report_message message;
 
 	if (!link)
-		return OK;                       /* we have hung up */
+		return OK;                       /* we have closed the link */
 	if (report_decode(blob_bytes(blob), &message) != OK || link->is_ours != (message.kind == REPORT_TELL))
 		return ERROR_MALFORMED;
 	if (link->is_ours && !link->is_held)

@@ -1,5 +1,5 @@
 /*
- * report_build.c - what a node says about itself when it is asked.
+ * report_build.c - builds a node's report from its current state.
  */
 #include <string.h>
 
@@ -8,7 +8,7 @@
 #include "node/node_internal.h"
 #include "node/report_internal.h"
 
-#define MESSAGE_SIZE (64u << 10)       /* bytes of items, after which the next message begins */
+#define MESSAGE_SIZE (64u << 10)       /* bytes of items after which a new message starts */
 
 struct telling {
 	const struct node *node;
@@ -19,7 +19,7 @@ struct telling {
 	struct outbox *out;
 	struct buffer items;                 /* of the next message */
 	size_t count;
-	size_t size;    /* of what was sent */
+	size_t size;    /* bytes sent so far */
 	bool is_cut;
 };
 
@@ -106,7 +106,7 @@ void node_set_trouble(struct node *node, const char *about, const char *text)
 	trouble = memory_new(sizeof *trouble);
 	*trouble = (struct node_trouble){memory_copy_text(about), memory_copy_text(text), node->troubles};
 	for (size_t size = strlen(text); !card_is_name(bytes_of_text(trouble->text)) && size > 0; size--)
-		trouble->text[size - 1] = '\0';      /* it was cut off inside a character, or is too long */
+		trouble->text[size - 1] = '\0';      /* the text is too long, or ends inside a UTF-8 sequence */
 	ASSERT(trouble->text[0]);
 	node->troubles = trouble;
 }

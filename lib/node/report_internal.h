@@ -1,12 +1,12 @@
 /*
- * report_internal.h - for report.c and report_build.c alone.
+ * report_internal.h - private to report.c and report_build.c.
  */
 #ifndef NODE_REPORT_INTERNAL_H
 #define NODE_REPORT_INTERNAL_H
 
 #include "node/report.h"
 
-/* Sends the answer of this node, in as many messages as it takes. Returns their bytes. */
+/* Sends this node's report in one or more messages. Returns their total size in bytes. */
 size_t report_tell(const struct node *node, msec now, uint64_t parts, link_id link, struct outbox *out);
 
 #endif

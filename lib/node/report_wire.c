@@ -8,9 +8,9 @@
 #include "service/client_wire.h"
 #include "wire/limits.h"
 
-#define FIELDS_MAX 64          /* of one item, also in later releases */
+#define FIELDS_MAX 64          /* per item, including fields that later versions add */
 
-/* How many fields we know of each kind, the kind itself included. */
+/* The number of fields that this version defines for each kind, including the kind itself. */
 static const uint8_t known_fields[REPORT_KINDS] = {[REPORT_NODE] = 9,
 	[REPORT_GROUP] = 6,
 	[REPORT_PRODUCER] = 5,
@@ -22,7 +22,7 @@ static const uint8_t known_fields[REPORT_KINDS] = {[REPORT_NODE] = 9,
 	[REPORT_LINK] = 4,
 	[REPORT_BACKLOG] = 11};
 
-/* ---- writing ---- */
+/* ---- encoding ---- */
 
 static void put_numbers(struct buffer *out, const uint64_t *number, size_t count)
 {
@@ -119,7 +119,7 @@ struct blob *report_encode_tell(enum report_rest rest, size_t count, struct byte
 	return blob;
 }
 
-/* ---- reading ---- */
+/* ---- decoding ---- */
 
 static msec get_span(struct cbor *in)
 {
@@ -151,7 +151,7 @@ static void get_group(struct cbor *in, struct report_item *item)
 		item->entries = cbor_uint(in);
 }
 
-/* It is printed as it is. */
+/* The text is printed without escaping, so it must be safe on a terminal. */
 static void get_text(struct cbor *in, struct report_item *item)
 {
 	item->text = cbor_text(in);
@@ -211,7 +211,7 @@ static void get_stream(struct cbor *in, struct report_item *item)
 	item->span = get_span(in);
 }
 
-/* Returns whether we know its kind. */
+/* Returns whether the item is valid and of a known kind. */
 static bool get_item(struct cbor *in, struct report_item *item)
 {
 	size_t fields = cbor_array(in, FIELDS_MAX), known;

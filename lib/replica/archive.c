@@ -86,7 +86,7 @@ enum error archive_open(struct bytes file, struct archive *out)
 
 enum error archive_restore(const struct archive *archive, struct replica *into)
 {
-	/* The index is not archived. The greatest one passes the check of the sessions. */
+	/* The index is not archived. UINT64_MAX passes the validation of the sessions. */
 	struct snapshot_meta meta = {.index = UINT64_MAX, .position = archive->position};
 	struct restore restore;
 	enum error error;

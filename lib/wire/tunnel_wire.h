@@ -1,11 +1,11 @@
 /*
- * tunnel_wire.h - packets that travel through a pipe: between a node (near) and a process on another host (far) that has a socket there.
+ * tunnel_wire.h - tunnels packets through a pipe, between a node (near) and a process with a socket on another host (far).
  *
- *     far, once      "mosaik-stdio/1 NODE OWN" and a newline. Anything may stand before it, such as the greeting of a login shell
- *     both, then     frames: a 2-byte length of what follows, a kind, an address (16 bytes and a port), data
+ *      far, once      "mosaik-stdio/1 NODE OWN" and a newline. Other text, such as a login banner, may precede it
+ *      both, then     frames: a 2-byte length of the rest, a kind, an address (16 bytes and a port), data
  *
- * NODE is the token of a node over there, OWN the addresses of the far socket. The address of a frame is where the near side wants its packet
- * to go, or from where the far side has it. Frames of an unknown kind are skipped.
+ * NODE is the address of a node on the far side; OWN lists the addresses of the far socket. A frame's address is the packet's
+ * destination if the near side sends it, and its source if the far side does. Frames of an unknown kind are skipped.
  */
 #ifndef WIRE_PIPED_H
 #define WIRE_PIPED_H
@@ -15,28 +15,26 @@
 
 #define PIPED_GREETING "mosaik-stdio/1 "
 #define PIPED_HEAD_SIZE 21
-#define PIPED_SIZE_MAX (2 + UINT16_MAX)     /* of a frame */
+#define PIPED_SIZE_MAX (2 + UINT16_MAX)     /* bytes */
 
 enum piped_kind {
-	PIPED_PACKET = 0,        /* up to PIPED_PACKET + 3: a packet with these ECN bits (RFC 3168) */
-	PIPED_REFUSED = 4,       /* far: nobody listens at the address. The data is the beginning of the packet that was refused */
-	PIPED_UNREACHABLE = 5 /* the same: there is no way to the address */
+	PIPED_PACKET = 0,        /* up to TUNNEL_PACKET + 3: a packet with these ECN bits (RFC 3168) */
+	PIPED_REFUSED = 4,       /* from far: port unreachable. The data is the start of the refused packet */
+	PIPED_UNREACHABLE = 5 /* likewise, but there is no route to the address */
 };
 
 struct piped {
 	uint8_t kind;
 	struct address address;
-	struct bytes data; /* at most PIPED_SIZE_MAX - PIPED_HEAD_SIZE; decoded: borrowed from the input */
+	struct bytes data; /* at most TUNNEL_FRAME_MAX - TUNNEL_HEAD_SIZE; decoded: borrowed from the input */
 };
 
 void piped_put_head(const struct piped *frame, uint8_t out[PIPED_HEAD_SIZE]); /* the data follows it */
-/* Takes the first frame. Returns its size, or 0 if it is not there as a whole. A frame too short to be one has the kind UINT8_MAX. */
+/* Decodes the first frame. Returns its size, or 0 if it is incomplete. A frame shorter than a header gets kind UINT8_MAX. */
 size_t piped_take(struct bytes in, struct piped *out);
 
-/*
- * Looks for the greeting. Returns where the text behind PIPED_GREETING begins, and its size without the newline; 0: it is not there yet, and
- * of what is there, only the last PIPED_GREETING_MAX bytes are still needed.
- */
+/* Searches for the greeting line. Returns the offset of the text after TUNNEL_GREETING, and sets *size to its length without
+ * the newline. Returns 0 if there is no complete greeting yet; only the last TUNNEL_GREETING_MAX bytes must then be kept. */
 #define PIPED_GREETING_MAX 4096
 size_t piped_find_greeting(struct bytes in, size_t *size);
 

@@ -1,9 +1,9 @@
 /*
- * contacts_test.c - whom an announce machine dials, and when: the peers that somebody named.
+ * contacts_test.c - when an announce machine dials its bootstrap peers.
  */
 #include "solo.h"
 
-/* The waits before each dial of a bootstrap peer that never answers. */
+/* Checks the backoff between dials of a bootstrap peer that never responds. */
 static void bootstrap_dials_back_off_and_never_end(void **state)
 {
 	struct solo solo;
@@ -36,7 +36,7 @@ static void bootstrap_dials_back_off_and_never_end(void **state)
 		expected = msec_min(expected * 3 / 2, ANNOUNCE_ALONE_MAX);
 	}
 	assert_int_equal(expected, ANNOUNCE_ALONE_MAX);
-	/* It answers and stays: the next loss is retried soon. */
+	/* A link that stays up resets the backoff. */
 	tick(&solo);
 	link_up(&solo, drain(&solo).connected, 1);
 	solo.now += ANNOUNCE_STEADY;
@@ -47,7 +47,7 @@ static void bootstrap_dials_back_off_and_never_end(void **state)
 	solo_fini(&solo);
 }
 
-/* Its name leads elsewhere now. A dial that still waits for the old address is given up, and nobody is told of that. */
+/* The peer's name resolves to a new address. A pending dial to the old address is cancelled without a fact. */
 static void a_bootstrap_peer_that_moved_is_dialled_there(void **state)
 {
 	struct solo solo;
@@ -84,7 +84,7 @@ static void a_bootstrap_peer_that_moved_is_dialled_there(void **state)
 	solo_fini(&solo);
 }
 
-/* Whoever is full says so after the link is up: that is no success, or we would come back four times a second. */
+/* A full peer refuses only after the link is up. If that reset the backoff, we would redial four times a second. */
 static void a_short_link_is_no_success(void **state)
 {
 	struct solo solo;

@@ -1,5 +1,5 @@
 /*
- * solo.h - one announce machine, and neighbours that the test plays by hand.
+ * solo.h - one announce machine, with neighbours that the test simulates.
  */
 #ifndef TESTS_DISCOVERY_SOLO_H
 #define TESTS_DISCOVERY_SOLO_H
@@ -55,7 +55,7 @@ static inline void solo_fini(struct solo *solo)
 	outbox_fini(&solo->out);
 }
 
-/* Into the catalog, by another way than the machine; takes the entry. */
+/* Inserts the entry into the catalog, bypassing the machine. Takes ownership of the entry. */
 static inline void put(struct solo *solo, struct entry *entry)
 {
 	assert_int_equal(catalog_put(&solo->catalog, solo->now, entry), CATALOG_NEW);
@@ -94,7 +94,7 @@ static inline struct blob *message_of(const struct entry *entry)
 		.whole_count = 1});
 }
 
-/* Takes the entry. */
+/* Delivers the entry as gossip, and takes ownership of it. */
 static inline enum error hear(struct solo *solo, link_id link, struct entry *entry)
 {
 	struct blob *message = message_of(entry);
@@ -118,14 +118,14 @@ static inline void say(struct solo *solo, link_id link, const struct announce_me
 struct counts {
 	unsigned connects, sends, closes;   /* sends: gossip only */
 	unsigned of_kind[ANNOUNCE_WANT + 1];
-	struct announce_message last;       /* its signed bytes are gone */
+	struct announce_message last;       /* its signed bytes have been freed */
 	link_id connected, sent_to, closed;
 	enum error reason;
 	struct dial dial;
 	struct entry_label said;
 };
 
-/* What waits in the outbox. */
+/* Empties the outbox and counts its effects. */
 static inline struct counts drain(struct solo *solo)
 {
 	struct counts counts = {0};

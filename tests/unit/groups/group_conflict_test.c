@@ -343,7 +343,7 @@ static void an_intact_member_archives_what_a_restored_voter_has_lost(void **unus
 	cluster_fini(&c);
 }
 
-/* An observer keeps its leader for as long as the two are connected, even after that has stepped down. */
+/* An observer keeps its leader for as long as the two are connected, even after the leader has stepped down. */
 static void a_history_without_a_quorum_is_discarded_with_its_observer(void **unused)
 {
 	struct cluster c;

@@ -1,4 +1,6 @@
-/* group_turn_test.c - the order in which a member does what follows from an input. */
+/*
+ * The order in which a member performs the work that an input causes.
+ */
 #include "groups_cluster.h"
 
 static void a_follower_acknowledges_new_entries_before_it_applies_old_ones(void **unused)

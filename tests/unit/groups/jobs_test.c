@@ -1,8 +1,8 @@
 /*
- * jobs_test.c - workers take the items of a queue from a whole group, while members crash and workers are cut off, killed and
- * stopped, and running jobs are changed. Every job is done, and no two workers are ever at one job.
+ * jobs_test.c - workers claim jobs from a replicated queue while members crash, workers are partitioned, killed and suspended,
+ * and running jobs are changed. Every job must complete, and no job may run on two workers at once.
  *
- * The workers do what `mosaik-pqueue take -- CMD` does, with the same lease_client.h, in simulated time.
+ * The workers behave like `mosaik-pqueue take -- CMD`, with the same lease_client.h, in simulated time.
  */
 #include "groups_cluster.h"
 
@@ -15,10 +15,10 @@
 #define MEMBERS 3
 #define WORKERS 5
 #define JOBS 40
-#define SPAN 900000          /* msec that all of it may take */
+#define SPAN 900000          /* msec; limit for the whole run */
 #define TROUBLE 240000       /* msec with faults */
-#define ANSWER_MAX 2000      /* msec; then somebody else is asked */
-#define TAKE_MAX 30000       /* who takes is more patient */
+#define ANSWER_MAX 2000      /* msec until a request is retried at a random member */
+#define TAKE_MAX 30000       /* the same for a claim */
 
 enum worker_state { WORKER_IDLE, WORKER_TAKES, WORKER_DOUBTS, WORKER_WORKS, WORKER_ENDS };
 
@@ -27,21 +27,21 @@ struct worker {
 	struct id holder;
 	struct holder hold;
 	unsigned job;
-	uint64_t ticket;             /* of the question under way; 0: none */
-	size_t asked;                /* the member */
+	uint64_t ticket;             /* of the request in flight; 0: none */
+	size_t asked;                /* the member that received the request */
 	msec asked_at, done_at;
-	msec away_until;             /* cut off or stopped */
+	msec away_until;             /* partitioned or suspended */
 };
 
 struct workshop {
 	struct cluster c;
 	struct rng rng;
 	struct worker worker[WORKERS];
-	unsigned at_work[JOBS];      /* workers that are at it */
+	unsigned at_work[JOBS];      /* workers that are running the job */
 	unsigned done[JOBS], took[JOBS];
-	unsigned doubts;             /* items that had to be renewed before the work began */
+	unsigned doubts;             /* leases that had to be renewed before the job could start */
 	uint64_t holders;
-	msec member_back;            /* when the one that is down starts again */
+	msec member_back;            /* when the crashed member restarts */
 	size_t member_down;          /* MEMBERS: none */
 	unsigned crashes;
 };
@@ -151,14 +151,14 @@ static void work(struct workshop *shop, struct worker *worker)
 	msec now = shop->c.now, patience = worker->state == WORKER_TAKES ? TAKE_MAX : ANSWER_MAX;
 
 	if (worker->state == WORKER_WORKS && holder_work(&worker->hold, now) == HOLDER_IS_LATE)
-		stop_work(shop, worker);         /* CMD is killed in time, even if we are stopped: its guardian is not */
+		stop_work(shop, worker);         /* the guardian kills CMD in time, even if the worker is suspended */
 	if (now < worker->away_until)
 		return;
 	if (worker->ticket != 0 && result->answers > 0 && result->reason == OK) {
 		worker->ticket = 0;
 		hear(shop, worker, result->bytes != NULL ? blob_bytes(result->bytes) : bytes_of(NULL, 0));
 	} else if (worker->ticket != 0 && (result->answers > 0 || now >= worker->asked_at + patience)) {
-		worker->ticket = 0;              /* nobody knows; an item that was taken all the same comes back */
+		worker->ticket = 0;              /* outcome unknown; if the claim succeeded, its lease will expire */
 		holder_unanswered(&worker->hold, now);
 		if (worker->state == WORKER_TAKES)
 			worker->state = WORKER_IDLE;
@@ -205,7 +205,7 @@ static void trouble(struct workshop *shop)
 		shop->crashes++;
 		break;
 	case 1:
-		stop_work(shop, worker);         /* killed with its CMD; another one comes */
+		stop_work(shop, worker);         /* killed with its CMD, and replaced */
 		break;
 	case 2:
 		change_job(shop, worker->job);
@@ -239,7 +239,7 @@ static void open_shop(struct workshop *shop, uint64_t seed)
 	buffer_fini(&command);
 }
 
-/* Only when the last crash is over for long: a member that has just started is empty, too. */
+/* Checks only well after the last crash, because a member that has just restarted is empty too. */
 static bool all_done(const struct workshop *shop)
 {
 	const struct state *state;
@@ -274,15 +274,13 @@ static void every_job_is_done_by_one_at_a_time(void **unused)
 		cluster_fini(&shop->c);
 		memory_free(shop);
 	}
-	/* otherwise nothing was tried */
+	/* Otherwise the faults were not exercised. */
 	assert_true(crashes > 4 && taken > 4 * JOBS);
 	print_message("%u jobs, taken %u times, %u crashes of members\n", 4 * JOBS, taken, crashes);
 }
 
-/*
- * Two of three members are down while a worker wants an item, for nearly as long as a hold lasts. It asks again whenever it is refused,
- * and does not know which question was the one that counted.
- */
+/* Two of three members are down for almost one lease period while a worker claims a job. The worker retries after each refusal,
+ * and cannot determine which attempt started the lease. */
 static void who_waited_long_for_an_item_keeps_it(void **unused)
 {
 	struct workshop *shop = memory_new(sizeof *shop);

@@ -65,7 +65,7 @@ static void either_side_of_a_fork_gives_way_while_it_is_unchanged(void **unused)
 	assert_true(profile_may_give_way(&fork, &parent));
 	assert_false(profile_may_give_way(&fork, &stranger));
 	assert_false(profile_may_give_way(&stranger, &fork));
-	parent.state_hash.byte[0]++; /* as many commands, but other ones */
+	parent.state_hash.byte[0]++; /* the same number of commands, but different ones */
 	assert_false(profile_may_give_way(&parent, &fork));
 	parent.state_hash.byte[0]--;
 	parent.position++;

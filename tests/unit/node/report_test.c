@@ -1,5 +1,5 @@
 /*
- * report_test.c - a node that is asked how it is tells its groups and streams, to guests as well.
+ * report_test.c - a node reports its groups and streams on request, also to clients.
  */
 #include "tests/unit/node/world.h"
 
@@ -21,7 +21,7 @@ static void join(struct world *world, size_t n)
 	assert_int_equal(error, OK);
 }
 
-/* Node 0 has a group and produces, node 1 consumes, and a guest has node 0's catalog. */
+/* Node 0 has a group and produces, node 1 consumes, and a client has node 0's catalog. */
 static struct world *world_at_work(void)
 {
 	struct world *world = world_new(3);
@@ -41,7 +41,7 @@ static struct world *world_at_work(void)
 	return world;
 }
 
-/* Asks node n, and returns its answer, which has to come in one message. */
+/* Requests a report from node n and returns it. The report must fit in one message. */
 static struct report_message ask(struct world *world, size_t n, link_id *link, uint64_t parts)
 {
 	struct world_node *guest = &world->node[GUEST];
@@ -127,7 +127,7 @@ static void a_node_tells_how_it_reaches_others(void **state)
 
 	(void)state;
 	message = ask(world, 0, &link, REPORT_OF_LINKS);
-	assert_false(report_next_item(&message, &item));   /* no driver has said that it reaches anybody */
+	assert_false(report_next_item(&message, &item));   /* no driver has reported a connection yet */
 	node_set_way(world->node[0].node, world_id(world, 1), WAY_RELAYED);
 	node_set_rtt(world->node[0].node, world_id(world, 1), 4321);
 	message = ask(world, 0, &link, REPORT_OF_LINKS);
@@ -255,7 +255,7 @@ static void an_unprintable_label_or_age_is_malformed(void **state)
 	}
 }
 
-/* Items and fields of a later release. */
+/* Items and fields of a later version. */
 static void what_is_unknown_is_stepped_over(void **state)
 {
 	struct buffer items = {0};
@@ -287,7 +287,7 @@ static void what_is_unknown_is_stepped_over(void **state)
 	buffer_fini(&items);
 }
 
-/* Only the connection counts, so nobody is told of answers. */
+/* Keepalives only maintain the connection, so their responses are not delivered. */
 static void a_relay_is_held_without_a_word(void **state)
 {
 	struct world *world = world_at_work();

@@ -1,5 +1,5 @@
 /*
- * beacon_test.c - what a LAN hears of a node: members know it, others do not, and it is good for one port and a short time.
+ * beacon_test.c - a LAN beacon is valid only for one network, one port and a short time.
  */
 #include "wire/beacon.h"
 

@@ -1,5 +1,5 @@
 /*
- * tunnel_wire_test.c - frames of packets in a pipe, and the greeting before them.
+ * tunnel_wire_test.c - tunnel frames, and the greeting that precedes them.
  */
 #include "wire/tunnel_wire.h"
 

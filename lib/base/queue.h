@@ -1,12 +1,12 @@
 /*
- * queue.h - what was said and nobody has taken yet, the oldest first: facts, effects, outcomes.
+ * queue.h - a growable FIFO queue, used for facts, effects and outcomes.
  *
  *      item   [ taken | taken | waiting | waiting | free | free ]
  *                               ^ first             ^ count         ^ capacity
  *
- * An owner empties the queue after every call, so it starts at its front again and again, and soon allocates nothing more. If
- * items are left waiting, taken places pile up at the front. When these make up at least half of a full array, the waiting items
- * are moved there, so every move is paid for by at least as many items taken before.
+ * An empty queue restarts at index 0, so an owner that drains it after every call soon stops allocating. Otherwise taken slots
+ * accumulate at the front. When they make up at least half of a full array, the waiting items are moved to the front, which
+ * costs amortised constant time.
  */
 #ifndef BASE_QUEUE_H
 #define BASE_QUEUE_H
@@ -17,7 +17,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 
-/* Zero-initialised is empty and valid. All items have one size, which every call is told. */
+/* Zero-initialised is empty and valid. All items have the same size, which is passed to every call. */
 struct queue {
 	void *item;                    /* item[first .. count) are waiting */
 	size_t first;
@@ -30,7 +30,7 @@ static inline bool queue_is_empty(const struct queue *queue)
 	return queue->first == queue->count;
 }
 
-/* Returns the place of a new last item, to be filled in by the caller. It is valid until the next call. */
+/* Appends a slot for the caller to fill in. The pointer is valid until the next call. */
 static inline void *queue_put(struct queue *queue, size_t size)
 {
 	ASSERT(queue->first <= queue->count && queue->count <= queue->capacity);
@@ -44,13 +44,13 @@ static inline void *queue_put(struct queue *queue, size_t size)
 	return (char *)queue->item + queue->count++ * size;
 }
 
-/* Returns the oldest item, which stays; NULL: there is none. */
+/* Returns the oldest item without removing it, or NULL if the queue is empty. */
 static inline void *queue_first(const struct queue *queue, size_t size)
 {
 	return queue_is_empty(queue) ? NULL : (char *)queue->item + queue->first * size;
 }
 
-/* Moves the oldest item to *out. false: there is none. */
+/* Moves the oldest item to *out. Returns false if the queue is empty. */
 static inline bool queue_take(struct queue *queue, void *out, size_t size)
 {
 	if (queue_is_empty(queue))

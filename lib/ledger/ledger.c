@@ -1,8 +1,8 @@
 /*
  * ledger.c - see ledger.h.
  *
- * Delivering and acknowledging change only one account. The sets over all accounts are computed when they are needed: about once
- * a second, and when a consumer connects or leaves.
+ * Delivering and acknowledging change only one account. The sets over all accounts are computed on demand: about once a second,
+ * and when a consumer connects or leaves.
  */
 #include "ledger/ledger.h"
 
@@ -11,7 +11,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 
-/* Of `finished`. Beyond it, the newest ranges are forgotten, so their records are delivered again. */
+/* Limit for `finished`. Beyond it, the newest ranges are forgotten, so their records are redelivered. */
 #define FINISHED_RANGES_MAX (2 * LEDGER_OPEN_MAX)
 
 static struct account *account_of(struct list *node)
@@ -182,7 +182,7 @@ void ledger_rewind(struct ledger *ledger, struct account *account, uint64_t offs
 	account->missed = 0;
 }
 
-/* ---- what follows from the accounts ---- */
+/* ---- derived sets ---- */
 
 void ledger_unfinished(const struct ledger *ledger, struct ranges *out)
 {
@@ -283,7 +283,7 @@ void ledger_mark_all(struct ledger *ledger)
 	}
 }
 
-/* ---- the whole ---- */
+/* ---- lifecycle ---- */
 
 void ledger_init(struct ledger *ledger, uint64_t first, uint64_t next)
 {

@@ -1,15 +1,15 @@
 /*
- * ledger.h - the one record of what the readers of a stream have finished. A producer derives its exit status, the deletion of
- * segments, dead letters, stored offsets and the backlog from it.
+ * ledger.h - consumer offsets and acknowledgements of a stream. A producer derives its exit status, the deletion of segments,
+ * dead letters, stored offsets and the backlog from the ledger.
  *
  * Each consumer group and each plain consumer has an account:
  *
  *      first                                      cursor
  *        | done | done | open | done | open | done |  not delivered yet ...  | next
  *
- * A plain consumer acknowledges in order, so it has no open records and its cursor is its first unacknowledged record. A group's
- * cursor is the next record to deliver for the first time. A record before the cursor stays open until a member acknowledges it,
- * or until it is dead-lettered or counted as lost.
+ * A plain consumer acknowledges in order, so it has no open records and its cursor is its first unacknowledged record. A
+ * group's cursor is the next record to deliver for the first time. A record before the cursor stays open until a member
+ * acknowledges it, or until it is dead-lettered or counted as lost.
  *
  * When an account is closed, the ledger keeps what it finished in sets of offsets. A record is
  *
@@ -27,25 +27,25 @@
 #include "ledger/succession.h"
 #include "wire/stamp.h"
 
-#define LEDGER_OPEN_MAX 65536 /* records of one group; at this limit, its cursor waits */
+#define LEDGER_OPEN_MAX 65536 /* open records per group; at this limit, its cursor stops advancing */
 
 struct open_record {
 	struct list place; /* in account.open */
 	uint64_t offset;
 	uint64_t holder;   /* key of the member that had it when its link ended, and may still have it; 0: none */
-	uint32_t attempts; /* that failed */
+	uint32_t attempts; /* failed attempts */
 	uint8_t status;    /* exit status of the last attempt; 0: unknown */
-	bool is_marked;    /* a member may have seen it */
+	bool is_marked;    /* a member may have seen it, so it is marked as redelivered */
 	/* The rest is not stored. */
 	bool is_held;
 	struct list queue;    /* in one of the lists of its group or member */
-	uint64_t turn;        /* held: its number on the member's link. Failed for good: its dead-letter ticket */
+	uint64_t turn;        /* held: its position on the member's link. Dead-lettered: its ticket */
 	msec due;             /* of the next attempt */
 	msec written_at;      /* on the monotonic clock, if it was opened from memory */
 	struct stamp stamp;
 	struct bytes encoded; /* as in a batch; empty: it has to be read from the disk */
 	void *loaded;         /* holds `encoded` after account_load */
-	uint8_t own[];        /* holds it otherwise */
+	uint8_t own[];        /* holds `encoded` otherwise */
 };
 
 enum presence {
@@ -72,7 +72,7 @@ struct account {
 	size_t open_bytes;
 	uint64_t exposed; /* records before this offset are marked when they are delivered */
 	uint64_t failed;  /* records that reached the retry limit */
-	uint64_t missed;  /* records that were dropped before delivery; no member has been told yet */
+	uint64_t missed;  /* records dropped before delivery and not yet reported to a member */
 };
 
 #define LAGGARD_STOPPED UINT64_MAX /* as a key: a plain consumer had stopped, and its successor takes over at the offset */
@@ -95,7 +95,8 @@ struct ledger {
 	uint64_t excused;  /* a plain consumer chose to leave the records before this offset */
 	struct succession succession; /* only with retention */
 	struct laggard laggard;
-	/* Records that closed plain accounts did not acknowledge and that other readers still may; see dead_letter.c. Not stored. */
+	/* Records that closed plain accounts left unacknowledged, and that other readers may acknowledge (dead_letter.c). Not
+	 * stored. */
 	struct ranges owed;
 	struct ranges owed_excused; /* a subset: left by choice */
 	uint64_t expired;           /* records that retention dropped before any reader finished them */
@@ -122,14 +123,14 @@ uint64_t account_backlog(const struct account *account, uint64_t next);         
 
 /* Opens a record above all open ones. encoded: copied; it may be empty. */
 struct open_record *account_open(struct account *account, uint64_t offset, struct bytes encoded);
-void account_load(struct account *account, struct open_record *record, struct bytes encoded); /* for an empty one; copied */
+void account_load(struct account *account, struct open_record *record, struct bytes encoded); /* copied; record was empty */
 void account_finish(struct account *account, struct open_record *record); /* removes it from its queue and frees it */
 
 /* Adds the records that the account is done with, including those that its filter left out. */
 void account_add_done(const struct account *account, struct ranges *set);
-bool account_has_all(const struct account *account); /* it has every record that it is done with: no filter and no gaps */
+bool account_has_all(const struct account *account); /* true without a filter and without gaps */
 
-/* ---- what follows from the accounts ---- */
+/* ---- derived sets ---- */
 
 /* Records before `first` are no longer retained. The caller moves the groups that had not reached it. */
 void ledger_expire(struct ledger *ledger, uint64_t first);
@@ -145,10 +146,8 @@ uint64_t ledger_lowest(const struct ledger *ledger, enum presence presence);
 
 /* Appends what the next start needs. Accounts of plain consumers are stored as if they were closed. */
 void ledger_encode(const struct ledger *ledger, struct buffer *out);
-/*
- * Reads both stored formats into a ledger that ledger_init just made; empty input is a new ledger. Offsets above `next` are lowered
- * to it. Groups are PRESENCE_AWAITED. Returns false if the input is malformed; the ledger then holds the part before the fault.
- */
+/* Reads either stored format into a newly initialised ledger; empty input is a new ledger. Offsets above `next` are clamped.
+ * Groups are PRESENCE_AWAITED. Returns false if the input is malformed; the ledger then holds the part before the error. */
 bool ledger_decode(struct ledger *ledger, struct bytes stored);
 /* After a crash: every unfinished record may have been delivered. */
 void ledger_mark_all(struct ledger *ledger);

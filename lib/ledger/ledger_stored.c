@@ -304,7 +304,7 @@ static void get_format_1_group(struct cbor *in, struct ledger *ledger)
 			account_open(group, unfinished + n, bytes_of(NULL, 0));
 }
 
-/* Format 1 does not say which records plain consumers have seen, nor whether they had a filter. */
+/* Format 1 stores neither which records plain consumers have seen nor whether they had a filter. */
 static void get_format_1(struct cbor *in, struct ledger *ledger)
 {
 	ranges_add(&ledger->finished, 0, get_offset(in, ledger));

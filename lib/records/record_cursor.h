@@ -1,7 +1,7 @@
 /*
- * record_cursor.h - a read position in consecutive records and their stamps: one block of the backlog, or one part read from the disk.
+ * record_cursor.h - a read position in consecutive records and their stamps: one backlog block, or one batch read from disk.
  *
- * An excerpt keeps its records alive, so it stays valid when the backlog drops them.
+ * A cursor holds a reference to its records, so it stays valid when the backlog drops them.
  */
 #ifndef STREAMS_EXCERPT_H
 #define STREAMS_EXCERPT_H
@@ -26,16 +26,16 @@ static inline bool excerpt_is_empty(const struct excerpt *excerpt)
 	return excerpt->offset == excerpt->end;
 }
 
-/* Copies those of the spans (struct stamp_span, ascending) that apply to the excerpt's records. */
+/* Copies the spans (struct stamp_span, ascending) that apply to the cursor's records. */
 void excerpt_add_stamps(struct excerpt *excerpt, const struct queue *spans);
-/* Returns a second read position in the same records, at `offset`, which must be one of them. */
+/* Returns a second cursor over the same records, at `offset`, which must be one of them. */
 struct excerpt excerpt_share(const struct excerpt *excerpt, uint64_t offset);
 
-/* The stamp of the next record, borrowed until the excerpt changes. *end: the offset at which the stamp stops applying. */
+/* The stamp of the next record, borrowed until the cursor changes. *end: the offset at which the stamp stops applying. */
 const struct stamp *excerpt_stamp(struct excerpt *excerpt, uint64_t *end);
-/* The next record, which must exist. *encoded: the same with its head. Both are borrowed from the excerpt. */
+/* Returns the next record, which must exist. *encoded: the record with its header. Both are borrowed from the cursor. */
 struct bytes excerpt_peek(const struct excerpt *excerpt, struct bytes *encoded);
-/* Moves on by `count` records and returns them encoded, borrowed from the excerpt. */
+/* Advances by `count` records and returns them encoded, borrowed from the cursor. */
 struct bytes excerpt_advance(struct excerpt *excerpt, uint64_t count);
 
 #endif

@@ -1,8 +1,8 @@
 /*
  * backlog.c - see backlog.h.
  *
- * The last block of small batches is open: more may be added to it, so a reader gets a copy of its records. It has room in front
- * for the head of a message, which it gets when the next block begins.
+ * The last block of small batches is open: records may still be appended, so a reader gets a copy of them. The block has
+ * headroom for a BATCH header, which is written when the next block begins.
  */
 #include "streams/backlog.h"
 
@@ -13,15 +13,15 @@
 
 #include <string.h>
 
-#define SMALL_BYTES 2048u          /* a batch below this is copied */
-#define SMALL_ROOM (16u * 1024)    /* of a block of such */
+#define SMALL_BYTES 2048u          /* smaller batches are copied into a shared block */
+#define SMALL_ROOM (16u * 1024)    /* capacity of a shared block */
 #define MARK_EVERY 1000            /* msec */
 
 struct backlog_block {
 	struct backlog_batch batch;
-	uint64_t before;               /* bytes of all blocks before it, also of those that are gone */
-	uint64_t records_before;       /* the same of their records */
-	bool is_open;                  /* made here, and the last one: more may be added */
+	uint64_t before;               /* memory bytes of all earlier blocks, including dropped ones */
+	uint64_t records_before;       /* record bytes of all earlier blocks, including dropped ones */
+	bool is_open;                  /* the last block, if it is a shared one: records may be appended */
 };
 
 static struct backlog_block *block_at(const struct backlog *backlog, size_t n)
@@ -106,7 +106,7 @@ static void put_block(struct backlog *backlog, const struct backlog_batch *batch
 	backlog->bytes += memory_of(block);
 }
 
-/* Copies a small batch behind the last one, if that is open and has room; else into a new block. */
+/* Appends a small batch to the last block if that is open and has room, or else to a new block. */
 static void add_small(struct backlog *backlog, const struct backlog_batch *batch)
 {
 	struct bytes records = records_of(batch);
@@ -213,7 +213,7 @@ uint64_t backlog_record_bytes_from(const struct backlog *backlog, uint64_t seque
 		(sequence - block->batch.sequence) * block->batch.size / block->batch.count;
 }
 
-/* ---- when ---- */
+/* ---- time index ---- */
 
 /* Records from `sequence` on, up to the next mark, were written in the second that began at `at`. */
 struct backlog_mark {
@@ -228,7 +228,7 @@ void backlog_date(struct backlog *backlog, msec now, uint64_t next)
 
 	if (!queue_is_empty(&backlog->marks) && now < mark[backlog->marks.count - 1].at + MARK_EVERY)
 		return;
-	/* The last one before what is there tells when that began. */
+	/* Keep the last mark at or before the oldest record, because it dates that record. */
 	while (backlog->marks.count - backlog->marks.first >= 2 && mark[backlog->marks.first + 1].sequence <= backlog->from)
 		(void)queue_take(&backlog->marks, &old, sizeof old);
 	*(struct backlog_mark *)queue_put(&backlog->marks, sizeof *mark) = (struct backlog_mark){now, next};

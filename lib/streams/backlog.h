@@ -1,10 +1,11 @@
 /*
- * backlog.h - the records of a producer that a reader may still need: what was sent, in order, until everybody took it, or longer.
+ * backlog.h - a producer's in-memory log. It holds written records, in order, at least until all readers have acknowledged
+ * them.
  *
- *      [ block | block | ... | block ]      from: number of the first record that is kept; end: of the one behind the last
+ *      [ block | block | ... | block ]      from: offset of the oldest record; end: offset after the newest
  *
- * A block is a batch as it was sent, shared with the links that send it, or many small ones copied together, so that a record
- * of a few bytes does not cost a message's memory.
+ * A block is either one batch, shared with the links that send it, or many small batches copied together. Copying saves the
+ * memory overhead of one message for each small record.
  */
 #ifndef STREAMS_BACKLOG_H
 #define STREAMS_BACKLOG_H
@@ -19,19 +20,17 @@ struct backlog {
 	struct queue blocks;           /* struct backlog_block, oldest first */
 	uint64_t from;
 	uint64_t end;                  /* from == end: empty */
-	size_t bytes;                  /* of memory, roughly */
-	uint64_t dropped;              /* the same of what is gone */
-	uint64_t added;                /* bytes of all records so far */
-	struct queue marks;            /* struct backlog_mark: when records were written; see backlog_date */
+	size_t bytes;                  /* approximate memory use */
+	uint64_t dropped;              /* memory bytes of all dropped blocks */
+	uint64_t added;                /* record bytes ever added */
+	struct queue marks;            /* struct backlog_mark: the time index; see backlog_index_time */
 	struct queue stamps;           /* struct stamp_span, ascending */
 };
 
 void backlog_fini(struct backlog *backlog);
 
-/*
- * Adds a batch: a BATCH message (stream_wire_batch), which is kept, whose last `size` bytes are its `count` records. They follow
- * those that are there, or the backlog is empty.
- */
+/* Adds a batch: a BATCH message (stream_wire_batch) whose last `size` bytes are its `count` records. The backlog retains or
+ * copies the message. Unless the backlog is empty, `sequence` must equal its `end`. */
 struct backlog_batch {
 	struct blob *message;
 	size_t size;
@@ -40,29 +39,29 @@ struct backlog_batch {
 };
 void backlog_add(struct backlog *backlog, const struct backlog_batch *batch, const struct stamp *stamp);
 
-/* The first record that is there; `next` if there is none. */
+/* Returns the oldest offset, or `next` if the backlog is empty. */
 static inline uint64_t backlog_first(const struct backlog *backlog, uint64_t next)
 {
 	return backlog->from < backlog->end ? backlog->from : next;
 }
 
-/* Drops what lies before `sequence`, but for the last `keep` bytes of all; a block that reaches beyond it stays. */
+/* Drops the blocks that lie wholly before `sequence`, as long as at least `keep` bytes remain. */
 void backlog_trim(struct backlog *backlog, uint64_t sequence, size_t keep);
-void backlog_drop_oldest(struct backlog *backlog);     /* a block; there is one */
+void backlog_drop_oldest(struct backlog *backlog);     /* drops one block; the backlog must not be empty */
 
-uint64_t backlog_oldest_end(const struct backlog *backlog); /* the offset after that block */
+uint64_t backlog_oldest_end(const struct backlog *backlog); /* the offset after the oldest block */
 
 /* The records from `sequence` to the end of their block; the caller releases them. from <= sequence < end. */
 struct excerpt backlog_excerpt(const struct backlog *backlog, uint64_t sequence);
 
-size_t backlog_bytes_from(const struct backlog *backlog, uint64_t sequence);      /* of memory, with the whole block */
-uint64_t backlog_record_bytes_from(const struct backlog *backlog, uint64_t sequence); /* of records; estimated within a block */
+size_t backlog_bytes_from(const struct backlog *backlog, uint64_t sequence);      /* memory, counting whole blocks */
+uint64_t backlog_record_bytes_from(const struct backlog *backlog, uint64_t sequence); /* estimated within a block */
 
-/* The next record is written now. Whoever wants to find records by their time says so for each batch. */
+/* Notes that offset `next` is written at `now`. Call it for each batch to enable lookups by time. */
 void backlog_date(struct backlog *backlog, msec now, uint64_t next);
-/* The first record written at `since` or later, or one of the second before; `next` if there is none. */
+/* Returns the first offset written at or after `since`, up to a second early; `next` if there is none. */
 uint64_t backlog_since(const struct backlog *backlog, msec since, uint64_t next);
-/* When a record was written, up to a second early. For a record that is no longer here: the oldest time known, or `now`. */
+/* Returns a record's write time, up to a second early. For a dropped record: the oldest indexed time, or `now`. */
 msec backlog_written_at(const struct backlog *backlog, msec now, uint64_t sequence);
 
 void backlog_check(const struct backlog *backlog);

@@ -1,11 +1,11 @@
 /*
- * consumer_group.c - consumer groups and their members. A group is called a crew in the code, and has an account in the ledger.
+ * consumer_group.c - consumer group membership. A group is called a crew in the code, and has an account in the ledger.
  *
- *      connected --- the last member leaves ---> awaited --- the wait is over ---> absent
+ *      connected --- the last member leaves ---> awaited --- timeout ---> absent
  *
  * A member that connects makes the group connected again. While a group is awaited, its records stay, and after the end of the
- * stream the producer waits for it. An absent group keeps its offset. With retention it also keeps its backlog; without, the
- * backlog is written off, and its next member receives the number of missed records.
+ * stream the producer waits for it. An absent group keeps its offset. With retention it also keeps its backlog. Without
+ * retention, the backlog is dead-lettered or lost, and the next member receives the number of missed records.
  */
 #include "streams/streams_internal.h"
 
@@ -13,7 +13,7 @@
 #include "base/memory.h"
 #include "wire/limits.h"
 
-#define AHEAD_BYTES (1u * MIB) /* without retention: kept for a group before the input is held back */
+#define AHEAD_BYTES (1u * MIB) /* without retention: a group's lag at which backpressure starts */
 #define RECLAIM_WITHIN 2000    /* msec after a restart in which members can claim the records that they held */
 
 bool crew_is_done(const struct crew *crew)
@@ -215,7 +215,7 @@ static struct crew *found(const struct subscription *worker, msec now, const str
 	return crew_new(producer, now, account);
 }
 
-/* The first member after a pause sets the filter. Open records that it leaves out are finished. */
+/* The first member of an empty group sets the filter. Open records that do not match it are finished. */
 static void change_criteria(struct crew *crew, const struct criteria *criteria)
 {
 	uint64_t backlog = account_backlog(crew->account, crew->producer->next);
@@ -281,7 +281,7 @@ uint64_t crew_leave(struct subscription *worker, msec now, const struct departur
 	return left;
 }
 
-/* ---- commands of the operator ---- */
+/* ---- operator commands ---- */
 
 static void disconnect_members(struct crew *crew, msec now, struct outbox *out)
 {

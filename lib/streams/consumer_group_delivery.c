@@ -1,14 +1,14 @@
 /*
- * consumer_group_delivery.c - a group gives each record to one member, and handles the result.
+ * consumer_group_delivery.c - assigns each record to one group member, and handles acknowledgements, retries and dead letters.
  *
  *      backlog ---> ready ---> held by a member ---> finished
  *                     ^             |      |
  *                     +-------------+      | failed
  *                     | returned           v
- *                     +--------------- resting, or at the retry limit: dead ---> finished, once the dead letter is stored
+ *                     +--------------- resting (backoff), or dead (retry limit) ---> finished, once its dead letter is stored
  *
  * A member holds a record until it reports a result or its link ends. A lost link counts as a failed attempt only if the member
- * runs commands, because then the record may have killed it. A member that reconnects gets its own records back first: it may
+ * runs commands, because then the record may have crashed it. A member that reconnects gets its own records back first: it may
  * still be processing them, or have their results.
  */
 #include "streams/streams_internal.h"
@@ -17,9 +17,9 @@
 #include "base/checksum.h"
 #include "wire/limits.h"
 
-#define GIVE_BYTES (64u * KIB)     /* in one message, unless a record is larger */
-#define HELD_BYTES_MAX (8u * MIB)  /* of a member that runs no commands */
-#define PAUSE_MIN 1000             /* msec after the first failure; doubled after each further one */
+#define GIVE_BYTES (64u * KIB)     /* limit for one message, unless a single record is larger */
+#define HELD_BYTES_MAX (8u * MIB)  /* in flight to a member that runs no commands */
+#define PAUSE_MIN 1000             /* msec after the first failure; doubles with each further failure */
 #define PAUSE_MAX 60000
 #define STATUS_OVERSIZED 65        /* reported for a record above a member's maximum size */
 
@@ -94,9 +94,9 @@ static void fail(struct crew *crew, msec now, struct open_record *record)
 	let_rest(crew, record, now + msec_min(pause, PAUSE_MAX));
 }
 
-/* ---- giving ---- */
+/* ---- assignment ---- */
 
-/* The field `tries` of GIVEN; a member marks the records unless it is 0. */
+/* The field `tries` of GIVEN. Unless it is 0, the member marks the records as redelivered. */
 static uint64_t tries_of(const struct open_record *record)
 {
 	return record->attempts > 0 ? record->attempts : record->is_marked || record->stamp.again;
@@ -120,7 +120,7 @@ static bool has_room(const struct subscription *worker)
 	return worker->held_count < worker->room && (worker->runs_commands || worker->held_bytes < HELD_BYTES_MAX);
 }
 
-/* A message with consecutive records that is being built. */
+/* A GIVEN message under construction. Its records are consecutive. */
 struct giving {
 	const struct open_record *first;
 	uint64_t count;
@@ -169,7 +169,7 @@ static void send_given(struct subscription *worker, msec now, struct giving *giv
 	*giving = (struct giving){.first = NULL};
 }
 
-/* It is a failed attempt, unless another member accepts records of this size. */
+/* An oversized record counts as a failed attempt, unless another member accepts its size. */
 static void refuse_oversized(struct subscription *worker, msec now, struct open_record *record, struct outbox *out)
 {
 	struct crew *crew = worker->crew;
@@ -186,7 +186,7 @@ static void refuse_oversized(struct subscription *worker, msec now, struct open_
 	fail(crew, now, record);
 }
 
-/* Gives the first ready record and those that follow it, `most` at most. */
+/* Assigns up to `max` consecutive records, starting with the first ready one. */
 static void give(struct subscription *worker, msec now, uint64_t most, struct outbox *out)
 {
 	struct crew *crew = worker->crew;
@@ -204,7 +204,7 @@ static void give(struct subscription *worker, msec now, uint64_t most, struct ou
 	send_given(worker, now, &giving, out);
 }
 
-/* Gives a member the records that it held on its last link, whatever its room and the rate are. */
+/* Redelivers the records that a member held on its previous link, ignoring its in-flight limit and the rate limit. */
 static void give_back(struct subscription *worker, msec now, struct outbox *out)
 {
 	struct giving giving = {.first = NULL};
@@ -223,7 +223,8 @@ static void give_back(struct subscription *worker, msec now, struct outbox *out)
 		send_given(worker, now, &giving, out);
 }
 
-/* After a restart, other members must not get the records of one that is about to reconnect, nor later ones out of order. */
+/* After a restart, delivery waits for members that held records. Otherwise other members would get those records, or later ones
+ * out of order. */
 static bool awaits_holders(struct crew *crew, msec now)
 {
 	if (now < crew->reclaim_until)

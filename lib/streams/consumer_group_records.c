@@ -1,15 +1,15 @@
 /*
- * consumer_group_records.c - how a group gets the records that it delivers: from the backlog in memory or from the disk.
+ * consumer_group_records.c - fetches the records that a group delivers, from the backlog in memory or from disk.
  *
- * A record is opened, and copied, only when a member is about to get it. After a restart, the open records are read from the disk
- * before anything else is delivered.
+ * A record is opened and copied only just before it is assigned. After a restart, the open records are read from disk before
+ * anything else is delivered.
  */
 #include "streams/streams_internal.h"
 
 #include "base/check.h"
 #include "wire/limits.h"
 
-#define OPEN_BYTES_MAX (256u * MIB) /* of one group; at this limit, its cursor waits */
+#define OPEN_BYTES_MAX (256u * MIB) /* per group; at this limit, its cursor stops advancing */
 
 static void ask(struct crew *crew, uint64_t offset)
 {
@@ -82,9 +82,9 @@ struct open_record *crew_next_record(struct crew *crew, msec now)
 	return crew_record_of(crew->ready.next);
 }
 
-/* ---- records that are gone ---- */
+/* ---- expired and unreadable records ---- */
 
-/* Gives up on the records in the range that the group has no copy of. Returns their number. */
+/* Skips the records in the range that the group has no copy of. Returns their number. */
 static uint64_t skip(struct crew *crew, struct range range)
 {
 	struct account *account = crew->account;
@@ -145,7 +145,7 @@ void crews_report_expired(struct producer *producer)
 			report_expired(crew_of(node));
 }
 
-/* ---- from the disk ---- */
+/* ---- disk reads ---- */
 
 static void load_open(struct crew *crew, const struct excerpt *part)
 {

@@ -11,7 +11,7 @@
 
 #define ANSWER_PART (FRAME_SUBSCRIBE_MAX - 64) /* bytes */
 
-/* Where a report about a link goes. */
+/* The destination of a report about a link. */
 struct target {
 	struct read_link *link; /* NULL: the report no longer matters */
 	struct read_state *read;
@@ -62,7 +62,7 @@ static void send_acknowledged(const struct target *target, uint64_t next, struct
 		outbox_send(out, target->source->link->id, stream_wire_taken(next));
 }
 
-/* The positions in `parting` are in the producer's terms. */
+/* The positions in `parting` are already translated for the producer. */
 static void send_parted(struct source *source, const struct parting *parting, struct outbox *out)
 {
 	link_id link = source->link->id;
@@ -80,7 +80,7 @@ static void send_parted(struct source *source, const struct parting *parting, st
 	source_finish(source);
 }
 
-/* Returns `why` with the positions that the read state has. */
+/* Returns `why` with the positions from the read state. */
 static struct parting parting_of(const struct source *source, struct parting why)
 {
 	const struct read_state *read = source->read;
@@ -174,7 +174,7 @@ void consumer_part(struct streams *streams, link_id id, const struct parting *pa
 	if (!target.is_current)
 		return;
 	sent = parting_of(target.source, *parting);
-	/* An owner whose output failed to sync reports less than it has acknowledged before. */
+	/* If the owner's output failed to sync, it reports a lower offset than it acknowledged before. */
 	if (!target.is_member)
 		sent.next = parting->next;
 	send_parted(target.source, &sent, out);

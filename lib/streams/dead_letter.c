@@ -1,10 +1,10 @@
 /*
- * dead_letter.c - records that no reader will acknowledge are handed to the owner as dead letters, or counted as lost.
+ * dead_letter.c - writes off records that no reader will acknowledge: they go to the owner as dead letters, or count as lost.
  *
  * Without retention, a plain consumer that is gone leaves its unacknowledged records in ledger.owed. Another reader may still
  * acknowledge them. They are written off when every remaining account has passed them, just before the window drops them.
  *
- * On a disk they stay until a reader has finished them. They are written off only if that reader's filter skipped them.
+ * On disk they stay until a reader has finished them. They are written off only if that reader's filter skipped them.
  */
 #include "streams/streams_internal.h"
 
@@ -73,7 +73,7 @@ static void count_lost(struct producer *producer, uint64_t count, struct cause c
 		fact->group = cause.group->name;
 }
 
-/* Hands over the records that producer->picking holds. */
+/* Emits the records in producer->picking as dead letters. */
 static void hand_over_picked(struct producer *producer, uint64_t sequence)
 {
 	const struct picking *picking = &producer->picking;
@@ -95,7 +95,7 @@ static void hand_over_picked(struct producer *producer, uint64_t sequence)
 	fact->ticket = producer->counts.dead_letters += picking->count;
 }
 
-/* Hands over the records of the set, which are all in memory, block by block. */
+/* Emits the records of the set as dead letters, block by block. They must all be in memory. */
 static void hand_over(struct producer *producer, const struct ranges *set)
 {
 	struct buffer others = {0};
@@ -148,7 +148,7 @@ void write_off_account(struct producer *producer, const struct account *account,
 	else
 		ranges_subtract(&ledger->owed_excused, &left);
 	ranges_fini(&left);
-	ranges_fini(&ledger->finished); /* it matters only with retention */
+	ranges_fini(&ledger->finished); /* needed only with retention */
 	if (ledger->acknowledged.count > ACKNOWLEDGED_RANGES_MAX)
 		ranges_remove(&ledger->acknowledged, 0, first_in_memory(producer));
 	if (account->criteria != NULL)
@@ -156,7 +156,7 @@ void write_off_account(struct producer *producer, const struct account *account,
 			&ledger->acknowledged);
 }
 
-/* Removes the records that another reader acknowledged, or that a group answers for. */
+/* Removes the records that another reader acknowledged, or that a group is responsible for. */
 static void remove_handled(const struct producer *producer, struct ranges *due)
 {
 	struct range all = {due->range[0].first, due->range[due->count - 1].end};

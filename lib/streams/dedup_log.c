@@ -7,8 +7,8 @@
 
 /* Open records with consecutive offsets and positions. */
 struct work_range {
-	struct list in_link; /* in work_link.open */
-	struct list in_log;  /* in work_log.bound or work_log.unbound */
+	struct list in_link; /* in dedup_link.open */
+	struct list in_log;  /* in dedup_log.bound or dedup_log.unbound */
 	uint64_t first;      /* offset */
 	uint64_t count;
 	uint64_t delivered_at; /* position of the first record on the link that delivered it to the owner */

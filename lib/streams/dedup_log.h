@@ -1,5 +1,5 @@
 /*
- * dedup_log.h - the records that a group member has received from one producer, so that it processes none of them twice.
+ * dedup_log.h - deduplicates the records that a group member receives from one producer, so that none is processed twice.
  *
  * A record is open from its delivery to the owner until the owner reports a result. The owner names a record by the link that
  * delivered it, and by its offset or its position among the records delivered on that link. The producer names it by its offset
@@ -18,19 +18,19 @@
 #include "base/queue.h"
 #include "streams/consumer.h"
 
-#define WORK_LOG_RANGES_MAX 32768 /* ranges of succeeded records; the range that was logged first is forgotten first */
+#define WORK_LOG_RANGES_MAX 32768 /* ranges of succeeded records; the oldest is evicted first */
 
 /* The owner's view of one link. */
 struct work_link {
-	struct list open;   /* struct work_range, in order of delivery */
-	uint64_t delivered; /* records that the owner was given */
+	struct list open;   /* struct dedup_range, in order of delivery */
+	uint64_t delivered; /* records delivered to the owner */
 };
 
 struct work_log {
 	link_id link;           /* the current link; 0: none */
 	bool deduplicates;      /* false: every record that the current link carries is new */
-	struct list bound;      /* struct work_range: open records that the current link carried, in the order sent */
-	struct list unbound;    /* struct work_range: the other open records */
+	struct list bound;      /* struct dedup_range: open records that the current link carried, in the order sent */
+	struct list unbound;    /* struct dedup_range: the other open records */
 	struct queue succeeded; /* struct offset_range, in order of completion */
 	uint64_t succeeded_end; /* one above the highest offset that ever succeeded */
 	uint64_t sent;          /* records that the current link carried */
@@ -61,9 +61,9 @@ uint64_t work_log_receive(struct work_log *log, struct offset_range records, boo
 void work_log_open(struct work_log *log, struct work_link *link, struct offset_range records);
 void work_log_reject(struct work_log *log, uint64_t offset, struct outbox *out); /* reports a failed attempt */
 
-/* The first `count` records of the link succeeded. Call work_log_report next, or send `acknowledged` in PARTED. */
+/* The first `count` records of the link succeeded. Call dedup_log_report next, or send `acknowledged` in PARTED. */
 void work_log_succeed(struct work_log *log, struct work_link *link, uint64_t count, struct outbox *out);
-void work_log_report(struct work_log *log, struct outbox *out); /* sends TAKEN if there is something new */
+void work_log_report(struct work_log *log, struct outbox *out); /* sends TAKEN if `acknowledged` has advanced */
 void work_log_expose(struct work_log *log, const struct work_link *link, uint64_t count);
 
 /* Closes one open record, and sends DONE if it is bound. A record that is not open is ignored. */

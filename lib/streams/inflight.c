@@ -1,6 +1,6 @@
 /*
- * inflight.c - see inflight.h. Memory is fixed: when there is no room for another mark, those that were passed go; and if
- * the messages are so many that none was, every second one.
+ * inflight.c - see inflight.h. Memory use is fixed. When the array of marks is full, acknowledged marks are dropped; if there
+ * are none, every second mark is dropped.
  */
 #include "streams/inflight.h"
 

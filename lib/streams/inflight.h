@@ -1,5 +1,5 @@
 /*
- * inflight.h - how many records are on their way over a link, which acknowledges bytes.
+ * inflight.h - counts the records in flight on a link, given that the link acknowledges only bytes.
  */
 #ifndef STREAMS_TRANSIT_H
 #define STREAMS_TRANSIT_H
@@ -9,22 +9,20 @@
 
 #define TRANSIT_MARKS 32
 
-/* Starts as all zeros. */
+/* Zero-initialised is empty and valid. */
 struct transit {
 	struct transit_mark {
 		uint64_t bytes;
 		uint64_t records;
-	} sent, reached, mark[TRANSIT_MARKS]; /* totals: of all messages, of some that have arrived, and where later ones end */
+	} sent, reached, mark[TRANSIT_MARKS]; /* running totals: overall, at an acknowledged message, after later messages */
 	size_t count;
 };
 
-/* A message is sent. outstanding: bytes sent before it that are not acknowledged. */
+/* Accounts for a sent message. outstanding: unacknowledged bytes that were sent before it. */
 void transit_send(struct transit *transit, size_t outstanding, size_t bytes, uint64_t records);
 
-/*
- * Returns how many records the messages have of which any byte is among the last `outstanding` ones. If there are more than
- * TRANSIT_MARKS such messages, it may be up to twice as many.
- */
+/* Returns the number of records in the messages that overlap the last `outstanding` bytes. With more than INFLIGHT_MARKS such
+ * messages, the result may be up to twice the true number. */
 uint64_t transit_records(const struct transit *transit, size_t outstanding);
 
 #endif

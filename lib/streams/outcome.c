@@ -57,7 +57,7 @@ static struct leftovers leftovers_of(const struct producer *producer)
 
 		if (!account_of(node)->is_group)
 			continue;
-		/* A backlog in memory is lost at the exit, so it does not help that another reader has the records. */
+		/* An in-memory backlog is lost at exit, even if another reader has the records. */
 		if (producer->past == NULL)
 			left.of_groups += account_backlog(account_of(node), producer->next);
 		ledger_only_copy(ledger, account_of(node), &only_copy);
@@ -176,7 +176,7 @@ static struct group_backlog backlog_of_group(const struct crew *crew, msec now)
 	return backlog;
 }
 
-/* What plain consumers have not acknowledged, and with retention what no reader has finished. */
+/* The records that plain consumers have not acknowledged and, with retention, those that no reader has finished. */
 static struct group_backlog backlog_without_group(const struct producer *producer, msec now)
 {
 	struct group_backlog backlog = {.offset = producer->next, .members = producer->subscriptions.count};

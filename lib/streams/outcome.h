@@ -1,5 +1,5 @@
 /*
- * outcome.h - when a producer's work is over, and what became of its records. Everything here is derived from the ledger.
+ * outcome.h - when a producer may exit, and its delivery summary. Everything here is derived from the ledger.
  */
 #ifndef STREAMS_OUTCOME_H
 #define STREAMS_OUTCOME_H
@@ -9,7 +9,7 @@
 enum stream_verdict {
 	VERDICT_COMPLETE,   /* every record is finished or exempt */
 	VERDICT_INCOMPLETE, /* records were lost, damaged or missed */
-	VERDICT_NO_CONSUMER /* records are left because no consumer came for them, or none acknowledged the end */
+	VERDICT_NO_CONSUMER /* records are left because no consumer connected, or none acknowledged the end */
 };
 
 /* Records of the owner that never reached producer_write. */
@@ -29,20 +29,18 @@ struct stream_outcome {
 	bool lacks_acknowledgement; /* the last consumer failed or disappeared before it acknowledged the end */
 	bool is_only_unsent;        /* only records that arrived after the end are unprocessed, so no consumer was missing */
 	/* These do not affect the verdict. */
-	uint64_t left_by_choice; /* by plain consumers that had enough; retained if the producer has retention */
+	uint64_t left_by_choice; /* by plain consumers that stopped voluntarily; retained if the producer has retention */
 	uint64_t expired;        /* dropped by retention before any reader finished them */
 };
 
-/* It is final after producer_shut_down and the last producer_dead_letters_stored. */
+/* The result is final after producer_shut_down and the last producer_dead_letters_stored. */
 struct stream_outcome producer_outcome(const struct producer *producer, struct unwritten unwritten);
 
-/*
- * Returns the time from which the owner may shut down: 0 if it may now, or the end of `linger` if records are left for a consumer
- * that may still come. MSEC_NEVER: the stream has not ended, a consumer is connected or awaited, or a dead letter is not stored.
- */
+/* Returns the time from which the owner may shut down: 0 for now, or the end of `linger` if records are left for a later
+ * consumer. MSEC_NEVER: the stream has not ended, a consumer is connected or awaited, or a dead letter is not stored. */
 msec producer_finishes_at(const struct producer *producer);
 
-/* The last consumer is gone, and will either not return or is awaited. At the end of the input, the owner can end the stream. */
+/* True if the last consumer left deliberately, or one is awaited. The owner can then end the stream at the end of its input. */
 bool producer_was_left(const struct producer *producer);
 
 /* The records that the slowest reader has not finished, and their approximate size in bytes. */

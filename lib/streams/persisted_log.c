@@ -9,14 +9,14 @@
 
 #include <string.h>
 
-/* ---- what is there ---- */
+/* ---- retention ---- */
 
 uint64_t producer_first(const struct producer *producer)
 {
 	return producer->past != NULL ? producer->ledger.first : backlog_first(&producer->backlog, producer->next);
 }
 
-/* Reports the laggard's records that other readers have finished, because nothing else keeps those from being deleted. */
+/* Stops holding the laggard's records. Reports those that other readers have finished, because they can now be deleted. */
 static void release_laggard(struct producer *producer)
 {
 	struct laggard *laggard = &producer->ledger.laggard;
@@ -61,7 +61,7 @@ static uint64_t lower(uint64_t a, uint64_t b)
 	return a < b ? a : b;
 }
 
-/* The first record that must stay in a spool for the sake of this account. */
+/* Returns the first offset that a spool must retain for this account. */
 static uint64_t needed_by(const struct producer *producer, const struct account *account)
 {
 	struct ranges only_copy = {.range = NULL};
@@ -138,7 +138,7 @@ bool producer_ran_without(const struct producer *producer, const struct reader_c
 	return false;
 }
 
-/* ---- what comes from the disk ---- */
+/* ---- replay from disk ---- */
 
 void producer_want(struct producer *producer, uint64_t sequence)
 {
@@ -202,7 +202,7 @@ void producer_supply(struct streams *streams, msec now, struct producer *produce
 	excerpt_fini(&part);
 }
 
-/* ---- when ---- */
+/* ---- offset lookup ---- */
 
 static bool needs_start(const struct producer *producer, const struct wish *wish)
 {
@@ -277,7 +277,7 @@ void producer_stop_seeking(struct stream_link *link)
 	link->seeks = NULL;
 }
 
-/* ---- what the next start knows ---- */
+/* ---- state stored for the next start ---- */
 
 void past_note_laggard(struct producer *producer)
 {

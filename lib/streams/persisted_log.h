@@ -1,11 +1,11 @@
 /*
- * persisted_log.h - a producer whose owner keeps its records on a disk, and starts it again where it was.
+ * persisted_log.h - a producer whose owner stores the records on disk, so that the stream continues after a restart.
  *
  *      disk      first [ .......................................... ) producer_written
- *      memory                                    [ ............... )    the backlog, for those who are nearly there
+ *      memory                                    [ ............... )    the backlog, for readers that are nearly up to date
  *
- * Who needs something older is sent it from the disk. The machine asks (PRODUCER_WANTED), its owner reads and answers with
- * producer_supply. Numbers go on from one start to the next, so a reader that was at 17 gets 18, whatever happened between.
+ * Older records are replayed from disk: the machine emits PRODUCER_WANTED, and the owner reads them and calls producer_supply.
+ * Offsets continue across restarts, so a reader that last received 17 gets 18 next.
  */
 #ifndef STREAMS_PAST_H
 #define STREAMS_PAST_H
@@ -14,30 +14,30 @@
 
 #define STREAM_RUNS_MAX 1024
 
-/* The number of a run whose producer goes on: starts counted in the high half, drawn in the low one. */
+/* A run is one start of a producer. A persistent run's number has the start count in its high half and a random low half. */
 static inline bool stream_run_goes_on(uint64_t run)
 {
 	return run >> 32 > 0 && run >> 32 < 1u << 20;
 }
 
 struct stream_run {
-	uint64_t number;                       /* stream_run_goes_on */
-	uint64_t first;   /* its first record */
+	uint64_t number;                       /* satisfies stream_run_is_persistent */
+	uint64_t first;   /* its first offset */
 };
 
-/* For producer_new; everything is copied. */
+/* The persisted log at startup, for producer_new. Everything is copied. */
 struct past {
-	uint64_t first, next;                  /* numbers of the records that are there: first <= n < next */
-	const struct stream_run *run;          /* the last one begins now, with `next` */
+	uint64_t first, next;                  /* the stored offsets: first <= n < next */
+	const struct stream_run *run;          /* the last run is the one that starts now, at `next` */
 	size_t runs;
-	struct bytes places;                   /* from producer_remember; see past_places_are_valid */
-	bool was_clean; /* they were stored after producer_shut_down; otherwise unfinished records are marked */
+	struct bytes places;                   /* from producer_encode_offsets; see persisted_offsets_are_valid */
+	bool was_clean; /* `places` was stored after producer_shut_down; otherwise unfinished records are marked */
 };
 
 /* Appends the ledger for the next start. It changes with every acknowledgement. */
 void producer_remember(const struct producer *producer, struct buffer *out);
 bool past_places_are_valid(struct bytes places);
-/* Looks for a group with the id *name, or else with this label, whose id is then stored in *name. Returns false if there is none. */
+/* Finds the group with the id *name, or else with this label, and stores its id in *name. Returns false if there is none. */
 bool past_find_group(struct bytes places, const char *label, struct id *name);
 
 enum deletion_rule {
@@ -48,7 +48,7 @@ enum deletion_rule {
 
 struct deletion_limits {
 	uint64_t needed; /* records from this offset on must stay */
-	uint64_t wanted; /* those from here on should stay while there is room; wanted <= needed */
+	uint64_t wanted; /* records from this offset on should stay while there is room; wanted <= needed */
 };
 
 /* now: MSEC_NEVER when the producer is about to stop, so that no consumer can still arrive. */
@@ -57,18 +57,18 @@ void producer_kept_from(struct streams *streams, msec now, struct producer *prod
 /* These records cannot be read. They count as lost; report each range once. */
 void producer_note_damage(struct producer *producer, uint64_t first, uint64_t count);
 
-/* Answers PRODUCER_WANTED: a batch with the record that is wanted. */
+/* Answers PRODUCER_WANTED with a batch that contains the requested record. */
 struct supply {
-	struct blob *blob; /* as for producer_write, and taken; NULL: these records cannot be read */
+	struct blob *blob; /* as for producer_write; ownership is transferred. NULL: these records cannot be read */
 	uint64_t count;
-	uint64_t sequence; /* of the first */
+	uint64_t sequence; /* offset of the first record */
 	const struct queue *stamps; /* borrowed; struct stamp_span, ascending. NULL: none */
 };
 void producer_supply(struct streams *streams, msec now, struct producer *producer, struct supply batch, struct outbox *out);
 
 /*
- * Answers PRODUCER_SOUGHT with the first record of that age, or a somewhat older one. Answers PRODUCER_END_SOUGHT with the offset
- * after all records that the owner has accepted, including those that it has not written yet. A link that is gone is fine.
+ * Answers PRODUCER_SOUGHT with the first record of that age, or a somewhat older one. Answers PRODUCER_END_SOUGHT with the
+ * offset after all records that the owner has accepted, including those that it has not written yet. A closed link is ignored.
  */
 void producer_sought(struct streams *streams, msec now, link_id link, uint64_t sequence, struct outbox *out);
 

@@ -1,34 +1,34 @@
 /*
- * plain_consumers.c - the plain consumers of a producer, also while they are away. Each has an account in the ledger.
+ * plain_consumers.c - a producer's consumers that are in no group, connected or not. Each has an account in the ledger.
  *
- *      connected --- link lost, stopped, failed ---> away --- returns ---> connected
+ *      connected --- link lost, stopped, failed ---> away --- reconnects ---> connected
  *         |                                           |
- *         | has the end, had enough, too slow         | the wait is over, or a successor takes over
+ *         | end of stream, left by choice, too slow   | timeout, or a successor takes over
  *         v                                           v
  *       closed                                      closed
  *
- * A consumer whose link was lost may return. It reports what it has received, and continues from there. A consumer that is
- * stopped or dead is awaited only if no other plain consumer is connected; its successor then begins at its offset.
+ * A consumer whose link was lost may reconnect. It reports the offset that it has reached, and resumes there. A consumer that
+ * is stopped or dead is awaited only if no other plain consumer is connected; its successor then starts at its offset.
  *
- * Without retention, the records of a closed account are written off (dead_letter.c), and the wait has no limit while nothing is
- * written. With retention they stay for later consumers.
+ * Without retention, the records of a closed account are written off (dead_letter.c), and the wait has no limit while nothing
+ * is written. With retention they stay for later consumers.
  *
- * A subscriber that sent SUBSCRIBE has an account but no reader. It is never awaited, and unless it says otherwise, the records
- * that reached its host count as acknowledged.
+ * A subscriber that sent SUBSCRIBE has an account but no reader. It is never awaited, and unless it reports an offset, the
+ * records that reached its host count as acknowledged.
  */
 #include "streams/streams_internal.h"
 
 #include "base/check.h"
 #include "base/memory.h"
 
-#define AWAY_MAX 30000 /* msec that others are held up at most, also if max_stall is longer */
+#define AWAY_MAX 30000 /* msec; the longest that an away consumer blocks others, even if max_stall is longer */
 
 static struct known_reader *reader_of(struct list *node)
 {
 	return LIST_OF(node, struct known_reader, place);
 }
 
-/* Records that its criteria left out after the last one that it was sent are acknowledged with that one. */
+/* Acknowledging the last record that was sent also acknowledges the filtered-out records after it. */
 static uint64_t with_skipped(const struct subscription *subscription, uint64_t next)
 {
 	uint64_t reach = subscription_reach(subscription);
@@ -130,7 +130,7 @@ void readers_relieve(struct producer *producer, const struct criteria *criteria)
 
 /* ---- leaving ---- */
 
-/* The first record that the subscriber did not acknowledge. It may be below an earlier report: a disk can refuse a sync. */
+/* Returns the first unacknowledged offset. It may be below an earlier report, because the consumer's sync can fail. */
 static uint64_t final_offset(const struct subscription *gone, const struct departure *how)
 {
 	uint64_t reach = subscription_reach(gone), unreached;
@@ -145,7 +145,7 @@ static uint64_t final_offset(const struct subscription *gone, const struct depar
 	return reach - gone->account->cursor > unreached ? reach - unreached : gone->account->cursor;
 }
 
-/* A consumer that said goodbye reports what it has output. Any other may have seen everything that was put on its link. */
+/* A consumer that left cleanly reports what it has output. Any other may have seen everything that was sent on its link. */
 static void note_exposure(const struct subscription *gone, const struct departure *how)
 {
 	struct ledger *ledger = &gone->producer->ledger;
@@ -167,12 +167,12 @@ static bool is_awaited(const struct subscription *gone, enum error reason)
 		return true;
 	if (!start_offset_is_sole(gone))
 		return false;
-	/* With nothing left, its offset still matters if the input continues without it. */
+	/* Even without a backlog, its offset matters if the input continues. */
 	return gone->account->cursor < producer->next ||
 		(!producer->ended && (producer->options.keep > 0 || !list_is_empty(&producer->crews)));
 }
 
-/* It stopped reading by its own choice: after a count, a time or a limit, or because its output was closed. */
+/* True if the consumer stopped after a count, a time or a limit, or because its output was closed. */
 static bool had_enough(const struct subscription *gone, const struct departure *how)
 {
 	if (how->acknowledged)
@@ -232,7 +232,7 @@ static struct known_reader *reader_new(struct subscription *subscription, const 
 	reader->account->has_successors = producer->options.keep > 0 && wish->from.kind == ORIGIN_USUAL;
 	reader->timer.kind = TIMER_READER;
 	list_append(&producer->readers, &reader->place);
-	/* The producer has restarted, or stopped waiting. The consumer still acknowledges what it received before. */
+	/* The producer has restarted, or stopped waiting. The consumer will still acknowledge records received earlier. */
 	if (begin.resumes && wish->has_intro && wish->intro.run == wish->reader.run && wish->intro.acknowledged <= begin.next &&
 		producer->options.keep > 0) {
 		reader->account->first = wish->intro.first;
@@ -256,7 +256,7 @@ struct beginning reader_begin(struct subscription *subscription, msec now, const
 	struct known_reader *reader = find(producer, &subscription->link->peer, who->key);
 	bool is_back = producer_was_read_by(producer, who);
 	uint64_t first = producer_first(producer);
-	/* A known reader that names no run lost its link before PLACED arrived. */
+	/* A known reader whose claim has no run lost its link before PLACED arrived. */
 	bool has_begun = is_back || (reader != NULL && who->run == 0);
 	uint64_t next = is_back ? who->next : has_begun ? reader->account->cursor : 0;
 	struct beginning begin = {.next = next < first ? first : next, .resumes = true};

@@ -1,9 +1,9 @@
 /*
- * producer_catch_up.c - a plain consumer that lags reads the backlog, from memory or from the disk.
+ * producer_catch_up.c - replays the backlog, from memory or from disk, to a plain consumer that lags.
  *
- * A block is sent as it is where possible. It is cut into pieces at a change of stamp, at the subscriber's limit, around a record
- * above its maximum size, before records that a predecessor acknowledged, and where the rate requires it. Messages are queued and
- * then pushed, because the caller may have no clock.
+ * A block is sent unchanged where possible. It is split at a change of stamp, at the subscriber's limit, around an oversized
+ * record, before records that a predecessor acknowledged, and where the rate limit requires it. Messages are queued and then
+ * pushed, because the caller may have no clock.
  */
 #include "streams/streams_internal.h"
 
@@ -17,7 +17,7 @@ static bool is_wanted(const struct subscription *subscription, struct bytes reco
 	return subscription->criteria == NULL || criteria_match(subscription->criteria, record);
 }
 
-/* How many of the next `most` records can go into one message. *allowed: records that the rate permits; it is reduced. */
+/* Returns how many of the next `max` records fit one message, and deducts them from *allowed, the rate limit's budget. */
 static uint64_t piece_length(const struct subscription *subscription, uint64_t most, uint64_t *allowed)
 {
 	struct bytes rest = subscription->excerpt.rest, record;
@@ -57,7 +57,7 @@ static void send_piece(struct subscription *subscription, uint64_t count, const 
 	if (subscription->criteria != NULL) {
 		taken = producer_send_picked(subscription, 0, &piece, &offer, out);
 	} else {
-		if (subscription->skipped > 0) /* only PICKED can carry the number */
+		if (subscription->skipped > 0) /* BATCH has no field for the skipped count */
 			subscription_queue(subscription, stream_wire_next(piece.sequence, subscription->skipped));
 		subscription->skipped = 0;
 		offer.message = is_whole ? blob_keep(excerpt->message) : batch_of(&piece);
@@ -91,7 +91,7 @@ static struct range next_skip(const struct subscription *subscription)
 	return succession_next_skip(&subscription->producer->ledger.succession, subscription->key, subscription->unsent);
 }
 
-/* Passes the records that a predecessor acknowledged, like those that a filter leaves out. */
+/* Skips the records that a predecessor acknowledged, as if they were filtered out. */
 static void skip_acknowledged(struct subscription *subscription, uint64_t end)
 {
 	struct producer *producer = subscription->producer;
@@ -105,7 +105,7 @@ static void skip_acknowledged(struct subscription *subscription, uint64_t end)
 	reader_take(subscription->reader, subscription->account->cursor);
 }
 
-/* Queues the next piece of the excerpt. Returns false if the rate permits nothing now. */
+/* Queues the next piece from the record cursor. Returns false if the rate limit permits nothing now. */
 static bool send_next(struct subscription *subscription, struct outbox *out)
 {
 	struct excerpt *excerpt = &subscription->excerpt;
@@ -131,7 +131,7 @@ static bool send_next(struct subscription *subscription, struct outbox *out)
 	return count > 0 || allowed > 0;
 }
 
-/* What is no longer kept is missed: the next message shows it. With policy disconnect, subscription_tick ends it for that. */
+/* Skips expired records; the next message shows the gap. With SLOW_DISCONNECT, subscription_tick disconnects instead. */
 static bool skip_what_is_gone(struct subscription *subscription)
 {
 	struct producer *producer = subscription->producer;

@@ -1,9 +1,9 @@
 /*
- * producer_write.c - one new batch on its way to every subscriber that is up to date.
+ * producer_write.c - fans a new batch out to every subscriber that is up to date.
  *
- * A batch is encoded and hashed once, whoever reads it. Subscribers with criteria get messages of their own; without such, a
- * batch costs nothing of that. Groups, and subscribers that cannot take the batch as it is, read it from the backlog
- * (consumer_group_records.c, producer_catch_up.c).
+ * A batch is encoded and hashed once for all subscribers. Only subscribers with a filter need messages of their own. Groups,
+ * and subscribers that cannot accept the batch unchanged, read it from the backlog (consumer_group_records.c,
+ * producer_catch_up.c).
  */
 #include "streams/streams_internal.h"
 
@@ -19,7 +19,7 @@ static struct subscription *subscription_at(const struct producer *producer, siz
 	return producer->subscriptions.slot[n].value;
 }
 
-/* Policy disconnect: a subscriber that missed something is closed. */
+/* SLOW_DISCONNECT: closes a subscriber that missed records. */
 static void disconnect(struct producer *producer, msec now, struct subscription *subscription, struct outbox *out)
 {
 	struct stream_link *link = subscription->link;
@@ -28,7 +28,7 @@ static void disconnect(struct producer *producer, msec now, struct subscription 
 	streams_close_link(producer->streams, link, ERROR_TOO_SLOW, out);
 }
 
-/* The subscriber gets a selection of its own, so message, digest and tally are its own, too. */
+/* A filtered subscriber needs its own message, digest and tally. */
 bool producer_send_picked(struct subscription *subscription, msec now, const struct record_run *piece, const struct offer *how,
 	struct outbox *out)
 {
@@ -69,7 +69,7 @@ static bool falls_behind(const struct subscription *subscription, const struct r
 	return options->keep > 0 && (subscription_is_full(subscription) || options->rate.records > 0);
 }
 
-/* Returns whether a subscriber without criteria took the batch. */
+/* Returns true if a subscriber without a filter accepted the batch. */
 static bool write_to_all(struct producer *producer, msec now, const struct record_run *batch, const struct offer *offer,
 	struct outbox *out)
 {
@@ -93,7 +93,7 @@ static bool write_to_all(struct producer *producer, msec now, const struct recor
 			is_delivered |= taken;
 		}
 		if (!taken && producer->options.on_slow == SLOW_DISCONNECT)
-			disconnect(producer, now, subscription, out);   /* the next one has moved to i */
+			disconnect(producer, now, subscription, out);   /* the next subscription is now at index i */
 		else
 			i++;
 	}
@@ -125,7 +125,7 @@ void producer_write(struct streams *streams, msec now, struct producer *producer
 	if (producer->options.tell_undelivered && producer->options.keep == 0)
 		memset(buffer_extend(&producer->delivered, bits), 0, bits);
 	stream_wire_batch(batch.blob, producer->next, batch.count);
-	/* Done once for a batch, and not at all when nobody reads all of it. */
+	/* Hash once per batch, and only if some subscriber gets the whole batch. */
 	if (producer->subscriptions.count > producer->filtering)
 		offer.digest = checksum_of(piece.records);
 	is_delivered = write_to_all(producer, now, &piece, &offer, out);

@@ -10,7 +10,7 @@
 #include "base/table.h"
 #include "streams/dedup_log.h"
 
-#define READ_STATES_IDLE_MAX 256 /* states of producers that are gone; the one that left first is forgotten first */
+#define READ_STATES_IDLE_MAX 256 /* states of producers that are gone; the longest idle is evicted first */
 #define READ_LINKS_MAX 256       /* links of one plain consumer to one producer that have unacknowledged records */
 
 struct source;
@@ -29,7 +29,7 @@ struct read_state {
 	uint64_t first;        /* offset at which reading began */
 	uint64_t acknowledged; /* first offset that the owner has not acknowledged */
 	uint64_t exposed;      /* as in struct parting */
-	bool has_skipped;      /* an oversized record was received and dropped, which the producer does not know */
+	bool has_skipped;      /* an oversized record was dropped here, although the producer counts it as delivered */
 	/* Group members: */
 	uint64_t epoch; /* of the last SESSION */
 	struct work_log work;
@@ -73,13 +73,11 @@ struct read_start {
 	uint64_t run;
 	uint64_t first; /* plain consumer: offset at which the subscription starts; group member: 0 */
 	uint64_t epoch; /* as in struct stream_session */
-	uint64_t limit; /* the same */
+	uint64_t limit; /* as in struct stream_session */
 };
 
-/*
- * A subscription starts: returns its link. Earlier links are forgotten if the owner has nothing more to report about them, or if
- * its reports are no longer valid.
- */
+/* Starts a subscription and returns its link. Earlier links are forgotten if the owner has nothing more to report about them,
+ * or if its reports are no longer valid. */
 struct read_link *read_state_start(struct read_states *states, struct read_state *state, const struct read_start *start);
 
 void read_states_check(const struct read_states *states);

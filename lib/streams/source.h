@@ -14,20 +14,20 @@ struct consumer {
 	struct list absent;                    /* sources in SOURCE_ABSENT, the longest absent first */
 	size_t absent_count;
 	struct list place;                     /* in streams.consumers */
-	uint64_t key;     /* drawn: see struct reader_claim */
-	msec since;       /* when it was made */
+	uint64_t key;     /* random; see struct reader_claim */
+	msec since;       /* creation time */
 	struct read_states reads;
 };
 
 enum source_state {
 	SOURCE_CONNECTING, /* being dialled */
 	SOURCE_SUBSCRIBING, /* SUBSCRIBE sent */
-	SOURCE_QUEUED, /* in line at the producer; STARTED comes when there is a place */
-	SOURCE_RUNNING, /* STARTED came */
-	SOURCE_ENDING, /* END came; our reader has not acknowledged it */
+	SOURCE_QUEUED, /* queued at the producer; STARTED arrives when a subscriber slot is free */
+	SOURCE_RUNNING, /* STARTED was received */
+	SOURCE_ENDING, /* END was received; the owner has not acknowledged it */
 	SOURCE_ENDED, /* nothing more is expected; the link may still be closing */
-	SOURCE_WAITING, /* for the next attempt */
-	SOURCE_ABSENT /* not listed: we remember only `next`, or that it ended, in case it comes back */
+	SOURCE_WAITING, /* in backoff before the next attempt */
+	SOURCE_ABSENT /* not in the catalog; only `next` or `end_seen` is kept, in case the peer returns */
 };
 
 struct source {
@@ -37,39 +37,39 @@ struct source {
 	struct stream_link *link; /* NULL: none */
 	struct stream_timer timer; /* SUBSCRIBING: for the answer; WAITING, ENDED: for the next attempt */
 	struct stream_tally tally;
-	msec retry; /* msec of the next wait, before jitter */
-	msec started; /* RUNNING: since when */
+	msec retry; /* the next backoff, before jitter */
+	msec started; /* RUNNING: start time */
 	uint64_t missed; /* records in gaps, over all links */
 	bool was_cut_off; /* ENDED without an end marker: it reconnects if the producer stays listed */
 	bool knows_next;
-	uint64_t next; /* sequence number of the record that we expect */
+	uint64_t next; /* the next expected offset */
 	struct read_state *read;
 	struct read_link *reading; /* RUNNING, ENDING: the entry for `link`; else NULL */
 	struct stamp stamp; /* of the last STAMP on this link */
 	struct stream_session session; /* if has_session */
-	bool has_session; /* SESSION came on this link */
-	uint64_t again; /* records before this one may have been seen by another reader */
+	bool has_session; /* SESSION was received on this link */
+	uint64_t again; /* records before this offset may have been delivered to another consumer */
 	link_id before; /* of the last subscription that started */
-	bool remembers; /* the peer understands ATTACH and what follows from it, */
-	bool shares; /* and JOIN, */
-	bool keeps; /* and SINCE */
-	bool accounts; /* and INTRO */
-	struct blob *refusal; /* the REFUSED that came on this link; NULL: none */
-	struct peer_lack lack; /* what that says */
+	bool remembers; /* the peer supports ATTACH and the messages that follow it */
+	bool shares; /* the peer supports JOIN */
+	bool keeps; /* the peer supports SINCE */
+	bool accounts; /* the peer supports INTRO */
+	struct blob *refusal; /* the REFUSED message received on this link; NULL: none */
+	struct peer_lack lack; /* decoded from `refusal` */
 	bool failed; /* an attempt failed since it last ran */
-	bool verified; /* ENDING: what we received matches END */
-	bool renewed; /* a newer incarnation showed up while a link to an older one may still live */
+	bool verified; /* ENDING: the received records match the totals in END */
+	bool renewed; /* a newer incarnation appeared while a link to an older one may still be open */
 	bool unlisted; /* RUNNING, ENDING, ENDED: gone from the catalog; dropped when the link ends */
-	bool doubted; /* unlisted because of a suspected crash: an end is worth remembering */
-	bool end_seen; /* ABSENT: it had ended, and was not restarted as far as we know */
+	bool doubted; /* unlisted because of a suspected crash, so an end of stream must be remembered */
+	bool end_seen; /* ABSENT: the stream had ended, and no restart was observed */
 	struct list absent; /* in consumer.absent */
 };
 
 struct source *source_new(struct consumer *consumer, const struct id *peer);
 void source_drop(struct source *source); /* frees it, but not its link */
 void source_connect(struct source *source, msec now, struct outbox *out);
-void source_found(struct source *source, msec now, struct outbox *out); /* the catalog lists the peer, perhaps once more */
-void source_forgotten(struct source *source); /* an end that we remember of it no longer stands */
+void source_found(struct source *source, msec now, struct outbox *out); /* the catalog lists the peer, possibly again */
+void source_forgotten(struct source *source); /* discards the remembered end of the peer's stream */
 void source_again(struct source *source, msec now, struct outbox *out); /* the peer has a newer incarnation */
 void source_doubt(struct source *source, msec now, struct outbox *out); /* the peer may have crashed */
 void source_leave(struct source *source, msec now, struct outbox *out); /* the peer is no longer listed */

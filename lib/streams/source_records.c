@@ -2,8 +2,8 @@
  * source_records.c - turns the records that a source receives into facts.
  *
  * A message usually becomes one fact, without a copy. It is split if it contains records that the owner must not get: oversized
- * records from an older producer, or redeliveries that the work log recognises. Each part is then a copy. The owner credits the
- * copies, and the rest of the message is credited at once.
+ * records from an older producer, or redeliveries that the dedup log recognises. Each part is then a copy. The owner returns
+ * flow control credit for the copies; credit for the rest of the message is returned immediately.
  */
 #include "streams/source.h"
 
@@ -166,7 +166,7 @@ enum error source_take_records(struct source *source, msec now, const struct arr
 	/* A group member gets some of the records, in any order, so its offsets show no gaps. */
 	if (message->kind != STREAM_GIVEN && !source_reach(source, now, message))
 		return ERROR_MALFORMED;
-	/* Hashing now, while the bytes are in the cache, makes END free. */
+	/* Hash now, while the bytes are in the CPU cache, so that END needs no further work. */
 	digest = checksum_of(message->records);
 	stream_tally_add(&source->tally, &digest, message->records.size, message->count);
 	source_advance(source, offsets.end);

@@ -1,9 +1,9 @@
 /*
- * start_offset.c - where a plain consumer or a group begins that the producer does not know.
+ * start_offset.c - chooses the start offset of a new plain consumer or group (compare Kafka's auto.offset.reset).
  *
- *      it names an offset or a time                          there
+ *      it requests an offset or a time                       there
  *      no other consumer is connected                        at the first unfinished record
- *      a plain consumer beside groups only                   where an awaited predecessor stopped
+ *      a plain consumer, and only groups are connected       where an awaited predecessor stopped
  *      it was already running when the producer started      at the backlog of that time, if that is earlier
  *      the owner still waits for more consumers              the same
  *      otherwise                                             at the end
@@ -71,7 +71,7 @@ uint64_t start_offset_seen(const struct producer *producer)
 	return seen;
 }
 
-/* Only a consumer that asks for an offset gets a gap for the records that are missing from there on. */
+/* Expired records are reported as a gap only to a consumer that requests an explicit offset. */
 static struct beginning where_asked(const struct producer *producer, msec now, struct origin from)
 {
 	uint64_t first = producer_first(producer), next = producer->next;

@@ -1,9 +1,9 @@
 /*
- * window.c - which records a producer keeps in memory, and when that memory holds back its input.
+ * window.c - which records a producer keeps in memory, and when that memory applies backpressure to the input.
  *
  *      without retention     from the slowest account on, up to STREAM_BACKLOG_BYTES_MAX
  *      retention in memory   the last options.keep bytes, and more while a reader needs them
- *      on a disk             a cache for readers that are nearly up to date; it never holds back the input
+ *      on disk               a cache for readers that are nearly up to date; it never blocks the input
  */
 #include "streams/streams_internal.h"
 
@@ -49,10 +49,9 @@ static size_t room_of(const struct producer *producer)
 	return producer->options.keep > STREAM_BACKLOG_BYTES_MAX ? producer->options.keep : STREAM_BACKLOG_BYTES_MAX;
 }
 
-/*
- * With policy block and without retention, a full window holds back the input for consumers that are away or read a
- * backlog. A consumer that is up to date fills its link long before, unless its filter picks little; its part may be dropped.
- */
+/* With SLOW_BLOCK and without retention, a full window blocks the input for consumers that are away or catching up. An
+ * up-to-date consumer fills its link long before that, unless its filter matches few records; its part of the window may be
+ * dropped. */
 static bool may_hold_up(const struct producer *producer)
 {
 	if (producer->options.on_slow != SLOW_BLOCK)
@@ -85,7 +84,7 @@ static bool must_make_room(const struct producer *producer, uint64_t sequence)
 	return !may_hold_up(producer) && backlog_oldest_end(&producer->backlog) <= crews_behind(producer);
 }
 
-/* A silent subscriber cannot be a whole window behind, so it has these records. */
+/* A subscriber without acknowledgements cannot lag by a whole window, so it has these records. */
 static void drop_oldest(struct producer *producer)
 {
 	uint64_t end = backlog_oldest_end(&producer->backlog);
@@ -97,7 +96,7 @@ static void drop_oldest(struct producer *producer)
 	backlog_drop_oldest(&producer->backlog);
 }
 
-/* A consumer that cannot return is awaited beside connected groups only while that holds up nothing. */
+/* Beside connected groups, a consumer that cannot return is awaited only until the window is full. */
 static void forget_stopped(struct producer *producer)
 {
 	LIST_EACH_SAFE (node, after, &producer->readers)

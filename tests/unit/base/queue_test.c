@@ -1,6 +1,4 @@
-/*
- * queue_test.c - order, places that are used again, and an end.
- */
+/* queue_test.c - FIFO order and slot reuse. */
 #include "base/queue.h"
 
 #include <setjmp.h>
@@ -38,7 +36,7 @@ static void the_oldest_comes_first(void **state)
 	assert_null(queue.item);
 }
 
-/* Whether it runs empty now and then or never, it needs no more memory. */
+/* The capacity stays bounded, whether or not the queue ever becomes empty. */
 static void places_are_used_again(void **state)
 {
 	(void)state;

@@ -1,4 +1,4 @@
-/* What the ledger derives from its accounts, and its stored forms. */
+/* The sets that the ledger derives from its accounts, and its stored formats. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* Consumers that share the work (mesh.h): each record goes to one of them, whatever happens to the others. */
+/* Consumer groups (mesh.h): each record is processed by one member, even if other members fail. */
 #include "mesh.h"
 
 #include "base/rng.h"
@@ -106,7 +106,7 @@ static void put(struct scene *scene, uint64_t count)
 	run(scene);
 }
 
-/* The i-th record that the worker holds has become of this. */
+/* Reports the outcome of the i-th record that the worker holds. */
 static void report(struct scene *scene, size_t n, size_t i, enum task_outcome outcome)
 {
 	struct mesh_node *node = &scene->mesh->node[n];
@@ -149,7 +149,7 @@ static void nine_jobs_for_three_are_done_nine_times(void **state)
 		come(scene, n, 1);
 	put(scene, 9);
 	end(scene);
-	/* The first never gets done with his: the others do the rest. */
+	/* The first worker stalls on its record, and the others process the rest. */
 	assert_true(scene->held[1] == 1 && scene->held[2] == 1 && scene->held[3] == 1);
 	for (int i = 0; i < 4; i++)
 		for (size_t n = 2; n <= 3; n++)
@@ -174,7 +174,7 @@ static void what_a_dead_worker_held_another_gets_marked(void **state)
 	lose(scene, 1, ERROR_REFUSED);
 	assert_int_equal(producer_away(scene->producer), 1);
 	come(scene, 2, 10);
-	mesh_sleep(scene->mesh, 1100); /* it may be the record that killed him */
+	mesh_sleep(scene->mesh, 1100); /* backoff: the record may have crashed the worker */
 	run(scene);
 	assert_true(scene->held[2] == 4);
 	assert_true(scene->given[0] == 1 && scene->given[1] == 2 && scene->marked[1] == 1 && scene->marked[4] == 0);
@@ -189,7 +189,7 @@ static void a_record_that_fails_rests_and_is_given_up_in_the_end(void **state)
 	come(scene, 1, 1);
 	put(scene, 2);
 	report(scene, 1, 0, TASK_FAILED);
-	assert_int_equal(scene->holds[1][0], 1); /* the next one meanwhile */
+	assert_int_equal(scene->holds[1][0], 1); /* the next record is delivered during the backoff */
 	report(scene, 1, 0, TASK_DONE);
 	assert_int_equal(scene->held[1], 0);
 	for (unsigned tries = 1; tries < 3; tries++) {
@@ -220,14 +220,14 @@ static void what_is_not_started_goes_to_another_at_once(void **state)
 	report(scene, 1, 0, TASK_NOT_STARTED);
 	assert_true(scene->held[1] == 0 && scene->held[2] == 1 && scene->marked[0] == 0);
 	put(scene, 1);
-	assert_int_equal(scene->held[1], 0); /* it is busy until it asks */
+	assert_int_equal(scene->held[1], 0); /* it counts as busy until it sends ASK */
 	consumer_ask(node->streams, scene->link[1], &node->out);
 	run(scene);
 	assert_int_equal(scene->held[1], 1);
 	scene_free(scene);
 }
 
-/* Whoever works alone and in order says how many of those that it was given are taken. */
+/* A sole member that processes in order acknowledges with a count of its assigned records. */
 static void a_crew_keeps_its_place(void **state)
 {
 	struct scene *scene = scene_new(3, defaults);
@@ -239,7 +239,7 @@ static void a_crew_keeps_its_place(void **state)
 	consumer_part(node->streams, scene->link[1], &(struct parting){.next = 7, .content = true}, &node->out);
 	consumer_free(node->streams, scene->worker[1], &node->out);
 	run(scene);
-	mesh_sleep(scene->mesh, 3600000); /* nobody reads, so nothing is lost */
+	mesh_sleep(scene->mesh, 3600000); /* nothing is written and no other consumer reads, so nothing is lost */
 	come(scene, 2, 50);
 	assert_true(scene->held[2] == 13 && scene->holds[2][0] == 7 && scene->lost == 0);
 	lose(scene, 2, ERROR_REFUSED);
@@ -270,7 +270,7 @@ static void a_late_member_returns_its_unacknowledged_records(void **state)
 	scene_free(scene);
 }
 
-/* Against a release that would send everything to each of them. */
+/* An older producer would send every record to every member. */
 static void who_cannot_share_is_left_alone(void **state)
 {
 	struct scene *scene = scene_new(2, defaults);
@@ -282,7 +282,7 @@ static void who_cannot_share_is_left_alone(void **state)
 	scene_free(scene);
 }
 
-/* Seeded: workers come, die, are cut off, fail and give back. Every record is done, and twice only where its worker was lost. */
+/* Seeded: workers join, crash, disconnect, fail and return records. Every record is processed, and every repeat is marked. */
 static void every_record_is_done(void **state)
 {
 	(void)state;

@@ -1,6 +1,4 @@
-/*
- * inflight_test.c - how many records are in the bytes that are on their way.
- */
+/* inflight_test.c - counting the records in unacknowledged bytes. */
 #include "streams/inflight.h"
 
 #include <setjmp.h>
@@ -16,7 +14,7 @@ static void a_message_is_on_its_way_until_its_last_byte_is_acknowledged(void **s
 
 	(void)state;
 	assert_int_equal(transit_records(&transit, 0), 0);
-	transit_send(&transit, 0, 10, 0); /* no records in it */
+	transit_send(&transit, 0, 10, 0); /* a message without records */
 	transit_send(&transit, 10, 100, 7);
 	transit_send(&transit, 110, 50, 3);
 	transit_send(&transit, 160, 5, 0);
@@ -27,7 +25,7 @@ static void a_message_is_on_its_way_until_its_last_byte_is_acknowledged(void **s
 	assert_int_equal(transit_records(&transit, 5), 0);
 }
 
-/* However many messages are on their way, the answer is never too small, and exact for the last ones. */
+/* The count is never too small, at most twice the true number, and exact with few messages in flight. */
 static void many_messages_are_counted_roughly(void **state)
 {
 	(void)state;

@@ -1,11 +1,11 @@
-/* A producer that is started again where it was: the test is its disk (scene.h). */
+/* A producer that restarts from a persisted log. The test simulates the disk (scene.h). */
 #include "scene.h"
 
 #include "base/rng.h"
 
 #define START(n) ((uint64_t)(n) << 32 | 77 * (n))
 
-/* What a disk has: the records are what mesh_batch makes of their numbers. */
+/* The simulated disk. Its records are generated from their offsets by mesh_batch. */
 struct disk {
 	struct stream_run run[8];
 	size_t runs;
@@ -17,7 +17,7 @@ struct disk {
 
 static struct producer_options stored = {.max_stall = 20000, .linger = 5000, .keep = 1024};
 
-/* The process at node 0 starts, or starts again: nothing but the disk is left of the one before. */
+/* Starts or restarts the producer at node 0. Only the disk survives a restart. */
 static void start(struct scene *scene, struct disk *disk)
 {
 	struct mesh_node *node = &scene->mesh->node[0];
@@ -55,7 +55,7 @@ static void answer(struct scene *scene, struct disk *disk, const struct streams_
 	streams_ops.check(node->streams);
 }
 
-/* As run(), but the disk answers. */
+/* Like run(), but also serves disk reads. */
 static void run_with(struct scene *scene, struct disk *disk)
 {
 	struct streams_fact fact;
@@ -118,7 +118,7 @@ static void a_reader_goes_on_over_restarts_and_notices_an_older_copy(void **stat
 		put(&scene, 10, 20);
 		run_with(&scene, &disk);
 		start(&scene, &disk);
-		put(&scene, 10, 20);   /* before it is back */
+		put(&scene, 10, 20);   /* before the consumer reconnects */
 		run_with(&scene, &disk);
 		consumer_producer_renewed(node->streams, scene.mesh->now, scene.consumer[1], &scene.mesh->node[0].id,
 			&node->out);
@@ -126,7 +126,7 @@ static void a_reader_goes_on_over_restarts_and_notices_an_older_copy(void **stat
 		run_with(&scene, &disk);
 		assert_true(scene.next[1] == scene.written && scene.missed[1] == 0);
 	}
-	/* The disk is replaced by a copy of its second run. */
+	/* Restore the disk from a backup of the second run. */
 	disk.runs = 2;
 	scene.written = 30;
 	start(&scene, &disk);
@@ -140,7 +140,7 @@ static void a_reader_goes_on_over_restarts_and_notices_an_older_copy(void **stat
 	scene_free(&scene);
 }
 
-/* Works on some of what it was given, and leaves the rest. */
+/* Acknowledges a random subset of the assigned records. */
 static void work(struct scene *scene, struct disk *disk, struct rng *rng, unsigned *done)
 {
 	struct mesh_node *node = &scene->mesh->node[1];
@@ -199,7 +199,7 @@ static void a_name_goes_on_with_what_is_not_done(void **state)
 	scene_free(&scene);
 }
 
-/* The disk answers when nobody waits for that name any more. */
+/* The disk read completes after the producer has stopped waiting for the group. */
 static void a_name_that_was_let_go_asks_the_disk_anew(void **state)
 {
 	struct disk disk = {.runs = 0};

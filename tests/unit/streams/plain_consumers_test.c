@@ -1,4 +1,4 @@
-/* What a producer remembers of its readers: they come back, or others take up their work (scene.h). */
+/* Plain consumers resume after a reconnect, or a successor takes over their offset (scene.h). */
 #include "scene.h"
 
 #include "streams/stream_wire.h"
@@ -27,7 +27,7 @@ static void a_lost_link_goes_on_where_it_was(void **state)
 	scene_free(&scene);
 }
 
-/* It does not know that it was placed: what was written since then is still its own. */
+/* The link is lost before PLACED arrives. The consumer must still get the records written since it subscribed. */
 static void a_link_lost_at_once_loses_nothing(void **state)
 {
 	struct scene scene = scene_new(3, defaults);
@@ -43,7 +43,7 @@ static void a_link_lost_at_once_loses_nothing(void **state)
 		mesh_settle(scene.mesh);
 		wire = mesh_wire_of(scene.mesh, 2);
 		mesh_open(scene.mesh, wire);
-		mesh_deliver(scene.mesh, wire, 1); /* and no answer */
+		mesh_deliver(scene.mesh, wire, 1); /* the reply is not delivered */
 	}
 	lose(&scene, 2, ERROR_IDLE);
 	put(&scene, 7, 20);
@@ -53,7 +53,7 @@ static void a_link_lost_at_once_loses_nothing(void **state)
 	scene_free(&scene);
 }
 
-/* The consumer knows first: its new link must not wait behind the old one, also with one place only. */
+/* The consumer detects the loss first. Its new link must not queue behind the old one, even with a single subscriber slot. */
 static void a_new_link_replaces_the_old_one(void **state)
 {
 	struct producer_options options = defaults;
@@ -93,12 +93,12 @@ static void the_next_one_gets_what_a_dead_one_did_not_take(void **state)
 	run(&scene);
 	take(&scene, 1, 4);
 	put(&scene, 3, 3000);
-	mesh_settle(scene.mesh); /* has not reached it */
+	mesh_settle(scene.mesh); /* sent, and not delivered */
 	lose(&scene, 1, ERROR_REFUSED);
 	assert_true(scene.awaited && scene.lost == 0);
 	come(&scene, 2, everything);
 	assert_true(scene.next[2] == 13 && !scene.resumed[2] && scene.missed[2] == 0);
-	assert_int_equal(scene.again[2], 9); /* also what was on its way: who knows how far it came */
+	assert_int_equal(scene.again[2], 9); /* includes records in flight, which may have arrived */
 	assert_int_equal(producer_away(scene.producer), 0);
 	end(&scene);
 	assert_true(scene.ended[2] && scene.lost == 0);
@@ -117,7 +117,7 @@ static void who_comes_while_others_read_begins_with_what_is_new(void **state)
 	assert_int_equal(scene.next[2], 10);
 	put(&scene, 10, 20);
 	run(&scene);
-	/* The first dies: what it had of its own, before the other came, nobody has. The rest is in good hands. */
+	/* The first consumer crashes. Only its unacknowledged records from before the second one joined are lost. */
 	take(&scene, 1, 7);
 	lose(&scene, 1, ERROR_REFUSED);
 	assert_true(!scene.awaited && scene.lost == 3);
@@ -146,7 +146,7 @@ static void who_had_enough_leaves_nothing_behind_and_who_is_stopped_does(void **
 	}
 }
 
-/* Others read on, until the backlog is full; then they wait, but not for ever. */
+/* Other consumers continue until the backlog is full. They then block until the timeout. */
 static void who_is_away_holds_the_others_up_for_a_limited_time(void **state)
 {
 	struct scene scene = scene_new(3, defaults);
@@ -157,7 +157,7 @@ static void who_is_away_holds_the_others_up_for_a_limited_time(void **state)
 	come(&scene, 2, everything);
 	put(&scene, 1, 20);
 	run(&scene);
-	scene.mesh->node[0].down = true; /* it cannot come back */
+	scene.mesh->node[0].down = true; /* prevents a reconnect */
 	lose(&scene, 1, ERROR_IDLE);
 	for (int i = 0; i < 100 && producer_has_room(scene.producer); i++) {
 		put(&scene, 1, large);
@@ -199,7 +199,7 @@ static void with_policy_drop_nobody_waits_and_the_gap_is_told(void **state)
 	scene_free(&scene);
 }
 
-/* What it gets for the time that it was away is no sign that it is slow: it would be cut off at each return. */
+/* The backlog from its absence must not count as slowness, or it would be disconnected at every reconnect. */
 static void with_policy_disconnect_who_comes_back_may_catch_up(void **state)
 {
 	struct scene scene = scene_new(2,
@@ -220,7 +220,7 @@ static void with_policy_disconnect_who_comes_back_may_catch_up(void **state)
 	scene_free(&scene);
 }
 
-/* It was cut off for being slow, and is still at work on what it had: that is no reason to cut it off again. */
+/* It was disconnected as too slow and still processes earlier records. Acknowledging them must not disconnect it again. */
 static void who_comes_back_may_be_behind_its_place(void **state)
 {
 	struct scene scene = scene_new(2,
@@ -240,7 +240,7 @@ static void who_comes_back_may_be_behind_its_place(void **state)
 	scene_free(&scene);
 }
 
-/* It would come again and again. */
+/* Otherwise it would be redelivered forever. */
 static void a_record_that_is_too_large_is_not_sent_twice(void **state)
 {
 	struct scene scene = scene_new(2, defaults);
@@ -283,7 +283,7 @@ static void after_the_end_a_successor_has_until_linger_to_come(void **state)
 	}
 }
 
-/* What criteria leave out counts as taken, or the backlog would keep all of it for a reader of little. */
+/* Filtered-out records count as acknowledged. Otherwise the backlog would retain them all for a selective consumer. */
 static void what_is_not_wanted_is_not_kept(void **state)
 {
 	struct criterion only = {.kind = CRITERION_PREFIX, .value = bytes_of("\x05\0\0\0\0\0\0\0", 8)};
@@ -294,13 +294,13 @@ static void what_is_not_wanted_is_not_kept(void **state)
 	(void)state;
 	assert_int_equal(criteria_encode(&only, 1, &criteria), OK);
 	come(&scene, 1, buffer_bytes(&criteria));
-	put(&scene, 10, 20); /* one of them */
+	put(&scene, 10, 20); /* one matches */
 	mesh_run(scene.mesh);
 	fact = mesh_expect(scene.mesh, 1, CONSUMER_BATCH);
 	assert_true(fact.sequence == 0 && fact.count == 1 && fact.span == 10);
 	mesh_consume(scene.mesh, 1, &fact);
 	take(&scene, 1, 10);
-	put(&scene, 10, 20); /* none */
+	put(&scene, 10, 20); /* none matches */
 	run(&scene);
 	lose(&scene, 1, ERROR_REFUSED);
 	assert_true(!scene.awaited && scene.lost == 0);

@@ -1,4 +1,4 @@
-/* A producer that keeps its records: who comes late gets them, and everybody reads at his own pace (scene.h). */
+/* Retention in memory: late consumers replay records, and each consumer reads at its own pace (scene.h). */
 #include "scene.h"
 
 static const struct producer_options keeping = {.max_stall = 20000, .linger = 5000, .keep = 1024 * 1024};
@@ -29,7 +29,7 @@ static void who_comes_late_begins_where_he_asks(void **state)
 		struct scene scene = scene_new(3, keeping);
 
 		put(&scene, 10, 20);
-		come(&scene, 1, bytes_of(NULL, 0));   /* has the first ten, and enough */
+		come(&scene, 1, bytes_of(NULL, 0));   /* reads the first ten records and leaves */
 		take(&scene, 1, 10);
 		consumer_free(scene.mesh->node[1].streams, scene.consumer[1], &scene.mesh->node[1].out);
 		run(&scene);
@@ -46,7 +46,7 @@ static void who_comes_late_begins_where_he_asks(void **state)
 	}
 }
 
-/* Of two that began later one leaves: the oldest records still wait for somebody, and are told of if nobody comes. */
+/* Two consumers start at the end and leave. The older records stay in the backlog for a later consumer. */
 static void what_nobody_asked_for_is_not_forgotten(void **state)
 {
 	struct scene scene = scene_new(4, keeping);
@@ -66,7 +66,7 @@ static void what_nobody_asked_for_is_not_forgotten(void **state)
 	scene_free(&scene);
 }
 
-/* Until what the slow one needs fills all the room: then, with policy block, nothing more is written. */
+/* With SLOW_BLOCK, writing stops only when the slow consumer's backlog fills the window. */
 static void who_is_slow_holds_nobody_up_before_the_room_is_full(void **state)
 {
 	struct producer_options options = keeping;
@@ -174,7 +174,7 @@ static void how_far_a_reader_is_behind_is_known(void **state)
 	scene_free(&scene);
 }
 
-/* Its link is full all the time: it has to get tasks even so, and nothing else. */
+/* The member's link is always full. It must still get its assigned records, and nothing else. */
 static void a_worker_with_large_records_gets_its_own(void **state)
 {
 	struct consumer_options crew = {.crew = mesh_id(99), .room = 100};
@@ -194,7 +194,7 @@ static void a_worker_with_large_records_gets_its_own(void **state)
 	scene_free(&scene);
 }
 
-/* It is told in between, while its link is full of what it was given. */
+/* The gap is reported while the member's link is full of assigned records. */
 static void a_slow_worker_hears_what_is_gone(void **state)
 {
 	struct producer_options options = keeping;
@@ -221,7 +221,7 @@ static void a_slow_worker_hears_what_is_gone(void **state)
 	scene_free(&scene);
 }
 
-/* However long nobody runs as it; but what is not kept so long is gone, and that is said. */
+/* The offset survives any time without members. Records that were not retained are reported as a gap. */
 static void a_name_keeps_its_place(void **state)
 {
 	static const size_t keep[] = {0, 1024 * 1024};
@@ -234,7 +234,7 @@ static void a_name_keeps_its_place(void **state)
 
 		options.keep = keep[i];
 		scene = scene_new(4, options);
-		come(&scene, 3, bytes_of(NULL, 0));   /* so that others do not stand still */
+		come(&scene, 3, bytes_of(NULL, 0));   /* keeps the stream moving while the group is away */
 		crew.stream = id_hash(bytes_of_text("logs"));
 		crew.record_max = RECORD_MAX;
 		for (size_t n = 1; n <= 2; n++) {

@@ -1,4 +1,4 @@
-/* scene.h - one producer at node 0 of a mesh, and consumers that say nothing before a test lets them (mesh.h). */
+/* scene.h - test fixture: one producer at node 0 of a mesh (mesh.h), and consumers that acknowledge only on request. */
 #ifndef TESTS_STREAMS_SCENE_H
 #define TESTS_STREAMS_SCENE_H
 
@@ -6,19 +6,19 @@
 
 static const struct producer_options defaults = {.max_stall = 20000, .linger = 5000};
 
-/* One producer at node 0, and consumers at the others, each with the numbers that it has read. */
+/* The arrays are indexed by the consumer's node. */
 struct scene {
 	struct mesh *mesh;
 	struct producer *producer;
 	struct consumer *consumer[MESH_NODES];
-	uint64_t next[MESH_NODES];             /* the next record that is read; 0: none was */
-	uint64_t first[MESH_NODES];            /* with which its last subscription began */
-	uint64_t again[MESH_NODES];            /* records read that were marked */
+	uint64_t next[MESH_NODES];             /* the next offset to read; 0: nothing was read */
+	uint64_t first[MESH_NODES];            /* start offset of the last subscription */
+	uint64_t again[MESH_NODES];            /* records read that were marked as redelivered */
 	link_id link[MESH_NODES];
 	bool resumed[MESH_NODES];
 	bool ended[MESH_NODES];
 	uint64_t missed[MESH_NODES];
-	uint64_t lost;                         /* as node 0 was told */
+	uint64_t lost;                         /* as reported by the producer */
 	bool awaited;
 	uint64_t written;
 };
@@ -60,7 +60,7 @@ static inline void hear_producer(struct scene *scene)
 	}
 }
 
-/* Everybody reads what has come, and says nothing about having taken it. */
+/* All consumers read the records that have arrived, without acknowledging them. */
 static inline void run(struct scene *scene)
 {
 	struct streams_fact fact;

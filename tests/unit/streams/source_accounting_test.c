@@ -1,6 +1,6 @@
 /*
  * A consumer and a scripted producer with SKILL_ACCOUNTING: INTRO, stamps, limits, restored data, oversized records, and the
- * work log of a group member.
+ * dedup log of a group member.
  */
 #include "alone.h"
 
@@ -273,7 +273,7 @@ static void restored_data_marks_the_offsets_that_were_read(void **state)
 		else
 			assert_int_equal(give(&a, second.link, batch(2, 7, 10)), OK);
 		assert_int_equal(again_of_batch(&a), 6);
-		consumer_taken(a.streams, link, 6, &a.out); /* these are other records now */
+		consumer_taken(a.streams, link, 6, &a.out); /* these offsets now refer to different records */
 		nothing_sent(&a);
 		alone_free(&a);
 	}

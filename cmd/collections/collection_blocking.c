@@ -1,14 +1,14 @@
 /*
- * collection_blocking.c - `take -w DUR` of a pqueue and `get -w DUR` of a once: wait for what is not there yet.
+ * collection_blocking.c - blocking reads: `take -w DUR` of a pqueue and `get -w DUR` of a once.
  *
- *     follow changes, then ask -> nothing there -> a change comes -> ask again -> ...
+ *     follow changes, then request -> empty -> a change arrives -> request again -> ...
  *
- * The link carries the follow before the question, so no change in between is missed. The outcome of a take that is
- * under way is always awaited, because it may have taken something: -w ends the program only between two takes.
+ * The follow precedes the request on the same link, so no change is missed. A take in flight is always awaited, because it may
+ * have removed a job: -w ends the program only between two takes.
  */
 #include "cmd/collections/collection_command.h"
 
-/* Waits until something may be there. Changes that have come already are one reason to ask, not many. */
+/* Waits for a change. Drains all pending changes, so that they cause only one request. */
 static bool await_change(struct remote *remote, msec until)
 {
 	struct client_fact fact;
@@ -39,7 +39,7 @@ int collection_patient_run(const struct collection_invocation *invocation)
 	remote = collection_find(invocation, (struct remote_wanted){.common = &common, .writes = verb->writes, .stays = true},
 		&shape);
 	until = common.wait == MSEC_NEVER ? MSEC_NEVER : remote_started(remote) + common.wait;
-	deadline = until == MSEC_NEVER ? MSEC_NEVER : until + COLLECTION_TIMEOUT;      /* for a question that is open then */
+	deadline = until == MSEC_NEVER ? MSEC_NEVER : until + COLLECTION_TIMEOUT;      /* for a request still in flight */
 	if (!common.has_timeout)
 		remote_deadline(remote, deadline);
 	remote_follow(remote, FOLLOW_CHANGES, 0, bytes_of(NULL, 0));

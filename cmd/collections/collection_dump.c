@@ -1,8 +1,8 @@
 /*
  * collection_dump.c - prints everything in a store, one JSON object per line, as `load` reads it.
  *
- * The store is read page by page. If it changes meanwhile, each page shows it as it was when that page was read, and
- * stderr says so.
+ * The store is read page by page, not as a snapshot. If it changes meanwhile, the pages have different versions, and a warning
+ * is printed.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -34,7 +34,7 @@ static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
 		dumping->status = collection_print(&dumping->output);
 }
 
-/* Without a leader, a member cannot tell whether the last commands in its log were committed. Returns the exit status. */
+/* Without a leader, a member cannot determine whether the end of its log was committed. Returns the exit status. */
 static int warn_of_unapplied(const struct collection_invocation *invocation, struct remote *remote, uint64_t version)
 {
 	struct client_histories histories;
@@ -84,7 +84,7 @@ int collection_dump_run(const struct collection_invocation *invocation)
 
 /* ---- dump --archive ---- */
 
-/* A signature is the kind, the types and perhaps the capacity, separated by spaces. self: a shape that has only its kind. */
+/* A signature is the kind, the types and an optional capacity, separated by spaces. self: a shape with only its kind set. */
 static bool make_state(void *self, struct bytes signature, struct state *out)
 {
 	struct collection_shape *shape = self;

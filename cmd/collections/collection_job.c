@@ -4,8 +4,8 @@
  *      take -> run CMD under a guardian, and renew -> status 0: acknowledge, then spare CMD's child processes
  *                                                  -> otherwise: end the child processes, then return the job
  *
- * No process of CMD's group runs when another worker can take the job. The guardian enforces that even if the worker is stopped or
- * killed; collections/lease_client.h sets its deadline.
+ * No process of CMD's group runs when another worker can take the job. The guardian enforces that even if the worker is stopped
+ * or killed; collections/lease_client.h sets its deadline.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -18,8 +18,8 @@
 #include "cmd/lease/guardian.h"
 #include "cmd/io/hook.h"
 
-#define DELAY_FIRST 1000         /* msec before the second attempt; the delay then doubles, */
-#define DELAY_MAX 300000         /* up to this */
+#define DELAY_FIRST 1000         /* msec before the second attempt; exponential backoff from there */
+#define DELAY_MAX 300000         /* msec */
 
 struct job_worker {
 	const struct collection_invocation *invocation;
@@ -189,7 +189,7 @@ static int acknowledge(struct job_worker *worker)
 	return status;
 }
 
-/* The same for a CMD that has failed. */
+/* Requeues the job after CMD has failed. Returns as acknowledge does. */
 static int give_back(struct job_worker *worker)
 {
 	/* The job is not at fault if CMD cannot be started here, or if the worker got a signal. */
@@ -240,5 +240,5 @@ int collection_job_run(const struct collection_invocation *invocation)
 	job_claim_fini(&worker.claim);
 	if (worker.died_of != 0)
 		runtime_die_of(worker.died_of);
-	return worker.is_lost && status == EXIT_DEADLINE ? EXIT_LOST : status; /* returning a lost job may time out as well */
+	return worker.is_lost && status == EXIT_DEADLINE ? EXIT_LOST : status; /* requeueing may time out too */
 }

@@ -1,5 +1,5 @@
 /*
- * collection_job_list.c - the jobs of a pqueue that are out of the queue: `ls --taken`, `ls --failed`, and their part in a full queue.
+ * collection_job_list.c - `ls --taken` and `ls --failed` of a pqueue, and the hint that failed jobs fill its capacity.
  */
 #include <inttypes.h>
 
@@ -35,7 +35,7 @@ static void show_job(void *self, uint64_t index, const struct bytes part[PARTS])
 	}
 	if (list->options.form == VERB_JSON) {
 		values_entry(&list->shape, part, output);
-		output->size--; /* the brace */
+		output->size--; /* remove the closing brace */
 		buffer_append(output, bytes_of_text(","));
 		values_member("host", TYPE_BYTES, list->pages.host, output);
 		buffer_append(output, bytes_of_text(","));

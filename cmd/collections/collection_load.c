@@ -1,12 +1,12 @@
 /*
- * collection_load.c - loads entries from stdin into a store (collection_input.h). They replace what is there; in a vec
- * they go to the end. `put STORE -` is another name for this. `add`, `rm` and `del STORE -` work the same way: there each
- * record is a key as it would stand on the command line.
+ * collection_load.c - loads entries from stdin into a store (collection_input.h). They replace existing entries; a vec appends
+ * them. `put STORE -` is an alias. `add`, `rm` and `del STORE -` work the same way, but each record is a key, written as on the
+ * command line.
  *
- *     lines -> entries -> batches of BATCH_BYTES -> commands, so many under way as the member takes -> results
+ *     lines -> entries -> batches of BATCH_BYTES -> commands, pipelined up to the member's limit -> results
  *
- * A batch is one command, carried out as a whole or not at all. After the first batch that fails nothing more is
- * sent, and stderr says which lines were certainly stored.
+ * A batch is one atomic command. After the first failed batch nothing more is sent, and the lines that are known to be stored
+ * are reported on stderr.
  */
 #include <inttypes.h>
 #include <string.h>
@@ -26,9 +26,9 @@
 
 #define BATCH_BYTES (128u * 1024)
 
-/* A command under way. */
+/* A command in flight. */
 struct load_batch {
-	struct list place;               /* in the order in which they were sent */
+	struct list place;               /* in send order */
 	uint64_t ticket;
 	uint64_t last_line;
 	uint64_t entries;
@@ -42,13 +42,13 @@ struct loading {
 	struct collection_input *input;
 	struct buffer part[PARTS];       /* of the last entry */
 	struct buffer sequence;          /* of the batch that is being filled */
-	struct buffer command;           /* waits for room; empty: none */
+	struct buffer command;           /* encoded, but not sent yet; empty: none */
 	uint64_t line;                   /* of the last entry in a batch */
 	uint64_t entries;                /* in `sequence` or `command` */
 	struct list batches;
 	size_t under_way;                /* commands without an answer */
-	uint64_t sure;                   /* lines that were certainly stored */
-	uint64_t refused;                /* entries that a full queue did not take */
+	uint64_t sure;                   /* lines that are known to be stored */
+	uint64_t refused;                /* entries that a full queue rejected */
 	bool has_keys;                   /* each record is a key, unescaped, and nothing else */
 	bool removes;                    /* the keys are to be removed */
 	bool is_held;                    /* the entry in `part` is not in a batch yet */
@@ -227,7 +227,7 @@ static struct load_batch *find_batch(struct loading *loading, uint64_t ticket)
 	return NULL;
 }
 
-/* Removes the batches at the front that are done: everything up to the last of them was certainly stored. */
+/* Removes the completed batches at the front, and advances stored_lines. */
 static void settle(struct loading *loading)
 {
 	while (!list_is_empty(&loading->batches)) {
@@ -240,7 +240,7 @@ static void settle(struct loading *loading)
 	}
 }
 
-/* Returns true if the batch was carried out, false if it was refused as a whole. */
+/* Returns true if the batch was applied, false if it was refused as a whole. */
 static bool is_taken(struct loading *loading, const struct load_batch *batch, struct bytes bytes)
 {
 	struct result result;
@@ -279,7 +279,7 @@ static void on_result(struct loading *loading, const struct client_fact *fact)
 		settle(loading);
 		return;
 	}
-	/* Nothing after this batch is sent any more. */
+	/* Send nothing after a failed batch. */
 	loading->has_failed = true;
 	buffer_clear(&loading->command);
 	buffer_clear(&loading->sequence);
@@ -287,9 +287,9 @@ static void on_result(struct loading *loading, const struct client_fact *fact)
 	loading->is_held = false;
 }
 
-/* ---- the whole way ---- */
+/* ---- the main loop ---- */
 
-/* Lines count from the first one that a leader could have taken: before that, nothing was read. */
+/* Waits for a leader with an empty linearizable read, so that no input is consumed before it can be stored. */
 static int await_leader(struct remote *remote)
 {
 	struct client_fact answer;
@@ -298,7 +298,7 @@ static int await_leader(struct remote *remote)
 	return error == OK ? EXIT_YES : remote_outcome(remote, error);
 }
 
-/* Returns whether everything is over: all was stored, or a batch failed and the outcome of the others is known. */
+/* Returns whether everything was stored, or a batch failed and no other is in flight. */
 static bool is_done(struct loading *loading)
 {
 	if (loading->has_failed)
@@ -315,7 +315,7 @@ static int load(struct loading *loading)
 			if (fact.kind == CLIENT_RESULT)
 				on_result(loading, &fact);
 		read_entries(loading);
-		/* Entries wait for others only while an answer is due: whoever writes them may send nothing more for hours. */
+		/* Hold back a partial batch only while another is in flight: stdin may stay idle for hours. */
 		if (!loading->ended && list_is_empty(&loading->batches))
 			(void)send_batch(loading);
 		if (is_done(loading))

@@ -1,5 +1,5 @@
 /*
- * collection_status.c - status, members: how a store is, as a replica sees it.
+ * collection_status.c - `status` and `members`: the state of a store as one replica sees it.
  */
 #include <string.h>
 

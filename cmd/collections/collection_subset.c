@@ -1,7 +1,6 @@
 /*
- * collection_subset.c - tells whether another set contains everything that a set contains: 0 yes, 1 no. First, one
- * set is read as a whole; then the other one is asked for these keys in batches. Each set is taken as it is when it
- * is asked.
+ * collection_subset.c - `subset`: exits with status 0 if a second set contains every key of the first, otherwise with 1. It
+ * reads the whole first set, and then queries the second in batches. The reads are not one snapshot.
  */
 #include "base/list.h"
 #include "base/memory.h"
@@ -13,7 +12,7 @@
 
 #define BATCH_BYTES (256u * 1024)
 
-/* The keys for one question. */
+/* The keys of one query. */
 struct keys_batch {
 	struct list place;
 	struct buffer keys;              /* a sequence */

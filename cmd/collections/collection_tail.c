@@ -1,9 +1,9 @@
 /*
  * collection_tail.c - prints the last values of a vec, and with -f also those that are appended later.
  *
- *     length -> the last -c N (10) -> changes, which tell us the length: what is inserted at the end is printed
+ *     read the length -> print the last -c N (10) -> track the length through changes, and print inserts at the end
  *
- * If a member cannot tell what happened meanwhile, everything beyond the length that we knew is printed.
+ * After a gap in the changes (a reset), everything beyond the last known length is printed.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -21,7 +21,7 @@ struct tailing {
 	const struct collection_invocation *invocation;
 	struct collection_shape shape;
 	struct buffer output;
-	uint64_t length;                 /* as far as we know from the changes */
+	uint64_t length;                 /* tracked through the changes */
 };
 
 static void put_value(struct tailing *tailing, uint64_t index, struct bytes value)
@@ -48,7 +48,7 @@ static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
 	tailing->length = index + 1;
 }
 
-/* Returns the exit status. first: the length is not known yet, and only the last values are wanted. */
+/* Returns the exit status. is_first: the length is not known yet, and only the last values are wanted. */
 static int read_length(struct tailing *tailing, struct remote *remote, bool is_first)
 {
 	uint64_t wanted = tailing->invocation->settings->count > 0 ? tailing->invocation->settings->count : COUNT_DEFAULT;
@@ -73,7 +73,7 @@ static int read_length(struct tailing *tailing, struct remote *remote, bool is_f
 	return EXIT_YES;
 }
 
-/* Prints what is beyond the length that we know. Returns the exit status; *version: of the vec as it was read. */
+/* Prints the values beyond the known length. Returns the exit status; *version: of the vec as it was read. */
 static int print_end(struct tailing *tailing, struct remote *remote, uint64_t *version)
 {
 	struct collection_pages pages = {.shape = &tailing->shape, .from = tailing->length, .entry = on_entry, .self = tailing};
@@ -86,7 +86,7 @@ static int print_end(struct tailing *tailing, struct remote *remote, uint64_t *v
 	return status == EXIT_NO ? collection_print(&tailing->output) : status;
 }
 
-/* Returns false if it makes no sense. */
+/* Returns false if the change is malformed. */
 static bool hear_change(struct tailing *tailing, struct bytes bytes)
 {
 	struct change change;
@@ -117,7 +117,7 @@ static bool hear_change(struct tailing *tailing, struct bytes bytes)
 	return true;
 }
 
-/* Prints what is appended. Returns EXIT_YES if no member knows what came next, or else the exit status. */
+/* Prints appended values. Returns EXIT_YES after a reset, or else the exit status. */
 static int follow(struct tailing *tailing, struct remote *remote, uint64_t version)
 {
 	struct client_fact fact;

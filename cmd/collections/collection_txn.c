@@ -1,13 +1,13 @@
 /*
- * collection_txn.c - changes several keys of a map in one moment, if all conditions hold.
+ * collection_txn.c - changes several keys of a map atomically, if all conditions hold.
  *
  *      is alice 17             conditions come first: the key has this value,
- *      has bob                 is there,
- *      absent carol            is not
+ *      has bob                 exists,
+ *      absent carol            does not exist
  *      put alice 12
  *      del bob
  *
- * The lines are read before a member is asked, so that -W counts from the end of stdin.
+ * The lines are read before a member is contacted, so that -W counts from the end of stdin.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -23,7 +23,7 @@
 #include "collections/map_wire.h"
 
 #define READ_SIZE (64u * 1024)
-#define TEXT_MAX (2 * GROUP_COMMAND_MAX)      /* bytes of stdin: escaped, and with the verbs */
+#define TEXT_MAX (2 * GROUP_COMMAND_MAX)      /* bytes of stdin, including escapes and verbs */
 
 static const struct step_verb {
 	const char *name;
@@ -40,7 +40,7 @@ static const struct step_verb {
 struct transaction {
 	const struct collection_shape *shape;
 	struct buffer steps;
-	struct buffer conditions;                 /* as stdin has them, for who hears that one does not hold: ended by NUL */
+	struct buffer conditions;                 /* as NUL-terminated input lines, to print the one that fails */
 	bool changes;                             /* a change was read */
 };
 
@@ -96,7 +96,7 @@ static bool add_step(struct transaction *transaction, enum map_step_kind kind, c
 	return wrong == PARTS;
 }
 
-/* Returns NULL, or why the line is wrong. */
+/* Returns NULL, or why the line is invalid. */
 static const char *add_words(struct transaction *transaction, char *const *word, size_t count,
 	char problem[VALUES_PROBLEM_SIZE])
 {
@@ -129,7 +129,7 @@ static const char *add_words(struct transaction *transaction, char *const *word,
 	return NULL;
 }
 
-/* Returns EXIT_YES, or EXIT_DATA if a line is wrong. */
+/* Returns EXIT_YES, or EXIT_DATA if a line is invalid. */
 static int make_steps(struct transaction *transaction, struct text_in *text)
 {
 	char problem[VALUES_PROBLEM_SIZE], *word[LINE_OPERANDS_MAX];

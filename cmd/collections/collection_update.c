@@ -1,14 +1,14 @@
 /*
- * collection_update.c - reads a value, lets CMD turn it into another, and writes that only if nobody has changed the
- * value meanwhile. Otherwise it starts again. Verbs that compute a value from the one before do the same without a CMD.
+ * collection_update.c - optimistic read-modify-write: reads a value, pipes it through CMD, and stores the result with a
+ * compare-and-swap. It retries after a conflict. Verbs that compute a value from the previous one do the same without a CMD.
  *
- *     get -> CMD (the value on its stdin, the new one on its stdout) -> compare and swap -> done
- *              ^                                                               | somebody else was there before
- *              +---------------------- the value that is there now ------------+
+ *     get -> CMD (the value on its stdin, the new one on its stdout) -> compare-and-swap -> done
+ *              ^                                                               | conflict
+ *              +------------------------- the current value -------------------+
  *
- * CMD may run several times, so it should do nothing but compute. If its output ends with a newline that the old
- * value did not have, the newline is removed: programs that compute print lines. -W limits each wait for a member,
- * not the time that CMD takes. A key of a map keeps its TTL or lease.
+ * CMD may run several times, so it should have no side effects. If its output ends with a newline that the old value did not
+ * have, the newline is removed, because most programs print lines. -W limits each wait for a member, not the time that CMD
+ * takes. A key of a map keeps its TTL or lease.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -28,23 +28,23 @@
 #include "os/child.h"
 #include "os/stdio.h"
 
-#define STOP_WITHIN 1000         /* msec that a CMD has to end when the program does */
+#define STOP_WITHIN 1000         /* msec that CMD has to exit when this program stops */
 #define READ_SIZE (64u * 1024)
 
 struct updating {
 	const struct collection_invocation *invocation;
 	struct remote *remote;
 	struct collection_shape shape;
-	struct buffer before;            /* what CMD gets, in stored form; empty if there is no value */
+	struct buffer before;            /* CMD's input, in stored form; empty if there is no value */
 	bool was_there;
-	uint64_t version;                /* that the new value made */
-	const struct verb *verb;         /* that makes the next value; NULL: CMD does */
+	uint64_t version;                /* of the store after the swap */
+	const struct verb *verb;         /* computes the next value; NULL: CMD does */
 	struct verb_call call;
 	struct fallback fallback;
 	/* CMD, while it runs. */
 	struct child *child;             /* NULL: CMD does not run */
 	int pipes[2];                    /* to and from CMD; -1: closed */
-	struct output *to;               /* NULL: CMD was given everything */
+	struct output *to;               /* NULL: all input was written */
 	struct input *from;              /* NULL: CMD has closed its stdout */
 	struct buffer said;
 };
@@ -71,7 +71,7 @@ static void close_from(struct updating *updating)
 
 static void on_pipe(void *self)
 {
-	(void)self;   /* the turn that follows does the work */
+	(void)self;   /* only wakes the loop; run_command does the I/O */
 }
 
 /* Returns the exit status. */
@@ -103,7 +103,7 @@ static void feed(struct updating *updating)
 		close_to(updating);
 }
 
-/* Returns false if CMD said too much, or if its output could not be read. */
+/* Returns false if CMD's output is too large or cannot be read. */
 static bool hear(struct updating *updating)
 {
 	while (updating->from) {
@@ -131,7 +131,7 @@ static bool hear(struct updating *updating)
 	return true;
 }
 
-/* Gives CMD the value, and waits for what it says. Returns the exit status. */
+/* Writes the value to CMD, and collects its output. Returns the exit status. */
 static int run_command(struct updating *updating)
 {
 	const struct common *common = &updating->invocation->settings->common;
@@ -168,7 +168,7 @@ static bool ends_line(struct bytes text)
 	return text.size > 0 && text.data[text.size - 1] == '\n';
 }
 
-/* Returns what to add when CMD said nothing about a value. A `while read` sees no line there, unless a line feed ends it. */
+/* Returns a hint for when CMD printed nothing: `while read` skips a value that has no final line feed. */
 static const char *why_nothing(const struct updating *updating)
 {
 	bool has_line = type_size(updating->shape.type[PART_VALUE]) == 0 && ends_line(buffer_bytes(&updating->before));
@@ -176,7 +176,7 @@ static const char *why_nothing(const struct updating *updating)
 	return has_line ? "" : " (a shell's 'while read' skips a value without a final line feed; use $(cat))";
 }
 
-/* Reads what CMD said as a stored value. Returns the exit status. */
+/* Parses CMD's output into stored form. Returns the exit status. */
 static int read_said(const struct updating *updating, struct buffer *after)
 {
 	enum type type = updating->shape.type[PART_VALUE];
@@ -198,7 +198,7 @@ static int read_said(const struct updating *updating, struct buffer *after)
 	return EXIT_YES;
 }
 
-/* Makes the next value from the one before, as the verb does it. Returns the exit status. */
+/* Computes the next value with the verb. Returns the exit status. */
 static int compute(const struct updating *updating, struct buffer *after)
 {
 	struct bytes before = buffer_bytes(&updating->before);
@@ -217,7 +217,7 @@ static void remember(struct updating *updating, bool is_there, struct bytes valu
 	updating->was_there = is_there;
 }
 
-/* Reads the value that CMD gets. Returns the exit status; EXIT_NO: there is none that could be changed. */
+/* Reads the current value. Returns the exit status; EXIT_NO: the pqueue has no such job. */
 static int read_value(struct updating *updating)
 {
 	struct buffer text = {0};
@@ -261,10 +261,8 @@ static enum error propose_swap(struct updating *updating, const struct value_swa
 	return error;
 }
 
-/*
- * Stores the next value, if the one before is still there. Returns the exit status. *is_done false: somebody else has changed it, and
- * the value that is there now was read.
- */
+/* Stores the next value if the previous one is unchanged. Returns the exit status. After a conflict, *is_done is false and
+ * `before` has the current value. */
 static int swap(struct updating *updating, struct bytes after, bool *is_done)
 {
 	struct value_swap swap = {.key = buffer_bytes(&updating->call.part[PART_KEY]),

@@ -1,10 +1,8 @@
 /*
- * collection_verb.c - asks a member from outside to carry out a verb of verbs.h: one request after the other on one
- * link.
+ * collection_verb.c - runs a verb of verbs.h as a client: sends its requests to a member, one at a time on one link.
  *
- * What the operands mean depends on the types of the store, which a member tells. So they are checked only when a
- * member is up; only a wrong number of operands is noticed before. stdin is read before anything else: -W counts from
- * its end.
+ * The meaning of the operands depends on the store's types, which come from a member. So only their number is checked before a
+ * member is connected. stdin is read first, so that -W counts from its end.
  */
 #include <errno.h>
 #include <string.h>
@@ -20,10 +18,8 @@
 #define PRINT_AT (64u * 1024)     /* bytes of output that are collected before they are written */
 #define READ_SIZE (64u * 1024)
 
-/*
- * A value of type bytes or str is what stdin says, byte for byte. Any other is text, which an editor may have saved with a
- * byte-order mark or as UTF-16.
- */
+/* A value of type bytes or str is stdin, byte for byte. Any other is text, which an editor may have saved with a byte-order
+ * mark or as UTF-16. */
 static struct bytes input_of(enum type type, struct buffer *input)
 {
 	struct bytes whole = buffer_bytes(input), all;

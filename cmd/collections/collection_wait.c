@@ -1,8 +1,8 @@
 /*
- * collection_wait.c - waits until a key is there, is gone, or has a value, until a store has a version, or until enough of its
- * replicas are up. It also waits for a store that is not there yet: -W limits all of this.
+ * collection_wait.c - waits until a key exists, is absent or has a value, until a store has a version, or until enough of its
+ * replicas are up. It also waits for a store that does not exist yet. -W limits the whole wait.
  *
- *     follow changes of the key, and ask -> not so -> a change comes -> ask again -> ... -> so: exit 0
+ *     follow the key's changes, and query -> false -> a change arrives -> query again -> ... -> true: exit 0
  */
 #include "cmd/client/status.h"
 #include "cmd/collections/collection_command.h"
@@ -20,7 +20,7 @@ struct awaited_value {
 	struct buffer key, value;        /* in stored form */
 };
 
-/* Returns EXIT_YES, or EXIT_USAGE if an operand is wrong. */
+/* Returns EXIT_YES, or EXIT_USAGE if an operand is invalid. */
 static int read_operands(struct awaited_value *awaited)
 {
 	const struct collection_invocation *invocation = awaited->invocation;
@@ -47,10 +47,8 @@ static bool is_so(const struct awaited_value *awaited, bool is_there, struct byt
 	return awaited->shape.type[PART_VALUE] == TYPE_JSON && document_same(value, wanted);
 }
 
-/*
- * Asks once. Returns the exit status; EXIT_NO: it is not so yet. changed_at: the version of the change that the member told us of,
- * which it therefore has; 0: none.
- */
+/* Returns the exit status; EXIT_NO: the condition does not hold yet. changed_at: the version of a change that this member has
+ * sent, and has therefore applied; 0: none. */
 static int ask(struct remote *remote, const struct awaited_value *awaited, uint64_t changed_at)
 {
 	struct buffer text = {0};
@@ -72,16 +70,14 @@ static int ask(struct remote *remote, const struct awaited_value *awaited, uint6
 	if (error != OK)
 		return remote_outcome(remote, error);
 	if (awaited->only_version)
-		return EXIT_YES;           /* the answer has reached it */
+		return EXIT_YES;           /* an answer implies that the version was reached */
 	if (value_read(&awaited->shape, answer.bytes, &is_there, &value) != OK)
 		return remote_malformed();
 	return is_so(awaited, is_there, value) ? EXIT_YES : EXIT_NO;
 }
 
-/*
- * Waits until it may be so, and returns false if the waits have ended. *changed_at: the version of the last change; 0: none is known,
- * for example because another member is up, which may lag behind.
- */
+/* Waits until the condition may have changed. Returns false after a timeout or a signal. *changed_at: the version of the last
+ * change; 0: unknown, for example after a failover to a member that may lag. */
 static bool await_change(struct remote *remote, bool polls, uint64_t *changed_at)
 {
 	struct client_fact fact;
@@ -132,7 +128,7 @@ int collection_wait_run(const struct collection_invocation *invocation)
 			status_await(&(struct status_awaited){.members = invocation->settings->members}, remote));
 	status = read_operands(&awaited);
 	if (status == EXIT_YES) {
-		/* Only an outcome reports the end of a job that a worker has taken. An older member sends none, so it is polled. */
+		/* Only an outcome reports the end of a taken job. An older member sends no outcomes, so poll it. */
 		bool is_queue = invocation->kind == COLLECTION_PQUEUE;
 		bool polls = is_queue && !remote_has_capabilities(remote, SKILL_JOBS);
 

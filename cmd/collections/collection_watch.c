@@ -1,13 +1,12 @@
 /*
- * collection_watch.c - prints the changes of a store as they are committed: each once and in order, whatever happens
- * to the members.
+ * collection_watch.c - prints the changes of a store as they are committed: each once and in order, even across a failover.
  *
- *     where do we begin?  --from V ----------------------------------> follow from V
- *           now: an empty question, for the version          -> version V -> follow from V + 1
- *           --initial: pages until all have the same version -> version V -> follow from V + 1
- *     no member knows what came next -> reset, and with --initial everything anew
+ *     --from V                                                    -> follow from V
+ *     default: an empty query, for the version       -> version V -> follow from V + 1
+ *     --initial: pages until all have one version    -> version V -> follow from V + 1
+ *     no member has the next change any more         -> reset; with --initial, read the content again
  *
- * Whoever watches a single value needs no reset: it is read again, and told if it is another one than was told last.
+ * A watch of a single value needs no reset: the value is read again, and printed if it differs from the last one printed.
  */
 #include "base/check.h"
 #include "base/list.h"
@@ -20,7 +19,7 @@
 
 #define TRIES_MAX 1000           /* attempts to read the content without a change between its pages */
 
-/* An entry of the content that is being read. Nothing is told until all of it is known to be of one version. */
+/* An entry of the initial content. Nothing is printed until all pages are known to have the same version. */
 struct item {
 	struct list place;
 	struct buffer change;
@@ -36,8 +35,8 @@ struct watching {
 	struct collection_events *events;
 	struct list entries;
 	bool is_single;                  /* one key, or a cell or once */
-	bool knows;		      /* `last` is what the reader knows */
-	struct buffer last;              /* the change that made the single value; empty: there is none */
+	bool knows;		      /* `last` is what the reader last received */
+	struct buffer last;              /* the change that set the single value; empty: no value */
 };
 
 static void drop_entries(struct watching *watching)
@@ -60,7 +59,7 @@ static bool is_wanted(const struct watching *watching, struct bytes key)
 	return key.size >= filter.size && bytes_equal(bytes_of(key.data, filter.size), filter);
 }
 
-/* ---- where we begin ---- */
+/* ---- the starting point ---- */
 
 static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
 {
@@ -88,7 +87,7 @@ static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
 	list_append(&watching->entries, &item->place);
 }
 
-/* Reads the whole content until all of it is of one version. Returns the exit status. */
+/* Reads the whole content, and retries until all pages have the same version. Returns the exit status. */
 static int read_content(struct watching *watching, uint64_t *version)
 {
 	int status;
@@ -126,7 +125,7 @@ static int read_version(struct watching *watching, uint64_t *version)
 	return EXIT_YES;
 }
 
-/* Returns what the reader of a single value has to be told: the change that made it, its end, or nothing. */
+/* Returns the change to print for a single value: a put, a removal, or nothing. */
 static struct bytes news_of_single(struct watching *watching, bool is_first, struct buffer *end)
 {
 	struct bytes now = bytes_of(NULL, 0);
@@ -149,9 +148,7 @@ static struct bytes news_of_single(struct watching *watching, bool is_first, str
 	return buffer_bytes(end);
 }
 
-/*
- * Tells the content if it is wanted, and follows what comes after it. is_first: nothing was followed yet. Returns the exit status.
- */
+/* Queues the content if it is wanted, and follows later changes. is_first: not after a reset. Returns the exit status. */
 static int begin(struct watching *watching, bool is_first)
 {
 	bool reads = watching->invocation->settings->initial || watching->is_single;
@@ -178,7 +175,7 @@ static int begin(struct watching *watching, bool is_first)
 	return status;
 }
 
-/* ---- what comes ---- */
+/* ---- changes ---- */
 
 /* Returns the exit status. */
 static int hear_change(struct watching *watching, const struct client_fact *fact)
@@ -211,7 +208,7 @@ static int hear(struct watching *watching, const struct client_fact *fact)
 		return hear_change(watching, fact);
 	if (!watching->is_single) {
 		error = events_add(watching->events, fact->position, bytes_of(NULL, 0));
-		ASSERT(error == OK); /* a reset is always sound */
+		ASSERT(error == OK); /* a reset is always valid */
 		if (!watching->invocation->settings->initial)
 			return EXIT_YES;
 	}
@@ -219,9 +216,7 @@ static int hear(struct watching *watching, const struct client_fact *fact)
 	return begin(watching, false);
 }
 
-/*
- * While too much waits to be told, nothing is taken from the member, which then sends no more. Returns the exit status.
- */
+/* Applies backpressure: while too much output is queued, nothing is read from the member. Returns the exit status. */
 static int watch(struct watching *watching)
 {
 	struct client_fact fact;

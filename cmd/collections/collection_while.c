@@ -1,5 +1,5 @@
 /*
- * collection_while.c - `put --while` and `add --while`: an entry that is present while CMD runs.
+ * collection_while.c - `put --while` and `add --while`: an ephemeral entry that exists while CMD runs.
  *
  * CMD does not depend on the lease, so it runs without a guardian. If the lease is lost, CMD keeps running, and the entry is
  * written again when a member can be reached.

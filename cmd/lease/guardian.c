@@ -1,12 +1,12 @@
 /*
  * guardian.c - see guardian.h.
  *
- *     we  --orders-->  guardian  --fork, exec-->  command (its own process group)
- *         <--report--
+ *     caller  --orders-->   guardian  --fork, exec-->  command (its own process group)
+ *             <--reports--
  *
- * An order renews the lease, passes on a signal, or spares the rest of the group. A report announces that the command
- * has started, could not be executed, was stopped on the terminal, cannot be signalled, or has ended. Each is one
- * struct, written to a pipe in one call, which is atomic for so few bytes.
+ * An order renews the lease, passes on a signal, or spares the rest of the group. A report announces that the command has
+ * started, could not be executed, was stopped on the terminal, cannot be signalled, or has ended. Each is one struct, written
+ * to a pipe in one call, which is atomic for so few bytes.
  */
 #include "cmd/lease/guardian.h"
 
@@ -32,12 +32,12 @@
 #include "os/stdio.h"
 #include "os/terminal.h"
 
-#define DEAD_WITHIN 10000 /* msec from a SIGKILL on; what is left of the group then are zombies that nobody reaps */
-#define KILL_AGAIN 50 /* msec between two SIGKILLs for strays */
-#define OURS_MAX 1024    /* descriptors; what we open has the first numbers */
+#define DEAD_WITHIN 10000 /* msec after SIGKILL; any process still in the group by then is an unreaped zombie */
+#define KILL_AGAIN 50 /* msec between SIGKILLs for descendants that have left the group */
+#define OURS_MAX 1024    /* the descriptors that this program opens have low numbers */
 
 struct order {
-	msec lease_until;        /* of the guardian's clock; 0: no word about it */
+	msec lease_until;        /* by guardian_clock; 0: unchanged */
 	int signal;              /* 0: none */
 	bool spares;
 };
@@ -69,19 +69,19 @@ struct guard {
 	const struct guardian_options *options;
 	pid_t command;
 	msec lease_until;
-	msec kill_at;            /* MSEC_NEVER: not before the lease is over */
+	msec kill_at;            /* when to send SIGKILL; MSEC_NEVER: not scheduled */
 	msec killed_at;          /* 0: it was not killed */
 	bool lease_was_over;
-	bool has_ended;          /* the command; others of its group may be there still */
+	bool has_ended;          /* the command has exited; other processes of its group may remain */
 	bool left_others;
 	bool was_stopped;        /* the caller passed on a signal that asks the command to end */
 	bool awaits_verdict;     /* the command succeeded and its end was reported; the rest of its group still runs */
 	bool is_spared;
-	bool cannot_end;         /* it runs as another user, */
-	bool is_told;            /* and ours was told so */
+	bool cannot_end;         /* the command runs as another user */
+	bool is_told;            /* that error was printed */
 	bool shares_terminal;
 	int status;              /* of the command, once it has ended */
-	int orders;              /* -1: nobody gives any */
+	int orders;              /* -1: the caller has closed the pipe */
 	int reports;
 	int children;            /* a signalfd */
 	int timer;
@@ -132,7 +132,7 @@ _Noreturn static void become_command(const struct guard *guard, pid_t guardian, 
 	if (getppid() != guardian)
 		_exit(EXIT_WRAPPER);   /* the guardian died before the death signal was set */
 	if (options->host_lock && options->host_lock->file >= 0)
-		(void)fcntl(options->host_lock->file, F_SETFD, 0); /* it holds the lock even if we are killed and it is not */
+		(void)fcntl(options->host_lock->file, F_SETFD, 0); /* keeps the lock held if the command outlives us */
 	if (options->token)
 		setenv("MOSAIK_LOCK_TOKEN", options->token, 1);
 	execvp(options->argv[0], options->argv);
@@ -141,7 +141,7 @@ _Noreturn static void become_command(const struct guard *guard, pid_t guardian, 
 	_exit(status);
 }
 
-/* What sudo runs belongs to somebody else, and goes on whatever we send. Whoever gives the lock must know that in time. */
+/* A command under sudo runs as another user and cannot be signalled. Report that early, before the lock is released. */
 static bool is_there(struct guard *guard)
 {
 	if (kill(-guard->command, 0) == 0)
@@ -154,7 +154,7 @@ static bool is_there(struct guard *guard)
 	return true;
 }
 
-/* To all of the command's group. */
+/* Signals the command's process group. */
 static void send_signal(struct guard *guard, int number)
 {
 	if (kill(-guard->command, number) == 0 || !is_there(guard) || !guard->cannot_end || guard->is_told)
@@ -165,7 +165,7 @@ static void send_signal(struct guard *guard, int number)
 					  : "it may still run when its lease has expired");
 }
 
-/* A lock's command may leave strays running only if it exits under its lease, and not because of a signal. */
+/* A lock's command may leave descendants outside its group only if it exits under its lease, and not because of a signal. */
 static size_t signal_strays(const struct guard *guard, int number)
 {
 	bool was_interrupted = guard->lease_was_over || guard->was_stopped || (guard->has_ended && guard->status > 128);
@@ -227,14 +227,14 @@ static void take_order(struct guard *guard, msec now)
 	guard->is_spared |= order.spares && !is_ending(guard);
 }
 
-/* Whoever waits for our job is to hear of it, too; the lease goes on, and ends when nobody renews it. */
+/* Reports the stop, so that the shell's job control sees it. The lease keeps running, and expires unless it is renewed. */
 static void command_stopped(const struct guard *guard, int signal_number)
 {
 	if (!guard->lease_was_over)
 		send_report(guard, &(struct report){.event = GUARDIAN_STOPPED, .detail = signal_number});
 }
 
-/* Children are the command, and what it left behind: see PR_SET_CHILD_SUBREAPER. */
+/* Reaps the command and its orphaned descendants; see PR_SET_CHILD_SUBREAPER. */
 static void reap(struct guard *guard)
 {
 	struct signalfd_siginfo info;
@@ -252,7 +252,7 @@ static void reap(struct guard *guard)
 	}
 }
 
-/* A zombie whose parent does not care for it counts as there, but nobody has to wait for it. */
+/* An unreaped zombie still counts as a member of the group, so the wait ends DEAD_WITHIN after SIGKILL. */
 static bool is_group_there(struct guard *guard, msec now)
 {
 	if (!is_there(guard) && signal_strays(guard, 0) == 0)
@@ -267,7 +267,7 @@ static msec next_step(const struct guard *guard, msec now)
 	return is_ending(guard) ? guard->kill_at : guard->lease_until;
 }
 
-/* The timer goes on while the machine sleeps, as the time that poll(2) waits does not. */
+/* Uses a timerfd because, unlike the timeout of poll(2), it advances while the host is suspended. */
 static void wait_for_events(struct guard *guard, msec due)
 {
 	struct pollfd wait[3] = {{.fd = guard->orders, .events = POLLIN}, {.fd = guard->children, .events = POLLIN},
@@ -317,7 +317,7 @@ static void guard_command(struct guard *guard)
 	}
 }
 
-/* Our port and our data are not in use when we are dead, though the command still ends. What CMD is to inherit stays. */
+/* Closes the caller's descriptors, so that its port and data directory are free once it dies. Inheritable ones stay open. */
 static void close_ours(int orders, int reports, const struct local_lock *host_lock)
 {
 	for (int fd = STDERR_FILENO + 1; fd < OURS_MAX; fd++) {
@@ -375,7 +375,7 @@ static bool start_command(struct guard *guard, bool is_in_front, struct guardian
 		(void)command_failed(options->argv[0]);
 		return false;
 	}
-	setpgid(guard->command, guard->command); /* the command may not have done so yet, and a signal must find the group */
+	setpgid(guard->command, guard->command); /* the command may not have done so yet, and signals need the group */
 	arm_kill_switch(guard, guard->command);
 	return true;
 }
@@ -393,7 +393,7 @@ _Noreturn static void be_guardian(const struct guardian_options *options, int or
 	struct report report = {.event = GUARDIAN_ENDED};
 
 	setpgid(0, 0);
-	prctl(PR_SET_NAME, "mosaik-guardian"); /* a signal to all processes with the caller's name must miss the guardian */
+	prctl(PR_SET_NAME, "mosaik-guardian"); /* killing the caller by name must not kill the guardian */
 	if (start_command(&guard, is_in_front, &report.end)) {
 		guard_command(&guard);
 		arm_kill_switch(&guard, 0);
@@ -410,7 +410,7 @@ _Noreturn static void be_guardian(const struct guardian_options *options, int or
 	_exit(0);
 }
 
-/* ---- our side ---- */
+/* ---- the caller's side ---- */
 
 static void on_report(void *self)
 {
@@ -434,7 +434,7 @@ enum error guardian_start(struct uv_loop_s *loop, const struct guardian_options 
 		return ERROR_SYSTEM;
 	}
 	sigfillset(&all);
-	sigprocmask(SIG_SETMASK, &all, &before); /* handlers of the loop would write into pipes that it shares with us */
+	sigprocmask(SIG_SETMASK, &all, &before); /* the loop's handlers would write to pipes that both processes share */
 	pid = fork();
 	if (pid == 0) {
 		close(orders[1]);
@@ -463,7 +463,7 @@ enum error guardian_start(struct uv_loop_s *loop, const struct guardian_options 
 
 static void give_order(struct guardian *guardian, const struct order *order)
 {
-	/* It may be gone by now: its report is on the way. */
+	/* The write fails if the guardian has just exited; its report is then already in the pipe. */
 	if (!guardian->ended)
 		(void)!write(guardian->orders, order, sizeof *order);
 }

@@ -1,12 +1,11 @@
 /*
  * guardian.h - the supervisor of every command that may run only under a lease: a lock's command and a queue's job.
  *
- * The calling process may be stopped, hang or be killed. So a separate small process, the guardian, starts the command
- * in a new process group and enforces the lease by itself. When the lease expires or the caller dies, the guardian sends
- * SIGTERM to the group, and SIGKILL after the grace period. When the command exits, the rest of its group is ended in
- * the same way. Strays (descendants.h) count as part of the group after a signal or once the lease is over, and always with
- * `may_spare`.
- * If the guardian itself is killed, the kernel sends SIGKILL to the group, but not to strays.
+ * The calling process may be stopped, hang or be killed. So a separate small process, the guardian, starts the command in a new
+ * process group and enforces the lease by itself. When the lease expires or the caller dies, the guardian sends SIGTERM to the
+ * group, and SIGKILL after the grace period. When the command exits, the rest of its group is ended in the same way.
+ * Descendants that have left the group (descendants.h) count as part of it after a signal or once the lease has expired, and
+ * always with `may_spare`. If the guardian is killed, the kernel sends SIGKILL to the group, but not to those descendants.
  */
 #ifndef CMD_GUARDIAN_H
 #define CMD_GUARDIAN_H
@@ -64,7 +63,7 @@ bool guardian_has_ended(struct guardian *guardian, struct guardian_end *out);
 bool guardian_cannot_end(const struct guardian *guardian);
 /* After the command has ended: lets the processes that `may_spare` kept run on without a lease. */
 void guardian_spare(struct guardian *guardian);
-/* Only after the command has ended. Blocks until the guardian has exited. The loop must run once more. NULL is fine. */
+/* Only after the command has ended. Blocks until the guardian has exited. The loop must run once more. Accepts NULL. */
 void guardian_free(struct guardian *guardian);
 
 #endif

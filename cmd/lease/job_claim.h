@@ -11,7 +11,7 @@
 struct job_claim {
 	struct lease lease;
 	const struct collection_shape *shape;    /* borrowed */
-	struct buffer priority, value;           /* in stored form; the key is in the lease */
+	struct buffer priority, value;           /* in stored form; the key is in the renewer */
 	uint64_t attempt;                        /* from 1 */
 	uint64_t version;                        /* of the store when the job was taken */
 };
@@ -20,12 +20,12 @@ void job_claim_init(struct job_claim *claim, struct remote *remote, const struct
 void job_claim_fini(struct job_claim *claim);
 
 struct job_choice {
-	bool highest, last_key;                  /* as for hold_claim */
+	bool highest, last_key;                  /* as for lease_claim */
 	uint32_t attempts_max;                   /* 0: no limit */
 };
 /* Takes a job whose lease has enough time left to start the work. EXIT_NO: the queue is empty. */
 int job_claim_take(struct job_claim *claim, const struct job_choice *choice);
-/* Returns the job to the queue; see hold_back. */
+/* Returns the job to the queue; see lease_requeue. */
 int job_claim_return(struct job_claim *claim, uint32_t delay, bool undone, struct lease_answer *out);
 
 /*

@@ -32,7 +32,7 @@ void lease_begin(struct lease *lease, bool is_job)
 	holder_init(&lease->timing, is_job, guardian_clock());
 }
 
-/* ---- requests that wait ---- */
+/* ---- blocking requests ---- */
 
 static int decode(const struct lease *lease, enum error error, const struct client_fact *fact, struct lease_answer *out)
 {

@@ -1,6 +1,6 @@
 /*
- * lease_renewer.h - a client's lease on one key: its identity, its requests and its renewals. collections/lease_client.h decides when to
- * renew. All times are by guardian_clock.
+ * lease_renewer.h - a client's lease on one key: its identity, its requests and its renewals. collections/lease_client.h
+ * decides when to renew. All times are by guardian_clock.
  */
 #ifndef CMD_LEASE_H
 #define CMD_LEASE_H
@@ -37,9 +37,9 @@ int lease_propose(struct lease *lease, struct buffer *command, struct lease_answ
 int lease_propose_either(struct lease *lease, struct buffer *newer, struct buffer *older, struct lease_answer *out);
 int lease_query(struct lease *lease, struct buffer *query, struct lease_answer *out);
 
-/* Sends the command that holder_next has asked for, without waiting. Frees the buffer. */
+/* Sends the command that lease_client_next has requested, without waiting. Frees the buffer. */
 void lease_send(struct lease *lease, struct buffer *command);
-/* Passes the answers that have arrived to lease->timing. */
+/* Passes the answers that have arrived to `timing`. */
 void lease_receive(struct lease *lease);
 /* Sleeps until the next renewal is due or an event arrives. */
 void lease_wait(struct lease *lease);

@@ -168,7 +168,7 @@ char values_csv_detect(const struct collection_shape *shape, struct bytes row, c
 	enum separator_fit comma = has_comma ? fit(shape, ',', row, has_semicolon ? other : problem) : FITS_NOT;
 	enum separator_fit semicolon = has_semicolon ? fit(shape, ';', row, problem) : FITS_NOT;
 
-	/* "a;1,5" has a decimal comma, although "a;1" and "5" are of the right types. So the types never decide for the comma. */
+	/* "a;1,5" has a decimal comma, although "a;1" and "5" have the right types. So types never decide for the comma. */
 	if (comma == FITS_TYPES ? semicolon != FITS_NOT : comma == FITS_COLUMNS && semicolon == FITS_COLUMNS) {
 		snprintf(problem, VALUES_PROBLEM_SIZE,
 			"its CSV separator could be the comma or the semicolon (use --separator)");

@@ -1,5 +1,5 @@
 /*
- * values_members.h - tells a line of `dump` from a JSON object that is itself a value.
+ * values_members.h - distinguishes a line of `dump` from a JSON object that is itself a value.
  *
  * For a store whose entries have one part, `dump` prints {"value":21} and `ls` prints the value alone, which may be
  * {"sensor":"t1","value":21}. Reading the second as an entry would drop a member.
@@ -10,7 +10,7 @@
 #include "collections/collection.h"
 
 enum values_members {
-	VALUES_MEMBERS_EXACT,            /* only the part, and possibly this index; or the text is no JSON object */
+	VALUES_MEMBERS_EXACT,            /* only the part, and possibly this index; or the text is not a JSON object */
 	VALUES_MEMBERS_KNOWN,            /* also members that `dump`, `tail` or `watch` print for some store */
 	VALUES_MEMBERS_FOREIGN           /* also members that none of them prints */
 };

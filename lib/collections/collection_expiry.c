@@ -1,33 +1,33 @@
 /*
- * collection_expiry.c - what time does to a collection: entries with a time to live go, and holds whose holder is silent end.
+ * collection_expiry.c - expires a collection's TTLs, and the leases that were not renewed.
  *
- *      due      key       ->  the age of the store at which the entry goes (8 bytes); or FRESH and its time to live
- *      by_due   age, key  ->  nothing; derived
+ *      due      key       ->  the age of the store at which the entry expires (8 bytes); or FRESH and its TTL
+ *      by_due   age, key  ->  nothing; an index derived from `due`
  *
  * Replicas have no clock, so time is in the log. The leader commits the elapsed time when an entry is due, and every tenth of
- * the shortest remaining TTL, within 1 to 60 s. An election or restart therefore extends a TTL by at most one interval plus the time
- * without a leader. A store has an age only while it has entries with a TTL.
+ * the shortest remaining TTL, within 1 to 60 s. An election or restart therefore extends a TTL by at most one interval plus the
+ * time without a leader. A store has an age only while it has entries with a TTL.
  *
- * A new entry is fresh until the next commit of time, so that time which elapsed before it was written does not count for it. For
- * the same reason the duration of that commit is never counted.
+ * A new entry is fresh until the next commit of time, so that time which elapsed before it was written does not count for it.
+ * For the same reason the duration of that commit is never counted.
  *
- * A pause of the leader is no silence of a holder either: then, as after an election, it counts anew.
+ * A pause of the leader does not count against leases: their timeouts restart, as after an election.
  */
 #include "collections/lease.h"
 
 #include "base/check.h"
 #include "collections/keyed_internal.h"
 
-#define PAUSE 2000           /* msec by which a look is late only if we were stopped */
+#define PAUSE 2000           /* msec; a scan that is this late means that the process was paused */
 #define PASS_LEAST 1000      /* msec between periodic commits of time, at least */
 #define PASSES_PER_TTL 10
 #define FRESH_GAP 50         /* commit durations between two commits of time for fresh entries */
-#define PASS_MOST 60000      /* msec that pass at once */
-#define PASS_WAIT 5000       /* msec until a leader that does not see its command carried out counts anew */
+#define PASS_MOST 60000      /* msec that one commit can add */
+#define PASS_WAIT 5000       /* msec until the leader stops waiting for a commit of time and restarts its count */
 #define AGE_SIZE 8u
 #define FRESH (UINT64_C(1) << 63)
 
-/* ---- times to live ---- */
+/* ---- TTLs ---- */
 
 static uint64_t first_due(const struct collection *self)
 {
@@ -62,7 +62,7 @@ void expiry_forget(struct collection *self, struct bytes key)
 		self->age = 0;
 }
 
-/* The entry goes when the store has this age. */
+/* due: the age of the store at which the entry expires. */
 static void set_due(struct collection *self, struct bytes key, uint64_t due)
 {
 	struct buffer place = {0};
@@ -120,7 +120,7 @@ static void stop_clock(struct hold_clock *clock)
 	clock->passes = false;
 }
 
-/* The time of fresh entries begins. */
+/* Starts the TTLs of fresh entries. */
 static void begin_fresh(struct collection *self)
 {
 	while (has_fresh(self)) {
@@ -151,7 +151,7 @@ void expiry_passes(struct call *call)
 	}
 	begin_fresh(self);
 	if (self->due.root == NULL)
-		stop_clock(&self->clock);    /* the leader may not look again before the next TTL is written */
+		stop_clock(&self->clock);    /* the leader may not check again before the next TTL is written */
 	call_outcome(call, gone > 0 ? OUTCOME_DONE : OUTCOME_NOTHING, gone);
 }
 
@@ -188,10 +188,8 @@ void expiry_check(const struct collection *self)
 	}
 }
 
-/*
- * Returns how long after one commit of time the next is due. Fresh entries need one soon. But commits that follow each other without
- * a gap would count no time, and no key would expire while keys with a TTL are being written.
- */
+/* Returns the time between two commits of time. Fresh entries need a commit soon. But back-to-back commits would count no time,
+ * and no key would expire while keys with a TTL are being written. */
 static msec pass_interval(const struct collection *self)
 {
 	uint64_t due = first_due(self) > self->age ? first_due(self) - self->age : 0;
@@ -203,7 +201,7 @@ static msec pass_interval(const struct collection *self)
 	return msec_min(interval, left);
 }
 
-/* When the leader has something to do for these entries. */
+/* Returns when the leader must next call propose_elapsed. */
 static msec pass_at(const struct collection *self)
 {
 	const struct hold_clock *clock = &self->clock;
@@ -215,7 +213,7 @@ static msec pass_at(const struct collection *self)
 	return clock->passed_at + pass_interval(self);
 }
 
-/* Time is counted from when the last command was seen carried out: no entry that came before it is older than that. */
+/* Time counts from when the previous commit of time was seen applied, so every running TTL had started by then. */
 static bool pass(struct collection *self, msec now, struct buffer *command)
 {
 	struct hold_clock *clock = &self->clock;
@@ -242,7 +240,7 @@ static bool pass(struct collection *self, msec now, struct buffer *command)
 	return true;
 }
 
-/* ---- holds ---- */
+/* ---- leases ---- */
 
 /* Returns whether a shared lease of this key has expired. The next call continues after that holder. */
 static bool next_shared_over(struct hold_clock *clock, msec now, const struct tree_entry *entry, struct hold *hold)
@@ -262,7 +260,7 @@ static bool next_shared_over(struct hold_clock *clock, msec now, const struct tr
 	return is_over;
 }
 
-/* The next one that is over. */
+/* Finds the next expired lease. Returns false if there is none. */
 static bool next_over(struct collection *self, msec now, struct bytes *key, struct hold *hold)
 {
 	struct silence *silence = &self->clock.silence;

@@ -1,7 +1,7 @@
 /*
- * lease.c - holds in the state of a map, set or pqueue; see lease.h.
+ * lease.c - leases in the state of a map, set or pqueue; see lease.h.
  *
- *      holds    key  ->  state, tries, tries_max, span, renewals, holder, who
+ *      holds    key  ->  state, tries, tries_max, span, renewals, holder, host
  *
  * A claim has an enum hold_tag in place of the state. Only a revoked claim may outlive its entry. For shared leases, see
  * lease_shared.c.

@@ -5,13 +5,13 @@
 
 #include "base/memory.h"
 
-#define LOOK_EVERY 250       /* msec, by which an end may be late */
+#define LOOK_EVERY 250       /* msec; an expiry may be this late */
 
 struct seen {
 	struct id holder;
 	uint64_t renewals;
 	msec since;
-	uint64_t look;               /* the last one that found it */
+	uint64_t look;               /* the last scan that saw it */
 };
 
 bool silence_looks(struct silence *silence, msec now)
@@ -43,7 +43,7 @@ bool silence_is_over(struct silence *silence, msec now, const struct silence_hol
 	return false;
 }
 
-/* Forgets whom this look and later ones have not found. */
+/* Forgets the holders that were last seen before this scan. */
 static void keep_since(struct silence *silence, uint64_t look)
 {
 	struct id_table *table = &silence->seen;

@@ -1,12 +1,12 @@
 /*
- * lease_expiry.h - which holders have been silent for too long, as a leader sees it that looks at all of them a few times a second.
+ * lease_expiry.h - detects expired leases on the leader, which scans all holders a few times a second.
  *
- *      while (silence_looks(&silence, now) && (holder = the one at silence.at++))
- *              if (silence_is_over(&silence, now, &holder))
- *                      return holder;               the next call goes on behind it
- *      silence_end(&silence);
+ *      while (lease_expiry_scan(&expiry, now) && (holder = holders[expiry.at++]))
+ *              if (lease_expiry_check(&expiry, now, &holder))
+ *                      return holder;               the next call resumes after it
+ *      lease_expiry_end_scan(&expiry);
  *
- * A holder is silent since the look that first found it with these renewals. A zero-initialised one is empty and valid.
+ * A lease's timeout starts at the scan that first saw its current renewal count. A zero-initialised struct is empty and valid.
  */
 #ifndef COLLECTIONS_SILENCE_H
 #define COLLECTIONS_SILENCE_H
@@ -15,26 +15,26 @@
 #include "base/time.h"
 
 struct silence {
-	struct id_table seen;        /* by the hash of the name of what is held */
-	uint64_t at;                 /* how far a look has come: the owner's */
-	uint64_t look;               /* its number */
-	bool looks;                  /* it is under way */
-	msec look_at;                /* when the next one begins: soon, or when somebody is due */
+	struct id_table seen;        /* by the hash of the lease's name */
+	uint64_t at;                 /* the position of the scan; the caller advances it */
+	uint64_t look;               /* the number of the current scan */
+	bool looks;
+	msec look_at;                /* when the next scan starts: periodically, or when a lease expires */
 };
 
 struct silence_holder {
-	struct bytes name;           /* of what is held; borrowed */
-	struct id holder;            /* any id that no other one has had under this name */
+	struct bytes name;           /* of the leased key or lock; borrowed */
+	struct id holder;            /* unique among all holders that this name has had */
 	uint64_t renewals;
-	msec span;                   /* that it may be silent */
+	msec span;                   /* allowed between renewals */
 };
 
-/* Begins a look if it is time. Returns whether one is under way. */
+/* Starts a scan if one is due. Returns whether a scan is in progress. */
 bool silence_looks(struct silence *silence, msec now);
-/* To be called once a look for every holder. */
+/* Returns whether the holder's lease has expired. Call it once per scan for every holder. */
 bool silence_is_over(struct silence *silence, msec now, const struct silence_holder *holder);
-/* The look is over, and has found all: whom it did not find is forgotten. */
+/* Ends a complete scan, and forgets the holders that it did not see. */
 void silence_end(struct silence *silence);
-void silence_forget(struct silence *silence);        /* all that was seen */
+void silence_forget(struct silence *silence);        /* forgets all holders */
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * lease_shared.c - several leases on one element of a set; see hold_join in lease.h.
+ * lease_shared.c - several leases on one element of a set; see lease_join in lease.h.
  *
  *      holds    key  ->  HOLD_TAG_SHARED, then for each holder in ascending order: its id, its renewals (8 bytes)
  */
@@ -65,7 +65,7 @@ static bool search(struct bytes packed, const struct id *holder, size_t *rank)
 	return *rank < count && memcmp(record_at(packed, *rank), holder->byte, ID_SIZE) == 0;
 }
 
-/* Replaces the holder's record with `hold`, or removes it if `hold` is NULL. At least one record must remain. */
+/* Replaces the holder's record with `lease`, or removes it if `lease` is NULL. At least one record must remain. */
 static void rewrite(struct collection *self, struct bytes key, const struct id *holder, const struct hold *hold)
 {
 	struct bytes old = packed_of(self, key);
@@ -115,7 +115,7 @@ bool shared_leave(struct collection *self, struct bytes key, const struct id *ho
 
 /* ---- the command ---- */
 
-/* Adds a holder to an element that already has one. A single lease of hold_put becomes the first shared lease. */
+/* Adds a holder to an element that already has one. A single lease from lease_put becomes the first shared lease. */
 static enum outcome add_holder(struct collection *self, struct bytes key, const struct id *holder)
 {
 	struct hold hold;

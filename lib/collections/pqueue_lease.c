@@ -1,14 +1,15 @@
 /*
- * pqueue_lease.c - items of a pqueue that workers have: see lease.h.
+ * pqueue_lease.c - the jobs of a pqueue that are leased to workers; see lease.h.
  *
- *      in the order --take--> KEPT --end--> gone
- *            ^                 |  back, or released because the worker is silent
- *            +--------<--------+--> RESTING --(its span is over)--> in the order
- *                              +--> FAILED, after tries_max tries
+ *      queued --take--> ACTIVE --end--> removed
+ *         ^               |  requeue, or release after the lease has expired
+ *         +-------<-------+--> BACKOFF --(after the delay)--> queued
+ *                         +--> FAILED, after tries_max attempts
  *
- * A revoked claim is KEPT too. When it ends, the changed job enters the order as a new one.
+ * A revoked claim is ACTIVE too. When it ends, the changed job is queued as a new one.
  *
- * Watchers see what `ls` shows: a job that is taken is removed, and one that returns is put. Outcomes (change.h) report the rest.
+ * Watchers see what `ls` shows: a job that is taken is removed, and one that returns is put. Outcomes (change.h) report the
+ * rest.
  */
 #include "collections/lease.h"
 #include "collections/pqueue_internal.h"
@@ -112,7 +113,7 @@ static void end(struct call *call)
 	call_changed(call, CHANGE_DONE, &parts);
 }
 
-/* An item that was out goes where its tries say: aside, to rest, or into the order. */
+/* Ends a job's lease or backoff. Depending on its attempts and `delay`, the job fails, backs off or is queued. */
 static void come_back(struct call *call, struct bytes key, struct hold *hold, uint32_t rest)
 {
 	const struct tree_entry *entry = tree_get(&call->self->tree, key);
@@ -186,7 +187,7 @@ command_function *const pqueue_hold_commands[HOLD_OPS_END - HOLD_PUT] = {
 	[HOLD_CLAIM - HOLD_PUT] = claim,
 };
 
-/* Appends a job to a list. Returns false if it does not fit. The first job always fits, if necessary without its host's name. */
+/* Appends a job to a list. Returns false if it does not fit. The first job always fits, if need be without its host. */
 static bool list_job(const struct parts *parts, const struct hold *hold, struct buffer *found)
 {
 	uint8_t tries[TYPE_NUMBER_SIZE];

@@ -1,7 +1,7 @@
 /*
- * work_hold.c - entries that are held or have a time to live: what clients do with them, and the model of that. See work.h.
+ * work_hold.c - the workload and the model for leases and TTLs; see work.h.
  *
- * Clients renew late on purpose, when the leader is about to release what they hold.
+ * Clients renew late on purpose, when the leader is about to release their lease.
  */
 #include "tests/sim/work/work_step.h"
 
@@ -12,11 +12,11 @@
 #include "collections/sequence.h"
 #include "wire/cbor.h"
 
-#define LATE (HOLD_SPAN * INT64_C(1000)) /* usec after which who holds something renews it or never */
+#define LATE (HOLD_SPAN * INT64_C(1000)) /* usec after a renewal at which the next one races with the expiry */
 #define REST_MAX 3000            /* msec */
 #define TTL_MAX 12000
-#define FASTEST 11 / 10          /* the fastest clock of a member */
-#define TICK 2                   /* msec by which roundings differ */
+#define FASTEST 11 / 10          /* the highest clock rate of a member */
+#define TICK 2                   /* msec of rounding error */
 #define FRESH (UINT64_C(1) << 63)
 
 static const struct bytes who = {(const uint8_t *)"here", 4};
@@ -65,7 +65,7 @@ static void keep(struct work_item *item, const struct work_op *op, uint64_t span
 	item->kept_for = span;
 }
 
-/* Whatever happens to leaders and however fast their clocks are, nothing goes before its time. */
+/* No lease or TTL may expire early, despite elections and clock drift. */
 static void judge_end(struct step *step, const struct work_item *item, const char *what)
 {
 	int64_t passed = (step->op->sent_at - item->kept_at) / 1000 * FASTEST + TICK;
@@ -74,7 +74,7 @@ static void judge_end(struct step *step, const struct work_item *item, const cha
 		step->result->early = what;
 }
 
-/* ---- what clients do ---- */
+/* ---- client operations ---- */
 
 static bool is_kept(const struct work_item *item)
 {
@@ -136,7 +136,7 @@ void work_draw_hold(struct rng *rng, const struct work_shape *shape, const struc
 	if (rng_below(rng, 6) == 0)
 		op->verb = shape->shape.kind == COLLECTION_PQUEUE && rng_below(rng, 3) > 0 ? WORK_BACK : WORK_END;
 	if (rng_below(rng, 20) == 0)
-		op->hold.holder.byte[ID_SIZE - 1]++;     /* somebody else */
+		op->hold.holder.byte[ID_SIZE - 1]++;     /* a different holder */
 }
 
 void work_encode_hold(const struct work_shape *shape, const struct work_op *op, struct buffer *out)
@@ -207,7 +207,7 @@ static void do_hold(struct step *step)
 		step_answer(step, OUTCOME_MISMATCH, 0);
 		return;
 	}
-	content_put(step->content, &item);      /* what was there goes first, and with the last one that is due, the age */
+	content_put(step->content, &item);      /* removes the old entry first; removing the last TTL resets the age */
 	item.is_held = op->verb == WORK_HOLD;
 	item.hold = (struct hold){.state = HOLD_KEPT, .holder = op->hold.holder, .span = HOLD_SPAN};
 	item.is_due = item.is_fresh = op->verb == WORK_PUT_FOR;
@@ -285,9 +285,9 @@ static void come_back(struct work_item *item, const struct work_op *op, uint32_t
 	keep(item, op, rest);
 }
 
-/* ---- all three ---- */
+/* ---- map, set and pqueue ---- */
 
-/* What a holder says of what it has, and the leader of a holder. */
+/* Applies a holder's renew, end or requeue, or the leader's release. */
 static void do_held(struct step *step)
 {
 	const struct work_op *op = step->op;

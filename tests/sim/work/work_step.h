@@ -1,5 +1,5 @@
 /*
- * work_step.h - what the parts of the model share: see work.h.
+ * work_step.h - declarations that the parts of the model share; see work.h.
  */
 #ifndef TESTS_SIM_WORK_STEP_H
 #define TESTS_SIM_WORK_STEP_H
@@ -15,7 +15,7 @@ struct step {
 
 /* ---- work_model.c ---- */
 
-void content_put(struct work_content *content, const struct work_item *item);     /* replaces what has its key */
+void content_put(struct work_content *content, const struct work_item *item);     /* replaces the item with that key */
 void content_take(struct work_content *content, size_t at);
 void step_answer(struct step *step, enum outcome outcome, uint64_t count);
 void step_tell_value(struct step *step, uint64_t value);
@@ -24,10 +24,10 @@ void step_tell_entry(struct step *step, const struct work_item *item);
 /* ---- work_hold.c ---- */
 
 void work_apply_hold(struct step *step);                 /* verbs from WORK_HOLD on, and WORK_HELD */
-bool work_is_out(const struct work_item *item);          /* of a queue: a worker has it, it rests, or it has failed */
-size_t content_next_free(const struct work_content *content, size_t from);   /* count: there is none */
-struct work_content content_free_items(const struct work_content *content);        /* a copy of what is free, to be released */
-struct work_item item_let_go(const struct work_item *item);        /* as who changes it leaves it: nobody's, and for good */
+bool work_is_out(const struct work_item *item);          /* pqueue: the job is leased, in backoff or failed */
+size_t content_next_free(const struct work_content *content, size_t from);   /* content->count: none */
+struct work_content content_free_items(const struct work_content *content);        /* copies the queued jobs; the caller frees them */
+struct work_item item_let_go(const struct work_item *item);        /* as a write leaves it: no lease and no TTL */
 bool content_has_due(const struct work_content *content);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * discover_test.c - the words of --discover, and whom the DHT is asked through. Nobody is asked here.
+ * discover_test.c - the values of --discover, and the DHT's bootstrap routers. No packet is sent.
  */
 #include "cmd/options/discover.h"
 

@@ -1,5 +1,5 @@
 /*
- * find_test.c - whom a one-shot asks, given what the peers list.
+ * find_test.c - which member a client picks, given the groups in the catalog.
  */
 #include "cmd/client/find.h"
 
@@ -9,7 +9,7 @@ struct town {
 	struct catalog catalog;
 	struct id_table tried;
 	struct id nearest;
-	struct find_wish wish; /* what ask() adds to */
+	struct find_wish wish; /* the template for pick() */
 	struct find_result found;
 };
 
@@ -41,7 +41,7 @@ static struct id group_id(const char *name, const char *salt)
 	return id_derive(&salted, bytes_of_text(name));
 }
 
-/* Peer `number` lists one group more. `salt` is what else makes the group's id: its key, its timing. */
+/* Adds a group to the card of peer `number`. `salt` stands for the other inputs of the group's id: its key and timing. */
 static void list_as(struct town *town, unsigned number, const char *name, const char *salt, bool has_machine)
 {
 	struct keypair pair = fake_pair(number);
@@ -69,7 +69,7 @@ static void list(struct town *town, unsigned number, const char *name, const cha
 	list_as(town, number, name, salt, false);
 }
 
-/* The number of the peer that is picked; 0: none. */
+/* Returns the number of the peer that is picked; 0: none. */
 static unsigned ask(struct town *town, const char *kind, const char *name, const char *types)
 {
 	struct find_wish wish = town->wish;
@@ -150,7 +150,7 @@ static void types_tell_stores_of_one_name_apart(void **unused)
 	end_town(&town);
 }
 
-/* --lan, --sm-id and the key are in the id alone. */
+/* --lan, --sm-id and the key affect only the id. */
 static void the_id_tells_groups_apart_that_are_listed_alike(void **unused)
 {
 	struct town town = new_town();
@@ -175,7 +175,7 @@ static void the_id_tells_groups_apart_that_are_listed_alike(void **unused)
 	end_town(&town);
 }
 
-/* Those that were tried could not be reached, or have no leader. */
+/* A member that was tried could not be reached, or has no leader. */
 static void a_group_with_members_left_to_ask_is_preferred(void **unused)
 {
 	struct town town = new_town();
@@ -205,7 +205,7 @@ static void who_runs_the_machine_is_asked(void **unused)
 	town.nearest = peer(1);
 	assert_int_equal(ask(&town, "group", "counter", NULL), 2);
 	id_table_put(&town.tried, &machine, &town);
-	assert_int_equal(ask(&town, "group", "counter", NULL), 1); /* it knows the status, too */
+	assert_int_equal(ask(&town, "group", "counter", NULL), 1); /* it can still report the status */
 	town.wish.needs_machine = true;
 	assert_int_equal(ask(&town, "group", "counter", NULL), 0);
 	end_town(&town);

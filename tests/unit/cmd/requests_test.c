@@ -1,8 +1,8 @@
 /*
- * requests_test.c - what a verb, as typed, asks of a store, byte for byte, one request after the other.
+ * requests_test.c - golden test of the requests that each verb sends to a store, byte for byte and in order.
  *
- * tests/unit/collections/spoken_test.c keeps what each builder says. Here it is which of them a verb uses, and with what: a
- * script that works with the members of one release works with those of the next. See spoken.h.
+ * tests/unit/collections/spoken_test.c pins the output of each encoder. This test pins which encoders a verb calls, and with
+ * which arguments, so that a script works with the members of both this version and the next. See spoken.h.
  */
 #include "cmd/collections/collection_pages.h"
 #include "cmd/collections/collection_value.h"
@@ -26,7 +26,7 @@ static const char *const types[COLLECTION_KINDS] = {
 	[COLLECTION_PQUEUE] = "u64:str:str",
 };
 
-/* What is asked now, as the table calls it, and how many requests that has taken. */
+/* The current case: its name in the golden table, and its number of requests so far. */
 struct asking {
 	char what[LINE_MAX_SIZE];
 	unsigned requests;
@@ -41,7 +41,7 @@ static struct asking begin(enum collection_kind kind, const char *words)
 	return asking;
 }
 
-/* Says what was appended to the request, and empties it. */
+/* Passes the request to the golden table, and clears it. */
 static void say(struct asking *asking)
 {
 	speech_say(&speech, asking->what, asking->requests++, buffer_bytes(&asking->request));
@@ -58,7 +58,7 @@ static struct collection_shape shape_of(enum collection_kind kind)
 
 /* ---- verbs ---- */
 
-/* Answers with one entry, and that there are more: so a list is asked for its next page. */
+/* Answers with one entry and the flag that more follow, so that a listing requests its next page. */
 static void answer_page(const struct collection_shape *shape, bool with_values, struct buffer *out)
 {
 	struct bytes stored[TYPES] = {[TYPE_U64] = bytes_of("\0\0\0\0\0\0\0\7", 8), [TYPE_STR] = bytes_of_text("last")};
@@ -78,7 +78,7 @@ static bool is_list(const struct verb *verb)
 	return strcmp(verb->name, "ls") == 0 || strcmp(verb->name, "keys") == 0 || strcmp(verb->name, "values") == 0;
 }
 
-/* Takes an option out of the words; returns its value or, for a flag, its name. NULL: it is not there. */
+/* Removes an option from the words. Returns its value, its name for a flag, or NULL if it is absent. */
 static const char *option(char **word, size_t *count, const char *name, bool is_flag)
 {
 	size_t taken = is_flag ? 1 : 2;
@@ -94,7 +94,7 @@ static const char *option(char **word, size_t *count, const char *name, bool is_
 	return NULL;
 }
 
-/* A list is asked for two pages. */
+/* A listing requests two pages. */
 static void ask_verb(enum collection_kind kind, const char *line)
 {
 	struct collection_shape shape = shape_of(kind);
@@ -217,7 +217,7 @@ static void every_verb_has_a_row(void **state)
 				fail_msg("lines[] lacks %s %s", collection_kind_name(kind), verb->name);
 }
 
-/* ---- what is more than a verb ---- */
+/* ---- requests outside verbs.h ---- */
 
 static void ignore_entry(void *self, uint64_t index, const struct bytes part[PARTS])
 {
@@ -226,7 +226,7 @@ static void ignore_entry(void *self, uint64_t index, const struct bytes part[PAR
 	(void)part;
 }
 
-/* dump, watch, tail and subset read page after page. A cell and a once have one. */
+/* dump, watch, tail and subset read page by page. A cell and a once have one page. */
 static void ask_pages(enum collection_kind kind, const char *prefix)
 {
 	struct collection_shape shape = shape_of(kind);
@@ -247,7 +247,7 @@ static void ask_pages(enum collection_kind kind, const char *prefix)
 	buffer_fini(&answer);
 }
 
-/* wait and update ask for a value. */
+/* wait and update query a value. */
 static void ask_value(enum collection_kind kind)
 {
 	struct collection_shape shape = shape_of(kind);
@@ -262,7 +262,7 @@ static void ask_value(enum collection_kind kind)
 	buffer_fini(&asking.request);
 }
 
-/* update stores another value, if nobody else has done so. */
+/* update stores a value with a compare-and-swap. */
 static void ask_swap(enum collection_kind kind, bool was_there)
 {
 	struct collection_shape shape = shape_of(kind);

@@ -1,5 +1,5 @@
 /*
- * sd_notify_test.c - what a service manager hears.
+ * sd_notify_test.c - the notifications that a service manager receives.
  */
 #include "cmd/session/sd_notify.h"
 
@@ -18,7 +18,7 @@
 
 #include "base/check.h"
 
-/* A manager that listens at that name; '@': an abstract one. */
+/* Binds a mock service manager to the path; a leading '@' makes the socket abstract. */
 static int listen_at(const char *path)
 {
 	struct sockaddr_un own = {.sun_family = AF_UNIX};
@@ -49,7 +49,7 @@ static void a_manager_hears_what_is_told(void **unused)
 		assert_int_equal(recv(fd, heard, sizeof heard, MSG_DONTWAIT), 7);
 		assert_string_equal(heard, "READY=1");
 		close(fd);
-		manager_tell("STOPPING=1");          /* nobody listens */
+		manager_tell("STOPPING=1");          /* the socket is closed */
 	}
 	(void)unlink(path);
 }

@@ -1,5 +1,5 @@
 /*
- * words_test.c - the words of --serve and of the file of --config.
+ * words_test.c - splitting the value of --serve and the file of --config into words.
  */
 #include <setjmp.h>
 #include <stdarg.h>

@@ -43,7 +43,7 @@ static enum outcome claim(struct replicas *r, unsigned n, uint32_t tries_max)
 	return replicas_do(r);
 }
 
-/* Applies hold_renew or hold_end. */
+/* Applies lease_renew or lease_end. */
 static enum outcome as_worker(struct replicas *r, void (*encode)(struct buffer *, struct bytes, const struct id *),
 	struct bytes key, unsigned n)
 {

@@ -1,5 +1,5 @@
 /*
- * lease_client_test.c - who holds something renews in time, and works on no item that may be another's.
+ * lease_client_test.c - a holder renews in time, and stops a job before another worker can take it.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -50,7 +50,7 @@ static void an_entry_that_was_lost_is_put_back_once(void **unused)
 	assert_int_equal(holder_next(&holder, 20010 + HOLD_RENEW_EVERY), HOLDER_RENEWS);
 }
 
-/* The put was carried out, its answer never came, and the next one finds the entry there: it is ours. */
+/* The put was applied, but its answer was lost. The retry finds the key, and a renewal shows that the lease is ours. */
 static void an_entry_that_is_back_without_our_knowing_is_still_held(void **unused)
 {
 	struct holder holder;
@@ -97,7 +97,7 @@ static void a_late_refusal_does_not_extend_the_lease(void **unused)
 	}
 }
 
-/* Whatever becomes of the renewals: who works on an item has renewed it within HOLD_SPAN, and has time to end. */
+/* However renewals fail, a running job was renewed within LEASE_DURATION, and has time to stop. */
 static void nobody_works_on_an_item_that_may_be_another_s(void **unused)
 {
 	struct rng rng;
@@ -121,7 +121,7 @@ static void nobody_works_on_an_item_that_may_be_another_s(void **unused)
 				continue;
 			}
 			now += (msec)rng_below(&rng, 100);
-			if (rng_below(&rng, 3) > 0) {      /* it is carried out when it is sent, at the earliest */
+			if (rng_below(&rng, 3) > 0) {      /* worst case: applied at the moment it is sent */
 				carried_out = sent_at;
 				holder_answered(&holder, now, true);
 				told_at = 0;

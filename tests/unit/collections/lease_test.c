@@ -1,5 +1,5 @@
 /*
- * lease_test.c - entries that live as long as a process does, items that workers have, and the clock that ends both.
+ * lease_test.c - leased entries, leased jobs, TTLs, and their expiry.
  */
 #include "collections/lease.h"
 
@@ -81,7 +81,7 @@ static void push(struct replicas *r, const char *priority, const char *key)
 	replicas_do(r);
 }
 
-/* What can be seen, here and at who only follows changes. */
+/* Asserts the listing of the state, and of a follower that only applies its changes. */
 static void assert_seen(struct replicas *r, const char *want)
 {
 	struct buffer query = {0}, other = {0};
@@ -113,7 +113,7 @@ static void an_entry_goes_with_its_holder(void **state)
 	assert_int_equal(end(r, "a", 0), OUTCOME_DONE);
 	assert_int_equal(renew(r, "a", 0), OUTCOME_NOTHING);
 	assert_int_equal(renew(r, "b", 1), OUTCOME_DONE);
-	assert_int_equal(release(r, "b", 1, 0), OUTCOME_NOTHING);     /* it has renewed since */
+	assert_int_equal(release(r, "b", 1, 0), OUTCOME_NOTHING);     /* the holder has renewed since */
 	assert_seen(r, "b 2");
 	replicas_check(r);
 	assert_int_equal(release(r, "b", 1, 1), OUTCOME_DONE);
@@ -144,7 +144,7 @@ static void who_changes_an_entry_takes_it_over(void **state)
 	close_held(r);
 }
 
-/* A store that held something once is as one that never did. */
+/* After its last lease has ended, a store has the same hash as one that never had a lease. */
 static void nothing_stays_of_a_hold(void **state)
 {
 	struct replicas *r = open_held(COLLECTION_SET);
@@ -161,7 +161,7 @@ static void nothing_stays_of_a_hold(void **state)
 	close_held(r);
 }
 
-/* ---- items of a queue ---- */
+/* ---- jobs ---- */
 
 static void an_item_is_done_or_comes_back(void **state)
 {
@@ -183,12 +183,12 @@ static void an_item_is_done_or_comes_back(void **state)
 	assert_int_equal(take(r, 1, false, 0), OUTCOME_DONE);
 	assert_int_equal(r->result.count, 2);
 	assert_int_equal(give_back(r, "b", 1, 1000, true), OUTCOME_DONE);
-	assert_seen(r, "");        /* it rests */
+	assert_seen(r, "");        /* in backoff */
 	assert_int_equal(end(r, "b", 1), OUTCOME_NOTHING);
 	assert_int_equal(release(r, "b", 1, 1), OUTCOME_DONE);
 	assert_seen(r, "2 b v");
 	assert_int_equal(take(r, 1, false, 0), OUTCOME_DONE);
-	assert_int_equal(r->result.count, 2);                         /* one try was undone */
+	assert_int_equal(r->result.count, 2);                         /* one attempt was undone */
 	close_held(r);
 }
 
@@ -199,7 +199,7 @@ static void after_its_tries_an_item_stays_aside(void **state)
 	(void)state;
 	push(r, "1", "a");
 	assert_int_equal(take(r, 0, false, 2), OUTCOME_DONE);
-	assert_int_equal(release(r, "a", 0, 0), OUTCOME_DONE);        /* the worker was silent */
+	assert_int_equal(release(r, "a", 0, 0), OUTCOME_DONE);        /* the lease expired */
 	assert_int_equal(take(r, 1, false, 2), OUTCOME_DONE);
 	assert_int_equal(give_back(r, "a", 1, 5000, false), OUTCOME_DONE);
 	assert_seen(r, "");
@@ -211,7 +211,7 @@ static void after_its_tries_an_item_stays_aside(void **state)
 	assert_true(r->result.value[0].size > 0);
 	replicas_check(r);
 	pqueue_set_value(&r->command, T("a"), T("new"));
-	assert_int_equal(replicas_do(r), OUTCOME_DONE);               /* another job, as if it had never been tried */
+	assert_int_equal(replicas_do(r), OUTCOME_DONE);               /* a changed job is a new job */
 	assert_seen(r, "1 a new");
 	assert_int_equal(take(r, 1, false, 2), OUTCOME_DONE);
 	assert_int_equal(r->result.count, 1);
@@ -232,7 +232,7 @@ static void the_highest_come_in_the_order_of_their_keys(void **state)
 	close_held(r);
 }
 
-/* ---- anything, against a model ---- */
+/* ---- random commands against a model ---- */
 
 #define KEYS 6
 #define WORKERS 3
@@ -241,7 +241,7 @@ struct job {
 	bool there;
 	unsigned priority, value, tries, tries_max, worker;
 	uint64_t renewals;
-	enum hold_state state;       /* FREE: in the queue */
+	enum hold_state state;
 };
 
 struct shop_floor {
@@ -270,7 +270,7 @@ static void expect_seen(struct shop_floor *floor)
 	assert_seen(floor->r, want);
 }
 
-/* The item that a worker gets; KEYS: none. */
+/* Returns the job that a worker gets; KEYS: none. */
 static unsigned next_of(const struct shop_floor *floor, bool highest)
 {
 	unsigned best = KEYS;
@@ -389,7 +389,7 @@ static msec due_at(const struct replicas *r)
 	return r->state.ops->due_at(r->state.self);
 }
 
-/* Lets the leader look until then; returns when something was over first, or 0. */
+/* Runs the leader's timer up to `until`. Returns the time of the first expiry, or 0. */
 static msec watch_until(struct replicas *r, msec *now, msec until)
 {
 	while (*now < until) {
@@ -415,14 +415,14 @@ static void who_falls_silent_loses_what_it_holds(void **state)
 		assert_int_equal(renew(r, "a", 0), OUTCOME_DONE);
 	}
 	assert_int_equal(watch_until(r, &now, now + HOLD_SPAN - 1000), 0);
-	r->state.ops->idle(r->state.self);             /* another leader counts anew */
+	r->state.ops->idle(r->state.self);             /* a new leader restarts the timeout */
 	assert_int_equal(watch_until(r, &now, now + HOLD_SPAN - 1000), 0);
 	assert_true(watch_until(r, &now, now + 2000) > 0);
 	assert_seen(r, "");
 	close_held(r);
 }
 
-/* The leader was stopped, and does not know yet who has renewed meanwhile. */
+/* A leader that was paused has not yet seen the renewals that were sent meanwhile. */
 static void a_pause_of_the_leader_is_no_silence(void **state)
 {
 	struct replicas *r = open_held(COLLECTION_MAP);
@@ -455,7 +455,7 @@ static void an_item_that_rests_comes_back_in_time(void **state)
 	close_held(r);
 }
 
-/* ---- times to live ---- */
+/* ---- TTLs ---- */
 
 static void put_for(struct replicas *r, const char *key, uint64_t ttl)
 {
@@ -473,7 +473,7 @@ static void an_entry_goes_when_its_time_is_over(void **state)
 	put_for(r, "b", 200000);
 	put_for(r, "c", 5000);
 	put_for(r, "d", 1);
-	map_put(&r->command, T("c"), T("w"));          /* stays for ever */
+	map_put(&r->command, T("c"), T("w"));          /* makes it permanent */
 	replicas_do(r);
 	over = watch_until(r, &now, 100000);
 	assert_in_range(over, 1, 20);
@@ -482,14 +482,14 @@ static void an_entry_goes_when_its_time_is_over(void **state)
 	over = watch_until(r, &now, 100000);
 	assert_in_range(over, 4900, 5200);
 	assert_seen(r, "b v c w");
-	r->state.ops->idle(r->state.self);             /* an election: a minute passes at most before somebody knows of it */
+	r->state.ops->idle(r->state.self);             /* an election loses at most a minute of elapsed time */
 	for (unsigned i = 0; i < 4 && now < 200000; i++)
 		watch_until(r, &now, 200000 + 70000);
 	assert_in_range(now, 200000, 270000);
 	assert_seen(r, "c w");
 	map_remove(&r->command, T("c"));
 	replicas_do(r);
-	assert_same_hash(&r->state, &r->follower);     /* nothing is left of time */
+	assert_same_hash(&r->state, &r->follower);     /* expired TTLs leave no trace */
 	close_held(r);
 }
 
@@ -517,7 +517,7 @@ static void time_stands_still_while_the_leader_does(void **state)
 	(void)state;
 	put_for(r, "a", 90000);
 	assert_int_equal(watch_until(r, &now, 100), 0);
-	now += 86400000;          /* a day asleep counts as a minute */
+	now += 86400000;          /* a day of suspend counts as a minute */
 	assert_true(r->state.ops->due(r->state.self, now, &r->command));
 	assert_int_equal(replicas_do(r), OUTCOME_NOTHING);
 	assert_seen(r, "a");

@@ -105,7 +105,7 @@ static void put_for(struct timed_store *store, const char *key, uint64_t ttl)
 	assert_int_equal(replicas_do(&store->r), OUTCOME_DONE);
 }
 
-/* Applies the command that was built in r->command, wrapped in hold_with_lifetime. */
+/* Applies the command that was built in r->command, wrapped in lease_with_lifetime. */
 static enum outcome apply_with(struct replicas *r, uint64_t ttl)
 {
 	struct buffer inner = r->command;
@@ -264,7 +264,7 @@ static enum outcome join(struct replicas *r, unsigned n, bool returns)
 	return replicas_do(r);
 }
 
-/* Applies hold_renew or hold_end. */
+/* Applies lease_renew or lease_end. */
 static enum outcome as_holder(struct replicas *r, void (*encode)(struct buffer *, struct bytes, const struct id *), unsigned n)
 {
 	struct id holder = holder_of(n);

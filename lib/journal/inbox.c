@@ -2,10 +2,10 @@
  * inbox.c - the producer's side of inbox.h.
  *
  *     records:   waiting -> current (claimed, being appended) -> appended -> deleted once the journal has synced them
- *     commands:  commands -> applied -> deleted once the journal has synced the places
+ *     commands:  commands -> applied -> deleted once the journal has synced the consumer offsets
  *
- * A crash can leave claims on offsets that the journal never reached. Such a file is claimed again when its turn comes. Claimed
- * files are imported first and in their order, so the journal never passes an outdated claim.
+ * A crash can leave claims on offsets that the journal never reached. Such a file is claimed again before its import. Claimed
+ * files are imported first and in order, so the journal never advances past a stale claim.
  */
 #include "journal/inbox.h"
 
@@ -20,13 +20,13 @@
 #include "journal/inbox_name.h"
 #include "journal/journal_scan.h"
 
-#define IMPORT_BYTES ((size_t)1024 * 1024) /* in one call */
+#define IMPORT_BYTES ((size_t)1024 * 1024) /* per call of inbox_import */
 #define CLAIM_COST (IMPORT_BYTES / 16)     /* a claim needs a sync, so it counts as this many bytes */
 
 struct inbox_file {
 	struct inbox_name name;
 	uint64_t done;    /* its records before this index are appended or damaged */
-	uint64_t settled; /* it can be deleted when the journal has synced up to this offset, or this version of the places */
+	uint64_t settled; /* the journal offset (records) or offsets version (commands) that must be synced first */
 };
 
 struct inbox {
@@ -43,7 +43,7 @@ struct inbox {
 	struct queue notices; /* struct inbox_loss */
 	bool has_current;
 	bool is_claimed; /* the name of the current file maps its next record to the journal's next offset */
-	bool is_blocked; /* the disk had no room for a claim; the next scan tries again */
+	bool is_blocked; /* the disk was too full for a claim; the next scan retries */
 	struct inbox_file current;
 	struct journal_scan scan;
 };
@@ -66,7 +66,7 @@ static void note_error(struct inbox *inbox, int error)
 		inbox->error = error;
 }
 
-/* How many records of a file are in a journal that ends at `next`, or were skipped. */
+/* Returns how many records of a file were imported or skipped, given that the journal ends at `next`. */
 static uint64_t imported(const struct inbox_name *name, uint64_t next)
 {
 	uint64_t done = name->index;
@@ -177,7 +177,7 @@ static bool open_next(struct inbox *inbox)
 	inbox_name_format(&file->name, text);
 	error = journal_scan_open(&inbox->scan, inbox->directory, text, &inbox->stream, 0);
 	if (error == ENOENT)
-		return true; /* it was deleted by hand */
+		return true; /* it was deleted externally */
 	inbox->has_current = true;
 	inbox->is_claimed = false;
 	inbox->scan.end = file->name.count;
@@ -216,7 +216,7 @@ static bool claim(struct inbox *inbox, uint64_t index)
 	return inbox->is_claimed;
 }
 
-/* Claims the record `index`, and reports those that are skipped on the way. false: not possible now. */
+/* Claims the record `index`, and reports the skipped records as damaged. Returns false if that is not possible now. */
 static bool advance_to(struct inbox *inbox, uint64_t index)
 {
 	struct inbox_file *file = &inbox->current;
@@ -292,7 +292,7 @@ static void quarantined_name(struct inbox_name name, char out[INBOX_NAME_SIZE])
 	inbox_name_format(&name, out);
 }
 
-/* Deletes the files that are settled at `reached`. If that fails for records, the next start sees that they were imported. */
+/* Deletes the files that are removable at `reached`. If that fails for records, the next start sees that they were imported. */
 static void remove_settled(struct inbox *inbox, struct queue *files, uint64_t reached)
 {
 	const struct inbox_file *first;
@@ -340,7 +340,7 @@ void inbox_scan(struct inbox *inbox)
 
 bool inbox_is_importing(const struct inbox *inbox)
 {
-	/* After an error, an interrupted import may be unknown, so nothing else may be appended. */
+	/* After an error, an interrupted import may have gone undetected, so nothing else may be appended. */
 	return inbox->error != 0 || inbox->has_current || !queue_is_empty(&inbox->resumed) || !queue_is_empty(&inbox->waiting);
 }
 

@@ -1,11 +1,11 @@
 /*
  * inbox.h - records and commands that other processes leave for a producer, as files in DIR/ID/inbox (inbox_name.h).
  *
- * A file appears whole and synced, or not at all. Writers take no lock that a producer holds. Files of records are imported in
- * the order of their creation, and so are commands; a command does not wait for earlier records.
+ * Files are published atomically, after a sync. Writers take no lock that a producer holds. Record files are imported in
+ * creation order, and so are commands; a command does not wait for earlier records.
  *
  * Before its first record is appended, a file is renamed to include that record's offset. After a crash, the end of the journal
- * therefore tells how much of it was imported. This holds only if nothing else is appended while inbox_is_importing is true.
+ * therefore shows how much of it was imported. This holds only if nothing else is appended while inbox_is_importing is true.
  *
  * All functions block. Those that return int return 0 or errno.
  */
@@ -27,13 +27,13 @@ struct inbox_command {
 struct inbox_writer;
 
 MUST_CHECK int inbox_writer_open(const char *directory, const struct id *stream, struct inbox_writer **out);
-/* `records` is borrowed; `wall` becomes their stamp. After a failure, only inbox_writer_close may follow. */
+/* `records` is borrowed; `wall` becomes their timestamp. After a failure, only inbox_writer_close may be called. */
 MUST_CHECK int inbox_writer_add(struct inbox_writer *writer, struct blob *records, uint64_t count, msec wall);
 /* Syncs the records without publishing them. ENOSPC also if the disk would have no room left to import a batch. */
 MUST_CHECK int inbox_writer_sync(struct inbox_writer *writer);
 /* Syncs and publishes the records, if there are any. On failure nothing is enqueued. */
 MUST_CHECK int inbox_writer_commit(struct inbox_writer *writer);
-void inbox_writer_close(struct inbox_writer *writer); /* discards what was not committed; NULL is fine */
+void inbox_writer_close(struct inbox_writer *writer); /* discards uncommitted records; accepts NULL */
 
 /* A command needs no data block, so this usually works on a full disk. */
 MUST_CHECK int inbox_put_command(const char *directory, const struct id *stream, const struct inbox_command *command);
@@ -42,7 +42,7 @@ MUST_CHECK int inbox_put_command(const char *directory, const struct id *stream,
 
 struct inbox;
 
-/* Call it before anything is appended to the journal. It scans. Never NULL: see inbox_error. `directory` must outlive it. */
+/* Opens and scans the inbox; call it before any append. Never returns NULL: see inbox_error. `directory` must outlive it. */
 struct inbox *inbox_open(const char *directory, const struct id *stream, struct journal *journal);
 void inbox_scan(struct inbox *inbox);               /* looks for new files, and removes those of killed writers */
 bool inbox_is_importing(const struct inbox *inbox); /* a scanned file is not fully appended */
@@ -51,14 +51,14 @@ bool inbox_is_importing(const struct inbox *inbox); /* a scanned file is not ful
  * imported, call it again after the journal's next sync or the next scan.
  */
 uint64_t inbox_import(struct inbox *inbox, msec wall);
-void inbox_settle(struct inbox *inbox);      /* removes files whose records are synced, and commands whose places are */
+void inbox_settle(struct inbox *inbox);      /* deletes the files whose records or resulting offsets are synced */
 uint64_t inbox_backlog(struct inbox *inbox); /* scans; returns the number of records that are not appended yet */
-/* The caller applies the command and calls journal_put_places at once. After a crash, a command may be returned again. */
+/* The caller applies the command and calls journal_put_offsets at once. After a crash, a command may be returned again. */
 bool inbox_next_command(struct inbox *inbox, struct inbox_command *out);
-/* JOURNAL_DAMAGED with first = UINT64_MAX. The intact batches are imported, and the file is quarantined under the name `file`. */
+/* JOURNAL_DAMAGED with first = UINT64_MAX. The intact batches are imported, and the file is quarantined as `file`. */
 bool inbox_next_notice(struct inbox *inbox, struct journal_notice *out);
-int inbox_error(const struct inbox *inbox); /* errno of a final failure; 0: none */
-/* Call it after journal_close. Frees the inbox, and returns the number of records that are only in the inbox. NULL is fine. */
+int inbox_error(const struct inbox *inbox); /* errno of a fatal error; 0: none */
+/* Call it after journal_close. Frees the inbox, and returns the number of records that are only in the inbox. Accepts NULL. */
 uint64_t inbox_close(struct inbox *inbox, const struct journal_closed *closed);
 
 #endif

@@ -47,7 +47,7 @@ static int make_directories(char *path, int levels)
 	return error;
 }
 
-/* A scan may remove the file between its creation and its lock; then another one is made. */
+/* A scan may remove the file before it is locked. In that case, retry with a new file. */
 static int create_temporary(struct inbox_writer *writer)
 {
 	for (int i = 0; i < CREATE_TRIES; i++) {
@@ -66,7 +66,7 @@ static int create_temporary(struct inbox_writer *writer)
 	return EBUSY;
 }
 
-/* Places the file after all others, even if the clock was set back. This also removes the files of killed writers. */
+/* Orders the file after all others, even if the clock was set back. This also removes the files of killed writers. */
 static int choose_order(struct inbox_writer *writer)
 {
 	struct queue names = {0};
@@ -95,7 +95,7 @@ static int publish(struct inbox_writer *writer)
 	if (fsync(writer->directory) == 0)
 		return 0;
 	error = errno;
-	/* If the file is gone, a producer has claimed it, and syncs that itself. */
+	/* If the file is gone, a producer has claimed it and syncs the directory itself. */
 	return unlinkat(writer->directory, name, 0) != 0 && errno == ENOENT ? 0 : error;
 }
 

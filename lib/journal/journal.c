@@ -1,4 +1,4 @@
-/* journal.c - opens and closes a journal, and collects its notices. See journal.h, and journal_internal.h for the other parts. */
+/* journal.c - opens and closes a journal, and collects its notices. journal_internal.h lists the other parts. */
 #include "journal/journal.h"
 
 #include <errno.h>
@@ -175,7 +175,7 @@ static int enter(struct journal *journal)
 	return error;
 }
 
-/* Reads `places` and the segments, and removes the clean-shutdown file. */
+/* Reads the offsets file and the segments, and removes the clean-shutdown file. */
 static int load(struct journal *journal, bool *was_clean)
 {
 	struct journal_places *state = &journal->state;
@@ -199,12 +199,12 @@ static int load(struct journal *journal, bool *was_clean)
 	had_file = unlinkat(journal->directory, CLEAN_NAME, 0) == 0;
 	if ((!had_file && errno != ENOENT) || fsync(journal->directory) != 0)
 		return errno;
-	/* Records after the recorded end mean that `places` and the file come from an older copy. */
+	/* Records after the recorded end mean that the offsets file and `clean` were restored from an older copy. */
 	*was_clean = is_new || (had_file && places_error == 0 && recorded == state->next);
 	return 0;
 }
 
-/* The high half of its number orders the starts; the random half tells a start from one of a copy. */
+/* The high half of a run number counts starts. The random low half distinguishes runs of two copies of the journal. */
 static int begin_run(struct journal *journal)
 {
 	struct journal_places *state = &journal->state;
@@ -282,7 +282,7 @@ static void mark_clean(const struct journal *journal)
 	(void)fsync(journal->directory);
 }
 
-/* After a failed read or write of a segment, the readers' offsets are still worth an attempt. */
+/* Tries to store the consumer offsets even after a failed read or write of a segment. */
 static void store_places_anyway(struct journal *journal)
 {
 	struct buffer file = {0};

@@ -1,8 +1,8 @@
 /*
- * journal.h - the records of a stream and its readers' offsets on disk. The directory DIR/ID is locked while it is open:
+ * journal.h - the segmented on-disk log of a stream, and its consumer offsets. The directory DIR/ID is locked while it is open:
  *
  *      lock
- *      places                     runs, retention, list of segments, synced end, the caller's offsets (journal_offsets.h)
+ *      places                     the offsets file: runs, retention, segments, synced end, consumer offsets (journal_offsets.h)
  *      places.spare               preallocated space for the next version of `places`
  *      clean                      empty; exists only after a clean shutdown
  *      00000000000000000000       segments (journal_segment.h), each named by the offset of its first record
@@ -10,11 +10,12 @@
  *      00000000000000093812.first empty; earlier records were deleted while the disk had no room for `places`
  *      inbox/                     see inbox.h
  *
- * A thread writes and syncs batches; those that arrive meanwhile share the next sync. No record may be sent before
- * journal_next_stored returned it, because a power failure could give its offset to another record. The synced end is recorded in
- * `places` within a second. Only a tail after that end is ever cut; other unreadable records are reported as damage.
+ * A thread writes and syncs batches; those that arrive meanwhile share the next sync (group commit). No record may be sent
+ * before journal_next_stored returned it, because its offset could be reused after a power failure. The synced end is
+ * checkpointed in `places` within a second. Recovery truncates only after that end; other unreadable records are reported as
+ * damage.
  *
- * On a full disk, batches wait until there is room, while reading and deletion continue. Any other write error is final.
+ * On a full disk, batches wait until there is room, while reading and deletion continue. Any other write error is fatal.
  */
 #ifndef STORE_JOURNAL_H
 #define STORE_JOURNAL_H
@@ -25,9 +26,9 @@
 
 struct journal;
 
-/* {0, MSEC_NEVER} retains nothing (a spool), {UINT64_MAX, MSEC_NEVER} everything, {UINT64_MAX, age} the records up to that age. */
+/* {0, MSEC_NEVER} retains nothing (a spool), {UINT64_MAX, MSEC_NEVER} everything, {UINT64_MAX, age} records up to that age. */
 struct journal_retention {
-	uint64_t bytes; /* more may stay, because segments are deleted whole */
+	uint64_t bytes; /* a soft limit, because segments are deleted whole */
 	msec age;
 };
 
@@ -37,7 +38,7 @@ struct journal_options {
 	struct uv_loop_s *loop; /* wakes up when something was stored or read */
 	bool replaces_retention; /* false: the stored retention applies, or none if none is stored */
 	struct journal_retention retention;
-	uint64_t needed_max; /* bytes that may stay because they are needed: see journal_trim */
+	uint64_t needed_max; /* bytes that may be retained for consumers that need them: see journal_trim */
 };
 
 /* One start of the producer. Its records are those from `first` up to the next run. */
@@ -46,12 +47,12 @@ struct journal_run {
 	uint64_t first;
 };
 
-/* The state at the start. `run` is borrowed until journal_close, `places` until the first journal_put_places. */
+/* The state after recovery. `run` is borrowed until journal_close, `offsets` until the first journal_put_offsets. */
 struct journal_found {
 	uint64_t first, next; /* stored offsets, including damaged ones: first <= n < next */
 	const struct journal_run *run; /* the last one is this start */
 	size_t runs;
-	struct bytes places; /* as given to journal_put_places; empty: none */
+	struct bytes places; /* as given to journal_put_offsets; empty: none */
 	bool was_clean; /* the journal is new, or the last journal_close stored everything */
 	struct journal_retention retention; /* the one that applies now */
 };
@@ -63,19 +64,19 @@ MUST_CHECK enum store_trouble journal_open(const struct journal_options *options
 /* ---- writing ---- */
 
 bool journal_has_room(const struct journal *journal); /* for another batch */
-/* `records` is taken, `stamp` is kept. */
+/* Takes ownership of `records`, and its own reference to `stamp`. */
 void journal_append(struct journal *journal, struct blob *records, uint64_t count, msec wall, const struct stamp *stamp);
 /* Returns the next synced batch, with its blob as it was appended. The caller drops `records` and `stamp`. false: none now. */
 bool journal_next_stored(struct journal *journal, struct journal_batch *out);
 uint64_t journal_written(const struct journal *journal); /* offset of the next record to be appended */
 uint64_t journal_synced(const struct journal *journal); /* offset after the last synced record */
 bool journal_is_idle(const struct journal *journal); /* every batch was synced and returned */
-bool journal_is_full(const struct journal *journal); /* batches or places wait for room on the disk */
-int journal_error(const struct journal *journal); /* errno of a final failure; 0: none */
+bool journal_is_full(const struct journal *journal); /* batches or offsets are waiting for disk space */
+int journal_error(const struct journal *journal); /* errno of a fatal error; 0: none */
 
-/* Replaces the caller's opaque state. It is stored within a sync or two. */
+/* Replaces the consumer offsets, which are opaque to the journal. They are stored within one or two syncs. */
 void journal_put_places(struct journal *journal, struct bytes places);
-/* The number of calls of journal_put_places in this run, and the number of the last call whose bytes are synced. */
+/* Each journal_put_offsets increments the version, from 0 in each run. These return the latest and the last synced one. */
 uint64_t journal_places_given(const struct journal *journal);
 uint64_t journal_places_synced(const struct journal *journal);
 
@@ -83,13 +84,13 @@ uint64_t journal_places_synced(const struct journal *journal);
 
 struct journal_needs {
 	uint64_t needed; /* records from this offset on are never deleted */
-	uint64_t wanted; /* those from here up to `needed` only beyond 1 GiB, or one segment at a time on a full disk */
-	bool is_full; /* the caller holds back its input for lack of space; this counts as a full disk */
+	uint64_t wanted; /* from here to `needed`: deleted only beyond 1 GiB, or one segment at a time on a full disk */
+	bool is_full; /* the caller has paused its input for lack of space; this counts as a full disk */
 };
 
 /*
- * Deletes segments that are beyond the retention, as far as `needs` allows. Returns the first offset that remains. *is_over:
- * more than needed_max remains because it is needed. Call it every second, more often while the disk is full, and before closing.
+ * Deletes segments beyond the retention, as far as `needs` allows. Returns the first remaining offset. *is_over: more than
+ * needed_max remains because it is needed. Call it every second, more often while the disk is full, and before closing.
  *
  * If `wall` jumps forward by more than the retention time, expiry ignores the jump for an hour. After a reboot, a pause of that
  * length counts as a jump.
@@ -115,7 +116,7 @@ void journal_read(struct journal *journal, uint64_t sequence);
 bool journal_next_part(struct journal *journal, struct journal_part *out);
 void journal_part_fini(struct journal_part *part); /* the caller may have taken `records` and set it to NULL */
 
-/* Returns the first offset written at `wall` or later, or one shortly before; the synced end if there is none. Blocks briefly. */
+/* Returns the first offset written at `wall` or later, or a slightly earlier one; else the synced end. Blocks briefly. */
 uint64_t journal_since(const struct journal *journal, msec wall);
 
 struct journal_extent {
@@ -126,14 +127,14 @@ struct journal_extent {
 /* Does no I/O. An offset that was deleted counts as the first one that remains. */
 struct journal_extent journal_measure(const struct journal *journal, uint64_t sequence);
 
-/* Appends the stored places to *places, without a lock or a change. Returns 0 or errno: ENOENT, EBADMSG (damaged), ENOTSUP. */
+/* Appends the stored consumer offsets to *offsets; takes no lock. Returns 0 or errno: ENOENT, EBADMSG (damaged), ENOTSUP. */
 int journal_peek_places(const char *directory, const struct id *stream, struct buffer *places);
 
 /* ---- notices ---- */
 
 enum journal_notice_kind {
-	JOURNAL_TAIL_CUT, /* `bytes` after the last recorded sync were cut from `file`; the next offset is `first` */
-	JOURNAL_DAMAGED, /* `count` records from `first` on are unreadable, once per run. count 0: only the file's header is */
+	JOURNAL_TAIL_CUT, /* `bytes` after the last recorded sync were truncated from `file`; the next offset is `first` */
+	JOURNAL_DAMAGED, /* `count` records from `first` on are unreadable; sent once per run. count 0: the file header */
 	JOURNAL_PLACES_LOST, /* `file` is damaged or missing; all records are retained until the retention is replaced */
 	JOURNAL_CLOCK_JUMPED /* forward by `count` msec; expiry ignores that for an hour */
 };
@@ -151,13 +152,11 @@ bool journal_next_notice(struct journal *journal, struct journal_notice *out);
 struct journal_closed {
 	int error; /* errno if something was not stored; ENOSPC or EDQUOT: it did not fit */
 	uint64_t next; /* offset after the last synced record */
-	bool has_places; /* the last places were stored */
+	bool has_places; /* the latest consumer offsets were stored */
 };
 
-/*
- * Blocks until pending batches (as far as they fit), deletions and places are stored. The memory and the lock are released when
- * the loop runs again. NULL is fine, and returns {0, 0, true}.
- */
+/* Blocks until pending batches (as far as they fit), deletions and offsets are stored. The memory and the lock are released
+ * when the loop runs again. Returns {0, 0, true} for NULL. */
 struct journal_closed journal_close(struct journal *journal);
 
 #endif

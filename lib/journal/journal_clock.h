@@ -1,5 +1,5 @@
 /*
- * journal_clock.h - the time by which records expire: the wall clock, except for an hour after it jumped forward.
+ * journal_clock.h - the clock for time-based retention: the wall clock, except that a forward jump is ignored for an hour.
  *
  * A jump is measured against the monotonic clock, and between two runs against the system's uptime. A reboot resets the uptime,
  * so the whole pause then counts as a jump.
@@ -17,16 +17,16 @@ struct journal_boot {
 	msec uptime;
 };
 
-/* The last observation, which is stored in `places`. Zero-initialised: there was none. */
+/* The last observation, which is stored in the offsets file. All zero: there was none. */
 struct journal_clock {
 	struct journal_boot boot;
 	msec wall;
-	msec skew; /* how far the wall clock is ahead of the time by which records expire */
+	msec skew; /* how far the wall clock is ahead of the retention clock */
 	msec hold; /* how much longer the skew applies */
 };
 
 struct id journal_clock_boot_id(void); /* reads /proc */
-msec journal_clock_uptime(void);       /* includes suspension; precise to a second */
+msec journal_clock_uptime(void);       /* includes time in suspend; precise to a second */
 
 /* The time since the stored observation, or 0 if the system was rebooted. */
 msec journal_clock_pause(const struct journal_clock *clock, const struct journal_boot *boot);

@@ -3,8 +3,8 @@
  *
  *      journal.c          opening, closing, notices
  *      journal_table.c    the list of segments, and estimates from it
- *      journal_recover.c  what the files hold at the start
- *      journal_write.c    appending; decides what the writer thread does next
+ *      journal_recover.c  crash recovery
+ *      journal_write.c    appending; plans the writer thread's next job
  *      journal_job.c      the writer thread's system calls
  *      journal_trim.c     retention
  *      journal_read.c     reading, in another thread
@@ -20,23 +20,23 @@
 #include "journal/journal_offsets.h"
 #include "journal/journal_scan.h"
 
-#define JOURNAL_CURSORS 16       /* readers that continue without a search */
+#define JOURNAL_CURSORS 16       /* cached read positions, so that sequential reads need no search */
 #define JOURNAL_AGE_PARTS 8      /* a segment spans at most this fraction of the retention */
-#define JOURNAL_MARKER ".first"  /* suffix of the file that records a deletion in place of `places` */
+#define JOURNAL_MARKER ".first"  /* suffix of the file that records a deletion if `places` cannot be written */
 #define JOURNAL_MARKER_SIZE (JOURNAL_NAME_SIZE + sizeof JOURNAL_MARKER)
 
 /* One round of the writer thread. */
 struct journal_job {
 	int directory;
 	struct journal_file
-		tail; /* the last segment; fd -1: it is still to be created, unless `size` says that it has a header */
+		tail; /* the last segment; fd -1: not open yet, and to be created if `size` is 0 */
 	uint64_t marker;          /* the offset in the name of the marker file; 0: there is none */
 
-	struct buffer places; /* the file to write; empty: none */
+	struct buffer places; /* the encoded offsets file to write; empty: none */
 	struct queue gone;    /* uint64_t: segments to delete */
 	uint64_t first;       /* the first offset that remains after that */
 	struct queue batches; /* struct journal_batch, borrowed from `waiting` */
-	bool needs_places;    /* batches may be written only after the places */
+	bool needs_places;    /* batches may be written only after the offsets file */
 
 	size_t written; /* batches that were synced */
 	int places_error, batches_error;
@@ -47,7 +47,7 @@ struct journal_reading {
 	struct id stream;
 	struct journal_entry segment;
 	uint64_t end;      /* offset after the segment's last record */
-	uint64_t sequence; /* that was requested */
+	uint64_t sequence; /* the requested offset */
 	struct journal_cursor cursor;
 
 	struct journal_part part; /* without records: the whole damaged range, which may begin before `sequence` */
@@ -74,7 +74,7 @@ struct journal_range {
 	uint64_t first, end;
 };
 
-/* When the batch at this offset was written. */
+/* An entry of the sparse time index: when the batch at this offset was written. */
 struct journal_mark {
 	uint64_t sequence;
 	msec wall;
@@ -85,22 +85,22 @@ struct journal {
 	int directory;
 	int lock;
 	int error;
-	struct journal_places state; /* what the next version of `places` will hold; it always has a segment */
+	struct journal_places state; /* the next version of the offsets file; it always has a segment */
 	struct queue marks;          /* struct journal_mark, ascending */
 	struct queue events;         /* struct journal_event */
 	struct queue damaged;        /* struct journal_range: reported in this run */
 	struct id boot_id;
-	msec trimmed_at; /* MSEC_NEVER: not in this run */
+	msec trimmed_at; /* time of the last journal_trim; MSEC_NEVER: none in this run */
 
 	uint64_t next;        /* offset of the next record to be appended */
 	struct queue waiting; /* struct journal_batch: not synced yet */
-	size_t pending;       /* bytes of memory that these take */
+	size_t pending;       /* bytes of memory that `waiting` uses */
 	struct queue stored;  /* struct journal_batch: synced, not returned yet */
 	struct queue gone;    /* uint64_t: segments that are still to be deleted */
 	uint64_t places_given, places_in_job, places_synced;
-	bool is_stale;  /* `places` lacks something, and is written when `record` fires */
-	bool is_urgent; /* it is written with the next job */
-	bool has_run;   /* it holds this run */
+	bool is_stale;  /* the offsets file is out of date, and is written when `checkpoint` fires */
+	bool is_urgent; /* the offsets file is written with the next job */
+	bool has_run;   /* the stored offsets file lists this run */
 	bool is_deleting;
 	int places_full, batches_full; /* ENOSPC or EDQUOT if the last attempt did not fit, else 0 */
 	bool may_retry;
@@ -124,7 +124,7 @@ struct journal {
 
 /* journal.c */
 void journal_notify(struct journal *journal, struct journal_event event);
-/* Gives notices for the parts of the range that were not reported before. */
+/* Queues notices for the parts of the range that were not reported before. */
 void journal_report_damage(struct journal *journal, uint64_t segment, struct journal_range range);
 void journal_report_header(struct journal *journal, struct journal_entry *segment);
 void journal_task_start(struct journal *journal, struct journal_task *task, uv_work_cb work, uv_after_work_cb after);
@@ -140,16 +140,16 @@ size_t journal_table_find(const struct journal *journal, uint64_t sequence); /* 
 uint64_t journal_table_bytes(const struct journal *journal, size_t n);       /* of segment n and all later ones */
 uint64_t journal_table_segment_max(const struct journal *journal);           /* bytes after which a segment is complete */
 void journal_table_add(struct journal *journal, struct journal_entry entry);
-void journal_table_note(struct journal *journal, uint64_t sequence, msec wall); /* the last segment has a batch there */
+void journal_table_note(struct journal *journal, uint64_t sequence, msec wall); /* indexes a batch of the last segment */
 
 /* journal_recover.c: compares the stored list of segments with the files, and corrects it. Returns 0 or errno. */
 int journal_recover(struct journal *journal, bool has_lost_places);
 
 /* journal_write.c */
 void journal_write_start(struct journal *journal);   /* starts a job if there is work and none is running */
-void journal_write_collect(struct journal *journal); /* takes over the result of a job */
+void journal_write_collect(struct journal *journal); /* applies the result of a finished job */
 void journal_write_now(struct journal *journal);     /* runs jobs in this thread for as long as they make progress */
-void journal_write_roll(struct journal *journal);    /* begins a new segment at the synced end */
+void journal_write_roll(struct journal *journal);    /* starts a new segment at the synced end */
 
 /* journal_job.c */
 void journal_job_run(struct journal_job *job);

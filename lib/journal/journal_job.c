@@ -1,8 +1,8 @@
 /*
- * journal_job.c - one round of the writer thread: the last segment's header, `places`, deletions, batches.
+ * journal_job.c - one round of the writer thread: the last segment's header, the offsets file, deletions, batches.
  *
- * `places` is written before segments are deleted, so that a missing file always means damage. If the disk has no room for it, an
- * empty marker file records the deletion instead. Deletions precede batches, because they make room.
+ * The offsets file is written before segments are deleted, so that a missing segment always means damage. If the disk has no
+ * room for it, an empty marker file records the deletion instead. Deletions precede batches, because they make room.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -81,7 +81,7 @@ static void delete_segments(struct journal_job *job)
 		if (job->places_error != 0)
 			put_marker(job); /* if no inode is free, this succeeds after the first deletion */
 		journal_segment_name(first, name);
-		(void)unlinkat(job->directory, name, 0); /* if it stays, the next start deletes it */
+		(void)unlinkat(job->directory, name, 0); /* after a failure, the next start deletes it */
 	}
 	if (job->places_error != 0) {
 		put_marker(job);
@@ -96,7 +96,7 @@ static void write_places(struct journal_job *job)
 		remove_marker(job);
 }
 
-/* Syncs as many whole batches as fit. Everything else is cut, so that a later sync cannot make it look stored. */
+/* Syncs as many whole batches as fit. The rest is truncated, so that a later sync cannot make it look stored. */
 static int write_batches(struct journal_job *job)
 {
 	struct journal_file *tail = &job->tail;
@@ -118,7 +118,7 @@ static int write_batches(struct journal_job *job)
 
 void journal_job_run(struct journal_job *job)
 {
-	/* The new segment comes first: older versions refuse it before they change anything, and it preserves the next offset. */
+	/* The new segment comes first: older versions refuse it before any change, and it preserves the next offset. */
 	int tail_error = prepare_tail(job);
 
 	job->written = 0;

@@ -124,7 +124,7 @@ static bool has_checksum(struct bytes file)
 	return memcmp(sum.byte, file.data + file.size - CHECKSUM_SIZE, CHECKSUM_SIZE) == 0;
 }
 
-/* A newer format may have another kind of checksum. But if ours fits with a known format number, only the number is damaged. */
+/* A newer format may use another checksum. If the checksum matches with a known format number, only the number is damaged. */
 static bool is_newer(struct bytes file)
 {
 	struct buffer copy = {0};

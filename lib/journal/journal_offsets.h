@@ -1,14 +1,14 @@
 /*
- * journal_offsets.h - the file `places`: everything in a journal except the records.
+ * journal_offsets.h - the offsets file, named `places`: the consumer offsets and all other metadata of a journal.
  *
- *      "mosaik places 2\n", [stream, [number, first, ...], places, [bytes, age], clock, next, segments], checksum [16]
- *      clock      [boot id, uptime, wall, skew, hold]
+ *      "mosaik places 2\n", [stream, [number, first, ...], offsets, [bytes, age], clock, next, segments], checksum [16]
+ *      clock      [boot id, uptime, wall, skew, grace]
  *      segments   a byte string; for each segment: first [8], size [8], since [8], until [8], big-endian
  *
- * Format 1 is only read: "mosaik places 1\n", [stream, [number, first, ...], places], checksum [16].
+ * Format 1 is only read: "mosaik places 1\n", [stream, [number, first, ...], offsets], checksum [16].
  *
- * A new version is written into `places.spare`, and then the two names are exchanged. Both files have preallocated space, so this
- * works on a full disk unless the content grows a lot. Functions that take a directory block, and return 0 or errno.
+ * A new version is written into `places.spare`, and then the two names are exchanged. Both files have preallocated space, so
+ * this works on a full disk unless the content grows a lot. Functions that take a directory block, and return 0 or errno.
  */
 #ifndef STORE_JOURNAL_PLACES_H
 #define STORE_JOURNAL_PLACES_H
@@ -25,24 +25,24 @@ struct journal_entry {
 	uint64_t size;     /* synced bytes */
 	msec since, until; /* when its first and its newest batch were written; MSEC_NEVER and 0 if it has none */
 	uint64_t before;   /* not stored: the bytes of all earlier segments of this run, including deleted ones */
-	bool was_reported; /* not stored: its header is damaged, and a notice was given */
+	bool was_reported; /* not stored: its header is damaged, and that was reported */
 };
 
-/* Zero-initialised is empty. */
+/* A zero-initialised value is empty. */
 struct journal_places {
 	struct journal_run run[JOURNAL_RUNS_MAX];
 	size_t runs;
-	struct buffer places; /* the caller's bytes */
+	struct buffer places; /* the consumer offsets; opaque here */
 	struct journal_retention retention;
 	struct journal_clock clock;
 	uint64_t next;         /* the synced end */
-	struct queue segments; /* struct journal_entry, ascending; empty in format 1 */
+	struct queue segments; /* struct journal_segment, ascending; empty in format 1 */
 };
 
 void journal_places_fini(struct journal_places *places);
 
 void journal_places_encode(const struct journal_places *places, const struct id *stream, struct buffer *out);
-/* *out is empty before, and after a failure. EBADMSG: damaged. EINVAL: of another stream. ENOTSUP: a newer format. */
+/* *out must be empty, and is empty after a failure. EBADMSG: damaged. EINVAL: another stream's. ENOTSUP: a newer format. */
 MUST_CHECK int journal_places_decode(struct bytes file, const struct id *stream, struct journal_places *out);
 
 MUST_CHECK int journal_places_read(int directory, const struct id *stream, struct journal_places *out); /* also ENOENT */

@@ -1,7 +1,7 @@
 /*
  * journal_read.c - reading, one request at a time in the thread pool.
  *
- *     journal_read -> wanted -> reading -> parts -> journal_next_part
+ *     journal_read -> requests -> reading -> parts -> journal_next_part
  */
 #include <errno.h>
 
@@ -54,7 +54,7 @@ static void add_stamp(struct journal_part *part, const struct journal_head *head
 		*(struct stamp_span *)queue_put(&part->stamps, sizeof *span) = (struct stamp_span){head->sequence, stamp};
 }
 
-/* Merges consecutive intact batches, beginning with `head`. false: that one is damaged. */
+/* Merges consecutive intact batches, beginning with `head`. Returns false if that batch is damaged. */
 static bool gather(struct journal_scan *scan, struct journal_head *head, struct journal_part *part)
 {
 	uint64_t start = head->position, left = scan->file.size - start;
@@ -116,7 +116,7 @@ static void read_segment(struct journal_reading *reading)
 		reading->part = (struct journal_part){.sequence = reading->segment.first,
 			.count = reading->end - reading->segment.first};
 	}
-	/* These say something about the file. Others, such as EMFILE or EACCES, must not make intact records count as lost. */
+	/* These errors mean a damaged file. Others, such as EMFILE or EACCES, must not make intact records count as lost. */
 	reading->error = error == ENOENT || error == EINVAL || error == EIO || error == EBADMSG || error == EUCLEAN ? 0 : error;
 }
 

@@ -1,5 +1,5 @@
 /*
- * journal_recover.c - compares the segments that `places` lists with the files that exist.
+ * journal_recover.c - crash recovery: compares the segments that the offsets file lists with the files that exist.
  *
  * The last segment is read whole, and so is any file whose size differs from the listed one. Damage in the others is found when
  * their records are requested. Nothing is changed before every file was accepted.
@@ -88,7 +88,7 @@ static int compare(const void *a, const void *b)
 	return one->entry.first < other->entry.first ? -1 : one->entry.first > other->entry.first;
 }
 
-/* Sorts the candidates, merges those of one segment, and drops those whose deletion was interrupted. */
+/* Sorts the candidates, merges duplicates, and schedules the segments whose deletion was interrupted for deletion. */
 static void merge(struct journal_recovery *recovery)
 {
 	struct journal_candidate *candidate = recovery->candidates.item;
@@ -161,7 +161,7 @@ static struct journal_cursor check(struct journal *journal, struct journal_scan 
 	return good;
 }
 
-/* Format 1 has no list of segments. To keep the start short, only the times are taken, and from the batch headers. */
+/* Format 1 has no list of segments. To keep startup fast, only the times are read, from the first batch headers. */
 static int read_times(struct journal *journal, struct journal_scan *scan, const struct journal_candidate *successor)
 {
 	struct journal_entry *segment = journal_table_last(journal);
@@ -209,7 +209,7 @@ static int recover_sealed(struct journal *journal, const struct journal_candidat
 	return error == EIO ? 0 : error;
 }
 
-/* Cuts the last segment after `size` bytes, and syncs it: a killed process may have left intact batches that were never synced. */
+/* Truncates the last segment to `size` bytes and syncs it: a killed process may have left intact but unsynced batches. */
 static int cut_and_sync(struct journal *journal, uint64_t size)
 {
 	struct journal_entry *last = journal_table_last(journal);

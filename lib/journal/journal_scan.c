@@ -10,7 +10,7 @@
 #include "base/check.h"
 
 #define FORMAT_FAMILY 14 /* bytes of the first line that all formats share */
-#define SECTOR 4096      /* bytes that are given up after a failed read */
+#define SECTOR 4096      /* bytes that are skipped after a failed read */
 #define SUMMED (JOURNAL_SEGMENT_HEAD - CHECKSUM_SIZE)
 
 /* Bytes that are missing or cannot be read become zeros. */
@@ -94,10 +94,8 @@ static struct journal_cursor end_of_chain(struct journal_scan *scan, const struc
 	return at;
 }
 
-/*
- * In format 1, a batch that is quoted inside a record looks valid. So the size in the damaged header is tried first. Otherwise a
- * chain of batches is rejected if the batch after it goes back to an earlier offset.
- */
+/* In format 1, a batch that is embedded in a record looks valid, so the size in the damaged header is tried first. Otherwise a
+ * chain of batches is rejected if the batch after it goes back to an earlier offset. */
 static bool search_format_1(struct journal_scan *scan, struct journal_head *out)
 {
 	struct bytes in = look_at(scan, scan->at.position);

@@ -1,8 +1,8 @@
 /*
  * journal_scan.h - reads the batches of a segment (journal_segment.h) of either format, and skips damage.
  *
- * A caller finds the next header, loads the records if it wants them, and passes the batch. Records between the cursor and the
- * header that was found are damaged. All functions block. Several scans may run while a writer appends after `file.size`.
+ * A caller finds the next header, optionally loads the records, and skips the batch. Records between the cursor and the header
+ * that was found are damaged. All functions block. Several scans may run while a writer appends after `file.size`.
  */
 #ifndef STORE_JOURNAL_SCAN_H
 #define STORE_JOURNAL_SCAN_H
@@ -18,7 +18,7 @@ struct journal_cursor {
 
 struct journal_scan {
 	struct journal_file file; /* the caller may lower `size` */
-	uint64_t end;             /* and this: no record has this offset or a later one */
+	uint64_t end;             /* exclusive upper bound on offsets; the caller may lower it */
 	struct journal_cursor at; /* the caller may restore an earlier value */
 	int format;
 	bool has_bad_header; /* of the file */

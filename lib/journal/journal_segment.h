@@ -2,12 +2,12 @@
  * journal_segment.h - the format of a segment: a header, then the batches in the order in which they were written.
  *
  *      header     "mosaik stream 2\n" [16], stream id [32], offset of the first record [8], checksum [16]
- *      batch      bytes of records [4], records [4], first offset [8], written [8], produced [8], again [1], bytes of origin [1],
+ *      batch      bytes of records [4], records [4], first offset [8], written [8], produced [8], again [1], origin size [1],
  *                 checksum of the records [16], checksum of the batch header [8], origin, records (records/records.h)
  *
  * Numbers are big-endian; times are msec since 1970. The checksum of a batch header also covers the origin, the stream id, the
- * segment's first offset and the batch's position in the file. A header that is quoted inside a record is therefore invalid.
- * An empty file is a segment without records; a full disk may have no room for its header.
+ * segment's first offset and the batch's position in the file. A header that is embedded in a record is therefore invalid. An
+ * empty file is a segment without records; a full disk may have no room for its header.
  *
  * Format 1 is only read. Its batches have no stamp, and one checksum covers header and records:
  *
@@ -64,7 +64,7 @@ struct journal_head {
 void journal_segment_name(uint64_t first, char out[JOURNAL_NAME_SIZE]);
 void journal_segment_header(const struct journal_file *file, int format, uint8_t out[JOURNAL_SEGMENT_HEAD]);
 
-/* Decodes the batch header that `in` begins with. false: it is invalid. In format 1, only journal_segment_verify is conclusive. */
+/* Decodes the batch header at the start of `in`. false: invalid. In format 1, only journal_segment_verify is conclusive. */
 bool journal_segment_decode(const struct journal_file *file, int format, struct bytes in, uint64_t position,
 	struct journal_head *out);
 bool journal_segment_verify(const struct journal_head *head, int format, struct bytes records);

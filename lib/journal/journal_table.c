@@ -5,7 +5,7 @@
 #define SEGMENT_MIN ((uint64_t)1024 * 1024)
 #define SEGMENT_MAX (64 * SEGMENT_MIN)
 #define BACKLOG_PARTS 64 /* segments grow with a spool, so that their list stays short */
-#define MARK_EVERY 1000  /* msec */
+#define MARK_EVERY 1000  /* msec between two entries of the time index */
 #define MARKS_MAX 4096
 
 size_t journal_table_count(const struct journal *journal)

@@ -1,10 +1,10 @@
-/* journal_trim.c - decides which segments are deleted. */
+/* journal_trim.c - retention: decides which segments are deleted. */
 #include "base/check.h"
 #include "journal/journal_internal.h"
 
-#define WANTED_MAX ((uint64_t)1 << 30) /* bytes that stay for readers that are absent */
+#define WANTED_MAX ((uint64_t)1 << 30) /* bytes that are retained for disconnected consumers */
 
-/* Returns the time by which records expire. */
+/* Returns the current time of the retention clock (journal_clock.h). */
 static msec observe_clock(struct journal *journal, msec now, msec wall)
 {
 	struct journal_clock *clock = &journal->state.clock;
@@ -41,13 +41,13 @@ static bool is_beyond_retention(const struct journal *journal, msec wall, bool i
 
 	if (journal_table_count(journal) > 1)
 		return is_surplus || is_expired(journal, wall);
-	/* The last segment stays while it has no records, or while the writer thread appends to it. */
+	/* The last segment is kept while it has no records, or while the writer thread appends to it. */
 	if (journal_table_at(journal, 0)->first == journal->state.next || !queue_is_empty(&journal->job.batches))
 		return false;
 	return is_expired(journal, wall) || (is_surplus && is_full);
 }
 
-/* Whether the oldest segment may be deleted although an absent reader wants its records. */
+/* Whether the oldest segment may be deleted although a disconnected consumer has not read it. */
 static bool may_evict(const struct journal *journal, uint64_t needed, bool is_full)
 {
 	uint64_t later = journal_table_bytes(journal, 1), needed_bytes = journal_measure(journal, needed).bytes;

@@ -17,7 +17,7 @@ static size_t memory_of(const struct blob *records)
 	return records->capacity + sizeof(struct journal_batch);
 }
 
-/* Whether a batch of this time would make a segment that began at `since` span too long for its retention. */
+/* Whether a batch written at `wall` would make a segment that began at `since` span too much of the retention time. */
 static bool is_too_late(const struct journal *journal, msec since, msec wall)
 {
 	msec age = journal->state.retention.age;
@@ -79,7 +79,7 @@ static bool plan(struct journal *journal)
 	return true;
 }
 
-/* Returns the error if it means a full disk, which is temporary. Any other error is final. */
+/* Returns the error if it means a full disk, which is temporary. Records any other error as fatal, and returns 0. */
 static int judge(struct journal *journal, int error)
 {
 	if (journal_job_is_full(error))
@@ -235,7 +235,7 @@ int journal_error(const struct journal *journal)
 
 void journal_put_places(struct journal *journal, struct bytes places)
 {
-	struct buffer copy = {0}; /* `places` may be the bytes that journal_open lent */
+	struct buffer copy = {0}; /* `offsets` may point into the buffer that journal_open exposed */
 
 	ASSERT(!journal->is_closed);
 	buffer_append(&copy, places);

@@ -1,7 +1,7 @@
 /*
  * async_job.c - see async_job.h.
  *
- * Two know of an errand: its thread, and the handle in the loop. Whoever lets go of it last releases it.
+ * A job is reference-counted: its thread holds one reference, and the loop's handle holds the other.
  */
 #include "os/async_job.h"
 
@@ -16,8 +16,8 @@ struct errand {
 	const struct errand_ops *ops;
 	void *self;
 	uv_thread_t thread;
-	uv_async_t bell;             /* rung by the thread */
-	uv_mutex_t mutex;            /* for what follows */
+	uv_async_t bell;             /* signalled by the thread */
+	uv_mutex_t mutex;            /* protects the following fields */
 	bool is_run;
 	bool is_abandoned;
 	unsigned holders;
@@ -46,7 +46,7 @@ static void in_thread(void *self)
 	errand->is_run = true;
 	is_abandoned = errand->is_abandoned;
 	if (!is_abandoned)
-		uv_async_send(&errand->bell);    /* under the lock: afterwards the bell may be gone */
+		uv_async_send(&errand->bell);    /* under the lock: afterwards the handle may be closed */
 	uv_mutex_unlock(&errand->mutex);
 	if (is_abandoned)
 		errand->ops->drop(errand->self);
@@ -64,7 +64,7 @@ static void on_bell(uv_async_t *bell)
 	const struct errand_ops *ops = errand->ops;
 	void *self = errand->self;
 
-	uv_thread_join(&errand->thread);         /* it has rung, and is about to end */
+	uv_thread_join(&errand->thread);         /* does not block for long: the thread is about to exit */
 	uv_close((uv_handle_t *)bell, closed);
 	ops->done(self);
 }
@@ -99,7 +99,7 @@ void errand_abandon(struct errand *errand)
 	uv_mutex_unlock(&errand->mutex);
 	if (is_run) {
 		uv_thread_join(&errand->thread);
-		errand->ops->drop(errand->self);     /* it has rung already, and nobody hears it */
+		errand->ops->drop(errand->self);     /* closing the handle cancels the pending wakeup */
 	}
 	uv_close((uv_handle_t *)&errand->bell, closed);
 }

@@ -1,8 +1,8 @@
 /*
- * async_job.h - work that takes long, in a thread of its own: the loop goes on, and hears when it is done.
+ * async_job.h - runs blocking work in its own thread, and reports its completion on the event loop.
  *
- *     errand_start ---> run(self), in the thread ---> done(self), on the loop
- *          errand_abandon ----------------------\---> drop(self), in the thread or at once
+ *     async_job_start ---> run(self), in the thread ---> done(self), on the loop
+ *        async_job_abandon ----------------------\---> drop(self), in the thread or immediately
  */
 #ifndef RUNTIME_ERRAND_H
 #define RUNTIME_ERRAND_H
@@ -11,14 +11,14 @@ struct uv_loop_s;
 struct errand;
 
 struct errand_ops {
-	void (*run)(void *self);         /* shares nothing with the loop until it returns */
-	void (*done)(void *self);        /* the errand is gone by then */
-	void (*drop)(void *self);        /* in place of `done`: nobody waits for it any more */
+	void (*run)(void *self);         /* must share no state with the loop until it returns */
+	void (*done)(void *self);        /* the job handle is no longer valid */
+	void (*drop)(void *self);        /* called instead of `done` if the job was abandoned */
 };
 
-/* ops are borrowed. NULL: there can be no thread, and errno says why. */
+/* `ops` is borrowed. Returns NULL and sets errno if the thread cannot be created. */
 struct errand *errand_start(struct uv_loop_s *loop, const struct errand_ops *ops, void *self);
-/* The loop must run once more. `run` goes on to its end, or to that of the process. NULL is fine. */
+/* Does not interrupt `run`. The loop must run once more to close the handle. Accepts NULL. */
 void errand_abandon(struct errand *errand);
 
 #endif

@@ -1,8 +1,8 @@
 /*
  * copy_stamp.h - detects that a directory was restored from a copy.
  *
- * The stamp is a file that contains its own inode number and creation time. A copy of the file has others. A renamed
- * directory keeps its stamp, and so does a snapshot of the file system. Both functions block.
+ * The stamp is a file that contains its own inode number and creation time, so a copy does not match its content. Renaming the
+ * directory or taking a file system snapshot keeps the stamp valid. Both functions block.
  */
 #ifndef CMD_COPY_STAMP_H
 #define CMD_COPY_STAMP_H

@@ -1,5 +1,5 @@
 /*
- * descendants.c - see descendants.h. The tree of processes is read from /proc/PID/task/TID/children; see proc(5).
+ * descendants.c - see descendants.h. The process tree is read from /proc/PID/task/TID/children; see proc(5).
  */
 #include "os/descendants.h"
 

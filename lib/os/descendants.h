@@ -1,6 +1,6 @@
 /*
- * descendants.h - descendants that have left a command's process group but not its session, as timeout(1) and shells with job
- * control do. A signal to the group misses them. A process in a new session is a daemon, and is not a stray.
+ * descendants.h - signals descendants that left a command's process group but not its session, as timeout(1) and shells with
+ * job control do. A signal to the group misses these strays. A process in a new session counts as a daemon and is skipped.
  */
 #ifndef CMD_STRAYS_H
 #define CMD_STRAYS_H

@@ -13,6 +13,6 @@
 int directory_move(const char *from, const char *to);
 /* Returns the latest modification time of any file below the directory, in msec since 1970; 0: it has no file. */
 int64_t directory_written_at(const char *path);
-void directory_remove(const char *path);   /* with its content, as far as possible */
+void directory_remove(const char *path);   /* recursive, best effort */
 
 #endif

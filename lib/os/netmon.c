@@ -1,5 +1,5 @@
 /*
- * netmon.c - see netmon.h. The kernel tells of changes by netlink (rtnetlink(7)).
+ * netmon.c - see netmon.h. The kernel reports changes through rtnetlink(7).
  */
 #include "os/netmon.h"
 
@@ -12,7 +12,7 @@
 
 #include "base/memory.h"
 
-#define QUIET 100   /* msec after the last change: a new address comes with routes, and not in one piece */
+#define QUIET 100   /* msec after the last change: a new address and its routes arrive in several messages */
 #define NEWS_SIZE 8192
 
 struct bell {
@@ -31,7 +31,7 @@ static void on_quiet(uv_timer_t *timer)
 	bell->ring(bell->self);
 }
 
-/* What has changed does not matter, nor that some of the news was dropped (ENOBUFS). */
+/* The messages are discarded, so it does not matter if the kernel dropped some (ENOBUFS). */
 static void on_news(uv_poll_t *poll, int status, int events)
 {
 	struct bell *bell = poll->data;

@@ -1,7 +1,7 @@
 /*
- * netmon.h - rings when the addresses or the routes of this host have changed: another Wi-Fi, a cable, a lease of DHCP that ended.
+ * netmon.h - network monitor: reports changes of this host's links, addresses or routes, as after a Wi-Fi or DHCP change.
  *
- * It only rings. What is true then, its owner asks the system.
+ * The callback carries no data; the caller must read the addresses again.
  */
 #ifndef RUNTIME_BELL_H
 #define RUNTIME_BELL_H
@@ -9,8 +9,8 @@
 struct uv_loop_s;
 struct bell;
 
-/* Rings once for changes that come together. Returns NULL if the system does not tell. */
+/* Calls `on_change` once for each burst of changes. Returns NULL if netlink is unavailable. */
 struct bell *bell_open(struct uv_loop_s *loop, void (*ring)(void *self), void *self);
-void bell_close(struct bell *bell);   /* then the loop must run until the handles are closed; NULL is fine */
+void bell_close(struct bell *bell);   /* the loop must then run until the handles are closed; accepts NULL */
 
 #endif

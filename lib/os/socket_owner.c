@@ -40,10 +40,8 @@ static struct bytes attribute(struct bytes message, uint16_t type)
 	return bytes_of(NULL, 0);
 }
 
-/*
- * Sockets of other types have names of their own, and accepted sockets share the name of their listener. So several sockets
- * can match. The name counts as ours if any of them is.
- */
+/* Each socket type has its own namespace, and accepted sockets share the name of their listener, so several sockets can match.
+ * The name belongs to this user if any of the stream sockets does. */
 static void read_socket(struct owner_search *search, struct bytes message)
 {
 	struct bytes owner = attribute(message, UNIX_DIAG_UID);

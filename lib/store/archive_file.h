@@ -15,7 +15,7 @@ struct archive_name {
 	char text[ARCHIVE_NAME_SIZE];
 };
 
-/* Writes the archive that GROUP_ARCHIVE has requested. Returns 0, or errno; nothing is left behind after a failure. */
+/* Writes the archive that GROUP_ARCHIVE requested. Returns 0 or errno. A failure leaves no file behind. */
 int archive_file_write(const char *directory, const struct group *group, struct archive_name *out);
 /* Stores the names of up to `most` archives of a group, in ascending order. Returns how many were stored. */
 size_t archive_file_list(const char *directory, const struct id *group, struct archive_name *out, size_t most);

@@ -1,8 +1,8 @@
 /*
- * store_commit.h - the file `commit` of a store: the 16 bytes of the chain (raft/persist.h) at an entry that was committed.
+ * store_commit.h - the file `commit` of a store: the 16-byte hash chain value (raft/persist.h) of a committed entry.
  *
- * The file is a hint. It is not synced, and it may be missing, old or damaged: a chain that no entry has is ignored.
- * Both functions block. path: the directory of the store.
+ * The file is a hint. It is not synced, and it may be missing, stale or damaged: a value that matches no entry is ignored. Both
+ * functions block. path: the directory of the store.
  */
 #ifndef STORE_STORE_COMMIT_H
 #define STORE_STORE_COMMIT_H

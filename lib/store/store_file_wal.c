@@ -1,8 +1,8 @@
 /*
- * store_file_wal.c - what is in the write-ahead log and not in LMDB's file yet, and how the one names the other.
+ * store_file_wal.c - entries that are in the write-ahead log but not yet in LMDB, and the owner record that links both files.
  *
- * LMDB syncs twice for a transaction, first the pages and then what makes them count. A leader waits for that with every
- * command of a user. So entries alone go to store_wal.h first, and into LMDB's log with the next transaction.
+ * An LMDB transaction needs two syncs, one for the data pages and one for the meta page, and a leader would wait for both on
+ * every command. Requests that only append entries therefore go to store_wal.h. The next transaction checkpoints them.
  */
 #include "store/store_file_internal.h"
 
@@ -14,10 +14,10 @@
 #include "keys/key.h"
 
 #define ENTRY_HEAD 12
-#define RECENT_MAX ((size_t)64 << 10)   /* bytes; more would be written twice for little */
+#define RECENT_MAX ((size_t)64 << 10)   /* bytes; larger writes go straight to LMDB, as writing them twice gains little */
 #define WAL_PAUSE 256                   /* writes between two attempts to create the write-ahead log */
 
-/* ---- the owner's record ---- */
+/* ---- the owner record ---- */
 
 void store_owner_get(struct cbor *in, struct store_owner *out)
 {
@@ -56,7 +56,7 @@ int store_owner_put(MDB_txn *txn, const struct store_file *file, const struct st
 	return error;
 }
 
-/* MDB_NOTFOUND: there is none that this release understands. */
+/* MDB_NOTFOUND: the record is missing, corrupt or in an unknown format. */
 static int read_owner(MDB_txn *txn, const struct store_file *file, struct store_owner *out)
 {
 	MDB_val key = store_text_key(STORE_KEY_OWNER), stored;
@@ -107,7 +107,7 @@ int store_find_recent(struct store_file *file)
 	error = read_owner(txn, file, &owner);
 	mdb_txn_abort(txn);
 	if (error == MDB_NOTFOUND)
-		return 0;   /* what that is worth is for others to say */
+		return 0;   /* the caller's validation of the store handles this case */
 	if (error != 0)
 		return error;
 	file->salt = owner.salt;
@@ -166,7 +166,7 @@ bool store_is_recent(const struct store_file *file, struct persist *const *reque
 	return count > 0 && size <= RECENT_MAX && !file->is_in_doubt && store_needs_after(file, request, count) == file->needs;
 }
 
-/* In a record: [index 8][size 4][as in LMDB's log]. */
+/* An entry in a WAL record: [index 8][size 4][value, encoded as in LMDB's log]. */
 static void put_entry(struct buffer *out, uint64_t index, struct bytes value)
 {
 	uint8_t *head = buffer_extend(out, ENTRY_HEAD);

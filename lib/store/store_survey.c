@@ -27,7 +27,7 @@ static bool read_label(const char *directory, const struct id *group, struct sto
 	return path_of(directory, group, "", path) && store_label_read(path, out);
 }
 
-/* Returns the next subdirectory that is named by an id. Those of streams have such names too. listing may be NULL. */
+/* Returns the next subdirectory that is named by an id, which may also be a stream's journal. `listing` may be NULL. */
 static bool next_id(DIR *listing, struct id *out)
 {
 	const struct dirent *entry;
@@ -59,7 +59,7 @@ static bool may_have_history(const char *directory, const struct id *group)
 	return !store_survey_summary(directory, group, &summary) || !id_is_zero(&summary.lineage);
 }
 
-/* Without a key file, equal labels leave only the network to make two ids differ. */
+/* If the labels are equal and no key file is used, the ids can differ only because of the network. */
 static bool is_of_other_network(const struct store_label *ours, const struct store_label *theirs)
 {
 	return ours->value[STORE_LABEL_KEY][0] == '\0' && memcmp(ours, theirs, sizeof *ours) == 0;

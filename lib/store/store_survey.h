@@ -1,7 +1,7 @@
 /*
  * store_survey.h - examines the stores of a data directory without opening them for use.
  *
- * All functions block. A store that another process has locked takes up to a second.
+ * All functions block, for up to a second on each store that another process has locked.
  */
 #ifndef STORE_STORE_SURVEY_H
 #define STORE_STORE_SURVEY_H
@@ -18,12 +18,12 @@ struct store_summary {
 bool store_survey_summary(const char *directory, const struct id *group, struct store_summary *out);
 
 /*
- * Returns whether `directory` may hold the store `group` under this label, as it always may if the label has no kind.
- * Otherwise *rival has the reason:
+ * Returns whether `directory` may hold the store `group` under this label; always true if the label has no kind. Otherwise
+ * *rival has the reason:
  * - STORE_OTHER_NAME: that store has a history under another name, which happens when two names share a key.
  * - STORE_OTHER_OPTIONS: that store has no history, and another one of the same kind and name may have one.
- * If that other store differs only in the network, it returns true with STORE_OTHER_NETWORK: operators change the network secret
- * and keep the directory.
+ * If that other store differs only in the network, it returns true with STORE_OTHER_NETWORK: operators change the network
+ * secret and keep the directory.
  */
 bool store_survey_check(const char *directory, const struct id *group, const struct store_label *label,
 	struct store_rival *rival);

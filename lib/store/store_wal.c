@@ -222,7 +222,7 @@ int store_wal_open(const char *directory, uint64_t salt, uint64_t transaction, s
 		*is_damaged = has_damage(&wal, buffer_bytes(&file));
 	}
 	buffer_fini(&file);
-	/* A killed process may have written its last record without syncing it, and from now on that record counts as durable. */
+	/* A killed process may have left its last record unsynced, and from now on that record counts as durable. */
 	if (error == 0 && wal.used > 0 && fdatasync(wal.fd) != 0)
 		error = errno;
 	if (error == 0)

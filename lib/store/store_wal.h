@@ -26,12 +26,12 @@
 #define STORE_WAL_HEADER 40                 /* bytes at the start of each sector */
 #define STORE_WAL_SIZE ((size_t)512 << 10)  /* bytes */
 
-/* Zero-initialised is closed and empty. */
+/* A zero-initialised log is closed and empty. */
 struct store_wal {
 	bool is_open;
 	int fd;
-	uint64_t salt;                   /* random, never 0; LMDB's owner record has the same */
-	uint64_t transaction;            /* of LMDB; current records follow it */
+	uint64_t salt;                   /* random, never 0; also stored in LMDB's owner record */
+	uint64_t transaction;            /* id of the LMDB transaction that the current records follow */
 	size_t used;       /* sectors that hold current records */
 };
 
@@ -60,7 +60,7 @@ int store_wal_append(struct store_wal *wal, struct bytes record);
 /* Appends all current records to *out. EIO: the file no longer contains them. */
 int store_wal_read(const struct store_wal *wal, struct buffer *out);
 
-/* Empties the log, after LMDB has committed its records in this transaction. */
+/* Empties the log after a checkpoint: LMDB has committed its records in this transaction. */
 void store_wal_restart(struct store_wal *wal, uint64_t transaction);
 
 #endif

@@ -20,8 +20,8 @@
 struct recent_scan {
 	uint64_t salt;
 	uint64_t transaction;
-	uint64_t count;                  /* of current records, */
-	size_t size;		     /* and their bytes */
+	uint64_t count;                  /* current records found so far */
+	size_t size;		     /* bytes of the file that they occupy */
 };
 
 static size_t record_size(size_t body)
@@ -36,7 +36,7 @@ static void sum_of(struct bytes record, uint8_t out[SUM_SIZE])
 	memcpy(out, sum.byte, SUM_SIZE);
 }
 
-/* Whether a record of this salt and transaction is there, and whole. */
+/* Returns whether `at` starts with an intact record of this salt and transaction. */
 static bool read_record(const struct recent_scan *recent, struct bytes at, uint64_t *number, struct bytes *body)
 {
 	uint8_t sum[SUM_SIZE];

@@ -1,12 +1,12 @@
 /*
  * store_wal_legacy.h - reads `recent.log`, the write-ahead log of owner format 2. This version writes store_wal.h instead.
  *
- * The file has a fixed size and contains one record after the other:
+ * The file has a fixed size and contains consecutive records:
  *
- *     [mark 4][size of the body 4][salt 8][transaction 8][number 8][body][sum 8], padded to 8 bytes
+ *     [magic 4][size of the body 4][salt 8][transaction 8][number 8][body][checksum 8], padded to 8 bytes
  *
- * A record is current if it has the salt of the owner record, follows LMDB's newest transaction, and all records before it
- * are present. A broken last record counts as torn by a crash. A broken record before a good one is damage.
+ * A record is current if it has the salt of the owner record, follows LMDB's newest transaction, and all records before it are
+ * present. An invalid last record counts as a torn write. An invalid record before a valid one is damage.
  */
 #ifndef STORE_STORE_RECENT_H
 #define STORE_STORE_RECENT_H
@@ -18,8 +18,8 @@
 
 struct store_recent {
 	struct buffer records;           /* the bodies of all current records; the caller frees it */
-	bool is_missing;                 /* or shortened. An intact store of this format can lack the file */
-	bool is_damaged;                 /* `records` has those before the damage */
+	bool is_missing;                 /* or truncated. An intact store of this format can lack the file */
+	bool is_damaged;                 /* `records` contains only those before the damage */
 };
 
 /* Blocks. Returns 0 or an errno value. */

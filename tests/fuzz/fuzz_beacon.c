@@ -1,5 +1,5 @@
 /*
- * fuzz_beacon.c - texts that a LAN says. The first two bytes are the port. A text that is taken is the one that a member would make.
+ * fuzz_beacon.c - beacon texts from the LAN. The first two bytes are the port. An accepted text has the size of a valid one.
  */
 #include <string.h>
 

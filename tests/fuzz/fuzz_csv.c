@@ -1,5 +1,5 @@
 /*
- * fuzz_csv.c - a row of CSV: its fields survive quoting and reading again, and reading it as an entry explains every refusal.
+ * fuzz_csv.c - a CSV row: its fields round-trip through quoting, and a failure to detect its separator has an error message.
  */
 #include "base/check.h"
 #include "cmd/values/values_csv.h"

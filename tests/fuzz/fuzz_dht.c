@@ -1,8 +1,8 @@
 /*
- * fuzz_dht.c - nodes that answer each question of a lookup as they like. Whatever they say, it ends, and few are asked.
+ * fuzz_dht.c - arbitrary responses to the queries of a DHT lookup. The lookup must end after a bounded number of queries.
  *
- * The input is a row of answers: a byte with a size, and so many bytes. If the size is odd, they are the answer as it is, with the right transaction put where
- * one belongs; if it is even, a well-formed answer that names these nodes.
+ * The input is a sequence of responses, each a size byte followed by that many bytes. With an odd size, they are the raw
+ * response, with the transaction id corrected. With an even size, they are the node list of a well-formed response.
  */
 #include <string.h>
 
@@ -16,7 +16,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* The four bytes behind "1:t4:" in a question or an answer; NULL: there are none. */
+/* Returns the four-byte transaction id after "1:t4:" in a query or response, or NULL. */
 static uint8_t *transaction_in(uint8_t *packet, size_t size)
 {
 	uint8_t *at = memmem(packet, size, "1:t4:", 5);

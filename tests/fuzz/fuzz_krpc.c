@@ -1,5 +1,5 @@
 /*
- * fuzz_krpc.c - packets that anybody may send who hears that we ask the DHT. What is read from one lies inside it.
+ * fuzz_krpc.c - untrusted KRPC packets from the DHT. Every decoded field must lie inside the packet.
  */
 #include "base/check.h"
 #include "dht/bencode.h"

@@ -1,5 +1,5 @@
 /*
- * fuzz_ledger.c - the stored ledger of a producer. Whatever is read from it is a valid ledger, and is stored again unchanged.
+ * fuzz_ledger.c - the stored ledger of a producer. Any input decodes to a valid ledger, whose encoding round-trips.
  */
 #include "base/check.h"
 #include "ledger/ledger.h"

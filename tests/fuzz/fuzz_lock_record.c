@@ -1,5 +1,5 @@
 /*
- * fuzz_lock_record.c - any bytes as the record of a lock server. The input is a record without its checksum.
+ * fuzz_lock_record.c - the stored record of a lock server. The input is a record without its checksum.
  */
 #include "base/check.h"
 #include "locks/lock_record.h"

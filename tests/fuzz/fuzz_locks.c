@@ -1,10 +1,10 @@
 /*
- * fuzz_locks.c - any order of commands, and any bytes as commands, queries and items, of the state that gives locks.
+ * fuzz_locks.c - the lock state machine: commands in any order, then raw bytes as commands, queries and snapshot items.
  *
- *      again and again:    what to do, and for most of it what, who and how much, a byte each
+ *      each step:    action, and for a command also lock, client and number; one byte each
  *
- * Two replicas get the same commands and must answer and end alike. One of them is thrown away and restored from the other's snapshot
- * now and then. Each new holder of a lock has a greater token than all before, whoever takes it back.
+ * Two replicas apply the same commands and must have equal results and states. Some steps restore one from the other's
+ * snapshot. A new holder's fencing token must exceed all earlier ones, unless it reacquires the lock with LOCK_RENEW.
  */
 #include <string.h>
 
@@ -22,9 +22,9 @@ struct rig {
 	struct state state;
 	struct state twin;
 	uint64_t position;
-	uint64_t token[LOCKS]; /* of the last holder, */
-	struct id holder[LOCKS]; /* and who that was */
-	struct buffer one, other; /* what they answer */
+	uint64_t token[LOCKS]; /* of the last holder */
+	struct id holder[LOCKS];
+	struct buffer one, other; /* the results of `state` and `twin` */
 };
 
 static uint8_t take_byte(struct bytes *rest)
@@ -84,7 +84,7 @@ static void order(struct rig *rig, uint8_t verb, struct bytes *rest)
 	rig->holder[lock] = standing.holder;
 }
 
-/* The twin becomes what a newcomer would be. */
+/* Restores the twin from a snapshot, as a new member would be. */
 static void renew_twin(struct rig *rig, uint8_t enough)
 {
 	void *frozen = rig->state.ops->freeze(rig->state.self);
@@ -105,7 +105,7 @@ static void renew_twin(struct rig *rig, uint8_t enough)
 	assert_alike(rig);
 }
 
-/* Whatever a member or a client may send. */
+/* Passes raw bytes as a query, a result, a snapshot item and a command. */
 static void take_any(struct rig *rig, struct bytes *rest)
 {
 	size_t size = take_byte(rest);

@@ -1,5 +1,5 @@
 /*
- * fuzz_offsets.c - the file `places` of a journal, as it is and with a corrected checksum. The corpus has the stream id 0.
+ * fuzz_offsets.c - a journal's offsets file, unchanged and with a corrected checksum. The corpus has the stream id 0.
  */
 #include <string.h>
 

@@ -1,9 +1,9 @@
 /*
- * fuzz_relay.c - whatever a relay, a peer behind one, or a stranger says in datagrams of quic/relay.h: the header, where peers may be
- * (hole_punch.c), and who knocks (dialback.c).
+ * fuzz_relay.c - datagrams of quic/relay.h from a relay, a relayed peer or an unknown sender: the header, hole punching
+ * (hole_punch.c) and dialback (dialback.c).
  *
- * The input is packets for `a` and for the relay, each behind 5 bytes: who gets it,
- * from whom it seems to be, its type, the peer that it names, its size.
+ * The input is packets for `a` and for the relay, each after a 5-byte header: receiver, apparent sender, type, the peer that it
+ * names, and size.
  */
 #include "tests/net/relayed.h"
 

@@ -1,6 +1,6 @@
 /*
- * fuzz_report.c - questions and answers about nodes: whatever is accepted can be read to its end, and says the same when it is
- * written again.
+ * fuzz_report.c - requests and responses for node reports. An accepted response can be read to its end, and has the same number
+ * of items after encoding and decoding it again.
  */
 #include "base/check.h"
 #include "node/report_wire.h"

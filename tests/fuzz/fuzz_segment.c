@@ -1,5 +1,5 @@
 /*
- * fuzz_segment.c - segments of a journal, and files of records in an inbox. The corpus has the stream id 0 and begins at offset 0.
+ * fuzz_segment.c - segments of a journal, and record files of an inbox. The corpus has stream id 0 and first offset 0.
  */
 #include <fcntl.h>
 #include <stdio.h>

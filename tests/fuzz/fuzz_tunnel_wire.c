@@ -1,5 +1,5 @@
 /*
- * fuzz_tunnel_wire.c - what comes out of a pipe. A frame that is taken lies within the input, and is the one that its content makes.
+ * fuzz_tunnel_wire.c - the byte stream of a tunnel. An accepted frame lies within the input, and its header round-trips.
  */
 #include <string.h>
 

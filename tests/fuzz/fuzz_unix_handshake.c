@@ -1,5 +1,5 @@
 /*
- * fuzz_unix_handshake.c - the first frame of a guest on this host: what decodes lies within it, and nobody gets in without the network's name.
+ * fuzz_unix_handshake.c - a local client's first frame: decoded fields lie within it, and it fails without the network secret.
  */
 #include "base/check.h"
 #include "links/unix_handshake.h"

@@ -1,6 +1,6 @@
 /*
- * fuzz_wal_legacy.c - files of recent entries. Marks and sums are made right, unless the first byte of a number is odd: what is left
- * to chance is how long records are, how they are counted, and what stands between them.
+ * fuzz_wal_legacy.c - the legacy write-ahead log. Headers are corrected, and so are checksums unless the first byte of the
+ * record number is odd. The fuzzer controls the sizes and numbers of the records, and the bytes between them.
  */
 #include <fcntl.h>
 #include <stdio.h>

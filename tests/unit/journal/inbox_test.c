@@ -36,7 +36,7 @@ static uint64_t stop(struct journal_scene *scene, struct inbox *inbox)
 	return inbox_close(inbox, &closed);
 }
 
-/* Like a kill: the inbox does not learn what the journal has stored. */
+/* Simulates a kill: the inbox is closed without the journal's result. */
 static void crash(struct journal_scene *scene, struct inbox *inbox)
 {
 	scene_close(scene);

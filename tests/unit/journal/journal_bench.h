@@ -1,5 +1,5 @@
 /*
- * journal_bench.h - a journal in a temporary directory, and a disk that can be full or fail, for the tests of journal and inbox.
+ * journal_bench.h - fixture for the journal and inbox tests: a temporary directory, and a disk that can be full or fail.
  */
 #ifndef TESTS_JOURNAL_BENCH_H
 #define TESTS_JOURNAL_BENCH_H
@@ -88,7 +88,7 @@ int unlinkat(int fd, const char *name, int flag)
 	return (int)syscall(SYS_unlinkat, fd, name, flag);
 }
 
-/* No test cuts the power, so syncs are only counted. */
+/* No test simulates a power failure, so syncs are only counted. */
 int fsync(int fd)
 {
 	disk.segment_syncs += is_segment(fd);

@@ -1,5 +1,5 @@
 /*
- * async_job_test.c - work in a thread ends on the loop, or is dropped by whoever comes last.
+ * async_job_test.c - a job completes on the loop, or is dropped exactly once if it was abandoned.
  */
 #include "os/async_job.h"
 

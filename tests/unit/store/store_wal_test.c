@@ -1,7 +1,7 @@
 /*
  * store_wal_test.c - acknowledged entries survive a kill and a power failure, or the store is reported as damaged.
  *
- * A kill is a copy of the files while the store is open.
+ * A kill is simulated by copying the files while the store is open.
  */
 #include "store_bench.h"
 
@@ -11,7 +11,7 @@
 #define LOG_MAX 4000
 
 struct model {
-	uint64_t first, last;            /* of the log */
+	uint64_t first, last;            /* log indexes */
 	uint8_t term[LOG_MAX];
 	char text[LOG_MAX];              /* the first letter of each payload */
 };
@@ -38,12 +38,12 @@ static void put_plain(struct bench *bench, uint64_t index, uint64_t term, const 
 	put(bench, persist);
 }
 
-/* A store with entries 1 to 10, the last `recent` of them in the write-ahead log, one sector each. */
+/* Creates a store with entries 1 to 10. The last `in_wal` of them are in the write-ahead log, one sector each. */
 static void begin(struct bench *bench, uint64_t recent)
 {
 	bench_init(bench);
 	put_entries(bench, 1, 9 - recent, 1);
-	for (uint64_t i = 10 - recent; i <= 10; i++)   /* the first one begins the file */
+	for (uint64_t i = 10 - recent; i <= 10; i++)   /* the first one creates the WAL file */
 		put_plain(bench, i, 1, "recent");
 }
 
@@ -327,7 +327,7 @@ static void an_entry_that_needs_a_new_capability_raises_the_format_permanently(v
 	bench_fini(&bench);
 }
 
-/* ---- any order of things ---- */
+/* ---- random requests, checked against a model ---- */
 
 static void model_put(struct model *model, struct persist *persist, struct rng *rng, uint64_t term)
 {
@@ -353,7 +353,7 @@ static void model_holds(const struct model *model, const struct image *image)
 	}
 }
 
-/* One request, most often of entries alone. */
+/* Submits one random request. Most requests only append entries. */
 static void step(struct bench *bench, struct model *model, struct rng *rng, uint64_t *term)
 {
 	struct persist *persist = request(bench);
@@ -384,7 +384,7 @@ static void a_file_that_is_full_begins_again(void **state)
 	rng_init(&rng, 3);
 	bench_init(&bench);
 	put_entries(&bench, 1, 0, 1);
-	for (int i = 0; i < 30; i++) { /* of 36 KiB on average */
+	for (int i = 0; i < 30; i++) { /* 36 KiB per request on average */
 		struct persist *persist = request(&bench);
 
 		while (persist->count < 80)

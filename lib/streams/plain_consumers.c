@@ -256,7 +256,7 @@ struct beginning reader_begin(struct subscription *subscription, msec now, const
 	struct known_reader *reader = find(producer, &subscription->link->peer, who->key);
 	bool is_back = producer_was_read_by(producer, who);
 	uint64_t first = producer_first(producer);
-	/* A known reader whose claim has no run lost its link before PLACED arrived. */
+	/* A known reader that names no run lost its link before PLACED arrived. */
 	bool has_begun = is_back || (reader != NULL && who->run == 0);
 	uint64_t next = is_back ? who->next : has_begun ? reader->account->cursor : 0;
 	struct beginning begin = {.next = next < first ? first : next, .resumes = true};

@@ -6,7 +6,7 @@
 
 #include "replica/replica.h"
 
-/* Creates an empty state with this signature. Returns false if it is that of another kind of store. */
+/* Creates an empty state with this signature. Returns false if the signature belongs to another kind of store. */
 typedef bool archive_state(void *self, struct bytes signature, struct state *out);
 
 struct archive_request {
@@ -16,7 +16,7 @@ struct archive_request {
 	void *self;
 };
 
-/* Fills *out, which the caller releases with replica_fini. Ends the process if the file cannot be used. */
+/* Fills *out, which the caller releases with replica_fini. Exits if the file cannot be used. */
 void archive_load(const struct archive_request *request, struct replica *out);
 
 #endif

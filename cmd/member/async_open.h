@@ -1,5 +1,5 @@
 /*
- * async_open.h - what a member has stored becomes its group again. With much data that takes a while, so it may happen in another thread.
+ * async_open.h - opens a member's store and rebuilds its group. This is slow for a large store, so it may run in a thread.
  */
 #ifndef CMD_MEMBER_OPENING_H
 #define CMD_MEMBER_OPENING_H
@@ -9,24 +9,24 @@
 #include "store/store.h"
 
 struct opening {
-	struct store_options stored;     /* without a loop; without a directory, nothing is stored */
-	struct group_options options;    /* as node_group_options gives them; the state is taken */
+	struct store_options stored;     /* has no loop; no directory: in memory only */
+	struct group_options options;    /* from node_group_options; async_open_run consumes the state */
 	msec now;
 
-	/* What came of it. */
+	/* Results. */
 	enum store_trouble trouble;
-	int reason;		      /* errno that goes with it */
-	struct store *store;             /* to be attached; NULL: none */
+	int reason;		      /* errno for `trouble` */
+	struct store *store;             /* not yet attached to a loop; NULL: none */
 	struct store_found found;
-	enum error error;                /* OK: the group is there */
+	enum error error;                /* OK: `group` is set */
 	struct group *group;
 };
 
-/* Shares nothing with a loop or a node. */
+/* Touches no loop or node, so any thread may call it. */
 void opening_run(struct opening *opening);
-/* Prints why the store could not be opened, and returns the exit status. If it was opened, prints any warning and returns EXIT_YES. */
+/* Prints why the store could not be opened and returns the exit status. On success, prints any warning and returns EXIT_YES. */
 int opening_report(const struct opening *opening, const struct participant_options *options);
-/* For what was not taken. */
+/* Frees results that the caller does not use. */
 void opening_drop(struct opening *opening);
 
 #endif

@@ -75,7 +75,7 @@ static void report_options(const struct participant_options *options, const stru
 	data_label_of(options, &label);
 	describe(&rival->label, &label, stored);
 	describe(&label, &rival->label, given);
-	/* The label omits the key, so that differs if everything else is equal. */
+	/* The label omits the key, so the key must differ if everything else is equal. */
 	if (stored[0])
 		snprintf(difference, sizeof difference, "%s, but is now started with %s", stored, given);
 	else

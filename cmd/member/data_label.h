@@ -1,5 +1,5 @@
 /*
- * data_label.h - the label of a participant's store (store/store_label.h), and the messages about what a data directory holds.
+ * data_label.h - the label of a participant's store (store/store_label.h), and messages about a mismatched data directory.
  */
 #ifndef CMD_MEMBER_DATA_LABEL_H
 #define CMD_MEMBER_DATA_LABEL_H

@@ -19,9 +19,9 @@
 #include "os/host.h"
 
 #define WRITE_AGAIN 1000   /* msec after the record could not be written */
-#define CHECK_EVERY 1000   /* msec between two checks that the directory exists, at least */
-#define REOPEN_MIN 1000    /* msec after a storage failure; the delay then doubles, */
-#define REOPEN_MAX 30000   /* up to this */
+#define CHECK_EVERY 1000   /* minimum msec between two checks that the directory exists */
+#define REOPEN_MIN 1000    /* msec: first delay of the exponential backoff after a storage failure */
+#define REOPEN_MAX 30000   /* msec */
 
 struct keeper {
 	struct session *session;
@@ -31,11 +31,11 @@ struct keeper {
 	msec reopen_at;              /* after a storage failure; MSEC_NEVER: there was none, or the store is being read */
 	msec reopen_delay;
 	msec check_at;
-	char *data;                  /* NULL: none */
-	int folder;                  /* descriptor that locks it; -1: none */
+	char *data;                  /* directory; NULL: none */
+	int folder;                  /* holds the lock on `data`; -1: none */
 	msec write_at;               /* 0: the last write of the record succeeded */
 	uint64_t revision;           /* of the catalog, when it was last searched for a server that names us */
-	struct id *published;        /* for each peer of -p, the key in our notes */
+	struct id *published;        /* for each peer of -p, the key published in our notes */
 	msec warn_at;                /* when to report that the group has no leader; 0: it has one; MSEC_NEVER: reported */
 	bool is_stopping;
 };
@@ -45,7 +45,7 @@ static struct node *node_of(const struct keeper *keeper)
 	return runtime_node(keeper->session->runtime);
 }
 
-/* The node has quit all groups, and freed ours. */
+/* The node has left all groups and freed ours. */
 static bool has_departed(const struct keeper *keeper)
 {
 	const struct session *session = keeper->session;
@@ -92,7 +92,7 @@ static void pause_if_copy(struct keeper *keeper)
 		(int)(lock_clock_pause(owed->grace) / 1000));
 }
 
-/* The stamp of a copy stays until the stored record owes the pause. */
+/* A copy keeps its old stamp until the owed pause is stored in the record. */
 static void renew_stamp(const struct keeper *keeper)
 {
 	int error = keeper->data && !keeper->server.is_changed ? copy_stamp_write(keeper->data) : 0;
@@ -179,7 +179,7 @@ static bool move_directory(const char *from, const char *to)
 	source = state_folder_take(from);
 	target = source >= 0 ? state_folder_take(to) : -1;   /* creates the parents */
 	error = target >= 0 ? directory_move(from, to) : errno;
-	/* An earlier version has run since the move, and has started again at `from`. */
+	/* An older version has run since the move, and has recreated `from`. */
 	if ((error == ENOTEMPTY || error == EEXIST) && directory_written_at(from) > directory_written_at(to)) {
 		warn("lock state is in both '%s' and '%s': the second is newer and replaces the first", to, from);
 		directory_remove(to);
@@ -197,7 +197,7 @@ static bool move_directory(const char *from, const char *to)
 	return error == 0 || error == ENOTEMPTY || error == EEXIST;
 }
 
-/* Returns the path of our directory. NULL: it cannot be made, or another process with our key has it. */
+/* Returns the path of our directory. NULL: it cannot be created, or another process with our key has locked it. */
 static char *take_directory(struct keeper *keeper, const struct keeper_options *options, const struct id *self)
 {
 	char path[STATE_PATH_SIZE], earlier[STATE_PATH_SIZE];
@@ -260,7 +260,7 @@ static void reopen_later(struct keeper *keeper)
 	keeper->reopen_at = runtime_now(keeper->session->runtime) + keeper->reopen_delay;
 }
 
-/* The reason was reported, and whatever else the node does goes on. */
+/* The error was already reported. The rest of the node keeps running. */
 static void over(void *self, int status)
 {
 	if (status == EXIT_IO)
@@ -338,7 +338,7 @@ static void reopen(struct keeper *keeper)
 		reopen_later(keeper);
 }
 
-/* The store notices its removal only at the next write. An idle group could lose most of its voters before that. */
+/* The store detects its removal only at the next write. An idle group could lose most of its voters before that. */
 static void check_directory(struct keeper *keeper, msec now)
 {
 	struct stat status;
@@ -461,7 +461,7 @@ void keeper_close(struct keeper *keeper)
 {
 	if (!keeper)
 		return;
-	keeper->participant.group = NULL; /* as in keeper_turn */
+	keeper->participant.group = NULL; /* as in lock_service_turn */
 	close_participant(keeper);
 	lock_server_fini(&keeper->server);
 	if (keeper->folder >= 0)

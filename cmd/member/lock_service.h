@@ -1,44 +1,40 @@
 /*
- * lock_service.h - a lock server: a node that grants the locks of its network, beside whatever else it does.
+ * lock_service.h - runs a lock server inside a node, alongside the node's other work.
  *
- * All lock servers are members of one group, whose state is every lock (locks/lock_state.h). Lock clients are clients of
- * that group. locks/lock_server.h makes the decisions; this file connects it to the node, the catalog and the disk.
+ * All lock servers are members of one group, whose state is every lock (locks/lock_state.h). Lock clients are clients of that
+ * group. locks/lock_server.h makes the decisions; this file connects it to the node, the catalog and the disk.
  */
 #ifndef CMD_KEEPER_H
 #define CMD_KEEPER_H
 
 #include "cmd/session/session.h"
 
-#define KEEPER_KIND "locks"          /* how members list the group: see group_name.h */
+#define KEEPER_KIND "locks"          /* the group's listed name: see group_name.h */
 #define KEEPER_NAME "all"
 
 struct keeper;
 
 struct keeper_options {
-	const char *data;                /* directory; NULL: a restart forgets who holds what. Copied */
-	/*
-	 * A directory that others may use as well. Ours is in it, is made if need be, and has the name of our id. If that cannot be, the
-	 * user hears it, and we remember nothing.
-	 */
+	const char *data;                /* directory, copied; NULL: a restart loses all lock state */
+	/* A shared parent directory. Ours is created in it, named after our id. On failure, warns and keeps the state in
+	 * memory. */
 	const char *above;
 	const char *earlier;             /* an earlier value of `above`, from which our directory is moved; NULL: none */
-	uint8_t expect;                  /* keepers that must be there before the first lock is given; 0: 1 */
-	bool owner_stops;                /* the owner calls keeper_stop; otherwise session_leave does, and waits for it */
+	uint8_t expect;                  /* lock servers required before the first grant; 0 means 1 */
+	bool owner_stops;                /* the owner calls lock_service_stop; otherwise session_leave does, and waits for it */
 };
 
-/* Whether -b names a port, so that others can name us with -p, and still can after a restart. */
+/* Returns whether -b sets a fixed port, so that other nodes can name us with -p across restarts. */
 bool keeper_has_port(const struct common *common);
 struct id keeper_group(const struct common *common);   /* the id of the lock group */
-/* how: NULL if the session is open already. Ends the process if the data cannot be used. */
+/* how: NULL if the session is already open. Exits if the data cannot be used. */
 struct keeper *keeper_open(struct session *session, const struct session_options *how, const struct keeper_options *options);
-/* To be called for every fact of the node. Returns whether it was about the locks. keeper: NULL, here and below, if we keep none. */
+/* Call for every fact of the node. Returns whether it concerned the lock group. Here and below, the service may be NULL. */
 bool keeper_hear(struct keeper *keeper, msec now, const struct node_fact *fact);
 void keeper_turn(struct keeper *keeper, msec now);
 msec keeper_deadline(const struct keeper *keeper);
-/*
- * Stops cleanly: a visitor leaves the group, a permanent server keeps its vote. Call it in every turn until it returns true,
- * which takes at most LOCK_SERVER_LEAVE_MAX.
- */
+/* Stops gracefully: a visitor leaves the group, a permanent server keeps its vote. Call it in every turn until it returns true,
+ * which takes at most LOCK_SERVER_LEAVE_MAX. */
 bool keeper_stop(struct keeper *keeper, msec now);
 void keeper_close(struct keeper *keeper);   /* for session_options.closing */
 

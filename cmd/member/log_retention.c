@@ -1,8 +1,8 @@
 /*
  * log_retention.c - see log_retention.h.
  *
- * The first commands are folded into nothing, as those of a machine are folded into its snapshot (replica/log_base.h). So every member
- * drops the same ones, and a newcomer begins with what is left.
+ * Old commands are compacted into an empty snapshot, through the same replicated path as a state machine's snapshot
+ * (replica/log_base.h). So every member drops the same commands, and a new member starts with the retained ones.
  */
 #include "cmd/member/log_retention.h"
 
@@ -10,7 +10,7 @@
 
 #include "replica/log_state.h"
 
-#define PORTION_MIN 64           /* commands; each portion is an entry of the log, and a snapshot */
+#define PORTION_MIN 64           /* commands; each compaction costs a log entry and a snapshot */
 #define PORTION_SIZE_MIN (64u << 10)
 
 struct log_keep log_keep_read(const char *text)

@@ -1,5 +1,5 @@
 /*
- * participant_history.h - what a member logs and reports about the histories of its group, and the archives that it writes.
+ * participant_history.h - a member's messages and faults about the histories of its group, and the archives that it writes.
  *
  * Conflicts and archives are faults of the node (node_set_trouble), so `status` and `mosaik-catalog top` list them.
  */
@@ -12,7 +12,7 @@
 struct participant;
 
 struct participant_history {
-	struct archive_name written; /* the archive of the life that is just ending; empty: none */
+	struct archive_name written; /* the archive of the state that is being discarded; empty: none */
 	int archive_error; /* errno of the latest attempt to write it; 0: none failed */
 	size_t archives; /* reported as faults */
 	msec list_at; /* when to check next whether they have been removed */
@@ -23,7 +23,7 @@ void participant_history_open(struct participant *participant, msec now);
 /* Handles the facts about histories and versions, and ignores all others. */
 void participant_history_fact(struct participant *participant, msec now, const struct group_fact *fact);
 void participant_history_turn(struct participant *participant, msec now);
-/* Withdraws the faults. To be called when the node quits the group. */
+/* Withdraws the faults. Call it when the node leaves the group. */
 void participant_history_close(struct participant *participant);
 
 #endif

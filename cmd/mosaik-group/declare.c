@@ -1,11 +1,11 @@
 /*
- * declare.c - an operator declares that a voter will never come back, or that the command of a lost lock is over. Only the leader can act on that. So members are
- * asked who leads, one after the other, until the one that is asked is the leader.
+ * declare.c - declare-dead: an operator declares that a voter is permanently gone, or that the command of a lost lock has
+ * ended. Only the leader can remove a voter, so the members are tried in turn until the leader is found.
  */
 #include "cmd/client/remote.h"
 #include "cmd/mosaik-group/subcommands.h"
 
-/* Says what speaks against the declaration, as far as the leader knows. Returns EXIT_YES if nothing does. */
+/* Checks the declaration against the leader's status. Returns EXIT_YES for a voter that is down. */
 static int judge(const struct client_status *status, const struct id *peer, const char *group)
 {
 	char id[ID_TEXT_SIZE];
@@ -24,7 +24,7 @@ static int judge(const struct client_status *status, const struct id *peer, cons
 	return EXIT_NO;
 }
 
-/* Finds the leader. Returns EXIT_YES if it may be told, or else the exit status. */
+/* Connects to the leader. Returns EXIT_YES if the declaration may be sent, otherwise the exit status. */
 static int ask_leader(struct remote *remote, const struct id *peer, const char *group)
 {
 	struct client_fact answer;

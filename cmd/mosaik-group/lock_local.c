@@ -1,7 +1,7 @@
 /*
  * lock_local.c - see lock_local.h.
  *
- * Who waits sleeps in the kernel and handles no signal, so that a signal simply ends it.
+ * A waiter blocks in the kernel without signal handlers, so a signal simply terminates it.
  */
 #include "cmd/mosaik-group/lock_local.h"
 
@@ -25,7 +25,7 @@ struct run_here {
 	bool was_signalled;
 };
 
-/* This host cannot decide. error: what local_lock_take returned; ERROR_SYSTEM: errno. */
+/* The host lock is unusable. error: from local_lock_take; errno is set for ERROR_SYSTEM. */
 _Noreturn static void fail_here(const struct common *common, enum error error)
 {
 	static const char *const hints[] = {"set MOSAIK_RUNTIME_DIR to another directory, the same for all clients of the lock",
@@ -70,10 +70,10 @@ struct id lock_id(const struct group_settings *settings, const char *group, cons
 
 static void on_alarm(int number)
 {
-	(void)number;   /* ends the system call that waits */
+	(void)number;   /* only interrupts the blocking system call */
 }
 
-/* Again and again, because the first alarm may come before the process sleeps. */
+/* The timer repeats, because the first alarm may fire before the process blocks. */
 static void wait_at_most(msec timeout)
 {
 	struct sigaction action = {.sa_handler = on_alarm};
@@ -95,7 +95,7 @@ void lock_take_here(struct wanted_lock *lock)
 	enum error error;
 
 	if (is_bounded)
-		wait_at_most(msec_max(lock->deadline - guardian_clock(), 1));      /* a timer of 0 would never ring */
+		wait_at_most(msec_max(lock->deadline - guardian_clock(), 1));      /* 0 would disarm the timer */
 	error = local_lock_take(&common->network, &lock->id, !lock->settings->try, &lock->here);
 	if (error == ERROR_BUSY)
 		fail(EXIT_TEMPORARY, "busy", NULL, "another process holds the lock or waits for it");
@@ -114,9 +114,9 @@ static void on_signal(void *self, int number)
 	struct run_here *run = self;
 
 	if (number == SIGUSR1)
-		return;              /* there are no statistics of this host alone */
+		return;              /* a host lock has no statistics */
 	if (run->was_signalled)
-		runtime_die_of(number); /* the guardian ends the command */
+		runtime_die_of(number); /* the guardian stops the command */
 	run->was_signalled = true;
 	guardian_signal(run->guardian, number);
 }

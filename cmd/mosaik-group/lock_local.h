@@ -1,6 +1,6 @@
 /*
- * lock_local.h - the lock of this host: the kernel decides who of this user has it. Where keepers decide between hosts, it comes
- * first, so that one process of each host asks them, and the others sleep.
+ * lock_local.h - the host lock: a kernel lock among the processes of one user. With lock servers, it is acquired first, so that
+ * only one process per host contacts them while the others block.
  */
 #ifndef GROUP_LOCK_HERE_H
 #define GROUP_LOCK_HERE_H
@@ -10,31 +10,29 @@
 
 struct wanted_lock {
 	const struct group_settings *settings;
-	struct common common;            /* a copy, with the keepers as peers */
-	const char *remembered;          /* where the keepers come from that were asked before, for messages */
-	bool are_listed;                 /* they come from the catalog, so only the permanent ones are remembered */
+	struct common common;            /* a copy, with the lock servers as peers */
+	const char *remembered;          /* the source of the remembered lock servers, for messages */
+	bool are_listed;                 /* the servers come from the catalog, so only the permanent ones are remembered */
 	const char *group;
-	const char *name;                /* of the lock in the group; "" */
+	const char *name;                /* of the lock in the group; may be "" */
 	char *const *argv;
-	struct id id;                    /* of all that; with another key it is another lock */
-	msec deadline;                   /* -W, by the clock of guardian_clock; MSEC_NEVER: none */
+	struct id id;                    /* from lock_id */
+	msec deadline;                   /* -W, in guardian_clock time; MSEC_NEVER: none */
 	struct local_lock here;
 };
 
-/*
- * Stands for a lock: for another key it is another one. Earlier releases give the lock's file the same name.
- */
+/* Returns the id of a lock, which also depends on the group key. It names the lock file, as in earlier versions. */
 struct id lock_id(const struct group_settings *settings, const char *group, const char *name);
 
-/* Waits for it. Ends the process if it cannot be had. */
+/* Blocks until the host lock is acquired. Exits on failure or timeout. */
 void lock_take_here(struct wanted_lock *lock);
-/* Runs the command, for as long as it takes. Returns the exit status. */
+/* Runs the command without a lease. Returns the exit status. */
 int lock_run_here(struct wanted_lock *lock);
 
-/* A token above all that this user got on this host, and at least the wall clock. Ends the process if nobody can count. */
+/* Returns a fencing token above all earlier ones of this user and host, and at least the wall clock. Exits on failure. */
 uint64_t lock_count_on(const struct wanted_lock *lock);
 _Noreturn void lock_is_late(void);
-/* Says that what the command left running was ended, if it was. */
+/* Warns if processes left behind by the command were killed. */
 void lock_tell_others(const struct guardian_end *end, const char *what);
 
 #endif

@@ -13,7 +13,7 @@
 
 struct named_server {
 	struct id key;               /* zero: unknown */
-	struct id listed;            /* the peer whose entry listed the address; kept when the catalog forgets it */
+	struct id listed;            /* the peer whose entry listed the address; kept after the entry expires */
 	struct client *probe;        /* NULL: none */
 	msec probe_at;
 };
@@ -83,7 +83,7 @@ static bool is_taken(const struct lock_quorum *quorum, const struct id *key)
 	return false;
 }
 
-/* An entry is only a claim, so it never makes two names one server. */
+/* A catalog entry is unverified, so it never maps two named peers to the same server. */
 static void identify(struct lock_quorum *quorum)
 {
 	const struct runtime *runtime = remote_runtime(quorum->remote);
@@ -159,7 +159,7 @@ bool lock_quorum_holds(struct lock_quorum *quorum, struct client_status *status,
 		const struct catalog_peer *peer = catalog_find(catalog, key);
 
 		if (peer && !lock_notes_is_server(&peer->entry->card) && !is_member(status, key))
-			continue;   /* it only leads into the network */
+			continue;   /* only a bootstrap node */
 		counted[count] = *key;
 		text[count++] = named->text[i];
 	}

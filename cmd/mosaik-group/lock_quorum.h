@@ -1,5 +1,5 @@
 /*
- * lock_quorum.h - checks that most of the named lock servers are in one history. This keeps two histories from both granting.
+ * lock_quorum.h - checks that most named lock servers share one history, which prevents split brain between histories.
  *
  * A named peer is identified by the key in its token, or by the key that answered at its address. Until one has answered, the
  * only catalog entry that lists the address stands in for it.
@@ -15,11 +15,9 @@ struct lock_quorum;
 struct lock_quorum *lock_quorum_open(struct remote *remote, const struct common *common);
 void lock_quorum_close(struct lock_quorum *quorum);
 
-/*
- * Returns whether more than half of the named servers are in the group that a member reports. Named nodes that are up and are
- * no lock servers do not count. *missing: the first that is not in the group, or NULL. If too few are, dials those that are
- * missing to learn their keys. Clears the votes in *status that belong to servers that have moved to another history.
- */
+/* Returns whether more than half of the named servers are in the group that a member reports. Named nodes that are up but are
+ * not lock servers do not count. *missing: the first that is not in the group, or NULL. Without a majority, dials the missing
+ * servers to learn their keys. Clears the votes in *status of servers that have moved to another history. */
 bool lock_quorum_holds(struct lock_quorum *quorum, struct client_status *status, const char **missing);
 
 #endif

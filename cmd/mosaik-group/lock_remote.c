@@ -1,7 +1,7 @@
 /*
  * lock_remote.c - see lock_remote.h.
  *
- * What to ask next, and when CMD may run, is decided by locks/lock_client.h.
+ * locks/lock_client.h decides which request to send next, and when CMD may run.
  */
 #include "cmd/mosaik-group/lock_remote.h"
 
@@ -20,28 +20,28 @@
 
 #define INTRODUCE_AGAIN 30000    /* msec */
 #define ROUND_MAX 15000          /* msec; the remote restarts its round when a dial fails, so the round may never end */
-#define TELL_AFTER 2000          /* msec until the user hears why nothing happens */
+#define TELL_AFTER 2000          /* msec before the reason for waiting is printed */
 
 struct kept_lock {
 	struct wanted_lock *lock;
 	struct locker locker;
 	struct remote *remote;
 	struct lock_quorum *quorum;
-	struct guardian *guardian;   /* NULL: CMD does not run */
-	int signal;                  /* that we got, and have not passed on */
-	int died_of;                 /* a signal that came before CMD ran; 0: none */
+	struct guardian *guardian;   /* NULL: CMD is not running */
+	int signal;                  /* received and not yet forwarded */
+	int died_of;                 /* a signal that arrived before CMD started; 0: none */
 	int status;
 
-	uint64_t asked;              /* ticket of the last question */
-	bool disagree;               /* the member that was asked last is not with the majority of the keepers; */
-	const char *missing;         /* this one is not with it. NULL: it lacks a leader */
+	uint64_t asked;              /* of the last request */
+	bool disagree;               /* the last server replied, but failed the quorum check or had no leader */
+	const char *missing;         /* a named server that is not in its group; NULL: it only lacks a leader */
 	bool lacks_quorum;           /* in this search, a member had no leader or did not answer a command */
-	bool is_searching;           /* no command has been answered */
-	msec searching_since;        /* since then */
-	msec introduce_at;           /* those that do not agree may not know each other */
-	bool told;     /* the user knows why nobody gets the lock, */
-	bool told_queue;             /* and that others are before us */
-	bool told_wait;              /* and that an earlier holder's command may still run */
+	bool is_searching;           /* no command has been answered since searching_since */
+	msec searching_since;
+	msec introduce_at;           /* servers that fail the check may not have discovered each other */
+	bool told;     /* about the missing quorum */
+	bool told_queue;             /* about clients ahead in the queue */
+	bool told_wait;              /* about an earlier holder's command that may still run */
 };
 
 static msec now_of(const struct kept_lock *kept)
@@ -49,14 +49,14 @@ static msec now_of(const struct kept_lock *kept)
 	return remote_now(kept->remote);
 }
 
-/* Gives the lock back, or our place among those who wait. */
+/* Releases the lock, or leaves the queue. */
 static void end(struct kept_lock *kept, int status)
 {
 	kept->status = status;
 	locker_end(&kept->locker, guardian_clock(), false);
 }
 
-/* ---- questions ---- */
+/* ---- requests ---- */
 
 static void send(struct kept_lock *kept, const struct client_request *request)
 {
@@ -106,7 +106,7 @@ static void tell_disagreement(struct kept_lock *kept)
 	}
 }
 
-/* The member does not answer, or is not where the majority is. */
+/* The server timed out or failed the quorum check. */
 static void go_elsewhere(struct kept_lock *kept)
 {
 	if (!kept->is_searching)
@@ -148,7 +148,7 @@ static void ask(struct kept_lock *kept)
 	}
 }
 
-/* ---- answers ---- */
+/* ---- replies ---- */
 
 static void hear_group(struct kept_lock *kept, const struct client_fact *fact)
 {
@@ -282,7 +282,7 @@ static void run_command(struct kept_lock *kept)
 		return;
 	snprintf(token, sizeof token, "%" PRIu64, kept->locker.token);
 	if (local_count_on(&kept->lock->common.network, kept->locker.token, &above) != OK)
-		above = 0;           /* the keepers count, too */
+		above = 0;           /* harmless: the lock servers also track the token */
 	if (guardian_start(runtime_loop(remote_runtime(kept->remote)), &options, &kept->guardian) == OK) {
 		locker_runs(&kept->locker);
 		return;
@@ -321,9 +321,9 @@ static void heed_signal(struct kept_lock *kept)
 	end(kept, 128 + number);
 }
 
-/* ---- all of it ---- */
+/* ---- main loop ---- */
 
-/* The loop's clock stands still while the machine sleeps; the difference is small, and looked at anew each time. */
+/* Converts guardian time to loop time. The loop's clock stops during suspend, so the offset is recomputed each time. */
 static msec on_loop(const struct kept_lock *kept, msec at)
 {
 	return at == MSEC_NEVER ? MSEC_NEVER : now_of(kept) + at - guardian_clock();

@@ -1,18 +1,15 @@
 /*
- * lock_remote.h - a lock that keepers give (cmd/member/lock_service.h): one holder on all hosts that ask the same ones.
+ * lock_remote.h - a lease from the lock servers (cmd/member/lock_service.h): one holder among all hosts that use them.
  */
 #ifndef GROUP_LOCK_KEPT_H
 #define GROUP_LOCK_KEPT_H
 
 #include "cmd/mosaik-group/lock_local.h"
 
-/* To be called with the lock of this host. Waits for that of the keepers, and runs the command. Returns the exit status. */
+/* Acquires the lease and runs the command. The caller must hold the host lock. Returns the exit status. */
 int lock_run_kept(struct wanted_lock *lock);
 
-/*
- * The command of an expired holder is over, although nobody can see that: an operator says so. Returns the exit status; EXIT_NO:
- * nobody has to wait for one.
- */
+/* Declares for an operator that an expired holder's command has ended. Returns the exit status; EXIT_NO: there was no wait. */
 int lock_free(const struct wanted_lock *lock);
 
 #endif

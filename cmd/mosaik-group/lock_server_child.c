@@ -17,7 +17,7 @@
 #include "cmd/options/state_directory.h"
 #include "os/host.h"
 
-static pid_t child;                  /* 0: we keep no locks */
+static pid_t child;                  /* 0: no lock server was started */
 
 struct keeping {
 	struct session session;
@@ -57,7 +57,7 @@ static void closing(void *self)
 	keeper_close(run->keeper);
 }
 
-/* Where --data says, else below the user's home. Several on one host have a port each. */
+/* Returns --data, or a directory below the user's home. The bind address separates several servers on one host. */
 static const char *data_of(const struct wanted_lock *lock, char path[STATE_PATH_SIZE])
 {
 	char name[80];
@@ -91,7 +91,7 @@ _Noreturn static void keep(const struct wanted_lock *lock, int ready)
 	exit(session_run(&run.session));
 }
 
-/* Others are named with their ports, and so are we. */
+/* The child now has our port. Binds the client to a free port, and names the child as its peer if -p is absent. */
 static void ask_from_elsewhere(struct wanted_lock *lock)
 {
 	static char own_bind[ADDRESS_TEXT_SIZE + 8], own_peer[ADDRESS_TEXT_SIZE + 16], *peers[] = {own_peer};
@@ -125,7 +125,7 @@ void lock_keeper_start(struct wanted_lock *lock)
 	close(ready[1]);
 	if (read(ready[0], &byte, 1) != 1) {
 		waitpid(child, &status, 0);
-		exit(WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_SYSTEM);   /* it has said why */
+		exit(WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_SYSTEM);   /* the child has printed the error */
 	}
 	close(ready[0]);
 	ask_from_elsewhere(lock);

@@ -1,16 +1,12 @@
 /*
- * lock_server_child.h - a locker that others know by its port, and that says how many of them there are (--expect), keeps the locks of
- * its network for as long as it runs.
+ * lock_server_child.h - a lock client with a fixed port and --expect also runs a lock server, as a child process.
  */
 #ifndef GROUP_LOCK_KEEPER_H
 #define GROUP_LOCK_KEEPER_H
 
 #include "cmd/mosaik-group/lock_local.h"
 
-/*
- * Starts a process that keeps locks at our port, if we are such a locker. We then ask it like the others, from another port. Ends the
- * process if it cannot be started.
- */
+/* Starts the server on our port if both options are set; the client then uses another port. Exits on failure. */
 void lock_keeper_start(struct wanted_lock *lock);
 void lock_keeper_stop(void);         /* waits until its port is free */
 

@@ -22,7 +22,7 @@
 #define INTRODUCTION 1500        /* msec */
 #define OWN_ADDRESSES_MAX 64
 
-/* ---- whom to ask ---- */
+/* ---- remembered servers ---- */
 
 static void add(struct texts *texts, const char *text)
 {
@@ -97,7 +97,7 @@ static bool is_permanent(const char *token, const struct client_status *status)
 	return false;
 }
 
-/* Written completely or not at all: others may read it at any time, or write it, too. */
+/* Replaces the file atomically, because other processes may read or write it at any time. */
 static void write_remembered(const struct common *common, const struct texts *servers)
 {
 	int folder = common->no_local ? -1 : local_folder(&common->network), fd = -1;
@@ -177,7 +177,7 @@ static bool is_in_rendezvous(const struct id *peer, const struct dial *local, si
 	return false;
 }
 
-/* A node of this host may list a relay or have a --name, so the rendezvous has the last word. */
+/* A local node may list a relay or have a --name, so the local rendezvous directory decides. */
 static bool has_other_hosts(const struct common *common, const struct catalog *catalog)
 {
 	struct dial *local = NULL;
@@ -210,7 +210,7 @@ static enum keepers_found read_catalog(const struct common *common, const struct
 	return has_other_hosts(common, catalog) ? KEEPERS_NONE_FOR_HOSTS : KEEPERS_NONE;
 }
 
-/* Asks the nodes of this host, its service, and the nodes that --discover finds. */
+/* Queries the nodes of this host, its service, and the nodes that --discover finds. */
 static enum keepers_found ask_catalog(const struct common *common, struct texts *out)
 {
 	struct guest guest = {.common = *common, .is_silent = true};
@@ -223,7 +223,7 @@ static enum keepers_found ask_catalog(const struct common *common, struct texts 
 	if (!has_service && !has_nodes && common->ways == 0)
 		return KEEPERS_NONE;
 	guest_open(&guest);
-	/* A note in the DHT outlives its node, but an answer on the LAN does not. */
+	/* A DHT record outlives its node, but an mDNS answer does not. */
 	if (guest_ask(&guest))
 		found = read_catalog(common, guest_catalog(&guest), out);
 	else if (has_service || guest.over == EXIT_DEADLINE || (common->ways == DISCOVER_MDNS && !guest.nobody))
@@ -249,7 +249,7 @@ enum keepers_found keepers_find(struct common *common, struct texts *found)
 	return outcome;
 }
 
-/* ---- introducing them ---- */
+/* ---- introducing servers to each other ---- */
 
 struct introduction {
 	struct session session;
@@ -293,10 +293,10 @@ void keepers_introduce(const struct common *common, int *signalled)
 	ours.timeout = INTRODUCTION;
 	ours.stats = MSEC_NEVER;
 	if (keeper_has_port(common))
-		ours.bind_text = NULL;       /* we have that port already */
+		ours.bind_text = NULL;       /* the port is already in use by us */
 	ours.ways = 0;                       /* only the named servers are introduced */
-	ours.identity_path = NULL;           /* whoever has that key goes on */
-	ours.network_is_word = false;        /* that is no news for who asks for a lock */
+	ours.identity_path = NULL;           /* the lock client is still using that key */
+	ours.network_is_word = false;        /* do not repeat the warning about a weak network secret */
 	session_open(&introduction.session,
 		&(struct session_options){.common = &ours, .program = &program, .self = &introduction});
 	(void)session_run(&introduction.session);

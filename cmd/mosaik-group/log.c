@@ -1,11 +1,9 @@
 /*
- * log.c - prints what a group has committed, as one member tells it: everything, or from an index on; with --follow
- * also what is committed later. If the member goes away, the next one is asked for what comes after the last printed
- * record.
+ * log.c - prints the committed log of a group as one member reports it, in full or from an index. --follow also prints later
+ * commits. If the member fails, reading resumes at another member after the last printed record.
  *
- * A strong read first finds out how far "everything" goes, because a member that has just come back knows less than
- * is committed. --local trusts the member instead. --follow needs no such read, since whatever is missing comes
- * later.
+ * A linearizable read first determines the end of the log, because a member that has just restarted lags behind the commit
+ * index. --local trusts the member instead. --follow needs no such read, since missing records arrive later.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,7 +15,7 @@
 #include "cmd/options/printed.h"
 #include "os/stdio.h"
 
-#define PRINT_AHEAD (256u * 1024)   /* bytes that may wait for stdout */
+#define PRINT_AHEAD (256u * 1024)   /* bytes that may be buffered for stdout */
 
 struct log_reading {
 	const struct group_settings *settings;
@@ -30,10 +28,10 @@ struct log_reading {
 
 static void on_output(void *self)
 {
-	(void)self;   /* it ends remote_wait */
+	(void)self;   /* only wakes remote_wait */
 }
 
-/* Finds out what the last index to print is. Returns the exit status. */
+/* Determines the last index to print. Returns the exit status. */
 static int find_end(struct log_reading *reading, struct remote *remote)
 {
 	struct client_fact answer;
@@ -65,7 +63,7 @@ static int hear_record(struct log_reading *reading, const struct client_fact *fa
 	return EXIT_YES;
 }
 
-/* The members have replaced the first commands by a snapshot. Without --from, the log begins after them. Returns the exit status. */
+/* The first commands were compacted into a snapshot. Without --from, the log starts after them. Returns the exit status. */
 static int hear_gap(struct log_reading *reading, uint64_t position)
 {
 	if (reading->settings->from > 0 || reading->printed > 0) {
@@ -78,7 +76,7 @@ static int hear_gap(struct log_reading *reading, uint64_t position)
 	return EXIT_YES;
 }
 
-/* All members were restarted in memory, or from an older copy. Returns the exit status. */
+/* All members restarted without their data, or from an older copy. Returns the exit status. */
 static int hear_another(struct log_reading *reading, uint64_t position)
 {
 	if (!reading->settings->follow) {
@@ -102,7 +100,7 @@ static int hear(struct log_reading *reading, struct remote *remote, const struct
 	return fact->position >= reading->next ? hear_gap(reading, fact->position) : hear_another(reading, fact->position);
 }
 
-/* Prints record after record, no faster than stdout takes them. Returns the exit status. */
+/* Prints the records, with backpressure from stdout. Returns the exit status. */
 static int print_log(struct log_reading *reading, struct remote *remote)
 {
 	struct client_fact fact;

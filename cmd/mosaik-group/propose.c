@@ -1,14 +1,13 @@
 /*
- * propose.c - proposes commands to a group from outside: a single one, or one per record of stdin, in order.
+ * propose.c - proposes commands to a group as a client: a single one, or one per record of stdin, in order.
  *
- * Indices are printed in the order of the commands. Many commands are under way at a time, and each is kept until it
- * is answered. If one certainly failed, nothing after it is sent: a later command must not be in the log where an
- * earlier one is missing. If all commands under way after it failed as well, they are proposed again, in order, for
- * as long as -w allows. Otherwise the program ends and reports the outcome. If nobody reads the indices, no more of
- * stdin is read until somebody does.
+ * Indices are printed in command order. Commands are pipelined, and each is buffered until it is confirmed. After a definite
+ * failure, no later command is sent, because the log must not contain a later command without an earlier one. If all later
+ * commands in flight failed as well, they are retried in order for as long as -w allows. Otherwise the program reports the
+ * outcome and exits. A blocked stdout stops the reading of stdin (backpressure).
  *
- * A command that the members' CMD refuses is in the log all the same. Its index is printed, the others go on, and the
- * exit status reports it at the end.
+ * A command that the members' CMD refuses is still in the log. Its index is printed, later commands continue, and the exit
+ * status reports the refusal.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -25,12 +24,11 @@
 #include "cmd/options/printed.h"
 #include "os/stdio.h"
 
-#define PENDING_MAX (64u * 1024)   /* bytes of indices waiting for stdout above which nothing more is proposed */
+#define PENDING_MAX (64u * 1024)   /* bytes buffered for stdout above which proposing pauses */
 
-/* A command that is not confirmed yet. */
 struct kept {
 	struct list place;
-	uint64_t number;               /* of the record, from 1 on */
+	uint64_t number;               /* of the record, starting at 1 */
 	uint64_t ticket;               /* 0: not sent yet, or it failed */
 	size_t size;
 	uint8_t command[];
@@ -42,23 +40,23 @@ struct propose {
 	bool is_text;                  /* a single command from the command line; otherwise stdin */
 	struct output *output;
 	struct feed *feed;             /* NULL: no more records */
-	struct list kept;              /* in the order of the commands */
-	struct list *unsent;           /* the first that is not under way; the list's head: none */
+	struct list kept;              /* in command order */
+	struct list *unsent;           /* the first that is not in flight; the list's head: none */
 	uint64_t records;
 	size_t under_way;
 	uint64_t confirmed;            /* the highest record number that was confirmed */
-	bool failed;                   /* one of the commands under way has failed */
-	enum error reason;             /* of the first that failed, or of one whose outcome is unknown */
+	bool failed;                   /* a command in flight has failed */
+	enum error reason;             /* of the first failure, or of a command whose outcome is unknown */
 	int status;                    /* of reading stdin */
 	bool is_refused;               /* CMD refused at least one command */
 };
 
 static void on_output(void *self)
 {
-	(void)self;   /* it ends remote_wait */
+	(void)self;   /* only wakes remote_wait */
 }
 
-/* ---- what is kept ---- */
+/* ---- unconfirmed commands ---- */
 
 static void keep(struct propose *propose, struct bytes data)
 {
@@ -87,7 +85,7 @@ static void drop(struct kept *kept)
 	memory_free(kept);
 }
 
-/* The search is short: answers come in the order of the commands, or nearly so. */
+/* The search is short, because replies arrive almost in command order. */
 static struct kept *find(struct propose *propose, uint64_t ticket)
 {
 	LIST_EACH (place, &propose->kept)
@@ -98,7 +96,7 @@ static struct kept *find(struct propose *propose, uint64_t ticket)
 
 /* ---- commands ---- */
 
-/* Returns false if too much is under way; try again after an answer. */
+/* Returns false if too much is in flight; retry after a reply. */
 static bool send_next(struct propose *propose)
 {
 	struct kept *kept = LIST_OF(propose->unsent, struct kept, place);
@@ -120,7 +118,7 @@ static void end_reading(struct propose *propose)
 	propose->feed = NULL;
 }
 
-/* Returns false if there is nothing to read now, or nothing more at all. */
+/* Returns false if no record is available now, or the input has ended. */
 static bool read_next(struct propose *propose)
 {
 	struct bytes record;
@@ -157,7 +155,7 @@ static void propose_all(struct propose *propose)
 			return;
 }
 
-/* ---- answers ---- */
+/* ---- replies ---- */
 
 static void print(const struct propose *propose, const struct client_fact *fact)
 {
@@ -214,10 +212,8 @@ static void hear(struct propose *propose, const struct client_fact *fact)
 	propose->failed = true;
 }
 
-/*
- * Everything under way was answered, and something failed. Tries again only if nothing after the first failed command was
- * confirmed: otherwise the log would not have the order of the commands. Returns the exit status; EXIT_YES: it goes on.
- */
+/* Called when nothing is in flight and a command has failed. Retries only if no command after the first failed one was
+ * confirmed, since the log would otherwise be out of order. Returns the exit status, or EXIT_YES to continue. */
 static int fail_or_retry(struct propose *propose)
 {
 	uint64_t first = LIST_OF(propose->kept.next, struct kept, place)->number;
@@ -234,7 +230,7 @@ static int fail_or_retry(struct propose *propose)
 	return status;
 }
 
-/* ---- the whole way ---- */
+/* ---- main loop ---- */
 
 static int propose_every(struct propose *propose)
 {
@@ -242,7 +238,7 @@ static int propose_every(struct propose *propose)
 	int status = EXIT_YES;
 
 	do {
-		/* When all is answered, what to do about a failure comes before the next fact: it may be the end of the link. */
+		/* Once nothing is in flight, handle a failure before the next fact, which may close the link. */
 		while (!(propose->failed && propose->under_way == 0) && remote_take(propose->remote, &fact))
 			if (fact.kind == CLIENT_RESULT)
 				hear(propose, &fact);

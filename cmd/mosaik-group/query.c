@@ -1,5 +1,5 @@
 /*
- * query.c - asks a question of the state machine that the members run as CMD, through one member.
+ * query.c - sends a query, through one member, to the state machine that the members run as CMD.
  */
 #include <stdio.h>
 #include <string.h>
@@ -30,7 +30,7 @@ static int read_question(struct remote *remote, struct buffer *question)
 	return status == FEED_BAD ? EXIT_DATA : EXIT_IO;
 }
 
-/* With -j an answer has the form that propose gives it. */
+/* With -j, the output has the same format as that of propose. */
 static void print(bool in_json, const char *name, struct bytes answer)
 {
 	struct buffer line = {0};
@@ -55,7 +55,7 @@ static int ask(struct remote *remote, const struct invocation *invocation, struc
 	struct client_fact answer;
 	enum error error;
 
-	if (question.size == 0) {   /* members would take it for a barrier and not pass it to CMD */
+	if (question.size == 0) {   /* members would treat it as a barrier and not pass it to CMD */
 		report("empty", NULL, "the query is empty");
 		return EXIT_DATA;
 	}

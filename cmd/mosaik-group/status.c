@@ -1,6 +1,6 @@
 /*
- * status.c - status, members, leader: what a member says about its group, once, or with --follow whenever it changes; and wait,
- * until there is a leader, enough members, or enough is committed. A group that does not exist yet is waited for as well.
+ * status.c - status, members and leader print a member's view of its group, once or on every change (--follow). wait blocks
+ * until there is a leader, enough members or a committed index, even if the group does not exist yet.
  */
 #include "cmd/client/status.h"
 #include "cmd/mosaik-group/subcommands.h"

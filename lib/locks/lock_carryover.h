@@ -1,5 +1,5 @@
 /*
- * lock_carryover.h - what a lock history leaves behind when it ends: commands that may still run under its locks.
+ * lock_carryover.h - the state that carries over when a lock history ends: commands that may still run under its locks.
  *
  * The next history must grant nothing until those commands have ended or their holders have renewed there (lock_server.h).
  */
@@ -13,8 +13,8 @@
 /* Zero-initialised is empty and valid. */
 struct lock_legacy {
 	bool has_holder;             /* a lock is held, an expired holder's command may run, or the history is paused */
-	uint64_t token;              /* the greatest that was granted */
-	uint64_t grace;              /* msec: the longest that is below LOCK_ENDLESS */
+	uint64_t token;              /* the highest fencing token granted */
+	uint64_t grace;              /* msec: the longest grace below LOCK_ENDLESS */
 	struct buffer endless;       /* names of the locks with an endless grace, at most LOCK_QUEUE_MAX; a CBOR sequence */
 };
 
@@ -25,10 +25,8 @@ void lock_legacy_merge(struct lock_legacy *legacy, const struct lock_legacy *oth
 /* Takes the next name from *rest, which starts as the bytes of `endless`. *name is borrowed. false: no name is left. */
 bool lock_legacy_next_endless(struct bytes *rest, struct bytes *name);
 
-/*
- * Adds what a member of the lock group has, including log entries that it has not applied. with_past: also add the finite
- * grace of every command in the log, whose owner may have asked again. Returns the position at the end of the log.
- */
+/* Adds the state of a member of the lock group, including log entries that it has not applied. with_past: also add the finite
+ * grace of every command in the log, because its owner may have retried. Returns the position at the end of the log. */
 uint64_t lock_legacy_read(struct lock_legacy *legacy, const struct group *group, bool with_past);
 
 #endif

@@ -3,10 +3,10 @@
  */
 #include "locks/lock_client.h"
 
-#define RENEW 2000               /* msec from the sending of one renewal to that of the next */
-#define ASK_AGAIN 5000           /* msec between looks of who waits: it is told when its turn comes */
-#define SOON 500   /* msec until what failed is tried again */
-#define ANSWER_WITHIN 2500       /* msec until another keeper is asked */
+#define RENEW 2000               /* msec between sending two lease renewals */
+#define ASK_AGAIN 5000           /* msec between polls while queued; a grant also wakes the client */
+#define SOON 500   /* msec before a failed request is retried */
+#define ANSWER_WITHIN 2500       /* msec before failing over to another lock server */
 #define MARGIN 500
 #define RELEASE_WITHIN 2000
 
@@ -15,7 +15,7 @@ void locker_init(struct locker *locker, msec now, const struct locker_options *o
 	*locker = (struct locker){.options = *options, .began_at = now, .token = options->token, .release_by = MSEC_NEVER};
 }
 
-/* ---- what to ask ---- */
+/* ---- requests ---- */
 
 static enum lock_verb next_verb(const struct locker *locker)
 {
@@ -26,10 +26,8 @@ static enum lock_verb next_verb(const struct locker *locker)
 	return locker->options.tries ? LOCK_TRY : LOCK_ACQUIRE;
 }
 
-/*
- * Keepers that lost their disks know no token any more, and count from what we say. So it has to be above those that were given while we
- * waited, too: it grows like the wall clock, which no holder outruns.
- */
+/* Lock servers that lost their disks continue counting from our token_min, so it must also exceed the fencing tokens granted
+ * while we waited. It therefore advances with the wall clock, which no holder's token outruns. */
 static struct lock_command next_order(struct locker *locker, msec now)
 {
 	uint64_t by_clock = locker->options.token + (uint64_t)(now - locker->began_at);
@@ -40,7 +38,7 @@ static struct lock_command next_order(struct locker *locker, msec now)
 		.grace = (uint64_t)locker->options.grace};
 
 	if (order.verb == LOCK_RELEASE)
-		order.renewals = !locker->has_run;   /* we may not even have heard of work that others have to wait for */
+		order.renewals = !locker->has_run;   /* the next holder inherits any wait, even one we never saw */
 	locker->entered = true;
 	locker->woken = false;
 	return order;
@@ -56,7 +54,7 @@ enum locker_wish locker_next(struct locker *locker, msec now, struct lock_comman
 		return LOCKER_MOVES;
 	if (locker->asks || now < locker->ask_at)
 		return LOCKER_WAITS;
-	locker->ask_at = now + SOON;   /* if it cannot be sent */
+	locker->ask_at = now + SOON;   /* in case the send fails */
 	if (locker->looks_anew) {
 		locker->looks_anew = false;
 		return LOCKER_LOOKS_ANEW;
@@ -83,7 +81,7 @@ void locker_unsent(struct locker *locker)
 	locker->asks = false;
 }
 
-/* ---- who is asked ---- */
+/* ---- choosing a server ---- */
 
 void locker_met(struct locker *locker)
 {
@@ -94,7 +92,7 @@ void locker_met(struct locker *locker)
 void locker_moved(struct locker *locker, msec now, bool is_another)
 {
 	locker->agrees = locker->asks = locker->moves = false;
-	locker->ask_at = (is_another ? now : locker->asked_at) + SOON;   /* who has waited for an answer needs no pause */
+	locker->ask_at = (is_another ? now : locker->asked_at) + SOON;   /* no extra delay after a timeout */
 	locker->looks_anew = !is_another;
 }
 
@@ -106,7 +104,7 @@ void locker_woken(struct locker *locker)
 	locker->ask_at = 0;
 }
 
-/* A standby that has no entry yet follows any other group that it hears of: it would make a majority in both. */
+/* A standby with an empty log joins any other group that it discovers, so it could count towards a majority in both. */
 static bool is_in(const struct group_member *member, size_t members, const struct id *peer)
 {
 	for (size_t i = 0; i < members; i++)
@@ -147,7 +145,7 @@ void locker_hear_group(struct locker *locker, bool agrees)
 	locker->agrees = agrees;
 	locker->moves = !agrees;
 	locker->ask_at = 0;
-	/* These keepers may have begun anew. A renewal would take the lock there before somebody whose command runs. */
+	/* This may be a new history, where a renewal could take the lock ahead of a holder whose command is running. */
 	locker->is_ours = locker->is_ours && locker->runs;
 }
 
@@ -156,7 +154,7 @@ void locker_hear_version(struct locker *locker, bool has_old_server)
 	locker->has_old_server = has_old_server;
 }
 
-/* ---- answers ---- */
+/* ---- replies ---- */
 
 static bool is_too_early(const struct locker *locker, const struct lock_standing *standing)
 {
@@ -165,7 +163,7 @@ static bool is_too_early(const struct locker *locker, const struct lock_standing
 	return !locker->has_old_server || standing->wait >= LOCK_ENDLESS;
 }
 
-/* The command of an expired holder may go on for so long. */
+/* wait: msec for which the command of an expired holder may still run. */
 static enum locker_news wait_for_work(struct locker *locker, msec now, uint64_t wait)
 {
 	bool ends = wait < LOCK_ENDLESS;
@@ -174,11 +172,11 @@ static enum locker_news wait_for_work(struct locker *locker, msec now, uint64_t 
 	return ends ? LOCKER_NO_NEWS : LOCKER_WAITS_FOR_EVER;
 }
 
-/* Only a renewal gives the right to run: the leader may have seen long ago that the lock is ours. */
+/* Only a renewal starts the lease: the leader's expiry timer for the grant may have started long ago. */
 static enum locker_news held(struct locker *locker, msec now, const struct lock_standing *standing)
 {
 	if (standing->token != locker->token)
-		locker->run_at = 0;   /* another turn: what we waited for in the last one does not count */
+		locker->run_at = 0;   /* a new grant: time waited under the previous one does not count */
 	locker->token = standing->token;
 	if (!locker->is_ours) {
 		locker->is_ours = true;
@@ -205,9 +203,9 @@ static enum locker_news lost(struct locker *locker)
 {
 	locker->is_ours = false;
 	if (!locker->runs)
-		return LOCKER_NO_NEWS;   /* expired before it ran anything: once more, at the end */
+		return LOCKER_NO_NEWS;   /* expired before the command started: queue again */
 	locker->is_lost = true;
-	locker->entered = false;         /* there is nothing to give back */
+	locker->entered = false;         /* nothing to release */
 	locker->ask_at = MSEC_NEVER;
 	return LOCKER_LOST;
 }
@@ -221,7 +219,7 @@ static enum locker_news queued(struct locker *locker, msec now)
 static enum locker_news refused(struct locker *locker, const struct lock_standing *standing)
 {
 	if (!standing->is_open)
-		return LOCKER_NO_NEWS;   /* it begins: running holders come first */
+		return LOCKER_NO_NEWS;   /* not open yet: running holders reclaim their locks first */
 	locker->is_over = true;
 	return LOCKER_REFUSED;
 }
@@ -271,6 +269,6 @@ void locker_end(struct locker *locker, msec now, bool unknown)
 	locker->runs = false;
 	locker->release_by = now + RELEASE_WITHIN;
 	locker->ask_at = 0;
-	locker->asks = false;            /* what is under way tells nothing that matters now */
+	locker->asks = false;            /* ignore the reply to the request in flight */
 	locker->is_over = unknown || !locker->entered;
 }

@@ -3,19 +3,19 @@
  */
 #include "locks/lock_clock.h"
 
-#define OPEN_AFTER 5000      /* msec that running holders have to take their locks back in a new history */
+#define OPEN_AFTER 5000      /* msec in which running holders can reclaim their locks in a new history */
 
-/* ---- holders ---- */
+/* ---- lease expiry ---- */
 
 static bool has_expired(struct lock_clock *clock, msec now, const struct lock_holding *holding)
 {
 	struct silence_holder holder = {.name = holding->name, .renewals = holding->renewals, .span = LOCK_EXPIRY};
 
-	bytes_put_be64(holder.holder.byte, holding->token);      /* another one whenever the lock is given */
+	bytes_put_be64(holder.holder.byte, holding->token);      /* the fencing token identifies the grant */
 	return silence_is_over(&clock->silence, now, &holder);
 }
 
-/* Goes on with a look until it finds somebody. */
+/* Continues the current scan up to the next expired holder. */
 static bool next_expired(struct lock_clock *clock, msec now, const struct state *state, struct lock_holding *out)
 {
 	while (silence_looks(&clock->silence, now) && (clock->silence.at = lock_state_held(state, clock->silence.at, out)) > 0)
@@ -27,8 +27,8 @@ static bool next_expired(struct lock_clock *clock, msec now, const struct state 
 
 /* ---- the start of a history, and pauses ---- */
 
-#define MARGIN 500           /* msec added to a pause, */
-#define DRIFT 500            /* and the fraction of the grace that is added for clock drift */
+#define MARGIN 500           /* msec added to a pause */
+#define DRIFT 500            /* grace / DRIFT is added for clock drift */
 
 msec lock_clock_pause(uint64_t grace)
 {
@@ -50,7 +50,7 @@ static bool must_open(struct lock_clock *clock, msec now, const struct state *st
 	return is_due && clock->open_at != MSEC_NEVER;
 }
 
-/* ---- all of it ---- */
+/* ---- interface ---- */
 
 bool lock_clock_next(struct lock_clock *clock, msec now, const struct state *state, struct lock_command *out)
 {

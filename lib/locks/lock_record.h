@@ -19,7 +19,7 @@ struct lock_record {
 	bool is_founder;             /* it bootstrapped that history */
 	bool is_named;               /* another lock server has named it as a peer */
 	bool has_left;               /* it left the group once, and never bootstraps again */
-	struct lock_legacy owed;     /* of earlier histories; the present one must still pause (has_holder) or raise its token */
+	struct lock_legacy owed;     /* from earlier histories; the current one must still pause (has_holder) or raise its token */
 };
 
 void lock_record_fini(struct lock_record *record);   /* leaves it empty and valid */

@@ -9,9 +9,8 @@
 #include "locks/lock_record.h"
 
 /*
- * Plans the recovery of a server that is not running. image: what its store holds, which may be nothing. seed: random.
- * Changes *record, and returns the request that replaces the content of the store; taken by the caller. Write the record
- * first, then the request.
+ * Plans the recovery of a stopped server. image: the content of its store, which may be empty. seed: random. Updates *record,
+ * and returns a request that replaces the content of the store; the caller owns it. Write the record first, then the request.
  */
 struct persist *lock_recovery_plan(const struct image *image, uint64_t seed, struct lock_record *record);
 

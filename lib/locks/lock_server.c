@@ -27,7 +27,7 @@ static bool owes_pause(const struct lock_server *server)
 	return server->record.owed.has_holder;
 }
 
-/* A pause, or only that tokens continue above those of an earlier history. */
+/* Either a pause, or only raising the fencing token above that of an earlier history. */
 static bool owes_anything(const struct lock_server *server)
 {
 	return owes_pause(server) || server->record.owed.token > 0;
@@ -43,7 +43,7 @@ static void observe(struct lock_server *server, const struct group *group, const
 		server->known_position = role->position;
 	}
 	server->had_entries |= role->has_entries;
-	/* A history gives way only when it is frozen or has no commands. In any other state, this server has missed its end. */
+	/* A history is dissolved only when frozen or empty. In any other state, this server has missed its end. */
 	server->is_complete = role->is_online && role->position == server->known_position &&
 		(role->is_frozen || role->position == 0);
 }
@@ -94,7 +94,7 @@ static bool has_holder_up_to(const struct group *group, uint64_t token)
 	return false;
 }
 
-/* A holder of the present history may not have started its command yet. Only a pause makes it ask for a new token. */
+/* A holder in the current history may not have started its command yet. Only a pause forces it to get a new token. */
 static void settle_token(struct lock_server *server, msec now, const struct group *group)
 {
 	struct lock_legacy *owed = &server->record.owed;
@@ -125,7 +125,7 @@ static msec pause_due_at(const struct lock_server *server, const struct group *g
 	return may_propose && (!owes_pause(server) || all_are_capable(group)) ? server->propose_at : MSEC_NEVER;
 }
 
-/* Takes and releases the lock with the empty name, which no client uses. Older versions know both commands. */
+/* Acquires and releases the lock with the empty name, which no client uses. Older versions support both commands. */
 static void propose_token(struct lock_server *server, msec now, struct group *group, uint64_t token)
 {
 	propose(server, now, group, &(struct lock_command){.verb = LOCK_RENEW, .token_min = token});
@@ -262,7 +262,7 @@ void lock_server_attach(struct lock_server *server, msec now, struct group *grou
 	server->pause_first = server->pause_last = 0;
 	server->is_complete = server->has_raised_token = false;
 	server->safe_at = now + lock_clock_pause(server->record.owed.grace);
-	/* A crash can leave the record and the log in different histories. The log then says nothing about the recorded one. */
+	/* A crash can leave the record and the log in different histories. The log then has no data on the recorded one. */
 	server->had_entries = !id_is_zero(&server->record.lineage) && !id_equal(&role.lineage, &server->record.lineage);
 	if (!id_is_zero(&role.lineage) && !id_equal(&role.lineage, &server->record.lineage))
 		change_history(server, now, group, &role.lineage);

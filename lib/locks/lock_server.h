@@ -1,20 +1,20 @@
 /*
- * lock_server.h - what a lock server decides beyond being a member of the lock group: whether it keeps its vote when it
- * stops, and when its history must pause. While it leads, it also runs the clock of the locks (lock_clock.h).
+ * lock_server.h - the logic of a lock server on top of its membership in the lock group: whether it keeps its vote when it
+ * stops, and when its history must pause. The leader also runs the lease timers (lock_clock.h).
  *
- * A server is permanent if it bootstrapped its present history, or if another lock server has named it as a peer. Any
- * other server is a visitor: it has PREFER_RELUCTANT, and it leaves the group when it stops.
+ * A server is permanent if it bootstrapped its present history, or if another lock server has named it as a peer. Any other
+ * server is a visitor: it has PREFER_RELUCTANT, and it leaves the group when it stops.
  *
- * A server that moves to another history owes a pause, unless it knows that the old history had no holder. Until the pause
- * is committed, the server is an observer: it refuses the commands of lock clients, and they do not count it
- * (locker_trusts). A client trusts a history only if most of its named servers are in it. So before a client can trust the
- * new history, a server that made it trust the old one has paused the new one. If older members prevent the pause, the
- * server stays an observer for as long as the pause would have lasted. Where no pause is committed, the server raises
- * the new history's fencing token to that of the old one instead, and is an observer until then. If the new history then has
- * a holder with a lower token, the server owes a pause after all.
+ * A server that moves to another history owes a pause, unless the old history certainly had no holder. Until the pause is
+ * committed, the server is an observer: it refuses the commands of lock clients, and they do not count it (lock_client_trusts).
+ * A client trusts a history only if most of its named servers are in it. So before a client can trust the new history, a server
+ * that made it trust the old one has paused the new one. If older members prevent the pause, the server stays an observer for
+ * as long as the pause would have lasted. Where no pause is committed, the server raises the new history's fencing token to
+ * that of the old one instead, and is an observer until then. If the new history then has a holder with a lower token, the
+ * server owes a pause after all.
  *
  *     lock_server_init, lock_server_prepare, group_new, lock_server_attach
- *     each turn:  lock_server_hear for each fact of the group; lock_server_turn; store the record if it has changed
+ *     each turn:  lock_server_on_fact for each fact of the group; lock_server_turn; store the record if it has changed
  */
 #ifndef COLLECTIONS_LOCK_SERVER_H
 #define COLLECTIONS_LOCK_SERVER_H
@@ -26,8 +26,8 @@
 #define LOCK_SERVER_LEAVE_MAX 3000               /* msec that a stopping visitor waits for its removal */
 
 struct lock_server {
-	struct lock_record record;       /* the owner reads it, */
-	bool is_changed;                 /* and clears this when it has stored the record */
+	struct lock_record record;       /* readable */
+	bool is_changed;                 /* the owner clears this after storing the record */
 	struct lock_clock clock;
 	struct lock_legacy known;        /* of the present history, at known_position */
 	uint64_t known_position;
@@ -36,14 +36,14 @@ struct lock_server {
 	msec safe_at;                    /* when the commands of record.owed have ended without a pause */
 	msec propose_at;                 /* earliest time for the next attempt to pause */
 	uint64_t ticket;                 /* the last one used */
-	uint64_t pause_first, pause_last;   /* tickets of the attempt that is under way; 0: none */
-	uint64_t pause_committed;        /* how many of them are */
+	uint64_t pause_first, pause_last;   /* tickets of the attempt in flight; 0: none */
+	uint64_t pause_committed;        /* how many of them are committed */
 	bool has_raised_token;           /* that attempt is committed, and was for the token only */
 	bool is_leaving;
 	msec leave_by;
 };
 
-/* record: what was stored, or a zeroed one with `peer`; taken. */
+/* record: the stored record, or a zeroed one with `peer` set. Takes ownership. */
 void lock_server_init(struct lock_server *server, struct lock_record *record);
 void lock_server_fini(struct lock_server *server);
 void lock_server_prepare(const struct lock_server *server, enum preference *preference, bool *join_only);   /* for group_new */
@@ -55,16 +55,14 @@ void lock_server_named(struct lock_server *server);   /* by another lock server 
 
 /* Returns true if the fact is the result of one of the server's proposals. */
 bool lock_server_hear(struct lock_server *server, msec now, const struct group_fact *fact);
-/* Returns true if it called a verb of the group, which then needs a turn. */
+/* Returns true if it acted on the group, which then needs a turn. */
 bool lock_server_turn(struct lock_server *server, msec now, struct group *group);
 msec lock_server_deadline(const struct lock_server *server, const struct group *group);
 
-/*
- * The server stops cleanly. Returns true if it leaves the group first: the owner then goes on until GROUP_LEFT or
- * leave_by. A visitor keeps its vote while any member has an older version, which cannot report the peers that it names.
- */
+/* Begins a graceful stop. Returns true if the server leaves the group first: the owner then runs until GROUP_LEFT or leave_by.
+ * A visitor keeps its vote while any member has an older version, which cannot report the peers that it names. */
 bool lock_server_stop(struct lock_server *server, msec now, struct group *group);
-/* Leaves the group on an operator's order, permanent or not. The owner goes on as after lock_server_stop. */
+/* Leaves the group at an operator's request, even if permanent. The owner continues as after lock_server_stop. */
 void lock_server_retire(struct lock_server *server, msec now, struct group *group);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * dht_world.c - see dht_world.h. Nodes have addresses from 198.18.0.1 on; liars name hosts in 203.0.113.0/24.
+ * dht_world.c - see dht_world.h. Nodes have addresses from 198.18.0.1 on; lying nodes return hosts in 203.0.113.0/24.
  */
 #include "tests/sim/dht_world.h"
 
@@ -9,8 +9,8 @@
 #include "base/memory.h"
 #include "dht/bencode.h"
 
-#define KNOWN 32    /* nodes that a node knows: the nearest, and as many others */
-#define NAMED 8     /* in an answer */
+#define KNOWN 32    /* size of a routing table: half nearest nodes, half random ones */
+#define NAMED 8     /* nodes in a response */
 #define ITEMS_MAX 64
 #define FLYING_MAX 4096
 #define LATENCY 80  /* msec, at most */
@@ -58,7 +58,7 @@ static int compare_distance(const struct krpc_id *to, const struct krpc_id *a, c
 	return 0;
 }
 
-/* Fills in the `count` nodes nearest to the target that `who` knows; NULL: of all. Returns how many these are. */
+/* Finds up to `count` nodes nearest to the target in the table of `from`, or among all if NULL. Returns how many. */
 static size_t find_nearest(const struct dht_world *world, const struct krpc_id *target, const struct sim_node *who, size_t *out,
 	size_t count)
 {
@@ -168,7 +168,7 @@ static void put_peer(uint8_t *at, const struct address *address)
 	at[5] = (uint8_t)address->port;
 }
 
-/* Liars name the same few hosts, each time under an id that is next to the target. */
+/* Lying nodes return the same few hosts, each time under an id adjacent to the target. */
 static void put_nodes(struct dht_world *world, const struct sim_node *node, const struct krpc_id *target, struct buffer *out)
 {
 	size_t near[NAMED], count = find_nearest(world, target, node, near, NAMED);
@@ -199,7 +199,7 @@ static struct stored *find_item(struct sim_node *node, const struct krpc_id *pla
 	return NULL;
 }
 
-/* Returns whether the item is there from now on. */
+/* Returns whether the item was stored. */
 static bool store(struct sim_node *node, struct bytes arguments)
 {
 	struct bytes key = string_of(arguments, "k"), salt = string_of(arguments, "salt"),

@@ -1,5 +1,5 @@
 /*
- * dht_world.h - a DHT in simulated time, for its clients: honest nodes that know those near them and some others, dead ones, liars, lost packets.
+ * dht_world.h - a DHT in simulated time for testing its clients, with honest, dead and lying nodes and packet loss.
  */
 #ifndef SIM_DHT_WORLD_H
 #define SIM_DHT_WORLD_H
@@ -10,7 +10,7 @@
 #define DHT_WORLD_NODES_MAX 256
 #define DHT_WORLD_CLIENTS_MAX 16
 
-/* Whoever asks. All functions are called with self. */
+/* A client under test. Every callback receives `self`. */
 struct dht_world_client {
 	struct address at;
 	void *self;
@@ -25,8 +25,8 @@ struct dht_world;
 struct dht_world_options {
 	uint64_t seed;
 	size_t nodes;
-	unsigned dead;               /* percent of them, though others name them */
-	unsigned lying;              /* percent of them: name hosts that are none, near to whatever is asked for */
+	unsigned dead;               /* percent of the nodes; they stay in routing tables */
+	unsigned lying;              /* percent of the nodes; they return nonexistent hosts near any target */
 	unsigned loss;               /* percent of the packets */
 };
 
@@ -38,7 +38,7 @@ void dht_world_add(struct dht_world *world, const struct dht_world_client *clien
 void dht_world_remove(struct dht_world *world, const void *self);
 void dht_world_run(struct dht_world *world, msec until);
 msec dht_world_now(const struct dht_world *world);
-size_t dht_world_packets(const struct dht_world *world);   /* from clients, so far */
-size_t dht_world_stray(const struct dht_world *world);     /* of these, to addresses where no node ever was */
+size_t dht_world_packets(const struct dht_world *world);   /* sent by clients so far */
+size_t dht_world_stray(const struct dht_world *world);     /* those sent to addresses that never had a node */
 
 #endif

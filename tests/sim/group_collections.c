@@ -1,6 +1,6 @@
 /*
- * group_collections.c - what only groups have that replicate a collection: members of an older release, which know neither transactions
- * nor holds and are updated one by one, and entries that time ends.
+ * group_collections.c - simulation specific to groups that replicate a collection: rolling upgrades of older members, which
+ * support neither transactions nor leases, and the expiry of entries.
  */
 #include "tests/sim/group_sim.h"
 
@@ -8,9 +8,9 @@
 #include "tests/sim/work/states.h"
 #include "wire/skill.h"
 
-#define TEMPORARY_WITHIN 20000000      /* usec: what is held and not renewed, or has a time to live, is gone by then */
+#define TEMPORARY_WITHIN 20000000      /* usec in which every unrenewed lease and every entry with a TTL expires */
 
-/* ---- releases ---- */
+/* ---- versions ---- */
 
 struct state world_state(struct world *world, size_t place)
 {
@@ -31,7 +31,7 @@ void release_begin(struct world *world, size_t place)
 	member->is_excluded = false;
 }
 
-/* Who is down may come back as it was. A client of an older member asks for nothing new, either. */
+/* A member that is down may return with its old version. Clients of an older member use no new features either. */
 void release_tell(struct world *world)
 {
 	world->has_older = false;
@@ -54,7 +54,7 @@ void release_upgrade_excluded(struct world *world)
 	}
 }
 
-/* ---- time ---- */
+/* ---- expiry ---- */
 
 void world_outlast_holds(struct world *world)
 {

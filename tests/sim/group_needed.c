@@ -1,4 +1,6 @@
-/* group_needed.c - whom a group cannot do without, so that no fault may destroy that one; see group_sim.h. */
+/*
+ * group_needed.c - finds the members that a quorum depends on, which no fault may destroy; see group_sim.h.
+ */
 #include "tests/sim/group_sim.h"
 
 static bool is_intact(const struct world *world, const struct member *voter, size_t but)
@@ -51,10 +53,8 @@ static bool disk_survives(const struct world *world, const struct disk *disk, si
 	return true;
 }
 
-/*
- * Where two copies are wanted, a lone voter takes any standby for its second, and then cannot do without it. It does so also in
- * the moment between the death of that one and the time when its silence tells.
- */
+/* If two copies are required, a sole voter promotes any standby and then depends on it. This can happen even after the standby
+ * has died, until the failure is detected. */
 static bool survives_its_next(const struct world *world, const struct configuration *configuration, size_t place)
 {
 	return world_survives(world, configuration, place) &&

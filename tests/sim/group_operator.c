@@ -6,7 +6,7 @@
 #include "groups/recovery.h"
 
 #define MISTAKES_MAX 10
-#define PATIENCE 12000000 /* usec until the operator concludes that waiting does not help */
+#define PATIENCE 12000000 /* usec without progress before the operator intervenes */
 
 void operator_init(struct group_operator *self, struct world *world)
 {
@@ -59,7 +59,7 @@ static void recover(struct group_operator *self, size_t place)
 	struct image image;
 
 	oracle_damaged(world->oracle, place);
-	/* The oracle can follow a fork only from what the parent has applied. Losing the rest is like losing the write-ahead log. */
+	/* The oracle can follow a fork only from the parent's applied prefix. Dropping the rest is like losing the WAL. */
 	disk_truncate(&world->place[place].disk, oracle_applied_prefix(world->oracle, place) + 1);
 	if (!disk_image(&world->place[place].disk, &image))
 		return;
@@ -76,7 +76,7 @@ static void recover(struct group_operator *self, size_t place)
 	image_fini(&image);
 }
 
-/* Orders that one of the histories be discarded which this member sees in a conflict. Returns the outcome. */
+/* Makes this member discard one of its conflicting histories. Returns the outcome. */
 static enum error discard(struct group_operator *self, size_t place, const struct id *lineage)
 {
 	struct world *world = self->world;
@@ -99,7 +99,7 @@ static size_t histories_at(const struct group_operator *self, size_t place, stru
 
 /* ---- mistakes ---- */
 
-/* A host is set up without its peers, takes writes, and meets the others at the next mend. */
+/* A host starts without its peers, accepts writes, and meets the others when the partition heals. */
 static void start_alone(struct group_operator *self, size_t place)
 {
 	self->world->saw[SAW_STARTED_ALONE]++;
@@ -108,7 +108,7 @@ static void start_alone(struct group_operator *self, size_t place)
 	start(self->world, place);
 }
 
-/* After a power loss, any number of hosts come back with empty disks, and before the others. */
+/* After a power loss, any number of hosts restart with empty disks, before they can reach the others. */
 static void replace_disks(struct group_operator *self, size_t survivor)
 {
 	uint64_t emptied = rng_next(&self->rng) & ~(UINT64_C(1) << survivor);
@@ -189,7 +189,7 @@ static void upgrade_all(struct world *world)
 		world->place[place].is_excluded = true;
 }
 
-/* Keeps to one order until that history is gone or the order is refused. */
+/* Repeats the same discard until that history is gone or the request is refused. */
 static void resolve(struct group_operator *self)
 {
 	struct profile history[GROUP_HISTORIES_MAX];

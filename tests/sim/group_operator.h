@@ -1,7 +1,7 @@
 /*
- * group_operator.h - an operator of the simulated group: the mistakes that one makes, and the repairs that the manual describes.
+ * group_operator.h - an operator of the simulated group, who makes mistakes and applies the repairs from the manual.
  *
- * Unlike the other faults, a mistake may destroy a quorum. group_oracle_archive.c has what must hold nevertheless.
+ * Unlike the other faults, a mistake may destroy a quorum. group_oracle_archive.c checks the invariants that must still hold.
  */
 #ifndef TESTS_SIM_GROUP_OPERATOR_H
 #define TESTS_SIM_GROUP_OPERATOR_H
@@ -21,9 +21,9 @@ struct group_operator {
 
 void operator_init(struct group_operator *self, struct world *world);
 void operator_fini(struct group_operator *self);
-/* May make one mistake, if the world has `mistakes`, or may give an order to discard a history. Returns whether it did. */
+/* May make one mistake, if the world has `mistakes`, or may discard a history. Returns whether it acted. */
 bool operator_act(struct group_operator *self);
-/* To be called repeatedly after the heal: upgrades members, resolves conflicts, and recovers from the loss of a quorum. */
+/* Call repeatedly after the heal: upgrades members, resolves conflicts, and recovers from quorum loss. */
 void operator_repair(struct group_operator *self);
 
 #endif

@@ -1,7 +1,7 @@
 /*
- * group_oracle_archive.c - the oracle's checks of histories that end. The numbers are those of the list in README.md.
+ * group_oracle_archive.c - the oracle's checks of histories that end. The invariant numbers are those of README.md.
  *
- * Together they say that every acknowledged write is served or is in a complete archive, unless an operator destroyed the
+ * Together they ensure that every acknowledged write is served or is in a complete archive, unless an operator destroyed the
  * disks that had it.
  */
 #include "tests/sim/group_oracle.h"
@@ -24,7 +24,7 @@ static bool is_committed(const struct history *history, const struct entry_head 
 	return head->index <= history->committed && chain_equal(&history->log[head->index - 1].chain, &head->chain);
 }
 
-/* The position of the last command up to `position` that was carried out; 0: none was. */
+/* Returns the position of the last executed command up to `position`; 0: none. */
 static uint64_t last_carried_out(const struct history *history, uint64_t position)
 {
 	position = position < history->positions ? position : history->positions;
@@ -46,7 +46,7 @@ static struct entry_head applied_end(const struct history *history, const struct
 	return (struct entry_head){.index = disk->meta.index, .position = disk->meta.position};
 }
 
-/* ---- what the operator does ---- */
+/* ---- operator actions ---- */
 
 void oracle_damaged(struct oracle *oracle, size_t place)
 {
@@ -105,7 +105,7 @@ void oracle_forked(struct oracle *oracle, const struct id *parent, const struct 
 	}
 }
 
-/* ---- what members do ---- */
+/* ---- member actions ---- */
 
 static bool append_part(void *self, struct bytes part)
 {
@@ -130,7 +130,7 @@ void oracle_archive(struct oracle *oracle, size_t place)
 	buffer_fini(&file);
 }
 
-/* I27. A member that was being filled from a snapshot had already lost its state to the leader's. */
+/* I27. A member that was installing a snapshot had already replaced its state with the leader's. */
 void oracle_erases(struct oracle *oracle, size_t place)
 {
 	const struct place *member = &oracle->world->place[place];
@@ -146,7 +146,7 @@ void oracle_erases(struct oracle *oracle, size_t place)
 			archived);
 }
 
-/* An older version has no veto, so two histories with such members may merge as they always did. */
+/* An older version has no veto, so two histories with such members may merge unconditionally. */
 static bool has_older_rival(const struct oracle *oracle, const struct history *ours)
 {
 	for (size_t i = 0; i < oracle->histories && ours->had_older; i++)
@@ -170,7 +170,7 @@ static void check_veto(struct oracle *oracle, size_t place, const struct history
 			place, own - shared);
 }
 
-/* I23: no histories give way to each other in a circle. */
+/* I23: histories never dissolve into each other in a cycle. */
 static void check_circle(struct oracle *oracle, size_t place, struct history *ours, const struct history *other)
 {
 	ours->dissolved_into = other;
@@ -180,10 +180,8 @@ static void check_circle(struct oracle *oracle, size_t place, struct history *ou
 				place);
 }
 
-/*
- * I23: unless an operator has interfered, only the weaker of two histories gives way. Ours is complete, and the other can only
- * have grown since. A member that missed the decision goes with whichever history it meets first.
- */
+/* I23: unless an operator has interfered, only the weaker of two histories is dissolved. Ours is complete, and the other can
+ * only have grown since. A member that missed the decision joins the first history that it meets. */
 static void check_order(struct oracle *oracle, size_t place, const struct history *ours, const struct group_fact *fact)
 {
 	const struct history *other = find(oracle, &fact->lineage);

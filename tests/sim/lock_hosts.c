@@ -1,8 +1,8 @@
 /*
  * lock_hosts.c - see lock_sim.h.
  *
- * A host is what mosaik-group(1) does for a lock: lock_client.h decides, and what it wishes is done as cmd/mosaik-group/lock_remote.c does it. A
- * command that ignores its TERM is killed when the grace is over. The oracle watches every command that begins.
+ * A host executes the actions of lock_client.h as cmd/mosaik-group/lock_remote.c does. A command that ignores SIGTERM is killed
+ * after its grace. The oracle checks every command that starts.
  */
 #include "tests/sim/lock_sim.h"
 
@@ -22,7 +22,7 @@ msec lock_host_clock(const struct lockers *lockers, size_t number)
 	return host->skew + (now + now / 1000 * host->pace / 1000) / 1000;
 }
 
-/* When its clock shows that, or a little earlier; then one looks again. */
+/* Returns the world time at which the host's clock shows `at`. It may be slightly early; the caller then rearms. */
 static usec when(const struct lockers *lockers, size_t number, msec at)
 {
 	msec left = at - lock_host_clock(lockers, number);
@@ -51,7 +51,7 @@ static void began(struct lockers *lockers, size_t number)
 	struct world *world = lockers->world;
 	bool is_alone = other == LOCK_NOBODY || !lockers->host[other].job.runs || lockers->host[other].lock != host->lock;
 
-	/* Its turn is one of a history that was lost, and the new one has given a greater token since: that fences it off. */
+	/* The grant is from a lost history, and the new history has since granted a higher token, which fences it off. */
 	if (host->is_forgotten && host->locker.token < lockers->token[host->lock]) {
 		world_say(world, "host %zu runs in a turn that is forgotten, lock %s", number, lock_name[host->lock]);
 		return;
@@ -118,7 +118,7 @@ void lock_host_job(struct lockers *lockers, size_t number)
 	lockers_push(lockers, lockers->world->now + 1, host->is_up ? LOCK_STEP : LOCK_BEGIN, number);
 }
 
-/* ---- the locker ---- */
+/* ---- the lock client ---- */
 
 static void arm(struct lockers *lockers, size_t number)
 {
@@ -135,7 +135,7 @@ static void arm(struct lockers *lockers, size_t number)
 	lockers_push(lockers, at, LOCK_STEP, number);
 }
 
-/* A keeper that has not failed us. LOCK_NOBODY: there is none. */
+/* Returns a reachable server that has not failed for this host, or LOCK_NONE. */
 static size_t next_keeper(struct lockers *lockers, size_t number)
 {
 	size_t count = lockers->world->options.places, first = rng_below(&lockers->rng, count);
@@ -330,7 +330,7 @@ void lock_host_kill(struct lockers *lockers, size_t number)
 	lock_host_job(lockers, number);
 }
 
-/* ---- the whole ---- */
+/* ---- lifetime ---- */
 
 struct lockers *lockers_new(struct world *world, size_t hosts)
 {

@@ -1,15 +1,15 @@
 /*
  * lock_keepers.c - see lock_sim.h.
  *
- * Questions and answers travel alone. What meets a cut comes later, or never; so does what a host had sent before it asked elsewhere.
+ * Each request and reply travels independently. A partition delays or drops it, and a request may arrive after a failover.
  */
 #include "tests/sim/lock_sim.h"
 
 #include "base/memory.h"
 #include "wire/cbor.h"
 
-#define PROMPT 200000   /* usec for a letter in quiet times: a holder has about a second for two round trips */
-#define AGAIN 300000    /* usec until a letter that met a cut is sent again */
+#define PROMPT 200000   /* usec: maximum latency in quiet periods; a holder has about a second for two round trips */
+#define AGAIN 300000    /* usec until a message blocked by a partition is retransmitted */
 
 /* ---- events ---- */
 
@@ -26,7 +26,7 @@ usec lockers_latency(struct lockers *lockers)
 	return lockers->world->now < lockers->quiet_until && latency > PROMPT ? PROMPT : latency;
 }
 
-/* ---- letters ---- */
+/* ---- messages ---- */
 
 static size_t new_letter(struct lockers *lockers)
 {
@@ -63,7 +63,7 @@ void lock_keeper_ask(struct lockers *lockers, size_t number, const struct lock_c
 	lockers_push(lockers, lockers->world->now + lockers_latency(lockers), LOCK_LETTER, at);
 }
 
-/* Whether a letter comes through now. If not, it was sent again, or is lost. */
+/* Returns whether a message is delivered now. If not, it is retransmitted or lost. */
 static bool comes_through(struct lockers *lockers, size_t at, enum lock_event event)
 {
 	struct lock_letter *letter = &lockers->letter[at];
@@ -77,7 +77,7 @@ static bool comes_through(struct lockers *lockers, size_t at, enum lock_event ev
 	return false;
 }
 
-/* A host reads in the catalog that a server is in another history. The catalog has the servers that the asked one is bonded with. */
+/* Whether the catalog shows a server in another history. The catalog lists the servers bonded with the queried one. */
 static bool is_elsewhere(const struct lockers *lockers, size_t keeper, const struct group_member *member)
 {
 	const struct world *world = lockers->world;
@@ -158,7 +158,7 @@ void lockers_event(struct lockers *lockers, const struct world_event *event)
 		host = lockers->letter[event->token].host;
 	if (kind != LOCK_LETTER && kind != LOCK_JOB && kind != LOCK_EXIT)
 		later.at = lockers->host[host].paused_until;
-	if (kind != LOCK_JOB && later.at > world->now) {     /* with its old sequence: nobody overtakes it */
+	if (kind != LOCK_JOB && later.at > world->now) {     /* keeps its sequence number, and so its order */
 		world_push(world, later);
 		return;
 	}
@@ -182,7 +182,7 @@ void lockers_event(struct lockers *lockers, const struct world_event *event)
 		lock_host_woken(lockers, host);
 		break;
 	case LOCK_CUT:
-		lockers->host[host].cut = lockers->held ? 0 : UINT64_MAX;    /* all is well again */
+		lockers->host[host].cut = lockers->held ? 0 : UINT64_MAX;    /* no cut after the heal */
 		break;
 	case LOCK_EXIT:
 		lock_servers_exit(lockers, (size_t)event->token);
@@ -190,9 +190,9 @@ void lockers_event(struct lockers *lockers, const struct world_event *event)
 	}
 }
 
-/* ---- what keepers say ---- */
+/* ---- facts from servers ---- */
 
-/* Who follows a keeper hears from it that its turn has come. */
+/* Wakes the new holder if it is subscribed at this server. */
 static void tell_turn(struct lockers *lockers, size_t keeper, struct bytes change)
 {
 	struct cbor in;

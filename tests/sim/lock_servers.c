@@ -31,7 +31,7 @@ static struct lock_record stored_record(const struct lockers *lockers, size_t pl
 	return record;
 }
 
-/* The world starts a member without asking us, so the server begins in the member's first turn. */
+/* The world has no hook for starting a member, so the server starts in the member's first turn. */
 static void begin(struct lockers *lockers, size_t place)
 {
 	struct simulated_server *server = &lockers->server[place];
@@ -123,7 +123,7 @@ msec lockers_deadline(const struct lockers *lockers, size_t keeper)
 	const struct simulated_server *server = &lockers->server[keeper];
 	msec at = server->is_running ? lock_server_deadline(&server->machine, lockers->world->place[keeper].group) : MSEC_NEVER;
 
-	return server->is_running && at == server->machine.leave_by ? MSEC_NEVER : at;   /* LOCK_EXIT comes then */
+	return server->is_running && at == server->machine.leave_by ? MSEC_NEVER : at;   /* LOCK_EXIT fires then */
 }
 
 bool lock_servers_fact(struct lockers *lockers, size_t place, const struct group_fact *fact)
@@ -208,7 +208,7 @@ msec lock_servers_recover(struct lockers *lockers, size_t place)
 	lock_record_encode(&record, &lockers->server[place].record);
 	grace = (msec)record.owed.grace;
 	lock_record_fini(&record);
-	world->starters += world->options.expect;   /* the operator's word stands for them */
+	world->starters += world->options.expect;   /* recovery overrides --expect */
 	world->saw[SAW_LOCKS_RECOVERED]++;
 	return grace;
 }

@@ -249,7 +249,7 @@ static void a_history_pauses_before_it_admits_one_with_a_holder(void **unused)
 	world_free(world);
 }
 
-/* A waiter that trusted the old history goes on asking its server, also in the instant of the move. */
+/* A waiter that trusted the old history keeps sending to its server, even while the server changes history. */
 static void no_command_of_a_client_overtakes_the_pause(void **unused)
 {
 	struct lock_command acquire = {.verb = LOCK_ACQUIRE,

@@ -1,14 +1,14 @@
 /*
- * lock_swarm.c - one seed of lockers and keepers, see lock_sim.h.
+ * lock_swarm.c - runs one seed of the lock simulation; see lock_sim.h.
  *
- *     safety     keepers and hosts are cut off, stopped, killed and begun again, while many want few locks
- *     heal       all of that ends
- *     liveness   everybody who wants a lock gets it, and the turn never stands still for longer than the last holder may need
- *     departure  the visitors stop cleanly and one named server is retired; locks are still granted without them
+ *     safety     servers and hosts are partitioned, paused, killed and restarted while many clients contend for few locks
+ *     heal       all faults end
+ *     liveness   every client gets its lock, and grants never stall for longer than the last holder may need
+ *     departure  the visitors stop gracefully and one named server is retired; locks are still granted without them
  *
- * Always: no command begins while another one runs under the same lock, and each gets a greater token than the last. When the keepers lose
- * their disks, commands whose lockers could not tell them in time are excused, as the manual says. After `recover`, only
- * commands with a longer grace than the survivor knew are excused.
+ * Invariants: no command starts while another runs under the same lock, and fencing tokens strictly increase. When the servers
+ * lose their disks, commands whose clients could not renew in time are exempt, as the manual states. After `recover`, only
+ * commands with a longer grace than the survivor had recorded are exempt.
  */
 #include "tests/sim/lock_sim.h"
 
@@ -19,12 +19,12 @@
 
 #define SAFETY_MAX 400000000         /* usec */
 #define LIVENESS_MAX 3000000000
-#define WITHOUT_TURN 20000000        /* usec besides a grace: an expiry, an election and the margins */
-#define TAKEN_BACK_WITHIN 12000000   /* usec after the keepers forgot all: then their faults go on */
+#define WITHOUT_TURN 20000000        /* usec on top of the grace: an expiry, an election and the margins */
+#define TAKEN_BACK_WITHIN 12000000   /* usec without faults after all servers lost their state */
 #define JOINED_WITHIN 5000000        /* usec without faults in which servers find the history of a survivor */
 #define SETTLED_WITHIN 15000000      /* usec in which the leader adjusts the voters */
 #define RECOVERIES_MAX 4
-#define KILLED_MAX 20                /* lockers: each one that waited costs an expiry */
+#define KILLED_MAX 20                /* clients; each killed waiter costs a lease expiry */
 
 enum lock_fault {
 	LOCK_FAULT_APART,
@@ -63,7 +63,7 @@ struct lock_swarm {
 	bool on[LOCK_FAULTS];
 	usec fault_mean, destroyed_at;
 	size_t killed;
-	size_t survivor;                 /* LOCK_NOBODY, or the server that was recovered; the others are down and may come back */
+	size_t survivor;                 /* LOCK_NONE, or the recovered server; the others are down and may return */
 };
 
 static uint64_t draw(struct lock_swarm *swarm, uint64_t below)
@@ -86,7 +86,7 @@ static size_t draw_keepers(struct rng *shape, struct world_options *options)
 	size_t named = has_visitors && group_chance(shape, 40) ? 1 : sizes[rng_below(shape, sizeof sizes)];
 
 	options->places = named + (has_visitors ? 2 + rng_below(shape, 3) : 0);
-	/* Those that do not name each other begin alone. */
+	/* Servers that do not name each other bootstrap alone. */
 	options->expect = group_chance(shape, 30) ? 1 : (uint8_t)((named - 1) / 2 + 1);
 	for (size_t i = 0; i < options->places; i++) {
 		options->durable[i] = durable;
@@ -107,7 +107,7 @@ static size_t draw_keepers(struct rng *shape, struct world_options *options)
 static void draw_lockers(struct rng *shape, struct lock_swarm *swarm)
 {
 	struct lockers *lockers;
-	bool clocks = !swarm->on[LOCK_FAULT_FORGET] && !swarm->on[LOCK_FAULT_RECOVER];   /* then tokens have nothing but those */
+	bool clocks = !swarm->on[LOCK_FAULT_FORGET] && !swarm->on[LOCK_FAULT_RECOVER];   /* tokens need exact clocks then */
 
 	lockers = lockers_new(swarm->world, 2 + rng_below(shape, group_chance(shape, 30) ? LOCK_HOSTS_MAX - 2 : 30));
 	lockers->locks = 1 + rng_below(shape, LOCKS_MAX);
@@ -142,14 +142,14 @@ static void open_world(struct lock_swarm *swarm, uint64_t seed, const struct gro
 		swarm->world->place[i].rate = 999500 + rng_below(&shape, 1001);
 	draw_lockers(&shape, swarm);
 	swarm->lockers->named = named;
-	/* Visitors name the first server. The others name each other unless they begin alone. */
+	/* Visitors name the first server. The others name each other unless they bootstrap alone. */
 	for (size_t i = 0; i < options.places; i++)
 		swarm->lockers->server[i].names = i >= named || options.expect == 1
 			? i >= named
 			: ((UINT64_C(1) << named) - 1) & ~(UINT64_C(1) << i);
 }
 
-/* ---- faults of keepers ---- */
+/* ---- server faults ---- */
 
 static void isolate(struct lock_swarm *swarm, size_t keeper)
 {
@@ -159,7 +159,7 @@ static void isolate(struct lock_swarm *swarm, size_t keeper)
 	}
 }
 
-/* Until keepers have met, a majority of them may rest on the memory of one: without it, that one makes another majority. */
+/* Until the histories have merged, a majority may depend on one server's state. Wiped, that server could form a second one. */
 static bool have_one_history(const struct lock_swarm *swarm)
 {
 	size_t seen = SIZE_MAX;
@@ -174,12 +174,12 @@ static bool have_one_history(const struct lock_swarm *swarm)
 	return true;
 }
 
-/* Whether what this keeper promised may be forgotten now; the others must have had time to notice the last one. */
+/* Returns whether this server may lose its state now. The others need time to detect the previous loss. */
 static bool may_destroy(const struct lock_swarm *swarm, size_t keeper)
 {
 	const struct world *world = swarm->world;
 
-	/* If the only named server forgets, all named servers do. forget_all has the rules for that. */
+	/* Wiping the only named server wipes all named servers, which forget_all handles. */
 	if (swarm->survivor != LOCK_NOBODY || (keeper == 0 && swarm->lockers->named == 1))
 		return false;
 	return world->now > swarm->destroyed_at + world->options.idle + 3000000 && have_one_history(swarm) &&
@@ -226,7 +226,7 @@ static void power_loss(struct lock_swarm *swarm)
 		start_all(swarm);
 }
 
-/* Who can say that he holds a lock does so in time, if nothing else goes wrong. */
+/* A holder that can reach the servers reclaims its lock in time, unless another fault occurs. */
 static void forget_all(struct lock_swarm *swarm)
 {
 	struct world *world = swarm->world;
@@ -281,7 +281,7 @@ static void add_server(struct lock_swarm *swarm, size_t keeper)
 	start(swarm, keeper);
 }
 
-/* The manual requires that they reach the survivor. Apart from it, they would be a second history that hosts trust. */
+/* The manual requires the other servers to reach the survivor. Otherwise they would form a second trusted history. */
 static void start_after_recovery(struct lock_swarm *swarm)
 {
 	struct world *world = swarm->world;
@@ -335,9 +335,9 @@ static void recover(struct lock_swarm *swarm)
 		start_after_recovery(swarm);
 }
 
-/* ---- faults of hosts ---- */
+/* ---- host faults ---- */
 
-/* Whose turn it is; runs: also if his command runs already. LOCK_NOBODY: there is none. */
+/* Returns a host that holds a lock, or LOCK_NONE. is_running: include hosts whose command has started. */
 static size_t holder(struct lock_swarm *swarm, bool runs)
 {
 	const struct lockers *lockers = swarm->lockers;
@@ -489,7 +489,7 @@ static void inflict(struct lock_swarm *swarm)
 
 /* ---- the phases ---- */
 
-/* Moments for a fault end a run early: they are not ours. */
+/* world_run_until returns early at opportunities for a fault, which this simulation ignores. */
 static void run_until(struct lock_swarm *swarm, usec until, uint64_t events)
 {
 	struct world *world = swarm->world;
@@ -544,7 +544,7 @@ static bool anybody_runs(const struct lock_swarm *swarm)
 	return false;
 }
 
-/* One that still wants a lock; LOCK_NOBODY: nobody does. */
+/* Returns a host whose client is still running, or LOCK_NONE. */
 static size_t waiting(const struct lock_swarm *swarm)
 {
 	for (size_t i = 0; i < swarm->lockers->hosts; i++)

@@ -1,4 +1,6 @@
-/* lock_swarm_test.c - the first seeds of lockers and their keepers. */
+/*
+ * lock_swarm_test.c - runs the first seeds of the lock simulation.
+ */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -25,10 +27,8 @@ static void hundreds_of_lockers_never_overlap_and_none_waits_for_ever(void **unu
 	assert_int_equal(group_swarm_run_many(&runs), 0);
 }
 
-/*
- * 1175: tokens went back after a merge without a holder. 1523: the oracle forbade that a server joins a recovered history.
- * 3282: servers with a stale commit index never joined one.
- */
+/* 1175: fencing tokens decreased after a merge without a holder. 1523: the oracle rejected a server that joined a recovered
+ * history. 3282: servers with a stale commit index never joined a recovered history. */
 static void seeds_that_failed_once(void **unused)
 {
 	static const struct group_how locks = {.state = "locks"};

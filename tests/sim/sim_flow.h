@@ -4,7 +4,7 @@
 
 #include "tests/sim/sim.h"
 
-/* A batch that the reader is not done with. */
+/* A batch that the consumer is still processing. */
 struct chewing {
 	struct sim_event done;
 	struct sim_flow *flow;
@@ -12,34 +12,34 @@ struct chewing {
 	struct id peer;
 	link_id link;
 	size_t bytes;
-	uint64_t life;             /* of the producer */
-	uint64_t from, next;       /* numbers of its first record, and of the one behind it */
+	uint64_t life;             /* incarnation of the producer */
+	uint64_t from, next;       /* offsets of its first record and of the record after its last */
 	uint64_t position; /* group members: how many records the link delivered before it */
 };
 
 struct sim_flow {
 	struct sim_node *node;
 	struct producer *producer;
-	uint64_t life;             /* of this producer, in the whole world */
+	uint64_t life;             /* incarnation of this producer, unique in the simulation */
 	uint64_t written;
-	uint64_t records;          /* to write; 0: for ever */
-	struct buffer owed;        /* a byte for each record: nobody has taken it yet, and somebody should */
-	uint64_t lost;             /* as it was told */
-	uint64_t seen;             /* the last record that anybody has read, and 1 */
-	bool shares;               /* it has a crew */
-	struct id_table given_up;  /* readers that nobody waits for, though they may come again; values are not looked at */
+	uint64_t records;          /* to write; 0: unlimited */
+	struct buffer owed;        /* a byte per record: set while an acknowledgement is due */
+	uint64_t lost;             /* as reported to the producer */
+	uint64_t seen;             /* the highest offset read by any consumer, plus 1 */
+	bool shares;               /* it has a consumer group */
+	struct id_table given_up;  /* set of consumers that the producer no longer waits for; they may return */
 	bool ended;
 	struct sim_event write;
 	struct consumer *consumer;
-	bool asks_for_one;         /* for a record by its number, which may be gone */
-	struct buffer criteria;    /* empty: it reads everything */
+	bool asks_for_one;         /* it starts at a given offset, which may no longer be retained */
+	struct buffer criteria;    /* record filter; empty: none */
 	struct id_table reading;   /* peer -> struct reading */
 	struct list chewing;
 	msec pace;
 	bool acknowledges_by_count; /* a group member that uses node_taken instead of node_done */
 	struct number_table links; /* of a group member: link id -> struct member_link */
 	struct buffer in_group; /* of a producer: for each record, a byte with a bit for each enum record_event */
-	uint64_t written_off; /* of a producer: its group gets no record before this offset any more */
+	uint64_t written_off; /* of a producer: its group no longer gets records before this offset */
 };
 
 enum record_event {
@@ -48,7 +48,7 @@ enum record_event {
 	RECORD_RETURNED /* its member was stopped before it had processed it */
 };
 
-/* Tells the oracle what happened to the first `count` records of a batch. */
+/* Reports to the oracle what happened to the first `count` records of a batch. */
 void sim_flow_note(struct sim *sim, const struct chewing *batch, uint64_t count, enum record_event event);
 
 /* ---- group members: sim_member.c ---- */

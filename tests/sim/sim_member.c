@@ -1,5 +1,5 @@
 /*
- * sim_member.c - members of a consumer group: how they acknowledge and stop, and what the oracle knows about their records.
+ * sim_member.c - members of a consumer group: how they acknowledge and stop, and the oracle's view of their records.
  *
  * A member reports each record (node_done), or how many records of a link it has processed (node_taken). Batches finish in any
  * order, so a count may lag behind the work; at a stop, the member reports the difference as exposed.

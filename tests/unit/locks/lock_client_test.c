@@ -1,6 +1,5 @@
 /*
- * lock_client_test.c - what a locker asks of the keepers, and when its command may run. Hundreds of them, keepers that fail, and cuts:
- * tests/sim.
+ * lock_client_test.c - the requests of a lock client, and when its command may run. tests/sim covers faults and contention.
  */
 #include "locks/lock_client.h"
 
@@ -18,7 +17,7 @@ static struct lock_standing ours(uint64_t wait)
 	return (struct lock_standing){.is_open = true, .held = true, .holder = self, .token = 9, .wait = wait, .queued = true};
 }
 
-/* A locker that agreeing keepers know. */
+/* Returns a client that has passed the quorum check and sent ACQUIRE. */
 static struct locker begin(msec now)
 {
 	struct locker locker;
@@ -35,7 +34,7 @@ static struct locker begin(msec now)
 	return locker;
 }
 
-/* A locker that began at 0 hears that the lock is its own, and renews it. The answer to that comes at `answered`. */
+/* Grants the lock to a client that started at 0. The reply to its first renewal arrives at `answered`. */
 static void have_turn(struct locker *locker, msec answered, const struct lock_standing *standing)
 {
 	struct lock_command order;
@@ -45,7 +44,7 @@ static void have_turn(struct locker *locker, msec answered, const struct lock_st
 	locker_hear(locker, answered, standing);
 }
 
-/* *order: what it asks first of a keeper that it has just reached. */
+/* Reconnects the client. *proposal: its first command to the new server. */
 static void meet_again(struct locker *locker, msec now, struct lock_command *order)
 {
 	locker_met(locker);
@@ -82,7 +81,7 @@ static void only_a_renewal_gives_the_right_to_run(void **unused)
 	assert_true(locker.is_over);
 }
 
-/* Keepers that begin anew while we wait have only that to count from. */
+/* Servers that start a new history during the wait have no other source for the fencing token. */
 static void the_token_that_is_asked_for_grows_with_the_clock(void **unused)
 {
 	struct lock_standing standing = {.is_open = true, .held = true, .holder = other, .queued = true, .ahead = 1};
@@ -121,7 +120,7 @@ static void the_work_of_an_expired_holder_is_waited_for(void **unused)
 	}
 	assert_int_equal(locker_deadline(&locker, 29000), 30000);
 	assert_true(locker_lease(&locker, 30500) > 0);
-	locker_end(&locker, 30400, false);                /* it gives up: others have to wait for that work, too */
+	locker_end(&locker, 30400, false);                /* it gives up, so the next holder inherits the wait */
 	assert_int_equal(locker_next(&locker, 30400, &order), LOCKER_ORDERS);
 	assert_int_equal(order.renewals, 1);
 }
@@ -144,7 +143,7 @@ static void who_hears_nothing_asks_elsewhere(void **unused)
 	assert_int_equal(locker_next(&locker, 4000, &order), LOCKER_ASKS);
 }
 
-/* Keepers that lost their disks give the lock to another after 5 s: by then its holder has to have found them again. */
+/* Servers that lost their disks grant the lock again after 5 s, so the holder must have reconnected by then. */
 static void a_holder_looks_for_silent_keepers_before_they_give_its_lock_away(void **unused)
 {
 	struct lock_standing standing = ours(0);
@@ -152,7 +151,7 @@ static void a_holder_looks_for_silent_keepers_before_they_give_its_lock_away(voi
 	struct lock_command order;
 
 	(void)unused;
-	have_turn(&locker, 900, &standing);   /* their last word, which was long on its way */
+	have_turn(&locker, 900, &standing);   /* the last reply, much delayed */
 	locker_runs(&locker);
 	assert_int_equal(locker_next(&locker, 2000, &order), LOCKER_ORDERS);
 	assert_int_equal(locker_next(&locker, 4500, &order), LOCKER_MOVES);
@@ -170,7 +169,7 @@ static void only_who_runs_a_command_takes_a_lock_back(void **unused)
 	have_turn(&locker, 0, &standing);
 	meet_again(&locker, 1000, &order);
 	assert_int_equal(order.verb, LOCK_ACQUIRE);
-	locker_hear(&locker, 1000, &standing);   /* they are the same as before: its turn goes on */
+	locker_hear(&locker, 1000, &standing);   /* same history: the grant is still valid */
 	assert_int_equal(locker_next(&locker, 1000, &order), LOCKER_ORDERS);
 	locker_hear(&locker, 1000, &standing);
 	assert_int_equal(locker_lease(&locker, 8499), 0);
@@ -222,12 +221,12 @@ static void more_than_half_of_the_keepers_must_be_in_a_group(void **unused)
 	(void)unused;
 	assert_true(locker_trusts(named, 3, member, 3, &missing));
 	assert_int_equal(missing, 2);
-	assert_false(locker_trusts(named, 4, member, 3, &missing));          /* half, and one that is gone */
+	assert_false(locker_trusts(named, 4, member, 3, &missing));          /* only half: one is unknown and one is down */
 	assert_false(locker_trusts(named, 2, member, 1, &missing));
 	assert_int_equal(missing, 1);
 	assert_true(locker_trusts(named, 2, member, 2, &missing));
 	assert_int_equal(missing, 2);
-	member[1].match = 0;   /* it has only just come */
+	member[1].match = 0;   /* it has just joined */
 	assert_false(locker_trusts(named, 2, member, 2, &missing));
 }
 

@@ -1,5 +1,5 @@
 /*
- * lock_clock_test.c - when the leader of the keepers expires a holder, and when it gives locks in a new history.
+ * lock_clock_test.c - when the leader of the lock group expires a lease, and when it opens a new history.
  */
 #include "locks/lock_clock.h"
 
@@ -39,7 +39,7 @@ static void a_new_history_gives_locks_after_a_while(void **unused)
 	assert_false(lock_clock_next(&clock, 5099, &state, &command));
 	assert_true(lock_clock_next(&clock, 5100, &state, &command));
 	assert_int_equal(command.verb, LOCK_OPEN);
-	assert_false(lock_clock_next(&clock, 5100, &state, &command));   /* until it is lost, or carried out */
+	assert_false(lock_clock_next(&clock, 5100, &state, &command));   /* not repeated while it may be in flight */
 	run(&state, &command);
 	assert_false(lock_clock_next(&clock, 20000, &state, &command));
 	assert_int_equal(lock_clock_deadline(&clock, &state), MSEC_NEVER);
@@ -58,7 +58,7 @@ static void who_does_not_renew_is_expired(void **unused)
 	assert_false(lock_clock_next(&clock, 0, &state, &command));
 	order(&state, LOCK_ACQUIRE, &holder, "a");
 	order(&state, LOCK_ACQUIRE, &other, "b");
-	assert_int_equal(lock_clock_deadline(&clock, &state), 250);      /* also if nothing happens until then */
+	assert_int_equal(lock_clock_deadline(&clock, &state), 250);      /* even if nothing happens until then */
 	assert_false(lock_clock_next(&clock, 500, &state, &command));
 	order(&state, LOCK_RENEW, &other, "b");
 	assert_false(lock_clock_next(&clock, 6000, &state, &command));
@@ -69,7 +69,7 @@ static void who_does_not_renew_is_expired(void **unused)
 	run(&state, &command);
 	assert_false(lock_clock_next(&clock, 1000 + LOCK_EXPIRY, &state, &command));
 	lock_clock_stop(&clock);
-	assert_false(lock_clock_next(&clock, 60000, &state, &command));  /* a new leader counts anew */
+	assert_false(lock_clock_next(&clock, 60000, &state, &command));  /* a new leader restarts the timers */
 	lock_clock_stop(&clock);
 	state.ops->free(state.self);
 }

@@ -7,12 +7,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#define NUMBER_SIZE 24 /* an int64_t with what surrounds it */
+#define NUMBER_SIZE 24 /* an int64_t with its delimiters */
 
-/*
- * Reads digits up to `end`, which belongs to them. Returns how many bytes that were; 0: it is no number, or one that another text
- * stands for, too.
- */
+/* Parses digits up to and including `end`. Returns the bytes consumed, or 0 if the number is invalid or not canonical. */
 static size_t read_digits(struct bytes text, uint8_t end, uint64_t most, uint64_t *out)
 {
 	uint64_t value = 0;
@@ -36,7 +33,7 @@ static struct bytes behind(struct bytes text, size_t size)
 	return bytes_of(text.data + size, text.size - size);
 }
 
-/* The size of the string at the beginning of the text, with its length in front; 0: there is none. */
+/* Returns the encoded size of the leading string, including its length prefix, or 0 if there is none. */
 static size_t take_string(struct bytes text, struct bytes *out)
 {
 	uint64_t size;
@@ -63,7 +60,7 @@ static size_t take_integer(struct bytes text, int64_t *out)
 	return head + digits;
 }
 
-/* The size of the value at the beginning of the text; 0: there is none. */
+/* Returns the encoded size of the leading value, or 0 if there is none. */
 static size_t measure(struct bytes text)
 {
 	size_t at = 0;

@@ -1,9 +1,9 @@
 /*
  * dht.c - see dht.h.
  *
- *     dht_look -> questions to ever nearer nodes (dht_lookup.h) -> DHT_LOOKED -> dht_store -> puts to the nearest -> DHT_STORED
+ *     dht_get -> iterative lookup (dht_lookup.h) -> DHT_LOOKUP_DONE -> dht_put -> puts to the nearest nodes -> DHT_STORED
  *
- * Nodes that answered are where the next look begins, so the routers are asked only at first, and when everybody else is gone.
+ * Nodes that responded seed the next lookup, so the routers are queried only at first and when too few contacts remain.
  */
 #include "dht/dht.h"
 
@@ -21,15 +21,15 @@
 struct look {
 	struct dht_lookup lookup;
 	enum { LOOK_IDLE, LOOK_ASKS, LOOK_KNOWS, LOOK_STORES } state;
-	struct krpc_item item;       /* its value is in `value` */
+	struct krpc_item item;       /* its value points into `value` */
 	uint8_t value[KRPC_VALUE_MAX];
 	uint8_t salt[KRPC_SALT_MAX];
 	size_t salt_size;
 	struct id key;
-	bool is_second;              /* nobody answered the first time */
-	size_t count;                /* of the nodes that answered, or that took the item */
-	size_t asked;                /* questions, or puts */
-	size_t puts;                 /* without an answer */
+	bool is_second;              /* the first attempt got no response */
+	size_t count;                /* nodes that responded, or that stored the item */
+	size_t asked;                /* queries or puts sent */
+	size_t puts;                 /* still unanswered */
 	msec store_by;
 };
 
@@ -42,7 +42,7 @@ struct dht {
 	size_t router_count;
 	struct krpc_node contact[CONTACTS_MAX];
 	size_t contact_count;
-	size_t next_contact;         /* to be replaced */
+	size_t next_contact;         /* next one to replace */
 	struct address seen;
 	struct queue packets;        /* struct dht_packet */
 	struct queue facts;          /* struct dht_fact */
@@ -107,7 +107,7 @@ static void send_packet(struct dht *dht, const struct address *to, struct buffer
 	buffer_fini(text);
 }
 
-/* ---- looking ---- */
+/* ---- lookup ---- */
 
 static void forget(struct dht *dht, const struct address *address)
 {
@@ -153,7 +153,7 @@ static void ask_more(struct dht *dht, msec now, struct look *look)
 		finish(dht, now, look);
 		return;
 	}
-	look->is_second = true; /* one lost packet to a router would be the end */
+	look->is_second = true; /* otherwise one lost packet to a router would fail the lookup */
 	dht_lookup_retry(&look->lookup);
 	ask_more(dht, now, look);
 }
@@ -198,7 +198,7 @@ static void remember(struct dht *dht, const struct krpc_node *node)
 		dht->contact[dht->next_contact++ % CONTACTS_MAX] = *node;
 }
 
-/* Anybody may answer anything, so only what the owner of the key has signed counts. */
+/* Responses are untrusted, so only items signed by the key's owner are accepted. */
 static void take_item(struct dht *dht, struct look *look, const struct krpc_item *item)
 {
 	if (item->value.size == 0 || !id_equal(&item->key, &look->key) ||
@@ -302,7 +302,7 @@ void dht_received(struct dht *dht, msec now, const struct address *from, struct 
 		if (look->state == LOOK_ASKS) {
 			take_answer(dht, look, node, &answer);
 			ask_more(dht, now, look);
-		} else if (node->state == DHT_ASKED) { /* else it answers a question of before, late */
+		} else if (node->state == DHT_ASKED) { /* otherwise a late response to an earlier query */
 			take_receipt(dht, now, look, node, answer.is_refusal);
 		}
 		return;

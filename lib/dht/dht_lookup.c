@@ -14,7 +14,7 @@ void dht_lookup_begin(struct dht_lookup *lookup, const struct krpc_id *place)
 	lookup->questions = 0;
 }
 
-/* Is a nearer than b? The distance is the exclusive or of two ids, as a number. */
+/* Compares the XOR distances of a and b to the target. */
 static bool is_nearer(const struct dht_lookup *lookup, const struct dht_node *a, const struct dht_node *b)
 {
 	if (a->is_router || b->is_router)
@@ -33,7 +33,7 @@ static bool is_one_host(const struct address *a, const struct address *b)
 	return memcmp(a->ip, b->ip, sizeof a->ip) == 0;
 }
 
-/* If there is no room, the farthest goes. */
+/* Evicts the farthest node if the list is full. */
 static void insert(struct dht_lookup *lookup, const struct dht_node *node)
 {
 	size_t at = lookup->count;
@@ -61,7 +61,7 @@ void dht_lookup_add(struct dht_lookup *lookup, const struct krpc_node *node)
 	insert(lookup, &(struct dht_node){.is = *node});
 }
 
-/* An IPv4 address that means the same everywhere: none of a host, a link or a site, and no group (RFC 6890). */
+/* Returns whether an IPv4 address is globally routable: not loopback, link-local, private or multicast (RFC 6890). */
 static bool is_global(const struct address *address)
 {
 	const uint8_t *ip = address->ip + 12;
@@ -81,7 +81,7 @@ void dht_lookup_add_named(struct dht_lookup *lookup, const struct krpc_node *nod
 		dht_lookup_add(lookup, node);
 }
 
-/* The first that has not been asked, if it may be among the nearest that answer; else their count. */
+/* Returns the first unqueried node that could be among the nearest responders, or lookup->count if there is none. */
 static size_t first_unasked(const struct dht_lookup *lookup)
 {
 	size_t near = 0;

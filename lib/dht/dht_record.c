@@ -1,7 +1,7 @@
 /*
  * dht_record.c - see dht_record.h.
  *
- *     nonce | sealed: when it was written | peer | count of addresses | addresses: 16 bytes and a port | zeros
+ *     nonce | sealed: write time | peer id | address count | addresses: 16 bytes and a port | zero padding
  */
 #include "dht/dht_record.h"
 
@@ -13,11 +13,11 @@
 #define PLACE_SIZE 18
 #define HEAD_SIZE (8 + ID_SIZE + 1)
 #define PLAIN_SIZE (HEAD_SIZE + PLACE_SIZE * DHT_NOTE_ADDRESSES_MAX)
-#define PLAIN_MAX 1000 /* no item is larger */
+#define PLAIN_MAX 1000 /* the maximum size of a DHT item */
 
 _Static_assert(DHT_NOTE_SIZE == DHT_NOTE_NONCE_SIZE + PLAIN_SIZE + SEAL_SIZE, "a note is what is in it");
 
-/* use: what the key is for. */
+/* use: the label for key derivation. */
 static struct id key_of(const struct id *network, int64_t day, const char *use)
 {
 	struct id key = id_derive(network, bytes_of_text(use));
@@ -35,7 +35,7 @@ void dht_note_key(const struct crypto *crypto, const struct id *network, int64_t
 	crypto->derive(out);
 }
 
-/* Each nonce has a key of its own, which seals once. */
+/* Derives a single-use encryption key from the nonce. */
 static struct id seal_of(const struct id *network, int64_t day, const uint8_t nonce[DHT_NOTE_NONCE_SIZE])
 {
 	struct id key = key_of(network, day, "dht-seal");

@@ -1,8 +1,9 @@
 /*
- * dht_record.h - what a member of a network leaves in the DHT: who it is and where it is reached, sealed for other members.
+ * dht_record.h - the record that a member publishes in the DHT: its id and addresses, encrypted for other members.
  *
- * The key under which notes stand, and that which seals them, come from the network's id and the day, so what somebody sees in the DHT neither names the
- * network nor leads from one day to the next. Whoever has ever known the name can read and replace notes: they are hints.
+ * The signing key and the encryption key derive from the network id and the day, so an observer can neither identify the
+ * network nor link one day to the next. Any past holder of the network secret can read and replace records; they are only
+ * hints.
  */
 #ifndef DHT_DHT_NOTE_H
 #define DHT_DHT_NOTE_H
@@ -18,15 +19,15 @@
 
 struct dht_note {
 	msec written;                /* msec since 1970 */
-	struct dial who;             /* at most DHT_NOTE_ADDRESSES_MAX addresses; more are left out */
+	struct dial who;             /* addresses beyond DHT_RECORD_ADDRESSES_MAX are omitted */
 };
 
-/* day: since 1970, in UTC. */
+/* day: days since 1970, in UTC. */
 void dht_note_key(const struct crypto *crypto, const struct id *network, int64_t day, struct keypair *out);
-/* nonce: random. All notes have one size. */
+/* nonce: random. All records have the same size. */
 void dht_note_seal(const struct id *network, int64_t day, const uint8_t nonce[DHT_NOTE_NONCE_SIZE], const struct dht_note *note,
 	uint8_t out[DHT_NOTE_SIZE]);
-/* A longer note is that of a later release, and its end is not looked at. false: no member wrote that for this day. */
+/* Returns false unless a member sealed the record for this day. Trailing data, from a newer version, is ignored. */
 bool dht_note_open(const struct id *network, int64_t day, struct bytes sealed, struct dht_note *out);
 
 #endif

@@ -1,12 +1,12 @@
 /*
  * dht_rendezvous.c - see dht_rendezvous.h.
  *
- *     rest -> read all places -> dial whom they name -> write, if there is room -> rest
+ *     idle -> read all slots -> dial their peers -> write, if a slot is free -> idle
  *                                     |                      ^
- *                                     +-- no room: wait -----+   does somebody not answer?
+ *                                     +-- none free: wait ---+   reclaim the slot of a peer that did not respond
  *
- * Members that start together all find the board empty, and of those that write to one place only one is seen there. All read it again soon, as long as they
- * are alone, and meet that one.
+ * Members that start together all find the slots empty, and only one write per slot survives. While they have no neighbour they
+ * soon read again, and then connect to the member whose write won.
  */
 #include "dht/dht_rendezvous.h"
 
@@ -18,22 +18,22 @@
 #include "dht/bencode.h"
 
 #define HOUR 3600000
-#define STALE_AFTER (2 * HOUR)   /* so long nodes keep an item that nobody renews */
+#define STALE_AFTER (2 * HOUR)   /* DHT nodes expire an item after this time */
 #define RENEW_AFTER (HOUR * 3 / 4)
 #define READ_EVERY (HOUR * 11 / 12)
-#define CLAIM_EVERY 90000        /* msec, for members that want a place and have none yet */
+#define CLAIM_EVERY 90000        /* msec between reads for a member that needs a slot */
 #define ALONE_MIN 2500
 #define ALONE_MAX 60000
-#define LISTED_MAX 600000        /* the same if our note is there: then others find us */
+#define LISTED_MAX 600000        /* replaces ALONE_MAX while our record is published, since peers can find us */
 #define CHECK_AFTER 4000
-#define DIAL_WAIT 4000           /* who is there is in our catalog by then */
-#define CLOCKS_DIFFER (HOUR / 6) /* msec before midnight when others may have the next day */
+#define DIAL_WAIT 4000           /* a live peer is in our catalog by then */
+#define CLOCKS_DIFFER (HOUR / 6) /* msec before midnight from which peers may be on the next day */
 #define NOBODY SIZE_MAX
 
 struct posted {
 	int64_t day;
 	struct keypair key;
-	bool is_known;               /* somebody has answered */
+	bool is_known;               /* the lookup got a response */
 	bool is_there;
 	struct dht_note note;
 	bool is_member, is_dialled;
@@ -43,19 +43,19 @@ struct dht_board {
 	struct dht_board_options options;
 	struct dht *dht;
 	struct rng rng;
-	msec wall_ahead;             /* of now */
+	msec wall_ahead;             /* wall clock minus `now` */
 	enum { BOARD_RESTS, BOARD_READS, BOARD_WAITS, BOARD_WRITES } state;
-	msec due;                    /* of the next state, if it rests or waits */
+	msec due;                    /* of the next transition, while idle or waiting */
 	msec alone_span;
 	bool is_alone;
 	struct dial own;
-	msec own_at;                 /* when a change of it made, or makes, us read the board */
-	struct posted posted[DHT_BOARD_NOTES_MAX]; /* first those of today */
-	size_t count;                /* of posted */
-	size_t reading;              /* that are not known yet */
+	msec own_at;                 /* time of the last or next read caused by a change of `own` */
+	struct posted posted[DHT_BOARD_NOTES_MAX]; /* today's slots first */
+	size_t count;                /* slots in use */
+	size_t reading;              /* lookups still running */
 	size_t dials;
 	size_t writing;
-	size_t answers;              /* while it reads */
+	size_t answers;              /* during the current read */
 	struct dht_board_state told;
 };
 
@@ -69,7 +69,7 @@ struct dht_board *dht_board_new(const struct dht_board_options *options, msec no
 	board->dht = dht_new(options->crypto, options->log, options->seed);
 	rng_init(&board->rng, ~options->seed);
 	board->wall_ahead = wall - now;
-	board->due = MSEC_NEVER; /* there is nobody to ask */
+	board->due = MSEC_NEVER; /* no routers yet */
 	board->alone_span = ALONE_MIN;
 	board->is_alone = true;
 	board->own_at = now - CLAIM_EVERY;
@@ -132,7 +132,7 @@ static void look_at(struct dht_board *board, msec now, int64_t day)
 	memory_wipe(&key, sizeof key);
 }
 
-/* Near midnight, some members still have their notes on the board of yesterday, or have them on that of tomorrow already. */
+/* Near midnight, some members still use yesterday's slots or already use tomorrow's. */
 static void read_board(struct dht_board *board, msec now)
 {
 	msec wall = wall_of(board, now);
@@ -173,7 +173,7 @@ void dht_board_judge(struct dht_board *board, msec now, size_t number, bool is_m
 {
 	struct posted *posted = &board->posted[number];
 
-	/* Its place is free, and there may be nobody else whom others find. */
+	/* The member has left, so its slot is free, and no other reachable member may be published. */
 	if (posted->is_member && !is_member && board->own.count > 0)
 		hurry(board, now + rng_jitter(&board->rng, CLAIM_EVERY, 50));
 	posted->is_member = is_member;
@@ -206,7 +206,7 @@ static bool may_write(const struct posted *posted, const struct krpc_item *item)
 	return posted->is_known && item->sequence < INT64_MAX;
 }
 
-/* Ours, or that of a process that had our address before. */
+/* Finds our record, or that of an earlier process at our address. */
 static size_t find_own(const struct dht_board *board)
 {
 	for (size_t i = 0; i < DHT_BOARD_PLACES; i++)
@@ -218,7 +218,7 @@ static size_t find_own(const struct dht_board *board)
 	return NOBODY;
 }
 
-/* Any of the free ones, so that members that start together take different places. */
+/* Picks a random free slot, so that members that start together spread out. */
 static size_t find_free(struct dht_board *board, bool may_replace)
 {
 	size_t found = NOBODY, count = 0;
@@ -233,7 +233,7 @@ static size_t find_free(struct dht_board *board, bool may_replace)
 	return found;
 }
 
-/* A young one is not written again at once, even if it names another address. */
+/* A recent record is not rewritten at once, even if our addresses have changed. */
 static bool is_good(const struct dht_board *board, msec now, const struct dht_note *note)
 {
 	msec age = wall_of(board, now) - note->written;
@@ -264,7 +264,7 @@ static void write_note(struct dht_board *board, msec now, size_t number)
 	buffer_fini(&value);
 }
 
-/* ---- and again ---- */
+/* ---- scheduling ---- */
 
 static msec until_midnight(const struct dht_board *board, msec now)
 {
@@ -293,20 +293,18 @@ static void rest(struct dht_board *board, msec now)
 		span = wants_place || board->told.answers == 0 ? CLAIM_EVERY : READ_EVERY;
 	board->state = BOARD_RESTS;
 	board->due = now + rng_jitter(&board->rng, span, board->is_alone || wants_place ? 25 : 5);
-	if (board->told.is_listed) /* the board of the next day is empty */
+	if (board->told.is_listed) /* the next day's slots start empty */
 		board->due = msec_min(board->due, now + until_midnight(board, now) + rng_jitter(&board->rng, HOUR / 4, 100));
 }
 
-/*
- * Who finds others first tries to meet them. Then it takes a place only if it is still there when it reads the board the next time: many programs end sooner, and
- * their notes would lead nowhere.
- */
+/* A member that finds records connects to those peers first. It claims a slot only if it is still running at the next read,
+ * because short-lived programs would leave stale records. */
 static bool may_claim(const struct dht_board *board, bool has_waited)
 {
 	return board->is_alone ? has_waited || board->dials == 0 : board->told.read > 1;
 }
 
-/* Puts nothing in the place of our note, as long as nodes let us. Returns whether there is one, and they may. */
+/* Overwrites our record with an empty value while the write tokens are valid. Returns whether a write was started. */
 static bool withdraw(struct dht_board *board, msec now)
 {
 	bool is_idle = board->state != BOARD_WRITES && board->reading == 0;
@@ -360,10 +358,8 @@ static void finish_reading(struct dht_board *board, msec now)
 	decide(board, now, false);
 }
 
-/*
- * Somebody may have written there at the same time. What a minority of the nodes has was written by him who came too late. Whoever came first may not be seen
- * any more, either, so the board is read again soon in any case.
- */
+/* Another member may have written the same slot concurrently; a write that reached only a minority of the nodes lost. Even the
+ * winner may have been overwritten, so the slots are always read again soon. */
 static void finish_writing(struct dht_board *board, msec now, bool is_stored)
 {
 	if (board->writing != NOBODY) {
@@ -415,7 +411,7 @@ void dht_board_set_own(struct dht_board *board, msec now, const struct dial *own
 	board->own = *own;
 	if (is_withdrawn)
 		return;
-	/* A host with two ways into the internet may be seen here and there in turn. */
+	/* Rate limit: the observed address of a multihomed host may flap. */
 	if (board->own_at <= now)
 		board->own_at = msec_max(now, board->own_at + CLAIM_EVERY);
 	hurry(board, board->own_at);

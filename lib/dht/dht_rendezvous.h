@@ -1,8 +1,9 @@
 /*
- * dht_rendezvous.h - the board in BitTorrent's DHT where members of a network leave notes, so that others who know only its name find them.
+ * dht_rendezvous.h - a rendezvous in the BitTorrent DHT, where members publish records that only need the network secret to
+ * find.
  *
- * The board of a day has room for DHT_BOARD_PLACES notes. Everybody reads them all. A member that others can reach takes a place that is
- * empty, or whose note is old or leads nowhere, and renews its note every hour. A machine without a socket, as dht.h is.
+ * Each day has DHT_SLOTS slots, and every member reads them all. A reachable member claims a slot that is empty, or whose
+ * record is stale or names a dead peer, and renews its record hourly. A state machine without I/O, like dht.h.
  */
 #ifndef DHT_DHT_BOARD_H
 #define DHT_DHT_BOARD_H
@@ -11,7 +12,7 @@
 #include "dht/dht_record.h"
 
 #define DHT_BOARD_PLACES 4
-#define DHT_BOARD_DIALS 3        /* each time that the board is read: anybody who ever knew the name may have written it */
+#define DHT_BOARD_DIALS 3        /* per read; any past holder of the network secret can write records */
 
 struct dht_board;
 
@@ -23,25 +24,23 @@ struct dht_board_options {
 };
 
 struct dht_board *dht_board_new(const struct dht_board_options *options, msec now, msec wall);
-void dht_board_free(struct dht_board *board); /* NULL is fine */
+void dht_board_free(struct dht_board *board); /* accepts NULL */
 
 void dht_board_add_router(struct dht_board *board, msec now, const struct address *router);
 void dht_board_set_wall(struct dht_board *board, msec now, msec wall);
-/* What others may dial. Without an address, the board is only read, and a note that we left is taken back if that is still possible. */
+/* Sets our dialable addresses. With none, the slots are only read, and our record is withdrawn if that is still possible. */
 void dht_board_set_own(struct dht_board *board, msec now, const struct dial *own);
-/*
- * While we have no neighbour, the board is read again and again: each time a little later, up to a minute, or ten if our note is there. Else once an
- * hour.
- */
+/* Without a neighbour, reads repeat with exponential backoff up to one minute, or ten minutes while our record is published.
+ * With a neighbour, they repeat hourly. */
 void dht_board_set_alone(struct dht_board *board, msec now, bool is_alone);
 
-/* Whose notes are there? The owner says which of them are in the network, and then takes those that it should dial. */
+/* The owner iterates over the records, reports which peers are already members, and then takes the peers to dial. */
 #define DHT_BOARD_NOTES_MAX DHT_LOOKS_MAX
-const struct dht_note *dht_board_note(const struct dht_board *board, size_t number); /* NULL: none under this number */
+const struct dht_note *dht_board_note(const struct dht_board *board, size_t number); /* NULL: empty */
 void dht_board_judge(struct dht_board *board, msec now, size_t number, bool is_member);
 bool dht_board_next_dial(struct dht_board *board, struct dial *out);
 
-/* Takes our note back, if it is a young one: nodes let us write for some minutes. The last call; what is left is to send the packets. */
+/* Withdraws our record if it is recent; write tokens last a few minutes. Afterwards, only send the remaining packets. */
 void dht_board_leave(struct dht_board *board, msec now);
 
 void dht_board_received(struct dht_board *board, msec now, const struct address *from, struct bytes packet);
@@ -51,13 +50,13 @@ bool dht_board_next_packet(struct dht_board *board, struct dht_packet *out);
 
 struct address dht_board_seen(const struct dht_board *board); /* see dht_seen */
 
-/* How it went the last time. */
+/* The result of the last read. */
 struct dht_board_state {
-	unsigned read;     /* how often the board was read to its end */
-	size_t answers;    /* of nodes, the last time; 0: the DHT is not reached */
-	size_t notes;      /* that others have left */
-	bool is_listed;    /* our own note is there */
-	bool is_reachable; /* we have an address to write on one */
+	unsigned read;     /* number of completed reads */
+	size_t answers;    /* responses from DHT nodes; 0: the DHT is unreachable */
+	size_t notes;      /* published by other members */
+	bool is_listed;    /* our record is published */
+	bool is_reachable; /* we have an address to publish */
 };
 struct dht_board_state dht_board_state(const struct dht_board *board);
 

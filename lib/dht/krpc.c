@@ -1,5 +1,5 @@
 /*
- * krpc.c - see krpc.h. Packets are small and rare, so they are put together piece by piece.
+ * krpc.c - see krpc.h. Packets are small and rare, so they are built by simple appends.
  */
 #include "dht/krpc.h"
 
@@ -24,7 +24,7 @@ struct krpc_id krpc_place(const struct id *key, struct bytes salt)
 	return place;
 }
 
-/* What is signed: the fields as they stand in a query, without the braces of a dictionary. */
+/* The signed bytes: the fields as encoded in a query, without the dictionary delimiters. */
 static void put_signed(struct buffer *out, struct bytes salt, const struct krpc_item *item)
 {
 	if (salt.size > 0) {
@@ -59,7 +59,7 @@ bool krpc_is_signed(const struct crypto *crypto, const struct krpc_item *item, s
 	return is_signed;
 }
 
-/* ---- questions ---- */
+/* ---- queries ---- */
 
 static void put_asker(struct buffer *out, const struct krpc_asker *asker)
 {
@@ -121,7 +121,7 @@ void krpc_put_item(struct buffer *out, const struct krpc_asker *asker, struct by
 	end(out, asker, "put");
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 static bool find_string(struct bytes dictionary, const char *key, struct bytes *out)
 {
@@ -130,7 +130,7 @@ static bool find_string(struct bytes dictionary, const char *key, struct bytes *
 	return bencode_find(dictionary, key, &value) && bencode_string(value, out);
 }
 
-/* A string of one size only. */
+/* Finds a string of exactly `size` bytes. */
 static bool find_fixed(struct bytes dictionary, const char *key, void *out, size_t size)
 {
 	struct bytes text;
@@ -149,7 +149,7 @@ static struct address read_peer(const uint8_t peer[PEER_SIZE])
 	return address;
 }
 
-/* All of it must be there. */
+/* Sets item->value only if all fields are present. */
 static void read_item(struct bytes reply, struct krpc_item *item)
 {
 	struct bytes value, sequence;

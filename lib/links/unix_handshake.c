@@ -86,7 +86,7 @@ enum error greeting_decode(struct bytes frame, struct greeting_opening *out)
 	return OK;
 }
 
-/* ---- the guest's side ---- */
+/* ---- client side ---- */
 
 static int connect_to(const struct greeting_call *call)
 {

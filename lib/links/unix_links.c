@@ -1,7 +1,8 @@
 /*
- * unix_links.c - see unix_links.h. The first words on a link are those of unix_handshake.h.
+ * unix_links.c - see unix_links.h. The handshake is in unix_handshake.h.
  *
- * Credit is the socket's own: who holds more than a window of messages does not read, and then the other side cannot write.
+ * Flow control relies on the socket: a side with more than a window of unconsumed messages stops reading, which blocks the
+ * sender.
  */
 #include "links/unix_links.h"
 
@@ -17,44 +18,44 @@
 #include "wire/frame.h"
 #include "wire/limits.h"
 
-#define PIECE_SIZE 16384         /* read at once */
+#define PIECE_SIZE 16384
 #define BACKLOG 128
-#define STRANGERS_MAX 64         /* guests that have not said who they are: of any more, the oldest go */
+#define STRANGERS_MAX 64         /* unfinished handshakes; beyond this, the oldest is closed */
 #define GUEST_LINKS_MAX 1024
-#define FIRST_ID ((link_id)1 << 62 | 1)   /* odd, as for all links that peers open, and no id of links.c */
+#define FIRST_ID ((link_id)1 << 62 | 1)   /* odd, like all inbound links; outside the range of links.c */
 
 struct guest_link {
 	struct guest_links *links;
 	uv_pipe_t pipe;
-	struct list node;            /* in links->open or links->strangers */
+	struct list node;            /* in links->open or links->pending */
 	link_id id;
 	enum protocol protocol;
 	struct id peer;
-	struct id secret;            /* of a stranger: the nonce that it was sent */
+	struct id secret;            /* during the handshake: the nonce that we sent */
 	struct frame_reader reader;
-	size_t held;                 /* bytes of messages that the reader has not consumed */
-	uint64_t rtt_us;             /* of a link that we opened; 0: the peer did */
-	struct address at;           /* of the node that we dialled, and */
-	struct buffer entry;         /* what it presented, until the owner is told */
+	size_t held;                 /* message bytes */
+	uint64_t rtt_us;             /* 0: an inbound link */
+	struct address at;           /* address of the dialled node */
+	struct buffer entry;         /* its catalog entry, kept until the met() callback */
 	bool is_open, is_paused;
-	bool is_finished;            /* we have said the end */
-	bool is_left;                /* the peer has */
-	bool is_new, is_given_up;    /* the owner is to be told */
-	bool is_over;                /* the owner was told, or need not be */
-	enum error reason;           /* why it was given up */
+	bool is_finished;
+	bool is_left;
+	bool is_new, is_given_up;    /* a callback is pending */
+	bool is_over;                /* no more callbacks follow */
+	enum error reason;           /* for the abort */
 };
 
 struct guest_links {
 	struct guest_links_options options;
 	struct greeting_party self;
-	uv_pipe_t door;              /* where guests come in */
+	uv_pipe_t door;
 	struct list open, strangers;
 	size_t open_count, stranger_count;
-	size_t handles;              /* that are not closed yet */
-	struct number_table table;   /* link_id -> struct guest_link, those that are open */
+	size_t handles;              /* libuv handles not yet closed */
+	struct number_table table;   /* link_id -> struct unix_link, for open links */
 	link_id next;
-	bool is_deaf;                /* a node did not answer: all are dialled over the network */
-	bool has_news;               /* a link is new or given up */
+	bool is_deaf;                /* a handshake timed out; all later dials use QUIC */
+	bool has_news;               /* a link is new or aborted */
 	bool is_shut;
 	char piece[PIECE_SIZE];
 };
@@ -65,7 +66,7 @@ struct guest_write {
 	uint8_t head[FRAME_PREFIX_SIZE + 1];
 };
 
-/* ---- the end ---- */
+/* ---- closing ---- */
 
 static void free_when_closed(struct guest_links *links)
 {
@@ -104,14 +105,14 @@ static void leave(struct guest_link *link, enum error reason)
 		links->options.ops->unlinked(links->options.self, link->protocol, link->id, reason);
 }
 
-/* Both sides have said the end, and everything before it is with the kernel. */
+/* Closes the link once both sides have sent UNIX_FRAME_END and the write queue is empty. */
 static void leave_if_through(struct guest_link *link)
 {
 	if (link->is_finished && link->is_left && uv_stream_get_write_queue_size((uv_stream_t *)&link->pipe) == 0)
 		leave(link, OK);
 }
 
-/* ---- saying ---- */
+/* ---- sending ---- */
 
 static void on_written(uv_write_t *request, int status)
 {
@@ -153,14 +154,14 @@ static void say_end(struct guest_link *link, enum error reason)
 	say(link, SAYS_END, code);
 }
 
-/* ---- hearing ---- */
+/* ---- receiving ---- */
 
 static size_t frame_max(const struct guest_link *link, bool is_first)
 {
 	return 1 + (is_first ? protocol_first_max(link->protocol) : protocol_frame_max(link->protocol));
 }
 
-/* Streams are long, and their readers and writers are no guests. */
+/* Streams are long-lived, and their producers and consumers are full nodes. */
 static bool is_for_guests(enum protocol protocol)
 {
 	return protocol == PROTOCOL_CATALOG_SYNC || protocol == PROTOCOL_GROUPS || protocol == PROTOCOL_REPORT;
@@ -191,7 +192,7 @@ static void tell_linked(const struct guest_link *link)
 	options->ops->linked(options->self, link->protocol, &opened);
 }
 
-/* Who is refused here comes over the network, and is told the reason there. */
+/* A client that is rejected here falls back to QUIC, which reports the reason. */
 static enum error let_in(struct guest_link *link, struct bytes frame)
 {
 	struct guest_links *links = link->links;
@@ -287,7 +288,7 @@ static void on_room(uv_handle_t *handle, size_t wanted, uv_buf_t *out)
 
 static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *room);
 
-/* Reads as long as the owner does not hold more than a window. */
+/* Pauses reading while the owner has more than a window of unconsumed bytes. */
 static void review_reading(struct guest_link *link)
 {
 	bool pauses = link->held > WINDOW_LINK;
@@ -307,7 +308,7 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *room)
 	struct bytes piece = bytes_of(room->base, size > 0 ? (size_t)size : 0);
 	struct blob *body = NULL;
 
-	/* A guest goes when it has its answers. A node that goes without a word has died. */
+	/* A client may disconnect when it has its replies. A node that disconnects without UNIX_FRAME_END has died. */
 	if (size < 0)
 		leave(link, link->rtt_us > 0 && !link->is_finished ? ERROR_REFUSED : OK);
 	while (piece.size > 0 && !link->is_over) {
@@ -420,7 +421,7 @@ void guest_links_close(struct guest_links *links)
 		struct guest_link *link = LIST_OF(links->open.next, struct guest_link, node);
 
 		if (link->rtt_us == 0 && !link->is_finished)
-			say_end(link, ERROR_GRACEFUL);   /* else our guest would take us for dead */
+			say_end(link, ERROR_GRACEFUL);   /* otherwise the client would assume a crash */
 		leave(link, OK);
 	}
 	while (!list_is_empty(&links->strangers))
@@ -430,7 +431,7 @@ void guest_links_close(struct guest_links *links)
 	free_when_closed(links);
 }
 
-/* ---- the calls about links ---- */
+/* ---- link operations ---- */
 
 static void give_up(struct guest_link *link, enum error reason)
 {

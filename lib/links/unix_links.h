@@ -1,13 +1,13 @@
 /*
- * unix_links.h - links between a node and the guests of its own user on this host, through Unix sockets.
+ * unix_links.h - links over Unix sockets between a node and clients of the same user on the same host.
  *
- * A command mostly asks a node of its own host one or two small questions. Over QUIC it would spend most of its time on a
- * handshake that protects them from nobody: the kernel carries them, and says which user is at the other end. So such a guest
- * first looks whether the node listens here. If it does not, as in other network namespaces and earlier releases, or belongs to
- * another user, or does not answer at once, the guest dials it over the network (links.h).
+ * Most commands send one or two small requests to a local node. Over QUIC, most of their time would go to a TLS handshake that
+ * adds no protection, because the kernel carries the data and reports the peer's uid. A client therefore tries the Unix socket
+ * first. It falls back to QUIC (links.h) if the node is in another network namespace, runs an older version, belongs to another
+ * user or does not reply promptly.
  *
- * To the node's machines these are links like all others: the same messages, back-pressure and reasons for an end. Each has a
- * socket of its own, so a slow reader of one holds up no other.
+ * To the node's state machines these are ordinary links, with the same messages, backpressure and close reasons. Each link has
+ * its own socket, so a slow reader does not block other links.
  */
 #ifndef RUNTIME_GUEST_LINKS_H
 #define RUNTIME_GUEST_LINKS_H
@@ -17,34 +17,32 @@
 struct guest_links;
 
 struct guest_links_options {
-	uv_loop_t *loop;                    /* borrowed until guest_links_close */
-	const struct links_ops *ops;        /* met() is for guests, which meet the node */
+	uv_loop_t *loop;                    /* borrowed until unix_links_close */
+	const struct links_ops *ops;        /* met() is called only on the client side */
 	void *self;                         /* first argument of every callback */
 	struct id id, network;
-	const struct buffer *entry;         /* borrowed: what we present; empty: a guest */
+	const struct buffer *entry;         /* borrowed; our catalog entry, empty for a client */
 	bool (*credit_at_once)(void *self, enum protocol protocol); /* as in links_options */
-	bool (*is_listed)(void *self, const struct id *peer); /* nobody is a guest under the id of a node */
+	bool (*is_listed)(void *self, const struct id *peer); /* clients may not use the id of a listed node */
 	const struct log *log;              /* borrowed */
 };
 
 struct guest_links *guest_links_open(const struct guest_links_options *options);
-/* For a node: guests are let in from now on. If the system does not allow that, they come over the network. */
+/* Node side: starts accepting clients. Failure is silent, because clients fall back to QUIC. */
 void guest_links_listen(struct guest_links *links);
-void guest_links_close(struct guest_links *links);   /* makes no callback; the loop must run once more. NULL is fine */
+void guest_links_close(struct guest_links *links);   /* no callbacks; the loop must run once more; accepts NULL */
 
-/*
- * For a guest. Returns false if the link has to go over the network; that takes GREETING_WITHIN at most, and once only. Otherwise
- * linked() follows, but not from inside this call.
- */
+/* Client side. Returns false if the link must use QUIC. An unresponsive node costs UNIX_HANDSHAKE_TIMEOUT, but only once. On
+ * success, linked() is called later, never from inside this call. */
 bool guest_links_connect(struct guest_links *links, enum protocol protocol, link_id id, const struct dial *dial);
-/* These return false if the link is none of ours. NULL has no links. */
-bool guest_links_send(struct guest_links *links, link_id link, struct blob *message);   /* taken, if true */
+/* These return false if the link is not a Unix link, or if `links` is NULL. */
+bool guest_links_send(struct guest_links *links, link_id link, struct blob *message);   /* takes ownership if true */
 bool guest_links_consumed(struct guest_links *links, link_id link, size_t bytes);
-bool guest_links_end(struct guest_links *links, link_id link, enum error reason);       /* as links_close */
+bool guest_links_end(struct guest_links *links, link_id link, enum error reason);       /* like links_close */
 
-void guest_links_flush(struct guest_links *links);   /* makes the callbacks that the calls above left to be made */
+void guest_links_flush(struct guest_links *links);   /* runs the callbacks that the calls above deferred */
 bool guest_links_busy(const struct guest_links *links);
-/* The time that the node took to answer our first question, in microseconds; 0: there is no link to this peer. */
+/* Returns the round-trip time of the handshake in microseconds, or 0 if there is no outbound link to this peer. */
 uint64_t guest_links_rtt(const struct guest_links *links, const struct id *peer);
 
 #endif

@@ -1,16 +1,16 @@
 /*
- * local_internal.h - what the rendezvous (local.c) and the locks (local_lock.c) of a host share: their folders.
+ * local_internal.h - the runtime directories shared by the same-host rendezvous (local.c) and the locks (local_lock.c).
  */
 #ifndef RUNTIME_LOCAL_INTERNAL_H
 #define RUNTIME_LOCAL_INTERNAL_H
 
 #include "local/local.h"
 
-/* Creates the network's folder if needed, and writes its path. ERROR_SYSTEM (errno), ERROR_NOT_ALLOWED: it is not safely ours. */
+/* Creates the network's directory if needed and writes its path. ERROR_SYSTEM (errno); ERROR_NOT_ALLOWED: it is not private. */
 MUST_CHECK enum error local_make_folder(const struct id *network, char path[LOCAL_PATH_SIZE]);
-/* The n-th folder in which earlier releases look; empty: it is not there, or not safe. false: there are not so many. */
+/* Writes the n-th directory that older versions use, or "" if it is missing or unsafe. Returns false if n is out of range. */
 bool local_earlier_path(const struct id *network, size_t n, char out[LOCAL_PATH_SIZE]);
-/* Does this name still lead to the open file? Others may have removed it, or put their own in its place. */
+/* Returns whether `name` still refers to the open file. Another process may have removed or replaced it. */
 bool local_is_same_file(int fd, int folder, const char *name);
 
 #endif

@@ -1,11 +1,11 @@
 /*
  * local_lock.c - see local_lock.h.
  *
- *     the file  ->  the name  ->  the files of earlier releases
+ *     lock file  ->  abstract socket name  ->  lock files of older versions
  *
- * All take them in this order, so nobody waits for somebody who waits for him. The file goes when the lock is given back, unless
- * somebody waits for any lock of the folder: who is woken must find the file that he waited for in its place. Waiters hold a
- * shared lock on the folder for that, and who removes a file has that lock alone.
+ * The lock order is fixed, which prevents deadlock. Release removes the file, unless a process is waiting for any lock in the
+ * directory: a woken waiter must find its file still in place. Waiters therefore hold a shared flock on the directory, and
+ * removal takes an exclusive one.
  */
 #include "local/local_lock.h"
 
@@ -26,9 +26,9 @@
 
 #define LOCK_PATH_SIZE (LOCAL_PATH_SIZE + ID_TEXT_SIZE + 8)
 #define COUNT_SIZE 24
-#define NAME_AGAIN 10            /* msec, when the owner of a name is not known */
-#define NAME_TRIES 100           /* after so many of those, the owner is no holder: a holder listens right after binding */
-#define NAME_AGAIN_OURS 100      /* msec, when our own holder takes no connection */
+#define NAME_AGAIN 10            /* msec, when the owner of a name is unknown */
+#define NAME_TRIES 100           /* after this many, the owner is not a lock holder: holders listen right after bind */
+#define NAME_AGAIN_OURS 100      /* msec, when a holder of our user accepts no connection */
 
 static void close_one(int *fd)
 {
@@ -50,7 +50,7 @@ static void path_in(const char *folder, const struct id *name, char out[LOCK_PAT
 	snprintf(out, LOCK_PATH_SIZE, "%s/lock.%s", folder, hex);
 }
 
-/* Locks the file that has this path now. Whoever had it may have removed it while we waited. */
+/* Locks the file at `path`. Retries if the previous holder removed it while we waited. */
 static enum error lock_file(const char *path, bool waits, int *out)
 {
 	for (;;) {
@@ -92,9 +92,9 @@ static void remove_file(const struct local_lock *lock)
 	close_one(&waiters);
 }
 
-/* ---- the name ---- */
+/* ---- abstract socket name ---- */
 
-/* Everybody can read the names that are in use, so it tells neither the network nor the lock. */
+/* All users can list abstract names, so the name reveals neither the network nor the lock. */
 static socklen_t name_of(const struct local_lock *lock, struct sockaddr_un *out)
 {
 	const char *own = getenv("MOSAIK_RUNTIME_DIR");
@@ -111,10 +111,8 @@ static socklen_t name_of(const struct local_lock *lock, struct sockaddr_un *out)
 
 enum name_owner { OWNER_LISTENS, OWNER_IS_US, OWNER_IS_OTHER, OWNER_IS_GONE, OWNER_IS_UNKNOWN };
 
-/*
- * A holder of any version listens and never accepts. Another user may also bind the name without listening, or with a full
- * backlog. The backlog of our own holder can be full, too, so only the kernel can say whose such a socket is.
- */
+/* A holder of any version listens and never accepts. Another user may also bind the name without listening, or with a full
+ * backlog. The backlog of our own holder can be full too, so the owner of such a socket must be queried from the kernel. */
 static enum name_owner find_owner(int fd, const struct sockaddr_un *name, socklen_t size)
 {
 	struct ucred peer = {.uid = geteuid()};
@@ -182,9 +180,9 @@ static enum error take_name(struct local_lock *lock, bool waits)
 	return error;
 }
 
-/* ---- all of it ---- */
+/* ---- acquire and release ---- */
 
-/* Their files are there only if their folder is: a process of theirs made it. */
+/* Locks a legacy file only if its directory exists, which means that an older version has run. */
 static enum error take_earlier(struct local_lock *lock, bool waits)
 {
 	char folder[LOCAL_PATH_SIZE], path[LOCK_PATH_SIZE];
@@ -235,7 +233,7 @@ void local_lock_release(struct local_lock *lock)
 			continue;
 		path_in(folder, &lock->lock, path);
 		if (folder[0])
-			(void)unlink(path);   /* first: whoever locks it from now on sees that the name leads elsewhere */
+			(void)unlink(path);   /* before unlocking, so that the next holder notices the removal */
 		(void)flock(lock->earlier[n], LOCK_UN);
 	}
 	close_one(&lock->name);
@@ -263,7 +261,7 @@ bool local_lock_has(const struct local_lock *lock, int fd)
 	return has;
 }
 
-/* ---- counting ---- */
+/* ---- counter ---- */
 
 enum error local_count_on(const struct id *network, uint64_t least, uint64_t *out)
 {

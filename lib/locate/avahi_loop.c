@@ -1,5 +1,5 @@
 /*
- * avahi_loop.c - see avahi_loop.h. A watch is a uv_poll_t, a timeout a uv_timer_t. They are freed when libuv has let go of them.
+ * avahi_loop.c - see avahi_loop.h. A watch is a uv_poll_t and a timeout is a uv_timer_t. Both are freed in the close callback.
  */
 #include "locate/avahi_loop.h"
 
@@ -77,7 +77,7 @@ static void on_timer(uv_timer_t *timer)
 	timeout->callback(timeout, timeout->self);
 }
 
-/* The times of libavahi are the wall clock's. */
+/* libavahi passes absolute wall-clock times. */
 static void timeout_update(AvahiTimeout *timeout, const struct timeval *at)
 {
 	struct timeval now, left = {0};

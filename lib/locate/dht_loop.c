@@ -1,5 +1,5 @@
 /*
- * dht_loop.c - see dht_loop.h. After each event the board is told what the node knows, and what it wants is done.
+ * dht_loop.c - see dht_loop.h. After each event, settle() updates the rendezvous and carries out its dials and sends.
  */
 #include "locate/dht_loop.h"
 
@@ -22,10 +22,10 @@ struct dht_loop {
 	uv_udp_t socket;
 	uv_timer_t timer;
 	unsigned closed;             /* how many of the two handles are closed */
-	struct resolver *resolver;   /* of the routers; NULL: they are numeric */
+	struct resolver *resolver;   /* for the routers; NULL: they are numeric */
 	char *routers;
 	bool is_alone, has_warned;
-	char packet[DHT_PACKET_MAX + 1]; /* a longer one is cut off, and no answer any more */
+	char packet[DHT_PACKET_MAX + 1]; /* longer packets are truncated and dropped */
 };
 
 static msec now_of(const struct dht_loop *dht)
@@ -33,7 +33,7 @@ static msec now_of(const struct dht_loop *dht)
 	return (msec)uv_now(dht->options.loop);
 }
 
-/* ---- what the node knows, and what the board wants ---- */
+/* ---- driving the rendezvous ---- */
 
 static void tell_board(struct dht_loop *dht)
 {
@@ -59,7 +59,7 @@ static void send_packet(struct dht_loop *dht, const struct dht_packet *packet)
 	struct sockaddr_storage to;
 
 	sockaddr_from_address(&packet->to, AF_INET, &to);
-	(void)uv_udp_try_send(&dht->socket, &data, 1, (const struct sockaddr *)&to); /* as good as lost, if it fails */
+	(void)uv_udp_try_send(&dht->socket, &data, 1, (const struct sockaddr *)&to); /* a failure counts as packet loss */
 }
 
 static void send_packets(struct dht_loop *dht)
@@ -120,7 +120,7 @@ static void on_packet(uv_udp_t *socket, ssize_t size, const uv_buf_t *data, cons
 
 /* ---- routers ---- */
 
-/* A node that listens on this host only asks nobody elsewhere. */
+/* A node that listens only on loopback sends nothing to other hosts. */
 static bool can_be_asked(const struct dht_loop *dht, const struct address *router)
 {
 	return address_is_ipv4(router) && (!address_is_loopback(&dht->options.bound) || address_is_loopback(router));
@@ -160,7 +160,7 @@ static const struct resolve_ops ops = {on_resolved, on_failed};
 
 #define BETWEEN ", \t\n"
 
-/* One comma between two of them, and no blanks: as resolve_peer wants them. */
+/* Normalizes the list for resolve_peer: single commas and no whitespace. */
 static char *copy_routers(const char *text)
 {
 	char *copy = memory_copy_text(text), *to = copy;
@@ -183,9 +183,9 @@ static enum error find_routers(struct dht_loop *dht)
 	return resolve_peer(dht->options.loop, dht->routers, &ops, dht, &dht->resolver);
 }
 
-/* ---- beginning and end ---- */
+/* ---- opening and closing ---- */
 
-/* The socket is on the same address as the node's, so that nodes of the DHT see the same host. */
+/* Binds to the node's IP address, so that DHT nodes observe the same source address as its peers. */
 static int bind_socket(struct dht_loop *dht)
 {
 	struct address at = dht->options.bound;
@@ -266,11 +266,11 @@ struct dht_board_state dht_loop_state(const struct dht_loop *dht)
 {
 	struct dht_board_state state = dht_board_state(dht->board);
 
-	state.read += dht->has_warned; /* nobody need wait for it */
+	state.read += dht->has_warned; /* after a failure, callers must not wait for a read */
 	return state;
 }
 
-/* ---- for those who only ask ---- */
+/* ---- one-shot search ---- */
 
 #define SEARCH 10000 /* msec */
 

@@ -1,13 +1,13 @@
 /*
  * mdns.c - see mdns.h.
  *
- * What a node says, and with which names:
+ * A node publishes these records:
  *
  *     _mosaik._udp.local            PTR  NAME._mosaik._udp.local
- *     NAME._mosaik._udp.local       SRV  NAME.local, our port        TXT  a beacon, renewed with its slot of time
- *     NAME.local                    A or AAAA, on each link its own address
+ *     NAME._mosaik._udp.local       SRV  NAME.local, our port        TXT  a beacon, renewed in each time slot
+ *     NAME.local                    A or AAAA, one address per interface
  *
- * NAME is random, so nobody probes for it first, and nothing about the host is said: neither its name nor its system.
+ * NAME is random, so no conflict probing is needed. Neither the host name nor the operating system is published.
  */
 #include "locate/mdns.h"
 
@@ -37,10 +37,10 @@
 #define SERVICE "_mosaik._udp"
 #define NAME_SIZE 13             /* 48 random bits in hex */
 #define RECORD_NAME_SIZE 64
-#define TTL 120                  /* seconds; RFC 6762 section 10 for names of hosts */
-#define RESOLVERS_MAX 16         /* a LAN may say anything, and much of it */
+#define TTL 120                  /* seconds; RFC 6762 section 10, for host names */
+#define RESOLVERS_MAX 16         /* LAN input is untrusted and may be a flood */
 #define CACHE_MAX 256            /* records per interface */
-#define DIALS_MAX 8              /* a minute */
+#define DIALS_MAX 8              /* per minute */
 #define MINUTE 60000
 
 /* clang-format off */
@@ -52,7 +52,7 @@
 	CALL(avahi_free) CALL(avahi_set_log_function)
 /* clang-format on */
 
-/* The functions of the library. A process loads it once, and libavahi logs without saying for whom. */
+/* Process-wide: the library is loaded once, and its log callback has no context argument. */
 #define POINTER(name) __typeof__(&(name)) name;
 static struct {
 	CALLS(POINTER)
@@ -63,14 +63,14 @@ struct lan {
 	struct lan_options options;
 	AvahiPoll poll;
 	AvahiServer *server;
-	AvahiSEntryGroup *group;     /* what we say; NULL: nothing */
+	AvahiSEntryGroup *group;     /* our records; NULL: browse only */
 	char name[NAME_SIZE];
-	struct dial said;            /* the addresses in it */
-	msec slot;                   /* when its beacon was made, in slots */
+	struct dial said;            /* the addresses in those records */
+	msec slot;                   /* time slot of the current beacon */
 	AvahiSServiceResolver *resolver[RESOLVERS_MAX];
-	size_t next;                 /* the oldest of them */
-	msec minute;                 /* when the current one began */
-	unsigned dials;              /* in it */
+	size_t next;                 /* index of the oldest resolver */
+	msec minute;                 /* start of the rate limit window */
+	unsigned dials;              /* in that window */
 };
 
 static bool load(const char **why)
@@ -97,14 +97,14 @@ static void on_log(AvahiLogLevel level, const char *text)
 	log_event(logs, LOG_DEBUG, (msec)(uv_hrtime() / 1000000), "mdns", "%s", text);
 }
 
-/* ---- what we say ---- */
+/* ---- publishing ---- */
 
 static AvahiRecord *record(const char *name, uint16_t type)
 {
 	return avahi.avahi_record_new_full(name, AVAHI_DNS_CLASS_IN, type, TTL);
 }
 
-/* Takes the record. */
+/* Takes ownership of the record. */
 static void say(struct lan *lan, AvahiIfIndex interface, AvahiPublishFlags flags, AvahiRecord *one)
 {
 	int failed = avahi.avahi_server_add(lan->server, lan->group, interface, AVAHI_PROTO_UNSPEC, flags, one);
@@ -162,7 +162,7 @@ static void say_address(struct lan *lan, AvahiIfIndex interface, const struct ad
 	say(lan, interface, OURS, one);
 }
 
-/* Says everything anew. */
+/* Replaces all our records. */
 static void say_all(struct lan *lan)
 {
 	struct host_link link[DIAL_ADDRESSES_MAX];
@@ -175,13 +175,13 @@ static void say_all(struct lan *lan)
 
 		while (link[first].index != link[i].index)
 			first++;
-		if (first == i)   /* one address is enough on each link */
+		if (first == i)   /* one address per interface is enough */
 			say_address(lan, (AvahiIfIndex)link[i].index, &link[i].address);
 	}
 	avahi.avahi_s_entry_group_commit(lan->group);
 }
 
-/* ---- what others say ---- */
+/* ---- browsing ---- */
 
 static bool may_dial(struct lan *lan)
 {
@@ -218,7 +218,7 @@ static void on_resolved(AvahiSServiceResolver *resolver, AvahiIfIndex interface,
 			address_set_ipv4(&address, &at->data.ipv4);
 		else
 			memcpy(address.ip, &at->data.ipv6, sizeof address.ip);
-		/* The beacon of a member may have been repeated by somebody else, with the address of a third. */
+		/* An attacker may replay a member's beacon with the address of a third party. */
 		if (host_is_near(&address) && may_dial(lan))
 			lan->options.found(lan->options.self, &address);
 	}
@@ -241,11 +241,11 @@ static void on_browsed(AvahiSServiceBrowser *browser, AvahiIfIndex interface, Av
 	lan->next = (lan->next + 1) % RESOLVERS_MAX;
 }
 
-/* ---- beginning and end ---- */
+/* ---- opening and closing ---- */
 
 static void on_server(AvahiServer *server, AvahiServerState state, void *self)
 {
-	(void)server, (void)state, (void)self;   /* it has no names that others could have, too */
+	(void)server, (void)state, (void)self;   /* the server has no names that can conflict */
 }
 
 static void on_group(AvahiServer *server, AvahiSEntryGroup *group, AvahiEntryGroupState state, void *self)
@@ -260,7 +260,7 @@ static AvahiServer *start(struct lan *lan, int *error)
 
 	avahi.avahi_server_config_init(&config);
 	avahi.avahi_free(config.host_name);
-	config.host_name = avahi.avahi_strdup(lan->name);   /* else it takes that of the system, and may tell it */
+	config.host_name = avahi.avahi_strdup(lan->name);   /* the default could leak the system's host name */
 	config.publish_hinfo = config.publish_addresses = config.publish_workstation = config.publish_domain = 0;
 	config.enable_wide_area = 0;
 	config.n_cache_entries_max = CACHE_MAX;
@@ -318,15 +318,15 @@ void lan_close(struct lan *lan)
 {
 	if (!lan)
 		return;
-	avahi.avahi_server_free(lan->server);   /* with all that belongs to it */
+	avahi.avahi_server_free(lan->server);   /* also frees its group, browser and resolvers */
 	if (logs == lan->options.log)
 		logs = NULL;   /* another node of this process may still use libavahi */
 	memory_free(lan);
 }
 
-/* ---- for those who only ask ---- */
+/* ---- one-shot search ---- */
 
-#define SEARCH 2000              /* msec; whoever has just said something repeats it after a second at the earliest */
+#define SEARCH 2000              /* msec; a responder waits at least a second before it repeats a record */
 
 struct nearby {
 	struct address *out;

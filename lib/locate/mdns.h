@@ -1,9 +1,9 @@
 /*
- * mdns.h - nodes of one network find each other on their LAN, by multicast DNS (RFC 6762, RFC 6763): --discover mdns.
+ * mdns.h - peer discovery on the LAN with multicast DNS (RFC 6762, RFC 6763; --discover mdns).
  *
- * A node says that there is a _mosaik._udp service, under a random name, with a text that only members can read (wire/beacon.h). It
- * dials what others say so, on this LAN only, a few a minute. libavahi-core does the talking, beside an mDNS daemon if there is one. It is
- * loaded when it is needed, and nothing is sent before that.
+ * A node publishes a _mosaik._udp service under a random name, with a TXT record that only members can verify (wire/beacon.h).
+ * It dials the nodes that it finds, only on this LAN and only a few per minute. libavahi-core implements the protocol and can
+ * run beside an mDNS daemon. It is loaded on first use, and nothing is sent before that.
  */
 #ifndef RUNTIME_LAN_H
 #define RUNTIME_LAN_H
@@ -19,22 +19,20 @@ struct lan_options {
 	struct uv_loop_s *loop;      /* borrowed */
 	const struct log *log;       /* borrowed */
 	struct id network;
-	struct address bound;        /* our own, as host_addresses takes it; not loopback */
-	bool is_silent;              /* it only looks for others */
-	void (*found)(void *self, const struct address *at);   /* a member is probably there */
+	struct address bound;        /* our address, as for host_addresses; not loopback */
+	bool is_silent;              /* publish nothing */
+	void (*found)(void *self, const struct address *at);   /* a probable member address */
 	void *self;
 };
 
-/* NULL: *why says what is missing, as dlerror does. */
+/* Returns NULL on failure, with the reason in *why, as from dlerror. */
 struct lan *lan_open(const struct lan_options *options, const char **why);
-void lan_close(struct lan *lan);     /* then the loop must run until the handles are closed; NULL is fine */
+void lan_close(struct lan *lan);     /* the loop must run until the handles are closed; accepts NULL */
 
-void lan_refresh(struct lan *lan);   /* to be called every second or so, and when our addresses have changed */
+void lan_refresh(struct lan *lan);   /* call about once a second, and when our addresses change */
 
-/*
- * Looks for others for two seconds, on a loop of its own, and says nothing. Fills in where members say that they are; returns how many,
- * at most `most`. SIZE_MAX: it cannot look, and *why says why not.
- */
+/* Browses for two seconds on its own loop and publishes nothing. Writes up to `most` member addresses and returns their count.
+ * Returns SIZE_MAX on failure, with the reason in *why. */
 size_t lan_search(const struct id *network, const struct address *bound, struct address *out, size_t most, const char **why);
 
 #endif

@@ -13,19 +13,19 @@
 #include "locate/resolve.h"
 #include "locate/tunnel.h"
 
-#define MISSED_FOR 1000 /* msec until a name is looked up again; then it takes half as long again each time, up to LOOK_MAX */
+#define MISSED_FOR 1000 /* msec until a name is resolved again; grows by half each time, up to BACKOFF_MAX */
 #define LOOK_MAX 3000
 
 struct sought {
 	struct peers *peers;
 	const char *text;
-	struct resolver *resolver; /* NULL: numeric, nothing to look up */
-	struct tunnel *tunnel;     /* NULL: no command */
-	struct dial dial;          /* count 0: not found yet */
-	struct id answered;        /* the last key that was proven at one of its addresses */
-	size_t number;             /* among the bootstrap peers of the node */
+	struct resolver *resolver; /* NULL: a numeric address */
+	struct tunnel *tunnel;     /* NULL: not a command */
+	struct dial dial;          /* count 0: not resolved yet */
+	struct id answered;        /* the last key authenticated at one of its addresses */
+	size_t number;             /* index among the node's bootstrap peers */
 	bool has_failed;
-	msec look_at;              /* 0: the node does not miss it */
+	msec look_at;              /* 0: the node is not missing this peer */
 	msec look_span;
 };
 
@@ -49,7 +49,7 @@ static void on_resolved(void *self, const struct dial *dial)
 	peers->options.found(peers->options.self, one->number, dial, is_known);
 }
 
-/* The same words may be in the environment and on the command line. */
+/* The same peer may be given in the environment and on the command line; warn only once. */
 static bool is_told(const struct peers *peers, const char *text)
 {
 	for (size_t i = 0; i < peers->options.count; i++)

@@ -11,18 +11,18 @@
 #include "base/memory.h"
 #include "os/stdio.h"
 
-#define QUEUED_MAX (64 * 1024)           /* bytes that wait for room in the pipe, and as many are in it */
+#define QUEUED_MAX (64 * 1024)           /* bytes in our queue; the pipe holds as many again */
 #define ROOM (4 * PIPED_SIZE_MAX)
 #define READS_A_TURN 4
 
 struct packet_pipe {
 	struct packet_pipe_options options;
-	uv_timer_t again;            /* fires if more may be there to read */
+	uv_timer_t again;            /* fires if more input may be pending */
 	struct input *input;
 	struct output *output;
 	bool is_greeted;
 	bool has_ended;
-	size_t held;                 /* bytes of `room` that were read and not taken */
+	size_t held;                 /* bytes read and not yet parsed */
 	uint8_t room[ROOM];
 };
 
@@ -33,7 +33,7 @@ static void end(struct packet_pipe *pipe)
 	pipe->has_ended = true;
 }
 
-/* Drops the first bytes of the room. */
+/* Removes the first `size` bytes of the buffer. */
 static void drop(struct packet_pipe *pipe, size_t size)
 {
 	pipe->held -= size;
@@ -78,7 +78,7 @@ static void on_again(uv_timer_t *timer)
 	on_readable(timer->data);
 }
 
-/* Whoever sends much does not keep the loop from answering. */
+/* Limits the reads per turn, so that a fast sender cannot starve the loop. */
 static void on_readable(void *self)
 {
 	struct packet_pipe *pipe = self;
@@ -114,7 +114,7 @@ struct packet_pipe *packet_pipe_open(const struct packet_pipe_options *options)
 	pipe->is_greeted = options->greeted == NULL;
 	pipe->input = input_open(options->loop, options->in, on_readable, pipe);
 	pipe->output = output_open(options->loop, options->out, on_writable, pipe);
-	(void)fcntl(options->out, F_SETPIPE_SZ, QUEUED_MAX);   /* it had a megabyte: seconds of packets on a slow line */
+	(void)fcntl(options->out, F_SETPIPE_SZ, QUEUED_MAX);   /* it was 1 MiB, which is seconds of delay on a slow link */
 	uv_timer_init(options->loop, &pipe->again);
 	pipe->again.data = pipe;
 	uv_timer_start(&pipe->again, on_again, 0, 0);

@@ -15,21 +15,21 @@
 #include "os/child.h"
 #include "locate/packet_pipe.h"
 
-#define AGAIN_MIN 500            /* msec until the command is started again; grows by half each time, up to AGAIN_MAX */
+#define AGAIN_MIN 500            /* msec until the command is restarted; grows by half each time, up to BACKOFF_MAX */
 #define AGAIN_MAX 3000
-#define SILENT_FOR 10000         /* msec; then the user is told */
+#define SILENT_FOR 10000         /* msec until a warning is printed */
 #define END_WITHIN 1000          /* msec from SIGTERM to SIGKILL */
-/* What is meant for this process. With the peers, the command would start itself again and again. */
+/* Settings meant for this process only. If the command inherited PEERS, it would start itself recursively. */
 #define NOT_FOR_COMMAND "PEERS IDENTITY TICKET READY_FD STATS"
 
 struct tunnel {
 	struct tunnel_options options;
-	uv_timer_t timer;            /* the command is silent, or is to be started again */
-	struct child *child;         /* NULL: does not run */
+	uv_timer_t timer;            /* greeting timeout or restart */
+	struct child *child;         /* NULL: not running */
 	struct packet_pipe *pipe;
 	int end[2];
 	uint16_t detour;
-	struct dial own;             /* count 0: nothing was heard yet */
+	struct dial own;             /* count 0: no greeting yet */
 	msec again;
 	bool was_told;
 };
@@ -46,7 +46,7 @@ static void complain(struct tunnel *tunnel, const char *what)
 	tunnel->was_told = true;
 }
 
-/* ---- the end of the command ---- */
+/* ---- stopping and restarting ---- */
 
 /* Returns the exit status of the command. */
 static int stop(struct tunnel *tunnel)
@@ -92,9 +92,9 @@ static void on_over(uv_timer_t *timer)
 	start_later(tunnel);
 }
 
-/* ---- what comes through the pipe ---- */
+/* ---- receiving ---- */
 
-/* The pipe may be in use right now. */
+/* The pipe may still be in use, so the cleanup is deferred. */
 static void on_ended(void *self)
 {
 	struct tunnel *tunnel = self;
@@ -145,7 +145,7 @@ static void on_frames(void *self)
 	detour_taken(tunnel->options.endpoint);
 }
 
-/* ---- what goes into it ---- */
+/* ---- sending ---- */
 
 static void on_send(void *self, const struct udp_target *target, struct bytes packet)
 {
@@ -235,7 +235,7 @@ void tunnel_add_ways(const struct tunnel *tunnel, struct dial *dial)
 	const struct dial before = *dial;
 
 	if (!tunnel->pipe)
-		return;   /* else it keeps the first packets until somebody reads them */
+		return;   /* not running; once it runs, the pipe buffers packets sent before the greeting */
 	dial->count = 0;
 	for (size_t i = 0; i < before.count; i++) {
 		struct address there = before.address[i];

@@ -1,8 +1,8 @@
 /*
- * tunnel.h - a peer that is a command, "exec:ssh host mosaik-bootstrap --stdio": packets go through its stdin and stdout.
+ * tunnel.h - a peer that is a command, "exec:ssh host mosaik-bootstrap --stdio". Packets travel over its stdin and stdout.
  *
- * On the other host the command is a node, and has a socket for us (tunnel_server.h). Through that one we reach everybody who can be reached there,
- * and are reached. When the command ends, it is started again.
+ * On the remote host, the command runs a node and opens a UDP socket for us (tunnel_server.h). Through that socket we exchange
+ * packets with every node reachable from there. The command is restarted when it exits.
  */
 #ifndef RUNTIME_TUNNEL_H
 #define RUNTIME_TUNNEL_H
@@ -21,22 +21,22 @@ struct tunnel_options {
 	struct uv_loop_s *loop;      /* all borrowed */
 	struct quic *endpoint;
 	const struct log *log;
-	warner *warn;                /* NULL: what goes wrong is only logged */
+	warner *warn;                /* NULL: failures are only logged */
 	const char *text;            /* with TUNNEL_PREFIX */
-	void (*reached)(void *self, const struct dial *node); /* the node over there, each time that the command runs */
-	void (*failed)(void *self);  /* the command has ended; it will be started again */
+	void (*reached)(void *self, const struct dial *node); /* reports the remote node after each start */
+	void (*failed)(void *self);  /* the command exited and will be restarted */
 	void *self;
 };
 
-bool tunnel_is(const char *text);   /* does it begin with TUNNEL_PREFIX? */
-/* NULL: there are too many. The command cannot be started: failed() is called later. */
+bool tunnel_is(const char *text);   /* whether it starts with TUNNEL_PREFIX */
+/* Returns NULL if there are too many tunnels. A command that cannot be started is reported through failed(). */
 struct tunnel *tunnel_open(const struct tunnel_options *options);
 void tunnel_close(
-	struct tunnel *tunnel);   /* ends the command; then the loop must run until the handles are closed; NULL is fine */
+	struct tunnel *tunnel);   /* stops the command; the loop must run until the handles are closed; accepts NULL */
 
-/* Adds to each address in `dial` that our socket is to try: the same one, seen from over there. Does nothing while the command does not run. */
+/* Adds a tunnelled copy of each direct address in `dial`. Does nothing while the command is not running. */
 void tunnel_add_ways(const struct tunnel *tunnel, struct dial *dial);
-/* Where others reach us over there. */
+/* Returns our addresses on the remote host. */
 const struct dial *tunnel_own(const struct tunnel *tunnel);
 
 #endif

@@ -1,8 +1,8 @@
 /*
- * detour.h - other ways than our socket by which the packets of an endpoint travel: a pipe to another host, for example.
+ * detour.h - alternative transports for the packets of an endpoint, such as a relay or a pipe to another host.
  *
- * An address with the number of a detour (address.detour) is reached there, and connections see no difference. Such addresses mean
- * nothing in other processes.
+ * Packets for an address with a detour number (address.detour) use that transport instead of the UDP socket. This is
+ * transparent to connections. Such an address is valid only in this process.
  */
 #ifndef NET_DETOUR_H
 #define NET_DETOUR_H
@@ -13,23 +13,21 @@ struct quic;
 
 #define DETOURS_MAX 64
 
-/* Called while the endpoint writes: no function of net may be called. */
+/* Called while the endpoint is writing; the callbacks must not call back into the network code. */
 struct detour_ops {
-	void (*send)(void *self, const struct udp_target *target, struct bytes packet); /* borrowed; may be lost, like any */
-	void (*flush)(void *self);       /* that was all for now; also called if there was nothing. NULL: not needed */
+	void (*send)(void *self, const struct udp_target *target, struct bytes packet); /* borrowed; may be dropped */
+	void (*flush)(void *self);       /* end of a batch, which may be empty; optional */
 };
 
-/* Returns the number of the detour. 0: there are DETOURS_MAX. self: borrowed for the life of the endpoint. */
+/* Returns the detour number, or 0 if DETOURS_MAX are open. self: borrowed for the lifetime of the endpoint. */
 uint16_t detour_open(struct quic *quic, const struct detour_ops *ops, void *self);
-/* Nothing comes through any more, for now: ends the connections that went there. */
+/* Reports that the transport is down, and closes the connections that use it. */
 void detour_cut(struct quic *quic, uint16_t detour);
 
-/*
- * A packet came by a detour: its `from` has the number, and the endpoint fills in `to`. After a batch of packets, detour_taken lets the
- * layers above look at what they said.
- */
+/* Delivers a received packet. packet->from holds the detour number; the endpoint fills in `to`. Call detour_batch_done after
+ * each batch, so that the upper layers process the input. */
 void detour_take(struct quic *quic, const struct udp_packet *packet);
-/* `to` refuses packets, or there is no way to it. quoted: the beginning of ours that was refused. */
+/* Reports that `to` refused a packet or has no route. quoted: the start of that packet, as in an ICMP error. */
 void detour_refuse(struct quic *quic, const struct address *to, enum error reason, struct bytes quoted);
 void detour_taken(struct quic *quic);
 

@@ -8,12 +8,12 @@
 #include <string.h>
 
 #define ASK_PACE (200 * NSEC_PER_MSEC)
-#define AGAIN_AFTER (300 * NSEC_PER_SEC)    /* a firewall may have been told something else */
-#define AGAIN_SOON (30 * NSEC_PER_SEC)      /* there was no verdict */
+#define AGAIN_AFTER (300 * NSEC_PER_SEC)    /* firewall rules can change */
+#define AGAIN_SOON (30 * NSEC_PER_SEC)      /* after DIALBACK_UNKNOWN */
 #define KNOCKS_PERIOD (60 * NSEC_PER_SEC)
-#define SURE 2         /* knocks that came to nothing; one may be lost */
+#define SURE 2         /* for DIALBACK_BLOCKED; a single loss proves nothing */
 
-/* ---- we ask ---- */
+/* ---- requester ---- */
 
 static void conclude(struct knocking *knocking, enum knock_verdict verdict)
 {
@@ -95,7 +95,7 @@ void knock_told(struct quic *quic, struct bytes said)
 	knocking->seen = relay_get_address(said.data + KNOCK_CODE_SIZE);
 }
 
-/* ---- we are asked ---- */
+/* ---- responder ---- */
 
 void knock_for(struct quic *quic, struct relay_seat *who, struct bytes code)
 {

@@ -1,13 +1,13 @@
 /*
- * dialback.h - do others reach us if we have sent them nothing? A firewall may let in only answers, and a node behind one looks like any other
- * from the inside.
+ * dialback.h - tests whether unsolicited packets reach this node. A stateful firewall admits only replies, which a node cannot
+ * detect without outside help.
  *
- *      we      ASK      "knock", and a code ---> a member on another host, which we have a connection with
- *      it      KNOCK    the code, from a port that we know nothing of. Does it arrive?
- *      it      KNOCKED  the code and the address where it sees us, on the usual way: it did that
+ *      requester  DIALBACK    sends a nonce to a connected peer on another host
+ *      responder  PROBE       sends the nonce back from a new port; a firewall drops this packet
+ *      responder  PROBE_SENT  sends the nonce and the requester's observed address from its usual port
  *
- * These datagrams have the form of those of relay.h. Members of earlier releases ignore them, and then nothing is known. A member knocks only
- * where a proven connection of it leads, and KNOCKS_MAX times a minute.
+ * The datagrams use the format of relay.h. Older versions ignore them, which leaves the result unknown. A responder probes only
+ * the address of an authenticated connection, at most DIALBACK_PROBES_MAX times per minute.
  */
 #ifndef NET_KNOCK_H
 #define NET_KNOCK_H
@@ -16,14 +16,14 @@
 
 struct quic;
 
-/* KNOCK_CLOSED: the member knocked, and nothing came. */
+/* DIALBACK_BLOCKED: the peer sent probes, and none arrived. */
 enum knock_verdict { KNOCK_UNKNOWN, KNOCK_OPEN, KNOCK_CLOSED };
 
-/* Asks this peer, which we have a connection with, unless somebody was asked lately. It takes less than a second until there is a verdict. */
+/* Starts a test with a connected peer, unless one is running or finished recently. The result is ready within a second. */
 void knock_begin(struct quic *quic, const struct id *peer);
 enum knock_verdict knock_verdict(const struct quic *quic);
 bool knock_seen(const struct quic *quic, const struct id *peer,
-	struct address *out); /* where this peer said last that it sees us */
-void knock_forget(struct quic *quic); /* our address has changed */
+	struct address *out); /* our address, as this peer last reported it */
+void knock_forget(struct quic *quic); /* call when our address has changed */
 
 #endif

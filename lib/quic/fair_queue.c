@@ -8,9 +8,9 @@
 
 #include <string.h>
 
-#define BURST (20 * NSEC_PER_MSEC)         /* that we may catch up with after a pause, for example if we were woken late */
-#define PACE NSEC_PER_MSEC                 /* packets that are due within it leave together */
-#define QUANTUM 1500         /* bytes that a line may send more in each round */
+#define BURST (20 * NSEC_PER_MSEC)         /* token bucket depth; lets us catch up after a late wakeup */
+#define PACE NSEC_PER_MSEC                 /* packets due within this interval are sent together */
+#define QUANTUM 1500         /* bytes added to a flow's deficit in each round */
 #define ROOM_MIN (4 * (size_t)QUANTUM)
 
 struct relay_line {
@@ -40,7 +40,7 @@ static void end(struct relay_lines *lines, struct relay_line *line)
 	memory_free(line);
 }
 
-/* Takes the first parcel of the first line. */
+/* Removes the first packet of the first flow. */
 static struct relay_parcel *take(struct relay_lines *lines)
 {
 	struct relay_line *line = LIST_OF(lines->busy.next, struct relay_line, node);
@@ -77,7 +77,7 @@ bool relay_lines_pass(struct relay_lines *lines, nsec now, size_t size)
 	return true;
 }
 
-/* A line that is empty always has room for one packet, unless very many are waiting. */
+/* A new flow may queue one packet, unless the backlog has reached twice the capacity. */
 static bool has_room(const struct relay_lines *lines, const struct relay_line *line, size_t size)
 {
 	size_t room = (size_t)(lines->rate / (NSEC_PER_SEC / RELAY_WAIT)), senders = lines->by_name.count + !line;

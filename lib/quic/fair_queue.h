@@ -1,10 +1,10 @@
 /*
- * fair_queue.h - what a relay carries when more comes than it may send: each sender has a line, and they take turns.
+ * fair_queue.h - the rate limit of a relay. Each sender has its own flow, and the flows are served round-robin.
  *
- *      at once      nobody waits, and what was sent before is paid for by the rate
- *      in a line    for RELAY_WAIT at most: a sender's part of the room, which all who wait share evenly. What is above it is dropped
+ *      sent at once   if the queue is empty and the token bucket allows it
+ *      queued         up to FAIR_QUEUE_DELAY of traffic, shared equally among the flows; the excess is dropped
  *
- * So a sender that floods delays itself, and one that sends little has its packet in the next round.
+ * A sender that floods delays only itself. A light sender's packet leaves in the next round.
  */
 #ifndef NET_RELAY_LINES_H
 #define NET_RELAY_LINES_H
@@ -14,10 +14,10 @@
 #include "net/routes.h"
 #include "os/timers.h"
 
-#define RELAY_NAME_SIZE 8                  /* the beginning of a peer's id */
+#define RELAY_NAME_SIZE 8                  /* leading bytes of a peer id */
 #define RELAY_WAIT (50 * NSEC_PER_MSEC)
 
-struct relay_parcel {        /* one packet */
+struct relay_parcel {
 	struct list node;
 	uint8_t from[RELAY_NAME_SIZE], to[RELAY_NAME_SIZE];
 	uint8_t ecn;
@@ -26,23 +26,23 @@ struct relay_parcel {        /* one packet */
 };
 
 struct relay_lines {
-	uint64_t rate;                     /* bytes a second; 0: nothing is carried */
-	nsec free_at;                      /* when all that was sent is paid for */
-	size_t waiting;                    /* bytes */
-	struct list busy;                  /* struct relay_line, the next one first */
-	struct routes by_name;             /* the same ones */
+	uint64_t rate;                     /* bytes per second; 0: relaying is off */
+	nsec free_at;                      /* earliest time for the next packet */
+	size_t waiting;                    /* queued bytes */
+	struct list busy;                  /* struct fair_queue_flow, in service order */
+	struct routes by_name;             /* index of the same flows */
 };
 
 void relay_lines_init(struct relay_lines *lines, uint64_t secret);
 void relay_lines_fini(struct relay_lines *lines);
 
-/* May a packet of this size leave at once? Then it is counted. */
+/* Returns whether a packet of this size may be sent at once. If so, it is charged against the rate. */
 bool relay_lines_pass(struct relay_lines *lines, nsec now, size_t size);
-/* Puts a copy of the packet into the line of `from`, or drops it. ecn, data: of `packet`. */
+/* Copies the packet into the flow of `from`, or drops it if that flow is full. */
 void relay_lines_join(struct relay_lines *lines, const uint8_t *from, const uint8_t *to, uint8_t ecn, struct bytes data);
-/* The next one that may leave, to be freed with memory_free; NULL: none does yet. */
+/* Returns the next packet to send, or NULL if none is due. Free it with memory_free. */
 struct relay_parcel *relay_lines_next(struct relay_lines *lines, nsec now);
-/* When to ask for the next one; 0: nobody waits. */
+/* Returns when to call fair_queue_pop next, or 0 if the queue is empty. */
 nsec relay_lines_due(const struct relay_lines *lines, nsec now);
 
 #endif

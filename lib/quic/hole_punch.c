@@ -1,13 +1,13 @@
 /*
- * hole_punch.c - a direct way for two nodes that talk through a relay.
+ * hole_punch.c - UDP hole punching: finds a direct path between two nodes that are connected through a relay.
  *
- *      relay      MEET   tells each of the two where it sees the other one, again and again while they talk
- *      both       HOLE   a few small packets there: the first opens our own translator for theirs
- *      dialer            whoever hears a HOLE has a way. Its connections validate that (RFC 9000 section 8.2) and leave the relay
+ *      relay   PEER_ADDRESS  periodically sends each node the observed address of the other
+ *      both    PUNCH         send a few small packets there; the first creates the NAT mapping that lets the peer's in
+ *      dialer                on a PUNCH, validates the path (RFC 9000 section 8.2) and migrates off the relay
  *
- * A HOLE has a code from the exporter of a connection between the two, so it comes from the other one, and its real source counts. The acceptor answers there:
- * one of the two may have begun when the other had given up. A relay that lies makes us send HOLES small packets to each of PUNCHED_MAX hosts, and no more,
- * however often it names them in PUNCH_PERIOD.
+ * A PUNCH carries a code from the TLS exporter of a connection between the two nodes, so its source address can be trusted. The
+ * acceptor replies to that address, because one node may start after the other has given up. Per peer and PUNCH_PERIOD, a
+ * malicious relay can make us send at most PUNCH_PACKETS small packets to each of PUNCH_HOSTS_MAX hosts.
  */
 #include "quic/relay_internal.h"
 
@@ -20,10 +20,10 @@
 #define CODE_SIZE 16
 #define HOLES 4
 #define ANSWERS_MAX 8
-#define PUNCH_PERIOD (600 * NSEC_PER_SEC)    /* then all is forgotten, and tried again */
+#define PUNCH_PERIOD (600 * NSEC_PER_SEC)    /* then a peer's state expires, and punching is retried */
 #define HOLES_PACE (100 * NSEC_PER_MSEC)
 
-/* A live connection with this peer through a relay, after `last`. relay: which; NULL: any. */
+/* Returns the next live relayed connection to `peer` after `last`. relay: NULL matches any relay. */
 static struct quic_connection *next_through(struct quic *quic, struct list *last, const uint8_t *relay, const uint8_t *peer)
 {
 	for (struct list *node = last->next; node != &quic->connections; node = node->next) {
@@ -38,7 +38,7 @@ static struct quic_connection *next_through(struct quic *quic, struct list *last
 	return NULL;
 }
 
-/* Each side has a code of its own, so nobody can send one back. */
+/* The two sides use different codes, which prevents reflection. */
 static struct id code_of(const struct quic_connection *connection, bool of_dialer)
 {
 	uint8_t exported[32];
@@ -58,7 +58,7 @@ static void send_hole(struct quic *quic, struct punch *punch)
 
 	punch->left--;
 	if (!connection) {
-		punch->left = 0;   /* it has gone there, or is over */
+		punch->left = 0;   /* the connection has migrated or closed */
 		return;
 	}
 	relay_put_head(packet, RELAY_HOLE, quic->options.identity->public_key.byte);
@@ -80,7 +80,7 @@ static void on_pace(struct alarm *alarm, nsec now)
 		timers_set(punching->quic->timers, &punching->alarm, now + HOLES_PACE);
 }
 
-/* What we know of this peer; NULL: nothing, or it is too long ago. */
+/* Returns NULL if the peer has no entry, or its entry has expired. */
 static struct punch *punch_of(struct quic *quic, const uint8_t *peer)
 {
 	for (size_t i = 0; i < PUNCHES_MAX; i++) {
@@ -93,7 +93,7 @@ static struct punch *punch_of(struct quic *quic, const uint8_t *peer)
 	return NULL;
 }
 
-/* NULL: there are too many. */
+/* Returns NULL if the table is full. */
 static struct punch *punch_new(struct quic *quic, const uint8_t *peer)
 {
 	for (size_t i = 0; i < PUNCHES_MAX; i++) {
@@ -108,7 +108,7 @@ static struct punch *punch_new(struct quic *quic, const uint8_t *peer)
 	return NULL;
 }
 
-/* The peer was heard from there: that is no third party, and may be tried again. */
+/* The peer sent from this host, so it is not a third party and may be tried again. */
 static void confirm(struct punch *punch, const struct address *at)
 {
 	size_t kept = 0;
@@ -119,7 +119,7 @@ static void confirm(struct punch *punch, const struct address *at)
 	punch->tried_count = kept;
 }
 
-/* Each host is tried once, whatever the port. */
+/* Returns whether to try this address. Each host is tried once, regardless of the port. */
 static bool is_worth_trying(struct punch *punch, const struct address *at)
 {
 	for (size_t i = 0; i < punch->tried_count; i++)
@@ -139,7 +139,7 @@ static void begin(struct quic *quic, struct punch *punch, const struct address *
 	timers_set(quic->timers, &quic->punching.alarm, quic->now);
 }
 
-/* No relay has to tell us of what is on this host, unless it is there itself. */
+/* Accepts a loopback address only from a relay that is on loopback itself. */
 static bool is_plausible(const struct address *at, const struct address *relay)
 {
 	return at->port != 0 && !address_is_wildcard(at) && !address_is_through(at) &&
@@ -194,7 +194,7 @@ void punch_heard(struct quic *quic, const struct udp_packet *packet)
 		last = &connection->node;
 	}
 	confirm(punch, &packet->from);
-	/* If it is elsewhere than the relay said, its translator took another port for us. */
+	/* If the source differs from the address that the relay reported, the peer's NAT chose another port for us. */
 	if (punch->left > 0 && address_equal(&punch->at, &packet->from))
 		return;
 	if (punch->answered < ANSWERS_MAX && (is_accepted || !address_equal(&punch->at, &packet->from))) {

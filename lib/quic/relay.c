@@ -1,10 +1,10 @@
 /*
  * relay.c - see relay.h.
  *
- * Seats are gathered anew from the endpoint's connections once a second while there is traffic, and sooner if a peer is not found: it may have come
- * just now. So a packet costs two look-ups, and a stranger's packet at most a look at the connections now and then.
+ * The peer table is rebuilt from the endpoint's connections once a second while there is traffic, and sooner after a failed
+ * lookup. A packet costs two lookups, and unknown senders cause at most one rebuild per REBUILD_ON_MISS.
  *
- * What is above the rate waits (fair_queue.h) and is dropped if that takes too long: QUIC slows down.
+ * Traffic above the rate limit is queued (fair_queue.h). The queue drops the excess, which makes QUIC slow down.
  */
 #include "quic/relay.h"
 
@@ -16,18 +16,18 @@
 
 #define GATHER_EVERY NSEC_PER_SEC
 #define GATHER_AT_ONCE (20 * NSEC_PER_MSEC)
-#define MEET_AGAIN NSEC_PER_SEC  /* until two are told of each other again */
-#define MEET_NEXT (100 * NSEC_PER_MSEC)   /* until one is told of another one */
+#define MEET_AGAIN NSEC_PER_SEC  /* interval for the same pair of peers */
+#define MEET_NEXT (100 * NSEC_PER_MSEC)   /* interval for a different pair */
 #define GONE_AFTER (2 * NSEC_PER_SEC)
 
-/* ---- seats ---- */
+/* ---- peer table ---- */
 
 static struct bytes name_of(const void *name)
 {
 	return bytes_of(name, RELAY_NAME_SIZE);
 }
 
-/* Of several connections with a peer, the one counts on which it was heard last. */
+/* Adds a peer to the table. Of several connections to one peer, the one that received a packet last wins. */
 static void seat(struct relay *relay, const struct routes *before, const struct quic_connection *connection)
 {
 	const struct bytes name = name_of(connection->peer.byte);
@@ -72,10 +72,8 @@ static void gather(struct quic *quic)
 	memory_free(seats_before);
 }
 
-/*
- * Looks for the peers with this name and at this address; either may be NULL. Returns whether all are found that were asked for. Seats last until the next
- * call.
- */
+/* Looks up one peer by id prefix and one by address; either key may be NULL. Returns whether all requested peers were found.
+ * The results are valid until the next call. */
 static bool find(struct quic *quic, const void *name, struct relay_seat **named, const struct address *address,
 	struct relay_seat **placed)
 {
@@ -94,7 +92,7 @@ static bool find(struct quic *quic, const void *name, struct relay_seat **named,
 			return true;
 		if (quic->now < relay->made_at + GATHER_AT_ONCE)
 			return false;
-		good_for = GATHER_AT_ONCE;   /* whom we do not find may have come just now */
+		good_for = GATHER_AT_ONCE;   /* the peer may have just connected */
 	}
 }
 
@@ -105,7 +103,7 @@ static struct relay_seat *find_peer(struct quic *quic, const void *name)
 	return find(quic, name, &found, NULL, NULL) ? found : NULL;
 }
 
-/* ---- for others ---- */
+/* ---- forwarding ---- */
 
 static void put(struct quic *quic, const struct relay_seat *to, enum relay_type type, const uint8_t *name,
 	const struct udp_packet *packet)
@@ -116,7 +114,7 @@ static void put(struct quic *quic, const struct relay_seat *to, enum relay_type 
 
 	if (!room)
 		return;
-	/* What we send ourselves was written right here. */
+	/* Our own packets were written into this same buffer, so the ranges may overlap. */
 	if (packet->data.size > 0)
 		memmove(room + RELAY_HEAD_SIZE, packet->data.data, packet->data.size);
 	relay_put_head(room, type, name);
@@ -130,13 +128,13 @@ static void tell(struct quic *quic, const struct relay_seat *whom, const struct 
 	put(quic, whom, RELAY_MEET, of->name, &(struct udp_packet){.data = relay_put_address(room, &of->address)});
 }
 
-/* Tells two that talk through us where they are: see hole_punch.c. */
+/* Sends each of two relayed peers the address of the other; see hole_punch.c. */
 static void introduce(struct quic *quic, struct relay_seat *a, struct relay_seat *b)
 {
 	bool is_known = memcmp(a->met, b->name, RELAY_NAME_SIZE) == 0;
 
 	if (memcmp(a->name, b->name, RELAY_NAME_SIZE) > 0 || quic->now < a->met_at + (is_known ? MEET_AGAIN : MEET_NEXT))
-		return;   /* packets go both ways, and one of them tells both */
+		return;   /* traffic flows both ways, and one direction is enough to notify both */
 	a->met_at = quic->now;
 	memcpy(a->met, b->name, RELAY_NAME_SIZE);
 	tell(quic, a, b);
@@ -206,7 +204,7 @@ void relay_send(struct quic *quic, const uint8_t *name, enum relay_type type, st
 		relay_answer(quic, to, type, content);
 }
 
-/* ---- for us ---- */
+/* ---- using a relay ---- */
 
 static struct address way_of(const uint8_t *relay, const uint8_t *peer)
 {
@@ -230,7 +228,7 @@ static void on_send(void *self, const struct udp_target *target, struct bytes pa
 	struct quic *quic = self;
 	const struct relay_seat *relay = find_peer(quic, target->to.ip);
 
-	if (relay)   /* else we have just dialled it, or it is gone */
+	if (relay)   /* otherwise it is still being dialled, or is gone */
 		put(quic, relay, RELAY_GO, target->to.ip + RELAY_NAME_SIZE,
 			&(struct udp_packet){.ecn = target->ecn, .data = packet});
 }
@@ -245,11 +243,11 @@ void relay_take(struct quic *quic, const struct udp_packet *packet)
 
 	inner.data = bytes_of(packet->data.data + RELAY_HEAD_SIZE, packet->data.size - RELAY_HEAD_SIZE);
 	if (packet->from.detour != 0)
-		return;   /* a relay is not reached through another */
+		return;   /* relays cannot be chained */
 	if (packet->data.data[0] == RELAY_GO && inner.data.size > 0)
 		carry(quic, name, &inner);
 	if (packet->data.data[0] == RELAY_HOLE)
-		punch_heard(quic, packet);   /* from wherever the peer is */
+		punch_heard(quic, packet);   /* accepted from any source address */
 	if (packet->data.data[0] == RELAY_KNOCK)
 		knock_heard(quic, inner.data);
 	if (packet->data.data[0] == RELAY_GO || packet->data.data[0] == RELAY_HOLE || packet->data.data[0] == RELAY_KNOCK ||
@@ -291,7 +289,7 @@ bool relay_is_refused(struct quic *quic, const struct address *to, struct bytes 
 	return is_genuine;
 }
 
-/* ---- opening, closing, questions ---- */
+/* ---- setup, teardown and queries ---- */
 
 void relay_init(struct quic *quic, uint64_t secret)
 {

@@ -1,5 +1,5 @@
 /*
- * relay_internal.h - what the endpoint keeps for relay.c.
+ * relay_internal.h - endpoint state and wire format shared by relay.c, dialback.c and hole_punch.c.
  */
 #ifndef NET_RELAY_INTERNAL_H
 #define NET_RELAY_INTERNAL_H
@@ -14,14 +14,14 @@
 
 #define RELAY_DETOUR 1           /* the first detour of every endpoint */
 
-/* A peer that we have a proven connection with, and where. */
+/* A peer with a direct, authenticated connection. */
 struct relay_seat {
 	uint8_t name[RELAY_NAME_SIZE];
 	struct address address;
 	nsec heard_at;
-	uint8_t met[RELAY_NAME_SIZE]; /* whom it was told of last, and when */
+	uint8_t met[RELAY_NAME_SIZE]; /* the last peer whose address it was sent, and when */
 	nsec met_at;
-	nsec knocked_at;         /* it asked us to: see dialback.h. The first time in this period, and how often */
+	nsec knocked_at;         /* start of the dialback rate limit period, and the probes sent in it */
 	unsigned knocks;
 };
 
@@ -29,15 +29,15 @@ struct relay {
 	struct quic *quic;
 	uint64_t carried;
 	struct relay_lines lines;
-	struct alarm alarm;      /* for the next packet that waits */
+	struct alarm alarm;      /* for the next queued packet */
 	struct relay_seat *seat;
 	size_t count;
-	struct routes by_name, by_address; /* -> struct relay_seat */
-	nsec made_at;            /* when the seats were gathered; 0: never */
+	struct routes by_name, by_address; /* -> struct relay_peer */
+	nsec made_at;            /* when the peer table was built; 0: never */
 };
 
-#define RELAY_VERSION 0x6D736B01 /* of no QUIC (RFC 9000 section 15) */
-#define RELAY_HEAD_SIZE (5 + RELAY_NAME_SIZE)   /* 0x80 + type, version, name */
+#define RELAY_VERSION 0x6D736B01 /* not an assigned QUIC version (RFC 9000 section 15) */
+#define RELAY_HEAD_SIZE (5 + RELAY_NAME_SIZE)   /* 0x80 + type, version, id prefix */
 
 static inline bool relay_is_packet(struct bytes data)
 {
@@ -84,10 +84,11 @@ void relay_init(struct quic *quic, uint64_t secret);
 void relay_stop(struct quic *quic);
 void relay_fini(struct quic *quic);
 void relay_take(struct quic *quic, const struct udp_packet *packet);
-/* ICMP says that nobody listens where this packet of ours went: was it for a relay? Then connections through it end with the next review. */
+/* Handles an ICMP port unreachable error. Returns whether it quotes a packet that we sent through a relay; if so, the next
+ * relay_review closes the connections through that relay. */
 bool relay_is_refused(struct quic *quic, const struct address *to, struct bytes quoted);
 
-/* Sends something of our own to a peer that we have a connection with, if there is one. */
+/* Sends a control datagram to a connected peer. Does nothing if the peer is not connected. */
 void relay_send(struct quic *quic, const uint8_t *name, enum relay_type type, struct bytes content);
 void relay_answer(struct quic *quic, const struct relay_seat *to, enum relay_type type, struct bytes content);
 
@@ -99,32 +100,32 @@ struct knocking {
 	struct quic *quic;
 	struct alarm alarm;
 	enum knock_verdict verdict;
-	nsec again_at;        /* not before */
+	nsec again_at;        /* earliest start of the next test */
 	bool is_asking;
-	struct id peer;       /* whom */
+	struct id peer;       /* the responder */
 	uint8_t code[KNOCK_CODE_SIZE];
-	struct address seen;  /* where it sees us; port 0: it has not said */
-	unsigned asked, told; /* how often, and how often it says that it has knocked */
+	struct address seen;  /* our observed address; port 0: not reported */
+	unsigned asked, told; /* RELAY_DIALBACK sent, RELAY_PROBE_SENT received */
 };
 
 void knock_init(struct quic *quic);
 void knock_stop(struct quic *quic);
-void knock_heard(struct quic *quic, struct bytes said); /* a RELAY_KNOCK, from anywhere */
-void knock_told(struct quic *quic, struct bytes said); /* a RELAY_KNOCKED */
-void knock_for(struct quic *quic, struct relay_seat *who, struct bytes code); /* a RELAY_ASK */
+void knock_heard(struct quic *quic, struct bytes said); /* RELAY_PROBE, from any source */
+void knock_told(struct quic *quic, struct bytes said); /* RELAY_PROBE_SENT */
+void knock_for(struct quic *quic, struct relay_seat *who, struct bytes code); /* RELAY_DIALBACK */
 
-/* hole_punch.c: two that talk through a relay look for a direct way. */
-#define PUNCHES_MAX 256 /* peers in PUNCH_PERIOD; others stay at the relay */
-#define PUNCHED_MAX 4 /* addresses for each */
+/* hole_punch.c */
+#define PUNCHES_MAX 256 /* per PUNCH_PERIOD; further peers stay relayed */
+#define PUNCHED_MAX 4 /* per peer */
 
 struct punch {
 	uint8_t peer[RELAY_NAME_SIZE];
-	nsec since;                      /* 0: nobody */
-	struct address at;               /* where it may be reached */
-	unsigned left;                   /* how many more packets go there */
-	struct address tried[PUNCHED_MAX]; /* where relays said that it is */
+	nsec since;                      /* 0: unused entry */
+	struct address at;               /* candidate address */
+	unsigned left;                   /* packets still to send there */
+	struct address tried[PUNCHED_MAX]; /* addresses that relays reported */
 	size_t tried_count;
-	unsigned answered;               /* packets that went where the peer itself was heard */
+	unsigned answered;               /* replies sent to the source of a valid PUNCH */
 };
 
 struct punching {
@@ -136,7 +137,7 @@ struct punching {
 void punch_init(struct quic *quic);
 void punch_stop(struct quic *quic);
 void punch_meet(struct quic *quic, const struct relay_seat *relay, const uint8_t *peer,
-	struct address at); /* a relay says where it sees the peer */
-void punch_heard(struct quic *quic, const struct udp_packet *packet); /* a RELAY_HOLE: perhaps the peer itself */
+	struct address at); /* RELAY_PEER_ADDRESS */
+void punch_heard(struct quic *quic, const struct udp_packet *packet); /* RELAY_PUNCH, not yet verified */
 
 #endif

@@ -1,7 +1,7 @@
 /*
  * http_server.c - see http_server.h.
  *
- * libmicrohttpd has an epoll descriptor of its own, which is one descriptor in our loop: there is no thread.
+ * Our loop polls the epoll descriptor of libmicrohttpd, so no thread is needed.
  */
 #include "runtime/http_server.h"
 
@@ -15,8 +15,8 @@
 #include "base/memory.h"
 #include "net/sockaddr.h"
 
-#define CONNECTIONS_MAX 16u      /* collectors are few */
-#define CONNECTION_MEMORY ((size_t)8 << 10)      /* for the head of a request */
+#define CONNECTIONS_MAX 16u      /* scrapers are few */
+#define CONNECTION_MEMORY ((size_t)8 << 10)      /* for the request headers */
 #define SILENT_MAX 10u           /* seconds */
 #define BACKLOG 16
 
@@ -44,7 +44,7 @@ static enum MHD_Result send_text(struct MHD_Connection *connection, unsigned sta
 	return result;
 }
 
-/* Called once for the head of a request, and then until there is an answer. */
+/* Called once for the request headers, then repeatedly until a response is queued. */
 static enum MHD_Result answer(void *self, struct MHD_Connection *connection, const char *path, const char *method,
 	const char *version, const char *upload, size_t *upload_size, void **state)
 {
@@ -59,7 +59,7 @@ static enum MHD_Result answer(void *self, struct MHD_Connection *connection, con
 		return MHD_YES;
 	}
 	if (*upload_size > 0) {
-		*upload_size = 0;        /* nobody wants it */
+		*upload_size = 0;        /* discard the body */
 		return MHD_YES;
 	}
 	if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0)
@@ -101,7 +101,7 @@ static void run(struct scrape *scrape)
 
 /* ---- opening and closing ---- */
 
-/* Returns the descriptor; -1: errno says why there is none. */
+/* Returns the descriptor, or -1 with errno set. */
 static int listen_at(const struct address *at)
 {
 	sa_family_t family = address_is_ipv4(at) ? AF_INET : AF_INET6;
@@ -142,7 +142,7 @@ enum error scrape_open(const struct scrape_options *options, struct scrape **out
 		MHD_OPTION_CONNECTION_TIMEOUT, SILENT_MAX, MHD_OPTION_END);
 	if (!scrape->daemon) {
 		memory_free(scrape);     /* the socket belongs to libmicrohttpd by now, which may have closed it */
-		errno = ENOMEM;          /* or there is no descriptor left, which it does not say */
+		errno = ENOMEM;          /* or out of descriptors; libmicrohttpd does not report which */
 		return ERROR_SYSTEM;
 	}
 	uv_poll_init(options->loop, &scrape->poll, MHD_get_daemon_info(scrape->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd);

@@ -1,5 +1,5 @@
 /*
- * http_server.h - answers those who collect metrics: GET /metrics, over HTTP.
+ * http_server.h - serves GET /metrics over HTTP for Prometheus scrapes.
  */
 #ifndef RUNTIME_SCRAPE_H
 #define RUNTIME_SCRAPE_H
@@ -13,14 +13,14 @@ struct scrape;
 
 struct scrape_options {
 	struct uv_loop_s *loop;
-	struct address at;                       /* to listen on; port 0: the system picks one */
-	void (*tell)(void *self, struct buffer *out); /* appends the answer, in the text format of Prometheus */
+	struct address at;                       /* listen address; port 0: the system picks one */
+	void (*tell)(void *self, struct buffer *out); /* appends the response body in Prometheus text format */
 	void *self;
 };
 
-/* ERROR_SYSTEM: errno says why the address cannot be had. */
+/* ERROR_SYSTEM (errno): cannot listen on the address. */
 MUST_CHECK enum error scrape_open(const struct scrape_options *options, struct scrape **out);
 struct address scrape_address(const struct scrape *scrape);
-void scrape_close(struct scrape *scrape);        /* the loop must run once more; NULL is fine */
+void scrape_close(struct scrape *scrape);        /* the loop must run once more; accepts NULL */
 
 #endif

@@ -30,7 +30,7 @@ static struct relay_held *held_of(struct relays *relays, const struct id *peer)
 	return NULL;
 }
 
-/* NULL: there are too many. */
+/* Keeps a connection to the relay. Returns NULL if RELAYS_MAX are in use. */
 static struct relay_held *hold(struct runtime *runtime, const struct id *peer)
 {
 	struct relays *relays = &runtime->relays;
@@ -45,7 +45,7 @@ static struct relay_held *hold(struct runtime *runtime, const struct id *peer)
 	return held;
 }
 
-/* One relay that sees us elsewhere, or knocks in vain, is enough. Until one says something else, what was true is true. */
+/* One relay that detects a NAT or a blocked dialback makes us unreachable. Without a new result, the old one stays. */
 static void look_from_outside(struct runtime *runtime)
 {
 	const struct card *relay;
@@ -67,7 +67,7 @@ static void look_from_outside(struct runtime *runtime)
 		runtime->relays.is_hidden = knock_verdict(links_endpoint(runtime->links)) == KNOCK_CLOSED;
 }
 
-/* Who needs a relay is none for others: they cannot dial it. */
+/* A node that needs a relay cannot be dialled, so it cannot serve as one. */
 static bool needs_one(const struct card *relay)
 {
 	for (size_t i = 0; i < relay->address_count; i++)
@@ -76,7 +76,7 @@ static bool needs_one(const struct card *relay)
 	return false;
 }
 
-/* Takes more relays, if we need them. Returns whether that changed anything. */
+/* Picks home relays while we are unreachable, and drops them otherwise. Returns whether the set changed. */
 static bool choose(struct runtime *runtime)
 {
 	struct relays *relays = &runtime->relays;

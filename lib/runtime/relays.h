@@ -1,8 +1,9 @@
 /*
- * relays.h - the nodes that carry packets between us and others, where a translator or a firewall is in between (quic/relay.h).
+ * relays.h - selects the relays that this node uses to cross a NAT or firewall (quic/relay.h).
  *
- * A node that relays says so in its entry. If it sees us at an address that is none of ours, or cannot reach us there by itself (quic/dialback.h), others cannot
- * dial us, and we keep a connection with it and list it among our addresses. With two of them, one may go.
+ * A relay advertises that capability in its catalog entry. If it observes us at an address that is not ours, or its dialback
+ * fails (quic/dialback.h), other nodes cannot dial us. We then stay connected to it as a home relay and list it among our
+ * addresses. There are two home relays, so that one may fail.
  */
 #ifndef RUNTIME_RELAYS_H
 #define RUNTIME_RELAYS_H
@@ -12,26 +13,26 @@
 
 struct runtime;
 
-#define RELAYS_OURS 2            /* through which others reach us */
-#define RELAYS_MAX 16            /* with those through which we reach others */
+#define RELAYS_OURS 2            /* relays through which other nodes reach us */
+#define RELAYS_MAX 16            /* including those through which we reach other nodes */
 
 struct relay_held {
 	struct id peer;
 	bool is_ours;
-	msec until;              /* or for as long as it is used */
+	msec until;              /* kept until then, and for as long as a connection uses it */
 };
 
 struct relays {
 	struct relay_held held[RELAYS_MAX];
 	size_t count;
-	bool is_hidden;          /* others cannot dial us */
+	bool is_hidden;          /* other nodes cannot dial us */
 };
 
-/* To be called every second or so, and when a peer was met. Returns whether others reach us through other relays than before. */
+/* Call about once a second, and when a peer connects. Returns whether the home relays changed. */
 bool relays_review(struct runtime *runtime, msec now);
 void relays_add_own(const struct runtime *runtime, struct dial *own);
 
-/* Turns the addresses that name a relay into some that can be dialled, and sees to a connection with it. What leads nowhere is left out. */
+/* Converts the relay addresses in `dial` to dialable paths and connects to those relays. Removes unusable ones. */
 void relays_open_ways(struct runtime *runtime, msec now, struct dial *dial);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * runtime_locate.c - how we find others, and how they find us: named peers, the same-host rendezvous, the LAN, the DHT, our own addresses as they change.
+ * runtime_locate.c - peer discovery (named peers, same-host rendezvous, mDNS, DHT) and tracking of our own addresses.
  */
 #include "runtime/runtime_internal.h"
 
@@ -14,11 +14,11 @@
 #define HINTS_MAX 3              /* local nodes dialled at the start; gossip finds the others */
 #define LAN_ANSWERS_IN 2000      /* msec */
 #define DHT_ANSWERS_IN 8000
-#define NEAR_PAUSE 5000 /* msec between dials of those who said on the LAN that they are there, while nobody else is */
-#define ASK_AT_ONCE 3 /* members that a guest asks first; if none answers, twice as many of this host */
-#define OTHERS_AFTER 100 /* msec that the node of this host that is asked first has for itself */
-#define ASK_MORE_AFTER 500 /* msec until more are asked, each time */
-#define ASK_MOST 24 /* members in the last and largest round: 45 dials in all at most, if none of them answers */
+#define NEAR_PAUSE 5000 /* msec between dials of mDNS results while we have no neighbour */
+#define ASK_AT_ONCE 3 /* members that a client queries first; without a reply, twice as many local ones */
+#define OTHERS_AFTER 100 /* msec of head start for the preferred local node */
+#define ASK_MORE_AFTER 500 /* msec between rounds */
+#define ASK_MOST 24 /* members in the last and largest round; at most 45 dials in total */
 
 static void hint_local(struct runtime *runtime, msec now)
 {
@@ -44,7 +44,7 @@ static bool may_ask_more(const struct runtime *runtime)
 	return runtime->ask_more > 0 && runtime->ask_more <= ASK_MOST && node_awaits_answer(runtime->node);
 }
 
-/* Until then somebody may answer whom nobody named; MSEC_NEVER: that is over. */
+/* Returns when mDNS or the DHT stops being expected to find a peer, or MSEC_NEVER if neither is still searching. */
 static msec looks_until(const struct runtime *runtime)
 {
 	msec now = (msec)uv_now(&runtime->loop), until = MSEC_NEVER;
@@ -73,11 +73,11 @@ msec runtime_ask_deadline(const struct runtime *runtime)
 	return msec_min(due, looks_until(runtime));
 }
 
-/* Asks more members of this host: one that is stopped counts as live, but does not answer. */
+/* Queries more local members, because a stopped process looks alive but does not reply. */
 void runtime_ask_more(struct runtime *runtime, msec now)
 {
 	if (!node_awaits_answer(runtime->node)) {
-		runtime->ask_more = 0; /* the next question may go over the link that answered, and to nobody else */
+		runtime->ask_more = 0; /* the next request may use only the link that replied */
 		runtime->others_at = MSEC_NEVER;
 	}
 	if (runtime->asked_one && now >= runtime->others_at)
@@ -96,7 +96,7 @@ static void add_some(struct dial *token, const struct dial *ours, bool loopback)
 			dial_add(token, &ours->address[i]);
 }
 
-/* Gathers what others may dial, best first: they take our addresses in the order of our list. Returns whether that is news. */
+/* Collects our dialable addresses, best first, because peers try them in order. Returns whether they changed. */
 static bool take_addresses(struct runtime *runtime)
 {
 	const struct dial *peer = runtime->options.guest || !runtime->peers ? NULL : peers_dial(runtime->peers, 0);
@@ -104,7 +104,7 @@ static bool take_addresses(struct runtime *runtime)
 	struct dial token = runtime->advertised, ours = {.count = 0};
 
 	token.peer = runtime->options.identity->public_key;
-	/* Where the first peer of -p finds us, others probably do, too. */
+	/* The source address towards the first -p peer probably works for other peers too. */
 	if (token.count == 0 && peer && peer->address[0].detour == 0 &&
 		links_source(runtime->links, &peer->address[0], &seen) == OK && !address_is_loopback(&seen))
 		dial_add(&token, &seen);
@@ -141,11 +141,11 @@ static void on_peer(void *self, size_t peer, const struct dial *dial, bool is_mo
 
 static void on_peer_unknown(void *self)
 {
-	(void)take_addresses(self);   /* a command that has ended leads nobody to us */
+	(void)take_addresses(self);   /* the addresses of a stopped tunnel are no longer valid */
 	runtime_again(self);
 }
 
-/* Our file first tells the new addresses, and then the old one goes. */
+/* Publishes the file with the new addresses before it withdraws the old one. */
 static void publish_again(struct runtime *runtime)
 {
 	struct local *before = runtime->local;
@@ -185,7 +185,7 @@ void runtime_advertise(struct runtime *runtime, const struct dial *first)
 void runtime_open_addresses(struct runtime *runtime)
 {
 	if (runtime->options.advertise && local_parse_token(runtime->options.advertise, &runtime->advertised) != OK)
-		runtime->advertised.count = 0; /* a host's name */
+		runtime->advertised.count = 0; /* a host name */
 	(void)take_addresses(runtime);
 	runtime->bell = bell_open(&runtime->loop, on_bell, runtime);
 }
@@ -265,7 +265,7 @@ static void on_near(void *self, const struct address *at)
 		return;
 	for (size_t i = 0; i < runtime->near_count && i < RUNTIME_NEAR_MAX; i++)
 		if (address_equal(&runtime->near[i], at) && now < runtime->near_at)
-			return; /* over IPv4 and IPv6, and on each link that we share */
+			return; /* duplicates arrive over IPv4 and IPv6, and on each shared interface */
 	address_format(at, text);
 	log_event(&runtime->log, LOG_DEBUG, now, "mdns", "found address=%s", text);
 	runtime->near[runtime->near_count++ % RUNTIME_NEAR_MAX] = *at;
@@ -293,7 +293,8 @@ void runtime_open_lan(struct runtime *runtime)
 		runtime->options.warn("cannot use mDNS: %s", why);
 }
 
-/* The advertised addresses; else the one at which the DHT sees us, if it is ours and others can dial it: no translator or firewall is in between. */
+/* Uses the advertised addresses. Without any, uses the address that the DHT observes, if it is one of ours and no NAT or
+ * firewall blocks it. */
 static void tell_dht(void *self, const struct address *seen, struct dial *out)
 {
 	const struct runtime *runtime = self;
@@ -408,7 +409,7 @@ static size_t ask_all(struct runtime *runtime)
 	for (size_t i = 0; i < runtime->posted_count && i < RUNTIME_POSTED_MAX && count < ASK_AT_ONCE; i++, count++)
 		node_ask(runtime->node, now, &runtime->posted[i]);
 	if (count == 0)
-		runtime_open_dht(runtime); /* a question that somebody nearby answers leaves no trace there */
+		runtime_open_dht(runtime); /* last resort, so that local queries leave no trace in the DHT */
 	if (count == 0 && !runtime->asking && runtime->options.local && runtime->options.warn)
 		local_complain(&runtime->options.network, OK, runtime->options.warn);
 	runtime->ask_more = 2 * ASK_AT_ONCE;
@@ -420,7 +421,7 @@ static size_t ask_all(struct runtime *runtime)
 	return count + peers_sought(runtime->peers) + is_looking(runtime);
 }
 
-/* Members of stores count only for who names nobody with -p. */
+/* Finds the preferred local node. Store members qualify only if no peer was given with -p. */
 static bool find_first(const struct runtime *runtime, struct dial *out)
 {
 	const struct runtime_options *options = &runtime->options;
@@ -430,7 +431,7 @@ static bool find_first(const struct runtime *runtime, struct dial *out)
 		(options->peer_count == 0 && local_leader(&options->network, LOCAL_MEMBER, out));
 }
 
-/* It mostly has what is asked for, too: then one handshake is enough. */
+/* The preferred local node usually has the requested data, so one handshake is enough. */
 static bool ask_first(struct runtime *runtime, msec now)
 {
 	struct dial first;

@@ -1,5 +1,5 @@
 /*
- * runtime_reraise.c - how a process that a signal ends tells its parent so: it dies of that signal.
+ * runtime_reraise.c - re-raises a signal with its default action, so that the parent sees the signal in the wait status.
  */
 #include <signal.h>
 #include <unistd.h>

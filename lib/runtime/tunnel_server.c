@@ -20,7 +20,7 @@
 #include "runtime/runtime_internal.h"
 
 #define KNOWN_MAX 4096           /* addresses */
-#define KNOWN_SIZE 18            /* of one, as a key */
+#define KNOWN_SIZE 18            /* IP address and port */
 #define BATCHES_A_TURN 4
 
 struct outpost {
@@ -28,7 +28,7 @@ struct outpost {
 	struct packet_pipe *pipe;
 	struct udp *udp;
 	uv_poll_t poll;
-	struct routes known;         /* where packets may go */
+	struct routes known;         /* permitted destinations */
 };
 
 static struct bytes key_of(const struct address *address, uint8_t room[KNOWN_SIZE])
@@ -44,7 +44,7 @@ static void remember(struct outpost *outpost, struct bytes key)
 	if (outpost->known.count == KNOWN_MAX) {
 		uint64_t secret = outpost->known.secret;
 
-		routes_fini(&outpost->known);   /* who is still there is found again */
+		routes_fini(&outpost->known);   /* active peers are added again */
 		routes_init(&outpost->known, secret);
 	}
 	routes_put(&outpost->known, key, outpost);
@@ -76,7 +76,7 @@ static void on_frame(void *self, const struct piped *frame)
 		return;
 	room = udp_room(outpost->udp, frame->data.size);
 	if (!room)
-		return;   /* lost, as where any queue is full */
+		return;   /* dropped, as by any full queue */
 	memcpy(room, frame->data.data, frame->data.size);
 	udp_commit(outpost->udp, &target, frame->data.size);
 }
@@ -125,7 +125,7 @@ static void on_poll(uv_poll_t *poll, int status, int events)
 	struct outpost *outpost = poll->data;
 
 	(void)events;
-	if (status < 0) {   /* the error queue has something: see quic.c */
+	if (status < 0) {   /* the socket's error queue is not empty; see quic.c */
 		udp_receive_errors(outpost->udp);
 		watch(outpost);
 	}
@@ -143,7 +143,7 @@ static void watch(struct outpost *outpost)
 
 /* ---- opening and closing ---- */
 
-/* Tells the other side whom it can dial here, and where others find it. */
+/* Sends the near side the address of our node, and the addresses of its socket on this host. */
 static void greet(struct outpost *outpost)
 {
 	struct dial node = runtime_token(outpost->options.runtime), own = {.count = 0};
@@ -152,7 +152,7 @@ static void greet(struct outpost *outpost)
 
 	host_list(&bound, &own);
 	while (own.count > 1 && address_is_loopback(&own.address[own.count - 1]))
-		own.count--;   /* our nodes reach it at the others, too; and on its host, loopback is something else */
+		own.count--;   /* local nodes can use the other addresses, and loopback means another host to the near side */
 	local_format_token(&node, first);
 	local_format_token(&own, second);
 	snprintf(greeting, sizeof greeting, "%s %s", first, second);

@@ -1,7 +1,7 @@
 /*
- * tunnel_server.h - mosaik-bootstrap --stdio: a socket on this host for a node elsewhere, which uses it through a pipe (tunnel.h).
+ * tunnel_server.h - mosaik-bootstrap --stdio: a UDP socket on this host that a remote node uses through a pipe (tunnel.h).
  *
- * It sends packets to members of the network only, and to whoever has sent it one. What is in them it neither reads nor changes.
+ * It sends only to members of the network and to addresses that it has received from. It does not inspect or change packets.
  */
 #ifndef RUNTIME_OUTPOST_H
 #define RUNTIME_OUTPOST_H
@@ -11,14 +11,14 @@
 struct outpost;
 
 struct outpost_options {
-	struct runtime *runtime;     /* a node of the network, on this host; borrowed */
+	struct runtime *runtime;     /* the node on this host; borrowed */
 	int in, out;                 /* the pipe; borrowed */
-	void (*ended)(void *self);   /* the other side is gone */
+	void (*ended)(void *self);   /* the other end closed the pipe */
 	void *self;
 };
 
 MUST_CHECK enum error outpost_open(const struct outpost_options *options,
-	struct outpost **out);   /* ERROR_SYSTEM, errno says why */
-void outpost_close(struct outpost *outpost);   /* before the runtime closes; NULL is fine */
+	struct outpost **out);   /* ERROR_SYSTEM (errno) */
+void outpost_close(struct outpost *outpost);   /* call before the runtime closes; accepts NULL */
 
 #endif

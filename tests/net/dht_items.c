@@ -1,10 +1,11 @@
 /*
- * dht_items.c - reads and writes items of BitTorrent's DHT, with our client and real packets.
+ * dht_items.c - reads and writes BitTorrent DHT items with our client, over real UDP.
  *
  *     dht_items ROUTER NAME SALT [VALUE]
  *
- * The key comes from the name. Prints its seed and the key in hex, the sequence number and the value (0 and nothing: there is no item); with
- * VALUE, it first takes the place of what is there. ROUTER: IP:PORT of a node. Exit status 1: nobody answers, or nobody took it.
+ * ROUTER is the IP:PORT of a DHT node, and the key is derived from NAME. With VALUE, first replaces the item. Prints the seed
+ * and the key in hex, the sequence number and the value (0 and nothing if there is no item). Exits with status 1 if no node
+ * responds or stores the item.
  */
 #include <poll.h>
 #include <stdio.h>
@@ -54,7 +55,7 @@ static void receive(struct dht *dht)
 	dht_received(dht, now(), &address, bytes_of(packet, (size_t)size));
 }
 
-/* Returns how many nodes answered in the end. */
+/* Returns how many nodes responded. */
 static size_t finish(struct dht *dht)
 {
 	struct dht_fact fact;

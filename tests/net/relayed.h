@@ -1,5 +1,5 @@
 /*
- * relayed.h - three real endpoints: `a` talks to `b` through the relay.
+ * relayed.h - three real endpoints: `a` is connected to `b` through the relay.
  */
 #ifndef TESTS_RELAYED_H
 #define TESTS_RELAYED_H
@@ -112,7 +112,7 @@ static inline void open_ends(void)
 	relay_carry(links_endpoint(ends[RELAY].links), 1 << 20);
 }
 
-/* An input may have ended a connection: a relay can do that. */
+/* Reconnects as needed, because an earlier input may have closed a connection, as a relay legitimately can. */
 static inline void connect_ends(void)
 {
 	const struct address relay = links_address(ends[RELAY].links), through = address_through(&ends[RELAY].keys.public_key);
@@ -124,7 +124,7 @@ static inline void connect_ends(void)
 		connect_to(&ends[A], PROTOCOL_STREAMS, dial_to(&ends[B], relay_way(&through, &ends[B].keys.public_key)));
 }
 
-/* `to` gets such a datagram. from: RELAY, A, B or STRANGER. */
+/* Injects a relay datagram into `to`. from: RELAY, A, B or STRANGER. */
 static inline void say(const struct end *to, unsigned from, unsigned type, const struct end *named, struct bytes content)
 {
 	const struct address ours = links_address(to->links);
@@ -140,7 +140,7 @@ static inline void say(const struct end *to, unsigned from, unsigned type, const
 		&(struct udp_packet){.from = at, .to = ours, .data = bytes_of(packet, RELAY_HEAD_SIZE + content.size)});
 }
 
-/* Nobody is made to send much to third parties, or to keep much. */
+/* Checks the bounds on traffic to third parties and on memory. */
 static inline void check(const struct end *end)
 {
 	const struct quic *quic = links_endpoint(end->links);

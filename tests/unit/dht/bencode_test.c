@@ -1,5 +1,5 @@
 /*
- * bencode_test.c - a value is read whole or not at all, and has one spelling.
+ * bencode_test.c - a value is decoded completely or not at all, and only in its canonical form.
  */
 #include "dht/bencode.h"
 

@@ -1,5 +1,5 @@
 /*
- * dht_rendezvous_test.c - members that know nothing but the network's name learn of each other, and others learn nothing.
+ * dht_rendezvous_test.c - members find each other with only the network secret, and outsiders cannot read the records.
  */
 #include "dht/dht_rendezvous.h"
 
@@ -19,14 +19,14 @@
 #define HOUR 3600000
 #define MEMBERS_MAX 12
 
-/* A member, and the part of its network that it is in: who is dialled and lives is in the same from then on. */
+/* A member and its partition. Dialling a live member merges the two partitions. */
 struct member {
 	struct dht_board *board;
 	struct address at;
 	struct keypair key;
 	struct town *town;
 	bool is_here, is_reachable;
-	bool is_restless; /* it is seen here and there */
+	bool is_restless; /* its address keeps changing */
 	unsigned changes;
 	size_t part;
 	size_t dials;
@@ -35,7 +35,7 @@ struct member {
 struct town {
 	struct dht_world *world;
 	struct id network;
-	msec wall; /* when the world began */
+	msec wall; /* at the start of the simulation */
 	struct member member[MEMBERS_MAX];
 	size_t count;
 };
@@ -78,7 +78,7 @@ static bool is_alone(const struct member *member)
 	return others == 1;
 }
 
-/* What the owner of a board does after each event. */
+/* Does what the owner of a rendezvous must do after each event. */
 static void settle(struct member *member, msec now)
 {
 	struct address seen = dht_board_seen(member->board);

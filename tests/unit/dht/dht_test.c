@@ -1,5 +1,5 @@
 /*
- * dht_test.c - items are stored and found among nodes that lie, are dead, or do not hear.
+ * dht_test.c - items are stored and found despite malicious nodes, dead nodes and packet loss.
  */
 #include "dht/dht.h"
 
@@ -50,7 +50,7 @@ static struct dht *join(struct dht_world *world, uint8_t number)
 	return dht;
 }
 
-/* Runs until a look is over. Returns its last fact. */
+/* Runs until a lookup or put finishes, and returns its last fact. */
 static struct dht_fact finish(struct dht_world *world, struct dht *dht)
 {
 	struct dht_fact fact;
@@ -113,7 +113,7 @@ static void also_where_nodes_are_dead_and_packets_are_lost(void **state)
 		check_world(&(struct dht_world_options){.seed = seed, .nodes = 200, .dead = 30, .loss = 5});
 }
 
-/* The ten hosts that liars name are asked once in each look, whatever ids they are given. */
+/* Malicious nodes refer to ten hosts. Each is queried once per lookup, under whatever ids it appears. */
 static void liars_lead_to_no_flood(void **state)
 {
 	(void)state;
@@ -153,7 +153,7 @@ static void without_a_node_it_ends_at_once(void **state)
 	dht_free(dht);
 }
 
-/* A node of the internet must not send us to hosts of our own LAN, and nobody to himself under many names. */
+/* A public node must not refer us to private addresses, and one host must not appear under several ids. */
 static void only_some_hosts_may_be_named(void **state)
 {
 	static struct dht_lookup lookup;

@@ -1,5 +1,5 @@
 /*
- * krpc_test.c - the packets of the DHT, byte for byte, and the test vectors of BEP 44.
+ * krpc_test.c - the exact bytes of DHT packets, and the test vectors of BEP 44.
  */
 #include "dht/krpc.h"
 

@@ -1,5 +1,5 @@
 /*
- * unix_links_test.c - a node in a process of its own, and guests that reach it through its socket, or have to go over the network.
+ * unix_links_test.c - clients reach a node in another process through its Unix socket, or must fall back to QUIC.
  */
 #include "links/unix_links.h"
 
@@ -24,10 +24,10 @@
 
 #define NOBODY 65534
 #define PATIENCE_MS 20000        /* reached only when a test fails */
-#define STRANGERS 200            /* more than a node lets wait */
+#define STRANGERS 200            /* more than the node's limit of pending handshakes */
 #define FLOOD (3 * WINDOW_LINK)
 
-/* What a guest's first byte asks of the node. */
+/* The first byte of a client's message selects the node's reaction. */
 enum { ASK_ECHO = 1, ASK_BINDING, ASK_REFUSAL, ASK_FLOOD, ASK_BAD_FRAME };
 
 struct party {
@@ -44,7 +44,7 @@ struct party {
 };
 
 static const struct id guest_id = {{7}}, listed_id = {{8}};
-static struct id node_id;        /* of this run only: the names of sockets are the system's */
+static struct id node_id;        /* random per run, because abstract socket names are system-wide */
 
 static struct id network(void)
 {
@@ -225,7 +225,7 @@ static int stop_node(void **state)
 	return waitpid(node_process, NULL, 0) == node_process ? 0 : -1;
 }
 
-/* ---- guests ---- */
+/* ---- clients ---- */
 
 static bool dial_node(struct party *guest, link_id link)
 {
@@ -329,7 +329,7 @@ static void who_dies_is_missed(void **state)
 	close_party(&guest);
 }
 
-/* A guest that consumes nothing gets a window and a message, and what the socket holds. */
+/* A client that consumes nothing receives at most a window, one more message and the socket buffer. */
 static void a_slow_reader_is_not_flooded(void **state)
 {
 	struct party guest = {.hoards = true};
@@ -337,7 +337,7 @@ static void a_slow_reader_is_not_flooded(void **state)
 	(void)state;
 	open_party(&guest, &guest_id);
 	assert_true(dial_node(&guest, 2));
-	ask(&guest, 2, ASK_ECHO, 1);   /* the first answer is small */
+	ask(&guest, 2, ASK_ECHO, 1);   /* the first reply must be small */
 	ask(&guest, 2, ASK_FLOOD, 1);
 	while (guest.received_bytes <= WINDOW_LINK)
 		uv_run(&guest.loop, UV_RUN_ONCE);
@@ -365,7 +365,7 @@ static void strangers_keep_no_guest_out(void **state)
 		if (fd[i] < 0)
 			abort();
 		assert_int_equal(connect(fd[i], (struct sockaddr *)&name, size), 0);
-		if (i % 2 == 0)      /* this one is cut off at once, and the others later */
+		if (i % 2 == 0)      /* these are closed at once, the others later */
 			assert_int_equal(send(fd[i], "\xff\xff\xff\xff!", 5, MSG_NOSIGNAL), 5);
 	}
 	open_party(&guest, &guest_id);
@@ -422,7 +422,7 @@ static void another_user_goes_over_the_network(void **state)
 	assert_int_equal(status, 0);
 }
 
-/* It listens, and its system accepts, but it does not run. */
+/* The kernel accepts the connection, but the stopped process never replies. */
 static void a_stopped_node_delays_once(void **state)
 {
 	struct party guest = {0};

@@ -1,5 +1,5 @@
 /*
- * local_lock_test.c - a lock of the kernel's, whatever becomes of the files that it uses.
+ * local_lock_test.c - the kernel lock stays exclusive whatever happens to its files.
  */
 #include "local/local_lock.h"
 
@@ -26,7 +26,7 @@
 
 #include "base/memory.h"
 
-/* A fresh place for the base, which the code makes itself. */
+/* A fresh temporary directory. The code under test creates `base` inside it. */
 struct place {
 	char top[64];
 	char base[80];
@@ -66,7 +66,7 @@ static void clean(const char *path)
 	assert_int_equal(status, 0);
 }
 
-/* Whether the lock has a file where today's release looks. */
+/* Returns whether the lock file of the current version exists. */
 static bool has_file(const struct place *place)
 {
 	char folder[LOCAL_PATH_SIZE], path[LOCAL_PATH_SIZE + ID_TEXT_SIZE + 8], name[ID_TEXT_SIZE];
@@ -91,10 +91,8 @@ static enum error try(const struct place *place, struct local_lock *out)
 	return local_lock_take(&place->network, &place->lock, false, out);
 }
 
-/*
- * Waits for the lock in a process of its own, which ends with status 0 when it has it. Returns when it is about to ask. held: ours,
- * which it is not to inherit.
- */
+/* Forks a process that waits for the lock and exits with status 0 once it has it. Returns just before the child starts to wait.
+ * held: our lock, which the child must not inherit. */
 static pid_t wait_elsewhere(const struct place *place, struct local_lock *held)
 {
 	int ready[2];
@@ -138,7 +136,7 @@ static void it_is_one_process_s_until_it_is_given_back(void **state)
 	assert_int_equal(try(place, &second), ERROR_BUSY);
 	assert_int_equal(second.file, -1);
 	assert_int_equal(local_lock_take(&place->network, &other, false, &third), OK);
-	assert_int_equal(local_find(&place->network, NULL, &found, 1), 0);   /* a lock is no node */
+	assert_int_equal(local_find(&place->network, NULL, &found, 1), 0);   /* a lock is not listed as a node */
 	local_lock_release(&first);
 	assert_int_equal(try(place, &second), OK);
 	local_lock_release(&second);
@@ -164,7 +162,7 @@ static void who_waits_gets_it(void **state)
 	local_lock_release(&lock);
 }
 
-/* As cleaners of /tmp do, and a logout with /run/user. */
+/* /tmp cleaners delete files, and so does a logout in /run/user. */
 static void it_holds_when_its_files_are_cleaned_away(void **state)
 {
 	const struct place *place = *state;
@@ -182,7 +180,7 @@ static void it_holds_when_its_files_are_cleaned_away(void **state)
 	assert_gets_it(late);
 }
 
-/* A command inherits the file: if everybody between it and us is killed, it has the lock still. */
+/* A command inherits the file, so it keeps the lock even if all its ancestors are killed. */
 static void a_child_that_has_the_file_has_the_lock(void **state)
 {
 	const struct place *place = *state;
@@ -239,7 +237,7 @@ static void a_signal_ends_the_wait(void **state)
 	local_lock_release(&lock);
 }
 
-/* Returns whether a process of the first release would get the lock, which it looks for in the folder named by the network's id. */
+/* Returns whether the first version would get the lock. It uses the directory named after the network id. */
 static bool earlier_release_gets(const struct place *place)
 {
 	char path[256], hex[ID_TEXT_SIZE], name[ID_TEXT_SIZE];
@@ -252,7 +250,7 @@ static bool earlier_release_gets(const struct place *place)
 	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	assert_true(fd >= 0);
 	is_free = flock(fd, LOCK_EX | LOCK_NB) == 0;
-	close(fd); /* as if it died: the file stays */
+	close(fd); /* simulates a crash: the file stays */
 	return is_free;
 }
 
@@ -268,9 +266,9 @@ static void it_holds_for_earlier_releases_too(void **state)
 	assert_int_equal(mkdir(folder, 0700), 0);
 	assert_int_equal(try(place, &lock), OK);
 	assert_false(earlier_release_gets(place));
-	local_lock_close(&lock); /* we died, */
+	local_lock_close(&lock); /* simulates our crash */
 	assert_true(earlier_release_gets(place));
-	assert_int_equal(try(place, &lock), OK); /* and the next one takes over what they left */
+	assert_int_equal(try(place, &lock), OK); /* the next holder reuses the leftover file */
 	assert_false(earlier_release_gets(place));
 	local_lock_release(&lock);
 	assert_int_equal(rmdir(folder), 0);
@@ -336,7 +334,7 @@ static socklen_t name_of(const struct local_lock *lock, struct sockaddr_un *out)
 	return size;
 }
 
-/* Returns a socket of the user nobody that has the name. */
+/* Returns a socket that the user `nobody` has bound to the name. */
 static int squat(const struct sockaddr_un *name, socklen_t size, enum squatter kind)
 {
 	int fd, status;

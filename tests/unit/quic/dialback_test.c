@@ -1,5 +1,5 @@
 /*
- * dialback_test.c - a member that can tell whether others reach it.
+ * dialback_test.c - a member tests whether other nodes can reach it.
  */
 #include "translator.h"
 
@@ -12,7 +12,7 @@ struct scene {
 	struct translator translator;
 };
 
-/* The other one is reached through something that lets in only its answers, or everything. */
+/* Connects the two through a simulated firewall that admits either only replies or everything. */
 static void scene_init(struct scene *scene, bool only_answers)
 {
 	memset(scene, 0, sizeof *scene);
@@ -43,7 +43,7 @@ static void a_knock_that_arrives_says_that_others_reach_us(void **state)
 	knock_begin(quic, &scene.other->keys.public_key);
 	UNTIL(&scene.pair, knock_verdict(quic) == KNOCK_OPEN);
 	assert_int_equal(quic->knocking.asked, 1);
-	knock_begin(quic, &scene.other->keys.public_key);   /* it is known for a while */
+	knock_begin(quic, &scene.other->keys.public_key);   /* the result is cached */
 	assert_false(quic->knocking.is_asking);
 	knock_forget(quic);
 	assert_int_equal(knock_verdict(quic), KNOCK_UNKNOWN);
@@ -63,7 +63,7 @@ static void knocks_that_do_not_arrive_say_that_others_do_not(void **state)
 	scene_fini(&scene);
 }
 
-/* An earlier release does not answer, nor does who has no connection with us: then nothing is known. */
+/* Older versions and unconnected peers do not reply. */
 static void silence_says_nothing(void **state)
 {
 	struct scene scene;
@@ -77,7 +77,7 @@ static void silence_says_nothing(void **state)
 	scene_fini(&scene);
 }
 
-/* Whoever asks again and again gets a few small packets. */
+/* Repeated requests produce only a few small packets. */
 static void a_member_knocks_a_few_times_only(void **state)
 {
 	struct scene scene;

@@ -1,5 +1,5 @@
 /*
- * fair_queue_test.c - who sends how much through a relay that is asked for more than it may carry.
+ * fair_queue_test.c - the rate limit and fairness of an overloaded relay.
  */
 #include "quic/fair_queue.h"
 
@@ -17,7 +17,7 @@
 
 static const uint8_t target[RELAY_NAME_SIZE] = "target";
 
-/* What a sender had carried, and how long the last packet waited. Its first bytes are the time when it came. */
+/* Bytes forwarded for a sender, and the delay of its last packet. Each packet starts with its enqueue time. */
 struct sender {
 	uint8_t name[RELAY_NAME_SIZE];
 	size_t carried;

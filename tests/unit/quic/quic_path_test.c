@@ -1,5 +1,5 @@
 /*
- * quic_path_test.c - connections whose ends get other addresses. Ends that an address translator moves: strangers_test.c.
+ * quic_path_test.c - connection migration. NAT rebinding is tested in strangers_test.c.
  */
 #include "translator.h"
 
@@ -17,7 +17,7 @@ struct scene {
 	size_t said;
 };
 
-/* A member with a link to a server, which it dialled through a translator. */
+/* A member with a link to a server, dialled through a NAT. */
 static void scene_init(struct scene *scene, enum protocol protocol)
 {
 	memset(scene, 0, sizeof *scene);
@@ -41,7 +41,7 @@ static void scene_fini(struct scene *scene)
 	pair_fini(&scene->pair);
 }
 
-/* The server says something every 10 ms until the member has heard news, and the member is heard then, too. */
+/* The server sends every 10 ms until the member receives a message; then the member sends one back. */
 static void converse(struct scene *scene)
 {
 	size_t heard = scene->note->received;
@@ -58,7 +58,7 @@ static void converse(struct scene *scene)
 	assert_false(scene->note->unlinked || scene->back->unlinked);
 }
 
-/* There, and back again. Nothing is lost. */
+/* The acceptor moves away and back without losing a message. */
 static void a_dialer_comes_after_an_acceptor_that_moved(void **state)
 {
 	(void)state;
@@ -76,7 +76,7 @@ static void a_dialer_comes_after_an_acceptor_that_moved(void **state)
 	}
 }
 
-/* All that it may send is on its way to nobody, so it cannot answer until it hears that something has arrived. */
+/* Its whole congestion window is in flight on the dead path, so it cannot reply until it receives an acknowledgement. */
 static void an_acceptor_may_move_while_its_window_is_full(void **state)
 {
 	enum { MESSAGES = 400, SIZE = 50000 };
@@ -95,7 +95,7 @@ static void an_acceptor_may_move_while_its_window_is_full(void **state)
 	scene_fini(&scene);
 }
 
-/* Whoever sees our packets could make us send to a third party. */
+/* Otherwise an on-path observer could redirect our traffic to a third party. */
 static void copies_from_elsewhere_lead_nobody_astray(void **state)
 {
 	struct scene scene;
@@ -109,7 +109,7 @@ static void copies_from_elsewhere_lead_nobody_astray(void **state)
 	scene_fini(&scene);
 }
 
-/* The socket is bound to no address, and routing names another one than when the connection began. */
+/* The socket is bound to the wildcard address, and the route's source address changes during the connection. */
 static void a_dialer_goes_on_from_another_address(void **state)
 {
 	(void)state;
@@ -137,12 +137,12 @@ static void a_dialer_goes_on_from_another_address(void **state)
 		UNTIL(&pair, note->unlinked || note->sent_bytes == 2);
 		assert_false(note->unlinked);
 		seen = quic_remote(accepted->quic);
-		assert_memory_equal(seen.ip, dial.address[0].ip, sizeof seen.ip); /* 127.0.0.1, as routing says */
+		assert_memory_equal(seen.ip, dial.address[0].ip, sizeof seen.ip); /* 127.0.0.1, from the routing table */
 		pair_fini(&pair);
 	}
 }
 
-/* The old connection cannot follow: it is given up as soon as the peer is heard from elsewhere, not after a minute. */
+/* The old connection cannot migrate. It closes as soon as the peer is seen at another address, not after a minute. */
 static void who_answers_elsewhere_is_not_awaited_where_it_was(void **state)
 {
 	struct links_tuning impatient = links_tuning_default;
@@ -153,10 +153,10 @@ static void who_answers_elsewhere_is_not_awaited_where_it_was(void **state)
 	scene_init(&scene, PROTOCOL_STREAMS);
 	converse(&scene);
 	scene.server->links->tuning = scene.member->links->tuning = impatient;
-	scene.translator.deaf[0] = true; /* the member hears nothing more there */
+	scene.translator.deaf[0] = true; /* the member receives nothing more on this path */
 	pair_run(&scene.pair, 60);
 	assert_false(scene.note->unlinked);
-	struct dial dial = dial_to(scene.server); /* not through the translator */
+	struct dial dial = dial_to(scene.server); /* bypasses the NAT */
 	link_id id = connect_to(scene.member, PROTOCOL_ANNOUNCE, &dial);
 	UNTIL(&scene.pair, scene.note->unlinked && note_of(scene.member, id)->linked);
 	assert_int_equal(scene.note->reason, ERROR_IDLE);

@@ -1,5 +1,5 @@
 /*
- * relay_test.c - packets that a third node carries between two, and what it does not carry.
+ * relay_test.c - forwarding through a relay, its limits, and hole punching.
  */
 #include "translator.h"
 
@@ -13,7 +13,7 @@ struct scene {
 	struct side *relay, *a, *b;
 };
 
-/* Two that have a connection with a third. */
+/* Connects a and b to the relay. */
 static void scene_init(struct scene *scene, uint64_t rate)
 {
 	memset(scene, 0, sizeof *scene);
@@ -74,7 +74,7 @@ static bool is_direct(const struct side *side)
 	return side->links->quic->connection_count > 1 && !connection_through(side);
 }
 
-/* Nothing translates here, so the first small packet is heard. The stream goes on without the relay, which may go. */
+/* There is no NAT, so the first PUNCH arrives. The stream then continues without the relay. */
 static void two_that_reach_each_other_leave_the_relay(void **state)
 {
 	struct scene scene;
@@ -92,7 +92,7 @@ static void two_that_reach_each_other_leave_the_relay(void **state)
 	}
 	pair_run(&scene.pair, 100);
 	uint64_t carried = relay_carried(links_endpoint(scene.relay->links));
-	pair_run(&scene.pair, 300);   /* the acceptor looks back a few times, but nobody goes back there */
+	pair_run(&scene.pair, 300);   /* the acceptor probes the old path a few times, but does not return to it */
 	assert_true(relay_carried(links_endpoint(scene.relay->links)) < carried + 8 * 1200);
 	relay_carry(links_endpoint(scene.relay->links), 0);
 	size_t heard = note_of(scene.a, link)->received;
@@ -105,7 +105,7 @@ struct meddler {
 	unsigned carried, spoilt, read;
 };
 
-/* A relay that reads what it carries, and turns a bit of every fifth packet. The messages of these tests are full of twos. */
+/* A relay that inspects packets and flips a bit in every fifth. The test messages consist of bytes with the value 2. */
 static void meddle(void *self, const uv_buf_t *packet)
 {
 	static const uint8_t content[16] = {2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2};
@@ -196,7 +196,7 @@ static struct address victim_address(const uv_udp_t *victim)
 	return address;
 }
 
-/* A relay names third parties, again and again: hosts, and ports of them. */
+/* The relay repeatedly reports addresses of third parties. */
 static void a_relay_that_lies_costs_others_little(void **state)
 {
 	struct scene scene;
@@ -210,7 +210,7 @@ static void a_relay_that_lies_costs_others_little(void **state)
 	link_id link = connect_to(scene.a, PROTOCOL_STREAMS, &dial);
 	UNTIL(&scene.pair, note_of(scene.a, link)->linked);
 	for (size_t i = 0; i < scene.relay->links->quic->relay.count; i++)
-		scene.relay->links->quic->relay.seat[i].met_at = UINT64_MAX / 2;   /* it says nothing true */
+		scene.relay->links->quic->relay.seat[i].met_at = UINT64_MAX / 2;   /* suppresses the true addresses */
 	for (size_t i = 0; i < VICTIMS; i++)
 		victim_open(&victim[i], &scene.pair.loop, (uint8_t)(10 + i), &packets[i]);
 	for (size_t i = 0; i < 100; i++) {
@@ -234,7 +234,7 @@ static void a_relay_that_lies_costs_others_little(void **state)
 	pair_fini(&scene.pair);
 }
 
-/* Who does not relay says so, and who relays says that somebody is not there. */
+/* The relay replies UNREACHABLE if relaying is off or the peer is not connected. */
 static void what_is_not_carried_fails_at_once(void **state)
 {
 	(void)state;
@@ -254,7 +254,7 @@ static void what_is_not_carried_fails_at_once(void **state)
 	}
 }
 
-/* Sends a packet as it would go to the relay. */
+/* Sends a raw relay datagram to the relay. */
 static void push(const struct scene *scene, const struct side *from, uint8_t type, size_t size)
 {
 	const struct udp_target target = {.to = links_address(scene->relay->links)};
@@ -283,7 +283,6 @@ static void nothing_is_carried_for_strangers(void **state)
 	pair_fini(&scene.pair);
 }
 
-/* A flood leaves others their part, and never more than the rate goes out. */
 static void a_flood_stays_below_the_rate_and_keeps_nobody_out(void **state)
 {
 	struct scene scene;
@@ -320,7 +319,7 @@ static void a_relay_that_is_gone_takes_its_connections_along(void **state)
 	links_shut(scene.relay->links);
 	UNTIL(&scene.pair, scene.a->note[0].unlinked && scene.b->note[0].unlinked);
 	relay_review(links_endpoint(scene.a->links));
-	assert_false(note_of(scene.a, link)->unlinked);   /* another connection with the relay may come in a moment */
+	assert_false(note_of(scene.a, link)->unlinked);   /* the relay may reconnect shortly */
 	struct quic_connection *connection = connection_through(scene.a);
 	assert_non_null(connection);
 	if (connection)

@@ -8,7 +8,7 @@
 #include "cmd/mosaik-consume/refusals.h"
 #include "cmd/mosaik-consume/runner.h"
 #include "cmd/mosaik-consume/settings.h"
-#include "cmd/mosaik-consume/group_member.h"
+#include "cmd/mosaik-consume/worker.h"
 #include "cmd/options/rules.h"
 #include "cmd/session/session.h"
 #include "cmd/io/stats.h"

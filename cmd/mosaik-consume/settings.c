@@ -7,7 +7,7 @@
 
 #include "cmd/options/stream_offset.h"
 
-#include "cmd/mosaik-consume/group_member.h"
+#include "cmd/mosaik-consume/worker.h"
 
 #define PARALLEL_MAX 256
 #define FIELD(member, type) OPTION_FIELD(struct consume_settings, member, type)

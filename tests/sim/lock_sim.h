@@ -3,7 +3,7 @@
  * host and clock, a command under a lease, and a link to one lock server at a time.
  *
  *      lock_hosts.c      a host: sends requests, runs its command, and stops it when the lease expires, like the guardian
- *      lock_keepers.c    the links between clients and servers
+ *      lock_links.c    the links between clients and servers
  *      lock_servers.c    the server logic (locks/lock_server.h), and operator actions
  *      lock_swarm.c      fault injection and the final checks
  */

@@ -1,5 +1,5 @@
 /*
- * group_member.h - a member of a consumer group (--as): reports the outcome of each record to its producer.
+ * worker.h - a member of a consumer group (--as): reports the outcome of each record to its producer.
  */
 #ifndef CONSUME_SHARING_H
 #define CONSUME_SHARING_H

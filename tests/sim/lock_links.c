@@ -1,5 +1,5 @@
 /*
- * lock_keepers.c - see lock_sim.h.
+ * lock_links.c - see lock_sim.h.
  *
  * Each request and reply travels independently. A partition delays or drops it, and a request may arrive after a failover.
  */

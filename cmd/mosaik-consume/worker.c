@@ -1,5 +1,5 @@
-/* group_member.c - see group_member.h. */
-#include "cmd/mosaik-consume/group_member.h"
+/* worker.c - see worker.h. */
+#include "cmd/mosaik-consume/worker.h"
 
 #include <sys/stat.h>
 #include <unistd.h>

@@ -18,15 +18,15 @@
 #define ASK_AGAIN_MIN 100   /* msec between questions that failed */
 #define ASK_AGAIN_MAX 2000
 #define ASK_AGAIN_PART 8    /* of the time without an answer: whoever waited long waits a little longer */
-#define OTHERS 3        /* peers of the last answer that are asked at the same time */
-#define TRIED_SIZE 256  /* for addresses of -p in a hint */
+#define OTHERS 3            /* peers of the last answer that are asked at the same time */
+#define TRIED_SIZE 256      /* for addresses of -p in a hint */
 
-msec guest_now(const struct guest *guest)
+msec catalog_client_now(const struct catalog_client *guest)
 {
 	return runtime_now(guest->runtime);
 }
 
-void guest_end(struct guest *guest, int status)
+void catalog_client_cancel(struct catalog_client *guest, int status)
 {
 	if (guest->over == 0)
 		guest->over = status;
@@ -34,32 +34,32 @@ void guest_end(struct guest *guest, int status)
 
 /* ---- questions ---- */
 
-static msec wait_until(const struct guest *guest)
+static msec wait_until(const struct catalog_client *guest)
 {
 	msec wait = guest->common.has_wait ? guest->common.wait : 0;
 
-	if (guest->patient || wait == MSEC_NEVER)
+	if (guest->retries || wait == MSEC_NEVER)
 		return MSEC_NEVER;
-	return msec_max(guest->session.started_at + wait, guest->patient_until);
+	return msec_max(guest->session.started_at + wait, guest->retry_until);
 }
 
-void guest_warn(const struct guest *guest)
+void catalog_client_warn(const struct catalog_client *guest)
 {
 	warn("no node of network '%s' answers yet: %s%s", guest->common.network_text,
 		error_is_of_release(guest->failure) ? "the contacted node " : "", error_text(guest->failure));
 }
 
 /* A user who waits for others may wait for ever, and nothing else would say why. */
-static void tell_silence(struct guest *guest, msec now)
+static void tell_silence(struct catalog_client *guest, msec now)
 {
 	bool has_peers = guest->common.peers.count > 0;
 
-	if (guest->is_told || guest->is_silent || guest->answers > 0 ||
+	if (guest->has_warned || guest->is_silent || guest->answers > 0 ||
 		now - guest->session.started_at < (has_peers ? ALONE_FOR : AWAITED_FOR))
 		return;
-	guest->is_told = true;
+	guest->has_warned = true;
 	if (has_peers)
-		guest_warn(guest);
+		catalog_client_warn(guest);
 	else
 		warn("still waiting: no node of network '%s' was found; use -p HOST:PORT for a node on another host",
 			guest->common.network_text);
@@ -75,7 +75,7 @@ static int status_of(enum error reason)
 }
 
 /* The last question falls on the end of -w. */
-static msec next_question(const struct guest *guest, msec now)
+static msec next_question(const struct catalog_client *guest, msec now)
 {
 	msec pause = (now - guest->silent_since) / ASK_AGAIN_PART;
 	msec at = now + (pause < ASK_AGAIN_MAX ? pause : ASK_AGAIN_MAX);
@@ -85,18 +85,18 @@ static msec next_question(const struct guest *guest, msec now)
 }
 
 /* The question is asked again as long as -w allows; otherwise the user is told the reason at the end. */
-static void not_answered(struct guest *guest, msec now, enum error reason)
+static void not_answered(struct catalog_client *guest, msec now, enum error reason)
 {
-	guest->under_way = false;
+	guest->in_flight = false;
 	guest->failure = reason;
 	guest->ask_at = next_question(guest, now);
 	if (now >= wait_until(guest))
-		guest_end(guest, status_of(reason));
+		catalog_client_cancel(guest, status_of(reason));
 	else
 		tell_silence(guest, now);
 }
 
-static size_t ask_others(struct guest *guest, msec now)
+static size_t ask_others(struct catalog_client *guest, msec now)
 {
 	struct node *node = guest->node;
 	struct id other[OTHERS];
@@ -110,31 +110,31 @@ static size_t ask_others(struct guest *guest, msec now)
 	return count;
 }
 
-static bool ask_only(struct guest *guest)
+static bool ask_only(struct catalog_client *guest)
 {
-	if (id_is_zero(&guest->only))
+	if (id_is_zero(&guest->pinned))
 		return false;
-	runtime_ask_peer(guest->runtime, &guest->only);
+	runtime_ask_peer(guest->runtime, &guest->pinned);
 	return true;
 }
 
 /* Returns false if there is nobody to ask. */
-static bool put_question(struct guest *guest, msec now)
+static bool put_question(struct catalog_client *guest, msec now)
 {
-	guest->is_compared = guest->stays && node_ask_again(guest->node, now);
-	guest->under_way = guest->is_compared || ask_only(guest);
-	if (guest->under_way)
+	guest->is_incremental = guest->is_persistent && node_ask_again(guest->node, now);
+	guest->in_flight = guest->is_incremental || ask_only(guest);
+	if (guest->in_flight)
 		return true;
-	guest->under_way = runtime_ask(guest->runtime) > 0;
+	guest->in_flight = runtime_ask(guest->runtime) > 0;
 	if (guest->answers > 0 && ask_others(guest, now) > 0)
-		guest->under_way = true;
-	guest->nobody = !guest->under_way;
-	return guest->under_way;
+		guest->in_flight = true;
+	guest->found_no_peer = !guest->in_flight;
+	return guest->in_flight;
 }
 
 /* ---- news ---- */
 
-enum guest_news guest_next(struct guest *guest, struct node_fact *fact)
+enum catalog_client_event catalog_client_next(struct catalog_client *guest, struct node_fact *fact)
 {
 	msec now = runtime_now(guest->runtime);
 
@@ -145,75 +145,75 @@ enum guest_news guest_next(struct guest *guest, struct node_fact *fact)
 			continue;
 		if (fact->kind == NODE_LIST_FAILED) {
 			not_answered(guest, now, fact->reason);
-			return GUEST_FAILED;
+			return CATALOG_CLIENT_FAILED;
 		}
 		if (fact->kind != NODE_LISTED)
-			return GUEST_FACT;
+			return CATALOG_CLIENT_FACT;
 		/*
 		 * The answer over a new link only added to what an earlier link told. The first comparison removes what is no
 		 * longer true.
 		 */
-		if (guest->stays && !guest->is_compared && node_ask_again(guest->node, now)) {
-			guest->is_compared = true;
+		if (guest->is_persistent && !guest->is_incremental && node_ask_again(guest->node, now)) {
+			guest->is_incremental = true;
 			continue;
 		}
-		guest->under_way = false;
+		guest->in_flight = false;
 		guest->ask_at = MSEC_NEVER;
 		guest->silent_since = now;
 		guest->answers++;
 		guest->member = fact->peer;
-		return GUEST_LISTED;
+		return CATALOG_CLIENT_FETCHED;
 	}
 	if (guest->over != 0)
-		return GUEST_NOTHING;
-	if (guest->under_way ? runtime_is_asking_in_vain(guest->runtime) : now >= guest->ask_at && !put_question(guest, now)) {
-		guest->nobody = guest->nobody || runtime_found_nobody(guest->runtime);
+		return CATALOG_CLIENT_NONE;
+	if (guest->in_flight ? runtime_is_asking_in_vain(guest->runtime) : now >= guest->ask_at && !put_question(guest, now)) {
+		guest->found_no_peer = guest->found_no_peer || runtime_found_nobody(guest->runtime);
 		not_answered(guest, now, ERROR_UNREACHABLE);
-		return GUEST_FAILED;
+		return CATALOG_CLIENT_FAILED;
 	}
-	return GUEST_NOTHING;
+	return CATALOG_CLIENT_NONE;
 }
 
-bool guest_sleep(struct guest *guest, bool takes, msec until)
+bool catalog_client_wait(struct catalog_client *guest, bool wakes_on_fact, msec until)
 {
 	struct session *session = &guest->session;
 
 	if (session_stats_due(session, runtime_now(guest->runtime)))
 		session_stats(session);
-	guest->takes = takes;
+	guest->wakes_on_fact = wakes_on_fact;
 	guest->due = msec_min(until, session_deadline(session));
-	if (!guest->under_way)
+	if (!guest->in_flight)
 		guest->due = msec_min(guest->due, guest->ask_at);
 	if (guest->over == 0)
 		runtime_wait(session->runtime);
 	if (session_is_late(session, runtime_now(guest->runtime)))
-		guest_end(guest, EXIT_DEADLINE);
+		catalog_client_cancel(guest, EXIT_DEADLINE);
 	return guest->over == 0;
 }
 
-bool guest_ask(struct guest *guest)
+bool catalog_client_fetch(struct catalog_client *guest)
 {
 	struct node_fact fact;
-	enum guest_news news;
+	enum catalog_client_event news;
 
-	if (!guest->under_way && guest->ask_at == MSEC_NEVER)
+	if (!guest->in_flight && guest->ask_at == MSEC_NEVER)
 		guest->ask_at = runtime_now(guest->runtime);
 	do {
-		while ((news = guest_next(guest, &fact)) != GUEST_NOTHING)
-			if (news == GUEST_LISTED)
+		while ((news = catalog_client_next(guest, &fact)) != CATALOG_CLIENT_NONE)
+			if (news == CATALOG_CLIENT_FETCHED)
 				return true;
-			else if (news == GUEST_FACT)
+			else if (news == CATALOG_CLIENT_FACT)
 				blob_drop(fact.report.message);      /* late */
-	} while (guest_sleep(guest, true, MSEC_NEVER));
+	} while (catalog_client_wait(guest, true, MSEC_NEVER));
 	return false;
 }
 
-void guest_ask_at(struct guest *guest, msec at)
+void catalog_client_fetch_at(struct catalog_client *guest, msec at)
 {
 	guest->ask_at = at;
 }
 
-const struct catalog *guest_catalog(const struct guest *guest)
+const struct catalog *catalog_client_catalog(const struct catalog_client *guest)
 {
 	return node_catalog(guest->node);
 }
@@ -223,36 +223,36 @@ const struct catalog *guest_catalog(const struct guest *guest)
 /* Facts are taken by whoever sleeps. Here it only matters that there is one, so that the loop returns. */
 static void turn(void *self, msec now)
 {
-	struct guest *guest = self;
+	struct catalog_client *guest = self;
 
 	(void)now;
 	guest->has_fact = guest->has_fact || node_next_fact(guest->node, &guest->fact);
-	if (guest->has_fact && guest->takes)
+	if (guest->has_fact && guest->wakes_on_fact)
 		runtime_again(guest->runtime);
 }
 
 static msec deadline(void *self)
 {
-	const struct guest *guest = self;
+	const struct catalog_client *guest = self;
 
 	return guest->due;
 }
 
 static void on_signal(void *self, int number)
 {
-	struct guest *guest = self;
+	struct catalog_client *guest = self;
 
 	if (number == SIGUSR1)
 		session_stats(&guest->session);
 	else if (guest->signalled)
 		*guest->signalled = number;
 	else
-		guest_end(guest, 128 + number);
+		catalog_client_cancel(guest, 128 + number);
 }
 
 /* ---- opening and closing ---- */
 
-void guest_open(struct guest *guest)
+void catalog_client_open(struct catalog_client *guest)
 {
 	static const struct program program = {turn, deadline, on_signal};
 
@@ -263,15 +263,15 @@ void guest_open(struct guest *guest)
 			.self = guest,
 			.guest = true,
 			.shares = !guest->is_bulky,
-			.brief = !guest->is_bulky && !guest->stays});
+			.brief = !guest->is_bulky && !guest->is_persistent});
 	guest->runtime = guest->session.runtime;
 	guest->node = runtime_node(guest->runtime);
 	guest->silent_since = guest->session.started_at;
-	if (guest->stays)
+	if (guest->is_persistent)
 		node_stay(guest->node);
 }
 
-int guest_close(struct guest *guest, int status)
+int catalog_client_close(struct catalog_client *guest, int status)
 {
 	if (guest->over > 128)
 		session_leave_signal(&guest->session, guest->over - 128);
@@ -284,16 +284,16 @@ int guest_close(struct guest *guest, int status)
 	return session_run(&guest->session);
 }
 
-void guest_only(struct guest *guest, char **token)
+void catalog_client_pin(struct catalog_client *guest, char **token)
 {
 	guest->common.peers = (struct texts){token, 1};
 	guest->common.no_local = true;
 }
 
-void guest_turn_to(struct guest *guest, const struct id *peer)
+void catalog_client_switch_to(struct catalog_client *guest, const struct id *peer)
 {
-	guest->only = *peer;
-	guest->stays = true;
+	guest->pinned = *peer;
+	guest->is_persistent = true;
 	node_stay(guest->node);
 }
 
@@ -316,7 +316,7 @@ static void write_tried(const struct texts *peers, char out[TRIED_SIZE])
 }
 
 /* Says what is wrong, where the program looked, and what to type next. */
-_Noreturn void guest_fail(const struct guest *guest, int status)
+_Noreturn void catalog_client_fail(const struct catalog_client *guest, int status)
 {
 	const struct common *common = &guest->common;
 	char where[LOCAL_PATH_SIZE], tried[TRIED_SIZE], looked[TRIED_SIZE + LOCAL_PATH_SIZE + 32];
@@ -336,8 +336,8 @@ _Noreturn void guest_fail(const struct guest *guest, int status)
 		snprintf(looked, sizeof looked, "%s, and the local nodes in %s", tried, where);
 	if (status == EXIT_DEADLINE)
 		fail(status, "deadline", hints, "no answer from network '%s' within the timeout%s%s", common->network_text,
-			guest->names_tried ? "; " : "", guest->names_tried ? named : "");
-	if (guest->nobody)
+			guest->lists_peers ? "; " : "", guest->lists_peers ? named : "");
+	if (guest->found_no_peer)
 		fail(status, "no-peer", hints, "no node of network '%s' was found", common->network_text);
 	if (status == EXIT_PROTOCOL)
 		fail(status, error_name(guest->failure), NULL, "the contacted node %s", error_text(guest->failure));
@@ -346,14 +346,14 @@ _Noreturn void guest_fail(const struct guest *guest, int status)
 			"the contacted node %s: it is not in network '%s', or its peer id differs from the one in -p",
 			error_text(guest->failure), common->network_text);
 	fail(status, "no-answer", hints, "no node of network '%s' answered: %s%s%s", common->network_text,
-		error_text(guest->failure), guest->names_tried ? "; " : "", guest->names_tried ? named : "");
+		error_text(guest->failure), guest->lists_peers ? "; " : "", guest->lists_peers ? named : "");
 }
 
-int guest_close_or_fail(struct guest *guest, int status)
+int catalog_client_close_or_fail(struct catalog_client *guest, int status)
 {
-	status = guest_close(guest, status);
+	status = catalog_client_close(guest, status);
 	if (guest->answers == 0 &&
 		(status == EXIT_UNAVAILABLE || status == EXIT_REFUSED || status == EXIT_PROTOCOL || status == EXIT_DEADLINE))
-		guest_fail(guest, status);
+		catalog_client_fail(guest, status);
 	return status;
 }

@@ -9,78 +9,78 @@
  * Blocking calls run the event loop, so they must not be called from a callback. -W, INT, TERM and HUP cancel the client: every
  * blocking call then fails, and the caller must close it.
  */
-#ifndef CMD_GUEST_H
-#define CMD_GUEST_H
+#ifndef CMD_CATALOG_CLIENT_H
+#define CMD_CATALOG_CLIENT_H
 
 #include "cmd/session/session.h"
 
-struct guest {
+struct catalog_client {
 	/* Filled in by the caller. */
-	struct common common;        /* a copy, so that one client can use other peers than the rest of the program */
-	bool patient;                /* if no node is found or responds, retry until -W expires */
-	msec patient_until;          /* retry at least until this time, even if -w expires earlier */
-	bool is_bulky;               /* for bulk traffic: group members get dedicated connections with large packets */
-	bool stays;                  /* keep the link open, so that later fetches are incremental */
-	bool is_silent;              /* do not warn while no node responds; the caller does */
-	bool names_tried;            /* if no node responds, the error message lists the peers of -p */
-	const char *named_by;        /* the source of those peers, if not -p; may be NULL */
-	int *signalled;              /* if not NULL, INT, TERM and HUP are stored here and do not cancel the client */
+	struct common common;   /* a copy, so that one client can use other peers than the rest of the program */
+	bool retries;           /* if no node is found or responds, retry until -W expires */
+	msec retry_until;       /* retry at least until this time, even if -w expires earlier */
+	bool is_bulky;          /* for bulk traffic: group members get dedicated connections with large packets */
+	bool is_persistent;     /* keep the link open, so that later fetches are incremental */
+	bool is_silent;         /* do not warn while no node responds; the caller does */
+	bool lists_peers;       /* if no node responds, the error message lists the peers of -p */
+	const char *named_by;   /* the source of those peers, if not -p; may be NULL */
+	int *signalled;         /* if not NULL, INT, TERM and HUP are stored here and do not cancel the client */
 
 	/* Request state. */
 	struct session session;
-	struct runtime *runtime;     /* of the session */
+	struct runtime *runtime;   /* of the session */
 	struct node *node;
-	bool under_way;
-	msec ask_at;                 /* time of the next request; MSEC_NEVER: none is scheduled */
-	msec silent_since;           /* time of the last response, or of the first request */
-	enum error failure;          /* why the last request failed */
-	bool nobody;                 /* no node was found to send the request to */
-	bool is_told;                /* the warning that no node responds was printed */
+	bool in_flight;
+	msec ask_at;               /* time of the next request; MSEC_NEVER: none is scheduled */
+	msec silent_since;         /* time of the last response, or of the first request */
+	enum error failure;        /* why the last request failed */
+	bool found_no_peer;        /* no node was found to send the request to */
+	bool has_warned;           /* the warning that no node responds was printed */
 	size_t answers;
-	struct id member;            /* the node that responded last */
-	bool is_compared;            /* the request in flight is for changes only */
-	struct id only;              /* the only node to contact; zero: any node */
+	struct id member;          /* the node that responded last */
+	bool is_incremental;       /* the request in flight is for changes only */
+	struct id pinned;          /* the only node to contact; zero: any node */
 
 	/* Wait state. */
-	int over;                    /* why the client was cancelled: EXIT_DEADLINE, 128 + a signal, ...; 0: not cancelled */
-	bool has_fact;               /* `fact` holds a fact that the caller has not read yet */
+	int over;             /* why the client was cancelled: EXIT_DEADLINE, 128 + a signal, ...; 0: not cancelled */
+	bool has_fact;        /* `fact` holds a fact that the caller has not read yet */
 	struct node_fact fact;
-	bool takes;                  /* a pending fact keeps the loop from sleeping */
-	msec due;                    /* when the current wait times out */
+	bool wakes_on_fact;   /* a pending fact keeps the loop from sleeping */
+	msec due;             /* when the current wait times out */
 };
 
 /* The first request is in flight on return. Exits if the node cannot start. */
-void guest_open(struct guest *guest);
+void catalog_client_open(struct catalog_client *guest);
 /* Shuts down gracefully. Returns the exit status, or re-raises the signal that cancelled the client. */
-int guest_close(struct guest *guest, int status);
+int catalog_client_close(struct catalog_client *guest, int status);
 /* Like catalog_client_close, but prints an error and exits if no node ever responded. */
-int guest_close_or_fail(struct guest *guest, int status);
+int catalog_client_close_or_fail(struct catalog_client *guest, int status);
 /* Prints why no node responded, and exits with this status. Call it after catalog_client_close. */
-_Noreturn void guest_fail(const struct guest *guest, int status);
+_Noreturn void catalog_client_fail(const struct catalog_client *guest, int status);
 
 /* Blocks until the next response has updated the catalog. Returns false if the client is cancelled; `over` has the reason. */
-bool guest_ask(struct guest *guest);
+bool catalog_client_fetch(struct catalog_client *guest);
 /* Schedules the next request. catalog_client_next reports its outcome. */
-void guest_ask_at(struct guest *guest, msec at);
-const struct catalog *guest_catalog(const struct guest *guest);
+void catalog_client_fetch_at(struct catalog_client *guest, msec at);
+const struct catalog *catalog_client_catalog(const struct catalog_client *guest);
 /* Contacts only this peer. Call it before catalog_client_open. token: any form that -p accepts; borrowed. */
-void guest_only(struct guest *guest, char **token);
+void catalog_client_pin(struct catalog_client *guest, char **token);
 /* After a response: sends later requests to this peer of the catalog, even behind a NAT, and keeps the link open. */
-void guest_turn_to(struct guest *guest, const struct id *peer);
+void catalog_client_switch_to(struct catalog_client *guest, const struct id *peer);
 /* Warns that no node has responded yet, with the reason. */
-void guest_warn(const struct guest *guest);
+void catalog_client_warn(const struct catalog_client *guest);
 
 /* ---- for callers that wait for more than the catalog ---- */
 
-enum guest_news { GUEST_NOTHING, GUEST_LISTED, GUEST_FAILED, GUEST_FACT };
+enum catalog_client_event { CATALOG_CLIENT_NONE, CATALOG_CLIENT_FETCHED, CATALOG_CLIENT_FAILED, CATALOG_CLIENT_FACT };
 
 /* Returns the next event without blocking. *fact is filled in for CATALOG_CLIENT_FACT. */
-enum guest_news guest_next(struct guest *guest, struct node_fact *fact);
+enum catalog_client_event catalog_client_next(struct catalog_client *guest, struct node_fact *fact);
 /* Blocks until there may be an event, or until `until`. With `wakes_on_fact`, an unread fact also ends the wait. Returns false
  * if the client is cancelled. */
-bool guest_sleep(struct guest *guest, bool takes, msec until);
+bool catalog_client_wait(struct catalog_client *guest, bool wakes_on_fact, msec until);
 /* Cancels the client with this exit status. Only the first call has an effect. */
-void guest_end(struct guest *guest, int status);
-msec guest_now(const struct guest *guest);
+void catalog_client_cancel(struct catalog_client *guest, int status);
+msec catalog_client_now(const struct catalog_client *guest);
 
 #endif

@@ -15,7 +15,7 @@
 enum { RANK_ANY = 1, RANK_NEAREST = 2, RANK_CURRENT = 4, RANK_MACHINE = 8 };
 
 struct find_search {
-	const struct find_wish *wish;
+	const struct find_query *query;
 	struct find_result *result;
 	struct near near;
 	struct found_group group[GROUPS_MAX];
@@ -23,31 +23,31 @@ struct find_search {
 };
 
 /* Records a similar name, as a suggestion in case the wanted name is not found. */
-static void note_other(struct find_search *search, const char *listed)
+static void note_similar(struct find_search *search, const char *listed)
 {
-	const struct find_wish *wish = search->wish;
+	const struct find_query *query = search->query;
 	struct group_name read = group_name_read(listed);
 	struct near *near = &search->near;
 	char name[ENTRY_NAME_MAX + 1];
 
 	snprintf(name, sizeof name, "%.*s", (int)read.name.size, (const char *)read.name.data);
-	if (bytes_equal(read.kind, bytes_of_text(wish->kind)))
+	if (bytes_equal(read.kind, bytes_of_text(query->kind)))
 		near_offer(near, name);
-	if (near->best != name && (near->best || strcmp(name, wish->name) != 0))
+	if (near->best != name && (near->best || strcmp(name, query->name) != 0))
 		return;
 	snprintf(search->result->near, sizeof search->result->near, "%s", listed);
 	if (near->best)
 		near->best = search->result->near;
 }
 
-static bool is_wanted(const struct find_wish *wish, const struct id *group, const char *types)
+static bool is_wanted(const struct find_query *query, const struct id *group, const char *types)
 {
 	char id[ID_TEXT_SIZE];
 
-	if (wish->types && !group_name_types_match(types, wish->types))
+	if (query->types && !group_name_types_match(types, query->types))
 		return false;
 	id_format(group, id);
-	return !wish->id || strncmp(id, wish->id, strlen(wish->id)) == 0;
+	return !query->id || strncmp(id, query->id, strlen(query->id)) == 0;
 }
 
 /* Returns NULL if there are too many groups. */
@@ -67,19 +67,19 @@ static struct found_group *group_of(struct find_search *search, const struct id 
 	return group;
 }
 
-static void look_at(struct find_search *search, const struct card *card, const struct id *id)
+static void consider(struct find_search *search, const struct card *card, const struct id *id)
 {
-	const struct find_wish *wish = search->wish;
+	const struct find_query *query = search->query;
 	const char *listed = card_name(card, id), *types;
 	bool has_machine = id_set_has(&card->machines, id);
 	struct found_group *group;
 	unsigned rank = RANK_ANY;
 
-	if (!listed || !group_name_matches(listed, wish->kind, wish->name, &types)) {
-		note_other(search, listed ? listed : "");
+	if (!listed || !group_name_matches(listed, query->kind, query->name, &types)) {
+		note_similar(search, listed ? listed : "");
 		return;
 	}
-	if ((wish->types || wish->id) && !is_wanted(wish, id, types)) {
+	if ((query->types || query->id) && !is_wanted(query, id, types)) {
 		search->result->has_other = true;
 		snprintf(search->result->other_types, sizeof search->result->other_types, "%s", types);
 		return;
@@ -91,10 +91,10 @@ static void look_at(struct find_search *search, const struct card *card, const s
 	group->machines += has_machine;
 	group->skills &= card->skills;
 	rank |= has_machine ? RANK_MACHINE : 0;
-	rank |= id_equal(&card->peer, wish->nearest) ? RANK_NEAREST : 0;
+	rank |= id_equal(&card->peer, query->nearest) ? RANK_NEAREST : 0;
 	/* A member of an older version may be excluded from its group. */
 	rank |= (card->skills & SKILL_HISTORIES) != 0 ? RANK_CURRENT : 0;
-	if (rank <= group->rank || id_table_get(wish->tried, &card->peer) || (wish->skills & ~card->skills) != 0)
+	if (rank <= group->rank || id_table_get(query->tried, &card->peer) || (query->skills & ~card->skills) != 0)
 		return;
 	group->rank = rank;
 	group->peer = card->peer;
@@ -109,9 +109,9 @@ static void choose(struct find_search *search)
 	for (size_t i = 0; i < search->count; i++) {
 		struct found_group *group = &search->group[i];
 
-		if (search->wish->needs_machine && group->machines > 0 && group->rank < RANK_MACHINE)
+		if (search->query->needs_machine && group->machines > 0 && group->rank < RANK_MACHINE)
 			group->rank = 0;
-		if (search->wish->present && id_equal(&group->id, search->wish->present)) {
+		if (search->query->present && id_equal(&group->id, search->query->present)) {
 			result->group = *group;
 			count = group->rank > 0;
 			break;
@@ -121,25 +121,25 @@ static void choose(struct find_search *search)
 		else if (count == 0)
 			result->group = *group;
 	}
-	result->outcome = count == 0 ? FIND_NOBODY : count == 1 ? FIND_MEMBER : FIND_TWO;
+	result->outcome = count == 0 ? FIND_NONE : count == 1 ? FIND_MEMBER : FIND_AMBIGUOUS;
 }
 
-void find_member(const struct catalog *catalog, const struct find_wish *wish, struct find_result *out)
+void find_member(const struct catalog *catalog, const struct find_query *query, struct find_result *out)
 {
-	struct find_search search = {.wish = wish, .result = out, .near = near_to(wish->name)};
+	struct find_search search = {.query = query, .result = out, .near = near_to(query->name)};
 	const struct catalog_peer *one;
 	size_t at = 0;
 
-	*out = (struct find_result){.outcome = FIND_NOBODY};
+	*out = (struct find_result){.outcome = FIND_NONE};
 	while ((one = catalog_next(catalog, &at)) != NULL) {
 		const struct card *card = &one->entry->card;
 
 		for (size_t i = 0; i < card->groups.count; i++)
-			look_at(&search, card, &card->groups.id[i]);
+			consider(&search, card, &card->groups.id[i]);
 	}
 	/* The usual case is a single group. */
 	out->group = search.group[0];
-	out->outcome = out->group.rank > 0 ? FIND_MEMBER : FIND_NOBODY;
-	if (search.count > 1 || wish->needs_machine)
+	out->outcome = out->group.rank > 0 ? FIND_MEMBER : FIND_NONE;
+	if (search.count > 1 || query->needs_machine)
 		choose(&search);
 }

@@ -13,7 +13,7 @@
 #define FIND_TYPES_MAX 64
 
 /* Everything is borrowed. */
-struct find_wish {
+struct find_query {
 	const char *kind;               /* "group", "map", ...: see group_name.h */
 	const char *name;
 	const char *types;              /* NULL: any */
@@ -36,14 +36,14 @@ struct found_group {
 };
 
 struct find_result {
-	enum { FIND_NOBODY, FIND_MEMBER, FIND_TWO } outcome;
-	struct found_group group;        /* FIND_NONE: a group whose members were all tried, or one without members */
-	struct found_group other;        /* FIND_AMBIGUOUS: the second group */
-	bool has_other;                  /* a group has this name, but other types or another id */
-	char other_types[FIND_TYPES_MAX]; /* its types */
-	char near[ENTRY_NAME_MAX];       /* a listed name similar to the wanted one, or a store of another kind; "": none */
+	enum { FIND_NONE, FIND_MEMBER, FIND_AMBIGUOUS } outcome;
+	struct found_group group;           /* FIND_NONE: a group whose members were all tried, or one without members */
+	struct found_group other;           /* FIND_AMBIGUOUS: the second group */
+	bool has_other;                     /* a group has this name, but other types or another id */
+	char other_types[FIND_TYPES_MAX];   /* its types */
+	char near[ENTRY_NAME_MAX];          /* a listed name similar to the wanted one, or a store of another kind; "": none */
 };
 
-void find_member(const struct catalog *catalog, const struct find_wish *wish, struct find_result *out);
+void find_member(const struct catalog *catalog, const struct find_query *query, struct find_result *out);
 
 #endif

@@ -23,12 +23,12 @@
 #include "cmd/options/history_text.h"
 #include "cmd/options/shared_key.h"
 
-#define LOOK_AGAIN 100   /* msec between looks at the catalog */
+#define LOOK_AGAIN 100      /* msec between looks at the catalog */
 #define LOOK_SELDOM 1000
-#define WARN_AFTER 2000  /* msec */
-#define NEW_FOR 1000     /* msec until a member that has just started knows the others */
-#define PROBE_WITHIN 1000 /* msec that a majority has to confirm a leader */
-#define LOST_MAX 5000    /* msec without a member until who has nothing under way gives up; as long as a one-shot has */
+#define WARN_AFTER 2000     /* msec */
+#define NEW_FOR 1000        /* msec until a member that has just started knows the others */
+#define PROBE_WITHIN 1000   /* msec that a majority has to confirm a leader */
+#define LOST_MAX 5000       /* msec without a member until who has nothing under way gives up; as long as a one-shot has */
 
 /* ---- finding a member ---- */
 
@@ -38,8 +38,8 @@
  */
 struct client *remote_dial(struct remote *remote, struct id *peer)
 {
-	struct guest *guest = &remote->guest;
-	const struct find_wish wish = {.kind = remote->wanted.kind,
+	struct catalog_client *guest = &remote->guest;
+	const struct find_query wish = {.kind = remote->wanted.kind,
 		.name = remote->wanted.name,
 		.types = remote->was_up ? remote->types : remote->wanted.types,
 		.id = remote->wanted.id,
@@ -80,7 +80,7 @@ static void give_up(struct remote *remote, int status)
 {
 	remote_tell_missing(remote, status);
 	remote->is_told = true;
-	guest_end(&remote->guest, status);
+	catalog_client_cancel(&remote->guest, status);
 }
 
 static bool may_wait(const struct remote *remote)
@@ -88,7 +88,7 @@ static bool may_wait(const struct remote *remote)
 	const struct common *common = &remote->guest.common;
 	msec wait = common->has_wait ? common->wait : 0;
 
-	if (remote->wanted.waits || (remote->was_up && remote->wanted.stays))
+	if (remote->wanted.waits || (remote->was_up && remote->wanted.is_persistent))
 		return true;
 	return wait == MSEC_NEVER || runtime_now(remote->guest.runtime) < remote->waits_from + wait;
 }
@@ -96,7 +96,7 @@ static bool may_wait(const struct remote *remote)
 /* The member went away between two questions, and another one may still show up. */
 static bool is_orphan(const struct remote *remote)
 {
-	return runtime_now(remote->guest.runtime) < remote->guest.patient_until;
+	return runtime_now(remote->guest.runtime) < remote->guest.retry_until;
 }
 
 /*
@@ -136,7 +136,7 @@ static void look_later(struct remote *remote)
 		remote->access = CLIENT_ANY_HISTORY;
 		dial_member(remote);
 	} else if (may_wait(remote) || is_orphan(remote) || (remote->found.group.members == 0 && is_member_new(remote))) {
-		guest_ask_at(&remote->guest,
+		catalog_client_fetch_at(&remote->guest,
 			runtime_now(remote->guest.runtime) + (warn_of_missing(remote) ? LOOK_SELDOM : LOOK_AGAIN));
 	} else if (remote->has_probed && !remote->takes_any) {
 		remote->takes_any = true; /* there is no time left to wait for a leader: a member is asked, and says so */
@@ -183,7 +183,7 @@ static void dial_member(struct remote *remote)
 	remote->probing = waits ? PROBE_THE_ONLY : PROBE_NONE;
 	remote->client = remote_dial(remote, &remote->member);
 	remote_hope(remote);
-	if (remote->found.outcome == FIND_TWO)
+	if (remote->found.outcome == FIND_AMBIGUOUS)
 		choose_group(remote);
 	else if (!remote->client)
 		look_later(remote);
@@ -242,10 +242,10 @@ void remote_down(struct remote *remote, enum error reason)
 	remote->is_refused |= reason == ERROR_BOND_PROOF;
 	remote->is_redirected |= reason == ERROR_CONFLICT;
 	/* The caller goes on with another member, so one is waited for. */
-	if (was_up && remote->wanted.stays)
-		remote->guest.patient = true;
+	if (was_up && remote->wanted.is_persistent)
+		remote->guest.retries = true;
 	else if (was_up)
-		remote->guest.patient_until = runtime_now(remote->guest.runtime) + LOST_MAX;
+		remote->guest.retry_until = runtime_now(remote->guest.runtime) + LOST_MAX;
 	id_table_put(&remote->tried, &remote->member, remote);
 	dial_member(remote);
 }
@@ -256,10 +256,10 @@ void remote_up(struct remote *remote)
 {
 	remote->is_up = remote->was_up = true;
 	remote->is_refused = false;
-	remote->guest.patient_until = 0;
+	remote->guest.retry_until = 0;
 	remote->asked = remote->group;
 	id_table_fini(&remote->living);
-	remote->guest.patient |= remote->wanted.stays;
+	remote->guest.retries |= remote->wanted.is_persistent;
 	remote_believe(remote);
 	if (remote->follows)
 		remote_follow_on(remote);
@@ -310,14 +310,14 @@ static bool hear_member(struct remote *remote, struct client_fact *fact)
 static bool take(struct remote *remote, struct client_fact *fact)
 {
 	struct node_fact news;
-	enum guest_news kind;
+	enum catalog_client_event kind;
 
-	while ((kind = guest_next(&remote->guest, &news)) != GUEST_NOTHING) {
-		if (kind == GUEST_LISTED && remote->client)
+	while ((kind = catalog_client_next(&remote->guest, &news)) != CATALOG_CLIENT_NONE) {
+		if (kind == CATALOG_CLIENT_FETCHED && remote->client)
 			remote_send_scout(remote);
-		else if (kind == GUEST_LISTED)
+		else if (kind == CATALOG_CLIENT_FETCHED)
 			dial_member(remote);
-		if (kind != GUEST_FACT || news.kind != NODE_CLIENT)
+		if (kind != CATALOG_CLIENT_FACT || news.kind != NODE_CLIENT)
 			continue;
 		*fact = news.client_fact;
 		blob_drop(remote->message);
@@ -340,11 +340,11 @@ bool remote_take(struct remote *remote, struct client_fact *fact)
 
 /* ---- waiting ---- */
 
-bool remote_wait(struct remote *remote, bool takes, msec until)
+bool remote_wait(struct remote *remote, bool wakes_on_fact, msec until)
 {
-	if (takes)
+	if (wakes_on_fact)
 		until = msec_min(until, remote_doubt(remote));
-	if (guest_sleep(&remote->guest, takes, until))
+	if (catalog_client_wait(&remote->guest, wakes_on_fact, until))
 		return true;
 	remote_tell_end(remote);
 	return false;
@@ -358,7 +358,7 @@ bool remote_next(struct remote *remote, msec until, struct client_fact *fact)
 	return true;
 }
 
-bool remote_is_over(const struct remote *remote)
+bool remote_is_cancelled(const struct remote *remote)
 {
 	return remote->guest.over != 0;
 }
@@ -387,7 +387,7 @@ uint64_t remote_send(struct remote *remote, const struct client_request *request
 	return ++remote->ticket;
 }
 
-void remote_repeats(struct remote *remote, bool repeats)
+void remote_set_idempotent(struct remote *remote, bool repeats)
 {
 	remote->repeats = repeats;
 }
@@ -489,15 +489,15 @@ bool remote_move(struct remote *remote)
 bool remote_retry(struct remote *remote, enum error reason)
 {
 	if (reason == ERROR_NOT_ALLOWED)
-		return remote_move(remote); /* this one only reads */
+		return remote_move(remote);   /* this one only reads */
 	if (reason == ERROR_OLDER_MEMBER)
-		return false; /* the caller may have an older command to use instead */
+		return false;                 /* the caller may have an older command to use instead */
 	if (!is_certain(reason) || !may_wait(remote) || (remote->wanted.is_local && is_refused(reason)))
 		return false;
 	remote->is_unasked = true;
 	id_table_put(&remote->tried, &remote->member, remote);
 	remote_hang_up(remote);
-	guest_ask_at(&remote->guest, runtime_now(remote->guest.runtime) + LOOK_AGAIN);
+	catalog_client_fetch_at(&remote->guest, runtime_now(remote->guest.runtime) + LOOK_AGAIN);
 	return true;
 }
 
@@ -531,9 +531,9 @@ struct remote *remote_find(struct remote_wanted *wanted)
 		usage_error("--id '%s': an id consists of the digits 0 to 9 and a to f", wanted->id);
 	*remote = (struct remote){.wanted = *wanted,
 		.guest = {.common = *wanted->common,
-			.patient = wanted->waits,
+			.retries = wanted->waits,
 			.is_bulky = !wanted->is_brief,
-			.names_tried = wanted->missing,
+			.lists_peers = wanted->missing,
 			.named_by = wanted->named_by}};
 	remote->access = wanted->access == REMOTE_ANY_HISTORY ? CLIENT_ANY_HISTORY : 0;
 	if (wanted->history) {
@@ -545,7 +545,7 @@ struct remote *remote_find(struct remote_wanted *wanted)
 	remote->writes = wanted->writes;
 	remote->is_unasked = true;
 	remote->key = group_key(wanted->common, wanted->kind, wanted->name, wanted->key_path);
-	guest_open(&remote->guest);
+	catalog_client_open(&remote->guest);
 	remote->waits_from = remote->guest.session.started_at;
 	while (!take(remote, &fact)) /* CLIENT_UP */
 		if (!remote_wait(remote, true, MSEC_NEVER))
@@ -568,9 +568,9 @@ int remote_free(struct remote *remote, int status)
 	id_table_fini(&remote->tried);
 	id_table_fini(&remote->living);
 	memory_wipe(&remote->key, sizeof remote->key);
-	status = guest_close(&remote->guest, status);
+	status = catalog_client_close(&remote->guest, status);
 	if (remote->guest.answers == 0)
-		guest_fail(&remote->guest, status);
+		catalog_client_fail(&remote->guest, status);
 	memory_free(remote);
 	return status;
 }
@@ -587,10 +587,10 @@ struct session *remote_session(struct remote *remote)
 
 const struct catalog *remote_catalog(const struct remote *remote)
 {
-	return guest_catalog(&remote->guest);
+	return catalog_client_catalog(&remote->guest);
 }
 
-void remote_heed(struct remote *remote, int *number)
+void remote_capture_signals(struct remote *remote, int *number)
 {
 	remote->guest.signalled = number;
 }
@@ -602,5 +602,5 @@ msec remote_started(const struct remote *remote)
 
 msec remote_now(const struct remote *remote)
 {
-	return guest_now(&remote->guest);
+	return catalog_client_now(&remote->guest);
 }

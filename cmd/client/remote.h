@@ -30,23 +30,23 @@ enum remote_access {
 	REMOTE_ANY_HISTORY
 };
 
-struct remote_wanted {               /* borrowed until remote_free */
+struct remote_wanted {          /* borrowed until remote_free */
 	const struct common *common;
-	const char *kind;                /* "group", "map", ...: see group_name.h */
+	const char *kind;       /* "group", "map", ...: see group_name.h */
 	const char *name;
-	const char *key_path;            /* -k; NULL: none */
-	const char *missing;             /* replaces the message that the group was not found, also while waiting; may be NULL */
-	const char *named_by; /* for error messages: the source of common->peers, if not -p; may be NULL */
-	const char *types;               /* use only a group that is listed with these types; NULL: any */
-	const char *id;                  /* --id: use only a group whose id has this prefix; NULL: any */
-	const char *history; /* --history: use only the history whose id has this prefix; NULL: see `access` */
+	const char *key_path;   /* -k; NULL: none */
+	const char *missing;    /* replaces the message that the group was not found, also while waiting; may be NULL */
+	const char *named_by;   /* for error messages: the source of common->peers, if not -p; may be NULL */
+	const char *types;      /* use only a group that is listed with these types; NULL: any */
+	const char *id;         /* --id: use only a group whose id has this prefix; NULL: any */
+	const char *history;    /* --history: use only the history whose id has this prefix; NULL: see `access` */
 	enum remote_access access;
-	bool needs_machine; /* the member must run the state machine, to answer queries and return command results */
-	bool waits; /* wait indefinitely for the group to appear, regardless of -w */
-	bool is_local; /* -L: accept the member's local state, even if it has no leader */
-	bool writes; /* the caller will write; if no request is ever sent, the failure is reported as definite */
-	bool is_brief; /* only a few small messages, so the catalog and the group share one connection */
-	bool stays; /* if the member is lost, wait for another until -W expires, instead of a few seconds */
+	bool needs_machine;     /* the member must run the state machine, to answer queries and return command results */
+	bool waits;             /* wait indefinitely for the group to appear, regardless of -w */
+	bool is_local;          /* -L: accept the member's local state, even if it has no leader */
+	bool writes;            /* the caller will write; if no request is ever sent, the failure is reported as definite */
+	bool is_brief;          /* only a few small messages, so the catalog and the group share one connection */
+	bool is_persistent;     /* if the member is lost, wait for another until -W expires, instead of a few seconds */
 };
 
 /* Blocks until a member is connected. If there is none, prints an error and exits. Sets wanted->types to the types of the group
@@ -55,7 +55,7 @@ struct remote *remote_find(struct remote_wanted *wanted);
 /* Shuts down and frees the client. Returns the exit status, or re-raises the signal that cancelled it. */
 int remote_free(struct remote *remote, int status);
 
-struct runtime *remote_runtime(struct remote *remote); /* for stdin, stdout and CMD, whose events end remote_wait */
+struct runtime *remote_runtime(struct remote *remote);             /* for stdin, stdout and CMD, whose events end remote_wait */
 struct session *remote_session(struct remote *remote);
 const struct catalog *remote_catalog(const struct remote *remote); /* as of the last search for a member */
 /*
@@ -67,11 +67,11 @@ bool remote_has_capabilities(struct remote *remote, uint64_t skills);
 bool remote_members_have(const struct remote *remote, uint64_t skills);
 /* Whether the current member has these capabilities. */
 bool remote_member_has(const struct remote *remote, uint64_t skills);
-void remote_require(struct remote *remote, uint64_t skills); /* no member without them is dialled from now on */
+void remote_require(struct remote *remote, uint64_t skills);       /* no member without them is dialled from now on */
 /* Like remote_has_capabilities, but prints an error if it returns false. */
-bool remote_understands(struct remote *remote, uint64_t skill);
+bool remote_check_capability(struct remote *remote, uint64_t skill);
 /* From now on INT, TERM and HUP are stored in *number, for forwarding to a child command, and do not cancel the client. */
-void remote_heed(struct remote *remote, int *number);
+void remote_capture_signals(struct remote *remote, int *number);
 
 /* ---- single requests ---- */
 
@@ -104,8 +104,8 @@ bool remote_take(struct remote *remote, struct client_fact *fact);
 bool remote_next(struct remote *remote, msec until, struct client_fact *fact);
 /* Blocks until there may be an event, here or on a descriptor of the runtime's loop, or until `until`. With `wakes_on_fact`, an
  * unread fact also ends the wait. Returns false if the client is cancelled. */
-bool remote_wait(struct remote *remote, bool takes, msec until);
-bool remote_is_over(const struct remote *remote);
+bool remote_wait(struct remote *remote, bool wakes_on_fact, msec until);
+bool remote_is_cancelled(const struct remote *remote);
 
 /* ---- pipelined requests ---- */
 
@@ -113,7 +113,7 @@ bool remote_is_over(const struct remote *remote);
 uint64_t remote_send(struct remote *remote, const struct client_request *request);
 /* Sets whether later requests may safely be executed twice. If so, the client fails over from an unresponsive member, and
  * delivers CLIENT_UP. */
-void remote_repeats(struct remote *remote, bool repeats);
+void remote_set_idempotent(struct remote *remote, bool repeats);
 /* Whether the last remote_ask sent its request more than once, so that the response may be that of a duplicate. */
 bool remote_was_repeated(const struct remote *remote);
 /* Call it with the outcome of the only request in flight. Returns true if the request definitely had no effect and -w allows a

@@ -70,7 +70,8 @@ static void tell_unlisted(const struct remote *remote)
 	const char *hints[5] = {looked, type_this, "use -w 10s to wait for one", NULL, NULL};
 	bool plain = strcmp(wanted->kind, "group") == 0;
 
-	snprintf(looked, sizeof looked, "searched the catalog entries of %zu peers", guest_catalog(&remote->guest)->live);
+	snprintf(looked, sizeof looked, "searched the catalog entries of %zu peers",
+		catalog_client_catalog(&remote->guest)->live);
 	options_network_words(common, network);
 	snprintf(type_this, sizeof type_this, "to start one: mosaik-%s %s %s %s", wanted->kind, network,
 		plain ? "join" : "serve", wanted->name);
@@ -104,7 +105,7 @@ void remote_tell_missing(struct remote *remote, int status)
 	if (status == EXIT_REFUSED)
 		report("wrong-key", (const char *const[]){"use -k FILE with the key that the members were started with", NULL},
 			"the members of %s '%s' use a different key", wanted->kind, wanted->name);
-	else if (remote->found.outcome == FIND_TWO)
+	else if (remote->found.outcome == FIND_AMBIGUOUS)
 		tell_two(remote);
 	else if (remote->found.has_other && remote->found.group.members == 0)
 		tell_other(remote);
@@ -140,7 +141,7 @@ bool remote_has_capabilities(struct remote *remote, uint64_t skills)
 
 bool remote_member_has(const struct remote *remote, uint64_t skills)
 {
-	return (catalog_skills(guest_catalog(&remote->guest), &remote->member) & skills) == skills;
+	return (catalog_skills(catalog_client_catalog(&remote->guest), &remote->member) & skills) == skills;
 }
 
 void remote_require(struct remote *remote, uint64_t skills)
@@ -148,7 +149,7 @@ void remote_require(struct remote *remote, uint64_t skills)
 	remote->needs |= skills;
 }
 
-bool remote_understands(struct remote *remote, uint64_t skill)
+bool remote_check_capability(struct remote *remote, uint64_t skill)
 {
 	if (remote_has_capabilities(remote, skill))
 		return true;
@@ -218,7 +219,7 @@ static void tell_late(const struct remote *remote)
 
 void remote_tell_end(struct remote *remote)
 {
-	struct guest *guest = &remote->guest;
+	struct catalog_client *guest = &remote->guest;
 
 	if (remote->is_told)
 		return;

@@ -29,7 +29,7 @@ static void send_follow(struct remote *remote)
 	remote->followed = ask(remote,
 		&(struct client_request){.kind = REQUEST_FOLLOW,
 			.what = remote->what,
-			.position = remote->is_exact ? resume_again(&remote->resume) : 0,
+			.position = remote->is_exact ? resume_restart(&remote->resume) : 0,
 			.bytes = buffer_bytes(&remote->filter)});
 }
 
@@ -104,7 +104,7 @@ bool remote_is_news(struct remote *remote, const struct client_fact *fact)
 		return false;
 	remote->reset_by = (struct id){{0}};
 	if (fact->event != EVENT_RESET)
-		return resume_takes(&remote->resume, fact->position);
+		return resume_accept(&remote->resume, fact->position);
 	resume_reset(&remote->resume, fact->position);
 	return true;
 }
@@ -127,5 +127,5 @@ void remote_unfollow(struct remote *remote)
 	remote->follows = false;
 	remote->followed = 0;
 	remote_hang_up(remote);
-	guest_ask_at(&remote->guest, runtime_now(remote->guest.runtime));
+	catalog_client_fetch_at(&remote->guest, runtime_now(remote->guest.runtime));
 }

@@ -13,11 +13,11 @@
 #include "base/check.h"
 #include "cmd/client/remote_internal.h"
 
-#define DIAL_WITHIN 1000 /* msec until another member is dialled */
-#define DOUBT_AFTER 500  /* msec until a member that has not answered is doubted, and between two doubts */
-#define SILENCE_MAX 3000 /* msec without an event until a member that is followed is doubted, */
-#define ANSWER_WITHIN 3000   /* and msec until it is given up if it does not answer that */
-#define LEADERLESS_MAX 5000  /* msec; as long as a one-shot has */
+#define DIAL_WITHIN 1000      /* msec until another member is dialled */
+#define DOUBT_AFTER 500       /* msec until a member that has not answered is doubted, and between two doubts */
+#define SILENCE_MAX 3000      /* msec without an event until a member that is followed is doubted, */
+#define ANSWER_WITHIN 3000    /* and msec until it is given up if it does not answer that */
+#define LEADERLESS_MAX 5000   /* msec; as long as a one-shot has */
 
 bool remote_hears_leader(const struct client_fact *fact)
 {
@@ -69,8 +69,8 @@ static void look_elsewhere(struct remote *remote)
 		return;
 	id_table_fini(&remote->tried);
 	id_table_put(&remote->tried, &remote->member, remote);
-	remote->guest.patient = true;   /* the question remains, whatever becomes of the catalog */
-	guest_ask_at(&remote->guest, runtime_now(remote->guest.runtime));
+	remote->guest.retries = true;   /* the question remains, whatever becomes of the catalog */
+	catalog_client_fetch_at(&remote->guest, runtime_now(remote->guest.runtime));
 }
 
 bool remote_hear_scout(struct remote *remote, const struct client *client, struct client_fact *fact)
@@ -121,7 +121,7 @@ void remote_hear_doubt(struct remote *remote, const struct client_fact *fact)
 		remote->leaderless_since = now;
 	if (remote_is_leaderless(remote) && remote->followed == 0 && common->timeout == MSEC_NEVER && !common->has_timeout &&
 		wait != MSEC_NEVER && now - remote->leaderless_since >= LEADERLESS_MAX + wait)
-		guest_end(&remote->guest, EXIT_DEADLINE);
+		catalog_client_cancel(&remote->guest, EXIT_DEADLINE);
 	else
 		look_elsewhere(remote);
 }
@@ -154,7 +154,7 @@ static msec doubt_dial(struct remote *remote)
 
 msec remote_doubt(struct remote *remote)
 {
-	bool follows = remote->is_up && remote->followed != 0 && remote->open == 0 && remote->wanted.stays;
+	bool follows = remote->is_up && remote->followed != 0 && remote->open == 0 && remote->wanted.is_persistent;
 	msec now = runtime_now(remote->guest.runtime);
 
 	if (remote->is_dialling)

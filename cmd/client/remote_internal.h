@@ -18,69 +18,69 @@
 #define TICKET_PROBE (UINT64_MAX - 1)
 
 struct remote {
-	struct guest guest;
+	struct catalog_client guest;
 	struct remote_wanted wanted;
 	struct id key;                   /* of the group */
 
 	/* The member. */
 	struct client *client;
 	bool is_up;
-	bool was_up;		     /* a member was up at some time */
+	bool was_up;             /* a member was up at some time */
 	struct id member;
-	struct id_table tried;           /* members that failed us since the last look at the catalog */
-	uint64_t needs;                  /* enum skill: capabilities that the caller relies on */
-	enum error failure;              /* why the last member failed */
-	bool is_warned;                  /* who waits knows that nobody has it */
-	bool is_refused;                 /* by a member with another key */
-	bool is_redirected;              /* by a member whose history does not serve clients */
-	uint64_t access;                 /* as in client.h */
-	bool is_told;                    /* the user was told why the waits have ended */
-	msec waits_from;                 /* when -w starts to count: with the last answer */
+	struct id_table tried;   /* members that failed us since the last look at the catalog */
+	uint64_t needs;          /* enum skill: capabilities that the caller relies on */
+	enum error failure;      /* why the last member failed */
+	bool is_warned;          /* who waits knows that nobody has it */
+	bool is_refused;         /* by a member with another key */
+	bool is_redirected;      /* by a member whose history does not serve clients */
+	uint64_t access;         /* as in client.h */
+	bool is_told;            /* the user was told why the waits have ended */
+	msec waits_from;         /* when -w starts to count: with the last answer */
 
-	struct id group;                 /* the one that is asked, or is being looked at */
-	struct id asked;                 /* the group of the last member that was up */
+	struct id group;              /* the one that is asked, or is being looked at */
+	struct id asked;              /* the group of the last member that was up */
 	enum {
 		PROBE_NONE,
 		PROBE_THE_ONLY,
 		PROBE_ONE_OF_TWO
-	} probing;		       /* the member was dialled to see whether its group has a leader */
-	bool has_probed;                 /* some member said that it hears none */
-	bool takes_any;                  /* the time for probing is over */
-	struct id_table living;          /* groups that have a leader, of those that were looked at */
-	struct find_result found;        /* by the last look at the catalog */
-	char types[FIND_TYPES_MAX];      /* of the group that is asked */
+	} probing;                    /* the member was dialled to see whether its group has a leader */
+	bool has_probed;              /* some member said that it hears none */
+	bool takes_any;               /* the time for probing is over */
+	struct id_table living;       /* groups that have a leader, of those that were looked at */
+	struct find_result found;     /* by the last look at the catalog */
+	char types[FIND_TYPES_MAX];   /* of the group that is asked */
 
 	/* Questions. */
-	uint64_t ticket;                 /* the last one used */
-	size_t open;		     /* questions without an answer yet */
-	bool writes;		     /* the last question: when the deadline passes, something may have been changed */
-	bool is_unasked;                 /* it is waiting for a member, and none has it */
-	bool may_move;                   /* the last question: another member can answer it as well */
-	bool repeats;                    /* so can it any other, from now on */
-	bool was_repeated;               /* the last one of remote_ask went out more than once */
-	struct blob *message;            /* of the fact that the caller has */
-	struct queue news;               /* struct client_fact: events that came while a question was open */
+	uint64_t ticket;        /* the last one used */
+	size_t open;            /* questions without an answer yet */
+	bool writes;            /* the last question: when the deadline passes, something may have been changed */
+	bool is_unasked;        /* it is waiting for a member, and none has it */
+	bool may_move;          /* the last question: another member can answer it as well */
+	bool repeats;           /* so can it any other, from now on */
+	bool was_repeated;      /* the last one of remote_ask went out more than once */
+	struct blob *message;   /* of the fact that the caller has */
+	struct queue news;      /* struct client_fact: events that came while a question was open */
 
 	/* What is followed. */
 	bool follows;
 	enum follow_what what;
 	struct buffer filter;
-	bool is_exact;                   /* every event is told once: resume has our place */
+	bool is_exact;        /* every event is told once: resume has our place */
 	struct resume resume;
-	uint64_t followed;               /* its ticket; 0: none yet */
-	struct id reset_by; /* the first member that did not know what came next; zero: none since the last event */
-	struct id lineage; /* of the history that is followed; zero: not known yet */
-	uint64_t seen; /* the last position that it is known to have */
-	uint64_t judged; /* ticket of the question whether it is still the same; 0: none */
-	bool asks_end; /* that question is where the history ends */
+	uint64_t followed;    /* its ticket; 0: none yet */
+	struct id reset_by;   /* the first member that did not know what came next; zero: none since the last event */
+	struct id lineage;    /* of the history that is followed; zero: not known yet */
+	uint64_t seen;        /* the last position that it is known to have */
+	uint64_t judged;      /* ticket of the question whether it is still the same; 0: none */
+	bool asks_end;        /* that question is where the history ends */
 
 	/* Doubts. */
-	bool is_dialling; /* the member has not answered yet */
-	msec doubt_at; /* when to dial another one then; else when to ask the member next whether it hears a leader */
-	bool is_doubt_open; /* it was asked that, and the answer has not come */
-	bool is_doubted; /* it was asked that, and has said nothing since */
-	msec leaderless_since; /* since when it says that it hears no leader, and no other member does; 0: it hears one */
-	struct client *scout; /* another member that is asked the same; NULL: none */
+	bool is_dialling;        /* the member has not answered yet */
+	msec doubt_at;           /* when to dial another one then; else when to ask the member next whether it hears a leader */
+	bool is_doubt_open;      /* it was asked that, and the answer has not come */
+	bool is_doubted;         /* it was asked that, and has said nothing since */
+	msec leaderless_since;   /* since when it says that it hears no leader, and no other member does; 0: it hears one */
+	struct client *scout;    /* another member that is asked the same; NULL: none */
 	struct id scouted;
 };
 

@@ -9,9 +9,9 @@
 
 #include "cmd/options/history_text.h"
 
-#define TIMEOUT 30000 /* msec, unless -W is given: a history without a leader first waits for an election */
-#define POLL_EVERY 200 /* msec */
-#define IN_PROGRESS (-1) /* not an exit status */
+#define TIMEOUT 30000      /* msec, unless -W is given: a history without a leader first waits for an election */
+#define POLL_EVERY 200     /* msec */
+#define IN_PROGRESS (-1)   /* not an exit status */
 
 struct resolution {
 	struct remote *remote;

@@ -9,25 +9,25 @@ void resume_init(struct resume *resume, uint64_t first)
 	*resume = (struct resume){.at = first > 0 ? first : 1};
 }
 
-uint64_t resume_again(struct resume *resume)
+uint64_t resume_restart(struct resume *resume)
 {
-	resume->skip = resume->told;
+	resume->skip = resume->delivered;
 	return resume->at;
 }
 
-bool resume_takes(struct resume *resume, uint64_t version)
+bool resume_accept(struct resume *resume, uint64_t version)
 {
 	if (version < resume->at)
 		return false;      /* this member lags the previous one, and replays changes as it catches up */
 	if (version > resume->at) {
-		*resume = (struct resume){.at = version, .told = 1};
+		*resume = (struct resume){.at = version, .delivered = 1};
 		return true;
 	}
 	if (resume->skip > 0) {
 		resume->skip--;
 		return false;
 	}
-	resume->told++;
+	resume->delivered++;
 	return true;
 }
 

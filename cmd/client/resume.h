@@ -16,14 +16,14 @@
 #include <stdint.h>
 
 struct resume {
-	uint64_t at;         /* version of the last change delivered, or the first one wanted */
-	uint64_t told;       /* changes of that version that were delivered */
-	uint64_t skip;       /* duplicates still expected from the current member */
+	uint64_t at;          /* version of the last change delivered, or the first one wanted */
+	uint64_t delivered;   /* changes of that version that were delivered */
+	uint64_t skip;        /* duplicates still expected from the current member */
 };
 
 void resume_init(struct resume *resume, uint64_t first);
-uint64_t resume_again(struct resume *resume);
-bool resume_takes(struct resume *resume, uint64_t version);
+uint64_t resume_restart(struct resume *resume);
+bool resume_accept(struct resume *resume, uint64_t version);
 void resume_reset(struct resume *resume, uint64_t version);
 
 #endif

@@ -15,10 +15,10 @@
 #include "cmd/io/listing.h"
 #include "cmd/options/printed.h"
 
-#define BARRIER_WITHIN 1000   /* msec; a healthy group answers a linearizable read much faster */
+#define BARRIER_TIMEOUT 1000   /* msec; a healthy group answers a linearizable read much faster */
 
-struct looking {
-	const struct status_wish *wish;
+struct status_view {
+	const struct status_options *options;
 	struct remote *remote;
 	const struct catalog *catalog; /* for host names */
 	bool wants_barrier;            /* first make sure that the member is up to date */
@@ -52,7 +52,7 @@ static const struct column status_columns[] = {{"member", COLUMN_ID}, {"role", C
 	{"state_hash", COLUMN_ID}, [STATUS_TROUBLES] = {"troubles", COLUMN_TEXTS},
 	[STATUS_CONFLICTS] = {"conflicts", COLUMN_TEXTS}, {.name = NULL}};
 
-unsigned status_survives(const struct group_status *status)
+unsigned status_crashes_tolerated(const struct group_status *status)
 {
 	unsigned majority = status->voters / 2 + 1;
 
@@ -66,15 +66,15 @@ static const char *yes_no(bool yes)
 
 /* Members that are down are queried too: their node may run without serving the store. Skipped when following, which needs the
  * link. */
-static struct troubles find_troubles(const struct looking *looking, const struct client_status *answer)
+static struct troubles find_troubles(const struct status_view *status_view, const struct client_status *answer)
 {
 	struct troubles troubles = {.count = 0};
 	struct id *peer = memory_new((answer->member_count + 1) * sizeof *peer);
 
 	for (size_t i = 0; i < answer->member_count; i++)
 		peer[i] = answer->member[i].member.peer;
-	if (!looking->wish->follows)
-		remote_ask_troubles(looking->remote, peer, answer->member_count, &troubles);
+	if (!status_view->options->follows)
+		remote_ask_troubles(status_view->remote, peer, answer->member_count, &troubles);
 	memory_free(peer);
 	return troubles;
 }
@@ -85,24 +85,24 @@ struct conflicts {
 	size_t count;
 };
 
-static struct conflicts find_conflicts(const struct looking *looking, const struct group_status *status)
+static struct conflicts find_conflicts(const struct status_view *status_view, const struct group_status *status)
 {
 	struct conflicts conflicts = {.count = 0};
 	struct client_histories histories;
 
-	if (!status->frozen || !remote_member_has(looking->remote, SKILL_HISTORIES) ||
-		remote_histories(looking->remote, &histories) != EXIT_YES || histories.count == 1)
+	if (!status->frozen || !remote_member_has(status_view->remote, SKILL_HISTORIES) ||
+		remote_histories(status_view->remote, &histories) != EXIT_YES || histories.count == 1)
 		return conflicts;
 	for (; conflicts.count < histories.count; conflicts.count++)
 		history_text(&histories.history[conflicts.count], conflicts.line[conflicts.count]);
 	return conflicts;
 }
 
-static int print_object(const struct looking *looking, const struct client_status *answer)
+static int print_object(const struct status_view *status_view, const struct client_status *answer)
 {
 	const struct group_status *status = &answer->status;
-	struct listing *listing = listing_open(looking->wish->common, status_columns);
-	struct conflicts conflicts = find_conflicts(looking, status);
+	struct listing *listing = listing_open(status_view->options->common, status_columns);
+	struct conflicts conflicts = find_conflicts(status_view, status);
 	struct troubles troubles = {.count = 0};
 	size_t at = 0;
 
@@ -117,17 +117,17 @@ static int print_object(const struct looking *looking, const struct client_statu
 	listing_number(listing, at++, status->log_last);
 	listing_number(listing, at++, status->voters);
 	listing_number(listing, at++, status->voters_up);
-	listing_number(listing, at++, status_survives(status));
+	listing_number(listing, at++, status_crashes_tolerated(status));
 	listing_text(listing, at++, bytes_of_text(yes_no(status->online)));
-	if (looking->wants_barrier)
-		listing_text(listing, at, bytes_of_text(yes_no(looking->confirmed)));
+	if (status_view->wants_barrier)
+		listing_text(listing, at, bytes_of_text(yes_no(status_view->confirmed)));
 	at++;
 	listing_text(listing, at++, bytes_of_text(yes_no(status->joint)));
 	listing_text(listing, at++, bytes_of_text(yes_no(status->frozen)));
 	listing_id(listing, at++, &status->lineage);
 	listing_id(listing, at, &status->state_hash);
 	if (listing_shows(listing, STATUS_TROUBLES))
-		troubles = find_troubles(looking, answer);
+		troubles = find_troubles(status_view, answer);
 	for (size_t i = 0; i < troubles.count; i++)
 		listing_text(listing, STATUS_TROUBLES, bytes_of_text(troubles.line[i]));
 	troubles_clear(&troubles);
@@ -147,11 +147,11 @@ static void number(const char *name, uint64_t value)
 	printf("%s\t%llu\n", name, (unsigned long long)value);
 }
 
-static int print_fields(const struct looking *looking, const struct client_status *answer)
+static int print_fields(const struct status_view *status_view, const struct client_status *answer)
 {
 	const struct group_status *status = &answer->status;
-	struct conflicts conflicts = find_conflicts(looking, status);
-	struct troubles troubles = find_troubles(looking, answer);
+	struct conflicts conflicts = find_conflicts(status_view, status);
+	struct troubles troubles = find_troubles(status_view, answer);
 	char id[ID_TEXT_SIZE];
 
 	id_format(&answer->peer, id);
@@ -162,9 +162,9 @@ static int print_fields(const struct looking *looking, const struct client_statu
 	number("term", status->term);
 	number("committed", status->position);
 	printf("voters\t%u (%u up)\n", status->voters, status->voters_up);
-	printf("survives\t%u crash%s\n", status_survives(status), status_survives(status) == 1 ? "" : "es");
+	printf("survives\t%u crash%s\n", status_crashes_tolerated(status), status_crashes_tolerated(status) == 1 ? "" : "es");
 	field("online", yes_no(status->online));
-	if (looking->wants_barrier && !looking->confirmed)
+	if (status_view->wants_barrier && !status_view->confirmed)
 		field("confirmed", "no");
 	if (status->joint)
 		field("changing", "yes");
@@ -182,14 +182,14 @@ static int print_fields(const struct looking *looking, const struct client_statu
 	return printed(EXIT_YES);
 }
 
-static int print_status(const struct looking *looking, const struct client_status *answer)
+static int print_status(const struct status_view *status_view, const struct client_status *answer)
 {
-	bool plain = !looking->wish->common->json && !looking->wish->common->columns;
-	int printed = plain ? print_fields(looking, answer) : print_object(looking, answer);
+	bool plain = !status_view->options->common->json && !status_view->options->common->columns;
+	int printed = plain ? print_fields(status_view, answer) : print_object(status_view, answer);
 
 	if (printed != EXIT_YES)
 		return printed;
-	return answer->status.online && (looking->confirmed || !looking->wants_barrier) ? EXIT_YES : EXIT_NO;
+	return answer->status.online && (status_view->confirmed || !status_view->wants_barrier) ? EXIT_YES : EXIT_NO;
 }
 
 /* ---- members ---- */
@@ -200,14 +200,14 @@ static const struct column member_columns[] = {{"id", COLUMN_ID}, {"role", COLUM
 	{"preference", COLUMN_TEXT}, {"incarnation", COLUMN_NUMBER}, {"match", COLUMN_NUMBER}, {"host", COLUMN_EXTRA_TEXT},
 	{.name = NULL}};
 
-static int print_members(const struct looking *looking, const struct client_status *answer)
+static int print_members(const struct status_view *status_view, const struct client_status *answer)
 {
 	static const char *const preference[] = {"normal", "reluctant", "observer"};
-	struct listing *listing = listing_open(looking->wish->common, member_columns);
+	struct listing *listing = listing_open(status_view->options->common, member_columns);
 
 	for (size_t i = 0; i < answer->member_count; i++) {
 		const struct group_member *member = &answer->member[i];
-		const struct catalog_peer *peer = catalog_find(looking->catalog, &member->member.peer);
+		const struct catalog_peer *peer = catalog_find(status_view->catalog, &member->member.peer);
 
 		listing_id(listing, MEMBER_ID, &member->member.peer);
 		listing_text(listing, MEMBER_ROLE,
@@ -242,45 +242,45 @@ static int print_leader(const struct client_status *answer)
 
 /* ---- requests ---- */
 
-static int print(const struct looking *looking, const struct client_status *answer)
+static int print(const struct status_view *status_view, const struct client_status *answer)
 {
-	switch (looking->wish->shown) {
+	switch (status_view->options->shown) {
 	case STATUS_MEMBERS:
-		return print_members(looking, answer);
+		return print_members(status_view, answer);
 	case STATUS_LEADER:
 		return print_leader(answer);
 	case STATUS_WHOLE:
 		break;
 	}
-	return print_status(looking, answer);
+	return print_status(status_view, answer);
 }
 
 /* Returns the exit status. */
-static int show_once(struct looking *looking, struct remote *remote)
+static int show_once(struct status_view *status_view, struct remote *remote)
 {
 	struct client_fact answer;
 	struct client_status status = {0};
 	enum error error;
 	int result;
 
-	if (looking->wants_barrier) {
+	if (status_view->wants_barrier) {
 		error = remote_ask(remote,
-			&(struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG, .wait = BARRIER_WITHIN},
+			&(struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG, .wait = BARRIER_TIMEOUT},
 			&answer);
-		looking->confirmed = error == OK;
+		status_view->confirmed = error == OK;
 	}
 	error = remote_ask(remote, &(struct client_request){.kind = REQUEST_STATUS}, &answer);
 	if (error != OK)
 		return remote_outcome(remote, error);
 	if (remote_status(&answer, &status) != OK)
 		return EXIT_PROTOCOL;
-	result = print(looking, &status);
+	result = print(status_view, &status);
 	client_status_fini(&status);
 	return result;
 }
 
 /* Waits for the next status event. Returns EXIT_YES, or the exit status if no more events will arrive. */
-static int hear(struct remote *remote, struct client_status *out)
+static int next_status(struct remote *remote, struct client_status *out)
 {
 	struct client_fact fact;
 
@@ -294,65 +294,65 @@ static int hear(struct remote *remote, struct client_status *out)
 }
 
 /* Prints every change; `leader` prints only changes of the leader. Returns the exit status. */
-static int show_changes(const struct looking *looking, struct remote *remote)
+static int show_changes(const struct status_view *status_view, struct remote *remote)
 {
 	struct id last_leader = {{0}};
 	bool is_first = true;
 	struct client_status status = {0};
-	int result = EXIT_YES, heard;
+	int result = EXIT_YES, outcome;
 
 	remote_follow(remote, FOLLOW_STATUS, 0, bytes_of(NULL, 0));
-	while ((heard = hear(remote, &status)) == EXIT_YES) {
-		if (looking->wish->shown != STATUS_LEADER || is_first || !id_equal(&last_leader, &status.status.leader))
-			result = print(looking, &status);
+	while ((outcome = next_status(remote, &status)) == EXIT_YES) {
+		if (status_view->options->shown != STATUS_LEADER || is_first || !id_equal(&last_leader, &status.status.leader))
+			result = print(status_view, &status);
 		is_first = false;
 		last_leader = status.status.leader;
 		client_status_fini(&status);
 		if (result != EXIT_YES && result != EXIT_NO)
 			return result;
 	}
-	return heard;
+	return outcome;
 }
 
-void status_check(const struct status_wish *wish)
+void status_check(const struct status_options *options)
 {
-	if (wish->shown != STATUS_LEADER)
-		listing_check(wish->common, wish->shown == STATUS_WHOLE ? status_columns : member_columns);
+	if (options->shown != STATUS_LEADER)
+		listing_check(options->common, options->shown == STATUS_WHOLE ? status_columns : member_columns);
 }
 
-int status_show(const struct status_wish *wish, struct remote *remote)
+int status_show(const struct status_options *options, struct remote *remote)
 {
-	struct looking looking = {.wish = wish,
+	struct status_view status_view = {.options = options,
 		.remote = remote,
 		.catalog = remote_catalog(remote),
-		.wants_barrier = wish->shown == STATUS_WHOLE && !wish->is_local && !wish->follows};
+		.wants_barrier = options->shown == STATUS_WHOLE && !options->is_local && !options->follows};
 
 	runtime_mind_reader(remote_runtime(remote));
-	return wish->follows ? show_changes(&looking, remote) : show_once(&looking, remote);
+	return options->follows ? show_changes(&status_view, remote) : show_once(&status_view, remote);
 }
 
 /* ---- waiting ---- */
 
-static bool is_so(const struct status_awaited *awaited, const struct client_status *status)
+static bool is_met(const struct status_condition *condition, const struct client_status *status)
 {
 	size_t up = 0;
 
 	for (size_t i = 0; i < status->member_count; i++)
 		up += status->member[i].up;
-	return (!awaited->leader || (status->status.online && !id_is_zero(&status->status.leader))) && up >= awaited->members &&
-		status->status.position >= awaited->committed;
+	return (!condition->leader || (status->status.online && !id_is_zero(&status->status.leader))) &&
+		up >= condition->members && status->status.position >= condition->committed;
 }
 
-int status_await(const struct status_awaited *awaited, struct remote *remote)
+int status_await(const struct status_condition *condition, struct remote *remote)
 {
 	struct client_status status = {0};
 	bool done = false;
-	int heard;
+	int outcome;
 
 	remote_follow(remote, FOLLOW_STATUS, 0, bytes_of(NULL, 0));
-	while (!done && (heard = hear(remote, &status)) == EXIT_YES) {
-		done = is_so(awaited, &status);
+	while (!done && (outcome = next_status(remote, &status)) == EXIT_YES) {
+		done = is_met(condition, &status);
 		client_status_fini(&status);
 	}
-	return done ? EXIT_YES : heard;
+	return done ? EXIT_YES : outcome;
 }

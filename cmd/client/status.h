@@ -8,7 +8,7 @@
 
 enum status_shown { STATUS_WHOLE, STATUS_MEMBERS, STATUS_LEADER };
 
-struct status_wish {
+struct status_options {
 	const struct common *common;
 	enum status_shown shown;
 	bool is_local;                   /* skip the linearizable read that confirms that the member is up to date */
@@ -16,19 +16,19 @@ struct status_wish {
 };
 
 /* Exits with status 64 if -o names an unknown column. Call it before contacting the network. */
-void status_check(const struct status_wish *wish);
+void status_check(const struct status_options *options);
 /* remote: found with is_local and is_persistent. Returns the exit status, which is 1 if the group has no leader. */
-int status_show(const struct status_wish *wish, struct remote *remote);
+int status_show(const struct status_options *options, struct remote *remote);
 
-unsigned status_survives(const struct group_status *status);       /* further voter failures until quorum is lost */
+unsigned status_crashes_tolerated(const struct group_status *status);       /* further voter failures until quorum is lost */
 
-struct status_awaited {                  /* all conditions must hold */
+struct status_condition {     /* all conditions must hold */
 	bool leader;
-	uint64_t members;                /* minimum number of members that are up; 0: any */
-	uint64_t committed;              /* minimum index or version; 0: any */
+	uint64_t members;     /* minimum number of members that are up; 0: any */
+	uint64_t committed;   /* minimum index or version; 0: any */
 };
 
 /* remote: found with is_persistent and without is_local. Returns the exit status. */
-int status_await(const struct status_awaited *awaited, struct remote *remote);
+int status_await(const struct status_condition *condition, struct remote *remote);
 
 #endif

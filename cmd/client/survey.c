@@ -9,7 +9,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 
-#define AT_A_TIME 64             /* peers; each costs a handshake */
+#define IN_FLIGHT_MAX 64             /* peers; each costs a handshake */
 
 enum asked_state { ASKED_IDLE, ASKED_WANTED, ASKED_OPEN };
 
@@ -19,7 +19,7 @@ struct asked_peer {
 };
 
 struct survey {
-	struct guest *guest;
+	struct catalog_client *guest;
 	uint64_t parts;
 	const struct survey_ops *ops;
 	void *self;
@@ -27,7 +27,7 @@ struct survey {
 	size_t wanted, open;
 };
 
-struct survey *survey_new(struct guest *guest, uint64_t parts, const struct survey_ops *ops, void *self)
+struct survey *survey_new(struct catalog_client *guest, uint64_t parts, const struct survey_ops *ops, void *self)
 {
 	struct survey *survey = memory_new(sizeof *survey);
 
@@ -51,7 +51,7 @@ bool survey_want(struct survey *survey, const struct id *peer)
 {
 	struct asked_peer *asked = id_table_get(&survey->peers, peer);
 
-	if ((catalog_skills(guest_catalog(survey->guest), peer) & SKILL_REPORTING) == 0)
+	if ((catalog_skills(catalog_client_catalog(survey->guest), peer) & SKILL_REPORTING) == 0)
 		return false;
 	if (!asked) {
 		asked = memory_new(sizeof *asked);
@@ -67,7 +67,7 @@ void survey_want_all(struct survey *survey)
 	const struct catalog_peer *peer;
 	size_t at = 0;
 
-	while ((peer = catalog_next(guest_catalog(survey->guest), &at)) != NULL)
+	while ((peer = catalog_next(catalog_client_catalog(survey->guest), &at)) != NULL)
 		(void)survey_want(survey, &peer->entry->card.peer);
 }
 
@@ -75,7 +75,7 @@ static void ask_more(struct survey *survey)
 {
 	struct node *node = survey->guest->node;
 
-	for (size_t i = 0; i < survey->peers.count && survey->wanted > 0 && survey->open < AT_A_TIME; i++) {
+	for (size_t i = 0; i < survey->peers.count && survey->wanted > 0 && survey->open < IN_FLIGHT_MAX; i++) {
 		struct asked_peer *asked = survey->peers.slot[i].value;
 
 		if (asked->state != ASKED_WANTED)
@@ -87,7 +87,7 @@ static void ask_more(struct survey *survey)
 	}
 }
 
-static void over(struct survey *survey, const struct id *peer, struct asked_peer *asked)
+static void drop_peer(struct survey *survey, const struct id *peer, struct asked_peer *asked)
 {
 	survey->wanted -= asked->state == ASKED_WANTED;
 	survey->open -= asked->state == ASKED_OPEN;
@@ -95,7 +95,7 @@ static void over(struct survey *survey, const struct id *peer, struct asked_peer
 	memory_free(id_table_remove(&survey->peers, peer));
 }
 
-static void hear(struct survey *survey, const struct report_fact *fact)
+static void on_report(struct survey *survey, const struct report_fact *fact)
 {
 	struct asked_peer *asked = id_table_get(&survey->peers, &fact->peer);
 	struct report_message message;
@@ -104,46 +104,47 @@ static void hear(struct survey *survey, const struct report_fact *fact)
 	if (!asked || asked->link != fact->link)
 		return;
 	if (fact->reason != OK || report_decode(blob_bytes(fact->message), &message) != OK) {
-		over(survey, &fact->peer, asked);
+		drop_peer(survey, &fact->peer, asked);
 		return;
 	}
 	while (report_next_item(&message, &item))
-		survey->ops->told(survey->self, &fact->peer, &item);
-	if (message.rest == REPORT_GOES_ON || asked->state != ASKED_OPEN)
+		survey->ops->on_item(survey->self, &fact->peer, &item);
+	if (message.rest == REPORT_MORE || asked->state != ASKED_OPEN)
 		return;
 	asked->state = ASKED_IDLE;
 	survey->open--;
-	if (survey->ops->ended)
-		survey->ops->ended(survey->self, &fact->peer, message.rest == REPORT_ENDS);
+	if (survey->ops->on_end)
+		survey->ops->on_end(survey->self, &fact->peer, message.rest == REPORT_COMPLETE);
 }
 
-static void give_up(struct survey *survey)
+static void drop_pending(struct survey *survey)
 {
 	for (size_t i = survey->peers.count; i-- > 0;) {
 		struct id peer = survey->peers.slot[i].key;
 		struct asked_peer *asked = survey->peers.slot[i].value;
 
 		if (asked->state != ASKED_IDLE)
-			over(survey, &peer, asked);
+			drop_peer(survey, &peer, asked);
 	}
 }
 
-void survey_ask(struct survey *survey, msec within)
+void survey_ask(struct survey *survey, msec timeout)
 {
-	msec until = guest_now(survey->guest) + within;
+	msec until = catalog_client_now(survey->guest) + timeout;
 	struct node_fact fact;
-	enum guest_news news;
+	enum catalog_client_event news;
 
 	do {
-		while ((news = guest_next(survey->guest, &fact)) != GUEST_NOTHING) {
-			if (news != GUEST_FACT)
+		while ((news = catalog_client_next(survey->guest, &fact)) != CATALOG_CLIENT_NONE) {
+			if (news != CATALOG_CLIENT_FACT)
 				continue;
 			if (fact.kind == NODE_REPORT)
-				hear(survey, &fact.report);
+				on_report(survey, &fact.report);
 			blob_drop(fact.report.message);
 			blob_drop(fact.client_fact.message);     /* from a link that the caller no longer needs */
 		}
 		ask_more(survey);
-	} while (survey->open > 0 && guest_now(survey->guest) < until && guest_sleep(survey->guest, true, until));
-	give_up(survey);
+	} while (survey->open > 0 && catalog_client_now(survey->guest) < until &&
+		catalog_client_wait(survey->guest, true, until));
+	drop_pending(survey);
 }

@@ -17,18 +17,18 @@
 struct survey;
 
 struct survey_ops {
-	void (*told)(void *self, const struct id *peer, const struct report_item *item);
-	void (*ended)(void *self, const struct id *peer, bool is_whole);     /* a report has ended; may be NULL */
+	void (*on_item)(void *self, const struct id *peer, const struct report_item *item);
+	void (*on_end)(void *self, const struct id *peer, bool is_complete);     /* a report has ended; may be NULL */
 };
 
 /* parts: enum report_part. ops are borrowed. */
-struct survey *survey_new(struct guest *guest, uint64_t parts, const struct survey_ops *ops, void *self);
+struct survey *survey_new(struct catalog_client *guest, uint64_t parts, const struct survey_ops *ops, void *self);
 void survey_free(struct survey *survey);
 
 /* Adds the peer to the next survey_ask; its link is reused between rounds. Returns false if it lacks SKILL_REPORTING. */
 bool survey_want(struct survey *survey, const struct id *peer);
 void survey_want_all(struct survey *survey);
 /* Queries the wanted peers, and waits at most `timeout` msec until each has responded or failed. Clears the wanted set. */
-void survey_ask(struct survey *survey, msec within);
+void survey_ask(struct survey *survey, msec timeout);
 
 #endif

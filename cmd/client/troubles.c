@@ -9,13 +9,13 @@
 #include "base/memory.h"
 #include "cmd/client/survey.h"
 
-#define WITHIN 500               /* msec; a suspended node never responds */
-#define FEW 64     /* up to this many nodes, all are queried; above it, only bootstrap nodes */
+#define TIMEOUT 500        /* msec; a suspended node never responds */
+#define SMALL_NETWORK 64   /* up to this many nodes, all are queried; above it, only bootstrap nodes */
 
-struct asking {
+struct collecting {
 	struct troubles *troubles;
 	const struct catalog *catalog;
-	char begins[ENTRY_NAME_MAX + 16];    /* of the faults of this store: "map 'conf' " */
+	char prefix[ENTRY_NAME_MAX + 16];    /* of the faults of this store: "map 'conf' " */
 };
 
 void troubles_add(struct troubles *troubles, const struct catalog *catalog, const struct id *peer, struct bytes text)
@@ -38,13 +38,13 @@ void troubles_clear(struct troubles *troubles)
 	*troubles = (struct troubles){.count = 0};
 }
 
-static void told(void *self, const struct id *peer, const struct report_item *item)
+static void on_item(void *self, const struct id *peer, const struct report_item *item)
 {
-	const struct asking *asking = self;
-	size_t size = strlen(asking->begins);
+	const struct collecting *collecting = self;
+	size_t size = strlen(collecting->prefix);
 
-	if (item->kind == REPORT_TROUBLE && item->text.size > size && memcmp(item->text.data, asking->begins, size) == 0)
-		troubles_add(asking->troubles, asking->catalog, peer, item->text);
+	if (item->kind == REPORT_TROUBLE && item->text.size > size && memcmp(item->text.data, collecting->prefix, size) == 0)
+		troubles_add(collecting->troubles, collecting->catalog, peer, item->text);
 }
 
 static void want_nodes(struct survey *survey, const struct catalog *catalog)
@@ -54,7 +54,7 @@ static void want_nodes(struct survey *survey, const struct catalog *catalog)
 	size_t at = 0;
 
 	while ((peer = catalog_next(catalog, &at)) != NULL)
-		if (catalog->live <= FEW || id_set_has(&peer->entry->card.tags, &tag))
+		if (catalog->live <= SMALL_NETWORK || id_set_has(&peer->entry->card.tags, &tag))
 			(void)survey_want(survey, &peer->entry->card.peer);
 }
 
@@ -68,19 +68,19 @@ static void want_members(struct survey *survey, const struct catalog *catalog, c
 			(void)survey_want(survey, &peer->entry->card.peer);
 }
 
-void troubles_ask(struct troubles *troubles, struct guest *guest, const struct troubles_about *about)
+void troubles_ask(struct troubles *troubles, struct catalog_client *guest, const struct troubles_about *about)
 {
-	static const struct survey_ops ops = {.told = told};
-	struct asking asking = {.troubles = troubles, .catalog = guest_catalog(guest)};
-	struct survey *survey = survey_new(guest, REPORT_OF_NODE, &ops, &asking);
+	static const struct survey_ops ops = {.on_item = on_item};
+	struct collecting collecting = {.troubles = troubles, .catalog = catalog_client_catalog(guest)};
+	struct survey *survey = survey_new(guest, REPORT_OF_NODE, &ops, &collecting);
 
-	snprintf(asking.begins, sizeof asking.begins, "%s '%s' ", about->kind, about->name);
+	snprintf(collecting.prefix, sizeof collecting.prefix, "%s '%s' ", about->kind, about->name);
 	for (size_t i = 0; about->peer && i < about->count; i++)
 		(void)survey_want(survey, &about->peer[i]);
 	if (about->peer)
-		want_members(survey, asking.catalog, about->group);
+		want_members(survey, collecting.catalog, about->group);
 	else
-		want_nodes(survey, asking.catalog);
-	survey_ask(survey, WITHIN);
+		want_nodes(survey, collecting.catalog);
+	survey_ask(survey, TIMEOUT);
 	survey_free(survey);
 }

@@ -21,9 +21,8 @@ struct troubles_about {
 	const char *kind, *name;
 	const struct id *peer;
 	size_t count;
-	const struct id
-		*group; /* with `peer`: also query the nodes that list this group, which may be in another history */
+	const struct id *group; /* with `peer`: also query the nodes that list this group, which may be in another history */
 };
-void troubles_ask(struct troubles *troubles, struct guest *guest, const struct troubles_about *about);
+void troubles_ask(struct troubles *troubles, struct catalog_client *guest, const struct troubles_about *about);
 
 #endif

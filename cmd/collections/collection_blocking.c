@@ -35,11 +35,11 @@ int collection_patient_run(const struct collection_invocation *invocation)
 	if (invocation->count > 0)
 		usage_error("unexpected operand '%s'", invocation->operand[0]);
 	if (!common.has_timeout)
-		common.timeout = MSEC_NEVER;      /* -w is the limit */
-	remote = collection_find(invocation, (struct remote_wanted){.common = &common, .writes = verb->writes, .stays = true},
-		&shape);
+		common.timeout = MSEC_NEVER;                                        /* -w is the limit */
+	remote = collection_find(invocation,
+		(struct remote_wanted){.common = &common, .writes = verb->writes, .is_persistent = true}, &shape);
 	until = common.wait == MSEC_NEVER ? MSEC_NEVER : remote_started(remote) + common.wait;
-	deadline = until == MSEC_NEVER ? MSEC_NEVER : until + COLLECTION_TIMEOUT;      /* for a request still in flight */
+	deadline = until == MSEC_NEVER ? MSEC_NEVER : until + COLLECTION_TIMEOUT;   /* for a request still in flight */
 	if (!common.has_timeout)
 		remote_deadline(remote, deadline);
 	remote_follow(remote, FOLLOW_CHANGES, 0, bytes_of(NULL, 0));

@@ -17,7 +17,7 @@
 
 #define PRINT_AT (64u * 1024)    /* bytes of output that are collected before they are written */
 
-struct dumping {
+struct dumper {
 	struct collection_shape shape;
 	struct buffer output;
 	int status;        /* of stdout */
@@ -25,13 +25,13 @@ struct dumping {
 
 static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
 {
-	struct dumping *dumping = self;
+	struct dumper *dumper = self;
 
 	(void)index;
-	values_entry(&dumping->shape, part, &dumping->output);
-	buffer_append(&dumping->output, bytes_of_text("\n"));
-	if (dumping->status == EXIT_YES && dumping->output.size >= PRINT_AT)
-		dumping->status = collection_print(&dumping->output);
+	values_entry(&dumper->shape, part, &dumper->output);
+	buffer_append(&dumper->output, bytes_of_text("\n"));
+	if (dumper->status == EXIT_YES && dumper->output.size >= PRINT_AT)
+		dumper->status = collection_print(&dumper->output);
 }
 
 /* Without a leader, a member cannot determine whether the end of its log was committed. Returns the exit status. */
@@ -51,34 +51,34 @@ static int warn_of_unapplied(const struct collection_invocation *invocation, str
 int collection_dump_run(const struct collection_invocation *invocation)
 {
 	const char *prefix = invocation->settings->prefix;
-	struct dumping dumping = {.status = EXIT_YES};
-	struct collection_pages pages = {.shape = &dumping.shape,
+	struct dumper dumper = {.status = EXIT_YES};
+	struct collection_pages pages = {.shape = &dumper.shape,
 		.last_list = PAGES_FAILED,
 		.entry = on_entry,
-		.self = &dumping,
+		.self = &dumper,
 		.prefix = prefix ? bytes_of_text(prefix) : bytes_of(NULL, 0)};
 	struct remote *remote;
 	int status;
 
 	if (invocation->count > 0)
 		usage_error("unexpected operand '%s'", invocation->operand[0]);
-	remote = collection_find(invocation, (struct remote_wanted){.stays = true}, &dumping.shape);
+	remote = collection_find(invocation, (struct remote_wanted){.is_persistent = true}, &dumper.shape);
 	if (invocation->kind == COLLECTION_PQUEUE && !remote_has_capabilities(remote, SKILL_HOLDING))
 		pages.last_list = PAGES_READY;
 	do
 		status = collection_read_page(remote, invocation->settings, &pages);
-	while (status == EXIT_YES && dumping.status == EXIT_YES);
+	while (status == EXIT_YES && dumper.status == EXIT_YES);
 	if (status == EXIT_NO && pages.first != pages.last)
 		warn("%s '%s' changed while it was read: the entries are from versions %" PRIu64 " to %" PRIu64,
 			collection_kind_name(invocation->kind), invocation->store, pages.first, pages.last);
 	if (status == EXIT_NO)
-		dumping.status = printed_whole(collection_print(&dumping.output));
-	if (status == EXIT_NO && dumping.status == EXIT_YES && invocation->settings->local &&
+		dumper.status = printed_whole(collection_print(&dumper.output));
+	if (status == EXIT_NO && dumper.status == EXIT_YES && invocation->settings->local &&
 		remote_member_has(remote, SKILL_HISTORIES))
-		dumping.status = warn_of_unapplied(invocation, remote, pages.last);
-	status = remote_free(remote, status == EXIT_NO || status == EXIT_YES ? dumping.status : status);
+		dumper.status = warn_of_unapplied(invocation, remote, pages.last);
+	status = remote_free(remote, status == EXIT_NO || status == EXIT_YES ? dumper.status : status);
 	pages_fini(&pages);
-	buffer_fini(&dumping.output);
+	buffer_fini(&dumper.output);
 	return status;
 }
 
@@ -109,18 +109,18 @@ static bool make_state(void *self, struct bytes signature, struct state *out)
 
 int collection_dump_archive(enum collection_kind kind, const struct collection_settings *settings)
 {
-	struct dumping dumping = {.shape.kind = kind, .status = EXIT_YES};
-	struct collection_pages pages = {.shape = &dumping.shape,
+	struct dumper dumper = {.shape.kind = kind, .status = EXIT_YES};
+	struct collection_pages pages = {.shape = &dumper.shape,
 		.last_list = PAGES_FAILED,
 		.entry = on_entry,
-		.self = &dumping,
+		.self = &dumper,
 		.prefix = settings->prefix ? bytes_of_text(settings->prefix) : bytes_of(NULL, 0)};
 	struct buffer query = {0}, answer = {0};
 	struct replica replica;
 
-	archive_load(&(struct archive_request){settings->archive, collection_kind_name(kind), make_state, &dumping.shape},
+	archive_load(&(struct archive_request){settings->archive, collection_kind_name(kind), make_state, &dumper.shape},
 		&replica);
-	while (dumping.status == EXIT_YES && pages_ask(&pages, &query)) {
+	while (dumper.status == EXIT_YES && pages_ask(&pages, &query)) {
 		if (replica.state.ops->query(replica.state.self, buffer_bytes(&query), &answer) != OK ||
 			pages_answer(&pages, replica.position, buffer_bytes(&answer)) != OK)
 			fail(EXIT_DATA, "damaged", NULL, "the archive '%s' contains an entry that cannot be read",
@@ -128,12 +128,12 @@ int collection_dump_archive(enum collection_kind kind, const struct collection_s
 		buffer_clear(&query);
 		buffer_clear(&answer);
 	}
-	if (dumping.status == EXIT_YES)
-		dumping.status = printed_whole(collection_print(&dumping.output));
+	if (dumper.status == EXIT_YES)
+		dumper.status = printed_whole(collection_print(&dumper.output));
 	replica_fini(&replica);
 	pages_fini(&pages);
 	buffer_fini(&query);
 	buffer_fini(&answer);
-	buffer_fini(&dumping.output);
-	return printed_end(dumping.status);
+	buffer_fini(&dumper.output);
+	return printed_end(dumper.status);
 }

@@ -26,10 +26,10 @@ struct job_worker {
 	struct remote *remote;
 	struct collection_shape shape;
 	struct job_claim claim;
-	struct guardian *guardian;       /* NULL: none runs */
+	struct guardian *guardian;   /* NULL: none runs */
 	struct guardian_end end;
-	bool is_lost;                    /* the loss of the lease was reported */
-	int signal;        /* received, and not yet passed on to CMD */
+	bool is_lost;                /* the loss of the lease was reported */
+	int signal;                  /* received, and not yet passed on to CMD */
 	int died_of;
 };
 
@@ -47,7 +47,7 @@ static int await_job(struct job_worker *worker, msec until)
 		remote_follow(worker->remote, FOLLOW_CHANGES, 0, bytes_of(NULL, 0));
 	while ((status = job_claim_take(&worker->claim, &choice)) == EXIT_NO) {
 		if (!remote_next(worker->remote, until, &fact))
-			return remote_is_over(worker->remote) ? remote_outcome(worker->remote, ERROR_CANCELLED) : EXIT_NO;
+			return remote_is_cancelled(worker->remote) ? remote_outcome(worker->remote, ERROR_CANCELLED) : EXIT_NO;
 		while (remote_take(worker->remote, &fact))
 			continue;
 	}
@@ -74,8 +74,8 @@ static bool start_command(struct job_worker *worker)
 	struct bytes input;
 	struct guardian_options options = {.argv = worker->invocation->command,
 		.input = &input,
-		.lease_until = holder_stop_at(&claim->lease.timing),
-		.grace = HOLDER_GRACE,
+		.lease_until = lease_client_stop_at(&claim->renewer.timing),
+		.grace = LEASE_CLIENT_GRACE,
 		.has_strict_grace = true,
 		.may_spare = true};
 	enum error error;
@@ -84,7 +84,7 @@ static bool start_command(struct job_worker *worker)
 		&(struct change){.has_key = true,
 			.has_value = true,
 			.has_priority = true,
-			.key = buffer_bytes(&claim->lease.key),
+			.key = buffer_bytes(&claim->renewer.key),
 			.value = buffer_bytes(&claim->value),
 			.priority = buffer_bytes(&claim->priority)},
 		&value);
@@ -102,35 +102,35 @@ static void report_loss(struct job_worker *worker)
 {
 	if (!worker->is_lost)
 		report("lost", NULL, "%s: stopping '%s' before another worker can take the job",
-			worker->claim.lease.timing.is_over ? "the job was changed or removed, or its lease has expired"
-							   : "the job's lease could not be renewed in time",
+			worker->claim.renewer.timing.is_lost ? "the job was changed or removed, or its lease has expired"
+							     : "the job's lease could not be renewed in time",
 			worker->invocation->command[0]);
 	worker->is_lost = true;
 }
 
 static void renew(struct job_worker *worker)
 {
-	struct lease *lease = &worker->claim.lease;
-	msec stop_at = holder_stop_at(&lease->timing);
+	struct lease_renewer *renewer = &worker->claim.renewer;
+	msec stop_at = lease_client_stop_at(&renewer->timing);
 	struct buffer command = {0};
 
-	lease_receive(lease);
-	if (holder_stop_at(&lease->timing) != stop_at)
-		guardian_renew(worker->guardian, holder_stop_at(&lease->timing));
-	if (holder_work(&lease->timing, guardian_clock()) != HOLDER_WORKS)
+	lease_renewer_receive(renewer);
+	if (lease_client_stop_at(&renewer->timing) != stop_at)
+		guardian_renew(worker->guardian, lease_client_stop_at(&renewer->timing));
+	if (lease_client_phase(&renewer->timing, guardian_clock()) != LEASE_CLIENT_RUN)
 		report_loss(worker);
-	if (holder_next(&lease->timing, guardian_clock()) == HOLDER_WAITS)
+	if (lease_client_next(&renewer->timing, guardian_clock()) == LEASE_CLIENT_WAIT)
 		return;
-	hold_renew(&command, buffer_bytes(&lease->key), &lease->holder);
-	lease_send(lease, &command);
+	lease_renew(&command, buffer_bytes(&renewer->key), &renewer->holder);
+	lease_renewer_send(renewer, &command);
 }
 
 /* Runs CMD to its end, and fills in worker->end. */
 static void run_command(struct job_worker *worker)
 {
 	remote_deadline(worker->remote, MSEC_NEVER);
-	remote_repeats(worker->remote, true);      /* all further commands are idempotent */
-	remote_heed(worker->remote, &worker->signal);
+	remote_set_idempotent(worker->remote, true);      /* all further commands are idempotent */
+	remote_capture_signals(worker->remote, &worker->signal);
 	if (!start_command(worker))
 		worker->end = (struct guardian_end){.status = EXIT_WRAPPER, .was_not_started = true};
 	while (worker->guardian && !guardian_has_ended(worker->guardian, &worker->end)) {
@@ -140,7 +140,7 @@ static void run_command(struct job_worker *worker)
 			guardian_signal(worker->guardian, worker->signal);
 			worker->signal = 0;
 		}
-		lease_wait(&worker->claim.lease);
+		lease_renewer_wait(&worker->claim.renewer);
 	}
 	if (worker->end.lease_was_over)
 		report_loss(worker);
@@ -160,11 +160,11 @@ static void dismiss_guardian(struct job_worker *worker)
 }
 
 /* Returns whether the last request ended the lease as asked. */
-static bool is_settled(const struct job_worker *worker, const struct lease_answer *answer)
+static bool is_settled(const struct job_worker *worker, const struct lease_renewer_answer *answer)
 {
 	/* The lease cannot have expired yet, so it was an earlier copy of the request that ended it. */
 	bool was_repeated = remote_was_repeated(worker->remote) &&
-		holder_work(&worker->claim.lease.timing, guardian_clock()) == HOLDER_WORKS;
+		lease_client_phase(&worker->claim.renewer.timing, guardian_clock()) == LEASE_CLIENT_RUN;
 
 	return answer->result.outcome == OUTCOME_DONE || (answer->result.outcome == OUTCOME_NOTHING && was_repeated);
 }
@@ -172,13 +172,13 @@ static bool is_settled(const struct job_worker *worker, const struct lease_answe
 /* Returns the exit status of the request; EXIT_LOST: the lease had been lost. */
 static int acknowledge(struct job_worker *worker)
 {
-	struct lease *lease = &worker->claim.lease;
+	struct lease_renewer *renewer = &worker->claim.renewer;
 	struct buffer command = {0};
-	struct lease_answer answer;
+	struct lease_renewer_answer answer;
 	int status;
 
-	hold_end(&command, buffer_bytes(&lease->key), &lease->holder);
-	status = lease_propose(lease, &command, &answer);
+	lease_end(&command, buffer_bytes(&renewer->key), &renewer->holder);
+	status = lease_renewer_propose(renewer, &command, &answer);
 	if (status == EXIT_YES && !is_settled(worker, &answer))
 		status = EXIT_LOST;
 	if (status == EXIT_YES)
@@ -196,7 +196,7 @@ static int give_back(struct job_worker *worker)
 	bool undone = worker->died_of != 0 || worker->end.was_not_started;
 	uint64_t doublings = worker->claim.attempt - 1;
 	uint32_t delay = doublings < 9 ? (uint32_t)DELAY_FIRST << doublings : DELAY_MAX;
-	struct lease_answer answer;
+	struct lease_renewer_answer answer;
 	int status;
 
 	dismiss_guardian(worker);
@@ -206,7 +206,7 @@ static int give_back(struct job_worker *worker)
 
 static int work(struct job_worker *worker, msec until)
 {
-	int status = remote_understands(worker->remote, SKILL_HOLDING) ? await_job(worker, until) : EXIT_PROTOCOL;
+	int status = remote_check_capability(worker->remote, SKILL_HOLDING) ? await_job(worker, until) : EXIT_PROTOCOL;
 
 	if (status != EXIT_YES)
 		return status;
@@ -230,9 +230,9 @@ int collection_job_run(const struct collection_invocation *invocation)
 	if (invocation->count != 0)
 		usage_error("take takes STORE -- CMD");
 	if (common.has_wait && !common.has_timeout)
-		common.timeout = MSEC_NEVER;      /* -w is the limit */
-	worker.remote = collection_find(invocation, (struct remote_wanted){.common = &common, .writes = true, .stays = true},
-		&worker.shape);
+		common.timeout = MSEC_NEVER;                                     /* -w is the limit */
+	worker.remote = collection_find(invocation,
+		(struct remote_wanted){.common = &common, .writes = true, .is_persistent = true}, &worker.shape);
 	if (common.has_wait)
 		until = common.wait == MSEC_NEVER ? MSEC_NEVER : remote_started(worker.remote) + common.wait;
 	job_claim_init(&worker.claim, worker.remote, &worker.shape);
@@ -240,5 +240,5 @@ int collection_job_run(const struct collection_invocation *invocation)
 	job_claim_fini(&worker.claim);
 	if (worker.died_of != 0)
 		runtime_die_of(worker.died_of);
-	return worker.is_lost && status == EXIT_DEADLINE ? EXIT_LOST : status; /* requeueing may time out too */
+	return worker.is_lost && status == EXIT_DEADLINE ? EXIT_LOST : status;   /* requeueing may time out too */
 }

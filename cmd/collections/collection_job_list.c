@@ -8,14 +8,14 @@
 #include "cmd/values/values.h"
 #include "collections/lease.h"
 
-struct held_list {
+struct job_list {
 	struct collection_shape shape;
 	struct collection_pages pages;
 	struct verb_options options;
 	struct buffer output;
 };
 
-static void put_field(struct held_list *list, enum type type, struct bytes value, const char *separator)
+static void put_field(struct job_list *list, enum type type, struct bytes value, const char *separator)
 {
 	bool has_nul = list->options.form == VERB_NUL;
 
@@ -25,7 +25,7 @@ static void put_field(struct held_list *list, enum type type, struct bytes value
 
 static void show_job(void *self, uint64_t index, const struct bytes part[PARTS])
 {
-	struct held_list *list = self;
+	struct job_list *list = self;
 	struct buffer *output = &list->output;
 
 	(void)index;
@@ -53,15 +53,15 @@ int collection_held_run(const struct collection_invocation *invocation)
 {
 	const struct collection_settings *settings = invocation->settings;
 	enum pages_list which = settings->failed ? PAGES_FAILED : PAGES_TAKEN;
-	struct held_list list = {.options = collection_verb_options(settings),
+	struct job_list list = {.options = collection_verb_options(settings),
 		.pages = {.shape = &list.shape, .list = which, .last_list = which, .entry = show_job, .self = &list}};
 	struct remote *remote;
 	int status = EXIT_YES;
 
 	if (invocation->count != 0 || (settings->taken && settings->failed))
 		usage_error("ls takes STORE and at most one of --taken and --failed");
-	remote = collection_find(invocation, (struct remote_wanted){.stays = false}, &list.shape);
-	if (!remote_understands(remote, SKILL_HOLDING))
+	remote = collection_find(invocation, (struct remote_wanted){.is_persistent = false}, &list.shape);
+	if (!remote_check_capability(remote, SKILL_HOLDING))
 		return remote_free(remote, EXIT_PROTOCOL);
 	while (status == EXIT_YES && (status = collection_read_page(remote, settings, &list.pages)) == EXIT_YES)
 		status = collection_print(&list.output);

@@ -28,71 +28,71 @@
 
 /* A command in flight. */
 struct load_batch {
-	struct list place;               /* in send order */
+	struct list link;               /* in send order */
 	uint64_t ticket;
 	uint64_t last_line;
 	uint64_t entries;
 	bool is_done;
 };
 
-struct loading {
+struct loader {
 	const struct collection_invocation *invocation;
 	struct remote *remote;
 	struct collection_shape shape;
 	struct collection_input *input;
-	struct buffer part[PARTS];       /* of the last entry */
-	struct buffer sequence;          /* of the batch that is being filled */
-	struct buffer command;           /* encoded, but not sent yet; empty: none */
-	uint64_t line;                   /* of the last entry in a batch */
-	uint64_t entries;                /* in `sequence` or `command` */
+	struct buffer part[PARTS];   /* of the last entry */
+	struct buffer sequence;      /* of the batch that is being filled */
+	struct buffer command;       /* encoded, but not sent yet; empty: none */
+	uint64_t line;               /* of the last entry in a batch */
+	uint64_t entries;            /* in `sequence` or `command` */
 	struct list batches;
-	size_t under_way;                /* commands without an answer */
-	uint64_t sure;                   /* lines that are known to be stored */
-	uint64_t refused;                /* entries that a full queue rejected */
-	bool has_keys;                   /* each record is a key, unescaped, and nothing else */
-	bool removes;                    /* the keys are to be removed */
-	bool is_held;                    /* the entry in `part` is not in a batch yet */
-	bool ended;        /* nothing more is read */
-	bool has_failed;                 /* a batch failed; later ones are ignored */
+	size_t in_flight;            /* commands without an answer */
+	uint64_t stored_lines;       /* lines that are known to be stored */
+	uint64_t refused;            /* entries that a full queue rejected */
+	bool has_keys;               /* each record is a key, unescaped, and nothing else */
+	bool removes;                /* the keys are to be removed */
+	bool has_pending;            /* the entry in `part` is not in a batch yet */
+	bool ended;                  /* nothing more is read */
+	bool has_failed;             /* a batch failed; later ones are ignored */
 	int status;
 };
 
 /* ---- sending ---- */
 
-static void encode_removal(struct loading *loading)
+static void encode_removal(struct loader *loader)
 {
-	struct bytes keys = buffer_bytes(&loading->sequence);
+	struct bytes keys = buffer_bytes(&loader->sequence);
 
-	if (loading->shape.kind == COLLECTION_MAP)
-		map_remove_many(&loading->command, keys);
-	else if (loading->shape.kind == COLLECTION_SET)
-		set_remove_many(&loading->command, keys);
+	if (loader->shape.kind == COLLECTION_MAP)
+		map_remove_many(&loader->command, keys);
+	else if (loader->shape.kind == COLLECTION_SET)
+		set_remove_many(&loader->command, keys);
 	else
-		pqueue_remove_many(&loading->command, keys);
+		pqueue_remove_many(&loader->command, keys);
 }
 
-static void encode(struct loading *loading)
+static void encode(struct loader *loader)
 {
-	struct bytes sequence = buffer_bytes(&loading->sequence);
+	struct bytes sequence = buffer_bytes(&loader->sequence);
 
-	switch (loading->shape.kind) {
+	switch (loader->shape.kind) {
 	case COLLECTION_MAP:
-		map_put_many(&loading->command, sequence);
+		map_put_many(&loader->command, sequence);
 		break;
 	case COLLECTION_VEC:
-		vec_extend(&loading->command, sequence);
+		vec_extend(&loader->command, sequence);
 		break;
 	case COLLECTION_SET:
-		set_add_many(&loading->command, sequence);
+		set_add_many(&loader->command, sequence);
 		break;
 	case COLLECTION_PQUEUE:
-		pqueue_push_many(&loading->command, sequence);
+		pqueue_push_many(&loader->command, sequence);
 		break;
 	case COLLECTION_CELL:
-		cell_set(&loading->command, buffer_bytes(&loading->part[PART_VALUE]));
+		cell_set(&loader->command, buffer_bytes(&loader->part[PART_VALUE]));
 		break;
 	case COLLECTION_ONCE:
-		once_set(&loading->command, buffer_bytes(&loading->part[PART_VALUE]));
+		once_set(&loader->command, buffer_bytes(&loader->part[PART_VALUE]));
 		break;
 	case COLLECTION_KINDS:
 		break;
@@ -100,109 +100,109 @@ static void encode(struct loading *loading)
 }
 
 /* Returns false if there is no room for the command now. */
-static bool send_command(struct loading *loading)
+static bool send_command(struct loader *loader)
 {
 	struct load_batch *batch;
 	uint64_t ticket;
 
-	if (loading->command.size == 0)
+	if (loader->command.size == 0)
 		return true;
-	ticket = remote_send(loading->remote,
-		&(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&loading->command)});
+	ticket = remote_send(loader->remote,
+		&(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&loader->command)});
 	if (ticket == 0)
 		return false;
 	batch = memory_new(sizeof *batch);
-	*batch = (struct load_batch){.ticket = ticket, .last_line = loading->line, .entries = loading->entries};
-	list_append(&loading->batches, &batch->place);
-	loading->under_way++;
-	buffer_clear(&loading->command);
-	loading->entries = 0;
+	*batch = (struct load_batch){.ticket = ticket, .last_line = loader->line, .entries = loader->entries};
+	list_append(&loader->batches, &batch->link);
+	loader->in_flight++;
+	buffer_clear(&loader->command);
+	loader->entries = 0;
 	return true;
 }
 
-static bool send_batch(struct loading *loading)
+static bool send_batch(struct loader *loader)
 {
-	if (loading->entries > 0 && loading->command.size == 0) {
-		(loading->removes ? encode_removal : encode)(loading);
-		buffer_clear(&loading->sequence);
+	if (loader->entries > 0 && loader->command.size == 0) {
+		(loader->removes ? encode_removal : encode)(loader);
+		buffer_clear(&loader->sequence);
 	}
-	return send_command(loading);
+	return send_command(loader);
 }
 
 /* ---- entries ---- */
 
-static bool is_single(const struct loading *loading)
+static bool is_single(const struct loader *loader)
 {
-	return loading->shape.kind == COLLECTION_CELL || loading->shape.kind == COLLECTION_ONCE;
+	return loader->shape.kind == COLLECTION_CELL || loader->shape.kind == COLLECTION_ONCE;
 }
 
-static bool has_part(const struct loading *loading, enum part part)
+static bool has_part(const struct loader *loader, enum part part)
 {
-	return loading->has_keys ? part == PART_KEY : collection_has(loading->shape.kind, part);
+	return loader->has_keys ? part == PART_KEY : collection_has(loader->shape.kind, part);
 }
 
-static size_t size_of_entry(const struct loading *loading)
+static size_t size_of_entry(const struct loader *loader)
 {
 	size_t size = 0;
 
 	for (unsigned i = 0; i < PARTS; i++)
-		if (has_part(loading, (enum part)i))
-			size += sequence_size(buffer_bytes(&loading->part[i]));
+		if (has_part(loader, (enum part)i))
+			size += sequence_size(buffer_bytes(&loader->part[i]));
 	return size;
 }
 
-static void stop_reading(struct loading *loading, int status)
+static void stop_reading(struct loader *loader, int status)
 {
-	loading->ended = true;
-	if (loading->status == EXIT_YES)
-		loading->status = status;
+	loader->ended = true;
+	if (loader->status == EXIT_YES)
+		loader->status = status;
 }
 
-static void add_entry(struct loading *loading)
+static void add_entry(struct loader *loader)
 {
 	for (unsigned i = 0; i < PARTS; i++)
-		if (has_part(loading, (enum part)i) && !is_single(loading))
-			sequence_put(&loading->sequence, buffer_bytes(&loading->part[i]));
-	loading->entries++;
-	loading->line = collection_input_line(loading->input);
+		if (has_part(loader, (enum part)i) && !is_single(loader))
+			sequence_put(&loader->sequence, buffer_bytes(&loader->part[i]));
+	loader->entries++;
+	loader->line = collection_input_line(loader->input);
 }
 
 /* Puts the entry into the batch or, if that is full, into the next one. Returns false if there is no room for it now. */
-static bool place_entry(struct loading *loading)
+static bool batch_entry(struct loader *loader)
 {
-	bool fits = loading->sequence.size == 0 || loading->sequence.size + size_of_entry(loading) <= COLLECTION_ENTRY_MAX;
+	bool fits = loader->sequence.size == 0 || loader->sequence.size + size_of_entry(loader) <= COLLECTION_ENTRY_MAX;
 
-	if (!fits && !send_batch(loading))
+	if (!fits && !send_batch(loader))
 		return false;
-	loading->is_held = false;
-	add_entry(loading);
-	if (is_single(loading) || loading->sequence.size >= BATCH_BYTES)
-		return send_batch(loading);
+	loader->has_pending = false;
+	add_entry(loader);
+	if (is_single(loader) || loader->sequence.size >= BATCH_BYTES)
+		return send_batch(loader);
 	return true;
 }
 
-static void read_entries(struct loading *loading)
+static void read_entries(struct loader *loader)
 {
-	while (!loading->ended && send_command(loading)) {
-		if (loading->is_held) {
-			if (!place_entry(loading))
+	while (!loader->ended && send_command(loader)) {
+		if (loader->has_pending) {
+			if (!batch_entry(loader))
 				return;
 			continue;
 		}
-		switch (collection_input_next(loading->input, loading->part)) {
+		switch (collection_input_next(loader->input, loader->part)) {
 		case FEED_RECORD:
-			loading->is_held = true;
+			loader->has_pending = true;
 			break;
 		case FEED_WAIT:
 			return;
 		case FEED_END:
-			stop_reading(loading, EXIT_YES);
+			stop_reading(loader, EXIT_YES);
 			break;
 		case FEED_BAD:
-			stop_reading(loading, EXIT_DATA);
+			stop_reading(loader, EXIT_DATA);
 			break;
 		case FEED_FAILED:
-			stop_reading(loading, EXIT_IO);
+			stop_reading(loader, EXIT_IO);
 			break;
 		}
 	}
@@ -212,14 +212,14 @@ static void read_entries(struct loading *loading)
 
 static void drop_batch(struct load_batch *batch)
 {
-	list_remove(&batch->place);
+	list_remove(&batch->link);
 	memory_free(batch);
 }
 
-static struct load_batch *find_batch(struct loading *loading, uint64_t ticket)
+static struct load_batch *find_batch(struct loader *loader, uint64_t ticket)
 {
-	LIST_EACH (place, &loading->batches) {
-		struct load_batch *batch = LIST_OF(place, struct load_batch, place);
+	LIST_EACH (link, &loader->batches) {
+		struct load_batch *batch = LIST_OF(link, struct load_batch, link);
 
 		if (batch->ticket == ticket)
 			return batch;
@@ -228,63 +228,63 @@ static struct load_batch *find_batch(struct loading *loading, uint64_t ticket)
 }
 
 /* Removes the completed batches at the front, and advances stored_lines. */
-static void settle(struct loading *loading)
+static void settle(struct loader *loader)
 {
-	while (!list_is_empty(&loading->batches)) {
-		struct load_batch *batch = LIST_OF(loading->batches.next, struct load_batch, place);
+	while (!list_is_empty(&loader->batches)) {
+		struct load_batch *batch = LIST_OF(loader->batches.next, struct load_batch, link);
 
 		if (!batch->is_done)
 			return;
-		loading->sure = batch->last_line;
+		loader->stored_lines = batch->last_line;
 		drop_batch(batch);
 	}
 }
 
 /* Returns true if the batch was applied, false if it was refused as a whole. */
-static bool is_taken(struct loading *loading, const struct load_batch *batch, struct bytes bytes)
+static bool was_applied(struct loader *loader, const struct load_batch *batch, struct bytes bytes)
 {
 	struct result result;
 
 	if (result_decode(bytes, &result) != OK) {
-		stop_reading(loading, remote_malformed());
+		stop_reading(loader, remote_malformed());
 		return false;
 	}
 	if (result.outcome == OUTCOME_MISMATCH) {
-		report("set-before", NULL, "%s '%s' is already set", collection_kind_name(loading->shape.kind),
-			loading->invocation->store);
-		stop_reading(loading, EXIT_NO);
+		report("set-before", NULL, "%s '%s' is already set", collection_kind_name(loader->shape.kind),
+			loader->invocation->store);
+		stop_reading(loader, EXIT_NO);
 		return false;
 	}
 	if (outcome_is_refusal(result.outcome)) {
 		report("refused", NULL, "the batch that ends at line %" PRIu64 " was refused: %s", batch->last_line,
 			outcome_name(result.outcome));
-		stop_reading(loading, EXIT_DATA);
+		stop_reading(loader, EXIT_DATA);
 		return false;
 	}
-	if (loading->shape.kind == COLLECTION_PQUEUE && !loading->removes && result.count < batch->entries)
-		loading->refused += batch->entries - result.count;
+	if (loader->shape.kind == COLLECTION_PQUEUE && !loader->removes && result.count < batch->entries)
+		loader->refused += batch->entries - result.count;
 	return true;
 }
 
-static void on_result(struct loading *loading, const struct client_fact *fact)
+static void on_result(struct loader *loader, const struct client_fact *fact)
 {
-	struct load_batch *batch = find_batch(loading, fact->ticket);
+	struct load_batch *batch = find_batch(loader, fact->ticket);
 
 	ASSERT(batch);
-	loading->under_way--;
-	if (fact->reason != OK && loading->status == EXIT_YES)
-		stop_reading(loading, remote_outcome(loading->remote, fact->reason));
-	if (fact->reason == OK && is_taken(loading, batch, fact->bytes)) {
+	loader->in_flight--;
+	if (fact->reason != OK && loader->status == EXIT_YES)
+		stop_reading(loader, remote_outcome(loader->remote, fact->reason));
+	if (fact->reason == OK && was_applied(loader, batch, fact->bytes)) {
 		batch->is_done = true;
-		settle(loading);
+		settle(loader);
 		return;
 	}
 	/* Send nothing after a failed batch. */
-	loading->has_failed = true;
-	buffer_clear(&loading->command);
-	buffer_clear(&loading->sequence);
-	loading->entries = 0;
-	loading->is_held = false;
+	loader->has_failed = true;
+	buffer_clear(&loader->command);
+	buffer_clear(&loader->sequence);
+	loader->entries = 0;
+	loader->has_pending = false;
 }
 
 /* ---- the main loop ---- */
@@ -299,81 +299,81 @@ static int await_leader(struct remote *remote)
 }
 
 /* Returns whether everything was stored, or a batch failed and no other is in flight. */
-static bool is_done(struct loading *loading)
+static bool is_done(struct loader *loader)
 {
-	if (loading->has_failed)
-		return loading->under_way == 0;
-	return loading->ended && send_batch(loading) && list_is_empty(&loading->batches);
+	if (loader->has_failed)
+		return loader->in_flight == 0;
+	return loader->ended && send_batch(loader) && list_is_empty(&loader->batches);
 }
 
-static int load(struct loading *loading)
+static int load(struct loader *loader)
 {
 	struct client_fact fact;
 
 	do {
-		while (!(loading->has_failed && loading->under_way == 0) && remote_take(loading->remote, &fact))
+		while (!(loader->has_failed && loader->in_flight == 0) && remote_take(loader->remote, &fact))
 			if (fact.kind == CLIENT_RESULT)
-				on_result(loading, &fact);
-		read_entries(loading);
+				on_result(loader, &fact);
+		read_entries(loader);
 		/* Hold back a partial batch only while another is in flight: stdin may stay idle for hours. */
-		if (!loading->ended && list_is_empty(&loading->batches))
-			(void)send_batch(loading);
-		if (is_done(loading))
-			return loading->status;
-	} while (remote_wait(loading->remote, true, MSEC_NEVER));
-	return remote_outcome(loading->remote, ERROR_CANCELLED);
+		if (!loader->ended && list_is_empty(&loader->batches))
+			(void)send_batch(loader);
+		if (is_done(loader))
+			return loader->status;
+	} while (remote_wait(loader->remote, true, MSEC_NEVER));
+	return remote_outcome(loader->remote, ERROR_CANCELLED);
 }
 
-static void tell_how_far(const struct loading *loading)
+static void report_progress(const struct loader *loader)
 {
-	const char *kind = collection_kind_name(loading->shape.kind), *store = loading->invocation->store;
+	const char *kind = collection_kind_name(loader->shape.kind), *store = loader->invocation->store;
 
-	if (loading->sure > 0)
-		report("stopped", NULL, "lines 1 to %" PRIu64 " are %s %s '%s'", loading->sure,
-			loading->removes ? "no longer in" : "in", kind, store);
+	if (loader->stored_lines > 0)
+		report("stopped", NULL, "lines 1 to %" PRIu64 " are %s %s '%s'", loader->stored_lines,
+			loader->removes ? "no longer in" : "in", kind, store);
 	else
-		report("stopped", NULL, "no line %s %s '%s'", loading->removes ? "was taken out of" : "is in", kind, store);
+		report("stopped", NULL, "no line %s %s '%s'", loader->removes ? "was taken out of" : "is in", kind, store);
 }
 
 int collection_load_run(const struct collection_invocation *invocation)
 {
 	const struct collection_settings *settings = invocation->settings;
 	struct input_format format = input_format_parse(settings->format, settings->separator, settings->header);
-	struct loading loading = {.invocation = invocation, .has_keys = collection_takes_keys(invocation)};
+	struct loader loader = {.invocation = invocation, .has_keys = collection_takes_keys(invocation)};
 	int status;
 
 	if (invocation->count > 0)
 		usage_error("unexpected operand '%s': entries are read from stdin", invocation->operand[0]);
-	list_init(&loading.batches);
-	loading.removes = loading.has_keys && strcmp(invocation->verb, "add") != 0;
-	loading.remote = collection_find(invocation, (struct remote_wanted){.writes = true}, &loading.shape);
-	status = await_leader(loading.remote);
+	list_init(&loader.batches);
+	loader.removes = loader.has_keys && strcmp(invocation->verb, "add") != 0;
+	loader.remote = collection_find(invocation, (struct remote_wanted){.writes = true}, &loader.shape);
+	status = await_leader(loader.remote);
 	if (status == EXIT_YES) {
-		loading.input = collection_input_open(
-			&(struct collection_input_options){.loop = runtime_loop(remote_runtime(loading.remote)),
-				.shape = &loading.shape,
+		loader.input = collection_input_open(
+			&(struct collection_input_options){.loop = runtime_loop(remote_runtime(loader.remote)),
+				.shape = &loader.shape,
 				.format = format,
-				.has_keys = loading.has_keys,
-				.has_nul = loading.has_keys && invocation->settings->common.null});
-		status = load(&loading);
-		if (loading.refused > 0)
+				.has_keys = loader.has_keys,
+				.has_nul = loader.has_keys && invocation->settings->common.null});
+		status = load(&loader);
+		if (loader.refused > 0)
 			report("full", NULL,
 				"%" PRIu64 " entries were not stored: the queue is full, and their priorities are too low",
-				loading.refused);
+				loader.refused);
 		if (status != EXIT_YES) {
-			tell_how_far(&loading);
-		} else if (loading.refused > 0) {
-			collection_explain_full(loading.remote, invocation->settings, &loading.shape);
+			report_progress(&loader);
+		} else if (loader.refused > 0) {
+			collection_explain_full(loader.remote, invocation->settings, &loader.shape);
 			status = EXIT_NO;
 		}
-		collection_input_close(loading.input);
+		collection_input_close(loader.input);
 	}
-	status = remote_free(loading.remote, status);
-	while (!list_is_empty(&loading.batches))
-		drop_batch(LIST_OF(loading.batches.next, struct load_batch, place));
+	status = remote_free(loader.remote, status);
+	while (!list_is_empty(&loader.batches))
+		drop_batch(LIST_OF(loader.batches.next, struct load_batch, link));
 	for (unsigned i = 0; i < PARTS; i++)
-		buffer_fini(&loading.part[i]);
-	buffer_fini(&loading.sequence);
-	buffer_fini(&loading.command);
+		buffer_fini(&loader.part[i]);
+	buffer_fini(&loader.sequence);
+	buffer_fini(&loader.command);
 	return status;
 }

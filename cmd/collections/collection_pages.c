@@ -19,9 +19,9 @@ static void encode(const struct collection_pages *pages, struct buffer *query)
 
 	if (pages->list != PAGES_READY) {
 		if (pages->resumes && after.size == 0)
-			hold_list_after_empty(query, pages->list == PAGES_FAILED);
+			lease_list_after_empty(query, pages->list == PAGES_FAILED);
 		else
-			hold_list(query, pages->list == PAGES_FAILED, pages->resumes ? after : bytes_of(NULL, 0));
+			lease_list(query, pages->list == PAGES_FAILED, pages->resumes ? after : bytes_of(NULL, 0));
 		return;
 	}
 	switch (pages->shape->kind) {

@@ -26,7 +26,7 @@ int collection_recover_run(const struct collection_invocation *invocation)
 	status = participant_recover(&settings->common, &(struct participant_options){.kind = collection_kind_name(shape.kind),
 		.name = invocation->store, .listed = (const char *)listed.data, .key_path = settings->key_path, .data = settings->data,
 		.state = make_state, .self = &shape, .lan = settings->lan,
-		.lease_span = shape.kind == COLLECTION_PQUEUE ? HOLD_SPAN : 0}, settings->from_survivors);
+		.lease_span = shape.kind == COLLECTION_PQUEUE ? LEASE_DURATION : 0}, settings->from_survivors);
 	buffer_fini(&listed);
 	return status;
 }

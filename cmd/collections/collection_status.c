@@ -9,7 +9,7 @@
 int collection_status_run(const struct collection_invocation *invocation)
 {
 	const struct collection_settings *settings = invocation->settings;
-	const struct status_wish wish = {.common = &settings->common,
+	const struct status_options wish = {.common = &settings->common,
 		.shown = strcmp(invocation->verb, "members") == 0 ? STATUS_MEMBERS : STATUS_WHOLE,
 		.is_local = settings->local,
 		.follows = settings->follow};
@@ -20,7 +20,10 @@ int collection_status_run(const struct collection_invocation *invocation)
 		usage_error("unexpected operand '%s'", invocation->operand[0]);
 	status_check(&wish);
 	remote = collection_find(invocation,
-		(struct remote_wanted){.is_local = true, .is_brief = true, .stays = true, .access = REMOTE_PREFER_SERVING},
+		(struct remote_wanted){.is_local = true,
+			.is_brief = true,
+			.is_persistent = true,
+			.access = REMOTE_PREFER_SERVING},
 		&shape);
 	return remote_free(remote, status_show(&wish, remote));
 }

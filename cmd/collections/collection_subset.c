@@ -14,31 +14,31 @@
 
 /* The keys of one query. */
 struct keys_batch {
-	struct list place;
+	struct list link;
 	struct buffer keys;              /* a sequence */
 };
 
 static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
 {
 	struct list *batches = self;
-	struct keys_batch *batch = LIST_OF(batches->prev, struct keys_batch, place);
+	struct keys_batch *batch = LIST_OF(batches->prev, struct keys_batch, link);
 	size_t size = sequence_size(part[PART_KEY]);
 
 	(void)index;
 	if (list_is_empty(batches) || batch->keys.size + size > BATCH_BYTES) {
 		batch = memory_new(sizeof *batch);
 		*batch = (struct keys_batch){0};
-		list_append(batches, &batch->place);
+		list_append(batches, &batch->link);
 	}
 	sequence_put(&batch->keys, part[PART_KEY]);
 }
 
 static void drop_all(struct list *batches)
 {
-	LIST_EACH_SAFE (place, after, batches) {
-		struct keys_batch *batch = LIST_OF(place, struct keys_batch, place);
+	LIST_EACH_SAFE (link, after, batches) {
+		struct keys_batch *batch = LIST_OF(link, struct keys_batch, link);
 
-		list_remove(place);
+		list_remove(link);
 		buffer_fini(&batch->keys);
 		memory_free(batch);
 	}
@@ -47,7 +47,7 @@ static void drop_all(struct list *batches)
 static int read_first(const struct collection_invocation *invocation, struct list *batches, enum type *type)
 {
 	struct collection_shape shape;
-	struct remote *remote = collection_find(invocation, (struct remote_wanted){.stays = true}, &shape);
+	struct remote *remote = collection_find(invocation, (struct remote_wanted){.is_persistent = true}, &shape);
 	struct collection_pages pages = {.shape = &shape, .entry = on_entry, .self = batches};
 	int status;
 
@@ -77,11 +77,11 @@ static int has_all(struct remote *remote, const struct collection_settings *sett
 	return result.outcome == OUTCOME_DONE ? EXIT_YES : EXIT_NO;
 }
 
-static int ask_second(const struct collection_invocation *invocation, const struct list *batches, enum type type)
+static int check_second(const struct collection_invocation *invocation, const struct list *batches, enum type type)
 {
 	struct collection_shape shape;
 	struct remote *remote = collection_find(invocation,
-		(struct remote_wanted){.name = invocation->operand[0], .stays = true}, &shape);
+		(struct remote_wanted){.name = invocation->operand[0], .is_persistent = true}, &shape);
 	int status = EXIT_YES;
 
 	if (shape.type[PART_KEY] != type) {
@@ -89,8 +89,8 @@ static int ask_second(const struct collection_invocation *invocation, const stru
 			type_name(type), invocation->operand[0], type_name(shape.type[PART_KEY]));
 		return remote_free(remote, EXIT_UNAVAILABLE);
 	}
-	LIST_EACH (place, batches) {
-		status = has_all(remote, invocation->settings, buffer_bytes(&LIST_OF(place, struct keys_batch, place)->keys));
+	LIST_EACH (link, batches) {
+		status = has_all(remote, invocation->settings, buffer_bytes(&LIST_OF(link, struct keys_batch, link)->keys));
 		if (status != EXIT_YES)
 			break;
 	}
@@ -108,7 +108,7 @@ int collection_subset_run(const struct collection_invocation *invocation)
 	list_init(&batches);
 	status = read_first(invocation, &batches, &type);
 	if (status == EXIT_YES)
-		status = ask_second(invocation, &batches, type);
+		status = check_second(invocation, &batches, type);
 	drop_all(&batches);
 	return status;
 }

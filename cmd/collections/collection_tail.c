@@ -17,41 +17,41 @@
 
 #define COUNT_DEFAULT 10
 
-struct tailing {
+struct tail {
 	const struct collection_invocation *invocation;
 	struct collection_shape shape;
 	struct buffer output;
 	uint64_t length;                 /* tracked through the changes */
 };
 
-static void put_value(struct tailing *tailing, uint64_t index, struct bytes value)
+static void put_value(struct tail *tail, uint64_t index, struct bytes value)
 {
-	struct verb_options options = collection_verb_options(tailing->invocation->settings);
+	struct verb_options options = collection_verb_options(tail->invocation->settings);
 	char head[48];
 
 	if (options.form == VERB_JSON) {
 		snprintf(head, sizeof head, "{\"index\":%" PRIu64 ",", index);
-		buffer_append(&tailing->output, bytes_of_text(head));
-		values_member("value", tailing->shape.type[PART_VALUE], value, &tailing->output);
-		buffer_append(&tailing->output, bytes_of_text("}\n"));
+		buffer_append(&tail->output, bytes_of_text(head));
+		values_member("value", tail->shape.type[PART_VALUE], value, &tail->output);
+		buffer_append(&tail->output, bytes_of_text("}\n"));
 	} else {
-		type_print(tailing->shape.type[PART_VALUE], value, &tailing->output);
-		buffer_append(&tailing->output, bytes_of(options.form == VERB_NUL ? "\0" : "\n", 1));
+		type_print(tail->shape.type[PART_VALUE], value, &tail->output);
+		buffer_append(&tail->output, bytes_of(options.form == VERB_NUL ? "\0" : "\n", 1));
 	}
 }
 
 static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
 {
-	struct tailing *tailing = self;
+	struct tail *tail = self;
 
-	put_value(tailing, index, part[PART_VALUE]);
-	tailing->length = index + 1;
+	put_value(tail, index, part[PART_VALUE]);
+	tail->length = index + 1;
 }
 
 /* Returns the exit status. is_first: the length is not known yet, and only the last values are wanted. */
-static int read_length(struct tailing *tailing, struct remote *remote, bool is_first)
+static int read_length(struct tail *tail, struct remote *remote, bool is_first)
 {
-	uint64_t wanted = tailing->invocation->settings->count > 0 ? tailing->invocation->settings->count : COUNT_DEFAULT;
+	uint64_t wanted = tail->invocation->settings->count > 0 ? tail->invocation->settings->count : COUNT_DEFAULT;
 	struct buffer text = {0};
 	struct client_request request;
 	struct client_fact answer;
@@ -59,7 +59,7 @@ static int read_length(struct tailing *tailing, struct remote *remote, bool is_f
 	enum error error;
 
 	vec_len(&text);
-	request = collection_query(tailing->invocation->settings, buffer_bytes(&text));
+	request = collection_query(tail->invocation->settings, buffer_bytes(&text));
 	error = remote_ask(remote, &request, &answer);
 	buffer_fini(&text);
 	if (error != OK)
@@ -67,27 +67,27 @@ static int read_length(struct tailing *tailing, struct remote *remote, bool is_f
 	if (result_decode(answer.bytes, &result) != OK || result.outcome != OUTCOME_DONE)
 		return remote_malformed();
 	if (is_first)
-		tailing->length = result.count > wanted ? result.count - wanted : 0;
-	if (tailing->length > result.count)
-		tailing->length = result.count;
+		tail->length = result.count > wanted ? result.count - wanted : 0;
+	if (tail->length > result.count)
+		tail->length = result.count;
 	return EXIT_YES;
 }
 
 /* Prints the values beyond the known length. Returns the exit status; *version: of the vec as it was read. */
-static int print_end(struct tailing *tailing, struct remote *remote, uint64_t *version)
+static int print_end(struct tail *tail, struct remote *remote, uint64_t *version)
 {
-	struct collection_pages pages = {.shape = &tailing->shape, .from = tailing->length, .entry = on_entry, .self = tailing};
+	struct collection_pages pages = {.shape = &tail->shape, .from = tail->length, .entry = on_entry, .self = tail};
 	int status;
 
-	while ((status = collection_read_page(remote, tailing->invocation->settings, &pages)) == EXIT_YES)
+	while ((status = collection_read_page(remote, tail->invocation->settings, &pages)) == EXIT_YES)
 		;
 	*version = pages.last;
 	pages_fini(&pages);
-	return status == EXIT_NO ? collection_print(&tailing->output) : status;
+	return status == EXIT_NO ? collection_print(&tail->output) : status;
 }
 
 /* Returns false if the change is malformed. */
-static bool hear_change(struct tailing *tailing, struct bytes bytes)
+static bool on_change(struct tail *tail, struct bytes bytes)
 {
 	struct change change;
 	uint64_t index = 0;
@@ -98,18 +98,18 @@ static bool hear_change(struct tailing *tailing, struct bytes bytes)
 		index = type_get_u64(change.key.data);
 	switch ((int)change.op) {
 	case CHANGE_INSERT:
-		if (index == tailing->length)
-			put_value(tailing, index, change.value);
-		tailing->length++;
+		if (index == tail->length)
+			put_value(tail, index, change.value);
+		tail->length++;
 		break;
 	case CHANGE_REMOVE:
-		tailing->length--;
+		tail->length--;
 		break;
 	case CHANGE_TRUNCATE:
-		tailing->length = index;
+		tail->length = index;
 		break;
 	case CHANGE_CLEAR:
-		tailing->length = 0;
+		tail->length = 0;
 		break;
 	default:
 		break;
@@ -118,7 +118,7 @@ static bool hear_change(struct tailing *tailing, struct bytes bytes)
 }
 
 /* Prints appended values. Returns EXIT_YES after a reset, or else the exit status. */
-static int follow(struct tailing *tailing, struct remote *remote, uint64_t version)
+static int follow(struct tail *tail, struct remote *remote, uint64_t version)
 {
 	struct client_fact fact;
 	int status = EXIT_YES;
@@ -128,14 +128,14 @@ static int follow(struct tailing *tailing, struct remote *remote, uint64_t versi
 		do {
 			if (fact.kind == CLIENT_EVENT && fact.event == EVENT_RESET) {
 				remote_unfollow(remote);
-				return collection_print(&tailing->output);
+				return collection_print(&tail->output);
 			}
-			if (fact.kind == CLIENT_EVENT && !hear_change(tailing, fact.bytes))
+			if (fact.kind == CLIENT_EVENT && !on_change(tail, fact.bytes))
 				return remote_malformed();
 			if (fact.kind == CLIENT_RESULT)
 				return remote_outcome(remote, fact.reason);
 		} while (remote_take(remote, &fact));
-		status = collection_print(&tailing->output);
+		status = collection_print(&tail->output);
 	}
 	return status != EXIT_YES ? status : remote_outcome(remote, ERROR_CANCELLED);
 }
@@ -143,28 +143,28 @@ static int follow(struct tailing *tailing, struct remote *remote, uint64_t versi
 int collection_tail_run(const struct collection_invocation *invocation)
 {
 	bool follows = invocation->settings->follow;
-	struct tailing tailing = {.invocation = invocation};
+	struct tail tail = {.invocation = invocation};
 	struct remote *remote;
 	uint64_t version;
 	int status;
 
 	if (invocation->count > 0)
 		usage_error("unexpected operand '%s'", invocation->operand[0]);
-	remote = collection_find(invocation, (struct remote_wanted){.stays = true}, &tailing.shape);
+	remote = collection_find(invocation, (struct remote_wanted){.is_persistent = true}, &tail.shape);
 	runtime_mind_reader(remote_runtime(remote));
-	status = read_length(&tailing, remote, true);
+	status = read_length(&tail, remote, true);
 	if (status == EXIT_YES)
-		status = print_end(&tailing, remote, &version);
+		status = print_end(&tail, remote, &version);
 	if (follows && status == EXIT_YES)
 		session_ready(remote_session(remote));
 	while (follows && status == EXIT_YES) {
-		status = follow(&tailing, remote, version);
+		status = follow(&tail, remote, version);
 		if (status == EXIT_YES)
-			status = read_length(&tailing, remote, false);
+			status = read_length(&tail, remote, false);
 		if (status == EXIT_YES)
-			status = print_end(&tailing, remote, &version);
+			status = print_end(&tail, remote, &version);
 	}
-	status = collection_end(remote, &tailing.output, status);
-	buffer_fini(&tailing.output);
+	status = collection_end(remote, &tail.output, status);
+	buffer_fini(&tail.output);
 	return status;
 }

@@ -40,8 +40,8 @@ static const struct step_verb {
 struct transaction {
 	const struct collection_shape *shape;
 	struct buffer steps;
-	struct buffer conditions;                 /* as NUL-terminated input lines, to print the one that fails */
-	bool changes;                             /* a change was read */
+	struct buffer conditions;   /* as NUL-terminated input lines, to print the one that fails */
+	bool changes;               /* a change was read */
 };
 
 static struct text_in *read_lines(void)
@@ -179,7 +179,7 @@ static int commit(struct remote *remote, const struct collection_settings *setti
 
 	map_transaction(&command, buffer_bytes(&transaction->steps));
 	if (settings->ttl > 0)
-		hold_with_lifetime(&timed, (uint64_t)settings->ttl, buffer_bytes(&command));
+		lease_with_lifetime(&timed, (uint64_t)settings->ttl, buffer_bytes(&command));
 	request.bytes = buffer_bytes(settings->ttl > 0 ? &timed : &command);
 	error = remote_ask(remote, &request, &answer);
 	buffer_fini(&command);
@@ -217,7 +217,7 @@ int collection_txn_run(const struct collection_invocation *invocation)
 	remote = collection_find(invocation, (struct remote_wanted){.writes = true}, &shape);
 	status = make_steps(&transaction, text);
 	if (status == EXIT_YES)
-		status = remote_understands(remote, invocation->settings->ttl > 0 ? SKILL_JOBS : SKILL_TRANSACTIONS)
+		status = remote_check_capability(remote, invocation->settings->ttl > 0 ? SKILL_JOBS : SKILL_TRANSACTIONS)
 			? commit(remote, invocation->settings, &transaction, &output)
 			: EXIT_PROTOCOL;
 	status = collection_end(remote, &output, status);

@@ -31,7 +31,7 @@
 #define STOP_WITHIN 1000         /* msec that CMD has to exit when this program stops */
 #define READ_SIZE (64u * 1024)
 
-struct updating {
+struct updater {
 	const struct collection_invocation *invocation;
 	struct remote *remote;
 	struct collection_shape shape;
@@ -46,27 +46,27 @@ struct updating {
 	int pipes[2];                    /* to and from CMD; -1: closed */
 	struct output *to;               /* NULL: all input was written */
 	struct input *from;              /* NULL: CMD has closed its stdout */
-	struct buffer said;
+	struct buffer cmd_output;
 };
 
 /* ---- CMD ---- */
 
-static void close_to(struct updating *updating)
+static void close_to(struct updater *updater)
 {
-	output_close(updating->to);
-	updating->to = NULL;
-	if (updating->pipes[0] >= 0)
-		close(updating->pipes[0]);
-	updating->pipes[0] = -1;
+	output_close(updater->to);
+	updater->to = NULL;
+	if (updater->pipes[0] >= 0)
+		close(updater->pipes[0]);
+	updater->pipes[0] = -1;
 }
 
-static void close_from(struct updating *updating)
+static void close_from(struct updater *updater)
 {
-	input_close(updating->from);
-	updating->from = NULL;
-	if (updating->pipes[1] >= 0)
-		close(updating->pipes[1]);
-	updating->pipes[1] = -1;
+	input_close(updater->from);
+	updater->from = NULL;
+	if (updater->pipes[1] >= 0)
+		close(updater->pipes[1]);
+	updater->pipes[1] = -1;
 }
 
 static void on_pipe(void *self)
@@ -75,55 +75,55 @@ static void on_pipe(void *self)
 }
 
 /* Returns the exit status. */
-static int start_command(struct updating *updating)
+static int start_command(struct updater *updater)
 {
-	struct runtime *runtime = remote_runtime(updating->remote);
+	struct runtime *runtime = remote_runtime(updater->remote);
 	struct buffer text = {0};
 	int status;
 
-	buffer_clear(&updating->said);
-	if (updating->invocation->count > 0)
-		setenv("MOSAIK_KEY", updating->invocation->operand[0], 1);
-	updating->child = command_start_piped(runtime, updating->invocation->command, updating->pipes, &status);
-	if (!updating->child)
+	buffer_clear(&updater->cmd_output);
+	if (updater->invocation->count > 0)
+		setenv("MOSAIK_KEY", updater->invocation->operand[0], 1);
+	updater->child = command_start_piped(runtime, updater->invocation->command, updater->pipes, &status);
+	if (!updater->child)
 		return status;
-	updating->to = output_open(runtime_loop(runtime), updating->pipes[0], on_pipe, updating);
-	updating->from = input_open(runtime_loop(runtime), updating->pipes[1], on_pipe, updating);
-	if (updating->was_there)
-		type_print(updating->shape.type[PART_VALUE], buffer_bytes(&updating->before), &text);
-	output_put(updating->to, buffer_bytes(&text));
+	updater->to = output_open(runtime_loop(runtime), updater->pipes[0], on_pipe, updater);
+	updater->from = input_open(runtime_loop(runtime), updater->pipes[1], on_pipe, updater);
+	if (updater->was_there)
+		type_print(updater->shape.type[PART_VALUE], buffer_bytes(&updater->before), &text);
+	output_put(updater->to, buffer_bytes(&text));
 	buffer_fini(&text);
 	return EXIT_YES;
 }
 
 /* It is no error if CMD does not read its input. */
-static void feed(struct updating *updating)
+static void feed(struct updater *updater)
 {
-	if (updating->to && output_flush(updating->to) != STDIO_AGAIN)
-		close_to(updating);
+	if (updater->to && output_flush(updater->to) != STDIO_AGAIN)
+		close_to(updater);
 }
 
 /* Returns false if CMD's output is too large or cannot be read. */
-static bool hear(struct updating *updating)
+static bool read_output(struct updater *updater)
 {
-	while (updating->from) {
-		uint8_t *room = buffer_extend(&updating->said, READ_SIZE);
+	while (updater->from) {
+		uint8_t *room = buffer_extend(&updater->cmd_output, READ_SIZE);
 		size_t size = 0;
-		enum stdio_status status = input_read(updating->from, room, READ_SIZE, &size);
+		enum stdio_status status = input_read(updater->from, room, READ_SIZE, &size);
 
-		updating->said.size -= READ_SIZE - (status == STDIO_OK ? size : 0);
+		updater->cmd_output.size -= READ_SIZE - (status == STDIO_OK ? size : 0);
 		if (status == STDIO_AGAIN)
 			return true;
 		if (status != STDIO_OK)
-			close_from(updating);
+			close_from(updater);
 		if (status == STDIO_FAILED) {
-			report("command", NULL, "cannot read from '%s': %s", updating->invocation->command[0], strerror(errno));
+			report("command", NULL, "cannot read from '%s': %s", updater->invocation->command[0], strerror(errno));
 			return false;
 		}
-		if (updating->said.size > GROUP_COMMAND_MAX) {
+		if (updater->cmd_output.size > GROUP_COMMAND_MAX) {
 			char limit[VALUES_LIMIT_SIZE];
 
-			values_limit(updating->shape.kind, limit);
+			values_limit(updater->shape.kind, limit);
 			report("too-large", NULL, "%s", limit);
 			return false;
 		}
@@ -132,32 +132,32 @@ static bool hear(struct updating *updating)
 }
 
 /* Writes the value to CMD, and collects its output. Returns the exit status. */
-static int run_command(struct updating *updating)
+static int run_command(struct updater *updater)
 {
-	const struct common *common = &updating->invocation->settings->common;
-	bool is_heard = true;
-	int status = start_command(updating);
+	const struct common *common = &updater->invocation->settings->common;
+	bool read_ok = true;
+	int status = start_command(updater);
 
 	if (status != EXIT_YES)
 		return status;
 	if (!common->has_timeout)
-		remote_deadline(updating->remote, MSEC_NEVER);
+		remote_deadline(updater->remote, MSEC_NEVER);
 	do {
-		feed(updating);
-		is_heard = hear(updating);
-	} while (is_heard && (updating->from || !child_has_ended(updating->child, &status)) &&
-		remote_wait(updating->remote, false, MSEC_NEVER));
-	if (!is_heard)
+		feed(updater);
+		read_ok = read_output(updater);
+	} while (read_ok && (updater->from || !child_has_ended(updater->child, &status)) &&
+		remote_wait(updater->remote, false, MSEC_NEVER));
+	if (!read_ok)
 		status = EXIT_DATA;
-	else if (remote_is_over(updating->remote))
-		status = remote_outcome(updating->remote, ERROR_CANCELLED);
+	else if (remote_is_cancelled(updater->remote))
+		status = remote_outcome(updater->remote, ERROR_CANCELLED);
 	else if (!common->has_timeout)
-		remote_deadline(updating->remote, msec_after(remote_now(updating->remote), common->timeout));
-	close_to(updating);
-	close_from(updating);
-	child_stop(updating->child, STOP_WITHIN);
-	child_free(updating->child);
-	updating->child = NULL;
+		remote_deadline(updater->remote, msec_after(remote_now(updater->remote), common->timeout));
+	close_to(updater);
+	close_from(updater);
+	child_stop(updater->child, STOP_WITHIN);
+	child_free(updater->child);
+	updater->child = NULL;
 	return status;
 }
 
@@ -169,56 +169,56 @@ static bool ends_line(struct bytes text)
 }
 
 /* Returns a hint for when CMD printed nothing: `while read` skips a value that has no final line feed. */
-static const char *why_nothing(const struct updating *updating)
+static const char *empty_hint(const struct updater *updater)
 {
-	bool has_line = type_size(updating->shape.type[PART_VALUE]) == 0 && ends_line(buffer_bytes(&updating->before));
+	bool has_line = type_size(updater->shape.type[PART_VALUE]) == 0 && ends_line(buffer_bytes(&updater->before));
 
 	return has_line ? "" : " (a shell's 'while read' skips a value without a final line feed; use $(cat))";
 }
 
 /* Parses CMD's output into stored form. Returns the exit status. */
-static int read_said(const struct updating *updating, struct buffer *after)
+static int parse_output(const struct updater *updater, struct buffer *after)
 {
-	enum type type = updating->shape.type[PART_VALUE];
-	const char *program = updating->invocation->command[0];
-	bool says_nothing = updating->said.size == 0 && updating->before.size > 0;
-	struct bytes said = values_trimmed(type, buffer_bytes(&updating->said));
+	enum type type = updater->shape.type[PART_VALUE];
+	const char *program = updater->invocation->command[0];
+	bool is_empty = updater->cmd_output.size == 0 && updater->before.size > 0;
+	struct bytes cmd_output = values_trimmed(type, buffer_bytes(&updater->cmd_output));
 	char problem[VALUES_PROBLEM_SIZE];
 
-	if (ends_line(said) && !ends_line(buffer_bytes(&updating->before)))
-		said.size--;
-	if (values_parse(type, said, after) != OK) {
-		values_explain("", type, buffer_bytes(&updating->said), problem);
+	if (ends_line(cmd_output) && !ends_line(buffer_bytes(&updater->before)))
+		cmd_output.size--;
+	if (values_parse(type, cmd_output, after) != OK) {
+		values_explain("", type, buffer_bytes(&updater->cmd_output), problem);
 		report("value", NULL, "the output of '%s' is not a valid value: %s%s", program, problem,
-			says_nothing ? why_nothing(updating) : "");
+			is_empty ? empty_hint(updater) : "");
 		return EXIT_DATA;
 	}
-	if (says_nothing)
-		warn("'%s' wrote nothing, so the value becomes empty%s", program, why_nothing(updating));
+	if (is_empty)
+		warn("'%s' wrote nothing, so the value becomes empty%s", program, empty_hint(updater));
 	return EXIT_YES;
 }
 
 /* Computes the next value with the verb. Returns the exit status. */
-static int compute(const struct updating *updating, struct buffer *after)
+static int compute(const struct updater *updater, struct buffer *after)
 {
-	struct bytes before = buffer_bytes(&updating->before);
+	struct bytes before = buffer_bytes(&updater->before);
 	char problem[VALUES_PROBLEM_SIZE];
 
-	if (updating->verb->next(&updating->call, updating->was_there ? &before : NULL, after, problem))
+	if (updater->verb->next(&updater->call, updater->was_there ? &before : NULL, after, problem))
 		return EXIT_YES;
 	report("value", NULL, "%s", problem);
 	return EXIT_DATA;
 }
 
-static void remember(struct updating *updating, bool is_there, struct bytes value)
+static void remember(struct updater *updater, bool is_there, struct bytes value)
 {
-	buffer_clear(&updating->before);
-	buffer_append(&updating->before, value);
-	updating->was_there = is_there;
+	buffer_clear(&updater->before);
+	buffer_append(&updater->before, value);
+	updater->was_there = is_there;
 }
 
 /* Reads the current value. Returns the exit status; EXIT_NO: the pqueue has no such job. */
-static int read_value(struct updating *updating)
+static int read_value(struct updater *updater)
 {
 	struct buffer text = {0};
 	struct client_request request;
@@ -227,34 +227,34 @@ static int read_value(struct updating *updating)
 	enum error error;
 	bool is_there;
 
-	value_query(&updating->shape, buffer_bytes(&updating->call.part[PART_KEY]), &text);
-	request = collection_query(updating->invocation->settings, buffer_bytes(&text));
-	error = remote_ask(updating->remote, &request, &answer);
+	value_query(&updater->shape, buffer_bytes(&updater->call.part[PART_KEY]), &text);
+	request = collection_query(updater->invocation->settings, buffer_bytes(&text));
+	error = remote_ask(updater->remote, &request, &answer);
 	buffer_fini(&text);
 	if (error != OK)
-		return remote_outcome(updating->remote, error);
-	if (value_read(&updating->shape, answer.bytes, &is_there, &value) != OK)
+		return remote_outcome(updater->remote, error);
+	if (value_read(&updater->shape, answer.bytes, &is_there, &value) != OK)
 		return remote_malformed();
-	remember(updating, is_there, value);
-	return !is_there && updating->shape.kind == COLLECTION_PQUEUE ? EXIT_NO : EXIT_YES;
+	remember(updater, is_there, value);
+	return !is_there && updater->shape.kind == COLLECTION_PQUEUE ? EXIT_NO : EXIT_YES;
 }
 
 /* Returns the errors of remote_ask, or ERROR_FULL if the command is too large. */
-static enum error propose_swap(struct updating *updating, const struct value_swap *swap, struct client_fact *answer)
+static enum error propose_swap(struct updater *updater, const struct value_swap *swap, struct client_fact *answer)
 {
 	struct buffer plain = {0}, keeping = {0};
 	enum error error;
 
-	value_swap(&updating->shape, swap, &plain);
-	if (updating->shape.kind == COLLECTION_MAP)
-		hold_with_lifetime(&keeping, HOLD_KEEP_LIFETIME, buffer_bytes(&plain));
+	value_swap(&updater->shape, swap, &plain);
+	if (updater->shape.kind == COLLECTION_MAP)
+		lease_with_lifetime(&keeping, LEASE_KEEP_LIFETIME, buffer_bytes(&plain));
 	if (plain.size > GROUP_COMMAND_MAX || keeping.size > GROUP_COMMAND_MAX)
 		error = ERROR_FULL;
 	else if (keeping.size > 0)
-		error = fallback_propose(&updating->fallback, updating->remote, buffer_bytes(&keeping), buffer_bytes(&plain),
+		error = fallback_propose(&updater->fallback, updater->remote, buffer_bytes(&keeping), buffer_bytes(&plain),
 			answer);
 	else
-		error = remote_ask(updating->remote,
+		error = remote_ask(updater->remote,
 			&(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&plain)}, answer);
 	buffer_fini(&plain);
 	buffer_fini(&keeping);
@@ -263,28 +263,28 @@ static enum error propose_swap(struct updating *updating, const struct value_swa
 
 /* Stores the next value if the previous one is unchanged. Returns the exit status. After a conflict, *is_done is false and
  * `before` has the current value. */
-static int swap(struct updating *updating, struct bytes after, bool *is_done)
+static int swap(struct updater *updater, struct bytes after, bool *is_done)
 {
-	struct value_swap swap = {.key = buffer_bytes(&updating->call.part[PART_KEY]),
-		.was_there = updating->was_there,
-		.before = buffer_bytes(&updating->before),
+	struct value_swap swap = {.key = buffer_bytes(&updater->call.part[PART_KEY]),
+		.was_there = updater->was_there,
+		.before = buffer_bytes(&updater->before),
 		.after = after};
 	struct client_fact answer;
 	struct result result;
 	enum error error;
 
 	*is_done = true;
-	error = propose_swap(updating, &swap, &answer);
+	error = propose_swap(updater, &swap, &answer);
 	if (error == ERROR_FULL) {
 		report("too-large", NULL, "the old and new values together exceed the limit of %u bytes", GROUP_COMMAND_MAX);
 		return EXIT_DATA;
 	}
 	if (error != OK)
-		return remote_outcome(updating->remote, error);
+		return remote_outcome(updater->remote, error);
 	if (result_decode(answer.bytes, &result) != OK)
 		return remote_malformed();
 	if (result.outcome == OUTCOME_DONE) {
-		updating->version = answer.position;
+		updater->version = answer.position;
 		return EXIT_YES;
 	}
 	if (result.outcome != OUTCOME_MISMATCH) {
@@ -293,37 +293,37 @@ static int swap(struct updating *updating, struct bytes after, bool *is_done)
 	}
 	*is_done = false;
 	if (result.left_out)
-		return read_value(updating);
-	if (result.values > 0 && !type_holds(updating->shape.type[PART_VALUE], result.value[0]))
+		return read_value(updater);
+	if (result.values > 0 && !type_holds(updater->shape.type[PART_VALUE], result.value[0]))
 		return remote_malformed();
-	remember(updating, result.values > 0, result.value[0]);
-	return !updating->was_there && updating->shape.kind == COLLECTION_PQUEUE ? EXIT_NO : EXIT_YES;
+	remember(updater, result.values > 0, result.value[0]);
+	return !updater->was_there && updater->shape.kind == COLLECTION_PQUEUE ? EXIT_NO : EXIT_YES;
 }
 
 /* Returns the exit status. */
-static int update(struct updating *updating)
+static int update(struct updater *updater)
 {
-	const struct collection_invocation *invocation = updating->invocation;
+	const struct collection_invocation *invocation = updater->invocation;
 	struct buffer after = {0}, output = {0};
 	bool is_done = false;
 	int status;
 
-	if (invocation->count > 0 && value_key(&updating->shape, invocation->operand[0], &updating->call.part[PART_KEY]) != OK)
-		return collection_refuse(invocation->operand[0], updating->shape.type[PART_KEY]);
-	status = read_value(updating);
+	if (invocation->count > 0 && value_key(&updater->shape, invocation->operand[0], &updater->call.part[PART_KEY]) != OK)
+		return collection_refuse(invocation->operand[0], updater->shape.type[PART_KEY]);
+	status = read_value(updater);
 	while (status == EXIT_YES && !is_done) {
 		buffer_clear(&after);
-		if (updating->verb)
-			status = compute(updating, &after);
-		else if ((status = run_command(updating)) == EXIT_YES)
-			status = read_said(updating, &after);
+		if (updater->verb)
+			status = compute(updater, &after);
+		else if ((status = run_command(updater)) == EXIT_YES)
+			status = parse_output(updater, &after);
 		if (status == EXIT_YES)
-			status = swap(updating, buffer_bytes(&after), &is_done);
+			status = swap(updater, buffer_bytes(&after), &is_done);
 	}
-	if (status == EXIT_YES && updating->verb)
-		verb_show(&updating->call, buffer_bytes(&after), &output);
+	if (status == EXIT_YES && updater->verb)
+		verb_show(&updater->call, buffer_bytes(&after), &output);
 	if (status == EXIT_YES && invocation->settings->print_version)
-		collection_put_version(updating->version, &output);
+		collection_put_version(updater->version, &output);
 	if (output.size > 0)
 		status = collection_print(&output);
 	buffer_fini(&after);
@@ -335,20 +335,20 @@ int collection_update_run(const struct collection_invocation *invocation)
 {
 	bool has_key = value_has_key(invocation->kind);
 	struct verb_options options = collection_verb_options(invocation->settings);
-	struct updating updating = {.invocation = invocation,
+	struct updater updater = {.invocation = invocation,
 		.verb = verb_find(invocation->kind, invocation->verb),
 		.fallback = {.consequence = "if the key has a TTL or a --while lease, it becomes permanent"},
 		.pipes = {-1, -1}};
 	int status;
 
-	if (invocation->count != (has_key ? 1 : 0) || !(invocation->command || updating.verb))
-		usage_error("%s takes STORE%s%s", invocation->verb, has_key ? " KEY" : "", updating.verb ? "" : " -- CMD");
-	updating.call = (struct verb_call){.shape = &updating.shape, .verb = updating.verb, .options = &options};
-	updating.remote = collection_find(invocation, (struct remote_wanted){.is_brief = true, .stays = true, .writes = true},
-		&updating.shape);
-	status = remote_free(updating.remote, update(&updating));
-	verb_fini(&updating.call);
-	buffer_fini(&updating.before);
-	buffer_fini(&updating.said);
+	if (invocation->count != (has_key ? 1 : 0) || !(invocation->command || updater.verb))
+		usage_error("%s takes STORE%s%s", invocation->verb, has_key ? " KEY" : "", updater.verb ? "" : " -- CMD");
+	updater.call = (struct verb_call){.shape = &updater.shape, .verb = updater.verb, .options = &options};
+	updater.remote = collection_find(invocation,
+		(struct remote_wanted){.is_brief = true, .is_persistent = true, .writes = true}, &updater.shape);
+	status = remote_free(updater.remote, update(&updater));
+	verb_fini(&updater.call);
+	buffer_fini(&updater.before);
+	buffer_fini(&updater.cmd_output);
 	return status;
 }

@@ -40,7 +40,7 @@ static struct bytes input_of(enum type type, struct buffer *input)
 	return values_trimmed(type, buffer_bytes(input));
 }
 
-static void tell_large(const struct verb_call *call)
+static void report_too_large(const struct verb_call *call)
 {
 	char limit[VALUES_LIMIT_SIZE];
 	bool has_many = call->verb->repeats || call->options->from;
@@ -124,7 +124,7 @@ int collection_ask(struct remote *remote, const struct collection_settings *sett
 		if (call->verb->writes)
 			request.kind = REQUEST_PROPOSE;
 		if (text.size > GROUP_COMMAND_MAX) {
-			tell_large(call);
+			report_too_large(call);
 			last = EXIT_DATA;
 		} else if ((error = remote_ask(remote, &request, &answer)) != OK) {
 			last = remote_outcome(remote, error);
@@ -189,7 +189,7 @@ int collection_verb_run(const struct collection_invocation *invocation)
 		options.input = &whole;
 	}
 	remote = collection_find(invocation, (struct remote_wanted){.writes = verb->writes, .is_brief = true}, &shape);
-	if (settings->ttl > 0 && !remote_understands(remote, is_swap ? SKILL_JOBS : SKILL_HOLDING))
+	if (settings->ttl > 0 && !remote_check_capability(remote, is_swap ? SKILL_JOBS : SKILL_HOLDING))
 		return remote_free(remote, EXIT_PROTOCOL);
 	if (options.input)
 		whole = input_of(shape.type[PART_VALUE], &input);

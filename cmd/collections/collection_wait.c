@@ -35,7 +35,7 @@ static int read_operands(struct awaited_value *awaited)
 	return EXIT_YES;
 }
 
-static bool is_so(const struct awaited_value *awaited, bool is_there, struct bytes value)
+static bool condition_holds(const struct awaited_value *awaited, bool is_there, struct bytes value)
 {
 	const struct collection_settings *settings = awaited->invocation->settings;
 	struct bytes wanted = buffer_bytes(&awaited->value);
@@ -49,7 +49,7 @@ static bool is_so(const struct awaited_value *awaited, bool is_there, struct byt
 
 /* Returns the exit status; EXIT_NO: the condition does not hold yet. changed_at: the version of a change that this member has
  * sent, and has therefore applied; 0: none. */
-static int ask(struct remote *remote, const struct awaited_value *awaited, uint64_t changed_at)
+static int query_condition(struct remote *remote, const struct awaited_value *awaited, uint64_t changed_at)
 {
 	struct buffer text = {0};
 	struct client_request request = collection_query(awaited->invocation->settings, bytes_of(NULL, 0));
@@ -73,7 +73,7 @@ static int ask(struct remote *remote, const struct awaited_value *awaited, uint6
 		return EXIT_YES;           /* an answer implies that the version was reached */
 	if (value_read(&awaited->shape, answer.bytes, &is_there, &value) != OK)
 		return remote_malformed();
-	return is_so(awaited, is_there, value) ? EXIT_YES : EXIT_NO;
+	return condition_holds(awaited, is_there, value) ? EXIT_YES : EXIT_NO;
 }
 
 /* Waits until the condition may have changed. Returns false after a timeout or a signal. *changed_at: the version of the last
@@ -84,7 +84,7 @@ static bool await_change(struct remote *remote, bool polls, uint64_t *changed_at
 
 	*changed_at = 0;
 	if (!remote_next(remote, polls ? remote_now(remote) + POLL_EVERY : MSEC_NEVER, &fact))
-		return !remote_is_over(remote);
+		return !remote_is_cancelled(remote);
 	do
 		*changed_at = fact.kind == CLIENT_EVENT ? fact.position : 0;
 	while (remote_take(remote, &fact));
@@ -122,10 +122,10 @@ int collection_wait_run(const struct collection_invocation *invocation)
 	int status;
 
 	check(invocation);
-	remote = collection_find(invocation, (struct remote_wanted){.waits = true, .stays = true}, &awaited.shape);
+	remote = collection_find(invocation, (struct remote_wanted){.waits = true, .is_persistent = true}, &awaited.shape);
 	if (invocation->settings->members > 0)
 		return remote_free(remote,
-			status_await(&(struct status_awaited){.members = invocation->settings->members}, remote));
+			status_await(&(struct status_condition){.members = invocation->settings->members}, remote));
 	status = read_operands(&awaited);
 	if (status == EXIT_YES) {
 		/* Only an outcome reports the end of a taken job. An older member sends no outcomes, so poll it. */
@@ -135,7 +135,7 @@ int collection_wait_run(const struct collection_invocation *invocation)
 		remote_follow(remote, is_queue && !polls ? FOLLOW_ALL_CHANGES : FOLLOW_CHANGES, 0,
 			invocation->kind == COLLECTION_VEC ? bytes_of(NULL, 0) : buffer_bytes(&awaited.key));
 		do
-			status = ask(remote, &awaited, changed_at);
+			status = query_condition(remote, &awaited, changed_at);
 		while (status == EXIT_NO && await_change(remote, polls, &changed_at));
 	}
 	status = remote_free(remote, status);

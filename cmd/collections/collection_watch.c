@@ -21,40 +21,40 @@
 
 /* An entry of the initial content. Nothing is printed until all pages are known to have the same version. */
 struct item {
-	struct list place;
+	struct list link;
 	struct buffer change;
 };
 
-struct watching {
+struct watcher {
 	const struct collection_invocation *invocation;
 	struct remote *remote;
 	struct collection_shape shape;
 	enum follow_what follows;
-	struct buffer filter;            /* in stored form; empty: everything */
-	bool exact;		      /* the filter is a whole key, not a prefix */
+	struct buffer filter;   /* in stored form; empty: everything */
+	bool exact;             /* the filter is a whole key, not a prefix */
 	struct collection_events *events;
 	struct list entries;
-	bool is_single;                  /* one key, or a cell or once */
-	bool knows;		      /* `last` is what the reader last received */
-	struct buffer last;              /* the change that set the single value; empty: no value */
+	bool is_single;         /* one key, or a cell or once */
+	bool has_last;          /* `last` is what the reader last received */
+	struct buffer last;     /* the change that set the single value; empty: no value */
 };
 
-static void drop_entries(struct watching *watching)
+static void drop_entries(struct watcher *watcher)
 {
-	LIST_EACH_SAFE (place, after, &watching->entries) {
-		struct item *item = LIST_OF(place, struct item, place);
+	LIST_EACH_SAFE (link, after, &watcher->entries) {
+		struct item *item = LIST_OF(link, struct item, link);
 
-		list_remove(place);
+		list_remove(link);
 		buffer_fini(&item->change);
 		memory_free(item);
 	}
 }
 
-static bool is_wanted(const struct watching *watching, struct bytes key)
+static bool is_wanted(const struct watcher *watcher, struct bytes key)
 {
-	struct bytes filter = buffer_bytes(&watching->filter);
+	struct bytes filter = buffer_bytes(&watcher->filter);
 
-	if (watching->exact)
+	if (watcher->exact)
 		return bytes_equal(key, filter);
 	return key.size >= filter.size && bytes_equal(bytes_of(key.data, filter.size), filter);
 }
@@ -63,8 +63,8 @@ static bool is_wanted(const struct watching *watching, struct bytes key)
 
 static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
 {
-	struct watching *watching = self;
-	enum collection_kind kind = watching->shape.kind;
+	struct watcher *watcher = self;
+	enum collection_kind kind = watcher->shape.kind;
 	uint8_t stored[TYPE_NUMBER_SIZE];
 	struct change change = {.op = kind == COLLECTION_VEC ? CHANGE_INSERT : CHANGE_PUT,
 		.has_key = kind == COLLECTION_VEC || collection_has(kind, PART_KEY),
@@ -75,7 +75,7 @@ static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
 		.priority = part[PART_PRIORITY]};
 	struct item *item;
 
-	if (collection_has(kind, PART_KEY) && !is_wanted(watching, part[PART_KEY]))
+	if (collection_has(kind, PART_KEY) && !is_wanted(watcher, part[PART_KEY]))
 		return;
 	if (kind == COLLECTION_VEC) {
 		type_put_u64(index, stored);
@@ -84,176 +84,176 @@ static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
 	item = memory_new(sizeof *item);
 	*item = (struct item){0};
 	change_put(&item->change, &change);
-	list_append(&watching->entries, &item->place);
+	list_append(&watcher->entries, &item->link);
 }
 
 /* Reads the whole content, and retries until all pages have the same version. Returns the exit status. */
-static int read_content(struct watching *watching, uint64_t *version)
+static int read_content(struct watcher *watcher, uint64_t *version)
 {
 	int status;
 
 	for (int tries = 0; tries < TRIES_MAX; tries++) {
-		struct collection_pages pages = {.shape = &watching->shape,
-			.prefix = buffer_bytes(&watching->filter),
+		struct collection_pages pages = {.shape = &watcher->shape,
+			.prefix = buffer_bytes(&watcher->filter),
 			.entry = on_entry,
-			.self = watching};
+			.self = watcher};
 
-		while ((status = collection_read_page(watching->remote, watching->invocation->settings, &pages)) == EXIT_YES &&
+		while ((status = collection_read_page(watcher->remote, watcher->invocation->settings, &pages)) == EXIT_YES &&
 			pages.first == pages.last)
 			;
 		*version = pages.last;
 		pages_fini(&pages);
 		if (status != EXIT_YES)
 			return status == EXIT_NO ? EXIT_YES : status;
-		drop_entries(watching);
+		drop_entries(watcher);
 	}
-	report("busy", NULL, "%s '%s' changes faster than it can be read", collection_kind_name(watching->shape.kind),
-		watching->invocation->store);
+	report("busy", NULL, "%s '%s' changes faster than it can be read", collection_kind_name(watcher->shape.kind),
+		watcher->invocation->store);
 	return EXIT_TEMPORARY;
 }
 
 /* Returns the exit status. */
-static int read_version(struct watching *watching, uint64_t *version)
+static int read_version(struct watcher *watcher, uint64_t *version)
 {
-	struct client_request barrier = collection_query(watching->invocation->settings, bytes_of(NULL, 0));
+	struct client_request barrier = collection_query(watcher->invocation->settings, bytes_of(NULL, 0));
 	struct client_fact answer;
-	enum error error = remote_ask(watching->remote, &barrier, &answer);
+	enum error error = remote_ask(watcher->remote, &barrier, &answer);
 
 	if (error != OK)
-		return remote_outcome(watching->remote, error);
+		return remote_outcome(watcher->remote, error);
 	*version = answer.position;
 	return EXIT_YES;
 }
 
 /* Returns the change to print for a single value: a put, a removal, or nothing. */
-static struct bytes news_of_single(struct watching *watching, bool is_first, struct buffer *end)
+static struct bytes single_change(struct watcher *watcher, bool is_first, struct buffer *end)
 {
 	struct bytes now = bytes_of(NULL, 0);
-	bool was_there = watching->last.size > 0 || (!watching->knows && !is_first), is_same;
+	bool was_there = watcher->last.size > 0 || (!watcher->has_last && !is_first), is_same;
 
-	LIST_EACH (place, &watching->entries)
-		now = buffer_bytes(&LIST_OF(place, struct item, place)->change);
-	is_same = watching->knows && bytes_equal(now, buffer_bytes(&watching->last));
-	watching->knows = true;
-	buffer_clear(&watching->last);
-	buffer_append(&watching->last, now);
-	if (is_same || (is_first && !watching->invocation->settings->initial))
+	LIST_EACH (link, &watcher->entries)
+		now = buffer_bytes(&LIST_OF(link, struct item, link)->change);
+	is_same = watcher->has_last && bytes_equal(now, buffer_bytes(&watcher->last));
+	watcher->has_last = true;
+	buffer_clear(&watcher->last);
+	buffer_append(&watcher->last, now);
+	if (is_same || (is_first && !watcher->invocation->settings->initial))
 		return bytes_of(NULL, 0);
 	if (now.size > 0 || !was_there)
 		return now;
 	change_put(end,
 		&(struct change){.op = CHANGE_REMOVE,
-			.has_key = collection_has(watching->shape.kind, PART_KEY),
-			.key = buffer_bytes(&watching->filter)});
+			.has_key = collection_has(watcher->shape.kind, PART_KEY),
+			.key = buffer_bytes(&watcher->filter)});
 	return buffer_bytes(end);
 }
 
 /* Queues the content if it is wanted, and follows later changes. is_first: not after a reset. Returns the exit status. */
-static int begin(struct watching *watching, bool is_first)
+static int begin(struct watcher *watcher, bool is_first)
 {
-	bool reads = watching->invocation->settings->initial || watching->is_single;
+	bool reads = watcher->invocation->settings->initial || watcher->is_single;
 	struct buffer end = {0};
 	uint64_t version = 0;
-	int status = reads ? read_content(watching, &version) : read_version(watching, &version);
+	int status = reads ? read_content(watcher, &version) : read_version(watcher, &version);
 
-	if (status == EXIT_YES && watching->is_single) {
-		struct bytes news = news_of_single(watching, is_first, &end);
+	if (status == EXIT_YES && watcher->is_single) {
+		struct bytes change = single_change(watcher, is_first, &end);
 
-		if (news.size > 0 && events_add(watching->events, version, news) != OK)
+		if (change.size > 0 && events_add(watcher->events, version, change) != OK)
 			status = remote_malformed();
 	} else {
-		LIST_EACH (place, &watching->entries)
+		LIST_EACH (link, &watcher->entries)
 			if (status == EXIT_YES &&
-				events_add(watching->events, version,
-					buffer_bytes(&LIST_OF(place, struct item, place)->change)) != OK)
+				events_add(watcher->events, version, buffer_bytes(&LIST_OF(link, struct item, link)->change)) !=
+					OK)
 				status = remote_malformed();
 	}
 	buffer_fini(&end);
-	drop_entries(watching);
+	drop_entries(watcher);
 	if (status == EXIT_YES)
-		remote_follow(watching->remote, watching->follows, version + 1, buffer_bytes(&watching->filter));
+		remote_follow(watcher->remote, watcher->follows, version + 1, buffer_bytes(&watcher->filter));
 	return status;
 }
 
 /* ---- changes ---- */
 
 /* Returns the exit status. */
-static int hear_change(struct watching *watching, const struct client_fact *fact)
+static int on_change(struct watcher *watcher, const struct client_fact *fact)
 {
 	struct change change;
 
 	if (change_decode(fact->bytes, &change) != OK)
 		return remote_malformed();
-	if (change.has_key && !is_wanted(watching, change.key) && watching->shape.kind != COLLECTION_VEC)
+	if (change.has_key && !is_wanted(watcher, change.key) && watcher->shape.kind != COLLECTION_VEC)
 		return EXIT_YES;
 	if (!change_is_outcome(change.op)) {
-		watching->knows = change.op == CHANGE_PUT || change.op == CHANGE_REMOVE || change.op == CHANGE_CLEAR;
-		buffer_clear(&watching->last);
+		watcher->has_last = change.op == CHANGE_PUT || change.op == CHANGE_REMOVE || change.op == CHANGE_CLEAR;
+		buffer_clear(&watcher->last);
 	}
-	if (watching->is_single && change.op == CHANGE_PUT)
-		buffer_append(&watching->last, fact->bytes);
-	return events_add(watching->events, fact->position, fact->bytes) == OK ? EXIT_YES : remote_malformed();
+	if (watcher->is_single && change.op == CHANGE_PUT)
+		buffer_append(&watcher->last, fact->bytes);
+	return events_add(watcher->events, fact->position, fact->bytes) == OK ? EXIT_YES : remote_malformed();
 }
 
 /* Returns the exit status. */
-static int hear(struct watching *watching, const struct client_fact *fact)
+static int on_fact(struct watcher *watcher, const struct client_fact *fact)
 {
 	enum error error;
 
 	if (fact->kind == CLIENT_RESULT)
-		return remote_outcome(watching->remote, fact->reason);
+		return remote_outcome(watcher->remote, fact->reason);
 	if (fact->kind != CLIENT_EVENT)
 		return EXIT_YES;
 	if (fact->event == EVENT_CHANGE)
-		return hear_change(watching, fact);
-	if (!watching->is_single) {
-		error = events_add(watching->events, fact->position, bytes_of(NULL, 0));
+		return on_change(watcher, fact);
+	if (!watcher->is_single) {
+		error = events_add(watcher->events, fact->position, bytes_of(NULL, 0));
 		ASSERT(error == OK); /* a reset is always valid */
-		if (!watching->invocation->settings->initial)
+		if (!watcher->invocation->settings->initial)
 			return EXIT_YES;
 	}
-	remote_unfollow(watching->remote);
-	return begin(watching, false);
+	remote_unfollow(watcher->remote);
+	return begin(watcher, false);
 }
 
 /* Applies backpressure: while too much output is queued, nothing is read from the member. Returns the exit status. */
-static int watch(struct watching *watching)
+static int watch(struct watcher *watcher)
 {
 	struct client_fact fact;
-	bool takes;
-	int status = EXIT_YES, told;
+	bool has_room;
+	int status = EXIT_YES, exit_status;
 
 	do {
-		while (status == EXIT_YES && events_bytes(watching->events) < EVENTS_BYTES_MAX &&
-			remote_take(watching->remote, &fact))
-			status = hear(watching, &fact);
+		while (status == EXIT_YES && events_bytes(watcher->events) < EVENTS_BYTES_MAX &&
+			remote_take(watcher->remote, &fact))
+			status = on_fact(watcher, &fact);
 		if (status != EXIT_YES)
 			return status;
-		if (!events_tell(watching->events, &told))
-			return told;
-		takes = events_bytes(watching->events) < EVENTS_BYTES_MAX;
-	} while (remote_wait(watching->remote, takes, events_due(watching->events)));
-	return remote_outcome(watching->remote, ERROR_CANCELLED);
+		if (!events_tell(watcher->events, &exit_status))
+			return exit_status;
+		has_room = events_bytes(watcher->events) < EVENTS_BYTES_MAX;
+	} while (remote_wait(watcher->remote, has_room, events_due(watcher->events)));
+	return remote_outcome(watcher->remote, ERROR_CANCELLED);
 }
 
 /* ---- the command line ---- */
 
 /* Reads KEY or --prefix, in stored form. Returns the exit status. */
-static int read_filter(struct watching *watching)
+static int read_filter(struct watcher *watcher)
 {
-	const struct collection_invocation *invocation = watching->invocation;
+	const struct collection_invocation *invocation = watcher->invocation;
 	const char *key = invocation->count > 0 ? invocation->operand[0] : NULL, *prefix = invocation->settings->prefix;
-	enum type type = watching->shape.type[PART_KEY];
+	enum type type = watcher->shape.type[PART_KEY];
 
-	watching->exact = key != NULL;
+	watcher->exact = key != NULL;
 	if (prefix)
-		buffer_append(&watching->filter, bytes_of_text(prefix));
-	if (key && values_parse_part(PART_KEY, type, bytes_of_text(key), &watching->filter) != OK)
+		buffer_append(&watcher->filter, bytes_of_text(prefix));
+	if (key && values_parse_part(PART_KEY, type, bytes_of_text(key), &watcher->filter) != OK)
 		return collection_refuse(key, type);
 	return EXIT_YES;
 }
 
-static uint64_t first_wanted(const char *from)
+static uint64_t parse_version(const char *from)
 {
 	struct buffer stored = {0};
 	uint64_t version;
@@ -286,37 +286,36 @@ static void check(const struct collection_invocation *invocation)
 int collection_watch_run(const struct collection_invocation *invocation)
 {
 	const struct collection_settings *settings = invocation->settings;
-	struct watching watching = {.invocation = invocation,
+	struct watcher watcher = {.invocation = invocation,
 		.follows = settings->outcomes ? FOLLOW_ALL_CHANGES : FOLLOW_CHANGES};
-	uint64_t from = settings->from ? first_wanted(settings->from) : 0;
+	uint64_t from = settings->from ? parse_version(settings->from) : 0;
 	int status;
 
 	check(invocation);
-	list_init(&watching.entries);
-	watching.remote = collection_find(invocation, (struct remote_wanted){.stays = true}, &watching.shape);
-	if (settings->outcomes && !remote_understands(watching.remote, SKILL_JOBS))
-		return remote_free(watching.remote, EXIT_PROTOCOL);
-	watching.events = events_new(&(struct collection_events_options){.runtime = remote_runtime(watching.remote),
-		.shape = watching.shape,
+	list_init(&watcher.entries);
+	watcher.remote = collection_find(invocation, (struct remote_wanted){.is_persistent = true}, &watcher.shape);
+	if (settings->outcomes && !remote_check_capability(watcher.remote, SKILL_JOBS))
+		return remote_free(watcher.remote, EXIT_PROTOCOL);
+	watcher.events = events_new(&(struct collection_events_options){.runtime = remote_runtime(watcher.remote),
+		.shape = watcher.shape,
 		.form = {collection_verb_options(settings).form, settings->columns},
 		.command = invocation->command,
 		.retries = settings->retries,
 		.settle = settings->settle,
 		.most = settings->count});
-	watching.is_single = invocation->count > 0 || invocation->kind == COLLECTION_CELL ||
-		invocation->kind == COLLECTION_ONCE;
-	status = read_filter(&watching);
+	watcher.is_single = invocation->count > 0 || invocation->kind == COLLECTION_CELL || invocation->kind == COLLECTION_ONCE;
+	status = read_filter(&watcher);
 	if (status == EXIT_YES && settings->from)
-		remote_follow(watching.remote, watching.follows, from > 0 ? from : 1, buffer_bytes(&watching.filter));
+		remote_follow(watcher.remote, watcher.follows, from > 0 ? from : 1, buffer_bytes(&watcher.filter));
 	else if (status == EXIT_YES)
-		status = begin(&watching, true);
+		status = begin(&watcher, true);
 	if (status == EXIT_YES) {
-		session_ready(remote_session(watching.remote));
-		status = watch(&watching);
+		session_ready(remote_session(watcher.remote));
+		status = watch(&watcher);
 	}
-	events_free(watching.events);
-	status = remote_free(watching.remote, status);
-	buffer_fini(&watching.filter);
-	buffer_fini(&watching.last);
+	events_free(watcher.events);
+	status = remote_free(watcher.remote, status);
+	buffer_fini(&watcher.filter);
+	buffer_fini(&watcher.last);
 	return status;
 }

@@ -10,63 +10,63 @@
 #include "cmd/io/command.h"
 #include "cmd/lease/guardian.h"
 
-struct held_entry {
+struct leased_entry {
 	const struct collection_invocation *invocation;
 	struct collection_shape shape;
-	struct lease lease;
-	struct buffer value;             /* in stored form */
-	int signal;        /* received, and not yet passed on to CMD */
+	struct lease_renewer renewer;
+	struct buffer value;   /* in stored form */
+	int signal;            /* received, and not yet passed on to CMD */
 	int died_of;
 };
 
-static void encode_put(const struct held_entry *entry, bool returns, struct buffer *command)
+static void encode_put(const struct leased_entry *entry, bool is_reacquire, struct buffer *command)
 {
-	const struct lease *lease = &entry->lease;
+	const struct lease_renewer *renewer = &entry->renewer;
 
-	hold_put(command,
-		&(struct hold_put){buffer_bytes(&lease->key), buffer_bytes(&entry->value), lease->holder,
-			bytes_of_text(lease->host), returns});
+	lease_put(command,
+		&(struct lease_put){buffer_bytes(&renewer->key), buffer_bytes(&entry->value), renewer->holder,
+			bytes_of_text(renewer->host), is_reacquire});
 }
 
-static void renew(struct held_entry *entry)
+static void renew(struct leased_entry *entry)
 {
-	struct lease *lease = &entry->lease;
-	enum holder_wish wish = holder_next(&lease->timing, guardian_clock());
-	bool may_share = entry->shape.kind == COLLECTION_SET && !lease->fallback.is_active &&
-		remote_has_capabilities(lease->remote, SKILL_JOBS);
+	struct lease_renewer *renewer = &entry->renewer;
+	enum lease_client_action action = lease_client_next(&renewer->timing, guardian_clock());
+	bool may_share = entry->shape.kind == COLLECTION_SET && !renewer->fallback.is_active &&
+		remote_has_capabilities(renewer->remote, SKILL_JOBS);
 	struct buffer command = {0};
 
-	if (wish == HOLDER_WAITS)
+	if (action == LEASE_CLIENT_WAIT)
 		return;
-	if (wish == HOLDER_RENEWS)
-		hold_renew(&command, buffer_bytes(&lease->key), &lease->holder);
+	if (action == LEASE_CLIENT_RENEW)
+		lease_renew(&command, buffer_bytes(&renewer->key), &renewer->holder);
 	else if (may_share)
-		hold_join(&command, buffer_bytes(&lease->key), &lease->holder, true);
+		lease_join(&command, buffer_bytes(&renewer->key), &renewer->holder, true);
 	else
 		encode_put(entry, true, &command);
-	lease_send(lease, &command);
+	lease_renewer_send(renewer, &command);
 }
 
 /* Returns the exit status of CMD, or 125 to 127 if it could not be started. */
-static int run_command(struct held_entry *entry)
+static int run_command(struct leased_entry *entry)
 {
-	struct remote *remote = entry->lease.remote;
+	struct remote *remote = entry->renewer.remote;
 	struct child *child;
 	int status = EXIT_WRAPPER;
 
 	remote_deadline(remote, MSEC_NEVER);
-	remote_repeats(remote, true);      /* all further commands are idempotent */
-	remote_heed(remote, &entry->signal);
+	remote_set_idempotent(remote, true);      /* all further commands are idempotent */
+	remote_capture_signals(remote, &entry->signal);
 	child = command_start(remote_runtime(remote), entry->invocation->command, NULL, &status);
 	while (child && !child_has_ended(child, &status)) {
-		lease_receive(&entry->lease);
+		lease_renewer_receive(&entry->renewer);
 		if (entry->signal != 0) {
 			entry->died_of = entry->signal;
 			child_signal(child, entry->signal);
 			entry->signal = 0;
 		}
 		renew(entry);
-		lease_wait(&entry->lease);
+		lease_renewer_wait(&entry->renewer);
 	}
 	child_free(child);
 	remote_deadline(remote, msec_after(remote_now(remote), entry->invocation->settings->common.timeout));
@@ -74,12 +74,12 @@ static int run_command(struct held_entry *entry)
 }
 
 /* Returns the exit status. */
-static int read_operands(struct held_entry *entry)
+static int read_operands(struct leased_entry *entry)
 {
 	char *const *operand = entry->invocation->operand;
 	const enum type *type = entry->shape.type;
 
-	if (values_parse_part(PART_KEY, type[PART_KEY], bytes_of_text(operand[0]), &entry->lease.key) != OK)
+	if (values_parse_part(PART_KEY, type[PART_KEY], bytes_of_text(operand[0]), &entry->renewer.key) != OK)
 		return collection_refuse(operand[0], type[PART_KEY]);
 	if (entry->invocation->count > 1 && values_parse(type[PART_VALUE], bytes_of_text(operand[1]), &entry->value) != OK)
 		return collection_refuse(operand[1], type[PART_VALUE]);
@@ -87,36 +87,36 @@ static int read_operands(struct held_entry *entry)
 }
 
 /* Returns the exit status. */
-static int acquire(struct held_entry *entry)
+static int acquire(struct leased_entry *entry)
 {
-	struct lease *lease = &entry->lease;
+	struct lease_renewer *renewer = &entry->renewer;
 	struct buffer join = {0}, put = {0};
-	struct lease_answer answer;
+	struct lease_renewer_answer answer;
 	int status;
 
-	if (!remote_understands(lease->remote, SKILL_HOLDING))
+	if (!remote_check_capability(renewer->remote, SKILL_HOLDING))
 		return EXIT_PROTOCOL;
-	lease_begin(lease, false);
+	lease_renewer_begin(renewer, false);
 	encode_put(entry, false, &put);
 	if (entry->shape.kind == COLLECTION_SET) {
-		hold_join(&join, buffer_bytes(&lease->key), &lease->holder, false);
-		status = lease_propose_either(lease, &join, &put, &answer);
+		lease_join(&join, buffer_bytes(&renewer->key), &renewer->holder, false);
+		status = lease_renewer_propose_either(renewer, &join, &put, &answer);
 	} else {
-		status = lease_propose(lease, &put, &answer);
+		status = lease_renewer_propose(renewer, &put, &answer);
 	}
 	if (status != EXIT_YES || answer.result.outcome == OUTCOME_DONE)
 		return status;
 	if (answer.result.outcome == OUTCOME_FULL)
-		report("refused", NULL, "the key already has the maximum of %d --while holders", HOLD_SHARED_MAX);
+		report("refused", NULL, "the key already has the maximum of %d --while holders", LEASE_SHARED_MAX);
 	else
 		report("refused", NULL, "the entry was refused: %s", outcome_name(answer.result.outcome));
 	return EXIT_DATA;
 }
 
-static int hold_while_running(struct held_entry *entry)
+static int hold_while_running(struct leased_entry *entry)
 {
 	struct buffer command = {0};
-	struct lease_answer answer;
+	struct lease_renewer_answer answer;
 	int status = read_operands(entry);
 
 	if (status == EXIT_YES)
@@ -124,24 +124,25 @@ static int hold_while_running(struct held_entry *entry)
 	if (status != EXIT_YES)
 		return status;
 	status = run_command(entry);
-	hold_end(&command, buffer_bytes(&entry->lease.key), &entry->lease.holder);
-	if (lease_propose(&entry->lease, &command, &answer) != EXIT_YES)
-		warn("cannot remove the entry; its lease expires %d s after the last renewal", HOLD_SPAN / 1000);
+	lease_end(&command, buffer_bytes(&entry->renewer.key), &entry->renewer.holder);
+	if (lease_renewer_propose(&entry->renewer, &command, &answer) != EXIT_YES)
+		warn("cannot remove the entry; its lease expires %d s after the last renewal", LEASE_DURATION / 1000);
 	return status;
 }
 
 int collection_while_run(const struct collection_invocation *invocation)
 {
-	struct held_entry entry = {.invocation = invocation};
+	struct leased_entry entry = {.invocation = invocation};
 	int wanted = invocation->kind == COLLECTION_MAP ? 2 : 1, status;
 	struct remote *remote;
 
 	if (!invocation->command || invocation->count != wanted)
 		usage_error("%s --while takes STORE KEY%s -- CMD", invocation->verb, wanted == 2 ? " VALUE" : "");
-	remote = collection_find(invocation, (struct remote_wanted){.writes = true, .stays = true}, &entry.shape);
-	lease_init(&entry.lease, remote, "if several processes hold this key, it is removed when the newest one ends");
+	remote = collection_find(invocation, (struct remote_wanted){.writes = true, .is_persistent = true}, &entry.shape);
+	lease_renewer_init(&entry.renewer, remote,
+		"if several processes hold this key, it is removed when the newest one ends");
 	status = remote_free(remote, hold_while_running(&entry));
-	lease_fini(&entry.lease);
+	lease_renewer_fini(&entry.renewer);
 	buffer_fini(&entry.value);
 	if (entry.died_of != 0)
 		runtime_die_of(entry.died_of);

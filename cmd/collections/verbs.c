@@ -323,13 +323,13 @@ static void encode_for(const struct verb_call *call, struct buffer *out)
 
 	if (call->verb->other == swap) {
 		swap(call, &command);
-		hold_with_lifetime(out, (uint64_t)call->options->ttl, buffer_bytes(&command));
+		lease_with_lifetime(out, (uint64_t)call->options->ttl, buffer_bytes(&command));
 		buffer_fini(&command);
 		return;
 	}
 	if (call->verb->repeats)
 		(void)sequence_next(&many, &key);
-	hold_put_for(out, key, buffer_bytes(&call->part[PART_VALUE]), (uint64_t)call->options->ttl);
+	lease_put_ttl(out, key, buffer_bytes(&call->part[PART_VALUE]), (uint64_t)call->options->ttl);
 }
 
 static void encode(const struct verb_call *call, struct buffer *out)

@@ -12,14 +12,14 @@
 #include "cmd/options/options.h"
 
 #define VARIABLES_MAX 8
-#define GATHERED_MAX (1u << 20)   /* bytes of input at which a burst accepts no more events */
-#define PATIENCE 10               /* CMD runs after at most this many times --settle, even if the burst continues */
-#define RETRY_FIRST 250           /* msec; first backoff, doubled after each failure */
-#define RETRY_LAST 30000          /* msec; longest backoff */
-#define STOP_WITHIN 1000          /* msec that CMD gets to exit when the program exits */
+#define PENDING_MAX (1u << 20)   /* bytes of input at which a burst accepts no more events */
+#define SETTLE_ROUNDS_MAX 10     /* CMD runs after at most this many times --settle, even if the burst continues */
+#define BACKOFF_MIN 250          /* msec; first backoff, doubled after each failure */
+#define BACKOFF_MAX 30000        /* msec; longest backoff */
+#define STOP_WITHIN 1000         /* msec that CMD gets to exit when the program exits */
 
 /* The events for one run of CMD. */
-struct news {
+struct hook_run {
 	uint64_t events;             /* 0: none */
 	struct buffer input;
 	char *value[VARIABLES_MAX];  /* parallel to options.variables; NULL: not set */
@@ -27,22 +27,22 @@ struct news {
 
 struct hook {
 	struct hook_options options;
-	struct news gathered;        /* for the next run */
-	msec first_at, last_at;      /* when the first and the last pending event were added */
-	struct news told;            /* for the CMD that is running or will be retried */
-	struct child *child;         /* NULL: not running */
-	uint64_t tries;              /* retries so far for the current events */
-	msec again_at;               /* when the next retry is due */
+	struct hook_run pending;   /* for the next run */
+	msec first_at, last_at;    /* when the first and the last pending event were added */
+	struct hook_run current;   /* for the CMD that is running or will be retried */
+	struct child *child;       /* NULL: not running */
+	uint64_t tries;            /* retries so far for the current events */
+	msec retry_at;             /* when the next retry is due */
 	bool is_stopped;
 	int failure;
 };
 
-static void forget(struct news *news)
+static void clear_run(struct hook_run *hook_run)
 {
-	buffer_fini(&news->input);
+	buffer_fini(&hook_run->input);
 	for (size_t i = 0; i < VARIABLES_MAX; i++)
-		memory_free(news->value[i]);
-	*news = (struct news){.events = 0};
+		memory_free(hook_run->value[i]);
+	*hook_run = (struct hook_run){.events = 0};
 }
 
 void hook_check(char *const *argv, uint64_t retries, msec settle)
@@ -75,32 +75,32 @@ void hook_free(struct hook *hook)
 		child_stop(hook->child, STOP_WITHIN);
 		child_free(hook->child);
 	}
-	forget(&hook->gathered);
-	forget(&hook->told);
+	clear_run(&hook->pending);
+	clear_run(&hook->current);
 	memory_free(hook);
 }
 
 bool hook_has_room(const struct hook *hook)
 {
 	if (hook->options.settle > 0)
-		return hook->gathered.input.size < GATHERED_MAX;
+		return hook->pending.input.size < PENDING_MAX;
 	return hook_is_idle(hook);
 }
 
 void hook_add(struct hook *hook, msec now, struct bytes input)
 {
-	struct news *news = &hook->gathered;
+	struct hook_run *hook_run = &hook->pending;
 
 	ASSERT(hook_has_room(hook));
-	if (news->events++ == 0)
+	if (hook_run->events++ == 0)
 		hook->first_at = now;
 	hook->last_at = now;
-	buffer_append(&news->input, input);
+	buffer_append(&hook_run->input, input);
 	for (size_t i = 0; hook->options.variables[i]; i++) {
 		const char *value = getenv(hook->options.variables[i]);
 
-		memory_free(news->value[i]);
-		news->value[i] = value ? memory_copy_text(value) : NULL;
+		memory_free(hook_run->value[i]);
+		hook_run->value[i] = value ? memory_copy_text(value) : NULL;
 	}
 }
 
@@ -109,39 +109,39 @@ static void set_variables(const struct hook *hook)
 	char events[24];
 
 	for (size_t i = 0; hook->options.variables[i]; i++) {
-		if (hook->told.value[i])
-			setenv(hook->options.variables[i], hook->told.value[i], 1);
+		if (hook->current.value[i])
+			setenv(hook->options.variables[i], hook->current.value[i], 1);
 		else
 			unsetenv(hook->options.variables[i]);
 	}
-	snprintf(events, sizeof events, "%llu", (unsigned long long)hook->told.events);
+	snprintf(events, sizeof events, "%llu", (unsigned long long)hook->current.events);
 	setenv("MOSAIK_EVENTS", events, 1);
 }
 
-static msec pause_after(uint64_t tries)
+static msec backoff_after(uint64_t tries)
 {
-	msec pause = RETRY_FIRST;
+	msec pause = BACKOFF_MIN;
 
-	while (--tries > 0 && pause < RETRY_LAST)
+	while (--tries > 0 && pause < BACKOFF_MAX)
 		pause *= 2;
-	return pause < RETRY_LAST ? pause : RETRY_LAST;
+	return pause < BACKOFF_MAX ? pause : BACKOFF_MAX;
 }
 
 /* Schedules a retry if any is left. Returns false if --retry is exhausted. */
-static bool failed(struct hook *hook, msec now, int status)
+static bool on_failure(struct hook *hook, msec now, int status)
 {
 	const char *name = hook->options.argv[0];
 	uint64_t retries = hook->options.retries;
 
 	if (retries != HOOK_RETRY_NEVER && hook->tries < retries) {
-		hook->again_at = now + pause_after(++hook->tries);
+		hook->retry_at = now + backoff_after(++hook->tries);
 		warn("'%s' exited with status %d; retrying (%llu of %llu)", name, status, (unsigned long long)hook->tries,
 			(unsigned long long)retries);
 		return true;
 	}
 	warn("'%s' exited with status %d", name, status);
 	hook->failure = status;
-	forget(&hook->told);
+	clear_run(&hook->current);
 	return retries == HOOK_RETRY_NEVER;
 }
 
@@ -154,27 +154,27 @@ static bool reap(struct hook *hook, msec now, int *status)
 		return true;
 	child_free(hook->child);
 	hook->child = NULL;
-	if (ended != 0 && !hook->is_stopped && !failed(hook, now, ended)) {
+	if (ended != 0 && !hook->is_stopped && !on_failure(hook, now, ended)) {
 		*status = ended;
 		return false;
 	}
 	if (ended == 0 || hook->is_stopped)
-		forget(&hook->told);
+		clear_run(&hook->current);
 	return true;
 }
 
-static msec gathered_until(const struct hook *hook)
+static msec settled_at(const struct hook *hook)
 {
-	return msec_min(hook->last_at + hook->options.settle, hook->first_at + PATIENCE * hook->options.settle);
+	return msec_min(hook->last_at + hook->options.settle, hook->first_at + SETTLE_ROUNDS_MAX * hook->options.settle);
 }
 
 msec hook_due(const struct hook *hook)
 {
 	if (hook->child || hook->is_stopped)
 		return MSEC_NEVER;
-	if (hook->told.events > 0)
-		return hook->again_at;
-	return hook->gathered.events > 0 ? gathered_until(hook) : MSEC_NEVER;
+	if (hook->current.events > 0)
+		return hook->retry_at;
+	return hook->pending.events > 0 ? settled_at(hook) : MSEC_NEVER;
 }
 
 bool hook_turn(struct hook *hook, msec now, int *status)
@@ -185,20 +185,20 @@ bool hook_turn(struct hook *hook, msec now, int *status)
 		return false;
 	if (now < hook_due(hook))
 		return true;
-	if (hook->told.events == 0) {
-		hook->told = hook->gathered;
-		hook->gathered = (struct news){.events = 0};
+	if (hook->current.events == 0) {
+		hook->current = hook->pending;
+		hook->pending = (struct hook_run){.events = 0};
 		hook->tries = 0;
 	}
 	set_variables(hook);
-	input = buffer_bytes(&hook->told.input);
+	input = buffer_bytes(&hook->current.input);
 	hook->child = command_start(hook->options.runtime, hook->options.argv, &input, status);
 	return hook->child != NULL;
 }
 
 bool hook_is_idle(const struct hook *hook)
 {
-	return hook->told.events == 0 && hook->gathered.events == 0;
+	return hook->current.events == 0 && hook->pending.events == 0;
 }
 
 void hook_stop(struct hook *hook, int signal_number)

@@ -19,9 +19,9 @@ struct hook;
 struct hook_options {
 	struct runtime *runtime;
 	char *const *argv;
-	const char *const *variables;    /* NULL-terminated names of the environment variables that describe an event */
-	uint64_t retries;                /* HOOK_RETRY_NEVER: a failure of CMD only causes a warning */
-	msec settle;                     /* debounce interval; 0: one run for each event */
+	const char *const *variables;   /* NULL-terminated names of the environment variables that describe an event */
+	uint64_t retries;               /* HOOK_RETRY_NEVER: a failure of CMD only causes a warning */
+	msec settle;                    /* debounce interval; 0: one run for each event */
 };
 
 /* Exits the process if --retry or --settle is invalid, or is given without a CMD. argv: NULL if there is no CMD. */

@@ -32,9 +32,9 @@
 #include "os/stdio.h"
 #include "os/terminal.h"
 
-#define DEAD_WITHIN 10000 /* msec after SIGKILL; any process still in the group by then is an unreaped zombie */
-#define KILL_AGAIN 50 /* msec between SIGKILLs for descendants that have left the group */
-#define OURS_MAX 1024    /* the descriptors that this program opens have low numbers */
+#define DEAD_WITHIN 10000   /* msec after SIGKILL; any process still in the group by then is an unreaped zombie */
+#define KILL_INTERVAL 50    /* msec between SIGKILLs for descendants that have left the group */
+#define OWN_FD_MAX 1024     /* the descriptors that this program opens have low numbers */
 
 struct order {
 	msec lease_until;        /* by guardian_clock; 0: unchanged */
@@ -69,23 +69,23 @@ struct guard {
 	const struct guardian_options *options;
 	pid_t command;
 	msec lease_until;
-	msec kill_at;            /* when to send SIGKILL; MSEC_NEVER: not scheduled */
-	msec killed_at;          /* 0: it was not killed */
+	msec kill_at;          /* when to send SIGKILL; MSEC_NEVER: not scheduled */
+	msec killed_at;        /* 0: it was not killed */
 	bool lease_was_over;
-	bool has_ended;          /* the command has exited; other processes of its group may remain */
+	bool has_ended;        /* the command has exited; other processes of its group may remain */
 	bool left_others;
-	bool was_stopped;        /* the caller passed on a signal that asks the command to end */
-	bool awaits_verdict;     /* the command succeeded and its end was reported; the rest of its group still runs */
+	bool was_stopped;      /* the caller passed on a signal that asks the command to end */
+	bool awaits_verdict;   /* the command succeeded and its end was reported; the rest of its group still runs */
 	bool is_spared;
-	bool cannot_end;         /* the command runs as another user */
-	bool is_told;            /* that error was printed */
+	bool cannot_end;       /* the command runs as another user */
+	bool has_warned;       /* that error was printed */
 	bool shares_terminal;
-	int status;              /* of the command, once it has ended */
-	int orders;              /* -1: the caller has closed the pipe */
+	int status;            /* of the command, once it has ended */
+	int orders;            /* -1: the caller has closed the pipe */
 	int reports;
-	int children;            /* a signalfd */
+	int children;          /* a signalfd */
 	int timer;
-	int kill_switch[2];      /* a pipe; see arm_kill_switch */
+	int kill_switch[2];    /* a pipe; see arm_kill_switch */
 };
 
 msec guardian_clock(void)
@@ -114,7 +114,7 @@ static void arm_kill_switch(const struct guard *guard, pid_t group)
 	}
 }
 
-_Noreturn static void become_command(const struct guard *guard, pid_t guardian, bool is_in_front)
+_Noreturn static void exec_command(const struct guard *guard, pid_t guardian, bool is_foreground)
 {
 	const struct guardian_options *options = guard->options;
 	sigset_t none;
@@ -122,7 +122,7 @@ _Noreturn static void become_command(const struct guard *guard, pid_t guardian, 
 
 	setpgid(0, 0);
 	send_report(guard, &(struct report){.event = GUARDIAN_STARTED, .detail = getpid()});
-	if (is_in_front)
+	if (is_foreground)
 		terminal_give(getpid());
 	for (int number = 1; number < NSIG; number++)
 		signal(number, SIG_DFL);
@@ -130,9 +130,9 @@ _Noreturn static void become_command(const struct guard *guard, pid_t guardian, 
 	sigprocmask(SIG_SETMASK, &none, NULL);
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	if (getppid() != guardian)
-		_exit(EXIT_WRAPPER);   /* the guardian died before the death signal was set */
+		_exit(EXIT_WRAPPER);                                 /* the guardian died before the death signal was set */
 	if (options->host_lock && options->host_lock->file >= 0)
-		(void)fcntl(options->host_lock->file, F_SETFD, 0); /* keeps the lock held if the command outlives us */
+		(void)fcntl(options->host_lock->file, F_SETFD, 0);   /* keeps the lock held if the command outlives us */
 	if (options->token)
 		setenv("MOSAIK_LOCK_TOKEN", options->token, 1);
 	execvp(options->argv[0], options->argv);
@@ -142,7 +142,7 @@ _Noreturn static void become_command(const struct guard *guard, pid_t guardian, 
 }
 
 /* A command under sudo runs as another user and cannot be signalled. Report that early, before the lock is released. */
-static bool is_there(struct guard *guard)
+static bool group_exists(struct guard *guard)
 {
 	if (kill(-guard->command, 0) == 0)
 		return true;
@@ -157,20 +157,20 @@ static bool is_there(struct guard *guard)
 /* Signals the command's process group. */
 static void send_signal(struct guard *guard, int number)
 {
-	if (kill(-guard->command, number) == 0 || !is_there(guard) || !guard->cannot_end || guard->is_told)
+	if (kill(-guard->command, number) == 0 || !group_exists(guard) || !guard->cannot_end || guard->has_warned)
 		return;
-	guard->is_told = true;
+	guard->has_warned = true;
 	report("not-ended", NULL, "cannot stop '%s', because it runs as another user: %s", guard->options->argv[0],
 		guard->options->host_lock ? "the lock stays held until it exits"
 					  : "it may still run when its lease has expired");
 }
 
 /* A lock's command may leave descendants outside its group only if it exits under its lease, and not because of a signal. */
-static size_t signal_strays(const struct guard *guard, int number)
+static size_t signal_escaped(const struct guard *guard, int number)
 {
 	bool was_interrupted = guard->lease_was_over || guard->was_stopped || (guard->has_ended && guard->status > 128);
 
-	return was_interrupted || guard->options->may_spare ? strays_signal(guard->command, number) : 0;
+	return was_interrupted || guard->options->may_spare ? descendants_signal(guard->command, number) : 0;
 }
 
 static void end_group(struct guard *guard, msec now)
@@ -180,9 +180,9 @@ static void end_group(struct guard *guard, msec now)
 
 	guard->kill_at = grace == MSEC_NEVER ? MSEC_NEVER : from + grace;
 	send_signal(guard, SIGTERM);
-	(void)signal_strays(guard, SIGTERM);
+	(void)signal_escaped(guard, SIGTERM);
 	(void)kill(-guard->command, SIGCONT);
-	(void)signal_strays(guard, SIGCONT);
+	(void)signal_escaped(guard, SIGCONT);
 }
 
 /* Returns whether the group has been sent SIGTERM. */
@@ -191,7 +191,7 @@ static bool is_ending(const struct guard *guard)
 	return guard->lease_was_over || guard->left_others;
 }
 
-static void lease_is_over(struct guard *guard, msec now)
+static void expire_lease(struct guard *guard, msec now)
 {
 	if (is_ending(guard))
 		return;
@@ -206,7 +206,7 @@ static void kill_group(struct guard *guard, msec now)
 	send_signal(guard, SIGKILL);
 }
 
-static void take_order(struct guard *guard, msec now)
+static void read_order(struct guard *guard, msec now)
 {
 	struct order order;
 	ssize_t size = read(guard->orders, &order, sizeof order);
@@ -215,12 +215,12 @@ static void take_order(struct guard *guard, msec now)
 		return;
 	if (size != (ssize_t)sizeof order) {
 		guard->orders = -1; /* the caller has died, or has freed the guardian */
-		lease_is_over(guard, now);
+		expire_lease(guard, now);
 		return;
 	}
 	if (order.lease_until != 0 && now < guard->lease_until)
 		guard->lease_until = order.lease_until; /* a late renewal does not revive the lease */
-	(void)is_there(guard);
+	(void)group_exists(guard);
 	if (order.signal != 0)
 		send_signal(guard, order.signal);
 	guard->was_stopped |= order.signal == SIGTERM || order.signal == SIGINT || order.signal == SIGHUP;
@@ -253,9 +253,9 @@ static void reap(struct guard *guard)
 }
 
 /* An unreaped zombie still counts as a member of the group, so the wait ends DEAD_WITHIN after SIGKILL. */
-static bool is_group_there(struct guard *guard, msec now)
+static bool must_await_group(struct guard *guard, msec now)
 {
-	if (!is_there(guard) && signal_strays(guard, 0) == 0)
+	if (!group_exists(guard) && signal_escaped(guard, 0) == 0)
 		return false;
 	return guard->cannot_end || guard->killed_at == 0 || now < guard->killed_at + DEAD_WITHIN;
 }
@@ -263,7 +263,7 @@ static bool is_group_there(struct guard *guard, msec now)
 static msec next_step(const struct guard *guard, msec now)
 {
 	if (guard->killed_at != 0)
-		return now < guard->killed_at + DEAD_WITHIN ? now + KILL_AGAIN : MSEC_NEVER;
+		return now < guard->killed_at + DEAD_WITHIN ? now + KILL_INTERVAL : MSEC_NEVER;
 	return is_ending(guard) ? guard->kill_at : guard->lease_until;
 }
 
@@ -279,7 +279,7 @@ static void wait_for_events(struct guard *guard, msec due)
 	(void)timerfd_settime(guard->timer, TFD_TIMER_ABSTIME, &at, NULL);
 	(void)poll(wait, 3, -1);
 	if (wait[0].revents != 0)
-		take_order(guard, guardian_clock());
+		read_order(guard, guardian_clock());
 	if (wait[1].revents != 0)
 		reap(guard);
 }
@@ -301,16 +301,16 @@ static void guard_command(struct guard *guard)
 {
 	msec now = guardian_clock();
 
-	while (!guard->has_ended || (!guard->is_spared && is_group_there(guard, now))) {
+	while (!guard->has_ended || (!guard->is_spared && must_await_group(guard, now))) {
 		if (guard->has_ended && !is_ending(guard) && !guard->awaits_verdict) {
 			handle_leftovers(guard, now);
 		} else if (now >= guard->kill_at) {
 			kill_group(guard, now);
 		} else if (now >= guard->lease_until && !is_ending(guard)) {
-			lease_is_over(guard, now);
+			expire_lease(guard, now);
 		} else {
 			if (guard->killed_at != 0)
-				(void)signal_strays(guard, SIGKILL);
+				(void)signal_escaped(guard, SIGKILL);
 			wait_for_events(guard, next_step(guard, now));
 		}
 		now = guardian_clock();
@@ -318,11 +318,11 @@ static void guard_command(struct guard *guard)
 }
 
 /* Closes the caller's descriptors, so that its port and data directory are free once it dies. Inheritable ones stay open. */
-static void close_ours(int orders, int reports, const struct local_lock *host_lock)
+static void close_own_fds(int orders, int reports, const struct local_lock *host_lock)
 {
-	for (int fd = STDERR_FILENO + 1; fd < OURS_MAX; fd++) {
+	for (int fd = STDERR_FILENO + 1; fd < OWN_FD_MAX; fd++) {
 		int flags = fcntl(fd, F_GETFD);
-		bool is_needed = fd == orders || fd == reports || (host_lock && local_lock_has(host_lock, fd));
+		bool is_needed = fd == orders || fd == reports || (host_lock && local_lock_owns_fd(host_lock, fd));
 
 		if (!is_needed && flags >= 0 && (flags & FD_CLOEXEC))
 			close(fd);
@@ -351,7 +351,7 @@ static bool replace_stdin(struct bytes input)
 }
 
 /* Returns false if the command was not started; *end then has the reason. */
-static bool start_command(struct guard *guard, bool is_in_front, struct guardian_end *end)
+static bool start_command(struct guard *guard, bool is_foreground, struct guardian_end *end)
 {
 	const struct guardian_options *options = guard->options;
 	bool has_input = !options->input || replace_stdin(*options->input);
@@ -360,7 +360,7 @@ static bool start_command(struct guard *guard, bool is_in_front, struct guardian
 
 	*end = (struct guardian_end){.status = EXIT_WRAPPER, .was_not_started = true};
 	if (has_input) {
-		close_ours(guard->orders, guard->reports, options->host_lock);
+		close_own_fds(guard->orders, guard->reports, options->host_lock);
 		guard->children = watch_children();
 		guard->timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
 		is_ready = guard->children >= 0 && guard->timer >= 0 && pipe2(guard->kill_switch, O_CLOEXEC) == 0;
@@ -370,7 +370,7 @@ static bool start_command(struct guard *guard, bool is_in_front, struct guardian
 		return false;
 	guard->command = is_ready ? fork() : -1;
 	if (guard->command == 0)
-		become_command(guard, guardian, is_in_front);
+		exec_command(guard, guardian, is_foreground);
 	if (guard->command < 0) {
 		(void)command_failed(options->argv[0]);
 		return false;
@@ -380,7 +380,7 @@ static bool start_command(struct guard *guard, bool is_in_front, struct guardian
 	return true;
 }
 
-_Noreturn static void be_guardian(const struct guardian_options *options, int orders, int reports)
+_Noreturn static void guardian_main(const struct guardian_options *options, int orders, int reports)
 {
 	struct guard guard = {.options = options,
 		.lease_until = options->lease_until,
@@ -388,13 +388,13 @@ _Noreturn static void be_guardian(const struct guardian_options *options, int or
 		.shares_terminal = !options->input && isatty(STDIN_FILENO),
 		.orders = orders,
 		.reports = reports};
-	bool is_in_front = guard.shares_terminal && terminal_is_ours();
+	bool is_foreground = guard.shares_terminal && terminal_is_ours();
 	pid_t job = getpgrp();
 	struct report report = {.event = GUARDIAN_ENDED};
 
 	setpgid(0, 0);
 	prctl(PR_SET_NAME, "mosaik-guardian"); /* killing the caller by name must not kill the guardian */
-	if (start_command(&guard, is_in_front, &report.end)) {
+	if (start_command(&guard, is_foreground, &report.end)) {
 		guard_command(&guard);
 		arm_kill_switch(&guard, 0);
 		report.end = (struct guardian_end){.status = guard.status,
@@ -439,7 +439,7 @@ enum error guardian_start(struct uv_loop_s *loop, const struct guardian_options 
 	if (pid == 0) {
 		close(orders[1]);
 		close(reports[0]);
-		be_guardian(options, orders[0], reports[1]);
+		guardian_main(options, orders[0], reports[1]);
 	}
 	sigprocmask(SIG_SETMASK, &before, NULL);
 	close(orders[0]);
@@ -461,7 +461,7 @@ enum error guardian_start(struct uv_loop_s *loop, const struct guardian_options 
 	return OK;
 }
 
-static void give_order(struct guardian *guardian, const struct order *order)
+static void send_order(struct guardian *guardian, const struct order *order)
 {
 	/* The write fails if the guardian has just exited; its report is then already in the pipe. */
 	if (!guardian->ended)
@@ -470,15 +470,15 @@ static void give_order(struct guardian *guardian, const struct order *order)
 
 void guardian_renew(struct guardian *guardian, msec lease_until)
 {
-	give_order(guardian, &(struct order){.lease_until = msec_max(lease_until, 1)});
+	send_order(guardian, &(struct order){.lease_until = msec_max(lease_until, 1)});
 }
 
 void guardian_signal(struct guardian *guardian, int signal_number)
 {
-	give_order(guardian, &(struct order){.signal = signal_number});
+	send_order(guardian, &(struct order){.signal = signal_number});
 }
 
-static void take_report(struct guardian *guardian, const struct report *report)
+static void handle_report(struct guardian *guardian, const struct report *report)
 {
 	switch (report->event) {
 	case GUARDIAN_STARTED:
@@ -521,7 +521,7 @@ bool guardian_has_ended(struct guardian *guardian, struct guardian_end *out)
 		switch (input_read(guardian->input, (uint8_t *)&report, sizeof report, &size)) {
 		case STDIO_OK:
 			if (size == sizeof report)
-				take_report(guardian, &report);
+				handle_report(guardian, &report);
 			else
 				guardian_died(guardian);
 			break;

@@ -10,27 +10,27 @@
 void job_claim_init(struct job_claim *claim, struct remote *remote, const struct collection_shape *shape)
 {
 	*claim = (struct job_claim){.shape = shape};
-	lease_init(&claim->lease, remote, "a job that is changed while it runs may start on a second worker at once");
+	lease_renewer_init(&claim->renewer, remote, "a job that is changed while it runs may start on a second worker at once");
 }
 
 void job_claim_fini(struct job_claim *claim)
 {
-	lease_fini(&claim->lease);
+	lease_renewer_fini(&claim->renewer);
 	buffer_fini(&claim->priority);
 	buffer_fini(&claim->value);
 }
 
-int job_claim_return(struct job_claim *claim, uint32_t delay, bool undone, struct lease_answer *out)
+int job_claim_return(struct job_claim *claim, uint32_t delay, bool undone, struct lease_renewer_answer *out)
 {
 	struct buffer command = {0};
 
-	hold_back(&command, buffer_bytes(&claim->lease.key), &claim->lease.holder, delay, undone);
-	return lease_propose(&claim->lease, &command, out);
+	lease_requeue(&command, buffer_bytes(&claim->renewer.key), &claim->renewer.holder, delay, undone);
+	return lease_renewer_propose(&claim->renewer, &command, out);
 }
 
 static int store_job(struct job_claim *claim, const struct result *result)
 {
-	struct buffer *part[PARTS] = {&claim->priority, &claim->lease.key, &claim->value};
+	struct buffer *part[PARTS] = {&claim->priority, &claim->renewer.key, &claim->value};
 
 	if (result->outcome == OUTCOME_LARGE) {
 		report("refused", (const char *const[]){"upgrade and start all replicas, or remove the job with rm", NULL},
@@ -51,26 +51,26 @@ static int store_job(struct job_claim *claim, const struct result *result)
 /* EXIT_LOST: a job was taken, but was changed or lost before it could be read. */
 static int take_once(struct job_claim *claim, const struct job_choice *choice)
 {
-	struct lease *lease = &claim->lease;
-	struct hold_take take = {.highest = choice->highest,
+	struct lease_renewer *renewer = &claim->renewer;
+	struct lease_take take = {.highest = choice->highest,
 		.tries_max = choice->attempts_max,
-		.who = bytes_of_text(lease->host)};
+		.host = bytes_of_text(renewer->host)};
 	struct buffer newer = {0}, older = {0}, query = {0};
-	struct lease_answer answer;
+	struct lease_renewer_answer answer;
 	int status;
 
-	lease_begin(lease, true);
-	take.holder = lease->holder;
-	hold_claim(&newer, &take, choice->last_key);
-	hold_take(&older, &take);
-	status = lease_propose_either(lease, &newer, &older, &answer);
+	lease_renewer_begin(renewer, true);
+	take.holder = renewer->holder;
+	lease_claim(&newer, &take, choice->last_key);
+	lease_take(&older, &take);
+	status = lease_renewer_propose_either(renewer, &newer, &older, &answer);
 	if (status != EXIT_YES || answer.result.outcome == OUTCOME_NOTHING)
 		return status != EXIT_YES ? status : EXIT_NO;
 	claim->attempt = answer.result.count;
 	claim->version = answer.version;
 	if (answer.result.left_out) {
-		hold_claimed(&query, &lease->holder);
-		status = lease_query(lease, &query, &answer);
+		lease_get_claimed(&query, &renewer->holder);
+		status = lease_renewer_query(renewer, &query, &answer);
 		if (status != EXIT_YES || answer.result.outcome == OUTCOME_NOTHING)
 			return status != EXIT_YES ? status : EXIT_LOST;
 	}
@@ -80,16 +80,16 @@ static int take_once(struct job_claim *claim, const struct job_choice *choice)
 /* The take may have waited for a leader for most of the lease. EXIT_LOST: the lease could not be renewed. */
 static int refresh(struct job_claim *claim)
 {
-	struct lease *lease = &claim->lease;
+	struct lease_renewer *renewer = &claim->renewer;
 
-	while (!holder_may_begin(&lease->timing, guardian_clock())) {
+	while (!lease_client_may_begin(&renewer->timing, guardian_clock())) {
 		struct buffer command = {0};
-		struct lease_answer answer;
+		struct lease_renewer_answer answer;
 		int status;
 
-		holder_init(&lease->timing, true, guardian_clock());
-		hold_renew(&command, buffer_bytes(&lease->key), &lease->holder);
-		status = lease_propose(lease, &command, &answer);
+		lease_client_init(&renewer->timing, true, guardian_clock());
+		lease_renew(&command, buffer_bytes(&renewer->key), &renewer->holder);
+		status = lease_renewer_propose(renewer, &command, &answer);
 		if (status != EXIT_YES)
 			return status;
 		if (answer.result.outcome != OUTCOME_DONE) {
@@ -114,17 +114,17 @@ int job_claim_take(struct job_claim *claim, const struct job_choice *choice)
 
 int job_claim_remove(struct job_claim *claim, bool highest, struct buffer *result, uint64_t *version)
 {
-	struct lease_answer answer;
+	struct lease_renewer_answer answer;
 
-	claim->lease.fallback.has_warned = true;      /* store_job explains the only consequence */
+	claim->renewer.fallback.has_warned = true;      /* store_job explains the only consequence */
 	for (;;) {
 		struct buffer command = {0};
 		int status = job_claim_take(claim, &(struct job_choice){.highest = highest, .last_key = true});
 
 		if (status != EXIT_YES)
 			return status;
-		hold_end(&command, buffer_bytes(&claim->lease.key), &claim->lease.holder);
-		status = lease_propose(&claim->lease, &command, &answer);
+		lease_end(&command, buffer_bytes(&claim->renewer.key), &claim->renewer.holder);
+		status = lease_renewer_propose(&claim->renewer, &command, &answer);
 		if (status == EXIT_YES && answer.result.outcome == OUTCOME_DONE)
 			break;
 		if (status == EXIT_YES)
@@ -135,7 +135,8 @@ int job_claim_remove(struct job_claim *claim, bool highest, struct buffer *resul
 	*version = answer.version;
 	result_put(result,
 		&(struct result){.outcome = OUTCOME_DONE,
-			.value = {buffer_bytes(&claim->priority), buffer_bytes(&claim->lease.key), buffer_bytes(&claim->value)},
+			.value = {buffer_bytes(&claim->priority), buffer_bytes(&claim->renewer.key),
+				buffer_bytes(&claim->value)},
 			.values = PARTS},
 		SIZE_MAX);
 	return EXIT_YES;

@@ -9,7 +9,7 @@
 #include "collections/collection.h"
 
 struct job_claim {
-	struct lease lease;
+	struct lease_renewer renewer;
 	const struct collection_shape *shape;    /* borrowed */
 	struct buffer priority, value;           /* in stored form; the key is in the renewer */
 	uint64_t attempt;                        /* from 1 */
@@ -26,7 +26,7 @@ struct job_choice {
 /* Takes a job whose lease has enough time left to start the work. EXIT_NO: the queue is empty. */
 int job_claim_take(struct job_claim *claim, const struct job_choice *choice);
 /* Returns the job to the queue; see lease_requeue. */
-int job_claim_return(struct job_claim *claim, uint32_t delay, bool undone, struct lease_answer *out);
+int job_claim_return(struct job_claim *claim, uint32_t delay, bool undone, struct lease_renewer_answer *out);
 
 /*
  * `take` without CMD, for a job that is too large for the result of a command: claims, reads and removes it. Appends the

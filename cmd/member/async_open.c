@@ -8,32 +8,32 @@
 #include "cmd/member/data_label.h"
 #include "cmd/member/participant_data.h"
 
-void opening_run(struct opening *opening)
+void async_open_run(struct async_open *async_open)
 {
-	struct state *state = &opening->options.state;
+	struct state *state = &async_open->options.state;
 	struct image image = {0};
 
-	if (opening->stored.directory) {
-		opening->trouble = store_open(&opening->stored, &opening->store, &image, &opening->found);
-		opening->reason = errno;
+	if (async_open->stored.directory) {
+		async_open->trouble = store_open(&async_open->stored, &async_open->store, &image, &async_open->found);
+		async_open->reason = errno;
 	}
-	if (opening->trouble != STORE_NO_TROUBLE) {
+	if (async_open->trouble != STORE_NO_TROUBLE) {
 		state->ops->free(state->self);
 		return;
 	}
-	opening->error = group_new(&opening->options, &image, opening->now, &opening->group);
+	async_open->error = group_new(&async_open->options, &image, async_open->now, &async_open->group);
 	image_fini(&image);
 }
 
-int opening_report(const struct opening *opening, const struct participant_options *options)
+int async_open_report(const struct async_open *async_open, const struct participant_options *options)
 {
-	const struct store_found *found = &opening->found;
+	const struct store_found *found = &async_open->found;
 
-	errno = opening->reason;
+	errno = async_open->reason;
 	if (found->rival.kind == STORE_OTHER_OPTIONS || found->rival.kind == STORE_OTHER_NAME)
 		return data_label_report(options, &found->rival);
-	if (opening->trouble != STORE_NO_TROUBLE)
-		return participant_tell_trouble(options, opening->trouble);
+	if (async_open->trouble != STORE_NO_TROUBLE)
+		return participant_tell_trouble(options, async_open->trouble);
 	if (found->rival.kind == STORE_OTHER_NETWORK)
 		warn("'%s' holds %s '%s' of another network, which is left untouched. In this network the store has no data here yet",
 			options->data, options->kind, options->name);
@@ -49,8 +49,8 @@ int opening_report(const struct opening *opening, const struct participant_optio
 	return EXIT_YES;
 }
 
-void opening_drop(struct opening *opening)
+void async_open_drop(struct async_open *async_open)
 {
-	group_free(opening->group);
-	store_close(opening->store);
+	group_free(async_open->group);
+	store_close(async_open->store);
 }

@@ -50,7 +50,7 @@ bool lock_notes_is_server(const struct card *card)
 	for (size_t i = 0; i < card->groups.count; i++) {
 		const char *listed = card_name(card, &card->groups.id[i]);
 
-		if (listed && group_name_matches(listed, KEEPER_KIND, KEEPER_NAME, &types))
+		if (listed && group_name_matches(listed, LOCK_GROUP_KIND, LOCK_GROUP_NAME, &types))
 			return true;
 	}
 	return false;

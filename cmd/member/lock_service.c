@@ -18,150 +18,151 @@
 #include "groups/group_role.h"
 #include "os/host.h"
 
-#define WRITE_AGAIN 1000   /* msec after the record could not be written */
+#define WRITE_RETRY 1000   /* msec after the record could not be written */
 #define CHECK_EVERY 1000   /* minimum msec between two checks that the directory exists */
 #define REOPEN_MIN 1000    /* msec: first delay of the exponential backoff after a storage failure */
 #define REOPEN_MAX 30000   /* msec */
 
-struct keeper {
+struct lock_service {
 	struct session *session;
 	struct participant participant;   /* its session is NULL while it is closed */
 	struct lock_server server;
 	uint8_t expect;
-	msec reopen_at;              /* after a storage failure; MSEC_NEVER: there was none, or the store is being read */
+	msec reopen_at;                   /* after a storage failure; MSEC_NEVER: there was none, or the store is being read */
 	msec reopen_delay;
 	msec check_at;
-	char *data;                  /* directory; NULL: none */
-	int folder;                  /* holds the lock on `data`; -1: none */
-	msec write_at;               /* 0: the last write of the record succeeded */
-	uint64_t revision;           /* of the catalog, when it was last searched for a server that names us */
-	struct id *published;        /* for each peer of -p, the key published in our notes */
-	msec warn_at;                /* when to report that the group has no leader; 0: it has one; MSEC_NEVER: reported */
+	char *data;                       /* directory; NULL: none */
+	int directory_fd;                 /* holds the lock on `data`; -1: none */
+	msec write_at;                    /* 0: the last write of the record succeeded */
+	uint64_t revision;                /* of the catalog, when it was last searched for a server that names us */
+	struct id *published;             /* for each peer of -p, the key published in our notes */
+	msec warn_at;                     /* when to report that the group has no leader; 0: it has one; MSEC_NEVER: reported */
 	bool is_stopping;
 };
 
-static struct node *node_of(const struct keeper *keeper)
+static struct node *node_of(const struct lock_service *lock_service)
 {
-	return runtime_node(keeper->session->runtime);
+	return runtime_node(lock_service->session->runtime);
 }
 
 /* The node has left all groups and freed ours. */
-static bool has_departed(const struct keeper *keeper)
+static bool has_departed(const struct lock_service *lock_service)
 {
-	const struct session *session = keeper->session;
+	const struct session *session = lock_service->session;
 
 	return session->leaving && !session->is_lingering;
 }
 
 /* ---- the record ---- */
 
-static void read_record(struct keeper *keeper)
+static void read_record(struct lock_service *lock_service)
 {
 	struct lock_record record = {0};
-	int error = keeper->data ? lock_directory_read(keeper->data, &record) : ENOENT;
+	int error = lock_service->data ? lock_directory_read(lock_service->data, &record) : ENOENT;
 
 	if (error != 0 && error != ENOENT)
-		warn("cannot read '%s/" LOCK_DIRECTORY_RECORD "': %s; it is rebuilt from the log", keeper->data,
+		warn("cannot read '%s/" LOCK_DIRECTORY_RECORD "': %s; it is rebuilt from the log", lock_service->data,
 			error == EBADMSG ? "the file is damaged" : strerror(error));
-	lock_server_init(&keeper->server, &record);
+	lock_server_init(&lock_service->server, &record);
 }
 
-static void store_record(struct keeper *keeper, msec now)
+static void store_record(struct lock_service *lock_service, msec now)
 {
-	struct lock_server *server = &keeper->server;
+	struct lock_server *server = &lock_service->server;
 	int error;
 
-	if (!server->is_changed || now < keeper->write_at)
+	if (!server->is_changed || now < lock_service->write_at)
 		return;
-	lock_notes_publish_role(node_of(keeper), now, lock_server_is_permanent(server), &server->record.lineage);
-	error = keeper->data ? lock_directory_write(keeper->data, &server->record) : 0;
-	if (error != 0 && keeper->write_at == 0)
-		warn("cannot write '%s/" LOCK_DIRECTORY_RECORD "': %s; retrying", keeper->data, strerror(error));
+	lock_notes_publish_role(node_of(lock_service), now, lock_server_is_permanent(server), &server->record.lineage);
+	error = lock_service->data ? lock_directory_write(lock_service->data, &server->record) : 0;
+	if (error != 0 && lock_service->write_at == 0)
+		warn("cannot write '%s/" LOCK_DIRECTORY_RECORD "': %s; retrying", lock_service->data, strerror(error));
 	server->is_changed = error != 0;
-	keeper->write_at = error != 0 ? now + WRITE_AGAIN : 0;
+	lock_service->write_at = error != 0 ? now + WRITE_RETRY : 0;
 }
 
-static void pause_if_copy(struct keeper *keeper)
+static void pause_if_copy(struct lock_service *lock_service)
 {
-	struct lock_legacy *owed = &keeper->server.record.owed;
+	struct lock_carryover *owed = &lock_service->server.record.owed;
 
-	if (!keeper->data || !copy_stamp_is_copy(keeper->data))
+	if (!lock_service->data || !copy_stamp_is_copy(lock_service->data))
 		return;
-	lock_legacy_add(owed, bytes_of(NULL, 0), LOCK_GRACE_DEFAULT);
-	warn("'%s' is a copy and may lack the latest holders: no lock is granted for about %d s", keeper->data,
+	lock_carryover_add(owed, bytes_of(NULL, 0), LOCK_GRACE_DEFAULT);
+	warn("'%s' is a copy and may lack the latest holders: no lock is granted for about %d s", lock_service->data,
 		(int)(lock_clock_pause(owed->grace) / 1000));
 }
 
 /* A copy keeps its old stamp until the owed pause is stored in the record. */
-static void renew_stamp(const struct keeper *keeper)
+static void renew_stamp(const struct lock_service *lock_service)
 {
-	int error = keeper->data && !keeper->server.is_changed ? copy_stamp_write(keeper->data) : 0;
+	int error = lock_service->data && !lock_service->server.is_changed ? copy_stamp_write(lock_service->data) : 0;
 
 	if (error != 0)
-		warn("cannot write to '%s': %s", keeper->data, strerror(error));
+		warn("cannot write to '%s': %s", lock_service->data, strerror(error));
 }
 
 /* ---- peers ---- */
 
-static void publish_peers(struct keeper *keeper, msec now)
+static void publish_peers(struct lock_service *lock_service, msec now)
 {
-	const struct session *session = keeper->session;
+	const struct session *session = lock_service->session;
 
 	for (size_t i = 0; i < session->common->peers.count; i++) {
 		struct id key = runtime_named_peer(session->runtime, i).peer;
 
-		if (id_is_zero(&key) || id_equal(&key, &keeper->published[i]) || id_equal(&key, &session->identity.public_key))
+		if (id_is_zero(&key) || id_equal(&key, &lock_service->published[i]) ||
+			id_equal(&key, &session->identity.public_key))
 			continue;
-		keeper->published[i] = key;
-		lock_notes_publish_peer(node_of(keeper), now, &key);
+		lock_service->published[i] = key;
+		lock_notes_publish_peer(node_of(lock_service), now, &key);
 	}
 }
 
-static void look_for_naming(struct keeper *keeper)
+static void check_if_named(struct lock_service *lock_service)
 {
-	const struct catalog *catalog = node_catalog(node_of(keeper));
+	const struct catalog *catalog = node_catalog(node_of(lock_service));
 	const struct catalog_peer *peer;
 	size_t at = 0;
 
-	if (keeper->server.record.is_named || keeper->revision == catalog->revision)
+	if (lock_service->server.record.is_named || lock_service->revision == catalog->revision)
 		return;
-	keeper->revision = catalog->revision;
+	lock_service->revision = catalog->revision;
 	while ((peer = catalog_next(catalog, &at)) != NULL)
-		if (id_set_has(&peer->entry->card.groups, &keeper->participant.id) &&
+		if (id_set_has(&peer->entry->card.groups, &lock_service->participant.id) &&
 			lock_notes_names(&peer->entry->card, &catalog->self))
-			lock_server_named(&keeper->server);
+			lock_server_named(&lock_service->server);
 }
 
 /* ---- quorum loss ---- */
 
-static bool has_other_history(const struct keeper *keeper)
+static bool has_other_history(const struct lock_service *lock_service)
 {
-	const struct catalog *catalog = node_catalog(node_of(keeper));
+	const struct catalog *catalog = node_catalog(node_of(lock_service));
 	const struct catalog_peer *peer;
 	size_t at = 0;
 
 	while ((peer = catalog_next(catalog, &at)) != NULL)
-		if (lock_notes_is_elsewhere(&peer->entry->card, &keeper->server.record.lineage))
+		if (lock_notes_is_elsewhere(&peer->entry->card, &lock_service->server.record.lineage))
 			return true;
 	return false;
 }
 
 /* A history without a quorum can neither replace its voters nor merge, so an operator may have to act. */
-static void watch_quorum(struct keeper *keeper, msec now)
+static void watch_quorum(struct lock_service *lock_service, msec now)
 {
-	struct group_role role = group_role(keeper->participant.group);
+	struct group_role role = group_role(lock_service->participant.group);
 
-	if (role.is_online || !role.has_entries || keeper->is_stopping)
-		keeper->warn_at = 0;
-	else if (keeper->warn_at == 0)
-		keeper->warn_at = now + LOCK_EXPIRY;
-	if (keeper->warn_at == 0 || now < keeper->warn_at)
+	if (role.is_online || !role.has_entries || lock_service->is_stopping)
+		lock_service->warn_at = 0;
+	else if (lock_service->warn_at == 0)
+		lock_service->warn_at = now + LOCK_EXPIRY;
+	if (lock_service->warn_at == 0 || now < lock_service->warn_at)
 		return;
-	keeper->warn_at = MSEC_NEVER;
-	if (keeper->data && has_other_history(keeper))
+	lock_service->warn_at = MSEC_NEVER;
+	if (lock_service->data && has_other_history(lock_service))
 		warn("this lock server has no quorum, and another has a different history; if that history grants locks, "
 		     "stop this server, remove '%s' and start it again",
-			keeper->data);
+			lock_service->data);
 	else
 		warn("the lock group has no quorum, so this server grants no lock; if most voters or their disks are lost "
 		     "for good, see 'recover --locks' in mosaik-group(1)");
@@ -176,8 +177,8 @@ static bool move_directory(const char *from, const char *to)
 
 	if (access(from, F_OK) != 0)
 		return true;
-	source = state_folder_take(from);
-	target = source >= 0 ? state_folder_take(to) : -1;   /* creates the parents */
+	source = state_directory_lock(from);
+	target = source >= 0 ? state_directory_lock(to) : -1; /* creates the parents */
 	error = target >= 0 ? directory_move(from, to) : errno;
 	/* An older version has run since the move, and has recreated `from`. */
 	if ((error == ENOTEMPTY || error == EEXIST) && directory_written_at(from) > directory_written_at(to)) {
@@ -198,7 +199,8 @@ static bool move_directory(const char *from, const char *to)
 }
 
 /* Returns the path of our directory. NULL: it cannot be created, or another process with our key has locked it. */
-static char *take_directory(struct keeper *keeper, const struct keeper_options *options, const struct id *self)
+static char *take_directory(struct lock_service *lock_service, const struct lock_service_options *options,
+	const struct id *self)
 {
 	char path[STATE_PATH_SIZE], earlier[STATE_PATH_SIZE];
 	const char *chosen = path;
@@ -208,9 +210,9 @@ static char *take_directory(struct keeper *keeper, const struct keeper_options *
 	} else {
 		if (options->earlier && lock_directory_path(options->earlier, self, earlier) && !move_directory(earlier, path))
 			chosen = earlier;
-		keeper->folder = state_folder_take(chosen);
+		lock_service->directory_fd = state_directory_lock(chosen);
 	}
-	if (keeper->folder >= 0)
+	if (lock_service->directory_fd >= 0)
 		return memory_copy_text(chosen);
 	if (errno != EWOULDBLOCK)
 		warn("cannot store locks in '%s': %s; this server loses its lock state when it restarts", options->above,
@@ -220,30 +222,30 @@ static char *take_directory(struct keeper *keeper, const struct keeper_options *
 
 /* ---- stopping with the session ---- */
 
-static void warn_if_voter(const struct keeper *keeper)
+static void warn_if_voter(const struct lock_service *lock_service)
 {
-	if (keeper->participant.group && group_role(keeper->participant.group).is_voter)
+	if (lock_service->participant.group && group_role(lock_service->participant.group).is_voter)
 		warn("this lock server could not leave the lock group and remains a voter; locks may need it to start again");
 }
 
 static bool linger(void *self, msec now, bool takes_facts)
 {
-	struct keeper *keeper = self;
+	struct lock_service *lock_service = self;
 	struct node_fact fact;
 
-	while (takes_facts && node_next_fact(node_of(keeper), &fact)) {
-		if (keeper_hear(keeper, now, &fact))
+	while (takes_facts && node_next_fact(node_of(lock_service), &fact)) {
+		if (lock_service_on_fact(lock_service, now, &fact))
 			continue;
 		blob_drop(fact.group_fact.bytes);
 		persist_free(fact.persist);
 	}
-	keeper_turn(keeper, now);
-	return !keeper_stop(keeper, now);
+	lock_service_turn(lock_service, now);
+	return !lock_service_stop(lock_service, now);
 }
 
 static msec linger_deadline(void *self)
 {
-	return keeper_deadline(self);
+	return lock_service_deadline(self);
 }
 
 /* ---- the group ---- */
@@ -254,10 +256,10 @@ static struct state make_state(void *self)
 	return lock_state_new();
 }
 
-static void reopen_later(struct keeper *keeper)
+static void reopen_later(struct lock_service *lock_service)
 {
-	keeper->reopen_delay = msec_min(msec_max(2 * keeper->reopen_delay, REOPEN_MIN), REOPEN_MAX);
-	keeper->reopen_at = runtime_now(keeper->session->runtime) + keeper->reopen_delay;
+	lock_service->reopen_delay = msec_min(msec_max(2 * lock_service->reopen_delay, REOPEN_MIN), REOPEN_MAX);
+	lock_service->reopen_at = runtime_now(lock_service->session->runtime) + lock_service->reopen_delay;
 }
 
 /* The error was already reported. The rest of the node keeps running. */
@@ -267,206 +269,209 @@ static void over(void *self, int status)
 		reopen_later(self);
 }
 
-static void attach(struct keeper *keeper)
+static void attach(struct lock_service *lock_service)
 {
-	msec now = runtime_now(keeper->session->runtime);
+	msec now = runtime_now(lock_service->session->runtime);
 
-	pause_if_copy(keeper);
-	lock_server_attach(&keeper->server, now, keeper->participant.group);
-	keeper->server.is_changed = true;
-	keeper->write_at = 0;
-	store_record(keeper, now);
-	renew_stamp(keeper);
+	pause_if_copy(lock_service);
+	lock_server_attach(&lock_service->server, now, lock_service->participant.group);
+	lock_service->server.is_changed = true;
+	lock_service->write_at = 0;
+	store_record(lock_service, now);
+	renew_stamp(lock_service);
 }
 
-static void reopened(void *self, int status)
+static void on_reopened(void *self, int status)
 {
-	struct keeper *keeper = self;
+	struct lock_service *lock_service = self;
 
 	if (status != EXIT_YES) {
-		reopen_later(keeper);
+		reopen_later(lock_service);
 		return;
 	}
-	attach(keeper);
-	warn("the lock server runs again in '%s'", keeper->data);
+	attach(lock_service);
+	warn("the lock server runs again in '%s'", lock_service->data);
 }
 
-static const struct participant_options member = {.kind = KEEPER_KIND,
-	.name = KEEPER_NAME,
-	.listed = KEEPER_KIND " " KEEPER_NAME,
+static const struct participant_options member = {.kind = LOCK_GROUP_KIND,
+	.name = LOCK_GROUP_NAME,
+	.listed = LOCK_GROUP_KIND " " LOCK_GROUP_NAME,
 	.state = make_state,
 	.over = over,
-	.opened = reopened,
+	.opened = on_reopened,
 	.lan = true,
 	.tell_changes = true,
 	.keeps_no_locks = true,
 	.is_common = true,
 	.quiet = true};
 
-static struct participant_options options_of(struct keeper *keeper)
+static struct participant_options options_of(struct lock_service *lock_service)
 {
 	struct participant_options options = member;
 
-	options.self = keeper;
-	options.data = keeper->data;
-	options.expect = keeper->expect;
-	lock_server_prepare(&keeper->server, &options.preference, &options.join_only);
+	options.self = lock_service;
+	options.data = lock_service->data;
+	options.expect = lock_service->expect;
+	lock_server_prepare(&lock_service->server, &options.preference, &options.join_only);
 	return options;
 }
 
-static void close_participant(struct keeper *keeper)
+static void close_participant(struct lock_service *lock_service)
 {
-	if (keeper->participant.session)
-		participant_close(&keeper->participant);
-	keeper->participant = (struct participant){.session = NULL};
+	if (lock_service->participant.session)
+		participant_close(&lock_service->participant);
+	lock_service->participant = (struct participant){.session = NULL};
 }
 
 /* The directory may have been removed. The record is still in memory, so a new history starts with a pause. */
-static void reopen(struct keeper *keeper)
+static void reopen(struct lock_service *lock_service)
 {
-	struct participant_options options = options_of(keeper);
+	struct participant_options options = options_of(lock_service);
 
-	keeper->reopen_at = MSEC_NEVER;
-	close_participant(keeper);
-	if (keeper->is_stopping || keeper->session->leaving)
+	lock_service->reopen_at = MSEC_NEVER;
+	close_participant(lock_service);
+	if (lock_service->is_stopping || lock_service->session->leaving)
 		return;
-	if (keeper->folder >= 0) {
-		close(keeper->folder);
-		keeper->folder = state_folder_take(keeper->data);
+	if (lock_service->directory_fd >= 0) {
+		close(lock_service->directory_fd);
+		lock_service->directory_fd = state_directory_lock(lock_service->data);
 	}
-	if (participant_try(&keeper->participant, keeper->session, &options) != EXIT_YES)
-		reopen_later(keeper);
+	if (participant_try(&lock_service->participant, lock_service->session, &options) != EXIT_YES)
+		reopen_later(lock_service);
 }
 
 /* The store detects its removal only at the next write. An idle group could lose most of its voters before that. */
-static void check_directory(struct keeper *keeper, msec now)
+static void check_directory(struct lock_service *lock_service, msec now)
 {
 	struct stat status;
 
-	if (now < keeper->check_at || keeper->folder < 0 || keeper->reopen_at != MSEC_NEVER)
+	if (now < lock_service->check_at || lock_service->directory_fd < 0 || lock_service->reopen_at != MSEC_NEVER)
 		return;
-	keeper->check_at = now + CHECK_EVERY;
-	if (fstat(keeper->folder, &status) != 0 || status.st_nlink > 0)
+	lock_service->check_at = now + CHECK_EVERY;
+	if (fstat(lock_service->directory_fd, &status) != 0 || status.st_nlink > 0)
 		return;
-	warn("'%s' was removed: the lock server starts again with an empty log", keeper->data);
-	keeper->reopen_at = now + REOPEN_MIN;   /* its parents may still be being removed */
+	warn("'%s' was removed: the lock server starts again with an empty log", lock_service->data);
+	lock_service->reopen_at = now + REOPEN_MIN; /* its parents may still be being removed */
 }
 
-bool keeper_has_port(const struct common *common)
+bool lock_service_has_port(const struct common *common)
 {
 	struct address bind;
 
 	return common->bind_text && host_parse_bind(common->bind_text, &bind) == OK && bind.port != 0;
 }
 
-struct id keeper_group(const struct common *common)
+struct id lock_service_group(const struct common *common)
 {
 	return participant_group(common, &member);
 }
 
-struct keeper *keeper_open(struct session *session, const struct session_options *how, const struct keeper_options *options)
+struct lock_service *lock_service_open(struct session *session, const struct session_options *how,
+	const struct lock_service_options *options)
 {
-	struct keeper *keeper = memory_new(sizeof *keeper);
+	struct lock_service *lock_service = memory_new(sizeof *lock_service);
 	struct participant_options wanted;
 
-	keeper->session = session;
-	keeper->expect = options->expect;
-	keeper->reopen_at = MSEC_NEVER;
-	keeper->folder = -1;
+	lock_service->session = session;
+	lock_service->expect = options->expect;
+	lock_service->reopen_at = MSEC_NEVER;
+	lock_service->directory_fd = -1;
 	if (options->above)
-		keeper->data = take_directory(keeper, options, &session->identity.public_key);
+		lock_service->data = take_directory(lock_service, options, &session->identity.public_key);
 	else if (options->data)
-		keeper->data = memory_copy_text(options->data);
-	read_record(keeper);
-	wanted = options_of(keeper);
-	participant_open(&keeper->participant, session, how, &wanted);
-	keeper->published = memory_new((session->common->peers.count + 1) * sizeof *keeper->published);
-	keeper->server.record.peer = session->identity.public_key;
-	attach(keeper);
+		lock_service->data = memory_copy_text(options->data);
+	read_record(lock_service);
+	wanted = options_of(lock_service);
+	participant_open(&lock_service->participant, session, how, &wanted);
+	lock_service->published = memory_new((session->common->peers.count + 1) * sizeof *lock_service->published);
+	lock_service->server.record.peer = session->identity.public_key;
+	attach(lock_service);
 	runtime_serve_locks(session->runtime);
 	if (!options->owner_stops)
-		session->linger = (struct session_linger){linger, linger_deadline, keeper};
-	return keeper;
+		session->linger = (struct session_linger){linger, linger_deadline, lock_service};
+	return lock_service;
 }
 
-bool keeper_hear(struct keeper *keeper, msec now, const struct node_fact *fact)
+bool lock_service_on_fact(struct lock_service *lock_service, msec now, const struct node_fact *fact)
 {
-	struct group_fact news;
+	struct group_fact group_fact;
 
-	if (!keeper || !keeper->participant.session || has_departed(keeper))
+	if (!lock_service || !lock_service->participant.session || has_departed(lock_service))
 		return false;
-	if (fact->kind == NODE_GROUP && fact->group_fact.kind == GROUP_LEFT && id_equal(&fact->group, &keeper->participant.id))
-		warn_if_voter(keeper);
-	if (!participant_fact(&keeper->participant, now, fact, &news))
+	if (fact->kind == NODE_GROUP && fact->group_fact.kind == GROUP_LEFT &&
+		id_equal(&fact->group, &lock_service->participant.id))
+		warn_if_voter(lock_service);
+	if (!participant_fact(&lock_service->participant, now, fact, &group_fact))
 		return false;
-	(void)lock_server_hear(&keeper->server, now, &news);
-	blob_drop(news.bytes);
+	(void)lock_server_on_fact(&lock_service->server, now, &group_fact);
+	blob_drop(group_fact.bytes);
 	return true;
 }
 
-void keeper_turn(struct keeper *keeper, msec now)
+void lock_service_turn(struct lock_service *lock_service, msec now)
 {
-	if (!keeper)
+	if (!lock_service)
 		return;
-	if (has_departed(keeper))
-		keeper->participant.group = NULL;
-	if (now >= keeper->reopen_at)
-		reopen(keeper);
-	if (!keeper->participant.group)
+	if (has_departed(lock_service))
+		lock_service->participant.group = NULL;
+	if (now >= lock_service->reopen_at)
+		reopen(lock_service);
+	if (!lock_service->participant.group)
 		return;
-	check_directory(keeper, now);
-	publish_peers(keeper, now);
-	look_for_naming(keeper);
-	(void)lock_server_turn(&keeper->server, now, keeper->participant.group);
-	store_record(keeper, now);
-	watch_quorum(keeper, now);
-	participant_turn(&keeper->participant, now);
+	check_directory(lock_service, now);
+	publish_peers(lock_service, now);
+	check_if_named(lock_service);
+	(void)lock_server_turn(&lock_service->server, now, lock_service->participant.group);
+	store_record(lock_service, now);
+	watch_quorum(lock_service, now);
+	participant_turn(&lock_service->participant, now);
 }
 
-msec keeper_deadline(const struct keeper *keeper)
+msec lock_service_deadline(const struct lock_service *lock_service)
 {
 	msec at;
 
-	if (!keeper || has_departed(keeper))
+	if (!lock_service || has_departed(lock_service))
 		return MSEC_NEVER;
-	if (!keeper->participant.group)
-		return keeper->reopen_at;
-	at = msec_min(keeper->reopen_at, lock_server_deadline(&keeper->server, keeper->participant.group));
-	if (keeper->warn_at != 0)
-		at = msec_min(at, keeper->warn_at);
-	return keeper->server.is_changed ? msec_min(at, keeper->write_at) : at;
+	if (!lock_service->participant.group)
+		return lock_service->reopen_at;
+	at = msec_min(lock_service->reopen_at, lock_server_deadline(&lock_service->server, lock_service->participant.group));
+	if (lock_service->warn_at != 0)
+		at = msec_min(at, lock_service->warn_at);
+	return lock_service->server.is_changed ? msec_min(at, lock_service->write_at) : at;
 }
 
-bool keeper_stop(struct keeper *keeper, msec now)
+bool lock_service_stop(struct lock_service *lock_service, msec now)
 {
-	if (!keeper || !keeper->participant.group || has_departed(keeper))
+	if (!lock_service || !lock_service->participant.group || has_departed(lock_service))
 		return true;
-	if (!keeper->is_stopping) {
-		keeper->is_stopping = true;
-		keeper->participant.is_leaving = lock_server_stop(&keeper->server, now, keeper->participant.group);
-		keeper_turn(keeper, now);
-		runtime_again(keeper->session->runtime);
+	if (!lock_service->is_stopping) {
+		lock_service->is_stopping = true;
+		lock_service->participant.is_leaving = lock_server_stop(&lock_service->server, now,
+			lock_service->participant.group);
+		lock_service_turn(lock_service, now);
+		runtime_again(lock_service->session->runtime);
 	}
-	if (!keeper->server.is_leaving)
+	if (!lock_service->server.is_leaving)
 		return true;
-	if (now < keeper->server.leave_by)
+	if (now < lock_service->server.leave_by)
 		return false;
-	keeper->server.leave_by = MSEC_NEVER;
-	keeper->server.is_leaving = false;
-	warn_if_voter(keeper);
+	lock_service->server.leave_by = MSEC_NEVER;
+	lock_service->server.is_leaving = false;
+	warn_if_voter(lock_service);
 	return true;
 }
 
-void keeper_close(struct keeper *keeper)
+void lock_service_close(struct lock_service *lock_service)
 {
-	if (!keeper)
+	if (!lock_service)
 		return;
-	keeper->participant.group = NULL; /* as in lock_service_turn */
-	close_participant(keeper);
-	lock_server_fini(&keeper->server);
-	if (keeper->folder >= 0)
-		close(keeper->folder);
-	memory_free(keeper->published);
-	memory_free(keeper->data);
-	memory_free(keeper);
+	lock_service->participant.group = NULL; /* as in lock_service_turn */
+	close_participant(lock_service);
+	lock_server_fini(&lock_service->server);
+	if (lock_service->directory_fd >= 0)
+		close(lock_service->directory_fd);
+	memory_free(lock_service->published);
+	memory_free(lock_service->data);
+	memory_free(lock_service);
 }

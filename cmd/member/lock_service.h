@@ -4,38 +4,39 @@
  * All lock servers are members of one group, whose state is every lock (locks/lock_state.h). Lock clients are clients of that
  * group. locks/lock_server.h makes the decisions; this file connects it to the node, the catalog and the disk.
  */
-#ifndef CMD_KEEPER_H
-#define CMD_KEEPER_H
+#ifndef CMD_LOCK_SERVICE_H
+#define CMD_LOCK_SERVICE_H
 
 #include "cmd/session/session.h"
 
-#define KEEPER_KIND "locks"          /* the group's listed name: see group_name.h */
-#define KEEPER_NAME "all"
+#define LOCK_GROUP_KIND "locks"          /* the group's listed name: see group_name.h */
+#define LOCK_GROUP_NAME "all"
 
-struct keeper;
+struct lock_service;
 
-struct keeper_options {
-	const char *data;                /* directory, copied; NULL: a restart loses all lock state */
+struct lock_service_options {
+	const char *data;      /* directory, copied; NULL: a restart loses all lock state */
 	/* A shared parent directory. Ours is created in it, named after our id. On failure, warns and keeps the state in
 	 * memory. */
 	const char *above;
-	const char *earlier;             /* an earlier value of `above`, from which our directory is moved; NULL: none */
-	uint8_t expect;                  /* lock servers required before the first grant; 0 means 1 */
-	bool owner_stops;                /* the owner calls lock_service_stop; otherwise session_leave does, and waits for it */
+	const char *earlier;   /* an earlier value of `above`, from which our directory is moved; NULL: none */
+	uint8_t expect;        /* lock servers required before the first grant; 0 means 1 */
+	bool owner_stops;      /* the owner calls lock_service_stop; otherwise session_leave does, and waits for it */
 };
 
 /* Returns whether -b sets a fixed port, so that other nodes can name us with -p across restarts. */
-bool keeper_has_port(const struct common *common);
-struct id keeper_group(const struct common *common);   /* the id of the lock group */
+bool lock_service_has_port(const struct common *common);
+struct id lock_service_group(const struct common *common);    /* the id of the lock group */
 /* how: NULL if the session is already open. Exits if the data cannot be used. */
-struct keeper *keeper_open(struct session *session, const struct session_options *how, const struct keeper_options *options);
+struct lock_service *lock_service_open(struct session *session, const struct session_options *how,
+	const struct lock_service_options *options);
 /* Call for every fact of the node. Returns whether it concerned the lock group. Here and below, the service may be NULL. */
-bool keeper_hear(struct keeper *keeper, msec now, const struct node_fact *fact);
-void keeper_turn(struct keeper *keeper, msec now);
-msec keeper_deadline(const struct keeper *keeper);
+bool lock_service_on_fact(struct lock_service *lock_service, msec now, const struct node_fact *fact);
+void lock_service_turn(struct lock_service *lock_service, msec now);
+msec lock_service_deadline(const struct lock_service *lock_service);
 /* Stops gracefully: a visitor leaves the group, a permanent server keeps its vote. Call it in every turn until it returns true,
  * which takes at most LOCK_SERVER_LEAVE_MAX. */
-bool keeper_stop(struct keeper *keeper, msec now);
-void keeper_close(struct keeper *keeper);   /* for session_options.closing */
+bool lock_service_stop(struct lock_service *lock_service, msec now);
+void lock_service_close(struct lock_service *lock_service);   /* for session_options.closing */
 
 #endif

@@ -10,12 +10,12 @@
 
 #include "replica/log_state.h"
 
-#define PORTION_MIN 64           /* commands; each compaction costs a log entry and a snapshot */
-#define PORTION_SIZE_MIN (64u << 10)
+#define BATCH_MIN 64           /* commands; each compaction costs a log entry and a snapshot */
+#define BATCH_SIZE_MIN (64u << 10)
 
-struct log_keep log_keep_read(const char *text)
+struct log_retention log_retention_parse(const char *text)
 {
-	struct log_keep keep = {.commands = 0};
+	struct log_retention retention = {.commands = 0};
 	bool is_size = text && text[strspn(text, "0123456789")] != '\0';
 	uint64_t number = 0;
 
@@ -23,30 +23,30 @@ struct log_keep log_keep_read(const char *text)
 		usage_error("--keep: '%s' is neither a number of commands nor a size (64K, 1M)", text);
 	if (text && number == 0)
 		usage_error("--keep: the log must retain at least one command");
-	if (is_size && number > LOG_KEEP_SIZE_MAX)
+	if (is_size && number > LOG_RETENTION_SIZE_MAX)
 		usage_error("--keep: the limit is 256M, because members hold the log in memory");
-	*(is_size ? &keep.bytes : &keep.commands) = number;
-	return keep;
+	*(is_size ? &retention.bytes : &retention.commands) = number;
+	return retention;
 }
 
-static bool is_over(uint64_t now, uint64_t most, uint64_t portion_min)
+static bool exceeds(uint64_t now, uint64_t limit, uint64_t batch_min)
 {
-	uint64_t portion = most / 4 > portion_min ? most / 4 : portion_min;
+	uint64_t batch = limit / 4 > batch_min ? limit / 4 : batch_min;
 
-	return most > 0 && now > most && now - most >= portion;
+	return limit > 0 && now > limit && now - limit >= batch;
 }
 
-bool log_keep_turn(const struct log_keep *keep, struct group *group, msec now)
+bool log_retention_turn(const struct log_retention *retention, struct group *group, msec now)
 {
 	const struct state *state = group ? group_state(group) : NULL;
 	struct group_status status;
 
 	if (!group ||
-		(!is_over(log_state_count(state), keep->commands, PORTION_MIN) &&
-			!is_over(log_state_size(state), keep->bytes, PORTION_SIZE_MIN)))
+		(!exceeds(log_state_count(state), retention->commands, BATCH_MIN) &&
+			!exceeds(log_state_size(state), retention->bytes, BATCH_SIZE_MIN)))
 		return false;
 	group_status(group, &status);
 	if (status.role != RAFT_IS_LEADER || group_is_folding(group))
 		return false;
-	return group_fold(group, now, log_state_excess(state, keep->commands, keep->bytes), bytes_of(NULL, 0));
+	return group_fold(group, now, log_state_excess(state, retention->commands, retention->bytes), bytes_of(NULL, 0));
 }

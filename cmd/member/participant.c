@@ -62,7 +62,7 @@ static void end_now(int number)
  * Reading much data takes a while, in which the loop hears of no signal. Nothing was promised to anybody yet, and a store bears
  * an end at any moment.
  */
-static void run_interruptibly(struct opening *opening)
+static void run_interruptibly(struct async_open *opening)
 {
 	static const int number[] = {SIGINT, SIGTERM, SIGHUP};
 	struct sigaction before[sizeof number / sizeof number[0]];
@@ -70,7 +70,7 @@ static void run_interruptibly(struct opening *opening)
 	for (size_t i = 0; i < sizeof number / sizeof number[0]; i++)
 		if (sigaction(number[i], NULL, &before[i]) == 0 && before[i].sa_handler != SIG_IGN)
 			signal(number[i], end_now);
-	opening_run(opening);
+	async_open_run(opening);
 	for (size_t i = 0; i < sizeof number / sizeof number[0]; i++)
 		sigaction(number[i], &before[i], NULL);
 }
@@ -97,30 +97,30 @@ static void open_session(struct participant *participant, const struct session_o
 		memory_wipe(&pair, sizeof pair);
 }
 
-static void prepare(struct participant *participant, msec now, struct opening *out)
+static void prepare(struct participant *participant, msec now, struct async_open *out)
 {
 	const struct participant_options *wanted = &participant->options;
 	struct group_options options = {.state = wanted->state(wanted->self), .external = wanted->external,
 		.preference = wanted->preference, .expect = wanted->expect, .join_only = wanted->join_only,
 		.tell_applied = wanted->tell_applied, .tell_changes = wanted->tell_changes, .observers_read = wanted->observers_read,
-		.always_merges = strcmp(wanted->kind, KEEPER_KIND) == 0,
+		.always_merges = strcmp(wanted->kind, LOCK_GROUP_KIND) == 0,
 		.durable = wanted->data != NULL, .incarnation = participant_random(), .seed = participant_random()};
 
 	options.terms = participant_terms(participant->session->common, wanted);
 	options.arbiter = options.durable ? NULL : runtime_arbiter(participant->session->runtime);
 	participant->id = group_id_of(&options.terms, &options.state);
-	*out = (struct opening){.options = node_group_options(node_of(participant), &options), .now = now,
+	*out = (struct async_open){.options = node_group_options(node_of(participant), &options), .now = now,
 		.stored = {.directory = wanted->data, .group = participant->id, .peer = participant->session->identity.public_key,
 			.done = on_stored, .self = participant}};
 	data_label_of(wanted, &out->stored.label);
 }
 
 /* Takes part with what was opened. Returns EXIT_YES, or another exit status, and the user was told why. */
-static int take_part(struct participant *participant, msec now, const struct opening *opening)
+static int take_part(struct participant *participant, msec now, const struct async_open *opening)
 {
 	const struct participant_options *wanted = &participant->options;
 	enum error error = opening->error;
-	int status = opening_report(opening, wanted);
+	int status = async_open_report(opening, wanted);
 
 	if (status != EXIT_YES)
 		return status;
@@ -147,7 +147,7 @@ static int take_part(struct participant *participant, msec now, const struct ope
 
 static int join(struct participant *participant, msec now)
 {
-	struct opening opening;
+	struct async_open opening;
 
 	prepare(participant, now, &opening);
 	run_interruptibly(&opening);
@@ -157,7 +157,7 @@ static int join(struct participant *participant, msec now)
 static bool keeps_locks(const struct participant_options *options, const struct common *common)
 {
 	return options->data && !options->keeps_no_locks && !options->join_only && options->preference == PREFER_NORMAL &&
-		keeper_has_port(common);
+		lock_service_has_port(common);
 }
 
 static void begin(struct participant *participant, struct session *session, const struct participant_options *options)
@@ -171,21 +171,21 @@ static void begin(struct participant *participant, struct session *session, cons
 
 struct data_errand {
 	struct participant *participant;
-	struct opening opening;
+	struct async_open opening;
 };
 
 static void read_data(void *self)
 {
 	struct data_errand *errand = self;
 
-	opening_run(&errand->opening);
+	async_open_run(&errand->opening);
 }
 
 static void drop_data(void *self)
 {
 	struct data_errand *errand = self;
 
-	opening_drop(&errand->opening);
+	async_open_drop(&errand->opening);
 	memory_free(errand);
 }
 
@@ -214,7 +214,7 @@ static void end_reading(void *self)
 
 int participant_try(struct participant *participant, struct session *session, const struct participant_options *options)
 {
-	static const struct errand_ops ops = {read_data, end_reading, drop_data};
+	static const struct async_job_ops ops = {read_data, end_reading, drop_data};
 	int status = options->key_path ? key_file_try(options->key_path) : EXIT_YES;
 	struct data_errand *errand;
 
@@ -225,7 +225,7 @@ int participant_try(struct participant *participant, struct session *session, co
 	errand = memory_new(sizeof *errand);
 	errand->participant = participant;
 	prepare(participant, runtime_now(session->runtime), &errand->opening);
-	participant->errand = errand_start(runtime_loop(session->runtime), &ops, errand);
+	participant->errand = async_job_start(runtime_loop(session->runtime), &ops, errand);
 	if (participant->errand)
 		return EXIT_YES;
 	status = participant_tell_trouble(options, STORE_FAILED);
@@ -248,8 +248,8 @@ void participant_open(struct participant *participant, struct session *session, 
 	if (status != EXIT_YES)
 		exit(status);
 	if (how && keeps_locks(options, session->common))
-		participant->keeper = keeper_open(session, NULL,
-			&(struct keeper_options){.above = options->data, .expect = options->expect / 2 + 1});
+		participant->keeper = lock_service_open(session, NULL,
+			&(struct lock_service_options){.above = options->data, .expect = options->expect / 2 + 1});
 	if (!options->over)
 		data_label_warn_missing(options->data);
 	if (!options->data && !options->quiet && !session->common->quiet)
@@ -331,7 +331,7 @@ static void on_other_name(struct participant *participant, msec now, enum error 
 bool participant_fact(struct participant *participant, msec now, const struct node_fact *fact, struct group_fact *out)
 {
 	*out = (struct group_fact){.kind = GROUP_ROOM};
-	if (keeper_hear(participant->keeper, now, fact))
+	if (lock_service_on_fact(participant->keeper, now, fact))
 		return false;
 	if (fact->kind == NODE_GROUP_NAME && id_equal(&fact->group, &participant->id)) {
 		on_other_name(participant, now, fact->reason);
@@ -437,7 +437,7 @@ void participant_turn(struct participant *participant, msec now)
 	if (participant->group && !participant->is_online && !participant->is_leaving)
 		awaited_turn(participant->session, now, &(struct awaited){AWAITED_MEMBER, participant->options.kind, participant->options.name,
 			&participant->id, participant->options.expect});
-	keeper_turn(participant->keeper, now);
+	lock_service_turn(participant->keeper, now);
 	if (participant->group)
 		node_group_turn(node_of(participant), now, &participant->id);
 	note_commit(participant);
@@ -459,8 +459,8 @@ void participant_leave(struct participant *participant, msec now, int status)
 
 void participant_close(struct participant *participant)
 {
-	keeper_close(participant->keeper);
-	errand_abandon(participant->errand);
+	lock_service_close(participant->keeper);
+	async_job_abandon(participant->errand);
 	quit(participant, runtime_now(participant->session->runtime));
 	close_store(participant);
 	if (participant->key_lock >= 0)

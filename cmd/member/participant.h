@@ -7,8 +7,8 @@
 #include "cmd/member/participant_history.h"
 #include "cmd/session/session.h"
 
-struct errand;
-struct keeper;
+struct async_job;
+struct lock_service;
 struct store;
 
 struct participant_options {
@@ -48,8 +48,8 @@ struct participant {
 	struct participant_options options;
 	struct group *group;             /* NULL before it is opened and after it has ended */
 	struct store *store;             /* NULL: in memory */
-	struct errand *errand;           /* reads the data; NULL: that is over */
-	struct keeper *keeper;           /* NULL: we keep no locks */
+	struct async_job *errand;           /* reads the data; NULL: that is over */
+	struct lock_service *keeper;           /* NULL: we keep no locks */
 	char *listed;                    /* a copy of the one in the options */
 	char *aside;                     /* where damaged data of the group lies, found now or earlier; NULL: there is none */
 	struct id id;

@@ -10,8 +10,8 @@
 #include "cmd/member/participant.h"
 #include "cmd/options/history_text.h"
 
-#define ARCHIVES_MAX 16 /* reported for one store */
-#define LIST_EVERY 500 /* msec */
+#define ARCHIVES_MAX 16   /* reported for one store */
+#define LIST_EVERY 500    /* msec */
 
 /* The faults of one store. The archives follow these. */
 enum { FAULT_CONFLICT, FAULT_ARCHIVING, FAULT_FIRST_ARCHIVE };

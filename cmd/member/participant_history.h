@@ -12,10 +12,10 @@
 struct participant;
 
 struct participant_history {
-	struct archive_name written; /* the archive of the state that is being discarded; empty: none */
-	int archive_error; /* errno of the latest attempt to write it; 0: none failed */
-	size_t archives; /* reported as faults */
-	msec list_at; /* when to check next whether they have been removed */
+	struct archive_name written;   /* the archive of the state that is being discarded; empty: none */
+	int archive_error;             /* errno of the latest attempt to write it; 0: none failed */
+	size_t archives;               /* reported as faults */
+	msec list_at;                  /* when to check next whether they have been removed */
 	bool has_conflict;
 };
 

@@ -120,7 +120,7 @@ static uint64_t backlog_value(const struct backlog_row *row, size_t n)
 }
 
 /* Faults and channels are only counted, in the item that precedes them. */
-void exposition_hear(void *self, const struct id *peer, const struct report_item *item)
+void exposition_add(void *self, const struct id *peer, const struct report_item *item)
 {
 	struct exposition *exposition = self;
 	struct exposed *last = exposition->count > 0 ? &exposition->item[exposition->count - 1] : NULL;
@@ -181,7 +181,7 @@ static void print_labels(const struct card *card, const struct report_item *item
 }
 
 /* Label sets must be unique, so of stores that differ only in their types or keys, only the first is printed. */
-static bool is_told_already(const struct exposition *exposition, const struct card *card, size_t at)
+static bool is_duplicate(const struct exposition *exposition, const struct card *card, size_t at)
 {
 	const char *name = card_name(card, &exposition->item[at].item.group), *other;
 	struct group_name read = group_name_read(name ? name : ""), earlier;
@@ -204,7 +204,7 @@ static void print_metric(const struct exposition *exposition, const struct metri
 		const struct report_item *item = &exposition->item[i].item;
 		uint64_t value = item->kind == metric->of ? metric->value(&exposition->item[i]) : UINT64_MAX;
 
-		if (value == UINT64_MAX || (item->kind == REPORT_GROUP && is_told_already(exposition, card, i)))
+		if (value == UINT64_MAX || (item->kind == REPORT_GROUP && is_duplicate(exposition, card, i)))
 			continue;
 		if (is_first)
 			fprintf(out, "# HELP %s %s\n# TYPE %s %s\n", metric->name, metric->help, metric->name,

@@ -15,7 +15,7 @@
 
 #include "cmd/mosaik-bootstrap/settings.h"
 
-#define SIZE_MAX_OF_FILE (1u << 20)
+#define FILE_SIZE_MAX (1u << 20)
 #define OPTION "--config"
 
 const char *config_path(int argc, char **argv)
@@ -37,7 +37,7 @@ static bool read_file(const char *path, struct buffer *out)
 	int fd = open(path, O_RDONLY | O_CLOEXEC), reason;
 	ssize_t size = fd < 0 ? -1 : 1;
 
-	while (size > 0 && out->size < SIZE_MAX_OF_FILE) {
+	while (size > 0 && out->size < FILE_SIZE_MAX) {
 		uint8_t *room = buffer_extend(out, 4096);
 
 		size = read(fd, room, 4096);
@@ -50,7 +50,7 @@ static bool read_file(const char *path, struct buffer *out)
 	return size == 0;
 }
 
-static void add_line(struct word_list *out, int argc, char **argv)
+static void add_arguments(struct word_list *out, int argc, char **argv)
 {
 	for (int i = 1; i < argc; i++)
 		words_add(out, bytes_of_text(argv[i]));
@@ -58,11 +58,12 @@ static void add_line(struct word_list *out, int argc, char **argv)
 
 static void parse(const char *path, struct bytes text, struct word_list *out)
 {
-	unsigned wrong = words_of_file(out, text);
+	unsigned bad_line = words_of_file(out, text);
 
-	if (wrong > 0)
+	if (bad_line > 0)
 		fail(EXIT_CONFIG, "config", NULL,
-			"'%s', line %u: invalid option; write NAME VALUE, as on the command line but without --", path, wrong);
+			"'%s', line %u: invalid option; write NAME VALUE, as on the command line but without --", path,
+			bad_line);
 }
 
 void config_read(const char *path, int argc, char **argv, struct word_list *out)
@@ -74,12 +75,12 @@ void config_read(const char *path, int argc, char **argv, struct word_list *out)
 	words_begin(out, argv[0]);
 	parse(path, buffer_bytes(&text), out);
 	buffer_fini(&text);
-	add_line(out, argc, argv);
+	add_arguments(out, argc, argv);
 }
 
 /* ---- reloading ---- */
 
-struct config_again {
+struct config_source {
 	const char *path;
 	int argc;
 	char **argv;
@@ -88,29 +89,29 @@ struct config_again {
 };
 
 /* Passes the --serve lines to stores_configure. An invalid option exits the process. */
-static void name_stores(const struct config_again *again)
+static void configure_stores(const struct config_source *source)
 {
 	struct bootstrap_settings settings = settings_defaults;
 	struct word_list words;
 
-	words_begin(&words, again->argv[0]);
-	parse(again->path, again->text, &words);
-	add_line(&words, again->argc, again->argv);
+	words_begin(&words, source->argv[0]);
+	parse(source->path, source->text, &words);
+	add_arguments(&words, source->argc, source->argv);
 	if (options_parse_inner(&command, words.count, words.word, &settings) != words.count)
-		usage_error("'%s' contains an operand; only options are allowed", again->path);
-	stores_name(again->stores, &settings.serve);
+		usage_error("'%s' contains an operand; only options are allowed", source->path);
+	stores_configure(source->stores, &settings.serve);
 	options_free(&command, &settings);
 	words_fini(&words);
 }
 
 /* Validates the text by parsing it in a forked child. */
-static bool is_right(const struct config_again *again)
+static bool is_valid(const struct config_source *source)
 {
 	int status = 0;
 	pid_t child = fork();
 
 	if (child == 0) {
-		name_stores(again);
+		configure_stores(source);
 		_exit(EXIT_YES);
 	}
 	while (child > 0 && waitpid(child, &status, 0) < 0 && errno == EINTR)
@@ -121,16 +122,16 @@ static bool is_right(const struct config_again *again)
 void config_reload(const char *path, int argc, char **argv, struct stores *stores)
 {
 	struct buffer text = {0};
-	struct config_again again = {.path = path, .argc = argc, .argv = argv, .stores = stores};
+	struct config_source source = {.path = path, .argc = argc, .argv = argv, .stores = stores};
 	bool is_read = read_file(path, &text);
 
-	again.text = buffer_bytes(&text);
+	source.text = buffer_bytes(&text);
 	if (!is_read)
 		warn("cannot reload '%s': %s; nothing was changed", path, strerror(errno));
-	else if (text.size == 0 || !is_right(&again))
+	else if (text.size == 0 || !is_valid(&source))
 		warn("'%s' is %s: nothing was changed", path, text.size == 0 ? "empty" : "invalid");
 	else
-		name_stores(&again);
+		configure_stores(&source);
 	buffer_fini(&text);
-	stores_begin(stores);
+	stores_apply(stores);
 }

@@ -18,21 +18,21 @@
 
 struct polled_producer {
 	link_id link;
-	bool is_asked;               /* the response is not complete yet */
+	bool is_pending;          /* the response is not complete yet */
 	struct backlogs arriving;
-	struct backlogs latest;      /* the last complete response */
+	struct backlogs latest;   /* the last complete response */
 };
 
 struct exporter {
 	struct runtime *runtime;
-	struct scrape *scrape;
+	struct http_server *http_server;
 	struct id_table producers;   /* struct polled_producer */
 	msec poll_at;
 };
 
 /* ---- polling the producers of this host ---- */
 
-static void forget(struct exporter *exporter, struct id peer)
+static void drop_producer(struct exporter *exporter, struct id peer)
 {
 	struct polled_producer *producer = id_table_remove(&exporter->producers, &peer);
 
@@ -50,7 +50,7 @@ static bool is_polled(const struct catalog *catalog, const struct catalog_peer *
 		backlogs_is_producer_on(&peer->entry->card, own->entry->card.host);
 }
 
-static void ask(struct exporter *exporter, const struct id *peer)
+static void request_backlog(struct exporter *exporter, const struct id *peer)
 {
 	struct polled_producer *producer = id_table_get(&exporter->producers, peer);
 
@@ -59,7 +59,7 @@ static void ask(struct exporter *exporter, const struct id *peer)
 		id_table_put(&exporter->producers, peer, producer);
 	}
 	producer->link = node_report_ask(runtime_node(exporter->runtime), peer, producer->link, REPORT_OF_BACKLOG);
-	producer->is_asked = true;
+	producer->is_pending = true;
 }
 
 /* The metrics of a producer that missed a poll are dropped, so that stale values are never served. */
@@ -73,12 +73,12 @@ static void poll_producers(struct exporter *exporter)
 		const struct polled_producer *producer = exporter->producers.slot[i].value;
 		struct id id = exporter->producers.slot[i].key;
 
-		if (producer->is_asked || !is_polled(catalog, catalog_find(catalog, &id)))
-			forget(exporter, id);
+		if (producer->is_pending || !is_polled(catalog, catalog_find(catalog, &id)))
+			drop_producer(exporter, id);
 	}
 	while ((peer = catalog_next(catalog, &at)) != NULL)
 		if (is_polled(catalog, peer))
-			ask(exporter, &peer->entry->card.peer);
+			request_backlog(exporter, &peer->entry->card.peer);
 }
 
 static void receive(struct exporter *exporter, const struct report_fact *fact)
@@ -89,24 +89,24 @@ static void receive(struct exporter *exporter, const struct report_fact *fact)
 
 	if (!producer || producer->link != fact->link)
 		return;
-	if (fact->reason != OK || !producer->is_asked || report_decode(blob_bytes(fact->message), &message) != OK) {
-		forget(exporter, fact->peer);
+	if (fact->reason != OK || !producer->is_pending || report_decode(blob_bytes(fact->message), &message) != OK) {
+		drop_producer(exporter, fact->peer);
 		return;
 	}
 	while (report_next_item(&message, &item))
 		if (item.kind == REPORT_BACKLOG)
 			backlogs_add(&producer->arriving, &fact->peer, &item);
-	if (message.rest == REPORT_GOES_ON)
+	if (message.rest == REPORT_MORE)
 		return;
 	backlogs_fini(&producer->latest);
 	producer->latest = producer->arriving;
 	producer->arriving = (struct backlogs){.count = 0};
-	producer->is_asked = false;
+	producer->is_pending = false;
 }
 
 /* ---- answering a scrape ---- */
 
-static void tell(void *self, struct buffer *out)
+static void render(void *self, struct buffer *out)
 {
 	const struct exporter *exporter = self;
 	const struct catalog *catalog = node_catalog(runtime_node(exporter->runtime));
@@ -116,7 +116,7 @@ static void tell(void *self, struct buffer *out)
 	size_t size = 0;
 	FILE *file = open_memstream(&text, &size);
 
-	runtime_report(exporter->runtime, exposition_hear, &exposition);
+	runtime_report(exporter->runtime, exposition_add, &exposition);
 	for (size_t i = 0; i < exporter->producers.count; i++) {
 		const struct polled_producer *producer = exporter->producers.slot[i].value;
 
@@ -134,14 +134,14 @@ struct exporter *exporter_start(struct runtime *runtime, const char *text)
 {
 	static const char *const hints[] = {"another program uses that port: choose a free one with --metrics PORT", NULL};
 	struct exporter *exporter = memory_new(sizeof *exporter);
-	struct scrape_options options = {.loop = runtime_loop(runtime), .tell = tell, .self = exporter};
+	struct http_server_options options = {.loop = runtime_loop(runtime), .render = render, .self = exporter};
 	char whole[ADDRESS_TEXT_SIZE];
 
 	exporter->runtime = runtime;
 	snprintf(whole, sizeof whole, "%s%s", strchr(text, ':') ? "" : "127.0.0.1:", text);
 	if (strlen(text) >= sizeof whole - sizeof "127.0.0.1:" || address_parse(whole, &options.at) != OK)
 		usage_error("--metrics: '%s' is not [HOST:]PORT, where HOST is an IP address", text);
-	if (scrape_open(&options, &exporter->scrape) != OK)
+	if (http_server_open(&options, &exporter->http_server) != OK)
 		fail(EXIT_SYSTEM, "bind", errno == EADDRINUSE ? hints : NULL, "cannot listen for --metrics on %s: %s", whole,
 			strerror(errno));
 	return exporter;
@@ -151,14 +151,14 @@ void exporter_close(struct exporter *exporter)
 {
 	if (!exporter)
 		return;
-	scrape_close(exporter->scrape);
+	http_server_close(exporter->http_server);
 	while (exporter->producers.count > 0)
-		forget(exporter, exporter->producers.slot[0].key);
+		drop_producer(exporter, exporter->producers.slot[0].key);
 	id_table_fini(&exporter->producers);
 	memory_free(exporter);
 }
 
-bool exporter_hear(struct exporter *exporter, const struct node_fact *fact)
+bool exporter_on_fact(struct exporter *exporter, const struct node_fact *fact)
 {
 	if (!exporter || fact->kind != NODE_REPORT)
 		return false;

@@ -16,7 +16,7 @@ struct exporter *exporter_start(struct runtime *runtime, const char *text);
 void exporter_close(struct exporter *exporter);      /* the loop must run once more */
 
 /* Returns true if the fact is a report, and then takes ownership of its message. */
-bool exporter_hear(struct exporter *exporter, const struct node_fact *fact);
+bool exporter_on_fact(struct exporter *exporter, const struct node_fact *fact);
 void exporter_turn(struct exporter *exporter, msec now);
 msec exporter_deadline(const struct exporter *exporter);
 

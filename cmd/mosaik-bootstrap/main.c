@@ -34,13 +34,13 @@
 struct bootstrap {
 	struct bootstrap_settings settings;
 	struct session session;
-	struct keeper *keeper;       /* NULL: we keep no locks */
+	struct lock_service *keeper;       /* NULL: we keep no locks */
 	int key_lock;                /* descriptor of the locked key file; -1: none */
 	const char *name;            /* --advertise, if it names a host; NULL: it does not */
 	struct advertise *advertise; /* NULL: none */
 	struct stores *stores;       /* NULL: none */
 	struct exporter *metrics;    /* NULL: nobody collects them */
-	struct outpost *outpost;     /* NULL: no --stdio */
+	struct tunnel_server *outpost;     /* NULL: no --stdio */
 	bool is_ready;               /* and who waits for that knows it */
 	bool is_stopping;
 	bool is_late;                /* -W has passed */
@@ -72,12 +72,12 @@ static void turn(void *self, msec now)
 	struct node_fact fact;
 
 	while (node_next_fact(runtime_node(bootstrap->session.runtime), &fact)) {
-		if (exporter_hear(bootstrap->metrics, &fact))
+		if (exporter_on_fact(bootstrap->metrics, &fact))
 			continue;
-		if (!keeper_hear(bootstrap->keeper, now, &fact) && !stores_hear(bootstrap->stores, now, &fact) && session_hear(&bootstrap->session, &fact))
+		if (!lock_service_on_fact(bootstrap->keeper, now, &fact) && !stores_on_fact(bootstrap->stores, now, &fact) && session_hear(&bootstrap->session, &fact))
 			session_leave(&bootstrap->session, EXIT_REFUSED);
 	}
-	keeper_turn(bootstrap->keeper, now);
+	lock_service_turn(bootstrap->keeper, now);
 	stores_turn(bootstrap->stores, now);
 	exporter_turn(bootstrap->metrics, now);
 	tell_ready(bootstrap);
@@ -86,11 +86,11 @@ static void turn(void *self, msec now)
 		bootstrap->is_late = true;
 	}
 	/* The lock server leaves first, because stores_stop removes all groups from our entry. */
-	if (bootstrap->is_stopping && keeper_stop(bootstrap->keeper, now) && stores_stop(bootstrap->stores, now))
+	if (bootstrap->is_stopping && lock_service_stop(bootstrap->keeper, now) && stores_stop(bootstrap->stores, now))
 		session_leave(&bootstrap->session, EXIT_YES);   /* stopping a daemon is no failure */
 	if (session_stats_due(&bootstrap->session, now))
 		tell_stats(bootstrap);
-	if (bootstrap->is_late && keeper_stop(bootstrap->keeper, now))
+	if (bootstrap->is_late && lock_service_stop(bootstrap->keeper, now))
 		session_leave(&bootstrap->session, EXIT_DEADLINE);
 }
 
@@ -98,7 +98,7 @@ static msec deadline(void *self)
 {
 	const struct bootstrap *bootstrap = self;
 
-	msec due = msec_min(session_deadline(&bootstrap->session), keeper_deadline(bootstrap->keeper));
+	msec due = msec_min(session_deadline(&bootstrap->session), lock_service_deadline(bootstrap->keeper));
 
 	due = msec_min(due, exporter_deadline(bootstrap->metrics));
 	return msec_min(due, stores_deadline(bootstrap->stores));
@@ -128,11 +128,11 @@ static void closing(void *self)
 {
 	struct bootstrap *bootstrap = self;
 
-	outpost_close(bootstrap->outpost);
+	tunnel_server_close(bootstrap->outpost);
 	advertise_stop(bootstrap->advertise);
 	exporter_close(bootstrap->metrics);
 	bootstrap->metrics = NULL;
-	keeper_close(bootstrap->keeper);
+	lock_service_close(bootstrap->keeper);
 	stores_close(bootstrap->stores);
 }
 
@@ -231,18 +231,18 @@ static void keep_locks(struct bootstrap *bootstrap)
 	const struct bootstrap_settings *settings = &bootstrap->settings;
 	bool is_lasting = settings->seed || settings->common.identity_path || bootstrap->key_lock >= 0;
 	size_t others = settings->common.peers.count;
-	struct keeper_options options = {.expect = others < 16 ? (uint8_t)(others / 2 + 1) : 9, .owner_stops = true};
+	struct lock_service_options options = {.expect = others < 16 ? (uint8_t)(others / 2 + 1) : 9, .owner_stops = true};
 	char path[STATE_PATH_SIZE];
 	const char *home;
 
-	if (settings->stdio || (settings->common.bind_text && !keeper_has_port(&settings->common)))
+	if (settings->stdio || (settings->common.bind_text && !lock_service_has_port(&settings->common)))
 		return;
 	home = state_path(&settings->common.network, NULL, path) ? path : NULL;
 	if (is_lasting) {
 		options.above = settings->data ? settings->data : home;
 		options.earlier = settings->data ? home : NULL;   /* earlier versions ignored --data here */
 	}
-	bootstrap->keeper = keeper_open(&bootstrap->session, NULL, &options);
+	bootstrap->keeper = lock_service_open(&bootstrap->session, NULL, &options);
 }
 
 /* ---- stores ---- */
@@ -250,8 +250,8 @@ static void keep_locks(struct bootstrap *bootstrap)
 static void serve(struct bootstrap *bootstrap)
 {
 	bootstrap->stores = stores_new(&bootstrap->session, bootstrap->data);
-	stores_name(bootstrap->stores, &bootstrap->settings.serve);
-	stores_begin(bootstrap->stores);
+	stores_configure(bootstrap->stores, &bootstrap->settings.serve);
+	stores_apply(bootstrap->stores);
 }
 
 /* ---- the far end of a pipe ---- */
@@ -266,12 +266,12 @@ static void on_left(void *self)
 
 static void open_outpost(struct bootstrap *bootstrap)
 {
-	const struct outpost_options options = {.runtime = bootstrap->session.runtime, .in = STDIN_FILENO, .out = STDOUT_FILENO,
+	const struct tunnel_server_options options = {.runtime = bootstrap->session.runtime, .in = STDIN_FILENO, .out = STDOUT_FILENO,
 		.ended = on_left, .self = bootstrap};
 
 	if (isatty(STDOUT_FILENO))
 		usage_error("--stdio cannot use a terminal: on the other host, use -p 'exec:ssh HOST mosaik-bootstrap --stdio'");
-	if (outpost_open(&options, &bootstrap->outpost) != OK)
+	if (tunnel_server_open(&options, &bootstrap->outpost) != OK)
 		fail(EXIT_SYSTEM, "bind", NULL, "cannot open a second UDP socket: %s", strerror(errno));
 }
 
@@ -328,7 +328,7 @@ static void leave_for_users(const struct bootstrap *bootstrap)
 {
 	struct dial token = runtime_token(bootstrap->session.runtime);
 
-	host_service_leave(&bootstrap->settings.common.network, &token);
+	host_service_publish(&bootstrap->settings.common.network, &token);
 }
 
 int main(int argc, char **argv)

@@ -63,7 +63,7 @@ static enum collection_kind kind_of(const char *name)
 	return (enum collection_kind)kind;
 }
 
-static char *list(const struct collection_shape *shape, const char *name)
+static char *listed_name(const struct collection_shape *shape, const char *name)
 {
 	struct buffer listed = {0};
 	char *copy;
@@ -82,7 +82,7 @@ static struct store_line line_of(const char *kind, const char *name, const struc
 		.key_path = words->key_path ? memory_copy_text(words->key_path) : NULL,
 		.is_log = strcmp(kind, "group") == 0,
 		.expect = (uint8_t)words->expect,
-		.keep = log_keep_read(words->keep),
+		.keep = log_retention_parse(words->keep),
 		.join_only = words->join_only || words->reader,
 		.lan = words->lan};
 
@@ -91,7 +91,7 @@ static struct store_line line_of(const char *kind, const char *name, const struc
 							   : PREFER_NORMAL;
 	if (!line.is_log)
 		line.shape = collection_shape_of(kind_of(kind), words->types, words->capacity);
-	line.listed = line.is_log ? memory_copy_text(name) : list(&line.shape, name);
+	line.listed = line.is_log ? memory_copy_text(name) : listed_name(&line.shape, name);
 	return line;
 }
 

@@ -16,18 +16,18 @@
 #include "keys/key.h"
 #include "os/needs.h"
 
-#define RETRY_MIN 1000           /* msec; first backoff for a store that cannot be opened, doubled each time */
+#define RETRY_MIN 1000         /* msec; first backoff for a store that cannot be opened, doubled each time */
 #define RETRY_MAX 300000
-#define OPENING_MAX 16           /* stores that are opened concurrently */
-#define LOOK_ASIDE 5000          /* msec between checks whether quarantined data still exists */
+#define OPENING_MAX 16         /* stores that are opened concurrently */
+#define QUARANTINE_POLL 5000   /* msec between checks whether quarantined data still exists */
 
 enum store_phase {
-	STORE_CLOSED,                /* to be opened at retry_at */
+	STORE_CLOSED,       /* to be opened at retry_at */
 	STORE_OPENING,
-	STORE_TAKEN_OVER,            /* another key owns its data: see takeover.h */
+	STORE_TAKEN_OVER,   /* another key owns its data: see takeover.h */
 	STORE_SERVED,
 	STORE_LEAVING,
-	STORE_OVER     /* to be closed, and then reopened or removed */
+	STORE_OVER          /* to be closed, and then reopened or removed */
 };
 
 struct served_store {
@@ -39,10 +39,10 @@ struct served_store {
 	enum store_phase phase;
 	bool must_join;              /* it had a history, so an empty directory must not bootstrap another */
 	bool has_failed;             /* STORE_OVER: it ended with an error */
-	bool is_named;               /* a current --serve line lists it */
+	bool is_configured;          /* a current --serve line lists it */
 	bool differs;                /* that line differs from `line` */
-	msec pause, retry_at;
-	msec look_at;                /* when to check for quarantined data again */
+	msec backoff, retry_at;
+	msec check_at;               /* when to check for quarantined data again */
 };
 
 struct stores {
@@ -83,10 +83,10 @@ static void over(void *self, int status)
 /* Sets or clears the store's fault in the node's health report. */
 static void set_trouble(const struct served_store *store, struct session *session)
 {
-	const char *aside = store->participant.aside, *folder = aside ? strrchr(aside, '/') : NULL;
+	const char *aside = store->participant.aside, *slash = aside ? strrchr(aside, '/') : NULL;
 	char text[ENTRY_NAME_MAX + 1] = "";
 
-	if (store->phase == STORE_CLOSED && store->pause > 0)
+	if (store->phase == STORE_CLOSED && store->backoff > 0)
 		snprintf(text, sizeof text, "%s '%s' is not served: its data cannot be used", store->line.kind,
 			store->line.name);
 	else if (store->phase == STORE_TAKEN_OVER)
@@ -94,18 +94,18 @@ static void set_trouble(const struct served_store *store, struct session *sessio
 			store->line.kind, store->line.name);
 	else if (aside)
 		snprintf(text, sizeof text, "%s '%s' restarted empty: its damaged data is in '%s'", store->line.kind,
-			store->line.name, folder ? folder + 1 : aside);
+			store->line.name, slash ? slash + 1 : aside);
 	node_set_trouble(runtime_node(session->runtime), store->line.listed, text[0] ? text : NULL);
 }
 
 /* Clears the fault once the operator has removed or renamed the quarantined directory. */
-static void look_aside(struct served_store *store, struct session *session, msec now)
+static void check_quarantine(struct served_store *store, struct session *session, msec now)
 {
 	struct participant *participant = &store->participant;
 
-	if (!participant->aside || now < store->look_at)
+	if (!participant->aside || now < store->check_at)
 		return;
-	store->look_at = now + LOOK_ASIDE;
+	store->check_at = now + QUARANTINE_POLL;
 	if (access(participant->aside, F_OK) == 0 || errno != ENOENT)
 		return;
 	memory_free(participant->aside);
@@ -161,11 +161,11 @@ static struct participant_options options_of(struct served_store *store)
 static void retry_later(struct served_store *store, msec now)
 {
 	store->phase = STORE_CLOSED;
-	store->pause = store->pause > 0 ? msec_min(2 * store->pause, RETRY_MAX) : RETRY_MIN;
-	store->retry_at = now + store->pause;
+	store->backoff = store->backoff > 0 ? msec_min(2 * store->backoff, RETRY_MAX) : RETRY_MIN;
+	store->retry_at = now + store->backoff;
 	set_trouble(store, store->stores->session);
 	warn("%s '%s' is not served: retrying in %lld s; other stores are not affected", store->line.kind, store->line.name,
-		(long long)store->pause / 1000);
+		(long long)store->backoff / 1000);
 }
 
 static bool begin_takeover(struct served_store *store)
@@ -174,7 +174,7 @@ static bool begin_takeover(struct served_store *store)
 	struct session *session = store->stores->session;
 	struct id group;
 
-	if (store->is_named && store_line_group(&store->line, session->common, &group))
+	if (store->is_configured && store_line_group(&store->line, session->common, &group))
 		store->takeover = takeover_new(session, &options);
 	if (!store->takeover)
 		return false;
@@ -200,11 +200,11 @@ static void opened(void *self, int status)
 		return;
 	}
 	store->phase = STORE_SERVED;
-	store->look_at = now + LOOK_ASIDE;
+	store->check_at = now + QUARANTINE_POLL;
 	set_trouble(store, session);
-	if (store->pause > 0)
+	if (store->backoff > 0)
 		warn("%s '%s' is served again", store->line.kind, store->line.name);
-	if (!store->is_named)
+	if (!store->is_configured)
 		leave(store, now);
 }
 
@@ -216,7 +216,7 @@ static void restore_key(const struct stores *stores)
 		warn("the key file '%s' is gone and cannot be written again: %s", stores->key, strerror(errno));
 }
 
-static void open(struct served_store *store)
+static void open_store(struct served_store *store)
 {
 	struct participant_options options = options_of(store);
 	int status;
@@ -245,23 +245,23 @@ static bool may_open(const struct stores *stores)
 static void add(void *self, const struct store_line *line)
 {
 	struct stores *stores = self;
-	struct served_store **place = &stores->first, *store;
+	struct served_store **slot = &stores->first, *store;
 	struct store_line taken = *line;
 
-	for (; *place; place = &(*place)->next) {
-		store = *place;
+	for (; *slot; slot = &(*slot)->next) {
+		store = *slot;
 		if (strcmp(store->line.kind, line->kind) != 0 || strcmp(store->line.name, line->name) != 0)
 			continue;
-		if (store->is_named)
+		if (store->is_configured)
 			usage_error("--serve: %s '%s' is given twice", line->kind, line->name);
 		store->differs = !store_line_equal(&store->line, line);
-		store->is_named = true;
+		store->is_configured = true;
 		store_line_fini(&taken);
 		return;
 	}
 	store = memory_new(sizeof *store);
-	*store = (struct served_store){.line = taken, .stores = stores, .is_named = true};
-	*place = store;
+	*store = (struct served_store){.line = taken, .stores = stores, .is_configured = true};
+	*slot = store;
 }
 
 /* With a key file, the name is not part of a store's id. */
@@ -273,7 +273,7 @@ static void refuse_shared_keys(const struct stores *stores)
 		const struct served_store *other;
 		struct id group;
 
-		if (!store->is_named || !store->line.key_path ||
+		if (!store->is_configured || !store->line.key_path ||
 			!store_line_group(&store->line, stores->session->common, &group))
 			continue;
 		other = id_table_get(&seen, &group);
@@ -286,12 +286,12 @@ static void refuse_shared_keys(const struct stores *stores)
 	id_table_fini(&seen);
 }
 
-void stores_name(struct stores *stores, const struct texts *lines)
+void stores_configure(struct stores *stores, const struct texts *lines)
 {
 	size_t count = 0;
 
 	for (struct served_store *store = stores->first; store; store = store->next)
-		store->is_named = false;
+		store->is_configured = false;
 	for (size_t i = 0; i < lines->count; i++)
 		store_line_read(lines->text[i], add, stores);
 	for (const struct served_store *store = stores->first; store; store = store->next)
@@ -301,14 +301,14 @@ void stores_name(struct stores *stores, const struct texts *lines)
 	refuse_shared_keys(stores);
 }
 
-void stores_begin(struct stores *stores)
+void stores_apply(struct stores *stores)
 {
 	msec now = runtime_now(stores->session->runtime);
 	size_t count = 0;
 
 	for (struct served_store *store = stores->first; store; store = store->next) {
 		count++;
-		if (!store->is_named)
+		if (!store->is_configured)
 			leave(store, now);
 		else if (store->differs)
 			warn("%s '%s' keeps its current options: the new ones apply after a restart", store->line.kind,
@@ -336,18 +336,18 @@ static bool leads_any(const struct stores *stores)
 
 /* ---- the node ---- */
 
-bool stores_hear(struct stores *stores, msec now, const struct node_fact *fact)
+bool stores_on_fact(struct stores *stores, msec now, const struct node_fact *fact)
 {
-	struct group_fact news;
+	struct group_fact event;
 
 	if (!stores || stores->session->leaving)
 		return false;
 	for (struct served_store *store = stores->first; store; store = store->next) {
-		if (store->takeover && takeover_hear(store->takeover, fact))
+		if (store->takeover && takeover_on_fact(store->takeover, fact))
 			return true;
-		if (!is_open(store) || !participant_fact(&store->participant, now, fact, &news))
+		if (!is_open(store) || !participant_fact(&store->participant, now, fact, &event))
 			continue;
-		blob_drop(news.bytes);
+		blob_drop(event.bytes);
 		return true;
 	}
 	return false;
@@ -356,27 +356,27 @@ bool stores_hear(struct stores *stores, msec now, const struct node_fact *fact)
 static void store_turn(struct served_store *store, msec now)
 {
 	if (store->phase == STORE_CLOSED && now >= store->retry_at && may_open(store->stores))
-		open(store);
+		open_store(store);
 	if (store->phase == STORE_TAKEN_OVER && takeover_turn(store->takeover, now)) {
 		store->must_join = takeover_had_history(store->takeover);
 		end_takeover(store);
 		store->phase = STORE_CLOSED;
 	}
-	look_aside(store, store->stores->session, now);
+	check_quarantine(store, store->stores->session, now);
 	if (is_open(store))
 		participant_turn(&store->participant, now);
 	if (is_open(store) && store->participant.is_online)
-		store->pause = 0;
-	if (is_open(store) && store->line.is_log && log_keep_turn(&store->line.keep, store->participant.group, now))
+		store->backoff = 0;
+	if (is_open(store) && store->line.is_log && log_retention_turn(&store->line.keep, store->participant.group, now))
 		participant_turn(&store->participant, now);
 }
 
 void stores_turn(struct stores *stores, msec now)
 {
-	struct served_store **place = stores ? &stores->first : NULL;
+	struct served_store **slot = stores ? &stores->first : NULL;
 
-	while (place && *place) {
-		struct served_store *store = *place;
+	while (slot && *slot) {
+		struct served_store *store = *slot;
 
 		if (store->phase == STORE_OVER) {
 			end_takeover(store);
@@ -385,9 +385,9 @@ void stores_turn(struct stores *stores, msec now)
 			store->participant = (struct participant){0};
 			store->phase = STORE_CLOSED;
 			store->retry_at = now + RETRY_MIN;
-			if (!store->is_named) {
+			if (!store->is_configured) {
 				node_set_trouble(runtime_node(stores->session->runtime), store->line.listed, NULL);
-				*place = store->next;
+				*slot = store->next;
 				store_line_fini(&store->line);
 				memory_free(store);
 				continue;
@@ -396,7 +396,7 @@ void stores_turn(struct stores *stores, msec now)
 				retry_later(store, now);
 		}
 		store_turn(store, now);
-		place = &store->next;
+		slot = &store->next;
 	}
 	if (stores && !stores->has_checked_labels && stores_are_tried(stores)) {
 		stores->has_checked_labels = true;
@@ -436,14 +436,14 @@ msec stores_deadline(const struct stores *stores)
 		else if (store->phase == STORE_TAKEN_OVER)
 			due = msec_min(due, takeover_deadline(store->takeover));
 		else if (store->participant.aside)
-			due = msec_min(due, store->look_at);
+			due = msec_min(due, store->check_at);
 	return due;
 }
 
 bool stores_are_tried(const struct stores *stores)
 {
 	for (const struct served_store *store = stores ? stores->first : NULL; store; store = store->next)
-		if (store->phase == STORE_OPENING || (store->phase == STORE_CLOSED && store->pause == 0))
+		if (store->phase == STORE_OPENING || (store->phase == STORE_CLOSED && store->backoff == 0))
 			return false;
 	return true;
 }

@@ -18,13 +18,13 @@ struct stores;
 /* data: the data directory, borrowed. No store is served yet. */
 struct stores *stores_new(struct session *session, const char *data);
 /* Replaces the configuration with these --serve lines. An invalid line exits the process. */
-void stores_name(struct stores *stores, const struct texts *lines);
+void stores_configure(struct stores *stores, const struct texts *lines);
 /* Opens the configured stores, each in its own thread, and leaves the groups of those that are no longer configured. */
-void stores_begin(struct stores *stores);
+void stores_apply(struct stores *stores);
 /* Returns whether the first attempt to open each configured store has finished. */
 bool stores_are_tried(const struct stores *stores);
 /* Call it for every fact of the node. Returns whether the fact was for a store. Here and below, `stores` may be NULL. */
-bool stores_hear(struct stores *stores, msec now, const struct node_fact *fact);
+bool stores_on_fact(struct stores *stores, msec now, const struct node_fact *fact);
 void stores_turn(struct stores *stores, msec now);
 msec stores_deadline(const struct stores *stores);
 /* Starts a graceful shutdown: transfers leadership and answers pending client requests. Call it once per turn until it returns

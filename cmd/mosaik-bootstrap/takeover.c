@@ -14,8 +14,8 @@
 #include "store/store_directory.h"
 #include "store/store_survey.h"
 
-#define ASK_EVERY 1000      /* msec between two status requests */
-#define ANSWER_MAX 5000     /* msec until the next member is tried */
+#define POLL_EVERY 1000   /* msec between two status requests */
+#define TIMEOUT 5000      /* msec until the next member is tried */
 
 /* ---- adopting the key ---- */
 
@@ -72,9 +72,9 @@ struct takeover {
 	struct session *session;
 	struct participant_options options;
 	struct client_options client_options;
-	struct id lineage;               /* of the old copy; zero: it has no history */
-	struct client *client;           /* NULL: no request is in flight */
-	size_t asked;                    /* index of the next member to query, round-robin */
+	struct id lineage;       /* of the old copy; zero: it has no history */
+	struct client *client;   /* NULL: no request is in flight */
+	size_t next_index;       /* index of the next member to query, round-robin */
 	msec due;
 	bool has_answer;
 	bool has_leader;
@@ -106,7 +106,7 @@ struct takeover *takeover_new(struct session *session, const struct participant_
 	return takeover;
 }
 
-static void hang_up(struct takeover *takeover)
+static void disconnect(struct takeover *takeover)
 {
 	if (takeover->client)
 		node_client_free(runtime_node(takeover->session->runtime), takeover->client);
@@ -117,7 +117,7 @@ void takeover_free(struct takeover *takeover)
 {
 	if (!takeover)
 		return;
-	hang_up(takeover);
+	disconnect(takeover);
 	memory_wipe(takeover, sizeof *takeover);
 	memory_free(takeover);
 }
@@ -134,31 +134,31 @@ static const struct id *next_member(struct takeover *takeover, const struct cata
 
 		if (!id_set_has(&card->groups, &takeover->client_options.group))
 			continue;
-		if (count++ == takeover->asked) {
-			takeover->asked++;
+		if (count++ == takeover->next_index) {
+			takeover->next_index++;
 			return &card->peer;
 		}
 		first = first ? first : &card->peer;
 	}
-	takeover->asked = 1;
+	takeover->next_index = 1;
 	return first;
 }
 
-static void ask(struct takeover *takeover, msec now)
+static void request_status(struct takeover *takeover, msec now)
 {
 	struct node *node = runtime_node(takeover->session->runtime);
 	const struct id *peer = next_member(takeover, node_catalog(node));
 
-	hang_up(takeover);
-	takeover->due = now + ASK_EVERY;
+	disconnect(takeover);
+	takeover->due = now + POLL_EVERY;
 	if (!peer)
 		return;
 	takeover->client = node_client(node, now, &takeover->client_options, &(struct dial){.peer = *peer});
 	if (node_client_ask(node, takeover->client, &(struct client_request){.kind = REQUEST_STATUS, .ticket = 1}) == OK)
-		takeover->due = now + ANSWER_MAX;
+		takeover->due = now + TIMEOUT;
 }
 
-static void hear_status(struct takeover *takeover, struct bytes bytes)
+static void on_status(struct takeover *takeover, struct bytes bytes)
 {
 	struct client_status answer;
 
@@ -168,16 +168,16 @@ static void hear_status(struct takeover *takeover, struct bytes bytes)
 	client_status_fini(&answer);
 }
 
-bool takeover_hear(struct takeover *takeover, const struct node_fact *fact)
+bool takeover_on_fact(struct takeover *takeover, const struct node_fact *fact)
 {
-	const struct client_fact *news = &fact->client_fact;
+	const struct client_fact *event = &fact->client_fact;
 
 	if (fact->kind != NODE_CLIENT || fact->client != takeover->client)
 		return false;
-	if (news->kind == CLIENT_RESULT && news->reason == OK)
-		hear_status(takeover, news->bytes);
-	takeover->has_answer |= news->kind == CLIENT_RESULT;
-	blob_drop(news->message);
+	if (event->kind == CLIENT_RESULT && event->reason == OK)
+		on_status(takeover, event->bytes);
+	takeover->has_answer |= event->kind == CLIENT_RESULT;
+	blob_drop(event->message);
 	return true;
 }
 
@@ -203,11 +203,11 @@ bool takeover_turn(struct takeover *takeover, msec now)
 	takeover->has_leader = false;
 	if (takeover->has_answer) {
 		takeover->has_answer = false;
-		takeover->due = now + ASK_EVERY;
-		hang_up(takeover);
+		takeover->due = now + POLL_EVERY;
+		disconnect(takeover);
 	}
 	if (now >= takeover->due)
-		ask(takeover, now);
+		request_status(takeover, now);
 	return false;
 }
 

@@ -26,7 +26,7 @@ struct takeover *takeover_new(struct session *session, const struct participant_
 void takeover_free(struct takeover *takeover);   /* accepts NULL */
 
 /* Call it for every fact of the node. Returns whether it consumed the fact. */
-bool takeover_hear(struct takeover *takeover, const struct node_fact *fact);
+bool takeover_on_fact(struct takeover *takeover, const struct node_fact *fact);
 
 /* Returns true when the old copy has been quarantined. The store can then be opened. */
 bool takeover_turn(struct takeover *takeover, msec now);

@@ -10,11 +10,11 @@
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
 
-#define WITHIN 2000              /* msec */
+#define TIMEOUT 2000              /* msec */
 
-enum backlog_answer { ANSWER_NONE, ANSWER_OLDER, ANSWER_CUT, ANSWER_WHOLE };
+enum backlog_answer { ANSWER_NONE, ANSWER_OLDER, ANSWER_TRUNCATED, ANSWER_WHOLE };
 
-struct asked_producer {
+struct queried_producer {
 	enum backlog_answer answer;
 	char *host;                  /* NULL: not published */
 };
@@ -22,7 +22,7 @@ struct asked_producer {
 struct backlog_query {
 	const char *name;            /* of the stream; NULL: all streams */
 	struct id stream;
-	struct id_table producers;   /* struct asked_producer */
+	struct id_table producers;   /* struct queried_producer */
 	struct backlogs backlogs;
 };
 
@@ -35,7 +35,7 @@ static const struct column columns[] = {{"stream", COLUMN_NAME}, {"group", COLUM
 
 /* ---- querying ---- */
 
-static void told(void *self, const struct id *peer, const struct report_item *item)
+static void on_item(void *self, const struct id *peer, const struct report_item *item)
 {
 	struct backlog_query *query = self;
 
@@ -43,24 +43,24 @@ static void told(void *self, const struct id *peer, const struct report_item *it
 		backlogs_add(&query->backlogs, peer, item);
 }
 
-static void ended(void *self, const struct id *peer, bool is_whole)
+static void on_end(void *self, const struct id *peer, bool is_whole)
 {
 	const struct backlog_query *query = self;
-	struct asked_producer *producer = id_table_get(&query->producers, peer);
+	struct queried_producer *producer = id_table_get(&query->producers, peer);
 
-	producer->answer = is_whole ? ANSWER_WHOLE : ANSWER_CUT;
+	producer->answer = is_whole ? ANSWER_WHOLE : ANSWER_TRUNCATED;
 }
 
-static void ask(struct backlog_query *query, struct guest *guest)
+static void query_producers(struct backlog_query *query, struct catalog_client *guest)
 {
-	static const struct survey_ops ops = {.told = told, .ended = ended};
+	static const struct survey_ops ops = {.on_item = on_item, .on_end = on_end};
 	struct survey *survey = survey_new(guest, REPORT_OF_BACKLOG, &ops, query);
 	const struct catalog_peer *peer;
 	size_t at = 0;
 
-	while ((peer = catalog_next(guest_catalog(guest), &at)) != NULL) {
+	while ((peer = catalog_next(catalog_client_catalog(guest), &at)) != NULL) {
 		const struct card *card = &peer->entry->card;
-		struct asked_producer *producer;
+		struct queried_producer *producer;
 
 		if (query->name ? !id_set_has(&card->streams, &query->stream) : card->streams.count == 0)
 			continue;
@@ -70,7 +70,7 @@ static void ask(struct backlog_query *query, struct guest *guest)
 		if ((card->skills & SKILL_ACCOUNTING) == 0 || !survey_want(survey, &card->peer))
 			producer->answer = ANSWER_OLDER;
 	}
-	survey_ask(survey, WITHIN);
+	survey_ask(survey, TIMEOUT);
 	survey_free(survey);
 	backlogs_sort(&query->backlogs);
 }
@@ -78,7 +78,7 @@ static void ask(struct backlog_query *query, struct guest *guest)
 static void query_fini(struct backlog_query *query)
 {
 	for (size_t i = 0; i < query->producers.count; i++) {
-		struct asked_producer *producer = query->producers.slot[i].value;
+		struct queried_producer *producer = query->producers.slot[i].value;
 
 		memory_free(producer->host);
 		memory_free(producer);
@@ -94,14 +94,14 @@ void backlog_print_group(struct listing *listing, size_t column, const struct ba
 	listing_name(listing, column, &row->group, bytes_of_text(id_is_zero(&row->group) ? "-" : row->label));
 }
 
-static int print_rows(const struct backlog_query *query, const struct guest *guest)
+static int print_rows(const struct backlog_query *query, const struct catalog_client *guest)
 {
 	struct listing *listing = listing_open(&guest->common, columns);
 
 	for (size_t i = 0; i < query->backlogs.count; i++) {
 		const struct backlog_row *row = &query->backlogs.row[i];
-		const struct asked_producer *producer = id_table_get(&query->producers, &row->producer);
-		const char *name = query->name ? query->name : backlogs_stream_name(guest_catalog(guest), row);
+		const struct queried_producer *producer = id_table_get(&query->producers, &row->producer);
+		const char *name = query->name ? query->name : backlogs_stream_name(catalog_client_catalog(guest), row);
 
 		listing_name(listing, STREAM, &row->stream, bytes_of_text(name ? name : ""));
 		backlog_print_group(listing, GROUP, row);
@@ -125,11 +125,11 @@ static bool report_missing(const struct backlog_query *query)
 {
 	static const char *const reasons[] = {[ANSWER_NONE] = "did not answer, so its backlog is not listed",
 		[ANSWER_OLDER] = "runs an older version that does not report its backlog; upgrade it",
-		[ANSWER_CUT] = "has more groups than fit in a report, so some are not listed"};
+		[ANSWER_TRUNCATED] = "has more groups than fit in a report, so some are not listed"};
 	bool is_missing = false;
 
 	for (size_t i = 0; i < query->producers.count; i++) {
-		const struct asked_producer *producer = query->producers.slot[i].value;
+		const struct queried_producer *producer = query->producers.slot[i].value;
 		char id[ID_SHORT_SIZE];
 
 		if (producer->answer == ANSWER_WHOLE)
@@ -144,20 +144,20 @@ static bool report_missing(const struct backlog_query *query)
 
 int backlog_run(const struct catalog_settings *settings, int count, char **operand)
 {
-	struct guest guest = {.common = settings->common};
+	struct catalog_client guest = {.common = settings->common};
 	struct backlog_query query = {.name = count > 1 ? operand[1] : NULL};
 	int status = EXIT_YES;
 
 	if (query.name)
 		query.stream = options_id("stream", query.name);
 	listing_check(&settings->common, columns);
-	guest_open(&guest);
-	if (guest_ask(&guest)) {
-		ask(&query, &guest);
+	catalog_client_open(&guest);
+	if (catalog_client_fetch(&guest)) {
+		query_producers(&query, &guest);
 		status = print_rows(&query, &guest);
 		if (report_missing(&query) && (status == EXIT_YES || status == EXIT_NO))
 			status = EXIT_UNAVAILABLE;
 	}
 	query_fini(&query);
-	return guest_close_or_fail(&guest, status);
+	return catalog_client_close_or_fail(&guest, status);
 }

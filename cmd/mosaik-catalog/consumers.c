@@ -9,21 +9,22 @@
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
 
-#define WITHIN 1000              /* msec */
+#define TIMEOUT 1000              /* msec */
 
-static void told(void *self, const struct id *peer, const struct report_item *item)
+static void on_item(void *self, const struct id *peer, const struct report_item *item)
 {
-	struct readers *readers = self;
-	struct stream_reader *last = readers->count > 0 ? &readers->reader[readers->count - 1] : NULL;
+	struct consumers *consumers = self;
+	struct stream_consumer *last = consumers->count > 0 ? &consumers->consumer[consumers->count - 1] : NULL;
 
 	if ((item->kind != REPORT_CONSUMER && item->kind != REPORT_CHANNEL) ||
-		(!id_is_zero(&readers->stream) && !id_equal(&item->stream, &readers->stream)))
+		(!id_is_zero(&consumers->stream) && !id_equal(&item->stream, &consumers->stream)))
 		return;
 	/* A consumer's first channel completes its row; each further channel adds a row. */
 	if (item->kind == REPORT_CONSUMER || !last || last->has_channel || !id_equal(&last->peer, peer)) {
-		readers->reader = memory_grow(readers->reader, &readers->capacity, readers->count + 1, sizeof *readers->reader);
-		last = &readers->reader[readers->count++];
-		*last = (struct stream_reader){.stream = item->stream, .peer = *peer};
+		consumers->consumer = memory_grow(consumers->consumer, &consumers->capacity, consumers->count + 1,
+			sizeof *consumers->consumer);
+		last = &consumers->consumer[consumers->count++];
+		*last = (struct stream_consumer){.stream = item->stream, .peer = *peer};
 	}
 	last->has_channel = item->kind == REPORT_CHANNEL;
 	last->channel = *item;
@@ -31,7 +32,7 @@ static void told(void *self, const struct id *peer, const struct report_item *it
 
 static int compare(const void *a, const void *b)
 {
-	const struct stream_reader *left = a, *right = b;
+	const struct stream_consumer *left = a, *right = b;
 	int order = id_compare(&left->stream, &right->stream);
 
 	if (order == 0)
@@ -39,37 +40,37 @@ static int compare(const void *a, const void *b)
 	return order != 0 ? order : id_compare(&left->channel.peer, &right->channel.peer);
 }
 
-void readers_open(struct readers *readers, struct guest *guest, const struct id *stream)
+void consumers_open(struct consumers *consumers, struct catalog_client *guest, const struct id *stream)
 {
-	static const struct survey_ops ops = {.told = told};
+	static const struct survey_ops ops = {.on_item = on_item};
 
-	*readers = (struct readers){.survey = survey_new(guest, REPORT_OF_STREAMS, &ops, readers)};
+	*consumers = (struct consumers){.survey = survey_new(guest, REPORT_OF_STREAMS, &ops, consumers)};
 	if (stream)
-		readers->stream = *stream;
+		consumers->stream = *stream;
 }
 
-void readers_ask(struct readers *readers)
+void consumers_query(struct consumers *consumers)
 {
-	readers->count = 0;
-	survey_want_all(readers->survey);
-	survey_ask(readers->survey, WITHIN);
-	if (readers->count > 0)
-		qsort(readers->reader, readers->count, sizeof *readers->reader, compare);
+	consumers->count = 0;
+	survey_want_all(consumers->survey);
+	survey_ask(consumers->survey, TIMEOUT);
+	if (consumers->count > 0)
+		qsort(consumers->consumer, consumers->count, sizeof *consumers->consumer, compare);
 }
 
-size_t readers_peers(const struct readers *readers)
+size_t consumers_peer_count(const struct consumers *consumers)
 {
 	size_t peers = 0;
 
-	for (size_t i = 0; i < readers->count; i++)
-		peers += i == 0 || !id_equal(&readers->reader[i].peer, &readers->reader[i - 1].peer);
+	for (size_t i = 0; i < consumers->count; i++)
+		peers += i == 0 || !id_equal(&consumers->consumer[i].peer, &consumers->consumer[i - 1].peer);
 	return peers;
 }
 
-void readers_close(struct readers *readers)
+void consumers_close(struct consumers *consumers)
 {
-	survey_free(readers->survey);
-	memory_free(readers->reader);
+	survey_free(consumers->survey);
+	memory_free(consumers->consumer);
 }
 
 /* ---- the subcommand ---- */
@@ -97,47 +98,47 @@ static const char *name_of(const struct catalog *catalog, const struct id *strea
 	return name ? name : "";
 }
 
-static void print_reader(struct listing *listing, const struct catalog *catalog, const struct stream_reader *reader,
+static void print_consumer(struct listing *listing, const struct catalog *catalog, const struct stream_consumer *consumer,
 	const char *name)
 {
-	const struct catalog_peer *peer = catalog_find(catalog, &reader->peer);
+	const struct catalog_peer *peer = catalog_find(catalog, &consumer->peer);
 
-	listing_name(listing, STREAM, &reader->stream, bytes_of_text(name ? name : name_of(catalog, &reader->stream)));
-	listing_id(listing, PEER, &reader->peer);
+	listing_name(listing, STREAM, &consumer->stream, bytes_of_text(name ? name : name_of(catalog, &consumer->stream)));
+	listing_id(listing, PEER, &consumer->peer);
 	if (peer && peer->entry->card.host)
 		listing_text(listing, HOST, bytes_of_text(peer->entry->card.host));
-	listing_text(listing, STATE, bytes_of_text(reader->has_channel ? states[reader->channel.state] : "waiting"));
-	if (reader->has_channel) {
-		listing_id(listing, PRODUCER, &reader->channel.peer);
-		listing_number(listing, RECORDS, reader->channel.records);
-		listing_number(listing, BYTES, reader->channel.bytes);
-		listing_number(listing, MISSED, reader->channel.missed);
-		listing_real(listing, SINCE, (double)reader->channel.span / 1000);
+	listing_text(listing, STATE, bytes_of_text(consumer->has_channel ? states[consumer->channel.state] : "waiting"));
+	if (consumer->has_channel) {
+		listing_id(listing, PRODUCER, &consumer->channel.peer);
+		listing_number(listing, RECORDS, consumer->channel.records);
+		listing_number(listing, BYTES, consumer->channel.bytes);
+		listing_number(listing, MISSED, consumer->channel.missed);
+		listing_real(listing, SINCE, (double)consumer->channel.span / 1000);
 	}
 	listing_end_row(listing);
 }
 
 int consumers_run(const struct catalog_settings *settings, int count, char **operand)
 {
-	struct guest guest = {.common = settings->common};
+	struct catalog_client guest = {.common = settings->common};
 	const char *name = count > 1 ? operand[1] : NULL;
 	struct id stream = {{0}};
-	struct readers readers;
+	struct consumers consumers;
 	int status = EXIT_YES;
 
 	if (name)
 		stream = options_id("stream", name);
 	listing_check(&settings->common, columns);
-	guest_open(&guest);
-	if (guest_ask(&guest)) {
+	catalog_client_open(&guest);
+	if (catalog_client_fetch(&guest)) {
 		struct listing *listing = listing_open(&settings->common, columns);
 
-		readers_open(&readers, &guest, &stream);
-		readers_ask(&readers);
-		for (size_t i = 0; i < readers.count; i++)
-			print_reader(listing, guest_catalog(&guest), &readers.reader[i], name);
+		consumers_open(&consumers, &guest, &stream);
+		consumers_query(&consumers);
+		for (size_t i = 0; i < consumers.count; i++)
+			print_consumer(listing, catalog_client_catalog(&guest), &consumers.consumer[i], name);
 		status = print_close(listing);
-		readers_close(&readers);
+		consumers_close(&consumers);
 	}
-	return guest_close_or_fail(&guest, status);
+	return catalog_client_close_or_fail(&guest, status);
 }

@@ -1,29 +1,29 @@
 /*
  * consumers.h - finds the consumers of a stream. The catalog lists only producers, so every node is queried.
  */
-#ifndef CATALOG_READERS_H
-#define CATALOG_READERS_H
+#ifndef CATALOG_CONSUMERS_H
+#define CATALOG_CONSUMERS_H
 
 #include "cmd/client/survey.h"
 
-struct stream_reader {
+struct stream_consumer {
 	struct id stream;
 	struct id peer;
 	bool has_channel;            /* a producer was found; `channel` has its id and the state of the subscription */
 	struct report_item channel;
 };
 
-struct readers {
-	struct stream_reader *reader;       /* sorted by stream, peer and producer */
+struct consumers {
+	struct stream_consumer *consumer;   /* sorted by stream, peer and producer */
 	size_t count, capacity;
-	struct id stream;            /* filter; zero: all streams */
+	struct id stream;                   /* filter; zero: all streams */
 	struct survey *survey;
 };
 
 /* stream: NULL for all streams. The client must already have received the catalog. */
-void readers_open(struct readers *readers, struct guest *guest, const struct id *stream);
-void readers_ask(struct readers *readers);                 /* replaces the previous result */
-size_t readers_peers(const struct readers *readers); /* distinct peers, with or without a producer */
-void readers_close(struct readers *readers);
+void consumers_open(struct consumers *consumers, struct catalog_client *guest, const struct id *stream);
+void consumers_query(struct consumers *consumers);                /* replaces the previous result */
+size_t consumers_peer_count(const struct consumers *consumers);   /* distinct peers, with or without a producer */
+void consumers_close(struct consumers *consumers);
 
 #endif

@@ -22,7 +22,7 @@ static bool is_ours(const struct address *seen)
 	return false;
 }
 
-static void say_seen(struct doctor *doctor, const struct address *seen)
+static void print_observed(struct doctor *doctor, const struct address *seen)
 {
 	char text[ADDRESS_TEXT_SIZE];
 
@@ -56,7 +56,7 @@ size_t doctor_dht(struct doctor *doctor)
 			"no DHT node answers: allow outgoing UDP, or name other routers in MOSAIK_DHT_ROUTERS");
 		return 0;
 	}
-	say_seen(doctor, &search.seen);
+	print_observed(doctor, &search.seen);
 	doctor_say(doctor, search.count > 0 ? DOCTOR_OK : DOCTOR_WARN, "dht", "%zu nodes are announced in the DHT",
 		search.count);
 	doctor->reads_notes = true;

@@ -7,7 +7,7 @@
 #include "locate/mdns.h"
 #include "local/local.h"
 
-#define NEAR_MAX 8
+#define FOUND_MAX 8
 
 struct address doctor_bound(const struct doctor *doctor)
 {
@@ -21,14 +21,14 @@ struct address doctor_bound(const struct doctor *doctor)
 
 size_t doctor_lan(struct doctor *doctor)
 {
-	struct address near[NEAR_MAX], bound = doctor_bound(doctor);
+	struct address found[FOUND_MAX], bound = doctor_bound(doctor);
 	const char *why = "this command listens on this host only (-b)";
 	size_t count = SIZE_MAX;
 
 	if (!(doctor->settings->common.ways & DISCOVER_MDNS))
 		return 0;
 	if (!address_is_loopback(&bound))
-		count = lan_search(&doctor->common.network, &bound, near, NEAR_MAX, &why);
+		count = mdns_search(&doctor->common.network, &bound, found, FOUND_MAX, &why);
 	if (count == SIZE_MAX) {
 		doctor_say(doctor, DOCTOR_FAIL, "lan", "not searched: %s", why);
 		return 0;
@@ -42,7 +42,7 @@ size_t doctor_lan(struct doctor *doctor)
 	for (size_t i = 0; i < count; i++) {
 		char token[LOCAL_TOKEN_SIZE];
 
-		local_format_token(&(struct dial){.count = 1, .address = {near[i]}}, token);
+		local_format_token(&(struct dial){.count = 1, .address = {found[i]}}, token);
 		doctor_probe(doctor, token);
 	}
 	return count;

@@ -7,13 +7,13 @@
 #define PATIENCE 3000   /* msec for one member; a handshake takes three round trips */
 
 /* Notes what this member says about everybody. Returns how many peers it knows. */
-static size_t hear(struct doctor *doctor, const struct guest *guest)
+static size_t hear(struct doctor *doctor, const struct catalog_client *guest)
 {
-	msec now = guest_now(guest), wall = runtime_wall(guest->session.runtime);
+	msec now = catalog_client_now(guest), wall = runtime_wall(guest->session.runtime);
 	const struct catalog_peer *peer;
 	size_t at = 0, peers = 0;
 
-	for (; (peer = catalog_next(guest_catalog(guest), &at)) != NULL; peers++) {
+	for (; (peer = catalog_next(catalog_client_catalog(guest), &at)) != NULL; peers++) {
 		const struct card *card = &peer->entry->card;
 
 		doctor->claim = memory_grow(doctor->claim, &doctor->claim_capacity, doctor->claim_count + 1, sizeof *doctor->claim);
@@ -63,19 +63,19 @@ static void tell_failure(struct doctor *doctor, const char *token, int status, e
 
 void doctor_probe(struct doctor *doctor, char *token)
 {
-	struct guest guest = {.common = doctor->common};
+	struct catalog_client guest = {.common = doctor->common};
 	char text[ID_SHORT_SIZE];
 	size_t peers = 0;
 	int status;
 
-	guest_only(&guest, &token);
+	catalog_client_pin(&guest, &token);
 	guest.common.has_wait = false;
 	if (!guest.common.has_timeout || guest.common.timeout > PATIENCE)
 		guest.common.timeout = PATIENCE;
-	guest_open(&guest);
-	if (guest_ask(&guest))
+	catalog_client_open(&guest);
+	if (catalog_client_fetch(&guest))
 		peers = hear(doctor, &guest);
-	status = guest_close(&guest, EXIT_YES);
+	status = catalog_client_close(&guest, EXIT_YES);
 	if (status != EXIT_YES) {
 		tell_failure(doctor, token, status, guest.failure);
 		return;

@@ -250,12 +250,12 @@ static int print_ids(const struct explanation *explanation)
 static int run(struct explanation *explanation)
 {
 	const struct common *common = &explanation->settings->common;
-	struct guest guest = {.common = *common};
+	struct catalog_client guest = {.common = *common};
 	int status = EXIT_YES;
 
-	guest_open(&guest);
-	if (guest_ask(&guest)) {
-		const struct catalog *catalog = guest_catalog(&guest);
+	catalog_client_open(&guest);
+	if (catalog_client_fetch(&guest)) {
+		const struct catalog *catalog = catalog_client_catalog(&guest);
 
 		look(explanation, catalog);
 		if (explanation->only_ids)
@@ -267,7 +267,7 @@ static int run(struct explanation *explanation)
 		id_table_fini(&explanation->near);
 		id_table_fini(&explanation->listed);
 	}
-	return guest_close_or_fail(&guest, status);
+	return catalog_client_close_or_fail(&guest, status);
 }
 
 static const struct name_kind *kind_called(const char *name)

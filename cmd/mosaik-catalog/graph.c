@@ -109,19 +109,19 @@ static void add_members(struct graph *graph, const struct catalog *catalog)
 static void ask_all(struct graph *graph)
 {
 	static const struct survey_ops ops = {told, ended};
-	struct guest guest = {.common = graph->settings->common};
+	struct catalog_client guest = {.common = graph->settings->common};
 	int status;
 
-	guest_open(&guest);
-	if (guest_ask(&guest)) {
+	catalog_client_open(&guest);
+	if (catalog_client_fetch(&guest)) {
 		struct survey *survey = survey_new(&guest, REPORT_OF_LINKS, &ops, graph);
 
-		add_members(graph, guest_catalog(&guest));
+		add_members(graph, catalog_client_catalog(&guest));
 		survey_want_all(survey);
 		survey_ask(survey, WITHIN);
 		survey_free(survey);
 	}
-	status = guest_close_or_fail(&guest, EXIT_YES);
+	status = catalog_client_close_or_fail(&guest, EXIT_YES);
 	if (status != EXIT_YES)
 		exit(status);
 }
@@ -129,20 +129,20 @@ static void ask_all(struct graph *graph)
 /* Returns whether the member answered. */
 static bool ask_for_round_trips(struct graph *graph, const struct graph_member *member)
 {
-	struct guest guest = {.common = graph->settings->common};
+	struct catalog_client guest = {.common = graph->settings->common};
 	char token[LOCAL_TOKEN_SIZE], *only = token;
 	const struct catalog_peer *peer;
 	size_t at = 0;
 
 	memcpy(token, member->token, sizeof token);
-	guest_only(&guest, &only);
+	catalog_client_pin(&guest, &only);
 	guest.common.timeout = PATIENCE;
-	guest_open(&guest);
-	if (guest_ask(&guest))
-		while ((peer = catalog_next(guest_catalog(&guest), &at)) != NULL)
+	catalog_client_open(&guest);
+	if (catalog_client_fetch(&guest))
+		while ((peer = catalog_next(catalog_client_catalog(&guest), &at)) != NULL)
 			if (peer->rtt_us > 0 && !id_equal(&peer->entry->card.peer, &member->peer))
 				add_edge(graph, &member->peer, &peer->entry->card.peer, &(struct edge){.rtt_us = peer->rtt_us});
-	return guest_close(&guest, EXIT_YES) == EXIT_YES;
+	return catalog_client_close(&guest, EXIT_YES) == EXIT_YES;
 }
 
 /* Asks those again who have told nothing. */

@@ -10,7 +10,7 @@
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
 
-#define WITHIN 1000              /* msec for each round of queries */
+#define TIMEOUT 1000              /* msec for each round of queries */
 
 enum { NAME, ID, PEERS, HEALTH, VOTERS, UP, SURVIVES, VERSION, ENTRIES, LEADER };
 
@@ -22,8 +22,8 @@ static const struct column columns[] = {{"name", COLUMN_NAME}, {"id", COLUMN_ID}
 struct listed_group {
 	uint64_t peers;
 	const char *name;            /* the first name that a peer publishes; NULL: none. Borrowed from the catalog */
-	bool is_asked;               /* at least one member was queried */
-	bool is_told;
+	bool is_queried;             /* at least one member was queried */
+	bool has_report;
 	struct report_item report;   /* the most recent status; see groups_is_fresher */
 };
 
@@ -59,24 +59,24 @@ static void list_groups(struct id_table *groups, const struct catalog *catalog)
 
 /* ---- querying members ---- */
 
-bool groups_knows_more(const struct group_status *a, const struct group_status *b)
+bool groups_is_fresher(const struct group_status *a, const struct group_status *b)
 {
 	return a->online != b->online ? a->online : a->term > b->term;
 }
 
-static void told(void *self, const struct id *peer, const struct report_item *item)
+static void on_item(void *self, const struct id *peer, const struct report_item *item)
 {
 	struct listed_group *group = item->kind == REPORT_GROUP ? id_table_get(self, &item->group) : NULL;
 
 	(void)peer;
-	if (!group || (group->is_told && !groups_knows_more(&item->status, &group->report.status)))
+	if (!group || (group->has_report && !groups_is_fresher(&item->status, &group->report.status)))
 		return;
-	group->is_told = true;
+	group->has_report = true;
 	group->report = *item;
 }
 
 /* Selects peers to query. First round: one member of each group. Second round: all members of groups without a leader. */
-static void want(struct survey *survey, const struct id_table *groups, const struct catalog *catalog, bool is_second)
+static void select_peers(struct survey *survey, const struct id_table *groups, const struct catalog *catalog, bool is_second)
 {
 	const struct catalog_peer *peer;
 	size_t at = 0;
@@ -88,24 +88,24 @@ static void want(struct survey *survey, const struct id_table *groups, const str
 		for (size_t i = 0; i < card->groups.count; i++) {
 			const struct listed_group *group = id_table_get(groups, &card->groups.id[i]);
 
-			is_wanted |= is_second ? !group->is_told || !group->report.status.online : !group->is_asked;
+			is_wanted |= is_second ? !group->has_report || !group->report.status.online : !group->is_queried;
 		}
 		if (!is_wanted || !survey_want(survey, &card->peer))
 			continue;
 		for (size_t i = 0; i < card->groups.count; i++)
-			((struct listed_group *)id_table_get(groups, &card->groups.id[i]))->is_asked = true;
+			((struct listed_group *)id_table_get(groups, &card->groups.id[i]))->is_queried = true;
 	}
 }
 
-static void ask_members(struct guest *guest, struct id_table *groups)
+static void query_members(struct catalog_client *guest, struct id_table *groups)
 {
-	static const struct survey_ops ops = {.told = told};
+	static const struct survey_ops ops = {.on_item = on_item};
 	struct survey *survey = survey_new(guest, REPORT_OF_GROUPS, &ops, groups);
 
-	want(survey, groups, guest_catalog(guest), false);
-	survey_ask(survey, WITHIN);
-	want(survey, groups, guest_catalog(guest), true);
-	survey_ask(survey, WITHIN);
+	select_peers(survey, groups, catalog_client_catalog(guest), false);
+	survey_ask(survey, TIMEOUT);
+	select_peers(survey, groups, catalog_client_catalog(guest), true);
+	survey_ask(survey, TIMEOUT);
 	survey_free(survey);
 }
 
@@ -125,7 +125,7 @@ static void print_health(struct listing *listing, const struct report_item *repo
 	listing_text(listing, HEALTH, bytes_of_text(groups_health(status)));
 	listing_number(listing, VOTERS, status->voters);
 	listing_number(listing, UP, status->voters_up);
-	listing_number(listing, SURVIVES, status_survives(status));
+	listing_number(listing, SURVIVES, status_crashes_tolerated(status));
 	listing_number(listing, VERSION, status->position);
 	if (report->entries != UINT64_MAX)
 		listing_number(listing, ENTRIES, report->entries);
@@ -141,7 +141,7 @@ static int print(struct listing *listing, const struct id_table *groups)
 		listing_name(listing, NAME, &groups->slot[i].key, bytes_of_text(group->name ? group->name : ""));
 		listing_id(listing, ID, &groups->slot[i].key);
 		listing_number(listing, PEERS, group->peers);
-		if (group->is_told)
+		if (group->has_report)
 			print_health(listing, &group->report);
 		listing_end_row(listing);
 	}
@@ -150,21 +150,21 @@ static int print(struct listing *listing, const struct id_table *groups)
 
 int groups_run(const struct catalog_settings *settings, int count, char **operand)
 {
-	struct guest guest = {.common = settings->common};
+	struct catalog_client guest = {.common = settings->common};
 	struct listing *listing = listing_open(&settings->common, columns);
 	struct id_table groups = {0};
-	bool asks = false;
+	bool needs_health = false;
 	int status = EXIT_YES;
 
 	(void)count;
 	(void)operand;
 	for (size_t column = HEALTH; column <= LEADER; column++)
-		asks |= listing_shows(listing, column);
-	guest_open(&guest);
-	if (guest_ask(&guest)) {
-		list_groups(&groups, guest_catalog(&guest));
-		if (asks)
-			ask_members(&guest, &groups);
+		needs_health |= listing_shows(listing, column);
+	catalog_client_open(&guest);
+	if (catalog_client_fetch(&guest)) {
+		list_groups(&groups, catalog_client_catalog(&guest));
+		if (needs_health)
+			query_members(&guest, &groups);
 		status = print(listing, &groups);
 	} else {
 		listing_free(listing);
@@ -172,5 +172,5 @@ int groups_run(const struct catalog_settings *settings, int count, char **operan
 	for (size_t i = 0; i < groups.count; i++)
 		memory_free(groups.slot[i].value);
 	id_table_fini(&groups);
-	return guest_close_or_fail(&guest, status);
+	return catalog_client_close_or_fail(&guest, status);
 }

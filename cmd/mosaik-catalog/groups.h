@@ -8,6 +8,6 @@
 
 const char *groups_health(const struct group_status *status);        /* "good", "weak", "down" */
 /* Returns whether status `a` is preferable to `b`: first a member in contact with a leader, then the higher Raft term. */
-bool groups_knows_more(const struct group_status *a, const struct group_status *b);
+bool groups_is_fresher(const struct group_status *a, const struct group_status *b);
 
 #endif

@@ -8,12 +8,12 @@
 int list_run(const struct catalog_settings *settings, int count, char **operand)
 {
 	const char *what = operand[0], *peer = count > 1 ? operand[1] : NULL;      /* an id prefix */
-	struct guest guest = {.common = settings->common};
+	struct catalog_client guest = {.common = settings->common};
 	int status = EXIT_YES;
 
 	print_check(settings, what);
-	guest_open(&guest);
-	if (guest_ask(&guest))
-		status = print_catalog(settings, what, peer, guest_catalog(&guest), guest_now(&guest));
-	return guest_close_or_fail(&guest, status);
+	catalog_client_open(&guest);
+	if (catalog_client_fetch(&guest))
+		status = print_catalog(settings, what, peer, catalog_client_catalog(&guest), catalog_client_now(&guest));
+	return catalog_client_close_or_fail(&guest, status);
 }

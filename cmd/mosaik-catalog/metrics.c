@@ -13,34 +13,34 @@
 #include "cmd/metrics/exposition.h"
 #include "cmd/options/printed.h"
 
-#define WITHIN 2000              /* msec */
+#define TIMEOUT 2000              /* msec */
 
-struct measured {
+struct node_metrics {
 	struct id peer;
 	struct exposition exposition;
 	bool is_whole;
 };
 
-static void told(void *self, const struct id *peer, const struct report_item *item)
+static void on_item(void *self, const struct id *peer, const struct report_item *item)
 {
-	struct measured *measured = self;
+	struct node_metrics *node_metrics = self;
 
-	if (item->kind == REPORT_BACKLOG || id_equal(peer, &measured->peer))
-		exposition_hear(&measured->exposition, peer, item);
+	if (item->kind == REPORT_BACKLOG || id_equal(peer, &node_metrics->peer))
+		exposition_add(&node_metrics->exposition, peer, item);
 }
 
-static void ended(void *self, const struct id *peer, bool is_whole)
+static void on_end(void *self, const struct id *peer, bool is_whole)
 {
-	struct measured *measured = self;
+	struct node_metrics *node_metrics = self;
 
 	(void)is_whole;
-	if (id_equal(peer, &measured->peer))
-		measured->is_whole = true;
+	if (id_equal(peer, &node_metrics->peer))
+		node_metrics->is_whole = true;
 }
 
 /* ---- selecting the node ---- */
 
-static bool is_meant(const struct card *card, const char *prefix, const char *host)
+static bool matches(const struct card *card, const char *prefix, const char *host)
 {
 	char id[ID_TEXT_SIZE];
 
@@ -65,13 +65,13 @@ static const struct card *choose(const struct catalog *catalog, const char *pref
 	while ((peer = catalog_next(catalog, &at)) != NULL) {
 		const struct card *card = &peer->entry->card;
 
-		if (is_meant(card, prefix, host) && (!chosen || is_better(card, chosen)))
+		if (matches(card, prefix, host) && (!chosen || is_better(card, chosen)))
 			chosen = card;
 	}
 	return chosen;
 }
 
-static void want_producers(struct survey *survey, const struct catalog *catalog, const char *host)
+static void select_producers(struct survey *survey, const struct catalog *catalog, const char *host)
 {
 	const struct catalog_peer *peer;
 	size_t at = 0;
@@ -81,13 +81,13 @@ static void want_producers(struct survey *survey, const struct catalog *catalog,
 			(void)survey_want(survey, &peer->entry->card.peer);
 }
 
-static int measure(struct guest *guest, const char *prefix)
+static int print_metrics(struct catalog_client *guest, const char *prefix)
 {
 	static const char *const hints[] = {
 		"mosaik-catalog metrics PEER queries another node; mosaik-catalog peers lists the nodes", NULL};
-	static const struct survey_ops ops = {.told = told, .ended = ended};
+	static const struct survey_ops ops = {.on_item = on_item, .on_end = on_end};
 	const char *name = guest->common.host_name;
-	struct measured measured = {.is_whole = false};
+	struct node_metrics node_metrics = {.is_whole = false};
 	char host[ENTRY_HOST_MAX + 1] = "";
 	const struct card *card;
 	struct survey *survey;
@@ -96,34 +96,35 @@ static int measure(struct guest *guest, const char *prefix)
 		snprintf(host, sizeof host, "%s", name);
 	else
 		(void)!gethostname(host, sizeof host - 1);
-	card = choose(guest_catalog(guest), prefix, host);
+	card = choose(catalog_client_catalog(guest), prefix, host);
 	if (!card) {
 		report("no-peer", hints, prefix ? "no node has an id that begins with '%s'" : "no node runs on host '%s'",
 			prefix ? prefix : host);
 		return EXIT_UNAVAILABLE;
 	}
-	measured.peer = card->peer;
-	survey = survey_new(guest, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS | REPORT_OF_BACKLOG, &ops, &measured);
+	node_metrics.peer = card->peer;
+	survey = survey_new(guest, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS | REPORT_OF_BACKLOG, &ops,
+		&node_metrics);
 	if (!prefix)
-		want_producers(survey, guest_catalog(guest), host);
+		select_producers(survey, catalog_client_catalog(guest), host);
 	if (survey_want(survey, &card->peer))
-		survey_ask(survey, WITHIN);
+		survey_ask(survey, TIMEOUT);
 	survey_free(survey);
-	if (measured.is_whole)
-		exposition_print(&measured.exposition, guest_catalog(guest), card, stdout);
+	if (node_metrics.is_whole)
+		exposition_print(&node_metrics.exposition, catalog_client_catalog(guest), card, stdout);
 	else
 		report("no-answer", NULL, "the node did not report its metrics: it does not answer, or runs an older version");
-	exposition_fini(&measured.exposition);
-	return measured.is_whole ? printed(EXIT_YES) : EXIT_UNAVAILABLE;
+	exposition_fini(&node_metrics.exposition);
+	return node_metrics.is_whole ? printed(EXIT_YES) : EXIT_UNAVAILABLE;
 }
 
 int metrics_run(const struct catalog_settings *settings, int count, char **operand)
 {
-	struct guest guest = {.common = settings->common};
+	struct catalog_client guest = {.common = settings->common};
 	int status = EXIT_YES;
 
-	guest_open(&guest);
-	if (guest_ask(&guest))
-		status = measure(&guest, count > 1 ? operand[1] : NULL);
-	return guest_close_or_fail(&guest, status);
+	catalog_client_open(&guest);
+	if (catalog_client_fetch(&guest))
+		status = print_metrics(&guest, count > 1 ? operand[1] : NULL);
+	return catalog_client_close_or_fail(&guest, status);
 }

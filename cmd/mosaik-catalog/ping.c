@@ -46,20 +46,20 @@ static void measured(struct ping *ping, double took)
 }
 
 /* Asks again and again. */
-static struct ping measure(struct guest *guest, uint64_t wanted)
+static struct ping measure(struct catalog_client *guest, uint64_t wanted)
 {
 	struct ping ping = {.count = 0};
 	uint64_t revision;         /* of the catalog when the question was asked */
 
-	if (!guest_ask(guest))
+	if (!catalog_client_fetch(guest))
 		return ping;
 	while (ping.count < wanted) {
 		double sent_at = clock_msec();
 
-		revision = guest_catalog(guest)->revision;
-		if (!guest_ask(guest))
+		revision = catalog_client_catalog(guest)->revision;
+		if (!catalog_client_fetch(guest))
 			break;
-		if (guest_catalog(guest)->revision == revision)
+		if (catalog_client_catalog(guest)->revision == revision)
 			measured(&ping, clock_msec() - sent_at);
 	}
 	ping.way = runtime_way(guest->runtime, &guest->member);
@@ -81,17 +81,17 @@ static int print(const struct catalog_settings *settings, const struct id *peer,
 }
 
 /* Some member knows whose id this is the beginning of. Opens the guest, which asks that peer from now on. */
-static void open_to_id(struct guest *guest, const struct catalog_settings *settings, const char *prefix)
+static void open_to_id(struct catalog_client *guest, const struct catalog_settings *settings, const char *prefix)
 {
 	const struct catalog_peer *peer;
 	size_t at = 0, count = 0;
 	struct id found = {{0}};
 	int status;
 
-	guest_open(guest);
-	if (!guest_ask(guest))
-		exit(guest_close_or_fail(guest, EXIT_YES));
-	while ((peer = catalog_next(guest_catalog(guest), &at)) != NULL) {
+	catalog_client_open(guest);
+	if (!catalog_client_fetch(guest))
+		exit(catalog_client_close_or_fail(guest, EXIT_YES));
+	while ((peer = catalog_next(catalog_client_catalog(guest), &at)) != NULL) {
 		char text[ID_TEXT_SIZE];
 
 		id_format(&peer->entry->card.peer, text);
@@ -101,10 +101,10 @@ static void open_to_id(struct guest *guest, const struct catalog_settings *setti
 		count++;
 	}
 	if (count == 1) {
-		guest_turn_to(guest, &found);
+		catalog_client_switch_to(guest, &found);
 		return;
 	}
-	status = guest_close(guest, EXIT_YES);
+	status = catalog_client_close(guest, EXIT_YES);
 	if (status != EXIT_YES)
 		exit(status);
 	if (count > 1)
@@ -114,20 +114,20 @@ static void open_to_id(struct guest *guest, const struct catalog_settings *setti
 }
 
 /* What has a port is dialled as it is. */
-static void open_to(struct guest *guest, const struct catalog_settings *settings, char **operand)
+static void open_to(struct catalog_client *guest, const struct catalog_settings *settings, char **operand)
 {
 	if (!strchr(*operand, ':')) {
 		open_to_id(guest, settings, *operand);
 		return;
 	}
-	guest->stays = true;
-	guest_only(guest, operand);
-	guest_open(guest);
+	guest->is_persistent = true;
+	catalog_client_pin(guest, operand);
+	catalog_client_open(guest);
 }
 
 int ping_run(const struct catalog_settings *settings, int count, char **operand)
 {
-	struct guest guest = {.common = settings->common};
+	struct catalog_client guest = {.common = settings->common};
 	struct ping ping;
 	int status, printed;
 
@@ -136,12 +136,12 @@ int ping_run(const struct catalog_settings *settings, int count, char **operand)
 	listing_check(&settings->common, columns);
 	open_to(&guest, settings, &operand[1]);
 	ping = measure(&guest, settings->count > 0 ? settings->count : ROUNDS);
-	status = guest_close(&guest, EXIT_YES);
+	status = catalog_client_close(&guest, EXIT_YES);
 	if (ping.count == 0 && (status == EXIT_UNAVAILABLE || status == EXIT_DEADLINE))
 		fail(EXIT_UNAVAILABLE, "no-answer", NULL, "'%s' does not answer: %s", operand[1],
 			status == EXIT_DEADLINE ? "no response within the timeout (-W)" : error_text(guest.failure));
 	if (ping.count == 0 && (status == EXIT_REFUSED || status == EXIT_PROTOCOL))
-		guest_fail(&guest, status);
+		catalog_client_fail(&guest, status);
 	if (ping.count == 0)
 		return status;
 	printed = print(settings, &guest.member, &ping);

@@ -202,9 +202,9 @@ int print_catalog(const struct catalog_settings *settings, const char *what, con
 
 static void print_outside(struct listing *listing, const struct common *common)
 {
-	static const char *const words[] = {[OUTSIDE_PUBLIC] = "public", [OUTSIDE_FIREWALL] = "firewall", [OUTSIDE_NAT] = "nat",
-		[OUTSIDE_BLOCKED] = "blocked"};
-	const struct outside outside = outside_look(common);
+	static const char *const words[] = {[REACHABILITY_PUBLIC] = "public", [REACHABILITY_FIREWALL] = "firewall", [REACHABILITY_NAT] = "nat",
+		[REACHABILITY_BLOCKED] = "blocked"};
+	const struct reachability outside = reachability_probe(common);
 	char seen[ADDRESS_TEXT_SIZE];
 
 	address_format(&outside.seen, seen);

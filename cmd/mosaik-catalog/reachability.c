@@ -7,12 +7,12 @@
 
 #include "local/local.h"
 
-#define PATIENCE 2000   /* msec for each member: a handshake, and one second for its dial-back */
-#define REACHED_WITHIN 1000
-#define ASKED_MAX 2
+#define PROBE_TIMEOUT 2000   /* msec for each member: a handshake, and one second for its dial-back */
+#define DIALBACK_TIMEOUT 1000
+#define PROBED_MAX 2
 
-struct others {
-	char token[ASKED_MAX][LOCAL_TOKEN_SIZE];
+struct targets {
+	char token[PROBED_MAX][LOCAL_TOKEN_SIZE];
 	size_t count;
 	size_t relays;               /* among `count`; other members may be behind a firewall themselves */
 	bool is_relayed;
@@ -28,7 +28,7 @@ static bool is_ours(const struct dial *ours, const struct address *address)
 }
 
 /* Collects the peer's direct, non-loopback addresses. Returns false if there are none, or if the peer is on this host. */
-static bool find_way(const struct card *card, const struct dial *ours, struct dial *out)
+static bool find_addresses(const struct card *card, const struct dial *ours, struct dial *out)
 {
 	*out = (struct dial){.peer = card->peer};
 	for (size_t i = 0; i < card->address_count; i++) {
@@ -42,78 +42,79 @@ static bool find_way(const struct card *card, const struct dial *ours, struct di
 	return out->count > 0;
 }
 
-static void choose(struct others *others, const struct catalog *catalog, const struct dial *ours, bool relays)
+static void choose(struct targets *targets, const struct catalog *catalog, const struct dial *ours, bool relays)
 {
 	const struct catalog_peer *peer;
-	struct dial way;
+	struct dial dial;
 	size_t at = 0;
 
 	while ((peer = catalog_next(catalog, &at)) != NULL) {
 		const struct card *card = &peer->entry->card;
 		bool is_relay = (card->skills & SKILL_RELAYING) != 0;
 
-		others->is_relayed |= is_relay;
-		if (is_relay != relays || others->count == ASKED_MAX || !find_way(card, ours, &way))
+		targets->is_relayed |= is_relay;
+		if (is_relay != relays || targets->count == PROBED_MAX || !find_addresses(card, ours, &dial))
 			continue;
-		local_format_token(&way, others->token[others->count++]);
-		others->relays += relays;
+		local_format_token(&dial, targets->token[targets->count++]);
+		targets->relays += relays;
 	}
 }
 
-static void find_others(const struct common *common, struct others *out)
+static void find_targets(const struct common *common, struct targets *out)
 {
-	struct guest guest = {.common = *common};
+	struct catalog_client guest = {.common = *common};
 
-	guest_open(&guest);
-	if (guest_ask(&guest)) {
+	catalog_client_open(&guest);
+	if (catalog_client_fetch(&guest)) {
 		const struct dial ours = runtime_token(guest.runtime);
 
-		choose(out, guest_catalog(&guest), &ours, true);
-		choose(out, guest_catalog(&guest), &ours, false);
+		choose(out, catalog_client_catalog(&guest), &ours, true);
+		choose(out, catalog_client_catalog(&guest), &ours, false);
 	}
 	out->is_silent = guest.answers == 0 && common->peers.count > 0 &&
 		(guest.over == EXIT_DEADLINE || guest.failure == ERROR_NO_ANSWER);
-	(void)guest_close(&guest, EXIT_YES);
+	(void)catalog_client_close(&guest, EXIT_YES);
 }
 
 /* Returns whether the member responded. */
-static bool ask(const struct common *common, char *token, struct outside *out)
+static bool probe(const struct common *common, char *token, struct reachability *out)
 {
-	struct guest guest = {.common = *common, .stays = true};
+	struct catalog_client guest = {.common = *common, .is_persistent = true};
 	enum runtime_view view = RUNTIME_UNSEEN;
 	msec until;
 
-	guest_only(&guest, &token);
-	guest_open(&guest);
-	if (guest_ask(&guest)) {
-		until = guest_now(&guest) + REACHED_WITHIN;
+	catalog_client_pin(&guest, &token);
+	catalog_client_open(&guest);
+	if (catalog_client_fetch(&guest)) {
+		until = catalog_client_now(&guest) + DIALBACK_TIMEOUT;
 		do {
 			view = runtime_seen_by(guest.runtime, &guest.member, &out->seen);
-		} while (view == RUNTIME_SEEN && guest_now(&guest) < until && guest_sleep(&guest, false, until));
+		} while (view == RUNTIME_SEEN && catalog_client_now(&guest) < until &&
+			catalog_client_wait(&guest, false, until));
 	}
-	(void)guest_close(&guest, EXIT_YES);
+	(void)catalog_client_close(&guest, EXIT_YES);
 	if (view != RUNTIME_UNSEEN)
-		out->kind = (enum outside_kind)(OUTSIDE_SEEN + (view - RUNTIME_SEEN));
+		out->kind = (enum reachability_kind)(REACHABILITY_SEEN + (view - RUNTIME_SEEN));
 	return guest.answers > 0;
 }
 
-struct outside outside_look(const struct common *common)
+struct reachability reachability_probe(const struct common *common)
 {
-	struct outside outside = {.kind = OUTSIDE_UNKNOWN};
+	struct reachability reachability = {.kind = REACHABILITY_UNKNOWN};
 	struct common own = *common;
-	struct others others = {.count = 0};
+	struct targets targets = {.count = 0};
 	bool is_answered = false;
 
 	own.identity_path = NULL;
 	own.discover = NULL;
 	own.has_wait = false;
-	if (!own.has_timeout || own.timeout > PATIENCE)
-		own.timeout = PATIENCE;
-	find_others(&own, &others);
-	outside.is_relayed = others.is_relayed;
-	for (size_t i = 0; i < others.count && outside.kind == OUTSIDE_UNKNOWN; i++)
-		is_answered |= ask(&own, others.token[i], &outside);
-	if (others.is_silent || (others.relays > 0 && !is_answered))
-		outside.kind = OUTSIDE_BLOCKED;
-	return outside;
+	if (!own.has_timeout || own.timeout > PROBE_TIMEOUT)
+		own.timeout = PROBE_TIMEOUT;
+	find_targets(&own, &targets);
+	reachability.is_relayed = targets.is_relayed;
+	for (size_t i = 0; i < targets.count && reachability.kind == REACHABILITY_UNKNOWN; i++)
+		is_answered |= probe(&own, targets.token[i], &reachability);
+	if (targets.is_silent || (targets.relays > 0 && !is_answered))
+		reachability.kind = REACHABILITY_BLOCKED;
+	return reachability;
 }

@@ -20,34 +20,33 @@
 #include "cmd/mosaik-catalog/subcommands.h"
 #include "cmd/options/printed.h"
 
-#define EVERY 1000               /* msec between polls of the nodes */
-#define LOOK 100   /* msec between polls of the keyboard */
+#define POLL_EVERY 1000     /* msec between polls of the nodes */
+#define KEYBOARD_POLL 100   /* msec between polls of the keyboard */
 #define CLEAR "\033[H\033[J"
-#define OTHER_SCREEN "\033[?1049h\033[?25l"
-#define OWN_SCREEN "\033[?25h\033[?1049l"
+#define ALTERNATE_SCREEN "\033[?1049h\033[?25l"
+#define NORMAL_SCREEN "\033[?25h\033[?1049l"
 
 /* A counter's value in this round and in the previous one. */
-struct counted {
+struct top_counter {
 	uint64_t count, before;
 	bool is_new;                 /* there is no previous value */
 };
 
-struct top_row {       /* a node, a group or a stream */
-	bool is_told;                /* in this round */
-	struct report_item report;   /* for a group, the most recent status */
-	struct counted first,
-		second;   /* node: bytes sent, received. Group: version. Stream: records, consumers (a gauge) */
+struct top_row {                          /* a node, a group or a stream */
+	bool has_report;                  /* in this round */
+	struct report_item report;        /* for a group, the most recent status */
+	struct top_counter first, second; /* node: bytes sent, received. Group: version. Stream: records, consumers (a gauge) */
 	uint64_t producers;
 };
 
 struct top {
-	struct guest guest;
+	struct catalog_client guest;
 	struct survey *survey;
 	struct id_table nodes, groups, streams;
-	struct troubles troubles;    /* of this round */
-	struct backlogs backlogs;    /* of this round */
-	msec asked_at, before;       /* start of this round and of the previous one */
-	struct termios terminal;     /* the settings to restore */
+	struct troubles troubles;   /* of this round */
+	struct backlogs backlogs;   /* of this round */
+	msec polled_at, before;     /* start of this round and of the previous one */
+	struct termios terminal;    /* the settings to restore */
 	bool is_raw;
 };
 
@@ -67,12 +66,12 @@ static struct top_row *row_of(struct id_table *table, const struct id *id)
 
 static const char *host_of(const struct top *top, const struct id *id)
 {
-	const struct catalog_peer *peer = catalog_find(guest_catalog(&top->guest), id);
+	const struct catalog_peer *peer = catalog_find(catalog_client_catalog(&top->guest), id);
 
 	return peer && peer->entry->card.host ? peer->entry->card.host : "";
 }
 
-static void told(void *self, const struct id *peer, const struct report_item *item)
+static void on_item(void *self, const struct id *peer, const struct report_item *item)
 {
 	struct top *top = self;
 	struct top_row *row;
@@ -84,7 +83,7 @@ static void told(void *self, const struct id *peer, const struct report_item *it
 		row->report = *item;
 	} else if (item->kind == REPORT_GROUP) {
 		row = row_of(&top->groups, &item->group);
-		if (!row->is_told || groups_knows_more(&item->status, &row->report.status)) {
+		if (!row->has_report || groups_is_fresher(&item->status, &row->report.status)) {
 			row->first.count = item->status.position;
 			row->report = *item;
 		}
@@ -94,7 +93,7 @@ static void told(void *self, const struct id *peer, const struct report_item *it
 		row->second.count += item->subscribers;
 		row->producers++;
 	} else if (item->kind == REPORT_TROUBLE) {
-		troubles_add(&top->troubles, guest_catalog(&top->guest), peer, item->text);
+		troubles_add(&top->troubles, catalog_client_catalog(&top->guest), peer, item->text);
 		return;
 	} else if (item->kind == REPORT_BACKLOG) {
 		backlogs_add(&top->backlogs, peer, item);
@@ -102,35 +101,35 @@ static void told(void *self, const struct id *peer, const struct report_item *it
 	} else {
 		return;
 	}
-	row->is_told = true;
+	row->has_report = true;
 }
 
 /* Removes the rows that had no report in the last round, and prepares the others for the next one. */
-static void begin_round(struct id_table *table, bool adds_up)
+static void begin_round(struct id_table *table, bool is_summed)
 {
 	for (size_t i = table->count; i-- > 0;) {
 		struct top_row *row = table->slot[i].value;
 
-		if (!row->is_told) {
+		if (!row->has_report) {
 			struct id gone = table->slot[i].key;
 
 			memory_free(id_table_remove(table, &gone));
 			continue;
 		}
-		row->is_told = row->first.is_new = row->second.is_new = false;
+		row->has_report = row->first.is_new = row->second.is_new = false;
 		row->first.before = row->first.count;
 		row->second.before = row->second.count;
 		row->producers = 0;
-		if (adds_up)
+		if (is_summed)
 			row->first.count = row->second.count = 0;
 	}
 }
 
 /* ---- drawing ---- */
 
-static void put_rate(struct listing *listing, size_t column, const struct top *top, const struct counted *rate)
+static void put_rate(struct listing *listing, size_t column, const struct top *top, const struct top_counter *rate)
 {
-	msec span = top->asked_at - top->before;
+	msec span = top->polled_at - top->before;
 
 	if (!rate->is_new && span > 0 && rate->count >= rate->before)
 		listing_number(listing, column, (rate->count - rate->before) * 1000 / (uint64_t)span);
@@ -142,7 +141,7 @@ static const char *name_of(const struct top *top, const struct id *id)
 	const char *name = NULL;
 	size_t at = 0;
 
-	while (!name && (peer = catalog_next(guest_catalog(&top->guest), &at)) != NULL)
+	while (!name && (peer = catalog_next(catalog_client_catalog(&top->guest), &at)) != NULL)
 		name = card_name(&peer->entry->card, id);
 	return name ? name : "";
 }
@@ -159,12 +158,12 @@ static void draw_table(const struct top *top, FILE *file, const struct id_table 
 	for (size_t i = 0; i < table->count; i++) {
 		const struct top_row *row = table->slot[i].value;
 
-		if (!row->is_told)
+		if (!row->has_report)
 			continue;
 		put(top, listing, &table->slot[i].key, row);
 		listing_end_row(listing);
 	}
-	(void)!listing_finish(listing, &rows);       /* cannot fail: writes to memory */
+	(void)!listing_finish(listing, &rows); /* cannot fail: writes to memory */
 	listing_free(listing);
 }
 
@@ -193,7 +192,7 @@ static void put_group(const struct top *top, struct listing *listing, const stru
 	listing_text(listing, 1, bytes_of_text(groups_health(status)));
 	listing_number(listing, 2, status->voters);
 	listing_number(listing, 3, status->voters_up);
-	listing_number(listing, 4, status_survives(status));
+	listing_number(listing, 4, status_crashes_tolerated(status));
 	if (row->report.entries != UINT64_MAX)
 		listing_number(listing, 5, row->report.entries);
 	put_rate(listing, 6, top, &row->first);
@@ -232,14 +231,14 @@ static void draw_backlogs(const struct top *top, FILE *file)
 		listing_number(listing, 6, row->failed);
 		listing_end_row(listing);
 	}
-	(void)!listing_finish(listing, &rows);       /* cannot fail: writes to memory */
+	(void)!listing_finish(listing, &rows); /* cannot fail: writes to memory */
 	listing_free(listing);
 	if (rows > 0)
 		fputs("\n", file);
 }
 
 /* Prints the frame, clipped to the size of the terminal. */
-static void show(const struct top *top, const char *picture)
+static void show(const struct top *top, const char *frame)
 {
 	struct winsize size = {.ws_row = 0};
 	size_t rows, columns;
@@ -250,24 +249,24 @@ static void show(const struct top *top, const char *picture)
 	columns = size.ws_col > 0 ? size.ws_col : SIZE_MAX;
 	if (top->is_raw)
 		fputs(CLEAR, stdout);
-	for (; *picture && rows > 0; rows--) {
-		size_t length = strcspn(picture, "\n"), shown = length < columns ? length : columns;
+	for (; *frame && rows > 0; rows--) {
+		size_t length = strcspn(frame, "\n"), shown = length < columns ? length : columns;
 
-		while (shown < length && shown > 0 && ((unsigned char)picture[shown] & 0xC0) == 0x80)
-			shown--;     /* do not split a UTF-8 character */
-		printf("%.*s%s", (int)shown, picture, top->is_raw ? "\r\n" : "\n");
-		picture += length + (picture[length] == '\n');
+		while (shown < length && shown > 0 && ((unsigned char)frame[shown] & 0xC0) == 0x80)
+			shown--; /* do not split a UTF-8 character */
+		printf("%.*s%s", (int)shown, frame, top->is_raw ? "\r\n" : "\n");
+		frame += length + (frame[length] == '\n');
 	}
 }
 
 static int draw(const struct top *top)
 {
-	char *picture = NULL;
+	char *frame = NULL;
 	size_t size = 0;
-	FILE *file = open_memstream(&picture, &size);
+	FILE *file = open_memstream(&frame, &size);
 
 	fprintf(file, "network %s: %zu nodes, %zu stores, %zu streams\n\n", top->guest.common.network_text,
-		guest_catalog(&top->guest)->live, top->groups.count, top->streams.count);
+		catalog_client_catalog(&top->guest)->live, top->groups.count, top->streams.count);
 	for (size_t i = 0; i < top->troubles.count; i++)
 		fprintf(file, "%s\n%s", top->troubles.line[i], i + 1 < top->troubles.count ? "" : "\n");
 	draw_table(top, file, &top->groups, group_columns, put_group);
@@ -277,15 +276,15 @@ static int draw(const struct top *top)
 	draw_backlogs(top, file);
 	draw_table(top, file, &top->nodes, node_columns, put_node);
 	fclose(file);
-	show(top, picture);
-	free(picture);
+	show(top, frame);
+	free(frame);
 	return printed(EXIT_YES);
 }
 
 /* ---- the terminal ---- */
 
 /* Disables line buffering and echo. Ctrl-C and Ctrl-Z still send their signals. */
-static void take_terminal(struct top *top)
+static void enter_raw_mode(struct top *top)
 {
 	struct termios raw;
 
@@ -296,14 +295,14 @@ static void take_terminal(struct top *top)
 	raw.c_cc[VMIN] = raw.c_cc[VTIME] = 0;
 	top->is_raw = tcsetattr(STDIN_FILENO, TCSANOW, &raw) == 0;
 	if (top->is_raw)
-		fputs(OTHER_SCREEN, stdout);
+		fputs(ALTERNATE_SCREEN, stdout);
 }
 
-static void return_terminal(const struct top *top)
+static void restore_terminal(const struct top *top)
 {
 	if (!top->is_raw)
 		return;
-	fputs(OWN_SCREEN, stdout);
+	fputs(NORMAL_SCREEN, stdout);
 	fflush(stdout);
 	tcsetattr(STDIN_FILENO, TCSANOW, &top->terminal);
 }
@@ -313,10 +312,10 @@ static bool pause_until(struct top *top, msec until)
 {
 	char key;
 
-	while (guest_now(&top->guest) < until) {
+	while (catalog_client_now(&top->guest) < until) {
 		if (top->is_raw && read(STDIN_FILENO, &key, 1) == 1 && (key == 'q' || key == 'Q'))
 			return false;
-		if (!guest_sleep(&top->guest, false, msec_min(until, guest_now(&top->guest) + LOOK)))
+		if (!catalog_client_wait(&top->guest, false, msec_min(until, catalog_client_now(&top->guest) + KEYBOARD_POLL)))
 			return false;
 	}
 	return true;
@@ -331,37 +330,37 @@ static void table_free(struct id_table *table)
 
 int top_run(const struct catalog_settings *settings, int count, char **operand)
 {
-	static const struct survey_ops ops = {.told = told};
-	struct top top = {.guest = {.common = settings->common, .stays = true}};
+	static const struct survey_ops ops = {.on_item = on_item};
+	struct top top = {.guest = {.common = settings->common, .is_persistent = true}};
 	uint64_t shown = 0;
 	int status = EXIT_YES;
 
 	(void)count;
 	(void)operand;
-	guest_open(&top.guest);
-	if (guest_ask(&top.guest)) {
+	catalog_client_open(&top.guest);
+	if (catalog_client_fetch(&top.guest)) {
 		top.survey = survey_new(&top.guest, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS | REPORT_OF_BACKLOG,
 			&ops, &top);
-		take_terminal(&top);
+		enter_raw_mode(&top);
 		do {
-			msec next = guest_now(&top.guest) + EVERY;
+			msec next = catalog_client_now(&top.guest) + POLL_EVERY;
 
 			begin_round(&top.nodes, false);
 			begin_round(&top.groups, false);
 			begin_round(&top.streams, true);
 			troubles_clear(&top.troubles);
 			backlogs_fini(&top.backlogs);
-			top.before = top.asked_at;
-			top.asked_at = guest_now(&top.guest);
+			top.before = top.polled_at;
+			top.polled_at = catalog_client_now(&top.guest);
 			survey_want_all(top.survey);
-			survey_ask(top.survey, EVERY);
+			survey_ask(top.survey, POLL_EVERY);
 			backlogs_sum(&top.backlogs);
 			status = draw(&top);
 			shown++;
 			if (status != EXIT_YES || (settings->count > 0 && shown >= settings->count) || !pause_until(&top, next))
 				break;
-		} while (guest_ask(&top.guest));
-		return_terminal(&top);
+		} while (catalog_client_fetch(&top.guest));
+		restore_terminal(&top);
 		survey_free(top.survey);
 	}
 	troubles_clear(&top.troubles);
@@ -369,5 +368,5 @@ int top_run(const struct catalog_settings *settings, int count, char **operand)
 	table_free(&top.nodes);
 	table_free(&top.groups);
 	table_free(&top.streams);
-	return guest_close_or_fail(&top.guest, status);
+	return catalog_client_close_or_fail(&top.guest, status);
 }

@@ -20,7 +20,7 @@ struct condition {
 	struct id id;
 	uint64_t wanted;
 	uint64_t found;
-	struct readers readers;  /* "consumer" */
+	struct consumers readers;  /* "consumer" */
 	bool is_open;            /* they are */
 };
 
@@ -86,18 +86,18 @@ static bool counts(const struct condition *condition, const struct card *card)
 	return true;
 }
 
-static uint64_t count_readers(struct condition *condition, struct guest *guest)
+static uint64_t count_readers(struct condition *condition, struct catalog_client *guest)
 {
 	if (!condition->is_open)
-		readers_open(&condition->readers, guest, &condition->id);
+		consumers_open(&condition->readers, guest, &condition->id);
 	condition->is_open = true;
-	readers_ask(&condition->readers);
-	return readers_peers(&condition->readers);
+	consumers_query(&condition->readers);
+	return consumers_peer_count(&condition->readers);
 }
 
-static bool is_met(struct condition *condition, struct guest *guest)
+static bool is_met(struct condition *condition, struct catalog_client *guest)
 {
-	const struct catalog *catalog = guest_catalog(guest);
+	const struct catalog *catalog = catalog_client_catalog(guest);
 	const struct catalog_peer *peer;
 	size_t at = 0;
 
@@ -111,7 +111,7 @@ static bool is_met(struct condition *condition, struct guest *guest)
 	return condition->found >= condition->wanted;
 }
 
-static bool are_met(struct catalog_waiting *waiting, struct guest *guest)
+static bool are_met(struct catalog_waiting *waiting, struct catalog_client *guest)
 {
 	bool all = true;
 
@@ -135,19 +135,19 @@ static void tell_missing(const struct catalog_waiting *waiting, const char *netw
 int wait_run(const struct catalog_settings *settings, int count, char **operand)
 {
 	struct catalog_waiting waiting = {.count = 0};
-	struct guest guest = {.common = settings->common, .patient = true, .stays = true};
+	struct catalog_client guest = {.common = settings->common, .retries = true, .is_persistent = true};
 	int status;
 
 	(void)count;
 	(void)operand;
 	add_all(&waiting, settings);
-	guest_open(&guest);
-	while (guest_ask(&guest) && !are_met(&waiting, &guest))
-		guest_ask_at(&guest, guest_now(&guest) + (settings->consumers ? INTERVAL_OF_ALL : INTERVAL));
+	catalog_client_open(&guest);
+	while (catalog_client_fetch(&guest) && !are_met(&waiting, &guest))
+		catalog_client_fetch_at(&guest, catalog_client_now(&guest) + (settings->consumers ? INTERVAL_OF_ALL : INTERVAL));
 	for (size_t i = 0; i < waiting.count; i++)
 		if (waiting.condition[i].is_open)
-			readers_close(&waiting.condition[i].readers);
-	status = guest_close(&guest, EXIT_YES);
+			consumers_close(&waiting.condition[i].readers);
+	status = catalog_client_close(&guest, EXIT_YES);
 	if (status == EXIT_DEADLINE && guest.answers == 0)
 		report("deadline", NULL, "no node of network '%s' answered in time", settings->common.network_text);
 	else if (status == EXIT_DEADLINE)

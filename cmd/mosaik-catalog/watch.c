@@ -39,7 +39,7 @@ static const char *const variables[] = {"MOSAIK_EVENT", "MOSAIK_PEER", "MOSAIK_A
 	"MOSAIK_PEER_STREAMS", "MOSAIK_PEER_GROUPS", "MOSAIK_PEER_HOST", NULL};
 
 struct watch {
-	struct guest guest;
+	struct catalog_client guest;
 	const struct catalog_settings *settings;
 	struct hook *hook;         /* NULL: events are printed */
 	struct output *output;     /* NULL: they go to the hook */
@@ -106,7 +106,7 @@ static void tell(struct watch *watch, const struct peer_change *change)
 	watch->told++;
 	if (watch->hook) {
 		set_variables(change);
-		hook_add(watch->hook, guest_now(&watch->guest), bytes_of_text(line));
+		hook_add(watch->hook, catalog_client_now(&watch->guest), bytes_of_text(line));
 	} else {
 		output_put(watch->output, bytes_of_text(line));
 	}
@@ -136,7 +136,7 @@ static int print(struct watch *watch)
 	int status = printed_output(watch->output);
 
 	if (status == 128 + SIGPIPE)
-		guest_end(&watch->guest, status);
+		catalog_client_cancel(&watch->guest, status);
 	return status;
 }
 
@@ -152,12 +152,12 @@ static bool next_event(struct watch *watch, struct peer_change *change)
 /* Tells what can be told now. Returns false when it is over, with the exit status. */
 static bool report_events(struct watch *watch, int *status)
 {
-	struct guest *guest = &watch->guest;
+	struct catalog_client *guest = &watch->guest;
 	struct peer_change change;
 
 	for (;;) {
 		*status = EXIT_YES;
-		if (watch->hook && !hook_turn(watch->hook, guest_now(guest), status))
+		if (watch->hook && !hook_turn(watch->hook, catalog_client_now(guest), status))
 			return false;
 		if (watch->output)
 			*status = print(watch);
@@ -168,8 +168,8 @@ static bool report_events(struct watch *watch, int *status)
 		tell(watch, &change);
 		entry_drop(change.entry);
 	}
-	if (has_room(watch) && !guest->under_way && guest->ask_at == MSEC_NEVER)
-		guest_ask_at(guest, guest_now(guest) + INTERVAL);
+	if (has_room(watch) && !guest->in_flight && guest->ask_at == MSEC_NEVER)
+		catalog_client_fetch_at(guest, catalog_client_now(guest) + INTERVAL);
 	return true;
 }
 
@@ -177,12 +177,12 @@ static bool report_events(struct watch *watch, int *status)
 
 static void answered(struct watch *watch)
 {
-	struct guest *guest = &watch->guest;
-	msec now = guest_now(guest);
+	struct catalog_client *guest = &watch->guest;
+	msec now = catalog_client_now(guest);
 	struct peer_change change;
 
 	watch->silent_since = MSEC_NEVER;
-	changes_compare(&watch->changes, guest_catalog(guest));
+	changes_compare(&watch->changes, catalog_client_catalog(guest));
 	watch->is_lagging = guest->answers > 1 && now - watch->answered_at > LAG && changes_waiting(&watch->changes);
 	watch->answered_at = now;
 	if (guest->answers > 1)
@@ -196,11 +196,11 @@ static void answered(struct watch *watch)
 /* When the last member of a network leaves, nobody is left to say so. */
 static void not_answered(struct watch *watch)
 {
-	msec now = guest_now(&watch->guest);
+	msec now = catalog_client_now(&watch->guest);
 
 	if (watch->guest.answers == 0) {
 		if (!watch->was_alone)
-			guest_warn(&watch->guest);
+			catalog_client_warn(&watch->guest);
 		watch->was_alone = true;
 	} else if (watch->silent_since == MSEC_NEVER) {
 		watch->silent_since = now;
@@ -212,21 +212,21 @@ static void not_answered(struct watch *watch)
 /* Returns the exit status. */
 static int watch_on(struct watch *watch)
 {
-	struct guest *guest = &watch->guest;
+	struct catalog_client *guest = &watch->guest;
 	struct node_fact fact;
-	enum guest_news news;
+	enum catalog_client_event news;
 	int status;
 
 	do {
-		while ((news = guest_next(guest, &fact)) != GUEST_NOTHING) {
-			if (news == GUEST_LISTED)
+		while ((news = catalog_client_next(guest, &fact)) != CATALOG_CLIENT_NONE) {
+			if (news == CATALOG_CLIENT_FETCHED)
 				answered(watch);
-			else if (news == GUEST_FAILED)
+			else if (news == CATALOG_CLIENT_FAILED)
 				not_answered(watch);
 		}
 		if (!report_events(watch, &status))
 			return status;
-	} while (guest_sleep(guest, true, watch->hook ? hook_due(watch->hook) : MSEC_NEVER));
+	} while (catalog_client_wait(guest, true, watch->hook ? hook_due(watch->hook) : MSEC_NEVER));
 	return guest->over;
 }
 
@@ -258,12 +258,12 @@ int watch_run(const struct catalog_settings *settings, int count, char **operand
 {
 	char **argv = options_command_words(&settings->common, count, operand, 1);
 	struct watch watch = {.settings = settings, .silent_since = MSEC_NEVER,
-		.guest = {.common = settings->common, .patient = true, .stays = true, .is_silent = true}};
+		.guest = {.common = settings->common, .retries = true, .is_persistent = true, .is_silent = true}};
 	int status, failure = 0;
 
 	hook_check(argv, settings->retries, settings->settle);
 	listing_check(&settings->common, columns);
-	guest_open(&watch.guest);
+	catalog_client_open(&watch.guest);
 	if (argv)
 		watch.hook = open_hook(&watch, argv);
 	else
@@ -275,7 +275,7 @@ int watch_run(const struct catalog_settings *settings, int count, char **operand
 	}
 	hook_free(watch.hook);
 	output_close(watch.output);
-	status = guest_close(&watch.guest, status);
+	status = catalog_client_close(&watch.guest, status);
 	changes_fini(&watch.changes);
 	return (status == EXIT_YES || status == EXIT_DEADLINE) && failure != 0 ? failure : status;
 }

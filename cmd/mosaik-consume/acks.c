@@ -6,110 +6,110 @@
  */
 #include "cmd/mosaik-consume/acks.h"
 
-#define PAUSE_URGENT 1 /* msec */
-#define PAUSE_MIN 50
-#define PAUSE_MAX 5000
+#define BACKOFF_URGENT 1 /* msec */
+#define BACKOFF_MIN 50
+#define BACKOFF_MAX 5000
 #define AMOUNT_MAX (UINT64_C(1) << 20)
 
-struct receipt_mark {
-	struct receipt receipt;
+struct ack_mark {
+	struct ack ack;
 	uint64_t end; /* amount delivered, including this ack */
 };
 
-static uint64_t start_of(const struct receipt_mark *mark)
+static uint64_t start_of(const struct ack_mark *mark)
 {
-	return mark->end - mark->receipt.amount;
+	return mark->end - mark->ack.amount;
 }
 
 /* `left` can exceed the amount delivered if other processes write to the same pipe. */
-static uint64_t all_but(const struct receipts *receipts, uint64_t left)
+static uint64_t all_but(const struct acks *acks, uint64_t left)
 {
-	return left < receipts->given ? receipts->given - left : 0;
+	return left < acks->delivered ? acks->delivered - left : 0;
 }
 
 /* amount: strictly inside the ack's range. The position before its first record is returned as 0 if it is unknown. */
-static struct boundaries locate(const struct receipt_mark *mark, uint64_t amount)
+static struct boundaries locate(const struct ack_mark *mark, uint64_t amount)
 {
-	if (mark->receipt.batch == NULL)
-		return (struct boundaries){.after = {mark->receipt.amount, mark->receipt.next}};
-	return written_locate(mark->receipt.batch, amount - start_of(mark));
+	if (mark->ack.batch == NULL)
+		return (struct boundaries){.after = {mark->ack.amount, mark->ack.next}};
+	return output_batch_locate(mark->ack.batch, amount - start_of(mark));
 }
 
-struct receipts receipts_new(bool is_urgent)
+struct acks acks_new(bool is_urgent)
 {
-	msec pause = is_urgent ? PAUSE_URGENT : PAUSE_MIN;
+	msec backoff = is_urgent ? BACKOFF_URGENT : BACKOFF_MIN;
 
-	return (struct receipts){.due = MSEC_NEVER, .pause = pause, .pause_min = pause};
+	return (struct acks){.due = MSEC_NEVER, .backoff = backoff, .backoff_min = backoff};
 }
 
-void receipts_free(struct receipts *receipts)
+void acks_free(struct acks *acks)
 {
-	struct receipt_mark mark;
+	struct ack_mark mark;
 
-	while (queue_take(&receipts->marks, &mark, sizeof mark))
-		written_free(mark.receipt.batch);
-	queue_fini(&receipts->marks);
+	while (queue_take(&acks->marks, &mark, sizeof mark))
+		output_batch_free(mark.ack.batch);
+	queue_fini(&acks->marks);
 }
 
-void receipts_add(struct receipts *receipts, msec now, const struct receipt *receipt)
+void acks_add(struct acks *acks, msec now, const struct ack *ack)
 {
-	struct receipt_mark *mark = queue_put(&receipts->marks, sizeof *mark);
+	struct ack_mark *mark = queue_put(&acks->marks, sizeof *mark);
 
-	receipts->given += receipt->amount;
-	*mark = (struct receipt_mark){*receipt, receipts->given};
-	if (receipts->due == MSEC_NEVER)
-		receipts->due = now + receipts->pause_min;
+	acks->delivered += ack->amount;
+	*mark = (struct ack_mark){*ack, acks->delivered};
+	if (acks->due == MSEC_NEVER)
+		acks->due = now + acks->backoff_min;
 }
 
-void receipts_move(struct receipts *receipts, link_id from, link_id to)
+void acks_move(struct acks *acks, link_id from, link_id to)
 {
-	struct receipt_mark *mark = receipts->marks.item;
+	struct ack_mark *mark = acks->marks.item;
 
-	for (size_t i = receipts->marks.first; i < receipts->marks.count; i++)
-		if (mark[i].receipt.link == from)
-			mark[i].receipt.link = to;
+	for (size_t i = acks->marks.first; i < acks->marks.count; i++)
+		if (mark[i].ack.link == from)
+			mark[i].ack.link = to;
 }
 
-bool receipts_are_due(const struct receipts *receipts, msec now)
+bool acks_are_due(const struct acks *acks, msec now)
 {
-	return now >= receipts->due || receipts->given >= receipts->told + AMOUNT_MAX;
+	return now >= acks->due || acks->delivered >= acks->processed + AMOUNT_MAX;
 }
 
 /* Returns whether anything was acknowledged. Consecutive acks of one link need only one message. */
-static bool tell(struct receipts *receipts, const struct receipts_to *to)
+static bool send_completed(struct acks *acks, const struct acks_target *to)
 {
-	const struct receipt_mark *next;
-	struct receipt_mark mark = {.end = 0};
+	const struct ack_mark *next;
+	struct ack_mark mark = {.end = 0};
 
-	while ((next = queue_first(&receipts->marks, sizeof *next)) != NULL && next->end <= receipts->told) {
-		if (mark.receipt.link != 0 && mark.receipt.link != next->receipt.link)
-			readings_reach(to->readings, to->node, mark.receipt.link, mark.receipt.next);
-		(void)queue_take(&receipts->marks, &mark, sizeof mark);
-		written_free(mark.receipt.batch);
+	while ((next = queue_first(&acks->marks, sizeof *next)) != NULL && next->end <= acks->processed) {
+		if (mark.ack.link != 0 && mark.ack.link != next->ack.link)
+			readings_reach(to->readings, to->node, mark.ack.link, mark.ack.next);
+		(void)queue_take(&acks->marks, &mark, sizeof mark);
+		output_batch_free(mark.ack.batch);
 	}
-	if (mark.receipt.link != 0)
-		readings_reach(to->readings, to->node, mark.receipt.link, mark.receipt.next);
-	return mark.receipt.link != 0;
+	if (mark.ack.link != 0)
+		readings_reach(to->readings, to->node, mark.ack.link, mark.ack.next);
+	return mark.ack.link != 0;
 }
 
-void receipts_tell(struct receipts *receipts, msec now, const struct receipts_to *to, uint64_t left)
+void acks_send(struct acks *acks, msec now, const struct acks_target *to, uint64_t left)
 {
-	receipts->told = all_but(receipts, left);
-	if (tell(receipts, to))
-		receipts->pause = receipts->pause_min;
-	else if (now >= receipts->due)
-		receipts->pause = msec_min(2 * receipts->pause, PAUSE_MAX);
+	acks->processed = all_but(acks, left);
+	if (send_completed(acks, to))
+		acks->backoff = acks->backoff_min;
+	else if (now >= acks->due)
+		acks->backoff = msec_min(2 * acks->backoff, BACKOFF_MAX);
 	else
 		return;
-	receipts->due = queue_is_empty(&receipts->marks) ? MSEC_NEVER : now + receipts->pause;
+	acks->due = queue_is_empty(&acks->marks) ? MSEC_NEVER : now + acks->backoff;
 }
 
-struct split_record receipts_split(const struct receipts *receipts, uint64_t left)
+struct split_record acks_split(const struct acks *acks, uint64_t left)
 {
-	const struct receipt_mark *mark = receipts->marks.item;
-	uint64_t amount = all_but(receipts, left);
+	const struct ack_mark *mark = acks->marks.item;
+	uint64_t amount = all_but(acks, left);
 
-	for (size_t i = receipts->marks.first; i < receipts->marks.count && start_of(&mark[i]) < amount; i++) {
+	for (size_t i = acks->marks.first; i < acks->marks.count && start_of(&mark[i]) < amount; i++) {
 		uint64_t inside = amount - start_of(&mark[i]);
 		struct boundaries around;
 
@@ -121,28 +121,28 @@ struct split_record receipts_split(const struct receipts *receipts, uint64_t lef
 	return (struct split_record){0, 0};
 }
 
-void receipts_withdraw(struct receipts *receipts, uint64_t amount)
+void acks_withdraw(struct acks *acks, uint64_t amount)
 {
-	ASSERT(amount <= receipts->given);
-	receipts->given -= amount;
+	ASSERT(amount <= acks->delivered);
+	acks->delivered -= amount;
 }
 
 /* Returns the positions around an amount: the ack's end if it is complete, and 0 if it was not started. */
-static struct boundaries positions_at(const struct receipt_mark *mark, uint64_t amount)
+static struct boundaries positions_at(const struct ack_mark *mark, uint64_t amount)
 {
 	if (mark->end <= amount)
-		return (struct boundaries){.before.position = mark->receipt.next, .after.position = mark->receipt.next};
+		return (struct boundaries){.before.position = mark->ack.next, .after.position = mark->ack.next};
 	return start_of(mark) < amount ? locate(mark, amount) : (struct boundaries){.before.position = 0};
 }
 
-void receipts_conclude(const struct receipts *receipts, struct readings *readings, uint64_t left, uint64_t unseen)
+void acks_conclude(const struct acks *acks, struct readings *readings, uint64_t left, uint64_t unseen)
 {
-	const struct receipt_mark *mark = receipts->marks.item;
+	const struct ack_mark *mark = acks->marks.item;
 
-	for (size_t i = receipts->marks.first; i < receipts->marks.count; i++) {
-		struct parting reached = {.next = positions_at(&mark[i], all_but(receipts, left)).before.position,
-			.exposed = positions_at(&mark[i], all_but(receipts, unseen)).after.position};
+	for (size_t i = acks->marks.first; i < acks->marks.count; i++) {
+		struct parting reached = {.next = positions_at(&mark[i], all_but(acks, left)).before.position,
+			.exposed = positions_at(&mark[i], all_but(acks, unseen)).after.position};
 
-		readings_note(readings, mark[i].receipt.link, &reached);
+		readings_note(readings, mark[i].ack.link, &reached);
 	}
 }

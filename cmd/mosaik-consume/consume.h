@@ -25,27 +25,27 @@ struct consume {
 	struct consume_source *source;
 	size_t source_count;
 	struct output *output;
-	struct runner *runner; /* NULL: records go to stdout */
+	struct runner *runner;    /* NULL: records go to stdout */
 	struct rule rule;
 	struct buffer criteria;
 	struct progress progress;
 	struct readings readings;
-	struct receipts receipts;
-	bool writable; /* false while output_flush must wait for ready() */
-	bool output_failed; /* a write failed, and the error was reported */
+	struct acks acks;
+	bool writable;            /* false while output_flush must wait for ready() */
+	bool output_failed;       /* a write failed, and the error was reported */
 	uint64_t records;
 	uint64_t bytes;
-	uint64_t gaps; /* records missed */
-	unsigned ends; /* end markers received */
-	struct id_table lost; /* peer -> struct consume_source *: left without an end marker, and has not reconnected */
-	struct id counted; /* the producer whose offsets --from and --to use */
+	uint64_t gaps;            /* records missed */
+	unsigned ends;            /* end markers received */
+	struct id_table lost;     /* peer -> struct consume_source *: left without an end marker, and has not reconnected */
+	struct id counted;        /* the producer whose offsets --from and --to use */
 	struct refusals refusals;
-	struct sharing sharing;
-	const char *data_error; /* why the output is incomplete or wrong; NULL: it is not */
-	bool done; /* accept no more records: finish what is pending, then exit with `status` */
+	struct worker worker;
+	const char *data_error;   /* why the output is incomplete or wrong; NULL: it is not */
+	bool done;                /* accept no more records: finish what is pending, then exit with `status` */
 	int status;
 	msec last_record_at;
-	msec catalog_due; /* with --to: deadline for the first catalog exchange before the exit; MSEC_NEVER: not set yet */
+	msec catalog_due;      /* with --to: deadline for the first catalog exchange before the exit; MSEC_NEVER: not set yet */
 };
 
 static inline struct node *consume_node(const struct consume *consume)

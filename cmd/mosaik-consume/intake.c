@@ -26,40 +26,39 @@ static struct provenance *provenance_of(struct consume *consume, const struct st
 static void write_batch(struct consume *consume, const struct streams_fact *fact, uint64_t count)
 {
 	enum framing framing = consume->settings.common.framing;
-	struct receipt receipt = {.link = fact->link, .next = readings_take(&consume->readings, fact, count)};
-	struct written batch = {.framing = framing,
+	struct ack ack = {.link = fact->link, .next = readings_take(&consume->readings, fact, count)};
+	struct output_batch batch = {.framing = framing,
 		.message = fact->message,
 		.records = fact->records,
 		.picked = fact->picked,
 		.provenance = framing == FRAMING_JSON ? provenance_of(consume, fact) : NULL,
-		.position = consume->sharing.is_on ? receipt.next - count : fact->sequence};
+		.position = consume->worker.is_on ? ack.next - count : fact->sequence};
 	size_t before = output_pending(consume->output);
 	enum error error = record_write(framing, consume->output, &(struct record_batch){fact->message, fact->records, count},
 		batch.provenance != NULL ? &batch.provenance->record : NULL);
 
-	receipt.amount = output_pending(consume->output) - before;
+	ack.amount = output_pending(consume->output) - before;
 	if (error != OK) {
 		report("framing", NULL, "a record contains a NUL byte: it cannot be written with framing null");
-		receipt.next = written_locate(&batch, receipt.amount).before.position;
-		if (consume->sharing.is_on)
-			sharing_fail(consume_node(consume), fact->link, fact->sequence + (receipt.next - batch.position),
-				EXIT_DATA);
+		ack.next = output_batch_locate(&batch, ack.amount).before.position;
+		if (consume->worker.is_on)
+			worker_fail(consume_node(consume), fact->link, fact->sequence + (ack.next - batch.position), EXIT_DATA);
 		readings_cut(&consume->readings);
 		consume_finish(consume, EXIT_DATA);
 	}
 	if (count > 1) {
-		receipt.batch = memory_copy(&batch, sizeof batch);
+		ack.batch = memory_copy(&batch, sizeof batch);
 	} else {
 		blob_drop(batch.message);
 		memory_free(batch.provenance);
 	}
-	receipts_add(&consume->receipts, consume->last_record_at, &receipt);
+	acks_add(&consume->acks, consume->last_record_at, &ack);
 }
 
 static void run_batch(struct consume *consume, const struct streams_fact *fact, uint64_t count)
 {
-	if (consume->sharing.is_on && count < fact->count)
-		sharing_return(&consume->sharing, consume_node(consume),
+	if (consume->worker.is_on && count < fact->count)
+		worker_return(&consume->worker, consume_node(consume),
 			&(struct runner_rest){fact->link, fact->sequence + count, fact->count - count});
 	runner_give(consume->runner,
 		&(struct runner_job){.framing = consume->settings.common.framing,
@@ -75,8 +74,8 @@ static void on_batch(struct consume *consume, const struct streams_fact *fact)
 	uint64_t wanted = consume->settings.count > 0 ? consume->settings.count - consume->records : UINT64_MAX;
 	uint64_t count = fact->count < wanted ? fact->count : wanted;
 
-	if (consume->sharing.is_on && consume->runner != NULL && runner_is_full(consume->runner)) {
-		sharing_refuse(&consume->sharing, consume_node(consume), fact);
+	if (consume->worker.is_on && consume->runner != NULL && runner_is_full(consume->runner)) {
+		worker_refuse(&consume->worker, consume_node(consume), fact);
 		return;
 	}
 	consume->records += count;
@@ -128,7 +127,7 @@ static void on_oversized(struct consume *consume, const struct streams_fact *fac
 	warn("record %llu of producer %s has %llu bytes and is skipped: --max-record is %llu",
 		(unsigned long long)fact->sequence, peer, (unsigned long long)fact->size,
 		(unsigned long long)consume->settings.max_record);
-	if (!consume->sharing.is_on)
+	if (!consume->worker.is_on)
 		note_data_error(consume, "a record exceeds --max-record");
 }
 
@@ -146,14 +145,14 @@ static void on_subscribed(struct consume *consume, const struct streams_fact *fa
 {
 	readings_begin(&consume->readings, fact);
 	if (fact->resumes)
-		receipts_move(&consume->receipts, fact->before, fact->link);
+		acks_move(&consume->acks, fact->before, fact->link);
 	id_table_remove(&consume->lost, &fact->peer);
 	refusals_forget(&consume->refusals, &fact->peer);
 	if (fact->is_older) {
 		consume->data_error = "a producer was restored from an older copy of its data";
-		losses_tell_older(fact);
+		losses_warn_restored(fact);
 	}
-	if (!losses_is_same(&consume->counted, &consume->settings, fact))
+	if (!losses_check_producer(&consume->counted, &consume->settings, fact))
 		consume_finish(consume, EXIT_USAGE);
 }
 
@@ -181,7 +180,7 @@ static void on_lost(struct consume *consume, const struct streams_fact *fact, co
 	if (was_active || (fact->was_there && is_departure(fact->reason)))
 		id_table_put(&consume->lost, &fact->peer, source_of(consume, fact->consumer));
 	if (!refusals_hear(&consume->refusals, fact) && was_active)
-		losses_tell(consume_node(consume), runtime_now(consume->session.runtime), &consume->rule, fact);
+		losses_warn(consume_node(consume), runtime_now(consume->session.runtime), &consume->rule, fact);
 	blob_drop(fact->message);
 }
 
@@ -211,7 +210,7 @@ static void refuse_all(struct consume *consume)
 
 	while (node_next_fact(consume_node(consume), &fact)) {
 		if (fact.kind == NODE_STREAM && fact.stream.kind == CONSUMER_BATCH)
-			sharing_refuse(&consume->sharing, consume_node(consume), &fact.stream);
+			worker_refuse(&consume->worker, consume_node(consume), &fact.stream);
 		else if (fact.kind == NODE_STREAM)
 			blob_drop(fact.stream.message);
 	}
@@ -221,7 +220,7 @@ bool intake_pull(struct consume *consume)
 {
 	struct node_fact fact;
 
-	if (consume->done && consume->sharing.is_on && consume->runner != NULL)
+	if (consume->done && consume->worker.is_on && consume->runner != NULL)
 		refuse_all(consume);
 	for (int i = 0; i < TURN_BATCHES && output_pending(consume->output) < PENDING_MAX; i++) {
 		if (consume->runner != NULL && runner_has_job(consume->runner))

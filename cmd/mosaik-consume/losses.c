@@ -3,7 +3,7 @@
 
 #include "cmd/options/options.h"
 
-void losses_tell(const struct node *node, msec now, const struct rule *rule, const struct streams_fact *lost)
+void losses_warn(const struct node *node, msec now, const struct rule *rule, const struct streams_fact *lost)
 {
 	const struct catalog *catalog = node_catalog(node);
 	struct peer_rule judged = rule_of(rule);
@@ -21,7 +21,7 @@ void losses_tell(const struct node *node, msec now, const struct rule *rule, con
 	}
 }
 
-void losses_tell_older(const struct streams_fact *subscribed)
+void losses_warn_restored(const struct streams_fact *subscribed)
 {
 	char peer[ID_SHORT_SIZE];
 
@@ -30,7 +30,7 @@ void losses_tell_older(const struct streams_fact *subscribed)
 		peer);
 }
 
-bool losses_is_same(struct id *first, const struct consume_settings *settings, const struct streams_fact *subscribed)
+bool losses_check_producer(struct id *first, const struct consume_settings *settings, const struct streams_fact *subscribed)
 {
 	char peer[ID_SHORT_SIZE], other[ID_SHORT_SIZE];
 	bool is_from = settings->from.kind == ORIGIN_RECORD;

@@ -68,9 +68,9 @@ static void print_stats(const struct consume *consume, msec now)
 /* Tells producers what was taken: written, and read by who reads our pipe; or given to commands that have ended. */
 static void give_receipts(struct consume *consume, msec now)
 {
-	struct receipts_to to = {&consume->readings, consume_node(consume)};
+	struct acks_target to = {&consume->readings, consume_node(consume)};
 
-	receipts_tell(&consume->receipts, now, &to, consume->runner ? runner_unfinished(consume->runner) :
+	acks_send(&consume->acks, now, &to, consume->runner ? runner_unfinished(consume->runner) :
 		output_pending(consume->output) + output_unread(consume->output));
 }
 
@@ -81,9 +81,9 @@ static void conclude_receipts(struct consume *consume)
 	uint64_t unread = output_has_lost_reader(consume->output) ? output_unread(consume->output) : 0;
 
 	if (consume->runner)
-		receipts_conclude(&consume->receipts, &consume->readings, runner_unfinished(consume->runner), 0);
+		acks_conclude(&consume->acks, &consume->readings, runner_unfinished(consume->runner), 0);
 	else
-		receipts_conclude(&consume->receipts, &consume->readings, pending + unread, pending);
+		acks_conclude(&consume->acks, &consume->readings, pending + unread, pending);
 }
 
 static void leave(struct consume *consume, int status)
@@ -122,14 +122,14 @@ static void drop_output(struct consume *consume, size_t kept)
 	if (dropped == 0)   /* after a failed write, the rest of the current record is already gone */
 		return;
 	readings_cut(&consume->readings);
-	receipts_withdraw(&consume->receipts, dropped);
+	acks_withdraw(&consume->acks, dropped);
 	output_keep_pending(consume->output, kept);
 }
 
 /* Completes the record that is being written, and starts no other. */
 static void stop_output(struct consume *consume)
 {
-	drop_output(consume, receipts_split(&consume->receipts, output_pending(consume->output)).tail);
+	drop_output(consume, acks_split(&consume->acks, output_pending(consume->output)).tail);
 	output_release_reserve(consume->output);
 	consume->writable = true;
 }
@@ -148,7 +148,7 @@ static void cannot_write(struct consume *consume)
 {
 	int error = errno;
 
-	output_retract(consume->output, receipts_split(&consume->receipts, output_pending(consume->output)).head);
+	output_retract(consume->output, acks_split(&consume->acks, output_pending(consume->output)).head);
 	drop_output(consume, 0);
 	report_output(consume, error);
 }
@@ -251,8 +251,8 @@ static void start_no_more(struct consume *consume)
 	rest = runner_drop_job(consume->runner);
 	consume->records -= rest.count;
 	readings_cut(&consume->readings);
-	if (consume->sharing.is_on)
-		sharing_return(&consume->sharing, consume_node(consume), &rest);
+	if (consume->worker.is_on)
+		worker_return(&consume->worker, consume_node(consume), &rest);
 }
 
 /* A signal or the deadline. If that leaves work unfinished, `status` replaces the success of -c, --for or --idle. */
@@ -278,9 +278,9 @@ static bool was_served(const struct consume *consume)
 /* A group member gets more records only when it has acknowledged those that it holds. */
 static bool holds_records(const struct consume *consume)
 {
-	if (!consume->sharing.is_on)
+	if (!consume->worker.is_on)
 		return false;
-	return consume->runner ? !runner_is_idle(consume->runner) : !queue_is_empty(&consume->receipts.marks);
+	return consume->runner ? !runner_is_idle(consume->runner) : !queue_is_empty(&consume->acks.marks);
 }
 
 /* While stdout or a command is busy, nothing more is taken. Silence then says nothing about the producers. */
@@ -327,7 +327,7 @@ static bool run_commands(struct consume *consume)
 	struct runner_ended ended = runner_reap(consume->runner);
 	int status;
 
-	sharing_report(&consume->sharing, consume_node(consume), consume->runner);
+	worker_report(&consume->worker, consume_node(consume), consume->runner);
 	if (ended.interrupted > 0)
 		readings_cut(&consume->readings);
 	if (ended.failed > 0 && consume->settings.strict && consume->status <= EXIT_NO) {
@@ -336,12 +336,12 @@ static bool run_commands(struct consume *consume)
 	}
 	status = runner_start(consume->runner);
 	if (status != 0) {
-		sharing_report(&consume->sharing, consume_node(consume), consume->runner);
+		worker_report(&consume->worker, consume_node(consume), consume->runner);
 		readings_cut(&consume->readings);
 		finish_with_error(consume, status);
 	}
 	if (!consume->done && !runner_is_full(consume->runner))
-		sharing_ask(&consume->sharing, consume_node(consume));
+		worker_request(&consume->worker, consume_node(consume));
 	return had_job && !runner_has_job(consume->runner);
 }
 
@@ -376,7 +376,7 @@ static void turn(void *self, msec now)
 	if (consume->session.leaving)
 		return;   /* stdout is gone */
 	/* Who shares gets more only when it has taken what it has. */
-	if (receipts_are_due(&consume->receipts, now) || (consume->sharing.is_on && is_written && !consume->done))
+	if (acks_are_due(&consume->acks, now) || (consume->worker.is_on && is_written && !consume->done))
 		give_receipts(consume, now);
 	look_at_clock(consume, now, !more);
 	if (!is_written && session_is_late(&consume->session, now)) {
@@ -407,7 +407,7 @@ static msec deadline(void *self)
 	const struct consume_settings *settings = &consume->settings;
 	msec due = consume->done && consume->readings.is_settling ? give_up_at(consume) : session_deadline(&consume->session);
 
-	due = msec_min(due, msec_min(consume->progress.due, consume->receipts.due));
+	due = msec_min(due, msec_min(consume->progress.due, consume->acks.due));
 	/* A deadline about which turn() would do nothing must be left out: the loop would run again and again without sleeping. */
 	if (consume->done)
 		return due;
@@ -431,7 +431,7 @@ static bool may_reader_leave(const struct consume *consume)
 	enum framing framing = consume->settings.common.framing;
 
 	return consume->settings.end && (framing == FRAMING_RAW || framing == FRAMING_WHOLE) && output_pending(consume->output) == 0 &&
-		!consume->sharing.is_on;
+		!consume->worker.is_on;
 }
 
 static void on_signal(void *self, int number)
@@ -475,16 +475,16 @@ static void start(struct consume *consume, int count, char **stream, char **argv
 	consume->writable = true;
 	consume->catalog_due = MSEC_NEVER;
 	if (argv) {
-		consume->runner = runner_new(consume->session.runtime, argv, settings->parallel, &consume->receipts);
+		consume->runner = runner_new(consume->session.runtime, argv, settings->parallel, &consume->acks);
 	} else {
 		runtime_mind_reader(consume->session.runtime);
 		output_hold_reserve(consume->output);
 	}
 	if (options.answers)
 		runner_collects(consume->runner);
-	consume->sharing = (struct sharing){.is_on = options.room > 0, .answers = options.answers};
+	consume->worker = (struct worker){.is_on = options.room > 0, .answers = options.answers};
 	consume->readings = (struct readings){.has_commands = argv != NULL, .is_shared = options.room > 0};
-	consume->receipts = receipts_new(options.room > 0 && !argv);
+	consume->acks = acks_new(options.room > 0 && !argv);
 	consume->progress = argv ? progress_none() : progress_begin(&settings->common, STDOUT_FILENO, consume->session.started_at);
 	consume->source_count = (size_t)count;
 	consume->source = memory_new((size_t)count * sizeof *consume->source);
@@ -510,10 +510,10 @@ int main(int argc, char **argv)
 	start(&consume, last - first, argv + first, last < argc ? argv + last : NULL);
 	status = session_run(&consume.session);
 	readings_free(&consume.readings);
-	receipts_free(&consume.receipts);
+	acks_free(&consume.acks);
 	id_table_fini(&consume.lost);
 	refusals_free(&consume.refusals);
-	sharing_free(&consume.sharing);
+	worker_free(&consume.worker);
 	buffer_fini(&consume.criteria);
 	rule_free(&consume.rule);
 	runner_free(consume.runner);

@@ -4,7 +4,7 @@
 #include "base/memory.h"
 
 /* index: of the record in the batch, counting those that the filter excluded. */
-static size_t framed_size(const struct written *batch, struct bytes record, uint64_t index)
+static size_t framed_size(const struct output_batch *batch, struct bytes record, uint64_t index)
 {
 	struct record_origin origin = {.stream = NULL};
 
@@ -15,7 +15,7 @@ static size_t framed_size(const struct written *batch, struct bytes record, uint
 	return record_framed_size(batch->framing, record, &origin);
 }
 
-struct boundaries written_locate(const struct written *batch, uint64_t bytes)
+struct boundaries output_batch_locate(const struct output_batch *batch, uint64_t bytes)
 {
 	struct boundary before = {0, batch->position};
 	struct bytes rest = batch->records, record;
@@ -33,7 +33,7 @@ struct boundaries written_locate(const struct written *batch, uint64_t bytes)
 	return (struct boundaries){before, before};
 }
 
-void written_free(struct written *batch)
+void output_batch_free(struct output_batch *batch)
 {
 	if (batch == NULL)
 		return;

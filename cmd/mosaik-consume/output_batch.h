@@ -2,12 +2,12 @@
  * output_batch.h - a batch that was queued for stdout. It is kept until it is acknowledged, so that a stop can find the record
  * that contains a given byte of the output. Nothing is computed for each record before then.
  */
-#ifndef CONSUME_WRITTEN_H
-#define CONSUME_WRITTEN_H
+#ifndef CONSUME_OUTPUT_BATCH_H
+#define CONSUME_OUTPUT_BATCH_H
 
 #include "cmd/mosaik-consume/provenance.h"
 
-struct written {
+struct output_batch {
 	enum framing framing;
 	struct blob *message;          /* owned */
 	struct bytes records;          /* inside message */
@@ -29,7 +29,7 @@ struct boundaries {
 };
 
 /* bytes: of output since the start of the batch. */
-struct boundaries written_locate(const struct written *batch, uint64_t bytes);
-void written_free(struct written *batch); /* accepts NULL */
+struct boundaries output_batch_locate(const struct output_batch *batch, uint64_t bytes);
+void output_batch_free(struct output_batch *batch); /* accepts NULL */
 
 #endif

@@ -16,7 +16,7 @@
 struct runner {
 	struct runtime *runtime;
 	char *const *argv;
-	struct receipts *receipts;
+	struct acks *receipts;
 	struct child **child;        /* [parallel]; NULL: free */
 	struct started {             /* [parallel]: what runs there */
 		uint64_t number;         /* counting from 1 */
@@ -34,7 +34,7 @@ struct runner {
 	struct buffer input;         /* of the command that is being started */
 };
 
-struct runner *runner_new(struct runtime *runtime, char *const *argv, size_t parallel, struct receipts *receipts)
+struct runner *runner_new(struct runtime *runtime, char *const *argv, size_t parallel, struct acks *receipts)
 {
 	struct runner *runner = memory_new(sizeof *runner);
 
@@ -193,8 +193,8 @@ static int start_next(struct runner *runner, struct child **place)
 		return status;
 	runner->of[place - runner->child] = (struct started){++runner->started, outcome};
 	runner->running++;
-	receipts_add(runner->receipts, runtime_now(runner->runtime),
-		&(struct receipt){.link = job->link, .next = outcome.sequence + 1, .amount = 1});
+	acks_add(runner->receipts, runtime_now(runner->runtime),
+		&(struct ack){.link = job->link, .next = outcome.sequence + 1, .amount = 1});
 	pass_record(runner, rest);
 	return 0;
 }

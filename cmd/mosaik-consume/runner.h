@@ -14,7 +14,7 @@ struct runner;
  * argv: borrowed. At most `parallel` commands run side by side; they start in the order of the records, and each is one more
  * that the receipts are to tell of.
  */
-struct runner *runner_new(struct runtime *runtime, char *const *argv, size_t parallel, struct receipts *receipts);
+struct runner *runner_new(struct runtime *runtime, char *const *argv, size_t parallel, struct acks *receipts);
 void runner_collects(struct runner *runner);      /* what the commands print is wanted, see struct runner_outcome */
 void runner_free(struct runner *runner);          /* no command may be running; NULL is fine */
 

@@ -81,7 +81,7 @@ struct consumer_options settings_consumer(const struct consume_settings *setting
 	if (!settings->as && !settings->reply)
 		return options;
 	options.crew = options_id("--as", settings->as ? settings->as : "--reply");
-	options.room = has_command ? settings->parallel : SHARING_RECORDS;
+	options.room = has_command ? settings->parallel : GROUP_MEMBER_RECORDS;
 	if (settings->count > 0 && settings->count < options.room)
 		options.room = settings->count;
 	options.answers = settings->reply;

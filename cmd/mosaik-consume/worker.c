@@ -4,41 +4,41 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-void sharing_free(struct sharing *sharing)
+void worker_free(struct worker *worker)
 {
-	number_table_fini(&sharing->refused);
+	number_table_fini(&worker->refused);
 }
 
-void sharing_refuse(struct sharing *sharing, struct node *node, const struct streams_fact *batch)
+void worker_refuse(struct worker *worker, struct node *node, const struct streams_fact *batch)
 {
-	sharing_return(sharing, node, &(struct runner_rest){batch->link, batch->sequence, batch->count});
+	worker_return(worker, node, &(struct runner_rest){batch->link, batch->sequence, batch->count});
 	node_consumed(node, batch->link, blob_size(batch->message));
 	blob_drop(batch->message);
 }
 
-void sharing_return(struct sharing *sharing, struct node *node, const struct runner_rest *rest)
+void worker_return(struct worker *worker, struct node *node, const struct runner_rest *rest)
 {
 	for (uint64_t n = 0; n < rest->count; n++)
 		node_done(node, rest->link, rest->sequence + n, TASK_NOT_STARTED);
-	number_table_put(&sharing->refused, rest->link, sharing);
+	number_table_put(&worker->refused, rest->link, worker);
 }
 
-void sharing_fail(struct node *node, link_id link, uint64_t offset, int status)
+void worker_fail(struct node *node, link_id link, uint64_t offset, int status)
 {
 	node_status(node, link, offset, (unsigned)status & UINT8_MAX);
 	node_done(node, link, offset, TASK_FAILED);
 }
 
-void sharing_ask(struct sharing *sharing, struct node *node)
+void worker_request(struct worker *worker, struct node *node)
 {
-	while (sharing->refused.count > 0) {
-		node_request(node, sharing->refused.slot[0].key);
-		number_table_remove(&sharing->refused, sharing->refused.slot[0].key);
+	while (worker->refused.count > 0) {
+		node_request(node, worker->refused.slot[0].key);
+		number_table_remove(&worker->refused, worker->refused.slot[0].key);
 	}
 }
 
 /* Sends the command's output as the reply. Returns false if its file cannot be read. */
-static bool answer(struct node *node, const struct runner_outcome *outcome)
+static bool send_reply(struct node *node, const struct runner_outcome *outcome)
 {
 	struct buffer text = {0};
 	struct stat about;
@@ -53,21 +53,21 @@ static bool answer(struct node *node, const struct runner_outcome *outcome)
 	return is_whole;
 }
 
-void sharing_report(const struct sharing *sharing, struct node *node, struct runner *runner)
+void worker_report(const struct worker *worker, struct node *node, struct runner *runner)
 {
 	struct runner_outcome outcome;
 
 	while (runner_next_outcome(runner, &outcome)) {
 		enum task_outcome result = outcome.result;
 
-		if (result == TASK_DONE && sharing->answers && !answer(node, &outcome))
+		if (result == TASK_DONE && worker->answers && !send_reply(node, &outcome))
 			result = TASK_FAILED;
 		if (outcome.output >= 0)
 			close(outcome.output);
-		if (!sharing->is_on)
+		if (!worker->is_on)
 			continue;
 		if (result == TASK_FAILED)
-			sharing_fail(node, outcome.link, outcome.sequence, outcome.status);
+			worker_fail(node, outcome.link, outcome.sequence, outcome.status);
 		else
 			node_done(node, outcome.link, outcome.sequence, result);
 	}

@@ -6,7 +6,7 @@
 #include "cmd/mosaik-group/subcommands.h"
 
 /* Checks the declaration against the leader's status. Returns EXIT_YES for a voter that is down. */
-static int judge(const struct client_status *status, const struct id *peer, const char *group)
+static int check_voter(const struct client_status *status, const struct id *peer, const char *group)
 {
 	char id[ID_TEXT_SIZE];
 
@@ -25,23 +25,23 @@ static int judge(const struct client_status *status, const struct id *peer, cons
 }
 
 /* Connects to the leader. Returns EXIT_YES if the declaration may be sent, otherwise the exit status. */
-static int ask_leader(struct remote *remote, const struct id *peer, const char *group)
+static int find_leader(struct remote *remote, const struct id *peer, const char *group)
 {
 	struct client_fact answer;
 	struct client_status status;
 
 	do {
 		enum error error = remote_ask(remote, &(struct client_request){.kind = REQUEST_STATUS}, &answer);
-		int against;
+		int verdict;
 
 		if (error != OK)
 			return remote_outcome(remote, error);
 		if (remote_status(&answer, &status) != OK)
 			return EXIT_PROTOCOL;
 		if (status.status.role == RAFT_IS_LEADER && status.status.online) {
-			against = judge(&status, peer, group);
+			verdict = check_voter(&status, peer, group);
 			client_status_fini(&status);
-			return against;
+			return verdict;
 		}
 		client_status_fini(&status);
 	} while (remote_move(remote));
@@ -51,7 +51,7 @@ static int ask_leader(struct remote *remote, const struct id *peer, const char *
 int declare_dead_run(const struct invocation *invocation)
 {
 	const struct group_settings *settings = invocation->settings;
-	struct client_request order = {.kind = REQUEST_ADMIN, .verb = VERB_DECLARE_DEAD};
+	struct client_request request = {.kind = REQUEST_ADMIN, .verb = VERB_DECLARE_DEAD};
 	struct client_fact answer;
 	struct remote *remote;
 	int status;
@@ -60,7 +60,7 @@ int declare_dead_run(const struct invocation *invocation)
 		return lock_free_run(invocation);
 	if (invocation->count != 1)
 		usage_error("declare-dead needs the id of one voter; 'mosaik-group members GROUP' lists the ids");
-	if (id_from_hex(invocation->operand[0], &order.peer) != OK)
+	if (id_from_hex(invocation->operand[0], &request.peer) != OK)
 		usage_error("'%s' is not a peer id: give 64 hexadecimal digits, as printed by 'mosaik-group members'",
 			invocation->operand[0]);
 	remote = remote_find(&(struct remote_wanted){.common = &settings->common,
@@ -69,8 +69,8 @@ int declare_dead_run(const struct invocation *invocation)
 		.key_path = settings->key_path,
 		.id = settings->id,
 		.writes = true});
-	status = ask_leader(remote, &order.peer, invocation->group);
+	status = find_leader(remote, &request.peer, invocation->group);
 	if (status == EXIT_YES)
-		status = remote_outcome(remote, remote_ask(remote, &order, &answer));
+		status = remote_outcome(remote, remote_ask(remote, &request, &answer));
 	return remote_free(remote, status);
 }

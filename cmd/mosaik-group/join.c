@@ -69,7 +69,7 @@ struct join {
 	const struct group_settings *settings;
 	struct session session;
 	struct participant participant;
-	struct log_keep keep;              /* without CMD */
+	struct log_retention keep;              /* without CMD */
 	struct feed *feed;                 /* NULL: stdin has ended */
 	struct output *output;             /* NULL with CMD */
 	struct coprocess *machine;
@@ -540,7 +540,7 @@ static void turn(void *self, msec now)
 	}
 	propose(join, now);
 	participant_turn(&join->participant, now);
-	if (log_keep_turn(&join->keep, join->participant.group, now))
+	if (log_retention_turn(&join->keep, join->participant.group, now))
 		participant_turn(&join->participant, now);
 	if (join->behind && join->participant.group && !is_backed_up(join))
 		runtime_again(join->session.runtime);      /* flushing made room */
@@ -629,7 +629,7 @@ int join_run(const struct invocation *invocation)
 
 	if (join.argv && join.settings->keep)
 		usage_error("--keep cannot be used with CMD, whose snapshots compact the log (--snapshot-every)");
-	join.keep = log_keep_read(join.settings->keep);
+	join.keep = log_retention_parse(join.settings->keep);
 	start(&join, invocation->group);
 	status = session_run(&join.session);
 	queue_fini(&join.expected);

@@ -23,7 +23,7 @@ static const char
 static const char silent_keeper[] = "a lock server of this host or LAN does not answer";
 
 /* GROUP[/NAME]; text: of NAME_SIZE bytes, kept by the lock. */
-static void read_name(const struct invocation *invocation, char *text, struct wanted_lock *lock)
+static void read_name(const struct invocation *invocation, char *text, struct lock_request *lock)
 {
 	char *slash;
 
@@ -37,43 +37,43 @@ static void read_name(const struct invocation *invocation, char *text, struct wa
 	lock->id = lock_id(lock->settings, lock->group, lock->name);
 }
 
-static bool has_servers(enum keepers_found found)
+static bool has_servers(enum lock_servers_found found)
 {
-	return found == KEEPERS_NAMED || found == KEEPERS_LISTED;
+	return found == LOCK_SERVERS_NAMED || found == LOCK_SERVERS_LISTED;
 }
 
-static void warn_if_others_are_uncovered(enum keepers_found found)
+static void warn_if_others_are_uncovered(enum lock_servers_found found)
 {
-	if (found == KEEPERS_NONE_FOR_HOSTS)
+	if (found == LOCK_SERVERS_NONE_FOR_HOSTS)
 		warn("this lock covers this host only: the network has other hosts, but no lock server; "
 		     "run mosaik-bootstrap and name it with -p");
-	else if (found == KEEPERS_NONE_DISCOVERED)
+	else if (found == LOCK_SERVERS_NONE_DISCOVERED)
 		warn("this lock covers this host only: --discover found no lock server; --expect 2 waits for one");
 }
 
 /* Returns false if this host decides alone. Who says with --expect that others ask as well is not let in by the kernel. */
-static bool find_keepers(struct wanted_lock *lock, struct texts *texts)
+static bool find_keepers(struct lock_request *lock, struct texts *texts)
 {
-	enum keepers_found found;
+	enum lock_servers_found found;
 	bool is_told = false;
 
-	while (!has_servers(found = keepers_find(&lock->common, texts))) {
-		const char *reason = found == KEEPERS_SILENT ? silent_keeper : no_keeper;
+	while (!has_servers(found = lock_server_list_find(&lock->common, texts))) {
+		const char *reason = found == LOCK_SERVERS_UNREACHABLE ? silent_keeper : no_keeper;
 
-		if (found != KEEPERS_SILENT && lock->settings->expect <= 1) {
+		if (found != LOCK_SERVERS_UNREACHABLE && lock->settings->expect <= 1) {
 			warn_if_others_are_uncovered(found);
 			return false;
 		}
 		if (lock->settings->try)
 			fail(EXIT_UNAVAILABLE, "no-keeper", NULL, "%s", reason);
 		if (guardian_clock() >= lock->deadline)
-			lock_is_late();
+			lock_fail_timeout();
 		if (!is_told)
 			warn("still waiting: %s", reason);
 		is_told = true;
 		(void)poll(NULL, 0, LOOK_AGAIN);
 	}
-	lock->are_listed = found == KEEPERS_LISTED;
+	lock->are_listed = found == LOCK_SERVERS_LISTED;
 	return true;
 }
 
@@ -82,49 +82,49 @@ int lock_run(const struct invocation *invocation)
 	const struct group_settings *settings = invocation->settings;
 	const struct common *common = &settings->common;
 	bool is_bounded = common->timeout != MSEC_NEVER && common->timeout > 0;
-	struct wanted_lock lock = {.settings = settings,
+	struct lock_request lock = {.settings = settings,
 		.common = *common,
 		.argv = options_command_words(common, invocation->count, invocation->operand, 0),
 		.deadline = is_bounded ? guardian_clock() + common->timeout : MSEC_NEVER,
 		.here = LOCAL_LOCK_NONE};
-	char name[NAME_SIZE], remembered[KEEPERS_SOURCE_SIZE];
+	char name[NAME_SIZE], remembered[LOCK_SERVERS_SOURCE_SIZE];
 	struct texts found;
 	int status;
 
 	if (!lock.argv)
 		usage_error("lock needs a command: lock GROUP[/NAME] -- CMD...");
 	read_name(invocation, name, &lock);
-	keepers_source(&lock.common, remembered);
+	lock_server_list_source(&lock.common, remembered);
 	lock.remembered = remembered;
 	if (settings->forget_keepers)
-		keepers_are_gone(common);
-	lock_keeper_start(&lock);
-	lock_take_here(&lock);
-	status = find_keepers(&lock, &found) ? lock_run_kept(&lock) : lock_run_here(&lock);
-	keepers_forget(&found);
-	lock_keeper_stop();
+		lock_server_list_forget(common);
+	lock_server_child_start(&lock);
+	lock_local_acquire(&lock);
+	status = find_keepers(&lock, &found) ? lock_remote_run(&lock) : lock_local_run(&lock);
+	lock_server_list_free(&found);
+	lock_server_child_stop();
 	return status;
 }
 
 int lock_free_run(const struct invocation *invocation)
 {
-	struct wanted_lock lock = {.settings = invocation->settings, .common = invocation->settings->common};
-	char name[NAME_SIZE], remembered[KEEPERS_SOURCE_SIZE];
+	struct lock_request lock = {.settings = invocation->settings, .common = invocation->settings->common};
+	char name[NAME_SIZE], remembered[LOCK_SERVERS_SOURCE_SIZE];
 	struct texts found;
-	enum keepers_found outcome;
+	enum lock_servers_found outcome;
 	int status = EXIT_NO;
 
 	read_name(invocation, name, &lock);
-	keepers_source(&lock.common, remembered);
+	lock_server_list_source(&lock.common, remembered);
 	lock.remembered = remembered;
-	outcome = keepers_find(&lock.common, &found);
-	if (outcome == KEEPERS_SILENT)
+	outcome = lock_server_list_find(&lock.common, &found);
+	if (outcome == LOCK_SERVERS_UNREACHABLE)
 		fail(EXIT_UNAVAILABLE, "no-keeper", NULL, "%s", silent_keeper);
 	if (has_servers(outcome))
-		status = lock_free(&lock);
+		status = lock_remote_declare_dead(&lock);
 	else
 		report("no-keeper", NULL,
 			"no lock server is known, and a lock on one host needs no declare-dead: the kernel releases it when its command ends");
-	keepers_forget(&found);
+	lock_server_list_free(&found);
 	return status;
 }

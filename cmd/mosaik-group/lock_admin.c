@@ -20,22 +20,22 @@
 
 static int show(const struct group_settings *settings, enum status_shown shown)
 {
-	const struct status_wish wish = {.common = &settings->common,
+	const struct status_options request = {.common = &settings->common,
 		.shown = shown,
 		.is_local = settings->local,
 		.follows = settings->follow};
 	struct remote *remote;
 
-	status_check(&wish);
+	status_check(&request);
 	remote = remote_find(&(struct remote_wanted){.common = &settings->common,
-		.kind = KEEPER_KIND,
-		.name = KEEPER_NAME,
+		.kind = LOCK_GROUP_KIND,
+		.name = LOCK_GROUP_NAME,
 		.history = settings->history,
 		.missing = "no lock server can be reached",
 		.is_local = true,
 		.is_brief = true,
-		.stays = true});
-	return remote_free(remote, status_show(&wish, remote));
+		.is_persistent = true});
+	return remote_free(remote, status_show(&request, remote));
 }
 
 /* ---- finding the server's directory ---- */
@@ -118,7 +118,7 @@ static void open_store(struct lock_store *store, const struct common *common, co
 {
 	static const char *const hints[] = {"the network (-n) must be the one that the lock server used", NULL};
 	struct store_options options = {.directory = store->about.data,
-		.group = keeper_group(common),
+		.group = lock_service_group(common),
 		.peer = *peer,
 		.done = on_written,
 		.self = store};
@@ -168,7 +168,7 @@ static int announce(const char *directory, const struct lock_record *record)
 static int recover(const struct group_settings *settings)
 {
 	char directory[STATE_PATH_SIZE];
-	struct lock_store store = {.about = {.kind = "lock server", .name = KEEPER_NAME, .data = directory}};
+	struct lock_store store = {.about = {.kind = "lock server", .name = LOCK_GROUP_NAME, .data = directory}};
 	struct lock_record record = {0};
 	struct image image = {0};
 	struct persist *request;

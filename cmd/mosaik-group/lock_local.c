@@ -20,13 +20,13 @@
 #include "os/bare_loop.h"
 #include "runtime/runtime.h"
 
-struct run_here {
+struct local_run {
 	struct guardian *guardian;
 	bool was_signalled;
 };
 
-/* The host lock is unusable. error: from local_lock_take; errno is set for ERROR_SYSTEM. */
-_Noreturn static void fail_here(const struct common *common, enum error error)
+/* The host lock is unusable. error: from local_lock_acquire; errno is set for ERROR_SYSTEM. */
+_Noreturn static void fail_local(const struct common *common, enum error error)
 {
 	static const char *const hints[] = {"set MOSAIK_RUNTIME_DIR to another directory, the same for all clients of the lock",
 		NULL};
@@ -41,7 +41,7 @@ _Noreturn static void fail_here(const struct common *common, enum error error)
 		fault ? fault : "failed a safety check");
 }
 
-void lock_tell_others(const struct guardian_end *end, const char *what)
+void lock_warn_killed(const struct guardian_end *end, const char *what)
 {
 	if (end->left_others)
 		warn("'%s' has exited, and its remaining processes were killed; use setsid(1) for a process that must outlive it",
@@ -83,12 +83,12 @@ static void wait_at_most(msec timeout)
 	setitimer(ITIMER_REAL, &timer, NULL);
 }
 
-void lock_is_late(void)
+void lock_fail_timeout(void)
 {
 	fail(EXIT_DEADLINE, "deadline", NULL, "the lock was not acquired within the timeout");
 }
 
-void lock_take_here(struct wanted_lock *lock)
+void lock_local_acquire(struct lock_request *lock)
 {
 	const struct common *common = &lock->common;
 	bool is_bounded = lock->deadline != MSEC_NEVER;
@@ -96,13 +96,13 @@ void lock_take_here(struct wanted_lock *lock)
 
 	if (is_bounded)
 		wait_at_most(msec_max(lock->deadline - guardian_clock(), 1));      /* 0 would disarm the timer */
-	error = local_lock_take(&common->network, &lock->id, !lock->settings->try, &lock->here);
+	error = local_lock_acquire(&common->network, &lock->id, !lock->settings->try, &lock->here);
 	if (error == ERROR_BUSY)
 		fail(EXIT_TEMPORARY, "busy", NULL, "another process holds the lock or waits for it");
 	if (error == ERROR_SYSTEM && errno == EINTR)
-		lock_is_late();
+		lock_fail_timeout();
 	if (error != OK)
-		fail_here(common, error);
+		fail_local(common, error);
 	if (is_bounded)
 		setitimer(ITIMER_REAL, &(struct itimerval){.it_value = {0}}, NULL);
 }
@@ -111,17 +111,17 @@ void lock_take_here(struct wanted_lock *lock)
 
 static void on_signal(void *self, int number)
 {
-	struct run_here *run = self;
+	struct local_run *run = self;
 
 	if (number == SIGUSR1)
-		return;              /* a host lock has no statistics */
+		return;                   /* a host lock has no statistics */
 	if (run->was_signalled)
-		runtime_die_of(number); /* the guardian stops the command */
+		runtime_die_of(number);   /* the guardian stops the command */
 	run->was_signalled = true;
 	guardian_signal(run->guardian, number);
 }
 
-static uint64_t wall(void)
+static uint64_t wall_clock(void)
 {
 	struct timespec now;
 
@@ -129,17 +129,17 @@ static uint64_t wall(void)
 	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
-uint64_t lock_count_on(const struct wanted_lock *lock)
+uint64_t lock_next_token(const struct lock_request *lock)
 {
 	uint64_t count;
-	enum error error = local_count_on(&lock->common.network, wall(), &count);
+	enum error error = local_next_counter(&lock->common.network, wall_clock(), &count);
 
 	if (error != OK)
-		fail_here(&lock->common, error);
+		fail_local(&lock->common, error);
 	return count;
 }
 
-int lock_run_here(struct wanted_lock *lock)
+int lock_local_run(struct lock_request *lock)
 {
 	char token[24];
 	struct guardian_options options = {.argv = lock->argv,
@@ -148,16 +148,16 @@ int lock_run_here(struct wanted_lock *lock)
 		.token = token,
 		.host_lock = &lock->here};
 	struct guardian_end end;
-	struct run_here run = {.guardian = NULL};
+	struct local_run run = {.guardian = NULL};
 	struct bare_loop *loop = bare_loop_open(on_signal, &run);
 
-	snprintf(token, sizeof token, "%" PRIu64, lock_count_on(lock));
+	snprintf(token, sizeof token, "%" PRIu64, lock_next_token(lock));
 	if (guardian_start(bare_loop_of(loop), &options, &run.guardian) != OK)
 		fail(EXIT_WRAPPER, "command", NULL, "cannot run '%s': %s", lock->argv[0], strerror(errno));
 	while (!guardian_has_ended(run.guardian, &end))
 		bare_loop_wait(loop);
 	guardian_free(run.guardian);
 	bare_loop_close(loop);
-	lock_tell_others(&end, lock->argv[0]);
+	lock_warn_killed(&end, lock->argv[0]);
 	return end.status;
 }

@@ -2,13 +2,13 @@
  * lock_local.h - the host lock: a kernel lock among the processes of one user. With lock servers, it is acquired first, so that
  * only one process per host contacts them while the others block.
  */
-#ifndef GROUP_LOCK_HERE_H
-#define GROUP_LOCK_HERE_H
+#ifndef GROUP_LOCK_LOCAL_H
+#define GROUP_LOCK_LOCAL_H
 
 #include "cmd/mosaik-group/settings.h"
 #include "cmd/lease/guardian.h"
 
-struct wanted_lock {
+struct lock_request {
 	const struct group_settings *settings;
 	struct common common;            /* a copy, with the lock servers as peers */
 	const char *remembered;          /* the source of the remembered lock servers, for messages */
@@ -25,14 +25,14 @@ struct wanted_lock {
 struct id lock_id(const struct group_settings *settings, const char *group, const char *name);
 
 /* Blocks until the host lock is acquired. Exits on failure or timeout. */
-void lock_take_here(struct wanted_lock *lock);
+void lock_local_acquire(struct lock_request *lock);
 /* Runs the command without a lease. Returns the exit status. */
-int lock_run_here(struct wanted_lock *lock);
+int lock_local_run(struct lock_request *lock);
 
 /* Returns a fencing token above all earlier ones of this user and host, and at least the wall clock. Exits on failure. */
-uint64_t lock_count_on(const struct wanted_lock *lock);
-_Noreturn void lock_is_late(void);
+uint64_t lock_next_token(const struct lock_request *lock);
+_Noreturn void lock_fail_timeout(void);
 /* Warns if processes left behind by the command were killed. */
-void lock_tell_others(const struct guardian_end *end, const char *what);
+void lock_warn_killed(const struct guardian_end *end, const char *what);
 
 #endif

@@ -114,8 +114,8 @@ static void probe(struct lock_quorum *quorum, size_t number)
 		return;
 	if (server->probe)
 		node_client_free(node_of(quorum), server->probe);
-	options = (struct client_options){.group = keeper_group(quorum->common),
-		.key = group_key(quorum->common, KEEPER_KIND, KEEPER_NAME, NULL)};
+	options = (struct client_options){.group = lock_service_group(quorum->common),
+		.key = group_key(quorum->common, LOCK_GROUP_KIND, LOCK_GROUP_NAME, NULL)};
 	dial.peer = (struct id){{0}};   /* another server may have taken over the address */
 	server->probe = node_client(node_of(quorum), now, &options, &dial);
 	server->probe_at = now + PROBE_AGAIN;
@@ -140,7 +140,7 @@ static bool is_member(const struct client_status *status, const struct id *peer)
 {
 	size_t missing;
 
-	return locker_trusts(peer, 1, status->member, status->member_count, &missing);
+	return lock_client_trusts(peer, 1, status->member, status->member_count, &missing);
 }
 
 bool lock_quorum_holds(struct lock_quorum *quorum, struct client_status *status, const char **missing)
@@ -163,7 +163,7 @@ bool lock_quorum_holds(struct lock_quorum *quorum, struct client_status *status,
 		counted[count] = *key;
 		text[count++] = named->text[i];
 	}
-	holds = locker_trusts(counted, count, status->member, status->member_count, &at);
+	holds = lock_client_trusts(counted, count, status->member, status->member_count, &at);
 	*missing = text[at];         /* NULL after the last one */
 	for (size_t i = 0; i < named->count && !holds; i++)
 		if (!is_member(status, &quorum->server[i].key))

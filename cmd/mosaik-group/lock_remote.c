@@ -20,11 +20,11 @@
 
 #define INTRODUCE_AGAIN 30000    /* msec */
 #define ROUND_MAX 15000          /* msec; the remote restarts its round when a dial fails, so the round may never end */
-#define TELL_AFTER 2000          /* msec before the reason for waiting is printed */
+#define WARN_AFTER 2000          /* msec before the reason for waiting is printed */
 
-struct kept_lock {
-	struct wanted_lock *lock;
-	struct locker locker;
+struct remote_lock {
+	struct lock_request *lock;
+	struct lock_client lock_client;
 	struct remote *remote;
 	struct lock_quorum *quorum;
 	struct guardian *guardian;   /* NULL: CMD is not running */
@@ -32,150 +32,150 @@ struct kept_lock {
 	int died_of;                 /* a signal that arrived before CMD started; 0: none */
 	int status;
 
-	uint64_t asked;              /* of the last request */
-	bool disagree;               /* the last server replied, but failed the quorum check or had no leader */
-	const char *missing;         /* a named server that is not in its group; NULL: it only lacks a leader */
-	bool lacks_quorum;           /* in this search, a member had no leader or did not answer a command */
-	bool is_searching;           /* no command has been answered since searching_since */
+	uint64_t request_id;   /* of the last request */
+	bool is_untrusted;     /* the last server replied, but failed the quorum check or had no leader */
+	const char *missing;   /* a named server that is not in its group; NULL: it only lacks a leader */
+	bool lacks_quorum;     /* in this search, a member had no leader or did not answer a command */
+	bool is_searching;     /* no command has been answered since searching_since */
 	msec searching_since;
-	msec introduce_at;           /* servers that fail the check may not have discovered each other */
-	bool told;     /* about the missing quorum */
-	bool told_queue;             /* about clients ahead in the queue */
-	bool told_wait;              /* about an earlier holder's command that may still run */
+	msec introduce_at;     /* servers that fail the check may not have discovered each other */
+	bool warned_quorum;    /* about the missing quorum */
+	bool warned_queue;     /* about clients ahead in the queue */
+	bool warned_wait;      /* about an earlier holder's command that may still run */
 };
 
-static msec now_of(const struct kept_lock *kept)
+static msec now_of(const struct remote_lock *run)
 {
-	return remote_now(kept->remote);
+	return remote_now(run->remote);
 }
 
 /* Releases the lock, or leaves the queue. */
-static void end(struct kept_lock *kept, int status)
+static void end(struct remote_lock *run, int status)
 {
-	kept->status = status;
-	locker_end(&kept->locker, guardian_clock(), false);
+	run->status = status;
+	lock_client_end(&run->lock_client, guardian_clock(), false);
 }
 
 /* ---- requests ---- */
 
-static void send(struct kept_lock *kept, const struct client_request *request)
+static void send_request(struct remote_lock *run, const struct client_request *request)
 {
-	kept->asked = remote_send(kept->remote, request);
-	if (kept->asked == 0)
-		locker_unsent(&kept->locker);
+	run->request_id = remote_send(run->remote, request);
+	if (run->request_id == 0)
+		lock_client_send_failed(&run->lock_client);
 }
 
-static void send_order(struct kept_lock *kept, const struct lock_command *order)
+static void send_proposal(struct remote_lock *run, const struct lock_command *proposal)
 {
 	struct buffer encoded = {0};
 
-	lock_command_encode(order, &encoded);
-	send(kept, &(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&encoded)});
+	lock_command_encode(proposal, &encoded);
+	send_request(run, &(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&encoded)});
 	buffer_fini(&encoded);
 }
 
-static void follow(struct kept_lock *kept)
+static void follow(struct remote_lock *run)
 {
-	const struct id *owner = &kept->locker.options.owner;
+	const struct id *owner = &run->lock_client.options.owner;
 
-	remote_follow(kept->remote, FOLLOW_CHANGES, 0, bytes_of(owner->byte, sizeof owner->byte));
+	remote_follow(run->remote, FOLLOW_CHANGES, 0, bytes_of(owner->byte, sizeof owner->byte));
 }
 
 #define RECOVER_TEXT "; if most voters are lost for good, see 'recover --locks' in mosaik-group(1)"
 
-static void tell_disagreement(struct kept_lock *kept)
+static void report_no_quorum(struct remote_lock *run)
 {
-	const struct common *common = &kept->lock->common;
-	msec waited = now_of(kept) - remote_started(kept->remote);
-	bool gives_up = kept->lock->settings->try && !kept->guardian && waited >= TELL_AFTER &&
+	const struct common *common = &run->lock->common;
+	msec waited = now_of(run) - remote_started(run->remote);
+	bool gives_up = run->lock->settings->try && !run->guardian && waited >= WARN_AFTER &&
 		waited >= (common->has_wait ? common->wait : 0);
-	const char *advice = kept->lacks_quorum ? RECOVER_TEXT : "";
+	const char *advice = run->lacks_quorum ? RECOVER_TEXT : "";
 	char reason[512] = "the lock group has no quorum";
 
-	if (kept->missing)
+	if (run->missing)
 		snprintf(reason, sizeof reason,
 			"%smore than half of the named lock servers must be in the lock group, and %s is not",
-			kept->lacks_quorum ? "there is no quorum: " : "", kept->missing);
+			run->lacks_quorum ? "there is no quorum: " : "", run->missing);
 	if (gives_up) {
 		report("no-majority", NULL, "the lock cannot be granted: %s%s", reason, advice);
-		kept->status = EXIT_UNAVAILABLE;
-		locker_end(&kept->locker, guardian_clock(), true);
-	} else if (!kept->told && waited >= TELL_AFTER) {
+		run->status = EXIT_UNAVAILABLE;
+		lock_client_end(&run->lock_client, guardian_clock(), true);
+	} else if (!run->warned_quorum && waited >= WARN_AFTER) {
 		warn("waiting: %s%s", reason, advice);
-		kept->told = true;
+		run->warned_quorum = true;
 	}
 }
 
 /* The server timed out or failed the quorum check. */
-static void go_elsewhere(struct kept_lock *kept)
+static void fail_over(struct remote_lock *run)
 {
-	if (!kept->is_searching)
-		kept->searching_since = now_of(kept);
-	kept->is_searching = true;
-	if (kept->locker.agrees) {
+	if (!run->is_searching)
+		run->searching_since = now_of(run);
+	run->is_searching = true;
+	if (run->lock_client.is_trusted) {
 		/* A standby can report a leader that has stepped down, so only an answered command proves a quorum. */
-		kept->lacks_quorum = true;
-		kept->missing = NULL;
+		run->lacks_quorum = true;
+		run->missing = NULL;
 	}
-	locker_moved(&kept->locker, guardian_clock(), remote_move(kept->remote));
-	if (!(kept->disagree && kept->locker.looks_anew) && now_of(kept) - kept->searching_since < ROUND_MAX)
+	lock_client_failed_over(&run->lock_client, guardian_clock(), remote_move(run->remote));
+	if (!(run->is_untrusted && run->lock_client.must_rediscover) && now_of(run) - run->searching_since < ROUND_MAX)
 		return;
-	if (kept->missing && !kept->guardian && now_of(kept) >= kept->introduce_at) {
-		keepers_introduce(&kept->lock->common, &kept->signal);
-		kept->introduce_at = now_of(kept) + INTRODUCE_AGAIN;
+	if (run->missing && !run->guardian && now_of(run) >= run->introduce_at) {
+		lock_server_list_introduce(&run->lock->common, &run->signal);
+		run->introduce_at = now_of(run) + INTRODUCE_AGAIN;
 	}
-	tell_disagreement(kept);
+	report_no_quorum(run);
 }
 
-static void ask(struct kept_lock *kept)
+static void run_actions(struct remote_lock *run)
 {
-	struct lock_command order;
-	enum locker_wish wish;
+	struct lock_command proposal;
+	enum lock_client_action action;
 
-	if (kept->guardian && guardian_cannot_end(kept->guardian))
-		locker_cannot_end(&kept->locker);
-	while ((wish = locker_next(&kept->locker, guardian_clock(), &order)) != LOCKER_WAITS) {
-		if (wish == LOCKER_ASKS) {
-			send(kept, &(struct client_request){.kind = REQUEST_STATUS});
-		} else if (wish == LOCKER_ORDERS) {
-			send_order(kept, &order);
-		} else if (wish == LOCKER_MOVES) {
-			go_elsewhere(kept);
+	if (run->guardian && guardian_cannot_end(run->guardian))
+		lock_client_cannot_stop(&run->lock_client);
+	while ((action = lock_client_next(&run->lock_client, guardian_clock(), &proposal)) != LOCK_CLIENT_WAIT) {
+		if (action == LOCK_CLIENT_GET_STATUS) {
+			send_request(run, &(struct client_request){.kind = REQUEST_STATUS});
+		} else if (action == LOCK_CLIENT_PROPOSE) {
+			send_proposal(run, &proposal);
+		} else if (action == LOCK_CLIENT_FAIL_OVER) {
+			fail_over(run);
 		} else {
-			remote_unfollow(kept->remote);
-			follow(kept);
+			remote_unfollow(run->remote);
+			follow(run);
 		}
 	}
 }
 
 /* ---- replies ---- */
 
-static void hear_group(struct kept_lock *kept, const struct client_fact *fact)
+static void on_status(struct remote_lock *run, const struct client_fact *fact)
 {
 	struct client_status status;
-	bool agrees;
+	bool is_trusted;
 
-	kept->disagree = fact->reason == OK && client_status_decode(fact->bytes, &status) == OK;
-	if (!kept->disagree) {
-		locker_hear_group(&kept->locker, false);
+	run->is_untrusted = fact->reason == OK && client_status_decode(fact->bytes, &status) == OK;
+	if (!run->is_untrusted) {
+		lock_client_on_status(&run->lock_client, false);
 		return;
 	}
-	kept->lacks_quorum |= !status.status.online;
-	agrees = lock_quorum_holds(kept->quorum, &status, &kept->missing) && status.status.online;
-	if (agrees)
-		keepers_remember(&kept->lock->common, kept->lock->are_listed ? &status : NULL);
+	run->lacks_quorum |= !status.status.online;
+	is_trusted = lock_quorum_holds(run->quorum, &status, &run->missing) && status.status.online;
+	if (is_trusted)
+		lock_server_list_remember(&run->lock->common, run->lock->are_listed ? &status : NULL);
 	client_status_fini(&status);
-	locker_hear_group(&kept->locker, agrees);
-	locker_hear_version(&kept->locker, !remote_members_have(kept->remote, SKILL_LOCK_SERVERS));
-	kept->disagree = !agrees;
+	lock_client_on_status(&run->lock_client, is_trusted);
+	lock_client_on_version(&run->lock_client, !remote_members_have(run->remote, SKILL_LOCK_SERVERS));
+	run->is_untrusted = !is_trusted;
 }
 
 #define PAUSE_TEXT "the lock servers grant no lock for about %" PRIu64 " s, because holders of an earlier history may still run"
 #define WAIT_TEXT "the command of the last holder may still run"
 
-static void too_early(struct kept_lock *kept, const struct lock_standing *standing)
+static void too_early(struct remote_lock *run, const struct lock_standing *standing)
 {
-	const struct wanted_lock *lock = kept->lock;
+	const struct lock_request *lock = run->lock;
 	char limit[48] = "";
 
 	if (standing->wait < LOCK_ENDLESS)
@@ -185,244 +185,244 @@ static void too_early(struct kept_lock *kept, const struct lock_standing *standi
 			lock->group, lock->name[0] ? "/" : "", lock->name);
 	else
 		report("busy", NULL, PAUSE_TEXT, standing->wait / 1000);
-	end(kept, EXIT_TEMPORARY);
+	end(run, EXIT_TEMPORARY);
 }
 
-static void tell_wait(struct kept_lock *kept, const struct lock_standing *standing)
+static void warn_wait(struct remote_lock *run, const struct lock_standing *standing)
 {
-	if (kept->told_wait || kept->locker.has_run || kept->locker.release_by != MSEC_NEVER ||
-		standing->wait <= LOCKER_TRY_WAIT_MAX || standing->wait >= LOCK_ENDLESS)
+	if (run->warned_wait || run->lock_client.has_run || run->lock_client.release_by != MSEC_NEVER ||
+		standing->wait <= LOCK_CLIENT_TRY_WAIT_MAX || standing->wait >= LOCK_ENDLESS)
 		return;
-	kept->told_wait = !standing->is_open || kept->locker.is_ours;
+	run->warned_wait = !standing->is_open || run->lock_client.is_ours;
 	if (!standing->is_open)
 		warn("waiting: " PAUSE_TEXT, standing->wait / 1000);
-	else if (kept->locker.is_ours)
+	else if (run->lock_client.is_ours)
 		warn("waiting: " WAIT_TEXT " for up to %" PRIu64 " s%s", standing->wait / 1000,
-			kept->lock->settings->try ? "; --try waits, too, because a lock server has an older version" : "");
+			run->lock->settings->try ? "; --try waits, too, because a lock server has an older version" : "");
 }
 
-static void refused(struct kept_lock *kept, const struct lock_standing *standing)
+static void refused(struct remote_lock *run, const struct lock_standing *standing)
 {
-	const char *taken = kept->lock->settings->try ? "another client holds the lock"
-						      : "the maximum number of clients is already waiting for the lock";
+	const char *taken = run->lock->settings->try ? "another client holds the lock"
+						     : "the maximum number of clients is already waiting for the lock";
 
 	report("busy", NULL, "%s", standing->held ? taken : "the maximum number of locks is in use");
-	kept->status = EXIT_TEMPORARY;
+	run->status = EXIT_TEMPORARY;
 }
 
-static void hear_standing(struct kept_lock *kept, const struct client_fact *fact)
+static void on_reply(struct remote_lock *run, const struct client_fact *fact)
 {
-	const struct wanted_lock *lock = kept->lock;
+	const struct lock_request *lock = run->lock;
 	const char *slash = lock->name[0] ? "/" : "";
 	struct lock_standing standing = {.held = false};
 	bool is_known = fact->reason == OK && lock_standing_decode(fact->bytes, &standing) == OK;
 
 	if (is_known)
-		kept->is_searching = kept->lacks_quorum = false;
-	switch (locker_hear(&kept->locker, guardian_clock(), is_known ? &standing : NULL)) {
-	case LOCKER_NO_NEWS:
-		tell_wait(kept, &standing);
+		run->is_searching = run->lacks_quorum = false;
+	switch (lock_client_on_reply(&run->lock_client, guardian_clock(), is_known ? &standing : NULL)) {
+	case LOCK_CLIENT_NO_EVENT:
+		warn_wait(run, &standing);
 		break;
-	case LOCKER_TOO_EARLY:
-		too_early(kept, &standing);
+	case LOCK_CLIENT_TOO_EARLY:
+		too_early(run, &standing);
 		break;
-	case LOCKER_QUEUED:
-		if (!kept->told_queue && lock->common.verbose > 0)
+	case LOCK_CLIENT_QUEUED:
+		if (!run->warned_queue && lock->common.verbose > 0)
 			warn("waiting for the lock: %" PRIu64 " ahead in the queue", standing.ahead);
-		kept->told_queue = true;
+		run->warned_queue = true;
 		break;
-	case LOCKER_RENEWED:
-		guardian_renew(kept->guardian, kept->locker.lease_until);
+	case LOCK_CLIENT_RENEWED:
+		guardian_renew(run->guardian, run->lock_client.lease_until);
 		break;
-	case LOCKER_LOST:
+	case LOCK_CLIENT_LOST:
 		report("lost", NULL, "the lock '%s%s%s' was lost", lock->group, slash, lock->name);
-		kept->status = EXIT_LOST;
-		guardian_renew(kept->guardian, 0);
+		run->status = EXIT_LOST;
+		guardian_renew(run->guardian, 0);
 		break;
-	case LOCKER_WAITS_FOR_EVER:
+	case LOCK_CLIENT_BLOCKED:
 		warn("the command of the last holder may still run, and cannot be stopped from here; if it has ended, run 'mosaik-group declare-dead %s%s%s'",
 			lock->group, slash, lock->name);
 		break;
-	case LOCKER_REFUSED:
-		refused(kept, &standing);
+	case LOCK_CLIENT_REFUSED:
+		refused(run, &standing);
 		break;
 	}
 }
 
-static void hear(struct kept_lock *kept, const struct client_fact *fact)
+static void on_fact(struct remote_lock *run, const struct client_fact *fact)
 {
-	bool asked_group = !kept->locker.agrees;
+	bool is_status = !run->lock_client.is_trusted;
 
 	if (fact->kind == CLIENT_UP) {
-		locker_met(&kept->locker);
+		lock_client_connected(&run->lock_client);
 	} else if (fact->kind == CLIENT_EVENT) {
-		locker_woken(&kept->locker);
-	} else if (fact->kind == CLIENT_RESULT && kept->locker.asks && fact->ticket == kept->asked) {
-		if (asked_group)
-			hear_group(kept, fact);
+		lock_client_woken(&run->lock_client);
+	} else if (fact->kind == CLIENT_RESULT && run->lock_client.in_flight && fact->ticket == run->request_id) {
+		if (is_status)
+			on_status(run, fact);
 		else
-			hear_standing(kept, fact);
+			on_reply(run, fact);
 	}
 }
 
 /* ---- the command ---- */
 
-static void run_command(struct kept_lock *kept)
+static void run_command(struct remote_lock *run)
 {
 	char token[24];
 	uint64_t above;
 	msec now = guardian_clock();
-	struct guardian_options options = {.argv = kept->lock->argv,
-		.lease_until = now + locker_lease(&kept->locker, now),
-		.grace = kept->lock->settings->grace,
+	struct guardian_options options = {.argv = run->lock->argv,
+		.lease_until = now + lock_client_lease(&run->lock_client, now),
+		.grace = run->lock->settings->grace,
 		.token = token,
-		.host_lock = &kept->lock->here};
+		.host_lock = &run->lock->here};
 
 	if (options.lease_until == now)
 		return;
-	snprintf(token, sizeof token, "%" PRIu64, kept->locker.token);
-	if (local_count_on(&kept->lock->common.network, kept->locker.token, &above) != OK)
+	snprintf(token, sizeof token, "%" PRIu64, run->lock_client.token);
+	if (local_next_counter(&run->lock->common.network, run->lock_client.token, &above) != OK)
 		above = 0;           /* harmless: the lock servers also track the token */
-	if (guardian_start(runtime_loop(remote_runtime(kept->remote)), &options, &kept->guardian) == OK) {
-		locker_runs(&kept->locker);
+	if (guardian_start(runtime_loop(remote_runtime(run->remote)), &options, &run->guardian) == OK) {
+		lock_client_started(&run->lock_client);
 		return;
 	}
-	report("command", NULL, "cannot run '%s': %s", kept->lock->argv[0], strerror(errno));
-	end(kept, EXIT_WRAPPER);
+	report("command", NULL, "cannot run '%s': %s", run->lock->argv[0], strerror(errno));
+	end(run, EXIT_WRAPPER);
 }
 
-static void watch_command(struct kept_lock *kept)
+static void watch_command(struct remote_lock *run)
 {
 	struct guardian_end last;
 
-	if (!guardian_has_ended(kept->guardian, &last))
+	if (!guardian_has_ended(run->guardian, &last))
 		return;
-	guardian_free(kept->guardian);
-	kept->guardian = NULL;
-	if (last.lease_was_over && kept->status != EXIT_LOST)
-		report("lost", NULL, "the lock was lost: '%s' was stopped", kept->lock->argv[0]);
-	lock_tell_others(&last, kept->lock->argv[0]);
-	kept->status = last.lease_was_over || kept->status == EXIT_LOST ? EXIT_LOST : last.status;
-	locker_end(&kept->locker, guardian_clock(), last.unknown);
+	guardian_free(run->guardian);
+	run->guardian = NULL;
+	if (last.lease_was_over && run->status != EXIT_LOST)
+		report("lost", NULL, "the lock was lost: '%s' was stopped", run->lock->argv[0]);
+	lock_warn_killed(&last, run->lock->argv[0]);
+	run->status = last.lease_was_over || run->status == EXIT_LOST ? EXIT_LOST : last.status;
+	lock_client_end(&run->lock_client, guardian_clock(), last.unknown);
 }
 
-static void heed_signal(struct kept_lock *kept)
+static void handle_signal(struct remote_lock *run)
 {
-	int number = kept->signal;
+	int number = run->signal;
 
-	kept->signal = 0;
+	run->signal = 0;
 	if (number == 0)
 		return;
-	if (kept->guardian) {
-		guardian_signal(kept->guardian, number);
+	if (run->guardian) {
+		guardian_signal(run->guardian, number);
 		return;
 	}
-	kept->died_of = number;
-	end(kept, 128 + number);
+	run->died_of = number;
+	end(run, 128 + number);
 }
 
 /* ---- main loop ---- */
 
 /* Converts guardian time to loop time. The loop's clock stops during suspend, so the offset is recomputed each time. */
-static msec on_loop(const struct kept_lock *kept, msec at)
+static msec to_loop_time(const struct remote_lock *run, msec at)
 {
-	return at == MSEC_NEVER ? MSEC_NEVER : now_of(kept) + at - guardian_clock();
+	return at == MSEC_NEVER ? MSEC_NEVER : now_of(run) + at - guardian_clock();
 }
 
-static msec due(const struct kept_lock *kept)
+static msec next_deadline(const struct remote_lock *run)
 {
-	msec at = on_loop(kept, locker_deadline(&kept->locker, guardian_clock()));
-	bool waits = !kept->guardian && kept->locker.release_by == MSEC_NEVER;
+	msec at = to_loop_time(run, lock_client_deadline(&run->lock_client, guardian_clock()));
+	bool waits = !run->guardian && run->lock_client.release_by == MSEC_NEVER;
 
-	return waits ? msec_min(at, on_loop(kept, kept->lock->deadline)) : at;
+	return waits ? msec_min(at, to_loop_time(run, run->lock->deadline)) : at;
 }
 
-static void step(struct kept_lock *kept)
+static void step(struct remote_lock *run)
 {
-	heed_signal(kept);
-	if (kept->guardian) {
-		watch_command(kept);
-	} else if (kept->locker.release_by == MSEC_NEVER && guardian_clock() >= kept->lock->deadline) {
+	handle_signal(run);
+	if (run->guardian) {
+		watch_command(run);
+	} else if (run->lock_client.release_by == MSEC_NEVER && guardian_clock() >= run->lock->deadline) {
 		report("deadline", NULL, "the lock was not acquired within the timeout");
-		end(kept, EXIT_DEADLINE);
+		end(run, EXIT_DEADLINE);
 	} else {
-		run_command(kept);
+		run_command(run);
 	}
-	ask(kept);
+	run_actions(run);
 }
 
-static struct remote *find_keeper(const struct wanted_lock *lock, bool waits)
+static struct remote *find_server(const struct lock_request *lock, bool waits)
 {
 	return remote_find(&(struct remote_wanted){.common = &lock->common,
-		.kind = KEEPER_KIND,
-		.name = KEEPER_NAME,
+		.kind = LOCK_GROUP_KIND,
+		.name = LOCK_GROUP_NAME,
 		.missing = "no lock server can be reached: run mosaik-bootstrap on a fixed port",
 		.named_by = lock->settings->common.peers.count == 0 ? lock->remembered : NULL,
 		.waits = waits,
-		.stays = true});
+		.is_persistent = true});
 }
 
-static void open_kept(struct kept_lock *kept)
+static void open_client(struct remote_lock *run)
 {
 	struct keypair pair;
 
 	key_random(&pair);
-	locker_init(&kept->locker, guardian_clock(),
-		&(struct locker_options){.name = bytes_of(kept->lock->id.byte, sizeof kept->lock->id.byte),
+	lock_client_init(&run->lock_client, guardian_clock(),
+		&(struct lock_client_options){.name = bytes_of(run->lock->id.byte, sizeof run->lock->id.byte),
 			.owner = pair.public_key,
-			.token = lock_count_on(kept->lock),
-			.grace = kept->lock->settings->grace,
-			.tries = kept->lock->settings->try});
+			.token = lock_next_token(run->lock),
+			.grace = run->lock->settings->grace,
+			.is_try = run->lock->settings->try});
 	memory_wipe(&pair, sizeof pair);
-	kept->remote = find_keeper(kept->lock, !kept->lock->settings->try);
-	remote_deadline(kept->remote, MSEC_NEVER);
-	remote_heed(kept->remote, &kept->signal);
-	kept->quorum = lock_quorum_open(kept->remote, &kept->lock->common);
-	follow(kept);
+	run->remote = find_server(run->lock, !run->lock->settings->try);
+	remote_deadline(run->remote, MSEC_NEVER);
+	remote_capture_signals(run->remote, &run->signal);
+	run->quorum = lock_quorum_open(run->remote, &run->lock->common);
+	follow(run);
 }
 
-int lock_run_kept(struct wanted_lock *lock)
+int lock_remote_run(struct lock_request *lock)
 {
-	struct kept_lock kept = {.lock = lock};
+	struct remote_lock run = {.lock = lock};
 	struct client_fact fact;
 
 	if (lock->deadline != MSEC_NEVER)
 		lock->common.timeout = msec_max(lock->deadline - guardian_clock(), 1);
-	open_kept(&kept);
+	open_client(&run);
 	do {
-		while (remote_take(kept.remote, &fact))
-			hear(&kept, &fact);
-		step(&kept);
-	} while (!kept.locker.is_over && remote_wait(kept.remote, true, due(&kept)));
-	lock_quorum_close(kept.quorum);
-	kept.status = remote_free(kept.remote, kept.status);
+		while (remote_take(run.remote, &fact))
+			on_fact(&run, &fact);
+		step(&run);
+	} while (!run.lock_client.is_over && remote_wait(run.remote, true, next_deadline(&run)));
+	lock_quorum_close(run.quorum);
+	run.status = remote_free(run.remote, run.status);
 	local_lock_release(&lock->here);
-	if (kept.died_of != 0)
-		runtime_die_of(kept.died_of);
-	return kept.status;
+	if (run.died_of != 0)
+		runtime_die_of(run.died_of);
+	return run.status;
 }
 
-int lock_free(const struct wanted_lock *lock)
+int lock_remote_declare_dead(const struct lock_request *lock)
 {
 	struct lock_command freeing = {.verb = LOCK_FREE, .name = bytes_of(lock->id.byte, sizeof lock->id.byte)};
-	struct remote *remote = find_keeper(lock, false);
+	struct remote *remote = find_server(lock, false);
 	struct lock_standing standing = {.wait = 0};
-	struct buffer query = {0}, order = {0};
+	struct buffer query = {0}, proposal = {0};
 	struct client_fact answer;
 	enum error error;
 
 	lock_query_encode(freeing.name, &freeing.owner, &query);
-	lock_command_encode(&freeing, &order);
+	lock_command_encode(&freeing, &proposal);
 	error = remote_ask(remote,
 		&(struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG, .bytes = buffer_bytes(&query)}, &answer);
 	if (error == OK)
 		error = lock_standing_decode(answer.bytes, &standing);
 	if (error == OK && standing.wait > 0)
-		error = remote_ask(remote, &(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&order)},
+		error = remote_ask(remote, &(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&proposal)},
 			&answer);
 	if (error == OK && !standing.is_open && standing.wait > 0)
 		warn("the lock servers are paused, and declare-dead does not end the pause");
 	buffer_fini(&query);
-	buffer_fini(&order);
+	buffer_fini(&proposal);
 	return remote_free(remote, error != OK ? remote_outcome(remote, error) : standing.wait > 0 ? EXIT_YES : EXIT_NO);
 }

@@ -19,32 +19,32 @@
 
 static pid_t child;                  /* 0: no lock server was started */
 
-struct keeping {
+struct server_child {
 	struct session session;
-	struct keeper *keeper;
+	struct lock_service *lock_service;
 };
 
 static void turn(void *self, msec now)
 {
-	struct keeping *run = self;
+	struct server_child *run = self;
 	struct node_fact fact;
 
 	while (node_next_fact(runtime_node(run->session.runtime), &fact))
-		if (!keeper_hear(run->keeper, now, &fact) && session_hear(&run->session, &fact))
+		if (!lock_service_on_fact(run->lock_service, now, &fact) && session_hear(&run->session, &fact))
 			session_leave(&run->session, EXIT_REFUSED);
-	keeper_turn(run->keeper, now);
+	lock_service_turn(run->lock_service, now);
 }
 
 static msec deadline(void *self)
 {
-	const struct keeping *run = self;
+	const struct server_child *run = self;
 
-	return keeper_deadline(run->keeper);
+	return lock_service_deadline(run->lock_service);
 }
 
 static void on_signal(void *self, int number)
 {
-	struct keeping *run = self;
+	struct server_child *run = self;
 
 	if (number != SIGUSR1)
 		session_leave(&run->session, EXIT_YES);
@@ -52,27 +52,27 @@ static void on_signal(void *self, int number)
 
 static void closing(void *self)
 {
-	struct keeping *run = self;
+	struct server_child *run = self;
 
-	keeper_close(run->keeper);
+	lock_service_close(run->lock_service);
 }
 
 /* Returns --data, or a directory below the user's home. The bind address separates several servers on one host. */
-static const char *data_of(const struct wanted_lock *lock, char path[STATE_PATH_SIZE])
+static const char *data_of(const struct lock_request *lock, char path[STATE_PATH_SIZE])
 {
 	char name[80];
 
 	if (lock->settings->data)
 		return lock->settings->data;
 	snprintf(name, sizeof name, "locks-%.64s", lock->common.bind_text);
-	return state_path(&lock->common.network, name, path) && state_folder_take(path) >= 0 ? path : NULL;
+	return state_path(&lock->common.network, name, path) && state_directory_lock(path) >= 0 ? path : NULL;
 }
 
-_Noreturn static void keep(const struct wanted_lock *lock, int ready)
+_Noreturn static void serve(const struct lock_request *lock, int ready)
 {
 	static const struct program program = {turn, deadline, on_signal};
 	char path[STATE_PATH_SIZE];
-	struct keeping run = {.keeper = NULL};
+	struct server_child run = {.lock_service = NULL};
 	struct common common = lock->common;
 	int null = open("/dev/null", O_RDWR | O_CLOEXEC);
 
@@ -83,16 +83,16 @@ _Noreturn static void keep(const struct wanted_lock *lock, int ready)
 		dup2(null, STDOUT_FILENO);
 	}
 	common.timeout = common.stats = MSEC_NEVER;
-	run.keeper = keeper_open(&run.session,
+	run.lock_service = lock_service_open(&run.session,
 		&(struct session_options){.common = &common, .program = &program, .self = &run, .closing = closing},
-		&(struct keeper_options){.data = data_of(lock, path), .expect = (uint8_t)lock->settings->expect});
+		&(struct lock_service_options){.data = data_of(lock, path), .expect = (uint8_t)lock->settings->expect});
 	(void)!write(ready, "", 1);
 	close(ready);
 	exit(session_run(&run.session));
 }
 
 /* The child now has our port. Binds the client to a free port, and names the child as its peer if -p is absent. */
-static void ask_from_elsewhere(struct wanted_lock *lock)
+static void rebind_client(struct lock_request *lock)
 {
 	static char own_bind[ADDRESS_TEXT_SIZE + 8], own_peer[ADDRESS_TEXT_SIZE + 16], *peers[] = {own_peer};
 	const char *bind = lock->common.bind_text, *port = strrchr(bind, ':');
@@ -109,18 +109,18 @@ static void ask_from_elsewhere(struct wanted_lock *lock)
 		lock->common.peers = (struct texts){peers, 1};
 }
 
-void lock_keeper_start(struct wanted_lock *lock)
+void lock_server_child_start(struct lock_request *lock)
 {
 	int ready[2], status;
 	char byte;
 
-	if (lock->settings->expect == 0 || !keeper_has_port(&lock->common))
+	if (lock->settings->expect == 0 || !lock_service_has_port(&lock->common))
 		return;
 	if (pipe2(ready, O_CLOEXEC) != 0 || (child = fork()) < 0)
 		fail(EXIT_SYSTEM, "keeper", NULL, "cannot start a lock server process: %s", strerror(errno));
 	if (child == 0) {
 		close(ready[0]);
-		keep(lock, ready[1]);
+		serve(lock, ready[1]);
 	}
 	close(ready[1]);
 	if (read(ready[0], &byte, 1) != 1) {
@@ -128,10 +128,10 @@ void lock_keeper_start(struct wanted_lock *lock)
 		exit(WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_SYSTEM);   /* the child has printed the error */
 	}
 	close(ready[0]);
-	ask_from_elsewhere(lock);
+	rebind_client(lock);
 }
 
-void lock_keeper_stop(void)
+void lock_server_child_stop(void)
 {
 	if (child <= 0)
 		return;

@@ -36,7 +36,7 @@ static void add(struct texts *texts, const char *text)
 	texts->count++;
 }
 
-void keepers_forget(struct texts *found)
+void lock_server_list_free(struct texts *found)
 {
 	for (size_t i = 0; i < found->count; i++)
 		memory_free(found->text[i]);
@@ -46,21 +46,21 @@ void keepers_forget(struct texts *found)
 
 static void path_of(const struct common *common, char out[PATH_SIZE])
 {
-	char folder[LOCAL_PATH_SIZE];
+	char directory[LOCAL_PATH_SIZE];
 
-	local_path(&common->network, folder);
-	snprintf(out, PATH_SIZE, "%s/" FILE_NAME, folder);
+	local_path(&common->network, directory);
+	snprintf(out, PATH_SIZE, "%s/" FILE_NAME, directory);
 }
 
-void keepers_source(const struct common *common, char out[KEEPERS_SOURCE_SIZE])
+void lock_server_list_source(const struct common *common, char out[LOCK_SERVERS_SOURCE_SIZE])
 {
 	char path[PATH_SIZE];
 
 	path_of(common, path);
-	snprintf(out, KEEPERS_SOURCE_SIZE, "%s (if permanently gone, use --forget-keepers)", path);
+	snprintf(out, LOCK_SERVERS_SOURCE_SIZE, "%s (if permanently gone, use --forget-keepers)", path);
 }
 
-void keepers_are_gone(const struct common *common)
+void lock_server_list_forget(const struct common *common)
 {
 	char path[PATH_SIZE];
 
@@ -100,25 +100,25 @@ static bool is_permanent(const char *token, const struct client_status *status)
 /* Replaces the file atomically, because other processes may read or write it at any time. */
 static void write_remembered(const struct common *common, const struct texts *servers)
 {
-	int folder = common->no_local ? -1 : local_folder(&common->network), fd = -1;
+	int directory = common->no_local ? -1 : local_folder(&common->network), fd = -1;
 	char own[sizeof FILE_NAME + 16];
 	bool is_written;
 
 	snprintf(own, sizeof own, "." FILE_NAME ".%ld", (long)getpid());
-	if (folder >= 0)
-		fd = openat(folder, own, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+	if (directory >= 0)
+		fd = openat(directory, own, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
 	is_written = fd >= 0;
 	for (size_t i = 0; i < servers->count && is_written; i++)
 		is_written = dprintf(fd, "%s\n", servers->text[i]) > 0;
 	if (fd >= 0)
 		close(fd);
-	if (fd >= 0 && (!is_written || renameat(folder, own, folder, FILE_NAME) != 0))
-		(void)unlinkat(folder, own, 0);
-	if (folder >= 0)
-		close(folder);
+	if (fd >= 0 && (!is_written || renameat(directory, own, directory, FILE_NAME) != 0))
+		(void)unlinkat(directory, own, 0);
+	if (directory >= 0)
+		close(directory);
 }
 
-void keepers_remember(const struct common *common, const struct client_status *status)
+void lock_server_list_remember(const struct common *common, const struct client_status *status)
 {
 	struct texts servers = {.count = 0};
 
@@ -127,7 +127,7 @@ void keepers_remember(const struct common *common, const struct client_status *s
 			add(&servers, common->peers.text[i]);
 	if (servers.count > 0)
 		write_remembered(common, &servers);
-	keepers_forget(&servers);
+	lock_server_list_free(&servers);
 }
 
 /* ---- the catalog ---- */
@@ -200,51 +200,51 @@ static bool has_other_hosts(const struct common *common, const struct catalog *c
 	return has_others;
 }
 
-static enum keepers_found read_catalog(const struct common *common, const struct catalog *catalog, struct texts *out)
+static enum lock_servers_found read_catalog(const struct common *common, const struct catalog *catalog, struct texts *out)
 {
 	add_listed(catalog, false, out);
 	if (out->count == 0)
 		add_listed(catalog, true, out);
 	if (out->count > 0)
-		return KEEPERS_LISTED;
-	return has_other_hosts(common, catalog) ? KEEPERS_NONE_FOR_HOSTS : KEEPERS_NONE;
+		return LOCK_SERVERS_LISTED;
+	return has_other_hosts(common, catalog) ? LOCK_SERVERS_NONE_FOR_HOSTS : LOCK_SERVERS_NONE;
 }
 
 /* Queries the nodes of this host, its service, and the nodes that --discover finds. */
-static enum keepers_found ask_catalog(const struct common *common, struct texts *out)
+static enum lock_servers_found query_catalog(const struct common *common, struct texts *out)
 {
-	struct guest guest = {.common = *common, .is_silent = true};
+	struct catalog_client guest = {.common = *common, .is_silent = true};
 	char token[LOCAL_TOKEN_SIZE];
 	struct dial dial;
 	bool has_service = !common->no_local && host_service_token(&common->network, token);
 	bool has_nodes = !common->no_local && local_find(&common->network, NULL, &dial, 1) > 0;
-	enum keepers_found found = common->ways != 0 ? KEEPERS_NONE_DISCOVERED : KEEPERS_NONE;
+	enum lock_servers_found found = common->ways != 0 ? LOCK_SERVERS_NONE_DISCOVERED : LOCK_SERVERS_NONE;
 
 	if (!has_service && !has_nodes && common->ways == 0)
-		return KEEPERS_NONE;
-	guest_open(&guest);
+		return LOCK_SERVERS_NONE;
+	catalog_client_open(&guest);
 	/* A DHT record outlives its node, but an mDNS answer does not. */
-	if (guest_ask(&guest))
-		found = read_catalog(common, guest_catalog(&guest), out);
-	else if (has_service || guest.over == EXIT_DEADLINE || (common->ways == DISCOVER_MDNS && !guest.nobody))
-		found = KEEPERS_SILENT;
-	(void)guest_close(&guest, EXIT_YES);
-	if (found != KEEPERS_LISTED && has_nodes && local_leader(&common->network, LOCAL_LOCKS, &dial))
-		return KEEPERS_SILENT;
+	if (catalog_client_fetch(&guest))
+		found = read_catalog(common, catalog_client_catalog(&guest), out);
+	else if (has_service || guest.over == EXIT_DEADLINE || (common->ways == DISCOVER_MDNS && !guest.found_no_peer))
+		found = LOCK_SERVERS_UNREACHABLE;
+	(void)catalog_client_close(&guest, EXIT_YES);
+	if (found != LOCK_SERVERS_LISTED && has_nodes && local_leader(&common->network, LOCAL_LOCKS, &dial))
+		return LOCK_SERVERS_UNREACHABLE;
 	return found;
 }
 
-enum keepers_found keepers_find(struct common *common, struct texts *found)
+enum lock_servers_found lock_server_list_find(struct common *common, struct texts *found)
 {
-	enum keepers_found outcome = KEEPERS_NAMED;
+	enum lock_servers_found outcome = LOCK_SERVERS_NAMED;
 
 	*found = (struct texts){.count = 0};
 	if (common->peers.count > 0)
-		return KEEPERS_NAMED;
+		return LOCK_SERVERS_NAMED;
 	if (!common->no_local)
 		read_remembered(common, found);
 	if (found->count == 0)
-		outcome = ask_catalog(common, found);
+		outcome = query_catalog(common, found);
 	common->peers = *found;
 	return outcome;
 }
@@ -284,7 +284,7 @@ static void on_signal(void *self, int number)
 	session_leave(&introduction->session, EXIT_YES);
 }
 
-void keepers_introduce(const struct common *common, int *signalled)
+void lock_server_list_introduce(const struct common *common, int *signalled)
 {
 	static const struct program program = {turn, deadline, on_signal};
 	struct introduction introduction = {.signalled = signalled};
@@ -292,11 +292,11 @@ void keepers_introduce(const struct common *common, int *signalled)
 
 	ours.timeout = INTRODUCTION;
 	ours.stats = MSEC_NEVER;
-	if (keeper_has_port(common))
-		ours.bind_text = NULL;       /* the port is already in use by us */
-	ours.ways = 0;                       /* only the named servers are introduced */
-	ours.identity_path = NULL;           /* the lock client is still using that key */
-	ours.network_is_word = false;        /* do not repeat the warning about a weak network secret */
+	if (lock_service_has_port(common))
+		ours.bind_text = NULL;   /* the port is already in use by us */
+	ours.ways = 0;                   /* only the named servers are introduced */
+	ours.identity_path = NULL;       /* the lock client is still using that key */
+	ours.network_is_word = false;    /* do not repeat the warning about a weak network secret */
 	session_open(&introduction.session,
 		&(struct session_options){.common = &ours, .program = &program, .self = &introduction});
 	(void)session_run(&introduction.session);

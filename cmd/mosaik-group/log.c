@@ -47,7 +47,7 @@ static int find_end(struct log_reading *reading, struct remote *remote)
 }
 
 /* Returns the exit status. */
-static int hear_record(struct log_reading *reading, const struct client_fact *fact)
+static int on_record(struct log_reading *reading, const struct client_fact *fact)
 {
 	const struct group_settings *settings = reading->settings;
 
@@ -64,7 +64,7 @@ static int hear_record(struct log_reading *reading, const struct client_fact *fa
 }
 
 /* The first commands were compacted into a snapshot. Without --from, the log starts after them. Returns the exit status. */
-static int hear_gap(struct log_reading *reading, uint64_t position)
+static int on_gap(struct log_reading *reading, uint64_t position)
 {
 	if (reading->settings->from > 0 || reading->printed > 0) {
 		report("gap", NULL, "commands %" PRIu64 " to %" PRIu64 " are no longer available", reading->next, position);
@@ -77,7 +77,7 @@ static int hear_gap(struct log_reading *reading, uint64_t position)
 }
 
 /* All members restarted without their data, or from an older copy. Returns the exit status. */
-static int hear_another(struct log_reading *reading, uint64_t position)
+static int on_new_history(struct log_reading *reading, uint64_t position)
 {
 	if (!reading->settings->follow) {
 		report("gap", NULL, "the group started a new history while its log was read");
@@ -89,15 +89,15 @@ static int hear_another(struct log_reading *reading, uint64_t position)
 }
 
 /* Returns the exit status. */
-static int hear(struct log_reading *reading, struct remote *remote, const struct client_fact *fact)
+static int on_fact(struct log_reading *reading, struct remote *remote, const struct client_fact *fact)
 {
 	if (fact->kind == CLIENT_RESULT)
 		return remote_outcome(remote, fact->reason);
 	if (fact->kind == CLIENT_EVENT && fact->event == EVENT_RECORD)
-		return hear_record(reading, fact);
+		return on_record(reading, fact);
 	if (fact->kind != CLIENT_EVENT || fact->event != EVENT_RESET)
 		return EXIT_YES;
-	return fact->position >= reading->next ? hear_gap(reading, fact->position) : hear_another(reading, fact->position);
+	return fact->position >= reading->next ? on_gap(reading, fact->position) : on_new_history(reading, fact->position);
 }
 
 /* Prints the records, with backpressure from stdout. Returns the exit status. */
@@ -113,7 +113,7 @@ static int print_log(struct log_reading *reading, struct remote *remote)
 	for (;;) {
 		while (status == EXIT_YES && !reading->done && output_pending(reading->output) < PRINT_AHEAD &&
 			remote_take(remote, &fact))
-			status = hear(reading, remote, &fact);
+			status = on_fact(reading, remote, &fact);
 		if (status == EXIT_YES)
 			status = printed_output(reading->output);
 		if (status != EXIT_YES || (reading->done && output_pending(reading->output) == 0))
@@ -139,7 +139,7 @@ int log_run(const struct invocation *invocation)
 		.id = settings->id,
 		.history = settings->history,
 		.is_local = settings->local,
-		.stays = true});
+		.is_persistent = true});
 	runtime_mind_reader(remote_runtime(remote));
 	reading.output = output_open(runtime_loop(remote_runtime(remote)), STDOUT_FILENO, on_output, &reading);
 	status = print_log(&reading, remote);

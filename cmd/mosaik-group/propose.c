@@ -26,7 +26,7 @@
 
 #define PENDING_MAX (64u * 1024)   /* bytes buffered for stdout above which proposing pauses */
 
-struct kept {
+struct unconfirmed {
 	struct list place;
 	uint64_t number;               /* of the record, starting at 1 */
 	uint64_t ticket;               /* 0: not sent yet, or it failed */
@@ -37,18 +37,18 @@ struct kept {
 struct propose {
 	struct remote *remote;
 	const struct group_settings *settings;
-	bool is_text;                  /* a single command from the command line; otherwise stdin */
+	bool is_text;              /* a single command from the command line; otherwise stdin */
 	struct output *output;
-	struct feed *feed;             /* NULL: no more records */
-	struct list kept;              /* in command order */
-	struct list *unsent;           /* the first that is not in flight; the list's head: none */
+	struct feed *feed;         /* NULL: no more records */
+	struct list unconfirmed;   /* in command order */
+	struct list *unsent;       /* the first that is not in flight; the list's head: none */
 	uint64_t records;
-	size_t under_way;
-	uint64_t confirmed;            /* the highest record number that was confirmed */
-	bool failed;                   /* a command in flight has failed */
-	enum error reason;             /* of the first failure, or of a command whose outcome is unknown */
-	int status;                    /* of reading stdin */
-	bool is_refused;               /* CMD refused at least one command */
+	size_t in_flight;
+	uint64_t confirmed;        /* the highest record number that was confirmed */
+	bool failed;               /* a command in flight has failed */
+	enum error reason;         /* of the first failure, or of a command whose outcome is unknown */
+	int status;                /* of reading stdin */
+	bool is_refused;           /* CMD refused at least one command */
 };
 
 static void on_output(void *self)
@@ -58,9 +58,9 @@ static void on_output(void *self)
 
 /* ---- unconfirmed commands ---- */
 
-static void keep(struct propose *propose, struct bytes data)
+static void enqueue(struct propose *propose, struct bytes data)
 {
-	struct kept *kept;
+	struct unconfirmed *unconfirmed;
 
 	propose->records++;
 	if (data.size > GROUP_COMMAND_MAX) {
@@ -69,28 +69,28 @@ static void keep(struct propose *propose, struct bytes data)
 		propose->status = EXIT_DATA;
 		return;
 	}
-	kept = memory_new(sizeof *kept + data.size);
-	kept->number = propose->records;
-	kept->size = data.size;
+	unconfirmed = memory_new(sizeof *unconfirmed + data.size);
+	unconfirmed->number = propose->records;
+	unconfirmed->size = data.size;
 	if (data.size > 0)
-		memcpy(kept->command, data.data, data.size);
-	list_append(&propose->kept, &kept->place);
-	if (propose->unsent == &propose->kept)
-		propose->unsent = &kept->place;
+		memcpy(unconfirmed->command, data.data, data.size);
+	list_append(&propose->unconfirmed, &unconfirmed->place);
+	if (propose->unsent == &propose->unconfirmed)
+		propose->unsent = &unconfirmed->place;
 }
 
-static void drop(struct kept *kept)
+static void drop(struct unconfirmed *unconfirmed)
 {
-	list_remove(&kept->place);
-	memory_free(kept);
+	list_remove(&unconfirmed->place);
+	memory_free(unconfirmed);
 }
 
 /* The search is short, because replies arrive almost in command order. */
-static struct kept *find(struct propose *propose, uint64_t ticket)
+static struct unconfirmed *find(struct propose *propose, uint64_t ticket)
 {
-	LIST_EACH (place, &propose->kept)
-		if (LIST_OF(place, struct kept, place)->ticket == ticket)
-			return LIST_OF(place, struct kept, place);
+	LIST_EACH (place, &propose->unconfirmed)
+		if (LIST_OF(place, struct unconfirmed, place)->ticket == ticket)
+			return LIST_OF(place, struct unconfirmed, place);
 	return NULL;
 }
 
@@ -99,16 +99,16 @@ static struct kept *find(struct propose *propose, uint64_t ticket)
 /* Returns false if too much is in flight; retry after a reply. */
 static bool send_next(struct propose *propose)
 {
-	struct kept *kept = LIST_OF(propose->unsent, struct kept, place);
+	struct unconfirmed *unconfirmed = LIST_OF(propose->unsent, struct unconfirmed, place);
 
-	kept->ticket = remote_send(propose->remote,
+	unconfirmed->ticket = remote_send(propose->remote,
 		&(struct client_request){.kind = REQUEST_PROPOSE,
 			.feed = propose->settings->feed,
-			.bytes = bytes_of(kept->command, kept->size)});
-	if (kept->ticket == 0)
+			.bytes = bytes_of(unconfirmed->command, unconfirmed->size)});
+	if (unconfirmed->ticket == 0)
 		return false;
-	propose->under_way++;
-	propose->unsent = kept->place.next;
+	propose->in_flight++;
+	propose->unsent = unconfirmed->place.next;
 	return true;
 }
 
@@ -127,7 +127,7 @@ static bool read_next(struct propose *propose)
 		return false;
 	switch (feed_next(propose->feed, &record)) {
 	case FEED_RECORD:
-		keep(propose, record);
+		enqueue(propose, record);
 		if (propose->status == EXIT_YES)
 			return true;
 		break;
@@ -151,7 +151,7 @@ static bool read_next(struct propose *propose)
 static void propose_all(struct propose *propose)
 {
 	while (!propose->failed && output_pending(propose->output) <= PENDING_MAX)
-		if (propose->unsent != &propose->kept ? !send_next(propose) : !read_next(propose))
+		if (propose->unsent != &propose->unconfirmed ? !send_next(propose) : !read_next(propose))
 			return;
 }
 
@@ -180,7 +180,7 @@ static void print(const struct propose *propose, const struct client_fact *fact)
 }
 
 /* CMD answered err. */
-static void tell_refused(struct propose *propose, const struct client_fact *fact)
+static void report_refused(struct propose *propose, const struct client_fact *fact)
 {
 	propose->is_refused = true;
 	report("refused", NULL, "command %" PRIu64 ": %.*s", fact->position, (int)fact->bytes.size,
@@ -192,21 +192,21 @@ static bool is_unknown(enum error reason)
 	return reason == ERROR_INDETERMINATE || reason == ERROR_TIMEOUT;
 }
 
-static void hear(struct propose *propose, const struct client_fact *fact)
+static void on_result(struct propose *propose, const struct client_fact *fact)
 {
-	struct kept *kept = find(propose, fact->ticket);
+	struct unconfirmed *unconfirmed = find(propose, fact->ticket);
 
-	ASSERT(kept);
-	propose->under_way--;
+	ASSERT(unconfirmed);
+	propose->in_flight--;
 	if (fact->reason == ERROR_BAD_TEXT)
-		tell_refused(propose, fact);
+		report_refused(propose, fact);
 	if (fact->reason == OK || fact->reason == ERROR_BAD_TEXT) {
 		print(propose, fact);
-		propose->confirmed = kept->number > propose->confirmed ? kept->number : propose->confirmed;
-		drop(kept);
+		propose->confirmed = unconfirmed->number > propose->confirmed ? unconfirmed->number : propose->confirmed;
+		drop(unconfirmed);
 		return;
 	}
-	kept->ticket = 0;
+	unconfirmed->ticket = 0;
 	if (!propose->failed || is_unknown(fact->reason))
 		propose->reason = fact->reason;
 	propose->failed = true;
@@ -216,11 +216,11 @@ static void hear(struct propose *propose, const struct client_fact *fact)
  * confirmed, since the log would otherwise be out of order. Returns the exit status, or EXIT_YES to continue. */
 static int fail_or_retry(struct propose *propose)
 {
-	uint64_t first = LIST_OF(propose->kept.next, struct kept, place)->number;
+	uint64_t first = LIST_OF(propose->unconfirmed.next, struct unconfirmed, place)->number;
 	int status;
 
 	propose->failed = false;
-	propose->unsent = propose->kept.next;
+	propose->unsent = propose->unconfirmed.next;
 	if (propose->confirmed < first && remote_retry(propose->remote, propose->reason))
 		return EXIT_YES;
 	status = remote_outcome(propose->remote, propose->reason);
@@ -232,17 +232,17 @@ static int fail_or_retry(struct propose *propose)
 
 /* ---- main loop ---- */
 
-static int propose_every(struct propose *propose)
+static int run_loop(struct propose *propose)
 {
 	struct client_fact fact;
 	int status = EXIT_YES;
 
 	do {
 		/* Once nothing is in flight, handle a failure before the next fact, which may close the link. */
-		while (!(propose->failed && propose->under_way == 0) && remote_take(propose->remote, &fact))
+		while (!(propose->failed && propose->in_flight == 0) && remote_take(propose->remote, &fact))
 			if (fact.kind == CLIENT_RESULT)
-				hear(propose, &fact);
-		if (propose->failed && propose->under_way == 0)
+				on_result(propose, &fact);
+		if (propose->failed && propose->in_flight == 0)
 			status = fail_or_retry(propose);
 		if (status == EXIT_YES) {
 			propose_all(propose);
@@ -250,7 +250,7 @@ static int propose_every(struct propose *propose)
 		}
 		if (status != EXIT_YES)
 			return status;
-		if (list_is_empty(&propose->kept) && !propose->feed && output_pending(propose->output) == 0)
+		if (list_is_empty(&propose->unconfirmed) && !propose->feed && output_pending(propose->output) == 0)
 			return propose->status == EXIT_YES && propose->is_refused ? EXIT_DATA : propose->status;
 	} while (remote_wait(propose->remote, true, MSEC_NEVER));
 	return remote_outcome(propose->remote, ERROR_CANCELLED);
@@ -267,9 +267,9 @@ int propose_run(const struct invocation *invocation)
 		usage_error("propose needs one TEXT, or - to read records from stdin");
 	propose.is_text = strcmp(invocation->operand[0], "-") != 0;
 	if (!propose.is_text && !common.has_timeout)
-		common.timeout = MSEC_NEVER; /* a pipe lasts as long as its writer */
-	list_init(&propose.kept);
-	propose.unsent = &propose.kept;
+		common.timeout = MSEC_NEVER;   /* a pipe lasts as long as its writer */
+	list_init(&propose.unconfirmed);
+	propose.unsent = &propose.unconfirmed;
 	propose.remote = remote_find(&(struct remote_wanted){.common = &common,
 		.kind = "group",
 		.name = invocation->group,
@@ -280,14 +280,14 @@ int propose_run(const struct invocation *invocation)
 		.writes = true});
 	propose.output = output_open(runtime_loop(remote_runtime(propose.remote)), STDOUT_FILENO, on_output, &propose);
 	if (propose.is_text)
-		keep(&propose, bytes_of_text(invocation->operand[0]));
+		enqueue(&propose, bytes_of_text(invocation->operand[0]));
 	else
 		propose.feed = feed_open(runtime_loop(remote_runtime(propose.remote)), common.framing, GROUP_COMMAND_MAX);
-	status = propose_every(&propose);
+	status = run_loop(&propose);
 	end_reading(&propose);
-	(void)output_flush(propose.output); /* prints what was confirmed before a deadline or a signal */
+	(void)output_flush(propose.output);    /* prints what was confirmed before a deadline or a signal */
 	output_close(propose.output);
-	LIST_EACH_SAFE (place, after, &propose.kept)
-		drop(LIST_OF(place, struct kept, place));
+	LIST_EACH_SAFE (place, after, &propose.unconfirmed)
+		drop(LIST_OF(place, struct unconfirmed, place));
 	return remote_free(propose.remote, status);
 }

@@ -12,7 +12,7 @@
 #include "cmd/options/printed.h"
 
 /* Reads all of stdin. Returns the exit status. */
-static int read_question(struct remote *remote, struct buffer *question)
+static int read_query(struct remote *remote, struct buffer *query)
 {
 	struct feed *feed = feed_open(runtime_loop(remote_runtime(remote)), FRAMING_WHOLE, GROUP_COMMAND_MAX);
 	struct bytes text = {0};
@@ -23,7 +23,7 @@ static int read_question(struct remote *remote, struct buffer *question)
 			feed_close(feed);
 			return remote_outcome(remote, ERROR_CANCELLED);
 		}
-	buffer_append(question, text);
+	buffer_append(query, text);
 	feed_close(feed);
 	if (status == FEED_RECORD || status == FEED_END)
 		return EXIT_YES;
@@ -49,24 +49,24 @@ static void print(bool in_json, const char *name, struct bytes answer)
 }
 
 /* Returns the exit status. */
-static int ask(struct remote *remote, const struct invocation *invocation, struct bytes question)
+static int send_query(struct remote *remote, const struct invocation *invocation, struct bytes query)
 {
 	const struct group_settings *settings = invocation->settings;
 	struct client_fact answer;
 	enum error error;
 
-	if (question.size == 0) {   /* members would treat it as a barrier and not pass it to CMD */
+	if (query.size == 0) {   /* members would treat it as a barrier and not pass it to CMD */
 		report("empty", NULL, "the query is empty");
 		return EXIT_DATA;
 	}
-	if (question.size > GROUP_COMMAND_MAX) {
+	if (query.size > GROUP_COMMAND_MAX) {
 		report("too-large", NULL, "the query is too large; the maximum is %u bytes", GROUP_COMMAND_MAX);
 		return EXIT_DATA;
 	}
 	error = remote_ask(remote,
 		&(struct client_request){.kind = REQUEST_QUERY,
 			.level = settings->local ? QUERY_LOCAL : QUERY_STRONG,
-			.bytes = question},
+			.bytes = query},
 		&answer);
 	if (error == OK) {
 		print(settings->common.json, "result", answer.bytes);
@@ -89,7 +89,7 @@ static int ask(struct remote *remote, const struct invocation *invocation, struc
 int query_run(const struct invocation *invocation)
 {
 	const struct group_settings *settings = invocation->settings;
-	struct buffer question = {0};
+	struct buffer query = {0};
 	struct remote *remote;
 	int status = EXIT_YES;
 
@@ -104,12 +104,12 @@ int query_run(const struct invocation *invocation)
 		.is_brief = true,
 		.is_local = settings->local});
 	if (strcmp(invocation->operand[0], "-") == 0)
-		status = read_question(remote, &question);
+		status = read_query(remote, &query);
 	else
-		buffer_append(&question, bytes_of_text(invocation->operand[0]));
+		buffer_append(&query, bytes_of_text(invocation->operand[0]));
 	if (status == EXIT_YES)
-		status = ask(remote, invocation, buffer_bytes(&question));
+		status = send_query(remote, invocation, buffer_bytes(&query));
 	status = remote_free(remote, status);
-	buffer_fini(&question);
+	buffer_fini(&query);
 	return status;
 }

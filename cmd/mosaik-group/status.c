@@ -15,7 +15,7 @@ static struct remote *find(const struct invocation *invocation, struct remote_wa
 	wanted.key_path = settings->key_path;
 	wanted.id = settings->id;
 	wanted.history = settings->history;
-	wanted.stays = wanted.is_brief = true;
+	wanted.is_persistent = wanted.is_brief = true;
 	return remote_find(&wanted);
 }
 
@@ -28,16 +28,16 @@ static void refuse_operands(const struct invocation *invocation)
 static int show(const struct invocation *invocation, enum status_shown shown)
 {
 	const struct group_settings *settings = invocation->settings;
-	const struct status_wish wish = {.common = &settings->common,
+	const struct status_options request = {.common = &settings->common,
 		.shown = shown,
 		.is_local = settings->local,
 		.follows = settings->follow};
 	struct remote *remote;
 
 	refuse_operands(invocation);
-	status_check(&wish);
+	status_check(&request);
 	remote = find(invocation, (struct remote_wanted){.is_local = true, .access = REMOTE_PREFER_SERVING});
-	return remote_free(remote, status_show(&wish, remote));
+	return remote_free(remote, status_show(&request, remote));
 }
 
 int status_run(const struct invocation *invocation)
@@ -58,7 +58,7 @@ int leader_run(const struct invocation *invocation)
 int wait_run(const struct invocation *invocation)
 {
 	const struct group_settings *settings = invocation->settings;
-	const struct status_awaited awaited = {.leader = settings->leader,
+	const struct status_condition awaited = {.leader = settings->leader,
 		.members = settings->members,
 		.committed = settings->committed};
 	struct remote *remote;

@@ -4,12 +4,12 @@
  * The collector is a consumer group of one member. It acknowledges a record when the record is synced here, so a crash on
  * either side leaves at least one copy. Each record keeps its origin and its redelivery mark.
  */
-#ifndef PRODUCE_HUB_H
-#define PRODUCE_HUB_H
+#ifndef PRODUCE_COLLECTOR_H
+#define PRODUCE_COLLECTOR_H
 
 #include "cmd/mosaik-produce/spool.h"
 
-struct hub {
+struct collector {
 	struct spool *spool;
 	struct session *session;
 	struct consumer *consumer; /* NULL: there is no --collect */
@@ -21,11 +21,12 @@ struct hub {
 	bool is_stopping;
 };
 
-void hub_open(struct hub *hub, struct spool *spool, struct session *session, const struct produce_settings *settings);
-void hub_hear(struct hub *hub, const struct streams_fact *fact); /* CONSUMER_*; drops its message */
-void hub_turn(struct hub *hub, msec now); /* writes what has arrived, and acknowledges what is synced */
-void hub_stop(struct hub *hub); /* writes nothing more */
+void collector_open(struct collector *collector, struct spool *spool, struct session *session,
+	const struct produce_settings *settings);
+void collector_on_fact(struct collector *collector, const struct streams_fact *fact); /* CONSUMER_*; drops its message */
+void collector_turn(struct collector *collector, msec now);   /* writes what has arrived, and acknowledges what is synced */
+void collector_stop(struct collector *collector);             /* writes nothing more */
 /* Acknowledges the records before offset `synced`, and returns the others to their producers. A no-op without --collect. */
-void hub_close(struct hub *hub, msec now, uint64_t synced);
+void collector_close(struct collector *collector, msec now, uint64_t synced);
 
 #endif

@@ -102,7 +102,7 @@ bool dead_letters_are_full(const struct dead_letters *letters)
 }
 
 /* Half a record would merge with the first one of the next run. It is cut off unless another process has appended too. */
-static void give_up(struct dead_letters *letters, int reason)
+static void fail_file(struct dead_letters *letters, int reason)
 {
 	uint64_t pending = output_pending(letters->output);
 
@@ -140,7 +140,7 @@ enum stdio_status dead_letters_turn(struct dead_letters *letters)
 	if (letters->output && (status == STDIO_OK || status == STDIO_AGAIN))
 		status = sync_written(letters);
 	if (status == STDIO_FAILED)
-		give_up(letters, errno);
+		fail_file(letters, errno);
 	else if (status == STDIO_END)
 		close_file(letters);
 	return status == STDIO_AGAIN ? STDIO_OK : status;
@@ -159,7 +159,7 @@ bool dead_letters_close(struct dead_letters *letters)
 	else if (status == STDIO_OK && (letters->is_dirty || letters->is_syncing))
 		reason = stdio_sync(letters->fd);
 	if (reason != 0) {
-		give_up(letters, reason);
+		fail_file(letters, reason);
 		return false;
 	}
 	if (status == STDIO_OK)

@@ -12,19 +12,19 @@ struct dead_letters {
 	const char *path;
 	enum framing framing;
 	int fd;
-	struct output *output; /* NULL: closed, also after a failure */
-	uint64_t records;      /* given to the file */
-	bool needs_all;        /* set by the owner: a record that the framing cannot hold is a failure of the file */
-	uint64_t unwritable;   /* of these: left out, because the framing cannot hold them */
+	struct output *output;   /* NULL: closed, also after a failure */
+	uint64_t records;        /* given to the file */
+	bool needs_all;          /* set by the owner: a record that the framing cannot hold is a failure of the file */
+	uint64_t unwritable;     /* of these: left out, because the framing cannot hold them */
 	/* Tickets of the producer (streams/streams.h): the last one appended, the last one being synced, and the last one
 	 * synced. */
 	uint64_t put, syncing, stored;
-	bool has_split; /* a record with a line feed was written as lines */
-	bool has_failed; /* because of needs_all */
+	bool has_split;          /* a record with a line feed was written as lines */
+	bool has_failed;         /* because of needs_all */
 	bool is_syncing;
-	bool is_dirty; /* records were put since the last sync began */
-	int64_t whole_size; /* of the file before the pending records; negative: it is not a regular file */
-	uint64_t since_whole; /* bytes that were put since then */
+	bool is_dirty;           /* records were put since the last sync began */
+	int64_t whole_size;      /* of the file before the pending records; negative: it is not a regular file */
+	uint64_t since_whole;    /* bytes that were put since then */
 };
 
 /* Exits with status 74 if the file cannot be opened. path: borrowed. */

@@ -24,11 +24,11 @@ struct enqueue {
 	const struct produce_settings *settings;
 	struct record_reader *reader;
 	struct inbox_writer *writer;
-	const char *message; /* the rest of -m */
+	const char *message;   /* the rest of -m */
 	msec deadline;
-	int signals; /* a signalfd */
+	int signals;           /* a signalfd */
 	int died_of;
-	uint64_t long_told;
+	uint64_t long_warned;
 	bool has_ended;
 };
 
@@ -130,7 +130,7 @@ static int store_batches(struct enqueue *enqueue)
 		uint64_t count = 0;
 		enum error error = record_reader_batch(enqueue->reader, &batch, &count);
 
-		too_long_tell(enqueue->reader, &enqueue->long_told);
+		too_long_warn(enqueue->reader, &enqueue->long_warned);
 		if (error != OK) {
 			report("framing", error == ERROR_FRAME_TOO_LARGE ? hints : NULL, "%s; " NOTHING,
 				record_reader_where(enqueue->reader));
@@ -178,7 +178,7 @@ int enqueue_run(const struct produce_settings *settings, const struct id *stream
 	record_reader_on_long(enqueue.reader, settings->on_long);
 	status = store_all(&enqueue, stream);
 	if (status == 0)
-		too_long_sum_up(enqueue.reader);
+		too_long_print_total(enqueue.reader);
 	inbox_writer_close(enqueue.writer);
 	record_reader_free(enqueue.reader);
 	close(enqueue.signals);

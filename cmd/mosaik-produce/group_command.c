@@ -25,13 +25,13 @@ static struct inbox_command rewind_to(struct origin where)
 static int find_group(const struct produce_settings *settings, const char *stream, const struct id *journal, const char *name,
 	struct id *out)
 {
-	struct buffer places = {0};
-	int error = journal_peek_places(settings->data, journal, &places);
+	struct buffer offsets = {0};
+	int error = journal_peek_offsets(settings->data, journal, &offsets);
 	bool is_known;
 
 	*out = options_id("group", name);
-	is_known = error == 0 && past_find_group(buffer_bytes(&places), name, out);
-	buffer_fini(&places);
+	is_known = error == 0 && persisted_log_find_group(buffer_bytes(&offsets), name, out);
+	buffer_fini(&offsets);
 	if (error == ENOTSUP) {
 		report("newer", NULL, "the data in '%s' was written by a newer version", settings->data);
 		return EXIT_CONFIG;

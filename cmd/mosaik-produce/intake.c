@@ -8,9 +8,9 @@
 #include "base/one_line.h"
 #include "cmd/mosaik-produce/too_long.h"
 
-#define FINISH_WITHIN 1000 /* msec for the rest of a record after a stop */
-#define FINISH_BYTES_MAX (256 * 1024) /* limit for the rest of a record at the exit, which does not wait */
-#define BYTE_READ_COST 256 /* a one-byte read counts as this many bytes of work */
+#define FINISH_WITHIN 1000              /* msec for the rest of a record after a stop */
+#define FINISH_BYTES_MAX (256 * 1024)   /* limit for the rest of a record at the exit, which does not wait */
+#define BYTE_READ_COST 256              /* a one-byte read counts as this many bytes of work */
 
 static void on_input(void *self)
 {
@@ -78,7 +78,7 @@ bool intake_take(struct record_intake *intake, uint64_t most, struct blob **batc
 
 	record_reader_limit(intake->reader, most);
 	error = record_reader_batch(intake->reader, batch, count);
-	too_long_tell(intake->reader, &intake->long_told);
+	too_long_warn(intake->reader, &intake->long_warned);
 	if (error != OK)
 		report("framing", error == ERROR_FRAME_TOO_LARGE ? hints : NULL, "%s", record_reader_where(intake->reader));
 	return error == OK;
@@ -125,16 +125,16 @@ enum stdio_status intake_read(struct record_intake *intake, msec now, size_t mos
 	} else if (status == STDIO_FAILED) {
 		report("stdin", NULL, "cannot read stdin: %s", strerror(errno));
 	} else if (is_stopping) {
-		stop_here(intake); /* the same signal may have ended the writer in the middle of the record */
+		stop_here(intake);   /* the same signal may have ended the writer in the middle of the record */
 	} else {
 		reach_end(intake);
-		return STDIO_OK; /* a last record may lack its separator */
+		return STDIO_OK;     /* a last record may lack its separator */
 	}
 	return status;
 }
 
 /* Reads one more byte of the current record, if that is possible without blocking. */
-static bool read_on(struct record_intake *intake)
+static bool read_next_byte(struct record_intake *intake)
 {
 	size_t work = 0;
 
@@ -156,7 +156,7 @@ struct blob *intake_take_rest(struct record_intake *intake, uint64_t *count)
 	do
 		if (record_reader_batch(intake->reader, &batch, count) != OK)
 			return NULL;
-	while (!batch && read_on(intake));
+	while (!batch && read_next_byte(intake));
 	return batch;
 }
 

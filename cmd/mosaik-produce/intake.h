@@ -13,14 +13,14 @@ struct record_intake {
 	const struct produce_settings *settings;
 	struct aside *tee;
 	struct record_reader *reader;
-	struct input *input; /* NULL: nothing more is read */
-	bool has_ended;      /* at the end of the input, or after a stop */
-	bool is_readable;    /* false until the input is ready again */
+	struct input *input;    /* NULL: nothing more is read */
+	bool has_ended;         /* at the end of the input, or after a stop */
+	bool is_readable;       /* false until the input is ready again */
 	bool has_read;
-	bool is_cut;        /* stopped before the end of a byte stream, which is incomplete without it */
-	msec stop_by;       /* after a stop: deadline for the rest of the current record; MSEC_NEVER otherwise */
-	size_t read_at_exit; /* bytes */
-	uint64_t long_told; /* see too_long_warn */
+	bool is_cut;            /* stopped before the end of a byte stream, which is incomplete without it */
+	msec stop_by;           /* after a stop: deadline for the rest of the current record; MSEC_NEVER otherwise */
+	size_t read_at_exit;    /* bytes */
+	uint64_t long_warned;   /* see too_long_warn */
 };
 
 /* With --collect there is no input, and it ends only through intake_stop. tee: borrowed; NULL: none. */

@@ -47,7 +47,7 @@ struct produce {
 	struct pace pace;
 	bool is_held;                /* only the rate keeps us from sending */
 	struct spool spool;
-	struct hub hub;
+	struct collector hub;
 	struct replies replies;
 	struct aside out;            /* --replies or --tee */
 	struct dead_letters dead_letters;
@@ -151,18 +151,18 @@ static void on_stream_fact(struct produce *produce, const struct streams_fact *f
 	enum streams_fact_kind kind = fact->kind;
 
 	if (fact->consumer) {
-		hub_hear(&produce->hub, fact);
+		collector_on_fact(&produce->hub, fact);
 		return;
 	}
-	messages_hear(&produce->messages, runtime_now(produce->session.runtime), fact);
+	messages_on_fact(&produce->messages, runtime_now(produce->session.runtime), fact);
 	if (kind == PRODUCER_GAVE_UP || kind == PRODUCER_UNDELIVERED)
 		on_dead_letter(produce, fact);
 	if (kind == PRODUCER_GAVE_UP || kind == PRODUCER_ANSWERED || kind == PRODUCER_FORGOT)
 		on_answered(produce, fact);
 	if (kind == PRODUCER_ANSWER)
-		replies_hear(&produce->replies, fact);
+		replies_append(&produce->replies, fact);
 	if (!produce->messages.is_closing)
-		spool_hear(&produce->spool, fact);
+		spool_on_fact(&produce->spool, fact);
 	blob_drop(fact->message);
 }
 
@@ -202,7 +202,7 @@ static uint64_t put_unsent_aside(struct produce *produce, msec now)
 	return unsent;
 }
 
-/* Stores everything, and returns the exit status. status: as for messages_sum_up. */
+/* Stores everything, and returns the exit status. status: as for messages_print_outcome. */
 static int close_stream(struct produce *produce, msec now, int status)
 {
 	struct deletion_limits limits = spool_last_limits(&produce->spool);
@@ -220,20 +220,20 @@ static int close_stream(struct produce *produce, msec now, int status)
 	node_dead_letters_stored(node_of(produce), now, produce->producer, produce->dead_letters.stored);
 	closed = spool_close(&produce->spool, now, limits);
 	(void)pull_facts(produce);
-	hub_close(&produce->hub, now, closed.synced);
+	collector_close(&produce->hub, now, closed.synced);
 	closed.unwritten.lost += produce->dead_letters.unwritable + (is_stored && produce->settings.undelivered ? 0 : unsent);
 	closed.unwritten.lost += produce->replies.unwritable;
 	outcome = producer_outcome(produce->producer, closed.unwritten);
 	if (status == EXIT_YES && (closed.has_failed || !is_stored))
 		status = EXIT_IO;
-	return messages_sum_up(&produce->messages, now, produce->producer, &outcome, status);
+	return messages_print_outcome(&produce->messages, now, produce->producer, &outcome, status);
 }
 
 static void leave(struct produce *produce, int status)
 {
 	msec now = runtime_now(produce->session.runtime);
 
-	too_long_sum_up(produce->intake.reader);
+	too_long_print_total(produce->intake.reader);
 	if (session_stats_last(&produce->session))
 		print_stats(produce, now);
 	progress_end(&produce->progress);
@@ -252,7 +252,7 @@ static void break_off(struct produce *produce, int status)
 	if (produce->phase == BROKEN)
 		return;
 	intake_close(&produce->intake);
-	hub_stop(&produce->hub);
+	collector_stop(&produce->hub);
 	spool_stop_importing(&produce->spool);
 	produce->phase = BROKEN;
 	produce->broken = status;
@@ -479,7 +479,7 @@ static void finish(struct produce *produce, msec now)
 	if (now >= produce->warn_at && producer_subscribers(produce->producer) == 0) {
 		produce->warn_at = MSEC_NEVER;
 		if (produce->settings.keep == 0)
-			messages_tell_lingering(produce->producer);
+			messages_warn_lingering(produce->producer);
 	}
 	if (produce->phase == BROKEN && produce->drained_at == MSEC_NEVER &&
 		(produce->is_paused || (spool_is_done(&produce->spool) && producer_is_drained(produce->producer))))
@@ -507,10 +507,10 @@ static void move(struct produce *produce, msec now)
 		finish(produce, now);
 	} else if (enough_consumers(produce) || (produce->session.died_of != 0 && produce->settings.data)) {
 		produce->phase = RUNNING;
-		hub_turn(&produce->hub, now);
+		collector_turn(&produce->hub, now);
 		run(produce, now);
 	} else {
-		hub_turn(&produce->hub, now);
+		collector_turn(&produce->hub, now);
 		wait_for_consumers(produce, now);
 	}
 }
@@ -567,7 +567,7 @@ static void on_signal(void *self, int number)
 	produce->session.deadline = msec_min(produce->session.deadline, now + INTERRUPT_WITHIN);
 	if (produce->settings.data)
 		produce->pause_at = msec_min(produce->pause_at, now + PAUSE_AFTER);
-	hub_stop(&produce->hub);
+	collector_stop(&produce->hub);
 	if (produce->phase == RUNNING || (produce->phase == WAITING && produce->has_run && produce->settings.data))
 		intake_stop(&produce->intake, now);
 	else if (produce->phase == WAITING)
@@ -624,7 +624,7 @@ static void start(struct produce *produce)
 		progress_begin(&settings->common, STDIN_FILENO, produce->session.started_at);
 	open_asides(produce);
 	open_producer(produce);
-	hub_open(&produce->hub, &produce->spool, &produce->session, settings);
+	collector_open(&produce->hub, &produce->spool, &produce->session, settings);
 	intake_open(&produce->intake, runtime_loop(produce->session.runtime), settings, settings->tee ? &produce->out : NULL);
 	session_ready(&produce->session);
 }

@@ -27,7 +27,7 @@ static const char *group_name(const struct streams_fact *fact, msec now, char ou
 	return name_of(&(struct group_backlog){.name = fact->group}, out);
 }
 
-static void tell_awaited(const char *peer, const struct streams_fact *fact)
+static void warn_awaited(const char *peer, const struct streams_fact *fact)
 {
 	const char *why = fact->reason == ERROR_CANCELLED ? "it stopped reading" : error_text(fact->reason);
 
@@ -41,7 +41,7 @@ static void tell_awaited(const char *peer, const struct streams_fact *fact)
 		warn("consumer %s is gone: %s", peer, why);
 }
 
-static void tell_too_slow(const struct messages *messages, const char *peer, const struct streams_fact *fact)
+static void warn_too_slow(const struct messages *messages, const char *peer, const struct streams_fact *fact)
 {
 	const char *result = "it missed records";
 
@@ -55,7 +55,7 @@ static void tell_too_slow(const struct messages *messages, const char *peer, con
 	warn("consumer %s was too slow and is disconnected: %s (10413)", peer, result);
 }
 
-static void tell_departure(const struct messages *messages, const struct streams_fact *fact)
+static void warn_departure(const struct messages *messages, const struct streams_fact *fact)
 {
 	bool is_orderly = fact->reason == OK || fact->reason == ERROR_GRACEFUL || fact->reason == ERROR_CANCELLED ||
 		fact->reason == ERROR_READER_STOPPED;
@@ -70,19 +70,19 @@ static void tell_departure(const struct messages *messages, const struct streams
 	if (fact->acknowledged && !fact->verified) {
 		warn("consumer %s did not receive exactly what was sent", peer);
 	} else if (fact->reason == ERROR_TOO_SLOW) {
-		tell_too_slow(messages, peer, fact);
+		warn_too_slow(messages, peer, fact);
 	} else if (fact->reason == ERROR_NOT_ALLOWED) {
 		rule_words(&fact->verdict, words);
 		warn("consumer %s is no longer accepted, and is disconnected: %s (10403)", peer, words);
 	} else if (fact->is_awaited) {
-		tell_awaited(peer, fact);
+		warn_awaited(peer, fact);
 	} else if (!is_orderly) {
 		warn("consumer %s is gone: %s; it left %" PRIu64 " records unacknowledged", peer, error_text(fact->reason),
 			fact->untaken);
 	}
 }
 
-static void tell_refusal(struct messages *messages, const struct streams_fact *fact)
+static void warn_refusal(struct messages *messages, const struct streams_fact *fact)
 {
 	char peer[ID_SHORT_SIZE], words[RULE_WORDS_SIZE];
 
@@ -99,7 +99,7 @@ static void tell_refusal(struct messages *messages, const struct streams_fact *f
 			error_close_code(fact->reason));
 }
 
-static void tell_lost(const struct messages *messages, msec now, const struct streams_fact *fact)
+static void warn_lost(const struct messages *messages, msec now, const struct streams_fact *fact)
 {
 	const char *hint = messages->settings->undelivered ? "" : "; --undelivered FILE keeps such records";
 	char name[GROUP_TEXT_SIZE];
@@ -113,16 +113,16 @@ static void tell_lost(const struct messages *messages, msec now, const struct st
 		warn("a consumer left %" PRIu64 " records that no other consumer acknowledged%s", fact->lost, hint);
 }
 
-void messages_hear(struct messages *messages, msec now, const struct streams_fact *fact)
+void messages_on_fact(struct messages *messages, msec now, const struct streams_fact *fact)
 {
 	char name[GROUP_TEXT_SIZE];
 
 	if (fact->kind == PRODUCER_UNSUBSCRIBED)
-		tell_departure(messages, fact);
+		warn_departure(messages, fact);
 	else if (fact->kind == PRODUCER_REFUSED)
-		tell_refusal(messages, fact);
+		warn_refusal(messages, fact);
 	else if (fact->kind == PRODUCER_LOST)
-		tell_lost(messages, now, fact);
+		warn_lost(messages, now, fact);
 	else if (fact->kind == PRODUCER_GAVE_UP)
 		warn("record %" PRIu64 " is dead-lettered: it failed %" PRIu64 " times%s", fact->sequence, fact->attempts,
 			messages->settings->undelivered ? "" : "; --undelivered FILE keeps such records");
@@ -142,7 +142,7 @@ void messages_hear(struct messages *messages, msec now, const struct streams_fac
 			fact->untaken);
 }
 
-void messages_tell_lingering(const struct producer *producer)
+void messages_warn_lingering(const struct producer *producer)
 {
 	struct stream_outcome outcome = producer_outcome(producer, (struct unwritten){.lost = 0});
 
@@ -154,7 +154,7 @@ void messages_tell_lingering(const struct producer *producer)
 
 /* ---- at the exit ---- */
 
-static void tell_exempt(const struct messages *messages, msec now, const struct producer *producer,
+static void warn_exempt(const struct messages *messages, msec now, const struct producer *producer,
 	const struct stream_outcome *outcome)
 {
 	const char *data = messages->settings->data;
@@ -172,14 +172,14 @@ static void tell_exempt(const struct messages *messages, msec now, const struct 
 			data ? "; they are retained for the next consumer" : "");
 }
 
-int messages_sum_up(const struct messages *messages, msec now, const struct producer *producer,
+int messages_print_outcome(const struct messages *messages, msec now, const struct producer *producer,
 	const struct stream_outcome *outcome, int status)
 {
 	bool lacks_consumer = outcome->verdict == VERDICT_NO_CONSUMER;
 	bool is_unfinished = status != EXIT_YES || (lacks_consumer && outcome->is_only_unsent);
 	const char *word = is_unfinished ? "unfinished" : lacks_consumer ? "no-consumer" : "missed";
 
-	tell_exempt(messages, now, producer, outcome);
+	warn_exempt(messages, now, producer, outcome);
 	if (outcome->missed_consumers > 0)
 		report("missed", NULL, "%" PRIu64 " consumers missed records", outcome->missed_consumers);
 	if (outcome->lost > 0)

@@ -13,15 +13,15 @@ struct messages {
 };
 
 /* Prints a warning if the fact needs one. */
-void messages_hear(struct messages *messages, msec now, const struct streams_fact *fact);
+void messages_on_fact(struct messages *messages, msec now, const struct streams_fact *fact);
 
 /*
  * Prints the outcome and returns the exit status. status: EXIT_YES if the work is over, so that the outcome decides; otherwise
  * the reason to exit, which is returned.
  */
-int messages_sum_up(const struct messages *messages, msec now, const struct producer *producer,
+int messages_print_outcome(const struct messages *messages, msec now, const struct producer *producer,
 	const struct stream_outcome *outcome, int status);
 /* Prints what the producer is waiting for. For use when the input has ended and no consumer has connected for a while. */
-void messages_tell_lingering(const struct producer *producer);
+void messages_warn_lingering(const struct producer *producer);
 
 #endif

@@ -9,10 +9,10 @@
 #include "node/node.h"
 
 struct replies {
-	struct number_table early;   /* request number -> struct reply: not printed yet */
-	uint64_t next;               /* number of the request whose reply is printed next */
-	size_t bytes;                /* of the buffered replies */
-	uint64_t unwritable;         /* replies that the framing could not hold */
+	struct number_table buffered;   /* request number -> struct reply: not printed yet */
+	uint64_t next;                  /* number of the request whose reply is printed next */
+	size_t bytes;                   /* of the buffered replies */
+	uint64_t unwritable;            /* replies that the framing could not hold */
 };
 
 void replies_free(struct replies *replies);
@@ -20,9 +20,9 @@ void replies_free(struct replies *replies);
 /* Returns how many more requests may be sent; 0: wait for the oldest reply. sent: all requests so far. */
 uint64_t replies_allow(const struct replies *replies, uint64_t sent);
 
-void replies_hear(struct replies *replies, const struct streams_fact *answer); /* adds a fragment of a reply */
-void replies_close(struct replies *replies, uint64_t question); /* marks the reply as complete */
-void replies_fail(struct replies *replies, uint64_t question, uint64_t status); /* empty reply, unless it is complete */
+void replies_append(struct replies *replies, const struct streams_fact *answer);   /* adds a fragment of a reply */
+void replies_close(struct replies *replies, uint64_t request);                     /* marks the reply as complete */
+void replies_fail(struct replies *replies, uint64_t request, uint64_t status);     /* empty reply, unless it is complete */
 /* Before the exit: gives an empty reply to each open request that keeps a complete reply from being printed. */
 void replies_fail_gaps(struct replies *replies, uint64_t status);
 

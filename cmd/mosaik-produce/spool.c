@@ -15,16 +15,16 @@
 #include "journal/inbox.h"
 #include "store/store_directory.h"
 
-#define MEMORY (4u << 20)   /* bytes of records that stay in memory as a cache */
-#define NEEDED (32u << 20)  /* with --keep: bytes on disk that a slow consumer may lag before the input waits */
-#define MAINTAIN_EVERY 500  /* msec; a crash must lose at most a second of acknowledgements, including the sync */
-#define MAINTAIN_SOON 50    /* msec; the interval while the input waits for a deletion */
-#define SPACE_MARGIN (2u << 20) /* bytes; with less free space, input is read only after all records are synced */
-#define SPACE_RESERVE (32u << 10) /* bytes that stay free, so that the current record can be stored at a stop */
-#define READ_MIN 2048             /* bytes */
-#define FULL_WARNING_EVERY 60000 /* msec */
-#define AHEAD (8u << 20)    /* bytes that a consumer may lag before the input pauses */
-#define AHEAD_WAIT 200      /* msec; the longest such pause */
+#define CACHE_BYTES (4u << 20)      /* bytes of records that stay in memory as a cache */
+#define NEEDED_BYTES (32u << 20)    /* with --keep: bytes on disk that a slow consumer may lag before the input waits */
+#define MAINTAIN_EVERY 500          /* msec; a crash must lose at most a second of acknowledgements, including the sync */
+#define MAINTAIN_SOON 50            /* msec; the interval while the input waits for a deletion */
+#define SPACE_MARGIN (2u << 20)     /* bytes; with less free space, input is read only after all records are synced */
+#define SPACE_RESERVE (32u << 10)   /* bytes that stay free, so that the current record can be stored at a stop */
+#define READ_MIN 2048               /* bytes */
+#define FULL_WARNING_EVERY 60000    /* msec */
+#define LAG_MAX (8u << 20)          /* bytes that a consumer may lag before the input pauses */
+#define LAG_PAUSE_MAX 200           /* msec; the longest such pause */
 
 _Noreturn static void refuse(const char *directory, enum store_trouble trouble)
 {
@@ -119,7 +119,7 @@ static uint64_t needed_max(const struct produce_settings *settings)
 {
 	if (settings->keep == 0)
 		return UINT64_MAX;
-	return settings->keep > NEEDED ? settings->keep : NEEDED;
+	return settings->keep > NEEDED_BYTES ? settings->keep : NEEDED_BYTES;
 }
 
 static struct journal_found open_journal(struct spool *spool)
@@ -136,7 +136,7 @@ static struct journal_found open_journal(struct spool *spool)
 
 	if (trouble != STORE_NO_TROUBLE)
 		refuse(settings->data, trouble);
-	if (!past_places_are_valid(found.places))
+	if (!persisted_offsets_are_valid(found.offsets))
 		fail(EXIT_DATA, "damaged", NULL,
 			"the stored offsets in '%s' are malformed; remove its file 'places' to start without them",
 			settings->data);
@@ -161,9 +161,9 @@ struct producer *spool_produce(struct spool *spool, struct session *session, con
 			run[past.runs] = (struct stream_run){found.run[past.runs].number, found.run[past.runs].first};
 		past.first = found.first;
 		past.next = found.next;
-		past.places = found.places;
+		past.offsets = found.offsets;
 		past.was_clean = found.was_clean;
-		options->keep = MEMORY;
+		options->keep = CACHE_BYTES;
 		options->past = &past;
 	}
 	spool->producer = node_produce(node_of(spool), session->started_at, stream, options);
@@ -221,7 +221,7 @@ void spool_write(struct spool *spool, msec now, struct blob *batch, uint64_t cou
 	spool->unsynced += blob_size(batch);
 	spool->space -= spool->space < blob_size(batch) ? spool->space : blob_size(batch);
 	if (!stamp)
-		ranges_add(&spool->only_here, spool_written(spool), spool_written(spool) + count);
+		ranges_add(&spool->sole_copies, spool_written(spool), spool_written(spool) + count);
 	journal_append(spool->journal, batch, count, own.produced, stamp ? stamp : &own);
 }
 
@@ -244,7 +244,7 @@ static uint64_t accepted_end(struct spool *spool)
 	return journal_written(spool->journal) + inbox_backlog(spool->inbox);
 }
 
-void spool_hear(struct spool *spool, const struct streams_fact *fact)
+void spool_on_fact(struct spool *spool, const struct streams_fact *fact)
 {
 	if (fact->kind == PRODUCER_SUBSCRIBED)
 		spool->due = 0; /* a new group has to be stored at once */
@@ -252,12 +252,12 @@ void spool_hear(struct spool *spool, const struct streams_fact *fact)
 		journal_read(spool->journal, fact->sequence);
 	else if (fact->kind == PRODUCER_SOUGHT)
 		node_sought(node_of(spool), runtime_now(spool->session->runtime), fact->link,
-			journal_since(spool->journal, wall_of(spool) - fact->age));
+			journal_offset_at(spool->journal, wall_of(spool) - fact->age));
 	else if (fact->kind == PRODUCER_END_SOUGHT)
 		node_sought(node_of(spool), runtime_now(spool->session->runtime), fact->link, accepted_end(spool));
 }
 
-static void tell_notice(struct spool *spool, const struct journal_notice *notice)
+static void print_notice(struct spool *spool, const struct journal_notice *notice)
 {
 	switch (notice->kind) {
 	case JOURNAL_TAIL_CUT:
@@ -277,7 +277,7 @@ static void tell_notice(struct spool *spool, const struct journal_notice *notice
 				"'%s' is damaged or incomplete: %" PRIu64 " records from offset %" PRIu64 " are skipped",
 				notice->file, notice->count, notice->first);
 		break;
-	case JOURNAL_PLACES_LOST:
+	case JOURNAL_OFFSETS_LOST:
 		spool->has_damage = true;
 		report("damaged", NULL,
 			"'%s' is damaged or missing: offsets and retention are lost, so all records are redelivered, and are retained until --keep is given",
@@ -291,16 +291,16 @@ static void tell_notice(struct spool *spool, const struct journal_notice *notice
 	}
 }
 
-static void tell_notices(struct spool *spool)
+static void print_notices(struct spool *spool)
 {
 	struct journal_notice notice;
 
 	while (journal_next_notice(spool->journal, &notice) || inbox_next_notice(spool->inbox, &notice))
-		tell_notice(spool, &notice);
+		print_notice(spool, &notice);
 }
 
 /* Passes the synced batches and the results of disk reads to the producer. */
-static void pass_on(struct spool *spool, msec now)
+static void feed_producer(struct spool *spool, msec now)
 {
 	struct journal_batch batch;
 	struct journal_part part;
@@ -322,26 +322,26 @@ static void pass_on(struct spool *spool, msec now)
 
 /* Each consumer reads at its own pace, from the disk if necessary. But one that is nearly as fast as the input would make the
  * disk read as much as it writes, which slows both. So the input pauses briefly, and only once, for a consumer that lags. */
-static void wait_for_readers(struct spool *spool, msec now)
+static void throttle_input(struct spool *spool, msec now)
 {
-	if (producer_behind(spool->producer) < AHEAD)
+	if (producer_behind(spool->producer) < LAG_MAX)
 		spool->behind_since = MSEC_NEVER;
 	else if (spool->behind_since == MSEC_NEVER)
 		spool->behind_since = now;
-	spool->is_ahead = spool->behind_since != MSEC_NEVER && now - spool->behind_since < AHEAD_WAIT;
+	spool->is_ahead = spool->behind_since != MSEC_NEVER && now - spool->behind_since < LAG_PAUSE_MAX;
 }
 
 /* ---- the ledger and deletion ---- */
 
 static void store_ledger(struct spool *spool, bool is_forced)
 {
-	struct buffer places = {0};
+	struct buffer offsets = {0};
 
-	producer_remember(spool->producer, &places);
-	if (is_forced || !bytes_equal(buffer_bytes(&places), buffer_bytes(&spool->places)))
-		journal_put_places(spool->journal, buffer_bytes(&places));
-	buffer_fini(&spool->places);
-	spool->places = places;
+	producer_encode_offsets(spool->producer, &offsets);
+	if (is_forced || !bytes_equal(buffer_bytes(&offsets), buffer_bytes(&spool->offsets)))
+		journal_put_offsets(spool->journal, buffer_bytes(&offsets));
+	buffer_fini(&spool->offsets);
+	spool->offsets = offsets;
 }
 
 /* A run without --keep deletes only finished records, even if the journal has a stored retention. */
@@ -387,7 +387,7 @@ static void apply(struct spool *spool, msec now, const struct inbox_command *ord
 	else if (order->kind == INBOX_REWIND_OFFSET)
 		change.offset = order->value;
 	else if (order->kind == INBOX_REWIND_TIME)
-		change.offset = journal_since(spool->journal, (msec)order->value);
+		change.offset = journal_offset_at(spool->journal, (msec)order->value);
 	id_format(&order->group, name);
 	if (!node_change_group(node_of(spool), now, spool->producer, &change))
 		warn("a command in the inbox is ignored: there is no consumer group %s", name);
@@ -437,22 +437,22 @@ void spool_maintain(struct spool *spool, msec now)
 	if (!spool->journal)
 		return;
 	read_inbox(spool, now);
-	measure_space(spool); /* other programs use the disk too */
-	store_ledger(spool, false); /* before the deletion, so that no stored offset is below the first segment */
+	measure_space(spool);         /* other programs use the disk too */
+	store_ledger(spool, false);   /* before the deletion, so that no stored offset is below the first segment */
 	delete_segments(spool, now, limits_at(spool, now));
 	spool_measure(spool, now);
-	ranges_remove(&spool->only_here, 0, journal_synced(spool->journal));
+	ranges_remove(&spool->sole_copies, 0, journal_synced(spool->journal));
 	spool->due = now + (spool->is_over || is_full(spool) ? MAINTAIN_SOON : MAINTAIN_EVERY);
 }
 
-static void tell_failure(struct spool *spool, int error)
+static void report_failure(struct spool *spool, int error)
 {
 	if (!spool->has_failed)
 		report("storage", NULL, "cannot read or write the files in '%s': %s", spool->settings->data, strerror(error));
 	spool->has_failed = true;
 }
 
-static void tell_full(struct spool *spool, msec now)
+static void warn_if_full(struct spool *spool, msec now)
 {
 	bool is_new = is_full(spool) && !spool->was_full;
 
@@ -469,15 +469,15 @@ bool spool_turn(struct spool *spool, msec now)
 {
 	if (!spool->journal)
 		return true;
-	tell_notices(spool);
-	pass_on(spool, now);
-	inbox_settle(spool->inbox);
+	print_notices(spool);
+	feed_producer(spool, now);
+	inbox_remove_synced(spool->inbox);
 	if (spool->has_damage && spool->imports && spool_is_done(spool))
 		node_reach_end(node_of(spool), now, spool->producer);
-	wait_for_readers(spool, now);
-	tell_full(spool, now);
+	throttle_input(spool, now);
+	warn_if_full(spool, now);
 	if (journal_error(spool->journal) != 0 || inbox_error(spool->inbox) != 0)
-		tell_failure(spool,
+		report_failure(spool,
 			journal_error(spool->journal) != 0 ? journal_error(spool->journal) : inbox_error(spool->inbox));
 	else if (now >= spool->due)
 		spool_maintain(spool, now);
@@ -488,7 +488,7 @@ msec spool_due(const struct spool *spool)
 {
 	if (!spool->journal || spool->has_failed)
 		return MSEC_NEVER;
-	return msec_min(spool->due, spool->is_ahead ? spool->behind_since + AHEAD_WAIT : MSEC_NEVER);
+	return msec_min(spool->due, spool->is_ahead ? spool->behind_since + LAG_PAUSE_MAX : MSEC_NEVER);
 }
 
 struct deletion_limits spool_last_limits(const struct spool *spool)
@@ -503,26 +503,26 @@ struct spool_closed spool_close(struct spool *spool, msec now, struct deletion_l
 
 	if (!spool->journal)
 		return result;
-	tell_notices(spool);
+	print_notices(spool);
 	store_ledger(spool, false);
 	if (!spool->has_failed)
 		delete_segments(spool, now, limits);
 	closed = journal_close(spool->journal);
-	ranges_remove(&spool->only_here, 0, closed.next);
+	ranges_remove(&spool->sole_copies, 0, closed.next);
 	result.synced = closed.next;
-	result.unwritten = (struct unwritten){.lost = ranges_size(&spool->only_here),
+	result.unwritten = (struct unwritten){.lost = ranges_size(&spool->sole_copies),
 		.retained = closed.next - producer_written(spool->producer) + inbox_close(spool->inbox, &closed),
 		.has_damage = spool->has_damage};
 	if (closed.error != 0 && closed.error != ENOSPC && closed.error != EDQUOT)
-		tell_failure(spool, closed.error);
-	else if (!closed.has_places)
+		report_failure(spool, closed.error);
+	else if (!closed.has_offsets)
 		warn("the disk of '%s' is too full to store the offsets; the next run may redeliver records",
 			spool->settings->data);
 	result.has_failed = spool->has_failed;
 	spool->journal = NULL;
 	spool->inbox = NULL;
-	buffer_fini(&spool->places);
-	ranges_fini(&spool->only_here);
+	buffer_fini(&spool->offsets);
+	ranges_fini(&spool->sole_copies);
 	if (spool->key_lock >= 0)
 		close(spool->key_lock);
 	return result;

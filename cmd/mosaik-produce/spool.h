@@ -17,26 +17,26 @@ struct spool {
 	const struct produce_settings *settings;
 	struct session *session;
 	struct producer *producer;
-	struct id stream;        /* see spool_journal_id */
-	struct journal *journal; /* NULL: no --data */
+	struct id stream;            /* see spool_journal_id */
+	struct journal *journal;     /* NULL: no --data */
 	struct inbox *inbox;
-	struct buffer places;    /* the consumer offsets as last given to the journal */
-	struct ranges only_here; /* unsynced records that neither the inbox nor another producer has */
-	uint64_t unsynced; /* bytes */
-	uint64_t space;    /* bytes that are known to be free for further records */
+	struct buffer offsets;       /* the consumer offsets as last given to the journal */
+	struct ranges sole_copies;   /* unsynced records that neither the inbox nor another producer has */
+	uint64_t unsynced;           /* bytes */
+	uint64_t space;              /* bytes that are known to be free for further records */
 	int key_lock;
-	msec due;     /* of the next maintenance: ledger, deletion, inbox */
-	bool is_over; /* consumers need more than the retention allows, so the input waits */
-	bool lacks_space; /* only a small reserve is free, so the input waits */
+	msec due;                    /* of the next maintenance: ledger, deletion, inbox */
+	bool is_over;                /* consumers need more than the retention allows, so the input waits */
+	bool lacks_space;            /* only a small reserve is free, so the input waits */
 	bool has_retention;
 	bool was_full;
-	msec full_quiet_until; /* rate limit for the warning about a full disk */
+	msec full_quiet_until;       /* rate limit for the warning about a full disk */
 	bool has_failed;
 	bool has_damage;
-	bool imports; /* false: records in the inbox wait for the next start */
+	bool imports;                /* false: records in the inbox wait for the next start */
 	bool has_warned_of_inbox;
-	msec behind_since; /* when a consumer began to lag; MSEC_NEVER: none lags */
-	bool is_ahead;     /* the input waits for that consumer */
+	msec behind_since;           /* when a consumer began to lag; MSEC_NEVER: none lags */
+	bool is_ahead;               /* the input waits for that consumer */
 };
 
 /* Identifies a stream and its network in a data directory. The name must have passed options_id. */
@@ -59,18 +59,18 @@ bool spool_has_room(const struct spool *spool, bool is_urgent);
 size_t spool_may_read(struct spool *spool, bool is_between_records);
 /* Takes ownership of a batch. stamp: from another producer, which keeps the records until they are synced; NULL: our input. */
 void spool_write(struct spool *spool, msec now, struct blob *batch, uint64_t count, const struct stamp *stamp);
-uint64_t spool_written(const struct spool *spool); /* the offset of the next record */
-bool spool_is_done(const struct spool *spool); /* the producer has every record that was written or is being imported */
+uint64_t spool_written(const struct spool *spool);   /* the offset of the next record */
+bool spool_is_done(const struct spool *spool);       /* the producer has every record that was written or is being imported */
 
-uint64_t spool_import(struct spool *spool); /* imports a part of the inbox, and returns the number of records */
-void spool_scan(struct spool *spool); /* looks for new files in the inbox now */
+uint64_t spool_import(struct spool *spool);   /* imports a part of the inbox, and returns the number of records */
+void spool_scan(struct spool *spool);         /* looks for new files in the inbox now */
 void spool_stop_importing(struct spool *spool);
 
-bool spool_turn(struct spool *spool, msec now); /* returns false if the disk has failed; the error is printed once */
-void spool_maintain(struct spool *spool, msec now); /* applies commands, stores the ledger and deletes, even if not due */
-void spool_measure(struct spool *spool, msec now); /* updates the sizes of the backlogs, as spool_maintain does */
+bool spool_turn(struct spool *spool, msec now);       /* returns false if the disk has failed; the error is printed once */
+void spool_maintain(struct spool *spool, msec now);   /* applies commands, stores the ledger and deletes, even if not due */
+void spool_measure(struct spool *spool, msec now);    /* updates the sizes of the backlogs, as spool_maintain does */
 msec spool_due(const struct spool *spool);
-void spool_hear(struct spool *spool, const struct streams_fact *fact); /* handles the facts that need the disk */
+void spool_on_fact(struct spool *spool, const struct streams_fact *fact); /* handles the facts that need the disk */
 
 /* Call it before producer_shut_down, while the ledger still has the connected consumers. */
 struct deletion_limits spool_last_limits(const struct spool *spool);

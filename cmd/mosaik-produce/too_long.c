@@ -3,19 +3,19 @@
 
 #include "cmd/options/options.h"
 
-void too_long_tell(const struct record_reader *reader, uint64_t *told)
+void too_long_warn(const struct record_reader *reader, uint64_t *warned)
 {
 	struct long_records found = record_reader_long(reader);
 	uint64_t count = found.skipped + found.cut;
 
-	if (count == 0 || count / 10 < *told)
+	if (count == 0 || count / 10 < *warned)
 		return;
-	*told = count;
+	*warned = count;
 	warn("%s: %s (%llu such records so far)", record_reader_where(reader),
 		found.last_is_cut ? "it is truncated" : "it is skipped", (unsigned long long)count);
 }
 
-void too_long_sum_up(const struct record_reader *reader)
+void too_long_print_total(const struct record_reader *reader)
 {
 	struct long_records found = record_reader_long(reader);
 

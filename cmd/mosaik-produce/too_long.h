@@ -7,7 +7,7 @@
 #include "cmd/formats/framing.h"
 
 /* Warns about the 1st, 10th, 100th ... such record, because a log may be full of them. *warned: initially 0. */
-void too_long_tell(const struct record_reader *reader, uint64_t *told);
-void too_long_sum_up(const struct record_reader *reader);
+void too_long_warn(const struct record_reader *reader, uint64_t *warned);
+void too_long_print_total(const struct record_reader *reader);
 
 #endif

@@ -6,7 +6,7 @@
 
 enum discover_way { DISCOVER_MDNS = 1, DISCOVER_DHT = 2 };
 
-unsigned discover_read(const char *text); /* returns a mask of discover_way, 0 for NULL; exits on an unknown name */
-const char *discover_routers(void); /* DHT bootstrap nodes: MOSAIK_DHT_ROUTERS, or BitTorrent's public routers */
+unsigned discover_read(const char *text);   /* returns a mask of discover_way, 0 for NULL; exits on an unknown name */
+const char *discover_routers(void);         /* DHT bootstrap nodes: MOSAIK_DHT_ROUTERS, or BitTorrent's public routers */
 
 #endif

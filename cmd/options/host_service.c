@@ -13,17 +13,17 @@
 
 #include "cmd/options/options.h"
 
-#define FOLDER "/run/mosaik"
+#define DEFAULT_DIRECTORY "/run/mosaik"
 #define PATH_SIZE 4096
 
 /* Returns the service's runtime directory, or NULL if this process is the service. */
-static const char *folder(void)
+static const char *directory(void)
 {
 	const char *own = getenv("MOSAIK_SERVICE_DIR");
 
 	if (getenv("RUNTIME_DIRECTORY"))
 		return NULL;
-	return own && *own != '\0' ? own : FOLDER;
+	return own && *own != '\0' ? own : DEFAULT_DIRECTORY;
 }
 
 static void token_name(const struct id *network, char out[ID_TEXT_SIZE])
@@ -37,7 +37,7 @@ const char *host_service_network(void)
 {
 	static char path[PATH_SIZE];
 
-	if (!folder() || snprintf(path, sizeof path, "%s/network", folder()) >= PATH_SIZE || access(path, R_OK) != 0)
+	if (!directory() || snprintf(path, sizeof path, "%s/network", directory()) >= PATH_SIZE || access(path, R_OK) != 0)
 		return NULL;
 	return path;
 }
@@ -50,7 +50,7 @@ bool host_service_token(const struct id *network, char out[LOCAL_TOKEN_SIZE])
 	int fd;
 
 	token_name(network, name);
-	if (!folder() || snprintf(path, sizeof path, "%s/%s", folder(), name) >= PATH_SIZE)
+	if (!directory() || snprintf(path, sizeof path, "%s/%s", directory(), name) >= PATH_SIZE)
 		return false;
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
@@ -65,14 +65,14 @@ bool host_service_token(const struct id *network, char out[LOCAL_TOKEN_SIZE])
 /* ---- for the service ---- */
 
 /* Writes the file atomically with mode 0640, regardless of the umask. Other users can never read it. */
-static bool put(const char *folder, const char *name, const char *line)
+static bool write_file(const char *directory, const char *name, const char *line)
 {
 	char path[PATH_SIZE], temporary[PATH_SIZE];
 	int fd = -1;
 	bool is_written;
 
-	if (snprintf(path, sizeof path, "%s/%s", folder, name) < PATH_SIZE &&
-		snprintf(temporary, sizeof temporary, "%s/.%s", folder, name) < PATH_SIZE)
+	if (snprintf(path, sizeof path, "%s/%s", directory, name) < PATH_SIZE &&
+		snprintf(temporary, sizeof temporary, "%s/.%s", directory, name) < PATH_SIZE)
 		fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
 	if (fd < 0)
 		return false;
@@ -80,7 +80,7 @@ static bool put(const char *folder, const char *name, const char *line)
 	return close(fd) == 0 && is_written && rename(temporary, path) == 0;
 }
 
-void host_service_leave(const struct id *network, const struct dial *self)
+void host_service_publish(const struct id *network, const struct dial *self)
 {
 	const char *where = getenv("RUNTIME_DIRECTORY");
 	char token[LOCAL_TOKEN_SIZE], name[ID_TEXT_SIZE], text[ID_TEXT_SIZE];
@@ -91,6 +91,6 @@ void host_service_leave(const struct id *network, const struct dial *self)
 	token_name(network, name);
 	local_format_token(&near, token);
 	id_format(network, text);
-	if (!put(where, name, token) || !put(where, "network", text))
+	if (!write_file(where, name, token) || !write_file(where, "network", text))
 		warn("cannot publish the network secret in '%s': %s; local users need --network-file", where, strerror(errno));
 }

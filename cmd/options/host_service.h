@@ -18,6 +18,6 @@ const char *host_service_network(void);
 bool host_service_token(const struct id *network, char out[LOCAL_TOKEN_SIZE]);
 
 /* For the service: writes both files to $RUNTIME_DIRECTORY, if that is set. The service manager removes them. */
-void host_service_leave(const struct id *network, const struct dial *self);
+void host_service_publish(const struct id *network, const struct dial *self);
 
 #endif

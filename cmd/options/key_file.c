@@ -71,7 +71,7 @@ static void make_directory_of(const char *path)
 
 	if (slash) {
 		*slash = '\0';
-		(void)state_folder_make(directory);
+		(void)state_directory_make(directory);
 	}
 	memory_free(directory);
 }

@@ -481,7 +481,7 @@ static void settle(const struct parse *parse, struct common *common)
 		options_require_network(common);
 	options_check_tags(&common->tags);
 	for (size_t i = 0; i < common->peers.count; i++)
-		if (!tunnel_is(common->peers.text[i]))
+		if (!tunnel_is_command(common->peers.text[i]))
 			refuse_link_local("-p", common->peers.text[i]);
 	if (common->bind_text)
 		refuse_link_local("-b", common->bind_text);

@@ -129,7 +129,7 @@ static void texts_add(struct texts *texts, const char *text, size_t size)
  */
 static size_t item_size(const char *list, bool of_peers)
 {
-	if (of_peers && tunnel_is(list))
+	if (of_peers && tunnel_is_command(list))
 		return strlen(list);
 	size_t size = strcspn(list, "," SPACE);
 

@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static bool folder_of(const struct id *name, char out[STATE_PATH_SIZE])
+static bool directory_of(const struct id *name, char out[STATE_PATH_SIZE])
 {
 	const char *state = getenv("XDG_STATE_HOME");
 	const char *home = getenv("HOME");
@@ -29,13 +29,13 @@ static bool folder_of(const struct id *name, char out[STATE_PATH_SIZE])
 bool state_path(const struct id *network, const char *name, char out[STATE_PATH_SIZE])
 {
 	struct id derived = id_derive(network, bytes_of_text("state"));
-	char folder[STATE_PATH_SIZE], earlier[STATE_PATH_SIZE];
-	const char *chosen = folder;
+	char directory[STATE_PATH_SIZE], legacy[STATE_PATH_SIZE];
+	const char *chosen = directory;
 
-	if (!folder_of(&derived, folder) || !folder_of(network, earlier))
+	if (!directory_of(&derived, directory) || !directory_of(network, legacy))
 		return false;
-	if (access(folder, F_OK) != 0 && access(earlier, F_OK) == 0 && rename(earlier, folder) != 0)
-		chosen = earlier;
+	if (access(directory, F_OK) != 0 && access(legacy, F_OK) == 0 && rename(legacy, directory) != 0)
+		chosen = legacy;
 	return snprintf(out, STATE_PATH_SIZE, "%s%s%s", chosen, name ? "/" : "", name ? name : "") < STATE_PATH_SIZE;
 }
 
@@ -53,7 +53,7 @@ static void sync_parent(const char *path)
 	close(fd);
 }
 
-bool state_folder_make(const char *path)
+bool state_directory_make(const char *path)
 {
 	char part[STATE_PATH_SIZE];
 
@@ -71,14 +71,14 @@ bool state_folder_make(const char *path)
 	return true;
 }
 
-int state_folder_take(const char *path)
+int state_directory_lock(const char *path)
 {
-	int folder = state_folder_make(path) ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1, reason;
+	int directory = state_directory_make(path) ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1, reason;
 
-	if (folder < 0 || flock(folder, LOCK_EX | LOCK_NB) == 0)
-		return folder;
+	if (directory < 0 || flock(directory, LOCK_EX | LOCK_NB) == 0)
+		return directory;
 	reason = errno;
-	close(folder);
+	close(directory);
 	errno = reason;
 	return -1;
 }

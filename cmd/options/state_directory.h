@@ -1,8 +1,8 @@
 /*
  * state_directory.h - the default directory for state that must survive a restart.
  */
-#ifndef CMD_STATE_FOLDER_H
-#define CMD_STATE_FOLDER_H
+#ifndef CMD_STATE_DIRECTORY_H
+#define CMD_STATE_DIRECTORY_H
 
 #include <stdbool.h>
 
@@ -15,10 +15,10 @@
 bool state_path(const struct id *network, const char *name, char out[STATE_PATH_SIZE]);
 
 /* Creates a directory and its missing parents, and syncs each new name. If it returns false, errno has the reason. */
-bool state_folder_make(const char *path);
+bool state_directory_make(const char *path);
 
 /* Creates a directory and its parents, and locks it until the returned descriptor is closed. Returns -1 if it cannot be
  * created, or if another process holds the lock (errno is EWOULDBLOCK). */
-int state_folder_take(const char *path);
+int state_directory_lock(const char *path);
 
 #endif

@@ -41,17 +41,17 @@ bool words_split(struct word_list *words, const char *line)
 {
 	struct buffer word = {0};
 	char quote = '\0';
-	bool is_open = false;            /* inside a word, which may be empty */
+	bool in_word = false;            /* inside a word, which may be empty */
 
 	for (; *line; line++) {
 		if (quote == '\0' && strchr(BLANKS, *line)) {
-			if (is_open)
+			if (in_word)
 				words_add(words, buffer_bytes(&word));
 			buffer_clear(&word);
-			is_open = false;
+			in_word = false;
 			continue;
 		}
-		is_open = true;
+		in_word = true;
 		if (quote == '\0' && (*line == '\'' || *line == '"')) {
 			quote = *line;
 		} else if (quote != '\0' && *line == quote) {
@@ -61,7 +61,7 @@ bool words_split(struct word_list *words, const char *line)
 			buffer_append(&word, bytes_of(line, 1));
 		}
 	}
-	if (is_open)
+	if (in_word)
 		words_add(words, buffer_bytes(&word));
 	buffer_fini(&word);
 	return quote == '\0';

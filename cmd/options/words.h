@@ -9,10 +9,10 @@
 #include "base/bytes.h"
 
 struct word_list {
-	char **word; /* like argv: the program's name first, NULL last. A parser may permute it */
-	int count; /* excluding the NULL */
+	char **word;    /* like argv: the program's name first, NULL last. A parser may permute it */
+	int count;      /* excluding the NULL */
 	size_t capacity;
-	char **owned; /* the same strings in their original order */
+	char **owned;   /* the same strings in their original order */
 	size_t owned_capacity;
 };
 

@@ -10,7 +10,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-void manager_tell(const char *state)
+void sd_notify_send(const char *state)
 {
 	const char *path = getenv("NOTIFY_SOCKET");
 	struct sockaddr_un manager = {.sun_family = AF_UNIX};

@@ -203,7 +203,7 @@ int session_run(struct session *session)
 
 void session_ready(struct session *session)
 {
-	manager_tell("READY=1");
+	sd_notify_send("READY=1");
 	if (session->common->ready_fd == UINT64_MAX)
 		return;
 	if (write((int)session->common->ready_fd, "\n", 1) != 1)

@@ -12,9 +12,9 @@
 struct values_csv {
 	const struct collection_shape *shape;   /* borrowed */
 	char separator;
-	bool has_names;                  /* a header has named the parts */
-	size_t columns;                  /* that a row may fill */
-	size_t column[PARTS];            /* of each part that the shape has, from 0 */
+	bool has_names;                         /* a header has named the parts */
+	size_t columns;                         /* that a row may fill */
+	size_t column[PARTS];                   /* of each part that the shape has, from 0 */
 };
 
 struct values_csv values_csv_new(const struct collection_shape *shape, char separator);

@@ -19,7 +19,7 @@
 
 /* Zero-initialised is empty and valid. All items have the same size, which is passed to every call. */
 struct queue {
-	void *item;                    /* item[first .. count) are waiting */
+	void *item;		    /* item[first .. count) are waiting */
 	size_t first;
 	size_t count;
 	size_t capacity;

@@ -18,12 +18,12 @@
 #include "base/check.h"
 #include "collections/keyed_internal.h"
 
-#define PAUSE 2000           /* msec; a scan that is this late means that the process was paused */
-#define PASS_LEAST 1000      /* msec between periodic commits of time, at least */
+#define PAUSE_MIN 2000      /* msec; a scan that is this late means that the process was paused */
+#define PASS_MIN 1000       /* msec between periodic commits of time, at least */
 #define PASSES_PER_TTL 10
-#define FRESH_GAP 50         /* commit durations between two commits of time for fresh entries */
-#define PASS_MOST 60000      /* msec that one commit can add */
-#define PASS_WAIT 5000       /* msec until the leader stops waiting for a commit of time and restarts its count */
+#define FRESH_GAP 50        /* commit durations between two commits of time for fresh entries */
+#define PASS_MAX 60000      /* msec that one commit can add */
+#define PASS_TIMEOUT 5000   /* msec until the leader stops waiting for a commit of time and restarts its count */
 #define AGE_SIZE 8u
 #define FRESH (UINT64_C(1) << 63)
 
@@ -50,14 +50,14 @@ static void by_due_key(uint64_t due, struct bytes key, struct buffer *out)
 void expiry_forget(struct collection *self, struct bytes key)
 {
 	struct tree_entry *due = self->due.root != NULL ? tree_remove(&self->due, key) : NULL;
-	struct buffer place = {0};
+	struct buffer index_key = {0};
 
 	if (due == NULL)
 		return;
-	by_due_key(bytes_get_be64(tree_entry_value(due).data), key, &place);
-	tree_entry_drop(tree_remove(&self->by_due, buffer_bytes(&place)));
+	by_due_key(bytes_get_be64(tree_entry_value(due).data), key, &index_key);
+	tree_entry_drop(tree_remove(&self->by_due, buffer_bytes(&index_key)));
 	tree_entry_drop(due);
-	buffer_fini(&place);
+	buffer_fini(&index_key);
 	if (self->due.root == NULL)
 		self->age = 0;
 }
@@ -65,14 +65,14 @@ void expiry_forget(struct collection *self, struct bytes key)
 /* due: the age of the store at which the entry expires. */
 static void set_due(struct collection *self, struct bytes key, uint64_t due)
 {
-	struct buffer place = {0};
+	struct buffer index_key = {0};
 	uint8_t age[AGE_SIZE];
 
 	bytes_put_be64(age, due);
-	by_due_key(due, key, &place);
+	by_due_key(due, key, &index_key);
 	tree_entry_drop(tree_put(&self->due, key, bytes_of(age, sizeof age)));
-	tree_entry_drop(tree_put(&self->by_due, buffer_bytes(&place), bytes_of(NULL, 0)));
-	buffer_fini(&place);
+	tree_entry_drop(tree_put(&self->by_due, buffer_bytes(&index_key), bytes_of(NULL, 0)));
+	buffer_fini(&index_key);
 }
 
 void expiry_begin(struct collection *self, struct bytes key, uint64_t ttl)
@@ -86,8 +86,8 @@ void expiry_wraps(struct call *call)
 	struct call inner = {.self = call->self, .result = call->result, .changes = call->changes};
 	uint64_t op;
 
-	inner.ttl = cbor_uint_up_to(&call->in, HOLD_TTL_MAX);
-	inner.keeps_lifetime = inner.ttl == HOLD_KEEP_LIFETIME;
+	inner.ttl = cbor_uint_up_to(&call->in, LEASE_TTL_MAX);
+	inner.keeps_lifetime = inner.ttl == LEASE_KEEP_LIFETIME;
 	cbor_init(&inner.in, cbor_bytes(&call->in));
 	if (cbor_end(&call->in) != OK)
 		return;
@@ -102,7 +102,7 @@ void expiry_wraps(struct call *call)
 void expiry_puts(struct call *call)
 {
 	struct bytes key = cbor_bytes(&call->in), value = cbor_bytes(&call->in);
-	uint64_t ttl = cbor_uint_up_to(&call->in, HOLD_TTL_MAX);
+	uint64_t ttl = cbor_uint_up_to(&call->in, LEASE_TTL_MAX);
 	struct parts parts = call->self->kind->mask & WITH_VALUE ? parts_of_pair(key, value) : parts_of_key(key);
 	struct tree_entry *old;
 
@@ -125,34 +125,34 @@ static void begin_fresh(struct collection *self)
 {
 	while (has_fresh(self)) {
 		struct tree_entry *last = tree_remove_at(&self->by_due, tree_count(&self->by_due) - 1);
-		struct bytes place = tree_entry_key(last);
+		struct bytes index_key = tree_entry_key(last);
 
-		set_due(self, bytes_of(place.data + AGE_SIZE, place.size - AGE_SIZE),
-			self->age + (bytes_get_be64(place.data) & ~FRESH));
+		set_due(self, bytes_of(index_key.data + AGE_SIZE, index_key.size - AGE_SIZE),
+			self->age + (bytes_get_be64(index_key.data) & ~FRESH));
 		tree_entry_drop(last);
 	}
 }
 
 void expiry_passes(struct call *call)
 {
-	uint64_t passed = cbor_uint_up_to(&call->in, PASS_MOST), gone = 0;
+	uint64_t passed = cbor_uint_up_to(&call->in, PASS_MAX), expired = 0;
 	struct collection *self = call->self;
 
 	if (cbor_end(&call->in) != OK)
 		return;
 	self->passed++;
 	self->age += self->due.root != NULL ? passed : 0;
-	for (; self->due.root != NULL && first_due(self) <= self->age; gone++) {
+	for (; self->due.root != NULL && first_due(self) <= self->age; expired++) {
 		struct tree_entry *first = tree_remove_at(&self->by_due, 0);
-		struct bytes place = tree_entry_key(first);
+		struct bytes index_key = tree_entry_key(first);
 
-		tree_entry_drop(keyed_take(call, bytes_of(place.data + AGE_SIZE, place.size - AGE_SIZE)));
+		tree_entry_drop(keyed_take(call, bytes_of(index_key.data + AGE_SIZE, index_key.size - AGE_SIZE)));
 		tree_entry_drop(first);
 	}
 	begin_fresh(self);
 	if (self->due.root == NULL)
 		stop_clock(&self->clock);    /* the leader may not check again before the next TTL is written */
-	call_outcome(call, gone > 0 ? OUTCOME_DONE : OUTCOME_NOTHING, gone);
+	call_outcome(call, expired > 0 ? OUTCOME_DONE : OUTCOME_NOTHING, expired);
 }
 
 enum error expiry_restore(struct collection *self, struct bytes key, struct bytes due)
@@ -179,12 +179,12 @@ void expiry_check(const struct collection *self)
 	ASSERT(tree_count(&self->due) == tree_count(&self->by_due));
 	ASSERT(self->due.root != NULL || self->age == 0);
 	while ((entry = tree_next(&cursor)) != NULL) {
-		struct buffer place = {0};
+		struct buffer index_key = {0};
 
-		by_due_key(bytes_get_be64(tree_entry_value(entry).data), tree_entry_key(entry), &place);
-		ASSERT(tree_get(&self->by_due, buffer_bytes(&place)) != NULL);
+		by_due_key(bytes_get_be64(tree_entry_value(entry).data), tree_entry_key(entry), &index_key);
+		ASSERT(tree_get(&self->by_due, buffer_bytes(&index_key)) != NULL);
 		ASSERT(tree_get(&self->tree, tree_entry_key(entry)) != NULL);
-		buffer_fini(&place);
+		buffer_fini(&index_key);
 	}
 }
 
@@ -193,11 +193,11 @@ void expiry_check(const struct collection *self)
 static msec pass_interval(const struct collection *self)
 {
 	uint64_t due = first_due(self) > self->age ? first_due(self) - self->age : 0;
-	msec left = (msec)(due < HOLD_TTL_MAX ? due : HOLD_TTL_MAX);
-	msec interval = msec_min(msec_max(left / PASSES_PER_TTL, PASS_LEAST), PASS_MOST);
+	msec left = (msec)(due < LEASE_TTL_MAX ? due : LEASE_TTL_MAX);
+	msec interval = msec_min(msec_max(left / PASSES_PER_TTL, PASS_MIN), PASS_MAX);
 
 	if (has_fresh(self))
-		interval = msec_min(FRESH_GAP * self->clock.commit_took, PASS_LEAST);
+		interval = msec_min(FRESH_GAP * self->clock.commit_took, PASS_MIN);
 	return msec_min(interval, left);
 }
 
@@ -209,12 +209,12 @@ static msec pass_at(const struct collection *self)
 	if (clock->passed_at == 0 || (clock->passes && clock->passed != self->passed))
 		return 0;
 	if (clock->passes)
-		return clock->passed_at + PASS_WAIT;
+		return clock->passed_at + PASS_TIMEOUT;
 	return clock->passed_at + pass_interval(self);
 }
 
 /* Time counts from when the previous commit of time was seen applied, so every running TTL had started by then. */
-static bool pass(struct collection *self, msec now, struct buffer *command)
+static bool propose_elapsed(struct collection *self, msec now, struct buffer *command)
 {
 	struct hold_clock *clock = &self->clock;
 	msec passed;
@@ -233,7 +233,7 @@ static bool pass(struct collection *self, msec now, struct buffer *command)
 			return false;
 	}
 	passed = now - clock->passed_at;
-	hold_pass(command, (uint64_t)(passed < PASS_MOST ? passed : PASS_MOST));
+	lease_advance_time(command, (uint64_t)(passed < PASS_MAX ? passed : PASS_MAX));
 	clock->passes = true;
 	clock->passed = self->passed;
 	clock->passed_at = now;
@@ -243,44 +243,45 @@ static bool pass(struct collection *self, msec now, struct buffer *command)
 /* ---- leases ---- */
 
 /* Returns whether a shared lease of this key has expired. The next call continues after that holder. */
-static bool next_shared_over(struct hold_clock *clock, msec now, const struct tree_entry *entry, struct hold *hold)
+static bool next_shared_expired(struct hold_clock *clock, msec now, const struct tree_entry *entry, struct lease *lease)
 {
 	struct buffer name = {0};
-	bool is_over = false;
+	bool is_expired = false;
 
-	while (!is_over && clock->shared_at < shared_count(tree_entry_value(entry))) {
-		*hold = shared_at(tree_entry_value(entry), clock->shared_at++);
+	while (!is_expired && clock->shared_at < shared_count(tree_entry_value(entry))) {
+		*lease = shared_at(tree_entry_value(entry), clock->shared_at++);
 		buffer_clear(&name);
 		buffer_append(&name, tree_entry_key(entry));
-		buffer_append(&name, bytes_of(hold->holder.byte, ID_SIZE));
-		is_over = silence_is_over(&clock->silence, now,
-			&(struct silence_holder){buffer_bytes(&name), hold->holder, hold->renewals, hold->span});
+		buffer_append(&name, bytes_of(lease->holder.byte, ID_SIZE));
+		is_expired = lease_expiry_check(&clock->silence, now,
+			&(struct lease_expiry_holder){buffer_bytes(&name), lease->holder, lease->renewals, lease->span});
 	}
 	buffer_fini(&name);
-	return is_over;
+	return is_expired;
 }
 
 /* Finds the next expired lease. Returns false if there is none. */
-static bool next_over(struct collection *self, msec now, struct bytes *key, struct hold *hold)
+static bool next_expired(struct collection *self, msec now, struct bytes *key, struct lease *lease)
 {
-	struct silence *silence = &self->clock.silence;
+	struct lease_expiry *lease_expiry = &self->clock.silence;
 
-	if (!silence->looks && now > silence->look_at + PAUSE)
-		silence_forget(silence);
-	while (silence_looks(silence, now) && silence->at < tree_count(&self->holds)) {
-		const struct tree_entry *entry = tree_at(&self->holds, silence->at);
+	if (!lease_expiry->is_scanning && now > lease_expiry->scan_at + PAUSE_MIN)
+		lease_expiry_reset(lease_expiry);
+	while (lease_expiry_scan(lease_expiry, now) && lease_expiry->at < tree_count(&self->holds)) {
+		const struct tree_entry *entry = tree_at(&self->holds, lease_expiry->at);
 
 		*key = tree_entry_key(entry);
-		if (next_shared_over(&self->clock, now, entry, hold))
+		if (next_shared_expired(&self->clock, now, entry, lease))
 			return true;
 		self->clock.shared_at = 0;
-		silence->at++;
-		if (hold_find(self, *key, hold) && hold->state != HOLD_FAILED && hold->state != HOLD_FREE &&
-			silence_is_over(silence, now, &(struct silence_holder){*key, hold->holder, hold->renewals, hold->span}))
+		lease_expiry->at++;
+		if (hold_find(self, *key, lease) && lease->state != LEASE_FAILED && lease->state != LEASE_QUEUED &&
+			lease_expiry_check(lease_expiry, now,
+				&(struct lease_expiry_holder){*key, lease->holder, lease->renewals, lease->span}))
 			return true;
 	}
 	self->clock.shared_at = 0;
-	silence_end(silence);
+	lease_expiry_end_scan(lease_expiry);
 	return false;
 }
 
@@ -288,20 +289,20 @@ bool hold_due(void *self, msec now, struct buffer *command)
 {
 	struct collection *collection = self;
 	struct bytes key;
-	struct hold hold;
+	struct lease lease;
 
-	if (pass(collection, now, command))
+	if (propose_elapsed(collection, now, command))
 		return true;
-	if (collection->holds.root == NULL || !next_over(collection, now, &key, &hold))
+	if (collection->holds.root == NULL || !next_expired(collection, now, &key, &lease))
 		return false;
-	hold_release(command, key, &hold);
+	lease_release(command, key, &lease);
 	return true;
 }
 
 msec hold_due_at(const void *self)
 {
 	const struct collection *collection = self;
-	msec at = collection->holds.root != NULL ? collection->clock.silence.look_at : MSEC_NEVER;
+	msec at = collection->holds.root != NULL ? collection->clock.silence.scan_at : MSEC_NEVER;
 
 	return collection->due.root != NULL ? msec_min(at, pass_at(collection)) : at;
 }
@@ -310,6 +311,6 @@ void hold_idle(void *self)
 {
 	struct hold_clock *clock = &((struct collection *)self)->clock;
 
-	silence_forget(&clock->silence);
+	lease_expiry_reset(&clock->silence);
 	*clock = (struct hold_clock){.passed_at = 0};
 }

@@ -42,7 +42,7 @@ enum pqueue_query { PQUEUE_GET, PQUEUE_LEN, PQUEUE_MIN, PQUEUE_MAX, PQUEUE_LIST,
 
 /* What the leader has seen of holds, and since when: see collection_expiry.c. */
 struct hold_clock {
-	struct silence silence;      /* of holders */
+	struct lease_expiry silence;      /* of holders */
 	size_t shared_at;            /* the next holder to check, if the key at silence.at has several */
 	msec commit_took;            /* from proposing the last HOLD_PASS until it was applied */
 	msec passed_at;              /* from when on time is counted; 0: it is not */
@@ -69,7 +69,7 @@ struct call {
 	struct cbor in;              /* after the op */
 	struct buffer *result;
 	struct buffer *changes;      /* NULL: nobody watches */
-	bool keeps_lifetime;         /* set by hold_with_lifetime: keys that are written keep their TTL or lease, */
+	bool keeps_lifetime;         /* set by lease_with_lifetime: keys that are written keep their TTL or lease, */
 	uint64_t ttl;                /* or get this TTL in msec; 0: none */
 };
 
@@ -153,27 +153,27 @@ struct parts parts_of_value(struct bytes value);
 struct parts parts_of_pair(struct bytes key, struct bytes value);
 
 /* In lease.c. */
-struct hold;
-/* The first byte of a value in `holds` is an enum hold_state, or one of these. */
+struct lease;
+/* The first byte of a value in `holds` is an enum lease_state, or one of these. */
 enum hold_tag { HOLD_TAG_CLAIMED = 4, HOLD_TAG_REVOKED, HOLD_TAG_SHARED };
-bool hold_find(const struct collection *self, struct bytes key, struct hold *out);   /* false also for shared leases */
-void hold_set(struct collection *self, struct bytes key, const struct hold *hold);
+bool hold_find(const struct collection *self, struct bytes key, struct lease *out);   /* false also for shared leases */
+void hold_set(struct collection *self, struct bytes key, const struct lease *hold);
 void hold_forget(struct collection *self, struct bytes key);                /* its time to live as well */
 /* pqueue: revokes the claim on a job that is being changed or removed. Returns false if the job has no claim. */
 bool hold_revoke(struct collection *self, struct bytes key);
 void hold_clear(struct collection *self);                 /* drops all leases except claims, which it revokes */
 uint64_t hold_content_needs(const void *self);            /* as content_needs in state.h */
 bool hold_takes_out(const struct collection *self, struct bytes key);      /* pqueue: the item is not in the order */
-bool hold_is_of(const struct collection *self, struct bytes key, const struct id *holder, struct hold *out);
+bool hold_is_of(const struct collection *self, struct bytes key, const struct id *holder, struct lease *out);
 MUST_CHECK enum error hold_restore(struct collection *self, struct bytes key, struct bytes packed);
 uint64_t hold_check(const struct collection *self);       /* returns how many items are not in the order */
 void hold_renews(struct call *call);                      /* the complete command */
 /* In lease_shared.c. `packed` is a value in `holds`. */
 size_t shared_count(struct bytes packed);                 /* of holders; 0: the lease is not shared */
-struct hold shared_at(struct bytes packed, size_t n);
+struct lease shared_at(struct bytes packed, size_t n);
 bool shared_is_valid(struct bytes packed);
-bool shared_find(const struct collection *self, struct bytes key, const struct id *holder, struct hold *out);
-void shared_set(struct collection *self, struct bytes key, const struct hold *hold);
+bool shared_find(const struct collection *self, struct bytes key, const struct id *holder, struct lease *out);
+void shared_set(struct collection *self, struct bytes key, const struct lease *hold);
 /* Removes one of the key's holders. Returns false and changes nothing if it is the only one. */
 bool shared_leave(struct collection *self, struct bytes key, const struct id *holder);
 void shared_joins(struct call *call);                     /* the complete command */

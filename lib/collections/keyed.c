@@ -75,12 +75,12 @@ void keyed_remove_many(struct call *call)
 static void put_held(struct call *call)
 {
 	struct bytes key = cbor_bytes(&call->in), value = cbor_bytes(&call->in);
-	struct hold hold = {.state = HOLD_KEPT, .span = HOLD_SPAN, .holder = cbor_id(&call->in), .who = cbor_bytes(&call->in)};
+	struct lease hold = {.state = LEASE_ACTIVE, .span = LEASE_DURATION, .holder = cbor_id(&call->in), .host = cbor_bytes(&call->in)};
 	struct parts parts = call->self->kind->mask & WITH_VALUE ? parts_of_pair(key, value) : parts_of_key(key);
 	bool absent = cbor_bool(&call->in);
 	struct tree_entry *old;
 
-	if (hold.who.size > HOLD_WHO_MAX)
+	if (hold.host.size > LEASE_HOST_MAX)
 		cbor_fail(&call->in);
 	if (cbor_end(&call->in) != OK || !call_accepts(call, &parts))
 		return;
@@ -100,7 +100,7 @@ static void let_go(struct call *call, bool by_leader)
 	struct bytes key = cbor_bytes(&call->in);
 	struct id holder = cbor_id(&call->in);
 	uint64_t renewals = by_leader ? cbor_uint(&call->in) : 0;
-	struct hold hold;
+	struct lease hold;
 	bool goes;
 
 	if (cbor_end(&call->in) != OK)

@@ -17,32 +17,32 @@
 
 /* ---- commands and queries on the wire ---- */
 
-void hold_put(struct buffer *out, const struct hold_put *put)
+void lease_put(struct buffer *out, const struct lease_put *put)
 {
 	command_head(out, HOLD_PUT, 5);
 	cbor_put_bytes(out, put->key);
 	cbor_put_bytes(out, put->value);
 	cbor_put_id(out, &put->holder);
-	cbor_put_bytes(out, put->who);
+	cbor_put_bytes(out, put->host);
 	cbor_put_bool(out, put->absent);
 }
 
-void hold_join(struct buffer *out, struct bytes key, const struct id *holder, bool returns)
+void lease_join(struct buffer *out, struct bytes key, const struct id *holder, bool is_reacquire)
 {
 	command_head(out, HOLD_JOIN, 3);
 	cbor_put_bytes(out, key);
 	cbor_put_id(out, holder);
-	cbor_put_bool(out, returns);
+	cbor_put_bool(out, is_reacquire);
 }
 
-void hold_renew(struct buffer *out, struct bytes key, const struct id *holder)
+void lease_renew(struct buffer *out, struct bytes key, const struct id *holder)
 {
 	command_head(out, HOLD_RENEW, 2);
 	cbor_put_bytes(out, key);
 	cbor_put_id(out, holder);
 }
 
-void hold_release(struct buffer *out, struct bytes key, const struct hold *seen)
+void lease_release(struct buffer *out, struct bytes key, const struct lease *seen)
 {
 	command_head(out, HOLD_RELEASE, 3);
 	cbor_put_bytes(out, key);
@@ -50,14 +50,14 @@ void hold_release(struct buffer *out, struct bytes key, const struct hold *seen)
 	cbor_put_uint(out, seen->renewals);
 }
 
-void hold_end(struct buffer *out, struct bytes key, const struct id *holder)
+void lease_end(struct buffer *out, struct bytes key, const struct id *holder)
 {
 	command_head(out, HOLD_END, 2);
 	cbor_put_bytes(out, key);
 	cbor_put_id(out, holder);
 }
 
-void hold_put_for(struct buffer *out, struct bytes key, struct bytes value, uint64_t ttl)
+void lease_put_ttl(struct buffer *out, struct bytes key, struct bytes value, uint64_t ttl)
 {
 	command_head(out, HOLD_PUT_FOR, 3);
 	cbor_put_bytes(out, key);
@@ -65,63 +65,63 @@ void hold_put_for(struct buffer *out, struct bytes key, struct bytes value, uint
 	cbor_put_uint(out, ttl);
 }
 
-void hold_with_lifetime(struct buffer *out, uint64_t ttl, struct bytes command)
+void lease_with_lifetime(struct buffer *out, uint64_t ttl, struct bytes command)
 {
 	command_head(out, HOLD_LIFETIME, 2);
 	cbor_put_uint(out, ttl);
 	cbor_put_bytes(out, command);
 }
 
-void hold_pass(struct buffer *out, uint64_t passed)
+void lease_advance_time(struct buffer *out, uint64_t passed)
 {
 	command_head(out, HOLD_PASS, 1);
 	cbor_put_uint(out, passed);
 }
 
-static void put_take(struct buffer *out, const struct hold_take *take)
+static void put_take(struct buffer *out, const struct lease_take *take)
 {
 	cbor_put_id(out, &take->holder);
 	cbor_put_bool(out, take->highest);
 	cbor_put_uint(out, take->tries_max);
-	cbor_put_bytes(out, take->who);
+	cbor_put_bytes(out, take->host);
 }
 
-void hold_take(struct buffer *out, const struct hold_take *take)
+void lease_take(struct buffer *out, const struct lease_take *take)
 {
 	command_head(out, HOLD_TAKE, 4);
 	put_take(out, take);
 }
 
-void hold_claim(struct buffer *out, const struct hold_take *take, bool last_key)
+void lease_claim(struct buffer *out, const struct lease_take *take, bool last_key)
 {
 	command_head(out, HOLD_CLAIM, 5);
 	put_take(out, take);
 	cbor_put_bool(out, last_key);
 }
 
-void hold_claimed(struct buffer *out, const struct id *holder)
+void lease_get_claimed(struct buffer *out, const struct id *holder)
 {
 	command_head(out, PQUEUE_CLAIMED, 1);
 	cbor_put_id(out, holder);
 }
 
-void hold_back(struct buffer *out, struct bytes key, const struct id *holder, uint32_t rest, bool undone)
+void lease_requeue(struct buffer *out, struct bytes key, const struct id *holder, uint32_t delay, bool undone)
 {
 	command_head(out, HOLD_BACK, 4);
 	cbor_put_bytes(out, key);
 	cbor_put_id(out, holder);
-	cbor_put_uint(out, rest);
+	cbor_put_uint(out, delay);
 	cbor_put_bool(out, undone);
 }
 
-void hold_list(struct buffer *out, bool failed, struct bytes after)
+void lease_list(struct buffer *out, bool failed, struct bytes after)
 {
 	command_head(out, PQUEUE_HELD, 2);
 	cbor_put_bool(out, failed);
 	cbor_put_bytes(out, after);
 }
 
-void hold_list_after_empty(struct buffer *out, bool failed)
+void lease_list_after_empty(struct buffer *out, bool failed)
 {
 	command_head(out, PQUEUE_HELD, 2);
 	cbor_put_bool(out, failed);
@@ -130,50 +130,50 @@ void hold_list_after_empty(struct buffer *out, bool failed)
 
 /* ---- in the state ---- */
 
-static void pack(const struct hold *hold, struct buffer *out)
+static void pack(const struct lease *lease, struct buffer *out)
 {
-	uint8_t state = (uint8_t)hold->state;
+	uint8_t state = (uint8_t)lease->state;
 
-	ASSERT(hold->form == HOLD_SINGLE || (hold->form != HOLD_SHARED && hold->state == HOLD_KEPT));
-	if (hold->form != HOLD_SINGLE)
-		state = hold->form == HOLD_CLAIMED ? HOLD_TAG_CLAIMED : HOLD_TAG_REVOKED;
+	ASSERT(lease->form == LEASE_SINGLE || (lease->form != LEASE_SHARED && lease->state == LEASE_ACTIVE));
+	if (lease->form != LEASE_SINGLE)
+		state = lease->form == LEASE_CLAIMED ? HOLD_TAG_CLAIMED : HOLD_TAG_REVOKED;
 	buffer_append(out, bytes_of(&state, 1));
-	bytes_put_be32(buffer_extend(out, 4), hold->tries);
-	bytes_put_be32(buffer_extend(out, 4), hold->tries_max);
-	bytes_put_be32(buffer_extend(out, 4), hold->span);
-	bytes_put_be64(buffer_extend(out, 8), hold->renewals);
-	buffer_append(out, bytes_of(hold->holder.byte, ID_SIZE));
-	buffer_append(out, hold->who);
+	bytes_put_be32(buffer_extend(out, 4), lease->tries);
+	bytes_put_be32(buffer_extend(out, 4), lease->tries_max);
+	bytes_put_be32(buffer_extend(out, 4), lease->span);
+	bytes_put_be64(buffer_extend(out, 8), lease->renewals);
+	buffer_append(out, bytes_of(lease->holder.byte, ID_SIZE));
+	buffer_append(out, lease->host);
 }
 
-static bool unpack(struct bytes packed, struct hold *out)
+static bool unpack(struct bytes packed, struct lease *out)
 {
-	if (packed.size < PACKED_MIN || packed.size > PACKED_MIN + HOLD_WHO_MAX || packed.data[0] > HOLD_TAG_REVOKED)
+	if (packed.size < PACKED_MIN || packed.size > PACKED_MIN + LEASE_HOST_MAX || packed.data[0] > HOLD_TAG_REVOKED)
 		return false;
-	*out = (struct hold){.state = packed.data[0] <= HOLD_FREE ? (enum hold_state)packed.data[0] : HOLD_KEPT,
+	*out = (struct lease){.state = packed.data[0] <= LEASE_QUEUED ? (enum lease_state)packed.data[0] : LEASE_ACTIVE,
 		.tries = bytes_get_be32(packed.data + 1),
 		.tries_max = bytes_get_be32(packed.data + 5),
 		.span = bytes_get_be32(packed.data + 9),
 		.renewals = bytes_get_be64(packed.data + 13),
-		.who = bytes_of(packed.data + PACKED_MIN, packed.size - PACKED_MIN)};
-	if (packed.data[0] > HOLD_FREE)
-		out->form = packed.data[0] == HOLD_TAG_CLAIMED ? HOLD_CLAIMED : HOLD_REVOKED;
+		.host = bytes_of(packed.data + PACKED_MIN, packed.size - PACKED_MIN)};
+	if (packed.data[0] > LEASE_QUEUED)
+		out->form = packed.data[0] == HOLD_TAG_CLAIMED ? LEASE_CLAIMED : LEASE_REVOKED;
 	memcpy(out->holder.byte, packed.data + 21, ID_SIZE);
 	return true;
 }
 
-bool hold_find(const struct collection *self, struct bytes key, struct hold *out)
+bool hold_find(const struct collection *self, struct bytes key, struct lease *out)
 {
 	const struct tree_entry *entry = self->holds.root != NULL ? tree_get(&self->holds, key) : NULL;
 
 	return entry != NULL && unpack(tree_entry_value(entry), out);
 }
 
-void hold_set(struct collection *self, struct bytes key, const struct hold *hold)
+void hold_set(struct collection *self, struct bytes key, const struct lease *lease)
 {
 	struct buffer packed = {0};
 
-	pack(hold, &packed);
+	pack(lease, &packed);
 	tree_entry_drop(tree_put(&self->holds, key, buffer_bytes(&packed)));
 	buffer_fini(&packed);
 }
@@ -188,12 +188,12 @@ void hold_forget(struct collection *self, struct bytes key)
 
 bool hold_revoke(struct collection *self, struct bytes key)
 {
-	struct hold hold;
+	struct lease lease;
 
-	if (!hold_find(self, key, &hold) || hold.form == HOLD_SINGLE)
+	if (!hold_find(self, key, &lease) || lease.form == LEASE_SINGLE)
 		return false;
-	hold.form = HOLD_REVOKED;
-	hold_set(self, key, &hold);
+	lease.form = LEASE_REVOKED;
+	hold_set(self, key, &lease);
 	return true;
 }
 
@@ -202,14 +202,14 @@ void hold_clear(struct collection *self)
 	struct tree old = tree_snapshot(&self->holds);
 	struct tree_cursor cursor = tree_seek(&old, 0);
 	const struct tree_entry *entry;
-	struct hold hold;
+	struct lease lease;
 
 	tree_fini(&self->holds);
 	while ((entry = tree_next(&cursor)) != NULL) {
-		if (!unpack(tree_entry_value(entry), &hold) || hold.form == HOLD_SINGLE)
+		if (!unpack(tree_entry_value(entry), &lease) || lease.form == LEASE_SINGLE)
 			continue;
-		hold.form = HOLD_REVOKED;
-		hold_set(self, tree_entry_key(entry), &hold);
+		lease.form = LEASE_REVOKED;
+		hold_set(self, tree_entry_key(entry), &lease);
 	}
 	tree_fini(&old);
 }
@@ -221,31 +221,31 @@ uint64_t hold_content_needs(const void *self)
 	const struct tree_entry *entry;
 
 	while ((entry = tree_next(&cursor)) != NULL)
-		if (tree_entry_value(entry).data[0] > HOLD_FREE)
+		if (tree_entry_value(entry).data[0] > LEASE_QUEUED)
 			return SKILL_HOLDING | SKILL_JOBS;
 	return collection->holds.root != NULL || collection->due.root != NULL ? SKILL_HOLDING : 0;
 }
 
 bool hold_takes_out(const struct collection *self, struct bytes key)
 {
-	struct hold hold;
+	struct lease lease;
 
-	return hold_find(self, key, &hold) && hold.state != HOLD_FREE;
+	return hold_find(self, key, &lease) && lease.state != LEASE_QUEUED;
 }
 
 /* Returns whether this collection can have such a lease on this key. */
 static bool is_valid(const struct collection *self, struct bytes key, struct bytes packed)
 {
 	bool has_entry = tree_get(&self->tree, key) != NULL;
-	struct hold hold;
+	struct lease lease;
 
 	if (shared_count(packed) > 0)
 		return self->shape.kind == COLLECTION_SET && has_entry && shared_is_valid(packed);
-	if (self->kind->hold_commands == NULL || !unpack(packed, &hold))
+	if (self->kind->hold_commands == NULL || !unpack(packed, &lease))
 		return false;
 	if (self->kind->mask & WITH_PRIORITY)
-		return has_entry || hold.form == HOLD_REVOKED;
-	return has_entry && hold.state == HOLD_KEPT && hold.form == HOLD_SINGLE;
+		return has_entry || lease.form == LEASE_REVOKED;
+	return has_entry && lease.state == LEASE_ACTIVE && lease.form == LEASE_SINGLE;
 }
 
 enum error hold_restore(struct collection *self, struct bytes key, struct bytes packed)
@@ -270,33 +270,33 @@ uint64_t hold_check(const struct collection *self)
 	tree_check_order(&self->holds);
 	while ((entry = tree_next(&cursor)) != NULL) {
 		ASSERT(is_valid(self, tree_entry_key(entry), tree_entry_value(entry)));
-		out += tree_entry_value(entry).data[0] != HOLD_FREE && tree_get(&self->tree, tree_entry_key(entry)) != NULL;
+		out += tree_entry_value(entry).data[0] != LEASE_QUEUED && tree_get(&self->tree, tree_entry_key(entry)) != NULL;
 	}
 	return out;
 }
 
 /* ---- commands that are the same for all kinds ---- */
 
-bool hold_is_of(const struct collection *self, struct bytes key, const struct id *holder, struct hold *out)
+bool hold_is_of(const struct collection *self, struct bytes key, const struct id *holder, struct lease *out)
 {
 	if (!hold_find(self, key, out))
 		return shared_find(self, key, holder, out);
-	return out->state == HOLD_KEPT && id_equal(&out->holder, holder);
+	return out->state == LEASE_ACTIVE && id_equal(&out->holder, holder);
 }
 
 void hold_renews(struct call *call)
 {
 	struct bytes key = cbor_bytes(&call->in);
 	struct id holder = cbor_id(&call->in);
-	struct hold hold;
+	struct lease lease;
 	bool holds;
 
 	if (cbor_end(&call->in) != OK)
 		return;
-	holds = hold_is_of(call->self, key, &holder, &hold) && hold.form != HOLD_REVOKED;
+	holds = hold_is_of(call->self, key, &holder, &lease) && lease.form != LEASE_REVOKED;
 	if (holds) {
-		hold.renewals++;
-		(hold.form == HOLD_SHARED ? shared_set : hold_set)(call->self, key, &hold);
+		lease.renewals++;
+		(lease.form == LEASE_SHARED ? shared_set : hold_set)(call->self, key, &lease);
 	}
 	call_outcome(call, holds ? OUTCOME_DONE : OUTCOME_NOTHING, holds);
 }

@@ -16,92 +16,92 @@
  * Every member needs SKILL_HOLDING, and SKILL_JOBS where noted. Leases and TTLs that have ended leave no trace in the content,
  * the hash or the snapshots.
  */
-#ifndef COLLECTIONS_HOLD_H
-#define COLLECTIONS_HOLD_H
+#ifndef COLLECTIONS_LEASE_H
+#define COLLECTIONS_LEASE_H
 
 #include "base/id.h"
 #include "wire/skill.h"
 
-#define HOLD_SPAN 10500              /* msec until a lease expires without a renewal */
-#define HOLD_RENEW_EVERY 3000        /* msec */
-#define HOLD_WHO_MAX 64              /* bytes of the holder's host name, which is only displayed */
-#define HOLD_SHARED_MAX 4096         /* leases on one element of a set */
-#define HOLD_TTL_MAX (UINT64_C(1) << 53)     /* msec */
+#define LEASE_DURATION 10500                /* msec until a lease expires without a renewal */
+#define LEASE_RENEW_EVERY 3000              /* msec */
+#define LEASE_HOST_MAX 64                   /* bytes of the holder's host name, which is only displayed */
+#define LEASE_SHARED_MAX 4096               /* leases on one element of a set */
+#define LEASE_TTL_MAX (UINT64_C(1) << 53)   /* msec */
 
-enum hold_state {
-	HOLD_KEPT,
-	HOLD_RESTING,                /* pqueue: the job returns to the queue after `span` */
-	HOLD_FAILED,                 /* pqueue: no worker gets the job until it is changed */
-	HOLD_FREE		    /* pqueue: the job is in the queue, and was attempted before */
+enum lease_state {
+	LEASE_ACTIVE,
+	LEASE_BACKOFF,   /* pqueue: the job returns to the queue after `span` */
+	LEASE_FAILED,    /* pqueue: no worker gets the job until it is changed */
+	LEASE_QUEUED     /* pqueue: the job is in the queue, and was attempted before */
 };
 
-enum hold_form {
-	HOLD_SINGLE,                 /* from lease_put or lease_take. The other forms are always LEASE_ACTIVE */
-	HOLD_CLAIMED,                /* from lease_claim */
-	HOLD_REVOKED,                /* a claim on a job that was changed or removed since */
-	HOLD_SHARED                  /* from lease_join */
+enum lease_form {
+	LEASE_SINGLE,                 /* from lease_put or lease_take. The other forms are always LEASE_ACTIVE */
+	LEASE_CLAIMED,                /* from lease_claim */
+	LEASE_REVOKED,                /* a claim on a job that was changed or removed since */
+	LEASE_SHARED                  /* from lease_join */
 };
 
-struct hold {
-	enum hold_state state;
-	struct id holder;            /* random, and unique to this lease */
+struct lease {
+	enum lease_state state;
+	struct id holder;     /* random, and unique to this lease */
 	uint64_t renewals;
-	uint32_t span;               /* msec until it expires without a renewal */
-	uint32_t tries;              /* attempts of a job that have started */
-	uint32_t tries_max;          /* 0: no limit */
-	struct bytes who;            /* borrowed */
-	enum hold_form form;
+	uint32_t span;        /* msec until it expires without a renewal */
+	uint32_t tries;       /* attempts of a job that have started */
+	uint32_t tries_max;   /* 0: no limit */
+	struct bytes host;    /* borrowed */
+	enum lease_form form;
 };
 
 /* Commands are answered with a result (result.h). NOTHING: the holder has no lease on this key. */
 
 /* map, set: puts the entry under a lease. A set ignores `value`. MISMATCH: `absent` is set, and the key exists. */
-struct hold_put {
+struct lease_put {
 	struct bytes key, value;
 	struct id holder;
-	struct bytes who;
+	struct bytes host;
 	bool absent;
 };
-void hold_put(struct buffer *out, const struct hold_put *put);
+void lease_put(struct buffer *out, const struct lease_put *put);
 /* set, with SKILL_JOBS: adds the element and one more lease on it. is_reacquire: the holder has lost an earlier lease; then the
  * outcome is MISMATCH if the element is present without any lease. FULL: it has LEASE_SHARED_MAX leases. */
-void hold_join(struct buffer *out, struct bytes key, const struct id *holder, bool returns);
-void hold_renew(struct buffer *out, struct bytes key, const struct id *holder);
-void hold_release(struct buffer *out, struct bytes key, const struct hold *seen);    /* leader only */
+void lease_join(struct buffer *out, struct bytes key, const struct id *holder, bool is_reacquire);
+void lease_renew(struct buffer *out, struct bytes key, const struct id *holder);
+void lease_release(struct buffer *out, struct bytes key, const struct lease *seen); /* leader only */
 /* Removes the entry, unless it has other leases, or the finished job. MISMATCH: the claim is revoked; nothing was changed. */
-void hold_end(struct buffer *out, struct bytes key, const struct id *holder);
+void lease_end(struct buffer *out, struct bytes key, const struct id *holder);
 
 /* map, set: puts an entry that expires after `ttl` msec of the store's time, unless it is written again first. */
-void hold_put_for(struct buffer *out, struct bytes key, struct bytes value, uint64_t ttl);
+void lease_put_ttl(struct buffer *out, struct bytes key, struct bytes value, uint64_t ttl);
 /* With SKILL_JOBS: wraps a command of map_wire.h or set_wire.h, and has its result. Each key that the command writes gets this
  * TTL in msec. With LEASE_KEEP_LIFETIME, the key keeps its TTL or lease instead. */
-#define HOLD_KEEP_LIFETIME 0
-void hold_with_lifetime(struct buffer *out, uint64_t ttl, struct bytes command);
-void hold_pass(struct buffer *out, uint64_t passed);         /* leader only: commits the elapsed msec */
+#define LEASE_KEEP_LIFETIME 0
+void lease_with_lifetime(struct buffer *out, uint64_t ttl, struct bytes command);
+void lease_advance_time(struct buffer *out, uint64_t passed); /* leader only: commits the elapsed msec */
 
 /* pqueue: takes the job with the lowest or highest priority; the lowest key breaks ties. DONE with priority, key and value;
  * count: the attempt's number. NOTHING: no job is queued. LARGE: as for pqueue_take_min. */
-struct hold_take {
+struct lease_take {
 	struct id holder;
 	bool highest;
 	uint32_t tries_max;
-	struct bytes who;
+	struct bytes host;
 };
-void hold_take(struct buffer *out, const struct hold_take *take);
+void lease_take(struct buffer *out, const struct lease_take *take);
 /* Like lease_take, but makes a claim; needs SKILL_JOBS. Never LARGE: a job that does not fit the result is left out, and
  * lease_get_claimed reads it. last_key: break ties at the highest priority by the highest key, as pqueue_take_max does. */
-void hold_claim(struct buffer *out, const struct hold_take *take, bool last_key);
+void lease_claim(struct buffer *out, const struct lease_take *take, bool last_key);
 /* pqueue, a query: DONE with the job that this holder has claimed. NOTHING: the claim is revoked or has ended. */
-void hold_claimed(struct buffer *out, const struct id *holder);
+void lease_get_claimed(struct buffer *out, const struct id *holder);
 /* pqueue: returns the job to the queue after `delay` msec. undone: the attempt does not count. MISMATCH: the claim was revoked.
  * It has ended now, and the changed job, if there is one, is in the queue. */
-void hold_back(struct buffer *out, struct bytes key, const struct id *holder, uint32_t rest, bool undone);
+void lease_requeue(struct buffer *out, struct bytes key, const struct id *holder, uint32_t delay, bool undone);
 
 /* pqueue, a query: lists the ACTIVE and BACKOFF jobs, or the FAILED ones. after: the last key of the previous page; empty: from
  * the start. DONE with one value, a sequence (sequence.h) with five items per job: priority, key, value, host, and tries as a
  * u64 in stored form. count: 1 if there are more. */
-void hold_list(struct buffer *out, bool failed, struct bytes after);
+void lease_list(struct buffer *out, bool failed, struct bytes after);
 /* Like lease_list, but continues after the empty key. Needs SKILL_JOBS. */
-void hold_list_after_empty(struct buffer *out, bool failed);
+void lease_list_after_empty(struct buffer *out, bool failed);
 
 #endif

@@ -7,68 +7,68 @@
 
 #define KILL_BEFORE 500          /* msec from SIGKILL to the end of the lease */
 
-void holder_init(struct holder *holder, bool is_item, msec sent_at)
+void lease_client_init(struct lease_client *holder, bool is_job, msec sent_at)
 {
-	*holder = (struct holder){.is_item = is_item, .renewed_at = sent_at, .next_at = sent_at + HOLD_RENEW_EVERY};
+	*holder = (struct lease_client){.is_job = is_job, .renewed_at = sent_at, .next_at = sent_at + LEASE_RENEW_EVERY};
 }
 
-bool holder_may_begin(const struct holder *holder, msec now)
+bool lease_client_may_begin(const struct lease_client *holder, msec now)
 {
-	return !holder->is_item || now < holder->renewed_at + HOLD_RENEW_EVERY;
+	return !holder->is_job || now < holder->renewed_at + LEASE_RENEW_EVERY;
 }
 
-enum holder_wish holder_next(struct holder *holder, msec now)
+enum lease_client_action lease_client_next(struct lease_client *holder, msec now)
 {
-	if (holder->asks || holder->is_over || now < holder->next_at)
-		return HOLDER_WAITS;
-	holder->asks = true;
-	holder->asked_at = now;
-	return holder->returns ? HOLDER_PUTS : HOLDER_RENEWS;
+	if (holder->in_flight || holder->is_lost || now < holder->next_at)
+		return LEASE_CLIENT_WAIT;
+	holder->in_flight = true;
+	holder->requested_at = now;
+	return holder->needs_put ? LEASE_CLIENT_PUT : LEASE_CLIENT_RENEW;
 }
 
-void holder_unsent(struct holder *holder, msec now)
+void lease_client_unsent(struct lease_client *holder, msec now)
 {
-	holder->asks = false;
-	holder->next_at = now + HOLDER_SOON;
+	holder->in_flight = false;
+	holder->next_at = now + LEASE_CLIENT_RETRY;
 }
 
-void holder_unanswered(struct holder *holder, msec now)
+void lease_client_unanswered(struct lease_client *holder, msec now)
 {
-	holder->asks = false;
+	holder->in_flight = false;
 	holder->next_at = now;
 }
 
-void holder_answered(struct holder *holder, msec now, bool is_done)
+void lease_client_answered(struct lease_client *holder, msec now, bool is_done)
 {
-	holder->asks = false;
+	holder->in_flight = false;
 	if (is_done) {
-		holder->renewed_at = holder->asked_at;
-		holder->next_at = holder->asked_at + HOLD_RENEW_EVERY;
-		holder->returns = holder->is_refused = false;
-	} else if (holder->is_item || holder->is_refused) {
-		holder->is_over = true;
-		holder->over_at = now;
+		holder->renewed_at = holder->requested_at;
+		holder->next_at = holder->requested_at + LEASE_RENEW_EVERY;
+		holder->needs_put = holder->is_refused = false;
+	} else if (holder->is_job || holder->is_refused) {
+		holder->is_lost = true;
+		holder->lost_at = now;
 	} else {
-		holder->is_refused = holder->returns;
-		holder->returns = !holder->returns;
+		holder->is_refused = holder->needs_put;
+		holder->needs_put = !holder->needs_put;
 		holder->next_at = now;
 	}
 }
 
-msec holder_stop_at(const struct holder *holder)
+msec lease_client_stop_at(const struct lease_client *holder)
 {
-	msec at = holder->renewed_at + HOLD_SPAN - KILL_BEFORE - HOLDER_GRACE;
+	msec at = holder->renewed_at + LEASE_DURATION - KILL_BEFORE - LEASE_CLIENT_GRACE;
 
-	if (!holder->is_item)
+	if (!holder->is_job)
 		return MSEC_NEVER;
-	return holder->is_over ? msec_min(at, holder->over_at) : at;
+	return holder->is_lost ? msec_min(at, holder->lost_at) : at;
 }
 
-enum holder_work holder_work(const struct holder *holder, msec now)
+enum lease_client_phase lease_client_phase(const struct lease_client *holder, msec now)
 {
-	msec stop_at = holder_stop_at(holder);
+	msec stop_at = lease_client_stop_at(holder);
 
 	if (now < stop_at)
-		return HOLDER_WORKS;
-	return now < stop_at + HOLDER_GRACE ? HOLDER_ENDS : HOLDER_IS_LATE;
+		return LEASE_CLIENT_RUN;
+	return now < stop_at + LEASE_CLIENT_GRACE ? LEASE_CLIENT_STOP : LEASE_CLIENT_KILL;
 }

@@ -5,54 +5,54 @@
 
 #include "base/memory.h"
 
-#define LOOK_EVERY 250       /* msec; an expiry may be this late */
+#define SCAN_EVERY 250       /* msec; an expiry may be this late */
 
 struct seen {
 	struct id holder;
 	uint64_t renewals;
 	msec since;
-	uint64_t look;               /* the last scan that saw it */
+	uint64_t scan;               /* the last scan that saw it */
 };
 
-bool silence_looks(struct silence *silence, msec now)
+bool lease_expiry_scan(struct lease_expiry *lease_expiry, msec now)
 {
-	if (silence->looks || now < silence->look_at)
-		return silence->looks;
-	silence->at = 0;
-	silence->look++;
-	silence->looks = true;
-	silence->look_at = now + LOOK_EVERY;
+	if (lease_expiry->is_scanning || now < lease_expiry->scan_at)
+		return lease_expiry->is_scanning;
+	lease_expiry->at = 0;
+	lease_expiry->scan++;
+	lease_expiry->is_scanning = true;
+	lease_expiry->scan_at = now + SCAN_EVERY;
 	return true;
 }
 
-bool silence_is_over(struct silence *silence, msec now, const struct silence_holder *holder)
+bool lease_expiry_check(struct lease_expiry *lease_expiry, msec now, const struct lease_expiry_holder *holder)
 {
 	struct id hash = id_hash(holder->name);
-	struct seen *seen = id_table_get(&silence->seen, &hash);
+	struct seen *seen = id_table_get(&lease_expiry->seen, &hash);
 
 	if (seen == NULL) {
 		seen = memory_new(sizeof *seen);
-		id_table_put(&silence->seen, &hash, seen);
+		id_table_put(&lease_expiry->seen, &hash, seen);
 	}
-	if (seen->look == 0 || !id_equal(&seen->holder, &holder->holder) || seen->renewals != holder->renewals)
+	if (seen->scan == 0 || !id_equal(&seen->holder, &holder->holder) || seen->renewals != holder->renewals)
 		*seen = (struct seen){holder->holder, holder->renewals, .since = now};
-	seen->look = silence->look;
+	seen->scan = lease_expiry->scan;
 	if (now >= seen->since + holder->span)
 		return true;
-	silence->look_at = msec_min(silence->look_at, seen->since + holder->span);
+	lease_expiry->scan_at = msec_min(lease_expiry->scan_at, seen->since + holder->span);
 	return false;
 }
 
 /* Forgets the holders that were last seen before this scan. */
-static void keep_since(struct silence *silence, uint64_t look)
+static void keep_since(struct lease_expiry *lease_expiry, uint64_t scan)
 {
-	struct id_table *table = &silence->seen;
+	struct id_table *table = &lease_expiry->seen;
 	size_t kept = 0;
 
 	for (size_t i = 0; i < table->count; i++) {
 		struct seen *seen = table->slot[i].value;
 
-		if (seen->look >= look)
+		if (seen->scan >= scan)
 			table->slot[kept++] = table->slot[i];
 		else
 			memory_free(seen);
@@ -60,15 +60,15 @@ static void keep_since(struct silence *silence, uint64_t look)
 	table->count = kept;
 }
 
-void silence_end(struct silence *silence)
+void lease_expiry_end_scan(struct lease_expiry *lease_expiry)
 {
-	if (silence->looks)
-		keep_since(silence, silence->look);
-	silence->looks = false;
+	if (lease_expiry->is_scanning)
+		keep_since(lease_expiry, lease_expiry->scan);
+	lease_expiry->is_scanning = false;
 }
 
-void silence_forget(struct silence *silence)
+void lease_expiry_reset(struct lease_expiry *lease_expiry)
 {
-	keep_since(silence, UINT64_MAX);
-	id_table_fini(&silence->seen);
+	keep_since(lease_expiry, UINT64_MAX);
+	id_table_fini(&lease_expiry->seen);
 }

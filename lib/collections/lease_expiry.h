@@ -8,33 +8,33 @@
  *
  * A lease's timeout starts at the scan that first saw its current renewal count. A zero-initialised struct is empty and valid.
  */
-#ifndef COLLECTIONS_SILENCE_H
-#define COLLECTIONS_SILENCE_H
+#ifndef COLLECTIONS_LEASE_EXPIRY_H
+#define COLLECTIONS_LEASE_EXPIRY_H
 
 #include "base/table.h"
 #include "base/time.h"
 
-struct silence {
+struct lease_expiry {
 	struct id_table seen;        /* by the hash of the lease's name */
 	uint64_t at;                 /* the position of the scan; the caller advances it */
-	uint64_t look;               /* the number of the current scan */
-	bool looks;
-	msec look_at;                /* when the next scan starts: periodically, or when a lease expires */
+	uint64_t scan;               /* the number of the current scan */
+	bool is_scanning;
+	msec scan_at;                /* when the next scan starts: periodically, or when a lease expires */
 };
 
-struct silence_holder {
-	struct bytes name;           /* of the leased key or lock; borrowed */
-	struct id holder;            /* unique among all holders that this name has had */
+struct lease_expiry_holder {
+	struct bytes name;   /* of the leased key or lock; borrowed */
+	struct id holder;    /* unique among all holders that this name has had */
 	uint64_t renewals;
-	msec span;                   /* allowed between renewals */
+	msec span;           /* allowed between renewals */
 };
 
 /* Starts a scan if one is due. Returns whether a scan is in progress. */
-bool silence_looks(struct silence *silence, msec now);
+bool lease_expiry_scan(struct lease_expiry *lease_expiry, msec now);
 /* Returns whether the holder's lease has expired. Call it once per scan for every holder. */
-bool silence_is_over(struct silence *silence, msec now, const struct silence_holder *holder);
+bool lease_expiry_check(struct lease_expiry *lease_expiry, msec now, const struct lease_expiry_holder *holder);
 /* Ends a complete scan, and forgets the holders that it did not see. */
-void silence_end(struct silence *silence);
-void silence_forget(struct silence *silence);        /* forgets all holders */
+void lease_expiry_end_scan(struct lease_expiry *lease_expiry);
+void lease_expiry_reset(struct lease_expiry *lease_expiry);        /* forgets all holders */
 
 #endif

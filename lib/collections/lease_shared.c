@@ -24,21 +24,21 @@ static const uint8_t *record_at(struct bytes packed, size_t n)
 	return packed.data + 1 + n * RECORD_SIZE;
 }
 
-struct hold shared_at(struct bytes packed, size_t n)
+struct lease shared_at(struct bytes packed, size_t n)
 {
-	struct hold hold = {.state = HOLD_KEPT, .span = HOLD_SPAN, .form = HOLD_SHARED};
+	struct lease lease = {.state = LEASE_ACTIVE, .span = LEASE_DURATION, .form = LEASE_SHARED};
 
 	ASSERT(n < shared_count(packed));
-	memcpy(hold.holder.byte, record_at(packed, n), ID_SIZE);
-	hold.renewals = bytes_get_be64(record_at(packed, n) + ID_SIZE);
-	return hold;
+	memcpy(lease.holder.byte, record_at(packed, n), ID_SIZE);
+	lease.renewals = bytes_get_be64(record_at(packed, n) + ID_SIZE);
+	return lease;
 }
 
 bool shared_is_valid(struct bytes packed)
 {
 	size_t count = shared_count(packed);
 
-	if (count == 0 || count > HOLD_SHARED_MAX || packed.size != 1 + count * RECORD_SIZE)
+	if (count == 0 || count > LEASE_SHARED_MAX || packed.size != 1 + count * RECORD_SIZE)
 		return false;
 	for (size_t n = 1; n < count; n++)
 		if (memcmp(record_at(packed, n - 1), record_at(packed, n), ID_SIZE) >= 0)
@@ -66,7 +66,7 @@ static bool search(struct bytes packed, const struct id *holder, size_t *rank)
 }
 
 /* Replaces the holder's record with `lease`, or removes it if `lease` is NULL. At least one record must remain. */
-static void rewrite(struct collection *self, struct bytes key, const struct id *holder, const struct hold *hold)
+static void rewrite(struct collection *self, struct bytes key, const struct id *holder, const struct lease *lease)
 {
 	struct bytes old = packed_of(self, key);
 	struct buffer packed = {0};
@@ -76,9 +76,9 @@ static void rewrite(struct collection *self, struct bytes key, const struct id *
 	*buffer_extend(&packed, 1) = HOLD_TAG_SHARED;
 	if (rank > 0)
 		buffer_append(&packed, bytes_of(record_at(old, 0), rank * RECORD_SIZE));
-	if (hold != NULL) {
+	if (lease != NULL) {
 		buffer_append(&packed, bytes_of(holder->byte, ID_SIZE));
-		bytes_put_be64(buffer_extend(&packed, 8), hold->renewals);
+		bytes_put_be64(buffer_extend(&packed, 8), lease->renewals);
 	}
 	if (next < count)
 		buffer_append(&packed, bytes_of(record_at(old, next), (count - next) * RECORD_SIZE));
@@ -89,7 +89,7 @@ static void rewrite(struct collection *self, struct bytes key, const struct id *
 
 /* ---- one holder's lease ---- */
 
-bool shared_find(const struct collection *self, struct bytes key, const struct id *holder, struct hold *out)
+bool shared_find(const struct collection *self, struct bytes key, const struct id *holder, struct lease *out)
 {
 	struct bytes packed = packed_of(self, key);
 	size_t rank;
@@ -100,9 +100,9 @@ bool shared_find(const struct collection *self, struct bytes key, const struct i
 	return true;
 }
 
-void shared_set(struct collection *self, struct bytes key, const struct hold *hold)
+void shared_set(struct collection *self, struct bytes key, const struct lease *lease)
 {
-	rewrite(self, key, &hold->holder, hold);
+	rewrite(self, key, &lease->holder, lease);
 }
 
 bool shared_leave(struct collection *self, struct bytes key, const struct id *holder)
@@ -118,25 +118,25 @@ bool shared_leave(struct collection *self, struct bytes key, const struct id *ho
 /* Adds a holder to an element that already has one. A single lease from lease_put becomes the first shared lease. */
 static enum outcome add_holder(struct collection *self, struct bytes key, const struct id *holder)
 {
-	struct hold hold;
+	struct lease lease;
 
-	if (hold_find(self, key, &hold))
-		shared_set(self, key, &hold);
-	if (shared_find(self, key, holder, &hold))
-		hold.renewals++;
-	else if (shared_count(packed_of(self, key)) < HOLD_SHARED_MAX)
-		hold = (struct hold){.holder = *holder};
+	if (hold_find(self, key, &lease))
+		shared_set(self, key, &lease);
+	if (shared_find(self, key, holder, &lease))
+		lease.renewals++;
+	else if (shared_count(packed_of(self, key)) < LEASE_SHARED_MAX)
+		lease = (struct lease){.holder = *holder};
 	else
 		return OUTCOME_FULL;
-	shared_set(self, key, &hold);
+	shared_set(self, key, &lease);
 	return OUTCOME_DONE;
 }
 
 void shared_joins(struct call *call)
 {
 	struct bytes key = cbor_bytes(&call->in);
-	struct hold hold = {.holder = cbor_id(&call->in)};
-	bool returns = cbor_bool(&call->in);
+	struct lease lease = {.holder = cbor_id(&call->in)};
+	bool is_reacquire = cbor_bool(&call->in);
 	struct parts parts = parts_of_key(key);
 	struct tree_entry *old;
 
@@ -145,12 +145,12 @@ void shared_joins(struct call *call)
 	if (cbor_end(&call->in) != OK || !call_accepts(call, &parts))
 		return;
 	if (packed_of(call->self, key).size > 0) {
-		call_outcome(call, add_holder(call->self, key, &hold.holder), 0);
-	} else if (returns && tree_get(&call->self->tree, key) != NULL) {
+		call_outcome(call, add_holder(call->self, key, &lease.holder), 0);
+	} else if (is_reacquire && tree_get(&call->self->tree, key) != NULL) {
 		call_outcome(call, OUTCOME_MISMATCH, 0);
 	} else {
 		keyed_put(call, &parts, &old);
-		shared_set(call->self, key, &hold);
+		shared_set(call->self, key, &lease);
 		call_outcome(call, OUTCOME_DONE, old == NULL);
 		tree_entry_drop(old);
 	}

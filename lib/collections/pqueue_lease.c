@@ -20,7 +20,7 @@
 #define LISTED_MAX (COLLECTION_ANSWER_MAX - 24u)     /* bytes of listed jobs that fit an answer */
 
 /* Returns the lowest job, or else the first or last by key of those with the highest priority. */
-static const struct tree_entry *next_item(const struct collection *self, bool highest, bool last_key)
+static const struct tree_entry *next_job(const struct collection *self, bool highest, bool last_key)
 {
 	uint64_t count = tree_count(&self->order), rank = 0;
 
@@ -37,9 +37,10 @@ static const struct tree_entry *next_item(const struct collection *self, bool hi
 	return count > 0 ? pqueue_at(self, rank) : NULL;
 }
 
-static void begin_lease(struct call *call, enum hold_form form)
+static void begin_lease(struct call *call, enum lease_form form)
 {
-	struct hold hold = {.state = HOLD_KEPT, .form = form, .span = HOLD_SPAN, .holder = cbor_id(&call->in)}, before;
+	struct lease lease = {.state = LEASE_ACTIVE, .form = form, .span = LEASE_DURATION, .holder = cbor_id(&call->in)},
+		     before;
 	bool highest = cbor_bool(&call->in);
 	uint64_t tries_max = cbor_uint_up_to(&call->in, UINT32_MAX);
 	const struct tree_entry *entry;
@@ -47,51 +48,51 @@ static void begin_lease(struct call *call, enum hold_form form)
 	struct parts parts;
 	bool last_key;
 
-	hold.who = cbor_bytes(&call->in);
-	last_key = form == HOLD_CLAIMED && cbor_bool(&call->in);
-	if (hold.who.size > HOLD_WHO_MAX)
+	lease.host = cbor_bytes(&call->in);
+	last_key = form == LEASE_CLAIMED && cbor_bool(&call->in);
+	if (lease.host.size > LEASE_HOST_MAX)
 		cbor_fail(&call->in);
 	if (cbor_end(&call->in) != OK)
 		return;
-	entry = next_item(call->self, highest, last_key);
+	entry = next_job(call->self, highest, last_key);
 	if (entry == NULL) {
 		call_outcome(call, OUTCOME_NOTHING, 0);
 		return;
 	}
 	parts = pqueue_parts(entry);
-	hold.tries = hold_find(call->self, parts.part[PART_KEY], &before) ? before.tries + 1 : 1;
-	hold.tries_max = (uint32_t)tries_max;
-	result = pqueue_found(entry, hold.tries);
-	if (form != HOLD_CLAIMED && !result_fits(&result, STATE_RESULT_MAX)) {
+	lease.tries = hold_find(call->self, parts.part[PART_KEY], &before) ? before.tries + 1 : 1;
+	lease.tries_max = (uint32_t)tries_max;
+	result = pqueue_found(entry, lease.tries);
+	if (form != LEASE_CLAIMED && !result_fits(&result, STATE_RESULT_MAX)) {
 		call_outcome(call, OUTCOME_LARGE, 0);
 		return;
 	}
 	call_answer(call, &result);
 	pqueue_leave(call->self, &parts);
-	hold_set(call->self, parts.part[PART_KEY], &hold);
+	hold_set(call->self, parts.part[PART_KEY], &lease);
 	parts.mask = WITH_KEY;
 	call_changed(call, CHANGE_REMOVE, &parts);
 }
 
 static void take(struct call *call)
 {
-	begin_lease(call, HOLD_SINGLE);
+	begin_lease(call, LEASE_SINGLE);
 }
 
 static void claim(struct call *call)
 {
-	begin_lease(call, HOLD_CLAIMED);
+	begin_lease(call, LEASE_CLAIMED);
 }
 
 /* Answers the call. Returns whether the holder has a lease on the job, which may be a revoked claim. */
-static bool settles(struct call *call, struct bytes key, const struct id *holder, struct hold *out)
+static bool check_holder(struct call *call, struct bytes key, const struct id *holder, struct lease *out)
 {
 	bool holds;
 
 	if (cbor_end(&call->in) != OK)
 		return false;
 	holds = hold_is_of(call->self, key, holder, out);
-	if (holds && out->form == HOLD_REVOKED)
+	if (holds && out->form == LEASE_REVOKED)
 		call_outcome(call, OUTCOME_MISMATCH, 0);
 	else
 		call_outcome(call, holds ? OUTCOME_DONE : OUTCOME_NOTHING, holds);
@@ -103,10 +104,10 @@ static void end(struct call *call)
 	struct bytes key = cbor_bytes(&call->in);
 	struct id holder = cbor_id(&call->in);
 	struct parts parts = parts_of_key(key);
-	struct hold hold;
+	struct lease lease;
 
 	/* A revoked claim stays: the worker must first end the job's child processes, and then calls give_back. */
-	if (!settles(call, key, &holder, &hold) || hold.form == HOLD_REVOKED)
+	if (!check_holder(call, key, &holder, &lease) || lease.form == LEASE_REVOKED)
 		return;
 	hold_forget(call->self, key);
 	tree_entry_drop(tree_remove(&call->self->tree, key));
@@ -114,7 +115,7 @@ static void end(struct call *call)
 }
 
 /* Ends a job's lease or backoff. Depending on its attempts and `delay`, the job fails, backs off or is queued. */
-static void come_back(struct call *call, struct bytes key, struct hold *hold, uint32_t rest)
+static void requeue(struct call *call, struct bytes key, struct lease *lease, uint32_t delay)
 {
 	const struct tree_entry *entry = tree_get(&call->self->tree, key);
 	struct parts parts;
@@ -124,24 +125,24 @@ static void come_back(struct call *call, struct bytes key, struct hold *hold, ui
 		return;
 	}
 	parts = pqueue_parts(entry);
-	if (hold->form == HOLD_REVOKED) {
-		hold->tries = 0;     /* a changed job is a new job */
-		rest = 0;
+	if (lease->form == LEASE_REVOKED) {
+		lease->tries = 0;     /* a changed job is a new job */
+		delay = 0;
 	}
-	hold->form = HOLD_SINGLE;
-	hold->renewals++;
-	hold->span = rest;
-	if (hold->tries_max > 0 && hold->tries >= hold->tries_max)
-		hold->state = HOLD_FAILED;
+	lease->form = LEASE_SINGLE;
+	lease->renewals++;
+	lease->span = delay;
+	if (lease->tries_max > 0 && lease->tries >= lease->tries_max)
+		lease->state = LEASE_FAILED;
 	else
-		hold->state = rest > 0 ? HOLD_RESTING : HOLD_FREE;
-	if (hold->state == HOLD_FREE && hold->tries == 0)
+		lease->state = delay > 0 ? LEASE_BACKOFF : LEASE_QUEUED;
+	if (lease->state == LEASE_QUEUED && lease->tries == 0)
 		hold_forget(call->self, key);
 	else
-		hold_set(call->self, key, hold);
-	if (hold->state == HOLD_FAILED)
+		hold_set(call->self, key, lease);
+	if (lease->state == LEASE_FAILED)
 		call_changed(call, CHANGE_FAILED, &parts);
-	if (hold->state != HOLD_FREE)
+	if (lease->state != LEASE_QUEUED)
 		return;
 	pqueue_enter(call->self, &parts);
 	call_changed(call, CHANGE_PUT, &parts);
@@ -151,14 +152,14 @@ static void give_back(struct call *call)
 {
 	struct bytes key = cbor_bytes(&call->in);
 	struct id holder = cbor_id(&call->in);
-	uint64_t rest = cbor_uint_up_to(&call->in, UINT32_MAX);
+	uint64_t delay = cbor_uint_up_to(&call->in, UINT32_MAX);
 	bool undone = cbor_bool(&call->in);
-	struct hold hold;
+	struct lease lease;
 
-	if (!settles(call, key, &holder, &hold))
+	if (!check_holder(call, key, &holder, &lease))
 		return;
-	hold.tries -= undone;
-	come_back(call, key, &hold, (uint32_t)rest);
+	lease.tries -= undone;
+	requeue(call, key, &lease, (uint32_t)delay);
 }
 
 static void release(struct call *call)
@@ -166,16 +167,16 @@ static void release(struct call *call)
 	struct bytes key = cbor_bytes(&call->in);
 	struct id holder = cbor_id(&call->in);
 	uint64_t renewals = cbor_uint(&call->in);
-	struct hold hold;
-	bool is_over;
+	struct lease lease;
+	bool is_expired;
 
 	if (cbor_end(&call->in) != OK)
 		return;
-	is_over = hold_find(call->self, key, &hold) && (hold.state == HOLD_KEPT || hold.state == HOLD_RESTING) &&
-		id_equal(&hold.holder, &holder) && hold.renewals == renewals;
-	call_outcome(call, is_over ? OUTCOME_DONE : OUTCOME_NOTHING, is_over);
-	if (is_over)
-		come_back(call, key, &hold, 0);
+	is_expired = hold_find(call->self, key, &lease) && (lease.state == LEASE_ACTIVE || lease.state == LEASE_BACKOFF) &&
+		id_equal(&lease.holder, &holder) && lease.renewals == renewals;
+	call_outcome(call, is_expired ? OUTCOME_DONE : OUTCOME_NOTHING, is_expired);
+	if (is_expired)
+		requeue(call, key, &lease, 0);
 }
 
 command_function *const pqueue_hold_commands[HOLD_OPS_END - HOLD_PUT] = {
@@ -188,23 +189,23 @@ command_function *const pqueue_hold_commands[HOLD_OPS_END - HOLD_PUT] = {
 };
 
 /* Appends a job to a list. Returns false if it does not fit. The first job always fits, if need be without its host. */
-static bool list_job(const struct parts *parts, const struct hold *hold, struct buffer *found)
+static bool list_job(const struct parts *parts, const struct lease *lease, struct buffer *found)
 {
 	uint8_t tries[TYPE_NUMBER_SIZE];
-	struct bytes who = hold->who;
+	struct bytes host = lease->host;
 	size_t size = found->size + sequence_size(bytes_of(tries, sizeof tries));
 
-	type_put_u64(hold->tries, tries);
+	type_put_u64(lease->tries, tries);
 	for (unsigned part = 0; part < PARTS; part++)
 		size += sequence_size(parts->part[part]);
-	if (size + sequence_size(who) > LISTED_MAX) {
+	if (size + sequence_size(host) > LISTED_MAX) {
 		if (found->size > 0)
 			return false;
-		who.size = 0;
+		host.size = 0;
 	}
 	for (unsigned part = 0; part < PARTS; part++)
 		sequence_put(found, parts->part[part]);
-	sequence_put(found, who);
+	sequence_put(found, host);
 	sequence_put(found, bytes_of(tries, sizeof tries));
 	return true;
 }
@@ -225,13 +226,13 @@ void pqueue_query_held(const struct collection *self, struct cbor *in, struct bu
 		struct bytes key = tree_entry_key(tree_at(&self->holds, at));
 		const struct tree_entry *entry = tree_get(&self->tree, key);
 		struct parts parts;
-		struct hold hold;
+		struct lease lease;
 
-		if (entry == NULL || !hold_find(self, key, &hold) || hold.state == HOLD_FREE ||
-			(hold.state == HOLD_FAILED) != failed)
+		if (entry == NULL || !hold_find(self, key, &lease) || lease.state == LEASE_QUEUED ||
+			(lease.state == LEASE_FAILED) != failed)
 			continue;
 		parts = pqueue_parts(entry);
-		if (!list_job(&parts, &hold, &found))
+		if (!list_job(&parts, &lease, &found))
 			break;
 	}
 	answer_put(answer,
@@ -246,12 +247,12 @@ void pqueue_query_claimed(const struct collection *self, struct cbor *in, struct
 	struct tree_cursor cursor = tree_seek(&self->holds, 0);
 	struct result result = {.outcome = OUTCOME_NOTHING};
 	const struct tree_entry *entry;
-	struct hold hold;
+	struct lease lease;
 
 	if (cbor_end(in) != OK)
 		return;
 	while (result.outcome == OUTCOME_NOTHING && (entry = tree_next(&cursor)) != NULL)
-		if (hold_is_of(self, tree_entry_key(entry), &holder, &hold) && hold.form == HOLD_CLAIMED)
-			result = pqueue_found(tree_get(&self->tree, tree_entry_key(entry)), hold.tries);
+		if (hold_is_of(self, tree_entry_key(entry), &holder, &lease) && lease.form == LEASE_CLAIMED)
+			result = pqueue_found(tree_get(&self->tree, tree_entry_key(entry)), lease.tries);
 	answer_put(answer, &result);
 }

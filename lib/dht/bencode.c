@@ -28,13 +28,13 @@ static size_t read_digits(struct bytes text, uint8_t end, uint64_t most, uint64_
 	return at + 1;
 }
 
-static struct bytes behind(struct bytes text, size_t size)
+static struct bytes skip_bytes(struct bytes text, size_t size)
 {
 	return bytes_of(text.data + size, text.size - size);
 }
 
 /* Returns the encoded size of the leading string, including its length prefix, or 0 if there is none. */
-static size_t take_string(struct bytes text, struct bytes *out)
+static size_t parse_string(struct bytes text, struct bytes *out)
 {
 	uint64_t size;
 	size_t head = read_digits(text, ':', text.size, &size);
@@ -45,7 +45,7 @@ static size_t take_string(struct bytes text, struct bytes *out)
 	return head + (size_t)size;
 }
 
-static size_t take_integer(struct bytes text, int64_t *out)
+static size_t parse_integer(struct bytes text, int64_t *out)
 {
 	bool is_negative = text.size > 1 && text.data[1] == '-';
 	size_t head = is_negative ? 2 : 1, digits;
@@ -53,7 +53,7 @@ static size_t take_integer(struct bytes text, int64_t *out)
 
 	if (text.size <= head || text.data[0] != 'i')
 		return 0;
-	digits = read_digits(behind(text, head), 'e', INT64_MAX, &value);
+	digits = read_digits(skip_bytes(text, head), 'e', INT64_MAX, &value);
 	if (digits == 0 || (is_negative && value == 0))
 		return 0;
 	*out = is_negative ? -(int64_t)value : (int64_t)value;
@@ -67,7 +67,7 @@ static size_t measure(struct bytes text)
 	unsigned depth = 0;
 
 	do {
-		struct bytes rest = behind(text, at), string;
+		struct bytes rest = skip_bytes(text, at), string;
 		int64_t integer;
 		size_t size = 1;
 
@@ -78,7 +78,7 @@ static size_t measure(struct bytes text)
 		else if (rest.data[0] == 'e' && depth > 0)
 			depth--;
 		else
-			size = rest.data[0] == 'i' ? take_integer(rest, &integer) : take_string(rest, &string);
+			size = rest.data[0] == 'i' ? parse_integer(rest, &integer) : parse_string(rest, &string);
 		if (size == 0 || depth > BENCODE_DEPTH_MAX)
 			return 0;
 		at += size;
@@ -95,7 +95,7 @@ bool bencode_integer(struct bytes value, int64_t *out)
 {
 	int64_t found;
 
-	if (value.size == 0 || take_integer(value, &found) != value.size)
+	if (value.size == 0 || parse_integer(value, &found) != value.size)
 		return false;
 	*out = found;
 	return true;
@@ -105,7 +105,7 @@ bool bencode_string(struct bytes value, struct bytes *out)
 {
 	struct bytes found;
 
-	if (value.size == 0 || take_string(value, &found) != value.size)
+	if (value.size == 0 || parse_string(value, &found) != value.size)
 		return false;
 	*out = found;
 	return true;
@@ -118,12 +118,12 @@ bool bencode_find(struct bytes dictionary, const char *key, struct bytes *out)
 
 	if (dictionary.size == 0 || dictionary.data[0] != 'd')
 		return false;
-	for (rest = behind(dictionary, 1); rest.size > 0 && rest.data[0] != 'e';) {
-		size_t size = take_string(rest, &name), value;
+	for (rest = skip_bytes(dictionary, 1); rest.size > 0 && rest.data[0] != 'e';) {
+		size_t size = parse_string(rest, &name), value;
 
 		if (size == 0)
 			return false;
-		rest = behind(rest, size);
+		rest = skip_bytes(rest, size);
 		value = rest.size > 0 ? measure(rest) : 0;
 		if (value == 0)
 			return false;
@@ -131,7 +131,7 @@ bool bencode_find(struct bytes dictionary, const char *key, struct bytes *out)
 			*out = bytes_of(rest.data, value);
 			return true;
 		}
-		rest = behind(rest, value);
+		rest = skip_bytes(rest, value);
 	}
 	return false;
 }

@@ -18,19 +18,19 @@
 #define ROUTERS_MAX 8
 #define CONTACTS_MAX 32
 
-struct look {
+struct search {
 	struct dht_lookup lookup;
-	enum { LOOK_IDLE, LOOK_ASKS, LOOK_KNOWS, LOOK_STORES } state;
-	struct krpc_item item;       /* its value points into `value` */
+	enum { SEARCH_IDLE, SEARCH_QUERYING, SEARCH_DONE, SEARCH_STORING } state;
+	struct krpc_item item;   /* its value points into `value` */
 	uint8_t value[KRPC_VALUE_MAX];
 	uint8_t salt[KRPC_SALT_MAX];
 	size_t salt_size;
 	struct id key;
-	bool is_second;              /* the first attempt got no response */
-	size_t count;                /* nodes that responded, or that stored the item */
-	size_t asked;                /* queries or puts sent */
-	size_t puts;                 /* still unanswered */
-	msec store_by;
+	bool is_retry;           /* the first attempt got no response */
+	size_t count;            /* nodes that responded, or that stored the item */
+	size_t asked;            /* queries or puts sent */
+	size_t puts;             /* still unanswered */
+	msec store_deadline;
 };
 
 struct dht {
@@ -46,7 +46,7 @@ struct dht {
 	struct address seen;
 	struct queue packets;        /* struct dht_packet */
 	struct queue facts;          /* struct dht_fact */
-	struct look look[DHT_LOOKS_MAX];
+	struct search search[DHT_LOOKUPS_MAX];
 };
 
 struct dht *dht_new(const struct crypto *crypto, const struct log *log, uint64_t seed)
@@ -84,16 +84,19 @@ size_t dht_routers(const struct dht *dht)
 	return dht->router_count;
 }
 
-static struct bytes salt_of(const struct look *look)
+static struct bytes salt_of(const struct search *search)
 {
-	return bytes_of(look->salt, look->salt_size);
+	return bytes_of(search->salt, search->salt_size);
 }
 
-static void tell(struct dht *dht, int kind, const struct look *look)
+static void emit_fact(struct dht *dht, int kind, const struct search *search)
 {
 	struct dht_fact *fact = queue_put(&dht->facts, sizeof *fact);
 
-	*fact = (struct dht_fact){.kind = kind, .look = (size_t)(look - dht->look), .count = look->count, .asked = look->asked};
+	*fact = (struct dht_fact){.kind = kind,
+		.search = (size_t)(search - dht->search),
+		.count = search->count,
+		.asked = search->asked};
 }
 
 static void send_packet(struct dht *dht, const struct address *to, struct buffer *text)
@@ -109,7 +112,7 @@ static void send_packet(struct dht *dht, const struct address *to, struct buffer
 
 /* ---- lookup ---- */
 
-static void forget(struct dht *dht, const struct address *address)
+static void remove_contact(struct dht *dht, const struct address *address)
 {
 	for (size_t i = 0; i < dht->contact_count; i++)
 		if (address_equal(&dht->contact[i].address, address)) {
@@ -118,74 +121,74 @@ static void forget(struct dht *dht, const struct address *address)
 		}
 }
 
-static void finish(struct dht *dht, msec now, struct look *look)
+static void finish(struct dht *dht, msec now, struct search *search)
 {
-	look->state = LOOK_KNOWS;
-	look->asked = look->lookup.questions;
-	for (size_t i = 0; i < look->lookup.count; i++)
-		if (look->lookup.node[i].state == DHT_SILENT || look->lookup.node[i].state == DHT_REFUSED)
-			forget(dht, &look->lookup.node[i].is.address);
-	log_event(dht->log, LOG_DEBUG, now, "dht", "looked questions=%u answers=%zu found=%d", look->lookup.questions,
-		look->count, look->item.value.size > 0);
-	tell(dht, DHT_LOOKED, look);
+	search->state = SEARCH_DONE;
+	search->asked = search->lookup.queries;
+	for (size_t i = 0; i < search->lookup.count; i++)
+		if (search->lookup.node[i].state == DHT_TIMED_OUT || search->lookup.node[i].state == DHT_REFUSED)
+			remove_contact(dht, &search->lookup.node[i].contact.address);
+	log_event(dht->log, LOG_DEBUG, now, "dht", "looked questions=%u answers=%zu found=%d", search->lookup.queries,
+		search->count, search->item.value.size > 0);
+	emit_fact(dht, DHT_LOOKUP_DONE, search);
 }
 
-static bool ask_one(struct dht *dht, msec now, struct look *look)
+static bool send_query(struct dht *dht, msec now, struct search *search)
 {
-	const struct krpc_asker asker = {dht->self, (uint32_t)rng_next(&dht->rng)};
-	const struct dht_node *node = dht_lookup_next(&look->lookup, now, asker.transaction);
+	const struct krpc_sender sender = {dht->self, (uint32_t)rng_next(&dht->rng)};
+	const struct dht_node *node = dht_lookup_next(&search->lookup, now, sender.transaction);
 	struct buffer text = {0};
 
 	if (!node)
 		return false;
-	(node->is_router ? krpc_ask_nodes : krpc_ask_item)(&text, &asker, &look->lookup.place);
-	send_packet(dht, &node->is.address, &text);
+	(node->is_router ? krpc_find_node : krpc_get_item)(&text, &sender, &search->lookup.target);
+	send_packet(dht, &node->contact.address, &text);
 	return true;
 }
 
-static void ask_more(struct dht *dht, msec now, struct look *look)
+static void send_queries(struct dht *dht, msec now, struct search *search)
 {
-	while (ask_one(dht, now, look))
+	while (send_query(dht, now, search))
 		;
-	if (!dht_lookup_is_over(&look->lookup))
+	if (!dht_lookup_is_over(&search->lookup))
 		return;
-	if (look->count > 0 || look->is_second) {
-		finish(dht, now, look);
+	if (search->count > 0 || search->is_retry) {
+		finish(dht, now, search);
 		return;
 	}
-	look->is_second = true; /* otherwise one lost packet to a router would fail the lookup */
-	dht_lookup_retry(&look->lookup);
-	ask_more(dht, now, look);
+	search->is_retry = true; /* otherwise one lost packet to a router would fail the lookup */
+	dht_lookup_retry(&search->lookup);
+	send_queries(dht, now, search);
 }
 
-void dht_look(struct dht *dht, msec now, size_t number, const struct id *key, struct bytes salt)
+void dht_get(struct dht *dht, msec now, size_t number, const struct id *key, struct bytes salt)
 {
-	struct look *look = &dht->look[number];
-	struct krpc_id place = krpc_place(key, salt);
+	struct search *search = &dht->search[number];
+	struct krpc_id target = krpc_target(key, salt);
 
-	ASSERT(number < DHT_LOOKS_MAX);
-	look->state = LOOK_ASKS;
-	look->item = (struct krpc_item){.key = *key};
-	look->key = *key;
-	look->salt_size = salt.size;
+	ASSERT(number < DHT_LOOKUPS_MAX);
+	search->state = SEARCH_QUERYING;
+	search->item = (struct krpc_item){.key = *key};
+	search->key = *key;
+	search->salt_size = salt.size;
 	if (salt.size > 0)
-		memcpy(look->salt, salt.data, salt.size);
-	look->count = 0;
-	look->is_second = false;
-	dht_lookup_begin(&look->lookup, &place);
+		memcpy(search->salt, salt.data, salt.size);
+	search->count = 0;
+	search->is_retry = false;
+	dht_lookup_begin(&search->lookup, &target);
 	for (size_t i = 0; i < dht->contact_count; i++)
-		dht_lookup_add(&look->lookup, &dht->contact[i]);
+		dht_lookup_add(&search->lookup, &dht->contact[i]);
 	for (size_t i = 0; i < dht->router_count && dht->contact_count < DHT_NEAREST; i++)
-		dht_lookup_add_router(&look->lookup, &dht->router[i]);
-	ask_more(dht, now, look);
+		dht_lookup_add_router(&search->lookup, &dht->router[i]);
+	send_queries(dht, now, search);
 }
 
-const struct krpc_item *dht_item(const struct dht *dht, size_t look)
+const struct krpc_item *dht_item(const struct dht *dht, size_t search)
 {
-	return &dht->look[look].item;
+	return &dht->search[search].item;
 }
 
-static void remember(struct dht *dht, const struct krpc_node *node)
+static void add_contact(struct dht *dht, const struct krpc_node *node)
 {
 	for (size_t i = 0; i < dht->contact_count; i++)
 		if (address_equal(&dht->contact[i].address, &node->address)) {
@@ -199,111 +202,111 @@ static void remember(struct dht *dht, const struct krpc_node *node)
 }
 
 /* Responses are untrusted, so only items signed by the key's owner are accepted. */
-static void take_item(struct dht *dht, struct look *look, const struct krpc_item *item)
+static void accept_item(struct dht *dht, struct search *search, const struct krpc_item *item)
 {
-	if (item->value.size == 0 || !id_equal(&item->key, &look->key) ||
-		(look->item.value.size > 0 && item->sequence <= look->item.sequence) ||
-		!krpc_is_signed(dht->crypto, item, salt_of(look)))
+	if (item->value.size == 0 || !id_equal(&item->key, &search->key) ||
+		(search->item.value.size > 0 && item->sequence <= search->item.sequence) ||
+		!krpc_is_signed(dht->crypto, item, salt_of(search)))
 		return;
-	look->item = *item;
-	memcpy(look->value, item->value.data, item->value.size);
-	look->item.value.data = look->value;
-	tell(dht, DHT_FOUND, look);
+	search->item = *item;
+	memcpy(search->value, item->value.data, item->value.size);
+	search->item.value.data = search->value;
+	emit_fact(dht, DHT_FOUND, search);
 }
 
-static void take_answer(struct dht *dht, struct look *look, struct dht_node *node, const struct krpc_answer *answer)
+static void on_response(struct dht *dht, struct search *search, struct dht_node *node, const struct krpc_response *response)
 {
-	const struct address from = node->is.address;
-	struct bytes nodes = answer->nodes;
+	const struct address from = node->contact.address;
+	struct bytes nodes = response->nodes;
 	struct krpc_node named;
 
 	node->state = DHT_REFUSED;
-	if (answer->is_refusal || (!node->is_router && memcmp(&node->is.id, &answer->id, sizeof answer->id) != 0))
+	if (response->is_error || (!node->is_router && memcmp(&node->contact.id, &response->id, sizeof response->id) != 0))
 		return;
 	node->state = DHT_ANSWERED;
-	node->sequence = answer->item.value.size > 0 ? answer->item.sequence : 0;
-	node->token_size = answer->token.size;
-	if (answer->token.size > 0)
-		memcpy(node->token, answer->token.data, answer->token.size);
+	node->sequence = response->item.value.size > 0 ? response->item.sequence : 0;
+	node->token_size = response->token.size;
+	if (response->token.size > 0)
+		memcpy(node->token, response->token.data, response->token.size);
 	if (!node->is_router)
-		remember(dht, &node->is);
-	look->count++;
-	take_item(dht, look, &answer->item);
+		add_contact(dht, &node->contact);
+	search->count++;
+	accept_item(dht, search, &response->item);
 	while (krpc_next_node(&nodes, &named))
-		dht_lookup_add_named(&look->lookup, &named, &from);
+		dht_lookup_add_referral(&search->lookup, &named, &from);
 }
 
 /* ---- storing ---- */
 
-static void finish_storing(struct dht *dht, msec now, struct look *look)
+static void finish_storing(struct dht *dht, msec now, struct search *search)
 {
-	look->state = LOOK_KNOWS;
-	log_event(dht->log, LOG_DEBUG, now, "dht", "stored nodes=%zu", look->count);
-	tell(dht, DHT_STORED, look);
+	search->state = SEARCH_DONE;
+	log_event(dht->log, LOG_DEBUG, now, "dht", "stored nodes=%zu", search->count);
+	emit_fact(dht, DHT_STORED, search);
 }
 
-void dht_store(struct dht *dht, msec now, size_t number, const struct keypair *pair, const struct krpc_item *what)
+void dht_put(struct dht *dht, msec now, size_t number, const struct keypair *pair, const struct krpc_item *what)
 {
-	struct look *look = &dht->look[number];
+	struct search *search = &dht->search[number];
 	struct krpc_item item = *what;
 
-	ASSERT(look->state == LOOK_KNOWS && id_equal(&pair->public_key, &look->key));
-	krpc_sign(dht->crypto, pair, salt_of(look), &item);
-	look->state = LOOK_STORES;
-	look->item.sequence = item.sequence;
-	look->count = look->puts = 0;
-	look->store_by = now + DHT_PATIENCE;
-	for (size_t i = 0; i < look->lookup.count && look->puts < DHT_NEAREST; i++) {
-		struct dht_node *node = &look->lookup.node[i];
-		struct krpc_asker asker = {dht->self, (uint32_t)rng_next(&dht->rng)};
+	ASSERT(search->state == SEARCH_DONE && id_equal(&pair->public_key, &search->key));
+	krpc_sign(dht->crypto, pair, salt_of(search), &item);
+	search->state = SEARCH_STORING;
+	search->item.sequence = item.sequence;
+	search->count = search->puts = 0;
+	search->store_deadline = now + DHT_TIMEOUT;
+	for (size_t i = 0; i < search->lookup.count && search->puts < DHT_NEAREST; i++) {
+		struct dht_node *node = &search->lookup.node[i];
+		struct krpc_sender sender = {dht->self, (uint32_t)rng_next(&dht->rng)};
 		struct buffer text = {0};
 
 		if (node->state != DHT_ANSWERED || node->token_size == 0)
 			continue;
-		item.replaces = node->sequence;
-		krpc_put_item(&text, &asker, bytes_of(node->token, node->token_size), salt_of(look), &item);
-		send_packet(dht, &node->is.address, &text);
-		node->state = DHT_ASKED;
-		node->transaction = asker.transaction;
-		look->puts++;
+		item.cas = node->sequence;
+		krpc_put_item(&text, &sender, bytes_of(node->token, node->token_size), salt_of(search), &item);
+		send_packet(dht, &node->contact.address, &text);
+		node->state = DHT_PENDING;
+		node->transaction = sender.transaction;
+		search->puts++;
 	}
-	look->asked = look->puts;
-	if (look->puts == 0)
-		finish_storing(dht, now, look);
+	search->asked = search->puts;
+	if (search->puts == 0)
+		finish_storing(dht, now, search);
 }
 
 /* ---- events ---- */
 
-static void take_receipt(struct dht *dht, msec now, struct look *look, struct dht_node *node, bool is_refusal)
+static void on_put_response(struct dht *dht, msec now, struct search *search, struct dht_node *node, bool is_error)
 {
-	node->state = is_refusal ? DHT_REFUSED : DHT_ANSWERED;
-	if (!is_refusal)
-		node->sequence = look->item.sequence;
-	look->count += !is_refusal;
-	if (--look->puts == 0)
-		finish_storing(dht, now, look);
+	node->state = is_error ? DHT_REFUSED : DHT_ANSWERED;
+	if (!is_error)
+		node->sequence = search->item.sequence;
+	search->count += !is_error;
+	if (--search->puts == 0)
+		finish_storing(dht, now, search);
 }
 
 void dht_received(struct dht *dht, msec now, const struct address *from, struct bytes packet)
 {
-	struct krpc_answer answer;
+	struct krpc_response response;
 
-	if (!krpc_read(packet, &answer))
+	if (!krpc_read(packet, &response))
 		return;
-	for (size_t i = 0; i < DHT_LOOKS_MAX; i++) {
-		struct look *look = &dht->look[i];
-		bool is_open = look->state == LOOK_ASKS || look->state == LOOK_STORES;
-		struct dht_node *node = is_open ? dht_lookup_asked(&look->lookup, from, answer.transaction) : NULL;
+	for (size_t i = 0; i < DHT_LOOKUPS_MAX; i++) {
+		struct search *search = &dht->search[i];
+		bool is_open = search->state == SEARCH_QUERYING || search->state == SEARCH_STORING;
+		struct dht_node *node = is_open ? dht_lookup_match(&search->lookup, from, response.transaction) : NULL;
 
 		if (!node)
 			continue;
-		if (answer.seen.port != 0)
-			dht->seen = answer.seen;
-		if (look->state == LOOK_ASKS) {
-			take_answer(dht, look, node, &answer);
-			ask_more(dht, now, look);
-		} else if (node->state == DHT_ASKED) { /* otherwise a late response to an earlier query */
-			take_receipt(dht, now, look, node, answer.is_refusal);
+		if (response.seen.port != 0)
+			dht->seen = response.seen;
+		if (search->state == SEARCH_QUERYING) {
+			on_response(dht, search, node, &response);
+			send_queries(dht, now, search);
+		} else if (node->state == DHT_PENDING) { /* otherwise a late response to an earlier query */
+			on_put_response(dht, now, search, node, response.is_error);
 		}
 		return;
 	}
@@ -311,14 +314,14 @@ void dht_received(struct dht *dht, msec now, const struct address *from, struct 
 
 void dht_tick(struct dht *dht, msec now)
 {
-	for (size_t i = 0; i < DHT_LOOKS_MAX; i++) {
-		struct look *look = &dht->look[i];
+	for (size_t i = 0; i < DHT_LOOKUPS_MAX; i++) {
+		struct search *search = &dht->search[i];
 
-		if (look->state == LOOK_ASKS) {
-			dht_lookup_tick(&look->lookup, now);
-			ask_more(dht, now, look);
-		} else if (look->state == LOOK_STORES && now >= look->store_by) {
-			finish_storing(dht, now, look);
+		if (search->state == SEARCH_QUERYING) {
+			dht_lookup_tick(&search->lookup, now);
+			send_queries(dht, now, search);
+		} else if (search->state == SEARCH_STORING && now >= search->store_deadline) {
+			finish_storing(dht, now, search);
 		}
 	}
 }
@@ -327,11 +330,11 @@ msec dht_deadline(const struct dht *dht)
 {
 	msec due = MSEC_NEVER;
 
-	for (size_t i = 0; i < DHT_LOOKS_MAX; i++) {
-		if (dht->look[i].state == LOOK_ASKS)
-			due = msec_min(due, dht_lookup_deadline(&dht->look[i].lookup));
-		else if (dht->look[i].state == LOOK_STORES)
-			due = msec_min(due, dht->look[i].store_by);
+	for (size_t i = 0; i < DHT_LOOKUPS_MAX; i++) {
+		if (dht->search[i].state == SEARCH_QUERYING)
+			due = msec_min(due, dht_lookup_deadline(&dht->search[i].lookup));
+		else if (dht->search[i].state == SEARCH_STORING)
+			due = msec_min(due, dht->search[i].store_deadline);
 	}
 	return due;
 }

@@ -10,7 +10,7 @@
 #include "base/time.h"
 #include "dht/krpc.h"
 
-#define DHT_LOOKS_MAX 8          /* concurrent lookups */
+#define DHT_LOOKUPS_MAX 8          /* concurrent lookups */
 #define DHT_PACKET_MAX 1400
 
 struct dht;
@@ -23,27 +23,27 @@ struct dht_packet {
 
 struct dht_fact {
 	enum {
-		DHT_FOUND,           /* an item newer than any found so far; more may follow */
-		DHT_LOOKED,          /* count: nodes that responded */
-		DHT_STORED           /* count: nodes that accepted the item */
+		DHT_FOUND,         /* an item newer than any found so far; more may follow */
+		DHT_LOOKUP_DONE,   /* count: nodes that responded */
+		DHT_STORED         /* count: nodes that accepted the item */
 	} kind;
-	size_t look;
+	size_t search;
 	size_t count;
-	size_t asked;        /* queries or puts sent */
+	size_t asked;              /* queries or puts sent */
 };
 
 struct dht *dht_new(const struct crypto *crypto, const struct log *log, uint64_t seed);   /* both borrowed */
-void dht_free(struct dht *dht);            /* accepts NULL */
+void dht_free(struct dht *dht);                                                           /* accepts NULL */
 
 void dht_add_router(struct dht *dht, const struct address *router);   /* a bootstrap node */
 size_t dht_routers(const struct dht *dht);
 
 /* Looks up the newest item for a key and salt. search: a number below DHT_LOOKUPS_MAX; its previous state is discarded. */
-void dht_look(struct dht *dht, msec now, size_t look, const struct id *key, struct bytes salt);
-const struct krpc_item *dht_item(const struct dht *dht, size_t look); /* value.size 0: none; borrowed until the next call */
+void dht_get(struct dht *dht, msec now, size_t search, const struct id *key, struct bytes salt);
+const struct krpc_item *dht_item(const struct dht *dht, size_t search); /* value.size 0: none; borrowed until the next call */
 /* Stores an item (sequence number and bencoded value) at the nodes that the lookup found. Call it within a few minutes of
  * DHT_LOOKUP_DONE; it may be repeated. This is a compare-and-swap: nodes whose item changed since the lookup refuse. */
-void dht_store(struct dht *dht, msec now, size_t look, const struct keypair *pair, const struct krpc_item *item);
+void dht_put(struct dht *dht, msec now, size_t search, const struct keypair *pair, const struct krpc_item *item);
 
 void dht_received(struct dht *dht, msec now, const struct address *from, struct bytes packet);
 void dht_tick(struct dht *dht, msec now);

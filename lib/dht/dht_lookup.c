@@ -7,11 +7,11 @@
 
 #include "base/check.h"
 
-void dht_lookup_begin(struct dht_lookup *lookup, const struct krpc_id *place)
+void dht_lookup_begin(struct dht_lookup *lookup, const struct krpc_id *target)
 {
-	lookup->place = *place;
+	lookup->target = *target;
 	lookup->count = 0;
-	lookup->questions = 0;
+	lookup->queries = 0;
 }
 
 /* Compares the XOR distances of a and b to the target. */
@@ -20,7 +20,8 @@ static bool is_nearer(const struct dht_lookup *lookup, const struct dht_node *a,
 	if (a->is_router || b->is_router)
 		return !a->is_router;
 	for (size_t i = 0; i < KRPC_ID_SIZE; i++) {
-		unsigned to_a = a->is.id.byte[i] ^ lookup->place.byte[i], to_b = b->is.id.byte[i] ^ lookup->place.byte[i];
+		unsigned to_a = a->contact.id.byte[i] ^ lookup->target.byte[i],
+			 to_b = b->contact.id.byte[i] ^ lookup->target.byte[i];
 
 		if (to_a != to_b)
 			return to_a < to_b;
@@ -28,7 +29,7 @@ static bool is_nearer(const struct dht_lookup *lookup, const struct dht_node *a,
 	return false;
 }
 
-static bool is_one_host(const struct address *a, const struct address *b)
+static bool is_same_host(const struct address *a, const struct address *b)
 {
 	return memcmp(a->ip, b->ip, sizeof a->ip) == 0;
 }
@@ -39,7 +40,8 @@ static void insert(struct dht_lookup *lookup, const struct dht_node *node)
 	size_t at = lookup->count;
 
 	for (size_t i = 0; i < lookup->count; i++)
-		if (lookup->node[i].is_router == node->is_router && is_one_host(&lookup->node[i].is.address, &node->is.address))
+		if (lookup->node[i].is_router == node->is_router &&
+			is_same_host(&lookup->node[i].contact.address, &node->contact.address))
 			return;
 	while (at > 0 && is_nearer(lookup, node, &lookup->node[at - 1]))
 		at--;
@@ -53,12 +55,12 @@ static void insert(struct dht_lookup *lookup, const struct dht_node *node)
 
 void dht_lookup_add_router(struct dht_lookup *lookup, const struct address *address)
 {
-	insert(lookup, &(struct dht_node){.is = {.address = *address}, .is_router = true});
+	insert(lookup, &(struct dht_node){.contact = {.address = *address}, .is_router = true});
 }
 
 void dht_lookup_add(struct dht_lookup *lookup, const struct krpc_node *node)
 {
-	insert(lookup, &(struct dht_node){.is = *node});
+	insert(lookup, &(struct dht_node){.contact = *node});
 }
 
 /* Returns whether an IPv4 address is globally routable: not loopback, link-local, private or multicast (RFC 6890). */
@@ -70,60 +72,60 @@ static bool is_global(const struct address *address)
 		!(ip[0] == 169 && ip[1] == 254) && !(ip[0] == 172 && (ip[1] & 0xf0) == 16) && !(ip[0] == 192 && ip[1] == 168);
 }
 
-static bool can_be_asked(const struct address *address)
+static bool is_unicast(const struct address *address)
 {
 	return address->port != 0 && address->ip[12] != 0 && address->ip[12] < 224;
 }
 
-void dht_lookup_add_named(struct dht_lookup *lookup, const struct krpc_node *node, const struct address *by)
+void dht_lookup_add_referral(struct dht_lookup *lookup, const struct krpc_node *node, const struct address *by)
 {
-	if (can_be_asked(&node->address) && (is_global(&node->address) || !is_global(by)))
+	if (is_unicast(&node->address) && (is_global(&node->address) || !is_global(by)))
 		dht_lookup_add(lookup, node);
 }
 
 /* Returns the first unqueried node that could be among the nearest responders, or lookup->count if there is none. */
-static size_t first_unasked(const struct dht_lookup *lookup)
+static size_t first_unqueried(const struct dht_lookup *lookup)
 {
 	size_t near = 0;
 
 	for (size_t i = 0; i < lookup->count && near < DHT_NEAREST; i++) {
-		if (lookup->node[i].state == DHT_UNASKED)
+		if (lookup->node[i].state == DHT_UNQUERIED)
 			return i;
-		near += lookup->node[i].state == DHT_ASKED || lookup->node[i].state == DHT_ANSWERED;
+		near += lookup->node[i].state == DHT_PENDING || lookup->node[i].state == DHT_ANSWERED;
 	}
 	return lookup->count;
 }
 
-static size_t count_asked(const struct dht_lookup *lookup)
+static size_t count_pending(const struct dht_lookup *lookup)
 {
 	size_t count = 0;
 
 	for (size_t i = 0; i < lookup->count; i++)
-		count += lookup->node[i].state == DHT_ASKED;
+		count += lookup->node[i].state == DHT_PENDING;
 	return count;
 }
 
 const struct dht_node *dht_lookup_next(struct dht_lookup *lookup, msec now, uint32_t transaction)
 {
-	size_t first = first_unasked(lookup);
+	size_t first = first_unqueried(lookup);
 	struct dht_node *next = &lookup->node[first];
 
-	if (first == lookup->count || lookup->questions == DHT_QUESTIONS_MAX || count_asked(lookup) >= DHT_AT_ONCE)
+	if (first == lookup->count || lookup->queries == DHT_QUERIES_MAX || count_pending(lookup) >= DHT_CONCURRENCY)
 		return NULL;
-	next->state = DHT_ASKED;
+	next->state = DHT_PENDING;
 	next->asked_at = now;
 	next->transaction = transaction;
-	lookup->questions++;
+	lookup->queries++;
 	return next;
 }
 
-struct dht_node *dht_lookup_asked(struct dht_lookup *lookup, const struct address *at, uint32_t transaction)
+struct dht_node *dht_lookup_match(struct dht_lookup *lookup, const struct address *at, uint32_t transaction)
 {
 	for (size_t i = 0; i < lookup->count; i++) {
 		struct dht_node *node = &lookup->node[i];
 
-		if ((node->state == DHT_ASKED || node->state == DHT_SILENT) && node->transaction == transaction &&
-			address_equal(&node->is.address, at))
+		if ((node->state == DHT_PENDING || node->state == DHT_TIMED_OUT) && node->transaction == transaction &&
+			address_equal(&node->contact.address, at))
 			return node;
 	}
 	return NULL;
@@ -132,8 +134,8 @@ struct dht_node *dht_lookup_asked(struct dht_lookup *lookup, const struct addres
 void dht_lookup_tick(struct dht_lookup *lookup, msec now)
 {
 	for (size_t i = 0; i < lookup->count; i++)
-		if (lookup->node[i].state == DHT_ASKED && now - lookup->node[i].asked_at >= DHT_PATIENCE)
-			lookup->node[i].state = DHT_SILENT;
+		if (lookup->node[i].state == DHT_PENDING && now - lookup->node[i].asked_at >= DHT_TIMEOUT)
+			lookup->node[i].state = DHT_TIMED_OUT;
 }
 
 msec dht_lookup_deadline(const struct dht_lookup *lookup)
@@ -141,19 +143,19 @@ msec dht_lookup_deadline(const struct dht_lookup *lookup)
 	msec due = MSEC_NEVER;
 
 	for (size_t i = 0; i < lookup->count; i++)
-		if (lookup->node[i].state == DHT_ASKED)
-			due = msec_min(due, lookup->node[i].asked_at + DHT_PATIENCE);
+		if (lookup->node[i].state == DHT_PENDING)
+			due = msec_min(due, lookup->node[i].asked_at + DHT_TIMEOUT);
 	return due;
 }
 
 bool dht_lookup_is_over(const struct dht_lookup *lookup)
 {
-	return count_asked(lookup) == 0 && (lookup->questions == DHT_QUESTIONS_MAX || first_unasked(lookup) == lookup->count);
+	return count_pending(lookup) == 0 && (lookup->queries == DHT_QUERIES_MAX || first_unqueried(lookup) == lookup->count);
 }
 
 void dht_lookup_retry(struct dht_lookup *lookup)
 {
 	for (size_t i = 0; i < lookup->count; i++)
-		if (lookup->node[i].state == DHT_SILENT)
-			lookup->node[i].state = DHT_UNASKED;
+		if (lookup->node[i].state == DHT_TIMED_OUT)
+			lookup->node[i].state = DHT_UNQUERIED;
 }

@@ -12,14 +12,14 @@
 #include "dht/krpc.h"
 
 #define DHT_NODES_MAX 64
-#define DHT_NEAREST 8            /* nodes that store an item */
-#define DHT_QUESTIONS_MAX 100
-#define DHT_AT_ONCE 4
-#define DHT_PATIENCE 1000        /* msec; a late response is still accepted */
+#define DHT_NEAREST 8      /* nodes that store an item */
+#define DHT_QUERIES_MAX 100
+#define DHT_CONCURRENCY 4
+#define DHT_TIMEOUT 1000   /* msec; a late response is still accepted */
 
 struct dht_node {
-	struct krpc_node is;
-	enum { DHT_UNASKED, DHT_ASKED, DHT_SILENT, DHT_ANSWERED, DHT_REFUSED } state;
+	struct krpc_node contact;
+	enum { DHT_UNQUERIED, DHT_PENDING, DHT_TIMED_OUT, DHT_ANSWERED, DHT_REFUSED } state;
 	bool is_router;              /* used only for referrals; its id is ignored */
 	uint32_t transaction;
 	msec asked_at;
@@ -29,21 +29,21 @@ struct dht_node {
 };
 
 struct dht_lookup {
-	struct krpc_id place;
+	struct krpc_id target;
 	struct dht_node node[DHT_NODES_MAX]; /* nearest first, routers last */
 	size_t count;
-	unsigned questions;
+	unsigned queries;
 };
 
-void dht_lookup_begin(struct dht_lookup *lookup, const struct krpc_id *place);
+void dht_lookup_begin(struct dht_lookup *lookup, const struct krpc_id *target);
 void dht_lookup_add_router(struct dht_lookup *lookup, const struct address *address);
 void dht_lookup_add(struct dht_lookup *lookup, const struct krpc_node *node);
-void dht_lookup_add_named(struct dht_lookup *lookup, const struct krpc_node *node, const struct address *by);
+void dht_lookup_add_referral(struct dht_lookup *lookup, const struct krpc_node *node, const struct address *by);
 
 /* Returns the next node to query and marks it as pending, or NULL if there is none now. Valid until a node is added. */
 const struct dht_node *dht_lookup_next(struct dht_lookup *lookup, msec now, uint32_t transaction);
 /* Returns the node with an unanswered query that matches this address and transaction, or NULL. */
-struct dht_node *dht_lookup_asked(struct dht_lookup *lookup, const struct address *at, uint32_t transaction);
+struct dht_node *dht_lookup_match(struct dht_lookup *lookup, const struct address *at, uint32_t transaction);
 void dht_lookup_tick(struct dht_lookup *lookup, msec now);
 msec dht_lookup_deadline(const struct dht_lookup *lookup);
 bool dht_lookup_is_over(const struct dht_lookup *lookup);

@@ -5,29 +5,29 @@
  * network nor link one day to the next. Any past holder of the network secret can read and replace records; they are only
  * hints.
  */
-#ifndef DHT_DHT_NOTE_H
-#define DHT_DHT_NOTE_H
+#ifndef DHT_DHT_RECORD_H
+#define DHT_DHT_RECORD_H
 
 #include "base/address.h"
 #include "base/crypto.h"
 #include "base/time.h"
 
-#define DHT_NOTE_ADDRESSES_MAX 4
-#define DHT_NOTE_NONCE_SIZE 16
-#define DHT_NOTE_SIZE (DHT_NOTE_NONCE_SIZE + 8 + ID_SIZE + 1 + 18 * DHT_NOTE_ADDRESSES_MAX + SEAL_SIZE)
+#define DHT_RECORD_ADDRESSES_MAX 4
+#define DHT_RECORD_NONCE_SIZE 16
+#define DHT_RECORD_SIZE (DHT_RECORD_NONCE_SIZE + 8 + ID_SIZE + 1 + 18 * DHT_RECORD_ADDRESSES_MAX + SEAL_SIZE)
 #define DHT_DAY (24 * 3600000)   /* msec */
 
-struct dht_note {
-	msec written;                /* msec since 1970 */
-	struct dial who;             /* addresses beyond DHT_RECORD_ADDRESSES_MAX are omitted */
+struct dht_record {
+	msec written;       /* msec since 1970 */
+	struct dial dial;   /* addresses beyond DHT_RECORD_ADDRESSES_MAX are omitted */
 };
 
 /* day: days since 1970, in UTC. */
-void dht_note_key(const struct crypto *crypto, const struct id *network, int64_t day, struct keypair *out);
+void dht_record_key(const struct crypto *crypto, const struct id *network, int64_t day, struct keypair *out);
 /* nonce: random. All records have the same size. */
-void dht_note_seal(const struct id *network, int64_t day, const uint8_t nonce[DHT_NOTE_NONCE_SIZE], const struct dht_note *note,
-	uint8_t out[DHT_NOTE_SIZE]);
+void dht_record_seal(const struct id *network, int64_t day, const uint8_t nonce[DHT_RECORD_NONCE_SIZE],
+	const struct dht_record *record, uint8_t out[DHT_RECORD_SIZE]);
 /* Returns false unless a member sealed the record for this day. Trailing data, from a newer version, is ignored. */
-bool dht_note_open(const struct id *network, int64_t day, struct bytes sealed, struct dht_note *out);
+bool dht_record_open(const struct id *network, int64_t day, struct bytes sealed, struct dht_record *out);
 
 #endif

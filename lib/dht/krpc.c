@@ -11,17 +11,17 @@
 #define TRANSACTION_SIZE 4
 #define PEER_SIZE 6 /* an IPv4 address and a port */
 
-struct krpc_id krpc_place(const struct id *key, struct bytes salt)
+struct krpc_id krpc_target(const struct id *key, struct bytes salt)
 {
 	uint8_t named[ID_SIZE + KRPC_SALT_MAX];
-	struct krpc_id place;
+	struct krpc_id target;
 
 	ASSERT(salt.size <= KRPC_SALT_MAX);
 	memcpy(named, key->byte, ID_SIZE);
 	if (salt.size > 0)
 		memcpy(named + ID_SIZE, salt.data, salt.size);
-	crypto_sha1(bytes_of(named, ID_SIZE + salt.size), place.byte);
-	return place;
+	crypto_sha1(bytes_of(named, ID_SIZE + salt.size), target.byte);
+	return target;
 }
 
 /* The signed bytes: the fields as encoded in a query, without the dictionary delimiters. */
@@ -61,17 +61,17 @@ bool krpc_is_signed(const struct crypto *crypto, const struct krpc_item *item, s
 
 /* ---- queries ---- */
 
-static void put_asker(struct buffer *out, const struct krpc_asker *asker)
+static void put_sender(struct buffer *out, const struct krpc_sender *sender)
 {
 	bencode_put_text(out, "id");
-	bencode_put_string(out, bytes_of(asker->id.byte, KRPC_ID_SIZE));
+	bencode_put_string(out, bytes_of(sender->id.byte, KRPC_ID_SIZE));
 }
 
-static void end(struct buffer *out, const struct krpc_asker *asker, const char *query)
+static void end_query(struct buffer *out, const struct krpc_sender *sender, const char *query)
 {
 	uint8_t transaction[TRANSACTION_SIZE];
 
-	bytes_put_be32(transaction, asker->transaction);
+	bytes_put_be32(transaction, sender->transaction);
 	bencode_put_raw(out, "e1:q");
 	bencode_put_text(out, query);
 	bencode_put_raw(out, "2:roi1e1:t");
@@ -79,31 +79,31 @@ static void end(struct buffer *out, const struct krpc_asker *asker, const char *
 	bencode_put_raw(out, "1:y1:qe");
 }
 
-static void ask(struct buffer *out, const struct krpc_asker *asker, const struct krpc_id *target, const char *query)
+static void put_query(struct buffer *out, const struct krpc_sender *sender, const struct krpc_id *target, const char *query)
 {
 	bencode_put_raw(out, "d1:ad");
-	put_asker(out, asker);
+	put_sender(out, sender);
 	bencode_put_text(out, "target");
 	bencode_put_string(out, bytes_of(target->byte, KRPC_ID_SIZE));
-	end(out, asker, query);
+	end_query(out, sender, query);
 }
 
-void krpc_ask_nodes(struct buffer *out, const struct krpc_asker *asker, const struct krpc_id *target)
+void krpc_find_node(struct buffer *out, const struct krpc_sender *sender, const struct krpc_id *target)
 {
-	ask(out, asker, target, "find_node");
+	put_query(out, sender, target, "find_node");
 }
 
-void krpc_ask_item(struct buffer *out, const struct krpc_asker *asker, const struct krpc_id *target)
+void krpc_get_item(struct buffer *out, const struct krpc_sender *sender, const struct krpc_id *target)
 {
-	ask(out, asker, target, "get");
+	put_query(out, sender, target, "get");
 }
 
-void krpc_put_item(struct buffer *out, const struct krpc_asker *asker, struct bytes token, struct bytes salt,
+void krpc_put_item(struct buffer *out, const struct krpc_sender *sender, struct bytes token, struct bytes salt,
 	const struct krpc_item *item)
 {
 	bencode_put_raw(out, "d1:ad3:cas");
-	bencode_put_integer(out, item->replaces);
-	put_asker(out, asker);
+	bencode_put_integer(out, item->cas);
+	put_sender(out, sender);
 	bencode_put_text(out, "k");
 	bencode_put_string(out, bytes_of(item->key.byte, ID_SIZE));
 	if (salt.size > 0) {
@@ -118,7 +118,7 @@ void krpc_put_item(struct buffer *out, const struct krpc_asker *asker, struct by
 	bencode_put_string(out, token);
 	bencode_put_text(out, "v");
 	buffer_append(out, item->value);
-	end(out, asker, "put");
+	end_query(out, sender, "put");
 }
 
 /* ---- responses ---- */
@@ -160,30 +160,30 @@ static void read_item(struct bytes reply, struct krpc_item *item)
 		item->value = value;
 }
 
-bool krpc_read(struct bytes packet, struct krpc_answer *out)
+bool krpc_read(struct bytes packet, struct krpc_response *out)
 {
 	uint8_t transaction[TRANSACTION_SIZE], seen[PEER_SIZE];
-	struct krpc_answer answer = {0};
+	struct krpc_response response = {0};
 	struct bytes kind, reply;
 
 	if (!bencode_is_whole(packet) || !find_string(packet, "y", &kind) ||
 		!find_fixed(packet, "t", transaction, sizeof transaction))
 		return false;
-	answer.transaction = bytes_get_be32(transaction);
-	answer.is_refusal = bytes_equal(kind, bytes_of_text("e"));
-	if (!answer.is_refusal) {
+	response.transaction = bytes_get_be32(transaction);
+	response.is_error = bytes_equal(kind, bytes_of_text("e"));
+	if (!response.is_error) {
 		if (!bytes_equal(kind, bytes_of_text("r")) || !bencode_find(packet, "r", &reply) ||
-			!find_fixed(reply, "id", answer.id.byte, KRPC_ID_SIZE))
+			!find_fixed(reply, "id", response.id.byte, KRPC_ID_SIZE))
 			return false;
 		if (find_fixed(packet, "ip", seen, sizeof seen))
-			answer.seen = read_peer(seen);
-		if (!find_string(reply, "token", &answer.token) || answer.token.size > KRPC_TOKEN_MAX)
-			answer.token = bytes_of(NULL, 0);
-		if (!find_string(reply, "nodes", &answer.nodes))
-			answer.nodes = bytes_of(NULL, 0);
-		read_item(reply, &answer.item);
+			response.seen = read_peer(seen);
+		if (!find_string(reply, "token", &response.token) || response.token.size > KRPC_TOKEN_MAX)
+			response.token = bytes_of(NULL, 0);
+		if (!find_string(reply, "nodes", &response.nodes))
+			response.nodes = bytes_of(NULL, 0);
+		read_item(reply, &response.item);
 	}
-	*out = answer;
+	*out = response;
 	return true;
 }
 

@@ -29,38 +29,38 @@ struct krpc_node {
 struct krpc_item {
 	struct id key;
 	int64_t sequence;
-	struct bytes value; /* bencoded; size 0: there is no item. Borrowed */
+	struct bytes value;   /* bencoded; size 0: there is no item. Borrowed */
 	struct signature signature;
-	int64_t replaces; /* for a put: the sequence number that a stored item must have; 0: none may exist */
+	int64_t cas;          /* for a put: the sequence number that a stored item must have; 0: none may exist */
 };
 
-struct krpc_id krpc_place(const struct id *key, struct bytes salt);
+struct krpc_id krpc_target(const struct id *key, struct bytes salt);
 void krpc_sign(const struct crypto *crypto, const struct keypair *pair, struct bytes salt, struct krpc_item *item);
 bool krpc_is_signed(const struct crypto *crypto, const struct krpc_item *item, struct bytes salt);
 
 /* Our node id, and the transaction id that matches the response to the query. */
-struct krpc_asker {
+struct krpc_sender {
 	struct krpc_id id;
 	uint32_t transaction;
 };
 
 /* Each appends one packet. */
-void krpc_ask_nodes(struct buffer *out, const struct krpc_asker *asker, const struct krpc_id *target);
-void krpc_ask_item(struct buffer *out, const struct krpc_asker *asker, const struct krpc_id *target); /* also returns nodes */
-void krpc_put_item(struct buffer *out, const struct krpc_asker *asker, struct bytes token, struct bytes salt,
+void krpc_find_node(struct buffer *out, const struct krpc_sender *sender, const struct krpc_id *target);
+void krpc_get_item(struct buffer *out, const struct krpc_sender *sender, const struct krpc_id *target); /* also returns nodes */
+void krpc_put_item(struct buffer *out, const struct krpc_sender *sender, struct bytes token, struct bytes salt,
 	const struct krpc_item *item);
 
-struct krpc_answer {
+struct krpc_response {
 	uint32_t transaction;
-	bool is_refusal;       /* if set, the fields below are empty */
+	bool is_error;           /* if set, the fields below are empty */
 	struct krpc_id id;
-	struct address seen;   /* source address of our query; port 0: not reported */
-	struct bytes token;    /* for krpc_put_item; size 0: none. Borrowed, as are the nodes */
-	struct bytes nodes;    /* for krpc_next_node */
-	struct krpc_item item; /* not verified */
+	struct address seen;     /* source address of our query; port 0: not reported */
+	struct bytes token;      /* for krpc_put_item; size 0: none. Borrowed, as are the nodes */
+	struct bytes nodes;      /* for krpc_next_node */
+	struct krpc_item item;   /* not verified */
 };
 
-bool krpc_read(struct bytes packet, struct krpc_answer *out); /* false: not a valid response */
+bool krpc_read(struct bytes packet, struct krpc_response *out); /* false: not a valid response */
 bool krpc_next_node(struct bytes *nodes, struct krpc_node *out);
 
 #endif

@@ -27,7 +27,7 @@ static bool is_foreign(const struct group *group, const struct group_peer *peer)
 	return peer->up && !id_is_zero(&peer->hello.lineage) && !is_in(peer, raft_lineage(group->raft));
 }
 
-static bool sees_another(const struct group *group)
+static bool sees_other_history(const struct group *group)
 {
 	for (size_t i = 0; i < group->peers.count; i++)
 		if (is_foreign(group, peer_at(group, i)))
@@ -35,7 +35,7 @@ static bool sees_another(const struct group *group)
 	return false;
 }
 
-static bool takes_profiles(const struct group *group, const struct id *peer)
+static bool accepts_profiles(const struct group *group, const struct id *peer)
 {
 	return !group->lineage.always_merges && group_peer_has(group, peer, SKILL_HISTORIES);
 }
@@ -193,7 +193,7 @@ void group_meeting_confirmed(struct group *group)
 		if (!is_foreign(group, peer))
 			continue;
 		ours.echo = rival != NULL ? rival->index_asked : 0;
-		if (takes_profiles(group, &peer->id))
+		if (accepts_profiles(group, &peer->id))
 			send_profile(group, &peer->id, &ours, false);
 		else
 			send_statement(group, peer, &ours);
@@ -202,7 +202,7 @@ void group_meeting_confirmed(struct group *group)
 
 static bool confirm_ours(struct group *group)
 {
-	if (!group_is_operational(group) || group->stating || group->now < group->statement_at || !sees_another(group))
+	if (!group_is_operational(group) || group->stating || group->now < group->statement_at || !sees_other_history(group))
 		return false;
 	group->stating = true;
 	group->statement_at = group->now + group->options.terms.timing.heartbeat;
@@ -221,7 +221,7 @@ static void send_unconfirmed(struct group *group)
 
 		if (!is_foreign(group, peer))
 			continue;
-		if (takes_profiles(group, &peer->id)) {
+		if (accepts_profiles(group, &peer->id)) {
 			send_profile(group, &peer->id, &ours, false);
 		} else {
 			theirs = estimate(group, &peer->hello.lineage);
@@ -373,7 +373,7 @@ static enum error check_discard(const struct group *group, const struct id *line
 	if (!is_known || count == 1)
 		return ERROR_STREAM_NOT_FOUND;
 	for (size_t i = 0; i < group->peers.count; i++)
-		if (is_in(peer_at(group, i), lineage) && !takes_profiles(group, &peer_at(group, i)->id))
+		if (is_in(peer_at(group, i), lineage) && !accepts_profiles(group, &peer_at(group, i)->id))
 			return ERROR_OLDER_MEMBER; /* it would not archive its history completely */
 	return has_successor ? OK : ERROR_NOT_LEADER;
 }
@@ -441,9 +441,9 @@ static void relay(struct group *group, const struct profile *other, unsigned sou
 {
 	if ((source & LINEAGE_RELAYED) != 0 || !group->online || group->leads)
 		return;
-	if ((source & LINEAGE_ESTIMATED) == 0 && takes_profiles(group, &group->leader))
+	if ((source & LINEAGE_ESTIMATED) == 0 && accepts_profiles(group, &group->leader))
 		send_profile(group, &group->leader, other, true);
-	else if ((source & LINEAGE_ESTIMATED) != 0 && (group->lineage.always_merges || takes_profiles(group, &group->leader)))
+	else if ((source & LINEAGE_ESTIMATED) != 0 && (group->lineage.always_merges || accepts_profiles(group, &group->leader)))
 		group_say(group, &group->leader, LANE_CONTROL,
 			&(struct group_message){.kind = MESSAGE_STATEMENT,
 				.lineage = other->lineage,
@@ -451,7 +451,7 @@ static void relay(struct group *group, const struct profile *other, unsigned sou
 				.number = 1});
 }
 
-static void hear(struct group *group, const struct profile *other, unsigned source)
+static void on_profile(struct group *group, const struct profile *other, unsigned source)
 {
 	const struct rival *known = lineage_rival(&group->lineage, &other->lineage);
 	bool awaits_answer = other->frozen && (known == NULL || other->index > known->index_seen);
@@ -481,7 +481,7 @@ static enum error receive_profile(struct group *group, const struct group_messag
 	other = profile_get(&in);
 	if (cbor_end(&in) != OK || !id_equal(&other.lineage, &message->lineage))
 		return ERROR_MALFORMED;
-	hear(group, &other, message->number != 0 ? LINEAGE_RELAYED : 0);
+	on_profile(group, &other, message->number != 0 ? LINEAGE_RELAYED : 0);
 	return OK;
 }
 
@@ -491,7 +491,7 @@ static void receive_statement(struct group *group, const struct group_message *m
 
 	other.position = message->index;
 	other.confirmed = other.has_leader = true;
-	hear(group, &other, LINEAGE_ESTIMATED | (message->number != 0 ? LINEAGE_RELAYED : 0));
+	on_profile(group, &other, LINEAGE_ESTIMATED | (message->number != 0 ? LINEAGE_RELAYED : 0));
 }
 
 /* An older member also sends DISSOLVED when it has abandoned our history without a leader's decision. */
@@ -499,7 +499,7 @@ static void receive_dissolved(struct group *group, const struct group_peer *peer
 {
 	struct profile other = estimate(group, &message->root);
 
-	if (!id_is_zero(&message->root) && (takes_profiles(group, &peer->id) || may_leave_for(group, &other)))
+	if (!id_is_zero(&message->root) && (accepts_profiles(group, &peer->id) || may_leave_for(group, &other)))
 		group_dissolved(group, &(struct surrender){message->root, message->index}, false);
 }
 
@@ -509,7 +509,7 @@ static void receive_discard(struct group *group, const struct group_message *mes
 
 	lineage_discard(&group->lineage, group->now);
 	relayed.number = 1;
-	if (message->number == 0 && group->online && !group->leads && takes_profiles(group, &group->leader))
+	if (message->number == 0 && group->online && !group->leads && accepts_profiles(group, &group->leader))
 		group_say(group, &group->leader, LANE_CONTROL, &relayed);
 }
 
@@ -532,7 +532,7 @@ enum error group_meeting_receive(struct group *group, const struct group_peer *p
 
 void group_meeting_soon(struct group *group)
 {
-	if (sees_another(group) || group->conflicts > 0)
+	if (sees_other_history(group) || group->conflicts > 0)
 		group->meeting_at = group->now;
 }
 
@@ -563,7 +563,8 @@ void group_meeting_tick(struct group *group)
 		send_unconfirmed(group);
 	judge(group);
 	group_peers_to_raft(group); /* a leader that redirects holds back new members */
-	group->meeting_at = sees_another(group) || group->lineage.rivals > 0 ? group->now + LINEAGE_PROFILE_EVERY : MSEC_NEVER;
+	group->meeting_at = sees_other_history(group) || group->lineage.rivals > 0 ? group->now + LINEAGE_PROFILE_EVERY
+										   : MSEC_NEVER;
 	if (!group->ending.is_archiving)
 		discard_without_leader(group);
 }
@@ -581,7 +582,7 @@ msec group_meeting_deadline(const struct group *group)
 
 	if (may_step(group) && group->replica.frozen)
 		at = msec_min(at, lineage_deadline(&group->lineage));
-	if (group_is_operational(group) && !group->stating && sees_another(group))
+	if (group_is_operational(group) && !group->stating && sees_other_history(group))
 		at = msec_min(at, group->statement_at);
 	return at;
 }

@@ -3,7 +3,7 @@
  */
 #include "groups/group_internal.h"
 
-static bool has_clock(const struct group *group)
+static bool runs_expiry(const struct group *group)
 {
 	return group->replica.state.ops->due != NULL && group->leads && group->online && !group->restoring && !group->redirects;
 }
@@ -13,7 +13,7 @@ void group_due(struct group *group)
 	const struct state *state = &group->replica.state;
 	struct buffer command = {0};
 
-	if (has_clock(group))
+	if (runs_expiry(group))
 		while (handle_has_room(&group->handle) && state->ops->due(state->self, group->now, &command)) {
 			handle_propose(&group->handle, group->now, GROUP_DUE_TICKET, buffer_bytes(&command));
 			buffer_clear(&command);
@@ -24,5 +24,5 @@ void group_due(struct group *group)
 
 msec group_due_at(const struct group *group)
 {
-	return has_clock(group) ? group->replica.state.ops->due_at(group->replica.state.self) : MSEC_NEVER;
+	return runs_expiry(group) ? group->replica.state.ops->due_at(group->replica.state.self) : MSEC_NEVER;
 }

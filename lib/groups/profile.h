@@ -13,17 +13,17 @@ struct cbor;
 
 struct profile {
 	struct id lineage;
-	uint64_t position; /* commands in the history */
+	uint64_t position;    /* commands in the history */
 	struct id state_hash; /* at that position; zero: not known */
-	uint64_t index; /* entries that the sender has applied */
-	uint64_t echo; /* confirmed: the highest `index` received from the addressee's history before the read started */
+	uint64_t index;       /* entries that the sender has applied */
+	uint64_t echo;        /* confirmed: the highest `index` received from the addressee's history before the read started */
 	uint8_t voters;
-	bool on_disk; /* false only if all members are known to be in memory */
+	bool on_disk;         /* false only if all members are known to be in memory */
 	bool has_leader;
-	bool confirmed; /* it comes from the leader, after a linearizable read */
+	bool confirmed;       /* it comes from the leader, after a linearizable read */
 	bool frozen;
-	bool redirects; /* the sender redirects its clients to another history */
-	bool ending; /* the sender is leaving the history, and has not been able to archive it yet */
+	bool redirects;       /* the sender redirects its clients to another history */
+	bool ending;          /* the sender is leaving the history, and has not been able to archive it yet */
 };
 
 /* One CBOR array. Items that a later version appends are skipped. If anything is wrong, `in` fails. */

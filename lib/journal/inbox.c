@@ -25,25 +25,25 @@
 
 struct inbox_file {
 	struct inbox_name name;
-	uint64_t done;    /* its records before this index are appended or damaged */
-	uint64_t settled; /* the journal offset (records) or offsets version (commands) that must be synced first */
+	uint64_t done;           /* its records before this index are appended or damaged */
+	uint64_t removable_at;   /* the journal offset (records) or offsets version (commands) that must be synced first */
 };
 
 struct inbox {
 	char path[STORE_PATH_MAX];
 	struct id stream;
 	struct journal *journal;
-	int directory; /* -1: it does not exist yet */
+	int directory;          /* -1: it does not exist yet */
 	int error;
-	struct queue resumed; /* struct inbox_file, as are the next four: claimed by an earlier run */
+	struct queue resumed;   /* struct inbox_file, as are the next four: claimed by an earlier run */
 	struct queue waiting;
 	struct queue appended;
 	struct queue commands;
 	struct queue applied;
-	struct queue notices; /* struct inbox_loss */
+	struct queue notices;   /* struct inbox_loss */
 	bool has_current;
-	bool is_claimed; /* the name of the current file maps its next record to the journal's next offset */
-	bool is_blocked; /* the disk was too full for a claim; the next scan retries */
+	bool is_claimed;        /* the name of the current file maps its next record to the journal's next offset */
+	bool is_blocked;        /* the disk was too full for a claim; the next scan retries */
 	struct inbox_file current;
 	struct journal_scan scan;
 };
@@ -177,12 +177,12 @@ static bool open_next(struct inbox *inbox)
 	inbox_name_format(&file->name, text);
 	error = journal_scan_open(&inbox->scan, inbox->directory, text, &inbox->stream, 0);
 	if (error == ENOENT)
-		return true; /* it was deleted externally */
+		return true;                 /* it was deleted externally */
 	inbox->has_current = true;
 	inbox->is_claimed = false;
 	inbox->scan.end = file->name.count;
 	if (error == EINVAL)
-		inbox->scan.file.size = 0; /* it belongs to another stream: all of its records count as damaged */
+		inbox->scan.file.size = 0;   /* it belongs to another stream: all of its records count as damaged */
 	else if (error != 0 && inbox->error == 0)
 		inbox->error = error;
 	return true;
@@ -235,7 +235,7 @@ static bool advance_to(struct inbox *inbox, uint64_t index)
 
 static void finish_current(struct inbox *inbox)
 {
-	inbox->current.settled = journal_written(inbox->journal);
+	inbox->current.removable_at = journal_written(inbox->journal);
 	put_file(&inbox->appended, inbox->current);
 	journal_scan_close(&inbox->scan);
 	inbox->has_current = false;
@@ -244,7 +244,7 @@ static void finish_current(struct inbox *inbox)
 /* Returns the next intact batch that is not imported yet, with the cursor at its header. NULL: there is none. */
 static struct blob *next_batch(struct inbox *inbox, struct journal_head *head)
 {
-	for (; journal_scan_find(&inbox->scan, head); journal_scan_pass(&inbox->scan, head)) {
+	for (; journal_scan_find(&inbox->scan, head); journal_scan_skip(&inbox->scan, head)) {
 		struct blob *records;
 
 		if (head->sequence + head->count <= inbox->current.done)
@@ -276,7 +276,7 @@ static size_t import_batch(struct inbox *inbox, msec wall)
 	if (records) {
 		cost += head.size;
 		journal_append(inbox->journal, records, head.count, wall, &(struct stamp){.produced = head.produced});
-		journal_scan_pass(&inbox->scan, &head);
+		journal_scan_skip(&inbox->scan, &head);
 		inbox->current.done += head.count;
 	}
 	if (inbox->current.done == inbox->current.name.count)
@@ -293,19 +293,19 @@ static void quarantined_name(struct inbox_name name, char out[INBOX_NAME_SIZE])
 }
 
 /* Deletes the files that are removable at `reached`. If that fails for records, the next start sees that they were imported. */
-static void remove_settled(struct inbox *inbox, struct queue *files, uint64_t reached)
+static void remove_synced(struct inbox *inbox, struct queue *files, uint64_t reached)
 {
 	const struct inbox_file *first;
 	struct inbox_file file;
 
-	while ((first = queue_first(files, sizeof file)) != NULL && first->settled <= reached &&
+	while ((first = queue_first(files, sizeof file)) != NULL && first->removable_at <= reached &&
 		queue_take(files, &file, sizeof file)) {
-		char name[INBOX_NAME_SIZE], aside[INBOX_NAME_SIZE];
+		char name[INBOX_NAME_SIZE], quarantined[INBOX_NAME_SIZE];
 
 		inbox_name_format(&file.name, name);
-		quarantined_name(file.name, aside);
+		quarantined_name(file.name, quarantined);
 		if (file.name.index > 0)
-			(void)renameat(inbox->directory, name, inbox->directory, aside);
+			(void)renameat(inbox->directory, name, inbox->directory, quarantined);
 		else if (unlinkat(inbox->directory, name, 0) != 0 && errno != ENOENT)
 			note_error(inbox, errno);
 		if (file.name.kind == INBOX_FILE_COMMAND)
@@ -357,10 +357,10 @@ uint64_t inbox_import(struct inbox *inbox, msec wall)
 	return journal_written(inbox->journal) - before;
 }
 
-void inbox_settle(struct inbox *inbox)
+void inbox_remove_synced(struct inbox *inbox)
 {
-	remove_settled(inbox, &inbox->appended, journal_synced(inbox->journal));
-	remove_settled(inbox, &inbox->applied, journal_places_synced(inbox->journal));
+	remove_synced(inbox, &inbox->appended, journal_synced(inbox->journal));
+	remove_synced(inbox, &inbox->applied, journal_offsets_synced(inbox->journal));
 }
 
 uint64_t inbox_backlog(struct inbox *inbox)
@@ -384,7 +384,7 @@ bool inbox_next_command(struct inbox *inbox, struct inbox_command *out)
 
 	if (!queue_take(&inbox->commands, &file, sizeof file))
 		return false;
-	file.settled = journal_places_given(inbox->journal) + 1;
+	file.removable_at = journal_offsets_version(inbox->journal) + 1;
 	put_file(&inbox->applied, file);
 	*out = file.name.command;
 	return true;
@@ -416,8 +416,8 @@ uint64_t inbox_close(struct inbox *inbox, const struct journal_closed *closed)
 
 	if (!inbox)
 		return 0;
-	remove_settled(inbox, &inbox->appended, closed->next);
-	remove_settled(inbox, &inbox->applied, closed->has_places ? UINT64_MAX : 0);
+	remove_synced(inbox, &inbox->appended, closed->next);
+	remove_synced(inbox, &inbox->applied, closed->has_offsets ? UINT64_MAX : 0);
 	(void)list(inbox, &names);
 	while (queue_take(&names, &name, sizeof name))
 		if (name.kind == INBOX_FILE_RECORDS || name.kind == INBOX_FILE_CLAIMED)

@@ -9,8 +9,8 @@
  *
  * All functions block. Those that return int return 0 or errno.
  */
-#ifndef STORE_INBOX_H
-#define STORE_INBOX_H
+#ifndef JOURNAL_INBOX_H
+#define JOURNAL_INBOX_H
 
 #include "journal/journal.h"
 
@@ -44,20 +44,20 @@ struct inbox;
 
 /* Opens and scans the inbox; call it before any append. Never returns NULL: see inbox_error. `directory` must outlive it. */
 struct inbox *inbox_open(const char *directory, const struct id *stream, struct journal *journal);
-void inbox_scan(struct inbox *inbox);               /* looks for new files, and removes those of killed writers */
-bool inbox_is_importing(const struct inbox *inbox); /* a scanned file is not fully appended */
+void inbox_scan(struct inbox *inbox);                 /* looks for new files, and removes those of killed writers */
+bool inbox_is_importing(const struct inbox *inbox);   /* a scanned file is not fully appended */
 /*
  * Appends about 1 MiB at most, while the journal has room. Returns the number of records. If that is 0 although a file is being
  * imported, call it again after the journal's next sync or the next scan.
  */
 uint64_t inbox_import(struct inbox *inbox, msec wall);
-void inbox_settle(struct inbox *inbox);      /* deletes the files whose records or resulting offsets are synced */
-uint64_t inbox_backlog(struct inbox *inbox); /* scans; returns the number of records that are not appended yet */
+void inbox_remove_synced(struct inbox *inbox);        /* deletes the files whose records or resulting offsets are synced */
+uint64_t inbox_backlog(struct inbox *inbox);          /* scans; returns the number of records that are not appended yet */
 /* The caller applies the command and calls journal_put_offsets at once. After a crash, a command may be returned again. */
 bool inbox_next_command(struct inbox *inbox, struct inbox_command *out);
 /* JOURNAL_DAMAGED with first = UINT64_MAX. The intact batches are imported, and the file is quarantined as `file`. */
 bool inbox_next_notice(struct inbox *inbox, struct journal_notice *out);
-int inbox_error(const struct inbox *inbox); /* errno of a fatal error; 0: none */
+int inbox_error(const struct inbox *inbox);           /* errno of a fatal error; 0: none */
 /* Call it after journal_close. Frees the inbox, and returns the number of records that are only in the inbox. Accepts NULL. */
 uint64_t inbox_close(struct inbox *inbox, const struct journal_closed *closed);
 

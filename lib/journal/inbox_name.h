@@ -9,8 +9,8 @@
  *
  * ORDER has 20 digits and rises with each file. GROUP is hexadecimal; the other fields are decimal.
  */
-#ifndef STORE_INBOX_NAME_H
-#define STORE_INBOX_NAME_H
+#ifndef JOURNAL_INBOX_NAME_H
+#define JOURNAL_INBOX_NAME_H
 
 #include "journal/inbox.h"
 

@@ -51,14 +51,14 @@ static int make_directories(char *path, int levels)
 static int create_temporary(struct inbox_writer *writer)
 {
 	for (int i = 0; i < CREATE_TRIES; i++) {
-		struct stat about;
+		struct stat info;
 
 		key_entropy(&writer->name.random, sizeof writer->name.random);
 		snprintf(writer->temporary, sizeof writer->temporary, "%" PRIu64 INBOX_TEMPORARY, writer->name.random);
 		writer->file.fd = openat(writer->directory, writer->temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-		if (writer->file.fd < 0 || flock(writer->file.fd, LOCK_EX) != 0 || fstat(writer->file.fd, &about) != 0)
+		if (writer->file.fd < 0 || flock(writer->file.fd, LOCK_EX) != 0 || fstat(writer->file.fd, &info) != 0)
 			return errno;
-		if (about.st_nlink > 0)
+		if (info.st_nlink > 0)
 			return 0;
 		close(writer->file.fd);
 		writer->file.fd = -1;

@@ -60,7 +60,7 @@ void journal_report_damage(struct journal *journal, uint64_t segment, struct jou
 	}
 }
 
-void journal_report_header(struct journal *journal, struct journal_entry *segment)
+void journal_report_header(struct journal *journal, struct journal_segment *segment)
 {
 	if (!segment->was_reported)
 		journal_notify(journal,
@@ -70,7 +70,7 @@ void journal_report_header(struct journal *journal, struct journal_entry *segmen
 
 bool journal_next_notice(struct journal *journal, struct journal_notice *out)
 {
-	char id[ID_TEXT_SIZE], name[JOURNAL_NAME_SIZE] = JOURNAL_PLACES_NAME;
+	char id[ID_TEXT_SIZE], name[JOURNAL_NAME_SIZE] = JOURNAL_OFFSETS_NAME;
 	struct journal_event event;
 
 	if (!queue_take(&journal->events, &event, sizeof event))
@@ -99,8 +99,8 @@ static void drop_batches(struct queue *batches)
 static void journal_free(struct journal *journal)
 {
 	const int fd[] = {journal->job.tail.fd, journal->directory, journal->lock};
-	struct queue *const queue[] = {&journal->marks, &journal->events, &journal->damaged, &journal->gone, &journal->job.gone,
-		&journal->job.batches, &journal->wanted, &journal->parts};
+	struct queue *const queue[] = {&journal->marks, &journal->events, &journal->damaged, &journal->to_delete,
+		&journal->job.to_delete, &journal->job.batches, &journal->requests, &journal->parts};
 	struct journal_part part;
 
 	for (size_t i = 0; i < sizeof fd / sizeof fd[0]; i++)
@@ -113,7 +113,7 @@ static void journal_free(struct journal *journal)
 	journal_part_fini(&journal->reading.part);
 	for (size_t i = 0; i < sizeof queue / sizeof queue[0]; i++)
 		queue_fini(queue[i]);
-	journal_places_fini(&journal->state);
+	journal_offsets_fini(&journal->state);
 	uv_sem_destroy(&journal->writer.done);
 	uv_sem_destroy(&journal->reader.done);
 	memory_free(journal);
@@ -154,7 +154,7 @@ bool journal_task_end(struct journal *journal, struct journal_task *task)
 
 /* ---- opening ---- */
 
-static int enter(struct journal *journal)
+static int open_directory(struct journal *journal)
 {
 	const char *parent = journal->options.directory;
 	char id[ID_TEXT_SIZE], path[STORE_PATH_MAX];
@@ -178,44 +178,44 @@ static int enter(struct journal *journal)
 /* Reads the offsets file and the segments, and removes the clean-shutdown file. */
 static int load(struct journal *journal, bool *was_clean)
 {
-	struct journal_places *state = &journal->state;
-	int places_error = journal_places_read(journal->directory, &journal->options.stream, state);
+	struct journal_offsets *state = &journal->state;
+	int offsets_error = journal_offsets_read(journal->directory, &journal->options.stream, state);
 	uint64_t recorded = state->next;
 	bool is_new, had_file;
 	int error;
 
-	if (places_error != 0 && places_error != ENOENT && places_error != EBADMSG)
-		return places_error;
-	error = journal_recover(journal, places_error != 0);
+	if (offsets_error != 0 && offsets_error != ENOENT && offsets_error != EBADMSG)
+		return offsets_error;
+	error = journal_recover(journal, offsets_error != 0);
 	if (error != 0)
 		return error;
-	is_new = places_error == ENOENT && state->next == 0;
-	if (places_error != 0)
+	is_new = offsets_error == ENOENT && state->next == 0;
+	if (offsets_error != 0)
 		state->retention = (struct journal_retention){is_new ? 0 : UINT64_MAX, MSEC_NEVER};
-	if (places_error != 0 && !is_new)
-		journal_notify(journal, (struct journal_event){.kind = JOURNAL_PLACES_LOST});
+	if (offsets_error != 0 && !is_new)
+		journal_notify(journal, (struct journal_event){.kind = JOURNAL_OFFSETS_LOST});
 	if (journal->options.replaces_retention)
 		state->retention = journal->options.retention;
 	had_file = unlinkat(journal->directory, CLEAN_NAME, 0) == 0;
 	if ((!had_file && errno != ENOENT) || fsync(journal->directory) != 0)
 		return errno;
 	/* Records after the recorded end mean that the offsets file and `clean` were restored from an older copy. */
-	*was_clean = is_new || (had_file && places_error == 0 && recorded == state->next);
+	*was_clean = is_new || (had_file && offsets_error == 0 && recorded == state->next);
 	return 0;
 }
 
 /* The high half of a run number counts starts. The random low half distinguishes runs of two copies of the journal. */
 static int begin_run(struct journal *journal)
 {
-	struct journal_places *state = &journal->state;
-	const struct journal_entry *last = journal_table_last(journal);
+	struct journal_offsets *state = &journal->state;
+	const struct journal_segment *last = journal_table_last(journal);
 	uint64_t before = state->runs > 0 ? state->run[state->runs - 1].number >> 32 : 0;
-	uint32_t drawn;
+	uint32_t entropy;
 
 	if (state->runs == JOURNAL_RUNS_MAX)
 		memmove(state->run, state->run + 1, --state->runs * sizeof state->run[0]);
-	key_entropy(&drawn, sizeof drawn);
-	state->run[state->runs++] = (struct journal_run){(before + 1) << 32 | drawn, state->next};
+	key_entropy(&entropy, sizeof entropy);
+	state->run[state->runs++] = (struct journal_run){(before + 1) << 32 | entropy, state->next};
 	journal->next = state->next;
 	journal->job.tail = (struct journal_file){-1, journal->options.stream, last->first, last->size};
 	journal->is_urgent = true;
@@ -236,7 +236,7 @@ enum store_trouble journal_open(const struct journal_options *options, struct jo
 	error = uv_sem_init(&journal->writer.done, 0) | uv_sem_init(&journal->reader.done, 0);
 	ASSERT(error == 0);
 	needs_threads();
-	error = enter(journal);
+	error = open_directory(journal);
 	if (error == 0)
 		error = load(journal, &was_clean);
 	if (error == 0)
@@ -246,15 +246,15 @@ enum store_trouble journal_open(const struct journal_options *options, struct jo
 		return error == ENOTSUP ? STORE_NEWER : store_trouble_of(error);
 	}
 	uv_timer_init(options->loop, &journal->retry);
-	uv_timer_init(options->loop, &journal->record);
-	journal->retry.data = journal->record.data = journal;
+	uv_timer_init(options->loop, &journal->checkpoint);
+	journal->retry.data = journal->checkpoint.data = journal;
 	journal->open_timers = 2;
 	journal_write_start(journal);
 	*found = (struct journal_found){.first = journal_table_at(journal, 0)->first,
 		.next = journal->next,
 		.run = journal->state.run,
 		.runs = journal->state.runs,
-		.places = buffer_bytes(&journal->state.places),
+		.offsets = buffer_bytes(&journal->state.offsets),
 		.was_clean = was_clean,
 		.retention = journal->state.retention};
 	*out = journal;
@@ -283,19 +283,19 @@ static void mark_clean(const struct journal *journal)
 }
 
 /* Tries to store the consumer offsets even after a failed read or write of a segment. */
-static void store_places_anyway(struct journal *journal)
+static void store_offsets_anyway(struct journal *journal)
 {
 	struct buffer file = {0};
 
-	journal_places_encode(&journal->state, &journal->options.stream, &file);
-	if (journal_places_write(journal->directory, buffer_bytes(&file)) == 0)
-		journal->places_synced = journal->places_given;
+	journal_offsets_encode(&journal->state, &journal->options.stream, &file);
+	if (journal_offsets_write(journal->directory, buffer_bytes(&file)) == 0)
+		journal->offsets_synced = journal->offsets_version;
 	buffer_fini(&file);
 }
 
 struct journal_closed journal_close(struct journal *journal)
 {
-	struct journal_closed closed = {.has_places = true};
+	struct journal_closed closed = {.has_offsets = true};
 
 	if (!journal)
 		return closed;
@@ -306,18 +306,18 @@ struct journal_closed journal_close(struct journal *journal)
 		wait_for(&journal->writer);
 		journal_write_collect(journal);
 	}
-	journal->is_urgent = journal->is_urgent || (journal->is_stale && queue_is_empty(&journal->waiting));
+	journal->is_urgent = journal->is_urgent || (journal->is_dirty && queue_is_empty(&journal->waiting));
 	journal_write_now(journal);
 	if (journal->error != 0)
-		store_places_anyway(journal);
+		store_offsets_anyway(journal);
 	closed.error = journal->error != 0   ? journal->error
 		: journal->batches_full != 0 ? journal->batches_full
-					     : journal->places_full;
+					     : journal->offsets_full;
 	closed.next = journal->state.next;
-	closed.has_places = journal->places_synced == journal->places_given;
+	closed.has_offsets = journal->offsets_synced == journal->offsets_version;
 	if (closed.error == 0)
 		mark_clean(journal);
 	uv_close((uv_handle_t *)&journal->retry, on_timer_closed);
-	uv_close((uv_handle_t *)&journal->record, on_timer_closed);
+	uv_close((uv_handle_t *)&journal->checkpoint, on_timer_closed);
 	return closed;
 }

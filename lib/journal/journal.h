@@ -17,8 +17,8 @@
  *
  * On a full disk, batches wait until there is room, while reading and deletion continue. Any other write error is fatal.
  */
-#ifndef STORE_JOURNAL_H
-#define STORE_JOURNAL_H
+#ifndef JOURNAL_JOURNAL_H
+#define JOURNAL_JOURNAL_H
 
 #include "base/queue.h"
 #include "journal/journal_segment.h"
@@ -33,12 +33,12 @@ struct journal_retention {
 };
 
 struct journal_options {
-	const char *directory; /* created if it is missing; shared by streams; must outlive the journal */
-	struct id stream; /* identifies the stream and its network */
-	struct uv_loop_s *loop; /* wakes up when something was stored or read */
-	bool replaces_retention; /* false: the stored retention applies, or none if none is stored */
+	const char *directory;     /* created if it is missing; shared by streams; must outlive the journal */
+	struct id stream;          /* identifies the stream and its network */
+	struct uv_loop_s *loop;    /* wakes up when something was stored or read */
+	bool replaces_retention;   /* false: the stored retention applies, or none if none is stored */
 	struct journal_retention retention;
-	uint64_t needed_max; /* bytes that may be retained for consumers that need them: see journal_trim */
+	uint64_t needed_max;       /* bytes that may be retained for consumers that need them: see journal_trim */
 };
 
 /* One start of the producer. Its records are those from `first` up to the next run. */
@@ -49,12 +49,12 @@ struct journal_run {
 
 /* The state after recovery. `run` is borrowed until journal_close, `offsets` until the first journal_put_offsets. */
 struct journal_found {
-	uint64_t first, next; /* stored offsets, including damaged ones: first <= n < next */
-	const struct journal_run *run; /* the last one is this start */
+	uint64_t first, next;                 /* stored offsets, including damaged ones: first <= n < next */
+	const struct journal_run *run;        /* the last one is this start */
 	size_t runs;
-	struct bytes places; /* as given to journal_put_offsets; empty: none */
-	bool was_clean; /* the journal is new, or the last journal_close stored everything */
-	struct journal_retention retention; /* the one that applies now */
+	struct bytes offsets;                 /* as given to journal_put_offsets; empty: none */
+	bool was_clean;                       /* the journal is new, or the last journal_close stored everything */
+	struct journal_retention retention;   /* the one that applies now */
 };
 
 /* Blocks. Succeeds on a full disk if the directory exists. Sets errno on failure; EINVAL: a file belongs to another stream. */
@@ -63,29 +63,29 @@ MUST_CHECK enum store_trouble journal_open(const struct journal_options *options
 
 /* ---- writing ---- */
 
-bool journal_has_room(const struct journal *journal); /* for another batch */
+bool journal_has_room(const struct journal *journal);      /* for another batch */
 /* Takes ownership of `records`, and its own reference to `stamp`. */
 void journal_append(struct journal *journal, struct blob *records, uint64_t count, msec wall, const struct stamp *stamp);
 /* Returns the next synced batch, with its blob as it was appended. The caller drops `records` and `stamp`. false: none now. */
 bool journal_next_stored(struct journal *journal, struct journal_batch *out);
-uint64_t journal_written(const struct journal *journal); /* offset of the next record to be appended */
-uint64_t journal_synced(const struct journal *journal); /* offset after the last synced record */
-bool journal_is_idle(const struct journal *journal); /* every batch was synced and returned */
-bool journal_is_full(const struct journal *journal); /* batches or offsets are waiting for disk space */
-int journal_error(const struct journal *journal); /* errno of a fatal error; 0: none */
+uint64_t journal_written(const struct journal *journal);   /* offset of the next record to be appended */
+uint64_t journal_synced(const struct journal *journal);    /* offset after the last synced record */
+bool journal_is_idle(const struct journal *journal);       /* every batch was synced and returned */
+bool journal_is_full(const struct journal *journal);       /* batches or offsets are waiting for disk space */
+int journal_error(const struct journal *journal);          /* errno of a fatal error; 0: none */
 
 /* Replaces the consumer offsets, which are opaque to the journal. They are stored within one or two syncs. */
-void journal_put_places(struct journal *journal, struct bytes places);
+void journal_put_offsets(struct journal *journal, struct bytes offsets);
 /* Each journal_put_offsets increments the version, from 0 in each run. These return the latest and the last synced one. */
-uint64_t journal_places_given(const struct journal *journal);
-uint64_t journal_places_synced(const struct journal *journal);
+uint64_t journal_offsets_version(const struct journal *journal);
+uint64_t journal_offsets_synced(const struct journal *journal);
 
 /* ---- deleting ---- */
 
 struct journal_needs {
-	uint64_t needed; /* records from this offset on are never deleted */
-	uint64_t wanted; /* from here to `needed`: deleted only beyond 1 GiB, or one segment at a time on a full disk */
-	bool is_full; /* the caller has paused its input for lack of space; this counts as a full disk */
+	uint64_t needed;   /* records from this offset on are never deleted */
+	uint64_t wanted;   /* from here to `needed`: deleted only beyond 1 GiB, or one segment at a time on a full disk */
+	bool is_full;      /* the caller has paused its input for lack of space; this counts as a full disk */
 };
 
 /*
@@ -102,9 +102,9 @@ uint64_t journal_trim(struct journal *journal, struct journal_needs needs, msec 
 #define JOURNAL_PART_MAX (1024u * 1024) /* bytes, unless a single batch is larger */
 
 struct journal_part {
-	struct blob *records; /* one reference, with headroom. NULL: `count` records are damaged or were deleted */
+	struct blob *records;   /* one reference, with headroom. NULL: `count` records are damaged or were deleted */
 	uint64_t sequence, count;
-	struct queue stamps; /* struct stamp_span, ascending, the first at `sequence`; empty without records */
+	struct queue stamps;    /* struct stamp_span, ascending, the first at `sequence`; empty without records */
 };
 
 /* Requests the synced record at this offset and some that follow it. Answers come in the order of the requests. */
@@ -117,26 +117,26 @@ bool journal_next_part(struct journal *journal, struct journal_part *out);
 void journal_part_fini(struct journal_part *part); /* the caller may have taken `records` and set it to NULL */
 
 /* Returns the first offset written at `wall` or later, or a slightly earlier one; else the synced end. Blocks briefly. */
-uint64_t journal_since(const struct journal *journal, msec wall);
+uint64_t journal_offset_at(const struct journal *journal, msec wall);
 
 struct journal_extent {
-	uint64_t bytes; /* stored from the record on, approximately */
-	msec wall; /* when the record was written, approximately; 0: there is no such record */
+	uint64_t bytes;   /* stored from the record on, approximately */
+	msec wall;        /* when the record was written, approximately; 0: there is no such record */
 };
 
 /* Does no I/O. An offset that was deleted counts as the first one that remains. */
 struct journal_extent journal_measure(const struct journal *journal, uint64_t sequence);
 
 /* Appends the stored consumer offsets to *offsets; takes no lock. Returns 0 or errno: ENOENT, EBADMSG (damaged), ENOTSUP. */
-int journal_peek_places(const char *directory, const struct id *stream, struct buffer *places);
+int journal_peek_offsets(const char *directory, const struct id *stream, struct buffer *offsets);
 
 /* ---- notices ---- */
 
 enum journal_notice_kind {
-	JOURNAL_TAIL_CUT, /* `bytes` after the last recorded sync were truncated from `file`; the next offset is `first` */
-	JOURNAL_DAMAGED, /* `count` records from `first` on are unreadable; sent once per run. count 0: the file header */
-	JOURNAL_PLACES_LOST, /* `file` is damaged or missing; all records are retained until the retention is replaced */
-	JOURNAL_CLOCK_JUMPED /* forward by `count` msec; expiry ignores that for an hour */
+	JOURNAL_TAIL_CUT,      /* `bytes` after the last recorded sync were truncated from `file`; the next offset is `first` */
+	JOURNAL_DAMAGED,       /* `count` records from `first` on are unreadable; sent once per run. count 0: the file header */
+	JOURNAL_OFFSETS_LOST,  /* `file` is damaged or missing; all records are retained until the retention is replaced */
+	JOURNAL_CLOCK_JUMPED   /* forward by `count` msec; expiry ignores that for an hour */
 };
 
 struct journal_notice {
@@ -150,9 +150,9 @@ bool journal_next_notice(struct journal *journal, struct journal_notice *out);
 /* ---- closing ---- */
 
 struct journal_closed {
-	int error; /* errno if something was not stored; ENOSPC or EDQUOT: it did not fit */
-	uint64_t next; /* offset after the last synced record */
-	bool has_places; /* the latest consumer offsets were stored */
+	int error;          /* errno if something was not stored; ENOSPC or EDQUOT: it did not fit */
+	uint64_t next;      /* offset after the last synced record */
+	bool has_offsets;   /* the latest consumer offsets were stored */
 };
 
 /* Blocks until pending batches (as far as they fit), deletions and offsets are stored. The memory and the lock are released

@@ -37,17 +37,17 @@ msec journal_clock_observe(struct journal_clock *clock, msec elapsed, msec wall,
 	msec step = clock->wall == 0 ? 0 : wall - clock->wall - elapsed;
 
 	clock->wall = wall;
-	clock->hold = msec_max(0, clock->hold - elapsed);
-	if (clock->hold == 0)
+	clock->grace = msec_max(0, clock->grace - elapsed);
+	if (clock->grace == 0)
 		clock->skew = 0;
 	if (step > age && step > TOLERANCE) {
 		clock->skew += step;
-		clock->hold = JOURNAL_CLOCK_HOLD;
+		clock->grace = JOURNAL_CLOCK_GRACE;
 		return step;
 	}
-	if (clock->hold > 0)
+	if (clock->grace > 0)
 		clock->skew = msec_max(0, clock->skew + step); /* the clock may have been set back again */
 	if (clock->skew == 0)
-		clock->hold = 0;
+		clock->grace = 0;
 	return 0;
 }

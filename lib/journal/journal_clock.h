@@ -4,13 +4,13 @@
  * A jump is measured against the monotonic clock, and between two runs against the system's uptime. A reboot resets the uptime,
  * so the whole pause then counts as a jump.
  */
-#ifndef STORE_JOURNAL_CLOCK_H
-#define STORE_JOURNAL_CLOCK_H
+#ifndef JOURNAL_JOURNAL_CLOCK_H
+#define JOURNAL_JOURNAL_CLOCK_H
 
 #include "base/id.h"
 #include "base/time.h"
 
-#define JOURNAL_CLOCK_HOLD ((msec)3600 * 1000)
+#define JOURNAL_CLOCK_GRACE ((msec)3600 * 1000)
 
 struct journal_boot {
 	struct id id; /* zero: unknown */
@@ -21,8 +21,8 @@ struct journal_boot {
 struct journal_clock {
 	struct journal_boot boot;
 	msec wall;
-	msec skew; /* how far the wall clock is ahead of the retention clock */
-	msec hold; /* how much longer the skew applies */
+	msec skew;    /* how far the wall clock is ahead of the retention clock */
+	msec grace;   /* how much longer the skew applies */
 };
 
 struct id journal_clock_boot_id(void); /* reads /proc */

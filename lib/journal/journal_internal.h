@@ -11,8 +11,8 @@
  *
  * Only the loop touches `struct journal`. A thread uses its own job and nothing else; synced bytes never change.
  */
-#ifndef STORE_JOURNAL_INTERNAL_H
-#define STORE_JOURNAL_INTERNAL_H
+#ifndef JOURNAL_JOURNAL_INTERNAL_H
+#define JOURNAL_JOURNAL_INTERNAL_H
 
 #include <uv.h>
 
@@ -28,24 +28,23 @@
 /* One round of the writer thread. */
 struct journal_job {
 	int directory;
-	struct journal_file
-		tail; /* the last segment; fd -1: not open yet, and to be created if `size` is 0 */
-	uint64_t marker;          /* the offset in the name of the marker file; 0: there is none */
+	struct journal_file tail;   /* the last segment; fd -1: not open yet, and to be created if `size` is 0 */
+	uint64_t marker;            /* the offset in the name of the marker file; 0: there is none */
 
-	struct buffer places; /* the encoded offsets file to write; empty: none */
-	struct queue gone;    /* uint64_t: segments to delete */
-	uint64_t first;       /* the first offset that remains after that */
-	struct queue batches; /* struct journal_batch, borrowed from `waiting` */
-	bool needs_places;    /* batches may be written only after the offsets file */
+	struct buffer offsets;    /* the encoded offsets file to write; empty: none */
+	struct queue to_delete;   /* uint64_t: segments to delete */
+	uint64_t first;           /* the first offset that remains after that */
+	struct queue batches;     /* struct journal_batch, borrowed from `waiting` */
+	bool needs_offsets;       /* batches may be written only after the offsets file */
 
 	size_t written; /* batches that were synced */
-	int places_error, batches_error;
+	int offsets_error, batches_error;
 };
 
 struct journal_reading {
 	int directory;
 	struct id stream;
-	struct journal_entry segment;
+	struct journal_segment segment;
 	uint64_t end;      /* offset after the segment's last record */
 	uint64_t sequence; /* the requested offset */
 	struct journal_cursor cursor;
@@ -85,31 +84,31 @@ struct journal {
 	int directory;
 	int lock;
 	int error;
-	struct journal_places state; /* the next version of the offsets file; it always has a segment */
-	struct queue marks;          /* struct journal_mark, ascending */
-	struct queue events;         /* struct journal_event */
-	struct queue damaged;        /* struct journal_range: reported in this run */
+	struct journal_offsets state;   /* the next version of the offsets file; it always has a segment */
+	struct queue marks;             /* struct journal_mark, ascending */
+	struct queue events;            /* struct journal_event */
+	struct queue damaged;           /* struct journal_range: reported in this run */
 	struct id boot_id;
-	msec trimmed_at; /* time of the last journal_trim; MSEC_NEVER: none in this run */
+	msec trimmed_at;                /* time of the last journal_trim; MSEC_NEVER: none in this run */
 
-	uint64_t next;        /* offset of the next record to be appended */
-	struct queue waiting; /* struct journal_batch: not synced yet */
-	size_t pending;       /* bytes of memory that `waiting` uses */
-	struct queue stored;  /* struct journal_batch: synced, not returned yet */
-	struct queue gone;    /* uint64_t: segments that are still to be deleted */
-	uint64_t places_given, places_in_job, places_synced;
-	bool is_stale;  /* the offsets file is out of date, and is written when `checkpoint` fires */
-	bool is_urgent; /* the offsets file is written with the next job */
-	bool has_run;   /* the stored offsets file lists this run */
+	uint64_t next;                    /* offset of the next record to be appended */
+	struct queue waiting;             /* struct journal_batch: not synced yet */
+	size_t pending;                   /* bytes of memory that `waiting` uses */
+	struct queue stored;              /* struct journal_batch: synced, not returned yet */
+	struct queue to_delete;           /* uint64_t: segments that are still to be deleted */
+	uint64_t offsets_version, offsets_in_job, offsets_synced;
+	bool is_dirty;                    /* the offsets file is out of date, and is written when `checkpoint` fires */
+	bool is_urgent;                   /* the offsets file is written with the next job */
+	bool is_run_stored;               /* the stored offsets file lists this run */
 	bool is_deleting;
-	int places_full, batches_full; /* ENOSPC or EDQUOT if the last attempt did not fit, else 0 */
+	int offsets_full, batches_full;   /* ENOSPC or EDQUOT if the last attempt did not fit, else 0 */
 	bool may_retry;
 	struct journal_job job;
 	struct journal_task writer;
-	uv_timer_t retry, record;
+	uv_timer_t retry, checkpoint;
 
-	struct queue wanted; /* uint64_t: offsets to read */
-	struct queue parts;  /* struct journal_part */
+	struct queue requests;   /* uint64_t: offsets to read */
+	struct queue parts;      /* struct journal_part */
 	struct {
 		uint64_t segment;
 		struct journal_cursor at;
@@ -126,24 +125,24 @@ struct journal {
 void journal_notify(struct journal *journal, struct journal_event event);
 /* Queues notices for the parts of the range that were not reported before. */
 void journal_report_damage(struct journal *journal, uint64_t segment, struct journal_range range);
-void journal_report_header(struct journal *journal, struct journal_entry *segment);
+void journal_report_header(struct journal *journal, struct journal_segment *segment);
 void journal_task_start(struct journal *journal, struct journal_task *task, uv_work_cb work, uv_after_work_cb after);
 /* For the callback of a task. false: the journal was closed meanwhile, and may be freed now. */
 bool journal_task_end(struct journal *journal, struct journal_task *task);
 
 /* journal_table.c */
 size_t journal_table_count(const struct journal *journal);
-struct journal_entry *journal_table_at(const struct journal *journal, size_t n);
-struct journal_entry *journal_table_last(const struct journal *journal);
-uint64_t journal_table_end(const struct journal *journal, size_t n);         /* offset after the records of segment n */
-size_t journal_table_find(const struct journal *journal, uint64_t sequence); /* the segment that holds it, or the nearest */
-uint64_t journal_table_bytes(const struct journal *journal, size_t n);       /* of segment n and all later ones */
-uint64_t journal_table_segment_max(const struct journal *journal);           /* bytes after which a segment is complete */
-void journal_table_add(struct journal *journal, struct journal_entry entry);
-void journal_table_note(struct journal *journal, uint64_t sequence, msec wall); /* indexes a batch of the last segment */
+struct journal_segment *journal_table_at(const struct journal *journal, size_t n);
+struct journal_segment *journal_table_last(const struct journal *journal);
+uint64_t journal_table_end(const struct journal *journal, size_t n);           /* offset after the records of segment n */
+size_t journal_table_find(const struct journal *journal, uint64_t sequence);   /* the segment that holds it, or the nearest */
+uint64_t journal_table_bytes(const struct journal *journal, size_t n);         /* of segment n and all later ones */
+uint64_t journal_table_segment_max(const struct journal *journal);             /* bytes after which a segment is complete */
+void journal_table_add(struct journal *journal, struct journal_segment entry);
+void journal_table_add_time(struct journal *journal, uint64_t sequence, msec wall); /* indexes a batch of the last segment */
 
 /* journal_recover.c: compares the stored list of segments with the files, and corrects it. Returns 0 or errno. */
-int journal_recover(struct journal *journal, bool has_lost_places);
+int journal_recover(struct journal *journal, bool has_lost_offsets);
 
 /* journal_write.c */
 void journal_write_start(struct journal *journal);   /* starts a job if there is work and none is running */

@@ -77,22 +77,22 @@ static void delete_segments(struct journal_job *job)
 	char name[JOURNAL_NAME_SIZE];
 	uint64_t first;
 
-	while (queue_take(&job->gone, &first, sizeof first)) {
-		if (job->places_error != 0)
-			put_marker(job); /* if no inode is free, this succeeds after the first deletion */
+	while (queue_take(&job->to_delete, &first, sizeof first)) {
+		if (job->offsets_error != 0)
+			put_marker(job);                   /* if no inode is free, this succeeds after the first deletion */
 		journal_segment_name(first, name);
-		(void)unlinkat(job->directory, name, 0); /* after a failure, the next start deletes it */
+		(void)unlinkat(job->directory, name, 0);   /* after a failure, the next start deletes it */
 	}
-	if (job->places_error != 0) {
+	if (job->offsets_error != 0) {
 		put_marker(job);
 		(void)fsync(job->directory); /* some file systems reuse blocks only after a commit */
 	}
 }
 
-static void write_places(struct journal_job *job)
+static void write_offsets(struct journal_job *job)
 {
-	job->places_error = journal_places_write(job->directory, buffer_bytes(&job->places));
-	if (job->places_error == 0)
+	job->offsets_error = journal_offsets_write(job->directory, buffer_bytes(&job->offsets));
+	if (job->offsets_error == 0)
 		remove_marker(job);
 }
 
@@ -122,13 +122,13 @@ void journal_job_run(struct journal_job *job)
 	int tail_error = prepare_tail(job);
 
 	job->written = 0;
-	job->places_error = 0;
-	if (job->places.size > 0)
-		write_places(job);
-	if (!queue_is_empty(&job->gone) && (job->places_error == 0 || journal_job_is_full(job->places_error))) {
+	job->offsets_error = 0;
+	if (job->offsets.size > 0)
+		write_offsets(job);
+	if (!queue_is_empty(&job->to_delete) && (job->offsets_error == 0 || journal_job_is_full(job->offsets_error))) {
 		delete_segments(job);
-		if (job->places_error != 0)
-			write_places(job);
+		if (job->offsets_error != 0)
+			write_offsets(job);
 		if (journal_job_is_full(tail_error))
 			tail_error = prepare_tail(job);
 	}
@@ -136,8 +136,8 @@ void journal_job_run(struct journal_job *job)
 		job->batches_error = journal_job_is_full(tail_error) ? 0 : tail_error;
 	else if (tail_error != 0)
 		job->batches_error = tail_error;
-	else if (job->needs_places && job->places_error != 0)
-		job->batches_error = job->places_error;
+	else if (job->needs_offsets && job->offsets_error != 0)
+		job->batches_error = job->offsets_error;
 	else
 		job->batches_error = write_batches(job);
 }

@@ -13,25 +13,25 @@
 
 #define FORMAT "mosaik places 2\n"
 #define FORMAT_SIZE 16
-#define FORMAT_FAMILY 14 /* bytes of it that all formats share */
+#define FORMAT_FAMILY 14              /* bytes of it that all formats share */
 #define SPARE_NAME "places.spare"
 #define ENTRY_SIZE 32
-#define RESERVE 16384              /* bytes that are preallocated beyond one and a half times the content */
-#define NUMBER_MAX (UINT64_MAX / 8) /* of offsets and times, so that sums of a few cannot overflow */
+#define RESERVE 16384                 /* bytes that are preallocated beyond one and a half times the content */
+#define NUMBER_MAX (UINT64_MAX / 8)   /* of offsets and times, so that sums of a few cannot overflow */
 #define PEEK_TRIES 5
 
-void journal_places_fini(struct journal_places *places)
+void journal_offsets_fini(struct journal_offsets *offsets)
 {
-	buffer_fini(&places->places);
-	queue_fini(&places->segments);
-	memset(places, 0, sizeof *places);
+	buffer_fini(&offsets->offsets);
+	queue_fini(&offsets->segments);
+	memset(offsets, 0, sizeof *offsets);
 }
 
 /* ---- encoding ---- */
 
 static void put_segments(const struct queue *segments, struct buffer *out)
 {
-	const struct journal_entry *entry = queue_first(segments, sizeof *entry);
+	const struct journal_segment *entry = queue_first(segments, sizeof *entry);
 	size_t count = segments->count - segments->first;
 	uint8_t head[CBOR_HEAD_MAX];
 
@@ -53,36 +53,36 @@ static void put_clock(const struct journal_clock *clock, struct buffer *out)
 	cbor_put_uint(out, (uint64_t)clock->boot.uptime);
 	cbor_put_uint(out, (uint64_t)msec_max(0, clock->wall));
 	cbor_put_uint(out, (uint64_t)clock->skew);
-	cbor_put_uint(out, (uint64_t)clock->hold);
+	cbor_put_uint(out, (uint64_t)clock->grace);
 }
 
-void journal_places_encode(const struct journal_places *places, const struct id *stream, struct buffer *out)
+void journal_offsets_encode(const struct journal_offsets *offsets, const struct id *stream, struct buffer *out)
 {
 	struct checksum sum;
 
-	ASSERT(out->size == 0 && places->retention.age >= 0);
+	ASSERT(out->size == 0 && offsets->retention.age >= 0);
 	buffer_append(out, bytes_of(FORMAT, FORMAT_SIZE));
 	cbor_put_array(out, 7);
 	cbor_put_id(out, stream);
-	cbor_put_array(out, 2 * places->runs);
-	for (size_t i = 0; i < places->runs; i++) {
-		cbor_put_uint(out, places->run[i].number);
-		cbor_put_uint(out, places->run[i].first);
+	cbor_put_array(out, 2 * offsets->runs);
+	for (size_t i = 0; i < offsets->runs; i++) {
+		cbor_put_uint(out, offsets->run[i].number);
+		cbor_put_uint(out, offsets->run[i].first);
 	}
-	cbor_put_bytes(out, buffer_bytes(&places->places));
+	cbor_put_bytes(out, buffer_bytes(&offsets->offsets));
 	cbor_put_array(out, 2);
-	cbor_put_uint(out, places->retention.bytes);
-	cbor_put_uint(out, (uint64_t)places->retention.age);
-	put_clock(&places->clock, out);
-	cbor_put_uint(out, places->next);
-	put_segments(&places->segments, out);
+	cbor_put_uint(out, offsets->retention.bytes);
+	cbor_put_uint(out, (uint64_t)offsets->retention.age);
+	put_clock(&offsets->clock, out);
+	cbor_put_uint(out, offsets->next);
+	put_segments(&offsets->segments, out);
 	sum = checksum_of(buffer_bytes(out));
 	buffer_append(out, bytes_of(sum.byte, CHECKSUM_SIZE));
 }
 
 /* ---- decoding ---- */
 
-static void get_segments(struct cbor *in, struct journal_places *out)
+static void get_segments(struct cbor *in, struct journal_offsets *out)
 {
 	struct bytes list = cbor_bytes(in);
 	uint64_t least = 0;
@@ -90,7 +90,7 @@ static void get_segments(struct cbor *in, struct journal_places *out)
 	if (list.size == 0 || list.size % ENTRY_SIZE != 0)
 		cbor_fail(in);
 	for (size_t at = 0; at + ENTRY_SIZE <= list.size; at += ENTRY_SIZE) {
-		struct journal_entry entry = {.first = bytes_get_be64(list.data + at),
+		struct journal_segment entry = {.first = bytes_get_be64(list.data + at),
 			.size = bytes_get_be64(list.data + at + 8),
 			.since = (msec)bytes_get_be64(list.data + at + 16),
 			.until = (msec)bytes_get_be64(list.data + at + 24)};
@@ -98,11 +98,11 @@ static void get_segments(struct cbor *in, struct journal_places *out)
 		if (entry.first < least || entry.first > out->next || entry.since < 0 || entry.until < 0)
 			cbor_fail(in);
 		least = entry.first + 1;
-		*(struct journal_entry *)queue_put(&out->segments, sizeof entry) = entry;
+		*(struct journal_segment *)queue_put(&out->segments, sizeof entry) = entry;
 	}
 }
 
-static void get_additions(struct cbor *in, struct journal_places *out)
+static void get_format_2_fields(struct cbor *in, struct journal_offsets *out)
 {
 	cbor_array_of(in, 2);
 	out->retention.bytes = cbor_uint(in);
@@ -112,7 +112,7 @@ static void get_additions(struct cbor *in, struct journal_places *out)
 	out->clock.boot.uptime = (msec)cbor_uint_up_to(in, NUMBER_MAX);
 	out->clock.wall = (msec)cbor_uint_up_to(in, NUMBER_MAX);
 	out->clock.skew = (msec)cbor_uint_up_to(in, NUMBER_MAX);
-	out->clock.hold = (msec)cbor_uint_up_to(in, JOURNAL_CLOCK_HOLD);
+	out->clock.grace = (msec)cbor_uint_up_to(in, JOURNAL_CLOCK_GRACE);
 	out->next = cbor_uint_up_to(in, NUMBER_MAX);
 	get_segments(in, out);
 }
@@ -141,7 +141,7 @@ static bool is_newer(struct bytes file)
 	return !is_ours;
 }
 
-int journal_places_decode(struct bytes file, const struct id *stream, struct journal_places *out)
+int journal_offsets_decode(struct bytes file, const struct id *stream, struct journal_offsets *out)
 {
 	struct cbor in;
 	struct id owner;
@@ -165,13 +165,13 @@ int journal_places_decode(struct bytes file, const struct id *stream, struct jou
 		out->run[i].number = cbor_uint(&in);
 		out->run[i].first = cbor_uint(&in);
 	}
-	buffer_append(&out->places, cbor_bytes(&in));
+	buffer_append(&out->offsets, cbor_bytes(&in));
 	out->retention = (struct journal_retention){0, MSEC_NEVER};
 	if (!is_format_1)
-		get_additions(&in, out);
+		get_format_2_fields(&in, out);
 	error = cbor_end(&in) != OK ? EBADMSG : id_equal(&owner, stream) ? 0 : EINVAL;
 	if (error != 0)
-		journal_places_fini(out);
+		journal_offsets_fini(out);
 	return error;
 }
 
@@ -179,14 +179,14 @@ int journal_places_decode(struct bytes file, const struct id *stream, struct jou
 
 static int read_all(int fd, struct buffer *out)
 {
-	struct stat about;
+	struct stat info;
 	size_t at = 0;
 
-	if (fstat(fd, &about) != 0)
+	if (fstat(fd, &info) != 0)
 		return errno;
-	if (about.st_size == 0 || about.st_size > INT32_MAX)
+	if (info.st_size == 0 || info.st_size > INT32_MAX)
 		return EBADMSG;
-	buffer_extend(out, (size_t)about.st_size);
+	buffer_extend(out, (size_t)info.st_size);
 	while (at < out->size) {
 		ssize_t got = read(fd, out->data + at, out->size - at);
 
@@ -197,9 +197,9 @@ static int read_all(int fd, struct buffer *out)
 	return 0;
 }
 
-int journal_places_read(int directory, const struct id *stream, struct journal_places *out)
+int journal_offsets_read(int directory, const struct id *stream, struct journal_offsets *out)
 {
-	int fd = openat(directory, JOURNAL_PLACES_NAME, O_RDONLY | O_CLOEXEC);
+	int fd = openat(directory, JOURNAL_OFFSETS_NAME, O_RDONLY | O_CLOEXEC);
 	struct buffer file = {0};
 	int error;
 
@@ -208,7 +208,7 @@ int journal_places_read(int directory, const struct id *stream, struct journal_p
 	error = read_all(fd, &file);
 	close(fd);
 	if (error == 0)
-		error = journal_places_decode(buffer_bytes(&file), stream, out);
+		error = journal_offsets_decode(buffer_bytes(&file), stream, out);
 	buffer_fini(&file);
 	return error;
 }
@@ -226,7 +226,7 @@ static void reserve(int directory, const char *name, size_t size)
 
 static int overwrite(int fd, struct bytes file)
 {
-	struct stat about;
+	struct stat info;
 
 	for (size_t at = 0; at < file.size;) {
 		ssize_t written = pwrite(fd, file.data + at, file.size - at, (off_t)at);
@@ -236,12 +236,12 @@ static int overwrite(int fd, struct bytes file)
 		at += (size_t)written;
 	}
 	/* ftruncate(2) releases the reserve, even if the size stays the same. */
-	if (fstat(fd, &about) != 0 || ((size_t)about.st_size > file.size && ftruncate(fd, (off_t)file.size) != 0))
+	if (fstat(fd, &info) != 0 || ((size_t)info.st_size > file.size && ftruncate(fd, (off_t)file.size) != 0))
 		return errno;
 	return 0;
 }
 
-int journal_places_write(int directory, struct bytes file)
+int journal_offsets_write(int directory, struct bytes file)
 {
 	int fd = openat(directory, SPARE_NAME, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 	int error;
@@ -257,8 +257,8 @@ int journal_places_write(int directory, struct bytes file)
 	if (error != 0)
 		return error;
 	/* The exchange fails if `places` does not exist yet, and on some file systems. */
-	if (renameat2(directory, SPARE_NAME, directory, JOURNAL_PLACES_NAME, RENAME_EXCHANGE) != 0 &&
-		renameat(directory, SPARE_NAME, directory, JOURNAL_PLACES_NAME) != 0)
+	if (renameat2(directory, SPARE_NAME, directory, JOURNAL_OFFSETS_NAME, RENAME_EXCHANGE) != 0 &&
+		renameat(directory, SPARE_NAME, directory, JOURNAL_OFFSETS_NAME) != 0)
 		return errno;
 	if (fsync(directory) != 0)
 		return errno;
@@ -266,10 +266,10 @@ int journal_places_write(int directory, struct bytes file)
 	return 0;
 }
 
-int journal_peek_places(const char *directory, const struct id *stream, struct buffer *places)
+int journal_peek_offsets(const char *directory, const struct id *stream, struct buffer *offsets)
 {
 	char id[ID_TEXT_SIZE], path[STORE_PATH_MAX];
-	struct journal_places found = {.runs = 0};
+	struct journal_offsets found = {.runs = 0};
 	int fd, error = EBADMSG;
 
 	id_format(stream, id);
@@ -280,9 +280,9 @@ int journal_peek_places(const char *directory, const struct id *stream, struct b
 		return errno;
 	/* While it is read, a running producer may turn the file into its spare and overwrite it. */
 	for (int i = 0; i < PEEK_TRIES && error == EBADMSG; i++)
-		error = journal_places_read(fd, stream, &found);
+		error = journal_offsets_read(fd, stream, &found);
 	close(fd);
-	buffer_append(places, buffer_bytes(&found.places));
-	journal_places_fini(&found);
+	buffer_append(offsets, buffer_bytes(&found.offsets));
+	journal_offsets_fini(&found);
 	return error;
 }

@@ -10,17 +10,17 @@
  * A new version is written into `places.spare`, and then the two names are exchanged. Both files have preallocated space, so
  * this works on a full disk unless the content grows a lot. Functions that take a directory block, and return 0 or errno.
  */
-#ifndef STORE_JOURNAL_PLACES_H
-#define STORE_JOURNAL_PLACES_H
+#ifndef JOURNAL_JOURNAL_OFFSETS_H
+#define JOURNAL_JOURNAL_OFFSETS_H
 
 #include "journal/journal.h"
 #include "journal/journal_clock.h"
 
-#define JOURNAL_PLACES_NAME "places"
+#define JOURNAL_OFFSETS_NAME "places"
 #define JOURNAL_RUNS_MAX 1024 /* only the last ones are stored */
 
 /* A segment holds the offsets from `first` up to the next segment, or up to the synced end. */
-struct journal_entry {
+struct journal_segment {
 	uint64_t first;
 	uint64_t size;     /* synced bytes */
 	msec since, until; /* when its first and its newest batch were written; MSEC_NEVER and 0 if it has none */
@@ -29,23 +29,23 @@ struct journal_entry {
 };
 
 /* A zero-initialised value is empty. */
-struct journal_places {
+struct journal_offsets {
 	struct journal_run run[JOURNAL_RUNS_MAX];
 	size_t runs;
-	struct buffer places; /* the consumer offsets; opaque here */
+	struct buffer offsets; /* the consumer offsets; opaque here */
 	struct journal_retention retention;
 	struct journal_clock clock;
 	uint64_t next;         /* the synced end */
 	struct queue segments; /* struct journal_segment, ascending; empty in format 1 */
 };
 
-void journal_places_fini(struct journal_places *places);
+void journal_offsets_fini(struct journal_offsets *offsets);
 
-void journal_places_encode(const struct journal_places *places, const struct id *stream, struct buffer *out);
+void journal_offsets_encode(const struct journal_offsets *offsets, const struct id *stream, struct buffer *out);
 /* *out must be empty, and is empty after a failure. EBADMSG: damaged. EINVAL: another stream's. ENOTSUP: a newer format. */
-MUST_CHECK int journal_places_decode(struct bytes file, const struct id *stream, struct journal_places *out);
+MUST_CHECK int journal_offsets_decode(struct bytes file, const struct id *stream, struct journal_offsets *out);
 
-MUST_CHECK int journal_places_read(int directory, const struct id *stream, struct journal_places *out); /* also ENOENT */
-MUST_CHECK int journal_places_write(int directory, struct bytes file); /* atomic and synced */
+MUST_CHECK int journal_offsets_read(int directory, const struct id *stream, struct journal_offsets *out); /* also ENOENT */
+MUST_CHECK int journal_offsets_write(int directory, struct bytes file);   /* atomic and synced */
 
 #endif

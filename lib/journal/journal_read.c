@@ -66,7 +66,7 @@ static bool gather(struct journal_scan *scan, struct journal_head *head, struct 
 		part->records->end += head->size;
 		part->count += head->count;
 		add_stamp(part, head);
-		journal_scan_pass(scan, head);
+		journal_scan_skip(scan, head);
 		/* Headers count towards the limit, which bounds the stamps of many tiny batches. */
 		if (!journal_scan_find(scan, head) || head->sequence != scan->at.sequence ||
 			head->position + head->size - start > room)
@@ -84,7 +84,7 @@ static void read_part(struct journal_scan *scan, uint64_t sequence, struct journ
 	uint64_t first;
 
 	while ((is_found = journal_scan_find(scan, &head)) && head.sequence + head.count <= sequence)
-		journal_scan_pass(scan, &head);
+		journal_scan_skip(scan, &head);
 	first = scan->at.sequence;
 	if (is_found && head.sequence <= sequence) {
 		if (gather(scan, &head, part))
@@ -93,7 +93,7 @@ static void read_part(struct journal_scan *scan, uint64_t sequence, struct journ
 	}
 	/* The damage extends to the next intact batch. */
 	while (is_found && !(head.sequence > sequence && journal_scan_load(scan, &head, NULL))) {
-		journal_scan_pass(scan, &head);
+		journal_scan_skip(scan, &head);
 		is_found = journal_scan_find(scan, &head);
 	}
 	if (is_found)
@@ -201,7 +201,7 @@ static void start(struct journal *journal)
 {
 	uint64_t sequence;
 
-	if (journal->reader.is_running || !queue_take(&journal->wanted, &sequence, sizeof sequence))
+	if (journal->reader.is_running || !queue_take(&journal->requests, &sequence, sizeof sequence))
 		return;
 	journal->reading = plan(journal, journal_table_find(journal, sequence), sequence);
 	journal_task_start(journal, &journal->reader, in_thread, after_thread);
@@ -221,7 +221,7 @@ static void after_thread(uv_work_t *work, int status)
 void journal_read(struct journal *journal, uint64_t sequence)
 {
 	ASSERT(!journal->is_closed);
-	*(uint64_t *)queue_put(&journal->wanted, sizeof sequence) = sequence;
+	*(uint64_t *)queue_put(&journal->requests, sizeof sequence) = sequence;
 	start(journal);
 }
 
@@ -230,7 +230,7 @@ bool journal_next_part(struct journal *journal, struct journal_part *out)
 	return queue_take(&journal->parts, out, sizeof *out);
 }
 
-uint64_t journal_since(const struct journal *journal, msec wall)
+uint64_t journal_offset_at(const struct journal *journal, msec wall)
 {
 	struct journal_reading reading;
 	struct journal_scan scan;
@@ -245,7 +245,7 @@ uint64_t journal_since(const struct journal *journal, msec wall)
 	if (open_segment(&scan, &reading) != 0)
 		return reading.segment.first;
 	while (journal_scan_find(&scan, &head) && head.wall < wall)
-		journal_scan_pass(&scan, &head);
+		journal_scan_skip(&scan, &head);
 	journal_scan_close(&scan);
 	return scan.at.sequence;
 }

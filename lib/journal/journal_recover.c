@@ -19,7 +19,7 @@
 
 /* A segment that is listed in `places`, or exists as a file, or both. */
 struct journal_candidate {
-	struct journal_entry entry;
+	struct journal_segment entry;
 	bool is_listed;
 	bool exists;
 	uint64_t file_size;
@@ -30,7 +30,7 @@ struct journal_recovery {
 	struct queue candidates; /* struct journal_candidate */
 	struct queue markers;    /* uint64_t */
 	uint64_t first;          /* earlier records were deleted on purpose */
-	bool has_lost_places;
+	bool has_lost_offsets;
 };
 
 static void add(struct journal_recovery *recovery, struct journal_candidate candidate)
@@ -41,7 +41,7 @@ static void add(struct journal_recovery *recovery, struct journal_candidate cand
 static int add_file(struct journal_recovery *recovery, const char *name)
 {
 	uint64_t first = strtoull(name, NULL, 10);
-	struct stat about;
+	struct stat info;
 
 	if (strspn(name, "0123456789") != DIGITS || first > UINT64_MAX / 8)
 		return 0;
@@ -49,12 +49,12 @@ static int add_file(struct journal_recovery *recovery, const char *name)
 		*(uint64_t *)queue_put(&recovery->markers, sizeof first) = first;
 		recovery->first = first > recovery->first ? first : recovery->first;
 	} else if (name[DIGITS] == '\0') {
-		if (fstatat(recovery->journal->directory, name, &about, 0) != 0)
+		if (fstatat(recovery->journal->directory, name, &info, 0) != 0)
 			return errno;
 		add(recovery,
 			(struct journal_candidate){.entry = {.first = first, .since = MSEC_NEVER},
 				.exists = true,
-				.file_size = (uint64_t)about.st_size});
+				.file_size = (uint64_t)info.st_size});
 	}
 	return 0;
 }
@@ -101,7 +101,7 @@ static void merge(struct journal_recovery *recovery)
 
 		if (one.entry.first < recovery->first) {
 			if (one.exists)
-				*(uint64_t *)queue_put(&recovery->journal->gone, sizeof(uint64_t)) = one.entry.first;
+				*(uint64_t *)queue_put(&recovery->journal->to_delete, sizeof(uint64_t)) = one.entry.first;
 		} else if (kept == 0 || candidate[kept - 1].entry.first != one.entry.first) {
 			candidate[kept++] = one;
 		} else if (one.is_listed) {
@@ -118,7 +118,7 @@ static void merge(struct journal_recovery *recovery)
 static int gather(struct journal_recovery *recovery)
 {
 	struct queue *listed = &recovery->journal->state.segments;
-	struct journal_entry entry;
+	struct journal_segment entry;
 	int error;
 
 	if (!queue_is_empty(listed))
@@ -149,11 +149,11 @@ static struct journal_cursor check(struct journal *journal, struct journal_scan 
 	struct journal_head head;
 
 	while (journal_scan_find(scan, &head)) {
-		journal_scan_pass(scan, &head);
+		journal_scan_skip(scan, &head);
 		if (!journal_scan_load(scan, &head, NULL))
 			continue;
 		journal_report_damage(journal, scan->file.first, (struct journal_range){good.sequence, head.sequence});
-		journal_table_note(journal, head.sequence, head.wall);
+		journal_table_add_time(journal, head.sequence, head.wall);
 		good = scan->at;
 	}
 	if (scan->has_bad_header && good.sequence > scan->file.first)
@@ -164,7 +164,7 @@ static struct journal_cursor check(struct journal *journal, struct journal_scan 
 /* Format 1 has no list of segments. To keep startup fast, only the times are read, from the first batch headers. */
 static int read_times(struct journal *journal, struct journal_scan *scan, const struct journal_candidate *successor)
 {
-	struct journal_entry *segment = journal_table_last(journal);
+	struct journal_segment *segment = journal_table_last(journal);
 	struct journal_scan later;
 	struct journal_head head;
 	char name[JOURNAL_NAME_SIZE];
@@ -212,7 +212,7 @@ static int recover_sealed(struct journal *journal, const struct journal_candidat
 /* Truncates the last segment to `size` bytes and syncs it: a killed process may have left intact but unsynced batches. */
 static int cut_and_sync(struct journal *journal, uint64_t size)
 {
-	struct journal_entry *last = journal_table_last(journal);
+	struct journal_segment *last = journal_table_last(journal);
 	char name[JOURNAL_NAME_SIZE];
 	int fd, error = 0;
 
@@ -237,7 +237,7 @@ static int cut_and_sync(struct journal *journal, uint64_t size)
 static int recover_last(struct journal_recovery *recovery, bool *is_reusable)
 {
 	struct journal *journal = recovery->journal;
-	struct journal_entry *last = journal_table_last(journal);
+	struct journal_segment *last = journal_table_last(journal);
 	size_t damaged_before = journal->damaged.count;
 	struct journal_cursor good;
 	struct journal_scan scan;
@@ -248,7 +248,7 @@ static int recover_last(struct journal_recovery *recovery, bool *is_reusable)
 	good = check(journal, &scan);
 	journal_scan_close(&scan);
 	/* Without `places`, any batch with a valid header may have been synced and sent. */
-	if (recovery->has_lost_places)
+	if (recovery->has_lost_offsets)
 		journal->state.next = scan.at.sequence;
 	if (good.sequence < journal->state.next) {
 		if (scan.error != 0 && scan.error != EIO)
@@ -270,7 +270,7 @@ static int recover_all(struct journal_recovery *recovery)
 	struct journal *journal = recovery->journal;
 	const struct journal_candidate *candidate = recovery->candidates.item;
 	size_t count = recovery->candidates.count;
-	struct journal_entry *last;
+	struct journal_segment *last;
 	bool is_reusable = false;
 	int error = 0;
 
@@ -313,9 +313,9 @@ static void keep_one_marker(struct journal_recovery *recovery)
 	}
 }
 
-int journal_recover(struct journal *journal, bool has_lost_places)
+int journal_recover(struct journal *journal, bool has_lost_offsets)
 {
-	struct journal_recovery recovery = {.journal = journal, .has_lost_places = has_lost_places};
+	struct journal_recovery recovery = {.journal = journal, .has_lost_offsets = has_lost_offsets};
 	int error = gather(&recovery);
 
 	if (error == 0)

@@ -36,7 +36,7 @@ static void read_at(struct journal_scan *scan, uint64_t position, uint8_t *out, 
 }
 
 /* Returns the bytes from `position` on: enough for any batch header, unless the file ends earlier. */
-static struct bytes look_at(struct journal_scan *scan, uint64_t position)
+static struct bytes peek(struct journal_scan *scan, uint64_t position)
 {
 	uint64_t left = position < scan->file.size ? scan->file.size - position : 0;
 	size_t size = left < JOURNAL_BATCH_HEAD_MAX ? (size_t)left : JOURNAL_BATCH_HEAD_MAX;
@@ -57,7 +57,7 @@ static struct journal_cursor after(const struct journal_head *head)
 /* Whether a header at `position` can follow `from`. Each record that was skipped must have taken at least one byte. */
 static bool has_head(struct journal_scan *scan, struct journal_cursor from, uint64_t position, struct journal_head *out)
 {
-	struct bytes in = look_at(scan, position);
+	struct bytes in = peek(scan, position);
 	uint64_t sequence;
 
 	if (in.size < JOURNAL_BATCH_HEAD_1)
@@ -98,7 +98,7 @@ static struct journal_cursor end_of_chain(struct journal_scan *scan, const struc
  * chain of batches is rejected if the batch after it goes back to an earlier offset. */
 static bool search_format_1(struct journal_scan *scan, struct journal_head *out)
 {
-	struct bytes in = look_at(scan, scan->at.position);
+	struct bytes in = peek(scan, scan->at.position);
 	struct journal_head later;
 	uint64_t claimed_end;
 
@@ -145,7 +145,7 @@ bool journal_scan_load(struct journal_scan *scan, const struct journal_head *hea
 	return journal_segment_verify(head, scan->format, bytes_of(out, head->size));
 }
 
-void journal_scan_pass(struct journal_scan *scan, const struct journal_head *head)
+void journal_scan_skip(struct journal_scan *scan, const struct journal_head *head)
 {
 	ASSERT(head->position >= scan->at.position && head->sequence >= scan->at.sequence);
 	scan->at = after(head);
@@ -180,7 +180,7 @@ static int read_header(struct journal_scan *scan)
 
 int journal_scan_open(struct journal_scan *scan, int directory, const char *name, const struct id *stream, uint64_t first)
 {
-	struct stat about;
+	struct stat info;
 	int error;
 
 	*scan = (struct journal_scan){.file = {.stream = *stream, .first = first},
@@ -189,11 +189,11 @@ int journal_scan_open(struct journal_scan *scan, int directory, const char *name
 	scan->file.fd = openat(directory, name, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	if (scan->file.fd < 0)
 		return errno;
-	if (fstat(scan->file.fd, &about) != 0) {
+	if (fstat(scan->file.fd, &info) != 0) {
 		error = errno;
 	} else {
-		scan->file.size = (uint64_t)about.st_size;
-		error = S_ISREG(about.st_mode) ? read_header(scan) : EINVAL;
+		scan->file.size = (uint64_t)info.st_size;
+		error = S_ISREG(info.st_mode) ? read_header(scan) : EINVAL;
 	}
 	if (error != 0)
 		journal_scan_close(scan);

@@ -4,8 +4,8 @@
  * A caller finds the next header, optionally loads the records, and skips the batch. Records between the cursor and the header
  * that was found are damaged. All functions block. Several scans may run while a writer appends after `file.size`.
  */
-#ifndef STORE_JOURNAL_SCAN_H
-#define STORE_JOURNAL_SCAN_H
+#ifndef JOURNAL_JOURNAL_SCAN_H
+#define JOURNAL_JOURNAL_SCAN_H
 
 #include "journal/journal_segment.h"
 
@@ -17,12 +17,12 @@ struct journal_cursor {
 };
 
 struct journal_scan {
-	struct journal_file file; /* the caller may lower `size` */
-	uint64_t end;             /* exclusive upper bound on offsets; the caller may lower it */
-	struct journal_cursor at; /* the caller may restore an earlier value */
+	struct journal_file file;   /* the caller may lower `size` */
+	uint64_t end;               /* exclusive upper bound on offsets; the caller may lower it */
+	struct journal_cursor at;   /* the caller may restore an earlier value */
 	int format;
-	bool has_bad_header; /* of the file */
-	int error;           /* errno of the last failed read; bytes that cannot be read count as damaged */
+	bool has_bad_header;        /* of the file */
+	int error;                  /* errno of the last failed read; bytes that cannot be read count as damaged */
 	struct buffer scratch;
 	uint64_t window_position;
 	size_t window_size;
@@ -38,6 +38,6 @@ void journal_scan_close(struct journal_scan *scan);
 bool journal_scan_find(struct journal_scan *scan, struct journal_head *out);
 /* Reads head->size bytes of records into `out`; NULL: only checks them. false: they are damaged. */
 bool journal_scan_load(struct journal_scan *scan, const struct journal_head *head, uint8_t *out);
-void journal_scan_pass(struct journal_scan *scan, const struct journal_head *head); /* moves the cursor past the batch */
+void journal_scan_skip(struct journal_scan *scan, const struct journal_head *head); /* moves the cursor past the batch */
 
 #endif

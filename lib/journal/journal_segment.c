@@ -10,11 +10,11 @@
 #include "base/check.h"
 
 #define FORMAT_SIZE 16
-#define SHARED 24          /* bytes at the start of a batch header that both formats share */
-#define RECORDS_SUM_AT 34  /* in a batch header */
+#define SHARED 24             /* bytes at the start of a batch header that both formats share */
+#define RECORDS_SUM_AT 34     /* in a batch header */
 #define HEAD_SUM_AT 50
 #define HEAD_SUM_SIZE 8
-#define WRITTEN_AT_ONCE 128 /* batches in one pwritev(2) */
+#define WRITTEN_AT_ONCE 128   /* batches in one pwritev(2) */
 
 void journal_segment_name(uint64_t first, char out[JOURNAL_NAME_SIZE])
 {

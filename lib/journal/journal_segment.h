@@ -15,8 +15,8 @@
  *
  * Functions that take a descriptor block, and return 0 or errno. journal_scan.h reads segments.
  */
-#ifndef STORE_JOURNAL_SEGMENT_H
-#define STORE_JOURNAL_SEGMENT_H
+#ifndef JOURNAL_JOURNAL_SEGMENT_H
+#define JOURNAL_JOURNAL_SEGMENT_H
 
 #include "base/blob.h"
 #include "base/checksum.h"
@@ -25,17 +25,17 @@
 #include "wire/stamp.h"
 
 #define JOURNAL_SEGMENT_HEAD 72
-#define JOURNAL_BATCH_HEAD 58 /* without the origin */
+#define JOURNAL_BATCH_HEAD 58   /* without the origin */
 #define JOURNAL_BATCH_HEAD_1 40
 #define JOURNAL_BATCH_HEAD_MAX (JOURNAL_BATCH_HEAD + STAMP_ORIGIN_MAX)
-#define JOURNAL_NAME_SIZE 21 /* of a segment's file name: 20 digits */
-#define JOURNAL_HEADROOM 64  /* in front of records that were read: BATCH_HEADROOM of streams/producer.h */
+#define JOURNAL_NAME_SIZE 21    /* of a segment's file name: 20 digits */
+#define JOURNAL_HEADROOM 64     /* in front of records that were read: BATCH_HEADROOM of streams/producer.h */
 
 struct journal_batch {
-	struct blob *records; /* only the records are visible */
+	struct blob *records;   /* only the records are visible */
 	uint64_t sequence;
 	uint64_t count;
-	msec wall; /* when it was appended */
+	msec wall;              /* when it was appended */
 	struct stamp stamp;
 };
 

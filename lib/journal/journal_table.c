@@ -13,13 +13,13 @@ size_t journal_table_count(const struct journal *journal)
 	return journal->state.segments.count - journal->state.segments.first;
 }
 
-struct journal_entry *journal_table_at(const struct journal *journal, size_t n)
+struct journal_segment *journal_table_at(const struct journal *journal, size_t n)
 {
 	ASSERT(n < journal_table_count(journal));
-	return (struct journal_entry *)journal->state.segments.item + journal->state.segments.first + n;
+	return (struct journal_segment *)journal->state.segments.item + journal->state.segments.first + n;
 }
 
-struct journal_entry *journal_table_last(const struct journal *journal)
+struct journal_segment *journal_table_last(const struct journal *journal)
 {
 	return journal_table_at(journal, journal_table_count(journal) - 1);
 }
@@ -46,7 +46,7 @@ size_t journal_table_find(const struct journal *journal, uint64_t sequence)
 
 uint64_t journal_table_bytes(const struct journal *journal, size_t n)
 {
-	const struct journal_entry *last = journal_table_last(journal);
+	const struct journal_segment *last = journal_table_last(journal);
 
 	return n < journal_table_count(journal) ? last->before + last->size - journal_table_at(journal, n)->before : 0;
 }
@@ -60,16 +60,16 @@ uint64_t journal_table_segment_max(const struct journal *journal)
 	return size < SEGMENT_MIN ? SEGMENT_MIN : size > SEGMENT_MAX ? SEGMENT_MAX : size;
 }
 
-void journal_table_add(struct journal *journal, struct journal_entry entry)
+void journal_table_add(struct journal *journal, struct journal_segment entry)
 {
 	entry.before = 0;
 	if (journal_table_count(journal) > 0) {
-		const struct journal_entry *last = journal_table_last(journal);
+		const struct journal_segment *last = journal_table_last(journal);
 
 		ASSERT(entry.first > last->first);
 		entry.before = last->before + last->size;
 	}
-	*(struct journal_entry *)queue_put(&journal->state.segments, sizeof entry) = entry;
+	*(struct journal_segment *)queue_put(&journal->state.segments, sizeof entry) = entry;
 }
 
 /* Drops every second mark of the older half, so that precision falls with age. */
@@ -84,9 +84,9 @@ static void thin_out(struct queue *marks)
 	marks->count = kept;
 }
 
-void journal_table_note(struct journal *journal, uint64_t sequence, msec wall)
+void journal_table_add_time(struct journal *journal, uint64_t sequence, msec wall)
 {
-	struct journal_entry *last = journal_table_last(journal);
+	struct journal_segment *last = journal_table_last(journal);
 	struct queue *marks = &journal->marks;
 	const struct journal_mark *mark = marks->item;
 
@@ -121,7 +121,7 @@ static const struct journal_mark *find_mark(const struct journal *journal, uint6
 struct journal_extent journal_measure(const struct journal *journal, uint64_t sequence)
 {
 	size_t n = journal_table_find(journal, sequence);
-	const struct journal_entry *segment = journal_table_at(journal, n);
+	const struct journal_segment *segment = journal_table_at(journal, n);
 	const struct journal_mark *mark;
 	struct journal_extent extent = {0, 0};
 	double passed;

@@ -9,19 +9,19 @@ static msec observe_clock(struct journal *journal, msec now, msec wall)
 {
 	struct journal_clock *clock = &journal->state.clock;
 	struct journal_boot boot = {journal->boot_id, journal_clock_uptime()};
-	bool is_first = journal->trimmed_at == MSEC_NEVER, was_held = clock->hold > 0;
+	bool is_first = journal->trimmed_at == MSEC_NEVER, was_in_grace = clock->grace > 0;
 	msec elapsed = is_first ? journal_clock_pause(clock, &boot) : now - journal->trimmed_at;
 	msec jump = journal_clock_observe(clock, elapsed, wall, journal->state.retention.age);
 
 	if (is_first && (journal_table_at(journal, 0)->first == journal->state.run[journal->state.runs - 1].first)) {
-		clock->skew = clock->hold = jump = 0; /* no record is left from earlier runs */
-	} else if (is_first && was_held && jump == 0) {
-		jump = clock->skew; /* the jump of an earlier run still delays expiry */
+		clock->skew = clock->grace = jump = 0;   /* no record is left from earlier runs */
+	} else if (is_first && was_in_grace && jump == 0) {
+		jump = clock->skew;                      /* the jump of an earlier run still delays expiry */
 	}
 	if (jump > 0)
 		journal_notify(journal, (struct journal_event){.kind = JOURNAL_CLOCK_JUMPED, .count = (uint64_t)jump});
-	if (is_first || jump > 0 || was_held != (clock->hold > 0))
-		journal->is_stale = true;
+	if (is_first || jump > 0 || was_in_grace != (clock->grace > 0))
+		journal->is_dirty = true;
 	clock->boot = boot;
 	journal->trimmed_at = now;
 	return wall - clock->skew;
@@ -55,17 +55,17 @@ static bool may_evict(const struct journal *journal, uint64_t needed, bool is_fu
 	if (later >= needed_bytes && later - needed_bytes >= WANTED_MAX)
 		return true;
 	/* A deletion that is under way may already make enough room. */
-	return is_full && queue_is_empty(&journal->gone) && !journal->is_deleting;
+	return is_full && queue_is_empty(&journal->to_delete) && !journal->is_deleting;
 }
 
 static void delete_oldest(struct journal *journal)
 {
-	struct journal_entry oldest = *journal_table_at(journal, 0);
+	struct journal_segment oldest = *journal_table_at(journal, 0);
 
 	if (journal_table_count(journal) == 1)
 		journal_write_roll(journal);
 	(void)queue_take(&journal->state.segments, &oldest, sizeof oldest);
-	*(uint64_t *)queue_put(&journal->gone, sizeof oldest.first) = oldest.first;
+	*(uint64_t *)queue_put(&journal->to_delete, sizeof oldest.first) = oldest.first;
 }
 
 uint64_t journal_trim(struct journal *journal, struct journal_needs needs, msec now, msec wall, bool *is_over)

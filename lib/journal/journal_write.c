@@ -8,9 +8,9 @@
 #include "base/check.h"
 #include "journal/journal_internal.h"
 
-#define PENDING_MAX (8u * 1024 * 1024) /* bytes of memory in batches that wait for the disk */
-#define FULL_RETRY 500                 /* msec */
-#define RECORD_WITHIN 900              /* msec from a sync until `places` records it */
+#define PENDING_MAX (8u * 1024 * 1024)   /* bytes of memory in batches that wait for the disk */
+#define FULL_RETRY 500                   /* msec */
+#define CHECKPOINT_DELAY 900             /* msec from a sync until `places` records it */
 
 static size_t memory_of(const struct blob *records)
 {
@@ -18,7 +18,7 @@ static size_t memory_of(const struct blob *records)
 }
 
 /* Whether a batch written at `wall` would make a segment that began at `since` span too much of the retention time. */
-static bool is_too_late(const struct journal *journal, msec since, msec wall)
+static bool exceeds_time_span(const struct journal *journal, msec since, msec wall)
 {
 	msec age = journal->state.retention.age;
 
@@ -27,22 +27,22 @@ static bool is_too_late(const struct journal *journal, msec since, msec wall)
 
 void journal_write_roll(struct journal *journal)
 {
-	journal_table_add(journal, (struct journal_entry){.first = journal->state.next, .since = MSEC_NEVER});
+	journal_table_add(journal, (struct journal_segment){.first = journal->state.next, .since = MSEC_NEVER});
 }
 
 static void choose_batches(struct journal *journal)
 {
 	const struct journal_batch *batch = queue_first(&journal->waiting, sizeof *batch);
-	const struct journal_entry *last = journal_table_last(journal);
+	const struct journal_segment *last = journal_table_last(journal);
 	size_t count = journal->waiting.count - journal->waiting.first;
 	msec since;
 
 	if (last->first < journal->state.next &&
-		(last->size >= journal_table_segment_max(journal) || is_too_late(journal, last->since, batch->wall)))
+		(last->size >= journal_table_segment_max(journal) || exceeds_time_span(journal, last->since, batch->wall)))
 		journal_write_roll(journal);
 	last = journal_table_last(journal);
 	since = last->first < journal->state.next ? last->since : batch->wall;
-	for (size_t i = 0; i < count && !is_too_late(journal, since, batch[i].wall); i++)
+	for (size_t i = 0; i < count && !exceeds_time_span(journal, since, batch[i].wall); i++)
 		*(struct journal_batch *)queue_put(&journal->job.batches, sizeof *batch) = batch[i];
 }
 
@@ -50,14 +50,15 @@ static void choose_batches(struct journal *journal)
 static bool plan(struct journal *journal)
 {
 	struct journal_job *job = &journal->job;
-	bool deletes = !queue_is_empty(&journal->gone), retries = journal->may_retry || deletes;
-	bool has_batches = !queue_is_empty(&journal->waiting) && (retries || (journal->batches_full == 0 && journal->has_run));
-	bool has_places = deletes || (journal->is_urgent && (retries || journal->places_full == 0));
-	struct queue empty = job->gone;
+	bool deletes = !queue_is_empty(&journal->to_delete), retries = journal->may_retry || deletes;
+	bool has_batches = !queue_is_empty(&journal->waiting) &&
+		(retries || (journal->batches_full == 0 && journal->is_run_stored));
+	bool has_offsets = deletes || (journal->is_urgent && (retries || journal->offsets_full == 0));
+	struct queue empty = job->to_delete;
 
-	if (journal->error != 0 || (!has_batches && !has_places))
+	if (journal->error != 0 || (!has_batches && !has_offsets))
 		return false;
-	ASSERT(queue_is_empty(&job->batches) && queue_is_empty(&job->gone) && job->places.size == 0);
+	ASSERT(queue_is_empty(&job->batches) && queue_is_empty(&job->to_delete) && job->offsets.size == 0);
 	if (has_batches)
 		choose_batches(journal);
 	if (job->tail.first != journal_table_last(journal)->first) {
@@ -65,22 +66,22 @@ static bool plan(struct journal *journal)
 			close(job->tail.fd);
 		job->tail = (struct journal_file){-1, journal->options.stream, journal_table_last(journal)->first, 0};
 	}
-	if (has_places) {
-		journal_places_encode(&journal->state, &journal->options.stream, &job->places);
-		journal->places_in_job = journal->places_given;
-		journal->is_stale = journal->is_urgent = false;
+	if (has_offsets) {
+		journal_offsets_encode(&journal->state, &journal->options.stream, &job->offsets);
+		journal->offsets_in_job = journal->offsets_version;
+		journal->is_dirty = journal->is_urgent = false;
 	}
-	job->gone = journal->gone;
+	job->to_delete = journal->to_delete;
 	job->first = journal_table_at(journal, 0)->first;
-	job->needs_places = !journal->has_run;
-	journal->gone = empty;
+	job->needs_offsets = !journal->is_run_stored;
+	journal->to_delete = empty;
 	journal->is_deleting = deletes;
 	journal->may_retry = false;
 	return true;
 }
 
 /* Returns the error if it means a full disk, which is temporary. Records any other error as fatal, and returns 0. */
-static int judge(struct journal *journal, int error)
+static int classify_error(struct journal *journal, int error)
 {
 	if (journal_job_is_full(error))
 		return error;
@@ -93,14 +94,14 @@ void journal_write_collect(struct journal *journal)
 {
 	struct journal_job *job = &journal->job;
 	struct journal_batch batch;
-	int batches_full = judge(journal, job->batches_error);
+	int batches_full = classify_error(journal, job->batches_error);
 
-	if (job->places.size > 0) {
-		journal->places_full = judge(journal, job->places_error);
-		journal->is_urgent = journal->is_urgent || job->places_error != 0;
-		if (job->places_error == 0) {
-			journal->places_synced = journal->places_in_job;
-			journal->has_run = true;
+	if (job->offsets.size > 0) {
+		journal->offsets_full = classify_error(journal, job->offsets_error);
+		journal->is_urgent = journal->is_urgent || job->offsets_error != 0;
+		if (job->offsets_error == 0) {
+			journal->offsets_synced = journal->offsets_in_job;
+			journal->is_run_stored = true;
 		}
 	}
 	if (!queue_is_empty(&job->batches))
@@ -109,14 +110,14 @@ void journal_write_collect(struct journal *journal)
 	if (journal_table_last(journal)->first == job->tail.first)
 		journal_table_last(journal)->size = job->tail.size;
 	for (size_t i = 0; i < job->written && queue_take(&journal->waiting, &batch, sizeof batch); i++) {
-		journal_table_note(journal, batch.sequence, batch.wall);
+		journal_table_add_time(journal, batch.sequence, batch.wall);
 		journal->state.next = batch.sequence + batch.count;
 		journal->pending -= memory_of(batch.records);
-		journal->is_stale = true;
+		journal->is_dirty = true;
 		*(struct journal_batch *)queue_put(&journal->stored, sizeof batch) = batch;
 	}
 	job->batches.count = 0;
-	buffer_fini(&job->places);
+	buffer_fini(&job->offsets);
 	journal->is_deleting = false;
 }
 
@@ -129,7 +130,7 @@ void journal_write_now(struct journal *journal)
 		journal_job_run(&journal->job);
 		journal_write_collect(journal);
 		has_batches = has_batches && journal->batches_full == 0 && !queue_is_empty(&journal->waiting);
-		if (!has_batches && journal->is_stale)
+		if (!has_batches && journal->is_dirty)
 			journal->is_urgent = true;
 	}
 }
@@ -144,11 +145,11 @@ static void on_retry(uv_timer_t *timer)
 	journal_write_start(journal);
 }
 
-static void on_record(uv_timer_t *timer)
+static void on_checkpoint(uv_timer_t *timer)
 {
 	struct journal *journal = timer->data;
 
-	journal->is_urgent = journal->is_urgent || journal->is_stale;
+	journal->is_urgent = journal->is_urgent || journal->is_dirty;
 	journal_write_start(journal);
 }
 
@@ -179,10 +180,10 @@ void journal_write_start(struct journal *journal)
 		return;
 	if (journal_is_full(journal) && !uv_is_active((uv_handle_t *)&journal->retry))
 		uv_timer_start(&journal->retry, on_retry, FULL_RETRY, 0);
-	if (!journal->is_stale)
-		uv_timer_stop(&journal->record);
-	else if (!journal->is_urgent && !uv_is_active((uv_handle_t *)&journal->record))
-		uv_timer_start(&journal->record, on_record, RECORD_WITHIN, 0);
+	if (!journal->is_dirty)
+		uv_timer_stop(&journal->checkpoint);
+	else if (!journal->is_urgent && !uv_is_active((uv_handle_t *)&journal->checkpoint))
+		uv_timer_start(&journal->checkpoint, on_checkpoint, CHECKPOINT_DELAY, 0);
 }
 
 /* ---- the interface ---- */
@@ -225,7 +226,7 @@ bool journal_is_idle(const struct journal *journal)
 
 bool journal_is_full(const struct journal *journal)
 {
-	return journal->error == 0 && (journal->batches_full != 0 || journal->places_full != 0);
+	return journal->error == 0 && (journal->batches_full != 0 || journal->offsets_full != 0);
 }
 
 int journal_error(const struct journal *journal)
@@ -233,25 +234,25 @@ int journal_error(const struct journal *journal)
 	return journal->error;
 }
 
-void journal_put_places(struct journal *journal, struct bytes places)
+void journal_put_offsets(struct journal *journal, struct bytes offsets)
 {
 	struct buffer copy = {0}; /* `offsets` may point into the buffer that journal_open exposed */
 
 	ASSERT(!journal->is_closed);
-	buffer_append(&copy, places);
-	buffer_fini(&journal->state.places);
-	journal->state.places = copy;
-	journal->places_given++;
+	buffer_append(&copy, offsets);
+	buffer_fini(&journal->state.offsets);
+	journal->state.offsets = copy;
+	journal->offsets_version++;
 	journal->is_urgent = true;
 	journal_write_start(journal);
 }
 
-uint64_t journal_places_given(const struct journal *journal)
+uint64_t journal_offsets_version(const struct journal *journal)
 {
-	return journal->places_given;
+	return journal->offsets_version;
 }
 
-uint64_t journal_places_synced(const struct journal *journal)
+uint64_t journal_offsets_synced(const struct journal *journal)
 {
-	return journal->places_synced;
+	return journal->offsets_synced;
 }

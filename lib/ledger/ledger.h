@@ -18,8 +18,8 @@
  *
  * The ledger is only data: it has no links, no timers and no records except the copies in open records.
  */
-#ifndef STREAMS_LEDGER_H
-#define STREAMS_LEDGER_H
+#ifndef LEDGER_LEDGER_H
+#define LEDGER_LEDGER_H
 
 #include "base/list.h"
 #include "records/criteria.h"
@@ -30,22 +30,22 @@
 #define LEDGER_OPEN_MAX 65536 /* open records per group; at this limit, its cursor stops advancing */
 
 struct open_record {
-	struct list place; /* in account.open */
+	struct list place;      /* in account.open */
 	uint64_t offset;
-	uint64_t holder;   /* key of the member that had it when its link ended, and may still have it; 0: none */
-	uint32_t attempts; /* failed attempts */
-	uint8_t status;    /* exit status of the last attempt; 0: unknown */
-	bool is_marked;    /* a member may have seen it, so it is marked as redelivered */
+	uint64_t holder;        /* key of the member that had it when its link ended, and may still have it; 0: none */
+	uint32_t attempts;      /* failed attempts */
+	uint8_t status;         /* exit status of the last attempt; 0: unknown */
+	bool is_marked;         /* a member may have seen it, so it is marked as redelivered */
 	/* The rest is not stored. */
 	bool is_held;
-	struct list queue;    /* in one of the lists of its group or member */
-	uint64_t turn;        /* held: its position on the member's link. Dead-lettered: its ticket */
-	msec due;             /* of the next attempt */
-	msec written_at;      /* on the monotonic clock, if it was opened from memory */
+	struct list queue;      /* in one of the lists of its group or member */
+	uint64_t turn;          /* held: its position on the member's link. Dead-lettered: its ticket */
+	msec due;               /* of the next attempt */
+	msec written_at;        /* on the monotonic clock, if it was opened from memory */
 	struct stamp stamp;
-	struct bytes encoded; /* as in a batch; empty: it has to be read from the disk */
-	void *loaded;         /* holds `encoded` after account_load */
-	uint8_t own[];        /* holds `encoded` otherwise */
+	struct bytes encoded;   /* as in a batch; empty: it has to be read from the disk */
+	void *loaded;           /* holds `encoded` after account_load */
+	uint8_t own[];          /* holds `encoded` otherwise */
 };
 
 enum presence {
@@ -55,51 +55,51 @@ enum presence {
 };
 
 struct account {
-	struct list place; /* in ledger.accounts */
+	struct list place;           /* in ledger.accounts */
 	enum presence presence;
-	struct criteria *criteria; /* NULL: no filter */
+	struct criteria *criteria;   /* NULL: no filter */
 	uint64_t first;
 	uint64_t cursor;
-	bool has_gaps; /* a plain consumer was not sent some of its records, so its cursor does not prove that it has them */
-	bool has_successors; /* a plain consumer that counts in ledger.succession */
+	bool has_gaps;    /* a plain consumer was not sent some of its records, so its cursor does not prove that it has them */
+	bool has_successors;         /* a plain consumer that counts in ledger.succession */
 	/* Groups only. */
 	bool is_group;
 	struct id name;
-	char *label;      /* the name as text; NULL: unknown */
-	uint64_t epoch;   /* see struct stream_session */
-	struct list open; /* struct open_record, by offset */
+	char *label;                 /* the name as text; NULL: unknown */
+	uint64_t epoch;              /* see struct stream_session */
+	struct list open;            /* struct open_record, by offset */
 	size_t open_count;
 	size_t open_bytes;
-	uint64_t exposed; /* records before this offset are marked when they are delivered */
-	uint64_t failed;  /* records that reached the retry limit */
-	uint64_t missed;  /* records dropped before delivery and not yet reported to a member */
+	uint64_t exposed;            /* records before this offset are marked when they are delivered */
+	uint64_t failed;             /* records that reached the retry limit */
+	uint64_t missed;             /* records dropped before delivery and not yet reported to a member */
 };
 
 #define LAGGARD_STOPPED UINT64_MAX /* as a key: a plain consumer had stopped, and its successor takes over at the offset */
 
 /* The slowest reader that had a backlog when the producer stopped. The next run holds its records briefly. */
 struct laggard {
-	uint64_t offset; /* its first unfinished record; UINT64_MAX: there is no such reader */
-	uint64_t key;    /* of a plain consumer; 0: it is a group */
+	uint64_t offset;   /* its first unfinished record; UINT64_MAX: there is no such reader */
+	uint64_t key;      /* of a plain consumer; 0: it is a group */
 };
 
 struct ledger {
-	uint64_t first; /* the oldest retained record */
+	uint64_t first;                 /* the oldest retained record */
 	uint64_t next;
 	struct list accounts;
 	/* Of closed accounts. */
 	struct ranges acknowledged;
 	struct ranges finished;
-	uint64_t exposed;  /* a consumer that is gone may have seen unacknowledged records before this offset */
-	uint64_t consumed; /* plain consumers acknowledged no record from this offset on */
-	uint64_t excused;  /* a plain consumer chose to leave the records before this offset */
-	struct succession succession; /* only with retention */
+	uint64_t exposed;               /* a consumer that is gone may have seen unacknowledged records before this offset */
+	uint64_t consumed;              /* plain consumers acknowledged no record from this offset on */
+	uint64_t excused;               /* a plain consumer chose to leave the records before this offset */
+	struct succession succession;   /* only with retention */
 	struct laggard laggard;
 	/* Records that closed plain accounts left unacknowledged, and that other readers may acknowledge (dead_letter.c). Not
 	 * stored. */
 	struct ranges owed;
-	struct ranges owed_excused; /* a subset: left by choice */
-	uint64_t expired;           /* records that retention dropped before any reader finished them */
+	struct ranges owed_excused;     /* a subset: left by choice */
+	uint64_t expired;               /* records that retention dropped before any reader finished them */
 };
 
 void ledger_init(struct ledger *ledger, uint64_t first, uint64_t next);
@@ -116,15 +116,15 @@ struct account *ledger_find_group(const struct ledger *ledger, const struct id *
 /* Moves a group to `offset` and frees its open records. Records that it skips count as finished. */
 void ledger_rewind(struct ledger *ledger, struct account *account, uint64_t offset);
 
-void account_set_criteria(struct account *account, const struct criteria *criteria); /* copied */
-void account_set_label(struct account *account, struct bytes label);                 /* copied; empty: unchanged */
-uint64_t account_offset(const struct account *account);                              /* its first unfinished record */
-uint64_t account_backlog(const struct account *account, uint64_t next);              /* its unfinished records */
+void account_set_criteria(struct account *account, const struct criteria *criteria);   /* copied */
+void account_set_label(struct account *account, struct bytes label);                   /* copied; empty: unchanged */
+uint64_t account_offset(const struct account *account);                                /* its first unfinished record */
+uint64_t account_backlog(const struct account *account, uint64_t next);                /* its unfinished records */
 
 /* Opens a record above all open ones. encoded: copied; it may be empty. */
 struct open_record *account_open(struct account *account, uint64_t offset, struct bytes encoded);
 void account_load(struct account *account, struct open_record *record, struct bytes encoded); /* copied; record was empty */
-void account_finish(struct account *account, struct open_record *record); /* removes it from its queue and frees it */
+void account_finish(struct account *account, struct open_record *record);   /* removes it from its queue and frees it */
 
 /* Adds the records that the account is done with, including those that its filter left out. */
 void account_add_done(const struct account *account, struct ranges *set);

@@ -1,8 +1,8 @@
 /*
  * ranges.h - a set of offsets, stored as sorted ranges that neither overlap nor touch.
  */
-#ifndef STREAMS_RANGES_H
-#define STREAMS_RANGES_H
+#ifndef LEDGER_RANGES_H
+#define LEDGER_RANGES_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -31,7 +31,7 @@ void ranges_subtract(struct ranges *set, const struct ranges *other);
 
 uint64_t ranges_size(const struct ranges *set);                   /* the number of offsets */
 uint64_t ranges_lowest(const struct ranges *set, uint64_t empty); /* returns `empty` for an empty set */
-uint64_t ranges_skip(const struct ranges *set, uint64_t offset); /* the first offset from this one on that is not in the set */
+uint64_t ranges_skip(const struct ranges *set, uint64_t offset);  /* the first offset from this one on that is not in the set */
 /* The lowest range of the offsets from this one on; {UINT64_MAX, UINT64_MAX} if there is none. */
 struct range ranges_next(const struct ranges *set, uint64_t offset);
 

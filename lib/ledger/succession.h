@@ -7,8 +7,8 @@
  * Only consumers that use the default start offset count, and only those with the most recent filter. So a consumer with
  * --from, or with another filter, never causes a gap in the output of the next one.
  */
-#ifndef STREAMS_SUCCESSION_H
-#define STREAMS_SUCCESSION_H
+#ifndef LEDGER_SUCCESSION_H
+#define LEDGER_SUCCESSION_H
 
 #include "records/criteria.h"
 #include "ledger/ranges.h"

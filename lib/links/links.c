@@ -111,7 +111,7 @@ enum links_view links_seen_by(const struct links *links, const struct id *peer, 
 		struct address seen = connection->seen;
 		if (theirs.detour != 0 || address_is_loopback(&theirs) || is_same_host(&theirs, &seen))
 			continue;
-		if (!is_same_host(&ours, &connection->seen_from) && !knock_seen(links->quic, peer, &seen))
+		if (!is_same_host(&ours, &connection->seen_from) && !dialback_observed(links->quic, peer, &seen))
 			return LINKS_SEEN_ONCE;
 		*out = seen;
 		return is_same_host(&ours, &seen) ? LINKS_SEEN : LINKS_SEEN_TRANSLATED;
@@ -207,7 +207,7 @@ void links_flush(struct links *links)
 
 static enum way way_of(const struct connection *connection)
 {
-	const struct address remote = quic_remote(connection->quic), named = relay_named(&remote);
+	const struct address remote = quic_remote(connection->quic), named = relay_advertised(&remote);
 
 	if (remote.detour == 0)
 		return WAY_DIRECT;

@@ -167,7 +167,7 @@ void links_connection_ready(struct connection *connection)
 /* A peer behind a relay is at the address that names the relay. */
 static void format_remote(const struct connection *connection, char out[ADDRESS_TEXT_SIZE])
 {
-	const struct address remote = quic_remote(connection->quic), named = relay_named(&remote);
+	const struct address remote = quic_remote(connection->quic), named = relay_advertised(&remote);
 
 	address_format(&named, out);
 }

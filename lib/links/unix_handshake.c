@@ -14,9 +14,9 @@
 #include "wire/frame.h"
 #include "wire/limits.h"
 
-#define OPENING_SIZE (1 + 2 * ID_SIZE)   /* before the hello */
+#define REQUEST_HEAD_SIZE (1 + 2 * ID_SIZE)   /* before the hello */
 
-socklen_t greeting_name(const struct id *network, const struct id *peer, struct sockaddr_un *out)
+socklen_t unix_handshake_address(const struct id *network, const struct id *peer, struct sockaddr_un *out)
 {
 	struct id key = id_derive(network, bytes_of_text("host")), name = id_keyed(&key, bytes_of(peer->byte, ID_SIZE));
 	char hex[ID_TEXT_SIZE];
@@ -28,7 +28,7 @@ socklen_t greeting_name(const struct id *network, const struct id *peer, struct 
 	return (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + (size_t)size);
 }
 
-bool greeting_is_ours(int fd)
+bool unix_handshake_is_same_user(int fd)
 {
 	struct ucred other;
 	socklen_t size = sizeof other;
@@ -36,12 +36,12 @@ bool greeting_is_ours(int fd)
 	return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &other, &size) == 0 && other.uid == geteuid();
 }
 
-struct id greeting_secret(const struct id *nonce_of_node, const struct id *nonce_of_guest)
+struct id unix_handshake_secret(const struct id *node_nonce, const struct id *client_nonce)
 {
-	return id_derive(nonce_of_node, bytes_of(nonce_of_guest->byte, ID_SIZE));
+	return id_derive(node_nonce, bytes_of(client_nonce->byte, ID_SIZE));
 }
 
-struct hello_speaker greeting_speaker(const struct id *secret, enum hello_role role, const struct id *peer)
+struct hello_speaker unix_handshake_speaker(const struct id *secret, enum hello_role role, const struct id *peer)
 {
 	struct hello_speaker out = {.role = role, .peer = *peer};
 
@@ -49,9 +49,9 @@ struct hello_speaker greeting_speaker(const struct id *secret, enum hello_role r
 	return out;
 }
 
-struct blob *greeting_hello(const struct greeting_party *self, const struct id *secret, enum hello_role role)
+struct blob *unix_handshake_hello(const struct unix_identity *self, const struct id *secret, enum hello_role role)
 {
-	struct hello_speaker us = greeting_speaker(secret, role, &self->id);
+	struct hello_speaker us = unix_handshake_speaker(secret, role, &self->id);
 	struct blob *sealed = hello_seal(&self->keys, &us, buffer_bytes(self->entry)), *encoded;
 
 	encoded = hello_encode(&(struct hello){.speaks = {HELLO_LOWEST, HELLO_HIGHEST},
@@ -61,45 +61,45 @@ struct blob *greeting_hello(const struct greeting_party *self, const struct id *
 	return encoded;
 }
 
-enum error greeting_judge(const struct greeting_party *self, const struct hello_speaker *peer, struct bytes hello,
+enum error unix_handshake_verify(const struct unix_identity *self, const struct hello_speaker *peer, struct bytes hello,
 	struct buffer *entry)
 {
-	struct id right = hello_proof(&self->keys, peer);
-	struct hello said;
-	enum error error = hello_decode(hello, (struct hello_range){HELLO_LOWEST, HELLO_HIGHEST}, &said);
+	struct id expected = hello_proof(&self->keys, peer);
+	struct hello decoded;
+	enum error error = hello_decode(hello, (struct hello_range){HELLO_LOWEST, HELLO_HIGHEST}, &decoded);
 
 	if (error != OK)
 		return error;
-	if (!id_equal_secret(&right, &said.proof))
+	if (!id_equal_secret(&expected, &decoded.proof))
 		return ERROR_DIFFERENT_NETWORK;
-	return hello_open(&self->keys, peer, said.sealed, entry);
+	return hello_open(&self->keys, peer, decoded.sealed, entry);
 }
 
-enum error greeting_decode(struct bytes frame, struct greeting_opening *out)
+enum error unix_handshake_decode(struct bytes frame, struct unix_request *out)
 {
-	if (frame.size <= OPENING_SIZE || frame.data[0] >= PROTOCOL_COUNT)
+	if (frame.size <= REQUEST_HEAD_SIZE || frame.data[0] >= PROTOCOL_COUNT)
 		return ERROR_MALFORMED;
 	out->protocol = (enum protocol)frame.data[0];
 	memcpy(out->nonce.byte, frame.data + 1, ID_SIZE);
 	memcpy(out->peer.byte, frame.data + 1 + ID_SIZE, ID_SIZE);
-	out->hello = bytes_of(frame.data + OPENING_SIZE, frame.size - OPENING_SIZE);
+	out->hello = bytes_of(frame.data + REQUEST_HEAD_SIZE, frame.size - REQUEST_HEAD_SIZE);
 	return OK;
 }
 
 /* ---- client side ---- */
 
-static int connect_to(const struct greeting_call *call)
+static int connect_to(const struct unix_target *target)
 {
-	const struct timeval most = {.tv_usec = GREETING_WITHIN * 1000};
+	const struct timeval timeout = {.tv_usec = UNIX_HANDSHAKE_TIMEOUT * 1000};
 	struct sockaddr_un name;
-	socklen_t size = greeting_name(&call->network, &call->peer, &name);
+	socklen_t size = unix_handshake_address(&target->network, &target->peer, &name);
 	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
 	if (fd < 0)
 		return -1;
-	(void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &most, sizeof most);
-	(void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &most, sizeof most);
-	if (connect(fd, (const struct sockaddr *)&name, size) == 0 && greeting_is_ours(fd))
+	(void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
+	(void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
+	if (connect(fd, (const struct sockaddr *)&name, size) == 0 && unix_handshake_is_same_user(fd))
 		return fd;
 	close(fd);
 	return -1;
@@ -110,15 +110,15 @@ static bool receive(int fd, void *out, size_t size)
 	return recv(fd, out, size, MSG_WAITALL) == (ssize_t)size;
 }
 
-static bool send_opening(int fd, const struct greeting_call *call, const struct id *nonce, const struct greeting_party *self,
+static bool send_request(int fd, const struct unix_target *target, const struct id *nonce, const struct unix_identity *self,
 	const struct id *secret)
 {
-	struct blob *hello = greeting_hello(self, secret, HELLO_DIALER);
+	struct blob *hello = unix_handshake_hello(self, secret, HELLO_DIALER);
 	struct buffer frame = {0};
 	bool sent;
 
-	bytes_put_be32(buffer_extend(&frame, FRAME_PREFIX_SIZE), (uint32_t)(OPENING_SIZE + blob_size(hello)));
-	*buffer_extend(&frame, 1) = (uint8_t)call->protocol;
+	bytes_put_be32(buffer_extend(&frame, FRAME_PREFIX_SIZE), (uint32_t)(REQUEST_HEAD_SIZE + blob_size(hello)));
+	*buffer_extend(&frame, 1) = (uint8_t)target->protocol;
 	buffer_append(&frame, bytes_of(nonce->byte, ID_SIZE));
 	buffer_append(&frame, bytes_of(self->id.byte, ID_SIZE));
 	buffer_append(&frame, blob_bytes(hello));
@@ -128,36 +128,37 @@ static bool send_opening(int fd, const struct greeting_call *call, const struct 
 	return sent;
 }
 
-static bool hear_hello(int fd, const struct greeting_party *self, const struct hello_speaker *node, struct buffer *entry)
+static bool receive_hello(int fd, const struct unix_identity *self, const struct hello_speaker *node, struct buffer *entry)
 {
 	uint8_t prefix[FRAME_PREFIX_SIZE];
 	struct buffer hello = {0};
-	bool is_right = false;
+	bool is_valid = false;
 	size_t size;
 
 	if (!receive(fd, prefix, sizeof prefix))
 		return false;
 	size = bytes_get_be32(prefix);
 	if (size > 0 && size <= FRAME_HELLO_MAX && receive(fd, buffer_extend(&hello, size), size))
-		is_right = hello.data[0] == SAYS_HELLO &&
-			greeting_judge(self, node, bytes_of(hello.data + 1, size - 1), entry) == OK;
+		is_valid = hello.data[0] == UNIX_FRAME_HELLO &&
+			unix_handshake_verify(self, node, bytes_of(hello.data + 1, size - 1), entry) == OK;
 	buffer_fini(&hello);
-	return is_right;
+	return is_valid;
 }
 
-int greeting_dial(const struct greeting_party *self, const struct greeting_call *call, struct id *secret, struct buffer *entry)
+int unix_handshake_dial(const struct unix_identity *self, const struct unix_target *target, struct id *secret,
+	struct buffer *entry)
 {
 	struct id theirs, ours;
 	struct hello_speaker node;
-	int fd = connect_to(call);
+	int fd = connect_to(target);
 
 	if (fd < 0)
 		return -1;
 	key_entropy(&ours, sizeof ours);
 	if (receive(fd, &theirs, sizeof theirs)) {
-		*secret = greeting_secret(&theirs, &ours);
-		node = greeting_speaker(secret, HELLO_ACCEPTOR, &call->peer);
-		if (send_opening(fd, call, &ours, self, secret) && hear_hello(fd, self, &node, entry))
+		*secret = unix_handshake_secret(&theirs, &ours);
+		node = unix_handshake_speaker(secret, HELLO_ACCEPTOR, &target->peer);
+		if (send_request(fd, target, &ours, self, secret) && receive_hello(fd, self, &node, entry))
 			return fd;
 	}
 	close(fd);

@@ -9,40 +9,40 @@
  * To the node's state machines these are ordinary links, with the same messages, backpressure and close reasons. Each link has
  * its own socket, so a slow reader does not block other links.
  */
-#ifndef RUNTIME_GUEST_LINKS_H
-#define RUNTIME_GUEST_LINKS_H
+#ifndef LINKS_UNIX_LINKS_H
+#define LINKS_UNIX_LINKS_H
 
 #include "links/links.h"
 
-struct guest_links;
+struct unix_links;
 
-struct guest_links_options {
-	uv_loop_t *loop;                    /* borrowed until unix_links_close */
-	const struct links_ops *ops;        /* met() is called only on the client side */
-	void *self;                         /* first argument of every callback */
+struct unix_links_options {
+	uv_loop_t *loop;                                              /* borrowed until unix_links_close */
+	const struct links_ops *ops;                                  /* met() is called only on the client side */
+	void *self;                                                   /* first argument of every callback */
 	struct id id, network;
-	const struct buffer *entry;         /* borrowed; our catalog entry, empty for a client */
-	bool (*credit_at_once)(void *self, enum protocol protocol); /* as in links_options */
-	bool (*is_listed)(void *self, const struct id *peer); /* clients may not use the id of a listed node */
-	const struct log *log;              /* borrowed */
+	const struct buffer *entry;                                   /* borrowed; our catalog entry, empty for a client */
+	bool (*credit_at_once)(void *self, enum protocol protocol);   /* as in links_options */
+	bool (*is_listed)(void *self, const struct id *peer);         /* clients may not use the id of a listed node */
+	const struct log *log;                                        /* borrowed */
 };
 
-struct guest_links *guest_links_open(const struct guest_links_options *options);
+struct unix_links *unix_links_open(const struct unix_links_options *options);
 /* Node side: starts accepting clients. Failure is silent, because clients fall back to QUIC. */
-void guest_links_listen(struct guest_links *links);
-void guest_links_close(struct guest_links *links);   /* no callbacks; the loop must run once more; accepts NULL */
+void unix_links_listen(struct unix_links *links);
+void unix_links_close(struct unix_links *links);   /* no callbacks; the loop must run once more; accepts NULL */
 
 /* Client side. Returns false if the link must use QUIC. An unresponsive node costs UNIX_HANDSHAKE_TIMEOUT, but only once. On
  * success, linked() is called later, never from inside this call. */
-bool guest_links_connect(struct guest_links *links, enum protocol protocol, link_id id, const struct dial *dial);
+bool unix_links_connect(struct unix_links *links, enum protocol protocol, link_id id, const struct dial *dial);
 /* These return false if the link is not a Unix link, or if `links` is NULL. */
-bool guest_links_send(struct guest_links *links, link_id link, struct blob *message);   /* takes ownership if true */
-bool guest_links_consumed(struct guest_links *links, link_id link, size_t bytes);
-bool guest_links_end(struct guest_links *links, link_id link, enum error reason);       /* like links_close */
+bool unix_links_send(struct unix_links *links, link_id link, struct blob *message);   /* takes ownership if true */
+bool unix_links_consumed(struct unix_links *links, link_id link, size_t bytes);
+bool unix_links_end(struct unix_links *links, link_id link, enum error reason);       /* like links_close */
 
-void guest_links_flush(struct guest_links *links);   /* runs the callbacks that the calls above deferred */
-bool guest_links_busy(const struct guest_links *links);
+void unix_links_flush(struct unix_links *links);   /* runs the callbacks that the calls above deferred */
+bool unix_links_busy(const struct unix_links *links);
 /* Returns the round-trip time of the handshake in microseconds, or 0 if there is no outbound link to this peer. */
-uint64_t guest_links_rtt(const struct guest_links *links, const struct id *peer);
+uint64_t unix_links_rtt(const struct unix_links *links, const struct id *peer);
 
 #endif

@@ -140,7 +140,7 @@ static bool is_short(const char *base)
 	return strlen(base) + 1 + ID_TEXT_SIZE <= LOCAL_PATH_SIZE;
 }
 
-bool local_earlier_path(const struct id *network, size_t n, char out[LOCAL_PATH_SIZE])
+bool local_legacy_path(const struct id *network, size_t n, char out[LOCAL_PATH_SIZE])
 {
 	/* The first release named the folder by the network's id. */
 	struct id name = n % 2 == 0 ? *network : id_derive(network, bytes_of_text("rendezvous"));
@@ -154,7 +154,7 @@ bool local_earlier_path(const struct id *network, size_t n, char out[LOCAL_PATH_
 	return true;
 }
 
-enum error local_make_folder(const struct id *network, char path[LOCAL_PATH_SIZE])
+enum error local_make_directory(const struct id *network, char path[LOCAL_PATH_SIZE])
 {
 	char base[LOCAL_PATH_SIZE];
 
@@ -190,7 +190,7 @@ static enum error put_file(struct local *local)
 	char folder[LOCAL_PATH_SIZE], hex[ID_TEXT_SIZE], temporary[LOCAL_PATH_SIZE + ID_TEXT_SIZE + 8];
 	char token[LOCAL_TOKEN_SIZE + 1];
 	struct dial first = local_near(&local->self);
-	enum error error = local_make_folder(&local->network, folder);
+	enum error error = local_make_directory(&local->network, folder);
 	size_t size;
 	int fd;
 
@@ -339,7 +339,7 @@ int local_folder(const struct id *network)
 {
 	char path[LOCAL_PATH_SIZE];
 
-	return local_make_folder(network, path) == OK ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW) : -1;
+	return local_make_directory(network, path) == OK ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW) : -1;
 }
 
 /* Reads one file; removes it if its owner is dead. */
@@ -452,7 +452,7 @@ size_t local_find(const struct id *network, const struct id *self, struct dial *
 	local_path(network, path);
 	if (is_short(base) && is_safe(base))
 		count = find_in(path, own, out, most);
-	for (size_t n = 0; count == 0 && local_earlier_path(network, n, path); n++) {
+	for (size_t n = 0; count == 0 && local_legacy_path(network, n, path); n++) {
 		count = path[0] ? find_in(path, own, out, most) : 0;
 		if (count == 0 && path[0])
 			(void)rmdir(path);   /* with the last node of an earlier release goes the folder that tells the id */

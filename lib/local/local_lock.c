@@ -26,9 +26,9 @@
 
 #define LOCK_PATH_SIZE (LOCAL_PATH_SIZE + ID_TEXT_SIZE + 8)
 #define COUNT_SIZE 24
-#define NAME_AGAIN 10            /* msec, when the owner of a name is unknown */
+#define NAME_RETRY 10            /* msec, when the owner of a name is unknown */
 #define NAME_TRIES 100           /* after this many, the owner is not a lock holder: holders listen right after bind */
-#define NAME_AGAIN_OURS 100      /* msec, when a holder of our user accepts no connection */
+#define NAME_RETRY_OURS 100      /* msec, when a holder of our user accepts no connection */
 
 static void close_one(int *fd)
 {
@@ -42,23 +42,23 @@ static void close_one(int *fd)
 
 /* ---- files ---- */
 
-static void path_in(const char *folder, const struct id *name, char out[LOCK_PATH_SIZE])
+static void path_in(const char *directory, const struct id *name, char out[LOCK_PATH_SIZE])
 {
 	char hex[ID_TEXT_SIZE];
 
 	id_format(name, hex);
-	snprintf(out, LOCK_PATH_SIZE, "%s/lock.%s", folder, hex);
+	snprintf(out, LOCK_PATH_SIZE, "%s/lock.%s", directory, hex);
 }
 
 /* Locks the file at `path`. Retries if the previous holder removed it while we waited. */
-static enum error lock_file(const char *path, bool waits, int *out)
+static enum error lock_file(const char *path, bool blocking, int *out)
 {
 	for (;;) {
 		int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
 
 		if (fd < 0)
 			return ERROR_SYSTEM;
-		if (flock(fd, LOCK_EX | (waits ? 0 : LOCK_NB)) != 0) {
+		if (flock(fd, LOCK_EX | (blocking ? 0 : LOCK_NB)) != 0) {
 			close_one(&fd);
 			return errno == EWOULDBLOCK ? ERROR_BUSY : ERROR_SYSTEM;
 		}
@@ -70,9 +70,9 @@ static enum error lock_file(const char *path, bool waits, int *out)
 	}
 }
 
-static enum error wait_for_file(const char *folder, const char *path, int *out)
+static enum error wait_for_file(const char *directory, const char *path, int *out)
 {
-	int waiters = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	int waiters = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	enum error error = waiters >= 0 && flock(waiters, LOCK_SH) == 0 ? lock_file(path, true, out) : ERROR_SYSTEM;
 
 	close_one(&waiters);
@@ -81,12 +81,12 @@ static enum error wait_for_file(const char *folder, const char *path, int *out)
 
 static void remove_file(const struct local_lock *lock)
 {
-	char folder[LOCAL_PATH_SIZE], path[LOCK_PATH_SIZE];
+	char directory[LOCAL_PATH_SIZE], path[LOCK_PATH_SIZE];
 	int waiters;
 
-	local_path(&lock->network, folder);
-	path_in(folder, &lock->lock, path);
-	waiters = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	local_path(&lock->network, directory);
+	path_in(directory, &lock->lock, path);
+	waiters = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (waiters >= 0 && flock(waiters, LOCK_EX | LOCK_NB) == 0 && local_is_same_file(lock->file, AT_FDCWD, path))
 		(void)unlink(path);
 	close_one(&waiters);
@@ -147,7 +147,7 @@ static enum error bind_name(struct local_lock *lock, const struct sockaddr_un *n
 }
 
 /* Also returns OK, without the name, if another user has it. The file alone is the lock then. */
-static enum error take_name(struct local_lock *lock, bool waits)
+static enum error acquire_name(struct local_lock *lock, bool blocking)
 {
 	struct sockaddr_un name;
 	socklen_t size = name_of(lock, &name);
@@ -165,16 +165,16 @@ static enum error take_name(struct local_lock *lock, bool waits)
 		owner = find_owner(link.fd, &name, size);
 		is_ours = owner == OWNER_LISTENS || owner == OWNER_IS_US;
 		unexplained = is_ours ? 0 : unexplained + 1;
-		if (owner == OWNER_LISTENS && waits)
+		if (owner == OWNER_LISTENS && blocking)
 			woken = poll(&link, 1, -1);   /* until the holder is gone */
-		else if (is_ours ? waits : owner != OWNER_IS_OTHER)
-			woken = poll(NULL, 0, is_ours ? NAME_AGAIN_OURS : NAME_AGAIN);
+		else if (is_ours ? blocking : owner != OWNER_IS_OTHER)
+			woken = poll(NULL, 0, is_ours ? NAME_RETRY_OURS : NAME_RETRY);
 		close_one(&link.fd);
 		if (woken < 0)
 			return ERROR_SYSTEM;
 		if (owner == OWNER_IS_OTHER || unexplained == NAME_TRIES)
 			return OK;
-		if (is_ours && !waits)
+		if (is_ours && !blocking)
 			return ERROR_BUSY;
 	}
 	return error;
@@ -183,38 +183,38 @@ static enum error take_name(struct local_lock *lock, bool waits)
 /* ---- acquire and release ---- */
 
 /* Locks a legacy file only if its directory exists, which means that an older version has run. */
-static enum error take_earlier(struct local_lock *lock, bool waits)
+static enum error lock_legacy_files(struct local_lock *lock, bool blocking)
 {
-	char folder[LOCAL_PATH_SIZE], path[LOCK_PATH_SIZE];
+	char directory[LOCAL_PATH_SIZE], path[LOCK_PATH_SIZE];
 	enum error error = OK;
 
-	for (size_t n = 0; error == OK && n < LOCAL_LOCK_EARLIER && local_earlier_path(&lock->network, n, folder); n++) {
-		if (!folder[0])
+	for (size_t n = 0; error == OK && n < LOCAL_LOCK_LEGACY && local_legacy_path(&lock->network, n, directory); n++) {
+		if (!directory[0])
 			continue;
-		path_in(folder, &lock->lock, path);
-		error = lock_file(path, waits, &lock->earlier[n]);
+		path_in(directory, &lock->lock, path);
+		error = lock_file(path, blocking, &lock->legacy[n]);
 	}
 	return error;
 }
 
-enum error local_lock_take(const struct id *network, const struct id *name, bool waits, struct local_lock *out)
+enum error local_lock_acquire(const struct id *network, const struct id *name, bool blocking, struct local_lock *out)
 {
-	char folder[LOCAL_PATH_SIZE], path[LOCK_PATH_SIZE];
-	enum error error = local_make_folder(network, folder);
+	char directory[LOCAL_PATH_SIZE], path[LOCK_PATH_SIZE];
+	enum error error = local_make_directory(network, directory);
 
 	*out = (struct local_lock)LOCAL_LOCK_NONE;
 	out->network = *network;
 	out->lock = *name;
 	if (error != OK)
 		return error;
-	path_in(folder, name, path);
+	path_in(directory, name, path);
 	error = lock_file(path, false, &out->file);
-	if (error == ERROR_BUSY && waits)
-		error = wait_for_file(folder, path, &out->file);
+	if (error == ERROR_BUSY && blocking)
+		error = wait_for_file(directory, path, &out->file);
 	if (error == OK)
-		error = take_name(out, waits);
+		error = acquire_name(out, blocking);
 	if (error == OK)
-		error = take_earlier(out, waits);
+		error = lock_legacy_files(out, blocking);
 	if (error != OK) {
 		int reason = errno;
 
@@ -226,15 +226,15 @@ enum error local_lock_take(const struct id *network, const struct id *name, bool
 
 void local_lock_release(struct local_lock *lock)
 {
-	char folder[LOCAL_PATH_SIZE], path[LOCK_PATH_SIZE];
+	char directory[LOCAL_PATH_SIZE], path[LOCK_PATH_SIZE];
 
-	for (size_t n = 0; n < LOCAL_LOCK_EARLIER; n++) {
-		if (lock->earlier[n] < 0 || !local_earlier_path(&lock->network, n, folder))
+	for (size_t n = 0; n < LOCAL_LOCK_LEGACY; n++) {
+		if (lock->legacy[n] < 0 || !local_legacy_path(&lock->network, n, directory))
 			continue;
-		path_in(folder, &lock->lock, path);
-		if (folder[0])
+		path_in(directory, &lock->lock, path);
+		if (directory[0])
 			(void)unlink(path);   /* before unlocking, so that the next holder notices the removal */
-		(void)flock(lock->earlier[n], LOCK_UN);
+		(void)flock(lock->legacy[n], LOCK_UN);
 	}
 	close_one(&lock->name);
 	if (lock->file >= 0) {
@@ -248,37 +248,37 @@ void local_lock_close(struct local_lock *lock)
 {
 	close_one(&lock->file);
 	close_one(&lock->name);
-	for (size_t n = 0; n < LOCAL_LOCK_EARLIER; n++)
-		close_one(&lock->earlier[n]);
+	for (size_t n = 0; n < LOCAL_LOCK_LEGACY; n++)
+		close_one(&lock->legacy[n]);
 }
 
-bool local_lock_has(const struct local_lock *lock, int fd)
+bool local_lock_owns_fd(const struct local_lock *lock, int fd)
 {
 	bool has = fd == lock->file || fd == lock->name;
 
-	for (size_t n = 0; n < LOCAL_LOCK_EARLIER; n++)
-		has |= fd == lock->earlier[n];
+	for (size_t n = 0; n < LOCAL_LOCK_LEGACY; n++)
+		has |= fd == lock->legacy[n];
 	return has;
 }
 
 /* ---- counter ---- */
 
-enum error local_count_on(const struct id *network, uint64_t least, uint64_t *out)
+enum error local_next_counter(const struct id *network, uint64_t minimum, uint64_t *out)
 {
-	char folder[LOCAL_PATH_SIZE], path[LOCAL_PATH_SIZE + 8], text[COUNT_SIZE] = "";
-	enum error error = local_make_folder(network, folder);
+	char directory[LOCAL_PATH_SIZE], path[LOCAL_PATH_SIZE + 8], text[COUNT_SIZE] = "";
+	enum error error = local_make_directory(network, directory);
 	uint64_t last;
 	int fd, size;
 
 	if (error != OK)
 		return error;
-	snprintf(path, sizeof path, "%s/count", folder);
+	snprintf(path, sizeof path, "%s/count", directory);
 	error = lock_file(path, true, &fd);
 	if (error != OK)
 		return error;
 	(void)!pread(fd, text, sizeof text - 1, 0);
 	last = strtoull(text, NULL, 10);
-	*out = last < least ? least : last + 1;
+	*out = last < minimum ? minimum : last + 1;
 	size = snprintf(text, sizeof text, "%llu\n", (unsigned long long)*out);
 	if (pwrite(fd, text, (size_t)size, 0) != (ssize_t)size)
 		error = ERROR_SYSTEM;

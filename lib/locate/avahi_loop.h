@@ -1,8 +1,8 @@
 /*
  * avahi_loop.h - runs libavahi on a libuv loop.
  */
-#ifndef RUNTIME_AVAHI_LOOP_H
-#define RUNTIME_AVAHI_LOOP_H
+#ifndef LOCATE_AVAHI_LOOP_H
+#define LOCATE_AVAHI_LOOP_H
 
 #include <avahi-common/watch.h>
 #include <uv.h>

@@ -18,14 +18,14 @@
 
 struct dht_loop {
 	struct dht_loop_options options;
-	struct dht_board *board;
+	struct dht_rendezvous *rendezvous;
 	uv_udp_t socket;
 	uv_timer_t timer;
-	unsigned closed;             /* how many of the two handles are closed */
-	struct resolver *resolver;   /* for the routers; NULL: they are numeric */
+	unsigned closed;                   /* how many of the two handles are closed */
+	struct resolver *resolver;         /* for the routers; NULL: they are numeric */
 	char *routers;
 	bool is_alone, has_warned;
-	char packet[DHT_PACKET_MAX + 1]; /* longer packets are truncated and dropped */
+	char packet[DHT_PACKET_MAX + 1];   /* longer packets are truncated and dropped */
 };
 
 static msec now_of(const struct dht_loop *dht)
@@ -35,21 +35,22 @@ static msec now_of(const struct dht_loop *dht)
 
 /* ---- driving the rendezvous ---- */
 
-static void tell_board(struct dht_loop *dht)
+static void update_rendezvous(struct dht_loop *dht)
 {
 	const struct dht_loop_options *options = &dht->options;
-	const struct address seen = dht_board_seen(dht->board);
+	const struct address seen = dht_rendezvous_seen(dht->rendezvous);
 	struct dial own = {.count = 0};
 
 	options->own(options->self, &seen, &own);
-	dht_board_set_wall(dht->board, now_of(dht), host_wall());
-	dht_board_set_own(dht->board, now_of(dht), &own);
-	dht_board_set_alone(dht->board, now_of(dht), dht->is_alone);
-	for (size_t i = 0; i < DHT_BOARD_NOTES_MAX; i++) {
-		const struct dht_note *note = dht_board_note(dht->board, i);
+	dht_rendezvous_set_wall(dht->rendezvous, now_of(dht), host_wall());
+	dht_rendezvous_set_own(dht->rendezvous, now_of(dht), &own);
+	dht_rendezvous_set_alone(dht->rendezvous, now_of(dht), dht->is_alone);
+	for (size_t i = 0; i < DHT_RECORDS_MAX; i++) {
+		const struct dht_record *record = dht_rendezvous_record(dht->rendezvous, i);
 
-		if (note)
-			dht_board_judge(dht->board, now_of(dht), i, options->is_member(options->self, &note->who.peer));
+		if (record)
+			dht_rendezvous_set_member(dht->rendezvous, now_of(dht), i,
+				options->is_member(options->self, &record->dial.peer));
 	}
 }
 
@@ -66,7 +67,7 @@ static void send_packets(struct dht_loop *dht)
 {
 	struct dht_packet packet;
 
-	while (dht_board_next_packet(dht->board, &packet))
+	while (dht_rendezvous_next_packet(dht->rendezvous, &packet))
 		send_packet(dht, &packet);
 }
 
@@ -77,11 +78,11 @@ static void settle(struct dht_loop *dht)
 	struct dial dial;
 	msec due;
 
-	tell_board(dht);
-	while (dht_board_next_dial(dht->board, &dial))
+	update_rendezvous(dht);
+	while (dht_rendezvous_next_dial(dht->rendezvous, &dial))
 		dht->options.found(dht->options.self, &dial);
 	send_packets(dht);
-	due = dht_board_deadline(dht->board);
+	due = dht_rendezvous_deadline(dht->rendezvous);
 	if (due == MSEC_NEVER)
 		uv_timer_stop(&dht->timer);
 	else
@@ -92,11 +93,11 @@ static void on_timer(uv_timer_t *timer)
 {
 	struct dht_loop *dht = timer->data;
 
-	dht_board_tick(dht->board, now_of(dht));
+	dht_rendezvous_tick(dht->rendezvous, now_of(dht));
 	settle(dht);
 }
 
-static void on_room(uv_handle_t *handle, size_t size, uv_buf_t *out)
+static void on_alloc(uv_handle_t *handle, size_t size, uv_buf_t *out)
 {
 	struct dht_loop *dht = handle->data;
 
@@ -114,14 +115,14 @@ static void on_packet(uv_udp_t *socket, ssize_t size, const uv_buf_t *data, cons
 		return;
 	memcpy(&storage, from, sizeof(struct sockaddr_in));
 	sockaddr_to_address(&storage, &address);
-	dht_board_received(dht->board, now_of(dht), &address, bytes_of(data->base, (size_t)size));
+	dht_rendezvous_received(dht->rendezvous, now_of(dht), &address, bytes_of(data->base, (size_t)size));
 	settle(dht);
 }
 
 /* ---- routers ---- */
 
 /* A node that listens only on loopback sends nothing to other hosts. */
-static bool can_be_asked(const struct dht_loop *dht, const struct address *router)
+static bool is_usable_router(const struct dht_loop *dht, const struct address *router)
 {
 	return address_is_ipv4(router) && (!address_is_loopback(&dht->options.bound) || address_is_loopback(router));
 }
@@ -139,8 +140,8 @@ static void on_resolved(void *self, const struct dial *found)
 	size_t count = 0;
 
 	for (size_t i = 0; i < found->count; i++)
-		if (can_be_asked(dht, &found->address[i])) {
-			dht_board_add_router(dht->board, now_of(dht), &found->address[i]);
+		if (is_usable_router(dht, &found->address[i])) {
+			dht_rendezvous_add_router(dht->rendezvous, now_of(dht), &found->address[i]);
 			count++;
 		}
 	if (count == 0)
@@ -158,15 +159,15 @@ static void on_failed(void *self, const char *routers, const char *reason)
 
 static const struct resolve_ops ops = {on_resolved, on_failed};
 
-#define BETWEEN ", \t\n"
+#define SEPARATORS ", \t\n"
 
 /* Normalizes the list for resolve_peer: single commas and no whitespace. */
 static char *copy_routers(const char *text)
 {
 	char *copy = memory_copy_text(text), *to = copy;
 
-	for (text += strspn(text, BETWEEN); *text; text += strspn(text, BETWEEN)) {
-		size_t size = strcspn(text, BETWEEN);
+	for (text += strspn(text, SEPARATORS); *text; text += strspn(text, SEPARATORS)) {
+		size_t size = strcspn(text, SEPARATORS);
 
 		if (to > copy)
 			*to++ = ',';
@@ -200,21 +201,23 @@ static int bind_socket(struct dht_loop *dht)
 
 struct dht_loop *dht_loop_open(const struct dht_loop_options *options, const char **why)
 {
-	struct dht_board_options board = {.network = options->network, .crypto = &crypto_ed25519, .log = options->log};
+	struct dht_rendezvous_options rendezvous = {.network = options->network,
+		.crypto = &crypto_ed25519,
+		.log = options->log};
 	struct dht_loop *dht = memory_new(sizeof *dht);
 	int failed;
 
 	dht->options = *options;
 	dht->routers = copy_routers(options->routers);
 	dht->is_alone = true;
-	key_entropy(&board.seed, sizeof board.seed);
-	dht->board = dht_board_new(&board, now_of(dht), host_wall());
+	key_entropy(&rendezvous.seed, sizeof rendezvous.seed);
+	dht->rendezvous = dht_rendezvous_new(&rendezvous, now_of(dht), host_wall());
 	uv_udp_init(options->loop, &dht->socket);
 	uv_timer_init(options->loop, &dht->timer);
 	dht->socket.data = dht->timer.data = dht;
 	failed = bind_socket(dht);
 	if (failed == 0)
-		failed = uv_udp_recv_start(&dht->socket, on_room, on_packet);
+		failed = uv_udp_recv_start(&dht->socket, on_alloc, on_packet);
 	if (failed != 0)
 		*why = uv_strerror(failed);
 	else if (find_routers(dht) == OK)
@@ -231,7 +234,7 @@ static void on_closed(uv_handle_t *handle)
 
 	if (++dht->closed < HANDLES)
 		return;
-	dht_board_free(dht->board);
+	dht_rendezvous_free(dht->rendezvous);
 	memory_free(dht->routers);
 	memory_free(dht);
 }
@@ -258,13 +261,13 @@ void dht_loop_leave(struct dht_loop *dht)
 		return;
 	uv_timer_stop(&dht->timer);
 	uv_udp_recv_stop(&dht->socket);
-	dht_board_leave(dht->board, now_of(dht));
+	dht_rendezvous_leave(dht->rendezvous, now_of(dht));
 	send_packets(dht);
 }
 
-struct dht_board_state dht_loop_state(const struct dht_loop *dht)
+struct dht_rendezvous_state dht_loop_state(const struct dht_loop *dht)
 {
-	struct dht_board_state state = dht_board_state(dht->board);
+	struct dht_rendezvous_state state = dht_rendezvous_state(dht->rendezvous);
 
 	state.read += dht->has_warned; /* after a failure, callers must not wait for a read */
 	return state;
@@ -272,9 +275,9 @@ struct dht_board_state dht_loop_state(const struct dht_loop *dht)
 
 /* ---- one-shot search ---- */
 
-#define SEARCH 10000 /* msec */
+#define SEARCH_TIMEOUT 10000 /* msec */
 
-static void own_nothing(void *self, const struct address *seen, struct dial *out)
+static void no_addresses(void *self, const struct address *seen, struct dial *out)
 {
 	struct dht_search *search = self;
 
@@ -282,7 +285,7 @@ static void own_nothing(void *self, const struct address *seen, struct dial *out
 	out->count = 0;
 }
 
-static bool know_nobody(void *self, const struct id *peer)
+static bool never_member(void *self, const struct id *peer)
 {
 	(void)self;
 	(void)peer;
@@ -293,11 +296,11 @@ static void on_found(void *self, const struct dial *dial)
 {
 	struct dht_search *search = self;
 
-	if (search->count < DHT_BOARD_DIALS)
+	if (search->count < DHT_DIALS_MAX)
 		search->found[search->count++] = *dial;
 }
 
-static void on_over(uv_timer_t *timer)
+static void on_timeout(uv_timer_t *timer)
 {
 	*(bool *)timer->data = true;
 }
@@ -310,8 +313,8 @@ bool dht_search(const struct id *network, const struct address *bound, const cha
 		.network = *network,
 		.bound = *bound,
 		.routers = routers,
-		.own = own_nothing,
-		.is_member = know_nobody,
+		.own = no_addresses,
+		.is_member = never_member,
 		.found = on_found,
 		.self = out};
 	bool is_over = false;
@@ -322,7 +325,7 @@ bool dht_search(const struct id *network, const struct address *bound, const cha
 	needs_loop(&loop);
 	uv_timer_init(&loop, &timer);
 	timer.data = &is_over;
-	uv_timer_start(&timer, on_over, SEARCH, 0);
+	uv_timer_start(&timer, on_timeout, SEARCH_TIMEOUT, 0);
 	dht = dht_loop_open(&options, why);
 	while (dht && !is_over && dht_loop_state(dht).read == 0)
 		uv_run(&loop, UV_RUN_ONCE);

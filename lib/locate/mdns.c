@@ -35,12 +35,12 @@
 
 #define LIBRARY "libavahi-core.so.7"
 #define SERVICE "_mosaik._udp"
-#define NAME_SIZE 13             /* 48 random bits in hex */
+#define NAME_SIZE 13       /* 48 random bits in hex */
 #define RECORD_NAME_SIZE 64
-#define TTL 120                  /* seconds; RFC 6762 section 10, for host names */
-#define RESOLVERS_MAX 16         /* LAN input is untrusted and may be a flood */
-#define CACHE_MAX 256            /* records per interface */
-#define DIALS_MAX 8              /* per minute */
+#define TTL 120            /* seconds; RFC 6762 section 10, for host names */
+#define RESOLVERS_MAX 16   /* LAN input is untrusted and may be a flood */
+#define CACHE_MAX 256      /* records per interface */
+#define DIALS_MAX 8        /* per minute */
 #define MINUTE 60000
 
 /* clang-format off */
@@ -59,18 +59,18 @@ static struct {
 } avahi;
 static const struct log *logs;
 
-struct lan {
-	struct lan_options options;
+struct mdns {
+	struct mdns_options options;
 	AvahiPoll poll;
 	AvahiServer *server;
-	AvahiSEntryGroup *group;     /* our records; NULL: browse only */
+	AvahiSEntryGroup *group;   /* our records; NULL: browse only */
 	char name[NAME_SIZE];
-	struct dial said;            /* the addresses in those records */
-	msec slot;                   /* time slot of the current beacon */
+	struct dial published;     /* the addresses in those records */
+	msec slot;                 /* time slot of the current beacon */
 	AvahiSServiceResolver *resolver[RESOLVERS_MAX];
-	size_t next;                 /* index of the oldest resolver */
-	msec minute;                 /* start of the rate limit window */
-	unsigned dials;              /* in that window */
+	size_t next;               /* index of the oldest resolver */
+	msec minute;               /* start of the rate limit window */
+	unsigned dials;            /* in that window */
 };
 
 static bool load(const char **why)
@@ -105,99 +105,99 @@ static AvahiRecord *record(const char *name, uint16_t type)
 }
 
 /* Takes ownership of the record. */
-static void say(struct lan *lan, AvahiIfIndex interface, AvahiPublishFlags flags, AvahiRecord *one)
+static void publish(struct mdns *mdns, AvahiIfIndex interface, AvahiPublishFlags flags, AvahiRecord *one)
 {
-	int failed = avahi.avahi_server_add(lan->server, lan->group, interface, AVAHI_PROTO_UNSPEC, flags, one);
+	int failed = avahi.avahi_server_add(mdns->server, mdns->group, interface, AVAHI_PROTO_UNSPEC, flags, one);
 
 	if (failed)
-		log_event(lan->options.log, LOG_WARN, (msec)uv_now(lan->options.loop), "mdns", "not said: %s",
+		log_event(mdns->options.log, LOG_WARN, (msec)uv_now(mdns->options.loop), "mdns", "not said: %s",
 			avahi.avahi_strerror(failed));
 	avahi.avahi_record_unref(one);
 }
 
 #define OURS (AVAHI_PUBLISH_UNIQUE | AVAHI_PUBLISH_NO_PROBE)
 
-static void say_beacon(struct lan *lan, AvahiPublishFlags flags)
+static void publish_beacon(struct mdns *mdns, AvahiPublishFlags flags)
 {
 	char instance[RECORD_NAME_SIZE], text[BEACON_TEXT_SIZE];
 	uint8_t nonce[BEACON_NONCE_SIZE];
 	AvahiRecord *one;
 
 	key_entropy(nonce, sizeof nonce);
-	beacon_make(&lan->options.network, nonce, lan->options.bound.port, host_wall(), text);
-	lan->slot = host_wall() / BEACON_SLOT;
-	snprintf(instance, sizeof instance, "%s." SERVICE ".local", lan->name);
+	beacon_make(&mdns->options.network, nonce, mdns->options.bound.port, host_wall(), text);
+	mdns->slot = host_wall() / BEACON_SLOT;
+	snprintf(instance, sizeof instance, "%s." SERVICE ".local", mdns->name);
 	one = record(instance, AVAHI_DNS_TYPE_TXT);
 	one->data.txt.string_list = avahi.avahi_string_list_add(NULL, text);
-	say(lan, AVAHI_IF_UNSPEC, flags, one);
+	publish(mdns, AVAHI_IF_UNSPEC, flags, one);
 }
 
-static void say_service(struct lan *lan)
+static void publish_service(struct mdns *mdns)
 {
 	char instance[RECORD_NAME_SIZE], host[RECORD_NAME_SIZE];
 	AvahiRecord *one = record(SERVICE ".local", AVAHI_DNS_TYPE_PTR);
 
-	snprintf(instance, sizeof instance, "%s." SERVICE ".local", lan->name);
-	snprintf(host, sizeof host, "%s.local", lan->name);
+	snprintf(instance, sizeof instance, "%s." SERVICE ".local", mdns->name);
+	snprintf(host, sizeof host, "%s.local", mdns->name);
 	one->data.ptr.name = avahi.avahi_strdup(instance);
-	say(lan, AVAHI_IF_UNSPEC, 0, one);
+	publish(mdns, AVAHI_IF_UNSPEC, 0, one);
 	one = record(instance, AVAHI_DNS_TYPE_SRV);
-	one->data.srv.port = lan->options.bound.port;
+	one->data.srv.port = mdns->options.bound.port;
 	one->data.srv.name = avahi.avahi_strdup(host);
-	say(lan, AVAHI_IF_UNSPEC, OURS, one);
-	say_beacon(lan, OURS);
+	publish(mdns, AVAHI_IF_UNSPEC, OURS, one);
+	publish_beacon(mdns, OURS);
 }
 
-static void say_address(struct lan *lan, AvahiIfIndex interface, const struct address *address)
+static void publish_address(struct mdns *mdns, AvahiIfIndex interface, const struct address *address)
 {
 	char host[RECORD_NAME_SIZE];
 	AvahiRecord *one;
 
-	snprintf(host, sizeof host, "%s.local", lan->name);
+	snprintf(host, sizeof host, "%s.local", mdns->name);
 	one = record(host, address_is_ipv4(address) ? AVAHI_DNS_TYPE_A : AVAHI_DNS_TYPE_AAAA);
 	if (address_is_ipv4(address))
 		memcpy(&one->data.a.address, address->ip + 12, 4);
 	else
 		memcpy(&one->data.aaaa.address, address->ip, 16);
-	say(lan, interface, OURS, one);
+	publish(mdns, interface, OURS, one);
 }
 
 /* Replaces all our records. */
-static void say_all(struct lan *lan)
+static void publish_all(struct mdns *mdns)
 {
 	struct host_link link[DIAL_ADDRESSES_MAX];
-	size_t count = host_links(&lan->options.bound, link, DIAL_ADDRESSES_MAX);
+	size_t count = host_links(&mdns->options.bound, link, DIAL_ADDRESSES_MAX);
 
-	avahi.avahi_s_entry_group_reset(lan->group);
-	say_service(lan);
+	avahi.avahi_s_entry_group_reset(mdns->group);
+	publish_service(mdns);
 	for (size_t i = 0; i < count; i++) {
 		size_t first = 0;
 
 		while (link[first].index != link[i].index)
 			first++;
 		if (first == i)   /* one address per interface is enough */
-			say_address(lan, (AvahiIfIndex)link[i].index, &link[i].address);
+			publish_address(mdns, (AvahiIfIndex)link[i].index, &link[i].address);
 	}
-	avahi.avahi_s_entry_group_commit(lan->group);
+	avahi.avahi_s_entry_group_commit(mdns->group);
 }
 
 /* ---- browsing ---- */
 
-static bool may_dial(struct lan *lan)
+static bool may_dial(struct mdns *mdns)
 {
-	msec now = (msec)uv_now(lan->options.loop);
+	msec now = (msec)uv_now(mdns->options.loop);
 
-	if (now - lan->minute >= MINUTE) {
-		lan->minute = now;
-		lan->dials = 0;
+	if (now - mdns->minute >= MINUTE) {
+		mdns->minute = now;
+		mdns->dials = 0;
 	}
-	return lan->dials++ < DIALS_MAX;
+	return mdns->dials++ < DIALS_MAX;
 }
 
-static bool is_member(const struct lan *lan, const AvahiStringList *text, uint16_t port)
+static bool is_member(const struct mdns *mdns, const AvahiStringList *text, uint16_t port)
 {
 	for (; text; text = text->next)
-		if (beacon_is_good(&lan->options.network, bytes_of(text->text, text->size), port, host_wall()))
+		if (beacon_is_valid(&mdns->options.network, bytes_of(text->text, text->size), port, host_wall()))
 			return true;
 	return false;
 }
@@ -206,21 +206,21 @@ static void on_resolved(AvahiSServiceResolver *resolver, AvahiIfIndex interface,
 	AvahiResolverEvent event, const char *name, const char *type, const char *domain, const char *host,
 	const AvahiAddress *at, uint16_t port, AvahiStringList *text, AvahiLookupResultFlags flags, void *self)
 {
-	struct lan *lan = self;
+	struct mdns *mdns = self;
 	struct address address = {.port = port};
 
 	(void)interface, (void)protocol, (void)name, (void)type, (void)domain, (void)host, (void)flags;
 	for (size_t i = 0; i < RESOLVERS_MAX; i++)
-		if (lan->resolver[i] == resolver)
-			lan->resolver[i] = NULL;
-	if (event == AVAHI_RESOLVER_FOUND && is_member(lan, text, port)) {
+		if (mdns->resolver[i] == resolver)
+			mdns->resolver[i] = NULL;
+	if (event == AVAHI_RESOLVER_FOUND && is_member(mdns, text, port)) {
 		if (at->proto == AVAHI_PROTO_INET)
 			address_set_ipv4(&address, &at->data.ipv4);
 		else
 			memcpy(address.ip, &at->data.ipv6, sizeof address.ip);
 		/* An attacker may replay a member's beacon with the address of a third party. */
-		if (host_is_near(&address) && may_dial(lan))
-			lan->options.found(lan->options.self, &address);
+		if (host_is_near(&address) && may_dial(mdns))
+			mdns->options.found(mdns->options.self, &address);
 	}
 	avahi.avahi_s_service_resolver_free(resolver);
 }
@@ -228,17 +228,17 @@ static void on_resolved(AvahiSServiceResolver *resolver, AvahiIfIndex interface,
 static void on_browsed(AvahiSServiceBrowser *browser, AvahiIfIndex interface, AvahiProtocol protocol, AvahiBrowserEvent event,
 	const char *name, const char *type, const char *domain, AvahiLookupResultFlags flags, void *self)
 {
-	struct lan *lan = self;
-	AvahiSServiceResolver **place = &lan->resolver[lan->next];
+	struct mdns *mdns = self;
+	AvahiSServiceResolver **slot = &mdns->resolver[mdns->next];
 
 	(void)browser;
 	if (event != AVAHI_BROWSER_NEW || (flags & AVAHI_LOOKUP_RESULT_LOCAL))
 		return;
-	if (*place)
-		avahi.avahi_s_service_resolver_free(*place);
-	*place = avahi.avahi_s_service_resolver_new(lan->server, interface, protocol, name, type, domain, AVAHI_PROTO_UNSPEC, 0,
-		on_resolved, lan);
-	lan->next = (lan->next + 1) % RESOLVERS_MAX;
+	if (*slot)
+		avahi.avahi_s_service_resolver_free(*slot);
+	*slot = avahi.avahi_s_service_resolver_new(mdns->server, interface, protocol, name, type, domain, AVAHI_PROTO_UNSPEC, 0,
+		on_resolved, mdns);
+	mdns->next = (mdns->next + 1) % RESOLVERS_MAX;
 }
 
 /* ---- opening and closing ---- */
@@ -253,122 +253,126 @@ static void on_group(AvahiServer *server, AvahiSEntryGroup *group, AvahiEntryGro
 	(void)server, (void)group, (void)state, (void)self;
 }
 
-static AvahiServer *start(struct lan *lan, int *error)
+static AvahiServer *start(struct mdns *mdns, int *error)
 {
 	AvahiServerConfig config;
 	AvahiServer *server;
 
 	avahi.avahi_server_config_init(&config);
 	avahi.avahi_free(config.host_name);
-	config.host_name = avahi.avahi_strdup(lan->name);   /* the default could leak the system's host name */
+	config.host_name = avahi.avahi_strdup(mdns->name);   /* the default could leak the system's host name */
 	config.publish_hinfo = config.publish_addresses = config.publish_workstation = config.publish_domain = 0;
 	config.enable_wide_area = 0;
 	config.n_cache_entries_max = CACHE_MAX;
 	config.deny_interfaces = avahi.avahi_string_list_add(config.deny_interfaces, "lo");
-	server = avahi.avahi_server_new(&lan->poll, &config, on_server, lan, error);
+	server = avahi.avahi_server_new(&mdns->poll, &config, on_server, mdns, error);
 	avahi.avahi_server_config_free(&config);
 	return server;
 }
 
-struct lan *lan_open(const struct lan_options *options, const char **why)
+struct mdns *mdns_open(const struct mdns_options *options, const char **why)
 {
-	struct lan *lan;
+	struct mdns *mdns;
 	uint8_t random[NAME_SIZE / 2];
 	int error = 0;
 
 	if (!load(why))
 		return NULL;
-	lan = memory_new(sizeof *lan);
-	lan->options = *options;
-	lan->poll = avahi_loop(options->loop);
+	mdns = memory_new(sizeof *mdns);
+	mdns->options = *options;
+	mdns->poll = avahi_loop(options->loop);
 	logs = options->log;
 	avahi.avahi_set_log_function(on_log);
 	key_entropy(random, sizeof random);
 	for (size_t i = 0; i < sizeof random; i++)
-		snprintf(lan->name + 2 * i, 3, "%02x", random[i]);
-	lan->server = start(lan, &error);
-	if (!lan->server) {
+		snprintf(mdns->name + 2 * i, 3, "%02x", random[i]);
+	mdns->server = start(mdns, &error);
+	if (!mdns->server) {
 		*why = avahi.avahi_strerror(error);
-		memory_free(lan);
+		memory_free(mdns);
 		return NULL;
 	}
-	if (!options->is_silent)
-		lan->group = avahi.avahi_s_entry_group_new(lan->server, on_group, lan);
-	avahi.avahi_s_service_browser_new(lan->server, AVAHI_IF_UNSPEC, AVAHI_PROTO_UNSPEC, SERVICE, "local", 0, on_browsed,
-		lan);
-	lan_refresh(lan);
-	return lan;
+	if (!options->browse_only)
+		mdns->group = avahi.avahi_s_entry_group_new(mdns->server, on_group, mdns);
+	avahi.avahi_s_service_browser_new(mdns->server, AVAHI_IF_UNSPEC, AVAHI_PROTO_UNSPEC, SERVICE, "local", 0, on_browsed,
+		mdns);
+	mdns_refresh(mdns);
+	return mdns;
 }
 
-void lan_refresh(struct lan *lan)
+void mdns_refresh(struct mdns *mdns)
 {
 	struct dial now = {.count = 0};
 
-	if (!lan->group)
+	if (!mdns->group)
 		return;
-	host_list(&lan->options.bound, &now);
-	if (lan->said.count == 0 || !dial_equal(&now, &lan->said))
-		say_all(lan);
-	else if (lan->slot != host_wall() / BEACON_SLOT)
-		say_beacon(lan, OURS | AVAHI_PUBLISH_UPDATE);
-	lan->said = now;
+	host_list(&mdns->options.bound, &now);
+	if (mdns->published.count == 0 || !dial_equal(&now, &mdns->published))
+		publish_all(mdns);
+	else if (mdns->slot != host_wall() / BEACON_SLOT)
+		publish_beacon(mdns, OURS | AVAHI_PUBLISH_UPDATE);
+	mdns->published = now;
 }
 
-void lan_close(struct lan *lan)
+void mdns_close(struct mdns *mdns)
 {
-	if (!lan)
+	if (!mdns)
 		return;
-	avahi.avahi_server_free(lan->server);   /* also frees its group, browser and resolvers */
-	if (logs == lan->options.log)
-		logs = NULL;   /* another node of this process may still use libavahi */
-	memory_free(lan);
+	avahi.avahi_server_free(mdns->server);   /* also frees its group, browser and resolvers */
+	if (logs == mdns->options.log)
+		logs = NULL;                     /* another node of this process may still use libavahi */
+	memory_free(mdns);
 }
 
 /* ---- one-shot search ---- */
 
-#define SEARCH 2000              /* msec; a responder waits at least a second before it repeats a record */
+#define SEARCH_TIMEOUT 2000              /* msec; a responder waits at least a second before it repeats a record */
 
-struct nearby {
+struct mdns_results {
 	struct address *out;
 	size_t most, count;
 };
 
 static void on_found(void *self, const struct address *at)
 {
-	struct nearby *nearby = self;
+	struct mdns_results *mdns_results = self;
 
-	for (size_t i = 0; i < nearby->count; i++)
-		if (address_equal(&nearby->out[i], at))
+	for (size_t i = 0; i < mdns_results->count; i++)
+		if (address_equal(&mdns_results->out[i], at))
 			return;
-	if (nearby->count < nearby->most)
-		nearby->out[nearby->count++] = *at;
+	if (mdns_results->count < mdns_results->most)
+		mdns_results->out[mdns_results->count++] = *at;
 }
 
-static void on_over(uv_timer_t *timer)
+static void on_timeout(uv_timer_t *timer)
 {
 	uv_stop(timer->loop);
 }
 
-size_t lan_search(const struct id *network, const struct address *bound, struct address *out, size_t most, const char **why)
+size_t mdns_search(const struct id *network, const struct address *bound, struct address *out, size_t most, const char **why)
 {
-	struct nearby nearby = {.out = out, .most = most};
+	struct mdns_results mdns_results = {.out = out, .most = most};
 	uv_loop_t loop;
-	const struct lan_options options =
-		{.loop = &loop, .network = *network, .bound = *bound, .is_silent = true, .found = on_found, .self = &nearby};
+	const struct mdns_options options = {.loop = &loop,
+		.network = *network,
+		.bound = *bound,
+		.browse_only = true,
+		.found = on_found,
+		.self = &mdns_results};
 	uv_timer_t timer;
-	struct lan *lan;
+	struct mdns *mdns;
 
 	needs_loop(&loop);
 	uv_timer_init(&loop, &timer);
-	uv_timer_start(&timer, on_over, SEARCH, 0);
-	lan = lan_open(&options, why);
-	if (lan)
+	uv_timer_start(&timer, on_timeout, SEARCH_TIMEOUT, 0);
+	mdns = mdns_open(&options, why);
+	if (mdns)
 		uv_run(&loop, UV_RUN_DEFAULT);
 	else
-		nearby.count = SIZE_MAX;
-	lan_close(lan);
+		mdns_results.count = SIZE_MAX;
+	mdns_close(mdns);
 	uv_close((uv_handle_t *)&timer, NULL);
 	uv_run(&loop, UV_RUN_DEFAULT);
 	uv_loop_close(&loop);
-	return nearby.count;
+	return mdns_results.count;
 }

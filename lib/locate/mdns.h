@@ -5,34 +5,34 @@
  * It dials the nodes that it finds, only on this LAN and only a few per minute. libavahi-core implements the protocol and can
  * run beside an mDNS daemon. It is loaded on first use, and nothing is sent before that.
  */
-#ifndef RUNTIME_LAN_H
-#define RUNTIME_LAN_H
+#ifndef LOCATE_MDNS_H
+#define LOCATE_MDNS_H
 
 #include "base/address.h"
 #include "base/log.h"
 #include "base/time.h"
 
 struct uv_loop_s;
-struct lan;
+struct mdns;
 
-struct lan_options {
-	struct uv_loop_s *loop;      /* borrowed */
-	const struct log *log;       /* borrowed */
+struct mdns_options {
+	struct uv_loop_s *loop;                                /* borrowed */
+	const struct log *log;                                 /* borrowed */
 	struct id network;
-	struct address bound;        /* our address, as for host_addresses; not loopback */
-	bool is_silent;              /* publish nothing */
+	struct address bound;                                  /* our address, as for host_addresses; not loopback */
+	bool browse_only;                                      /* publish nothing */
 	void (*found)(void *self, const struct address *at);   /* a probable member address */
 	void *self;
 };
 
 /* Returns NULL on failure, with the reason in *why, as from dlerror. */
-struct lan *lan_open(const struct lan_options *options, const char **why);
-void lan_close(struct lan *lan);     /* the loop must run until the handles are closed; accepts NULL */
+struct mdns *mdns_open(const struct mdns_options *options, const char **why);
+void mdns_close(struct mdns *mdns);     /* the loop must run until the handles are closed; accepts NULL */
 
-void lan_refresh(struct lan *lan);   /* call about once a second, and when our addresses change */
+void mdns_refresh(struct mdns *mdns);   /* call about once a second, and when our addresses change */
 
 /* Browses for two seconds on its own loop and publishes nothing. Writes up to `most` member addresses and returns their count.
  * Returns SIZE_MAX on failure, with the reason in *why. */
-size_t lan_search(const struct id *network, const struct address *bound, struct address *out, size_t most, const char **why);
+size_t mdns_search(const struct id *network, const struct address *bound, struct address *out, size_t most, const char **why);
 
 #endif

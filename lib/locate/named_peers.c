@@ -13,58 +13,58 @@
 #include "locate/resolve.h"
 #include "locate/tunnel.h"
 
-#define MISSED_FOR 1000 /* msec until a name is resolved again; grows by half each time, up to BACKOFF_MAX */
-#define LOOK_MAX 3000
+#define BACKOFF_MIN 1000 /* msec until a name is resolved again; grows by half each time, up to BACKOFF_MAX */
+#define BACKOFF_MAX 3000
 
-struct sought {
-	struct peers *peers;
+struct named_peer {
+	struct named_peers *named_peers;
 	const char *text;
-	struct resolver *resolver; /* NULL: a numeric address */
-	struct tunnel *tunnel;     /* NULL: not a command */
-	struct dial dial;          /* count 0: not resolved yet */
-	struct id answered;        /* the last key authenticated at one of its addresses */
-	size_t number;             /* index among the node's bootstrap peers */
+	struct resolver *resolver;   /* NULL: a numeric address */
+	struct tunnel *tunnel;       /* NULL: not a command */
+	struct dial dial;            /* count 0: not resolved yet */
+	struct id proven_key;        /* the last key authenticated at one of its addresses */
+	size_t number;               /* index among the node's bootstrap peers */
 	bool has_failed;
-	msec look_at;              /* 0: the node is not missing this peer */
-	msec look_span;
+	msec resolve_at;             /* 0: the node is not missing this peer */
+	msec backoff;
 };
 
-struct peers {
-	struct peers_options options;
+struct named_peers {
+	struct named_peers_options options;
 	size_t found;
-	struct sought peer[];
+	struct named_peer peer[];
 };
 
 static void on_resolved(void *self, const struct dial *dial)
 {
-	struct sought *one = self;
-	struct peers *peers = one->peers;
+	struct named_peer *one = self;
+	struct named_peers *named_peers = one->named_peers;
 	bool is_known = one->dial.count > 0;
 
 	if (is_known && dial_equal(&one->dial, dial) && id_equal(&one->dial.peer, &dial->peer))
 		return;
 	if (!is_known)
-		one->number = peers->found++;
+		one->number = named_peers->found++;
 	one->dial = *dial;
-	peers->options.found(peers->options.self, one->number, dial, is_known);
+	named_peers->options.found(named_peers->options.self, one->number, dial, is_known);
 }
 
 /* The same peer may be given in the environment and on the command line; warn only once. */
-static bool is_told(const struct peers *peers, const char *text)
+static bool was_reported(const struct named_peers *named_peers, const char *text)
 {
-	for (size_t i = 0; i < peers->options.count; i++)
-		if (peers->peer[i].has_failed && strcmp(peers->peer[i].text, text) == 0)
+	for (size_t i = 0; i < named_peers->options.count; i++)
+		if (named_peers->peer[i].has_failed && strcmp(named_peers->peer[i].text, text) == 0)
 			return true;
 	return false;
 }
 
 static void on_failed(void *self, const char *peer, const char *reason)
 {
-	struct sought *one = self;
-	const struct peers_options *options = &one->peers->options;
+	struct named_peer *one = self;
+	const struct named_peers_options *options = &one->named_peers->options;
 
 	log_event(options->log, LOG_INFO, (msec)uv_now(options->loop), "resolve", "failed peer=%s reason=\"%s\"", peer, reason);
-	if (!is_told(one->peers, peer) && options->warn)
+	if (!was_reported(one->named_peers, peer) && options->warn)
 		options->warn("cannot resolve the host of peer '%s': %s; retrying", peer, reason);
 	one->has_failed = true;
 	options->failed(options->self);
@@ -74,15 +74,15 @@ static const struct resolve_ops ops = {on_resolved, on_failed};
 
 static void on_command_ended(void *self)
 {
-	struct sought *one = self;
+	struct named_peer *one = self;
 
 	one->has_failed = true;
-	one->peers->options.failed(one->peers->options.self);
+	one->named_peers->options.failed(one->named_peers->options.self);
 }
 
-static enum error open_tunnel(struct sought *one)
+static enum error open_tunnel(struct named_peer *one)
 {
-	const struct peers_options *options = &one->peers->options;
+	const struct named_peers_options *options = &one->named_peers->options;
 
 	one->tunnel = tunnel_open(&(struct tunnel_options){.loop = options->loop,
 		.endpoint = options->endpoint,
@@ -95,110 +95,110 @@ static enum error open_tunnel(struct sought *one)
 	return one->tunnel ? OK : ERROR_BAD_TEXT;
 }
 
-enum error peers_open(const struct peers_options *options, struct peers **out, const char **what)
+enum error named_peers_open(const struct named_peers_options *options, struct named_peers **out, const char **what)
 {
-	struct peers *peers = memory_new(sizeof *peers + options->count * sizeof *peers->peer);
+	struct named_peers *named_peers = memory_new(sizeof *named_peers + options->count * sizeof *named_peers->peer);
 
-	peers->options = *options;
-	*out = peers;
+	named_peers->options = *options;
+	*out = named_peers;
 	for (size_t i = 0; i < options->count; i++) {
-		struct sought *one = &peers->peer[i];
+		struct named_peer *one = &named_peers->peer[i];
 
 		*what = one->text = options->text[i];
-		one->peers = peers;
-		if ((tunnel_is(one->text) ? open_tunnel(one)
-					  : resolve_peer(options->loop, one->text, &ops, one, &one->resolver)) != OK)
+		one->named_peers = named_peers;
+		if ((tunnel_is_command(one->text) ? open_tunnel(one)
+						  : resolve_peer(options->loop, one->text, &ops, one, &one->resolver)) != OK)
 			return ERROR_BAD_TEXT;
 	}
 	return OK;
 }
 
-void peers_close(struct peers *peers)
+void named_peers_close(struct named_peers *named_peers)
 {
-	for (size_t i = 0; peers && i < peers->options.count; i++) {
-		resolve_cancel(peers->peer[i].resolver);
-		tunnel_close(peers->peer[i].tunnel);
+	for (size_t i = 0; named_peers && i < named_peers->options.count; i++) {
+		resolve_cancel(named_peers->peer[i].resolver);
+		tunnel_close(named_peers->peer[i].tunnel);
 	}
-	memory_free(peers);
+	memory_free(named_peers);
 }
 
-void peers_seek_missed(struct peers *peers, msec now, const struct node *node)
+void named_peers_resolve_missing(struct named_peers *named_peers, msec now, const struct node *node)
 {
-	for (size_t i = 0; i < peers->options.count; i++) {
-		struct sought *one = &peers->peer[i];
+	for (size_t i = 0; i < named_peers->options.count; i++) {
+		struct named_peer *one = &named_peers->peer[i];
 
 		if (!one->resolver || one->dial.count == 0)
 			continue;
 		if (!node_misses_bootstrap(node, one->number)) {
-			one->look_at = 0;
-		} else if (one->look_at == 0) {
-			one->look_span = MISSED_FOR;
-			one->look_at = now + one->look_span;
-		} else if (one->look_at <= now) {
-			one->look_span = msec_min(one->look_span * 3 / 2, LOOK_MAX);
-			one->look_at = now + one->look_span;
+			one->resolve_at = 0;
+		} else if (one->resolve_at == 0) {
+			one->backoff = BACKOFF_MIN;
+			one->resolve_at = now + one->backoff;
+		} else if (one->resolve_at <= now) {
+			one->backoff = msec_min(one->backoff * 3 / 2, BACKOFF_MAX);
+			one->resolve_at = now + one->backoff;
 			resolve_again(one->resolver);
 		}
 	}
 }
 
-void peers_seek_all(struct peers *peers)
+void named_peers_resolve_all(struct named_peers *named_peers)
 {
-	for (size_t i = 0; i < peers->options.count; i++)
-		if (peers->peer[i].resolver)
-			resolve_again(peers->peer[i].resolver);
+	for (size_t i = 0; i < named_peers->options.count; i++)
+		if (named_peers->peer[i].resolver)
+			resolve_again(named_peers->peer[i].resolver);
 }
 
-void peers_met(struct peers *peers, const struct id *key, const struct address *at)
+void named_peers_set_key(struct named_peers *named_peers, const struct id *key, const struct address *at)
 {
-	for (size_t i = 0; peers && i < peers->options.count; i++)
-		for (size_t j = 0; j < peers->peer[i].dial.count; j++)
-			if (address_equal(&peers->peer[i].dial.address[j], at))
-				peers->peer[i].answered = *key;
+	for (size_t i = 0; named_peers && i < named_peers->options.count; i++)
+		for (size_t j = 0; j < named_peers->peer[i].dial.count; j++)
+			if (address_equal(&named_peers->peer[i].dial.address[j], at))
+				named_peers->peer[i].proven_key = *key;
 }
 
-struct dial peers_named(const struct peers *peers, size_t index)
+struct dial named_peers_get(const struct named_peers *named_peers, size_t index)
 {
 	struct dial dial;
 
-	ASSERT(index < peers->options.count);
-	dial = peers->peer[index].dial;
+	ASSERT(index < named_peers->options.count);
+	dial = named_peers->peer[index].dial;
 	if (id_is_zero(&dial.peer))
-		dial.peer = peers->peer[index].answered;
+		dial.peer = named_peers->peer[index].proven_key;
 	return dial;
 }
 
-const struct dial *peers_dial(const struct peers *peers, size_t peer)
+const struct dial *named_peers_dial(const struct named_peers *named_peers, size_t peer)
 {
-	for (size_t i = 0; i < peers->options.count; i++)
-		if (peers->peer[i].dial.count > 0 && peers->peer[i].number == peer)
-			return &peers->peer[i].dial;
+	for (size_t i = 0; i < named_peers->options.count; i++)
+		if (named_peers->peer[i].dial.count > 0 && named_peers->peer[i].number == peer)
+			return &named_peers->peer[i].dial;
 	return NULL;
 }
 
-size_t peers_sought(const struct peers *peers)
+size_t named_peers_unresolved(const struct named_peers *named_peers)
 {
-	return peers->options.count - peers->found;
+	return named_peers->options.count - named_peers->found;
 }
 
-void peers_add_ways(const struct peers *peers, struct dial *dial)
+void named_peers_add_paths(const struct named_peers *named_peers, struct dial *dial)
 {
-	for (size_t i = 0; i < peers->options.count; i++)
-		if (peers->peer[i].tunnel)
-			tunnel_add_ways(peers->peer[i].tunnel, dial);
+	for (size_t i = 0; i < named_peers->options.count; i++)
+		if (named_peers->peer[i].tunnel)
+			tunnel_add_paths(named_peers->peer[i].tunnel, dial);
 }
 
-void peers_add_own(const struct peers *peers, struct dial *own)
+void named_peers_add_own(const struct named_peers *named_peers, struct dial *own)
 {
-	for (size_t i = 0; i < peers->options.count; i++)
-		for (size_t j = 0; peers->peer[i].tunnel && j < tunnel_own(peers->peer[i].tunnel)->count; j++)
-			dial_add(own, &tunnel_own(peers->peer[i].tunnel)->address[j]);
+	for (size_t i = 0; i < named_peers->options.count; i++)
+		for (size_t j = 0; named_peers->peer[i].tunnel && j < tunnel_own(named_peers->peer[i].tunnel)->count; j++)
+			dial_add(own, &tunnel_own(named_peers->peer[i].tunnel)->address[j]);
 }
 
-bool peers_are_sought_in_vain(const struct peers *peers)
+bool named_peers_lookups_failed(const struct named_peers *named_peers)
 {
-	for (size_t i = 0; i < peers->options.count; i++)
-		if (peers->peer[i].dial.count == 0 && !peers->peer[i].has_failed)
+	for (size_t i = 0; i < named_peers->options.count; i++)
+		if (named_peers->peer[i].dial.count == 0 && !named_peers->peer[i].has_failed)
 			return false;
 	return true;
 }

@@ -4,8 +4,8 @@
  * If a name resolves to a new address, the peer is dialled there. A node resolves again after it has missed the peer for a
  * second; a client does so on each retry.
  */
-#ifndef RUNTIME_PEERS_H
-#define RUNTIME_PEERS_H
+#ifndef LOCATE_NAMED_PEERS_H
+#define LOCATE_NAMED_PEERS_H
 
 #include "base/address.h"
 #include "base/log.h"
@@ -15,39 +15,39 @@
 struct uv_loop_s;
 struct quic;
 struct node;
-struct peers;
+struct named_peers;
 
-struct peers_options {
-	struct uv_loop_s *loop;             /* all borrowed */
+struct named_peers_options {
+	struct uv_loop_s *loop;       /* all borrowed */
 	struct quic *endpoint;
 	const struct log *log;
-	warner *warn;                       /* NULL: resolution failures are only logged */
-	char *const *text;                  /* PEERID@HOST:PORT[,HOST:PORT...], HOST:PORT, or a command: see tunnel.h */
+	warner *warn;                 /* NULL: resolution failures are only logged */
+	char *const *text;            /* PEERID@HOST:PORT[,HOST:PORT...], HOST:PORT, or a command: see tunnel.h */
 	size_t count;
 	/* Reports the addresses of a peer; is_moved: they replace earlier ones. May be called from inside named_peers_open.
 	 * Peers are numbered in the order in which they resolve. */
 	void (*found)(void *self, size_t peer, const struct dial *dial, bool is_moved);
-	void (*failed)(void *self);         /* a lookup failed and will be retried */
+	void (*failed)(void *self);   /* a lookup failed and will be retried */
 	void *self;
 };
 
 /* ERROR_BAD_TEXT: *what is the invalid peer. */
-MUST_CHECK enum error peers_open(const struct peers_options *options, struct peers **out, const char **what);
-void peers_close(struct peers *peers); /* the loop must run until the handles are closed; accepts NULL */
+MUST_CHECK enum error named_peers_open(const struct named_peers_options *options, struct named_peers **out, const char **what);
+void named_peers_close(struct named_peers *named_peers); /* the loop must run until the handles are closed; accepts NULL */
 
 /* Call about once a second. Resolves the bootstrap peers that the node is missing; both use the same numbering. */
-void peers_seek_missed(struct peers *peers, msec now, const struct node *node);
-void peers_seek_all(struct peers *peers);
+void named_peers_resolve_missing(struct named_peers *named_peers, msec now, const struct node *node);
+void named_peers_resolve_all(struct named_peers *named_peers);
 
 /* Records the key that a node authenticated with at this address. Accepts NULL. */
-void peers_met(struct peers *peers, const struct id *key, const struct address *at);
-struct dial peers_named(const struct peers *peers, size_t index);   /* see runtime_named_peer */
+void named_peers_set_key(struct named_peers *named_peers, const struct id *key, const struct address *at);
+struct dial named_peers_get(const struct named_peers *named_peers, size_t index);   /* see runtime_named_peer */
 
-const struct dial *peers_dial(const struct peers *peers, size_t peer); /* NULL: not resolved yet */
-size_t peers_sought(const struct peers *peers);
+const struct dial *named_peers_dial(const struct named_peers *named_peers, size_t peer); /* NULL: not resolved yet */
+size_t named_peers_unresolved(const struct named_peers *named_peers);
 /* For the tunnels among the peers: add the tunnelled paths to `dial`, and our addresses at the far ends to `own`. */
-void peers_add_ways(const struct peers *peers, struct dial *dial);
-void peers_add_own(const struct peers *peers, struct dial *own);
-bool peers_are_sought_in_vain(const struct peers *peers); /* every unresolved peer has failed at least once */
+void named_peers_add_paths(const struct named_peers *named_peers, struct dial *dial);
+void named_peers_add_own(const struct named_peers *named_peers, struct dial *own);
+bool named_peers_lookups_failed(const struct named_peers *named_peers);   /* every unresolved peer has failed at least once */
 
 #endif

@@ -12,18 +12,18 @@
 #include "os/stdio.h"
 
 #define QUEUED_MAX (64 * 1024)           /* bytes in our queue; the pipe holds as many again */
-#define ROOM (4 * PIPED_SIZE_MAX)
-#define READS_A_TURN 4
+#define BUFFER_SIZE (4 * TUNNEL_FRAME_MAX)
+#define READS_PER_TURN 4
 
 struct packet_pipe {
 	struct packet_pipe_options options;
-	uv_timer_t again;            /* fires if more input may be pending */
+	uv_timer_t again;   /* fires if more input may be pending */
 	struct input *input;
 	struct output *output;
 	bool is_greeted;
 	bool has_ended;
-	size_t held;                 /* bytes read and not yet parsed */
-	uint8_t room[ROOM];
+	size_t buffered;    /* bytes read and not yet parsed */
+	uint8_t buffer[BUFFER_SIZE];
 };
 
 static void end(struct packet_pipe *pipe)
@@ -36,22 +36,22 @@ static void end(struct packet_pipe *pipe)
 /* Removes the first `size` bytes of the buffer. */
 static void drop(struct packet_pipe *pipe, size_t size)
 {
-	pipe->held -= size;
-	memmove(pipe->room, pipe->room + size, pipe->held);
+	pipe->buffered -= size;
+	memmove(pipe->buffer, pipe->buffer + size, pipe->buffered);
 }
 
 /* Returns whether the greeting is complete. */
-static bool hear_greeting(struct packet_pipe *pipe)
+static bool read_greeting(struct packet_pipe *pipe)
 {
-	size_t size, at = piped_find_greeting(bytes_of(pipe->room, pipe->held), &size);
+	size_t size, at = tunnel_wire_find_greeting(bytes_of(pipe->buffer, pipe->buffered), &size);
 
 	if (at == 0) {
-		if (pipe->held > 2 * PIPED_GREETING_MAX)
-			drop(pipe, pipe->held - PIPED_GREETING_MAX);
+		if (pipe->buffered > 2 * TUNNEL_GREETING_MAX)
+			drop(pipe, pipe->buffered - TUNNEL_GREETING_MAX);
 		return false;
 	}
-	pipe->room[at + size] = '\0';
-	if (!pipe->options.greeted(pipe->options.self, (const char *)pipe->room + at)) {
+	pipe->buffer[at + size] = '\0';
+	if (!pipe->options.greeted(pipe->options.self, (const char *)pipe->buffer + at)) {
 		end(pipe);
 		return false;
 	}
@@ -59,13 +59,13 @@ static bool hear_greeting(struct packet_pipe *pipe)
 	return pipe->is_greeted = true;
 }
 
-static void take_frames(struct packet_pipe *pipe)
+static void dispatch_frames(struct packet_pipe *pipe)
 {
-	struct piped frame;
+	struct tunnel_frame frame;
 	size_t at = 0, size;
 
-	while (!pipe->has_ended && (size = piped_take(bytes_of(pipe->room + at, pipe->held - at), &frame)) > 0) {
-		pipe->options.came(pipe->options.self, &frame);
+	while (!pipe->has_ended && (size = tunnel_wire_decode(bytes_of(pipe->buffer + at, pipe->buffered - at), &frame)) > 0) {
+		pipe->options.received(pipe->options.self, &frame);
 		at += size;
 	}
 	drop(pipe, at);
@@ -84,13 +84,13 @@ static void on_readable(void *self)
 	struct packet_pipe *pipe = self;
 	enum stdio_status status = STDIO_OK;
 
-	for (int i = 0; i < READS_A_TURN && status == STDIO_OK && !pipe->has_ended; i++) {
+	for (int i = 0; i < READS_PER_TURN && status == STDIO_OK && !pipe->has_ended; i++) {
 		size_t size = 0;
 
-		status = input_read(pipe->input, pipe->room + pipe->held, ROOM - pipe->held, &size);
-		pipe->held += size;
-		if (status == STDIO_OK && (pipe->is_greeted || hear_greeting(pipe)))
-			take_frames(pipe);
+		status = input_read(pipe->input, pipe->buffer + pipe->buffered, BUFFER_SIZE - pipe->buffered, &size);
+		pipe->buffered += size;
+		if (status == STDIO_OK && (pipe->is_greeted || read_greeting(pipe)))
+			dispatch_frames(pipe);
 	}
 	if (status == STDIO_END || status == STDIO_FAILED)
 		end(pipe);
@@ -98,7 +98,7 @@ static void on_readable(void *self)
 		return;
 	if (status == STDIO_OK)
 		uv_timer_start(&pipe->again, on_again, 0, 0);
-	pipe->options.came_all(pipe->options.self);
+	pipe->options.batch_done(pipe->options.self);
 }
 
 static void on_writable(void *self)
@@ -137,21 +137,21 @@ void packet_pipe_close(struct packet_pipe *pipe)
 
 void packet_pipe_greet(struct packet_pipe *pipe, const char *greeting)
 {
-	output_put(pipe->output, bytes_of_text(PIPED_GREETING));
+	output_put(pipe->output, bytes_of_text(TUNNEL_GREETING));
 	output_put(pipe->output, bytes_of_text(greeting));
 	output_put(pipe->output, bytes_of_text("\n"));
 	packet_pipe_flush(pipe);
 }
 
-void packet_pipe_put(struct packet_pipe *pipe, const struct piped *frame)
+void packet_pipe_put(struct packet_pipe *pipe, const struct tunnel_frame *frame)
 {
-	uint8_t head[PIPED_HEAD_SIZE];
+	uint8_t head[TUNNEL_HEAD_SIZE];
 
 	if (output_pending(pipe->output) > 0 && output_pending(pipe->output) + frame->data.size > QUEUED_MAX)
 		packet_pipe_flush(pipe);
 	if (output_pending(pipe->output) > 0 && output_pending(pipe->output) + frame->data.size > QUEUED_MAX)
 		return;
-	piped_put_head(frame, head);
+	tunnel_wire_put_head(frame, head);
 	output_put(pipe->output, bytes_of(head, sizeof head));
 	output_put(pipe->output, frame->data);
 }

@@ -15,12 +15,12 @@
 #include "os/child.h"
 #include "locate/packet_pipe.h"
 
-#define AGAIN_MIN 500            /* msec until the command is restarted; grows by half each time, up to BACKOFF_MAX */
-#define AGAIN_MAX 3000
-#define SILENT_FOR 10000         /* msec until a warning is printed */
-#define END_WITHIN 1000          /* msec from SIGTERM to SIGKILL */
+#define BACKOFF_MIN 500          /* msec until the command is restarted; grows by half each time, up to BACKOFF_MAX */
+#define BACKOFF_MAX 3000
+#define GREETING_TIMEOUT 10000   /* msec until a warning is printed */
+#define KILL_TIMEOUT 1000        /* msec from SIGTERM to SIGKILL */
 /* Settings meant for this process only. If the command inherited PEERS, it would start itself recursively. */
-#define NOT_FOR_COMMAND "PEERS IDENTITY TICKET READY_FD STATS"
+#define UNSET_VARIABLES "PEERS IDENTITY TICKET READY_FD STATS"
 
 struct tunnel {
 	struct tunnel_options options;
@@ -30,20 +30,20 @@ struct tunnel {
 	int end[2];
 	uint16_t detour;
 	struct dial own;             /* count 0: no greeting yet */
-	msec again;
-	bool was_told;
+	msec backoff;
+	bool has_warned;
 };
 
 static void start(struct tunnel *tunnel);
 
-static void complain(struct tunnel *tunnel, const char *what)
+static void report_failure(struct tunnel *tunnel, const char *what)
 {
 	const struct tunnel_options *options = &tunnel->options;
 
 	log_event(options->log, LOG_INFO, (msec)uv_now(options->loop), "tunnel", "failed reason=\"%s\"", what);
-	if (!tunnel->was_told && options->warn)
+	if (!tunnel->has_warned && options->warn)
 		options->warn("peer '%s': %s", options->text, what);
-	tunnel->was_told = true;
+	tunnel->has_warned = true;
 }
 
 /* ---- stopping and restarting ---- */
@@ -60,34 +60,34 @@ static int stop(struct tunnel *tunnel)
 		return status;
 	close(tunnel->end[0]);
 	close(tunnel->end[1]);
-	child_stop(tunnel->child, END_WITHIN);
+	child_stop(tunnel->child, KILL_TIMEOUT);
 	(void)child_has_ended(tunnel->child, &status);
 	child_free(tunnel->child);
 	tunnel->child = NULL;
 	return status;
 }
 
-static void on_again(uv_timer_t *timer)
+static void on_restart(uv_timer_t *timer)
 {
 	start(timer->data);
 }
 
 static void start_later(struct tunnel *tunnel)
 {
-	uv_timer_start(&tunnel->timer, on_again, (uint64_t)tunnel->again, 0);
-	tunnel->again = msec_min(tunnel->again * 3 / 2, AGAIN_MAX);
+	uv_timer_start(&tunnel->timer, on_restart, (uint64_t)tunnel->backoff, 0);
+	tunnel->backoff = msec_min(tunnel->backoff * 3 / 2, BACKOFF_MAX);
 	tunnel->options.failed(tunnel->options.self);
 }
 
-static void on_over(uv_timer_t *timer)
+static void on_command_ended(uv_timer_t *timer)
 {
 	struct tunnel *tunnel = timer->data;
-	bool was_heard = tunnel->own.count > 0;
+	bool was_greeted = tunnel->own.count > 0;
 	char text[160];
 
 	snprintf(text, sizeof text, "the command exited with status %d%s; restarting it", stop(tunnel),
-		was_heard ? "" : " without a greeting from mosaik-bootstrap --stdio");
-	complain(tunnel, text);
+		was_greeted ? "" : " without a greeting from mosaik-bootstrap --stdio");
+	report_failure(tunnel, text);
 	detour_cut(tunnel->options.endpoint, tunnel->detour);
 	start_later(tunnel);
 }
@@ -99,7 +99,7 @@ static void on_ended(void *self)
 {
 	struct tunnel *tunnel = self;
 
-	uv_timer_start(&tunnel->timer, on_over, 0, 0);
+	uv_timer_start(&tunnel->timer, on_command_ended, 0, 0);
 }
 
 static bool on_greeted(void *self, const char *greeting)
@@ -117,32 +117,32 @@ static bool on_greeted(void *self, const char *greeting)
 		return false;
 	uv_timer_stop(&tunnel->timer);
 	tunnel->own = own;
-	tunnel->again = AGAIN_MIN;
-	tunnel->was_told = false;
+	tunnel->backoff = BACKOFF_MIN;
+	tunnel->has_warned = false;
 	for (size_t i = 0; i < node.count; i++)
 		node.address[i].detour = tunnel->detour;
 	tunnel->options.reached(tunnel->options.self, &node);
 	return true;
 }
 
-static void on_frame(void *self, const struct piped *frame)
+static void on_frame(void *self, const struct tunnel_frame *frame)
 {
 	struct tunnel *tunnel = self;
 	struct udp_packet packet = {.from = frame->address, .data = frame->data, .ecn = frame->kind};
 
 	packet.from.detour = tunnel->detour;
-	if (frame->kind <= PIPED_PACKET + 3 && frame->data.size > 0)
-		detour_take(tunnel->options.endpoint, &packet);
-	else if (frame->kind == PIPED_REFUSED || frame->kind == PIPED_UNREACHABLE)
-		detour_refuse(tunnel->options.endpoint, &packet.from,
-			frame->kind == PIPED_REFUSED ? ERROR_REFUSED : ERROR_UNREACHABLE, frame->data);
+	if (frame->kind <= TUNNEL_PACKET + 3 && frame->data.size > 0)
+		detour_receive(tunnel->options.endpoint, &packet);
+	else if (frame->kind == TUNNEL_REFUSED || frame->kind == TUNNEL_UNREACHABLE)
+		detour_unreachable(tunnel->options.endpoint, &packet.from,
+			frame->kind == TUNNEL_REFUSED ? ERROR_REFUSED : ERROR_UNREACHABLE, frame->data);
 }
 
 static void on_frames(void *self)
 {
 	struct tunnel *tunnel = self;
 
-	detour_taken(tunnel->options.endpoint);
+	detour_batch_done(tunnel->options.endpoint);
 }
 
 /* ---- sending ---- */
@@ -152,7 +152,8 @@ static void on_send(void *self, const struct udp_target *target, struct bytes pa
 	struct tunnel *tunnel = self;
 
 	if (tunnel->pipe)
-		packet_pipe_put(tunnel->pipe, &(struct piped){.kind = target->ecn, .address = target->to, .data = packet});
+		packet_pipe_put(tunnel->pipe,
+			&(struct tunnel_frame){.kind = target->ecn, .address = target->to, .data = packet});
 }
 
 static void on_flush(void *self)
@@ -167,35 +168,35 @@ static const struct detour_ops detour_ops = {on_send, on_flush};
 
 /* ---- the command ---- */
 
-static void on_silence(uv_timer_t *timer)
+static void on_greeting_timeout(uv_timer_t *timer)
 {
-	complain(timer->data, "the command has sent no greeting yet; it must not prompt for a password or other input");
+	report_failure(timer->data, "the command has sent no greeting yet; it must not prompt for a password or other input");
 }
 
 static void start(struct tunnel *tunnel)
 {
 	static char shell[] = "/bin/sh", option[] = "-c";
-	static char script[] = "for v in " NOT_FOR_COMMAND "; do unset MOSAIK_$v MOSAIK_BOOTSTRAP_$v; done; eval \"$0\"";
+	static char script[] = "for v in " UNSET_VARIABLES "; do unset MOSAIK_$v MOSAIK_BOOTSTRAP_$v; done; eval \"$0\"";
 	char *argv[] = {shell, option, script, (char *)(uintptr_t)tunnel->options.text + sizeof TUNNEL_PREFIX - 1, NULL};
 	const struct child_options options = {.argv = argv, .pipes = tunnel->end};
 
 	if (child_start(tunnel->options.loop, &options, &tunnel->child) != OK) {
-		complain(tunnel, strerror(errno));
+		report_failure(tunnel, strerror(errno));
 		start_later(tunnel);
 		return;
 	}
-	uv_timer_start(&tunnel->timer, on_silence, SILENT_FOR, 0);
+	uv_timer_start(&tunnel->timer, on_greeting_timeout, GREETING_TIMEOUT, 0);
 	tunnel->pipe = packet_pipe_open(&(struct packet_pipe_options){.loop = tunnel->options.loop,
 		.in = tunnel->end[1],
 		.out = tunnel->end[0],
 		.greeted = on_greeted,
-		.came = on_frame,
-		.came_all = on_frames,
+		.received = on_frame,
+		.batch_done = on_frames,
 		.ended = on_ended,
 		.self = tunnel});
 }
 
-bool tunnel_is(const char *text)
+bool tunnel_is_command(const char *text)
 {
 	return strncmp(text, TUNNEL_PREFIX, sizeof TUNNEL_PREFIX - 1) == 0;
 }
@@ -205,7 +206,7 @@ struct tunnel *tunnel_open(const struct tunnel_options *options)
 	struct tunnel *tunnel = memory_new(sizeof *tunnel);
 
 	tunnel->options = *options;
-	tunnel->again = AGAIN_MIN;
+	tunnel->backoff = BACKOFF_MIN;
 	tunnel->detour = detour_open(options->endpoint, &detour_ops, tunnel);
 	if (tunnel->detour == 0) {
 		memory_free(tunnel);
@@ -230,7 +231,7 @@ void tunnel_close(struct tunnel *tunnel)
 	uv_close((uv_handle_t *)&tunnel->timer, on_closed);
 }
 
-void tunnel_add_ways(const struct tunnel *tunnel, struct dial *dial)
+void tunnel_add_paths(const struct tunnel *tunnel, struct dial *dial)
 {
 	const struct dial before = *dial;
 

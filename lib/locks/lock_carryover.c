@@ -9,10 +9,10 @@
 #include "replica/session.h"
 #include "wire/cbor.h"
 
-void lock_legacy_fini(struct lock_legacy *legacy)
+void lock_carryover_fini(struct lock_carryover *carryover)
 {
-	buffer_fini(&legacy->endless);
-	*legacy = (struct lock_legacy){0};
+	buffer_fini(&carryover->endless);
+	*carryover = (struct lock_carryover){0};
 }
 
 static bool next_string(struct bytes *rest, struct bytes *out)
@@ -27,41 +27,41 @@ static bool next_string(struct bytes *rest, struct bytes *out)
 	return true;
 }
 
-bool lock_legacy_next_endless(struct bytes *rest, struct bytes *name)
+bool lock_carryover_next_endless(struct bytes *rest, struct bytes *name)
 {
 	return next_string(rest, name);
 }
 
-static void add_endless(struct lock_legacy *legacy, struct bytes name)
+static void add_endless(struct lock_carryover *carryover, struct bytes name)
 {
-	struct bytes rest = buffer_bytes(&legacy->endless), known;
+	struct bytes rest = buffer_bytes(&carryover->endless), known;
 	size_t count = 0;
 
 	for (; next_string(&rest, &known); count++)
 		if (bytes_equal(known, name))
 			return;
 	if (count < LOCK_QUEUE_MAX)
-		cbor_put_bytes(&legacy->endless, name);
+		cbor_put_bytes(&carryover->endless, name);
 }
 
-void lock_legacy_add(struct lock_legacy *legacy, struct bytes name, uint64_t grace)
+void lock_carryover_add(struct lock_carryover *carryover, struct bytes name, uint64_t grace)
 {
-	legacy->has_holder = true;
+	carryover->has_holder = true;
 	if (grace >= LOCK_ENDLESS)
-		add_endless(legacy, name);
-	else if (grace > legacy->grace)
-		legacy->grace = grace;
+		add_endless(carryover, name);
+	else if (grace > carryover->grace)
+		carryover->grace = grace;
 }
 
-void lock_legacy_merge(struct lock_legacy *legacy, const struct lock_legacy *other)
+void lock_carryover_merge(struct lock_carryover *carryover, const struct lock_carryover *other)
 {
 	struct bytes rest = buffer_bytes(&other->endless), name;
 
-	legacy->has_holder |= other->has_holder;
-	legacy->token = other->token > legacy->token ? other->token : legacy->token;
-	legacy->grace = other->grace > legacy->grace ? other->grace : legacy->grace;
+	carryover->has_holder |= other->has_holder;
+	carryover->token = other->token > carryover->token ? other->token : carryover->token;
+	carryover->grace = other->grace > carryover->grace ? other->grace : carryover->grace;
 	while (next_string(&rest, &name))
-		add_endless(legacy, name);
+		add_endless(carryover, name);
 }
 
 /* ---- reading a member's log ---- */
@@ -86,7 +86,7 @@ static struct state copy_of(const struct state *state)
 }
 
 /* Sessions are ignored. A command that is in the log twice is applied twice, which at worst adds a waiter. */
-static void replay(struct state *state, const struct log_entry *entry, bool is_applied, struct lock_legacy *past)
+static void replay(struct state *state, const struct log_entry *entry, bool is_applied, struct lock_carryover *past)
 {
 	struct state_moment moment = {.position = entry->head.position, .term = entry->head.term};
 	struct session_command batch;
@@ -101,12 +101,12 @@ static void replay(struct state *state, const struct log_entry *entry, bool is_a
 		if (!is_applied)
 			state->ops->apply(state->self, &moment, encoded, &result, NULL);
 		if (past && lock_command_decode(encoded, &command) == OK && command.grace < LOCK_ENDLESS)
-			lock_legacy_add(past, command.name, command.grace);
+			lock_carryover_add(past, command.name, command.grace);
 	}
 	buffer_fini(&result);
 }
 
-uint64_t lock_legacy_read(struct lock_legacy *legacy, const struct group *group, bool with_past)
+uint64_t lock_carryover_read(struct lock_carryover *carryover, const struct group *group, bool with_past)
 {
 	const struct raft *raft = group_raft(group);
 	struct state state = copy_of(group_state(group));
@@ -117,10 +117,10 @@ uint64_t lock_legacy_read(struct lock_legacy *legacy, const struct group *group,
 
 		if (!entry)
 			continue;
-		replay(&state, entry, entry->head.position < applied, with_past ? legacy : NULL);
+		replay(&state, entry, entry->head.position < applied, with_past ? carryover : NULL);
 		position = entry->head.position + entry->head.commands;
 	}
-	lock_state_legacy(&state, legacy);
+	lock_state_legacy(&state, carryover);
 	state.ops->free(state.self);
 	return position;
 }

@@ -3,109 +3,114 @@
  */
 #include "locks/lock_client.h"
 
-#define RENEW 2000               /* msec between sending two lease renewals */
-#define ASK_AGAIN 5000           /* msec between polls while queued; a grant also wakes the client */
-#define SOON 500   /* msec before a failed request is retried */
-#define ANSWER_WITHIN 2500       /* msec before failing over to another lock server */
+#define RENEW_EVERY 2000     /* msec between sending two lease renewals */
+#define POLL_EVERY 5000      /* msec between polls while queued; a grant also wakes the client */
+#define RETRY_DELAY 500      /* msec before a failed request is retried */
+#define REPLY_TIMEOUT 2500   /* msec before failing over to another lock server */
 #define MARGIN 500
-#define RELEASE_WITHIN 2000
+#define RELEASE_TIMEOUT 2000
 
-void locker_init(struct locker *locker, msec now, const struct locker_options *options)
+void lock_client_init(struct lock_client *lock_client, msec now, const struct lock_client_options *options)
 {
-	*locker = (struct locker){.options = *options, .began_at = now, .token = options->token, .release_by = MSEC_NEVER};
+	*lock_client = (struct lock_client){.options = *options,
+		.began_at = now,
+		.token = options->token,
+		.release_by = MSEC_NEVER};
 }
 
 /* ---- requests ---- */
 
-static enum lock_verb next_verb(const struct locker *locker)
+static enum lock_verb next_verb(const struct lock_client *lock_client)
 {
-	if (locker->release_by != MSEC_NEVER)
+	if (lock_client->release_by != MSEC_NEVER)
 		return LOCK_RELEASE;
-	if (locker->is_ours)
+	if (lock_client->is_ours)
 		return LOCK_RENEW;
-	return locker->options.tries ? LOCK_TRY : LOCK_ACQUIRE;
+	return lock_client->options.is_try ? LOCK_TRY : LOCK_ACQUIRE;
 }
 
 /* Lock servers that lost their disks continue counting from our token_min, so it must also exceed the fencing tokens granted
  * while we waited. It therefore advances with the wall clock, which no holder's token outruns. */
-static struct lock_command next_order(struct locker *locker, msec now)
+static struct lock_command next_proposal(struct lock_client *lock_client, msec now)
 {
-	uint64_t by_clock = locker->options.token + (uint64_t)(now - locker->began_at);
-	struct lock_command order = {.verb = next_verb(locker),
-		.name = locker->options.name,
-		.owner = locker->options.owner,
-		.token_min = locker->is_ours || locker->token > by_clock ? locker->token : by_clock,
-		.grace = (uint64_t)locker->options.grace};
+	uint64_t by_clock = lock_client->options.token + (uint64_t)(now - lock_client->began_at);
+	struct lock_command proposal = {.verb = next_verb(lock_client),
+		.name = lock_client->options.name,
+		.owner = lock_client->options.owner,
+		.token_min = lock_client->is_ours || lock_client->token > by_clock ? lock_client->token : by_clock,
+		.grace = (uint64_t)lock_client->options.grace};
 
-	if (order.verb == LOCK_RELEASE)
-		order.renewals = !locker->has_run;   /* the next holder inherits any wait, even one we never saw */
-	locker->entered = true;
-	locker->woken = false;
-	return order;
+	if (proposal.verb == LOCK_RELEASE)
+		proposal.renewals = !lock_client->has_run;   /* the next holder inherits any wait, even one we never saw */
+	lock_client->may_be_queued = true;
+	lock_client->woken = false;
+	return proposal;
 }
 
-enum locker_wish locker_next(struct locker *locker, msec now, struct lock_command *order)
+enum lock_client_action lock_client_next(struct lock_client *lock_client, msec now, struct lock_command *proposal)
 {
-	if (now >= locker->release_by)
-		locker->is_over = true;
-	if (locker->is_over)
-		return LOCKER_WAITS;
-	if (locker->moves || (locker->asks && now >= locker->asked_at + ANSWER_WITHIN))
-		return LOCKER_MOVES;
-	if (locker->asks || now < locker->ask_at)
-		return LOCKER_WAITS;
-	locker->ask_at = now + SOON;   /* in case the send fails */
-	if (locker->looks_anew) {
-		locker->looks_anew = false;
-		return LOCKER_LOOKS_ANEW;
+	if (now >= lock_client->release_by)
+		lock_client->is_over = true;
+	if (lock_client->is_over)
+		return LOCK_CLIENT_WAIT;
+	if (lock_client->must_fail_over || (lock_client->in_flight && now >= lock_client->sent_at + REPLY_TIMEOUT))
+		return LOCK_CLIENT_FAIL_OVER;
+	if (lock_client->in_flight || now < lock_client->send_at)
+		return LOCK_CLIENT_WAIT;
+	lock_client->send_at = now + RETRY_DELAY;   /* in case the send fails */
+	if (lock_client->must_rediscover) {
+		lock_client->must_rediscover = false;
+		return LOCK_CLIENT_REDISCOVER;
 	}
-	locker->asks = true;
-	locker->asked_at = now;
-	if (!locker->agrees)
-		return LOCKER_ASKS;
-	*order = next_order(locker, now);
-	return LOCKER_ORDERS;
+	lock_client->in_flight = true;
+	lock_client->sent_at = now;
+	if (!lock_client->is_trusted)
+		return LOCK_CLIENT_GET_STATUS;
+	*proposal = next_proposal(lock_client, now);
+	return LOCK_CLIENT_PROPOSE;
 }
 
-msec locker_deadline(const struct locker *locker, msec now)
+msec lock_client_deadline(const struct lock_client *lock_client, msec now)
 {
-	msec at = msec_min(locker->release_by, locker->asks ? locker->asked_at + ANSWER_WITHIN : locker->ask_at);
+	msec at = msec_min(lock_client->release_by,
+		lock_client->in_flight ? lock_client->sent_at + REPLY_TIMEOUT : lock_client->send_at);
 
-	if (locker->runs || locker->release_by != MSEC_NEVER || !locker->is_ours || locker->run_at <= now)
+	if (lock_client->is_running || lock_client->release_by != MSEC_NEVER || !lock_client->is_ours ||
+		lock_client->run_at <= now)
 		return at;
-	return msec_min(at, locker->run_at);
+	return msec_min(at, lock_client->run_at);
 }
 
-void locker_unsent(struct locker *locker)
+void lock_client_send_failed(struct lock_client *lock_client)
 {
-	locker->asks = false;
+	lock_client->in_flight = false;
 }
 
 /* ---- choosing a server ---- */
 
-void locker_met(struct locker *locker)
+void lock_client_connected(struct lock_client *lock_client)
 {
-	locker->agrees = locker->asks = false;
-	locker->ask_at = locker->is_lost ? MSEC_NEVER : 0;
+	lock_client->is_trusted = lock_client->in_flight = false;
+	lock_client->send_at = lock_client->is_lost ? MSEC_NEVER : 0;
 }
 
-void locker_moved(struct locker *locker, msec now, bool is_another)
+void lock_client_failed_over(struct lock_client *lock_client, msec now, bool is_another)
 {
-	locker->agrees = locker->asks = locker->moves = false;
-	locker->ask_at = (is_another ? now : locker->asked_at) + SOON;   /* no extra delay after a timeout */
-	locker->looks_anew = !is_another;
+	lock_client->is_trusted = lock_client->in_flight = lock_client->must_fail_over = false;
+	lock_client->send_at = (is_another ? now : lock_client->sent_at) + RETRY_DELAY;   /* no extra delay after a timeout */
+	lock_client->must_rediscover = !is_another;
 }
 
-void locker_woken(struct locker *locker)
+void lock_client_woken(struct lock_client *lock_client)
 {
-	if (locker->is_ours)
+	if (lock_client->is_ours)
 		return;
-	locker->woken = true;
-	locker->ask_at = 0;
+	lock_client->woken = true;
+	lock_client->send_at = 0;
 }
 
 /* A standby with an empty log joins any other group that it discovers, so it could count towards a majority in both. */
-static bool is_in(const struct group_member *member, size_t members, const struct id *peer)
+static bool is_counted(const struct group_member *member, size_t members, const struct id *peer)
 {
 	for (size_t i = 0; i < members; i++)
 		if (id_equal(&member[i].member.peer, peer) && member[i].preference != PREFER_OBSERVER)
@@ -121,154 +126,156 @@ static bool is_repeated(const struct id *named, size_t at)
 	return false;
 }
 
-bool locker_trusts(const struct id *named, size_t count, const struct group_member *member, size_t members, size_t *missing)
+bool lock_client_trusts(const struct id *named, size_t count, const struct group_member *member, size_t members,
+	size_t *missing)
 {
 	size_t agreed = 0, servers = 0;
 
 	*missing = count;
 	for (size_t i = 0; i < count; i++) {
-		bool agrees = is_in(member, members, &named[i]);
+		bool is_trusted = is_counted(member, members, &named[i]);
 
 		if (is_repeated(named, i))
 			continue;
 		servers++;
-		agreed += agrees;
-		if (!agrees && *missing == count)
+		agreed += is_trusted;
+		if (!is_trusted && *missing == count)
 			*missing = i;
 	}
 	return agreed * 2 > servers || servers == 0;
 }
 
-void locker_hear_group(struct locker *locker, bool agrees)
+void lock_client_on_status(struct lock_client *lock_client, bool is_trusted)
 {
-	locker->asks = false;
-	locker->agrees = agrees;
-	locker->moves = !agrees;
-	locker->ask_at = 0;
+	lock_client->in_flight = false;
+	lock_client->is_trusted = is_trusted;
+	lock_client->must_fail_over = !is_trusted;
+	lock_client->send_at = 0;
 	/* This may be a new history, where a renewal could take the lock ahead of a holder whose command is running. */
-	locker->is_ours = locker->is_ours && locker->runs;
+	lock_client->is_ours = lock_client->is_ours && lock_client->is_running;
 }
 
-void locker_hear_version(struct locker *locker, bool has_old_server)
+void lock_client_on_version(struct lock_client *lock_client, bool has_old_server)
 {
-	locker->has_old_server = has_old_server;
+	lock_client->has_old_server = has_old_server;
 }
 
 /* ---- replies ---- */
 
-static bool is_too_early(const struct locker *locker, const struct lock_standing *standing)
+static bool is_too_early(const struct lock_client *lock_client, const struct lock_standing *standing)
 {
-	if (!locker->options.tries || locker->runs || standing->wait <= LOCKER_TRY_WAIT_MAX)
+	if (!lock_client->options.is_try || lock_client->is_running || standing->wait <= LOCK_CLIENT_TRY_WAIT_MAX)
 		return false;
-	return !locker->has_old_server || standing->wait >= LOCK_ENDLESS;
+	return !lock_client->has_old_server || standing->wait >= LOCK_ENDLESS;
 }
 
 /* wait: msec for which the command of an expired holder may still run. */
-static enum locker_news wait_for_work(struct locker *locker, msec now, uint64_t wait)
+static enum lock_client_event wait_for_work(struct lock_client *lock_client, msec now, uint64_t wait)
 {
 	bool ends = wait < LOCK_ENDLESS;
 
-	locker->run_at = ends ? now + (msec)wait + MARGIN : MSEC_NEVER;
-	return ends ? LOCKER_NO_NEWS : LOCKER_WAITS_FOR_EVER;
+	lock_client->run_at = ends ? now + (msec)wait + MARGIN : MSEC_NEVER;
+	return ends ? LOCK_CLIENT_NO_EVENT : LOCK_CLIENT_BLOCKED;
 }
 
 /* Only a renewal starts the lease: the leader's expiry timer for the grant may have started long ago. */
-static enum locker_news held(struct locker *locker, msec now, const struct lock_standing *standing)
+static enum lock_client_event held(struct lock_client *lock_client, msec now, const struct lock_standing *standing)
 {
-	if (standing->token != locker->token)
-		locker->run_at = 0;   /* a new grant: time waited under the previous one does not count */
-	locker->token = standing->token;
-	if (!locker->is_ours) {
-		locker->is_ours = true;
-		locker->lease_until = 0;
-		locker->ask_at = 0;
-		return LOCKER_NO_NEWS;
+	if (standing->token != lock_client->token)
+		lock_client->run_at = 0;   /* a new grant: time waited under the previous one does not count */
+	lock_client->token = standing->token;
+	if (!lock_client->is_ours) {
+		lock_client->is_ours = true;
+		lock_client->lease_until = 0;
+		lock_client->send_at = 0;
+		return LOCK_CLIENT_NO_EVENT;
 	}
-	locker->lease_until = locker->asked_at + LOCKER_LEASE;
-	locker->ask_at = locker->asked_at + RENEW;
-	if (locker->runs)
-		return LOCKER_RENEWED;
+	lock_client->lease_until = lock_client->sent_at + LOCK_CLIENT_LEASE;
+	lock_client->send_at = lock_client->sent_at + RENEW_EVERY;
+	if (lock_client->is_running)
+		return LOCK_CLIENT_RENEWED;
 	if (!standing->is_open) {
-		locker->lease_until = locker->run_at = 0;   /* a holder of another history may still run */
-		return LOCKER_NO_NEWS;
+		lock_client->lease_until = lock_client->run_at = 0;   /* a holder of another history may still run */
+		return LOCK_CLIENT_NO_EVENT;
 	}
 	if (standing->wait == 0)
-		locker->run_at = 0;
-	else if (locker->run_at == 0)
-		return wait_for_work(locker, now, standing->wait);
-	return LOCKER_NO_NEWS;
+		lock_client->run_at = 0;
+	else if (lock_client->run_at == 0)
+		return wait_for_work(lock_client, now, standing->wait);
+	return LOCK_CLIENT_NO_EVENT;
 }
 
-static enum locker_news lost(struct locker *locker)
+static enum lock_client_event lost(struct lock_client *lock_client)
 {
-	locker->is_ours = false;
-	if (!locker->runs)
-		return LOCKER_NO_NEWS;   /* expired before the command started: queue again */
-	locker->is_lost = true;
-	locker->entered = false;         /* nothing to release */
-	locker->ask_at = MSEC_NEVER;
-	return LOCKER_LOST;
+	lock_client->is_ours = false;
+	if (!lock_client->is_running)
+		return LOCK_CLIENT_NO_EVENT;   /* expired before the command started: queue again */
+	lock_client->is_lost = true;
+	lock_client->may_be_queued = false;    /* nothing to release */
+	lock_client->send_at = MSEC_NEVER;
+	return LOCK_CLIENT_LOST;
 }
 
-static enum locker_news queued(struct locker *locker, msec now)
+static enum lock_client_event queued(struct lock_client *lock_client, msec now)
 {
-	locker->ask_at = locker->woken ? 0 : now + ASK_AGAIN;
-	return LOCKER_QUEUED;
+	lock_client->send_at = lock_client->woken ? 0 : now + POLL_EVERY;
+	return LOCK_CLIENT_QUEUED;
 }
 
-static enum locker_news refused(struct locker *locker, const struct lock_standing *standing)
+static enum lock_client_event refused(struct lock_client *lock_client, const struct lock_standing *standing)
 {
 	if (!standing->is_open)
-		return LOCKER_NO_NEWS;   /* not open yet: running holders reclaim their locks first */
-	locker->is_over = true;
-	return LOCKER_REFUSED;
+		return LOCK_CLIENT_NO_EVENT;   /* not open yet: running holders reclaim their locks first */
+	lock_client->is_over = true;
+	return LOCK_CLIENT_REFUSED;
 }
 
-enum locker_news locker_hear(struct locker *locker, msec now, const struct lock_standing *standing)
+enum lock_client_event lock_client_on_reply(struct lock_client *lock_client, msec now, const struct lock_standing *standing)
 {
-	locker->asks = false;
-	locker->ask_at = now + SOON;
+	lock_client->in_flight = false;
+	lock_client->send_at = now + RETRY_DELAY;
 	if (!standing) {
-		locker->agrees = false;
-		return LOCKER_NO_NEWS;
+		lock_client->is_trusted = false;
+		return LOCK_CLIENT_NO_EVENT;
 	}
-	if (locker->release_by != MSEC_NEVER) {
-		locker->is_over = true;
-		return LOCKER_NO_NEWS;
+	if (lock_client->release_by != MSEC_NEVER) {
+		lock_client->is_over = true;
+		return LOCK_CLIENT_NO_EVENT;
 	}
-	if (standing->held && id_equal(&standing->holder, &locker->options.owner))
-		return is_too_early(locker, standing) ? LOCKER_TOO_EARLY : held(locker, now, standing);
-	if (!standing->is_open && is_too_early(locker, standing))
-		return LOCKER_TOO_EARLY;
-	if (locker->is_ours)
-		return lost(locker);
-	return standing->queued ? queued(locker, now) : refused(locker, standing);
+	if (standing->held && id_equal(&standing->holder, &lock_client->options.owner))
+		return is_too_early(lock_client, standing) ? LOCK_CLIENT_TOO_EARLY : held(lock_client, now, standing);
+	if (!standing->is_open && is_too_early(lock_client, standing))
+		return LOCK_CLIENT_TOO_EARLY;
+	if (lock_client->is_ours)
+		return lost(lock_client);
+	return standing->queued ? queued(lock_client, now) : refused(lock_client, standing);
 }
 
 /* ---- the command ---- */
 
-msec locker_lease(const struct locker *locker, msec now)
+msec lock_client_lease(const struct lock_client *lock_client, msec now)
 {
-	bool may_run = locker->is_ours && !locker->runs && locker->release_by == MSEC_NEVER && now >= locker->run_at;
+	bool may_run = lock_client->is_ours && !lock_client->is_running && lock_client->release_by == MSEC_NEVER &&
+		now >= lock_client->run_at;
 
-	return may_run ? msec_max(locker->lease_until - now, 0) : 0;
+	return may_run ? msec_max(lock_client->lease_until - now, 0) : 0;
 }
 
-void locker_runs(struct locker *locker)
+void lock_client_started(struct lock_client *lock_client)
 {
-	locker->runs = locker->has_run = true;
+	lock_client->is_running = lock_client->has_run = true;
 }
 
-void locker_cannot_end(struct locker *locker)
+void lock_client_cannot_stop(struct lock_client *lock_client)
 {
-	locker->options.grace = MSEC_NEVER;
+	lock_client->options.grace = MSEC_NEVER;
 }
 
-void locker_end(struct locker *locker, msec now, bool unknown)
+void lock_client_end(struct lock_client *lock_client, msec now, bool unknown)
 {
-	locker->runs = false;
-	locker->release_by = now + RELEASE_WITHIN;
-	locker->ask_at = 0;
-	locker->asks = false;            /* ignore the reply to the request in flight */
-	locker->is_over = unknown || !locker->entered;
+	lock_client->is_running = false;
+	lock_client->release_by = now + RELEASE_TIMEOUT;
+	lock_client->send_at = 0;
+	lock_client->in_flight = false;            /* ignore the reply to the request in flight */
+	lock_client->is_over = unknown || !lock_client->may_be_queued;
 }

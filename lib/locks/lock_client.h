@@ -15,94 +15,97 @@
  * After each quorum check, a client whose command is not running starts again with ACQUIRE. The caller's clock must keep
  * running while the host is suspended.
  */
-#ifndef COLLECTIONS_LOCKER_H
-#define COLLECTIONS_LOCKER_H
+#ifndef LOCKS_LOCK_CLIENT_H
+#define LOCKS_LOCK_CLIENT_H
 
 #include "base/time.h"
 #include "locks/lock_state.h"
 #include "groups/group.h"
 
-#define LOCKER_LEASE 10000           /* msec, counted from sending a renewal */
-#define LOCKER_TRY_WAIT_MAX 10000    /* msec: the longest grace of an expired holder that `is_try` waits for */
+#define LOCK_CLIENT_LEASE 10000           /* msec, counted from sending a renewal */
+#define LOCK_CLIENT_TRY_WAIT_MAX 10000    /* msec: the longest grace of an expired holder that `is_try` waits for */
 
-struct locker_options {
-	struct bytes name;               /* of the lock; borrowed */
-	struct id owner;                 /* random id of this client */
-	uint64_t token;                  /* lowest fencing token: above all earlier ones of this host, and at least its wall clock */
-	msec grace;        /* how long the command may outlive the lease */
-	bool tries;        /* fail instead of queueing */
+struct lock_client_options {
+	struct bytes name;   /* of the lock; borrowed */
+	struct id owner;     /* random id of this client */
+	uint64_t token;      /* lowest fencing token: above all earlier ones of this host, and at least its wall clock */
+	msec grace;          /* how long the command may outlive the lease */
+	bool is_try;         /* fail instead of queueing */
 };
 
-struct locker {     /* private, except for the fields marked "readable" */
-	struct locker_options options;
+struct lock_client {            /* private, except for the fields marked "readable" */
+	struct lock_client_options options;
 	msec began_at;
-	bool asks;         /* a request awaits its reply */
-	msec asked_at;                   /* of the last request */
-	msec ask_at;       /* of the next request */
-	bool agrees;       /* the current server passed the quorum check */
-	bool looks_anew;                 /* readable: every server has failed, so the search restarts */
-	bool moves;
-	bool entered;                    /* the servers may list us as holder or waiter */
-	bool has_old_server;             /* a lock server has an older version, which never clears a wait */
-	bool woken;        /* a grant was announced since the last request */
+	bool in_flight;         /* a request awaits its reply */
+	msec sent_at;           /* of the last request */
+	msec send_at;           /* of the next request */
+	bool is_trusted;        /* the current server passed the quorum check */
+	bool must_rediscover;   /* readable: every server has failed, so the search restarts */
+	bool must_fail_over;
+	bool may_be_queued;     /* the servers may list us as holder or waiter */
+	bool has_old_server;    /* a lock server has an older version, which never clears a wait */
+	bool woken;             /* a grant was announced since the last request */
 	bool is_ours;
-	bool runs;         /* the command */
-	bool has_run;                    /* the command was started, so all earlier holders' commands have ended */
-	bool is_lost;                    /* the lease was lost while the command ran */
-	uint64_t token;                  /* readable: the command's fencing token, once it may run */
-	msec lease_until;                /* readable */
-	msec run_at;       /* when an expired holder's command has certainly ended */
-	msec release_by;                 /* MSEC_NEVER: not releasing yet */
-	bool is_over;                    /* readable: no request is left to send */
+	bool is_running;        /* the command */
+	bool has_run;           /* the command was started, so all earlier holders' commands have ended */
+	bool is_lost;           /* the lease was lost while the command ran */
+	uint64_t token;         /* readable: the command's fencing token, once it may run */
+	msec lease_until;       /* readable */
+	msec run_at;            /* when an expired holder's command has certainly ended */
+	msec release_by;        /* MSEC_NEVER: not releasing yet */
+	bool is_over;           /* readable: no request is left to send */
 };
 
-void locker_init(struct locker *locker, msec now, const struct locker_options *options);
+void lock_client_init(struct lock_client *lock_client, msec now, const struct lock_client_options *options);
 
 /* ---- actions ---- */
 
-enum locker_wish {
-	LOCKER_WAITS,                    /* for a reply, or until lock_client_deadline */
-	LOCKER_ASKS,       /* request the server's group status, then call lock_client_on_status */
-	LOCKER_ORDERS,                   /* send *proposal, then call lock_client_on_reply */
-	LOCKER_MOVES,                    /* switch to another server, then call lock_client_failed_over */
-	LOCKER_LOOKS_ANEW                /* search all servers again, and resubscribe to grants */
+enum lock_client_action {
+	LOCK_CLIENT_WAIT,         /* for a reply, or until lock_client_deadline */
+	LOCK_CLIENT_GET_STATUS,   /* request the server's group status, then call lock_client_on_status */
+	LOCK_CLIENT_PROPOSE,      /* send *proposal, then call lock_client_on_reply */
+	LOCK_CLIENT_FAIL_OVER,    /* switch to another server, then call lock_client_failed_over */
+	LOCK_CLIENT_REDISCOVER    /* search all servers again, and resubscribe to grants */
 };
-enum locker_wish locker_next(struct locker *locker, msec now, struct lock_command *order);
-msec locker_deadline(const struct locker *locker, msec now);
-void locker_unsent(struct locker *locker);
+enum lock_client_action lock_client_next(struct lock_client *lock_client, msec now, struct lock_command *proposal);
+msec lock_client_deadline(const struct lock_client *lock_client, msec now);
+void lock_client_send_failed(struct lock_client *lock_client);
 
 /* ---- inputs ---- */
 
-void locker_met(struct locker *locker);              /* to another server; cancels the request in flight */
-void locker_moved(struct locker *locker, msec now, bool is_another);   /* false: no untried server is left */
-void locker_woken(struct locker *locker);            /* the lock was granted to us */
+void lock_client_connected(struct lock_client *lock_client);   /* to another server; cancels the request in flight */
+void lock_client_failed_over(struct lock_client *lock_client, msec now, bool is_another); /* false: no untried server is left */
+void lock_client_woken(struct lock_client *lock_client);       /* the lock was granted to us */
 /* The quorum check: returns whether more than half of the named lock servers are among the members. named: their ids; zero if
  * unknown. *missing: index of the first that is not, or `count`. A standby counts once it has log entries, which only it and
  * the leader can report. An observer does not count (lock_server.h). A duplicate id counts once. */
-bool locker_trusts(const struct id *named, size_t count, const struct group_member *member, size_t members, size_t *missing);
-void locker_hear_group(struct locker *locker, bool agrees);   /* the quorum check passed, and there is a leader */
+bool lock_client_trusts(const struct id *named, size_t count, const struct group_member *member, size_t members,
+	size_t *missing);
+/* the quorum check passed, and there is a leader */
+void lock_client_on_status(struct lock_client *lock_client, bool is_trusted);
 /* Older lock servers clear a wait only after a client has sat it out. With them, a client with `is_try` must wait too. */
-void locker_hear_version(struct locker *locker, bool has_old_server);
+void lock_client_on_version(struct lock_client *lock_client, bool has_old_server);
 
-enum locker_news {
-	LOCKER_NO_NEWS,
-	LOCKER_QUEUED,                   /* other clients are ahead */
-	LOCKER_RENEWED,                  /* the command may run until lease_until */
-	LOCKER_LOST,       /* the lease is lost: the command must stop */
-	LOCKER_WAITS_FOR_EVER, /* the last holder's command cannot be stopped; an operator must declare it dead */
-	LOCKER_TOO_EARLY, /* with `is_try`: an earlier holder's command may run too long; call lock_client_end */
-	LOCKER_REFUSED /* final: the lock is held, its queue is full, or too many locks are in use */
+enum lock_client_event {
+	LOCK_CLIENT_NO_EVENT,
+	LOCK_CLIENT_QUEUED,      /* other clients are ahead */
+	LOCK_CLIENT_RENEWED,     /* the command may run until lease_until */
+	LOCK_CLIENT_LOST,        /* the lease is lost: the command must stop */
+	LOCK_CLIENT_BLOCKED,     /* the last holder's command cannot be stopped; an operator must declare it dead */
+	LOCK_CLIENT_TOO_EARLY,   /* with `is_try`: an earlier holder's command may run too long; call lock_client_end */
+	LOCK_CLIENT_REFUSED      /* final: the lock is held, its queue is full, or too many locks are in use */
 };
 /* standing: NULL if the request failed. */
-enum locker_news locker_hear(struct locker *locker, msec now, const struct lock_standing *standing);
+enum lock_client_event lock_client_on_reply(struct lock_client *lock_client, msec now, const struct lock_standing *standing);
 
 /* ---- the command ---- */
 
 /* Returns the remaining lease for a command that starts now, or 0 if none may start. */
-msec locker_lease(const struct locker *locker, msec now);
-void locker_runs(struct locker *locker);
-void locker_cannot_end(struct locker *locker); /* The command cannot be killed, so the next holder must wait until it exits. */
+msec lock_client_lease(const struct lock_client *lock_client, msec now);
+void lock_client_started(struct lock_client *lock_client);
+/* The command cannot be killed, so the next holder must wait until it exits. */
+void lock_client_cannot_stop(struct lock_client *lock_client);
 /* Releases the lock, or leaves the queue. unknown: the command may still run, so the lease is left to expire instead. */
-void locker_end(struct locker *locker, msec now, bool unknown);
+void lock_client_end(struct lock_client *lock_client, msec now, bool unknown);
 
 #endif

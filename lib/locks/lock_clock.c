@@ -9,19 +9,20 @@
 
 static bool has_expired(struct lock_clock *clock, msec now, const struct lock_holding *holding)
 {
-	struct silence_holder holder = {.name = holding->name, .renewals = holding->renewals, .span = LOCK_EXPIRY};
+	struct lease_expiry_holder holder = {.name = holding->name, .renewals = holding->renewals, .span = LOCK_EXPIRY};
 
 	bytes_put_be64(holder.holder.byte, holding->token);      /* the fencing token identifies the grant */
-	return silence_is_over(&clock->silence, now, &holder);
+	return lease_expiry_check(&clock->lease_expiry, now, &holder);
 }
 
 /* Continues the current scan up to the next expired holder. */
 static bool next_expired(struct lock_clock *clock, msec now, const struct state *state, struct lock_holding *out)
 {
-	while (silence_looks(&clock->silence, now) && (clock->silence.at = lock_state_held(state, clock->silence.at, out)) > 0)
+	while (lease_expiry_scan(&clock->lease_expiry, now) &&
+		(clock->lease_expiry.at = lock_state_held(state, clock->lease_expiry.at, out)) > 0)
 		if (has_expired(clock, now, out))
 			return true;
-	silence_end(&clock->silence);
+	lease_expiry_end_scan(&clock->lease_expiry);
 	return false;
 }
 
@@ -72,11 +73,11 @@ msec lock_clock_deadline(const struct lock_clock *clock, const struct state *sta
 {
 	struct lock_holding holding;
 
-	return lock_state_held(state, 0, &holding) > 0 ? msec_min(clock->silence.look_at, clock->open_at) : clock->open_at;
+	return lock_state_held(state, 0, &holding) > 0 ? msec_min(clock->lease_expiry.scan_at, clock->open_at) : clock->open_at;
 }
 
 void lock_clock_stop(struct lock_clock *clock)
 {
-	silence_forget(&clock->silence);
+	lease_expiry_reset(&clock->lease_expiry);
 	*clock = (struct lock_clock)LOCK_CLOCK_NEW;
 }

@@ -7,8 +7,8 @@
  *     while (lock_clock_next(&clock, now, state, &command))
  *             propose(&command);
  */
-#ifndef COLLECTIONS_LOCK_CLOCK_H
-#define COLLECTIONS_LOCK_CLOCK_H
+#ifndef LOCKS_LOCK_CLOCK_H
+#define LOCKS_LOCK_CLOCK_H
 
 #include "base/time.h"
 #include "locks/lock_state.h"
@@ -17,7 +17,7 @@
 #define LOCK_EXPIRY 10500            /* msec without a renewal */
 
 struct lock_clock {
-	struct silence silence;
+	struct lease_expiry lease_expiry;
 	msec open_at;                /* MSEC_NEVER: the history is open, or was not yet seen closed */
 	uint64_t pause;              /* number of the pause that open_at ends; 0: the start of a history */
 };

@@ -11,7 +11,7 @@
 
 void lock_record_fini(struct lock_record *record)
 {
-	lock_legacy_fini(&record->owed);
+	lock_carryover_fini(&record->owed);
 	*record = (struct lock_record){0};
 }
 
@@ -22,7 +22,7 @@ void lock_record_encode(const struct lock_record *record, struct buffer *out)
 	size_t names = 0;
 	struct id checksum;
 
-	while (lock_legacy_next_endless(&rest, &name))
+	while (lock_carryover_next_endless(&rest, &name))
 		names++;
 	cbor_put_array(&body, FIELDS);
 	cbor_put_uint(&body, VERSION);
@@ -42,7 +42,7 @@ void lock_record_encode(const struct lock_record *record, struct buffer *out)
 	buffer_fini(&body);
 }
 
-static void get_owed(struct cbor *in, struct lock_legacy *out)
+static void get_owed(struct cbor *in, struct lock_carryover *out)
 {
 	size_t names;
 

@@ -5,8 +5,8 @@
  *
  * The checksum is the BLAKE3 hash of the CBOR array.
  */
-#ifndef COLLECTIONS_LOCK_RECORD_H
-#define COLLECTIONS_LOCK_RECORD_H
+#ifndef LOCKS_LOCK_RECORD_H
+#define LOCKS_LOCK_RECORD_H
 
 #include "locks/lock_carryover.h"
 
@@ -19,7 +19,8 @@ struct lock_record {
 	bool is_founder;             /* it bootstrapped that history */
 	bool is_named;               /* another lock server has named it as a peer */
 	bool has_left;               /* it left the group once, and never bootstraps again */
-	struct lock_legacy owed;     /* from earlier histories; the current one must still pause (has_holder) or raise its token */
+	/* from earlier histories; the current one must still pause (has_holder) or raise its token */
+	struct lock_carryover owed;
 };
 
 void lock_record_fini(struct lock_record *record);   /* leaves it empty and valid */

@@ -7,7 +7,7 @@
 #include "locks/lock_state.h"
 
 /* A snapshot that cannot be read adds nothing, as after a lost disk. */
-static void read_legacy(const struct image *image, struct lock_record *record)
+static void read_carryover(const struct image *image, struct lock_record *record)
 {
 	struct group_options options = {.terms.timing = raft_timing_lan,
 		.peer = record->peer,
@@ -16,10 +16,10 @@ static void read_legacy(const struct image *image, struct lock_record *record)
 		.durable = true};
 	struct group *group;
 
-	lock_legacy_add(&record->owed, bytes_of(NULL, 0), LOCK_GRACE_DEFAULT);
+	lock_carryover_add(&record->owed, bytes_of(NULL, 0), LOCK_GRACE_DEFAULT);
 	if (group_new(&options, image, 0, &group) != OK)
 		return;
-	(void)lock_legacy_read(&record->owed, group, true);
+	(void)lock_carryover_read(&record->owed, group, true);
 	group_free(group);
 }
 
@@ -43,7 +43,7 @@ struct persist *lock_recovery_plan(const struct image *image, uint64_t seed, str
 	uint8_t nonce[sizeof(uint64_t)];
 	struct rng rng;
 
-	read_legacy(image, record);
+	read_carryover(image, record);
 	rng_init(&rng, seed);
 	bytes_put_be64(nonce, rng_next(&rng));
 	record->lineage = id_derive(&record->peer, bytes_of(nonce, sizeof nonce));

@@ -3,8 +3,8 @@
  *
  * The survivor may have missed a grant, so its locks are not carried over. Instead it owes a pause (lock_server.h).
  */
-#ifndef COLLECTIONS_LOCK_RECOVERY_H
-#define COLLECTIONS_LOCK_RECOVERY_H
+#ifndef LOCKS_LOCK_RECOVERY_H
+#define LOCKS_LOCK_RECOVERY_H
 
 #include "locks/lock_record.h"
 

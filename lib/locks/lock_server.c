@@ -6,7 +6,7 @@
 #include "groups/group_role.h"
 #include "wire/skill.h"
 
-#define PROPOSE_AGAIN 250   /* msec after a pause was refused */
+#define RETRY_DELAY 250   /* msec after a pause was refused */
 
 static void propose(struct lock_server *server, msec now, struct group *group, const struct lock_command *command)
 {
@@ -38,7 +38,7 @@ static bool owes_anything(const struct lock_server *server)
 static void observe(struct lock_server *server, const struct group *group, const struct group_role *role)
 {
 	if (role->position > server->known_position) {
-		lock_legacy_fini(&server->known);
+		lock_carryover_fini(&server->known);
 		lock_state_legacy(group_state(group), &server->known);
 		server->known_position = role->position;
 	}
@@ -53,11 +53,11 @@ static void change_history(struct lock_server *server, msec now, const struct gr
 	struct lock_record *record = &server->record;
 
 	if (server->had_entries && !server->is_complete)
-		lock_legacy_add(&server->known, bytes_of(NULL, 0), LOCK_GRACE_DEFAULT);
-	lock_legacy_merge(&record->owed, &server->known);
+		lock_carryover_add(&server->known, bytes_of(NULL, 0), LOCK_GRACE_DEFAULT);
+	lock_carryover_merge(&record->owed, &server->known);
 	if (server->known.has_holder)
 		server->safe_at = now + lock_clock_pause(record->owed.grace);
-	lock_legacy_fini(&server->known);
+	lock_carryover_fini(&server->known);
 	lock_clock_stop(&server->clock);
 	server->known_position = server->pause_first = server->pause_last = 0;
 	server->had_entries = server->has_raised_token = false;
@@ -70,7 +70,7 @@ static void change_history(struct lock_server *server, msec now, const struct gr
 
 static void settle_pause(struct lock_server *server)
 {
-	lock_legacy_fini(&server->record.owed);
+	lock_carryover_fini(&server->record.owed);
 	server->pause_first = server->pause_last = 0;
 	server->is_changed = true;
 }
@@ -97,7 +97,7 @@ static bool has_holder_up_to(const struct group *group, uint64_t token)
 /* A holder in the current history may not have started its command yet. Only a pause forces it to get a new token. */
 static void settle_token(struct lock_server *server, msec now, const struct group *group)
 {
-	struct lock_legacy *owed = &server->record.owed;
+	struct lock_carryover *owed = &server->record.owed;
 
 	server->has_raised_token = false;
 	if (!all_are_capable(group) || !has_holder_up_to(group, owed->token)) {
@@ -134,7 +134,7 @@ static void propose_token(struct lock_server *server, msec now, struct group *gr
 
 static void propose_pause(struct lock_server *server, msec now, struct group *group)
 {
-	const struct lock_legacy *owed = &server->record.owed;
+	const struct lock_carryover *owed = &server->record.owed;
 	struct lock_command command = {.verb = LOCK_PAUSE, .grace = owed->grace};
 	struct bytes rest = buffer_bytes(&owed->endless);
 
@@ -145,12 +145,12 @@ static void propose_pause(struct lock_server *server, msec now, struct group *gr
 		propose(server, now, group, &command);
 	else
 		propose_token(server, now, group, command.token_min);
-	while (lock_legacy_next_endless(&rest, &command.name))
+	while (lock_carryover_next_endless(&rest, &command.name))
 		propose(server, now, group, &command);
 	server->pause_last = server->ticket;
 }
 
-bool lock_server_hear(struct lock_server *server, msec now, const struct group_fact *fact)
+bool lock_server_on_fact(struct lock_server *server, msec now, const struct group_fact *fact)
 {
 	if (fact->kind != GROUP_RESULT || fact->ticket <= LOCK_SERVER_TICKET)
 		return false;
@@ -158,9 +158,9 @@ bool lock_server_hear(struct lock_server *server, msec now, const struct group_f
 		return true;
 	if (fact->reason != OK || !id_equal(&fact->lineage, &server->record.lineage)) {
 		server->pause_first = server->pause_last = 0;
-		server->propose_at = now + PROPOSE_AGAIN;
+		server->propose_at = now + RETRY_DELAY;
 	} else if (++server->pause_committed > server->pause_last - server->pause_first) {
-		lock_legacy_merge(&server->known, &server->record.owed);   /* the history may end before the next turn */
+		lock_carryover_merge(&server->known, &server->record.owed);   /* the history may end before the next turn */
 		if (owes_pause(server))
 			settle_pause(server);
 		else
@@ -244,7 +244,7 @@ void lock_server_init(struct lock_server *server, struct lock_record *record)
 void lock_server_fini(struct lock_server *server)
 {
 	lock_clock_stop(&server->clock);
-	lock_legacy_fini(&server->known);
+	lock_carryover_fini(&server->known);
 	lock_record_fini(&server->record);
 }
 
@@ -266,7 +266,7 @@ void lock_server_attach(struct lock_server *server, msec now, struct group *grou
 	server->had_entries = !id_is_zero(&server->record.lineage) && !id_equal(&role.lineage, &server->record.lineage);
 	if (!id_is_zero(&role.lineage) && !id_equal(&role.lineage, &server->record.lineage))
 		change_history(server, now, group, &role.lineage);
-	server->known_position = lock_legacy_read(&server->known, group, false);
+	server->known_position = lock_carryover_read(&server->known, group, false);
 	(void)lock_server_turn(server, now, group);
 }
 

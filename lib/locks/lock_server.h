@@ -16,8 +16,8 @@
  *     lock_server_init, lock_server_prepare, group_new, lock_server_attach
  *     each turn:  lock_server_on_fact for each fact of the group; lock_server_turn; store the record if it has changed
  */
-#ifndef COLLECTIONS_LOCK_SERVER_H
-#define COLLECTIONS_LOCK_SERVER_H
+#ifndef LOCKS_LOCK_SERVER_H
+#define LOCKS_LOCK_SERVER_H
 
 #include "locks/lock_clock.h"
 #include "locks/lock_record.h"
@@ -26,19 +26,19 @@
 #define LOCK_SERVER_LEAVE_MAX 3000               /* msec that a stopping visitor waits for its removal */
 
 struct lock_server {
-	struct lock_record record;       /* readable */
-	bool is_changed;                 /* the owner clears this after storing the record */
+	struct lock_record record;          /* readable */
+	bool is_changed;                    /* the owner clears this after storing the record */
 	struct lock_clock clock;
-	struct lock_legacy known;        /* of the present history, at known_position */
+	struct lock_carryover known;        /* of the present history, at known_position */
 	uint64_t known_position;
-	bool had_entries;                /* of the present history, so clients may have counted this server */
-	bool is_complete;                /* the present history has granted nothing beyond `known` */
-	msec safe_at;                    /* when the commands of record.owed have ended without a pause */
-	msec propose_at;                 /* earliest time for the next attempt to pause */
-	uint64_t ticket;                 /* the last one used */
+	bool had_entries;                   /* of the present history, so clients may have counted this server */
+	bool is_complete;                   /* the present history has granted nothing beyond `known` */
+	msec safe_at;                       /* when the commands of record.owed have ended without a pause */
+	msec propose_at;                    /* earliest time for the next attempt to pause */
+	uint64_t ticket;                    /* the last one used */
 	uint64_t pause_first, pause_last;   /* tickets of the attempt in flight; 0: none */
-	uint64_t pause_committed;        /* how many of them are committed */
-	bool has_raised_token;           /* that attempt is committed, and was for the token only */
+	uint64_t pause_committed;           /* how many of them are committed */
+	bool has_raised_token;              /* that attempt is committed, and was for the token only */
 	bool is_leaving;
 	msec leave_by;
 };
@@ -46,15 +46,15 @@ struct lock_server {
 /* record: the stored record, or a zeroed one with `peer` set. Takes ownership. */
 void lock_server_init(struct lock_server *server, struct lock_record *record);
 void lock_server_fini(struct lock_server *server);
-void lock_server_prepare(const struct lock_server *server, enum preference *preference, bool *join_only);   /* for group_new */
+void lock_server_prepare(const struct lock_server *server, enum preference *preference, bool *join_only); /* for group_new */
 /* May be called again with a new group, after the storage of the last one has failed. */
 void lock_server_attach(struct lock_server *server, msec now, struct group *group);
 
 bool lock_server_is_permanent(const struct lock_server *server);
-void lock_server_named(struct lock_server *server);   /* by another lock server */
+void lock_server_named(struct lock_server *server); /* by another lock server */
 
 /* Returns true if the fact is the result of one of the server's proposals. */
-bool lock_server_hear(struct lock_server *server, msec now, const struct group_fact *fact);
+bool lock_server_on_fact(struct lock_server *server, msec now, const struct group_fact *fact);
 /* Returns true if it acted on the group, which then needs a turn. */
 bool lock_server_turn(struct lock_server *server, msec now, struct group *group);
 msec lock_server_deadline(const struct lock_server *server, const struct group *group);

@@ -643,7 +643,7 @@ struct lock_pause lock_state_pause(const struct state *state)
 	return ((const struct locks *)state->self)->pause;
 }
 
-void lock_state_legacy(const struct state *state, struct lock_legacy *legacy)
+void lock_state_legacy(const struct state *state, struct lock_carryover *legacy)
 {
 	const struct locks *locks = state->self;
 
@@ -654,9 +654,9 @@ void lock_state_legacy(const struct state *state, struct lock_legacy *legacy)
 		const struct lock *lock = &locks->lock[i];
 
 		if (lock->wait > 0)
-			lock_legacy_add(legacy, buffer_bytes(&lock->name), lock->wait);
+			lock_carryover_add(legacy, buffer_bytes(&lock->name), lock->wait);
 		for (size_t at = 0; at < lock->count; at++)
-			lock_legacy_add(legacy, buffer_bytes(&lock->name), lock->queue[at].grace);
+			lock_carryover_add(legacy, buffer_bytes(&lock->name), lock->queue[at].grace);
 	}
 }
 

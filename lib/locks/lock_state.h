@@ -91,7 +91,7 @@ struct lock_pause {
 };
 struct lock_pause lock_state_pause(const struct state *state);
 
-struct lock_legacy;
-void lock_state_legacy(const struct state *state, struct lock_legacy *legacy);   /* adds the present content to *legacy */
+struct lock_carryover;
+void lock_state_legacy(const struct state *state, struct lock_carryover *legacy);   /* adds the present content to *legacy */
 
 #endif

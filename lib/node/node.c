@@ -494,7 +494,7 @@ static void forget_producer(struct node *node, const struct producer *producer)
 void node_kept_from(struct node *node, msec now, struct producer *producer, uint64_t first)
 {
 	node->outbox.protocol = PROTOCOL_STREAMS;
-	producer_kept_from(node->streams, now, producer, first, &node->outbox);
+	producer_retained_from(node->streams, now, producer, first, &node->outbox);
 }
 
 void node_dead_letters_stored(struct node *node, msec now, struct producer *producer, uint64_t ticket)
@@ -648,13 +648,13 @@ void node_hold(struct node *node, const struct id *peer)
 void node_let_go(struct node *node, const struct id *peer)
 {
 	node->outbox.protocol = PROTOCOL_REPORT;
-	reports_let_go(node->reports, peer, &node->outbox);
+	reports_release(node->reports, peer, &node->outbox);
 }
 
 void node_report_end(struct node *node, link_id link)
 {
 	node->outbox.protocol = PROTOCOL_REPORT;
-	reports_hang_up(node->reports, link, &node->outbox);
+	reports_close(node->reports, link, &node->outbox);
 }
 
 void node_set_traffic(struct node *node, const struct node_traffic *traffic)

@@ -121,7 +121,7 @@ void node_end(struct node *node, msec now, struct producer *producer);
 void node_supply(struct node *node, msec now, struct producer *producer, struct supply batch);
 void node_sought(struct node *node, msec now, link_id link, uint64_t sequence);
 void node_reach_end(struct node *node, msec now, struct producer *producer); /* see producer_reach_end */
-/* See producer_kept_from, producer_dead_letters_stored, producer_change_group and producer_shut_down. */
+/* See producer_retained_from, producer_dead_letters_stored, producer_change_group and producer_shut_down. */
 void node_kept_from(struct node *node, msec now, struct producer *producer, uint64_t first);
 void node_dead_letters_stored(struct node *node, msec now, struct producer *producer, uint64_t ticket);
 bool node_change_group(struct node *node, msec now, struct producer *producer, const struct group_change *change);
@@ -194,7 +194,7 @@ void node_client_free(struct node *node, struct client *client);   /* no facts f
  */
 link_id node_report_ask(struct node *node, const struct id *peer, link_id link, uint64_t parts);
 /* Tells what this node would answer, without a link. What `told` is given is borrowed; its peer is this node. */
-void node_report(const struct node *node, msec now, report_hearer *told, void *self);
+void node_report(const struct node *node, msec now, report_sink *told, void *self);
 void node_report_end(struct node *node, link_id link);             /* closes it; no facts follow. 0, or one that is gone, is fine */
 /* Keeps a connection with this peer, which relays for us; to be called again every second or so. Only for peers with SKILL_RELAYING. */
 void node_hold(struct node *node, const struct id *peer);

@@ -15,11 +15,11 @@ struct name_check {
 	char *name;
 	bool has_machine;
 	bool is_listed;
-	bool is_taken;                   /* the catalog has the id only under another name */
+	bool is_taken;       /* the catalog has the id only under another name */
 	bool has_reported;
-	msec period;		     /* how long a finding must last before it counts */
-	msec due;			/* MSEC_NEVER: no decision is pending */
-	uint64_t revision;               /* of the catalog at the last review */
+	msec period;         /* how long a finding must last before it counts */
+	msec due;            /* MSEC_NEVER: no decision is pending */
+	uint64_t revision;   /* of the catalog at the last review */
 };
 
 static void list(struct node *node, msec now, struct name_check *check)

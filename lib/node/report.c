@@ -14,12 +14,12 @@
 
 struct report_link {
 	struct id peer;
-	bool is_ours;
-	bool is_held;                    /* outgoing: only keeps the connection alive */
-	msec ask_at;                     /* held: time of the next keepalive; MSEC_NEVER: not open yet */
-	uint64_t parts;                  /* outgoing: the parts to request once the link is open */
-	size_t outstanding;              /* incoming: bytes sent and not acknowledged */
-	msec idle_at;                    /* incoming: idle deadline; MSEC_NEVER: already closed */
+	bool is_outgoing;
+	bool is_held;         /* outgoing: only keeps the connection alive */
+	msec keepalive_at;    /* held: time of the next keepalive; MSEC_NEVER: not open yet */
+	uint64_t parts;       /* outgoing: the parts to request once the link is open */
+	size_t outstanding;   /* incoming: bytes sent and not acknowledged */
+	msec idle_at;         /* incoming: idle deadline; MSEC_NEVER: already closed */
 };
 
 struct reports {
@@ -68,9 +68,9 @@ link_id reports_ask(struct reports *reports, const struct dial *dial, uint64_t p
 	link_id id = outbox_connect(out, dial);
 
 	*link = (struct report_link){.peer = dial->peer,
-		.is_ours = true,
+		.is_outgoing = true,
 		.parts = parts,
-		.ask_at = MSEC_NEVER,
+		.keepalive_at = MSEC_NEVER,
 		.idle_at = MSEC_NEVER};
 	number_table_put(&reports->links, id, link);
 	return id;
@@ -82,7 +82,7 @@ void reports_ask_again(struct reports *reports, link_id link, uint64_t parts, st
 		outbox_send(out, link, report_encode_ask(parts));
 }
 
-void reports_hang_up(struct reports *reports, link_id link, struct outbox *out)
+void reports_close(struct reports *reports, link_id link, struct outbox *out)
 {
 	struct report_link *gone = number_table_remove(&reports->links, link);
 
@@ -114,12 +114,12 @@ void reports_hold(struct reports *reports, const struct id *peer, struct outbox 
 	link->is_held = true;
 }
 
-void reports_let_go(struct reports *reports, const struct id *peer, struct outbox *out)
+void reports_release(struct reports *reports, const struct id *peer, struct outbox *out)
 {
 	link_id link = held_link(reports, peer);
 
 	if (link != 0)
-		reports_hang_up(reports, link, out);
+		reports_close(reports, link, out);
 }
 
 /* ---- links ---- */
@@ -128,7 +128,7 @@ static void accept(struct reports *reports, msec now, const struct link *opened,
 {
 	struct report_link *link = memory_new(sizeof *link);
 
-	*link = (struct report_link){.peer = opened->peer, .ask_at = MSEC_NEVER, .idle_at = now + REPORT_IDLE};
+	*link = (struct report_link){.peer = opened->peer, .keepalive_at = MSEC_NEVER, .idle_at = now + REPORT_IDLE};
 	number_table_put(&reports->links, opened->id, link);
 	reports->accepted++;
 	if (reports->accepted <= REPORT_LINKS_MAX)
@@ -149,7 +149,7 @@ static void linked(void *self, msec now, const struct link *opened, struct outbo
 	}
 	link->peer = opened->peer;
 	if (link->is_held)
-		link->ask_at = now + REPORT_HOLD;
+		link->keepalive_at = now + REPORT_KEEPALIVE;
 	outbox_send(out, opened->id, report_encode_ask(link->parts));
 }
 
@@ -162,11 +162,11 @@ static void unlinked(void *self, msec now, link_id id, enum error reason, struct
 	(void)out;
 	if (!link)
 		return;
-	if (link->is_ours && !link->is_held)
+	if (link->is_outgoing && !link->is_held)
 		*(struct report_fact *)queue_put(&reports->facts, sizeof(struct report_fact)) = (struct report_fact){.link = id,
 			.peer = link->peer,
 			.reason = reason == OK ? ERROR_GRACEFUL : reason};
-	else if (!link->is_ours)
+	else if (!link->is_outgoing)
 		reports->accepted--;
 	memory_free(link);
 }
@@ -178,7 +178,7 @@ static void answer(struct reports *reports, msec now, link_id id, uint64_t parts
 	if (link->idle_at == MSEC_NEVER)
 		return;
 	link->idle_at = now + REPORT_IDLE;
-	link->outstanding += report_tell(reports->node, now, parts, id, out);
+	link->outstanding += report_send(reports->node, now, parts, id, out);
 	if (link->outstanding <= OUTSTANDING_MAX)
 		return;
 	link->idle_at = MSEC_NEVER;
@@ -193,13 +193,13 @@ static enum error receive(void *self, msec now, link_id id, struct blob *blob, s
 
 	if (!link)
 		return OK;                       /* we have closed the link */
-	if (report_decode(blob_bytes(blob), &message) != OK || link->is_ours != (message.kind == REPORT_TELL))
+	if (report_decode(blob_bytes(blob), &message) != OK || link->is_outgoing != (message.kind == REPORT_TELL))
 		return ERROR_MALFORMED;
-	if (link->is_ours && !link->is_held)
+	if (link->is_outgoing && !link->is_held)
 		*(struct report_fact *)queue_put(&reports->facts, sizeof(struct report_fact)) = (struct report_fact){.link = id,
 			.peer = link->peer,
 			.message = blob_keep(blob)};
-	else if (!link->is_ours)
+	else if (!link->is_outgoing)
 		answer(reports, now, id, message.parts, out);
 	return OK;
 }
@@ -223,8 +223,8 @@ static void tick(void *self, msec now, struct outbox *out)
 	for (size_t i = 0; i < reports->links.count; i++) {
 		struct report_link *link = reports->links.slot[i].value;
 
-		if (link->ask_at <= now) {
-			link->ask_at = now + REPORT_HOLD;
+		if (link->keepalive_at <= now) {
+			link->keepalive_at = now + REPORT_KEEPALIVE;
 			outbox_send(out, reports->links.slot[i].key, report_encode_ask(0));
 		}
 		if (link->idle_at > now)
@@ -242,7 +242,7 @@ static msec deadline(const void *self)
 	for (size_t i = 0; i < reports->links.count; i++) {
 		const struct report_link *link = reports->links.slot[i].value;
 
-		due = msec_min(due, msec_min(link->idle_at, link->ask_at));
+		due = msec_min(due, msec_min(link->idle_at, link->keepalive_at));
 	}
 	return due;
 }
@@ -253,7 +253,7 @@ static void check(const void *self)
 	size_t accepted = 0;
 
 	for (size_t i = 0; i < reports->links.count; i++)
-		accepted += !((const struct report_link *)reports->links.slot[i].value)->is_ours;
+		accepted += !((const struct report_link *)reports->links.slot[i].value)->is_outgoing;
 	ASSERT(accepted == reports->accepted);
 }
 

@@ -15,10 +15,10 @@
 #include "base/machine.h"
 #include "node/report_wire.h"
 
-#define REPORT_LINKS_MAX 256               /* incoming links */
-#define REPORT_SIZE_MAX (1u << 20)         /* bytes; a longer report is truncated */
-#define REPORT_IDLE 60000                  /* msec without a request until a link is closed */
-#define REPORT_HOLD 5000                   /* msec between empty requests on a held link */
+#define REPORT_LINKS_MAX 256         /* incoming links */
+#define REPORT_SIZE_MAX (1u << 20)   /* bytes; a longer report is truncated */
+#define REPORT_IDLE 60000            /* msec without a request until a link is closed */
+#define REPORT_KEEPALIVE 5000        /* msec between empty requests on a held link */
 
 enum report_part {
 	REPORT_OF_NODE = 1,
@@ -32,7 +32,7 @@ struct node;
 struct reports;
 
 /* Receives one item of a peer's report. */
-typedef void report_hearer(void *self, const struct id *peer, const struct report_item *item);
+typedef void report_sink(void *self, const struct id *peer, const struct report_item *item);
 
 struct reports *reports_new(const struct node *node);      /* node: borrowed; the source of the reports */
 void reports_free(struct reports *reports);
@@ -43,11 +43,11 @@ link_id reports_ask(struct reports *reports, const struct dial *dial, uint64_t p
 /* Sends another request on a link whose last report has ended. */
 void reports_ask_again(struct reports *reports, link_id link, uint64_t parts, struct outbox *out);
 /* Closes an outgoing link, if it still exists. No fact follows. */
-void reports_hang_up(struct reports *reports, link_id link, struct outbox *out);
+void reports_close(struct reports *reports, link_id link, struct outbox *out);
 
 /* Keeps a link to this peer alive, opening one if needed. If the link ends, the next call reopens it. Produces no facts. */
 void reports_hold(struct reports *reports, const struct id *peer, struct outbox *out);
-void reports_let_go(struct reports *reports, const struct id *peer, struct outbox *out);
+void reports_release(struct reports *reports, const struct id *peer, struct outbox *out);
 
 struct report_fact {
 	link_id link;

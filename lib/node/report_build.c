@@ -10,55 +10,55 @@
 
 #define MESSAGE_SIZE (64u << 10)       /* bytes of items after which a new message starts */
 
-struct telling {
+struct builder {
 	const struct node *node;
 	msec now;
-	report_hearer *told;                 /* NULL: messages go to the link */
+	report_sink *sink;     /* NULL: messages go to the link */
 	void *self;
 	link_id link;
 	struct outbox *out;
-	struct buffer items;                 /* of the next message */
+	struct buffer items;   /* of the next message */
 	size_t count;
-	size_t size;    /* bytes sent so far */
-	bool is_cut;
+	size_t size;           /* bytes sent so far */
+	bool is_truncated;
 };
 
-static void send(struct telling *telling, enum report_rest rest)
+static void send(struct builder *builder, enum report_rest rest)
 {
-	struct blob *message = report_encode_tell(rest, telling->count, buffer_bytes(&telling->items));
+	struct blob *message = report_encode_tell(rest, builder->count, buffer_bytes(&builder->items));
 
-	telling->size += blob_size(message);
-	outbox_send(telling->out, telling->link, message);
-	buffer_clear(&telling->items);
-	telling->count = 0;
+	builder->size += blob_size(message);
+	outbox_send(builder->out, builder->link, message);
+	buffer_clear(&builder->items);
+	builder->count = 0;
 }
 
-static void tell(struct telling *telling, const struct report_item *item)
+static void add_item(struct builder *builder, const struct report_item *item)
 {
-	if (telling->told) {
-		telling->told(telling->self, &telling->node->catalog.self, item);
+	if (builder->sink) {
+		builder->sink(builder->self, &builder->node->catalog.self, item);
 		return;
 	}
-	if (telling->size + telling->items.size >= REPORT_SIZE_MAX - MESSAGE_SIZE) {
-		telling->is_cut = true;
+	if (builder->size + builder->items.size >= REPORT_SIZE_MAX - MESSAGE_SIZE) {
+		builder->is_truncated = true;
 		return;
 	}
-	report_put_item(&telling->items, item);
-	telling->count++;
-	if (telling->items.size >= MESSAGE_SIZE)
-		send(telling, REPORT_GOES_ON);
+	report_put_item(&builder->items, item);
+	builder->count++;
+	if (builder->items.size >= MESSAGE_SIZE)
+		send(builder, REPORT_MORE);
 }
 
 /* ---- the node ---- */
 
-static void tell_node(struct telling *telling)
+static void add_node(struct builder *builder)
 {
-	const struct node *node = telling->node;
+	const struct node *node = builder->node;
 	struct node_counters count = node_count(node);
 
-	tell(telling,
+	add_item(builder,
 		&(struct report_item){.kind = REPORT_NODE,
-			.span = telling->now - node->started_at,
+			.span = builder->now - node->started_at,
 			.neighbours = node_neighbours(node),
 			.peers = node->catalog.live,
 			.sent = node->traffic.sent,
@@ -67,15 +67,15 @@ static void tell_node(struct telling *telling)
 			.news = count.announce.gossip_received,
 			.refused = count.entries_refused});
 	for (const struct node_trouble *trouble = node->troubles; trouble; trouble = trouble->next)
-		tell(telling, &(struct report_item){.kind = REPORT_TROUBLE, .text = bytes_of_text(trouble->text)});
+		add_item(builder, &(struct report_item){.kind = REPORT_TROUBLE, .text = bytes_of_text(trouble->text)});
 }
 
-static void tell_counts(struct telling *telling)
+static void add_counts(struct builder *builder)
 {
-	const struct node *node = telling->node;
+	const struct node *node = builder->node;
 	const struct groups_counters groups = groups_count(node->groups);
 
-	tell(telling,
+	add_item(builder,
 		&(struct report_item){.kind = REPORT_COUNTS,
 			.counted = {[COUNT_CONNECTIONS] = node->traffic.connections,
 				[COUNT_DISCOVERED] = node->catalog.events_of[PEER_DISCOVERED],
@@ -111,14 +111,14 @@ void node_set_trouble(struct node *node, const char *about, const char *text)
 	node->troubles = trouble;
 }
 
-static void tell_links(struct telling *telling)
+static void add_links(struct builder *builder)
 {
 	const struct catalog_peer *peer;
 	size_t at = 0;
 
-	while ((peer = catalog_next(&telling->node->catalog, &at)) != NULL)
+	while ((peer = catalog_next(&builder->node->catalog, &at)) != NULL)
 		if (peer->way != WAY_NONE)
-			tell(telling,
+			add_item(builder,
 				&(struct report_item){.kind = REPORT_LINK,
 					.peer = peer->entry->card.peer,
 					.way = (enum way)peer->way,
@@ -127,9 +127,9 @@ static void tell_links(struct telling *telling)
 
 /* ---- groups ---- */
 
-static void tell_group(struct telling *telling, const struct id *id)
+static void add_group(struct builder *builder, const struct id *id)
 {
-	const struct group *group = groups_find(telling->node->groups, id);
+	const struct group *group = groups_find(builder->node->groups, id);
 	const struct state *state = group_state(group);
 	struct report_item item = {.kind = REPORT_GROUP, .group = *id, .entries = UINT64_MAX};
 	struct group_member member;
@@ -141,25 +141,25 @@ static void tell_group(struct telling *telling, const struct id *id)
 	}
 	if (state->ops->count)
 		item.entries = state->ops->count(state->self);
-	tell(telling, &item);
+	add_item(builder, &item);
 }
 
-static void tell_groups(struct telling *telling)
+static void add_groups(struct builder *builder)
 {
 	const struct id *id;
 
-	for (size_t n = 0; (id = groups_at(telling->node->groups, n)) != NULL; n++)
-		tell_group(telling, id);
+	for (size_t n = 0; (id = groups_at(builder->node->groups, n)) != NULL; n++)
+		add_group(builder, id);
 }
 
 /* ---- streams ---- */
 
-static msec since(const struct telling *telling, msec at)
+static msec since(const struct builder *builder, msec at)
 {
-	return telling->now > at ? telling->now - at : 0;
+	return builder->now > at ? builder->now - at : 0;
 }
 
-static void tell_producer(struct telling *telling, const struct producer *producer)
+static void add_producer(struct builder *builder, const struct producer *producer)
 {
 	struct report_item item = {.kind = REPORT_PRODUCER,
 		.stream = producer_stream(producer),
@@ -168,9 +168,9 @@ static void tell_producer(struct telling *telling, const struct producer *produc
 		.waiting = producer_waiting(producer)};
 	struct subscription_stats stats;
 
-	tell(telling, &item);
+	add_item(builder, &item);
 	for (size_t n = 0; producer_subscription(producer, n, &stats); n++)
-		tell(telling,
+		add_item(builder,
 			&(struct report_item){.kind = REPORT_SUBSCRIBER,
 				.stream = item.stream,
 				.peer = stats.peer,
@@ -178,16 +178,16 @@ static void tell_producer(struct telling *telling, const struct producer *produc
 				.bytes = stats.bytes,
 				.queued = stats.queued,
 				.missed = stats.dropped,
-				.span = since(telling, stats.since)});
+				.span = since(builder, stats.since)});
 }
 
-static void tell_consumer(struct telling *telling, const struct node_consumer *one)
+static void add_consumer(struct builder *builder, const struct node_consumer *one)
 {
 	struct channel_stats stats;
 
-	tell(telling, &(struct report_item){.kind = REPORT_CONSUMER, .stream = one->stream});
+	add_item(builder, &(struct report_item){.kind = REPORT_CONSUMER, .stream = one->stream});
 	for (size_t n = 0; consumer_channel(one->consumer, n, &stats); n++)
-		tell(telling,
+		add_item(builder,
 			&(struct report_item){.kind = REPORT_CHANNEL,
 				.stream = one->stream,
 				.peer = stats.peer,
@@ -195,27 +195,27 @@ static void tell_consumer(struct telling *telling, const struct node_consumer *o
 				.records = stats.records,
 				.bytes = stats.bytes,
 				.missed = stats.missed,
-				.span = stats.state == CHANNEL_RUNNING ? since(telling, stats.since) : 0});
+				.span = stats.state == CHANNEL_RUNNING ? since(builder, stats.since) : 0});
 }
 
-static void tell_streams(struct telling *telling)
+static void add_streams(struct builder *builder)
 {
 	const struct producer *producer;
 
-	for (size_t n = 0; (producer = streams_producer(telling->node->streams, n)) != NULL; n++)
-		tell_producer(telling, producer);
-	for (const struct node_consumer *one = telling->node->consumers; one; one = one->next)
-		tell_consumer(telling, one);
+	for (size_t n = 0; (producer = streams_producer(builder->node->streams, n)) != NULL; n++)
+		add_producer(builder, producer);
+	for (const struct node_consumer *one = builder->node->consumers; one; one = one->next)
+		add_consumer(builder, one);
 }
 
-static void tell_backlog(struct telling *telling, const struct producer *producer)
+static void add_backlog(struct builder *builder, const struct producer *producer)
 {
 	struct group_backlog backlog;
 
-	for (size_t n = 0; producer_group_backlog(producer, telling->now, n, &backlog); n++) {
+	for (size_t n = 0; producer_group_backlog(producer, builder->now, n, &backlog); n++) {
 		struct bytes label = bytes_of_text(backlog.label ? backlog.label : "");
 
-		tell(telling,
+		add_item(builder,
 			&(struct report_item){.kind = REPORT_BACKLOG,
 				.stream = producer_stream(producer),
 				.group = backlog.name,
@@ -230,43 +230,43 @@ static void tell_backlog(struct telling *telling, const struct producer *produce
 	}
 }
 
-static void tell_backlogs(struct telling *telling)
+static void add_backlogs(struct builder *builder)
 {
 	const struct producer *producer;
 
-	for (size_t n = 0; (producer = streams_producer(telling->node->streams, n)) != NULL; n++)
-		tell_backlog(telling, producer);
+	for (size_t n = 0; (producer = streams_producer(builder->node->streams, n)) != NULL; n++)
+		add_backlog(builder, producer);
 }
 
-static void tell_parts(struct telling *telling, uint64_t parts)
+static void add_parts(struct builder *builder, uint64_t parts)
 {
 	if (parts & REPORT_OF_NODE) {
-		tell_node(telling);
-		tell_counts(telling);
+		add_node(builder);
+		add_counts(builder);
 	}
 	if (parts & REPORT_OF_GROUPS)
-		tell_groups(telling);
+		add_groups(builder);
 	if (parts & REPORT_OF_STREAMS)
-		tell_streams(telling);
+		add_streams(builder);
 	if (parts & REPORT_OF_LINKS)
-		tell_links(telling);
+		add_links(builder);
 	if (parts & REPORT_OF_BACKLOG)
-		tell_backlogs(telling);
+		add_backlogs(builder);
 }
 
-void node_report(const struct node *node, msec now, report_hearer *told, void *self)
+void node_report(const struct node *node, msec now, report_sink *sink, void *self)
 {
-	struct telling telling = {.node = node, .now = now, .told = told, .self = self};
+	struct builder builder = {.node = node, .now = now, .sink = sink, .self = self};
 
-	tell_parts(&telling, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS | REPORT_OF_BACKLOG);
+	add_parts(&builder, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS | REPORT_OF_BACKLOG);
 }
 
-size_t report_tell(const struct node *node, msec now, uint64_t parts, link_id link, struct outbox *out)
+size_t report_send(const struct node *node, msec now, uint64_t parts, link_id link, struct outbox *out)
 {
-	struct telling telling = {.node = node, .now = now, .link = link, .out = out};
+	struct builder builder = {.node = node, .now = now, .link = link, .out = out};
 
-	tell_parts(&telling, parts);
-	send(&telling, telling.is_cut ? REPORT_IS_CUT : REPORT_ENDS);
-	buffer_fini(&telling.items);
-	return telling.size;
+	add_parts(&builder, parts);
+	send(&builder, builder.is_truncated ? REPORT_TRUNCATED : REPORT_COMPLETE);
+	buffer_fini(&builder.items);
+	return builder.size;
 }

@@ -7,6 +7,6 @@
 #include "node/report.h"
 
 /* Sends this node's report in one or more messages. Returns their total size in bytes. */
-size_t report_tell(const struct node *node, msec now, uint64_t parts, link_id link, struct outbox *out);
+size_t report_send(const struct node *node, msec now, uint64_t parts, link_id link, struct outbox *out);
 
 #endif

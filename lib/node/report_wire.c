@@ -260,7 +260,7 @@ enum error report_decode(struct bytes message, struct report_message *out)
 	if (kind == REPORT_ASK) {
 		read.parts = cbor_uint(&in);
 	} else {
-		read.rest = (enum report_rest)cbor_uint_up_to(&in, REPORT_IS_CUT);
+		read.rest = (enum report_rest)cbor_uint_up_to(&in, REPORT_TRUNCATED);
 		read.count = cbor_array(&in, CBOR_ITEMS_MAX);
 		read.items = in;
 	}

@@ -53,7 +53,7 @@ enum report_count {
 
 struct report_item {
 	enum report_kind kind;
-	msec span;         /* NODE: uptime. SUBSCRIBER, CHANNEL: running time; 0: not running */
+	msec span;                       /* NODE: uptime. SUBSCRIBER, CHANNEL: running time; 0: not running */
 	/* NODE */
 	uint64_t neighbours;
 	uint64_t peers;                  /* in its catalog, including itself */
@@ -86,19 +86,19 @@ struct report_item {
 void report_put_item(struct buffer *out, const struct report_item *item);
 
 enum report_message_kind { REPORT_ASK = 1, REPORT_TELL = 2 };
-enum report_rest { REPORT_ENDS, REPORT_GOES_ON, REPORT_IS_CUT };
+enum report_rest { REPORT_COMPLETE, REPORT_MORE, REPORT_TRUNCATED };
 
 struct report_message {
 	enum report_message_kind kind;
-	uint64_t parts; /* ASK: bit mask of enum report_part; unknown bits are ignored */
-	enum report_rest rest; /* TELL */
-	size_t count; /* TELL: items not read yet */
-	struct cbor items; /* TELL: positioned at the next item; borrowed from the message */
+	uint64_t parts;          /* ASK: bit mask of enum report_part; unknown bits are ignored */
+	enum report_rest rest;   /* TELL */
+	size_t count;            /* TELL: items not read yet */
+	struct cbor items;       /* TELL: positioned at the next item; borrowed from the message */
 };
 
 struct blob *report_encode_ask(uint64_t parts);
-struct blob *report_encode_tell(enum report_rest rest, size_t count, struct bytes items); /* items: from report_put_item */
-MUST_CHECK enum error report_decode(struct bytes message, struct report_message *out); /* ERROR_MALFORMED */
+struct blob *report_encode_tell(enum report_rest rest, size_t count, struct bytes items);   /* items: from report_put_item */
+MUST_CHECK enum error report_decode(struct bytes message, struct report_message *out);      /* ERROR_MALFORMED */
 
 /* Reads the next item of a known kind. Returns false if there is none left. */
 bool report_next_item(struct report_message *message, struct report_item *out);

@@ -12,94 +12,94 @@
 
 #include "base/memory.h"
 
-struct errand {
-	const struct errand_ops *ops;
+struct async_job {
+	const struct async_job_ops *ops;
 	void *self;
 	uv_thread_t thread;
-	uv_async_t bell;             /* signalled by the thread */
-	uv_mutex_t mutex;            /* protects the following fields */
-	bool is_run;
+	uv_async_t wakeup;   /* signalled by the thread */
+	uv_mutex_t mutex;    /* protects the following fields */
+	bool is_finished;
 	bool is_abandoned;
-	unsigned holders;
+	unsigned references;
 };
 
-static void let_go(struct errand *errand)
+static void release(struct async_job *async_job)
 {
 	bool is_last;
 
-	uv_mutex_lock(&errand->mutex);
-	is_last = --errand->holders == 0;
-	uv_mutex_unlock(&errand->mutex);
+	uv_mutex_lock(&async_job->mutex);
+	is_last = --async_job->references == 0;
+	uv_mutex_unlock(&async_job->mutex);
 	if (!is_last)
 		return;
-	uv_mutex_destroy(&errand->mutex);
-	memory_free(errand);
+	uv_mutex_destroy(&async_job->mutex);
+	memory_free(async_job);
 }
 
 static void in_thread(void *self)
 {
-	struct errand *errand = self;
+	struct async_job *async_job = self;
 	bool is_abandoned;
 
-	errand->ops->run(errand->self);
-	uv_mutex_lock(&errand->mutex);
-	errand->is_run = true;
-	is_abandoned = errand->is_abandoned;
+	async_job->ops->run(async_job->self);
+	uv_mutex_lock(&async_job->mutex);
+	async_job->is_finished = true;
+	is_abandoned = async_job->is_abandoned;
 	if (!is_abandoned)
-		uv_async_send(&errand->bell);    /* under the lock: afterwards the handle may be closed */
-	uv_mutex_unlock(&errand->mutex);
+		uv_async_send(&async_job->wakeup);    /* under the lock: afterwards the handle may be closed */
+	uv_mutex_unlock(&async_job->mutex);
 	if (is_abandoned)
-		errand->ops->drop(errand->self);
-	let_go(errand);
+		async_job->ops->drop(async_job->self);
+	release(async_job);
 }
 
-static void closed(uv_handle_t *handle)
+static void on_closed(uv_handle_t *handle)
 {
-	let_go(handle->data);
+	release(handle->data);
 }
 
-static void on_bell(uv_async_t *bell)
+static void on_wakeup(uv_async_t *wakeup)
 {
-	struct errand *errand = bell->data;
-	const struct errand_ops *ops = errand->ops;
-	void *self = errand->self;
+	struct async_job *async_job = wakeup->data;
+	const struct async_job_ops *ops = async_job->ops;
+	void *self = async_job->self;
 
-	uv_thread_join(&errand->thread);         /* does not block for long: the thread is about to exit */
-	uv_close((uv_handle_t *)bell, closed);
+	uv_thread_join(&async_job->thread);         /* does not block for long: the thread is about to exit */
+	uv_close((uv_handle_t *)wakeup, on_closed);
 	ops->done(self);
 }
 
-struct errand *errand_start(uv_loop_t *loop, const struct errand_ops *ops, void *self)
+struct async_job *async_job_start(uv_loop_t *loop, const struct async_job_ops *ops, void *self)
 {
-	struct errand *errand = memory_new(sizeof *errand);
+	struct async_job *async_job = memory_new(sizeof *async_job);
 	int error;
 
-	*errand = (struct errand){.ops = ops, .self = self, .holders = 2};
-	uv_mutex_init(&errand->mutex);
-	uv_async_init(loop, &errand->bell, on_bell);
-	errand->bell.data = errand;
-	error = uv_thread_create(&errand->thread, in_thread, errand);
+	*async_job = (struct async_job){.ops = ops, .self = self, .references = 2};
+	uv_mutex_init(&async_job->mutex);
+	uv_async_init(loop, &async_job->wakeup, on_wakeup);
+	async_job->wakeup.data = async_job;
+	error = uv_thread_create(&async_job->thread, in_thread, async_job);
 	if (error == 0)
-		return errand;
-	errand->holders = 1;
-	uv_close((uv_handle_t *)&errand->bell, closed);
+		return async_job;
+	async_job->references = 1;
+	uv_close((uv_handle_t *)&async_job->wakeup, on_closed);
 	errno = -error;
 	return NULL;
 }
 
-void errand_abandon(struct errand *errand)
+void async_job_abandon(struct async_job *async_job)
 {
-	bool is_run;
+	bool is_finished;
 
-	if (!errand)
+	if (!async_job)
 		return;
-	uv_mutex_lock(&errand->mutex);
-	errand->is_abandoned = true;
-	is_run = errand->is_run;
-	uv_mutex_unlock(&errand->mutex);
-	if (is_run) {
-		uv_thread_join(&errand->thread);
-		errand->ops->drop(errand->self);     /* closing the handle cancels the pending wakeup */
+	uv_mutex_lock(&async_job->mutex);
+	async_job->is_abandoned = true;
+	is_finished = async_job->is_finished;
+	uv_mutex_unlock(&async_job->mutex);
+	if (is_finished) {
+		uv_thread_join(&async_job->thread);
+		async_job->ops->drop(async_job->self);     /* closing the handle cancels the pending wakeup */
 	}
-	uv_close((uv_handle_t *)&errand->bell, closed);
+	uv_close((uv_handle_t *)&async_job->wakeup, on_closed);
 }

@@ -16,7 +16,7 @@
 struct bare_loop {
 	uv_loop_t loop;
 	uv_signal_t signal[SIGNALS];
-	void (*heard)(void *self, int signal_number);
+	void (*callback)(void *self, int signal_number);
 	void *self;
 };
 
@@ -24,15 +24,15 @@ static void on_signal(uv_signal_t *handle, int number)
 {
 	struct bare_loop *loop = handle->data;
 
-	loop->heard(loop->self, number);
+	loop->callback(loop->self, number);
 }
 
-struct bare_loop *bare_loop_open(void (*heard)(void *self, int signal_number), void *self)
+struct bare_loop *bare_loop_open(void (*callback)(void *self, int signal_number), void *self)
 {
 	static const int number[SIGNALS] = {SIGINT, SIGTERM, SIGHUP, SIGUSR1};
 	struct bare_loop *loop = memory_new(sizeof *loop);
 
-	loop->heard = heard;
+	loop->callback = callback;
 	loop->self = self;
 	needs_loop(&loop->loop);
 	for (int i = 0; i < SIGNALS; i++) {

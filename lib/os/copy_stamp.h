@@ -4,8 +4,8 @@
  * The stamp is a file that contains its own inode number and creation time, so a copy does not match its content. Renaming the
  * directory or taking a file system snapshot keeps the stamp valid. Both functions block.
  */
-#ifndef CMD_COPY_STAMP_H
-#define CMD_COPY_STAMP_H
+#ifndef OS_COPY_STAMP_H
+#define OS_COPY_STAMP_H
 
 #include <stdbool.h>
 

@@ -62,7 +62,7 @@ static void add_children(pid_t parent, struct pid_list *list)
 	closedir(threads);
 }
 
-size_t strays_signal(pid_t group, int signal_number)
+size_t descendants_signal(pid_t group, int signal_number)
 {
 	struct pid_list list = {0};
 	size_t signalled = 0;

@@ -1,8 +1,8 @@
 /*
  * directory_move.h - moves a directory of regular files and directories, also to another file system.
  */
-#ifndef CMD_SHARED_DIRECTORY_MOVE_H
-#define CMD_SHARED_DIRECTORY_MOVE_H
+#ifndef OS_DIRECTORY_MOVE_H
+#define OS_DIRECTORY_MOVE_H
 
 #include <stdint.h>
 

@@ -3,14 +3,14 @@
  *
  * The callback carries no data; the caller must read the addresses again.
  */
-#ifndef RUNTIME_BELL_H
-#define RUNTIME_BELL_H
+#ifndef OS_NETMON_H
+#define OS_NETMON_H
 
 struct uv_loop_s;
-struct bell;
+struct netmon;
 
 /* Calls `on_change` once for each burst of changes. Returns NULL if netlink is unavailable. */
-struct bell *bell_open(struct uv_loop_s *loop, void (*ring)(void *self), void *self);
-void bell_close(struct bell *bell);   /* the loop must then run until the handles are closed; accepts NULL */
+struct netmon *netmon_open(struct uv_loop_s *loop, void (*on_change)(void *self), void *self);
+void netmon_close(struct netmon *netmon);   /* the loop must then run until the handles are closed; accepts NULL */
 
 #endif

@@ -3,8 +3,8 @@
  *
  * Unlike SO_PEERCRED, this also works if the socket does not listen, or if its backlog is full.
  */
-#ifndef RUNTIME_SOCKET_OWNER_H
-#define RUNTIME_SOCKET_OWNER_H
+#ifndef OS_SOCKET_OWNER_H
+#define OS_SOCKET_OWNER_H
 
 #include <sys/types.h>
 

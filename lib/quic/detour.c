@@ -24,7 +24,7 @@ void detour_cut(struct quic *quic, uint16_t detour)
 	}
 }
 
-void detour_take(struct quic *quic, const struct udp_packet *packet)
+void detour_receive(struct quic *quic, const struct udp_packet *packet)
 {
 	struct udp_packet whole = *packet;
 
@@ -36,13 +36,13 @@ void detour_take(struct quic *quic, const struct udp_packet *packet)
 	quic_on_packet(quic, &whole);
 }
 
-void detour_refuse(struct quic *quic, const struct address *to, enum error reason, struct bytes quoted)
+void detour_unreachable(struct quic *quic, const struct address *to, enum error reason, struct bytes quoted)
 {
 	if (!quic->shut)
 		quic_on_unreachable(quic, to, reason, quoted);
 }
 
-void detour_taken(struct quic *quic)
+void detour_batch_done(struct quic *quic)
 {
 	if (!quic->shut)
 		quic->options.ops->turn(quic->options.self);

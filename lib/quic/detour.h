@@ -4,8 +4,8 @@
  * Packets for an address with a detour number (address.detour) use that transport instead of the UDP socket. This is
  * transparent to connections. Such an address is valid only in this process.
  */
-#ifndef NET_DETOUR_H
-#define NET_DETOUR_H
+#ifndef QUIC_DETOUR_H
+#define QUIC_DETOUR_H
 
 #include "net/udp.h"
 
@@ -16,7 +16,7 @@ struct quic;
 /* Called while the endpoint is writing; the callbacks must not call back into the network code. */
 struct detour_ops {
 	void (*send)(void *self, const struct udp_target *target, struct bytes packet); /* borrowed; may be dropped */
-	void (*flush)(void *self);       /* end of a batch, which may be empty; optional */
+	void (*flush)(void *self);   /* end of a batch, which may be empty; optional */
 };
 
 /* Returns the detour number, or 0 if DETOURS_MAX are open. self: borrowed for the lifetime of the endpoint. */
@@ -26,9 +26,9 @@ void detour_cut(struct quic *quic, uint16_t detour);
 
 /* Delivers a received packet. packet->from holds the detour number; the endpoint fills in `to`. Call detour_batch_done after
  * each batch, so that the upper layers process the input. */
-void detour_take(struct quic *quic, const struct udp_packet *packet);
+void detour_receive(struct quic *quic, const struct udp_packet *packet);
 /* Reports that `to` refused a packet or has no route. quoted: the start of that packet, as in an ICMP error. */
-void detour_refuse(struct quic *quic, const struct address *to, enum error reason, struct bytes quoted);
-void detour_taken(struct quic *quic);
+void detour_unreachable(struct quic *quic, const struct address *to, enum error reason, struct bytes quoted);
+void detour_batch_done(struct quic *quic);
 
 #endif

@@ -7,124 +7,125 @@
 
 #include <string.h>
 
-#define ASK_PACE (200 * NSEC_PER_MSEC)
-#define AGAIN_AFTER (300 * NSEC_PER_SEC)    /* firewall rules can change */
-#define AGAIN_SOON (30 * NSEC_PER_SEC)      /* after DIALBACK_UNKNOWN */
-#define KNOCKS_PERIOD (60 * NSEC_PER_SEC)
-#define SURE 2         /* for DIALBACK_BLOCKED; a single loss proves nothing */
+#define REQUEST_INTERVAL (200 * NSEC_PER_MSEC)
+#define RESULT_LIFETIME (300 * NSEC_PER_SEC)   /* firewall rules can change */
+#define RETRY_INTERVAL (30 * NSEC_PER_SEC)     /* after DIALBACK_UNKNOWN */
+#define PROBE_PERIOD (60 * NSEC_PER_SEC)
+#define LOST_PROBES_MIN 2                      /* for DIALBACK_BLOCKED; a single loss proves nothing */
 
 /* ---- requester ---- */
 
-static void conclude(struct knocking *knocking, enum knock_verdict verdict)
+static void finish(struct dialback *dialback, enum dialback_result result)
 {
-	knocking->is_asking = false;
-	knocking->verdict = verdict;
-	knocking->again_at = knocking->quic->now + (verdict == KNOCK_UNKNOWN ? AGAIN_SOON : AGAIN_AFTER);
-	timers_cancel(knocking->quic->timers, &knocking->alarm);
+	dialback->is_pending = false;
+	dialback->result = result;
+	dialback->retry_at = dialback->quic->now + (result == DIALBACK_UNKNOWN ? RETRY_INTERVAL : RESULT_LIFETIME);
+	timers_cancel(dialback->quic->timers, &dialback->alarm);
 }
 
-static void on_pace(struct alarm *alarm, nsec now)
+static void on_timer(struct alarm *alarm, nsec now)
 {
-	struct knocking *knocking = ALARM_OF(alarm, struct knocking, alarm);
-	struct quic *quic = knocking->quic;
+	struct dialback *dialback = ALARM_OF(alarm, struct dialback, alarm);
+	struct quic *quic = dialback->quic;
 
 	quic_tick(quic);
-	if (knocking->asked == KNOCKS_MAX) {
-		conclude(knocking, knocking->told >= SURE ? KNOCK_CLOSED : KNOCK_UNKNOWN);
+	if (dialback->requests == DIALBACK_PROBES_MAX) {
+		finish(dialback, dialback->replies >= LOST_PROBES_MIN ? DIALBACK_BLOCKED : DIALBACK_UNKNOWN);
 		return;
 	}
-	knocking->asked++;
-	relay_send(quic, knocking->peer.byte, RELAY_ASK, bytes_of(knocking->code, sizeof knocking->code));
-	timers_set(quic->timers, alarm, now + ASK_PACE);
+	dialback->requests++;
+	relay_send(quic, dialback->peer.byte, RELAY_DIALBACK, bytes_of(dialback->nonce, sizeof dialback->nonce));
+	timers_set(quic->timers, alarm, now + REQUEST_INTERVAL);
 }
 
-void knock_begin(struct quic *quic, const struct id *peer)
+void dialback_start(struct quic *quic, const struct id *peer)
 {
-	struct knocking *knocking = &quic->knocking;
+	struct dialback *dialback = &quic->knocking;
 
-	if (knocking->is_asking || quic_tick(quic) < knocking->again_at)
+	if (dialback->is_pending || quic_tick(quic) < dialback->retry_at)
 		return;
-	knocking->is_asking = true;
-	knocking->asked = knocking->told = 0;
-	knocking->peer = *peer;
-	quic_random(knocking->code, sizeof knocking->code);
-	timers_set(quic->timers, &knocking->alarm, quic->now);
+	dialback->is_pending = true;
+	dialback->requests = dialback->replies = 0;
+	dialback->peer = *peer;
+	quic_random(dialback->nonce, sizeof dialback->nonce);
+	timers_set(quic->timers, &dialback->alarm, quic->now);
 }
 
-enum knock_verdict knock_verdict(const struct quic *quic)
+enum dialback_result dialback_result(const struct quic *quic)
 {
-	return quic->knocking.verdict;
+	return quic->knocking.result;
 }
 
-void knock_forget(struct quic *quic)
+void dialback_reset(struct quic *quic)
 {
-	conclude(&quic->knocking, KNOCK_UNKNOWN);
-	quic->knocking.again_at = 0;
+	finish(&quic->knocking, DIALBACK_UNKNOWN);
+	quic->knocking.retry_at = 0;
 	quic->knocking.seen.port = 0;
-	quic->knocking.asked = 0;
+	quic->knocking.requests = 0;
 }
 
-bool knock_seen(const struct quic *quic, const struct id *peer, struct address *out)
+bool dialback_observed(const struct quic *quic, const struct id *peer, struct address *out)
 {
-	const struct knocking *knocking = &quic->knocking;
+	const struct dialback *dialback = &quic->knocking;
 
-	if (knocking->seen.port == 0 || !id_equal(&knocking->peer, peer))
+	if (dialback->seen.port == 0 || !id_equal(&dialback->peer, peer))
 		return false;
-	*out = knocking->seen;
+	*out = dialback->seen;
 	return true;
 }
 
-static bool is_ours(const struct knocking *knocking, struct bytes said, size_t size)
+static bool matches_nonce(const struct dialback *dialback, struct bytes payload, size_t size)
 {
-	return knocking->asked > 0 && said.size == size && memcmp(said.data, knocking->code, KNOCK_CODE_SIZE) == 0;
+	return dialback->requests > 0 && payload.size == size &&
+		memcmp(payload.data, dialback->nonce, DIALBACK_NONCE_SIZE) == 0;
 }
 
-void knock_heard(struct quic *quic, struct bytes said)
+void dialback_on_probe(struct quic *quic, struct bytes payload)
 {
-	if (is_ours(&quic->knocking, said, KNOCK_CODE_SIZE))
-		conclude(&quic->knocking, KNOCK_OPEN);
+	if (matches_nonce(&quic->knocking, payload, DIALBACK_NONCE_SIZE))
+		finish(&quic->knocking, DIALBACK_OPEN);
 }
 
-void knock_told(struct quic *quic, struct bytes said)
+void dialback_on_reply(struct quic *quic, struct bytes payload)
 {
-	struct knocking *knocking = &quic->knocking;
+	struct dialback *dialback = &quic->knocking;
 
-	if (!is_ours(knocking, said, KNOCK_CODE_SIZE + RELAY_ADDRESS_SIZE))
+	if (!matches_nonce(dialback, payload, DIALBACK_NONCE_SIZE + RELAY_ADDRESS_SIZE))
 		return;
-	knocking->told++;
-	knocking->seen = relay_get_address(said.data + KNOCK_CODE_SIZE);
+	dialback->replies++;
+	dialback->seen = relay_get_address(payload.data + DIALBACK_NONCE_SIZE);
 }
 
 /* ---- responder ---- */
 
-void knock_for(struct quic *quic, struct relay_seat *who, struct bytes code)
+void dialback_on_request(struct quic *quic, struct relay_peer *requester, struct bytes nonce)
 {
-	uint8_t packet[RELAY_HEAD_SIZE + KNOCK_CODE_SIZE], told[KNOCK_CODE_SIZE + RELAY_ADDRESS_SIZE];
+	uint8_t packet[RELAY_HEAD_SIZE + DIALBACK_NONCE_SIZE], replies[DIALBACK_NONCE_SIZE + RELAY_ADDRESS_SIZE];
 
-	if (code.size != KNOCK_CODE_SIZE)
+	if (nonce.size != DIALBACK_NONCE_SIZE)
 		return;
-	if (quic->now >= who->knocked_at + KNOCKS_PERIOD) {
-		who->knocked_at = quic->now;
-		who->knocks = 0;
+	if (quic->now >= requester->probes_since + PROBE_PERIOD) {
+		requester->probes_since = quic->now;
+		requester->probes = 0;
 	}
-	if (who->knocks == KNOCKS_MAX)
+	if (requester->probes == DIALBACK_PROBES_MAX)
 		return;
-	who->knocks++;
-	relay_put_head(packet, RELAY_KNOCK, quic->options.identity->public_key.byte);
-	memcpy(packet + RELAY_HEAD_SIZE, code.data, code.size);
-	memcpy(told, code.data, code.size);
-	relay_put_address(told + KNOCK_CODE_SIZE, &who->address);
-	if (udp_send_apart(quic->udp, &who->address, bytes_of(packet, sizeof packet)))
-		relay_answer(quic, who, RELAY_KNOCKED, bytes_of(told, sizeof told));
+	requester->probes++;
+	relay_put_head(packet, RELAY_PROBE, quic->options.identity->public_key.byte);
+	memcpy(packet + RELAY_HEAD_SIZE, nonce.data, nonce.size);
+	memcpy(replies, nonce.data, nonce.size);
+	relay_put_address(replies + DIALBACK_NONCE_SIZE, &requester->address);
+	if (udp_send_apart(quic->udp, &requester->address, bytes_of(packet, sizeof packet)))
+		relay_send_to(quic, requester, RELAY_PROBE_SENT, bytes_of(replies, sizeof replies));
 }
 
-void knock_init(struct quic *quic)
+void dialback_init(struct quic *quic)
 {
 	quic->knocking.quic = quic;
-	quic->knocking.alarm.fire = on_pace;
+	quic->knocking.alarm.fire = on_timer;
 }
 
-void knock_stop(struct quic *quic)
+void dialback_stop(struct quic *quic)
 {
 	timers_cancel(quic->timers, &quic->knocking.alarm);
 }

@@ -9,21 +9,21 @@
  * The datagrams use the format of relay.h. Older versions ignore them, which leaves the result unknown. A responder probes only
  * the address of an authenticated connection, at most DIALBACK_PROBES_MAX times per minute.
  */
-#ifndef NET_KNOCK_H
-#define NET_KNOCK_H
+#ifndef QUIC_DIALBACK_H
+#define QUIC_DIALBACK_H
 
 #include "base/address.h"
 
 struct quic;
 
 /* DIALBACK_BLOCKED: the peer sent probes, and none arrived. */
-enum knock_verdict { KNOCK_UNKNOWN, KNOCK_OPEN, KNOCK_CLOSED };
+enum dialback_result { DIALBACK_UNKNOWN, DIALBACK_OPEN, DIALBACK_BLOCKED };
 
 /* Starts a test with a connected peer, unless one is running or finished recently. The result is ready within a second. */
-void knock_begin(struct quic *quic, const struct id *peer);
-enum knock_verdict knock_verdict(const struct quic *quic);
-bool knock_seen(const struct quic *quic, const struct id *peer,
-	struct address *out); /* our address, as this peer last reported it */
-void knock_forget(struct quic *quic); /* call when our address has changed */
+void dialback_start(struct quic *quic, const struct id *peer);
+enum dialback_result dialback_result(const struct quic *quic);
+bool dialback_observed(const struct quic *quic, const struct id *peer,
+	struct address *out);             /* our address, as this peer last reported it */
+void dialback_reset(struct quic *quic);   /* call when our address has changed */
 
 #endif

@@ -8,132 +8,132 @@
 
 #include <string.h>
 
-#define BURST (20 * NSEC_PER_MSEC)         /* token bucket depth; lets us catch up after a late wakeup */
-#define PACE NSEC_PER_MSEC                 /* packets due within this interval are sent together */
-#define QUANTUM 1500         /* bytes added to a flow's deficit in each round */
-#define ROOM_MIN (4 * (size_t)QUANTUM)
+#define BURST (20 * NSEC_PER_MSEC)   /* token bucket depth; lets us catch up after a late wakeup */
+#define PACE NSEC_PER_MSEC           /* packets due within this interval are sent together */
+#define QUANTUM 1500                 /* bytes added to a flow's deficit in each round */
+#define CAPACITY_MIN (4 * (size_t)QUANTUM)
 
-struct relay_line {
+struct fair_queue_flow {
 	struct list node;
-	struct list parcels;
+	struct list packets;
 	size_t bytes;
-	size_t credit;
-	uint8_t name[RELAY_NAME_SIZE];
+	size_t deficit;
+	uint8_t prefix[RELAY_PREFIX_SIZE];
 };
 
-static struct bytes name_of(const uint8_t *name)
+static struct bytes prefix_bytes(const uint8_t *prefix)
 {
-	return bytes_of(name, RELAY_NAME_SIZE);
+	return bytes_of(prefix, RELAY_PREFIX_SIZE);
 }
 
-void relay_lines_init(struct relay_lines *lines, uint64_t secret)
+void fair_queue_init(struct fair_queue *queue, uint64_t secret)
 {
-	*lines = (struct relay_lines){.rate = 0};
-	list_init(&lines->busy);
-	routes_init(&lines->by_name, secret);
+	*queue = (struct fair_queue){.rate = 0};
+	list_init(&queue->active);
+	routes_init(&queue->by_prefix, secret);
 }
 
-static void end(struct relay_lines *lines, struct relay_line *line)
+static void free_flow(struct fair_queue *queue, struct fair_queue_flow *flow)
 {
-	routes_remove(&lines->by_name, name_of(line->name), line);
-	list_remove(&line->node);
-	memory_free(line);
+	routes_remove(&queue->by_prefix, prefix_bytes(flow->prefix), flow);
+	list_remove(&flow->node);
+	memory_free(flow);
 }
 
 /* Removes the first packet of the first flow. */
-static struct relay_parcel *take(struct relay_lines *lines)
+static struct fair_queue_packet *dequeue(struct fair_queue *queue)
 {
-	struct relay_line *line = LIST_OF(lines->busy.next, struct relay_line, node);
-	struct relay_parcel *parcel = LIST_OF(line->parcels.next, struct relay_parcel, node);
+	struct fair_queue_flow *flow = LIST_OF(queue->active.next, struct fair_queue_flow, node);
+	struct fair_queue_packet *packet = LIST_OF(flow->packets.next, struct fair_queue_packet, node);
 
-	list_remove(&parcel->node);
-	line->bytes -= parcel->size;
-	lines->waiting -= parcel->size;
-	if (list_is_empty(&line->parcels))
-		end(lines, line);
-	return parcel;
+	list_remove(&packet->node);
+	flow->bytes -= packet->size;
+	queue->backlog -= packet->size;
+	if (list_is_empty(&flow->packets))
+		free_flow(queue, flow);
+	return packet;
 }
 
-void relay_lines_fini(struct relay_lines *lines)
+void fair_queue_fini(struct fair_queue *queue)
 {
-	while (!list_is_empty(&lines->busy))
-		memory_free(take(lines));
-	ASSERT(lines->waiting == 0 && lines->by_name.count == 0);
-	routes_fini(&lines->by_name);
+	while (!list_is_empty(&queue->active))
+		memory_free(dequeue(queue));
+	ASSERT(queue->backlog == 0 && queue->by_prefix.count == 0);
+	routes_fini(&queue->by_prefix);
 }
 
-static void pay(struct relay_lines *lines, nsec now, size_t size)
+static void charge(struct fair_queue *queue, nsec now, size_t size)
 {
-	if (lines->free_at + BURST < now)
-		lines->free_at = now - BURST;
-	lines->free_at += size * NSEC_PER_SEC / lines->rate;
+	if (queue->free_at + BURST < now)
+		queue->free_at = now - BURST;
+	queue->free_at += size * NSEC_PER_SEC / queue->rate;
 }
 
-bool relay_lines_pass(struct relay_lines *lines, nsec now, size_t size)
+bool fair_queue_bypass(struct fair_queue *queue, nsec now, size_t size)
 {
-	if (!list_is_empty(&lines->busy) || now < lines->free_at)
+	if (!list_is_empty(&queue->active) || now < queue->free_at)
 		return false;
-	pay(lines, now, size);
+	charge(queue, now, size);
 	return true;
 }
 
 /* A new flow may queue one packet, unless the backlog has reached twice the capacity. */
-static bool has_room(const struct relay_lines *lines, const struct relay_line *line, size_t size)
+static bool has_room(const struct fair_queue *queue, const struct fair_queue_flow *flow, size_t size)
 {
-	size_t room = (size_t)(lines->rate / (NSEC_PER_SEC / RELAY_WAIT)), senders = lines->by_name.count + !line;
+	size_t capacity = (size_t)(queue->rate / (NSEC_PER_SEC / FAIR_QUEUE_DELAY)), senders = queue->by_prefix.count + !flow;
 
-	if (room < ROOM_MIN)
-		room = ROOM_MIN;
-	return line ? line->bytes + size <= room / senders : lines->waiting < 2 * room;
+	if (capacity < CAPACITY_MIN)
+		capacity = CAPACITY_MIN;
+	return flow ? flow->bytes + size <= capacity / senders : queue->backlog < 2 * capacity;
 }
 
-void relay_lines_join(struct relay_lines *lines, const uint8_t *from, const uint8_t *to, uint8_t ecn, struct bytes data)
+void fair_queue_push(struct fair_queue *queue, const uint8_t *from, const uint8_t *to, uint8_t ecn, struct bytes data)
 {
-	struct relay_line *line = routes_get(&lines->by_name, name_of(from));
-	struct relay_parcel *parcel;
+	struct fair_queue_flow *flow = routes_get(&queue->by_prefix, prefix_bytes(from));
+	struct fair_queue_packet *packet;
 
-	if (!has_room(lines, line, data.size))
+	if (!has_room(queue, flow, data.size))
 		return;
-	if (!line) {
-		line = memory_new(sizeof *line);
-		list_init(&line->parcels);
-		memcpy(line->name, from, RELAY_NAME_SIZE);
-		list_append(&lines->busy, &line->node);
-		routes_put(&lines->by_name, name_of(from), line);
+	if (!flow) {
+		flow = memory_new(sizeof *flow);
+		list_init(&flow->packets);
+		memcpy(flow->prefix, from, RELAY_PREFIX_SIZE);
+		list_append(&queue->active, &flow->node);
+		routes_put(&queue->by_prefix, prefix_bytes(from), flow);
 	}
-	parcel = memory_new(sizeof *parcel + data.size);
-	memcpy(parcel->from, from, RELAY_NAME_SIZE);
-	memcpy(parcel->to, to, RELAY_NAME_SIZE);
-	memcpy(parcel->data, data.data, data.size);
-	parcel->ecn = ecn;
-	parcel->size = data.size;
-	list_append(&line->parcels, &parcel->node);
-	line->bytes += data.size;
-	lines->waiting += data.size;
+	packet = memory_new(sizeof *packet + data.size);
+	memcpy(packet->from, from, RELAY_PREFIX_SIZE);
+	memcpy(packet->to, to, RELAY_PREFIX_SIZE);
+	memcpy(packet->data, data.data, data.size);
+	packet->ecn = ecn;
+	packet->size = data.size;
+	list_append(&flow->packets, &packet->node);
+	flow->bytes += data.size;
+	queue->backlog += data.size;
 }
 
-struct relay_parcel *relay_lines_next(struct relay_lines *lines, nsec now)
+struct fair_queue_packet *fair_queue_pop(struct fair_queue *queue, nsec now)
 {
-	if (list_is_empty(&lines->busy) || now < lines->free_at)
+	if (list_is_empty(&queue->active) || now < queue->free_at)
 		return NULL;
 	for (;;) {
-		struct relay_line *line = LIST_OF(lines->busy.next, struct relay_line, node);
-		size_t size = LIST_OF(line->parcels.next, struct relay_parcel, node)->size;
+		struct fair_queue_flow *flow = LIST_OF(queue->active.next, struct fair_queue_flow, node);
+		size_t size = LIST_OF(flow->packets.next, struct fair_queue_packet, node)->size;
 
-		if (size <= line->credit) {
-			line->credit -= size;
-			pay(lines, now, size);
-			return take(lines);
+		if (size <= flow->deficit) {
+			flow->deficit -= size;
+			charge(queue, now, size);
+			return dequeue(queue);
 		}
-		line->credit += QUANTUM;
-		list_remove(&line->node);
-		list_append(&lines->busy, &line->node);
+		flow->deficit += QUANTUM;
+		list_remove(&flow->node);
+		list_append(&queue->active, &flow->node);
 	}
 }
 
-nsec relay_lines_due(const struct relay_lines *lines, nsec now)
+nsec fair_queue_deadline(const struct fair_queue *queue, nsec now)
 {
-	if (list_is_empty(&lines->busy))
+	if (list_is_empty(&queue->active))
 		return 0;
-	return lines->free_at > now + PACE ? lines->free_at : now + PACE;
+	return queue->free_at > now + PACE ? queue->free_at : now + PACE;
 }

@@ -18,21 +18,21 @@
 
 #define EXPORTER "EXPORTER-mosaik-hole"
 #define CODE_SIZE 16
-#define HOLES 4
+#define PUNCH_PACKETS 4
 #define ANSWERS_MAX 8
 #define PUNCH_PERIOD (600 * NSEC_PER_SEC)    /* then a peer's state expires, and punching is retried */
-#define HOLES_PACE (100 * NSEC_PER_MSEC)
+#define PUNCH_INTERVAL (100 * NSEC_PER_MSEC)
 
 /* Returns the next live relayed connection to `peer` after `last`. relay: NULL matches any relay. */
-static struct quic_connection *next_through(struct quic *quic, struct list *last, const uint8_t *relay, const uint8_t *peer)
+static struct quic_connection *next_relayed(struct quic *quic, struct list *last, const uint8_t *relay, const uint8_t *peer)
 {
 	for (struct list *node = last->next; node != &quic->connections; node = node->next) {
 		struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
 		const struct address remote = quic_remote(connection);
 
 		if (connection->state == QUIC_LIVE && connection->proven && remote.detour == RELAY_DETOUR &&
-			memcmp(remote.ip + RELAY_NAME_SIZE, peer, RELAY_NAME_SIZE) == 0 &&
-			(!relay || memcmp(remote.ip, relay, RELAY_NAME_SIZE) == 0))
+			memcmp(remote.ip + RELAY_PREFIX_SIZE, peer, RELAY_PREFIX_SIZE) == 0 &&
+			(!relay || memcmp(remote.ip, relay, RELAY_PREFIX_SIZE) == 0))
 			return connection;
 	}
 	return NULL;
@@ -50,10 +50,10 @@ static struct id code_of(const struct quic_connection *connection, bool of_diale
 	return code;
 }
 
-static void send_hole(struct quic *quic, struct punch *punch)
+static void send_punch(struct quic *quic, struct punch *punch)
 {
 	const struct udp_target target = {.to = punch->at};
-	const struct quic_connection *connection = next_through(quic, &quic->connections, NULL, punch->peer);
+	const struct quic_connection *connection = next_relayed(quic, &quic->connections, NULL, punch->peer);
 	uint8_t packet[RELAY_HEAD_SIZE + CODE_SIZE];
 
 	punch->left--;
@@ -61,33 +61,33 @@ static void send_hole(struct quic *quic, struct punch *punch)
 		punch->left = 0;   /* the connection has migrated or closed */
 		return;
 	}
-	relay_put_head(packet, RELAY_HOLE, quic->options.identity->public_key.byte);
+	relay_put_head(packet, RELAY_PUNCH, quic->options.identity->public_key.byte);
 	memcpy(packet + RELAY_HEAD_SIZE, code_of(connection, connection->dialled).byte, CODE_SIZE);
 	quic_send_now(quic, &target, bytes_of(packet, sizeof packet));
 }
 
-static void on_pace(struct alarm *alarm, nsec now)
+static void on_timer(struct alarm *alarm, nsec now)
 {
-	struct punching *punching = ALARM_OF(alarm, struct punching, alarm);
-	bool goes_on = false;
+	struct hole_punch *hole_punch = ALARM_OF(alarm, struct hole_punch, alarm);
+	bool has_more = false;
 
-	for (size_t i = 0; i < PUNCHES_MAX; i++) {
-		if (punching->punch[i].left > 0)
-			send_hole(punching->quic, &punching->punch[i]);
-		goes_on = goes_on || punching->punch[i].left > 0;
+	for (size_t i = 0; i < PUNCH_PEERS_MAX; i++) {
+		if (hole_punch->punch[i].left > 0)
+			send_punch(hole_punch->quic, &hole_punch->punch[i]);
+		has_more = has_more || hole_punch->punch[i].left > 0;
 	}
-	if (goes_on)
-		timers_set(punching->quic->timers, &punching->alarm, now + HOLES_PACE);
+	if (has_more)
+		timers_set(hole_punch->quic->timers, &hole_punch->alarm, now + PUNCH_INTERVAL);
 }
 
 /* Returns NULL if the peer has no entry, or its entry has expired. */
 static struct punch *punch_of(struct quic *quic, const uint8_t *peer)
 {
-	for (size_t i = 0; i < PUNCHES_MAX; i++) {
+	for (size_t i = 0; i < PUNCH_PEERS_MAX; i++) {
 		struct punch *punch = &quic->punching.punch[i];
 
 		if (punch->since != 0 && quic->now < punch->since + PUNCH_PERIOD &&
-			memcmp(punch->peer, peer, RELAY_NAME_SIZE) == 0)
+			memcmp(punch->peer, peer, RELAY_PREFIX_SIZE) == 0)
 			return punch;
 	}
 	return NULL;
@@ -96,13 +96,13 @@ static struct punch *punch_of(struct quic *quic, const uint8_t *peer)
 /* Returns NULL if the table is full. */
 static struct punch *punch_new(struct quic *quic, const uint8_t *peer)
 {
-	for (size_t i = 0; i < PUNCHES_MAX; i++) {
+	for (size_t i = 0; i < PUNCH_PEERS_MAX; i++) {
 		struct punch *punch = &quic->punching.punch[i];
 
 		if (punch->since != 0 && quic->now < punch->since + PUNCH_PERIOD)
 			continue;
 		*punch = (struct punch){.since = quic->now};
-		memcpy(punch->peer, peer, RELAY_NAME_SIZE);
+		memcpy(punch->peer, peer, RELAY_PREFIX_SIZE);
 		return punch;
 	}
 	return NULL;
@@ -120,22 +120,22 @@ static void confirm(struct punch *punch, const struct address *at)
 }
 
 /* Returns whether to try this address. Each host is tried once, regardless of the port. */
-static bool is_worth_trying(struct punch *punch, const struct address *at)
+static bool record_attempt(struct punch *punch, const struct address *at)
 {
 	for (size_t i = 0; i < punch->tried_count; i++)
 		if (memcmp(punch->tried[i].ip, at->ip, sizeof at->ip) == 0)
 			return false;
-	if (punch->tried_count == PUNCHED_MAX)
+	if (punch->tried_count == PUNCH_HOSTS_MAX)
 		return false;
 	punch->tried[punch->tried_count++] = *at;
 	punch->answered = 0;
 	return true;
 }
 
-static void begin(struct quic *quic, struct punch *punch, const struct address *at, unsigned holes)
+static void begin(struct quic *quic, struct punch *punch, const struct address *at, unsigned packets)
 {
 	punch->at = *at;
-	punch->left = holes;
+	punch->left = packets;
 	timers_set(quic->timers, &quic->punching.alarm, quic->now);
 }
 
@@ -146,40 +146,40 @@ static bool is_plausible(const struct address *at, const struct address *relay)
 		(!address_is_loopback(at) || address_is_loopback(relay));
 }
 
-void punch_meet(struct quic *quic, const struct relay_seat *relay, const uint8_t *peer, struct address at)
+void hole_punch_on_address(struct quic *quic, const struct relay_peer *relay, const uint8_t *peer, struct address at)
 {
 	struct punch *punch = punch_of(quic, peer);
 
-	if (!next_through(quic, &quic->connections, relay->name, peer) || !is_plausible(&at, &relay->address))
+	if (!next_relayed(quic, &quic->connections, relay->prefix, peer) || !is_plausible(&at, &relay->address))
 		return;
 	if (!punch)
 		punch = punch_new(quic, peer);
-	if (punch && is_worth_trying(punch, &at))
-		begin(quic, punch, &at, HOLES);
+	if (punch && record_attempt(punch, &at))
+		begin(quic, punch, &at, PUNCH_PACKETS);
 }
 
-static bool is_genuine(struct quic *quic, const uint8_t *peer, struct bytes said)
+static bool is_genuine(struct quic *quic, const uint8_t *peer, struct bytes payload)
 {
 	struct list *last = &quic->connections;
 	struct quic_connection *connection;
 	struct id code = {{0}};
 
-	if (said.size != CODE_SIZE)
+	if (payload.size != CODE_SIZE)
 		return false;
-	memcpy(code.byte, said.data, CODE_SIZE);
-	while ((connection = next_through(quic, last, NULL, peer)) != NULL) {
-		struct id right = code_of(connection, !connection->dialled);
+	memcpy(code.byte, payload.data, CODE_SIZE);
+	while ((connection = next_relayed(quic, last, NULL, peer)) != NULL) {
+		struct id expected = code_of(connection, !connection->dialled);
 
-		if (id_equal_secret(&code, &right))
+		if (id_equal_secret(&code, &expected))
 			return true;
 		last = &connection->node;
 	}
 	return false;
 }
 
-void punch_heard(struct quic *quic, const struct udp_packet *packet)
+void hole_punch_on_packet(struct quic *quic, const struct udp_packet *packet)
 {
-	const uint8_t *peer = packet->data.data + RELAY_HEAD_SIZE - RELAY_NAME_SIZE;
+	const uint8_t *peer = packet->data.data + RELAY_HEAD_SIZE - RELAY_PREFIX_SIZE;
 	struct punch *punch = punch_of(quic, peer);
 	struct list *last = &quic->connections;
 	struct quic_connection *connection;
@@ -188,7 +188,7 @@ void punch_heard(struct quic *quic, const struct udp_packet *packet)
 	if (!punch ||
 		!is_genuine(quic, peer, bytes_of(packet->data.data + RELAY_HEAD_SIZE, packet->data.size - RELAY_HEAD_SIZE)))
 		return;
-	while ((connection = next_through(quic, last, NULL, peer)) != NULL) {
+	while ((connection = next_relayed(quic, last, NULL, peer)) != NULL) {
 		quic_path_try(connection, packet);
 		is_accepted = is_accepted || !connection->dialled;
 		last = &connection->node;
@@ -203,13 +203,13 @@ void punch_heard(struct quic *quic, const struct udp_packet *packet)
 	}
 }
 
-void punch_init(struct quic *quic)
+void hole_punch_init(struct quic *quic)
 {
 	quic->punching.quic = quic;
-	quic->punching.alarm.fire = on_pace;
+	quic->punching.alarm.fire = on_timer;
 }
 
-void punch_stop(struct quic *quic)
+void hole_punch_stop(struct quic *quic)
 {
 	timers_cancel(quic->timers, &quic->punching.alarm);
 }

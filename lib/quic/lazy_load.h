@@ -10,8 +10,8 @@
  * That is what the linker does for each function of a library, and it costs as much. No source knows of it. On other machines than
  * x86-64, and with sanitizers, the libraries are linked like all others.
  */
-#ifndef NET_LATE_H
-#define NET_LATE_H
+#ifndef QUIC_LAZY_LOAD_H
+#define QUIC_LAZY_LOAD_H
 
 extern void *late_place[];           /* in pages of their own, which cannot be written to once they are filled */
 extern const char late_names[];      /* of the functions, in the same order; behind the last one is an empty one */

@@ -76,7 +76,7 @@ void quic_on_packet(void *self, const struct udp_packet *packet)
 	ngtcp2_version_cid ids;
 
 	if (relay_is_packet(data)) {
-		relay_take(quic, packet);
+		relay_receive(quic, packet);
 		return;
 	}
 	int result = ngtcp2_pkt_decode_version_cid(&ids, data.data, data.size, QUIC_CID_SIZE);
@@ -270,7 +270,7 @@ const struct udp_counters *quic_traffic(const struct quic *quic)
 void quic_review_paths(struct quic *quic)
 {
 	quic_tick(quic);
-	knock_forget(quic);
+	dialback_reset(quic);
 	LIST_EACH_SAFE(node, after, &quic->connections) {
 		struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
 		if (connection->state == QUIC_LIVE)
@@ -335,9 +335,9 @@ void quic_shut(struct quic *quic)
 		quic_connection_free(LIST_OF(quic->connections.next, struct quic_connection, node));
 	uv_close((uv_handle_t *)&quic->poll, on_closed);
 	uv_close((uv_handle_t *)&quic->idle, on_closed);
-	punch_stop(quic);
+	hole_punch_stop(quic);
 	relay_stop(quic);
-	knock_stop(quic);
+	dialback_stop(quic);
 	timers_shut(quic->timers);
 }
 

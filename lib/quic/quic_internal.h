@@ -64,8 +64,8 @@ struct quic {
 	struct quic_detour detour[DETOURS_MAX];   /* number n is at n - 1 */
 	size_t detour_count;
 	struct relay relay;
-	struct punching punching;
-	struct knocking knocking;
+	struct hole_punch punching;
+	struct dialback knocking;
 };
 
 enum quic_state {

@@ -14,98 +14,98 @@
 
 #include <string.h>
 
-#define GATHER_EVERY NSEC_PER_SEC
-#define GATHER_AT_ONCE (20 * NSEC_PER_MSEC)
-#define MEET_AGAIN NSEC_PER_SEC  /* interval for the same pair of peers */
-#define MEET_NEXT (100 * NSEC_PER_MSEC)   /* interval for a different pair */
+#define REBUILD_INTERVAL NSEC_PER_SEC
+#define REBUILD_ON_MISS (20 * NSEC_PER_MSEC)
+#define INTRODUCE_AGAIN NSEC_PER_SEC           /* interval for the same pair of peers */
+#define INTRODUCE_NEXT (100 * NSEC_PER_MSEC)   /* interval for a different pair */
 #define GONE_AFTER (2 * NSEC_PER_SEC)
 
 /* ---- peer table ---- */
 
-static struct bytes name_of(const void *name)
+static struct bytes prefix_bytes(const void *prefix)
 {
-	return bytes_of(name, RELAY_NAME_SIZE);
+	return bytes_of(prefix, RELAY_PREFIX_SIZE);
 }
 
 /* Adds a peer to the table. Of several connections to one peer, the one that received a packet last wins. */
-static void seat(struct relay *relay, const struct routes *before, const struct quic_connection *connection)
+static void add_peer(struct relay *relay, const struct routes *before, const struct quic_connection *connection)
 {
-	const struct bytes name = name_of(connection->peer.byte);
+	const struct bytes prefix = prefix_bytes(connection->peer.byte);
 	const struct address address = quic_remote(connection);
-	struct relay_seat *seat = routes_get(&relay->by_name, name);
+	struct relay_peer *entry = routes_get(&relay->by_prefix, prefix);
 
-	if (!connection->proven || address.detour != 0 || (seat && seat->heard_at > connection->heard_at))
+	if (!connection->proven || address.detour != 0 || (entry && entry->heard_at > connection->heard_at))
 		return;
-	if (!seat) {
-		const struct relay_seat *known = routes_get(before, name);
+	if (!entry) {
+		const struct relay_peer *known = routes_get(before, prefix);
 
-		seat = &relay->seat[relay->count++];
-		*seat = known ? *known : (struct relay_seat){.met_at = 0};
-		memcpy(seat->name, name.data, name.size);
-		routes_put(&relay->by_name, name, seat);
+		entry = &relay->entry[relay->count++];
+		*entry = known ? *known : (struct relay_peer){.introduced_at = 0};
+		memcpy(entry->prefix, prefix.data, prefix.size);
+		routes_put(&relay->by_prefix, prefix, entry);
 	}
-	seat->heard_at = connection->heard_at;
-	seat->address = address;
+	entry->heard_at = connection->heard_at;
+	entry->address = address;
 }
 
-static void gather(struct quic *quic)
+static void rebuild_peers(struct quic *quic)
 {
 	struct relay *relay = &quic->relay;
-	struct relay_seat *seats_before = relay->seat;
-	struct routes before = relay->by_name;
+	struct relay_peer *old_entries = relay->entry;
+	struct routes before = relay->by_prefix;
 	uint8_t room[RELAY_ADDRESS_SIZE];
 
 	routes_fini(&relay->by_address);
 	routes_init(&relay->by_address, before.secret);
-	routes_init(&relay->by_name, before.secret);
-	relay->seat = memory_new((quic->connection_count + 1) * sizeof *relay->seat);
+	routes_init(&relay->by_prefix, before.secret);
+	relay->entry = memory_new((quic->connection_count + 1) * sizeof *relay->entry);
 	relay->count = 0;
-	relay->made_at = quic->now;
+	relay->built_at = quic->now;
 	LIST_EACH (node, &quic->connections) {
 		const struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
 		if (connection->state == QUIC_LIVE)
-			seat(relay, &before, connection);
+			add_peer(relay, &before, connection);
 	}
 	for (size_t i = 0; i < relay->count; i++)
-		routes_put(&relay->by_address, relay_put_address(room, &relay->seat[i].address), &relay->seat[i]);
+		routes_put(&relay->by_address, relay_put_address(room, &relay->entry[i].address), &relay->entry[i]);
 	routes_fini(&before);
-	memory_free(seats_before);
+	memory_free(old_entries);
 }
 
 /* Looks up one peer by id prefix and one by address; either key may be NULL. Returns whether all requested peers were found.
  * The results are valid until the next call. */
-static bool find(struct quic *quic, const void *name, struct relay_seat **named, const struct address *address,
-	struct relay_seat **placed)
+static bool find(struct quic *quic, const void *prefix, struct relay_peer **with_prefix, const struct address *address,
+	struct relay_peer **at_address)
 {
 	struct relay *relay = &quic->relay;
-	nsec good_for = GATHER_EVERY;
+	nsec max_age = REBUILD_INTERVAL;
 	uint8_t room[RELAY_ADDRESS_SIZE];
 
 	for (;;) {
-		if (relay->made_at == 0 || quic->now >= relay->made_at + good_for)
-			gather(quic);
-		if (name)
-			*named = routes_get(&relay->by_name, name_of(name));
+		if (relay->built_at == 0 || quic->now >= relay->built_at + max_age)
+			rebuild_peers(quic);
+		if (prefix)
+			*with_prefix = routes_get(&relay->by_prefix, prefix_bytes(prefix));
 		if (address)
-			*placed = routes_get(&relay->by_address, relay_put_address(room, address));
-		if ((!name || *named) && (!address || *placed))
+			*at_address = routes_get(&relay->by_address, relay_put_address(room, address));
+		if ((!prefix || *with_prefix) && (!address || *at_address))
 			return true;
-		if (quic->now < relay->made_at + GATHER_AT_ONCE)
+		if (quic->now < relay->built_at + REBUILD_ON_MISS)
 			return false;
-		good_for = GATHER_AT_ONCE;   /* the peer may have just connected */
+		max_age = REBUILD_ON_MISS;   /* the peer may have just connected */
 	}
 }
 
-static struct relay_seat *find_peer(struct quic *quic, const void *name)
+static struct relay_peer *find_peer(struct quic *quic, const void *prefix)
 {
-	struct relay_seat *found = NULL;
+	struct relay_peer *found = NULL;
 
-	return find(quic, name, &found, NULL, NULL) ? found : NULL;
+	return find(quic, prefix, &found, NULL, NULL) ? found : NULL;
 }
 
 /* ---- forwarding ---- */
 
-static void put(struct quic *quic, const struct relay_seat *to, enum relay_type type, const uint8_t *name,
+static void put_datagram(struct quic *quic, const struct relay_peer *to, enum relay_type type, const uint8_t *prefix,
 	const struct udp_packet *packet)
 {
 	const struct udp_target target = {.to = to->address, .ecn = packet->ecn};
@@ -117,102 +117,104 @@ static void put(struct quic *quic, const struct relay_seat *to, enum relay_type 
 	/* Our own packets were written into this same buffer, so the ranges may overlap. */
 	if (packet->data.size > 0)
 		memmove(room + RELAY_HEAD_SIZE, packet->data.data, packet->data.size);
-	relay_put_head(room, type, name);
+	relay_put_head(room, type, prefix);
 	udp_commit(quic->udp, &target, size);
 }
 
-static void tell(struct quic *quic, const struct relay_seat *whom, const struct relay_seat *of)
+static void send_peer_address(struct quic *quic, const struct relay_peer *to, const struct relay_peer *of)
 {
 	uint8_t room[RELAY_ADDRESS_SIZE];
 
-	put(quic, whom, RELAY_MEET, of->name, &(struct udp_packet){.data = relay_put_address(room, &of->address)});
+	put_datagram(quic, to, RELAY_PEER_ADDRESS, of->prefix,
+		&(struct udp_packet){.data = relay_put_address(room, &of->address)});
 }
 
 /* Sends each of two relayed peers the address of the other; see hole_punch.c. */
-static void introduce(struct quic *quic, struct relay_seat *a, struct relay_seat *b)
+static void introduce(struct quic *quic, struct relay_peer *a, struct relay_peer *b)
 {
-	bool is_known = memcmp(a->met, b->name, RELAY_NAME_SIZE) == 0;
+	bool is_known = memcmp(a->introduced, b->prefix, RELAY_PREFIX_SIZE) == 0;
 
-	if (memcmp(a->name, b->name, RELAY_NAME_SIZE) > 0 || quic->now < a->met_at + (is_known ? MEET_AGAIN : MEET_NEXT))
+	if (memcmp(a->prefix, b->prefix, RELAY_PREFIX_SIZE) > 0 ||
+		quic->now < a->introduced_at + (is_known ? INTRODUCE_AGAIN : INTRODUCE_NEXT))
 		return;   /* traffic flows both ways, and one direction is enough to notify both */
-	a->met_at = quic->now;
-	memcpy(a->met, b->name, RELAY_NAME_SIZE);
-	tell(quic, a, b);
-	tell(quic, b, a);
+	a->introduced_at = quic->now;
+	memcpy(a->introduced, b->prefix, RELAY_PREFIX_SIZE);
+	send_peer_address(quic, a, b);
+	send_peer_address(quic, b, a);
 }
 
-static void pass_on(struct quic *quic, const struct relay_seat *to, const uint8_t *from, const struct udp_packet *inner)
+static void deliver(struct quic *quic, const struct relay_peer *to, const uint8_t *from, const struct udp_packet *inner)
 {
-	quic->relay.carried += inner->data.size;
-	put(quic, to, RELAY_COME, from, inner);
+	quic->relay.forwarded += inner->data.size;
+	put_datagram(quic, to, RELAY_DELIVER, from, inner);
 }
 
 static void on_due(struct alarm *alarm, nsec now)
 {
 	struct relay *relay = ALARM_OF(alarm, struct relay, alarm);
-	struct relay_parcel *parcel;
+	struct fair_queue_packet *packet;
 
 	quic_tick(relay->quic);
-	while ((parcel = relay_lines_next(&relay->lines, now)) != NULL) {
-		const struct relay_seat *to = find_peer(relay->quic, parcel->to);
+	while ((packet = fair_queue_pop(&relay->queue, now)) != NULL) {
+		const struct relay_peer *to = find_peer(relay->quic, packet->to);
 
 		if (to)
-			pass_on(relay->quic, to, parcel->from,
-				&(struct udp_packet){.ecn = parcel->ecn, .data = bytes_of(parcel->data, parcel->size)});
-		memory_free(parcel);
+			deliver(relay->quic, to, packet->from,
+				&(struct udp_packet){.ecn = packet->ecn, .data = bytes_of(packet->data, packet->size)});
+		memory_free(packet);
 	}
-	if (relay_lines_due(&relay->lines, now) != 0)
-		timers_set(relay->quic->timers, alarm, relay_lines_due(&relay->lines, now));
+	if (fair_queue_deadline(&relay->queue, now) != 0)
+		timers_set(relay->quic->timers, alarm, fair_queue_deadline(&relay->queue, now));
 }
 
-static void carry(struct quic *quic, const uint8_t *name, const struct udp_packet *inner)
+static void forward(struct quic *quic, const uint8_t *prefix, const struct udp_packet *inner)
 {
 	struct relay *relay = &quic->relay;
-	struct relay_seat *from = NULL, *to = NULL;
+	struct relay_peer *from = NULL, *to = NULL;
 
-	(void)find(quic, name, &to, &inner->from, &from);
+	(void)find(quic, prefix, &to, &inner->from, &from);
 	if (!from)
 		return;
-	if (relay->lines.rate == 0 || !to) {
-		put(quic, from, RELAY_LOST, name, &(struct udp_packet){.data = {.size = 0}});
+	if (relay->queue.rate == 0 || !to) {
+		put_datagram(quic, from, RELAY_UNREACHABLE, prefix, &(struct udp_packet){.data = {.size = 0}});
 		return;
 	}
 	if (to == from)
 		return;
-	if (relay_lines_pass(&relay->lines, quic->now, inner->data.size)) {
-		pass_on(quic, to, from->name, inner);
+	if (fair_queue_bypass(&relay->queue, quic->now, inner->data.size)) {
+		deliver(quic, to, from->prefix, inner);
 	} else {
-		bool is_first = relay_lines_due(&relay->lines, quic->now) == 0;
+		bool is_first = fair_queue_deadline(&relay->queue, quic->now) == 0;
 
-		relay_lines_join(&relay->lines, from->name, to->name, inner->ecn, inner->data);
+		fair_queue_push(&relay->queue, from->prefix, to->prefix, inner->ecn, inner->data);
 		if (is_first)
-			timers_set(quic->timers, &relay->alarm, relay_lines_due(&relay->lines, quic->now));
+			timers_set(quic->timers, &relay->alarm, fair_queue_deadline(&relay->queue, quic->now));
 	}
 	introduce(quic, from, to);
 }
 
-void relay_answer(struct quic *quic, const struct relay_seat *to, enum relay_type type, struct bytes content)
+void relay_send_to(struct quic *quic, const struct relay_peer *to, enum relay_type type, struct bytes content)
 {
-	put(quic, to, type, quic->options.identity->public_key.byte, &(struct udp_packet){.data = content});
+	put_datagram(quic, to, type, quic->options.identity->public_key.byte, &(struct udp_packet){.data = content});
 }
 
-void relay_send(struct quic *quic, const uint8_t *name, enum relay_type type, struct bytes content)
+void relay_send(struct quic *quic, const uint8_t *prefix, enum relay_type type, struct bytes content)
 {
-	const struct relay_seat *to = find_peer(quic, name);
+	const struct relay_peer *to = find_peer(quic, prefix);
 
 	if (to)
-		relay_answer(quic, to, type, content);
+		relay_send_to(quic, to, type, content);
 }
 
 /* ---- using a relay ---- */
 
-static struct address way_of(const uint8_t *relay, const uint8_t *peer)
+static struct address path_of(const uint8_t *relay, const uint8_t *peer)
 {
-	struct address way = {.port = 1, .detour = RELAY_DETOUR};
+	struct address path = {.port = 1, .detour = RELAY_DETOUR};
 
-	memcpy(way.ip, relay, RELAY_NAME_SIZE);
-	memcpy(way.ip + RELAY_NAME_SIZE, peer, RELAY_NAME_SIZE);
-	return way;
+	memcpy(path.ip, relay, RELAY_PREFIX_SIZE);
+	memcpy(path.ip + RELAY_PREFIX_SIZE, peer, RELAY_PREFIX_SIZE);
+	return path;
 }
 
 static bool goes_through(const struct quic_connection *connection, const uint8_t *relay)
@@ -220,57 +222,57 @@ static bool goes_through(const struct quic_connection *connection, const uint8_t
 	const struct address remote = quic_remote(connection);
 
 	return connection->state == QUIC_LIVE && remote.detour == RELAY_DETOUR &&
-		memcmp(remote.ip, relay, RELAY_NAME_SIZE) == 0;
+		memcmp(remote.ip, relay, RELAY_PREFIX_SIZE) == 0;
 }
 
 static void on_send(void *self, const struct udp_target *target, struct bytes packet)
 {
 	struct quic *quic = self;
-	const struct relay_seat *relay = find_peer(quic, target->to.ip);
+	const struct relay_peer *relay = find_peer(quic, target->to.ip);
 
 	if (relay)   /* otherwise it is still being dialled, or is gone */
-		put(quic, relay, RELAY_GO, target->to.ip + RELAY_NAME_SIZE,
+		put_datagram(quic, relay, RELAY_SEND, target->to.ip + RELAY_PREFIX_SIZE,
 			&(struct udp_packet){.ecn = target->ecn, .data = packet});
 }
 
 static const struct detour_ops ops = {.send = on_send};
 
-void relay_take(struct quic *quic, const struct udp_packet *packet)
+void relay_receive(struct quic *quic, const struct udp_packet *packet)
 {
-	struct relay_seat *from = NULL;
+	struct relay_peer *from = NULL;
 	struct udp_packet inner = *packet;
-	const uint8_t *name = packet->data.data + 5;
+	const uint8_t *prefix = packet->data.data + 5;
 
 	inner.data = bytes_of(packet->data.data + RELAY_HEAD_SIZE, packet->data.size - RELAY_HEAD_SIZE);
 	if (packet->from.detour != 0)
-		return;   /* relays cannot be chained */
-	if (packet->data.data[0] == RELAY_GO && inner.data.size > 0)
-		carry(quic, name, &inner);
-	if (packet->data.data[0] == RELAY_HOLE)
-		punch_heard(quic, packet);   /* accepted from any source address */
-	if (packet->data.data[0] == RELAY_KNOCK)
-		knock_heard(quic, inner.data);
-	if (packet->data.data[0] == RELAY_GO || packet->data.data[0] == RELAY_HOLE || packet->data.data[0] == RELAY_KNOCK ||
+		return;                               /* relays cannot be chained */
+	if (packet->data.data[0] == RELAY_SEND && inner.data.size > 0)
+		forward(quic, prefix, &inner);
+	if (packet->data.data[0] == RELAY_PUNCH)
+		hole_punch_on_packet(quic, packet);   /* accepted from any source address */
+	if (packet->data.data[0] == RELAY_PROBE)
+		dialback_on_probe(quic, inner.data);
+	if (packet->data.data[0] == RELAY_SEND || packet->data.data[0] == RELAY_PUNCH || packet->data.data[0] == RELAY_PROBE ||
 		!find(quic, NULL, NULL, &packet->from, &from))
 		return;
-	inner.from = way_of(from->name, name);
+	inner.from = path_of(from->prefix, prefix);
 	inner.to = quic_end_of(quic, RELAY_DETOUR);
-	if (packet->data.data[0] == RELAY_COME && inner.data.size > 0)
+	if (packet->data.data[0] == RELAY_DELIVER && inner.data.size > 0)
 		quic_on_packet(quic, &inner);
-	else if (packet->data.data[0] == RELAY_LOST)
+	else if (packet->data.data[0] == RELAY_UNREACHABLE)
 		quic_on_unreachable(quic, &inner.from, ERROR_UNREACHABLE, inner.data);
-	else if (packet->data.data[0] == RELAY_MEET && inner.data.size == RELAY_ADDRESS_SIZE)
-		punch_meet(quic, from, name, relay_get_address(inner.data.data));
-	else if (packet->data.data[0] == RELAY_ASK)
-		knock_for(quic, from, inner.data);
-	else if (packet->data.data[0] == RELAY_KNOCKED)
-		knock_told(quic, inner.data);
+	else if (packet->data.data[0] == RELAY_PEER_ADDRESS && inner.data.size == RELAY_ADDRESS_SIZE)
+		hole_punch_on_address(quic, from, prefix, relay_get_address(inner.data.data));
+	else if (packet->data.data[0] == RELAY_DIALBACK)
+		dialback_on_request(quic, from, inner.data);
+	else if (packet->data.data[0] == RELAY_PROBE_SENT)
+		dialback_on_reply(quic, inner.data);
 }
 
 bool relay_is_refused(struct quic *quic, const struct address *to, struct bytes quoted)
 {
 	uint8_t room[RELAY_ADDRESS_SIZE];
-	const struct relay_seat *relay = routes_get(&quic->relay.by_address, relay_put_address(room, to));
+	const struct relay_peer *relay = routes_get(&quic->relay.by_address, relay_put_address(room, to));
 	bool is_genuine = false;
 
 	if (!relay || quoted.size <= RELAY_HEAD_SIZE || !relay_is_packet(quoted))
@@ -279,11 +281,11 @@ bool relay_is_refused(struct quic *quic, const struct address *to, struct bytes 
 	LIST_EACH (node, &quic->connections) {
 		const struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
 		is_genuine = is_genuine ||
-			(connection->complete && goes_through(connection, relay->name) && quic_is_quoted(connection, quoted));
+			(connection->complete && goes_through(connection, relay->prefix) && quic_is_quoted(connection, quoted));
 	}
 	LIST_EACH (node, &quic->connections) {
 		struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
-		if (is_genuine && goes_through(connection, relay->name))
+		if (is_genuine && goes_through(connection, relay->prefix))
 			connection->heard_at = 0;
 	}
 	return is_genuine;
@@ -296,12 +298,12 @@ void relay_init(struct quic *quic, uint64_t secret)
 	uint16_t number = detour_open(quic, &ops, quic);
 
 	ASSERT(number == RELAY_DETOUR);
-	punch_init(quic);
-	knock_init(quic);
+	hole_punch_init(quic);
+	dialback_init(quic);
 	quic->relay.quic = quic;
 	quic->relay.alarm.fire = on_due;
-	relay_lines_init(&quic->relay.lines, secret);
-	routes_init(&quic->relay.by_name, secret);
+	fair_queue_init(&quic->relay.queue, secret);
+	routes_init(&quic->relay.by_prefix, secret);
 	routes_init(&quic->relay.by_address, secret);
 }
 
@@ -312,38 +314,38 @@ void relay_stop(struct quic *quic)
 
 void relay_fini(struct quic *quic)
 {
-	relay_lines_fini(&quic->relay.lines);
-	routes_fini(&quic->relay.by_name);
+	fair_queue_fini(&quic->relay.queue);
+	routes_fini(&quic->relay.by_prefix);
 	routes_fini(&quic->relay.by_address);
-	memory_free(quic->relay.seat);
+	memory_free(quic->relay.entry);
 }
 
-void relay_carry(struct quic *quic, uint64_t rate)
+void relay_set_rate(struct quic *quic, uint64_t rate)
 {
-	quic->relay.lines.rate = rate;
+	quic->relay.queue.rate = rate;
 }
 
-uint64_t relay_carried(const struct quic *quic)
+uint64_t relay_forwarded(const struct quic *quic)
 {
-	return quic->relay.carried;
+	return quic->relay.forwarded;
 }
 
-struct address relay_way(const struct address *through, const struct id *peer)
+struct address relay_path(const struct address *through, const struct id *peer)
 {
-	return way_of(through->ip + sizeof through->ip - RELAY_NAME_SIZE, peer->byte);
+	return path_of(through->ip + sizeof through->ip - RELAY_PREFIX_SIZE, peer->byte);
 }
 
-struct address relay_named(const struct address *address)
+struct address relay_advertised(const struct address *address)
 {
 	struct id relay = {{0}};
 
 	if (address->detour != RELAY_DETOUR)
 		return *address;
-	memcpy(relay.byte, address->ip, RELAY_NAME_SIZE);
+	memcpy(relay.byte, address->ip, RELAY_PREFIX_SIZE);
 	return address_through(&relay);
 }
 
-bool relay_is_met(struct quic *quic, const struct id *relay)
+bool relay_is_connected(struct quic *quic, const struct id *relay)
 {
 	quic_tick(quic);
 	return find_peer(quic, relay->byte) != NULL;

@@ -9,8 +9,8 @@
  *
  * A relayed peer has a synthetic address (relay_path) that is routed through a detour (detour.h).
  */
-#ifndef NET_RELAY_H
-#define NET_RELAY_H
+#ifndef QUIC_RELAY_H
+#define QUIC_RELAY_H
 
 #include "net/udp.h"
 #include "base/id.h"
@@ -18,15 +18,15 @@
 struct quic;
 
 /* Sets the rate limit for forwarding, in bytes per second. 0, the default, turns relaying off. */
-void relay_carry(struct quic *quic, uint64_t rate);
-uint64_t relay_carried(const struct quic *quic);   /* bytes since the start */
+void relay_set_rate(struct quic *quic, uint64_t rate);
+uint64_t relay_forwarded(const struct quic *quic);   /* bytes since the start */
 
 /* Returns the address of `peer` via the relay in `through` (address_through). Dial it once relay_is_connected is true. */
-struct address relay_way(const struct address *through, const struct id *peer);
+struct address relay_path(const struct address *through, const struct id *peer);
 /* The inverse of relay_path: returns the address_through form of a relayed address. Other addresses are unchanged. */
-struct address relay_named(const struct address *address);
-bool relay_is_met(struct quic *quic, const struct id *relay);   /* directly, over our own socket */
-bool relay_is_used(struct quic *quic, const struct id *relay);  /* whether any connection goes through it */
+struct address relay_advertised(const struct address *address);
+bool relay_is_connected(struct quic *quic, const struct id *relay);   /* directly, over our own socket */
+bool relay_is_used(struct quic *quic, const struct id *relay);        /* whether any connection goes through it */
 
 /* Call about once a second. Closes the connections whose relay is gone. */
 void relay_review(struct quic *quic);

@@ -1,8 +1,8 @@
 /*
  * relay_internal.h - endpoint state and wire format shared by relay.c, dialback.c and hole_punch.c.
  */
-#ifndef NET_RELAY_INTERNAL_H
-#define NET_RELAY_INTERNAL_H
+#ifndef QUIC_RELAY_INTERNAL_H
+#define QUIC_RELAY_INTERNAL_H
 
 #include "quic/dialback.h"
 #include "quic/relay.h"
@@ -15,29 +15,29 @@
 #define RELAY_DETOUR 1           /* the first detour of every endpoint */
 
 /* A peer with a direct, authenticated connection. */
-struct relay_seat {
-	uint8_t name[RELAY_NAME_SIZE];
+struct relay_peer {
+	uint8_t prefix[RELAY_PREFIX_SIZE];
 	struct address address;
 	nsec heard_at;
-	uint8_t met[RELAY_NAME_SIZE]; /* the last peer whose address it was sent, and when */
-	nsec met_at;
-	nsec knocked_at;         /* start of the dialback rate limit period, and the probes sent in it */
-	unsigned knocks;
+	uint8_t introduced[RELAY_PREFIX_SIZE];   /* the last peer whose address it was sent, and when */
+	nsec introduced_at;
+	nsec probes_since;                       /* start of the dialback rate limit period, and the probes sent in it */
+	unsigned probes;
 };
 
 struct relay {
 	struct quic *quic;
-	uint64_t carried;
-	struct relay_lines lines;
-	struct alarm alarm;      /* for the next queued packet */
-	struct relay_seat *seat;
+	uint64_t forwarded;
+	struct fair_queue queue;
+	struct alarm alarm;                    /* for the next queued packet */
+	struct relay_peer *entry;
 	size_t count;
-	struct routes by_name, by_address; /* -> struct relay_peer */
-	nsec made_at;            /* when the peer table was built; 0: never */
+	struct routes by_prefix, by_address;   /* -> struct relay_peer */
+	nsec built_at;                         /* when the peer table was built; 0: never */
 };
 
-#define RELAY_VERSION 0x6D736B01 /* not an assigned QUIC version (RFC 9000 section 15) */
-#define RELAY_HEAD_SIZE (5 + RELAY_NAME_SIZE)   /* 0x80 + type, version, id prefix */
+#define RELAY_VERSION 0x6D736B01                  /* not an assigned QUIC version (RFC 9000 section 15) */
+#define RELAY_HEAD_SIZE (5 + RELAY_PREFIX_SIZE)   /* 0x80 + type, version, id prefix */
 
 static inline bool relay_is_packet(struct bytes data)
 {
@@ -45,21 +45,21 @@ static inline bool relay_is_packet(struct bytes data)
 }
 
 enum relay_type {
-	RELAY_GO = 0x81,
-	RELAY_COME,
-	RELAY_LOST,
-	RELAY_MEET,
-	RELAY_HOLE,
-	RELAY_ASK,
-	RELAY_KNOCK,
-	RELAY_KNOCKED
+	RELAY_SEND = 0x81,
+	RELAY_DELIVER,
+	RELAY_UNREACHABLE,
+	RELAY_PEER_ADDRESS,
+	RELAY_PUNCH,
+	RELAY_DIALBACK,
+	RELAY_PROBE,
+	RELAY_PROBE_SENT
 };   /* the first byte */
 
-static inline void relay_put_head(uint8_t *out, enum relay_type type, const uint8_t *name)
+static inline void relay_put_head(uint8_t *out, enum relay_type type, const uint8_t *prefix)
 {
 	out[0] = (uint8_t)type;
 	bytes_put_be32(out + 1, RELAY_VERSION);
-	memcpy(out + 5, name, RELAY_NAME_SIZE);
+	memcpy(out + 5, prefix, RELAY_PREFIX_SIZE);
 }
 
 #define RELAY_ADDRESS_SIZE 18
@@ -83,61 +83,61 @@ static inline struct address relay_get_address(const uint8_t *in)
 void relay_init(struct quic *quic, uint64_t secret);
 void relay_stop(struct quic *quic);
 void relay_fini(struct quic *quic);
-void relay_take(struct quic *quic, const struct udp_packet *packet);
+void relay_receive(struct quic *quic, const struct udp_packet *packet);
 /* Handles an ICMP port unreachable error. Returns whether it quotes a packet that we sent through a relay; if so, the next
  * relay_review closes the connections through that relay. */
 bool relay_is_refused(struct quic *quic, const struct address *to, struct bytes quoted);
 
 /* Sends a control datagram to a connected peer. Does nothing if the peer is not connected. */
-void relay_send(struct quic *quic, const uint8_t *name, enum relay_type type, struct bytes content);
-void relay_answer(struct quic *quic, const struct relay_seat *to, enum relay_type type, struct bytes content);
+void relay_send(struct quic *quic, const uint8_t *prefix, enum relay_type type, struct bytes content);
+void relay_send_to(struct quic *quic, const struct relay_peer *to, enum relay_type type, struct bytes content);
 
 /* dialback.c */
-#define KNOCKS_MAX 4
-#define KNOCK_CODE_SIZE 16
+#define DIALBACK_PROBES_MAX 4
+#define DIALBACK_NONCE_SIZE 16
 
-struct knocking {
+struct dialback {
 	struct quic *quic;
 	struct alarm alarm;
-	enum knock_verdict verdict;
-	nsec again_at;        /* earliest start of the next test */
-	bool is_asking;
-	struct id peer;       /* the responder */
-	uint8_t code[KNOCK_CODE_SIZE];
-	struct address seen;  /* our observed address; port 0: not reported */
-	unsigned asked, told; /* RELAY_DIALBACK sent, RELAY_PROBE_SENT received */
+	enum dialback_result result;
+	nsec retry_at;                /* earliest start of the next test */
+	bool is_pending;
+	struct id peer;               /* the responder */
+	uint8_t nonce[DIALBACK_NONCE_SIZE];
+	struct address seen;          /* our observed address; port 0: not reported */
+	unsigned requests, replies;   /* RELAY_DIALBACK sent, RELAY_PROBE_SENT received */
 };
 
-void knock_init(struct quic *quic);
-void knock_stop(struct quic *quic);
-void knock_heard(struct quic *quic, struct bytes said); /* RELAY_PROBE, from any source */
-void knock_told(struct quic *quic, struct bytes said); /* RELAY_PROBE_SENT */
-void knock_for(struct quic *quic, struct relay_seat *who, struct bytes code); /* RELAY_DIALBACK */
+void dialback_init(struct quic *quic);
+void dialback_stop(struct quic *quic);
+void dialback_on_probe(struct quic *quic, struct bytes payload);   /* RELAY_PROBE, from any source */
+void dialback_on_reply(struct quic *quic, struct bytes payload);   /* RELAY_PROBE_SENT */
+void dialback_on_request(struct quic *quic, struct relay_peer *requester, struct bytes nonce); /* RELAY_DIALBACK */
 
 /* hole_punch.c */
-#define PUNCHES_MAX 256 /* per PUNCH_PERIOD; further peers stay relayed */
-#define PUNCHED_MAX 4 /* per peer */
+#define PUNCH_PEERS_MAX 256   /* per PUNCH_PERIOD; further peers stay relayed */
+#define PUNCH_HOSTS_MAX 4     /* per peer */
 
 struct punch {
-	uint8_t peer[RELAY_NAME_SIZE];
-	nsec since;                      /* 0: unused entry */
-	struct address at;               /* candidate address */
-	unsigned left;                   /* packets still to send there */
-	struct address tried[PUNCHED_MAX]; /* addresses that relays reported */
+	uint8_t peer[RELAY_PREFIX_SIZE];
+	nsec since;                              /* 0: unused entry */
+	struct address at;                       /* candidate address */
+	unsigned left;                           /* packets still to send there */
+	struct address tried[PUNCH_HOSTS_MAX];   /* addresses that relays reported */
 	size_t tried_count;
-	unsigned answered;               /* replies sent to the source of a valid PUNCH */
+	unsigned answered;                       /* replies sent to the source of a valid PUNCH */
 };
 
-struct punching {
+struct hole_punch {
 	struct quic *quic;
 	struct alarm alarm;
-	struct punch punch[PUNCHES_MAX];
+	struct punch punch[PUNCH_PEERS_MAX];
 };
 
-void punch_init(struct quic *quic);
-void punch_stop(struct quic *quic);
-void punch_meet(struct quic *quic, const struct relay_seat *relay, const uint8_t *peer,
-	struct address at); /* RELAY_PEER_ADDRESS */
-void punch_heard(struct quic *quic, const struct udp_packet *packet); /* RELAY_PUNCH, not yet verified */
+void hole_punch_init(struct quic *quic);
+void hole_punch_stop(struct quic *quic);
+void hole_punch_on_address(struct quic *quic, const struct relay_peer *relay, const uint8_t *peer,
+	struct address at);                                                      /* RELAY_PEER_ADDRESS */
+void hole_punch_on_packet(struct quic *quic, const struct udp_packet *packet);   /* RELAY_PUNCH, not yet verified */
 
 #endif

@@ -5,8 +5,8 @@
  *
  * The position has 8 bytes, big-endian. Older versions wrote the snapshot alone, so their archives cannot be verified.
  */
-#ifndef GROUPS_ARCHIVE_H
-#define GROUPS_ARCHIVE_H
+#ifndef REPLICA_ARCHIVE_H
+#define REPLICA_ARCHIVE_H
 
 #include "base/id.h"
 
@@ -19,10 +19,10 @@ typedef bool archive_sink(void *self, struct bytes part);
 bool archive_write(const struct replica *replica, archive_sink *sink, void *self);
 
 struct archive {
-	bool is_verified; /* false: an older version wrote it, and the next two are zero */
+	bool is_verified;         /* false: an older version wrote it, and the next two are zero */
 	struct id lineage;
 	uint64_t position;
-	struct bytes signature; /* of the state (state.h); this and the snapshot are borrowed from the file */
+	struct bytes signature;   /* of the state (state.h); this and the snapshot are borrowed from the file */
 	struct bytes snapshot;
 };
 

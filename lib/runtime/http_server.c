@@ -15,13 +15,13 @@
 #include "base/memory.h"
 #include "net/sockaddr.h"
 
-#define CONNECTIONS_MAX 16u      /* scrapers are few */
-#define CONNECTION_MEMORY ((size_t)8 << 10)      /* for the request headers */
-#define SILENT_MAX 10u           /* seconds */
+#define CONNECTIONS_MAX 16u                   /* scrapers are few */
+#define CONNECTION_MEMORY ((size_t)8 << 10)   /* for the request headers */
+#define IDLE_TIMEOUT 10u                      /* seconds */
 #define BACKLOG 16
 
-struct scrape {
-	struct scrape_options options;
+struct http_server {
+	struct http_server_options options;
 	struct MHD_Daemon *daemon;
 	uv_poll_t poll;
 	uv_timer_t timer;
@@ -45,10 +45,10 @@ static enum MHD_Result send_text(struct MHD_Connection *connection, unsigned sta
 }
 
 /* Called once for the request headers, then repeatedly until a response is queued. */
-static enum MHD_Result answer(void *self, struct MHD_Connection *connection, const char *path, const char *method,
+static enum MHD_Result on_request(void *self, struct MHD_Connection *connection, const char *path, const char *method,
 	const char *version, const char *upload, size_t *upload_size, void **state)
 {
-	const struct scrape *scrape = self;
+	const struct http_server *http_server = self;
 	struct buffer text = {0};
 	enum MHD_Result result;
 
@@ -66,7 +66,7 @@ static enum MHD_Result answer(void *self, struct MHD_Connection *connection, con
 		return send_text(connection, MHD_HTTP_METHOD_NOT_ALLOWED, "text/plain", bytes_of_text("GET /metrics\n"));
 	if (strcmp(path, "/metrics") != 0)
 		return send_text(connection, MHD_HTTP_NOT_FOUND, "text/plain", bytes_of_text("not found; use /metrics\n"));
-	scrape->options.tell(scrape->options.self, &text);
+	http_server->options.render(http_server->options.self, &text);
 	result = send_text(connection, MHD_HTTP_OK, "text/plain; version=0.0.4; charset=utf-8", buffer_bytes(&text));
 	buffer_fini(&text);
 	return result;
@@ -74,7 +74,7 @@ static enum MHD_Result answer(void *self, struct MHD_Connection *connection, con
 
 /* ---- the loop ---- */
 
-static void run(struct scrape *scrape);
+static void run(struct http_server *http_server);
 
 static void on_timer(uv_timer_t *timer)
 {
@@ -88,15 +88,15 @@ static void on_poll(uv_poll_t *poll, int status, int events)
 	run(poll->data);
 }
 
-static void run(struct scrape *scrape)
+static void run(struct http_server *http_server)
 {
 	MHD_UNSIGNED_LONG_LONG wait;
 
-	(void)MHD_run(scrape->daemon);
-	if (MHD_get_timeout(scrape->daemon, &wait) == MHD_YES)
-		uv_timer_start(&scrape->timer, on_timer, wait, 0);
+	(void)MHD_run(http_server->daemon);
+	if (MHD_get_timeout(http_server->daemon, &wait) == MHD_YES)
+		uv_timer_start(&http_server->timer, on_timer, wait, 0);
 	else
-		uv_timer_stop(&scrape->timer);
+		uv_timer_stop(&http_server->timer);
 }
 
 /* ---- opening and closing ---- */
@@ -122,40 +122,41 @@ static int listen_at(const struct address *at)
 
 static void on_closed(uv_handle_t *handle)
 {
-	struct scrape *scrape = handle->data;
+	struct http_server *http_server = handle->data;
 
-	if (--scrape->handles == 0)
-		memory_free(scrape);
+	if (--http_server->handles == 0)
+		memory_free(http_server);
 }
 
-enum error scrape_open(const struct scrape_options *options, struct scrape **out)
+enum error http_server_open(const struct http_server_options *options, struct http_server **out)
 {
 	int fd = listen_at(&options->at);
-	struct scrape *scrape;
+	struct http_server *http_server;
 
 	if (fd < 0)
 		return ERROR_SYSTEM;
-	scrape = memory_new(sizeof *scrape);
-	*scrape = (struct scrape){.options = *options, .handles = 2};
-	scrape->daemon = MHD_start_daemon(MHD_USE_EPOLL, 0, NULL, NULL, answer, scrape, MHD_OPTION_LISTEN_SOCKET, fd,
-		MHD_OPTION_CONNECTION_LIMIT, CONNECTIONS_MAX, MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_MEMORY,
-		MHD_OPTION_CONNECTION_TIMEOUT, SILENT_MAX, MHD_OPTION_END);
-	if (!scrape->daemon) {
-		memory_free(scrape);     /* the socket belongs to libmicrohttpd by now, which may have closed it */
-		errno = ENOMEM;          /* or out of descriptors; libmicrohttpd does not report which */
+	http_server = memory_new(sizeof *http_server);
+	*http_server = (struct http_server){.options = *options, .handles = 2};
+	http_server->daemon = MHD_start_daemon(MHD_USE_EPOLL, 0, NULL, NULL, on_request, http_server, MHD_OPTION_LISTEN_SOCKET,
+		fd, MHD_OPTION_CONNECTION_LIMIT, CONNECTIONS_MAX, MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_MEMORY,
+		MHD_OPTION_CONNECTION_TIMEOUT, IDLE_TIMEOUT, MHD_OPTION_END);
+	if (!http_server->daemon) {
+		memory_free(http_server);   /* the socket belongs to libmicrohttpd by now, which may have closed it */
+		errno = ENOMEM;             /* or out of descriptors; libmicrohttpd does not report which */
 		return ERROR_SYSTEM;
 	}
-	uv_poll_init(options->loop, &scrape->poll, MHD_get_daemon_info(scrape->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd);
-	uv_timer_init(options->loop, &scrape->timer);
-	scrape->poll.data = scrape->timer.data = scrape;
-	uv_poll_start(&scrape->poll, UV_READABLE, on_poll);
-	*out = scrape;
+	uv_poll_init(options->loop, &http_server->poll,
+		MHD_get_daemon_info(http_server->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd);
+	uv_timer_init(options->loop, &http_server->timer);
+	http_server->poll.data = http_server->timer.data = http_server;
+	uv_poll_start(&http_server->poll, UV_READABLE, on_poll);
+	*out = http_server;
 	return OK;
 }
 
-struct address scrape_address(const struct scrape *scrape)
+struct address http_server_address(const struct http_server *http_server)
 {
-	int fd = MHD_get_daemon_info(scrape->daemon, MHD_DAEMON_INFO_LISTEN_FD)->listen_fd;
+	int fd = MHD_get_daemon_info(http_server->daemon, MHD_DAEMON_INFO_LISTEN_FD)->listen_fd;
 	struct sockaddr_storage name = {0};
 	socklen_t size = sizeof name;
 	struct address address;
@@ -165,12 +166,12 @@ struct address scrape_address(const struct scrape *scrape)
 	return address;
 }
 
-void scrape_close(struct scrape *scrape)
+void http_server_close(struct http_server *http_server)
 {
-	if (!scrape)
+	if (!http_server)
 		return;
-	uv_poll_stop(&scrape->poll);
-	MHD_stop_daemon(scrape->daemon);
-	uv_close((uv_handle_t *)&scrape->poll, on_closed);
-	uv_close((uv_handle_t *)&scrape->timer, on_closed);
+	uv_poll_stop(&http_server->poll);
+	MHD_stop_daemon(http_server->daemon);
+	uv_close((uv_handle_t *)&http_server->poll, on_closed);
+	uv_close((uv_handle_t *)&http_server->timer, on_closed);
 }

@@ -8,7 +8,7 @@
 #include "quic/relay.h"
 #include "runtime/runtime_internal.h"
 
-#define HOLD_FOR 30000           /* msec after a dial */
+#define KEEP_FOR 30000           /* msec after a dial */
 
 static const struct card *next_relay(const struct runtime *runtime, size_t *at)
 {
@@ -22,31 +22,31 @@ static const struct card *next_relay(const struct runtime *runtime, size_t *at)
 	return NULL;
 }
 
-static struct relay_held *held_of(struct relays *relays, const struct id *peer)
+static struct relay_in_use *find_used(struct relays *relays, const struct id *peer)
 {
 	for (size_t i = 0; i < relays->count; i++)
-		if (id_equal(&relays->held[i].peer, peer))
-			return &relays->held[i];
+		if (id_equal(&relays->used[i].peer, peer))
+			return &relays->used[i];
 	return NULL;
 }
 
 /* Keeps a connection to the relay. Returns NULL if RELAYS_MAX are in use. */
-static struct relay_held *hold(struct runtime *runtime, const struct id *peer)
+static struct relay_in_use *use_relay(struct runtime *runtime, const struct id *peer)
 {
 	struct relays *relays = &runtime->relays;
-	struct relay_held *held = held_of(relays, peer);
+	struct relay_in_use *used = find_used(relays, peer);
 
-	if (!held && relays->count < RELAYS_MAX) {
-		held = &relays->held[relays->count++];
-		*held = (struct relay_held){.peer = *peer};
+	if (!used && relays->count < RELAYS_MAX) {
+		used = &relays->used[relays->count++];
+		*used = (struct relay_in_use){.peer = *peer};
 	}
-	if (held)
+	if (used)
 		node_hold(runtime->node, peer);
-	return held;
+	return used;
 }
 
 /* One relay that detects a NAT or a blocked dialback makes us unreachable. Without a new result, the old one stays. */
-static void look_from_outside(struct runtime *runtime)
+static void check_reachability(struct runtime *runtime)
 {
 	const struct card *relay;
 	struct address seen;
@@ -56,19 +56,19 @@ static void look_from_outside(struct runtime *runtime)
 		enum links_view view = links_seen_by(runtime->links, &relay->peer, &seen);
 
 		if (view == LINKS_SEEN_TRANSLATED) {
-			runtime->relays.is_hidden = true;
+			runtime->relays.is_unreachable = true;
 			return;
 		}
 		if (view == LINKS_SEEN || view == LINKS_SEEN_ONCE)
-			knock_begin(links_endpoint(runtime->links), &relay->peer);
+			dialback_start(links_endpoint(runtime->links), &relay->peer);
 		is_seen = is_seen || view == LINKS_SEEN;
 	}
-	if (is_seen && knock_verdict(links_endpoint(runtime->links)) != KNOCK_UNKNOWN)
-		runtime->relays.is_hidden = knock_verdict(links_endpoint(runtime->links)) == KNOCK_CLOSED;
+	if (is_seen && dialback_result(links_endpoint(runtime->links)) != DIALBACK_UNKNOWN)
+		runtime->relays.is_unreachable = dialback_result(links_endpoint(runtime->links)) == DIALBACK_BLOCKED;
 }
 
 /* A node that needs a relay cannot be dialled, so it cannot serve as one. */
-static bool needs_one(const struct card *relay)
+static bool needs_relay(const struct card *relay)
 {
 	for (size_t i = 0; i < relay->address_count; i++)
 		if (address_is_through(&relay->address[i]))
@@ -77,51 +77,51 @@ static bool needs_one(const struct card *relay)
 }
 
 /* Picks home relays while we are unreachable, and drops them otherwise. Returns whether the set changed. */
-static bool choose(struct runtime *runtime)
+static bool choose_home_relays(struct runtime *runtime)
 {
 	struct relays *relays = &runtime->relays;
 	const struct card *relay;
 	size_t ours = 0;
-	bool is_news = false;
+	bool has_changed = false;
 
 	for (size_t i = 0; i < relays->count; i++) {
-		struct relay_held *held = &relays->held[i];
-		bool stays = relays->is_hidden && catalog_find(node_catalog(runtime->node), &held->peer) != NULL;
+		struct relay_in_use *used = &relays->used[i];
+		bool keep = relays->is_unreachable && catalog_find(node_catalog(runtime->node), &used->peer) != NULL;
 
-		is_news = is_news || (held->is_ours && !stays);
-		held->is_ours = held->is_ours && stays;
-		ours += held->is_ours;
+		has_changed = has_changed || (used->is_home && !keep);
+		used->is_home = used->is_home && keep;
+		ours += used->is_home;
 	}
-	for (size_t at = 0; relays->is_hidden && ours < RELAYS_OURS && (relay = next_relay(runtime, &at)) != NULL;) {
-		struct relay_held *held = needs_one(relay) ? NULL : hold(runtime, &relay->peer);
+	for (size_t at = 0; relays->is_unreachable && ours < RELAYS_HOME && (relay = next_relay(runtime, &at)) != NULL;) {
+		struct relay_in_use *used = needs_relay(relay) ? NULL : use_relay(runtime, &relay->peer);
 
-		if (!held || held->is_ours)
+		if (!used || used->is_home)
 			continue;
-		held->is_ours = is_news = true;
+		used->is_home = has_changed = true;
 		ours++;
 	}
-	return is_news;
+	return has_changed;
 }
 
 bool relays_review(struct runtime *runtime, msec now)
 {
 	struct relays *relays = &runtime->relays;
-	bool is_news;
+	bool has_changed;
 
 	relay_review(links_endpoint(runtime->links));
-	look_from_outside(runtime);
-	is_news = choose(runtime);
+	check_reachability(runtime);
+	has_changed = choose_home_relays(runtime);
 	for (size_t i = relays->count; i-- > 0;) {
-		const struct relay_held held = relays->held[i];
+		const struct relay_in_use used = relays->used[i];
 
-		if (held.is_ours || now < held.until || relay_is_used(links_endpoint(runtime->links), &held.peer)) {
-			node_hold(runtime->node, &held.peer);
+		if (used.is_home || now < used.until || relay_is_used(links_endpoint(runtime->links), &used.peer)) {
+			node_hold(runtime->node, &used.peer);
 			continue;
 		}
-		node_let_go(runtime->node, &held.peer);
-		relays->held[i] = relays->held[--relays->count];
+		node_let_go(runtime->node, &used.peer);
+		relays->used[i] = relays->used[--relays->count];
 	}
-	return is_news;
+	return has_changed;
 }
 
 enum runtime_view runtime_seen_by(const struct runtime *runtime, const struct id *peer, struct address *out)
@@ -131,10 +131,10 @@ enum runtime_view runtime_seen_by(const struct runtime *runtime, const struct id
 
 	if (view != LINKS_SEEN)
 		return view == LINKS_SEEN_TRANSLATED ? RUNTIME_TRANSLATED : RUNTIME_UNSEEN;
-	knock_begin(endpoint, peer);
-	if (knock_verdict(endpoint) == KNOCK_UNKNOWN)
+	dialback_start(endpoint, peer);
+	if (dialback_result(endpoint) == DIALBACK_UNKNOWN)
 		return RUNTIME_SEEN;
-	return knock_verdict(endpoint) == KNOCK_OPEN ? RUNTIME_OPEN : RUNTIME_GUARDED;
+	return dialback_result(endpoint) == DIALBACK_OPEN ? RUNTIME_OPEN : RUNTIME_GUARDED;
 }
 
 enum way runtime_way(const struct runtime *runtime, const struct id *peer)
@@ -147,34 +147,34 @@ enum way runtime_way(const struct runtime *runtime, const struct id *peer)
 void relays_add_own(const struct runtime *runtime, struct dial *own)
 {
 	for (size_t i = 0; i < runtime->relays.count; i++) {
-		const struct address through = address_through(&runtime->relays.held[i].peer);
+		const struct address through = address_through(&runtime->relays.used[i].peer);
 
-		if (runtime->relays.held[i].is_ours)
+		if (runtime->relays.used[i].is_home)
 			dial_add(own, &through);
 	}
 }
 
-static bool open_way(struct runtime *runtime, msec now, const struct id *peer, struct address *address)
+static bool open_path(struct runtime *runtime, msec now, const struct id *peer, struct address *address)
 {
 	const struct card *relay;
-	struct relay_held *held;
+	struct relay_in_use *used;
 
 	for (size_t at = 0; !id_is_zero(peer) && (relay = next_relay(runtime, &at)) != NULL;) {
-		if (!address_names_relay(address, &relay->peer) || (held = hold(runtime, &relay->peer)) == NULL)
+		if (!address_names_relay(address, &relay->peer) || (used = use_relay(runtime, &relay->peer)) == NULL)
 			continue;
-		held->until = now + HOLD_FOR;
-		*address = relay_way(address, peer);
+		used->until = now + KEEP_FOR;
+		*address = relay_path(address, peer);
 		return true;
 	}
 	return false;
 }
 
-void relays_open_ways(struct runtime *runtime, msec now, struct dial *dial)
+void relays_open_paths(struct runtime *runtime, msec now, struct dial *dial)
 {
 	size_t kept = 0;
 
 	for (size_t i = 0; i < dial->count; i++)
-		if (!address_is_through(&dial->address[i]) || open_way(runtime, now, &dial->peer, &dial->address[i]))
+		if (!address_is_through(&dial->address[i]) || open_path(runtime, now, &dial->peer, &dial->address[i]))
 			dial->address[kept++] = dial->address[i];
 	dial->count = kept;
 }

@@ -13,19 +13,19 @@
 
 struct runtime;
 
-#define RELAYS_OURS 2            /* relays through which other nodes reach us */
+#define RELAYS_HOME 2            /* relays through which other nodes reach us */
 #define RELAYS_MAX 16            /* including those through which we reach other nodes */
 
-struct relay_held {
+struct relay_in_use {
 	struct id peer;
-	bool is_ours;
+	bool is_home;
 	msec until;              /* kept until then, and for as long as a connection uses it */
 };
 
 struct relays {
-	struct relay_held held[RELAYS_MAX];
+	struct relay_in_use used[RELAYS_MAX];
 	size_t count;
-	bool is_hidden;          /* other nodes cannot dial us */
+	bool is_unreachable;          /* other nodes cannot dial us */
 };
 
 /* Call about once a second, and when a peer connects. Returns whether the home relays changed. */
@@ -33,6 +33,6 @@ bool relays_review(struct runtime *runtime, msec now);
 void relays_add_own(const struct runtime *runtime, struct dial *own);
 
 /* Converts the relay addresses in `dial` to dialable paths and connects to those relays. Removes unusable ones. */
-void relays_open_ways(struct runtime *runtime, msec now, struct dial *dial);
+void relays_open_paths(struct runtime *runtime, msec now, struct dial *dial);
 
 #endif

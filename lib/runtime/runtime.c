@@ -58,7 +58,7 @@ msec runtime_wall(struct runtime *runtime)
 
 static void note_way(struct runtime *runtime, const struct id *peer)
 {
-	uint64_t rtt_us = guest_links_rtt(runtime->guest_links, peer);
+	uint64_t rtt_us = unix_links_rtt(runtime->unix_links, peer);
 
 	node_set_way(runtime->node, peer, rtt_us > 0 ? WAY_DIRECT : links_way(runtime->links, peer, &rtt_us));
 	if (rtt_us > 0)
@@ -68,11 +68,11 @@ static void note_way(struct runtime *runtime, const struct id *peer)
 static void on_met(void *self, const struct id *peer, const struct address *from, struct bytes hello)
 {
 	struct runtime *runtime = self;
-	const struct address where = relay_named(from);
+	const struct address where = relay_advertised(from);
 
 	runtime->events++;
 	if (hello.size > 0)
-		peers_met(runtime->peers, peer, from);
+		named_peers_set_key(runtime->named_peers, peer, from);
 	node_met(runtime->node, runtime_now(runtime), peer, &where, hello);
 	runtime->has_met_relay |= (catalog_skills(node_catalog(runtime->node), peer) & SKILL_RELAYING) != 0;
 	note_way(runtime, peer);
@@ -102,7 +102,7 @@ static void count_traffic(struct runtime *runtime)
 		.connections = links_handshakes(runtime->links)});
 }
 
-void runtime_report(struct runtime *runtime, report_hearer *told, void *self)
+void runtime_report(struct runtime *runtime, report_sink *told, void *self)
 {
 	count_traffic(runtime);
 	node_report(runtime->node, runtime_now(runtime), told, self);
@@ -140,10 +140,10 @@ static void connect_link(struct runtime *runtime, const struct effect *effect)
 {
 	struct dial *dial = effect->dial;
 
-	if (runtime->options.brief && guest_links_connect(runtime->guest_links, effect->protocol, effect->link, dial))
+	if (runtime->options.brief && unix_links_connect(runtime->unix_links, effect->protocol, effect->link, dial))
 		return;
-	relays_open_ways(runtime, runtime_now(runtime), dial);
-	peers_add_ways(runtime->peers, dial);
+	relays_open_paths(runtime, runtime_now(runtime), dial);
+	named_peers_add_paths(runtime->named_peers, dial);
 	links_connect(runtime->links, effect->protocol, effect->link, dial);
 }
 
@@ -160,15 +160,15 @@ static bool carry_out(struct runtime *runtime)
 			memory_free(effect.dial);
 			break;
 		case EFFECT_SEND:
-			if (!guest_links_send(runtime->guest_links, effect.link, effect.payload))
+			if (!unix_links_send(runtime->unix_links, effect.link, effect.payload))
 				links_send(runtime->links, effect.link, effect.payload);
 			break;
 		case EFFECT_CONSUMED:
-			if (!guest_links_consumed(runtime->guest_links, effect.link, effect.bytes))
+			if (!unix_links_consumed(runtime->unix_links, effect.link, effect.bytes))
 				links_consumed(runtime->links, effect.link, effect.bytes);
 			break;
 		case EFFECT_CLOSE:
-			if (!guest_links_end(runtime->guest_links, effect.link, effect.reason))
+			if (!unix_links_end(runtime->unix_links, effect.link, effect.reason))
 				links_close(runtime->links, effect.link, effect.reason);
 			break;
 		}
@@ -222,7 +222,7 @@ static void review_relays(struct runtime *runtime, msec now)
 		return;
 	runtime->has_met_relay = false;
 	if (relays_review(runtime, now))
-		runtime_take_addresses(runtime);
+		runtime_update_addresses(runtime);
 }
 
 static void keep_house(struct runtime *runtime, msec now)
@@ -234,14 +234,14 @@ static void keep_house(struct runtime *runtime, msec now)
 	if (runtime->options.bearer)
 		bearer_refresh(runtime->options.bearer, runtime->node, now, &runtime->log);
 	give_back(runtime, now);
-	peers_seek_missed(runtime->peers, now, runtime->node);
+	named_peers_resolve_missing(runtime->named_peers, now, runtime->node);
 	local_renew(runtime->local);
 	if (runtime->options.has_store && !local_leader(&runtime->options.network, LOCAL_MEMBER, &(struct dial){0}))
 		local_lead(runtime->local, LOCAL_MEMBER);
 	if (runtime->serves_locks)
 		runtime_serve_locks(runtime);
 	arbiter_refresh(runtime->arbiter, &runtime->options.network);
-	runtime_look_around(runtime, now);
+	runtime_discover(runtime, now);
 }
 
 static void on_timer(uv_timer_t *timer)
@@ -280,7 +280,7 @@ static void arm(struct runtime *runtime, msec now)
 static void leave_step(struct runtime *runtime, msec now)
 {
 	/* If `again` is set, the node may have something to say on a link that came up in this very turn. */
-	bool is_done = !links_busy(runtime->links) && !guest_links_busy(runtime->guest_links) && !runtime->again;
+	bool is_done = !links_busy(runtime->links) && !unix_links_busy(runtime->unix_links) && !runtime->again;
 
 	if (!runtime->shut && (is_done || now >= runtime->leave_by)) {
 		links_shut(runtime->links);
@@ -325,7 +325,7 @@ static bool take_round(struct runtime *runtime, msec now)
 		runtime->options.program->turn(runtime->options.self, now);
 	refresh_hello(runtime, now);
 	any = carry_out(runtime);
-	guest_links_flush(runtime->guest_links);
+	unix_links_flush(runtime->unix_links);
 	links_flush(runtime->links);
 	runtime->node_due = node_deadline(runtime->node);
 	/* The program may have caused facts after it looked for them. If it did nothing, it leaves them for later. */
@@ -425,7 +425,7 @@ static enum error open_links(struct runtime *runtime, const char **what)
 		return ERROR_BAD_TEXT;
 	enum error error = links_open(&options, &runtime->links);
 	if (error == OK)
-		relay_carry(links_endpoint(runtime->links), runtime->options.relay_rate);
+		relay_set_rate(links_endpoint(runtime->links), runtime->options.relay_rate);
 	return error;
 }
 
@@ -438,15 +438,15 @@ static bool is_listed(void *self, const struct id *peer)
 
 static void open_guest_links(struct runtime *runtime)
 {
-	const struct guest_links_options options = {.loop = &runtime->loop, .ops = &links_ops, .self = runtime,
+	const struct unix_links_options options = {.loop = &runtime->loop, .ops = &links_ops, .self = runtime,
 		.id = runtime->options.identity->public_key, .network = runtime->options.network, .entry = &runtime->hello,
 		.credit_at_once = credit_at_once, .is_listed = is_listed, .log = &runtime->log};
 
 	if (!runtime->options.local || (runtime->options.guest && !runtime->options.brief))
 		return;
-	runtime->guest_links = guest_links_open(&options);
+	runtime->unix_links = unix_links_open(&options);
 	if (!runtime->options.guest)
-		guest_links_listen(runtime->guest_links);
+		unix_links_listen(runtime->unix_links);
 }
 
 enum error runtime_open(const struct runtime_options *options, struct runtime **out, const char **what)
@@ -481,7 +481,7 @@ enum error runtime_open(const struct runtime_options *options, struct runtime **
 	}
 	open_guest_links(runtime);
 	runtime_open_local(runtime);
-	runtime_open_lan(runtime);
+	runtime_open_mdns(runtime);
 	if (!options->guest)
 		runtime_open_dht(runtime);
 	runtime->housekeeping_due = runtime_now(runtime) + HOUSEKEEPING;
@@ -509,8 +509,8 @@ void runtime_close(struct runtime *runtime)
 	if (!runtime)
 		return;
 	local_withdraw(runtime->local);
-	guest_links_close(runtime->guest_links);
-	runtime->guest_links = NULL;
+	unix_links_close(runtime->unix_links);
+	runtime->unix_links = NULL;
 	reader_watch_close(runtime->reader);
 	if (runtime->links && !runtime->shut)
 		links_shut(runtime->links);
@@ -518,9 +518,9 @@ void runtime_close(struct runtime *runtime)
 	while (runtime->links && !links_closed(runtime->links))
 		uv_run(&runtime->loop, UV_RUN_ONCE);
 	links_free(runtime->links);
-	peers_close(runtime->peers);
-	bell_close(runtime->bell);
-	lan_close(runtime->lan);
+	named_peers_close(runtime->named_peers);
+	netmon_close(runtime->netmon);
+	mdns_close(runtime->lan);
 	dht_loop_close(runtime->dht);
 	orphans_close(runtime->orphans);
 	uv_close((uv_handle_t *)&runtime->prepare, NULL);
@@ -599,5 +599,5 @@ struct runtime_traffic runtime_traffic(const struct runtime *runtime)
 	const struct udp_counters *counters = links_traffic(runtime->links);
 
 	return (struct runtime_traffic){.bytes_received = counters->bytes_received, .bytes_sent = counters->bytes_sent,
-		.packets_received = counters->packets_received, .packets_sent = counters->packets_sent, .bytes_relayed = relay_carried(links_endpoint(runtime->links))};
+		.packets_received = counters->packets_received, .packets_sent = counters->packets_sent, .bytes_relayed = relay_forwarded(links_endpoint(runtime->links))};
 }

@@ -87,7 +87,7 @@ void runtime_wait(struct runtime *runtime);
 void runtime_close(struct runtime *runtime);
 
 struct node *runtime_node(struct runtime *runtime);
-void runtime_report(struct runtime *runtime, report_hearer *told, void *self);       /* see node_report */
+void runtime_report(struct runtime *runtime, report_sink *told, void *self);       /* see node_report */
 struct uv_loop_s *runtime_loop(struct runtime *runtime);   /* for stdio.h */
 /* The arbiter for groups in memory; borrowed. NULL: there is none, as always without the same-host rendezvous. */
 const struct arbiter *runtime_arbiter(const struct runtime *runtime);

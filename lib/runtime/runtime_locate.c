@@ -11,14 +11,14 @@
 #include "locate/mdns.h"
 #include "locate/named_peers.h"
 
-#define HINTS_MAX 3              /* local nodes dialled at the start; gossip finds the others */
-#define LAN_ANSWERS_IN 2000      /* msec */
-#define DHT_ANSWERS_IN 8000
-#define NEAR_PAUSE 5000 /* msec between dials of mDNS results while we have no neighbour */
-#define ASK_AT_ONCE 3 /* members that a client queries first; without a reply, twice as many local ones */
-#define OTHERS_AFTER 100 /* msec of head start for the preferred local node */
-#define ASK_MORE_AFTER 500 /* msec between rounds */
-#define ASK_MOST 24 /* members in the last and largest round; at most 45 dials in total */
+#define HINTS_MAX 3          /* local nodes dialled at the start; gossip finds the others */
+#define MDNS_TIMEOUT 2000    /* msec */
+#define DHT_READ_TIMEOUT 8000
+#define MDNS_REDIAL 5000     /* msec between dials of mDNS results while we have no neighbour */
+#define ASK_AT_ONCE 3        /* members that a client queries first; without a reply, twice as many local ones */
+#define OTHERS_AFTER 100     /* msec of head start for the preferred local node */
+#define ASK_MORE_AFTER 500   /* msec between rounds */
+#define ASK_MOST 24          /* members in the last and largest round; at most 45 dials in total */
 
 static void hint_local(struct runtime *runtime, msec now)
 {
@@ -45,20 +45,20 @@ static bool may_ask_more(const struct runtime *runtime)
 }
 
 /* Returns when mDNS or the DHT stops being expected to find a peer, or MSEC_NEVER if neither is still searching. */
-static msec looks_until(const struct runtime *runtime)
+static msec discovery_deadline(const struct runtime *runtime)
 {
 	msec now = (msec)uv_now(&runtime->loop), until = MSEC_NEVER;
 
-	if (runtime->lan && now < runtime->lan_by)
-		until = runtime->lan_by;
-	if (runtime->dht && now < runtime->dht_by && dht_loop_state(runtime->dht).read == 0)
-		until = msec_min(until, runtime->dht_by);
+	if (runtime->lan && now < runtime->mdns_deadline)
+		until = runtime->mdns_deadline;
+	if (runtime->dht && now < runtime->dht_read_deadline && dht_loop_state(runtime->dht).read == 0)
+		until = msec_min(until, runtime->dht_read_deadline);
 	return until;
 }
 
-static bool is_looking(const struct runtime *runtime)
+static bool is_discovering(const struct runtime *runtime)
 {
-	return looks_until(runtime) != MSEC_NEVER;
+	return discovery_deadline(runtime) != MSEC_NEVER;
 }
 
 msec runtime_ask_deadline(const struct runtime *runtime)
@@ -68,9 +68,9 @@ msec runtime_ask_deadline(const struct runtime *runtime)
 	if (runtime->asked_one && node_awaits_answer(runtime->node))
 		due = msec_min(due, runtime->others_at);
 
-	if (!runtime->asking || (runtime->asked > 0 && !runtime->only_looks))
+	if (!runtime->asking || (runtime->asked > 0 && !runtime->only_discovering))
 		return due;
-	return msec_min(due, looks_until(runtime));
+	return msec_min(due, discovery_deadline(runtime));
 }
 
 /* Queries more local members, because a stopped process looks alive but does not reply. */
@@ -97,9 +97,10 @@ static void add_some(struct dial *token, const struct dial *ours, bool loopback)
 }
 
 /* Collects our dialable addresses, best first, because peers try them in order. Returns whether they changed. */
-static bool take_addresses(struct runtime *runtime)
+static bool update_addresses(struct runtime *runtime)
 {
-	const struct dial *peer = runtime->options.guest || !runtime->peers ? NULL : peers_dial(runtime->peers, 0);
+	const struct dial *peer = runtime->options.guest || !runtime->named_peers ? NULL
+										  : named_peers_dial(runtime->named_peers, 0);
 	struct address bound = links_address(runtime->links), seen;
 	struct dial token = runtime->advertised, ours = {.count = 0};
 
@@ -112,8 +113,8 @@ static bool take_addresses(struct runtime *runtime)
 	add_some(&token, &(struct dial){.count = ours.count > 0, .address = {ours.address[0]}}, false);
 	relays_add_own(runtime, &token);
 	add_some(&token, &ours, false);
-	if (runtime->peers)
-		peers_add_own(runtime->peers, &token);
+	if (runtime->named_peers)
+		named_peers_add_own(runtime->named_peers, &token);
 	add_some(&token, &ours, true);
 	if (dial_equal(&token, &runtime->token))
 		return false;
@@ -132,7 +133,7 @@ static void on_peer(void *self, size_t peer, const struct dial *dial, bool is_mo
 			node_ask(runtime->node, now, dial);
 		return;
 	}
-	(void)take_addresses(runtime);
+	(void)update_addresses(runtime);
 	if (is_moved)
 		node_move_bootstrap(runtime->node, now, peer, dial);
 	else
@@ -141,7 +142,7 @@ static void on_peer(void *self, size_t peer, const struct dial *dial, bool is_mo
 
 static void on_peer_unknown(void *self)
 {
-	(void)take_addresses(self);   /* the addresses of a stopped tunnel are no longer valid */
+	(void)update_addresses(self);   /* the addresses of a stopped tunnel are no longer valid */
 	runtime_again(self);
 }
 
@@ -154,31 +155,31 @@ static void publish_again(struct runtime *runtime)
 		local_withdraw(before);
 }
 
-static void on_bell(void *self)
+static void on_network_change(void *self)
 {
 	struct runtime *runtime = self;
 
 	if (runtime->shut)
 		return;
-	if (take_addresses(runtime) && !runtime->leaving)
+	if (update_addresses(runtime) && !runtime->leaving)
 		publish_again(runtime);
 	if (runtime->lan)
-		lan_refresh(runtime->lan);
+		mdns_refresh(runtime->lan);
 	if (runtime->dht)
 		dht_loop_refresh(runtime->dht, node_neighbours(runtime->node) == 0);
 	links_review_paths(runtime->links);
 }
 
-void runtime_take_addresses(struct runtime *runtime)
+void runtime_update_addresses(struct runtime *runtime)
 {
-	(void)take_addresses(runtime);
+	(void)update_addresses(runtime);
 	runtime_again(runtime);
 }
 
 void runtime_advertise(struct runtime *runtime, const struct dial *first)
 {
 	runtime->advertised = *first;
-	(void)take_addresses(runtime);
+	(void)update_addresses(runtime);
 	runtime_again(runtime);
 }
 
@@ -186,27 +187,27 @@ void runtime_open_addresses(struct runtime *runtime)
 {
 	if (runtime->options.advertise && local_parse_token(runtime->options.advertise, &runtime->advertised) != OK)
 		runtime->advertised.count = 0; /* a host name */
-	(void)take_addresses(runtime);
-	runtime->bell = bell_open(&runtime->loop, on_bell, runtime);
+	(void)update_addresses(runtime);
+	runtime->netmon = netmon_open(&runtime->loop, on_network_change, runtime);
 }
 
 enum error runtime_open_peers(struct runtime *runtime, const char **what)
 {
-	return peers_open(&(struct peers_options){.loop = &runtime->loop,
-				  .endpoint = links_endpoint(runtime->links),
-				  .log = &runtime->log,
-				  .warn = runtime->options.warn,
-				  .text = runtime->options.peer,
-				  .count = runtime->options.peer_count,
-				  .found = on_peer,
-				  .failed = on_peer_unknown,
-				  .self = runtime},
-		&runtime->peers, what);
+	return named_peers_open(&(struct named_peers_options){.loop = &runtime->loop,
+					.endpoint = links_endpoint(runtime->links),
+					.log = &runtime->log,
+					.warn = runtime->options.warn,
+					.text = runtime->options.peer,
+					.count = runtime->options.peer_count,
+					.found = on_peer,
+					.failed = on_peer_unknown,
+					.self = runtime},
+		&runtime->named_peers, what);
 }
 
 struct dial runtime_named_peer(const struct runtime *runtime, size_t index)
 {
-	return peers_named(runtime->peers, index);
+	return named_peers_get(runtime->named_peers, index);
 }
 
 void runtime_serve_locks(struct runtime *runtime)
@@ -236,16 +237,16 @@ void runtime_open_local(struct runtime *runtime)
 bool runtime_is_listed(const struct runtime *runtime, const struct address *at)
 {
 	const struct catalog_peer *peer;
-	size_t place = 0;
+	size_t cursor = 0;
 
-	while ((peer = catalog_next(node_catalog(runtime->node), &place)) != NULL)
+	while ((peer = catalog_next(node_catalog(runtime->node), &cursor)) != NULL)
 		for (size_t i = 0; i < peer->entry->card.address_count; i++)
 			if (address_equal(&peer->entry->card.address[i], at))
 				return true;
 	return false;
 }
 
-static void dial_near(struct runtime *runtime, msec now, const struct address *at)
+static void dial_mdns_peer(struct runtime *runtime, msec now, const struct address *at)
 {
 	const struct dial dial = {.count = 1, .address = {*at}};
 
@@ -255,7 +256,7 @@ static void dial_near(struct runtime *runtime, msec now, const struct address *a
 		node_ask(runtime->node, now, &dial);
 }
 
-static void on_near(void *self, const struct address *at)
+static void on_mdns_found(void *self, const struct address *at)
 {
 	struct runtime *runtime = self;
 	msec now = runtime_now(runtime);
@@ -263,39 +264,39 @@ static void on_near(void *self, const struct address *at)
 
 	if (runtime->leaving || runtime_is_listed(runtime, at))
 		return;
-	for (size_t i = 0; i < runtime->near_count && i < RUNTIME_NEAR_MAX; i++)
-		if (address_equal(&runtime->near[i], at) && now < runtime->near_at)
+	for (size_t i = 0; i < runtime->mdns_count && i < RUNTIME_MDNS_MAX; i++)
+		if (address_equal(&runtime->mdns_found[i], at) && now < runtime->mdns_redial_at)
 			return; /* duplicates arrive over IPv4 and IPv6, and on each shared interface */
 	address_format(at, text);
 	log_event(&runtime->log, LOG_DEBUG, now, "mdns", "found address=%s", text);
-	runtime->near[runtime->near_count++ % RUNTIME_NEAR_MAX] = *at;
-	runtime->near_at = now + NEAR_PAUSE;
-	dial_near(runtime, now, at);
+	runtime->mdns_found[runtime->mdns_count++ % RUNTIME_MDNS_MAX] = *at;
+	runtime->mdns_redial_at = now + MDNS_REDIAL;
+	dial_mdns_peer(runtime, now, at);
 }
 
-void runtime_open_lan(struct runtime *runtime)
+void runtime_open_mdns(struct runtime *runtime)
 {
-	const struct lan_options options = {.loop = &runtime->loop,
+	const struct mdns_options options = {.loop = &runtime->loop,
 		.log = &runtime->log,
 		.network = runtime->options.network,
 		.bound = links_address(runtime->links),
-		.is_silent = runtime->options.guest,
-		.found = on_near,
+		.browse_only = runtime->options.guest,
+		.found = on_mdns_found,
 		.self = runtime};
 	const char *why = "this node listens only on loopback (-b)";
 
 	if (!runtime->options.lan)
 		return;
 	if (!address_is_loopback(&options.bound))
-		runtime->lan = lan_open(&options, &why);
-	runtime->lan_by = runtime_now(runtime) + LAN_ANSWERS_IN;
+		runtime->lan = mdns_open(&options, &why);
+	runtime->mdns_deadline = runtime_now(runtime) + MDNS_TIMEOUT;
 	if (!runtime->lan && runtime->options.warn)
 		runtime->options.warn("cannot use mDNS: %s", why);
 }
 
 /* Uses the advertised addresses. Without any, uses the address that the DHT observes, if it is one of ours and no NAT or
  * firewall blocks it. */
-static void tell_dht(void *self, const struct address *seen, struct dial *out)
+static void addresses_for_dht(void *self, const struct address *seen, struct dial *out)
 {
 	const struct runtime *runtime = self;
 	const struct address bound = links_address(runtime->links);
@@ -306,7 +307,7 @@ static void tell_dht(void *self, const struct address *seen, struct dial *out)
 		return;
 	if (runtime->advertised.count > 0)
 		*out = runtime->advertised;
-	else if (!runtime->relays.is_hidden)
+	else if (!runtime->relays.is_unreachable)
 		host_list(&bound, &ours);
 	for (size_t i = 0; i < ours.count; i++)
 		if (seen->port != 0 && bytes_equal(bytes_of(ours.address[i].ip, 16), bytes_of(seen->ip, 16)))
@@ -322,7 +323,7 @@ static bool is_member(void *self, const struct id *peer)
 	return found != NULL;
 }
 
-static void on_posted(void *self, const struct dial *dial)
+static void on_dht_found(void *self, const struct dial *dial)
 {
 	struct runtime *runtime = self;
 	char peer[ID_SHORT_SIZE], address[ADDRESS_TEXT_SIZE];
@@ -336,7 +337,7 @@ static void on_posted(void *self, const struct dial *dial)
 		node_add_hint(runtime->node, runtime_now(runtime), dial);
 		return;
 	}
-	runtime->posted[runtime->posted_count++ % RUNTIME_POSTED_MAX] = *dial;
+	runtime->dht_found[runtime->dht_count++ % RUNTIME_DHT_PEERS_MAX] = *dial;
 	if (runtime->asking)
 		node_ask(runtime->node, runtime_now(runtime), dial);
 }
@@ -349,48 +350,48 @@ void runtime_open_dht(struct runtime *runtime)
 		.network = runtime->options.network,
 		.bound = links_address(runtime->links),
 		.routers = runtime->options.dht_routers,
-		.own = tell_dht,
+		.own = addresses_for_dht,
 		.is_member = is_member,
-		.found = on_posted,
+		.found = on_dht_found,
 		.self = runtime};
 	const char *why = "";
 
 	if (!options.routers || runtime->dht || runtime->leaving)
 		return;
 	runtime->dht = dht_loop_open(&options, &why);
-	runtime->dht_by = runtime_now(runtime) + DHT_ANSWERS_IN;
+	runtime->dht_read_deadline = runtime_now(runtime) + DHT_READ_TIMEOUT;
 	if (!runtime->dht && runtime->options.warn)
 		runtime->options.warn("cannot use the DHT: %s", why);
 }
 
 enum runtime_dht runtime_dht(const struct runtime *runtime)
 {
-	struct dht_board_state state;
+	struct dht_rendezvous_state state;
 
 	if (!runtime->dht)
 		return RUNTIME_DHT_OFF;
 	state = dht_loop_state(runtime->dht);
-	if (state.answers == 0 || state.notes > 0)
+	if (state.answers == 0 || state.records > 0)
 		return state.answers == 0 ? RUNTIME_DHT_SILENT : RUNTIME_DHT_NAMED;
 	return state.is_reachable ? RUNTIME_DHT_LISTED : RUNTIME_DHT_EMPTY;
 }
 
-void runtime_look_around(struct runtime *runtime, msec now)
+void runtime_discover(struct runtime *runtime, msec now)
 {
-	size_t known = runtime->near_count < RUNTIME_NEAR_MAX ? runtime->near_count : RUNTIME_NEAR_MAX;
+	size_t known = runtime->mdns_count < RUNTIME_MDNS_MAX ? runtime->mdns_count : RUNTIME_MDNS_MAX;
 
 	if (runtime->lan)
-		lan_refresh(runtime->lan);
+		mdns_refresh(runtime->lan);
 	if (runtime->dht)
 		dht_loop_refresh(runtime->dht, node_neighbours(runtime->node) == 0);
 	if (node_neighbours(runtime->node) > 0)
 		return;
 	if (runtime->options.local)
 		hint_local(runtime, now);
-	if (known == 0 || now < runtime->near_at)
+	if (known == 0 || now < runtime->mdns_redial_at)
 		return;
-	runtime->near_at = now + NEAR_PAUSE;
-	dial_near(runtime, now, &runtime->near[(size_t)(now / NEAR_PAUSE) % known]);
+	runtime->mdns_redial_at = now + MDNS_REDIAL;
+	dial_mdns_peer(runtime, now, &runtime->mdns_found[(size_t)(now / MDNS_REDIAL) % known]);
 }
 
 static size_t ask_all(struct runtime *runtime)
@@ -399,15 +400,16 @@ static size_t ask_all(struct runtime *runtime)
 	const struct dial *dial;
 	size_t count = 0;
 
-	for (; (dial = peers_dial(runtime->peers, count)) != NULL; count++) /* all: any named peer may be the only live one */
+	/* all: any named peer may be the only live one */
+	for (; (dial = named_peers_dial(runtime->named_peers, count)) != NULL; count++)
 		node_ask(runtime->node, now, dial);
 	if (runtime->asking)
-		peers_seek_all(runtime->peers);
+		named_peers_resolve_all(runtime->named_peers);
 	count += ask_local(runtime, count < ASK_AT_ONCE ? ASK_AT_ONCE - count : 0);
-	for (size_t i = 0; i < runtime->near_count && count < ASK_AT_ONCE; i++, count++)
-		node_ask(runtime->node, now, &(struct dial){.count = 1, .address = {runtime->near[i]}});
-	for (size_t i = 0; i < runtime->posted_count && i < RUNTIME_POSTED_MAX && count < ASK_AT_ONCE; i++, count++)
-		node_ask(runtime->node, now, &runtime->posted[i]);
+	for (size_t i = 0; i < runtime->mdns_count && count < ASK_AT_ONCE; i++, count++)
+		node_ask(runtime->node, now, &(struct dial){.count = 1, .address = {runtime->mdns_found[i]}});
+	for (size_t i = 0; i < runtime->dht_count && i < RUNTIME_DHT_PEERS_MAX && count < ASK_AT_ONCE; i++, count++)
+		node_ask(runtime->node, now, &runtime->dht_found[i]);
 	if (count == 0)
 		runtime_open_dht(runtime); /* last resort, so that local queries leave no trace in the DHT */
 	if (count == 0 && !runtime->asking && runtime->options.local && runtime->options.warn)
@@ -415,10 +417,10 @@ static size_t ask_all(struct runtime *runtime)
 	runtime->ask_more = 2 * ASK_AT_ONCE;
 	runtime->ask_more_at = now + ASK_MORE_AFTER;
 	runtime->asking = true;
-	runtime->only_looks = false;
+	runtime->only_discovering = false;
 	runtime->asked = count;
 	runtime_again(runtime);
-	return count + peers_sought(runtime->peers) + is_looking(runtime);
+	return count + named_peers_unresolved(runtime->named_peers) + is_discovering(runtime);
 }
 
 /* Finds the preferred local node. Store members qualify only if no peer was given with -p. */
@@ -461,8 +463,8 @@ size_t runtime_ask_others(struct runtime *runtime)
 		return ask_all(runtime);
 	}
 	runtime_open_dht(runtime);
-	runtime->only_looks = is_looking(runtime);
-	return runtime->only_looks;
+	runtime->only_discovering = is_discovering(runtime);
+	return runtime->only_discovering;
 }
 
 void runtime_ask_peer(struct runtime *runtime, const struct id *peer)
@@ -475,16 +477,15 @@ void runtime_ask_peer(struct runtime *runtime, const struct id *peer)
 
 bool runtime_is_asking_in_vain(const struct runtime *runtime)
 {
-	if (node_awaits_answer(runtime->node) || is_looking(runtime))
+	if (node_awaits_answer(runtime->node) || is_discovering(runtime))
 		return false;
-	if (runtime->only_looks)
+	if (runtime->only_discovering)
 		return true;
-	return runtime->asking && runtime->asked == 0 && !peers_dial(runtime->peers, 0) &&
-		peers_are_sought_in_vain(runtime->peers);
+	return runtime->asking && runtime->asked == 0 && !named_peers_dial(runtime->named_peers, 0) &&
+		named_peers_lookups_failed(runtime->named_peers);
 }
 
 bool runtime_found_nobody(const struct runtime *runtime)
 {
-	return runtime->options.peer_count == 0 && runtime->asked == 0 && runtime->near_count == 0 &&
-		runtime->posted_count == 0;
+	return runtime->options.peer_count == 0 && runtime->asked == 0 && runtime->mdns_count == 0 && runtime->dht_count == 0;
 }

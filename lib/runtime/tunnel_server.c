@@ -19,124 +19,125 @@
 #include "locate/packet_pipe.h"
 #include "runtime/runtime_internal.h"
 
-#define KNOWN_MAX 4096           /* addresses */
-#define KNOWN_SIZE 18            /* IP address and port */
-#define BATCHES_A_TURN 4
+#define ALLOWED_MAX 4096      /* addresses */
+#define ADDRESS_KEY_SIZE 18   /* IP address and port */
+#define BATCHES_PER_TURN 4
 
-struct outpost {
-	struct outpost_options options;
+struct tunnel_server {
+	struct tunnel_server_options options;
 	struct packet_pipe *pipe;
 	struct udp *udp;
 	uv_poll_t poll;
-	struct routes known;         /* permitted destinations */
+	struct routes allowed;         /* permitted destinations */
 };
 
-static struct bytes key_of(const struct address *address, uint8_t room[KNOWN_SIZE])
+static struct bytes key_of(const struct address *address, uint8_t room[ADDRESS_KEY_SIZE])
 {
 	memcpy(room, address->ip, sizeof address->ip);
 	room[16] = (uint8_t)(address->port >> 8);
 	room[17] = (uint8_t)address->port;
-	return bytes_of(room, KNOWN_SIZE);
+	return bytes_of(room, ADDRESS_KEY_SIZE);
 }
 
-static void remember(struct outpost *outpost, struct bytes key)
+static void allow(struct tunnel_server *tunnel_server, struct bytes key)
 {
-	if (outpost->known.count == KNOWN_MAX) {
-		uint64_t secret = outpost->known.secret;
+	if (tunnel_server->allowed.count == ALLOWED_MAX) {
+		uint64_t secret = tunnel_server->allowed.secret;
 
-		routes_fini(&outpost->known);   /* active peers are added again */
-		routes_init(&outpost->known, secret);
+		routes_fini(&tunnel_server->allowed);   /* active peers are added again */
+		routes_init(&tunnel_server->allowed, secret);
 	}
-	routes_put(&outpost->known, key, outpost);
+	routes_put(&tunnel_server->allowed, key, tunnel_server);
 }
 
-static bool may_send(struct outpost *outpost, const struct address *to)
+static bool may_send(struct tunnel_server *tunnel_server, const struct address *to)
 {
-	uint8_t room[KNOWN_SIZE];
+	uint8_t room[ADDRESS_KEY_SIZE];
 	struct bytes key = key_of(to, room);
 
-	if (routes_get(&outpost->known, key))
+	if (routes_get(&tunnel_server->allowed, key))
 		return true;
-	if (!runtime_is_listed(outpost->options.runtime, to))
+	if (!runtime_is_listed(tunnel_server->options.runtime, to))
 		return false;
-	remember(outpost, key);
+	allow(tunnel_server, key);
 	return true;
 }
 
 /* ---- from the pipe to the socket ---- */
 
-static void on_frame(void *self, const struct piped *frame)
+static void on_frame(void *self, const struct tunnel_frame *frame)
 {
-	struct outpost *outpost = self;
+	struct tunnel_server *tunnel_server = self;
 	struct udp_target target = {.to = frame->address, .ecn = frame->kind};
 	uint8_t *room;
 
-	if (frame->kind > PIPED_PACKET + 3 || frame->data.size == 0 || frame->data.size > UDP_PAYLOAD_MAX ||
-		!may_send(outpost, &target.to))
+	if (frame->kind > TUNNEL_PACKET + 3 || frame->data.size == 0 || frame->data.size > UDP_PAYLOAD_MAX ||
+		!may_send(tunnel_server, &target.to))
 		return;
-	room = udp_room(outpost->udp, frame->data.size);
+	room = udp_room(tunnel_server->udp, frame->data.size);
 	if (!room)
 		return;   /* dropped, as by any full queue */
 	memcpy(room, frame->data.data, frame->data.size);
-	udp_commit(outpost->udp, &target, frame->data.size);
+	udp_commit(tunnel_server->udp, &target, frame->data.size);
 }
 
 static void on_frames(void *self)
 {
-	struct outpost *outpost = self;
+	struct tunnel_server *tunnel_server = self;
 
-	(void)udp_flush(outpost->udp);   /* if it is blocked, the next flush sends the rest */
+	(void)udp_flush(tunnel_server->udp);   /* if it is blocked, the next flush sends the rest */
 }
 
 static void on_ended(void *self)
 {
-	struct outpost *outpost = self;
+	struct tunnel_server *tunnel_server = self;
 
-	outpost->options.ended(outpost->options.self);
+	tunnel_server->options.ended(tunnel_server->options.self);
 }
 
 /* ---- from the socket to the pipe ---- */
 
 static void on_packet(void *self, const struct udp_packet *packet)
 {
-	struct outpost *outpost = self;
-	uint8_t room[KNOWN_SIZE];
+	struct tunnel_server *tunnel_server = self;
+	uint8_t room[ADDRESS_KEY_SIZE];
 	struct bytes key = key_of(&packet->from, room);
 
-	if (!routes_get(&outpost->known, key))
-		remember(outpost, key);
-	packet_pipe_put(outpost->pipe, &(struct piped){.kind = packet->ecn, .address = packet->from, .data = packet->data});
+	if (!routes_get(&tunnel_server->allowed, key))
+		allow(tunnel_server, key);
+	packet_pipe_put(tunnel_server->pipe,
+		&(struct tunnel_frame){.kind = packet->ecn, .address = packet->from, .data = packet->data});
 }
 
 static void on_unreachable(void *self, const struct address *to, enum error reason, struct bytes quoted)
 {
-	struct outpost *outpost = self;
-	uint8_t kind = reason == ERROR_REFUSED ? PIPED_REFUSED : PIPED_UNREACHABLE;
+	struct tunnel_server *tunnel_server = self;
+	uint8_t kind = reason == ERROR_REFUSED ? TUNNEL_REFUSED : TUNNEL_UNREACHABLE;
 
-	packet_pipe_put(outpost->pipe, &(struct piped){.kind = kind, .address = *to, .data = quoted});
+	packet_pipe_put(tunnel_server->pipe, &(struct tunnel_frame){.kind = kind, .address = *to, .data = quoted});
 }
 
 static const struct udp_ops udp_ops = {on_packet, on_unreachable};
 
-static void watch(struct outpost *outpost);
+static void watch(struct tunnel_server *tunnel_server);
 
 static void on_poll(uv_poll_t *poll, int status, int events)
 {
-	struct outpost *outpost = poll->data;
+	struct tunnel_server *tunnel_server = poll->data;
 
 	(void)events;
 	if (status < 0) {   /* the socket's error queue is not empty; see quic.c */
-		udp_receive_errors(outpost->udp);
-		watch(outpost);
+		udp_receive_errors(tunnel_server->udp);
+		watch(tunnel_server);
 	}
-	for (int i = 0; i < BATCHES_A_TURN && udp_receive(outpost->udp); i++)
+	for (int i = 0; i < BATCHES_PER_TURN && udp_receive(tunnel_server->udp); i++)
 		;
-	packet_pipe_flush(outpost->pipe);
+	packet_pipe_flush(tunnel_server->pipe);
 }
 
-static void watch(struct outpost *outpost)
+static void watch(struct tunnel_server *tunnel_server)
 {
-	int failed = uv_poll_start(&outpost->poll, UV_READABLE, on_poll);
+	int failed = uv_poll_start(&tunnel_server->poll, UV_READABLE, on_poll);
 
 	ASSERT(!failed);
 }
@@ -144,10 +145,10 @@ static void watch(struct outpost *outpost)
 /* ---- opening and closing ---- */
 
 /* Sends the near side the address of our node, and the addresses of its socket on this host. */
-static void greet(struct outpost *outpost)
+static void greet(struct tunnel_server *tunnel_server)
 {
-	struct dial node = runtime_token(outpost->options.runtime), own = {.count = 0};
-	struct address bound = udp_address(outpost->udp);
+	struct dial node = runtime_token(tunnel_server->options.runtime), own = {.count = 0};
+	struct address bound = udp_address(tunnel_server->udp);
 	char first[LOCAL_TOKEN_SIZE], second[LOCAL_TOKEN_SIZE], greeting[2 * LOCAL_TOKEN_SIZE];
 
 	host_list(&bound, &own);
@@ -156,53 +157,53 @@ static void greet(struct outpost *outpost)
 	local_format_token(&node, first);
 	local_format_token(&own, second);
 	snprintf(greeting, sizeof greeting, "%s %s", first, second);
-	packet_pipe_greet(outpost->pipe, greeting);
+	packet_pipe_greet(tunnel_server->pipe, greeting);
 }
 
 static void on_poll_closed(uv_handle_t *poll)
 {
-	struct outpost *outpost = poll->data;
+	struct tunnel_server *tunnel_server = poll->data;
 
-	udp_close(outpost->udp);
-	routes_fini(&outpost->known);
-	memory_free(outpost);
+	udp_close(tunnel_server->udp);
+	routes_fini(&tunnel_server->allowed);
+	memory_free(tunnel_server);
 }
 
-enum error outpost_open(const struct outpost_options *options, struct outpost **out)
+enum error tunnel_server_open(const struct tunnel_server_options *options, struct tunnel_server **out)
 {
-	struct outpost *outpost = memory_new(sizeof *outpost);
+	struct tunnel_server *tunnel_server = memory_new(sizeof *tunnel_server);
 	struct udp_options udp = {.bind = links_address(options->runtime->links)};
 	uint64_t secret;
 	int failed;
 
 	udp.bind.port = 0;
-	outpost->options = *options;
-	if (udp_open(&udp, &udp_ops, outpost, &outpost->udp) != OK) {
-		memory_free(outpost);
+	tunnel_server->options = *options;
+	if (udp_open(&udp, &udp_ops, tunnel_server, &tunnel_server->udp) != OK) {
+		memory_free(tunnel_server);
 		return ERROR_SYSTEM;
 	}
 	key_entropy(&secret, sizeof secret);
-	routes_init(&outpost->known, secret);
-	failed = uv_poll_init(runtime_loop(options->runtime), &outpost->poll, udp_descriptor(outpost->udp));
+	routes_init(&tunnel_server->allowed, secret);
+	failed = uv_poll_init(runtime_loop(options->runtime), &tunnel_server->poll, udp_descriptor(tunnel_server->udp));
 	ASSERT(!failed);
-	outpost->poll.data = outpost;
-	*out = outpost;
-	outpost->pipe = packet_pipe_open(&(struct packet_pipe_options){.loop = runtime_loop(options->runtime),
+	tunnel_server->poll.data = tunnel_server;
+	*out = tunnel_server;
+	tunnel_server->pipe = packet_pipe_open(&(struct packet_pipe_options){.loop = runtime_loop(options->runtime),
 		.in = options->in,
 		.out = options->out,
-		.came = on_frame,
-		.came_all = on_frames,
+		.received = on_frame,
+		.batch_done = on_frames,
 		.ended = on_ended,
-		.self = outpost});
-	greet(outpost);
-	watch(outpost);
+		.self = tunnel_server});
+	greet(tunnel_server);
+	watch(tunnel_server);
 	return OK;
 }
 
-void outpost_close(struct outpost *outpost)
+void tunnel_server_close(struct tunnel_server *tunnel_server)
 {
-	if (!outpost)
+	if (!tunnel_server)
 		return;
-	packet_pipe_close(outpost->pipe);
-	uv_close((uv_handle_t *)&outpost->poll, on_poll_closed);
+	packet_pipe_close(tunnel_server->pipe);
+	uv_close((uv_handle_t *)&tunnel_server->poll, on_poll_closed);
 }

@@ -3,22 +3,22 @@
  *
  * It sends only to members of the network and to addresses that it has received from. It does not inspect or change packets.
  */
-#ifndef RUNTIME_OUTPOST_H
-#define RUNTIME_OUTPOST_H
+#ifndef RUNTIME_TUNNEL_SERVER_H
+#define RUNTIME_TUNNEL_SERVER_H
 
 #include "runtime/runtime.h"
 
-struct outpost;
+struct tunnel_server;
 
-struct outpost_options {
+struct tunnel_server_options {
 	struct runtime *runtime;     /* the node on this host; borrowed */
 	int in, out;                 /* the pipe; borrowed */
 	void (*ended)(void *self);   /* the other end closed the pipe */
 	void *self;
 };
 
-MUST_CHECK enum error outpost_open(const struct outpost_options *options,
-	struct outpost **out);   /* ERROR_SYSTEM (errno) */
-void outpost_close(struct outpost *outpost);   /* call before the runtime closes; accepts NULL */
+MUST_CHECK enum error tunnel_server_open(const struct tunnel_server_options *options,
+	struct tunnel_server **out);                             /* ERROR_SYSTEM (errno) */
+void tunnel_server_close(struct tunnel_server *tunnel_server);   /* call before the runtime closes; accepts NULL */
 
 #endif

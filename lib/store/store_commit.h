@@ -9,7 +9,7 @@
 
 #include "raft/persist.h"
 
-struct chain store_commit_read(const char *path); /* zero if the file cannot be read */
-void store_commit_write(const char *path, const struct chain *chain); /* errors are ignored */
+struct chain store_commit_read(const char *path);                       /* zero if the file cannot be read */
+void store_commit_write(const char *path, const struct chain *chain);   /* errors are ignored */
 
 #endif

@@ -14,8 +14,8 @@
 #include "keys/key.h"
 
 #define ENTRY_HEAD 12
-#define RECENT_MAX ((size_t)64 << 10)   /* bytes; larger writes go straight to LMDB, as writing them twice gains little */
-#define WAL_PAUSE 256                   /* writes between two attempts to create the write-ahead log */
+#define WAL_WRITE_MAX ((size_t)64 << 10)   /* bytes; larger writes go straight to LMDB, as writing them twice gains little */
+#define WAL_PAUSE 256                      /* writes between two attempts to create the write-ahead log */
 
 /* ---- the owner record ---- */
 
@@ -116,7 +116,7 @@ int store_find_recent(struct store_file *file)
 		return 0;
 	if (!owner.has_recent)
 		return store_wal_open(file->directory, owner.salt, transaction, &file->wal, &file->is_wal_lost);
-	error = store_recent_read(file->directory, owner.salt, transaction, &file->recent);
+	error = store_wal_legacy_read(file->directory, owner.salt, transaction, &file->recent);
 	file->is_wal_lost = file->recent.is_damaged;
 	return error;
 }
@@ -125,7 +125,7 @@ void store_close_recent(struct store_file *file)
 {
 	store_wal_close(&file->wal);
 	buffer_fini(&file->recent.records);
-	file->recent = (struct store_recent){0};
+	file->recent = (struct store_wal_legacy){0};
 }
 
 uint64_t store_create_wal(struct store_file *file)
@@ -163,7 +163,8 @@ bool store_is_recent(const struct store_file *file, struct persist *const *reque
 		for (size_t n = 0; n < one->count; n++)
 			size += blob_size(one->entry[n].payload);
 	}
-	return count > 0 && size <= RECENT_MAX && !file->is_in_doubt && store_needs_after(file, request, count) == file->needs;
+	return count > 0 && size <= WAL_WRITE_MAX && !file->is_in_doubt &&
+		store_needs_after(file, request, count) == file->needs;
 }
 
 /* An entry in a WAL record: [index 8][size 4][value, encoded as in LMDB's log]. */
@@ -226,7 +227,7 @@ void store_begin_recent(struct store_file *file, uint64_t salt, uint64_t transac
 {
 	char path[PATH_MAX];
 
-	if (salt != file->salt && snprintf(path, sizeof path, "%s/" RECENT_FILE, file->directory) < (int)sizeof path)
+	if (salt != file->salt && snprintf(path, sizeof path, "%s/" STORE_WAL_LEGACY_FILE, file->directory) < (int)sizeof path)
 		(void)unlink(path);   /* an earlier version may have left it */
 	file->salt = salt;
 	file->is_wal_lost = false;

@@ -162,7 +162,7 @@ static bool is_absent_or_empty(const char *path, const char *file)
 static bool has_lost_data_file(const char *path)
 {
 	return is_absent_or_empty(path, "data.mdb") &&
-		!(is_absent_or_empty(path, STORE_WAL_FILE) && is_absent_or_empty(path, RECENT_FILE) &&
+		!(is_absent_or_empty(path, STORE_WAL_FILE) && is_absent_or_empty(path, STORE_WAL_LEGACY_FILE) &&
 			is_absent_or_empty(path, STORE_LABEL_FILE));
 }
 

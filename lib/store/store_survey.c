@@ -66,7 +66,8 @@ static bool is_of_other_network(const struct store_label *ours, const struct sto
 }
 
 /* Looks for other stores of the same kind and name that may have a history. */
-static void find_rival(const char *directory, const struct id *group, const struct store_label *label, struct store_rival *out)
+static void find_conflict(const char *directory, const struct id *group, const struct store_label *label,
+	struct store_rival *out)
 {
 	DIR *listing = opendir(directory);
 	struct store_rival other;
@@ -89,7 +90,7 @@ bool store_survey_check(const char *directory, const struct id *group, const str
 	if (label->value[STORE_LABEL_KIND][0] == '\0')
 		return true;
 	if (!may_have_history(directory, group))
-		find_rival(directory, group, label, rival);
+		find_conflict(directory, group, label, rival);
 	else if (read_label(directory, group, &rival->label) && !store_label_same_name(&rival->label, label))
 		rival->kind = STORE_OTHER_NAME;
 	return rival->kind == STORE_NO_RIVAL || rival->kind == STORE_OTHER_NETWORK;

@@ -30,9 +30,9 @@
 struct store_wal {
 	bool is_open;
 	int fd;
-	uint64_t salt;                   /* random, never 0; also stored in LMDB's owner record */
-	uint64_t transaction;            /* id of the LMDB transaction that the current records follow */
-	size_t used;       /* sectors that hold current records */
+	uint64_t salt;          /* random, never 0; also stored in LMDB's owner record */
+	uint64_t transaction;   /* id of the LMDB transaction that the current records follow */
+	size_t used;            /* sectors that hold current records */
 };
 
 /*

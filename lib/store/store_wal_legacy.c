@@ -12,16 +12,16 @@
 
 #include "base/crypto.h"
 
-#define MARK 0x6d724c67u
+#define MAGIC 0x6d724c67u
 #define HEAD_SIZE 32
 #define SUM_SIZE 8
 #define ALIGNMENT 8
 
-struct recent_scan {
+struct legacy_wal_scan {
 	uint64_t salt;
 	uint64_t transaction;
-	uint64_t count;                  /* current records found so far */
-	size_t size;		     /* bytes of the file that they occupy */
+	uint64_t count;   /* current records found so far */
+	size_t size;      /* bytes of the file that they occupy */
 };
 
 static size_t record_size(size_t body)
@@ -37,16 +37,16 @@ static void sum_of(struct bytes record, uint8_t out[SUM_SIZE])
 }
 
 /* Returns whether `at` starts with an intact record of this salt and transaction. */
-static bool read_record(const struct recent_scan *recent, struct bytes at, uint64_t *number, struct bytes *body)
+static bool read_record(const struct legacy_wal_scan *scan, struct bytes at, uint64_t *number, struct bytes *body)
 {
 	uint8_t sum[SUM_SIZE];
 	size_t size;
 
-	if (at.size < HEAD_SIZE + SUM_SIZE || bytes_get_be32(at.data) != MARK)
+	if (at.size < HEAD_SIZE + SUM_SIZE || bytes_get_be32(at.data) != MAGIC)
 		return false;
 	size = bytes_get_be32(at.data + 4);
-	if (size > at.size - HEAD_SIZE - SUM_SIZE || bytes_get_be64(at.data + 8) != recent->salt ||
-		bytes_get_be64(at.data + 16) != recent->transaction)
+	if (size > at.size - HEAD_SIZE - SUM_SIZE || bytes_get_be64(at.data + 8) != scan->salt ||
+		bytes_get_be64(at.data + 16) != scan->transaction)
 		return false;
 	*number = bytes_get_be64(at.data + 24);
 	*body = bytes_of(at.data + HEAD_SIZE, size);
@@ -58,13 +58,13 @@ static bool read_record(const struct recent_scan *recent, struct bytes at, uint6
 static int read_file(const char *path, struct buffer *out)
 {
 	int fd = open(path, O_RDONLY | O_CLOEXEC), error = 0;
-	uint8_t *data = buffer_extend(out, RECENT_SIZE);
+	uint8_t *data = buffer_extend(out, STORE_WAL_LEGACY_SIZE);
 
 	out->size = 0;
 	if (fd < 0)
 		return errno == ENOENT ? 0 : errno;
-	while (out->size < RECENT_SIZE) {
-		ssize_t got = read(fd, data + out->size, RECENT_SIZE - out->size);
+	while (out->size < STORE_WAL_LEGACY_SIZE) {
+		ssize_t got = read(fd, data + out->size, STORE_WAL_LEGACY_SIZE - out->size);
 
 		if (got < 0 && errno == EINTR)
 			continue;
@@ -78,46 +78,46 @@ static int read_file(const char *path, struct buffer *out)
 	return error;
 }
 
-static void take_records(struct recent_scan *recent, struct bytes file, struct buffer *out)
+static void collect_records(struct legacy_wal_scan *scan, struct bytes file, struct buffer *out)
 {
 	struct bytes body;
 	uint64_t number;
 
-	while (recent->size < file.size &&
-		read_record(recent, bytes_of(file.data + recent->size, file.size - recent->size), &number, &body) &&
-		number == recent->count) {
-		recent->count++;
-		recent->size += record_size(body.size);
+	while (scan->size < file.size &&
+		read_record(scan, bytes_of(file.data + scan->size, file.size - scan->size), &number, &body) &&
+		number == scan->count) {
+		scan->count++;
+		scan->size += record_size(body.size);
 		buffer_append(out, body);
 	}
 }
 
-static bool has_later_ones(const struct recent_scan *recent, struct bytes file)
+static bool has_later_records(const struct legacy_wal_scan *scan, struct bytes file)
 {
 	struct bytes body;
 	uint64_t number;
 
-	for (size_t at = recent->size; at < file.size; at += ALIGNMENT)
-		if (read_record(recent, bytes_of(file.data + at, file.size - at), &number, &body) && number > recent->count)
+	for (size_t at = scan->size; at < file.size; at += ALIGNMENT)
+		if (read_record(scan, bytes_of(file.data + at, file.size - at), &number, &body) && number > scan->count)
 			return true;
 	return false;
 }
 
-int store_recent_read(const char *directory, uint64_t salt, uint64_t transaction, struct store_recent *out)
+int store_wal_legacy_read(const char *directory, uint64_t salt, uint64_t transaction, struct store_wal_legacy *out)
 {
-	struct recent_scan scan = {.salt = salt, .transaction = transaction};
+	struct legacy_wal_scan scan = {.salt = salt, .transaction = transaction};
 	struct buffer file = {0};
 	char path[PATH_MAX];
 	int error;
 
-	*out = (struct store_recent){0};
-	if (snprintf(path, sizeof path, "%s/" RECENT_FILE, directory) >= (int)sizeof path)
+	*out = (struct store_wal_legacy){0};
+	if (snprintf(path, sizeof path, "%s/" STORE_WAL_LEGACY_FILE, directory) >= (int)sizeof path)
 		return ENAMETOOLONG;
 	error = read_file(path, &file);
 	if (error == 0) {
-		take_records(&scan, buffer_bytes(&file), &out->records);
-		out->is_missing = file.size < RECENT_SIZE;
-		out->is_damaged = has_later_ones(&scan, buffer_bytes(&file));
+		collect_records(&scan, buffer_bytes(&file), &out->records);
+		out->is_missing = file.size < STORE_WAL_LEGACY_SIZE;
+		out->is_damaged = has_later_records(&scan, buffer_bytes(&file));
 	}
 	buffer_fini(&file);
 	return error;

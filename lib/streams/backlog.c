@@ -13,9 +13,9 @@
 
 #include <string.h>
 
-#define SMALL_BYTES 2048u          /* smaller batches are copied into a shared block */
-#define SMALL_ROOM (16u * 1024)    /* capacity of a shared block */
-#define MARK_EVERY 1000            /* msec */
+#define SMALL_BYTES 2048u                /* smaller batches are copied into a shared block */
+#define SMALL_BLOCK_BYTES (16u * 1024)   /* capacity of a shared block */
+#define MARK_EVERY 1000                  /* msec */
 
 struct backlog_block {
 	struct backlog_batch batch;
@@ -111,18 +111,18 @@ static void add_small(struct backlog *backlog, const struct backlog_batch *batch
 {
 	struct bytes records = records_of(batch);
 	struct backlog_block *last = NULL;
-	struct blob *room;
+	struct blob *storage;
 
 	if (!queue_is_empty(&backlog->blocks))
 		last = block_at(backlog, backlog->blocks.count - 1);
 	if (last == NULL || !last->is_open || last->batch.message->capacity - last->batch.message->end < records.size) {
-		room = blob_new(BATCH_HEADROOM, SMALL_ROOM);
-		put_block(backlog, &(struct backlog_batch){.message = room, .sequence = batch->sequence}, true);
+		storage = blob_new(BATCH_HEADROOM, SMALL_BLOCK_BYTES);
+		put_block(backlog, &(struct backlog_batch){.message = storage, .sequence = batch->sequence}, true);
 		last = block_at(backlog, backlog->blocks.count - 1);
 	}
-	room = last->batch.message;
-	memcpy(room->data + room->end, records.data, records.size);
-	room->end += records.size;
+	storage = last->batch.message;
+	memcpy(storage->data + storage->end, records.data, records.size);
+	storage->end += records.size;
 	last->batch.size += records.size;
 	last->batch.count += batch->count;
 }
@@ -154,7 +154,7 @@ void backlog_add(struct backlog *backlog, const struct backlog_batch *batch, con
 }
 
 /* The block that holds this record. */
-static struct backlog_block *find(const struct backlog *backlog, uint64_t sequence)
+static struct backlog_block *find_block(const struct backlog *backlog, uint64_t sequence)
 {
 	size_t low = backlog->blocks.first, high = backlog->blocks.count;
 
@@ -169,27 +169,27 @@ static struct backlog_block *find(const struct backlog *backlog, uint64_t sequen
 	return block_at(backlog, low);
 }
 
-struct excerpt backlog_excerpt(const struct backlog *backlog, uint64_t sequence)
+struct record_cursor backlog_cursor(const struct backlog *backlog, uint64_t sequence)
 {
 	const struct backlog_block *block;
-	struct excerpt excerpt;
+	struct record_cursor record_cursor;
 
 	ASSERT(sequence >= backlog->from && sequence < backlog->end);
-	block = find(backlog, sequence);
-	excerpt = (struct excerpt){.first = block->batch.sequence,
+	block = find_block(backlog, sequence);
+	record_cursor = (struct record_cursor){.first = block->batch.sequence,
 		.rest = records_of(&block->batch),
 		.offset = block->batch.sequence,
 		.end = block->batch.sequence + block->batch.count};
-	excerpt_advance(&excerpt, sequence - excerpt.offset);
+	record_cursor_advance(&record_cursor, sequence - record_cursor.offset);
 	if (block->is_open) {
-		excerpt.message = blob_copy(excerpt.rest);
-		excerpt.rest = blob_bytes(excerpt.message);
-		excerpt.first = UINT64_MAX;
+		record_cursor.message = blob_copy(record_cursor.rest);
+		record_cursor.rest = blob_bytes(record_cursor.message);
+		record_cursor.first = UINT64_MAX;
 	} else {
-		excerpt.message = blob_keep(block->batch.message);
+		record_cursor.message = blob_keep(block->batch.message);
 	}
-	excerpt_add_stamps(&excerpt, &backlog->stamps);
-	return excerpt;
+	record_cursor_add_stamps(&record_cursor, &backlog->stamps);
+	return record_cursor;
 }
 
 size_t backlog_bytes_from(const struct backlog *backlog, uint64_t sequence)
@@ -198,7 +198,7 @@ size_t backlog_bytes_from(const struct backlog *backlog, uint64_t sequence)
 		return 0;
 	if (sequence <= backlog->from)
 		return backlog->bytes;
-	return (size_t)(backlog->dropped + backlog->bytes - find(backlog, sequence)->before);
+	return (size_t)(backlog->dropped + backlog->bytes - find_block(backlog, sequence)->before);
 }
 
 uint64_t backlog_record_bytes_from(const struct backlog *backlog, uint64_t sequence)
@@ -208,7 +208,7 @@ uint64_t backlog_record_bytes_from(const struct backlog *backlog, uint64_t seque
 	if (sequence >= backlog->end || backlog->from == backlog->end)
 		return 0;
 	sequence = sequence > backlog->from ? sequence : backlog->from;
-	block = find(backlog, sequence);
+	block = find_block(backlog, sequence);
 	return backlog->added - block->records_before -
 		(sequence - block->batch.sequence) * block->batch.size / block->batch.count;
 }
@@ -221,7 +221,7 @@ struct backlog_mark {
 	uint64_t sequence;
 };
 
-void backlog_date(struct backlog *backlog, msec now, uint64_t next)
+void backlog_index_time(struct backlog *backlog, msec now, uint64_t next)
 {
 	const struct backlog_mark *mark = backlog->marks.item;
 	struct backlog_mark old;

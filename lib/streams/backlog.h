@@ -52,13 +52,13 @@ void backlog_drop_oldest(struct backlog *backlog);     /* drops one block; the b
 uint64_t backlog_oldest_end(const struct backlog *backlog); /* the offset after the oldest block */
 
 /* The records from `sequence` to the end of their block; the caller releases them. from <= sequence < end. */
-struct excerpt backlog_excerpt(const struct backlog *backlog, uint64_t sequence);
+struct record_cursor backlog_cursor(const struct backlog *backlog, uint64_t sequence);
 
-size_t backlog_bytes_from(const struct backlog *backlog, uint64_t sequence);      /* memory, counting whole blocks */
-uint64_t backlog_record_bytes_from(const struct backlog *backlog, uint64_t sequence); /* estimated within a block */
+size_t backlog_bytes_from(const struct backlog *backlog, uint64_t sequence);            /* memory, counting whole blocks */
+uint64_t backlog_record_bytes_from(const struct backlog *backlog, uint64_t sequence);   /* estimated within a block */
 
 /* Notes that offset `next` is written at `now`. Call it for each batch to enable lookups by time. */
-void backlog_date(struct backlog *backlog, msec now, uint64_t next);
+void backlog_index_time(struct backlog *backlog, msec now, uint64_t next);
 /* Returns the first offset written at or after `since`, up to a second early; `next` if there is none. */
 uint64_t backlog_since(const struct backlog *backlog, msec since, uint64_t next);
 /* Returns a record's write time, up to a second early. For a dropped record: the oldest indexed time, or `now`. */

@@ -78,12 +78,12 @@ void consumer_producer_renewed(struct streams *streams, msec now, struct consume
 	struct source *source = id_table_get(&consumer->sources, peer);
 
 	if (source != NULL)
-		source_forgotten(source);   /* the end that we remember is an older incarnation's */
+		source_forget_end(source);   /* the end that we remember is an older incarnation's */
 	source = id_table_get(&consumer->sources, peer);
 	if (source == NULL || source->state == SOURCE_ABSENT)
 		consumer_producer_found(streams, now, consumer, peer, out);
 	else
-		source_again(source, now, out);
+		source_peer_restarted(source, now, out);
 }
 
 void consumer_producer_doubted(struct streams *streams, msec now, struct consumer *consumer, const struct id *peer,
@@ -93,7 +93,7 @@ void consumer_producer_doubted(struct streams *streams, msec now, struct consume
 
 	ASSERT(consumer->streams == streams);
 	if (source != NULL)
-		source_doubt(source, now, out);
+		source_suspect(source, now, out);
 }
 
 void consumer_producer_forgotten(struct streams *streams, struct consumer *consumer, const struct id *peer)
@@ -102,7 +102,7 @@ void consumer_producer_forgotten(struct streams *streams, struct consumer *consu
 
 	ASSERT(consumer->streams == streams);
 	if (source != NULL)
-		source_forgotten(source);
+		source_forget_end(source);
 }
 
 void consumer_producer_gone(struct streams *streams, msec now, struct consumer *consumer, const struct id *peer,

@@ -14,7 +14,7 @@ static void check_source(const struct source *source, const struct consumer *con
 
 	ASSERT(source->consumer == consumer && source->read->source == source);
 	ASSERT((source->reading != NULL) == (source->state == SOURCE_RUNNING || source->state == SOURCE_ENDING));
-	ASSERT((source->read->work.link != 0) == (source->reading != NULL && consumer->options.room > 0));
+	ASSERT((source->read->dedup.link != 0) == (source->reading != NULL && consumer->options.room > 0));
 	ASSERT(stream_timer_is_set(&source->timer) == has_timer || (source->state == SOURCE_ENDED && source->link == NULL));
 	ASSERT(!must_have_link || source->link != NULL);
 	ASSERT(may_have_link || source->link == NULL);

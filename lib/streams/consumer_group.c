@@ -96,7 +96,7 @@ static void crew_free(struct crew *crew)
 	crew->producer->absent_count -= crew->account->presence == PRESENCE_ABSENT;
 	stream_timer_set(crew->producer->streams, &crew->timer, MSEC_NEVER);
 	list_remove(&crew->place);
-	excerpt_fini(&crew->fresh);
+	record_cursor_fini(&crew->fresh);
 	memory_free(crew);
 }
 
@@ -112,7 +112,7 @@ static void crew_delete(struct crew *crew)
 
 /* ---- without members ---- */
 
-static void await(struct crew *crew, msec now)
+static void await_members(struct crew *crew, msec now)
 {
 	struct producer *producer = crew->producer;
 
@@ -138,7 +138,7 @@ static void stop_waiting(struct crew *crew)
 
 	ASSERT(crew->account->presence == PRESENCE_AWAITED);
 	stream_timer_set(producer->streams, &crew->timer, MSEC_NEVER);
-	excerpt_fini(&crew->fresh);
+	record_cursor_fini(&crew->fresh);
 	crew->asks = false;
 	if (producer->options.keep == 0) {
 		producer_put_fact(producer, PRODUCER_FORGOT)->group = crew->account->name;
@@ -165,7 +165,7 @@ void crews_restore(struct producer *producer, msec now)
 			if (record->holder != 0)
 				crew->reclaim_until = now + RECLAIM_WITHIN;
 		}
-		await(crew, now);
+		await_members(crew, now);
 	}
 }
 
@@ -181,7 +181,7 @@ void crews_arm(struct producer *producer, msec now)
 {
 	LIST_EACH (node, &producer->crews)
 		if (crew_of(node)->workers == 0)
-			await(crew_of(node), now);
+			await_members(crew_of(node), now);
 }
 
 void crews_give_up(struct producer *producer)
@@ -202,7 +202,7 @@ bool crew_accepts(const struct producer *producer, const struct wish *wish)
 	return crew == NULL || crew->workers == 0 || criteria_equal(crew->account->criteria, wish->criteria);
 }
 
-static struct crew *found(const struct subscription *worker, msec now, const struct wish *wish)
+static struct crew *create_group(const struct subscription *worker, msec now, const struct wish *wish)
 {
 	struct producer *producer = worker->producer;
 	struct beginning begin = start_offset_choose(worker, now, wish);
@@ -243,7 +243,7 @@ void crew_join(struct subscription *worker, msec now, const struct wish *wish)
 	bool is_new = crew == NULL;
 
 	if (is_new)
-		crew = found(worker, now, wish);
+		crew = create_group(worker, now, wish);
 	if (crew->account->presence == PRESENCE_ABSENT) {
 		list_remove(&crew->place);
 		list_append(&producer->crews, &crew->place);
@@ -277,7 +277,7 @@ uint64_t crew_leave(struct subscription *worker, msec now, const struct departur
 	crew_take_back(worker, now, how);
 	outcome_count_departure(worker, how);
 	if (--crew->workers == 0)
-		await(crew, now);
+		await_members(crew, now);
 	return left;
 }
 
@@ -312,7 +312,7 @@ bool producer_change_group(struct streams *streams, msec now, struct producer *p
 		crew_delete(crew);
 	} else {
 		ledger_rewind(&producer->ledger, crew->account, offset < producer->next ? offset : producer->next);
-		excerpt_fini(&crew->fresh);
+		record_cursor_fini(&crew->fresh);
 		crew->asks = false;
 		crew->account->epoch = new_epoch(producer);
 	}
@@ -355,7 +355,7 @@ static void check_crew(const struct crew *crew)
 		held + length_of(&crew->unloaded) + length_of(&crew->ready) + length_of(&crew->resting) +
 			length_of(&crew->dead));
 	ASSERT(account->cursor >= producer_first(producer));
-	ASSERT(excerpt_is_empty(&crew->fresh) || crew->fresh.offset == account->cursor);
+	ASSERT(record_cursor_is_empty(&crew->fresh) || crew->fresh.offset == account->cursor);
 }
 
 void crews_check(const struct producer *producer)

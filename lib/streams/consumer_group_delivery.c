@@ -17,11 +17,11 @@
 #include "base/checksum.h"
 #include "wire/limits.h"
 
-#define GIVE_BYTES (64u * KIB)     /* limit for one message, unless a single record is larger */
-#define HELD_BYTES_MAX (8u * MIB)  /* in flight to a member that runs no commands */
-#define PAUSE_MIN 1000             /* msec after the first failure; doubles with each further failure */
-#define PAUSE_MAX 60000
-#define STATUS_OVERSIZED 65        /* reported for a record above a member's maximum size */
+#define MESSAGE_BYTES (64u * KIB)   /* limit for one message, unless a single record is larger */
+#define HELD_BYTES_MAX (8u * MIB)   /* in flight to a member that runs no commands */
+#define BACKOFF_MIN 1000            /* msec after the first failure; doubles with each further failure */
+#define BACKOFF_MAX 60000
+#define STATUS_OVERSIZED 65         /* reported for a record above a member's maximum size */
 
 static struct subscription *subscription_at(const struct crew *crew, size_t n)
 {
@@ -30,7 +30,7 @@ static struct subscription *subscription_at(const struct crew *crew, size_t n)
 
 /* ---- queues ---- */
 
-static void give_up(struct crew *crew, struct open_record *record)
+static void dead_letter(struct crew *crew, struct open_record *record)
 {
 	struct producer *producer = crew->producer;
 	struct streams_fact *fact = write_off_record(producer, record, PRODUCER_GAVE_UP);
@@ -59,7 +59,7 @@ void crew_make_ready(struct crew *crew, struct open_record *record)
 
 	list_remove(&record->queue);
 	if (is_exhausted(crew, record)) {
-		give_up(crew, record);
+		dead_letter(crew, record);
 		return;
 	}
 	before = crew->ready.prev;
@@ -68,7 +68,7 @@ void crew_make_ready(struct crew *crew, struct open_record *record)
 	list_append(before->next, &record->queue);
 }
 
-static void let_rest(struct crew *crew, struct open_record *record, msec due)
+static void schedule_retry(struct crew *crew, struct open_record *record, msec due)
 {
 	struct list *before = crew->resting.prev;
 
@@ -81,7 +81,7 @@ static void let_rest(struct crew *crew, struct open_record *record, msec due)
 
 static void fail(struct crew *crew, msec now, struct open_record *record)
 {
-	msec pause = PAUSE_MIN;
+	msec backoff = BACKOFF_MIN;
 
 	record->attempts += record->attempts < UINT32_MAX;
 	record->is_marked = true;
@@ -89,9 +89,9 @@ static void fail(struct crew *crew, msec now, struct open_record *record)
 		crew_make_ready(crew, record);
 		return;
 	}
-	for (uint32_t n = 1; n < record->attempts && pause < PAUSE_MAX; n++)
-		pause *= 2;
-	let_rest(crew, record, now + msec_min(pause, PAUSE_MAX));
+	for (uint32_t n = 1; n < record->attempts && backoff < BACKOFF_MAX; n++)
+		backoff *= 2;
+	schedule_retry(crew, record, now + msec_min(backoff, BACKOFF_MAX));
 }
 
 /* ---- assignment ---- */
@@ -121,25 +121,25 @@ static bool has_room(const struct subscription *worker)
 }
 
 /* A GIVEN message under construction. Its records are consecutive. */
-struct giving {
+struct assignment {
 	const struct open_record *first;
 	uint64_t count;
 	struct buffer records;
 };
 
-static bool fits(const struct subscription *worker, const struct giving *giving, const struct open_record *record)
+static bool fits(const struct subscription *worker, const struct assignment *assignment, const struct open_record *record)
 {
-	const struct open_record *first = giving->first;
+	const struct open_record *first = assignment->first;
 
-	return record != NULL && record->offset == first->offset + giving->count &&
-		giving->records.size + record->encoded.size <= GIVE_BYTES && tries_of(record) == tries_of(first) &&
+	return record != NULL && record->offset == first->offset + assignment->count &&
+		assignment->records.size + record->encoded.size <= MESSAGE_BYTES && tries_of(record) == tries_of(first) &&
 		(!worker->wants_stamps || stamp_equal(&record->stamp, &first->stamp)) && !is_oversized(worker, record);
 }
 
-static void hold(struct subscription *worker, struct giving *giving, struct open_record *record)
+static void hold(struct subscription *worker, struct assignment *assignment, struct open_record *record)
 {
-	giving->first = giving->count++ == 0 ? record : giving->first;
-	buffer_append(&giving->records, record->encoded);
+	assignment->first = assignment->count++ == 0 ? record : assignment->first;
+	buffer_append(&assignment->records, record->encoded);
 	list_remove(&record->queue);
 	list_append(&worker->held, &record->queue);
 	record->is_held = true;
@@ -150,23 +150,23 @@ static void hold(struct subscription *worker, struct giving *giving, struct open
 	worker->crew->held++;
 }
 
-static void send_given(struct subscription *worker, msec now, struct giving *giving, struct outbox *out)
+static void send_given(struct subscription *worker, msec now, struct assignment *assignment, struct outbox *out)
 {
-	const struct open_record *first = giving->first;
-	struct bytes records = buffer_bytes(&giving->records);
-	struct offer offer = {.message = stream_wire_given(first->offset, giving->count, tries_of(first), records),
+	const struct open_record *first = assignment->first;
+	struct bytes records = buffer_bytes(&assignment->records);
+	struct offer offer = {.message = stream_wire_given(first->offset, assignment->count, tries_of(first), records),
 		.digest = checksum_of(records),
 		.bytes = records.size,
-		.records = giving->count,
+		.records = assignment->count,
 		.is_late = true,
 		.stamp = &first->stamp};
 
 	worker->turn = ++worker->crew->turns;
-	worker->reached = first->offset + giving->count;
+	worker->reached = first->offset + assignment->count;
 	(void)subscription_offer(worker, now, &offer, out);
 	blob_drop(offer.message);
-	buffer_fini(&giving->records);
-	*giving = (struct giving){.first = NULL};
+	buffer_fini(&assignment->records);
+	*assignment = (struct assignment){.first = NULL};
 }
 
 /* An oversized record counts as a failed attempt, unless another member accepts its size. */
@@ -177,7 +177,7 @@ static void refuse_oversized(struct subscription *worker, msec now, struct open_
 	worker->turn = ++crew->turns;
 	for (size_t i = 0; i < crew->producer->subscriptions.count; i++) {
 		if (subscription_at(crew, i)->crew == crew && !is_oversized(subscription_at(crew, i), record)) {
-			let_rest(crew, record, now + PAUSE_MIN);
+			schedule_retry(crew, record, now + BACKOFF_MIN);
 			return;
 		}
 	}
@@ -187,27 +187,27 @@ static void refuse_oversized(struct subscription *worker, msec now, struct open_
 }
 
 /* Assigns up to `max` consecutive records, starting with the first ready one. */
-static void give(struct subscription *worker, msec now, uint64_t most, struct outbox *out)
+static void assign(struct subscription *worker, msec now, uint64_t max, struct outbox *out)
 {
 	struct crew *crew = worker->crew;
 	struct open_record *record = crew_record_of(crew->ready.next);
-	struct giving giving = {.first = NULL};
+	struct assignment assignment = {.first = NULL};
 
 	if (is_oversized(worker, record)) {
 		refuse_oversized(worker, now, record, out);
 		return;
 	}
 	do
-		hold(worker, &giving, record);
-	while (giving.count < most && has_room(worker) && fits(worker, &giving, record = crew_next_record(crew, now)));
-	pace_spend(&crew->pace, giving.count);
-	send_given(worker, now, &giving, out);
+		hold(worker, &assignment, record);
+	while (assignment.count < max && has_room(worker) && fits(worker, &assignment, record = crew_next_record(crew, now)));
+	pace_spend(&crew->pace, assignment.count);
+	send_given(worker, now, &assignment, out);
 }
 
 /* Redelivers the records that a member held on its previous link, ignoring its in-flight limit and the rate limit. */
-static void give_back(struct subscription *worker, msec now, struct outbox *out)
+static void reassign_held(struct subscription *worker, msec now, struct outbox *out)
 {
-	struct giving giving = {.first = NULL};
+	struct assignment assignment = {.first = NULL};
 
 	worker->reclaims = false;
 	LIST_EACH (node, &worker->account->open) {
@@ -215,12 +215,12 @@ static void give_back(struct subscription *worker, msec now, struct outbox *out)
 
 		if (record->holder != worker->key || worker->key == 0 || record->is_held || is_oversized(worker, record))
 			continue;
-		if (giving.count > 0 && !fits(worker, &giving, record))
-			send_given(worker, now, &giving, out);
-		hold(worker, &giving, record);
+		if (assignment.count > 0 && !fits(worker, &assignment, record))
+			send_given(worker, now, &assignment, out);
+		hold(worker, &assignment, record);
 	}
-	if (giving.count > 0)
-		send_given(worker, now, &giving, out);
+	if (assignment.count > 0)
+		send_given(worker, now, &assignment, out);
 }
 
 /* After a restart, delivery waits for members that held records. Otherwise other members would get those records, or later ones
@@ -262,21 +262,21 @@ static msec deliver(struct crew *crew, msec now, struct outbox *out)
 	for (size_t i = 0; i < crew->producer->subscriptions.count; i++)
 		if (subscription_at(crew, i)->crew == crew && subscription_at(crew, i)->reclaims &&
 			!subscription_at(crew, i)->ended)
-			give_back(subscription_at(crew, i), now, out);
+			reassign_held(subscription_at(crew, i), now, out);
 	if (awaits_holders(crew, now))
 		return crew->reclaim_until;
 	while ((worker = next_worker(crew)) != NULL && crew_next_record(crew, now) != NULL) {
-		uint64_t most = pace_allows(&crew->pace, now);
+		uint64_t max = pace_allows(&crew->pace, now);
 
-		if (most == 0)
+		if (max == 0)
 			return pace_due(&crew->pace);
-		give(worker, now, most, out);
+		assign(worker, now, max, out);
 	}
 	return MSEC_NEVER;
 }
 
 /* Members cannot see a gap in the offsets that they get, so the producer reports it to one of them. */
-static void tell_members(struct crew *crew, msec now, struct outbox *out)
+static void send_gap_and_end(struct crew *crew, msec now, struct outbox *out)
 {
 	bool has_ended = crew->producer->ended && crew_is_done(crew);
 
@@ -304,7 +304,7 @@ void crew_feed(struct crew *crew, msec now, struct outbox *out)
 		crew_make_ready(crew, crew_record_of(crew->resting.next));
 	due = deliver(crew, now, out);
 	window_update(crew->producer);
-	tell_members(crew, now, out);
+	send_gap_and_end(crew, now, out);
 	if (!list_is_empty(&crew->resting))
 		due = msec_min(due, crew_record_of(crew->resting.next)->due);
 	stream_timer_set(crew->producer->streams, &crew->timer, due);

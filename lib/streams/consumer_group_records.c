@@ -11,7 +11,7 @@
 
 #define OPEN_BYTES_MAX (256u * MIB) /* per group; at this limit, its cursor stops advancing */
 
-static void ask(struct crew *crew, uint64_t offset)
+static void request_read(struct crew *crew, uint64_t offset)
 {
 	if (crew->asks)
 		return;
@@ -25,18 +25,18 @@ static bool is_wanted(const struct crew *crew, struct bytes record)
 	return crew->account->criteria == NULL || criteria_match(crew->account->criteria, record);
 }
 
-static void copy_stamp(struct open_record *open, struct excerpt *excerpt)
+static void copy_stamp(struct open_record *open, struct record_cursor *record_cursor)
 {
 	uint64_t end;
 
-	open->stamp = stamp_keep(excerpt_stamp(excerpt, &end));
+	open->stamp = stamp_keep(record_cursor_stamp(record_cursor, &end));
 }
 
 bool crew_load(struct crew *crew)
 {
 	if (list_is_empty(&crew->unloaded))
 		return true;
-	ask(crew, crew_record_of(crew->unloaded.next)->offset);
+	request_read(crew, crew_record_of(crew->unloaded.next)->offset);
 	return false;
 }
 
@@ -46,16 +46,16 @@ static bool fetch(struct crew *crew)
 	struct producer *producer = crew->producer;
 	uint64_t cursor = crew->account->cursor;
 
-	if (!excerpt_is_empty(&crew->fresh))
+	if (!record_cursor_is_empty(&crew->fresh))
 		return true;
-	excerpt_fini(&crew->fresh);
+	record_cursor_fini(&crew->fresh);
 	if (cursor == producer->next)
 		return false;
 	if (cursor < backlog_first(&producer->backlog, producer->next)) {
-		ask(crew, cursor);
+		request_read(crew, cursor);
 		return false;
 	}
-	crew->fresh = backlog_excerpt(&producer->backlog, cursor);
+	crew->fresh = backlog_cursor(&producer->backlog, cursor);
 	return true;
 }
 
@@ -68,7 +68,7 @@ struct open_record *crew_next_record(struct crew *crew, msec now)
 
 		if (account->open_count == LEDGER_OPEN_MAX || account->open_bytes >= OPEN_BYTES_MAX || !fetch(crew))
 			return NULL;
-		if (is_wanted(crew, excerpt_peek(&crew->fresh, &encoded))) {
+		if (is_wanted(crew, record_cursor_peek(&crew->fresh, &encoded))) {
 			struct open_record *open = account_open(account, account->cursor, encoded);
 
 			copy_stamp(open, &crew->fresh);
@@ -76,7 +76,7 @@ struct open_record *crew_next_record(struct crew *crew, msec now)
 				open->written_at = backlog_written_at(&crew->producer->backlog, now, account->cursor);
 			list_append(&crew->ready, &open->queue);
 		}
-		excerpt_advance(&crew->fresh, 1);
+		record_cursor_advance(&crew->fresh, 1);
 		account->cursor++;
 	}
 	return crew_record_of(crew->ready.next);
@@ -101,7 +101,7 @@ static uint64_t skip(struct crew *crew, struct range range)
 	if (account->cursor >= range.first && account->cursor < range.end) {
 		count += range.end - account->cursor;
 		account->cursor = range.end;
-		excerpt_fini(&crew->fresh);
+		record_cursor_fini(&crew->fresh);
 	}
 	if (crew->wanted >= range.first && crew->wanted < range.end)
 		crew->asks = false;
@@ -147,29 +147,29 @@ void crews_report_expired(struct producer *producer)
 
 /* ---- disk reads ---- */
 
-static void load_open(struct crew *crew, const struct excerpt *part)
+static void load_open(struct crew *crew, const struct record_cursor *part)
 {
-	struct excerpt excerpt = excerpt_share(part, part->offset);
+	struct record_cursor record_cursor = record_cursor_share(part, part->offset);
 
 	LIST_EACH_SAFE (node, after, &crew->unloaded) {
 		struct open_record *open = crew_record_of(node);
 		struct bytes encoded;
 
-		if (open->offset < excerpt.offset || open->offset >= excerpt.end)
+		if (open->offset < record_cursor.offset || open->offset >= record_cursor.end)
 			break;
-		excerpt_advance(&excerpt, open->offset - excerpt.offset);
-		if (!is_wanted(crew, excerpt_peek(&excerpt, &encoded))) {
+		record_cursor_advance(&record_cursor, open->offset - record_cursor.offset);
+		if (!is_wanted(crew, record_cursor_peek(&record_cursor, &encoded))) {
 			account_finish(crew->account, open);
 			continue;
 		}
 		account_load(crew->account, open, encoded);
-		copy_stamp(open, &excerpt);
+		copy_stamp(open, &record_cursor);
 		crew_make_ready(crew, open);
 	}
-	excerpt_fini(&excerpt);
+	record_cursor_fini(&record_cursor);
 }
 
-void crew_supply(struct crew *crew, const struct excerpt *part, struct range range)
+void crew_supply(struct crew *crew, const struct record_cursor *part, struct range range)
 {
 	uint64_t cursor = crew->account->cursor;
 
@@ -179,8 +179,8 @@ void crew_supply(struct crew *crew, const struct excerpt *part, struct range ran
 		return;
 	}
 	load_open(crew, part);
-	if (excerpt_is_empty(&crew->fresh) && cursor >= range.first && cursor < range.end) {
-		excerpt_fini(&crew->fresh);
-		crew->fresh = excerpt_share(part, cursor);
+	if (record_cursor_is_empty(&crew->fresh) && cursor >= range.first && cursor < range.end) {
+		record_cursor_fini(&crew->fresh);
+		crew->fresh = record_cursor_share(part, cursor);
 	}
 }

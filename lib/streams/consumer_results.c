@@ -13,11 +13,11 @@
 
 /* The destination of a report about a link. */
 struct target {
-	struct read_link *link; /* NULL: the report no longer matters */
+	struct read_link *link;   /* NULL: the report no longer matters */
 	struct read_state *read;
-	struct source *source; /* NULL: no subscription is open now */
+	struct source *source;    /* NULL: no subscription is open now */
 	bool is_member;
-	bool is_current; /* `link` is the link of the open subscription */
+	bool is_current;          /* `link` is the link of the open subscription */
 };
 
 static bool is_open(const struct source *source)
@@ -49,7 +49,7 @@ static void note_acknowledged(const struct target *target, uint64_t next, struct
 	struct read_state *read = target->read;
 
 	if (target->is_member)
-		work_log_succeed(&read->work, &target->link->work, next, out);
+		dedup_log_succeed(&read->dedup, &target->link->dedup, next, out);
 	else if (next > read->acknowledged)
 		read->acknowledged = next < read->next ? next : read->next;
 }
@@ -57,7 +57,7 @@ static void note_acknowledged(const struct target *target, uint64_t next, struct
 static void send_acknowledged(const struct target *target, uint64_t next, struct outbox *out)
 {
 	if (target->is_member)
-		work_log_report(&target->read->work, out);
+		dedup_log_report(&target->read->dedup, out);
 	else if (target->source != NULL && target->source->remembers)
 		outbox_send(out, target->source->link->id, stream_wire_taken(next));
 }
@@ -67,10 +67,10 @@ static void send_parted(struct source *source, const struct parting *parting, st
 {
 	link_id link = source->link->id;
 
-	if (source->accounts && parting->exposed > parting->next)
+	if (source->has_accounting && parting->exposed > parting->next)
 		outbox_send(out, link, stream_wire_exposed(parting->exposed));
 	/* An older producer with a data directory moves its stored offset only on TAKEN. */
-	if (source->remembers && !source->accounts && source->consumer->options.room == 0 &&
+	if (source->remembers && !source->has_accounting && source->consumer->options.room == 0 &&
 		parting->next > source->read->first)
 		outbox_send(out, link, stream_wire_taken(parting->next));
 	if (source->remembers)
@@ -86,8 +86,8 @@ static struct parting parting_of(const struct source *source, struct parting why
 	const struct read_state *read = source->read;
 	bool is_member = source->consumer->options.room > 0;
 
-	why.next = is_member ? read->work.acknowledged : read->acknowledged;
-	why.exposed = is_member ? read->work.exposed : read->exposed;
+	why.next = is_member ? read->dedup.acknowledged : read->acknowledged;
+	why.exposed = is_member ? read->dedup.exposed : read->exposed;
 	return why;
 }
 
@@ -107,16 +107,16 @@ void consumer_done(struct streams *streams, link_id id, uint64_t sequence, enum 
 
 	if (target.link == NULL)
 		return;
-	if (outcome == TASK_INTERRUPTED && target.source != NULL && !target.source->accounts)
+	if (outcome == TASK_INTERRUPTED && target.source != NULL && !target.source->has_accounting)
 		outcome = TASK_NOT_STARTED;
-	work_log_finish(&target.read->work, &target.link->work, sequence, outcome, out);
+	dedup_log_finish(&target.read->dedup, &target.link->dedup, sequence, outcome, out);
 }
 
 void consumer_status(struct streams *streams, link_id id, uint64_t sequence, unsigned status, struct outbox *out)
 {
 	struct target target = target_of(streams, id);
 
-	if (target.source != NULL && target.source->keeps && work_link_is_bound(&target.link->work, sequence))
+	if (target.source != NULL && target.source->has_keeping && dedup_link_is_bound(&target.link->dedup, sequence))
 		outbox_send(out, target.source->link->id, stream_wire_status(sequence, status));
 }
 
@@ -168,7 +168,7 @@ void consumer_part(struct streams *streams, link_id id, const struct parting *pa
 		return;
 	note_acknowledged(&target, parting->next, out);
 	if (target.is_member)
-		work_log_expose(&target.read->work, &target.link->work, parting->exposed);
+		dedup_log_expose(&target.read->dedup, &target.link->dedup, parting->exposed);
 	else if (parting->exposed > target.read->exposed)
 		target.read->exposed = parting->exposed;
 	if (!target.is_current)
@@ -188,7 +188,7 @@ void consumer_leave(struct streams *streams, struct consumer *consumer, const st
 		struct parting parting = parting_of(source, *why);
 
 		/* The producer may have sent records already, and would count a lost link as an attempt at them. */
-		if (source->state == SOURCE_SUBSCRIBING && source->accounts && consumer->options.room > 0)
+		if (source->state == SOURCE_SUBSCRIBING && source->has_accounting && consumer->options.room > 0)
 			parting.next = parting.exposed = 0;
 		else if (!is_open(source))
 			continue;

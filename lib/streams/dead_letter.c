@@ -47,13 +47,13 @@ static void add_matching(const struct producer *producer, const struct criteria 
 		return;
 	}
 	while (offset < range.end) {
-		struct excerpt excerpt = backlog_excerpt(&producer->backlog, offset);
+		struct record_cursor record_cursor = backlog_cursor(&producer->backlog, offset);
 		struct bytes record;
 
-		for (; offset < range.end && records_next(&excerpt.rest, &record); offset++)
+		for (; offset < range.end && records_next(&record_cursor.rest, &record); offset++)
 			if (criteria_match(criteria, record))
 				ranges_add(&matching, offset, offset + 1);
-		excerpt_fini(&excerpt);
+		record_cursor_fini(&record_cursor);
 	}
 	ranges_unite(set, &matching);
 	ranges_fini(&matching);
@@ -74,7 +74,7 @@ static void count_lost(struct producer *producer, uint64_t count, struct cause c
 }
 
 /* Emits the records in producer->picking as dead letters. */
-static void hand_over_picked(struct producer *producer, uint64_t sequence)
+static void emit_picked(struct producer *producer, uint64_t sequence)
 {
 	const struct picking *picking = &producer->picking;
 	struct streams_fact *fact;
@@ -96,28 +96,28 @@ static void hand_over_picked(struct producer *producer, uint64_t sequence)
 }
 
 /* Emits the records of the set as dead letters, block by block. They must all be in memory. */
-static void hand_over(struct producer *producer, const struct ranges *set)
+static void emit_dead_letters(struct producer *producer, const struct ranges *set)
 {
 	struct buffer others = {0};
 	uint64_t offset = 0;
 
 	for (size_t i = 0; i < set->count;) {
-		struct excerpt excerpt = backlog_excerpt(&producer->backlog, higher(offset, set->range[i].first));
-		uint64_t span = excerpt.end - excerpt.offset;
+		struct record_cursor record_cursor = backlog_cursor(&producer->backlog, higher(offset, set->range[i].first));
+		uint64_t span = record_cursor.end - record_cursor.offset;
 
 		buffer_clear(&others);
 		memset(buffer_extend(&others, (size_t)(span + 7) / 8), 0xff, (size_t)(span + 7) / 8);
-		for (; i < set->count && set->range[i].first < excerpt.end; i++) {
-			for (uint64_t n = higher(set->range[i].first, excerpt.offset);
-				n < lower(set->range[i].end, excerpt.end); n++)
-				others.data[(n - excerpt.offset) / 8] &= (uint8_t)~(1u << (n - excerpt.offset) % 8);
-			if (set->range[i].end > excerpt.end)
+		for (; i < set->count && set->range[i].first < record_cursor.end; i++) {
+			for (uint64_t n = higher(set->range[i].first, record_cursor.offset);
+				n < lower(set->range[i].end, record_cursor.end); n++)
+				others.data[(n - record_cursor.offset) / 8] &= (uint8_t)~(1u << (n - record_cursor.offset) % 8);
+			if (set->range[i].end > record_cursor.end)
 				break;
 		}
-		picking_the_rest(&producer->picking, buffer_bytes(&others), excerpt.rest, span);
-		hand_over_picked(producer, excerpt.offset);
-		offset = excerpt.end;
-		excerpt_fini(&excerpt);
+		picking_the_rest(&producer->picking, buffer_bytes(&others), record_cursor.rest, span);
+		emit_picked(producer, record_cursor.offset);
+		offset = record_cursor.end;
+		record_cursor_fini(&record_cursor);
 	}
 	buffer_fini(&others);
 }
@@ -128,7 +128,7 @@ static void write_off(struct producer *producer, struct ranges *set, struct caus
 
 	if (producer->options.tell_undelivered) {
 		ranges_remove(set, 0, first_in_memory(producer));
-		hand_over(producer, set);
+		emit_dead_letters(producer, set);
 		count -= ranges_size(set);
 	}
 	count_lost(producer, count, cause);
@@ -330,5 +330,5 @@ void write_off_unwanted(struct producer *producer, const struct record_run *batc
 	if (!producer->options.tell_undelivered || is_delivered || is_claimed(producer, batch))
 		return;
 	picking_the_rest(&producer->picking, buffer_bytes(&producer->delivered), batch->records, batch->count);
-	hand_over_picked(producer, batch->sequence);
+	emit_picked(producer, batch->sequence);
 }

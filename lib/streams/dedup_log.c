@@ -6,13 +6,13 @@
 #include "streams/stream_wire.h"
 
 /* Open records with consecutive offsets and positions. */
-struct work_range {
-	struct list in_link; /* in dedup_link.open */
-	struct list in_log;  /* in dedup_log.bound or dedup_log.unbound */
-	uint64_t first;      /* offset */
+struct dedup_range {
+	struct list in_link;     /* in dedup_link.open */
+	struct list in_log;      /* in dedup_log.bound or dedup_log.unbound */
+	uint64_t first;          /* offset */
 	uint64_t count;
-	uint64_t delivered_at; /* position of the first record on the link that delivered it to the owner */
-	uint64_t sent_at;      /* if is_bound: its position on the current link */
+	uint64_t delivered_at;   /* position of the first record on the link that delivered it to the owner */
+	uint64_t sent_at;        /* if is_bound: its position on the current link */
 	bool is_bound;
 };
 
@@ -21,7 +21,7 @@ static uint64_t least(uint64_t a, uint64_t b)
 	return a < b ? a : b;
 }
 
-static void range_free(struct work_range *range)
+static void range_free(struct dedup_range *range)
 {
 	list_remove(&range->in_link);
 	list_remove(&range->in_log);
@@ -29,9 +29,9 @@ static void range_free(struct work_range *range)
 }
 
 /* Leaves at most `count` records in the range. The rest becomes its successor in both lists. */
-static void range_limit(struct work_range *range, uint64_t count)
+static void range_limit(struct dedup_range *range, uint64_t count)
 {
-	struct work_range *rest;
+	struct dedup_range *rest;
 
 	ASSERT(count > 0);
 	if (count >= range->count)
@@ -47,20 +47,20 @@ static void range_limit(struct work_range *range, uint64_t count)
 }
 
 /* Splits a range as needed, and returns the part that begins at records.first and ends at records.end or earlier. */
-static struct work_range *range_isolate(struct work_range *range, struct offset_range records)
+static struct dedup_range *range_isolate(struct dedup_range *range, struct offset_range records)
 {
 	if (records.first > range->first) {
 		range_limit(range, records.first - range->first);
-		range = LIST_OF(range->in_link.next, struct work_range, in_link);
+		range = LIST_OF(range->in_link.next, struct dedup_range, in_link);
 	}
 	range_limit(range, records.end - records.first);
 	return range;
 }
 
-static struct work_range *range_of(const struct work_link *link, uint64_t offset)
+static struct dedup_range *range_of(const struct dedup_link *link, uint64_t offset)
 {
 	LIST_EACH (node, &link->open) {
-		struct work_range *range = LIST_OF(node, struct work_range, in_link);
+		struct dedup_range *range = LIST_OF(node, struct dedup_range, in_link);
 
 		if (offset >= range->first && offset - range->first < range->count)
 			return range;
@@ -68,7 +68,7 @@ static struct work_range *range_of(const struct work_link *link, uint64_t offset
 	return NULL;
 }
 
-static void bind_range(struct work_log *log, struct work_range *range)
+static void bind_range(struct dedup_log *log, struct dedup_range *range)
 {
 	ASSERT(log->link != 0);
 	range->is_bound = true;
@@ -77,14 +77,14 @@ static void bind_range(struct work_log *log, struct work_range *range)
 	list_append(&log->bound, &range->in_log);
 }
 
-static void send_done(const struct work_log *log, struct offset_range records, enum task_outcome outcome, struct outbox *out)
+static void send_done(const struct dedup_log *log, struct offset_range records, enum task_outcome outcome, struct outbox *out)
 {
 	ASSERT(log->link != 0);
 	for (uint64_t offset = records.first; offset < records.end; offset++)
 		outbox_send(out, log->link, stream_wire_done(offset, outcome));
 }
 
-static void log_success(struct work_log *log, struct offset_range records)
+static void log_success(struct dedup_log *log, struct offset_range records)
 {
 	struct offset_range *ranges = log->succeeded.item, oldest;
 
@@ -96,7 +96,7 @@ static void log_success(struct work_log *log, struct offset_range records)
 		ranges[log->succeeded.count - 1].end = records.end;
 		return;
 	}
-	if (log->succeeded.count - log->succeeded.first == WORK_LOG_RANGES_MAX)
+	if (log->succeeded.count - log->succeeded.first == DEDUP_LOG_RANGES_MAX)
 		(void)queue_take(&log->succeeded, &oldest, sizeof oldest);
 	*(struct offset_range *)queue_put(&log->succeeded, sizeof records) = records;
 }
@@ -110,10 +110,10 @@ static bool clip(struct offset_range *records, struct offset_range known)
 	return known.first <= records->first;
 }
 
-static bool rebind(struct work_log *log, struct offset_range *records)
+static bool rebind(struct dedup_log *log, struct offset_range *records)
 {
 	LIST_EACH (node, &log->unbound) {
-		struct work_range *range = LIST_OF(node, struct work_range, in_log);
+		struct dedup_range *range = LIST_OF(node, struct dedup_range, in_log);
 
 		if (!clip(records, (struct offset_range){range->first, range->first + range->count}))
 			continue;
@@ -125,7 +125,7 @@ static bool rebind(struct work_log *log, struct offset_range *records)
 	return false;
 }
 
-static bool has_succeeded(const struct work_log *log, struct offset_range *records)
+static bool has_succeeded(const struct dedup_log *log, struct offset_range *records)
 {
 	const struct offset_range *ranges = log->succeeded.item;
 
@@ -137,20 +137,20 @@ static bool has_succeeded(const struct work_log *log, struct offset_range *recor
 	return false;
 }
 
-void work_log_init(struct work_log *log)
+void dedup_log_init(struct dedup_log *log)
 {
-	*log = (struct work_log){.link = 0};
+	*log = (struct dedup_log){.link = 0};
 	list_init(&log->bound);
 	list_init(&log->unbound);
 }
 
-void work_log_clear(struct work_log *log)
+void dedup_log_clear(struct dedup_log *log)
 {
 	queue_fini(&log->succeeded);
 	log->succeeded_end = 0;
 }
 
-void work_log_attach(struct work_log *log, link_id link, bool deduplicates)
+void dedup_log_attach(struct dedup_log *log, link_id link, bool deduplicates)
 {
 	ASSERT(log->link == 0 && link != 0);
 	log->link = link;
@@ -158,29 +158,29 @@ void work_log_attach(struct work_log *log, link_id link, bool deduplicates)
 	log->sent = log->acknowledged = log->exposed = log->reported = 0;
 }
 
-void work_log_detach(struct work_log *log)
+void dedup_log_detach(struct dedup_log *log)
 {
 	LIST_EACH_SAFE (node, after, &log->bound) {
-		LIST_OF(node, struct work_range, in_log)->is_bound = false;
+		LIST_OF(node, struct dedup_range, in_log)->is_bound = false;
 		list_remove(node);
 		list_append(&log->unbound, node);
 	}
 	log->link = 0;
 }
 
-void work_link_init(struct work_link *link)
+void dedup_link_init(struct dedup_link *link)
 {
 	list_init(&link->open);
 	link->delivered = 0;
 }
 
-void work_link_fini(struct work_link *link)
+void dedup_link_fini(struct dedup_link *link)
 {
 	LIST_EACH_SAFE (node, after, &link->open)
-		range_free(LIST_OF(node, struct work_range, in_link));
+		range_free(LIST_OF(node, struct dedup_range, in_link));
 }
 
-uint64_t work_log_receive(struct work_log *log, struct offset_range records, bool is_marked, bool *is_new, struct outbox *out)
+uint64_t dedup_log_receive(struct dedup_log *log, struct offset_range records, bool is_marked, bool *is_new, struct outbox *out)
 {
 	ASSERT(records.first < records.end);
 	*is_new = false;
@@ -195,9 +195,9 @@ uint64_t work_log_receive(struct work_log *log, struct offset_range records, boo
 	return records.end;
 }
 
-void work_log_open(struct work_log *log, struct work_link *link, struct offset_range records)
+void dedup_log_open(struct dedup_log *log, struct dedup_link *link, struct offset_range records)
 {
-	struct work_range *range = memory_new(sizeof *range);
+	struct dedup_range *range = memory_new(sizeof *range);
 
 	ASSERT(records.first < records.end);
 	range->first = records.first;
@@ -208,18 +208,18 @@ void work_log_open(struct work_log *log, struct work_link *link, struct offset_r
 	bind_range(log, range);
 }
 
-void work_log_reject(struct work_log *log, uint64_t offset, struct outbox *out)
+void dedup_log_reject(struct dedup_log *log, uint64_t offset, struct outbox *out)
 {
 	log->sent++;
 	send_done(log, (struct offset_range){offset, offset + 1}, TASK_FAILED, out);
 }
 
-void work_log_succeed(struct work_log *log, struct work_link *link, uint64_t count, struct outbox *out)
+void dedup_log_succeed(struct dedup_log *log, struct dedup_link *link, uint64_t count, struct outbox *out)
 {
 	struct list *node = link->open.next;
 
-	while (node != &link->open && LIST_OF(node, struct work_range, in_link)->delivered_at < count) {
-		struct work_range *range = LIST_OF(node, struct work_range, in_link);
+	while (node != &link->open && LIST_OF(node, struct dedup_range, in_link)->delivered_at < count) {
+		struct dedup_range *range = LIST_OF(node, struct dedup_range, in_link);
 		struct offset_range records;
 
 		range_limit(range, count - range->delivered_at);
@@ -235,7 +235,7 @@ void work_log_succeed(struct work_log *log, struct work_link *link, uint64_t cou
 	}
 }
 
-void work_log_report(struct work_log *log, struct outbox *out)
+void dedup_log_report(struct dedup_log *log, struct outbox *out)
 {
 	if (log->link == 0 || log->reported == log->acknowledged)
 		return;
@@ -243,10 +243,10 @@ void work_log_report(struct work_log *log, struct outbox *out)
 	outbox_send(out, log->link, stream_wire_taken(log->acknowledged));
 }
 
-void work_log_expose(struct work_log *log, const struct work_link *link, uint64_t count)
+void dedup_log_expose(struct dedup_log *log, const struct dedup_link *link, uint64_t count)
 {
 	LIST_EACH (node, &link->open) {
-		const struct work_range *range = LIST_OF(node, struct work_range, in_link);
+		const struct dedup_range *range = LIST_OF(node, struct dedup_range, in_link);
 		uint64_t end;
 
 		if (range->delivered_at >= count)
@@ -257,10 +257,10 @@ void work_log_expose(struct work_log *log, const struct work_link *link, uint64_
 	}
 }
 
-void work_log_finish(struct work_log *log, struct work_link *link, uint64_t offset, enum task_outcome outcome,
+void dedup_log_finish(struct dedup_log *log, struct dedup_link *link, uint64_t offset, enum task_outcome outcome,
 	struct outbox *out)
 {
-	struct work_range *range = range_of(link, offset);
+	struct dedup_range *range = range_of(link, offset);
 	struct offset_range record = {offset, offset + 1};
 
 	if (range == NULL)
@@ -273,26 +273,26 @@ void work_log_finish(struct work_log *log, struct work_link *link, uint64_t offs
 	range_free(range);
 }
 
-bool work_link_is_bound(const struct work_link *link, uint64_t offset)
+bool dedup_link_is_bound(const struct dedup_link *link, uint64_t offset)
 {
-	const struct work_range *range = range_of(link, offset);
+	const struct dedup_range *range = range_of(link, offset);
 
 	return range != NULL && range->is_bound;
 }
 
-void work_log_check(const struct work_log *log)
+void dedup_log_check(const struct dedup_log *log)
 {
 	uint64_t position = log->acknowledged;
 
 	ASSERT(log->link != 0 || list_is_empty(&log->bound));
 	LIST_EACH (node, &log->bound) {
-		const struct work_range *range = LIST_OF(node, struct work_range, in_log);
+		const struct dedup_range *range = LIST_OF(node, struct dedup_range, in_log);
 
 		ASSERT(range->is_bound && range->count > 0 && range->sent_at >= position);
 		position = range->sent_at + range->count;
 	}
 	LIST_EACH (node, &log->unbound)
-		ASSERT(!LIST_OF(node, struct work_range, in_log)->is_bound);
+		ASSERT(!LIST_OF(node, struct dedup_range, in_log)->is_bound);
 	ASSERT(position <= log->sent && log->exposed <= log->sent && log->reported <= log->acknowledged);
-	ASSERT(log->succeeded.count - log->succeeded.first <= WORK_LOG_RANGES_MAX);
+	ASSERT(log->succeeded.count - log->succeeded.first <= DEDUP_LOG_RANGES_MAX);
 }

@@ -11,22 +11,22 @@
  *
  * Failures are not logged, so a record that failed is new when it is redelivered. Flow control bounds the open records.
  */
-#ifndef STREAMS_WORK_LOG_H
-#define STREAMS_WORK_LOG_H
+#ifndef STREAMS_DEDUP_LOG_H
+#define STREAMS_DEDUP_LOG_H
 
 #include "base/list.h"
 #include "base/queue.h"
 #include "streams/consumer.h"
 
-#define WORK_LOG_RANGES_MAX 32768 /* ranges of succeeded records; the oldest is evicted first */
+#define DEDUP_LOG_RANGES_MAX 32768 /* ranges of succeeded records; the oldest is evicted first */
 
 /* The owner's view of one link. */
-struct work_link {
+struct dedup_link {
 	struct list open;   /* struct dedup_range, in order of delivery */
 	uint64_t delivered; /* records delivered to the owner */
 };
 
-struct work_log {
+struct dedup_log {
 	link_id link;           /* the current link; 0: none */
 	bool deduplicates;      /* false: every record that the current link carries is new */
 	struct list bound;      /* struct dedup_range: open records that the current link carried, in the order sent */
@@ -44,33 +44,34 @@ struct offset_range {
 	uint64_t end; /* exclusive */
 };
 
-void work_log_init(struct work_log *log);
+void dedup_log_init(struct dedup_log *log);
 /* Forgets the succeeded records and frees their memory. The log stays usable. */
-void work_log_clear(struct work_log *log);
-void work_log_attach(struct work_log *log, link_id link, bool deduplicates);
-void work_log_detach(struct work_log *log); /* the current link is gone; its open records become unbound */
+void dedup_log_clear(struct dedup_log *log);
+void dedup_log_attach(struct dedup_log *log, link_id link, bool deduplicates);
+void dedup_log_detach(struct dedup_log *log); /* the current link is gone; its open records become unbound */
 
-void work_link_init(struct work_link *link);
-void work_link_fini(struct work_link *link); /* forgets its open records */
+void dedup_link_init(struct dedup_link *link);
+void dedup_link_fini(struct dedup_link *link); /* forgets its open records */
 
 /*
  * Processes the longest prefix of received records that is wholly new or wholly known, and returns the offset after it.
  * Known records are bound or answered. If *is_new, the caller must open or reject each record of the prefix, in order.
  */
-uint64_t work_log_receive(struct work_log *log, struct offset_range records, bool is_marked, bool *is_new, struct outbox *out);
-void work_log_open(struct work_log *log, struct work_link *link, struct offset_range records);
-void work_log_reject(struct work_log *log, uint64_t offset, struct outbox *out); /* reports a failed attempt */
+uint64_t dedup_log_receive(struct dedup_log *log, struct offset_range records, bool is_marked, bool *is_new,
+	struct outbox *out);
+void dedup_log_open(struct dedup_log *log, struct dedup_link *link, struct offset_range records);
+void dedup_log_reject(struct dedup_log *log, uint64_t offset, struct outbox *out); /* reports a failed attempt */
 
 /* The first `count` records of the link succeeded. Call dedup_log_report next, or send `acknowledged` in PARTED. */
-void work_log_succeed(struct work_log *log, struct work_link *link, uint64_t count, struct outbox *out);
-void work_log_report(struct work_log *log, struct outbox *out); /* sends TAKEN if `acknowledged` has advanced */
-void work_log_expose(struct work_log *log, const struct work_link *link, uint64_t count);
+void dedup_log_succeed(struct dedup_log *log, struct dedup_link *link, uint64_t count, struct outbox *out);
+void dedup_log_report(struct dedup_log *log, struct outbox *out); /* sends TAKEN if `acknowledged` has advanced */
+void dedup_log_expose(struct dedup_log *log, const struct dedup_link *link, uint64_t count);
 
 /* Closes one open record, and sends DONE if it is bound. A record that is not open is ignored. */
-void work_log_finish(struct work_log *log, struct work_link *link, uint64_t offset, enum task_outcome outcome,
+void dedup_log_finish(struct dedup_log *log, struct dedup_link *link, uint64_t offset, enum task_outcome outcome,
 	struct outbox *out);
-bool work_link_is_bound(const struct work_link *link, uint64_t offset); /* the record is open and bound */
+bool dedup_link_is_bound(const struct dedup_link *link, uint64_t offset); /* the record is open and bound */
 
-void work_log_check(const struct work_log *log);
+void dedup_log_check(const struct dedup_log *log);
 
 #endif

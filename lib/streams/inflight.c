@@ -6,34 +6,34 @@
 
 #include "base/check.h"
 
-static void make_room(struct transit *transit, uint64_t acknowledged)
+static void make_room(struct inflight *inflight, uint64_t acknowledged)
 {
 	size_t passed = 0, kept = 0;
 
-	while (passed < transit->count && transit->mark[passed].bytes <= acknowledged)
-		transit->reached = transit->mark[passed++];
-	for (size_t i = passed; i < transit->count; i += passed > 0 ? 1 : 2)
-		transit->mark[kept++] = transit->mark[i];
-	transit->count = kept;
+	while (passed < inflight->count && inflight->mark[passed].bytes <= acknowledged)
+		inflight->acked = inflight->mark[passed++];
+	for (size_t i = passed; i < inflight->count; i += passed > 0 ? 1 : 2)
+		inflight->mark[kept++] = inflight->mark[i];
+	inflight->count = kept;
 }
 
-void transit_send(struct transit *transit, size_t outstanding, size_t bytes, uint64_t records)
+void inflight_send(struct inflight *inflight, size_t outstanding, size_t bytes, uint64_t records)
 {
-	ASSERT(outstanding <= transit->sent.bytes);
-	if (records > 0 && transit->count == TRANSIT_MARKS)
-		make_room(transit, transit->sent.bytes - outstanding);
-	transit->sent.bytes += bytes;
-	transit->sent.records += records;
+	ASSERT(outstanding <= inflight->sent.bytes);
+	if (records > 0 && inflight->count == INFLIGHT_MARKS)
+		make_room(inflight, inflight->sent.bytes - outstanding);
+	inflight->sent.bytes += bytes;
+	inflight->sent.records += records;
 	if (records > 0)
-		transit->mark[transit->count++] = transit->sent;
+		inflight->mark[inflight->count++] = inflight->sent;
 }
 
-uint64_t transit_records(const struct transit *transit, size_t outstanding)
+uint64_t inflight_records(const struct inflight *inflight, size_t outstanding)
 {
-	uint64_t reached = transit->reached.records;
+	uint64_t acked = inflight->acked.records;
 
-	ASSERT(outstanding <= transit->sent.bytes);
-	for (size_t i = 0; i < transit->count && transit->mark[i].bytes <= transit->sent.bytes - outstanding; i++)
-		reached = transit->mark[i].records;
-	return transit->sent.records - reached;
+	ASSERT(outstanding <= inflight->sent.bytes);
+	for (size_t i = 0; i < inflight->count && inflight->mark[i].bytes <= inflight->sent.bytes - outstanding; i++)
+		acked = inflight->mark[i].records;
+	return inflight->sent.records - acked;
 }

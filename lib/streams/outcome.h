@@ -14,23 +14,23 @@ enum stream_verdict {
 
 /* Records of the owner that never reached producer_write. */
 struct unwritten {
-	uint64_t retained; /* on the disk */
+	uint64_t retained;   /* on the disk */
 	uint64_t lost;
-	bool has_damage; /* the owner found damage that is not counted in records */
+	bool has_damage;     /* the owner found damage that is not counted in records */
 };
 
 /* All numbers count records, except for missed_consumers. With filters they are upper bounds. */
 struct stream_outcome {
 	enum stream_verdict verdict;
-	uint64_t unprocessed; /* on the disk for the next start */
-	uint64_t lost;        /* including damaged records; one that two groups lose counts twice */
+	uint64_t unprocessed;         /* on the disk for the next start */
+	uint64_t lost;                /* including damaged records; one that two groups lose counts twice */
 	uint64_t damaged;
-	uint64_t missed_consumers; /* plain consumers that were not sent all their records */
-	bool lacks_acknowledgement; /* the last consumer failed or disappeared before it acknowledged the end */
-	bool is_only_unsent;        /* only records that arrived after the end are unprocessed, so no consumer was missing */
+	uint64_t missed_consumers;    /* plain consumers that were not sent all their records */
+	bool lacks_acknowledgement;   /* the last consumer failed or disappeared before it acknowledged the end */
+	bool is_only_unsent;          /* only records that arrived after the end are unprocessed, so no consumer was missing */
 	/* These do not affect the verdict. */
-	uint64_t left_by_choice; /* by plain consumers that stopped voluntarily; retained if the producer has retention */
-	uint64_t expired;        /* dropped by retention before any reader finished them */
+	uint64_t left_by_choice;      /* by plain consumers that stopped voluntarily; retained if the producer has retention */
+	uint64_t expired;             /* dropped by retention before any reader finished them */
 };
 
 /* The result is final after producer_shut_down and the last producer_dead_letters_stored. */

@@ -34,7 +34,7 @@ static void release_laggard(struct producer *producer)
 	laggard->offset = UINT64_MAX;
 }
 
-void producer_kept_from(struct streams *streams, msec now, struct producer *producer, uint64_t first, struct outbox *out)
+void producer_retained_from(struct streams *streams, msec now, struct producer *producer, uint64_t first, struct outbox *out)
 {
 	ASSERT(producer->streams == streams && producer->past != NULL && first <= producer->next);
 	write_off_skipped(producer);
@@ -108,7 +108,7 @@ void past_begin(struct producer *producer, const struct past *from)
 	producer->run = from->run[from->runs - 1].number;
 	producer->next = from->next;
 	ledger_init(&producer->ledger, from->first, from->next);
-	if (!ledger_decode(&producer->ledger, from->places) || !from->was_clean)
+	if (!ledger_decode(&producer->ledger, from->offsets) || !from->was_clean)
 		ledger_mark_all(&producer->ledger);
 	producer->start_offset = ledger_first_unfinished(&producer->ledger);
 	producer->start_succession = succession_copy(&producer->ledger.succession);
@@ -150,12 +150,12 @@ void producer_want(struct producer *producer, uint64_t sequence)
 }
 
 /* part: NULL if the records in `range` are unreadable. */
-static void supply_subscription(struct subscription *subscription, const struct excerpt *part, struct range range)
+static void supply_subscription(struct subscription *subscription, const struct record_cursor *part, struct range range)
 {
 	subscription->asks = false;
-	excerpt_fini(&subscription->excerpt);
+	record_cursor_fini(&subscription->excerpt);
 	if (part != NULL) {
-		subscription->excerpt = excerpt_share(part, subscription->unsent);
+		subscription->excerpt = record_cursor_share(part, subscription->unsent);
 		return;
 	}
 	range.end = lower(range.end, subscription->limit);
@@ -164,7 +164,7 @@ static void supply_subscription(struct subscription *subscription, const struct 
 }
 
 /* Serves every reader that waits for one of these records. */
-static void serve(struct producer *producer, msec now, const struct excerpt *part, struct range range, struct outbox *out)
+static void serve(struct producer *producer, msec now, const struct record_cursor *part, struct range range, struct outbox *out)
 {
 	for (size_t i = 0; i < producer->subscriptions.count; i++) {
 		struct subscription *subscription = producer->subscriptions.slot[i].value;
@@ -188,30 +188,30 @@ static void serve(struct producer *producer, msec now, const struct excerpt *par
 void producer_supply(struct streams *streams, msec now, struct producer *producer, struct supply batch, struct outbox *out)
 {
 	struct range range = {batch.sequence, batch.sequence + batch.count};
-	struct excerpt part = {.message = batch.blob, .first = range.first, .offset = range.first, .end = range.end};
+	struct record_cursor part = {.message = batch.blob, .first = range.first, .offset = range.first, .end = range.end};
 
 	ASSERT(producer->streams == streams && batch.count > 0 && producer->past != NULL);
 	if (batch.blob != NULL) {
 		part.rest = blob_bytes(batch.blob);
 		stream_wire_batch(batch.blob, batch.sequence, batch.count);
 		if (batch.stamps != NULL)
-			excerpt_add_stamps(&part, batch.stamps);
+			record_cursor_add_stamps(&part, batch.stamps);
 	}
 	ASSERT(range.end <= producer->next);
 	serve(producer, now, batch.blob != NULL ? &part : NULL, range, out);
-	excerpt_fini(&part);
+	record_cursor_fini(&part);
 }
 
 /* ---- offset lookup ---- */
 
-static bool needs_start(const struct producer *producer, const struct wish *wish)
+static bool needs_start_lookup(const struct producer *producer, const struct wish *wish)
 {
 	if (wish->from.kind != ORIGIN_AGE)
 		return false;
 	return wish->room > 0 ? crew_find(producer, &wish->name) == NULL : !producer_was_read_by(producer, &wish->reader);
 }
 
-static bool needs_end(const struct wish *wish)
+static bool needs_end_lookup(const struct wish *wish)
 {
 	return wish->has_intro && wish->room == 0 && wish->intro.to.kind == LIMIT_END && wish->from.kind != ORIGIN_NEW &&
 		!wish->has_end;
@@ -219,10 +219,10 @@ static bool needs_end(const struct wish *wish)
 
 bool producer_seek(struct producer *producer, msec now, struct stream_link *link, const struct wish *wish)
 {
-	bool is_start = needs_start(producer, wish);
+	bool is_start = needs_start_lookup(producer, wish);
 	struct streams_fact *fact;
 
-	if (producer->past == NULL || (!is_start && !needs_end(wish)))
+	if (producer->past == NULL || (!is_start && !needs_end_lookup(wish)))
 		return false;
 	link->wish = *wish;
 	link->wish.has_end = !is_start;
@@ -304,29 +304,29 @@ void past_note_laggard(struct producer *producer)
 	producer->ledger.laggard = laggard;
 }
 
-void producer_remember(const struct producer *producer, struct buffer *out)
+void producer_encode_offsets(const struct producer *producer, struct buffer *out)
 {
 	ledger_encode(&producer->ledger, out);
 }
 
-bool past_places_are_valid(struct bytes places)
+bool persisted_offsets_are_valid(struct bytes offsets)
 {
 	struct ledger ledger;
 	bool is_valid;
 
 	ledger_init(&ledger, 0, INT64_MAX);
-	is_valid = ledger_decode(&ledger, places);
+	is_valid = ledger_decode(&ledger, offsets);
 	ledger_fini(&ledger);
 	return is_valid;
 }
 
-bool past_find_group(struct bytes places, const char *label, struct id *name)
+bool persisted_log_find_group(struct bytes offsets, const char *label, struct id *name)
 {
 	struct ledger ledger;
 	bool is_known;
 
 	ledger_init(&ledger, 0, INT64_MAX);
-	(void)ledger_decode(&ledger, places);
+	(void)ledger_decode(&ledger, offsets);
 	is_known = ledger_find_group(&ledger, name) != NULL;
 	LIST_EACH (node, &ledger.accounts) {
 		const struct account *group = LIST_OF(node, struct account, place);

@@ -7,38 +7,38 @@
  * Older records are replayed from disk: the machine emits PRODUCER_WANTED, and the owner reads them and calls producer_supply.
  * Offsets continue across restarts, so a reader that last received 17 gets 18 next.
  */
-#ifndef STREAMS_PAST_H
-#define STREAMS_PAST_H
+#ifndef STREAMS_PERSISTED_LOG_H
+#define STREAMS_PERSISTED_LOG_H
 
 #include "streams/producer.h"
 
 #define STREAM_RUNS_MAX 1024
 
 /* A run is one start of a producer. A persistent run's number has the start count in its high half and a random low half. */
-static inline bool stream_run_goes_on(uint64_t run)
+static inline bool stream_run_is_persistent(uint64_t run)
 {
 	return run >> 32 > 0 && run >> 32 < 1u << 20;
 }
 
 struct stream_run {
-	uint64_t number;                       /* satisfies stream_run_is_persistent */
-	uint64_t first;   /* its first offset */
+	uint64_t number;   /* satisfies stream_run_is_persistent */
+	uint64_t first;    /* its first offset */
 };
 
 /* The persisted log at startup, for producer_new. Everything is copied. */
 struct past {
-	uint64_t first, next;                  /* the stored offsets: first <= n < next */
-	const struct stream_run *run;          /* the last run is the one that starts now, at `next` */
+	uint64_t first, next;   /* the stored offsets: first <= n < next */
+	const struct stream_run *run; /* the last run is the one that starts now, at `next` */
 	size_t runs;
-	struct bytes places;                   /* from producer_encode_offsets; see persisted_offsets_are_valid */
-	bool was_clean; /* `places` was stored after producer_shut_down; otherwise unfinished records are marked */
+	struct bytes offsets;   /* from producer_encode_offsets; see persisted_offsets_are_valid */
+	bool was_clean;         /* `places` was stored after producer_shut_down; otherwise unfinished records are marked */
 };
 
 /* Appends the ledger for the next start. It changes with every acknowledgement. */
-void producer_remember(const struct producer *producer, struct buffer *out);
-bool past_places_are_valid(struct bytes places);
+void producer_encode_offsets(const struct producer *producer, struct buffer *out);
+bool persisted_offsets_are_valid(struct bytes offsets);
 /* Finds the group with the id *name, or else with this label, and stores its id in *name. Returns false if there is none. */
-bool past_find_group(struct bytes places, const char *label, struct id *name);
+bool persisted_log_find_group(struct bytes offsets, const char *label, struct id *name);
 
 enum deletion_rule {
 	DELETE_FINISHED, /* a spool */
@@ -53,16 +53,16 @@ struct deletion_limits {
 
 /* now: MSEC_NEVER when the producer is about to stop, so that no consumer can still arrive. */
 struct deletion_limits producer_deletion_limits(const struct producer *producer, msec now, enum deletion_rule rule);
-void producer_kept_from(struct streams *streams, msec now, struct producer *producer, uint64_t first, struct outbox *out);
+void producer_retained_from(struct streams *streams, msec now, struct producer *producer, uint64_t first, struct outbox *out);
 /* These records cannot be read. They count as lost; report each range once. */
 void producer_note_damage(struct producer *producer, uint64_t first, uint64_t count);
 
 /* Answers PRODUCER_WANTED with a batch that contains the requested record. */
 struct supply {
-	struct blob *blob; /* as for producer_write; ownership is transferred. NULL: these records cannot be read */
+	struct blob *blob;            /* as for producer_write; ownership is transferred. NULL: these records cannot be read */
 	uint64_t count;
-	uint64_t sequence; /* offset of the first record */
-	const struct queue *stamps; /* borrowed; struct stamp_span, ascending. NULL: none */
+	uint64_t sequence;            /* offset of the first record */
+	const struct queue *stamps;   /* borrowed; struct stamp_span, ascending. NULL: none */
 };
 void producer_supply(struct streams *streams, msec now, struct producer *producer, struct supply batch, struct outbox *out);
 

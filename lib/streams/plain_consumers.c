@@ -89,7 +89,7 @@ void readers_arm(struct producer *producer, msec now)
 	crews_arm(producer, now);
 }
 
-static void drop(struct known_reader *reader)
+static void free_reader(struct known_reader *reader)
 {
 	struct producer *producer = reader->producer;
 
@@ -110,7 +110,7 @@ void reader_forget(struct known_reader *reader)
 
 	ASSERT(reader->subscription == NULL);
 	producer_put_fact(producer, PRODUCER_FORGOT)->peer = reader->peer;
-	drop(reader);
+	free_reader(reader);
 	if (producer->past != NULL)
 		write_off_note_left(producer, account);
 	close_account(producer, account, false);
@@ -141,7 +141,7 @@ static uint64_t final_offset(const struct subscription *gone, const struct depar
 		return how->has_parted ? with_skipped(gone, how->next) : gone->account->cursor;
 	if (how->has_parted)
 		return gone->criteria != NULL && !gone->producer->options.tell_undelivered ? reach : how->next;
-	unreached = gone->queued_records + transit_records(&gone->transit, gone->outstanding);
+	unreached = gone->queued_records + inflight_records(&gone->transit, gone->outstanding);
 	return reach - gone->account->cursor > unreached ? reach - unreached : gone->account->cursor;
 }
 
@@ -173,7 +173,7 @@ static bool is_awaited(const struct subscription *gone, enum error reason)
 }
 
 /* True if the consumer stopped after a count, a time or a limit, or because its output was closed. */
-static bool had_enough(const struct subscription *gone, const struct departure *how)
+static bool left_by_choice(const struct subscription *gone, const struct departure *how)
 {
 	if (how->acknowledged)
 		return gone->limit <= gone->producer->next;
@@ -203,16 +203,16 @@ void reader_leave(struct subscription *gone, msec now, const struct departure *h
 		return;
 	}
 	if (reader != NULL)
-		drop(reader);
+		free_reader(reader);
 	/* A consumer that was too slow is reported as such, and may resume. */
-	if (producer->past != NULL && !had_enough(gone, how) && how->reason != ERROR_TOO_SLOW)
+	if (producer->past != NULL && !left_by_choice(gone, how) && how->reason != ERROR_TOO_SLOW)
 		write_off_note_left(producer, account);
-	close_account(producer, account, had_enough(gone, how));
+	close_account(producer, account, left_by_choice(gone, how));
 }
 
 /* ---- connecting ---- */
 
-static struct known_reader *find(const struct producer *producer, const struct id *peer, uint64_t key)
+static struct known_reader *find_reader(const struct producer *producer, const struct id *peer, uint64_t key)
 {
 	LIST_EACH (node, &producer->readers)
 		if (reader_of(node)->key == key && id_equal(&reader_of(node)->peer, peer))
@@ -241,7 +241,7 @@ static struct known_reader *reader_new(struct subscription *subscription, const 
 	return reader;
 }
 
-static void come_back(struct known_reader *reader, const struct criteria *criteria)
+static void reconnect(struct known_reader *reader, const struct criteria *criteria)
 {
 	reader->producer->away--;
 	reader->account->presence = PRESENCE_CONNECTED;
@@ -252,37 +252,37 @@ static void come_back(struct known_reader *reader, const struct criteria *criter
 struct beginning reader_begin(struct subscription *subscription, msec now, const struct wish *wish)
 {
 	struct producer *producer = subscription->producer;
-	const struct reader_claim *who = &wish->reader;
-	struct known_reader *reader = find(producer, &subscription->link->peer, who->key);
-	bool is_back = producer_was_read_by(producer, who);
+	const struct reader_claim *claim = &wish->reader;
+	struct known_reader *reader = find_reader(producer, &subscription->link->peer, claim->key);
+	bool is_back = producer_was_read_by(producer, claim);
 	uint64_t first = producer_first(producer);
 	/* A known reader that names no run lost its link before PLACED arrived. */
-	bool has_begun = is_back || (reader != NULL && who->run == 0);
-	uint64_t next = is_back ? who->next : has_begun ? reader->account->cursor : 0;
+	bool has_begun = is_back || (reader != NULL && claim->run == 0);
+	uint64_t next = is_back ? claim->next : has_begun ? reader->account->cursor : 0;
 	struct beginning begin = {.next = next < first ? first : next, .resumes = true};
 
 	if (!has_begun)
 		begin = start_offset_choose(subscription, now, wish);
 	else if (!is_back)
 		begin.again = reader->again;
-	else if (producer_ran_without(producer, who))
+	else if (producer_ran_without(producer, claim))
 		begin.again = start_offset_seen(producer);
 	/* The laggard is back, or this consumer takes over its records. */
 	if (producer->ledger.laggard.key != 0 &&
-		(who->key == producer->ledger.laggard.key ||
+		(claim->key == producer->ledger.laggard.key ||
 			(!has_begun && begin.next <= producer->ledger.laggard.offset && wish->from.kind == ORIGIN_USUAL)))
 		producer->ledger.laggard.offset = UINT64_MAX;
 	if (is_back && next >= first)
-		outcome_count_return(producer, who->key);
+		outcome_count_return(producer, claim->key);
 	if (reader != NULL)
-		come_back(reader, subscription->criteria);
+		reconnect(reader, subscription->criteria);
 	else
 		reader = reader_new(subscription, wish, begin);
 	reader->again = begin.again;
 	reader->subscription = subscription;
 	subscription->reader = reader;
 	subscription->account = reader->account;
-	subscription->key = who->key;
+	subscription->key = claim->key;
 	subscription->joined_at = producer->next;
 	if (!is_back && start_offset_is_sole(subscription))
 		readers_relieve(producer, subscription->criteria);
@@ -290,7 +290,7 @@ struct beginning reader_begin(struct subscription *subscription, msec now, const
 		ranges_remove(&producer->ledger.owed, begin.next, UINT64_MAX); /* this consumer gets them */
 	if (!has_begun && start_offset_is_sole(subscription) && reader->account->has_successors && wish->has_intro)
 		succession_begin(&producer->ledger.succession,
-			begin.is_early ? &producer->start_succession : &producer->ledger.succession, who->key,
+			begin.is_early ? &producer->start_succession : &producer->ledger.succession, claim->key,
 			subscription->criteria);
 	return begin;
 }
@@ -298,7 +298,7 @@ struct beginning reader_begin(struct subscription *subscription, msec now, const
 void readers_fini(struct producer *producer)
 {
 	while (!list_is_empty(&producer->readers))
-		drop(reader_of(producer->readers.next));
+		free_reader(reader_of(producer->readers.next));
 }
 
 void readers_check(const struct producer *producer)

@@ -65,7 +65,7 @@ struct producer *producer_new(struct streams *streams, msec now, const struct pr
 	list_init(&producer->absent);
 	producer->slowest = producer->counts.complete_at = UINT64_MAX;
 	producer->started_at = now;
-	producer->run = UINT64_C(1) << 63 | rng_next(&streams->keys);   /* not stream_run_goes_on */
+	producer->run = UINT64_C(1) << 63 | rng_next(&streams->keys);   /* not stream_run_is_persistent */
 	if (options->past != NULL)
 		past_begin(producer, options->past);
 	producer->options.past = NULL;

@@ -18,14 +18,14 @@ static bool is_wanted(const struct subscription *subscription, struct bytes reco
 }
 
 /* Returns how many of the next `max` records fit one message, and deducts them from *allowed, the rate limit's budget. */
-static uint64_t piece_length(const struct subscription *subscription, uint64_t most, uint64_t *allowed)
+static uint64_t piece_length(const struct subscription *subscription, uint64_t max, uint64_t *allowed)
 {
 	struct bytes rest = subscription->excerpt.rest, record;
 	uint64_t count = 0;
 
 	if (*allowed == UINT64_MAX && rest.size <= subscription->record_max)
-		return most;
-	for (; count < most && records_next(&rest, &record); count++) {
+		return max;
+	for (; count < max && records_next(&rest, &record); count++) {
 		if (!is_wanted(subscription, record))
 			continue;
 		if (*allowed == 0 || record.size > subscription->record_max)
@@ -47,26 +47,26 @@ static struct blob *batch_of(const struct record_run *piece)
 
 static void send_piece(struct subscription *subscription, uint64_t count, const struct stamp *stamp, struct outbox *out)
 {
-	struct excerpt *excerpt = &subscription->excerpt;
-	bool is_whole = excerpt->offset == excerpt->first && excerpt->offset + count == excerpt->end;
+	struct record_cursor *record_cursor = &subscription->excerpt;
+	bool is_whole = record_cursor->offset == record_cursor->first && record_cursor->offset + count == record_cursor->end;
 	struct offer offer = {.records = count, .is_late = true, .is_queued = true, .stamp = stamp};
-	struct record_run piece = {.sequence = excerpt->offset, .count = count};
-	bool taken;
+	struct record_run piece = {.sequence = record_cursor->offset, .count = count};
+	bool accepted;
 
-	piece.records = excerpt_advance(excerpt, count);
+	piece.records = record_cursor_advance(record_cursor, count);
 	if (subscription->criteria != NULL) {
-		taken = producer_send_picked(subscription, 0, &piece, &offer, out);
+		accepted = producer_send_picked(subscription, 0, &piece, &offer, out);
 	} else {
 		if (subscription->skipped > 0) /* BATCH has no field for the skipped count */
 			subscription_queue(subscription, stream_wire_next(piece.sequence, subscription->skipped));
 		subscription->skipped = 0;
-		offer.message = is_whole ? blob_keep(excerpt->message) : batch_of(&piece);
+		offer.message = is_whole ? blob_keep(record_cursor->message) : batch_of(&piece);
 		offer.digest = checksum_of(piece.records);
 		offer.bytes = piece.records.size;
-		taken = subscription_offer(subscription, 0, &offer, out);
+		accepted = subscription_offer(subscription, 0, &offer, out);
 		blob_drop(offer.message);
 	}
-	ASSERT(taken);
+	ASSERT(accepted);
 }
 
 /* The first NEXT keeps records that the criteria left out from counting as part of the gap. */
@@ -81,7 +81,7 @@ static void skip_oversized(struct subscription *subscription, size_t size)
 	subscription->skipped = 0;
 	subscription->dropped++;
 	subscription->account->has_gaps = subscription->producer->past != NULL;
-	excerpt_advance(&subscription->excerpt, 1);
+	record_cursor_advance(&subscription->excerpt, 1);
 }
 
 static struct range next_skip(const struct subscription *subscription)
@@ -99,7 +99,7 @@ static void skip_acknowledged(struct subscription *subscription, uint64_t end)
 	end = end < subscription->limit ? end : subscription->limit;
 	if (producer->past != NULL && ranges_skip(&producer->ledger.acknowledged, subscription->unsent) < end)
 		subscription->account->has_gaps |= subscription->criteria == NULL;
-	excerpt_fini(&subscription->excerpt);
+	record_cursor_fini(&subscription->excerpt);
 	subscription->skipped += end - subscription->unsent;
 	subscription->unsent = end;
 	reader_take(subscription->reader, subscription->account->cursor);
@@ -108,31 +108,31 @@ static void skip_acknowledged(struct subscription *subscription, uint64_t end)
 /* Queues the next piece from the record cursor. Returns false if the rate limit permits nothing now. */
 static bool send_next(struct subscription *subscription, struct outbox *out)
 {
-	struct excerpt *excerpt = &subscription->excerpt;
+	struct record_cursor *record_cursor = &subscription->excerpt;
 	uint64_t allowed = pace_allows(&subscription->pace, subscription->pace.last), left = allowed, end, count;
-	const struct stamp *stamp = excerpt_stamp(excerpt, &end);
+	const struct stamp *stamp = record_cursor_stamp(record_cursor, &end);
 	struct bytes encoded;
 
 	if (!subscription->wants_stamps)
-		end = excerpt->end;
+		end = record_cursor->end;
 	if (end > subscription->limit)
 		end = subscription->limit;
 	if (end > next_skip(subscription).first)
 		end = next_skip(subscription).first;
-	count = piece_length(subscription, end - excerpt->offset, &left);
+	count = piece_length(subscription, end - record_cursor->offset, &left);
 	pace_spend(&subscription->pace, allowed - left);
 	if (count > 0)
 		send_piece(subscription, count, stamp, out);
 	else if (allowed > 0)
-		skip_oversized(subscription, excerpt_peek(excerpt, &encoded).size);
-	subscription->unsent = excerpt->offset;
-	if (excerpt_is_empty(excerpt))
-		excerpt_fini(excerpt);
+		skip_oversized(subscription, record_cursor_peek(record_cursor, &encoded).size);
+	subscription->unsent = record_cursor->offset;
+	if (record_cursor_is_empty(record_cursor))
+		record_cursor_fini(record_cursor);
 	return count > 0 || allowed > 0;
 }
 
 /* Skips expired records; the next message shows the gap. With SLOW_DISCONNECT, subscription_tick disconnects instead. */
-static bool skip_what_is_gone(struct subscription *subscription)
+static bool skip_expired(struct subscription *subscription)
 {
 	struct producer *producer = subscription->producer;
 	uint64_t first = producer_first(producer);
@@ -156,7 +156,7 @@ static bool step(struct subscription *subscription, struct outbox *out)
 	struct producer *producer = subscription->producer;
 
 	if (subscription->unsent >= subscription->limit) {
-		excerpt_fini(&subscription->excerpt);
+		record_cursor_fini(&subscription->excerpt);
 		subscription_queue_end(subscription);
 	} else if (subscription->unsent == producer->next) {
 		subscription->lags = false;
@@ -166,30 +166,30 @@ static bool step(struct subscription *subscription, struct outbox *out)
 		return false;
 	} else if (next_skip(subscription).first == subscription->unsent) {
 		skip_acknowledged(subscription, next_skip(subscription).end);
-	} else if (!excerpt_is_empty(&subscription->excerpt)) {
+	} else if (!record_cursor_is_empty(&subscription->excerpt)) {
 		if (send_next(subscription, out))
 			return true;
 		stream_timer_set(producer->streams, &subscription->pace_timer, pace_due(&subscription->pace));
 		return false;
 	} else if (subscription->unsent < producer_first(producer)) {
-		return skip_what_is_gone(subscription);
+		return skip_expired(subscription);
 	} else if (subscription->unsent < backlog_first(&producer->backlog, producer->next)) {
 		subscription->asks = true;
 		producer_want(producer, subscription->unsent);
 	} else {
-		subscription->excerpt = backlog_excerpt(&producer->backlog, subscription->unsent);
+		subscription->excerpt = backlog_cursor(&producer->backlog, subscription->unsent);
 	}
 	return true;
 }
 
-static bool may_go_on(const struct subscription *subscription)
+static bool can_continue(const struct subscription *subscription)
 {
 	return subscription->lags && !subscription->asks && !subscription->ended && !subscription_is_full(subscription);
 }
 
 void producer_follow_up(struct subscription *subscription, struct outbox *out)
 {
-	while (may_go_on(subscription) && step(subscription, out))
+	while (can_continue(subscription) && step(subscription, out))
 		subscription_push(subscription, out);
 }
 

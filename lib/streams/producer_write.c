@@ -36,7 +36,7 @@ bool producer_send_picked(struct subscription *subscription, msec now, const str
 	struct picking *picking = &producer->picking;
 	struct stream_message message = {.sequence = piece->sequence, .span = piece->count, .skipped = subscription->skipped};
 	struct offer offer = *how;
-	bool taken;
+	bool accepted;
 
 	picking_by_criteria(picking, subscription->criteria, piece->records, piece->count);
 	if (picking->count == 0) {
@@ -49,12 +49,12 @@ bool producer_send_picked(struct subscription *subscription, msec now, const str
 	offer.digest = checksum_of(message.records);
 	offer.bytes = message.records.size;
 	offer.records = picking->count;
-	taken = subscription_offer(subscription, now, &offer, out);
+	accepted = subscription_offer(subscription, now, &offer, out);
 	blob_drop(offer.message);
 	subscription->skipped = 0;
-	for (size_t i = 0; taken && i < producer->delivered.size; i++)
+	for (size_t i = 0; accepted && i < producer->delivered.size; i++)
 		producer->delivered.data[i] |= message.picked.data[i];
-	return taken;
+	return accepted;
 }
 
 /* Does the subscriber have to read this batch from the backlog, later or in pieces? */
@@ -78,21 +78,21 @@ static bool write_to_all(struct producer *producer, msec now, const struct recor
 
 	while (i < producer->subscriptions.count) {
 		struct subscription *subscription = subscription_at(producer, i);
-		bool taken;
+		bool accepted;
 
 		if (subscription->crew == NULL && !subscription->lags && falls_behind(subscription, batch)) {
 			subscription->lags = true;
 			subscription->unsent = batch->sequence;
 		}
 		if (subscription->crew != NULL || subscription->lags) {
-			taken = true;
+			accepted = true;
 		} else if (subscription->criteria != NULL) {
-			taken = producer_send_picked(subscription, now, batch, offer, out);
+			accepted = producer_send_picked(subscription, now, batch, offer, out);
 		} else {
-			taken = subscription_offer(subscription, now, offer, out);
-			is_delivered |= taken;
+			accepted = subscription_offer(subscription, now, offer, out);
+			is_delivered |= accepted;
 		}
-		if (!taken && producer->options.on_slow == SLOW_DISCONNECT)
+		if (!accepted && producer->options.on_slow == SLOW_DISCONNECT)
 			disconnect(producer, now, subscription, out);   /* the next subscription is now at index i */
 		else
 			i++;

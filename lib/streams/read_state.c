@@ -9,7 +9,7 @@ static void link_free(struct read_states *states, struct read_link *link)
 {
 	number_table_remove(&states->links, link->id);
 	list_remove(&link->place);
-	work_link_fini(&link->work);
+	dedup_link_fini(&link->dedup);
 	memory_free(link);
 }
 
@@ -17,7 +17,7 @@ static void forget_records(struct read_states *states, struct read_state *state)
 {
 	LIST_EACH_SAFE (node, after, &state->links)
 		link_free(states, LIST_OF(node, struct read_link, place));
-	work_log_clear(&state->work);
+	dedup_log_clear(&state->dedup);
 }
 
 static void state_free(struct read_states *states, struct read_state *state)
@@ -55,7 +55,7 @@ struct read_state *read_state_acquire(struct read_states *states, const struct i
 		state->limit = UINT64_MAX;
 		list_init(&state->idle);
 		list_init(&state->links);
-		work_log_init(&state->work);
+		dedup_log_init(&state->dedup);
 		id_table_put(&states->peers, peer, state);
 	}
 	ASSERT(state->source == NULL);
@@ -68,7 +68,7 @@ struct read_state *read_state_acquire(struct read_states *states, const struct i
 void read_state_release(struct read_states *states, struct read_state *state)
 {
 	state->source = NULL;
-	if (!stream_run_goes_on(state->run) && !state->is_complete) {
+	if (!stream_run_is_persistent(state->run) && !state->is_complete) {
 		state_free(states, state);
 		return;
 	}
@@ -86,12 +86,12 @@ static struct read_link *add_link(struct read_states *states, struct read_state 
 		struct read_link *old = LIST_OF(node, struct read_link, place);
 
 		before = node->prev;
-		if (list_is_empty(&old->work.open) && (old->end <= state->acknowledged || ++kept >= READ_LINKS_MAX))
+		if (list_is_empty(&old->dedup.open) && (old->end <= state->acknowledged || ++kept >= READ_LINKS_MAX))
 			link_free(states, old);
 	}
 	link->id = id;
 	link->state = state;
-	work_link_init(&link->work);
+	dedup_link_init(&link->dedup);
 	list_append(&state->links, &link->place);
 	number_table_put(&states->links, id, link);
 	return link;
@@ -133,7 +133,7 @@ void read_states_check(const struct read_states *states)
 			ASSERT(link->state == state && number_table_get(&states->links, link->id) == link);
 			links++;
 		}
-		work_log_check(&state->work);
+		dedup_log_check(&state->dedup);
 	}
 	ASSERT(idle == states->idle_count && idle <= READ_STATES_IDLE_MAX && links == states->links.count);
 }

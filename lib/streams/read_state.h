@@ -17,31 +17,31 @@ struct source;
 
 struct read_state {
 	struct id peer;
-	struct source *source; /* NULL: the state is idle */
-	struct list idle;      /* in read_states.idle */
-	struct list links;     /* struct read_link, the oldest first */
-	uint64_t run;          /* of the last PLACED; 0: none */
-	uint64_t next;         /* one above the highest offset received */
-	uint64_t marked_end;   /* offsets below this one were received before the producer's data was restored */
-	uint64_t limit;        /* of the first SESSION; UINT64_MAX: none */
-	bool is_complete;      /* a subscription with a limit has ended */
+	struct source *source;   /* NULL: the state is idle */
+	struct list idle;        /* in read_states.idle */
+	struct list links;       /* struct read_link, the oldest first */
+	uint64_t run;            /* of the last PLACED; 0: none */
+	uint64_t next;           /* one above the highest offset received */
+	uint64_t marked_end;     /* offsets below this one were received before the producer's data was restored */
+	uint64_t limit;          /* of the first SESSION; UINT64_MAX: none */
+	bool is_complete;        /* a subscription with a limit has ended */
 	/* Plain consumers: */
-	uint64_t first;        /* offset at which reading began */
-	uint64_t acknowledged; /* first offset that the owner has not acknowledged */
-	uint64_t exposed;      /* as in struct parting */
-	bool has_skipped;      /* an oversized record was dropped here, although the producer counts it as delivered */
+	uint64_t first;          /* offset at which reading began */
+	uint64_t acknowledged;   /* first offset that the owner has not acknowledged */
+	uint64_t exposed;        /* as in struct parting */
+	bool has_skipped;        /* an oversized record was dropped here, although the producer counts it as delivered */
 	/* Group members: */
-	uint64_t epoch; /* of the last SESSION */
-	struct work_log work;
+	uint64_t epoch;          /* of the last SESSION */
+	struct dedup_log dedup;
 };
 
 /* A link on which a subscription started. */
 struct read_link {
 	link_id id;
 	struct read_state *state;
-	struct list place;     /* in state->links */
-	uint64_t end;          /* plain consumer: offset after the last record that the link covered */
-	struct work_link work; /* group member */
+	struct list place;         /* in state->links */
+	uint64_t end;              /* plain consumer: offset after the last record that the link covered */
+	struct dedup_link dedup;   /* group member */
 };
 
 /* All read states of one consumer. */
@@ -63,8 +63,8 @@ void read_state_release(struct read_states *states, struct read_state *state);
 /* How the offsets of a subscription relate to those of the previous one. */
 enum read_succession {
 	READ_UNRELATED,
-	READ_CONTINUED, /* equal offsets are the same records */
-	READ_RESTORED /* the producer has an older copy of its data, and reuses offsets */
+	READ_CONTINUED,   /* equal offsets are the same records */
+	READ_RESTORED     /* the producer has an older copy of its data, and reuses offsets */
 };
 
 struct read_start {

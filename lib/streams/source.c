@@ -76,7 +76,7 @@ static void end_subscription(struct source *source)
 {
 	source->reading = NULL;
 	source->has_session = false;
-	work_log_detach(&source->read->work);
+	dedup_log_detach(&source->read->dedup);
 	stamp_drop(&source->stamp);
 	blob_drop(source->refusal);
 	source->refusal = NULL;
@@ -190,7 +190,7 @@ static void rest_after_end(struct source *source, msec now)
 	struct streams *streams = streams_of(source);
 
 	source->state = SOURCE_ENDED;
-	if (source->consumer->options.rejoins && source->accounts && stream_run_goes_on(source->read->run))
+	if (source->consumer->options.rejoins && source->has_accounting && stream_run_is_persistent(source->read->run))
 		stream_timer_set(streams, &source->timer, now + rng_jitter(&streams->rng, CONSUMER_REJOIN_EVERY, RETRY_JITTER));
 }
 
@@ -262,7 +262,7 @@ void source_connect(struct source *source, msec now, struct outbox *out)
 	source->link->source = source;
 }
 
-void source_again(struct source *source, msec now, struct outbox *out)
+void source_peer_restarted(struct source *source, msec now, struct outbox *out)
 {
 	ASSERT(source->state != SOURCE_ABSENT);   /* for that, there is source_found */
 	switch (source->state) {
@@ -303,7 +303,7 @@ void source_found(struct source *source, msec now, struct outbox *out)
 	if (source->state != SOURCE_ABSENT) {
 		/* It was doubted, or had left, so this may be a new incarnation. An end stands if its producer was only doubted. */
 		if (unlisted && !(doubted && (source->state == SOURCE_ENDING || source->state == SOURCE_ENDED)))
-			source_again(source, now, out);
+			source_peer_restarted(source, now, out);
 		return;
 	}
 	if (!source->end_seen) {
@@ -316,7 +316,7 @@ void source_found(struct source *source, msec now, struct outbox *out)
 	rest_after_end(source, now);
 }
 
-void source_forgotten(struct source *source)
+void source_forget_end(struct source *source)
 {
 	if (source->end_seen)
 		source_drop(source);
@@ -327,7 +327,7 @@ void source_forgotten(struct source *source)
 void source_leave(struct source *source, msec now, struct outbox *out)
 {
 	if (source->state == SOURCE_ABSENT) {
-		source_forgotten(source);
+		source_forget_end(source);
 		return;
 	}
 	if (source->link != NULL && (source->state == SOURCE_ENDING || source->state == SOURCE_ENDED)) {
@@ -341,7 +341,7 @@ void source_leave(struct source *source, msec now, struct outbox *out)
 	forget(source);
 }
 
-void source_doubt(struct source *source, msec now, struct outbox *out)
+void source_suspect(struct source *source, msec now, struct outbox *out)
 {
 	/* The link knows better than any rumour: while data comes, or may come after a pause, we do not give up. */
 	bool has_ended = source->state == SOURCE_ENDING || source->state == SOURCE_ENDED;
@@ -366,7 +366,7 @@ static struct blob *say_what_we_want(const struct source *source)
 			.answers = options->answers});
 	if (!source->remembers)
 		return stream_wire_subscribe(&options->stream, options->criteria);
-	if (source->knows_next || stream_run_goes_on(source->read->run)) {
+	if (source->knows_next || stream_run_is_persistent(source->read->run)) {
 		reader.run = source->read->run;
 		reader.next = source->next;
 	}
@@ -403,17 +403,17 @@ void source_linked(struct source *source, msec now, struct outbox *out)
 	ASSERT(source->state == SOURCE_CONNECTING);
 	source->state = SOURCE_SUBSCRIBING;
 	/* It would send everything to each of the crew. */
-	if (source->consumer->options.room > 0 && !source->shares) {
+	if (source->consumer->options.room > 0 && !source->has_sharing) {
 		give_up(source, now, ERROR_OLDER_RELEASE, out);
 		return;
 	}
-	if (source->consumer->options.to.kind != LIMIT_NONE && !source->accounts) {
+	if (source->consumer->options.to.kind != LIMIT_NONE && !source->has_accounting) {
 		give_up(source, now, ERROR_OLDER_RELEASE, out);
 		return;
 	}
-	if (source->accounts)
+	if (source->has_accounting)
 		outbox_send(out, source->link->id, make_intro(source, now));
-	if (source->keeps && source->consumer->options.from.kind != ORIGIN_USUAL)
+	if (source->has_keeping && source->consumer->options.from.kind != ORIGIN_USUAL)
 		outbox_send(out, source->link->id, say_where_we_begin(source->consumer, now));
 	outbox_send(out, source->link->id, say_what_we_want(source));
 	stream_timer_set(streams_of(source), &source->timer, stream_timer_after(now, STREAM_HANDSHAKE_MAX));
@@ -480,7 +480,7 @@ static enum error take_refused(struct source *source, const struct arrival *arri
 
 static enum error take_session(struct source *source, const struct stream_message *message)
 {
-	if ((source->state != SOURCE_SUBSCRIBING && source->state != SOURCE_QUEUED) || !source->accounts || source->has_session)
+	if ((source->state != SOURCE_SUBSCRIBING && source->state != SOURCE_QUEUED) || !source->has_accounting || source->has_session)
 		return ERROR_MALFORMED;
 	source->session = message->session;
 	source->has_session = true;
@@ -494,7 +494,7 @@ static enum error take_session(struct source *source, const struct stream_messag
 static enum read_succession succession_of(const struct source *source, const struct stream_message *placed)
 {
 	uint64_t run = source->read->run;
-	bool is_durable = stream_run_goes_on(run) && stream_run_goes_on(placed->run);
+	bool is_durable = stream_run_is_persistent(run) && stream_run_is_persistent(placed->run);
 
 	if (is_durable && source->has_session && source->session.is_restored)
 		return READ_RESTORED;
@@ -519,7 +519,7 @@ static void start_reading(struct source *source, const struct stream_message *pl
 	}
 	source->reading = read_state_start(&source->consumer->reads, source->read, &start);
 	if (options->room > 0)
-		work_log_attach(&source->read->work, start.link, source->accounts && !options->answers);
+		dedup_log_attach(&source->read->dedup, start.link, source->has_accounting && !options->answers);
 }
 
 void source_advance(struct source *source, uint64_t next)
@@ -552,7 +552,7 @@ static enum error take_started(struct source *source, msec now, const struct str
 		return ERROR_MALFORMED;
 	if (source->remembers != (message->kind == STREAM_PLACED) || (source->remembers && is_same && message->sequence < source->next))
 		return ERROR_MALFORMED;
-	if (source->accounts != source->has_session)
+	if (source->has_accounting != source->has_session)
 		return ERROR_MALFORMED;
 	/* STARTED has no run, so only a smaller offset shows a restart. */
 	if (is_same && message->sequence < source->next)
@@ -582,7 +582,7 @@ static enum error take_started(struct source *source, msec now, const struct str
 	return OK;
 }
 
-bool source_reach(struct source *source, msec now, const struct stream_message *message)
+bool source_check_gap(struct source *source, msec now, const struct stream_message *message)
 {
 	uint64_t from = message->sequence - message->skipped;
 
@@ -595,7 +595,7 @@ bool source_reach(struct source *source, msec now, const struct stream_message *
 
 static enum error take_next(struct source *source, msec now, const struct stream_message *message)
 {
-	if (source->state != SOURCE_RUNNING || !source_reach(source, now, message))
+	if (source->state != SOURCE_RUNNING || !source_check_gap(source, now, message))
 		return ERROR_MALFORMED;
 	move_to(source, message->sequence);
 	return OK;
@@ -603,7 +603,7 @@ static enum error take_next(struct source *source, msec now, const struct stream
 
 static enum error take_stamp(struct source *source, const struct stream_message *message)
 {
-	if (source->state != SOURCE_RUNNING || !source->accounts || !source->consumer->options.wants_stamps)
+	if (source->state != SOURCE_RUNNING || !source->has_accounting || !source->consumer->options.wants_stamps)
 		return ERROR_MALFORMED;
 	stamp_drop(&source->stamp);
 	source->stamp.produced = message->produced;
@@ -614,7 +614,7 @@ static enum error take_stamp(struct source *source, const struct stream_message 
 
 static enum error take_oversized(struct source *source, const struct stream_message *message)
 {
-	if (source->state != SOURCE_RUNNING || !source->accounts)
+	if (source->state != SOURCE_RUNNING || !source->has_accounting)
 		return ERROR_MALFORMED;
 	source_put_oversized(source, message->sequence, message->size);
 	return OK;
@@ -653,7 +653,7 @@ enum error source_receive(struct source *source, msec now, const struct arrival 
 	case STREAM_GIVEN:
 	case STREAM_BATCH:
 	case STREAM_PICKED:
-		return source_take_records(source, now, arrival, out);
+		return source_receive_records(source, now, arrival, out);
 	case STREAM_SESSION:
 		return take_session(source, arrival->message);
 	case STREAM_STAMP:

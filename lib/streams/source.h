@@ -10,87 +10,87 @@
 struct consumer {
 	struct streams *streams;
 	struct consumer_options options;
-	struct id_table sources;               /* struct source, by peer */
-	struct list absent;                    /* sources in SOURCE_ABSENT, the longest absent first */
+	struct id_table sources;   /* struct source, by peer */
+	struct list absent;        /* sources in SOURCE_ABSENT, the longest absent first */
 	size_t absent_count;
-	struct list place;                     /* in streams.consumers */
-	uint64_t key;     /* random; see struct reader_claim */
-	msec since;       /* creation time */
+	struct list place;         /* in streams.consumers */
+	uint64_t key;              /* random; see struct reader_claim */
+	msec since;                /* creation time */
 	struct read_states reads;
 };
 
 enum source_state {
-	SOURCE_CONNECTING, /* being dialled */
-	SOURCE_SUBSCRIBING, /* SUBSCRIBE sent */
-	SOURCE_QUEUED, /* queued at the producer; STARTED arrives when a subscriber slot is free */
-	SOURCE_RUNNING, /* STARTED was received */
-	SOURCE_ENDING, /* END was received; the owner has not acknowledged it */
-	SOURCE_ENDED, /* nothing more is expected; the link may still be closing */
-	SOURCE_WAITING, /* in backoff before the next attempt */
-	SOURCE_ABSENT /* not in the catalog; only `next` or `end_seen` is kept, in case the peer returns */
+	SOURCE_CONNECTING,    /* being dialled */
+	SOURCE_SUBSCRIBING,   /* SUBSCRIBE sent */
+	SOURCE_QUEUED,        /* queued at the producer; STARTED arrives when a subscriber slot is free */
+	SOURCE_RUNNING,       /* STARTED was received */
+	SOURCE_ENDING,        /* END was received; the owner has not acknowledged it */
+	SOURCE_ENDED,         /* nothing more is expected; the link may still be closing */
+	SOURCE_WAITING,       /* in backoff before the next attempt */
+	SOURCE_ABSENT         /* not in the catalog; only `next` or `end_seen` is kept, in case the peer returns */
 };
 
 struct source {
 	struct consumer *consumer;
 	struct id peer;
 	enum source_state state;
-	struct stream_link *link; /* NULL: none */
-	struct stream_timer timer; /* SUBSCRIBING: for the answer; WAITING, ENDED: for the next attempt */
+	struct stream_link *link;        /* NULL: none */
+	struct stream_timer timer;       /* SUBSCRIBING: for the answer; WAITING, ENDED: for the next attempt */
 	struct stream_tally tally;
-	msec retry; /* the next backoff, before jitter */
-	msec started; /* RUNNING: start time */
-	uint64_t missed; /* records in gaps, over all links */
-	bool was_cut_off; /* ENDED without an end marker: it reconnects if the producer stays listed */
+	msec retry;                      /* the next backoff, before jitter */
+	msec started;                    /* RUNNING: start time */
+	uint64_t missed;                 /* records in gaps, over all links */
+	bool was_cut_off;                /* ENDED without an end marker: it reconnects if the producer stays listed */
 	bool knows_next;
-	uint64_t next; /* the next expected offset */
+	uint64_t next;                   /* the next expected offset */
 	struct read_state *read;
-	struct read_link *reading; /* RUNNING, ENDING: the entry for `link`; else NULL */
-	struct stamp stamp; /* of the last STAMP on this link */
-	struct stream_session session; /* if has_session */
-	bool has_session; /* SESSION was received on this link */
-	uint64_t again; /* records before this offset may have been delivered to another consumer */
-	link_id before; /* of the last subscription that started */
-	bool remembers; /* the peer supports ATTACH and the messages that follow it */
-	bool shares; /* the peer supports JOIN */
-	bool keeps; /* the peer supports SINCE */
-	bool accounts; /* the peer supports INTRO */
-	struct blob *refusal; /* the REFUSED message received on this link; NULL: none */
-	struct peer_lack lack; /* decoded from `refusal` */
-	bool failed; /* an attempt failed since it last ran */
-	bool verified; /* ENDING: the received records match the totals in END */
-	bool renewed; /* a newer incarnation appeared while a link to an older one may still be open */
-	bool unlisted; /* RUNNING, ENDING, ENDED: gone from the catalog; dropped when the link ends */
-	bool doubted; /* unlisted because of a suspected crash, so an end of stream must be remembered */
-	bool end_seen; /* ABSENT: the stream had ended, and no restart was observed */
-	struct list absent; /* in consumer.absent */
+	struct read_link *reading;       /* RUNNING, ENDING: the entry for `link`; else NULL */
+	struct stamp stamp;              /* of the last STAMP on this link */
+	struct stream_session session;   /* if has_session */
+	bool has_session;                /* SESSION was received on this link */
+	uint64_t again;                  /* records before this offset may have been delivered to another consumer */
+	link_id before;                  /* of the last subscription that started */
+	bool remembers;                  /* the peer supports ATTACH and the messages that follow it */
+	bool has_sharing;                /* the peer supports JOIN */
+	bool has_keeping;                /* the peer supports SINCE */
+	bool has_accounting;             /* the peer supports INTRO */
+	struct blob *refusal;            /* the REFUSED message received on this link; NULL: none */
+	struct peer_lack lack;           /* decoded from `refusal` */
+	bool failed;                     /* an attempt failed since it last ran */
+	bool verified;                   /* ENDING: the received records match the totals in END */
+	bool renewed;                    /* a newer incarnation appeared while a link to an older one may still be open */
+	bool unlisted;                   /* RUNNING, ENDING, ENDED: gone from the catalog; dropped when the link ends */
+	bool doubted;                    /* unlisted because of a suspected crash, so an end of stream must be remembered */
+	bool end_seen;                   /* ABSENT: the stream had ended, and no restart was observed */
+	struct list absent;              /* in consumer.absent */
 };
 
 struct source *source_new(struct consumer *consumer, const struct id *peer);
-void source_drop(struct source *source); /* frees it, but not its link */
+void source_drop(struct source *source);                                  /* frees it, but not its link */
 void source_connect(struct source *source, msec now, struct outbox *out);
-void source_found(struct source *source, msec now, struct outbox *out); /* the catalog lists the peer, possibly again */
-void source_forgotten(struct source *source); /* discards the remembered end of the peer's stream */
-void source_again(struct source *source, msec now, struct outbox *out); /* the peer has a newer incarnation */
-void source_doubt(struct source *source, msec now, struct outbox *out); /* the peer may have crashed */
-void source_leave(struct source *source, msec now, struct outbox *out); /* the peer is no longer listed */
+void source_found(struct source *source, msec now, struct outbox *out);   /* the catalog lists the peer, possibly again */
+void source_forget_end(struct source *source);                            /* discards the remembered end of the peer's stream */
+void source_peer_restarted(struct source *source, msec now, struct outbox *out); /* the peer has a newer incarnation */
+void source_suspect(struct source *source, msec now, struct outbox *out); /* the peer may have crashed */
+void source_leave(struct source *source, msec now, struct outbox *out);   /* the peer is no longer listed */
 void source_linked(struct source *source, msec now, struct outbox *out);
 void source_unlinked(struct source *source, msec now, enum error reason);
 void source_tick(struct source *source, msec now, struct outbox *out);
-void source_finish(struct source *source); /* END_ACK or PARTED was sent, and nothing may follow it */
+void source_finish(struct source *source);                           /* END_ACK or PARTED was sent, and nothing may follow it */
 struct arrival {
-	struct blob *blob; /* borrowed */
-	const struct stream_message *message; /* decoded from it */
+	struct blob *blob;                                                /* borrowed */
+	const struct stream_message *message;                             /* decoded from it */
 };
 enum error source_receive(struct source *source, msec now, const struct arrival *arrival, struct outbox *out);
 /* Handles BATCH, PICKED and GIVEN (source_records.c). */
-enum error source_take_records(struct source *source, msec now, const struct arrival *arrival, struct outbox *out);
+enum error source_receive_records(struct source *source, msec now, const struct arrival *arrival, struct outbox *out);
 struct streams_fact *source_put_fact(struct source *source, enum streams_fact_kind kind); /* about the current link */
 void source_put_gap(struct source *source, msec now, struct offset_range missed);
 void source_put_oversized(struct source *source, uint64_t offset, uint64_t size);
 /* Reports a gap before the offsets that the message covers. Returns false if some of them were received before. */
-bool source_reach(struct source *source, msec now, const struct stream_message *message);
-void source_advance(struct source *source, uint64_t next); /* the current link has covered the offsets up to `next` */
-void consumer_drop(struct consumer *consumer); /* frees it and its sources, but not the links */
-void consumer_check(const struct consumer *consumer); /* asserts the invariants of a consumer and its sources */
+bool source_check_gap(struct source *source, msec now, const struct stream_message *message);
+void source_advance(struct source *source, uint64_t next);   /* the current link has covered the offsets up to `next` */
+void consumer_drop(struct consumer *consumer);               /* frees it and its sources, but not the links */
+void consumer_check(const struct consumer *consumer);        /* asserts the invariants of a consumer and its sources */
 
 #endif

@@ -79,7 +79,7 @@ static void put_slice(struct delivery *delivery, const struct slice *slice)
 	}
 	delivery->charged += blob_size(fact->message);
 	if (message->kind == STREAM_GIVEN)
-		work_log_open(&source->read->work, &source->reading->work, slice->offsets);
+		dedup_log_open(&source->read->dedup, &source->reading->dedup, slice->offsets);
 }
 
 static void skip_oversized(struct delivery *delivery, uint64_t offset, size_t size)
@@ -88,7 +88,7 @@ static void skip_oversized(struct delivery *delivery, uint64_t offset, size_t si
 
 	source_put_oversized(source, offset, size);
 	if (delivery->arrival->message->kind == STREAM_GIVEN) {
-		work_log_reject(&source->read->work, offset, delivery->out);
+		dedup_log_reject(&source->read->dedup, offset, delivery->out);
 	} else {
 		source->read->has_skipped = true;
 		source_put_gap(source, delivery->now, (struct offset_range){offset, offset + 1});
@@ -131,7 +131,7 @@ static void deliver_new(struct delivery *delivery, struct offset_range offsets)
 
 	while (offsets.first < offsets.end) {
 		bool is_new;
-		uint64_t end = work_log_receive(&delivery->source->read->work, offsets, is_marked, &is_new, delivery->out);
+		uint64_t end = dedup_log_receive(&delivery->source->read->dedup, offsets, is_marked, &is_new, delivery->out);
 		struct bytes record;
 
 		if (is_new)
@@ -150,7 +150,7 @@ static bool is_as_requested(const struct consumer_options *options, const struct
 	return (message->kind == STREAM_PICKED) == (options->criteria.size > 0);
 }
 
-enum error source_take_records(struct source *source, msec now, const struct arrival *arrival, struct outbox *out)
+enum error source_receive_records(struct source *source, msec now, const struct arrival *arrival, struct outbox *out)
 {
 	const struct consumer_options *options = &source->consumer->options;
 	const struct stream_message *message = arrival->message;
@@ -164,7 +164,7 @@ enum error source_take_records(struct source *source, msec now, const struct arr
 	if (delivery.has_oversized && !records_check(message->records, message->count, SIZE_MAX))
 		return ERROR_MALFORMED;
 	/* A group member gets some of the records, in any order, so its offsets show no gaps. */
-	if (message->kind != STREAM_GIVEN && !source_reach(source, now, message))
+	if (message->kind != STREAM_GIVEN && !source_check_gap(source, now, message))
 		return ERROR_MALFORMED;
 	/* Hash now, while the bytes are in the CPU cache, so that END needs no further work. */
 	digest = checksum_of(message->records);

@@ -32,7 +32,7 @@ bool start_offset_is_restored(const struct producer *producer, const struct wish
 {
 	struct reader_claim claim = {.run = wish->intro.run, .next = wish->intro.next};
 
-	return wish->has_intro && stream_run_goes_on(claim.run) && producer->past != NULL &&
+	return wish->has_intro && stream_run_is_persistent(claim.run) && producer->past != NULL &&
 		!producer_was_read_by(producer, &claim);
 }
 
@@ -72,7 +72,7 @@ uint64_t start_offset_seen(const struct producer *producer)
 }
 
 /* Expired records are reported as a gap only to a consumer that requests an explicit offset. */
-static struct beginning where_asked(const struct producer *producer, msec now, struct origin from)
+static struct beginning requested_start(const struct producer *producer, msec now, struct origin from)
 {
 	uint64_t first = producer_first(producer), next = producer->next;
 
@@ -93,7 +93,7 @@ static bool was_running_first(const struct producer *producer, msec now, const s
 		now - producer->started_at <= STREAM_STARTUP;
 }
 
-static struct beginning where_usual(const struct subscription *subscription, msec now, const struct wish *wish)
+static struct beginning default_start(const struct subscription *subscription, msec now, const struct wish *wish)
 {
 	const struct producer *producer = subscription->producer;
 	const struct laggard *laggard = &producer->ledger.laggard;
@@ -121,8 +121,9 @@ static struct beginning where_usual(const struct subscription *subscription, mse
 struct beginning start_offset_choose(const struct subscription *subscription, msec now, const struct wish *wish)
 {
 	const struct producer *producer = subscription->producer;
-	bool is_asked = wish->from.kind != ORIGIN_USUAL;
-	struct beginning begin = is_asked ? where_asked(producer, now, wish->from) : where_usual(subscription, now, wish);
+	bool is_requested = wish->from.kind != ORIGIN_USUAL;
+	struct beginning begin = is_requested ? requested_start(producer, now, wish->from)
+					      : default_start(subscription, now, wish);
 	uint64_t first = producer_first(producer);
 
 	/* The offsets after the end of a restored copy are used again, for records that this consumer has not seen. */

@@ -169,9 +169,9 @@ static void learn_skills(struct source *source, const struct link *opened)
 	if (source->read->run != 0 && catalog != NULL && catalog_find(catalog, &opened->peer) == NULL)
 		return;
 	source->remembers = (opened->skills & SKILL_RESUMING) != 0;
-	source->shares = (opened->skills & SKILL_SHARING) != 0;
-	source->keeps = (opened->skills & SKILL_KEEPING) != 0;
-	source->accounts = (opened->skills & SKILL_ACCOUNTING) != 0;
+	source->has_sharing = (opened->skills & SKILL_SHARING) != 0;
+	source->has_keeping = (opened->skills & SKILL_KEEPING) != 0;
+	source->has_accounting = (opened->skills & SKILL_ACCOUNTING) != 0;
 }
 
 static void linked(void *self, msec now, const struct link *opened, struct outbox *out)

@@ -71,7 +71,7 @@ static void check_subscription(const struct subscription *subscription, const st
 	check_queue(subscription);
 	ASSERT(subscription->ended == producer->ended || subscription->lags || (producer->ended && subscription->crew != NULL));
 	ASSERT(!subscription->lags || (subscription->crew == NULL && subscription->unsent <= producer->next));
-	ASSERT(excerpt_is_empty(&subscription->excerpt) || (subscription->lags && subscription->excerpt.offset == subscription->unsent));
+	ASSERT(record_cursor_is_empty(&subscription->excerpt) || (subscription->lags && subscription->excerpt.offset == subscription->unsent));
 	/* Whatever has a time limit has a running timer. */
 	if (subscription->outstanding > 0 && options->max_stall != MSEC_NEVER)
 		ASSERT(stream_timer_is_set(&subscription->timer));

@@ -220,12 +220,12 @@ struct subscription {
 	size_t late_bytes;                     /* of these: what was written before it came */
 	bool catches_up;                       /* it has not had all of that yet: being behind is no sign that it is slow */
 	size_t outstanding;                    /* bytes of everything sent on the link, not acknowledged */
-	struct transit transit;                /* the same in records */
+	struct inflight transit;                /* the same in records */
 	bool lags;                             /* it is not sent what is written, but what is kept, */
 	uint64_t unsent;                       /* from this record on, as its link has room; */
 	bool asks;                             /* that one is not in memory, and the owner was asked for it */
 	uint64_t joined_at;                    /* the producer's `next` when a plain consumer that remembers connected */
-	struct excerpt excerpt;                /* lags: empty, or the records from `unsent` on */
+	struct record_cursor excerpt;                /* lags: empty, or the records from `unsent` on */
 	struct pace pace;
 	struct stream_timer pace_timer;
 	msec since;
@@ -379,7 +379,7 @@ struct crew {
 	struct list ready;                     /* to be given, by offset */
 	struct list resting;                   /* failed, by the time of the next attempt */
 	struct list dead;                      /* failed for good; the owner has not stored the dead letter yet. By ticket */
-	struct excerpt fresh;                  /* empty, or the records from the account's cursor on */
+	struct record_cursor fresh;                  /* empty, or the records from the account's cursor on */
 	bool asks;                             /* the owner was asked to read */
 	uint64_t wanted;                       /* this record */
 	size_t workers;
@@ -425,7 +425,7 @@ bool crew_load(struct crew *crew);
 /* The next record to give, opened if necessary. NULL: there is none now. */
 struct open_record *crew_next_record(struct crew *crew, msec now);
 /* part: what the owner read, or NULL if the records in `range` are unreadable. */
-void crew_supply(struct crew *crew, const struct excerpt *part, struct range range);
+void crew_supply(struct crew *crew, const struct record_cursor *part, struct range range);
 void crews_expire(struct producer *producer);                  /* moves groups past records that are no longer retained */
 void crews_report_expired(struct producer *producer);          /* those that crews_expire has not reported yet */
 

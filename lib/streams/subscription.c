@@ -84,7 +84,7 @@ void subscription_drop(struct subscription *subscription)
 	ASSERT(subscription->link->subscription == subscription);
 	LIST_EACH_SAFE(node, after, &subscription->held)
 		list_remove(node);
-	excerpt_fini(&subscription->excerpt);
+	record_cursor_fini(&subscription->excerpt);
 	stamp_drop(&subscription->stamp);
 	stream_timer_set(subscription->producer->streams, &subscription->pace_timer, MSEC_NEVER);
 	subscription->link->subscription = NULL;
@@ -111,7 +111,7 @@ static void put_on_link(struct subscription *subscription, struct blob *message,
 {
 	size_t size = blob_size(message);
 
-	transit_send(&subscription->transit, subscription->outstanding, size, records);
+	inflight_send(&subscription->transit, subscription->outstanding, size, records);
 	subscription->outstanding += size;
 	outbox_send(out, subscription->link->id, message);
 }

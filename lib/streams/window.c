@@ -23,7 +23,7 @@ static struct subscription *subscription_at(const struct producer *producer, siz
 }
 
 /* A subscriber that sent SUBSCRIBE acknowledges nothing before it leaves. */
-static bool is_silent(const struct subscription *subscription)
+static bool lacks_acks(const struct subscription *subscription)
 {
 	return subscription->reader == NULL && subscription->crew == NULL;
 }
@@ -37,12 +37,12 @@ static uint64_t slowest_of(const struct producer *producer)
 			slowest = reader_of(node)->account->cursor;
 	for (size_t i = 0;
 		producer->options.tell_undelivered && producer->options.keep == 0 && i < producer->subscriptions.count; i++)
-		if (is_silent(subscription_at(producer, i)) && subscription_at(producer, i)->account->cursor < slowest)
+		if (lacks_acks(subscription_at(producer, i)) && subscription_at(producer, i)->account->cursor < slowest)
 			slowest = subscription_at(producer, i)->account->cursor;
 	return slowest;
 }
 
-static size_t room_of(const struct producer *producer)
+static size_t capacity_of(const struct producer *producer)
 {
 	if (producer->past != NULL)
 		return CACHE_BYTES_MAX;
@@ -52,7 +52,7 @@ static size_t room_of(const struct producer *producer)
 /* With SLOW_BLOCK and without retention, a full window blocks the input for consumers that are away or catching up. An
  * up-to-date consumer fills its link long before that, unless its filter matches few records; its part of the window may be
  * dropped. */
-static bool may_hold_up(const struct producer *producer)
+static bool may_block_input(const struct producer *producer)
 {
 	if (producer->options.on_slow != SLOW_BLOCK)
 		return false;
@@ -69,19 +69,19 @@ static bool is_crowded(const struct producer *producer)
 	if (producer->past != NULL)
 		return false;
 	if (producer->options.keep > 0)
-		return producer->options.on_slow == SLOW_BLOCK && backlog->bytes >= room_of(producer) &&
-			backlog_bytes_from(backlog, producer->slowest) >= room_of(producer);
-	return crews_are_full(producer) || (backlog->bytes >= STREAM_BACKLOG_BYTES_MAX && may_hold_up(producer));
+		return producer->options.on_slow == SLOW_BLOCK && backlog->bytes >= capacity_of(producer) &&
+			backlog_bytes_from(backlog, producer->slowest) >= capacity_of(producer);
+	return crews_are_full(producer) || (backlog->bytes >= STREAM_BACKLOG_BYTES_MAX && may_block_input(producer));
 }
 
 /* Is there a block before `sequence` that has to be dropped, although a reader has not acknowledged it? */
-static bool must_make_room(const struct producer *producer, uint64_t sequence)
+static bool must_evict(const struct producer *producer, uint64_t sequence)
 {
-	if (producer->backlog.bytes < room_of(producer) || backlog_oldest_end(&producer->backlog) > sequence)
+	if (producer->backlog.bytes < capacity_of(producer) || backlog_oldest_end(&producer->backlog) > sequence)
 		return false;
 	if (producer->options.keep > 0)
 		return producer->options.on_slow != SLOW_BLOCK || producer->past != NULL;
-	return !may_hold_up(producer) && backlog_oldest_end(&producer->backlog) <= crews_behind(producer);
+	return !may_block_input(producer) && backlog_oldest_end(&producer->backlog) <= crews_behind(producer);
 }
 
 /* A subscriber without acknowledgements cannot lag by a whole window, so it has these records. */
@@ -90,7 +90,7 @@ static void drop_oldest(struct producer *producer)
 	uint64_t end = backlog_oldest_end(&producer->backlog);
 
 	for (size_t i = 0; producer->options.keep == 0 && i < producer->subscriptions.count; i++)
-		if (is_silent(subscription_at(producer, i)) && subscription_at(producer, i)->account->cursor < end)
+		if (lacks_acks(subscription_at(producer, i)) && subscription_at(producer, i)->account->cursor < end)
 			subscription_at(producer, i)->account->cursor = end;
 	write_off_due(producer);
 	backlog_drop_oldest(&producer->backlog);
@@ -124,15 +124,15 @@ void window_add(struct producer *producer, msec now, const struct backlog_batch 
 {
 	if (producer->options.keep == 0 && producer->slowest == UINT64_MAX)
 		return;
-	backlog_date(&producer->backlog, now, batch->sequence);
+	backlog_index_time(&producer->backlog, now, batch->sequence);
 	backlog_add(&producer->backlog, batch, &producer->stamp);
 	for (size_t i = 0; producer->filtering > 0 && i < producer->subscriptions.count; i++)
 		if (subscription_at(producer, i)->reader != NULL && subscription_at(producer, i)->skipped > 0)
 			reader_take(subscription_at(producer, i)->reader, subscription_at(producer, i)->account->cursor);
 	if (producer->away > 0 && producer->subscriptions.count > 0 && producer->past == NULL &&
-		backlog_bytes_from(&producer->backlog, producer->slowest) >= room_of(producer))
+		backlog_bytes_from(&producer->backlog, producer->slowest) >= capacity_of(producer))
 		forget_stopped(producer);
-	while (must_make_room(producer, batch->sequence))
+	while (must_evict(producer, batch->sequence))
 		drop_oldest(producer);
 	window_update(producer);
 }

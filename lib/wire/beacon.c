@@ -43,13 +43,13 @@ static bool get_hex(const uint8_t *from, size_t size, uint8_t *out)
 static struct id tag_of(const struct id *network, const uint8_t nonce[BEACON_NONCE_SIZE], uint16_t port, uint64_t slot)
 {
 	struct id key = id_derive(network, bytes_of_text("beacon"));
-	uint8_t said[BEACON_NONCE_SIZE + 2 + 8];
+	uint8_t payload[BEACON_NONCE_SIZE + 2 + 8];
 
-	memcpy(said, nonce, BEACON_NONCE_SIZE);
-	said[BEACON_NONCE_SIZE] = (uint8_t)(port >> 8);
-	said[BEACON_NONCE_SIZE + 1] = (uint8_t)port;
-	bytes_put_be64(said + BEACON_NONCE_SIZE + 2, slot);
-	return id_keyed(&key, bytes_of(said, sizeof said));
+	memcpy(payload, nonce, BEACON_NONCE_SIZE);
+	payload[BEACON_NONCE_SIZE] = (uint8_t)(port >> 8);
+	payload[BEACON_NONCE_SIZE + 1] = (uint8_t)port;
+	bytes_put_be64(payload + BEACON_NONCE_SIZE + 2, slot);
+	return id_keyed(&key, bytes_of(payload, sizeof payload));
 }
 
 void beacon_make(const struct id *network, const uint8_t nonce[BEACON_NONCE_SIZE], uint16_t port, msec wall,
@@ -63,18 +63,19 @@ void beacon_make(const struct id *network, const uint8_t nonce[BEACON_NONCE_SIZE
 	out[BEACON_TEXT_SIZE - 1] = '\0';
 }
 
-bool beacon_is_good(const struct id *network, struct bytes text, uint16_t port, msec wall)
+bool beacon_is_valid(const struct id *network, struct bytes text, uint16_t port, msec wall)
 {
-	uint8_t said[BEACON_NONCE_SIZE + TAG_SIZE] = {0};
+	uint8_t payload[BEACON_NONCE_SIZE + TAG_SIZE] = {0};
 	uint64_t slot = (uint64_t)(wall / BEACON_SLOT);
 	bool good = false;
 
-	if (text.size != BEACON_TEXT_SIZE - 1 || memcmp(text.data, "m=", 2) != 0 || !get_hex(text.data + 2, sizeof said, said))
+	if (text.size != BEACON_TEXT_SIZE - 1 || memcmp(text.data, "m=", 2) != 0 ||
+		!get_hex(text.data + 2, sizeof payload, payload))
 		return false;
 	for (uint64_t near = slot - 1; near != slot + 2; near++) {
-		struct id tag = tag_of(network, said, port, near);
+		struct id tag = tag_of(network, payload, port, near);
 
-		good |= memcmp(tag.byte, said + BEACON_NONCE_SIZE, TAG_SIZE) == 0;
+		good |= memcmp(tag.byte, payload + BEACON_NONCE_SIZE, TAG_SIZE) == 0;
 	}
 	return good;
 }

@@ -12,13 +12,13 @@
 #include "base/time.h"
 
 #define BEACON_NONCE_SIZE 8
-#define BEACON_TEXT_SIZE (2 + 2 * BEACON_NONCE_SIZE + 32 + 1)   /* including the NUL */
-#define BEACON_SLOT (10 * 60 * 1000) /* msec; a beacon is valid in its time slot and the two adjacent slots */
+#define BEACON_TEXT_SIZE (2 + 2 * BEACON_NONCE_SIZE + 32 + 1) /* including the NUL */
+#define BEACON_SLOT (10 * 60 * 1000)   /* msec; a beacon is valid in its time slot and the two adjacent slots */
 
 /* wall: msec since 1970. */
 void beacon_make(const struct id *network, const uint8_t nonce[BEACON_NONCE_SIZE], uint16_t port, msec wall,
 	char out[BEACON_TEXT_SIZE]);
 /* Returns whether a node of this network made the beacon for this port. `text` is untrusted. */
-bool beacon_is_good(const struct id *network, struct bytes text, uint16_t port, msec wall);
+bool beacon_is_valid(const struct id *network, struct bytes text, uint16_t port, msec wall);
 
 #endif

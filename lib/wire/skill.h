@@ -8,18 +8,18 @@
 #define WIRE_SKILL_H
 
 enum skill {
-	SKILL_RESUMING = 1 << 0,       /* streams/streams.h: the messages from ATTACH on */
-	SKILL_SHARING = 1 << 1,        /* the messages from JOIN on */
-	SKILL_KEEPING = 1 << 2,        /* SINCE and STATUS */
-	SKILL_ACCOUNTING = 1 << 3,     /* the messages from INTRO on */
-	SKILL_REPORTING = 1 << 8,      /* node/report.h: the whole protocol */
-	SKILL_TRANSACTIONS = 1 << 9,   /* collections/map_wire.h: map_transaction */
-	SKILL_HOLDING = 1 << 10,       /* collections/lease.h */
-	SKILL_RELAYING = 1 << 11,      /* quic/relay.h: the node relays packets for other nodes */
-	SKILL_ONE_CONNECTION = 1 << 12, /* links/links.h: one connection carries all protocols */
-	SKILL_HISTORIES = 1 << 13,     /* groups/lineage.h: conflicts between histories, and their resolution */
-	SKILL_JOBS = 1 << 14,          /* collections: commands that keep lifetimes, share leases and change running jobs */
-	SKILL_LOCK_SERVERS = 1 << 15   /* locks/lock_state.h: lock servers that leave, and histories that pause */
+	SKILL_RESUMING = 1 << 0,          /* streams/streams.h: the messages from ATTACH on */
+	SKILL_SHARING = 1 << 1,           /* the messages from JOIN on */
+	SKILL_KEEPING = 1 << 2,           /* SINCE and STATUS */
+	SKILL_ACCOUNTING = 1 << 3,        /* the messages from INTRO on */
+	SKILL_REPORTING = 1 << 8,         /* node/report.h: the whole protocol */
+	SKILL_TRANSACTIONS = 1 << 9,      /* collections/map_wire.h: map_transaction */
+	SKILL_HOLDING = 1 << 10,          /* collections/lease.h */
+	SKILL_RELAYING = 1 << 11,         /* quic/relay.h: the node relays packets for other nodes */
+	SKILL_ONE_CONNECTION = 1 << 12,   /* links/links.h: one connection carries all protocols */
+	SKILL_HISTORIES = 1 << 13,        /* groups/lineage.h: conflicts between histories, and their resolution */
+	SKILL_JOBS = 1 << 14,             /* collections: commands that keep lifetimes, share leases and change running jobs */
+	SKILL_LOCK_SERVERS = 1 << 15      /* locks/lock_state.h: lock servers that leave, and histories that pause */
 };
 
 #endif

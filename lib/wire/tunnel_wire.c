@@ -9,7 +9,7 @@
 
 #define LENGTH_SIZE 2
 #define IP_SIZE 16
-#define REST_MIN (PIPED_HEAD_SIZE - LENGTH_SIZE)
+#define REST_MIN (TUNNEL_HEAD_SIZE - LENGTH_SIZE)
 
 static void put_be16(uint8_t *out, size_t value)
 {
@@ -22,34 +22,34 @@ static uint16_t get_be16(const uint8_t *in)
 	return (uint16_t)(in[0] << 8 | in[1]);
 }
 
-void piped_put_head(const struct piped *frame, uint8_t out[PIPED_HEAD_SIZE])
+void tunnel_wire_put_head(const struct tunnel_frame *frame, uint8_t out[TUNNEL_HEAD_SIZE])
 {
-	ASSERT(frame->data.size <= PIPED_SIZE_MAX - PIPED_HEAD_SIZE);
+	ASSERT(frame->data.size <= TUNNEL_FRAME_MAX - TUNNEL_HEAD_SIZE);
 	put_be16(out, REST_MIN + frame->data.size);
 	out[2] = frame->kind;
 	memcpy(out + 3, frame->address.ip, IP_SIZE);
 	put_be16(out + 3 + IP_SIZE, frame->address.port);
 }
 
-size_t piped_take(struct bytes in, struct piped *out)
+size_t tunnel_wire_decode(struct bytes in, struct tunnel_frame *out)
 {
 	if (in.size < LENGTH_SIZE || in.size < LENGTH_SIZE + (size_t)get_be16(in.data))
 		return 0;
 	size_t size = LENGTH_SIZE + (size_t)get_be16(in.data);
-	*out = (struct piped){.kind = UINT8_MAX};
-	if (size < PIPED_HEAD_SIZE)
+	*out = (struct tunnel_frame){.kind = UINT8_MAX};
+	if (size < TUNNEL_HEAD_SIZE)
 		return size;
 	out->kind = in.data[2];
 	memcpy(out->address.ip, in.data + 3, IP_SIZE);
 	out->address.port = get_be16(in.data + 3 + IP_SIZE);
-	out->data = bytes_of(in.data + PIPED_HEAD_SIZE, size - PIPED_HEAD_SIZE);
+	out->data = bytes_of(in.data + TUNNEL_HEAD_SIZE, size - TUNNEL_HEAD_SIZE);
 	return size;
 }
 
-size_t piped_find_greeting(struct bytes in, size_t *size)
+size_t tunnel_wire_find_greeting(struct bytes in, size_t *size)
 {
-	const size_t length = sizeof PIPED_GREETING - 1;
-	const uint8_t *at = memmem(in.data, in.size, PIPED_GREETING, length);
+	const size_t length = sizeof TUNNEL_GREETING - 1;
+	const uint8_t *at = memmem(in.data, in.size, TUNNEL_GREETING, length);
 	const uint8_t *end;
 
 	if (!at)

@@ -7,35 +7,35 @@
  * NODE is the address of a node on the far side; OWN lists the addresses of the far socket. A frame's address is the packet's
  * destination if the near side sends it, and its source if the far side does. Frames of an unknown kind are skipped.
  */
-#ifndef WIRE_PIPED_H
-#define WIRE_PIPED_H
+#ifndef WIRE_TUNNEL_WIRE_H
+#define WIRE_TUNNEL_WIRE_H
 
 #include "base/address.h"
 #include "base/bytes.h"
 
-#define PIPED_GREETING "mosaik-stdio/1 "
-#define PIPED_HEAD_SIZE 21
-#define PIPED_SIZE_MAX (2 + UINT16_MAX)     /* bytes */
+#define TUNNEL_GREETING "mosaik-stdio/1 "
+#define TUNNEL_HEAD_SIZE 21
+#define TUNNEL_FRAME_MAX (2 + UINT16_MAX)     /* bytes */
 
-enum piped_kind {
-	PIPED_PACKET = 0,        /* up to TUNNEL_PACKET + 3: a packet with these ECN bits (RFC 3168) */
-	PIPED_REFUSED = 4,       /* from far: port unreachable. The data is the start of the refused packet */
-	PIPED_UNREACHABLE = 5 /* likewise, but there is no route to the address */
+enum tunnel_frame_kind {
+	TUNNEL_PACKET = 0,       /* up to TUNNEL_PACKET + 3: a packet with these ECN bits (RFC 3168) */
+	TUNNEL_REFUSED = 4,      /* from far: port unreachable. The data is the start of the refused packet */
+	TUNNEL_UNREACHABLE = 5   /* likewise, but there is no route to the address */
 };
 
-struct piped {
+struct tunnel_frame {
 	uint8_t kind;
 	struct address address;
 	struct bytes data; /* at most TUNNEL_FRAME_MAX - TUNNEL_HEAD_SIZE; decoded: borrowed from the input */
 };
 
-void piped_put_head(const struct piped *frame, uint8_t out[PIPED_HEAD_SIZE]); /* the data follows it */
+void tunnel_wire_put_head(const struct tunnel_frame *frame, uint8_t out[TUNNEL_HEAD_SIZE]); /* the data follows it */
 /* Decodes the first frame. Returns its size, or 0 if it is incomplete. A frame shorter than a header gets kind UINT8_MAX. */
-size_t piped_take(struct bytes in, struct piped *out);
+size_t tunnel_wire_decode(struct bytes in, struct tunnel_frame *out);
 
 /* Searches for the greeting line. Returns the offset of the text after TUNNEL_GREETING, and sets *size to its length without
  * the newline. Returns 0 if there is no complete greeting yet; only the last TUNNEL_GREETING_MAX bytes must then be kept. */
-#define PIPED_GREETING_MAX 4096
-size_t piped_find_greeting(struct bytes in, size_t *size);
+#define TUNNEL_GREETING_MAX 4096
+size_t tunnel_wire_find_greeting(struct bytes in, size_t *size);
 
 #endif

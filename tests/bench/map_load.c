@@ -38,7 +38,7 @@ struct settings {
 };
 
 struct load {
-	struct guest guest;
+	struct catalog_client guest;
 	const struct settings *settings;
 	const char *store;
 	struct id group;
@@ -171,7 +171,7 @@ static void hear(struct load *load, const struct node_fact *fact)
 		else if (told->kind == CLIENT_DOWN)
 			leave(load, error_text(told->reason));
 		else if (told->kind == CLIENT_RESULT && told->ticket == TICKET_STATUS)
-			judge_member(load, guest_now(&load->guest), told);
+			judge_member(load, catalog_client_now(&load->guest), told);
 		else if (told->kind == CLIENT_RESULT)
 			ended(load, told);
 	}
@@ -183,7 +183,7 @@ static bool find(struct load *load)
 	const struct catalog_peer *one;
 	size_t at = 0;
 
-	while ((one = catalog_next(guest_catalog(&load->guest), &at)) != NULL)
+	while ((one = catalog_next(catalog_client_catalog(&load->guest), &at)) != NULL)
 		if (load_is_member(&one->entry->card, "map", load->store, &load->group)) {
 			load->member = one->entry->card.peer;
 			return true;
@@ -194,20 +194,20 @@ static bool find(struct load *load)
 static int run(struct load *load)
 {
 	struct node_fact fact;
-	enum guest_news news;
+	enum catalog_client_event news;
 
-	guest_open(&load->guest);
-	while (guest_ask(&load->guest) && !find(load))
-		guest_ask_at(&load->guest, guest_now(&load->guest) + LOOK_AGAIN);
+	catalog_client_open(&load->guest);
+	while (catalog_client_fetch(&load->guest) && !find(load))
+		catalog_client_fetch_at(&load->guest, catalog_client_now(&load->guest) + LOOK_AGAIN);
 	if (load->guest.over == 0)
-		dial(load, guest_now(&load->guest));
-	while (!load->is_over && guest_sleep(&load->guest, true, MSEC_NEVER))
-		while (!load->is_over && (news = guest_next(&load->guest, &fact)) != GUEST_NOTHING)
-			if (news == GUEST_FACT)
+		dial(load, catalog_client_now(&load->guest));
+	while (!load->is_over && catalog_client_wait(&load->guest, true, MSEC_NEVER))
+		while (!load->is_over && (news = catalog_client_next(&load->guest, &fact)) != CATALOG_CLIENT_NONE)
+			if (news == CATALOG_CLIENT_FACT)
 				hear(load, &fact);
 	if (load->client)
 		node_client_free(node_of(load), load->client);
-	return guest_close(&load->guest, load->status);
+	return catalog_client_close(&load->guest, load->status);
 }
 
 #define FIELD(member, type) OPTION_FIELD(struct settings, member, type)
@@ -244,7 +244,7 @@ int main(int argc, char **argv)
 	load.store = argv[first];
 	load.random = 0x9e3779b97f4a7c15u;
 	memset(load.value, 'v', sizeof load.value);
-	load.guest = (struct guest){.common = settings.common, .patient = true, .is_bulky = true};   /* so it goes over QUIC */
+	load.guest = (struct catalog_client){.common = settings.common, .retries = true, .is_bulky = true};   /* so it goes over QUIC */
 	status = run(&load);
 	getrusage(RUSAGE_SELF, &usage);
 	if (status == EXIT_YES)

@@ -21,8 +21,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	port = (uint16_t)(data[0] << 8 | data[1]);
 	beacon_make(&network, nonce, port, WALL, own);
-	if (beacon_is_good(&network, bytes_of(data + 2, size - 2), port, WALL))
+	if (beacon_is_valid(&network, bytes_of(data + 2, size - 2), port, WALL))
 		ASSERT(size - 2 == BEACON_TEXT_SIZE - 1);
-	ASSERT(beacon_is_good(&network, bytes_of_text(own), port, WALL));
+	ASSERT(beacon_is_valid(&network, bytes_of_text(own), port, WALL));
 	return 0;
 }

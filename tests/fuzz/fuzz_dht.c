@@ -12,7 +12,7 @@
 #include "dht/dht_lookup.h"
 
 #define NOW 1000
-#define ROUNDS (4 * DHT_QUESTIONS_MAX)
+#define ROUNDS (4 * DHT_QUERIES_MAX)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -35,15 +35,15 @@ static void put_answer(struct buffer *out, struct bytes nodes)
 	bencode_put_raw(out, "5:token2:hie1:t4:....1:y1:re");
 }
 
-static void answer(struct dht *dht, struct dht_packet *question, struct bytes said)
+static void answer(struct dht *dht, struct dht_packet *question, struct bytes reply)
 {
 	struct buffer text = {0};
 	uint8_t *ours, *theirs;
 
-	if (said.size % 2 == 0)
-		put_answer(&text, said);
+	if (reply.size % 2 == 0)
+		put_answer(&text, reply);
 	else
-		buffer_append(&text, said);
+		buffer_append(&text, reply);
 	ours = transaction_in(question->data, question->size);
 	theirs = transaction_in(text.data, text.size);
 	ASSERT(ours != NULL);
@@ -59,32 +59,32 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct address router = {.port = 6881};
 	struct dht_packet question;
 	struct dht_fact fact;
-	size_t questions = 0, ends = 0;
+	size_t queries = 0, ends = 0;
 	msec now = NOW;
 
 	address_set_ipv4(&router, (const uint8_t[4]){198, 18, 0, 1});
 	dht_add_router(dht, &router);
-	dht_look(dht, now, 0, &(struct id){{1}}, bytes_of_text("salt"));
+	dht_get(dht, now, 0, &(struct id){{1}}, bytes_of_text("salt"));
 	for (int round = 0; round < ROUNDS && ends == 0; round++) {
 		while (dht_next_packet(dht, &question)) {
-			size_t said = size > 0 ? data[0] : 0;
+			size_t reply = size > 0 ? data[0] : 0;
 
-			questions++;
-			if (said == 0 || said >= size)
+			queries++;
+			if (reply == 0 || reply >= size)
 				continue;
-			answer(dht, &question, bytes_of(data + 1, said));
-			data += said + 1;
-			size -= said + 1;
+			answer(dht, &question, bytes_of(data + 1, reply));
+			data += reply + 1;
+			size -= reply + 1;
 		}
 		while (dht_next_fact(dht, &fact))
-			ends += fact.kind == DHT_LOOKED;
+			ends += fact.kind == DHT_LOOKUP_DONE;
 		if (ends == 0) {
 			now = dht_deadline(dht);
 			ASSERT(now != MSEC_NEVER);
 			dht_tick(dht, now);
 		}
 	}
-	ASSERT(ends == 1 && questions <= DHT_QUESTIONS_MAX);
+	ASSERT(ends == 1 && queries <= DHT_QUERIES_MAX);
 	dht_free(dht);
 	return 0;
 }

@@ -15,7 +15,7 @@ static bool is_inside(struct bytes part, struct bytes whole)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	const struct bytes packet = bytes_of(data, size);
-	struct krpc_answer answer;
+	struct krpc_response answer;
 	struct krpc_node node;
 	struct bytes value;
 	size_t nodes = 0;

@@ -10,7 +10,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct id checksum = id_hash(bytes_of(data, size));
 	struct buffer input = {0}, again = {0};
-	struct lock_legacy merged = {0};
+	struct lock_carryover merged = {0};
 	struct lock_record record;
 
 	buffer_append(&input, bytes_of(data, size));
@@ -18,8 +18,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (lock_record_decode(buffer_bytes(&input), &record) == OK) {
 		lock_record_encode(&record, &again);
 		ASSERT(bytes_equal(buffer_bytes(&input), buffer_bytes(&again)));
-		lock_legacy_merge(&merged, &record.owed);
-		lock_legacy_fini(&merged);
+		lock_carryover_merge(&merged, &record.owed);
+		lock_carryover_fini(&merged);
 		lock_record_fini(&record);
 	}
 	buffer_fini(&input);

@@ -22,9 +22,9 @@ struct rig {
 	struct state state;
 	struct state twin;
 	uint64_t position;
-	uint64_t token[LOCKS]; /* of the last holder */
+	uint64_t token[LOCKS];      /* of the last holder */
 	struct id holder[LOCKS];
-	struct buffer one, other; /* the results of `state` and `twin` */
+	struct buffer one, other;   /* the results of `state` and `twin` */
 };
 
 static uint8_t take_byte(struct bytes *rest)
@@ -38,7 +38,7 @@ static uint8_t take_byte(struct bytes *rest)
 	return byte;
 }
 
-static void assert_alike(const struct rig *rig)
+static void assert_same_state(const struct rig *rig)
 {
 	struct id one = rig->state.ops->hash(rig->state.self), other = rig->twin.ops->hash(rig->twin.self);
 
@@ -56,15 +56,15 @@ static void apply(struct rig *rig, struct bytes command)
 	rig->twin.ops->apply(rig->twin.self, &moment, command, &rig->other, NULL);
 	ASSERT(bytes_equal(buffer_bytes(&rig->one), buffer_bytes(&rig->other)));
 	buffer_fini(&changes);
-	assert_alike(rig);
+	assert_same_state(rig);
 }
 
-static void order(struct rig *rig, uint8_t verb, struct bytes *rest)
+static void apply_verb(struct rig *rig, uint8_t verb, struct bytes *rest)
 {
-	uint8_t lock = take_byte(rest) % LOCKS, who = take_byte(rest) % 4, number = take_byte(rest);
+	uint8_t lock = take_byte(rest) % LOCKS, client = take_byte(rest) % 4, number = take_byte(rest);
 	struct lock_command command = {.verb = (enum lock_verb)verb,
 		.name = bytes_of(&lock, 1),
-		.owner = id_hash(bytes_of(&who, 1)),
+		.owner = id_hash(bytes_of(&client, 1)),
 		.token_min = verb == LOCK_RENEW ? rig->token[lock] : number,
 		.grace = number,
 		.renewals = verb == LOCK_RESUME ? lock_state_pause(&rig->state).number - number % 2 : number % 4U};
@@ -85,14 +85,14 @@ static void order(struct rig *rig, uint8_t verb, struct bytes *rest)
 }
 
 /* Restores the twin from a snapshot, as a new member would be. */
-static void renew_twin(struct rig *rig, uint8_t enough)
+static void restore_twin(struct rig *rig, uint8_t chunk_size)
 {
 	void *frozen = rig->state.ops->freeze(rig->state.self);
 	struct bytes rest;
 	uint64_t cursor = 0;
 
 	buffer_clear(&rig->one);
-	while (rig->state.ops->items(frozen, &cursor, enough, &rig->one))
+	while (rig->state.ops->items(frozen, &cursor, chunk_size, &rig->one))
 		continue;
 	rig->state.ops->thaw(frozen);
 	rig->twin.ops->clear(rig->twin.self);
@@ -102,11 +102,11 @@ static void renew_twin(struct rig *rig, uint8_t enough)
 		ASSERT(rig->twin.ops->restore(rig->twin.self, bytes_of(rest.data + head, size)) == OK);
 		rest = bytes_of(rest.data + head + size, rest.size - head - size);
 	}
-	assert_alike(rig);
+	assert_same_state(rig);
 }
 
 /* Passes raw bytes as a query, a result, a snapshot item and a command. */
-static void take_any(struct rig *rig, struct bytes *rest)
+static void feed_raw_bytes(struct rig *rig, struct bytes *rest)
 {
 	size_t size = take_byte(rest);
 	struct bytes bytes = bytes_of(rest->data, size < rest->size ? size : rest->size);
@@ -128,19 +128,19 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct bytes rest = bytes_of(data, size);
 
 	for (unsigned i = 0; i < CALLS_MAX && rest.size > 0; i++) {
-		uint8_t what = take_byte(&rest) % 16;
+		uint8_t action = take_byte(&rest) % 16;
 
-		if (what <= LOCK_FREE)
-			order(&rig, what, &rest);
-		else if (what == 13 || what == 14)
-			order(&rig, what == 13 ? LOCK_PAUSE : LOCK_RESUME, &rest);
-		else if (what < 15)
-			renew_twin(&rig, what);
+		if (action <= LOCK_FREE)
+			apply_verb(&rig, action, &rest);
+		else if (action == 13 || action == 14)
+			apply_verb(&rig, action == 13 ? LOCK_PAUSE : LOCK_RESUME, &rest);
+		else if (action < 15)
+			restore_twin(&rig, action);
 		else
 			break;
 	}
 	while (rest.size > 0)
-		take_any(&rig, &rest);
+		feed_raw_bytes(&rig, &rest);
 	rig.state.ops->free(rig.state.self);
 	rig.twin.ops->free(rig.twin.self);
 	buffer_fini(&rig.one);

@@ -12,17 +12,17 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static void check(struct bytes file)
 {
 	const struct id stream = {{0}};
-	struct journal_places places = {.runs = 0};
+	struct journal_offsets offsets = {.runs = 0};
 	struct buffer again = {0};
 
-	if (journal_places_decode(file, &stream, &places) != 0) {
-		ASSERT(places.runs == 0 && places.places.size == 0 && queue_is_empty(&places.segments));
+	if (journal_offsets_decode(file, &stream, &offsets) != 0) {
+		ASSERT(offsets.runs == 0 && offsets.offsets.size == 0 && queue_is_empty(&offsets.segments));
 		return;
 	}
-	journal_places_encode(&places, &stream, &again);
-	ASSERT(queue_is_empty(&places.segments) || bytes_equal(file, buffer_bytes(&again)));
+	journal_offsets_encode(&offsets, &stream, &again);
+	ASSERT(queue_is_empty(&offsets.segments) || bytes_equal(file, buffer_bytes(&again)));
 	buffer_fini(&again);
-	journal_places_fini(&places);
+	journal_offsets_fini(&offsets);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -98,7 +98,7 @@ static struct past past_of(struct world *world)
 {
 	static const struct stream_run run = {PAST_RUN, 50};
 
-	return (struct past){.next = run.first, .run = &run, .runs = 1, .places = take_bytes(world, take_byte(world))};
+	return (struct past){.next = run.first, .run = &run, .runs = 1, .offsets = take_bytes(world, take_byte(world))};
 }
 
 /* kind: of 16, so that one input sees a producer of each policy, with and without a line for places; the last wants a ticket. */

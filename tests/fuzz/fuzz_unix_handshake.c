@@ -10,15 +10,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct id network = id_hash(bytes_of_text("net")), secret = {{0}};
 	struct buffer none = {0}, entry = {0};
-	struct greeting_party self = {.keys = hello_keys(&network), .entry = &none};
-	struct hello_speaker guest;
-	struct greeting_opening opening;
+	struct unix_identity self = {.keys = hello_keys(&network), .entry = &none};
+	struct hello_speaker client;
+	struct unix_request opening;
 
-	if (greeting_decode(bytes_of(data, size), &opening) != OK)
+	if (unix_handshake_decode(bytes_of(data, size), &opening) != OK)
 		return 0;
 	ASSERT(opening.protocol < PROTOCOL_COUNT);
 	ASSERT(opening.hello.size > 0 && opening.hello.data + opening.hello.size == data + size);
-	guest = greeting_speaker(&secret, HELLO_DIALER, &opening.peer);
-	ASSERT(greeting_judge(&self, &guest, opening.hello, &entry) != OK && entry.size == 0);
+	client = unix_handshake_speaker(&secret, HELLO_DIALER, &opening.peer);
+	ASSERT(unix_handshake_verify(&self, &client, opening.hello, &entry) != OK && entry.size == 0);
 	return 0;
 }

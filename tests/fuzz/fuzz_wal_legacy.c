@@ -20,7 +20,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void make_right(uint8_t *file, size_t size)
+static void fix_records(uint8_t *file, size_t size)
 {
 	size_t at = 0;
 
@@ -45,11 +45,11 @@ static void make_right(uint8_t *file, size_t size)
 
 static void check(const char *directory)
 {
-	struct store_recent recent;
+	struct store_wal_legacy wal;
 
-	ASSERT(store_recent_read(directory, SALT, TRANSACTION, &recent) == 0);
-	ASSERT(!recent.is_missing && recent.records.size <= RECENT_SIZE);
-	buffer_fini(&recent.records);
+	ASSERT(store_wal_legacy_read(directory, SALT, TRANSACTION, &wal) == 0);
+	ASSERT(!wal.is_missing && wal.records.size <= STORE_WAL_LEGACY_SIZE);
+	buffer_fini(&wal.records);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -66,8 +66,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	file = memory_new(size + 1);
 	if (size > 0)
 		memcpy(file, data, size);
-	make_right(file, size);
-	ASSERT(fd >= 0 && ftruncate(fd, (off_t)RECENT_SIZE) == 0 && write(fd, file, size) == (ssize_t)size);
+	fix_records(file, size);
+	ASSERT(fd >= 0 && ftruncate(fd, (off_t)STORE_WAL_LEGACY_SIZE) == 0 && write(fd, file, size) == (ssize_t)size);
 	close(fd);
 	check(directory);
 	memory_free(file);

@@ -104,7 +104,7 @@ int main(int argc, char **argv)
 	crypto_ed25519.derive(&pair);
 	dht = dht_new(&crypto_ed25519, NULL, (uint64_t)now());
 	dht_add_router(dht, &router);
-	dht_look(dht, now(), 0, &pair.public_key, bytes_of_text(argv[3]));
+	dht_get(dht, now(), 0, &pair.public_key, bytes_of_text(argv[3]));
 	answers = finish(dht);
 	if (answers > 0 && argc > 4) {
 		struct krpc_item item = {.sequence = dht_item(dht, 0)->sequence + 1};
@@ -112,7 +112,7 @@ int main(int argc, char **argv)
 
 		bencode_put_text(&value, argv[4]);
 		item.value = buffer_bytes(&value);
-		dht_store(dht, now(), 0, &pair, &item);
+		dht_put(dht, now(), 0, &pair, &item);
 		answers = finish(dht);
 		print(&pair, &item);
 		buffer_fini(&value);

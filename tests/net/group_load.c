@@ -71,7 +71,7 @@ struct asked {
 };
 
 struct load {
-	struct guest guest;
+	struct catalog_client guest;
 	const struct settings *settings;
 	const char *group;
 	struct id group_id;
@@ -337,7 +337,7 @@ static bool find(struct load *load)
 	size_t at = 0;
 
 	load->members = 0;
-	while (load->members < MEMBERS_MAX && (one = catalog_next(guest_catalog(&load->guest), &at)) != NULL)
+	while (load->members < MEMBERS_MAX && (one = catalog_next(catalog_client_catalog(&load->guest), &at)) != NULL)
 		if (load_is_member(&one->entry->card, kind_of(load), load->group, &load->group_id))
 			load->member[load->members++].peer = one->entry->card.peer;
 	return load->members >= load->settings->members;
@@ -395,20 +395,20 @@ static bool turn(struct load *load, msec now)
 
 static int run(struct load *load)
 {
-	struct guest *guest = &load->guest;
+	struct catalog_client *guest = &load->guest;
 	struct node_fact fact;
-	enum guest_news news;
+	enum catalog_client_event news;
 
-	guest_open(guest);
-	while (guest_ask(guest) && !find(load))
-		guest_ask_at(guest, guest_now(guest) + DIAL_AGAIN);
+	catalog_client_open(guest);
+	while (catalog_client_fetch(guest) && !find(load))
+		catalog_client_fetch_at(guest, catalog_client_now(guest) + DIAL_AGAIN);
 	if (guest->over == 0)
-		start(load, guest_now(guest));
-	while (guest->over == 0 && turn(load, guest_now(guest)) && guest_sleep(guest, true, guest_now(guest) + TICK))
-		while ((news = guest_next(guest, &fact)) != GUEST_NOTHING)
-			if (news == GUEST_FACT)
-				hear(load, guest_now(guest), &fact);
-	return guest_close(guest, end(load));
+		start(load, catalog_client_now(guest));
+	while (guest->over == 0 && turn(load, catalog_client_now(guest)) && catalog_client_wait(guest, true, catalog_client_now(guest) + TICK))
+		while ((news = catalog_client_next(guest, &fact)) != CATALOG_CLIENT_NONE)
+			if (news == CATALOG_CLIENT_FACT)
+				hear(load, catalog_client_now(guest), &fact);
+	return catalog_client_close(guest, end(load));
 }
 
 #define FIELD(member, type) OPTION_FIELD(struct settings, member, type)
@@ -442,7 +442,7 @@ int main(int argc, char **argv)
 	load.settings = &settings;
 	load.group = argv[first];
 	load.random = settings.seed * 0x9e3779b97f4a7c15u + 1;
-	load.guest = (struct guest){.common = settings.common, .patient = true};
+	load.guest = (struct catalog_client){.common = settings.common, .retries = true};
 	status = run(&load);
 	options_free(&command, &settings);
 	return status;

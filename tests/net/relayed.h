@@ -109,7 +109,7 @@ static inline void open_ends(void)
 		error = links_open(&options, &ends[i].links);
 		ASSERT(error == OK);
 	}
-	relay_carry(links_endpoint(ends[RELAY].links), 1 << 20);
+	relay_set_rate(links_endpoint(ends[RELAY].links), 1 << 20);
 }
 
 /* Reconnects as needed, because an earlier input may have closed a connection, as a relay legitimately can. */
@@ -121,7 +121,7 @@ static inline void connect_ends(void)
 		if (!is_connected(&ends[i], PROTOCOL_ANNOUNCE, &ends[RELAY]))
 			connect_to(&ends[i], PROTOCOL_ANNOUNCE, dial_to(&ends[RELAY], relay));
 	if (!is_connected(&ends[A], PROTOCOL_STREAMS, &ends[B]))
-		connect_to(&ends[A], PROTOCOL_STREAMS, dial_to(&ends[B], relay_way(&through, &ends[B].keys.public_key)));
+		connect_to(&ends[A], PROTOCOL_STREAMS, dial_to(&ends[B], relay_path(&through, &ends[B].keys.public_key)));
 }
 
 /* Injects a relay datagram into `to`. from: RELAY, A, B or STRANGER. */
@@ -136,7 +136,7 @@ static inline void say(const struct end *to, unsigned from, unsigned type, const
 	relay_put_head(packet, (enum relay_type)(0x80 | type), named->keys.public_key.byte);
 	memcpy(packet + RELAY_HEAD_SIZE, content.data, content.size);
 	quic_tick(links_endpoint(to->links));
-	relay_take(links_endpoint(to->links),
+	relay_receive(links_endpoint(to->links),
 		&(struct udp_packet){.from = at, .to = ours, .data = bytes_of(packet, RELAY_HEAD_SIZE + content.size)});
 }
 
@@ -145,15 +145,15 @@ static inline void check(const struct end *end)
 {
 	const struct quic *quic = links_endpoint(end->links);
 
-	for (size_t i = 0; i < PUNCHES_MAX; i++) {
+	for (size_t i = 0; i < PUNCH_PEERS_MAX; i++) {
 		const struct punch *punch = &quic->punching.punch[i];
 
-		ASSERT(punch->tried_count <= PUNCHED_MAX && punch->left <= 4);
+		ASSERT(punch->tried_count <= PUNCH_HOSTS_MAX && punch->left <= 4);
 		ASSERT(i < ENDS || punch->since == 0);
 	}
 	for (size_t i = 0; i < quic->relay.count; i++)
-		ASSERT(quic->relay.seat[i].knocks <= KNOCKS_MAX);
-	ASSERT(quic->relay.lines.waiting <= quic->relay.lines.rate / 10 + UINT16_MAX);
+		ASSERT(quic->relay.entry[i].probes <= DIALBACK_PROBES_MAX);
+	ASSERT(quic->relay.queue.backlog <= quic->relay.queue.rate / 10 + UINT16_MAX);
 }
 
 #endif

@@ -12,7 +12,7 @@
 #define KNOWN 32    /* size of a routing table: half nearest nodes, half random ones */
 #define NAMED 8     /* nodes in a response */
 #define ITEMS_MAX 64
-#define FLYING_MAX 4096
+#define DATAGRAMS_MAX 4096
 #define LATENCY 80  /* msec, at most */
 
 struct stored {
@@ -29,7 +29,7 @@ struct sim_node {
 	size_t item_count;
 };
 
-struct flying {
+struct datagram {
 	msec at;
 	struct address from;
 	struct dht_packet packet;
@@ -42,8 +42,8 @@ struct dht_world {
 	struct sim_node node[DHT_WORLD_NODES_MAX];
 	struct dht_world_client client[DHT_WORLD_CLIENTS_MAX];
 	size_t client_count;
-	struct flying *flying[FLYING_MAX];
-	size_t flying_count;
+	struct datagram *datagram[DATAGRAMS_MAX];
+	size_t datagram_count;
 	size_t packets, stray;
 };
 
@@ -59,13 +59,13 @@ static int compare_distance(const struct krpc_id *to, const struct krpc_id *a, c
 }
 
 /* Finds up to `count` nodes nearest to the target in the table of `from`, or among all if NULL. Returns how many. */
-static size_t find_nearest(const struct dht_world *world, const struct krpc_id *target, const struct sim_node *who, size_t *out,
-	size_t count)
+static size_t find_nearest(const struct dht_world *world, const struct krpc_id *target, const struct sim_node *from,
+	size_t *out, size_t count)
 {
-	size_t size = who ? KNOWN : world->options.nodes, found = 0;
+	size_t size = from ? KNOWN : world->options.nodes, found = 0;
 
 	for (size_t i = 0; i < size; i++) {
-		size_t one = who ? who->known[i] : i, at = found;
+		size_t one = from ? from->known[i] : i, at = found;
 
 		while (at > 0 && compare_distance(target, &world->node[one].is.id, &world->node[out[at - 1]].is.id) < 0)
 			at--;
@@ -88,15 +88,15 @@ struct dht_world *dht_world_new(const struct dht_world_options *options)
 	for (size_t i = 0; i < options->nodes; i++) {
 		struct sim_node *node = &world->node[i];
 		const uint8_t ip[4] = {198, 18, (uint8_t)(i / 250), (uint8_t)(i % 250 + 1)};
-		uint64_t luck = rng_below(&world->rng, 100);
+		uint64_t roll = rng_below(&world->rng, 100);
 
 		address_set_ipv4(&node->is.address, ip);
 		node->is.address.port = 6881;
 		for (size_t j = 0; j < KRPC_ID_SIZE; j++)
 			node->is.id.byte[j] = (uint8_t)rng_next(&world->rng);
-		if (i >= DHT_WORLD_ROUTERS && luck < options->dead)
+		if (i >= DHT_WORLD_ROUTERS && roll < options->dead)
 			node->kind = DEAD;
-		else if (i >= DHT_WORLD_ROUTERS && luck < options->dead + options->lying)
+		else if (i >= DHT_WORLD_ROUTERS && roll < options->dead + options->lying)
 			node->kind = LYING;
 	}
 	for (size_t i = 0; i < options->nodes; i++) {
@@ -113,8 +113,8 @@ void dht_world_free(struct dht_world *world)
 {
 	for (size_t i = 0; i < world->options.nodes; i++)
 		memory_free(world->node[i].item);
-	for (size_t i = 0; i < world->flying_count; i++)
-		memory_free(world->flying[i]);
+	for (size_t i = 0; i < world->datagram_count; i++)
+		memory_free(world->datagram[i]);
 	memory_free(world);
 }
 
@@ -138,16 +138,16 @@ void dht_world_remove(struct dht_world *world, const void *self)
 
 static void post(struct dht_world *world, const struct address *from, const struct address *to, struct bytes text)
 {
-	struct flying *flying;
+	struct datagram *datagram;
 
 	if (rng_below(&world->rng, 100) < world->options.loss)
 		return;
-	ASSERT(world->flying_count < FLYING_MAX && text.size <= DHT_PACKET_MAX);
-	flying = world->flying[world->flying_count++] = memory_new(sizeof *flying);
-	*flying = (struct flying){.at = world->now + 1 + (msec)rng_below(&world->rng, LATENCY),
+	ASSERT(world->datagram_count < DATAGRAMS_MAX && text.size <= DHT_PACKET_MAX);
+	datagram = world->datagram[world->datagram_count++] = memory_new(sizeof *datagram);
+	*datagram = (struct datagram){.at = world->now + 1 + (msec)rng_below(&world->rng, LATENCY),
 		.from = *from,
 		.packet = {.to = *to, .size = text.size}};
-	memcpy(flying->packet.data, text.data, text.size);
+	memcpy(datagram->packet.data, text.data, text.size);
 }
 
 /* ---- nodes ---- */
@@ -205,7 +205,7 @@ static bool store(struct sim_node *node, struct bytes arguments)
 	struct bytes key = string_of(arguments, "k"), salt = string_of(arguments, "salt"),
 		     signature = string_of(arguments, "sig"), sequence;
 	struct krpc_item item = {.value = {NULL, 0}};
-	struct bytes replaces;
+	struct bytes cas;
 	struct krpc_id place;
 	struct stored *stored;
 
@@ -218,15 +218,15 @@ static bool store(struct sim_node *node, struct bytes arguments)
 	memcpy(item.signature.byte, signature.data, signature.size);
 	if (!krpc_is_signed(&crypto_ed25519, &item, salt))
 		return false;
-	place = krpc_place(&item.key, salt);
+	place = krpc_target(&item.key, salt);
 	stored = find_item(node, &place);
 	if (!stored) {
 		ASSERT(node->item_count < ITEMS_MAX);
 		if (!node->item)
 			node->item = memory_new(ITEMS_MAX * sizeof *node->item);
 		stored = &node->item[node->item_count++];
-	} else if (stored->item.sequence >= item.sequence || !bencode_find(arguments, "cas", &replaces) ||
-		!bencode_integer(replaces, &item.replaces) || item.replaces != stored->item.sequence) {
+	} else if (stored->item.sequence >= item.sequence || !bencode_find(arguments, "cas", &cas) ||
+		!bencode_integer(cas, &item.cas) || item.cas != stored->item.sequence) {
 		return false;
 	}
 	stored->place = place;
@@ -248,9 +248,9 @@ static void put_item(const struct stored *stored, struct buffer *out, bool is_en
 	bencode_put_string(out, bytes_of(stored->item.signature.byte, sizeof stored->item.signature.byte));
 }
 
-static void answer(struct dht_world *world, struct sim_node *node, const struct flying *question)
+static void answer(struct dht_world *world, struct sim_node *node, const struct datagram *request)
 {
-	struct bytes packet = bytes_of(question->packet.data, question->packet.size), arguments = {NULL, 0}, target,
+	struct bytes packet = bytes_of(request->packet.data, request->packet.size), arguments = {NULL, 0}, target,
 		     query = string_of(packet, "q");
 	struct krpc_id place = {{0}};
 	struct stored *stored = NULL;
@@ -258,7 +258,7 @@ static void answer(struct dht_world *world, struct sim_node *node, const struct 
 	uint8_t seen[6];
 
 	ASSERT(bencode_is_whole(packet) && bencode_find(packet, "a", &arguments));
-	put_peer(seen, &question->from);
+	put_peer(seen, &request->from);
 	bencode_put_raw(&out, "d2:ip");
 	bencode_put_string(&out, bytes_of(seen, sizeof seen));
 	if (bytes_equal(query, bytes_of_text("put")) && !store(node, arguments)) {
@@ -287,21 +287,21 @@ static void answer(struct dht_world *world, struct sim_node *node, const struct 
 	bencode_put_raw(&out, "1:t");
 	bencode_put_string(&out, string_of(packet, "t"));
 	bencode_put_raw(&out, out.data[3] == 'e' ? "1:y1:ee" : "1:y1:re");
-	post(world, &node->is.address, &question->from, buffer_bytes(&out));
+	post(world, &node->is.address, &request->from, buffer_bytes(&out));
 	buffer_fini(&out);
 }
 
 /* ---- time ---- */
 
-static void deliver(struct dht_world *world, const struct flying *flying)
+static void deliver(struct dht_world *world, const struct datagram *datagram)
 {
 	for (size_t i = 0; i < world->client_count; i++)
-		if (address_equal(&world->client[i].at, &flying->packet.to))
-			world->client[i].received(world->client[i].self, world->now, &flying->from,
-				bytes_of(flying->packet.data, flying->packet.size));
+		if (address_equal(&world->client[i].at, &datagram->packet.to))
+			world->client[i].received(world->client[i].self, world->now, &datagram->from,
+				bytes_of(datagram->packet.data, datagram->packet.size));
 	for (size_t i = 0; i < world->options.nodes; i++)
-		if (address_equal(&world->node[i].is.address, &flying->packet.to) && world->node[i].kind != DEAD)
-			answer(world, &world->node[i], flying);
+		if (address_equal(&world->node[i].is.address, &datagram->packet.to) && world->node[i].kind != DEAD)
+			answer(world, &world->node[i], datagram);
 }
 
 static void count(struct dht_world *world, const struct address *to)
@@ -330,8 +330,8 @@ static msec next_event(const struct dht_world *world)
 {
 	msec next = MSEC_NEVER;
 
-	for (size_t i = 0; i < world->flying_count; i++)
-		next = msec_min(next, world->flying[i]->at);
+	for (size_t i = 0; i < world->datagram_count; i++)
+		next = msec_min(next, world->datagram[i]->at);
 	for (size_t i = 0; i < world->client_count; i++)
 		next = msec_min(next, world->client[i].deadline(world->client[i].self));
 	return next;
@@ -347,14 +347,14 @@ void dht_world_run(struct dht_world *world, msec until)
 		if (next > until)
 			break;
 		world->now = msec_max(world->now, next);
-		for (size_t i = world->flying_count; i-- > 0;) {
-			struct flying *flying = world->flying[i];
+		for (size_t i = world->datagram_count; i-- > 0;) {
+			struct datagram *datagram = world->datagram[i];
 
-			if (flying->at > world->now)
+			if (datagram->at > world->now)
 				continue;
-			world->flying[i] = world->flying[--world->flying_count];
-			deliver(world, flying);
-			memory_free(flying);
+			world->datagram[i] = world->datagram[--world->datagram_count];
+			deliver(world, datagram);
+			memory_free(datagram);
 		}
 	}
 	world->now = until;

@@ -33,7 +33,7 @@ struct dht_world_options {
 struct dht_world *dht_world_new(const struct dht_world_options *options);
 void dht_world_free(struct dht_world *world);
 #define DHT_WORLD_ROUTERS 3
-struct address dht_world_router(const struct dht_world *world, size_t number);   /* an honest live node */
+struct address dht_world_router(const struct dht_world *world, size_t number); /* an honest live node */
 void dht_world_add(struct dht_world *world, const struct dht_world_client *client);
 void dht_world_remove(struct dht_world *world, const void *self);
 void dht_world_run(struct dht_world *world, msec until);

@@ -3,12 +3,12 @@
  */
 #include "tests/sim/group_sim.h"
 
-static bool is_intact(const struct world *world, const struct member *voter, size_t but)
+static bool is_intact(const struct world *world, const struct member *voter, size_t except)
 {
 	size_t place = world_place_of(world, &voter->peer);
 	const struct place *member;
 
-	if (place == but || place == world->options.places)
+	if (place == except || place == world->options.places)
 		return false;
 	member = &world->place[place];
 	return !member->dead && !member->gone && !member->leaving && member->has_lived && !member->disk.failing &&
@@ -16,15 +16,15 @@ static bool is_intact(const struct world *world, const struct member *voter, siz
 		member->incarnation == voter->incarnation;
 }
 
-static bool can_agree(const struct world *world, const struct voters *voters, size_t but)
+static bool has_quorum(const struct world *world, const struct voters *voters, size_t except)
 {
 	const struct member *choice = arbiter_choice(world, voters);
 	size_t count = 0;
 
 	if (choice)
-		return is_intact(world, choice, but);
+		return is_intact(world, choice, except);
 	for (size_t i = 0; i < voters->count; i++)
-		count += is_intact(world, &voters->member[i], but);
+		count += is_intact(world, &voters->member[i], except);
 	return count >= (voters->pair != 0 ? 1 : voters_majority(voters));
 }
 
@@ -33,7 +33,7 @@ bool world_survives(const struct world *world, const struct configuration *confi
 	const struct voters *of[2] = {&configuration->outgoing, &configuration->incoming};
 
 	for (int i = 0; i < 2; i++)
-		if (of[i]->count > 0 && !can_agree(world, of[i], place))
+		if (of[i]->count > 0 && !has_quorum(world, of[i], place))
 			return false;
 	return true;
 }
@@ -55,7 +55,7 @@ static bool disk_survives(const struct world *world, const struct disk *disk, si
 
 /* If two copies are required, a sole voter promotes any standby and then depends on it. This can happen even after the standby
  * has died, until the failure is detected. */
-static bool survives_its_next(const struct world *world, const struct configuration *configuration, size_t place)
+static bool survives_promotion(const struct world *world, const struct configuration *configuration, size_t place)
 {
 	return world_survives(world, configuration, place) &&
 		(world->options.terms.copies_min < 2 || configuration->incoming.count != 1);
@@ -74,7 +74,7 @@ bool world_may_destroy(const struct world *world, size_t place)
 			const struct raft *raft = group_raft(member->group);
 			uint64_t written;
 
-			if (!survives_its_next(world, raft_configuration(raft, raft_last(raft), &written), place))
+			if (!survives_promotion(world, raft_configuration(raft, raft_last(raft), &written), place))
 				return false;
 		} else if (!member->group && world->options.durable[other] && !disk_survives(world, &member->disk, place)) {
 			return false;

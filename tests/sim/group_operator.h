@@ -13,10 +13,10 @@ struct group_operator {
 	struct rng rng;
 	unsigned mistakes;
 	struct disk backup;
-	size_t backup_of; /* place; valid if the backup is not empty */
-	struct id discarded; /* the history that is being discarded after the heal; zero: none */
+	size_t backup_of;      /* place; valid if the backup is not empty */
+	struct id discarded;   /* the history that is being discarded after the heal; zero: none */
 	usec healed_at;
-	usec led_at; /* when a leader was last seen after the heal */
+	usec led_at;           /* when a leader was last seen after the heal */
 };
 
 void operator_init(struct group_operator *self, struct world *world);

@@ -25,7 +25,7 @@ static bool is_committed(const struct history *history, const struct entry_head 
 }
 
 /* Returns the position of the last executed command up to `position`; 0: none. */
-static uint64_t last_carried_out(const struct history *history, uint64_t position)
+static uint64_t last_executed(const struct history *history, uint64_t position)
 {
 	position = position < history->positions ? position : history->positions;
 	while (position > 0 && history->applied[position - 1].name == 0)
@@ -139,7 +139,7 @@ void oracle_erases(struct oracle *oracle, size_t place)
 
 	if (history == NULL || oracle->world->lockers || member->was_offered)
 		return;
-	held = last_carried_out(history, applied_end(history, &member->disk).position);
+	held = last_executed(history, applied_end(history, &member->disk).position);
 	archived = id_equal(&member->archived, &history->lineage) ? member->archived_position : 0;
 	if (held > archived)
 		world_fail(oracle->world, "I27: member %zu erases %" PRIu64 " commands, and has archived %" PRIu64, place, held,
@@ -160,7 +160,7 @@ static void check_veto(struct oracle *oracle, size_t place, const struct history
 {
 	const struct history *other = find(oracle, &fact->lineage);
 	uint64_t shared = ours->parent == other ? ours->forked_at : other->parent == ours ? other->forked_at : 0;
-	uint64_t own = last_carried_out(ours, fact->position);
+	uint64_t own = last_executed(ours, fact->position);
 
 	if (oracle->world->lockers || !oracle->world->options.durable[place] || ours->is_discarded ||
 		has_older_rival(oracle, ours))
@@ -171,7 +171,7 @@ static void check_veto(struct oracle *oracle, size_t place, const struct history
 }
 
 /* I23: histories never dissolve into each other in a cycle. */
-static void check_circle(struct oracle *oracle, size_t place, struct history *ours, const struct history *other)
+static void check_cycle(struct oracle *oracle, size_t place, struct history *ours, const struct history *other)
 {
 	ours->dissolved_into = other;
 	for (size_t steps = 0; other != NULL && steps < oracle->histories; steps++, other = other->dissolved_into)
@@ -204,7 +204,7 @@ void oracle_dissolved(struct oracle *oracle, size_t place, const struct group_fa
 	check_order(oracle, place, ours, fact);
 	check_veto(oracle, place, ours, fact);
 	if (shadow->was_leader && !ours->gave_way)
-		check_circle(oracle, place, ours, other);
+		check_cycle(oracle, place, ours, other);
 	ours->gave_way = true;
 	/* Members in memory and lock servers write no archive. */
 	if ((oracle->world->lockers || !oracle->world->options.durable[place]) && fact->position > ours->archived)
@@ -217,12 +217,12 @@ void oracle_check_archives(struct oracle *oracle)
 	for (size_t i = 0; i < oracle->histories; i++) {
 		const struct history *history = &oracle->history[i];
 		/* A read is acknowledged at a position too, which may count commands that a frozen history refused. */
-		uint64_t written = last_carried_out(history, history->acknowledged);
-		bool stays = false;
+		uint64_t written = last_executed(history, history->acknowledged);
+		bool is_served = false;
 
 		for (size_t place = 0; place < oracle->world->options.places; place++)
-			stays |= oracle->world->place[place].group && oracle->world->place[place].shadow.history == i;
-		if (!stays && !history->is_damaged && written > history->archived)
+			is_served |= oracle->world->place[place].group && oracle->world->place[place].shadow.history == i;
+		if (!is_served && !history->is_damaged && written > history->archived)
 			world_fail(oracle->world,
 				"I23: lineage %zu is gone, %" PRIu64 " commands were acknowledged, %" PRIu64 " archived", i,
 				written, history->archived);

@@ -5,18 +5,18 @@
 
 #include <inttypes.h>
 
-static const char *disagreement(struct world *world, size_t *who)
+static const char *disagreement(struct world *world, size_t *culprit)
 {
 	struct group_status first = {0}, status;
 	bool any = false;
 
-	*who = clients_unprobed(world->clients);
-	if (*who < world->options.places)
+	*culprit = clients_unprobed(world->clients);
+	if (*culprit < world->options.places)
 		return "cannot write";
 	for (size_t i = 0; i < world->options.places; i++) {
 		if (!world->place[i].group)
 			continue;
-		*who = i;
+		*culprit = i;
 		group_status(world->place[i].group, &status);
 		if (!any)
 			first = status;
@@ -56,9 +56,9 @@ static const char *wrong_voters(struct world *world)
 	return live < able ? "has too few voters" : NULL;
 }
 
-const char *world_unsettled(struct world *world, size_t *who)
+const char *world_unsettled(struct world *world, size_t *culprit)
 {
-	const char *why = disagreement(world, who);
+	const char *why = disagreement(world, culprit);
 
 	return why != NULL ? why : wrong_voters(world);
 }

@@ -49,25 +49,25 @@ static void began(struct lockers *lockers, size_t number)
 	struct lock_host *host = &lockers->host[number];
 	size_t other = lockers->runner[host->lock];
 	struct world *world = lockers->world;
-	bool is_alone = other == LOCK_NOBODY || !lockers->host[other].job.runs || lockers->host[other].lock != host->lock;
+	bool is_alone = other == LOCK_NONE || !lockers->host[other].job.is_running || lockers->host[other].lock != host->lock;
 
 	/* The grant is from a lost history, and the new history has since granted a higher token, which fences it off. */
-	if (host->is_forgotten && host->locker.token < lockers->token[host->lock]) {
+	if (host->is_forgotten && host->lock_client.token < lockers->token[host->lock]) {
 		world_say(world, "host %zu runs in a turn that is forgotten, lock %s", number, lock_name[host->lock]);
 		return;
 	}
 	if (!is_alone && !lockers->host[other].job.is_excused)
 		world_fail(world, "the command of host %zu begins while that of host %zu runs, lock %s", number, other,
 			lock_name[host->lock]);
-	if (host->locker.token <= lockers->token[host->lock])
-		world_fail(world, "the command of host %zu gets token %" PRIu64 " after %" PRIu64, number, host->locker.token,
-			lockers->token[host->lock]);
-	lockers->token[host->lock] = host->locker.token;
+	if (host->lock_client.token <= lockers->token[host->lock])
+		world_fail(world, "the command of host %zu gets token %" PRIu64 " after %" PRIu64, number,
+			host->lock_client.token, lockers->token[host->lock]);
+	lockers->token[host->lock] = host->lock_client.token;
 	lockers->runner[host->lock] = number;
 	lockers->got++;
 	world->saw[SAW_COMMAND_OF_LOCK]++;
-	world_mix(world, host->locker.token ^ number);
-	world_say(world, "host %zu runs, lock %s, token %" PRIu64, number, lock_name[host->lock], host->locker.token);
+	world_mix(world, host->lock_client.token ^ number);
+	world_say(world, "host %zu runs, lock %s, token %" PRIu64, number, lock_name[host->lock], host->lock_client.token);
 }
 
 /* ---- the command and its guardian ---- */
@@ -86,14 +86,14 @@ static void run_job(struct lockers *lockers, size_t number, msec lease)
 	msec now = lock_host_clock(lockers, number);
 
 	began(lockers, number);
-	host->job = (struct lock_job){.runs = true,
+	host->job = (struct lock_job){.is_running = true,
 		.is_excused = host->is_forgotten,
 		.obeys = rng_below(&lockers->rng, 2) == 0,
 		.ends_at = now + (lockers->world->calm ? 1 : 1 + world_exponential(&lockers->rng, lockers->work) / 1000),
 		.until = now + lease,
-		.grace = host->locker.options.grace};
-	host->count = host->locker.token > host->count ? host->locker.token : host->count;
-	locker_runs(&host->locker);
+		.grace = host->lock_client.options.grace};
+	host->count = host->lock_client.token > host->count ? host->lock_client.token : host->count;
+	lock_client_started(&host->lock_client);
 	arm_job(lockers, number);
 }
 
@@ -103,7 +103,7 @@ void lock_host_job(struct lockers *lockers, size_t number)
 	struct lock_job *job = &host->job;
 	msec now = lock_host_clock(lockers, number);
 
-	if (!job->runs)
+	if (!job->is_running)
 		return;
 	if (now >= job->until && !job->is_ended) {
 		job->is_ended = true;
@@ -113,7 +113,7 @@ void lock_host_job(struct lockers *lockers, size_t number)
 		arm_job(lockers, number);
 		return;
 	}
-	job->runs = false;
+	job->is_running = false;
 	world_say(lockers->world, "the command of host %zu is over%s", number, job->is_ended ? ", it had to" : "");
 	lockers_push(lockers, lockers->world->now + 1, host->is_up ? LOCK_STEP : LOCK_BEGIN, number);
 }
@@ -123,7 +123,7 @@ void lock_host_job(struct lockers *lockers, size_t number)
 static void arm(struct lockers *lockers, size_t number)
 {
 	struct lock_host *host = &lockers->host[number];
-	msec deadline = locker_deadline(&host->locker, lock_host_clock(lockers, number));
+	msec deadline = lock_client_deadline(&host->lock_client, lock_host_clock(lockers, number));
 	usec at;
 
 	if (deadline == MSEC_NEVER)
@@ -136,83 +136,84 @@ static void arm(struct lockers *lockers, size_t number)
 }
 
 /* Returns a reachable server that has not failed for this host, or LOCK_NONE. */
-static size_t next_keeper(struct lockers *lockers, size_t number)
+static size_t next_server(struct lockers *lockers, size_t number)
 {
 	size_t count = lockers->world->options.places, first = rng_below(&lockers->rng, count);
 
 	for (size_t i = 0; i < count; i++) {
-		size_t keeper = (first + i) % count;
+		size_t server_id = (first + i) % count;
 
-		if ((lockers->host[number].failed >> keeper & 1) == 0 && lock_keeper_reached(lockers, number, keeper))
-			return keeper;
+		if ((lockers->host[number].failed >> server_id & 1) == 0 && lock_link_is_up(lockers, number, server_id))
+			return server_id;
 	}
-	return LOCK_NOBODY;
+	return LOCK_NONE;
 }
 
-static bool meet(struct lockers *lockers, size_t number)
+static bool connect_any(struct lockers *lockers, size_t number)
 {
 	struct lock_host *host = &lockers->host[number];
-	size_t keeper = next_keeper(lockers, number);
+	size_t server_id = next_server(lockers, number);
 
-	if (keeper == LOCK_NOBODY)
+	if (server_id == LOCK_NONE)
 		return false;
-	host->keeper = keeper;
-	host->keeper_life = lockers->world->place[keeper].life;
-	locker_met(&host->locker);
+	host->server_id = server_id;
+	host->server_life = lockers->world->place[server_id].life;
+	lock_client_connected(&host->lock_client);
 	return true;
 }
 
-static void go_elsewhere(struct lockers *lockers, size_t number)
+static void fail_over(struct lockers *lockers, size_t number)
 {
 	struct lock_host *host = &lockers->host[number];
 	bool is_another;
 
-	if (host->keeper != LOCK_NOBODY)
-		host->failed |= UINT64_C(1) << host->keeper;
+	if (host->server_id != LOCK_NONE)
+		host->failed |= UINT64_C(1) << host->server_id;
 	lockers->world->saw[SAW_LOCKER_MOVED]++;
-	is_another = next_keeper(lockers, number) != LOCK_NOBODY;
-	locker_moved(&host->locker, lock_host_clock(lockers, number), is_another);
+	is_another = next_server(lockers, number) != LOCK_NONE;
+	lock_client_failed_over(&host->lock_client, lock_host_clock(lockers, number), is_another);
 	if (is_another)
-		(void)meet(lockers, number);
+		(void)connect_any(lockers, number);
 }
 
-static void hear_late(struct lockers *lockers, size_t number)
+static void delay_reply(struct lockers *lockers, size_t number)
 {
 	struct lock_host *host = &lockers->host[number];
 
-	host->hears_late = false;
+	host->has_late_reply = false;
 	host->paused_until = lockers->world->now + 1000000 + (usec)rng_below(&lockers->rng, 1400000);
 	lockers_push(lockers, host->paused_until + 1000, LOCK_CUT, number);
 	lockers->world->saw[SAW_HEARD_LATE]++;
 }
 
-static void ask(struct lockers *lockers, size_t number, const struct lock_command *order)
+static void send_request(struct lockers *lockers, size_t number, const struct lock_command *proposal)
 {
 	struct lock_host *host = &lockers->host[number];
 
-	if (host->keeper == LOCK_NOBODY)
-		locker_unsent(&host->locker);
+	if (host->server_id == LOCK_NONE)
+		lock_client_send_failed(&host->lock_client);
 	else
-		lock_keeper_ask(lockers, number, order);
-	if (host->hears_late && host->job.runs && !lockers->held)
-		hear_late(lockers, number);
+		lock_link_send(lockers, number, proposal);
+	if (host->has_late_reply && host->job.is_running && !lockers->held)
+		delay_reply(lockers, number);
 }
 
-static void fulfil(struct lockers *lockers, size_t number)
+static void run_actions(struct lockers *lockers, size_t number)
 {
 	struct lock_host *host = &lockers->host[number];
-	struct lock_command order;
-	enum locker_wish wish;
+	struct lock_command proposal;
+	enum lock_client_action action;
 
-	while ((wish = locker_next(&host->locker, lock_host_clock(lockers, number), &order)) != LOCKER_WAITS) {
-		if (wish == LOCKER_MOVES) {
-			go_elsewhere(lockers, number);
-		} else if (wish == LOCKER_LOOKS_ANEW) {
+	while ((action = lock_client_next(&host->lock_client, lock_host_clock(lockers, number), &proposal)) !=
+		LOCK_CLIENT_WAIT) {
+		if (action == LOCK_CLIENT_FAIL_OVER) {
+			fail_over(lockers, number);
+		} else if (action == LOCK_CLIENT_REDISCOVER) {
 			host->failed = 0;
-			host->keeper = LOCK_NOBODY;
-			(void)meet(lockers, number);
+			host->server_id = LOCK_NONE;
+			(void)connect_any(lockers, number);
 		} else {
-			ask(lockers, number, wish == LOCKER_ORDERS ? &order : NULL);
+			send_request(lockers, number, action == LOCK_CLIENT_PROPOSE ? &proposal : NULL);
 		}
 	}
 }
@@ -233,17 +234,17 @@ void lock_host_step(struct lockers *lockers, size_t number)
 
 	if (!host->is_up)
 		return;
-	if (host->locker.runs && !host->job.runs)
-		locker_end(&host->locker, now, false);
-	if (host->keeper == LOCK_NOBODY) {
+	if (host->lock_client.is_running && !host->job.is_running)
+		lock_client_end(&host->lock_client, now, false);
+	if (host->server_id == LOCK_NONE) {
 		host->failed = 0;
-		(void)meet(lockers, number);
+		(void)connect_any(lockers, number);
 	}
-	lease = locker_lease(&host->locker, now);
+	lease = lock_client_lease(&host->lock_client, now);
 	if (lease > 0)
 		run_job(lockers, number, lease);
-	fulfil(lockers, number);
-	if (host->locker.is_over)
+	run_actions(lockers, number);
+	if (host->lock_client.is_over)
 		finish(lockers, number);
 	else
 		arm(lockers, number);
@@ -253,19 +254,19 @@ void lock_host_begin(struct lockers *lockers, size_t number)
 {
 	struct lock_host *host = &lockers->host[number];
 
-	if (host->is_up || host->job.runs || lockers->held)
+	if (host->is_up || host->job.is_running || lockers->held)
 		return;
 	host->is_up = true;
 	host->is_forgotten = false;
 	host->lock = rng_below(&lockers->rng, lockers->locks);
-	host->keeper = LOCK_NOBODY;
+	host->server_id = LOCK_NONE;
 	host->count = host->count + 1 > wall(lockers, number) ? host->count + 1 : wall(lockers, number);
-	locker_init(&host->locker, lock_host_clock(lockers, number),
-		&(struct locker_options){.name = bytes_of_text(lock_name[host->lock]),
+	lock_client_init(&host->lock_client, lock_host_clock(lockers, number),
+		&(struct lock_client_options){.name = bytes_of_text(lock_name[host->lock]),
 			.owner = lock_host_owner(number, host->life),
 			.token = host->count,
 			.grace = (msec)rng_below(&lockers->rng, (uint64_t)lockers->grace_max),
-			.tries = rng_below(&lockers->rng, 10) == 0});
+			.is_try = rng_below(&lockers->rng, 10) == 0});
 	lockers->wanted++;
 	lock_host_step(lockers, number);
 }
@@ -274,43 +275,44 @@ void lock_host_woken(struct lockers *lockers, size_t number)
 {
 	if (!lockers->host[number].is_up)
 		return;
-	locker_woken(&lockers->host[number].locker);
+	lock_client_woken(&lockers->host[number].lock_client);
 	lock_host_step(lockers, number);
 }
 
-void lock_host_hear(struct lockers *lockers, const struct lock_letter *letter)
+void lock_host_on_reply(struct lockers *lockers, const struct lock_message *message)
 {
-	struct lock_host *host = &lockers->host[letter->host];
-	msec now = lock_host_clock(lockers, letter->host);
-	enum locker_news news = LOCKER_NO_NEWS;
+	struct lock_host *host = &lockers->host[message->host];
+	msec now = lock_host_clock(lockers, message->host);
+	enum lock_client_event event = LOCK_CLIENT_NO_EVENT;
 
-	if (!host->is_up || host->life != letter->life || host->question != letter->question || !host->locker.asks)
+	if (!host->is_up || host->life != message->life || host->request_id != message->request_id ||
+		!host->lock_client.in_flight)
 		return;
-	if (!letter->is_order)
-		locker_hear_group(&host->locker, letter->agrees);
+	if (!message->is_proposal)
+		lock_client_on_status(&host->lock_client, message->is_trusted);
 	else
-		news = locker_hear(&host->locker, now, letter->is_known ? &letter->standing : NULL);
-	locker_hear_version(&host->locker, lockers->world->has_older);
-	if (news == LOCKER_TOO_EARLY)
-		locker_end(&host->locker, now, false);
-	else if (news == LOCKER_RENEWED && !host->job.is_ended)
-		host->job.until = host->locker.lease_until;
-	else if (host->locker.is_lost && host->job.runs && !host->job.is_ended)
+		event = lock_client_on_reply(&host->lock_client, now, message->is_known ? &message->standing : NULL);
+	lock_client_on_version(&host->lock_client, lockers->world->has_older);
+	if (event == LOCK_CLIENT_TOO_EARLY)
+		lock_client_end(&host->lock_client, now, false);
+	else if (event == LOCK_CLIENT_RENEWED && !host->job.is_ended)
+		host->job.until = host->lock_client.lease_until;
+	else if (host->lock_client.is_lost && host->job.is_running && !host->job.is_ended)
 		host->job.until = now;
-	host->is_forgotten = host->is_forgotten && host->locker.is_ours;
-	if (host->job.runs)
-		arm_job(lockers, letter->host);
-	lock_host_step(lockers, letter->host);
+	host->is_forgotten = host->is_forgotten && host->lock_client.is_ours;
+	if (host->job.is_running)
+		arm_job(lockers, message->host);
+	lock_host_step(lockers, message->host);
 }
 
 void lock_host_give_up(struct lockers *lockers, size_t number)
 {
 	struct lock_host *host = &lockers->host[number];
 
-	if (!host->is_up || host->job.runs || host->paused_until > lockers->world->now)
+	if (!host->is_up || host->job.is_running || host->paused_until > lockers->world->now)
 		return;
 	lockers->world->saw[SAW_LOCKER_GAVE_UP]++;
-	locker_end(&host->locker, lock_host_clock(lockers, number), false);
+	lock_client_end(&host->lock_client, lock_host_clock(lockers, number), false);
 	lock_host_step(lockers, number);
 }
 
@@ -321,10 +323,10 @@ void lock_host_kill(struct lockers *lockers, size_t number)
 	if (!host->is_up)
 		return;
 	world_say(lockers->world, "the locker of host %zu is killed", number);
-	lockers->world->saw[host->job.runs ? SAW_HOLDER_KILLED : SAW_WAITER_KILLED]++;
+	lockers->world->saw[host->job.is_running ? SAW_HOLDER_KILLED : SAW_WAITER_KILLED]++;
 	host->paused_until = 0;
 	finish(lockers, number);
-	if (!host->job.runs || host->job.is_ended)
+	if (!host->job.is_running || host->job.is_ended)
 		return;
 	host->job.until = lock_host_clock(lockers, number);
 	lock_host_job(lockers, number);
@@ -340,7 +342,7 @@ struct lockers *lockers_new(struct world *world, size_t hosts)
 	lockers->hosts = hosts;
 	rng_init(&lockers->rng, world->options.seed * 5 + 6);
 	for (size_t i = 0; i < LOCKS_MAX; i++)
-		lockers->runner[i] = LOCK_NOBODY;
+		lockers->runner[i] = LOCK_NONE;
 	return lockers;
 }
 
@@ -352,6 +354,6 @@ void lockers_free(struct lockers *lockers)
 		lock_servers_life_ended(lockers, i);
 		buffer_fini(&lockers->server[i].record);
 	}
-	memory_free(lockers->letter);
+	memory_free(lockers->message);
 	memory_free(lockers);
 }

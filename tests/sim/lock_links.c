@@ -8,8 +8,8 @@
 #include "base/memory.h"
 #include "wire/cbor.h"
 
-#define PROMPT 200000   /* usec: maximum latency in quiet periods; a holder has about a second for two round trips */
-#define AGAIN 300000    /* usec until a message blocked by a partition is retransmitted */
+#define QUIET_LATENCY_MAX 200000   /* usec: maximum latency in quiet periods; a holder has about a second for two round trips */
+#define RETRANSMIT_DELAY 300000    /* usec until a message blocked by a partition is retransmitted */
 
 /* ---- events ---- */
 
@@ -23,75 +23,76 @@ usec lockers_latency(struct lockers *lockers)
 {
 	usec latency = 200 + world_exponential(&lockers->rng, lockers->world->calm ? 2000 : lockers->latency);
 
-	return lockers->world->now < lockers->quiet_until && latency > PROMPT ? PROMPT : latency;
+	return lockers->world->now < lockers->quiet_until && latency > QUIET_LATENCY_MAX ? QUIET_LATENCY_MAX : latency;
 }
 
 /* ---- messages ---- */
 
-static size_t new_letter(struct lockers *lockers)
+static size_t new_message(struct lockers *lockers)
 {
 	size_t at = 0;
 
-	while (at < lockers->letters && lockers->letter[at].host != LOCK_NOBODY)
+	while (at < lockers->messages && lockers->message[at].host != LOCK_NONE)
 		at++;
-	if (at == lockers->letters)
-		lockers->letter = memory_grow(lockers->letter, &lockers->letters_capacity, ++lockers->letters,
-			sizeof *lockers->letter);
+	if (at == lockers->messages)
+		lockers->message = memory_grow(lockers->message, &lockers->messages_capacity, ++lockers->messages,
+			sizeof *lockers->message);
 	return at;
 }
 
-bool lock_keeper_reached(const struct lockers *lockers, size_t number, size_t keeper)
+bool lock_link_is_up(const struct lockers *lockers, size_t number, size_t server_id)
 {
-	const struct place *member = &lockers->world->place[keeper];
+	const struct place *member = &lockers->world->place[server_id];
 
-	return member->group && member->paused_until <= lockers->world->now && (lockers->host[number].cut >> keeper & 1) == 0;
+	return member->group && member->paused_until <= lockers->world->now &&
+		(lockers->host[number].cut >> server_id & 1) == 0;
 }
 
-void lock_keeper_ask(struct lockers *lockers, size_t number, const struct lock_command *order)
+void lock_link_send(struct lockers *lockers, size_t number, const struct lock_command *proposal)
 {
 	struct lock_host *host = &lockers->host[number];
-	size_t at = new_letter(lockers);
+	size_t at = new_message(lockers);
 
-	lockers->letter[at] = (struct lock_letter){.host = number,
+	lockers->message[at] = (struct lock_message){.host = number,
 		.life = host->life,
-		.question = ++host->question,
-		.keeper = host->keeper,
-		.keeper_life = host->keeper_life,
-		.is_order = order != NULL};
-	if (order)
-		lockers->letter[at].order = *order;
-	lockers_push(lockers, lockers->world->now + lockers_latency(lockers), LOCK_LETTER, at);
+		.request_id = ++host->request_id,
+		.server_id = host->server_id,
+		.server_life = host->server_life,
+		.is_proposal = proposal != NULL};
+	if (proposal)
+		lockers->message[at].proposal = *proposal;
+	lockers_push(lockers, lockers->world->now + lockers_latency(lockers), LOCK_REQUEST, at);
 }
 
 /* Returns whether a message is delivered now. If not, it is retransmitted or lost. */
-static bool comes_through(struct lockers *lockers, size_t at, enum lock_event event)
+static bool is_delivered(struct lockers *lockers, size_t at, enum lock_event event)
 {
-	struct lock_letter *letter = &lockers->letter[at];
+	struct lock_message *message = &lockers->message[at];
 
-	if ((lockers->host[letter->host].cut >> letter->keeper & 1) == 0)
+	if ((lockers->host[message->host].cut >> message->server_id & 1) == 0)
 		return true;
 	if (rng_below(&lockers->rng, 20) == 0)
-		letter->host = LOCK_NOBODY;
+		message->host = LOCK_NONE;
 	else
-		lockers_push(lockers, lockers->world->now + AGAIN, event, at);
+		lockers_push(lockers, lockers->world->now + RETRANSMIT_DELAY, event, at);
 	return false;
 }
 
 /* Whether the catalog shows a server in another history. The catalog lists the servers bonded with the queried one. */
-static bool is_elsewhere(const struct lockers *lockers, size_t keeper, const struct group_member *member)
+static bool is_elsewhere(const struct lockers *lockers, size_t server_id, const struct group_member *member)
 {
 	const struct world *world = lockers->world;
 	size_t place = world_place_of(world, &member->member.peer);
 	const struct simulated_server *server = &lockers->server[place];
 
-	return !member->up && world->place[keeper].side[place].up && server->is_running &&
+	return !member->up && world->place[server_id].side[place].up && server->is_running &&
 		!id_is_zero(&server->machine.record.lineage) &&
-		!id_equal(&server->machine.record.lineage, raft_lineage(group_raft(world->place[keeper].group)));
+		!id_equal(&server->machine.record.lineage, raft_lineage(group_raft(world->place[server_id].group)));
 }
 
-static bool knows_majority(const struct lockers *lockers, size_t keeper)
+static bool has_quorum(const struct lockers *lockers, size_t server_id)
 {
-	const struct group *group = lockers->world->place[keeper].group;
+	const struct group *group = lockers->world->place[server_id].group;
 	struct group_member member[GROUP_PLACES_MAX * 2];
 	struct id named[GROUP_PLACES_MAX];
 	struct group_status status;
@@ -100,49 +101,49 @@ static bool knows_majority(const struct lockers *lockers, size_t keeper)
 	for (size_t i = 0; i < lockers->named; i++)
 		named[i] = lockers->world->place[i].peer;
 	for (; members < GROUP_PLACES_MAX * 2 && group_member_at(group, members, &member[members]); members++)
-		member[members].voter &= !is_elsewhere(lockers, keeper, &member[members]);
+		member[members].voter &= !is_elsewhere(lockers, server_id, &member[members]);
 	group_status(group, &status);
-	return locker_trusts(named, lockers->named, member, members, &missing) && status.online;
+	return lock_client_trusts(named, lockers->named, member, members, &missing) && status.online;
 }
 
 static void answer(struct lockers *lockers, size_t at)
 {
-	lockers_push(lockers, lockers->world->now + lockers_latency(lockers), LOCK_ANSWER, at);
+	lockers_push(lockers, lockers->world->now + lockers_latency(lockers), LOCK_REPLY, at);
 }
 
-void lock_keeper_letter(struct lockers *lockers, size_t at)
+void lock_link_deliver(struct lockers *lockers, size_t at)
 {
-	struct lock_letter *letter = &lockers->letter[at];
+	struct lock_message *message = &lockers->message[at];
 	struct world *world = lockers->world;
-	struct place *member = &world->place[letter->keeper];
+	struct place *member = &world->place[message->server_id];
 	struct buffer encoded = {0};
 
-	if (!comes_through(lockers, at, LOCK_LETTER))
+	if (!is_delivered(lockers, at, LOCK_REQUEST))
 		return;
-	if (!member->group || member->life != letter->keeper_life || member->leaving) {
-		letter->host = LOCK_NOBODY;
+	if (!member->group || member->life != message->server_life || member->leaving) {
+		message->host = LOCK_NONE;
 		return;
 	}
-	if (!letter->is_order) {
-		letter->agrees = knows_majority(lockers, letter->keeper);
+	if (!message->is_proposal) {
+		message->is_trusted = has_quorum(lockers, message->server_id);
 		answer(lockers, at);
 		return;
 	}
-	letter->is_asked = true;
-	lock_command_encode(&letter->order, &encoded);
-	group_propose(member->group, world_clock(world, letter->keeper), at + 1, buffer_bytes(&encoded));
+	message->is_proposed = true;
+	lock_command_encode(&message->proposal, &encoded);
+	group_propose(member->group, world_clock(world, message->server_id), at + 1, buffer_bytes(&encoded));
 	buffer_fini(&encoded);
-	world_turn(world, letter->keeper);
+	world_turn(world, message->server_id);
 }
 
 static void deliver_answer(struct lockers *lockers, size_t at)
 {
-	struct lock_letter letter = lockers->letter[at];
+	struct lock_message message = lockers->message[at];
 
-	if (!comes_through(lockers, at, LOCK_ANSWER))
+	if (!is_delivered(lockers, at, LOCK_REPLY))
 		return;
-	lockers->letter[at].host = LOCK_NOBODY;
-	lock_host_hear(lockers, &letter);
+	lockers->message[at].host = LOCK_NONE;
+	lock_host_on_reply(lockers, &message);
 }
 
 void lockers_event(struct lockers *lockers, const struct world_event *event)
@@ -152,13 +153,13 @@ void lockers_event(struct lockers *lockers, const struct world_event *event)
 	struct world_event later = *event;
 	size_t host = (size_t)event->token;
 
-	if (kind == LOCK_LETTER)
-		later.at = world->place[lockers->letter[event->token].keeper].paused_until;
-	else if (kind == LOCK_ANSWER)
-		host = lockers->letter[event->token].host;
-	if (kind != LOCK_LETTER && kind != LOCK_JOB && kind != LOCK_EXIT)
+	if (kind == LOCK_REQUEST)
+		later.at = world->place[lockers->message[event->token].server_id].paused_until;
+	else if (kind == LOCK_REPLY)
+		host = lockers->message[event->token].host;
+	if (kind != LOCK_REQUEST && kind != LOCK_JOB && kind != LOCK_EXIT)
 		later.at = lockers->host[host].paused_until;
-	if (kind != LOCK_JOB && later.at > world->now) {     /* keeps its sequence number, and so its order */
+	if (kind != LOCK_JOB && later.at > world->now) { /* keeps its sequence number, and so its order */
 		world_push(world, later);
 		return;
 	}
@@ -172,17 +173,17 @@ void lockers_event(struct lockers *lockers, const struct world_event *event)
 	case LOCK_BEGIN:
 		lock_host_begin(lockers, host);
 		break;
-	case LOCK_LETTER:
-		lock_keeper_letter(lockers, (size_t)event->token);
+	case LOCK_REQUEST:
+		lock_link_deliver(lockers, (size_t)event->token);
 		break;
-	case LOCK_ANSWER:
+	case LOCK_REPLY:
 		deliver_answer(lockers, (size_t)event->token);
 		break;
 	case LOCK_WAKE:
 		lock_host_woken(lockers, host);
 		break;
 	case LOCK_CUT:
-		lockers->host[host].cut = lockers->held ? 0 : UINT64_MAX;    /* no cut after the heal */
+		lockers->host[host].cut = lockers->held ? 0 : UINT64_MAX; /* no cut after the heal */
 		break;
 	case LOCK_EXIT:
 		lock_servers_exit(lockers, (size_t)event->token);
@@ -193,7 +194,7 @@ void lockers_event(struct lockers *lockers, const struct world_event *event)
 /* ---- facts from servers ---- */
 
 /* Wakes the new holder if it is subscribed at this server. */
-static void tell_turn(struct lockers *lockers, size_t keeper, struct bytes change)
+static void notify_grant(struct lockers *lockers, size_t server_id, struct bytes change)
 {
 	struct cbor in;
 	struct id holder, owner;
@@ -203,40 +204,41 @@ static void tell_turn(struct lockers *lockers, size_t keeper, struct bytes chang
 	cbor_array_of(&in, 2);
 	(void)cbor_bytes(&in);
 	holder = cbor_id(&in);
-	lockers->turn_at = lockers->world->now;
+	lockers->granted_at = lockers->world->now;
 	number = (size_t)holder.byte[0] | (size_t)holder.byte[1] << 8;
 	if (cbor_end(&in) != OK || number >= lockers->hosts) {
 		world_fail(lockers->world, "a lock is given to nobody");
 		return;
 	}
 	owner = lock_host_owner(number, lockers->host[number].life);
-	if (lockers->host[number].keeper == keeper && id_equal(&holder, &owner) && lock_keeper_reached(lockers, number, keeper))
+	if (lockers->host[number].server_id == server_id && id_equal(&holder, &owner) &&
+		lock_link_is_up(lockers, number, server_id))
 		lockers_push(lockers, lockers->world->now + lockers_latency(lockers), LOCK_WAKE, number);
 }
 
-bool lockers_fact(struct lockers *lockers, size_t keeper, const struct group_fact *fact)
+bool lockers_fact(struct lockers *lockers, size_t server_id, const struct group_fact *fact)
 {
-	struct lock_letter *letter;
+	struct lock_message *message;
 
 	if (fact->kind == GROUP_CHANGED)
-		tell_turn(lockers, keeper, blob_bytes(fact->bytes));
-	if (lock_servers_fact(lockers, keeper, fact))
+		notify_grant(lockers, server_id, blob_bytes(fact->bytes));
+	if (lock_servers_fact(lockers, server_id, fact))
 		return true;
 	if (fact->kind != GROUP_RESULT)
 		return fact->kind == GROUP_CHANGED;
-	letter = &lockers->letter[fact->ticket - 1];
-	letter->is_asked = false;
-	letter->is_known = fact->reason == OK && fact->bytes &&
-		lock_standing_decode(blob_bytes(fact->bytes), &letter->standing) == OK;
-	lockers->world->saw[SAW_HOLDER_EXPIRED] += letter->is_known && letter->standing.is_open && letter->standing.wait > 0;
+	message = &lockers->message[fact->ticket - 1];
+	message->is_proposed = false;
+	message->is_known = fact->reason == OK && fact->bytes &&
+		lock_standing_decode(blob_bytes(fact->bytes), &message->standing) == OK;
+	lockers->world->saw[SAW_HOLDER_EXPIRED] += message->is_known && message->standing.is_open && message->standing.wait > 0;
 	answer(lockers, (size_t)fact->ticket - 1);
 	return true;
 }
 
-void lockers_life_ended(struct lockers *lockers, size_t keeper)
+void lockers_life_ended(struct lockers *lockers, size_t server_id)
 {
-	for (size_t i = 0; i < lockers->letters; i++)
-		if (lockers->letter[i].is_asked && lockers->letter[i].keeper == keeper)
-			lockers->letter[i] = (struct lock_letter){.host = LOCK_NOBODY};
-	lock_servers_life_ended(lockers, keeper);
+	for (size_t i = 0; i < lockers->messages; i++)
+		if (lockers->message[i].is_proposed && lockers->message[i].server_id == server_id)
+			lockers->message[i] = (struct lock_message){.host = LOCK_NONE};
+	lock_servers_life_ended(lockers, server_id);
 }

@@ -100,28 +100,28 @@ static void count_events(struct lockers *lockers, size_t place)
 	server->was_open = is_open;
 }
 
-bool lockers_lead(struct lockers *lockers, size_t keeper)
+bool lockers_lead(struct lockers *lockers, size_t place)
 {
-	struct simulated_server *server = &lockers->server[keeper];
+	struct simulated_server *server = &lockers->server[place];
 	struct world *world = lockers->world;
 	bool has_acted = !server->is_running;
 
 	if (!server->is_running)
-		begin(lockers, keeper);
-	if (world->place[keeper].older)
-		return lead_as_older(lockers, keeper);
-	if (is_named(lockers, keeper))
+		begin(lockers, place);
+	if (world->place[place].older)
+		return lead_as_older(lockers, place);
+	if (is_named(lockers, place))
 		lock_server_named(&server->machine);
-	has_acted |= lock_server_turn(&server->machine, world_clock(world, keeper), world->place[keeper].group);
-	store_record(lockers, keeper);
-	count_events(lockers, keeper);
+	has_acted |= lock_server_turn(&server->machine, world_clock(world, place), world->place[place].group);
+	store_record(lockers, place);
+	count_events(lockers, place);
 	return has_acted;
 }
 
-msec lockers_deadline(const struct lockers *lockers, size_t keeper)
+msec lockers_deadline(const struct lockers *lockers, size_t place)
 {
-	const struct simulated_server *server = &lockers->server[keeper];
-	msec at = server->is_running ? lock_server_deadline(&server->machine, lockers->world->place[keeper].group) : MSEC_NEVER;
+	const struct simulated_server *server = &lockers->server[place];
+	msec at = server->is_running ? lock_server_deadline(&server->machine, lockers->world->place[place].group) : MSEC_NEVER;
 
 	return server->is_running && at == server->machine.leave_by ? MSEC_NEVER : at;   /* LOCK_EXIT fires then */
 }
@@ -132,7 +132,7 @@ bool lock_servers_fact(struct lockers *lockers, size_t place, const struct group
 	struct world *world = lockers->world;
 
 	if (fact->kind != GROUP_LEFT)
-		return server->is_running && lock_server_hear(&server->machine, world_clock(world, place), fact);
+		return server->is_running && lock_server_on_fact(&server->machine, world_clock(world, place), fact);
 	world->saw[SAW_VISITOR_LEFT] += !group_role(world->place[place].group).is_voter;
 	server->exit_at = world->now;
 	lockers_push(lockers, world->now, LOCK_EXIT, place);

@@ -12,7 +12,7 @@
 #include "tests/sim/lock_sim.h"
 
 #define SERVERS 3
-#define UNHEARD (2 * LOCK_SERVER_TICKET)   /* a ticket whose result the simulator drops */
+#define IGNORED_TICKET (2 * LOCK_SERVER_TICKET)   /* a ticket whose result the simulator drops */
 #define TOKEN 900000
 
 static const struct id holder = {{1}}, waiter = {{2}};
@@ -76,20 +76,21 @@ static struct lock_standing standing_of(const struct world *world, size_t place,
 	return standing;
 }
 
-static void order(struct world *world, size_t place, const struct lock_command *command)
+static void propose(struct world *world, size_t place, const struct lock_command *command)
 {
 	struct buffer encoded = {0};
 
 	lock_command_encode(command, &encoded);
-	group_propose(world->place[place].group, world_clock(world, place), UNHEARD + world->events, buffer_bytes(&encoded));
+	group_propose(world->place[place].group, world_clock(world, place), IGNORED_TICKET + world->events,
+		buffer_bytes(&encoded));
 	buffer_fini(&encoded);
 	world_turn(world, place);
 	run_for(world, 50);
 }
 
-static void take(struct world *world, size_t place, const char *name, uint64_t grace)
+static void acquire_lock(struct world *world, size_t place, const char *name, uint64_t grace)
 {
-	order(world, place,
+	propose(world, place,
 		&(struct lock_command){.verb = LOCK_ACQUIRE,
 			.name = bytes_of_text(name),
 			.owner = holder,
@@ -129,7 +130,7 @@ static void visitors_leave_when_they_stop(void **unused)
 	stop(world, 1);
 	stop(world, 2);
 	assert_int_equal(status_of(world, 0).voters, 1);
-	take(world, 0, "a", 0);
+	acquire_lock(world, 0, "a", 0);
 	world_start(world, 1);
 	assert_true(world->lockers->server[1].machine.record.has_left);
 	world_free(world);
@@ -172,8 +173,8 @@ static void recovery_waits_for_the_longest_known_grace(void **unused)
 	struct lock_command acquire = {.verb = LOCK_ACQUIRE, .name = bytes_of_text("a"), .owner = waiter, .token_min = 1};
 
 	(void)unused;
-	take(world, 0, "a", 20000);
-	take(world, 0, "endless", (uint64_t)MSEC_NEVER);
+	acquire_lock(world, 0, "a", 20000);
+	acquire_lock(world, 0, "endless", (uint64_t)MSEC_NEVER);
 	for (size_t place = 0; place < SERVERS; place++)
 		world_crash(world, place, true);
 	assert_int_equal(lock_servers_recover(world->lockers, 0), 20000);
@@ -182,10 +183,10 @@ static void recovery_waits_for_the_longest_known_grace(void **unused)
 	world_crash(world, 0, true);   /* the pause starts again */
 	world_start(world, 0);
 	run_for(world, LOCK_EXPIRY + 20000);
-	order(world, 0, &acquire);
+	propose(world, 0, &acquire);
 	assert_false(standing_of(world, 0, "a").held);
 	run_for(world, 2000);
-	order(world, 0, &acquire);
+	propose(world, 0, &acquire);
 	assert_true(standing_of(world, 0, "a").held);
 	assert_true(standing_of(world, 0, "a").token > TOKEN + 1);
 	assert_true(standing_of(world, 0, "endless").wait >= LOCK_ENDLESS);
@@ -203,7 +204,7 @@ static struct world *open_apart(bool has_older)
 	world_start(world, 1);
 	run_for(world, 15000);
 	for (int i = 0; i < 10; i++)
-		order(world, 0, &(struct lock_command){.verb = LOCK_OPEN});
+		propose(world, 0, &(struct lock_command){.verb = LOCK_OPEN});
 	assert_true(is_permanent(world, 1));
 	return world;
 }
@@ -215,7 +216,7 @@ static bool is_trusted(const struct world *world, size_t asked, size_t named)
 
 	while (members < SERVERS && group_member_at(world->place[asked].group, members, &member[members]))
 		members++;
-	return locker_trusts(&world->place[named].peer, 1, member, members, &missing);
+	return lock_client_trusts(&world->place[named].peer, 1, member, members, &missing);
 }
 
 /* Returns how long it takes until clients that name server 1 trust the history of server 0. */
@@ -236,10 +237,10 @@ static void a_history_pauses_before_it_admits_one_with_a_holder(void **unused)
 	struct world *world = open_apart(false);
 
 	(void)unused;
-	take(world, 1, "a", 3000);
-	assert_true(meet(world) < LOCKER_LEASE / 2);
+	acquire_lock(world, 1, "a", 3000);
+	assert_true(meet(world) < LOCK_CLIENT_LEASE / 2);
 	assert_false(standing_of(world, 0, "a").is_open);
-	order(world, 0,
+	propose(world, 0,
 		&(struct lock_command){.verb = LOCK_RENEW, .name = bytes_of_text("a"), .owner = holder, .token_min = TOKEN});
 	assert_true(standing_of(world, 0, "a").held);
 	run_for(world, LOCK_EXPIRY + 3000 - 100);
@@ -263,11 +264,11 @@ static void no_command_of_a_client_overtakes_the_pause(void **unused)
 	for (int has_older = 0; has_older < 2; has_older++) {
 		struct world *world = open_apart(has_older);
 
-		take(world, 1, "a", 3000);
+		acquire_lock(world, 1, "a", 3000);
 		net_heal(world);
 		for (uint64_t i = 0; i < 4000; i++) {
 			if (group_role(world->place[1].group).is_frozen || !is_permanent(world, 1))
-				group_propose(world->place[1].group, world_clock(world, 1), UNHEARD + i,
+				group_propose(world->place[1].group, world_clock(world, 1), IGNORED_TICKET + i,
 					buffer_bytes(&encoded));
 			world_turn(world, 1);
 			run_for(world, 1);
@@ -298,11 +299,11 @@ static void tokens_keep_growing_after_a_merge_without_a_pause(void **unused)
 		bool has_older = variant > 0, is_released = variant < 2;
 		struct world *world = open_apart(has_older);
 
-		take(world, 1, "a", 3000);
+		acquire_lock(world, 1, "a", 3000);
 		if (is_released)
-			order(world, 1, &(struct lock_command){.verb = LOCK_RELEASE, .name = acquire.name, .owner = holder});
-		assert_int_equal(meet(world) < LOCKER_LEASE / 2, is_released);
-		order(world, 0, &acquire);
+			propose(world, 1, &(struct lock_command){.verb = LOCK_RELEASE, .name = acquire.name, .owner = holder});
+		assert_int_equal(meet(world) < LOCK_CLIENT_LEASE / 2, is_released);
+		propose(world, 0, &acquire);
 		assert_true(standing_of(world, 0, "a").held);
 		assert_true(standing_of(world, 0, "a").token > TOKEN);
 		assert_false(standing_of(world, 0, "").held);
@@ -316,14 +317,14 @@ static void a_history_pauses_if_its_holder_has_a_lower_token(void **unused)
 	struct world *world = open_apart(false);
 
 	(void)unused;
-	order(world, 0, &command);
-	take(world, 1, "a", 3000);
-	order(world, 1, &(struct lock_command){.verb = LOCK_RELEASE, .name = command.name, .owner = holder});
-	assert_true(meet(world) < LOCKER_LEASE / 2);
+	propose(world, 0, &command);
+	acquire_lock(world, 1, "a", 3000);
+	propose(world, 1, &(struct lock_command){.verb = LOCK_RELEASE, .name = command.name, .owner = holder});
+	assert_true(meet(world) < LOCK_CLIENT_LEASE / 2);
 	assert_false(standing_of(world, 0, "a").is_open);
 	assert_false(standing_of(world, 0, "a").held);
 	run_for(world, LOCK_EXPIRY + 1000);
-	order(world, 0, &command);
+	propose(world, 0, &command);
 	assert_true(standing_of(world, 0, "a").token > TOKEN);
 	world_free(world);
 }
@@ -333,7 +334,7 @@ static void beside_an_older_version_the_server_waits_instead(void **unused)
 	struct world *world = open_apart(true);
 
 	(void)unused;
-	take(world, 1, "a", 3000);
+	acquire_lock(world, 1, "a", 3000);
 	assert_true(meet(world) > LOCK_EXPIRY + 3000);
 	assert_true(standing_of(world, 0, "a").is_open);
 	world_free(world);

@@ -16,11 +16,11 @@
 
 #define LOCKS_MAX 3
 #define LOCK_HOSTS_MAX 400
-#define LOCK_NOBODY SIZE_MAX
+#define LOCK_NONE SIZE_MAX
 
 /* A command and its guardian, which outlives a killed or stopped client. Times use the host's clock. */
 struct lock_job {
-	bool runs;
+	bool is_running;
 	bool is_ended;                /* SIGTERM was sent */
 	bool obeys;                   /* exits on SIGTERM */
 	msec ends_at;                 /* when it exits by itself */
@@ -30,36 +30,36 @@ struct lock_job {
 };
 
 struct lock_host {
-	struct locker locker;
-	bool is_up;                   /* a client is running */
-	uint32_t life;                /* incarnation of the client; part of its id */
+	struct lock_client lock_client;
+	bool is_up;            /* a client is running */
+	uint32_t life;         /* incarnation of the client; part of its id */
 	size_t lock;
 	struct lock_job job;
-	size_t keeper;                /* the current server, or LOCK_NONE */
-	uint32_t keeper_life;
-	uint64_t failed;              /* bit mask of servers that did not answer */
-	uint64_t cut;                 /* bit mask of unreachable servers */
-	uint32_t question;            /* of the last request */
-	msec skew;      /* clock offset */
-	int64_t pace;                 /* clock drift in ppm */
+	size_t server_id;      /* the current server, or LOCK_NONE */
+	uint32_t server_life;
+	uint64_t failed;       /* bit mask of servers that did not answer */
+	uint64_t cut;          /* bit mask of unreachable servers */
+	uint32_t request_id;   /* of the last request */
+	msec skew;             /* clock offset */
+	int64_t pace;          /* clock drift in ppm */
 	msec wall_skew;
-	uint64_t count;               /* last fencing token of this host */
+	uint64_t count;        /* last fencing token of this host */
 	usec paused_until;
-	bool is_forgotten;            /* the servers lost their disks during its grant, and it may not renew in time */
-	bool hears_late;              /* the reply to its next renewal is delayed, and then it is partitioned */
-	usec step_at;                 /* earliest step in the queue */
+	bool is_forgotten;     /* the servers lost their disks during its grant, and it may not renew in time */
+	bool has_late_reply;   /* the reply to its next renewal is delayed, and then it is partitioned */
+	usec step_at;          /* earliest step in the queue */
 };
 
 /* A request in flight, or its reply. */
-struct lock_letter {
-	size_t host;                  /* LOCK_NONE: free slot */
-	uint32_t life, question;
-	size_t keeper;
-	uint32_t keeper_life;
-	bool is_order, is_asked;      /* is_proposed: the server is processing it */
-	struct lock_command order;
-	bool is_known;                /* in the reply: `standing` is valid */
-	bool agrees;
+struct lock_message {
+	size_t host;                     /* LOCK_NONE: free slot */
+	uint32_t life, request_id;
+	size_t server_id;
+	uint32_t server_life;
+	bool is_proposal, is_proposed;   /* is_proposed: the server is processing it */
+	struct lock_command proposal;
+	bool is_known;                   /* in the reply: `standing` is valid */
+	bool is_trusted;
 	struct lock_standing standing;
 };
 
@@ -77,25 +77,25 @@ struct lockers {
 	struct rng rng;
 	size_t hosts, locks;
 	struct lock_host host[LOCK_HOSTS_MAX];
-	struct lock_letter *letter;
-	size_t letters, letters_capacity;
+	struct lock_message *message;
+	size_t messages, messages_capacity;
 	struct simulated_server server[GROUP_PLACES_MAX];
-	size_t named;                 /* hosts name the servers below this index; the others start as visitors */
-	bool has_paused;              /* a server has owed a pause */
-	usec latency, think, work;    /* means */
-	usec quiet_until;             /* no faults or slow messages until then, so that holders can reclaim their locks */
+	size_t named;                /* hosts name the servers below this index; the others start as visitors */
+	bool has_paused;             /* a server has owed a pause */
+	usec latency, think, work;   /* means */
+	usec quiet_until;            /* no faults or slow messages until then, so that holders can reclaim their locks */
 	msec grace_max;
-	bool held;      /* no new client starts */
+	bool held;                   /* no new client starts */
 
-	uint64_t token[LOCKS_MAX];    /* the last fencing token given to a command */
-	size_t runner[LOCKS_MAX];     /* the host that last started a command, or LOCK_NONE */
-	usec turn_at;                 /* time of the last grant */
+	uint64_t token[LOCKS_MAX];   /* the last fencing token given to a command */
+	size_t runner[LOCKS_MAX];    /* the host that last started a command, or LOCK_NONE */
+	usec granted_at;             /* time of the last grant */
 	uint64_t wanted, got;
 };
 
 /* ---- events: EVENT_CLIENT in a world with lock clients; .lane is the enum lock_event ---- */
 
-enum lock_event { LOCK_STEP, LOCK_JOB, LOCK_BEGIN, LOCK_LETTER, LOCK_ANSWER, LOCK_WAKE, LOCK_CUT, LOCK_EXIT };
+enum lock_event { LOCK_STEP, LOCK_JOB, LOCK_BEGIN, LOCK_REQUEST, LOCK_REPLY, LOCK_WAKE, LOCK_CUT, LOCK_EXIT };
 void lockers_push(struct lockers *lockers, usec at, enum lock_event event, size_t token);
 void lockers_event(struct lockers *lockers, const struct world_event *event);
 usec lockers_latency(struct lockers *lockers);
@@ -105,7 +105,7 @@ usec lockers_latency(struct lockers *lockers);
 void lock_host_begin(struct lockers *lockers, size_t number);                 /* starts a client, unless one is running */
 void lock_host_step(struct lockers *lockers, size_t number);
 void lock_host_job(struct lockers *lockers, size_t number);
-void lock_host_hear(struct lockers *lockers, const struct lock_letter *letter);
+void lock_host_on_reply(struct lockers *lockers, const struct lock_message *message);
 void lock_host_woken(struct lockers *lockers, size_t number);
 void lock_host_give_up(struct lockers *lockers, size_t number);               /* SIGTERM before the command starts */
 void lock_host_kill(struct lockers *lockers, size_t number);                  /* kills the client; the command gets SIGTERM */
@@ -115,15 +115,15 @@ msec lock_host_clock(const struct lockers *lockers, size_t number);
 /* ---- servers ---- */
 
 /* Returns whether the host can reach a running server. Connecting takes no time. */
-bool lock_keeper_reached(const struct lockers *lockers, size_t number, size_t keeper);
-void lock_keeper_ask(struct lockers *lockers, size_t number, const struct lock_command *order);   /* NULL: status request */
-void lock_keeper_letter(struct lockers *lockers, size_t letter);
-bool lockers_lead(struct lockers *lockers, size_t keeper); /* call in each turn; true: it proposed something */
-msec lockers_deadline(const struct lockers *lockers, size_t keeper);
-bool lockers_fact(struct lockers *lockers, size_t keeper, const struct group_fact *fact); /* false: not handled */
-void lockers_life_ended(struct lockers *lockers, size_t keeper);
+bool lock_link_is_up(const struct lockers *lockers, size_t number, size_t server_id);
+void lock_link_send(struct lockers *lockers, size_t number, const struct lock_command *proposal);   /* NULL: status request */
+void lock_link_deliver(struct lockers *lockers, size_t message);
+bool lockers_lead(struct lockers *lockers, size_t server_id);               /* call in each turn; true: it proposed something */
+msec lockers_deadline(const struct lockers *lockers, size_t server_id);
+bool lockers_fact(struct lockers *lockers, size_t server_id, const struct group_fact *fact);        /* false: not handled */
+void lockers_life_ended(struct lockers *lockers, size_t server_id);
 
-bool lock_servers_fact(struct lockers *lockers, size_t place, const struct group_fact *fact);   /* false: not handled */
+bool lock_servers_fact(struct lockers *lockers, size_t place, const struct group_fact *fact); /* false: not handled */
 void lock_servers_life_ended(struct lockers *lockers, size_t place);
 void lock_servers_stop(struct lockers *lockers, size_t place, bool retires);   /* gracefully; LOCK_EXIT follows */
 void lock_servers_exit(struct lockers *lockers, size_t place);

@@ -17,14 +17,14 @@
 
 #include "base/memory.h"
 
-#define SAFETY_MAX 400000000         /* usec */
+#define SAFETY_MAX 400000000      /* usec */
 #define LIVENESS_MAX 3000000000
-#define WITHOUT_TURN 20000000        /* usec on top of the grace: an expiry, an election and the margins */
-#define TAKEN_BACK_WITHIN 12000000   /* usec without faults after all servers lost their state */
-#define JOINED_WITHIN 5000000        /* usec without faults in which servers find the history of a survivor */
-#define SETTLED_WITHIN 15000000      /* usec in which the leader adjusts the voters */
+#define STALL_MAX 20000000        /* usec on top of the grace: an expiry, an election and the margins */
+#define RECLAIM_WITHIN 12000000   /* usec without faults after all servers lost their state */
+#define JOINED_WITHIN 5000000     /* usec without faults in which servers find the history of a survivor */
+#define SETTLED_WITHIN 15000000   /* usec in which the leader adjusts the voters */
 #define RECOVERIES_MAX 4
-#define KILLED_MAX 20                /* clients; each killed waiter costs a lease expiry */
+#define KILLED_MAX 20             /* clients; each killed waiter costs a lease expiry */
 
 enum lock_fault {
 	LOCK_FAULT_APART,
@@ -35,15 +35,15 @@ enum lock_fault {
 	LOCK_FAULT_RESTART,
 	LOCK_FAULT_WIPE,
 	LOCK_FAULT_FORGET,
-	LOCK_FAULT_STOP_KEEPER,
+	LOCK_FAULT_STOP_SERVER,
 	LOCK_FAULT_CUT_HOSTS,
 	LOCK_FAULT_CUT_HOLDER,
 	LOCK_FAULT_STOP_HOLDER,
 	LOCK_FAULT_LATE_HOLDER,
 	LOCK_FAULT_END_HOLDER,
-	LOCK_FAULT_STOP_LOCKERS,
+	LOCK_FAULT_STOP_CLIENTS,
 	LOCK_FAULT_KILL_HOLDER,
-	LOCK_FAULT_KILL_LOCKER,
+	LOCK_FAULT_KILL_CLIENT,
 	LOCK_FAULT_STOP_CLEANLY,
 	LOCK_FAULT_ADD_SERVER,
 	LOCK_FAULT_RETIRE,
@@ -71,7 +71,7 @@ static uint64_t draw(struct lock_swarm *swarm, uint64_t below)
 	return rng_below(&swarm->world->faults, below);
 }
 
-static size_t keepers(const struct lock_swarm *swarm)
+static size_t server_count(const struct lock_swarm *swarm)
 {
 	return swarm->world->options.places;
 }
@@ -79,7 +79,7 @@ static size_t keepers(const struct lock_swarm *swarm)
 /* ---- the world of a seed ---- */
 
 /* Returns how many servers the hosts name. */
-static size_t draw_keepers(struct rng *shape, struct world_options *options)
+static size_t draw_servers(struct rng *shape, struct world_options *options)
 {
 	static const uint8_t sizes[] = {1, 3, 3, 3, 3, 3, 5};
 	bool durable = group_chance(shape, 85), has_visitors = group_chance(shape, 40), is_mixed = group_chance(shape, 20);
@@ -104,7 +104,7 @@ static size_t draw_keepers(struct rng *shape, struct world_options *options)
 	return named;
 }
 
-static void draw_lockers(struct rng *shape, struct lock_swarm *swarm)
+static void draw_clients(struct rng *shape, struct lock_swarm *swarm)
 {
 	struct lockers *lockers;
 	bool clocks = !swarm->on[LOCK_FAULT_FORGET] && !swarm->on[LOCK_FAULT_RECOVER];   /* tokens need exact clocks then */
@@ -130,7 +130,7 @@ static void open_world(struct lock_swarm *swarm, uint64_t seed, const struct gro
 	size_t named;
 
 	rng_init(&shape, seed ^ 0x10c2);
-	named = draw_keepers(&shape, &options);
+	named = draw_servers(&shape, &options);
 	for (int i = 0; i < LOCK_FAULTS; i++)
 		swarm->on[i] = group_chance(&shape, 50);
 	swarm->on[LOCK_FAULT_MEND] = swarm->on[LOCK_FAULT_RESTART] = true;
@@ -140,7 +140,7 @@ static void open_world(struct lock_swarm *swarm, uint64_t seed, const struct gro
 	swarm->world = world_new(&options);
 	for (size_t i = 0; i < options.places; i++)
 		swarm->world->place[i].rate = 999500 + rng_below(&shape, 1001);
-	draw_lockers(&shape, swarm);
+	draw_clients(&shape, swarm);
 	swarm->lockers->named = named;
 	/* Visitors name the first server. The others name each other unless they bootstrap alone. */
 	for (size_t i = 0; i < options.places; i++)
@@ -151,11 +151,11 @@ static void open_world(struct lock_swarm *swarm, uint64_t seed, const struct gro
 
 /* ---- server faults ---- */
 
-static void isolate(struct lock_swarm *swarm, size_t keeper)
+static void isolate(struct lock_swarm *swarm, size_t server_id)
 {
-	for (size_t other = 0; other < keepers(swarm); other++) {
-		net_cut(swarm->world, keeper, other, true);
-		net_cut(swarm->world, other, keeper, true);
+	for (size_t other = 0; other < server_count(swarm); other++) {
+		net_cut(swarm->world, server_id, other, true);
+		net_cut(swarm->world, other, server_id, true);
 	}
 }
 
@@ -164,7 +164,7 @@ static bool have_one_history(const struct lock_swarm *swarm)
 {
 	size_t seen = SIZE_MAX;
 
-	for (size_t i = 0; i < keepers(swarm); i++) {
+	for (size_t i = 0; i < server_count(swarm); i++) {
 		size_t history = swarm->world->place[i].shadow.history;
 
 		if (history != SIZE_MAX && seen != SIZE_MAX && history != seen)
@@ -175,51 +175,51 @@ static bool have_one_history(const struct lock_swarm *swarm)
 }
 
 /* Returns whether this server may lose its state now. The others need time to detect the previous loss. */
-static bool may_destroy(const struct lock_swarm *swarm, size_t keeper)
+static bool may_destroy(const struct lock_swarm *swarm, size_t server_id)
 {
 	const struct world *world = swarm->world;
 
 	/* Wiping the only named server wipes all named servers, which forget_all handles. */
-	if (swarm->survivor != LOCK_NOBODY || (keeper == 0 && swarm->lockers->named == 1))
+	if (swarm->survivor != LOCK_NONE || (server_id == 0 && swarm->lockers->named == 1))
 		return false;
 	return world->now > swarm->destroyed_at + world->options.idle + 3000000 && have_one_history(swarm) &&
-		world_may_destroy(world, keeper);
+		world_may_destroy(world, server_id);
 }
 
-static void crash(struct lock_swarm *swarm, size_t keeper, bool wipes)
+static void crash(struct lock_swarm *swarm, size_t server_id, bool wipes)
 {
 	struct world *world = swarm->world;
-	bool destroys = wipes || !world->options.durable[keeper] || !world->place[keeper].disk.has_hard;
+	bool destroys = wipes || !world->options.durable[server_id] || !world->place[server_id].disk.has_hard;
 
-	if (!world->place[keeper].group || (destroys && !may_destroy(swarm, keeper)))
+	if (!world->place[server_id].group || (destroys && !may_destroy(swarm, server_id)))
 		return;
 	if (destroys)
 		swarm->destroyed_at = world->now;
-	world_crash(world, keeper, draw(swarm, 2) == 0);
+	world_crash(world, server_id, draw(swarm, 2) == 0);
 	if (wipes)
-		lock_servers_wipe(swarm->lockers, keeper);
+		lock_servers_wipe(swarm->lockers, server_id);
 }
 
-static void start(struct lock_swarm *swarm, size_t keeper)
+static void start(struct lock_swarm *swarm, size_t server_id)
 {
-	bool is_lost = swarm->survivor != LOCK_NOBODY && keeper != swarm->survivor;
+	bool is_lost = swarm->survivor != LOCK_NONE && server_id != swarm->survivor;
 
-	if (!swarm->world->failed && !swarm->world->place[keeper].group && !is_lost)
-		world_start(swarm->world, keeper);
+	if (!swarm->world->failed && !swarm->world->place[server_id].group && !is_lost)
+		world_start(swarm->world, server_id);
 }
 
 static void start_all(struct lock_swarm *swarm)
 {
-	for (size_t i = 0; i < keepers(swarm); i++)
+	for (size_t i = 0; i < server_count(swarm); i++)
 		start(swarm, i);
 }
 
 static void power_loss(struct lock_swarm *swarm)
 {
-	for (size_t i = 0; i < keepers(swarm); i++)
+	for (size_t i = 0; i < server_count(swarm); i++)
 		if (!swarm->world->options.durable[i] || !swarm->world->place[i].disk.has_hard)
 			return;
-	for (size_t i = 0; i < keepers(swarm); i++)
+	for (size_t i = 0; i < server_count(swarm); i++)
 		world_crash(swarm->world, i, true);
 	swarm->world->saw[SAW_POWER_LOSS]++;
 	if (draw(swarm, 2) == 0)
@@ -232,32 +232,32 @@ static void forget_all(struct lock_swarm *swarm)
 	struct world *world = swarm->world;
 	bool is_all = draw(swarm, 2) == 0;
 
-	for (size_t i = 0; i < keepers(swarm); i++) {
+	for (size_t i = 0; i < server_count(swarm); i++) {
 		world_crash(world, i, true);
 		lock_servers_wipe(swarm->lockers, i);
 		world->place[i].paused_until = 0;
 	}
-	swarm->survivor = LOCK_NOBODY;
+	swarm->survivor = LOCK_NONE;
 	net_heal(world);
 	for (size_t i = 0; i < swarm->lockers->hosts; i++) {
 		struct lock_host *host = &swarm->lockers->host[i];
 
 		if (!is_all) {
 			host->cut = 0;
-			host->hears_late = false;
+			host->has_late_reply = false;
 		}
 		host->job.is_excused = is_all || !host->is_up || host->job.is_ended || host->paused_until > world->now;
-		host->is_forgotten = host->job.is_excused && host->locker.is_ours;
+		host->is_forgotten = host->job.is_excused && host->lock_client.is_ours;
 	}
 	world->saw[SAW_KEEPERS_FORGOT]++;
 	swarm->destroyed_at = world->now;
-	swarm->lockers->quiet_until = is_all ? 0 : world->now + TAKEN_BACK_WITHIN;
+	swarm->lockers->quiet_until = is_all ? 0 : world->now + RECLAIM_WITHIN;
 	start_all(swarm);
 }
 
-static void stop_keeper(struct lock_swarm *swarm, size_t keeper)
+static void pause_server(struct lock_swarm *swarm, size_t server_id)
 {
-	struct place *member = &swarm->world->place[keeper];
+	struct place *member = &swarm->world->place[server_id];
 	usec until = swarm->world->now + 50000 + (usec)draw(swarm, 15000000);
 
 	member->paused_until = until > member->paused_until ? until : member->paused_until;
@@ -266,19 +266,19 @@ static void stop_keeper(struct lock_swarm *swarm, size_t keeper)
 
 /* ---- operators ---- */
 
-static void stop_cleanly(struct lock_swarm *swarm, size_t keeper, bool retires)
+static void stop_cleanly(struct lock_swarm *swarm, size_t server_id, bool retires)
 {
 	const struct world *world = swarm->world;
 
-	if (world->options.durable[keeper] && world->place[keeper].disk.has_hard)
-		lock_servers_stop(swarm->lockers, keeper, retires);
+	if (world->options.durable[server_id] && world->place[server_id].disk.has_hard)
+		lock_servers_stop(swarm->lockers, server_id, retires);
 }
 
-static void add_server(struct lock_swarm *swarm, size_t keeper)
+static void add_server(struct lock_swarm *swarm, size_t server_id)
 {
-	if (keeper >= swarm->lockers->named && draw(swarm, 4) == 0)
-		swarm->lockers->server[0].names |= UINT64_C(1) << keeper;
-	start(swarm, keeper);
+	if (server_id >= swarm->lockers->named && draw(swarm, 4) == 0)
+		swarm->lockers->server[0].names |= UINT64_C(1) << server_id;
+	start(swarm, server_id);
 }
 
 /* The manual requires the other servers to reach the survivor. Otherwise they would form a second trusted history. */
@@ -292,7 +292,7 @@ static void start_after_recovery(struct lock_swarm *swarm)
 	net_heal(world);
 	world->place[survivor].paused_until = 0;
 	start(swarm, survivor);
-	swarm->survivor = LOCK_NOBODY;
+	swarm->survivor = LOCK_NONE;
 	swarm->destroyed_at = world->now;
 	swarm->lockers->quiet_until = world->now + JOINED_WITHIN;
 	start_all(swarm);
@@ -304,7 +304,7 @@ static void excuse_longer_graces(struct lock_swarm *swarm, msec known)
 		struct lock_host *host = &swarm->lockers->host[i];
 
 		host->job.is_excused |= host->job.grace > known;
-		host->is_forgotten |= host->locker.is_ours && host->locker.options.grace > known;
+		host->is_forgotten |= host->lock_client.is_ours && host->lock_client.options.grace > known;
 	}
 }
 
@@ -315,14 +315,14 @@ static void recover(struct lock_swarm *swarm)
 	size_t survivor = draw(swarm, swarm->lockers->named);
 	bool may_return = draw(swarm, 2) == 0;
 
-	if (swarm->survivor != LOCK_NOBODY) {
+	if (swarm->survivor != LOCK_NONE) {
 		start_after_recovery(swarm);
 		return;
 	}
 	if (world->has_older || !world->options.durable[survivor] || !world->place[survivor].disk.has_hard ||
 		!have_one_history(swarm) || world->saw[SAW_LOCKS_RECOVERED] == RECOVERIES_MAX)
 		return;
-	for (size_t i = 0; i < keepers(swarm); i++) {
+	for (size_t i = 0; i < server_count(swarm); i++) {
 		world_crash(world, i, true);
 		if (i != survivor && !may_return)
 			lock_servers_wipe(swarm->lockers, i);
@@ -338,7 +338,7 @@ static void recover(struct lock_swarm *swarm)
 /* ---- host faults ---- */
 
 /* Returns a host that holds a lock, or LOCK_NONE. is_running: include hosts whose command has started. */
-static size_t holder(struct lock_swarm *swarm, bool runs)
+static size_t holder(struct lock_swarm *swarm, bool is_running)
 {
 	const struct lockers *lockers = swarm->lockers;
 	size_t first = draw(swarm, lockers->hosts);
@@ -346,22 +346,22 @@ static size_t holder(struct lock_swarm *swarm, bool runs)
 	for (size_t i = 0; i < lockers->hosts; i++) {
 		size_t number = (first + i) % lockers->hosts;
 
-		if (lockers->host[number].is_up && lockers->host[number].locker.is_ours &&
-			(runs || !lockers->host[number].job.runs))
+		if (lockers->host[number].is_up && lockers->host[number].lock_client.is_ours &&
+			(is_running || !lockers->host[number].job.is_running))
 			return number;
 	}
-	return LOCK_NOBODY;
+	return LOCK_NONE;
 }
 
 static void cut_hosts(struct lock_swarm *swarm)
 {
-	uint64_t cut = draw(swarm, 2) == 0 ? UINT64_MAX : draw(swarm, UINT64_C(1) << keepers(swarm));
+	uint64_t cut = draw(swarm, 2) == 0 ? UINT64_MAX : draw(swarm, UINT64_C(1) << server_count(swarm));
 
 	for (size_t i = draw(swarm, 4); i < swarm->lockers->hosts; i += 1 + draw(swarm, 4))
 		swarm->lockers->host[i].cut = cut;
 }
 
-static void stop_locker(struct lock_swarm *swarm, size_t number)
+static void pause_client(struct lock_swarm *swarm, size_t number)
 {
 	struct lock_host *host = &swarm->lockers->host[number];
 	usec until = swarm->world->now + 1000 + (usec)draw(swarm, draw(swarm, 2) == 0 ? 15000000 : 3000000);
@@ -370,7 +370,7 @@ static void stop_locker(struct lock_swarm *swarm, size_t number)
 	swarm->world->saw[SAW_LOCKER_STOPPED]++;
 }
 
-static void kill_locker(struct lock_swarm *swarm, size_t number)
+static void kill_client(struct lock_swarm *swarm, size_t number)
 {
 	if (swarm->killed >= KILLED_MAX)
 		return;
@@ -382,18 +382,18 @@ static void inflict_on_holder(struct lock_swarm *swarm, enum lock_fault fault)
 {
 	size_t number = holder(swarm, fault != LOCK_FAULT_END_HOLDER);
 
-	if (number == LOCK_NOBODY)
+	if (number == LOCK_NONE)
 		return;
 	if (fault == LOCK_FAULT_END_HOLDER)
 		lock_host_give_up(swarm->lockers, number);
 	else if (fault == LOCK_FAULT_LATE_HOLDER)
-		swarm->lockers->host[number].hears_late = true;
+		swarm->lockers->host[number].has_late_reply = true;
 	else if (fault == LOCK_FAULT_CUT_HOLDER)
 		swarm->lockers->host[number].cut = UINT64_MAX;
 	else if (fault == LOCK_FAULT_STOP_HOLDER)
-		stop_locker(swarm, number);
+		pause_client(swarm, number);
 	else
-		kill_locker(swarm, number);
+		kill_client(swarm, number);
 }
 
 /* ---- all faults ---- */
@@ -405,55 +405,55 @@ static void mend(struct lock_swarm *swarm)
 		swarm->lockers->host[i].cut = 0;
 }
 
-static void operate(struct lock_swarm *swarm, enum lock_fault fault, size_t keeper)
+static void operate(struct lock_swarm *swarm, enum lock_fault fault, size_t server_id)
 {
 	if (fault == LOCK_FAULT_ADD_SERVER)
-		add_server(swarm, keeper);
+		add_server(swarm, server_id);
 	else if (fault == LOCK_FAULT_RECOVER)
 		recover(swarm);
 	else
-		stop_cleanly(swarm, keeper, fault == LOCK_FAULT_RETIRE);
+		stop_cleanly(swarm, server_id, fault == LOCK_FAULT_RETIRE);
 }
 
-static void inflict_on(struct lock_swarm *swarm, enum lock_fault fault, size_t keeper)
+static void inflict_on(struct lock_swarm *swarm, enum lock_fault fault, size_t server_id)
 {
 	switch (fault) {
 	case LOCK_FAULT_APART:
-		for (size_t i = 0; i < keepers(swarm); i++)
+		for (size_t i = 0; i < server_count(swarm); i++)
 			isolate(swarm, i);
 		break;
 	case LOCK_FAULT_ISOLATE:
-		isolate(swarm, keeper);
+		isolate(swarm, server_id);
 		break;
 	case LOCK_FAULT_MEND:
 		mend(swarm);
 		break;
 	case LOCK_FAULT_CRASH:
 	case LOCK_FAULT_WIPE:
-		crash(swarm, keeper, fault == LOCK_FAULT_WIPE);
+		crash(swarm, server_id, fault == LOCK_FAULT_WIPE);
 		break;
 	case LOCK_FAULT_POWER_LOSS:
 		power_loss(swarm);
 		break;
 	case LOCK_FAULT_RESTART:
-		start(swarm, keeper);
+		start(swarm, server_id);
 		break;
 	case LOCK_FAULT_FORGET:
 		if (draw(swarm, 3) == 0)
 			forget_all(swarm);
 		break;
-	case LOCK_FAULT_STOP_KEEPER:
-		stop_keeper(swarm, keeper);
+	case LOCK_FAULT_STOP_SERVER:
+		pause_server(swarm, server_id);
 		break;
 	case LOCK_FAULT_CUT_HOSTS:
 		cut_hosts(swarm);
 		break;
-	case LOCK_FAULT_STOP_LOCKERS:
+	case LOCK_FAULT_STOP_CLIENTS:
 		for (size_t i = draw(swarm, 20); i < swarm->lockers->hosts; i += 1 + draw(swarm, 20))
-			stop_locker(swarm, i);
+			pause_client(swarm, i);
 		break;
-	case LOCK_FAULT_KILL_LOCKER:
-		kill_locker(swarm, draw(swarm, swarm->lockers->hosts));
+	case LOCK_FAULT_KILL_CLIENT:
+		kill_client(swarm, draw(swarm, swarm->lockers->hosts));
 		break;
 	case LOCK_FAULT_CUT_HOLDER:
 	case LOCK_FAULT_STOP_HOLDER:
@@ -466,7 +466,7 @@ static void inflict_on(struct lock_swarm *swarm, enum lock_fault fault, size_t k
 	case LOCK_FAULT_ADD_SERVER:
 	case LOCK_FAULT_RETIRE:
 	case LOCK_FAULT_RECOVER:
-		operate(swarm, fault, keeper);
+		operate(swarm, fault, server_id);
 		break;
 	case LOCK_FAULTS:
 		break;
@@ -476,15 +476,15 @@ static void inflict_on(struct lock_swarm *swarm, enum lock_fault fault, size_t k
 static void inflict(struct lock_swarm *swarm)
 {
 	enum lock_fault fault = (enum lock_fault)draw(swarm, LOCK_FAULTS);
-	size_t keeper = draw(swarm, keepers(swarm));
+	size_t server_id = draw(swarm, server_count(swarm));
 
 	if (draw(swarm, 3) == 0)
 		fault = draw(swarm, 2) == 0 ? LOCK_FAULT_MEND : LOCK_FAULT_RESTART;
 	if (!swarm->on[fault] || swarm->world->now < swarm->lockers->quiet_until)
 		return;
-	world_say(swarm->world, "%s (%zu)", lock_fault_name[fault], keeper);
+	world_say(swarm->world, "%s (%zu)", lock_fault_name[fault], server_id);
 	swarm->result->faults++;
-	inflict_on(swarm, fault, keeper);
+	inflict_on(swarm, fault, server_id);
 }
 
 /* ---- the phases ---- */
@@ -503,8 +503,9 @@ static void safety(struct lock_swarm *swarm, uint64_t events)
 	struct world *world = swarm->world;
 
 	if (world->options.expect == 1 && draw(swarm, 2) == 0)
-		inflict_on(swarm, draw(swarm, 2) == 0 ? LOCK_FAULT_APART : LOCK_FAULT_ISOLATE, draw(swarm, keepers(swarm)));
-	for (size_t i = 0; i < keepers(swarm); i++)
+		inflict_on(swarm, draw(swarm, 2) == 0 ? LOCK_FAULT_APART : LOCK_FAULT_ISOLATE,
+			draw(swarm, server_count(swarm)));
+	for (size_t i = 0; i < server_count(swarm); i++)
 		if (i < swarm->lockers->named || draw(swarm, 3) != 0)
 			start(swarm, i);
 	for (size_t i = 0; i < swarm->lockers->hosts; i++)
@@ -524,22 +525,22 @@ static void heal(struct lock_swarm *swarm)
 	world_say(world, "heal");
 	world->calm = swarm->lockers->held = true;
 	mend(swarm);
-	if (swarm->survivor != LOCK_NOBODY)
+	if (swarm->survivor != LOCK_NONE)
 		start_after_recovery(swarm);
-	for (size_t i = 0; i < keepers(swarm); i++)
+	for (size_t i = 0; i < server_count(swarm); i++)
 		if (world->place[i].leaving)
 			run_until(swarm, swarm->lockers->server[i].exit_at + 1, UINT64_MAX);
 	start_all(swarm);
-	for (size_t i = 0; i < keepers(swarm); i++)
+	for (size_t i = 0; i < server_count(swarm); i++)
 		run_until(swarm, world->place[i].paused_until, UINT64_MAX);
 	for (size_t i = 0; i < swarm->lockers->hosts; i++)
 		run_until(swarm, swarm->lockers->host[i].paused_until, UINT64_MAX);
 }
 
-static bool anybody_runs(const struct lock_swarm *swarm)
+static bool any_job_runs(const struct lock_swarm *swarm)
 {
 	for (size_t i = 0; i < swarm->lockers->hosts; i++)
-		if (swarm->lockers->host[i].job.runs)
+		if (swarm->lockers->host[i].job.is_running)
 			return true;
 	return false;
 }
@@ -550,7 +551,7 @@ static size_t waiting(const struct lock_swarm *swarm)
 	for (size_t i = 0; i < swarm->lockers->hosts; i++)
 		if (swarm->lockers->host[i].is_up)
 			return i;
-	return LOCK_NOBODY;
+	return LOCK_NONE;
 }
 
 static void liveness(struct lock_swarm *swarm)
@@ -559,26 +560,26 @@ static void liveness(struct lock_swarm *swarm)
 	struct world *world = swarm->world;
 	usec healed = world->now, pause = 0;
 
-	lockers->turn_at = healed;
-	while (!world->failed && waiting(swarm) != LOCK_NOBODY) {
+	lockers->granted_at = healed;
+	while (!world->failed && waiting(swarm) != LOCK_NONE) {
 		run_until(swarm, world->now + 500000, UINT64_MAX);
 		release_upgrade_excluded(world);
 		if (lockers->has_paused)
 			pause = lock_clock_pause((uint64_t)msec_max(lockers->grace_max, LOCK_GRACE_DEFAULT)) * 1000;
-		if (anybody_runs(swarm))
-			lockers->turn_at = world->now;
-		if (world->now > lockers->turn_at + WITHOUT_TURN + pause + 2 * lockers->grace_max * 1000)
+		if (any_job_runs(swarm))
+			lockers->granted_at = world->now;
+		if (world->now > lockers->granted_at + STALL_MAX + pause + 2 * lockers->grace_max * 1000)
 			world_fail(world, "liveness: host %zu waits, and nobody got a lock for %" PRId64 " s", waiting(swarm),
-				(world->now - lockers->turn_at) / 1000000);
+				(world->now - lockers->granted_at) / 1000000);
 		if (world->now > healed + LIVENESS_MAX)
 			world_fail(world, "liveness: host %zu waits for ever", waiting(swarm));
 	}
 }
 
-static void stop_and_wait(struct lock_swarm *swarm, size_t keeper, bool retires)
+static void stop_and_wait(struct lock_swarm *swarm, size_t server_id, bool retires)
 {
-	world_say(swarm->world, "%s %zu for good", retires ? "retire" : "stop", keeper);
-	lock_servers_stop(swarm->lockers, keeper, retires);
+	world_say(swarm->world, "%s %zu for good", retires ? "retire" : "stop", server_id);
+	lock_servers_stop(swarm->lockers, server_id, retires);
 	run_until(swarm, swarm->world->now + LOCK_SERVER_LEAVE_MAX * 1000 + 1, UINT64_MAX);
 }
 
@@ -588,10 +589,10 @@ static void departure(struct lock_swarm *swarm)
 	struct world *world = swarm->world;
 	bool retires = lockers->named >= 3 && swarm->on[LOCK_FAULT_RETIRE];
 
-	if (world->failed || world->has_older || (keepers(swarm) == lockers->named && !retires))
+	if (world->failed || world->has_older || (server_count(swarm) == lockers->named && !retires))
 		return;
 	run_until(swarm, world->now + SETTLED_WITHIN, UINT64_MAX);
-	for (size_t i = lockers->named; i < keepers(swarm) && !world->failed; i++)
+	for (size_t i = lockers->named; i < server_count(swarm) && !world->failed; i++)
 		if (!lockers->server[i].machine.record.is_founder && (lockers->server[0].names >> i & 1) == 0)
 			stop_and_wait(swarm, i, false);
 	if (retires && !world->failed)
@@ -605,7 +606,7 @@ static void departure(struct lock_swarm *swarm)
 
 void lock_swarm_run(uint64_t seed, uint64_t events, const struct group_how *how, struct group_result *out)
 {
-	struct lock_swarm swarm = {.result = out, .survivor = LOCK_NOBODY};
+	struct lock_swarm swarm = {.result = out, .survivor = LOCK_NONE};
 	usec healed;
 
 	*out = (struct group_result){.state = "locks"};

@@ -13,7 +13,7 @@
 #define SEEDS 40
 #define SEEDS_SANITIZED 10
 
-static void hundreds_of_lockers_never_overlap_and_none_waits_for_ever(void **unused)
+static void hundreds_of_clients_never_overlap_or_starve(void **unused)
 {
 	const char *sanitized = getenv("SANITIZED");
 	struct group_runs runs = {.first = 1,
@@ -45,7 +45,7 @@ static void seeds_that_failed_once(void **unused)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(hundreds_of_lockers_never_overlap_and_none_waits_for_ever),
+		cmocka_unit_test(hundreds_of_clients_never_overlap_or_starve),
 		cmocka_unit_test(seeds_that_failed_once),
 	};
 

@@ -52,7 +52,7 @@ void sim_member_write_off(struct sim_flow *writer)
 
 /* ---- acknowledging ---- */
 
-void sim_member_receive(struct chewing *batch)
+void sim_member_receive(struct open_batch *batch)
 {
 	struct member_link *link = number_table_get(&batch->flow->links, batch->link);
 
@@ -64,7 +64,7 @@ void sim_member_receive(struct chewing *batch)
 	link->delivered += batch->next - batch->from;
 }
 
-static void expose(const struct chewing *batch, uint64_t count)
+static void expose(const struct open_batch *batch, uint64_t count)
 {
 	struct member_link *link = number_table_get(&batch->flow->links, batch->link);
 
@@ -77,8 +77,8 @@ static uint64_t first_unprocessed(const struct sim_flow *flow, link_id id)
 {
 	const struct member_link *link = number_table_get(&flow->links, id);
 
-	LIST_EACH (place, &flow->chewing) {
-		const struct chewing *batch = LIST_OF(place, struct chewing, place);
+	LIST_EACH (place, &flow->open_batch) {
+		const struct open_batch *batch = LIST_OF(place, struct open_batch, place);
 
 		if (batch->link == id && batch->from < batch->next)
 			return batch->position;
@@ -86,13 +86,13 @@ static uint64_t first_unprocessed(const struct sim_flow *flow, link_id id)
 	return link->delivered;
 }
 
-static void report_each(const struct chewing *batch, uint64_t count, enum task_outcome outcome)
+static void report_each(const struct open_batch *batch, uint64_t count, enum task_outcome outcome)
 {
 	for (uint64_t n = 0; !batch->flow->acknowledges_by_count && n < count; n++)
 		node_done(batch->flow->node->node, batch->link, batch->from + n, outcome);
 }
 
-void sim_member_acknowledge(struct sim *sim, const struct chewing *batch)
+void sim_member_acknowledge(struct sim *sim, const struct open_batch *batch)
 {
 	const struct sim_flow *flow = batch->flow;
 	const struct member_link *link = number_table_get(&flow->links, batch->link);
@@ -107,7 +107,7 @@ void sim_member_acknowledge(struct sim *sim, const struct chewing *batch)
 /* ---- stopping ---- */
 
 /* Processes some records of the batch and begins some more. The batch keeps the unprocessed ones; returns their number. */
-static uint64_t interrupt(struct sim *sim, struct chewing *batch)
+static uint64_t interrupt(struct sim *sim, struct open_batch *batch)
 {
 	bool is_begun = rng_below(&sim->workload, 2) == 0;
 	uint64_t begun = is_begun ? rng_below(&sim->workload, batch->next - batch->from + 1) : 0;
@@ -162,13 +162,13 @@ bool sim_member_stop(struct sim *sim, size_t place)
 
 	if (flow == NULL || flow->consumer == NULL)
 		return false;
-	LIST_EACH (node, &flow->chewing)
-		returned += interrupt(sim, LIST_OF(node, struct chewing, place));
+	LIST_EACH (node, &flow->open_batch)
+		returned += interrupt(sim, LIST_OF(node, struct open_batch, place));
 	part(flow, (struct parting){.content = true, .stopped = rng_below(&sim->workload, 2) == 0});
 	node_stop_consuming(flow->node->node, sim->now, flow->consumer);
 	flow->consumer = NULL;
-	LIST_EACH_SAFE (node, after, &flow->chewing) {
-		struct chewing *batch = LIST_OF(node, struct chewing, place);
+	LIST_EACH_SAFE (node, after, &flow->open_batch) {
+		struct open_batch *batch = LIST_OF(node, struct open_batch, place);
 
 		list_remove(node);
 		sim_cancel(sim, &batch->done);

@@ -20,7 +20,7 @@ struct past sim_spool_open(struct sim_spool *spool, const struct id *owner, uint
 	return (struct past){.next = spool->next,
 		.run = spool->run,
 		.runs = spool->runs,
-		.places = buffer_bytes(&spool->places),
+		.offsets = buffer_bytes(&spool->offsets),
 		.was_clean = was_clean};
 }
 
@@ -28,21 +28,21 @@ void sim_spool_remember(struct sim_spool *spool, msec now, const struct producer
 {
 	if (now < spool->remembered + REMEMBER_EVERY)
 		return;
-	buffer_clear(&spool->places);
-	producer_remember(producer, &spool->places);
+	buffer_clear(&spool->offsets);
+	producer_encode_offsets(producer, &spool->offsets);
 	spool->remembered = now;
 }
 
 void sim_spool_close(struct sim_spool *spool, const struct producer *producer)
 {
-	buffer_clear(&spool->places);
-	producer_remember(producer, &spool->places);
+	buffer_clear(&spool->offsets);
+	producer_encode_offsets(producer, &spool->offsets);
 	spool->was_clean = true;
 }
 
 void sim_spool_fini(struct sim_spool *spool)
 {
-	buffer_fini(&spool->places);
+	buffer_fini(&spool->offsets);
 	buffer_fini(&spool->owed);
 	*spool = (struct sim_spool){.next = 0};
 }

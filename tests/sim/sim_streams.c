@@ -46,7 +46,7 @@ static struct sim_flow *flow_of(struct sim_node *node)
 	if (!flow) {
 		flow = node->flow = memory_new(sizeof(*flow));
 		flow->node = node;
-		list_init(&flow->chewing);
+		list_init(&flow->open_batch);
 	}
 	return flow;
 }
@@ -229,7 +229,7 @@ void sim_consume(struct sim *sim, size_t place, const char *stream, msec pace)
 	if (!flow->shares && sim->streams.filter_percent > 0 && rng_below(&sim->workload, 100) < sim->streams.filter_percent)
 		ask_for_a_class(flow);
 	from = draw_origin(sim);
-	flow->asks_for_one = from.kind == ORIGIN_RECORD;
+	flow->starts_at_offset = from.kind == ORIGIN_RECORD;
 	flow->consumer = node_consume(flow->node->node, sim->now, stream,
 		&(struct consumer_options){.record_max = RECORD_MAX, .criteria = buffer_bytes(&flow->criteria),
 			.from = from, .crew = id_hash(bytes_of_text("crew")), .room = flow->shares ? 1 + rng_below(&sim->workload, 20) : 0});
@@ -269,7 +269,7 @@ static struct buffer *owed_by(struct sim *sim, const struct id *peer, uint64_t l
 	return NULL;
 }
 
-void sim_flow_note(struct sim *sim, const struct chewing *batch, uint64_t count, enum record_event event)
+void sim_flow_note(struct sim *sim, const struct open_batch *batch, uint64_t count, enum record_event event)
 {
 	struct sim_flow *writer = writer_of(sim, &batch->peer, batch->life);
 	struct buffer *owed = owed_by(sim, &batch->peer, batch->life);
@@ -283,7 +283,7 @@ void sim_flow_note(struct sim *sim, const struct chewing *batch, uint64_t count,
 }
 
 /* Batches are done with in any order, but a position is the first record that was not taken. */
-static void take(struct sim *sim, struct sim_flow *flow, const struct chewing *done)
+static void take(struct sim *sim, struct sim_flow *flow, const struct open_batch *done)
 {
 	const struct reading *reading = reading_of(flow, &done->peer);
 	uint64_t next = reading->expected;
@@ -293,8 +293,8 @@ static void take(struct sim *sim, struct sim_flow *flow, const struct chewing *d
 		sim_member_acknowledge(sim, done);
 		return;
 	}
-	LIST_EACH(place, &flow->chewing) {
-		const struct chewing *other = LIST_OF(place, struct chewing, place);
+	LIST_EACH(place, &flow->open_batch) {
+		const struct open_batch *other = LIST_OF(place, struct open_batch, place);
 
 		if (other->life == done->life && other->from < next)
 			next = other->from;
@@ -305,7 +305,7 @@ static void take(struct sim *sim, struct sim_flow *flow, const struct chewing *d
 
 static void on_chewed(struct sim *sim, void *subject)
 {
-	struct chewing *chewing = subject;
+	struct open_batch *chewing = subject;
 	struct sim_flow *flow = chewing->flow;
 
 	node_consumed(flow->node->node, chewing->link, chewing->bytes);
@@ -317,12 +317,12 @@ static void on_chewed(struct sim *sim, void *subject)
 
 static void chew(struct sim *sim, struct sim_flow *flow, const struct streams_fact *fact)
 {
-	struct chewing *chewing = memory_new(sizeof(*chewing));
+	struct open_batch *chewing = memory_new(sizeof(*chewing));
 
-	*chewing = (struct chewing){.flow = flow, .link = fact->link, .bytes = blob_size(fact->message), .peer = fact->peer,
+	*chewing = (struct open_batch){.flow = flow, .link = fact->link, .bytes = blob_size(fact->message), .peer = fact->peer,
 		.life = reading_of(flow, &fact->peer)->life, .from = fact->sequence, .next = fact->sequence + fact->span,
 		.done = {.happen = on_chewed, .subject = chewing}};
-	list_append(&flow->chewing, &chewing->place);
+	list_append(&flow->open_batch, &chewing->place);
 	if (flow->shares)
 		sim_member_receive(chewing);
 	sim_at(sim, &chewing->done, sim->now + (msec)rng_below(&sim->workload, (uint64_t)flow->pace + 1));
@@ -430,7 +430,7 @@ static void read_gap(struct sim *sim, struct sim_flow *flow, const struct stream
 	/* On a link, only what a slow reader is refused can be missing. */
 	ASSERT(reading->fresh || flow->shares || sim->streams.on_slow == SLOW_DROP);
 	/* Between links, nothing is missing while a producer waits; but who asks for old records, or was away long, may be too late. */
-	if (sim->streams.on_slow == SLOW_BLOCK && writer_of(sim, &fact->peer, reading->life) && !flow->asks_for_one &&
+	if (sim->streams.on_slow == SLOW_BLOCK && writer_of(sim, &fact->peer, reading->life) && !flow->starts_at_offset &&
 		!(flow->shares && sim->streams.keep > 0))
 		ASSERT(id_table_get(&writer_of(sim, &fact->peer, reading->life)->given_up,
 			flow->shares ? &nobody : &flow->node->identity.public_key));
@@ -626,8 +626,8 @@ void sim_flow_free(struct sim *sim, struct sim_node *node)
 		sim->spool[node->place].owed = flow->owed;
 		flow->owed = (struct buffer){0};
 	}
-	LIST_EACH_SAFE(place, after, &flow->chewing) {
-		struct chewing *chewing = LIST_OF(place, struct chewing, place);
+	LIST_EACH_SAFE(place, after, &flow->open_batch) {
+		struct open_batch *chewing = LIST_OF(place, struct open_batch, place);
 
 		sim_cancel(sim, &chewing->done);
 		memory_free(chewing);

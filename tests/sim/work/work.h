@@ -49,7 +49,7 @@ struct work_item {
 	uint64_t key;                    /* map, set, pqueue */
 	uint64_t value;
 	bool is_held;
-	struct hold hold;
+	struct lease hold;
 	bool is_due, is_fresh;           /* it goes at this age of the store; fresh: so long after time next passes */
 	uint64_t due;
 	int64_t kept_at;                 /* usec: when the last command was sent that keeps it for some time */
@@ -66,7 +66,7 @@ struct work_op {
 	bool descending;
 	size_t many;
 	struct work_item item[WORK_MANY];    /* in a transaction, those with value WORK_NONE are removed */
-	struct hold hold;                /* by whom, how often renewed, for how long, how many tries at most */
+	struct lease hold;                /* by whom, how often renewed, for how long, how many tries at most */
 	uint64_t span;                   /* msec: to live, to rest, or that have passed */
 	bool absent, highest, undone, failed;
 	int64_t sent_at;                 /* usec */

@@ -12,20 +12,20 @@
 #include "collections/sequence.h"
 #include "wire/cbor.h"
 
-#define LATE (HOLD_SPAN * INT64_C(1000)) /* usec after a renewal at which the next one races with the expiry */
-#define REST_MAX 3000            /* msec */
+#define LATE (LEASE_DURATION * INT64_C(1000))   /* usec after a renewal at which the next one races with the expiry */
+#define DELAY_MAX 3000                          /* msec */
 #define TTL_MAX 12000
-#define FASTEST 11 / 10          /* the highest clock rate of a member */
-#define TICK 2                   /* msec of rounding error */
+#define FASTEST 11 / 10                         /* the highest clock rate of a member */
+#define TICK 2                                  /* msec of rounding error */
 #define FRESH (UINT64_C(1) << 63)
 
-static const struct bytes who = {(const uint8_t *)"here", 4};
+static const struct bytes host = {(const uint8_t *)"here", 4};
 
 /* ---- items ---- */
 
 bool work_is_out(const struct work_item *item)
 {
-	return item->is_held && item->hold.state != HOLD_FREE;
+	return item->is_held && item->hold.state != LEASE_QUEUED;
 }
 
 size_t content_next_free(const struct work_content *content, size_t from)
@@ -46,7 +46,7 @@ struct work_content content_free_items(const struct work_content *content)
 	return free;
 }
 
-struct work_item item_let_go(const struct work_item *item)
+struct work_item item_without_lease(const struct work_item *item)
 {
 	return (struct work_item){.priority = item->priority, .key = item->key, .value = item->value};
 }
@@ -59,14 +59,14 @@ bool content_has_due(const struct work_content *content)
 	return false;
 }
 
-static void keep(struct work_item *item, const struct work_op *op, uint64_t span)
+static void extend_lifetime(struct work_item *item, const struct work_op *op, uint64_t span)
 {
 	item->kept_at = op->sent_at > item->kept_at ? op->sent_at : item->kept_at;
 	item->kept_for = span;
 }
 
 /* No lease or TTL may expire early, despite elections and clock drift. */
-static void judge_end(struct step *step, const struct work_item *item, const char *what)
+static void check_not_early(struct step *step, const struct work_item *item, const char *what)
 {
 	int64_t passed = (step->op->sent_at - item->kept_at) / 1000 * FASTEST + TICK;
 
@@ -76,17 +76,17 @@ static void judge_end(struct step *step, const struct work_item *item, const cha
 
 /* ---- client operations ---- */
 
-static bool is_kept(const struct work_item *item)
+static bool is_active(const struct work_item *item)
 {
-	return item->is_held && item->hold.state == HOLD_KEPT;
+	return item->is_held && item->hold.state == LEASE_ACTIVE;
 }
 
-static size_t draw_kept(struct rng *rng, const struct work_content *seen)
+static size_t draw_active(struct rng *rng, const struct work_content *seen)
 {
 	size_t first = seen->count > 0 ? (size_t)rng_below(rng, seen->count) : 0;
 
 	for (size_t i = 0; i < seen->count; i++)
-		if (is_kept(&seen->item[(first + i) % seen->count]))
+		if (is_active(&seen->item[(first + i) % seen->count]))
 			return (first + i) % seen->count;
 	return seen->count;
 }
@@ -113,14 +113,14 @@ size_t content_find_late(const struct work_content *seen, int64_t now)
 {
 	size_t at = 0;
 
-	while (at < seen->count && !(is_kept(&seen->item[at]) && now >= seen->item[at].kept_at + LATE))
+	while (at < seen->count && !(is_active(&seen->item[at]) && now >= seen->item[at].kept_at + LATE))
 		at++;
 	return at;
 }
 
 void work_draw_hold(struct rng *rng, const struct work_shape *shape, const struct work_content *seen, struct work_op *op)
 {
-	size_t late = content_find_late(seen, op->sent_at), at = late < seen->count ? late : draw_kept(rng, seen);
+	size_t late = content_find_late(seen, op->sent_at), at = late < seen->count ? late : draw_active(rng, seen);
 	const struct work_item *item = &seen->item[at];
 
 	op->many = 0;
@@ -130,7 +130,7 @@ void work_draw_hold(struct rng *rng, const struct work_shape *shape, const struc
 	}
 	op->with.key = item->key;
 	op->hold = item->hold;
-	op->span = rng_below(rng, 2) * rng_below(rng, REST_MAX);
+	op->span = rng_below(rng, 2) * rng_below(rng, DELAY_MAX);
 	op->undone = rng_below(rng, 4) == 0;
 	op->verb = WORK_RENEW;
 	if (rng_below(rng, 6) == 0)
@@ -150,24 +150,24 @@ void work_encode_hold(const struct work_shape *shape, const struct work_op *op, 
 	switch ((int)op->verb) {
 	case WORK_HOLD:
 		if (shape->shape.kind == COLLECTION_PQUEUE)
-			hold_take(out, &(struct hold_take){op->hold.holder, op->highest, op->hold.tries_max, who});
+			lease_take(out, &(struct lease_take){op->hold.holder, op->highest, op->hold.tries_max, host});
 		else
-			hold_put(out, &(struct hold_put){buffer_bytes(&key), kept, op->hold.holder, who, op->absent});
+			lease_put(out, &(struct lease_put){buffer_bytes(&key), kept, op->hold.holder, host, op->absent});
 		break;
 	case WORK_PUT_FOR:
-		hold_put_for(out, buffer_bytes(&key), kept, op->span);
+		lease_put_ttl(out, buffer_bytes(&key), kept, op->span);
 		break;
 	case WORK_RENEW:
-		hold_renew(out, buffer_bytes(&key), &op->hold.holder);
+		lease_renew(out, buffer_bytes(&key), &op->hold.holder);
 		break;
 	case WORK_END:
-		hold_end(out, buffer_bytes(&key), &op->hold.holder);
+		lease_end(out, buffer_bytes(&key), &op->hold.holder);
 		break;
 	case WORK_BACK:
-		hold_back(out, buffer_bytes(&key), &op->hold.holder, (uint32_t)op->span, op->undone);
+		lease_requeue(out, buffer_bytes(&key), &op->hold.holder, (uint32_t)op->span, op->undone);
 		break;
 	default:
-		hold_list(out, op->failed, bytes_of(NULL, 0));
+		lease_list(out, op->failed, bytes_of(NULL, 0));
 	}
 	buffer_fini(&key);
 	buffer_fini(&value);
@@ -197,7 +197,7 @@ struct work_op work_read_due(struct bytes command)
 
 /* ---- the model: map, set ---- */
 
-static void do_hold(struct step *step)
+static void do_put(struct step *step)
 {
 	const struct work_op *op = step->op;
 	struct work_item item = op->with;
@@ -209,10 +209,10 @@ static void do_hold(struct step *step)
 	}
 	content_put(step->content, &item);      /* removes the old entry first; removing the last TTL resets the age */
 	item.is_held = op->verb == WORK_HOLD;
-	item.hold = (struct hold){.state = HOLD_KEPT, .holder = op->hold.holder, .span = HOLD_SPAN};
+	item.hold = (struct lease){.state = LEASE_ACTIVE, .holder = op->hold.holder, .span = LEASE_DURATION};
 	item.is_due = item.is_fresh = op->verb == WORK_PUT_FOR;
 	item.due = item.is_due ? op->span : 0;
-	keep(&item, op, item.is_due ? op->span : HOLD_SPAN);
+	extend_lifetime(&item, op, item.is_due ? op->span : LEASE_DURATION);
 	content_put(step->content, &item);
 	step_answer(step, OUTCOME_DONE, !there);
 }
@@ -220,7 +220,7 @@ static void do_hold(struct step *step)
 static void do_pass(struct step *step)
 {
 	struct work_content *content = step->content;
-	uint64_t gone = 0;
+	uint64_t expired = 0;
 
 	content->age += content_has_due(content) ? step->op->span : 0;
 	for (size_t i = 0; i < content->count;) {
@@ -230,16 +230,16 @@ static void do_pass(struct step *step)
 			i++;
 			continue;
 		}
-		judge_end(step, item, "an entry goes before its time to live is over");
+		check_not_early(step, item, "an entry goes before its time to live is over");
 		content_take(content, i);
-		gone++;
+		expired++;
 	}
 	for (size_t i = 0; i < content->count; i++) {
 		if (content->item[i].is_fresh)
 			content->item[i].due += content->age;
 		content->item[i].is_fresh = false;
 	}
-	step_answer(step, gone > 0 ? OUTCOME_DONE : OUTCOME_NOTHING, gone);
+	step_answer(step, expired > 0 ? OUTCOME_DONE : OUTCOME_NOTHING, expired);
 }
 
 /* ---- pqueue ---- */
@@ -257,60 +257,60 @@ static void do_take_held(struct step *step)
 		return;              /* an empty copy has no memory */
 	}
 	item = &step->content->item[work_find(step->content, free.item[at].key)];
-	item->hold = (struct hold){.state = HOLD_KEPT,
+	item->hold = (struct lease){.state = LEASE_ACTIVE,
 		.holder = step->op->hold.holder,
-		.span = HOLD_SPAN,
+		.span = LEASE_DURATION,
 		.tries = item->is_held ? item->hold.tries + 1 : 1,
 		.tries_max = step->op->hold.tries_max};
 	item->is_held = true;
 	item->kept_at = 0;
-	keep(item, step->op, HOLD_SPAN);
+	extend_lifetime(item, step->op, LEASE_DURATION);
 	step_tell_entry(step, item);
 	step_answer(step, OUTCOME_DONE, item->hold.tries);
 	work_content_fini(&free);
 }
 
-static void come_back(struct work_item *item, const struct work_op *op, uint32_t rest)
+static void requeue(struct work_item *item, const struct work_op *op, uint32_t delay)
 {
-	struct hold *hold = &item->hold;
+	struct lease *lease = &item->hold;
 
-	hold->renewals++;
-	hold->span = rest;
-	if (hold->tries_max > 0 && hold->tries >= hold->tries_max)
-		hold->state = HOLD_FAILED;
+	lease->renewals++;
+	lease->span = delay;
+	if (lease->tries_max > 0 && lease->tries >= lease->tries_max)
+		lease->state = LEASE_FAILED;
 	else
-		hold->state = rest > 0 ? HOLD_RESTING : HOLD_FREE;
-	item->is_held = hold->state != HOLD_FREE || hold->tries > 0;
+		lease->state = delay > 0 ? LEASE_BACKOFF : LEASE_QUEUED;
+	item->is_held = lease->state != LEASE_QUEUED || lease->tries > 0;
 	item->kept_at = 0;
-	keep(item, op, rest);
+	extend_lifetime(item, op, delay);
 }
 
 /* ---- map, set and pqueue ---- */
 
 /* Applies a holder's renew, end or requeue, or the leader's release. */
-static void do_held(struct step *step)
+static void do_lease_command(struct step *step)
 {
 	const struct work_op *op = step->op;
 	size_t at = work_find(step->content, op->with.key);
 	struct work_item *item = &step->content->item[at];
 	bool queue = step->shape->shape.kind == COLLECTION_PQUEUE, by_leader = op->verb == WORK_RELEASE;
 	bool holds = at < step->content->count && item->is_held && id_equal(&item->hold.holder, &op->hold.holder) &&
-		(item->hold.state == HOLD_KEPT || (by_leader && item->hold.state == HOLD_RESTING)) &&
+		(item->hold.state == LEASE_ACTIVE || (by_leader && item->hold.state == LEASE_BACKOFF)) &&
 		(!by_leader || item->hold.renewals == op->hold.renewals);
 
 	step_answer(step, holds ? OUTCOME_DONE : OUTCOME_NOTHING, holds);
 	if (!holds)
 		return;
 	if (by_leader)
-		judge_end(step, item, "a hold ends before its span is over");
+		check_not_early(step, item, "a hold ends before its span is over");
 	if (op->verb == WORK_RENEW) {
 		item->hold.renewals++;
-		keep(item, op, HOLD_SPAN);
+		extend_lifetime(item, op, LEASE_DURATION);
 	} else if (op->verb == WORK_END || !queue) {
 		content_take(step->content, at);
 	} else {
 		item->hold.tries -= op->verb == WORK_BACK && op->undone;
-		come_back(item, op, by_leader ? 0 : (uint32_t)op->span);
+		requeue(item, op, by_leader ? 0 : (uint32_t)op->span);
 	}
 }
 
@@ -328,7 +328,7 @@ static void list_held(struct step *step, const struct work_item *item)
 	work_put_value(step->shape, item->value, &part);
 	sequence_put(list, buffer_bytes(&part));
 	buffer_fini(&part);
-	sequence_put(list, who);
+	sequence_put(list, host);
 	type_put_u64(item->hold.tries, tries);
 	sequence_put(list, bytes_of(tries, sizeof(tries)));
 }
@@ -345,21 +345,21 @@ static void do_list_held(struct step *step)
 			continue;
 		if (step->result->value[0].size > COLLECTION_ENTRY_MAX / 2)
 			left++;
-		else if (work_is_out(item) && (item->hold.state == HOLD_FAILED) == step->op->failed)
+		else if (work_is_out(item) && (item->hold.state == LEASE_FAILED) == step->op->failed)
 			list_held(step, item);
 	}
 	step->result->values = 1;
 	step_answer(step, OUTCOME_DONE, left > 0);
 }
 
-void work_apply_hold(struct step *step)
+void work_apply_lease(struct step *step)
 {
 	bool queue = step->shape->shape.kind == COLLECTION_PQUEUE;
 
 	switch ((int)step->op->verb) {
 	case WORK_HOLD:
 	case WORK_PUT_FOR:
-		(queue ? do_take_held : do_hold)(step);
+		(queue ? do_take_held : do_put)(step);
 		break;
 	case WORK_PASS:
 		do_pass(step);
@@ -368,7 +368,7 @@ void work_apply_hold(struct step *step)
 		do_list_held(step);
 		break;
 	default:
-		do_held(step);
+		do_lease_command(step);
 	}
 }
 
@@ -391,7 +391,7 @@ static void restore(const struct state *state, uint64_t key, struct bytes known)
 	buffer_fini(&name);
 }
 
-static void restore_hold(const struct state *state, const struct work_item *item)
+static void restore_lease(const struct state *state, const struct work_item *item)
 {
 	struct buffer packed = {0};
 
@@ -401,7 +401,7 @@ static void restore_hold(const struct state *state, const struct work_item *item
 	bytes_put_be32(buffer_extend(&packed, 4), item->hold.span);
 	bytes_put_be64(buffer_extend(&packed, 8), item->hold.renewals);
 	buffer_append(&packed, bytes_of(item->hold.holder.byte, ID_SIZE));
-	buffer_append(&packed, who);
+	buffer_append(&packed, host);
 	restore(state, item->key, buffer_bytes(&packed));
 	buffer_fini(&packed);
 }
@@ -420,7 +420,7 @@ void work_restore_holds(const struct work_shape *shape, const struct work_conten
 		size_t at = work_find(content, key);
 
 		if (at < content->count && content->item[at].is_held)
-			restore_hold(state, &content->item[at]);
+			restore_lease(state, &content->item[at]);
 	}
 	for (uint64_t key = 0; key < shape->keys; key++) {
 		size_t at = work_find(content, key);

@@ -188,7 +188,7 @@ static void do_cas(struct step *step)
 	step_answer(step, OUTCOME_DONE, there || step->op->with.value != WORK_NONE);
 	if (step->shape->shape.kind == COLLECTION_PQUEUE && step->op->with.value != WORK_NONE)
 		step_tell_entry(step, &item);
-	item = item_let_go(&item);
+	item = item_without_lease(&item);
 	item.value = step->op->with.value;
 	if (item.value != WORK_NONE)
 		content_put(step->content, &item);
@@ -337,7 +337,7 @@ static void do_update(struct step *step)
 		item.priority = step->op->with.priority;
 	else
 		item.value = step->op->with.value;
-	item = item_let_go(&item);
+	item = item_without_lease(&item);
 	content_put(step->content, &item);
 }
 
@@ -484,7 +484,7 @@ static void apply_command(struct step *step)
 	uint64_t count = step->content->count;
 
 	if (step->op->verb >= WORK_HOLD) {
-		work_apply_hold(step);
+		work_apply_lease(step);
 		return;
 	}
 	switch ((int)step->op->verb) {
@@ -586,7 +586,7 @@ void work_apply(const struct work_shape *shape, struct work_content *content, co
 	if (op->verb < WORK_GET) {
 		apply_command(&step);
 	} else if (op->verb == WORK_HELD) {
-		work_apply_hold(&step);
+		work_apply_lease(&step);
 	} else {
 		/* Who looks from the ends of a queue sees only what is free. */
 		if (shape->shape.kind == COLLECTION_PQUEUE && op->verb != WORK_GET) {

@@ -23,11 +23,11 @@ void step_tell_entry(struct step *step, const struct work_item *item);
 
 /* ---- work_hold.c ---- */
 
-void work_apply_hold(struct step *step);                 /* verbs from WORK_HOLD on, and WORK_HELD */
-bool work_is_out(const struct work_item *item);          /* pqueue: the job is leased, in backoff or failed */
+void work_apply_lease(struct step *step);                                    /* verbs from WORK_HOLD on, and WORK_HELD */
+bool work_is_out(const struct work_item *item);                            /* pqueue: the job is leased, in backoff or failed */
 size_t content_next_free(const struct work_content *content, size_t from);   /* content->count: none */
-struct work_content content_free_items(const struct work_content *content);        /* copies the queued jobs; the caller frees them */
-struct work_item item_let_go(const struct work_item *item);        /* as a write leaves it: no lease and no TTL */
+struct work_content content_free_items(const struct work_content *content);  /* copies the queued jobs; the caller frees them */
+struct work_item item_without_lease(const struct work_item *item);           /* as a write leaves it: no lease and no TTL */
 bool content_has_due(const struct work_content *content);
 
 #endif

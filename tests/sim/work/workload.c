@@ -458,7 +458,7 @@ size_t workload_temporary(const struct workload *workload, size_t lineage)
 	size_t count = 0;
 
 	for (size_t i = 0; version && i < version->count; i++)
-		count += version->item[i].is_due || (version->item[i].is_held && version->item[i].hold.state <= HOLD_RESTING);
+		count += version->item[i].is_due || (version->item[i].is_held && version->item[i].hold.state <= LEASE_BACKOFF);
 	return count;
 }
 

@@ -37,7 +37,7 @@ static void the_oldest_comes_first(void **state)
 }
 
 /* The capacity stays bounded, whether or not the queue ever becomes empty. */
-static void places_are_used_again(void **state)
+static void slots_are_reused(void **state)
 {
 	(void)state;
 	for (uint64_t waiting = 0; waiting <= 10; waiting += 10) {
@@ -62,7 +62,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_oldest_comes_first),
-		cmocka_unit_test(places_are_used_again),
+		cmocka_unit_test(slots_are_reused),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

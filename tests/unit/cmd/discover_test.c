@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void ways_are_read(void **state)
+static void methods_are_parsed(void **state)
 {
 	(void)state;
 	assert_int_equal(discover_read(NULL), 0);
@@ -45,7 +45,7 @@ static void routers_are_the_public_ones_unless_others_are_named(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(ways_are_read),
+		cmocka_unit_test(methods_are_parsed),
 		cmocka_unit_test(routers_are_the_public_ones_unless_others_are_named),
 	};
 

@@ -27,25 +27,25 @@ static const char *const types[COLLECTION_KINDS] = {
 };
 
 /* The current case: its name in the golden table, and its number of requests so far. */
-struct asking {
+struct recorder {
 	char what[LINE_MAX_SIZE];
 	unsigned requests;
 	struct buffer request;
 };
 
-static struct asking begin(enum collection_kind kind, const char *words)
+static struct recorder begin(enum collection_kind kind, const char *words)
 {
-	struct asking asking = {.requests = 0};
+	struct recorder recorder = {.requests = 0};
 
-	snprintf(asking.what, sizeof asking.what, "%s %s", collection_kind_name(kind), words);
-	return asking;
+	snprintf(recorder.what, sizeof recorder.what, "%s %s", collection_kind_name(kind), words);
+	return recorder;
 }
 
 /* Passes the request to the golden table, and clears it. */
-static void say(struct asking *asking)
+static void record(struct recorder *recorder)
 {
-	speech_say(&speech, asking->what, asking->requests++, buffer_bytes(&asking->request));
-	buffer_clear(&asking->request);
+	speech_say(&speech, recorder->what, recorder->requests++, buffer_bytes(&recorder->request));
+	buffer_clear(&recorder->request);
 }
 
 static struct collection_shape shape_of(enum collection_kind kind)
@@ -95,10 +95,10 @@ static const char *option(char **word, size_t *count, const char *name, bool is_
 }
 
 /* A listing requests two pages. */
-static void ask_verb(enum collection_kind kind, const char *line)
+static void record_verb(enum collection_kind kind, const char *line)
 {
 	struct collection_shape shape = shape_of(kind);
-	struct asking asking = begin(kind, line);
+	struct recorder recorder = begin(kind, line);
 	char text[LINE_MAX_SIZE], *word[WORDS_MAX] = {NULL}, *rest = NULL;
 	size_t count = 0;
 	struct verb_options options = {0};
@@ -117,8 +117,8 @@ static void ask_verb(enum collection_kind kind, const char *line)
 	assert_non_null(call.verb);
 	call.operand = word + 1;
 	call.count = count - 1;
-	while (!(is_list(call.verb) && asking.requests == 2) && verb_next(&call, &asking.request)) {
-		say(&asking);
+	while (!(is_list(call.verb) && recorder.requests == 2) && verb_next(&call, &recorder.request)) {
+		record(&recorder);
 		if (!is_list(call.verb))
 			continue;
 		buffer_clear(&answer);
@@ -127,7 +127,7 @@ static void ask_verb(enum collection_kind kind, const char *line)
 	}
 	assert_string_equal(call.problem, "");
 	verb_fini(&call);
-	buffer_fini(&asking.request);
+	buffer_fini(&recorder.request);
 	buffer_fini(&answer);
 	buffer_fini(&output);
 }
@@ -196,7 +196,7 @@ static const struct {
 	{COLLECTION_PQUEUE, "clear"},
 };
 
-static bool is_asked(enum collection_kind kind, const char *verb)
+static bool is_covered(enum collection_kind kind, const char *verb)
 {
 	size_t size = strlen(verb);
 
@@ -213,7 +213,7 @@ static void every_verb_has_a_row(void **state)
 	(void)state;
 	for (unsigned kind = 0; kind < COLLECTION_KINDS; kind++)
 		for (size_t i = 0; (verb = verb_list(kind, i)) != NULL; i++)
-			if (!verb->next && !is_asked(kind, verb->name))
+			if (!verb->next && !is_covered(kind, verb->name))
 				fail_msg("lines[] lacks %s %s", collection_kind_name(kind), verb->name);
 }
 
@@ -227,72 +227,72 @@ static void ignore_entry(void *self, uint64_t index, const struct bytes part[PAR
 }
 
 /* dump, watch, tail and subset read page by page. A cell and a once have one page. */
-static void ask_pages(enum collection_kind kind, const char *prefix)
+static void record_pages(enum collection_kind kind, const char *prefix)
 {
 	struct collection_shape shape = shape_of(kind);
-	struct asking asking = begin(kind, *prefix ? "pages with a prefix" : "pages");
+	struct recorder recorder = begin(kind, *prefix ? "pages with a prefix" : "pages");
 	struct collection_pages pages = {.shape = &shape, .prefix = bytes_of_text(prefix), .entry = ignore_entry};
 	struct buffer answer = {0};
 
-	assert_true(pages_ask(&pages, &asking.request));
-	say(&asking);
+	assert_true(pages_ask(&pages, &recorder.request));
+	record(&recorder);
 	if (kind != COLLECTION_CELL && kind != COLLECTION_ONCE) {
 		answer_page(&shape, true, &answer);
 		assert_int_equal(pages_answer(&pages, 1, buffer_bytes(&answer)), OK);
-		assert_true(pages_ask(&pages, &asking.request));
-		say(&asking);
+		assert_true(pages_ask(&pages, &recorder.request));
+		record(&recorder);
 	}
 	pages_fini(&pages);
-	buffer_fini(&asking.request);
+	buffer_fini(&recorder.request);
 	buffer_fini(&answer);
 }
 
 /* wait and update query a value. */
-static void ask_value(enum collection_kind kind)
+static void record_value(enum collection_kind kind)
 {
 	struct collection_shape shape = shape_of(kind);
-	struct asking asking = begin(kind, "value");
+	struct recorder recorder = begin(kind, "value");
 	struct buffer key = {0};
 
 	if (value_has_key(kind))
 		assert_int_equal(value_key(&shape, kind == COLLECTION_VEC ? "300" : "a", &key), OK);
-	value_query(&shape, buffer_bytes(&key), &asking.request);
-	say(&asking);
+	value_query(&shape, buffer_bytes(&key), &recorder.request);
+	record(&recorder);
 	buffer_fini(&key);
-	buffer_fini(&asking.request);
+	buffer_fini(&recorder.request);
 }
 
 /* update stores a value with a compare-and-swap. */
-static void ask_swap(enum collection_kind kind, bool was_there)
+static void record_swap(enum collection_kind kind, bool was_there)
 {
 	struct collection_shape shape = shape_of(kind);
-	struct asking asking = begin(kind, was_there ? "update" : "update of nothing");
+	struct recorder recorder = begin(kind, was_there ? "update" : "update of nothing");
 	struct value_swap swap = {.key = bytes_of_text("a"),
 		.was_there = was_there,
 		.before = bytes_of_text("before"),
 		.after = bytes_of_text("after")};
 
-	value_swap(&shape, &swap, &asking.request);
-	say(&asking);
-	buffer_fini(&asking.request);
+	value_swap(&shape, &swap, &recorder.request);
+	record(&recorder);
+	buffer_fini(&recorder.request);
 }
 
 static void requests_stay_as_they_are(void **state)
 {
 	(void)state;
 	for (size_t i = 0; i < sizeof lines / sizeof *lines; i++)
-		ask_verb(lines[i].kind, lines[i].line);
+		record_verb(lines[i].kind, lines[i].line);
 	for (unsigned kind = 0; kind < COLLECTION_KINDS; kind++) {
-		ask_pages((enum collection_kind)kind, "");
-		ask_value((enum collection_kind)kind);
+		record_pages((enum collection_kind)kind, "");
+		record_value((enum collection_kind)kind);
 	}
-	ask_pages(COLLECTION_MAP, "l");
-	ask_pages(COLLECTION_SET, "l");
-	ask_swap(COLLECTION_MAP, false);
-	ask_swap(COLLECTION_MAP, true);
-	ask_swap(COLLECTION_CELL, false);
-	ask_swap(COLLECTION_CELL, true);
-	ask_swap(COLLECTION_PQUEUE, true);
+	record_pages(COLLECTION_MAP, "l");
+	record_pages(COLLECTION_SET, "l");
+	record_swap(COLLECTION_MAP, false);
+	record_swap(COLLECTION_MAP, true);
+	record_swap(COLLECTION_CELL, false);
+	record_swap(COLLECTION_CELL, true);
+	record_swap(COLLECTION_PQUEUE, true);
 	speech_end(&speech);
 }
 

@@ -35,9 +35,9 @@ static int listen_at(const char *path)
 	return fd;
 }
 
-static void a_manager_hears_what_is_told(void **unused)
+static void the_service_manager_receives_notifications(void **unused)
 {
-	char path[64], heard[32] = "";
+	char path[64], received[32] = "";
 
 	(void)unused;
 	for (int i = 0; i < 2; i++) {
@@ -45,11 +45,11 @@ static void a_manager_hears_what_is_told(void **unused)
 
 		snprintf(path, sizeof path, i == 0 ? "@mosaik-test-%ld" : "/tmp/mosaik-test-%ld", (long)getpid());
 		fd = listen_at(path);
-		manager_tell("READY=1");
-		assert_int_equal(recv(fd, heard, sizeof heard, MSG_DONTWAIT), 7);
-		assert_string_equal(heard, "READY=1");
+		sd_notify_send("READY=1");
+		assert_int_equal(recv(fd, received, sizeof received, MSG_DONTWAIT), 7);
+		assert_string_equal(received, "READY=1");
 		close(fd);
-		manager_tell("STOPPING=1");          /* the socket is closed */
+		sd_notify_send("STOPPING=1");          /* the socket is closed */
 	}
 	(void)unlink(path);
 }
@@ -60,17 +60,17 @@ static void without_a_manager_nothing_happens(void **unused)
 
 	(void)unused;
 	assert_int_equal(unsetenv("NOTIFY_SOCKET"), 0);
-	manager_tell("READY=1");
+	sd_notify_send("READY=1");
 	for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
 		assert_int_equal(setenv("NOTIFY_SOCKET", wrong[i], 1), 0);
-		manager_tell("READY=1");
+		sd_notify_send("READY=1");
 	}
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_manager_hears_what_is_told),
+		cmocka_unit_test(the_service_manager_receives_notifications),
 		cmocka_unit_test(without_a_manager_nothing_happens),
 	};
 

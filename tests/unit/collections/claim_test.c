@@ -37,8 +37,8 @@ static void push(struct replicas *r, const char *priority, struct bytes key, str
 
 static enum outcome claim(struct replicas *r, unsigned n, uint32_t tries_max)
 {
-	hold_claim(&r->command,
-		&(struct hold_take){.holder = worker(n), .tries_max = tries_max, .who = T("a-host-with-a-rather-long-name")},
+	lease_claim(&r->command,
+		&(struct lease_take){.holder = worker(n), .tries_max = tries_max, .host = T("a-host-with-a-rather-long-name")},
 		false);
 	return replicas_do(r);
 }
@@ -57,13 +57,13 @@ static enum outcome give_back(struct replicas *r, struct bytes key, unsigned n)
 {
 	struct id holder = worker(n);
 
-	hold_back(&r->command, key, &holder, 0, false);
+	lease_requeue(&r->command, key, &holder, 0, false);
 	return replicas_do(r);
 }
 
 static enum outcome expire(struct replicas *r, struct bytes key, unsigned n, uint64_t renewals)
 {
-	hold_release(&r->command, key, &(struct hold){.holder = worker(n), .renewals = renewals});
+	lease_release(&r->command, key, &(struct lease){.holder = worker(n), .renewals = renewals});
 	return replicas_do(r);
 }
 
@@ -109,8 +109,8 @@ static void a_changed_job_waits_until_its_claim_ends(void **state)
 		push(r, "1", T("a"), T("old"));
 		assert_int_equal(claim(r, 0, 1), OUTCOME_DONE);
 		change_job(r, how);
-		assert_int_equal(as_worker(r, hold_renew, T("a"), 0), OUTCOME_NOTHING);
-		assert_int_equal(as_worker(r, hold_end, T("a"), 0), OUTCOME_MISMATCH);
+		assert_int_equal(as_worker(r, lease_renew, T("a"), 0), OUTCOME_NOTHING);
+		assert_int_equal(as_worker(r, lease_end, T("a"), 0), OUTCOME_MISMATCH);
 		assert_int_equal(claim(r, 1, 0), OUTCOME_NOTHING);
 		pqueue_take_min(&r->command);
 		assert_int_equal(replicas_do(r), OUTCOME_NOTHING);
@@ -122,7 +122,7 @@ static void a_changed_job_waits_until_its_claim_ends(void **state)
 		assert_int_equal(claim(r, 1, 0), OUTCOME_DONE);
 		assert_int_equal(r->result.count, 1);
 		assert_bytes(r->result.value[PART_VALUE], how == BY_REPRIO ? "old" : "new");
-		assert_int_equal(as_worker(r, hold_end, T("a"), 1), OUTCOME_DONE);
+		assert_int_equal(as_worker(r, lease_end, T("a"), 1), OUTCOME_DONE);
 	}
 }
 
@@ -132,7 +132,7 @@ static void a_change_still_ends_the_lease_of_the_older_take(void **state)
 	struct replicas *r = *state;
 
 	push(r, "1", T("a"), T("old"));
-	hold_take(&r->command, &(struct hold_take){.holder = worker(0)});
+	lease_take(&r->command, &(struct lease_take){.holder = worker(0)});
 	assert_int_equal(r->state.ops->needs(r->state.self, buffer_bytes(&r->command)), SKILL_HOLDING);
 	assert_int_equal(replicas_do(r), OUTCOME_DONE);
 	assert_int_equal(content_needs(r), SKILL_HOLDING);
@@ -145,13 +145,13 @@ static void only_a_claim_needs_the_capability_and_leaves_no_trace(void **state)
 	struct replicas *r = *state;
 
 	push(r, "1", T("a"), T("old"));
-	hold_claim(&r->command, &(struct hold_take){.holder = worker(0)}, false);
+	lease_claim(&r->command, &(struct lease_take){.holder = worker(0)}, false);
 	assert_true(r->state.ops->needs(r->state.self, buffer_bytes(&r->command)) & SKILL_JOBS);
 	assert_int_equal(replicas_do(r), OUTCOME_DONE);
 	pqueue_remove(&r->command, T("a"));
 	assert_int_equal(replicas_do(r), OUTCOME_DONE);
 	assert_true(content_needs(r) & SKILL_JOBS);
-	hold_list(&r->command, false, T(""));
+	lease_list(&r->command, false, T(""));
 	replicas_ask(r);
 	assert_list(r, "");
 	assert_int_equal(give_back(r, T("a"), 0), OUTCOME_MISMATCH);
@@ -174,7 +174,7 @@ static void random_step(struct replicas *r, struct rng *rng, unsigned running[KE
 		n = r->result.value[PART_KEY].data[0];
 		assert_int_equal(running[n], 0);
 		running[n] = next_worker;
-	} else if (what == 4 && as_worker(r, hold_end, key, running[n]) == OUTCOME_DONE) {
+	} else if (what == 4 && as_worker(r, lease_end, key, running[n]) == OUTCOME_DONE) {
 		running[n] = 0;
 	} else if (what == 5) {
 		assert_int_equal(give_back(r, key, running[n]) == OUTCOME_NOTHING, running[n] == 0);
@@ -226,14 +226,14 @@ static void the_largest_value_and_the_largest_key_can_be_claimed_and_listed(void
 		push(r, "1", key, part == PART_VALUE ? large : T("v"));
 		assert_int_equal(claim(r, 0, 0), OUTCOME_DONE);
 		assert_true(r->result.left_out);
-		hold_claimed(&r->command, &holder);
+		lease_get_claimed(&r->command, &holder);
 		assert_int_equal(replicas_ask(r), OUTCOME_DONE);
 		assert_true(bytes_equal(r->result.value[part], large));
-		hold_list(&r->command, false, T(""));
+		lease_list(&r->command, false, T(""));
 		replicas_ask(r);
 		assert_true(r->result.value[0].size > large.size);
-		assert_int_equal(as_worker(r, hold_end, key, 0), OUTCOME_DONE);
-		hold_claimed(&r->command, &holder);
+		assert_int_equal(as_worker(r, lease_end, key, 0), OUTCOME_DONE);
+		lease_get_claimed(&r->command, &holder);
 		assert_int_equal(replicas_ask(r), OUTCOME_NOTHING);
 	}
 	memory_free(zeros);
@@ -248,11 +248,11 @@ static void a_list_of_large_jobs_continues_on_the_next_page(void **state)
 	push(r, "1", T("b"), bytes_of(zeros, 900000));
 	claim(r, 0, 0);
 	claim(r, 1, 0);
-	hold_list(&r->command, false, T(""));
+	lease_list(&r->command, false, T(""));
 	replicas_ask(r);
 	assert_int_equal(r->result.count, 1);
 	assert_in_range(r->result.value[0].size, 400000, 401000);
-	hold_list_after_empty(&r->command, false);
+	lease_list_after_empty(&r->command, false);
 	replicas_ask(r);
 	assert_int_equal(r->result.count, 0);
 	assert_in_range(r->result.value[0].size, 900000, 901000);
@@ -265,7 +265,7 @@ static void a_claim_can_break_ties_as_take_max_does(void **state)
 
 	push(r, "9", T("a"), T("v"));
 	push(r, "9", T("b"), T("v"));
-	hold_claim(&r->command, &(struct hold_take){.holder = worker(0), .highest = true}, true);
+	lease_claim(&r->command, &(struct lease_take){.holder = worker(0), .highest = true}, true);
 	replicas_do(r);
 	assert_bytes(r->result.value[PART_KEY], "b");
 }
@@ -288,7 +288,7 @@ static void every_end_of_a_taken_job_is_an_optional_change(void **state)
 
 	push(r, "1", T("a"), T("v"));
 	claim(r, 0, 0);
-	as_worker(r, hold_end, T("a"), 0);
+	as_worker(r, lease_end, T("a"), 0);
 	assert_outcome(r, CHANGE_DONE);
 	for (unsigned crashes = 0; crashes < 2; crashes++) {
 		push(r, "1", T("a"), T("v"));

@@ -6,7 +6,7 @@
 #include "base/rng.h"
 #include "replicas.h"
 
-static struct replicas *open_held(enum collection_kind kind)
+static struct replicas *open_store(enum collection_kind kind)
 {
 	struct replicas *r = memory_new(sizeof *r);
 	enum type type[PARTS] = {[PART_PRIORITY] = TYPE_STR, [PART_KEY] = TYPE_STR, [PART_VALUE] = TYPE_STR};
@@ -18,14 +18,14 @@ static struct replicas *open_held(enum collection_kind kind)
 	return r;
 }
 
-static void close_held(struct replicas *r)
+static void close_store(struct replicas *r)
 {
 	replicas_check(r);
 	replicas_close(r);
 	memory_free(r);
 }
 
-static struct id who(unsigned n)
+static struct id holder_id(unsigned n)
 {
 	struct id id = {{0}};
 
@@ -33,45 +33,45 @@ static struct id who(unsigned n)
 	return id;
 }
 
-static enum outcome put_held(struct replicas *r, const char *key, const char *value, unsigned holder)
+static enum outcome put_leased(struct replicas *r, const char *key, const char *value, unsigned holder)
 {
-	hold_put(&r->command, &(struct hold_put){T(key), T(value), who(holder), T("here"), false});
+	lease_put(&r->command, &(struct lease_put){T(key), T(value), holder_id(holder), T("here"), false});
 	return replicas_do(r);
 }
 
 static enum outcome renew(struct replicas *r, const char *key, unsigned holder)
 {
-	struct id id = who(holder);
+	struct id id = holder_id(holder);
 
-	hold_renew(&r->command, T(key), &id);
+	lease_renew(&r->command, T(key), &id);
 	return replicas_do(r);
 }
 
 static enum outcome end(struct replicas *r, const char *key, unsigned holder)
 {
-	struct id id = who(holder);
+	struct id id = holder_id(holder);
 
-	hold_end(&r->command, T(key), &id);
+	lease_end(&r->command, T(key), &id);
 	return replicas_do(r);
 }
 
 static enum outcome release(struct replicas *r, const char *key, unsigned holder, uint64_t renewals)
 {
-	hold_release(&r->command, T(key), &(struct hold){.holder = who(holder), .renewals = renewals});
+	lease_release(&r->command, T(key), &(struct lease){.holder = holder_id(holder), .renewals = renewals});
 	return replicas_do(r);
 }
 
-static enum outcome give_back(struct replicas *r, const char *key, unsigned holder, uint32_t rest, bool undone)
+static enum outcome give_back(struct replicas *r, const char *key, unsigned holder, uint32_t delay, bool undone)
 {
-	struct id id = who(holder);
+	struct id id = holder_id(holder);
 
-	hold_back(&r->command, T(key), &id, rest, undone);
+	lease_requeue(&r->command, T(key), &id, delay, undone);
 	return replicas_do(r);
 }
 
 static enum outcome take(struct replicas *r, unsigned holder, bool highest, uint32_t tries_max)
 {
-	hold_take(&r->command, &(struct hold_take){who(holder), highest, tries_max, T("there")});
+	lease_take(&r->command, &(struct lease_take){holder_id(holder), highest, tries_max, T("there")});
 	return replicas_do(r);
 }
 
@@ -101,13 +101,13 @@ static void assert_seen(struct replicas *r, const char *want)
 
 /* ---- map and set ---- */
 
-static void an_entry_goes_with_its_holder(void **state)
+static void an_entry_is_removed_when_its_lease_ends(void **state)
 {
-	struct replicas *r = open_held(COLLECTION_MAP);
+	struct replicas *r = open_store(COLLECTION_MAP);
 
 	(void)state;
-	assert_int_equal(put_held(r, "a", "1", 0), OUTCOME_DONE);
-	assert_int_equal(put_held(r, "b", "2", 1), OUTCOME_DONE);
+	assert_int_equal(put_leased(r, "a", "1", 0), OUTCOME_DONE);
+	assert_int_equal(put_leased(r, "b", "2", 1), OUTCOME_DONE);
 	assert_seen(r, "a 1 b 2");
 	assert_int_equal(end(r, "a", 1), OUTCOME_NOTHING);
 	assert_int_equal(end(r, "a", 0), OUTCOME_DONE);
@@ -118,39 +118,39 @@ static void an_entry_goes_with_its_holder(void **state)
 	replicas_check(r);
 	assert_int_equal(release(r, "b", 1, 1), OUTCOME_DONE);
 	assert_seen(r, "");
-	close_held(r);
+	close_store(r);
 }
 
-static void who_changes_an_entry_takes_it_over(void **state)
+static void changing_an_entry_ends_its_lease(void **state)
 {
-	struct replicas *r = open_held(COLLECTION_MAP);
+	struct replicas *r = open_store(COLLECTION_MAP);
 
 	(void)state;
-	put_held(r, "a", "1", 0);
+	put_leased(r, "a", "1", 0);
 	map_put(&r->command, T("a"), T("2"));
 	assert_int_equal(replicas_do(r), OUTCOME_DONE);
 	assert_int_equal(end(r, "a", 0), OUTCOME_NOTHING);
 	assert_int_equal(release(r, "a", 0, 0), OUTCOME_NOTHING);
 	assert_seen(r, "a 2");
-	assert_int_equal(put_held(r, "a", "3", 0), OUTCOME_DONE);
-	assert_int_equal(put_held(r, "a", "4", 1), OUTCOME_DONE);
+	assert_int_equal(put_leased(r, "a", "3", 0), OUTCOME_DONE);
+	assert_int_equal(put_leased(r, "a", "4", 1), OUTCOME_DONE);
 	assert_int_equal(end(r, "a", 0), OUTCOME_NOTHING);
-	hold_put(&r->command, &(struct hold_put){T("a"), T("5"), who(0), T("here"), .absent = true});
+	lease_put(&r->command, &(struct lease_put){T("a"), T("5"), holder_id(0), T("here"), .absent = true});
 	assert_int_equal(replicas_do(r), OUTCOME_MISMATCH);
 	assert_seen(r, "a 4");
 	map_clear(&r->command);
 	assert_int_equal(replicas_do(r), OUTCOME_DONE);
 	assert_int_equal(renew(r, "a", 1), OUTCOME_NOTHING);
-	close_held(r);
+	close_store(r);
 }
 
 /* After its last lease has ended, a store has the same hash as one that never had a lease. */
-static void nothing_stays_of_a_hold(void **state)
+static void an_ended_lease_leaves_no_trace(void **state)
 {
-	struct replicas *r = open_held(COLLECTION_SET);
+	struct replicas *r = open_store(COLLECTION_SET);
 
 	(void)state;
-	put_held(r, "a", "", 0);
+	put_leased(r, "a", "", 0);
 	assert_seen(r, "a");
 	set_add(&r->command, T("b"));
 	replicas_do(r);
@@ -158,14 +158,14 @@ static void nothing_stays_of_a_hold(void **state)
 	end(r, "a", 0);
 	assert_seen(r, "b");
 	assert_same_hash(&r->state, &r->follower);
-	close_held(r);
+	close_store(r);
 }
 
 /* ---- jobs ---- */
 
-static void an_item_is_done_or_comes_back(void **state)
+static void a_job_is_finished_or_requeued(void **state)
 {
-	struct replicas *r = open_held(COLLECTION_PQUEUE);
+	struct replicas *r = open_store(COLLECTION_PQUEUE);
 
 	(void)state;
 	push(r, "1", "a");
@@ -183,18 +183,18 @@ static void an_item_is_done_or_comes_back(void **state)
 	assert_int_equal(take(r, 1, false, 0), OUTCOME_DONE);
 	assert_int_equal(r->result.count, 2);
 	assert_int_equal(give_back(r, "b", 1, 1000, true), OUTCOME_DONE);
-	assert_seen(r, "");        /* in backoff */
+	assert_seen(r, "");                     /* in backoff */
 	assert_int_equal(end(r, "b", 1), OUTCOME_NOTHING);
 	assert_int_equal(release(r, "b", 1, 1), OUTCOME_DONE);
 	assert_seen(r, "2 b v");
 	assert_int_equal(take(r, 1, false, 0), OUTCOME_DONE);
-	assert_int_equal(r->result.count, 2);                         /* one attempt was undone */
-	close_held(r);
+	assert_int_equal(r->result.count, 2);   /* one attempt was undone */
+	close_store(r);
 }
 
-static void after_its_tries_an_item_stays_aside(void **state)
+static void a_job_fails_after_its_last_attempt(void **state)
 {
-	struct replicas *r = open_held(COLLECTION_PQUEUE);
+	struct replicas *r = open_store(COLLECTION_PQUEUE);
 
 	(void)state;
 	push(r, "1", "a");
@@ -203,10 +203,10 @@ static void after_its_tries_an_item_stays_aside(void **state)
 	assert_int_equal(take(r, 1, false, 2), OUTCOME_DONE);
 	assert_int_equal(give_back(r, "a", 1, 5000, false), OUTCOME_DONE);
 	assert_seen(r, "");
-	hold_list(&r->command, false, T(""));
+	lease_list(&r->command, false, T(""));
 	replicas_ask(r);
 	assert_list(r, "");
-	hold_list(&r->command, true, T(""));
+	lease_list(&r->command, true, T(""));
 	replicas_ask(r);
 	assert_true(r->result.value[0].size > 0);
 	replicas_check(r);
@@ -215,12 +215,12 @@ static void after_its_tries_an_item_stays_aside(void **state)
 	assert_seen(r, "1 a new");
 	assert_int_equal(take(r, 1, false, 2), OUTCOME_DONE);
 	assert_int_equal(r->result.count, 1);
-	close_held(r);
+	close_store(r);
 }
 
-static void the_highest_come_in_the_order_of_their_keys(void **state)
+static void jobs_of_the_highest_priority_are_taken_in_key_order(void **state)
 {
-	struct replicas *r = open_held(COLLECTION_PQUEUE);
+	struct replicas *r = open_store(COLLECTION_PQUEUE);
 
 	(void)state;
 	for (const char *key = "dacb"; *key != '\0'; key++)
@@ -229,7 +229,7 @@ static void the_highest_come_in_the_order_of_their_keys(void **state)
 		assert_int_equal(take(r, 0, true, 0), OUTCOME_DONE);
 		assert_bytes(r->result.value[1], (char[]){*key, '\0'});
 	}
-	close_held(r);
+	close_store(r);
 }
 
 /* ---- random commands against a model ---- */
@@ -241,10 +241,10 @@ struct job {
 	bool there;
 	unsigned priority, value, tries, tries_max, worker;
 	uint64_t renewals;
-	enum hold_state state;
+	enum lease_state state;
 };
 
-struct shop_floor {
+struct queue_model {
 	struct replicas *r;
 	struct rng rng;
 	struct job job[KEYS];
@@ -258,126 +258,129 @@ static const char *digit(char text[2], unsigned n)
 	return text;
 }
 
-static void expect_seen(struct shop_floor *floor)
+static void expect_seen(struct queue_model *model)
 {
 	char want[200] = "";
 
 	for (unsigned priority = 0; priority < 3; priority++)
 		for (unsigned key = 0; key < KEYS; key++)
-			if (floor->job[key].there && floor->job[key].state == HOLD_FREE && floor->job[key].priority == priority)
+			if (model->job[key].there && model->job[key].state == LEASE_QUEUED &&
+				model->job[key].priority == priority)
 				snprintf(want + strlen(want), sizeof want - strlen(want), "%s%u %u %u", *want ? " " : "",
-					priority, key, floor->job[key].value);
-	assert_seen(floor->r, want);
+					priority, key, model->job[key].value);
+	assert_seen(model->r, want);
 }
 
 /* Returns the job that a worker gets; KEYS: none. */
-static unsigned next_of(const struct shop_floor *floor, bool highest)
+static unsigned next_of(const struct queue_model *model, bool highest)
 {
 	unsigned best = KEYS;
 
 	for (unsigned key = 0; key < KEYS; key++) {
-		const struct job *job = &floor->job[key];
+		const struct job *job = &model->job[key];
 
-		if (!job->there || job->state != HOLD_FREE)
+		if (!job->there || job->state != LEASE_QUEUED)
 			continue;
 		if (best == KEYS ||
-			(highest ? job->priority > floor->job[best].priority : job->priority < floor->job[best].priority))
+			(highest ? job->priority > model->job[best].priority : job->priority < model->job[best].priority))
 			best = key;
 	}
 	return best;
 }
 
-static void came_back(struct job *job, bool rests)
+static void model_requeue(struct job *job, bool has_delay)
 {
 	job->renewals++;
-	job->state = job->tries_max > 0 && job->tries >= job->tries_max ? HOLD_FAILED : rests ? HOLD_RESTING : HOLD_FREE;
+	job->state = job->tries_max > 0 && job->tries >= job->tries_max ? LEASE_FAILED
+		: has_delay                                             ? LEASE_BACKOFF
+									: LEASE_QUEUED;
 }
 
-static void take_any(struct shop_floor *floor, unsigned worker)
+static void take_any(struct queue_model *model, unsigned worker)
 {
-	bool highest = rng_below(&floor->rng, 2) == 0;
-	unsigned tries_max = (unsigned)rng_below(&floor->rng, 4), key = next_of(floor, highest);
-	struct job *job = &floor->job[key];
+	bool highest = rng_below(&model->rng, 2) == 0;
+	unsigned tries_max = (unsigned)rng_below(&model->rng, 4), key = next_of(model, highest);
+	struct job *job = &model->job[key];
 
-	assert_int_equal(take(floor->r, worker, highest, tries_max), key == KEYS ? OUTCOME_NOTHING : OUTCOME_DONE);
+	assert_int_equal(take(model->r, worker, highest, tries_max), key == KEYS ? OUTCOME_NOTHING : OUTCOME_DONE);
 	if (key == KEYS)
 		return;
-	assert_int_equal(floor->r->result.count, ++job->tries);
-	job->state = HOLD_KEPT;
+	assert_int_equal(model->r->result.count, ++job->tries);
+	job->state = LEASE_ACTIVE;
 	job->worker = worker;
 	job->tries_max = tries_max;
 	job->renewals = 0;
 }
 
-static void any_step(struct shop_floor *floor)
+static void any_step(struct queue_model *model)
 {
-	unsigned key = (unsigned)rng_below(&floor->rng, KEYS), worker = (unsigned)rng_below(&floor->rng, WORKERS);
-	struct job *job = &floor->job[key];
-	bool has = job->there && job->state == HOLD_KEPT && job->worker == worker, flag = rng_below(&floor->rng, 2) == 0;
+	unsigned key = (unsigned)rng_below(&model->rng, KEYS), worker = (unsigned)rng_below(&model->rng, WORKERS);
+	struct job *job = &model->job[key];
+	bool has = job->there && job->state == LEASE_ACTIVE && job->worker == worker, flag = rng_below(&model->rng, 2) == 0;
 	char name[2], other[2], priority[2];
-	uint64_t seen = job->renewals - (rng_below(&floor->rng, 4) == 0);
+	uint64_t seen = job->renewals - (rng_below(&model->rng, 4) == 0);
 
 	digit(name, key);
-	switch (rng_below(&floor->rng, 12)) {
+	switch (rng_below(&model->rng, 12)) {
 	case 0:
 	case 1:
 	case 2:
 		*job = (struct job){.there = true,
-			.priority = (unsigned)rng_below(&floor->rng, 3),
-			.value = ++floor->values % 10,
-			.state = HOLD_FREE};
-		pqueue_push(&floor->r->command,
+			.priority = (unsigned)rng_below(&model->rng, 3),
+			.value = ++model->values % 10,
+			.state = LEASE_QUEUED};
+		pqueue_push(&model->r->command,
 			&(struct pqueue_entry){T(digit(priority, job->priority)), T(name), T(digit(other, job->value))});
-		assert_int_equal(replicas_do(floor->r), OUTCOME_DONE);
+		assert_int_equal(replicas_do(model->r), OUTCOME_DONE);
 		break;
 	case 3:
 	case 4:
 	case 5:
-		take_any(floor, worker);
+		take_any(model, worker);
 		break;
 	case 6:
-		assert_int_equal(end(floor->r, name, worker), has ? OUTCOME_DONE : OUTCOME_NOTHING);
+		assert_int_equal(end(model->r, name, worker), has ? OUTCOME_DONE : OUTCOME_NOTHING);
 		job->there &= !has;
 		break;
 	case 7:
-		assert_int_equal(give_back(floor->r, name, worker, flag ? 100 : 0, worker == 0),
+		assert_int_equal(give_back(model->r, name, worker, flag ? 100 : 0, worker == 0),
 			has ? OUTCOME_DONE : OUTCOME_NOTHING);
 		job->tries -= has && worker == 0;
 		if (has)
-			came_back(job, flag);
+			model_requeue(job, flag);
 		break;
 	case 8:
-		assert_int_equal(renew(floor->r, name, worker), has ? OUTCOME_DONE : OUTCOME_NOTHING);
+		assert_int_equal(renew(model->r, name, worker), has ? OUTCOME_DONE : OUTCOME_NOTHING);
 		job->renewals += has;
 		break;
 	case 9:
 	case 10:
-		has = job->there && (job->state == HOLD_KEPT || job->state == HOLD_RESTING) && seen == job->renewals;
-		assert_int_equal(release(floor->r, name, job->worker, seen), has ? OUTCOME_DONE : OUTCOME_NOTHING);
+		has = job->there && (job->state == LEASE_ACTIVE || job->state == LEASE_BACKOFF) && seen == job->renewals;
+		assert_int_equal(release(model->r, name, job->worker, seen), has ? OUTCOME_DONE : OUTCOME_NOTHING);
 		if (has)
-			came_back(job, false);
+			model_requeue(job, false);
 		break;
 	default:
-		pqueue_remove(&floor->r->command, T(name));
-		assert_int_equal(replicas_do(floor->r), job->there ? OUTCOME_DONE : OUTCOME_NOTHING);
+		pqueue_remove(&model->r->command, T(name));
+		assert_int_equal(replicas_do(model->r), job->there ? OUTCOME_DONE : OUTCOME_NOTHING);
 		job->there = false;
 	}
 }
 
-static void workers_and_their_jobs_are_as_the_model_says(void **state)
+static void random_job_commands_match_the_model(void **state)
 {
 	(void)state;
 	for (uint64_t seed = 1; seed <= 100; seed++) {
-		struct shop_floor floor = {.r = open_held(COLLECTION_PQUEUE)};
+		struct queue_model model = {.r = open_store(COLLECTION_PQUEUE)};
 
-		rng_init(&floor.rng, seed);
+		rng_init(&model.rng, seed);
 		for (unsigned step = 0; step < 150; step++) {
-			any_step(&floor);
-			expect_seen(&floor);
+			any_step(&model);
+			expect_seen(&model);
 			if (step % 10 == 0)
-				replicas_check(floor.r);
+				replicas_check(model.r);
 		}
-		close_held(floor.r);
+		close_store(model.r);
 	}
 }
 
@@ -390,7 +393,7 @@ static msec due_at(const struct replicas *r)
 }
 
 /* Runs the leader's timer up to `until`. Returns the time of the first expiry, or 0. */
-static msec watch_until(struct replicas *r, msec *now, msec until)
+static msec run_until(struct replicas *r, msec *now, msec until)
 {
 	while (*now < until) {
 		*now = msec_min(msec_max(due_at(r), *now + 1), until);
@@ -402,70 +405,70 @@ static msec watch_until(struct replicas *r, msec *now, msec until)
 	return 0;
 }
 
-static void who_falls_silent_loses_what_it_holds(void **state)
+static void a_lease_expires_without_renewals(void **state)
 {
-	struct replicas *r = open_held(COLLECTION_MAP);
+	struct replicas *r = open_store(COLLECTION_MAP);
 	msec now = 1;
 
 	(void)state;
 	assert_int_equal(due_at(r), MSEC_NEVER);
-	put_held(r, "a", "1", 0);
+	put_leased(r, "a", "1", 0);
 	for (unsigned i = 0; i < 10; i++) {
-		assert_int_equal(watch_until(r, &now, now + HOLD_RENEW_EVERY), 0);
+		assert_int_equal(run_until(r, &now, now + LEASE_RENEW_EVERY), 0);
 		assert_int_equal(renew(r, "a", 0), OUTCOME_DONE);
 	}
-	assert_int_equal(watch_until(r, &now, now + HOLD_SPAN - 1000), 0);
+	assert_int_equal(run_until(r, &now, now + LEASE_DURATION - 1000), 0);
 	r->state.ops->idle(r->state.self);             /* a new leader restarts the timeout */
-	assert_int_equal(watch_until(r, &now, now + HOLD_SPAN - 1000), 0);
-	assert_true(watch_until(r, &now, now + 2000) > 0);
+	assert_int_equal(run_until(r, &now, now + LEASE_DURATION - 1000), 0);
+	assert_true(run_until(r, &now, now + 2000) > 0);
 	assert_seen(r, "");
-	close_held(r);
+	close_store(r);
 }
 
 /* A leader that was paused has not yet seen the renewals that were sent meanwhile. */
-static void a_pause_of_the_leader_is_no_silence(void **state)
+static void a_leader_pause_does_not_expire_leases(void **state)
 {
-	struct replicas *r = open_held(COLLECTION_MAP);
+	struct replicas *r = open_store(COLLECTION_MAP);
 	msec now = 1;
 
 	(void)state;
-	put_held(r, "a", "1", 0);
-	assert_int_equal(watch_until(r, &now, 5000), 0);
+	put_leased(r, "a", "1", 0);
+	assert_int_equal(run_until(r, &now, 5000), 0);
 	now += 60000;
 	assert_false(r->state.ops->due(r->state.self, now, &r->command));
-	assert_int_equal(watch_until(r, &now, now + HOLD_SPAN - 1000), 0);
-	assert_true(watch_until(r, &now, now + 2000) > 0);
-	close_held(r);
+	assert_int_equal(run_until(r, &now, now + LEASE_DURATION - 1000), 0);
+	assert_true(run_until(r, &now, now + 2000) > 0);
+	close_store(r);
 }
 
-static void an_item_that_rests_comes_back_in_time(void **state)
+static void a_job_is_requeued_after_its_backoff(void **state)
 {
-	struct replicas *r = open_held(COLLECTION_PQUEUE);
+	struct replicas *r = open_store(COLLECTION_PQUEUE);
 	msec now = 1;
 
 	(void)state;
 	push(r, "1", "a");
 	take(r, 0, false, 0);
-	assert_int_equal(watch_until(r, &now, now + 5000), 0);
+	assert_int_equal(run_until(r, &now, now + 5000), 0);
 	give_back(r, "a", 0, 2000, false);
-	assert_int_equal(watch_until(r, &now, now + 2000), 0);
-	assert_true(watch_until(r, &now, now + 1001) > 0);
+	assert_int_equal(run_until(r, &now, now + 2000), 0);
+	assert_true(run_until(r, &now, now + 1001) > 0);
 	assert_seen(r, "1 a v");
-	assert_int_equal(watch_until(r, &now, now + 60000), 0);
-	close_held(r);
+	assert_int_equal(run_until(r, &now, now + 60000), 0);
+	close_store(r);
 }
 
 /* ---- TTLs ---- */
 
 static void put_for(struct replicas *r, const char *key, uint64_t ttl)
 {
-	hold_put_for(&r->command, T(key), T("v"), ttl);
+	lease_put_ttl(&r->command, T(key), T("v"), ttl);
 	assert_int_equal(replicas_do(r), OUTCOME_DONE);
 }
 
-static void an_entry_goes_when_its_time_is_over(void **state)
+static void an_entry_expires_after_its_ttl(void **state)
 {
-	struct replicas *r = open_held(COLLECTION_MAP);
+	struct replicas *r = open_store(COLLECTION_MAP);
 	msec now = 1, over;
 
 	(void)state;
@@ -475,71 +478,71 @@ static void an_entry_goes_when_its_time_is_over(void **state)
 	put_for(r, "d", 1);
 	map_put(&r->command, T("c"), T("w"));          /* makes it permanent */
 	replicas_do(r);
-	over = watch_until(r, &now, 100000);
+	over = run_until(r, &now, 100000);
 	assert_in_range(over, 1, 20);
 	assert_seen(r, "a v b v c w");
 	replicas_check(r);
-	over = watch_until(r, &now, 100000);
+	over = run_until(r, &now, 100000);
 	assert_in_range(over, 4900, 5200);
 	assert_seen(r, "b v c w");
 	r->state.ops->idle(r->state.self);             /* an election loses at most a minute of elapsed time */
 	for (unsigned i = 0; i < 4 && now < 200000; i++)
-		watch_until(r, &now, 200000 + 70000);
+		run_until(r, &now, 200000 + 70000);
 	assert_in_range(now, 200000, 270000);
 	assert_seen(r, "c w");
 	map_remove(&r->command, T("c"));
 	replicas_do(r);
 	assert_same_hash(&r->state, &r->follower);     /* expired TTLs leave no trace */
-	close_held(r);
+	close_store(r);
 }
 
-static void what_passed_before_an_entry_came_does_not_count_for_it(void **state)
+static void time_before_a_write_does_not_count_toward_its_ttl(void **state)
 {
-	struct replicas *r = open_held(COLLECTION_MAP);
+	struct replicas *r = open_store(COLLECTION_MAP);
 	msec now = 1;
 
 	(void)state;
 	put_for(r, "a", 60000);
-	assert_int_equal(watch_until(r, &now, 30000), 0);
+	assert_int_equal(run_until(r, &now, 30000), 0);
 	put_for(r, "b", 10000);
-	assert_in_range(watch_until(r, &now, 100000), 40000, 40100);
+	assert_in_range(run_until(r, &now, 100000), 40000, 40100);
 	assert_seen(r, "a v");
-	assert_in_range(watch_until(r, &now, 100000), 60000, 60100);
+	assert_in_range(run_until(r, &now, 100000), 60000, 60100);
 	assert_seen(r, "");
-	close_held(r);
+	close_store(r);
 }
 
-static void time_stands_still_while_the_leader_does(void **state)
+static void a_leader_pause_counts_as_a_minute_at_most(void **state)
 {
-	struct replicas *r = open_held(COLLECTION_SET);
+	struct replicas *r = open_store(COLLECTION_SET);
 	msec now = 1;
 
 	(void)state;
 	put_for(r, "a", 90000);
-	assert_int_equal(watch_until(r, &now, 100), 0);
+	assert_int_equal(run_until(r, &now, 100), 0);
 	now += 86400000;          /* a day of suspend counts as a minute */
 	assert_true(r->state.ops->due(r->state.self, now, &r->command));
 	assert_int_equal(replicas_do(r), OUTCOME_NOTHING);
 	assert_seen(r, "a");
-	close_held(r);
+	close_store(r);
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(an_entry_goes_with_its_holder),
-		cmocka_unit_test(who_changes_an_entry_takes_it_over),
-		cmocka_unit_test(nothing_stays_of_a_hold),
-		cmocka_unit_test(an_item_is_done_or_comes_back),
-		cmocka_unit_test(after_its_tries_an_item_stays_aside),
-		cmocka_unit_test(the_highest_come_in_the_order_of_their_keys),
-		cmocka_unit_test(workers_and_their_jobs_are_as_the_model_says),
-		cmocka_unit_test(who_falls_silent_loses_what_it_holds),
-		cmocka_unit_test(a_pause_of_the_leader_is_no_silence),
-		cmocka_unit_test(an_item_that_rests_comes_back_in_time),
-		cmocka_unit_test(an_entry_goes_when_its_time_is_over),
-		cmocka_unit_test(what_passed_before_an_entry_came_does_not_count_for_it),
-		cmocka_unit_test(time_stands_still_while_the_leader_does),
+		cmocka_unit_test(an_entry_is_removed_when_its_lease_ends),
+		cmocka_unit_test(changing_an_entry_ends_its_lease),
+		cmocka_unit_test(an_ended_lease_leaves_no_trace),
+		cmocka_unit_test(a_job_is_finished_or_requeued),
+		cmocka_unit_test(a_job_fails_after_its_last_attempt),
+		cmocka_unit_test(jobs_of_the_highest_priority_are_taken_in_key_order),
+		cmocka_unit_test(random_job_commands_match_the_model),
+		cmocka_unit_test(a_lease_expires_without_renewals),
+		cmocka_unit_test(a_leader_pause_does_not_expire_leases),
+		cmocka_unit_test(a_job_is_requeued_after_its_backoff),
+		cmocka_unit_test(an_entry_expires_after_its_ttl),
+		cmocka_unit_test(time_before_a_write_does_not_count_toward_its_ttl),
+		cmocka_unit_test(a_leader_pause_counts_as_a_minute_at_most),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -101,7 +101,7 @@ static void assert_expires(struct timed_store *store, const char *key, msec earl
 
 static void put_for(struct timed_store *store, const char *key, uint64_t ttl)
 {
-	hold_put_for(&store->r.command, T(key), T("old"), ttl);
+	lease_put_ttl(&store->r.command, T(key), T("old"), ttl);
 	assert_int_equal(replicas_do(&store->r), OUTCOME_DONE);
 }
 
@@ -111,7 +111,7 @@ static enum outcome apply_with(struct replicas *r, uint64_t ttl)
 	struct buffer inner = r->command;
 
 	r->command = (struct buffer){0};
-	hold_with_lifetime(&r->command, ttl, buffer_bytes(&inner));
+	lease_with_lifetime(&r->command, ttl, buffer_bytes(&inner));
 	buffer_fini(&inner);
 	assert_true(r->state.ops->needs(r->state.self, buffer_bytes(&r->command)) & SKILL_JOBS);
 	return replicas_do(r);
@@ -184,8 +184,8 @@ static void a_swap_can_keep_the_ttl(void **state)
 
 	put_for(store, "a", 5000);
 	run_for(store, 3000);
-	assert_int_equal(swap_with(&store->r, "a", "old", HOLD_KEEP_LIFETIME), OUTCOME_DONE);
-	assert_int_equal(swap_with(&store->r, "permanent", NULL, HOLD_KEEP_LIFETIME), OUTCOME_DONE);
+	assert_int_equal(swap_with(&store->r, "a", "old", LEASE_KEEP_LIFETIME), OUTCOME_DONE);
+	assert_int_equal(swap_with(&store->r, "permanent", NULL, LEASE_KEEP_LIFETIME), OUTCOME_DONE);
 	assert_expires(store, "a", 2000, 2200);
 	assert_true(has(store, "permanent"));
 	assert_same_hash(&store->r.state, &store->r.follower);
@@ -196,10 +196,10 @@ static void a_swap_can_keep_the_lease(void **state)
 	struct timed_store *store = *state;
 	struct id holder = {{1}};
 
-	hold_put(&store->r.command, &(struct hold_put){.key = T("a"), .value = T("old"), .holder = holder});
+	lease_put(&store->r.command, &(struct lease_put){.key = T("a"), .value = T("old"), .holder = holder});
 	replicas_do(&store->r);
-	assert_int_equal(swap_with(&store->r, "a", "old", HOLD_KEEP_LIFETIME), OUTCOME_DONE);
-	hold_end(&store->r.command, T("a"), &holder);
+	assert_int_equal(swap_with(&store->r, "a", "old", LEASE_KEEP_LIFETIME), OUTCOME_DONE);
+	lease_end(&store->r.command, T("a"), &holder);
 	assert_int_equal(replicas_do(&store->r), OUTCOME_DONE);
 	assert_false(has(store, "a"));
 }
@@ -241,7 +241,7 @@ static void only_a_well_formed_plain_command_can_be_wrapped(void **state)
 	struct replicas *r = &((struct timed_store *)*state)->r;
 
 	assert_int_equal(apply_with(r, 1), OUTCOME_MALFORMED);
-	hold_put_for(&r->command, T("a"), T("v"), 1);
+	lease_put_ttl(&r->command, T("a"), T("v"), 1);
 	assert_int_equal(apply_with(r, 1), OUTCOME_MALFORMED);
 	map_put(&r->command, T("a"), T("v"));
 	r->command.size--;
@@ -256,11 +256,11 @@ static struct id holder_of(unsigned n)
 	return id_hash(bytes_of(&n, sizeof n));
 }
 
-static enum outcome join(struct replicas *r, unsigned n, bool returns)
+static enum outcome join(struct replicas *r, unsigned n, bool is_reacquire)
 {
 	struct id holder = holder_of(n);
 
-	hold_join(&r->command, T("a"), &holder, returns);
+	lease_join(&r->command, T("a"), &holder, is_reacquire);
 	return replicas_do(r);
 }
 
@@ -277,20 +277,20 @@ static void an_element_stays_until_its_last_holder_ends(void **state)
 {
 	struct timed_store *store = *state;
 
-	hold_put(&store->r.command, &(struct hold_put){.key = T("a"), .holder = holder_of(0)});      /* an older client */
+	lease_put(&store->r.command, &(struct lease_put){.key = T("a"), .holder = holder_of(0)});   /* an older client */
 	replicas_do(&store->r);
 	for (unsigned n = 1; n < 5; n++)
 		assert_int_equal(join(&store->r, n, false), OUTCOME_DONE);
-	assert_int_equal(join(&store->r, 2, true), OUTCOME_DONE);      /* a repeated request */
+	assert_int_equal(join(&store->r, 2, true), OUTCOME_DONE);                                   /* a repeated request */
 	for (unsigned i = 0; i < 5; i++) {
 		unsigned n = (3 * i + 1) % 5;
 
 		assert_true(has(store, "a"));
 		assert_true(store->r.state.ops->content_needs(store->r.state.self) & SKILL_JOBS);
 		replicas_check(&store->r);
-		assert_int_equal(as_holder(&store->r, hold_renew, n), OUTCOME_DONE);
-		assert_int_equal(as_holder(&store->r, hold_end, n), OUTCOME_DONE);
-		assert_int_equal(as_holder(&store->r, hold_end, n), OUTCOME_NOTHING);
+		assert_int_equal(as_holder(&store->r, lease_renew, n), OUTCOME_DONE);
+		assert_int_equal(as_holder(&store->r, lease_end, n), OUTCOME_DONE);
+		assert_int_equal(as_holder(&store->r, lease_end, n), OUTCOME_NOTHING);
 	}
 	assert_false(has(store, "a"));
 	assert_same_hash(&store->r.state, &store->r.follower);
@@ -303,14 +303,14 @@ static void each_shared_lease_expires_alone_and_restarts_at_an_election(void **s
 	for (unsigned n = 0; n < 3; n++)
 		join(&store->r, n, false);
 	for (unsigned i = 0; i < 5; i++) {
-		run_for(store, HOLD_RENEW_EVERY);
-		assert_int_equal(as_holder(&store->r, hold_renew, 1), OUTCOME_DONE);
+		run_for(store, LEASE_RENEW_EVERY);
+		assert_int_equal(as_holder(&store->r, lease_renew, 1), OUTCOME_DONE);
 	}
-	assert_int_equal(as_holder(&store->r, hold_renew, 0), OUTCOME_NOTHING);
-	assert_int_equal(as_holder(&store->r, hold_renew, 2), OUTCOME_NOTHING);
-	run_for(store, HOLD_SPAN - 1000);
+	assert_int_equal(as_holder(&store->r, lease_renew, 0), OUTCOME_NOTHING);
+	assert_int_equal(as_holder(&store->r, lease_renew, 2), OUTCOME_NOTHING);
+	run_for(store, LEASE_DURATION - 1000);
 	elect(store);
-	assert_expires(store, "a", HOLD_SPAN, HOLD_SPAN + 500);
+	assert_expires(store, "a", LEASE_DURATION, LEASE_DURATION + 500);
 }
 
 static void a_plain_add_makes_a_held_element_permanent(void **state)
@@ -321,7 +321,7 @@ static void a_plain_add_makes_a_held_element_permanent(void **state)
 	join(&store->r, 1, false);
 	set_add(&store->r.command, T("a"));
 	replicas_do(&store->r);
-	assert_int_equal(as_holder(&store->r, hold_renew, 0), OUTCOME_NOTHING);
+	assert_int_equal(as_holder(&store->r, lease_renew, 0), OUTCOME_NOTHING);
 	assert_int_equal(join(&store->r, 0, true), OUTCOME_MISMATCH);
 	assert_same_hash(&store->r.state, &store->r.follower);
 }
@@ -332,15 +332,15 @@ static void the_holders_of_an_element_are_limited(void **state)
 	struct buffer command = {0}, result = {0};
 
 	/* Without replicas_do, which would hash the growing list after every command. */
-	for (unsigned n = 0; n < HOLD_SHARED_MAX; n++) {
+	for (unsigned n = 0; n < LEASE_SHARED_MAX; n++) {
 		struct id holder = holder_of(n);
 
 		buffer_clear(&command);
-		hold_join(&command, T("a"), &holder, false);
+		lease_join(&command, T("a"), &holder, false);
 		store->r.state.ops->apply(store->r.state.self, NULL, buffer_bytes(&command), &result, NULL);
 		store->r.twin.ops->apply(store->r.twin.self, NULL, buffer_bytes(&command), &result, NULL);
 	}
-	assert_int_equal(join(&store->r, HOLD_SHARED_MAX, false), OUTCOME_FULL);
+	assert_int_equal(join(&store->r, LEASE_SHARED_MAX, false), OUTCOME_FULL);
 	assert_int_equal(join(&store->r, 7, false), OUTCOME_DONE);
 	buffer_fini(&command);
 	buffer_fini(&result);

@@ -92,23 +92,23 @@ static void say_holds(void)
 {
 	struct id holder = id_hash(KEY);
 
-	hold_put(&said, &(struct hold_put){KEY, VALUE, holder, OTHER, true});
+	lease_put(&said, &(struct lease_put){KEY, VALUE, holder, OTHER, true});
 	say("hold put");
-	hold_renew(&said, KEY, &holder);
+	lease_renew(&said, KEY, &holder);
 	say("hold renew");
-	hold_release(&said, KEY, &(struct hold){.holder = holder, .renewals = 300});
+	lease_release(&said, KEY, &(struct lease){.holder = holder, .renewals = 300});
 	say("hold release");
-	hold_put_for(&said, KEY, VALUE, 60000);
+	lease_put_ttl(&said, KEY, VALUE, 60000);
 	say("hold put for");
-	hold_pass(&said, 60000);
+	lease_advance_time(&said, 60000);
 	say("hold pass");
-	hold_end(&said, KEY, &holder);
+	lease_end(&said, KEY, &holder);
 	say("hold end");
-	hold_take(&said, &(struct hold_take){holder, true, 3, OTHER});
+	lease_take(&said, &(struct lease_take){holder, true, 3, OTHER});
 	say("hold take");
-	hold_back(&said, KEY, &holder, 1000, true);
+	lease_requeue(&said, KEY, &holder, 1000, true);
 	say("hold back");
-	hold_list(&said, true, KEY);
+	lease_list(&said, true, KEY);
 	say("hold list");
 }
 
@@ -116,15 +116,15 @@ static void say_claims_and_lifetimes(void)
 {
 	struct id holder = id_hash(KEY);
 
-	hold_claim(&said, &(struct hold_take){holder, true, 3, OTHER}, false);
+	lease_claim(&said, &(struct lease_take){holder, true, 3, OTHER}, false);
 	say("hold claim");
-	hold_claimed(&said, &holder);
+	lease_get_claimed(&said, &holder);
 	say("hold claimed");
-	hold_list_after_empty(&said, true);
+	lease_list_after_empty(&said, true);
 	say("hold list after empty");
-	hold_join(&said, KEY, &holder, true);
+	lease_join(&said, KEY, &holder, true);
 	say("hold join");
-	hold_with_lifetime(&said, 60000, OTHER);
+	lease_with_lifetime(&said, 60000, OTHER);
 	say("hold with lifetime");
 	for (enum change_op op = CHANGE_DONE; op < CHANGE_OPS; op++) {
 		change_put(&said, &(struct change){.op = op, .has_key = true, .key = KEY});

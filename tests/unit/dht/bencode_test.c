@@ -12,7 +12,7 @@
 
 #include <string.h>
 
-static void what_is_written_is_read(void **state)
+static void values_round_trip(void **state)
 {
 	static const int64_t number[] = {0, 1, -1, 10, 1700000000000, INT64_MAX, -INT64_MAX};
 	struct buffer text = {0};
@@ -47,7 +47,7 @@ static void what_is_written_is_read(void **state)
 	buffer_fini(&text);
 }
 
-static void malformed_text_is_no_value(void **state)
+static void malformed_input_is_rejected(void **state)
 {
 	static const char *const text[] = {"", "e", "i", "ie", "i-e", "i-0e", "i01e", "i1", "i1x", "i 1e",
 		"i9223372036854775808e", "1", "1:", "2:a", "01:a", "-1:a", "1:ab", "18446744073709551617:a",
@@ -82,8 +82,8 @@ static void a_dictionary_is_searched_up_to_its_first_flaw(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(what_is_written_is_read),
-		cmocka_unit_test(malformed_text_is_no_value),
+		cmocka_unit_test(values_round_trip),
+		cmocka_unit_test(malformed_input_is_rejected),
 		cmocka_unit_test(a_dictionary_is_searched_up_to_its_first_flaw),
 	};
 

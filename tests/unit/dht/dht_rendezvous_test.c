@@ -21,18 +21,18 @@
 
 /* A member and its partition. Dialling a live member merges the two partitions. */
 struct member {
-	struct dht_board *board;
+	struct dht_rendezvous *rendezvous;
 	struct address at;
 	struct keypair key;
-	struct town *town;
-	bool is_here, is_reachable;
-	bool is_restless; /* its address keeps changing */
+	struct cluster *cluster;
+	bool is_alive, is_reachable;
+	bool is_flapping; /* its address keeps changing */
 	unsigned changes;
-	size_t part;
+	size_t partition;
 	size_t dials;
 };
 
-struct town {
+struct cluster {
 	struct dht_world *world;
 	struct id network;
 	msec wall; /* at the start of the simulation */
@@ -40,30 +40,30 @@ struct town {
 	size_t count;
 };
 
-static void meet(struct member *member, const struct dial *dial)
+static void connect_member(struct member *member, const struct dial *dial)
 {
-	struct town *town = member->town;
+	struct cluster *cluster = member->cluster;
 
 	member->dials++;
-	for (size_t i = 0; i < town->count; i++) {
-		struct member *other = &town->member[i];
-		size_t theirs = other->part;
+	for (size_t i = 0; i < cluster->count; i++) {
+		struct member *other = &cluster->member[i];
+		size_t theirs = other->partition;
 
-		if (!other->is_here || !other->is_reachable || !id_equal(&other->key.public_key, &dial->peer) ||
+		if (!other->is_alive || !other->is_reachable || !id_equal(&other->key.public_key, &dial->peer) ||
 			!address_equal(&other->at, &dial->address[0]))
 			continue;
-		for (size_t j = 0; j < town->count; j++)
-			if (town->member[j].part == theirs)
-				town->member[j].part = member->part;
+		for (size_t j = 0; j < cluster->count; j++)
+			if (cluster->member[j].partition == theirs)
+				cluster->member[j].partition = member->partition;
 	}
 }
 
 static bool is_known(const struct member *member, const struct id *peer)
 {
-	for (size_t i = 0; i < member->town->count; i++) {
-		const struct member *other = &member->town->member[i];
+	for (size_t i = 0; i < member->cluster->count; i++) {
+		const struct member *other = &member->cluster->member[i];
 
-		if (other->is_here && other->part == member->part && id_equal(&other->key.public_key, peer))
+		if (other->is_alive && other->partition == member->partition && id_equal(&other->key.public_key, peer))
 			return true;
 	}
 	return false;
@@ -73,38 +73,38 @@ static bool is_alone(const struct member *member)
 {
 	size_t others = 0;
 
-	for (size_t i = 0; i < member->town->count; i++)
-		others += member->town->member[i].is_here && member->town->member[i].part == member->part;
+	for (size_t i = 0; i < member->cluster->count; i++)
+		others += member->cluster->member[i].is_alive && member->cluster->member[i].partition == member->partition;
 	return others == 1;
 }
 
 /* Does what the owner of a rendezvous must do after each event. */
 static void settle(struct member *member, msec now)
 {
-	struct address seen = dht_board_seen(member->board);
+	struct address seen = dht_rendezvous_seen(member->rendezvous);
 	struct dial own = {.peer = member->key.public_key}, dial;
 
 	if (member->is_reachable && seen.port != 0)
 		dial_add(&own, &member->at);
-	if (member->is_restless)
+	if (member->is_flapping)
 		own.address[0].port = (uint16_t)(member->changes++ % 2 + 1);
-	dht_board_set_own(member->board, now, &own);
-	for (size_t i = 0; i < DHT_BOARD_NOTES_MAX; i++) {
-		const struct dht_note *note = dht_board_note(member->board, i);
+	dht_rendezvous_set_own(member->rendezvous, now, &own);
+	for (size_t i = 0; i < DHT_RECORDS_MAX; i++) {
+		const struct dht_record *record = dht_rendezvous_record(member->rendezvous, i);
 
-		if (note)
-			dht_board_judge(member->board, now, i, is_known(member, &note->who.peer));
+		if (record)
+			dht_rendezvous_set_member(member->rendezvous, now, i, is_known(member, &record->dial.peer));
 	}
-	while (dht_board_next_dial(member->board, &dial))
-		meet(member, &dial);
-	dht_board_set_alone(member->board, now, is_alone(member));
+	while (dht_rendezvous_next_dial(member->rendezvous, &dial))
+		connect_member(member, &dial);
+	dht_rendezvous_set_alone(member->rendezvous, now, is_alone(member));
 }
 
 static void received(void *self, msec now, const struct address *from, struct bytes packet)
 {
 	struct member *member = self;
 
-	dht_board_received(member->board, now, from, packet);
+	dht_rendezvous_received(member->rendezvous, now, from, packet);
 	settle(member, now);
 }
 
@@ -112,293 +112,298 @@ static void tick(void *self, msec now)
 {
 	struct member *member = self;
 
-	dht_board_tick(member->board, now);
+	dht_rendezvous_tick(member->rendezvous, now);
 	settle(member, now);
 }
 
 static msec deadline(const void *self)
 {
-	return dht_board_deadline(((const struct member *)self)->board);
+	return dht_rendezvous_deadline(((const struct member *)self)->rendezvous);
 }
 
 static bool next_packet(void *self, struct dht_packet *out)
 {
-	return dht_board_next_packet(((struct member *)self)->board, out);
+	return dht_rendezvous_next_packet(((struct member *)self)->rendezvous, out);
 }
 
-static struct town *found(uint64_t seed)
+static struct cluster *cluster_new(uint64_t seed)
 {
-	struct town *town = memory_new(sizeof *town);
+	struct cluster *cluster = memory_new(sizeof *cluster);
 
-	town->world = dht_world_new(&(struct dht_world_options){.seed = seed, .nodes = 100, .dead = 20, .loss = 2});
-	town->network = id_hash(bytes_of(&seed, sizeof seed));
-	town->wall = WALL / DHT_DAY * DHT_DAY + DHT_DAY / 2;
-	return town;
+	cluster->world = dht_world_new(&(struct dht_world_options){.seed = seed, .nodes = 100, .dead = 20, .loss = 2});
+	cluster->network = id_hash(bytes_of(&seed, sizeof seed));
+	cluster->wall = WALL / DHT_DAY * DHT_DAY + DHT_DAY / 2;
+	return cluster;
 }
 
-static struct member *arrive(struct town *town, bool is_reachable)
+static struct member *add_member(struct cluster *cluster, bool is_reachable)
 {
-	struct member *member = &town->member[town->count];
-	msec now = dht_world_now(town->world);
-	struct dht_board_options options = {.network = town->network, .crypto = &crypto_ed25519, .seed = town->count + 1};
+	struct member *member = &cluster->member[cluster->count];
+	msec now = dht_world_now(cluster->world);
+	struct dht_rendezvous_options options = {.network = cluster->network,
+		.crypto = &crypto_ed25519,
+		.seed = cluster->count + 1};
 	struct dht_world_client client = {{.port = 1}, member, received, tick, deadline, next_packet};
 
-	assert_in_range(town->count, 0, MEMBERS_MAX - 1);
-	*member = (struct member){.town = town, .is_here = true, .is_reachable = is_reachable, .part = town->count};
-	address_set_ipv4(&client.at, (const uint8_t[4]){198, 51, 100, (uint8_t)(town->count + 1)});
+	assert_in_range(cluster->count, 0, MEMBERS_MAX - 1);
+	*member = (struct member){.cluster = cluster,
+		.is_alive = true,
+		.is_reachable = is_reachable,
+		.partition = cluster->count};
+	address_set_ipv4(&client.at, (const uint8_t[4]){198, 51, 100, (uint8_t)(cluster->count + 1)});
 	member->at = client.at;
-	member->key.seed[0] = (uint8_t)++town->count;
+	member->key.seed[0] = (uint8_t)++cluster->count;
 	crypto_ed25519.derive(&member->key);
-	member->board = dht_board_new(&options, now, town->wall + now);
+	member->rendezvous = dht_rendezvous_new(&options, now, cluster->wall + now);
 	for (size_t i = 0; i < DHT_WORLD_ROUTERS; i++) {
-		const struct address router = dht_world_router(town->world, i);
+		const struct address router = dht_world_router(cluster->world, i);
 
-		dht_board_add_router(member->board, now, &router);
+		dht_rendezvous_add_router(member->rendezvous, now, &router);
 	}
-	dht_world_add(town->world, &client);
+	dht_world_add(cluster->world, &client);
 	return member;
 }
 
 static void crash(struct member *member)
 {
-	member->is_here = false;
-	dht_world_remove(member->town->world, member);
-	dht_board_free(member->board);
-	member->board = NULL;
+	member->is_alive = false;
+	dht_world_remove(member->cluster->world, member);
+	dht_rendezvous_free(member->rendezvous);
+	member->rendezvous = NULL;
 }
 
 static void leave(struct member *member)
 {
-	dht_board_leave(member->board, dht_world_now(member->town->world));
-	dht_world_run(member->town->world, dht_world_now(member->town->world));
+	dht_rendezvous_leave(member->rendezvous, dht_world_now(member->cluster->world));
+	dht_world_run(member->cluster->world, dht_world_now(member->cluster->world));
 	crash(member);
 }
 
-static void dissolve(struct town *town)
+static void cluster_free(struct cluster *cluster)
 {
-	for (size_t i = 0; i < town->count; i++)
-		if (town->member[i].is_here)
-			crash(&town->member[i]);
-	dht_world_free(town->world);
-	memory_free(town);
+	for (size_t i = 0; i < cluster->count; i++)
+		if (cluster->member[i].is_alive)
+			crash(&cluster->member[i]);
+	dht_world_free(cluster->world);
+	memory_free(cluster);
 }
 
-static void run(struct town *town, msec span)
+static void run(struct cluster *cluster, msec span)
 {
-	dht_world_run(town->world, dht_world_now(town->world) + span);
+	dht_world_run(cluster->world, dht_world_now(cluster->world) + span);
 }
 
-static void assert_all_together(const struct town *town)
+static void assert_all_together(const struct cluster *cluster)
 {
 	const struct member *first = NULL;
 
-	for (size_t i = 0; i < town->count; i++) {
-		const struct member *one = &town->member[i];
+	for (size_t i = 0; i < cluster->count; i++) {
+		const struct member *one = &cluster->member[i];
 
-		if (!one->is_here)
+		if (!one->is_alive)
 			continue;
 		first = first ? first : one;
-		assert_int_equal(one->part, first->part);
+		assert_int_equal(one->partition, first->partition);
 	}
 }
 
-static void ten_that_start_together_meet(void **state)
+static void ten_simultaneous_starts_converge(void **state)
 {
 	(void)state;
 	for (uint64_t seed = 1; seed <= 10; seed++) {
-		struct town *town = found(seed);
+		struct cluster *cluster = cluster_new(seed);
 
 		for (int i = 0; i < 10; i++)
-			arrive(town, i % 3 != 0);
-		run(town, 15000);
-		assert_all_together(town);
-		dissolve(town);
+			add_member(cluster, i % 3 != 0);
+		run(cluster, 15000);
+		assert_all_together(cluster);
+		cluster_free(cluster);
 	}
 }
 
-static void a_late_one_finds_them_at_once_at_any_hour(void **state)
+static void late_joiner_finds_members_around_midnight(void **state)
 {
-	struct town *town = found(3);
+	struct cluster *cluster = cluster_new(3);
 
 	(void)state;
-	town->wall += DHT_DAY / 2 - HOUR; /* midnight is an hour away */
+	cluster->wall += DHT_DAY / 2 - HOUR; /* midnight is an hour away */
 	for (int i = 0; i < 5; i++)
-		arrive(town, true);
+		add_member(cluster, true);
 	for (int i = 0; i < 7; i++) {
 		struct member *late;
 
-		run(town, HOUR * 2 / 5);
-		late = arrive(town, false);
-		run(town, 6000);
-		assert_all_together(town);
-		assert_in_range(late->dials, 1, DHT_BOARD_DIALS);
+		run(cluster, HOUR * 2 / 5);
+		late = add_member(cluster, false);
+		run(cluster, 6000);
+		assert_all_together(cluster);
+		assert_in_range(late->dials, 1, DHT_DIALS_MAX);
 	}
-	dissolve(town);
+	cluster_free(cluster);
 }
 
-static void who_is_gone_gives_its_place_to_another(void **state)
+static void slot_of_a_dead_member_is_reclaimed(void **state)
 {
-	struct town *town = found(4);
+	struct cluster *cluster = cluster_new(4);
 
 	(void)state;
 	for (int i = 0; i < 8; i++)
-		arrive(town, true);
-	run(town, HOUR / 2);
+		add_member(cluster, true);
+	run(cluster, HOUR / 2);
 	for (int i = 0; i < 4; i++)
-		crash(&town->member[i]);
-	run(town, HOUR / 2);
+		crash(&cluster->member[i]);
+	run(cluster, HOUR / 2);
 	for (size_t i = 0; i < 3; i++)
-		arrive(town, false);
-	run(town, 10000);
-	assert_all_together(town);
-	dissolve(town);
+		add_member(cluster, false);
+	run(cluster, 10000);
+	assert_all_together(cluster);
+	cluster_free(cluster);
 }
 
-static void who_is_alone_asks_less_and_less(void **state)
+static void isolated_member_backs_off(void **state)
 {
-	struct town *town = found(8);
+	struct cluster *cluster = cluster_new(8);
 	size_t packets;
 
 	(void)state;
-	arrive(town, true);
-	run(town, HOUR);
-	packets = dht_world_packets(town->world);
-	run(town, HOUR);
-	assert_in_range(dht_world_packets(town->world) - packets, 1, 10 * DHT_BOARD_PLACES * 40);
-	arrive(town, false);
-	run(town, 5000);
-	assert_all_together(town);
-	dissolve(town);
+	add_member(cluster, true);
+	run(cluster, HOUR);
+	packets = dht_world_packets(cluster->world);
+	run(cluster, HOUR);
+	assert_in_range(dht_world_packets(cluster->world) - packets, 1, 10 * DHT_SLOTS * 40);
+	add_member(cluster, false);
+	run(cluster, 5000);
+	assert_all_together(cluster);
+	cluster_free(cluster);
 }
 
-static void who_is_seen_here_and_there_does_not_ask_all_the_time(void **state)
+static void flapping_address_is_rate_limited(void **state)
 {
-	struct town *town = found(10);
+	struct cluster *cluster = cluster_new(10);
 
 	(void)state;
-	arrive(town, true)->is_restless = true;
-	run(town, HOUR);
-	assert_in_range(town->member[0].changes, 100, 100000);
-	assert_in_range(dht_world_packets(town->world), 1, HOUR / 60000 * DHT_BOARD_PLACES * 25);
-	dissolve(town);
+	add_member(cluster, true)->is_flapping = true;
+	run(cluster, HOUR);
+	assert_in_range(cluster->member[0].changes, 100, 100000);
+	assert_in_range(dht_world_packets(cluster->world), 1, HOUR / 60000 * DHT_SLOTS * 25);
+	cluster_free(cluster);
 }
 
-static void who_leaves_takes_its_note_back(void **state)
+static void leaving_withdraws_the_record(void **state)
 {
-	struct town *town = found(7);
+	struct cluster *cluster = cluster_new(7);
 	struct member *late;
 
 	(void)state;
-	arrive(town, true);
-	run(town, 20000);
-	assert_true(dht_board_state(town->member[0].board).is_listed);
-	leave(&town->member[0]);
-	late = arrive(town, true);
-	run(town, 20000);
+	add_member(cluster, true);
+	run(cluster, 20000);
+	assert_true(dht_rendezvous_state(cluster->member[0].rendezvous).is_listed);
+	leave(&cluster->member[0]);
+	late = add_member(cluster, true);
+	run(cluster, 20000);
 	assert_int_equal(late->dials, 0);
-	assert_true(dht_board_state(late->board).is_listed);
-	dissolve(town);
+	assert_true(dht_rendezvous_state(late->rendezvous).is_listed);
+	cluster_free(cluster);
 }
 
-static void who_turns_out_to_be_hidden_takes_its_note_back(void **state)
+static void becoming_unreachable_withdraws_the_record(void **state)
 {
-	struct town *town = found(9);
+	struct cluster *cluster = cluster_new(9);
 	struct member *late;
 
 	(void)state;
-	arrive(town, true);
-	run(town, 20000);
-	town->member[0].is_reachable = false;
-	run(town, 3 * 60000);
-	assert_false(dht_board_state(town->member[0].board).is_listed);
-	late = arrive(town, true);
-	run(town, 3 * 60000);
+	add_member(cluster, true);
+	run(cluster, 20000);
+	cluster->member[0].is_reachable = false;
+	run(cluster, 3 * 60000);
+	assert_false(dht_rendezvous_state(cluster->member[0].rendezvous).is_listed);
+	late = add_member(cluster, true);
+	run(cluster, 3 * 60000);
 	assert_int_equal(late->dials, 0);
-	assert_all_together(town);
-	dissolve(town);
+	assert_all_together(cluster);
+	cluster_free(cluster);
 }
 
-static void who_cannot_be_reached_writes_nothing(void **state)
+static void unreachable_member_writes_no_record(void **state)
 {
-	struct town *town = found(5);
-	struct member *one = arrive(town, false), *other = arrive(town, false);
+	struct cluster *cluster = cluster_new(5);
+	struct member *one = add_member(cluster, false), *other = add_member(cluster, false);
 
 	(void)state;
-	run(town, 60000);
+	run(cluster, 60000);
 	assert_int_equal(one->dials + other->dials, 0);
-	assert_false(dht_board_state(one->board).is_listed);
-	assert_in_range(dht_board_state(one->board).answers, 1, 1000);
-	arrive(town, true);
-	run(town, 90000);
-	assert_all_together(town);
-	dissolve(town);
+	assert_false(dht_rendezvous_state(one->rendezvous).is_listed);
+	assert_in_range(dht_rendezvous_state(one->rendezvous).answers, 1, 1000);
+	add_member(cluster, true);
+	run(cluster, 90000);
+	assert_all_together(cluster);
+	cluster_free(cluster);
 }
 
-static void in_company_the_board_is_read_once_an_hour(void **state)
+static void connected_members_read_hourly(void **state)
 {
-	struct town *town = found(6);
+	struct cluster *cluster = cluster_new(6);
 	size_t packets;
 
 	(void)state;
 	for (int i = 0; i < 10; i++)
-		arrive(town, true);
-	run(town, HOUR / 2);
-	packets = dht_world_packets(town->world);
-	run(town, 4 * HOUR);
-	assert_in_range((dht_world_packets(town->world) - packets) / 10, 1, 5 * DHT_BOARD_PLACES * 40);
-	dissolve(town);
+		add_member(cluster, true);
+	run(cluster, HOUR / 2);
+	packets = dht_world_packets(cluster->world);
+	run(cluster, 4 * HOUR);
+	assert_in_range((dht_world_packets(cluster->world) - packets) / 10, 1, 5 * DHT_SLOTS * 40);
+	cluster_free(cluster);
 }
 
-static void a_note_is_sealed_for_members_of_its_day(void **state)
+static void record_is_sealed_per_network_and_day(void **state)
 {
 	const struct id ours = id_hash(bytes_of_text("ours")), other = id_hash(bytes_of_text("other"));
-	const uint8_t nonce[DHT_NOTE_NONCE_SIZE] = {7};
-	struct dht_note note = {.written = WALL}, opened;
+	const uint8_t nonce[DHT_RECORD_NONCE_SIZE] = {7};
+	struct dht_record record = {.written = WALL}, opened;
 	struct keypair peer = {.seed = {1}}, key[3];
-	uint8_t sealed[DHT_NOTE_SIZE];
+	uint8_t sealed[DHT_RECORD_SIZE];
 
 	(void)state;
 	crypto_ed25519.derive(&peer);
-	note.who.peer = peer.public_key;
+	record.dial.peer = peer.public_key;
 	for (uint8_t i = 1; i <= 6; i++) {
 		struct address address = {.port = i};
 
 		address_set_ipv4(&address, (const uint8_t[4]){198, 51, 100, i});
-		dial_add(&note.who, &address);
+		dial_add(&record.dial, &address);
 	}
-	dht_note_seal(&ours, 5, nonce, &note, sealed);
-	assert_true(dht_note_open(&ours, 5, bytes_of(sealed, sizeof sealed), &opened));
+	dht_record_seal(&ours, 5, nonce, &record, sealed);
+	assert_true(dht_record_open(&ours, 5, bytes_of(sealed, sizeof sealed), &opened));
 	assert_int_equal(opened.written, WALL);
-	assert_true(id_equal(&opened.who.peer, &note.who.peer));
-	note.who.count = DHT_NOTE_ADDRESSES_MAX;
-	assert_true(dial_equal(&opened.who, &note.who));
-	assert_false(dht_note_open(&ours, 6, bytes_of(sealed, sizeof sealed), &opened));
-	assert_false(dht_note_open(&other, 5, bytes_of(sealed, sizeof sealed), &opened));
+	assert_true(id_equal(&opened.dial.peer, &record.dial.peer));
+	record.dial.count = DHT_RECORD_ADDRESSES_MAX;
+	assert_true(dial_equal(&opened.dial, &record.dial));
+	assert_false(dht_record_open(&ours, 6, bytes_of(sealed, sizeof sealed), &opened));
+	assert_false(dht_record_open(&other, 5, bytes_of(sealed, sizeof sealed), &opened));
 	for (size_t i = 0; i < sizeof sealed; i++) {
-		assert_false(dht_note_open(&ours, 5, bytes_of(sealed, i), &opened));
+		assert_false(dht_record_open(&ours, 5, bytes_of(sealed, i), &opened));
 		sealed[i] ^= 1;
-		assert_false(dht_note_open(&ours, 5, bytes_of(sealed, sizeof sealed), &opened));
+		assert_false(dht_record_open(&ours, 5, bytes_of(sealed, sizeof sealed), &opened));
 		sealed[i] ^= 1;
 	}
-	dht_note_key(&crypto_ed25519, &ours, 5, &key[0]);
-	dht_note_key(&crypto_ed25519, &ours, 6, &key[1]);
-	dht_note_key(&crypto_ed25519, &other, 5, &key[2]);
+	dht_record_key(&crypto_ed25519, &ours, 5, &key[0]);
+	dht_record_key(&crypto_ed25519, &ours, 6, &key[1]);
+	dht_record_key(&crypto_ed25519, &other, 5, &key[2]);
 	assert_false(id_equal(&key[0].public_key, &key[1].public_key) || id_equal(&key[0].public_key, &key[2].public_key));
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(ten_that_start_together_meet),
-		cmocka_unit_test(a_late_one_finds_them_at_once_at_any_hour),
-		cmocka_unit_test(who_is_gone_gives_its_place_to_another),
-		cmocka_unit_test(who_is_alone_asks_less_and_less),
-		cmocka_unit_test(who_is_seen_here_and_there_does_not_ask_all_the_time),
-		cmocka_unit_test(who_leaves_takes_its_note_back),
-		cmocka_unit_test(who_turns_out_to_be_hidden_takes_its_note_back),
-		cmocka_unit_test(who_cannot_be_reached_writes_nothing),
-		cmocka_unit_test(in_company_the_board_is_read_once_an_hour),
-		cmocka_unit_test(a_note_is_sealed_for_members_of_its_day),
+		cmocka_unit_test(ten_simultaneous_starts_converge),
+		cmocka_unit_test(late_joiner_finds_members_around_midnight),
+		cmocka_unit_test(slot_of_a_dead_member_is_reclaimed),
+		cmocka_unit_test(isolated_member_backs_off),
+		cmocka_unit_test(flapping_address_is_rate_limited),
+		cmocka_unit_test(leaving_withdraws_the_record),
+		cmocka_unit_test(becoming_unreachable_withdraws_the_record),
+		cmocka_unit_test(unreachable_member_writes_no_record),
+		cmocka_unit_test(connected_members_read_hourly),
+		cmocka_unit_test(record_is_sealed_per_network_and_day),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

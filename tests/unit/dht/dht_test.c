@@ -67,8 +67,8 @@ static struct dht_fact finish(struct dht_world *world, struct dht *dht)
 
 static const struct krpc_item *look(struct dht_world *world, struct dht *dht, const struct id *key)
 {
-	dht_look(dht, dht_world_now(world), 0, key, bytes_of_text("salt"));
-	assert_int_equal(finish(world, dht).kind, DHT_LOOKED);
+	dht_get(dht, dht_world_now(world), 0, key, bytes_of_text("salt"));
+	assert_int_equal(finish(world, dht).kind, DHT_LOOKUP_DONE);
 	return dht_item(dht, 0);
 }
 
@@ -85,13 +85,13 @@ static void check_world(const struct dht_world_options *options)
 	assert_int_equal(look(world, writer, &pair.public_key)->value.size, 0);
 	for (int64_t sequence = 1; sequence < 3; sequence++) {
 		item = (struct krpc_item){.sequence = sequence, .value = bytes_of_text(sequence == 1 ? "5:first" : "6:second")};
-		dht_store(writer, dht_world_now(world), 0, &pair, &item);
+		dht_put(writer, dht_world_now(world), 0, &pair, &item);
 		fact = finish(world, writer);
 		assert_int_equal(fact.kind, DHT_STORED);
 		assert_in_range(fact.count, 1, DHT_NEAREST);
 		packets = dht_world_packets(world);
 		assert_true(bytes_equal(look(world, reader, &pair.public_key)->value, item.value));
-		assert_in_range(dht_world_packets(world) - packets, 1, DHT_QUESTIONS_MAX);
+		assert_in_range(dht_world_packets(world) - packets, 1, DHT_QUERIES_MAX);
 		assert_int_equal(look(world, writer, &pair.public_key)->sequence, sequence);
 	}
 	dht_free(writer);
@@ -99,14 +99,14 @@ static void check_world(const struct dht_world_options *options)
 	dht_world_free(world);
 }
 
-static void what_one_stores_another_finds(void **state)
+static void stored_item_is_found(void **state)
 {
 	(void)state;
 	for (uint64_t seed = 1; seed <= 10; seed++)
 		check_world(&(struct dht_world_options){.seed = seed, .nodes = seed == 1 ? 1 : 20 * (size_t)seed});
 }
 
-static void also_where_nodes_are_dead_and_packets_are_lost(void **state)
+static void stored_item_is_found_despite_dead_nodes_and_loss(void **state)
 {
 	(void)state;
 	for (uint64_t seed = 1; seed <= 10; seed++)
@@ -114,7 +114,7 @@ static void also_where_nodes_are_dead_and_packets_are_lost(void **state)
 }
 
 /* Malicious nodes refer to ten hosts. Each is queried once per lookup, under whatever ids it appears. */
-static void liars_lead_to_no_flood(void **state)
+static void false_referrals_cause_bounded_traffic(void **state)
 {
 	(void)state;
 	for (uint64_t seed = 1; seed <= 10; seed++) {
@@ -124,13 +124,13 @@ static void liars_lead_to_no_flood(void **state)
 		for (uint8_t i = 0; i < 5; i++)
 			look(world, dht, &(struct id){{i}});
 		assert_in_range(dht_world_stray(world), 1, 5 * 10);
-		assert_in_range(dht_world_packets(world), 1, 5 * DHT_QUESTIONS_MAX);
+		assert_in_range(dht_world_packets(world), 1, 5 * DHT_QUERIES_MAX);
 		dht_free(dht);
 		dht_world_free(world);
 	}
 }
 
-static void without_a_node_it_ends_at_once(void **state)
+static void lookup_ends_without_reachable_nodes(void **state)
 {
 	struct dht *dht = dht_new(&crypto_ed25519, NULL, 1);
 	struct address nobody = {.port = 1};
@@ -138,23 +138,23 @@ static void without_a_node_it_ends_at_once(void **state)
 	struct dht_fact fact;
 
 	(void)state;
-	dht_look(dht, 0, 0, &(struct id){{1}}, bytes_of_text(""));
-	assert_true(dht_next_fact(dht, &fact) && fact.kind == DHT_LOOKED && fact.count == 0);
+	dht_get(dht, 0, 0, &(struct id){{1}}, bytes_of_text(""));
+	assert_true(dht_next_fact(dht, &fact) && fact.kind == DHT_LOOKUP_DONE && fact.count == 0);
 	address_set_ipv4(&nobody, (const uint8_t[4]){198, 18, 0, 1});
 	dht_add_router(dht, &nobody);
-	dht_look(dht, 0, 0, &(struct id){{1}}, bytes_of_text(""));
+	dht_get(dht, 0, 0, &(struct id){{1}}, bytes_of_text(""));
 	for (int i = 0; i < 2; i++) { /* the first packet may have been lost */
 		assert_true(dht_next_packet(dht, &packet) && !dht_next_packet(dht, &packet));
 		assert_false(dht_next_fact(dht, &fact));
 		dht_tick(dht, dht_deadline(dht));
 	}
-	assert_true(dht_next_fact(dht, &fact) && fact.kind == DHT_LOOKED && fact.count == 0);
+	assert_true(dht_next_fact(dht, &fact) && fact.kind == DHT_LOOKUP_DONE && fact.count == 0);
 	assert_int_equal(dht_deadline(dht), MSEC_NEVER);
 	dht_free(dht);
 }
 
 /* A public node must not refer us to private addresses, and one host must not appear under several ids. */
-static void only_some_hosts_may_be_named(void **state)
+static void referrals_are_filtered(void **state)
 {
 	static struct dht_lookup lookup;
 	static const struct {
@@ -184,10 +184,10 @@ static void only_some_hosts_may_be_named(void **state)
 		address_set_ipv4(&node.address, row[i].ip);
 		address_set_ipv4(&by, row[i].by);
 		dht_lookup_begin(&lookup, &(struct krpc_id){{0}});
-		dht_lookup_add_named(&lookup, &node, &by);
+		dht_lookup_add_referral(&lookup, &node, &by);
 		node.address.port = 2;
 		node.id.byte[0] = 1;
-		dht_lookup_add_named(&lookup, &node, &by);
+		dht_lookup_add_referral(&lookup, &node, &by);
 		assert_int_equal(lookup.count, row[i].count);
 	}
 }
@@ -195,11 +195,11 @@ static void only_some_hosts_may_be_named(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(what_one_stores_another_finds),
-		cmocka_unit_test(also_where_nodes_are_dead_and_packets_are_lost),
-		cmocka_unit_test(liars_lead_to_no_flood),
-		cmocka_unit_test(without_a_node_it_ends_at_once),
-		cmocka_unit_test(only_some_hosts_may_be_named),
+		cmocka_unit_test(stored_item_is_found),
+		cmocka_unit_test(stored_item_is_found_despite_dead_nodes_and_loss),
+		cmocka_unit_test(false_referrals_cause_bounded_traffic),
+		cmocka_unit_test(lookup_ends_without_reachable_nodes),
+		cmocka_unit_test(referrals_are_filtered),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -48,7 +48,7 @@ static void bootstrap_dials_back_off_and_never_end(void **state)
 }
 
 /* The peer's name resolves to a new address. A pending dial to the old address is cancelled without a fact. */
-static void a_bootstrap_peer_that_moved_is_dialled_there(void **state)
+static void a_moved_bootstrap_peer_is_dialled_at_its_new_address(void **state)
 {
 	struct solo solo;
 	struct dial old = {.count = 1, .address = {{.port = 1}}}, new = {.count = 1, .address = {{.port = 2}}};
@@ -85,7 +85,7 @@ static void a_bootstrap_peer_that_moved_is_dialled_there(void **state)
 }
 
 /* A full peer refuses only after the link is up. If that reset the backoff, we would redial four times a second. */
-static void a_short_link_is_no_success(void **state)
+static void a_short_lived_link_does_not_reset_the_backoff(void **state)
 {
 	struct solo solo;
 	struct dial dial = {.count = 1, .address = {{.port = 1}}};
@@ -114,8 +114,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(bootstrap_dials_back_off_and_never_end),
-		cmocka_unit_test(a_bootstrap_peer_that_moved_is_dialled_there),
-		cmocka_unit_test(a_short_link_is_no_success),
+		cmocka_unit_test(a_moved_bootstrap_peer_is_dialled_at_its_new_address),
+		cmocka_unit_test(a_short_lived_link_does_not_reset_the_backoff),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

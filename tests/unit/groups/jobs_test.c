@@ -15,17 +15,17 @@
 #define MEMBERS 3
 #define WORKERS 5
 #define JOBS 40
-#define SPAN 900000          /* msec; limit for the whole run */
-#define TROUBLE 240000       /* msec with faults */
-#define ANSWER_MAX 2000      /* msec until a request is retried at a random member */
-#define TAKE_MAX 30000       /* the same for a claim */
+#define SPAN 900000         /* msec; limit for the whole run */
+#define FAULT_SPAN 240000   /* msec with faults */
+#define ANSWER_MAX 2000     /* msec until a request is retried at a random member */
+#define TAKE_MAX 30000      /* the same for a claim */
 
-enum worker_state { WORKER_IDLE, WORKER_TAKES, WORKER_DOUBTS, WORKER_WORKS, WORKER_ENDS };
+enum worker_state { WORKER_IDLE, WORKER_CLAIMING, WORKER_CONFIRMING, WORKER_RUNNING, WORKER_FINISHING };
 
 struct worker {
 	enum worker_state state;
 	struct id holder;
-	struct holder hold;
+	struct lease_client hold;
 	unsigned job;
 	uint64_t ticket;             /* of the request in flight; 0: none */
 	size_t asked;                /* the member that received the request */
@@ -37,12 +37,12 @@ struct workshop {
 	struct cluster c;
 	struct rng rng;
 	struct worker worker[WORKERS];
-	unsigned at_work[JOBS];      /* workers that are running the job */
+	unsigned at_work[JOBS];    /* workers that are running the job */
 	unsigned done[JOBS], took[JOBS];
-	unsigned doubts;             /* leases that had to be renewed before the job could start */
+	unsigned early_renewals;   /* leases that had to be renewed before the job could start */
 	uint64_t holders;
-	msec member_back;            /* when the crashed member restarts */
-	size_t member_down;          /* MEMBERS: none */
+	msec member_back;          /* when the crashed member restarts */
+	size_t member_down;        /* MEMBERS: none */
 	unsigned crashes;
 };
 
@@ -52,7 +52,7 @@ static struct state new_queue(void)
 		.type = {[PART_PRIORITY] = TYPE_STR, [PART_KEY] = TYPE_STR, [PART_VALUE] = TYPE_STR}});
 }
 
-static void ask(struct workshop *shop, struct worker *worker, struct buffer *command)
+static void propose(struct workshop *shop, struct worker *worker, struct buffer *command)
 {
 	size_t member = (size_t)rng_below(&shop->rng, MEMBERS);
 
@@ -67,7 +67,7 @@ static void ask(struct workshop *shop, struct worker *worker, struct buffer *com
 
 static void stop_work(struct workshop *shop, struct worker *worker)
 {
-	if (worker->state == WORKER_WORKS)
+	if (worker->state == WORKER_RUNNING)
 		shop->at_work[worker->job]--;
 	worker->state = WORKER_IDLE;
 	worker->ticket = 0;
@@ -86,9 +86,9 @@ static void take(struct workshop *shop, struct worker *worker)
 
 	worker->holder = (struct id){{0}};
 	bytes_put_be64(worker->holder.byte, ++shop->holders);
-	hold_claim(&command, &(struct hold_take){.holder = worker->holder}, false);
-	ask(shop, worker, &command);
-	worker->state = WORKER_TAKES;
+	lease_claim(&command, &(struct lease_take){.holder = worker->holder}, false);
+	propose(shop, worker, &command);
+	worker->state = WORKER_CLAIMING;
 }
 
 static void renew_or_end(struct workshop *shop, struct worker *worker)
@@ -96,51 +96,51 @@ static void renew_or_end(struct workshop *shop, struct worker *worker)
 	struct buffer command = {0};
 	char key[4];
 
-	if (worker->state == WORKER_WORKS && shop->c.now >= worker->done_at) {
+	if (worker->state == WORKER_RUNNING && shop->c.now >= worker->done_at) {
 		shop->at_work[worker->job]--;
-		worker->state = WORKER_ENDS;
+		worker->state = WORKER_FINISHING;
 	}
-	if (worker->state == WORKER_ENDS)
-		hold_end(&command, key_of(worker->job, key), &worker->holder);
-	else if (holder_next(&worker->hold, shop->c.now) == HOLDER_RENEWS)
-		hold_renew(&command, key_of(worker->job, key), &worker->holder);
+	if (worker->state == WORKER_FINISHING)
+		lease_end(&command, key_of(worker->job, key), &worker->holder);
+	else if (lease_client_next(&worker->hold, shop->c.now) == LEASE_CLIENT_RENEW)
+		lease_renew(&command, key_of(worker->job, key), &worker->holder);
 	if (command.size > 0)
-		ask(shop, worker, &command);
+		propose(shop, worker, &command);
 }
 
 static void begin_work(struct workshop *shop, struct worker *worker)
 {
-	if (!holder_may_begin(&worker->hold, shop->c.now)) {
-		shop->doubts += worker->state == WORKER_TAKES;
-		worker->state = WORKER_DOUBTS;
+	if (!lease_client_may_begin(&worker->hold, shop->c.now)) {
+		shop->early_renewals += worker->state == WORKER_CLAIMING;
+		worker->state = WORKER_CONFIRMING;
 		return;
 	}
-	assert_int_equal(holder_work(&worker->hold, shop->c.now + HOLD_SPAN / 2), HOLDER_WORKS);
-	worker->state = WORKER_WORKS;
+	assert_int_equal(lease_client_phase(&worker->hold, shop->c.now + LEASE_DURATION / 2), LEASE_CLIENT_RUN);
+	worker->state = WORKER_RUNNING;
 	worker->done_at = shop->c.now + (msec)rng_below(&shop->rng, 20000);
 	shop->took[worker->job]++;
 	assert_int_equal(shop->at_work[worker->job]++, 0);
 }
 
-static void hear(struct workshop *shop, struct worker *worker, struct bytes answer)
+static void on_result(struct workshop *shop, struct worker *worker, struct bytes answer)
 {
 	struct result result;
 
 	assert_int_equal(result_decode(answer, &result), OK);
-	if (worker->state == WORKER_TAKES && result.outcome == OUTCOME_NOTHING) {
+	if (worker->state == WORKER_CLAIMING && result.outcome == OUTCOME_NOTHING) {
 		worker->state = WORKER_IDLE;
-	} else if (worker->state == WORKER_TAKES) {
+	} else if (worker->state == WORKER_CLAIMING) {
 		worker->job = (unsigned)(result.value[1].data[0] - '0') * 10 + (unsigned)(result.value[1].data[1] - '0');
-		holder_init(&worker->hold, true, worker->asked_at);
+		lease_client_init(&worker->hold, true, worker->asked_at);
 		begin_work(shop, worker);
 	} else if (result.outcome != OUTCOME_DONE) {
 		stop_work(shop, worker);
-	} else if (worker->state == WORKER_ENDS) {
+	} else if (worker->state == WORKER_FINISHING) {
 		shop->done[worker->job]++;
 		worker->state = WORKER_IDLE;
 	} else {
-		holder_answered(&worker->hold, shop->c.now, true);
-		if (worker->state == WORKER_DOUBTS)
+		lease_client_answered(&worker->hold, shop->c.now, true);
+		if (worker->state == WORKER_CONFIRMING)
 			begin_work(shop, worker);
 	}
 }
@@ -148,19 +148,19 @@ static void hear(struct workshop *shop, struct worker *worker, struct bytes answ
 static void work(struct workshop *shop, struct worker *worker)
 {
 	struct outcome_told *result = &shop->c.node[worker->asked].result[worker->ticket];
-	msec now = shop->c.now, patience = worker->state == WORKER_TAKES ? TAKE_MAX : ANSWER_MAX;
+	msec now = shop->c.now, timeout = worker->state == WORKER_CLAIMING ? TAKE_MAX : ANSWER_MAX;
 
-	if (worker->state == WORKER_WORKS && holder_work(&worker->hold, now) == HOLDER_IS_LATE)
+	if (worker->state == WORKER_RUNNING && lease_client_phase(&worker->hold, now) == LEASE_CLIENT_KILL)
 		stop_work(shop, worker);         /* the guardian kills CMD in time, even if the worker is suspended */
 	if (now < worker->away_until)
 		return;
 	if (worker->ticket != 0 && result->answers > 0 && result->reason == OK) {
 		worker->ticket = 0;
-		hear(shop, worker, result->bytes != NULL ? blob_bytes(result->bytes) : bytes_of(NULL, 0));
-	} else if (worker->ticket != 0 && (result->answers > 0 || now >= worker->asked_at + patience)) {
+		on_result(shop, worker, result->bytes != NULL ? blob_bytes(result->bytes) : bytes_of(NULL, 0));
+	} else if (worker->ticket != 0 && (result->answers > 0 || now >= worker->asked_at + timeout)) {
 		worker->ticket = 0;              /* outcome unknown; if the claim succeeded, its lease will expire */
-		holder_unanswered(&worker->hold, now);
-		if (worker->state == WORKER_TAKES)
+		lease_client_unanswered(&worker->hold, now);
+		if (worker->state == WORKER_CLAIMING)
 			worker->state = WORKER_IDLE;
 	}
 	if (worker->ticket != 0)
@@ -191,7 +191,7 @@ static void trouble(struct workshop *shop)
 		cluster_start(&shop->c, shop->member_down);
 		shop->member_down = MEMBERS;
 	}
-	if (now > TROUBLE || rng_below(&shop->rng, 3000) > 0)
+	if (now > FAULT_SPAN || rng_below(&shop->rng, 3000) > 0)
 		return;
 	switch (rng_below(&shop->rng, 4)) {
 	case 0:
@@ -244,13 +244,13 @@ static bool all_done(const struct workshop *shop)
 {
 	const struct state *state;
 
-	if (shop->c.now < TROUBLE + 30000)
+	if (shop->c.now < FAULT_SPAN + 30000)
 		return false;
 	state = group_state(shop->c.node[0].group);
 	return state->ops->count(state->self) == 0;
 }
 
-static void every_job_is_done_by_one_at_a_time(void **unused)
+static void every_job_is_done_by_one_worker_at_a_time(void **unused)
 {
 	unsigned taken = 0, crashes = 0;
 
@@ -281,7 +281,7 @@ static void every_job_is_done_by_one_at_a_time(void **unused)
 
 /* Two of three members are down for almost one lease period while a worker claims a job. The worker retries after each refusal,
  * and cannot determine which attempt started the lease. */
-static void who_waited_long_for_an_item_keeps_it(void **unused)
+static void a_worker_keeps_a_job_that_it_waited_long_for(void **unused)
 {
 	struct workshop *shop = memory_new(sizeof *shop);
 	struct worker *worker = &shop->worker[0];
@@ -292,22 +292,23 @@ static void who_waited_long_for_an_item_keeps_it(void **unused)
 	cluster_stop(&shop->c, 1);
 	cluster_stop(&shop->c, 2);
 	began_at = shop->c.now;
-	for (end = began_at + 2 * HOLD_SPAN; worker->state != WORKER_WORKS && shop->c.now < end; cluster_step(&shop->c)) {
+	for (end = began_at + 2 * LEASE_DURATION; worker->state != WORKER_RUNNING && shop->c.now < end;
+		cluster_step(&shop->c)) {
 		if (worker->state == WORKER_IDLE)
 			take(shop, worker);
-		if (worker->state == WORKER_TAKES)
+		if (worker->state == WORKER_CLAIMING)
 			worker->asked_at = began_at;
-		if (shop->c.now == began_at + HOLD_SPAN - 1000)
+		if (shop->c.now == began_at + LEASE_DURATION - 1000)
 			cluster_start(&shop->c, 1);
 		work(shop, worker);
 	}
-	assert_int_equal(worker->state, WORKER_WORKS);
-	assert_int_equal(shop->doubts, 1);
-	for (end = shop->c.now + 2 * HOLD_SPAN; shop->c.now < end; cluster_step(&shop->c)) {
+	assert_int_equal(worker->state, WORKER_RUNNING);
+	assert_int_equal(shop->early_renewals, 1);
+	for (end = shop->c.now + 2 * LEASE_DURATION; shop->c.now < end; cluster_step(&shop->c)) {
 		worker->done_at = MSEC_NEVER;
 		work(shop, worker);
 	}
-	assert_int_equal(worker->state, WORKER_WORKS);
+	assert_int_equal(worker->state, WORKER_RUNNING);
 	cluster_fini(&shop->c);
 	memory_free(shop);
 }
@@ -315,8 +316,8 @@ static void who_waited_long_for_an_item_keeps_it(void **unused)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(who_waited_long_for_an_item_keeps_it),
-		cmocka_unit_test(every_job_is_done_by_one_at_a_time),
+		cmocka_unit_test(a_worker_keeps_a_job_that_it_waited_long_for),
+		cmocka_unit_test(every_job_is_done_by_one_worker_at_a_time),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -81,10 +81,10 @@ static void files_are_imported_in_order_and_deleted_after_the_sync(void **state)
 	inbox = start(scene);
 	assert_true(inbox_is_importing(inbox) && inbox_backlog(inbox) == 100);
 	assert_int_equal(inbox_import(inbox, 100), 100);
-	inbox_settle(inbox);
+	inbox_remove_synced(inbox);
 	assert_true(count_files(scene, NULL) == 5 && inbox_backlog(inbox) == 0 && !inbox_is_importing(inbox));
 	sync_all(scene);
-	inbox_settle(inbox);
+	inbox_remove_synced(inbox);
 	assert_true(count_files(scene, NULL) == 0 && read_all(scene, 0) == 0);
 	part = read_part(scene, 0);
 	assert_int_equal(((struct stamp_span *)part.stamps.item)->stamp.produced, ENQUEUED_AT);
@@ -189,7 +189,7 @@ static void only_the_files_of_killed_writers_are_removed(void **state)
 	assert_true(stop(scene, inbox) == 0 && count_files(scene, NULL) == 0);
 }
 
-static void a_command_stays_until_its_places_are_synced(void **state)
+static void a_command_stays_until_its_offsets_are_synced(void **state)
 {
 	struct journal_scene *scene = *state;
 	const struct inbox_command given[] = {{INBOX_REWIND_OFFSET, id_hash(bytes_of_text("a")), UINT64_MAX},
@@ -203,13 +203,13 @@ static void a_command_stays_until_its_places_are_synced(void **state)
 	for (size_t i = 0; i < 2; i++) {
 		assert_true(inbox_next_command(inbox, &command) && command.kind == given[i].kind);
 		assert_true(command.value == given[i].value && id_equal(&command.group, &given[i].group));
-		journal_put_places(scene->journal, bytes_of_text("changed"));
+		journal_put_offsets(scene->journal, bytes_of_text("changed"));
 		inbox_scan(inbox);
 	}
-	inbox_settle(inbox);
+	inbox_remove_synced(inbox);
 	assert_true(!inbox_next_command(inbox, &command) && !inbox_is_importing(inbox) && count_files(scene, NULL) == 2);
 	uv_run(&scene->loop, UV_RUN_DEFAULT);
-	inbox_settle(inbox);
+	inbox_remove_synced(inbox);
 	assert_true(count_files(scene, NULL) == 0 && stop(scene, inbox) == 0);
 }
 
@@ -221,7 +221,7 @@ int main(void)
 		SCENE_TEST(a_claim_after_lost_input_is_renewed),
 		SCENE_TEST(a_damaged_file_is_reported_and_quarantined),
 		SCENE_TEST(only_the_files_of_killed_writers_are_removed),
-		SCENE_TEST(a_command_stays_until_its_places_are_synced),
+		SCENE_TEST(a_command_stays_until_its_offsets_are_synced),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -37,10 +37,10 @@
 /* ---- the disk: these functions replace those of libc ---- */
 
 static struct {
-	_Atomic bool is_limited;   /* segments can grow only by `room` */
-	_Atomic int64_t room;      /* bytes; deleting a segment adds its size */
-	_Atomic int places_error;  /* of writes to `places` */
-	_Atomic int sync_error;    /* of the next fdatasync(2) */
+	_Atomic bool is_limited;     /* segments can grow only by `room` */
+	_Atomic int64_t room;        /* bytes; deleting a segment adds its size */
+	_Atomic int offsets_error;   /* of writes to `places` */
+	_Atomic int sync_error;      /* of the next fdatasync(2) */
 	_Atomic unsigned segment_syncs;
 } disk;
 
@@ -76,15 +76,15 @@ ssize_t pwritev(int fd, const struct iovec *iovec, int count, off_t offset)
 
 ssize_t pwrite(int fd, const void *buf, size_t n, off_t offset)
 {
-	return disk.places_error != 0 ? fails_with(disk.places_error) : syscall(SYS_pwrite64, fd, buf, n, offset);
+	return disk.offsets_error != 0 ? fails_with(disk.offsets_error) : syscall(SYS_pwrite64, fd, buf, n, offset);
 }
 
 int unlinkat(int fd, const char *name, int flag)
 {
-	struct stat about;
+	struct stat info;
 
-	if (fstatat(fd, name, &about, 0) == 0)
-		disk.room += about.st_size;
+	if (fstatat(fd, name, &info, 0) == 0)
+		disk.room += info.st_size;
 	return (int)syscall(SYS_unlinkat, fd, name, flag);
 }
 
@@ -132,9 +132,9 @@ static inline int scene_setup(void **state)
 	return 0;
 }
 
-static inline int remove_one(const char *path, const struct stat *about, int kind, struct FTW *place)
+static inline int remove_one(const char *path, const struct stat *info, int kind, struct FTW *place)
 {
-	(void)about;
+	(void)info;
 	(void)kind;
 	return place->level > 0 ? remove(path) : 0;
 }
@@ -194,9 +194,9 @@ static inline const char *path_of(const struct journal_scene *scene, const char 
 /* -1: there is no such file. */
 static inline off_t size_of(const char *path)
 {
-	struct stat about;
+	struct stat info;
 
-	return stat(path, &about) == 0 ? about.st_size : -1;
+	return stat(path, &info) == 0 ? info.st_size : -1;
 }
 
 static inline struct buffer file_read(const char *path)
@@ -232,12 +232,12 @@ static inline void file_flip(const char *path, size_t position, uint8_t bits)
 }
 
 /* Leaves the directory as a crash would, if `places` had this content then. Takes the buffer. */
-static inline void scene_crash(struct journal_scene *scene, struct buffer places)
+static inline void scene_crash(struct journal_scene *scene, struct buffer offsets)
 {
 	scene_close(scene);
-	file_write(path_of(scene, "places"), buffer_bytes(&places));
+	file_write(path_of(scene, "places"), buffer_bytes(&offsets));
 	(void)remove(path_of(scene, "clean"));
-	buffer_fini(&places);
+	buffer_fini(&offsets);
 }
 
 /* ---- its records ---- */

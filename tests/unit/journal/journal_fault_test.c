@@ -12,7 +12,7 @@
 
 /* Three batches of two records each, stored and closed. */
 struct journal_sample {
-	struct buffer segment, places;
+	struct buffer segment, offsets;
 };
 
 static struct journal_sample sample_new(struct journal_scene *scene)
@@ -21,10 +21,10 @@ static struct journal_sample sample_new(struct journal_scene *scene)
 
 	scene_open_with(scene, KEEP_ALL);
 	put_synced(scene, 3, 2, 1);
-	journal_put_places(scene->journal, bytes_of_text("offsets"));
+	journal_put_offsets(scene->journal, bytes_of_text("offsets"));
 	scene_close(scene);
 	sample.segment = file_read(path_of(scene, SEGMENT_0));
-	sample.places = file_read(path_of(scene, "places"));
+	sample.offsets = file_read(path_of(scene, "places"));
 	return sample;
 }
 
@@ -33,13 +33,13 @@ static void sample_restore(struct journal_scene *scene, const struct journal_sam
 	scene_close(scene);
 	(void)remove(path_of(scene, "00000000000000000006"));
 	file_write(path_of(scene, SEGMENT_0), buffer_bytes(&sample->segment));
-	file_write(path_of(scene, "places"), buffer_bytes(&sample->places));
+	file_write(path_of(scene, "places"), buffer_bytes(&sample->offsets));
 }
 
 static void sample_fini(struct journal_sample *sample)
 {
 	buffer_fini(&sample->segment);
-	buffer_fini(&sample->places);
+	buffer_fini(&sample->offsets);
 }
 
 static void a_flipped_bit_costs_at_most_its_batch(void **state)
@@ -84,20 +84,20 @@ static void a_short_copy_is_damage_and_its_offsets_are_not_reused(void **state)
 	sample_fini(&sample);
 }
 
-static void damaged_or_missing_places_keep_every_record(void **state)
+static void a_damaged_or_missing_offsets_file_retains_every_record(void **state)
 {
 	struct journal_scene *scene = *state;
 	struct journal_sample sample = sample_new(scene);
 
-	for (size_t at = 0; at <= sample.places.size; at++) {
+	for (size_t at = 0; at <= sample.offsets.size; at++) {
 		sample_restore(scene, &sample);
-		if (at < sample.places.size)
+		if (at < sample.offsets.size)
 			file_flip(path_of(scene, "places"), at, 1);
 		else
 			assert_int_equal(remove(path_of(scene, "places")), 0);
 		scene_open(scene);
-		expect_notice(scene, JOURNAL_PLACES_LOST, "places", 0, 0);
-		assert_true(scene->found.next == 6 && !scene->found.was_clean && scene->found.places.size == 0);
+		expect_notice(scene, JOURNAL_OFFSETS_LOST, "places", 0, 0);
+		assert_true(scene->found.next == 6 && !scene->found.was_clean && scene->found.offsets.size == 0);
 		assert_true(scene->found.retention.bytes == UINT64_MAX && scene->found.retention.age == MSEC_NEVER);
 		assert_int_equal(read_all(scene, 0), 0);
 	}
@@ -111,15 +111,15 @@ static void only_a_tail_after_the_recorded_sync_is_cut(void **state)
 
 	for (off_t i = 0; i < 12; i++) {
 		off_t whole = JOURNAL_SEGMENT_HEAD + BATCH_SIZE(10) + BATCH_SIZE(3);
-		struct buffer places;
+		struct buffer offsets;
 
 		scene_open(scene);
 		put_synced(scene, 1, 10, 1);
 		scene_close(scene);
-		places = file_read(path_of(scene, "places"));
+		offsets = file_read(path_of(scene, "places"));
 		scene_open(scene);
 		put_synced(scene, 1, 3, 2);
-		scene_crash(scene, places);
+		scene_crash(scene, offsets);
 		assert_int_equal(truncate(path_of(scene, SEGMENT_0), whole - (i + 1) * 28), 0);
 		if (i % 2 == 1)
 			assert_int_equal(truncate(path_of(scene, SEGMENT_0), whole), 0);
@@ -219,15 +219,15 @@ static struct journal_sample sample_1_new(struct journal_scene *scene)
 	assert_int_equal(mkdir(path_of(scene, ""), 0700), 0);
 	journal_segment_header(&(struct journal_file){.stream = scene->options.stream}, 1,
 		buffer_extend(&sample.segment, JOURNAL_SEGMENT_HEAD));
-	buffer_append(&sample.places, bytes_of_text("mosaik places 1\n"));
-	cbor_put_array(&sample.places, 3);
-	cbor_put_id(&sample.places, &scene->options.stream);
-	cbor_put_array(&sample.places, 2);
-	cbor_put_uint(&sample.places, (uint64_t)1 << 32);
-	cbor_put_uint(&sample.places, 0);
-	cbor_put_bytes(&sample.places, bytes_of_text("offsets"));
-	sum = checksum_of(buffer_bytes(&sample.places));
-	buffer_append(&sample.places, bytes_of(sum.byte, CHECKSUM_SIZE));
+	buffer_append(&sample.offsets, bytes_of_text("mosaik places 1\n"));
+	cbor_put_array(&sample.offsets, 3);
+	cbor_put_id(&sample.offsets, &scene->options.stream);
+	cbor_put_array(&sample.offsets, 2);
+	cbor_put_uint(&sample.offsets, (uint64_t)1 << 32);
+	cbor_put_uint(&sample.offsets, 0);
+	cbor_put_bytes(&sample.offsets, bytes_of_text("offsets"));
+	sum = checksum_of(buffer_bytes(&sample.offsets));
+	buffer_append(&sample.offsets, bytes_of(sum.byte, CHECKSUM_SIZE));
 	return sample;
 }
 
@@ -242,7 +242,7 @@ static void format_1_is_read_and_continued_in_a_new_segment(void **state)
 	sample_restore(scene, &sample);
 	scene_open(scene);
 	assert_true(scene->found.next == 6 && scene->found.runs == 2 && scene->found.retention.bytes == 0);
-	assert_true(bytes_equal(scene->found.places, bytes_of_text("offsets")));
+	assert_true(bytes_equal(scene->found.offsets, bytes_of_text("offsets")));
 	assert_int_equal(size_of(path_of(scene, "00000000000000000006")), JOURNAL_SEGMENT_HEAD);
 	part = read_part(scene, 0);
 	assert_true(part.count == 6 && ((struct stamp_span *)part.stamps.item)->stamp.produced == 77);
@@ -346,7 +346,7 @@ static void a_full_disk_evicts_one_wanted_segment_at_a_time(void **state)
 	assert_int_equal(trim(scene, 31000, 0, 2), 11000);
 }
 
-static void deletion_without_room_for_places_is_not_damage(void **state)
+static void deletion_without_room_for_the_offsets_file_is_not_damage(void **state)
 {
 	struct journal_scene *scene = *state;
 	struct journal_closed closed;
@@ -355,20 +355,20 @@ static void deletion_without_room_for_places_is_not_damage(void **state)
 	put_synced(scene, 12, 1000, 1);
 	scene_close(scene);
 	limit_disk(INT32_MIN);
-	disk.places_error = ENOSPC;
+	disk.offsets_error = ENOSPC;
 	scene_open(scene);
 	assert_true(!journal_has_room(scene->journal) && read_all(scene, 0) == 0);
-	journal_put_places(scene->journal, bytes_of_text("done"));
+	journal_put_offsets(scene->journal, bytes_of_text("done"));
 	assert_int_equal(trim(scene, 12000, 12000, 2), 12000);
 	closed = scene_close(scene);
-	assert_true(closed.error == ENOSPC && closed.next == 12000 && !closed.has_places);
+	assert_true(closed.error == ENOSPC && closed.next == 12000 && !closed.has_offsets);
 	assert_true(size_of(path_of(scene, SEGMENT_0)) == -1 && size_of(path_of(scene, SEGMENT_1)) == -1);
 	scene_open(scene);
 	assert_true(scene->found.first == 12000 && scene->found.next == 12000 && !scene->found.was_clean);
 	expect_no_notice(scene);
 	put(scene, 1, 3);
 	disk.is_limited = false;
-	disk.places_error = 0;
+	disk.offsets_error = 0;
 	wait_for_room(scene);
 	assert_true(journal_synced(scene->journal) == 12001 && size_of(path_of(scene, "00000000000000012000.first")) == -1);
 }
@@ -387,9 +387,9 @@ static void closing_on_a_full_disk_reports_what_was_stored(void **state)
 			put(scene, 10, 1);
 		for (int i = 0; i < turns; i++)
 			uv_run(&scene->loop, UV_RUN_ONCE);
-		journal_put_places(scene->journal, bytes_of_text("last"));
+		journal_put_offsets(scene->journal, bytes_of_text("last"));
 		closed = scene_close(scene);
-		assert_true(closed.error == ENOSPC && closed.next == 20 && closed.has_places);
+		assert_true(closed.error == ENOSPC && closed.next == 20 && closed.has_offsets);
 		scene_open(scene);
 		assert_true(scene->found.next == 20 && !scene->found.was_clean);
 		expect_no_notice(scene);
@@ -413,9 +413,9 @@ static void batches_are_cut_after_a_failed_sync(void **state)
 	put(scene, 10, 1);
 	sync_all(scene);
 	assert_true(journal_error(scene->journal) == EIO && !journal_has_room(scene->journal));
-	journal_put_places(scene->journal, bytes_of_text("last"));
+	journal_put_offsets(scene->journal, bytes_of_text("last"));
 	closed = scene_close(scene);
-	assert_true(closed.error == EIO && closed.next == 10 && closed.has_places);
+	assert_true(closed.error == EIO && closed.next == 10 && closed.has_offsets);
 	scene_open(scene);
 	assert_true(scene->found.next == 10 && !scene->found.was_clean && read_all(scene, 0) == 0);
 	expect_no_notice(scene);
@@ -426,7 +426,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		SCENE_TEST(a_flipped_bit_costs_at_most_its_batch),
 		SCENE_TEST(a_short_copy_is_damage_and_its_offsets_are_not_reused),
-		SCENE_TEST(damaged_or_missing_places_keep_every_record),
+		SCENE_TEST(a_damaged_or_missing_offsets_file_retains_every_record),
 		SCENE_TEST(only_a_tail_after_the_recorded_sync_is_cut),
 		SCENE_TEST(a_missing_segment_is_reported_by_name),
 		SCENE_TEST(damage_in_an_older_segment_is_reported_once_when_it_is_read),
@@ -436,7 +436,7 @@ int main(void)
 		SCENE_TEST(a_full_disk_stores_what_fits_and_recovers),
 		SCENE_TEST(a_spool_passes_more_than_its_disk_holds),
 		SCENE_TEST(a_full_disk_evicts_one_wanted_segment_at_a_time),
-		SCENE_TEST(deletion_without_room_for_places_is_not_damage),
+		SCENE_TEST(deletion_without_room_for_the_offsets_file_is_not_damage),
 		SCENE_TEST(closing_on_a_full_disk_reports_what_was_stored),
 		SCENE_TEST(batches_are_cut_after_a_failed_sync),
 	};

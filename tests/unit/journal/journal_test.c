@@ -8,11 +8,11 @@
 #define DAY ((msec)24 * 3600 * 1000)
 #define TODAY (20000 * DAY)
 
-static void records_and_places_survive_a_restart(void **state)
+static void records_and_offsets_survive_a_restart(void **state)
 {
 	struct journal_scene *scene = *state;
 	struct journal_closed closed;
-	struct buffer places = {0};
+	struct buffer offsets = {0};
 
 	scene_open_with(scene, KEEP_ALL);
 	assert_true(scene->found.next == 0 && scene->found.runs == 1 && scene->found.was_clean);
@@ -21,24 +21,24 @@ static void records_and_places_survive_a_restart(void **state)
 	sync_all(scene);
 	assert_int_equal(read_all(scene, 0), 0);
 	assert_int_equal(read_all(scene, 777), 0);
-	journal_put_places(scene->journal, bytes_of_text("offsets"));
+	journal_put_offsets(scene->journal, bytes_of_text("offsets"));
 	closed = scene_close(scene);
-	assert_true(closed.error == 0 && closed.next == 1197 && closed.has_places);
-	assert_int_equal(journal_peek_places(scene->directory, &scene->options.stream, &places), 0);
-	assert_true(bytes_equal(buffer_bytes(&places), bytes_of_text("offsets")));
-	buffer_fini(&places);
+	assert_true(closed.error == 0 && closed.next == 1197 && closed.has_offsets);
+	assert_int_equal(journal_peek_offsets(scene->directory, &scene->options.stream, &offsets), 0);
+	assert_true(bytes_equal(buffer_bytes(&offsets), bytes_of_text("offsets")));
+	buffer_fini(&offsets);
 	scene_open(scene);
 	assert_true(scene->found.first == 0 && scene->found.next == 1197 && scene->found.was_clean);
-	assert_true(bytes_equal(scene->found.places, bytes_of_text("offsets")));
+	assert_true(bytes_equal(scene->found.offsets, bytes_of_text("offsets")));
 	assert_true(scene->found.runs == 2 && scene->found.run[1].first == 1197);
 	assert_int_equal(scene->found.run[1].number >> 32, (scene->found.run[0].number >> 32) + 1);
 	assert_int_equal(size_of(path_of(scene, "clean")), -1);
 	put_synced(scene, 1, 5, 300000);
 	assert_int_equal(read_all(scene, 1), 0);
-	assert_int_equal(journal_since(scene->journal, 0), 0);
-	assert_int_equal(journal_since(scene->journal, 6500), 28); /* after the batches of 1 to 7 records */
-	assert_int_equal(journal_since(scene->journal, 300000), 1197);
-	assert_int_equal(journal_since(scene->journal, 300001), 1202);
+	assert_int_equal(journal_offset_at(scene->journal, 0), 0);
+	assert_int_equal(journal_offset_at(scene->journal, 6500), 28); /* after the batches of 1 to 7 records */
+	assert_int_equal(journal_offset_at(scene->journal, 300000), 1197);
+	assert_int_equal(journal_offset_at(scene->journal, 300001), 1202);
 	expect_no_notice(scene);
 }
 
@@ -53,11 +53,11 @@ static void closing_stores_work_in_flight(void **state)
 	journal_read(scene->journal, 5);
 	for (int i = 0; i < 300; i++)
 		put(scene, 10, 2);
-	journal_put_places(scene->journal, bytes_of_text("last"));
+	journal_put_offsets(scene->journal, bytes_of_text("last"));
 	closed = scene_close(scene);
-	assert_true(closed.error == 0 && closed.next == 3010 && closed.has_places);
+	assert_true(closed.error == 0 && closed.next == 3010 && closed.has_offsets);
 	scene_open(scene);
-	assert_true(scene->found.was_clean && bytes_equal(scene->found.places, bytes_of_text("last")));
+	assert_true(scene->found.was_clean && bytes_equal(scene->found.offsets, bytes_of_text("last")));
 	assert_int_equal(read_all(scene, 0), 0);
 }
 
@@ -87,16 +87,16 @@ static void a_part_merges_batches_and_keeps_their_stamps(void **state)
 
 static uint64_t recorded_end(const struct journal_scene *scene)
 {
-	struct journal_places places = {.runs = 0};
+	struct journal_offsets offsets = {.runs = 0};
 	int directory = open(path_of(scene, "."), O_RDONLY);
-	uint64_t next = journal_places_read(directory, &scene->options.stream, &places) == 0 ? places.next : 0;
+	uint64_t next = journal_offsets_read(directory, &scene->options.stream, &offsets) == 0 ? offsets.next : 0;
 
-	journal_places_fini(&places);
+	journal_offsets_fini(&offsets);
 	close(directory);
 	return next;
 }
 
-static void the_synced_end_is_recorded_without_new_places(void **state)
+static void the_synced_end_is_recorded_without_new_offsets(void **state)
 {
 	struct journal_scene *scene = *state;
 
@@ -109,12 +109,12 @@ static void the_synced_end_is_recorded_without_new_places(void **state)
 static void records_of_a_killed_run_are_synced_at_the_start(void **state)
 {
 	struct journal_scene *scene = *state;
-	struct buffer places;
+	struct buffer offsets;
 
 	scene_open(scene);
-	places = file_read(path_of(scene, "places"));
+	offsets = file_read(path_of(scene, "places"));
 	put_synced(scene, 1, 10, 1);
-	scene_crash(scene, places);
+	scene_crash(scene, offsets);
 	disk.segment_syncs = 0;
 	scene_open(scene);
 	assert_true(scene->found.next == 10 && !scene->found.was_clean && disk.segment_syncs > 0);
@@ -203,11 +203,11 @@ static void expiry_ignores_a_clock_jump_for_an_hour(void **state)
 	assert_int_equal(trim_at(scene, 1000, 2 * DAY), 0);
 	expect_notice(scene, JOURNAL_CLOCK_JUMPED, "places", 0, 2 * DAY);
 	assert_int_equal(trim_at(scene, 2000, 0), 0); /* the clock is corrected */
-	assert_int_equal(trim_at(scene, 2 * JOURNAL_CLOCK_HOLD, 0), 0);
-	assert_int_equal(trim_at(scene, 3 * JOURNAL_CLOCK_HOLD, 3 * DAY), 0);
+	assert_int_equal(trim_at(scene, 2 * JOURNAL_CLOCK_GRACE, 0), 0);
+	assert_int_equal(trim_at(scene, 3 * JOURNAL_CLOCK_GRACE, 3 * DAY), 0);
 	expect_notice(scene, JOURNAL_CLOCK_JUMPED, "places", 0, 3 * DAY);
-	assert_int_equal(trim_at(scene, 4 * JOURNAL_CLOCK_HOLD - 1, 3 * DAY), 0);
-	assert_int_equal(trim_at(scene, 4 * JOURNAL_CLOCK_HOLD, 3 * DAY), 10);
+	assert_int_equal(trim_at(scene, 4 * JOURNAL_CLOCK_GRACE - 1, 3 * DAY), 0);
+	assert_int_equal(trim_at(scene, 4 * JOURNAL_CLOCK_GRACE, 3 * DAY), 10);
 	expect_no_notice(scene);
 }
 
@@ -225,7 +225,7 @@ static void a_clock_jump_between_runs_delays_expiry_also_after_another_restart(v
 		assert_int_equal(trim_at(scene, 0, 2 * DAY), 0);
 		assert_true(journal_next_notice(scene->journal, &notice) && notice.kind == JOURNAL_CLOCK_JUMPED);
 	}
-	assert_int_equal(trim_at(scene, JOURNAL_CLOCK_HOLD, 2 * DAY), 10);
+	assert_int_equal(trim_at(scene, JOURNAL_CLOCK_GRACE, 2 * DAY), 10);
 }
 
 static void a_long_pause_is_a_jump_only_after_a_reboot(void **state)
@@ -287,10 +287,10 @@ static void a_journal_that_is_in_use_newer_or_foreign_is_refused(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		SCENE_TEST(records_and_places_survive_a_restart),
+		SCENE_TEST(records_and_offsets_survive_a_restart),
 		SCENE_TEST(closing_stores_work_in_flight),
 		SCENE_TEST(a_part_merges_batches_and_keeps_their_stamps),
-		SCENE_TEST(the_synced_end_is_recorded_without_new_places),
+		SCENE_TEST(the_synced_end_is_recorded_without_new_offsets),
 		SCENE_TEST(records_of_a_killed_run_are_synced_at_the_start),
 		SCENE_TEST(retention_by_size_spares_needed_records),
 		SCENE_TEST(the_stored_retention_applies_until_it_is_replaced),

@@ -23,8 +23,8 @@
 #include "wire/limits.h"
 
 #define NOBODY 65534
-#define PATIENCE_MS 20000        /* reached only when a test fails */
-#define STRANGERS 200            /* more than the node's limit of pending handshakes */
+#define TIMEOUT_MS 20000   /* reached only when a test fails */
+#define IDLE_CLIENTS 200   /* more than the node's limit of pending handshakes */
 #define FLOOD (3 * WINDOW_LINK)
 
 /* The first byte of a client's message selects the node's reaction. */
@@ -34,16 +34,16 @@ struct party {
 	uv_loop_t loop;
 	uv_prepare_t prepare;
 	uv_timer_t limit;
-	struct guest_links *links;
+	struct unix_links *links;
 	struct buffer entry;
 	struct id binding;
-	bool is_node, hoards;
+	bool is_node, is_stalled;
 	size_t met, linked, unlinked, received_bytes, sent_bytes;
 	struct buffer last;
 	enum error reason;
 };
 
-static const struct id guest_id = {{7}}, listed_id = {{8}};
+static const struct id client_id = {{7}}, listed_id = {{8}};
 static struct id node_id;        /* random per run, because abstract socket names are system-wide */
 
 static struct id network(void)
@@ -80,21 +80,21 @@ static void on_unlinked(void *self, enum protocol protocol, link_id link, enum e
 	party->reason = reason;
 }
 
-static void answer(struct party *party, link_id link, struct blob *question)
+static void answer(struct party *party, link_id link, struct blob *request)
 {
-	uint8_t what = blob_bytes(question).data[0];
+	uint8_t what = blob_bytes(request).data[0];
 
 	if (what == ASK_ECHO)
-		guest_links_send(party->links, link, blob_keep(question));
+		unix_links_send(party->links, link, blob_keep(request));
 	if (what == ASK_BINDING)
-		guest_links_send(party->links, link, blob_copy(bytes_of(party->binding.byte, ID_SIZE)));
+		unix_links_send(party->links, link, blob_copy(bytes_of(party->binding.byte, ID_SIZE)));
 	if (what == ASK_REFUSAL)
-		guest_links_end(party->links, link, ERROR_BOND_PROOF);
+		unix_links_end(party->links, link, ERROR_BOND_PROOF);
 	for (size_t sent = 0; what == ASK_FLOOD && sent < FLOOD; sent += 65536) {
 		struct blob *part = blob_new(0, 65536);
 
 		part->end = 65536;
-		guest_links_send(party->links, link, part);
+		unix_links_send(party->links, link, part);
 	}
 }
 
@@ -110,8 +110,8 @@ static enum error on_received(void *self, enum protocol protocol, link_id link, 
 		return ERROR_MALFORMED;
 	if (party->is_node)
 		answer(party, link, message);
-	if (!party->hoards)
-		guest_links_consumed(party->links, link, blob_size(message));
+	if (!party->is_stalled)
+		unix_links_consumed(party->links, link, blob_size(message));
 	return OK;
 }
 
@@ -141,10 +141,10 @@ static void on_prepare(uv_prepare_t *prepare)
 {
 	const struct party *party = prepare->data;
 
-	guest_links_flush(party->links);
+	unix_links_flush(party->links);
 }
 
-static void on_late(uv_timer_t *timer)
+static void on_timeout(uv_timer_t *timer)
 {
 	(void)timer;
 	abort();
@@ -159,8 +159,8 @@ static void open_party(struct party *party, const struct id *id)
 	party->prepare.data = party;
 	uv_prepare_start(&party->prepare, on_prepare);
 	uv_timer_init(&party->loop, &party->limit);
-	uv_timer_start(&party->limit, on_late, PATIENCE_MS, 0);
-	party->links = guest_links_open(&(struct guest_links_options){.loop = &party->loop,
+	uv_timer_start(&party->limit, on_timeout, TIMEOUT_MS, 0);
+	party->links = unix_links_open(&(struct unix_links_options){.loop = &party->loop,
 		.ops = &ops,
 		.self = party,
 		.id = *id,
@@ -172,7 +172,7 @@ static void open_party(struct party *party, const struct id *id)
 
 static void close_party(struct party *party)
 {
-	guest_links_close(party->links);
+	unix_links_close(party->links);
 	uv_close((uv_handle_t *)&party->prepare, NULL);
 	uv_close((uv_handle_t *)&party->limit, NULL);
 	uv_run(&party->loop, UV_RUN_DEFAULT);
@@ -191,7 +191,7 @@ static void run_node(int ready)
 	buffer_append(&node.entry, bytes_of_text("who I am"));
 	open_party(&node, &node_id);
 	uv_timer_stop(&node.limit);
-	guest_links_listen(node.links);
+	unix_links_listen(node.links);
 	if (write(ready, "", 1) != 1)
 		abort();
 	close(ready);
@@ -227,140 +227,140 @@ static int stop_node(void **state)
 
 /* ---- clients ---- */
 
-static bool dial_node(struct party *guest, link_id link)
+static bool dial_node(struct party *client, link_id link)
 {
 	const struct dial node = {.peer = node_id, .count = 1, .address = {{.port = 7}}};
 
-	return guest_links_connect(guest->links, PROTOCOL_GROUPS, link, &node);
+	return unix_links_connect(client->links, PROTOCOL_GROUPS, link, &node);
 }
 
-static void ask(struct party *guest, link_id link, uint8_t what, size_t size)
+static void ask(struct party *client, link_id link, uint8_t what, size_t size)
 {
-	struct blob *question = blob_new(0, size);
+	struct blob *request = blob_new(0, size);
 
-	memset(question->data, 'x', size);
-	question->data[0] = what;
-	question->end = size;
-	assert_true(guest_links_send(guest->links, link, question));
+	memset(request->data, 'x', size);
+	request->data[0] = what;
+	request->end = size;
+	assert_true(unix_links_send(client->links, link, request));
 }
 
-static void answers_come_whole(void **state)
+static void messages_arrive_intact(void **state)
 {
-	struct party guest = {0};
+	struct party client = {0};
 
 	(void)state;
-	open_party(&guest, &guest_id);
-	assert_true(dial_node(&guest, 2));
-	assert_int_equal(guest.linked, 0);   /* not from inside the call */
-	ask(&guest, 2, ASK_ECHO, 9);
-	while (guest.received_bytes < 9)
-		uv_run(&guest.loop, UV_RUN_ONCE);
-	assert_int_equal(guest.met, 1);
-	assert_int_equal(guest.linked, 1);
-	ask(&guest, 2, ASK_ECHO, 3 * MIB);
-	while (guest.received_bytes < 9 + 3 * MIB || guest.sent_bytes < 9 + 3 * MIB)
-		uv_run(&guest.loop, UV_RUN_ONCE);
-	assert_int_equal(guest.last.size, 3 * MIB);
-	assert_int_equal(guest.last.data[3 * MIB - 1], 'x');
-	assert_true(guest_links_rtt(guest.links, &(struct id){{0}}) == 0);
-	guest_links_end(guest.links, 2, OK);
-	while (guest.unlinked == 0)
-		uv_run(&guest.loop, UV_RUN_ONCE);
-	assert_int_equal(guest.reason, OK);
-	assert_false(guest_links_send(guest.links, 2, NULL));
-	close_party(&guest);
+	open_party(&client, &client_id);
+	assert_true(dial_node(&client, 2));
+	assert_int_equal(client.linked, 0);   /* not from inside the call */
+	ask(&client, 2, ASK_ECHO, 9);
+	while (client.received_bytes < 9)
+		uv_run(&client.loop, UV_RUN_ONCE);
+	assert_int_equal(client.met, 1);
+	assert_int_equal(client.linked, 1);
+	ask(&client, 2, ASK_ECHO, 3 * MIB);
+	while (client.received_bytes < 9 + 3 * MIB || client.sent_bytes < 9 + 3 * MIB)
+		uv_run(&client.loop, UV_RUN_ONCE);
+	assert_int_equal(client.last.size, 3 * MIB);
+	assert_int_equal(client.last.data[3 * MIB - 1], 'x');
+	assert_true(unix_links_rtt(client.links, &(struct id){{0}}) == 0);
+	unix_links_end(client.links, 2, OK);
+	while (client.unlinked == 0)
+		uv_run(&client.loop, UV_RUN_ONCE);
+	assert_int_equal(client.reason, OK);
+	assert_false(unix_links_send(client.links, 2, NULL));
+	close_party(&client);
 }
 
-static void both_ends_know_the_binding_and_no_two_links_have_the_same(void **state)
+static void binding_is_shared_and_unique_per_link(void **state)
 {
-	struct party guest = {0};
+	struct party client = {0};
 	struct id binding[2];
 
 	(void)state;
-	open_party(&guest, &guest_id);
+	open_party(&client, &client_id);
 	for (size_t i = 0; i < 2; i++) {
-		size_t before = guest.received_bytes;
+		size_t before = client.received_bytes;
 
-		assert_true(dial_node(&guest, 2 + 2 * i));
-		ask(&guest, 2 + 2 * i, ASK_BINDING, 1);
-		while (guest.received_bytes == before)
-			uv_run(&guest.loop, UV_RUN_ONCE);
-		binding[i] = guest.binding;
-		assert_memory_equal(guest.last.data, binding[i].byte, ID_SIZE);
+		assert_true(dial_node(&client, 2 + 2 * i));
+		ask(&client, 2 + 2 * i, ASK_BINDING, 1);
+		while (client.received_bytes == before)
+			uv_run(&client.loop, UV_RUN_ONCE);
+		binding[i] = client.binding;
+		assert_memory_equal(client.last.data, binding[i].byte, ID_SIZE);
 	}
 	assert_false(id_equal(&binding[0], &binding[1]));
-	close_party(&guest);
+	close_party(&client);
 }
 
-static void the_reason_of_an_end_arrives(void **state)
+static void close_reason_is_delivered(void **state)
 {
 	static const struct {
 		uint8_t ask;
 		enum error reason;
 	} end[] = {{ASK_REFUSAL, ERROR_BOND_PROOF}, {ASK_BAD_FRAME, ERROR_MALFORMED}};
-	struct party guest = {0};
+	struct party client = {0};
 
 	(void)state;
-	open_party(&guest, &guest_id);
+	open_party(&client, &client_id);
 	for (size_t i = 0; i < 2; i++) {
-		assert_true(dial_node(&guest, 2 + 2 * i));
-		ask(&guest, 2 + 2 * i, end[i].ask, 1);
-		while (guest.unlinked == i)
-			uv_run(&guest.loop, UV_RUN_ONCE);
-		assert_int_equal(guest.reason, end[i].reason);
+		assert_true(dial_node(&client, 2 + 2 * i));
+		ask(&client, 2 + 2 * i, end[i].ask, 1);
+		while (client.unlinked == i)
+			uv_run(&client.loop, UV_RUN_ONCE);
+		assert_int_equal(client.reason, end[i].reason);
 	}
-	close_party(&guest);
+	close_party(&client);
 }
 
-static void who_dies_is_missed(void **state)
+static void node_crash_closes_the_link(void **state)
 {
-	struct party guest = {0};
+	struct party client = {0};
 
 	(void)state;
-	open_party(&guest, &guest_id);
-	assert_true(dial_node(&guest, 2));
-	uv_run(&guest.loop, UV_RUN_NOWAIT);
-	assert_int_equal(guest.linked, 1);
+	open_party(&client, &client_id);
+	assert_true(dial_node(&client, 2));
+	uv_run(&client.loop, UV_RUN_NOWAIT);
+	assert_int_equal(client.linked, 1);
 	kill(node_process, SIGKILL);
-	while (guest.unlinked == 0)
-		uv_run(&guest.loop, UV_RUN_ONCE);
-	assert_int_equal(guest.reason, ERROR_REFUSED);
-	assert_false(dial_node(&guest, 4));
-	close_party(&guest);
+	while (client.unlinked == 0)
+		uv_run(&client.loop, UV_RUN_ONCE);
+	assert_int_equal(client.reason, ERROR_REFUSED);
+	assert_false(dial_node(&client, 4));
+	close_party(&client);
 }
 
 /* A client that consumes nothing receives at most a window, one more message and the socket buffer. */
 static void a_slow_reader_is_not_flooded(void **state)
 {
-	struct party guest = {.hoards = true};
+	struct party client = {.is_stalled = true};
 
 	(void)state;
-	open_party(&guest, &guest_id);
-	assert_true(dial_node(&guest, 2));
-	ask(&guest, 2, ASK_ECHO, 1);   /* the first reply must be small */
-	ask(&guest, 2, ASK_FLOOD, 1);
-	while (guest.received_bytes <= WINDOW_LINK)
-		uv_run(&guest.loop, UV_RUN_ONCE);
+	open_party(&client, &client_id);
+	assert_true(dial_node(&client, 2));
+	ask(&client, 2, ASK_ECHO, 1);   /* the first reply must be small */
+	ask(&client, 2, ASK_FLOOD, 1);
+	while (client.received_bytes <= WINDOW_LINK)
+		uv_run(&client.loop, UV_RUN_ONCE);
 	for (int i = 0; i < 100; i++)
-		uv_run(&guest.loop, UV_RUN_NOWAIT);
-	assert_true(guest.received_bytes <= WINDOW_LINK + 1 + 65536);
-	guest.hoards = false;
-	guest_links_consumed(guest.links, 2, guest.received_bytes);
-	while (guest.received_bytes < 1 + FLOOD)
-		uv_run(&guest.loop, UV_RUN_ONCE);
-	close_party(&guest);
+		uv_run(&client.loop, UV_RUN_NOWAIT);
+	assert_true(client.received_bytes <= WINDOW_LINK + 1 + 65536);
+	client.is_stalled = false;
+	unix_links_consumed(client.links, 2, client.received_bytes);
+	while (client.received_bytes < 1 + FLOOD)
+		uv_run(&client.loop, UV_RUN_ONCE);
+	close_party(&client);
 }
 
-static void strangers_keep_no_guest_out(void **state)
+static void pending_handshakes_do_not_block_a_client(void **state)
 {
 	struct id network_id = network();
 	struct sockaddr_un name;
-	socklen_t size = greeting_name(&network_id, &node_id, &name);
-	struct party guest = {0};
-	int fd[STRANGERS];
+	socklen_t size = unix_handshake_address(&network_id, &node_id, &name);
+	struct party client = {0};
+	int fd[IDLE_CLIENTS];
 
 	(void)state;
-	for (size_t i = 0; i < STRANGERS; i++) {
+	for (size_t i = 0; i < IDLE_CLIENTS; i++) {
 		fd[i] = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 		if (fd[i] < 0)
 			abort();
@@ -368,43 +368,43 @@ static void strangers_keep_no_guest_out(void **state)
 		if (i % 2 == 0)      /* these are closed at once, the others later */
 			assert_int_equal(send(fd[i], "\xff\xff\xff\xff!", 5, MSG_NOSIGNAL), 5);
 	}
-	open_party(&guest, &guest_id);
-	assert_true(dial_node(&guest, 2));
-	close_party(&guest);
-	for (size_t i = 0; i < STRANGERS; i++)
+	open_party(&client, &client_id);
+	assert_true(dial_node(&client, 2));
+	close_party(&client);
+	for (size_t i = 0; i < IDLE_CLIENTS; i++)
 		close(fd[i]);
 }
 
-static void nobody_takes_the_name_of_a_node(void **state)
+static void client_cannot_use_the_id_of_a_node(void **state)
 {
-	struct party guest = {0};
+	struct party client = {0};
 
 	(void)state;
-	open_party(&guest, &listed_id);
-	assert_false(dial_node(&guest, 2));
-	close_party(&guest);
-	guest = (struct party){0};
-	open_party(&guest, &node_id);
-	assert_false(dial_node(&guest, 2));
-	close_party(&guest);
+	open_party(&client, &listed_id);
+	assert_false(dial_node(&client, 2));
+	close_party(&client);
+	client = (struct party){0};
+	open_party(&client, &node_id);
+	assert_false(dial_node(&client, 2));
+	close_party(&client);
 }
 
-static void who_knows_another_network_gets_no_link(void **state)
+static void wrong_network_secret_is_rejected(void **state)
 {
 	struct buffer none = {0};
 	struct id right = network(), wrong = id_hash(bytes_of_text("another")), secret;
-	struct greeting_party self = {.keys = hello_keys(&wrong), .id = guest_id, .entry = &none};
+	struct unix_identity self = {.keys = hello_keys(&wrong), .id = client_id, .entry = &none};
 
 	(void)state;
-	assert_int_equal(greeting_dial(&self,
-				 &(struct greeting_call){.network = right, .peer = node_id, .protocol = PROTOCOL_GROUPS},
-				 &secret, &none),
+	assert_int_equal(unix_handshake_dial(&self,
+				 &(struct unix_target){.network = right, .peer = node_id, .protocol = PROTOCOL_GROUPS}, &secret,
+				 &none),
 		-1);
 }
 
 static void another_user_goes_over_the_network(void **state)
 {
-	struct party guest = {0};
+	struct party client = {0};
 	int status = -1;
 	pid_t child;
 
@@ -415,8 +415,8 @@ static void another_user_goes_over_the_network(void **state)
 	if (child == 0) {
 		if (setuid(NOBODY) != 0)
 			_exit(2);
-		open_party(&guest, &guest_id);
-		_exit(dial_node(&guest, 2));
+		open_party(&client, &client_id);
+		_exit(dial_node(&client, 2));
 	}
 	assert_int_equal(waitpid(child, &status, 0), child);
 	assert_int_equal(status, 0);
@@ -425,33 +425,33 @@ static void another_user_goes_over_the_network(void **state)
 /* The kernel accepts the connection, but the stopped process never replies. */
 static void a_stopped_node_delays_once(void **state)
 {
-	struct party guest = {0};
+	struct party client = {0};
 	uint64_t begun;
 
 	(void)state;
 	kill(node_process, SIGSTOP);
 	assert_int_equal(waitpid(node_process, NULL, WUNTRACED), node_process);
-	open_party(&guest, &guest_id);
-	assert_false(dial_node(&guest, 2));
+	open_party(&client, &client_id);
+	assert_false(dial_node(&client, 2));
 	begun = uv_hrtime();
 	for (link_id id = 4; id < 100; id += 2)
-		assert_false(dial_node(&guest, id));
-	assert_true(uv_hrtime() - begun < GREETING_WITHIN * 10 * UINT64_C(1000000));
-	close_party(&guest);
+		assert_false(dial_node(&client, id));
+	assert_true(uv_hrtime() - begun < UNIX_HANDSHAKE_TIMEOUT * 10 * UINT64_C(1000000));
+	close_party(&client);
 }
 
 int main(void)
 {
 #define WITH_NODE(test) cmocka_unit_test_setup_teardown(test, start_node, stop_node)
 	const struct CMUnitTest tests[] = {
-		WITH_NODE(answers_come_whole),
-		WITH_NODE(both_ends_know_the_binding_and_no_two_links_have_the_same),
-		WITH_NODE(the_reason_of_an_end_arrives),
-		WITH_NODE(who_dies_is_missed),
+		WITH_NODE(messages_arrive_intact),
+		WITH_NODE(binding_is_shared_and_unique_per_link),
+		WITH_NODE(close_reason_is_delivered),
+		WITH_NODE(node_crash_closes_the_link),
 		WITH_NODE(a_slow_reader_is_not_flooded),
-		WITH_NODE(strangers_keep_no_guest_out),
-		WITH_NODE(nobody_takes_the_name_of_a_node),
-		WITH_NODE(who_knows_another_network_gets_no_link),
+		WITH_NODE(pending_handshakes_do_not_block_a_client),
+		WITH_NODE(client_cannot_use_the_id_of_a_node),
+		WITH_NODE(wrong_network_secret_is_rejected),
 		WITH_NODE(another_user_goes_over_the_network),
 		WITH_NODE(a_stopped_node_delays_once),
 	};

@@ -27,7 +27,7 @@
 #include "base/memory.h"
 
 /* A fresh temporary directory. The code under test creates `base` inside it. */
-struct place {
+struct fixture {
 	char top[64];
 	char base[80];
 	struct id network, lock;
@@ -35,24 +35,24 @@ struct place {
 
 static int set_up(void **state)
 {
-	struct place *place = memory_new(sizeof *place);
+	struct fixture *fixture = memory_new(sizeof *fixture);
 
-	snprintf(place->top, sizeof place->top, "/tmp/mosaik-lock-test.XXXXXX");
-	if (!mkdtemp(place->top))
+	snprintf(fixture->top, sizeof fixture->top, "/tmp/mosaik-lock-test.XXXXXX");
+	if (!mkdtemp(fixture->top))
 		return -1;
-	snprintf(place->base, sizeof place->base, "%s/base", place->top);
-	setenv("MOSAIK_RUNTIME_DIR", place->base, 1);
-	place->network = id_hash(bytes_of_text(place->top));
-	place->lock = id_hash(bytes_of_text("lock"));
-	*state = place;
+	snprintf(fixture->base, sizeof fixture->base, "%s/base", fixture->top);
+	setenv("MOSAIK_RUNTIME_DIR", fixture->base, 1);
+	fixture->network = id_hash(bytes_of_text(fixture->top));
+	fixture->lock = id_hash(bytes_of_text("lock"));
+	*state = fixture;
 	return 0;
 }
 
-static int remove_one(const char *path, const struct stat *about, int kind, struct FTW *place)
+static int remove_one(const char *path, const struct stat *about, int kind, struct FTW *fixture)
 {
 	(void)about;
 	(void)kind;
-	(void)place;
+	(void)fixture;
 	return remove(path);
 }
 
@@ -67,33 +67,33 @@ static void clean(const char *path)
 }
 
 /* Returns whether the lock file of the current version exists. */
-static bool has_file(const struct place *place)
+static bool has_file(const struct fixture *fixture)
 {
-	char folder[LOCAL_PATH_SIZE], path[LOCAL_PATH_SIZE + ID_TEXT_SIZE + 8], name[ID_TEXT_SIZE];
+	char directory[LOCAL_PATH_SIZE], path[LOCAL_PATH_SIZE + ID_TEXT_SIZE + 8], name[ID_TEXT_SIZE];
 
-	local_path(&place->network, folder);
-	id_format(&place->lock, name);
-	snprintf(path, sizeof path, "%s/lock.%s", folder, name);
+	local_path(&fixture->network, directory);
+	id_format(&fixture->lock, name);
+	snprintf(path, sizeof path, "%s/lock.%s", directory, name);
 	return access(path, F_OK) == 0;
 }
 
 static int tear_down(void **state)
 {
-	struct place *place = *state;
+	struct fixture *fixture = *state;
 
-	clean(place->top);
-	memory_free(place);
+	clean(fixture->top);
+	memory_free(fixture);
 	return 0;
 }
 
-static enum error try(const struct place *place, struct local_lock *out)
+static enum error try(const struct fixture *fixture, struct local_lock *out)
 {
-	return local_lock_take(&place->network, &place->lock, false, out);
+	return local_lock_acquire(&fixture->network, &fixture->lock, false, out);
 }
 
 /* Forks a process that waits for the lock and exits with status 0 once it has it. Returns just before the child starts to wait.
  * held: our lock, which the child must not inherit. */
-static pid_t wait_elsewhere(const struct place *place, struct local_lock *held)
+static pid_t fork_waiter(const struct fixture *fixture, struct local_lock *held)
 {
 	int ready[2];
 	char byte;
@@ -108,7 +108,7 @@ static pid_t wait_elsewhere(const struct place *place, struct local_lock *held)
 		local_lock_close(held);
 		close(ready[0]);
 		(void)!write(ready[1], "", 1);
-		_exit(local_lock_take(&place->network, &place->lock, true, &lock) == OK ? 0 : 1);
+		_exit(local_lock_acquire(&fixture->network, &fixture->lock, true, &lock) == OK ? 0 : 1);
 	}
 	close(ready[1]);
 	assert_int_equal(read(ready[0], &byte, 1), 1);
@@ -116,7 +116,7 @@ static pid_t wait_elsewhere(const struct place *place, struct local_lock *held)
 	return pid;
 }
 
-static void assert_gets_it(pid_t pid)
+static void assert_child_succeeds(pid_t pid)
 {
 	int status;
 
@@ -124,72 +124,72 @@ static void assert_gets_it(pid_t pid)
 	assert_int_equal(status, 0);
 }
 
-static void it_is_one_process_s_until_it_is_given_back(void **state)
+static void lock_is_exclusive_until_released(void **state)
 {
-	const struct place *place = *state;
+	const struct fixture *fixture = *state;
 	struct id other = id_hash(bytes_of_text("other"));
 	struct local_lock first, second, third;
 	struct dial found;
 
-	assert_int_equal(try(place, &first), OK);
-	assert_true(has_file(place));
-	assert_int_equal(try(place, &second), ERROR_BUSY);
+	assert_int_equal(try(fixture, &first), OK);
+	assert_true(has_file(fixture));
+	assert_int_equal(try(fixture, &second), ERROR_BUSY);
 	assert_int_equal(second.file, -1);
-	assert_int_equal(local_lock_take(&place->network, &other, false, &third), OK);
-	assert_int_equal(local_find(&place->network, NULL, &found, 1), 0);   /* a lock is not listed as a node */
+	assert_int_equal(local_lock_acquire(&fixture->network, &other, false, &third), OK);
+	assert_int_equal(local_find(&fixture->network, NULL, &found, 1), 0);   /* a lock is not listed as a node */
 	local_lock_release(&first);
-	assert_int_equal(try(place, &second), OK);
+	assert_int_equal(try(fixture, &second), OK);
 	local_lock_release(&second);
 	local_lock_release(&third);
 	local_lock_release(&third);
-	assert_false(has_file(place)); /* nothing is left behind */
+	assert_false(has_file(fixture));                                       /* nothing is left behind */
 }
 
-static void who_waits_gets_it(void **state)
+static void every_waiter_acquires_the_lock(void **state)
 {
-	const struct place *place = *state;
+	const struct fixture *fixture = *state;
 	struct local_lock lock;
 	pid_t waiter[5];
 
-	assert_int_equal(try(place, &lock), OK);
+	assert_int_equal(try(fixture, &lock), OK);
 	for (size_t i = 0; i < 5; i++)
-		waiter[i] = wait_elsewhere(place, &lock);
+		waiter[i] = fork_waiter(fixture, &lock);
 	assert_int_equal(waitpid(waiter[0], NULL, WNOHANG), 0);
 	local_lock_release(&lock);
 	for (size_t i = 0; i < 5; i++)
-		assert_gets_it(waiter[i]);
-	assert_int_equal(try(place, &lock), OK);
+		assert_child_succeeds(waiter[i]);
+	assert_int_equal(try(fixture, &lock), OK);
 	local_lock_release(&lock);
 }
 
 /* /tmp cleaners delete files, and so does a logout in /run/user. */
-static void it_holds_when_its_files_are_cleaned_away(void **state)
+static void lock_survives_deletion_of_its_files(void **state)
 {
-	const struct place *place = *state;
+	const struct fixture *fixture = *state;
 	struct local_lock lock, second;
 	pid_t early, late;
 
-	assert_int_equal(try(place, &lock), OK);
-	early = wait_elsewhere(place, &lock);
-	clean(place->base);
-	assert_int_equal(try(place, &second), ERROR_BUSY);
-	late = wait_elsewhere(place, &lock);
+	assert_int_equal(try(fixture, &lock), OK);
+	early = fork_waiter(fixture, &lock);
+	clean(fixture->base);
+	assert_int_equal(try(fixture, &second), ERROR_BUSY);
+	late = fork_waiter(fixture, &lock);
 	assert_int_equal(waitpid(late, NULL, WNOHANG), 0);
 	local_lock_release(&lock);
-	assert_gets_it(early);
-	assert_gets_it(late);
+	assert_child_succeeds(early);
+	assert_child_succeeds(late);
 }
 
 /* A command inherits the file, so it keeps the lock even if all its ancestors are killed. */
 static void a_child_that_has_the_file_has_the_lock(void **state)
 {
-	const struct place *place = *state;
+	const struct fixture *fixture = *state;
 	struct local_lock lock, second;
 	int hold[2];
 	pid_t pid;
 
 	assert_int_equal(pipe2(hold, O_CLOEXEC), 0);
-	assert_int_equal(try(place, &lock), OK);
+	assert_int_equal(try(fixture, &lock), OK);
 	pid = fork();
 	if (pid == 0) {
 		char byte;
@@ -201,10 +201,10 @@ static void a_child_that_has_the_file_has_the_lock(void **state)
 	}
 	close(hold[0]);
 	local_lock_close(&lock);
-	assert_int_equal(try(place, &second), ERROR_BUSY);
+	assert_int_equal(try(fixture, &second), ERROR_BUSY);
 	close(hold[1]);
-	assert_gets_it(pid);
-	assert_int_equal(try(place, &second), OK);
+	assert_child_succeeds(pid);
+	assert_int_equal(try(fixture, &second), OK);
 	local_lock_release(&second);
 }
 
@@ -215,13 +215,13 @@ static void on_alarm(int number)
 
 static void a_signal_ends_the_wait(void **state)
 {
-	const struct place *place = *state;
+	const struct fixture *fixture = *state;
 	struct sigaction action = {.sa_handler = on_alarm}, before;
 	struct local_lock lock;
 	pid_t pid;
 	int status;
 
-	assert_int_equal(try(place, &lock), OK);
+	assert_int_equal(try(fixture, &lock), OK);
 	sigaction(SIGALRM, &action, &before);
 	pid = fork();
 	if (pid == 0) {
@@ -229,7 +229,9 @@ static void a_signal_ends_the_wait(void **state)
 
 		local_lock_close(&lock);
 		ualarm(1000, 1000);
-		_exit(local_lock_take(&place->network, &place->lock, true, &second) == ERROR_SYSTEM && errno == EINTR ? 0 : 1);
+		_exit(local_lock_acquire(&fixture->network, &fixture->lock, true, &second) == ERROR_SYSTEM && errno == EINTR
+				? 0
+				: 1);
 	}
 	assert_int_equal(waitpid(pid, &status, 0), pid);
 	assert_int_equal(status, 0);
@@ -238,15 +240,15 @@ static void a_signal_ends_the_wait(void **state)
 }
 
 /* Returns whether the first version would get the lock. It uses the directory named after the network id. */
-static bool earlier_release_gets(const struct place *place)
+static bool old_version_can_lock(const struct fixture *fixture)
 {
 	char path[256], hex[ID_TEXT_SIZE], name[ID_TEXT_SIZE];
 	bool is_free;
 	int fd;
 
-	id_format(&place->network, hex);
-	id_format(&place->lock, name);
-	snprintf(path, sizeof path, "%s/%s/lock.%s", place->base, hex, name);
+	id_format(&fixture->network, hex);
+	id_format(&fixture->lock, name);
+	snprintf(path, sizeof path, "%s/%s/lock.%s", fixture->base, hex, name);
 	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	assert_true(fd >= 0);
 	is_free = flock(fd, LOCK_EX | LOCK_NB) == 0;
@@ -254,59 +256,59 @@ static bool earlier_release_gets(const struct place *place)
 	return is_free;
 }
 
-static void it_holds_for_earlier_releases_too(void **state)
+static void lock_excludes_older_versions(void **state)
 {
-	const struct place *place = *state;
-	char folder[256], hex[ID_TEXT_SIZE];
+	const struct fixture *fixture = *state;
+	char directory[256], hex[ID_TEXT_SIZE];
 	struct local_lock lock;
 
-	id_format(&place->network, hex);
-	snprintf(folder, sizeof folder, "%s/%s", place->base, hex);
-	assert_int_equal(mkdir(place->base, 0700), 0);
-	assert_int_equal(mkdir(folder, 0700), 0);
-	assert_int_equal(try(place, &lock), OK);
-	assert_false(earlier_release_gets(place));
-	local_lock_close(&lock); /* simulates our crash */
-	assert_true(earlier_release_gets(place));
-	assert_int_equal(try(place, &lock), OK); /* the next holder reuses the leftover file */
-	assert_false(earlier_release_gets(place));
+	id_format(&fixture->network, hex);
+	snprintf(directory, sizeof directory, "%s/%s", fixture->base, hex);
+	assert_int_equal(mkdir(fixture->base, 0700), 0);
+	assert_int_equal(mkdir(directory, 0700), 0);
+	assert_int_equal(try(fixture, &lock), OK);
+	assert_false(old_version_can_lock(fixture));
+	local_lock_close(&lock);                     /* simulates our crash */
+	assert_true(old_version_can_lock(fixture));
+	assert_int_equal(try(fixture, &lock), OK);   /* the next holder reuses the leftover file */
+	assert_false(old_version_can_lock(fixture));
 	local_lock_release(&lock);
-	assert_int_equal(rmdir(folder), 0);
+	assert_int_equal(rmdir(directory), 0);
 }
 
-static void a_folder_that_cannot_be_made_is_an_error(void **state)
+static void unusable_directory_is_an_error(void **state)
 {
-	const struct place *place = *state;
+	const struct fixture *fixture = *state;
 	struct local_lock lock;
 	uint64_t number;
 
 	setenv("MOSAIK_RUNTIME_DIR", "/dev/null/none", 1);
-	assert_int_equal(try(place, &lock), ERROR_SYSTEM);
+	assert_int_equal(try(fixture, &lock), ERROR_SYSTEM);
 	assert_int_equal(errno, ENOTDIR);
-	assert_int_equal(local_count_on(&place->network, 1, &number), ERROR_SYSTEM);
-	setenv("MOSAIK_RUNTIME_DIR", place->base, 1);
-	assert_int_equal(mkdir(place->base, 0700), 0);
-	assert_int_equal(chmod(place->base, 0777), 0);
-	assert_int_equal(try(place, &lock), ERROR_NOT_ALLOWED);
+	assert_int_equal(local_next_counter(&fixture->network, 1, &number), ERROR_SYSTEM);
+	setenv("MOSAIK_RUNTIME_DIR", fixture->base, 1);
+	assert_int_equal(mkdir(fixture->base, 0700), 0);
+	assert_int_equal(chmod(fixture->base, 0777), 0);
+	assert_int_equal(try(fixture, &lock), ERROR_NOT_ALLOWED);
 }
 
-static uint64_t count_on(const struct place *place, uint64_t least)
+static uint64_t next_counter(const struct fixture *fixture, uint64_t minimum)
 {
 	uint64_t number = 0;
 
-	assert_int_equal(local_count_on(&place->network, least, &number), OK);
+	assert_int_equal(local_next_counter(&fixture->network, minimum, &number), OK);
 	return number;
 }
 
-static void numbers_grow_whatever_the_clock_says(void **state)
+static void counter_is_monotonic(void **state)
 {
-	const struct place *place = *state;
+	const struct fixture *fixture = *state;
 
-	assert_int_equal(count_on(place, 1000), 1000);
-	assert_int_equal(count_on(place, 5), 1001);
-	assert_int_equal(count_on(place, 1001), 1002);
-	assert_int_equal(count_on(place, 5000000000000), 5000000000000);
-	assert_int_equal(count_on(place, 7), 5000000000001);
+	assert_int_equal(next_counter(fixture, 1000), 1000);
+	assert_int_equal(next_counter(fixture, 5), 1001);
+	assert_int_equal(next_counter(fixture, 1001), 1002);
+	assert_int_equal(next_counter(fixture, 5000000000000), 5000000000000);
+	assert_int_equal(next_counter(fixture, 7), 5000000000001);
 }
 
 enum squatter { SQUATTER_BINDS, SQUATTER_LISTENS, SQUATTER_IS_FULL, SQUATTERS };
@@ -351,26 +353,26 @@ static int squat(const struct sockaddr_un *name, socklen_t size, enum squatter k
 	return fd;
 }
 
-static void another_user_who_has_the_name_does_not_block_it(void **state)
+static void name_bound_by_another_user_is_ignored(void **state)
 {
-	const struct place *place = *state;
+	const struct fixture *fixture = *state;
 	struct local_lock lock, second;
 	struct sockaddr_un name;
 	socklen_t size;
 
 	if (geteuid() != 0 || seteuid(65534) != 0 || seteuid(0) != 0)
 		skip();
-	assert_int_equal(try(place, &lock), OK);
+	assert_int_equal(try(fixture, &lock), OK);
 	size = name_of(&lock, &name);
 	local_lock_release(&lock);
 	for (enum squatter kind = 0; kind < SQUATTERS; kind++) {
 		int fd = squat(&name, size, kind);
 
 		alarm(20);
-		assert_int_equal(local_lock_take(&place->network, &place->lock, true, &lock), OK);
-		assert_int_equal(try(place, &second), ERROR_BUSY);
+		assert_int_equal(local_lock_acquire(&fixture->network, &fixture->lock, true, &lock), OK);
+		assert_int_equal(try(fixture, &second), ERROR_BUSY);
 		local_lock_release(&lock);
-		assert_int_equal(try(place, &lock), OK);
+		assert_int_equal(try(fixture, &lock), OK);
 		local_lock_release(&lock);
 		alarm(0);
 		close(fd);
@@ -379,21 +381,21 @@ static void another_user_who_has_the_name_does_not_block_it(void **state)
 
 static void a_holder_with_a_full_backlog_still_holds_it(void **state)
 {
-	const struct place *place = *state;
+	const struct fixture *fixture = *state;
 	struct local_lock lock, second;
 	struct sockaddr_un name;
 	socklen_t size;
 	pid_t waiter;
 
-	assert_int_equal(try(place, &lock), OK);
+	assert_int_equal(try(fixture, &lock), OK);
 	size = name_of(&lock, &name);
 	fill_backlog(&name, size);
-	clean(place->base);
-	assert_int_equal(try(place, &second), ERROR_BUSY);
-	waiter = wait_elsewhere(place, &lock);
+	clean(fixture->base);
+	assert_int_equal(try(fixture, &second), ERROR_BUSY);
+	waiter = fork_waiter(fixture, &lock);
 	assert_int_equal(waitpid(waiter, NULL, WNOHANG), 0);
 	local_lock_release(&lock);
-	assert_gets_it(waiter);
+	assert_child_succeeds(waiter);
 }
 
 #define LOCK_TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -401,15 +403,15 @@ static void a_holder_with_a_full_backlog_still_holds_it(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		LOCK_TEST(it_is_one_process_s_until_it_is_given_back),
-		LOCK_TEST(who_waits_gets_it),
-		LOCK_TEST(it_holds_when_its_files_are_cleaned_away),
+		LOCK_TEST(lock_is_exclusive_until_released),
+		LOCK_TEST(every_waiter_acquires_the_lock),
+		LOCK_TEST(lock_survives_deletion_of_its_files),
 		LOCK_TEST(a_child_that_has_the_file_has_the_lock),
 		LOCK_TEST(a_signal_ends_the_wait),
-		LOCK_TEST(it_holds_for_earlier_releases_too),
-		LOCK_TEST(a_folder_that_cannot_be_made_is_an_error),
-		LOCK_TEST(numbers_grow_whatever_the_clock_says),
-		LOCK_TEST(another_user_who_has_the_name_does_not_block_it),
+		LOCK_TEST(lock_excludes_older_versions),
+		LOCK_TEST(unusable_directory_is_an_error),
+		LOCK_TEST(counter_is_monotonic),
+		LOCK_TEST(name_bound_by_another_user_is_ignored),
 		LOCK_TEST(a_holder_with_a_full_backlog_still_holds_it),
 	};
 

@@ -22,12 +22,12 @@ static void run(struct state *state, const struct lock_command *command)
 	buffer_fini(&result);
 }
 
-static void order(struct state *state, enum lock_verb verb, const struct id *owner, const char *name)
+static void apply(struct state *state, enum lock_verb verb, const struct id *owner, const char *name)
 {
 	run(state, &(struct lock_command){.verb = verb, .name = bytes_of_text(name), .owner = *owner, .token_min = 7});
 }
 
-static void a_new_history_gives_locks_after_a_while(void **unused)
+static void a_new_history_opens_after_a_delay(void **unused)
 {
 	struct lock_clock clock = LOCK_CLOCK_NEW;
 	struct state state = lock_state_new();
@@ -47,20 +47,20 @@ static void a_new_history_gives_locks_after_a_while(void **unused)
 	state.ops->free(state.self);
 }
 
-static void who_does_not_renew_is_expired(void **unused)
+static void an_unrenewed_lease_expires(void **unused)
 {
 	struct lock_clock clock = LOCK_CLOCK_NEW;
 	struct state state = lock_state_new();
 	struct lock_command command;
 
 	(void)unused;
-	order(&state, LOCK_OPEN, &other, "");
+	apply(&state, LOCK_OPEN, &other, "");
 	assert_false(lock_clock_next(&clock, 0, &state, &command));
-	order(&state, LOCK_ACQUIRE, &holder, "a");
-	order(&state, LOCK_ACQUIRE, &other, "b");
+	apply(&state, LOCK_ACQUIRE, &holder, "a");
+	apply(&state, LOCK_ACQUIRE, &other, "b");
 	assert_int_equal(lock_clock_deadline(&clock, &state), 250);      /* even if nothing happens until then */
 	assert_false(lock_clock_next(&clock, 500, &state, &command));
-	order(&state, LOCK_RENEW, &other, "b");
+	apply(&state, LOCK_RENEW, &other, "b");
 	assert_false(lock_clock_next(&clock, 6000, &state, &command));
 	assert_false(lock_clock_next(&clock, 500 + LOCK_EXPIRY - 1, &state, &command));
 	assert_true(lock_clock_next(&clock, 1000 + LOCK_EXPIRY, &state, &command));
@@ -77,8 +77,8 @@ static void who_does_not_renew_is_expired(void **unused)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_new_history_gives_locks_after_a_while),
-		cmocka_unit_test(who_does_not_renew_is_expired),
+		cmocka_unit_test(a_new_history_opens_after_a_delay),
+		cmocka_unit_test(an_unrenewed_lease_expires),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

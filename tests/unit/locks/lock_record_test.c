@@ -16,9 +16,9 @@ static void encode_example(struct buffer *out)
 {
 	struct lock_record record = {.peer = {{1}}, .lineage = {{2}}, .is_named = true, .owed.token = 77};
 
-	lock_legacy_add(&record.owed, bytes_of_text("short"), 3000);
-	lock_legacy_add(&record.owed, bytes_of_text("endless"), LOCK_ENDLESS);
-	lock_legacy_add(&record.owed, bytes_of_text("endless"), UINT64_MAX);
+	lock_carryover_add(&record.owed, bytes_of_text("short"), 3000);
+	lock_carryover_add(&record.owed, bytes_of_text("endless"), LOCK_ENDLESS);
+	lock_carryover_add(&record.owed, bytes_of_text("endless"), UINT64_MAX);
 	lock_record_encode(&record, out);
 	lock_record_fini(&record);
 }
@@ -37,8 +37,8 @@ static void a_record_is_read_as_it_was_written(void **unused)
 	assert_int_equal(read.owed.token, 77);
 	assert_int_equal(read.owed.grace, 3000);
 	rest = buffer_bytes(&read.owed.endless);
-	assert_true(lock_legacy_next_endless(&rest, &name) && bytes_equal(name, bytes_of_text("endless")));
-	assert_false(lock_legacy_next_endless(&rest, &name));
+	assert_true(lock_carryover_next_endless(&rest, &name) && bytes_equal(name, bytes_of_text("endless")));
+	assert_false(lock_carryover_next_endless(&rest, &name));
 	lock_record_fini(&read);
 	buffer_fini(&encoded);
 }

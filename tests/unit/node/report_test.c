@@ -22,7 +22,7 @@ static void join(struct world *world, size_t n)
 }
 
 /* Node 0 has a group and produces, node 1 consumes, and a client has node 0's catalog. */
-static struct world *world_at_work(void)
+static struct world *running_world(void)
 {
 	struct world *world = world_new(3);
 	struct producer *producer;
@@ -54,7 +54,7 @@ static struct report_message ask(struct world *world, size_t n, link_id *link, u
 	error = report_decode(buffer_bytes(&guest->records), &message);
 	assert_int_equal(error, OK);
 	assert_int_equal(message.kind, REPORT_TELL);
-	assert_int_equal(message.rest, REPORT_ENDS);
+	assert_int_equal(message.rest, REPORT_COMPLETE);
 	return message;
 }
 
@@ -67,9 +67,9 @@ static struct report_item next(struct report_message *message, enum report_kind 
 	return item;
 }
 
-static void a_node_tells_how_it_is(void **state)
+static void a_node_reports_its_status(void **state)
 {
-	struct world *world = world_at_work();
+	struct world *world = running_world();
 	struct report_message message;
 	struct report_item item;
 	struct id stream = id_hash(bytes_of_text(STREAM));
@@ -118,9 +118,9 @@ static void a_node_tells_how_it_is(void **state)
 	world_free(world);
 }
 
-static void a_node_tells_how_it_reaches_others(void **state)
+static void a_node_reports_its_connections(void **state)
 {
-	struct world *world = world_at_work();
+	struct world *world = running_world();
 	struct report_message message;
 	struct report_item item;
 	link_id link = 0;
@@ -141,9 +141,9 @@ static void a_node_tells_how_it_reaches_others(void **state)
 	world_free(world);
 }
 
-static void a_consumer_tells_whom_it_reads(void **state)
+static void a_consumer_reports_its_producers(void **state)
 {
-	struct world *world = world_at_work();
+	struct world *world = running_world();
 	struct report_message message;
 	struct report_item item;
 	link_id link = 0;
@@ -204,7 +204,7 @@ static enum error round_trip(const struct report_item *item, struct blob **blob,
 	struct buffer items = {0};
 
 	report_put_item(&items, item);
-	*blob = report_encode_tell(REPORT_ENDS, 1, buffer_bytes(&items));
+	*blob = report_encode_tell(REPORT_COMPLETE, 1, buffer_bytes(&items));
 	buffer_fini(&items);
 	return report_decode(blob_bytes(*blob), out);
 }
@@ -256,7 +256,7 @@ static void an_unprintable_label_or_age_is_malformed(void **state)
 }
 
 /* Items and fields of a later version. */
-static void what_is_unknown_is_stepped_over(void **state)
+static void unknown_items_and_fields_are_skipped(void **state)
 {
 	struct buffer items = {0};
 	struct report_message message;
@@ -273,10 +273,10 @@ static void what_is_unknown_is_stepped_over(void **state)
 	cbor_put_id(&items, &(struct id){{7}});
 	cbor_put_text(&items, bytes_of_text("new"));
 	cbor_put_array(&items, 0);
-	blob = report_encode_tell(REPORT_IS_CUT, 2, buffer_bytes(&items));
+	blob = report_encode_tell(REPORT_TRUNCATED, 2, buffer_bytes(&items));
 	error = report_decode(blob_bytes(blob), &message);
 	assert_int_equal(error, OK);
-	assert_int_equal(message.rest, REPORT_IS_CUT);
+	assert_int_equal(message.rest, REPORT_TRUNCATED);
 	item = next(&message, REPORT_CONSUMER);
 	assert_int_equal(item.stream.byte[0], 7);
 	assert_false(report_next_item(&message, &item));
@@ -288,9 +288,9 @@ static void what_is_unknown_is_stepped_over(void **state)
 }
 
 /* Keepalives only maintain the connection, so their responses are not delivered. */
-static void a_relay_is_held_without_a_word(void **state)
+static void keepalives_to_a_relay_produce_no_facts(void **state)
 {
-	struct world *world = world_at_work();
+	struct world *world = running_world();
 	struct world_node *guest = &world->node[GUEST];
 	const struct id *relay = world_id(world, 0);
 	link_id link = 0;
@@ -299,7 +299,7 @@ static void a_relay_is_held_without_a_word(void **state)
 	buffer_clear(&guest->records);
 	for (int i = 0; i < 3; i++) {
 		node_hold(guest->node, relay);
-		world_run(world, REPORT_HOLD);
+		world_run(world, REPORT_KEEPALIVE);
 	}
 	assert_int_equal(guest->records.size, 0);
 	(void)ask(world, 0, &link, REPORT_OF_NODE);
@@ -313,14 +313,14 @@ static void a_relay_is_held_without_a_word(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_node_tells_how_it_is),
-		cmocka_unit_test(a_node_tells_how_it_reaches_others),
-		cmocka_unit_test(a_consumer_tells_whom_it_reads),
+		cmocka_unit_test(a_node_reports_its_status),
+		cmocka_unit_test(a_node_reports_its_connections),
+		cmocka_unit_test(a_consumer_reports_its_producers),
 		cmocka_unit_test(a_producer_reports_the_backlog_of_a_group),
 		cmocka_unit_test(a_backlog_item_keeps_every_field),
 		cmocka_unit_test(an_unprintable_label_or_age_is_malformed),
-		cmocka_unit_test(what_is_unknown_is_stepped_over),
-		cmocka_unit_test(a_relay_is_held_without_a_word),
+		cmocka_unit_test(unknown_items_and_fields_are_skipped),
+		cmocka_unit_test(keepalives_to_a_relay_produce_no_facts),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

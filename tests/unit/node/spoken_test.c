@@ -365,7 +365,7 @@ static void say_reports(void)
 
 		item.kind = (enum report_kind)kind;
 		report_put_item(&items, &item);
-		say("report", REPORT_TELL, report_encode_tell(REPORT_ENDS, 1, buffer_bytes(&items)), read_report);
+		say("report", REPORT_TELL, report_encode_tell(REPORT_COMPLETE, 1, buffer_bytes(&items)), read_report);
 		buffer_fini(&items);
 	}
 }

@@ -13,7 +13,7 @@
 struct work {
 	uv_loop_t loop;
 	uv_sem_t may_run, has_run, is_dropped;
-	uv_thread_t runner, ender;
+	uv_thread_t run_thread, done_thread;
 	int done;
 };
 
@@ -21,7 +21,7 @@ static void run(void *self)
 {
 	struct work *work = self;
 
-	work->runner = uv_thread_self();
+	work->run_thread = uv_thread_self();
 	uv_sem_wait(&work->may_run);
 	uv_sem_post(&work->has_run);
 }
@@ -30,7 +30,7 @@ static void done(void *self)
 {
 	struct work *work = self;
 
-	work->ender = uv_thread_self();
+	work->done_thread = uv_thread_self();
 	work->done++;
 }
 
@@ -41,7 +41,7 @@ static void drop(void *self)
 	uv_sem_post(&work->is_dropped);
 }
 
-static const struct errand_ops ops = {run, done, drop};
+static const struct async_job_ops ops = {run, done, drop};
 
 static void begin(struct work *work)
 {
@@ -61,39 +61,39 @@ static void end(struct work *work)
 	uv_sem_destroy(&work->is_dropped);
 }
 
-static void the_loop_goes_on_and_hears_of_the_end(void **state)
+static void the_job_runs_in_a_thread_and_completes_on_the_loop(void **state)
 {
 	uv_thread_t here = uv_thread_self();
 	struct work work;
 
 	(void)state;
 	begin(&work);
-	assert_non_null(errand_start(&work.loop, &ops, &work));
+	assert_non_null(async_job_start(&work.loop, &ops, &work));
 	uv_run(&work.loop, UV_RUN_NOWAIT);
 	assert_int_equal(work.done, 0);
 	uv_sem_post(&work.may_run);
 	uv_run(&work.loop, UV_RUN_DEFAULT);
 	assert_int_equal(work.done, 1);
-	assert_true(uv_thread_equal(&work.ender, &here));
-	assert_false(uv_thread_equal(&work.runner, &here));
+	assert_true(uv_thread_equal(&work.done_thread, &here));
+	assert_false(uv_thread_equal(&work.run_thread, &here));
 	assert_int_not_equal(uv_sem_trywait(&work.is_dropped), 0);
 	end(&work);
 }
 
-static void what_is_abandoned_is_dropped_once(void **state)
+static void an_abandoned_job_is_dropped_once(void **state)
 {
-	struct errand *errand;
+	struct async_job *async_job;
 	struct work work;
 
 	(void)state;
 	for (int has_run = 0; has_run < 2; has_run++) {
 		begin(&work);
-		errand = errand_start(&work.loop, &ops, &work);
+		async_job = async_job_start(&work.loop, &ops, &work);
 		if (has_run) {
 			uv_sem_post(&work.may_run);
 			uv_sem_wait(&work.has_run);
 		}
-		errand_abandon(errand);
+		async_job_abandon(async_job);
 		if (!has_run)
 			uv_sem_post(&work.may_run);
 		uv_sem_wait(&work.is_dropped);
@@ -106,8 +106,8 @@ static void what_is_abandoned_is_dropped_once(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(the_loop_goes_on_and_hears_of_the_end),
-		cmocka_unit_test(what_is_abandoned_is_dropped_once),
+		cmocka_unit_test(the_job_runs_in_a_thread_and_completes_on_the_loop),
+		cmocka_unit_test(an_abandoned_job_is_dropped_once),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -32,53 +32,53 @@ static void scene_fini(struct scene *scene)
 	pair_fini(&scene->pair);
 }
 
-static void a_knock_that_arrives_says_that_others_reach_us(void **state)
+static void received_probe_means_open(void **state)
 {
 	struct scene scene;
 
 	(void)state;
 	scene_init(&scene, false);
 	struct quic *quic = links_endpoint(scene.member->links);
-	assert_int_equal(knock_verdict(quic), KNOCK_UNKNOWN);
-	knock_begin(quic, &scene.other->keys.public_key);
-	UNTIL(&scene.pair, knock_verdict(quic) == KNOCK_OPEN);
-	assert_int_equal(quic->knocking.asked, 1);
-	knock_begin(quic, &scene.other->keys.public_key);   /* the result is cached */
-	assert_false(quic->knocking.is_asking);
-	knock_forget(quic);
-	assert_int_equal(knock_verdict(quic), KNOCK_UNKNOWN);
+	assert_int_equal(dialback_result(quic), DIALBACK_UNKNOWN);
+	dialback_start(quic, &scene.other->keys.public_key);
+	UNTIL(&scene.pair, dialback_result(quic) == DIALBACK_OPEN);
+	assert_int_equal(quic->knocking.requests, 1);
+	dialback_start(quic, &scene.other->keys.public_key);   /* the result is cached */
+	assert_false(quic->knocking.is_pending);
+	dialback_reset(quic);
+	assert_int_equal(dialback_result(quic), DIALBACK_UNKNOWN);
 	scene_fini(&scene);
 }
 
-static void knocks_that_do_not_arrive_say_that_others_do_not(void **state)
+static void lost_probes_mean_blocked(void **state)
 {
 	struct scene scene;
 
 	(void)state;
 	scene_init(&scene, true);
 	struct quic *quic = links_endpoint(scene.member->links);
-	knock_begin(quic, &scene.other->keys.public_key);
-	UNTIL(&scene.pair, knock_verdict(quic) == KNOCK_CLOSED);
-	assert_int_equal(quic->knocking.asked, KNOCKS_MAX);
+	dialback_start(quic, &scene.other->keys.public_key);
+	UNTIL(&scene.pair, dialback_result(quic) == DIALBACK_BLOCKED);
+	assert_int_equal(quic->knocking.requests, DIALBACK_PROBES_MAX);
 	scene_fini(&scene);
 }
 
 /* Older versions and unconnected peers do not reply. */
-static void silence_says_nothing(void **state)
+static void no_reply_means_unknown(void **state)
 {
 	struct scene scene;
 
 	(void)state;
 	scene_init(&scene, true);
 	struct quic *quic = links_endpoint(scene.member->links);
-	knock_begin(quic, &scene.member->keys.public_key);
-	UNTIL(&scene.pair, !quic->knocking.is_asking);
-	assert_int_equal(knock_verdict(quic), KNOCK_UNKNOWN);
+	dialback_start(quic, &scene.member->keys.public_key);
+	UNTIL(&scene.pair, !quic->knocking.is_pending);
+	assert_int_equal(dialback_result(quic), DIALBACK_UNKNOWN);
 	scene_fini(&scene);
 }
 
 /* Repeated requests produce only a few small packets. */
-static void a_member_knocks_a_few_times_only(void **state)
+static void probes_are_rate_limited(void **state)
 {
 	struct scene scene;
 
@@ -86,20 +86,21 @@ static void a_member_knocks_a_few_times_only(void **state)
 	scene_init(&scene, true);
 	struct quic *quic = links_endpoint(scene.member->links);
 	for (int i = 0; i < 100; i++)
-		relay_send(quic, scene.other->keys.public_key.byte, RELAY_ASK, bytes_of(quic->knocking.code, KNOCK_CODE_SIZE));
-	UNTIL(&scene.pair, scene.translator.kept_out == KNOCKS_MAX);
+		relay_send(quic, scene.other->keys.public_key.byte, RELAY_DIALBACK,
+			bytes_of(quic->knocking.nonce, DIALBACK_NONCE_SIZE));
+	UNTIL(&scene.pair, scene.translator.kept_out == DIALBACK_PROBES_MAX);
 	pair_run(&scene.pair, 20);
-	assert_int_equal(scene.translator.kept_out, KNOCKS_MAX);
+	assert_int_equal(scene.translator.kept_out, DIALBACK_PROBES_MAX);
 	scene_fini(&scene);
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_knock_that_arrives_says_that_others_reach_us),
-		cmocka_unit_test(knocks_that_do_not_arrive_say_that_others_do_not),
-		cmocka_unit_test(silence_says_nothing),
-		cmocka_unit_test(a_member_knocks_a_few_times_only),
+		cmocka_unit_test(received_probe_means_open),
+		cmocka_unit_test(lost_probes_mean_blocked),
+		cmocka_unit_test(no_reply_means_unknown),
+		cmocka_unit_test(probes_are_rate_limited),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -15,132 +15,132 @@
 #define SIZE 1200
 #define START NSEC_PER_SEC
 
-static const uint8_t target[RELAY_NAME_SIZE] = "target";
+static const uint8_t target[RELAY_PREFIX_SIZE] = "target";
 
 /* Bytes forwarded for a sender, and the delay of its last packet. Each packet starts with its enqueue time. */
 struct sender {
-	uint8_t name[RELAY_NAME_SIZE];
+	uint8_t name[RELAY_PREFIX_SIZE];
 	size_t carried;
 	nsec waited;
 };
 
-static void offer(struct relay_lines *lines, struct sender *sender, nsec now)
+static void offer(struct fair_queue *queue, struct sender *sender, nsec now)
 {
 	uint8_t data[SIZE] = {0};
 
-	if (relay_lines_pass(lines, now, SIZE)) {
+	if (fair_queue_bypass(queue, now, SIZE)) {
 		sender->carried += SIZE;
 		return;
 	}
 	memcpy(data, &now, sizeof now);
-	relay_lines_join(lines, sender->name, target, 2, bytes_of(data, sizeof data));
+	fair_queue_push(queue, sender->name, target, 2, bytes_of(data, sizeof data));
 }
 
-static void carry(struct relay_lines *lines, struct sender *sender, size_t senders, nsec now)
+static void drain(struct fair_queue *queue, struct sender *sender, size_t senders, nsec now)
 {
-	struct relay_parcel *parcel;
+	struct fair_queue_packet *packet;
 
-	while ((parcel = relay_lines_next(lines, now)) != NULL) {
-		nsec came_at;
+	while ((packet = fair_queue_pop(queue, now)) != NULL) {
+		nsec queued_at;
 
-		memcpy(&came_at, parcel->data, sizeof came_at);
-		assert_int_equal(parcel->size, SIZE);
-		assert_int_equal(parcel->ecn, 2);
-		assert_memory_equal(parcel->to, target, RELAY_NAME_SIZE);
+		memcpy(&queued_at, packet->data, sizeof queued_at);
+		assert_int_equal(packet->size, SIZE);
+		assert_int_equal(packet->ecn, 2);
+		assert_memory_equal(packet->to, target, RELAY_PREFIX_SIZE);
 		for (size_t i = 0; i < senders; i++) {
-			if (memcmp(sender[i].name, parcel->from, RELAY_NAME_SIZE) != 0)
+			if (memcmp(sender[i].name, packet->from, RELAY_PREFIX_SIZE) != 0)
 				continue;
 			sender[i].carried += SIZE;
-			sender[i].waited = now - came_at;
+			sender[i].waited = now - queued_at;
 		}
-		memory_free(parcel);
+		memory_free(packet);
 	}
 }
 
 /* For a second, sender i sends a packet every pace[i] msec, or ten each msec if that is 0. */
-static void run(struct relay_lines *lines, struct sender *sender, const unsigned *pace, size_t senders)
+static void run(struct fair_queue *queue, struct sender *sender, const unsigned *pace, size_t senders)
 {
 	for (nsec now = START; now < START + NSEC_PER_SEC; now += NSEC_PER_MSEC) {
 		for (size_t i = 0; i < senders; i++)
 			for (int n = 0; n < (pace[i] == 0 ? 10 : (now / NSEC_PER_MSEC) % pace[i] == 0); n++)
-				offer(lines, &sender[i], now);
-		carry(lines, sender, senders, now);
-		assert_true(relay_lines_due(lines, now) > now || lines->waiting == 0);
+				offer(queue, &sender[i], now);
+		drain(queue, sender, senders, now);
+		assert_true(fair_queue_deadline(queue, now) > now || queue->backlog == 0);
 	}
 }
 
-static void what_is_below_the_rate_never_waits(void **state)
+static void traffic_below_the_rate_is_not_queued(void **state)
 {
 	struct sender sender = {.name = "calm"};
-	struct relay_lines lines;
+	struct fair_queue queue;
 
 	(void)state;
-	relay_lines_init(&lines, 1);
-	lines.rate = RATE;
-	run(&lines, &sender, &(unsigned){2}, 1);
+	fair_queue_init(&queue, 1);
+	queue.rate = RATE;
+	run(&queue, &sender, &(unsigned){2}, 1);
 	assert_int_equal(sender.carried, 500 * SIZE);
-	assert_int_equal(lines.waiting, 0);
-	assert_int_equal(relay_lines_due(&lines, START), 0);
-	relay_lines_fini(&lines);
+	assert_int_equal(queue.backlog, 0);
+	assert_int_equal(fair_queue_deadline(&queue, START), 0);
+	fair_queue_fini(&queue);
 }
 
-static void a_flood_has_the_rate_and_waits_no_longer_than_promised(void **state)
+static void flood_is_rate_limited_with_bounded_delay(void **state)
 {
 	struct sender sender = {.name = "flood"};
-	struct relay_lines lines;
+	struct fair_queue queue;
 
 	(void)state;
-	relay_lines_init(&lines, 1);
-	lines.rate = RATE;
-	run(&lines, &sender, &(unsigned){0}, 1);
+	fair_queue_init(&queue, 1);
+	queue.rate = RATE;
+	run(&queue, &sender, &(unsigned){0}, 1);
 	assert_in_range(sender.carried, RATE - RATE / 50, RATE + RATE / 20);
-	assert_in_range(sender.waited, RELAY_WAIT / 2, RELAY_WAIT + 2 * NSEC_PER_MSEC);
-	assert_true(lines.waiting > 0);
-	relay_lines_fini(&lines);
+	assert_in_range(sender.waited, FAIR_QUEUE_DELAY / 2, FAIR_QUEUE_DELAY + 2 * NSEC_PER_MSEC);
+	assert_true(queue.backlog > 0);
+	fair_queue_fini(&queue);
 }
 
-static void who_sends_little_is_not_kept_out_and_the_others_share(void **state)
+static void floods_share_the_rate_without_starving_a_light_sender(void **state)
 {
 	struct sender sender[] = {{.name = "flood 1"}, {.name = "flood 2"}, {.name = "little"}};
-	struct relay_lines lines;
+	struct fair_queue queue;
 	size_t rest;
 
 	(void)state;
-	relay_lines_init(&lines, 1);
-	lines.rate = RATE;
-	run(&lines, sender, (const unsigned[]){0, 0, 20}, 3);
+	fair_queue_init(&queue, 1);
+	queue.rate = RATE;
+	run(&queue, sender, (const unsigned[]){0, 0, 20}, 3);
 	assert_in_range(sender[2].carried, 49 * SIZE, 50 * SIZE);
 	assert_in_range(sender[2].waited, 0, 5 * NSEC_PER_MSEC);
 	rest = (RATE - sender[2].carried) / 2;
 	for (size_t i = 0; i < 2; i++)
 		assert_in_range(sender[i].carried, rest - rest / 20, rest + rest / 20);
-	relay_lines_fini(&lines);
+	fair_queue_fini(&queue);
 }
 
-static void the_room_is_bounded_however_many_wait(void **state)
+static void backlog_is_bounded_with_many_senders(void **state)
 {
-	struct relay_lines lines;
+	struct fair_queue queue;
 
 	(void)state;
-	relay_lines_init(&lines, 1);
-	lines.rate = RATE;
+	fair_queue_init(&queue, 1);
+	queue.rate = RATE;
 	for (uint32_t i = 0; i < 100000; i++) {
 		struct sender sender = {.name = {0}};
 
 		memcpy(sender.name, &i, sizeof i);
-		offer(&lines, &sender, START);
+		offer(&queue, &sender, START);
 	}
-	assert_in_range(lines.waiting, RATE / 20, RATE / 10 + SIZE);
-	relay_lines_fini(&lines);
+	assert_in_range(queue.backlog, RATE / 20, RATE / 10 + SIZE);
+	fair_queue_fini(&queue);
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(what_is_below_the_rate_never_waits),
-		cmocka_unit_test(a_flood_has_the_rate_and_waits_no_longer_than_promised),
-		cmocka_unit_test(who_sends_little_is_not_kept_out_and_the_others_share),
-		cmocka_unit_test(the_room_is_bounded_however_many_wait),
+		cmocka_unit_test(traffic_below_the_rate_is_not_queued),
+		cmocka_unit_test(flood_is_rate_limited_with_bounded_delay),
+		cmocka_unit_test(floods_share_the_rate_without_starving_a_light_sender),
+		cmocka_unit_test(backlog_is_bounded_with_many_senders),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

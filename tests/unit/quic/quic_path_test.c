@@ -14,7 +14,7 @@ struct scene {
 	struct translator translator;
 	const struct note *note; /* of the member's link */
 	const struct note *back; /* of the same link at the server */
-	size_t said;
+	size_t sent;
 };
 
 /* A member with a link to a server, dialled through a NAT. */
@@ -42,34 +42,34 @@ static void scene_fini(struct scene *scene)
 }
 
 /* The server sends every 10 ms until the member receives a message; then the member sends one back. */
-static void converse(struct scene *scene)
+static void exchange_messages(struct scene *scene)
 {
-	size_t heard = scene->note->received;
+	size_t received_before = scene->note->received;
 
-	while (scene->note->received == heard) {
+	while (scene->note->received == received_before) {
 		assert_false(scene->note->unlinked || scene->back->unlinked);
 		links_send(scene->server->links, scene->back->id, message_of(1));
-		scene->said++;
+		scene->sent++;
 		pair_run(&scene->pair, 10);
 	}
-	heard = scene->back->received;
+	received_before = scene->back->received;
 	links_send(scene->member->links, scene->note->id, message_of(1));
-	UNTIL(&scene->pair, scene->back->received > heard && scene->note->received == scene->said);
+	UNTIL(&scene->pair, scene->back->received > received_before && scene->note->received == scene->sent);
 	assert_false(scene->note->unlinked || scene->back->unlinked);
 }
 
 /* The acceptor moves away and back without losing a message. */
-static void a_dialer_comes_after_an_acceptor_that_moved(void **state)
+static void dialer_follows_an_acceptor_that_moved(void **state)
 {
 	(void)state;
 	for (size_t i = 0; i < 2; i++) {
 		struct scene scene;
 		scene_init(&scene, protocols[i]);
-		converse(&scene);
+		exchange_messages(&scene);
 		for (size_t move = 1; move <= 2; move++) {
 			scene.translator.face = move % 2;
 			pair_run(&scene.pair, 60); /* the old address is silent */
-			converse(&scene);
+			exchange_messages(&scene);
 		}
 		assert_true(scene.translator.asked[1] > 0);
 		scene_fini(&scene);
@@ -96,7 +96,7 @@ static void an_acceptor_may_move_while_its_window_is_full(void **state)
 }
 
 /* Otherwise an on-path observer could redirect our traffic to a third party. */
-static void copies_from_elsewhere_lead_nobody_astray(void **state)
+static void replayed_packets_do_not_cause_migration(void **state)
 {
 	struct scene scene;
 
@@ -104,13 +104,13 @@ static void copies_from_elsewhere_lead_nobody_astray(void **state)
 	scene_init(&scene, PROTOCOL_ANNOUNCE);
 	scene.translator.is_copied = true;
 	for (size_t i = 0; i < 20; i++)
-		converse(&scene);
+		exchange_messages(&scene);
 	assert_int_equal(scene.translator.asked[1], 0);
 	scene_fini(&scene);
 }
 
 /* The socket is bound to the wildcard address, and the route's source address changes during the connection. */
-static void a_dialer_goes_on_from_another_address(void **state)
+static void dialer_migrates_to_a_new_local_address(void **state)
 {
 	(void)state;
 	for (size_t i = 0; i < 2; i++) {
@@ -143,7 +143,7 @@ static void a_dialer_goes_on_from_another_address(void **state)
 }
 
 /* The old connection cannot migrate. It closes as soon as the peer is seen at another address, not after a minute. */
-static void who_answers_elsewhere_is_not_awaited_where_it_was(void **state)
+static void stale_connection_closes_when_the_peer_answers_elsewhere(void **state)
 {
 	struct links_tuning impatient = links_tuning_default;
 	struct scene scene;
@@ -151,12 +151,12 @@ static void who_answers_elsewhere_is_not_awaited_where_it_was(void **state)
 	(void)state;
 	impatient.silent_max = 50;
 	scene_init(&scene, PROTOCOL_STREAMS);
-	converse(&scene);
+	exchange_messages(&scene);
 	scene.server->links->tuning = scene.member->links->tuning = impatient;
-	scene.translator.deaf[0] = true; /* the member receives nothing more on this path */
+	scene.translator.deaf[0] = true;            /* the member receives nothing more on this path */
 	pair_run(&scene.pair, 60);
 	assert_false(scene.note->unlinked);
-	struct dial dial = dial_to(scene.server); /* bypasses the NAT */
+	struct dial dial = dial_to(scene.server);   /* bypasses the NAT */
 	link_id id = connect_to(scene.member, PROTOCOL_ANNOUNCE, &dial);
 	UNTIL(&scene.pair, scene.note->unlinked && note_of(scene.member, id)->linked);
 	assert_int_equal(scene.note->reason, ERROR_IDLE);
@@ -166,11 +166,11 @@ static void who_answers_elsewhere_is_not_awaited_where_it_was(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_dialer_comes_after_an_acceptor_that_moved),
+		cmocka_unit_test(dialer_follows_an_acceptor_that_moved),
 		cmocka_unit_test(an_acceptor_may_move_while_its_window_is_full),
-		cmocka_unit_test(copies_from_elsewhere_lead_nobody_astray),
-		cmocka_unit_test(a_dialer_goes_on_from_another_address),
-		cmocka_unit_test(who_answers_elsewhere_is_not_awaited_where_it_was),
+		cmocka_unit_test(replayed_packets_do_not_cause_migration),
+		cmocka_unit_test(dialer_migrates_to_a_new_local_address),
+		cmocka_unit_test(stale_connection_closes_when_the_peer_answers_elsewhere),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -21,7 +21,7 @@ static void scene_init(struct scene *scene, uint64_t rate)
 	scene->relay = pair_add(&scene->pair, "relay", "net", "127.0.0.1:0", NULL);
 	scene->a = pair_add(&scene->pair, "a", "net", "127.0.0.1:0", NULL);
 	scene->b = pair_add(&scene->pair, "b", "net", "127.0.0.1:0", NULL);
-	relay_carry(links_endpoint(scene->relay->links), rate);
+	relay_set_rate(links_endpoint(scene->relay->links), rate);
 	struct dial dial = dial_to(scene->relay);
 	link_id a = connect_to(scene->a, PROTOCOL_ANNOUNCE, &dial), b = connect_to(scene->b, PROTOCOL_ANNOUNCE, &dial);
 	UNTIL(&scene->pair, note_of(scene->a, a)->linked && note_of(scene->b, b)->linked && scene->relay->note_count == 2);
@@ -33,7 +33,7 @@ static struct dial dial_through(const struct side *relay, const struct side *pee
 
 	return (struct dial){.peer = peer->keys.public_key,
 		.count = 1,
-		.address = {relay_way(&through, &peer->keys.public_key)}};
+		.address = {relay_path(&through, &peer->keys.public_key)}};
 }
 
 static struct quic_connection *connection_through(const struct side *side)
@@ -46,7 +46,7 @@ static struct quic_connection *connection_through(const struct side *side)
 	return NULL;
 }
 
-static void two_that_know_a_third_talk_through_it(void **state)
+static void peers_connect_through_a_relay(void **state)
 {
 	struct scene scene;
 
@@ -58,11 +58,11 @@ static void two_that_know_a_third_talk_through_it(void **state)
 	links_send(scene.a->links, link, message_of(50000));
 	UNTIL(&scene.pair, note_of(scene.a, link)->received == 1);
 	assert_int_equal(note_of(scene.a, link)->received_bytes, 50000);
-	assert_true(relay_carried(links_endpoint(scene.relay->links)) > 100000);
+	assert_true(relay_forwarded(links_endpoint(scene.relay->links)) > 100000);
 	assert_int_equal(scene.relay->note_count, 2);   /* the relay saw no link of theirs */
 	const struct quic_connection *connection = connection_through(scene.b);
 	assert_non_null(connection);
-	const struct address seen = quic_remote(connection), named = relay_named(&seen);
+	const struct address seen = quic_remote(connection), named = relay_advertised(&seen);
 	assert_true(address_names_relay(&named, &scene.relay->keys.public_key));
 	assert_true(relay_is_used(links_endpoint(scene.b->links), &scene.relay->keys.public_key));
 	assert_false(relay_is_used(links_endpoint(scene.relay->links), &scene.a->keys.public_key));
@@ -75,7 +75,7 @@ static bool is_direct(const struct side *side)
 }
 
 /* There is no NAT, so the first PUNCH arrives. The stream then continues without the relay. */
-static void two_that_reach_each_other_leave_the_relay(void **state)
+static void hole_punching_replaces_the_relay(void **state)
 {
 	struct scene scene;
 
@@ -91,18 +91,18 @@ static void two_that_reach_each_other_leave_the_relay(void **state)
 		pair_run(&scene.pair, 10);
 	}
 	pair_run(&scene.pair, 100);
-	uint64_t carried = relay_carried(links_endpoint(scene.relay->links));
+	uint64_t carried = relay_forwarded(links_endpoint(scene.relay->links));
 	pair_run(&scene.pair, 300);   /* the acceptor probes the old path a few times, but does not return to it */
-	assert_true(relay_carried(links_endpoint(scene.relay->links)) < carried + 8 * 1200);
-	relay_carry(links_endpoint(scene.relay->links), 0);
-	size_t heard = note_of(scene.a, link)->received;
+	assert_true(relay_forwarded(links_endpoint(scene.relay->links)) < carried + 8 * 1200);
+	relay_set_rate(links_endpoint(scene.relay->links), 0);
+	size_t received_before = note_of(scene.a, link)->received;
 	links_send(scene.a->links, link, message_of(100000));
-	UNTIL(&scene.pair, note_of(scene.a, link)->received > heard);
+	UNTIL(&scene.pair, note_of(scene.a, link)->received > received_before);
 	pair_fini(&scene.pair);
 }
 
 struct meddler {
-	unsigned carried, spoilt, read;
+	unsigned carried, corrupted, read;
 };
 
 /* A relay that inspects packets and flips a bit in every fifth. The test messages consist of bytes with the value 2. */
@@ -111,16 +111,16 @@ static void meddle(void *self, const uv_buf_t *packet)
 	static const uint8_t content[16] = {2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2};
 	struct meddler *meddler = self;
 
-	if ((uint8_t)packet->base[0] != RELAY_COME)
+	if ((uint8_t)packet->base[0] != RELAY_DELIVER)
 		return;
 	meddler->read += memmem(packet->base, packet->len, content, sizeof content) != NULL;
 	if (++meddler->carried % 5 != 0)
 		return;
 	packet->base[RELAY_HEAD_SIZE + meddler->carried % (packet->len - RELAY_HEAD_SIZE)] ^= 1;
-	meddler->spoilt++;
+	meddler->corrupted++;
 }
 
-static void no_relay_reads_or_changes_a_byte(void **state)
+static void relay_cannot_read_or_modify_messages(void **state)
 {
 	struct scene scene;
 	struct translator translator;
@@ -145,7 +145,7 @@ static void no_relay_reads_or_changes_a_byte(void **state)
 	struct blob *sent = message_of(100000);
 	assert_true(bytes_equal(blob_bytes(sent), blob_bytes(note_of(c, link)->last)));
 	blob_drop(sent);
-	assert_true(meddler.spoilt > 0);
+	assert_true(meddler.corrupted > 0);
 	assert_int_equal(meddler.read, 0);
 	translator_close(&translator);
 	pair_fini(&scene.pair);
@@ -153,7 +153,8 @@ static void no_relay_reads_or_changes_a_byte(void **state)
 
 #define VICTIMS 10
 
-static void victim_hears(uv_udp_t *victim, ssize_t size, const uv_buf_t *buffer, const struct sockaddr *from, unsigned flags)
+static void on_victim_packet(uv_udp_t *victim, ssize_t size, const uv_buf_t *buffer, const struct sockaddr *from,
+	unsigned flags)
 {
 	unsigned *packets = victim->data;
 
@@ -182,7 +183,7 @@ static void victim_open(uv_udp_t *victim, uv_loop_t *loop, uint8_t host, unsigne
 	uv_udp_init(loop, victim);
 	victim->data = packets;
 	assert_int_equal(uv_udp_bind(victim, (const struct sockaddr *)&at, 0), 0);
-	uv_udp_recv_start(victim, victim_buffer, victim_hears);
+	uv_udp_recv_start(victim, victim_buffer, on_victim_packet);
 }
 
 static struct address victim_address(const uv_udp_t *victim)
@@ -197,7 +198,7 @@ static struct address victim_address(const uv_udp_t *victim)
 }
 
 /* The relay repeatedly reports addresses of third parties. */
-static void a_relay_that_lies_costs_others_little(void **state)
+static void false_peer_addresses_cause_bounded_traffic(void **state)
 {
 	struct scene scene;
 	uv_udp_t victim[VICTIMS];
@@ -210,14 +211,14 @@ static void a_relay_that_lies_costs_others_little(void **state)
 	link_id link = connect_to(scene.a, PROTOCOL_STREAMS, &dial);
 	UNTIL(&scene.pair, note_of(scene.a, link)->linked);
 	for (size_t i = 0; i < scene.relay->links->quic->relay.count; i++)
-		scene.relay->links->quic->relay.seat[i].met_at = UINT64_MAX / 2;   /* suppresses the true addresses */
+		scene.relay->links->quic->relay.entry[i].introduced_at = UINT64_MAX / 2;   /* suppresses the true addresses */
 	for (size_t i = 0; i < VICTIMS; i++)
 		victim_open(&victim[i], &scene.pair.loop, (uint8_t)(10 + i), &packets[i]);
 	for (size_t i = 0; i < 100; i++) {
 		const struct address at = victim_address(&victim[i % VICTIMS]);
 		uint8_t lie[RELAY_HEAD_SIZE + 18];
 
-		relay_put_head(lie, RELAY_MEET, scene.b->keys.public_key.byte);
+		relay_put_head(lie, RELAY_PEER_ADDRESS, scene.b->keys.public_key.byte);
 		memcpy(lie + RELAY_HEAD_SIZE, at.ip, 16);
 		lie[RELAY_HEAD_SIZE + 16] = (uint8_t)(at.port >> 8);
 		lie[RELAY_HEAD_SIZE + 17] = (uint8_t)at.port;
@@ -230,12 +231,12 @@ static void a_relay_that_lies_costs_others_little(void **state)
 		hosts += packets[i] > 0;
 		uv_close((uv_handle_t *)&victim[i], NULL);
 	}
-	assert_in_range(hosts, 1, PUNCHED_MAX);
+	assert_in_range(hosts, 1, PUNCH_HOSTS_MAX);
 	pair_fini(&scene.pair);
 }
 
 /* The relay replies UNREACHABLE if relaying is off or the peer is not connected. */
-static void what_is_not_carried_fails_at_once(void **state)
+static void unreachable_peer_fails_without_a_timeout(void **state)
 {
 	(void)state;
 	for (int relays = 0; relays <= 1; relays++) {
@@ -249,7 +250,7 @@ static void what_is_not_carried_fails_at_once(void **state)
 		UNTIL(&scene.pair, note_of(scene.a, link)->unlinked);
 		assert_int_equal(note_of(scene.a, link)->reason, ERROR_UNREACHABLE);
 		assert_true(uv_hrtime() - from < (uint64_t)links_tuning_default.handshake_max * NSEC_PER_MSEC);
-		assert_int_equal(relay_carried(links_endpoint(scene.relay->links)), 0);
+		assert_int_equal(relay_forwarded(links_endpoint(scene.relay->links)), 0);
 		pair_fini(&scene.pair);
 	}
 }
@@ -261,11 +262,11 @@ static void push(const struct scene *scene, const struct side *from, uint8_t typ
 	uint8_t packet[1200] = {type};
 
 	bytes_put_be32(packet + 1, RELAY_VERSION);
-	memcpy(packet + 5, scene->b->keys.public_key.byte, RELAY_NAME_SIZE);
+	memcpy(packet + 5, scene->b->keys.public_key.byte, RELAY_PREFIX_SIZE);
 	quic_send_now(from->links->quic, &target, bytes_of(packet, size));
 }
 
-static void nothing_is_carried_for_strangers(void **state)
+static void unauthenticated_senders_are_not_relayed(void **state)
 {
 	struct scene scene;
 
@@ -277,13 +278,13 @@ static void nothing_is_carried_for_strangers(void **state)
 		for (uint8_t type = 0x80; type < 0x85; type++)
 			push(&scene, stranger, type, size);
 	push(&scene, scene.a, 0x81, 500);
-	UNTIL(&scene.pair, relay_carried(links_endpoint(scene.relay->links)) > 0);
-	assert_int_equal(relay_carried(links_endpoint(scene.relay->links)), 500 - RELAY_HEAD_SIZE);
+	UNTIL(&scene.pair, relay_forwarded(links_endpoint(scene.relay->links)) > 0);
+	assert_int_equal(relay_forwarded(links_endpoint(scene.relay->links)), 500 - RELAY_HEAD_SIZE);
 	assert_int_equal(got->packets_received, 0);
 	pair_fini(&scene.pair);
 }
 
-static void a_flood_stays_below_the_rate_and_keeps_nobody_out(void **state)
+static void flood_is_rate_limited_and_starves_no_peer(void **state)
 {
 	struct scene scene;
 
@@ -294,20 +295,20 @@ static void a_flood_stays_below_the_rate_and_keeps_nobody_out(void **state)
 	struct dial to_relay = dial_to(scene.relay), dial = dial_through(scene.relay, scene.b);
 	link_id first = connect_to(modest, PROTOCOL_ANNOUNCE, &to_relay);
 	UNTIL(&scene.pair, note_of(modest, first)->linked);
-	uint64_t from = uv_hrtime(), before = relay_carried(relay);
+	uint64_t from = uv_hrtime(), before = relay_forwarded(relay);
 	link_id link = connect_to(modest, PROTOCOL_ANNOUNCE, &dial);
-	while (!note_of(modest, link)->linked || relay_carried(relay) < before + RATE / 8 / 20) {
+	while (!note_of(modest, link)->linked || relay_forwarded(relay) < before + RATE / 8 / 20) {
 		for (size_t i = 0; i < 100; i++)
 			push(&scene, scene.a, 0x81, 1200);
 		pair_run(&scene.pair, 1);
 		assert_false(note_of(modest, link)->unlinked);
 	}
 	uint64_t slots = (uv_hrtime() - from) / (50 * NSEC_PER_MSEC) + 2;
-	assert_true(relay_carried(relay) <= before + slots * (RATE / 8 / 20));
+	assert_true(relay_forwarded(relay) <= before + slots * (RATE / 8 / 20));
 	pair_fini(&scene.pair);
 }
 
-static void a_relay_that_is_gone_takes_its_connections_along(void **state)
+static void relayed_connections_close_when_the_relay_is_gone(void **state)
 {
 	struct scene scene;
 
@@ -332,14 +333,14 @@ static void a_relay_that_is_gone_takes_its_connections_along(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(two_that_know_a_third_talk_through_it),
-		cmocka_unit_test(two_that_reach_each_other_leave_the_relay),
-		cmocka_unit_test(no_relay_reads_or_changes_a_byte),
-		cmocka_unit_test(a_relay_that_lies_costs_others_little),
-		cmocka_unit_test(what_is_not_carried_fails_at_once),
-		cmocka_unit_test(nothing_is_carried_for_strangers),
-		cmocka_unit_test(a_flood_stays_below_the_rate_and_keeps_nobody_out),
-		cmocka_unit_test(a_relay_that_is_gone_takes_its_connections_along),
+		cmocka_unit_test(peers_connect_through_a_relay),
+		cmocka_unit_test(hole_punching_replaces_the_relay),
+		cmocka_unit_test(relay_cannot_read_or_modify_messages),
+		cmocka_unit_test(false_peer_addresses_cause_bounded_traffic),
+		cmocka_unit_test(unreachable_peer_fails_without_a_timeout),
+		cmocka_unit_test(unauthenticated_senders_are_not_relayed),
+		cmocka_unit_test(flood_is_rate_limited_and_starves_no_peer),
+		cmocka_unit_test(relayed_connections_close_when_the_relay_is_gone),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -39,11 +39,11 @@ static void put_plain(struct bench *bench, uint64_t index, uint64_t term, const 
 }
 
 /* Creates a store with entries 1 to 10. The last `in_wal` of them are in the write-ahead log, one sector each. */
-static void begin(struct bench *bench, uint64_t recent)
+static void begin(struct bench *bench, uint64_t in_wal)
 {
 	bench_init(bench);
-	put_entries(bench, 1, 9 - recent, 1);
-	for (uint64_t i = 10 - recent; i <= 10; i++)   /* the first one creates the WAL file */
+	put_entries(bench, 1, 9 - in_wal, 1);
+	for (uint64_t i = 10 - in_wal; i <= 10; i++)   /* the first one creates the WAL file */
 		put_plain(bench, i, 1, "recent");
 }
 
@@ -343,7 +343,7 @@ static void model_put(struct model *model, struct persist *persist, struct rng *
 	model->text[model->last] = letter;
 }
 
-static void model_holds(const struct model *model, const struct image *image)
+static void expect_model(const struct model *model, const struct image *image)
 {
 	assert_int_equal(image->count, model->last + 1 - model->first);
 	for (size_t i = 0; i < image->count; i++) {
@@ -374,7 +374,7 @@ static void step(struct bench *bench, struct model *model, struct rng *rng, uint
 	}
 }
 
-static void a_file_that_is_full_begins_again(void **state)
+static void a_full_log_is_checkpointed_and_reused(void **state)
 {
 	struct model model = {.first = 1};
 	struct bench bench;
@@ -394,11 +394,11 @@ static void a_file_that_is_full_begins_again(void **state)
 	bench_kill(&bench);
 	reopen(&bench);
 	assert_int_equal(bench.found.state, STORE_INTACT);
-	model_holds(&model, &bench.image);
+	expect_model(&model, &bench.image);
 	bench_fini(&bench);
 }
 
-static void whatever_comes_nothing_answered_is_lost(void **state)
+static void random_requests_and_kills_lose_no_acknowledged_entry(void **state)
 {
 	struct bench bench;
 
@@ -422,7 +422,7 @@ static void whatever_comes_nothing_answered_is_lost(void **state)
 			reopen(&bench);
 			assert_int_equal(bench.found.state, STORE_INTACT);
 			assert_int_equal(bench.image.hard.term, term);
-			model_holds(&model, &bench.image);
+			expect_model(&model, &bench.image);
 		}
 		bench_fini(&bench);
 	}
@@ -442,8 +442,8 @@ int main(void)
 		cmocka_unit_test(a_log_that_cannot_be_created_is_not_referred_to),
 		cmocka_unit_test(a_clean_stop_leaves_the_first_format),
 		cmocka_unit_test(an_entry_that_needs_a_new_capability_raises_the_format_permanently),
-		cmocka_unit_test(a_file_that_is_full_begins_again),
-		cmocka_unit_test(whatever_comes_nothing_answered_is_lost),
+		cmocka_unit_test(a_full_log_is_checkpointed_and_reused),
+		cmocka_unit_test(random_requests_and_kills_lose_no_acknowledged_entry),
 	};
 
 	return cmocka_run_group_tests_name("store_wal", tests, NULL, NULL);

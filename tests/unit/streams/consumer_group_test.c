@@ -38,7 +38,7 @@ static void scene_free(struct scene *scene)
 	memory_free(scene);
 }
 
-static void get(struct scene *scene, size_t n, const struct streams_fact *fact)
+static void on_batch(struct scene *scene, size_t n, const struct streams_fact *fact)
 {
 	mesh_check_content(fact);
 	for (uint64_t i = 0; i < fact->count; i++) {
@@ -52,12 +52,12 @@ static void get(struct scene *scene, size_t n, const struct streams_fact *fact)
 	mesh_consume(scene->mesh, n, fact);
 }
 
-static void hear(struct scene *scene, size_t n, const struct streams_fact *fact)
+static void on_fact(struct scene *scene, size_t n, const struct streams_fact *fact)
 {
 	if (fact->kind == CONSUMER_SUBSCRIBED)
 		scene->link[n] = fact->link;
 	else if (fact->kind == CONSUMER_BATCH)
-		get(scene, n, fact);
+		on_batch(scene, n, fact);
 	else if (fact->kind == CONSUMER_LOST)
 		scene->held[n] = 0;
 	else if (fact->kind == CONSUMER_ENDED) {
@@ -74,7 +74,7 @@ static void run(struct scene *scene)
 	mesh_run(scene->mesh);
 	for (size_t n = 1; n < scene->mesh->nodes; n++)
 		while (streams_next_fact(scene->mesh->node[n].streams, &fact))
-			hear(scene, n, &fact);
+			on_fact(scene, n, &fact);
 	mesh_run(scene->mesh);
 	while (streams_next_fact(scene->mesh->node[0].streams, &fact)) {
 		scene->gave_up += fact.kind == PRODUCER_GAVE_UP;
@@ -83,7 +83,7 @@ static void run(struct scene *scene)
 	}
 }
 
-static void come(struct scene *scene, size_t n, uint64_t room)
+static void subscribe(struct scene *scene, size_t n, uint64_t room)
 {
 	struct mesh_node *node = &scene->mesh->node[n];
 
@@ -98,7 +98,7 @@ static void come(struct scene *scene, size_t n, uint64_t room)
 	run(scene);
 }
 
-static void put(struct scene *scene, uint64_t count)
+static void produce(struct scene *scene, uint64_t count)
 {
 	producer_write(scene->mesh->node[0].streams, scene->mesh->now, scene->producer,
 		(struct batch){mesh_batch(scene->written, count, 20), count}, &scene->mesh->node[0].out);
@@ -120,7 +120,7 @@ static void report(struct scene *scene, size_t n, size_t i, enum task_outcome ou
 }
 
 /* reason ERROR_REFUSED: the process is dead. */
-static void lose(struct scene *scene, size_t n, enum error reason)
+static void cut_link(struct scene *scene, size_t n, enum error reason)
 {
 	struct mesh_node *node = &scene->mesh->node[n];
 
@@ -140,14 +140,14 @@ static void end(struct scene *scene)
 	run(scene);
 }
 
-static void nine_jobs_for_three_are_done_nine_times(void **state)
+static void three_members_process_each_job_once(void **state)
 {
 	struct scene *scene = scene_new(4, defaults);
 
 	(void)state;
 	for (size_t n = 1; n <= 3; n++)
-		come(scene, n, 1);
-	put(scene, 9);
+		subscribe(scene, n, 1);
+	produce(scene, 9);
 	end(scene);
 	/* The first worker stalls on its record, and the others process the rest. */
 	assert_true(scene->held[1] == 1 && scene->held[2] == 1 && scene->held[3] == 1);
@@ -163,17 +163,17 @@ static void nine_jobs_for_three_are_done_nine_times(void **state)
 	scene_free(scene);
 }
 
-static void what_a_dead_worker_held_another_gets_marked(void **state)
+static void records_of_a_crashed_member_are_redelivered_marked(void **state)
 {
 	struct scene *scene = scene_new(3, defaults);
 
 	(void)state;
-	come(scene, 1, 2);
-	put(scene, 5);
+	subscribe(scene, 1, 2);
+	produce(scene, 5);
 	report(scene, 1, 0, TASK_DONE);
-	lose(scene, 1, ERROR_REFUSED);
+	cut_link(scene, 1, ERROR_REFUSED);
 	assert_int_equal(producer_away(scene->producer), 1);
-	come(scene, 2, 10);
+	subscribe(scene, 2, 10);
 	mesh_sleep(scene->mesh, 1100); /* backoff: the record may have crashed the worker */
 	run(scene);
 	assert_true(scene->held[2] == 4);
@@ -181,13 +181,13 @@ static void what_a_dead_worker_held_another_gets_marked(void **state)
 	scene_free(scene);
 }
 
-static void a_record_that_fails_rests_and_is_given_up_in_the_end(void **state)
+static void a_failing_record_backs_off_and_is_dead_lettered(void **state)
 {
 	struct scene *scene = scene_new(2, defaults);
 
 	(void)state;
-	come(scene, 1, 1);
-	put(scene, 2);
+	subscribe(scene, 1, 1);
+	produce(scene, 2);
 	report(scene, 1, 0, TASK_FAILED);
 	assert_int_equal(scene->holds[1][0], 1); /* the next record is delivered during the backoff */
 	report(scene, 1, 0, TASK_DONE);
@@ -207,19 +207,19 @@ static void a_record_that_fails_rests_and_is_given_up_in_the_end(void **state)
 	scene_free(scene);
 }
 
-static void what_is_not_started_goes_to_another_at_once(void **state)
+static void an_unstarted_record_is_reassigned_immediately(void **state)
 {
 	struct scene *scene = scene_new(3, defaults);
 	struct mesh_node *node = &scene->mesh->node[1];
 
 	(void)state;
-	come(scene, 1, 1);
-	come(scene, 2, 1);
-	put(scene, 2);
+	subscribe(scene, 1, 1);
+	subscribe(scene, 2, 1);
+	produce(scene, 2);
 	report(scene, 2, 0, TASK_DONE);
 	report(scene, 1, 0, TASK_NOT_STARTED);
 	assert_true(scene->held[1] == 0 && scene->held[2] == 1 && scene->marked[0] == 0);
-	put(scene, 1);
+	produce(scene, 1);
 	assert_int_equal(scene->held[1], 0); /* it counts as busy until it sends ASK */
 	consumer_ask(node->streams, scene->link[1], &node->out);
 	run(scene);
@@ -228,21 +228,21 @@ static void what_is_not_started_goes_to_another_at_once(void **state)
 }
 
 /* A sole member that processes in order acknowledges with a count of its assigned records. */
-static void a_crew_keeps_its_place(void **state)
+static void a_group_keeps_its_offset(void **state)
 {
 	struct scene *scene = scene_new(3, defaults);
 	struct mesh_node *node = &scene->mesh->node[1];
 
 	(void)state;
-	come(scene, 1, 50);
-	put(scene, 20);
+	subscribe(scene, 1, 50);
+	produce(scene, 20);
 	consumer_part(node->streams, scene->link[1], &(struct parting){.next = 7, .content = true}, &node->out);
 	consumer_free(node->streams, scene->worker[1], &node->out);
 	run(scene);
 	mesh_sleep(scene->mesh, 3600000); /* nothing is written and no other consumer reads, so nothing is lost */
-	come(scene, 2, 50);
+	subscribe(scene, 2, 50);
 	assert_true(scene->held[2] == 13 && scene->holds[2][0] == 7 && scene->lost == 0);
-	lose(scene, 2, ERROR_REFUSED);
+	cut_link(scene, 2, ERROR_REFUSED);
 	end(scene);
 	mesh_sleep(scene->mesh, 6000);
 	run(scene);
@@ -257,27 +257,27 @@ static void a_late_member_returns_its_unacknowledged_records(void **state)
 	struct mesh_node *node = &scene->mesh->node[2];
 
 	(void)state;
-	come(scene, 1, 20);
-	put(scene, 20);
-	come(scene, 2, 50);
-	put(scene, 10);
+	subscribe(scene, 1, 20);
+	produce(scene, 20);
+	subscribe(scene, 2, 50);
+	produce(scene, 10);
 	assert_int_equal(scene->held[2], 10);
 	consumer_part(node->streams, scene->link[2], &(struct parting){.next = 3, .content = true}, &node->out);
 	consumer_free(node->streams, scene->worker[2], &node->out);
 	run(scene);
-	come(scene, 3, 50);
+	subscribe(scene, 3, 50);
 	assert_true(scene->held[3] == 7 && scene->holds[3][0] == 23);
 	scene_free(scene);
 }
 
 /* An older producer would send every record to every member. */
-static void who_cannot_share_is_left_alone(void **state)
+static void a_member_does_not_join_a_producer_without_groups(void **state)
 {
 	struct scene *scene = scene_new(2, defaults);
 
 	(void)state;
 	scene->mesh->skills = SKILL_RESUMING;
-	come(scene, 1, 1);
+	subscribe(scene, 1, 1);
 	assert_int_equal(producer_subscribers(scene->producer), 0);
 	scene_free(scene);
 }
@@ -296,20 +296,20 @@ static void every_record_is_done(void **state)
 			uint64_t what = rng_below(&rng, 100);
 
 			if (scene->worker[n] == NULL)
-				come(scene, n, 1 + rng_below(&rng, 8));
+				subscribe(scene, n, 1 + rng_below(&rng, 8));
 			else if (what < 60 && scene->held[n] > 0)
 				report(scene, n, rng_below(&rng, scene->held[n]),
 					what < 50           ? TASK_DONE
 						: what < 55 ? TASK_FAILED
 							    : TASK_NOT_STARTED);
 			else if (what < 62 && scene->link[n] != 0 && scene->held[n] > 0)
-				lose(scene, n, ERROR_REFUSED);
+				cut_link(scene, n, ERROR_REFUSED);
 			else if (what < 64 && scene->held[n] > 0)
-				lose(scene, n, ERROR_IDLE);
+				cut_link(scene, n, ERROR_IDLE);
 			else if (what < 70)
 				mesh_sleep(scene->mesh, (msec)rng_below(&rng, 3000));
 			else if (scene->written < 1000 && producer_has_room(scene->producer))
-				put(scene, 1 + rng_below(&rng, 5));
+				produce(scene, 1 + rng_below(&rng, 5));
 			consumer_ask(scene->mesh->node[n].streams, scene->link[n], &scene->mesh->node[n].out);
 			run(scene);
 		}
@@ -318,7 +318,7 @@ static void every_record_is_done(void **state)
 			i++) {
 			for (size_t n = 1; n <= 4; n++) {
 				if (scene->worker[n] == NULL)
-					come(scene, n, 4);
+					subscribe(scene, n, 4);
 				while (scene->held[n] > 0)
 					report(scene, n, 0, TASK_DONE);
 			}
@@ -335,13 +335,13 @@ static void every_record_is_done(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(nine_jobs_for_three_are_done_nine_times),
-		cmocka_unit_test(what_a_dead_worker_held_another_gets_marked),
-		cmocka_unit_test(a_record_that_fails_rests_and_is_given_up_in_the_end),
-		cmocka_unit_test(what_is_not_started_goes_to_another_at_once),
-		cmocka_unit_test(a_crew_keeps_its_place),
+		cmocka_unit_test(three_members_process_each_job_once),
+		cmocka_unit_test(records_of_a_crashed_member_are_redelivered_marked),
+		cmocka_unit_test(a_failing_record_backs_off_and_is_dead_lettered),
+		cmocka_unit_test(an_unstarted_record_is_reassigned_immediately),
+		cmocka_unit_test(a_group_keeps_its_offset),
 		cmocka_unit_test(a_late_member_returns_its_unacknowledged_records),
-		cmocka_unit_test(who_cannot_share_is_left_alone),
+		cmocka_unit_test(a_member_does_not_join_a_producer_without_groups),
 		cmocka_unit_test(every_record_is_done),
 	};
 

@@ -11,8 +11,8 @@ struct disk {
 	size_t runs;
 	uint64_t first;
 	uint64_t bad, bad_count;   /* records that cannot be read */
-	struct buffer places;
-	unsigned asked;
+	struct buffer offsets;
+	unsigned requests;
 };
 
 static struct producer_options stored = {.max_stall = 20000, .linger = 5000, .keep = 1024};
@@ -24,7 +24,7 @@ static void start(struct scene *scene, struct disk *disk)
 	struct past past = {.first = disk->first,
 		.next = scene->written,
 		.run = disk->run,
-		.places = buffer_bytes(&disk->places)};
+		.offsets = buffer_bytes(&disk->offsets)};
 	struct producer_options options = stored;
 
 	disk->run[disk->runs] = (struct stream_run){START(disk->runs + 1), scene->written};
@@ -42,7 +42,7 @@ static void answer(struct scene *scene, struct disk *disk, const struct streams_
 	struct mesh_node *node = &scene->mesh->node[0];
 	uint64_t from = fact->sequence - fact->sequence % 10, count = scene->written - from < 10 ? scene->written - from : 10;
 
-	disk->asked++;
+	disk->requests++;
 	if (fact->kind == PRODUCER_SOUGHT)
 		producer_sought(node->streams, scene->mesh->now, fact->link, scene->written - (uint64_t)fact->age / 1000,
 			&node->out);
@@ -75,7 +75,7 @@ static void run_with(struct scene *scene, struct disk *disk)
 	run(scene);
 }
 
-static void who_comes_late_is_sent_what_is_on_the_disk(void **state)
+static void a_late_consumer_replays_from_disk(void **state)
 {
 	static const struct {
 		struct origin from;
@@ -90,20 +90,20 @@ static void who_comes_late_is_sent_what_is_on_the_disk(void **state)
 
 		scene.mesh->skills = SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING;
 		start(&scene, &disk);
-		call(&scene, 1, (struct consumer_options){.from = row[i].from});
+		start_consumer(&scene, 1, (struct consumer_options){.from = row[i].from});
 		run_with(&scene, &disk);
-		put(&scene, 5, 20);
+		produce(&scene, 5, 20);
 		run_with(&scene, &disk);
 		assert_true(scene.first[1] == row[i].first && scene.next[1] == 1005);
 		assert_true(scene.missed[1] == row[i].missed + (row[i].first == 20 ? 7 : 0));
-		assert_true(disk.asked > 0 || row[i].first == 1000);
+		assert_true(disk.requests > 0 || row[i].first == 1000);
 		end(&scene);
 		assert_true(scene.ended[1]);
 		scene_free(&scene);
 	}
 }
 
-static void a_reader_goes_on_over_restarts_and_notices_an_older_copy(void **state)
+static void a_consumer_resumes_across_restarts_and_detects_a_restore(void **state)
 {
 	struct disk disk = {.runs = 0};
 	struct scene scene = {.mesh = mesh_new(2, 7)};
@@ -113,12 +113,12 @@ static void a_reader_goes_on_over_restarts_and_notices_an_older_copy(void **stat
 	(void)state;
 	scene.mesh->skills = SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING;
 	start(&scene, &disk);
-	call(&scene, 1, (struct consumer_options){.from = {ORIGIN_USUAL, 0}});
+	start_consumer(&scene, 1, (struct consumer_options){.from = {ORIGIN_USUAL, 0}});
 	for (int i = 0; i < 4; i++) {
-		put(&scene, 10, 20);
+		produce(&scene, 10, 20);
 		run_with(&scene, &disk);
 		start(&scene, &disk);
-		put(&scene, 10, 20);   /* before the consumer reconnects */
+		produce(&scene, 10, 20);   /* before the consumer reconnects */
 		run_with(&scene, &disk);
 		consumer_producer_renewed(node->streams, scene.mesh->now, scene.consumer[1], &scene.mesh->node[0].id,
 			&node->out);
@@ -169,7 +169,7 @@ static void work(struct scene *scene, struct disk *disk, struct rng *rng, unsign
 	mesh_run(scene->mesh);
 }
 
-static void a_name_goes_on_with_what_is_not_done(void **state)
+static void a_group_resumes_with_its_unfinished_records(void **state)
 {
 	struct disk disk = {.runs = 0};
 	struct scene scene = {.mesh = mesh_new(2, 7), .written = 200};
@@ -184,10 +184,10 @@ static void a_name_goes_on_with_what_is_not_done(void **state)
 	for (int life = 0; life < 60 && all < 200; life++) {
 		disk.runs = disk.runs < 7 ? disk.runs : 6;
 		start(&scene, &disk);
-		call(&scene, 1, crew);
+		start_consumer(&scene, 1, crew);
 		work(&scene, &disk, &rng, done);
-		buffer_clear(&disk.places);
-		producer_remember(scene.producer, &disk.places);
+		buffer_clear(&disk.offsets);
+		producer_encode_offsets(scene.producer, &disk.offsets);
 		consumer_free(node->streams, scene.consumer[1], &node->out);
 		mesh_run(scene.mesh);
 		all = 0;
@@ -195,12 +195,12 @@ static void a_name_goes_on_with_what_is_not_done(void **state)
 			all += done[n];
 	}
 	assert_int_equal(all, 200);
-	buffer_fini(&disk.places);
+	buffer_fini(&disk.offsets);
 	scene_free(&scene);
 }
 
 /* The disk read completes after the producer has stopped waiting for the group. */
-static void a_name_that_was_let_go_asks_the_disk_anew(void **state)
+static void an_absent_group_repeats_its_disk_read(void **state)
 {
 	struct disk disk = {.runs = 0};
 	struct scene scene = {.mesh = mesh_new(3, 7), .written = 200};
@@ -213,19 +213,19 @@ static void a_name_that_was_let_go_asks_the_disk_anew(void **state)
 	rng_init(&rng, 3);
 	scene.mesh->skills = SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING;
 	start(&scene, &disk);
-	call(&scene, 1, crew);
+	start_consumer(&scene, 1, crew);
 	mesh_run(scene.mesh);
 	while (streams_next_fact(scene.mesh->node[0].streams, &fact))
 		if (fact.kind == PRODUCER_WANTED)
 			wanted = fact;
 	assert_true(wanted.kind == PRODUCER_WANTED);
-	lose(&scene, 1, ERROR_REFUSED);
-	put(&scene, 1, 20);
+	cut_link(&scene, 1, ERROR_REFUSED);
+	produce(&scene, 1, 20);
 	mesh_sleep(scene.mesh, 25000);
 	assert_int_equal(producer_away(scene.producer), 0);
 	answer(&scene, &disk, &wanted);
 	consumer_free(scene.mesh->node[1].streams, scene.consumer[1], &scene.mesh->node[1].out);
-	call(&scene, 1, crew);
+	start_consumer(&scene, 1, crew);
 	for (int i = 0; i < 20; i++)
 		work(&scene, &disk, &rng, done);
 	for (size_t n = 0; n < 300; n++)
@@ -237,10 +237,10 @@ static void a_name_that_was_let_go_asks_the_disk_anew(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(who_comes_late_is_sent_what_is_on_the_disk),
-		cmocka_unit_test(a_reader_goes_on_over_restarts_and_notices_an_older_copy),
-		cmocka_unit_test(a_name_goes_on_with_what_is_not_done),
-		cmocka_unit_test(a_name_that_was_let_go_asks_the_disk_anew),
+		cmocka_unit_test(a_late_consumer_replays_from_disk),
+		cmocka_unit_test(a_consumer_resumes_across_restarts_and_detects_a_restore),
+		cmocka_unit_test(a_group_resumes_with_its_unfinished_records),
+		cmocka_unit_test(an_absent_group_repeats_its_disk_read),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -5,19 +5,19 @@
 
 static const struct bytes everything = {0};
 
-static void a_lost_link_goes_on_where_it_was(void **state)
+static void a_consumer_resumes_after_a_lost_link(void **state)
 {
 	struct scene scene = scene_new(2, defaults);
 
 	(void)state;
-	come(&scene, 1, everything);
-	put(&scene, 5, 20);
+	subscribe(&scene, 1, everything);
+	produce(&scene, 5, 20);
 	run(&scene);
-	put(&scene, 3000, 20);
+	produce(&scene, 3000, 20);
 	mesh_settle(scene.mesh); /* sent, and not delivered */
-	lose(&scene, 1, ERROR_IDLE);
+	cut_link(&scene, 1, ERROR_IDLE);
 	assert_true(scene.awaited && producer_away(scene.producer) == 1);
-	put(&scene, 7, 20);
+	produce(&scene, 7, 20);
 	mesh_sleep(scene.mesh, 1000);
 	run(&scene);
 	assert_true(scene.resumed[1] && scene.next[1] == 3012 && scene.missed[1] == 0 && scene.again[1] == 0);
@@ -33,10 +33,10 @@ static void a_link_lost_at_once_loses_nothing(void **state)
 	struct scene scene = scene_new(3, defaults);
 
 	(void)state;
-	come(&scene, 1, everything);
-	put(&scene, 5, 20);
+	subscribe(&scene, 1, everything);
+	produce(&scene, 5, 20);
 	run(&scene);
-	call(&scene, 2, (struct consumer_options){0});
+	start_consumer(&scene, 2, (struct consumer_options){0});
 	while (producer_subscribers(scene.producer) < 2) {
 		size_t wire;
 
@@ -45,8 +45,8 @@ static void a_link_lost_at_once_loses_nothing(void **state)
 		mesh_open(scene.mesh, wire);
 		mesh_deliver(scene.mesh, wire, 1); /* the reply is not delivered */
 	}
-	lose(&scene, 2, ERROR_IDLE);
-	put(&scene, 7, 20);
+	cut_link(&scene, 2, ERROR_IDLE);
+	produce(&scene, 7, 20);
 	mesh_sleep(scene.mesh, 1000);
 	run(&scene);
 	assert_true(scene.first[2] == 5 && scene.next[2] == 12);
@@ -83,63 +83,63 @@ static void a_new_link_replaces_the_old_one(void **state)
 	scene_free(&scene);
 }
 
-static void the_next_one_gets_what_a_dead_one_did_not_take(void **state)
+static void a_successor_gets_unacknowledged_records(void **state)
 {
 	struct scene scene = scene_new(3, defaults);
 
 	(void)state;
-	come(&scene, 1, everything);
-	put(&scene, 10, 20);
+	subscribe(&scene, 1, everything);
+	produce(&scene, 10, 20);
 	run(&scene);
-	take(&scene, 1, 4);
-	put(&scene, 3, 3000);
-	mesh_settle(scene.mesh); /* sent, and not delivered */
-	lose(&scene, 1, ERROR_REFUSED);
+	acknowledge(&scene, 1, 4);
+	produce(&scene, 3, 3000);
+	mesh_settle(scene.mesh);               /* sent, and not delivered */
+	cut_link(&scene, 1, ERROR_REFUSED);
 	assert_true(scene.awaited && scene.lost == 0);
-	come(&scene, 2, everything);
+	subscribe(&scene, 2, everything);
 	assert_true(scene.next[2] == 13 && !scene.resumed[2] && scene.missed[2] == 0);
-	assert_int_equal(scene.again[2], 9); /* includes records in flight, which may have arrived */
+	assert_int_equal(scene.again[2], 9);   /* includes records in flight, which may have arrived */
 	assert_int_equal(producer_away(scene.producer), 0);
 	end(&scene);
 	assert_true(scene.ended[2] && scene.lost == 0);
 	scene_free(&scene);
 }
 
-static void who_comes_while_others_read_begins_with_what_is_new(void **state)
+static void a_second_consumer_starts_at_the_end(void **state)
 {
 	struct scene scene = scene_new(3, defaults);
 
 	(void)state;
-	come(&scene, 1, everything);
-	put(&scene, 10, 20);
+	subscribe(&scene, 1, everything);
+	produce(&scene, 10, 20);
 	run(&scene);
-	come(&scene, 2, everything);
+	subscribe(&scene, 2, everything);
 	assert_int_equal(scene.next[2], 10);
-	put(&scene, 10, 20);
+	produce(&scene, 10, 20);
 	run(&scene);
 	/* The first consumer crashes. Only its unacknowledged records from before the second one joined are lost. */
-	take(&scene, 1, 7);
-	lose(&scene, 1, ERROR_REFUSED);
+	acknowledge(&scene, 1, 7);
+	cut_link(&scene, 1, ERROR_REFUSED);
 	assert_true(!scene.awaited && scene.lost == 3);
 	scene_free(&scene);
 }
 
-static void who_had_enough_leaves_nothing_behind_and_who_is_stopped_does(void **state)
+static void only_a_stopped_consumer_leaves_records_to_its_successor(void **state)
 {
 	(void)state;
 	for (int stopped = 0; stopped <= 1; stopped++) {
 		struct scene scene = scene_new(3, defaults);
 
-		come(&scene, 1, everything);
-		put(&scene, 10, 20);
+		subscribe(&scene, 1, everything);
+		produce(&scene, 10, 20);
 		run(&scene);
 		consumer_part(scene.mesh->node[1].streams, scene.link[1],
 			&(struct parting){.next = 6, .content = true, .stopped = stopped}, &scene.mesh->node[1].out);
 		consumer_free(scene.mesh->node[1].streams, scene.consumer[1], &scene.mesh->node[1].out);
 		run(&scene);
 		assert_true(scene.awaited == stopped && scene.lost == (stopped ? 0 : 4));
-		come(&scene, 2, everything);
-		put(&scene, 1, 20);
+		subscribe(&scene, 2, everything);
+		produce(&scene, 1, 20);
 		run(&scene);
 		assert_true(scene.next[2] == 11 && scene.again[2] == 0);
 		scene_free(&scene);
@@ -147,22 +147,22 @@ static void who_had_enough_leaves_nothing_behind_and_who_is_stopped_does(void **
 }
 
 /* Other consumers continue until the backlog is full. They then block until the timeout. */
-static void who_is_away_holds_the_others_up_for_a_limited_time(void **state)
+static void a_disconnected_consumer_blocks_others_for_a_limited_time(void **state)
 {
 	struct scene scene = scene_new(3, defaults);
 	uint64_t large = 1024 * 1024;
 
 	(void)state;
-	come(&scene, 1, everything);
-	come(&scene, 2, everything);
-	put(&scene, 1, 20);
+	subscribe(&scene, 1, everything);
+	subscribe(&scene, 2, everything);
+	produce(&scene, 1, 20);
 	run(&scene);
 	scene.mesh->node[0].down = true; /* prevents a reconnect */
-	lose(&scene, 1, ERROR_IDLE);
+	cut_link(&scene, 1, ERROR_IDLE);
 	for (int i = 0; i < 100 && producer_has_room(scene.producer); i++) {
-		put(&scene, 1, large);
+		produce(&scene, 1, large);
 		run(&scene);
-		take(&scene, 2, scene.written);
+		acknowledge(&scene, 2, scene.written);
 	}
 	assert_false(producer_has_room(scene.producer));
 	assert_true(scene.written * large >= STREAM_BACKLOG_BYTES_MAX &&
@@ -176,18 +176,18 @@ static void who_is_away_holds_the_others_up_for_a_limited_time(void **state)
 	scene_free(&scene);
 }
 
-static void with_policy_drop_nobody_waits_and_the_gap_is_told(void **state)
+static void policy_drop_never_blocks_and_reports_the_gap(void **state)
 {
 	struct scene scene = scene_new(3,
 		(struct producer_options){.on_slow = SLOW_DROP, .buffer = 100, .max_stall = 20000, .linger = 5000});
 
 	(void)state;
-	come(&scene, 1, everything);
-	come(&scene, 2, everything);
-	lose(&scene, 1, ERROR_IDLE);
+	subscribe(&scene, 1, everything);
+	subscribe(&scene, 2, everything);
+	cut_link(&scene, 1, ERROR_IDLE);
 	for (int i = 0; i < 50; i++) {
 		assert_true(producer_has_room(scene.producer));
-		put(&scene, 1, 1024 * 1024);
+		produce(&scene, 1, 1024 * 1024);
 		mesh_run(scene.mesh);
 		while (scene.next[2] < scene.written)
 			run(&scene);
@@ -200,19 +200,19 @@ static void with_policy_drop_nobody_waits_and_the_gap_is_told(void **state)
 }
 
 /* The backlog from its absence must not count as slowness, or it would be disconnected at every reconnect. */
-static void with_policy_disconnect_who_comes_back_may_catch_up(void **state)
+static void policy_disconnect_lets_a_resumed_consumer_catch_up(void **state)
 {
 	struct scene scene = scene_new(2,
 		(struct producer_options){.on_slow = SLOW_DISCONNECT, .buffer = 3, .max_stall = 20000, .linger = 5000});
 
 	(void)state;
-	come(&scene, 1, everything);
-	lose(&scene, 1, ERROR_IDLE);
+	subscribe(&scene, 1, everything);
+	cut_link(&scene, 1, ERROR_IDLE);
 	for (int i = 0; i < 12; i++)
-		put(&scene, 1, 1024 * 1024);
+		produce(&scene, 1, 1024 * 1024);
 	mesh_sleep(scene.mesh, 1000);
 	assert_int_equal(producer_subscribers(scene.producer), 1);
-	put(&scene, 2, 20);
+	produce(&scene, 2, 20);
 	assert_int_equal(producer_subscribers(scene.producer), 1);
 	for (int i = 0; i < 20; i++)
 		run(&scene);
@@ -221,21 +221,21 @@ static void with_policy_disconnect_who_comes_back_may_catch_up(void **state)
 }
 
 /* It was disconnected as too slow and still processes earlier records. Acknowledging them must not disconnect it again. */
-static void who_comes_back_may_be_behind_its_place(void **state)
+static void a_resumed_consumer_may_acknowledge_earlier_offsets(void **state)
 {
 	struct scene scene = scene_new(2,
 		(struct producer_options){.on_slow = SLOW_DISCONNECT, .buffer = 3, .max_stall = 1000, .linger = 5000});
 
 	(void)state;
-	come(&scene, 1, everything);
-	put(&scene, 5, 20);
+	subscribe(&scene, 1, everything);
+	produce(&scene, 5, 20);
 	run(&scene);
-	lose(&scene, 1, ERROR_TOO_SLOW);
-	put(&scene, 5, 20);
+	cut_link(&scene, 1, ERROR_TOO_SLOW);
+	produce(&scene, 5, 20);
 	mesh_sleep(scene.mesh, 2000);
 	run(&scene);
 	assert_int_equal(producer_subscribers(scene.producer), 1);
-	take(&scene, 1, 2);
+	acknowledge(&scene, 1, 2);
 	assert_true(producer_subscribers(scene.producer) == 1 && scene.mesh->errors == 0);
 	scene_free(&scene);
 }
@@ -246,11 +246,11 @@ static void a_record_that_is_too_large_is_not_sent_twice(void **state)
 	struct scene scene = scene_new(2, defaults);
 
 	(void)state;
-	come(&scene, 1, everything);
-	put(&scene, 1, 20);
-	put(&scene, 1, RECORD_MAX + 1);
+	subscribe(&scene, 1, everything);
+	produce(&scene, 1, 20);
+	produce(&scene, 1, RECORD_MAX + 1);
 	run(&scene);
-	put(&scene, 1, 20);
+	produce(&scene, 1, 20);
 	run(&scene);
 	mesh_sleep(scene.mesh, 10000);
 	run(&scene);
@@ -264,17 +264,17 @@ static void after_the_end_a_successor_has_until_linger_to_come(void **state)
 	for (int comes = 0; comes <= 1; comes++) {
 		struct scene scene = scene_new(3, defaults);
 
-		come(&scene, 1, everything);
-		put(&scene, 10, 20);
+		subscribe(&scene, 1, everything);
+		produce(&scene, 10, 20);
 		run(&scene);
 		end(&scene);
-		lose(&scene, 1, ERROR_REFUSED);
+		cut_link(&scene, 1, ERROR_REFUSED);
 		assert_true(scene.awaited);
 		mesh_sleep(scene.mesh, 4900);
 		run(&scene);
 		assert_int_equal(producer_away(scene.producer), 1);
 		if (comes)
-			come(&scene, 2, everything);
+			subscribe(&scene, 2, everything);
 		mesh_sleep(scene.mesh, 200);
 		run(&scene);
 		assert_int_equal(producer_away(scene.producer), 0);
@@ -284,7 +284,7 @@ static void after_the_end_a_successor_has_until_linger_to_come(void **state)
 }
 
 /* Filtered-out records count as acknowledged. Otherwise the backlog would retain them all for a selective consumer. */
-static void what_is_not_wanted_is_not_kept(void **state)
+static void filtered_out_records_are_not_retained(void **state)
 {
 	struct criterion only = {.kind = CRITERION_PREFIX, .value = bytes_of("\x05\0\0\0\0\0\0\0", 8)};
 	struct scene scene = scene_new(3, defaults);
@@ -293,16 +293,16 @@ static void what_is_not_wanted_is_not_kept(void **state)
 
 	(void)state;
 	assert_int_equal(criteria_encode(&only, 1, &criteria), OK);
-	come(&scene, 1, buffer_bytes(&criteria));
-	put(&scene, 10, 20); /* one matches */
+	subscribe(&scene, 1, buffer_bytes(&criteria));
+	produce(&scene, 10, 20); /* one matches */
 	mesh_run(scene.mesh);
 	fact = mesh_expect(scene.mesh, 1, CONSUMER_BATCH);
 	assert_true(fact.sequence == 0 && fact.count == 1 && fact.span == 10);
 	mesh_consume(scene.mesh, 1, &fact);
-	take(&scene, 1, 10);
-	put(&scene, 10, 20); /* none matches */
+	acknowledge(&scene, 1, 10);
+	produce(&scene, 10, 20); /* none matches */
 	run(&scene);
-	lose(&scene, 1, ERROR_REFUSED);
+	cut_link(&scene, 1, ERROR_REFUSED);
 	assert_true(!scene.awaited && scene.lost == 0);
 	scene_free(&scene);
 	buffer_fini(&criteria);
@@ -311,19 +311,19 @@ static void what_is_not_wanted_is_not_kept(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_lost_link_goes_on_where_it_was),
+		cmocka_unit_test(a_consumer_resumes_after_a_lost_link),
 		cmocka_unit_test(a_link_lost_at_once_loses_nothing),
 		cmocka_unit_test(a_new_link_replaces_the_old_one),
-		cmocka_unit_test(the_next_one_gets_what_a_dead_one_did_not_take),
-		cmocka_unit_test(who_comes_while_others_read_begins_with_what_is_new),
-		cmocka_unit_test(who_had_enough_leaves_nothing_behind_and_who_is_stopped_does),
-		cmocka_unit_test(who_is_away_holds_the_others_up_for_a_limited_time),
-		cmocka_unit_test(with_policy_drop_nobody_waits_and_the_gap_is_told),
-		cmocka_unit_test(with_policy_disconnect_who_comes_back_may_catch_up),
-		cmocka_unit_test(who_comes_back_may_be_behind_its_place),
+		cmocka_unit_test(a_successor_gets_unacknowledged_records),
+		cmocka_unit_test(a_second_consumer_starts_at_the_end),
+		cmocka_unit_test(only_a_stopped_consumer_leaves_records_to_its_successor),
+		cmocka_unit_test(a_disconnected_consumer_blocks_others_for_a_limited_time),
+		cmocka_unit_test(policy_drop_never_blocks_and_reports_the_gap),
+		cmocka_unit_test(policy_disconnect_lets_a_resumed_consumer_catch_up),
+		cmocka_unit_test(a_resumed_consumer_may_acknowledge_earlier_offsets),
 		cmocka_unit_test(a_record_that_is_too_large_is_not_sent_twice),
 		cmocka_unit_test(after_the_end_a_successor_has_until_linger_to_come),
-		cmocka_unit_test(what_is_not_wanted_is_not_kept),
+		cmocka_unit_test(filtered_out_records_are_not_retained),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,14 +1,14 @@
 /* Retention in memory: late consumers replay records, and each consumer reads at its own pace (scene.h). */
 #include "scene.h"
 
-static const struct producer_options keeping = {.max_stall = 20000, .linger = 5000, .keep = 1024 * 1024};
+static const struct producer_options retaining = {.max_stall = 20000, .linger = 5000, .keep = 1024 * 1024};
 
 static struct consumer_options from(enum origin_kind kind, uint64_t value)
 {
 	return (struct consumer_options){.from = {kind, value}};
 }
 
-static void who_comes_late_begins_where_he_asks(void **state)
+static void a_late_consumer_starts_at_the_requested_offset(void **state)
 {
 	static const struct {
 		struct origin from;
@@ -26,19 +26,19 @@ static void who_comes_late_begins_where_he_asks(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < sizeof row / sizeof row[0]; i++) {
-		struct scene scene = scene_new(3, keeping);
+		struct scene scene = scene_new(3, retaining);
 
-		put(&scene, 10, 20);
-		come(&scene, 1, bytes_of(NULL, 0));   /* reads the first ten records and leaves */
-		take(&scene, 1, 10);
+		produce(&scene, 10, 20);
+		subscribe(&scene, 1, bytes_of(NULL, 0));   /* reads the first ten records and leaves */
+		acknowledge(&scene, 1, 10);
 		consumer_free(scene.mesh->node[1].streams, scene.consumer[1], &scene.mesh->node[1].out);
 		run(&scene);
 		mesh_sleep(scene.mesh, 5000);
-		put(&scene, 10, 20);
+		produce(&scene, 10, 20);
 		mesh_sleep(scene.mesh, 5000);
-		put(&scene, 10, 20);
+		produce(&scene, 10, 20);
 		assert_true(producer_backlog(scene.producer, scene.mesh->now).records == 20);
-		come_as(&scene, 2, from(row[i].from.kind, row[i].from.value));
+		subscribe_with(&scene, 2, from(row[i].from.kind, row[i].from.value));
 		assert_true(scene.first[2] == row[i].next && scene.next[2] == 30 && scene.missed[2] == row[i].missed);
 		end(&scene);
 		assert_true(scene.ended[2]);
@@ -47,39 +47,39 @@ static void who_comes_late_begins_where_he_asks(void **state)
 }
 
 /* Two consumers start at the end and leave. The older records stay in the backlog for a later consumer. */
-static void what_nobody_asked_for_is_not_forgotten(void **state)
+static void unread_records_stay_in_the_backlog(void **state)
 {
-	struct scene scene = scene_new(4, keeping);
+	struct scene scene = scene_new(4, retaining);
 
 	(void)state;
-	put(&scene, 10, 20);
-	come_as(&scene, 1, from(ORIGIN_NEW, 0));
-	put(&scene, 5, 20);
-	come_as(&scene, 2, from(ORIGIN_NEW, 0));
+	produce(&scene, 10, 20);
+	subscribe_with(&scene, 1, from(ORIGIN_NEW, 0));
+	produce(&scene, 5, 20);
+	subscribe_with(&scene, 2, from(ORIGIN_NEW, 0));
 	for (size_t n = 1; n <= 2; n++) {
 		consumer_free(scene.mesh->node[n].streams, scene.consumer[n], &scene.mesh->node[n].out);
 		run(&scene);
 		assert_true(producer_backlog(scene.producer, scene.mesh->now).records >= 10);
 	}
-	come_as(&scene, 3, from(ORIGIN_USUAL, 0));
+	subscribe_with(&scene, 3, from(ORIGIN_USUAL, 0));
 	assert_true(scene.first[3] == 0 && scene.next[3] == 15);
 	scene_free(&scene);
 }
 
 /* With SLOW_BLOCK, writing stops only when the slow consumer's backlog fills the window. */
-static void who_is_slow_holds_nobody_up_before_the_room_is_full(void **state)
+static void a_slow_consumer_blocks_only_when_the_window_is_full(void **state)
 {
-	struct producer_options options = keeping;
+	struct producer_options options = retaining;
 	struct scene scene;
 	uint64_t large = 1024 * 1024;
 
 	(void)state;
 	options.max_stall = MSEC_NEVER;
 	scene = scene_new(3, options);
-	come(&scene, 1, bytes_of(NULL, 0));
-	come(&scene, 2, bytes_of(NULL, 0));
+	subscribe(&scene, 1, bytes_of(NULL, 0));
+	subscribe(&scene, 2, bytes_of(NULL, 0));
 	for (int i = 0; i < 100 && producer_has_room(scene.producer); i++) {
-		put(&scene, 1, large);
+		produce(&scene, 1, large);
 		for (int n = 0; n < 3; n++) {   /* only node 2 reads */
 			struct streams_fact fact;
 
@@ -97,26 +97,26 @@ static void who_is_slow_holds_nobody_up_before_the_room_is_full(void **state)
 	for (int i = 0; i < 50 && scene.next[1] < scene.written; i++)
 		run(&scene);
 	assert_true(scene.next[1] == scene.written && scene.missed[1] == 0);
-	take(&scene, 1, scene.written);
+	acknowledge(&scene, 1, scene.written);
 	assert_true(producer_has_room(scene.producer));
 	end(&scene);
 	assert_true(scene.ended[1] && scene.ended[2]);
 	scene_free(&scene);
 }
 
-static void with_other_policies_it_misses_the_oldest_and_is_told(void **state)
+static void other_policies_drop_the_oldest_records_and_report_a_gap(void **state)
 {
 	(void)state;
 	for (int disconnects = 0; disconnects <= 1; disconnects++) {
-		struct producer_options options = keeping;
+		struct producer_options options = retaining;
 		struct scene scene;
 
 		options.on_slow = disconnects ? SLOW_DISCONNECT : SLOW_DROP;
 		scene = scene_new(2, options);
-		come(&scene, 1, bytes_of(NULL, 0));
+		subscribe(&scene, 1, bytes_of(NULL, 0));
 		for (int i = 0; i < 60; i++) {
 			assert_true(producer_has_room(scene.producer));
-			put(&scene, 1, 1024 * 1024);
+			produce(&scene, 1, 1024 * 1024);
 			mesh_run(scene.mesh);
 		}
 		for (int i = 0; i < 60; i++)
@@ -150,23 +150,23 @@ static uint64_t work(struct scene *scene, size_t n)
 		mesh_consume(scene->mesh, n, &fact);
 		mesh_run(scene->mesh);
 	}
-	hear_producer(scene);
+	drain_producer(scene);
 	return done;
 }
 
-static void how_far_a_reader_is_behind_is_known(void **state)
+static void consumer_lag_is_reported(void **state)
 {
-	struct scene scene = scene_new(3, keeping);
+	struct scene scene = scene_new(3, retaining);
 	size_t large = 1024 * 1024, sent = LINK_OUTSTANDING_MAX / large;
 
 	(void)state;
-	come(&scene, 1, bytes_of(NULL, 0));
-	put(&scene, 1, large);
+	subscribe(&scene, 1, bytes_of(NULL, 0));
+	produce(&scene, 1, large);
 	run(&scene);
-	take(&scene, 1, 1);
+	acknowledge(&scene, 1, 1);
 	for (size_t i = 0; i < sent + 3; i++) {
 		assert_true(producer_behind(scene.producer) / large == (i < sent ? 0 : i - sent));
-		put(&scene, 1, large);
+		produce(&scene, 1, large);
 	}
 	for (int i = 0; i < 5; i++)
 		run(&scene);
@@ -178,14 +178,14 @@ static void how_far_a_reader_is_behind_is_known(void **state)
 static void a_worker_with_large_records_gets_its_own(void **state)
 {
 	struct consumer_options crew = {.crew = mesh_id(99), .room = 100};
-	struct scene scene = scene_new(2, keeping);
+	struct scene scene = scene_new(2, retaining);
 	uint64_t done = 0;
 
 	(void)state;
-	call(&scene, 1, crew);
+	start_consumer(&scene, 1, crew);
 	assert_true(work(&scene, 1) == 0);
 	for (int i = 0; i < 24; i++)
-		put(&scene, 1, 1024 * 1024);
+		produce(&scene, 1, 1024 * 1024);
 	for (int i = 0; i < 24; i++)
 		done += work(&scene, 1);
 	assert_true(done == 24 && scene.missed[1] == 0);
@@ -195,9 +195,9 @@ static void a_worker_with_large_records_gets_its_own(void **state)
 }
 
 /* The gap is reported while the member's link is full of assigned records. */
-static void a_slow_worker_hears_what_is_gone(void **state)
+static void a_slow_member_is_notified_of_expired_records(void **state)
 {
-	struct producer_options options = keeping;
+	struct producer_options options = retaining;
 	struct consumer_options crew = {.crew = mesh_id(99), .room = 12};
 	struct scene scene;
 	uint64_t done = 0;
@@ -205,11 +205,11 @@ static void a_slow_worker_hears_what_is_gone(void **state)
 	(void)state;
 	options.on_slow = SLOW_DROP;
 	scene = scene_new(2, options);
-	call(&scene, 1, crew);
+	start_consumer(&scene, 1, crew);
 	assert_true(work(&scene, 1) == 0);
 	for (int round = 0; round < 3; round++) {
 		for (int i = 0; i < 60; i++)
-			put(&scene, 1, 1024 * 1024);
+			produce(&scene, 1, 1024 * 1024);
 		for (int i = 0; i < 10; i++) {
 			done += work(&scene, 1);
 			streams_ops.check(scene.mesh->node[0].streams);
@@ -222,19 +222,19 @@ static void a_slow_worker_hears_what_is_gone(void **state)
 }
 
 /* The offset survives any time without members. Records that were not retained are reported as a gap. */
-static void a_name_keeps_its_place(void **state)
+static void an_absent_group_keeps_its_offset(void **state)
 {
 	static const size_t keep[] = {0, 1024 * 1024};
 
 	(void)state;
 	for (size_t i = 0; i < 2; i++) {
-		struct producer_options options = keeping;
+		struct producer_options options = retaining;
 		struct consumer_options crew = {.crew = mesh_id(99), .room = 100};
 		struct scene scene;
 
 		options.keep = keep[i];
 		scene = scene_new(4, options);
-		come(&scene, 3, bytes_of(NULL, 0));   /* keeps the stream moving while the group is away */
+		subscribe(&scene, 3, bytes_of(NULL, 0));   /* keeps the stream moving while the group is away */
 		crew.stream = id_hash(bytes_of_text("logs"));
 		crew.record_max = RECORD_MAX;
 		for (size_t n = 1; n <= 2; n++) {
@@ -244,15 +244,15 @@ static void a_name_keeps_its_place(void **state)
 			consumer_producer_found(node->streams, scene.mesh->now, scene.consumer[n], &scene.mesh->node[0].id,
 				&node->out);
 			mesh_run(scene.mesh);
-			put(&scene, 10, 20);
+			produce(&scene, 10, 20);
 			assert_true(work(&scene, n) == (n == 1 || keep[i] == 0 ? 10 : 30));
 			assert_true(scene.missed[n] == (n == 1 || keep[i] > 0 ? 0 : 20));
 			if (n == 2)
 				break;
-			lose(&scene, n, ERROR_REFUSED);
+			cut_link(&scene, n, ERROR_REFUSED);
 			mesh_sleep(scene.mesh, 25000);
 			assert_int_equal(producer_away(scene.producer), 0);
-			put(&scene, 20, 20);
+			produce(&scene, 20, 20);
 			run(&scene);
 		}
 		scene_free(&scene);
@@ -262,14 +262,14 @@ static void a_name_keeps_its_place(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(who_comes_late_begins_where_he_asks),
-		cmocka_unit_test(what_nobody_asked_for_is_not_forgotten),
-		cmocka_unit_test(who_is_slow_holds_nobody_up_before_the_room_is_full),
-		cmocka_unit_test(with_other_policies_it_misses_the_oldest_and_is_told),
-		cmocka_unit_test(how_far_a_reader_is_behind_is_known),
+		cmocka_unit_test(a_late_consumer_starts_at_the_requested_offset),
+		cmocka_unit_test(unread_records_stay_in_the_backlog),
+		cmocka_unit_test(a_slow_consumer_blocks_only_when_the_window_is_full),
+		cmocka_unit_test(other_policies_drop_the_oldest_records_and_report_a_gap),
+		cmocka_unit_test(consumer_lag_is_reported),
 		cmocka_unit_test(a_worker_with_large_records_gets_its_own),
-		cmocka_unit_test(a_slow_worker_hears_what_is_gone),
-		cmocka_unit_test(a_name_keeps_its_place),
+		cmocka_unit_test(a_slow_member_is_notified_of_expired_records),
+		cmocka_unit_test(an_absent_group_keeps_its_offset),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,14 +11,14 @@ struct scene {
 	struct mesh *mesh;
 	struct producer *producer;
 	struct consumer *consumer[MESH_NODES];
-	uint64_t next[MESH_NODES];             /* the next offset to read; 0: nothing was read */
-	uint64_t first[MESH_NODES];            /* start offset of the last subscription */
-	uint64_t again[MESH_NODES];            /* records read that were marked as redelivered */
+	uint64_t next[MESH_NODES];    /* the next offset to read; 0: nothing was read */
+	uint64_t first[MESH_NODES];   /* start offset of the last subscription */
+	uint64_t again[MESH_NODES];   /* records read that were marked as redelivered */
 	link_id link[MESH_NODES];
 	bool resumed[MESH_NODES];
 	bool ended[MESH_NODES];
 	uint64_t missed[MESH_NODES];
-	uint64_t lost;                         /* as reported by the producer */
+	uint64_t lost;                /* as reported by the producer */
 	bool awaited;
 	uint64_t written;
 };
@@ -48,7 +48,7 @@ static inline void read_batch(struct scene *scene, size_t n, const struct stream
 	mesh_consume(scene->mesh, n, fact);
 }
 
-static inline void hear_producer(struct scene *scene)
+static inline void drain_producer(struct scene *scene)
 {
 	struct streams_fact fact;
 
@@ -85,10 +85,10 @@ static inline void run(struct scene *scene)
 		}
 		mesh_run(scene->mesh);
 	}
-	hear_producer(scene);
+	drain_producer(scene);
 }
 
-static inline void call(struct scene *scene, size_t n, struct consumer_options options)
+static inline void start_consumer(struct scene *scene, size_t n, struct consumer_options options)
 {
 	struct mesh_node *node = &scene->mesh->node[n];
 
@@ -98,32 +98,32 @@ static inline void call(struct scene *scene, size_t n, struct consumer_options o
 	consumer_producer_found(node->streams, scene->mesh->now, scene->consumer[n], &scene->mesh->node[0].id, &node->out);
 }
 
-static inline void come_as(struct scene *scene, size_t n, struct consumer_options options)
+static inline void subscribe_with(struct scene *scene, size_t n, struct consumer_options options)
 {
-	call(scene, n, options);
+	start_consumer(scene, n, options);
 	run(scene);
 }
 
-static inline void come(struct scene *scene, size_t n, struct bytes criteria)
+static inline void subscribe(struct scene *scene, size_t n, struct bytes criteria)
 {
-	come_as(scene, n, (struct consumer_options){.criteria = criteria});
+	subscribe_with(scene, n, (struct consumer_options){.criteria = criteria});
 }
 
-static inline void put(struct scene *scene, uint64_t count, size_t size)
+static inline void produce(struct scene *scene, uint64_t count, size_t size)
 {
 	producer_write(scene->mesh->node[0].streams, scene->mesh->now, scene->producer,
 		(struct batch){mesh_batch(scene->written, count, size), count}, &scene->mesh->node[0].out);
 	scene->written += count;
 }
 
-static inline void take(struct scene *scene, size_t n, uint64_t next)
+static inline void acknowledge(struct scene *scene, size_t n, uint64_t next)
 {
 	consumer_taken(scene->mesh->node[n].streams, scene->link[n], next, &scene->mesh->node[n].out);
 	run(scene);
 }
 
 /* The link of node n ends. reason: as the producer sees it; ERROR_REFUSED: the process of node n is dead. */
-static inline void lose(struct scene *scene, size_t n, enum error reason)
+static inline void cut_link(struct scene *scene, size_t n, enum error reason)
 {
 	if (reason == ERROR_REFUSED)
 		consumer_producer_gone(scene->mesh->node[n].streams, scene->mesh->now, scene->consumer[n],
@@ -131,7 +131,7 @@ static inline void lose(struct scene *scene, size_t n, enum error reason)
 	if (reason == ERROR_REFUSED)
 		outbox_fini(&scene->mesh->node[n].out);
 	mesh_cut(scene->mesh, mesh_wire_of(scene->mesh, n), ERROR_IDLE, reason);
-	hear_producer(scene);
+	drain_producer(scene);
 }
 
 static inline void end(struct scene *scene)

@@ -514,7 +514,7 @@ static void the_log_forgets_the_oldest_results(void **state)
 	link_id link = start(&a, &group, RUN(1), 0).link;
 
 	(void)state;
-	for (uint64_t n = 0; n <= WORK_LOG_RANGES_MAX; n++) {
+	for (uint64_t n = 0; n <= DEDUP_LOG_RANGES_MAX; n++) {
 		assign(&a, link, (struct offset_range){2 * n, 2 * n + 1}, 0);
 		expect_batch(&a, 2 * n, 1);
 		consumer_taken(a.streams, link, n + 1, &a.out);

@@ -42,12 +42,12 @@ BUILD_TOOLS := $(firstword $(CC))=$(if $(IS_CLANG),clang,gcc) pkg-config=pkg-con
 BUILD_MODULES := libngtcp2=libngtcp2-dev libngtcp2_crypto_gnutls=libngtcp2-crypto-gnutls-dev gnutls=libgnutls28-dev \
 	nettle=nettle-dev hogweed=nettle-dev libuv=libuv1-dev libcbor=libcbor-dev lmdb=liblmdb-dev avahi-core=libavahi-core-dev libmicrohttpd=libmicrohttpd-dev libxxhash=libxxhash-dev jansson=libjansson-dev
 TEST_TOOLS := bats=bats mandoc=mandoc jq=jq pkill=procps valgrind=valgrind \
-	ip=iproute2 nft=nftables unshare=util-linux script=bsdutils col=bsdextrautils mkfs.ext4=e2fsprogs patch=patch strace=strace flock=util-linux python3=python3 flake8=flake8
+	ip=iproute2 nft=nftables unshare=util-linux script=bsdutils col=bsdextrautils mkfs.ext4=e2fsprogs patch=patch strace=strace flock=util-linux python3=python3 flake8=flake8 shellcheck=shellcheck
 TEST_MODULES := cmocka=libcmocka-dev
 # For one lint and one test, which are skipped where no package has them.
 STYLE_TOOLS := clang-format-19=clang-format-19 clang-tidy-19=clang-tidy-19
 missing_torrent = $(if $(wildcard /usr/lib/python3/dist-packages/libtorrent*),,python3-libtorrent)
-ANALYZE_TOOLS := clang=clang clang-tidy=clang-tidy cppcheck=cppcheck shellcheck=shellcheck
+ANALYZE_TOOLS := clang=clang clang-tidy=clang-tidy cppcheck=cppcheck
 DEB_TOOLS := dpkg-buildpackage=dpkg-dev dh=debhelper fakeroot=fakeroot
 BENCH_TOOLS := socat=socat openssl=openssl
 # Contestants: whoever is absent is left out of its table.

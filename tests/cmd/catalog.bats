@@ -62,7 +62,8 @@ has_peers() { [ "$(mosaik-catalog peers | grep -c '^[0-9a-f]\{64\}')" = "$1" ]; 
 	run -0 mosaik-catalog -j peers
 	[ "$(jq -r '.tags[0] + " " + .streams[0]' <<<"$output")" = "blue logs" ]
 	run -0 mosaik-catalog -o id,tags peers --stream logs
-	[[ $output =~ ^[0-9a-f]{64}$'\t'blue$ || ${lines[1]} =~ ^[0-9a-f]{64}$'\t'blue$ ]]
+	local row=$'^[0-9a-f]{64}\tblue$'
+	[[ $output =~ $row || ${lines[1]} =~ $row ]]
 	run -1 mosaik-catalog peers --stream nothing
 }
 
@@ -117,7 +118,7 @@ has_peers() { [ "$(mosaik-catalog peers | grep -c '^[0-9a-f]\{64\}')" = "$1" ]; 
 @test "a network that looks like a mistyped id: 64" {
 	run -64 mosaik-produce -n 0123456789abcdef0123456789abcdef0 s
 	run -64 mosaik-produce -n "" s
-	MOSAIK_NETWORK= run -64 mosaik-produce s
+	MOSAIK_NETWORK='' run -64 mosaik-produce s
 }
 
 @test "a key file that others can read: 77" {

@@ -8,7 +8,8 @@ setup() {
 	TEST_TIME_FACTOR=$((${TEST_TIME_FACTOR:-1} * 4))
 }
 
-checked=(valgrind -q --error-exitcode=99 --leak-check=full --show-leak-kinds=definite,indirect,possible "--log-file=valgrind.%p"
+# shellcheck disable=SC2034  # used by the tests
+checked=(valgrind -q --error-exitcode=99 --leak-check=full '--show-leak-kinds=definite,indirect,possible' "--log-file=valgrind.%p"
 	"--suppressions=${BASH_SOURCE[0]%/*}/clean.supp")
 
 clean() {

@@ -29,6 +29,7 @@ offered() {
 	source "$files/bash/mosaik"
 	[ "$(offered mosaik-consume --network-file 'my\ net' '')" = alpha ]
 	[ "$(offered mosaik-consume --network-file '"my net"' a)" = alpha ]
+	# shellcheck disable=SC2088  # the completion expands the tilde
 	[ "$(offered mosaik-consume --network-file = '~/my\ net' -q '')" = alpha ]
 	[ "$(offered mosaik-consume -n word '')" = beta ]
 	[ "$(offered mosaik consume --network = word '')" = beta ]
@@ -80,6 +81,7 @@ offered() {
 		zsh -f -c 'typeset -A opt_args; opt_args=("$@[2,-1]"); compadd() { print -r -- $names }; source ./names; _mosaik_names streams || true' zsh "$@"
 	}
 	[ "$(offer x --network-file 'my\ net')" = alpha ]
+	# shellcheck disable=SC2088  # the completion expands the tilde
 	[ "$(offer x --network-file '~/my\ net')" = alpha ]
 	[ "$(offer x -n word)" = beta ]
 	[ "$(offer x)" = "" ]

@@ -144,7 +144,9 @@ health() { mosaik-catalog groups -j | jq -r "select(.name == \"$1\") | \"\(.heal
 	member() { readlink "$MOSAIK_RUNTIME_DIR"/*/.member; }
 	ready mosaik-map serve -q -b 127.0.0.1:0 shelf >/dev/null
 	eventually eval '[ "$(member)" = "$(mosaik-catalog peers -o id)" ]'
-	local gone=$(member)
+	local gone
+	# shellcheck disable=SC2034  # used in eval
+	gone=$(member)
 	kill -KILL "$pid"
 	ready mosaik-map serve -q -b 127.0.0.1:0 board >/dev/null
 	eventually eval '[ "$(member)" != "$gone" ]'

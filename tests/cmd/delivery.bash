@@ -33,6 +33,7 @@ serve() {
 	[ -p feed ] || mkfifo feed
 	exec 8<>feed
 	ready mosaik-produce --stats=50ms "${patient[@]}" "$@" s <feed 2>producer.err
+	# shellcheck disable=SC2034  # used by the tests
 	producer=$pid
 }
 
@@ -56,8 +57,10 @@ drain() {
 	ready mosaik-consume -e "${options[@]}" s >out 2>consumer.err
 	consumer=$pid
 	produced=0
+	# shellcheck disable=SC2034  # used by the tests
 	mosaik-produce --data d --min-consumers 1 "${patient[@]}" "${@:2}" s </dev/null 2>producer.err || produced=$?
 	status_of "$consumer"
+	# shellcheck disable=SC2034  # used by the tests
 	consumed=$exit_status
 }
 

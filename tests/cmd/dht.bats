@@ -54,6 +54,7 @@ says() { [ "$(tail -n 1 world)" = "$1" ]; }
 	[[ ${lines[0]} == *"--discover dht: the secret of network 'demo' can be guessed"* ]]
 	run -64 mosaik-consume --discover mdns,dhd logs
 	[[ ${lines[0]} == *"--discover: 'dhd' is not mdns, dht or none"* ]]
+	# shellcheck disable=SC2034  # the helper has exported it
 	MOSAIK_NETWORK=$(mosaik-key network)
 	MOSAIK_DHT_ROUTERS=nowhere run -69 mosaik-catalog --discover dht peers
 	[[ $output == *"cannot use the DHT: MOSAIK_DHT_ROUTERS is not a list of HOST:PORT"* ]]

@@ -284,7 +284,7 @@ picky() { # a machine that refuses what is not a number
 
 @test "the counter of the manual, as it stands there" {
 	mandoc -Tascii "$BATS_TEST_DIRNAME/../../man/mosaik-group.1" | sed -e 's/.\x08//g' -e '1,/\$ cat >counter/d' -e '/^ *done$/q' | sed 's/^ *//' >counter
-	[ "$(tail -n 1 counter)" = done ]
+	[ "$(tail -n 1 counter)" = 'done' ]
 	chmod +x counter
 	for name in a b c; do member "$name" --expect 3 --data "$name.data" --snapshot-every 2 -- ./counter; done
 	run -0 mosaik-group propose g 5 -w "$(scaled 20)" -W "$(scaled 20)"
@@ -448,8 +448,8 @@ long_lines() { for i in $(seq "$1" "$2"); do printf '%s ' "$i"; head -c 100000 /
 	long_lines 1 40 >lines
 	mosaik-group propose g - -w "$(scaled 20)" -W "$(scaled 30)" <lines >/dev/null
 	kill -KILL "$pid_c"
-	long_lines 41 60 >more
-	mosaik-group propose g - -w "$(scaled 20)" -W "$(scaled 30)" <more | tail -n 1 | cmp - <(echo 60)
+	long_lines 41 60 >./more
+	mosaik-group propose g - -w "$(scaled 20)" -W "$(scaled 30)" <./more | tail -n 1 | cmp - <(echo 60)
 	cat more >>lines
 	head -n 60 <&8 | cmp - lines
 	mosaik-group propose g after -w "$(scaled 10)" >/dev/null

@@ -7,8 +7,8 @@ load group_helper
 setup() { group_setup; }
 
 summing() { # adds up what is applied; a question gets the sum, and the position it is of
-	local n=0 at=0 what a b c
-	while IFS=$'\t' read -r what a b c; do
+	local n=0 at=0 what a c
+	while IFS=$'\t' read -r what a _ c; do
 		case $what in
 		apply) n=$((n + c)) at=$((at + 1)); echo "$n" >"$TOTAL.new"; mv "$TOTAL.new" "$TOTAL"; printf 'ok\t%s\t%s\n' "$a" "$n" ;;
 		query) printf 'ok\t%s\t%s at %s\n' "$a" "$n" "$at" ;;

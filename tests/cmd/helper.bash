@@ -43,23 +43,23 @@ background() {
 
 # ready COMMAND...: the same, and returns when it has written its newline to --ready-fd. Redirections of the call apply.
 ready() {
-	local fifo="$BATS_TEST_TMPDIR/ready.$RANDOM.$RANDOM" line
+	local fifo="$BATS_TEST_TMPDIR/ready.$RANDOM.$RANDOM"
 	mkfifo "$fifo"
 	"$@" --ready-fd 9 9>"$fifo" <&0 3>&- 4>&- 8>&- &
 	pid=$!
 	children+=("$pid")
-	read -r -t "$(scaled 60)" line <"$fifo" || { echo "not ready: $*" >&2; return 1; }
+	read -r -t "$(scaled 60)" <"$fifo" || { echo "not ready: $*" >&2; return 1; }
 	rm -f "$fifo"
 }
 
 # ready_before COMMAND...: as ready, for what has a command behind its options.
 ready_before() {
-	local fifo="$BATS_TEST_TMPDIR/ready.$RANDOM.$RANDOM" line
+	local fifo="$BATS_TEST_TMPDIR/ready.$RANDOM.$RANDOM"
 	mkfifo "$fifo"
 	MOSAIK_READY_FD=9 "$@" 9>"$fifo" <&0 3>&- 4>&- 8>&- &
 	pid=$!
 	children+=("$pid")
-	read -r -t "$(scaled 10)" line <"$fifo" || { echo "not ready: $*" >&2; return 1; }
+	read -r -t "$(scaled 10)" _ <"$fifo" || { echo "not ready: $*" >&2; return 1; }
 }
 
 # status_of PID: waits for a child of this shell, bounded, and sets $exit_status.
@@ -73,6 +73,7 @@ status_of() {
 		read -r -t 0.02 <> <(:) || true
 	done
 	exit_status=0
+	# shellcheck disable=SC2034  # used by the tests
 	wait "$1" || exit_status=$?
 }
 

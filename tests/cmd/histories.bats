@@ -129,9 +129,9 @@ has_members() { [ "$(mosaik-map members conf | wc -l)" = "$1" ]; }
 }
 
 @test "dump --archive reads typed queues and groups, and refuses other files" {
-	options='-T i64:str:json --capacity 7'
-	alone pqueue a "$options" mosaik-pqueue push conf 1 first '{"a":1}'
-	alone pqueue b "$options" mosaik-pqueue push conf 2 second '{"b":2}'
+	local shape='-T i64:str:json --capacity 7'
+	alone pqueue a "$shape" mosaik-pqueue push conf 1 first '{"a":1}'
+	alone pqueue b "$shape" mosaik-pqueue push conf 2 second '{"b":2}'
 	for name in c d; do
 		members $name -- --data %NAME --sm-id counter
 		mosaik-group propose g "from $name"

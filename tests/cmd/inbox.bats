@@ -422,6 +422,7 @@ hole_then_acknowledged() {
 }
 
 @test "a backlog of 10 million records needs less than 50 MiB in the producer" {
+	# shellcheck disable=SC2034  # the helper has exported it
 	MOSAIK_TIMEOUT=$(scaled 100)
 	is_small() { [ -n "${SANITIZED:-}" ] || [ "$(resident_kib "$producer")" -lt $((50 * 1024)) ]; }
 	serve --data d

@@ -4,7 +4,7 @@ load helper
 
 @test "one line over the maximum ends the stream, unless --on-long says what becomes of it" {
 	{ echo first; printf '%02000d\n' 0; echo third; } >log
-	head -c 1024 <(printf '%02000d' 0) >cut
+	head -c 1024 <(printf '%02000d' 0) >./cut
 	declare -A status=([fail]=65 [skip]=0 [cut]=0) lines=([fail]="first" [skip]=$'first\nthird' [cut]="first"$'\n'"$(cat cut)"$'\n'"third")
 	for action in fail skip cut; do
 		ready mosaik-consume -e "s-$action" >out 2>/dev/null
@@ -84,7 +84,7 @@ given() {
 	reader=$pid
 	printf 'one\n\n  three' | mosaik-produce s
 	status_of "$reader"
-	[ "$exit_status $(cat done)" = $'0 0 one\n1 \n2 three' ]
+	[ "$exit_status $(cat ./done)" = $'0 0 one\n1 \n2 three' ]
 	given 'one\n\nthree' --
 	cmp given <(printf 'one\n\nthree\n')
 }

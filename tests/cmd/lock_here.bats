@@ -266,7 +266,7 @@ tidy() { rm -r "$(mosaik-catalog -v peers 2>&1 | grep -o "/tmp/mosaik-$(id -u)/[
 	unset MOSAIK_RUNTIME_DIR
 	export XDG_RUNTIME_DIR=$PWD/login
 	network=$(mosaik-key network)
-	mkdir -p -m 700 login "login/mosaik" "login/mosaik/$network"
+	mkdir -m 700 login "login/mosaik" "login/mosaik/$network"
 	hold
 	MOSAIK_NETWORK=$network locker a
 	eventually says 'begin a .*'

@@ -122,6 +122,7 @@ has_voters() { [ "$(on hub mosaik-group members --locks | grep -cE 'voter|leader
 	server c -p "$at_hub" --data c.data
 	eventually has_voters 3
 	for name in b c; do
+		# shellcheck disable=SC2034  # used in eval
 		last=$(on hub mosaik-group status --locks -o log_last)
 		rm -r "$name.data"
 		eventually grep "runs again" "$name.err"
@@ -138,6 +139,7 @@ has_voters() { [ "$(on hub mosaik-group members --locks | grep -cE 'voter|leader
 	# Without --data, the state is where earlier versions keep it.
 	server hub -i key
 	eventually eval '[ "$(on hub mosaik-group status --locks -o online)" = yes ]'
+	# shellcheck disable=SC2034  # used in eval
 	history=$(on hub mosaik-group status --locks -o lineage)
 	stop "$pid_hub"
 	server hub -i key --data hub.data

@@ -10,6 +10,7 @@ ends_with() { # FIRST AT_MOST LAST: the log begins after FIRST, has at most so m
 propose() { seq "$1" "$2" | mosaik-group propose log - -w "$(scaled 20)" >/dev/null; }
 
 @test "a log keeps its end, over restarts and for members that come later, and says what is gone" {
+	# shellcheck disable=SC2120  # the argument is optional
 	daemon() { ready mosaik-bootstrap -q -b 127.0.0.1:0 --data data --serve "group log --lan --keep ${1:-100}" >token; }
 	daemon
 	propose 1 1000

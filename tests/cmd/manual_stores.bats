@@ -36,6 +36,7 @@ share_terminal() {
 
 setup() {
 	setup_network
+	# shellcheck disable=SC2034  # used by typist.bash
 	declare -gA keys shell screen entered since last
 }
 

@@ -24,7 +24,7 @@ fetch() {
 	printf '%s HTTP/1.0\r\n\r\n' "$1" >&7
 	sed $'s/\r$//' <&7 >answer
 	exec 7>&-
-	sed '/^$/,$d' answer >head
+	sed '/^$/,$d' answer >./head
 	sed '1,/^$/d' answer >body
 }
 

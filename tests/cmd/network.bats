@@ -99,7 +99,7 @@ load helper
 	[[ "$output" == *"'net'"* && "$output" != *"$short"* ]]
 	run -69 mosaik-catalog --no-local -n "$secret" -v peers
 	[[ "$output" == *"'$short...'"* && "$output" != *"$secret"* ]]
-	[ "$(ls run | grep -c "$secret")" = 0 ]
+	[[ $(ls run) != *"$secret"* ]]
 	[ "$(ls run | wc -l)" = 1 ]
 	# who asks what it is called is told what was said
 	[ "$(mosaik-catalog -n "$secret" -o network me)" = "$secret" ]

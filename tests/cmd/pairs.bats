@@ -22,7 +22,8 @@ load collections
 # Two replicas that are a pair, and a node over which they are found when nothing is left in the folder.
 pair() {
 	ready mosaik-bootstrap -q >address
-	export MOSAIK_PEERS="$(cat address)"
+	MOSAIK_PEERS=$(cat address)
+	export MOSAIK_PEERS
 	replicas map m a b
 	mosaik-map put m k old -w "$(scaled 10)"
 	eventually replicas_vote a b

@@ -7,7 +7,7 @@ load helper
 	background mosaik-consume -n "$MOSAIK_NETWORK" hello >out
 	consumer=$pid
 	start=$(date +%s%N)
-	echo "hi there" | MOSAIK_NETWORK= mosaik-produce -n "$MOSAIK_NETWORK" hello
+	echo "hi there" | env MOSAIK_NETWORK= mosaik-produce -n "$MOSAIK_NETWORK" hello
 	took=$((($(date +%s%N) - start) / 1000000))
 	eventually grep -qx "hi there" out
 	[ "$took" -lt "$(scaled 5000)" ]

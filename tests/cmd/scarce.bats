@@ -109,7 +109,7 @@ confined() {
 	grep -q "error\[system\]: cannot start a thread: Resource temporarily unavailable" err
 	confined 50 "${serve[@]}"
 	[ "$exit_status" = 124 ]
-	[ "$(ls data | grep -c damaged)" = 0 ]
+	[[ $(ls data) != *damaged* ]]
 }
 
 @test "a file that no thread can sync: 71 and a sentence, and the producer is not told that it was taken" {
@@ -134,5 +134,5 @@ confined() {
 	limited -f 1 mosaik-map serve m -q --lan -T str:str --data data -W 5
 	[ "$exit_status" = 74 ]
 	grep -Eq "cannot (open|write to) 'data': (File too large|No space left on device)" err
-	[ "$(ls data | grep -c damaged)" = 0 ]
+	[[ $(ls data) != *damaged* ]]
 }

@@ -8,7 +8,7 @@ load delivery
 @test "a fast input that fills the disk makes the producer warn and wait" {
 	small_disk 2m
 	wide 1 6000 >input
-	for round in $(seq 12); do
+	for _ in $(seq 12); do
 		background mosaik-produce --data d s <input 2>producer.err
 		eventually grep -q full producer.err
 		stop "$pid" KILL

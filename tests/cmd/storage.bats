@@ -138,7 +138,7 @@ make_refusals() {
 @test "damage is told at every start, until somebody has looked" {
 	filled
 	truncate -s 12288 d/*/data.mdb
-	for start in 1 2; do
+	for _ in 1 2; do
 		: >a.err
 		replicas map bank a -- --data d
 		aside=$(find d -name 'damaged-*')

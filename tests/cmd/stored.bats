@@ -30,7 +30,7 @@ member() { background "$@" --lan --data d <>silence >>out 2>>err; }
 	holds words '{"key":"one"}
 {"key":"three"}
 {"key":"two"}'
-	mosaik-group log jobs -w "$(scaled 20)" >jobs
+	mosaik-group log jobs -w "$(scaled 20)" >./jobs
 	holds jobs 'first
 second
 third'

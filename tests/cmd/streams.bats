@@ -141,11 +141,11 @@ taken() {
 
 @test "two producers of one stream on one host feed it, each in order" {
 	ready mosaik-consume -e --min-producers 2 s >out
-	reader=$pid
+	consumer=$pid
 	seq -f "a%g" 1 2000 | mosaik-produce s &
 	seq -f "b%g" 1 2000 | mosaik-produce s
 	wait $!
-	status_of "$reader"
+	status_of "$consumer"
 	[ "$exit_status" = 0 ]
 	cmp <(grep a out) <(seq -f "a%g" 1 2000)
 	cmp <(grep b out) <(seq -f "b%g" 1 2000)
@@ -191,6 +191,6 @@ taken() {
 @test "a line of progress on a terminal, and none beside statistics" {
 	command -v script >/dev/null || skip "no script(1)"
 	ready mosaik-consume s >/dev/null
-	script -qec "bash -c '(echo 1; read -r -t 1.5 <> <(:); echo 2) | mosaik-produce s'" /dev/null >tty </dev/null
+	script -qec "bash -c '(echo 1; read -r -t 1.5 <> <(:); echo 2) | mosaik-produce s'" /dev/null >./tty </dev/null
 	grep -q "1 records, 0.0 MiB, .* MiB/s, 1 consumers" tty
 }

@@ -170,7 +170,6 @@ load helper
 
 @test "drop: a stopped consumer holds nobody up, and knows what it missed" {
 	ready mosaik-consume -e s >fast
-	fast=$pid
 	ready mosaik-consume -e s >slow 2>slow.err
 	slow=$pid
 	mkfifo feed

@@ -57,7 +57,8 @@ stop_and_go_on() { # COMMAND...: that wraps another
 
 @test "a locker that stays stopped loses the lock that keepers gave it, and its command ends" {
 	ready mosaik-bootstrap -q -b "$(free_address)" >keeper
-	export MOSAIK_PEERS="$(cat keeper)"
+	MOSAIK_PEERS=$(cat keeper)
+	export MOSAIK_PEERS
 	sit_down
 	keys "mosaik-group lock b -- sh -c 'echo \$\$ >child; exec tail -f /dev/null'\n"
 	eventually test -s child

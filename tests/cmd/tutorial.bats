@@ -51,6 +51,7 @@ squeeze() { sed -E 's/^ *([a-z]?\$ )?//; s/ +/ /g; s/ $//; /^$/d'; }
 }
 
 @test "the typist accepts only whole lines that were printed after the command" {
+	# shellcheck disable=SC2034  # used by typist.bash
 	declare -A screen=([t]=screen) since=([t]=9)
 	printf 'earlier\n%s12ab  [a.b] (c|d) \\ {1}\r\nlast' "$mark_ready" >screen
 	appears t '  12ab [a.b]   (c|d) \ {1}'

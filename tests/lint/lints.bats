@@ -215,6 +215,31 @@ long_function() { # NAME LINES, at least 3
 	sees shell 'tests/bad'
 }
 
+@test "shell: shellcheck warnings count, also in bats files" {
+	printf '#!/usr/bin/env bats\n@test "a" {\n\tunused=1\n}\n' >tests/cmd/a.bats
+	sees shell 'tests/cmd/a.bats:3:2: warning: unused appears unused'
+}
+
+@test "width: new files have at most 128 columns, and a tab counts up to 8" {
+	cp "$lint/../../.clang-format" .
+	echo lib/base/old.c >tests/lint/older
+	printf '%0200d\n' 0 >lib/base/old.c
+	printf 'a\t%0120d\n' 0 >lib/base/a.c
+	passes width
+	printf 'a\t%0121d\n' 0 >lib/base/a.c
+	sees width 'lib/base/a.c:1: 129 columns'
+}
+
+@test "directories: at most 45 files, and a row in lib/README.md" {
+	cp "$lint/../../lib/README.md" lib/
+	touch lib/base/{1..45}.c
+	passes directories
+	touch lib/base/46.c
+	sees directories 'lib/base: 46 files'
+	mkdir lib/attic
+	sees directories 'lib/attic: lib/README.md has no row'
+}
+
 @test "mandoc: pages are right" {
 	printf '.Dd November 1, 2025\n.Dt X 1\n.Os\n.Sh NAME\n.Nm x\n.Nd does x\n' >man/x.1
 	passes mandoc

@@ -47,6 +47,7 @@ same() {
 	replicas map m a -- -T str:u64
 	refused() { # TEXT PATTERN
 		run -65 mosaik-map load m < <(printf '%b' "$1")
+		# shellcheck disable=SC2053  # $2 is a pattern
 		[[ ${lines[0]} == $2 ]] || { echo "$1: $output" && return 1; }
 		[[ $output != *$'\r'* ]]
 	}

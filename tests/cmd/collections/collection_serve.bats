@@ -402,6 +402,7 @@ milliseconds() { # COMMAND...: how long it takes, in $took
 }
 
 @test "without -i the identity is kept with the data; data of another one is refused, not put aside" {
+	# shellcheck disable=SC2120  # options are optional
 	start() { ready mosaik-map -q serve m --lan --data data "$@" <>silence; }
 	start
 	mosaik-map put m a 1

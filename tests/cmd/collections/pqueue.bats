@@ -142,7 +142,7 @@ worker() {
 	mosaik-pqueue push q 1 job 'to do'
 	mosaik-pqueue update q job -- sed 's/to do/done/'
 	run -1 mosaik-pqueue update q nothing -- cat
-	mosaik-pqueue wait q job --value done
+	mosaik-pqueue wait q job --value 'done'
 	run -0 mosaik-pqueue watch q --from 1 -c 2
 	[ "$output" = $'1\tput\tjob\tto do\t1\n2\tput\tjob\tdone\t1' ]
 	mosaik-pqueue dump q | mosaik-pqueue load other

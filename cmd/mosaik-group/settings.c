@@ -8,7 +8,7 @@
 /* Rows without a help text are shown with the subcommand that they belong to. */
 static const struct option_row rows[] = {
 	{'k', "key", OPTION_TEXT, FIELD(key_path, const char *), "FILE", "MOSAIK_GROUP_KEY", "read the group key from FILE (mosaik-key gen)"},
-	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "join, recover: use DIR as the data directory"},
+	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "join, lock, recover: use DIR as the data directory"},
 	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "join: start a new group with N members (default 1)"},
 	{0, "observer", OPTION_FLAG, FIELD(observer, bool), NULL, NULL, "join: replicate the log, but never vote"},
 	{0, "reluctant", OPTION_FLAG, FIELD(reluctant, bool), NULL, NULL, NULL},

@@ -36,7 +36,7 @@
 
 static const struct option_row common_rows[] = {
 	{'n', "network", OPTION_TEXT, FIELD(network_text, const char *), "NAME", "MOSAIK_NETWORK MOSAIK_NETWORK_ID",
-		"use NAME as the network secret"},
+		"use NAME as the secret; prefer --network-file FILE"},
 	{'p', "peer", OPTION_PEERS, FIELD(peers, struct texts), "ADDR", "MOSAIK_PEERS",
 		"connect to [PEERID@]HOST:PORT; repeatable"},
 	{'t', "tag", OPTION_TEXTS, FIELD(tags, struct texts), "TAG", "MOSAIK_TAGS", "publish TAG for this node; repeatable"},

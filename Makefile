@@ -174,10 +174,11 @@ ALL_LDFLAGS = -pie -Wl,-z,relro,-z,now -Wl,--as-needed,--gc-sections $(SANFLAGS)
 # libc comes first, because most of what the loader looks for is there: it asks one library after the other for each symbol.
 libraries = -lc $(shell pkg-config --libs $1) -lm
 LDLIBS := $(call libraries,$(MODULES))
-# What programs open when they need it: see lib/quic/lazy_load.h.
-LATE := $(if $(SAN),,$(if $(filter x86_64,$(MACHINE)),libngtcp2 libngtcp2_crypto_gnutls gnutls))
-LATE_LIBRARY = $(shell objdump -p "$$($(CC) -print-file-name=libngtcp2_crypto_gnutls.so)" | awk '$$1 == "SONAME" { print $$2 }')
-PROGRAM_LDLIBS := $(if $(LATE),$(call libraries,$(filter-out $(LATE),$(MODULES))),$(LDLIBS))
+# Libraries that the programs load on first use: see lib/quic/lazy_load.h.
+LAZY := $(if $(SAN),,$(if $(filter x86_64,$(MACHINE)),libngtcp2 libngtcp2_crypto_gnutls gnutls))
+shared_object = $(shell $(CC) -print-file-name=lib$(1:lib%=%).so)
+LAZY_SONAME = $(shell objdump -p $(call shared_object,libngtcp2_crypto_gnutls) | awk '$$1 == "SONAME" { print $$2 }')
+PROGRAM_LDLIBS := $(if $(LAZY),$(call libraries,$(filter-out $(LAZY),$(MODULES))),$(LDLIBS))
 TEST_LDLIBS := $(shell pkg-config --libs $(call names,$(TEST_MODULES)) 2>/dev/null)
 
 LIB_SRC := $(wildcard lib/*/*.c)
@@ -217,8 +218,10 @@ $B/blake3/%.o: $(BLAKE3_SOURCES)/%.S
 	$(BLAKE3_CC)
 endif
 
-$B/late.o: $(patsubst %.c,$B/%.o,$(wildcard lib/keys/*.c lib/quic/*.c)) lib/quic/lazy_load.awk
-	$Qnm -u $(filter %.o,$^) | awk '$$2 ~ /^(gnutls|ngtcp2)_/ { print $$2 }' | sort -u | awk -v library=$(LATE_LIBRARY) -f lib/quic/lazy_load.awk | $(CC) -x assembler -c -o $@ -
+$B/lazy_load.o: $(patsubst %.c,$B/%.o,$(wildcard lib/keys/*.c lib/quic/*.c)) lib/quic/lazy_load.awk
+	$Q{ nm -D --defined-only $(foreach m,$(LAZY),$(call shared_object,$m)) && nm -u $(filter %.o,$^); } | \
+		awk -v library=$(LAZY_SONAME) -f lib/quic/lazy_load.awk >$(@:.o=.S)
+	$Q$(CC) $(CFLAGS) -c -o $@ $(@:.o=.S)
 
 $(LIB): $(LIB_SRC:%.c=$B/%.o) $(BLAKE3_OBJ)
 $(COMMON): $(patsubst %.c,$B/%.o,$(filter-out cmd/mosaik%,$(wildcard cmd/*/*.c)))
@@ -229,7 +232,7 @@ $B/%.a:
 
 LINK = $Q$(CC) $(ALL_LDFLAGS) -o $@ $^
 define PROGRAM_RULE
-$B/bin/$1: $(patsubst %.c,$B/%.o,$(wildcard cmd/$1/*.c)) $(if $(LATE),$B/late.o) $(COMMON) $(LIB)
+$B/bin/$1: $(patsubst %.c,$B/%.o,$(wildcard cmd/$1/*.c)) $(if $(LAZY),$B/lazy_load.o) $(COMMON) $(LIB)
 	@mkdir -p $$(@D)
 	$(if $(V),,@echo "  link  $1")
 	$$(LINK) $$(PROGRAM_LDLIBS)

@@ -1,24 +1,20 @@
 /*
- * lazy_load.h - ngtcp2 and GnuTLS are opened when the first of their functions is called.
+ * lazy_load.h - loads ngtcp2 and GnuTLS on the first call to one of their functions.
  *
- * With what they need themselves they are half of the libraries of a program, and most of the time of a short command, which
- * often ends without a connection. For every function that net/ calls, lazy_load.awk writes a jump through a place in memory:
+ * Loading them takes most of the run time of a short command, which often needs no QUIC connection. For each function that
+ * keys/ and quic/ call, lazy_load.awk generates a stub that jumps through a table, like the linker's PLT. The table first
+ * points to code that calls lazy_load_open, and afterwards into the libraries.
  *
- *      gnutls_init  ->  place  ->  first: late_open fills all places, then goes on to the function
- *                              ->  gnutls_init in the library, from then on
- *
- * That is what the linker does for each function of a library, and it costs as much. No source knows of it. On other machines than
- * x86-64, and with sanitizers, the libraries are linked like all others.
+ * Only x86-64 builds without sanitizers use the stubs. Other builds link the libraries normally.
  */
 #ifndef QUIC_LAZY_LOAD_H
 #define QUIC_LAZY_LOAD_H
 
-extern void *late_place[];           /* in pages of their own, which cannot be written to once they are filled */
-extern const char late_names[];      /* of the functions, in the same order; behind the last one is an empty one */
+extern void *lazy_load_table[];          /* in pages of its own; read-only once it is filled */
+extern const char lazy_load_names[];     /* the function names in table order, followed by an empty string */
+extern const char lazy_load_library[];   /* for dlopen; it depends on the other libraries */
 
-extern const char late_library[];    /* the file to open: the others are below it */
-
-/* Ends the process with CHECK_REFUSED if a library is missing, or a descriptor or memory for it. */
-void late_open(void);
+/* Fills the table. Exits with status CHECK_REFUSED if a library cannot be loaded. */
+void lazy_load_open(void);
 
 #endif

@@ -183,7 +183,7 @@ tidy() { rm -r "$(mosaik-catalog -v peers 2>&1 | grep -o "/tmp/mosaik-$(id -u)/[
 
 @test "the token grows although the clock goes back" {
 	[ -z "$SANITIZED" ] || skip "sanitizers want to be the first library"
-	cat >lazy_load.c <<-'END'
+	cat >late.c <<-'END'
 		#include <sys/syscall.h>
 		#include <time.h>
 		#include <unistd.h>
@@ -196,7 +196,7 @@ tidy() { rm -r "$(mosaik-catalog -v peers 2>&1 | grep -o "/tmp/mosaik-$(id -u)/[
 			return status;
 		}
 	END
-	cc -shared -fPIC -o late.so lazy_load.c
+	cc -shared -fPIC -o late.so late.c
 	first=$(mosaik-group -q lock l -- printenv MOSAIK_LOCK_TOKEN)
 	second=$(LD_PRELOAD=$PWD/late.so mosaik-group -q lock l -- printenv MOSAIK_LOCK_TOKEN)
 	[ "$second" -gt "$first" ]

@@ -245,7 +245,7 @@ void relay_receive(struct quic *quic, const struct udp_packet *packet)
 
 	inner.data = bytes_of(packet->data.data + RELAY_HEAD_SIZE, packet->data.size - RELAY_HEAD_SIZE);
 	if (packet->from.detour != 0)
-		return;                               /* relays cannot be chained */
+		return;			       /* relays cannot be chained */
 	if (packet->data.data[0] == RELAY_SEND && inner.data.size > 0)
 		forward(quic, prefix, &inner);
 	if (packet->data.data[0] == RELAY_PUNCH)
@@ -343,12 +343,6 @@ struct address relay_advertised(const struct address *address)
 		return *address;
 	memcpy(relay.byte, address->ip, RELAY_PREFIX_SIZE);
 	return address_through(&relay);
-}
-
-bool relay_is_connected(struct quic *quic, const struct id *relay)
-{
-	quic_tick(quic);
-	return find_peer(quic, relay->byte) != NULL;
 }
 
 bool relay_is_used(struct quic *quic, const struct id *relay)

@@ -21,11 +21,10 @@ struct quic;
 void relay_set_rate(struct quic *quic, uint64_t rate);
 uint64_t relay_forwarded(const struct quic *quic);   /* bytes since the start */
 
-/* Returns the address of `peer` via the relay in `through` (address_through). Dial it once relay_is_connected is true. */
+/* Returns the address of `peer` via the relay in `through` (address_through). It works while the relay is connected. */
 struct address relay_path(const struct address *through, const struct id *peer);
 /* The inverse of relay_path: returns the address_through form of a relayed address. Other addresses are unchanged. */
 struct address relay_advertised(const struct address *address);
-bool relay_is_connected(struct quic *quic, const struct id *relay);   /* directly, over our own socket */
 bool relay_is_used(struct quic *quic, const struct id *relay);        /* whether any connection goes through it */
 
 /* Call about once a second. Closes the connections whose relay is gone. */

@@ -154,18 +154,6 @@ enum error http_server_open(const struct http_server_options *options, struct ht
 	return OK;
 }
 
-struct address http_server_address(const struct http_server *http_server)
-{
-	int fd = MHD_get_daemon_info(http_server->daemon, MHD_DAEMON_INFO_LISTEN_FD)->listen_fd;
-	struct sockaddr_storage name = {0};
-	socklen_t size = sizeof name;
-	struct address address;
-
-	(void)getsockname(fd, (struct sockaddr *)&name, &size);
-	sockaddr_to_address(&name, &address);
-	return address;
-}
-
 void http_server_close(struct http_server *http_server)
 {
 	if (!http_server)

@@ -13,14 +13,13 @@ struct http_server;
 
 struct http_server_options {
 	struct uv_loop_s *loop;
-	struct address at;                                /* listen address; port 0: the system picks one */
+	struct address at;				/* listen address; port 0: the system picks one */
 	void (*render)(void *self, struct buffer *out);   /* appends the response body in Prometheus text format */
 	void *self;
 };
 
 /* ERROR_SYSTEM (errno): cannot listen on the address. */
 MUST_CHECK enum error http_server_open(const struct http_server_options *options, struct http_server **out);
-struct address http_server_address(const struct http_server *http_server);
 void http_server_close(struct http_server *http_server);        /* the loop must run once more; accepts NULL */
 
 #endif

@@ -124,8 +124,3 @@ void dialback_init(struct quic *quic)
 	quic->knocking.quic = quic;
 	quic->knocking.alarm.fire = on_timer;
 }
-
-void dialback_stop(struct quic *quic)
-{
-	timers_cancel(quic->timers, &quic->knocking.alarm);
-}

@@ -208,8 +208,3 @@ void hole_punch_init(struct quic *quic)
 	quic->punching.quic = quic;
 	quic->punching.alarm.fire = on_timer;
 }
-
-void hole_punch_stop(struct quic *quic)
-{
-	timers_cancel(quic->timers, &quic->punching.alarm);
-}

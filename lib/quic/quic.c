@@ -335,9 +335,7 @@ void quic_shut(struct quic *quic)
 		quic_connection_free(LIST_OF(quic->connections.next, struct quic_connection, node));
 	uv_close((uv_handle_t *)&quic->poll, on_closed);
 	uv_close((uv_handle_t *)&quic->idle, on_closed);
-	hole_punch_stop(quic);
 	relay_stop(quic);
-	dialback_stop(quic);
 	timers_shut(quic->timers);
 }
 

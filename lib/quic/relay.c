@@ -245,7 +245,7 @@ void relay_receive(struct quic *quic, const struct udp_packet *packet)
 
 	inner.data = bytes_of(packet->data.data + RELAY_HEAD_SIZE, packet->data.size - RELAY_HEAD_SIZE);
 	if (packet->from.detour != 0)
-		return;			       /* relays cannot be chained */
+		return;          /* relays cannot be chained */
 	if (packet->data.data[0] == RELAY_SEND && inner.data.size > 0)
 		forward(quic, prefix, &inner);
 	if (packet->data.data[0] == RELAY_PUNCH)
@@ -310,6 +310,8 @@ void relay_init(struct quic *quic, uint64_t secret)
 void relay_stop(struct quic *quic)
 {
 	timers_cancel(quic->timers, &quic->relay.alarm);
+	timers_cancel(quic->timers, &quic->punching.alarm);
+	timers_cancel(quic->timers, &quic->knocking.alarm);
 }
 
 void relay_fini(struct quic *quic)

@@ -33,7 +33,7 @@ struct relay {
 	struct relay_peer *entry;
 	size_t count;
 	struct routes by_prefix, by_address;   /* -> struct relay_peer */
-	nsec built_at;                         /* when the peer table was built; 0: never */
+	nsec built_at;			 /* when the peer table was built; 0: never */
 };
 
 #define RELAY_VERSION 0x6D736B01                  /* not an assigned QUIC version (RFC 9000 section 15) */
@@ -109,7 +109,6 @@ struct dialback {
 };
 
 void dialback_init(struct quic *quic);
-void dialback_stop(struct quic *quic);
 void dialback_on_probe(struct quic *quic, struct bytes payload);   /* RELAY_PROBE, from any source */
 void dialback_on_reply(struct quic *quic, struct bytes payload);   /* RELAY_PROBE_SENT */
 void dialback_on_request(struct quic *quic, struct relay_peer *requester, struct bytes nonce); /* RELAY_DIALBACK */
@@ -120,9 +119,9 @@ void dialback_on_request(struct quic *quic, struct relay_peer *requester, struct
 
 struct punch {
 	uint8_t peer[RELAY_PREFIX_SIZE];
-	nsec since;                              /* 0: unused entry */
+	nsec since;			      /* 0: unused entry */
 	struct address at;                       /* candidate address */
-	unsigned left;                           /* packets still to send there */
+	unsigned left;			   /* packets still to send there */
 	struct address tried[PUNCH_HOSTS_MAX];   /* addresses that relays reported */
 	size_t tried_count;
 	unsigned answered;                       /* replies sent to the source of a valid PUNCH */
@@ -135,9 +134,8 @@ struct hole_punch {
 };
 
 void hole_punch_init(struct quic *quic);
-void hole_punch_stop(struct quic *quic);
 void hole_punch_on_address(struct quic *quic, const struct relay_peer *relay, const uint8_t *peer,
-	struct address at);                                                      /* RELAY_PEER_ADDRESS */
+	struct address at);						      /* RELAY_PEER_ADDRESS */
 void hole_punch_on_packet(struct quic *quic, const struct udp_packet *packet);   /* RELAY_PUNCH, not yet verified */
 
 #endif

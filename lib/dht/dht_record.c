@@ -9,10 +9,10 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "wire/address_wire.h"
 
-#define ENCODED_ADDRESS_SIZE 18
 #define HEAD_SIZE (8 + ID_SIZE + 1)
-#define PLAIN_SIZE (HEAD_SIZE + ENCODED_ADDRESS_SIZE * DHT_RECORD_ADDRESSES_MAX)
+#define PLAIN_SIZE (HEAD_SIZE + ADDRESS_WIRE_SIZE * DHT_RECORD_ADDRESSES_MAX)
 #define PLAIN_MAX 1000 /* the maximum size of a DHT item */
 
 _Static_assert(DHT_RECORD_SIZE == DHT_RECORD_NONCE_SIZE + PLAIN_SIZE + SEAL_SIZE, "a note is what is in it");
@@ -53,11 +53,8 @@ void dht_record_seal(const struct id *network, int64_t day, const uint8_t nonce[
 	bytes_put_be64(plain, (uint64_t)record->written);
 	memcpy(plain + 8, record->dial.peer.byte, ID_SIZE);
 	plain[8 + ID_SIZE] = (uint8_t)count;
-	for (size_t i = 0; i < count; i++, at += ENCODED_ADDRESS_SIZE) {
-		memcpy(at, record->dial.address[i].ip, 16);
-		at[16] = (uint8_t)(record->dial.address[i].port >> 8);
-		at[17] = (uint8_t)record->dial.address[i].port;
-	}
+	for (size_t i = 0; i < count; i++, at += ADDRESS_WIRE_SIZE)
+		address_wire_put(at, &record->dial.address[i]);
 	memcpy(out, nonce, DHT_RECORD_NONCE_SIZE);
 	crypto_seal(&key, bytes_of(plain, sizeof plain), out + DHT_RECORD_NONCE_SIZE);
 }
@@ -71,10 +68,9 @@ static bool read_plain(const uint8_t *plain, struct dht_record *out)
 	memcpy(record.dial.peer.byte, plain + 8, ID_SIZE);
 	if (record.written < 0 || count == 0 || count > DHT_RECORD_ADDRESSES_MAX || !crypto_key_is_usable(&record.dial.peer))
 		return false;
-	for (size_t i = 0; i < count; i++, at += ENCODED_ADDRESS_SIZE) {
-		struct address address = {.port = (uint16_t)(at[16] << 8 | at[17])};
+	for (size_t i = 0; i < count; i++, at += ADDRESS_WIRE_SIZE) {
+		struct address address = address_wire_get(at);
 
-		memcpy(address.ip, at, 16);
 		if (address.port == 0 || address_is_wildcard(&address))
 			return false;
 		dial_add(&record.dial, &address);

@@ -7,12 +7,12 @@
 #include "base/crypto.h"
 #include "base/memory.h"
 #include "wire/cbor.h"
+#include "wire/address_wire.h"
 
 #include <string.h>
 
 #define HELLO_ITEMS 4
 #define HELLO_ITEMS_MAX 64      /* with those of later releases */
-#define SEEN_SIZE 18
 #define FIRST_VERSION 1         /* the one without a range */
 #define SIZE_PREFIX 4
 
@@ -86,27 +86,19 @@ enum error hello_open(const struct hello_keys *keys, const struct hello_speaker 
 
 static void put_seen(struct buffer *out, const struct address *seen)
 {
-	uint8_t data[SEEN_SIZE];
+	uint8_t data[ADDRESS_WIRE_SIZE];
 
-	memcpy(data, seen->ip, sizeof seen->ip);
-	data[16] = (uint8_t)(seen->port >> 8);
-	data[17] = (uint8_t)seen->port;
-	cbor_put_bytes(out, bytes_of(data, sizeof data));
+	cbor_put_bytes(out, address_wire_put(data, seen));
 }
 
 /* A later release may have something else there. */
 static struct address read_seen(struct cbor *in)
 {
-	struct address seen = {.port = 0};
 	struct cbor ahead = *in;
 	struct bytes data = cbor_bytes(&ahead);
 
 	cbor_skip(in);
-	if (!ahead.failed && data.size == SEEN_SIZE) {
-		memcpy(seen.ip, data.data, sizeof seen.ip);
-		seen.port = (uint16_t)(data.data[16] << 8 | data.data[17]);
-	}
-	return seen;
+	return !ahead.failed && data.size == ADDRESS_WIRE_SIZE ? address_wire_get(data.data) : (struct address){.port = 0};
 }
 
 struct blob *hello_encode(const struct hello *hello)

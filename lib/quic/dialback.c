@@ -90,17 +90,17 @@ void dialback_on_reply(struct quic *quic, struct bytes payload)
 {
 	struct dialback *dialback = &quic->knocking;
 
-	if (!matches_nonce(dialback, payload, DIALBACK_NONCE_SIZE + RELAY_ADDRESS_SIZE))
+	if (!matches_nonce(dialback, payload, DIALBACK_NONCE_SIZE + ADDRESS_WIRE_SIZE))
 		return;
 	dialback->replies++;
-	dialback->seen = relay_get_address(payload.data + DIALBACK_NONCE_SIZE);
+	dialback->seen = address_wire_get(payload.data + DIALBACK_NONCE_SIZE);
 }
 
 /* ---- responder ---- */
 
 void dialback_on_request(struct quic *quic, struct relay_peer *requester, struct bytes nonce)
 {
-	uint8_t packet[RELAY_HEAD_SIZE + DIALBACK_NONCE_SIZE], replies[DIALBACK_NONCE_SIZE + RELAY_ADDRESS_SIZE];
+	uint8_t packet[RELAY_HEAD_SIZE + DIALBACK_NONCE_SIZE], replies[DIALBACK_NONCE_SIZE + ADDRESS_WIRE_SIZE];
 
 	if (nonce.size != DIALBACK_NONCE_SIZE)
 		return;
@@ -114,7 +114,7 @@ void dialback_on_request(struct quic *quic, struct relay_peer *requester, struct
 	relay_put_head(packet, RELAY_PROBE, quic->options.identity->public_key.byte);
 	memcpy(packet + RELAY_HEAD_SIZE, nonce.data, nonce.size);
 	memcpy(replies, nonce.data, nonce.size);
-	relay_put_address(replies + DIALBACK_NONCE_SIZE, &requester->address);
+	address_wire_put(replies + DIALBACK_NONCE_SIZE, &requester->address);
 	if (udp_send_apart(quic->udp, &requester->address, bytes_of(packet, sizeof packet)))
 		relay_send_to(quic, requester, RELAY_PROBE_SENT, bytes_of(replies, sizeof replies));
 }

@@ -53,7 +53,7 @@ static void rebuild_peers(struct quic *quic)
 	struct relay *relay = &quic->relay;
 	struct relay_peer *old_entries = relay->entry;
 	struct routes before = relay->by_prefix;
-	uint8_t room[RELAY_ADDRESS_SIZE];
+	uint8_t room[ADDRESS_WIRE_SIZE];
 
 	routes_fini(&relay->by_address);
 	routes_init(&relay->by_address, before.secret);
@@ -67,7 +67,7 @@ static void rebuild_peers(struct quic *quic)
 			add_peer(relay, &before, connection);
 	}
 	for (size_t i = 0; i < relay->count; i++)
-		routes_put(&relay->by_address, relay_put_address(room, &relay->entry[i].address), &relay->entry[i]);
+		routes_put(&relay->by_address, address_wire_put(room, &relay->entry[i].address), &relay->entry[i]);
 	routes_fini(&before);
 	memory_free(old_entries);
 }
@@ -79,7 +79,7 @@ static bool find(struct quic *quic, const void *prefix, struct relay_peer **with
 {
 	struct relay *relay = &quic->relay;
 	nsec max_age = REBUILD_INTERVAL;
-	uint8_t room[RELAY_ADDRESS_SIZE];
+	uint8_t room[ADDRESS_WIRE_SIZE];
 
 	for (;;) {
 		if (relay->built_at == 0 || quic->now >= relay->built_at + max_age)
@@ -87,7 +87,7 @@ static bool find(struct quic *quic, const void *prefix, struct relay_peer **with
 		if (prefix)
 			*with_prefix = routes_get(&relay->by_prefix, prefix_bytes(prefix));
 		if (address)
-			*at_address = routes_get(&relay->by_address, relay_put_address(room, address));
+			*at_address = routes_get(&relay->by_address, address_wire_put(room, address));
 		if ((!prefix || *with_prefix) && (!address || *at_address))
 			return true;
 		if (quic->now < relay->built_at + REBUILD_ON_MISS)
@@ -123,10 +123,10 @@ static void put_datagram(struct quic *quic, const struct relay_peer *to, enum re
 
 static void send_peer_address(struct quic *quic, const struct relay_peer *to, const struct relay_peer *of)
 {
-	uint8_t room[RELAY_ADDRESS_SIZE];
+	uint8_t room[ADDRESS_WIRE_SIZE];
 
 	put_datagram(quic, to, RELAY_PEER_ADDRESS, of->prefix,
-		&(struct udp_packet){.data = relay_put_address(room, &of->address)});
+		&(struct udp_packet){.data = address_wire_put(room, &of->address)});
 }
 
 /* Sends each of two relayed peers the address of the other; see hole_punch.c. */
@@ -261,8 +261,8 @@ void relay_receive(struct quic *quic, const struct udp_packet *packet)
 		quic_on_packet(quic, &inner);
 	else if (packet->data.data[0] == RELAY_UNREACHABLE)
 		quic_on_unreachable(quic, &inner.from, ERROR_UNREACHABLE, inner.data);
-	else if (packet->data.data[0] == RELAY_PEER_ADDRESS && inner.data.size == RELAY_ADDRESS_SIZE)
-		hole_punch_on_address(quic, from, prefix, relay_get_address(inner.data.data));
+	else if (packet->data.data[0] == RELAY_PEER_ADDRESS && inner.data.size == ADDRESS_WIRE_SIZE)
+		hole_punch_on_address(quic, from, prefix, address_wire_get(inner.data.data));
 	else if (packet->data.data[0] == RELAY_DIALBACK)
 		dialback_on_request(quic, from, inner.data);
 	else if (packet->data.data[0] == RELAY_PROBE_SENT)
@@ -271,8 +271,8 @@ void relay_receive(struct quic *quic, const struct udp_packet *packet)
 
 bool relay_is_refused(struct quic *quic, const struct address *to, struct bytes quoted)
 {
-	uint8_t room[RELAY_ADDRESS_SIZE];
-	const struct relay_peer *relay = routes_get(&quic->relay.by_address, relay_put_address(room, to));
+	uint8_t room[ADDRESS_WIRE_SIZE];
+	const struct relay_peer *relay = routes_get(&quic->relay.by_address, address_wire_put(room, to));
 	bool is_genuine = false;
 
 	if (!relay || quoted.size <= RELAY_HEAD_SIZE || !relay_is_packet(quoted))

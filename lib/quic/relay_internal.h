@@ -9,6 +9,7 @@
 #include "quic/fair_queue.h"
 #include "net/routes.h"
 #include "os/timers.h"
+#include "wire/address_wire.h"
 
 #include <string.h>
 
@@ -33,7 +34,7 @@ struct relay {
 	struct relay_peer *entry;
 	size_t count;
 	struct routes by_prefix, by_address;   /* -> struct relay_peer */
-	nsec built_at;			 /* when the peer table was built; 0: never */
+	nsec built_at;    /* when the peer table was built; 0: never */
 };
 
 #define RELAY_VERSION 0x6D736B01                  /* not an assigned QUIC version (RFC 9000 section 15) */
@@ -60,24 +61,6 @@ static inline void relay_put_head(uint8_t *out, enum relay_type type, const uint
 	out[0] = (uint8_t)type;
 	bytes_put_be32(out + 1, RELAY_VERSION);
 	memcpy(out + 5, prefix, RELAY_PREFIX_SIZE);
-}
-
-#define RELAY_ADDRESS_SIZE 18
-
-static inline struct bytes relay_put_address(uint8_t out[RELAY_ADDRESS_SIZE], const struct address *address)
-{
-	memcpy(out, address->ip, sizeof address->ip);
-	out[16] = (uint8_t)(address->port >> 8);
-	out[17] = (uint8_t)address->port;
-	return bytes_of(out, RELAY_ADDRESS_SIZE);
-}
-
-static inline struct address relay_get_address(const uint8_t *in)
-{
-	struct address address = {.port = (uint16_t)(in[16] << 8 | in[17])};
-
-	memcpy(address.ip, in, sizeof address.ip);
-	return address;
 }
 
 void relay_init(struct quic *quic, uint64_t secret);
@@ -119,9 +102,9 @@ void dialback_on_request(struct quic *quic, struct relay_peer *requester, struct
 
 struct punch {
 	uint8_t peer[RELAY_PREFIX_SIZE];
-	nsec since;			      /* 0: unused entry */
+	nsec since;         /* 0: unused entry */
 	struct address at;                       /* candidate address */
-	unsigned left;			   /* packets still to send there */
+	unsigned left;      /* packets still to send there */
 	struct address tried[PUNCH_HOSTS_MAX];   /* addresses that relays reported */
 	size_t tried_count;
 	unsigned answered;                       /* replies sent to the source of a valid PUNCH */
@@ -135,7 +118,7 @@ struct hole_punch {
 
 void hole_punch_init(struct quic *quic);
 void hole_punch_on_address(struct quic *quic, const struct relay_peer *relay, const uint8_t *peer,
-	struct address at);						      /* RELAY_PEER_ADDRESS */
+	struct address at);            /* RELAY_PEER_ADDRESS */
 void hole_punch_on_packet(struct quic *quic, const struct udp_packet *packet);   /* RELAY_PUNCH, not yet verified */
 
 #endif

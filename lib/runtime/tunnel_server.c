@@ -18,9 +18,9 @@
 #include "local/local.h"
 #include "locate/packet_pipe.h"
 #include "runtime/runtime_internal.h"
+#include "wire/address_wire.h"
 
 #define ALLOWED_MAX 4096      /* addresses */
-#define ADDRESS_KEY_SIZE 18   /* IP address and port */
 #define BATCHES_PER_TURN 4
 
 struct tunnel_server {
@@ -30,14 +30,6 @@ struct tunnel_server {
 	uv_poll_t poll;
 	struct routes allowed;         /* permitted destinations */
 };
-
-static struct bytes key_of(const struct address *address, uint8_t room[ADDRESS_KEY_SIZE])
-{
-	memcpy(room, address->ip, sizeof address->ip);
-	room[16] = (uint8_t)(address->port >> 8);
-	room[17] = (uint8_t)address->port;
-	return bytes_of(room, ADDRESS_KEY_SIZE);
-}
 
 static void allow(struct tunnel_server *tunnel_server, struct bytes key)
 {
@@ -52,8 +44,8 @@ static void allow(struct tunnel_server *tunnel_server, struct bytes key)
 
 static bool may_send(struct tunnel_server *tunnel_server, const struct address *to)
 {
-	uint8_t room[ADDRESS_KEY_SIZE];
-	struct bytes key = key_of(to, room);
+	uint8_t room[ADDRESS_WIRE_SIZE];
+	struct bytes key = address_wire_put(room, to);
 
 	if (routes_get(&tunnel_server->allowed, key))
 		return true;
@@ -100,8 +92,8 @@ static void on_ended(void *self)
 static void on_packet(void *self, const struct udp_packet *packet)
 {
 	struct tunnel_server *tunnel_server = self;
-	uint8_t room[ADDRESS_KEY_SIZE];
-	struct bytes key = key_of(&packet->from, room);
+	uint8_t room[ADDRESS_WIRE_SIZE];
+	struct bytes key = address_wire_put(room, &packet->from);
 
 	if (!routes_get(&tunnel_server->allowed, key))
 		allow(tunnel_server, key);

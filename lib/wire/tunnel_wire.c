@@ -4,11 +4,11 @@
 #include "wire/tunnel_wire.h"
 
 #include "base/check.h"
+#include "wire/address_wire.h"
 
 #include <string.h>
 
 #define LENGTH_SIZE 2
-#define IP_SIZE 16
 #define REST_MIN (TUNNEL_HEAD_SIZE - LENGTH_SIZE)
 
 static void put_be16(uint8_t *out, size_t value)
@@ -27,8 +27,7 @@ void tunnel_wire_put_head(const struct tunnel_frame *frame, uint8_t out[TUNNEL_H
 	ASSERT(frame->data.size <= TUNNEL_FRAME_MAX - TUNNEL_HEAD_SIZE);
 	put_be16(out, REST_MIN + frame->data.size);
 	out[2] = frame->kind;
-	memcpy(out + 3, frame->address.ip, IP_SIZE);
-	put_be16(out + 3 + IP_SIZE, frame->address.port);
+	address_wire_put(out + 3, &frame->address);
 }
 
 size_t tunnel_wire_decode(struct bytes in, struct tunnel_frame *out)
@@ -40,8 +39,7 @@ size_t tunnel_wire_decode(struct bytes in, struct tunnel_frame *out)
 	if (size < TUNNEL_HEAD_SIZE)
 		return size;
 	out->kind = in.data[2];
-	memcpy(out->address.ip, in.data + 3, IP_SIZE);
-	out->address.port = get_be16(in.data + 3 + IP_SIZE);
+	out->address = address_wire_get(in.data + 3);
 	out->data = bytes_of(in.data + TUNNEL_HEAD_SIZE, size - TUNNEL_HEAD_SIZE);
 	return size;
 }

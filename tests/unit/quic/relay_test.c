@@ -216,12 +216,10 @@ static void false_peer_addresses_cause_bounded_traffic(void **state)
 		victim_open(&victim[i], &scene.pair.loop, (uint8_t)(10 + i), &packets[i]);
 	for (size_t i = 0; i < 100; i++) {
 		const struct address at = victim_address(&victim[i % VICTIMS]);
-		uint8_t lie[RELAY_HEAD_SIZE + 18];
+		uint8_t lie[RELAY_HEAD_SIZE + ADDRESS_WIRE_SIZE];
 
 		relay_put_head(lie, RELAY_PEER_ADDRESS, scene.b->keys.public_key.byte);
-		memcpy(lie + RELAY_HEAD_SIZE, at.ip, 16);
-		lie[RELAY_HEAD_SIZE + 16] = (uint8_t)(at.port >> 8);
-		lie[RELAY_HEAD_SIZE + 17] = (uint8_t)at.port;
+		address_wire_put(lie + RELAY_HEAD_SIZE, &at);
 		quic_send_now(scene.relay->links->quic, &target, bytes_of(lie, sizeof lie));
 		pair_run(&scene.pair, 6);
 	}

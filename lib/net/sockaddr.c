@@ -11,13 +11,6 @@
 #include <arpa/inet.h>
 #include <string.h>
 
-void sockaddr_map_ipv4(const struct in_addr *ipv4, uint8_t out[16])
-{
-	memset(out, 0, 10);
-	out[10] = out[11] = 0xff;
-	memcpy(out + 12, ipv4, 4);
-}
-
 struct sockaddr_in6 sockaddr_plain(const struct address *address)
 {
 	struct sockaddr_in6 plain = {.sin6_family = AF_INET6, .sin6_port = htons(address->port), .sin6_scope_id = address->detour};
@@ -64,7 +57,7 @@ void sockaddr_to_address(const struct sockaddr_storage *from, struct address *ou
 	} else if (from->ss_family == AF_INET) {
 		struct sockaddr_in in;
 		memcpy(&in, from, sizeof in);
-		sockaddr_map_ipv4(&in.sin_addr, out->ip);
+		address_set_ipv4(out, &in.sin_addr);
 		out->port = ntohs(in.sin_port);
 	}
 }

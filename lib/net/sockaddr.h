@@ -19,7 +19,4 @@ void sockaddr_to_address(const struct sockaddr_storage *from, struct address *ou
 struct sockaddr_in6 sockaddr_plain(const struct address *address);
 struct address sockaddr_plain_address(const struct sockaddr *plain);
 
-/* a.b.c.d as ::ffff:a.b.c.d */
-void sockaddr_map_ipv4(const struct in_addr *ipv4, uint8_t out[16]);
-
 #endif

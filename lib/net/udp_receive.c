@@ -39,7 +39,7 @@ static void read_control(const struct cmsghdr *head, struct udp_arrival *out)
 	} else if (head->cmsg_level == IPPROTO_IP && head->cmsg_type == IP_PKTINFO) {
 		struct in_pktinfo info;
 		memcpy(&info, data, sizeof info);
-		sockaddr_map_ipv4(&info.ipi_addr, out->to.ip);
+		address_set_ipv4(&out->to, &info.ipi_addr);
 	} else if ((head->cmsg_level == IPPROTO_IPV6 && head->cmsg_type == IPV6_TCLASS) ||
 		   (head->cmsg_level == IPPROTO_IP && head->cmsg_type == IP_TOS)) {
 		out->ecn = *data & 3;   /* an int for IPv6, a byte for IPv4: in little endian both begin with this byte */

@@ -100,7 +100,7 @@ void dialback_on_reply(struct quic *quic, struct bytes payload)
 
 void dialback_on_request(struct quic *quic, struct relay_peer *requester, struct bytes nonce)
 {
-	uint8_t packet[RELAY_HEAD_SIZE + DIALBACK_NONCE_SIZE], replies[DIALBACK_NONCE_SIZE + ADDRESS_WIRE_SIZE];
+	uint8_t packet[RELAY_HEAD_SIZE + DIALBACK_NONCE_SIZE], reply[DIALBACK_NONCE_SIZE + ADDRESS_WIRE_SIZE];
 
 	if (nonce.size != DIALBACK_NONCE_SIZE)
 		return;
@@ -113,10 +113,10 @@ void dialback_on_request(struct quic *quic, struct relay_peer *requester, struct
 	requester->probes++;
 	relay_put_head(packet, RELAY_PROBE, quic->options.identity->public_key.byte);
 	memcpy(packet + RELAY_HEAD_SIZE, nonce.data, nonce.size);
-	memcpy(replies, nonce.data, nonce.size);
-	address_wire_put(replies + DIALBACK_NONCE_SIZE, &requester->address);
+	memcpy(reply, nonce.data, nonce.size);
+	address_wire_put(reply + DIALBACK_NONCE_SIZE, &requester->address);
 	if (udp_send_apart(quic->udp, &requester->address, bytes_of(packet, sizeof packet)))
-		relay_send_to(quic, requester, RELAY_PROBE_SENT, bytes_of(replies, sizeof replies));
+		relay_send_to(quic, requester, RELAY_PROBE_SENT, bytes_of(reply, sizeof reply));
 }
 
 void dialback_init(struct quic *quic)

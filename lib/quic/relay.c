@@ -241,31 +241,30 @@ void relay_receive(struct quic *quic, const struct udp_packet *packet)
 {
 	struct relay_peer *from = NULL;
 	struct udp_packet inner = *packet;
-	const uint8_t *prefix = packet->data.data + 5;
+	const uint8_t type = packet->data.data[0], *prefix = packet->data.data + 5;
 
 	inner.data = bytes_of(packet->data.data + RELAY_HEAD_SIZE, packet->data.size - RELAY_HEAD_SIZE);
 	if (packet->from.detour != 0)
 		return;          /* relays cannot be chained */
-	if (packet->data.data[0] == RELAY_SEND && inner.data.size > 0)
+	if (type == RELAY_SEND && inner.data.size > 0)
 		forward(quic, prefix, &inner);
-	if (packet->data.data[0] == RELAY_PUNCH)
+	if (type == RELAY_PUNCH)
 		hole_punch_on_packet(quic, packet);   /* accepted from any source address */
-	if (packet->data.data[0] == RELAY_PROBE)
+	if (type == RELAY_PROBE)
 		dialback_on_probe(quic, inner.data);
-	if (packet->data.data[0] == RELAY_SEND || packet->data.data[0] == RELAY_PUNCH || packet->data.data[0] == RELAY_PROBE ||
-		!find(quic, NULL, NULL, &packet->from, &from))
+	if (type == RELAY_SEND || type == RELAY_PUNCH || type == RELAY_PROBE || !find(quic, NULL, NULL, &packet->from, &from))
 		return;
 	inner.from = path_of(from->prefix, prefix);
 	inner.to = quic_end_of(quic, RELAY_DETOUR);
-	if (packet->data.data[0] == RELAY_DELIVER && inner.data.size > 0)
+	if (type == RELAY_DELIVER && inner.data.size > 0)
 		quic_on_packet(quic, &inner);
-	else if (packet->data.data[0] == RELAY_UNREACHABLE)
+	else if (type == RELAY_UNREACHABLE)
 		quic_on_unreachable(quic, &inner.from, ERROR_UNREACHABLE, inner.data);
-	else if (packet->data.data[0] == RELAY_PEER_ADDRESS && inner.data.size == ADDRESS_WIRE_SIZE)
+	else if (type == RELAY_PEER_ADDRESS && inner.data.size == ADDRESS_WIRE_SIZE)
 		hole_punch_on_address(quic, from, prefix, address_wire_get(inner.data.data));
-	else if (packet->data.data[0] == RELAY_DIALBACK)
+	else if (type == RELAY_DIALBACK)
 		dialback_on_request(quic, from, inner.data);
-	else if (packet->data.data[0] == RELAY_PROBE_SENT)
+	else if (type == RELAY_PROBE_SENT)
 		dialback_on_reply(quic, inner.data);
 }
 

@@ -23,10 +23,12 @@
 #define PUNCH_PERIOD (600 * NSEC_PER_SEC)    /* then a peer's state expires, and punching is retried */
 #define PUNCH_INTERVAL (100 * NSEC_PER_MSEC)
 
-/* Returns the next live relayed connection to `peer` after `last`. relay: NULL matches any relay. */
-static struct quic_connection *next_relayed(struct quic *quic, struct list *last, const uint8_t *relay, const uint8_t *peer)
+/* Returns the next live relayed connection to `peer` after `last` (NULL: the first). relay: NULL matches any relay. */
+static struct quic_connection *next_relayed(struct quic *quic, const struct quic_connection *last, const uint8_t *relay,
+	const uint8_t *peer)
 {
-	for (struct list *node = last->next; node != &quic->connections; node = node->next) {
+	for (struct list *node = last ? last->node.next : quic->connections.next; node != &quic->connections;
+		node = node->next) {
 		struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
 		const struct address remote = quic_remote(connection);
 
@@ -53,7 +55,7 @@ static struct id code_of(const struct quic_connection *connection, bool of_diale
 static void send_punch(struct quic *quic, struct punch *punch)
 {
 	const struct udp_target target = {.to = punch->at};
-	const struct quic_connection *connection = next_relayed(quic, &quic->connections, NULL, punch->peer);
+	const struct quic_connection *connection = next_relayed(quic, NULL, NULL, punch->peer);
 	uint8_t packet[RELAY_HEAD_SIZE + CODE_SIZE];
 
 	punch->left--;
@@ -150,7 +152,7 @@ void hole_punch_on_address(struct quic *quic, const struct relay_peer *relay, co
 {
 	struct punch *punch = punch_of(quic, peer);
 
-	if (!next_relayed(quic, &quic->connections, relay->prefix, peer) || !is_plausible(&at, &relay->address))
+	if (!next_relayed(quic, NULL, relay->prefix, peer) || !is_plausible(&at, &relay->address))
 		return;
 	if (!punch)
 		punch = punch_new(quic, peer);
@@ -160,19 +162,17 @@ void hole_punch_on_address(struct quic *quic, const struct relay_peer *relay, co
 
 static bool is_genuine(struct quic *quic, const uint8_t *peer, struct bytes payload)
 {
-	struct list *last = &quic->connections;
-	struct quic_connection *connection;
+	struct quic_connection *connection = NULL;
 	struct id code = {{0}};
 
 	if (payload.size != CODE_SIZE)
 		return false;
 	memcpy(code.byte, payload.data, CODE_SIZE);
-	while ((connection = next_relayed(quic, last, NULL, peer)) != NULL) {
+	while ((connection = next_relayed(quic, connection, NULL, peer)) != NULL) {
 		struct id expected = code_of(connection, !connection->dialled);
 
 		if (id_equal_secret(&code, &expected))
 			return true;
-		last = &connection->node;
 	}
 	return false;
 }
@@ -181,17 +181,15 @@ void hole_punch_on_packet(struct quic *quic, const struct udp_packet *packet)
 {
 	const uint8_t *peer = packet->data.data + RELAY_HEAD_SIZE - RELAY_PREFIX_SIZE;
 	struct punch *punch = punch_of(quic, peer);
-	struct list *last = &quic->connections;
-	struct quic_connection *connection;
+	struct quic_connection *connection = NULL;
 	bool is_accepted = false;
 
 	if (!punch ||
 		!is_genuine(quic, peer, bytes_of(packet->data.data + RELAY_HEAD_SIZE, packet->data.size - RELAY_HEAD_SIZE)))
 		return;
-	while ((connection = next_relayed(quic, last, NULL, peer)) != NULL) {
+	while ((connection = next_relayed(quic, connection, NULL, peer)) != NULL) {
 		quic_path_try(connection, packet);
 		is_accepted = is_accepted || !connection->dialled;
-		last = &connection->node;
 	}
 	confirm(punch, &packet->from);
 	/* If the source differs from the address that the relay reported, the peer's NAT chose another port for us. */

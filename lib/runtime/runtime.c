@@ -520,7 +520,7 @@ void runtime_close(struct runtime *runtime)
 	links_free(runtime->links);
 	named_peers_close(runtime->named_peers);
 	netmon_close(runtime->netmon);
-	mdns_close(runtime->lan);
+	mdns_close(runtime->mdns);
 	dht_loop_close(runtime->dht);
 	orphans_close(runtime->orphans);
 	uv_close((uv_handle_t *)&runtime->prepare, NULL);

@@ -49,7 +49,7 @@ static msec discovery_deadline(const struct runtime *runtime)
 {
 	msec now = (msec)uv_now(&runtime->loop), until = MSEC_NEVER;
 
-	if (runtime->lan && now < runtime->mdns_deadline)
+	if (runtime->mdns && now < runtime->mdns_deadline)
 		until = runtime->mdns_deadline;
 	if (runtime->dht && now < runtime->dht_read_deadline && dht_loop_state(runtime->dht).read == 0)
 		until = msec_min(until, runtime->dht_read_deadline);
@@ -163,8 +163,8 @@ static void on_network_change(void *self)
 		return;
 	if (update_addresses(runtime) && !runtime->leaving)
 		publish_again(runtime);
-	if (runtime->lan)
-		mdns_refresh(runtime->lan);
+	if (runtime->mdns)
+		mdns_refresh(runtime->mdns);
 	if (runtime->dht)
 		dht_loop_refresh(runtime->dht, node_neighbours(runtime->node) == 0);
 	links_review_paths(runtime->links);
@@ -288,9 +288,9 @@ void runtime_open_mdns(struct runtime *runtime)
 	if (!runtime->options.lan)
 		return;
 	if (!address_is_loopback(&options.bound))
-		runtime->lan = mdns_open(&options, &why);
+		runtime->mdns = mdns_open(&options, &why);
 	runtime->mdns_deadline = runtime_now(runtime) + MDNS_TIMEOUT;
-	if (!runtime->lan && runtime->options.warn)
+	if (!runtime->mdns && runtime->options.warn)
 		runtime->options.warn("cannot use mDNS: %s", why);
 }
 
@@ -380,8 +380,8 @@ void runtime_discover(struct runtime *runtime, msec now)
 {
 	size_t known = runtime->mdns_count < RUNTIME_MDNS_MAX ? runtime->mdns_count : RUNTIME_MDNS_MAX;
 
-	if (runtime->lan)
-		mdns_refresh(runtime->lan);
+	if (runtime->mdns)
+		mdns_refresh(runtime->mdns);
 	if (runtime->dht)
 		dht_loop_refresh(runtime->dht, node_neighbours(runtime->node) == 0);
 	if (node_neighbours(runtime->node) > 0)

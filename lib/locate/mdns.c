@@ -11,7 +11,6 @@
  */
 #include "locate/mdns.h"
 
-#include <arpa/inet.h>
 #include <avahi-common/error.h>
 #include <avahi-common/malloc.h>
 #include <avahi-core/core.h>
@@ -19,14 +18,10 @@
 #include <avahi-core/lookup.h>
 #include <avahi-core/publish.h>
 #include <dlfcn.h>
-#include <ifaddrs.h>
-#include <net/if.h>
-#include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/memory.h"
-#include "net/sockaddr.h"
 #include "locate/avahi_loop.h"
 #include "os/host.h"
 #include "keys/key.h"
@@ -45,11 +40,11 @@
 
 /* clang-format off */
 #define CALLS(CALL) \
-	CALL(avahi_server_config_init) CALL(avahi_server_config_free) CALL(avahi_server_new) CALL(avahi_server_free) CALL(avahi_server_add) \
-	CALL(avahi_s_entry_group_new) CALL(avahi_s_entry_group_reset) CALL(avahi_s_entry_group_commit) \
+	CALL(avahi_server_config_init) CALL(avahi_server_config_free) CALL(avahi_server_new) CALL(avahi_server_free) \
+	CALL(avahi_server_add) CALL(avahi_s_entry_group_new) CALL(avahi_s_entry_group_reset) CALL(avahi_s_entry_group_commit) \
 	CALL(avahi_s_service_browser_new) CALL(avahi_s_service_resolver_new) CALL(avahi_s_service_resolver_free) \
-	CALL(avahi_record_new_full) CALL(avahi_record_unref) CALL(avahi_string_list_add) CALL(avahi_strdup) CALL(avahi_strerror) \
-	CALL(avahi_free) CALL(avahi_set_log_function)
+	CALL(avahi_record_new_full) CALL(avahi_record_unref) CALL(avahi_string_list_add) CALL(avahi_strdup) \
+	CALL(avahi_strerror) CALL(avahi_free) CALL(avahi_set_log_function)
 /* clang-format on */
 
 /* Process-wide: the library is loaded once, and its log callback has no context argument. */
@@ -64,7 +59,7 @@ struct mdns {
 	AvahiPoll poll;
 	AvahiServer *server;
 	AvahiSEntryGroup *group;   /* our records; NULL: browse only */
-	char name[NAME_SIZE];
+	char name[NAME_SIZE], instance[RECORD_NAME_SIZE], host[RECORD_NAME_SIZE];
 	struct dial published;     /* the addresses in those records */
 	msec slot;                 /* time slot of the current beacon */
 	AvahiSServiceResolver *resolver[RESOLVERS_MAX];
@@ -119,42 +114,35 @@ static void publish(struct mdns *mdns, AvahiIfIndex interface, AvahiPublishFlags
 
 static void publish_beacon(struct mdns *mdns, AvahiPublishFlags flags)
 {
-	char instance[RECORD_NAME_SIZE], text[BEACON_TEXT_SIZE];
+	char text[BEACON_TEXT_SIZE];
 	uint8_t nonce[BEACON_NONCE_SIZE];
 	AvahiRecord *one;
 
 	key_entropy(nonce, sizeof nonce);
 	beacon_make(&mdns->options.network, nonce, mdns->options.bound.port, host_wall(), text);
 	mdns->slot = host_wall() / BEACON_SLOT;
-	snprintf(instance, sizeof instance, "%s." SERVICE ".local", mdns->name);
-	one = record(instance, AVAHI_DNS_TYPE_TXT);
+	one = record(mdns->instance, AVAHI_DNS_TYPE_TXT);
 	one->data.txt.string_list = avahi.avahi_string_list_add(NULL, text);
 	publish(mdns, AVAHI_IF_UNSPEC, flags, one);
 }
 
 static void publish_service(struct mdns *mdns)
 {
-	char instance[RECORD_NAME_SIZE], host[RECORD_NAME_SIZE];
 	AvahiRecord *one = record(SERVICE ".local", AVAHI_DNS_TYPE_PTR);
 
-	snprintf(instance, sizeof instance, "%s." SERVICE ".local", mdns->name);
-	snprintf(host, sizeof host, "%s.local", mdns->name);
-	one->data.ptr.name = avahi.avahi_strdup(instance);
+	one->data.ptr.name = avahi.avahi_strdup(mdns->instance);
 	publish(mdns, AVAHI_IF_UNSPEC, 0, one);
-	one = record(instance, AVAHI_DNS_TYPE_SRV);
+	one = record(mdns->instance, AVAHI_DNS_TYPE_SRV);
 	one->data.srv.port = mdns->options.bound.port;
-	one->data.srv.name = avahi.avahi_strdup(host);
+	one->data.srv.name = avahi.avahi_strdup(mdns->host);
 	publish(mdns, AVAHI_IF_UNSPEC, OURS, one);
 	publish_beacon(mdns, OURS);
 }
 
 static void publish_address(struct mdns *mdns, AvahiIfIndex interface, const struct address *address)
 {
-	char host[RECORD_NAME_SIZE];
-	AvahiRecord *one;
+	AvahiRecord *one = record(mdns->host, address_is_ipv4(address) ? AVAHI_DNS_TYPE_A : AVAHI_DNS_TYPE_AAAA);
 
-	snprintf(host, sizeof host, "%s.local", mdns->name);
-	one = record(host, address_is_ipv4(address) ? AVAHI_DNS_TYPE_A : AVAHI_DNS_TYPE_AAAA);
 	if (address_is_ipv4(address))
 		memcpy(&one->data.a.address, address->ip + 12, 4);
 	else
@@ -243,16 +231,6 @@ static void on_browsed(AvahiSServiceBrowser *browser, AvahiIfIndex interface, Av
 
 /* ---- opening and closing ---- */
 
-static void on_server(AvahiServer *server, AvahiServerState state, void *self)
-{
-	(void)server, (void)state, (void)self;   /* the server has no names that can conflict */
-}
-
-static void on_group(AvahiServer *server, AvahiSEntryGroup *group, AvahiEntryGroupState state, void *self)
-{
-	(void)server, (void)group, (void)state, (void)self;
-}
-
 static AvahiServer *start(struct mdns *mdns, int *error)
 {
 	AvahiServerConfig config;
@@ -265,7 +243,7 @@ static AvahiServer *start(struct mdns *mdns, int *error)
 	config.enable_wide_area = 0;
 	config.n_cache_entries_max = CACHE_MAX;
 	config.deny_interfaces = avahi.avahi_string_list_add(config.deny_interfaces, "lo");
-	server = avahi.avahi_server_new(&mdns->poll, &config, on_server, mdns, error);
+	server = avahi.avahi_server_new(&mdns->poll, &config, NULL, NULL, error); /* no callback: our names cannot conflict */
 	avahi.avahi_server_config_free(&config);
 	return server;
 }
@@ -286,6 +264,8 @@ struct mdns *mdns_open(const struct mdns_options *options, const char **why)
 	key_entropy(random, sizeof random);
 	for (size_t i = 0; i < sizeof random; i++)
 		snprintf(mdns->name + 2 * i, 3, "%02x", random[i]);
+	snprintf(mdns->instance, sizeof mdns->instance, "%s." SERVICE ".local", mdns->name);
+	snprintf(mdns->host, sizeof mdns->host, "%s.local", mdns->name);
 	mdns->server = start(mdns, &error);
 	if (!mdns->server) {
 		*why = avahi.avahi_strerror(error);
@@ -293,7 +273,7 @@ struct mdns *mdns_open(const struct mdns_options *options, const char **why)
 		return NULL;
 	}
 	if (!options->browse_only)
-		mdns->group = avahi.avahi_s_entry_group_new(mdns->server, on_group, mdns);
+		mdns->group = avahi.avahi_s_entry_group_new(mdns->server, NULL, NULL);
 	avahi.avahi_s_service_browser_new(mdns->server, AVAHI_IF_UNSPEC, AVAHI_PROTO_UNSPEC, SERVICE, "local", 0, on_browsed,
 		mdns);
 	mdns_refresh(mdns);
@@ -318,15 +298,15 @@ void mdns_close(struct mdns *mdns)
 {
 	if (!mdns)
 		return;
-	avahi.avahi_server_free(mdns->server);   /* also frees its group, browser and resolvers */
+	avahi.avahi_server_free(mdns->server); /* also frees its group, browser and resolvers */
 	if (logs == mdns->options.log)
-		logs = NULL;                     /* another node of this process may still use libavahi */
+		logs = NULL; /* another node of this process may still use libavahi */
 	memory_free(mdns);
 }
 
 /* ---- one-shot search ---- */
 
-#define SEARCH_TIMEOUT 2000              /* msec; a responder waits at least a second before it repeats a record */
+#define SEARCH_TIMEOUT 2000 /* msec; a responder waits at least a second before it repeats a record */
 
 struct mdns_results {
 	struct address *out;

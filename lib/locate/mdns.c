@@ -44,7 +44,7 @@
 	CALL(avahi_server_add) CALL(avahi_s_entry_group_new) CALL(avahi_s_entry_group_reset) CALL(avahi_s_entry_group_commit) \
 	CALL(avahi_s_service_browser_new) CALL(avahi_s_service_resolver_new) CALL(avahi_s_service_resolver_free) \
 	CALL(avahi_record_new_full) CALL(avahi_record_unref) CALL(avahi_string_list_add) CALL(avahi_strdup) \
-	CALL(avahi_strerror) CALL(avahi_free) CALL(avahi_set_log_function)
+	CALL(avahi_server_errno) CALL(avahi_strerror) CALL(avahi_free) CALL(avahi_set_log_function)
 /* clang-format on */
 
 /* Process-wide: the library is loaded once, and its log callback has no context argument. */
@@ -274,8 +274,13 @@ struct mdns *mdns_open(const struct mdns_options *options, const char **why)
 	}
 	if (!options->browse_only)
 		mdns->group = avahi.avahi_s_entry_group_new(mdns->server, NULL, NULL);
-	avahi.avahi_s_service_browser_new(mdns->server, AVAHI_IF_UNSPEC, AVAHI_PROTO_UNSPEC, SERVICE, "local", 0, on_browsed,
-		mdns);
+	if ((!options->browse_only && !mdns->group) ||
+		!avahi.avahi_s_service_browser_new(mdns->server, AVAHI_IF_UNSPEC, AVAHI_PROTO_UNSPEC, SERVICE, "local", 0,
+			on_browsed, mdns)) {
+		*why = avahi.avahi_strerror(avahi.avahi_server_errno(mdns->server));
+		mdns_close(mdns);
+		return NULL;
+	}
 	mdns_refresh(mdns);
 	return mdns;
 }

@@ -66,6 +66,18 @@ are_at() { diff <(on 1 0 mosaik-catalog -j peers | grep -o '10\.98\.0\.[0-9]*' |
 # speaks_mdns NUMBER: somebody on that host listens to the LAN
 speaks_mdns() { ip netns exec "mosaik-$$-$1" ss -Hlun 'sport = :5353' | grep -q .; }
 
+@test "a node warns if libavahi cannot publish or browse" {
+	[ "$(id -u)" = 0 ] && command -v ip >/dev/null && host 1 || skip "needs root and ip netns"
+	# A library in which one function fails. The others come from a renamed copy of the real library.
+	LC_ALL=C sed 's/libavahi-core\.so\.7/libavahi-real.so.7/' "$(cc -print-file-name=libavahi-core.so)" >libavahi-real.so.7
+	for call in avahi_s_entry_group_new avahi_s_service_browser_new; do
+		echo "void *$call(void) { return 0; }" |
+			cc -shared -fPIC -o libavahi-core.so.7 -Wl,--no-as-needed ./libavahi-real.so.7 -x c -
+		LD_LIBRARY_PATH=$PWD ready on 1 0 mosaik-consume --discover mdns logs 2>"$call.err"
+		grep -q 'cannot use mDNS' "$call.err"
+	done
+}
+
 @test "on one LAN the name of the network is enough, if --discover asks for that" {
 	[ "$(id -u)" = 0 ] && command -v ip >/dev/null && host 1 || skip "needs root and ip netns"
 	host 2

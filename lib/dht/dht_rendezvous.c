@@ -45,13 +45,13 @@ struct dht_rendezvous {
 	struct rng rng;
 	msec wall_offset;                    /* wall clock minus `now` */
 	enum { RENDEZVOUS_IDLE, RENDEZVOUS_READING, RENDEZVOUS_WAITING, RENDEZVOUS_WRITING } state;
-	msec due;                            /* of the next transition, while idle or waiting */
+	msec due;			    /* of the next transition, while idle or waiting */
 	msec backoff;
 	bool is_alone;
 	struct dial own;
-	msec own_at;                         /* time of the last or next read caused by a change of `own` */
+	msec own_at;			 /* time of the last or next read caused by a change of `own` */
 	struct slot slot[DHT_RECORDS_MAX];   /* today's slots first */
-	size_t count;                        /* slots in use */
+	size_t count;			/* slots in use */
 	size_t reading;                      /* lookups still running */
 	size_t dials;
 	size_t writing;
@@ -448,14 +448,9 @@ msec dht_rendezvous_deadline(const struct dht_rendezvous *rendezvous)
 	return msec_min(dht_deadline(rendezvous->dht), is_waiting ? rendezvous->due : MSEC_NEVER);
 }
 
-bool dht_rendezvous_next_packet(struct dht_rendezvous *rendezvous, struct dht_packet *out)
+struct dht *dht_rendezvous_client(const struct dht_rendezvous *rendezvous)
 {
-	return dht_next_packet(rendezvous->dht, out);
-}
-
-struct address dht_rendezvous_seen(const struct dht_rendezvous *rendezvous)
-{
-	return dht_seen(rendezvous->dht);
+	return rendezvous->dht;
 }
 
 struct dht_rendezvous_state dht_rendezvous_state(const struct dht_rendezvous *rendezvous)

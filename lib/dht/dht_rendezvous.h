@@ -46,9 +46,7 @@ void dht_rendezvous_leave(struct dht_rendezvous *rendezvous, msec now);
 void dht_rendezvous_received(struct dht_rendezvous *rendezvous, msec now, const struct address *from, struct bytes packet);
 void dht_rendezvous_tick(struct dht_rendezvous *rendezvous, msec now);
 msec dht_rendezvous_deadline(const struct dht_rendezvous *rendezvous);
-bool dht_rendezvous_next_packet(struct dht_rendezvous *rendezvous, struct dht_packet *out);
-
-struct address dht_rendezvous_seen(const struct dht_rendezvous *rendezvous); /* see dht_seen */
+struct dht *dht_rendezvous_client(const struct dht_rendezvous *rendezvous); /* borrowed; for dht_next_packet and dht_seen */
 
 /* The result of the last read. */
 struct dht_rendezvous_state {

@@ -38,7 +38,7 @@ static msec now_of(const struct dht_loop *dht)
 static void update_rendezvous(struct dht_loop *dht)
 {
 	const struct dht_loop_options *options = &dht->options;
-	const struct address seen = dht_rendezvous_seen(dht->rendezvous);
+	const struct address seen = dht_seen(dht_rendezvous_client(dht->rendezvous));
 	struct dial own = {.count = 0};
 
 	options->own(options->self, &seen, &own);
@@ -54,21 +54,18 @@ static void update_rendezvous(struct dht_loop *dht)
 	}
 }
 
-static void send_packet(struct dht_loop *dht, const struct dht_packet *packet)
-{
-	uv_buf_t data = uv_buf_init((char *)(uintptr_t)packet->data, (unsigned)packet->size);
-	struct sockaddr_storage to;
-
-	sockaddr_from_address(&packet->to, AF_INET, &to);
-	(void)uv_udp_try_send(&dht->socket, &data, 1, (const struct sockaddr *)&to); /* a failure counts as packet loss */
-}
-
 static void send_packets(struct dht_loop *dht)
 {
 	struct dht_packet packet;
 
-	while (dht_rendezvous_next_packet(dht->rendezvous, &packet))
-		send_packet(dht, &packet);
+	while (dht_next_packet(dht_rendezvous_client(dht->rendezvous), &packet)) {
+		uv_buf_t data = uv_buf_init((char *)packet.data, (unsigned)packet.size);
+		struct sockaddr_storage to;
+
+		sockaddr_from_address(&packet.to, AF_INET, &to);
+		(void)uv_udp_try_send(&dht->socket, &data, 1,
+			(const struct sockaddr *)&to); /* a failure counts as packet loss */
+	}
 }
 
 static void on_timer(uv_timer_t *timer);
@@ -179,11 +176,6 @@ static char *copy_routers(const char *text)
 	return copy;
 }
 
-static enum error find_routers(struct dht_loop *dht)
-{
-	return resolve_peer(dht->options.loop, dht->routers, &ops, dht, &dht->resolver);
-}
-
 /* ---- opening and closing ---- */
 
 /* Binds to the node's IP address, so that DHT nodes observe the same source address as its peers. */
@@ -220,7 +212,7 @@ struct dht_loop *dht_loop_open(const struct dht_loop_options *options, const cha
 		failed = uv_udp_recv_start(&dht->socket, on_alloc, on_packet);
 	if (failed != 0)
 		*why = uv_strerror(failed);
-	else if (find_routers(dht) == OK)
+	else if (resolve_peer(options->loop, dht->routers, &ops, dht, &dht->resolver) == OK)
 		return dht;
 	else
 		*why = "MOSAIK_DHT_ROUTERS is not a list of HOST:PORT";

@@ -81,7 +81,7 @@ static bool is_alone(const struct member *member)
 /* Does what the owner of a rendezvous must do after each event. */
 static void settle(struct member *member, msec now)
 {
-	struct address seen = dht_rendezvous_seen(member->rendezvous);
+	struct address seen = dht_seen(dht_rendezvous_client(member->rendezvous));
 	struct dial own = {.peer = member->key.public_key}, dial;
 
 	if (member->is_reachable && seen.port != 0)
@@ -123,7 +123,7 @@ static msec deadline(const void *self)
 
 static bool next_packet(void *self, struct dht_packet *out)
 {
-	return dht_rendezvous_next_packet(((struct member *)self)->rendezvous, out);
+	return dht_next_packet(dht_rendezvous_client(((struct member *)self)->rendezvous), out);
 }
 
 static struct cluster *cluster_new(uint64_t seed)

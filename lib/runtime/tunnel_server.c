@@ -111,27 +111,20 @@ static void on_unreachable(void *self, const struct address *to, enum error reas
 
 static const struct udp_ops udp_ops = {on_packet, on_unreachable};
 
-static void watch(struct tunnel_server *tunnel_server);
-
 static void on_poll(uv_poll_t *poll, int status, int events)
 {
 	struct tunnel_server *tunnel_server = poll->data;
 
 	(void)events;
 	if (status < 0) {   /* the socket's error queue is not empty; see quic.c */
+		int failed = uv_poll_start(poll, UV_READABLE, on_poll);
+
+		ASSERT(!failed);
 		udp_receive_errors(tunnel_server->udp);
-		watch(tunnel_server);
 	}
 	for (int i = 0; i < BATCHES_PER_TURN && udp_receive(tunnel_server->udp); i++)
 		;
 	packet_pipe_flush(tunnel_server->pipe);
-}
-
-static void watch(struct tunnel_server *tunnel_server)
-{
-	int failed = uv_poll_start(&tunnel_server->poll, UV_READABLE, on_poll);
-
-	ASSERT(!failed);
 }
 
 /* ---- opening and closing ---- */
@@ -188,7 +181,8 @@ enum error tunnel_server_open(const struct tunnel_server_options *options, struc
 		.ended = on_ended,
 		.self = tunnel_server});
 	greet(tunnel_server);
-	watch(tunnel_server);
+	failed = uv_poll_start(&tunnel_server->poll, UV_READABLE, on_poll);
+	ASSERT(!failed);
 	return OK;
 }
 

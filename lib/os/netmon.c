@@ -37,8 +37,9 @@ static void on_readable(uv_poll_t *poll, int status, int events)
 	struct netmon *netmon = poll->data;
 	char message[MESSAGE_SIZE];
 
-	(void)status;
 	(void)events;
+	if (status < 0)   /* an overrun raises POLLERR, on which libuv stops the handle; recv clears the error */
+		uv_poll_start(poll, UV_READABLE, on_readable);
 	while (recv(netmon->fd, message, sizeof message, MSG_DONTWAIT) > 0)
 		;
 	uv_timer_start(&netmon->timer, on_debounce, DEBOUNCE, 0);

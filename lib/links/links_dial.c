@@ -160,15 +160,8 @@ static struct attempt *find(const struct links *links, enum protocol protocol, c
 /* Appends the addresses that the attempt does not know yet. */
 static void merge(struct attempt *attempt, const struct dial *dial)
 {
-	struct dial *known = &attempt->dial;
-
-	for (size_t i = 0; i < dial->count && known->count < DIAL_ADDRESSES_MAX; i++) {
-		bool is_new = true;
-		for (size_t j = 0; j < known->count; j++)
-			is_new = is_new && !address_equal(&known->address[j], &dial->address[i]);
-		if (is_new)
-			known->address[known->count++] = dial->address[i];
-	}
+	for (size_t i = 0; i < dial->count; i++)
+		dial_add(&attempt->dial, &dial->address[i]);
 }
 
 /* All but the first, which is the best one. */

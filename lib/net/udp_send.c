@@ -161,6 +161,7 @@ static unsigned after_error(struct udp *udp, const struct letter *first, int rea
 	case EINTR:
 		return 0;
 	case ENOBUFS:        /* a queue in front of the wire has no room for so much: perhaps for some of it */
+	case EINVAL:         /* for example, a segment larger than the path now takes */
 		if (!udp->gso || first->burst->split || first->burst->count == 1)
 			return 1;
 		first->burst->split = true;
@@ -169,11 +170,6 @@ static unsigned after_error(struct udp *udp, const struct letter *first, int rea
 		if (!udp->gso)
 			return 1;
 		udp->gso = false;
-		return 0;
-	case EINVAL:         /* for example, a segment larger than the path now takes */
-		if (!udp->gso || first->burst->split || first->burst->count == 1)
-			return 1;
-		first->burst->split = true;
 		return 0;
 	default:             /* ECONNREFUSED, EHOSTUNREACH, EMSGSIZE, EPERM...: lost, as any packet may be */
 		return tries < TRIES_MAX ? 0 : 1;

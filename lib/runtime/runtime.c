@@ -429,7 +429,7 @@ static enum error open_links(struct runtime *runtime, const char **what)
 	return error;
 }
 
-static bool is_listed(void *self, const struct id *peer)
+bool runtime_is_member(void *self, const struct id *peer)
 {
 	const struct runtime *runtime = self;
 
@@ -440,7 +440,7 @@ static void open_guest_links(struct runtime *runtime)
 {
 	const struct unix_links_options options = {.loop = &runtime->loop, .ops = &links_ops, .self = runtime,
 		.id = runtime->options.identity->public_key, .network = runtime->options.network, .entry = &runtime->hello,
-		.credit_at_once = credit_at_once, .is_listed = is_listed, .log = &runtime->log};
+		.credit_at_once = credit_at_once, .is_listed = runtime_is_member, .log = &runtime->log};
 
 	if (!runtime->options.local || (runtime->options.guest && !runtime->options.brief))
 		return;

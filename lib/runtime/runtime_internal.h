@@ -33,37 +33,37 @@ struct runtime {
 	struct arbiter *arbiter;
 	struct orphans *orphans;
 	struct named_peers *named_peers;
-	struct mdns *mdns;			      /* NULL: mDNS is off */
-	msec mdns_deadline;			     /* nodes on the LAN have responded by then */
+	struct mdns *mdns;         /* NULL: mDNS is off */
+	msec mdns_deadline;        /* nodes on the LAN have responded by then */
 	struct address mdns_found[RUNTIME_MDNS_MAX];    /* ring of the latest addresses found */
-	size_t mdns_count;			      /* total found */
+	size_t mdns_count;         /* total found */
 	msec mdns_redial_at;                            /* when to redial one of them if we have no neighbour */
 	struct dht_loop *dht;                           /* NULL: the DHT is off */
 	msec dht_read_deadline;                         /* the first DHT read has finished by then */
 	struct dial dht_found[RUNTIME_DHT_PEERS_MAX];   /* ring of members found, for a client to query */
 	size_t dht_count;
 	struct relays relays;
-	bool has_met_relay;			     /* since the last relays_review */
+	bool has_met_relay;        /* since the last relays_review */
 	struct netmon *netmon;                          /* NULL: address changes are not monitored */
 	struct dial token;
 	struct dial advertised;                         /* always listed first in `token` */
 	struct buffer hello;                            /* our catalog entry, as passed to links */
 	struct spin spin;
-	uint64_t traffic;			       /* bytes in and out when the last turn began */
-	uint64_t events;				/* count of link events; lets a turn detect new input */
-	msec node_due;				  /* node_deadline at the end of the last round */
+	uint64_t traffic;          /* bytes in and out when the last turn began */
+	uint64_t events;    /* count of link events; lets a turn detect new input */
+	msec node_due;      /* node_deadline at the end of the last round */
 	msec housekeeping_due;
 	msec give_back_due;
 	uint64_t handshakes[2];                         /* counts at the last two calls of give_back */
 	msec leave_by;
 	unsigned signals;
-	bool asking;				    /* clients: runtime_ask was called */
-	size_t asked;				   /* members queried by the last runtime_ask */
+	bool asking;        /* clients: runtime_ask was called */
+	size_t asked;       /* members queried by the last runtime_ask */
 	bool only_discovering;                          /* those queries failed, but discovery is still running */
-	bool asked_one;				 /* only the preferred local node was queried */
-	msec others_at;				 /* when to query the other members */
-	size_t ask_more;				/* how many local nodes to query next */
-	msec ask_more_at;			       /* when to query them if there is no reply */
+	bool asked_one;     /* only the preferred local node was queried */
+	msec others_at;     /* when to query the other members */
+	size_t ask_more;    /* how many local nodes to query next */
+	msec ask_more_at;          /* when to query them if there is no reply */
 	bool serves_locks;
 	bool again;
 	bool leaving;
@@ -73,6 +73,7 @@ struct runtime {
 /* runtime_locate.c, in call order: our addresses are determined first, and our rendezvous file is published after them. */
 void runtime_open_addresses(struct runtime *runtime);
 void runtime_update_addresses(struct runtime *runtime);     /* after our addresses have changed */
+bool runtime_is_member(void *self, const struct id *peer);  /* whether the catalog has the peer; self: the runtime */
 MUST_CHECK enum error runtime_open_peers(struct runtime *runtime, const char **what);
 void runtime_open_local(struct runtime *runtime);
 void runtime_open_mdns(struct runtime *runtime);

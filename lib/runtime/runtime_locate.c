@@ -142,8 +142,7 @@ static void on_peer(void *self, size_t peer, const struct dial *dial, bool is_mo
 
 static void on_peer_unknown(void *self)
 {
-	(void)update_addresses(self);   /* the addresses of a stopped tunnel are no longer valid */
-	runtime_again(self);
+	runtime_update_addresses(self);   /* the addresses of a stopped tunnel are no longer valid */
 }
 
 /* Publishes the file with the new addresses before it withdraws the old one. */
@@ -179,8 +178,7 @@ void runtime_update_addresses(struct runtime *runtime)
 void runtime_advertise(struct runtime *runtime, const struct dial *first)
 {
 	runtime->advertised = *first;
-	(void)update_addresses(runtime);
-	runtime_again(runtime);
+	runtime_update_addresses(runtime);
 }
 
 void runtime_open_addresses(struct runtime *runtime)
@@ -315,14 +313,6 @@ static void addresses_for_dht(void *self, const struct address *seen, struct dia
 	out->peer = runtime->token.peer;
 }
 
-static bool is_member(void *self, const struct id *peer)
-{
-	const struct runtime *runtime = self;
-	const struct catalog_peer *found = catalog_find(node_catalog(runtime->node), peer);
-
-	return found != NULL;
-}
-
 static void on_dht_found(void *self, const struct dial *dial)
 {
 	struct runtime *runtime = self;
@@ -351,7 +341,7 @@ void runtime_open_dht(struct runtime *runtime)
 		.bound = links_address(runtime->links),
 		.routers = runtime->options.dht_routers,
 		.own = addresses_for_dht,
-		.is_member = is_member,
+		.is_member = runtime_is_member,
 		.found = on_dht_found,
 		.self = runtime};
 	const char *why = "";

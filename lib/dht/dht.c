@@ -25,7 +25,6 @@ struct search {
 	uint8_t value[KRPC_VALUE_MAX];
 	uint8_t salt[KRPC_SALT_MAX];
 	size_t salt_size;
-	struct id key;
 	bool is_retry;           /* the first attempt got no response */
 	size_t count;            /* nodes that responded, or that stored the item */
 	size_t asked;            /* queries or puts sent */
@@ -169,7 +168,6 @@ void dht_get(struct dht *dht, msec now, size_t number, const struct id *key, str
 	ASSERT(number < DHT_LOOKUPS_MAX);
 	search->state = SEARCH_QUERYING;
 	search->item = (struct krpc_item){.key = *key};
-	search->key = *key;
 	search->salt_size = salt.size;
 	if (salt.size > 0)
 		memcpy(search->salt, salt.data, salt.size);
@@ -204,7 +202,7 @@ static void add_contact(struct dht *dht, const struct krpc_node *node)
 /* Responses are untrusted, so only items signed by the key's owner are accepted. */
 static void accept_item(struct dht *dht, struct search *search, const struct krpc_item *item)
 {
-	if (item->value.size == 0 || !id_equal(&item->key, &search->key) ||
+	if (item->value.size == 0 || !id_equal(&item->key, &search->item.key) ||
 		(search->item.value.size > 0 && item->sequence <= search->item.sequence) ||
 		!krpc_is_signed(dht->crypto, item, salt_of(search)))
 		return;
@@ -250,7 +248,7 @@ void dht_put(struct dht *dht, msec now, size_t number, const struct keypair *pai
 	struct search *search = &dht->search[number];
 	struct krpc_item item = *what;
 
-	ASSERT(search->state == SEARCH_DONE && id_equal(&pair->public_key, &search->key));
+	ASSERT(search->state == SEARCH_DONE && id_equal(&pair->public_key, &search->item.key));
 	krpc_sign(dht->crypto, pair, salt_of(search), &item);
 	search->state = SEARCH_STORING;
 	search->item.sequence = item.sequence;

@@ -87,7 +87,7 @@ void quic_on_packet(void *self, const struct udp_packet *packet)
 	struct quic_connection *connection = routes_get(&quic->routes, bytes_of(ids.dcid, ids.dcidlen));
 	bool long_header = (data.data[0] & 0x80) != 0;
 	if (!connection && long_header)
-		connection = quic_accept(quic, packet, &ids);
+		connection = quic_accept(quic, packet);
 	else if (!connection)
 		connection = find_by_token(quic, data);
 	if (connection)

@@ -159,13 +159,12 @@ static enum accept_verdict judge(struct quic *quic, const struct udp_packet *pac
 	return TAKE;
 }
 
-struct quic_connection *quic_accept(struct quic *quic, const struct udp_packet *packet, const ngtcp2_version_cid *ids)
+struct quic_connection *quic_accept(struct quic *quic, const struct udp_packet *packet)
 {
 	struct quic_connection *connection;
 	ngtcp2_pkt_hd header;
 	ngtcp2_cid original;
 
-	(void)ids;
 	/* 0.12 asks for a Retry if early data arrives. We do not want early data, so drop all that is no Initial. */
 	if (ngtcp2_accept(&header, packet->data.data, packet->data.size) != 0)
 		return NULL;

@@ -162,7 +162,7 @@ void quic_on_packet(void *quic, const struct udp_packet *packet);
 void quic_on_unreachable(void *quic, const struct address *to, enum error reason, struct bytes quoted);   /* see udp_ops */
 
 /* quic_accept.c. quic_accept returns NULL if there is no connection; it has then sent any answer that was due. */
-struct quic_connection *quic_accept(struct quic *quic, const struct udp_packet *packet, const ngtcp2_version_cid *ids);
+struct quic_connection *quic_accept(struct quic *quic, const struct udp_packet *packet);
 void quic_send_version_negotiation(struct quic *quic, const struct udp_packet *packet, const ngtcp2_version_cid *ids);
 void quic_send_reset(struct quic *quic, const struct udp_packet *packet, const ngtcp2_version_cid *ids);
 void quic_send_retry(struct quic *quic, const struct udp_packet *packet, const ngtcp2_pkt_hd *header);

@@ -209,8 +209,7 @@ static bool move(struct quic_connection *connection, const struct address *ours)
 
 void quic_path_review(struct quic_connection *connection)
 {
-	const ngtcp2_path *current = ngtcp2_conn_get_path(connection->conn);
-	struct address ours = sockaddr_plain_address(current->local.addr), theirs = sockaddr_plain_address(current->remote.addr), best;
+	struct address ours = quic_local(connection), theirs = quic_remote(connection), best;
 	struct udp *udp = connection->quic->udp;
 	bool is_within_host = memcmp(ours.ip, theirs.ip, sizeof ours.ip) == 0;
 

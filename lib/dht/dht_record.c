@@ -7,9 +7,9 @@
 
 #include <string.h>
 
+#include "base/address_wire.h"
 #include "base/check.h"
 #include "base/memory.h"
-#include "wire/address_wire.h"
 
 #define HEAD_SIZE (8 + ID_SIZE + 1)
 #define PLAIN_SIZE (HEAD_SIZE + ADDRESS_WIRE_SIZE * DHT_RECORD_ADDRESSES_MAX)

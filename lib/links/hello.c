@@ -3,11 +3,11 @@
  */
 #include "links/hello.h"
 
+#include "base/address_wire.h"
 #include "base/check.h"
 #include "base/crypto.h"
 #include "base/memory.h"
 #include "wire/cbor.h"
-#include "wire/address_wire.h"
 
 #include <string.h>
 

@@ -9,7 +9,7 @@
 #include "quic/fair_queue.h"
 #include "net/routes.h"
 #include "os/timers.h"
-#include "wire/address_wire.h"
+#include "base/address_wire.h"
 
 #include <string.h>
 

@@ -8,6 +8,7 @@
 
 #include <uv.h>
 
+#include "base/address_wire.h"
 #include "base/check.h"
 #include "base/memory.h"
 #include "links/links.h"
@@ -18,7 +19,6 @@
 #include "local/local.h"
 #include "locate/packet_pipe.h"
 #include "runtime/runtime_internal.h"
-#include "wire/address_wire.h"
 
 #define ALLOWED_MAX 4096      /* addresses */
 #define BATCHES_PER_TURN 4

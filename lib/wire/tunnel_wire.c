@@ -3,8 +3,8 @@
  */
 #include "wire/tunnel_wire.h"
 
+#include "base/address_wire.h"
 #include "base/check.h"
-#include "wire/address_wire.h"
 
 #include <string.h>
 

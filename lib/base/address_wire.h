@@ -1,8 +1,8 @@
 /*
  * address_wire.h - the fixed-size encoding of an address: 16 bytes of IP address, then the port in network byte order.
  */
-#ifndef WIRE_ADDRESS_WIRE_H
-#define WIRE_ADDRESS_WIRE_H
+#ifndef BASE_ADDRESS_WIRE_H
+#define BASE_ADDRESS_WIRE_H
 
 #include <string.h>
 

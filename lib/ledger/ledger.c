@@ -14,16 +14,6 @@
 /* Limit for `finished`. Beyond it, the newest ranges are forgotten, so their records are redelivered. */
 #define FINISHED_RANGES_MAX (2 * LEDGER_OPEN_MAX)
 
-static struct account *account_of(struct list *node)
-{
-	return LIST_OF(node, struct account, place);
-}
-
-static struct open_record *record_of(struct list *node)
-{
-	return LIST_OF(node, struct open_record, place);
-}
-
 static void raise_to(uint64_t *value, uint64_t least)
 {
 	if (*value < least)
@@ -49,7 +39,7 @@ void account_set_label(struct account *account, struct bytes label)
 
 uint64_t account_offset(const struct account *account)
 {
-	return account->open_count > 0 ? record_of(account->open.next)->offset : account->cursor;
+	return account->open_count > 0 ? open_record_of(account->open.next)->offset : account->cursor;
 }
 
 uint64_t account_backlog(const struct account *account, uint64_t next)
@@ -62,7 +52,7 @@ struct open_record *account_open(struct account *account, uint64_t offset, struc
 	struct open_record *record = memory_new(sizeof *record + encoded.size);
 
 	ASSERT(account->is_group && account->open_count < LEDGER_OPEN_MAX);
-	ASSERT(account->open_count == 0 || record_of(account->open.prev)->offset < offset);
+	ASSERT(account->open_count == 0 || open_record_of(account->open.prev)->offset < offset);
 	record->offset = offset;
 	record->is_marked = offset < account->exposed;
 	if (encoded.size > 0)
@@ -98,7 +88,7 @@ void account_finish(struct account *account, struct open_record *record)
 static void finish_all(struct account *account)
 {
 	LIST_EACH_SAFE (node, after, &account->open)
-		account_finish(account, record_of(node));
+		account_finish(account, open_record_of(node));
 }
 
 void account_add_done(const struct account *account, struct ranges *set)
@@ -107,8 +97,8 @@ void account_add_done(const struct account *account, struct ranges *set)
 	uint64_t first = account->first;
 
 	LIST_EACH (node, &account->open) {
-		ranges_add(&done, first, record_of(node)->offset);
-		first = record_of(node)->offset + 1;
+		ranges_add(&done, first, open_record_of(node)->offset);
+		first = open_record_of(node)->offset + 1;
 	}
 	ranges_add(&done, first, account->cursor);
 	ranges_unite(set, &done);
@@ -217,8 +207,8 @@ static void remove_copies(const struct ledger *ledger, struct ranges *set)
 		if (set->count == 0)
 			return;
 		LIST_EACH (open, &account_of(node)->open)
-			if (record_of(open)->encoded.size > 0)
-				ranges_add(&copies, record_of(open)->offset, record_of(open)->offset + 1);
+			if (open_record_of(open)->encoded.size > 0)
+				ranges_add(&copies, open_record_of(open)->offset, open_record_of(open)->offset + 1);
 		ranges_subtract(set, &copies);
 		ranges_fini(&copies);
 	}
@@ -246,7 +236,7 @@ void ledger_only_copy(const struct ledger *ledger, const struct account *group, 
 
 	ASSERT(out->count == 0 && group->is_group);
 	LIST_EACH (node, &group->open)
-		ranges_add(out, record_of(node)->offset, record_of(node)->offset + 1);
+		ranges_add(out, open_record_of(node)->offset, open_record_of(node)->offset + 1);
 	ranges_add(out, group->cursor, ledger->next);
 	ranges_remove(out, 0, ledger->first);
 	ranges_subtract(out, &ledger->acknowledged);
@@ -279,7 +269,7 @@ void ledger_mark_all(struct ledger *ledger)
 	LIST_EACH (node, &ledger->accounts) {
 		account_of(node)->exposed = ledger->next;
 		LIST_EACH (open, &account_of(node)->open)
-			record_of(open)->is_marked = true;
+			open_record_of(open)->is_marked = true;
 	}
 }
 
@@ -309,9 +299,9 @@ static void check_account(const struct account *account, uint64_t next)
 	size_t count = 0, bytes = 0;
 
 	LIST_EACH (node, &account->open) {
-		ASSERT(record_of(node)->offset >= least);
-		least = record_of(node)->offset + 1;
-		bytes += record_of(node)->encoded.size;
+		ASSERT(open_record_of(node)->offset >= least);
+		least = open_record_of(node)->offset + 1;
+		bytes += open_record_of(node)->encoded.size;
 		count++;
 	}
 	ASSERT(least <= account->cursor && account->cursor <= next);

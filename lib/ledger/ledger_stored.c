@@ -59,7 +59,7 @@ static void put_open(struct buffer *out, const struct account *group)
 	uint8_t *run = NULL;
 
 	LIST_EACH (node, &group->open) {
-		const struct open_record *record = LIST_OF(node, struct open_record, place);
+		const struct open_record *record = open_record_of(node);
 
 		if (continues(last, record)) {
 			bytes_put_be32(run + 16, bytes_get_be32(run + 16) + 1);
@@ -113,7 +113,7 @@ void ledger_encode(const struct ledger *ledger, struct buffer *out)
 	ranges_unite(&finished, &ledger->finished);
 	ranges_unite(&acknowledged, &ledger->acknowledged);
 	LIST_EACH (node, &ledger->accounts) {
-		const struct account *account = LIST_OF(node, struct account, place);
+		const struct account *account = account_of(node);
 
 		groups += account->is_group;
 		if (account->is_group || account->cursor == account->first)
@@ -134,8 +134,8 @@ void ledger_encode(const struct ledger *ledger, struct buffer *out)
 	put_ranges(out, &acknowledged);
 	cbor_put_array(out, groups);
 	LIST_EACH (node, &ledger->accounts)
-		if (LIST_OF(node, struct account, place)->is_group)
-			put_group(out, LIST_OF(node, struct account, place));
+		if (account_of(node)->is_group)
+			put_group(out, account_of(node));
 	if (has_succession)
 		put_succession(out, &succession);
 	if (has_laggard) {

@@ -156,10 +156,10 @@ static void stop_waiting(struct crew *crew)
 void crews_restore(struct producer *producer, msec now)
 {
 	LIST_EACH (node, &producer->ledger.accounts) {
-		struct crew *crew = crew_new(producer, now, LIST_OF(node, struct account, place));
+		struct crew *crew = crew_new(producer, now, account_of(node));
 
 		LIST_EACH (open, &crew->account->open) {
-			struct open_record *record = LIST_OF(open, struct open_record, place);
+			struct open_record *record = open_record_of(open);
 
 			list_append(&crew->unloaded, &record->queue);
 			if (record->holder != 0)
@@ -228,7 +228,7 @@ static void change_criteria(struct crew *crew, const struct criteria *criteria)
 	}
 	account_set_criteria(crew->account, criteria);
 	LIST_EACH_SAFE (node, after, &crew->account->open) {
-		struct open_record *open = LIST_OF(node, struct open_record, place);
+		struct open_record *open = open_record_of(node);
 		struct bytes rest = open->encoded, record;
 
 		if (criteria != NULL && records_next(&rest, &record) && !criteria_match(criteria, record))
@@ -288,7 +288,7 @@ static void disconnect_members(struct crew *crew, msec now, struct outbox *out)
 	struct producer *producer = crew->producer;
 
 	for (size_t i = producer->subscriptions.count; i-- > 0;) {
-		struct subscription *worker = producer->subscriptions.slot[i].value;
+		struct subscription *worker = subscription_at(producer, i);
 		struct stream_link *link = worker->link;
 
 		if (worker->crew != crew)
@@ -345,7 +345,7 @@ static void check_crew(const struct crew *crew)
 	size_t workers = 0, held = 0;
 
 	for (size_t i = 0; i < producer->subscriptions.count; i++) {
-		const struct subscription *worker = producer->subscriptions.slot[i].value;
+		const struct subscription *worker = subscription_at(producer, i);
 
 		workers += worker->crew == crew;
 		held += worker->crew == crew ? worker->held_count : 0;

@@ -23,11 +23,6 @@
 #define BACKOFF_MAX 60000
 #define STATUS_OVERSIZED 65         /* reported for a record above a member's maximum size */
 
-static struct subscription *subscription_at(const struct crew *crew, size_t n)
-{
-	return crew->producer->subscriptions.slot[n].value;
-}
-
 /* ---- queues ---- */
 
 static void dead_letter(struct crew *crew, struct open_record *record)
@@ -176,7 +171,8 @@ static void refuse_oversized(struct subscription *worker, msec now, struct open_
 
 	worker->turn = ++crew->turns;
 	for (size_t i = 0; i < crew->producer->subscriptions.count; i++) {
-		if (subscription_at(crew, i)->crew == crew && !is_oversized(subscription_at(crew, i), record)) {
+		if (subscription_at(crew->producer, i)->crew == crew &&
+			!is_oversized(subscription_at(crew->producer, i), record)) {
 			schedule_retry(crew, record, now + BACKOFF_MIN);
 			return;
 		}
@@ -211,7 +207,7 @@ static void reassign_held(struct subscription *worker, msec now, struct outbox *
 
 	worker->reclaims = false;
 	LIST_EACH (node, &worker->account->open) {
-		struct open_record *record = LIST_OF(node, struct open_record, place);
+		struct open_record *record = open_record_of(node);
 
 		if (record->holder != worker->key || worker->key == 0 || record->is_held || is_oversized(worker, record))
 			continue;
@@ -241,7 +237,7 @@ static struct subscription *next_worker(const struct crew *crew)
 	struct subscription *best = NULL;
 
 	for (size_t i = 0; i < crew->producer->subscriptions.count; i++) {
-		struct subscription *worker = subscription_at(crew, i);
+		struct subscription *worker = subscription_at(crew->producer, i);
 
 		if (worker->crew != crew || worker->ended || worker->is_busy || !has_room(worker))
 			continue;
@@ -259,10 +255,11 @@ static msec deliver(struct crew *crew, msec now, struct outbox *out)
 
 	if (crew->producer->is_paused || !crew_load(crew))
 		return MSEC_NEVER;
-	for (size_t i = 0; i < crew->producer->subscriptions.count; i++)
-		if (subscription_at(crew, i)->crew == crew && subscription_at(crew, i)->reclaims &&
-			!subscription_at(crew, i)->ended)
-			reassign_held(subscription_at(crew, i), now, out);
+	for (size_t i = 0; i < crew->producer->subscriptions.count; i++) {
+		worker = subscription_at(crew->producer, i);
+		if (worker->crew == crew && worker->reclaims && !worker->ended)
+			reassign_held(worker, now, out);
+	}
 	if (awaits_holders(crew, now))
 		return crew->reclaim_until;
 	while ((worker = next_worker(crew)) != NULL && crew_next_record(crew, now) != NULL) {
@@ -281,7 +278,7 @@ static void send_gap_and_end(struct crew *crew, msec now, struct outbox *out)
 	bool has_ended = crew->producer->ended && crew_is_done(crew);
 
 	for (size_t i = 0; (crew->account->missed > 0 || has_ended) && i < crew->producer->subscriptions.count; i++) {
-		struct subscription *worker = subscription_at(crew, i);
+		struct subscription *worker = subscription_at(crew->producer, i);
 
 		if (worker->crew != crew || worker->ended)
 			continue;

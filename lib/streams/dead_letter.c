@@ -163,7 +163,7 @@ static void remove_handled(const struct producer *producer, struct ranges *due)
 	struct ranges handled = {.range = NULL};
 
 	LIST_EACH (node, &producer->ledger.accounts) {
-		const struct account *account = LIST_OF(node, struct account, place);
+		const struct account *account = account_of(node);
 
 		add_matching(producer, account->criteria,
 			(struct range){higher(account->first, all.first), lower(account->cursor, all.end)}, &handled);
@@ -182,8 +182,8 @@ void write_off_due(struct producer *producer)
 	if (producer->past != NULL || ledger->owed.count == 0)
 		return;
 	LIST_EACH (node, &ledger->accounts)
-		if (LIST_OF(node, struct account, place)->presence != PRESENCE_ABSENT)
-			passed = lower(passed, LIST_OF(node, struct account, place)->cursor);
+		if (account_of(node)->presence != PRESENCE_ABSENT)
+			passed = lower(passed, account_of(node)->cursor);
 	if (ledger->owed.range[0].first >= passed)
 		return;
 	ranges_unite(&due, &ledger->owed);
@@ -206,7 +206,7 @@ void write_off_note_left(struct producer *producer, const struct account *accoun
 
 	ASSERT(producer->past != NULL && !account->is_group);
 	LIST_EACH (node, &ledger->accounts) {
-		const struct account *other = LIST_OF(node, struct account, place);
+		const struct account *other = account_of(node);
 
 		if (other != account && other->first <= account->cursor && criteria_equal(other->criteria, account->criteria))
 			return;
@@ -258,7 +258,7 @@ void write_off_group(struct producer *producer, struct account *group)
 	group->missed += group->open_count + ranges_size(&left);
 	group->cursor = producer->next;
 	LIST_EACH_SAFE (node, after, &group->open) {
-		struct open_record *record = LIST_OF(node, struct open_record, place);
+		struct open_record *record = open_record_of(node);
 
 		if (producer->options.tell_undelivered)
 			write_off_record(producer, record, PRODUCER_UNDELIVERED);
@@ -291,7 +291,7 @@ static bool claim(struct producer *producer, const struct record_run *batch, con
 static bool is_claimed(struct producer *producer, const struct record_run *batch)
 {
 	LIST_EACH (node, &producer->ledger.accounts) {
-		const struct account *account = LIST_OF(node, struct account, place);
+		const struct account *account = account_of(node);
 		bool reads_later = account->is_group ? account->presence != PRESENCE_ABSENT
 						     : account->presence == PRESENCE_AWAITED;
 
@@ -299,7 +299,7 @@ static bool is_claimed(struct producer *producer, const struct record_run *batch
 			return true;
 	}
 	for (size_t i = 0; i < producer->subscriptions.count; i++) {
-		const struct subscription *subscription = producer->subscriptions.slot[i].value;
+		const struct subscription *subscription = subscription_at(producer, i);
 
 		if (subscription->lags && claim(producer, batch, subscription->criteria, subscription->record_max))
 			return true;

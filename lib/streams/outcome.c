@@ -3,11 +3,6 @@
 
 #include "streams/streams_internal.h"
 
-static struct account *account_of(struct list *node)
-{
-	return LIST_OF(node, struct account, place);
-}
-
 void outcome_count_departure(const struct subscription *gone, const struct departure *how)
 {
 	struct producer *producer = gone->producer;
@@ -170,7 +165,7 @@ static struct group_backlog backlog_of_group(const struct crew *crew, msec now)
 		size = size_in_memory(producer, now, backlog.offset);
 		size.bytes = account->open_bytes + backlog_record_bytes_from(&producer->backlog, account->cursor);
 		if (producer->options.keep == 0 && account->open_count > 0)
-			size.written_at = LIST_OF(account->open.next, struct open_record, place)->written_at;
+			size.written_at = open_record_of(account->open.next)->written_at;
 	}
 	set_size(&backlog, now, size);
 	return backlog;
@@ -185,7 +180,7 @@ static struct group_backlog backlog_without_group(const struct producer *produce
 	if (producer->options.keep > 0)
 		ledger_unfinished(&producer->ledger, &unfinished);
 	LIST_EACH (node, &producer->readers) {
-		const struct known_reader *reader = LIST_OF(node, struct known_reader, place);
+		const struct known_reader *reader = reader_of(node);
 		uint64_t cursor = reader->account->cursor;
 		uint64_t reach = reader->subscription != NULL ? subscription_reach(reader->subscription) : cursor;
 

@@ -89,7 +89,7 @@ struct deletion_limits producer_deletion_limits(const struct producer *producer,
 	}
 	needed = lower(ledger_first_unfinished(ledger), held);
 	LIST_EACH (node, &ledger->accounts)
-		needed = lower(needed, needed_by(producer, LIST_OF(node, struct account, place)));
+		needed = lower(needed, needed_by(producer, account_of(node)));
 	if (now - producer->started_at < STREAM_STARTUP || producer->is_gathering)
 		return (struct deletion_limits){needed, lower(needed, ledger->first)};
 	return (struct deletion_limits){needed, lower(needed, ledger_lowest(ledger, PRESENCE_ABSENT))};
@@ -142,10 +142,9 @@ bool producer_ran_without(const struct producer *producer, const struct reader_c
 
 void producer_want(struct producer *producer, uint64_t sequence)
 {
-	struct streams_fact *fact = facts_put(&producer->streams->facts, PRODUCER_WANTED);
+	struct streams_fact *fact = producer_put_fact(producer, PRODUCER_WANTED);
 
 	ASSERT(producer->past != NULL && sequence >= producer->ledger.first && sequence < producer->next);
-	fact->producer = producer;
 	fact->sequence = sequence;
 }
 
@@ -167,7 +166,7 @@ static void supply_subscription(struct subscription *subscription, const struct 
 static void serve(struct producer *producer, msec now, const struct record_cursor *part, struct range range, struct outbox *out)
 {
 	for (size_t i = 0; i < producer->subscriptions.count; i++) {
-		struct subscription *subscription = producer->subscriptions.slot[i].value;
+		struct subscription *subscription = subscription_at(producer, i);
 
 		if (!subscription->asks || subscription->unsent < range.first || subscription->unsent >= range.end)
 			continue;
@@ -228,8 +227,7 @@ bool producer_seek(struct producer *producer, msec now, struct stream_link *link
 	link->wish.has_end = !is_start;
 	link->seeks = producer;
 	stream_timer_set(producer->streams, &link->timer, stream_timer_after(now, STREAM_HANDSHAKE_MAX));
-	fact = facts_put(&producer->streams->facts, is_start ? PRODUCER_SOUGHT : PRODUCER_END_SOUGHT);
-	fact->producer = producer;
+	fact = producer_put_fact(producer, is_start ? PRODUCER_SOUGHT : PRODUCER_END_SOUGHT);
 	fact->peer = link->peer;
 	fact->link = link->id;
 	if (is_start)
@@ -261,7 +259,7 @@ void producer_reach_end(struct streams *streams, msec now, struct producer *prod
 {
 	ASSERT(producer->streams == streams && producer->past != NULL);
 	for (size_t i = 0; i < producer->subscriptions.count; i++) {
-		struct subscription *subscription = producer->subscriptions.slot[i].value;
+		struct subscription *subscription = subscription_at(producer, i);
 
 		if (!subscription->stops_at_end || subscription->ended || subscription->limit <= producer->next)
 			continue;
@@ -285,7 +283,7 @@ void past_note_laggard(struct producer *producer)
 	struct laggard laggard = {.offset = UINT64_MAX};
 
 	for (size_t i = 0; producer->past != NULL && i < producer->subscriptions.count; i++) {
-		const struct subscription *subscription = producer->subscriptions.slot[i].value;
+		const struct subscription *subscription = subscription_at(producer, i);
 		uint64_t offset = account_offset(subscription->account);
 
 		if ((subscription->reader != NULL || subscription->crew != NULL) &&
@@ -294,7 +292,7 @@ void past_note_laggard(struct producer *producer)
 	}
 	/* Without a group, nothing can finish the records of an awaited consumer, so they stay anyway. */
 	LIST_EACH (node, &producer->readers) {
-		const struct known_reader *reader = LIST_OF(node, struct known_reader, place);
+		const struct known_reader *reader = reader_of(node);
 
 		if (has_groups && reader->subscription == NULL && reader->account->cursor < producer->next)
 			laggard = (struct laggard){lower(laggard.offset, reader->account->cursor),
@@ -329,7 +327,7 @@ bool persisted_log_find_group(struct bytes offsets, const char *label, struct id
 	(void)ledger_decode(&ledger, offsets);
 	is_known = ledger_find_group(&ledger, name) != NULL;
 	LIST_EACH (node, &ledger.accounts) {
-		const struct account *group = LIST_OF(node, struct account, place);
+		const struct account *group = account_of(node);
 
 		if (!is_known && group->label != NULL && strcmp(group->label, label) == 0) {
 			*name = group->name;

@@ -23,11 +23,6 @@
 
 #define AWAY_MAX 30000 /* msec; the longest that an away consumer blocks others, even if max_stall is longer */
 
-static struct known_reader *reader_of(struct list *node)
-{
-	return LIST_OF(node, struct known_reader, place);
-}
-
 /* Acknowledging the last record that was sent also acknowledges the filtered-out records after it. */
 static uint64_t with_skipped(const struct subscription *subscription, uint64_t next)
 {

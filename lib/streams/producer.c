@@ -16,12 +16,6 @@
 #include "base/memory.h"
 #include "wire/limits.h"
 
-static struct subscription *subscription_at(const struct producer *producer, size_t n)
-{
-	ASSERT(n < producer->subscriptions.count);
-	return producer->subscriptions.slot[n].value;
-}
-
 static void log_peer(const struct producer *producer, msec now, const char *event, const struct stream_link *link,
 	enum error reason)
 {

@@ -13,12 +13,6 @@
 
 #include <string.h>
 
-static struct subscription *subscription_at(const struct producer *producer, size_t n)
-{
-	ASSERT(n < producer->subscriptions.count);
-	return producer->subscriptions.slot[n].value;
-}
-
 /* SLOW_DISCONNECT: closes a subscriber that missed records. */
 static void disconnect(struct producer *producer, msec now, struct subscription *subscription, struct outbox *out)
 {

@@ -10,11 +10,6 @@
  */
 #include "streams/streams_internal.h"
 
-static struct account *account_of(struct list *node)
-{
-	return LIST_OF(node, struct account, place);
-}
-
 bool start_offset_is_sole(const struct subscription *subscription)
 {
 	const struct number_table *table = &subscription->producer->subscriptions;
@@ -63,7 +58,7 @@ uint64_t start_offset_seen(const struct producer *producer)
 									     : producer->ledger.consumed;
 
 	LIST_EACH (node, &producer->readers) {
-		const struct account *account = LIST_OF(node, struct known_reader, place)->account;
+		const struct account *account = reader_of(node)->account;
 
 		if (account->presence == PRESENCE_AWAITED && account->cursor > account->first && account->cursor > seen)
 			seen = account->cursor;

@@ -177,6 +177,12 @@ struct producer {
 	bool ended;
 };
 
+static inline struct subscription *subscription_at(const struct producer *producer, size_t n)
+{
+	ASSERT(n < producer->subscriptions.count);
+	return producer->subscriptions.slot[n].value;
+}
+
 /* Appends a fact about this producer; see facts_put. */
 struct streams_fact *producer_put_fact(struct producer *producer, enum streams_fact_kind kind);
 
@@ -311,6 +317,11 @@ struct known_reader {
 	bool may_return;                       /* it did not say goodbye, and its process is not known to be dead */
 	struct stream_timer timer;             /* until nobody waits for it any more */
 };
+
+static inline struct known_reader *reader_of(struct list *node)
+{
+	return LIST_OF(node, struct known_reader, place);
+}
 
 /* Where a subscriber begins. */
 struct beginning {

@@ -12,16 +12,6 @@
 
 #define CACHE_BYTES_MAX (12u * MIB)
 
-static struct known_reader *reader_of(struct list *node)
-{
-	return LIST_OF(node, struct known_reader, place);
-}
-
-static struct subscription *subscription_at(const struct producer *producer, size_t n)
-{
-	return producer->subscriptions.slot[n].value;
-}
-
 /* A subscriber that sent SUBSCRIBE acknowledges nothing before it leaves. */
 static bool lacks_acks(const struct subscription *subscription)
 {

@@ -123,6 +123,8 @@ bool criteria_equal(const struct criteria *a, const struct criteria *b)
 
 bool criteria_match(const struct criteria *criteria, struct bytes record)
 {
+	if (criteria == NULL)
+		return true;
 	ASSERT(criteria->count > 0 && criteria->count <= CRITERIA_MAX);
 	for (size_t i = 0; i < criteria->count; i++)
 		if (!matches(&criteria->criterion[i], record))

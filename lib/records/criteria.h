@@ -38,6 +38,6 @@ struct bytes criteria_bytes(const struct criteria *criteria);     /* encoded, bo
 
 bool criteria_equal(const struct criteria *a, const struct criteria *b);   /* NULL: everything */
 
-bool criteria_match(const struct criteria *criteria, struct bytes record);
+bool criteria_match(const struct criteria *criteria, struct bytes record);   /* NULL matches every record */
 
 #endif

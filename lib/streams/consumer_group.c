@@ -231,7 +231,7 @@ static void change_criteria(struct crew *crew, const struct criteria *criteria)
 		struct open_record *open = open_record_of(node);
 		struct bytes rest = open->encoded, record;
 
-		if (criteria != NULL && records_next(&rest, &record) && !criteria_match(criteria, record))
+		if (records_next(&rest, &record) && !criteria_match(criteria, record))
 			account_finish(crew->account, open);
 	}
 }

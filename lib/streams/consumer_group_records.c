@@ -20,11 +20,6 @@ static void request_read(struct crew *crew, uint64_t offset)
 	producer_want(crew->producer, offset);
 }
 
-static bool is_wanted(const struct crew *crew, struct bytes record)
-{
-	return crew->account->criteria == NULL || criteria_match(crew->account->criteria, record);
-}
-
 static void copy_stamp(struct open_record *open, struct record_cursor *record_cursor)
 {
 	uint64_t end;
@@ -68,7 +63,7 @@ struct open_record *crew_next_record(struct crew *crew, msec now)
 
 		if (account->open_count == LEDGER_OPEN_MAX || account->open_bytes >= OPEN_BYTES_MAX || !fetch(crew))
 			return NULL;
-		if (is_wanted(crew, record_cursor_peek(&crew->fresh, &encoded))) {
+		if (criteria_match(crew->account->criteria, record_cursor_peek(&crew->fresh, &encoded))) {
 			struct open_record *open = account_open(account, account->cursor, encoded);
 
 			copy_stamp(open, &crew->fresh);
@@ -158,7 +153,7 @@ static void load_open(struct crew *crew, const struct record_cursor *part)
 		if (open->offset < record_cursor.offset || open->offset >= record_cursor.end)
 			break;
 		record_cursor_advance(&record_cursor, open->offset - record_cursor.offset);
-		if (!is_wanted(crew, record_cursor_peek(&record_cursor, &encoded))) {
+		if (!criteria_match(crew->account->criteria, record_cursor_peek(&record_cursor, &encoded))) {
 			account_finish(crew->account, open);
 			continue;
 		}

@@ -283,7 +283,7 @@ static bool claim(struct producer *producer, const struct record_run *batch, con
 	if (criteria == NULL && rest.size <= record_max)
 		return true;
 	for (uint64_t n = 0; records_next(&rest, &record); n++)
-		if (record.size <= record_max && (criteria == NULL || criteria_match(criteria, record)))
+		if (record.size <= record_max && criteria_match(criteria, record))
 			producer->delivered.data[n / 8] |= (uint8_t)(1u << n % 8);
 	return false;
 }

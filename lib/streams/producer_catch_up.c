@@ -12,11 +12,6 @@
 #include "base/check.h"
 #include "base/checksum.h"
 
-static bool is_wanted(const struct subscription *subscription, struct bytes record)
-{
-	return subscription->criteria == NULL || criteria_match(subscription->criteria, record);
-}
-
 /* Returns how many of the next `max` records fit one message, and deducts them from *allowed, the rate limit's budget. */
 static uint64_t piece_length(const struct subscription *subscription, uint64_t max, uint64_t *allowed)
 {
@@ -26,7 +21,7 @@ static uint64_t piece_length(const struct subscription *subscription, uint64_t m
 	if (*allowed == UINT64_MAX && rest.size <= subscription->record_max)
 		return max;
 	for (; count < max && records_next(&rest, &record); count++) {
-		if (!is_wanted(subscription, record))
+		if (!criteria_match(subscription->criteria, record))
 			continue;
 		if (*allowed == 0 || record.size > subscription->record_max)
 			break;

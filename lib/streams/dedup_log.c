@@ -47,7 +47,7 @@ static void range_limit(struct dedup_range *range, uint64_t count)
 }
 
 /* Splits a range as needed, and returns the part that begins at records.first and ends at records.end or earlier. */
-static struct dedup_range *range_isolate(struct dedup_range *range, struct offset_range records)
+static struct dedup_range *range_isolate(struct dedup_range *range, struct range records)
 {
 	if (records.first > range->first) {
 		range_limit(range, records.first - range->first);
@@ -77,16 +77,16 @@ static void bind_range(struct dedup_log *log, struct dedup_range *range)
 	list_append(&log->bound, &range->in_log);
 }
 
-static void send_done(const struct dedup_log *log, struct offset_range records, enum task_outcome outcome, struct outbox *out)
+static void send_done(const struct dedup_log *log, struct range records, enum task_outcome outcome, struct outbox *out)
 {
 	ASSERT(log->link != 0);
 	for (uint64_t offset = records.first; offset < records.end; offset++)
 		outbox_send(out, log->link, stream_wire_done(offset, outcome));
 }
 
-static void log_success(struct dedup_log *log, struct offset_range records)
+static void log_success(struct dedup_log *log, struct range records)
 {
-	struct offset_range *ranges = log->succeeded.item, oldest;
+	struct range *ranges = log->succeeded.item, oldest;
 
 	if (!log->deduplicates)
 		return;
@@ -98,11 +98,11 @@ static void log_success(struct dedup_log *log, struct offset_range records)
 	}
 	if (log->succeeded.count - log->succeeded.first == DEDUP_LOG_RANGES_MAX)
 		(void)queue_take(&log->succeeded, &oldest, sizeof oldest);
-	*(struct offset_range *)queue_put(&log->succeeded, sizeof records) = records;
+	*(struct range *)queue_put(&log->succeeded, sizeof records) = records;
 }
 
 /* Shortens `records` so that `known` covers all or none of them. Returns true for all. */
-static bool clip(struct offset_range *records, struct offset_range known)
+static bool clip(struct range *records, struct range known)
 {
 	if (known.end <= records->first)
 		return false;
@@ -110,12 +110,12 @@ static bool clip(struct offset_range *records, struct offset_range known)
 	return known.first <= records->first;
 }
 
-static bool rebind(struct dedup_log *log, struct offset_range *records)
+static bool rebind(struct dedup_log *log, struct range *records)
 {
 	LIST_EACH (node, &log->unbound) {
 		struct dedup_range *range = LIST_OF(node, struct dedup_range, in_log);
 
-		if (!clip(records, (struct offset_range){range->first, range->first + range->count}))
+		if (!clip(records, (struct range){range->first, range->first + range->count}))
 			continue;
 		range = range_isolate(range, *records);
 		list_remove(&range->in_log);
@@ -125,9 +125,9 @@ static bool rebind(struct dedup_log *log, struct offset_range *records)
 	return false;
 }
 
-static bool has_succeeded(const struct dedup_log *log, struct offset_range *records)
+static bool has_succeeded(const struct dedup_log *log, struct range *records)
 {
-	const struct offset_range *ranges = log->succeeded.item;
+	const struct range *ranges = log->succeeded.item;
 
 	if (records->first >= log->succeeded_end)
 		return false;
@@ -180,7 +180,7 @@ void dedup_link_fini(struct dedup_link *link)
 		range_free(LIST_OF(node, struct dedup_range, in_link));
 }
 
-uint64_t dedup_log_receive(struct dedup_log *log, struct offset_range records, bool is_marked, bool *is_new, struct outbox *out)
+uint64_t dedup_log_receive(struct dedup_log *log, struct range records, bool is_marked, bool *is_new, struct outbox *out)
 {
 	ASSERT(records.first < records.end);
 	*is_new = false;
@@ -195,7 +195,7 @@ uint64_t dedup_log_receive(struct dedup_log *log, struct offset_range records, b
 	return records.end;
 }
 
-void dedup_log_open(struct dedup_log *log, struct dedup_link *link, struct offset_range records)
+void dedup_log_open(struct dedup_log *log, struct dedup_link *link, struct range records)
 {
 	struct dedup_range *range = memory_new(sizeof *range);
 
@@ -211,7 +211,7 @@ void dedup_log_open(struct dedup_log *log, struct dedup_link *link, struct offse
 void dedup_log_reject(struct dedup_log *log, uint64_t offset, struct outbox *out)
 {
 	log->sent++;
-	send_done(log, (struct offset_range){offset, offset + 1}, TASK_FAILED, out);
+	send_done(log, (struct range){offset, offset + 1}, TASK_FAILED, out);
 }
 
 void dedup_log_succeed(struct dedup_log *log, struct dedup_link *link, uint64_t count, struct outbox *out)
@@ -220,10 +220,10 @@ void dedup_log_succeed(struct dedup_log *log, struct dedup_link *link, uint64_t 
 
 	while (node != &link->open && LIST_OF(node, struct dedup_range, in_link)->delivered_at < count) {
 		struct dedup_range *range = LIST_OF(node, struct dedup_range, in_link);
-		struct offset_range records;
+		struct range records;
 
 		range_limit(range, count - range->delivered_at);
-		records = (struct offset_range){range->first, range->first + range->count};
+		records = (struct range){range->first, range->first + range->count};
 		log_success(log, records);
 		/* TAKEN covers every earlier record of the link, so it cannot pass one that is still open. */
 		if (log->bound.next == &range->in_log)
@@ -261,7 +261,7 @@ void dedup_log_finish(struct dedup_log *log, struct dedup_link *link, uint64_t o
 	struct outbox *out)
 {
 	struct dedup_range *range = range_of(link, offset);
-	struct offset_range record = {offset, offset + 1};
+	struct range record = {offset, offset + 1};
 
 	if (range == NULL)
 		return;

@@ -16,6 +16,7 @@
 
 #include "base/list.h"
 #include "base/queue.h"
+#include "ledger/ranges.h"
 #include "streams/consumer.h"
 
 #define DEDUP_LOG_RANGES_MAX 32768 /* ranges of succeeded records; the oldest is evicted first */
@@ -31,17 +32,12 @@ struct dedup_log {
 	bool deduplicates;      /* false: every record that the current link carries is new */
 	struct list bound;      /* struct dedup_range: open records that the current link carried, in the order sent */
 	struct list unbound;    /* struct dedup_range: the other open records */
-	struct queue succeeded; /* struct offset_range, in order of completion */
+	struct queue succeeded; /* struct range, in order of completion */
 	uint64_t succeeded_end; /* one above the highest offset that ever succeeded */
 	uint64_t sent;          /* records that the current link carried */
 	uint64_t acknowledged;  /* position on the current link: all earlier records have a result */
 	uint64_t exposed;       /* position on the current link: earlier records may have been output */
 	uint64_t reported;      /* `acknowledged` as last sent in TAKEN */
-};
-
-struct offset_range {
-	uint64_t first;
-	uint64_t end; /* exclusive */
 };
 
 void dedup_log_init(struct dedup_log *log);
@@ -57,9 +53,8 @@ void dedup_link_fini(struct dedup_link *link); /* forgets its open records */
  * Processes the longest prefix of received records that is wholly new or wholly known, and returns the offset after it.
  * Known records are bound or answered. If *is_new, the caller must open or reject each record of the prefix, in order.
  */
-uint64_t dedup_log_receive(struct dedup_log *log, struct offset_range records, bool is_marked, bool *is_new,
-	struct outbox *out);
-void dedup_log_open(struct dedup_log *log, struct dedup_link *link, struct offset_range records);
+uint64_t dedup_log_receive(struct dedup_log *log, struct range records, bool is_marked, bool *is_new, struct outbox *out);
+void dedup_log_open(struct dedup_log *log, struct dedup_link *link, struct range records);
 void dedup_log_reject(struct dedup_log *log, uint64_t offset, struct outbox *out); /* reports a failed attempt */
 
 /* The first `count` records of the link succeeded. Call dedup_log_report next, or send `acknowledged` in PARTED. */

@@ -51,7 +51,7 @@ struct streams_fact *source_put_fact(struct source *source, enum streams_fact_ki
 	return fact;
 }
 
-void source_put_gap(struct source *source, msec now, struct offset_range missed)
+void source_put_gap(struct source *source, msec now, struct range missed)
 {
 	struct streams_fact *fact;
 
@@ -573,7 +573,7 @@ static enum error take_started(struct source *source, msec now, const struct str
 	source->before = source->link->id;
 	start_reading(source, message, succession);
 	if (is_same && message->sequence > source->next)
-		source_put_gap(source, now, (struct offset_range){source->next, message->sequence});
+		source_put_gap(source, now, (struct range){source->next, message->sequence});
 	source->knows_next = true;
 	move_to(source, message->sequence);
 	/* The last acknowledgement may have been lost with its link, or made while there was none. */
@@ -589,7 +589,7 @@ bool source_check_gap(struct source *source, msec now, const struct stream_messa
 	if (from < source->next)
 		return false;
 	if (from > source->next)
-		source_put_gap(source, now, (struct offset_range){source->next, from});
+		source_put_gap(source, now, (struct range){source->next, from});
 	return true;
 }
 

@@ -12,7 +12,7 @@
 
 /* Consecutive offsets of a message, with the records that the message has for them. */
 struct slice {
-	struct offset_range offsets;
+	struct range offsets;
 	uint64_t count;
 	struct bytes records;
 };
@@ -91,12 +91,12 @@ static void skip_oversized(struct delivery *delivery, uint64_t offset, size_t si
 		dedup_log_reject(&source->read->dedup, offset, delivery->out);
 	} else {
 		source->read->has_skipped = true;
-		source_put_gap(source, delivery->now, (struct offset_range){offset, offset + 1});
+		source_put_gap(source, delivery->now, (struct range){offset, offset + 1});
 	}
 }
 
 /* Delivers the records at these offsets, which are the next ones of the message, except those that are oversized. */
-static void deliver(struct delivery *delivery, struct offset_range offsets)
+static void deliver(struct delivery *delivery, struct range offsets)
 {
 	const struct stream_message *message = delivery->arrival->message;
 	struct slice slice = {.offsets = offsets, .records = bytes_of(delivery->rest.data, 0)};
@@ -125,7 +125,7 @@ static void deliver(struct delivery *delivery, struct offset_range offsets)
 	put_slice(delivery, &slice);
 }
 
-static void deliver_new(struct delivery *delivery, struct offset_range offsets)
+static void deliver_new(struct delivery *delivery, struct range offsets)
 {
 	bool is_marked = delivery->arrival->message->tries > 0;
 
@@ -135,7 +135,7 @@ static void deliver_new(struct delivery *delivery, struct offset_range offsets)
 		struct bytes record;
 
 		if (is_new)
-			deliver(delivery, (struct offset_range){offsets.first, end});
+			deliver(delivery, (struct range){offsets.first, end});
 		for (uint64_t offset = offsets.first; !is_new && offset < end; offset++)
 			(void)records_next(&delivery->rest, &record);
 		offsets.first = end;
@@ -155,7 +155,7 @@ enum error source_receive_records(struct source *source, msec now, const struct 
 	const struct consumer_options *options = &source->consumer->options;
 	const struct stream_message *message = arrival->message;
 	struct delivery delivery = {.source = source, .arrival = arrival, .now = now, .rest = message->records, .out = out};
-	struct offset_range offsets = {message->sequence, message->sequence + message->span};
+	struct range offsets = {message->sequence, message->sequence + message->span};
 	struct checksum digest;
 
 	if (source->state != SOURCE_RUNNING || !is_as_requested(options, message))

@@ -101,7 +101,7 @@ static link_id restart(struct alone *a, link_id link, const struct stream_sessio
 	return start(a, session, RUN(2), 0).link;
 }
 
-static void assign(struct alone *a, link_id link, struct offset_range offsets, uint64_t tries)
+static void assign(struct alone *a, link_id link, struct range offsets, uint64_t tries)
 {
 	uint64_t count = offsets.end - offsets.first;
 	struct blob *records = mesh_batch(offsets.first, count, 10);
@@ -147,7 +147,7 @@ static void an_older_producer_gets_and_sends_no_new_message(void **state)
 	link_id link = start(&a, NULL, RUN(1), 0).link;
 
 	(void)state;
-	assign(&a, link, (struct offset_range){0, 2}, 0);
+	assign(&a, link, (struct range){0, 2}, 0);
 	expect_batch(&a, 0, 2);
 	assert_int_equal(give(&a, link, stream_wire_stamp(&(struct stamp){.produced = 1})), ERROR_MALFORMED);
 	assert_int_equal(give(&a, link, stream_wire_oversized(3, 2000)), ERROR_MALFORMED);
@@ -258,7 +258,7 @@ static void restored_data_marks_the_offsets_that_were_read(void **state)
 		struct start second;
 
 		if (room > 0)
-			assign(&a, link, (struct offset_range){0, 6}, 0);
+			assign(&a, link, (struct range){0, 6}, 0);
 		else
 			assert_int_equal(give(&a, link, batch(0, 6, 10)), OK);
 		assert_int_equal(again_of_batch(&a), 0);
@@ -269,7 +269,7 @@ static void restored_data_marks_the_offsets_that_were_read(void **state)
 		second = start(&a, &session, RUN(2), 2);
 		assert_true(second.intro.next == 6 && second.fact.is_older && !second.fact.resumes);
 		if (room > 0)
-			assign(&a, second.link, (struct offset_range){2, 9}, 0);
+			assign(&a, second.link, (struct range){2, 9}, 0);
 		else
 			assert_int_equal(give(&a, second.link, batch(2, 7, 10)), OK);
 		assert_int_equal(again_of_batch(&a), 6);
@@ -416,7 +416,7 @@ static void a_member_runs_no_command_twice_after_a_restart(void **state)
 	link_id old = start(&a, &group, RUN(1), 0).link, link;
 
 	(void)state;
-	assign(&a, old, (struct offset_range){0, 5}, 0);
+	assign(&a, old, (struct range){0, 5}, 0);
 	expect_batch(&a, 0, 5);
 	consumer_done(a.streams, old, 0, TASK_DONE, &a.out); /* lost with the producer */
 	stop_producer(&a, old);
@@ -424,7 +424,7 @@ static void a_member_runs_no_command_twice_after_a_restart(void **state)
 	consumer_done(a.streams, old, 2, TASK_FAILED, &a.out);
 	found(&a, true);
 	link = start(&a, &group, RUN(2), 0).link;
-	assign(&a, link, (struct offset_range){0, 6}, 1);
+	assign(&a, link, (struct range){0, 6}, 1);
 	sent_done(&a, link, 0, TASK_DONE);
 	sent_done(&a, link, 1, TASK_DONE);
 	expect_batch(&a, 2, 1);
@@ -447,13 +447,13 @@ static void a_result_is_not_sent_for_a_record_that_the_new_link_does_not_hold(vo
 	link_id old = start(&a, &group, RUN(1), 0).link, link;
 
 	(void)state;
-	assign(&a, old, (struct offset_range){0, 1}, 0);
+	assign(&a, old, (struct range){0, 1}, 0);
 	expect_batch(&a, 0, 1);
 	link = restart(&a, old, &group);
 	consumer_status(a.streams, old, 0, 3, &a.out);
 	consumer_done(a.streams, old, 0, TASK_DONE, &a.out);
 	nothing_sent(&a);
-	assign(&a, link, (struct offset_range){0, 1}, 1);
+	assign(&a, link, (struct range){0, 1}, 1);
 	sent_done(&a, link, 0, TASK_DONE);
 	no_fact(&a);
 	alone_free(&a);
@@ -465,13 +465,13 @@ static void counts_are_translated_between_links(void **state)
 	link_id old = start(&a, &group, RUN(1), 0).link, link;
 
 	(void)state;
-	assign(&a, old, (struct offset_range){10, 16}, 0);
+	assign(&a, old, (struct range){10, 16}, 0);
 	expect_batch(&a, 10, 6);
 	consumer_taken(a.streams, old, 2, &a.out);
 	link = restart(&a, old, &group);
-	assign(&a, link, (struct offset_range){11, 15}, 1); /* positions 0 to 3 */
-	assign(&a, link, (struct offset_range){30, 34}, 0); /* 4 to 7 */
-	assign(&a, link, (struct offset_range){15, 16}, 1); /* 8 */
+	assign(&a, link, (struct range){11, 15}, 1); /* positions 0 to 3 */
+	assign(&a, link, (struct range){30, 34}, 0); /* 4 to 7 */
+	assign(&a, link, (struct range){15, 16}, 1); /* 8 */
 	sent_done(&a, link, 11, TASK_DONE);
 	expect_batch(&a, 30, 4);
 	no_fact(&a);
@@ -495,11 +495,11 @@ static void finished_records_are_processed_again_when_the_log_does_not_apply(voi
 		struct alone a = alone_with((struct consumer_options){.room = 5, .answers = sessions[i] == &group});
 		link_id old = start(&a, &group, RUN(1), 0).link, link;
 
-		assign(&a, old, (struct offset_range){0, 2}, 0);
+		assign(&a, old, (struct range){0, 2}, 0);
 		expect_batch(&a, 0, 2);
 		consumer_done(a.streams, old, 0, TASK_DONE, &a.out);
 		link = restart(&a, old, sessions[i]);
-		assign(&a, link, (struct offset_range){0, 2}, 1);
+		assign(&a, link, (struct range){0, 2}, 1);
 		expect_batch(&a, 0, 2);
 		consumer_answer(a.streams, old, 1, bytes_of_text("late"), &a.out);
 		consumer_done(a.streams, old, 1, TASK_DONE, &a.out);
@@ -515,13 +515,13 @@ static void the_log_forgets_the_oldest_results(void **state)
 
 	(void)state;
 	for (uint64_t n = 0; n <= DEDUP_LOG_RANGES_MAX; n++) {
-		assign(&a, link, (struct offset_range){2 * n, 2 * n + 1}, 0);
+		assign(&a, link, (struct range){2 * n, 2 * n + 1}, 0);
 		expect_batch(&a, 2 * n, 1);
 		consumer_taken(a.streams, link, n + 1, &a.out);
 		discard_effects(&a);
 	}
 	link = restart(&a, link, &group);
-	assign(&a, link, (struct offset_range){0, 3}, 1);
+	assign(&a, link, (struct range){0, 3}, 1);
 	sent_done(&a, link, 2, TASK_DONE);
 	expect_batch(&a, 0, 2);
 	alone_free(&a);

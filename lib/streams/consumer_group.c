@@ -48,14 +48,20 @@ size_t crews_away(const struct producer *producer)
 	return away;
 }
 
+struct crew *crew_after(const struct producer *producer, const struct crew *previous)
+{
+	struct list *node = previous != NULL ? previous->place.next : producer->crews.next;
+
+	if (node == &producer->crews)
+		node = producer->absent.next;
+	return node != &producer->absent ? crew_of(node) : NULL;
+}
+
 struct crew *crew_find(const struct producer *producer, const struct id *name)
 {
-	const struct list *const lists[] = {&producer->crews, &producer->absent};
-
-	for (size_t i = 0; i < 2; i++)
-		LIST_EACH (node, lists[i])
-			if (id_equal(&crew_of(node)->account->name, name))
-				return crew_of(node);
+	for (struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew))
+		if (id_equal(&crew->account->name, name))
+			return crew;
 	return NULL;
 }
 

@@ -423,9 +423,7 @@ void producer_dead_letters_stored(struct streams *streams, msec now, struct prod
 	if (ticket <= producer->counts.dead_letters_stored)
 		return;
 	producer->counts.dead_letters_stored = ticket;
-	LIST_EACH (node, &producer->crews)
-		finish_dead(crew_of(node), ticket);
-	LIST_EACH (node, &producer->absent)
-		finish_dead(crew_of(node), ticket);
+	for (struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew))
+		finish_dead(crew, ticket);
 	crews_feed(producer, now, out);
 }

@@ -119,25 +119,17 @@ static void report_expired(struct crew *crew)
 /* Retention can drop records with every write, so a report waits until the total has doubled. */
 void crews_expire(struct producer *producer)
 {
-	const struct list *const lists[] = {&producer->crews, &producer->absent};
-
-	for (size_t i = 0; i < 2; i++)
-		LIST_EACH (node, lists[i]) {
-			struct crew *crew = crew_of(node);
-
-			crew->expired += skip(crew, (struct range){0, producer->ledger.first});
-			if (crew->expired >= 2 * crew->expired_reported)
-				report_expired(crew);
-		}
+	for (struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew)) {
+		crew->expired += skip(crew, (struct range){0, producer->ledger.first});
+		if (crew->expired >= 2 * crew->expired_reported)
+			report_expired(crew);
+	}
 }
 
 void crews_report_expired(struct producer *producer)
 {
-	const struct list *const lists[] = {&producer->crews, &producer->absent};
-
-	for (size_t i = 0; i < 2; i++)
-		LIST_EACH (node, lists[i])
-			report_expired(crew_of(node));
+	for (struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew))
+		report_expired(crew);
 }
 
 /* ---- disk reads ---- */

@@ -125,12 +125,9 @@ bool producer_was_left(const struct producer *producer)
 
 static struct crew *crew_at(const struct producer *producer, size_t n)
 {
-	const struct list *const lists[] = {&producer->crews, &producer->absent};
-
-	for (size_t i = 0; i < 2; i++)
-		LIST_EACH (node, lists[i])
-			if (n-- == 0)
-				return crew_of(node);
+	for (struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew))
+		if (n-- == 0)
+			return crew;
 	return NULL;
 }
 

@@ -408,6 +408,9 @@ static inline struct crew *crew_of(struct list *node)
 	return LIST_OF(node, struct crew, place);
 }
 
+/* Iterates over all groups, the absent ones last. previous: NULL for the first group. Returns NULL after the last. */
+struct crew *crew_after(const struct producer *producer, const struct crew *previous);
+
 static inline struct open_record *crew_record_of(struct list *node)
 {
 	return LIST_OF(node, struct open_record, queue);

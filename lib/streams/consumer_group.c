@@ -295,12 +295,9 @@ static void disconnect_members(struct crew *crew, msec now, struct outbox *out)
 
 	for (size_t i = producer->subscriptions.count; i-- > 0;) {
 		struct subscription *worker = subscription_at(producer, i);
-		struct stream_link *link = worker->link;
 
-		if (worker->crew != crew)
-			continue;
-		producer_depart(producer, now, worker, (struct departure){.reason = ERROR_CANCELLED, .is_ours = true});
-		streams_close_link(producer->streams, link, ERROR_CANCELLED, out);
+		if (worker->crew == crew)
+			subscription_close(worker, now, (struct departure){.reason = ERROR_CANCELLED, .is_ours = true}, out);
 	}
 }
 

@@ -334,13 +334,9 @@ void producer_shut_down(struct streams *streams, msec now, struct producer *prod
 	write_off_skipped(producer);
 	past_note_laggard(producer);
 	dismiss_line(producer, ERROR_GRACEFUL, out);
-	while (producer->subscriptions.count > 0) {
-		struct subscription *subscription = subscription_at(producer, producer->subscriptions.count - 1);
-		struct stream_link *link = subscription->link;
-
-		producer_depart(producer, now, subscription, (struct departure){.reason = ERROR_GRACEFUL, .is_ours = true});
-		streams_close_link(streams, link, ERROR_GRACEFUL, out);
-	}
+	while (producer->subscriptions.count > 0)
+		subscription_close(subscription_at(producer, producer->subscriptions.count - 1), now,
+			(struct departure){.reason = ERROR_GRACEFUL, .is_ours = true}, out);
 	while (!list_is_empty(&producer->readers))
 		reader_forget(LIST_OF(producer->readers.next, struct known_reader, place));
 	if (producer->past != NULL)
@@ -383,8 +379,7 @@ static void judge_link(struct producer *producer, msec now, struct stream_link *
 		producer_unqueue(link);
 		refuse(producer, now, link, (struct refusal){ERROR_NOT_ALLOWED, verdict}, out);
 	} else {
-		producer_depart(producer, now, link->subscription, (struct departure){.reason = ERROR_NOT_ALLOWED, .verdict = verdict});
-		streams_close_link(producer->streams, link, ERROR_NOT_ALLOWED, out);
+		subscription_close(link->subscription, now, (struct departure){.reason = ERROR_NOT_ALLOWED, .verdict = verdict}, out);
 	}
 }
 

@@ -13,15 +13,6 @@
 
 #include <string.h>
 
-/* SLOW_DISCONNECT: closes a subscriber that missed records. */
-static void disconnect(struct producer *producer, msec now, struct subscription *subscription, struct outbox *out)
-{
-	struct stream_link *link = subscription->link;
-
-	producer_depart(producer, now, subscription, (struct departure){.reason = ERROR_TOO_SLOW});
-	streams_close_link(producer->streams, link, ERROR_TOO_SLOW, out);
-}
-
 /* A filtered subscriber needs its own message, digest and tally. */
 bool producer_send_picked(struct subscription *subscription, msec now, const struct record_run *piece, const struct offer *how,
 	struct outbox *out)
@@ -86,8 +77,9 @@ static bool write_to_all(struct producer *producer, msec now, const struct recor
 			accepted = subscription_offer(subscription, now, offer, out);
 			is_delivered |= accepted;
 		}
+		/* Closing moves the next subscription to index i. */
 		if (!accepted && producer->options.on_slow == SLOW_DISCONNECT)
-			disconnect(producer, now, subscription, out);   /* the next subscription is now at index i */
+			subscription_close(subscription, now, (struct departure){.reason = ERROR_TOO_SLOW}, out);
 		else
 			i++;
 	}

@@ -278,6 +278,8 @@ struct departure {
 	bool is_ours;                          /* the producer stops, or moves its group */
 };
 void producer_depart(struct producer *producer, msec now, struct subscription *subscription, struct departure how);
+/* Removes a subscription like producer_depart, and closes its link with how.reason. */
+void subscription_close(struct subscription *subscription, msec now, struct departure how, struct outbox *out);
 /* A subscription, or the backlog, may have gained or lost room. */
 void producer_note_full(struct producer *producer, bool was_full, bool is_full);
 void producer_drop(struct producer *producer);   /* frees it and its subscriptions; the links are left */

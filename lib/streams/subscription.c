@@ -249,10 +249,18 @@ void subscription_sent(struct subscription *subscription, size_t bytes, struct o
 		stream_timer_set(subscription->producer->streams, &subscription->timer, 0);
 }
 
-void subscription_tick(struct subscription *subscription, msec now, struct outbox *out)
+void subscription_close(struct subscription *subscription, msec now, struct departure how, struct outbox *out)
 {
 	struct producer *producer = subscription->producer;
 	struct stream_link *link = subscription->link;
+
+	producer_depart(producer, now, subscription, how);
+	streams_close_link(producer->streams, link, how.reason, out);
+}
+
+void subscription_tick(struct subscription *subscription, msec now, struct outbox *out)
+{
+	struct producer *producer = subscription->producer;
 	msec limit = patience(subscription);
 	bool is_left_behind = subscription->lags && !subscription->ended && producer->options.on_slow == SLOW_DISCONNECT &&
 		subscription->unsent < producer_first(producer);
@@ -266,8 +274,7 @@ void subscription_tick(struct subscription *subscription, msec now, struct outbo
 		arm(subscription, now);
 		return;
 	}
-	producer_depart(producer, now, subscription, (struct departure){.reason = ERROR_TOO_SLOW});
-	streams_close_link(producer->streams, link, ERROR_TOO_SLOW, out);
+	subscription_close(subscription, now, (struct departure){.reason = ERROR_TOO_SLOW}, out);
 	producer_admit(producer, now, out);
 }
 
@@ -323,7 +330,6 @@ enum error subscription_receive(struct subscription *subscription, msec now, con
 	struct outbox *out)
 {
 	struct producer *producer = subscription->producer;
-	struct stream_link *link = subscription->link;
 
 	/* It may still be at work on records of an earlier link, from before those that it was to get on this one. */
 	bool is_position = message->sequence <= producer->next;
@@ -345,9 +351,7 @@ enum error subscription_receive(struct subscription *subscription, msec now, con
 	}
 	if (message->kind != STREAM_END_ACK || !subscription->ended)
 		return ERROR_MALFORMED;
-	producer_depart(producer, now, subscription,
-		(struct departure){.reason = OK, .acknowledged = true, .verified = message->verified});
-	streams_close_link(producer->streams, link, OK, out);
+	subscription_close(subscription, now, (struct departure){.reason = OK, .acknowledged = true, .verified = message->verified}, out);
 	producer_admit(producer, now, out);
 	return OK;
 }

@@ -65,6 +65,17 @@ static struct blob *finish(struct buffer *out)
 	return blob;
 }
 
+/* Encodes a message whose fields are all unsigned integers. number: one for each field after the kind. */
+static struct blob *of_numbers(enum stream_message_kind kind, const uint64_t *number)
+{
+	struct buffer out = {0};
+
+	put_kind(&out, kind);
+	for (size_t i = 0; i + 1 < fields_of(kind); i++)
+		cbor_put_uint(&out, number[i]);
+	return finish(&out);
+}
+
 struct blob *stream_wire_subscribe(const struct id *stream, struct bytes criteria)
 {
 	struct buffer out = {0};
@@ -90,23 +101,13 @@ struct blob *stream_wire_attach(const struct id *stream, struct bytes criteria, 
 
 struct blob *stream_wire_placed(uint64_t sequence, uint64_t run, uint64_t again)
 {
-	struct buffer out = {0};
-
 	ASSERT(run != 0);
-	put_kind(&out, STREAM_PLACED);
-	cbor_put_uint(&out, sequence);
-	cbor_put_uint(&out, run);
-	cbor_put_uint(&out, again);
-	return finish(&out);
+	return of_numbers(STREAM_PLACED, (uint64_t[]){sequence, run, again});
 }
 
 struct blob *stream_wire_taken(uint64_t sequence)
 {
-	struct buffer out = {0};
-
-	put_kind(&out, STREAM_TAKEN);
-	cbor_put_uint(&out, sequence);
-	return finish(&out);
+	return of_numbers(STREAM_TAKEN, (uint64_t[]){sequence});
 }
 
 struct blob *stream_wire_parted(uint64_t sequence, bool content, bool stopped)
@@ -149,12 +150,7 @@ struct blob *stream_wire_given(uint64_t sequence, uint64_t count, uint64_t tries
 
 struct blob *stream_wire_done(uint64_t sequence, enum task_outcome outcome)
 {
-	struct buffer out = {0};
-
-	put_kind(&out, STREAM_DONE);
-	cbor_put_uint(&out, sequence);
-	cbor_put_uint(&out, outcome);
-	return finish(&out);
+	return of_numbers(STREAM_DONE, (uint64_t[]){sequence, outcome});
 }
 
 struct blob *stream_wire_answer(uint64_t sequence, uint64_t offset, struct bytes part)
@@ -178,22 +174,12 @@ struct blob *stream_wire_ask(void)
 
 struct blob *stream_wire_status(uint64_t sequence, uint64_t status)
 {
-	struct buffer out = {0};
-
-	put_kind(&out, STREAM_STATUS);
-	cbor_put_uint(&out, sequence);
-	cbor_put_uint(&out, status);
-	return finish(&out);
+	return of_numbers(STREAM_STATUS, (uint64_t[]){sequence, status});
 }
 
 struct blob *stream_wire_since(struct origin from)
 {
-	struct buffer out = {0};
-
-	put_kind(&out, STREAM_SINCE);
-	cbor_put_uint(&out, from.kind);
-	cbor_put_uint(&out, from.value);
-	return finish(&out);
+	return of_numbers(STREAM_SINCE, (uint64_t[]){from.kind, from.value});
 }
 
 struct blob *stream_wire_intro(const struct stream_intro *intro)
@@ -240,30 +226,17 @@ struct blob *stream_wire_stamp(const struct stamp *stamp)
 
 struct blob *stream_wire_oversized(uint64_t sequence, uint64_t size)
 {
-	struct buffer out = {0};
-
-	put_kind(&out, STREAM_OVERSIZED);
-	cbor_put_uint(&out, sequence);
-	cbor_put_uint(&out, size);
-	return finish(&out);
+	return of_numbers(STREAM_OVERSIZED, (uint64_t[]){sequence, size});
 }
 
 struct blob *stream_wire_exposed(uint64_t position)
 {
-	struct buffer out = {0};
-
-	put_kind(&out, STREAM_EXPOSED);
-	cbor_put_uint(&out, position);
-	return finish(&out);
+	return of_numbers(STREAM_EXPOSED, (uint64_t[]){position});
 }
 
 struct blob *stream_wire_started(uint64_t sequence)
 {
-	struct buffer out = {0};
-
-	put_kind(&out, STREAM_STARTED);
-	cbor_put_uint(&out, sequence);
-	return finish(&out);
+	return of_numbers(STREAM_STARTED, (uint64_t[]){sequence});
 }
 
 struct blob *stream_wire_end(const struct stream_sum *sum)
@@ -319,13 +292,8 @@ struct blob *stream_wire_refused(const struct peer_lack *lack)
 
 struct blob *stream_wire_next(uint64_t sequence, uint64_t skipped)
 {
-	struct buffer out = {0};
-
 	ASSERT(skipped <= sequence);
-	put_kind(&out, STREAM_NEXT);
-	cbor_put_uint(&out, sequence);
-	cbor_put_uint(&out, skipped);
-	return finish(&out);
+	return of_numbers(STREAM_NEXT, (uint64_t[]){sequence, skipped});
 }
 
 struct blob *stream_wire_picked(const struct stream_message *message)

@@ -116,7 +116,7 @@ void consumer_status(struct streams *streams, link_id id, uint64_t sequence, uns
 {
 	struct target target = target_of(streams, id);
 
-	if (target.source != NULL && target.source->has_keeping && dedup_link_is_bound(&target.link->dedup, sequence))
+	if (target.source != NULL && target.source->remembers && dedup_link_is_bound(&target.link->dedup, sequence))
 		outbox_send(out, target.source->link->id, stream_wire_status(sequence, status));
 }
 

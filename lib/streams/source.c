@@ -403,7 +403,7 @@ void source_linked(struct source *source, msec now, struct outbox *out)
 	ASSERT(source->state == SOURCE_CONNECTING);
 	source->state = SOURCE_SUBSCRIBING;
 	/* It would send everything to each of the crew. */
-	if (source->consumer->options.room > 0 && !source->has_sharing) {
+	if (source->consumer->options.room > 0 && !source->remembers) {
 		give_up(source, now, ERROR_OLDER_RELEASE, out);
 		return;
 	}
@@ -413,7 +413,7 @@ void source_linked(struct source *source, msec now, struct outbox *out)
 	}
 	if (source->has_accounting)
 		outbox_send(out, source->link->id, make_intro(source, now));
-	if (source->has_keeping && source->consumer->options.from.kind != ORIGIN_USUAL)
+	if (source->remembers && source->consumer->options.from.kind != ORIGIN_USUAL)
 		outbox_send(out, source->link->id, say_where_we_begin(source->consumer, now));
 	outbox_send(out, source->link->id, say_what_we_want(source));
 	stream_timer_set(streams_of(source), &source->timer, stream_timer_after(now, STREAM_HANDSHAKE_MAX));

@@ -37,7 +37,7 @@ struct source {
 	struct stream_link *link;        /* NULL: none */
 	struct stream_timer timer;       /* SUBSCRIBING: for the answer; WAITING, ENDED: for the next attempt */
 	struct stream_tally tally;
-	msec retry;		      /* the next backoff, before jitter */
+	msec retry;        /* the next backoff, before jitter */
 	msec started;                    /* RUNNING: start time */
 	uint64_t missed;                 /* records in gaps, over all links */
 	bool was_cut_off;                /* ENDED without an end marker: it reconnects if the producer stays listed */
@@ -50,13 +50,11 @@ struct source {
 	bool has_session;                /* SESSION was received on this link */
 	uint64_t again;                  /* records before this offset may have been delivered to another consumer */
 	link_id before;                  /* of the last subscription that started */
-	bool remembers;                  /* the peer supports ATTACH and the messages that follow it */
-	bool has_sharing;                /* the peer supports JOIN */
-	bool has_keeping;                /* the peer supports SINCE */
+	bool remembers;                  /* the peer supports ATTACH, JOIN, SINCE and their related messages */
 	bool has_accounting;             /* the peer supports INTRO */
 	struct blob *refusal;            /* the REFUSED message received on this link; NULL: none */
 	struct peer_lack lack;           /* decoded from `refusal` */
-	bool failed;		     /* an attempt failed since it last ran */
+	bool failed;       /* an attempt failed since it last ran */
 	bool verified;                   /* ENDING: the received records match the totals in END */
 	bool renewed;                    /* a newer incarnation appeared while a link to an older one may still be open */
 	bool unlisted;                   /* RUNNING, ENDING, ENDED: gone from the catalog; dropped when the link ends */

@@ -168,9 +168,7 @@ static void learn_skills(struct source *source, const struct link *opened)
 
 	if (source->read->run != 0 && catalog != NULL && catalog_find(catalog, &opened->peer) == NULL)
 		return;
-	source->remembers = (opened->skills & SKILL_RESUMING) != 0;
-	source->has_sharing = (opened->skills & SKILL_SHARING) != 0;
-	source->has_keeping = (opened->skills & SKILL_KEEPING) != 0;
+	source->remembers = (opened->skills & SKILL_RESUMING) != 0;   /* every release with it has SHARING and KEEPING too */
 	source->has_accounting = (opened->skills & SKILL_ACCOUNTING) != 0;
 }
 

@@ -26,7 +26,7 @@ static struct scene *scene_new(size_t nodes, struct producer_options options)
 	struct scene *scene = memory_new(sizeof *scene);
 
 	scene->mesh = mesh_new(nodes, 7);
-	scene->mesh->skills = SKILL_RESUMING | SKILL_SHARING;
+	scene->mesh->skills = SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING;
 	options.stream = id_hash(bytes_of_text("jobs"));
 	scene->producer = producer_new(scene->mesh->node[0].streams, scene->mesh->now, &options);
 	return scene;
@@ -276,7 +276,7 @@ static void a_member_does_not_join_a_producer_without_groups(void **state)
 	struct scene *scene = scene_new(2, defaults);
 
 	(void)state;
-	scene->mesh->skills = SKILL_RESUMING;
+	scene->mesh->skills = 0;
 	subscribe(scene, 1, 1);
 	assert_int_equal(producer_subscribers(scene->producer), 0);
 	scene_free(scene);

@@ -12,6 +12,8 @@
 struct exposed {
 	struct report_item item;
 	uint64_t parts;              /* REPORT_NODE: faults. REPORT_CONSUMER: producers that it reads from */
+	uint64_t uptime;             /* seconds */
+	uint64_t online, leads, voters, voters_up; /* from item.status */
 };
 
 /* ---- metrics ---- */
@@ -19,82 +21,54 @@ struct exposed {
 struct metric {
 	enum report_kind of;
 	const char *name, *help;
-	uint64_t (*value)(const struct exposed *exposed);        /* UINT64_MAX: no value */
+	size_t field; /* offset of the value in struct exposed; a value of UINT64_MAX is omitted */
 };
 
-#define METRIC(name, expression) \
-	static uint64_t name(const struct exposed *exposed) \
-	{ \
-		return (uint64_t)(expression); \
-	}
-
-METRIC(uptime, exposed->item.span / 1000)
-METRIC(peers, exposed->item.peers)
-METRIC(neighbours, exposed->item.neighbours)
-METRIC(sent, exposed->item.sent)
-METRIC(received, exposed->item.received)
-METRIC(messages, exposed->item.messages)
-METRIC(news, exposed->item.news)
-METRIC(refused, exposed->item.refused)
-METRIC(connections, exposed->item.counted[COUNT_CONNECTIONS])
-METRIC(discovered, exposed->item.counted[COUNT_DISCOVERED])
-METRIC(updated, exposed->item.counted[COUNT_UPDATED])
-METRIC(departed, exposed->item.counted[COUNT_DEPARTED])
-METRIC(comparisons, exposed->item.counted[COUNT_COMPARISONS])
-METRIC(member_messages_sent, exposed->item.counted[COUNT_MEMBER_MESSAGES_SENT])
-METRIC(member_messages_received, exposed->item.counted[COUNT_MEMBER_MESSAGES_RECEIVED])
-METRIC(member_bytes_sent, exposed->item.counted[COUNT_MEMBER_BYTES_SENT])
-METRIC(member_bytes_received, exposed->item.counted[COUNT_MEMBER_BYTES_RECEIVED])
-METRIC(parts, exposed->parts)
-METRIC(online, exposed->item.status.online)
-METRIC(leads, exposed->item.status.role == RAFT_IS_LEADER)
-METRIC(voters, exposed->item.status.voters)
-METRIC(voters_up, exposed->item.status.voters_up)
-METRIC(members, exposed->item.members)
-METRIC(members_up, exposed->item.members_up)
-METRIC(term, exposed->item.status.term)
-METRIC(version, exposed->item.status.position)
-METRIC(entries, exposed->item.entries)
-METRIC(records, exposed->item.records)
-METRIC(subscribers, exposed->item.subscribers)
-METRIC(waiting, exposed->item.waiting)
+#define FIELD(member) _Generic(((struct exposed *)NULL)->member, uint64_t: offsetof(struct exposed, member))
 
 /* Names that end with _total are counters; the others are gauges. */
 static const struct metric metrics[] = {
-	{REPORT_NODE, "mosaik_uptime_seconds", "Time since the node started.", uptime},
-	{REPORT_NODE, "mosaik_peers", "Nodes in the catalog, including this node.", peers},
-	{REPORT_NODE, "mosaik_neighbours", "Gossip neighbours of this node.", neighbours},
-	{REPORT_NODE, "mosaik_sent_bytes_total", "UDP payload bytes sent.", sent},
-	{REPORT_NODE, "mosaik_received_bytes_total", "UDP payload bytes received.", received},
-	{REPORT_COUNTS, "mosaik_connections_total", "Connections that were opened, by either side.", connections},
-	{REPORT_NODE, "mosaik_discovery_messages_total", "Discovery messages sent.", messages},
-	{REPORT_COUNTS, "mosaik_comparisons_total", "Catalog comparisons that found a difference.", comparisons},
-	{REPORT_NODE, "mosaik_news_total", "Announcements received.", news},
-	{REPORT_COUNTS, "mosaik_peers_discovered_total", "Nodes that joined.", discovered},
-	{REPORT_COUNTS, "mosaik_peers_updated_total", "Updates of catalog entries.", updated},
-	{REPORT_COUNTS, "mosaik_peers_departed_total", "Nodes that left or were lost.", departed},
-	{REPORT_NODE, "mosaik_refused_entries_total", "Catalog entries refused as malformed or badly signed.", refused},
-	{REPORT_COUNTS, "mosaik_member_messages_sent_total", "Messages sent to other store members.", member_messages_sent},
+	{REPORT_NODE, "mosaik_uptime_seconds", "Time since the node started.", FIELD(uptime)},
+	{REPORT_NODE, "mosaik_peers", "Nodes in the catalog, including this node.", FIELD(item.peers)},
+	{REPORT_NODE, "mosaik_neighbours", "Gossip neighbours of this node.", FIELD(item.neighbours)},
+	{REPORT_NODE, "mosaik_sent_bytes_total", "UDP payload bytes sent.", FIELD(item.sent)},
+	{REPORT_NODE, "mosaik_received_bytes_total", "UDP payload bytes received.", FIELD(item.received)},
+	{REPORT_COUNTS, "mosaik_connections_total", "Connections that were opened, by either side.",
+		FIELD(item.counted[COUNT_CONNECTIONS])},
+	{REPORT_NODE, "mosaik_discovery_messages_total", "Discovery messages sent.", FIELD(item.messages)},
+	{REPORT_COUNTS, "mosaik_comparisons_total", "Catalog comparisons that found a difference.",
+		FIELD(item.counted[COUNT_COMPARISONS])},
+	{REPORT_NODE, "mosaik_news_total", "Announcements received.", FIELD(item.news)},
+	{REPORT_COUNTS, "mosaik_peers_discovered_total", "Nodes that joined.", FIELD(item.counted[COUNT_DISCOVERED])},
+	{REPORT_COUNTS, "mosaik_peers_updated_total", "Updates of catalog entries.", FIELD(item.counted[COUNT_UPDATED])},
+	{REPORT_COUNTS, "mosaik_peers_departed_total", "Nodes that left or were lost.", FIELD(item.counted[COUNT_DEPARTED])},
+	{REPORT_NODE, "mosaik_refused_entries_total", "Catalog entries refused as malformed or badly signed.",
+		FIELD(item.refused)},
+	{REPORT_COUNTS, "mosaik_member_messages_sent_total", "Messages sent to other store members.",
+		FIELD(item.counted[COUNT_MEMBER_MESSAGES_SENT])},
 	{REPORT_COUNTS, "mosaik_member_messages_received_total", "Messages received from other store members.",
-		member_messages_received},
-	{REPORT_COUNTS, "mosaik_member_sent_bytes_total", "Bytes sent to other store members.", member_bytes_sent},
+		FIELD(item.counted[COUNT_MEMBER_MESSAGES_RECEIVED])},
+	{REPORT_COUNTS, "mosaik_member_sent_bytes_total", "Bytes sent to other store members.",
+		FIELD(item.counted[COUNT_MEMBER_BYTES_SENT])},
 	{REPORT_COUNTS, "mosaik_member_received_bytes_total", "Bytes received from other store members.",
-		member_bytes_received},
+		FIELD(item.counted[COUNT_MEMBER_BYTES_RECEIVED])},
 	{REPORT_NODE, "mosaik_troubles", "Stores that cannot be served, or were damaged; mosaik-catalog top names them.",
-		parts},
-	{REPORT_GROUP, "mosaik_store_online", "Whether this member is the leader or is in contact with one.", online},
-	{REPORT_GROUP, "mosaik_store_leads", "Whether this node is the store's leader.", leads},
-	{REPORT_GROUP, "mosaik_store_voters", "Members that vote.", voters},
-	{REPORT_GROUP, "mosaik_store_voters_up", "Voters that are up.", voters_up},
-	{REPORT_GROUP, "mosaik_store_members", "Members.", members},
-	{REPORT_GROUP, "mosaik_store_members_up", "Members that are up.", members_up},
-	{REPORT_GROUP, "mosaik_store_term", "Raft term; grows with every election.", term},
-	{REPORT_GROUP, "mosaik_store_version", "Commands that were committed and applied on this node.", version},
-	{REPORT_GROUP, "mosaik_store_entries", "Entries of the collection.", entries},
-	{REPORT_PRODUCER, "mosaik_produced_records_total", "Records written to the stream, whether consumed or not.", records},
-	{REPORT_PRODUCER, "mosaik_produced_consumers", "Connected consumers.", subscribers},
-	{REPORT_PRODUCER, "mosaik_produced_waiting", "Consumers that wait for a free slot.", waiting},
-	{REPORT_CONSUMER, "mosaik_consumed_producers", "Producers that the stream is read from.", parts},
+		FIELD(parts)},
+	{REPORT_GROUP, "mosaik_store_online", "Whether this member is the leader or is in contact with one.", FIELD(online)},
+	{REPORT_GROUP, "mosaik_store_leads", "Whether this node is the store's leader.", FIELD(leads)},
+	{REPORT_GROUP, "mosaik_store_voters", "Members that vote.", FIELD(voters)},
+	{REPORT_GROUP, "mosaik_store_voters_up", "Voters that are up.", FIELD(voters_up)},
+	{REPORT_GROUP, "mosaik_store_members", "Members.", FIELD(item.members)},
+	{REPORT_GROUP, "mosaik_store_members_up", "Members that are up.", FIELD(item.members_up)},
+	{REPORT_GROUP, "mosaik_store_term", "Raft term; grows with every election.", FIELD(item.status.term)},
+	{REPORT_GROUP, "mosaik_store_version", "Commands that were committed and applied on this node.",
+		FIELD(item.status.position)},
+	{REPORT_GROUP, "mosaik_store_entries", "Entries of the collection.", FIELD(item.entries)},
+	{REPORT_PRODUCER, "mosaik_produced_records_total", "Records written to the stream, whether consumed or not.",
+		FIELD(item.records)},
+	{REPORT_PRODUCER, "mosaik_produced_consumers", "Connected consumers.", FIELD(item.subscribers)},
+	{REPORT_PRODUCER, "mosaik_produced_waiting", "Consumers that wait for a free slot.", FIELD(item.waiting)},
+	{REPORT_CONSUMER, "mosaik_consumed_producers", "Producers that the stream is read from.", FIELD(parts)},
 };
 
 static const struct backlog_metric {
@@ -138,7 +112,12 @@ void exposition_add(void *self, const struct id *peer, const struct report_item 
 		return;
 	exposition->item = memory_grow(exposition->item, &exposition->capacity, exposition->count + 1,
 		sizeof *exposition->item);
-	exposition->item[exposition->count++] = (struct exposed){.item = *item};
+	exposition->item[exposition->count++] = (struct exposed){.item = *item,
+		.uptime = (uint64_t)(item->span / 1000),
+		.online = item->status.online,
+		.leads = item->status.role == RAFT_IS_LEADER,
+		.voters = item->status.voters,
+		.voters_up = item->status.voters_up};
 }
 
 void exposition_fini(struct exposition *exposition)
@@ -202,9 +181,11 @@ static void print_metric(const struct exposition *exposition, const struct metri
 
 	for (size_t i = 0; i < exposition->count; i++) {
 		const struct report_item *item = &exposition->item[i].item;
-		uint64_t value = item->kind == metric->of ? metric->value(&exposition->item[i]) : UINT64_MAX;
+		uint64_t value;
 
-		if (value == UINT64_MAX || (item->kind == REPORT_GROUP && is_duplicate(exposition, card, i)))
+		memcpy(&value, (const char *)&exposition->item[i] + metric->field, sizeof value);
+		if (item->kind != metric->of || value == UINT64_MAX ||
+			(item->kind == REPORT_GROUP && is_duplicate(exposition, card, i)))
 			continue;
 		if (is_first)
 			fprintf(out, "# HELP %s %s\n# TYPE %s %s\n", metric->name, metric->help, metric->name,

@@ -87,23 +87,13 @@ static const char *const states[] = {[CHANNEL_CONNECTING] = "connecting",
 	[CHANNEL_ENDED] = "ended",
 	[CHANNEL_WAITING] = "retrying"};
 
-static const char *name_of(const struct catalog *catalog, const struct id *stream)
-{
-	const struct catalog_peer *peer;
-	const char *name = NULL;
-	size_t at = 0;
-
-	while (!name && (peer = catalog_next(catalog, &at)) != NULL)
-		name = card_name(&peer->entry->card, stream);
-	return name ? name : "";
-}
-
 static void print_consumer(struct listing *listing, const struct catalog *catalog, const struct stream_consumer *consumer,
 	const char *name)
 {
 	const struct catalog_peer *peer = catalog_find(catalog, &consumer->peer);
 
-	listing_name(listing, STREAM, &consumer->stream, bytes_of_text(name ? name : name_of(catalog, &consumer->stream)));
+	listing_name(listing, STREAM, &consumer->stream,
+		name ? bytes_of_text(name) : print_name_of(catalog, &consumer->stream));
 	listing_id(listing, PEER, &consumer->peer);
 	if (peer && peer->entry->card.host)
 		listing_text(listing, HOST, bytes_of_text(peer->entry->card.host));

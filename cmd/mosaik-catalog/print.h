@@ -18,6 +18,8 @@ void print_check(const struct catalog_settings *settings, const char *what);
 int print_catalog(const struct catalog_settings *settings, const char *what, const char *peer, const struct catalog *catalog,
 	msec now);
 
+/* Returns the first name that a peer publishes for the id, borrowed from the catalog; empty if there is none. */
+struct bytes print_name_of(const struct catalog *catalog, const struct id *id);
 /* Sets the cells addr, tags, streams and groups of a peer, starting at this column. */
 void print_card(struct listing *listing, size_t column, const struct card *card);
 void print_way(struct listing *listing, size_t column, enum way way);   /* how a peer is reached: direct, relayed, piped */

@@ -32,7 +32,7 @@ struct top_counter {
 	bool is_new;                 /* there is no previous value */
 };
 
-struct top_row {                          /* a node, a group or a stream */
+struct top_row {			  /* a node, a group or a stream */
 	bool has_report;                  /* in this round */
 	struct report_item report;        /* for a group, the most recent status */
 	struct top_counter first, second; /* node: bytes sent, received. Group: version. Stream: records, consumers (a gauge) */
@@ -43,10 +43,10 @@ struct top {
 	struct catalog_client guest;
 	struct survey *survey;
 	struct id_table nodes, groups, streams;
-	struct troubles troubles;   /* of this round */
-	struct backlogs backlogs;   /* of this round */
-	msec polled_at, before;     /* start of this round and of the previous one */
-	struct termios terminal;    /* the settings to restore */
+	struct troubles troubles; /* of this round */
+	struct backlogs backlogs; /* of this round */
+	msec polled_at, before; /* start of this round and of the previous one */
+	struct termios terminal; /* the settings to restore */
 	bool is_raw;
 };
 
@@ -74,7 +74,7 @@ static const char *host_of(const struct top *top, const struct id *id)
 static void on_item(void *self, const struct id *peer, const struct report_item *item)
 {
 	struct top *top = self;
-	struct top_row *row;
+	struct top_row *row = NULL;
 
 	if (item->kind == REPORT_NODE) {
 		row = row_of(&top->nodes, peer);
@@ -94,14 +94,11 @@ static void on_item(void *self, const struct id *peer, const struct report_item 
 		row->producers++;
 	} else if (item->kind == REPORT_TROUBLE) {
 		troubles_add(&top->troubles, catalog_client_catalog(&top->guest), peer, item->text);
-		return;
 	} else if (item->kind == REPORT_BACKLOG) {
 		backlogs_add(&top->backlogs, peer, item);
-		return;
-	} else {
-		return;
 	}
-	row->has_report = true;
+	if (row)
+		row->has_report = true;
 }
 
 /* Removes the rows that had no report in the last round, and prepares the others for the next one. */
@@ -133,17 +130,6 @@ static void put_rate(struct listing *listing, size_t column, const struct top *t
 
 	if (!rate->is_new && span > 0 && rate->count >= rate->before)
 		listing_number(listing, column, (rate->count - rate->before) * 1000 / (uint64_t)span);
-}
-
-static const char *name_of(const struct top *top, const struct id *id)
-{
-	const struct catalog_peer *peer;
-	const char *name = NULL;
-	size_t at = 0;
-
-	while (!name && (peer = catalog_next(catalog_client_catalog(&top->guest), &at)) != NULL)
-		name = card_name(&peer->entry->card, id);
-	return name ? name : "";
 }
 
 typedef void put_row(const struct top *top, struct listing *listing, const struct id *id, const struct top_row *row);
@@ -188,7 +174,7 @@ static void put_group(const struct top *top, struct listing *listing, const stru
 {
 	const struct group_status *status = &row->report.status;
 
-	listing_name(listing, 0, id, bytes_of_text(name_of(top, id)));
+	listing_name(listing, 0, id, print_name_of(catalog_client_catalog(&top->guest), id));
 	listing_text(listing, 1, bytes_of_text(groups_health(status)));
 	listing_number(listing, 2, status->voters);
 	listing_number(listing, 3, status->voters_up);
@@ -204,7 +190,7 @@ static const struct column stream_columns[] = {{"stream", COLUMN_NAME}, {"produc
 
 static void put_stream(const struct top *top, struct listing *listing, const struct id *id, const struct top_row *row)
 {
-	listing_name(listing, 0, id, bytes_of_text(name_of(top, id)));
+	listing_name(listing, 0, id, print_name_of(catalog_client_catalog(&top->guest), id));
 	listing_number(listing, 1, row->producers);
 	listing_number(listing, 2, row->second.count);
 	put_rate(listing, 3, top, &row->first);
@@ -222,7 +208,7 @@ static void draw_backlogs(const struct top *top, FILE *file)
 	for (size_t i = 0; i < top->backlogs.count; i++) {
 		const struct backlog_row *row = &top->backlogs.row[i];
 
-		listing_name(listing, 0, &row->stream, bytes_of_text(name_of(top, &row->stream)));
+		listing_name(listing, 0, &row->stream, print_name_of(catalog_client_catalog(&top->guest), &row->stream));
 		backlog_print_group(listing, 1, row);
 		listing_number(listing, 2, row->members);
 		listing_number(listing, 3, row->records);

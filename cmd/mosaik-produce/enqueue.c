@@ -121,21 +121,14 @@ static int fill(struct enqueue *enqueue)
 
 static int store_batches(struct enqueue *enqueue)
 {
-	static const char *const hints[] = {"--on-long skip drops such records, and --on-long cut truncates them",
-		"--max-record raises the limit", NULL};
 	int status = 0;
 
 	while (status == 0) {
 		struct blob *batch = NULL;
 		uint64_t count = 0;
-		enum error error = record_reader_batch(enqueue->reader, &batch, &count);
 
-		too_long_warn(enqueue->reader, &enqueue->long_warned);
-		if (error != OK) {
-			report("framing", error == ERROR_FRAME_TOO_LARGE ? hints : NULL, "%s; " NOTHING,
-				record_reader_where(enqueue->reader));
+		if (!too_long_next_batch(enqueue->reader, &enqueue->long_warned, "; " NOTHING, &batch, &count))
 			return EXIT_DATA;
-		}
 		if (!batch)
 			break;
 		status = check_storage(enqueue, inbox_writer_add(enqueue->writer, batch, count, host_wall()));

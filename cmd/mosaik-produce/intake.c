@@ -72,16 +72,8 @@ void intake_free(struct record_intake *intake)
 
 bool intake_take(struct record_intake *intake, uint64_t most, struct blob **batch, uint64_t *count)
 {
-	static const char *const hints[] = {"--on-long skip drops such records, and --on-long cut truncates them",
-		"--max-record raises the limit", NULL};
-	enum error error;
-
 	record_reader_limit(intake->reader, most);
-	error = record_reader_batch(intake->reader, batch, count);
-	too_long_warn(intake->reader, &intake->long_warned);
-	if (error != OK)
-		report("framing", error == ERROR_FRAME_TOO_LARGE ? hints : NULL, "%s", record_reader_where(intake->reader));
-	return error == OK;
+	return too_long_next_batch(intake->reader, &intake->long_warned, "", batch, count);
 }
 
 /* Windows shells write UTF-16. It is sent unchanged, but few consumers expect it. */

@@ -20,7 +20,7 @@ struct record_intake {
 	bool is_cut;            /* stopped before the end of a byte stream, which is incomplete without it */
 	msec stop_by;           /* after a stop: deadline for the rest of the current record; MSEC_NEVER otherwise */
 	size_t read_at_exit;    /* bytes */
-	uint64_t long_warned;   /* see too_long_warn */
+	uint64_t long_warned;   /* see too_long_next_batch */
 };
 
 /* With --collect there is no input, and it ends only through intake_stop. tee: borrowed; NULL: none. */

@@ -1,13 +1,15 @@
 /*
- * too_long.h - warnings about records over --max-record that --on-long skips or truncates.
+ * too_long.h - reports records over --max-record, which are errors unless --on-long skips or truncates them.
  */
 #ifndef PRODUCE_TOO_LONG_H
 #define PRODUCE_TOO_LONG_H
 
 #include "cmd/formats/framing.h"
 
-/* Warns about the 1st, 10th, 100th ... such record, because a log may be full of them. *warned: initially 0. */
-void too_long_warn(const struct record_reader *reader, uint64_t *warned);
+/* Calls record_reader_batch and prints its warnings. Returns false if the input is invalid, after printing an error that ends
+ * with `suffix`. *warned: initially 0; limits the number of warnings. */
+MUST_CHECK bool too_long_next_batch(struct record_reader *reader, uint64_t *warned, const char *suffix, struct blob **batch,
+	uint64_t *count);
 void too_long_print_total(const struct record_reader *reader);
 
 #endif

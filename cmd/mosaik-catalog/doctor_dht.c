@@ -35,7 +35,8 @@ static void print_observed(struct doctor *doctor, const struct address *seen)
 			"the DHT sees this host at its own address %s, where other hosts can find its nodes", text);
 	else
 		doctor_say(doctor, DOCTOR_WARN, "dht",
-			"the DHT sees this host at %s, behind a NAT: its nodes can find other nodes, but can be found only with mosaik-bootstrap --advertise",
+			"the DHT sees this host at %s, behind a NAT: its nodes can find other nodes, "
+			"but can be found only with mosaik-bootstrap --advertise",
 			text);
 }
 

@@ -35,7 +35,8 @@ size_t doctor_lan(struct doctor *doctor)
 	}
 	if (count == 0)
 		doctor_say(doctor, DOCTOR_WARN, "lan",
-			"no node of network '%s' answers by multicast: start the other nodes with --discover mdns, and allow UDP port 5353",
+			"no node of network '%s' answers by multicast: start the other nodes "
+			"with --discover mdns, and allow UDP port 5353",
 			doctor->common.network_text);
 	else
 		doctor_say(doctor, DOCTOR_OK, "lan", "%zu nodes are announced on this LAN", count);

@@ -23,20 +23,24 @@ void doctor_outside(struct doctor *doctor)
 		return;
 	case REACHABILITY_FIREWALL:
 		doctor_say(doctor, reachability.is_relayed ? DOCTOR_OK : DOCTOR_WARN, "firewall",
-			reachability.is_relayed
-				? "a NAT or firewall blocks incoming connections to %s; other hosts reach this host's nodes through a relay"
-				: "a NAT or firewall blocks incoming connections to %s, and there is no relay: open a UDP port and start nodes with -b '*:PORT', or run mosaik-bootstrap on a host that all nodes can reach",
+			reachability.is_relayed ? "a NAT or firewall blocks incoming connections to %s; other hosts"
+						  " reach this host's nodes through a relay"
+						: "a NAT or firewall blocks incoming connections to %s, and there is no "
+						  "relay: open a UDP port and start nodes with -b '*:PORT', or run "
+						  "mosaik-bootstrap on a host that all nodes can reach",
 			at);
 		return;
 	case REACHABILITY_NAT:
 		doctor_say(doctor, reachability.is_relayed ? DOCTOR_OK : DOCTOR_WARN, "nat",
 			reachability.is_relayed
 				? "this host is behind a NAT, at %s: other hosts reach its nodes through a relay"
-				: "this host is behind a NAT, at %s, and there is no relay: run mosaik-bootstrap on a host that all nodes can reach",
+				: "this host is behind a NAT, at %s, and there is no relay: run "
+				  "mosaik-bootstrap on a host that all nodes can reach",
 			at);
 		return;
 	case REACHABILITY_BLOCKED:
 		doctor_say(doctor, DOCTOR_FAIL, "udp",
-			"nodes on other hosts are known, but none answers: UDP is blocked. If ssh works, use -p 'exec:ssh HOST mosaik-bootstrap --stdio'");
+			"nodes on other hosts are known, but none answers: UDP is blocked. If ssh "
+			"works, use -p 'exec:ssh HOST mosaik-bootstrap --stdio'");
 	}
 }

@@ -26,7 +26,8 @@ void losses_warn_restored(const struct streams_fact *subscribed)
 	char peer[ID_SHORT_SIZE];
 
 	id_format_short(&subscribed->peer, peer);
-	warn("producer %s was restored from an older copy of its data: some records may be missing, and others may be redelivered",
+	warn("producer %s was restored from an older copy of its data: some records"
+	     " may be missing, and others may be redelivered",
 		peer);
 }
 

@@ -47,7 +47,8 @@ void unserved_report(const struct unserved *unserved)
 			unserved->listed, name, others, network);
 	else if (unwanted > 0)
 		report("no-producer", NULL,
-			"%zu producers of stream '%s' on network '%s' were found, but none meets the requirements; the last one: %s",
+			"%zu producers of stream '%s' on network '%s' were found, but none"
+			" meets the requirements; the last one: %s",
 			unwanted, name, network, lack);
 	else
 		report("no-producer", hints, "no producer of stream '%s'%s on network '%s' was found within the wait (-w)",

@@ -80,7 +80,8 @@ bool intake_take(struct record_intake *intake, uint64_t most, struct blob **batc
 static void warn_of_utf16(struct record_intake *intake, struct bytes input)
 {
 	if (is_utf16(input) && !intake->has_read && intake->settings->common.framing == FRAMING_LINES)
-		warn("the input is UTF-16 and is sent unchanged, so --where and --prefix will not match; convert it with 'iconv -f UTF-16 -t UTF-8'");
+		warn("the input is UTF-16 and is sent unchanged, so --where and --prefix will "
+		     "not match; convert it with 'iconv -f UTF-16 -t UTF-8'");
 	intake->has_read = true;
 }
 

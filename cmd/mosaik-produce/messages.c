@@ -48,8 +48,8 @@ static void warn_too_slow(const struct messages *messages, const char *peer, con
 	if (!id_is_zero(&fact->group))
 		result = "its records return to its group";
 	else if (fact->has_lingered)
-		result =
-			"it received everything, but acknowledged nothing within --linger; raise --linger for slow commands or readers";
+		result = "it received everything, but acknowledged nothing within --linger; "
+			 "raise --linger for slow commands or readers";
 	else if (settings_keep(messages->settings))
 		result = "its unacknowledged records are delivered again if they are still retained";
 	warn("consumer %s was too slow and is disconnected: %s (10413)", peer, result);

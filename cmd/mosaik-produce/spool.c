@@ -280,7 +280,8 @@ static void print_notice(struct spool *spool, const struct journal_notice *notic
 	case JOURNAL_OFFSETS_LOST:
 		spool->has_damage = true;
 		report("damaged", NULL,
-			"'%s' is damaged or missing: offsets and retention are lost, so all records are redelivered, and are retained until --keep is given",
+			"'%s' is damaged or missing: offsets and retention are lost, so all records "
+			"are redelivered, and are retained until --keep is given",
 			notice->file);
 		break;
 	case JOURNAL_CLOCK_JUMPED:

@@ -137,7 +137,7 @@ static void limit(struct ranges *set)
 		set->count = FINISHED_RANGES_MAX;
 }
 
-void ledger_close_account(struct ledger *ledger, struct account *account)
+void ledger_add_done(struct ledger *ledger, const struct account *account)
 {
 	account_add_done(account, &ledger->finished);
 	if (account_has_all(account))
@@ -148,6 +148,11 @@ void ledger_close_account(struct ledger *ledger, struct account *account)
 		raise_to(&ledger->consumed, account->cursor);
 	if (account->has_successors)
 		succession_add(&ledger->succession, account->criteria, (struct range){account->first, account->cursor});
+}
+
+void ledger_close_account(struct ledger *ledger, struct account *account)
+{
+	ledger_add_done(ledger, account);
 	limit(&ledger->finished);
 	free_account(account);
 }

@@ -120,7 +120,9 @@ void ledger_check(const struct ledger *ledger);
 
 /* Opens an account at `first`. criteria: copied; NULL: no filter. */
 struct account *ledger_open_account(struct ledger *ledger, uint64_t first, const struct criteria *criteria);
-/* Frees the account and its open records. The ledger keeps what it finished. */
+/* Enters what the account has finished in the sets of closed accounts. */
+void ledger_add_done(struct ledger *ledger, const struct account *account);
+/* Calls ledger_add_done, then frees the account and its open records. */
 void ledger_close_account(struct ledger *ledger, struct account *account);
 struct account *ledger_find_group(const struct ledger *ledger, const struct id *name); /* NULL: unknown */
 /* Moves a group to `offset` and frees its open records. Records that it skips count as finished. */

@@ -104,48 +104,39 @@ static void put_succession(struct buffer *out, const struct succession *successi
 
 void ledger_encode(const struct ledger *ledger, struct buffer *out)
 {
-	struct ranges finished = {.range = NULL}, acknowledged = {.range = NULL};
-	struct succession succession = succession_copy(&ledger->succession);
-	uint64_t consumed = ledger->consumed;
+	struct ledger closed; /* as if the plain accounts were closed */
 	size_t groups = 0;
 	bool has_laggard = ledger->laggard.offset != UINT64_MAX, has_succession;
 
-	ranges_unite(&finished, &ledger->finished);
-	ranges_unite(&acknowledged, &ledger->acknowledged);
-	LIST_EACH (node, &ledger->accounts) {
-		const struct account *account = account_of(node);
-
-		groups += account->is_group;
-		if (account->is_group || account->cursor == account->first)
-			continue;
-		account_add_done(account, &finished);
-		if (account_has_all(account))
-			account_add_done(account, &acknowledged);
-		if (account->has_successors)
-			succession_add(&succession, account->criteria, (struct range){account->first, account->cursor});
-		consumed = account->cursor > consumed ? account->cursor : consumed;
-	}
-	has_succession = has_laggard || succession.done.count > 0 || succession.skips.count > 0;
+	ledger_init(&closed, ledger->first, ledger->next);
+	closed.succession = succession_copy(&ledger->succession);
+	closed.consumed = ledger->consumed;
+	ranges_unite(&closed.finished, &ledger->finished);
+	ranges_unite(&closed.acknowledged, &ledger->acknowledged);
+	LIST_EACH (node, &ledger->accounts)
+		if (account_of(node)->is_group)
+			groups++;
+		else
+			ledger_add_done(&closed, account_of(node));
+	has_succession = has_laggard || closed.succession.done.count > 0 || closed.succession.skips.count > 0;
 	cbor_put_array(out, FIELDS + (size_t)has_succession + (size_t)has_laggard);
 	cbor_put_uint(out, FORMAT);
 	cbor_put_uint(out, ledger->exposed);
-	cbor_put_uint(out, consumed);
-	put_ranges(out, &finished);
-	put_ranges(out, &acknowledged);
+	cbor_put_uint(out, closed.consumed);
+	put_ranges(out, &closed.finished);
+	put_ranges(out, &closed.acknowledged);
 	cbor_put_array(out, groups);
 	LIST_EACH (node, &ledger->accounts)
 		if (account_of(node)->is_group)
 			put_group(out, account_of(node));
 	if (has_succession)
-		put_succession(out, &succession);
+		put_succession(out, &closed.succession);
 	if (has_laggard) {
 		cbor_put_array(out, 2);
 		cbor_put_uint(out, ledger->laggard.offset);
 		cbor_put_uint(out, ledger->laggard.key);
 	}
-	succession_fini(&succession);
-	ranges_fini(&finished);
-	ranges_fini(&acknowledged);
+	ledger_fini(&closed);
 }
 
 /* ---- reading ---- */

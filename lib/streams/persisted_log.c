@@ -22,7 +22,7 @@ static void release_laggard(struct producer *producer)
 	struct laggard *laggard = &producer->ledger.laggard;
 	struct ranges unheld = {.range = NULL}, unfinished = {.range = NULL};
 
-	if (laggard->offset != UINT64_MAX && laggard->key != 0) { /* NOLINTNEXTLINE(*NullDereference): a laggard implies past */
+	if (producer->past != NULL && laggard->offset != UINT64_MAX && laggard->key != 0) {
 		ranges_add(&unheld, laggard->offset, producer->past->run[producer->past->runs - 1].first);
 		ledger_unfinished(&producer->ledger, &unfinished);
 		ranges_subtract(&unheld, &unfinished);

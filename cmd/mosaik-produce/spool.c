@@ -163,6 +163,7 @@ struct producer *spool_produce(struct spool *spool, struct session *session, con
 		past.next = found.next;
 		past.offsets = found.offsets;
 		past.was_clean = found.was_clean;
+		past.is_spool = settings->keep == 0 && !spool->has_retention;
 		options->keep = CACHE_BYTES;
 		options->past = &past;
 	}

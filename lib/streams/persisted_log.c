@@ -16,14 +16,20 @@ uint64_t producer_first(const struct producer *producer)
 	return producer->past != NULL ? producer->ledger.first : backlog_first(&producer->backlog, producer->next);
 }
 
-/* Stops holding the laggard's records. Reports those that other readers have finished, because they can now be deleted. */
+/*
+ * Stops holding the laggard's records. Reports those that other readers have finished, because they can now be deleted. A spool
+ * counts the records that no reader acknowledges as lost. The laggard's filter is not stored, so all of its backlog counts.
+ */
 static void release_laggard(struct producer *producer)
 {
+	const struct known_past *past = producer->past;
 	struct laggard *laggard = &producer->ledger.laggard;
 	struct ranges unheld = {.range = NULL}, unfinished = {.range = NULL};
 
-	if (producer->past != NULL && laggard->offset != UINT64_MAX && laggard->key != 0) {
-		ranges_add(&unheld, laggard->offset, producer->past->run[producer->past->runs - 1].first);
+	if (past != NULL && laggard->offset != UINT64_MAX && laggard->key != 0) {
+		ranges_add(&unheld, laggard->offset, past->run[past->runs - 1].first);
+		if (past->is_spool)
+			ranges_unite(&producer->ledger.owed, &unheld);
 		ledger_unfinished(&producer->ledger, &unfinished);
 		ranges_subtract(&unheld, &unfinished);
 	}
@@ -37,9 +43,9 @@ static void release_laggard(struct producer *producer)
 void producer_retained_from(struct streams *streams, msec now, struct producer *producer, uint64_t first, struct outbox *out)
 {
 	ASSERT(producer->streams == streams && producer->past != NULL && first <= producer->next);
-	write_off_skipped(producer);
 	if (now - producer->started_at >= LAGGARD_WAIT)
 		release_laggard(producer);
+	write_off_skipped(producer);
 	if (first <= producer->ledger.first)
 		return;
 	ledger_expire(&producer->ledger, first);
@@ -102,6 +108,7 @@ void past_begin(struct producer *producer, const struct past *from)
 	struct known_past *past = memory_new(sizeof *past);
 
 	ASSERT(from->runs > 0 && from->runs <= STREAM_RUNS_MAX && from->first <= from->next);
+	past->is_spool = from->is_spool;
 	past->runs = from->runs;
 	memcpy(past->run, from->run, from->runs * sizeof from->run[0]);
 	producer->past = past;

@@ -32,6 +32,7 @@ struct past {
 	size_t runs;
 	struct bytes offsets;   /* from producer_encode_offsets; see persisted_offsets_are_valid */
 	bool was_clean;         /* `places` was stored after producer_shut_down; otherwise unfinished records are marked */
+	bool is_spool;          /* there is no retention, so finished records are deleted */
 };
 
 /* Appends the ledger for the next start. It changes with every acknowledgement. */
@@ -59,10 +60,10 @@ void producer_note_damage(struct producer *producer, uint64_t first, uint64_t co
 
 /* Answers PRODUCER_WANTED with a batch that contains the requested record. */
 struct supply {
-	struct blob *blob;            /* as for producer_write; ownership is transferred. NULL: these records cannot be read */
+	struct blob *blob; /* as for producer_write; ownership is transferred. NULL: these records cannot be read */
 	uint64_t count;
-	uint64_t sequence;            /* offset of the first record */
-	const struct queue *stamps;   /* borrowed; struct stamp_span, ascending. NULL: none */
+	uint64_t sequence; /* offset of the first record */
+	const struct queue *stamps; /* borrowed; struct stamp_span, ascending. NULL: none */
 };
 void producer_supply(struct streams *streams, msec now, struct producer *producer, struct supply batch, struct outbox *out);
 

@@ -331,8 +331,8 @@ void producer_shut_down(struct streams *streams, msec now, struct producer *prod
 {
 	ASSERT(producer->streams == streams);
 	producer->is_paused = true;
-	write_off_skipped(producer);
 	past_note_laggard(producer);
+	write_off_skipped(producer);
 	dismiss_line(producer, ERROR_GRACEFUL, out);
 	while (producer->subscriptions.count > 0)
 		subscription_close(subscription_at(producer, producer->subscriptions.count - 1), now,

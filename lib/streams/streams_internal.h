@@ -287,6 +287,7 @@ void producer_drop(struct producer *producer);   /* frees it and its subscriptio
 /* ---- what is on a disk: persisted_log.c ---- */
 
 struct known_past {
+	bool is_spool;
 	size_t runs;
 	struct stream_run run[STREAM_RUNS_MAX];
 };

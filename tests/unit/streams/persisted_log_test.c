@@ -2,6 +2,7 @@
 #include "scene.h"
 
 #include "base/rng.h"
+#include "ledger/ledger.h"
 
 #define START(n) ((uint64_t)(n) << 32 | 77 * (n))
 
@@ -13,6 +14,7 @@ struct disk {
 	uint64_t bad, bad_count;   /* records that cannot be read */
 	struct buffer offsets;
 	unsigned requests;
+	bool is_spool;
 };
 
 static struct producer_options stored = {.max_stall = 20000, .linger = 5000, .keep = 1024};
@@ -24,6 +26,7 @@ static void start(struct scene *scene, struct disk *disk)
 	struct past past = {.first = disk->first,
 		.next = scene->written,
 		.run = disk->run,
+		.is_spool = disk->is_spool,
 		.offsets = buffer_bytes(&disk->offsets)};
 	struct producer_options options = stored;
 
@@ -234,6 +237,46 @@ static void an_absent_group_repeats_its_disk_read(void **state)
 	scene_free(&scene);
 }
 
+/* A plain consumer left offsets 2 to 19. Other readers finished all 20 records, but acknowledged only some of them. */
+static void a_spool_counts_the_filtered_backlog_of_an_absent_consumer_as_lost(void **state)
+{
+	static const struct {
+		bool is_spool, stops_early;
+		uint64_t acknowledged, lost;
+	} row[] = {{true, false, 5, 15}, {true, true, 5, 15}, {true, false, 0, 18}, {true, false, 20, 0}, {false, false, 5, 0}};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof row / sizeof row[0]; i++) {
+		struct disk disk = {.is_spool = row[i].is_spool};
+		struct scene scene = {.mesh = mesh_new(2, 7), .written = 20};
+		struct mesh_node *node = &scene.mesh->node[0];
+		struct stream_outcome outcome;
+		struct ledger ledger;
+
+		ledger_init(&ledger, 0, 20);
+		ledger.laggard = (struct laggard){.offset = 2, .key = 9};
+		ranges_add(&ledger.finished, 0, 20);
+		ranges_add(&ledger.acknowledged, 0, row[i].acknowledged);
+		ledger_encode(&ledger, &disk.offsets);
+		ledger_fini(&ledger);
+		start(&scene, &disk);
+		producer_retained_from(node->streams, scene.mesh->now + 9999, scene.producer, 0, &node->out);
+		drain_producer(&scene);
+		assert_int_equal(scene.lost, 0);
+		if (row[i].stops_early)
+			producer_shut_down(node->streams, scene.mesh->now + 9999, scene.producer, &node->out);
+		else
+			producer_retained_from(node->streams, scene.mesh->now + 10000, scene.producer, 0, &node->out);
+		drain_producer(&scene);
+		outcome = producer_outcome(scene.producer, (struct unwritten){.lost = 0});
+		assert_int_equal(scene.lost, row[i].lost);
+		assert_int_equal(outcome.lost, row[i].lost);
+		assert_int_equal(outcome.verdict, row[i].lost > 0 ? VERDICT_INCOMPLETE : VERDICT_COMPLETE);
+		buffer_fini(&disk.offsets);
+		scene_free(&scene);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -241,6 +284,7 @@ int main(void)
 		cmocka_unit_test(a_consumer_resumes_across_restarts_and_detects_a_restore),
 		cmocka_unit_test(a_group_resumes_with_its_unfinished_records),
 		cmocka_unit_test(an_absent_group_repeats_its_disk_read),
+		cmocka_unit_test(a_spool_counts_the_filtered_backlog_of_an_absent_consumer_as_lost),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -146,18 +146,16 @@ int backlog_run(const struct catalog_settings *settings, int count, char **opera
 {
 	struct catalog_client guest = {.common = settings->common};
 	struct backlog_query query = {.name = count > 1 ? operand[1] : NULL};
-	int status = EXIT_YES;
+	int status;
 
 	if (query.name)
 		query.stream = options_id("stream", query.name);
 	listing_check(&settings->common, columns);
-	catalog_client_open(&guest);
-	if (catalog_client_fetch(&guest)) {
-		query_producers(&query, &guest);
-		status = print_rows(&query, &guest);
-		if (report_missing(&query) && (status == EXIT_YES || status == EXIT_NO))
-			status = EXIT_UNAVAILABLE;
-	}
+	subcommand_connect(&guest);
+	query_producers(&query, &guest);
+	status = print_rows(&query, &guest);
+	if (report_missing(&query) && (status == EXIT_YES || status == EXIT_NO))
+		status = EXIT_UNAVAILABLE;
 	query_fini(&query);
 	return catalog_client_close_or_fail(&guest, status);
 }

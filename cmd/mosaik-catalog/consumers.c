@@ -114,21 +114,19 @@ int consumers_run(const struct catalog_settings *settings, int count, char **ope
 	const char *name = count > 1 ? operand[1] : NULL;
 	struct id stream = {{0}};
 	struct consumers consumers;
-	int status = EXIT_YES;
+	struct listing *listing;
+	int status;
 
 	if (name)
 		stream = options_id("stream", name);
 	listing_check(&settings->common, columns);
-	catalog_client_open(&guest);
-	if (catalog_client_fetch(&guest)) {
-		struct listing *listing = listing_open(&settings->common, columns);
-
-		consumers_open(&consumers, &guest, &stream);
-		consumers_query(&consumers);
-		for (size_t i = 0; i < consumers.count; i++)
-			print_consumer(listing, catalog_client_catalog(&guest), &consumers.consumer[i], name);
-		status = print_close(listing);
-		consumers_close(&consumers);
-	}
+	subcommand_connect(&guest);
+	listing = listing_open(&settings->common, columns);
+	consumers_open(&consumers, &guest, &stream);
+	consumers_query(&consumers);
+	for (size_t i = 0; i < consumers.count; i++)
+		print_consumer(listing, catalog_client_catalog(&guest), &consumers.consumer[i], name);
+	status = print_close(listing);
+	consumers_close(&consumers);
 	return catalog_client_close_or_fail(&guest, status);
 }

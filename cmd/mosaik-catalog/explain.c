@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/client/catalog_client.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
 #include "cmd/options/group_name.h"
@@ -251,22 +250,18 @@ static int run(struct explanation *explanation)
 {
 	const struct common *common = &explanation->settings->common;
 	struct catalog_client guest = {.common = *common};
-	int status = EXIT_YES;
+	const struct catalog *catalog = subcommand_connect(&guest);
+	int status;
 
-	catalog_client_open(&guest);
-	if (catalog_client_fetch(&guest)) {
-		const struct catalog *catalog = catalog_client_catalog(&guest);
-
-		look(explanation, catalog);
-		if (explanation->only_ids)
-			status = print_ids(explanation);
-		else
-			status = common->json ? print_json(explanation, catalog) : print_text(explanation, catalog);
-		if (status == EXIT_YES && explanation->owners == 0)
-			status = EXIT_NO;
-		id_table_fini(&explanation->near);
-		id_table_fini(&explanation->listed);
-	}
+	look(explanation, catalog);
+	if (explanation->only_ids)
+		status = print_ids(explanation);
+	else
+		status = common->json ? print_json(explanation, catalog) : print_text(explanation, catalog);
+	if (status == EXIT_YES && explanation->owners == 0)
+		status = EXIT_NO;
+	id_table_fini(&explanation->near);
+	id_table_fini(&explanation->listed);
 	return catalog_client_close_or_fail(&guest, status);
 }
 

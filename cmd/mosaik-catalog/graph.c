@@ -110,17 +110,14 @@ static void ask_all(struct graph *graph)
 {
 	static const struct survey_ops ops = {told, ended};
 	struct catalog_client guest = {.common = graph->settings->common};
+	const struct catalog *catalog = subcommand_connect(&guest);
+	struct survey *survey = survey_new(&guest, REPORT_OF_LINKS, &ops, graph);
 	int status;
 
-	catalog_client_open(&guest);
-	if (catalog_client_fetch(&guest)) {
-		struct survey *survey = survey_new(&guest, REPORT_OF_LINKS, &ops, graph);
-
-		add_members(graph, catalog_client_catalog(&guest));
-		survey_want_all(survey);
-		survey_ask(survey, WITHIN);
-		survey_free(survey);
-	}
+	add_members(graph, catalog);
+	survey_want_all(survey);
+	survey_ask(survey, WITHIN);
+	survey_free(survey);
 	status = catalog_client_close_or_fail(&guest, EXIT_YES);
 	if (status != EXIT_YES)
 		exit(status);

@@ -154,21 +154,16 @@ int groups_run(const struct catalog_settings *settings, int count, char **operan
 	struct listing *listing = listing_open(&settings->common, columns);
 	struct id_table groups = {0};
 	bool needs_health = false;
-	int status = EXIT_YES;
+	int status;
 
 	(void)count;
 	(void)operand;
 	for (size_t column = HEALTH; column <= LEADER; column++)
 		needs_health |= listing_shows(listing, column);
-	catalog_client_open(&guest);
-	if (catalog_client_fetch(&guest)) {
-		list_groups(&groups, catalog_client_catalog(&guest));
-		if (needs_health)
-			query_members(&guest, &groups);
-		status = print(listing, &groups);
-	} else {
-		listing_free(listing);
-	}
+	list_groups(&groups, subcommand_connect(&guest));
+	if (needs_health)
+		query_members(&guest, &groups);
+	status = print(listing, &groups);
 	for (size_t i = 0; i < groups.count; i++)
 		memory_free(groups.slot[i].value);
 	id_table_fini(&groups);

@@ -1,7 +1,6 @@
 /*
  * list.c - the `peers`, `tags` and `streams` subcommands: fetches the catalog once and prints it.
  */
-#include "cmd/client/catalog_client.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
 
@@ -9,11 +8,10 @@ int list_run(const struct catalog_settings *settings, int count, char **operand)
 {
 	const char *what = operand[0], *peer = count > 1 ? operand[1] : NULL;      /* an id prefix */
 	struct catalog_client guest = {.common = settings->common};
-	int status = EXIT_YES;
+	int status;
 
 	print_check(settings, what);
-	catalog_client_open(&guest);
-	if (catalog_client_fetch(&guest))
-		status = print_catalog(settings, what, peer, catalog_client_catalog(&guest), catalog_client_now(&guest));
+	subcommand_connect(&guest);
+	status = print_catalog(settings, what, peer, catalog_client_catalog(&guest), catalog_client_now(&guest));
 	return catalog_client_close_or_fail(&guest, status);
 }

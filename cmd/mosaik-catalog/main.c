@@ -4,6 +4,7 @@
  * All subcommands except `announce` ask members for their catalog as guests and never join. Nobody lists them, and
  * nobody is told when they leave.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include "cmd/mosaik-catalog/settings.h"
@@ -38,6 +39,14 @@ static const struct catalog_route {
 	{"doctor", doctor_run, 1, false, false},
 	{"announce", announce_run, ANY_NUMBER, false, true},
 };
+
+const struct catalog *subcommand_connect(struct catalog_client *guest)
+{
+	catalog_client_open(guest);
+	if (!catalog_client_fetch(guest))
+		exit(catalog_client_close_or_fail(guest, EXIT_YES));
+	return catalog_client_catalog(guest);
+}
 
 static const struct catalog_route *route_of(const char *name)
 {

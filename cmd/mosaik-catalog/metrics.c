@@ -121,10 +121,9 @@ static int print_metrics(struct catalog_client *guest, const char *prefix)
 int metrics_run(const struct catalog_settings *settings, int count, char **operand)
 {
 	struct catalog_client guest = {.common = settings->common};
-	int status = EXIT_YES;
+	int status;
 
-	catalog_client_open(&guest);
-	if (catalog_client_fetch(&guest))
-		status = print_metrics(&guest, count > 1 ? operand[1] : NULL);
+	subcommand_connect(&guest);
+	status = print_metrics(&guest, count > 1 ? operand[1] : NULL);
 	return catalog_client_close_or_fail(&guest, status);
 }

@@ -9,7 +9,6 @@
 #include <string.h>
 #include <time.h>
 
-#include "cmd/client/catalog_client.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
 
@@ -88,9 +87,7 @@ static void open_to_id(struct catalog_client *guest, const struct catalog_settin
 	struct id found = {{0}};
 	int status;
 
-	catalog_client_open(guest);
-	if (!catalog_client_fetch(guest))
-		exit(catalog_client_close_or_fail(guest, EXIT_YES));
+	subcommand_connect(guest);
 	while ((peer = catalog_next(catalog_client_catalog(guest), &at)) != NULL) {
 		char text[ID_TEXT_SIZE];
 

@@ -5,7 +5,11 @@
 #ifndef CATALOG_SUBCOMMANDS_H
 #define CATALOG_SUBCOMMANDS_H
 
+#include "cmd/client/catalog_client.h"
 #include "cmd/mosaik-catalog/settings.h"
+
+/* Opens the client and returns its first catalog, which is borrowed. Exits if there is none, after printing the reason. */
+const struct catalog *subcommand_connect(struct catalog_client *guest);
 
 typedef int subcommand_run(const struct catalog_settings *settings, int count, char **operand);
 

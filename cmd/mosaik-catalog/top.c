@@ -32,7 +32,7 @@ struct top_counter {
 	bool is_new;                 /* there is no previous value */
 };
 
-struct top_row {			  /* a node, a group or a stream */
+struct top_row {     /* a node, a group or a stream */
 	bool has_report;                  /* in this round */
 	struct report_item report;        /* for a group, the most recent status */
 	struct top_counter first, second; /* node: bytes sent, received. Group: version. Stream: records, consumers (a gauge) */
@@ -319,36 +319,34 @@ int top_run(const struct catalog_settings *settings, int count, char **operand)
 	static const struct survey_ops ops = {.on_item = on_item};
 	struct top top = {.guest = {.common = settings->common, .is_persistent = true}};
 	uint64_t shown = 0;
-	int status = EXIT_YES;
+	int status;
 
 	(void)count;
 	(void)operand;
-	catalog_client_open(&top.guest);
-	if (catalog_client_fetch(&top.guest)) {
-		top.survey = survey_new(&top.guest, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS | REPORT_OF_BACKLOG,
-			&ops, &top);
-		enter_raw_mode(&top);
-		do {
-			msec next = catalog_client_now(&top.guest) + POLL_EVERY;
+	subcommand_connect(&top.guest);
+	top.survey = survey_new(&top.guest, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS | REPORT_OF_BACKLOG, &ops,
+		&top);
+	enter_raw_mode(&top);
+	do {
+		msec next = catalog_client_now(&top.guest) + POLL_EVERY;
 
-			begin_round(&top.nodes, false);
-			begin_round(&top.groups, false);
-			begin_round(&top.streams, true);
-			troubles_clear(&top.troubles);
-			backlogs_fini(&top.backlogs);
-			top.before = top.polled_at;
-			top.polled_at = catalog_client_now(&top.guest);
-			survey_want_all(top.survey);
-			survey_ask(top.survey, POLL_EVERY);
-			backlogs_sum(&top.backlogs);
-			status = draw(&top);
-			shown++;
-			if (status != EXIT_YES || (settings->count > 0 && shown >= settings->count) || !pause_until(&top, next))
-				break;
-		} while (catalog_client_fetch(&top.guest));
-		restore_terminal(&top);
-		survey_free(top.survey);
-	}
+		begin_round(&top.nodes, false);
+		begin_round(&top.groups, false);
+		begin_round(&top.streams, true);
+		troubles_clear(&top.troubles);
+		backlogs_fini(&top.backlogs);
+		top.before = top.polled_at;
+		top.polled_at = catalog_client_now(&top.guest);
+		survey_want_all(top.survey);
+		survey_ask(top.survey, POLL_EVERY);
+		backlogs_sum(&top.backlogs);
+		status = draw(&top);
+		shown++;
+		if (status != EXIT_YES || (settings->count > 0 && shown >= settings->count) || !pause_until(&top, next))
+			break;
+	} while (catalog_client_fetch(&top.guest));
+	restore_terminal(&top);
+	survey_free(top.survey);
 	troubles_clear(&top.troubles);
 	backlogs_fini(&top.backlogs);
 	table_free(&top.nodes);

@@ -18,7 +18,8 @@
 struct node_metrics {
 	struct id peer;
 	struct exposition exposition;
-	bool is_whole;
+	bool has_answered;
+	bool is_truncated; /* the report of the node or of a producer */
 };
 
 static void on_item(void *self, const struct id *peer, const struct report_item *item)
@@ -33,9 +34,9 @@ static void on_end(void *self, const struct id *peer, bool is_whole)
 {
 	struct node_metrics *node_metrics = self;
 
-	(void)is_whole;
+	node_metrics->is_truncated |= !is_whole;
 	if (id_equal(peer, &node_metrics->peer))
-		node_metrics->is_whole = true;
+		node_metrics->has_answered = true;
 }
 
 /* ---- selecting the node ---- */
@@ -87,7 +88,7 @@ static int print_metrics(struct catalog_client *guest, const char *prefix)
 		"mosaik-catalog metrics PEER queries another node; mosaik-catalog peers lists the nodes", NULL};
 	static const struct survey_ops ops = {.on_item = on_item, .on_end = on_end};
 	const char *name = guest->common.host_name;
-	struct node_metrics node_metrics = {.is_whole = false};
+	struct node_metrics node_metrics = {.has_answered = false};
 	char host[ENTRY_HOST_MAX + 1] = "";
 	const struct card *card;
 	struct survey *survey;
@@ -110,12 +111,17 @@ static int print_metrics(struct catalog_client *guest, const char *prefix)
 	if (survey_want(survey, &card->peer))
 		survey_ask(survey, TIMEOUT);
 	survey_free(survey);
-	if (node_metrics.is_whole)
+	if (node_metrics.has_answered)
 		exposition_print(&node_metrics.exposition, catalog_client_catalog(guest), card, stdout);
 	else
 		report("no-answer", NULL, "the node did not report its metrics: it does not answer, or runs an older version");
 	exposition_fini(&node_metrics.exposition);
-	return node_metrics.is_whole ? printed(EXIT_YES) : EXIT_UNAVAILABLE;
+	if (!node_metrics.has_answered)
+		return EXIT_UNAVAILABLE;
+	if (node_metrics.is_truncated)
+		report("no-answer", NULL,
+			"a node has more stores, streams or groups than fit in a report, so some metrics are missing");
+	return printed(node_metrics.is_truncated ? EXIT_UNAVAILABLE : EXIT_YES);
 }
 
 int metrics_run(const struct catalog_settings *settings, int count, char **operand)

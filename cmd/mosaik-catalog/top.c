@@ -32,7 +32,7 @@ struct top_counter {
 	bool is_new;                 /* there is no previous value */
 };
 
-struct top_row {     /* a node, a group or a stream */
+struct top_row {                          /* a node, a group or a stream */
 	bool has_report;                  /* in this round */
 	struct report_item report;        /* for a group, the most recent status */
 	struct top_counter first, second; /* node: bytes sent, received. Group: version. Stream: records, consumers (a gauge) */
@@ -43,10 +43,10 @@ struct top {
 	struct catalog_client guest;
 	struct survey *survey;
 	struct id_table nodes, groups, streams;
-	struct troubles troubles; /* of this round */
-	struct backlogs backlogs; /* of this round */
-	msec polled_at, before; /* start of this round and of the previous one */
-	struct termios terminal; /* the settings to restore */
+	struct troubles troubles;   /* of this round */
+	struct backlogs backlogs;   /* of this round */
+	msec polled_at, before;     /* start of this round and of the previous one */
+	struct termios terminal;    /* the settings to restore */
 	bool is_raw;
 };
 

@@ -60,10 +60,10 @@ void producer_note_damage(struct producer *producer, uint64_t first, uint64_t co
 
 /* Answers PRODUCER_WANTED with a batch that contains the requested record. */
 struct supply {
-	struct blob *blob; /* as for producer_write; ownership is transferred. NULL: these records cannot be read */
+	struct blob *blob;            /* as for producer_write; ownership is transferred. NULL: these records cannot be read */
 	uint64_t count;
-	uint64_t sequence; /* offset of the first record */
-	const struct queue *stamps; /* borrowed; struct stamp_span, ascending. NULL: none */
+	uint64_t sequence;            /* offset of the first record */
+	const struct queue *stamps;   /* borrowed; struct stamp_span, ascending. NULL: none */
 };
 void producer_supply(struct streams *streams, msec now, struct producer *producer, struct supply batch, struct outbox *out);
 

@@ -37,7 +37,7 @@ struct source {
 	struct stream_link *link;        /* NULL: none */
 	struct stream_timer timer;       /* SUBSCRIBING: for the answer; WAITING, ENDED: for the next attempt */
 	struct stream_tally tally;
-	msec retry;        /* the next backoff, before jitter */
+	msec retry;                      /* the next backoff, before jitter */
 	msec started;                    /* RUNNING: start time */
 	uint64_t missed;                 /* records in gaps, over all links */
 	bool was_cut_off;                /* ENDED without an end marker: it reconnects if the producer stays listed */
@@ -54,7 +54,7 @@ struct source {
 	bool has_accounting;             /* the peer supports INTRO */
 	struct blob *refusal;            /* the REFUSED message received on this link; NULL: none */
 	struct peer_lack lack;           /* decoded from `refusal` */
-	bool failed;       /* an attempt failed since it last ran */
+	bool failed;                     /* an attempt failed since it last ran */
 	bool verified;                   /* ENDING: the received records match the totals in END */
 	bool renewed;                    /* a newer incarnation appeared while a link to an older one may still be open */
 	bool unlisted;                   /* RUNNING, ENDING, ENDED: gone from the catalog; dropped when the link ends */
@@ -67,17 +67,17 @@ struct source *source_new(struct consumer *consumer, const struct id *peer);
 void source_drop(struct source *source);                                  /* frees it, but not its link */
 void source_connect(struct source *source, msec now, struct outbox *out);
 void source_found(struct source *source, msec now, struct outbox *out);   /* the catalog lists the peer, possibly again */
-void source_forget_end(struct source *source); /* discards the remembered end of the peer's stream */
+void source_forget_end(struct source *source);                            /* discards the remembered end of the peer's stream */
 void source_peer_restarted(struct source *source, msec now, struct outbox *out); /* the peer has a newer incarnation */
 void source_suspect(struct source *source, msec now, struct outbox *out); /* the peer may have crashed */
-void source_leave(struct source *source, msec now, struct outbox *out); /* the peer is no longer listed */
+void source_leave(struct source *source, msec now, struct outbox *out);   /* the peer is no longer listed */
 void source_linked(struct source *source, msec now, struct outbox *out);
 void source_unlinked(struct source *source, msec now, enum error reason);
 void source_tick(struct source *source, msec now, struct outbox *out);
-void source_finish(struct source *source); /* END_ACK or PARTED was sent, and nothing may follow it */
+void source_finish(struct source *source);                           /* END_ACK or PARTED was sent, and nothing may follow it */
 struct arrival {
-	struct blob *blob; /* borrowed */
-	const struct stream_message *message; /* decoded from it */
+	struct blob *blob;                                                /* borrowed */
+	const struct stream_message *message;                             /* decoded from it */
 };
 enum error source_receive(struct source *source, msec now, const struct arrival *arrival, struct outbox *out);
 /* Handles BATCH, PICKED and GIVEN (source_records.c). */
@@ -87,8 +87,8 @@ void source_put_gap(struct source *source, msec now, struct range missed);
 void source_put_oversized(struct source *source, uint64_t offset, uint64_t size);
 /* Reports a gap before the offsets that the message covers. Returns false if some of them were received before. */
 bool source_check_gap(struct source *source, msec now, const struct stream_message *message);
-void source_advance(struct source *source, uint64_t next); /* the current link has covered the offsets up to `next` */
-void consumer_drop(struct consumer *consumer); /* frees it and its sources, but not the links */
-void consumer_check(const struct consumer *consumer); /* asserts the invariants of a consumer and its sources */
+void source_advance(struct source *source, uint64_t next);   /* the current link has covered the offsets up to `next` */
+void consumer_drop(struct consumer *consumer);               /* frees it and its sources, but not the links */
+void consumer_check(const struct consumer *consumer);        /* asserts the invariants of a consumer and its sources */
 
 #endif

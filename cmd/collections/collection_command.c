@@ -275,18 +275,25 @@ struct client_request collection_query(const struct collection_settings *setting
 	};
 }
 
+enum error collection_fetch(struct remote *remote, const struct collection_settings *settings, struct buffer *query,
+	struct client_fact *answer)
+{
+	struct client_request request = collection_query(settings, buffer_bytes(query));
+	enum error error = remote_ask(remote, &request, answer);
+
+	buffer_fini(query);
+	return error;
+}
+
 int collection_read_page(struct remote *remote, const struct collection_settings *settings, struct collection_pages *pages)
 {
 	struct buffer text = {0};
-	struct client_request request;
 	struct client_fact answer;
 	enum error error;
 
 	if (!pages_ask(pages, &text))
 		return EXIT_NO;
-	request = collection_query(settings, buffer_bytes(&text));
-	error = remote_ask(remote, &request, &answer);
-	buffer_fini(&text);
+	error = collection_fetch(remote, settings, &text, &answer);
 	if (error != OK)
 		return remote_outcome(remote, error);
 	return pages_answer(pages, answer.position, answer.bytes) == OK ? EXIT_YES : remote_malformed();

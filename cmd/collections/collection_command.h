@@ -81,6 +81,9 @@ struct collection_shape collection_shape_of(enum collection_kind kind, const cha
 struct verb_options collection_verb_options(const struct collection_settings *settings);
 /* Returns a query with the consistency that -L and --min-version ask for. */
 struct client_request collection_query(const struct collection_settings *settings, struct bytes query);
+/* Sends such a query, frees its text, and waits for the response. Returns the errors of remote_ask. */
+MUST_CHECK enum error collection_fetch(struct remote *remote, const struct collection_settings *settings, struct buffer *query,
+	struct client_fact *answer);
 
 /* Asks one question after the other, as the call says. Returns the exit status; what is to be printed is in *output. */
 int collection_ask(struct remote *remote, const struct collection_settings *settings, struct verb_call *call, struct buffer *output);

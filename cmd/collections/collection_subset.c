@@ -61,15 +61,12 @@ static int read_first(const struct collection_invocation *invocation, struct lis
 static int has_all(struct remote *remote, const struct collection_settings *settings, struct bytes keys)
 {
 	struct buffer text = {0};
-	struct client_request request;
 	struct client_fact answer;
 	struct result result;
 	enum error error;
 
 	set_has_all(&text, keys);
-	request = collection_query(settings, buffer_bytes(&text));
-	error = remote_ask(remote, &request, &answer);
-	buffer_fini(&text);
+	error = collection_fetch(remote, settings, &text, &answer);
 	if (error != OK)
 		return remote_outcome(remote, error);
 	if (result_decode(answer.bytes, &result) != OK || outcome_is_refusal(result.outcome))

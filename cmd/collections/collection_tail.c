@@ -53,15 +53,12 @@ static int read_length(struct tail *tail, struct remote *remote, bool is_first)
 {
 	uint64_t wanted = tail->invocation->settings->count > 0 ? tail->invocation->settings->count : COUNT_DEFAULT;
 	struct buffer text = {0};
-	struct client_request request;
 	struct client_fact answer;
 	struct result result;
 	enum error error;
 
 	vec_len(&text);
-	request = collection_query(tail->invocation->settings, buffer_bytes(&text));
-	error = remote_ask(remote, &request, &answer);
-	buffer_fini(&text);
+	error = collection_fetch(remote, tail->invocation->settings, &text, &answer);
 	if (error != OK)
 		return remote_outcome(remote, error);
 	if (result_decode(answer.bytes, &result) != OK || result.outcome != OUTCOME_DONE)

@@ -221,16 +221,13 @@ static void remember(struct updater *updater, bool is_there, struct bytes value)
 static int read_value(struct updater *updater)
 {
 	struct buffer text = {0};
-	struct client_request request;
 	struct client_fact answer;
 	struct bytes value = {0};
 	enum error error;
 	bool is_there;
 
 	value_query(&updater->shape, buffer_bytes(&updater->call.part[PART_KEY]), &text);
-	request = collection_query(updater->invocation->settings, buffer_bytes(&text));
-	error = remote_ask(updater->remote, &request, &answer);
-	buffer_fini(&text);
+	error = collection_fetch(updater->remote, updater->invocation->settings, &text, &answer);
 	if (error != OK)
 		return remote_outcome(updater->remote, error);
 	if (value_read(&updater->shape, answer.bytes, &is_there, &value) != OK)

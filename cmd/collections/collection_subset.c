@@ -2,8 +2,6 @@
  * collection_subset.c - `subset`: exits with status 0 if a second set contains every key of the first, otherwise with 1. It
  * reads the whole first set, and then queries the second in batches. The reads are not one snapshot.
  */
-#include "base/list.h"
-#include "base/memory.h"
 #include "cmd/collections/collection_command.h"
 #include "cmd/collections/collection_pages.h"
 #include "collections/result.h"
@@ -12,43 +10,29 @@
 
 #define BATCH_BYTES (256u * 1024)
 
-/* The keys of one query. */
-struct keys_batch {
-	struct list link;
-	struct buffer keys;              /* a sequence */
-};
-
-static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
+static void on_entry(void *keys, uint64_t index, const struct bytes part[PARTS])
 {
-	struct list *batches = self;
-	struct keys_batch *batch = LIST_OF(batches->prev, struct keys_batch, link);
-	size_t size = sequence_size(part[PART_KEY]);
-
 	(void)index;
-	if (list_is_empty(batches) || batch->keys.size + size > BATCH_BYTES) {
-		batch = memory_new(sizeof *batch);
-		*batch = (struct keys_batch){0};
-		list_append(batches, &batch->link);
-	}
-	sequence_put(&batch->keys, part[PART_KEY]);
+	sequence_put(keys, part[PART_KEY]);
 }
 
-static void drop_all(struct list *batches)
+/* Removes the keys of one query from a sequence that is not empty, and returns them. */
+static struct bytes take_batch(struct bytes *keys)
 {
-	LIST_EACH_SAFE (link, after, batches) {
-		struct keys_batch *batch = LIST_OF(link, struct keys_batch, link);
+	struct bytes batch = bytes_of(keys->data, 0), rest = *keys, key;
 
-		list_remove(link);
-		buffer_fini(&batch->keys);
-		memory_free(batch);
+	while (sequence_next(&rest, &key) && (batch.size == 0 || batch.size + sequence_size(key) <= BATCH_BYTES)) {
+		batch.size += sequence_size(key);
+		*keys = rest;
 	}
+	return batch;
 }
 
-static int read_first(const struct collection_invocation *invocation, struct list *batches, enum type *type)
+static int read_first(const struct collection_invocation *invocation, struct buffer *keys, enum type *type)
 {
 	struct collection_shape shape;
 	struct remote *remote = collection_find(invocation, (struct remote_wanted){.is_persistent = true}, &shape);
-	struct collection_pages pages = {.shape = &shape, .entry = on_entry, .self = batches};
+	struct collection_pages pages = {.shape = &shape, .entry = on_entry, .self = keys};
 	int status;
 
 	while ((status = collection_read_page(remote, invocation->settings, &pages)) == EXIT_YES)
@@ -74,7 +58,7 @@ static int has_all(struct remote *remote, const struct collection_settings *sett
 	return result.outcome == OUTCOME_DONE ? EXIT_YES : EXIT_NO;
 }
 
-static int check_second(const struct collection_invocation *invocation, const struct list *batches, enum type type)
+static int check_second(const struct collection_invocation *invocation, struct bytes keys, enum type type)
 {
 	struct collection_shape shape;
 	struct remote *remote = collection_find(invocation,
@@ -86,26 +70,22 @@ static int check_second(const struct collection_invocation *invocation, const st
 			type_name(type), invocation->operand[0], type_name(shape.type[PART_KEY]));
 		return remote_free(remote, EXIT_UNAVAILABLE);
 	}
-	LIST_EACH (link, batches) {
-		status = has_all(remote, invocation->settings, buffer_bytes(&LIST_OF(link, struct keys_batch, link)->keys));
-		if (status != EXIT_YES)
-			break;
-	}
+	while (status == EXIT_YES && keys.size > 0)
+		status = has_all(remote, invocation->settings, take_batch(&keys));
 	return remote_free(remote, status);
 }
 
 int collection_subset_run(const struct collection_invocation *invocation)
 {
-	struct list batches;
+	struct buffer keys = {0};
 	enum type type;
 	int status;
 
 	if (invocation->count != 1)
 		usage_error("subset takes STORE OTHER");
-	list_init(&batches);
-	status = read_first(invocation, &batches, &type);
+	status = read_first(invocation, &keys, &type);
 	if (status == EXIT_YES)
-		status = check_second(invocation, &batches, type);
-	drop_all(&batches);
+		status = check_second(invocation, buffer_bytes(&keys), type);
+	buffer_fini(&keys);
 	return status;
 }

@@ -9,21 +9,14 @@
  * A watch of a single value needs no reset: the value is read again, and printed if it differs from the last one printed.
  */
 #include "base/check.h"
-#include "base/list.h"
-#include "base/memory.h"
 #include "cmd/collections/collection_command.h"
 #include "cmd/collections/collection_events.h"
 #include "cmd/collections/collection_pages.h"
 #include "cmd/values/values.h"
 #include "collections/lease.h"
+#include "collections/sequence.h"
 
 #define TRIES_MAX 1000           /* attempts to read the content without a change between its pages */
-
-/* An entry of the initial content. Nothing is printed until all pages are known to have the same version. */
-struct item {
-	struct list link;
-	struct buffer change;
-};
 
 struct watcher {
 	const struct collection_invocation *invocation;
@@ -33,22 +26,11 @@ struct watcher {
 	struct buffer filter;   /* in stored form; empty: everything */
 	bool exact;             /* the filter is a whole key, not a prefix */
 	struct collection_events *events;
-	struct list entries;
+	struct buffer entries;  /* the content as a sequence of changes; printed once all pages have the same version */
 	bool is_single;         /* one key, or a cell or once */
 	bool has_last;          /* `last` is what the reader last received */
 	struct buffer last;     /* the change that set the single value; empty: no value */
 };
-
-static void drop_entries(struct watcher *watcher)
-{
-	LIST_EACH_SAFE (link, after, &watcher->entries) {
-		struct item *item = LIST_OF(link, struct item, link);
-
-		list_remove(link);
-		buffer_fini(&item->change);
-		memory_free(item);
-	}
-}
 
 static bool is_wanted(const struct watcher *watcher, struct bytes key)
 {
@@ -73,7 +55,7 @@ static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
 		.value = part[PART_VALUE],
 		.has_priority = collection_has(kind, PART_PRIORITY),
 		.priority = part[PART_PRIORITY]};
-	struct item *item;
+	struct buffer encoded = {0};
 
 	if (collection_has(kind, PART_KEY) && !is_wanted(watcher, part[PART_KEY]))
 		return;
@@ -81,10 +63,9 @@ static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
 		type_put_u64(index, stored);
 		change.key = bytes_of(stored, sizeof stored);
 	}
-	item = memory_new(sizeof *item);
-	*item = (struct item){0};
-	change_put(&item->change, &change);
-	list_append(&watcher->entries, &item->link);
+	change_put(&encoded, &change);
+	sequence_put(&watcher->entries, buffer_bytes(&encoded));
+	buffer_fini(&encoded);
 }
 
 /* Reads the whole content, and retries until all pages have the same version. Returns the exit status. */
@@ -105,7 +86,7 @@ static int read_content(struct watcher *watcher, uint64_t *version)
 		pages_fini(&pages);
 		if (status != EXIT_YES)
 			return status == EXIT_NO ? EXIT_YES : status;
-		drop_entries(watcher);
+		buffer_fini(&watcher->entries);
 	}
 	report("busy", NULL, "%s '%s' changes faster than it can be read", collection_kind_name(watcher->shape.kind),
 		watcher->invocation->store);
@@ -128,11 +109,10 @@ static int read_version(struct watcher *watcher, uint64_t *version)
 /* Returns the change to print for a single value: a put, a removal, or nothing. */
 static struct bytes single_change(struct watcher *watcher, bool is_first, struct buffer *end)
 {
-	struct bytes now = bytes_of(NULL, 0);
+	struct bytes entries = buffer_bytes(&watcher->entries), now = bytes_of(NULL, 0);
 	bool was_there = watcher->last.size > 0 || (!watcher->has_last && !is_first), is_same;
 
-	LIST_EACH (link, &watcher->entries)
-		now = buffer_bytes(&LIST_OF(link, struct item, link)->change);
+	(void)sequence_next(&entries, &now);
 	is_same = watcher->has_last && bytes_equal(now, buffer_bytes(&watcher->last));
 	watcher->has_last = true;
 	buffer_clear(&watcher->last);
@@ -155,21 +135,19 @@ static int begin(struct watcher *watcher, bool is_first)
 	struct buffer end = {0};
 	uint64_t version = 0;
 	int status = reads ? read_content(watcher, &version) : read_version(watcher, &version);
+	struct bytes entries = buffer_bytes(&watcher->entries), change;
 
 	if (status == EXIT_YES && watcher->is_single) {
-		struct bytes change = single_change(watcher, is_first, &end);
-
+		change = single_change(watcher, is_first, &end);
 		if (change.size > 0 && events_add(watcher->events, version, change) != OK)
 			status = remote_malformed();
 	} else {
-		LIST_EACH (link, &watcher->entries)
-			if (status == EXIT_YES &&
-				events_add(watcher->events, version, buffer_bytes(&LIST_OF(link, struct item, link)->change)) !=
-					OK)
+		while (status == EXIT_YES && sequence_next(&entries, &change))
+			if (events_add(watcher->events, version, change) != OK)
 				status = remote_malformed();
 	}
 	buffer_fini(&end);
-	drop_entries(watcher);
+	buffer_fini(&watcher->entries);
 	if (status == EXIT_YES)
 		remote_follow(watcher->remote, watcher->follows, version + 1, buffer_bytes(&watcher->filter));
 	return status;
@@ -292,7 +270,6 @@ int collection_watch_run(const struct collection_invocation *invocation)
 	int status;
 
 	check(invocation);
-	list_init(&watcher.entries);
 	watcher.remote = collection_find(invocation, (struct remote_wanted){.is_persistent = true}, &watcher.shape);
 	if (settings->outcomes && !remote_check_capability(watcher.remote, SKILL_JOBS))
 		return remote_free(watcher.remote, EXIT_PROTOCOL);

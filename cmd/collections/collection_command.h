@@ -91,6 +91,9 @@ int collection_ask(struct remote *remote, const struct collection_settings *sett
 /* After a full pqueue has refused a push: reports the failed jobs that occupy it, if there are any. */
 void collection_explain_full(struct remote *remote, const struct collection_settings *settings, const struct collection_shape *shape);
 
+/* Reads all of stdin. Returns false if it exceeds size_max bytes. Exits after a read error. */
+bool collection_read_stdin(size_t size_max, struct buffer *input);
+
 /* Appends what --print-version shows. */
 void collection_put_version(uint64_t version, struct buffer *output);
 

@@ -9,12 +9,9 @@
  *
  * The lines are read before a member is contacted, so that -W counts from the end of stdin.
  */
-#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
-#include <unistd.h>
 
-#include "base/check.h"
 #include "cmd/collections/collection_command.h"
 #include "cmd/collections/collection_line.h"
 #include "cmd/values/values.h"
@@ -22,7 +19,6 @@
 #include "collections/lease.h"
 #include "collections/map_wire.h"
 
-#define READ_SIZE (64u * 1024)
 #define TEXT_MAX (2 * GROUP_COMMAND_MAX)      /* bytes of stdin, including escapes and verbs */
 
 static const struct step_verb {
@@ -47,20 +43,12 @@ struct transaction {
 static struct text_in *read_lines(void)
 {
 	struct text_in *text = text_in_new(TEXT_LINES, TEXT_MAX);
-	size_t all = 0;
-	uint8_t some[READ_SIZE];
-	ssize_t size;
+	struct buffer input = {0};
 
-	while ((size = read(STDIN_FILENO, some, sizeof some)) > 0 || (size < 0 && errno == EINTR)) {
-		if (size < 0)
-			continue;
-		all += (size_t)size;
-		if (all > TEXT_MAX)
-			fail(EXIT_DATA, "too-large", NULL, "the transaction exceeds the limit of %u bytes", GROUP_COMMAND_MAX);
-		text_in_put(text, bytes_of(some, (size_t)size));
-	}
-	if (size < 0)
-		fail(EXIT_IO, "stdin", NULL, "cannot read stdin: %s", strerror(errno));
+	if (!collection_read_stdin(TEXT_MAX, &input))
+		fail(EXIT_DATA, "too-large", NULL, "the transaction exceeds the limit of %u bytes", GROUP_COMMAND_MAX);
+	text_in_put(text, buffer_bytes(&input));
+	buffer_fini(&input);
 	text_in_end(text);
 	return text;
 }

@@ -143,23 +143,21 @@ int collection_ask(struct remote *remote, const struct collection_settings *sett
 
 /* ---- the command line ---- */
 
-/* Reads all of stdin: the value that `-` stands for. */
-static void read_input(enum collection_kind kind, struct buffer *input)
+bool collection_read_stdin(size_t size_max, struct buffer *input)
 {
-	char limit[VALUES_LIMIT_SIZE];
 	ssize_t size;
 
-	values_limit(kind, limit);
 	do {
 		uint8_t *room = buffer_extend(input, READ_SIZE);
 
 		size = read(STDIN_FILENO, room, READ_SIZE);
 		input->size -= READ_SIZE - (size > 0 ? (size_t)size : 0);
-		if (input->size > GROUP_COMMAND_MAX)
-			fail(EXIT_DATA, "too-large", NULL, "%s", limit);
+		if (input->size > size_max)
+			return false;
 	} while (size > 0 || (size < 0 && errno == EINTR));
 	if (size < 0)
 		fail(EXIT_IO, "stdin", NULL, "cannot read stdin: %s", strerror(errno));
+	return true;
 }
 
 int collection_verb_run(const struct collection_invocation *invocation)
@@ -185,7 +183,11 @@ int collection_verb_run(const struct collection_invocation *invocation)
 	if (is_swap && (settings->absent == !!settings->from || settings->delete == !!settings->to))
 		usage_error("cas needs --absent or --from V, and --to V or --delete");
 	if (call.count > 0 && strchr(verb->usage, '-') && strcmp(call.operand[call.count - 1], "-") == 0) {
-		read_input(invocation->kind, &input);
+		char limit[VALUES_LIMIT_SIZE];
+
+		values_limit(invocation->kind, limit);
+		if (!collection_read_stdin(GROUP_COMMAND_MAX, &input))
+			fail(EXIT_DATA, "too-large", NULL, "%s", limit);
 		options.input = &whole;
 	}
 	remote = collection_find(invocation, (struct remote_wanted){.writes = verb->writes, .is_brief = true}, &shape);

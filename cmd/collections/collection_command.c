@@ -26,22 +26,23 @@ static const struct route {
 	collection_run *run;
 	bool endless;              /* no deadline unless -W says so */
 	bool takes_command;        /* behind -- */
+	bool only_store;           /* takes no other operand */
 } routes[] = {
-	{"update", COLLECTION_MAP, collection_update_run, false, true},
-	{"update", COLLECTION_CELL, collection_update_run, false, true},
-	{"update", COLLECTION_PQUEUE, collection_update_run, false, true},
-	{"txn", COLLECTION_MAP, collection_txn_run, false, false},
-	{"tail", COLLECTION_VEC, collection_tail_run, false, false},
-	{"subset", COLLECTION_SET, collection_subset_run, false, false},
-	{"serve", EVERY_KIND, collection_serve_run, true, false},
-	{"recover", EVERY_KIND, collection_recover_run, false, false},
-	{"resolve", EVERY_KIND, collection_resolve_run, false, false},
-	{"dump", EVERY_KIND, collection_dump_run, true, false},
-	{"load", EVERY_KIND, collection_load_run, true, false},
-	{"watch", EVERY_KIND, collection_watch_run, true, true},
-	{"wait", EVERY_KIND, collection_wait_run, false, false},
-	{"status", EVERY_KIND, collection_status_run, false, false},
-	{"members", EVERY_KIND, collection_status_run, false, false},
+	{"update", COLLECTION_MAP, collection_update_run, false, true, false},
+	{"update", COLLECTION_CELL, collection_update_run, false, true, false},
+	{"update", COLLECTION_PQUEUE, collection_update_run, false, true, false},
+	{"txn", COLLECTION_MAP, collection_txn_run, false, false, false},
+	{"tail", COLLECTION_VEC, collection_tail_run, false, false, true},
+	{"subset", COLLECTION_SET, collection_subset_run, false, false, false},
+	{"serve", EVERY_KIND, collection_serve_run, true, false, false},
+	{"recover", EVERY_KIND, collection_recover_run, false, false, false},
+	{"resolve", EVERY_KIND, collection_resolve_run, false, false, true},
+	{"dump", EVERY_KIND, collection_dump_run, true, false, true},
+	{"load", EVERY_KIND, collection_load_run, true, false, false},
+	{"watch", EVERY_KIND, collection_watch_run, true, true, false},
+	{"wait", EVERY_KIND, collection_wait_run, false, false, false},
+	{"status", EVERY_KIND, collection_status_run, false, false, true},
+	{"members", EVERY_KIND, collection_status_run, false, false, true},
 };
 
 static const struct route *route_of(enum collection_kind kind, const char *name)
@@ -163,6 +164,8 @@ static int run(enum collection_kind kind, const struct command *command, struct 
 		return collection_job_run(&invocation);
 	if (settings->common.has_wait && settings->common.wait > 0 && is_patient(&invocation))
 		return collection_patient_run(&invocation);
+	if (route && route->only_store && invocation.count > 0)
+		usage_error("unexpected operand '%s'", invocation.operand[0]);
 	if (route)
 		return route->run(&invocation);
 	return verb_find(kind, verb)->next ? collection_update_run(&invocation) : collection_verb_run(&invocation);

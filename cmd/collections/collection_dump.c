@@ -60,8 +60,6 @@ int collection_dump_run(const struct collection_invocation *invocation)
 	struct remote *remote;
 	int status;
 
-	if (invocation->count > 0)
-		usage_error("unexpected operand '%s'", invocation->operand[0]);
 	remote = collection_find(invocation, (struct remote_wanted){.is_persistent = true}, &dumper.shape);
 	if (invocation->kind == COLLECTION_PQUEUE && !remote_has_capabilities(remote, SKILL_HOLDING))
 		pages.last_list = PAGES_READY;

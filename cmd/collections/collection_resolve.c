@@ -8,8 +8,6 @@ int collection_resolve_run(const struct collection_invocation *invocation)
 {
 	const struct collection_settings *settings = invocation->settings;
 
-	if (invocation->count > 0)
-		usage_error("unexpected operand '%s'", invocation->operand[0]);
 	return resolve_discard((struct remote_wanted){.common = &settings->common,
 				       .kind = collection_kind_name(invocation->kind),
 				       .name = invocation->store,

@@ -16,8 +16,6 @@ int collection_status_run(const struct collection_invocation *invocation)
 	struct collection_shape shape;
 	struct remote *remote;
 
-	if (invocation->count > 0)
-		usage_error("unexpected operand '%s'", invocation->operand[0]);
 	status_check(&wish);
 	remote = collection_find(invocation,
 		(struct remote_wanted){.is_local = true,

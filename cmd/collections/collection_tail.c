@@ -145,8 +145,6 @@ int collection_tail_run(const struct collection_invocation *invocation)
 	uint64_t version;
 	int status;
 
-	if (invocation->count > 0)
-		usage_error("unexpected operand '%s'", invocation->operand[0]);
 	remote = collection_find(invocation, (struct remote_wanted){.is_persistent = true}, &tail.shape);
 	runtime_mind_reader(remote_runtime(remote));
 	status = read_length(&tail, remote, true);

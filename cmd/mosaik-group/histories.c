@@ -18,8 +18,6 @@ int resolve_run(const struct invocation *invocation)
 {
 	const struct group_settings *settings = invocation->settings;
 
-	if (invocation->count > 0)
-		usage_error("unexpected operand '%s'", invocation->operand[0]);
 	return resolve_discard((struct remote_wanted){.common = &settings->common,
 				       .kind = "group",
 				       .name = invocation->group,

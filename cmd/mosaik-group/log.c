@@ -130,8 +130,6 @@ int log_run(const struct invocation *invocation)
 	struct remote *remote;
 	int status;
 
-	if (invocation->count > 0)
-		usage_error("unexpected operand '%s'", invocation->operand[0]);
 	remote = remote_find(&(struct remote_wanted){.common = &settings->common,
 		.kind = "group",
 		.name = invocation->group,

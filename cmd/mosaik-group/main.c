@@ -13,20 +13,21 @@ static const struct group_route {
 	const char *name;
 	subcommand_run *run;
 	bool endless;            /* no deadline unless -W says so */
+	bool only_group;         /* takes no other operand */
 } routes[] = {
-	{"join", join_run, true},
-	{"propose", propose_run, false},
-	{"query", query_run, false},
-	{"log", log_run, false},
-	{"status", status_run, false},
-	{"members", members_run, false},
-	{"leader", leader_run, false},
-	{"wait", wait_run, false},
-	{"lock", lock_run, true},
-	{"declare-dead", declare_dead_run, false},
-	{"recover", recover_run, false},
-	{"resolve", resolve_run, false},
-	{"dump", NULL, false},
+	{"join", join_run, true, false},
+	{"propose", propose_run, false, false},
+	{"query", query_run, false, false},
+	{"log", log_run, false, true},
+	{"status", status_run, false, true},
+	{"members", members_run, false, true},
+	{"leader", leader_run, false, true},
+	{"wait", wait_run, false, true},
+	{"lock", lock_run, true, false},
+	{"declare-dead", declare_dead_run, false, false},
+	{"recover", recover_run, false, false},
+	{"resolve", resolve_run, false, true},
+	{"dump", NULL, false, false},
 };
 
 static const struct group_route *route_of(const char *name)
@@ -61,6 +62,8 @@ static int run(struct group_settings *settings, int count, char **operand)
 	if (count < 2)
 		usage_error("%s: missing operand: GROUP", route->name);
 	group_name_check("group", invocation.group);
+	if (route->only_group && count > 2)
+		usage_error("unexpected operand '%s'", operand[2]);
 	return route->run(&invocation);
 }
 

@@ -19,12 +19,6 @@ static struct remote *find(const struct invocation *invocation, struct remote_wa
 	return remote_find(&wanted);
 }
 
-static void refuse_operands(const struct invocation *invocation)
-{
-	if (invocation->count > 0)
-		usage_error("unexpected operand '%s'", invocation->operand[0]);
-}
-
 static int show(const struct invocation *invocation, enum status_shown shown)
 {
 	const struct group_settings *settings = invocation->settings;
@@ -34,7 +28,6 @@ static int show(const struct invocation *invocation, enum status_shown shown)
 		.follows = settings->follow};
 	struct remote *remote;
 
-	refuse_operands(invocation);
 	status_check(&request);
 	remote = find(invocation, (struct remote_wanted){.is_local = true, .access = REMOTE_PREFER_SERVING});
 	return remote_free(remote, status_show(&request, remote));
@@ -63,7 +56,6 @@ int wait_run(const struct invocation *invocation)
 		.committed = settings->committed};
 	struct remote *remote;
 
-	refuse_operands(invocation);
 	if (!settings->leader && settings->members == 0 && settings->committed == 0)
 		usage_error("wait needs a condition: --leader, --members N or --committed INDEX");
 	remote = find(invocation, (struct remote_wanted){.waits = true});

@@ -50,7 +50,6 @@ static int find_leader(struct remote *remote, const struct id *peer, const char 
 
 int declare_dead_run(const struct invocation *invocation)
 {
-	const struct group_settings *settings = invocation->settings;
 	struct client_request request = {.kind = REQUEST_ADMIN, .verb = VERB_DECLARE_DEAD};
 	struct client_fact answer;
 	struct remote *remote;
@@ -63,12 +62,7 @@ int declare_dead_run(const struct invocation *invocation)
 	if (id_from_hex(invocation->operand[0], &request.peer) != OK)
 		usage_error("'%s' is not a peer id: give 64 hexadecimal digits, as printed by 'mosaik-group members'",
 			invocation->operand[0]);
-	remote = remote_find(&(struct remote_wanted){.common = &settings->common,
-		.kind = "group",
-		.name = invocation->group,
-		.key_path = settings->key_path,
-		.id = settings->id,
-		.writes = true});
+	remote = invocation_find(invocation, (struct remote_wanted){.writes = true});
 	status = find_leader(remote, &request.peer, invocation->group);
 	if (status == EXIT_YES)
 		status = remote_outcome(remote, remote_ask(remote, &request, &answer));

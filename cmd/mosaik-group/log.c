@@ -130,14 +130,7 @@ int log_run(const struct invocation *invocation)
 	struct remote *remote;
 	int status;
 
-	remote = remote_find(&(struct remote_wanted){.common = &settings->common,
-		.kind = "group",
-		.name = invocation->group,
-		.key_path = settings->key_path,
-		.id = settings->id,
-		.history = settings->history,
-		.is_local = settings->local,
-		.is_persistent = true});
+	remote = invocation_find(invocation, (struct remote_wanted){.is_local = settings->local, .is_persistent = true});
 	runtime_mind_reader(remote_runtime(remote));
 	reading.output = output_open(runtime_loop(remote_runtime(remote)), STDOUT_FILENO, on_output, &reading);
 	status = print_log(&reading, remote);

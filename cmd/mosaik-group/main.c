@@ -30,6 +30,19 @@ static const struct group_route {
 	{"dump", NULL, false, false},
 };
 
+struct remote *invocation_find(const struct invocation *invocation, struct remote_wanted wanted)
+{
+	const struct group_settings *settings = invocation->settings;
+
+	wanted.common = wanted.common ? wanted.common : &settings->common;
+	wanted.kind = "group";
+	wanted.name = invocation->group;
+	wanted.key_path = settings->key_path;
+	wanted.id = settings->id;
+	wanted.history = settings->history;
+	return remote_find(&wanted);
+}
+
 static const struct group_route *route_of(const char *name)
 {
 	const struct group_route *route = routes;

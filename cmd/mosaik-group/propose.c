@@ -270,14 +270,8 @@ int propose_run(const struct invocation *invocation)
 		common.timeout = MSEC_NEVER;   /* a pipe lasts as long as its writer */
 	list_init(&propose.unconfirmed);
 	propose.unsent = &propose.unconfirmed;
-	propose.remote = remote_find(&(struct remote_wanted){.common = &common,
-		.kind = "group",
-		.name = invocation->group,
-		.key_path = settings->key_path,
-		.id = settings->id,
-		.needs_machine = true,
-		.is_brief = propose.is_text,
-		.writes = true});
+	propose.remote = invocation_find(invocation,
+		(struct remote_wanted){.common = &common, .needs_machine = true, .is_brief = propose.is_text, .writes = true});
 	propose.output = output_open(runtime_loop(remote_runtime(propose.remote)), STDOUT_FILENO, on_output, &propose);
 	if (propose.is_text)
 		enqueue(&propose, bytes_of_text(invocation->operand[0]));

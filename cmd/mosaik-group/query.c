@@ -95,14 +95,8 @@ int query_run(const struct invocation *invocation)
 
 	if (invocation->count != 1)
 		usage_error("query needs one TEXT, or - to read it from stdin");
-	remote = remote_find(&(struct remote_wanted){.common = &settings->common,
-		.kind = "group",
-		.name = invocation->group,
-		.key_path = settings->key_path,
-		.id = settings->id,
-		.needs_machine = true,
-		.is_brief = true,
-		.is_local = settings->local});
+	remote = invocation_find(invocation,
+		(struct remote_wanted){.needs_machine = true, .is_brief = true, .is_local = settings->local});
 	if (strcmp(invocation->operand[0], "-") == 0)
 		status = read_query(remote, &query);
 	else

@@ -5,20 +5,6 @@
 #include "cmd/client/status.h"
 #include "cmd/mosaik-group/subcommands.h"
 
-static struct remote *find(const struct invocation *invocation, struct remote_wanted wanted)
-{
-	const struct group_settings *settings = invocation->settings;
-
-	wanted.common = &settings->common;
-	wanted.kind = "group";
-	wanted.name = invocation->group;
-	wanted.key_path = settings->key_path;
-	wanted.id = settings->id;
-	wanted.history = settings->history;
-	wanted.is_persistent = wanted.is_brief = true;
-	return remote_find(&wanted);
-}
-
 static int show(const struct invocation *invocation, enum status_shown shown)
 {
 	const struct group_settings *settings = invocation->settings;
@@ -29,7 +15,11 @@ static int show(const struct invocation *invocation, enum status_shown shown)
 	struct remote *remote;
 
 	status_check(&request);
-	remote = find(invocation, (struct remote_wanted){.is_local = true, .access = REMOTE_PREFER_SERVING});
+	remote = invocation_find(invocation,
+		(struct remote_wanted){.is_local = true,
+			.access = REMOTE_PREFER_SERVING,
+			.is_persistent = true,
+			.is_brief = true});
 	return remote_free(remote, status_show(&request, remote));
 }
 
@@ -58,6 +48,6 @@ int wait_run(const struct invocation *invocation)
 
 	if (!settings->leader && settings->members == 0 && settings->committed == 0)
 		usage_error("wait needs a condition: --leader, --members N or --committed INDEX");
-	remote = find(invocation, (struct remote_wanted){.waits = true});
+	remote = invocation_find(invocation, (struct remote_wanted){.waits = true, .is_persistent = true, .is_brief = true});
 	return remote_free(remote, status_await(&awaited, remote));
 }

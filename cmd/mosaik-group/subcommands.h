@@ -5,6 +5,7 @@
 #ifndef GROUP_SUBCOMMANDS_H
 #define GROUP_SUBCOMMANDS_H
 
+#include "cmd/client/remote.h"
 #include "cmd/mosaik-group/settings.h"
 
 struct invocation {
@@ -13,6 +14,9 @@ struct invocation {
 	char **operand;                /* after the group; ends with NULL */
 	int count;
 };
+
+/* Calls remote_find for the invocation's group. wanted: what differs from the command line; the settings fill in the rest. */
+struct remote *invocation_find(const struct invocation *invocation, struct remote_wanted wanted);
 
 typedef int subcommand_run(const struct invocation *invocation);
 

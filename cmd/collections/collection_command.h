@@ -13,6 +13,14 @@
 #include "cmd/collections/collection_settings.h"
 #include "cmd/collections/verbs.h"
 
+/* The rows of help that all six programs have. */
+#define COLLECTION_HELP_REPAIR {"resolve", "STORE", NULL}, {"recover", "STORE", "end a split brain; recover from quorum loss"}
+#define COLLECTION_HELP_EXPORT {"dump", "STORE", NULL}, {"load", "STORE", "export JSON lines; merge JSON lines, TSV or CSV"}
+#define COLLECTION_HELP_STATUS {"status", "STORE", NULL}, {"members", "STORE [-f]", "show health; list replicas (-f: follow changes)"}
+/* The options that all six programs have. */
+#define COLLECTION_OPTIONS "types key format separator header data from-survivors discard history archive expect reader lan id " \
+	"local min-version print-version initial retry settle from count value absent follow members"
+
 struct collection_program {
 	enum collection_kind kind;
 	const char *name;                          /* "mosaik-map" */

@@ -5,19 +5,16 @@
 
 static const struct subcommand verbs[] = {
 	{"serve", "STORE... [-T V] [-]", "run a replica; --data DIR stores it on disk"},
-	{"resolve", "STORE", NULL},
-	{"recover", "STORE", "end a split brain; recover from quorum loss"},
+	COLLECTION_HELP_REPAIR,
 	{"get", "STORE", "print the value; exit with status 1 if unset"},
 	{"set", "STORE VALUE|-", "set the value (- is stdin)"},
 	{"cas", "STORE", "compare and swap: replace --from OLD with --to NEW"},
 	{"clear", "STORE", "remove the value"},
 	{"update", "STORE -- CMD", "replace the value with the output of CMD"},
-	{"dump", "STORE", NULL},
-	{"load", "STORE", "export JSON lines; merge JSON lines, TSV or CSV"},
+	COLLECTION_HELP_EXPORT,
 	{"watch", "STORE [-- CMD]", "print each change, or run CMD for it"},
 	{"wait", "STORE", "wait until a value is set (--absent: until cleared)"},
-	{"status", "STORE", NULL},
-	{"members", "STORE [-f]", "show health; list replicas (-f: follow changes)"},
+	COLLECTION_HELP_STATUS,
 	{.name = NULL}
 };
 
@@ -33,7 +30,7 @@ static const struct collection_program program = {
 	.name = "mosaik-cell",
 	.examples = examples,
 	.subcommands = verbs,
-	.options = "types key format separator header data from-survivors discard history archive expect reader lan id local min-version print-version from to absent delete initial retry settle count value follow members",
+	.options = COLLECTION_OPTIONS " to delete",
 };
 
 int main(int argc, char **argv)

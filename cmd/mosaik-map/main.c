@@ -5,8 +5,7 @@
 
 static const struct subcommand verbs[] = {
 	{"serve", "STORE... [-T K:V] [-]", "run a replica; --data DIR stores it on disk"},
-	{"resolve", "STORE", NULL},
-	{"recover", "STORE", "end a split brain; recover from quorum loss"},
+	COLLECTION_HELP_REPAIR,
 	{"get", "STORE KEY...", NULL},
 	{"has", "STORE KEY", "print values; test whether KEY exists"},
 	{"put", "STORE KEY VALUE|-", "set a value (- is stdin); --ttl DUR expires it"},
@@ -20,12 +19,10 @@ static const struct subcommand verbs[] = {
 	{"values", "STORE", NULL},
 	{"ls", "STORE [--prefix P]", "count or list entries; P selects keys"},
 	{"update", "STORE KEY -- CMD", "replace the value with the output of CMD"},
-	{"dump", "STORE", NULL},
-	{"load", "STORE", "export JSON lines; merge JSON lines, TSV or CSV"},
+	COLLECTION_HELP_EXPORT,
 	{"watch", "STORE [KEY|--prefix P] [-- CMD]", "print changes, or run CMD for each"},
 	{"wait", "STORE KEY", "wait until KEY exists (--absent: until it is gone)"},
-	{"status", "STORE", NULL},
-	{"members", "STORE [-f]", "show health; list replicas (-f: follow changes)"},
+	COLLECTION_HELP_STATUS,
 	{.name = NULL}
 };
 
@@ -41,8 +38,7 @@ static const struct collection_program program = {
 	.name = "mosaik-map",
 	.examples = examples,
 	.subcommands = verbs,
-	.options = "types key format separator header data from-survivors discard history archive expect reader lan id local min-version print-version "
-		"prefix from to absent delete initial retry settle count value by follow members while ttl",
+	.options = COLLECTION_OPTIONS " prefix to delete by while ttl",
 };
 
 int main(int argc, char **argv)

@@ -5,16 +5,13 @@
 
 static const struct subcommand verbs[] = {
 	{"serve", "STORE... [-T V] [-]", "run a replica; --data DIR stores it on disk"},
-	{"resolve", "STORE", NULL},
-	{"recover", "STORE", "end a split brain; recover from quorum loss"},
+	COLLECTION_HELP_REPAIR,
 	{"set", "STORE VALUE|-", "set if unset, else exit 1; print the stored value"},
 	{"get", "STORE", "print the value; exit with status 1 if unset"},
-	{"dump", "STORE", NULL},
-	{"load", "STORE", "export JSON lines; merge JSON lines, TSV or CSV"},
+	COLLECTION_HELP_EXPORT,
 	{"watch", "STORE [-- CMD]", "print each change, or run CMD for it"},
 	{"wait", "STORE", "wait until the value is set"},
-	{"status", "STORE", NULL},
-	{"members", "STORE [-f]", "show health; list replicas (-f: follow changes)"},
+	COLLECTION_HELP_STATUS,
 	{.name = NULL}
 };
 
@@ -30,7 +27,7 @@ static const struct collection_program program = {
 	.name = "mosaik-once",
 	.examples = examples,
 	.subcommands = verbs,
-	.options = "types key format separator header data from-survivors discard history archive expect reader lan id local min-version print-version initial retry settle from count value absent follow members",
+	.options = COLLECTION_OPTIONS,
 };
 
 int main(int argc, char **argv)

@@ -5,8 +5,7 @@
 
 static const struct subcommand verbs[] = {
 	{"serve", "STORE... [-T P:K:V] [-]", "run a replica; --data DIR stores it on disk"},
-	{"resolve", "STORE", NULL},
-	{"recover", "STORE", "end a split brain; recover from quorum loss"},
+	COLLECTION_HELP_REPAIR,
 	{"push", "STORE PRIO KEY VALUE|-", "add a job (- is stdin)"},
 	{"take", "STORE [--max] [-- CMD]", "take the lowest (--max: highest) job; run CMD"},
 	{"min", "STORE", NULL},
@@ -21,12 +20,10 @@ static const struct subcommand verbs[] = {
 	{"rm-range", "STORE LOW..HIGH", NULL},
 	{"clear", "STORE ...", "remove jobs by KEY, by LOW..HIGH, or all"},
 	{"update", "STORE KEY -- CMD", "replace the value with the output of CMD"},
-	{"dump", "STORE", NULL},
-	{"load", "STORE", "export JSON lines; merge JSON lines, TSV or CSV"},
+	COLLECTION_HELP_EXPORT,
 	{"watch", "STORE [KEY|--prefix P] [-- CMD]", "print changes, or run CMD for each"},
 	{"wait", "STORE KEY", "wait until KEY exists (--absent: until it is gone)"},
-	{"status", "STORE", NULL},
-	{"members", "STORE [-f]", "show health; list replicas (-f: follow changes)"},
+	COLLECTION_HELP_STATUS,
 	{.name = NULL}
 };
 
@@ -42,8 +39,7 @@ static const struct collection_program program = {
 	.name = "mosaik-pqueue",
 	.examples = examples,
 	.subcommands = verbs,
-	.options = "types key format separator header data from-survivors discard history archive expect reader capacity lan id local min-version print-version "
-		"from to absent delete max desc initial retry settle count prefix value follow members taken failed outcomes",
+	.options = COLLECTION_OPTIONS " capacity to delete max desc prefix taken failed outcomes",
 };
 
 int main(int argc, char **argv)

@@ -5,8 +5,7 @@
 
 static const struct subcommand verbs[] = {
 	{"serve", "STORE... [-T V] [-]", "run a replica; --data DIR stores it on disk"},
-	{"resolve", "STORE", NULL},
-	{"recover", "STORE", "end a split brain; recover from quorum loss"},
+	COLLECTION_HELP_REPAIR,
 	{"push", "STORE VALUE...|-", NULL},
 	{"push-front", "STORE VALUE|-", "append; prepend (- is stdin)"},
 	{"pop", "STORE", NULL},
@@ -21,12 +20,10 @@ static const struct subcommand verbs[] = {
 	{"truncate", "STORE LENGTH", NULL},
 	{"clear", "STORE [LENGTH]", "shorten the list to LENGTH; remove all values"},
 	{"tail", "STORE [-c N] [-f]", "print the last N values (10); -f follows new ones"},
-	{"dump", "STORE", NULL},
-	{"load", "STORE", "export JSON lines; merge JSON lines, TSV or CSV"},
+	COLLECTION_HELP_EXPORT,
 	{"watch", "STORE [-- CMD]", "print each change, or run CMD for it"},
 	{"wait", "STORE INDEX", "wait until the list has a value at INDEX"},
-	{"status", "STORE", NULL},
-	{"members", "STORE [-f]", "show health; list replicas (-f: follow changes)"},
+	COLLECTION_HELP_STATUS,
 	{.name = NULL}
 };
 
@@ -42,7 +39,7 @@ static const struct collection_program program = {
 	.name = "mosaik-vec",
 	.examples = examples,
 	.subcommands = verbs,
-	.options = "types key format separator header data from-survivors discard history archive expect reader lan id local min-version print-version initial retry settle from count follow value absent members",
+	.options = COLLECTION_OPTIONS,
 };
 
 int main(int argc, char **argv)

@@ -7,8 +7,7 @@
 
 void cell_set(struct buffer *out, struct bytes value)
 {
-	command_head(out, CELL_SET, 1);
-	cbor_put_bytes(out, value);
+	command_with_bytes(out, CELL_SET, value);
 }
 
 void cell_clear(struct buffer *out)

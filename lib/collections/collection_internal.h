@@ -103,6 +103,7 @@ extern const struct kind map_kind, set_kind, vec_kind, cell_kind, once_kind, pqu
 /* --- building commands and queries: *_wire.c --- */
 
 void command_head(struct buffer *out, unsigned op, size_t arguments);
+void command_with_bytes(struct buffer *out, unsigned op, struct bytes argument);   /* a whole command with one argument */
 void command_optional(struct buffer *out, bool present, struct bytes value);
 
 /* --- for commands --- */

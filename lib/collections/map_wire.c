@@ -17,20 +17,17 @@ void map_put(struct buffer *out, struct bytes key, struct bytes value)
 
 void map_put_many(struct buffer *out, struct bytes pairs)
 {
-	command_head(out, MAP_PUT_MANY, 1);
-	cbor_put_bytes(out, pairs);
+	command_with_bytes(out, MAP_PUT_MANY, pairs);
 }
 
 void map_remove(struct buffer *out, struct bytes key)
 {
-	command_head(out, MAP_REMOVE, 1);
-	cbor_put_bytes(out, key);
+	command_with_bytes(out, MAP_REMOVE, key);
 }
 
 void map_remove_many(struct buffer *out, struct bytes keys)
 {
-	command_head(out, MAP_REMOVE_MANY, 1);
-	cbor_put_bytes(out, keys);
+	command_with_bytes(out, MAP_REMOVE_MANY, keys);
 }
 
 void map_clear(struct buffer *out)
@@ -80,26 +77,22 @@ bool map_step_next(struct bytes *steps, struct map_step *out)
 
 void map_transaction(struct buffer *out, struct bytes steps)
 {
-	command_head(out, MAP_TRANSACTION, 1);
-	cbor_put_bytes(out, steps);
+	command_with_bytes(out, MAP_TRANSACTION, steps);
 }
 
 void map_get(struct buffer *out, struct bytes key)
 {
-	command_head(out, KEYED_GET, 1);
-	cbor_put_bytes(out, key);
+	command_with_bytes(out, KEYED_GET, key);
 }
 
 void map_len(struct buffer *out, struct bytes prefix)
 {
-	command_head(out, KEYED_LEN, 1);
-	cbor_put_bytes(out, prefix);
+	command_with_bytes(out, KEYED_LEN, prefix);
 }
 
 void map_rank(struct buffer *out, struct bytes key)
 {
-	command_head(out, KEYED_RANK, 1);
-	cbor_put_bytes(out, key);
+	command_with_bytes(out, KEYED_RANK, key);
 }
 
 void map_list(struct buffer *out, const struct map_list *list)

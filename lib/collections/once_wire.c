@@ -7,8 +7,7 @@
 
 void once_set(struct buffer *out, struct bytes value)
 {
-	command_head(out, ONCE_SET, 1);
-	cbor_put_bytes(out, value);
+	command_with_bytes(out, ONCE_SET, value);
 }
 
 void once_get(struct buffer *out)

@@ -15,8 +15,7 @@ void pqueue_push(struct buffer *out, const struct pqueue_entry *entry)
 
 void pqueue_push_many(struct buffer *out, struct bytes entries)
 {
-	command_head(out, PQUEUE_PUSH_MANY, 1);
-	cbor_put_bytes(out, entries);
+	command_with_bytes(out, PQUEUE_PUSH_MANY, entries);
 }
 
 void pqueue_set_priority(struct buffer *out, struct bytes key, struct bytes priority)
@@ -35,14 +34,12 @@ void pqueue_set_value(struct buffer *out, struct bytes key, struct bytes value)
 
 void pqueue_remove(struct buffer *out, struct bytes key)
 {
-	command_head(out, PQUEUE_REMOVE, 1);
-	cbor_put_bytes(out, key);
+	command_with_bytes(out, PQUEUE_REMOVE, key);
 }
 
 void pqueue_remove_many(struct buffer *out, struct bytes keys)
 {
-	command_head(out, PQUEUE_REMOVE_MANY, 1);
-	cbor_put_bytes(out, keys);
+	command_with_bytes(out, PQUEUE_REMOVE_MANY, keys);
 }
 
 void pqueue_cas(struct buffer *out, const struct pqueue_swap *swap)
@@ -79,8 +76,7 @@ void pqueue_clear(struct buffer *out)
 
 void pqueue_get(struct buffer *out, struct bytes key)
 {
-	command_head(out, PQUEUE_GET, 1);
-	cbor_put_bytes(out, key);
+	command_with_bytes(out, PQUEUE_GET, key);
 }
 
 void pqueue_min(struct buffer *out)

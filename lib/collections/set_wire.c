@@ -7,26 +7,22 @@
 
 void set_add(struct buffer *out, struct bytes key)
 {
-	command_head(out, SET_ADD, 1);
-	cbor_put_bytes(out, key);
+	command_with_bytes(out, SET_ADD, key);
 }
 
 void set_add_many(struct buffer *out, struct bytes keys)
 {
-	command_head(out, SET_ADD_MANY, 1);
-	cbor_put_bytes(out, keys);
+	command_with_bytes(out, SET_ADD_MANY, keys);
 }
 
 void set_remove(struct buffer *out, struct bytes key)
 {
-	command_head(out, SET_REMOVE, 1);
-	cbor_put_bytes(out, key);
+	command_with_bytes(out, SET_REMOVE, key);
 }
 
 void set_remove_many(struct buffer *out, struct bytes keys)
 {
-	command_head(out, SET_REMOVE_MANY, 1);
-	cbor_put_bytes(out, keys);
+	command_with_bytes(out, SET_REMOVE_MANY, keys);
 }
 
 void set_clear(struct buffer *out)
@@ -36,26 +32,22 @@ void set_clear(struct buffer *out)
 
 void set_has(struct buffer *out, struct bytes key)
 {
-	command_head(out, KEYED_GET, 1);
-	cbor_put_bytes(out, key);
+	command_with_bytes(out, KEYED_GET, key);
 }
 
 void set_has_all(struct buffer *out, struct bytes keys)
 {
-	command_head(out, KEYED_HAS_ALL, 1);
-	cbor_put_bytes(out, keys);
+	command_with_bytes(out, KEYED_HAS_ALL, keys);
 }
 
 void set_len(struct buffer *out, struct bytes prefix)
 {
-	command_head(out, KEYED_LEN, 1);
-	cbor_put_bytes(out, prefix);
+	command_with_bytes(out, KEYED_LEN, prefix);
 }
 
 void set_rank(struct buffer *out, struct bytes key)
 {
-	command_head(out, KEYED_RANK, 1);
-	cbor_put_bytes(out, key);
+	command_with_bytes(out, KEYED_RANK, key);
 }
 
 void set_list(struct buffer *out, const struct set_list *list)

@@ -7,14 +7,12 @@
 
 void vec_push(struct buffer *out, struct bytes value)
 {
-	command_head(out, VEC_PUSH, 1);
-	cbor_put_bytes(out, value);
+	command_with_bytes(out, VEC_PUSH, value);
 }
 
 void vec_push_front(struct buffer *out, struct bytes value)
 {
-	command_head(out, VEC_PUSH_FRONT, 1);
-	cbor_put_bytes(out, value);
+	command_with_bytes(out, VEC_PUSH_FRONT, value);
 }
 
 void vec_pop(struct buffer *out)
@@ -55,8 +53,7 @@ void vec_truncate(struct buffer *out, uint64_t length)
 
 void vec_extend(struct buffer *out, struct bytes values)
 {
-	command_head(out, VEC_EXTEND, 1);
-	cbor_put_bytes(out, values);
+	command_with_bytes(out, VEC_EXTEND, values);
 }
 
 void vec_clear(struct buffer *out)
@@ -82,8 +79,7 @@ void vec_len(struct buffer *out)
 
 void vec_index_of(struct buffer *out, struct bytes value)
 {
-	command_head(out, VEC_INDEX_OF, 1);
-	cbor_put_bytes(out, value);
+	command_with_bytes(out, VEC_INDEX_OF, value);
 }
 
 void vec_list(struct buffer *out, uint64_t from, uint64_t limit)

@@ -103,7 +103,7 @@ void lock_client_failed_over(struct lock_client *lock_client, msec now, bool is_
 
 void lock_client_woken(struct lock_client *lock_client)
 {
-	if (lock_client->is_ours)
+	if (lock_client->is_ours || lock_client->is_lost)
 		return;
 	lock_client->woken = true;
 	lock_client->send_at = 0;

@@ -206,6 +206,8 @@ static void a_lost_lease_stops_the_command_and_sends_no_release(void **unused)
 	}
 	standing.holder = other;
 	assert_int_equal(lock_client_on_reply(&lock_client, 2100, &standing), LOCK_CLIENT_LOST);
+	lock_client_woken(&lock_client);
+	assert_int_equal(lock_client_next(&lock_client, 2100, &proposal), LOCK_CLIENT_WAIT);
 	lock_client_connected(&lock_client);
 	assert_int_equal(lock_client_next(&lock_client, 90000, &proposal), LOCK_CLIENT_WAIT);
 	lock_client_end(&lock_client, 90000, false);
@@ -227,7 +229,7 @@ static void a_majority_of_named_servers_must_be_in_the_group(void **unused)
 	assert_int_equal(missing, 1);
 	assert_true(lock_client_trusts(named, 2, member, 2, &missing));
 	assert_int_equal(missing, 2);
-	member[1].match = 0;                                               /* it has just joined */
+	member[1].match = 0;					       /* it has just joined */
 	assert_false(lock_client_trusts(named, 2, member, 2, &missing));
 }
 

@@ -28,15 +28,16 @@ struct lock_service {
 	struct participant participant;   /* its session is NULL while it is closed */
 	struct lock_server server;
 	uint8_t expect;
-	msec reopen_at;                   /* after a storage failure; MSEC_NEVER: there was none, or the store is being read */
+	msec reopen_at; /* after a storage failure; MSEC_NEVER: there was none, or the store is being read */
 	msec reopen_delay;
 	msec check_at;
-	char *data;                       /* directory; NULL: none */
-	int directory_fd;                 /* holds the lock on `data`; -1: none */
-	msec write_at;                    /* 0: the last write of the record succeeded */
-	uint64_t revision;                /* of the catalog, when it was last searched for a server that names us */
-	struct id *published;             /* for each peer of -p, the key published in our notes */
-	msec warn_at;                     /* when to report that the group has no leader; 0: it has one; MSEC_NEVER: reported */
+	char *data; /* directory; NULL: none */
+	int directory_fd; /* holds the lock on `data`; -1: none */
+	bool locks_directory; /* the store may be open only while directory_fd holds that lock */
+	msec write_at; /* 0: the last write of the record succeeded */
+	uint64_t revision; /* of the catalog, when it was last searched for a server that names us */
+	struct id *published; /* for each peer of -p, the key published in our notes */
+	msec warn_at; /* when to report that the group has no leader; 0: it has one; MSEC_NEVER: reported */
 	bool is_stopping;
 };
 
@@ -323,6 +324,19 @@ static void close_participant(struct lock_service *lock_service)
 	lock_service->participant = (struct participant){.session = NULL};
 }
 
+/* Creates the directory if necessary, and locks it again. Returns false after a warning. */
+static bool relock_directory(struct lock_service *lock_service)
+{
+	if (!lock_service->locks_directory)
+		return true;
+	if (lock_service->directory_fd >= 0)
+		close(lock_service->directory_fd);
+	lock_service->directory_fd = state_directory_lock(lock_service->data);
+	if (lock_service->directory_fd < 0)
+		warn("cannot store locks in '%s': %s; retrying", lock_service->data, strerror(errno));
+	return lock_service->directory_fd >= 0;
+}
+
 /* The directory may have been removed. The record is still in memory, so a new history starts with a pause. */
 static void reopen(struct lock_service *lock_service)
 {
@@ -332,11 +346,8 @@ static void reopen(struct lock_service *lock_service)
 	close_participant(lock_service);
 	if (lock_service->is_stopping || lock_service->session->leaving)
 		return;
-	if (lock_service->directory_fd >= 0) {
-		close(lock_service->directory_fd);
-		lock_service->directory_fd = state_directory_lock(lock_service->data);
-	}
-	if (participant_try(&lock_service->participant, lock_service->session, &options) != EXIT_YES)
+	if (!relock_directory(lock_service) ||
+		participant_try(&lock_service->participant, lock_service->session, &options) != EXIT_YES)
 		reopen_later(lock_service);
 }
 
@@ -380,6 +391,7 @@ struct lock_service *lock_service_open(struct session *session, const struct ses
 		lock_service->data = take_directory(lock_service, options, &session->identity.public_key);
 	else if (options->data)
 		lock_service->data = memory_copy_text(options->data);
+	lock_service->locks_directory = lock_service->directory_fd >= 0;
 	read_record(lock_service);
 	wanted = options_of(lock_service);
 	participant_open(&lock_service->participant, session, how, &wanted);

@@ -116,6 +116,19 @@ has_voters() { [ "$(on hub mosaik-group members --locks | grep -cE 'voter|leader
 	stop "$pid_hub"
 }
 
+@test "a server locks its directory again after it could not create it at first" {
+	server hub --data hub.data
+	directory=$(echo hub.data/locks-*)
+	kill -STOP "$pid_hub"
+	rm -r "$directory"
+	touch "$directory"
+	kill -CONT "$pid_hub"
+	eventually eval 'on hub mosaik-group status --locks -W 1; grep -q "cannot store locks in .*retrying" hub.err'
+	rm "$directory"
+	eventually grep "runs again" hub.err
+	run -1 flock -n "$directory" true
+}
+
 @test "an idle lock group survives the removal of one directory after another" {
 	server hub --data hub.data
 	server b -p "$at_hub" --data b.data

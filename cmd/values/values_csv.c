@@ -47,10 +47,15 @@ static struct row_width measure(const struct values_csv *csv, struct bytes row)
 
 bool values_csv_is_empty(const struct values_csv *csv, struct bytes row)
 {
-	for (size_t i = 0; i < row.size; i++)
-		if (row.data[i] != (uint8_t)csv->separator && row.data[i] != ' ')
-			return false;
-	return true;
+	struct row_width width;
+	size_t at = 0;
+
+	while (at < row.size && (row.data[at] == (uint8_t)csv->separator || row.data[at] == ' '))
+		at++;
+	if (at == row.size || row.data[at] != '"')
+		return at == row.size;
+	width = measure(csv, row);
+	return width.filled == 0 && !width.is_broken;
 }
 
 /* ---- the header ---- */

@@ -112,6 +112,18 @@ static void a_header_that_names_the_parts_selects_the_columns(void **state)
 		buffer_fini(&part[i]);
 }
 
+static void a_row_of_quoted_empty_fields_is_empty(void **state)
+{
+	struct values_csv csv = values_csv_new(&texts, ',');
+
+	(void)state;
+	assert_true(values_csv_is_empty(&csv, bytes_of_text(" , ")));
+	assert_true(values_csv_is_empty(&csv, bytes_of_text("\"\",\"\"")));
+	assert_false(values_csv_is_empty(&csv, bytes_of_text("\"\",\" \"")));
+	assert_false(values_csv_is_empty(&csv, bytes_of_text("\"\",v")));
+	assert_false(values_csv_is_empty(&csv, bytes_of_text("\"\",\"")));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -120,6 +132,7 @@ int main(void)
 		cmocka_unit_test(an_extended_record_is_not_scanned_again),
 		cmocka_unit_test(the_separator_is_detected_only_if_it_is_unambiguous),
 		cmocka_unit_test(a_header_that_names_the_parts_selects_the_columns),
+		cmocka_unit_test(a_row_of_quoted_empty_fields_is_empty),
 	};
 
 	return cmocka_run_group_tests_name("csv", tests, NULL, NULL);

@@ -43,7 +43,7 @@ static bool read_file(const char *path, struct buffer *out)
 		size = read(fd, room, 4096);
 		out->size -= 4096 - (size_t)(size > 0 ? size : 0);
 	}
-	reason = errno;
+	reason = size > 0 ? EFBIG : errno;
 	if (fd >= 0)
 		close(fd);
 	errno = reason;

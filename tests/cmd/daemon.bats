@@ -58,6 +58,12 @@ health() { mosaik-catalog groups -j | jq -r "select(.name == \"$1\") | \"\(.heal
 	says 0 value mosaik-map get conf key
 }
 
+@test "a configuration file that is too large is refused with that reason" {
+	head -c 1048577 /dev/zero | tr '\0' '#' >large.conf
+	run -78 mosaik-bootstrap --config large.conf
+	[[ $output == *"'large.conf': File too large"* ]]
+}
+
 @test "a store whose data cannot be used is named and tried again, and the others are served" {
 	local id
 	printf '%s\n' "data $PWD/data" 'serve map one two --lan' >conf.1

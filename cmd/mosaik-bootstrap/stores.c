@@ -294,6 +294,7 @@ void stores_configure(struct stores *stores, const struct texts *lines)
 		store->is_configured = false;
 	for (size_t i = 0; i < lines->count; i++)
 		store_line_read(lines->text[i], add, stores);
+	/* Removed stores count too: each stays listed until it has left, which a last replica never does. */
 	for (const struct served_store *store = stores->first; store; store = store->next)
 		count++;
 	if (count >= NODE_LISTED_MAX)

@@ -22,6 +22,7 @@ struct client {
 	gnutls_session_t session;
 	uint64_t began;              /* 0: no request in flight */
 	size_t lines;                /* remaining lines of the response */
+	char last;		   /* byte that was received */
 };
 
 struct load {
@@ -64,9 +65,10 @@ static void receive(struct load *load, struct client *client)
 	if (size == 0)
 		rival_die("receive", "the server closed the connection");
 	for (ssize_t i = 0; i < size; i++) {
-		if (piece[i] == '-')
+		if (piece[i] == '-' && client->last != '$')
 			rival_die("answer", "an error");
-		client->lines -= piece[i] == '\n';
+		client->lines -= piece[i] == '\n' || piece[i] == '-';   /* "$-1" is a missing key: no value follows */
+		client->last = piece[i];
 	}
 	if (size < 0 || client->lines > 0)
 		return;

@@ -20,11 +20,6 @@ void map_put_many(struct buffer *out, struct bytes pairs)
 	command_with_bytes(out, MAP_PUT_MANY, pairs);
 }
 
-void map_remove(struct buffer *out, struct bytes key)
-{
-	command_with_bytes(out, MAP_REMOVE, key);
-}
-
 void map_remove_many(struct buffer *out, struct bytes keys)
 {
 	command_with_bytes(out, MAP_REMOVE_MANY, keys);
@@ -88,11 +83,6 @@ void map_get(struct buffer *out, struct bytes key)
 void map_len(struct buffer *out, struct bytes prefix)
 {
 	command_with_bytes(out, KEYED_LEN, prefix);
-}
-
-void map_rank(struct buffer *out, struct bytes key)
-{
-	command_with_bytes(out, KEYED_RANK, key);
 }
 
 void map_list(struct buffer *out, const struct map_list *list)

@@ -14,7 +14,6 @@
 void map_put(struct buffer *out, struct bytes key, struct bytes value);
 /* pairs: a sequence (sequence.h) of alternating keys and values; the last of equal keys wins. count: keys that were new. */
 void map_put_many(struct buffer *out, struct bytes pairs);
-void map_remove(struct buffer *out, struct bytes key);           /* DONE with the value removed, or NOTHING */
 void map_remove_many(struct buffer *out, struct bytes keys);     /* count: keys that were present */
 void map_clear(struct buffer *out);                              /* count: entries removed */
 
@@ -58,7 +57,6 @@ void map_transaction(struct buffer *out, struct bytes steps);
 /* Queries. */
 void map_get(struct buffer *out, struct bytes key);              /* DONE with the value, or NOTHING */
 void map_len(struct buffer *out, struct bytes prefix);           /* count: keys with this prefix */
-void map_rank(struct buffer *out, struct bytes key);             /* count: smaller keys; DONE: the key itself is present */
 
 enum map_parts { MAP_KEYS = 2, MAP_VALUES = 4, MAP_PAIRS = MAP_KEYS | MAP_VALUES };
 struct map_list {

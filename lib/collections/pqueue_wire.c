@@ -32,11 +32,6 @@ void pqueue_set_value(struct buffer *out, struct bytes key, struct bytes value)
 	cbor_put_bytes(out, value);
 }
 
-void pqueue_remove(struct buffer *out, struct bytes key)
-{
-	command_with_bytes(out, PQUEUE_REMOVE, key);
-}
-
 void pqueue_remove_many(struct buffer *out, struct bytes keys)
 {
 	command_with_bytes(out, PQUEUE_REMOVE_MANY, keys);

@@ -26,7 +26,6 @@ void pqueue_push_many(struct buffer *out, struct bytes entries);
 /* DONE with the entry as it was before, or NOTHING: there is no such key. */
 void pqueue_set_priority(struct buffer *out, struct bytes key, struct bytes priority);
 void pqueue_set_value(struct buffer *out, struct bytes key, struct bytes value);
-void pqueue_remove(struct buffer *out, struct bytes key);
 void pqueue_remove_many(struct buffer *out, struct bytes keys);  /* count: keys that were present */
 
 struct pqueue_swap {

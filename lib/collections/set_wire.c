@@ -5,19 +5,9 @@
 
 #include "collections/collection_internal.h"
 
-void set_add(struct buffer *out, struct bytes key)
-{
-	command_with_bytes(out, SET_ADD, key);
-}
-
 void set_add_many(struct buffer *out, struct bytes keys)
 {
 	command_with_bytes(out, SET_ADD_MANY, keys);
-}
-
-void set_remove(struct buffer *out, struct bytes key)
-{
-	command_with_bytes(out, SET_REMOVE, key);
 }
 
 void set_remove_many(struct buffer *out, struct bytes keys)
@@ -43,11 +33,6 @@ void set_has_all(struct buffer *out, struct bytes keys)
 void set_len(struct buffer *out, struct bytes prefix)
 {
 	command_with_bytes(out, KEYED_LEN, prefix);
-}
-
-void set_rank(struct buffer *out, struct bytes key)
-{
-	command_with_bytes(out, KEYED_RANK, key);
 }
 
 void set_list(struct buffer *out, const struct set_list *list)

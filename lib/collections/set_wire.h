@@ -10,9 +10,7 @@
 #include "base/bytes.h"
 
 /* Commands. */
-void set_add(struct buffer *out, struct bytes key);              /* DONE, or NOTHING: it was present */
 void set_add_many(struct buffer *out, struct bytes keys);        /* keys: a sequence (sequence.h). count: keys that were new */
-void set_remove(struct buffer *out, struct bytes key);           /* DONE, or NOTHING: it was absent */
 void set_remove_many(struct buffer *out, struct bytes keys);     /* count: keys that were present */
 void set_clear(struct buffer *out);                              /* count: keys removed */
 
@@ -20,7 +18,6 @@ void set_clear(struct buffer *out);                              /* count: keys 
 void set_has(struct buffer *out, struct bytes key);              /* DONE or NOTHING */
 void set_has_all(struct buffer *out, struct bytes keys);         /* DONE: all are present. count: keys that are present */
 void set_len(struct buffer *out, struct bytes prefix);           /* count: keys with this prefix */
-void set_rank(struct buffer *out, struct bytes key);             /* count: smaller keys; DONE: the key itself is present */
 
 struct set_list {
 	struct bytes prefix;             /* empty: all */

@@ -5,11 +5,6 @@
 
 #include "collections/collection_internal.h"
 
-void vec_push(struct buffer *out, struct bytes value)
-{
-	command_with_bytes(out, VEC_PUSH, value);
-}
-
 void vec_push_front(struct buffer *out, struct bytes value)
 {
 	command_with_bytes(out, VEC_PUSH_FRONT, value);
@@ -65,11 +60,6 @@ void vec_get(struct buffer *out, uint64_t index)
 {
 	command_head(out, VEC_GET, 1);
 	cbor_put_uint(out, index);
-}
-
-void vec_last(struct buffer *out)
-{
-	command_head(out, VEC_LAST, 0);
 }
 
 void vec_len(struct buffer *out)

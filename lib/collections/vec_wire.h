@@ -10,7 +10,6 @@
 #include "base/bytes.h"
 
 /* Commands. */
-void vec_push(struct buffer *out, struct bytes value);
 void vec_push_front(struct buffer *out, struct bytes value);
 /* DONE with the value removed. NOTHING: the vec is empty. LARGE: the value does not fit a result, and stays. */
 void vec_pop(struct buffer *out);
@@ -24,7 +23,6 @@ void vec_clear(struct buffer *out);                              /* count: value
 
 /* Queries. */
 void vec_get(struct buffer *out, uint64_t index);                /* DONE with the value; NOTHING: count is the length */
-void vec_last(struct buffer *out);                               /* the same for the last value; count: its index */
 void vec_len(struct buffer *out);                                /* count */
 void vec_index_of(struct buffer *out, struct bytes value);       /* DONE, count: index of the first match; or NOTHING. O(n) */
 /* DONE with one value: a sequence (sequence.h). count: 1 if there are more. limit: 0 for as many as an answer holds. */

@@ -11,6 +11,7 @@
 #include "collections/sequence.h"
 #include "collections/set_wire.h"
 #include "collections/vec_wire.h"
+#include "tests/unit/collections/unsent_commands.h"
 
 #define NUMBER_SIZE 8
 #define LONG_VEC 40              /* then rather shorter than longer */

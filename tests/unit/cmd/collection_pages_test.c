@@ -10,6 +10,7 @@
 #include "collections/pqueue_wire.h"
 #include "collections/set_wire.h"
 #include "collections/vec_wire.h"
+#include "tests/unit/collections/unsent_commands.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -17,6 +17,7 @@
 #include "collections/sequence.h"
 #include "collections/set_wire.h"
 #include "collections/vec_wire.h"
+#include "tests/unit/collections/unsent_commands.h"
 #include "wire/cbor.h"
 
 #include <setjmp.h>

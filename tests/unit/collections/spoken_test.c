@@ -14,6 +14,7 @@
 #include "collections/sequence.h"
 #include "collections/set_wire.h"
 #include "collections/vec_wire.h"
+#include "tests/unit/collections/unsent_commands.h"
 
 #include "spoken_commands.h"
 

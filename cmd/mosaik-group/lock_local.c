@@ -11,13 +11,13 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/time.h>
-#include <time.h>
 
 #include "cmd/member/participant_data.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/options.h"
 #include "locks/lock_state.h"
 #include "os/bare_loop.h"
+#include "os/host.h"
 #include "runtime/runtime.h"
 
 struct local_run {
@@ -121,18 +121,10 @@ static void on_signal(void *self, int number)
 	guardian_signal(run->guardian, number);
 }
 
-static uint64_t wall_clock(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_REALTIME, &now);
-	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
-
 uint64_t lock_next_token(const struct lock_request *lock)
 {
 	uint64_t count;
-	enum error error = local_next_counter(&lock->common.network, wall_clock(), &count);
+	enum error error = local_next_counter(&lock->common.network, (uint64_t)host_wall(), &count);
 
 	if (error != OK)
 		fail_local(&lock->common, error);

@@ -251,7 +251,7 @@ static msec linger_deadline(void *self)
 
 /* ---- the group ---- */
 
-static struct state make_state(void *self)
+struct state lock_service_state(void *self)
 {
 	(void)self;
 	return lock_state_new();
@@ -297,7 +297,7 @@ static void on_reopened(void *self, int status)
 static const struct participant_options member = {.kind = LOCK_GROUP_KIND,
 	.name = LOCK_GROUP_NAME,
 	.listed = LOCK_GROUP_KIND " " LOCK_GROUP_NAME,
-	.state = make_state,
+	.state = lock_service_state,
 	.over = over,
 	.opened = on_reopened,
 	.lan = true,

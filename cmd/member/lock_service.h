@@ -27,6 +27,7 @@ struct lock_service_options {
 /* Returns whether -b sets a fixed port, so that other nodes can name us with -p across restarts. */
 bool lock_service_has_port(const struct common *common);
 struct id lock_service_group(const struct common *common);    /* the id of the lock group */
+struct state lock_service_state(void *self); /* for participant_options.state; ignores self */
 /* how: NULL if the session is already open. Exits if the data cannot be used. */
 struct lock_service *lock_service_open(struct session *session, const struct session_options *how,
 	const struct lock_service_options *options);
@@ -37,6 +38,6 @@ msec lock_service_deadline(const struct lock_service *lock_service);
 /* Stops gracefully: a visitor leaves the group, a permanent server keeps its vote. Call it in every turn until it returns true,
  * which takes at most LOCK_SERVER_LEAVE_MAX. */
 bool lock_service_stop(struct lock_service *lock_service, msec now);
-void lock_service_close(struct lock_service *lock_service);   /* for session_options.closing */
+void lock_service_close(struct lock_service *lock_service); /* for session_options.closing */
 
 #endif

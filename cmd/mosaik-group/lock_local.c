@@ -12,10 +12,10 @@
 #include <string.h>
 #include <sys/time.h>
 
+#include "cmd/member/lock_service.h"
 #include "cmd/member/participant_data.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/options.h"
-#include "locks/lock_state.h"
 #include "os/bare_loop.h"
 #include "os/host.h"
 #include "runtime/runtime.h"
@@ -50,12 +50,6 @@ void lock_warn_killed(const struct guardian_end *end, const char *what)
 
 /* ---- waiting ---- */
 
-static struct state make_state(void *self)
-{
-	(void)self;
-	return lock_state_new();
-}
-
 struct id lock_id(const struct group_settings *settings, const char *group, const char *name)
 {
 	struct id id = participant_group(&settings->common,
@@ -63,7 +57,7 @@ struct id lock_id(const struct group_settings *settings, const char *group, cons
 			.name = group,
 			.key_path = settings->key_path,
 			.lan = true,
-			.state = make_state});
+			.state = lock_service_state});
 
 	return id_derive(&id, bytes_of_text(name));
 }

@@ -25,50 +25,7 @@ static void end_line(const struct verb_call *call, struct buffer *out)
 	buffer_append(out, bytes_of(call->options->form == VERB_NUL ? "\0" : "\n", 1));
 }
 
-static void show_json(const struct verb_call *call, const struct shown *shown, struct buffer *out)
-{
-	const char *before = "{";
-	char index[40];
-
-	if (call->shape->kind == COLLECTION_VEC) {
-		snprintf(index, sizeof index, "{\"index\":%llu", (unsigned long long)shown->index);
-		buffer_append(out, bytes_of_text(index));
-		before = ",";
-	}
-	for (unsigned i = 0; i < PARTS; i++) {
-		if (!(shown->mask & MASK(i)))
-			continue;
-		buffer_append(out, bytes_of_text(before));
-		values_member(values_part_name((enum part)i), call->shape->type[i], shown->part[i], out);
-		before = ",";
-	}
-	buffer_append(out, bytes_of_text("}"));
-	end_line(call, out);
-}
-
-/* A single value is written unescaped; several become the fields of a line, or each ends with NUL. */
-static void show_text(const struct verb_call *call, const struct shown *shown, struct buffer *out)
-{
-	bool alone = (shown->mask & (shown->mask - 1)) == 0, first = true;
-
-	for (unsigned i = 0; i < PARTS; i++) {
-		if (!(shown->mask & MASK(i)))
-			continue;
-		if (alone || call->options->form == VERB_NUL) {
-			type_print(call->shape->type[i], shown->part[i], out);
-			end_line(call, out);
-			continue;
-		}
-		if (!first)
-			buffer_append(out, bytes_of_text("\t"));
-		values_field(call->shape->type[i], shown->part[i], out);
-		first = false;
-	}
-	if (!alone && call->options->form == VERB_TEXT)
-		end_line(call, out);
-}
-
-/* ---- -o ---- */
+/* ---- columns ---- */
 
 static const char *const column_names[PARTS + 1] = {
 	[COLUMN_OF_PRIORITY] = "priority", [COLUMN_OF_KEY] = "key", [COLUMN_OF_VALUE] = "value", [COLUMN_OF_INDEX] = "index"};
@@ -85,6 +42,19 @@ bool verb_columns_read(enum collection_kind kind, const char *text, struct colum
 	return columns_read(text, name, PARTS + 1, out, unknown);
 }
 
+/* Without -o: the parts that are shown. In JSON, the index of a vec comes first. */
+static struct columns default_columns(const struct verb_call *call, unsigned mask)
+{
+	struct columns columns = {0};
+
+	if (call->shape->kind == COLLECTION_VEC && call->options->form == VERB_JSON)
+		columns.one[columns.count++] = COLUMN_OF_INDEX;
+	for (unsigned i = 0; i < PARTS; i++)
+		if (mask & MASK(i))
+			columns.one[columns.count++] = i;
+	return columns;
+}
+
 static void show_index(uint64_t index, const char *before, struct buffer *out)
 {
 	char text[40];
@@ -93,9 +63,8 @@ static void show_index(uint64_t index, const char *before, struct buffer *out)
 	buffer_append(out, bytes_of_text(text));
 }
 
-static void show_chosen_json(const struct verb_call *call, const struct shown *shown, struct buffer *out)
+static void show_json(const struct verb_call *call, const struct columns *columns, const struct shown *shown, struct buffer *out)
 {
-	const struct columns *columns = &call->options->columns;
 	const char *before = "{";
 
 	for (size_t i = 0; i < columns->count; i++) {
@@ -115,9 +84,8 @@ static void show_chosen_json(const struct verb_call *call, const struct shown *s
 }
 
 /* A single column is written unescaped, as `keys` prints it. */
-static void show_chosen(const struct verb_call *call, const struct shown *shown, struct buffer *out)
+static void show_text(const struct verb_call *call, const struct columns *columns, const struct shown *shown, struct buffer *out)
 {
-	const struct columns *columns = &call->options->columns;
 	bool raw = columns->count == 1 || call->options->form == VERB_NUL;
 
 	for (size_t i = 0; i < columns->count; i++) {
@@ -139,17 +107,13 @@ static void show_chosen(const struct verb_call *call, const struct shown *shown,
 static void show(const struct verb_call *call, const struct shown *stored, struct buffer *out)
 {
 	struct buffer room[PARTS] = {{0}};
+	struct columns columns = call->options->columns.count > 0 ? call->options->columns : default_columns(call, stored->mask);
 	struct shown shown = *stored;
 
 	for (unsigned i = 0; i < PARTS; i++)
 		if (shown.mask & MASK(i))
 			shown.part[i] = values_shown((enum part)i, call->shape->type[i], stored->part[i], &room[i]);
-	if (call->options->columns.count > 0)
-		(call->options->form == VERB_JSON ? show_chosen_json : show_chosen)(call, &shown, out);
-	else if (call->options->form == VERB_JSON)
-		show_json(call, &shown, out);
-	else
-		show_text(call, &shown, out);
+	(call->options->form == VERB_JSON ? show_json : show_text)(call, &columns, &shown, out);
 	for (unsigned i = 0; i < PARTS; i++)
 		buffer_fini(&room[i]);
 }

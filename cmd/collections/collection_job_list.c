@@ -28,9 +28,8 @@ static void show_job(void *self, uint64_t index, const struct bytes part[PARTS])
 	struct job_list *list = self;
 	struct buffer *output = &list->output;
 
-	(void)index;
 	if (list->options.columns.count > 0) {
-		verb_show_job(&(struct verb_call){.shape = &list->shape, .options = &list->options}, part, output);
+		verb_show_entry(&(struct verb_call){.shape = &list->shape, .options = &list->options}, index, part, output);
 		return;
 	}
 	if (list->options.form == VERB_JSON) {

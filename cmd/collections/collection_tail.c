@@ -5,12 +5,8 @@
  *
  * After a gap in the changes (a reset), everything beyond the last known length is printed.
  */
-#include <inttypes.h>
-#include <stdio.h>
-
 #include "cmd/collections/collection_command.h"
 #include "cmd/collections/collection_pages.h"
-#include "cmd/values/values.h"
 #include "collections/change.h"
 #include "collections/result.h"
 #include "collections/vec_wire.h"
@@ -27,17 +23,9 @@ struct tail {
 static void put_value(struct tail *tail, uint64_t index, struct bytes value)
 {
 	struct verb_options options = collection_verb_options(tail->invocation->settings);
-	char head[48];
+	const struct bytes part[PARTS] = {[PART_VALUE] = value};
 
-	if (options.form == VERB_JSON) {
-		snprintf(head, sizeof head, "{\"index\":%" PRIu64 ",", index);
-		buffer_append(&tail->output, bytes_of_text(head));
-		values_member("value", tail->shape.type[PART_VALUE], value, &tail->output);
-		buffer_append(&tail->output, bytes_of_text("}\n"));
-	} else {
-		type_print(tail->shape.type[PART_VALUE], value, &tail->output);
-		buffer_append(&tail->output, bytes_of(options.form == VERB_NUL ? "\0" : "\n", 1));
-	}
+	verb_show_entry(&(struct verb_call){.shape = &tail->shape, .options = &options}, index, part, &tail->output);
 }
 
 static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])

@@ -119,8 +119,8 @@ bool verb_next(struct verb_call *call, struct buffer *request);
 int verb_answer(struct verb_call *call, struct bytes answer, struct buffer *output);
 /* Appends a value as the options want it shown. */
 void verb_show(const struct verb_call *call, struct bytes value, struct buffer *output);
-/* Appends an entry of a pqueue as `ls` prints it. Only call->shape and call->options are used. */
-void verb_show_job(const struct verb_call *call, const struct bytes part[PARTS], struct buffer *output);
+/* Appends an entry as `ls` prints it. index: for a vec. Only call->shape and call->options are used. */
+void verb_show_entry(const struct verb_call *call, uint64_t index, const struct bytes part[PARTS], struct buffer *output);
 void verb_fini(struct verb_call *call);
 
 #endif

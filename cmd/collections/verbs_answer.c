@@ -135,9 +135,18 @@ void verb_show(const struct verb_call *call, struct bytes value, struct buffer *
 	show_value(call, value, 0, output);
 }
 
-void verb_show_job(const struct verb_call *call, const struct bytes part[PARTS], struct buffer *output)
+static unsigned stored_mask(enum collection_kind kind)
 {
-	struct shown shown = {.mask = MASK(PART_PRIORITY) | MASK(PART_KEY) | MASK(PART_VALUE)};
+	unsigned mask = 0;
+
+	for (unsigned i = 0; i < PARTS; i++)
+		mask |= collection_has(kind, (enum part)i) ? MASK(i) : 0;
+	return mask;
+}
+
+void verb_show_entry(const struct verb_call *call, uint64_t index, const struct bytes part[PARTS], struct buffer *output)
+{
+	struct shown shown = {.mask = stored_mask(call->shape->kind), .index = index};
 
 	memcpy(shown.part, part, sizeof shown.part);
 	show(call, &shown, output);
@@ -160,11 +169,7 @@ static void show_count(const struct verb_call *call, uint64_t count, struct buff
  */
 static unsigned told_mask(const struct verb_call *call)
 {
-	unsigned mask = 0;
-
-	for (unsigned i = 0; i < PARTS; i++)
-		mask |= collection_has(call->shape->kind, (enum part)i) ? MASK(i) : 0;
-	return strcmp(call->verb->name, "keys") == 0 ? MASK(PART_KEY) : mask;
+	return strcmp(call->verb->name, "keys") == 0 ? MASK(PART_KEY) : stored_mask(call->shape->kind);
 }
 
 static unsigned shown_mask(const struct verb_call *call)

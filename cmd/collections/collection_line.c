@@ -11,23 +11,11 @@
 /* Appends one word of the line, unescaped and ended by NUL. Returns false for an invalid escape or a NUL. */
 static bool add_word(struct buffer *text, struct bytes word)
 {
-	static const char letter[] = "\\tnr", meant[] = "\\\t\n\r";
+	size_t start = text->size;
+	bool is_valid = values_unescape(word, text);
 
-	for (size_t i = 0; i < word.size; i++) {
-		const char *found;
-
-		if (word.data[i] == '\0')
-			return false;
-		if (word.data[i] != '\\') {
-			buffer_append(text, bytes_of(word.data + i, 1));
-			continue;
-		}
-		if (++i == word.size || word.data[i] == '\0' || !(found = strchr(letter, word.data[i])))
-			return false;
-		buffer_append(text, bytes_of(meant + (found - letter), 1));
-	}
 	buffer_append(text, bytes_of("\0", 1));
-	return true;
+	return is_valid && start + strlen((const char *)text->data + start) + 1 == text->size;
 }
 
 /* Appends the words, each ended by NUL. Between blanks there are no empty words; between TABs there are. */

@@ -33,6 +33,8 @@ struct bytes values_shown(enum part part, enum type type, struct bytes stored, s
 const char *values_part_name(enum part part);
 
 void values_field(enum type type, struct bytes stored, struct buffer *out);
+/* Appends the text of such a field without its escapes. Returns false for an invalid escape. */
+bool values_unescape(struct bytes field, struct buffer *out);
 void values_member(const char *name, enum type type, struct bytes stored, struct buffer *out);
 
 /* Appends the parts that the shape has as one object, without a newline. */

@@ -17,8 +17,7 @@ static const char *const part_texts[PARTS] = {
 
 /* ---- one field ---- */
 
-/* Returns false for an invalid escape. */
-static bool unescape(struct bytes field, struct buffer *out)
+bool values_unescape(struct bytes field, struct buffer *out)
 {
 	static const char letter[] = "\\tnr0", meant[] = "\\\t\n\r"; /* the final NUL of `meant` belongs to \0 */
 
@@ -92,7 +91,7 @@ static enum error read_text(enum values_quotes quotes, bool is_alone, struct byt
 		buffer_append(text, field);
 		return OK;
 	}
-	if (quotes == VALUES_QUOTES_STAY && unescape(field, text))
+	if (quotes == VALUES_QUOTES_STAY && values_unescape(field, text))
 		return OK;
 	values_quote(field, shown);
 	if (quotes == VALUES_QUOTES_STAY)

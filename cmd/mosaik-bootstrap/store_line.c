@@ -54,15 +54,6 @@ static const struct command command = {.name = "mosaik-bootstrap --serve",
 
 /* ---- one store ---- */
 
-static enum collection_kind kind_of(const char *name)
-{
-	unsigned kind = 0;
-
-	while (strcmp(collection_kind_name((enum collection_kind)kind), name) != 0)
-		kind++;                  /* terminates: the name was validated against `kinds` */
-	return (enum collection_kind)kind;
-}
-
 static char *listed_name(const struct collection_shape *shape, const char *name)
 {
 	struct buffer listed = {0};
@@ -89,8 +80,8 @@ static struct store_line line_of(const char *kind, const char *name, const struc
 	line.preference = words->reader || words->observer ? PREFER_OBSERVER
 		: words->reluctant                         ? PREFER_RELUCTANT
 							   : PREFER_NORMAL;
-	if (!line.is_log)
-		line.shape = collection_shape_of(kind_of(kind), words->types, words->capacity);
+	if (collection_kind_from_name(bytes_of_text(kind), &line.shape.kind) == OK)
+		line.shape = collection_shape_of(line.shape.kind, words->types, words->capacity);
 	line.listed = line.is_log ? memory_copy_text(name) : listed_name(&line.shape, name);
 	return line;
 }

@@ -1,5 +1,5 @@
 /*
- * lock_admin.c - the subcommands that --locks applies to the lock group: status, members and recover.
+ * lock_admin.c - recover --locks: starts a new lock history in the directory of a surviving lock server.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/client/status.h"
 #include "cmd/member/lock_service.h"
 #include "cmd/member/lock_directory.h"
 #include "cmd/member/participant_data.h"
@@ -15,28 +14,6 @@
 #include "locks/lock_clock.h"
 #include "locks/lock_recovery.h"
 #include "os/bare_loop.h"
-
-/* ---- status, members ---- */
-
-static int show(const struct group_settings *settings, enum status_shown shown)
-{
-	const struct status_options request = {.common = &settings->common,
-		.shown = shown,
-		.is_local = settings->local,
-		.follows = settings->follow};
-	struct remote *remote;
-
-	status_check(&request);
-	remote = remote_find(&(struct remote_wanted){.common = &settings->common,
-		.kind = LOCK_GROUP_KIND,
-		.name = LOCK_GROUP_NAME,
-		.history = settings->history,
-		.missing = "no lock server can be reached",
-		.is_local = true,
-		.is_brief = true,
-		.is_persistent = true});
-	return remote_free(remote, status_show(&request, remote));
-}
 
 /* ---- finding the server's directory ---- */
 
@@ -165,7 +142,7 @@ static int announce(const char *directory, const struct lock_record *record)
 	return EXIT_YES;
 }
 
-static int recover(const struct group_settings *settings)
+int lock_recover_run(const struct group_settings *settings)
 {
 	char directory[STATE_PATH_SIZE];
 	struct lock_store store = {.about = {.kind = "lock server", .name = LOCK_GROUP_NAME, .data = directory}};
@@ -200,11 +177,4 @@ static int recover(const struct group_settings *settings)
 					  : confirm(directory, lock_clock_pause(record.owed.grace));
 	lock_record_fini(&record);
 	return status;
-}
-
-int lock_servers_run(const struct group_settings *settings, const char *subcommand)
-{
-	if (strcmp(subcommand, "recover") == 0)
-		return recover(settings);
-	return show(settings, strcmp(subcommand, "members") == 0 ? STATUS_MEMBERS : STATUS_WHOLE);
 }

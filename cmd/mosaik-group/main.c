@@ -71,7 +71,7 @@ static int run(struct group_settings *settings, int count, char **operand)
 	if (settings->locks && count > 1)
 		usage_error("unexpected operand '%s': --locks replaces the group name", operand[1]);
 	if (settings->locks)
-		return lock_servers_run(settings, name);
+		return route->run == recover_run ? lock_recover_run(settings) : route->run(&invocation);
 	if (count < 2)
 		usage_error("%s: missing operand: GROUP", route->name);
 	group_name_check("group", invocation.group);

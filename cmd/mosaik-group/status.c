@@ -3,6 +3,7 @@
  * until there is a leader, enough members or a committed index, even if the group does not exist yet.
  */
 #include "cmd/client/status.h"
+#include "cmd/member/lock_service.h"
 #include "cmd/mosaik-group/subcommands.h"
 
 static int show(const struct invocation *invocation, enum status_shown shown)
@@ -15,11 +16,21 @@ static int show(const struct invocation *invocation, enum status_shown shown)
 	struct remote *remote;
 
 	status_check(&request);
-	remote = invocation_find(invocation,
-		(struct remote_wanted){.is_local = true,
-			.access = REMOTE_PREFER_SERVING,
-			.is_persistent = true,
-			.is_brief = true});
+	if (settings->locks)
+		remote = remote_find(&(struct remote_wanted){.common = &settings->common,
+			.kind = LOCK_GROUP_KIND,
+			.name = LOCK_GROUP_NAME,
+			.history = settings->history,
+			.missing = "no lock server can be reached",
+			.is_local = true,
+			.is_brief = true,
+			.is_persistent = true});
+	else
+		remote = invocation_find(invocation,
+			(struct remote_wanted){.is_local = true,
+				.access = REMOTE_PREFER_SERVING,
+				.is_persistent = true,
+				.is_brief = true});
 	return remote_free(remote, status_show(&request, remote));
 }
 

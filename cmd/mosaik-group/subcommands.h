@@ -34,8 +34,6 @@ subcommand_run declare_dead_run;
 subcommand_run recover_run;
 subcommand_run resolve_run;
 int dump_run(const struct group_settings *settings, int operands);   /* it takes no group */
-
-/* With --locks, which takes the place of the group. subcommand: "status", "members" or "recover". */
-int lock_servers_run(const struct group_settings *settings, const char *subcommand);
+int lock_recover_run(const struct group_settings *settings);         /* recover --locks */
 
 #endif

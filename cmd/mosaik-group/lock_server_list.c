@@ -26,14 +26,8 @@
 
 static void add(struct texts *texts, const char *text)
 {
-	char **more = memory_new((texts->count + 1) * sizeof *more);
-
-	if (texts->count > 0)
-		memcpy(more, texts->text, texts->count * sizeof *more);
-	more[texts->count] = memory_copy_text(text);
-	memory_free(texts->text);
-	texts->text = more;
-	texts->count++;
+	texts->text = memory_resize(texts->text, (texts->count + 1) * sizeof *texts->text);
+	texts->text[texts->count++] = memory_copy_text(text);
 }
 
 void lock_server_list_free(struct texts *found)

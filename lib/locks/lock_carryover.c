@@ -15,7 +15,7 @@ void lock_carryover_fini(struct lock_carryover *carryover)
 	*carryover = (struct lock_carryover){0};
 }
 
-static bool next_string(struct bytes *rest, struct bytes *out)
+bool lock_carryover_next(struct bytes *rest, struct bytes *out)
 {
 	size_t size, head;
 
@@ -27,17 +27,12 @@ static bool next_string(struct bytes *rest, struct bytes *out)
 	return true;
 }
 
-bool lock_carryover_next_endless(struct bytes *rest, struct bytes *name)
-{
-	return next_string(rest, name);
-}
-
 static void add_endless(struct lock_carryover *carryover, struct bytes name)
 {
 	struct bytes rest = buffer_bytes(&carryover->endless), known;
 	size_t count = 0;
 
-	for (; next_string(&rest, &known); count++)
+	for (; lock_carryover_next(&rest, &known); count++)
 		if (bytes_equal(known, name))
 			return;
 	if (count < LOCK_QUEUE_MAX)
@@ -60,7 +55,7 @@ void lock_carryover_merge(struct lock_carryover *carryover, const struct lock_ca
 	carryover->has_holder |= other->has_holder;
 	carryover->token = other->token > carryover->token ? other->token : carryover->token;
 	carryover->grace = other->grace > carryover->grace ? other->grace : carryover->grace;
-	while (next_string(&rest, &name))
+	while (lock_carryover_next(&rest, &name))
 		add_endless(carryover, name);
 }
 
@@ -76,7 +71,7 @@ static struct state copy_of(const struct state *state)
 
 	(void)state->ops->items(frozen, &cursor, SIZE_MAX, &items);
 	state->ops->thaw(frozen);
-	for (rest = buffer_bytes(&items); next_string(&rest, &item);) {
+	for (rest = buffer_bytes(&items); lock_carryover_next(&rest, &item);) {
 		enum error error = copy.ops->restore(copy.self, item);
 
 		ASSERT(error == OK);

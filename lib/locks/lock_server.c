@@ -145,7 +145,7 @@ static void propose_pause(struct lock_server *server, msec now, struct group *gr
 		propose(server, now, group, &command);
 	else
 		propose_token(server, now, group, command.token_min);
-	while (lock_carryover_next_endless(&rest, &command.name))
+	while (lock_carryover_next(&rest, &command.name))
 		propose(server, now, group, &command);
 	server->pause_last = server->ticket;
 }

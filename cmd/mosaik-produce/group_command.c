@@ -8,6 +8,7 @@
 #include "cmd/options/exit.h"
 #include "cmd/options/stream_offset.h"
 #include "journal/inbox.h"
+#include "os/host.h"
 
 static struct inbox_command rewind_to(struct origin where)
 {
@@ -17,7 +18,7 @@ static struct inbox_command rewind_to(struct origin where)
 		return (struct inbox_command){.kind = INBOX_REWIND_OFFSET, .value = where.value};
 	if (where.kind == ORIGIN_AGE)
 		return (struct inbox_command){.kind = INBOX_REWIND_TIME,
-			.value = (uint64_t)msec_max(stream_offset_wall() - (msec)where.value, 0)};
+			.value = (uint64_t)msec_max(host_wall() - (msec)where.value, 0)};
 	return (struct inbox_command){.kind = INBOX_REWIND_END};
 }
 

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "cmd/options/options.h"
+#include "os/host.h"
 
 /* A date with an optional time, in local time or, with a Z, in UTC. */
 static bool read_time(const char *text, msec *out)
@@ -24,17 +25,9 @@ static bool read_time(const char *text, msec *out)
 	return false;
 }
 
-msec stream_offset_wall(void)
-{
-	struct timespec wall;
-
-	clock_gettime(CLOCK_REALTIME, &wall);
-	return wall.tv_sec * 1000 + wall.tv_nsec / 1000000;
-}
-
 struct origin stream_offset_parse(const char *option, const char *text)
 {
-	msec wall = stream_offset_wall(), time;
+	msec wall = host_wall(), time;
 	uint64_t number;
 
 	if (strcmp(text, "begin") == 0)

@@ -9,6 +9,5 @@
 /* Accepts "begin", "end", an offset, an age such as "-10m", and a past date or time. An age or a time becomes ORIGIN_AGE,
  * counted from now. Exits with status 64 for anything else; `option` is named in the message. */
 struct origin stream_offset_parse(const char *option, const char *text);
-msec stream_offset_wall(void); /* the time that ages are counted from, in msec since 1970 */
 
 #endif

@@ -11,7 +11,6 @@
  * takes. A key of a map keeps its TTL or lease.
  */
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -35,15 +35,18 @@ int async_open_report(const struct async_open *async_open, const struct particip
 	if (async_open->trouble != STORE_NO_TROUBLE)
 		return participant_tell_trouble(options, async_open->trouble);
 	if (found->rival.kind == STORE_OTHER_NETWORK)
-		warn("'%s' holds %s '%s' of another network, which is left untouched. In this network the store has no data here yet",
+		warn("'%s' holds %s '%s' of another network, which is left untouched. In this network the store "
+		     "has no data here yet",
 			options->data, options->kind, options->name);
 	if (found->is_wal_lost)
 		report("damaged", NULL,
-			"the write-ahead log of %s '%s' is missing or damaged. If no other member has the data, stop this node before "
+			"the write-ahead log of %s '%s' is missing or damaged. If no other member has the data, "
+			"stop this node before "
 			"clients write, and run recover on '%s'",
 			options->kind, options->name, options->data);
 	if (found->lacks_recent)
-		warn("the file recent.log of %s '%s' in '%s' is missing or shortened. If it was removed after a crash, this member "
+		warn("the file recent.log of %s '%s' in '%s' is missing or shortened. If it was removed after a "
+		     "crash, this member "
 		     "has lost its last writes",
 			options->kind, options->name, options->data);
 	return EXIT_YES;

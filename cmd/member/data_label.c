@@ -81,7 +81,8 @@ static void report_options(const struct participant_options *options, const stru
 	else
 		snprintf(difference, sizeof difference, "another --key (-k)");
 	report("options", NULL,
-		"%s '%s' in '%s/%s' was created with %s. Start it with the original options. To migrate, %s a new %s in another "
+		"%s '%s' in '%s/%s' was created with %s. Start it with the original options. To migrate, %s a "
+		"new %s in another "
 		"data directory",
 		options->kind, options->name, options->data, group, difference,
 		is_log ? "propose its log to" : "dump it and load the dump into", options->kind);
@@ -96,7 +97,8 @@ int data_label_report(const struct participant_options *options, const struct st
 		report_options(options, rival, group);
 	else
 		report("shared-key", NULL,
-			"%s '%s' would be the same store as '%s' in '%s/%s', because both use the key in '%s'. Give each store its "
+			"%s '%s' would be the same store as '%s' in '%s/%s', because both use the key in '%s'. "
+			"Give each store its "
 			"own key file (-k)",
 			options->kind, options->name, rival->label.value[STORE_LABEL_NAME], options->data, group,
 			options->key_path ? options->key_path : "");
@@ -122,7 +124,8 @@ void data_label_warn_missing(const char *data)
 	if (count == 0)
 		return;
 	id_format(&example, group);
-	warn("'%s' has %zu unlabelled store%s that this process does not serve, such as '%s'. If a store seems empty, check whether "
+	warn("'%s' has %zu unlabelled store%s that this process does not serve, such as '%s'. If a store seems "
+	     "empty, check whether "
 	     "-T, --capacity, --lan, --sm-id or -k has changed",
 		data, count, count == 1 ? "" : "s", group);
 }

@@ -100,7 +100,8 @@ struct takeover *takeover_new(struct session *session, const struct participant_
 		.client_options = {.group = group, .key = participant_terms(session->common, options).key},
 		.lineage = summary.lineage,
 		.has_leader = id_is_zero(&summary.lineage)};
-	warn("%s '%s' belongs to the key in '%s': this node joins as a new member when it finds the store's leader. If there is "
+	warn("%s '%s' belongs to the key in '%s': this node joins as a new member when it finds the store's "
+	     "leader. If there is "
 	     "no other member, serve the store with -i '%s'",
 		options->kind, options->name, path, path);
 	return takeover;

@@ -44,7 +44,8 @@ _Noreturn static void fail_local(const struct common *common, enum error error)
 void lock_warn_killed(const struct guardian_end *end, const char *what)
 {
 	if (end->left_others)
-		warn("'%s' has exited, and its remaining processes were killed; use setsid(1) for a process that must outlive it",
+		warn("'%s' has exited, and its remaining processes were killed; use setsid(1) for a process "
+		     "that must outlive it",
 			what);
 }
 

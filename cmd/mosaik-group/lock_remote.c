@@ -240,7 +240,8 @@ static void on_reply(struct remote_lock *run, const struct client_fact *fact)
 		guardian_renew(run->guardian, 0);
 		break;
 	case LOCK_CLIENT_BLOCKED:
-		warn("the command of the last holder may still run, and cannot be stopped from here; if it has ended, run 'mosaik-group declare-dead %s%s%s'",
+		warn("the command of the last holder may still run, and cannot be stopped from here; if it has "
+		     "ended, run 'mosaik-group declare-dead %s%s%s'",
 			lock->group, slash, lock->name);
 		break;
 	case LOCK_CLIENT_REFUSED:

@@ -5,23 +5,8 @@
 
 #include <stdio.h>
 
-#include "cmd/formats/jsontext.h"
+#include "cmd/values/values.h"
 #include "os/stdio.h"
-
-void entries_member(const char *name, struct bytes data, struct buffer *line)
-{
-	bool is_text = bytes_are_utf8(data);
-
-	buffer_append(line, bytes_of_text("\""));
-	buffer_append(line, bytes_of_text(name));
-	buffer_append(line, bytes_of_text(is_text ? "\":" : "_b64\":\""));
-	if (is_text) {
-		jsontext_quote(line, data);
-		return;
-	}
-	jsontext_base64(buffer_extend(line, jsontext_base64_size(data.size)), data);
-	buffer_append(line, bytes_of_text("\""));
-}
 
 static void put_json(struct output *output, const struct log_place *place, struct bytes data)
 {
@@ -30,7 +15,7 @@ static void put_json(struct output *output, const struct log_place *place, struc
 
 	snprintf(head, sizeof head, "{\"index\":%llu,\"term\":%llu,", (unsigned long long)place->index, (unsigned long long)place->term);
 	buffer_append(&line, bytes_of_text(head));
-	entries_member("data", data, &line);
+	values_member("data", TYPE_BYTES, data, &line);
 	buffer_append(&line, bytes_of_text("}\n"));
 	output_put(output, buffer_bytes(&line));
 	buffer_fini(&line);

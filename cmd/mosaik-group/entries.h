@@ -15,7 +15,4 @@ struct log_place {
 /* ERROR_BAD_TEXT: this framing cannot hold the data (a NUL inside, framing null). */
 MUST_CHECK enum error entries_put(struct output *output, enum framing framing, const struct log_place *place, struct bytes data);
 
-/* Appends "name":"data" as a member of a JSON object, or "name_b64" if the data is not UTF-8. */
-void entries_member(const char *name, struct bytes data, struct buffer *line);
-
 #endif

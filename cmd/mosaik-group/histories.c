@@ -10,6 +10,7 @@
 #include "cmd/mosaik-group/entries.h"
 #include "cmd/mosaik-group/subcommands.h"
 #include "cmd/options/printed.h"
+#include "cmd/values/values.h"
 #include "replica/log_state.h"
 
 #define SIGNATURE "log" /* followed by the text of --sm-id */
@@ -45,7 +46,7 @@ static void print_line(const struct log_place *place, const char *name, struct b
 {
 	struct buffer member = {0};
 
-	entries_member(name, data, &member);
+	values_member(name, TYPE_BYTES, data, &member);
 	printf("{\"index\":%" PRIu64 ",\"term\":%" PRIu64 ",", place->index, place->term);
 	fwrite(member.data, 1, member.size, stdout);
 	puts("}");

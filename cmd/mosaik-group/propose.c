@@ -18,10 +18,10 @@
 #include "base/memory.h"
 #include "cmd/client/remote.h"
 #include "cmd/mosaik-group/coprocess.h"
-#include "cmd/mosaik-group/entries.h"
 #include "cmd/mosaik-group/subcommands.h"
 #include "cmd/io/feed.h"
 #include "cmd/options/printed.h"
+#include "cmd/values/values.h"
 #include "os/stdio.h"
 
 #define PENDING_MAX (64u * 1024)   /* bytes buffered for stdout above which proposing pauses */
@@ -168,7 +168,7 @@ static void print(const struct propose *propose, const struct client_fact *fact)
 	snprintf(index, sizeof index, in_json ? "{\"index\":%" PRIu64 "," : "%" PRIu64, fact->position);
 	buffer_append(&line, bytes_of_text(index));
 	if (in_json) {
-		entries_member(is_refused ? "error" : "result", fact->bytes, &line);
+		values_member(is_refused ? "error" : "result", TYPE_BYTES, fact->bytes, &line);
 		buffer_append(&line, bytes_of_text("}"));
 	} else if (!is_refused && fact->bytes.size > 0) {
 		buffer_append(&line, bytes_of_text("\t"));

@@ -6,10 +6,10 @@
 #include <unistd.h>
 
 #include "cmd/client/remote.h"
-#include "cmd/mosaik-group/entries.h"
 #include "cmd/mosaik-group/subcommands.h"
 #include "cmd/io/feed.h"
 #include "cmd/options/printed.h"
+#include "cmd/values/values.h"
 
 /* Reads all of stdin. Returns the exit status. */
 static int read_query(struct remote *remote, struct buffer *query)
@@ -37,7 +37,7 @@ static void print(bool in_json, const char *name, struct bytes answer)
 
 	if (in_json) {
 		buffer_append(&line, bytes_of_text("{"));
-		entries_member(name, answer, &line);
+		values_member(name, TYPE_BYTES, answer, &line);
 		buffer_append(&line, bytes_of_text("}\n"));
 	} else {
 		buffer_append(&line, answer);

@@ -4,7 +4,7 @@
 #include "collections/change.h"
 
 #include "base/check.h"
-#include "wire/cbor.h"
+#include "collections/collection_internal.h"
 
 static bool is_op(uint64_t op)
 {
@@ -29,33 +29,15 @@ const char *change_name(enum change_op op)
 	return names[op];
 }
 
-static void put_optional(struct buffer *out, bool present, struct bytes value)
-{
-	if (present)
-		cbor_put_bytes(out, value);
-	else
-		cbor_put_null(out);
-}
-
 void change_put(struct buffer *out, const struct change *change)
 {
 	ASSERT(is_op(change->op));
 	cbor_put_array(out, change->has_priority ? 4 : 3);
 	cbor_put_uint(out, change->op);
-	put_optional(out, change->has_key, change->key);
-	put_optional(out, change->has_value, change->value);
+	command_optional(out, change->has_key, change->key);
+	command_optional(out, change->has_value, change->value);
 	if (change->has_priority)
 		cbor_put_bytes(out, change->priority);
-}
-
-static bool read_optional(struct cbor *in, struct bytes *value)
-{
-	if (cbor_peek(in) == CBOR_NULL) {
-		cbor_null(in);
-		return false;
-	}
-	*value = cbor_bytes(in);
-	return true;
 }
 
 enum error change_decode(struct bytes encoded, struct change *out)
@@ -68,8 +50,8 @@ enum error change_decode(struct bytes encoded, struct change *out)
 	cbor_init(&in, encoded);
 	parts = cbor_array(&in, 4);
 	op = cbor_uint(&in);
-	change.has_key = read_optional(&in, &change.key);
-	change.has_value = read_optional(&in, &change.value);
+	change.key = call_optional(&in, &change.has_key);
+	change.value = call_optional(&in, &change.has_value);
 	change.has_priority = parts == 4;
 	if (change.has_priority)
 		change.priority = cbor_bytes(&in);

@@ -53,16 +53,8 @@ void pqueue_range_ranks(const struct collection *self, const struct pqueue_range
 
 static void answer_entry(const struct tree_entry *entry, struct buffer *answer)
 {
-	struct result result = {.outcome = OUTCOME_NOTHING};
+	struct result result = entry != NULL ? pqueue_found(entry, 1) : (struct result){.outcome = OUTCOME_NOTHING};
 
-	if (entry != NULL) {
-		struct parts parts = pqueue_parts(entry);
-
-		result.outcome = OUTCOME_DONE;
-		result.count = 1;
-		for (result.values = 0; result.values < PARTS; result.values++)
-			result.value[result.values] = parts.part[result.values];
-	}
 	answer_put(answer, &result);
 }
 

@@ -30,11 +30,6 @@ struct collection_events {
 	struct buffer text;
 };
 
-static void on_output(void *self)
-{
-	(void)self;   /* the turn that follows does the work */
-}
-
 /* What change_text_environment sets. */
 static const char *const variables[] = {"MOSAIK_VERSION", "MOSAIK_OP", "MOSAIK_KEY", "MOSAIK_KEY_B64", "MOSAIK_PRIORITY",
 	"MOSAIK_PRIORITY_B64", NULL};
@@ -49,7 +44,7 @@ struct collection_events *events_new(const struct collection_events_options *opt
 		events->hook = hook_new(&(struct hook_options){.runtime = options->runtime, .argv = options->command,
 			.variables = variables, .retries = options->retries, .settle = options->settle});
 	} else {
-		events->output = output_open(runtime_loop(options->runtime), STDOUT_FILENO, on_output, events);
+		events->output = output_open(runtime_loop(options->runtime), STDOUT_FILENO, printed_wake, NULL);
 		runtime_mind_reader(options->runtime);
 	}
 	return events;

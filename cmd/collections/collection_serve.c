@@ -194,11 +194,6 @@ static void on_signal(void *self, int number)
 		stop(self, EXIT_YES);
 }
 
-static void on_output(void *self)
-{
-	(void)self;   /* the turn that follows does the work */
-}
-
 static void closing(void *self)
 {
 	struct serve *serve = self;
@@ -244,7 +239,7 @@ static void start(struct serve *serve, bool reads_lines)
 	data_label_warn_missing(serve->invocation->settings->data);
 	if (reads_lines)
 		serve->lines = serve_lines_open(&(struct serve_lines_options){.invocation = serve->invocation, .shape = serve->shape,
-			.runtime = serve->session.runtime, .ticket = TICKET_READY, .woken = on_output, .self = serve});
+			.runtime = serve->session.runtime, .ticket = TICKET_READY});
 }
 
 static void add_store(struct serve *serve, const char *store)

@@ -46,7 +46,7 @@ struct serve_lines *serve_lines_open(const struct serve_lines_options *options)
 	lines->options = *options;
 	lines->ticket = options->ticket;
 	list_init(&lines->lines);
-	lines->output = output_open(runtime_loop(options->runtime), STDOUT_FILENO, options->woken, options->self);
+	lines->output = output_open(runtime_loop(options->runtime), STDOUT_FILENO, printed_wake, NULL);
 	lines->feed = text_feed_open(runtime_loop(options->runtime), TEXT_LINES, GROUP_COMMAND_MAX);
 	return lines;
 }

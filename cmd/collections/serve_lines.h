@@ -21,8 +21,6 @@ struct serve_lines_options {
 	struct collection_shape shape;
 	struct runtime *runtime;
 	uint64_t ticket;
-	void (*woken)(void *self);
-	void *self;
 };
 struct serve_lines *serve_lines_open(const struct serve_lines_options *options);
 void serve_lines_close(struct serve_lines *lines);                   /* NULL is fine */

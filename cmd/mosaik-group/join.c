@@ -569,11 +569,6 @@ static void on_signal(void *self, int number)
 	}
 }
 
-static void on_output(void *self)
-{
-	(void)self;   /* the turn that follows does the work */
-}
-
 static void closing(void *self)
 {
 	struct join *join = self;
@@ -614,7 +609,7 @@ static void start(struct join *join, const char *group)
 	if (join->argv) {
 		start_machine(join);
 	} else {
-		join->output = output_open(runtime_loop(join->session.runtime), STDOUT_FILENO, on_output, join);
+		join->output = output_open(runtime_loop(join->session.runtime), STDOUT_FILENO, printed_wake, NULL);
 		runtime_mind_reader(join->session.runtime);
 	}
 	join->behind = true;   /* to pass on whatever was on the disk */

@@ -26,11 +26,6 @@ struct log_reading {
 	bool done;
 };
 
-static void on_output(void *self)
-{
-	(void)self;   /* only wakes remote_wait */
-}
-
 /* Determines the last index to print. Returns the exit status. */
 static int find_end(struct log_reading *reading, struct remote *remote)
 {
@@ -132,7 +127,7 @@ int log_run(const struct invocation *invocation)
 
 	remote = invocation_find(invocation, (struct remote_wanted){.is_local = settings->local, .is_persistent = true});
 	runtime_mind_reader(remote_runtime(remote));
-	reading.output = output_open(runtime_loop(remote_runtime(remote)), STDOUT_FILENO, on_output, &reading);
+	reading.output = output_open(runtime_loop(remote_runtime(remote)), STDOUT_FILENO, printed_wake, NULL);
 	status = print_log(&reading, remote);
 	if (status == EXIT_YES)
 		status = printed_whole(status);

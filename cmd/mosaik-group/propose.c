@@ -51,11 +51,6 @@ struct propose {
 	bool is_refused;           /* CMD refused at least one command */
 };
 
-static void on_output(void *self)
-{
-	(void)self;   /* only wakes remote_wait */
-}
-
 /* ---- unconfirmed commands ---- */
 
 static void enqueue(struct propose *propose, struct bytes data)
@@ -272,7 +267,7 @@ int propose_run(const struct invocation *invocation)
 	propose.unsent = &propose.unconfirmed;
 	propose.remote = invocation_find(invocation,
 		(struct remote_wanted){.common = &common, .needs_machine = true, .is_brief = propose.is_text, .writes = true});
-	propose.output = output_open(runtime_loop(remote_runtime(propose.remote)), STDOUT_FILENO, on_output, &propose);
+	propose.output = output_open(runtime_loop(remote_runtime(propose.remote)), STDOUT_FILENO, printed_wake, NULL);
 	if (propose.is_text)
 		enqueue(&propose, bytes_of_text(invocation->operand[0]));
 	else

@@ -90,3 +90,8 @@ int printed_end(int status)
 		runtime_die_of(SIGPIPE);
 	return status;
 }
+
+void printed_wake(void *self)
+{
+	(void)self;
+}

@@ -34,5 +34,7 @@ int printed_output(struct output *output);
 bool printed_at_once(struct bytes data);
 /* For the end of main: returns `status`, or dies of SIGPIPE if it is 128 + SIGPIPE. */
 int printed_end(int status);
+/* The callback for output_open in a program that flushes on every turn: the event only has to wake the loop. */
+void printed_wake(void *self);
 
 #endif

@@ -9,15 +9,17 @@
  */
 #include "cmd/formats/framing_internal.h"
 
+#include <math.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
-
-#include <jansson.h>
 
 #include "base/check.h"
 #include "cmd/formats/jsontext.h"
 #include "node/node.h"
 #include "os/stdio.h"
+#include "values/document.h"
+#include "wire/json_scan.h"
 
 #define ESCAPE_SLICE (PEN_ROOM / JSONTEXT_ESCAPED_MAX)
 #define BASE64_SLICE (PEN_ROOM / 4 * 3)   /* a multiple of 3, so that slices join without padding */
@@ -26,60 +28,82 @@
 
 /* ---- reading ---- */
 
-/* Decodes the member that holds the record into reader->decoded. */
-static enum error decode_member(struct record_reader *reader, const json_t *object)
+/* Decodes the member that holds the record into reader->decoded. object: in the stored form of document.h. */
+static enum error decode_member(struct record_reader *reader, struct bytes object)
 {
-	const json_t *data = json_object_get(object, "data"), *base64 = json_object_get(object, "data_b64");
-	const json_t *member = data ? data : base64;
-	struct bytes text;
+	struct bytes data, base64;
+	bool is_text = document_member(object, "data", &data);
 
-	if (!json_is_object(object))
-		return framing_fail(reader, ERROR_MALFORMED, "not a JSON object");
-	if (!member || (data && base64))
+	if (is_text == document_member(object, "data_b64", &base64))
 		return framing_fail(reader, ERROR_MALFORMED, "needs one of the members \"data\" and \"data_b64\"");
-	if (!json_is_string(member))
-		return framing_fail(reader, ERROR_MALFORMED, "\"%s\" is not a string", data ? "data" : "data_b64");
-	text = bytes_of(json_string_value(member), json_string_length(member));
+	if ((is_text ? data : base64).data[0] != '"')
+		return framing_fail(reader, ERROR_MALFORMED, "\"%s\" is not a string", is_text ? "data" : "data_b64");
 	buffer_clear(&reader->decoded);
-	if (data)
-		buffer_append(&reader->decoded, text);
-	else if (!jsontext_from_base64(text, &reader->decoded))
+	if (is_text)
+		return document_text(data, &reader->decoded) ? OK : ERROR_MALFORMED;
+	/* The stored form escapes no character of base64. */
+	if (!jsontext_from_base64(bytes_of(base64.data + 1, base64.size - 2), &reader->decoded))
 		return framing_fail(reader, ERROR_MALFORMED, "\"data_b64\" is not base64");
 	return OK;
 }
 
-/* What jansson cannot read. Its own words would repeat the input. */
-static const char *fault_of(const json_error_t *problem)
+/* Skips the next token of a valid object. Returns NULL, or why the format refuses that token. */
+static const char *skip_token(struct json_scan *scan)
 {
-	static const struct {
-		enum json_error_code code;
-		const char *text;
-	} faults[] = {
-		{json_error_stack_overflow, "it is nested too deeply"},
-		{json_error_duplicate_key, "an object has a duplicate member"},
-		{json_error_numeric_overflow, "a number is too large"},
-		{json_error_null_byte_in_key, "the name of a member contains a NUL"},
-		{json_error_invalid_utf8, "it is not UTF-8"},
-	};
+	const uint8_t *from = scan->at;
+	uint8_t escaped[4];
+	bool has_nul = false;
 
-	for (size_t i = 0; i < sizeof faults / sizeof faults[0]; i++)
-		if (faults[i].code == json_error_code(problem))
-			return faults[i].text;
-	return "not JSON";
+	if (*from >= '0' && *from <= '9') {
+		(void)json_number(scan);
+		return isinf(strtod((const char *)from, NULL)) ? "a number is too large" : NULL;   /* a delimiter follows */
+	}
+	if (*scan->at++ != '"')
+		return NULL;
+	while (!json_take_here(scan, '"'))
+		if (*scan->at++ == '\\')
+			has_nul |= json_escape(scan, escaped) == 1 && escaped[0] == '\0';
+	return has_nul && json_take(scan, ':') ? "the name of a member contains a NUL" : NULL;
 }
 
-/* Integers may have any number of digits: nobody looks at them. */
+static enum error check_tokens(struct record_reader *reader, struct bytes object)
+{
+	struct json_scan scan = {object.data, object.data + object.size};
+	const char *fault = NULL;
+
+	while (!fault && scan.at < scan.end)
+		fault = skip_token(&scan);
+	return fault ? framing_fail(reader, ERROR_MALFORMED, "%s (column %td)", fault, scan.at - object.data) : OK;
+}
+
+/* Returns how many bytes at the start of the text are valid UTF-8. */
+static size_t utf8_prefix(struct bytes text)
+{
+	size_t valid = 0;
+
+	for (size_t end = 1; end <= text.size && end - valid <= 4; end++)
+		if (bytes_are_utf8(bytes_of(text.data + valid, end - valid)))
+			valid = end;
+	return valid;
+}
+
 static enum error decode(struct record_reader *reader, struct bytes text)
 {
-	json_error_t problem;
-	json_t *value = json_loadb((const char *)text.data, text.size,
-		JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES | JSON_DECODE_INT_AS_REAL, &problem);
+	struct document_fault fault;
+	struct buffer stored = {0};
 	enum error error;
 
-	if (!value)
-		return framing_fail(reader, ERROR_MALFORMED, "%s (column %d)", fault_of(&problem), problem.position);
-	error = decode_member(reader, value);
-	json_decref(value);
+	if (!bytes_are_utf8(text))
+		error = framing_fail(reader, ERROR_MALFORMED, "it is not UTF-8 (column %zu)", utf8_prefix(text));
+	else if (!document_read(text, DOCUMENT_AS_GIVEN, &stored, &fault))
+		error = framing_fail(reader, ERROR_MALFORMED, "not JSON: %s (column %zu)", fault.what, fault.at);
+	else if (stored.data[0] != '{')
+		error = framing_fail(reader, ERROR_MALFORMED, "not a JSON object");
+	else
+		error = check_tokens(reader, text);
+	if (error == OK)
+		error = decode_member(reader, buffer_bytes(&stored));
+	buffer_fini(&stored);
 	return error;
 }
 

@@ -82,15 +82,15 @@ object() { # PATH: compiles a source where the build would
 
 @test "floors: each outside library has its place" {
 	echo '#include <uv.h>' | tee lib/os/a.c >lib/runtime/a.c
-	echo '#include <jansson.h>' >cmd/formats/a.c
+	echo '#include <microhttpd.h>' >lib/runtime/b.c
 	passes floors
 	echo '#include <uv.h>' >lib/node/a.c
 	sees floors '<uv.h> does not belong into node'
 	echo '#include <ngtcp2/ngtcp2.h>' >lib/node/a.c
 	sees floors '<ngtcp2/ngtcp2.h> does not belong into node'
-	echo '#include <jansson.h>' >lib/node/a.c
-	sees floors '<jansson.h> does not belong into node'
-	echo '#include <jansson.h>' >cmd/mosaik-x/main.c
+	echo '#include <microhttpd.h>' >lib/node/a.c
+	sees floors '<microhttpd.h> does not belong into node'
+	echo '#include <microhttpd.h>' >cmd/mosaik-x/main.c
 	sees floors 'does not belong into cmd/mosaik-x'
 }
 

@@ -41,11 +41,14 @@ static const struct bad mistakes[] = {
 	BAD(FRAMING_JSON, "{\"data\":\"a\",\"data_b64\":\"YQ==\"}\n", 0, ERROR_MALFORMED,
 		"record 1, line 1: needs one of"),
 	BAD(FRAMING_JSON, "{\"data\":\"a\",\"data\":\"b\"}\n", 0, ERROR_MALFORMED,
-		"record 1, line 1: an object has a duplicate member (column 18)"),
-	BAD(FRAMING_JSON, "{\"data\":\"\\ud800\"}\n", 0, ERROR_MALFORMED, "record 1, line 1: not JSON (column "),
+		"record 1, line 1: not JSON: an object has two members with the same name (column 23)"),
+	BAD(FRAMING_JSON, "{\"data\":\"a\",\"x\":[-1e999]}\n", 0, ERROR_MALFORMED, "record 1, line 1: a number is too large (column 23)"),
+	BAD(FRAMING_JSON, "{\"data\":\"1e999\\u0000\"}\n{\"data\":\"a\",\"\\u0000\" :1}\n", 1, ERROR_MALFORMED,
+		"record 2, line 2: the name of a member contains a NUL"),
+	BAD(FRAMING_JSON, "{\"data\":\"\\ud800\"}\n", 0, ERROR_MALFORMED, "record 1, line 1: not JSON: a string has an invalid escape (column "),
 	BAD(FRAMING_JSON, "{\"data\":\"a\"", 0, ERROR_MALFORMED, "record 1, line 1: the JSON value that begins here is incomplete"),
 	BAD(FRAMING_JSON, "{\"data\":\"a\"}\n{\"data\":\"b\"} x\n", 1, ERROR_MALFORMED, "record 2, line 2: not JSON"),
-	BAD(FRAMING_JSON, "{\"data\":\"\xE9\"}\n", 0, ERROR_MALFORMED, "record 1, line 1: it is not UTF-8"),
+	BAD(FRAMING_JSON, "{\"data\":\"\xE9\"}\n", 0, ERROR_MALFORMED, "record 1, line 1: it is not UTF-8 (column 9)"),
 	BAD(FRAMING_JSON, "{\"data_b64\":\"YQ=\"}\n", 0, ERROR_MALFORMED,
 		"record 1, line 1: \"data_b64\" is not base64"),
 	BAD(FRAMING_JSON, "{\"data_b64\":\"YR==\"}\n", 0, ERROR_MALFORMED,
@@ -75,7 +78,7 @@ static void test_mistakes(void **state)
 	}
 }
 
-/* A mistake, and not a crash: jansson goes 2,048 levels deep. */
+/* A mistake, and not a crash: the limit is 2,048 levels. */
 static void test_deep_nesting(void **state)
 {
 	struct record_reader *reader = record_reader_new(FRAMING_JSON, LARGE);
@@ -88,7 +91,7 @@ static void test_deep_nesting(void **state)
 	memset(buffer_extend(&text, 100000), ']', 100000);
 	buffer_append(&text, TEXT("}\n"));
 	assert_int_equal(read_all(reader, buffer_bytes(&text), 0, &list), ERROR_MALFORMED);
-	assert_non_null(strstr(record_reader_where(reader), "it is nested too deeply"));
+	assert_non_null(strstr(record_reader_where(reader), "nested more than 2048 deep"));
 	record_reader_free(reader);
 	buffer_fini(&text);
 }

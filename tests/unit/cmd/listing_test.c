@@ -12,9 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <jansson.h>
-
 #include "cmd/io/listing.h"
+#include "values/document.h"
 
 enum { ID, ADDR, TAGS, RTT };
 
@@ -213,10 +212,11 @@ static void test_hostile_names(void **state)
 	end(listing, file, 1);
 	assert_int_equal(strchr(printed, '\n') - printed, (ptrdiff_t)printed_size - 1);
 	{
-		json_t *value = json_loadb(printed, printed_size, JSON_ALLOW_NUL, NULL);
+		struct document_fault fault;
+		struct buffer stored = {0};
 
-		assert_non_null(value);
-		json_decref(value);
+		assert_true(document_read(bytes_of(printed, printed_size), DOCUMENT_AS_GIVEN, &stored, &fault));
+		buffer_fini(&stored);
 	}
 	free(printed);
 }

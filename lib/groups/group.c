@@ -22,7 +22,7 @@ struct id group_id_of(const struct group_terms *terms, const struct state *state
 	cbor_put_int(&text, terms->timing.grow_stabilise);
 	cbor_put_int(&text, terms->timing.stabilise);
 	cbor_put_int(&text, terms->timing.dead_after);
-	cbor_put_int(&text, terms->timing.shrink_after);
+	cbor_put_int(&text, MSEC_NEVER);   /* a former setting; the ids of groups depend on it */
 	cbor_put_uint(&text, terms->voters_cap);
 	cbor_put_uint(&text, terms->voters_min);
 	cbor_put_uint(&text, terms->copies_min);

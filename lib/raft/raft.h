@@ -32,7 +32,6 @@ struct raft_timing {
 	msec grow_stabilise;         /* 1000: before the first growth to three voters */
 	msec stabilise;              /* 10000: before any later change of voters that is not urgent */
 	msec dead_after;             /* 15000: silence before a voter is replaced, or, if it was in memory, may go */
-	msec shrink_after;           /* MSEC_NEVER; 10 min with voters_min 1: silence before a voter goes without replacement */
 };
 
 extern const struct raft_timing raft_timing_default;

@@ -275,19 +275,6 @@ static void make_odd(const struct raft *raft, struct plan *plan)
 	plan->target[worst] = plan->target[--plan->count];
 }
 
-/* A voter is dropped without a replacement only after shrink_after of silence, and only down to the floor. */
-static void shrink(const struct raft *raft, struct plan *plan)
-{
-	size_t floor = raft->options.voters_min;
-
-	for (size_t i = plan->count; i-- > 0 && plan->count > floor;) {
-		if (silence(raft, &plan->target[i]) < raft->options.timing.shrink_after)
-			continue;
-		plan->target[i] = plan->target[--plan->count];
-		plan->lowering++;
-	}
-}
-
 /* A pair keeps its number for as long as it is in force. */
 static uint64_t pair_of(struct raft *raft, const struct voters *voters, const struct voters *before)
 {
@@ -384,8 +371,6 @@ static void consider(struct raft *raft)
 	replace_silent(raft, &plan);
 	drop_silent(raft, &plan);
 	grow(raft, &plan);
-	if (timing->shrink_after != MSEC_NEVER)
-		shrink(raft, &plan);
 	make_odd(raft, &plan);
 	joint.incoming = target_of(raft, &plan);
 	if (!voters_equal(&joint.incoming, &joint.outgoing) && is_allowed(raft, &plan) && !should_wait(raft, &plan))

@@ -13,7 +13,6 @@ const struct raft_timing raft_timing_default = {
 	.grow_stabilise = 1000,
 	.stabilise = 10000,
 	.dead_after = 15000,
-	.shrink_after = MSEC_NEVER,
 };
 
 const struct raft_timing raft_timing_lan = {
@@ -23,7 +22,6 @@ const struct raft_timing raft_timing_lan = {
 	.grow_stabilise = 1000,
 	.stabilise = 2000,
 	.dead_after = 2000,
-	.shrink_after = MSEC_NEVER,
 };
 
 /*

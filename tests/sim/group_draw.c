@@ -58,7 +58,7 @@ static void draw_options(struct rng *shape, struct world_options *options)
 
 	options->terms.timing = (struct raft_timing){.heartbeat = heartbeat, .election_timeout = heartbeat * 10,
 		.election_jitter = heartbeat * 5, .grow_stabilise = 300, .stabilise = 1000,
-		.dead_after = 1500 + (msec)rng_below(shape, 3000), .shrink_after = MSEC_NEVER};
+		.dead_after = 1500 + (msec)rng_below(shape, 3000)};
 	options->harsh = group_chance(shape, 40);
 	options->drop = group_chance(shape, 50) ? (unsigned)rng_below(shape, 300) : 0;
 	options->duplicate = group_chance(shape, 50) ? (unsigned)rng_below(shape, 200) : 0;

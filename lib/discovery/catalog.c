@@ -308,9 +308,14 @@ void catalog_put_self(struct catalog *catalog, msec now, struct entry *entry)
 	replace(catalog, now, entry);
 }
 
+static struct entry *find_shared(const struct catalog *catalog, struct bytes signed_bytes)
+{
+	return catalog->pool != NULL ? catalog->pool->find(catalog->pool, signed_bytes) : NULL;
+}
+
 enum error catalog_peek(const struct catalog *catalog, struct bytes signed_bytes, struct entry_label *out)
 {
-	const struct entry *shared = entry_pool_find(catalog->pool, signed_bytes);
+	const struct entry *shared = find_shared(catalog, signed_bytes);
 
 	if (shared == NULL)
 		return entry_peek(signed_bytes, out);
@@ -320,7 +325,7 @@ enum error catalog_peek(const struct catalog *catalog, struct bytes signed_bytes
 
 static enum error decode(struct catalog *catalog, struct bytes signed_bytes, struct entry **out)
 {
-	struct entry *shared = entry_pool_find(catalog->pool, signed_bytes);
+	struct entry *shared = find_shared(catalog, signed_bytes);
 	enum error error = OK;
 
 	if (shared != NULL) {
@@ -328,8 +333,8 @@ static enum error decode(struct catalog *catalog, struct bytes signed_bytes, str
 		return OK;
 	}
 	error = entry_decode(signed_bytes, catalog->crypto, out);
-	if (error == OK)
-		entry_pool_add(catalog->pool, *out);
+	if (error == OK && catalog->pool != NULL)
+		catalog->pool->add(catalog->pool, *out);
 	return error;
 }
 

@@ -12,7 +12,7 @@
 #define DISCOVERY_CATALOG_H
 
 #include "base/log.h"
-#include "discovery/entry_pool.h"
+#include "discovery/entry.h"
 #include "discovery/peer_table.h"
 #include "wire/limits.h"
 
@@ -47,6 +47,12 @@ struct catalog_event {
 	struct entry *entry;       /* the newest known (PEER_DEPARTED: the last entry); the reader drops it */
 };
 
+/* Lets the nodes of a simulator share decoded entries, so that each is verified and stored once. Programs have none. */
+struct entry_cache {
+	struct entry *(*find)(const struct entry_cache *cache, struct bytes signed_bytes);   /* borrowed; NULL: absent */
+	void (*add)(struct entry_cache *cache, struct entry *entry);                         /* kept */
+};
+
 struct catalog {
 	struct id network;
 	struct id self;
@@ -57,7 +63,7 @@ struct catalog {
 	size_t bytes;                   /* of all entries, signed */
 	bool told_full;                 /* the user knows that entries are left out */
 	struct peer_table peers;        /* own entry and tombstones included */
-	struct entry_pool *pool;        /* borrowed: entries shared with other nodes of this process; NULL: none */
+	struct entry_cache *pool;       /* borrowed: entries shared with other nodes of this process; NULL: none */
 	size_t live;                    /* peers that are neither tombstones nor suspected, self included */
 	uint64_t revision;              /* grows with every change of any entry */
 	msec oldest;                    /* not later than any heard_at but our own; MSEC_NEVER: nobody to purge */

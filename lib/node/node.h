@@ -35,7 +35,7 @@ struct node_options {
 	bool shares;                       /* our entry asks peers to use the connection that there is: SKILL_ONE_CONNECTION */
 	bool no_names;                     /* keep the texts behind ids out of the entry */
 	const char *host;                  /* borrowed: what lists call the host; NULL: nothing */
-	struct entry_pool *pool;           /* borrowed; shared with other nodes of this process; NULL: none */
+	struct entry_cache *pool;          /* borrowed; shared with other nodes of this process; NULL: none */
 };
 
 struct node *node_new(const struct node_options *options, msec now, msec wall);

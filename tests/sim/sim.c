@@ -207,7 +207,7 @@ void sim_start(struct sim *sim, size_t place, bool same_identity)
 	node->departing = node->host_off = false;
 	node->paused_until = 0;
 	struct node_options options = {.network = sim->id, .identity = &node->identity, .crypto = &sim_crypto,
-		.log = sim->options.log ? &node->log : NULL, .seed = rng_next(&sim->identities), .pool = sim->pool};
+		.log = sim->options.log ? &node->log : NULL, .seed = rng_next(&sim->identities), .pool = entry_pool_cache(sim->pool)};
 	node->node = node_new(&options, sim->now, wall_of(node));
 	node_set_addresses(node->node, sim->now, &address, 1);
 	sim_turn(sim, node);

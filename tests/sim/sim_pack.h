@@ -7,7 +7,7 @@
 #define TESTS_SIM_SIM_PACK_H
 
 #include "base/blob.h"
-#include "discovery/entry_pool.h"
+#include "tests/sim/entry_pool.h"
 
 /* Numbers ids in the order in which they were added. All zeros is valid and empty. */
 struct sim_ids {

@@ -7,6 +7,7 @@
 #include "base/rng.h"
 #include "discovery/catalog.h"
 #include "fake.h"
+#include "tests/sim/entry_pool.h"
 
 #define MANY 3000
 

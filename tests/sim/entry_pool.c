@@ -2,7 +2,7 @@
  * entry_pool.c - see entry_pool.h: a hash table with open addressing. Entries that only the pool still keeps are dropped when
  * the table is rebuilt, which happens each time it is half full.
  */
-#include "discovery/entry_pool.h"
+#include "tests/sim/entry_pool.h"
 
 #include "base/check.h"
 #include "base/memory.h"
@@ -10,6 +10,7 @@
 #define SIZE_MIN 1024   /* a power of two, like every size */
 
 struct entry_pool {
+	struct entry_cache cache;   /* first, so that its address is that of the pool */
 	struct entry **slot;
 	size_t size;
 	size_t count;
@@ -92,4 +93,20 @@ void entry_pool_add(struct entry_pool *pool, struct entry *entry)
 		return;
 	pool->slot[at] = entry_keep(entry);
 	pool->count++;
+}
+
+static struct entry *find(const struct entry_cache *cache, struct bytes signed_bytes)
+{
+	return entry_pool_find((const struct entry_pool *)cache, signed_bytes);
+}
+
+static void add(struct entry_cache *cache, struct entry *entry)
+{
+	entry_pool_add((struct entry_pool *)cache, entry);
+}
+
+struct entry_cache *entry_pool_cache(struct entry_pool *pool)
+{
+	pool->cache = (struct entry_cache){find, add};
+	return &pool->cache;
 }

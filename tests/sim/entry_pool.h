@@ -3,15 +3,16 @@
  * are immutable and reference-counted, so no node can tell. A node alone needs no pool; a simulator of thousands of nodes
  * could not hold their catalogs without one.
  */
-#ifndef DISCOVERY_ENTRY_POOL_H
-#define DISCOVERY_ENTRY_POOL_H
+#ifndef SIM_ENTRY_POOL_H
+#define SIM_ENTRY_POOL_H
 
-#include "discovery/entry.h"
+#include "discovery/catalog.h"
 
 struct entry_pool;
 
 struct entry_pool *entry_pool_new(void);
 void entry_pool_free(struct entry_pool *pool);   /* NULL is fine; entries that others keep live on */
+struct entry_cache *entry_pool_cache(struct entry_pool *pool);   /* for node_options; it lives as long as the pool */
 
 /* The entry with these signed bytes, borrowed from the pool. NULL: not there, or there is no pool. */
 struct entry *entry_pool_find(const struct entry_pool *pool, struct bytes signed_bytes);

@@ -198,19 +198,6 @@ enum error genesis_restore(struct genesis *genesis, msec now, struct bytes promi
 	return OK;
 }
 
-struct id genesis_promise_lineage(struct bytes promise)
-{
-	struct cbor in;
-	struct id lineage;
-
-	cbor_init(&in, promise);
-	cbor_array_of(&in, 3);
-	lineage = cbor_id(&in);
-	cbor_id(&in);
-	cbor_bytes(&in);
-	return cbor_end(&in) == OK ? lineage : (struct id){{0}};
-}
-
 /* ---- who takes part ---- */
 
 static bool is_eligible(const struct candidate *candidate)

@@ -105,8 +105,6 @@ void genesis_promised(struct genesis *genesis, msec now);
  * genesis_init. ERROR_MALFORMED.
  */
 MUST_CHECK enum error genesis_restore(struct genesis *genesis, msec now, struct bytes promise);
-/* The lineage that such a promise names; zero: it is malformed. */
-struct id genesis_promise_lineage(struct bytes promise);
 /* The first entry of the lineage that began here is on disk. */
 void genesis_durable(struct genesis *genesis);
 /* Whether the member may join this lineage now. */

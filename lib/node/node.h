@@ -149,7 +149,6 @@ struct node_group {
 	const char *name;                      /* the text shown in our entry; NULL: none */
 	bool is_common;                        /* every network has a group of that name: with no_names it is shown, too */
 	const struct group_options *options;   /* its peer and log are replaced by ours; state: taken */
-	const struct image *image;             /* what the store held; NULL: nothing */
 	bool has_machine;                      /* our owner runs the state machine, which other members may do without */
 	/*
 	 * The id does not depend on the name, so another store may have it. A member without a history then appears in our entry
@@ -159,13 +158,8 @@ struct node_group {
 };
 
 /*
- * Joins a group. *out is borrowed until node_group_quit. The group appears in our entry at once. ERROR_STALE: this node is in
- * it already. Other errors as for group_new.
- */
-MUST_CHECK enum error node_group_join(struct node *node, msec now, const struct node_group *join, struct group **out);
-/*
- * The same for much data, in steps: a thread calls group_new with these options and the image, and the node goes on meanwhile. Then it
- * adopts the group, which is taken, also if that fails. join: as above; its image is not looked at.
+ * Joins a group in two steps. The owner calls group_new with the options that node_group_options returns, in a thread if there is
+ * much data. The node then adopts the group, which is taken, also if that fails. ERROR_STALE: this node is in it already.
  */
 struct group_options node_group_options(struct node *node, const struct group_options *options);
 MUST_CHECK enum error node_group_adopt(struct node *node, msec now, const struct node_group *join, struct group *group);

@@ -100,19 +100,6 @@ enum error node_group_adopt(struct node *node, msec now, const struct node_group
 	return OK;
 }
 
-enum error node_group_join(struct node *node, msec now, const struct node_group *join, struct group **out)
-{
-	struct group_options own = node_group_options(node, join->options);
-	struct group *group;
-	enum error error = group_new(&own, join->image, now, &group);
-
-	if (error == OK)
-		error = node_group_adopt(node, now, join, group);
-	if (error == OK)
-		*out = group;
-	return error;
-}
-
 void node_group_turn(struct node *node, msec now, const struct id *group)
 {
 	node->outbox.protocol = PROTOCOL_GROUPS;

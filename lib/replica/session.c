@@ -299,12 +299,6 @@ void session_command_encode_head(const struct session_command *command, size_t s
 	buffer_append(out, bytes_of(head, cbor_bytes_head(head, size)));
 }
 
-void session_command_encode(const struct session_command *command, struct buffer *out)
-{
-	session_command_encode_head(command, command->commands.size, out);
-	buffer_append(out, command->commands);
-}
-
 bool session_command_next(struct bytes *rest, struct bytes *command)
 {
 	size_t length, head = cbor_bytes_head_read(*rest, &length);

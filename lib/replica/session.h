@@ -72,7 +72,6 @@ uint64_t sessions_used(const struct sessions *sessions, uint64_t session);
 void sessions_encode(const struct sessions *sessions, struct buffer *out);
 MUST_CHECK enum error sessions_decode(struct bytes encoded, struct sessions *out);
 
-void session_command_encode(const struct session_command *command, struct buffer *out);
 /* Encodes what comes before `size` bytes of commands. command->commands is not used. */
 #define SESSION_COMMAND_HEAD_MAX 48
 void session_command_encode_head(const struct session_command *command, size_t size, struct buffer *out);

@@ -14,6 +14,7 @@
 #include "groups/group.h"
 #include "replica/replica.h"
 #include "wire/cbor.h"
+#include "tests/unit/replica/command_entry.h"
 
 #define COMMANDS 1000000
 #define BATCH 64

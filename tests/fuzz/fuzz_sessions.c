@@ -5,6 +5,7 @@
  */
 #include "base/check.h"
 #include "replica/session.h"
+#include "tests/unit/replica/command_entry.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "groups/genesis.h"
+#include "tests/unit/groups/promise.h"
 
 static void drop_chunks(struct blob ***chunk, uint32_t count)
 {

@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "replica/log_state.h"
 #include "tests/sim/sim.h"
+#include "tests/unit/node/join.h"
 
 #define PLACES 5
 #define TICKETS 4096

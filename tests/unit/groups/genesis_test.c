@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "groups/genesis.h"
+#include "tests/unit/groups/promise.h"
 
 #define MEMBERS 5
 #define DELAY 100

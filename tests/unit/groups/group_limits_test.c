@@ -5,6 +5,7 @@
 #include "groups/handle.h"
 #include "groups_cluster.h"
 #include "wire/cbor.h"
+#include "tests/unit/replica/command_entry.h"
 
 /* An entry of so many empty commands, of a session that nobody has. */
 static struct blob *many_commands(uint32_t count)

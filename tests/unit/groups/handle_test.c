@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "groups/handle.h"
+#include "tests/unit/replica/command_entry.h"
 
 #define RETRY 500
 

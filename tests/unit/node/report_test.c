@@ -4,6 +4,7 @@
 #include "tests/unit/node/world.h"
 
 #include "replica/log_state.h"
+#include "tests/unit/node/join.h"
 
 #define STREAM "logs"
 #define GUEST 2

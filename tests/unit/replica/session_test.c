@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "replica/session.h"
+#include "tests/unit/replica/command_entry.h"
 
 static struct session_command command(uint64_t session, uint64_t sequence, uint64_t floor)
 {

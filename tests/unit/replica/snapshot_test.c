@@ -14,6 +14,7 @@
 #include "replica/log_state.h"
 #include "replica/snapshot.h"
 #include "sum_state.h"
+#include "tests/unit/replica/command_entry.h"
 
 struct feed {
 	struct replica replica;

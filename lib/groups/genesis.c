@@ -27,7 +27,6 @@ void genesis_init(struct genesis *genesis, const struct genesis_options *options
 	if (genesis->options.self.expect == 0)
 		genesis->options.self.expect = 1;
 	rng_init(&genesis->rng, options->seed);
-	list_init(&genesis->outputs);
 }
 
 void genesis_fini(struct genesis *genesis)
@@ -39,28 +38,19 @@ void genesis_fini(struct genesis *genesis)
 	id_table_fini(&genesis->candidates);
 	while (genesis_next(genesis, &output))
 		blob_drop(output.payload);
+	queue_fini(&genesis->outputs);
 }
 
 /* ---- outputs ---- */
 
 static void put_out(struct genesis *genesis, const struct genesis_output *output)
 {
-	struct genesis_output *kept = memory_copy(output, sizeof *output);
-
-	list_append(&genesis->outputs, &kept->node);
+	*(struct genesis_output *)queue_put(&genesis->outputs, sizeof *output) = *output;
 }
 
 bool genesis_next(struct genesis *genesis, struct genesis_output *out)
 {
-	struct genesis_output *first;
-
-	if (list_is_empty(&genesis->outputs))
-		return false;
-	first = LIST_OF(genesis->outputs.next, struct genesis_output, node);
-	list_remove(&first->node);
-	*out = *first;
-	memory_free(first);
-	return true;
+	return queue_take(&genesis->outputs, out, sizeof *out);
 }
 
 static void say(struct genesis *genesis, const struct id *to, enum group_message_kind kind, const struct id *lineage)

@@ -27,7 +27,7 @@
 #ifndef GROUPS_GENESIS_H
 #define GROUPS_GENESIS_H
 
-#include "base/list.h"
+#include "base/queue.h"
 #include "base/rng.h"
 #include "base/table.h"
 #include "base/time.h"
@@ -82,7 +82,7 @@ struct genesis {
 	msec act_at;                     /* PROPOSING: when to give up; BOUND: when to ask */
 	struct id refused[GENESIS_REFUSED_MAX];   /* lineages that we never join */
 	size_t refused_next;
-	struct list outputs;
+	struct queue outputs;            /* struct genesis_output */
 };
 
 void genesis_init(struct genesis *genesis, const struct genesis_options *options, msec now);
@@ -113,7 +113,6 @@ bool genesis_is_free(const struct genesis *genesis, const struct id *lineage);
 void genesis_over(struct genesis *genesis);
 
 struct genesis_output {
-	struct list node;
 	enum { GENESIS_SEND, GENESIS_BEGIN, GENESIS_PROMISE } kind;
 	struct id to;                    /* SEND */
 	struct blob *payload;            /* taken by the caller. SEND; PROMISE: to be written down, NULL: to be erased */

@@ -46,7 +46,7 @@ static void meet(struct room *room, size_t a, size_t b)
 		return;
 	genesis_peer(&place->genesis, room->now, &room->place[b].self, lineage);
 	/* As the owner does. */
-	if (!id_is_zero(lineage) && id_is_zero(&place->lineage) && list_is_empty(&place->genesis.outputs)
+	if (!id_is_zero(lineage) && id_is_zero(&place->lineage) && queue_is_empty(&place->genesis.outputs)
 		&& genesis_is_free(&place->genesis, lineage)) {
 		genesis_over(&place->genesis);
 		place->lineage = *lineage;

@@ -35,19 +35,11 @@ const struct configuration *group_latest_configuration(const struct group *group
 	return raft_last(group->raft) > 0 ? group_configuration(group, raft_last(group->raft)) : &none;
 }
 
-static bool names(const struct voters *voters, const struct id *peer)
-{
-	for (size_t i = 0; i < voters->count; i++)
-		if (id_equal(&voters->member[i].peer, peer))
-			return true;
-	return false;
-}
-
 bool group_is_voter(const struct group *group, const struct id *peer)
 {
 	const struct configuration *latest = group_latest_configuration(group);
 
-	return names(&latest->incoming, peer) || names(&latest->outgoing, peer);
+	return configuration_has_peer(latest, peer);
 }
 
 /* ---- outputs of raft ---- */

@@ -54,6 +54,19 @@ bool configuration_has(const struct configuration *configuration, const struct m
 	return voters_have(&configuration->incoming, member) || voters_have(&configuration->outgoing, member);
 }
 
+static bool voters_have_peer(const struct voters *voters, const struct id *peer)
+{
+	for (size_t i = 0; i < voters->count; i++)
+		if (id_equal(&voters->member[i].peer, peer))
+			return true;
+	return false;
+}
+
+bool configuration_has_peer(const struct configuration *configuration, const struct id *peer)
+{
+	return voters_have_peer(&configuration->incoming, peer) || voters_have_peer(&configuration->outgoing, peer);
+}
+
 bool configuration_is_joint(const struct configuration *configuration)
 {
 	return configuration->outgoing.count > 0;

@@ -47,6 +47,7 @@ bool voters_have(const struct voters *voters, const struct member *member);
 bool voters_equal(const struct voters *a, const struct voters *b);
 size_t voters_majority(const struct voters *voters);
 bool configuration_has(const struct configuration *configuration, const struct member *member);
+bool configuration_has_peer(const struct configuration *configuration, const struct id *peer);   /* in any incarnation */
 bool configuration_is_joint(const struct configuration *configuration);
 
 void configuration_encode(const struct configuration *configuration, struct buffer *out);   /* canonical CBOR */

@@ -54,21 +54,12 @@ void raft_know_voters(struct raft *raft)
 	know(raft, &effective->outgoing);
 }
 
-static bool voters_name(const struct voters *voters, const struct id *peer)
-{
-	for (size_t i = 0; i < voters->count; i++)
-		if (id_equal(&voters->member[i].peer, peer))
-			return true;
-	return false;
-}
-
 static bool is_named(const struct raft *raft, const struct id *peer)
 {
 	const struct configuration *effective = raft_config_effective(raft);
 	const struct configuration *committed = raft_config_committed(raft);
 
-	return voters_name(&effective->incoming, peer) || voters_name(&effective->outgoing, peer) ||
-		voters_name(&committed->incoming, peer) || voters_name(&committed->outgoing, peer);
+	return configuration_has_peer(effective, peer) || configuration_has_peer(committed, peer);
 }
 
 bool raft_is_dead(const struct raft *raft, const struct member *member)

@@ -148,8 +148,7 @@ void node_met(struct node *node, msec now, const struct id *peer, const struct a
 	if (catalog_find(&node->catalog, peer))
 		observe(node, peer, from);
 	if (result == CATALOG_NEW || result == CATALOG_UPDATED) {
-		node->outbox.protocol = PROTOCOL_ANNOUNCE;
-		announce_spread(node->announce, entry, &node->outbox);
+		announce_spread(node->announce, entry, node_outbox(node, PROTOCOL_ANNOUNCE));
 	}
 	node_settle(node, now);
 }
@@ -160,9 +159,8 @@ void node_linked(struct node *node, msec now, enum protocol protocol, const stru
 	struct link known = *link;
 
 	known.skills = catalog_skills(&node->catalog, &link->peer);
-	node->outbox.protocol = (uint8_t)protocol;
 	if (port.ops)
-		port.ops->linked(port.self, now, &known, &node->outbox);
+		port.ops->linked(port.self, now, &known, node_outbox(node, protocol));
 	if (protocol == PROTOCOL_STREAMS)
 		node_judge_producer(node, now, &link->peer);
 	node_settle(node, now);
@@ -172,9 +170,8 @@ void node_unlinked(struct node *node, msec now, enum protocol protocol, link_id 
 {
 	struct port port = port_of(node, protocol, link);
 
-	node->outbox.protocol = (uint8_t)protocol;
 	if (port.ops)
-		port.ops->unlinked(port.self, now, link, reason, &node->outbox);
+		port.ops->unlinked(port.self, now, link, reason, node_outbox(node, protocol));
 	number_table_remove(&node->client_links, link);
 	node_settle(node, now);
 }
@@ -184,9 +181,8 @@ enum error node_received(struct node *node, msec now, enum protocol protocol, li
 	struct port port = port_of(node, protocol, link);
 	enum error error = OK;
 
-	node->outbox.protocol = (uint8_t)protocol;
 	if (port.ops)
-		error = port.ops->receive(port.self, now, link, message, &node->outbox);
+		error = port.ops->receive(port.self, now, link, message, node_outbox(node, protocol));
 	node_settle(node, now);
 	return error;
 }
@@ -195,9 +191,8 @@ void node_sent(struct node *node, msec now, enum protocol protocol, link_id link
 {
 	struct port port = port_of(node, protocol, link);
 
-	node->outbox.protocol = (uint8_t)protocol;
 	if (port.ops && port.ops->sent)
-		port.ops->sent(port.self, link, bytes, &node->outbox);
+		port.ops->sent(port.self, link, bytes, node_outbox(node, protocol));
 	node_settle(node, now);
 }
 
@@ -216,9 +211,8 @@ void node_tick(struct node *node, msec now)
 	for (enum protocol protocol = 0; protocol < PROTOCOL_COUNT; protocol++) {
 		struct port port = port_of(node, protocol, 0);
 
-		node->outbox.protocol = (uint8_t)protocol;
 		if (port.ops->deadline(port.self) <= now)
-			port.ops->tick(port.self, now, &node->outbox);
+			port.ops->tick(port.self, now, node_outbox(node, protocol));
 	}
 	node->outbox.protocol = PROTOCOL_STREAMS;
 	node_judge_tickets(node, now);
@@ -270,12 +264,8 @@ struct bytes node_hello(struct node *node, msec now)
 
 void node_set_addresses(struct node *node, msec now, const struct address *address, size_t count)
 {
-	struct card *card = announce_card(node->announce);
-
 	ASSERT(count <= DIAL_ADDRESSES_MAX);
-	memory_free(card->address);
-	card->address = memory_copy(address, count * sizeof *address);
-	card->address_count = count;
+	card_set_addresses(announce_card(node->announce), address, count);
 	announce_changed(node->announce, now);
 }
 
@@ -355,14 +345,12 @@ bool node_misses_bootstrap(const struct node *node, size_t number)
 
 void node_move_bootstrap(struct node *node, msec now, size_t number, const struct dial *dial)
 {
-	node->outbox.protocol = PROTOCOL_ANNOUNCE;
-	announce_move_bootstrap(node->announce, now, number, dial, &node->outbox);
+	announce_move_bootstrap(node->announce, now, number, dial, node_outbox(node, PROTOCOL_ANNOUNCE));
 }
 
 void node_add_hint(struct node *node, msec now, const struct dial *dial)
 {
-	node->outbox.protocol = PROTOCOL_ANNOUNCE;
-	announce_add_hint(node->announce, now, dial, &node->outbox);
+	announce_add_hint(node->announce, now, dial, node_outbox(node, PROTOCOL_ANNOUNCE));
 }
 
 void node_ask(struct node *node, msec now, const struct dial *dial)
@@ -387,8 +375,7 @@ void node_stay(struct node *node)
 bool node_ask_again(struct node *node, msec now)
 {
 	ASSERT(node->options.guest);
-	node->outbox.protocol = PROTOCOL_CATALOG_SYNC;
-	if (!exchange_again(node->exchange, now, &node->outbox))
+	if (!exchange_again(node->exchange, now, node_outbox(node, PROTOCOL_CATALOG_SYNC)))
 		return false;
 	node->asks++;
 	node_settle(node, now);
@@ -422,8 +409,7 @@ void node_depart(struct node *node, msec now)
 	node->departed = true;
 	if (node->gives_way)
 		return;
-	node->outbox.protocol = PROTOCOL_ANNOUNCE;
-	announce_depart(node->announce, now, &node->outbox);
+	announce_depart(node->announce, now, node_outbox(node, PROTOCOL_ANNOUNCE));
 	node_settle(node, now);
 }
 
@@ -451,32 +437,27 @@ struct producer *node_produce(struct node *node, msec now, const char *stream, c
 
 void node_write(struct node *node, msec now, struct producer *producer, struct blob *batch, uint64_t count)
 {
-	node->outbox.protocol = PROTOCOL_STREAMS;
-	producer_write(node->streams, now, producer, (struct batch){batch, count}, &node->outbox);
+	producer_write(node->streams, now, producer, (struct batch){batch, count}, node_outbox(node, PROTOCOL_STREAMS));
 }
 
 void node_end(struct node *node, msec now, struct producer *producer)
 {
-	node->outbox.protocol = PROTOCOL_STREAMS;
-	producer_end(node->streams, now, producer, &node->outbox);
+	producer_end(node->streams, now, producer, node_outbox(node, PROTOCOL_STREAMS));
 }
 
 void node_supply(struct node *node, msec now, struct producer *producer, struct supply batch)
 {
-	node->outbox.protocol = PROTOCOL_STREAMS;
-	producer_supply(node->streams, now, producer, batch, &node->outbox);
+	producer_supply(node->streams, now, producer, batch, node_outbox(node, PROTOCOL_STREAMS));
 }
 
 void node_sought(struct node *node, msec now, link_id link, uint64_t sequence)
 {
-	node->outbox.protocol = PROTOCOL_STREAMS;
-	producer_sought(node->streams, now, link, sequence, &node->outbox);
+	producer_sought(node->streams, now, link, sequence, node_outbox(node, PROTOCOL_STREAMS));
 }
 
 void node_reach_end(struct node *node, msec now, struct producer *producer)
 {
-	node->outbox.protocol = PROTOCOL_STREAMS;
-	producer_reach_end(node->streams, now, producer, &node->outbox);
+	producer_reach_end(node->streams, now, producer, node_outbox(node, PROTOCOL_STREAMS));
 }
 
 static void forget_producer(struct node *node, const struct producer *producer)
@@ -493,26 +474,22 @@ static void forget_producer(struct node *node, const struct producer *producer)
 
 void node_kept_from(struct node *node, msec now, struct producer *producer, uint64_t first)
 {
-	node->outbox.protocol = PROTOCOL_STREAMS;
-	producer_retained_from(node->streams, now, producer, first, &node->outbox);
+	producer_retained_from(node->streams, now, producer, first, node_outbox(node, PROTOCOL_STREAMS));
 }
 
 void node_dead_letters_stored(struct node *node, msec now, struct producer *producer, uint64_t ticket)
 {
-	node->outbox.protocol = PROTOCOL_STREAMS;
-	producer_dead_letters_stored(node->streams, now, producer, ticket, &node->outbox);
+	producer_dead_letters_stored(node->streams, now, producer, ticket, node_outbox(node, PROTOCOL_STREAMS));
 }
 
 bool node_change_group(struct node *node, msec now, struct producer *producer, const struct group_change *change)
 {
-	node->outbox.protocol = PROTOCOL_STREAMS;
-	return producer_change_group(node->streams, now, producer, change, &node->outbox);
+	return producer_change_group(node->streams, now, producer, change, node_outbox(node, PROTOCOL_STREAMS));
 }
 
 void node_shut_down_producer(struct node *node, msec now, struct producer *producer)
 {
-	node->outbox.protocol = PROTOCOL_STREAMS;
-	producer_shut_down(node->streams, now, producer, &node->outbox);
+	producer_shut_down(node->streams, now, producer, node_outbox(node, PROTOCOL_STREAMS));
 }
 
 void node_stop_producing(struct node *node, msec now, struct producer *producer)
@@ -520,8 +497,7 @@ void node_stop_producing(struct node *node, msec now, struct producer *producer)
 	struct id stream = producer_stream(producer);
 
 	forget_producer(node, producer);
-	node->outbox.protocol = PROTOCOL_STREAMS;
-	producer_free(node->streams, producer, &node->outbox);
+	producer_free(node->streams, producer, node_outbox(node, PROTOCOL_STREAMS));
 	node_card_remove(node, now, &announce_card(node->announce)->streams, &stream);
 }
 
@@ -542,56 +518,47 @@ struct consumer *node_consume(struct node *node, msec now, const char *stream, c
 
 void node_consumed(struct node *node, link_id link, size_t message_bytes)
 {
-	node->outbox.protocol = PROTOCOL_STREAMS;
-	consumer_consumed(node->streams, link, message_bytes, &node->outbox);
+	consumer_consumed(node->streams, link, message_bytes, node_outbox(node, PROTOCOL_STREAMS));
 }
 
 void node_taken(struct node *node, link_id link, uint64_t next)
 {
-	node->outbox.protocol = PROTOCOL_STREAMS;
-	consumer_taken(node->streams, link, next, &node->outbox);
+	consumer_taken(node->streams, link, next, node_outbox(node, PROTOCOL_STREAMS));
 }
 
 void node_done(struct node *node, link_id link, uint64_t sequence, enum task_outcome outcome)
 {
-	node->outbox.protocol = PROTOCOL_STREAMS;
-	consumer_done(node->streams, link, sequence, outcome, &node->outbox);
+	consumer_done(node->streams, link, sequence, outcome, node_outbox(node, PROTOCOL_STREAMS));
 }
 
 void node_status(struct node *node, link_id link, uint64_t sequence, unsigned status)
 {
-	node->outbox.protocol = PROTOCOL_STREAMS;
-	consumer_status(node->streams, link, sequence, status, &node->outbox);
+	consumer_status(node->streams, link, sequence, status, node_outbox(node, PROTOCOL_STREAMS));
 }
 
 void node_answer(struct node *node, link_id link, uint64_t sequence, struct bytes answer)
 {
-	node->outbox.protocol = PROTOCOL_STREAMS;
-	consumer_answer(node->streams, link, sequence, answer, &node->outbox);
+	consumer_answer(node->streams, link, sequence, answer, node_outbox(node, PROTOCOL_STREAMS));
 }
 
 void node_request(struct node *node, link_id link)
 {
-	node->outbox.protocol = PROTOCOL_STREAMS;
-	consumer_ask(node->streams, link, &node->outbox);
+	consumer_ask(node->streams, link, node_outbox(node, PROTOCOL_STREAMS));
 }
 
 void node_acknowledge(struct node *node, link_id link)
 {
-	node->outbox.protocol = PROTOCOL_STREAMS;
-	consumer_acknowledge(node->streams, link, &node->outbox);
+	consumer_acknowledge(node->streams, link, node_outbox(node, PROTOCOL_STREAMS));
 }
 
 void node_part(struct node *node, link_id link, const struct parting *parting)
 {
-	node->outbox.protocol = PROTOCOL_STREAMS;
-	consumer_part(node->streams, link, parting, &node->outbox);
+	consumer_part(node->streams, link, parting, node_outbox(node, PROTOCOL_STREAMS));
 }
 
 void node_part_all(struct node *node, struct consumer *consumer, const struct parting *why)
 {
-	node->outbox.protocol = PROTOCOL_STREAMS;
-	consumer_leave(node->streams, consumer, why, &node->outbox);
+	consumer_leave(node->streams, consumer, why, node_outbox(node, PROTOCOL_STREAMS));
 }
 
 static struct node_consumer **place_of(struct node *node, const struct consumer *consumer)
@@ -611,8 +578,7 @@ void node_stop_consuming(struct node *node, msec now, struct consumer *consumer)
 
 	(void)now;
 	*place = gone->next;
-	node->outbox.protocol = PROTOCOL_STREAMS;
-	consumer_free(node->streams, consumer, &node->outbox);
+	consumer_free(node->streams, consumer, node_outbox(node, PROTOCOL_STREAMS));
 	node_consumer_free(gone);
 }
 
@@ -641,20 +607,17 @@ link_id node_report_ask(struct node *node, const struct id *peer, link_id link, 
 
 void node_hold(struct node *node, const struct id *peer)
 {
-	node->outbox.protocol = PROTOCOL_REPORT;
-	reports_hold(node->reports, peer, &node->outbox);
+	reports_hold(node->reports, peer, node_outbox(node, PROTOCOL_REPORT));
 }
 
 void node_let_go(struct node *node, const struct id *peer)
 {
-	node->outbox.protocol = PROTOCOL_REPORT;
-	reports_release(node->reports, peer, &node->outbox);
+	reports_release(node->reports, peer, node_outbox(node, PROTOCOL_REPORT));
 }
 
 void node_report_end(struct node *node, link_id link)
 {
-	node->outbox.protocol = PROTOCOL_REPORT;
-	reports_close(node->reports, link, &node->outbox);
+	reports_close(node->reports, link, node_outbox(node, PROTOCOL_REPORT));
 }
 
 void node_set_traffic(struct node *node, const struct node_traffic *traffic)

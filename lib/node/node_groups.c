@@ -102,8 +102,7 @@ enum error node_group_adopt(struct node *node, msec now, const struct node_group
 
 void node_group_turn(struct node *node, msec now, const struct id *group)
 {
-	node->outbox.protocol = PROTOCOL_GROUPS;
-	groups_turn(node->groups, now, group, &node->outbox);
+	groups_turn(node->groups, now, group, node_outbox(node, PROTOCOL_GROUPS));
 }
 
 static void quit(struct node *node, msec now, struct id group)
@@ -150,8 +149,7 @@ bool node_has_answered(const struct node *node)
 
 void node_group_persisted(struct node *node, msec now, const struct id *group, uint64_t token, enum error status)
 {
-	node->outbox.protocol = PROTOCOL_GROUPS;
-	groups_persisted(node->groups, now, &(struct groups_done){*group, token, status}, &node->outbox);
+	groups_persisted(node->groups, now, &(struct groups_done){*group, token, status}, node_outbox(node, PROTOCOL_GROUPS));
 }
 
 bool node_next_group_fact(struct node *node, struct node_fact *fact)
@@ -187,21 +185,15 @@ struct client *node_client(struct node *node, msec now, const struct client_opti
 	return one->client;
 }
 
-static struct outbox *outbox_of(struct node *node)
-{
-	node->outbox.protocol = PROTOCOL_GROUPS;
-	return &node->outbox;
-}
-
 void node_client_dial(struct node *node, msec now, struct client *client, const struct dial *dial)
 {
-	client_dial(client, now, dial, outbox_of(node));
+	client_dial(client, now, dial, node_outbox(node, PROTOCOL_GROUPS));
 	number_table_put(&node->client_links, client_link(client), client);
 }
 
 enum error node_client_ask(struct node *node, struct client *client, const struct client_request *request)
 {
-	return client_ask(client, node->now, request, outbox_of(node));
+	return client_ask(client, node->now, request, node_outbox(node, PROTOCOL_GROUPS));
 }
 
 static void disown_links(struct node *node, const struct client *client)
@@ -220,7 +212,7 @@ void node_client_free(struct node *node, struct client *client)
 	ASSERT(*place);
 	struct node_client *gone = *place;
 	*place = gone->next;
-	client_hang_up(client, outbox_of(node));
+	client_hang_up(client, node_outbox(node, PROTOCOL_GROUPS));
 	disown_links(node, client);
 	client_free(client);
 	memory_free(gone);
@@ -231,7 +223,7 @@ bool node_next_client_fact(struct node *node, struct node_fact *fact)
 	for (struct node_client *one = node->clients; one; one = one->next) {
 		if (!client_next_fact(one->client, &fact->client_fact))
 			continue;
-		client_credit(one->client, outbox_of(node));
+		client_credit(one->client, node_outbox(node, PROTOCOL_GROUPS));
 		fact->kind = NODE_CLIENT;
 		fact->client = one->client;
 		return true;
@@ -251,7 +243,7 @@ void node_tick_clients(struct node *node, msec now)
 {
 	for (struct node_client *one = node->clients; one; one = one->next)
 		if (client_ops.deadline(one->client) <= now)
-			client_ops.tick(one->client, now, outbox_of(node));
+			client_ops.tick(one->client, now, node_outbox(node, PROTOCOL_GROUPS));
 }
 
 msec node_clients_deadline(const struct node *node)

@@ -88,6 +88,13 @@ struct node {
 	bool departed;                 /* nothing of ours is presented any more */
 };
 
+/* The outbox, set to mark the effects that follow with this protocol. */
+static inline struct outbox *node_outbox(struct node *node, enum protocol protocol)
+{
+	node->outbox.protocol = (uint8_t)protocol;
+	return &node->outbox;
+}
+
 /* wiring.c: carries facts from machine to machine until none is left. Called at the end of every event. */
 void node_settle(struct node *node, msec now);
 /* Tells a consumer of every producer that the catalog already lists. */

@@ -369,15 +369,13 @@ static bool settle_exchange(struct node *node, msec now)
 	if (fact.link == node->rival_link && node->rival_link != 0)
 		rival_was_dialled(node, now, fact.reason);
 	if (fact.kind == EXCHANGE_NEWS) {
-		node->outbox.protocol = PROTOCOL_ANNOUNCE;
-		if (!announce_spread_from(node->announce, &fact.peer, fact.news, &node->outbox))
+		if (!announce_spread_from(node->announce, &fact.peer, fact.news, node_outbox(node, PROTOCOL_ANNOUNCE)))
 			exchange_hurry(node->exchange, now);
 		entry_drop(fact.news);
 		return true;
 	}
 	if (fact.kind != EXCHANGE_FAILED) {
-		node->outbox.protocol = PROTOCOL_ANNOUNCE;
-		announce_heard(node->announce, now, &fact.peer, &node->outbox);
+		announce_heard(node->announce, now, &fact.peer, node_outbox(node, PROTOCOL_ANNOUNCE));
 	}
 	if (fact.kind == EXCHANGE_ASKED)
 		return true;

@@ -269,7 +269,7 @@ void node_set_addresses(struct node *node, msec now, const struct address *addre
 	announce_changed(node->announce, now);
 }
 
-static struct id id_of_checked(const char *text)
+struct id node_id_of(const char *text)
 {
 	struct id id;
 	enum error error = id_from_text(text, &id);
@@ -278,9 +278,9 @@ static struct id id_of_checked(const char *text)
 	return id;
 }
 
-static struct id card_insert(struct node *node, msec now, struct id_set *set, const char *text)
+struct id node_card_insert(struct node *node, msec now, struct id_set *set, const char *text)
 {
-	struct id id = id_of_checked(text);
+	struct id id = node_id_of(text);
 
 	if (id_set_add(set, &id)) {
 		if (!node->options.no_names)
@@ -304,7 +304,7 @@ void node_card_remove(struct node *node, msec now, struct id_set *set, const str
 
 void node_add_tag(struct node *node, msec now, const char *tag)
 {
-	card_insert(node, now, &announce_card(node->announce)->tags, tag);
+	node_card_insert(node, now, &announce_card(node->announce)->tags, tag);
 }
 
 bool node_add_ticket(struct node *node, msec now, struct bytes token)
@@ -411,187 +411,6 @@ void node_depart(struct node *node, msec now)
 		return;
 	announce_depart(node->announce, now, node_outbox(node, PROTOCOL_ANNOUNCE));
 	node_settle(node, now);
-}
-
-/* ---- streams ---- */
-
-struct producer *node_produce(struct node *node, msec now, const char *stream, const struct producer_options *options)
-{
-	struct card *card = announce_card(node->announce);
-	struct producer_options own = *options;
-	struct producer *producer;
-	struct id id = id_of_checked(stream);
-
-	if (id_set_has(&card->streams, &id))
-		return NULL;
-	own.stream = card_insert(node, now, &card->streams, stream);
-	producer = producer_new(node->streams, now, &own);
-	if (own.accept.count > 0) {
-		struct node_producer *one = memory_new(sizeof *one);
-
-		*one = (struct node_producer){producer, node->producers};
-		node->producers = one;
-	}
-	return producer;
-}
-
-void node_write(struct node *node, msec now, struct producer *producer, struct blob *batch, uint64_t count)
-{
-	producer_write(node->streams, now, producer, (struct batch){batch, count}, node_outbox(node, PROTOCOL_STREAMS));
-}
-
-void node_end(struct node *node, msec now, struct producer *producer)
-{
-	producer_end(node->streams, now, producer, node_outbox(node, PROTOCOL_STREAMS));
-}
-
-void node_supply(struct node *node, msec now, struct producer *producer, struct supply batch)
-{
-	producer_supply(node->streams, now, producer, batch, node_outbox(node, PROTOCOL_STREAMS));
-}
-
-void node_sought(struct node *node, msec now, link_id link, uint64_t sequence)
-{
-	producer_sought(node->streams, now, link, sequence, node_outbox(node, PROTOCOL_STREAMS));
-}
-
-void node_reach_end(struct node *node, msec now, struct producer *producer)
-{
-	producer_reach_end(node->streams, now, producer, node_outbox(node, PROTOCOL_STREAMS));
-}
-
-static void forget_producer(struct node *node, const struct producer *producer)
-{
-	struct node_producer **place = &node->producers, *gone;
-
-	while (*place && (*place)->producer != producer)
-		place = &(*place)->next;
-	gone = *place;
-	if (gone)
-		*place = gone->next;
-	memory_free(gone);
-}
-
-void node_kept_from(struct node *node, msec now, struct producer *producer, uint64_t first)
-{
-	producer_retained_from(node->streams, now, producer, first, node_outbox(node, PROTOCOL_STREAMS));
-}
-
-void node_dead_letters_stored(struct node *node, msec now, struct producer *producer, uint64_t ticket)
-{
-	producer_dead_letters_stored(node->streams, now, producer, ticket, node_outbox(node, PROTOCOL_STREAMS));
-}
-
-bool node_change_group(struct node *node, msec now, struct producer *producer, const struct group_change *change)
-{
-	return producer_change_group(node->streams, now, producer, change, node_outbox(node, PROTOCOL_STREAMS));
-}
-
-void node_shut_down_producer(struct node *node, msec now, struct producer *producer)
-{
-	producer_shut_down(node->streams, now, producer, node_outbox(node, PROTOCOL_STREAMS));
-}
-
-void node_stop_producing(struct node *node, msec now, struct producer *producer)
-{
-	struct id stream = producer_stream(producer);
-
-	forget_producer(node, producer);
-	producer_free(node->streams, producer, node_outbox(node, PROTOCOL_STREAMS));
-	node_card_remove(node, now, &announce_card(node->announce)->streams, &stream);
-}
-
-struct consumer *node_consume(struct node *node, msec now, const char *stream, const struct consumer_options *options)
-{
-	struct node_consumer *consumer = memory_new(sizeof *consumer);
-	struct consumer_options own = *options;
-
-	own.stream = consumer->stream = id_of_checked(stream);
-	consumer->rule = own.producers;
-	consumer->due = MSEC_NEVER;
-	consumer->consumer = consumer_new(node->streams, now, &own);
-	consumer->next = node->consumers;
-	node->consumers = consumer;
-	node_introduce(node, now, consumer);
-	return consumer->consumer;
-}
-
-void node_consumed(struct node *node, link_id link, size_t message_bytes)
-{
-	consumer_consumed(node->streams, link, message_bytes, node_outbox(node, PROTOCOL_STREAMS));
-}
-
-void node_taken(struct node *node, link_id link, uint64_t next)
-{
-	consumer_taken(node->streams, link, next, node_outbox(node, PROTOCOL_STREAMS));
-}
-
-void node_done(struct node *node, link_id link, uint64_t sequence, enum task_outcome outcome)
-{
-	consumer_done(node->streams, link, sequence, outcome, node_outbox(node, PROTOCOL_STREAMS));
-}
-
-void node_status(struct node *node, link_id link, uint64_t sequence, unsigned status)
-{
-	consumer_status(node->streams, link, sequence, status, node_outbox(node, PROTOCOL_STREAMS));
-}
-
-void node_answer(struct node *node, link_id link, uint64_t sequence, struct bytes answer)
-{
-	consumer_answer(node->streams, link, sequence, answer, node_outbox(node, PROTOCOL_STREAMS));
-}
-
-void node_request(struct node *node, link_id link)
-{
-	consumer_ask(node->streams, link, node_outbox(node, PROTOCOL_STREAMS));
-}
-
-void node_acknowledge(struct node *node, link_id link)
-{
-	consumer_acknowledge(node->streams, link, node_outbox(node, PROTOCOL_STREAMS));
-}
-
-void node_part(struct node *node, link_id link, const struct parting *parting)
-{
-	consumer_part(node->streams, link, parting, node_outbox(node, PROTOCOL_STREAMS));
-}
-
-void node_part_all(struct node *node, struct consumer *consumer, const struct parting *why)
-{
-	consumer_leave(node->streams, consumer, why, node_outbox(node, PROTOCOL_STREAMS));
-}
-
-static struct node_consumer **place_of(struct node *node, const struct consumer *consumer)
-{
-	struct node_consumer **place = &node->consumers;
-
-	while (*place && (*place)->consumer != consumer)
-		place = &(*place)->next;
-	ASSERT(*place);
-	return place;
-}
-
-void node_stop_consuming(struct node *node, msec now, struct consumer *consumer)
-{
-	struct node_consumer **place = place_of(node, consumer);
-	struct node_consumer *gone = *place;
-
-	(void)now;
-	*place = gone->next;
-	consumer_free(node->streams, consumer, node_outbox(node, PROTOCOL_STREAMS));
-	node_consumer_free(gone);
-}
-
-size_t node_producers_listed(const struct node *node, const struct consumer *consumer)
-{
-	const struct node_consumer *one = node->consumers;
-	size_t listed = 0;
-
-	while (one && one->consumer != consumer)
-		one = one->next;
-	for (size_t i = 0; one && i < one->told.count; i++)
-		listed += !((const struct told_producer *)one->told.slot[i].value)->doubted;
-	return listed;
 }
 
 /* ---- reports ---- */

@@ -1,5 +1,5 @@
 /*
- * node_internal.h - what the parts of the node share: node.c, node_groups.c, wiring.c and dial.c.
+ * node_internal.h - what the parts of the node share: node.c, node_groups.c, node_streams.c, wiring.c and dial.c.
  */
 #ifndef NODE_NODE_INTERNAL_H
 #define NODE_NODE_INTERNAL_H
@@ -129,6 +129,9 @@ void node_names_review(struct node *node, msec now);
 msec node_names_deadline(const struct node *node);
 void node_names_clear(struct node *node);
 
+/* node.c: the id of a valid name. node_card_insert also adds it to a set of our entry, with its text. */
+struct id node_id_of(const char *text);
+struct id node_card_insert(struct node *node, msec now, struct id_set *set, const char *text);
 /* node.c: removes an id from our entry, and its text as well, unless the id still stands for something else there. */
 void node_card_remove(struct node *node, msec now, struct id_set *set, const struct id *id);
 

@@ -405,10 +405,10 @@ stop_before_slow_reader() {
 	background sh -c 'exec <pipe; flock -s gate true; exec cat >out'
 	ready mosaik-consume s >pipe 2>consumer.err
 	slow=$pid
-	ready mosaik-consume s >fast 2>fast.err
+	ready mosaik-consume ${fast_prefix:+--prefix "$fast_prefix"} s >fast 2>fast.err
 	serve --data d --min-consumers 2 "$@"
 	cat input >&8
-	eventually has_lines 20000 fast
+	eventually has_lines "$(grep -c "^${fast_prefix-}" input)" fast
 	stop "$producer"
 	end_input
 	kill -STOP "$slow"
@@ -438,6 +438,14 @@ restart_before_slow_reader() {
 	run mosaik-produce --data d --linger 0.2 s </dev/null
 	kill -CONT "$slow"
 	[[ $output == *'a plain consumer did not reconnect after the restart: '* ]]
+}
+
+@test "a restarted spool counts that backlog as lost if the other consumer filtered it out" {
+	fast_prefix=$(wide 20000 20000) stop_before_slow_reader
+	run mosaik-produce -q --data d --linger 0.2 s </dev/null
+	kill -CONT "$slow"
+	[ "$status" = 65 ]
+	[[ $output == *' records were lost; '* ]]
 }
 
 @test "beside a group, the successor of a stopped plain consumer takes over after a restart" {

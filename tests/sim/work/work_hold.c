@@ -9,14 +9,15 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "collections/map_wire.h"
 #include "collections/sequence.h"
 #include "wire/cbor.h"
 
 #define LATE (LEASE_DURATION * INT64_C(1000))   /* usec after a renewal at which the next one races with the expiry */
-#define DELAY_MAX 3000                          /* msec */
+#define DELAY_MAX 3000			  /* msec */
 #define TTL_MAX 12000
-#define FASTEST 11 / 10                         /* the highest clock rate of a member */
-#define TICK 2                                  /* msec of rounding error */
+#define FASTEST 11 / 10			 /* the highest clock rate of a member */
+#define TICK 2				  /* msec of rounding error */
 #define FRESH (UINT64_C(1) << 63)
 
 static const struct bytes host = {(const uint8_t *)"here", 4};
@@ -139,6 +140,19 @@ void work_draw_hold(struct rng *rng, const struct work_shape *shape, const struc
 		op->hold.holder.byte[ID_SIZE - 1]++;     /* a different holder */
 }
 
+/* Has the effect and the result of lease_put_ttl on a map. */
+static void encode_with_lifetime(struct bytes key, struct bytes value, uint64_t ttl, struct buffer *out)
+{
+	struct buffer pair = {0}, command = {0};
+
+	sequence_put(&pair, key);
+	sequence_put(&pair, value);
+	map_put_many(&command, buffer_bytes(&pair));
+	lease_with_lifetime(out, ttl, buffer_bytes(&command));
+	buffer_fini(&pair);
+	buffer_fini(&command);
+}
+
 void work_encode_hold(const struct work_shape *shape, const struct work_op *op, struct buffer *out)
 {
 	struct buffer key = {0}, value = {0};
@@ -155,7 +169,10 @@ void work_encode_hold(const struct work_shape *shape, const struct work_op *op, 
 			lease_put(out, &(struct lease_put){buffer_bytes(&key), kept, op->hold.holder, host, op->absent});
 		break;
 	case WORK_PUT_FOR:
-		lease_put_ttl(out, buffer_bytes(&key), kept, op->span);
+		if (shape->shape.kind == COLLECTION_MAP && op->span % 2 == 1)
+			encode_with_lifetime(buffer_bytes(&key), kept, op->span, out);
+		else
+			lease_put_ttl(out, buffer_bytes(&key), kept, op->span);
 		break;
 	case WORK_RENEW:
 		lease_renew(out, buffer_bytes(&key), &op->hold.holder);

@@ -13,13 +13,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/backoff.h"
 #include "cmd/collections/collection_command.h"
 #include "cmd/lease/job_claim.h"
 #include "cmd/lease/guardian.h"
 #include "cmd/io/hook.h"
 
-#define DELAY_FIRST 1000         /* msec before the second attempt; exponential backoff from there */
-#define DELAY_MAX 300000         /* msec */
+static const struct backoff retry_backoff = {.min = 1000, .max = 300000, .growth_percent = 100};
 
 struct job_worker {
 	const struct collection_invocation *invocation;
@@ -194,8 +194,7 @@ static int give_back(struct job_worker *worker)
 {
 	/* The job is not at fault if CMD cannot be started here, or if the worker got a signal. */
 	bool undone = worker->died_of != 0 || worker->end.was_not_started;
-	uint64_t doublings = worker->claim.attempt - 1;
-	uint32_t delay = doublings < 9 ? (uint32_t)DELAY_FIRST << doublings : DELAY_MAX;
+	uint32_t delay = (uint32_t)backoff_after(&retry_backoff, worker->claim.attempt);
 	struct lease_renewer_answer answer;
 	int status;
 

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/backoff.h"
 #include "base/check.h"
 #include "base/memory.h"
 #include "cmd/io/command.h"
@@ -14,9 +15,9 @@
 #define VARIABLES_MAX 8
 #define PENDING_MAX (1u << 20)   /* bytes of input at which a burst accepts no more events */
 #define SETTLE_ROUNDS_MAX 10     /* CMD runs after at most this many times --settle, even if the burst continues */
-#define BACKOFF_MIN 250          /* msec; first backoff, doubled after each failure */
-#define BACKOFF_MAX 30000        /* msec; longest backoff */
 #define STOP_WITHIN 1000         /* msec that CMD gets to exit when the program exits */
+
+static const struct backoff retry_backoff = {.min = 250, .max = 30000, .growth_percent = 100};
 
 /* The events for one run of CMD. */
 struct hook_run {
@@ -118,15 +119,6 @@ static void set_variables(const struct hook *hook)
 	setenv("MOSAIK_EVENTS", events, 1);
 }
 
-static msec backoff_after(uint64_t tries)
-{
-	msec pause = BACKOFF_MIN;
-
-	while (--tries > 0 && pause < BACKOFF_MAX)
-		pause *= 2;
-	return pause < BACKOFF_MAX ? pause : BACKOFF_MAX;
-}
-
 /* Schedules a retry if any is left. Returns false if --retry is exhausted. */
 static bool on_failure(struct hook *hook, msec now, int status)
 {
@@ -134,7 +126,7 @@ static bool on_failure(struct hook *hook, msec now, int status)
 	uint64_t retries = hook->options.retries;
 
 	if (retries != HOOK_RETRY_NEVER && hook->tries < retries) {
-		hook->retry_at = now + backoff_after(++hook->tries);
+		hook->retry_at = now + backoff_after(&retry_backoff, ++hook->tries);
 		warn("'%s' exited with status %d; retrying (%llu of %llu)", name, status, (unsigned long long)hook->tries,
 			(unsigned long long)retries);
 		return true;

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/backoff.h"
 #include "base/memory.h"
 #include "cmd/member/lock_directory.h"
 #include "cmd/member/lock_notes.h"
@@ -20,8 +21,9 @@
 
 #define WRITE_RETRY 1000   /* msec after the record could not be written */
 #define CHECK_EVERY 1000   /* minimum msec between two checks that the directory exists */
-#define REOPEN_MIN 1000    /* msec: first delay of the exponential backoff after a storage failure */
-#define REOPEN_MAX 30000   /* msec */
+
+/* After a storage failure. */
+static const struct backoff reopen_backoff = {.min = 1000, .max = 30000, .growth_percent = 100};
 
 struct lock_service {
 	struct session *session;
@@ -259,7 +261,7 @@ struct state lock_service_state(void *self)
 
 static void reopen_later(struct lock_service *lock_service)
 {
-	lock_service->reopen_delay = msec_min(msec_max(2 * lock_service->reopen_delay, REOPEN_MIN), REOPEN_MAX);
+	lock_service->reopen_delay = backoff_next(&reopen_backoff, lock_service->reopen_delay);
 	lock_service->reopen_at = runtime_now(lock_service->session->runtime) + lock_service->reopen_delay;
 }
 
@@ -362,7 +364,7 @@ static void check_directory(struct lock_service *lock_service, msec now)
 	if (fstat(lock_service->directory_fd, &status) != 0 || status.st_nlink > 0)
 		return;
 	warn("'%s' was removed: the lock server starts again with an empty log", lock_service->data);
-	lock_service->reopen_at = now + REOPEN_MIN; /* its parents may still be being removed */
+	lock_service->reopen_at = now + reopen_backoff.min; /* its parents may still be being removed */
 }
 
 bool lock_service_has_port(const struct common *common)

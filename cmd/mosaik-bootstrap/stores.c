@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/backoff.h"
 #include "base/memory.h"
 #include "cmd/member/data_key.h"
 #include "cmd/member/data_label.h"
@@ -16,10 +17,10 @@
 #include "keys/key.h"
 #include "os/needs.h"
 
-#define RETRY_MIN 1000         /* msec; first backoff for a store that cannot be opened, doubled each time */
-#define RETRY_MAX 300000
 #define OPENING_MAX 16         /* stores that are opened concurrently */
 #define QUARANTINE_POLL 5000   /* msec between checks whether quarantined data still exists */
+
+static const struct backoff open_backoff = {.min = 1000, .max = 300000, .growth_percent = 100};
 
 enum store_phase {
 	STORE_CLOSED,       /* to be opened at retry_at */
@@ -161,7 +162,7 @@ static struct participant_options options_of(struct served_store *store)
 static void retry_later(struct served_store *store, msec now)
 {
 	store->phase = STORE_CLOSED;
-	store->backoff = store->backoff > 0 ? msec_min(2 * store->backoff, RETRY_MAX) : RETRY_MIN;
+	store->backoff = backoff_next(&open_backoff, store->backoff);
 	store->retry_at = now + store->backoff;
 	set_trouble(store, store->stores->session);
 	warn("%s '%s' is not served: retrying in %lld s; other stores are not affected", store->line.kind, store->line.name,
@@ -385,7 +386,7 @@ void stores_turn(struct stores *stores, msec now)
 				participant_close(&store->participant);
 			store->participant = (struct participant){0};
 			store->phase = STORE_CLOSED;
-			store->retry_at = now + RETRY_MIN;
+			store->retry_at = now + open_backoff.min;
 			if (!store->is_configured) {
 				node_set_trouble(runtime_node(stores->session->runtime), store->line.listed, NULL);
 				*slot = store->next;

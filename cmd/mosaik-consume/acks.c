@@ -6,10 +6,12 @@
  */
 #include "cmd/mosaik-consume/acks.h"
 
-#define BACKOFF_URGENT 1 /* msec */
-#define BACKOFF_MIN 50
-#define BACKOFF_MAX 5000
+#include "base/backoff.h"
+
+#define BACKOFF_MIN 50 /* msec; the first delay unless acknowledgements are urgent */
 #define AMOUNT_MAX (UINT64_C(1) << 20)
+
+static const struct backoff poll_backoff = {.min = 1, .max = 5000, .growth_percent = 100};
 
 struct ack_mark {
 	struct ack ack;
@@ -37,7 +39,7 @@ static struct boundaries locate(const struct ack_mark *mark, uint64_t amount)
 
 struct acks acks_new(bool is_urgent)
 {
-	msec backoff = is_urgent ? BACKOFF_URGENT : BACKOFF_MIN;
+	msec backoff = is_urgent ? poll_backoff.min : BACKOFF_MIN;
 
 	return (struct acks){.due = MSEC_NEVER, .backoff = backoff, .backoff_min = backoff};
 }
@@ -98,7 +100,7 @@ void acks_send(struct acks *acks, msec now, const struct acks_target *to, uint64
 	if (send_completed(acks, to))
 		acks->backoff = acks->backoff_min;
 	else if (now >= acks->due)
-		acks->backoff = msec_min(2 * acks->backoff, BACKOFF_MAX);
+		acks->backoff = backoff_next(&poll_backoff, acks->backoff);
 	else
 		return;
 	acks->due = queue_is_empty(&acks->marks) ? MSEC_NEVER : now + acks->backoff;

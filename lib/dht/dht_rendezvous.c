@@ -12,6 +12,7 @@
 
 #include <string.h>
 
+#include "base/backoff.h"
 #include "base/check.h"
 #include "base/memory.h"
 #include "base/rng.h"
@@ -284,10 +285,12 @@ static bool is_full(const struct dht_rendezvous *rendezvous)
 static void go_idle(struct dht_rendezvous *rendezvous, msec now)
 {
 	bool wants_slot = rendezvous->own.count > 0 && !rendezvous->status.is_listed && !is_full(rendezvous);
+	msec longest = rendezvous->status.is_listed ? LISTED_MAX : ALONE_MAX;
+	const struct backoff backoff = {.min = ALONE_MIN, .max = longest, .growth_percent = 50};
 	msec span = rendezvous->backoff;
 
 	if (rendezvous->is_alone)
-		rendezvous->backoff = msec_min(span * 3 / 2, rendezvous->status.is_listed ? LISTED_MAX : ALONE_MAX);
+		rendezvous->backoff = backoff_next(&backoff, span);
 	else
 		rendezvous->backoff = ALONE_MIN;
 	if (!rendezvous->is_alone)

@@ -8,6 +8,7 @@
  * Peers that are not listed any more are remembered and dialled by announce_strangers.c.
  */
 #include "base/check.h"
+#include "base/backoff.h"
 #include "base/memory.h"
 #include "discovery/announce_internal.h"
 
@@ -127,7 +128,7 @@ static msec back_off(struct announce *announce, msec *span, msec cap)
 	msec at = announce->now + rng_jitter(&announce->rng, *span, ANNOUNCE_JITTER_PERCENT);
 
 	ASSERT(*span >= ANNOUNCE_RETRY_MIN && *span <= ANNOUNCE_RETRY_MAX);
-	*span = msec_min(*span * 3 / 2, cap);
+	*span = backoff_next(&(struct backoff){.min = ANNOUNCE_RETRY_MIN, .max = cap, .growth_percent = 50}, *span);
 	return at;
 }
 

@@ -10,10 +10,10 @@
  */
 #include "groups/group_internal.h"
 
+#include "base/backoff.h"
 #include "base/check.h"
 
-#define RETRY_MIN 1000 /* msec until an archive is requested again; doubled up to RETRY_MAX */
-#define RETRY_MAX 8000
+static const struct backoff retry_backoff = {.min = 1000, .max = 8000, .growth_percent = 100};
 
 /* After this the replica no longer follows the committed log. */
 static void apply_remaining(struct group *group)
@@ -101,7 +101,7 @@ void group_end(struct group *group, const struct ending *ending)
 	}
 	group->ending.is_archiving = true;
 	group_snapshots_drop(group);
-	request_archive(group, RETRY_MIN);
+	request_archive(group, retry_backoff.min);
 }
 
 void group_archive_tick(struct group *group)
@@ -110,7 +110,7 @@ void group_archive_tick(struct group *group)
 		return;
 	group->ending.is_delayed = true;
 	group_meeting_soon(group);
-	request_archive(group, msec_min(2 * group->ending.retry_span, RETRY_MAX));
+	request_archive(group, backoff_next(&retry_backoff, group->ending.retry_span));
 }
 
 bool group_is_archiving(const struct group *group)

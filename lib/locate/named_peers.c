@@ -7,14 +7,14 @@
 
 #include <uv.h>
 
+#include "base/backoff.h"
 #include "base/check.h"
 #include "base/memory.h"
 #include "node/node.h"
 #include "locate/resolve.h"
 #include "locate/tunnel.h"
 
-#define BACKOFF_MIN 1000 /* msec until a name is resolved again; grows by half each time, up to BACKOFF_MAX */
-#define BACKOFF_MAX 3000
+static const struct backoff resolve_backoff = {.min = 1000, .max = 3000, .growth_percent = 50};
 
 struct named_peer {
 	struct named_peers *named_peers;
@@ -132,10 +132,10 @@ void named_peers_resolve_missing(struct named_peers *named_peers, msec now, cons
 		if (!node_misses_bootstrap(node, one->number)) {
 			one->resolve_at = 0;
 		} else if (one->resolve_at == 0) {
-			one->backoff = BACKOFF_MIN;
+			one->backoff = resolve_backoff.min;
 			one->resolve_at = now + one->backoff;
 		} else if (one->resolve_at <= now) {
-			one->backoff = msec_min(one->backoff * 3 / 2, BACKOFF_MAX);
+			one->backoff = backoff_next(&resolve_backoff, one->backoff);
 			one->resolve_at = now + one->backoff;
 			resolve_again(one->resolver);
 		}

@@ -20,15 +20,16 @@
 
 #include <uv.h>
 
+#include "base/backoff.h"
 #include "base/check.h"
 #include "base/crypto.h"
 #include "base/memory.h"
 #include "base/time.h"
 #include "local/local.h"
 
-#define RETRY_MIN 1000   /* msec; grows by half each time, up to RETRY_MAX */
-#define RETRY_MAX 3000
 #define HOST_SIZE 256
+
+static const struct backoff retry_backoff = {.min = 1000, .max = 3000, .growth_percent = 50};
 
 struct resolver {
 	uv_timer_t timer;
@@ -175,14 +176,14 @@ static void go_on(struct resolver *resolver, int status)
 		ask(resolver);
 	} else if (resolver->dial.count > 0) {
 		resolver->is_busy = false;
-		resolver->retry = RETRY_MIN;
+		resolver->retry = retry_backoff.min;
 		if (resolver->refresh > 0)
 			uv_timer_start(&resolver->timer, on_retry, (uint64_t)resolver->refresh, 0);
 		resolver->ops->resolved(resolver->self, &resolver->dial);
 	} else {
 		resolver->ops->failed(resolver->self, resolver->text, status == 0 ? "it has link-local addresses only" : uv_strerror(status));
 		uv_timer_start(&resolver->timer, on_retry, (uint64_t)resolver->retry, 0);
-		resolver->retry = msec_min(resolver->retry * 3 / 2, RETRY_MAX);
+		resolver->retry = backoff_next(&retry_backoff, resolver->retry);
 	}
 }
 
@@ -270,7 +271,7 @@ enum error resolve_peer(uv_loop_t *loop, const char *text, const struct resolve_
 	if (check_hosts(at ? at + 1 : text) != OK)
 		return ERROR_BAD_TEXT;
 	resolver = memory_new(sizeof *resolver);
-	*resolver = (struct resolver){.text = text, .dial = dial, .ops = ops, .self = self, .retry = RETRY_MIN};
+	*resolver = (struct resolver){.text = text, .dial = dial, .ops = ops, .self = self, .retry = retry_backoff.min};
 	open_handles(resolver, loop);
 	begin(resolver);
 	*out = resolver;

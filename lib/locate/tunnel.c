@@ -10,17 +10,18 @@
 
 #include <uv.h>
 
+#include "base/backoff.h"
 #include "base/memory.h"
 #include "quic/detour.h"
 #include "os/child.h"
 #include "locate/packet_pipe.h"
 
-#define BACKOFF_MIN 500          /* msec until the command is restarted; grows by half each time, up to BACKOFF_MAX */
-#define BACKOFF_MAX 3000
 #define GREETING_TIMEOUT 10000   /* msec until a warning is printed */
 #define KILL_TIMEOUT 1000        /* msec from SIGTERM to SIGKILL */
 /* Settings meant for this process only. If the command inherited PEERS, it would start itself recursively. */
 #define UNSET_VARIABLES "PEERS IDENTITY TICKET READY_FD STATS"
+
+static const struct backoff restart_backoff = {.min = 500, .max = 3000, .growth_percent = 50};
 
 struct tunnel {
 	struct tunnel_options options;
@@ -75,7 +76,7 @@ static void on_restart(uv_timer_t *timer)
 static void start_later(struct tunnel *tunnel)
 {
 	uv_timer_start(&tunnel->timer, on_restart, (uint64_t)tunnel->backoff, 0);
-	tunnel->backoff = msec_min(tunnel->backoff * 3 / 2, BACKOFF_MAX);
+	tunnel->backoff = backoff_next(&restart_backoff, tunnel->backoff);
 	tunnel->options.failed(tunnel->options.self);
 }
 
@@ -117,7 +118,7 @@ static bool on_greeted(void *self, const char *greeting)
 		return false;
 	uv_timer_stop(&tunnel->timer);
 	tunnel->own = own;
-	tunnel->backoff = BACKOFF_MIN;
+	tunnel->backoff = restart_backoff.min;
 	tunnel->has_warned = false;
 	for (size_t i = 0; i < node.count; i++)
 		node.address[i].detour = tunnel->detour;
@@ -206,7 +207,7 @@ struct tunnel *tunnel_open(const struct tunnel_options *options)
 	struct tunnel *tunnel = memory_new(sizeof *tunnel);
 
 	tunnel->options = *options;
-	tunnel->backoff = BACKOFF_MIN;
+	tunnel->backoff = restart_backoff.min;
 	tunnel->detour = detour_open(options->endpoint, &detour_ops, tunnel);
 	if (tunnel->detour == 0) {
 		memory_free(tunnel);

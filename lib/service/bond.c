@@ -14,12 +14,15 @@
  */
 #include "service/groups_internal.h"
 
+#include "base/backoff.h"
 #include "base/check.h"
 #include "base/memory.h"
 
 #define GREATER_WAITS 200        /* msec that the greater id gives the smaller one to dial */
 #define DIAL_MAX (2 * BOND_HANDSHAKE_MAX)
 #define JITTER 20                /* percent */
+
+static const struct backoff retry_backoff = {.min = BOND_RETRY, .max = BOND_RETRY_MAX, .growth_percent = 100};
 
 /* Bytes sent on a lane and not acknowledged. What would exceed them is dropped: groups ask again. */
 static const size_t outstanding_max[LANES] = {
@@ -152,7 +155,7 @@ static msec wait_of(struct bond *bond, msec now)
 		bond->retry = BOND_RETRY;
 		return greater_waits(bond);
 	}
-	bond->retry = msec_min(2 * bond->retry, BOND_RETRY_MAX);
+	bond->retry = backoff_next(&retry_backoff, bond->retry);
 	return wait;
 }
 

@@ -13,15 +13,16 @@
  */
 #include "streams/streams_internal.h"
 
+#include "base/backoff.h"
 #include "base/check.h"
 #include "base/checksum.h"
 #include "wire/limits.h"
 
 #define MESSAGE_BYTES (64u * KIB)   /* limit for one message, unless a single record is larger */
 #define HELD_BYTES_MAX (8u * MIB)   /* in flight to a member that runs no commands */
-#define BACKOFF_MIN 1000            /* msec after the first failure; doubles with each further failure */
-#define BACKOFF_MAX 60000
 #define STATUS_OVERSIZED 65         /* reported for a record above a member's maximum size */
+
+static const struct backoff retry_backoff = {.min = 1000, .max = 60000, .growth_percent = 100};
 
 /* ---- queues ---- */
 
@@ -76,17 +77,13 @@ static void schedule_retry(struct crew *crew, struct open_record *record, msec d
 
 static void fail(struct crew *crew, msec now, struct open_record *record)
 {
-	msec backoff = BACKOFF_MIN;
-
 	record->attempts += record->attempts < UINT32_MAX;
 	record->is_marked = true;
 	if (is_exhausted(crew, record)) {
 		crew_make_ready(crew, record);
 		return;
 	}
-	for (uint32_t n = 1; n < record->attempts && backoff < BACKOFF_MAX; n++)
-		backoff *= 2;
-	schedule_retry(crew, record, now + msec_min(backoff, BACKOFF_MAX));
+	schedule_retry(crew, record, now + backoff_after(&retry_backoff, record->attempts));
 }
 
 /* ---- assignment ---- */
@@ -173,7 +170,7 @@ static void refuse_oversized(struct subscription *worker, msec now, struct open_
 	for (size_t i = 0; i < crew->producer->subscriptions.count; i++) {
 		if (subscription_at(crew->producer, i)->crew == crew &&
 			!is_oversized(subscription_at(crew->producer, i), record)) {
-			schedule_retry(crew, record, now + BACKOFF_MIN);
+			schedule_retry(crew, record, now + retry_backoff.min);
 			return;
 		}
 	}

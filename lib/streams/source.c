@@ -22,11 +22,14 @@
  */
 #include "streams/source.h"
 
+#include "base/backoff.h"
 #include "base/check.h"
 #include "base/memory.h"
 
 #define RETRY_JITTER 20          /* percent */
 #define ABSENT_MAX 256           /* producers that crash and never come back must not add up */
+
+static const struct backoff retry_backoff = {.min = CONSUMER_RETRY_MIN, .max = CONSUMER_RETRY_MAX, .growth_percent = 50};
 
 static struct streams *streams_of(const struct source *source)
 {
@@ -118,7 +121,7 @@ static void wait_for_retry(struct source *source, msec now, enum error reason)
 		source->retry = CONSUMER_RETRY_REFUSED;
 	source->state = SOURCE_WAITING;
 	stream_timer_set(streams, &source->timer, now + rng_jitter(&streams->rng, source->retry, RETRY_JITTER));
-	source->retry = msec_min(source->retry + source->retry / 2, CONSUMER_RETRY_MAX);
+	source->retry = backoff_next(&retry_backoff, source->retry);
 }
 
 /* A link is lost that did not see its end. It is still attached, so that the fact can name it. */

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/base64.h"
 #include "cmd/values/values.h"
-#include "cmd/formats/jsontext.h"
 
 #define VARIABLE_SIZE_MAX (128u * 1024)      /* bytes of NAME=TEXT with the final NUL */
 
@@ -188,7 +188,7 @@ static void set_field(const char *name, const char *name_base64, const struct fi
 	if (text.size > 0 && memchr(text.data, '\0', text.size)) {
 		struct buffer base64 = {0};
 
-		jsontext_base64(buffer_extend(&base64, jsontext_base64_size(text.size)), buffer_bytes(&text));
+		base64_encode(buffer_extend(&base64, base64_size(text.size)), buffer_bytes(&text));
 		buffer_append(&base64, bytes_of("", 1));
 		set_variable(name_base64, &base64);
 		buffer_fini(&base64);

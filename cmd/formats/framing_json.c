@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/base64.h"
 #include "base/check.h"
 #include "cmd/formats/jsontext.h"
 #include "node/node.h"
@@ -42,7 +43,7 @@ static enum error decode_member(struct record_reader *reader, struct bytes objec
 	if (is_text)
 		return document_text(data, &reader->decoded) ? OK : ERROR_MALFORMED;
 	/* The stored form escapes no character of base64. */
-	if (!jsontext_from_base64(bytes_of(base64.data + 1, base64.size - 2), &reader->decoded))
+	if (!base64_decode(bytes_of(base64.data + 1, base64.size - 2), &reader->decoded))
 		return framing_fail(reader, ERROR_MALFORMED, "\"data_b64\" is not base64");
 	return OK;
 }
@@ -246,13 +247,13 @@ static uint8_t *write_slice(uint8_t *at, struct slices *slices)
 	struct bytes slice = {slices->rest.data, slices->rest.size < most ? slices->rest.size : most};
 
 	slices->rest = (struct bytes){slice.data + slice.size, slices->rest.size - slice.size};
-	return slices->is_utf8 ? jsontext_escape(at, slice) : jsontext_base64(at, slice);
+	return slices->is_utf8 ? jsontext_escape(at, slice) : base64_encode(at, slice);
 }
 
 /* Most that write_slice will write next. */
 static size_t slice_room(const struct slices *slices)
 {
-	size_t most = slices->is_utf8 ? slices->rest.size * JSONTEXT_ESCAPED_MAX : jsontext_base64_size(slices->rest.size);
+	size_t most = slices->is_utf8 ? slices->rest.size * JSONTEXT_ESCAPED_MAX : base64_size(slices->rest.size);
 
 	return most < PEN_ROOM ? most : PEN_ROOM;
 }

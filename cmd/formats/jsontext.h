@@ -1,5 +1,5 @@
 /*
- * jsontext.h - the parts of JSON text (RFC 8259) that must be fast or exact: strings and base64.
+ * jsontext.h - the parts of JSON text (RFC 8259) that must be fast or exact: strings.
  */
 #ifndef CMD_JSONTEXT_H
 #define CMD_JSONTEXT_H
@@ -12,15 +12,5 @@
 uint8_t *jsontext_escape(uint8_t *out, struct bytes utf8);
 /* Appends a whole JSON string, with quotes. Bytes that are not UTF-8 become U+FFFD, so this is for names, not for data. */
 void jsontext_quote(struct buffer *out, struct bytes text);
-
-static inline size_t jsontext_base64_size(size_t size)
-{
-	return (size + 2) / 3 * 4;
-}
-
-/* RFC 4648 section 4, with padding. Writes jsontext_base64_size(data.size) bytes; returns the position after them. */
-uint8_t *jsontext_base64(uint8_t *out, struct bytes data);
-/* Appends the decoded bytes. Returns false if the text is not base64; out may have grown. */
-bool jsontext_from_base64(struct bytes text, struct buffer *out);
 
 #endif

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/base64.h"
 #include "cmd/formats/jsontext.h"
 #include "values/document.h"
 #include "collections/result.h"
@@ -101,10 +102,10 @@ static bool is_safe_number(enum type type, struct bytes stored)
 
 static void put_base64(struct bytes data, struct buffer *out)
 {
-	size_t size = jsontext_base64_size(data.size);
+	size_t size = base64_size(data.size);
 
 	buffer_append(out, bytes_of_text("\""));
-	jsontext_base64(buffer_extend(out, size), data);
+	base64_encode(buffer_extend(out, size), data);
 	buffer_append(out, bytes_of_text("\""));
 }
 

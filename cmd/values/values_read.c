@@ -7,9 +7,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/base64.h"
 #include "cmd/values/values.h"
 #include "cmd/values/values_line.h"
-#include "cmd/formats/jsontext.h"
 #include "values/document.h"
 
 #define NAME_MAX_SIZE 24
@@ -109,7 +109,7 @@ static enum error read_member(struct bytes object, enum part part, enum type typ
 	if (has_value)
 		is_fine = read_value(part, type, value, out) == OK;
 	else
-		is_fine = type == TYPE_BYTES && document_text(base64, &text) && jsontext_from_base64(buffer_bytes(&text), out);
+		is_fine = type == TYPE_BYTES && document_text(base64, &text) && base64_decode(buffer_bytes(&text), out);
 	buffer_fini(&text);
 	if (is_fine)
 		return OK;

@@ -3,7 +3,7 @@
  */
 #include "discovery/jwt.h"
 
-#include "base/base64url.h"
+#include "base/base64.h"
 #include "base/check.h"
 #include "base/crypto.h"
 #include "wire/json.h"

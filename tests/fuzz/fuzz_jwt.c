@@ -9,7 +9,7 @@
  */
 #include <string.h>
 
-#include "base/base64url.h"
+#include "base/base64.h"
 #include "base/check.h"
 #include "base/crypto.h"
 #include "base/memory.h"

@@ -7,7 +7,7 @@
  *     hostile_tickets none CLAIMS                    alg none, no signature
  *     hostile_tickets head FILE HEADER CLAIMS        any header, coded as by hs256
  */
-#include "base/base64url.h"
+#include "base/base64.h"
 #include "base/crypto.h"
 
 #include <gnutls/abstract.h>

@@ -13,7 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/base64url.h"
+#include "base/base64.h"
 #include "base/crypto.h"
 #include "discovery/jwt.h"
 #include "wire/limits.h"

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <string.h>
 
-#include "base/base64url.h"
+#include "base/base64.h"
 
 static const struct {
 	const char *bytes, *text;
@@ -31,6 +31,27 @@ static void vectors_go_both_ways(void **state)
 		assert_true(bytes_equal(bytes_of(out, size), bytes));
 		buffer_fini(&made);
 	}
+}
+
+static void the_standard_form_has_padding_and_its_own_alphabet(void **state)
+{
+	static const char *const good[][2] = {{"", ""}, {"f", "Zg=="}, {"foo", "Zm9v"}, {"\x03\xEC\xFF\xE0\xC1", "A+z/4ME="}};
+	static const char *const bad[] = {"Zg", "Zg=", "Zh==", "Zm9=", "Z===", "====", "Zg==Zg==", "A-z_4ME="};
+	struct buffer decoded = {0};
+	uint8_t text[8];
+
+	(void)state;
+	for (size_t i = 0; i < sizeof good / sizeof good[0]; i++) {
+		uint8_t *end = base64_encode(text, bytes_of_text(good[i][0]));
+
+		assert_true(bytes_equal(bytes_of(text, (size_t)(end - text)), bytes_of_text(good[i][1])));
+		assert_true(base64_decode(bytes_of_text(good[i][1]), &decoded));
+		assert_true(bytes_equal(buffer_bytes(&decoded), bytes_of_text(good[i][0])));
+		buffer_clear(&decoded);
+	}
+	for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)
+		assert_false(base64_decode(bytes_of_text(bad[i]), &decoded));
+	buffer_fini(&decoded);
 }
 
 static void every_byte_comes_back(void **state)
@@ -67,6 +88,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(vectors_go_both_ways),
+		cmocka_unit_test(the_standard_form_has_padding_and_its_own_alphabet),
 		cmocka_unit_test(every_byte_comes_back),
 		cmocka_unit_test(other_texts_are_refused),
 	};

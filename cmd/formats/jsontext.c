@@ -11,7 +11,6 @@
 
 static uint8_t *escape_byte(uint8_t *out, uint8_t byte)
 {
-	static const char hex[] = "0123456789abcdef";
 	static const char short_form[] = {
 		['"'] = '"', ['\\'] = '\\', ['\b'] = 'b', ['\f'] = 'f', ['\n'] = 'n', ['\r'] = 'r', ['\t'] = 't'};
 
@@ -21,8 +20,7 @@ static uint8_t *escape_byte(uint8_t *out, uint8_t byte)
 		return out;
 	}
 	memcpy(out, "u00", 3);
-	out[3] = (uint8_t)hex[byte >> 4];
-	out[4] = (uint8_t)hex[byte & 15];
+	bytes_put_hex((char *)out + 3, bytes_of(&byte, 1));
 	return out + 5;
 }
 

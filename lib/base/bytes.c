@@ -77,6 +77,52 @@ void buffer_drop_front(struct buffer *buffer, size_t size)
 		memmove(buffer->data, buffer->data + size, buffer->size);
 }
 
+void bytes_put_hex(char *out, struct bytes data)
+{
+	static const char digits[] = "0123456789abcdef";
+
+	for (size_t i = 0; i < data.size; i++) {
+		out[2 * i] = digits[data.data[i] >> 4];
+		out[2 * i + 1] = digits[data.data[i] & 15];
+	}
+}
+
+/* Returns -1 if c is not a hex digit. We do not use isxdigit and strtol because they depend on the locale. */
+static int hex_value(uint8_t c)
+{
+	if (c >= '0' && c <= '9')
+		return c - '0';
+	if (c >= 'a' && c <= 'f')
+		return c - 'a' + 10;
+	if (c >= 'A' && c <= 'F')
+		return c - 'A' + 10;
+	return -1;
+}
+
+bool bytes_get_hex(struct bytes text, uint8_t *out)
+{
+	ASSERT(text.size % 2 == 0);
+	for (size_t i = 0; i < text.size; i += 2) {
+		int high = hex_value(text.data[i]), low = hex_value(text.data[i + 1]);
+
+		if (high < 0 || low < 0)
+			return false;
+		out[i / 2] = (uint8_t)(high << 4 | low);
+	}
+	return true;
+}
+
+void bytes_put_be16(uint8_t *at, uint16_t value)
+{
+	at[0] = (uint8_t)(value >> 8);
+	at[1] = (uint8_t)value;
+}
+
+uint16_t bytes_get_be16(const uint8_t *at)
+{
+	return (uint16_t)(at[0] << 8 | at[1]);
+}
+
 void bytes_put_be32(uint8_t *at, uint32_t value)
 {
 	at[0] = (uint8_t)(value >> 24);

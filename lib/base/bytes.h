@@ -1,5 +1,5 @@
 /*
- * bytes.h - a borrowed run of bytes, a growable one, and big-endian numbers.
+ * bytes.h - a borrowed run of bytes, a growable one, big-endian numbers and hex digits.
  */
 #ifndef BASE_BYTES_H
 #define BASE_BYTES_H
@@ -44,10 +44,15 @@ static inline struct bytes buffer_bytes(const struct buffer *buffer)
 	return (struct bytes){buffer->data, buffer->size};
 }
 
+void bytes_put_be16(uint8_t *at, uint16_t value);
+uint16_t bytes_get_be16(const uint8_t *at);
 void bytes_put_be32(uint8_t *at, uint32_t value);
 uint32_t bytes_get_be32(const uint8_t *at);
 void bytes_put_be64(uint8_t *at, uint64_t value);
 uint64_t bytes_get_be64(const uint8_t *at);
+
+void bytes_put_hex(char *out, struct bytes data);     /* writes 2 * data.size lower-case digits, and no NUL */
+bool bytes_get_hex(struct bytes text, uint8_t *out);  /* writes text.size / 2 bytes; accepts both cases; text.size is even */
 
 bool bytes_are_utf8(struct bytes text);               /* RFC 3629: no surrogates, no overlong forms */
 size_t bytes_put_utf8(uint32_t code, uint8_t out[4]);   /* returns how many bytes the character takes */

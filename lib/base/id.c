@@ -15,37 +15,16 @@
 
 _Static_assert(ID_SIZE == BLAKE3_OUT_LEN && ID_SIZE == BLAKE3_KEY_LEN, "an id is a BLAKE3 digest and a BLAKE3 key");
 
-static const char digits[] = "0123456789abcdef";
-
-/* Returns -1 if c is not a hex digit. We do not use isxdigit and strtol because they depend on the locale. */
-static int hex_value(char c)
-{
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	if (c >= 'a' && c <= 'f')
-		return c - 'a' + 10;
-	if (c >= 'A' && c <= 'F')
-		return c - 'A' + 10;
-	return -1;
-}
-
 /* Returns the number of hex digits at the front of text. */
 static size_t hex_length(const char *text)
 {
-	size_t length = 0;
-
-	while (hex_value(text[length]) >= 0)
-		length++;
-	return length;
+	return strspn(text, "0123456789abcdefABCDEF");
 }
 
 static void format_bytes(const struct id *id, size_t bytes, char *out)
 {
 	ASSERT(bytes <= ID_SIZE);
-	for (size_t i = 0; i < bytes; i++) {
-		out[2 * i] = digits[id->byte[i] >> 4];
-		out[2 * i + 1] = digits[id->byte[i] & 15];
-	}
+	bytes_put_hex(out, bytes_of(id->byte, bytes));
 	out[2 * bytes] = '\0';
 }
 
@@ -98,9 +77,7 @@ enum error id_from_hex(const char *text, struct id *out)
 	ASSERT(text != NULL && out != NULL);
 	if (hex_length(text) != 2 * ID_SIZE || text[2 * ID_SIZE] != '\0')
 		return ERROR_BAD_TEXT;
-	for (size_t i = 0; i < ID_SIZE; i++)
-		out->byte[i] = (uint8_t)(16 * hex_value(text[2 * i]) + hex_value(text[2 * i + 1]));
-	return OK;
+	return bytes_get_hex(bytes_of(text, 2 * ID_SIZE), out->byte) ? OK : ERROR_BAD_TEXT;
 }
 
 void id_format(const struct id *id, char out[ID_TEXT_SIZE])

@@ -143,7 +143,7 @@ static bool find_fixed(struct bytes dictionary, const char *key, void *out, size
 
 static struct address read_peer(const uint8_t peer[PEER_SIZE])
 {
-	struct address address = {.port = (uint16_t)(peer[4] << 8 | peer[5])};
+	struct address address = {.port = bytes_get_be16(peer + 4)};
 
 	address_set_ipv4(&address, peer);
 	return address;

@@ -262,8 +262,7 @@ struct mdns *mdns_open(const struct mdns_options *options, const char **why)
 	logs = options->log;
 	avahi.avahi_set_log_function(on_log);
 	key_entropy(random, sizeof random);
-	for (size_t i = 0; i < sizeof random; i++)
-		snprintf(mdns->name + 2 * i, 3, "%02x", random[i]);
+	bytes_put_hex(mdns->name, bytes_of(random, sizeof random));
 	snprintf(mdns->instance, sizeof mdns->instance, "%s." SERVICE ".local", mdns->name);
 	snprintf(mdns->host, sizeof mdns->host, "%s.local", mdns->name);
 	mdns->server = start(mdns, &error);

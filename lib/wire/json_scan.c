@@ -7,21 +7,12 @@
 
 static bool read_hex4(struct json_scan *scan, uint32_t *out)
 {
-	uint32_t value = 0;
+	uint8_t unit[2];
 
-	if (scan->end - scan->at < 4)
+	if (scan->end - scan->at < 4 || !bytes_get_hex(bytes_of(scan->at, 4), unit))
 		return false;
-	for (int i = 0; i < 4; i++) {
-		uint8_t digit = *scan->at++;
-
-		if (digit >= '0' && digit <= '9')
-			value = value << 4 | (uint32_t)(digit - '0');
-		else if ((digit | 0x20) >= 'a' && (digit | 0x20) <= 'f')
-			value = value << 4 | (uint32_t)((digit | 0x20) - 'a' + 10);
-		else
-			return false;
-	}
-	*out = value;
+	scan->at += 4;
+	*out = bytes_get_be16(unit);
 	return true;
 }
 

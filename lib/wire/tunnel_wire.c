@@ -11,30 +11,19 @@
 #define LENGTH_SIZE 2
 #define REST_MIN (TUNNEL_HEAD_SIZE - LENGTH_SIZE)
 
-static void put_be16(uint8_t *out, size_t value)
-{
-	out[0] = (uint8_t)(value >> 8);
-	out[1] = (uint8_t)value;
-}
-
-static uint16_t get_be16(const uint8_t *in)
-{
-	return (uint16_t)(in[0] << 8 | in[1]);
-}
-
 void tunnel_wire_put_head(const struct tunnel_frame *frame, uint8_t out[TUNNEL_HEAD_SIZE])
 {
 	ASSERT(frame->data.size <= TUNNEL_FRAME_MAX - TUNNEL_HEAD_SIZE);
-	put_be16(out, REST_MIN + frame->data.size);
+	bytes_put_be16(out, (uint16_t)(REST_MIN + frame->data.size));
 	out[2] = frame->kind;
 	address_wire_put(out + 3, &frame->address);
 }
 
 size_t tunnel_wire_decode(struct bytes in, struct tunnel_frame *out)
 {
-	if (in.size < LENGTH_SIZE || in.size < LENGTH_SIZE + (size_t)get_be16(in.data))
+	if (in.size < LENGTH_SIZE || in.size < LENGTH_SIZE + (size_t)bytes_get_be16(in.data))
 		return 0;
-	size_t size = LENGTH_SIZE + (size_t)get_be16(in.data);
+	size_t size = LENGTH_SIZE + (size_t)bytes_get_be16(in.data);
 	*out = (struct tunnel_frame){.kind = UINT8_MAX};
 	if (size < TUNNEL_HEAD_SIZE)
 		return size;

@@ -130,9 +130,25 @@ static void utf8_refuses_the_rest(void **state)
 	assert_false(bytes_are_utf8(bytes_of("\xE1\x80\x80", 2)));
 }
 
+static void hex_digits_and_16_bit_numbers_go_both_ways(void **state)
+{
+	uint8_t data[2];
+	char text[5] = "";
+
+	(void)state;
+	bytes_put_be16(data, 0x0AF9);
+	bytes_put_hex(text, bytes_of(data, sizeof data));
+	assert_string_equal(text, "0af9");
+	assert_true(bytes_get_hex(bytes_of_text("fA09"), data));
+	assert_int_equal(bytes_get_be16(data), 0xFA09);
+	assert_false(bytes_get_hex(bytes_of_text("g0"), data));
+	assert_false(bytes_get_hex(bytes_of_text("000:"), data));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(hex_digits_and_16_bit_numbers_go_both_ways),
 		cmocka_unit_test(compare_orders_prefix_first),
 		cmocka_unit_test(equal_looks_at_size_and_bytes),
 		cmocka_unit_test(buffer_grows_and_shrinks),

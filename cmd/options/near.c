@@ -12,16 +12,10 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 
 #define WORD_MAX 40      /* longer words get no hint */
 #define FAR SIZE_MAX
-
-static size_t least(size_t a, size_t b, size_t c)
-{
-	size_t ab = a < b ? a : b;
-
-	return ab < c ? ab : c;
-}
 
 static size_t slips(const char *a, const char *b)
 {
@@ -38,9 +32,9 @@ static size_t slips(const char *a, const char *b)
 
 		now[0] = i;
 		for (size_t j = 1; j <= b_size; j++) {
-			now[j] = least(last[j] + 1, now[j - 1] + 1, last[j - 1] + (a[i - 1] != b[j - 1]));
+			now[j] = u64_min(u64_min(last[j] + 1, now[j - 1] + 1), last[j - 1] + (a[i - 1] != b[j - 1]));
 			if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1])
-				now[j] = least(now[j], before[j - 2] + 1, FAR);
+				now[j] = u64_min(u64_min(now[j], before[j - 2] + 1), FAR);
 		}
 		before = last;
 		last = now;

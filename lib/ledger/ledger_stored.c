@@ -16,6 +16,7 @@
  */
 #include "ledger/ledger.h"
 
+#include "base/minmax.h"
 #include "discovery/card.h"
 #include "records/picking.h"
 #include "wire/cbor.h"
@@ -141,14 +142,9 @@ void ledger_encode(const struct ledger *ledger, struct buffer *out)
 
 /* ---- reading ---- */
 
-static uint64_t lower(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
 static uint64_t get_offset(struct cbor *in, const struct ledger *ledger)
 {
-	return lower(cbor_uint(in), ledger->next);
+	return u64_min(cbor_uint(in), ledger->next);
 }
 
 static void get_ranges(struct cbor *in, const struct ledger *ledger, struct ranges *set)
@@ -164,7 +160,7 @@ static void get_ranges(struct cbor *in, const struct ledger *ledger, struct rang
 		if (first < least || end <= first)
 			cbor_fail(in);
 		else
-			ranges_add(set, first, lower(end, ledger->next));
+			ranges_add(set, first, u64_min(end, ledger->next));
 		least = end;
 	}
 }
@@ -201,7 +197,7 @@ static void get_open(struct cbor *in, struct account *group)
 			return;
 		}
 		least = offset + count;
-		for (; offset < lower(least, group->cursor); offset++) {
+		for (; offset < u64_min(least, group->cursor); offset++) {
 			struct open_record *record = account_open(group, offset, bytes_of(NULL, 0));
 
 			record->holder = bytes_get_be64(run + 8);
@@ -281,12 +277,12 @@ static void get_format_1_group(struct cbor *in, struct ledger *ledger)
 	missed = cbor_uint_up_to(in, INT64_MAX);
 	exposed = get_offset(in, ledger);
 	done = cbor_bytes(in);
-	group = open_group(in, ledger, &name, lower(first, unfinished));
+	group = open_group(in, ledger, &name, u64_min(first, unfinished));
 	if (group == NULL)
 		return;
 	group->missed = missed;
 	group->exposed = exposed;
-	span = lower(lower(8 * (uint64_t)done.size, LEDGER_OPEN_MAX), ledger->next - unfinished);
+	span = u64_min(u64_min(8 * (uint64_t)done.size, LEDGER_OPEN_MAX), ledger->next - unfinished);
 	while (span > 0 && !picking_bit(done, span - 1))
 		span--;
 	group->cursor = unfinished + span;

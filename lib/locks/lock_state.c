@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "base/minmax.h"
 #include "locks/lock_clock.h"
 #include "locks/lock_carryover.h"
 #include "wire/cbor.h"
@@ -176,15 +177,10 @@ static void renew(struct locks *locks, struct lock *lock, const struct lock_comm
 		lock->queue[0].grace = command->grace;
 }
 
-static uint64_t larger(uint64_t a, uint64_t b)
-{
-	return a > b ? a : b;
-}
-
 static void expire(struct locks *locks, struct lock *lock)
 {
 	lock->wait_ends_at = 0;
-	dequeue(locks, lock, 0, larger(lock->queue[0].grace, lock->wait));
+	dequeue(locks, lock, 0, u64_max(lock->queue[0].grace, lock->wait));
 }
 
 /* A holder that still runs takes its lock back with its next renewal, whichever history granted the lock. */
@@ -193,14 +189,14 @@ static void begin_pause(struct locks *locks, uint64_t position, const struct loc
 	locks->is_open = false;
 	locks->pause.number = position;
 	if (command->grace < LOCK_ENDLESS)
-		locks->pause.grace = larger(locks->pause.grace, command->grace);
-	locks->last = larger(locks->last, command->token_min);
+		locks->pause.grace = u64_max(locks->pause.grace, command->grace);
+	locks->last = u64_max(locks->last, command->token_min);
 	for (size_t i = 0; i < locks->count; i++) {
 		struct lock *lock = &locks->lock[i];
 
 		lock->wait_ends_at = 0;
 		if (lock->count > 0)
-			lock->wait = larger(lock->wait, lock->queue[0].grace);
+			lock->wait = u64_max(lock->wait, lock->queue[0].grace);
 		lock->count = 0;
 	}
 }
@@ -320,7 +316,7 @@ static void encode_standing(const struct locks *locks, struct bytes name, const 
 	cbor_put_id(out, count > 0 ? &lock->queue[0].id : &(struct id){0});
 	cbor_put_uint(out, lock ? lock->token : 0);
 	cbor_put_uint(out, lock ? lock->renewals : 0);
-	cbor_put_uint(out, larger(lock ? lock->wait : 0, pause));
+	cbor_put_uint(out, u64_max(lock ? lock->wait : 0, pause));
 	cbor_put_bool(out, at < count);
 	cbor_put_uint(out, at < count ? at : count);
 }
@@ -648,8 +644,8 @@ void lock_state_legacy(const struct state *state, struct lock_carryover *legacy)
 	const struct locks *locks = state->self;
 
 	legacy->has_holder |= locks->pause.number != 0;
-	legacy->token = larger(legacy->token, locks->last);
-	legacy->grace = larger(legacy->grace, locks->pause.grace);
+	legacy->token = u64_max(legacy->token, locks->last);
+	legacy->grace = u64_max(legacy->grace, locks->pause.grace);
 	for (size_t i = 0; i < locks->count; i++) {
 		const struct lock *lock = &locks->lock[i];
 

@@ -15,6 +15,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "base/minmax.h"
 
 void raft_say(struct raft *raft, const struct raft_output *output)
 {
@@ -76,11 +77,6 @@ void raft_hard_changed(struct raft *raft)
 	raft->hard_version++;
 }
 
-static uint64_t smaller(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
 void raft_truncate(struct raft *raft, uint64_t from)
 {
 	/* B26, I12: only on proven conflict, and never what is committed. */
@@ -88,11 +84,11 @@ void raft_truncate(struct raft *raft, uint64_t from)
 	raft_log_truncate(&raft->log, from);
 	raft_config_truncated(raft, from);
 	if (from <= raft->handed)
-		raft->truncate_from = raft->truncate_from == 0 ? from : smaller(raft->truncate_from, from);
-	raft->handed = smaller(raft->handed, from - 1);
-	raft->durable = smaller(raft->durable, from - 1);
+		raft->truncate_from = raft->truncate_from == 0 ? from : u64_min(raft->truncate_from, from);
+	raft->handed = u64_min(raft->handed, from - 1);
+	raft->durable = u64_min(raft->durable, from - 1);
 	/* Rule (e): a completion for an entry that was truncated and written anew does not count. */
-	raft->persisting_to = smaller(raft->persisting_to, from - 1);
+	raft->persisting_to = u64_min(raft->persisting_to, from - 1);
 }
 
 void raft_append(struct raft *raft, const struct entry_head *head, struct blob *payload)

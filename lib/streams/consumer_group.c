@@ -124,7 +124,7 @@ static void await_members(struct crew *crew, msec now)
 
 	ASSERT(crew->workers == 0);
 	crew->account->presence = PRESENCE_AWAITED;
-	stream_timer_set(producer->streams, &crew->timer, stream_timer_after(now, readers_patience(producer)));
+	stream_timer_set(producer->streams, &crew->timer, msec_after(now, readers_patience(producer)));
 }
 
 static void evict_longest_absent(struct producer *producer)

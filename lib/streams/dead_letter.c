@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 
 #define ACKNOWLEDGED_RANGES_MAX 1024 /* above this, ranges that no account can still need are dropped */
 
@@ -19,16 +20,6 @@ struct cause {
 	const struct account *group; /* NULL: plain consumers */
 	bool is_excused;
 };
-
-static uint64_t lower(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
-static uint64_t higher(uint64_t a, uint64_t b)
-{
-	return a > b ? a : b;
-}
 
 static uint64_t first_in_memory(const struct producer *producer)
 {
@@ -40,7 +31,7 @@ static void add_matching(const struct producer *producer, const struct criteria 
 	struct ranges *set)
 {
 	struct ranges matching = {.range = NULL};
-	uint64_t offset = higher(range.first, first_in_memory(producer));
+	uint64_t offset = u64_max(range.first, first_in_memory(producer));
 
 	if (criteria == NULL) {
 		ranges_add(set, range.first, range.end);
@@ -102,14 +93,14 @@ static void emit_dead_letters(struct producer *producer, const struct ranges *se
 	uint64_t offset = 0;
 
 	for (size_t i = 0; i < set->count;) {
-		struct record_cursor record_cursor = backlog_cursor(&producer->backlog, higher(offset, set->range[i].first));
+		struct record_cursor record_cursor = backlog_cursor(&producer->backlog, u64_max(offset, set->range[i].first));
 		uint64_t span = record_cursor.end - record_cursor.offset;
 
 		buffer_clear(&others);
 		memset(buffer_extend(&others, (size_t)(span + 7) / 8), 0xff, (size_t)(span + 7) / 8);
 		for (; i < set->count && set->range[i].first < record_cursor.end; i++) {
-			for (uint64_t n = higher(set->range[i].first, record_cursor.offset);
-				n < lower(set->range[i].end, record_cursor.end); n++)
+			for (uint64_t n = u64_max(set->range[i].first, record_cursor.offset);
+				n < u64_min(set->range[i].end, record_cursor.end); n++)
 				others.data[(n - record_cursor.offset) / 8] &= (uint8_t)~(1u << (n - record_cursor.offset) % 8);
 			if (set->range[i].end > record_cursor.end)
 				break;
@@ -166,7 +157,7 @@ static void remove_handled(const struct producer *producer, struct ranges *due)
 		const struct account *account = account_of(node);
 
 		add_matching(producer, account->criteria,
-			(struct range){higher(account->first, all.first), lower(account->cursor, all.end)}, &handled);
+			(struct range){u64_max(account->first, all.first), u64_min(account->cursor, all.end)}, &handled);
 	}
 	ranges_subtract(due, &producer->ledger.acknowledged);
 	ranges_subtract(due, &handled);
@@ -183,7 +174,7 @@ void write_off_due(struct producer *producer)
 		return;
 	LIST_EACH (node, &ledger->accounts)
 		if (account_of(node)->presence != PRESENCE_ABSENT)
-			passed = lower(passed, account_of(node)->cursor);
+			passed = u64_min(passed, account_of(node)->cursor);
 	if (ledger->owed.range[0].first >= passed)
 		return;
 	ranges_unite(&due, &ledger->owed);

@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "base/minmax.h"
 #include "streams/stream_wire.h"
 
 /* Open records with consecutive offsets and positions. */
@@ -15,11 +16,6 @@ struct dedup_range {
 	uint64_t sent_at;        /* if is_bound: its position on the current link */
 	bool is_bound;
 };
-
-static uint64_t least(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
 
 static void range_free(struct dedup_range *range)
 {
@@ -106,7 +102,7 @@ static bool clip(struct range *records, struct range known)
 {
 	if (known.end <= records->first)
 		return false;
-	records->end = least(records->end, known.first <= records->first ? known.end : known.first);
+	records->end = u64_min(records->end, known.first <= records->first ? known.end : known.first);
 	return known.first <= records->first;
 }
 
@@ -251,7 +247,7 @@ void dedup_log_expose(struct dedup_log *log, const struct dedup_link *link, uint
 
 		if (range->delivered_at >= count)
 			break;
-		end = range->sent_at + least(range->count, count - range->delivered_at);
+		end = range->sent_at + u64_min(range->count, count - range->delivered_at);
 		if (range->is_bound && end > log->exposed)
 			log->exposed = end;
 	}

@@ -104,7 +104,7 @@ struct stream_outcome producer_outcome(const struct producer *producer, struct u
 msec producer_finishes_at(const struct producer *producer)
 {
 	const struct laggard *laggard = &producer->ledger.laggard;
-	msec lingers_until = stream_timer_after(producer->ended_at, producer->options.linger);
+	msec lingers_until = msec_after(producer->ended_at, producer->options.linger);
 
 	if (!producer->ended || producer->subscriptions.count > 0 || producer_away(producer) > 0 ||
 		producer->counts.dead_letters_stored < producer->counts.dead_letters)

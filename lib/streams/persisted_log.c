@@ -1,6 +1,7 @@
 /* persisted_log.c - see persisted_log.h. */
 #include "streams/persisted_log.h"
 
+#include "base/minmax.h"
 #include "streams/streams_internal.h"
 
 #include "base/check.h"
@@ -62,11 +63,6 @@ void producer_note_damage(struct producer *producer, uint64_t first, uint64_t co
 	ranges_add(&producer->ledger.finished, first, end);
 }
 
-static uint64_t lower(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
 /* Returns the first offset that a spool must retain for this account. */
 static uint64_t needed_by(const struct producer *producer, const struct account *account)
 {
@@ -91,14 +87,14 @@ struct deletion_limits producer_deletion_limits(const struct producer *producer,
 	if (rule != DELETE_FINISHED) {
 		if (producer->options.on_slow == SLOW_BLOCK)
 			needed = ledger_lowest(ledger, rule == DELETE_BY_AGE ? PRESENCE_CONNECTED : PRESENCE_AWAITED);
-		return (struct deletion_limits){lower(needed, held), lower(needed, held)};
+		return (struct deletion_limits){u64_min(needed, held), u64_min(needed, held)};
 	}
-	needed = lower(ledger_first_unfinished(ledger), held);
+	needed = u64_min(ledger_first_unfinished(ledger), held);
 	LIST_EACH (node, &ledger->accounts)
-		needed = lower(needed, needed_by(producer, account_of(node)));
+		needed = u64_min(needed, needed_by(producer, account_of(node)));
 	if (now - producer->started_at < STREAM_STARTUP || producer->is_gathering)
-		return (struct deletion_limits){needed, lower(needed, ledger->first)};
-	return (struct deletion_limits){needed, lower(needed, ledger_lowest(ledger, PRESENCE_ABSENT))};
+		return (struct deletion_limits){needed, u64_min(needed, ledger->first)};
+	return (struct deletion_limits){needed, u64_min(needed, ledger_lowest(ledger, PRESENCE_ABSENT))};
 }
 
 /* ---- runs ---- */
@@ -164,7 +160,7 @@ static void supply_subscription(struct subscription *subscription, const struct 
 		subscription->excerpt = record_cursor_share(part, subscription->unsent);
 		return;
 	}
-	range.end = lower(range.end, subscription->limit);
+	range.end = u64_min(range.end, subscription->limit);
 	subscription->dropped += range.end - subscription->unsent;
 	subscription->unsent = range.end;
 }
@@ -233,7 +229,7 @@ bool producer_seek(struct producer *producer, msec now, struct stream_link *link
 	link->wish = *wish;
 	link->wish.has_end = !is_start;
 	link->seeks = producer;
-	stream_timer_set(producer->streams, &link->timer, stream_timer_after(now, STREAM_HANDSHAKE_MAX));
+	stream_timer_set(producer->streams, &link->timer, msec_after(now, STREAM_HANDSHAKE_MAX));
 	fact = producer_put_fact(producer, is_start ? PRODUCER_SOUGHT : PRODUCER_END_SOUGHT);
 	fact->peer = link->peer;
 	fact->link = link->id;
@@ -294,7 +290,7 @@ void past_note_laggard(struct producer *producer)
 		uint64_t offset = account_offset(subscription->account);
 
 		if ((subscription->reader != NULL || subscription->crew != NULL) &&
-			offset < lower(laggard.offset, producer->next))
+			offset < u64_min(laggard.offset, producer->next))
 			laggard = (struct laggard){offset, subscription->crew != NULL ? 0 : subscription->key};
 	}
 	/* Without a group, nothing can finish the records of an awaited consumer, so they stay anyway. */
@@ -302,7 +298,7 @@ void past_note_laggard(struct producer *producer)
 		const struct known_reader *reader = reader_of(node);
 
 		if (has_groups && reader->subscription == NULL && reader->account->cursor < producer->next)
-			laggard = (struct laggard){lower(laggard.offset, reader->account->cursor),
+			laggard = (struct laggard){u64_min(laggard.offset, reader->account->cursor),
 				reader->may_return ? reader->key : LAGGARD_STOPPED};
 	}
 	release_laggard(producer);

@@ -66,7 +66,7 @@ static void arm(struct known_reader *reader, msec now)
 	struct producer *producer = reader->producer;
 
 	ASSERT(reader->subscription == NULL);
-	stream_timer_set(producer->streams, &reader->timer, stream_timer_after(now, readers_patience(producer)));
+	stream_timer_set(producer->streams, &reader->timer, msec_after(now, readers_patience(producer)));
 }
 
 void readers_arm(struct producer *producer, msec now)

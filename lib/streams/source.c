@@ -419,7 +419,7 @@ void source_linked(struct source *source, msec now, struct outbox *out)
 	if (source->remembers && source->consumer->options.from.kind != ORIGIN_USUAL)
 		outbox_send(out, source->link->id, say_where_we_begin(source->consumer, now));
 	outbox_send(out, source->link->id, say_what_we_want(source));
-	stream_timer_set(streams_of(source), &source->timer, stream_timer_after(now, STREAM_HANDSHAKE_MAX));
+	stream_timer_set(streams_of(source), &source->timer, msec_after(now, STREAM_HANDSHAKE_MAX));
 }
 
 void source_unlinked(struct source *source, msec now, enum error reason)

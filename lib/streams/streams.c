@@ -39,12 +39,6 @@ bool stream_timer_is_set(const struct stream_timer *timer)
 	return timer->node.place != 0;
 }
 
-msec stream_timer_after(msec now, msec span)
-{
-	ASSERT(now >= 0 && span >= 0);
-	return span >= MSEC_NEVER - now ? MSEC_NEVER : now + span;
-}
-
 /* ---- links ---- */
 
 struct stream_link *streams_add_link(struct streams *streams, link_id id, const struct id *peer, enum link_role role)
@@ -79,7 +73,7 @@ void streams_refuse_link(struct streams *streams, msec now, struct stream_link *
 	/* Closing with a reason overtakes what was sent, so we close when REFUSED is acknowledged. */
 	link->role = LINK_REFUSED;
 	link->early += blob_size(refused);
-	stream_timer_set(streams, &link->timer, stream_timer_after(now, STREAM_REFUSAL_MAX));
+	stream_timer_set(streams, &link->timer, msec_after(now, STREAM_REFUSAL_MAX));
 	outbox_send(out, link->id, refused);
 }
 
@@ -180,7 +174,7 @@ static void linked(void *self, msec now, const struct link *opened, struct outbo
 	if (link == NULL) {
 		ASSERT(opened->id % 2 == 1);
 		link = streams_add_link(streams, opened->id, &opened->peer, LINK_GUEST);
-		stream_timer_set(streams, &link->timer, stream_timer_after(now, STREAM_HANDSHAKE_MAX));
+		stream_timer_set(streams, &link->timer, msec_after(now, STREAM_HANDSHAKE_MAX));
 	} else if (link->role != LINK_CLOSED) {   /* else the consumer changed its mind during the dial */
 		ASSERT(link->role == LINK_SOURCE && id_equal(&link->peer, &opened->peer));
 		learn_skills(link->source, opened);

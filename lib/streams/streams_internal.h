@@ -38,7 +38,6 @@ struct stream_timer {
 
 void stream_timer_set(struct streams *streams, struct stream_timer *timer, msec due);   /* MSEC_NEVER stops it */
 bool stream_timer_is_set(const struct stream_timer *timer);
-msec stream_timer_after(msec now, msec span);   /* now + span; MSEC_NEVER if that is too far */
 
 /* ---- links ---- */
 

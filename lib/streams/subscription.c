@@ -42,7 +42,7 @@ static void arm(struct subscription *subscription, msec now)
 	if (limit != MSEC_NEVER) {
 		msec slice = limit / PATIENCE_SLICES > 0 ? limit / PATIENCE_SLICES : 1;
 
-		due = msec_min(stream_timer_after(now, slice), stream_timer_after(subscription->quiet_since, limit));
+		due = msec_min(msec_after(now, slice), msec_after(subscription->quiet_since, limit));
 	}
 	stream_timer_set(subscription->producer->streams, &subscription->timer, due);
 }

@@ -11,17 +11,13 @@
 #include "wire/frame.h"
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "wire/limits.h"
 
 #include <string.h>
 
 /* Whole messages of the control protocols fit. A connection that only promises data costs no more than this. */
 #define BODY_FIRST (256u * KIB)
-
-static size_t smaller(size_t a, size_t b)
-{
-	return a < b ? a : b;
-}
 
 static void move_front(struct bytes *piece, uint8_t *to, size_t size)
 {
@@ -36,7 +32,7 @@ static void move_front(struct bytes *piece, uint8_t *to, size_t size)
 /* Collects the prefix, and creates the body when the prefix is complete. */
 static enum error take_prefix(struct frame_reader *reader, struct bytes *piece)
 {
-	size_t size = smaller((size_t)(FRAME_PREFIX_SIZE - reader->prefix_size), piece->size);
+	size_t size = u64_min((size_t)(FRAME_PREFIX_SIZE - reader->prefix_size), piece->size);
 	size_t body_size;
 
 	ASSERT(reader->body == NULL);
@@ -50,7 +46,7 @@ static enum error take_prefix(struct frame_reader *reader, struct bytes *piece)
 	if (body_size > reader->body_max)
 		return ERROR_FRAME_TOO_LARGE;
 	reader->body_size = body_size;
-	reader->body = blob_new(0, smaller(body_size, BODY_FIRST));
+	reader->body = blob_new(0, u64_min(body_size, BODY_FIRST));
 	return OK;
 }
 
@@ -59,11 +55,11 @@ static bool take_body(struct frame_reader *reader, struct bytes *piece)
 {
 	struct blob *body = reader->body;
 	size_t missing = reader->body_size - blob_size(body);
-	size_t size = smaller(missing, piece->size);
+	size_t size = u64_min(missing, piece->size);
 
 	/* Bytes that have arrived may take more than a doubling: they are no mere promise. */
 	if (blob_size(body) + size > body->capacity) {
-		size_t doubled = smaller(2 * body->capacity, reader->body_size);
+		size_t doubled = u64_min(2 * body->capacity, reader->body_size);
 
 		body = blob_grow(body, doubled > blob_size(body) + size ? doubled : blob_size(body) + size);
 		reader->body = body;

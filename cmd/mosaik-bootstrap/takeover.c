@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/memory.h"
+#include "os/directory.h"
 #include "cmd/member/data_key.h"
 #include "cmd/member/participant_data.h"
 #include "cmd/mosaik-bootstrap/store_line.h"
@@ -62,7 +63,7 @@ void takeover_key(const struct common *common, const struct texts *lines, const 
 		store_line_read(lines->text[i], note_owner, &search);
 	if (search.has_several || !data_key_of_serve(data, &search.owner, path) || !link_or_copy(path, key))
 		return;
-	(void)store_directory_sync(data);   /* if a crash loses the link, the next start creates it again */
+	(void)directory_sync(data);   /* if a crash loses the link, the next start creates it again */
 	warn("the stores in '%s' belong to the key in '%s': this node now uses that key", data, path);
 }
 

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/memory.h"
+#include "os/file.h"
 #include "cmd/member/lock_service.h"
 #include "cmd/member/lock_notes.h"
 #include "cmd/options/discover.h"
@@ -94,21 +95,21 @@ static bool is_permanent(const char *token, const struct client_status *status)
 /* Replaces the file atomically, because other processes may read or write it at any time. */
 static void write_remembered(const struct common *common, const struct texts *servers)
 {
-	int directory = common->no_local ? -1 : local_folder(&common->network), fd = -1;
+	int directory = common->no_local ? -1 : local_folder(&common->network);
 	char own[sizeof FILE_NAME + 16];
-	bool is_written;
+	struct file_replacement file = {.name = FILE_NAME, .temporary = own, .mode = 0600};
+	struct buffer lines = {0};
 
+	if (directory < 0)
+		return;
 	snprintf(own, sizeof own, "." FILE_NAME ".%ld", (long)getpid());
-	if (directory >= 0)
-		fd = openat(directory, own, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
-	is_written = fd >= 0;
-	for (size_t i = 0; i < servers->count && is_written; i++)
-		is_written = dprintf(fd, "%s\n", servers->text[i]) > 0;
-	if (fd >= 0)
-		close(fd);
-	if (fd >= 0 && (!is_written || renameat(directory, own, directory, FILE_NAME) != 0))
-		(void)unlinkat(directory, own, 0);
-	if (directory >= 0)
+	for (size_t i = 0; i < servers->count; i++) {
+		buffer_append(&lines, bytes_of_text(servers->text[i]));
+		buffer_append(&lines, bytes_of_text("\n"));
+	}
+	file.content = buffer_bytes(&lines);
+	(void)file_replace_at(directory, &file);
+	buffer_fini(&lines);
 		close(directory);
 }
 

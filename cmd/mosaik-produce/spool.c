@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "os/directory.h"
 #include "cmd/options/key_file.h"
 #include "keys/key.h"
 #include "journal/inbox.h"
@@ -98,7 +99,7 @@ const struct keypair *spool_identity(struct spool *spool, const struct produce_s
 	if (!settings->data || settings->common.identity_path)
 		return NULL;
 	key_path(settings, &spool->stream, path);
-	error = store_directory_make(settings->data);
+	error = directory_make(settings->data);
 	if (error == 0 && key_file_keep(path, own, &spool->key_lock))
 		return own;
 	refuse(settings->data, store_trouble_of(error != 0 ? error : errno == EWOULDBLOCK ? EBUSY : errno));

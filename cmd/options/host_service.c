@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "cmd/options/options.h"
+#include "os/file.h"
 
 #define DEFAULT_DIRECTORY "/run/mosaik"
 #define PATH_SIZE 4096
@@ -64,20 +65,24 @@ bool host_service_token(const struct id *network, char out[LOCAL_TOKEN_SIZE])
 
 /* ---- for the service ---- */
 
-/* Writes the file atomically with mode 0640, regardless of the umask. Other users can never read it. */
+/* The mode is 0640 regardless of the umask. Other users can never read the file. */
+static int write_line(int fd, const void *line)
+{
+	return fchmod(fd, 0640) == 0 && dprintf(fd, "%s\n", (const char *)line) > 0 ? 0 : errno;
+}
+
 static bool write_file(const char *directory, const char *name, const char *line)
 {
-	char path[PATH_SIZE], temporary[PATH_SIZE];
-	int fd = -1;
-	bool is_written;
+	char temporary[ID_TEXT_SIZE + 1];
+	const struct file_replacement file = {.name = name,
+		.temporary = temporary,
+		.mode = 0600,
+		.prepare = write_line,
+		.context = line};
 
-	if (snprintf(path, sizeof path, "%s/%s", directory, name) < PATH_SIZE &&
-		snprintf(temporary, sizeof temporary, "%s/.%s", directory, name) < PATH_SIZE)
-		fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
-	if (fd < 0)
-		return false;
-	is_written = fchmod(fd, 0640) == 0 && dprintf(fd, "%s\n", line) > 0;
-	return close(fd) == 0 && is_written && rename(temporary, path) == 0;
+	snprintf(temporary, sizeof temporary, ".%s", name);
+	errno = file_replace(directory, &file);
+	return errno == 0;
 }
 
 void host_service_publish(const struct id *network, const struct dial *self)

@@ -64,24 +64,11 @@ void key_file_load(const char *path, struct keypair *out)
 	check(key_load(path, out), path, true);
 }
 
-/* key_save also creates the directory, but does not sync its parent. It reports any failure. */
-static void make_directory_of(const char *path)
-{
-	char *directory = memory_copy_text(path), *slash = strrchr(directory, '/');
-
-	if (slash) {
-		*slash = '\0';
-		(void)state_directory_make(directory);
-	}
-	memory_free(directory);
-}
-
 bool key_file_keep(const char *path, struct keypair *out, int *lock)
 {
 	enum error error = key_load(path, out);
 
 	if (error == ERROR_SYSTEM && errno == ENOENT) {
-		make_directory_of(path);
 		key_random(out);
 		error = key_save(path, out);
 		if (error == ERROR_SYSTEM && errno == EEXIST)

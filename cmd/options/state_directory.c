@@ -12,6 +12,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "os/directory.h"
+
 static bool directory_of(const struct id *name, char out[STATE_PATH_SIZE])
 {
 	const char *state = getenv("XDG_STATE_HOME");
@@ -39,41 +41,10 @@ bool state_path(const struct id *network, const char *name, char out[STATE_PATH_
 	return snprintf(out, STATE_PATH_SIZE, "%s%s%s", chosen, name ? "/" : "", name ? name : "") < STATE_PATH_SIZE;
 }
 
-/* A parent that cannot be opened or synced still holds the new directory, so that is no error. */
-static void sync_parent(const char *path)
-{
-	char parent[STATE_PATH_SIZE + 4];
-	int fd;
-
-	snprintf(parent, sizeof parent, "%s/..", path);
-	fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (fd < 0)
-		return;
-	(void)fsync(fd);
-	close(fd);
-}
-
-bool state_directory_make(const char *path)
-{
-	char part[STATE_PATH_SIZE];
-
-	errno = ENAMETOOLONG;
-	if (snprintf(part, sizeof part, "%s/", path) >= (int)sizeof part)
-		return false;
-	for (char *slash = strchr(part + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
-		*slash = '\0';
-		if (mkdir(part, 0700) == 0)
-			sync_parent(part);
-		else if (errno != EEXIST)
-			return false;
-		*slash = '/';
-	}
-	return true;
-}
-
 int state_directory_lock(const char *path)
 {
-	int directory = state_directory_make(path) ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1, reason;
+	errno = directory_make_all(path);
+	int directory = errno == 0 ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1, reason;
 
 	if (directory < 0 || flock(directory, LOCK_EX | LOCK_NB) == 0)
 		return directory;

@@ -14,9 +14,6 @@
  * directory. Returns false if there is no home directory or the path is too long. Creates nothing. */
 bool state_path(const struct id *network, const char *name, char out[STATE_PATH_SIZE]);
 
-/* Creates a directory and its missing parents, and syncs each new name. If it returns false, errno has the reason. */
-bool state_directory_make(const char *path);
-
 /* Creates a directory and its parents, and locks it until the returned descriptor is closed. Returns -1 if it cannot be
  * created, or if another process holds the lock (errno is EWOULDBLOCK). */
 int state_directory_lock(const char *path);

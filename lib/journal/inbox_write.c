@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/memory.h"
+#include "os/directory.h"
 #include "os/host.h"
 #include "keys/key.h"
 #include "journal/inbox_name.h"
@@ -34,15 +35,15 @@ static int make_directories(char *path, int levels)
 	int error;
 
 	if (levels == 1 || !slash)
-		return store_directory_make(path);
+		return directory_make(path);
 	*slash = '\0';
 	error = make_directories(path, levels - 1);
 	*slash = '/';
 	if (error == 0)
-		error = store_directory_make(path);
+		error = directory_make(path);
 	*slash = '\0';
 	if (error == 0)
-		error = store_directory_sync(path);
+		error = directory_sync(path);
 	*slash = '/';
 	return error;
 }

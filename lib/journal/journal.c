@@ -156,17 +156,9 @@ bool journal_task_end(struct journal *journal, struct journal_task *task)
 
 static int open_directory(struct journal *journal)
 {
-	const char *parent = journal->options.directory;
-	char id[ID_TEXT_SIZE], path[STORE_PATH_MAX];
-	int error = store_directory_make(parent);
+	char path[STORE_PATH_MAX];
+	int error = store_directory_create(journal->options.directory, &journal->options.stream, path);
 
-	id_format(&journal->options.stream, id);
-	if (error == 0 && snprintf(path, sizeof path, "%s/%s", parent, id) >= (int)sizeof path)
-		error = ENAMETOOLONG;
-	if (error == 0)
-		error = store_directory_make(path);
-	if (error == 0)
-		error = store_directory_sync(parent);
 	if (error == 0)
 		error = store_directory_lock(path, &journal->lock);
 	if (error == 0 && (journal->directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/checksum.h"
+#include "os/file.h"
 #include "wire/cbor.h"
 
 #define FORMAT "mosaik places 2\n"
@@ -177,26 +178,6 @@ int journal_offsets_decode(struct bytes file, const struct id *stream, struct jo
 
 /* ---- files ---- */
 
-static int read_all(int fd, struct buffer *out)
-{
-	struct stat info;
-	size_t at = 0;
-
-	if (fstat(fd, &info) != 0)
-		return errno;
-	if (info.st_size == 0 || info.st_size > INT32_MAX)
-		return EBADMSG;
-	buffer_extend(out, (size_t)info.st_size);
-	while (at < out->size) {
-		ssize_t got = read(fd, out->data + at, out->size - at);
-
-		if (got <= 0)
-			return got < 0 ? errno : EBADMSG;
-		at += (size_t)got;
-	}
-	return 0;
-}
-
 int journal_offsets_read(int directory, const struct id *stream, struct journal_offsets *out)
 {
 	int fd = openat(directory, JOURNAL_OFFSETS_NAME, O_RDONLY | O_CLOEXEC);
@@ -205,10 +186,10 @@ int journal_offsets_read(int directory, const struct id *stream, struct journal_
 
 	if (fd < 0)
 		return errno;
-	error = read_all(fd, &file);
+	error = file_read(fd, INT32_MAX, &file);
 	close(fd);
 	if (error == 0)
-		error = journal_offsets_decode(buffer_bytes(&file), stream, out);
+		error = file.size == 0 ? EBADMSG : journal_offsets_decode(buffer_bytes(&file), stream, out);
 	buffer_fini(&file);
 	return error;
 }

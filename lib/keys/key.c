@@ -10,9 +10,12 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "base/one_line.h"
+#include "os/directory.h"
+#include "os/file.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -65,30 +68,11 @@ static enum error check_file(int fd)
 	return OK;
 }
 
-/* Reads up to `size` bytes, fewer only at the end of the file. Returns -1 on failure, with errno set. */
-static ssize_t read_all(int fd, char *out, size_t size)
-{
-	size_t have = 0;
-
-	while (have < size) {
-		ssize_t got = read(fd, out + have, size - have);
-		if (got < 0 && errno == EINTR)
-			continue;
-		if (got < 0)
-			return -1;
-		if (got == 0)
-			break;
-		have += (size_t)got;
-	}
-	return (ssize_t)have;
-}
-
 enum error key_read_file(const char *path, bool only_ours, size_t most, struct buffer *out)
 {
 	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK), saved;   /* a pipe in its place must not block us */
 	size_t start = out->size;
 	enum error error = OK;
-	ssize_t size;
 
 	if (fd < 0)
 		return ERROR_SYSTEM;
@@ -96,9 +80,8 @@ enum error key_read_file(const char *path, bool only_ours, size_t most, struct b
 		error = check_file(fd);
 	if (error == OK) {
 		/* Ask for one byte more than allowed, to notice a larger file. */
-		size = read_all(fd, (char *)buffer_extend(out, most + 1), most + 1);
-		out->size = start + (size > 0 ? (size_t)size : 0);
-		error = size < 0 ? ERROR_SYSTEM : (size_t)size > most ? ERROR_FULL : OK;
+		errno = file_read(fd, most + 1, out);
+		error = errno != 0 ? ERROR_SYSTEM : out->size - start > most ? ERROR_FULL : OK;
 	}
 	saved = errno;
 	close(fd);
@@ -176,51 +159,6 @@ enum error key_load_secret(const char *path, size_t most, struct buffer *out)
 	return error;
 }
 
-static bool make_parents(const char *path)
-{
-	char *folder = memory_copy_text(path);
-	bool made = true;
-
-	for (char *slash = strchr(folder + 1, '/'); slash && made; slash = strchr(slash + 1, '/')) {
-		*slash = '\0';
-		made = mkdir(folder, 0700) == 0 || errno == EEXIST;
-		*slash = '/';
-	}
-	memory_free(folder);
-	return made;
-}
-
-static bool write_all(int fd, const char *data, size_t size)
-{
-	while (size > 0) {
-		ssize_t done = write(fd, data, size);
-		if (done < 0 && errno == EINTR)
-			continue;
-		if (done < 0)
-			return false;
-		data += done;
-		size -= (size_t)done;
-	}
-	return true;
-}
-
-/* A new name is durable only after its folder was synced. */
-static bool sync_folder(const char *path)
-{
-	char *folder = memory_copy_text(path);
-	char *slash = strrchr(folder, '/');
-
-	if (slash)
-		slash[slash == folder ? 1 : 0] = '\0';
-	int fd = open(slash ? folder : ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	memory_free(folder);
-	if (fd < 0)
-		return false;
-	bool done = fsync(fd) == 0;
-	close(fd);
-	return done;
-}
-
 static bool write_new(const char *path, const char *text)
 {
 	int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
@@ -228,7 +166,7 @@ static bool write_new(const char *path, const char *text)
 	if (fd < 0)
 		return false;
 	/* fchmod, because a strict umask may have removed our own permissions. It never adds any. */
-	bool done = fchmod(fd, 0600) == 0 && write_all(fd, text, KEY_FILE_SIZE) && fsync(fd) == 0;
+	bool done = fchmod(fd, 0600) == 0 && file_write(fd, bytes_of(text, KEY_FILE_SIZE)) == 0 && fsync(fd) == 0;
 	int saved = errno;
 	if (close(fd) != 0 && done) {
 		done = false;
@@ -266,15 +204,16 @@ enum error key_save(const char *path, const struct keypair *pair)
 	memcpy(seed.byte, pair->seed, sizeof seed.byte);
 	id_format(&seed, text);
 	text[KEY_FILE_SIZE - 1] = '\n';
-	bool done = make_parents(path) && write_new(temporary, text) && name_new(temporary, path);
-	int saved = errno;
+	char *copy = memory_copy_text(path), *directory = dirname(copy);
+	int error = directory_make_all(directory);
+	if (error == 0 && !(write_new(temporary, text) && name_new(temporary, path)))
+		error = errno;
 	unlink(temporary);
 	memory_wipe(text, sizeof text);
 	memory_wipe(&seed, sizeof seed);
-	if (done && !sync_folder(path)) {
-		done = false;
-		saved = errno;
-	}
-	errno = saved;
-	return done ? OK : ERROR_SYSTEM;
+	if (error == 0)
+		error = directory_sync(directory);
+	memory_free(copy);
+	errno = error;
+	return error == 0 ? OK : ERROR_SYSTEM;
 }

@@ -11,12 +11,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define TEXT_SIZE 64
+#include "os/file.h"
 
-static bool stamp_path(const char *directory, const char *suffix, char out[PATH_MAX])
-{
-	return snprintf(out, PATH_MAX, "%s/stamp%s", directory, suffix) < PATH_MAX;
-}
+#define TEXT_SIZE 64
 
 /* Inode numbers are reused at once, so the creation time is added where the file system has one. */
 static bool describe(int fd, char out[TEXT_SIZE])
@@ -32,28 +29,25 @@ static bool describe(int fd, char out[TEXT_SIZE])
 	return true;
 }
 
+static int write_stamp(int fd, const void *context)
+{
+	char text[TEXT_SIZE];
+
+	(void)context;
+	return describe(fd, text) && dprintf(fd, "%s", text) >= 0 && fsync(fd) == 0 ? 0 : errno;
+}
+
 int copy_stamp_write(const char *directory)
 {
-	char path[PATH_MAX], temporary[PATH_MAX], text[TEXT_SIZE];
-	int fd, error = 0;
+	const struct file_replacement file = {.name = "stamp", .temporary = "stamp.new", .mode = 0600, .prepare = write_stamp};
 
-	if (!stamp_path(directory, "", path) || !stamp_path(directory, ".new", temporary))
-		return ENAMETOOLONG;
-	fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
-	if (fd < 0)
-		return errno;
-	if (!describe(fd, text) || dprintf(fd, "%s", text) < 0 || fsync(fd) != 0 || rename(temporary, path) != 0) {
-		error = errno;
-		(void)unlink(temporary);
-	}
-	close(fd);
-	return error;
+	return file_replace(directory, &file);
 }
 
 bool copy_stamp_is_copy(const char *directory)
 {
 	char path[PATH_MAX], actual[TEXT_SIZE], stored[TEXT_SIZE] = "";
-	int fd = stamp_path(directory, "", path) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+	int fd = snprintf(path, sizeof path, "%s/stamp", directory) < PATH_MAX ? open(path, O_RDONLY | O_CLOEXEC) : -1;
 	bool is_copy;
 
 	if (fd < 0)

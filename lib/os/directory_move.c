@@ -13,21 +13,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "os/directory.h"
+
 #define COPY_SIZE (1 << 24)
 
-static int sync_directory(const char *path, const char *suffix)
+/* Some file systems cannot sync a directory. */
+static int unless_unsupported(int error)
 {
-	char whole[PATH_MAX];
-	int fd, error;
-
-	if (snprintf(whole, sizeof whole, "%s%s", path, suffix) >= (int)sizeof whole)
-		return ENAMETOOLONG;
-	fd = open(whole, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (fd < 0)
-		return errno;
-	error = fsync(fd) == 0 || errno == EINVAL ? 0 : errno;
-	close(fd);
-	return error;
+	return error == EINVAL ? 0 : error;
 }
 
 static int copy_file(const char *from, const char *to)
@@ -53,7 +46,7 @@ static int copy_entry(const FTSENT *entry, const char *to)
 	case FTS_D:
 		return mkdir(to, 0700) == 0 ? 0 : errno;
 	case FTS_DP:
-		return sync_directory(to, "");
+		return unless_unsupported(directory_sync(to));
 	case FTS_F:
 		return copy_file(entry->fts_path, to);
 	default:
@@ -134,7 +127,7 @@ static int move_by_copy(const char *from, const char *to)
 		error = errno;
 	if (error != 0)
 		directory_remove(temporary);
-	else if (sync_directory(to, "/..") == 0)
+	else if (unless_unsupported(directory_sync_parent(to)) == 0)
 		directory_remove(from);
 	return error;
 }
@@ -143,6 +136,6 @@ int directory_move(const char *from, const char *to)
 {
 	if (rename(from, to) != 0)
 		return errno == EXDEV ? move_by_copy(from, to) : errno;
-	(void)sync_directory(to, "/..");
+	(void)directory_sync_parent(to);
 	return 0;
 }

@@ -11,36 +11,20 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "os/file.h"
+
 #define SUFFIX ".snapshot"
 #define COPIES_MAX 10000 /* archives of one history */
-#define READ_SIZE (64u << 10)
 
-static bool write_part(void *self, struct bytes part)
+static bool write_part(void *fd, struct bytes part)
 {
-	const int *fd = self;
-
-	while (part.size > 0) {
-		ssize_t size = write(*fd, part.data, part.size);
-
-		if (size < 0 && errno != EINTR)
-			return false;
-		if (size > 0)
-			part = bytes_of(part.data + size, part.size - (size_t)size);
-	}
-	return true;
+	errno = file_write(*(const int *)fd, part);
+	return errno == 0;
 }
 
-static int write_synced(int directory, const char *name, const struct group *group)
+static int write_archive(int fd, const void *group)
 {
-	int fd = openat(directory, name, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
-	int error;
-
-	if (fd < 0)
-		return errno;
-	error = group_archive(group, write_part, &fd) && fsync(fd) == 0 ? 0 : errno;
-	if (close(fd) != 0 && error == 0)
-		error = errno;
-	return error;
+	return group_archive(group, write_part, &fd) ? 0 : errno;
 }
 
 /* The store's lock keeps other processes from choosing the same name. */
@@ -60,36 +44,28 @@ static int choose_name(int directory, const struct group *group, struct archive_
 	return EEXIST;
 }
 
-static int publish(int directory, const char *partial, const char *name)
-{
-	int error;
-
-	if (renameat(directory, partial, directory, name) != 0)
-		return errno;
-	if (fsync(directory) == 0)
-		return 0;
-	error = errno;
-	(void)unlinkat(directory, name, 0);
-	return error;
-}
-
 int archive_file_write(const char *directory, const struct group *group, struct archive_name *out)
 {
 	int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	char partial[ARCHIVE_NAME_SIZE], group_text[ID_SHORT_SIZE];
+	const struct file_replacement file = {.name = out->text,
+		.temporary = partial,
+		.mode = 0600,
+		.is_synced = true,
+		.prepare = write_archive,
+		.context = group};
 	int error;
 
 	if (fd < 0)
 		return errno;
 	id_format_short(group_id(group), group_text);
 	snprintf(partial, sizeof partial, "partial-archive-%s", group_text);
-	error = write_synced(fd, partial, group);
-	if (error == 0)
-		error = choose_name(fd, group, out);
-	if (error == 0)
-		error = publish(fd, partial, out->text);
-	if (error != 0)
-		(void)unlinkat(fd, partial, 0);
+	error = choose_name(fd, group, out);
+	if (error == 0) {
+		error = file_replace_at(fd, &file);
+		if (error != 0)
+			(void)unlinkat(fd, out->text, 0); /* its name may not be durable */
+	}
 	close(fd);
 	return error;
 }
@@ -129,21 +105,15 @@ size_t archive_file_list(const char *directory, const struct id *group, struct a
 int archive_file_read(const char *path, struct buffer *out)
 {
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	uint8_t part[READ_SIZE];
 	struct stat file;
-	ssize_t size;
 	int error;
 
 	if (fd < 0)
 		return errno;
 	/* A device such as /dev/zero would never end. */
 	error = fstat(fd, &file) != 0 ? errno : S_ISCHR(file.st_mode) || S_ISBLK(file.st_mode) ? ENOTSUP : 0;
-	while (error == 0 && (size = read(fd, part, sizeof part)) != 0) {
-		if (size > 0)
-			buffer_append(out, bytes_of(part, (size_t)size));
-		else if (errno != EINTR)
-			error = errno;
-	}
+	if (error == 0)
+		error = file_read(fd, SIZE_MAX, out);
 	close(fd);
 	return error;
 }

@@ -14,6 +14,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "os/directory.h"
 #include "os/needs.h"
 #include "store/store_commit.h"
 #include "store/store_directory.h"
@@ -67,16 +68,8 @@ struct store {
 /* Creates and locks the directory. */
 static int enter(struct store *store)
 {
-	char group[ID_TEXT_SIZE];
-	int error = store_directory_make(store->directory);
+	int error = store_directory_create(store->directory, &store->options.group, store->path);
 
-	id_format(&store->options.group, group);
-	if (error == 0 && snprintf(store->path, sizeof store->path, "%s/%s", store->directory, group) >= STORE_PATH_MAX)
-		error = ENAMETOOLONG;
-	if (error == 0)
-		error = store_directory_make(store->path);
-	if (error == 0)
-		error = store_directory_sync(store->directory);
 	return error == 0 ? store_directory_lock(store->path, &store->lock) : error;
 }
 
@@ -128,7 +121,7 @@ static int begin_file(struct store *store)
 	int error = store_file_put_owner(&store->file, &store->options.group, &store->options.peer);
 
 	if (error == 0)
-		error = store_directory_sync(store->path);
+		error = directory_sync(store->path);
 	return error == 0 ? store_directory_sync_parent(store->directory) : error;
 }
 

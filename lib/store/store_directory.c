@@ -15,29 +15,16 @@
 
 #include <lmdb.h>
 
+#include "os/directory.h"
+
 #define NAMES_MAX 1000   /* directories set aside with the same stem */
 #define LOCK_PAUSE 10    /* msec between two attempts to lock a directory */
 #define LOCK_TRIES 100   /* at most: 1 s in all */
 
-int store_directory_sync(const char *path)
-{
-	int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	int error;
-
-	if (fd < 0)
-		return errno;
-	error = fsync(fd) == 0 ? 0 : errno;
-	close(fd);
-	return error;
-}
-
 int store_directory_sync_parent(const char *path)
 {
-	char parent[STORE_PATH_MAX + 4];
-	int error;
+	int error = directory_sync_parent(path);
 
-	snprintf(parent, sizeof parent, "%s/..", path);
-	error = store_directory_sync(parent);
 	/* The parent of a mount point may be on a file system that cannot sync. */
 	return error == EACCES || error == EINVAL || error == EROFS ? 0 : error;
 }
@@ -50,9 +37,17 @@ void store_directory_stem(const char *reason, const struct id *group, char out[I
 	snprintf(out, ID_TEXT_SIZE, "%s-%.10s", reason, text);
 }
 
-int store_directory_make(const char *path)
+int store_directory_create(const char *parent, const struct id *id, char path[STORE_PATH_MAX])
 {
-	return mkdir(path, 0700) == 0 || errno == EEXIST ? 0 : errno;
+	char name[ID_TEXT_SIZE];
+	int error = directory_make(parent);
+
+	id_format(id, name);
+	if (error == 0 && snprintf(path, STORE_PATH_MAX, "%s/%s", parent, name) >= STORE_PATH_MAX)
+		error = ENAMETOOLONG;
+	if (error == 0)
+		error = directory_make(path);
+	return error == 0 ? directory_sync(parent) : error;
 }
 
 /* flock(2) fails in several ways where a file system has none, like NFS without its lock service. */
@@ -103,7 +98,7 @@ int store_directory_set_aside(const char *directory, const char *path, const cha
 			continue;
 		if (rename(path, out) != 0)
 			return errno;
-		return store_directory_sync(directory);
+		return directory_sync(directory);
 	}
 	return EEXIST;
 }

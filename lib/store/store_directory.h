@@ -8,8 +8,8 @@
 
 #include "store/store.h"
 
-int store_directory_make(const char *path);              /* fine if it exists */
-int store_directory_sync(const char *path);
+/* Creates `parent` and "<parent>/<id>" unless they exist, and syncs `parent`. */
+int store_directory_create(const char *parent, const struct id *id, char path[STORE_PATH_MAX]);
 /* Makes the name of a new directory durable. A parent that we may not read is no error. */
 int store_directory_sync_parent(const char *path);
 /* The stem of the names of a group's quarantined stores. reason: "damaged" or "replaced". */

@@ -15,6 +15,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "os/directory.h"
 #include "store/store_directory.h"
 
 #define ROOM_LEFT ((uint64_t)16 << 20)   /* bytes that stay free on the disk for others */
@@ -74,7 +75,7 @@ int store_file_compact(struct store_file *file, const struct id *group, const st
 		return 0;
 	}
 	/* Nothing may be written to the new file, and answered, before its name is on the disk. */
-	error = store_directory_sync(file->directory);
+	error = directory_sync(file->directory);
 	if (error == 0)
 		error = store_file_open(file->directory, &compact);
 	store_file_close(file);

@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "keys/key.h"
+#include "os/file.h"
 #include "store/store_directory.h"
 
 #define FILE_MAX 4096   /* bytes */
@@ -88,41 +89,21 @@ bool store_label_read(const char *path, struct store_label *out)
 	return is_valid;
 }
 
-static int write_file(const char *name, struct bytes text)
-{
-	int fd = open(name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600), error;
-	ssize_t written;
-
-	if (fd < 0)
-		return errno;
-	written = write(fd, text.data, text.size);
-	if (written != (ssize_t)text.size)
-		error = written < 0 ? errno : ENOSPC;
-	else
-		error = fsync(fd) == 0 ? 0 : errno;
-	close(fd);
-	return error;
-}
-
 int store_label_write(const char *path, const struct store_label *label)
 {
-	char name[PATH_MAX], temporary[PATH_MAX];
+	struct file_replacement file = {.name = STORE_LABEL_FILE,
+		.temporary = STORE_LABEL_FILE ".new",
+		.mode = 0600,
+		.is_synced = true};
 	struct store_label present;
 	struct buffer text = {0};
 	int error;
 
 	if (store_label_read(path, &present) && memcmp(&present, label, sizeof present) == 0)
 		return 0;
-	if (snprintf(temporary, sizeof temporary, "%s/" STORE_LABEL_FILE ".new", path) >= (int)sizeof temporary)
-		return ENAMETOOLONG;
-	snprintf(name, sizeof name, "%s/" STORE_LABEL_FILE, path);
 	store_label_encode(label, &text);
-	error = write_file(temporary, buffer_bytes(&text));
+	file.content = buffer_bytes(&text);
+	error = file_replace(path, &file);
 	buffer_fini(&text);
-	if (error == 0 && rename(temporary, name) != 0)
-		error = errno;
-	if (error == 0)
-		return store_directory_sync(path);
-	(void)unlink(temporary);
 	return error;
 }

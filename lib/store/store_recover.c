@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "os/directory.h"
 #include "store/store_directory.h"
 #include "store/store_judge.h"
 
@@ -82,7 +83,7 @@ static int move_back(const char *path, const char *quarantined, const struct sto
 	error = store_directory_set_aside(recovery->directory, path, stem, replaced);
 	if (error == 0 && rename(quarantined, path) != 0)
 		error = errno;
-	return error == 0 ? store_directory_sync(recovery->directory) : error;
+	return error == 0 ? directory_sync(recovery->directory) : error;
 }
 
 static enum store_recovered when_locked(const char *path, const struct store_recovery *recovery, struct store_recovery_result *out)

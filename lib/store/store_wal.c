@@ -13,6 +13,8 @@
 
 #include "base/check.h"
 #include "base/checksum.h"
+#include "os/directory.h"
+#include "os/file.h"
 #include "store/store_directory.h"
 
 #define SECTORS (STORE_WAL_SIZE / STORE_WAL_SECTOR)
@@ -142,19 +144,7 @@ static int path_of(const char *directory, char out[PATH_MAX])
 /* Reads the first `size` bytes into the empty buffer, or fewer if the file is shorter. */
 static int read_start(int fd, size_t size, struct buffer *out)
 {
-	uint8_t *data = buffer_extend(out, size);
-
-	out->size = 0;
-	while (out->size < size) {
-		ssize_t got = pread(fd, data + out->size, size - out->size, (off_t)out->size);
-
-		if (got < 0 && errno == EINTR)
-			continue;
-		if (got <= 0)
-			return got < 0 ? errno : 0;
-		out->size += (size_t)got;
-	}
-	return 0;
+	return lseek(fd, 0, SEEK_SET) == 0 ? file_read(fd, size, out) : errno;
 }
 
 static int write_sectors(int fd, size_t first, struct bytes sectors)
@@ -192,7 +182,7 @@ int store_wal_create(const char *directory, uint64_t salt, struct store_wal *out
 		return errno;
 	error = format(fd, salt);
 	if (error == 0)
-		error = store_directory_sync(directory);
+		error = directory_sync(directory);
 	if (error != 0) {
 		close(fd);
 		(void)unlink(path);

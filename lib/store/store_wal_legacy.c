@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/crypto.h"
+#include "os/file.h"
 
 #define MAGIC 0x6d724c67u
 #define HEAD_SIZE 32
@@ -57,25 +58,9 @@ static bool read_record(const struct legacy_wal_scan *scan, struct bytes at, uin
 /* Reads into the empty buffer. A file that does not exist is empty. */
 static int read_file(const char *path, struct buffer *out)
 {
-	int fd = open(path, O_RDONLY | O_CLOEXEC), error = 0;
-	uint8_t *data = buffer_extend(out, STORE_WAL_LEGACY_SIZE);
+	int error = file_read_path(path, STORE_WAL_LEGACY_SIZE, out);
 
-	out->size = 0;
-	if (fd < 0)
-		return errno == ENOENT ? 0 : errno;
-	while (out->size < STORE_WAL_LEGACY_SIZE) {
-		ssize_t got = read(fd, data + out->size, STORE_WAL_LEGACY_SIZE - out->size);
-
-		if (got < 0 && errno == EINTR)
-			continue;
-		if (got <= 0) {
-			error = got < 0 ? errno : 0;
-			break;
-		}
-		out->size += (size_t)got;
-	}
-	close(fd);
-	return error;
+	return error == ENOENT ? 0 : error;
 }
 
 static void collect_records(struct legacy_wal_scan *scan, struct bytes file, struct buffer *out)

@@ -1,0 +1,87 @@
+/*
+ * file.c - see file.h.
+ */
+#include "os/file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "base/minmax.h"
+
+#define READ_SIZE (1u << 20)
+
+int file_read(int fd, size_t most, struct buffer *out)
+{
+	while (most > 0) {
+		size_t start = out->size, room = u64_min(most, READ_SIZE);
+		ssize_t got = read(fd, buffer_extend(out, room), room);
+
+		out->size = start + (got > 0 ? (size_t)got : 0);
+		most -= out->size - start;
+		if (got == 0)
+			break;
+		if (got < 0 && errno != EINTR)
+			return errno;
+	}
+	return 0;
+}
+
+int file_read_path(const char *path, size_t most, struct buffer *out)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC), error;
+
+	if (fd < 0)
+		return errno;
+	error = file_read(fd, most, out);
+	close(fd);
+	return error;
+}
+
+int file_write(int fd, struct bytes data)
+{
+	while (data.size > 0) {
+		ssize_t written = write(fd, data.data, data.size);
+
+		if (written < 0 && errno == EINTR)
+			continue;
+		if (written <= 0)
+			return written < 0 ? errno : ENOSPC;
+		data = bytes_of(data.data + written, data.size - (size_t)written);
+	}
+	return 0;
+}
+
+int file_replace(const char *directory, const struct file_replacement *file)
+{
+	int fd = open(directory, (file->is_synced ? O_RDONLY : O_PATH) | O_DIRECTORY | O_CLOEXEC), error;
+
+	if (fd < 0)
+		return errno;
+	error = file_replace_at(fd, file);
+	close(fd);
+	return error;
+}
+
+int file_replace_at(int directory, const struct file_replacement *file)
+{
+	int fd = openat(directory, file->temporary, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, file->mode), error;
+
+	if (fd < 0)
+		return errno;
+	error = file->prepare ? file->prepare(fd, file->context) : 0;
+	if (error == 0)
+		error = file_write(fd, file->content);
+	if (error == 0 && file->is_synced && fsync(fd) != 0)
+		error = errno;
+	if (close(fd) != 0 && error == 0)
+		error = errno;
+	if (error == 0 && renameat(directory, file->temporary, directory, file->name) != 0)
+		error = errno;
+	if (error != 0) {
+		(void)unlinkat(directory, file->temporary, 0);
+		return error;
+	}
+	return file->is_synced && fsync(directory) != 0 ? errno : 0;
+}

@@ -96,6 +96,8 @@ void async_job_abandon(struct async_job *async_job)
 	uv_mutex_lock(&async_job->mutex);
 	async_job->is_abandoned = true;
 	is_finished = async_job->is_finished;
+	if (!is_finished)
+		pthread_detach(async_job->thread); /* it will not be joined */
 	uv_mutex_unlock(&async_job->mutex);
 	if (is_finished) {
 		uv_thread_join(&async_job->thread);

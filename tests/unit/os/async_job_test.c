@@ -14,7 +14,7 @@ struct work {
 	uv_loop_t loop;
 	uv_sem_t may_run, has_run, is_dropped;
 	uv_thread_t run_thread, done_thread;
-	int done;
+	int done, detach_state;
 };
 
 static void run(void *self)
@@ -37,7 +37,11 @@ static void done(void *self)
 static void drop(void *self)
 {
 	struct work *work = self;
+	pthread_attr_t attributes;
 
+	pthread_getattr_np(pthread_self(), &attributes);
+	pthread_attr_getdetachstate(&attributes, &work->detach_state);
+	pthread_attr_destroy(&attributes);
 	uv_sem_post(&work->is_dropped);
 }
 
@@ -97,6 +101,8 @@ static void an_abandoned_job_is_dropped_once(void **state)
 		if (!has_run)
 			uv_sem_post(&work.may_run);
 		uv_sem_wait(&work.is_dropped);
+		if (!has_run)
+			assert_int_equal(work.detach_state, PTHREAD_CREATE_DETACHED);
 		assert_int_equal(work.done, 0);
 		end(&work);
 		assert_int_equal(work.done, 0);

@@ -3,20 +3,17 @@
  *
  * A resolver looks up the hosts of one peer, one after the other. A lookup cannot be stopped, and takes many seconds
  * if the name server does not answer. A program that wants to exit must not wait for that. So every lookup has its
- * own thread, which shares nothing: the thread sends its answer through a socket and ends, whether or not anybody is
- * still there to read it.
+ * own thread, which is abandoned if the resolver is cancelled.
  */
 #include "locate/resolve.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <uv.h>
 
@@ -26,6 +23,7 @@
 #include "base/memory.h"
 #include "base/time.h"
 #include "local/local.h"
+#include "os/async_job.h"
 
 #define HOST_SIZE 256
 
@@ -33,9 +31,7 @@ static const struct backoff retry_backoff = {.min = 1000, .max = 3000, .growth_p
 
 struct resolver {
 	uv_timer_t timer;
-	uv_poll_t poll;              /* of end[0], while a lookup is under way */
-	uv_thread_t thread;          /* of the lookup under way */
-	int end[2];                  /* a socket pair: answers arrive at end[0]; each lookup has its own copy of end[1] */
+	struct async_job *job;       /* the lookup under way, or NULL */
 	const char *text;
 	const char *host;            /* the one being looked up; points into text */
 	struct dial dial;
@@ -44,17 +40,13 @@ struct resolver {
 	msec retry;
 	msec refresh;                /* looked up again so long after an answer; 0: only when asked to */
 	bool is_busy;                /* a lookup is under way, or waits for its retry */
-	unsigned closed;             /* how many of the two handles are closed */
 };
 
 /* The work of one thread, which owns this. */
 struct lookup {
 	char host[HOST_SIZE];
 	char port[8];
-	int to;
-};
-
-struct answer {
+	struct resolver *resolver;   /* used only on the loop */
 	int status;                  /* 0 or libuv's error */
 	struct dial found;
 };
@@ -120,35 +112,18 @@ static void look_up(void *context)
 {
 	const struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_DGRAM};
 	struct lookup *lookup = context;
-	struct answer answer = {0};
 	uv_getaddrinfo_t request;
 	uv_loop_t loop;
 
-	answer.status = uv_loop_init(&loop);
-	if (answer.status == 0) {
-		answer.status = uv_getaddrinfo(&loop, &request, NULL, lookup->host, lookup->port, &hints);
-		if (answer.status == 0) {
-			take_addresses(request.addrinfo, &answer.found);
+	lookup->status = uv_loop_init(&loop);
+	if (lookup->status == 0) {
+		lookup->status = uv_getaddrinfo(&loop, &request, NULL, lookup->host, lookup->port, &hints);
+		if (lookup->status == 0) {
+			take_addresses(request.addrinfo, &lookup->found);
 			uv_freeaddrinfo(request.addrinfo);
 		}
 		uv_loop_close(&loop);
 	}
-	(void)send(lookup->to, &answer, sizeof answer, MSG_NOSIGNAL);
-	close(lookup->to);
-	memory_free(lookup);
-}
-
-/* Returns 0 or libuv's error. The thread blocks all signals, which leaves them to the threads that handle them. */
-static int start_thread(uv_thread_t *thread, struct lookup *lookup)
-{
-	sigset_t all, before;
-	int failure;
-
-	sigfillset(&all);
-	pthread_sigmask(SIG_SETMASK, &all, &before);
-	failure = uv_thread_create(thread, look_up, lookup);
-	pthread_sigmask(SIG_SETMASK, &before, NULL);
-	return failure;
 }
 
 /* Looks up the hosts of the text, from the first one on. */
@@ -187,40 +162,38 @@ static void go_on(struct resolver *resolver, int status)
 	}
 }
 
-static void on_answer(uv_poll_t *poll, int status, int events)
+static void on_answer(void *self)
 {
-	struct resolver *resolver = poll->data;
+	struct lookup *lookup = self;
+	struct resolver *resolver = lookup->resolver;
 	struct dial *dial = &resolver->dial;
-	struct answer answer;
+	int status = lookup->status;
 
-	(void)status;
-	(void)events;
-	if (recv(resolver->end[0], &answer, sizeof answer, MSG_DONTWAIT) != (ssize_t)sizeof answer)
-		return;
-	uv_poll_stop(poll);
-	uv_thread_join(&resolver->thread);   /* does not block: the thread has nothing left to do */
-	for (size_t i = 0; i < answer.found.count && dial->count < DIAL_ADDRESSES_MAX; i++)
-		dial->address[dial->count++] = answer.found.address[i];
-	go_on(resolver, answer.status);
-}
-
-static void ask(struct resolver *resolver)
-{
-	struct lookup *lookup = memory_new(sizeof *lookup);
-	bool whole = split_host(resolver->host, lookup->host, lookup->port);
-	int status;
-
-	ASSERT(whole);   /* checked by resolve_peer */
-	lookup->to = fcntl(resolver->end[1], F_DUPFD_CLOEXEC, 0);
-	status = lookup->to >= 0 ? start_thread(&resolver->thread, lookup) : -errno;
-	if (status == 0) {
-		uv_poll_start(&resolver->poll, UV_READABLE, on_answer);
-		return;
-	}
-	if (lookup->to >= 0)
-		close(lookup->to);
+	resolver->job = NULL;
+	for (size_t i = 0; i < lookup->found.count && dial->count < DIAL_ADDRESSES_MAX; i++)
+		dial->address[dial->count++] = lookup->found.address[i];
 	memory_free(lookup);
 	go_on(resolver, status);
+}
+
+/* The thread blocks all signals, which leaves them to the threads that handle them. */
+static void ask(struct resolver *resolver)
+{
+	static const struct async_job_ops ops = {.run = look_up, .done = on_answer, .drop = memory_free};
+	struct lookup *lookup = memory_new(sizeof *lookup);
+	bool whole = split_host(resolver->host, lookup->host, lookup->port);
+	sigset_t all, before;
+
+	ASSERT(whole);   /* checked by resolve_peer */
+	lookup->resolver = resolver;
+	sigfillset(&all);
+	pthread_sigmask(SIG_SETMASK, &all, &before);
+	resolver->job = async_job_start(resolver->timer.loop, &ops, lookup);
+	pthread_sigmask(SIG_SETMASK, &before, NULL);
+	if (!resolver->job) {
+		lookup->status = -errno;
+		on_answer(lookup);
+	}
 }
 
 static enum error check_hosts(const char *text)
@@ -234,18 +207,6 @@ static enum error check_hosts(const char *text)
 		if (*text == '\0')
 			return OK;
 	}
-}
-
-static void open_handles(struct resolver *resolver, uv_loop_t *loop)
-{
-	int failed;
-
-	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, resolver->end) != 0)
-		check_refused("look up host names", errno);
-	failed = uv_poll_init(loop, &resolver->poll, resolver->end[0]);
-	ASSERT(!failed);
-	uv_timer_init(loop, &resolver->timer);
-	resolver->poll.data = resolver->timer.data = resolver;
 }
 
 enum error resolve_peer(uv_loop_t *loop, const char *text, const struct resolve_ops *ops, void *self, struct resolver **out)
@@ -272,7 +233,8 @@ enum error resolve_peer(uv_loop_t *loop, const char *text, const struct resolve_
 		return ERROR_BAD_TEXT;
 	resolver = memory_new(sizeof *resolver);
 	*resolver = (struct resolver){.text = text, .dial = dial, .ops = ops, .self = self, .retry = retry_backoff.min};
-	open_handles(resolver, loop);
+	uv_timer_init(loop, &resolver->timer);
+	resolver->timer.data = resolver;
 	begin(resolver);
 	*out = resolver;
 	return OK;
@@ -291,20 +253,13 @@ void resolve_again(struct resolver *resolver)
 
 static void on_closed(uv_handle_t *handle)
 {
-	struct resolver *resolver = handle->data;
-
-	if (++resolver->closed < 2)
-		return;
-	close(resolver->end[0]);
-	close(resolver->end[1]);
-	memory_free(resolver);
+	memory_free(handle->data);
 }
 
-/* If a lookup is still under way, its thread is left behind and never joined: it ends by itself, or with the process. */
 void resolve_cancel(struct resolver *resolver)
 {
 	if (!resolver)
 		return;
-	uv_close((uv_handle_t *)&resolver->poll, on_closed);
+	async_job_abandon(resolver->job);
 	uv_close((uv_handle_t *)&resolver->timer, on_closed);
 }

@@ -4,6 +4,7 @@
 #     make_root ROOT SUITE [PACKAGE,...]
 #     mount_root ROOT
 #     in_root ROOT COMMAND...
+#     sh_block PAGE 'WORDS'
 #
 # FRESH_ROOTS=DIR keeps them there, and uses them again. Needs root, and the mirror that apt uses on this machine.
 
@@ -94,4 +95,12 @@ copy_tree() { # ROOT: into /root/mosaik, without what was built
 	mkdir -p "$1/root/mosaik"
 	find "$1/root/mosaik" -mindepth 1 -maxdepth 1 ! -name build -exec rm -rf {} +
 	tar -c --exclude=./build --exclude=./.git . | tar -x -C "$1/root/mosaik"
+}
+
+# Prints the commands of the one sh block of PAGE that contains WORDS, one on each line. tests/lint/examples looks for these calls.
+sh_block() {
+	awk -v words="$2" '
+		/^```/ { if (inside && index(block, words)) { found++; printf "%s", block }; inside = $0 == "```sh"; block = ""; next }
+		inside { continued = sub(/\\$/, ""); block = block $0 (continued ? "" : "\n") }
+		END { exit found != 1 }' "$1" || { echo "$1 must have exactly one sh block with: $2" >&2; return 1; }
 }

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
-# Types the examples of mosaik-operations(7), mosaik-security(7) and mosaik-files(5).
+# Types the examples of mosaik-operations(7), mosaik-security(7) and mosaik-files(5), and the sample file of mosaik.conf(5).
+# tests/packages types the sh blocks of mosaik-operations(7).
 load helper
 load typist
 
@@ -16,8 +17,8 @@ share_host() {
 	export MOSAIK_NETWORK_FILE=$PWD/net MOSAIK_RUNTIME_DIR=$PWD/here/run
 }
 
-# block LANGUAGE: prints the guide's code blocks in that language.
-block() { awk -v start="\`\`\`$1" '/^```/ { inside = $0 == start; next } inside' "$operations"; }
+# block LANGUAGE [PAGE]: prints the code blocks in that language, by default those of the operations guide.
+block() { awk -v start="\`\`\`$1" '/^```/ { inside = $0 == start; next } inside' "${2:-$operations}"; }
 
 # deploy SUBNET N: starts the service of host SUBNET.N with the guide's configuration file.
 deploy() {
@@ -102,6 +103,27 @@ has_conflict() {
 	while read -r metric; do
 		grep -qF "\"$metric\"" "$man/../cmd/metrics/exposition.c"
 	done <used
+}
+
+@test "mosaik-operations(7): a command carries the packets" {
+	share_host
+	# This ssh runs its command in the directory of the remote host, which shares no runtime directory with the client.
+	printf '#!/bin/sh\nshift\ncd "%s" && MOSAIK_RUNTIME_DIR="%s" exec "$@"\n' "$PWD" "$MOSAIK_RUNTIME_DIR" >ssh
+	chmod +x ssh
+	ready mosaik-map serve conf -q --lan
+	mosaik-map put conf motd hello -w "$(scaled 30)"
+	PATH=$PWD:$PATH MOSAIK_RUNTIME_DIR=$PWD/client run -0 sh -c "mosaik-map get conf motd -q -w $(scaled 30) $(block text)"
+	[ "$output" = hello ]
+}
+
+@test "mosaik.conf(5): the daemon serves the stores of the sample file" {
+	share_host
+	block ini "$man/mosaik.conf.5.md" |
+		sed "s|/etc/mosaik/network|$PWD/net|; s/^peer .*/peer $(free_address)/; s/^metrics .*/metrics $(free_address)/" >conf
+	ready env -u MOSAIK_NETWORK_FILE mosaik-bootstrap --config conf -b "$(free_address)" >/dev/null 2>daemon.err
+	lists_store() { mosaik-catalog groups -o name | grep "^$1"; }
+	eventually lists_store 'map conf str:json'
+	eventually lists_store 'pqueue jobs'
 }
 
 @test "mosaik-security(7)" {

@@ -516,3 +516,19 @@ program() { # LISTING
 	sees references 'man/mosaik-b.1:5: there is no page mosaik-a(7)'
 	[[ $output == *"README.md:1: there is no page mosaik-a(7)"* && $output == *"there is no file man/mosaik-a.7.md"* ]]
 }
+
+@test "examples: a test claims every block of commands" {
+	printf '## Start\n```console\n$ mosaik-a\n```\n```sh\nmake all\n```\n```text\na drawing\n```\n' >man/mosaik-a.7.md
+	printf '.Sh EXAMPLES\n.Bd -literal\n$ mosaik-b\n.Ed\n' >man/mosaik-b.1
+	printf 'man/mosaik-a.7.md  tests/cmd/a.bats  Start\nman/mosaik-b.1  tests/cmd/a.bats  EXAMPLES\n' >tests/lint/typed
+	printf 'try mosaik-a.7.md Start\ntry mosaik-b.1 EXAMPLES\n' >tests/cmd/a.bats
+	echo "sh_block man/mosaik-a.7.md 'make all'" >tests/fresh
+	passes examples
+	printf '## Stop\n```console\n$ kill\n```\n```sh\nmake clean\n```\n```bash\nls\n```\n```text\n$ ls\n```\n' >>man/mosaik-a.7.md
+	sees examples 'man/mosaik-a.7.md:12: no test types this example in "Stop"'
+	[[ $output == *':15: no test types this sh block'*':18: mark a block'*':21: mark a block'* ]]
+	sed -i 's/^try mosaik-b/# &/' tests/cmd/a.bats
+	sees examples 'man/mosaik-b.1:2: no test types this example'
+	sed -i 's/make all/make/' man/mosaik-a.7.md
+	sees examples "exactly one sh block with 'make all'"
+}

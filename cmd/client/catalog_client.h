@@ -12,13 +12,13 @@
 #ifndef CMD_CATALOG_CLIENT_H
 #define CMD_CATALOG_CLIENT_H
 
+#include "client/catalog_fetch.h"
 #include "cmd/session/session.h"
 
 struct catalog_client {
 	/* Filled in by the caller. */
 	struct common common;   /* a copy, so that one client can use other peers than the rest of the program */
 	bool retries;           /* if no node is found or responds, retry until -W expires */
-	msec retry_until;       /* retry at least until this time, even if -w expires earlier */
 	bool is_bulky;          /* for bulk traffic: group members get dedicated connections with large packets */
 	bool is_persistent;     /* keep the link open, so that later fetches are incremental */
 	bool is_silent;         /* do not warn while no node responds; the caller does */
@@ -30,16 +30,9 @@ struct catalog_client {
 	struct session session;
 	struct runtime *runtime;   /* of the session */
 	struct node *node;
-	bool in_flight;
-	msec ask_at;               /* time of the next request; MSEC_NEVER: none is scheduled */
-	msec silent_since;         /* time of the last response, or of the first request */
-	enum error failure;        /* why the last request failed */
+	struct catalog_fetch fetch;
 	bool found_no_peer;        /* no node was found to send the request to */
 	bool has_warned;           /* the warning that no node responds was printed */
-	size_t answers;
-	struct id member;          /* the node that responded last */
-	bool is_incremental;       /* the request in flight is for changes only */
-	struct id pinned;          /* the only node to contact; zero: any node */
 
 	/* Wait state. */
 	int over;             /* why the client was cancelled: EXIT_DEADLINE, 128 + a signal, ...; 0: not cancelled */
@@ -50,37 +43,37 @@ struct catalog_client {
 };
 
 /* The first request is in flight on return. Exits if the node cannot start. */
-void catalog_client_open(struct catalog_client *guest);
+void catalog_client_open(struct catalog_client *client);
 /* Shuts down gracefully. Returns the exit status, or re-raises the signal that cancelled the client. */
-int catalog_client_close(struct catalog_client *guest, int status);
+int catalog_client_close(struct catalog_client *client, int status);
 /* Like catalog_client_close, but prints an error and exits if no node ever responded. */
-int catalog_client_close_or_fail(struct catalog_client *guest, int status);
+int catalog_client_close_or_fail(struct catalog_client *client, int status);
 /* Prints why no node responded, and exits with this status. Call it after catalog_client_close. */
-_Noreturn void catalog_client_fail(const struct catalog_client *guest, int status);
+_Noreturn void catalog_client_fail(const struct catalog_client *client, int status);
 
 /* Blocks until the next response has updated the catalog. Returns false if the client is cancelled; `over` has the reason. */
-bool catalog_client_fetch(struct catalog_client *guest);
+bool catalog_client_fetch(struct catalog_client *client);
 /* Schedules the next request. catalog_client_next reports its outcome. */
-void catalog_client_fetch_at(struct catalog_client *guest, msec at);
-const struct catalog *catalog_client_catalog(const struct catalog_client *guest);
+void catalog_client_fetch_at(struct catalog_client *client, msec at);
+const struct catalog *catalog_client_catalog(const struct catalog_client *client);
 /* Contacts only this peer. Call it before catalog_client_open. token: any form that -p accepts; borrowed. */
-void catalog_client_pin(struct catalog_client *guest, char **token);
+void catalog_client_pin(struct catalog_client *client, char **token);
 /* After a response: sends later requests to this peer of the catalog, even behind a NAT, and keeps the link open. */
-void catalog_client_switch_to(struct catalog_client *guest, const struct id *peer);
+void catalog_client_switch_to(struct catalog_client *client, const struct id *peer);
 /* Warns that no node has responded yet, with the reason. */
-void catalog_client_warn(const struct catalog_client *guest);
+void catalog_client_warn(const struct catalog_client *client);
 
 /* ---- for callers that wait for more than the catalog ---- */
 
 enum catalog_client_event { CATALOG_CLIENT_NONE, CATALOG_CLIENT_FETCHED, CATALOG_CLIENT_FAILED, CATALOG_CLIENT_FACT };
 
 /* Returns the next event without blocking. *fact is filled in for CATALOG_CLIENT_FACT. */
-enum catalog_client_event catalog_client_next(struct catalog_client *guest, struct node_fact *fact);
+enum catalog_client_event catalog_client_next(struct catalog_client *client, struct node_fact *fact);
 /* Blocks until there may be an event, or until `until`. With `wakes_on_fact`, an unread fact also ends the wait. Returns false
  * if the client is cancelled. */
-bool catalog_client_wait(struct catalog_client *guest, bool wakes_on_fact, msec until);
+bool catalog_client_wait(struct catalog_client *client, bool wakes_on_fact, msec until);
 /* Cancels the client with this exit status. Only the first call has an effect. */
-void catalog_client_cancel(struct catalog_client *guest, int status);
-msec catalog_client_now(const struct catalog_client *guest);
+void catalog_client_cancel(struct catalog_client *client, int status);
+msec catalog_client_now(const struct catalog_client *client);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * remote_errors.c - what the user is told about a question that was not answered, and the exit status for it.
+ * remote_errors.c - the error messages and exit statuses of failed requests.
  */
 #include <stdio.h>
 #include <string.h>
@@ -7,13 +7,13 @@
 #include "cmd/client/remote_internal.h"
 #include "cmd/options/group_name.h"
 
-#define HINTS 4    /* more nodes that are named */
+#define HINTS 4    /* further faults that are printed */
 
-static void tell_two(const struct remote *remote)
+static void report_ambiguous(const struct remote *remote)
 {
 	const struct remote_wanted *wanted = &remote->wanted;
-	const struct found_group *one = &remote->found.group, *other = &remote->found.other;
-	const char *network = remote->guest.common.network_text;
+	const struct found_group *one = &remote->client.found.group, *other = &remote->client.found.other;
+	const char *network = remote->catalog.common.network_text;
 	size_t size = strcspn(one->types, " ");
 	char id[2][ID_SHORT_SIZE];
 
@@ -32,58 +32,58 @@ static void tell_two(const struct remote *remote)
 }
 
 /* There is a group of this name, but not the wanted one. */
-static void tell_other(const struct remote *remote)
+static void report_other(const struct remote *remote)
 {
 	const struct remote_wanted *wanted = &remote->wanted;
-	const char *network = remote->guest.common.network_text;
+	const char *network = remote->catalog.common.network_text;
 
-	if (wanted->types && !group_name_types_match(remote->found.other_types, wanted->types))
+	if (wanted->types && !group_name_types_match(remote->client.found.other_types, wanted->types))
 		report("types", NULL, "%s '%s' on network '%s' has types %s, not %s", wanted->kind, wanted->name, network,
-			remote->found.other_types, wanted->types);
+			remote->client.found.other_types, wanted->types);
 	else
 		report("id", NULL, "no %s '%s' on network '%s' has an id that begins with '%s'", wanted->kind, wanted->name,
 			network, wanted->id);
 }
 
-/* Who has a node that should serve it needs to hear why that does not, and not to start another one. */
-static bool tell_troubles(struct remote *remote)
+/* If a node fails to serve the group, prints its fault instead of the advice to start a node. */
+static bool report_faults(struct remote *remote)
 {
 	const char *hints[HINTS + 1] = {NULL};
 	struct troubles troubles = {.count = 0};
-	bool is_told;
+	bool has_faults;
 
 	remote_ask_troubles(remote, NULL, 0, &troubles);
 	for (size_t i = 1; i < troubles.count && i <= HINTS; i++)
 		hints[i - 1] = troubles.line[i];
-	is_told = troubles.count > 0;
-	if (is_told)
-		report("not-served", hints, "network '%s': %s", remote->guest.common.network_text, troubles.line[0]);
+	has_faults = troubles.count > 0;
+	if (has_faults)
+		report("not-served", hints, "network '%s': %s", remote->catalog.common.network_text, troubles.line[0]);
 	troubles_clear(&troubles);
-	return is_told;
+	return has_faults;
 }
 
-static void tell_unlisted(const struct remote *remote)
+static void report_unlisted(const struct remote *remote)
 {
 	const struct remote_wanted *wanted = &remote->wanted;
-	const struct common *common = &remote->guest.common;
+	const struct common *common = &remote->catalog.common;
 	char looked[160], near[ENTRY_NAME_MAX + 64] = "", type_this[512], network[OPTIONS_NETWORK_SIZE];
 	const char *hints[5] = {looked, type_this, "use -w 10s to wait for one", NULL, NULL};
 	bool plain = strcmp(wanted->kind, "group") == 0;
 
 	snprintf(looked, sizeof looked, "searched the catalog entries of %zu peers",
-		catalog_client_catalog(&remote->guest)->live);
+		catalog_client_catalog(&remote->catalog)->live);
 	options_network_words(common, network);
 	snprintf(type_this, sizeof type_this, "to start one: mosaik-%s %s %s %s", wanted->kind, network,
 		plain ? "join" : "serve", wanted->name);
-	if (remote->found.near[0] != '\0') {
-		snprintf(near, sizeof near, "did you mean '%s'?", remote->found.near);
+	if (remote->client.found.near[0] != '\0') {
+		snprintf(near, sizeof near, "did you mean '%s'?", remote->client.found.near);
 		hints[3] = near;
 	}
 	report(plain ? "no-group" : "no-replica", hints, "no live %s of %s '%s' on network '%s'", plain ? "member" : "replica",
 		wanted->kind, wanted->name, common->network_text);
 }
 
-static void tell_redirected(const struct remote *remote)
+static void report_redirected(const struct remote *remote)
 {
 	const struct remote_wanted *wanted = &remote->wanted;
 
@@ -98,26 +98,27 @@ static void tell_redirected(const struct remote *remote)
 			wanted->kind, wanted->name);
 }
 
-void remote_tell_missing(struct remote *remote, int status)
+void remote_report_missing(struct remote *remote, int status)
 {
 	const struct remote_wanted *wanted = &remote->wanted;
 
 	if (status == EXIT_REFUSED)
 		report("wrong-key", (const char *const[]){"use -k FILE with the key that the members were started with", NULL},
 			"the members of %s '%s' use a different key", wanted->kind, wanted->name);
-	else if (remote->found.outcome == FIND_AMBIGUOUS)
-		tell_two(remote);
-	else if (remote->found.has_other && remote->found.group.members == 0)
-		tell_other(remote);
-	else if (remote->found.group.members > 0 && (remote->is_redirected || (wanted->history && remote->failure == OK)))
-		tell_redirected(remote);
-	else if (remote->found.group.members > 0)
+	else if (remote->client.found.outcome == FIND_AMBIGUOUS)
+		report_ambiguous(remote);
+	else if (remote->client.found.has_other && remote->client.found.group.members == 0)
+		report_other(remote);
+	else if (remote->client.found.group.members > 0 &&
+		(remote->client.is_redirected || (wanted->history && remote->client.failure == OK)))
+		report_redirected(remote);
+	else if (remote->client.found.group.members > 0)
 		report("no-answer", NULL, "no member of %s '%s' answered: %s", wanted->kind, wanted->name,
-			error_text(remote->failure));
+			error_text(remote->client.failure));
 	else if (wanted->missing)
-		report("missing", NULL, "network '%s': %s", remote->guest.common.network_text, wanted->missing);
-	else if (!tell_troubles(remote))
-		tell_unlisted(remote);
+		report("missing", NULL, "network '%s': %s", remote->catalog.common.network_text, wanted->missing);
+	else if (!report_faults(remote))
+		report_unlisted(remote);
 }
 
 int remote_malformed(void)
@@ -128,7 +129,7 @@ int remote_malformed(void)
 
 bool remote_members_have(const struct remote *remote, uint64_t skills)
 {
-	return (remote->found.group.skills & skills) == skills;
+	return (remote->client.found.group.skills & skills) == skills;
 }
 
 bool remote_has_capabilities(struct remote *remote, uint64_t skills)
@@ -141,12 +142,12 @@ bool remote_has_capabilities(struct remote *remote, uint64_t skills)
 
 bool remote_member_has(const struct remote *remote, uint64_t skills)
 {
-	return (catalog_skills(catalog_client_catalog(&remote->guest), &remote->member) & skills) == skills;
+	return (catalog_skills(catalog_client_catalog(&remote->catalog), &remote->client.member) & skills) == skills;
 }
 
 void remote_require(struct remote *remote, uint64_t skills)
 {
-	remote->needs |= skills;
+	remote->client.options.query.skills |= skills;
 }
 
 bool remote_check_capability(struct remote *remote, uint64_t skill)
@@ -157,21 +158,21 @@ bool remote_check_capability(struct remote *remote, uint64_t skill)
 	return false;
 }
 
-static int tell(const struct remote *remote, enum error reason)
+static int report_outcome(const struct remote *remote, enum error reason)
 {
 	const char *kind = remote->wanted.kind, *name = remote->wanted.name;
 
-	/* The member waited for a leader as long as we did. */
-	if (reason == ERROR_TIMEOUT && !remote->writes && remote->leaderless_since != 0)
+	/* The read timed out at the member while it had no leader. */
+	if (reason == ERROR_TIMEOUT && !remote->client.writes && remote->client.leaderless_since != 0)
 		reason = ERROR_NOT_LEADER;
 	switch ((int)reason) {
 	case OK:
 		return EXIT_YES;
 	case ERROR_NOT_LEADER:
 		report("no-leader", NULL, "%s '%s' has no leader now: %s%s", kind, name,
-			remote->writes ? "nothing was changed" : "a quorum of its voters must be up",
-			remote->is_redirected ? "; it has conflicting histories, which status lists" : "");
-		return remote->writes ? EXIT_TEMPORARY : EXIT_UNAVAILABLE;
+			remote->client.writes ? "nothing was changed" : "a quorum of its voters must be up",
+			remote->client.is_redirected ? "; it has conflicting histories, which status lists" : "");
+		return remote->client.writes ? EXIT_TEMPORARY : EXIT_UNAVAILABLE;
 	case ERROR_TIMEOUT:
 		report("deadline", NULL, "%s '%s' did not answer in time", kind, name);
 		return EXIT_DEADLINE;
@@ -194,45 +195,43 @@ static int tell(const struct remote *remote, enum error reason)
 		return EXIT_PROTOCOL;
 	default:
 		report(error_name(reason), NULL, "%s '%s': the contacted member %s%s", kind, name, error_text(reason),
-			remote->writes ? "; nothing was changed" : "");
+			remote->client.writes ? "; nothing was changed" : "");
 		return EXIT_TEMPORARY;
 	}
 }
 
 int remote_outcome(const struct remote *remote, enum error reason)
 {
-	return remote->guest.over != 0 ? remote->guest.over : tell(remote, reason);
+	return remote->catalog.over != 0 ? remote->catalog.over : report_outcome(remote, reason);
 }
 
-static void tell_late(const struct remote *remote)
+static void report_timeout(const struct remote *remote)
 {
-	if (remote->open == 0 && remote->was_up)
+	if (remote->client.in_flight == 0 && remote->client.connections > 0)
 		report("deadline", NULL,
-			remote->writes ? "the command did not finish within the timeout; no write is pending"
-				       : "the condition was not met within the timeout");
-	else if (remote->open == 0)
+			remote->client.writes ? "the command did not finish within the timeout; no write is pending"
+					      : "the condition was not met within the timeout");
+	else if (remote->client.in_flight == 0)
 		report("deadline", NULL, "no member of %s '%s' was found within the timeout", remote->wanted.kind,
 			remote->wanted.name);
 	else
-		report("deadline", NULL, "no answer within the timeout%s", remote->writes ? ": the outcome is unknown" : "");
+		report("deadline", NULL, "no answer within the timeout%s",
+			remote->client.writes ? ": the outcome is unknown" : "");
 }
 
-void remote_tell_end(struct remote *remote)
+void remote_report_cancelled(struct remote *remote)
 {
-	struct catalog_client *guest = &remote->guest;
+	struct catalog_client *catalog = &remote->catalog;
 
-	if (remote->is_told)
-		return;
-	remote->is_told = true;
-	if (guest->over == EXIT_DEADLINE && remote_is_leaderless(remote))
-		guest->over = tell(remote, ERROR_NOT_LEADER);
-	else if (guest->over == EXIT_DEADLINE && guest->answers > 0)
-		tell_late(remote);
-	else if (guest->over == EXIT_UNAVAILABLE && guest->answers > 0)
+	if (catalog->over == EXIT_DEADLINE && group_client_is_leaderless(&remote->client))
+		catalog->over = report_outcome(remote, ERROR_NOT_LEADER);
+	else if (catalog->over == EXIT_DEADLINE && catalog->fetch.answers > 0)
+		report_timeout(remote);
+	else if (catalog->over == EXIT_UNAVAILABLE && catalog->fetch.answers > 0)
 		report("no-answer", NULL, "%s '%s': all members have stopped answering", remote->wanted.kind,
 			remote->wanted.name);
-	if (guest->over == EXIT_DEADLINE && remote->writes && remote->is_unasked) {
-		guest->over = EXIT_UNAVAILABLE;   /* nothing was written */
-		guest->failure = ERROR_NO_ANSWER;
+	if (catalog->over == EXIT_DEADLINE && remote->client.writes && remote->client.delivery == DELIVERY_NONE) {
+		catalog->over = EXIT_UNAVAILABLE;   /* nothing was written */
+		catalog->fetch.failure = ERROR_NO_ANSWER;
 	}
 }

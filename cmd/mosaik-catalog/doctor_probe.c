@@ -20,7 +20,7 @@ static size_t hear(struct doctor *doctor, const struct catalog_client *guest)
 		/* An entry that was signed `age` ago by our clock carries the time that the peer's clock showed then. */
 		doctor->claim[doctor->claim_count++] = (struct doctor_claim){.peer = card->peer, .start = card->version.start,
 			.skew = (msec)card->version.update - (wall - (now - peer->heard_at)),
-			.is_own = id_equal(&card->peer, &guest->member)};
+			.is_own = id_equal(&card->peer, &guest->fetch.member)};
 	}
 	return peers;
 }
@@ -77,10 +77,10 @@ void doctor_probe(struct doctor *doctor, char *token)
 		peers = hear(doctor, &guest);
 	status = catalog_client_close(&guest, EXIT_YES);
 	if (status != EXIT_YES) {
-		tell_failure(doctor, token, status, guest.failure);
+		tell_failure(doctor, token, status, guest.fetch.failure);
 		return;
 	}
 	doctor->answers++;
-	id_format_short(&guest.member, text);
+	id_format_short(&guest.fetch.member, text);
 	doctor_say(doctor, DOCTOR_OK, "member", "%s answers and knows %zu peers", text, peers);
 }

@@ -11,7 +11,7 @@
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
 #include "cmd/options/group_name.h"
-#include "cmd/options/near.h"
+#include "base/near.h"
 #include "cmd/options/printed.h"
 
 static const struct name_kind {

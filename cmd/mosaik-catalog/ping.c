@@ -61,7 +61,7 @@ static struct ping measure(struct catalog_client *guest, uint64_t wanted)
 		if (catalog_client_catalog(guest)->revision == revision)
 			measured(&ping, clock_msec() - sent_at);
 	}
-	ping.way = runtime_way(guest->runtime, &guest->member);
+	ping.way = runtime_way(guest->runtime, &guest->fetch.member);
 	return ping;
 }
 
@@ -136,11 +136,11 @@ int ping_run(const struct catalog_settings *settings, int count, char **operand)
 	status = catalog_client_close(&guest, EXIT_YES);
 	if (ping.count == 0 && (status == EXIT_UNAVAILABLE || status == EXIT_DEADLINE))
 		fail(EXIT_UNAVAILABLE, "no-answer", NULL, "'%s' does not answer: %s", operand[1],
-			status == EXIT_DEADLINE ? "no response within the timeout (-W)" : error_text(guest.failure));
+			status == EXIT_DEADLINE ? "no response within the timeout (-W)" : error_text(guest.fetch.failure));
 	if (ping.count == 0 && (status == EXIT_REFUSED || status == EXIT_PROTOCOL))
 		catalog_client_fail(&guest, status);
 	if (ping.count == 0)
 		return status;
-	printed = print(settings, &guest.member, &ping);
+	printed = print(settings, &guest.fetch.member, &ping);
 	return printed != EXIT_YES || status == EXIT_YES ? printed : EXIT_NO;   /* it stopped answering before the last round */
 }

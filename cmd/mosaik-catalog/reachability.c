@@ -71,8 +71,8 @@ static void find_targets(const struct common *common, struct targets *out)
 		choose(out, catalog_client_catalog(&guest), &ours, true);
 		choose(out, catalog_client_catalog(&guest), &ours, false);
 	}
-	out->is_silent = guest.answers == 0 && common->peers.count > 0 &&
-		(guest.over == EXIT_DEADLINE || guest.failure == ERROR_NO_ANSWER);
+	out->is_silent = guest.fetch.answers == 0 && common->peers.count > 0 &&
+		(guest.over == EXIT_DEADLINE || guest.fetch.failure == ERROR_NO_ANSWER);
 	(void)catalog_client_close(&guest, EXIT_YES);
 }
 
@@ -88,14 +88,14 @@ static bool probe(const struct common *common, char *token, struct reachability 
 	if (catalog_client_fetch(&guest)) {
 		until = catalog_client_now(&guest) + DIALBACK_TIMEOUT;
 		do {
-			view = runtime_seen_by(guest.runtime, &guest.member, &out->seen);
+			view = runtime_seen_by(guest.runtime, &guest.fetch.member, &out->seen);
 		} while (view == RUNTIME_SEEN && catalog_client_now(&guest) < until &&
 			catalog_client_wait(&guest, false, until));
 	}
 	(void)catalog_client_close(&guest, EXIT_YES);
 	if (view != RUNTIME_UNSEEN)
 		out->kind = (enum reachability_kind)(REACHABILITY_SEEN + (view - RUNTIME_SEEN));
-	return guest.answers > 0;
+	return guest.fetch.answers > 0;
 }
 
 struct reachability reachability_probe(const struct common *common)

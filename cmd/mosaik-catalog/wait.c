@@ -148,7 +148,7 @@ int wait_run(const struct catalog_settings *settings, int count, char **operand)
 		if (waiting.condition[i].is_open)
 			consumers_close(&waiting.condition[i].readers);
 	status = catalog_client_close(&guest, EXIT_YES);
-	if (status == EXIT_DEADLINE && guest.answers == 0)
+	if (status == EXIT_DEADLINE && guest.fetch.answers == 0)
 		report("deadline", NULL, "no node of network '%s' answered in time", settings->common.network_text);
 	else if (status == EXIT_DEADLINE)
 		tell_missing(&waiting, settings->common.network_text);

@@ -168,7 +168,7 @@ static bool report_events(struct watch *watch, int *status)
 		tell(watch, &change);
 		entry_drop(change.entry);
 	}
-	if (has_room(watch) && !guest->in_flight && guest->ask_at == MSEC_NEVER)
+	if (has_room(watch) && guest->fetch.state == CATALOG_FETCH_IDLE && guest->fetch.ask_at == MSEC_NEVER)
 		catalog_client_fetch_at(guest, catalog_client_now(guest) + INTERVAL);
 	return true;
 }
@@ -183,9 +183,9 @@ static void answered(struct watch *watch)
 
 	watch->silent_since = MSEC_NEVER;
 	changes_compare(&watch->changes, catalog_client_catalog(guest));
-	watch->is_lagging = guest->answers > 1 && now - watch->answered_at > LAG && changes_waiting(&watch->changes);
+	watch->is_lagging = guest->fetch.answers > 1 && now - watch->answered_at > LAG && changes_waiting(&watch->changes);
 	watch->answered_at = now;
-	if (guest->answers > 1)
+	if (guest->fetch.answers > 1)
 		return;
 	/* Peers that are there at the start are no news, unless nobody was there at first. */
 	while (!watch->settings->initial && !watch->was_alone && changes_next(&watch->changes, &change))
@@ -198,7 +198,7 @@ static void not_answered(struct watch *watch)
 {
 	msec now = catalog_client_now(&watch->guest);
 
-	if (watch->guest.answers == 0) {
+	if (watch->guest.fetch.answers == 0) {
 		if (!watch->was_alone)
 			catalog_client_warn(&watch->guest);
 		watch->was_alone = true;

@@ -13,7 +13,7 @@
 
 #include "cmd/mosaik/settings.h"
 #include "cmd/options/exit.h"
-#include "cmd/options/near.h"
+#include "base/near.h"
 
 #define NAME_MAX_SIZE 64   /* of a command's name */
 

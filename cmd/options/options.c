@@ -21,7 +21,7 @@
 #include "cmd/options/discover.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/host_service.h"
-#include "cmd/options/near.h"
+#include "base/near.h"
 #include "cmd/options/printed.h"
 #include "node/node.h"
 #include "locate/tunnel.h"

@@ -11,7 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cmd/options/near.h"
+#include "base/near.h"
 #include "cmd/options/options.h"
 
 #include <cmocka.h>   /* last: it has a macro that is called fail, too */

@@ -6,7 +6,7 @@
  * word does not suggest something unrelated. A candidate that begins with the whole word counts as one mistake,
  * because people abbreviate.
  */
-#include "cmd/options/near.h"
+#include "base/near.h"
 
 #include <stdint.h>
 #include <string.h>

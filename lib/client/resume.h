@@ -9,8 +9,8 @@
  *       resume_accept(&resume, version)              for each change received; false: it is a duplicate
  *       resume_reset(&resume, version)               the member no longer has the changes up to that version
  */
-#ifndef CMD_RESUME_H
-#define CMD_RESUME_H
+#ifndef CLIENT_RESUME_H
+#define CLIENT_RESUME_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
 /*
  * resume_test.c - changes that are told by one member after another: each once.
  */
-#include "cmd/client/resume.h"
+#include "client/resume.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,8 +1,8 @@
 /*
  * near.h - "did you mean": finds the candidate that is the fewest typing mistakes away from what was typed.
  */
-#ifndef CMD_NEAR_H
-#define CMD_NEAR_H
+#ifndef BASE_NEAR_H
+#define BASE_NEAR_H
 
 #include <stddef.h>
 

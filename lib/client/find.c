@@ -1,13 +1,13 @@
 /*
  * find.c - see find.h.
  */
-#include "cmd/client/find.h"
+#include "client/find.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/options/group_name.h"
-#include "cmd/options/near.h"
+#include "discovery/group_name.h"
+#include "base/near.h"
 
 #define GROUPS_MAX 16 /* with one name; further groups are ignored */
 

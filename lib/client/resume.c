@@ -1,7 +1,7 @@
 /*
  * resume.c - see resume.h.
  */
-#include "cmd/client/resume.h"
+#include "client/resume.h"
 
 void resume_init(struct resume *resume, uint64_t first)
 {

@@ -4,8 +4,8 @@
  * Several groups may have one name and differ in types, capacity, key, timing (--lan) or state machine (--sm-id). If two of
  * them match, the result is ambiguous: the caller must probe which one has a leader, or the user must choose.
  */
-#ifndef CMD_CLIENT_FIND_H
-#define CMD_CLIENT_FIND_H
+#ifndef CLIENT_FIND_H
+#define CLIENT_FIND_H
 
 #include "base/table.h"
 #include "discovery/catalog.h"
@@ -41,7 +41,7 @@ struct find_result {
 	struct found_group other;           /* FIND_AMBIGUOUS: the second group */
 	bool has_other;                     /* a group has this name, but other types or another id */
 	char other_types[FIND_TYPES_MAX];   /* its types */
-	char near[ENTRY_NAME_MAX];          /* a listed name similar to the wanted one, or a store of another kind; "": none */
+	char near[ENTRY_NAME_MAX]; /* a listed name similar to the wanted one, or a store of another kind; "": none */
 };
 
 void find_member(const struct catalog *catalog, const struct find_query *query, struct find_result *out);

@@ -1,7 +1,7 @@
 /*
  * find_test.c - which member a client picks, given the groups in the catalog.
  */
-#include "cmd/client/find.h"
+#include "client/find.h"
 
 #include "tests/unit/discovery/fake.h"
 

@@ -1,0 +1,65 @@
+/*
+ * catalog_fetch.c - see catalog_fetch.h.
+ */
+#include "client/catalog_fetch.h"
+
+#define BACKOFF_MIN 100     /* msec */
+#define BACKOFF_MAX 2000
+#define BACKOFF_DIVISOR 8   /* the backoff is this fraction of the time without a response */
+#define PEERS_MAX 3         /* peers of the last response that get a full request */
+
+enum catalog_fetch_action catalog_fetch_next(struct catalog_fetch *fetch, msec now)
+{
+	if (now < catalog_fetch_deadline(fetch))
+		return CATALOG_FETCH_WAIT;
+	if (fetch->is_persistent && node_ask_again(fetch->node, now)) {
+		fetch->state = CATALOG_FETCH_INCREMENTAL;
+		return CATALOG_FETCH_WAIT;
+	}
+	fetch->state = CATALOG_FETCH_FULL;
+	return id_is_zero(&fetch->pinned) ? CATALOG_FETCH_ASK_SEEDS : CATALOG_FETCH_ASK_PINNED;
+}
+
+msec catalog_fetch_deadline(const struct catalog_fetch *fetch)
+{
+	return fetch->state == CATALOG_FETCH_IDLE ? fetch->ask_at : MSEC_NEVER;
+}
+
+size_t catalog_fetch_ask_peers(struct catalog_fetch *fetch, msec now)
+{
+	struct id other[PEERS_MAX];
+	size_t at = 0, count = 0;
+	const struct catalog_peer *peer;
+
+	while (fetch->answers > 0 && count < PEERS_MAX && (peer = catalog_next(node_catalog(fetch->node), &at)) != NULL)
+		other[count++] = peer->entry->card.peer;
+	for (size_t i = 0; i < count; i++)
+		node_ask(fetch->node, now, &(struct dial){.peer = other[i]});
+	return count;
+}
+
+bool catalog_fetch_on_response(struct catalog_fetch *fetch, msec now, const struct id *peer)
+{
+	/* A full response only adds entries. The first incremental one removes those that are outdated. */
+	if (fetch->is_persistent && fetch->state != CATALOG_FETCH_INCREMENTAL && node_ask_again(fetch->node, now)) {
+		fetch->state = CATALOG_FETCH_INCREMENTAL;
+		return false;
+	}
+	fetch->state = CATALOG_FETCH_IDLE;
+	fetch->ask_at = MSEC_NEVER;
+	fetch->answered_at = now;
+	fetch->answers++;
+	fetch->member = *peer;
+	return true;
+}
+
+bool catalog_fetch_on_failure(struct catalog_fetch *fetch, msec now, enum error reason)
+{
+	msec until = msec_max(fetch->retry_until, fetch->grace_until);
+	msec backoff = msec_min((now - msec_max(fetch->started_at, fetch->answered_at)) / BACKOFF_DIVISOR, BACKOFF_MAX);
+
+	fetch->state = CATALOG_FETCH_IDLE;
+	fetch->failure = reason;
+	fetch->ask_at = msec_max(msec_min(now + backoff, until), now + BACKOFF_MIN);
+	return now < until;
+}

@@ -1,0 +1,652 @@
+/*
+ * group_client.c - see group_client.h.
+ */
+#include "client/group_client.h"
+
+#include <stdio.h>
+
+#include "base/check.h"
+#include "base/memory.h"
+
+/* All times are in msec. */
+#define SEARCH_INTERVAL 100
+#define SEARCH_INTERVAL_SLOW 1000   /* after the warning */
+#define WARN_AFTER 2000
+#define JOIN_TIME 1000              /* until a new node has the whole catalog */
+#define DIAL_TIMEOUT 1000           /* until another member is dialled */
+#define PROBE_TIMEOUT 1000          /* for a quorum to confirm the leader */
+#define GRACE 5000                  /* to replace a lost member */
+#define CHECK_INTERVAL 500          /* between health checks while a request is in flight */
+#define FOLLOW_CHECK_INTERVAL 3000  /* the same while following; also the timeout of that check */
+#define LEADERLESS_MAX 5000         /* longer than an election */
+
+#define TICKET_HEALTH UINT64_MAX
+#define TICKET_PROBE (UINT64_MAX - 1)
+
+/* ---- links ---- */
+
+/* Returns NULL if no untried member is listed. After the first connection the types are fixed, because requests rely on them. */
+static struct client *dial(struct group_client *client, msec now, struct id *peer)
+{
+	struct find_query query = client->options.query;
+	struct client_options options = {.key = client->options.key, .access = client->options.access};
+
+	if (client->connections > 0)
+		query.types = client->types;
+	query.present = client->link || client->probe == PROBE_ONE_OF_TWO ? &client->group : NULL;
+	query.tried = &client->tried;
+	query.nearest = &client->fetch->member;
+	find_member(node_catalog(client->fetch->node), &query, &client->found);
+	if (client->found.outcome != FIND_MEMBER)
+		return NULL;
+	*peer = client->found.group.peer;
+	client->group = options.group = client->found.group.id;
+	if (client->connections == 0)
+		snprintf(client->types, sizeof client->types, "%s", client->found.group.types);
+	return node_client(client->fetch->node, now, &options, &(struct dial){.peer = *peer});
+}
+
+static void close_link(struct group_client *client, struct client **link)
+{
+	if (*link)
+		node_client_free(client->fetch->node, *link);
+	*link = NULL;
+}
+
+static void disconnect(struct group_client *client)
+{
+	close_link(client, &client->scout);
+	close_link(client, &client->link);
+	client->state = MEMBER_SEARCHING;
+	client->health = HEALTH_RESPONSIVE;
+	client->in_flight = 0;
+	if (client->follow.state != FOLLOW_OFF)
+		client->follow.state = FOLLOW_PENDING;
+}
+
+static void exclude_member(struct group_client *client)
+{
+	id_table_put(&client->tried, &client->member, client);
+}
+
+/* Replaces the link by one to an untried member. Returns false, and changes nothing, if there is none. */
+static bool dial_next(struct group_client *client, msec now)
+{
+	struct client *link = dial(client, now, &client->member);
+
+	if (!link)
+		return false;
+	disconnect(client);
+	client->link = link;
+	client->state = MEMBER_DIALLING;
+	client->check_at = now + DIAL_TIMEOUT;
+	return true;
+}
+
+/* Only for requests that always have room: a status, a follow, or the first query on a link. */
+static uint64_t ask(struct group_client *client, struct client *link, struct client_request request)
+{
+	enum error error;
+
+	if (request.ticket == 0)
+		request.ticket = ++client->ticket;
+	error = node_client_ask(client->fetch->node, link, &request);
+	ASSERT(error == OK);
+	return request.ticket;
+}
+
+static void request_health(struct group_client *client, struct client *link)
+{
+	ask(client, link, (struct client_request){.kind = REQUEST_STATUS, .ticket = TICKET_HEALTH});
+}
+
+static bool read_status(const struct client_fact *fact, struct group_status *out)
+{
+	struct client_status status;
+
+	if (fact->reason != OK || client_status_decode(fact->bytes, &status) != OK)
+		return false;
+	*out = status.status;
+	client_status_fini(&status);
+	return true;
+}
+
+static bool reports_leader(const struct client_fact *fact)
+{
+	struct group_status status;
+
+	return read_status(fact, &status) && status.online;
+}
+
+/* ---- the search for a member ---- */
+
+static void fail(struct group_client *client, enum group_client_action action)
+{
+	client->state = MEMBER_FAILED;
+	client->action = action;
+}
+
+static bool may_wait(const struct group_client *client, msec now)
+{
+	const struct group_client_options *options = &client->options;
+
+	return options->wait == MSEC_NEVER || options->awaits_group || (client->connections > 0 && options->is_persistent) ||
+		now < client->waits_from + options->wait;
+}
+
+/* A node that has just started may not list the group yet. Its clock may be wrong, so the delay is at most JOIN_TIME. */
+static bool is_catalog_new(const struct catalog_fetch *fetch, msec now)
+{
+	const struct catalog *catalog = node_catalog(fetch->node);
+	const struct catalog_peer *source = catalog_find(catalog, &fetch->member);
+
+	return source && now - fetch->started_at < JOIN_TIME &&
+		source->entry->card.version.start + JOIN_TIME > (uint64_t)catalog_wall(catalog, now);
+}
+
+static void search(struct group_client *client, msec now);
+
+static void on_all_tried(struct group_client *client, msec now)
+{
+	bool is_unlisted = client->found.group.members == 0;
+	bool is_overdue = client->options.warns && is_unlisted && now >= client->waits_from + WARN_AFTER;
+
+	id_table_fini(&client->with_leader);
+	id_table_fini(&client->tried);
+	if (client->is_key_wrong) {
+		fail(client, GROUP_CLIENT_WRONG_KEY);
+	} else if (client->is_redirected && client->options.falls_back && client->options.access == 0) {
+		client->options.access = CLIENT_ANY_HISTORY;
+		search(client, now);
+	} else if (may_wait(client, now) || now < client->fetch->grace_until ||
+		(is_unlisted && is_catalog_new(client->fetch, now))) {
+		client->fetch->ask_at = now + (is_overdue ? SEARCH_INTERVAL_SLOW : SEARCH_INTERVAL);
+		if (is_overdue && !client->has_warned)
+			client->action = GROUP_CLIENT_WARN;
+		client->has_warned |= is_overdue;
+	} else if (client->leader == LEADER_MISSING) {
+		client->leader = LEADER_WAIVED; /* a member will report the missing leader to the caller */
+		search(client, now);
+	} else {
+		fail(client, GROUP_CLIENT_NO_MEMBER);
+	}
+}
+
+/* Probes both groups. If both have a leader, only the group that was used before is acceptable. */
+static void choose_group(struct group_client *client, msec now)
+{
+	const struct id two[] = {client->found.group.id, client->found.other.id};
+	const struct id *chosen = NULL;
+
+	for (size_t i = 2; i-- > 0;)
+		if (client->connections > 0 && id_equal(&two[i], &client->last_group))
+			chosen = &two[i];
+	for (size_t i = 2; i-- > 0;)
+		if (!id_table_get(&client->with_leader, &two[i]))
+			chosen = &two[i];
+	if (!chosen || client->leader == LEADER_WAIVED) {
+		fail(client, GROUP_CLIENT_NO_MEMBER);
+		return;
+	}
+	client->group = *chosen;
+	client->probe = PROBE_ONE_OF_TWO;
+	dial_next(client, now);
+	if (id_table_get(&client->with_leader, &client->group))
+		client->probe = PROBE_NONE;
+}
+
+/* A waiting client probes even a single group, because it may be the remains of an older group with other types. */
+static void search(struct group_client *client, msec now)
+{
+	bool probes = client->options.needs_leader && client->connections == 0 && client->leader != LEADER_WAIVED;
+
+	disconnect(client);
+	client->probe = probes ? PROBE_ONLY_GROUP : PROBE_NONE;
+	if (dial_next(client, now))
+		return;
+	if (client->found.outcome == FIND_AMBIGUOUS)
+		choose_group(client, now);
+	else
+		on_all_tried(client, now);
+}
+
+static void on_down(struct group_client *client, msec now, enum error reason)
+{
+	client->failure = reason;
+	client->is_key_wrong |= reason == ERROR_BOND_PROOF;
+	client->is_redirected |= reason == ERROR_CONFLICT;
+	if (client->state == MEMBER_CONNECTED)
+		client->fetch->grace_until = now + GRACE;
+	exclude_member(client);
+	search(client, now);
+}
+
+/* ---- following events ---- */
+
+static void send_follow(struct group_client *client)
+{
+	client->follow.state = FOLLOW_ACTIVE;
+	client->follow.ticket = ask(client, client->link,
+		(struct client_request){.kind = REQUEST_FOLLOW,
+			.what = client->follow.what,
+			.position = client->follow.is_exact ? resume_restart(&client->follow.resume) : 0,
+			.bytes = buffer_bytes(&client->follow.filter)});
+}
+
+/* After a restart in memory or a restore, positions are reused. New events must not be mistaken for duplicates. */
+static void start_follow(struct group_client *client)
+{
+	if (!client->follow.is_exact) {
+		send_follow(client);
+		return;
+	}
+	client->follow.state = FOLLOW_CHECKING_HISTORY;
+	client->follow.check_ticket = ask(client, client->link, (struct client_request){.kind = REQUEST_STATUS});
+}
+
+/* Continues after this position of another history, and turns the fact into an EVENT_RESET. */
+static bool reset_follow(struct group_client *client, uint64_t position, struct client_fact *fact)
+{
+	client->follow.seen = position;
+	resume_reset(&client->follow.resume, position);
+	send_follow(client);
+	*fact = (struct client_fact){.kind = CLIENT_EVENT,
+		.event = EVENT_RESET,
+		.ticket = client->follow.ticket,
+		.position = position};
+	return true;
+}
+
+static bool on_history(struct group_client *client, struct client_fact *fact)
+{
+	struct id known = client->follow.history;
+	struct group_status status;
+
+	if (client->follow.state == FOLLOW_CHECKING_END) {
+		if (fact->reason == OK && fact->position < client->follow.seen)
+			return reset_follow(client, fact->position, fact);
+		send_follow(client);
+		return false;
+	}
+	if (!read_status(fact, &status))
+		return false; /* CLIENT_DOWN follows */
+	client->follow.history = status.lineage;
+	if (!id_is_zero(&known) && !id_equal(&status.lineage, &known))
+		return reset_follow(client, 0, fact);
+	if (id_is_zero(&known) || status.position >= client->follow.seen || client->options.is_local) {
+		send_follow(client);
+		return false;
+	}
+	/* Only a linearizable read distinguishes a lagging member from a shortened history. */
+	client->follow.state = FOLLOW_CHECKING_END;
+	client->follow.check_ticket = ask(client, client->link,
+		(struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG});
+	return false;
+}
+
+/* Members retain different events, so each one is tried. A second reset from the first member is final. */
+static bool try_other_retention(struct group_client *client, msec now)
+{
+	if (id_equal(&client->follow.reset_by, &client->member))
+		return false;
+	if (id_is_zero(&client->follow.reset_by))
+		client->follow.reset_by = client->member;
+	return group_client_move(client, now);
+}
+
+static bool on_event(struct group_client *client, msec now, const struct client_fact *fact)
+{
+	if (fact->ticket != client->follow.ticket || !client->follow.is_exact)
+		return fact->ticket == client->follow.ticket;
+	if (fact->event == EVENT_RESET && try_other_retention(client, now))
+		return false;
+	client->follow.reset_by = (struct id){{0}};
+	if (fact->event != EVENT_RESET)
+		return resume_accept(&client->follow.resume, fact->position);
+	resume_reset(&client->follow.resume, fact->position);
+	return true;
+}
+
+void group_client_follow(struct group_client *client, enum follow_what what, uint64_t from, struct bytes filter)
+{
+	client->follow.state = FOLLOW_PENDING;
+	client->follow.what = what;
+	client->follow.is_exact = from > 0;
+	client->follow.reset_by = (struct id){{0}};
+	resume_init(&client->follow.resume, from);
+	buffer_clear(&client->follow.filter);
+	buffer_append(&client->follow.filter, filter);
+	if (client->state == MEMBER_CONNECTED)
+		start_follow(client);
+}
+
+void group_client_unfollow(struct group_client *client, msec now)
+{
+	client->follow.state = FOLLOW_OFF;
+	client->follow.ticket = 0;
+	disconnect(client);
+	client->fetch->ask_at = now;
+}
+
+/* ---- health checks ---- */
+
+static void postpone_check(struct group_client *client, msec now)
+{
+	if (client->health == HEALTH_SUSPECT)
+		client->health = HEALTH_CHECKING;
+	client->check_at = now + (client->follow.ticket != 0 ? FOLLOW_CHECK_INTERVAL : CHECK_INTERVAL);
+}
+
+/* Whether another member could take over the requests in flight, or the follow. */
+static bool can_move(const struct group_client *client)
+{
+	return client->state == MEMBER_CONNECTED && !client->options.is_local &&
+		(client->in_flight > 0 ? client->delivery == DELIVERY_MOVABLE : client->follow.ticket != 0);
+}
+
+/* Such a client drops a silent member even if there is no other. */
+static bool is_idle_follower(const struct group_client *client)
+{
+	return client->state == MEMBER_CONNECTED && client->follow.ticket != 0 && client->in_flight == 0 &&
+		client->options.is_persistent;
+}
+
+bool group_client_is_leaderless(const struct group_client *client)
+{
+	return client->leaderless_since != 0 && client->in_flight > 0 && !client->writes;
+}
+
+static void send_scout(struct group_client *client, msec now)
+{
+	if (!can_move(client) || client->scout)
+		return;
+	exclude_member(client);
+	client->scout = dial(client, now, &client->scouted);
+	if (client->scout)
+		return;
+	/* The catalog may list new members by now, and the tried ones may have a leader again. */
+	id_table_fini(&client->tried);
+	exclude_member(client);
+	client->fetch->retry_until = MSEC_NEVER; /* the request stays in flight even if no node sends the catalog */
+	client->fetch->ask_at = now;
+}
+
+static void on_health(struct group_client *client, msec now, const struct client_fact *fact)
+{
+	const struct group_client_options *options = &client->options;
+
+	client->health = HEALTH_RESPONSIVE;
+	postpone_check(client, now);
+	if (fact->reason != OK || reports_leader(fact)) {
+		client->leaderless_since = 0;
+		return;
+	}
+	if (client->leaderless_since == 0)
+		client->leaderless_since = now;
+	if (group_client_is_leaderless(client) && client->follow.ticket == 0 && !options->has_deadline &&
+		now - client->leaderless_since - LEADERLESS_MAX >= options->wait)
+		fail(client, GROUP_CLIENT_NO_LEADER);
+	else
+		send_scout(client, now);
+}
+
+msec group_client_deadline(const struct group_client *client)
+{
+	return client->state == MEMBER_DIALLING || is_idle_follower(client) || can_move(client) ? client->check_at : MSEC_NEVER;
+}
+
+void group_client_tick(struct group_client *client, msec now)
+{
+	if (now < group_client_deadline(client))
+		return;
+	if (client->state == MEMBER_DIALLING) {
+		exclude_member(client);
+		if (!dial_next(client, now))
+			client->check_at = MSEC_NEVER; /* the last member gets the full handshake timeout */
+		return;
+	}
+	if (client->health == HEALTH_SUSPECT && is_idle_follower(client)) {
+		on_down(client, now, ERROR_NO_ANSWER);
+		return;
+	}
+	if (client->health == HEALTH_SUSPECT)
+		send_scout(client, now);
+	else if (client->health == HEALTH_RESPONSIVE)
+		request_health(client, client->link);
+	client->health = HEALTH_SUSPECT;
+	client->check_at = now + (is_idle_follower(client) ? FOLLOW_CHECK_INTERVAL : CHECK_INTERVAL);
+}
+
+/* ---- facts ---- */
+
+/* Enters CONNECTED, and turns the fact into CLIENT_UP. */
+static bool on_connected(struct group_client *client, msec now, struct client_fact *fact)
+{
+	client->state = MEMBER_CONNECTED;
+	client->probe = PROBE_NONE;
+	client->connections++;
+	client->is_key_wrong = false;
+	client->last_group = client->group;
+	id_table_fini(&client->with_leader);
+	client->fetch->grace_until = 0;
+	if (client->options.is_persistent)
+		client->fetch->retry_until = MSEC_NEVER;
+	postpone_check(client, now);
+	if (client->follow.state == FOLLOW_PENDING)
+		start_follow(client);
+	fact->kind = CLIENT_UP;
+	return true;
+}
+
+/* A member that has just lost its quorum still reports a leader, so a linearizable read has to confirm it. */
+static bool on_probe(struct group_client *client, msec now, struct client_fact *fact)
+{
+	bool has_quorum = fact->ticket == TICKET_PROBE && fact->reason == OK;
+
+	if (fact->ticket == TICKET_HEALTH && reports_leader(fact)) {
+		ask(client, client->link,
+			(struct client_request){.kind = REQUEST_QUERY,
+				.ticket = TICKET_PROBE,
+				.level = QUERY_STRONG,
+				.wait = PROBE_TIMEOUT});
+		return false;
+	}
+	if (has_quorum && client->probe == PROBE_ONLY_GROUP)
+		return on_connected(client, now, fact);
+	if (has_quorum)
+		id_table_put(&client->with_leader, &client->group, client);
+	else
+		exclude_member(client);
+	if (!has_quorum && client->leader == LEADER_EXPECTED)
+		client->leader = LEADER_MISSING;
+	search(client, now);
+	return false;
+}
+
+static bool on_scout(struct group_client *client, msec now, struct client_fact *fact)
+{
+	struct client *scout = client->scout;
+
+	if (fact->kind == CLIENT_UP) {
+		request_health(client, scout);
+	} else if (fact->kind == CLIENT_RESULT && reports_leader(fact) && can_move(client)) {
+		client->scout = NULL;
+		disconnect(client);
+		client->link = scout;
+		client->member = client->scouted;
+		client->leaderless_since = 0;
+		return on_connected(client, now, fact);
+	} else if (fact->kind == CLIENT_RESULT || fact->kind == CLIENT_DOWN) {
+		id_table_put(&client->tried, &client->scouted, client);
+		close_link(client, &client->scout);
+	}
+	return false;
+}
+
+/* Whether the member refused a follow. With any other reason the link has ended, and CLIENT_DOWN follows. */
+static bool is_refusal(enum error reason)
+{
+	return reason == ERROR_FROZEN || reason == ERROR_BUSY || reason == ERROR_MALFORMED || reason == ERROR_NOT_ALLOWED;
+}
+
+static bool on_message(struct group_client *client, msec now, struct client_fact *fact)
+{
+	bool is_result = fact->kind == CLIENT_RESULT;
+
+	if (is_result && fact->ticket == TICKET_HEALTH) {
+		on_health(client, now, fact);
+		return false;
+	}
+	postpone_check(client, now);
+	client->leaderless_since = 0;
+	if (is_result && fact->ticket == client->follow.check_ticket)
+		return on_history(client, fact);
+	if (fact->position > client->follow.seen)
+		client->follow.seen = fact->position;
+	if (!is_result)
+		return fact->kind != CLIENT_EVENT || on_event(client, now, fact);
+	if (fact->ticket == client->follow.ticket)
+		return is_refusal(fact->reason) && !group_client_retry(client, now, fact->reason);
+	client->in_flight--;
+	if (fact->reason == OK)
+		client->waits_from = now;
+	return true;
+}
+
+bool group_client_on_fact(struct group_client *client, msec now, const struct client *link, struct client_fact *fact)
+{
+	if (client->state == MEMBER_FAILED)
+		return false;
+	if (link != client->link)
+		return link == client->scout && on_scout(client, now, fact);
+	if (fact->kind == CLIENT_DOWN) {
+		on_down(client, now, fact->reason);
+		return false;
+	}
+	if (client->state == MEMBER_CONNECTED)
+		return on_message(client, now, fact);
+	if (client->state == MEMBER_PROBING)
+		return fact->kind == CLIENT_RESULT && on_probe(client, now, fact);
+	ASSERT(client->state == MEMBER_DIALLING && fact->kind == CLIENT_UP);
+	if (client->probe == PROBE_NONE)
+		return on_connected(client, now, fact);
+	client->state = MEMBER_PROBING;
+	request_health(client, client->link);
+	return false;
+}
+
+void group_client_on_catalog(struct group_client *client, msec now)
+{
+	if (client->state == MEMBER_SEARCHING)
+		search(client, now);
+	else if (client->state != MEMBER_FAILED && !client->scout)
+		client->scout = dial(client, now, &client->scouted);
+}
+
+enum group_client_action group_client_next(struct group_client *client)
+{
+	enum group_client_action action = client->action;
+
+	client->action = GROUP_CLIENT_WAIT;
+	return action;
+}
+
+/* ---- requests ---- */
+
+static bool is_write(const struct client_request *request)
+{
+	return request->kind == REQUEST_PROPOSE || request->kind == REQUEST_ADMIN;
+}
+
+uint64_t group_client_send(struct group_client *client, msec now, const struct client_request *request)
+{
+	bool is_linearizable_read = request->kind == REQUEST_QUERY && request->level == QUERY_STRONG;
+	struct client_request sent = *request;
+
+	sent.ticket = client->ticket + 1;
+	if (client->state != MEMBER_CONNECTED || node_client_ask(client->fetch->node, client->link, &sent) != OK)
+		return 0;
+	if (request->kind != REQUEST_HISTORIES)
+		client->writes = is_write(request);
+	client->delivery = client->options.is_idempotent || is_linearizable_read ? DELIVERY_MOVABLE : DELIVERY_PINNED;
+	if (client->options.is_idempotent)
+		postpone_check(client, now); /* the member had no reason to send anything */
+	client->in_flight++;
+	return ++client->ticket;
+}
+
+bool group_client_move(struct group_client *client, msec now)
+{
+	exclude_member(client);
+	if (!dial_next(client, now))
+		return false;
+	client->check_at = MSEC_NEVER;
+	return true;
+}
+
+/* Whether the request definitely had no effect, and may succeed later. */
+static bool is_retryable(enum error reason)
+{
+	return reason != OK && reason != ERROR_TIMEOUT && reason != ERROR_INDETERMINATE && reason != ERROR_MALFORMED &&
+		reason != ERROR_BAD_TEXT && reason != ERROR_STREAM_NOT_FOUND && reason != ERROR_OLDER_MEMBER;
+}
+
+bool group_client_retry(struct group_client *client, msec now, enum error reason)
+{
+	if (reason == ERROR_NOT_ALLOWED)
+		return group_client_move(client, now); /* this member is read-only */
+	if (!is_retryable(reason) || !may_wait(client, now) || (client->options.is_local && is_refusal(reason)))
+		return false;
+	client->delivery = DELIVERY_NONE;
+	exclude_member(client);
+	disconnect(client);
+	client->fetch->ask_at = now + SEARCH_INTERVAL;
+	return true;
+}
+
+static void send_call(struct group_client *client, msec now)
+{
+	client->call.was_repeated |= client->call.state != CALL_BLOCKED;
+	client->call.ticket = group_client_send(client, now, client->call.request);
+	client->call.state = client->call.ticket != 0 ? CALL_SENT : CALL_BLOCKED;
+}
+
+void group_client_call(struct group_client *client, msec now, const struct client_request *request)
+{
+	client->call.state = CALL_BLOCKED;
+	client->call.request = request;
+	client->call.was_repeated = false;
+	send_call(client, now);
+}
+
+bool group_client_call_ends(struct group_client *client, msec now, struct client_fact *fact)
+{
+	if (fact->kind != CLIENT_RESULT) {
+		if (fact->kind == CLIENT_UP || client->call.state == CALL_BLOCKED)
+			send_call(client, now);
+		return false;
+	}
+	if (fact->ticket != client->call.ticket)
+		return false;
+	if (fact->reason == ERROR_INDETERMINATE && client->options.is_idempotent)
+		send_call(client, now);
+	else if (group_client_retry(client, now, fact->reason))
+		client->call.state = CALL_REFUSED;
+	else
+		return true;
+	return false;
+}
+
+void group_client_init(struct group_client *client, struct catalog_fetch *fetch, const struct group_client_options *options)
+{
+	*client = (struct group_client){.options = *options, .fetch = fetch, .waits_from = fetch->started_at};
+}
+
+void group_client_fini(struct group_client *client)
+{
+	disconnect(client);
+	buffer_fini(&client->follow.filter);
+	id_table_fini(&client->tried);
+	id_table_fini(&client->with_leader);
+	memory_wipe(&client->options.key, sizeof client->options.key);
+}

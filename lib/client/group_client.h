@@ -1,0 +1,133 @@
+/*
+ * group_client.h - the decisions of a group's client: which member to use, when to fail over, and whether to resend a request.
+ *
+ * The inputs are the facts of a guest node and the time. The outputs are requests to that node and to its catalog_fetch, actions
+ * for the driver, and a deadline.
+ *
+ *                     catalog                   CLIENT_UP
+ *      SEARCHING ----------------> DIALLING -----------------------------------> CONNECTED
+ *       |     ^                     | ^  | CLIENT_UP, with -w or two groups       ^    |
+ *       |     +-- all were tried ---+ |  +-----------> PROBING -- has a quorum ---+    | link lost, member silent,
+ *       | no time is left             |                   | has none                   | or request refused
+ *       v                             +-- next member ----+----------------------------+
+ *      FAILED
+ *
+ * While CONNECTED:
+ *
+ *      health   RESPONSIVE -- silence --> SUSPECT -- any message --> CHECKING -- status --> RESPONSIVE
+ *      call     BLOCKED -- room, or a member --> SENT -- no effect --> REFUSED -- next member --> SENT
+ *      follow   PENDING --> CHECKING_HISTORY -- the member lags --> CHECKING_END --> ACTIVE -- failover --> PENDING
+ *
+ * A member without a leader holds a linearizable read, although another member may reach the quorum. So if a member is SUSPECT
+ * or reports no leader, a second link (the scout) requests the status of the other members in turn. The first one with a
+ * leader takes over, unless a request is in flight that must not be repeated.
+ */
+#ifndef CLIENT_GROUP_CLIENT_H
+#define CLIENT_GROUP_CLIENT_H
+
+#include "client/catalog_fetch.h"
+#include "client/find.h"
+#include "client/resume.h"
+
+struct group_client_options {
+	struct find_query query;   /* kind, name, types, id, skills and needs_machine; more skills may be added later */
+	struct id key;             /* of the group */
+	uint64_t access;           /* see client.h */
+	bool falls_back;           /* use any history if no member of the serving one is reachable */
+	msec wait;                 /* how long to search and retry after the last response; MSEC_NEVER: indefinitely */
+	bool awaits_group;         /* search indefinitely, regardless of `wait` */
+	bool needs_leader;         /* while `wait` lasts, the first member must have a quorum */
+	bool has_deadline;         /* the driver ends a read; otherwise it fails after a few seconds without a leader */
+	bool warns;                /* GROUP_CLIENT_WARN is wanted */
+	bool is_local;             /* the member's local state suffices */
+	bool is_persistent;        /* wait indefinitely to replace a lost member */
+	bool is_idempotent;        /* requests may be executed twice; may be changed at any time */
+};
+
+enum group_client_action {
+	GROUP_CLIENT_WAIT,
+	GROUP_CLIENT_WARN,        /* once: the group is still not listed */
+	GROUP_CLIENT_NO_MEMBER,   /* final; `found` and `failure` have the reason */
+	GROUP_CLIENT_WRONG_KEY,   /* final */
+	GROUP_CLIENT_NO_LEADER    /* final */
+};
+
+struct group_client {                  /* the driver may read every field */
+	struct group_client_options options;
+	struct catalog_fetch *fetch;
+	enum group_client_action action;
+	enum { MEMBER_SEARCHING, MEMBER_DIALLING, MEMBER_PROBING, MEMBER_CONNECTED, MEMBER_FAILED } state;
+	struct client *link, *scout;   /* NULL: none */
+	struct id member, scouted;     /* their peers */
+	size_t connections;            /* how often CONNECTED was entered */
+
+	/* The search. */
+	enum { PROBE_NONE, PROBE_ONLY_GROUP, PROBE_ONE_OF_TWO } probe;
+	enum { LEADER_EXPECTED, LEADER_MISSING, LEADER_WAIVED } leader;
+	struct find_result found;      /* by the last search */
+	struct id group, last_group;   /* being dialled or used; of the last member that was CONNECTED */
+	char types[FIND_TYPES_MAX];
+	struct id_table tried;         /* members that failed since the catalog was fetched */
+	struct id_table with_leader;   /* groups that passed the probe */
+	msec waits_from;               /* the start of options.wait */
+	enum error failure;            /* why the last member failed */
+	bool has_warned;
+	bool is_key_wrong;             /* a member has rejected the key */
+	bool is_redirected;            /* a member's history does not serve clients */
+
+	enum { HEALTH_RESPONSIVE, HEALTH_SUSPECT, HEALTH_CHECKING } health;
+	msec check_at;                 /* DIALLING: when to dial another member. CONNECTED: the next health check */
+	msec leaderless_since;         /* 0: the member has a leader */
+
+	/* Requests. */
+	uint64_t ticket;               /* the last one used */
+	size_t in_flight;
+	bool writes;                   /* the last request is a write; the driver may set this before the first */
+	enum { DELIVERY_NONE, DELIVERY_PINNED, DELIVERY_MOVABLE } delivery; /* of the last request; NONE: no member has it */
+	struct {
+		enum { CALL_BLOCKED, CALL_SENT, CALL_REFUSED } state;
+		const struct client_request *request;
+		uint64_t ticket;
+		bool was_repeated;
+	} call;
+
+	struct {
+		enum { FOLLOW_OFF, FOLLOW_PENDING, FOLLOW_CHECKING_HISTORY, FOLLOW_CHECKING_END, FOLLOW_ACTIVE } state;
+		enum follow_what what;
+		struct buffer filter;
+		bool is_exact; /* `resume` is in use */
+		struct resume resume;
+		uint64_t ticket, check_ticket;
+		struct id reset_by; /* the first member that lacked the next event; zero: none */
+		struct id history; /* zero: not known yet */
+		uint64_t seen; /* the highest position that this history is known to have */
+	} follow;
+};
+
+/* fetch: borrowed. */
+void group_client_init(struct group_client *client, struct catalog_fetch *fetch, const struct group_client_options *options);
+void group_client_fini(struct group_client *client);
+
+/* Call group_client_next after each of these three inputs. */
+void group_client_on_catalog(struct group_client *client, msec now);
+/* For NODE_CLIENT. Returns whether *fact, which may be rewritten, is for the caller; see remote_take. */
+bool group_client_on_fact(struct group_client *client, msec now, const struct client *link, struct client_fact *fact);
+void group_client_tick(struct group_client *client, msec now);
+enum group_client_action group_client_next(struct group_client *client);
+msec group_client_deadline(const struct group_client *client);
+
+/* Sends a request, with retries. *request is borrowed until group_client_call_ends returns true. */
+void group_client_call(struct group_client *client, msec now, const struct client_request *request);
+/* Takes each fact for the caller, except events. Returns true if *fact is now the call's result. */
+bool group_client_call_ends(struct group_client *client, msec now, struct client_fact *fact);
+/* Whether a read is in flight at a member that reports no leader. */
+bool group_client_is_leaderless(const struct group_client *client);
+
+/* cmd/client/remote.h documents these five. */
+uint64_t group_client_send(struct group_client *client, msec now, const struct client_request *request);
+bool group_client_retry(struct group_client *client, msec now, enum error reason);
+bool group_client_move(struct group_client *client, msec now);
+void group_client_follow(struct group_client *client, enum follow_what what, uint64_t from, struct bytes filter);
+void group_client_unfollow(struct group_client *client, msec now);
+
+#endif

@@ -513,6 +513,19 @@ static bool on_message(struct group_client *client, msec now, struct client_fact
 	return true;
 }
 
+/* A reset or a refused follow closes the link. If a call's write was in flight, it must not be sent to the next member. */
+static bool on_connected_fact(struct group_client *client, msec now, struct client_fact *fact)
+{
+	bool is_at_risk = client->call.state == CALL_SENT && client->writes && client->delivery == DELIVERY_PINNED;
+	bool is_for_caller = on_message(client, now, fact);
+
+	if (!is_at_risk || client->state == MEMBER_CONNECTED)
+		return is_for_caller;
+	client->delivery = DELIVERY_PINNED;
+	*fact = (struct client_fact){.kind = CLIENT_RESULT, .ticket = client->call.ticket, .reason = ERROR_INDETERMINATE};
+	return true;
+}
+
 bool group_client_on_fact(struct group_client *client, msec now, const struct client *link, struct client_fact *fact)
 {
 	if (client->state == MEMBER_FAILED)
@@ -524,7 +537,7 @@ bool group_client_on_fact(struct group_client *client, msec now, const struct cl
 		return false;
 	}
 	if (client->state == MEMBER_CONNECTED)
-		return on_message(client, now, fact);
+		return on_connected_fact(client, now, fact);
 	if (client->state == MEMBER_PROBING)
 		return fact->kind == CLIENT_RESULT && on_probe(client, now, fact);
 	ASSERT(client->state == MEMBER_DIALLING && fact->kind == CLIENT_UP);
@@ -630,11 +643,9 @@ bool group_client_call_ends(struct group_client *client, msec now, struct client
 		return false;
 	if (fact->reason == ERROR_INDETERMINATE && client->options.is_idempotent)
 		send_call(client, now);
-	else if (group_client_retry(client, now, fact->reason))
-		client->call.state = CALL_REFUSED;
 	else
-		return true;
-	return false;
+		client->call.state = group_client_retry(client, now, fact->reason) ? CALL_REFUSED : CALL_IDLE;
+	return client->call.state == CALL_IDLE;
 }
 
 void group_client_init(struct group_client *client, struct catalog_fetch *fetch, const struct group_client_options *options)

@@ -15,7 +15,7 @@
  * While CONNECTED:
  *
  *      health   RESPONSIVE -- silence --> SUSPECT -- any message --> CHECKING -- status --> RESPONSIVE
- *      call     BLOCKED -- room, or a member --> SENT -- no effect --> REFUSED -- next member --> SENT
+ *      call     IDLE --> BLOCKED -- room --> SENT -- result --> IDLE;  SENT -- no effect --> REFUSED -- next member --> SENT
  *      follow   PENDING --> CHECKING_HISTORY -- the member lags --> CHECKING_END --> ACTIVE -- failover --> PENDING
  *
  * A member without a leader holds a linearizable read, although another member may reach the quorum. So if a member is SUSPECT
@@ -85,7 +85,7 @@ struct group_client {                  /* the driver may read every field */
 	bool writes;                   /* the last request is a write; the driver may set this before the first */
 	enum { DELIVERY_NONE, DELIVERY_PINNED, DELIVERY_MOVABLE } delivery; /* of the last request; NONE: no member has it */
 	struct {
-		enum { CALL_BLOCKED, CALL_SENT, CALL_REFUSED } state;
+		enum { CALL_IDLE, CALL_BLOCKED, CALL_SENT, CALL_REFUSED } state;
 		const struct client_request *request;
 		uint64_t ticket;
 		bool was_repeated;

@@ -207,9 +207,11 @@ void sim_start(struct sim *sim, size_t place, bool same_identity)
 	node->departing = node->host_off = false;
 	node->paused_until = 0;
 	struct node_options options = {.network = sim->id, .identity = &node->identity, .crypto = &sim_crypto,
-		.log = sim->options.log ? &node->log : NULL, .seed = rng_next(&sim->identities), .pool = entry_pool_cache(sim->pool)};
+		.log = sim->options.log ? &node->log : NULL, .seed = rng_next(&sim->identities), .pool = entry_pool_cache(sim->pool),
+		.guest = node->is_guest};
 	node->node = node_new(&options, sim->now, wall_of(node));
-	node_set_addresses(node->node, sim->now, &address, 1);
+	if (!node->is_guest)
+		node_set_addresses(node->node, sim->now, &address, 1);
 	sim_turn(sim, node);
 }
 
@@ -262,7 +264,7 @@ void sim_pause(struct sim *sim, size_t place, msec span)
 
 static bool is_member(const struct sim_node *node)
 {
-	return node->node && !node->departing;
+	return node->node && !node->departing && !node->is_guest;
 }
 
 size_t sim_up(const struct sim *sim)

@@ -68,6 +68,7 @@ struct sim_node {
 	msec skew;                        /* of the wall clock */
 	msec slow;                        /* msec until it handles what has arrived */
 	msec paused_until;
+	bool is_guest;                    /* set before sim_start: the node is a client, without an entry */
 	bool departing;
 	bool host_off;                    /* nothing answers, not even with "refused" */
 	uint64_t events;

@@ -1,0 +1,522 @@
+/*
+ * client_test.c - the client machines of lib/client on guest nodes, against a replicated log on whole nodes with faults.
+ *
+ *     client_test [--first N] [--seeds N] [--stop] [--verbose]
+ *
+ * Each client does what cmd/client/remote.c does. Every write is a unique number, and the oracle is the sequence of commands
+ * that the members apply. README.md lists the checks.
+ */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/memory.h"
+#include "client/group_client.h"
+#include "replica/log_state.h"
+#include "tests/sim/sim.h"
+
+#define SEEDS 40
+#define MEMBERS_MAX 5
+#define CLIENTS 4
+#define WRITES_MAX 4096
+#define FAULTS_FROM 10000    /* msec; the group has formed by then */
+#define FAULTS_UNTIL 50000
+#define FINISH_WITHIN 90000  /* msec after the faults; a dead link times out after 30 s */
+
+enum outcome { PENDING, ACKNOWLEDGED, NOT_APPLIED, UNKNOWN };
+
+enum counter {
+	ACKNOWLEDGED_WRITES,
+	REFUSED_WRITES,
+	UNKNOWN_WRITES,
+	READS,
+	EVENTS,
+	RESENDS,
+	FAILOVERS,
+	FOLLOWER_FAILOVERS,
+	SCOUT_FAILOVERS,
+	CATALOG_FAILOVERS,
+	GIVE_UPS,
+	LEADER_CHANGES,
+	COUNTERS
+};
+
+static const char *const counter_name[COUNTERS] = {"acknowledged writes", "refused writes", "unknown writes", "reads", "events",
+	"resends", "failovers", "follower failovers", "scout failovers", "catalog failovers", "give-ups", "leader changes"};
+
+struct replica_host {
+	struct group *group;   /* NULL: crashed */
+	struct image disk;     /* the log is too short for snapshots */
+	size_t capacity;
+};
+
+struct user {
+	struct run *run;
+	struct sim_node *node;
+	struct sim_event timer;
+	struct catalog_fetch fetch;
+	struct group_client client;
+	bool follows, calls;
+	enum { USER_IDLE, USER_CALLING, USER_FAILED, USER_DONE } state;
+	msec next_at;            /* of the next call */
+	msec called_at;
+	struct client_request request;
+	uint64_t write;          /* the number being written; 0: a read */
+	uint64_t read_floor;     /* the highest position that any client had seen when the read began */
+	uint64_t next_event;
+};
+
+struct run {
+	struct sim *sim;
+	size_t members;
+	struct id group;
+	struct replica_host host[MEMBERS_MAX];
+	struct user user[CLIENTS];
+	uint64_t writes, position, observed, term;
+	enum outcome outcome[WRITES_MAX];   /* by number */
+	uint64_t applied_at[WRITES_MAX];    /* by number; 0: not applied */
+	uint64_t log[WRITES_MAX];           /* numbers, by position */
+	uint64_t *count;
+	const char *failure;
+};
+
+static void expect(struct run *run, bool holds, const char *failure)
+{
+	if (!holds && !run->failure)
+		run->failure = failure;
+}
+
+static uint64_t draw(struct run *run, uint64_t below)
+{
+	return rng_below(&run->sim->faults, below);
+}
+
+static uint64_t number_of(struct bytes command)
+{
+	uint64_t number;
+
+	ASSERT(command.size == sizeof number);
+	memcpy(&number, command.data, sizeof number);
+	ASSERT(number > 0 && number < WRITES_MAX);
+	return number;
+}
+
+static struct id group_secret(void)
+{
+	return id_hash(bytes_of_text("the key"));
+}
+
+/* ---- members ---- */
+
+static void store(struct replica_host *host, const struct persist *persist)
+{
+	struct image *disk = &host->disk;
+
+	ASSERT(persist->chunk_of == 0 && (!persist->has_meta || persist->meta.index == 0));
+	if (persist->has_hard)
+		disk->hard = persist->hard;
+	while (persist->truncate_from > 0 && disk->count > 0 &&
+		disk->entry[disk->count - 1].head.index >= persist->truncate_from)
+		blob_drop(disk->entry[--disk->count].payload);
+	for (size_t i = 0; i < persist->count; i++) {
+		disk->entry = memory_grow(disk->entry, &host->capacity, disk->count + 1, sizeof *disk->entry);
+		disk->entry[disk->count++] = (struct log_entry){persist->entry[i].head, blob_keep(persist->entry[i].payload)};
+	}
+}
+
+static void start_member(struct run *run, size_t place)
+{
+	struct replica_host *host = &run->host[place];
+	struct group_options options = {.terms = {.key = group_secret(), .timing = raft_timing_default},
+		.state = log_state_new(),
+		.incarnation = place + 1,
+		.expect = (uint8_t)run->members,
+		.durable = true,
+		.tell_applied = true,
+		.seed = draw(run, UINT32_MAX)};
+	struct node_group join = {.name = "log", .options = &options};
+	enum error error;
+
+	sim_start(run->sim, place, true);
+	options = node_group_options(run->sim->node[place].node, &options);
+	error = group_new(&options, host->disk.count > 0 ? &host->disk : NULL, run->sim->now, &host->group);
+	ASSERT(error == OK);
+	error = node_group_adopt(run->sim->node[place].node, run->sim->now, &join, host->group);
+	ASSERT(error == OK);
+	run->group = *group_id(host->group);
+	for (size_t other = 0; other < run->members; other++)
+		if (other != place)
+			sim_bootstrap(run->sim, place, other);
+}
+
+static void on_group_fact(struct run *run, const struct group_fact *fact)
+{
+	uint64_t number;
+
+	if (fact->kind == GROUP_LEADER && !id_is_zero(&fact->peer) && fact->term > run->term) {
+		run->count[LEADER_CHANGES] += run->sim->now > FAULTS_FROM;
+		run->term = fact->term;
+	}
+	if (fact->kind != GROUP_APPLIED)
+		return;
+	number = number_of(blob_bytes(fact->bytes));
+	ASSERT(fact->position < WRITES_MAX);
+	expect(run, run->applied_at[number] == 0 || run->applied_at[number] == fact->position, "a write was applied twice");
+	expect(run, run->log[fact->position] == 0 || run->log[fact->position] == number, "the members disagree");
+	run->applied_at[number] = fact->position;
+	run->log[fact->position] = number;
+	if (fact->position > run->position)
+		run->position = fact->position;
+}
+
+/* ---- clients ---- */
+
+/* As a new process would, after the last one gave up. A follower continues at its next event. */
+static void start_user(struct user *user)
+{
+	static const msec waits[] = {0, 3000, MSEC_NEVER};
+	struct run *run = user->run;
+	struct sim *sim = run->sim;
+	msec wait = waits[draw(run, 3)];
+	struct group_client_options options = {.query = {.kind = "group", .name = "log"},
+		.key = group_secret(),
+		.wait = wait,
+		.needs_leader = wait > 0,
+		.is_persistent = user->follows};
+
+	if (user->node->node)
+		group_client_fini(&user->client);
+	sim_crash(sim, user->node->place, false);
+	sim_start(sim, user->node->place, false);
+	user->fetch = (struct catalog_fetch){.node = user->node->node,
+		.started_at = sim->now,
+		.retry_until = wait == MSEC_NEVER ? MSEC_NEVER : sim->now + wait,
+		.is_persistent = draw(run, 4) == 0};
+	if (user->fetch.is_persistent)
+		node_stay(user->node->node);
+	group_client_init(&user->client, &user->fetch, &options);
+	if (user->follows)
+		group_client_follow(&user->client, FOLLOW_LOG, user->next_event, bytes_of(NULL, 0));
+	user->state = USER_IDLE;
+}
+
+static void begin_call(struct user *user, msec now)
+{
+	struct run *run = user->run;
+
+	user->write = now < FAULTS_UNTIL && draw(run, 2) == 0 ? 0 : ++run->writes;
+	ASSERT(run->writes < WRITES_MAX);
+	user->read_floor = run->observed;
+	user->request = (struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG};
+	if (user->write != 0)
+		user->request = (struct client_request){.kind = REQUEST_PROPOSE,
+			.bytes = bytes_of(&user->write, sizeof user->write)};
+	user->state = USER_CALLING;
+	user->called_at = now;
+	group_client_call(&user->client, now, &user->request);
+}
+
+static void record_write(struct user *user, enum outcome outcome)
+{
+	user->run->outcome[user->write] = outcome;
+	user->run->count[outcome == ACKNOWLEDGED ? ACKNOWLEDGED_WRITES
+			: outcome == UNKNOWN     ? UNKNOWN_WRITES
+						 : REFUSED_WRITES]++;
+}
+
+/* A client is done when a write that began after the faults has been acknowledged. */
+static void end_call(struct user *user, msec now, const struct client_fact *result)
+{
+	struct run *run = user->run;
+	bool is_unknown = result->reason == ERROR_INDETERMINATE || result->reason == ERROR_TIMEOUT;
+
+	run->count[RESENDS] += user->client.call.was_repeated;
+	user->state = result->reason == OK && user->called_at >= FAULTS_UNTIL ? USER_DONE : USER_IDLE;
+	user->next_at = now + 1 + (msec)draw(run, 600);
+	if (user->write != 0)
+		record_write(user, result->reason == OK ? ACKNOWLEDGED : is_unknown ? UNKNOWN : NOT_APPLIED);
+	if (result->reason != OK)
+		return;
+	run->count[READS] += user->write == 0;
+	if (user->write != 0)
+		expect(run, run->applied_at[user->write] == result->position, "an acknowledged write is not at its position");
+	else
+		expect(run, result->position >= user->read_floor, "a linearizable read is stale");
+	if (result->position > run->observed)
+		run->observed = result->position;
+}
+
+/* With no request in flight, the programs report that no write is pending. */
+static void give_up(struct user *user, msec now)
+{
+	if (user->state == USER_CALLING && user->write != 0)
+		record_write(user, user->client.in_flight == 0 ? NOT_APPLIED : UNKNOWN);
+	user->run->count[GIVE_UPS]++;
+	user->state = USER_FAILED;
+	user->next_at = now + 500;
+}
+
+static void on_event(struct user *user, const struct client_fact *event, bool is_injected)
+{
+	struct run *run = user->run;
+
+	expect(run, event->position == user->next_event, "a follower got an event twice or out of order");
+	if (event->event == EVENT_RESET)
+		expect(run, is_injected, "a follower was reset without a cause");
+	else
+		expect(run, run->log[event->position] == number_of(event->bytes), "a follower got a wrong event");
+	user->next_event = event->position + 1;
+	run->count[EVENTS]++;
+}
+
+/* These members retain everything and accept every follower, so a reset or a refusal is injected in place of a new event. */
+static bool inject(struct user *user, msec now, struct client_fact *fact)
+{
+	if (fact->kind != CLIENT_EVENT || fact->position != user->next_event || now >= FAULTS_UNTIL || draw(user->run, 50) != 0)
+		return false;
+	if (draw(user->run, 2) == 0)
+		fact->event = EVENT_RESET;
+	else
+		*fact = (struct client_fact){.kind = CLIENT_RESULT, .ticket = fact->ticket, .reason = ERROR_BUSY};
+	return true;
+}
+
+static void on_client_fact(struct user *user, msec now, const struct client *link, struct client_fact fact)
+{
+	bool is_injected = inject(user, now, &fact), is_scout = link == user->client.scout;
+	struct id previous = user->client.member;
+	uint64_t *count = user->run->count;
+
+	if (!group_client_on_fact(&user->client, now, link, &fact))
+		return;
+	if (fact.kind == CLIENT_UP && user->client.connections > 1) {
+		count[FAILOVERS]++;
+		count[FOLLOWER_FAILOVERS] += user->follows;
+		count[SCOUT_FAILOVERS] += is_scout && !id_equal(&previous, &user->client.member);
+	}
+	if (fact.kind == CLIENT_EVENT)
+		on_event(user, &fact, is_injected);
+	else if (user->state == USER_CALLING && group_client_call_ends(&user->client, now, &fact))
+		end_call(user, now, &fact);
+}
+
+static void on_user_fact(struct user *user, msec now, const struct node_fact *fact)
+{
+	struct id source = user->fetch.member;
+
+	if (user->state == USER_FAILED)
+		return;
+	if (fact->kind == NODE_CLIENT) {
+		on_client_fact(user, now, fact->client, fact->client_fact);
+	} else if (fact->kind == NODE_LIST_FAILED && !catalog_fetch_on_failure(&user->fetch, now, fact->reason)) {
+		give_up(user, now);
+	} else if (fact->kind == NODE_LISTED && catalog_fetch_on_response(&user->fetch, now, &fact->peer)) {
+		user->run->count[CATALOG_FAILOVERS] += user->fetch.answers > 1 && !id_equal(&source, &fact->peer);
+		group_client_on_catalog(&user->client, now);
+	}
+	if (group_client_next(&user->client) != GROUP_CLIENT_WAIT)
+		give_up(user, now);
+	sim_at(user->run->sim, &user->timer, now);
+}
+
+/* Each client has a single seed, so it depends on the peers of the last response when that member is down. */
+static void on_timer(struct sim *sim, void *subject)
+{
+	struct user *user = subject;
+	struct dial seed = {.count = 1, .address = {sim_address(user->node->place % user->run->members)}};
+	msec now = sim->now, due = user->next_at;
+
+	if (user->state == USER_FAILED && now >= user->next_at)
+		start_user(user);
+	if (user->state != USER_FAILED)
+		group_client_tick(&user->client, now);
+	if (group_client_next(&user->client) != GROUP_CLIENT_WAIT)
+		give_up(user, now);
+	if (user->state == USER_FAILED) {
+		sim_at(sim, &user->timer, user->next_at);
+		return;
+	}
+	if (user->state == USER_IDLE && user->calls && now >= user->next_at)
+		begin_call(user, now);
+	if (catalog_fetch_next(&user->fetch, now) == CATALOG_FETCH_ASK_SEEDS) {
+		node_ask(user->node->node, now, &seed);
+		catalog_fetch_ask_peers(&user->fetch, now);
+	}
+	if (user->state != USER_IDLE || !user->calls)
+		due = MSEC_NEVER;
+	due = msec_min(due, msec_min(group_client_deadline(&user->client), catalog_fetch_deadline(&user->fetch)));
+	if (due != MSEC_NEVER)
+		sim_at(sim, &user->timer, msec_max(due, now));
+	sim_turn(sim, user->node);
+}
+
+static void on_fact(struct sim *sim, struct sim_node *node, const struct node_fact *fact)
+{
+	struct run *run = sim->observer;
+
+	if (node->is_guest) {
+		on_user_fact(&run->user[node->place - run->members], sim->now, fact);
+	} else if (fact->kind == NODE_GROUP) {
+		on_group_fact(run, &fact->group_fact);
+	} else if (fact->kind == NODE_GROUP_PERSIST) {
+		store(&run->host[node->place], fact->persist);
+		node_group_persisted(node->node, sim->now, &fact->group, fact->persist->token, OK);
+	}
+}
+
+/* ---- faults ---- */
+
+static void cut_both_ways(struct sim *sim, size_t one, size_t other)
+{
+	sim_cut(sim, one, other, true);
+	sim_cut(sim, other, one, true);
+}
+
+static void repair(struct run *run)
+{
+	sim_heal(run->sim);
+	for (size_t place = 0; place < run->members; place++)
+		if (!run->host[place].group)
+			start_member(run, place);
+}
+
+static void cause_fault(struct run *run)
+{
+	struct sim *sim = run->sim;
+	size_t place = (size_t)draw(run, run->members);
+	uint64_t kind = draw(run, 8);
+
+	if (draw(run, 2) == 0)
+		for (size_t i = 0; i < run->members; i++)
+			place = run->host[i].group && group_leads(run->host[i].group) ? i : place;
+	if (kind >= 5 || !run->host[place].group) {
+		repair(run);
+	} else if (kind == 0) {
+		sim_crash(sim, place, draw(run, 2) == 0);
+		run->host[place].group = NULL;
+	} else if (kind == 1) {
+		sim_pause(sim, place, msec_min(500 + (msec)draw(run, 10000), FAULTS_UNTIL - sim->now));
+	} else if (kind == 2) {
+		for (size_t other = 0; other < run->members; other++)   /* clients still reach it */
+			if (other != place)
+				cut_both_ways(sim, place, other);
+	} else if (kind == 3) {
+		cut_both_ways(sim, place, run->members + (size_t)draw(run, CLIENTS));
+	} else if (sim->node[place].paused_until <= sim->now) {
+		group_transfer(run->host[place].group, sim->now);
+		node_group_turn(sim->node[place].node, sim->now, &run->group);
+		sim_turn(sim, &sim->node[place]);
+	}
+}
+
+/* ---- a run ---- */
+
+static bool is_finished(const struct run *run)
+{
+	for (const struct user *user = run->user; user < run->user + CLIENTS; user++)
+		if ((user->calls && user->state != USER_DONE) || (user->follows && user->next_event != run->position + 1))
+			return false;
+	return true;
+}
+
+static void play(struct run *run)
+{
+	struct sim *sim = run->sim;
+
+	for (size_t place = 0; place < run->members; place++)
+		start_member(run, place);
+	sim_run_until(sim, FAULTS_FROM);
+	for (size_t i = 0; i < CLIENTS; i++) {
+		struct user *user = &run->user[i];
+
+		*user = (struct user){.run = run,
+			.node = &sim->node[run->members + i],
+			.timer = {.happen = on_timer, .subject = user},
+			.follows = i < 2,
+			.calls = i > 0,
+			.next_event = 1};
+		user->node->is_guest = true;
+		start_user(user);
+		sim_at(sim, &user->timer, sim->now);
+	}
+	while (sim->now < FAULTS_UNTIL && !run->failure) {
+		sim_run_until(sim, msec_min(sim->now + 200 + (msec)draw(run, 3000), FAULTS_UNTIL));
+		cause_fault(run);
+	}
+	repair(run);
+	while (!is_finished(run) && sim->now < FAULTS_UNTIL + FINISH_WITHIN && !run->failure)
+		sim_run_until(sim, sim->now + 100);
+	expect(run, is_finished(run), "a client did not finish after the faults");
+	sim_run_until(sim, sim->now + 2000);
+	for (uint64_t number = 1; number <= run->writes; number++)
+		expect(run, run->outcome[number] != NOT_APPLIED || run->applied_at[number] == 0,
+			"a write was applied although it was reported as not applied");
+}
+
+/* Returns the violated check, or NULL. */
+static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t count[COUNTERS])
+{
+	struct run *run = memory_new(sizeof *run);
+	struct sim_options options = sim_defaults;
+	const char *failure;
+
+	run->members = seed % 4 == 0 ? MEMBERS_MAX : 3;
+	run->count = count;
+	options.seed = seed;
+	options.places = run->members + CLIENTS;
+	options.check_every = 64;
+	options.events_max = 2000000;
+	options.log = is_verbose ? stdout : NULL;
+	run->sim = sim_new(&options);
+	run->sim->fact = on_fact;
+	run->sim->observer = run;
+	play(run);
+	for (size_t i = 0; i < CLIENTS; i++) {
+		sim_cancel(run->sim, &run->user[i].timer);
+		group_client_fini(&run->user[i].client);
+	}
+	run->sim->fact = NULL;
+	sim_free(run->sim);
+	for (size_t place = 0; place < run->members; place++)
+		image_fini(&run->host[place].disk);
+	failure = run->failure;
+	memory_free(run);
+	return failure;
+}
+
+int main(int argc, char **argv)
+{
+	uint64_t first = 1, seeds = SEEDS, failures = 0, count[COUNTERS] = {0};
+	bool stops = false, is_verbose = false;
+
+	for (int i = 1; i < argc; i++) {
+		if (strcmp(argv[i], "--stop") == 0) {
+			stops = true;
+		} else if (strcmp(argv[i], "--verbose") == 0) {
+			is_verbose = true;
+		} else if (i + 1 < argc && strcmp(argv[i], "--first") == 0) {
+			first = strtoull(argv[++i], NULL, 10);
+		} else if (i + 1 < argc && strcmp(argv[i], "--seeds") == 0) {
+			seeds = strtoull(argv[++i], NULL, 10);
+		} else {
+			fprintf(stderr, "usage: client_test [--first N] [--seeds N] [--stop] [--verbose]\n");
+			return 2;
+		}
+	}
+	for (uint64_t seed = first; seed < first + seeds && !(stops && failures > 0); seed++) {
+		const char *failure = run_seed(seed, is_verbose, count);
+
+		if (failure)
+			printf("FAILED seed %" PRIu64 ": %s; replay: %s --first %" PRIu64 " --seeds 1 --verbose\n", seed,
+				failure, argv[0], seed);
+		failures += failure != NULL;
+	}
+	for (size_t i = 0; i < COUNTERS; i++) {
+		bool is_missing = count[i] == 0 && seeds >= SEEDS && failures == 0;
+
+		printf("%s%s: %" PRIu64 "\n", is_missing ? "FAILED, never occurred: " : "", counter_name[i], count[i]);
+		failures += is_missing;
+	}
+	return failures > 0;
+}

@@ -244,15 +244,9 @@ static int print_leader(const struct client_status *answer)
 
 static int print(const struct status_view *status_view, const struct client_status *answer)
 {
-	switch (status_view->options->shown) {
-	case STATUS_MEMBERS:
+	if (status_view->options->shown == STATUS_MEMBERS)
 		return print_members(status_view, answer);
-	case STATUS_LEADER:
-		return print_leader(answer);
-	case STATUS_WHOLE:
-		break;
-	}
-	return print_status(status_view, answer);
+	return status_view->options->shown == STATUS_LEADER ? print_leader(answer) : print_status(status_view, answer);
 }
 
 /* Returns the exit status. */

@@ -47,25 +47,13 @@ static void on_item(void *self, const struct id *peer, const struct report_item 
 		troubles_add(collecting->troubles, collecting->catalog, peer, item->text);
 }
 
-static void want_nodes(struct survey *survey, const struct catalog *catalog)
+static bool is_queried(const struct catalog *catalog, const struct card *card, const struct troubles_about *about)
 {
 	struct id tag = id_hash(bytes_of_text("bootstrap"));
-	const struct catalog_peer *peer;
-	size_t at = 0;
 
-	while ((peer = catalog_next(catalog, &at)) != NULL)
-		if (catalog->live <= SMALL_NETWORK || id_set_has(&peer->entry->card.tags, &tag))
-			(void)survey_want(survey, &peer->entry->card.peer);
-}
-
-static void want_members(struct survey *survey, const struct catalog *catalog, const struct id *group)
-{
-	const struct catalog_peer *peer;
-	size_t at = 0;
-
-	while ((peer = catalog_next(catalog, &at)) != NULL)
-		if (id_set_has(&peer->entry->card.groups, group))
-			(void)survey_want(survey, &peer->entry->card.peer);
+	if (about->peer)
+		return id_set_has(&card->groups, about->group);
+	return catalog->live <= SMALL_NETWORK || id_set_has(&card->tags, &tag);
 }
 
 void troubles_ask(struct troubles *troubles, struct catalog_client *guest, const struct troubles_about *about)
@@ -73,14 +61,14 @@ void troubles_ask(struct troubles *troubles, struct catalog_client *guest, const
 	static const struct survey_ops ops = {.on_item = on_item};
 	struct collecting collecting = {.troubles = troubles, .catalog = catalog_client_catalog(guest)};
 	struct survey *survey = survey_new(guest, REPORT_OF_NODE, &ops, &collecting);
+	const struct catalog_peer *peer;
 
 	snprintf(collecting.prefix, sizeof collecting.prefix, "%s '%s' ", about->kind, about->name);
 	for (size_t i = 0; about->peer && i < about->count; i++)
 		(void)survey_want(survey, &about->peer[i]);
-	if (about->peer)
-		want_members(survey, collecting.catalog, about->group);
-	else
-		want_nodes(survey, collecting.catalog);
+	for (size_t at = 0; (peer = catalog_next(collecting.catalog, &at)) != NULL;)
+		if (is_queried(collecting.catalog, &peer->entry->card, about))
+			(void)survey_want(survey, &peer->entry->card.peer);
 	survey_ask(survey, TIMEOUT);
 	survey_free(survey);
 }

@@ -25,7 +25,7 @@
 
 /* ---- links ---- */
 
-/* Returns NULL if no untried member is listed. After the first connection the types are fixed, because requests rely on them. */
+/* Returns NULL if no untried member is listed. The first connection fixes the types, because requests rely on them. */
 static struct client *dial(struct group_client *client, msec now, struct id *peer)
 {
 	struct find_query query = client->options.query;
@@ -248,7 +248,7 @@ static void start_follow(struct group_client *client)
 static bool reset_follow(struct group_client *client, uint64_t position, struct client_fact *fact)
 {
 	client->follow.seen = position;
-	resume_reset(&client->follow.resume, position);
+	resume_init(&client->follow.resume, position + 1);
 	send_follow(client);
 	*fact = (struct client_fact){.kind = CLIENT_EVENT,
 		.event = EVENT_RESET,
@@ -303,7 +303,7 @@ static bool on_event(struct group_client *client, msec now, const struct client_
 	client->follow.reset_by = (struct id){{0}};
 	if (fact->event != EVENT_RESET)
 		return resume_accept(&client->follow.resume, fact->position);
-	resume_reset(&client->follow.resume, fact->position);
+	resume_init(&client->follow.resume, fact->position + 1);
 	return true;
 }
 
@@ -566,11 +566,6 @@ enum group_client_action group_client_next(struct group_client *client)
 
 /* ---- requests ---- */
 
-static bool is_write(const struct client_request *request)
-{
-	return request->kind == REQUEST_PROPOSE || request->kind == REQUEST_ADMIN;
-}
-
 uint64_t group_client_send(struct group_client *client, msec now, const struct client_request *request)
 {
 	bool is_linearizable_read = request->kind == REQUEST_QUERY && request->level == QUERY_STRONG;
@@ -580,7 +575,7 @@ uint64_t group_client_send(struct group_client *client, msec now, const struct c
 	if (client->state != MEMBER_CONNECTED || node_client_ask(client->fetch->node, client->link, &sent) != OK)
 		return 0;
 	if (request->kind != REQUEST_HISTORIES)
-		client->writes = is_write(request);
+		client->writes = request->kind == REQUEST_PROPOSE || request->kind == REQUEST_ADMIN;
 	client->delivery = client->options.is_idempotent || is_linearizable_read ? DELIVERY_MOVABLE : DELIVERY_PINNED;
 	if (client->options.is_idempotent)
 		postpone_check(client, now); /* the member had no reason to send anything */

@@ -1,8 +1,8 @@
 /*
  * group_client.h - the decisions of a group's client: which member to use, when to fail over, and whether to resend a request.
  *
- * The inputs are the facts of a guest node and the time. The outputs are requests to that node and to its catalog_fetch, actions
- * for the driver, and a deadline.
+ * The inputs are the facts of a guest node and the time. The outputs are requests to that node and to its catalog_fetch,
+ * actions for the driver, and a deadline.
  *
  *                     catalog                   CLIENT_UP
  *      SEARCHING ----------------> DIALLING -----------------------------------> CONNECTED

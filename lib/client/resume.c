@@ -30,8 +30,3 @@ bool resume_accept(struct resume *resume, uint64_t version)
 	resume->delivered++;
 	return true;
 }
-
-void resume_reset(struct resume *resume, uint64_t version)
-{
-	resume_init(resume, version + 1);
-}

@@ -4,10 +4,9 @@
  * One command may cause many changes. They all have the same version, and every member sends them in the same order. The cursor
  * is therefore a version and the number of changes of that version that were delivered.
  *
- *       resume_init(&resume, first version wanted)
+ *       resume_init(&resume, first version wanted)   again after a reset
  *       follow from resume_restart(&resume)          for every new member
  *       resume_accept(&resume, version)              for each change received; false: it is a duplicate
- *       resume_reset(&resume, version)               the member no longer has the changes up to that version
  */
 #ifndef CLIENT_RESUME_H
 #define CLIENT_RESUME_H
@@ -24,6 +23,5 @@ struct resume {
 void resume_init(struct resume *resume, uint64_t first);
 uint64_t resume_restart(struct resume *resume);
 bool resume_accept(struct resume *resume, uint64_t version);
-void resume_reset(struct resume *resume, uint64_t version);
 
 #endif

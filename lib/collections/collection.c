@@ -297,6 +297,8 @@ static uint64_t needs(const void *self, struct bytes command)
 	op = cbor_uint(&in);
 	if (in.failed)
 		return 0;
+	if (op > HOLD_LIFETIME)
+		return SKILL_HOLDING | SKILL_JOBS | SKILL_RESTORE;
 	if (op >= HOLD_PUT)
 		return op >= HOLD_CLAIM ? SKILL_HOLDING | SKILL_JOBS : SKILL_HOLDING;
 	return collection->kind->needs == NULL ? 0 : collection->kind->needs(op);

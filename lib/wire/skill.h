@@ -19,7 +19,8 @@ enum skill {
 	SKILL_ONE_CONNECTION = 1 << 12,   /* links/links.h: one connection carries all protocols */
 	SKILL_HISTORIES = 1 << 13,        /* groups/lineage.h: conflicts between histories, and their resolution */
 	SKILL_JOBS = 1 << 14,             /* collections: commands that keep lifetimes, share leases and change running jobs */
-	SKILL_LOCK_SERVERS = 1 << 15      /* locks/lock_state.h: lock servers that leave, and histories that pause */
+	SKILL_LOCK_SERVERS = 1 << 15,     /* locks/lock_state.h: lock servers that leave, and histories that pause */
+	SKILL_RESTORE = 1 << 16,          /* collections: commands that restore a backup, delay a job and load a job's state */
 };
 
 #endif

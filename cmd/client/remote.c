@@ -26,6 +26,7 @@ struct remote {
 	struct group_client client;
 	struct blob *message;   /* of the fact that the caller has borrowed */
 	struct queue events;    /* struct client_fact: those that arrived during remote_ask */
+	bool has_more_keys;     /* a wrong key is no error yet */
 	bool has_reported;      /* the reason for the cancellation was printed */
 };
 
@@ -240,7 +241,8 @@ static void run_action(struct remote *remote)
 	} else if (action == GROUP_CLIENT_NO_LEADER) {
 		catalog_client_cancel(&remote->catalog, EXIT_DEADLINE);
 	} else if (action != GROUP_CLIENT_WAIT) {
-		report_missing(remote, status);
+		if (status != EXIT_REFUSED || !remote->has_more_keys)
+			report_missing(remote, status);
 		remote->has_reported = true;
 		catalog_client_cancel(&remote->catalog, status);
 	}
@@ -462,13 +464,14 @@ static struct group_client_options options_of(const struct remote_wanted *wanted
 	return options;
 }
 
-struct remote *remote_find(struct remote_wanted *wanted)
+static struct remote *connect_to(struct remote_wanted *wanted, bool has_more_keys, int *status)
 {
 	struct group_client_options options = options_of(wanted);
 	struct remote *remote = memory_new(sizeof *remote);
 	struct client_fact fact;
 
 	remote->wanted = *wanted;
+	remote->has_more_keys = has_more_keys;
 	remote->catalog = (struct catalog_client){.common = *wanted->common,
 		.retries = wanted->waits,
 		.is_bulky = !wanted->is_brief,
@@ -478,11 +481,38 @@ struct remote *remote_find(struct remote_wanted *wanted)
 	group_client_init(&remote->client, &remote->catalog.fetch, &options);
 	memory_wipe(&options.key, sizeof options.key);
 	remote->client.writes = wanted->writes;
-	while (!take(remote, &fact)) /* CLIENT_UP */
-		if (!remote_wait(remote, true, MSEC_NEVER))
-			exit(remote_free(remote, EXIT_UNAVAILABLE));
+	while (!take(remote, &fact)) { /* CLIENT_UP */
+		if (!remote_wait(remote, true, MSEC_NEVER)) {
+			*status = remote_free(remote, EXIT_UNAVAILABLE);
+			return NULL;
+		}
+	}
 	wanted->types = remote->client.types;
 	warn_of_shared_key(remote);
+	return remote;
+}
+
+struct remote *remote_find(struct remote_wanted *wanted)
+{
+	int status = EXIT_UNAVAILABLE;
+	struct remote *remote = connect_to(wanted, false, &status);
+
+	if (!remote)
+		exit(status);
+	return remote;
+}
+
+struct remote *remote_try(struct remote_wanted *wanted, const struct texts *keys, int *status)
+{
+	struct remote *remote = NULL;
+	int failure = EXIT_REFUSED;
+
+	for (size_t i = 0; i <= keys->count && !remote && failure == EXIT_REFUSED; i++) {
+		wanted->key_path = i < keys->count ? keys->text[i] : NULL;
+		remote = connect_to(wanted, i < keys->count, &failure);
+	}
+	if (!remote)
+		*status = failure;
 	return remote;
 }
 

@@ -52,6 +52,9 @@ struct remote_wanted {          /* borrowed until remote_free */
 /* Blocks until a member is connected. If there is none, prints an error and exits. Sets wanted->types to the types of the group
  * that was found, as its members list them; borrowed until remote_free. */
 struct remote *remote_find(struct remote_wanted *wanted);
+/* Like remote_find, but tries each of these key files and then no key. If no member accepts the client, prints an error, sets
+ * *status and returns NULL. It exits only if no node of the network answers. */
+struct remote *remote_try(struct remote_wanted *wanted, const struct texts *keys, int *status);
 /* Shuts down and frees the client. Returns the exit status, or re-raises the signal that cancelled it. */
 int remote_free(struct remote *remote, int status);
 

@@ -17,6 +17,7 @@ static const struct subcommand subcommands[] = {
 	{"once", "VERB STORE", "use a replicated write-once value"},
 	{"pqueue", "VERB STORE", "use a replicated priority queue"},
 	{"catalog", "SUBCOMMAND", "list nodes, streams and stores"},
+	{"backup", "VERB FILE", "save and restore collections"},
 	{"key", "SUBCOMMAND", "generate network secrets, node keys and tickets"},
 	{"help", "[COMMAND]", "print a summary of COMMAND"},
 	{.name = NULL}

@@ -3,6 +3,8 @@
  */
 #include "client/catalog_fetch.h"
 
+#define JOIN_TIME 1000   /* msec until a new node has the whole catalog */
+
 #define BACKOFF_MIN 100     /* msec */
 #define BACKOFF_MAX 2000
 #define BACKOFF_DIVISOR 8   /* the backoff is this fraction of the time without a response */
@@ -62,4 +64,14 @@ bool catalog_fetch_on_failure(struct catalog_fetch *fetch, msec now, enum error 
 	fetch->failure = reason;
 	fetch->ask_at = msec_max(msec_min(now + backoff, until), now + BACKOFF_MIN);
 	return now < until;
+}
+
+/* The node's clock may be wrong, so the delay is at most JOIN_TIME. */
+bool catalog_fetch_is_new(const struct catalog_fetch *fetch, msec now)
+{
+	const struct catalog *catalog = node_catalog(fetch->node);
+	const struct catalog_peer *source = catalog_find(catalog, &fetch->member);
+
+	return source && now - fetch->started_at < JOIN_TIME &&
+		source->entry->card.version.start + JOIN_TIME > (uint64_t)catalog_wall(catalog, now);
 }

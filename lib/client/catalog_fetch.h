@@ -46,5 +46,7 @@ size_t catalog_fetch_ask_peers(struct catalog_fetch *fetch, msec now);
 bool catalog_fetch_on_response(struct catalog_fetch *fetch, msec now, const struct id *peer);
 /* For NODE_LIST_FAILED, or if there is no node to contact. Returns false if the failure is final. */
 bool catalog_fetch_on_failure(struct catalog_fetch *fetch, msec now, enum error reason);
+/* Whether the node that answered has just started, so that its catalog may still be incomplete. */
+bool catalog_fetch_is_new(const struct catalog_fetch *fetch, msec now);
 
 #endif

@@ -12,7 +12,6 @@
 #define SEARCH_INTERVAL 100
 #define SEARCH_INTERVAL_SLOW 1000   /* after the warning */
 #define WARN_AFTER 2000
-#define JOIN_TIME 1000              /* until a new node has the whole catalog */
 #define DIAL_TIMEOUT 1000           /* until another member is dialled */
 #define PROBE_TIMEOUT 1000          /* for a quorum to confirm the leader */
 #define GRACE 5000                  /* to replace a lost member */
@@ -134,16 +133,6 @@ static bool may_wait(const struct group_client *client, msec now)
 		now < client->waits_from + options->wait;
 }
 
-/* A node that has just started may not list the group yet. Its clock may be wrong, so the delay is at most JOIN_TIME. */
-static bool is_catalog_new(const struct catalog_fetch *fetch, msec now)
-{
-	const struct catalog *catalog = node_catalog(fetch->node);
-	const struct catalog_peer *source = catalog_find(catalog, &fetch->member);
-
-	return source && now - fetch->started_at < JOIN_TIME &&
-		source->entry->card.version.start + JOIN_TIME > (uint64_t)catalog_wall(catalog, now);
-}
-
 static void search(struct group_client *client, msec now);
 
 static void on_all_tried(struct group_client *client, msec now)
@@ -159,7 +148,7 @@ static void on_all_tried(struct group_client *client, msec now)
 		client->options.access = CLIENT_ANY_HISTORY;
 		search(client, now);
 	} else if (may_wait(client, now) || now < client->fetch->grace_until ||
-		(is_unlisted && is_catalog_new(client->fetch, now))) {
+		(is_unlisted && catalog_fetch_is_new(client->fetch, now))) {
 		client->fetch->ask_at = now + (is_overdue ? SEARCH_INTERVAL_SLOW : SEARCH_INTERVAL);
 		if (is_overdue && !client->has_warned)
 			client->action = GROUP_CLIENT_WARN;

@@ -1,0 +1,88 @@
+/*
+ * input.c - see input.h.
+ */
+#include "cmd/mosaik-backup/input.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cmd/options/exit.h"
+#include "cmd/options/options.h"
+
+#define READ_SIZE (1u << 20)
+#define START_SIZE 64   /* bytes that suffice to recognise a backup */
+
+static _Noreturn void refuse(const char *name, enum error error)
+{
+	if (error == ERROR_NEWER_RELEASE)
+		fail(EXIT_DATA, "newer-format", NULL, "the backup '%s' was written by a newer version; upgrade mosaik", name);
+	if (error == ERROR_BAD_SIGNATURE)
+		fail(EXIT_DATA, "damaged", NULL, "the backup '%s' is truncated or damaged; use another copy", name);
+	fail(EXIT_DATA, "not-a-backup", NULL,
+		"'%s' is not a file of 'mosaik-backup save'; decompress or decrypt it first, or use 'load' for a dump", name);
+}
+
+/* Appends until the buffer has `size` bytes, or the file ends. */
+static void read_up_to(int fd, const char *name, size_t size, struct buffer *file)
+{
+	ssize_t got = 1;
+
+	while (got != 0 && file->size < size) {
+		size_t wanted = size - file->size < READ_SIZE ? size - file->size : READ_SIZE;
+
+		got = read(fd, buffer_extend(file, wanted), wanted);
+		file->size -= wanted - (got > 0 ? (size_t)got : 0);
+		if (got < 0 && errno == EAGAIN)
+			(void)poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, -1);
+		else if (got < 0 && errno != EINTR)
+			fail(EXIT_IO, "backup", NULL, "cannot read '%s': %s", name, strerror(errno));
+	}
+}
+
+/* The start is checked first, so that a large file of another kind is refused at once. */
+static void read_backup(int fd, const char *name, struct backup_input *input)
+{
+	enum error error;
+
+	read_up_to(fd, name, START_SIZE, &input->file);
+	error = backup_open(buffer_bytes(&input->file), &input->backup);
+	if (error == ERROR_MALFORMED || error == ERROR_NEWER_RELEASE)
+		refuse(name, error);
+	backup_fini(&input->backup);
+	read_up_to(fd, name, SIZE_MAX, &input->file);
+	error = backup_open(buffer_bytes(&input->file), &input->backup);
+	if (error != OK)
+		refuse(name, error);
+}
+
+void backup_input_open(const char *path, struct backup_input *out)
+{
+	bool is_stdin = strcmp(path, "-") == 0;
+	const char *name = is_stdin ? "stdin" : path;
+	int fd = is_stdin ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
+
+	if (fd < 0)
+		fail(EXIT_IO, "backup", NULL, "cannot read '%s': %s", name, strerror(errno));
+	*out = (struct backup_input){.backup.count = 0};
+	read_backup(fd, name, out);
+	if (!is_stdin)
+		close(fd);
+	for (size_t i = 0; i < out->backup.count; i++) {
+		const struct backup_store *store = &out->backup.store[i];
+		struct state state;
+
+		if (backup_load(store, &state) != OK)
+			fail(EXIT_DATA, "damaged", NULL, "%s '%s' in the backup '%s' has an entry that this version cannot read",
+				collection_kind_name(store->shape.kind), store->name, name);
+		state.ops->free(state.self);
+	}
+}
+
+void backup_input_close(struct backup_input *input)
+{
+	backup_fini(&input->backup);
+	buffer_fini(&input->file);
+}

@@ -1,0 +1,18 @@
+/*
+ * input.h - a backup file, read into memory and verified.
+ */
+#ifndef BACKUP_INPUT_H
+#define BACKUP_INPUT_H
+
+#include "backup/backup_file.h"
+
+struct backup_input {
+	struct buffer file;
+	struct backup backup;   /* borrows from `file` */
+};
+
+/* Reads a file, or stdin for "-". Verifies the checksums and every item. If that fails, prints an error and exits. */
+void backup_input_open(const char *path, struct backup_input *out);
+void backup_input_close(struct backup_input *input);
+
+#endif

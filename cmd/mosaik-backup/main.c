@@ -1,0 +1,39 @@
+/*
+ * mosaik-backup - saves the collections of a network to a file, and reads such files.
+ */
+#include <string.h>
+
+#include "base/check.h"
+#include "cmd/mosaik-backup/subcommands.h"
+#include "cmd/options/printed.h"
+
+static const struct {
+	const char *name;
+	subcommand_run *run;
+} routes[] = {
+	{"list", list_run},
+};
+
+static subcommand_run *route_of(const char *name)
+{
+	size_t i = 0;
+
+	while (i < sizeof routes / sizeof routes[0] && strcmp(routes[i].name, name) != 0)
+		i++;
+	ASSERT(i < sizeof routes / sizeof routes[0]);
+	return routes[i].run;
+}
+
+int main(int argc, char **argv)
+{
+	struct backup_settings settings = settings_defaults;
+	int first = options_parse(&command, argc, argv, &settings);
+	const char *name = options_subcommand(&command, &settings.common, first < argc ? argv[first] : NULL)->name;
+	int status;
+
+	if (first + 1 == argc || argv[first + 1][0] == '\0')
+		usage_error("'%s' needs the path of a backup file, or -", name);
+	status = route_of(name)(&settings, argv[first + 1], &(struct texts){argv + first + 2, (size_t)(argc - first - 2)});
+	options_free(&command, &settings);
+	return printed_end(status);
+}

@@ -1,0 +1,17 @@
+/*
+ * settings.h - the settings of mosaik-backup, from the command line.
+ */
+#ifndef BACKUP_SETTINGS_H
+#define BACKUP_SETTINGS_H
+
+#include "cmd/options/options.h"
+
+struct backup_settings {
+	struct common common;
+	struct texts keys;   /* -k: paths of key files */
+};
+
+extern const struct backup_settings settings_defaults;
+extern const struct command command;
+
+#endif

@@ -1,0 +1,128 @@
+/*
+ * stores.c - see stores.h.
+ */
+#include "cmd/mosaik-backup/stores.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/memory.h"
+#include "base/table.h"
+#include "cmd/options/exit.h"
+#include "cmd/values/values.h"
+
+#define SEARCH_INTERVAL 100   /* msec */
+
+static bool is_wanted(const struct texts *names, struct bytes name)
+{
+	for (size_t i = 0; i < names->count; i++)
+		if (bytes_equal(name, bytes_of_text(names->text[i])))
+			return true;
+	return names->count == 0;
+}
+
+static int compare(const void *first, const void *second)
+{
+	const struct listed_store *a = first, *b = second;
+	int order = strcmp(a->name, b->name);
+
+	if (order == 0)
+		order = (int)a->shape.kind - (int)b->shape.kind;
+	return order != 0 ? order : strcmp(a->id, b->id);
+}
+
+/* Returns false if the group is not a wanted collection. */
+static bool read_store(const char *listed, const struct texts *names, struct listed_store *store)
+{
+	struct bytes name;
+
+	if (listed == NULL || values_read_listed(bytes_of_text(listed), &store->shape, &name) != OK || name.size == 0 ||
+		name.size > BACKUP_NAME_MAX || !is_wanted(names, name))
+		return false;
+	memcpy(store->name, name.data, name.size);
+	return true;
+}
+
+static struct listed_stores read_catalog(const struct catalog *catalog, const struct texts *names)
+{
+	struct listed_stores stores = {0};
+	const struct catalog_peer *peer;
+	struct id_table seen = {0};
+	size_t at = 0, capacity = 0;
+
+	while ((peer = catalog_next(catalog, &at)) != NULL) {
+		const struct card *card = &peer->entry->card;
+
+		for (size_t i = 0; i < card->groups.count; i++) {
+			const struct id *group = &card->groups.id[i];
+			struct listed_store store = {0};
+
+			if (id_table_get(&seen, group) || !read_store(card_name(card, group), names, &store))
+				continue;
+			id_format(group, store.id);
+			id_table_put(&seen, group, &seen);
+			stores.store = memory_grow(stores.store, &capacity, stores.count + 1, sizeof store);
+			stores.store[stores.count++] = store;
+		}
+	}
+	id_table_fini(&seen);
+	if (stores.count > 0)
+		qsort(stores.store, stores.count, sizeof *stores.store, compare);
+	return stores;
+}
+
+static bool is_complete(const struct listed_stores *stores, const struct texts *names)
+{
+	for (size_t i = 0; i < names->count; i++)
+		if (!stores_have(stores, names->text[i]))
+			return false;
+	return stores->count > 0;
+}
+
+struct listed_stores stores_find(const struct backup_settings *settings, const struct texts *names)
+{
+	struct catalog_client client = {.common = settings->common};
+	msec wait = settings->common.has_wait ? settings->common.wait : 0;
+	struct listed_stores stores = {0};
+	int status;
+
+	catalog_client_open(&client);
+	while (catalog_client_fetch(&client)) {
+		msec now = catalog_client_now(&client);
+
+		memory_free(stores.store);
+		stores = read_catalog(catalog_client_catalog(&client), names);
+		if (!catalog_fetch_is_new(&client.fetch, now) &&
+			(is_complete(&stores, names) || now - client.session.started_at >= wait))
+			break;
+		catalog_client_fetch_at(&client, now + SEARCH_INTERVAL);
+	}
+	status = catalog_client_close_or_fail(&client, EXIT_YES);
+	if (status != EXIT_YES)
+		fail(status, status == EXIT_DEADLINE ? "deadline" : "no-answer", NULL,
+			"the search for the stores of network '%s' did not finish", settings->common.network_text);
+	return stores;
+}
+
+bool stores_have(const struct listed_stores *stores, const char *name)
+{
+	for (size_t i = 0; i < stores->count; i++)
+		if (strcmp(stores->store[i].name, name) == 0)
+			return true;
+	return false;
+}
+
+struct remote *store_open(const struct backup_settings *settings, const struct listed_store *store,
+	struct remote_wanted *wanted, int *status)
+{
+	wanted->common = wanted->common ? wanted->common : &settings->common;
+	wanted->kind = collection_kind_name(store->shape.kind);
+	wanted->name = store->name;
+	wanted->id = store->id;
+	return remote_try(wanted, &settings->keys, status);
+}
+
+int stores_worse(int a, int b)
+{
+	return a == EXIT_YES || (a == EXIT_REFUSED && b != EXIT_YES) || b == EXIT_UNAVAILABLE ? b : a;
+}

@@ -4,6 +4,8 @@
  *      due      key       ->  the age of the store at which the entry expires (8 bytes); or FRESH and its TTL
  *      by_due   age, key  ->  nothing; an index derived from `due`
  *
+ * In a pqueue, `due` holds delays instead: the job is out of the order until then.
+ *
  * Replicas have no clock, so time is in the log. The leader commits the elapsed time when an entry is due, and every tenth of
  * the shortest remaining TTL, within 1 to 60 s. An election or restart therefore extends a TTL by at most one interval plus the
  * time without a leader. A store has an age only while it has entries with a TTL.
@@ -45,6 +47,11 @@ static void by_due_key(uint64_t due, struct bytes key, struct buffer *out)
 {
 	bytes_put_be64(buffer_extend(out, AGE_SIZE), due);
 	buffer_append(out, key);
+}
+
+bool expiry_has(const struct collection *self, struct bytes key)
+{
+	return self->due.root != NULL && tree_get(&self->due, key) != NULL;
 }
 
 void expiry_forget(struct collection *self, struct bytes key)
@@ -145,8 +152,12 @@ void expiry_passes(struct call *call)
 	for (; self->due.root != NULL && first_due(self) <= self->age; expired++) {
 		struct tree_entry *first = tree_remove_at(&self->by_due, 0);
 		struct bytes index_key = tree_entry_key(first);
+		struct bytes key = bytes_of(index_key.data + AGE_SIZE, index_key.size - AGE_SIZE);
 
-		tree_entry_drop(keyed_take(call, bytes_of(index_key.data + AGE_SIZE, index_key.size - AGE_SIZE)));
+		if (self->shape.kind == COLLECTION_PQUEUE)
+			pqueue_delay_ends(call, key);
+		else
+			tree_entry_drop(keyed_take(call, key));
 		tree_entry_drop(first);
 	}
 	begin_fresh(self);
@@ -159,11 +170,16 @@ enum error expiry_restore(struct collection *self, struct bytes key, struct byte
 {
 	uint64_t count = tree_count(&self->due);
 
-	if (self->kind->hold_commands == NULL || self->kind->mask & WITH_PRIORITY || due.size != AGE_SIZE)
+	if (self->kind->hold_commands == NULL || due.size != AGE_SIZE)
 		return ERROR_MALFORMED;
 	if (tree_get(&self->tree, key) == NULL ||
 		(count > 0 && bytes_compare(tree_entry_key(tree_at(&self->due, count - 1)), key) >= 0))
 		return ERROR_MALFORMED;
+	if (self->shape.kind == COLLECTION_PQUEUE && !hold_takes_out(self, key)) {
+		struct parts parts = pqueue_parts(tree_get(&self->tree, key));
+
+		pqueue_leave(self, &parts);
+	}
 	set_due(self, key, bytes_get_be64(due.data));
 	return OK;
 }

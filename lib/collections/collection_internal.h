@@ -19,11 +19,12 @@
 /* Commands and queries are [op, argument, ...]; op is an index into the tables of the kind. */
 enum map_op { MAP_PUT, MAP_PUT_MANY, MAP_REMOVE, MAP_REMOVE_MANY, MAP_CLEAR, MAP_CAS, MAP_TRANSACTION };
 enum set_op { SET_ADD, SET_ADD_MANY, SET_REMOVE, SET_REMOVE_MANY, SET_CLEAR };
-enum keyed_query { KEYED_GET, KEYED_LEN, KEYED_RANK, KEYED_LIST, KEYED_HAS_ALL };   /* of map and set */
+enum keyed_query { KEYED_GET, KEYED_LEN, KEYED_RANK, KEYED_LIST, KEYED_HAS_ALL, KEYED_TTL };   /* of map and set */
 /* Those of lease.h, for map, set and pqueue. */
 enum hold_op {
 	HOLD_PUT = 32, HOLD_RENEW, HOLD_RELEASE, HOLD_END, HOLD_TAKE, HOLD_BACK, HOLD_PUT_FOR, HOLD_PASS,
 	HOLD_CLAIM, HOLD_JOIN, HOLD_LIFETIME,        /* these need SKILL_JOBS */
+	HOLD_PUSH_JOBS,                              /* needs SKILL_RESTORE */
 	HOLD_OPS_END
 };
 enum vec_op {
@@ -159,6 +160,7 @@ struct lease;
 enum hold_tag { HOLD_TAG_CLAIMED = 4, HOLD_TAG_REVOKED, HOLD_TAG_SHARED };
 bool hold_find(const struct collection *self, struct bytes key, struct lease *out);   /* false also for shared leases */
 void hold_set(struct collection *self, struct bytes key, const struct lease *hold);
+void hold_remove(struct collection *self, struct bytes key);
 void hold_forget(struct collection *self, struct bytes key);                /* its time to live as well */
 /* pqueue: revokes the claim on a job that is being changed or removed. Returns false if the job has no claim. */
 bool hold_revoke(struct collection *self, struct bytes key);
@@ -183,6 +185,7 @@ void expiry_puts(struct call *call);                      /* these three: comple
 void expiry_passes(struct call *call);
 void expiry_wraps(struct call *call);
 void expiry_begin(struct collection *self, struct bytes key, uint64_t ttl);   /* the key must have no TTL yet */
+bool expiry_has(const struct collection *self, struct bytes key);            /* a TTL; pqueue: a delay */
 void expiry_forget(struct collection *self, struct bytes key);
 MUST_CHECK enum error expiry_restore(struct collection *self, struct bytes key, struct bytes due);
 void expiry_check(const struct collection *self);
@@ -195,6 +198,7 @@ void pqueue_pack(const struct parts *parts, struct buffer *out);
 struct parts pqueue_parts(const struct tree_entry *entry);
 void pqueue_enter(struct collection *self, const struct parts *parts);   /* into self->order */
 void pqueue_leave(struct collection *self, const struct parts *parts);   /* which it is in */
+void pqueue_delay_ends(struct call *call, struct bytes key);             /* in pqueue_lease.c */
 void pqueue_check(const struct collection *self);
 
 #endif

@@ -178,10 +178,15 @@ void hold_set(struct collection *self, struct bytes key, const struct lease *lea
 	buffer_fini(&packed);
 }
 
-void hold_forget(struct collection *self, struct bytes key)
+void hold_remove(struct collection *self, struct bytes key)
 {
 	if (self->holds.root != NULL)
 		tree_entry_drop(tree_remove(&self->holds, key));
+}
+
+void hold_forget(struct collection *self, struct bytes key)
+{
+	hold_remove(self, key);
 	if (self->due.root != NULL)
 		expiry_forget(self, key);
 }
@@ -220,6 +225,8 @@ uint64_t hold_content_needs(const void *self)
 	struct tree_cursor cursor = tree_seek(&collection->holds, 0);
 	const struct tree_entry *entry;
 
+	if (collection->shape.kind == COLLECTION_PQUEUE && collection->due.root != NULL)
+		return SKILL_HOLDING | SKILL_JOBS | SKILL_RESTORE;
 	while ((entry = tree_next(&cursor)) != NULL)
 		if (tree_entry_value(entry).data[0] > LEASE_QUEUED)
 			return SKILL_HOLDING | SKILL_JOBS;
@@ -230,7 +237,7 @@ bool hold_takes_out(const struct collection *self, struct bytes key)
 {
 	struct lease lease;
 
-	return hold_find(self, key, &lease) && lease.state != LEASE_QUEUED;
+	return (hold_find(self, key, &lease) && lease.state != LEASE_QUEUED) || expiry_has(self, key);
 }
 
 /* Returns whether this collection can have such a lease on this key. */
@@ -264,6 +271,7 @@ uint64_t hold_check(const struct collection *self)
 {
 	struct tree_cursor cursor = tree_seek(&self->holds, 0);
 	const struct tree_entry *entry;
+	struct lease lease;
 	uint64_t out = 0;
 
 	tree_check(&self->holds);
@@ -272,6 +280,8 @@ uint64_t hold_check(const struct collection *self)
 		ASSERT(is_valid(self, tree_entry_key(entry), tree_entry_value(entry)));
 		out += tree_entry_value(entry).data[0] != LEASE_QUEUED && tree_get(&self->tree, tree_entry_key(entry)) != NULL;
 	}
+	for (cursor = tree_seek(&self->due, 0); self->shape.kind == COLLECTION_PQUEUE && (entry = tree_next(&cursor)) != NULL;)
+		out += !hold_find(self, tree_entry_key(entry), &lease) || lease.state == LEASE_QUEUED;
 	return out;
 }
 

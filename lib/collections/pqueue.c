@@ -4,8 +4,8 @@
  *      tree     key                          ->  size of the priority (4 bytes), priority, value
  *      order    priority made orderable, key ->  nothing
  *
- * The tree is the content. The order is derived from it, without the items that are held (lease.h), and is part of neither
- * snapshots nor the hash. A priority of
+ * The tree is the content. The order is derived from it, without the items that are held (lease.h) or delayed
+ * (collection_expiry.c), and is part of neither snapshots nor the hash. A priority of
  * fixed size is used in the order as it is. In any other, each 0 byte becomes 0 1, and 0 0 ends the priority. So a
  * priority cannot be confused with the key that follows it, and the keys of the order sort by priority. Entries of
  * equal priority are ordered by key, so that "the lowest" is the same entry on every replica.
@@ -13,6 +13,7 @@
 #include "collections/pqueue_internal.h"
 
 #include "base/check.h"
+#include "collections/lease.h"
 #include "collections/sequence.h"
 
 #define SIZE_BYTES 4u
@@ -124,9 +125,32 @@ const struct tree_entry *pqueue_at(const struct collection *self, uint64_t rank)
 
 /* --- commands --- */
 
-/* Puts an entry. Returns the entry that had its key before, which the caller must drop, or NULL. */
-static struct tree_entry *put(struct call *call, const struct parts *parts)
+static const struct pqueue_job_state new_job = {0};
+
+/* Gives a job that is not in the order its state, as for put. Returns whether the job is ready. */
+static bool set_state(struct collection *self, struct bytes key, const struct pqueue_job_state *state)
 {
+	bool is_claimed = hold_revoke(self, key);    /* then the job enters the order when its worker's claim ends */
+
+	if (!is_claimed)
+		hold_remove(self, key);
+	if (state == NULL)
+		return !hold_takes_out(self, key);
+	expiry_forget(self, key);
+	if (state->delay > 0)
+		expiry_begin(self, key, state->delay);
+	if (!is_claimed && (state->is_failed || state->attempts > 0))
+		hold_set(self, key, &(struct lease){.state = state->is_failed ? LEASE_FAILED : LEASE_QUEUED, .tries = state->attempts});
+	return !hold_takes_out(self, key);
+}
+
+/*
+ * Puts an entry. state NULL: it is a new job, but keeps its delay. Returns the entry that had its key before, which the caller
+ * must drop, or NULL.
+ */
+static struct tree_entry *put(struct call *call, const struct parts *parts, const struct pqueue_job_state *state)
+{
+	struct parts key = parts_of_key(parts->part[PART_KEY]);
 	bool was_out = hold_takes_out(call->self, parts->part[PART_KEY]);
 	struct buffer packed = {0};
 	struct tree_entry *old;
@@ -139,11 +163,12 @@ static struct tree_entry *put(struct call *call, const struct parts *parts)
 
 		pqueue_leave(call->self, &before);
 	}
-	if (hold_revoke(call->self, parts->part[PART_KEY]))
-		return old;          /* the job enters the order when its worker's claim ends */
-	hold_forget(call->self, parts->part[PART_KEY]);
-	pqueue_enter(call->self, parts);
-	call_changed(call, CHANGE_PUT, parts);
+	if (set_state(call->self, parts->part[PART_KEY], state)) {
+		pqueue_enter(call->self, parts);
+		call_changed(call, CHANGE_PUT, parts);
+	} else if (old != NULL && !was_out) {
+		call_changed(call, CHANGE_REMOVE, &key);
+	}
 	return old;
 }
 
@@ -159,6 +184,7 @@ static struct tree_entry *take(struct call *call, struct bytes key)
 	parts = pqueue_parts(old);
 	if (!hold_revoke(call->self, parts.part[PART_KEY]))
 		hold_forget(call->self, parts.part[PART_KEY]);
+	expiry_forget(call->self, parts.part[PART_KEY]);
 	if (!was_out)
 		pqueue_leave(call->self, &parts);
 	parts.mask = WITH_KEY;
@@ -184,7 +210,8 @@ enum pushed { PUSHED_NEW, PUSHED_OVER, PUSHED_NOT };
  * Pushes one entry. If the queue is full, a new key evicts the lowest entry, unless the new entry would itself be the
  * lowest. *out: the entry that was replaced or evicted, which the caller must drop, or NULL.
  */
-static enum pushed push_one(struct call *call, const struct parts *parts, struct tree_entry **out)
+static enum pushed push_one(struct call *call, const struct parts *parts, const struct pqueue_job_state *state,
+	struct tree_entry **out)
 {
 	struct collection *self = call->self;
 	bool is_full = self->shape.capacity > 0 && tree_count(&self->tree) == self->shape.capacity;
@@ -193,7 +220,7 @@ static enum pushed push_one(struct call *call, const struct parts *parts, struct
 
 	*out = NULL;
 	if (!is_full || tree_get(&self->tree, parts->part[PART_KEY]) != NULL) {
-		*out = put(call, parts);
+		*out = put(call, parts, state);
 		return *out != NULL ? PUSHED_OVER : PUSHED_NEW;
 	}
 	order_key(self, parts, &place);
@@ -202,7 +229,7 @@ static enum pushed push_one(struct call *call, const struct parts *parts, struct
 	if (is_lowest)
 		return PUSHED_NOT;
 	*out = take(call, tree_entry_key(pqueue_at(self, 0)));
-	tree_entry_drop(put(call, parts));
+	tree_entry_drop(put(call, parts, state));
 	return PUSHED_NEW;
 }
 
@@ -224,7 +251,7 @@ static void push(struct call *call)
 
 	if (cbor_end(&call->in) != OK || !call_accepts(call, &parts))
 		return;
-	pushed = push_one(call, &parts, &out);
+	pushed = push_one(call, &parts, &new_job, &out);
 	if (out != NULL) {
 		result = pqueue_found(out, pushed == PUSHED_NEW);
 		call_answer(call, &result);
@@ -245,7 +272,7 @@ static void push_many(struct call *call)
 	if (!call_reads_many(call, call->self->kind->mask, &walk))
 		return;
 	while (walk_next(&walk, &parts)) {
-		put_in += push_one(call, &parts, &out) != PUSHED_NOT;
+		put_in += push_one(call, &parts, &new_job, &out) != PUSHED_NOT;
 		tree_entry_drop(out);
 		any = true;
 	}
@@ -253,6 +280,48 @@ static void push_many(struct call *call)
 		call_outcome(call, OUTCOME_DONE, put_in);
 	else
 		call_outcome(call, any ? OUTCOME_FULL : OUTCOME_NOTHING, 0);
+}
+
+/* Reads a job of pqueue_job_put. Returns false at the end, or if the rest is malformed; walk->broken tells which. */
+static bool walk_job(struct walk *walk, struct parts *parts, struct pqueue_job_state *state)
+{
+	struct bytes encoded = {0};
+	struct cbor in;
+
+	if (!walk_next(walk, parts))
+		return false;
+	walk->broken = !sequence_next(&walk->rest, &encoded);
+	cbor_init(&in, encoded);
+	cbor_array_of(&in, 3);
+	state->attempts = (uint32_t)cbor_uint_up_to(&in, UINT32_MAX);
+	state->delay = cbor_uint_up_to(&in, LEASE_TTL_MAX);
+	state->is_failed = cbor_bool(&in);
+	walk->broken |= cbor_end(&in) != OK || (state->is_failed && state->delay > 0);
+	return !walk->broken;
+}
+
+void pqueue_pushes_jobs(struct call *call)
+{
+	struct walk jobs = {.rest = cbor_bytes(&call->in), .mask = call->self->kind->mask}, check = jobs;
+	struct pqueue_job_state state;
+	uint64_t count = 0, put_in = 0;
+	struct tree_entry *out;
+	struct parts parts;
+
+	if (cbor_end(&call->in) != OK)
+		return;
+	for (; walk_job(&check, &parts, &state); count++)
+		if (!call_accepts(call, &parts))
+			return;
+	if (check.broken) {
+		cbor_fail(&call->in);
+		return;
+	}
+	while (walk_job(&jobs, &parts, &state)) {
+		put_in += push_one(call, &parts, &state, &out) != PUSHED_NOT;
+		tree_entry_drop(out);
+	}
+	call_outcome(call, put_in > 0 ? OUTCOME_DONE : count > 0 ? OUTCOME_FULL : OUTCOME_NOTHING, put_in);
 }
 
 /* Changes the priority or the value of an entry. `with` holds the key and the part to change. */
@@ -282,7 +351,7 @@ static void update(struct call *call, const struct parts *with)
 			parts.part[part] = with->part[part];
 	}
 	if (call_accepts(call, &parts)) {
-		struct tree_entry *old = put(call, &parts);
+		struct tree_entry *old = put(call, &parts, NULL);
 		struct result result = pqueue_found(old, 1);
 
 		call_answer(call, &result);

@@ -9,6 +9,7 @@
 
 extern query_function *const pqueue_queries[PQUEUE_QUERIES];
 extern command_function *const pqueue_hold_commands[HOLD_OPS_END - HOLD_PUT];          /* pqueue_lease.c */
+void pqueue_pushes_jobs(struct call *call);                                            /* the complete command */
 void pqueue_query_held(const struct collection *self, struct cbor *in, struct buffer *answer);
 void pqueue_query_claimed(const struct collection *self, struct cbor *in, struct buffer *answer);
 

@@ -6,6 +6,8 @@
  *         +-------<-------+--> BACKOFF --(after the delay)--> queued
  *                         +--> FAILED, after tries_max attempts
  *
+ * A job that was pushed with a delay has no lease. It is in `due` (collection_expiry.c), and is queued when that time has come.
+ *
  * A revoked claim is ACTIVE too. When it ends, the changed job is queued as a new one.
  *
  * Watchers see what `ls` shows: a job that is taken is removed, and one that returns is put. Outcomes (change.h) report the
@@ -60,7 +62,7 @@ static void begin_lease(struct call *call, enum lease_form form)
 		return;
 	}
 	parts = pqueue_parts(entry);
-	lease.tries = hold_find(call->self, parts.part[PART_KEY], &before) ? before.tries + 1 : 1;
+	lease.tries = hold_find(call->self, parts.part[PART_KEY], &before) ? before.tries + (before.tries < UINT32_MAX) : 1;
 	lease.tries_max = (uint32_t)tries_max;
 	result = pqueue_found(entry, lease.tries);
 	if (form != LEASE_CLAIMED && !result_fits(&result, STATE_RESULT_MAX)) {
@@ -114,6 +116,15 @@ static void end(struct call *call)
 	call_changed(call, CHANGE_DONE, &parts);
 }
 
+/* Queues a job that is out of the order, unless a lease or a delay still keeps it out. */
+static void enter_if_ready(struct call *call, const struct parts *parts)
+{
+	if (hold_takes_out(call->self, parts->part[PART_KEY]))
+		return;
+	pqueue_enter(call->self, parts);
+	call_changed(call, CHANGE_PUT, parts);
+}
+
 /* Ends a job's lease or backoff. Depending on its attempts and `delay`, the job fails, backs off or is queued. */
 static void requeue(struct call *call, struct bytes key, struct lease *lease, uint32_t delay)
 {
@@ -137,15 +148,20 @@ static void requeue(struct call *call, struct bytes key, struct lease *lease, ui
 	else
 		lease->state = delay > 0 ? LEASE_BACKOFF : LEASE_QUEUED;
 	if (lease->state == LEASE_QUEUED && lease->tries == 0)
-		hold_forget(call->self, key);
+		hold_remove(call->self, key);
 	else
 		hold_set(call->self, key, lease);
 	if (lease->state == LEASE_FAILED)
 		call_changed(call, CHANGE_FAILED, &parts);
-	if (lease->state != LEASE_QUEUED)
-		return;
-	pqueue_enter(call->self, &parts);
-	call_changed(call, CHANGE_PUT, &parts);
+	enter_if_ready(call, &parts);
+}
+
+void pqueue_delay_ends(struct call *call, struct bytes key)
+{
+	struct parts parts = pqueue_parts(tree_get(&call->self->tree, key));
+
+	expiry_forget(call->self, key);
+	enter_if_ready(call, &parts);
 }
 
 static void give_back(struct call *call)
@@ -186,6 +202,8 @@ command_function *const pqueue_hold_commands[HOLD_OPS_END - HOLD_PUT] = {
 	[HOLD_TAKE - HOLD_PUT] = take,
 	[HOLD_BACK - HOLD_PUT] = give_back,
 	[HOLD_CLAIM - HOLD_PUT] = claim,
+	[HOLD_PASS - HOLD_PUT] = expiry_passes,
+	[HOLD_PUSH_JOBS - HOLD_PUT] = pqueue_pushes_jobs,
 };
 
 /* Appends a job to a list. Returns false if it does not fit. The first job always fits, if need be without its host. */
@@ -210,33 +228,57 @@ static bool list_job(const struct parts *parts, const struct lease *lease, struc
 	return true;
 }
 
+/* The keys that have a lease or, if wanted, a delay, in ascending order. */
+struct held_keys {
+	const struct tree *tree[2];
+	uint64_t at[2];
+};
+
+static bool next_held(struct held_keys *keys, struct bytes *out)
+{
+	struct bytes key[2] = {{0}};
+	bool has[2];
+	int order;
+
+	for (size_t i = 0; i < 2; i++) {
+		has[i] = keys->tree[i] != NULL && keys->at[i] < tree_count(keys->tree[i]);
+		if (has[i])
+			key[i] = tree_entry_key(tree_at(keys->tree[i], keys->at[i]));
+	}
+	if (!has[0] && !has[1])
+		return false;
+	order = !has[1] ? -1 : !has[0] ? 1 : bytes_compare(key[0], key[1]);
+	keys->at[0] += order <= 0;
+	keys->at[1] += order >= 0;
+	*out = key[order > 0];
+	return true;
+}
+
 /* [failed, the last key that was listed]; the empty key stands for the start, and null for the empty key. */
 void pqueue_query_held(const struct collection *self, struct cbor *in, struct buffer *answer)
 {
-	bool failed = cbor_bool(in), has_after;
-	struct bytes after = call_optional(in, &has_after);
+	bool failed = cbor_bool(in), has_after, has_more = false;
+	struct bytes after = call_optional(in, &has_after), key;
+	struct held_keys keys = {.tree = {&self->holds, failed ? NULL : &self->due}};
 	struct buffer found = {0};
-	uint64_t count = tree_count(&self->holds), at = 0;
 
 	if (cbor_end(in) != OK)
 		return;
-	if (after.size > 0 || !has_after)
-		at = tree_rank(&self->holds, after) + (tree_get(&self->holds, after) != NULL);
-	for (; at < count && found.size <= COLLECTION_ENTRY_MAX / 2; at++) {
-		struct bytes key = tree_entry_key(tree_at(&self->holds, at));
+	for (size_t i = 0; i < 2 && keys.tree[i] != NULL && (after.size > 0 || !has_after); i++)
+		keys.at[i] = tree_rank(keys.tree[i], after) + (tree_get(keys.tree[i], after) != NULL);
+	while (!has_more && next_held(&keys, &key)) {
 		const struct tree_entry *entry = tree_get(&self->tree, key);
+		struct lease lease = {.state = LEASE_QUEUED};
 		struct parts parts;
-		struct lease lease;
 
-		if (entry == NULL || !hold_find(self, key, &lease) || lease.state == LEASE_QUEUED ||
-			(lease.state == LEASE_FAILED) != failed)
+		(void)hold_find(self, key, &lease);
+		if (entry == NULL || !hold_takes_out(self, key) || (lease.state == LEASE_FAILED) != failed)
 			continue;
 		parts = pqueue_parts(entry);
-		if (!list_job(&parts, &lease, &found))
-			break;
+		has_more = found.size > COLLECTION_ENTRY_MAX / 2 || !list_job(&parts, &lease, &found);
 	}
 	answer_put(answer,
-		&(struct result){.outcome = OUTCOME_DONE, .count = at < count, .value = {buffer_bytes(&found)}, .values = 1});
+		&(struct result){.outcome = OUTCOME_DONE, .count = has_more, .value = {buffer_bytes(&found)}, .values = 1});
 	buffer_fini(&found);
 }
 

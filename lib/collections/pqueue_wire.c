@@ -4,6 +4,7 @@
 #include "collections/pqueue_wire.h"
 
 #include "collections/collection_internal.h"
+#include "collections/sequence.h"
 
 void pqueue_push(struct buffer *out, const struct pqueue_entry *entry)
 {
@@ -16,6 +17,27 @@ void pqueue_push(struct buffer *out, const struct pqueue_entry *entry)
 void pqueue_push_many(struct buffer *out, struct bytes entries)
 {
 	command_with_bytes(out, PQUEUE_PUSH_MANY, entries);
+}
+
+/* Four items of a sequence: priority, key, value, and the CBOR array [attempts, delay, is_failed]. */
+void pqueue_job_put(struct buffer *jobs, const struct pqueue_entry *entry, const struct pqueue_job_state *state)
+{
+	struct buffer encoded = {0};
+
+	cbor_put_array(&encoded, 3);
+	cbor_put_uint(&encoded, state->attempts);
+	cbor_put_uint(&encoded, state->delay);
+	cbor_put_bool(&encoded, state->is_failed);
+	sequence_put(jobs, entry->priority);
+	sequence_put(jobs, entry->key);
+	sequence_put(jobs, entry->value);
+	sequence_put(jobs, buffer_bytes(&encoded));
+	buffer_fini(&encoded);
+}
+
+void pqueue_push_jobs(struct buffer *out, struct bytes jobs)
+{
+	command_with_bytes(out, HOLD_PUSH_JOBS, jobs);
 }
 
 void pqueue_set_priority(struct buffer *out, struct bytes key, struct bytes priority)

@@ -23,6 +23,21 @@ struct pqueue_entry {
 void pqueue_push(struct buffer *out, const struct pqueue_entry *entry);
 /* entries: a sequence (sequence.h) with three items per entry, pushed one by one. count: entries that were not refused. */
 void pqueue_push_many(struct buffer *out, struct bytes entries);
+
+/* The part of a job that is not its entry. All zero: a new job that is ready. */
+struct pqueue_job_state {
+	uint32_t attempts;               /* that have been used up */
+	uint64_t delay;                  /* msec of the store's time until it is ready; at most LEASE_TTL_MAX; 0 if is_failed */
+	bool is_failed;
+};
+/* Appends a job to the argument of pqueue_push_jobs. */
+void pqueue_job_put(struct buffer *jobs, const struct pqueue_entry *entry, const struct pqueue_job_state *state);
+/*
+ * Like pqueue_push_many, but sets the state of each job. Every member needs SKILL_RESTORE. A job that replaces a claimed one
+ * (lease.h) gets only its delay, because the claim must end first. Changing a job's priority or value keeps the delay.
+ */
+void pqueue_push_jobs(struct buffer *out, struct bytes jobs);
+
 /* DONE with the entry as it was before, or NOTHING: there is no such key. */
 void pqueue_set_priority(struct buffer *out, struct bytes key, struct bytes priority);
 void pqueue_set_value(struct buffer *out, struct bytes key, struct bytes value);

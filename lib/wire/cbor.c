@@ -524,16 +524,6 @@ uint64_t cbor_uint_up_to(struct cbor *in, uint64_t most)
 	return 0;
 }
 
-int64_t cbor_int(struct cbor *in)
-{
-	struct cbor_item item = next(in);
-
-	if ((item.kind == CBOR_UINT || item.kind == CBOR_NEGATIVE) && item.argument <= INT64_MAX)
-		return item.kind == CBOR_UINT ? (int64_t)item.argument : -1 - (int64_t)item.argument;
-	in->failed = true;
-	return 0;
-}
-
 bool cbor_bool(struct cbor *in)
 {
 	return next_of(in, CBOR_BOOL).argument != 0;

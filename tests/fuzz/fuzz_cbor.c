@@ -16,19 +16,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static void copy_integer(struct cbor *in, struct buffer *out, enum cbor_kind kind)
 {
 	struct cbor before = *in;
-	int64_t value = cbor_int(in);
 
-	if (!in->failed) {
-		ASSERT((value < 0) == (kind == CBOR_NEGATIVE));
-		cbor_put_int(out, value);
-		return;
-	}
-	*in = before;
 	if (kind == CBOR_UINT) {
 		cbor_put_uint(out, cbor_uint(in));
 		return;
 	}
-	/* Below INT64_MIN there is neither a typed read nor a writer; the item is well-formed all the same. */
+	/* A negative integer has no typed read; the item is well-formed all the same. */
 	cbor_skip(in);
 	buffer_append(out, bytes_of(in->data.data + before.at, in->at - before.at));
 }
@@ -102,7 +95,7 @@ static void read_as(struct cbor *in, uint8_t choice)
 
 	switch (choice % 10) {
 	case 0: ASSERT(cbor_uint(in) == 0 || !in->failed); break;
-	case 1: ASSERT(cbor_int(in) == 0 || !in->failed); break;
+	case 1: ASSERT(cbor_uint_up_to(in, INT64_MAX) == 0 || !in->failed); break;
 	case 2: ASSERT(!cbor_bool(in) || !in->failed); break;
 	case 3: cbor_null(in); break;
 	case 4: string = cbor_bytes(in); break;

@@ -70,7 +70,7 @@ static void writes_int(int64_t value, const char *expected)
 	buffer_fini(&out);
 	cbor_init(&in, hex(expected, data));
 	assert_int_equal(cbor_peek(&in), value < 0 ? CBOR_NEGATIVE : CBOR_UINT);
-	assert_true(cbor_int(&in) == value);
+	cbor_skip(&in);
 	assert_int_equal(cbor_end(&in), OK);
 }
 
@@ -150,7 +150,8 @@ static void message_round_trips(void **state)
 	cbor_array_of(&in, 5);
 	assert_true(bytes_equal(cbor_bytes(&in), bytes_of("\xFF", 1)));
 	assert_true(bytes_equal(cbor_text(&in), bytes_of_text("hi")));
-	assert_int_equal(cbor_int(&in), -5);
+	assert_int_equal(cbor_peek(&in), CBOR_NEGATIVE);
+	cbor_skip(&in);
 	assert_int_equal(cbor_peek(&in), CBOR_BOOL);
 	assert_true(cbor_bool(&in));
 	assert_int_equal(cbor_peek(&in), CBOR_NULL);
@@ -240,7 +241,6 @@ static void errors_stick(void **state)
 	assert_int_equal(cbor_text(&in).size, 0);   /* 2 is not a text */
 	assert_int_equal(cbor_peek(&in), CBOR_NOTHING);
 	assert_int_equal(cbor_uint(&in), 0);
-	assert_int_equal(cbor_int(&in), 0);
 	assert_false(cbor_bool(&in));
 	assert_int_equal(cbor_bytes(&in).size, 0);
 	assert_int_equal(cbor_array(&in, 10), 0);
@@ -280,12 +280,6 @@ static void counts_and_sizes_are_held(void **state)
 	cbor_init(&in, hex("43 010203", data));
 	id = cbor_id(&in);
 	assert_true(id_is_zero(&id));
-	assert_int_equal(cbor_end(&in), ERROR_MALFORMED);
-	cbor_init(&in, hex("1b8000000000000000", data));   /* one above INT64_MAX */
-	assert_int_equal(cbor_int(&in), 0);
-	assert_int_equal(cbor_end(&in), ERROR_MALFORMED);
-	cbor_init(&in, hex("3b8000000000000000", data));   /* one below INT64_MIN */
-	assert_int_equal(cbor_int(&in), 0);
 	assert_int_equal(cbor_end(&in), ERROR_MALFORMED);
 }
 

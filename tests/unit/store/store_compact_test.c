@@ -61,10 +61,21 @@ int rename(const char *from, const char *to)
 	return step() ? -1 : (int)syscall(SYS_renameat2, AT_FDCWD, from, AT_FDCWD, to, 0);
 }
 
+int renameat(int from_directory, const char *from, int to_directory, const char *to)
+{
+	return step() ? -1 : (int)syscall(SYS_renameat2, from_directory, from, to_directory, to, 0);
+}
+
 int unlink(const char *path)
 {
 	(void)step();
 	return (int)syscall(SYS_unlinkat, AT_FDCWD, path, 0);
+}
+
+int unlinkat(int directory, const char *path, int flags)
+{
+	(void)step();
+	return (int)syscall(SYS_unlinkat, directory, path, flags);
 }
 
 /* ---- a store of which little is left ---- */

@@ -7,13 +7,13 @@
 #include "cmd/mosaik-bootstrap/config.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "cmd/mosaik-bootstrap/settings.h"
+#include "os/file.h"
 
 #define FILE_SIZE_MAX (1u << 20)
 #define OPTION "--config"
@@ -34,20 +34,10 @@ const char *config_path(int argc, char **argv)
 /* Returns false, with errno set, if the file cannot be read. */
 static bool read_file(const char *path, struct buffer *out)
 {
-	int fd = open(path, O_RDONLY | O_CLOEXEC), reason;
-	ssize_t size = fd < 0 ? -1 : 1;
+	int error = file_read_path(path, FILE_SIZE_MAX, out);
 
-	while (size > 0 && out->size < FILE_SIZE_MAX) {
-		uint8_t *room = buffer_extend(out, 4096);
-
-		size = read(fd, room, 4096);
-		out->size -= 4096 - (size_t)(size > 0 ? size : 0);
-	}
-	reason = size > 0 ? EFBIG : errno;
-	if (fd >= 0)
-		close(fd);
-	errno = reason;
-	return size == 0;
+	errno = out->size == FILE_SIZE_MAX ? EFBIG : error;
+	return errno == 0;
 }
 
 static void add_arguments(struct word_list *out, int argc, char **argv)

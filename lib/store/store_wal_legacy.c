@@ -55,14 +55,6 @@ static bool read_record(const struct legacy_wal_scan *scan, struct bytes at, uin
 	return memcmp(sum, at.data + HEAD_SIZE + size, SUM_SIZE) == 0;
 }
 
-/* Reads into the empty buffer. A file that does not exist is empty. */
-static int read_file(const char *path, struct buffer *out)
-{
-	int error = file_read_path(path, STORE_WAL_LEGACY_SIZE, out);
-
-	return error == ENOENT ? 0 : error;
-}
-
 static void collect_records(struct legacy_wal_scan *scan, struct bytes file, struct buffer *out)
 {
 	struct bytes body;
@@ -98,7 +90,9 @@ int store_wal_legacy_read(const char *directory, uint64_t salt, uint64_t transac
 	*out = (struct store_wal_legacy){0};
 	if (snprintf(path, sizeof path, "%s/" STORE_WAL_LEGACY_FILE, directory) >= (int)sizeof path)
 		return ENAMETOOLONG;
-	error = read_file(path, &file);
+	error = file_read_path(path, STORE_WAL_LEGACY_SIZE, &file);
+	if (error == ENOENT)
+		error = 0; /* a file that does not exist is empty */
 	if (error == 0) {
 		collect_records(&scan, buffer_bytes(&file), &out->records);
 		out->is_missing = file.size < STORE_WAL_LEGACY_SIZE;

@@ -87,6 +87,11 @@ bool address_equal(const struct address *a, const struct address *b)
 	return address_compare(a, b) == 0;
 }
 
+bool address_same_host(const struct address *a, const struct address *b)
+{
+	return memcmp(a->ip, b->ip, sizeof a->ip) == 0;
+}
+
 int address_compare(const struct address *a, const struct address *b)
 {
 	int order = memcmp(a->ip, b->ip, sizeof(a->ip));

@@ -20,6 +20,7 @@ void address_format(const struct address *address, char out[ADDRESS_TEXT_SIZE]);
 
 void address_set_ipv4(struct address *address, const void *ip);   /* ip: four bytes in network order; keeps the port */
 bool address_equal(const struct address *a, const struct address *b);
+bool address_same_host(const struct address *a, const struct address *b);   /* compares only the IP addresses */
 int address_compare(const struct address *a, const struct address *b);
 bool address_is_ipv4(const struct address *address);       /* v4-mapped */
 bool address_is_loopback(const struct address *address);   /* 127.0.0.0/8 or ::1 */

@@ -29,11 +29,6 @@ static bool is_nearer(const struct dht_lookup *lookup, const struct dht_node *a,
 	return false;
 }
 
-static bool is_same_host(const struct address *a, const struct address *b)
-{
-	return memcmp(a->ip, b->ip, sizeof a->ip) == 0;
-}
-
 /* Evicts the farthest node if the list is full. */
 static void insert(struct dht_lookup *lookup, const struct dht_node *node)
 {
@@ -41,7 +36,7 @@ static void insert(struct dht_lookup *lookup, const struct dht_node *node)
 
 	for (size_t i = 0; i < lookup->count; i++)
 		if (lookup->node[i].is_router == node->is_router &&
-			is_same_host(&lookup->node[i].contact.address, &node->contact.address))
+			address_same_host(&lookup->node[i].contact.address, &node->contact.address))
 			return;
 	while (at > 0 && is_nearer(lookup, node, &lookup->node[at - 1]))
 		at--;

@@ -136,7 +136,7 @@ static void meet_rival(struct catalog *catalog, msec now, struct entry *entry)
 
 /* --- changing --- */
 
-static bool is_news(enum catalog_result result)
+bool catalog_is_news(enum catalog_result result)
 {
 	return result == CATALOG_NEW || result == CATALOG_UPDATED || result == CATALOG_LEFT;
 }
@@ -284,9 +284,9 @@ enum catalog_result catalog_put(struct catalog *catalog, msec heard_at, struct e
 
 	if (id_equal(&head.peer, &catalog->self))
 		meet_rival(catalog, heard_at, entry);
-	if (is_news(result) && !make_room(catalog, heard_at, entry))
+	if (catalog_is_news(result) && !make_room(catalog, heard_at, entry))
 		return CATALOG_REFUSED;
-	if (is_news(result)) {
+	if (catalog_is_news(result)) {
 		replace(catalog, heard_at, entry);
 		log_peer(catalog, heard_at, result == CATALOG_NEW ? "new" : result == CATALOG_LEFT ? "left" : "updated",
 			&head.peer);
@@ -355,7 +355,7 @@ enum error catalog_put_signed(struct catalog *catalog, msec heard_at, struct byt
 	if (*result == CATALOG_FOREIGN)
 		catalog->entries_refused++;
 	/* Only news is verified, because a flood brings it many times over. A newer claim in our own name is verified once, too. */
-	if (!is_news(*result) && !(about_self && version_compare(&head.version, &catalog->rival) > 0))
+	if (!catalog_is_news(*result) && !(about_self && version_compare(&head.version, &catalog->rival) > 0))
 		return OK;
 	error = decode(catalog, signed_bytes, &decoded);
 	if (error != OK) {
@@ -363,7 +363,7 @@ enum error catalog_put_signed(struct catalog *catalog, msec heard_at, struct byt
 		return error;
 	}
 	*result = catalog_put(catalog, heard_at, decoded);
-	if (entry != NULL && is_news(*result))
+	if (entry != NULL && catalog_is_news(*result))
 		*entry = decoded;   /* the catalog's own reference keeps it */
 	entry_drop(decoded);
 	return OK;

@@ -29,6 +29,8 @@ enum catalog_result {
 	CATALOG_REFUSED      /* no room, or about ourselves: nobody else speaks for us */
 };
 
+bool catalog_is_news(enum catalog_result result);   /* CATALOG_NEW, CATALOG_UPDATED or CATALOG_LEFT */
+
 struct catalog_peer {
 	struct entry *entry;       /* an entry, or the goodbye of a tombstone */
 	msec heard_at;             /* when the newest version got here, less the age it had by then: may be negative */

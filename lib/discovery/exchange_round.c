@@ -400,11 +400,6 @@ static enum error on_differ(struct exchange *exchange, struct exchange_session *
 
 /* --- comparing --- */
 
-static bool is_news(enum catalog_result result)
-{
-	return result == CATALOG_NEW || result == CATALOG_UPDATED || result == CATALOG_LEFT;
-}
-
 /* Judges what they have under our own name: an old entry of ours is answered with the new one; a newer one is not ours. */
 static enum catalog_result judge_self(const struct catalog *catalog, const struct entry_label *head)
 {
@@ -445,7 +440,7 @@ static void compare(const struct exchange *exchange, struct exchange_session *se
 	enum catalog_result result = id_equal(&item->id, &catalog->self) ? judge_self(catalog, &head)
 		: catalog_judge(catalog, &head);
 
-	if (is_news(result) && (!item->is_goodbye || knows(catalog, &item->id)))
+	if (catalog_is_news(result) && (!item->is_goodbye || knows(catalog, &item->id)))
 		exchange_wire_put_id(want, &item->id);
 	else if (result == CATALOG_OLDER && !exchange->options.guest)
 		give_later(session, peer_table_get(&catalog->peers, &item->id)->entry);

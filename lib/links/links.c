@@ -96,11 +96,6 @@ struct quic *links_endpoint(struct links *links)
 	return links->quic;
 }
 
-static bool is_same_host(const struct address *a, const struct address *b)
-{
-	return memcmp(a->ip, b->ip, sizeof a->ip) == 0;
-}
-
 enum links_view links_seen_by(const struct links *links, const struct id *peer, struct address *out)
 {
 	LIST_EACH(node, &links->connections) {
@@ -109,12 +104,12 @@ enum links_view links_seen_by(const struct links *links, const struct id *peer, 
 			continue;
 		const struct address ours = quic_local(connection->quic), theirs = quic_remote(connection->quic);
 		struct address seen = connection->seen;
-		if (theirs.detour != 0 || address_is_loopback(&theirs) || is_same_host(&theirs, &seen))
+		if (theirs.detour != 0 || address_is_loopback(&theirs) || address_same_host(&theirs, &seen))
 			continue;
-		if (!is_same_host(&ours, &connection->seen_from) && !dialback_observed(links->quic, peer, &seen))
+		if (!address_same_host(&ours, &connection->seen_from) && !dialback_observed(links->quic, peer, &seen))
 			return LINKS_SEEN_ONCE;
 		*out = seen;
-		return is_same_host(&ours, &seen) ? LINKS_SEEN : LINKS_SEEN_TRANSLATED;
+		return address_same_host(&ours, &seen) ? LINKS_SEEN : LINKS_SEEN_TRANSLATED;
 	}
 	return LINKS_UNSEEN;
 }

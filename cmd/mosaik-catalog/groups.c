@@ -164,8 +164,6 @@ int groups_run(const struct catalog_settings *settings, int count, char **operan
 	if (needs_health)
 		query_members(&guest, &groups);
 	status = print(listing, &groups);
-	for (size_t i = 0; i < groups.count; i++)
-		memory_free(groups.slot[i].value);
-	id_table_fini(&groups);
+	id_table_free_all(&groups);
 	return catalog_client_close_or_fail(&guest, status);
 }

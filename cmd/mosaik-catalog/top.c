@@ -307,13 +307,6 @@ static bool pause_until(struct top *top, msec until)
 	return true;
 }
 
-static void table_free(struct id_table *table)
-{
-	for (size_t i = 0; i < table->count; i++)
-		memory_free(table->slot[i].value);
-	id_table_fini(table);
-}
-
 int top_run(const struct catalog_settings *settings, int count, char **operand)
 {
 	static const struct survey_ops ops = {.on_item = on_item};
@@ -349,8 +342,8 @@ int top_run(const struct catalog_settings *settings, int count, char **operand)
 	survey_free(top.survey);
 	troubles_clear(&top.troubles);
 	backlogs_fini(&top.backlogs);
-	table_free(&top.nodes);
-	table_free(&top.groups);
-	table_free(&top.streams);
+	id_table_free_all(&top.nodes);
+	id_table_free_all(&top.groups);
+	id_table_free_all(&top.streams);
 	return catalog_client_close_or_fail(&top.guest, status);
 }

@@ -19,18 +19,11 @@ struct reading {
 	bool is_written;             /* after the end: all were written */
 };
 
-static void free_all(struct number_table *table)
-{
-	for (size_t i = 0; i < table->count; i++)
-		memory_free(table->slot[i].value);
-	number_table_fini(table);
-}
-
 void readings_free(struct readings *readings)
 {
-	free_all(&readings->running);
-	free_all(&readings->lost);
-	free_all(&readings->ended);
+	number_table_free_all(&readings->running);
+	number_table_free_all(&readings->lost);
+	number_table_free_all(&readings->ended);
 }
 
 void readings_begin(struct readings *readings, const struct streams_fact *subscribed)

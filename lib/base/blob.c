@@ -43,6 +43,14 @@ struct blob *blob_copy(struct bytes data)
 	return blob;
 }
 
+struct blob *blob_from_buffer(struct buffer *buffer)
+{
+	struct blob *blob = blob_copy(buffer_bytes(buffer));
+
+	buffer_fini(buffer);
+	return blob;
+}
+
 struct blob *blob_grow(struct blob *blob, size_t capacity)
 {
 	/* Any other holder would keep a pointer to the old place. */

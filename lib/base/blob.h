@@ -20,6 +20,7 @@ struct blob {
 
 struct blob *blob_new(size_t headroom, size_t capacity);   /* empty: start = end = headroom, with room for capacity bytes */
 struct blob *blob_copy(struct bytes data);
+struct blob *blob_from_buffer(struct buffer *buffer);      /* copies the content, then calls buffer_fini */
 struct blob *blob_grow(struct blob *blob, size_t capacity);   /* makes room for capacity bytes after start; may move the blob */
 struct blob *blob_keep(struct blob *blob);                 /* adds a reference; returns blob */
 void blob_drop(struct blob *blob);                         /* drops a reference and frees with the last; NULL is fine */

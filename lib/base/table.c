@@ -43,6 +43,13 @@ void id_table_fini(struct id_table *table)
 	*table = (struct id_table){0};
 }
 
+void id_table_free_all(struct id_table *table)
+{
+	for (size_t i = 0; i < table->count; i++)
+		memory_free(table->slot[i].value);
+	id_table_fini(table);
+}
+
 void *id_table_get(const struct id_table *table, const struct id *key)
 {
 	size_t index = id_table_lower(table, key);
@@ -121,6 +128,13 @@ void number_table_fini(struct number_table *table)
 	ASSERT(table->count <= table->capacity);
 	memory_free(table->slot);
 	*table = (struct number_table){0};
+}
+
+void number_table_free_all(struct number_table *table)
+{
+	for (size_t i = 0; i < table->count; i++)
+		memory_free(table->slot[i].value);
+	number_table_fini(table);
 }
 
 void *number_table_get(const struct number_table *table, uint64_t key)

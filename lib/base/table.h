@@ -20,6 +20,7 @@ struct id_table {
 };
 
 void id_table_fini(struct id_table *table);
+void id_table_free_all(struct id_table *table);   /* memory_free on every value, then id_table_fini */
 void *id_table_get(const struct id_table *table, const struct id *key);   /* NULL: absent */
 void id_table_put(struct id_table *table, const struct id *key, void *value);   /* replaces; value is not NULL */
 void *id_table_remove(struct id_table *table, const struct id *key);      /* the value removed, or NULL */
@@ -35,6 +36,7 @@ struct number_table {
 };
 
 void number_table_fini(struct number_table *table);
+void number_table_free_all(struct number_table *table);   /* memory_free on every value, then number_table_fini */
 void *number_table_get(const struct number_table *table, uint64_t key);
 void number_table_put(struct number_table *table, uint64_t key, void *value);
 void *number_table_remove(struct number_table *table, uint64_t key);

@@ -341,9 +341,7 @@ void announce_links_part(struct announce *announce, const struct id *peer, struc
 
 void announce_links_free(struct announce *announce)
 {
-	for (size_t i = 0; i < announce->links.count; i++)
-		memory_free(announce->links.slot[i].value);
-	number_table_fini(&announce->links);
+	number_table_free_all(&announce->links);
 	id_table_fini(&announce->neighbours);
 }
 

@@ -129,16 +129,13 @@ static void put_rest(struct buffer *out, const struct announce_message *message)
 struct blob *announce_wire_put(const struct announce_message *message)
 {
 	struct buffer out = {0};
-	struct blob *blob;
 
 	ASSERT(message->way_count <= ANNOUNCE_WAY_MAX && message->sample_count <= ANNOUNCE_SAMPLE_MAX);
 	cbor_put_array(&out, items_of(message));
 	cbor_put_uint(&out, message->kind);
 	put_rest(&out, message);
-	blob = blob_copy(buffer_bytes(&out));
-	buffer_fini(&out);
-	ASSERT(blob_size(blob) <= FRAME_ANNOUNCE_MAX);
-	return blob;
+	ASSERT(out.size <= FRAME_ANNOUNCE_MAX);
+	return blob_from_buffer(&out);
 }
 
 /* --- reading --- */

@@ -400,9 +400,7 @@ void broadcast_fini(struct broadcast *broadcast)
 	for (size_t i = 0; i < broadcast->branches.count; i++)
 		branch_free(broadcast->branches.slot[i].value);
 	id_table_fini(&broadcast->branches);
-	for (size_t i = 0; i < broadcast->missing.count; i++)
-		memory_free(broadcast->missing.slot[i].value);
-	id_table_fini(&broadcast->missing);
+	id_table_free_all(&broadcast->missing);
 	queue_fini(&broadcast->actions);
 	memset(broadcast, 0, sizeof(*broadcast));
 }

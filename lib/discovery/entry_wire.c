@@ -68,16 +68,13 @@ enum error entry_wire_open(struct bytes signed_bytes, struct entry_wire *out)
 struct blob *entry_wire_close(const struct entry_wire *wire)
 {
 	struct buffer out = {0};
-	struct blob *blob;
 
 	ASSERT(wire->body.size > 0);
 	cbor_put_array(&out, 3);
 	cbor_put_uint(&out, wire->is_goodbye ? KIND_GOODBYE : KIND_ENTRY);
 	cbor_put_bytes(&out, wire->body);
 	cbor_put_bytes(&out, bytes_of(wire->signature.byte, sizeof(wire->signature.byte)));
-	blob = blob_copy(buffer_bytes(&out));
-	buffer_fini(&out);
-	return blob;
+	return blob_from_buffer(&out);
 }
 
 void entry_wire_message(const struct entry_wire *wire, struct buffer *out)

@@ -401,9 +401,7 @@ void exchange_free(struct exchange *exchange)
 	for (size_t i = 0; i < exchange->sessions.count; i++)
 		session_free(exchange->sessions.slot[i].value);
 	number_table_fini(&exchange->sessions);
-	for (size_t i = 0; i < exchange->neighbours.count; i++)
-		memory_free(exchange->neighbours.slot[i].value);
-	id_table_fini(&exchange->neighbours);
+	id_table_free_all(&exchange->neighbours);
 	memory_free(exchange);
 }
 

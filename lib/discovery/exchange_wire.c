@@ -172,11 +172,8 @@ void exchange_wire_fini(struct exchange_message *message)
 
 static struct blob *finish(struct buffer *out)
 {
-	struct blob *blob = blob_copy(buffer_bytes(out));
-
 	ASSERT(out->size <= FRAME_CATALOG_MAX);
-	buffer_fini(out);
-	return blob;
+	return blob_from_buffer(out);
 }
 
 struct blob *exchange_wire_digest(uint64_t cut, const struct catalog_digest *digest, uint64_t count)

@@ -168,9 +168,7 @@ msec suspicion_deadline(const struct suspicion *suspicion)
 
 void suspicion_fini(struct suspicion *suspicion)
 {
-	for (size_t i = 0; i < suspicion->doubts.count; i++)
-		memory_free(suspicion->doubts.slot[i].value);
-	id_table_fini(&suspicion->doubts);
+	id_table_free_all(&suspicion->doubts);
 }
 
 void suspicion_check(const struct suspicion *suspicion)

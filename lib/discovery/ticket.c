@@ -69,9 +69,7 @@ struct ticket_rule *ticket_rule_new(const struct jwt_rule *jwt)
 
 static void forget(struct ticket_rule *rule)
 {
-	for (size_t i = 0; i < rule->opinions.count; i++)
-		memory_free(rule->opinions.slot[i].value);
-	id_table_fini(&rule->opinions);
+	id_table_free_all(&rule->opinions);
 }
 
 void ticket_rule_free(struct ticket_rule *rule)

@@ -33,9 +33,7 @@ void genesis_fini(struct genesis *genesis)
 {
 	struct genesis_output output;
 
-	for (size_t i = 0; i < genesis->candidates.count; i++)
-		memory_free(genesis->candidates.slot[i].value);
-	id_table_fini(&genesis->candidates);
+	id_table_free_all(&genesis->candidates);
 	while (genesis_next(genesis, &output))
 		blob_drop(output.payload);
 	queue_fini(&genesis->outputs);
@@ -153,8 +151,7 @@ static void put_promise(struct genesis *genesis, struct bytes proposal)
 	cbor_put_id(&promise, &genesis->birth.lineage);
 	cbor_put_id(&promise, &genesis->proposer);
 	cbor_put_bytes(&promise, proposal);
-	put_out(genesis, &(struct genesis_output){.kind = GENESIS_PROMISE, .payload = blob_copy(buffer_bytes(&promise))});
-	buffer_fini(&promise);
+	put_out(genesis, &(struct genesis_output){.kind = GENESIS_PROMISE, .payload = blob_from_buffer(&promise)});
 }
 
 void genesis_promised(struct genesis *genesis, msec now)

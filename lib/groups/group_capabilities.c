@@ -163,7 +163,5 @@ bool group_withholds(struct group *group, const struct sending *sending)
 
 void group_capabilities_fini(struct group *group)
 {
-	for (size_t i = 0; i < group->capabilities.count; i++)
-		memory_free(group->capabilities.slot[i].value);
-	id_table_fini(&group->capabilities);
+	id_table_free_all(&group->capabilities);
 }

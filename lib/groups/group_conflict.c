@@ -310,8 +310,7 @@ static bool propose_step(struct group *group, enum entry_kind kind, const struct
 
 	if (kind != ENTRY_THAW)
 		surrender_encode(to, &payload);
-	proposal.payload = blob_copy(buffer_bytes(&payload));
-	buffer_fini(&payload);
+	proposal.payload = blob_from_buffer(&payload);
 	done = raft_propose(group->raft, group->now, &proposal, &group->step_index) == OK;
 	if (!done)
 		group->step_index = 0;

@@ -43,8 +43,7 @@ static bool propose_part(struct group *group, uint32_t count)
 
 	log_part_encode(&(struct log_part){fold->position, fold->term, fold->next, count,
 		log_part_cut(blob_bytes(fold->content), fold->next)}, &payload);
-	proposal.payload = blob_copy(buffer_bytes(&payload));
-	buffer_fini(&payload);
+	proposal.payload = blob_from_buffer(&payload);
 	if (raft_propose(group->raft, group->now, &proposal, &fold->index) != OK)
 		return false;
 	fold->next++;

@@ -21,9 +21,7 @@ struct appended {
 
 void group_intake_fini(struct group *group)
 {
-	for (size_t i = 0; i < group->appended.count; i++)
-		memory_free(group->appended.slot[i].value);
-	number_table_fini(&group->appended);
+	number_table_free_all(&group->appended);
 }
 
 void group_intake_leads(struct group *group)

@@ -340,9 +340,7 @@ struct idle {
 
 void group_idle_fini(struct group *group)
 {
-	for (size_t i = 0; i < group->idle.count; i++)
-		memory_free(group->idle.slot[i].value);
-	number_table_fini(&group->idle);
+	number_table_free_all(&group->idle);
 }
 
 static void propose_expiry(struct group *group, uint64_t session, uint64_t used)
@@ -352,8 +350,7 @@ static void propose_expiry(struct group *group, uint64_t session, uint64_t used)
 	uint64_t index;
 
 	expiry_encode(&(struct expiry){session, used}, &payload);
-	proposal.payload = blob_copy(buffer_bytes(&payload));
-	buffer_fini(&payload);
+	proposal.payload = blob_from_buffer(&payload);
 	if (raft_propose(group->raft, group->now, &proposal, &index) != OK)
 		return;   /* it is proposed again later */
 }

@@ -30,9 +30,7 @@ static struct group_peer *peer_get(struct group *group, const struct id *id)
 
 void group_peers_fini(struct group *group)
 {
-	for (size_t i = 0; i < group->peers.count; i++)
-		memory_free(group->peers.slot[i].value);
-	id_table_fini(&group->peers);
+	id_table_free_all(&group->peers);
 }
 
 static struct group_peer *peer_at(const struct group *group, size_t n)

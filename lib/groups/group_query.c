@@ -44,9 +44,7 @@ void group_queries_fini(struct group *group)
 	for (size_t i = 0; i < group->query_count; i++)
 		blob_drop(group->query[i].bytes);
 	memory_free(group->query);
-	for (size_t i = 0; i < group->asked.count; i++)
-		memory_free(group->asked.slot[i].value);
-	number_table_fini(&group->asked);
+	number_table_free_all(&group->asked);
 }
 
 static struct pending_query *add(struct group *group, const struct pending_query *query)

@@ -22,8 +22,7 @@ static void propose_hash(struct group *group, enum tally_kind kind, uint64_t ind
 	cbor_put_uint(&payload, kind);
 	cbor_put_uint(&payload, index);
 	cbor_put_id(&payload, hash);
-	proposal.payload = blob_copy(buffer_bytes(&payload));
-	buffer_fini(&payload);
+	proposal.payload = blob_from_buffer(&payload);
 	if (raft_propose(group->raft, group->now, &proposal, &at) == OK)
 		group->tally[kind].decided = true;
 }

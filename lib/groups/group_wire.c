@@ -60,7 +60,6 @@ struct blob *group_wire_encode(const struct group_message *message)
 {
 	unsigned set = fields_of(message->kind);
 	struct buffer out = {0};
-	struct blob *blob;
 
 	cbor_put_array(&out, 1 + count_of(set));
 	cbor_put_uint(&out, message->kind);
@@ -78,9 +77,7 @@ struct blob *group_wire_encode(const struct group_message *message)
 		snapshot_meta_put(&out, &message->meta);
 	if (set & BYTES)
 		cbor_put_bytes(&out, message->bytes);
-	blob = blob_copy(buffer_bytes(&out));
-	buffer_fini(&out);
-	return blob;
+	return blob_from_buffer(&out);
 }
 
 bool group_wire_is_ours(struct bytes encoded)

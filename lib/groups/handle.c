@@ -266,12 +266,9 @@ static struct command_batch *next_batch(struct handle *handle)
 static struct blob *opening(const struct handle *handle)
 {
 	struct buffer buffer = {0};
-	struct blob *payload;
 
 	cbor_put_uint(&buffer, handle->nonce);
-	payload = blob_copy(buffer_bytes(&buffer));
-	buffer_fini(&buffer);
-	return payload;
+	return blob_from_buffer(&buffer);
 }
 
 bool handle_next(struct handle *handle, msec now, struct sending *out)

@@ -91,8 +91,7 @@ static void append_configuration(const struct raft *raft, const struct recovered
 
 	ASSERT(is_known);
 	configuration_encode(&alone, &payload);
-	entry.payload = blob_copy(buffer_bytes(&payload));
-	buffer_fini(&payload);
+	entry.payload = blob_from_buffer(&payload);
 	entry.head.chain = chain_extend(&last, &entry.head, blob_bytes(entry.payload));
 	persist_append(request, &entry);
 	blob_drop(entry.payload);

@@ -19,9 +19,7 @@ static void clear_slots(struct sync *sync)
 void sync_fini(struct sync *sync)
 {
 	clear_slots(sync);
-	for (size_t i = 0; i < sync->sources.count; i++)
-		memory_free(sync->sources.slot[i].value);
-	id_table_fini(&sync->sources);
+	id_table_free_all(&sync->sources);
 	buffer_fini(&sync->hashes);
 }
 

@@ -113,9 +113,7 @@ struct blob *hello_encode(const struct hello *hello)
 	if (hello->seen.port != 0)
 		put_seen(&out, &hello->seen);
 	ASSERT(out.size <= FRAME_HELLO_MAX);
-	struct blob *blob = blob_copy(buffer_bytes(&out));
-	buffer_fini(&out);
-	return blob;
+	return blob_from_buffer(&out);
 }
 
 static struct hello_range read_range(struct cbor *in)

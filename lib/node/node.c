@@ -87,9 +87,7 @@ void node_free(struct node *node)
 		next = consumer->next;
 		node_consumer_free(consumer);
 	}
-	for (size_t i = 0; i < node->observed.count; i++)
-		memory_free(node->observed.slot[i].value);
-	id_table_fini(&node->observed);
+	id_table_free_all(&node->observed);
 	queue_fini(&node->facts);
 	outbox_fini(&node->outbox);
 	memory_free(node);

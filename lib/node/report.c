@@ -41,9 +41,7 @@ void reports_free(struct reports *reports)
 {
 	struct report_fact fact;
 
-	for (size_t i = 0; i < reports->links.count; i++)
-		memory_free(reports->links.slot[i].value);
-	number_table_fini(&reports->links);
+	number_table_free_all(&reports->links);
 	while (reports_next_fact(reports, &fact))
 		blob_drop(fact.message);
 	queue_fini(&reports->facts);

@@ -94,29 +94,23 @@ void report_put_item(struct buffer *out, const struct report_item *item)
 struct blob *report_encode_ask(uint64_t parts)
 {
 	struct buffer out = {0};
-	struct blob *blob;
 
 	cbor_put_array(&out, 2);
 	cbor_put_uint(&out, REPORT_ASK);
 	cbor_put_uint(&out, parts);
-	blob = blob_copy(buffer_bytes(&out));
-	buffer_fini(&out);
-	return blob;
+	return blob_from_buffer(&out);
 }
 
 struct blob *report_encode_tell(enum report_rest rest, size_t count, struct bytes items)
 {
 	struct buffer out = {0};
-	struct blob *blob;
 
 	cbor_put_array(&out, 3);
 	cbor_put_uint(&out, REPORT_TELL);
 	cbor_put_uint(&out, rest);
 	cbor_put_array(&out, count);
 	buffer_append(&out, items);
-	blob = blob_copy(buffer_bytes(&out));
-	buffer_fini(&out);
-	return blob;
+	return blob_from_buffer(&out);
 }
 
 /* ---- decoding ---- */

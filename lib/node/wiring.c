@@ -30,9 +30,7 @@ void node_fact_put(struct node *node, const struct node_fact *fact)
 
 void node_consumer_free(struct node_consumer *consumer)
 {
-	for (size_t i = 0; i < consumer->told.count; i++)
-		memory_free(consumer->told.slot[i].value);
-	id_table_fini(&consumer->told);
+	id_table_free_all(&consumer->told);
 	memory_free(consumer);
 }
 

@@ -149,9 +149,7 @@ void raft_free(struct raft *raft)
 	if (!raft)
 		return;
 	raft_persist_fini(raft);
-	for (size_t i = 0; i < raft->peers.count; i++)
-		memory_free(raft_peer_at(raft, i));
-	id_table_fini(&raft->peers);
+	id_table_free_all(&raft->peers);
 	raft_log_fini(&raft->log);
 	memory_free(raft->configured);
 	memory_free(raft->reading);
@@ -170,8 +168,7 @@ void raft_begin(struct raft *raft, msec now, const struct id *lineage, const str
 	raft->truncate_from = 1;   /* erases what genesis wrote there before: no entry of this history */
 	raft_hard_changed(raft);
 	configuration_encode(first, &payload);
-	raft_append(raft, &(struct entry_head){.term = 1, .kind = ENTRY_GENESIS}, blob_copy(buffer_bytes(&payload)));
-	buffer_fini(&payload);
+	raft_append(raft, &(struct entry_head){.term = 1, .kind = ENTRY_GENESIS}, blob_from_buffer(&payload));
 	raft_know_voters(raft);
 	/* All members begin at the same moment. The random wait only keeps them from campaigning at once. */
 	raft->election_at = now;

@@ -116,7 +116,6 @@ static void put_fields(struct buffer *out, const struct raft_message *message)
 struct blob *raft_wire_encode(const struct raft_message *message)
 {
 	struct buffer out = {0};
-	struct blob *blob;
 
 	ASSERT(message->kind > 0 && message->kind < RAFT_KINDS);
 	ASSERT(message->from != 0 && message->to != 0);
@@ -130,9 +129,7 @@ struct blob *raft_wire_encode(const struct raft_message *message)
 	cbor_put_uint(&out, message->term);
 	put_fields(&out, message);
 	ASSERT(out.size <= FRAME_GROUPS_MAX);
-	blob = blob_copy(buffer_bytes(&out));
-	buffer_fini(&out);
-	return blob;
+	return blob_from_buffer(&out);
 }
 
 static uint64_t take_index(struct cbor *in)

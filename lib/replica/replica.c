@@ -92,7 +92,6 @@ static struct blob *carry_out(struct replica *replica, const struct log_entry *e
 	struct state_moment moment = {.position = entry->head.position, .term = entry->head.term};
 	struct buffer results = {0};
 	struct bytes command;
-	struct blob *blob;
 
 	while (session_command_next(&commands, &command)) {
 		moment.position++;
@@ -105,9 +104,7 @@ static struct blob *carry_out(struct replica *replica, const struct log_entry *e
 		if (changes != NULL)
 			cbor_put_bytes(changes, buffer_bytes(&replica->change));
 	}
-	blob = blob_copy(buffer_bytes(&results));
-	buffer_fini(&results);
-	return blob;
+	return blob_from_buffer(&results);
 }
 
 static void apply_commands(struct replica *replica, const struct log_entry *entry, struct buffer *changes,

@@ -36,14 +36,6 @@ struct id bond_wire_proof(const struct id *key, const struct prover *prover, con
 	return proof;
 }
 
-static struct blob *finish(struct buffer *out)
-{
-	struct blob *blob = blob_copy(buffer_bytes(out));
-
-	buffer_fini(out);
-	return blob;
-}
-
 static void put_hello(struct buffer *out, const struct group_hello *hello)
 {
 	cbor_put_array(out, HELLO_ITEMS + (hello->arbiter != 0));
@@ -98,7 +90,7 @@ struct blob *bond_wire_handshake(const struct handshake *handshake)
 		put_hello(&out, &handshake->hello);
 	else
 		cbor_put_null(&out);
-	return finish(&out);
+	return blob_from_buffer(&out);
 }
 
 enum error bond_wire_decode_handshake(struct bytes message, struct handshake *out)
@@ -133,7 +125,7 @@ struct blob *bond_wire_hello(const struct group_hello *hello)
 	cbor_put_array(&out, 2);
 	cbor_put_uint(&out, BOND_HELLO);
 	put_hello(&out, hello);
-	return finish(&out);
+	return blob_from_buffer(&out);
 }
 
 struct blob *bond_wire_sign(enum bond_message sign)
@@ -143,7 +135,7 @@ struct blob *bond_wire_sign(enum bond_message sign)
 	ASSERT(sign != BOND_HELLO);
 	cbor_put_array(&out, 1);
 	cbor_put_uint(&out, sign);
-	return finish(&out);
+	return blob_from_buffer(&out);
 }
 
 unsigned bond_wire_kind(struct bytes message)

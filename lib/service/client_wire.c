@@ -28,14 +28,6 @@ static uint64_t outcome_number(enum error outcome)
 	return OUTCOME_INDETERMINATE;
 }
 
-static struct blob *finish(struct buffer *out)
-{
-	struct blob *blob = blob_copy(buffer_bytes(out));
-
-	buffer_fini(out);
-	return blob;
-}
-
 /* ---- requests ---- */
 
 static size_t request_fields(uint64_t kind)
@@ -85,7 +77,7 @@ struct blob *client_wire_request(const struct client_request *request)
 	case REQUEST_HISTORIES:
 		break;
 	}
-	return finish(&out);
+	return blob_from_buffer(&out);
 }
 
 static void decode_fields(struct cbor *in, struct client_request *request)
@@ -155,7 +147,7 @@ struct blob *client_wire_reply(const struct client_reply *reply)
 	if (is_event)
 		cbor_put_uint(&out, reply->term);
 	cbor_put_bytes(&out, reply->bytes);
-	return finish(&out);
+	return blob_from_buffer(&out);
 }
 
 enum error client_wire_decode_reply(struct bytes message, struct client_reply *out)

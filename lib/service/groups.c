@@ -431,9 +431,7 @@ void groups_free(struct groups *groups)
 	}
 	queue_fini(&groups->facts);
 	heap_fini(&groups->timers);   /* before the guests, whose timers are in it */
-	for (size_t i = 0; i < groups->links.count; i++)
-		memory_free(groups->links.slot[i].value);
-	number_table_fini(&groups->links);
+	number_table_free_all(&groups->links);
 	memory_free(groups);
 }
 

@@ -57,14 +57,6 @@ static void put_kind(struct buffer *out, enum stream_message_kind kind)
 	cbor_put_uint(out, kind);
 }
 
-static struct blob *finish(struct buffer *out)
-{
-	struct blob *blob = blob_copy(buffer_bytes(out));
-
-	buffer_fini(out);
-	return blob;
-}
-
 /* Encodes a message whose fields are all unsigned integers. number: one for each field after the kind. */
 static struct blob *of_numbers(enum stream_message_kind kind, const uint64_t *number)
 {
@@ -73,7 +65,7 @@ static struct blob *of_numbers(enum stream_message_kind kind, const uint64_t *nu
 	put_kind(&out, kind);
 	for (size_t i = 0; i + 1 < fields_of(kind); i++)
 		cbor_put_uint(&out, number[i]);
-	return finish(&out);
+	return blob_from_buffer(&out);
 }
 
 struct blob *stream_wire_subscribe(const struct id *stream, struct bytes criteria)
@@ -83,7 +75,7 @@ struct blob *stream_wire_subscribe(const struct id *stream, struct bytes criteri
 	put_kind(&out, STREAM_SUBSCRIBE);
 	cbor_put_id(&out, stream);
 	cbor_put_bytes(&out, criteria);
-	return finish(&out);
+	return blob_from_buffer(&out);
 }
 
 struct blob *stream_wire_attach(const struct id *stream, struct bytes criteria, const struct reader_claim *reader)
@@ -96,7 +88,7 @@ struct blob *stream_wire_attach(const struct id *stream, struct bytes criteria, 
 	cbor_put_uint(&out, reader->key);
 	cbor_put_uint(&out, reader->run);
 	cbor_put_uint(&out, reader->next);
-	return finish(&out);
+	return blob_from_buffer(&out);
 }
 
 struct blob *stream_wire_placed(uint64_t sequence, uint64_t run, uint64_t again)
@@ -118,7 +110,7 @@ struct blob *stream_wire_parted(uint64_t sequence, bool content, bool stopped)
 	cbor_put_uint(&out, sequence);
 	cbor_put_bool(&out, content);
 	cbor_put_bool(&out, stopped);
-	return finish(&out);
+	return blob_from_buffer(&out);
 }
 
 struct blob *stream_wire_join(const struct stream_message *message)
@@ -133,7 +125,7 @@ struct blob *stream_wire_join(const struct stream_message *message)
 	cbor_put_uint(&out, message->reader.key);
 	cbor_put_uint(&out, message->room);
 	cbor_put_bool(&out, message->answers);
-	return finish(&out);
+	return blob_from_buffer(&out);
 }
 
 struct blob *stream_wire_given(uint64_t sequence, uint64_t count, uint64_t tries, struct bytes records)
@@ -145,7 +137,7 @@ struct blob *stream_wire_given(uint64_t sequence, uint64_t count, uint64_t tries
 	cbor_put_uint(&out, count);
 	cbor_put_uint(&out, tries);
 	cbor_put_bytes(&out, records);
-	return finish(&out);
+	return blob_from_buffer(&out);
 }
 
 struct blob *stream_wire_done(uint64_t sequence, enum task_outcome outcome)
@@ -161,7 +153,7 @@ struct blob *stream_wire_answer(uint64_t sequence, uint64_t offset, struct bytes
 	cbor_put_uint(&out, sequence);
 	cbor_put_uint(&out, offset);
 	cbor_put_bytes(&out, part);
-	return finish(&out);
+	return blob_from_buffer(&out);
 }
 
 struct blob *stream_wire_ask(void)
@@ -169,7 +161,7 @@ struct blob *stream_wire_ask(void)
 	struct buffer out = {0};
 
 	put_kind(&out, STREAM_ASK);
-	return finish(&out);
+	return blob_from_buffer(&out);
 }
 
 struct blob *stream_wire_status(uint64_t sequence, uint64_t status)
@@ -199,7 +191,7 @@ struct blob *stream_wire_intro(const struct stream_intro *intro)
 	cbor_put_uint(&out, intro->first);
 	cbor_put_uint(&out, intro->acknowledged);
 	cbor_put_uint(&out, intro->next);
-	return finish(&out);
+	return blob_from_buffer(&out);
 }
 
 struct blob *stream_wire_session(const struct stream_session *session)
@@ -210,7 +202,7 @@ struct blob *stream_wire_session(const struct stream_session *session)
 	cbor_put_uint(&out, session->epoch);
 	cbor_put_uint(&out, session->limit);
 	cbor_put_bool(&out, session->is_restored);
-	return finish(&out);
+	return blob_from_buffer(&out);
 }
 
 struct blob *stream_wire_stamp(const struct stamp *stamp)
@@ -221,7 +213,7 @@ struct blob *stream_wire_stamp(const struct stamp *stamp)
 	cbor_put_uint(&out, stamp->produced > 0 ? (uint64_t)stamp->produced : 0);
 	cbor_put_bool(&out, stamp->again);
 	cbor_put_bytes(&out, stamp->origin != NULL ? blob_bytes(stamp->origin) : bytes_of(NULL, 0));
-	return finish(&out);
+	return blob_from_buffer(&out);
 }
 
 struct blob *stream_wire_oversized(uint64_t sequence, uint64_t size)
@@ -247,7 +239,7 @@ struct blob *stream_wire_end(const struct stream_sum *sum)
 	cbor_put_uint(&out, sum->count);
 	cbor_put_uint(&out, sum->bytes);
 	cbor_put_id(&out, &sum->hash);
-	return finish(&out);
+	return blob_from_buffer(&out);
 }
 
 struct blob *stream_wire_end_ack(bool verified)
@@ -256,7 +248,7 @@ struct blob *stream_wire_end_ack(bool verified)
 
 	put_kind(&out, STREAM_END_ACK);
 	cbor_put_bool(&out, verified);
-	return finish(&out);
+	return blob_from_buffer(&out);
 }
 
 struct blob *stream_wire_left(uint64_t sequence, bool content)
@@ -266,7 +258,7 @@ struct blob *stream_wire_left(uint64_t sequence, bool content)
 	put_kind(&out, STREAM_LEFT);
 	cbor_put_uint(&out, sequence);
 	cbor_put_bool(&out, content);
-	return finish(&out);
+	return blob_from_buffer(&out);
 }
 
 struct blob *stream_wire_queued(void)
@@ -274,7 +266,7 @@ struct blob *stream_wire_queued(void)
 	struct buffer out = {0};
 
 	put_kind(&out, STREAM_QUEUED);
-	return finish(&out);
+	return blob_from_buffer(&out);
 }
 
 struct blob *stream_wire_refused(const struct peer_lack *lack)
@@ -287,7 +279,7 @@ struct blob *stream_wire_refused(const struct peer_lack *lack)
 	cbor_put_uint(&out, lack->kind == PEER_HAS_TICKET ? lack->fault : lack->rtt_us);
 	cbor_put_text(&out, lack->issuer);
 	cbor_put_text(&out, lack->audience);
-	return finish(&out);
+	return blob_from_buffer(&out);
 }
 
 struct blob *stream_wire_next(uint64_t sequence, uint64_t skipped)
@@ -307,7 +299,7 @@ struct blob *stream_wire_picked(const struct stream_message *message)
 	cbor_put_uint(&out, message->skipped);
 	cbor_put_bytes(&out, message->picked);
 	cbor_put_bytes(&out, message->records);
-	return finish(&out);
+	return blob_from_buffer(&out);
 }
 
 void stream_wire_batch(struct blob *records, uint64_t sequence, uint64_t count)

@@ -337,12 +337,10 @@ void streams_free(struct streams *streams)
 	while (!list_is_empty(&streams->consumers))
 		consumer_drop(LIST_OF(streams->consumers.next, struct consumer, place));
 	heap_fini(&streams->timers);   /* before the guests whose timers are in it */
-	for (size_t i = 0; i < streams->links.count; i++)
-		memory_free(streams->links.slot[i].value);
 	facts_fini(&streams->facts);
 	stamp_drop(&streams->lent);
 	id_table_fini(&streams->producers);
-	number_table_fini(&streams->links);
+	number_table_free_all(&streams->links);
 	memory_free(streams);
 }
 

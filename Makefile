@@ -1,4 +1,4 @@
-# mosaik: small cooperating programs for leaderless networks.
+# mosaik: command-line tools for streams, replicated stores and locks over QUIC, gossip and Raft.
 #
 #   make                 build every program into build/release/bin, and the guides into build/release/man
 #   make demo            install what is missing, build, run the main job on real input
@@ -18,7 +18,7 @@
 #
 #   V=1 prints commands; WERROR=1 forbids warnings; CC=clang; SAN=address,undefined builds and tests with sanitizers.
 
-VERSION := 0.1.0
+VERSION := $(shell sed -n 's/^.define MOSAIK_VERSION "\(.*\)"/\1/p' lib/base/version.h)
 PREFIX ?= /usr/local
 ZSH_FUNCTIONS ?= share/zsh/site-functions
 CC = gcc
@@ -167,7 +167,7 @@ HARDEN := $(if $(SAN),,-D_FORTIFY_SOURCE=2) -fstack-protector-strong -fPIE
 # Calls go straight to their library, and a program has only the functions that it uses.
 LEAN := -fno-plt -ffunction-sections -fdata-sections
 SANFLAGS := $(if $(SAN),-fsanitize=$(SAN) -fno-sanitize-recover=all -fno-omit-frame-pointer)
-CPPFLAGS += -D_GNU_SOURCE -DMOSAIK_VERSION='"$(VERSION)"' -Ilib -I. \
+CPPFLAGS += -D_GNU_SOURCE -Ilib -I. \
 	$(if $(LIBBLAKE3),,-isystem $(BLAKE3_SOURCES)) $(patsubst -I%,-isystem %,$(shell pkg-config --cflags $(MODULES)))
 export ALL_CFLAGS := -std=c17 $(CPPFLAGS) $(WARN) $(HARDEN) $(LEAN) $(SANFLAGS) $(CFLAGS)
 ALL_LDFLAGS = -pie -Wl,-z,relro,-z,now -Wl,--as-needed,--gc-sections $(SANFLAGS) $(LDFLAGS)

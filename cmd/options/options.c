@@ -18,6 +18,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "base/version.h"
 #include "cmd/options/discover.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/host_service.h"

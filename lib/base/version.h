@@ -1,0 +1,11 @@
+/*
+ * version.h - the version of this release, as -V and status reports show it.
+ *
+ * The Makefile reads it from here for the names of archives and packages. Do not include this file from another header.
+ */
+#ifndef BASE_VERSION_H
+#define BASE_VERSION_H
+
+#define MOSAIK_VERSION "0.3.0"
+
+#endif

@@ -309,6 +309,8 @@ static command_function *command_of(const struct kind *kind, uint64_t op)
 {
 	if (op < kind->command_count)
 		return kind->commands[op];
+	if (op >= STAGING_BEGIN)
+		return staging_command(op);
 	return kind->hold_commands != NULL && op >= HOLD_PUT && op < HOLD_OPS_END ? kind->hold_commands[op - HOLD_PUT] : NULL;
 }
 
@@ -424,6 +426,7 @@ static void *freeze(const void *self)
 	frozen->holds = tree_snapshot(&collection->holds);
 	frozen->due = tree_snapshot(&collection->due);
 	frozen->age = collection->age;
+	frozen->staging = staging_freeze(collection->staging);
 	return frozen;
 }
 
@@ -463,7 +466,7 @@ static void put_age(const struct collection *self, struct buffer *item)
 }
 
 /* Behind all entries come holds, then times to live and the age: a store without them has none of these items. */
-static bool items(void *frozen, uint64_t *cursor, size_t enough, struct buffer *out)
+bool collection_items(void *frozen, uint64_t *cursor, size_t enough, struct buffer *out)
 {
 	const struct collection *self = frozen;
 	const struct tree *part[] = {&self->tree, &self->holds, &self->due};
@@ -507,6 +510,7 @@ static void clear(void *self)
 	tree_fini(&collection->order);
 	tree_fini(&collection->holds);
 	expiry_clear(collection);
+	staging_discard(collection);
 	hold_idle(collection);
 }
 
@@ -567,7 +571,7 @@ static enum error restore_beside(struct collection *self, struct cbor *in)
 	return OK;
 }
 
-static enum error restore(void *self, struct bytes item)
+enum error collection_add_item(void *self, struct bytes item)
 {
 	struct collection *collection = self;
 	struct parts parts = {.mask = collection->kind->mask};
@@ -597,7 +601,7 @@ static enum error restore(void *self, struct bytes item)
 	return OK;
 }
 
-static struct id hash(const void *self)
+struct id collection_hash(const void *self)
 {
 	const struct collection *collection = self;
 	struct buffer all = {0};
@@ -620,24 +624,25 @@ static uint64_t count(const void *self)
 {
 	const struct collection *collection = self;
 
-	return tree_count(&collection->tree) + tree_count(&collection->holds) + tree_count(&collection->due);
+	return tree_count(&collection->tree) + tree_count(&collection->holds) + tree_count(&collection->due) +
+		staging_count(collection->staging);
 }
 
 static const struct state_ops ops = {
 	.signature = signature,
 	.needs = needs,
-	.content_needs = hold_content_needs,
-	.due = hold_due,
-	.due_at = hold_due_at,
-	.idle = hold_idle,
+	.content_needs = staging_content_needs,
+	.due = staging_due,
+	.due_at = staging_due_at,
+	.idle = staging_idle,
 	.apply = apply,
 	.query = query,
 	.freeze = freeze,
-	.items = items,
+	.items = staging_items,
 	.thaw = free_collection,
 	.clear = clear,
-	.restore = restore,
-	.hash = hash,
+	.restore = staging_add_item,
+	.hash = staging_hash,
 	.count = count,
 	.free = free_collection,
 };

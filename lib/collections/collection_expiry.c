@@ -18,6 +18,7 @@
 #include "collections/lease.h"
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "collections/keyed_internal.h"
 
 #define PAUSE_MIN 2000      /* msec; a scan that is this late means that the process was paused */
@@ -182,6 +183,24 @@ enum error expiry_restore(struct collection *self, struct bytes key, struct byte
 	}
 	set_due(self, key, bytes_get_be64(due.data));
 	return OK;
+}
+
+void expiry_restart(struct collection *self)
+{
+	struct tree saved = self->due;
+	struct tree_cursor cursor = tree_seek(&saved, 0);
+	const struct tree_entry *entry;
+
+	self->due = (struct tree){0};
+	tree_fini(&self->by_due);
+	while ((entry = tree_next(&cursor)) != NULL) {
+		uint64_t due = bytes_get_be64(tree_entry_value(entry).data);
+		uint64_t left = due & FRESH ? due & ~FRESH : due - u64_min(due, self->age);
+
+		expiry_begin(self, tree_entry_key(entry), u64_min(left, LEASE_TTL_MAX));
+	}
+	self->age = 0;
+	tree_fini(&saved);
 }
 
 void expiry_check(const struct collection *self)

@@ -27,6 +27,7 @@ enum hold_op {
 	HOLD_PUSH_JOBS,                              /* needs SKILL_RESTORE */
 	HOLD_OPS_END
 };
+enum staging_op { STAGING_BEGIN = 45, STAGING_PART, STAGING_COMMIT, STAGING_END };  /* staging.h; of all kinds */
 enum vec_op {
 	VEC_PUSH, VEC_PUSH_FRONT, VEC_POP, VEC_POP_FRONT, VEC_INSERT, VEC_REMOVE, VEC_SWAP, VEC_TRUNCATE, VEC_EXTEND,
 	VEC_CLEAR
@@ -60,6 +61,7 @@ struct collection {
 	struct tree due;             /* key to the age at which it goes: these three see collection_expiry.c; mostly empty */
 	struct tree by_due;
 	uint64_t age;                /* msec */
+	struct staging *staging;     /* the restore in progress (staging.h), or NULL */
 	struct hold_clock clock;     /* not part of the content; nor is this: */
 	uint64_t passed;             /* how often time has passed here */
 };
@@ -154,6 +156,25 @@ struct parts parts_of_key(struct bytes key);
 struct parts parts_of_value(struct bytes value);
 struct parts parts_of_pair(struct bytes key, struct bytes value);
 
+/* Like items, restore and hash in state.h, but only for the visible content. */
+bool collection_items(void *frozen, uint64_t *cursor, size_t enough, struct buffer *out);
+MUST_CHECK enum error collection_add_item(void *self, struct bytes item);
+struct id collection_hash(const void *self);
+
+/* In staging.c. */
+command_function *staging_command(uint64_t op);                   /* NULL: not one of enum staging_op */
+struct staging *staging_freeze(const struct staging *staging);    /* these three accept a missing staging area */
+uint64_t staging_count(const struct staging *staging);            /* of its items */
+void staging_discard(struct collection *self);
+/* The operations of state.h for the visible content and the staging area together. */
+bool staging_items(void *frozen, uint64_t *cursor, size_t enough, struct buffer *out);
+MUST_CHECK enum error staging_add_item(void *self, struct bytes item);
+struct id staging_hash(const void *self);
+uint64_t staging_content_needs(const void *self);
+bool staging_due(void *self, msec now, struct buffer *command);
+msec staging_due_at(const void *self);
+void staging_idle(void *self);
+
 /* In lease.c. */
 struct lease;
 /* The first byte of a value in `holds` is an enum lease_state, or one of these. */
@@ -188,6 +209,7 @@ void expiry_begin(struct collection *self, struct bytes key, uint64_t ttl);   /*
 bool expiry_has(const struct collection *self, struct bytes key);            /* a TTL; pqueue: a delay */
 void expiry_forget(struct collection *self, struct bytes key);
 MUST_CHECK enum error expiry_restore(struct collection *self, struct bytes key, struct bytes due);
+void expiry_restart(struct collection *self);     /* the remaining TTLs count from the next commit of time */
 void expiry_check(const struct collection *self);
 bool hold_due(void *self, msec now, struct buffer *command);        /* these three as in state.h */
 msec hold_due_at(const void *self);

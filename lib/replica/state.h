@@ -18,6 +18,8 @@
 #define STATE_ITEM_MAX (16u << 20)      /* bytes, encoded */
 /* A change whose first item is a number of at least this value is sent only to clients that request all changes. */
 #define STATE_CHANGE_OPTIONAL 64
+/* The only change of a command that replaces the whole content: a CBOR null. Clients get a reset in its place. */
+#define STATE_CHANGE_RESET bytes_of("\xf6", 1)
 
 /* The place of a command in the history. */
 struct state_moment {

@@ -49,7 +49,10 @@ void follow_note(struct hosted *hosted, const struct group_fact *fact)
 		add(hosted, EVENT_RECORD, fact);
 		break;
 	case GROUP_CHANGED:
-		add(hosted, EVENT_CHANGE, fact);
+		if (fact->bytes && bytes_equal(blob_bytes(fact->bytes), STATE_CHANGE_RESET))
+			begin_anew(hosted, fact->position);
+		else
+			add(hosted, EVENT_CHANGE, fact);
 		break;
 	case GROUP_RESTORED:
 		begin_anew(hosted, fact->position);

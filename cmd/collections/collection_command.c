@@ -182,6 +182,7 @@ int collection_main(const struct collection_program *program, int argc, char **a
 		.options = rows,
 		.subcommands = program->subcommands,
 		.scopes = collection_settings_scopes,
+		.notes = collection_help_notes,
 		.common = "network network-file peer tag identity bind no-local discover name timeout wait framing json null columns ready-fd quiet verbose stats",
 		.framings = "lines null json",
 	};

@@ -8,6 +8,8 @@
 
 #include <string.h>
 
+#include "cmd/options/options.h"
+
 /* Appends one word of the line, unescaped and ended by NUL. Returns false for an invalid escape or a NUL. */
 static bool add_word(struct buffer *text, struct bytes word)
 {
@@ -71,6 +73,8 @@ static bool sort_words(enum collection_kind kind, char **word, size_t count, str
 	const char **problem)
 {
 	line->verb = verb_find(kind, word[0]);
+	if (!line->verb && options_synonym(word[0]))
+		line->verb = verb_find(kind, options_synonym(word[0]));
 	if (!line->verb) {
 		*problem = "unknown verb";
 		return false;

@@ -59,6 +59,7 @@ struct collection_settings {
 };
 
 extern const struct collection_settings collection_settings_defaults;
+extern const struct help_note collection_help_notes[];
 extern const struct scope collection_settings_scopes[];     /* which verbs take which options */
 
 /*

@@ -30,7 +30,9 @@ static const struct step_verb {
 	{"has", MAP_STEP_HAS, false},
 	{"absent", MAP_STEP_ABSENT, false},
 	{"put", MAP_STEP_PUT, true},
+	{"set", MAP_STEP_PUT, true},
 	{"del", MAP_STEP_DELETE, false},
+	{"rm", MAP_STEP_DELETE, false},
 };
 
 struct transaction {

@@ -189,6 +189,12 @@ void listing_text(struct listing *listing, size_t column, struct bytes text)
 		put_value(listing, cell, text);
 }
 
+void listing_yes_no(struct listing *listing, size_t column, bool value)
+{
+	ASSERT(listing->columns[column].kind == COLUMN_YES_NO);
+	listing_text(listing, column, bytes_of_text(value ? "yes" : "no"));
+}
+
 void listing_number(struct listing *listing, size_t column, uint64_t value)
 {
 	struct buffer *cell = begin_value(listing, column);
@@ -277,6 +283,13 @@ static void print_tsv_row(struct listing *listing)
 	}
 }
 
+static const char *boolean_of(const struct buffer *cell)
+{
+	if (bytes_equal(buffer_bytes(cell), bytes_of_text("null")))
+		return "null";
+	return bytes_equal(buffer_bytes(cell), bytes_of_text("\"yes\"")) ? "true" : "false";
+}
+
 static void print_json_row(struct listing *listing)
 {
 	for (size_t i = 0; i < listing->shown.count; i++) {
@@ -289,6 +302,8 @@ static void print_json_row(struct listing *listing)
 		fprintf(listing->file, "%s\"%s\":%s", i == 0 ? "{" : ",", column->name, many ? "[" : "");
 		fwrite(cell->size > 0 ? cell->data : (const uint8_t *)"", 1, cell->size, listing->file);
 		fputs(many ? "]" : "", listing->file);
+		if (column->kind == COLUMN_YES_NO)
+			fprintf(listing->file, ",\"is_%s\":%s", column->name, boolean_of(cell));
 	}
 	fputs("}\n", listing->file);
 }

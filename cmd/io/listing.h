@@ -30,6 +30,7 @@ enum column_kind {
 	COLUMN_NAME,         /* an id whose text may be known */
 	COLUMN_TEXTS,        /* any number of texts */
 	COLUMN_NAMES,        /* any number of names */
+	COLUMN_YES_NO,       /* listing_yes_no, or the text "yes" or "no"; json adds the boolean member is_NAME */
 	/* In tsv only if -o names them: scripts read columns by their places, and the last variable of a read takes the rest. */
 	COLUMN_EXTRA_TEXT,
 	COLUMN_EXTRA_NUMBER,
@@ -67,6 +68,7 @@ bool listing_shows(const struct listing *listing, size_t column);   /* to find i
  * several calls. Cells that are not set are absent. Columns that are not printed cost nothing.
  */
 void listing_text(struct listing *listing, size_t column, struct bytes text);
+void listing_yes_no(struct listing *listing, size_t column, bool value);
 void listing_number(struct listing *listing, size_t column, uint64_t value);
 void listing_real(struct listing *listing, size_t column, double value);   /* up to 3 decimals */
 void listing_id(struct listing *listing, size_t column, const struct id *id);

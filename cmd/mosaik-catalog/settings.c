@@ -7,18 +7,18 @@
 
 #define FIELD(member, type) OPTION_FIELD(struct catalog_settings, member, type)
 
-/* Rows without a help text are shown with the subcommand that they belong to. */
 static const struct option_row rows[] = {
-	{'t', "tag", OPTION_TEXTS, FIELD(tags, struct texts), "TAG", NULL, "peers: filter by TAG; announce: advertise TAG"},
-	{0, "stream", OPTION_TEXT, FIELD(stream, const char *), "STREAM", NULL, "peers: list only the producers of STREAM"},
-	{0, "group", OPTION_TEXT, FIELD(group, const char *), "GROUP", NULL, "peers: list only the members of GROUP"},
-	{0, "consumers", OPTION_TEXT, FIELD(consumers, const char *), "STREAM", NULL, NULL},
-	{0, "peers", OPTION_POSITIVE, FIELD(peers, uint64_t), "N", NULL, NULL},
-	{'c', "count", OPTION_POSITIVE, FIELD(count, uint64_t), "N", NULL, NULL},
-	{0, "initial", OPTION_FLAG, FIELD(initial, bool), NULL, NULL, NULL},
-	{0, "retry", OPTION_NUMBER, FIELD(retries, uint64_t), "N", NULL, NULL},
-	{0, "settle", OPTION_DURATION, FIELD(settle, msec), "DUR", NULL, NULL},
-	{0, "dot", OPTION_FLAG, FIELD(dot, bool), NULL, NULL, NULL},
+	{'t', "tag", OPTION_TEXTS, FIELD(tags, struct texts), "TAG", NULL, "list only the nodes with TAG; repeatable"},
+	{0, "stream", OPTION_TEXT, FIELD(stream, const char *), "STREAM", NULL, "list only the producers of STREAM"},
+	{0, "group", OPTION_TEXT, FIELD(group, const char *), "GROUP", NULL, "list only the members of GROUP"},
+	{0, "consumers", OPTION_TEXT, FIELD(consumers, const char *), "STREAM", NULL,
+		"wait for consumers of STREAM; STREAM=N for N"},
+	{0, "peers", OPTION_POSITIVE, FIELD(peers, uint64_t), "N", NULL, "wait for N nodes"},
+	{'c', "count", OPTION_POSITIVE, FIELD(count, uint64_t), "N", NULL, "exit after N changes"},
+	{0, "initial", OPTION_FLAG, FIELD(initial, bool), NULL, NULL, "first report the nodes that are present"},
+	{0, "retry", OPTION_NUMBER, FIELD(retries, uint64_t), "N", NULL, "retry a failed CMD up to N times"},
+	{0, "settle", OPTION_DURATION, FIELD(settle, msec), "DUR", NULL, "run CMD once, after DUR without changes"},
+	{0, "dot", OPTION_FLAG, FIELD(dot, bool), NULL, NULL, "print in Graphviz format"},
 	{.name = NULL}
 };
 
@@ -67,6 +67,33 @@ static const struct scope scopes[] = {
 	{.options = NULL}
 };
 
+static const struct help_note notes[] = {
+	{NULL, "peers", NULL, "List all nodes, or those whose id starts with PEER."},
+	{NULL, "tags", NULL, "List the tags, each with its number of nodes."},
+	{NULL, "streams", NULL, "List the streams, each with its number of producers."},
+	{NULL, "groups", NULL, "List the groups and stores, with their health."},
+	{NULL, "consumers", NULL, "List the consumers of all streams, or of STREAM."},
+	{NULL, "backlog", NULL, "List the records that each consumer group has not acknowledged."},
+	{NULL, "metrics", NULL, "Print a node's metrics for Prometheus."},
+	{NULL, "top", NULL, "Show a live overview of the network."},
+	{NULL, "me", NULL, "Print this host's addresses."},
+	{NULL, "id", NULL, "Print the id of a network, tag, stream, group or store."},
+	{NULL, "watch", "[-- CMD...]", "Print nodes that join, change or leave, or run CMD for each change."},
+	{NULL, "wait", "", "Wait until the network has the nodes that the options describe."},
+	{NULL, "ping", "PEER", "Measure the round-trip time to a peer id or to HOST:PORT."},
+	{NULL, "explain", NULL, "Check why a stream, tag, group or store is not found."},
+	{NULL, "graph", "", "List the connections between nodes."},
+	{NULL, "doctor", NULL, "Check why nodes do not connect."},
+	{NULL, "announce", "-- CMD...", "Advertise the tags of -t while CMD runs."},
+	{NULL, "wait", "--tag", "wait for a node with TAG; TAG=N for N"},
+	{NULL, "wait", "--stream", "wait for a producer of STREAM; STREAM=N for N"},
+	{NULL, "wait", "--group", "wait for a member of GROUP; GROUP=N for N"},
+	{NULL, "announce", "--tag", "advertise TAG; repeatable"},
+	{NULL, "ping", "--count", "exit after N round trips"},
+	{NULL, "top", "--count", "exit after N screens"},
+	{.subcommands = NULL}
+};
+
 static const char *const examples[] = {
 	"mosaik-catalog -n demo peers --stream logs   list the producers of a stream",
 	"mosaik-catalog -n demo -j peers | jq -r .id",
@@ -81,6 +108,7 @@ const struct command command = {
 	.options = rows,
 	.subcommands = subcommands,
 	.scopes = scopes,
+	.notes = notes,
 	.common = "network network-file peer ticket identity bind no-local discover no-names name timeout wait json columns ready-fd quiet verbose stats",
 	.network_optional = true,   /* `id` needs none */
 	.check = check,

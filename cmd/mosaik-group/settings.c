@@ -5,36 +5,38 @@
 
 #define FIELD(member, type) OPTION_FIELD(struct group_settings, member, type)
 
-/* Rows without a help text are shown with the subcommand that they belong to. */
 static const struct option_row rows[] = {
 	{'k', "key", OPTION_TEXT, FIELD(key_path, const char *), "FILE", "MOSAIK_GROUP_KEY", "read the group key from FILE (mosaik-key gen)"},
-	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "join, lock, recover: use DIR as the data directory"},
-	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "join: start a new group with N members (default 1)"},
-	{0, "observer", OPTION_FLAG, FIELD(observer, bool), NULL, NULL, "join: replicate the log, but never vote"},
-	{0, "reluctant", OPTION_FLAG, FIELD(reluctant, bool), NULL, NULL, NULL},
-	{0, "join-only", OPTION_FLAG, FIELD(join_only, bool), NULL, NULL, NULL},
-	{0, "lan", OPTION_FLAG, FIELD(lan, bool), NULL, NULL, NULL},
-	{0, "sm-id", OPTION_TEXT, FIELD(machine, const char *), "NAME", NULL, NULL},
-	{0, "id", OPTION_TEXT, FIELD(id, const char *), "ID", NULL, NULL},
-	{0, "snapshot-every", OPTION_NUMBER, FIELD(snapshot_every, uint64_t), "N", NULL, NULL},
-	{0, "keep", OPTION_TEXT, FIELD(keep, const char *), "SIZE|N", NULL, NULL},
-	{0, "feed", OPTION_FLAG, FIELD(feed, bool), NULL, NULL, NULL},
-	{0, "strong", OPTION_FLAG, FIELD(strong, bool), NULL, NULL, NULL},
-	{'L', "local", OPTION_FLAG, FIELD(local, bool), NULL, NULL, NULL},
-	{0, "from", OPTION_NUMBER, FIELD(from, uint64_t), "INDEX", NULL, NULL},
-	{'c', "count", OPTION_POSITIVE, FIELD(count, uint64_t), "N", NULL, NULL},
-	{'f', "follow", OPTION_FLAG, FIELD(follow, bool), NULL, NULL, NULL},
-	{0, "leader", OPTION_FLAG, FIELD(leader, bool), NULL, NULL, NULL},
-	{0, "members", OPTION_POSITIVE, FIELD(members, uint64_t), "N", NULL, NULL},
-	{0, "committed", OPTION_POSITIVE, FIELD(committed, uint64_t), "INDEX", NULL, NULL},
-	{0, "try", OPTION_FLAG, FIELD(try, bool), NULL, NULL, NULL},
-	{0, "forget-keepers", OPTION_FLAG, FIELD(forget_keepers, bool), NULL, NULL, NULL},
-	{0, "from-survivors", OPTION_FLAG, FIELD(from_survivors, bool), NULL, NULL, NULL},
-	{0, "discard", OPTION_TEXT, FIELD(discard, const char *), "HISTORY", NULL, NULL},
-	{0, "history", OPTION_TEXT, FIELD(history, const char *), "HISTORY", NULL, NULL},
-	{0, "archive", OPTION_TEXT, FIELD(archive, const char *), "FILE", NULL, NULL},
-	{0, "grace", OPTION_DURATION, FIELD(grace, msec), "DUR", NULL, NULL},
-	{0, "locks", OPTION_FLAG, FIELD(locks, bool), NULL, NULL, NULL},
+	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "use DIR as the data directory"},
+	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap a new group with N members (default 1)"},
+	{0, "observer", OPTION_FLAG, FIELD(observer, bool), NULL, NULL, "replicate the log, but never vote"},
+	{0, "reluctant", OPTION_FLAG, FIELD(reluctant, bool), NULL, NULL, "lead only if no other member can"},
+	{0, "join-only", OPTION_FLAG, FIELD(join_only, bool), NULL, NULL, "never bootstrap the group"},
+	{0, "lan", OPTION_FLAG, FIELD(lan, bool), NULL, NULL, "use short Raft timeouts"},
+	{0, "sm-id", OPTION_TEXT, FIELD(machine, const char *), "NAME", NULL, "name the state machine; part of the group's id"},
+	{0, "id", OPTION_TEXT, FIELD(id, const char *), "ID", NULL, "use the group whose id starts with ID"},
+	{0, "snapshot-every", OPTION_NUMBER, FIELD(snapshot_every, uint64_t), "N", NULL,
+		"take a snapshot every N commands (default 20000)"},
+	{0, "keep", OPTION_TEXT, FIELD(keep, const char *), "SIZE|N", NULL, "retain only the newest SIZE bytes or N commands"},
+	{0, "feed", OPTION_FLAG, FIELD(feed, bool), NULL, NULL, "do not wait for the commit"},
+	{0, "strong", OPTION_FLAG, FIELD(strong, bool), NULL, NULL, "make the read linearizable (the default)"},
+	{'L', "local", OPTION_FLAG, FIELD(local, bool), NULL, NULL, "read without a quorum; the result may be stale"},
+	{0, "from", OPTION_NUMBER, FIELD(from, uint64_t), "INDEX", NULL, "start at the command with this index"},
+	{'c', "count", OPTION_POSITIVE, FIELD(count, uint64_t), "N", NULL, "exit after N commands"},
+	{'f', "follow", OPTION_FLAG, FIELD(follow, bool), NULL, NULL, "keep printing changes"},
+	{0, "leader", OPTION_FLAG, FIELD(leader, bool), NULL, NULL, "wait until the group has a leader"},
+	{0, "members", OPTION_POSITIVE, FIELD(members, uint64_t), "N", NULL, "wait until N members are up"},
+	{0, "committed", OPTION_POSITIVE, FIELD(committed, uint64_t), "INDEX", NULL, "wait until this index is committed"},
+	{0, "try", OPTION_FLAG, FIELD(try, bool), NULL, NULL, "exit with status 75 if the lock is held"},
+	{0, "forget-keepers", OPTION_FLAG, FIELD(forget_keepers, bool), NULL, NULL,
+		"forget the lock servers that this host remembers"},
+	{0, "from-survivors", OPTION_FLAG, FIELD(from_survivors, bool), NULL, NULL,
+		"confirm that the other voters are lost for good"},
+	{0, "discard", OPTION_TEXT, FIELD(discard, const char *), "HISTORY", NULL, "discard the history with this id"},
+	{0, "history", OPTION_TEXT, FIELD(history, const char *), "HISTORY", NULL, "read this history during a split brain"},
+	{0, "archive", OPTION_TEXT, FIELD(archive, const char *), "FILE", NULL, "read the archive of a discarded history"},
+	{0, "grace", OPTION_DURATION, FIELD(grace, msec), "DUR", NULL, "wait DUR between SIGTERM and SIGKILL (default 5s)"},
+	{0, "locks", OPTION_FLAG, FIELD(locks, bool), NULL, NULL, "act on the lock servers instead of a GROUP"},
 	{.name = NULL}
 };
 
@@ -94,6 +96,26 @@ static const struct scope scopes[] = {
 	{.options = NULL}
 };
 
+static const struct help_note notes[] = {
+	{NULL, "join", "GROUP [-- CMD...]", "Run a member of a group: propose the records on stdin, and print the committed\n"
+		"commands. With CMD, pass them to CMD, which is the group's state machine."},
+	{NULL, "propose", "GROUP TEXT|-", "Append a command to the log, and print its index. With -, read stdin."},
+	{NULL, "query", "GROUP TEXT", "Send a query to the state machine (CMD) of a member, and print its answer."},
+	{NULL, "log", "GROUP", "Print the committed commands."},
+	{NULL, "status", "GROUP", "Print the leader, term, index and fault tolerance, as one member sees them."},
+	{NULL, "dump", "", "Print the commands in the file that --archive names. No member needs to run."},
+	{NULL, "resolve", "GROUP", "End a split brain by discarding the history that --discard names."},
+	{NULL, "members", "GROUP", "List the members, with their roles and whether they are up."},
+	{NULL, "leader", "GROUP", "Print the peer id of the leader. Exit with status 1 if there is none."},
+	{NULL, "wait", "GROUP", "Wait until the conditions of --leader, --members and --committed hold."},
+	{NULL, "lock", "GROUP[/NAME] -- CMD...", "Acquire a lock, run CMD, and release the lock when CMD exits.\n"
+		"If the lock is lost, stop CMD and exit with status 123."},
+	{NULL, "recover", "GROUP", "Recover from a permanent loss of quorum: start a new history from the data of\n"
+		"one stopped member. Commands that this member lacks are lost."},
+	{NULL, "recover", "--grace", "with --locks: the longest --grace of any holder"},
+	{.subcommands = NULL}
+};
+
 static const char *const examples[] = {
 	"mosaik-group -n demo join jobs --data ./jobs",
 	"echo 'build 17' | mosaik-group -n demo propose jobs -",
@@ -113,6 +135,7 @@ const struct command command = {
 	.options = rows,
 	.subcommands = subcommands,
 	.scopes = scopes,
+	.notes = notes,
 	.common = "network network-file peer tag identity bind no-local discover name timeout wait framing json null columns ready-fd quiet verbose stats",
 	.framing_of_input = true,
 	.check = check,

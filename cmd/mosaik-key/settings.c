@@ -28,6 +28,15 @@ static const struct scope scopes[] = {
 	{.options = NULL}
 };
 
+static const struct help_note notes[] = {
+	{NULL, "gen", NULL, "Generate a key, and print it. With FILE, create that file with mode 0600, and\n"
+		"print the key's peer id."},
+	{NULL, "pub", NULL, "Print the peer id of the key in FILE, or on stdin."},
+	{NULL, "network", NULL, "Generate a network secret for --network-file. Print it, or create FILE."},
+	{NULL, "ticket", NULL, "Print a ticket for the peer id PEER, signed with the key in FILE."},
+	{.subcommands = NULL}
+};
+
 static const char *const examples[] = {
 	"mosaik-key gen node.key       create a node key with mode 0600",
 	"mosaik-key pub node.key       print its peer id",
@@ -52,5 +61,6 @@ const struct command command = {
 	.options = rows,
 	.subcommands = subcommands,
 	.scopes = scopes,
+	.notes = notes,
 	.check = check,
 };

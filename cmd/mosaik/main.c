@@ -77,16 +77,29 @@ _Noreturn static void dispatch(const char *word, char **argv)
 	fail(EXIT_NOT_RUNNABLE, "exec", NULL, "cannot run %s: %s", program, strerror(errno));
 }
 
-/* Shows the short help, which is always there, while manual pages may not be installed. It names the manual page. */
-_Noreturn static void help(const char *word)
+/* Answers -h or -V for this program. */
+_Noreturn static void answer(char *option)
 {
-	char name[] = "mosaik", option[] = "-h";
+	char name[] = "mosaik";
 	char *argv[] = {name, option, NULL};
 
-	if (word && strcmp(word, "help") != 0 && strcmp(word, "-h") != 0 && strcmp(word, "--help") != 0)
-		dispatch(word, argv);
 	(void)options_parse(&command, 2, argv, &(struct mosaik_settings){.common = COMMON_DEFAULTS(MSEC_NEVER)});
-	fail(EXIT_BUG, "help", NULL, "internal error: -h did not exit");
+	fail(EXIT_BUG, "help", NULL, "internal error: %s did not exit", option);
+}
+
+static bool is_built_in(const char *word)
+{
+	return *word != '\0' && options_has_word("help version -h --help", word);
+}
+
+/* Shows the short help, which is always there, while manual pages may not be installed. words: [COMMAND [SUBCOMMAND]], NULL. */
+_Noreturn static void help(char **words)
+{
+	char option[] = "-h";
+
+	if (words[0] && !is_built_in(words[0]))
+		dispatch(words[0], (char *[]){NULL, option, words[1], NULL});
+	answer(option);
 }
 
 int main(int argc, char **argv)
@@ -97,6 +110,8 @@ int main(int argc, char **argv)
 	if (first == argc)
 		usage_error("missing command; use one of: bootstrap, produce, consume, group, map, vec, set, cell, once, pqueue, catalog, backup, key, help");
 	if (strcmp(argv[first], "help") == 0)
-		help(first + 1 < argc ? argv[first + 1] : NULL);
+		help(argv + first + 1);
+	if (strcmp(argv[first], "version") == 0)
+		answer((char[]){"-V"});
 	dispatch(argv[first], argv + first);
 }

@@ -19,7 +19,8 @@ static const struct subcommand subcommands[] = {
 	{"catalog", "SUBCOMMAND", "list nodes, streams and stores"},
 	{"backup", "VERB FILE", "save and restore collections"},
 	{"key", "SUBCOMMAND", "generate network secrets, node keys and tickets"},
-	{"help", "[COMMAND]", "print a summary of COMMAND"},
+	{"version", "", "print the version"},
+	{"help", "[COMMAND [VERB]]", "print a summary of COMMAND, or of one verb"},
 	{.name = NULL}
 };
 

@@ -204,14 +204,17 @@ _Noreturn static void refuse(const struct parse *parse, int code)
 	usage_error("unknown option '-%c'%s", optopt, misplaced(parse));
 }
 
-_Noreturn static void answer(const struct parse *parse, int code)
+/* word: the first operand, which may name a subcommand; NULL: there is none. */
+_Noreturn static void answer(const struct parse *parse, int code, const char *word)
 {
+	const struct subcommand *verb = parse->command->stop_at_operand ? NULL : options_find_subcommand(parse->command, word);
+
 	if (code == CODE_LIST)
-		options_print_list(parse->command, &parse->rows);
+		options_print_list(parse->command, &parse->rows, verb);
 	else if (code == CODE_VERSION || code == 'V')
 		printf("%s %s\n", parse->command->name, MOSAIK_VERSION);
 	else
-		options_print_help(parse->command, &parse->rows);
+		options_print_help(parse->command, &parse->rows, verb);
 	exit(printed(EXIT_YES));
 }
 
@@ -252,10 +255,12 @@ static int parse_line(struct parse *parse, int argc, char **argv)
 		else if (code == '?' || code == ':')
 			refuse(parse, code);
 		else if (code == 'h' || code == 'V' || (code >= CODE_HELP && code < CODE_ROW))
-			answer(parse, code);
+			answer(parse, code, count > 0 ? operand[0] : optind < argc ? argv[optind] : NULL);
 		else
 			take_option(parse, code);
 	}
+	if (parse->command->subcommands && count > 0 && strcmp(operand[0], "help") == 0)
+		answer(parse, CODE_HELP, count > 1 ? operand[1] : NULL);
 	((struct common *)parse->settings)->behind = argc - optind;
 	/* Operands between options go before the operands after "--". */
 	first = optind - (int)count;
@@ -600,41 +605,4 @@ char **options_command_words(const struct common *common, int count, char **oper
 	if (count - common->behind > own)
 		usage_error("unexpected operand '%s'; put -- before a command", operand[own]);
 	return count > own ? operand + own : NULL;
-}
-
-static bool is_in_scope(const struct command *command, const char *option, const char *subcommand)
-{
-	for (const struct scope *scope = command->scopes; scope && scope->options; scope++)
-		if (options_has_word(scope->options, option))
-			return options_has_word(scope->subcommands, subcommand);
-	return true;
-}
-
-static void refuse_out_of_scope(const struct command *command, const struct common *common, const char *subcommand)
-{
-	struct option_rows rows;
-
-	options_rows(command, &rows);
-	for (size_t i = 0; i < rows.count; i++)
-		if ((common->said >> i & 1) != 0 && !is_in_scope(command, rows.row[i]->name, subcommand))
-			usage_error("'%s' does not accept --%s", subcommand, rows.row[i]->name);
-}
-
-const struct subcommand *options_subcommand(const struct command *command, const struct common *common, const char *word)
-{
-	struct near near = near_to(word ? word : "");
-
-	ASSERT(command->subcommands);
-	if (!word)
-		usage_error("missing subcommand; usage: %s %s", command->name, command->usage);
-	for (const struct subcommand *row = command->subcommands; row->name; row++) {
-		if (strcmp(row->name, word) == 0) {
-			refuse_out_of_scope(command, common, word);
-			return row;
-		}
-		near_offer(&near, row->name);
-	}
-	if (near.best)
-		usage_error("unknown subcommand '%s'; did you mean '%s'?", word, near.best);
-	usage_error("unknown subcommand '%s'", word);
 }

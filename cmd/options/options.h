@@ -45,7 +45,7 @@ struct option_row {
 	size_t offset;               /* into the command's settings struct */
 	const char *value;           /* placeholder in help: "NAME"; NULL for flags */
 	const char *environment;     /* variables, separated by spaces, of which the first that is set counts; NULL: none */
-	const char *help;            /* one line; NULL: -h has no line for it */
+	const char *help;            /* one line of up to 50 columns */
 };
 
 /* Evaluates to the offset of the field. Does not compile if the field has another type. */
@@ -99,13 +99,21 @@ static inline bool common_waits_bounded(const struct common *common)
 struct subcommand {
 	const char *name;                      /* NULL ends a table */
 	const char *operands;                  /* "[PEER]"; "" for none */
-	const char *help;                      /* one line; NULL: shares the line of the next subcommand */
+	const char *help;                      /* one line; NULL: shares the line of the next one, and needs a help_note */
 };
 
 /* Options that only some subcommands take. An option in no row belongs to all subcommands. */
 struct scope {
 	const char *options;                   /* long names, separated by blanks; NULL ends a table */
 	const char *subcommands;
+};
+
+/* Replaces, in the help for one subcommand, the text of its row or of an option's row. The first note that matches applies. */
+struct help_note {
+	const char *programs;                  /* names without "mosaik-", separated by blanks; NULL: any */
+	const char *subcommands;               /* separated by blanks; NULL ends a table */
+	const char *subject;                   /* "--from VERSION": that option; otherwise the subcommand's operands; NULL: its row's */
+	const char *text;                      /* lines of up to 78 columns; an option has one of 50, or NULL to be left out */
 };
 
 struct command {
@@ -115,6 +123,7 @@ struct command {
 	const struct option_row *options;      /* its own rows; may be NULL */
 	const struct subcommand *subcommands;  /* NULL: none */
 	const struct scope *scopes;            /* NULL: every subcommand takes every option */
+	const struct help_note *notes;         /* NULL: none */
 	const char *common;                    /* long names of the common options that it takes: "network peer no-local" */
 	const char *framings;                  /* names of the framings that it takes; NULL: all */
 	bool framing_of_input;                 /* -F says how stdin is framed; -j beside it is about stdout alone */
@@ -172,11 +181,13 @@ void options_hide(const char *secret);
 /* Returns a peer's id, given alone or at the front of a token PEERID@HOST:PORT. Exits with 64 for anything else. */
 struct id options_peer(const char *text);
 /*
- * Returns the row of command->subcommands with the name `word`. Exits with 64 if word is NULL or unknown (and
+ * Returns the row of command->subcommands with the name `word`, or with its synonym. Exits with 64 if word is NULL or unknown (and
  * suggests the nearest name), or if the command line has an option that this subcommand does not take: ignoring the
  * option would do something else than the user asked for.
  */
 const struct subcommand *options_subcommand(const struct command *command, const struct common *common, const char *word);
+/* Returns the verb that `word` stands for where no verb has that name: del for rm, rm for del, put for set; otherwise NULL. */
+const char *options_synonym(const char *word);
 
 /* Reads "500ms" and so on, into msec; ERROR_BAD_TEXT. */
 enum error options_duration(const char *text, msec *out);
@@ -201,6 +212,12 @@ void options_tell_clear(void);           /* wipes such a line */
 /* Prints two lines, what is wrong and "try: mosaik-X -h", and exits with 64. */
 _Noreturn __attribute__((format(printf, 1, 2)))
 void usage_error(const char *format, ...);
+
+/*
+ * Until it is called with NULL, errors and warnings begin with `place`, such as "'mosaik.conf', line 3", which is borrowed. A usage
+ * error then points to the manual of the configuration file, and exits with `status`.
+ */
+void options_tell_place(const char *place, int status);
 
 /* Returns whether one of the words, which stand between blanks, is this one. */
 bool options_has_word(const char *words, const char *word);

@@ -34,8 +34,16 @@ bool options_has_flag(const char *variable);
 void options_take_network(struct common *common, bool from_file, bool is_said);
 void options_drop_network(struct common *common);
 
-void options_print_help(const struct command *command, const struct option_rows *rows);
-void options_print_list(const struct command *command, const struct option_rows *rows);
+/* Returns the subcommand with this name or synonym; NULL if there is none, or if `word` is NULL. */
+const struct subcommand *options_find_subcommand(const struct command *command, const char *word);
+/* Returns the other name under which the command accepts `verb`, or NULL. */
+const char *options_synonym_of(const struct command *command, const struct subcommand *verb);
+/* Returns the scope that lists the option; NULL: all subcommands take it. */
+const struct scope *options_scope(const struct command *command, const char *option);
+
+/* verb: the subcommand to describe; NULL: the whole program. */
+void options_print_help(const struct command *command, const struct option_rows *rows, const struct subcommand *verb);
+void options_print_list(const struct command *command, const struct option_rows *rows, const struct subcommand *verb);
 
 /* Sets the name and the verbosity with which the program speaks on stderr from now on. */
 void options_tell_as(const char *name, bool quiet, bool verbose);

@@ -57,6 +57,16 @@ static const char *without_end(const char *said, char digits[ID_TEXT_SIZE])
 	return id_from_hex(digits, &id) == OK ? digits : said;
 }
 
+/* Any text is a valid secret, so a path that was given as one would select another network without an error. */
+static void warn_of_path(const char *name, bool is_said)
+{
+	struct stat about;
+
+	if (stat(name, &about) == 0 && (S_ISREG(about.st_mode) || S_ISFIFO(about.st_mode)))
+		warn("'%s' is a file, but %s takes the network secret itself; to read the file, use %s", name,
+			is_said ? "-n" : "MOSAIK_NETWORK", is_said ? "--network-file" : "MOSAIK_NETWORK_FILE");
+}
+
 static void take_name(struct common *common, bool is_said)
 {
 	char digits[ID_TEXT_SIZE];
@@ -66,6 +76,8 @@ static void take_name(struct common *common, bool is_said)
 
 	common->network = options_id("network", name);
 	common->network_is_word = id_from_hex(name, &literal) != OK;
+	if (common->network_is_word)
+		warn_of_path(name, is_said);
 	if (size <= LONG_NAME)
 		return;
 	common->network_name = memory_new(size + OPTIONS_SHORT_SIZE);

@@ -22,6 +22,8 @@
 /* A process is one program with one stderr, so here a global variable describes reality. */
 static struct {
 	const char *name;
+	const char *place;     /* in a configuration file; NULL: none */
+	int usage_status;      /* while there is a place */
 	bool quiet;
 	bool verbose;
 	bool is_over;          /* an unfinished line of progress is on the terminal */
@@ -37,6 +39,12 @@ void options_tell_as(const char *name, bool quiet, bool verbose)
 	speaker.name = name;
 	speaker.quiet = quiet;
 	speaker.verbose = verbose;
+}
+
+void options_tell_place(const char *place, int status)
+{
+	speaker.place = place;
+	speaker.usage_status = status;
 }
 
 void options_tell_over(bool is_open)
@@ -77,8 +85,9 @@ __attribute__((format(printf, 2, 0)))
 static void say(const char *kind, const char *format, va_list arguments)
 {
 	char text[LINE_SIZE], visible[VISIBLE_SIZE];
+	size_t size = speaker.place ? (size_t)snprintf(text, sizeof text, "%.*s: ", LINE_SIZE / 2, speaker.place) : 0;
 
-	vsnprintf(text, sizeof text, format, arguments);
+	vsnprintf(text + size, sizeof text - size, format, arguments);
 	make_visible(text, visible);
 	dprintf(STDERR_FILENO, "%s: %s: %s\n", speaker_name(), kind, visible);
 }
@@ -132,8 +141,12 @@ void usage_error(const char *format, ...)
 	va_list arguments;
 
 	va_start(arguments, format);
-	say("error[usage]", format, arguments);
+	say(speaker.place && speaker.usage_status == EXIT_CONFIG ? "error[config]" : "error[usage]", format, arguments);
 	va_end(arguments);
+	if (speaker.place) {
+		fputs("try: man mosaik.conf\n", stderr);
+		exit(speaker.usage_status);
+	}
 	fprintf(stderr, "try: %s -h\n", speaker_name());
 	exit(EXIT_USAGE);
 }

@@ -8,6 +8,6 @@ complete -c mosaik-key -n 'not __fish_seen_subcommand_from gen pub network ticke
 complete -c mosaik-key -n '__fish_seen_subcommand_from gen pub network ticket' -F
 complete -c mosaik-key -n 'not __fish_seen_subcommand_from gen pub network ticket' -a network -d 'generate a network secret'
 complete -c mosaik-key -n 'not __fish_seen_subcommand_from gen pub network ticket' -a ticket -d 'print a ticket for a peer'
-complete -c mosaik-key -l expires -x -d 'let the ticket expire after this time'
-complete -c mosaik-key -l iss -x -d 'set the name of the issuer'
-complete -c mosaik-key -l aud -x -d 'add a name to the audience'
+complete -c mosaik-key -n '__mosaik_takes mosaik-key expires' -l expires -x -d 'let the ticket expire after this time'
+complete -c mosaik-key -n '__mosaik_takes mosaik-key iss' -l iss -x -d 'set the name of the issuer'
+complete -c mosaik-key -n '__mosaik_takes mosaik-key aud' -l aud -x -d 'add a name to the audience'

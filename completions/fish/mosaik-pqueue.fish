@@ -19,7 +19,7 @@ function __mosaik_listed # PROGRAM
 		return
 	end
 	if string match -q -- '-*' (commandline -ct)
-		string match -ra -- '--?[A-Za-z0-9][a-z0-9-]*' $listing
+		__mosaik_listing $argv[1] | string match -rv '^subcommand ' | string match -ra -- '--?[A-Za-z0-9][a-z0-9-]*'
 		return
 	end
 	set -l subcommands (string match -r -g '^subcommand (.*)' -- $listing)

@@ -6,6 +6,7 @@
  */
 #include "cmd/client/remote.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +17,7 @@
 #include "cmd/options/group_key.h"
 #include "cmd/options/group_name.h"
 #include "cmd/options/history_text.h"
+#include "cmd/options/printed.h"
 #include "cmd/options/shared_key.h"
 
 #define HINTS 4    /* further faults that are printed */
@@ -300,6 +302,18 @@ bool remote_next(struct remote *remote, msec until, struct client_fact *fact)
 		if (!remote_wait(remote, true, until) || remote_now(remote) >= until)
 			return false;
 	return true;
+}
+
+static bool keep_alive(void *remote)
+{
+	return remote_wait(remote, false, remote_now(remote));
+}
+
+int remote_print(struct remote *remote, struct bytes data)
+{
+	if (printed_with_pauses(data, keep_alive, remote))
+		return EXIT_YES;
+	return remote_is_cancelled(remote) ? remote->catalog.over : printed_not(errno);
 }
 
 bool remote_is_cancelled(const struct remote *remote)

@@ -108,6 +108,8 @@ bool remote_next(struct remote *remote, msec until, struct client_fact *fact);
 /* Blocks until there may be an event, here or on a descriptor of the runtime's loop, or until `until`. With `wakes_on_fact`, an
  * unread fact also ends the wait. Returns false if the client is cancelled. */
 bool remote_wait(struct remote *remote, bool wakes_on_fact, msec until);
+/* Writes to stdout, and keeps the link and its snapshot alive while the reader is slow. Returns the exit status. */
+int remote_print(struct remote *remote, struct bytes data);
 bool remote_is_cancelled(const struct remote *remote);
 
 /* ---- pipelined requests ---- */

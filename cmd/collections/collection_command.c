@@ -4,6 +4,7 @@
 #include "cmd/collections/collection_command.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -289,6 +290,18 @@ enum error collection_fetch(struct remote *remote, const struct collection_setti
 	return error;
 }
 
+static enum error fetch_page(struct remote *remote, const struct collection_settings *settings, bool is_first,
+	struct buffer *query, struct client_fact *answer)
+{
+	struct client_request request = collection_query(settings, buffer_bytes(query));
+	enum error error;
+
+	request.snapshot = is_first ? SNAPSHOT_BEGIN : SNAPSHOT_CONTINUE;
+	error = remote_ask(remote, &request, answer);
+	buffer_fini(query);
+	return error;
+}
+
 int collection_read_page(struct remote *remote, const struct collection_settings *settings, struct collection_pages *pages)
 {
 	struct buffer text = {0};
@@ -297,7 +310,12 @@ int collection_read_page(struct remote *remote, const struct collection_settings
 
 	if (!pages_ask(pages, &text))
 		return EXIT_NO;
-	error = collection_fetch(remote, settings, &text, &answer);
+	error = fetch_page(remote, settings, !pages->asked, &text, &answer);
+	if (error == ERROR_MALFORMED && pages->with_states && !remote_member_has(remote, SKILL_SNAPSHOT_READS)) {
+		pages->with_states = false;
+		pages_ask_again(pages, &text);
+		error = fetch_page(remote, settings, !pages->asked, &text, &answer);
+	}
 	if (error != OK)
 		return remote_outcome(remote, error);
 	return pages_answer(pages, answer.position, answer.bytes) == OK ? EXIT_YES : remote_malformed();
@@ -327,6 +345,21 @@ int collection_print(struct buffer *output)
 
 	buffer_clear(output);
 	return status;
+}
+
+int collection_print_page(struct remote *remote, struct buffer *output)
+{
+	int status = remote_print(remote, buffer_bytes(output));
+
+	buffer_clear(output);
+	return status;
+}
+
+void collection_warn_torn(const struct collection_shape *shape, uint64_t first, uint64_t last)
+{
+	if (first != last)
+		warn("the %s changed while it was listed: the entries are from versions %" PRIu64 " to %" PRIu64,
+			collection_kind_name(shape->kind), first, last);
 }
 
 int collection_end(struct remote *remote, struct buffer *output, int status)

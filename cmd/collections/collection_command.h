@@ -116,6 +116,10 @@ int collection_read_page(struct remote *remote, const struct collection_settings
 void collection_end_value(const struct verb_call *call, struct buffer *output);
 /* Writes the whole buffer to stdout and empties it. Returns EXIT_YES, EXIT_IO (the user was told), or 128 + SIGPIPE. */
 int collection_print(struct buffer *output);
+/* The same between two pages: see remote_print. */
+int collection_print_page(struct remote *remote, struct buffer *output);
+/* Warns if the first and the last page of a list have different versions. */
+void collection_warn_torn(const struct collection_shape *shape, uint64_t first, uint64_t last);
 /* Writes what is left, and leaves. Returns the exit status: this one, or that of the writing if it failed. */
 int collection_end(struct remote *remote, struct buffer *output, int status);
 /* Says why an operand is not of its type. Returns EXIT_USAGE. */

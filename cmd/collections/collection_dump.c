@@ -1,8 +1,8 @@
 /*
  * collection_dump.c - prints everything in a store, one JSON object per line, as `load` reads it.
  *
- * The store is read page by page, not as a snapshot. If it changes meanwhile, the pages have different versions, and a warning
- * is printed.
+ * The pages come from one snapshot. After a failover, or with an older member, they can have different versions; then the dump
+ * is printed to its end, but fails.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -10,7 +10,7 @@
 
 #include "cmd/collections/collection_command.h"
 #include "cmd/collections/collection_pages.h"
-#include "cmd/values/values.h"
+#include "cmd/values/values_state.h"
 #include "cmd/member/archive_load.h"
 #include "cmd/options/printed.h"
 #include "collections/lease.h"
@@ -19,6 +19,8 @@
 
 struct dumper {
 	struct collection_shape shape;
+	struct collection_pages pages;
+	struct remote *remote;   /* NULL: an archive is read */
 	struct buffer output;
 	int status;        /* of stdout */
 };
@@ -29,9 +31,23 @@ static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
 
 	(void)index;
 	values_entry(&dumper->shape, part, &dumper->output);
+	values_state_add(dumper->shape.kind, &dumper->pages.state, &dumper->output);
 	buffer_append(&dumper->output, bytes_of_text("\n"));
 	if (dumper->status == EXIT_YES && dumper->output.size >= PRINT_AT)
-		dumper->status = collection_print(&dumper->output);
+		dumper->status =
+			dumper->remote ? collection_print_page(dumper->remote, &dumper->output) : collection_print(&dumper->output);
+}
+
+static void dumper_init(struct dumper *dumper, enum collection_kind kind, const char *prefix)
+{
+	*dumper = (struct dumper){.shape.kind = kind,
+		.pages = {.shape = &dumper->shape,
+			.last_list = PAGES_FAILED,
+			.with_states = collection_has(kind, PART_KEY),
+			.entry = on_entry,
+			.self = dumper,
+			.prefix = prefix ? bytes_of_text(prefix) : bytes_of(NULL, 0)},
+		.status = EXIT_YES};
 }
 
 /* Without a leader, a member cannot determine whether the end of its log was committed. Returns the exit status. */
@@ -48,34 +64,46 @@ static int warn_of_unapplied(const struct collection_invocation *invocation, str
 	return status;
 }
 
+/* Prints the rest of a dump whose pages were all read. Returns the exit status. */
+static int finish(const struct collection_invocation *invocation, struct dumper *dumper)
+{
+	const struct collection_pages *pages = &dumper->pages;
+	const char *kind = collection_kind_name(invocation->kind);
+	int status = printed_whole(collection_print(&dumper->output));
+
+	if (status != EXIT_YES)
+		return status;
+	if (collection_has(invocation->kind, PART_KEY) && !pages->with_states && remote_member_has(dumper->remote, SKILL_HOLDING))
+		warn("a replica of %s '%s' runs an older version, so this dump lacks %s", kind, invocation->store,
+			invocation->kind == COLLECTION_PQUEUE ? "delays and the attempts of ready jobs" : "TTLs and leases");
+	if (pages->first != pages->last) {
+		report("torn", NULL,
+			"%s '%s' changed while it was read: the entries are from versions %" PRIu64 " to %" PRIu64
+			", because a replica failed or runs an older version; repeat the dump",
+			kind, invocation->store, pages->first, pages->last);
+		return EXIT_TEMPORARY;
+	}
+	if (invocation->settings->local && remote_member_has(dumper->remote, SKILL_HISTORIES))
+		return warn_of_unapplied(invocation, dumper->remote, pages->last);
+	return EXIT_YES;
+}
+
 int collection_dump_run(const struct collection_invocation *invocation)
 {
-	const char *prefix = invocation->settings->prefix;
-	struct dumper dumper = {.status = EXIT_YES};
-	struct collection_pages pages = {.shape = &dumper.shape,
-		.last_list = PAGES_FAILED,
-		.entry = on_entry,
-		.self = &dumper,
-		.prefix = prefix ? bytes_of_text(prefix) : bytes_of(NULL, 0)};
-	struct remote *remote;
+	struct dumper dumper;
 	int status;
 
-	remote = collection_find(invocation, (struct remote_wanted){.is_persistent = true}, &dumper.shape);
-	if (invocation->kind == COLLECTION_PQUEUE && !remote_has_capabilities(remote, SKILL_HOLDING))
-		pages.last_list = PAGES_READY;
+	dumper_init(&dumper, invocation->kind, invocation->settings->prefix);
+	dumper.remote = collection_find(invocation, (struct remote_wanted){.is_persistent = true}, &dumper.shape);
+	if (invocation->kind == COLLECTION_PQUEUE && !remote_has_capabilities(dumper.remote, SKILL_HOLDING))
+		dumper.pages.last_list = PAGES_READY;
 	do
-		status = collection_read_page(remote, invocation->settings, &pages);
+		status = collection_read_page(dumper.remote, invocation->settings, &dumper.pages);
 	while (status == EXIT_YES && dumper.status == EXIT_YES);
-	if (status == EXIT_NO && pages.first != pages.last)
-		warn("%s '%s' changed while it was read: the entries are from versions %" PRIu64 " to %" PRIu64,
-			collection_kind_name(invocation->kind), invocation->store, pages.first, pages.last);
 	if (status == EXIT_NO)
-		dumper.status = printed_whole(collection_print(&dumper.output));
-	if (status == EXIT_NO && dumper.status == EXIT_YES && invocation->settings->local &&
-		remote_member_has(remote, SKILL_HISTORIES))
-		dumper.status = warn_of_unapplied(invocation, remote, pages.last);
-	status = remote_free(remote, status == EXIT_NO || status == EXIT_YES ? dumper.status : status);
-	pages_fini(&pages);
+		status = finish(invocation, &dumper);
+	status = remote_free(dumper.remote, dumper.status != EXIT_YES ? dumper.status : status);
+	pages_fini(&dumper.pages);
 	buffer_fini(&dumper.output);
 	return status;
 }
@@ -107,20 +135,17 @@ static bool make_state(void *self, struct bytes signature, struct state *out)
 
 int collection_dump_archive(enum collection_kind kind, const struct collection_settings *settings)
 {
-	struct dumper dumper = {.shape.kind = kind, .status = EXIT_YES};
-	struct collection_pages pages = {.shape = &dumper.shape,
-		.last_list = PAGES_FAILED,
-		.entry = on_entry,
-		.self = &dumper,
-		.prefix = settings->prefix ? bytes_of_text(settings->prefix) : bytes_of(NULL, 0)};
 	struct buffer query = {0}, answer = {0};
 	struct replica replica;
+	struct dumper dumper;
+	void *view = NULL;
 
+	dumper_init(&dumper, kind, settings->prefix);
 	archive_load(&(struct archive_request){settings->archive, collection_kind_name(kind), make_state, &dumper.shape},
 		&replica);
-	while (dumper.status == EXIT_YES && pages_ask(&pages, &query)) {
-		if (replica.state.ops->query(replica.state.self, buffer_bytes(&query), &answer) != OK ||
-			pages_answer(&pages, replica.position, buffer_bytes(&answer)) != OK)
+	while (dumper.status == EXIT_YES && pages_ask(&dumper.pages, &query)) {
+		if (export_read(&replica.state, &view, buffer_bytes(&query), &answer) != OK ||
+			pages_answer(&dumper.pages, replica.position, buffer_bytes(&answer)) != OK)
 			fail(EXIT_DATA, "damaged", NULL, "the archive '%s' contains an entry that cannot be read",
 				settings->archive);
 		buffer_clear(&query);
@@ -128,8 +153,10 @@ int collection_dump_archive(enum collection_kind kind, const struct collection_s
 	}
 	if (dumper.status == EXIT_YES)
 		dumper.status = printed_whole(collection_print(&dumper.output));
+	if (view)
+		export_read_end(view);
 	replica_fini(&replica);
-	pages_fini(&pages);
+	pages_fini(&dumper.pages);
 	buffer_fini(&query);
 	buffer_fini(&answer);
 	buffer_fini(&dumper.output);

@@ -63,7 +63,8 @@ int collection_held_run(const struct collection_invocation *invocation)
 	if (!remote_check_capability(remote, SKILL_HOLDING))
 		return remote_free(remote, EXIT_PROTOCOL);
 	while (status == EXIT_YES && (status = collection_read_page(remote, settings, &list.pages)) == EXIT_YES)
-		status = collection_print(&list.output);
+		status = list.pages.resumes ? collection_print_page(remote, &list.output) : EXIT_YES;
+	collection_warn_torn(&list.shape, list.pages.first, list.pages.last);
 	status = collection_end(remote, &list.output, status == EXIT_NO ? EXIT_YES : status);
 	pages_fini(&list.pages);
 	buffer_fini(&list.output);

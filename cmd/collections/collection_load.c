@@ -7,6 +7,8 @@
  *
  * A batch is one atomic command. After the first failed batch nothing more is sent, and the lines that are known to be stored
  * are reported on stderr.
+ *
+ * A key with a TTL is a batch of its own. Jobs with a state need another command, which is used from the first such job on.
  */
 #include <inttypes.h>
 #include <string.h>
@@ -17,6 +19,7 @@
 #include "cmd/collections/collection_command.h"
 #include "cmd/values/collection_input.h"
 #include "collections/cell_wire.h"
+#include "collections/lease.h"
 #include "collections/map_wire.h"
 #include "collections/once_wire.h"
 #include "collections/pqueue_wire.h"
@@ -25,6 +28,7 @@
 #include "collections/vec_wire.h"
 
 #define BATCH_BYTES (128u * 1024)
+#define JOB_STATE_MAX 20   /* bytes that pqueue_job_put adds for the state */
 
 /* A command in flight. */
 struct load_batch {
@@ -49,6 +53,9 @@ struct loader {
 	size_t in_flight;            /* commands without an answer */
 	uint64_t stored_lines;       /* lines that are known to be stored */
 	uint64_t refused;            /* entries that a full queue rejected */
+	uint64_t leased;             /* keys that were skipped */
+	enum { JOB_STATES_UNTRIED, JOB_STATES_KEPT, JOB_STATES_DROPPED } job_states;
+	struct entry_state state;    /* of the entry in `part` */
 	bool has_keys;               /* each record is a key, unescaped, and nothing else */
 	bool removes;                /* the keys are to be removed */
 	bool has_pending;            /* the entry in `part` is not in a batch yet */
@@ -86,7 +93,7 @@ static void encode(struct loader *loader)
 		set_add_many(&loader->command, sequence);
 		break;
 	case COLLECTION_PQUEUE:
-		pqueue_push_many(&loader->command, sequence);
+		(loader->job_states == JOB_STATES_KEPT ? pqueue_push_jobs : pqueue_push_many)(&loader->command, sequence);
 		break;
 	case COLLECTION_CELL:
 		cell_set(&loader->command, buffer_bytes(&loader->part[PART_VALUE]));
@@ -143,7 +150,7 @@ static bool has_part(const struct loader *loader, enum part part)
 
 static size_t size_of_entry(const struct loader *loader)
 {
-	size_t size = 0;
+	size_t size = loader->job_states == JOB_STATES_KEPT ? JOB_STATE_MAX : 0;
 
 	for (unsigned i = 0; i < PARTS; i++)
 		if (has_part(loader, (enum part)i))
@@ -158,11 +165,66 @@ static void stop_reading(struct loader *loader, int status)
 		loader->status = status;
 }
 
+static bool has_ttl(const struct loader *loader)
+{
+	return loader->shape.kind != COLLECTION_PQUEUE && loader->state.left > 0;
+}
+
+/* A running job is ready again. */
+static struct pqueue_job_state job_state(const struct loader *loader)
+{
+	const struct entry_state *state = &loader->state;
+	bool is_failed = state->phase == ENTRY_FAILED;
+
+	return (struct pqueue_job_state){.attempts = state->attempts, .delay = is_failed ? 0 : state->left, .is_failed = is_failed};
+}
+
+static bool needs_probe(const struct loader *loader)
+{
+	struct pqueue_job_state job = job_state(loader);
+
+	return loader->shape.kind == COLLECTION_PQUEUE && loader->job_states == JOB_STATES_UNTRIED &&
+		(job.attempts > 0 || job.delay > 0 || job.is_failed);
+}
+
+/* The catalog does not list a voter that is down, so only an empty command shows whether the queue accepts states. */
+static void probe_job_states(struct loader *loader)
+{
+	enum error error = ERROR_OLDER_MEMBER;
+	struct buffer command = {0};
+	struct client_fact answer;
+
+	pqueue_push_jobs(&command, bytes_of(NULL, 0));
+	if (remote_members_have(loader->remote, SKILL_RESTORE))
+		error = remote_ask(loader->remote,
+			&(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&command)}, &answer);
+	buffer_fini(&command);
+	loader->job_states = error == OK ? JOB_STATES_KEPT : JOB_STATES_DROPPED;
+	if (error == OK)
+		remote_require(loader->remote, SKILL_RESTORE);
+	else if (error == ERROR_OLDER_MEMBER)
+		warn("a replica of pqueue '%s' runs an older version: delayed and failed jobs are loaded as ready, without attempts",
+			loader->invocation->store);
+	else
+		stop_reading(loader, remote_outcome(loader->remote, error));
+}
+
 static void add_entry(struct loader *loader)
 {
-	for (unsigned i = 0; i < PARTS; i++)
-		if (has_part(loader, (enum part)i) && !is_single(loader))
-			sequence_put(&loader->sequence, buffer_bytes(&loader->part[i]));
+	struct bytes key = buffer_bytes(&loader->part[PART_KEY]), value = buffer_bytes(&loader->part[PART_VALUE]);
+	struct pqueue_job_state job = job_state(loader);
+
+	if (has_ttl(loader)) {
+		lease_put_ttl(&loader->command, key, value, loader->state.left);
+	} else if (loader->job_states == JOB_STATES_KEPT) {
+		pqueue_job_put(&loader->sequence,
+			&(struct pqueue_entry){.priority = buffer_bytes(&loader->part[PART_PRIORITY]), .key = key, .value = value},
+			&job);
+	} else {
+		for (unsigned i = 0; i < PARTS; i++)
+			if (has_part(loader, (enum part)i) && !is_single(loader))
+				sequence_put(&loader->sequence, buffer_bytes(&loader->part[i]));
+	}
 	loader->entries++;
 	loader->line = collection_input_line(loader->input);
 }
@@ -172,9 +234,17 @@ static bool batch_entry(struct loader *loader)
 {
 	bool fits = loader->sequence.size == 0 || loader->sequence.size + size_of_entry(loader) <= COLLECTION_ENTRY_MAX;
 
-	if (!fits && !send_batch(loader))
+	if ((!fits || has_ttl(loader) || needs_probe(loader)) && !send_batch(loader))
+		return false;
+	if (needs_probe(loader) && loader->in_flight > 0)
 		return false;
 	loader->has_pending = false;
+	if (needs_probe(loader))
+		probe_job_states(loader);
+	else if (has_ttl(loader) && !remote_check_capability(loader->remote, SKILL_HOLDING))
+		stop_reading(loader, EXIT_PROTOCOL);
+	if (loader->ended)
+		return false;
 	add_entry(loader);
 	if (is_single(loader) || loader->sequence.size >= BATCH_BYTES)
 		return send_batch(loader);
@@ -191,7 +261,9 @@ static void read_entries(struct loader *loader)
 		}
 		switch (collection_input_next(loader->input, loader->part)) {
 		case FEED_RECORD:
-			loader->has_pending = true;
+			loader->state = collection_input_state(loader->input);
+			loader->has_pending = loader->shape.kind == COLLECTION_PQUEUE || loader->state.phase != ENTRY_LEASED;
+			loader->leased += !loader->has_pending;
 			break;
 		case FEED_WAIT:
 			return;
@@ -356,6 +428,9 @@ int collection_load_run(const struct collection_invocation *invocation)
 				.has_keys = loader.has_keys,
 				.has_nul = loader.has_keys && invocation->settings->common.null});
 		status = load(&loader);
+		if (loader.leased > 0)
+			warn("skipped %" PRIu64 " key%s written with --while: a lease cannot be loaded", loader.leased,
+				loader.leased == 1 ? "" : "s");
 		if (loader.refused > 0)
 			report("full", NULL,
 				"%" PRIu64 " entries were not stored: the queue is full, and their priorities are too low",

@@ -49,6 +49,16 @@ static void encode(const struct collection_pages *pages, struct buffer *query)
 	}
 }
 
+void pages_ask_again(const struct collection_pages *pages, struct buffer *query)
+{
+	struct buffer list = {0};
+
+	encode(pages, pages->with_states ? &list : query);
+	if (pages->with_states)
+		export_with_states(query, buffer_bytes(&list));
+	buffer_fini(&list);
+}
+
 bool pages_ask(struct collection_pages *pages, struct buffer *query)
 {
 	if (pages->asked && !pages->resumes) {
@@ -58,7 +68,7 @@ bool pages_ask(struct collection_pages *pages, struct buffer *query)
 	}
 	if (!pages->asked)
 		pages->index = pages->from;
-	encode(pages, query);
+	pages_ask_again(pages, query);
 	return true;
 }
 
@@ -81,13 +91,26 @@ static bool next_lease(struct collection_pages *pages, struct bytes *rest)
 	return sequence_next(rest, &pages->host) && sequence_next(rest, &pages->tries) && type_holds(TYPE_U64, pages->tries);
 }
 
-static enum error read_page(struct collection_pages *pages, struct bytes rest, bool more)
+static bool next_state(struct collection_pages *pages, struct bytes *states)
+{
+	if (!export_next_state(states, &pages->state))
+		return false;
+	if (!pages->with_states && pages->list != PAGES_READY) {
+		pages->state.phase = pages->list == PAGES_FAILED ? ENTRY_FAILED : ENTRY_LEASED;
+		pages->state.attempts = (uint32_t)bytes_get_be64(pages->tries.data);
+	}
+	return true;
+}
+
+static enum error read_page(struct collection_pages *pages, struct bytes rest, struct bytes states, bool more)
 {
 	struct bytes part[PARTS] = {{0}};
 	bool any = false;
 
 	while (rest.size > 0) {
 		if (!next_entry(pages->shape, &rest, part) || (pages->list != PAGES_READY && !next_lease(pages, &rest)))
+			return ERROR_MALFORMED;
+		if (!next_state(pages, &states))
 			return ERROR_MALFORMED;
 		pages->entry(pages->self, pages->index++, part);
 		any = true;
@@ -124,9 +147,9 @@ enum error pages_answer(struct collection_pages *pages, uint64_t position, struc
 	pages->last = position;
 	if (pages->shape->kind == COLLECTION_CELL || pages->shape->kind == COLLECTION_ONCE)
 		return read_single(pages, &result);
-	if (result.outcome != OUTCOME_DONE || result.values != 1)
+	if (result.outcome != OUTCOME_DONE || result.values != 1u + pages->with_states)
 		return ERROR_MALFORMED;
-	return read_page(pages, result.value[0], result.count > 0);
+	return read_page(pages, result.value[0], pages->with_states ? result.value[1] : bytes_of(NULL, 0), result.count > 0);
 }
 
 void pages_fini(struct collection_pages *pages)

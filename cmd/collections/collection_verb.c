@@ -74,7 +74,7 @@ static int show_answer(const struct collection_settings *settings, struct verb_c
 		collection_put_version(version, output);
 	else if (!settings->print_version && output->size > 0)
 		collection_end_value(call, output);
-	return status == EXIT_YES && output->size >= PRINT_AT ? collection_print(output) : status;
+	return status;
 }
 
 static int take_large(struct remote *remote, const struct collection_settings *settings, struct verb_call *call,
@@ -89,6 +89,8 @@ static int take_large(struct remote *remote, const struct collection_settings *s
 	status = job_claim_remove(&claim, settings->highest, &result, &version);
 	if (status == EXIT_YES)
 		status = show_answer(settings, call, buffer_bytes(&result), version, output);
+	if (status == EXIT_YES)
+		status = collection_print(output);
 	job_claim_fini(&claim);
 	buffer_fini(&result);
 	return status;
@@ -107,7 +109,9 @@ static int handle_answer(struct remote *remote, const struct collection_settings
 	status = show_answer(settings, call, answer->bytes, answer->position, output);
 	if (is_queue && result.outcome == OUTCOME_FULL)
 		collection_explain_full(remote, settings, call->shape);
-	return status;
+	if (status != EXIT_YES || output->size < PRINT_AT)
+		return status;
+	return verb_is_list(call->verb) && call->resumes ? collection_print_page(remote, output) : collection_print(output);
 }
 
 int collection_ask(struct remote *remote, const struct collection_settings *settings, struct verb_call *call,
@@ -115,6 +119,7 @@ int collection_ask(struct remote *remote, const struct collection_settings *sett
 {
 	struct buffer text = {0};
 	int status = EXIT_YES, last = EXIT_YES;
+	uint64_t first_version = 0, version = 0;
 
 	while ((last == EXIT_YES || last == EXIT_NO) && verb_next(call, &text)) {
 		struct client_request request = collection_query(settings, buffer_bytes(&text));
@@ -123,18 +128,23 @@ int collection_ask(struct remote *remote, const struct collection_settings *sett
 
 		if (call->verb->writes)
 			request.kind = REQUEST_PROPOSE;
+		if (verb_is_list(call->verb))
+			request.snapshot = call->resumes ? SNAPSHOT_CONTINUE : SNAPSHOT_BEGIN;
 		if (text.size > GROUP_COMMAND_MAX) {
 			report_too_large(call);
 			last = EXIT_DATA;
 		} else if ((error = remote_ask(remote, &request, &answer)) != OK) {
 			last = remote_outcome(remote, error);
 		} else {
+			first_version = call->resumes ? first_version : answer.position;
+			version = answer.position;
 			last = handle_answer(remote, settings, call, &answer, output);
 		}
 		status = last != EXIT_YES ? last : status;
 		buffer_clear(&text);
 	}
 	buffer_fini(&text);
+	collection_warn_torn(call->shape, first_version, version);
 	if ((last != EXIT_YES && last != EXIT_NO) || call->problem[0] == '\0')
 		return status;
 	report("operand", NULL, "%s", call->problem);

@@ -7,12 +7,14 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/list.h"
 #include "base/memory.h"
 #include "cmd/collections/collection_line.h"
 #include "cmd/options/printed.h"
 #include "cmd/io/text_feed.h"
 #include "os/stdio.h"
+#include "collections/export.h"
 
 #define PENDING_MAX (1024 * 1024)      /* bytes waiting for stdout above which no more lines are begun */
 #define UNDER_WAY_MAX 512              /* lines at a time */
@@ -116,7 +118,7 @@ static void put_next(struct serve_lines *lines, struct line *line, struct group 
 		line->ticket = ++lines->ticket;
 		group_query(group, now, &(struct group_query){.ticket = line->ticket, .deadline = MSEC_NEVER,
 			.level = settings->local ? QUERY_LOCAL : QUERY_STRONG, .position = settings->min_version,
-			.query = buffer_bytes(&request)});
+			.query = buffer_bytes(&request), .takes_snapshot = verb_is_list(line->text.verb)});
 	}
 	buffer_fini(&request);
 }
@@ -205,15 +207,39 @@ static struct line *line_of(struct serve_lines *lines, uint64_t ticket)
 	return NULL;
 }
 
+/* Reads the other pages of a list from its snapshot, which is NULL after the last. Returns the exit status. */
+static int read_rest(struct line *line, void **view)
+{
+	struct buffer request = {0}, answer = {0};
+	int status = EXIT_YES;
+
+	while (status == EXIT_YES && *view && verb_next(&line->call, &request)) {
+		enum error error = export_read(NULL, view, buffer_bytes(&request), &answer);
+
+		ASSERT(error == OK);
+		status = verb_answer(&line->call, buffer_bytes(&answer), &line->shown);
+		buffer_clear(&request);
+		buffer_clear(&answer);
+	}
+	buffer_fini(&request);
+	buffer_fini(&answer);
+	return status;
+}
+
 void serve_lines_answer(struct serve_lines *lines, struct group *group, msec now, const struct group_fact *fact)
 {
 	struct line *line = line_of(lines, fact->ticket);
+	void *view = fact->view;
 	int status = EXIT_NO;
 
+	if (line && fact->reason == OK)
+		status = verb_answer(&line->call, fact->bytes ? blob_bytes(fact->bytes) : bytes_of(NULL, 0), &line->shown);
+	if (status == EXIT_YES)
+		status = read_rest(line, &view);
+	if (view)
+		export_read_end(view);
 	if (!line)
 		return;
-	if (fact->reason == OK)
-		status = verb_answer(&line->call, fact->bytes ? blob_bytes(fact->bytes) : bytes_of(NULL, 0), &line->shown);
 	if (fact->reason != OK || (status != EXIT_YES && status != EXIT_NO)) {
 		if (fact->reason != OK)
 			snprintf(line->call.problem, sizeof line->call.problem, "this replica %s", error_text(fact->reason));

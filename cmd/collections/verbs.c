@@ -225,6 +225,11 @@ const struct verb *verb_find(enum collection_kind kind, const char *name)
 	return NULL;
 }
 
+bool verb_is_list(const struct verb *verb)
+{
+	return verb->other == list_map || verb->other == list_set || verb->other == list_vec || verb->other == list_pqueue;
+}
+
 bool verb_takes(const struct verb *verb, size_t count)
 {
 	size_t wanted = strlen(verb->spec);

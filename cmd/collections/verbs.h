@@ -107,6 +107,8 @@ struct verb_call {
 	char problem[VALUES_PROBLEM_SIZE];
 };
 
+/* Returns whether the verb reads page by page. */
+bool verb_is_list(const struct verb *verb);
 /* Returns whether the verb takes this many operands. */
 bool verb_takes(const struct verb *verb, size_t count);
 

@@ -11,6 +11,7 @@ static const struct {
 	const char *name;
 	subcommand_run *run;
 } routes[] = {
+	{"save", save_run},
 	{"list", list_run},
 };
 

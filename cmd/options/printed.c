@@ -17,10 +17,11 @@
 #include "cmd/options/options.h"
 #include "runtime/runtime.h"
 
+#define PAUSE_MAX 1000   /* msec between two calls of on_pause */
 #define ENDINGS 3   /* signals that end a program */
 
 /* Lets signals end the process directly: the loop would notice them only after this wait. */
-static void await_reader(struct pollfd *reader)
+static void await_reader(struct pollfd *reader, int timeout)
 {
 	static const int number[ENDINGS] = {SIGINT, SIGTERM, SIGHUP};
 	struct sigaction before[ENDINGS];
@@ -28,12 +29,17 @@ static void await_reader(struct pollfd *reader)
 	for (size_t i = 0; i < ENDINGS; i++)
 		if (sigaction(number[i], NULL, &before[i]) == 0 && before[i].sa_handler != SIG_IGN)
 			signal(number[i], SIG_DFL);
-	(void)poll(reader, 1, -1);
+	(void)poll(reader, 1, timeout);
 	for (size_t i = 0; i < ENDINGS; i++)
 		sigaction(number[i], &before[i], NULL);
 }
 
 bool printed_at_once(struct bytes data)
+{
+	return printed_with_pauses(data, NULL, NULL);
+}
+
+bool printed_with_pauses(struct bytes data, bool (*on_pause)(void *self), void *self)
 {
 	struct pollfd reader = {.fd = STDOUT_FILENO, .events = POLLOUT};
 	struct stat about;
@@ -42,8 +48,14 @@ bool printed_at_once(struct bytes data)
 	ssize_t wrote;
 
 	while (data.size > 0) {
-		if (poll(&reader, 1, 0) == 0)
-			await_reader(&reader);
+		if (poll(&reader, 1, 0) == 0) {
+			if (on_pause && !on_pause(self)) {
+				errno = ECANCELED;
+				return false;
+			}
+			await_reader(&reader, on_pause ? PAUSE_MAX : -1);
+			continue;
+		}
 		wrote = write(STDOUT_FILENO, data.data, data.size < most ? data.size : most);
 		if (wrote > 0)
 			data = bytes_of(data.data + wrote, data.size - (size_t)wrote);

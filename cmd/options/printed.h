@@ -32,6 +32,8 @@ int printed_output(struct output *output);
  * the process, because the loop cannot react to them. Returns false if writing failed; errno says why.
  */
 bool printed_at_once(struct bytes data);
+/* The same, but calls on_pause before it waits, and every second during a wait. If that returns false, fails with ECANCELED. */
+bool printed_with_pauses(struct bytes data, bool (*on_pause)(void *self), void *self);
 /* For the end of main: returns `status`, or dies of SIGPIPE if it is 128 + SIGPIPE. */
 int printed_end(int status);
 /* The callback for output_open in a program that flushes on every turn: the event only has to wake the loop. */

@@ -17,6 +17,7 @@
 #include "cmd/values/values.h"
 #include "cmd/values/values_csv.h"
 #include "cmd/values/values_members.h"
+#include "cmd/values/values_state.h"
 #include "cmd/formats/csv.h"
 #include "cmd/options/options.h"
 #include "cmd/io/text_feed.h"
@@ -38,6 +39,7 @@ enum input_doubt {
 	DOUBT_ARRAY,
 	DOUBT_ENTRY,
 	DOUBT_MEMBERS,
+	DOUBT_STATE,
 	DOUBT_OPEN_QUOTE,
 	DOUBTS
 };
@@ -59,6 +61,7 @@ struct collection_input {
 	uint64_t bare;    /* the first entry's line, if that has a key and an empty value; 0: it has not */
 	bool has_quotes;  /* a number stood in quotes, so they are a spreadsheet's */
 	bool is_told[DOUBTS];
+	struct entry_state state; /* of the last entry */
 };
 
 struct collection_input *collection_input_open(const struct collection_input_options *options)
@@ -86,6 +89,11 @@ void collection_input_close(struct collection_input *input)
 	feed_close(input->feed);
 	text_feed_close(input->text);
 	memory_free(input);
+}
+
+struct entry_state collection_input_state(const struct collection_input *input)
+{
+	return input->state;
 }
 
 uint64_t collection_input_line(const struct collection_input *input)
@@ -426,6 +434,18 @@ static bool check_members(struct collection_input *input, struct bytes record)
 	return true;
 }
 
+static enum feed_status read_state(struct collection_input *input, struct bytes record)
+{
+	char problem[VALUES_PROBLEM_SIZE];
+	bool is_dropped = false;
+
+	if (!input->has_keys && values_state_read(input->kind, record, &input->state, &is_dropped, problem) != OK)
+		return refuse(input, problem);
+	if (is_dropped)
+		tell(input, DOUBT_STATE, "has a member \"mosaik\" of another kind of store, which is ignored");
+	return FEED_RECORD;
+}
+
 static enum feed_status read_json(struct collection_input *input, struct bytes record, struct buffer part[PARTS])
 {
 	char problem[VALUES_PROBLEM_SIZE];
@@ -439,7 +459,7 @@ static enum feed_status read_json(struct collection_input *input, struct bytes r
 	if (error != OK)
 		return refuse(input, problem);
 	if (check_members(input, record))
-		return FEED_RECORD;
+		return read_state(input, record);
 	snprintf(problem, sizeof problem, "it has members besides \"%s\", so it could come from ls or from dump",
 		values_part_name(first));
 	return refuse_with_advice(input, problem, "--format ls keeps the whole line, --format dump only that member");

@@ -15,7 +15,7 @@
 
 #include "cmd/values/input_format.h"
 #include "cmd/io/feed.h"
-#include "collections/collection.h"
+#include "collections/export.h"
 
 struct collection_input;
 
@@ -31,6 +31,8 @@ void collection_input_close(struct collection_input *input); /* the loop must ru
 
 /* As feed_next. FEED_RECORD: the parts are there, in stored form. FEED_BAD: the user was told why. */
 enum feed_status collection_input_next(struct collection_input *input, struct buffer part[PARTS]);
+/* Returns the state (values_state.h) of the last one. */
+struct entry_state collection_input_state(const struct collection_input *input);
 /* Returns the line on which the last one began or, with has_nul, its number. */
 uint64_t collection_input_line(const struct collection_input *input);
 

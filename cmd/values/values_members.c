@@ -19,13 +19,14 @@ static size_t member_size(struct bytes object, const char *name, struct bytes *v
 static enum values_members classify(struct bytes object, enum part part, uint64_t index)
 {
 	static const char *const known[] = {"priority", "priority_b64", "key", "key_b64", "value", "value_b64", "index",
-		"version", "op"};
+		"version", "op", "mosaik"};
 	size_t size = strlen("{") + member_size(object, values_part_name(part), &(struct bytes){0});
 	struct bytes value;
 	char text[32];
 
 	snprintf(text, sizeof text, "%s_b64", values_part_name(part));
 	size += member_size(object, text, &value);
+	size += member_size(object, "mosaik", &value);
 	snprintf(text, sizeof text, "%" PRIu64, index);
 	if (document_member(object, "index", &value) && bytes_equal(value, bytes_of_text(text)))
 		size += member_size(object, "index", &value);

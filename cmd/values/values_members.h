@@ -10,7 +10,7 @@
 #include "collections/collection.h"
 
 enum values_members {
-	VALUES_MEMBERS_EXACT,            /* only the part, and possibly this index; or the text is not a JSON object */
+	VALUES_MEMBERS_EXACT,            /* only the part, and possibly this index or "mosaik"; or not a JSON object */
 	VALUES_MEMBERS_KNOWN,            /* also members that `dump`, `tail` or `watch` print for some store */
 	VALUES_MEMBERS_FOREIGN           /* also members that none of them prints */
 };

@@ -561,6 +561,9 @@ uint64_t group_client_send(struct group_client *client, msec now, const struct c
 	struct client_request sent = *request;
 
 	sent.ticket = client->ticket + 1;
+	/* An older member would close the link. It answers from its current state instead. */
+	if (!(catalog_skills(node_catalog(client->fetch->node), &client->member) & SKILL_SNAPSHOT_READS))
+		sent.snapshot = SNAPSHOT_NONE;
 	if (client->state != MEMBER_CONNECTED || node_client_ask(client->fetch->node, client->link, &sent) != OK)
 		return 0;
 	if (request->kind != REQUEST_HISTORIES)

@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "collections/export.h"
 #include "collections/sequence.h"
 #include "wire/skill.h"
 
@@ -414,7 +415,7 @@ static void signature(const void *self, struct buffer *out)
 	buffer_append(out, bytes_of_text(capacity));
 }
 
-/* Frozen content is a collection whose `order` is empty. */
+/* Frozen content is a collection whose `by_due` is empty. */
 static void *freeze(const void *self)
 {
 	const struct collection *collection = self;
@@ -423,6 +424,7 @@ static void *freeze(const void *self)
 	frozen->kind = collection->kind;
 	frozen->shape = collection->shape;
 	frozen->tree = tree_snapshot(&collection->tree);
+	frozen->order = tree_snapshot(&collection->order);
 	frozen->holds = tree_snapshot(&collection->holds);
 	frozen->due = tree_snapshot(&collection->due);
 	frozen->age = collection->age;
@@ -637,6 +639,8 @@ static const struct state_ops ops = {
 	.idle = staging_idle,
 	.apply = apply,
 	.query = query,
+	.read = export_read,
+	.read_end = export_read_end,
 	.freeze = freeze,
 	.items = staging_items,
 	.thaw = free_collection,

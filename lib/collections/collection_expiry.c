@@ -55,6 +55,18 @@ bool expiry_has(const struct collection *self, struct bytes key)
 	return self->due.root != NULL && tree_get(&self->due, key) != NULL;
 }
 
+uint64_t expiry_remaining(const struct collection *self, struct bytes key)
+{
+	const struct tree_entry *entry = tree_get(&self->due, key);
+	uint64_t due, start;
+
+	if (entry == NULL)
+		return 0;
+	due = bytes_get_be64(tree_entry_value(entry).data);
+	start = due & FRESH ? FRESH : self->age;
+	return due > start ? due - start : 1;
+}
+
 void expiry_forget(struct collection *self, struct bytes key)
 {
 	struct tree_entry *due = self->due.root != NULL ? tree_remove(&self->due, key) : NULL;

@@ -207,6 +207,7 @@ void expiry_passes(struct call *call);
 void expiry_wraps(struct call *call);
 void expiry_begin(struct collection *self, struct bytes key, uint64_t ttl);   /* the key must have no TTL yet */
 bool expiry_has(const struct collection *self, struct bytes key);            /* a TTL; pqueue: a delay */
+uint64_t expiry_remaining(const struct collection *self, struct bytes key);   /* msec of it, at least 1; 0: it has none */
 void expiry_forget(struct collection *self, struct bytes key);
 MUST_CHECK enum error expiry_restore(struct collection *self, struct bytes key, struct bytes due);
 void expiry_restart(struct collection *self);     /* the remaining TTLs count from the next commit of time */

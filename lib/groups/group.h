@@ -131,6 +131,7 @@ struct group_query {
 	msec deadline;                   /* an instant; then GROUP_ANSWER with ERROR_TIMEOUT. MSEC_NEVER */
 	struct bytes query;              /* empty: only the barrier and the position */
 	bool any_history;                /* answer even while group_redirects */
+	bool takes_snapshot;             /* answer with `read` (replica/state.h), if the state has it; see group_fact.view */
 };
 void group_query(struct group *group, msec now, const struct group_query *query);
 /* External groups: the owner answers a GROUP_QUESTION, or gives the result for a GROUP_APPLIED that has a ticket. */
@@ -240,7 +241,21 @@ struct group_fact {
 	struct id peer;
 	struct id lineage;
 	struct blob *bytes;              /* taken by the reader; may be NULL */
+	void *view;                      /* ANSWER: the snapshot for further pages; taken by the reader; may be NULL */
 };
+
+/* A snapshot of the state, for reads of several pages. All zero: none. It may outlive its group. */
+struct group_view {
+	const struct state_ops *ops;
+	void *self;
+	uint64_t position;
+};
+/* Takes the snapshot of an answer, if it has one, in place of the present one. */
+void group_view_take(struct group_view *view, const struct group *group, const struct group_fact *answer);
+/* Reads the next page into an empty buffer. view->self must be set; it is NULL after the last page. Errors: as `query` in state.h. */
+MUST_CHECK enum error group_view_read(struct group_view *view, struct bytes query, struct buffer *answer);
+void group_view_fini(struct group_view *view);
+
 bool group_next_fact(struct group *group, struct group_fact *out);
 
 /* ---- inspection ---- */

@@ -80,6 +80,7 @@ struct pending_query {
 	msec ask_at;                     /* not before */
 	uint64_t index;                  /* must be applied before the answer; valid when passed */
 	bool passed;
+	bool takes_snapshot;
 };
 
 /* A PERSIST under way. */

@@ -121,8 +121,11 @@ void group_out_fini(struct group *group)
 		blob_drop(effect.payload);
 		persist_free(effect.persist);
 	}
-	while (group_next_fact(group, &fact))
+	while (group_next_fact(group, &fact)) {
 		blob_drop(fact.bytes);
+		if (fact.view != NULL)
+			group->replica.state.ops->read_end(fact.view);
+	}
 	queue_fini(&group->effects);
 	queue_fini(&group->facts);
 	queue_fini(&group->storing);

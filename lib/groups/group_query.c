@@ -83,6 +83,7 @@ void group_query(struct group *group, msec now, const struct group_query *query)
 		.deadline = query->deadline,
 		.bytes = query->query.size > 0 ? blob_copy(query->query) : NULL,
 		.passed = query->level == QUERY_LOCAL,
+		.takes_snapshot = query->takes_snapshot,
 	});
 }
 
@@ -123,8 +124,10 @@ void group_query_failed(struct group *group, uint64_t read)
 
 static void answer(struct group *group, struct pending_query *query)
 {
+	const struct state *state = &group->replica.state;
 	struct buffer out = {0};
 	struct group_fact *fact;
+	void *view = NULL;
 	enum error reason = OK;
 
 	if (query->ticket == 0) {
@@ -141,9 +144,12 @@ static void answer(struct group *group, struct pending_query *query)
 		fact->bytes = blob_keep(query->bytes);
 		return;
 	}
-	if (query->bytes != NULL)
-		reason = group->replica.state.ops->query(group->replica.state.self, blob_bytes(query->bytes), &out);
+	if (query->bytes != NULL && query->takes_snapshot && state->ops->read != NULL)
+		reason = state->ops->read(state, &view, blob_bytes(query->bytes), &out);
+	else if (query->bytes != NULL)
+		reason = state->ops->query(state->self, blob_bytes(query->bytes), &out);
 	fact = group_tell(group, GROUP_ANSWER);
+	fact->view = view;
 	fact->ticket = query->ticket;
 	fact->reason = reason;
 	fact->position = group->replica.position;

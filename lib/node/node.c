@@ -51,7 +51,8 @@ struct node *node_new(const struct node_options *options, msec now, msec wall)
 	node->announce = announce_new(&(struct announce_options){.catalog = &node->catalog, .identity = options->identity,
 		.crypto = options->crypto, .log = options->log, .seed = rng_next(&rng), .guest = options->guest}, now, wall);
 	announce_card(node->announce)->skills |= SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING | SKILL_ACCOUNTING |
-		SKILL_TRANSACTIONS | SKILL_HOLDING | SKILL_HISTORIES | SKILL_JOBS | SKILL_LOCK_SERVERS | SKILL_RESTORE;
+		SKILL_TRANSACTIONS | SKILL_HOLDING | SKILL_HISTORIES | SKILL_JOBS | SKILL_LOCK_SERVERS | SKILL_RESTORE |
+		SKILL_SNAPSHOT_READS;
 	node->exchange = exchange_new(&(struct exchange_options){.catalog = &node->catalog, .log = options->log,
 		.seed = rng_next(&rng), .guest = options->guest}, now);
 	node->streams = streams_new(&(struct streams_options){.self = options->identity->public_key, .log = options->log,

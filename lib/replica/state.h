@@ -27,6 +27,8 @@ struct state_moment {
 	uint64_t term;
 };
 
+struct state;
+
 struct state_ops {
 	/* Kind and parameters ("map str u64"): part of the group's identity, so that unlike states never meet. */
 	void (*signature)(const void *self, struct buffer *out);
@@ -57,6 +59,13 @@ struct state_ops {
 
 	/* Answers a query. ERROR_MALFORMED: it is not a query of this state. */
 	enum error (*query)(const void *self, struct bytes query, struct buffer *answer);
+
+	/*
+	 * Answers a query from the snapshot *view, into an empty buffer. If *view is NULL, first takes a snapshot of `state`, which
+	 * is otherwise unused. If no further page follows, releases it and sets *view to NULL; else `read_end` does. Both or neither.
+	 */
+	enum error (*read)(const struct state *state, void **view, struct bytes query, struct buffer *answer);
+	void (*read_end)(void *view);
 
 	/* The content at this moment, unaffected by later commands; O(1) or nearly. Released by `thaw`. */
 	void *(*freeze)(const void *self);

@@ -7,6 +7,7 @@
  *     C -> M  PROPOSE [1, ticket, command, feed]               one after another, in order; pipelined
  *     C -> M  QUERY   [2, ticket, level, position, wait, query]     wait: msec until it is answered with a timeout, at
  *                                                              most 10 min; 0: 10 min
+ *     C -> M  QUERY   [2, ticket, level, position, wait, query, snapshot]     snapshot: enum client_snapshot, not 0
  *     C -> M  STATUS  [3, ticket]
  *     C -> M  FOLLOW  [4, ticket, what, position, filter]      what: 0 log, 1 changes, 2 status, 3 all changes; from that position on
  *     C -> M  ADMIN   [6, ticket, verb, peer]                  verb: 1 declare dead; 3 discard the history `peer`
@@ -15,7 +16,7 @@
  *     M -> C  EVENT   [2, ticket, kind, position, term, bytes] for FOLLOW, without end. kind: 0 record, 1 change, 2 reset,
  *                                                              3 status
  *
- * HISTORIES and the verb 3 need SKILL_HISTORIES at the member.
+ * HISTORIES and the verb 3 need SKILL_HISTORIES at the member, and `snapshot` needs SKILL_SNAPSHOT_READS.
  *
  * A member whose history does not serve clients (group_redirects) refuses the handshake with 30409, and closes the links that it
  * has. Clients of every version then try the next member. The number in the handshake can override that: see `access` below.
@@ -73,10 +74,17 @@ enum client_verb { VERB_TRANSFER, VERB_DECLARE_DEAD, VERB_ADOPT, VERB_DISCARD };
 /* FOLLOW_ALL_CHANGES includes the optional changes (STATE_CHANGE_OPTIONAL). The member needs SKILL_JOBS for it. */
 enum follow_what { FOLLOW_LOG, FOLLOW_CHANGES, FOLLOW_STATUS, FOLLOW_ALL_CHANGES };
 
+/*
+ * A member keeps one snapshot of the state for each link, until its last page is read, the next one is taken, or the link closes.
+ * SNAPSHOT_CONTINUE takes a new one if the link has none. Each result has the position of its snapshot, which reveals that.
+ */
+enum client_snapshot { SNAPSHOT_NONE, SNAPSHOT_BEGIN, SNAPSHOT_CONTINUE };
+
 struct client_request {
 	enum client_request_kind kind;
 	uint64_t ticket;                     /* the caller's, never 0; stands for one open request */
 	enum query_level level;              /* QUERY */
+	enum client_snapshot snapshot;       /* QUERY */
 	bool feed;                           /* PROPOSE: answered when the member has begun with the command, which may still be lost */
 	uint64_t position;                   /* QUERY: wait until this has been applied. FOLLOW: the first one wanted; 0: from now on */
 	uint64_t wait;                       /* QUERY: msec until ERROR_TIMEOUT; 0: the longest that the member allows */

@@ -7,7 +7,7 @@
 #include "base/memory.h"
 #include "wire/cbor.h"
 
-#define FIELDS_MAX 6
+#define FIELDS_MAX 7
 #define STATUS_ITEMS 16
 #define MEMBER_ITEMS 7
 #define MEMBERS_MAX 4096
@@ -47,9 +47,10 @@ static size_t request_fields(uint64_t kind)
 
 struct blob *client_wire_request(const struct client_request *request)
 {
+	bool has_snapshot = request->kind == REQUEST_QUERY && request->snapshot != SNAPSHOT_NONE;
 	struct buffer out = {0};
 
-	cbor_put_array(&out, request_fields(request->kind));
+	cbor_put_array(&out, request_fields(request->kind) + has_snapshot);
 	cbor_put_uint(&out, request->kind);
 	cbor_put_uint(&out, request->ticket);
 	switch (request->kind) {
@@ -62,6 +63,8 @@ struct blob *client_wire_request(const struct client_request *request)
 		cbor_put_uint(&out, request->position);
 		cbor_put_uint(&out, request->wait);
 		cbor_put_bytes(&out, request->bytes);
+		if (has_snapshot)
+			cbor_put_uint(&out, request->snapshot);
 		break;
 	case REQUEST_FOLLOW:
 		cbor_put_uint(&out, request->what);
@@ -119,14 +122,17 @@ enum error client_wire_decode_request(struct bytes message, struct client_reques
 	cbor_init(&in, message);
 	size_t fields = cbor_array(&in, FIELDS_MAX);
 	uint64_t kind = cbor_uint(&in);
-	if (fields == 0 || fields != request_fields(kind))
+	bool has_snapshot = kind == REQUEST_QUERY && fields == request_fields(kind) + 1;
+	if (fields == 0 || fields != request_fields(kind) + has_snapshot)
 		return ERROR_MALFORMED;
 	read.kind = (enum client_request_kind)kind;
 	read.ticket = cbor_uint(&in);
 	if (read.ticket == 0)
 		cbor_fail(&in);
 	decode_fields(&in, &read);
-	if (cbor_end(&in) != OK)
+	if (has_snapshot)
+		read.snapshot = (enum client_snapshot)cbor_uint_up_to(&in, SNAPSHOT_CONTINUE);
+	if (cbor_end(&in) != OK || has_snapshot != (read.snapshot != SNAPSHOT_NONE))
 		return ERROR_MALFORMED;
 	*out = read;
 	return OK;

@@ -198,6 +198,7 @@ struct served {
 	struct follow follow[FOLLOWS_MAX];
 	size_t follow_count;
 	uint64_t access;                     /* the number of its handshake: see client.h */
+	struct group_view view;              /* its snapshot: see enum client_snapshot */
 	bool drowned;                        /* it does not read, and is to be dropped */
 };
 

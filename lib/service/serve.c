@@ -109,12 +109,26 @@ static void ask_to_query(struct served *served, msec now, const struct client_re
 {
 	bool has_limit = asked->wait > 0 && asked->wait < QUERY_WAIT_MAX;
 	struct group_query query = {.level = asked->level, .position = asked->position, .query = asked->bytes,
-		.any_history = served->access >= CLIENT_ANY_HISTORY,
+		.any_history = served->access >= CLIENT_ANY_HISTORY, .takes_snapshot = asked->snapshot != SNAPSHOT_NONE,
 		.deadline = now + (has_limit ? (msec)asked->wait : QUERY_WAIT_MAX)};
 
+	if (query.takes_snapshot)
+		group_view_fini(&served->view);
 	query.ticket = number_request(request_new(served, asked));
 	group_query(served->hosted->group, now, &query);
 	groups_touch(served->hosted);
+}
+
+/* The first page has passed the barrier, so later ones need no leader. */
+static void read_snapshot(struct served *served, const struct client_request *asked, struct outbox *out)
+{
+	struct client_reply page = {.kind = REPLY_RESULT, .ticket = asked->ticket, .position = served->view.position};
+	struct buffer bytes = {0};
+
+	page.outcome = group_view_read(&served->view, asked->bytes, &bytes);
+	page.bytes = buffer_bytes(&bytes);
+	reply(served, &page, out);
+	buffer_fini(&bytes);
 }
 
 static void tell_status(struct served *served, uint64_t ticket, struct outbox *out)
@@ -170,7 +184,10 @@ enum error served_receive(struct served *served, msec now, struct blob *message,
 		ask_to_propose(served, now, &asked, message, out);
 		break;
 	case REQUEST_QUERY:
-		ask_to_query(served, now, &asked);
+		if (asked.snapshot == SNAPSHOT_CONTINUE && served->view.self != NULL)
+			read_snapshot(served, &asked, out);
+		else
+			ask_to_query(served, now, &asked);
 		break;
 	case REQUEST_STATUS:
 		tell_status(served, asked.ticket, out);
@@ -195,10 +212,13 @@ enum error served_receive(struct served *served, msec now, struct blob *message,
 void served_answer(struct groups *groups, const struct group_fact *fact, struct outbox *out)
 {
 	struct request_node *node = request_table_get(&groups->requests, fact->ticket);
+	struct group_view unwanted = {0};
 	struct request *request;
 
 	ASSERT(node);   /* each ticket is answered once */
 	request = LIST_OF(node, struct request, node);
+	group_view_take(request->served ? &request->served->view : &unwanted, request->hosted->group, fact);
+	group_view_fini(&unwanted);
 	if (request->served)
 		reply(request->served, &(struct client_reply){.kind = REPLY_RESULT, .ticket = request->theirs,
 			.outcome = fact->reason, .position = fact->position,
@@ -294,6 +314,7 @@ void served_drop(struct served *served)
 		served->hosted->status_followers -= served->follow[i].what == FOLLOW_STATUS;
 		blob_drop(served->follow[i].filter);
 	}
+	group_view_fini(&served->view);
 	served->link->served = NULL;
 	list_remove(&served->place);
 	memory_free(served);

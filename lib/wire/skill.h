@@ -21,6 +21,7 @@ enum skill {
 	SKILL_JOBS = 1 << 14,             /* collections: commands that keep lifetimes, share leases and change running jobs */
 	SKILL_LOCK_SERVERS = 1 << 15,     /* locks/lock_state.h: lock servers that leave, and histories that pause */
 	SKILL_RESTORE = 1 << 16,          /* collections: commands that restore a backup, delay a job and load a job's state */
+	SKILL_SNAPSHOT_READS = 1 << 17,   /* service/client.h: queries that read a snapshot; collections/export.h */
 };
 
 #endif

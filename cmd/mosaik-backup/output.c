@@ -1,0 +1,159 @@
+/*
+ * output.c - see output.h.
+ *
+ * The file is created without a name (O_TMPFILE), so that not even SIGKILL leaves a part of it behind. On file systems without
+ * that feature, such as NFS, it has a temporary name from the start.
+ */
+#include "cmd/mosaik-backup/output.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/memory.h"
+#include "cmd/options/exit.h"
+#include "cmd/options/printed.h"
+
+#define FILE_MODE 0600
+#define NAME_TRIES 100
+
+struct backup_output {
+	const char *path;
+	int fd;                  /* of the new file; -1: stdout is used */
+	int directory;
+	char name[PATH_MAX];     /* in `directory`, after symbolic links */
+	char temporary[64];      /* its present name in `directory`; "": none */
+};
+
+static int report_failure(const struct backup_output *output)
+{
+	report("backup", NULL, "cannot write '%s': %s", output->path, strerror(errno));
+	return EXIT_IO;
+}
+
+/* Creates the file under a temporary name or, if it is open, links it to one. */
+static bool take_temporary_name(struct backup_output *output)
+{
+	char open_file[40];
+
+	snprintf(open_file, sizeof open_file, "/proc/self/fd/%d", output->fd);
+	for (int i = 0; i < NAME_TRIES; i++) {
+		snprintf(output->temporary, sizeof output->temporary, ".mosaik-backup-%ld-%d", (long)getpid(), i);
+		if (output->fd >= 0) {
+			if (linkat(AT_FDCWD, open_file, output->directory, output->temporary, AT_SYMLINK_FOLLOW) == 0)
+				return true;
+		} else {
+			output->fd = openat(output->directory, output->temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, FILE_MODE);
+			if (output->fd >= 0)
+				return true;
+		}
+		if (errno != EEXIST)
+			break;
+	}
+	output->temporary[0] = '\0';
+	return false;
+}
+
+static bool create_file(struct backup_output *output)
+{
+	char path[PATH_MAX];
+	const char *slash;
+
+	if (realpath(output->path, path) == NULL) {
+		if (errno != ENOENT)
+			return false;
+		snprintf(path, sizeof path, "%s", output->path);
+	}
+	slash = strrchr(path, '/');
+	snprintf(output->name, sizeof output->name, "%s", slash ? slash + 1 : path);
+	if (output->name[0] == '\0')
+		return false;
+	output->directory = open(dirname(path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (output->directory < 0)
+		return false;
+	if (access("/proc/self/fd", X_OK) == 0)
+		output->fd = openat(output->directory, ".", O_TMPFILE | O_WRONLY | O_CLOEXEC, FILE_MODE);
+	return output->fd >= 0 || take_temporary_name(output);
+}
+
+/* A device or a FIFO is written like stdout, and never replaced. */
+static bool redirect_stdout(const char *path)
+{
+	int fd = open(path, O_WRONLY | O_NOCTTY | O_CLOEXEC);
+
+	return fd >= 0 && (fd == STDOUT_FILENO || (dup2(fd, STDOUT_FILENO) >= 0 && close(fd) == 0));
+}
+
+struct backup_output *backup_output_open(const char *path)
+{
+	struct backup_output *output = memory_new(sizeof *output);
+	struct stat about;
+	bool is_open = true;
+
+	*output = (struct backup_output){.path = path, .fd = -1, .directory = -1};
+	signal(SIGXFSZ, SIG_IGN);
+	if (strcmp(path, "-") != 0 && strcmp(path, "/dev/stdout") != 0)
+		is_open = stat(path, &about) == 0 && !S_ISREG(about.st_mode) ? redirect_stdout(path) : create_file(output);
+	if (!is_open)
+		exit(report_failure(output));
+	if (output->fd < 0 && isatty(STDOUT_FILENO))
+		usage_error("a backup is binary data; redirect stdout, or name a file");
+	return output;
+}
+
+static bool write_all(int fd, struct bytes data)
+{
+	while (data.size > 0) {
+		ssize_t wrote = write(fd, data.data, data.size);
+
+		if (wrote < 0 && errno != EINTR)
+			return false;
+		if (wrote > 0)
+			data = bytes_of(data.data + wrote, data.size - (size_t)wrote);
+	}
+	return true;
+}
+
+int backup_output_write(struct backup_output *output, struct remote *remote, struct buffer *data)
+{
+	int status;
+
+	if (output->fd >= 0)
+		status = write_all(output->fd, buffer_bytes(data)) ? EXIT_YES : report_failure(output);
+	else if (remote)
+		status = remote_print(remote, buffer_bytes(data));
+	else
+		status = printed_at_once(buffer_bytes(data)) ? EXIT_YES : printed_not(errno);
+	buffer_clear(data);
+	return status;
+}
+
+int backup_output_commit(struct backup_output *output)
+{
+	if (output->fd < 0)
+		return printed_whole(EXIT_YES);
+	if (fsync(output->fd) != 0 || (output->temporary[0] == '\0' && !take_temporary_name(output)) ||
+		renameat(output->directory, output->temporary, output->directory, output->name) != 0)
+		return report_failure(output);
+	output->temporary[0] = '\0';
+	/* EINVAL: this file system cannot sync directories. */
+	return fsync(output->directory) == 0 || errno == EINVAL ? EXIT_YES : report_failure(output);
+}
+
+void backup_output_free(struct backup_output *output)
+{
+	if (output->temporary[0] != '\0')
+		(void)unlinkat(output->directory, output->temporary, 0);
+	if (output->fd >= 0) {
+		close(output->fd);
+		close(output->directory);
+	}
+	memory_free(output);
+}

@@ -1,0 +1,19 @@
+/*
+ * output.h - the destination of a backup. A regular file gets its name only when it is complete and synced.
+ */
+#ifndef BACKUP_OUTPUT_H
+#define BACKUP_OUTPUT_H
+
+#include "cmd/client/remote.h"
+
+struct backup_output;
+
+/* path: "-" is stdout; borrowed. If the destination cannot be used, prints an error and exits. */
+struct backup_output *backup_output_open(const char *path);
+/* Writes and clears *data. remote: a link to keep alive meanwhile; may be NULL. This and the next return the exit status. */
+int backup_output_write(struct backup_output *output, struct remote *remote, struct buffer *data);
+int backup_output_commit(struct backup_output *output);
+/* Discards a file that was not committed. */
+void backup_output_free(struct backup_output *output);
+
+#endif

@@ -2,17 +2,19 @@
  * config.c - see config.h.
  *
  * An invalid option exits the process that parses it, and a running node must survive an invalid file. On a reload, a forked
- * child therefore parses the text first. The node parses the same text only if the child succeeds.
+ * child therefore parses the text first. The node parses the same text only if the child succeeds. --check uses a child
+ * too, so that every error has the same exit status.
  */
 #include "cmd/mosaik-bootstrap/config.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cmd/mosaik-bootstrap/settings.h"
+#include "cmd/mosaik-bootstrap/config_check.h"
 #include "os/file.h"
 
 #define FILE_SIZE_MAX (1u << 20)
@@ -40,43 +42,103 @@ static bool read_file(const char *path, struct buffer *out)
 	return errno == 0;
 }
 
-static void add_arguments(struct word_list *out, int argc, char **argv)
-{
-	for (int i = 1; i < argc; i++)
-		words_add(out, bytes_of_text(argv[i]));
-}
-
-static void parse(const char *path, struct bytes text, struct word_list *out)
-{
-	unsigned bad_line = words_of_file(out, text);
-
-	if (bad_line > 0)
-		fail(EXIT_CONFIG, "config", NULL,
-			"'%s', line %u: invalid option; write NAME VALUE, as on the command line but without --", path,
-			bad_line);
-}
-
-void config_read(const char *path, int argc, char **argv, struct word_list *out)
-{
-	struct buffer text = {0};
-
-	if (!read_file(path, &text))
-		fail(EXIT_CONFIG, "config", NULL, "'%s': %s", path, strerror(errno));
-	words_begin(out, argv[0]);
-	parse(path, buffer_bytes(&text), out);
-	buffer_fini(&text);
-	add_arguments(out, argc, argv);
-}
-
-/* ---- reloading ---- */
-
 struct config_source {
-	const char *path;
+	const char *path;   /* NULL: there is no file */
 	int argc;
 	char **argv;
 	struct bytes text;
 	struct stores *stores;
 };
+
+/* Fills *out with the options of the text, and then with the arguments. An invalid line exits the process. */
+static void collect(const struct config_source *source, struct word_list *out)
+{
+	unsigned bad_line;
+
+	words_begin(out, source->argv[0]);
+	bad_line = words_of_file(out, source->text);
+	if (bad_line > 0)
+		fail(EXIT_CONFIG, "config", NULL, "'%s', line %u: %s", source->path, bad_line, out->problem);
+	for (int i = 1; i < source->argc; i++)
+		words_add(out, bytes_of_text(source->argv[i]));
+}
+
+/* Checks a copy of the options, because parsing reorders them. */
+static void check_text(const struct config_source *source, enum config_occasion occasion)
+{
+	struct word_list words;
+
+	collect(source, &words);
+	config_check_words(source->path, &words, occasion);
+	words_fini(&words);
+}
+
+static void read_checked(struct config_source *source, enum config_occasion occasion, struct word_list *out)
+{
+	struct buffer text = {0};
+
+	if (source->path && !read_file(source->path, &text))
+		fail(EXIT_CONFIG, "config", NULL, "'%s': %s", source->path, strerror(errno));
+	source->text = buffer_bytes(&text);
+	check_text(source, occasion);
+	collect(source, out);
+	source->text = bytes_of(NULL, 0);
+	buffer_fini(&text);
+}
+
+void config_read(const char *path, int argc, char **argv, struct word_list *out)
+{
+	read_checked(&(struct config_source){.path = path, .argc = argc, .argv = argv}, CONFIG_START, out);
+}
+
+/* Returns whether a forked child that calls `run` exits with status 0. */
+static bool succeeds_in_child(void (*run)(struct config_source *source), struct config_source *source)
+{
+	int status = 0;
+	pid_t child = fork(), waited = -1;
+
+	if (child == 0) {
+		run(source);
+		_exit(EXIT_YES);
+	}
+	while (child > 0 && (waited = waitpid(child, &status, 0)) < 0 && errno == EINTR)
+		continue;
+	if (waited < 0)
+		report("system", NULL, "cannot check the configuration in a child process: %s", strerror(errno));
+	else if (WIFSIGNALED(status))
+		report("system", NULL, "the process that checks the configuration was ended by signal %d", WTERMSIG(status));
+	return waited > 0 && WIFEXITED(status) && WEXITSTATUS(status) == EXIT_YES;
+}
+
+/* ---- --check ---- */
+
+bool config_wants_check(int argc, char **argv)
+{
+	for (int i = 1; i < argc; i++)
+		if (strcmp(argv[i], "--check") == 0)
+			return true;
+	return false;
+}
+
+static void check_all(struct config_source *source)
+{
+	struct bootstrap_settings settings = settings_defaults;
+	struct word_list words;
+
+	read_checked(source, CONFIG_CHECK, &words);
+	(void)options_parse(&command, words.count, words.word, &settings);
+	config_check_settings(source->path, &words, &settings);
+}
+
+int config_check(const char *path, int argc, char **argv)
+{
+	struct config_source source = {.path = path, .argc = argc, .argv = argv};
+
+	signal(SIGCHLD, SIG_DFL);
+	return succeeds_in_child(check_all, &source) ? EXIT_YES : EXIT_CONFIG;
+}
+
+/* ---- reloading ---- */
 
 /* Passes the --serve lines to stores_configure. An invalid option exits the process. */
 static void configure_stores(const struct config_source *source)
@@ -84,29 +146,37 @@ static void configure_stores(const struct config_source *source)
 	struct bootstrap_settings settings = settings_defaults;
 	struct word_list words;
 
-	words_begin(&words, source->argv[0]);
-	parse(source->path, source->text, &words);
-	add_arguments(&words, source->argc, source->argv);
-	if (options_parse_inner(&command, words.count, words.word, &settings) != words.count)
-		usage_error("'%s' contains an operand; only options are allowed", source->path);
+	collect(source, &words);
+	(void)options_parse_inner(&command, words.count, words.word, &settings);
 	stores_configure(source->stores, &settings.serve);
 	options_free(&command, &settings);
 	words_fini(&words);
 }
 
-/* Validates the text by parsing it in a forked child. */
-static bool is_valid(const struct config_source *source)
+/* The destructors of libraries would join threads that exist only in the parent, and crash. */
+static void skip_destructors(void)
 {
-	int status = 0;
-	pid_t child = fork();
+	_exit(EXIT_CONFIG);
+}
 
-	if (child == 0) {
-		configure_stores(source);
-		_exit(EXIT_YES);
-	}
-	while (child > 0 && waitpid(child, &status, 0) < 0 && errno == EINTR)
-		continue;
-	return child > 0 && WIFEXITED(status) && WEXITSTATUS(status) == EXIT_YES;
+static void try_reload(struct config_source *source)
+{
+	if (atexit(skip_destructors) != 0)
+		skip_destructors();
+	check_text(source, CONFIG_RELOAD);
+	configure_stores(source);
+}
+
+/* An editor that is saving the file may have written only a byte-order mark so far. */
+static bool is_blank(struct bytes text)
+{
+	struct word_list words;
+	bool blank;
+
+	words_begin(&words, command.name);
+	blank = words_of_file(&words, text) == 0 && !words.has_text;
+	words_fini(&words);
+	return blank;
 }
 
 void config_reload(const char *path, int argc, char **argv, struct stores *stores)
@@ -118,8 +188,8 @@ void config_reload(const char *path, int argc, char **argv, struct stores *store
 	source.text = buffer_bytes(&text);
 	if (!is_read)
 		warn("cannot reload '%s': %s; nothing was changed", path, strerror(errno));
-	else if (text.size == 0 || !is_valid(&source))
-		warn("'%s' is %s: nothing was changed", path, text.size == 0 ? "empty" : "invalid");
+	else if (is_blank(source.text) || !succeeds_in_child(try_reload, &source))
+		warn("'%s' is %s: nothing was changed", path, is_blank(source.text) ? "empty" : "invalid");
 	else
 		configure_stores(&source);
 	buffer_fini(&text);

@@ -11,6 +11,10 @@
 const char *config_path(int argc, char **argv);
 /* Collects the file's options, then those of the command line, which take precedence. An invalid file exits the process. */
 void config_read(const char *path, int argc, char **argv, struct word_list *out);
+/* Returns whether the command line has --check. */
+bool config_wants_check(int argc, char **argv);
+/* Checks the file, if there is one, with the command line and the environment. Returns the exit status: 0 or 78. */
+int config_check(const char *path, int argc, char **argv);
 /* Reloads the file and applies its --serve lines. If the file is invalid, prints a warning and changes nothing. */
 void config_reload(const char *path, int argc, char **argv, struct stores *stores);
 

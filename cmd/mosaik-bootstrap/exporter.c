@@ -130,6 +130,17 @@ static void render(void *self, struct buffer *out)
 	exposition_fini(&exposition);
 }
 
+struct address exporter_address(const char *text)
+{
+	char whole[ADDRESS_TEXT_SIZE];
+	struct address address;
+
+	snprintf(whole, sizeof whole, "%s%s", strchr(text, ':') ? "" : "127.0.0.1:", text);
+	if (strlen(text) >= sizeof whole - sizeof "127.0.0.1:" || address_parse(whole, &address) != OK)
+		usage_error("--metrics: '%s' is not [HOST:]PORT, where HOST is an IP address", text);
+	return address;
+}
+
 struct exporter *exporter_start(struct runtime *runtime, const char *text)
 {
 	static const char *const hints[] = {"another program uses that port: choose a free one with --metrics PORT", NULL};
@@ -138,9 +149,8 @@ struct exporter *exporter_start(struct runtime *runtime, const char *text)
 	char whole[ADDRESS_TEXT_SIZE];
 
 	exporter->runtime = runtime;
-	snprintf(whole, sizeof whole, "%s%s", strchr(text, ':') ? "" : "127.0.0.1:", text);
-	if (strlen(text) >= sizeof whole - sizeof "127.0.0.1:" || address_parse(whole, &options.at) != OK)
-		usage_error("--metrics: '%s' is not [HOST:]PORT, where HOST is an IP address", text);
+	options.at = exporter_address(text);
+	address_format(&options.at, whole);
 	if (http_server_open(&options, &exporter->http_server) != OK)
 		fail(EXIT_SYSTEM, "bind", errno == EADDRINUSE ? hints : NULL, "cannot listen for --metrics on %s: %s", whole,
 			strerror(errno));

@@ -11,6 +11,8 @@
 
 struct exporter;
 
+/* Parses [HOST:]PORT. Exits the process if the text has another form. */
+struct address exporter_address(const char *text);
 /* text: [HOST:]PORT. Exits the process if it cannot listen on that address. */
 struct exporter *exporter_start(struct runtime *runtime, const char *text);
 void exporter_close(struct exporter *exporter);      /* the loop must run once more */

@@ -343,6 +343,8 @@ int main(int argc, char **argv)
 	const struct keypair *pair;
 	int first, status;
 
+	if (config_wants_check(argc, argv))
+		return config_check(bootstrap.config, argc, argv);
 	if (bootstrap.config)
 		config_read(bootstrap.config, argc, argv, &words);
 	else
@@ -350,6 +352,8 @@ int main(int argc, char **argv)
 	first = options_parse(&command, words.count, words.word, &bootstrap.settings);
 	if (first != words.count)
 		usage_error("unexpected operand '%s'", words.word[first]);
+	if (bootstrap.settings.only_check)   /* by MOSAIK_BOOTSTRAP_CHECK */
+		return config_check(bootstrap.config, argc, argv);
 	find_folders(&bootstrap);
 	pair = choose_key(&bootstrap);
 	if (pair)

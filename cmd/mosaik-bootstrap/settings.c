@@ -27,6 +27,7 @@ static const struct option_row rows[] = {
 	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", "MOSAIK_DATA", "store the key and the replicas in DIR"},
 	{0, "stdio", OPTION_FLAG, FIELD(stdio, bool), NULL, NULL, "run as the remote end of -p 'exec:ssh HOST ...'"},
 	{0, "config", OPTION_TEXT, FIELD(config, const char *), "FILE", "MOSAIK_CONFIG", "read options from FILE, and reload it on SIGHUP"},
+	{0, "check", OPTION_FLAG, FIELD(only_check, bool), NULL, NULL, "check the configuration, and exit with 0 or 78"},
 	{0, "metrics", OPTION_TEXT, FIELD(metrics, const char *), "[HOST:]PORT", "MOSAIK_METRICS", "serve Prometheus metrics (default HOST 127.0.0.1)"},
 	{.name = NULL}
 };

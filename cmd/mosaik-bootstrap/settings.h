@@ -17,6 +17,7 @@ struct bootstrap_settings {
 	const char *data;              /* NULL: beside the key */
 	bool stdio;                    /* our place in the network is for whoever is at the other end of stdin and stdout */
 	const char *config;            /* see config.h, which has read it already */
+	bool only_check;               /* --check */
 	const char *metrics;           /* see exporter.h; NULL: nobody collects them */
 	const char *write_addr;        /* file for the address token; NULL: none */
 };

@@ -27,21 +27,21 @@ struct store_words {
 
 #define FIELD(member, type) OPTION_FIELD(struct store_words, member, type)
 
-static const struct option_row rows[] = {{'T', "types", OPTION_TEXT, FIELD(types, const char *), "TYPES", "MOSAIK_TYPES", NULL},
-	{'k', "key", OPTION_TEXT, FIELD(key_path, const char *), "FILE", "MOSAIK_GROUP_KEY", NULL},
-	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, NULL},
-	{0, "capacity", OPTION_POSITIVE, FIELD(capacity, uint64_t), "N", NULL, NULL},
-	{0, "reader", OPTION_FLAG, FIELD(reader, bool), NULL, NULL, NULL},
-	{0, "keep", OPTION_TEXT, FIELD(keep, const char *), "SIZE|N", NULL, NULL},
-	{0, "lan", OPTION_FLAG, FIELD(lan, bool), NULL, NULL, NULL},
-	{0, "observer", OPTION_FLAG, FIELD(observer, bool), NULL, NULL, NULL},
-	{0, "reluctant", OPTION_FLAG, FIELD(reluctant, bool), NULL, NULL, NULL},
-	{0, "join-only", OPTION_FLAG, FIELD(join_only, bool), NULL, NULL, NULL}, {.name = NULL}};
+static const struct option_row rows[] = {
+	{'T', "types", OPTION_TEXT, FIELD(types, const char *), "TYPES", "MOSAIK_TYPES", "set the key and value types"},
+	{'k', "key", OPTION_TEXT, FIELD(key_path, const char *), "FILE", "MOSAIK_GROUP_KEY", "read the store key from FILE"},
+	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap with N members (default 1)"},
+	{0, "capacity", OPTION_POSITIVE, FIELD(capacity, uint64_t), "N", NULL, "pqueue: limit the queue to N entries"},
+	{0, "reader", OPTION_FLAG, FIELD(reader, bool), NULL, NULL, "collections: replicate, but never vote"},
+	{0, "keep", OPTION_TEXT, FIELD(keep, const char *), "SIZE|N", NULL, "group: retain only the newest commands"},
+	{0, "lan", OPTION_FLAG, FIELD(lan, bool), NULL, NULL, "use short Raft timeouts"},
+	{0, "observer", OPTION_FLAG, FIELD(observer, bool), NULL, NULL, "group: replicate, but never vote"},
+	{0, "reluctant", OPTION_FLAG, FIELD(reluctant, bool), NULL, NULL, "group: lead only if no other member can"},
+	{0, "join-only", OPTION_FLAG, FIELD(join_only, bool), NULL, NULL, "group: never bootstrap the group"}, {.name = NULL}};
 
-static const struct subcommand kinds[] = {{"map", "STORE... [-T K:V]", NULL}, {"vec", "STORE... [-T V]", NULL},
-	{"set", "STORE... [-T K]", NULL}, {"cell", "STORE... [-T V]", NULL}, {"once", "STORE... [-T V]", NULL},
-	{"pqueue", "STORE... [-T P:K:V]", "run a replica: --expect N --reader --capacity N"},
-	{"group", "GROUP...", "a log: --expect N --keep N --observer --reluctant --join-only"}, {.name = NULL}};
+static const struct subcommand kinds[] = {{"map", "STORE...", NULL}, {"vec", "STORE...", NULL}, {"set", "STORE...", NULL},
+	{"cell", "STORE...", NULL}, {"once", "STORE...", NULL}, {"pqueue", "STORE...", "run a replica of each collection"},
+	{"group", "GROUP...", "run a member of each replicated log"}, {.name = NULL}};
 
 static const struct scope scopes[] = {{"types reader", "map vec set cell once pqueue"}, {"capacity", "pqueue"},
 	{"keep observer reluctant join-only", "group"}, {.options = NULL}};
@@ -94,6 +94,17 @@ static void check(const struct store_words *words)
 		usage_error("--observer and --reluctant exclude each other: an observer never votes");
 }
 
+/* `mosaik-group join` and `serve` take a command or read stdin. Here, those words would become the names of further stores. */
+static void refuse_command(char **name, int count, int behind)
+{
+	if (behind > 0 && behind < count && name[count - behind][0] != '-')
+		usage_error("--serve cannot run the command '%s'; use mosaik-group join for a group with a state machine",
+			name[count - behind]);
+	for (int i = 0; i < count - behind; i++)
+		if (strcmp(name[i], "-") == 0)
+			usage_error("--serve cannot read stdin; remove the '-'");
+}
+
 void store_line_read(const char *text, void (*each)(void *self, const struct store_line *line), void *self)
 {
 	struct store_words settings = {.common = COMMON_DEFAULTS(MSEC_NEVER)};
@@ -109,6 +120,7 @@ void store_line_read(const char *text, void (*each)(void *self, const struct sto
 	check(&settings);
 	if (first + 1 == words.count)
 		usage_error("--serve \"%s\": the name of the %s is missing", text, kind);
+	refuse_command(words.word + first + 1, words.count - first - 1, settings.common.behind);
 	for (int i = first + 1; i < words.count; i++) {
 		struct store_line line;
 

@@ -11,11 +11,11 @@
 
 /* The configuration of one store. It owns its strings. */
 struct store_line {
-	char *kind;                      /* "map", ..., "group" */
+	char *kind;		      /* "map", ..., "group" */
 	char *name;
 	char *listed;                    /* the name that members publish in the catalog */
 	char *key_path;                  /* NULL: none */
-	bool is_log;                     /* a plain group */
+	bool is_log;		     /* a plain group */
 	struct collection_shape shape;   /* only if !is_log */
 	uint8_t expect;
 	struct log_retention keep;       /* retention; only if is_log */

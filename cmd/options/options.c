@@ -23,6 +23,7 @@
 #include "cmd/options/exit.h"
 #include "cmd/options/host_service.h"
 #include "base/near.h"
+#include "cmd/options/options_words.h"
 #include "cmd/options/printed.h"
 #include "node/node.h"
 #include "locate/tunnel.h"
@@ -209,6 +210,8 @@ _Noreturn static void answer(const struct parse *parse, int code, const char *wo
 {
 	const struct subcommand *verb = parse->command->stop_at_operand ? NULL : options_find_subcommand(parse->command, word);
 
+	if (options_tell_has_place())
+		usage_error("help and version are not settings");
 	if (code == CODE_LIST)
 		options_print_list(parse->command, &parse->rows, verb);
 	else if (code == CODE_VERSION || code == 'V')
@@ -395,7 +398,7 @@ struct id options_peer(const char *text)
 }
 
 /* fe80::/10 needs to be told on which interface, and means nothing to those who hear of it. */
-static void refuse_link_local(const char *option, const char *text)
+void options_refuse_link_local(const char *option, const char *text)
 {
 	for (const char *at = text; (at = strchr(at, '[')) != NULL; at++)
 		if (strncasecmp(at + 1, "fe", 2) == 0 && strchr("89abAB", at[3]) && at[3] != '\0' && isxdigit((unsigned char)at[4]))
@@ -488,9 +491,9 @@ static void settle(const struct parse *parse, struct common *common)
 	options_check_tags(&common->tags);
 	for (size_t i = 0; i < common->peers.count; i++)
 		if (!tunnel_is_command(common->peers.text[i]))
-			refuse_link_local("-p", common->peers.text[i]);
+			options_refuse_link_local("-p", common->peers.text[i]);
 	if (common->bind_text)
-		refuse_link_local("-b", common->bind_text);
+		options_refuse_link_local("-b", common->bind_text);
 	settle_discovery(common);
 	common->hides_host = common->no_names || options_has_flag("MOSAIK_NO_NAMES");
 	if (common->stats == 0)
@@ -568,6 +571,15 @@ static int parse_all(struct parse *parse, int argc, char **argv)
 	first = parse_line(parse, argc, argv);
 	parse_environment(parse);
 	return first;
+}
+
+int options_parse_words(const struct command *command, int argc, char **argv, void *settings)
+{
+	struct parse parse = {.command = command, .settings = settings};
+
+	options_rows(command, &parse.rows);
+	build_getopt(&parse);
+	return parse_line(&parse, argc, argv);
 }
 
 int options_parse_inner(const struct command *command, int argc, char **argv, void *settings)

@@ -47,6 +47,11 @@ void options_tell_place(const char *place, int status)
 	speaker.usage_status = status;
 }
 
+bool options_tell_has_place(void)
+{
+	return speaker.place != NULL;
+}
+
 void options_tell_over(bool is_open)
 {
 	speaker.is_over = is_open;

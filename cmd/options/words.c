@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/memory.h"
+#include "cmd/formats/text_in.h"
 
 #define BLANKS " \t\r\n"
 
@@ -17,6 +18,8 @@ void words_add(struct word_list *words, struct bytes word)
 		memcpy(copy, word.data, word.size);
 	words->owned = memory_grow(words->owned, &words->owned_capacity, (size_t)words->count + 1, sizeof *words->owned);
 	words->owned[words->count] = copy;
+	words->line = memory_grow(words->line, &words->line_capacity, (size_t)words->count + 1, sizeof *words->line);
+	words->line[words->count] = 0;
 	words->word = memory_grow(words->word, &words->capacity, (size_t)words->count + 2, sizeof *words->word);
 	words->word[words->count++] = copy;
 	words->word[words->count] = NULL;
@@ -33,6 +36,7 @@ void words_fini(struct word_list *words)
 	for (int i = 0; i < words->count; i++)
 		memory_free(words->owned[i]);
 	memory_free(words->owned);
+	memory_free(words->line);
 	memory_free(words->word);
 	*words = (struct word_list){0};
 }
@@ -51,6 +55,8 @@ bool words_split(struct word_list *words, const char *line)
 			in_word = false;
 			continue;
 		}
+		if (!in_word && *line == '#' && (line[1] == '\0' || strchr(BLANKS, line[1])))
+			break;
 		in_word = true;
 		if (quote == '\0' && (*line == '\'' || *line == '"')) {
 			quote = *line;
@@ -99,7 +105,7 @@ static bool add_option(struct word_list *words, struct bytes line)
 	value = trimmed(bytes_of(line.data + size, line.size - size));
 	if (value.size > 0 && value.data[0] == '=')
 		value = trimmed(bytes_of(value.data + 1, value.size - 1));
-	if (!is_name(name) || memchr(value.data ? value.data : line.data, '\0', value.size))
+	if (!is_name(name))
 		return false;
 	buffer_append(&option, bytes_of_text("--"));
 	buffer_append(&option, name);
@@ -112,22 +118,59 @@ static bool add_option(struct word_list *words, struct bytes line)
 	return true;
 }
 
-unsigned words_of_file(struct word_list *words, struct bytes text)
+static bool add_line(struct word_list *words, struct bytes line, unsigned number)
 {
 	static const char mark[] = "\xEF\xBB\xBF";
+
+	if (line.size > 0 && memchr(line.data, '\0', line.size)) {
+		words->problem = "the line contains a NUL byte; save the file as UTF-8";
+		return false;
+	}
+	/* Files that were concatenated have a byte-order mark in the middle. */
+	if (line.size >= 3 && memcmp(line.data, mark, 3) == 0)
+		line = bytes_of(line.data + 3, line.size - 3);
+	line = trimmed(line);
+	words->has_text |= line.size > 0;
+	if (line.size == 0 || line.data[0] == '#')
+		return true;
+	if (!add_option(words, line)) {
+		words->problem = "invalid option; write NAME VALUE, with the long name in lower case and without --";
+		return false;
+	}
+	words->line[words->count - 1] = number;
+	return true;
+}
+
+/* Any CR ends a line. Otherwise a comment or a value would swallow the lines after it. */
+static bool add_lines(struct word_list *words, struct bytes text, unsigned *number)
+{
+	for (;;) {
+		const uint8_t *end = text.size > 0 ? memchr(text.data, '\r', text.size) : NULL;
+		size_t size = end ? (size_t)(end - text.data) : text.size;
+
+		if (!add_line(words, bytes_of(text.data, size), ++*number))
+			return false;
+		if (size + 1 >= text.size)
+			return true;
+		text = bytes_of(end + 1, text.size - size - 1);
+	}
+}
+
+unsigned words_of_file(struct word_list *words, struct bytes text)
+{
+	struct text_in *input = text_in_new(TEXT_LINES, 2 * text.size + 1);
+	enum text_status status;
+	struct bytes line;
 	unsigned number = 0;
 
-	if (text.size >= 3 && memcmp(text.data, mark, 3) == 0)
-		text = bytes_of(text.data + 3, text.size - 3);
-	while (text.size > 0) {
-		const uint8_t *end = memchr(text.data, '\n', text.size);
-		size_t size = end ? (size_t)(end - text.data) : text.size;
-		struct bytes line = trimmed(bytes_of(text.data, size));
-
+	text_in_put(input, text);
+	text_in_end(input);
+	while ((status = text_in_next(input, &line)) == TEXT_RECORD && add_lines(words, line, &number))
+		continue;
+	if (status == TEXT_BAD) {
+		words->problem = "the text is neither UTF-8 nor valid UTF-16; save the file as UTF-8";
 		number++;
-		if (line.size > 0 && line.data[0] != '#' && !add_option(words, line))
-			return number;
-		text = bytes_of(text.data + size + (end != NULL), text.size - size - (end != NULL));
 	}
-	return 0;
+	text_in_free(input);
+	return status == TEXT_END ? 0 : number;
 }

@@ -36,9 +36,8 @@ static void warn_of_others_tickets(const struct bearer *bearer, const struct com
 				common->identity_path ? "" : "; without -i, this node has a new id on each run");
 }
 
-static struct bearer *open_bearer(const struct session *session)
+static struct bearer *read_tickets(const struct common *common)
 {
-	const struct common *common = session->common;
 	struct bearer *bearer = NULL;
 	const char *path;
 	enum error error;
@@ -50,9 +49,23 @@ static struct bearer *open_bearer(const struct session *session)
 		usage_error("--ticket: a node can present at most %d tickets; '%s' is one too many", CARD_TICKETS_MAX, path);
 	if (error == ERROR_SYSTEM)
 		fail(EXIT_CONFIG, "ticket", NULL, "ticket file '%s': %s", path, strerror(errno));
+	if (error == ERROR_FRAME_TOO_LARGE)
+		fail(EXIT_CONFIG, "ticket", NULL, "'%s' is too large: a ticket has at most %u bytes", path, ENTRY_TICKET_MAX);
 	if (error != OK)
 		fail(EXIT_CONFIG, "ticket", NULL, "'%s' does not contain a ticket (JWT)", path);
-	warn_of_others_tickets(bearer, common, &session->identity.public_key);
+	return bearer;
+}
+
+void session_check_tickets(const struct common *common)
+{
+	bearer_close(read_tickets(common));
+}
+
+static struct bearer *open_bearer(const struct session *session)
+{
+	struct bearer *bearer = read_tickets(session->common);
+
+	warn_of_others_tickets(bearer, session->common, &session->identity.public_key);
 	return bearer;
 }
 
@@ -110,15 +123,21 @@ static void on_signal(void *self, int number)
 		session->program->signal(session->player, number);
 }
 
+void session_check_host_name(const char *name)
+{
+	if (strlen(name) > ENTRY_HOST_MAX)
+		usage_error("--name: '%s' has more than %u bytes", name, ENTRY_HOST_MAX);
+	if (*name != '\0' && !card_is_name(bytes_of_text(name)))
+		usage_error("--name: the host name must be UTF-8 without control characters");
+}
+
 /* What others read in lists. Writes to out the host's own name if the user gives none. */
 static const char *name_host(const struct common *common, char out[ENTRY_HOST_MAX + 1])
 {
 	const char *name = common->host_name;
 
-	if (name && strlen(name) > ENTRY_HOST_MAX)
-		usage_error("--name: '%s' has more than %u bytes", name, ENTRY_HOST_MAX);
-	if (name && *name != '\0' && !card_is_name(bytes_of_text(name)))
-		usage_error("--name: the host name must be UTF-8 without control characters");
+	if (name)
+		session_check_host_name(name);
 	if (name || common->hides_host)
 		return name && *name != '\0' ? name : NULL;
 	out[ENTRY_HOST_MAX] = '\0';

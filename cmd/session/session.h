@@ -108,4 +108,8 @@ bool session_stats_last(const struct session *session);
 /* The earlier of the deadlines of -W and --stats. */
 msec session_deadline(const struct session *session);
 
+/* These exit as session_open would if the tickets of --ticket, or the value of --name, are invalid. */
+void session_check_tickets(const struct common *common);
+void session_check_host_name(const char *name);
+
 #endif

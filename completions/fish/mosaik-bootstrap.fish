@@ -30,3 +30,4 @@ complete -c mosaik-bootstrap -l data -r -F -d 'store the key and the replicas in
 complete -c mosaik-bootstrap -l stdio -d 'run as the remote end of an exec peer'
 complete -c mosaik-bootstrap -l config -r -F -d 'read options from this file'
 complete -c mosaik-bootstrap -l metrics -x -d 'serve Prometheus metrics on this port'
+complete -c mosaik-bootstrap -l check -d 'check the configuration and exit'

@@ -209,9 +209,32 @@ static enum error check_hosts(const char *text)
 	}
 }
 
-enum error resolve_peer(uv_loop_t *loop, const char *text, const struct resolve_ops *ops, void *self, struct resolver **out)
+/* Parses [PEERID@]HOST:PORT[,HOST:PORT...], and stores the id if there is one. */
+static enum error parse_named(const char *text, struct id *peer)
 {
 	const char *at = strchr(text, '@');
+
+	if (at) {
+		char hex[ID_TEXT_SIZE] = "";
+
+		if (at - text != ID_TEXT_SIZE - 1)
+			return ERROR_BAD_TEXT;
+		memcpy(hex, text, ID_TEXT_SIZE - 1);
+		if (id_from_hex(hex, peer) != OK || !crypto_key_is_usable(peer))
+			return ERROR_BAD_TEXT;
+	}
+	return check_hosts(at ? at + 1 : text);
+}
+
+bool resolve_accepts(const char *text)
+{
+	struct dial dial = {0};
+
+	return local_parse_token(text, &dial) == OK || parse_named(text, &dial.peer) == OK;
+}
+
+enum error resolve_peer(uv_loop_t *loop, const char *text, const struct resolve_ops *ops, void *self, struct resolver **out)
+{
 	struct resolver *resolver;
 	struct dial dial = {0};
 
@@ -220,16 +243,7 @@ enum error resolve_peer(uv_loop_t *loop, const char *text, const struct resolve_
 		ops->resolved(self, &dial);
 		return OK;
 	}
-	if (at) {
-		char hex[ID_TEXT_SIZE] = "";
-
-		if (at - text != ID_TEXT_SIZE - 1)
-			return ERROR_BAD_TEXT;
-		memcpy(hex, text, ID_TEXT_SIZE - 1);
-		if (id_from_hex(hex, &dial.peer) != OK || !crypto_key_is_usable(&dial.peer))
-			return ERROR_BAD_TEXT;
-	}
-	if (check_hosts(at ? at + 1 : text) != OK)
+	if (parse_named(text, &dial.peer) != OK)
 		return ERROR_BAD_TEXT;
 	resolver = memory_new(sizeof *resolver);
 	*resolver = (struct resolver){.text = text, .dial = dial, .ops = ops, .self = self, .retry = retry_backoff.min};

@@ -20,6 +20,8 @@ struct resolve_ops {
 	void (*failed)(void *self, const char *peer, const char *reason);
 };
 
+/* Returns whether resolve_peer accepts the text. Looks nothing up. */
+bool resolve_accepts(const char *text);
 /* ERROR_BAD_TEXT: the text has another form, and nothing was started. text is borrowed for the life of the resolver. */
 MUST_CHECK enum error resolve_peer(struct uv_loop_s *loop, const char *text, const struct resolve_ops *ops, void *self,
 	struct resolver **out);   /* *out: NULL if resolved() was called at once */

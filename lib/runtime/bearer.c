@@ -47,7 +47,10 @@ static enum error read_token(struct file *file)
 
 		buffer_drop_front(&text, (size_t)(line.data - text.data));
 		text.size = line.size;
-		error = jwt_is_shaped(buffer_bytes(&text)) ? OK : ERROR_BAD_TEXT;
+		if (text.size > ENTRY_TICKET_MAX)
+			error = ERROR_FULL;
+		else if (!jwt_is_shaped(buffer_bytes(&text)))
+			error = ERROR_BAD_TEXT;
 	}
 	if (error == OK) {
 		struct buffer old = file->token;
@@ -56,7 +59,7 @@ static enum error read_token(struct file *file)
 		text = old;
 	}
 	buffer_fini(&text);
-	return error == ERROR_FULL ? ERROR_BAD_TEXT : error;
+	return error == ERROR_FULL ? ERROR_FRAME_TOO_LARGE : error;
 }
 
 enum error bearer_open(char *const *path, size_t count, struct bearer **out, const char **what)

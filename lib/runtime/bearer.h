@@ -16,6 +16,7 @@ struct bearer;
 /*
  * Opens and reads the files; paths are copied. On failure *what is the path at fault. ERROR_FULL: more than
  * CARD_TICKETS_MAX. ERROR_SYSTEM: errno says why. ERROR_BAD_TEXT: the file holds no token.
+ * ERROR_FRAME_TOO_LARGE: it holds more than ENTRY_TICKET_MAX bytes.
  */
 MUST_CHECK enum error bearer_open(char *const *path, size_t count, struct bearer **out, const char **what);
 void bearer_close(struct bearer *bearer);   /* NULL is fine */

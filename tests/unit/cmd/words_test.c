@@ -57,6 +57,8 @@ static void a_file_has_an_option_a_line(void **state)
 			"--network=abc|--serve=map conf -T str:json|--no-local|", 0},
 		{"--bind = *:6677\npeer=a:1\n", "--bind=*:6677|--peer=a:1|", 0},
 		{"bind *:6677\nnetwork: abc\n", "--bind=*:6677|", 2},
+		{"# old Mac\rname a\rno-local", "--name=a|--no-local|", 0},
+		{"name a\r\r\n\xEF\xBB\xBFtag b\n?", "--name=a|--tag=b|", 3},
 		{"-n abc\n", "", 1},
 		{"Network abc\n", "", 1},
 		{"\n\n= x", "", 3},

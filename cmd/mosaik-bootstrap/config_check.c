@@ -1,0 +1,318 @@
+/*
+ * config_check.c - see config_check.h.
+ *
+ * Each line is first parsed alone. Values are then checked only where they apply, because a later line or the command line may
+ * override them. The line of such a value is found by searching the file for it.
+ */
+#include "cmd/mosaik-bootstrap/config_check.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/memory.h"
+#include "cmd/mosaik-bootstrap/advertise.h"
+#include "cmd/mosaik-bootstrap/exporter.h"
+#include "cmd/mosaik-bootstrap/store_line.h"
+#include "cmd/options/discover.h"
+#include "cmd/options/key_file.h"
+#include "cmd/options/options_words.h"
+#include "cmd/options/state_directory.h"
+#include "locate/resolve.h"
+#include "locate/tunnel.h"
+#include "os/host.h"
+
+#define PLACE_SIZE 1024
+#define NO_BREAK_SPACE "\xC2\xA0"
+#define ZERO_WIDTH_SPACE "\xE2\x80\x8B"
+#define CURLY_QUOTE "\xE2\x80\x9C"
+#define CURLY_APOSTROPHE "\xE2\x80\x98"
+
+struct config_checker {
+	const char *path;
+	const struct word_list *words;
+	enum config_occasion occasion;
+	const struct common *common;   /* complete, after options_parse; NULL before that */
+	struct id_table stores;        /* of the serve lines so far, by kind and name */
+	struct id_table keyed;         /* those with a key, by the id of their group */
+	unsigned line;                 /* that `place` names; 0: none */
+	char place[PLACE_SIZE];
+};
+
+/* ---- places ---- */
+
+/* Until the next call, messages name this line; 0: none. */
+static void at_line(struct config_checker *checker, unsigned line)
+{
+	checker->line = line;
+	snprintf(checker->place, sizeof checker->place, "'%.*s', line %u", PLACE_SIZE - 32, line ? checker->path : "", line);
+	options_tell_place(line ? checker->place : NULL, checker->occasion == CONFIG_START ? EXIT_USAGE : EXIT_CONFIG);
+}
+
+/* Returns the value if the word is --NAME=VALUE, otherwise NULL. */
+static const char *value_of(const char *word, const char *name)
+{
+	size_t size = strlen(name);
+
+	return strncmp(word + 2, name, size) == 0 && word[2 + size] == '=' ? word + 3 + size : NULL;
+}
+
+/* Moves to the last line that gives the option this value. Returns whether the value is there at all. */
+static bool at_option(struct config_checker *checker, const char *name, const char *value)
+{
+	const struct word_list *words = checker->words;
+	unsigned line = 0;
+
+	for (int i = 1; value && i < words->count; i++) {
+		const char *found = words->line[i] > 0 ? value_of(words->owned[i], name) : NULL;
+
+		if (found && strcmp(found, value) == 0)
+			line = words->line[i];
+	}
+	at_line(checker, line);
+	return value != NULL;
+}
+
+/* ---- lines ---- */
+
+static bool starts_with(const char *text, const char *start)
+{
+	return strncmp(text, start, strlen(start)) == 0;
+}
+
+/* Returns what a shell would interpret, or an editor would hide, in a value; NULL if there is nothing. */
+static const char *surprise_in(const char *value)
+{
+	if (value[0] == '"' || value[0] == '\'' || starts_with(value, CURLY_QUOTE) || starts_with(value, CURLY_APOSTROPHE))
+		return "the quotes are part of the value";
+	if (value[0] == '~')
+		return "'~' is not expanded; write the full path";
+	if (value[0] == '$' || strstr(value, "/$") || strstr(value, "${"))
+		return "variables are not expanded";
+	if (value[0] == '#' || strstr(value, " #") || strstr(value, "\t#"))
+		return "'#' and the text after it are part of the value; put a comment on a line of its own";
+	if (strstr(value, NO_BREAK_SPACE) || strstr(value, ZERO_WIDTH_SPACE))
+		return "the value contains a no-break or zero-width space";
+	return NULL;
+}
+
+static const char *surprise_in_serve(const char *value)
+{
+	const char *surprise = NULL;
+	struct word_list words;
+
+	words_begin(&words, "serve");
+	(void)words_split(&words, value);
+	for (int i = 1; i < words.count && !surprise; i++) {
+		const char *word = words.word[i], *equals = word[0] == '-' ? strchr(word, '=') : NULL;
+
+		surprise = word[0] == '#' ? "a word that starts with '#' is a name; put a space after '#' for a comment"
+					  : surprise_in(equals ? equals + 1 : word);
+	}
+	words_fini(&words);
+	return surprise;
+}
+
+/* The value is not printed, because it may be the network secret. */
+static void warn_of_line(const char *word)
+{
+	const char *equals = strchr(word, '='), *surprise;
+
+	if (!equals || tunnel_is_command(equals + 1))
+		return;
+	surprise = value_of(word, "serve") ? surprise_in_serve(equals + 1) : surprise_in(equals + 1);
+	if (surprise)
+		warn("%.*s: %s", (int)(equals - word - 2), word + 2, surprise);
+}
+
+static void check_line(char *word)
+{
+	struct bootstrap_settings settings = settings_defaults;
+	char name[] = "mosaik-bootstrap";
+	char *argv[] = {name, word, NULL};
+
+	(void)options_parse_words(&command, 2, argv, &settings);
+	if (settings.only_check || settings.stdio)
+		usage_error("%s works only on the command line", word);
+	options_free(&command, &settings);
+}
+
+/* ---- values ---- */
+
+static void check_addresses(struct config_checker *checker, const struct bootstrap_settings *settings)
+{
+	const struct common *common = &settings->common;
+	struct address address;
+
+	for (size_t i = 0; i < common->peers.count; i++) {
+		const char *peer = common->peers.text[i];
+
+		if (!at_option(checker, "peer", peer) || tunnel_is_command(peer))
+			continue;
+		options_refuse_link_local("peer", peer);
+		if (!resolve_accepts(peer))
+			usage_error("peer '%s' is not an address: HOST:PORT or PEERID@HOST:PORT", peer);
+	}
+	if (at_option(checker, "bind", common->bind_text)) {
+		options_refuse_link_local("bind", common->bind_text);
+		if (host_parse_bind(common->bind_text, &address) != OK)
+			usage_error("bind '%s' is not an address: [HOST:]PORT, where HOST is numeric", common->bind_text);
+	}
+	if (at_option(checker, "advertise", settings->advertise) && advertise_is_name(settings->advertise) &&
+		(strpbrk(settings->advertise, "@,") || !resolve_accepts(settings->advertise)))
+		usage_error("advertise '%s' is not an address: HOST:PORT", settings->advertise);
+	if (at_option(checker, "metrics", settings->metrics))
+		(void)exporter_address(settings->metrics);
+}
+
+static void check_names(struct config_checker *checker, const struct common *common)
+{
+	/* options_parse checks these two wherever they come from. */
+	if (!checker->common && at_option(checker, "network", common->network_text) && checker->line > 0)
+		(void)options_id("network", common->network_text);
+	for (size_t i = 0; !checker->common && i < common->tags.count; i++)
+		if (at_option(checker, "tag", common->tags.text[i]) && checker->line > 0)
+			(void)options_id("tag", common->tags.text[i]);
+	if (at_option(checker, "name", common->host_name))
+		session_check_host_name(common->host_name);
+	if (at_option(checker, "discover", common->discover))
+		(void)discover_read(common->discover);
+}
+
+/* Does not open the file, which may be a FIFO that can be read only once. */
+static void check_readable(struct config_checker *checker, const char *name, const char *path, const char *slug)
+{
+	if (at_option(checker, name, path) && access(path, R_OK) != 0)
+		fail(EXIT_CONFIG, slug, NULL, "%s '%s': %s", name, path, strerror(errno));
+}
+
+static void check_key(const char *path)
+{
+	struct keypair pair;
+
+	key_file_load(path, &pair);
+	memory_wipe(&pair, sizeof pair);
+}
+
+/* The daemon creates a missing directory. Permissions are not checked, because the service may run as another user. */
+static void check_data(const char *path)
+{
+	struct stat about;
+
+	if (strlen(path) + sizeof "/bootstrap.key" > STATE_PATH_SIZE)
+		usage_error("data: the path is too long");
+	if (stat(path, &about) == 0 ? !S_ISDIR(about.st_mode) : errno == ENOTDIR)
+		usage_error("data '%s' is not a directory", path);
+}
+
+/* ---- serve lines ---- */
+
+static void check_store(void *self, const struct store_line *taken)
+{
+	struct config_checker *checker = self;
+	struct store_line line = *taken;
+	struct id id = id_derive(&(struct id){{0}}, bytes_of_text(line.kind));
+
+	id = id_derive(&id, bytes_of_text(line.name));
+	if (id_table_get(&checker->stores, &id))
+		usage_error("%s '%s' is given twice", line.kind, line.name);
+	id_table_put(&checker->stores, &id, checker);
+	if (checker->stores.count >= NODE_LISTED_MAX)
+		usage_error("a node has at most %u stores", NODE_LISTED_MAX - 1);
+	if (checker->common && line.key_path) {
+		check_key(line.key_path);
+		if (store_line_group(&line, checker->common, &id) && id_table_get(&checker->keyed, &id))
+			usage_error("'%s' and an earlier store would be one store, because both use the key in '%s'; give each "
+				    "its own key",
+				line.name, line.key_path);
+		id_table_put(&checker->keyed, &id, checker);
+	}
+	store_line_fini(&line);
+}
+
+/* The serve lines of the file come first, in their order. */
+static void check_stores(struct config_checker *checker, const struct texts *serve)
+{
+	const struct word_list *words = checker->words;
+	int at = 1;
+
+	for (size_t i = 0; i < serve->count; i++, at++) {
+		while (at < words->count && words->line[at] > 0 && !value_of(words->owned[at], "serve"))
+			at++;
+		at_line(checker, at < words->count ? words->line[at] : 0);
+		store_line_read(serve->text[i], check_store, checker);
+	}
+	id_table_fini(&checker->stores);
+	id_table_fini(&checker->keyed);
+}
+
+/* Repeats the program's own check for each option that it limits, to name that option's line. */
+static void check_ranges(struct config_checker *checker, const struct bootstrap_settings *settings)
+{
+	const struct word_list *words = checker->words;
+	struct bootstrap_settings relay = settings_defaults, purge = settings_defaults;
+	unsigned relay_line = 0, purge_line = 0;
+
+	for (int i = 1; i < words->count && words->line[i] > 0; i++) {
+		relay_line = value_of(words->owned[i], "relay") ? words->line[i] : relay_line;
+		purge_line = value_of(words->owned[i], "purge-after") ? words->line[i] : purge_line;
+	}
+	relay.relay = settings->relay;
+	purge.purge_after = settings->purge_after;
+	at_line(checker, relay_line);
+	command.check(&relay);
+	at_line(checker, purge_line);
+	command.check(&purge);
+}
+
+static void check_values(struct config_checker *checker, const struct bootstrap_settings *settings)
+{
+	check_addresses(checker, settings);
+	check_names(checker, &settings->common);
+	check_ranges(checker, settings);
+	check_stores(checker, &settings->serve);
+	at_line(checker, 0);
+}
+
+void config_check_words(const char *path, struct word_list *words, enum config_occasion occasion)
+{
+	struct config_checker checker = {.path = path, .words = words, .occasion = occasion};
+	struct bootstrap_settings settings = settings_defaults;
+	int first;
+
+	for (int i = 1; i < words->count && words->line[i] > 0; i++) {
+		at_line(&checker, words->line[i]);
+		check_line(words->owned[i]);
+	}
+	at_line(&checker, 0);
+	first = options_parse_words(&command, words->count, words->word, &settings);
+	if (first != words->count)
+		usage_error("unexpected operand '%s'", words->word[first]);
+	for (int i = 1; i < words->count && words->line[i] > 0 && !settings.common.quiet; i++) {
+		at_line(&checker, words->line[i]);
+		warn_of_line(words->owned[i]);
+	}
+	/* A reload does not read these files again. */
+	if (occasion != CONFIG_RELOAD) {
+		check_readable(&checker, "network-file", settings.common.network_file, "network-file");
+		check_readable(&checker, "identity", settings.common.identity_path, "key");
+		for (size_t i = 0; i < settings.common.tickets.count; i++)
+			check_readable(&checker, "ticket", settings.common.tickets.text[i], "ticket");
+	}
+	check_values(&checker, &settings);
+	options_free(&command, &settings);
+}
+
+void config_check_settings(const char *path, const struct word_list *words, const struct bootstrap_settings *settings)
+{
+	struct config_checker checker = {.path = path, .words = words, .occasion = CONFIG_CHECK, .common = &settings->common};
+
+	if (at_option(&checker, "identity", settings->common.identity_path))
+		check_key(settings->common.identity_path);
+	if (at_option(&checker, "data", settings->data))
+		check_data(settings->data);
+	check_values(&checker, settings);
+	session_check_tickets(&settings->common);
+}

@@ -1,0 +1,28 @@
+/*
+ * fuzz_words.c - any bytes as a configuration file: every word is one long option, and knows its line.
+ */
+#include <string.h>
+
+#include "base/check.h"
+#include "cmd/options/words.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	struct word_list options, split;
+	unsigned bad_line;
+
+	words_begin(&options, "program");
+	words_begin(&split, "program");
+	bad_line = words_of_file(&options, bytes_of(data, size));
+	ASSERT((bad_line > 0) == (options.problem != NULL));
+	for (int i = 1; i < options.count; i++) {
+		ASSERT(strncmp(options.word[i], "--", 2) == 0 && !strpbrk(options.word[i], "\r\n"));
+		ASSERT(options.line[i] > options.line[i - 1] && (bad_line == 0 || options.line[i] < bad_line));
+		(void)words_split(&split, options.word[i]);
+	}
+	words_fini(&split);
+	words_fini(&options);
+	return 0;
+}

@@ -19,7 +19,7 @@
 #define HEAD_ELEMENTS 5
 #define HEAD_CURSOR (UINT64_C(1) << 62)       /* the cursor of the head; those of the hidden items follow it */
 #define ITEM_MAX (2u * COLLECTION_ANSWER_MAX) /* bytes; the longest item is a key with all its shared leases */
-#define END_RETRY 5000			/* msec until the leader proposes END again */
+#define END_RETRY 5000   /* msec until the leader proposes END again */
 
 struct staging {
 	struct staging_upload received;
@@ -195,10 +195,13 @@ static void queue_if_running(struct collection *self, struct bytes key)
 
 	if (!hold_find(self, key, &lease) || lease.state != LEASE_ACTIVE)
 		return;
-	if (lease.form == LEASE_REVOKED)
+	if (lease.form == LEASE_REVOKED) {
 		hold_remove(self, key);
-	else
-		hold_set(self, key, &(struct lease){.state = LEASE_QUEUED, .tries = lease.tries, .tries_max = lease.tries_max});
+	} else {
+		lease.state = LEASE_QUEUED;
+		lease.form = LEASE_SINGLE;
+		hold_set(self, key, &lease);
+	}
 	if (entry == NULL || hold_takes_out(self, key))
 		return;
 	parts = pqueue_parts(entry);
@@ -296,7 +299,7 @@ static struct result judge_commit(const struct collection *self, const struct id
 		return (struct result){.outcome = OUTCOME_RANGE};
 	if (running > 0 || changes_once(self, staging->hidden.self))
 		return (struct result){.outcome = OUTCOME_MISMATCH, .count = running};
-	return (struct result){.outcome = OUTCOME_DONE};
+	return (struct result){.outcome = OUTCOME_DONE, .count = 1}; /* a repeated COMMIT has the count 0 */
 }
 
 static void commit(struct call *call)

@@ -18,7 +18,7 @@ struct state world_state(struct world *world, size_t place)
 		return lock_state_new();
 	if (!world->workload)
 		return states_new(world->options.ballast);
-	return workload_state(world->workload, world->place[place].older ? 0 : SKILL_TRANSACTIONS | SKILL_HOLDING | SKILL_JOBS);
+	return workload_state(world->workload, world->place[place].older ? 0 : UINT64_MAX);
 }
 
 void release_begin(struct world *world, size_t place)

@@ -4,6 +4,7 @@
  *      work_draw.c       operations drawn at random, all verbs of a kind, on few keys; their form on the wire
  *      work_model.c      the content as a plain array, and the result of every operation on it
  *      work_hold.c       the same of holds and times to live (collections/lease.h), and what the leader makes of time
+ *      work_restore.c    the same of restores (collections/staging.h)
  *      work_history.c    what clients saw, key by key, for linear_check
  *      workload.c        the content after every position of every lineage; the state that members replicate
  *
@@ -30,6 +31,7 @@ struct work_shape {
 	uint64_t keys;                   /* 0 .. keys - 1 */
 	size_t ballast;                  /* most bytes in a value after its number; < 62 KiB */
 	bool holds;                      /* some entries are held, or have a time to live: mostly the last WORK_QUIET keys, */
+	bool restores;                   /* some commands restore a backup */
 };
 #define WORK_QUIET 4                     /* which others seldom touch, so that time can tell */
 
@@ -39,6 +41,7 @@ enum work_verb {
 	WORK_SET_PRIORITY, WORK_SET_VALUE, WORK_REMOVE_RANGE, WORK_TAKE_MIN, WORK_TAKE_MAX,
 	WORK_HOLD, WORK_PUT_FOR, WORK_RENEW, WORK_END, WORK_BACK,
 	WORK_RELEASE, WORK_PASS,                /* by the leader */
+	WORK_RESTORE_BEGIN, WORK_RESTORE_PART, WORK_RESTORE_COMMIT, WORK_RESTORE_END,
 	/* queries */
 	WORK_GET, WORK_LEN, WORK_RANK, WORK_LIST, WORK_HAS_ALL, WORK_GET_AT, WORK_LAST, WORK_INDEX_OF, WORK_MIN, WORK_MAX, WORK_HELD,
 	WORK_VERBS
@@ -69,6 +72,8 @@ struct work_op {
 	struct lease hold;                /* by whom, how often renewed, for how long, how many tries at most */
 	uint64_t span;                   /* msec: to live, to rest, or that have passed */
 	bool absent, highest, undone, failed;
+	uint64_t restore;                /* its id, which determines the backup; `index` is the number of a part */
+	bool is_timeout;                 /* the leader ends the restore */
 	int64_t sent_at;                 /* usec */
 };
 
@@ -103,7 +108,15 @@ uint64_t work_value_of(const struct work_shape *shape, struct bytes value);
 
 /* ---- the model ---- */
 
+struct work_staging {
+	uint64_t restore;                /* 0: none is in progress */
+	uint64_t parts;
+	bool is_committed;
+	int64_t progress_at;             /* usec: when the last command that advanced it was sent */
+};
+
 struct work_content {
+	struct work_staging staging;
 	struct work_item *item;          /* map, set: by key; vec: as it is; pqueue: by priority, then key */
 	size_t count, capacity;
 	uint64_t age;                    /* msec that have passed for entries with a time to live */
@@ -124,6 +137,20 @@ void work_apply(const struct work_shape *shape, struct work_content *content, co
 	struct work_result *result);
 size_t work_find(const struct work_content *content, uint64_t key);   /* returns count if the key is not there */
 bool work_is_result(const struct work_result *expected, const struct result *result);
+
+/* ---- restores ---- */
+
+bool work_is_restore(const struct work_op *op);
+/* Sometimes turns op into a step of a restore. */
+void work_draw_restore(struct rng *rng, const struct work_content *seen, const struct work_moment *moment, struct work_op *op);
+void work_encode_restore(const struct work_shape *shape, const struct work_op *op, struct buffer *out);
+bool work_read_timeout(struct bytes command, struct work_op *out);    /* false: another command of the leader */
+void work_apply_restore(const struct work_shape *shape, struct work_content *content, const struct work_op *op,
+	struct work_result *result);
+/* The content that a restore leaves; the caller frees it. */
+struct work_content work_restored(const struct work_shape *shape, uint64_t restore);
+/* Adds the staging area to a state that has all its other items. */
+void work_restore_staging(const struct work_shape *shape, const struct work_staging *staging, const struct state *state);
 
 /* ---- histories ---- */
 

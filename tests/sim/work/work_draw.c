@@ -517,7 +517,9 @@ void work_encode(const struct work_shape *shape, const struct work_op *op, struc
 		put_many(shape, op, &wire.many);
 	work_put_priority(shape, op->low, &wire.low);
 	work_put_priority(shape, op->high, &wire.high);
-	if ((op->verb >= WORK_HOLD && op->verb < WORK_GET) || op->verb == WORK_HELD)
+	if (work_is_restore(op))
+		work_encode_restore(shape, op, out);
+	else if ((op->verb >= WORK_HOLD && op->verb < WORK_GET) || op->verb == WORK_HELD)
 		work_encode_hold(shape, op, out);
 	else
 		encode[shape->shape.kind](op, &wire, out);

@@ -353,6 +353,27 @@ static void command(struct view *view, const struct result *result)
 	}
 }
 
+/* Only the COMMIT that replaces the content, which has the count 1, says anything about keys. */
+static void restored(struct view *view, const struct result *result)
+{
+	bool is_vec = view->shape->shape.kind == COLLECTION_VEC;
+	struct work_content content;
+
+	if (view->seen->op.verb != WORK_RESTORE_COMMIT ||
+		(!is_pending(view) && (result->outcome != OUTCOME_DONE || result->count == 0)))
+		return;
+	content = work_restored(view->shape, view->seen->op.restore);
+	for (uint64_t key = 0; !is_vec && key < view->shape->keys; key++)
+		if (work_find(&content, key) == content.count)
+			removes(view, key);
+	for (size_t i = 0; i < content.count; i++) {
+		writes(view, is_vec ? content.item[i].value : content.item[i].key, content.item[i].value);
+		if (content.item[i].is_due)
+			may_remove(view, content.item[i].key);
+	}
+	work_content_fini(&content);
+}
+
 /* ---- queries ---- */
 
 static void listed(struct view *view, const struct result *result)
@@ -426,7 +447,9 @@ void work_project(const struct work_shape *shape, const struct work_seen *seen, 
 {
 	struct view view = {shape, seen, history};
 
-	if (seen->op.verb >= WORK_GET && !is_pending(&view))
+	if (work_is_restore(&seen->op))
+		restored(&view, result);
+	else if (seen->op.verb >= WORK_GET && !is_pending(&view))
 		query(&view, result);
 	else if (!is_pending(&view))
 		command(&view, result);

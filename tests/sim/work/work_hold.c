@@ -197,6 +197,8 @@ struct work_op work_read_due(struct bytes command)
 	struct cbor in;
 	size_t count;
 
+	if (work_read_timeout(command, &op))
+		return op;
 	cbor_init(&in, command);
 	count = cbor_array(&in, SIZE_MAX);
 	(void)cbor_uint(&in);

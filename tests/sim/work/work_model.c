@@ -583,7 +583,9 @@ void work_apply(const struct work_shape *shape, struct work_content *content, co
 	struct step step = {shape, content, op, result};
 	struct work_content free = {0};
 
-	if (op->verb < WORK_GET) {
+	if (work_is_restore(op)) {
+		work_apply_restore(shape, content, op, result);
+	} else if (op->verb < WORK_GET) {
 		apply_command(&step);
 	} else if (op->verb == WORK_HELD) {
 		work_apply_lease(&step);

@@ -12,10 +12,12 @@
 #define LARGE 40000
 
 #define DUE (UINT64_C(1) << 63)          /* names of commands that the leader made */
+#define CHANCE_RESTORES 25               /* of a hundred collections */
 #define CHANCE_HOLDS 60                  /* of a hundred collections that can */
 
 struct version {
 	uint64_t position, age;
+	struct work_staging staging;
 	size_t count;
 	struct work_item item[];
 };
@@ -35,7 +37,7 @@ struct workload {
 		bool applied;
 	} *due;                              /* of name DUE, .. */
 	size_t dues, dues_capacity;
-	bool may_hold;
+	bool may_hold, may_restore;
 	const int64_t *now;                  /* NULL: there is no time, and nothing is held */
 	struct work_ended ended_by_time;
 	struct linear_history history;
@@ -85,6 +87,7 @@ struct workload *workload_draw(uint64_t seed, const char *name, size_t ballast)
 	};
 	holds = kind == COLLECTION_MAP || kind == COLLECTION_SET || kind == COLLECTION_PQUEUE;
 	workload->may_hold = holds && rng_below(&rng, 100) < CHANCE_HOLDS;
+	workload->may_restore = rng_below(&rng, 100) < CHANCE_RESTORES;
 	return workload;
 }
 
@@ -92,6 +95,7 @@ void workload_follow(struct workload *workload, const int64_t *now)
 {
 	workload->now = now;
 	workload->shape.holds = workload->may_hold;
+	workload->shape.restores = workload->may_restore;
 	workload->shape.keys += workload->may_hold ? WORK_QUIET : 0;
 }
 
@@ -145,6 +149,8 @@ static struct work_content content_at(const struct workload *workload, size_t li
 	const struct version *version = lineage == SIZE_MAX ? NULL : version_at(workload, lineage, position);
 	struct work_content content = {0};
 
+	if (version)
+		content.staging = version->staging;
 	if (!version || version->count == 0)
 		return content;
 	content.item = memory_copy(version->item, version->count * sizeof(version->item[0]));
@@ -170,6 +176,7 @@ static void add_version(struct versions *versions, uint64_t position, const stru
 	version->position = position;
 	version->count = content->count;
 	version->age = content->age;
+	version->staging = content->staging;
 	for (size_t i = 0; i < content->count; i++)
 		version->item[i] = content->item[i];
 	versions->version = memory_grow(versions->version, &versions->capacity, versions->count + 1, sizeof(version));
@@ -244,6 +251,8 @@ void workload_command(struct workload *workload, struct rng *rng, size_t lineage
 	struct work_op op = work_draw_command(rng, &workload->shape, &seen,
 		&(struct work_moment){name * WORK_MANY, time_of(workload)});
 
+	if (workload->shape.restores)
+		work_draw_restore(rng, &seen, &(struct work_moment){name * WORK_MANY, time_of(workload)}, &op);
 	remember(workload, name, &op);
 	put_name(name, out);
 	work_encode(&workload->shape, &op, out);
@@ -431,6 +440,7 @@ struct state workload_state_at(struct workload *workload, size_t lineage, uint64
 		state.ops->apply(state.self, &(struct state_moment){.position = 1}, buffer_bytes(&command), &result, NULL);
 	}
 	work_restore_holds(&workload->shape, &content, &state);
+	work_restore_staging(&workload->shape, &content.staging, &state);
 	buffer_fini(&command);
 	buffer_fini(&result);
 	work_content_fini(&content);

@@ -1,5 +1,5 @@
 /*
- * mosaik-backup - saves the collections of a network to a file, and reads such files.
+ * mosaik-backup - saves the collections of a network to a file, and lists and restores such files.
  */
 #include <string.h>
 
@@ -13,6 +13,7 @@ static const struct {
 } routes[] = {
 	{"save", save_run},
 	{"list", list_run},
+	{"restore", restore_run},
 };
 
 static subcommand_run *route_of(const char *name)

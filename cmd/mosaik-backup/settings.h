@@ -9,6 +9,9 @@
 struct backup_settings {
 	struct common common;
 	struct texts keys;   /* -k: paths of key files */
+	bool all;
+	const char *id;         /* a prefix of the target's id; NULL: any */
+	uint64_t saved_version; /* 0: any */
 };
 
 extern const struct backup_settings settings_defaults;

@@ -11,5 +11,6 @@ typedef int subcommand_run(const struct backup_settings *settings, const char *p
 
 subcommand_run save_run;
 subcommand_run list_run;
+subcommand_run restore_run;
 
 #endif

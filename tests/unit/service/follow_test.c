@@ -156,6 +156,19 @@ static void optional_changes_are_sent_only_on_request(void **state)
 	assert_int_equal(first_of_two_changes(FOLLOW_ALL_CHANGES), 1);
 }
 
+static void a_command_that_replaces_the_content_is_a_reset_for_every_filter(void **state)
+{
+	struct shop shop = shop_open();
+
+	(void)state;
+	follow(&shop, FOLLOW_CHANGES, 0, "prefix");
+	fake_say(shop.group, &(struct group_fact){.kind = GROUP_CHANGED, .position = 7, .bytes = blob_copy(STATE_CHANGE_RESET)});
+	run(&shop, 100);
+	expect_event(&shop, EVENT_RESET, 7, "");
+	expect_nothing(&shop);
+	shop_free(&shop);
+}
+
 static unsigned status_events(struct shop *shop, uint64_t *position)
 {
 	struct client_status status;
@@ -275,6 +288,7 @@ int main(void)
 		cmocka_unit_test(changes_are_filtered_by_key),
 		cmocka_unit_test(what_is_about_every_key_passes_every_filter),
 		cmocka_unit_test(optional_changes_are_sent_only_on_request),
+		cmocka_unit_test(a_command_that_replaces_the_content_is_a_reset_for_every_filter),
 		cmocka_unit_test(the_status_is_followed_at_a_bounded_rate),
 		cmocka_unit_test(a_follower_that_does_not_read_costs_little),
 		cmocka_unit_test(who_asks_and_does_not_read_is_dropped),

@@ -17,11 +17,14 @@
 #   make clean           remove build/
 #
 #   V=1 prints commands; WERROR=1 forbids warnings; CC=clang; SAN=address,undefined builds and tests with sanitizers.
+#   PKG_CONFIG_PATH=DIR finds libraries outside the system's directories; PKG_CONFIG=PROGRAM replaces pkg-config.
 
 VERSION := $(shell sed -n 's/^.define MOSAIK_VERSION "\(.*\)"/\1/p' lib/base/version.h)
 PREFIX ?= /usr/local
 ZSH_FUNCTIONS ?= share/zsh/site-functions
 CC = gcc
+PKG_CONFIG ?= pkg-config
+pkg_config = PKG_CONFIG_PATH='$(PKG_CONFIG_PATH)' $(PKG_CONFIG)
 SECONDS ?= 60
 # Of the last change: the time that packages and archives show.
 SOURCE_DATE = $(or $(SOURCE_DATE_EPOCH),$(shell git log -1 --format=%ct 2>/dev/null),$(shell stat -c %Y Makefile))
@@ -38,9 +41,12 @@ GUIDES := $(patsubst %.md,$B/%,$(wildcard man/*.[1-8].md))
 
 # ---- what must be here: name=package. Names are looked up with command -v, modules with pkg-config. ----
 
-BUILD_TOOLS := $(firstword $(CC))=$(if $(IS_CLANG),clang,gcc) pkg-config=pkg-config lowdown=lowdown
+BUILD_TOOLS := $(firstword $(CC))=$(if $(IS_CLANG),clang,gcc) $(firstword $(PKG_CONFIG))=pkg-config lowdown=lowdown
 BUILD_MODULES := libngtcp2=libngtcp2-dev libngtcp2_crypto_gnutls=libngtcp2-crypto-gnutls-dev gnutls=libgnutls28-dev \
 	nettle=nettle-dev hogweed=nettle-dev libuv=libuv1-dev libcbor=libcbor-dev lmdb=liblmdb-dev avahi-core=libavahi-core-dev libmicrohttpd=libmicrohttpd-dev libxxhash=libxxhash-dev
+# The versions of Debian 12, which are the oldest that are tested.
+OLDEST := libngtcp2=0.12.1 libngtcp2_crypto_gnutls=0.12.1 gnutls=3.7.9 nettle=3.8.1 hogweed=3.8.1 libuv=1.44.2 libcbor=0.8.0 \
+	lmdb=0.9.24 avahi-core=0.8 libmicrohttpd=0.9.75 libxxhash=0.8.1
 TEST_TOOLS := bats=bats mandoc=mandoc jq=jq pkill=procps valgrind=valgrind \
 	ip=iproute2 nft=nftables unshare=util-linux script=bsdutils col=bsdextrautils mkfs.ext4=e2fsprogs patch=patch strace=strace flock=util-linux python3=python3 flake8=flake8 shellcheck=shellcheck
 TEST_MODULES := cmocka=libcmocka-dev
@@ -55,23 +61,23 @@ BENCH_OPTIONAL := nats-server=nats-server mosquitto=mosquitto mosquitto_pub=mosq
 	redis-cli=redis-tools serf=serf etcd=etcd-server etcdctl=etcd-client
 
 # BLAKE3: the system's library where there is one, else the reference sources that librust-blake3-dev installs.
-LIBBLAKE3 = $(shell pkg-config --exists libblake3 2>/dev/null && echo libblake3)
-BLAKE3_SOURCES := $(lastword $(sort $(wildcard /usr/share/cargo/registry/blake3-*/c)))
+LIBBLAKE3 = $(shell $(pkg_config) --exists libblake3 2>/dev/null && echo libblake3)
+BLAKE3_SOURCES ?= $(lastword $(sort $(wildcard /usr/share/cargo/registry/blake3-*/c)))
 
 missing_tools = $(foreach p,$1,$(if $(shell PATH=$$PATH:/usr/sbin; command -v $(firstword $(subst =, ,$p)) 2>/dev/null),,$p))
-missing_modules = $(foreach p,$1,$(if $(shell pkg-config --exists $(firstword $(subst =, ,$p)) 2>/dev/null && echo y),,$p))
+missing_modules = $(foreach p,$1,$(if $(shell $(pkg_config) --exists $(firstword $(subst =, ,$p)) 2>/dev/null && echo y),,$p))
 missing_build = $(call missing_tools,$(BUILD_TOOLS)) $(call missing_modules,$(BUILD_MODULES)) \
 	$(if $(BLAKE3_SOURCES)$(LIBBLAKE3),,blake3=blake3) $(if $(wildcard /usr/include/stdio.h),,libc=libc6-dev)
 missing_tests = $(call missing_tools,$(TEST_TOOLS)) $(call missing_modules,$(TEST_MODULES))
 names = $(foreach p,$1,$(firstword $(subst =, ,$p)))
 packages = $(sort $(foreach p,$1,$(lastword $(subst =, ,$p))))
 
-.PHONY: all tests dist deb deps deb-deps analyze-deps bench-deps demo check run-tests sim sim-groups mutants rewrite analyze bench install uninstall clean help
+.PHONY: library-packages all tests dist deb deps deb-deps analyze-deps bench-deps demo check run-tests sim sim-groups mutants rewrite analyze bench install uninstall clean help
 .DEFAULT_GOAL := all
 .SECONDARY:
 
 # Goals that only arrange work need no compiler. What they call is a second make, which sees what was just installed.
-OUTER := dist deb deps deb-deps analyze-deps bench-deps demo check uninstall clean help fuzz-%
+OUTER := library-packages dist deb deps deb-deps analyze-deps bench-deps demo check uninstall clean help fuzz-%
 INNER := $(filter-out $(OUTER),$(or $(MAKECMDGOALS),all))
 SUBMAKE = $(MAKE) --no-print-directory $(if $(findstring -j,$(MAKEFLAGS)),,-j$(shell nproc))
 
@@ -106,6 +112,8 @@ bench-deps: deps
 	@for p in $(call packages,$(call missing_tools,$(BENCH_OPTIONAL))); do \
 		apt-get -qq -y install --no-install-recommends $$p >/dev/null 2>&1 || \
 		echo "  $$p is not here and cannot be installed: its column will be missing"; done
+library-packages:
+	@echo $(call packages,$(BUILD_MODULES) $(TEST_MODULES))
 
 check: deps
 	+@$(SUBMAKE) WERROR=1 run-tests
@@ -155,6 +163,17 @@ ifneq ($(MISSING),)
 $(error missing: $(call names,$(MISSING)) (run: make deps))
 endif
 
+too_old = $(shell $(pkg_config) --atleast-version=$2 $1 || echo "$1 $$($(pkg_config) --modversion $1) (need $2)")
+TOO_OLD := $(strip $(foreach m,$(OLDEST),$(call too_old,$(call names,$m),$(call packages,$m))))
+ifneq ($(TOO_OLD),)
+$(error libraries are too old: $(TOO_OLD); install newer ones, and add their directory to PKG_CONFIG_PATH)
+endif
+# The value of a predefined macro, or the macro's name.
+predefined = $(lastword $(shell echo $1 | $(CC) $(CPPFLAGS) $(CFLAGS) -E -P -x c - 2>/dev/null))
+ifeq ($(call predefined,__SIZEOF_POINTER__),4)
+$(error mosaik needs a 64-bit system, but $(CC) compiles for 32 bits)
+endif
+
 MODULES := $(call names,$(BUILD_MODULES)) $(LIBBLAKE3)
 MACHINE := $(firstword $(subst -, ,$(shell $(CC) -dumpmachine)))
 WARN := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion -Wstrict-prototypes -Wmissing-prototypes \
@@ -167,19 +186,22 @@ HARDEN := $(if $(SAN),,-D_FORTIFY_SOURCE=2) -fstack-protector-strong -fPIE
 # Calls go straight to their library, and a program has only the functions that it uses.
 LEAN := -fno-plt -ffunction-sections -fdata-sections
 SANFLAGS := $(if $(SAN),-fsanitize=$(SAN) -fno-sanitize-recover=all -fno-omit-frame-pointer)
-CPPFLAGS += -D_GNU_SOURCE -Ilib -I. \
-	$(if $(LIBBLAKE3),,-isystem $(BLAKE3_SOURCES)) $(patsubst -I%,-isystem %,$(shell pkg-config --cflags $(MODULES)))
+override CPPFLAGS += -D_GNU_SOURCE -Ilib -I. \
+	$(if $(LIBBLAKE3),,-isystem $(BLAKE3_SOURCES)) $(patsubst -I%,-isystem %,$(shell $(pkg_config) --cflags $(MODULES)))
 export ALL_CFLAGS := -std=c17 $(CPPFLAGS) $(WARN) $(HARDEN) $(LEAN) $(SANFLAGS) $(CFLAGS)
 ALL_LDFLAGS = -pie -Wl,-z,relro,-z,now -Wl,--as-needed,--gc-sections $(SANFLAGS) $(LDFLAGS)
 # libc comes first, because most of what the loader looks for is there: it asks one library after the other for each symbol.
-libraries = -lc $(shell pkg-config --libs $1) -lm
+libraries = -lc $(shell $(pkg_config) --libs $1) -lm
 LDLIBS := $(call libraries,$(MODULES))
 # Libraries that the programs load on first use: see lib/quic/lazy_load.h.
-LAZY := $(if $(SAN),,$(if $(filter x86_64,$(MACHINE)),libngtcp2 libngtcp2_crypto_gnutls gnutls))
+# They are linked as usual if pkg-config finds any of them outside the compiler's own directories, or only as an archive.
+LAZY_MODULES := libngtcp2 libngtcp2_crypto_gnutls gnutls
 shared_object = $(shell $(CC) -print-file-name=lib$(1:lib%=%).so)
+UNUSUAL := $(shell $(pkg_config) --libs-only-L $(LAZY_MODULES)) $(filter-out /%,$(foreach m,$(LAZY_MODULES),$(call shared_object,$m)))
+LAZY := $(if $(SAN)$(strip $(UNUSUAL)),,$(if $(filter x86_64,$(MACHINE)),$(LAZY_MODULES)))
 LAZY_SONAME = $(shell objdump -p $(call shared_object,libngtcp2_crypto_gnutls) | awk '$$1 == "SONAME" { print $$2 }')
 PROGRAM_LDLIBS := $(if $(LAZY),$(call libraries,$(filter-out $(LAZY),$(MODULES))),$(LDLIBS))
-TEST_LDLIBS := $(shell pkg-config --libs $(call names,$(TEST_MODULES)) 2>/dev/null)
+TEST_LDLIBS := $(shell $(pkg_config) --libs $(call names,$(TEST_MODULES)) 2>/dev/null)
 
 LIB_SRC := $(wildcard lib/*/*.c)
 LIB := $B/libmosaik.a

@@ -28,6 +28,7 @@
 #include "cmd/io/command.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/options.h"
+#include "os/core_dump.h"
 #include "os/descendants.h"
 #include "os/stdio.h"
 #include "os/terminal.h"
@@ -135,6 +136,7 @@ _Noreturn static void exec_command(const struct guard *guard, pid_t guardian, bo
 		(void)fcntl(options->host_lock->file, F_SETFD, 0);   /* keeps the lock held if the command outlives us */
 	if (options->token)
 		setenv("MOSAIK_LOCK_TOKEN", options->token, 1);
+	core_dump_restore();
 	execvp(options->argv[0], options->argv);
 	status = command_failed(options->argv[0]);
 	send_report(guard, &(struct report){.event = GUARDIAN_EXEC_FAILED});

@@ -14,6 +14,7 @@
 #include "cmd/mosaik/settings.h"
 #include "cmd/options/exit.h"
 #include "base/near.h"
+#include "os/core_dump.h"
 
 #define NAME_MAX_SIZE 64   /* of a command's name */
 
@@ -38,6 +39,7 @@ static void run(const char *program, char **argv)
 {
 	char path[PATH_MAX];
 
+	core_dump_restore();
 	if (path_beside(program, path) && access(path, X_OK) == 0)
 		execv(path, argv);
 	execvp(program, argv);

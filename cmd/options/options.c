@@ -27,6 +27,7 @@
 #include "cmd/options/printed.h"
 #include "node/node.h"
 #include "locate/tunnel.h"
+#include "os/core_dump.h"
 
 #define SHARED_PREFIX "MOSAIK_"
 #define VARIABLE_MAX 64
@@ -599,6 +600,7 @@ int options_parse(const struct command *command, int argc, char **argv, void *se
 	int first;
 
 	ASSERT(command->name && command->usage);
+	core_dump_disable();
 	hold_standard_descriptors();
 	signal(SIGXFSZ, SIG_IGN);   /* a write beyond the limit on the size of files fails with EFBIG instead */
 	hear_signals();

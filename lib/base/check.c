@@ -1,7 +1,7 @@
 /*
  * check.c - the last words of a process.
  *
- * Nothing is freed and nothing is flushed. After a bug the state is no longer trusted, and a core dump should show it as it
+ * Nothing is freed and nothing is flushed. After a bug the state is no longer trusted, and a debugger should show it as it
  * was; after a refusal every further step might need what was just refused.
  */
 #include "base/check.h"
@@ -11,6 +11,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+/* Every program links this file. Stores map more than a 32-bit address space, and would be quarantined at each restart. */
+_Static_assert(sizeof(void *) == 8 && sizeof(size_t) == 8, "mosaik needs a 64-bit system");
 
 _Noreturn void check_failed(const char *file, int line, const char *text)
 {

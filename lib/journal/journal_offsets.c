@@ -10,6 +10,7 @@
 
 #include "base/checksum.h"
 #include "os/file.h"
+#include "os/rename.h"
 #include "wire/cbor.h"
 
 #define FORMAT "mosaik places 2\n"
@@ -238,7 +239,7 @@ int journal_offsets_write(int directory, struct bytes file)
 	if (error != 0)
 		return error;
 	/* The exchange fails if `places` does not exist yet, and on some file systems. */
-	if (renameat2(directory, SPARE_NAME, directory, JOURNAL_OFFSETS_NAME, RENAME_EXCHANGE) != 0 &&
+	if (rename_exchange(directory, SPARE_NAME, JOURNAL_OFFSETS_NAME) != 0 &&
 		renameat(directory, SPARE_NAME, directory, JOURNAL_OFFSETS_NAME) != 0)
 		return errno;
 	if (fsync(directory) != 0)

@@ -12,6 +12,7 @@
 #include "base/one_line.h"
 #include "os/directory.h"
 #include "os/file.h"
+#include "os/rename.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -184,7 +185,7 @@ static bool name_new(const char *from, const char *to)
 	if (link(from, to) == 0)
 		return true;
 	reason = errno;
-	if (reason == EEXIST || renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE) == 0)
+	if (reason == EEXIST || rename_no_replace(from, to) == 0)
 		return reason != EEXIST;
 	if (errno == EINVAL || errno == ENOSYS)
 		errno = reason;

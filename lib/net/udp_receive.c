@@ -11,9 +11,11 @@
 #include "net/udp_internal.h"
 
 #include <errno.h>
-#include <linux/errqueue.h>
 #include <netinet/udp.h>
 #include <string.h>
+#include <time.h>
+
+#include <linux/errqueue.h> /* needs struct timespec */
 
 #define ERRORS_A_CALL_MAX 256   /* a flood of ICMP must not hold up the packets */
 

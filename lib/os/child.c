@@ -24,6 +24,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "os/core_dump.h"
 #include "os/terminal.h"
 
 #define STOP_STEP 5    /* msec between looks */
@@ -123,6 +124,7 @@ _Noreturn static void become(const struct child_options *options, pid_t parent, 
 		signal(number[i], SIG_DFL);
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
+	core_dump_restore();
 	prctl(PR_SET_PDEATHSIG, SIGTERM);
 	if (getppid() != parent)
 		_exit(128 + SIGTERM);   /* the parent died before we asked for its death signal */

@@ -6,9 +6,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/stat.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "os/file.h"
@@ -20,7 +21,7 @@ static bool describe(int fd, char out[TEXT_SIZE])
 {
 	struct statx status;
 
-	if (statx(fd, "", AT_EMPTY_PATH, STATX_INO | STATX_BTIME, &status) != 0)
+	if (syscall(SYS_statx, fd, "", AT_EMPTY_PATH, STATX_INO | STATX_BTIME, &status) != 0) /* musl has no statx() */
 		return false;
 	if ((status.stx_mask & STATX_BTIME) == 0)
 		status.stx_btime = (struct statx_timestamp){0};

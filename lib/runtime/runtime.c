@@ -8,7 +8,6 @@
 #include "runtime/runtime_internal.h"
 
 #include <errno.h>
-#include <malloc.h>
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
@@ -25,6 +24,7 @@
 #include "net/udp.h"
 #include "local/arbiter.h"
 #include "runtime/bearer.h"
+#include "os/allocator.h"
 #include "os/netmon.h"
 #include "locate/dht_loop.h"
 #include "os/host.h"
@@ -211,7 +211,7 @@ static void give_back(struct runtime *runtime, msec now)
 	runtime->give_back_due = now + GIVE_BACK;
 	/* Compared with the count before the last: connections opened late in the last interval have closed in this one. */
 	if (handshakes != runtime->handshakes[1])
-		malloc_trim(0);
+		allocator_trim();
 	runtime->handshakes[1] = runtime->handshakes[0];
 	runtime->handshakes[0] = handshakes;
 }
@@ -454,12 +454,7 @@ enum error runtime_open(const struct runtime_options *options, struct runtime **
 	struct runtime *runtime = memory_new(sizeof *runtime);
 	enum error error;
 
-	/*
-	 * 64 KiB blobs come and go at a high rate. With its default settings, glibc would return their pages and
-	 * fault them in again.
-	 */
-	mallopt(M_MMAP_THRESHOLD, 4 * 1024 * 1024);
-	mallopt(M_TRIM_THRESHOLD, 16 * 1024 * 1024);
+	allocator_tune();
 	runtime->options = *options;
 	runtime->log.level = options->log_level;
 	runtime->log.write = tell_log;

@@ -10,11 +10,11 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "os/core_dump.h"
 #include "os/orphans.h"
 #include "store/store.h"
 
@@ -69,13 +69,12 @@ static void leave_signals_to_parent(void)
 /* Without a peer, reads only the summary. */
 static void judge(const char *path, const struct id *group, const struct id *peer, struct store_verdict *verdict)
 {
-	const struct rlimit no_core = {0, 0};
 	enum store_read read = STORE_READ_EMPTY;
 	struct store_summary summary = {0};
 	struct store_file file;
 	int error;
 
-	setrlimit(RLIMIT_CORE, &no_core);   /* that it may crash is expected */
+	core_dump_disable();   /* that it may crash is expected */
 	error = store_file_open(path, &file);
 	if (error == 0) {
 		error = peer ? store_file_read(&file, group, peer, NULL, &read) : store_file_summary(&file, &summary);

@@ -26,6 +26,7 @@
 #include "cmd/options/state_directory.h"
 #include "keys/key.h"
 #include "local/local.h"
+#include "os/core_dump.h"
 #include "runtime/tunnel_server.h"
 
 #define BIND_DEFAULT "*:6677"
@@ -343,6 +344,8 @@ int main(int argc, char **argv)
 	const struct keypair *pair;
 	int first, status;
 
+	core_dump_disable();   /* the configuration file may contain the secret */
+	host_service_claim();
 	if (config_wants_check(argc, argv))
 		return config_check(bootstrap.config, argc, argv);
 	if (bootstrap.config)

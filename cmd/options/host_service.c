@@ -17,14 +17,29 @@
 #define DEFAULT_DIRECTORY "/run/mosaik"
 #define PATH_SIZE 4096
 
-/* Returns the service's runtime directory, or NULL if this process is the service. */
+static bool is_daemon;
+
+/* Returns the directory that systemd created for this process's unit, or NULL. Of several, it is the first. */
+static const char *unit_directory(void)
+{
+	static char path[PATH_SIZE];
+	const char *list = getenv("RUNTIME_DIRECTORY");
+	size_t size = list ? strcspn(list, ":") : 0;
+
+	if (size == 0 || size >= PATH_SIZE)
+		return NULL;
+	snprintf(path, sizeof path, "%.*s", (int)size, list);
+	return path;
+}
+
+/* Returns the service's runtime directory, or NULL if this process is a daemon that publishes its own files. */
 static const char *directory(void)
 {
-	const char *own = getenv("MOSAIK_SERVICE_DIR");
+	const char *chosen = getenv("MOSAIK_SERVICE_DIR");
 
-	if (getenv("RUNTIME_DIRECTORY"))
+	if (is_daemon && unit_directory())
 		return NULL;
-	return own && *own != '\0' ? own : DEFAULT_DIRECTORY;
+	return chosen && *chosen != '\0' ? chosen : DEFAULT_DIRECTORY;
 }
 
 static void token_name(const struct id *network, char out[ID_TEXT_SIZE])
@@ -85,13 +100,18 @@ static bool write_file(const char *directory, const char *name, const char *line
 	return errno == 0;
 }
 
+void host_service_claim(void)
+{
+	is_daemon = true;
+}
+
 void host_service_publish(const struct id *network, const struct dial *self)
 {
-	const char *where = getenv("RUNTIME_DIRECTORY");
+	const char *where = unit_directory();
 	char token[LOCAL_TOKEN_SIZE], name[ID_TEXT_SIZE], text[ID_TEXT_SIZE];
 	struct dial near = local_near(self);
 
-	if (!where || *where == '\0')
+	if (!where)
 		return;
 	token_name(network, name);
 	local_format_token(&near, token);

@@ -17,6 +17,8 @@ const char *host_service_network(void);
 /* Reads the address of the service. Returns false if the service is not in this network. */
 bool host_service_token(const struct id *network, char out[LOCAL_TOKEN_SIZE]);
 
+/* For the service, before it parses its options: with $RUNTIME_DIRECTORY set, it reads no published files. */
+void host_service_claim(void);
 /* For the service: writes both files to $RUNTIME_DIRECTORY, if that is set. The service manager removes them. */
 void host_service_publish(const struct id *network, const struct dial *self);
 

@@ -131,7 +131,7 @@ health() { mosaik-catalog groups -j | jq -r "select(.name == \"$1\") | \"\(.heal
 @test "who may read the folder of the host's service needs neither its network's name nor its address" {
 	unset RUNTIME_DIRECTORY
 	mkdir service
-	RUNTIME_DIRECTORY=$PWD/service ready mosaik-bootstrap -q -b 127.0.0.1:0 --name hub --serve 'map conf --lan' >token
+	RUNTIME_DIRECTORY=$PWD/service:$PWD/second ready mosaik-bootstrap -q -b 127.0.0.1:0 --name hub --serve 'map conf --lan' >token
 	[ "$(stat -c %a service/* | sort -u)" = 640 ]
 	local network=$MOSAIK_NETWORK
 	unset MOSAIK_NETWORK
@@ -143,6 +143,11 @@ health() { mosaik-catalog groups -j | jq -r "select(.name == \"$1\") | \"\(.heal
 	says 0 $'hub\nreader' eval 'mosaik-catalog peers -o host | sort'
 	says 0 value mosaik-map -n "$network" get conf key
 	run -69 mosaik-map -n another get conf key
+	mkdir unit
+	for directory in unit service; do   # another systemd unit, and ExecStartPost= of the service
+		RUNTIME_DIRECTORY=$PWD/$directory says 0 value mosaik-map get conf key
+	done
+	RUNTIME_DIRECTORY=$PWD/service run -64 mosaik-bootstrap   # the service must not take the secret of its last run
 	MOSAIK_SERVICE_DIR=$PWD run -64 mosaik-map get conf key
 }
 

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/memory.h"
+#include "client/older_status.h"
 #include "cmd/options/history_text.h"
 #include "cmd/io/listing.h"
 #include "cmd/options/printed.h"
@@ -51,13 +52,6 @@ static const struct column status_columns[] = {{"member", COLUMN_ID}, {"role", C
 	{"online", COLUMN_YES_NO}, {"confirmed", COLUMN_YES_NO}, {"changing", COLUMN_YES_NO}, {"split", COLUMN_YES_NO},
 	{"lineage", COLUMN_ID}, {"state_hash", COLUMN_ID}, [STATUS_TROUBLES] = {"troubles", COLUMN_TEXTS},
 	[STATUS_CONFLICTS] = {"conflicts", COLUMN_TEXTS}, {.name = NULL}};
-
-unsigned status_crashes_tolerated(const struct group_status *status)
-{
-	unsigned majority = status->voters / 2 + 1;
-
-	return status->voters_up < majority ? 0 : status->voters_up - majority;
-}
 
 static const char *yes_no(bool yes)
 {
@@ -117,7 +111,7 @@ static int print_object(const struct status_view *status_view, const struct clie
 	listing_number(listing, at++, status->log_last);
 	listing_number(listing, at++, status->voters);
 	listing_number(listing, at++, status->voters_up);
-	listing_number(listing, at++, status_crashes_tolerated(status));
+	listing_number(listing, at++, status->health.survives);
 	listing_text(listing, at++, bytes_of_text(yes_no(status->online)));
 	if (status_view->wants_barrier)
 		listing_text(listing, at, bytes_of_text(yes_no(status_view->confirmed)));
@@ -162,7 +156,7 @@ static int print_fields(const struct status_view *status_view, const struct clie
 	number("term", status->term);
 	number("committed", status->position);
 	printf("voters\t%u (%u up)\n", status->voters, status->voters_up);
-	printf("survives\t%u crash%s\n", status_crashes_tolerated(status), status_crashes_tolerated(status) == 1 ? "" : "es");
+	printf("survives\t%u crash%s\n", status->health.survives, status->health.survives == 1 ? "" : "es");
 	field("online", yes_no(status->online));
 	if (status_view->wants_barrier && !status_view->confirmed)
 		field("confirmed", "no");
@@ -194,11 +188,11 @@ static int print_status(const struct status_view *status_view, const struct clie
 
 /* ---- members ---- */
 
-enum { MEMBER_ID, MEMBER_ROLE, MEMBER_UP, MEMBER_PREFERENCE, MEMBER_INCARNATION, MEMBER_MATCH, MEMBER_HOST };
+enum { MEMBER_ID, MEMBER_ROLE, MEMBER_UP, MEMBER_PREFERENCE, MEMBER_INCARNATION, MEMBER_MATCH, MEMBER_HOST, MEMBER_CONDITION };
 
 static const struct column member_columns[] = {{"id", COLUMN_ID}, {"role", COLUMN_TEXT}, {"up", COLUMN_YES_NO},
 	{"preference", COLUMN_TEXT}, {"incarnation", COLUMN_NUMBER}, {"match", COLUMN_NUMBER}, {"host", COLUMN_EXTRA_TEXT},
-	{.name = NULL}};
+	{"condition", COLUMN_EXTRA_TEXT}, {.name = NULL}};
 
 static int print_members(const struct status_view *status_view, const struct client_status *answer)
 {
@@ -215,13 +209,16 @@ static int print_members(const struct status_view *status_view, const struct cli
 					: member->voter                         ? "voter"
 					: member->preference == PREFER_OBSERVER ? "observer"
 										: "standby"));
-		listing_text(listing, MEMBER_UP, bytes_of_text(yes_no(member->up)));
+		listing_text(listing, MEMBER_UP, bytes_of_text(yes_no(member->condition == CONDITION_OK)));
 		listing_text(listing, MEMBER_PREFERENCE, bytes_of_text(preference[member->preference]));
 		listing_number(listing, MEMBER_INCARNATION, member->member.incarnation);
 		if (member->match > 0)
 			listing_number(listing, MEMBER_MATCH, member->match);
 		if (peer && peer->entry->card.host)
 			listing_text(listing, MEMBER_HOST, bytes_of_text(peer->entry->card.host));
+		else if (card_is_name(bytes_of_text(member->host)))
+			listing_text(listing, MEMBER_HOST, bytes_of_text(member->host));
+		listing_text(listing, MEMBER_CONDITION, bytes_of_text(condition_word(member->condition)));
 		listing_end_row(listing);
 	}
 	return finish(listing);
@@ -263,11 +260,12 @@ static int show_once(struct status_view *status_view, struct remote *remote)
 			&answer);
 		status_view->confirmed = error == OK;
 	}
-	error = remote_ask(remote, &(struct client_request){.kind = REQUEST_STATUS}, &answer);
+	error = remote_ask(remote, &(struct client_request){.kind = REQUEST_HEALTH}, &answer);
 	if (error != OK)
 		return remote_outcome(remote, error);
 	if (remote_status(&answer, &status) != OK)
 		return EXIT_PROTOCOL;
+	older_status_correct(status_view->catalog, &status);
 	result = print(status_view, &status);
 	client_status_fini(&status);
 	return result;
@@ -295,7 +293,7 @@ static int show_changes(const struct status_view *status_view, struct remote *re
 	struct client_status status = {0};
 	int result = EXIT_YES, outcome;
 
-	remote_follow(remote, FOLLOW_STATUS, 0, bytes_of(NULL, 0));
+	remote_follow(remote, FOLLOW_STATUS, 0, bytes_of_text("health"));
 	while ((outcome = next_status(remote, &status)) == EXIT_YES) {
 		if (status_view->options->shown != STATUS_LEADER || is_first || !id_equal(&last_leader, &status.status.leader))
 			result = print(status_view, &status);

@@ -20,8 +20,6 @@ void status_check(const struct status_options *options);
 /* remote: found with is_local and is_persistent. Returns the exit status, which is 1 if the group has no leader. */
 int status_show(const struct status_options *options, struct remote *remote);
 
-unsigned status_crashes_tolerated(const struct group_status *status);       /* further voter failures until quorum is lost */
-
 struct status_condition {     /* all conditions must hold */
 	bool leader;
 	uint64_t members;     /* minimum number of members that are up; 0: any */

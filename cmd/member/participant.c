@@ -15,6 +15,7 @@
 #include "cmd/member/lock_service.h"
 #include "cmd/member/async_open.h"
 #include "cmd/member/participant_data.h"
+#include "cmd/member/participant_disk.h"
 #include "cmd/session/awaited.h"
 #include "cmd/options/group_name.h"
 #include "cmd/options/key_file.h"
@@ -274,6 +275,7 @@ static void quit(struct participant *participant, msec now)
 {
 	note_commit(participant);
 	if (participant->group) {
+		participant_disk_close(participant);
 		participant_history_close(participant);
 		node_group_quit(node_of(participant), now, participant->group);
 	}
@@ -351,17 +353,6 @@ bool participant_fact(struct participant *participant, msec now, const struct no
 	return true;
 }
 
-static void tell_if_full(struct participant *participant)
-{
-	bool full = participant->store && store_is_full(participant->store);
-
-	if (full == participant->told_full)
-		return;
-	warn(full ? "the disk of '%s' is full: waiting for free space" : "the disk of '%s' has free space again",
-		participant->options.data);
-	participant->told_full = full;
-}
-
 void participant_stats(struct participant *participant)
 {
 	struct stats stats = session_stats_begin(participant->session);
@@ -431,7 +422,7 @@ void participant_turn(struct participant *participant, msec now)
 {
 	if (!participant->options.over && session_stats_due(participant->session, now))
 		participant_stats(participant);
-	tell_if_full(participant);
+	participant_disk_turn(participant, now);
 	participant_history_turn(participant, now);
 	look_for_others(participant);
 	if (participant->group && !participant->is_online && !participant->is_leaving)

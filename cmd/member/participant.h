@@ -56,7 +56,8 @@ struct participant {
 	int key_lock;                    /* descriptor that locks the key kept with the data; -1: none */
 	bool is_leaving;
 	bool is_online;
-	bool told_full;
+	enum member_condition told_disk;        /* the disk fault that was last reported, or CONDITION_OK */
+	msec measure_at;                 /* when the disk is measured next */
 	uint64_t snapshots;              /* how often the whole content was fetched, the last time at snapshot_version */
 	uint64_t snapshot_version;
 	bool told_others;

@@ -1,12 +1,10 @@
 /*
- * groups.c - lists groups and stores with their health. Queries one member of each, and all members if it reports no leader.
+ * groups.c - lists groups and stores with their health. Queries one member of each, and all members if its report is in doubt.
  */
 #include <string.h>
 
 #include "base/memory.h"
-#include "cmd/client/status.h"
 #include "cmd/client/survey.h"
-#include "cmd/mosaik-catalog/groups.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
 
@@ -24,7 +22,7 @@ struct listed_group {
 	const char *name;            /* the first name that a peer publishes; NULL: none. Borrowed from the catalog */
 	bool is_queried;             /* at least one member was queried */
 	bool has_report;
-	struct report_item report;   /* the most recent status; see groups_is_fresher */
+	struct report_item report;   /* the most recent status; see health_is_fresher */
 };
 
 /* ---- reading the catalog ---- */
@@ -59,23 +57,27 @@ static void list_groups(struct id_table *groups, const struct catalog *catalog)
 
 /* ---- querying members ---- */
 
-bool groups_is_fresher(const struct group_status *a, const struct group_status *b)
-{
-	return a->online != b->online ? a->online : a->term > b->term;
-}
-
 static void on_item(void *self, const struct id *peer, const struct report_item *item)
 {
 	struct listed_group *group = item->kind == REPORT_GROUP ? id_table_get(self, &item->group) : NULL;
 
 	(void)peer;
-	if (!group || (group->has_report && !groups_is_fresher(&item->status, &group->report.status)))
+	if (!group || (group->has_report && !health_is_fresher(&item->status, &group->report.status)))
 		return;
 	group->has_report = true;
 	group->report = *item;
+	health_limit(&group->report.status, group->peers);
 }
 
-/* Selects peers to query. First round: one member of each group. Second round: all members of groups without a leader. */
+/* The member may be cut off from the others, or run a version that does not notice every fault. */
+static bool is_in_doubt(const struct listed_group *group)
+{
+	const struct health *health = &group->report.status.health;
+
+	return !group->has_report || health->level == HEALTH_DOWN || health->is_estimate;
+}
+
+/* Selects peers to query. First round: one member of each group. Second round: all members of groups whose report is in doubt. */
 static void select_peers(struct survey *survey, const struct id_table *groups, const struct catalog *catalog, bool is_second)
 {
 	const struct catalog_peer *peer;
@@ -88,7 +90,7 @@ static void select_peers(struct survey *survey, const struct id_table *groups, c
 		for (size_t i = 0; i < card->groups.count; i++) {
 			const struct listed_group *group = id_table_get(groups, &card->groups.id[i]);
 
-			is_wanted |= is_second ? !group->has_report || !group->report.status.online : !group->is_queried;
+			is_wanted |= is_second ? is_in_doubt(group) : !group->is_queried;
 		}
 		if (!is_wanted || !survey_want(survey, &card->peer))
 			continue;
@@ -111,21 +113,14 @@ static void query_members(struct catalog_client *guest, struct id_table *groups)
 
 /* ---- printing ---- */
 
-const char *groups_health(const struct group_status *status)
-{
-	if (!status->online || status->voters_up < status->voters / 2 + 1)
-		return "down";
-	return status->voters_up < status->voters || status->joint || status->frozen ? "weak" : "good";
-}
-
 static void print_health(struct listing *listing, const struct report_item *report)
 {
 	const struct group_status *status = &report->status;
 
-	listing_text(listing, HEALTH, bytes_of_text(groups_health(status)));
+	listing_text(listing, HEALTH, bytes_of_text(health_word(status->health.level)));
 	listing_number(listing, VOTERS, status->voters);
 	listing_number(listing, UP, status->voters_up);
-	listing_number(listing, SURVIVES, status_crashes_tolerated(status));
+	listing_number(listing, SURVIVES, status->health.survives);
 	listing_number(listing, VERSION, status->position);
 	if (report->entries != UINT64_MAX)
 		listing_number(listing, ENTRIES, report->entries);

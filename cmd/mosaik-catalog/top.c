@@ -11,11 +11,10 @@
 #include <unistd.h>
 
 #include "base/memory.h"
-#include "cmd/client/status.h"
+#include "client/older_status.h"
 #include "cmd/client/survey.h"
 #include "cmd/client/troubles.h"
 #include "cmd/mosaik-catalog/backlog.h"
-#include "cmd/mosaik-catalog/groups.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
 #include "cmd/options/printed.h"
@@ -32,7 +31,7 @@ struct top_counter {
 	bool is_new;                 /* there is no previous value */
 };
 
-struct top_row {                          /* a node, a group or a stream */
+struct top_row {			  /* a node, a group or a stream */
 	bool has_report;                  /* in this round */
 	struct report_item report;        /* for a group, the most recent status */
 	struct top_counter first, second; /* node: bytes sent, received. Group: version. Stream: records, consumers (a gauge) */
@@ -43,10 +42,10 @@ struct top {
 	struct catalog_client guest;
 	struct survey *survey;
 	struct id_table nodes, groups, streams;
-	struct troubles troubles;   /* of this round */
-	struct backlogs backlogs;   /* of this round */
-	msec polled_at, before;     /* start of this round and of the previous one */
-	struct termios terminal;    /* the settings to restore */
+	struct troubles troubles; /* of this round */
+	struct backlogs backlogs; /* of this round */
+	msec polled_at, before; /* start of this round and of the previous one */
+	struct termios terminal; /* the settings to restore */
 	bool is_raw;
 };
 
@@ -83,9 +82,10 @@ static void on_item(void *self, const struct id *peer, const struct report_item 
 		row->report = *item;
 	} else if (item->kind == REPORT_GROUP) {
 		row = row_of(&top->groups, &item->group);
-		if (!row->has_report || groups_is_fresher(&item->status, &row->report.status)) {
+		if (!row->has_report || health_is_fresher(&item->status, &row->report.status)) {
 			row->first.count = item->status.position;
 			row->report = *item;
+			older_status_limit(catalog_client_catalog(&top->guest), &item->group, &row->report.status);
 		}
 	} else if (item->kind == REPORT_PRODUCER) {
 		row = row_of(&top->streams, &item->stream);
@@ -175,10 +175,10 @@ static void put_group(const struct top *top, struct listing *listing, const stru
 	const struct group_status *status = &row->report.status;
 
 	listing_name(listing, 0, id, print_name_of(catalog_client_catalog(&top->guest), id));
-	listing_text(listing, 1, bytes_of_text(groups_health(status)));
+	listing_text(listing, 1, bytes_of_text(health_word(status->health.level)));
 	listing_number(listing, 2, status->voters);
 	listing_number(listing, 3, status->voters_up);
-	listing_number(listing, 4, status_crashes_tolerated(status));
+	listing_number(listing, 4, status->health.survives);
 	if (row->report.entries != UINT64_MAX)
 		listing_number(listing, 5, row->report.entries);
 	put_rate(listing, 6, top, &row->first);
@@ -319,7 +319,8 @@ int top_run(const struct catalog_settings *settings, int count, char **operand)
 	subcommand_connect(&top.guest);
 	top.survey = survey_new(&top.guest, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS | REPORT_OF_BACKLOG, &ops,
 		&top);
-	enter_raw_mode(&top);
+	if (settings->count == 0)
+		enter_raw_mode(&top);
 	do {
 		msec next = catalog_client_now(&top.guest) + POLL_EVERY;
 

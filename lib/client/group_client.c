@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "wire/skill.h"
 
 /* All times are in msec. */
 #define SEARCH_INTERVAL 100
@@ -564,6 +565,8 @@ uint64_t group_client_send(struct group_client *client, msec now, const struct c
 	/* An older member would close the link. It answers from its current state instead. */
 	if (!(catalog_skills(node_catalog(client->fetch->node), &client->member) & SKILL_SNAPSHOT_READS))
 		sent.snapshot = SNAPSHOT_NONE;
+	if (sent.kind == REQUEST_HEALTH && !(catalog_skills(node_catalog(client->fetch->node), &client->member) & SKILL_HEALTH))
+		sent.kind = REQUEST_STATUS;
 	if (client->state != MEMBER_CONNECTED || node_client_ask(client->fetch->node, client->link, &sent) != OK)
 		return 0;
 	if (request->kind != REQUEST_HISTORIES)
@@ -595,6 +598,8 @@ bool group_client_retry(struct group_client *client, msec now, enum error reason
 {
 	if (reason == ERROR_NOT_ALLOWED)
 		return group_client_move(client, now); /* this member is read-only */
+	if (reason == ERROR_NOT_LEADER && !may_wait(client, now) && !client->options.is_local)
+		return group_client_move(client, now); /* this member is stopping, or has a disk fault */
 	if (!is_retryable(reason) || !may_wait(client, now) || (client->options.is_local && is_refusal(reason)))
 		return false;
 	client->delivery = DELIVERY_NONE;

@@ -648,6 +648,7 @@ static const struct state_ops ops = {
 	.restore = staging_add_item,
 	.hash = staging_hash,
 	.count = count,
+	.figures = collection_figures,
 	.free = free_collection,
 };
 

@@ -179,6 +179,7 @@ void staging_idle(void *self);
 struct lease;
 /* The first byte of a value in `holds` is an enum lease_state, or one of these. */
 enum hold_tag { HOLD_TAG_CLAIMED = 4, HOLD_TAG_REVOKED, HOLD_TAG_SHARED };
+void collection_figures(const void *self, struct state_figures *out);   /* state_ops.figures */
 bool hold_find(const struct collection *self, struct bytes key, struct lease *out);   /* false also for shared leases */
 void hold_set(struct collection *self, struct bytes key, const struct lease *hold);
 void hold_remove(struct collection *self, struct bytes key);

@@ -130,6 +130,7 @@ void group_free(struct group *group)
 	group_snapshots_drop(group);
 	group_peers_fini(group);
 	group_capabilities_fini(group);
+	group_health_fini(group);
 	sync_fini(&group->sync);
 	restore_fini(&group->restore);
 	genesis_fini(&group->genesis);
@@ -210,6 +211,7 @@ void group_tick(struct group *group, msec now)
 		group_life_tick(group);
 		group_meeting_tick(group);
 		group_due(group);
+		group_health_tick(group);
 	}
 	group_turn(group);
 }
@@ -224,6 +226,7 @@ msec group_deadline(const struct group *group)
 	if (group->halted || group->left)
 		return at;
 	at = msec_min(at, msec_min(group_life_deadline(group), group_meeting_deadline(group)));
+	at = msec_min(at, group_health_deadline(group));
 	if (group->ending.is_archiving)
 		return msec_min(at, group->ending.retry_at);
 	at = msec_min(at, raft_deadline(group->raft));

@@ -15,9 +15,11 @@
 #define GROUPS_GROUP_H
 
 #include "replica/archive.h"
+#include "groups/health.h"
 #include "groups/profile.h"
 #include "replica/state.h"
 #include "raft/raft.h"
+#include "wire/limits.h"
 
 #define GROUP_COMPACT_ENTRIES 20000
 #define GROUP_COMMAND_MAX (1u << 20)       /* bytes in one command, one query or one result */
@@ -101,10 +103,23 @@ void group_peer_down(struct group *group, msec now, const struct id *peer, bool 
  * and no snapshot, and neither does a peer whose capabilities have not been recorded yet.
  */
 void group_peer_capabilities(struct group *group, msec now, const struct id *peer, uint64_t skills);
+/* Records the host name of a peer, or our own, for group_member_at. host: at most ENTRY_HOST_MAX bytes, copied; NULL: none. */
+void group_peer_host(struct group *group, const struct id *peer, const char *host);
 MUST_CHECK enum error group_receive(struct group *group, msec now, const struct id *peer, enum raft_lane lane,
 	struct bytes message);
 
 void group_persisted(struct group *group, msec now, uint64_t token, enum error status);
+/* The state of our storage, as the owner last measured it. group_deadline may change. */
+struct group_disk {
+	bool is_full;                    /* a write is waiting for free space */
+	bool is_measured;                /* the next two are known */
+	uint64_t used, free;             /* bytes in the store's files, and bytes available on their file system */
+};
+void group_set_disk(struct group *group, const struct group_disk *disk);
+const struct group_disk *group_disk(const struct group *group);
+enum member_condition group_own_condition(const struct group *group);   /* O(1), and without the verdict of the leader */
+/* Whether clients should use another member, because our disk has a fault and another voter is up. */
+bool group_refuses_clients(const struct group *group);
 void group_tick(struct group *group, msec now);
 msec group_deadline(const struct group *group);
 
@@ -270,12 +285,13 @@ struct group_status {
 	uint64_t position;               /* users' commands applied here */
 	uint64_t log_first, log_last;
 	uint8_t voters;                  /* committed */
-	uint8_t voters_up;               /* those that are up as seen from here, ourselves included */
+	uint8_t voters_up;               /* those with CONDITION_OK, ourselves included */
 	uint8_t crashes_tolerated;       /* by the committed voters if all are up */
 	bool online;
 	bool joint;
 	bool frozen;                     /* or in conflict with another history */
 	struct id state_hash;
+	struct health health;
 };
 void group_status(const struct group *group, struct group_status *out);      /* hashes the whole state */
 /* What the owner stores for image.committed. Returns false if there is nothing to store. O(1). */
@@ -287,8 +303,10 @@ struct group_member {
 	enum preference preference;
 	bool voter;
 	bool leader;
-	bool up;
+	bool up;                         /* its process answers (condition_is_alive), even if it cannot write */
 	uint64_t match;                  /* at the leader only */
+	enum member_condition condition;
+	char host[ENTRY_HOST_MAX + 1];   /* also of a voter that is down; empty: unknown */
 };
 bool group_member_at(const struct group *group, size_t n, struct group_member *out);   /* by id, ourselves included */
 

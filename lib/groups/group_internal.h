@@ -17,6 +17,7 @@
  *      group_conflict.c    other histories: merges and conflicts
  *      group_archive.c    the archive that is written before a store is erased
  *      group_out.c        queues of effects and facts
+ *      group_health.c     the condition of members, and the health of the group
  *      group_look.c       status, members, invariants
  */
 #ifndef GROUPS_GROUP_INTERNAL_H
@@ -59,7 +60,49 @@
 
 /* ---- the parts ---- */
 
+#define HEALTH_VOTERS_MAX (4 * VOTERS_MAX) /* in the committed and the latest configuration together */
+#define HEALTH_VERDICTS_MAX 64
+#define HEALTH_SAMPLES (HEALTH_PATIENCE / HEALTH_PERIOD + 1)
+
+/* The members whose condition is not CONDITION_OK. */
+struct verdicts {
+	size_t count;
+	struct verdict {
+		struct member member;
+		enum member_condition condition;
+	} on[HEALTH_VERDICTS_MAX];
+};
+
+struct peer_health {
+	msec heard_at;                   /* its latest message of any kind, in any term */
+	bool is_watched;                 /* it owes us regular messages, */
+	msec watched_since;              /* since then */
+	bool is_told;                    /* it has our latest HEALTH */
+	bool is_suspect;                 /* our latest HEALTH has a verdict on it */
+	enum member_condition reported;         /* from its latest HEALTH, as is the next */
+	struct verdicts *unheard;        /* the voters that it does not hear; NULL: none */
+};
+
+struct health_watch {
+	struct health_sample {
+		uint64_t last;           /* index of the last entry */
+		uint64_t token;          /* of the latest PERSIST */
+	} sample[HEALTH_SAMPLES];        /* one for each HEALTH_PERIOD; the first is at least HEALTH_PATIENCE old */
+	uint32_t life;                   /* in which the samples were taken */
+	msec sample_at, check_at;
+	uint64_t led_term;               /* the latest term in which we led, */
+	msec led_since;                  /* and when that began */
+	struct verdicts verdicts;        /* of the latest leader */
+	msec verdicts_at;
+	bool has_verdicts;
+	struct blob *told;               /* our latest HEALTH; NULL: none yet */
+	enum member_condition told_own;
+	struct group_disk disk;
+	struct id_table hosts;           /* char[ENTRY_HOST_MAX + 1], of peers and of voters that are down */
+};
+
 struct group_peer {
+	struct peer_health health;
 	struct id id;
 	bool expected;
 	bool up;
@@ -158,6 +201,7 @@ struct group {
 	struct lineage lineage;
 	struct sync sync;
 	struct restore restore;
+	struct health_watch health;
 	struct id_table peers;           /* struct group_peer * */
 	msec now;                        /* of the latest input */
 	struct id_table capabilities;    /* uint64_t *: enum skill, of peers and of voters that are down */
@@ -301,6 +345,19 @@ void group_require_content(struct group *group);
  */
 bool group_withholds(struct group *group, const struct sending *sending);
 void group_capabilities_fini(struct group *group);
+
+/* ---- group_health.c ---- */
+
+enum member_condition group_condition(const struct group *group, const struct member *member);
+void group_health_judge(const struct group *group, struct group_status *status);      /* fills in health and voters_up */
+void group_health_describe(const struct group *group, struct group_member *member);   /* fills in up, condition and host */
+MUST_CHECK enum error group_health_receive(struct group *group, struct group_peer *peer, const struct group_message *message);
+void group_health_heard(struct group *group, struct group_peer *peer);    /* for every message */
+void group_health_forget(struct group *group, struct group_peer *peer);   /* its bond has begun or ended */
+void group_health_soon(struct group *group);                              /* the leader or the voters have changed */
+void group_health_tick(struct group *group);
+msec group_health_deadline(const struct group *group);
+void group_health_fini(struct group *group);
 
 /* ---- group_query.c ---- */
 

@@ -46,16 +46,6 @@ void group_hello(const struct group *group, struct group_hello *out)
 	};
 }
 
-static uint8_t voters_up(const struct group *group, const struct voters *voters)
-{
-	struct raft_progress progress;
-	uint8_t up = voters_have(voters, &group->self);
-
-	for (size_t n = 0; raft_progress(group->raft, n, &progress); n++)
-		up = (uint8_t)(up + (progress.up && voters_have(voters, &progress.member)));
-	return up;
-}
-
 void group_status(const struct group *group, struct group_status *out)
 {
 	const struct configuration *committed = NULL;
@@ -74,12 +64,13 @@ void group_status(const struct group *group, struct group_status *out)
 		.frozen = group->replica.frozen || group->conflicts > 0,
 		.state_hash = group->replica.state.ops->hash(group->replica.state.self),
 	};
+	out->health.own = group_condition(group, &group->self);
 	if (!group_has_lineage(group) || out->commit == 0)
 		return;
 	committed = group_configuration(group, out->commit);
 	out->joint = configuration_is_joint(committed);
 	out->voters = committed->incoming.count;
-	out->voters_up = voters_up(group, &committed->incoming);
+	group_health_judge(group, out);
 	out->crashes_tolerated = committed->incoming.pair != 0 ? 1 :
 		(uint8_t)(out->voters - voters_majority(&committed->incoming));
 }
@@ -107,7 +98,6 @@ static void show_self(const struct group *group, struct group_member *out)
 		.member = group->self,
 		.preference = group->options.preference,
 		.leader = id_equal(&group->leader, &group->self.peer),
-		.up = true,
 		.match = raft_last(group->raft),
 	};
 	if (group_has_lineage(group) && commit > 0)
@@ -124,6 +114,7 @@ bool group_member_at(const struct group *group, size_t n, struct group_member *o
 		before++;
 	if (n == before) {
 		show_self(group, out);
+		group_health_describe(group, out);
 		return true;
 	}
 	if (!raft_progress(group->raft, n < before ? n : n - 1, &progress))
@@ -133,9 +124,9 @@ bool group_member_at(const struct group *group, size_t n, struct group_member *o
 		.preference = progress.preference,
 		.voter = progress.voter,
 		.leader = id_equal(&group->leader, &progress.member.peer),
-		.up = progress.up,
 		.match = progress.match,
 	};
+	group_health_describe(group, out);
 	return true;
 }
 

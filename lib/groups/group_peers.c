@@ -30,6 +30,8 @@ static struct group_peer *peer_get(struct group *group, const struct id *id)
 
 void group_peers_fini(struct group *group)
 {
+	for (size_t i = 0; i < group->peers.count; i++)
+		group_health_forget(group, group->peers.slot[i].value);
 	id_table_free_all(&group->peers);
 }
 
@@ -95,6 +97,8 @@ static void tell_raft(struct group *group, struct group_peer *peer)
 		raft_peer_down(group->raft, group->now, &peer->id, true);
 		sync_source_down(&group->sync, &peer->id);
 	}
+	if (belongs != peer->in_raft)
+		group_health_forget(group, peer);
 	peer->in_raft = belongs;
 	if (is_excluded && !peer->is_excluded)
 		group_tell(group, GROUP_EXCLUDED)->peer = peer->id;
@@ -211,6 +215,7 @@ void group_peer_down(struct group *group, msec now, const struct id *id, bool cl
 		raft_peer_down(group->raft, now, id, closed);
 		sync_source_down(&group->sync, id);
 	}
+	group_health_forget(group, peer);
 	genesis_peer_gone(&group->genesis, now, id);
 	peer->in_raft = peer->up = peer->is_excluded = false;
 	if (!peer->expected)
@@ -273,6 +278,8 @@ static enum error receive_ours(struct group *group, struct group_peer *peer, str
 
 	if (group_wire_decode(bytes, &message) != OK)
 		return ERROR_MALFORMED;
+	if (message.kind == MESSAGE_HEALTH)
+		return group_health_receive(group, peer, &message);
 	if (message.kind >= MESSAGE_STATEMENT)
 		return group_meeting_receive(group, peer, &message);
 	if (group->ending.is_archiving)
@@ -298,6 +305,7 @@ enum error group_receive(struct group *group, msec now, const struct id *id, enu
 	if (peer == NULL || !peer->up || group->halted || group->left)
 		return OK;
 	group->now = now;
+	group_health_heard(group, peer);
 	if (group_wire_is_ours(message))
 		error = receive_ours(group, peer, message);
 	else if (peer->in_raft && !group->ending.is_archiving)

@@ -52,6 +52,7 @@ static void leader_changed(struct group *group, const struct raft_output *output
 	group->step_index = 0;
 	if (id_equal(&group->leader, &output->to.peer) && group->leader_term == output->term)
 		return;
+	group_health_soon(group);
 	group->leader = output->to.peer;
 	group->leader_term = output->term;
 	fact = group_tell(group, GROUP_LEADER);
@@ -64,6 +65,7 @@ static void configured(struct group *group)
 	const struct configuration *committed = group_configuration(group, raft_commit(group->raft));
 
 	group->note_dead_at = group->now + GROUP_NOTE_DEAD;
+	group_health_soon(group);
 	if (configuration_is_joint(committed) || voters_equal(&committed->incoming, &group->voters.incoming))
 		return;
 	group->voters = *committed;

@@ -29,6 +29,8 @@ enum group_message_kind {
 	/* Only to peers with SKILL_HISTORIES. number: as for STATEMENT. */
 	MESSAGE_PROFILE,             /* lineage, number, bytes: see profile.h */
 	MESSAGE_DISCARD,             /* lineage, number: an operator orders that it be discarded */
+	/* Only to peers with SKILL_HEALTH; see group_health.c. number: the sender's term if it leads, otherwise 0. */
+	MESSAGE_HEALTH,              /* lineage, kind: the sender's condition, number, bytes: verdicts */
 	MESSAGE_END
 };
 

@@ -612,9 +612,18 @@ static void locks_free(void *self)
 	memory_free(self);
 }
 
+static void figures(const void *self, struct state_figures *out)
+{
+	const struct locks *locks = self;
+
+	out->locks_held = 0;
+	for (size_t i = 0; i < locks->count; i++)
+		out->locks_held += locks->lock[i].count > 0 && locks->lock[i].name.size > 0;
+}
+
 static const struct state_ops ops = {.signature = signature, .apply = apply, .query = query, .freeze = freeze, .items = items,
 	.thaw = thaw, .clear = clear, .restore = restore, .hash = hash_of, .free = locks_free, .needs = needs,
-	.content_needs = content_needs, .due = due, .due_at = due_at, .idle = idle};
+	.content_needs = content_needs, .due = due, .due_at = due_at, .idle = idle, .figures = figures};
 
 size_t lock_state_held(const struct state *state, size_t from, struct lock_holding *out)
 {

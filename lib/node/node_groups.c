@@ -32,8 +32,10 @@ void node_tell_groups(struct node *node, msec now, const struct card *card, bool
 			groups_peer_found(node->groups, now, group, &card->peer, card->skills);
 		else
 			groups_peer_gone(node->groups, now, group, &card->peer);
-		if (!departed && id_set_has(&card->groups, group))
+		if (!departed && id_set_has(&card->groups, group)) {
 			groups_peer_named(node->groups, group, &card->peer, card_name(card, group));
+			groups_peer_host(node->groups, group, &card->peer, card->host);
+		}
 	}
 }
 
@@ -92,6 +94,7 @@ enum error node_group_adopt(struct node *node, msec now, const struct node_group
 
 	if (error != OK)
 		return error;
+	group_peer_host(group, &node->options.identity->public_key, announce_card(node->announce)->host);
 	if (join->checks_name)
 		node_names_add(node, now, group_id(group), join);
 	else

@@ -25,7 +25,8 @@ enum report_part {
 	REPORT_OF_GROUPS = 2,
 	REPORT_OF_STREAMS = 4,
 	REPORT_OF_LINKS = 8,
-	REPORT_OF_BACKLOG = 16             /* a node without SKILL_ACCOUNTING ignores it */
+	REPORT_OF_BACKLOG = 16,            /* a node without SKILL_ACCOUNTING ignores it */
+	REPORT_OF_MEMBERS = 32             /* only with REPORT_OF_GROUPS; a node without SKILL_HEALTH ignores it */
 };
 
 struct node;

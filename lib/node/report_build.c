@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "base/version.h"
 #include "node/node_internal.h"
 #include "node/report_internal.h"
 
@@ -65,7 +66,8 @@ static void add_node(struct builder *builder)
 			.received = node->traffic.received,
 			.messages = count.announce.messages_sent + count.exchange.messages_sent,
 			.news = count.announce.gossip_received,
-			.refused = count.entries_refused});
+			.refused = count.entries_refused,
+			.version = bytes_of_text(MOSAIK_VERSION)});
 	for (const struct node_trouble *trouble = node->troubles; trouble; trouble = trouble->next)
 		add_item(builder, &(struct report_item){.kind = REPORT_TROUBLE, .text = bytes_of_text(trouble->text)});
 }
@@ -127,29 +129,60 @@ static void add_links(struct builder *builder)
 
 /* ---- groups ---- */
 
-static void add_group(struct builder *builder, const struct id *id)
+static void add_group(struct builder *builder, const struct group *group)
 {
-	const struct group *group = groups_find(builder->node->groups, id);
 	const struct state *state = group_state(group);
-	struct report_item item = {.kind = REPORT_GROUP, .group = *id, .entries = UINT64_MAX};
+	const struct group_disk *disk = group_disk(group);
+	struct state_figures figures = {STATE_FIGURE_NONE, STATE_FIGURE_NONE, STATE_FIGURE_NONE, STATE_FIGURE_NONE,
+		STATE_FIGURE_NONE};
+	struct report_item item;
 	struct group_member member;
 
+	if (state->ops->figures)
+		state->ops->figures(state->self, &figures);
+	else if (state->ops->count)
+		figures.entries = state->ops->count(state->self);
+	item = (struct report_item){.kind = REPORT_GROUP,
+		.group = *group_id(group),
+		.entries = figures.entries,
+		.disk_used = disk->is_measured ? disk->used : UINT64_MAX,
+		.disk_free = disk->is_measured ? disk->free : UINT64_MAX,
+		.jobs_ready = figures.jobs_ready,
+		.jobs_running = figures.jobs_running,
+		.jobs_failed = figures.jobs_failed,
+		.locks_held = figures.locks_held};
 	group_status(group, &item.status);
 	while (group_member_at(group, item.members, &member)) {
 		item.members++;
-		item.members_up += member.up;
+		item.members_up += member.condition == CONDITION_OK;
 	}
-	if (state->ops->count)
-		item.entries = state->ops->count(state->self);
 	add_item(builder, &item);
 }
 
-static void add_groups(struct builder *builder)
+static void add_members(struct builder *builder, const struct group *group)
+{
+	struct group_member member;
+
+	for (size_t n = 0; group_member_at(group, n, &member); n++)
+		add_item(builder,
+			&(struct report_item){.kind = REPORT_MEMBER,
+				.group = *group_id(group),
+				.peer = member.member.peer,
+				.is_voter = member.voter,
+				.is_leader = member.leader,
+				.condition = member.condition,
+				.text = bytes_of_text(member.host)});
+}
+
+static void add_groups(struct builder *builder, bool with_members)
 {
 	const struct id *id;
 
-	for (size_t n = 0; (id = groups_at(builder->node->groups, n)) != NULL; n++)
-		add_group(builder, id);
+	for (size_t n = 0; (id = groups_at(builder->node->groups, n)) != NULL; n++) {
+		add_group(builder, groups_find(builder->node->groups, id));
+		if (with_members)
+			add_members(builder, groups_find(builder->node->groups, id));
+	}
 }
 
 /* ---- streams ---- */
@@ -245,7 +278,7 @@ static void add_parts(struct builder *builder, uint64_t parts)
 		add_counts(builder);
 	}
 	if (parts & REPORT_OF_GROUPS)
-		add_groups(builder);
+		add_groups(builder, (parts & REPORT_OF_MEMBERS) != 0);
 	if (parts & REPORT_OF_STREAMS)
 		add_streams(builder);
 	if (parts & REPORT_OF_LINKS)

@@ -9,8 +9,9 @@
 #include "wire/limits.h"
 
 #define FIELDS_MAX 64          /* per item, including fields that later versions add */
+#define GROUP_EXTRAS 7         /* fields of GROUP from the health on */
 
-/* The number of fields that this version defines for each kind, including the kind itself. */
+/* The number of fields that every version sends for each kind, including the kind itself. */
 static const uint8_t known_fields[REPORT_KINDS] = {[REPORT_NODE] = 9,
 	[REPORT_GROUP] = 6,
 	[REPORT_PRODUCER] = 5,
@@ -20,7 +21,16 @@ static const uint8_t known_fields[REPORT_KINDS] = {[REPORT_NODE] = 9,
 	[REPORT_TROUBLE] = 2,
 	[REPORT_COUNTS] = 1 + COUNTS,
 	[REPORT_LINK] = 4,
-	[REPORT_BACKLOG] = 11};
+	[REPORT_BACKLOG] = 11,
+	[REPORT_MEMBER] = 7};
+
+/* The number of optional fields that an item has. */
+static size_t extra_fields(const struct report_item *item)
+{
+	if (item->kind == REPORT_NODE)
+		return item->version.size > 0;
+	return item->kind == REPORT_GROUP && !item->status.health.is_estimate ? GROUP_EXTRAS : 0;
+}
 
 /* ---- encoding ---- */
 
@@ -30,16 +40,47 @@ static void put_numbers(struct buffer *out, const uint64_t *number, size_t count
 		cbor_put_uint(out, number[i]);
 }
 
+static void put_figure(struct buffer *out, uint64_t figure)
+{
+	if (figure == UINT64_MAX)
+		cbor_put_null(out);
+	else
+		cbor_put_uint(out, figure);
+}
+
+static void put_optional_text(struct buffer *out, struct bytes text)
+{
+	if (text.size == 0)
+		cbor_put_null(out);
+	else
+		cbor_put_text(out, text);
+}
+
+static void put_member(struct buffer *out, const struct report_item *item)
+{
+	cbor_put_id(out, &item->group);
+	cbor_put_id(out, &item->peer);
+	cbor_put_bool(out, item->is_voter);
+	cbor_put_bool(out, item->is_leader);
+	cbor_put_uint(out, item->condition);
+	put_optional_text(out, item->text);
+}
+
 static void put_group(struct buffer *out, const struct report_item *item)
 {
+	const uint64_t figures[] = {item->disk_used, item->disk_free, item->jobs_ready, item->jobs_running, item->jobs_failed,
+		item->locks_held};
+
 	cbor_put_id(out, &item->group);
 	client_wire_put_status(out, &item->status);
 	cbor_put_uint(out, item->members);
 	cbor_put_uint(out, item->members_up);
-	if (item->entries == UINT64_MAX)
-		cbor_put_null(out);
-	else
-		cbor_put_uint(out, item->entries);
+	put_figure(out, item->entries);
+	if (extra_fields(item) == 0)
+		return;
+	client_wire_put_health(out, &item->status.health);
+	for (size_t i = 0; i < sizeof figures / sizeof *figures; i++)
+		put_figure(out, figures[i]);
 }
 
 static void put_backlog(struct buffer *out, const struct report_item *item)
@@ -48,10 +89,7 @@ static void put_backlog(struct buffer *out, const struct report_item *item)
 		(uint64_t)item->span};
 
 	cbor_put_id(out, &item->group);
-	if (item->text.size == 0)
-		cbor_put_null(out);
-	else
-		cbor_put_text(out, item->text);
+	put_optional_text(out, item->text);
 	put_numbers(out, numbers, sizeof numbers / sizeof *numbers);
 }
 
@@ -65,7 +103,7 @@ void report_put_item(struct buffer *out, const struct report_item *item)
 	const uint64_t link[] = {item->way, item->rtt_us};
 
 	ASSERT(item->kind > 0 && item->kind < REPORT_KINDS && item->span >= 0);
-	cbor_put_array(out, known_fields[item->kind]);
+	cbor_put_array(out, known_fields[item->kind] + extra_fields(item));
 	cbor_put_uint(out, item->kind);
 	if (item->kind == REPORT_NODE)
 		put_numbers(out, node, sizeof node / sizeof *node);
@@ -75,6 +113,8 @@ void report_put_item(struct buffer *out, const struct report_item *item)
 		cbor_put_text(out, item->text);
 	else if (item->kind == REPORT_COUNTS)
 		put_numbers(out, item->counted, COUNTS);
+	else if (item->kind == REPORT_MEMBER)
+		put_member(out, item);
 	else if (item->kind != REPORT_LINK)
 		cbor_put_id(out, &item->stream);
 	if (item->kind == REPORT_SUBSCRIBER || item->kind == REPORT_CHANNEL || item->kind == REPORT_LINK)
@@ -89,6 +129,8 @@ void report_put_item(struct buffer *out, const struct report_item *item)
 		put_numbers(out, link, sizeof link / sizeof *link);
 	else if (item->kind == REPORT_BACKLOG)
 		put_backlog(out, item);
+	else if (item->kind == REPORT_NODE && extra_fields(item) > 0)
+		cbor_put_text(out, item->version);
 }
 
 struct blob *report_encode_ask(uint64_t parts)
@@ -120,7 +162,33 @@ static msec get_span(struct cbor *in)
 	return (msec)cbor_uint_up_to(in, REPORT_SPAN_MAX);
 }
 
-static void get_node(struct cbor *in, struct report_item *item)
+static uint64_t get_figure(struct cbor *in)
+{
+	if (cbor_peek(in) != CBOR_NULL)
+		return cbor_uint(in);
+	cbor_null(in);
+	return UINT64_MAX;
+}
+
+/* The text is printed without escaping, so it must be safe on a terminal. */
+static struct bytes get_text(struct cbor *in)
+{
+	struct bytes text = cbor_text(in);
+
+	if (!card_is_name(text))
+		cbor_fail(in);
+	return text;
+}
+
+static struct bytes get_optional_text(struct cbor *in)
+{
+	if (cbor_peek(in) != CBOR_NULL)
+		return get_text(in);
+	cbor_null(in);
+	return bytes_of(NULL, 0);
+}
+
+static void get_node(struct cbor *in, size_t fields, struct report_item *item)
 {
 	item->span = get_span(in);
 	item->neighbours = cbor_uint(in);
@@ -130,27 +198,35 @@ static void get_node(struct cbor *in, struct report_item *item)
 	item->messages = cbor_uint(in);
 	item->news = cbor_uint(in);
 	item->refused = cbor_uint(in);
+	if (fields > known_fields[REPORT_NODE] && cbor_peek(in) == CBOR_TEXT)
+		item->version = get_text(in);
 }
 
-static void get_group(struct cbor *in, struct report_item *item)
+static void get_member(struct cbor *in, struct report_item *item)
 {
+	item->group = cbor_id(in);
+	item->peer = cbor_id(in);
+	item->is_voter = cbor_bool(in);
+	item->is_leader = cbor_bool(in);
+	item->condition = condition_of_number(cbor_uint(in));
+	item->text = get_optional_text(in);
+}
+
+static void get_group(struct cbor *in, size_t fields, struct report_item *item)
+{
+	uint64_t *figures[] = {&item->disk_used, &item->disk_free, &item->jobs_ready, &item->jobs_running, &item->jobs_failed,
+		&item->locks_held};
+	bool has_extras = fields >= known_fields[REPORT_GROUP] + (size_t)GROUP_EXTRAS;
+
 	item->group = cbor_id(in);
 	item->status = client_wire_get_status(in);
 	item->members = cbor_uint(in);
 	item->members_up = cbor_uint(in);
-	item->entries = UINT64_MAX;
-	if (cbor_peek(in) == CBOR_NULL)
-		cbor_null(in);
-	else
-		item->entries = cbor_uint(in);
-}
-
-/* The text is printed without escaping, so it must be safe on a terminal. */
-static void get_text(struct cbor *in, struct report_item *item)
-{
-	item->text = cbor_text(in);
-	if (!card_is_name(item->text))
-		cbor_fail(in);
+	item->entries = get_figure(in);
+	if (has_extras)
+		item->status.health = client_wire_get_health(in);
+	for (size_t i = 0; i < sizeof figures / sizeof *figures; i++)
+		*figures[i] = has_extras ? get_figure(in) : UINT64_MAX;
 }
 
 static void get_counts(struct cbor *in, struct report_item *item)
@@ -170,10 +246,7 @@ static void get_backlog(struct cbor *in, struct report_item *item)
 {
 	item->stream = cbor_id(in);
 	item->group = cbor_id(in);
-	if (cbor_peek(in) == CBOR_NULL)
-		cbor_null(in);
-	else
-		get_text(in, item);
+	item->text = get_optional_text(in);
 	item->members = cbor_uint(in);
 	item->offset = cbor_uint(in);
 	item->records = cbor_uint(in);
@@ -217,20 +290,22 @@ static bool get_item(struct cbor *in, struct report_item *item)
 		cbor_fail(in);
 	*item = (struct report_item){.kind = is_known ? (enum report_kind)kind : REPORT_KINDS};
 	if (kind == REPORT_NODE)
-		get_node(in, item);
+		get_node(in, fields, item);
 	else if (kind == REPORT_GROUP)
-		get_group(in, item);
+		get_group(in, fields, item);
 	else if (kind == REPORT_TROUBLE)
-		get_text(in, item);
+		item->text = get_text(in);
 	else if (kind == REPORT_COUNTS)
 		get_counts(in, item);
 	else if (kind == REPORT_LINK)
 		get_link(in, item);
 	else if (kind == REPORT_BACKLOG)
 		get_backlog(in, item);
+	else if (kind == REPORT_MEMBER)
+		get_member(in, item);
 	else if (is_known)
 		get_stream(in, item);
-	for (size_t i = known; !in->failed && i < fields; i++)
+	for (size_t i = known + extra_fields(item); !in->failed && i < fields; i++)
 		cbor_skip(in);
 	return is_known && !in->failed;
 }

@@ -3,8 +3,9 @@
  *
  * An item is an array that starts with its kind. Later versions may add kinds and append fields; the decoder skips both.
  *
- *      NODE        [1, uptime, neighbours, peers, sent, received, messages, news, refused]
- *      GROUP       [2, group, status, members, members up, entries or null]  status: see client.h
+ *      NODE        [1, uptime, neighbours, peers, sent, received, messages, news, refused, version]
+ *      GROUP       [2, group, status, members, members up, entries or null, health, disk used, disk free, jobs ready,
+ *                  jobs running, jobs failed, locks held]                    see client_wire.h; a figure may be null
  *      PRODUCER    [3, stream, records, subscribers, waiting]
  *      SUBSCRIBER  [4, stream, peer, records, bytes, queued, dropped, age]   of the preceding PRODUCER
  *      CONSUMER    [5, stream]
@@ -14,6 +15,9 @@
  *      LINK        [9, peer, way, rtt us]                                    a connected peer; way: see base/address.h
  *      BACKLOG     [10, stream, group, label or null, members, offset, records, bytes, in flight, failed, age of the oldest]
  *                  Uptime and ages are in msec. BACKLOG describes one consumer group; see struct group_backlog.
+ *      MEMBER      [11, group, peer, is voter, is leader, condition, host or null]   of the preceding GROUP, as its node sees it
+ *
+ * Older versions end NODE before the version, and GROUP before the health.
  */
 #ifndef NODE_REPORT_WIRE_H
 #define NODE_REPORT_WIRE_H
@@ -35,6 +39,7 @@ enum report_kind {
 	REPORT_COUNTS,
 	REPORT_LINK,
 	REPORT_BACKLOG,
+	REPORT_MEMBER,
 	REPORT_KINDS
 };
 
@@ -53,7 +58,7 @@ enum report_count {
 
 struct report_item {
 	enum report_kind kind;
-	msec span;                       /* NODE: uptime. SUBSCRIBER, CHANNEL: running time; 0: not running */
+	msec span;		       /* NODE: uptime. SUBSCRIBER, CHANNEL: running time; 0: not running */
 	/* NODE */
 	uint64_t neighbours;
 	uint64_t peers;                  /* in its catalog, including itself */
@@ -61,11 +66,19 @@ struct report_item {
 	uint64_t messages;               /* discovery messages sent */
 	uint64_t news;                   /* announcements received */
 	uint64_t refused;                /* invalid catalog entries */
+	struct bytes version;            /* safe on a terminal; borrowed; empty: an older version */
 	/* GROUP */
 	struct id group;
 	struct group_status status;
 	uint64_t members, members_up;
 	uint64_t entries;                /* items in the store; UINT64_MAX: unknown */
+	/* If status.health.is_estimate, the next six are not sent. UINT64_MAX: unknown, or the figure does not apply. */
+	uint64_t disk_used, disk_free;   /* bytes; see struct group_disk */
+	uint64_t jobs_ready, jobs_running, jobs_failed;
+	uint64_t locks_held;
+	/* MEMBER also uses group, peer and text (the host name, or empty). */
+	bool is_voter, is_leader;
+	enum member_condition condition;
 	/* other kinds */
 	struct id stream;
 	struct id peer;                  /* SUBSCRIBER, CHANNEL, LINK: the remote end */

@@ -311,6 +311,13 @@ bool raft_progress(const struct raft *raft, size_t n, struct raft_progress *out)
 	return true;
 }
 
+uint64_t raft_match_of(const struct raft *raft, const struct member *member)
+{
+	const struct peer *peer = raft_find(raft, member);
+
+	return peer && raft->role == RAFT_IS_LEADER ? peer->match : 0;
+}
+
 msec raft_led_at(const struct raft *raft, msec now)
 {
 	return raft->role == RAFT_IS_LEADER ? now : raft->heard_at;

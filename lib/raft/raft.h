@@ -216,6 +216,8 @@ struct raft_progress {
 };
 /* The n-th other member by peer id, as the leader sees it. On other members, match is 0. false: there are fewer. */
 bool raft_progress(const struct raft *raft, size_t n, struct raft_progress *out);
+/* Leader: the index up to which another member has acknowledged our log in this term; 0 if it is unknown. */
+uint64_t raft_match_of(const struct raft *raft, const struct member *member);
 
 /*
  * The one of a pair of voters that goes on without the other, for good. NULL: this is no pair,

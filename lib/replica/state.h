@@ -29,6 +29,14 @@ struct state_moment {
 
 struct state;
 
+/* What a state contains, for reports. A figure that does not apply to the state is STATE_FIGURE_NONE. */
+#define STATE_FIGURE_NONE UINT64_MAX
+struct state_figures {
+	uint64_t entries;                /* what `len` prints */
+	uint64_t jobs_ready, jobs_running, jobs_failed;
+	uint64_t locks_held;
+};
+
 struct state_ops {
 	/* Kind and parameters ("map str u64"): part of the group's identity, so that unlike states never meet. */
 	void (*signature)(const void *self, struct buffer *out);
@@ -88,6 +96,8 @@ struct state_ops {
 
 	/* How many items the content has; O(1). NULL: nobody knows. */
 	uint64_t (*count)(const void *self);
+	/* Sets the figures that apply to this state, and leaves the others. NULL: none apply. */
+	void (*figures)(const void *self, struct state_figures *out);
 
 	void (*free)(void *self);        /* NULL is fine */
 };

@@ -12,11 +12,14 @@
  *     C -> M  FOLLOW  [4, ticket, what, position, filter]      what: 0 log, 1 changes, 2 status, 3 all changes; from that position on
  *     C -> M  ADMIN   [6, ticket, verb, peer]                  verb: 1 declare dead; 3 discard the history `peer`
  *     C -> M  HISTORIES [7, ticket]                            result: [profile ...], see group_histories
+ *     C -> M  HEALTH  [8, ticket]                              as STATUS, with health, conditions and host names
  *     M -> C  RESULT  [1, ticket, outcome, position, result]   to everything but FOLLOW; to FOLLOW only if it is refused
  *     M -> C  EVENT   [2, ticket, kind, position, term, bytes] for FOLLOW, without end. kind: 0 record, 1 change, 2 reset,
  *                                                              3 status
  *
  * HISTORIES and the verb 3 need SKILL_HISTORIES at the member, and `snapshot` needs SKILL_SNAPSHOT_READS.
+ * HEALTH needs SKILL_HEALTH. A FOLLOW of the status with a filter that is not empty requests events in the form of HEALTH;
+ * older members ignore the filter.
  *
  * A member whose history does not serve clients (group_redirects) refuses the handshake with 30409, and closes the links that it
  * has. Clients of every version then try the next member. The number in the handshake can override that: see `access` below.
@@ -68,7 +71,8 @@ enum client_request_kind {
 	REQUEST_FOLLOW = 4,
 	REQUEST_LEAVE = 5,                   /* refused */
 	REQUEST_ADMIN = 6,
-	REQUEST_HISTORIES = 7
+	REQUEST_HISTORIES = 7,
+	REQUEST_HEALTH = 8
 };
 enum client_verb { VERB_TRANSFER, VERB_DECLARE_DEAD, VERB_ADOPT, VERB_DISCARD };   /* TRANSFER and ADOPT are refused */
 /* FOLLOW_ALL_CHANGES includes the optional changes (STATE_CHANGE_OPTIONAL). The member needs SKILL_JOBS for it. */

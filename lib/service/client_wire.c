@@ -3,6 +3,8 @@
  */
 #include "service/client_wire.h"
 
+#include <string.h>
+
 #include "base/check.h"
 #include "base/memory.h"
 #include "wire/cbor.h"
@@ -40,6 +42,7 @@ static size_t request_fields(uint64_t kind)
 		[REQUEST_LEAVE] = 2,
 		[REQUEST_ADMIN] = 4,
 		[REQUEST_HISTORIES] = 2,
+		[REQUEST_HEALTH] = 2,
 	};
 
 	return kind < sizeof fields ? fields[kind] : 0;
@@ -78,6 +81,7 @@ struct blob *client_wire_request(const struct client_request *request)
 	case REQUEST_STATUS:
 	case REQUEST_LEAVE:
 	case REQUEST_HISTORIES:
+	case REQUEST_HEALTH:
 		break;
 	}
 	return blob_from_buffer(&out);
@@ -108,6 +112,7 @@ static void decode_fields(struct cbor *in, struct client_request *request)
 	case REQUEST_STATUS:
 	case REQUEST_LEAVE:
 	case REQUEST_HISTORIES:
+	case REQUEST_HEALTH:
 		break;
 	}
 	if (request->bytes.size > GROUP_COMMAND_MAX)
@@ -226,12 +231,32 @@ struct group_status client_wire_get_status(struct cbor *in)
 	status.joint = cbor_bool(in);
 	status.frozen = cbor_bool(in);
 	status.state_hash = cbor_id(in);
+	status.health = health_estimate(&status);
 	return status;
 }
 
-static void put_member(struct buffer *out, const struct group_member *member)
+void client_wire_put_health(struct buffer *out, const struct health *health)
 {
-	cbor_put_array(out, MEMBER_ITEMS);
+	cbor_put_array(out, 3);
+	cbor_put_uint(out, health->level);
+	cbor_put_uint(out, health->survives);
+	cbor_put_uint(out, health->own);
+}
+
+struct health client_wire_get_health(struct cbor *in)
+{
+	struct health health = {.is_estimate = false};
+
+	cbor_array_of(in, 3);
+	health.level = (enum health_level)cbor_uint_up_to(in, HEALTH_GOOD);
+	health.survives = (uint8_t)cbor_uint_up_to(in, VOTERS_MAX);
+	health.own = condition_of_number(cbor_uint(in));
+	return health;
+}
+
+static void put_member(struct buffer *out, const struct group_member *member, bool with_health)
+{
+	cbor_put_array(out, with_health ? MEMBER_ITEMS + 2 : MEMBER_ITEMS);
 	cbor_put_id(out, &member->member.peer);
 	cbor_put_uint(out, member->member.incarnation);
 	cbor_put_uint(out, member->preference);
@@ -239,13 +264,18 @@ static void put_member(struct buffer *out, const struct group_member *member)
 	cbor_put_bool(out, member->leader);
 	cbor_put_bool(out, member->up);
 	cbor_put_uint(out, member->match);
+	if (with_health) {
+		cbor_put_uint(out, member->condition);
+		cbor_put_text(out, bytes_of_text(member->host));
+	}
 }
 
-static struct group_member get_member(struct cbor *in)
+static struct group_member get_member(struct cbor *in, bool with_health)
 {
-	struct group_member member;
+	struct group_member member = {.match = 0};
+	struct bytes host;
 
-	cbor_array_of(in, MEMBER_ITEMS);
+	cbor_array_of(in, with_health ? MEMBER_ITEMS + 2 : MEMBER_ITEMS);
 	member.member.peer = cbor_id(in);
 	member.member.incarnation = cbor_uint(in);
 	member.preference = (enum preference)cbor_uint_up_to(in, PREFER_OBSERVER);
@@ -253,10 +283,19 @@ static struct group_member get_member(struct cbor *in)
 	member.leader = cbor_bool(in);
 	member.up = cbor_bool(in);
 	member.match = cbor_uint(in);
+	member.condition = member.up ? CONDITION_OK : CONDITION_DOWN;
+	if (!with_health)
+		return member;
+	member.condition = condition_of_number(cbor_uint(in));
+	host = cbor_text(in);
+	if (host.size > ENTRY_HOST_MAX)
+		cbor_fail(in);
+	else if (host.size > 0)
+		memcpy(member.host, host.data, host.size);
 	return member;
 }
 
-void client_wire_status(const struct group *group, const struct id *self, struct buffer *out)
+void client_wire_status(const struct group *group, const struct id *self, bool with_health, struct buffer *out)
 {
 	struct group_status status;
 	struct group_member member;
@@ -265,27 +304,36 @@ void client_wire_status(const struct group *group, const struct id *self, struct
 	group_status(group, &status);
 	while (count < MEMBERS_MAX && group_member_at(group, count, &member))
 		count++;
-	cbor_put_array(out, 3);
+	cbor_put_array(out, with_health ? 4 : 3);
 	client_wire_put_status(out, &status);
 	cbor_put_id(out, self);
+	if (with_health)
+		client_wire_put_health(out, &status.health);
 	cbor_put_array(out, count);
 	for (size_t n = 0; n < count && group_member_at(group, n, &member); n++)
-		put_member(out, &member);
+		put_member(out, &member, with_health);
 }
 
 enum error client_status_decode(struct bytes bytes, struct client_status *out)
 {
 	struct client_status read = {0};
 	struct cbor in;
+	size_t fields;
+	bool with_health;
 
 	cbor_init(&in, bytes);
-	cbor_array_of(&in, 3);
+	fields = cbor_array(&in, 4);
+	with_health = fields == 4;
+	if (fields < 3)
+		return ERROR_MALFORMED;
 	read.status = client_wire_get_status(&in);
 	read.peer = cbor_id(&in);
+	if (with_health)
+		read.status.health = client_wire_get_health(&in);
 	read.member_count = cbor_array(&in, MEMBERS_MAX);
 	read.member = memory_new((read.member_count + 1) * sizeof *read.member);
 	for (size_t n = 0; n < read.member_count; n++)
-		read.member[n] = get_member(&in);
+		read.member[n] = get_member(&in, with_health);
 	if (cbor_end(&in) != OK) {
 		client_status_fini(&read);
 		return ERROR_MALFORMED;

@@ -28,8 +28,11 @@ MUST_CHECK enum error client_wire_decode_reply(struct bytes message, struct clie
 /* The status alone, as a part of other messages. */
 void client_wire_put_status(struct buffer *out, const struct group_status *status);
 struct group_status client_wire_get_status(struct cbor *in);
-/* Appends what client_status_decode reads. */
-void client_wire_status(const struct group *group, const struct id *self, struct buffer *out);
+/* [level, survives, own condition]. client_wire_get_status only estimates these. */
+void client_wire_put_health(struct buffer *out, const struct health *health);
+struct health client_wire_get_health(struct cbor *in);
+/* Appends what client_status_decode reads. Clients of older versions reject the result if with_health is set. */
+void client_wire_status(const struct group *group, const struct id *self, bool with_health, struct buffer *out);
 /* Appends what client_histories_decode reads. */
 void client_wire_histories(const struct group *group, struct buffer *out);
 

@@ -201,7 +201,7 @@ static void settle(struct hosted *hosted, msec now, struct outbox *out)
 		served_feed(hosted, now, out);
 	} while (hosted->touched);   /* feeding may have led to more */
 	follow_pump_all(hosted, now, out);
-	served_sweep(hosted, out);
+	served_sweep(hosted, now, out);
 	hosted->touched = false;
 	groups_timer_set(hosted->groups, &hosted->timer,
 		msec_min(group_deadline(hosted->group), follow_deadline(hosted)));
@@ -468,6 +468,13 @@ void groups_remove(struct groups *groups, msec now, const struct id *group, stru
 	LIST_EACH(place, &hosted->clients)
 		outbox_close(out, LIST_OF(place, struct served, place)->link->link.id, OK);
 	hosted_free(hosted);
+}
+
+void groups_peer_host(struct groups *groups, const struct id *group, const struct id *peer, const char *host)
+{
+	const struct hosted *hosted = id_table_get(&groups->hosted, group);
+
+	group_peer_host(hosted->group, peer, host);
 }
 
 void groups_refuse_clients(struct groups *groups)

@@ -98,7 +98,8 @@ struct hosted {
 	bool status_changed;                 /* clients that follow the status should be told, */
 	msec status_after;                   /* but not before this */
 	uint64_t status_position;            /* the one that they were told */
-	size_t status_up;                    /* members that were up then */
+	uint64_t status_conditions;          /* digest of the conditions of the members then */
+	msec served_at;                      /* the last instant at which group_refuses_clients was false */
 	size_t status_followers;
 	bool touched;                        /* an input touched it: settle is due */
 	struct groups_timer timer;
@@ -221,7 +222,7 @@ void served_drop(struct served *served);                    /* its link is gone,
 /* A result or an answer for a ticket of ours. */
 void served_answer(struct groups *groups, const struct group_fact *fact, struct outbox *out);
 void served_feed(struct hosted *hosted, msec now, struct outbox *out);             /* proposes commands that waited for room */
-void served_sweep(struct hosted *hosted, struct outbox *out);      /* drops the clients that do not read, or are redirected */
+void served_sweep(struct hosted *hosted, msec now, struct outbox *out);      /* drops the clients that do not read, or are redirected */
 void served_forget(struct hosted *hosted);                  /* drops the requests of a group that is being removed */
 
 /* serve_follow.c */

@@ -16,6 +16,7 @@
 #include "base/memory.h"
 
 #define QUERY_WAIT_MAX 600000    /* msec; also ends the queries of clients that are gone, for positions that never come */
+#define TURN_AWAY_GRACE 3000     /* msec that open requests get to finish when our disk has a fault */
 
 /* ---- answering ---- */
 
@@ -131,11 +132,11 @@ static void read_snapshot(struct served *served, const struct client_request *as
 	buffer_fini(&bytes);
 }
 
-static void tell_status(struct served *served, uint64_t ticket, struct outbox *out)
+static void tell_status(struct served *served, uint64_t ticket, bool with_health, struct outbox *out)
 {
 	struct buffer status = {0};
 
-	client_wire_status(served->hosted->group, &served->hosted->groups->options.self, &status);
+	client_wire_status(served->hosted->group, &served->hosted->groups->options.self, with_health, &status);
 	reply(served, &(struct client_reply){.kind = REPLY_RESULT, .ticket = ticket, .bytes = buffer_bytes(&status)}, out);
 	buffer_fini(&status);
 }
@@ -165,6 +166,12 @@ static void obey(struct served *served, msec now, const struct client_request *a
 	answer(served, asked->ticket, OK, out);
 }
 
+/* A member that cannot write also stops applying entries. Operators who address one history are still served. */
+static bool turns_away(const struct hosted *hosted, uint64_t access)
+{
+	return access == 0 && group_refuses_clients(hosted->group);
+}
+
 enum error served_receive(struct served *served, msec now, struct blob *message, struct outbox *out)
 {
 	struct client_request asked;
@@ -175,7 +182,7 @@ enum error served_receive(struct served *served, msec now, struct blob *message,
 		answer(served, asked.ticket, ERROR_BUSY, out);
 		return OK;
 	}
-	if (served->hosted->groups->refuses_clients && (asked.kind == REQUEST_PROPOSE || asked.kind == REQUEST_QUERY)) {
+	if ((served->hosted->groups->refuses_clients || turns_away(served->hosted, served->access)) && (asked.kind == REQUEST_PROPOSE || asked.kind == REQUEST_QUERY)) {
 		answer(served, asked.ticket, ERROR_NOT_LEADER, out);
 		return OK;
 	}
@@ -190,7 +197,8 @@ enum error served_receive(struct served *served, msec now, struct blob *message,
 			ask_to_query(served, now, &asked);
 		break;
 	case REQUEST_STATUS:
-		tell_status(served, asked.ticket, out);
+	case REQUEST_HEALTH:
+		tell_status(served, asked.ticket, asked.kind == REQUEST_HEALTH, out);
 		break;
 	case REQUEST_HISTORIES:
 		tell_histories(served, asked.ticket, out);
@@ -280,6 +288,10 @@ void served_accept(struct hosted *hosted, struct groups_link *link, const struct
 	struct handshake answered = {.role = BOND_CLIENT, .number = handshake->number};
 	struct served *served;
 
+	if (turns_away(hosted, handshake->number)) {
+		groups_close_link(hosted->groups, link, ERROR_GRACEFUL, out);
+		return;
+	}
 	if (clients_of(hosted) >= SERVED_MAX) {
 		groups_close_link(hosted->groups, link, ERROR_BOND_NOT_ALLOWED, out);
 		return;
@@ -320,14 +332,17 @@ void served_drop(struct served *served)
 	memory_free(served);
 }
 
-void served_sweep(struct hosted *hosted, struct outbox *out)
+void served_sweep(struct hosted *hosted, msec now, struct outbox *out)
 {
+	if (!group_refuses_clients(hosted->group))
+		hosted->served_at = now;
 	LIST_EACH_SAFE(place, after, &hosted->clients) {
 		struct served *served = LIST_OF(place, struct served, place);
 		struct groups_link *link = served->link;
 		enum error reason = served->drowned ? ERROR_TOO_SLOW : OK;   /* OK: after the answers that it was sent */
+		bool must_move = turns_away(hosted, served->access) && (served->request_count == 0 || now - hosted->served_at >= TURN_AWAY_GRACE);
 
-		if (!served->drowned && (admits(hosted, served->access) || served->request_count > 0))
+		if (!served->drowned && !must_move && (admits(hosted, served->access) || served->request_count > 0))
 			continue;
 		served_drop(served);
 		groups_close_link(hosted->groups, link, reason, out);

@@ -281,7 +281,7 @@ static void pump_status(struct served *served, struct follow *follow, struct out
 	if (!follow->changed || !has_room(served))
 		return;
 	follow->changed = false;
-	client_wire_status(served->hosted->group, &served->hosted->groups->options.self, &status);
+	client_wire_status(served->hosted->group, &served->hosted->groups->options.self, blob_size(follow->filter) > 0, &status);
 	tell(served, &(struct client_reply){.kind = REPLY_EVENT, .ticket = follow->ticket, .event = EVENT_STATUS,
 		.bytes = buffer_bytes(&status)}, out);
 	buffer_fini(&status);
@@ -299,33 +299,33 @@ void follow_pump(struct served *served, struct outbox *out)
 	}
 }
 
-static size_t members_up(const struct group *group)
+static uint64_t digest_conditions(const struct group *group)
 {
 	struct group_member member;
-	size_t up = 0;
+	uint64_t digest = 0;
 
 	for (size_t n = 0; group_member_at(group, n, &member); n++)
-		up += member.up;
-	return up;
+		digest = digest * 31 + member.condition + 1;
+	return digest;
 }
 
 /* A status is due even if only the position moved, or a member came or went, but at most once in STATUS_EVERY. */
 static bool status_is_due(struct hosted *hosted, msec now)
 {
 	struct group_status status;
-	size_t up;
+	uint64_t conditions;
 
 	if (hosted->status_followers == 0)
 		return false;
 	group_status(hosted->group, &status);
-	up = members_up(hosted->group);
-	if (status.position != hosted->status_position || up != hosted->status_up)
+	conditions = digest_conditions(hosted->group);
+	if (status.position != hosted->status_position || conditions != hosted->status_conditions)
 		hosted->status_changed = true;
 	if (!hosted->status_changed || now < hosted->status_after)
 		return false;
 	hosted->status_changed = false;
 	hosted->status_position = status.position;
-	hosted->status_up = up;
+	hosted->status_conditions = conditions;
 	hosted->status_after = now + STATUS_EVERY;
 	return true;
 }

@@ -5,10 +5,14 @@
  */
 #include "store/store.h"
 
+#include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 #include <uv.h>
 
@@ -357,6 +361,23 @@ void store_note_commit(struct store *store, const struct chain *chain)
 bool store_is_full(const struct store *store)
 {
 	return store->full;
+}
+
+bool store_measure(const struct store *store, uint64_t *used, uint64_t *available)
+{
+	struct statvfs system;
+	struct stat file;
+	DIR *directory = statvfs(store->path, &system) == 0 ? opendir(store->path) : NULL;
+
+	if (!directory)
+		return false;
+	*available = (uint64_t)system.f_bavail * system.f_frsize;
+	*used = 0;
+	for (const struct dirent *entry; (entry = readdir(directory)) != NULL;)
+		if (fstatat(dirfd(directory), entry->d_name, &file, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(file.st_mode))
+			*used += (uint64_t)file.st_blocks * 512;
+	closedir(directory);
+	return true;
 }
 
 void store_close(struct store *store)

@@ -276,7 +276,7 @@ static inline struct group_options cluster_options(const struct cluster *c, size
 		.observers_read = node->observers_read,
 		.durable = node->durable,
 		.always_merges = node->always_merges,
-		.lacks = node->lacks & SKILL_HISTORIES,
+		.lacks = node->lacks & (SKILL_HISTORIES | SKILL_HEALTH),
 		.wall_ahead = node->lacks & SKILL_HISTORIES ? 0 : 1700000000000,
 		.compact_entries = node->compact_entries,
 		.tell_applied = true,

@@ -265,6 +265,7 @@ static void say_choices(void)
 		{.kind = REQUEST_FOLLOW, .ticket = 1, .what = FOLLOW_ALL_CHANGES},
 		{.kind = REQUEST_ADMIN, .ticket = 1, .verb = VERB_DISCARD, .peer = named("lineage")},
 		{.kind = REQUEST_HISTORIES, .ticket = 1},
+		{.kind = REQUEST_HEALTH, .ticket = 1},
 	};
 
 	for (size_t i = 0; i < sizeof request / sizeof *request; i++)
@@ -328,6 +329,15 @@ static enum error read_report(struct bytes message)
 	return report_decode(message, &out);
 }
 
+static void say_item(const struct report_item *item)
+{
+	struct buffer items = {0};
+
+	report_put_item(&items, item);
+	say("report", REPORT_TELL, report_encode_tell(REPORT_COMPLETE, 1, buffer_bytes(&items)), read_report);
+	buffer_fini(&items);
+}
+
 static void say_reports(void)
 {
 	struct report_item item = {.span = 1,
@@ -339,6 +349,7 @@ static void say_reports(void)
 		.news = 7,
 		.refused = 8,
 		.group = named("group"),
+		.status.health.is_estimate = true, /* as older versions send it */
 		.members = 9,
 		.members_up = 10,
 		.entries = 11,
@@ -361,13 +372,18 @@ static void say_reports(void)
 
 	say("report", REPORT_ASK, report_encode_ask(REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS), read_report);
 	for (unsigned kind = REPORT_NODE; kind < REPORT_KINDS; kind++) {
-		struct buffer items = {0};
-
 		item.kind = (enum report_kind)kind;
-		report_put_item(&items, &item);
-		say("report", REPORT_TELL, report_encode_tell(REPORT_COMPLETE, 1, buffer_bytes(&items)), read_report);
-		buffer_fini(&items);
+		say_item(&item);
 	}
+	say_item(&(struct report_item){.kind = REPORT_NODE, .version = bytes_of_text("1.2.3")});
+	say_item(&(struct report_item){.kind = REPORT_GROUP,
+		.status.health = {HEALTH_WEAK, 1, CONDITION_DISK_FULL, false},
+		.disk_used = 31,
+		.disk_free = 32,
+		.jobs_ready = 33,
+		.jobs_running = 34,
+		.jobs_failed = 35,
+		.locks_held = UINT64_MAX});
 }
 
 static void the_bytes_of_version_2_stay_as_they_are(void **state)

@@ -42,6 +42,7 @@ struct group {
 	struct blob *command[FAKE_QUEUE];
 	size_t commands;
 	struct state state;              /* of no kind, unless a test says so */
+	bool refuses_clients;
 	struct group_query query;        /* the last */
 	size_t room;                     /* commands until it has none */
 	struct id voter[FAKE_PEERS];
@@ -214,6 +215,18 @@ void group_declare_dead(struct group *group, msec now, const struct id *peer)
 {
 	(void)now;
 	group->dead = *peer;
+}
+
+void group_peer_host(struct group *group, const struct id *peer, const char *host)
+{
+	(void)group;
+	(void)peer;
+	(void)host;
+}
+
+bool group_refuses_clients(const struct group *group)
+{
+	return group->refuses_clients;
 }
 
 bool group_redirects(const struct group *group)

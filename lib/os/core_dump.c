@@ -1,7 +1,7 @@
 /*
  * core_dump.c - see core_dump.h.
  *
- * If core_pattern is a pipe, the kernel ignores every RLIMIT_CORE except 1 (fs/coredump.c). A limit of 1 byte thus disables
+ * If core_pattern is a pipe, the kernel ignores every RLIMIT_CORE except 1. A limit of 1 byte thus disables
  * both files and pipes. PR_SET_DUMPABLE is not used, because under hidepid it also hides the process from its own user, and
  * os/descendants.c must see every process that a command has started.
  */

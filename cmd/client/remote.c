@@ -19,6 +19,7 @@
 #include "cmd/options/history_text.h"
 #include "cmd/options/printed.h"
 #include "cmd/options/shared_key.h"
+#include "service/client_limits.h"
 
 #define HINTS 4    /* further faults that are printed */
 
@@ -233,6 +234,24 @@ static void report_cancelled(struct remote *remote)
 
 /* ---- the event loop ---- */
 
+static void tell_full(struct remote *remote, bool is_final)
+{
+	char text[ENTRY_NAME_MAX + 256];
+
+	snprintf(text, sizeof text,
+		"%s '%s': each member that answered has reached a limit: %d watchers or %d clients of a group, "
+		"or %d watchers or %d connections in all",
+		remote->wanted.kind, remote->wanted.name, GROUP_WATCHERS_MAX, GROUP_CLIENTS_MAX, NODE_WATCHERS_MAX,
+		CONNECTIONS_MAX);
+	if (!is_final) {
+		warn("%s; retrying", text);
+		return;
+	}
+	report("full", (const char *const[]){"add a replica, or use -w 1m to wait for room", NULL}, "%s", text);
+	remote->has_reported = true;
+	catalog_client_cancel(&remote->catalog, EXIT_TEMPORARY);
+}
+
 static void run_action(struct remote *remote)
 {
 	enum group_client_action action = group_client_next(&remote->client);
@@ -240,6 +259,8 @@ static void run_action(struct remote *remote)
 
 	if (action == GROUP_CLIENT_WARN) {
 		warn("still waiting: %s", remote->wanted.missing);
+	} else if (action == GROUP_CLIENT_WARN_FULL || action == GROUP_CLIENT_FULL) {
+		tell_full(remote, action == GROUP_CLIENT_FULL);
 	} else if (action == GROUP_CLIENT_NO_LEADER) {
 		catalog_client_cancel(&remote->catalog, EXIT_DEADLINE);
 	} else if (action != GROUP_CLIENT_WAIT) {

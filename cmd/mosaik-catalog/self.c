@@ -50,7 +50,9 @@ int self_id(const struct catalog_settings *settings, int count, char **operand)
 	for (const char *const *known = kinds; *known; known++) {
 		if (strcmp(*known, operand[1]) != 0)
 			continue;
-		id = options_id(operand[1], operand[2]);
+		/* Earlier versions accepted longer names, and their streams remain usable by id. */
+		if (strlen(operand[2]) <= ENTRY_NAME_MAX || id_from_text(operand[2], &id) != OK)
+			id = options_id(operand[1], operand[2]);
 		id_format(&id, text);
 		printf("%s\n", text);
 		return printed(EXIT_YES);

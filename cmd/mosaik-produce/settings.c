@@ -140,11 +140,23 @@ static void check_inbox(const struct produce_settings *settings)
 		usage_error("--rewind and --delete-group send no record, so -m does not apply");
 }
 
+/* A maximum above the limit does no harm, but a minimum above it could never be met. */
+static void check_consumers(const struct produce_settings *settings)
+{
+	if (settings->min_consumers > STREAM_SUBSCRIBERS_MAX && settings->min_consumers != MIN_CONSUMERS_UNSAID)
+		usage_error("--min-consumers: a producer serves at most %d consumers", STREAM_SUBSCRIBERS_MAX);
+	if (settings->max_consumers > STREAM_SUBSCRIBERS_MAX)
+		warn("--max-consumers: a producer serves at most %d consumers", STREAM_SUBSCRIBERS_MAX);
+	if (settings->max_waiting > STREAM_WAITING_MAX)
+		warn("--max-waiting: at most %d consumers can wait for a producer", STREAM_WAITING_MAX);
+}
+
 static void check(const void *of)
 {
 	const struct produce_settings *settings = of;
 
 	check_inbox(settings);
+	check_consumers(settings);
 	if (settings->max_record == 0 || settings->max_record > RECORD_SIZE_LIMIT)
 		usage_error("--max-record must be between 1 and 1G");
 	if (settings->max_consumers > 0 && settings->max_consumers < settings->min_consumers &&

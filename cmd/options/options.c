@@ -366,6 +366,9 @@ struct id options_id(const char *kind, const char *name)
 
 	if (*name == '\0')
 		usage_error("the name of a %s is empty", kind);
+	if (strlen(name) > ENTRY_NAME_MAX && options_has_word("tag stream", kind))
+		usage_error("the name of a %s has at most %d bytes, not %zu; use its id, which 'mosaik-catalog id %s NAME' prints",
+			kind, ENTRY_NAME_MAX, strlen(name), kind);
 	if (id_from_text(name, &id) != OK) {
 		options_shorten(name, shown);
 		usage_error("%s '%s' has %zu hex digits: probably a mistyped id (an id has 64, a hex name fewer than 32)",

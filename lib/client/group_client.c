@@ -136,6 +136,21 @@ static bool may_wait(const struct group_client *client, msec now)
 
 static void search(struct group_client *client, msec now);
 
+/* A watcher that has lost its member waits for room. A new one fails, unless the user asked it to wait. */
+static void on_all_full(struct group_client *client, msec now)
+{
+	client->is_full = false;
+	if (!client->follow.was_accepted && client->options.wait != MSEC_NEVER &&
+		now >= client->fetch->started_at + client->options.wait) {
+		fail(client, GROUP_CLIENT_FULL);
+		return;
+	}
+	client->fetch->ask_at = now + SEARCH_INTERVAL_SLOW;
+	if (!client->has_warned_full)
+		client->action = GROUP_CLIENT_WARN_FULL;
+	client->has_warned_full = true;
+}
+
 static void on_all_tried(struct group_client *client, msec now)
 {
 	bool is_unlisted = client->found.group.members == 0;
@@ -145,6 +160,8 @@ static void on_all_tried(struct group_client *client, msec now)
 	id_table_fini(&client->tried);
 	if (client->is_key_wrong) {
 		fail(client, GROUP_CLIENT_WRONG_KEY);
+	} else if (client->is_full) {
+		on_all_full(client, now);
 	} else if (client->is_redirected && client->options.falls_back && client->options.access == 0) {
 		client->options.access = CLIENT_ANY_HISTORY;
 		search(client, now);
@@ -205,6 +222,8 @@ static void on_down(struct group_client *client, msec now, enum error reason)
 	client->failure = reason;
 	client->is_key_wrong |= reason == ERROR_BOND_PROOF;
 	client->is_redirected |= reason == ERROR_CONFLICT;
+	client->is_full |= reason == ERROR_NO_CAPACITY;
+	client->follow.was_accepted |= client->follow.state == FOLLOW_ACTIVE && reason != ERROR_NO_CAPACITY;
 	if (client->state == MEMBER_CONNECTED)
 		client->fetch->grace_until = now + GRACE;
 	exclude_member(client);
@@ -479,10 +498,24 @@ static bool is_refusal(enum error reason)
 	return reason == ERROR_FROZEN || reason == ERROR_BUSY || reason == ERROR_MALFORMED || reason == ERROR_NOT_ALLOWED;
 }
 
+/* The member has no room for another watcher. The link stays until a write in flight has its result. */
+static bool on_follow_busy(struct group_client *client, msec now)
+{
+	if (client->in_flight > 0 && client->writes)
+		send_follow(client);
+	else
+		on_down(client, now, ERROR_NO_CAPACITY);
+	return false;
+}
+
 static bool on_message(struct group_client *client, msec now, struct client_fact *fact)
 {
 	bool is_result = fact->kind == CLIENT_RESULT;
 
+	if (is_result && fact->ticket == client->follow.ticket && fact->reason == ERROR_BUSY)
+		return on_follow_busy(client, now);
+	if (client->follow.state == FOLLOW_ACTIVE && (fact->kind == CLIENT_EVENT || fact->ticket == TICKET_HEALTH))
+		client->follow.was_accepted = true;
 	if (is_result && fact->ticket == TICKET_HEALTH) {
 		on_health(client, now, fact);
 		return false;

@@ -47,6 +47,8 @@ struct group_client_options {
 enum group_client_action {
 	GROUP_CLIENT_WAIT,
 	GROUP_CLIENT_WARN,        /* once: the group is still not listed */
+	GROUP_CLIENT_WARN_FULL,   /* once: every member is at its limit of watchers or clients, and the client waits */
+	GROUP_CLIENT_FULL,        /* final: the same, but it may not wait */
 	GROUP_CLIENT_NO_MEMBER,   /* final; `found` and `failure` have the reason */
 	GROUP_CLIENT_WRONG_KEY,   /* final */
 	GROUP_CLIENT_NO_LEADER    /* final */
@@ -71,7 +73,8 @@ struct group_client {                  /* the driver may read every field */
 	struct id_table with_leader;   /* groups that passed the probe */
 	msec waits_from;               /* the start of options.wait */
 	enum error failure;            /* why the last member failed */
-	bool has_warned;
+	bool has_warned, has_warned_full;
+	bool is_full;                  /* a member in `tried` is at its limit of watchers, clients or connections */
 	bool is_key_wrong;             /* a member has rejected the key */
 	bool is_redirected;            /* a member's history does not serve clients */
 
@@ -95,6 +98,7 @@ struct group_client {                  /* the driver may read every field */
 		enum { FOLLOW_OFF, FOLLOW_PENDING, FOLLOW_CHECKING_HISTORY, FOLLOW_CHECKING_END, FOLLOW_ACTIVE } state;
 		enum follow_what what;
 		struct buffer filter;
+		bool was_accepted; /* by any member so far */
 		bool is_exact; /* `resume` is in use */
 		struct resume resume;
 		uint64_t ticket, check_ticket;

@@ -258,6 +258,16 @@ static void tell_full(struct catalog *catalog, msec now, const struct id *peer)
 		catalog->bytes_max / MIB, text);
 }
 
+/* To be called with each result of catalog_judge, which refuses only our own id and peers above the limit. */
+static void tell_crowded(struct catalog *catalog, msec now, const struct id *peer, enum catalog_result result)
+{
+	if (result != CATALOG_REFUSED || id_equal(peer, &catalog->self) || catalog->told_full)
+		return;
+	catalog->told_full = true;
+	log_event(catalog->log, LOG_WARN, now < 0 ? 0 : now, protocol,
+		"full: a network has at most %d nodes; further ones are ignored", CATALOG_PEERS_MAX);
+}
+
 /* Drops entries that are larger than this one, until it fits. false: it is the largest. */
 static bool make_room(struct catalog *catalog, msec now, const struct entry *entry)
 {
@@ -282,6 +292,7 @@ enum catalog_result catalog_put(struct catalog *catalog, msec heard_at, struct e
 	struct entry_label head = head_of(entry);
 	enum catalog_result result = catalog_judge(catalog, &head);
 
+	tell_crowded(catalog, heard_at, &head.peer, result);
 	if (id_equal(&head.peer, &catalog->self))
 		meet_rival(catalog, heard_at, entry);
 	if (catalog_is_news(result) && !make_room(catalog, heard_at, entry))
@@ -351,6 +362,7 @@ enum error catalog_put_signed(struct catalog *catalog, msec heard_at, struct byt
 		return error;
 	}
 	*result = catalog_judge(catalog, &head);
+	tell_crowded(catalog, heard_at, &head.peer, *result);
 	about_self = *result == CATALOG_REFUSED && id_equal(&head.peer, &catalog->self);
 	if (*result == CATALOG_FOREIGN)
 		catalog->entries_refused++;

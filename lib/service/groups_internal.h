@@ -76,6 +76,7 @@ struct groups {
 	struct id_table hosted;              /* struct hosted */
 	struct request_table requests;       /* struct request, by our ticket */
 	uint64_t next_ticket;
+	size_t watchers;                     /* of all groups */
 	bool refuses_clients;
 	struct id decoy;                     /* stands for the proof key of any group that we are not in */
 	struct heap timers;                  /* struct groups_timer */
@@ -101,6 +102,7 @@ struct hosted {
 	uint64_t status_conditions;          /* digest of the conditions of the members then */
 	msec served_at;                      /* the last instant at which group_refuses_clients was false */
 	size_t status_followers;
+	size_t watchers;                     /* clients that follow anything */
 	bool touched;                        /* an input touched it: settle is due */
 	struct groups_timer timer;
 };
@@ -170,7 +172,6 @@ bool bond_proof_holds(const struct id *key, const struct groups_link *link, cons
 
 /* ---- clients ---- */
 
-#define SERVED_MAX 1024                      /* clients of one group */
 #define SERVED_REQUESTS_MAX 4096             /* of one client: not answered yet */
 #define SERVED_WAITING_MAX (8u << 20)        /* bytes of its commands that wait for room */
 #define SERVED_OUTSTANDING_MAX (16u << 20)   /* bytes of answers that it has not read; then it is dropped */

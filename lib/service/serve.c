@@ -14,6 +14,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "service/client_limits.h"
 
 #define QUERY_WAIT_MAX 600000    /* msec; also ends the queries of clients that are gone, for positions that never come */
 #define TURN_AWAY_GRACE 3000     /* msec that open requests get to finish when our disk has a fault */
@@ -292,8 +293,8 @@ void served_accept(struct hosted *hosted, struct groups_link *link, const struct
 		groups_close_link(hosted->groups, link, ERROR_GRACEFUL, out);
 		return;
 	}
-	if (clients_of(hosted) >= SERVED_MAX) {
-		groups_close_link(hosted->groups, link, ERROR_BOND_NOT_ALLOWED, out);
+	if (clients_of(hosted) >= GROUP_CLIENTS_MAX) {
+		groups_close_link(hosted->groups, link, ERROR_NO_CAPACITY, out);
 		return;
 	}
 	if (!admits(hosted, handshake->number)) {
@@ -327,6 +328,8 @@ void served_drop(struct served *served)
 		blob_drop(served->follow[i].filter);
 	}
 	group_view_fini(&served->view);
+	served->hosted->watchers -= served->follow_count > 0;
+	served->hosted->groups->watchers -= served->follow_count > 0;
 	served->link->served = NULL;
 	list_remove(&served->place);
 	memory_free(served);

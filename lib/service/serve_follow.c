@@ -13,6 +13,7 @@
 
 #include "base/check.h"
 #include "replica/log_state.h"
+#include "service/client_limits.h"
 #include "wire/cbor.h"
 
 #define STATUS_EVERY 100   /* msec */
@@ -97,12 +98,21 @@ static uint64_t cut_up_to(const struct hosted *hosted)
 
 /* ---- one follow ---- */
 
+static bool add_watcher(struct hosted *hosted)
+{
+	if (hosted->watchers >= GROUP_WATCHERS_MAX || hosted->groups->watchers >= NODE_WATCHERS_MAX)
+		return false;
+	hosted->watchers++;
+	hosted->groups->watchers++;
+	return true;
+}
+
 bool follow_begin(struct served *served, const struct client_request *request, struct outbox *out)
 {
 	const struct history *history = &served->hosted->history;
 	struct follow *follow;
 
-	if (served->follow_count == FOLLOWS_MAX)
+	if (served->follow_count == FOLLOWS_MAX || (served->follow_count == 0 && !add_watcher(served->hosted)))
 		return false;
 	follow = &served->follow[served->follow_count++];
 	*follow = (struct follow){.ticket = request->ticket, .what = request->what, .filter = blob_copy(request->bytes),

@@ -463,10 +463,38 @@ static void round_trips_are_kept_with_the_peer(void **state)
 	catalog_fini(&catalog);
 }
 
+static void count_limit_warning(void *context, enum log_level level, const char *line, size_t size)
+{
+	assert_int_equal(level, LOG_WARN);
+	assert_non_null(memmem(line, size, "at most 65536 nodes", strlen("at most 65536 nodes")));
+	++*(unsigned *)context;
+}
+
+static void the_limit_of_nodes_is_reported_once(void **state)
+{
+	struct catalog catalog = new_catalog();
+	unsigned warnings = 0;
+	struct log log = {.level = LOG_WARN, .write = count_limit_warning, .context = &warnings};
+
+	(void)state;
+	catalog.log = &log;
+	put_self(&catalog, 0, fake_entry(0, 1, 1));
+	for (unsigned number = 1; number < CATALOG_PEERS_MAX + 2; number++) {
+		struct entry *entry = fake_entry(number, 1, 1);
+		bool fits = number < CATALOG_PEERS_MAX;
+
+		assert_int_equal(catalog_put(&catalog, 0, entry), fits ? CATALOG_NEW : CATALOG_REFUSED);
+		assert_int_equal(warnings, !fits);
+		entry_drop(entry);
+	}
+	catalog_fini(&catalog);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(only_newer_versions_are_news),
+		cmocka_unit_test(the_limit_of_nodes_is_reported_once),
 		cmocka_unit_test(a_goodbye_ends_its_version_and_all_before),
 		cmocka_unit_test(events_tell_what_a_reader_would_see),
 		cmocka_unit_test(a_slow_reader_is_told_how_many_it_lost),

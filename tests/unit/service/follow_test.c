@@ -2,6 +2,8 @@
  * follow_test.c - clients that follow: every event once, or a reset; and nothing grows for who does not read.
  */
 #include "replica/log_state.h"
+#include "service/client_limits.h"
+#include "service/groups_internal.h"
 #include "shop.h"
 
 static void the_log_is_followed_from_now_on(void **state)
@@ -278,6 +280,41 @@ static void who_asks_and_does_not_read_is_dropped(void **state)
 	shop_free(&shop);
 }
 
+/* The counters stand for the other watchers, because the mesh has no room for so many links. */
+static void watchers_above_the_limit_are_refused_and_writers_are_not(void **state)
+{
+	(void)state;
+	for (int of_node = 0; of_node < 2; of_node++) {
+		struct shop shop = shop_open();
+		struct groups *groups = shop.mesh->node[MEMBER].groups;
+		struct id id = id_hash(bytes_of_text("group"));
+		struct hosted *hosted = id_table_get(&groups->hosted, &id);
+		size_t *count = of_node ? &groups->watchers : &hosted->watchers;
+		size_t limit = of_node ? NODE_WATCHERS_MAX : GROUP_WATCHERS_MAX;
+
+		*count = limit;
+		follow(&shop, FOLLOW_LOG, 0, "");
+		expect_result(&shop, 50, ERROR_BUSY, "");
+		propose(&shop, 1, "write");
+		run(&shop, 100);
+		answer(&shop, 0, OK, "done");
+		run(&shop, 100);
+		expect_result(&shop, 1, OK, "done");
+
+		*count = limit - 1;
+		follow(&shop, FOLLOW_LOG, 0, "");
+		apply(&shop, 1, "one");
+		run(&shop, 100);
+		expect_event(&shop, EVENT_RECORD, 1, "one");
+		assert_int_equal(*count, limit);
+
+		client_hang_up(shop.client, shop.out);
+		run(&shop, 100);
+		assert_int_equal(*count, limit - 1);
+		shop_free(&shop);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -292,6 +329,7 @@ int main(void)
 		cmocka_unit_test(the_status_is_followed_at_a_bounded_rate),
 		cmocka_unit_test(a_follower_that_does_not_read_costs_little),
 		cmocka_unit_test(who_asks_and_does_not_read_is_dropped),
+		cmocka_unit_test(watchers_above_the_limit_are_refused_and_writers_are_not),
 	};
 
 	return cmocka_run_group_tests_name("follow", tests, NULL, NULL);

@@ -547,7 +547,7 @@ static void test_help(void **state)
 	assert_int_equal(strncmp(ending.out, "usage: mosaik-test [options] THING\n  mosaik-test -n x y\n", 56), 0);
 	assert_non_null(strstr(ending.out, "  -c, --count N "));
 	assert_non_null(strstr(ending.out, "  -n, --network NAME "));
-	assert_non_null(strstr(ending.out, "\nSee 'man mosaik-test' for all options.\n"));
+	assert_non_null(strstr(ending.out, "\nSee 'mosaik-test SUBCOMMAND -h' and 'man mosaik-test' for all options.\n"));
 	for (const char *at = ending.out; *at; at++)
 		lines += *at == '\n';
 	assert_true(lines <= 24);

@@ -51,13 +51,14 @@ const struct help_note collection_help_notes[] = {
 
 	{"pqueue", "push", NULL, "Add a job, or replace the one with this KEY. A VALUE of - is read from stdin.\n"
 		"Example: mosaik-pqueue push jobs 5 build v17"},
-	{"pqueue", "take", "STORE [-- CMD...]", "Remove and print the job with the lowest priority. With CMD, run CMD with the\n"
+	{"pqueue", "take", "STORE [-- CMD...]",
+		"Remove and print the job with the lowest priority. With CMD, run CMD with the\n"
 		"value on stdin, and return the job to the queue if CMD fails.\n"
 		"Exit with status 1 if no job is ready; -w waits for one."},
 	{"pqueue", "take work", "--retry", "retry a job up to N times, then mark it as failed"},
 	{"pqueue", "min", NULL, "Print the ready job with the lowest priority, or exit with status 1."},
 	{"pqueue", "max", NULL, "Print the ready job with the highest priority, or exit with status 1."},
-	{"pqueue", "get", "STORE KEY...", "Print these jobs, also running and failed ones. Exit with status 1 if any is\nmissing."},
+	{"pqueue", "get", "STORE KEY...", "Print these jobs, in any state. Exit with status 1 if any is missing."},
 	{"pqueue", "len", "STORE", "Print the number of ready jobs."},
 	{"pqueue", "ls", "STORE", "Print the ready jobs, starting at the lowest priority."},
 	{"pqueue", "reprio", NULL, "Change the priority of a job. Exit with status 1 if it is missing."},

@@ -122,11 +122,20 @@ static void is_whole(struct bench *bench)
 	bench_close(bench);
 }
 
+static void remove_tree(const char *path)
+{
+	char command[256];
+
+	snprintf(command, sizeof command, "rm -rf %s", path);
+	assert_int_equal(system(command), 0);
+}
+
 static void copy(const char *from, const char *to)
 {
 	char command[256];
 
-	snprintf(command, sizeof command, "rm -rf %s && cp -r %s %s", to, from, to);
+	remove_tree(to);
+	snprintf(command, sizeof command, "cp -r %s %s", from, to);
 	assert_int_equal(system(command), 0);
 }
 
@@ -178,10 +187,9 @@ static void at_every_step(bool is_full)
 		assert_true(++at < STEPS_MAX);
 	}
 	assert_true(at > 7);
-	copy(before, bench.directory);
+	remove_tree(bench.directory);
+	assert_int_equal(rename(before, bench.directory), 0);
 	bench_fini(&bench);
-	copy("/dev/null", before);
-	unlink(before);
 }
 
 static void a_kill_at_any_step_leaves_a_whole_store(void **state)

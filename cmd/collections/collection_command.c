@@ -17,6 +17,7 @@
 #include "cmd/options/exit.h"
 #include "cmd/options/group_name.h"
 #include "cmd/options/printed.h"
+#include "collections/lease.h"
 
 /* The subcommands that are not a single verb of verbs.h. Rows for one kind come before rows for every kind. */
 #define EVERY_KIND COLLECTION_KINDS
@@ -32,6 +33,8 @@ static const struct route {
 	{"update", COLLECTION_MAP, collection_update_run, false, true, false},
 	{"update", COLLECTION_CELL, collection_update_run, false, true, false},
 	{"update", COLLECTION_PQUEUE, collection_update_run, false, true, false},
+	{"work", COLLECTION_PQUEUE, collection_work_run, true, true, true},
+	{"retry", COLLECTION_PQUEUE, collection_retry_run, false, false, false},
 	{"txn", COLLECTION_MAP, collection_txn_run, false, false, false},
 	{"tail", COLLECTION_VEC, collection_tail_run, false, false, true},
 	{"subset", COLLECTION_SET, collection_subset_run, false, false, false},
@@ -149,6 +152,10 @@ static int run(enum collection_kind kind, const struct command *command, struct 
 	if (settings->ttl > 0 && (settings->holds || settings->ttl == MSEC_NEVER || takes_records(&invocation) ||
 		(kind == COLLECTION_SET && invocation.count != 1)))
 		usage_error("--ttl needs a finite duration and exactly one entry, and cannot be combined with --while");
+	if (settings->delay > 0 && (settings->delay > (msec)LEASE_TTL_MAX || takes_records(&invocation)))
+		usage_error("--delay needs a finite duration and exactly one job");
+	if (settings->prefix && collection_takes_keys(&invocation))
+		return collection_delete_prefix_run(&invocation);
 	if (((route && route->endless) || settings->follow) && !settings->common.has_timeout)
 		settings->common.timeout = MSEC_NEVER;
 	if (takes_records(&invocation)) {
@@ -263,6 +270,7 @@ struct verb_options collection_verb_options(const struct collection_settings *se
 		.prefix = settings->prefix,
 		.value = settings->value,
 		.ttl = settings->ttl,
+		.delay = settings->delay,
 		.highest = settings->highest,
 		.descending = settings->descending,
 		.columns = settings->columns,

@@ -66,7 +66,10 @@ collection_run collection_dump_run;
 collection_run collection_txn_run;             /* map */
 collection_run collection_while_run;           /* map, set: put and add --while */
 collection_run collection_job_run;             /* pqueue: take -- CMD */
-collection_run collection_held_run;            /* pqueue: ls --taken, --failed */
+collection_run collection_work_run;            /* pqueue */
+collection_run collection_retry_run;           /* pqueue */
+collection_run collection_held_run;            /* pqueue: ls and len with --taken or --failed */
+collection_run collection_delete_prefix_run;   /* map, set: del and rm with --prefix */
 collection_run collection_tail_run;            /* vec */
 collection_run collection_subset_run;          /* set; STORE is compared with another set */
 

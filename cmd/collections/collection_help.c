@@ -21,6 +21,8 @@ const struct help_note collection_help_notes[] = {
 		"'del KEY'. If a condition fails, change nothing and exit with status 1."},
 	{"map", "keys", NULL, "Print the keys, in order."},
 	{"map", "values", NULL, "Print the values, in the order of their keys."},
+	{"map set", "ttl", NULL, "Print the seconds until KEY expires, or 'none' if it has no TTL. Exit with\n"
+		"status 1 if KEY is missing."},
 	{"map set", "has", NULL, "Exit with status 0 if KEY exists, and with status 1 otherwise."},
 
 	{"set", "add", NULL, "Add keys atomically. With -, read them from stdin, and add them in batches."},
@@ -55,6 +57,13 @@ const struct help_note collection_help_notes[] = {
 		"Remove and print the job with the lowest priority. With CMD, run CMD with the\n"
 		"value on stdin, and return the job to the queue if CMD fails.\n"
 		"Exit with status 1 if no job is ready; -w waits for one."},
+	{"pqueue", "work", "STORE -- CMD...", "Run CMD for every job, with the value on stdin, and wait for more. A job whose\n"
+		"CMD fails is retried. SIGTERM lets running jobs finish; a second stops them.\n"
+		"Example: mosaik-pqueue work jobs -P 4 --retry 2 -- ./build"},
+	{"pqueue", "work retry", "--columns", NULL},
+	{"pqueue", "work", "--count", "exit after N attempts"},
+	{"pqueue", "retry", NULL, "Requeue failed jobs, with no attempts counted. Exit with status 1 if a KEY is\n"
+		"not that of a failed job."},
 	{"pqueue", "take work", "--retry", "retry a job up to N times, then mark it as failed"},
 	{"pqueue", "min", NULL, "Print the ready job with the lowest priority, or exit with status 1."},
 	{"pqueue", "max", NULL, "Print the ready job with the highest priority, or exit with status 1."},
@@ -66,7 +75,7 @@ const struct help_note collection_help_notes[] = {
 	{"pqueue", "rm", NULL, "Remove jobs. A missing job is not an error. With -, read the keys from stdin."},
 	{"pqueue", "rm-range", "STORE [LOW]..[HIGH]", "Remove the jobs whose priority is at least LOW and less than HIGH.\n"
 		"Write ..= to include HIGH."},
-	{"pqueue", "len ls dump", "--prefix", NULL},
+	{"pqueue", "len ls dump rm", "--prefix", NULL},
 
 	{NULL, "serve", "STORE... [-]", "Run a replica of each STORE until a signal arrives. Without --data, the\n"
 		"replica is in memory. With -, also execute the verbs on stdin, one per line."},

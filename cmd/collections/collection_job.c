@@ -7,19 +7,10 @@
  * No process of CMD's group runs when another worker can take the job. The guardian enforces that even if the worker is stopped
  * or killed; collections/lease_client.h sets its deadline.
  */
-#include <errno.h>
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "base/backoff.h"
 #include "cmd/collections/collection_command.h"
+#include "cmd/collections/job_command.h"
 #include "cmd/lease/job_claim.h"
-#include "cmd/lease/guardian.h"
-#include "cmd/io/hook.h"
-
-static const struct backoff retry_backoff = {.min = 1000, .max = 300000, .growth_percent = 100};
+#include "jobs/job_pool.h"
 
 struct job_worker {
 	const struct collection_invocation *invocation;
@@ -37,12 +28,10 @@ struct job_worker {
 static int await_job(struct job_worker *worker, msec until)
 {
 	const struct collection_settings *settings = worker->invocation->settings;
-	struct job_choice choice = {.highest = settings->highest};
+	struct job_choice choice = {.highest = settings->highest, .attempts_max = job_command_attempts(settings->retries)};
 	struct client_fact fact;
 	int status;
 
-	if (settings->retries != HOOK_RETRY_NEVER)
-		choice.attempts_max = settings->retries < UINT32_MAX ? (uint32_t)settings->retries + 1 : UINT32_MAX;
 	if (until > 0)
 		remote_follow(worker->remote, FOLLOW_CHANGES, 0, bytes_of(NULL, 0));
 	while ((status = job_claim_take(&worker->claim, &choice)) == EXIT_NO) {
@@ -58,44 +47,20 @@ static int await_job(struct job_worker *worker, msec until)
 
 /* ---- CMD ---- */
 
-static void set_number(const char *name, uint64_t number)
-{
-	char text[24];
-
-	snprintf(text, sizeof text, "%" PRIu64, number);
-	setenv(name, text, 1);
-}
-
 /* Returns false if the guardian could not be started, which was reported. */
 static bool start_command(struct job_worker *worker)
 {
 	const struct job_claim *claim = &worker->claim;
-	struct buffer value = {0};
-	struct bytes input;
-	struct guardian_options options = {.argv = worker->invocation->command,
-		.input = &input,
-		.lease_until = lease_client_stop_at(&claim->renewer.timing),
-		.grace = LEASE_CLIENT_GRACE,
-		.has_strict_grace = true,
-		.may_spare = true};
-	enum error error;
 
-	change_text_entry_environment(&worker->shape,
-		&(struct change){.has_key = true,
-			.has_value = true,
-			.has_priority = true,
-			.key = buffer_bytes(&claim->renewer.key),
-			.value = buffer_bytes(&claim->value),
-			.priority = buffer_bytes(&claim->priority)},
-		&value);
-	set_number("MOSAIK_TRY", claim->attempt);
-	set_number("MOSAIK_TOKEN", claim->version);
-	input = buffer_bytes(&value);
-	error = guardian_start(runtime_loop(remote_runtime(worker->remote)), &options, &worker->guardian);
-	if (error != OK)
-		report("command", NULL, "cannot run '%s': %s", options.argv[0], strerror(errno));
-	buffer_fini(&value);
-	return error == OK;
+	worker->guardian = job_command_start(worker->remote,
+		&(struct job_command){.argv = worker->invocation->command,
+			.shape = &worker->shape,
+			.entry = {buffer_bytes(&claim->priority), buffer_bytes(&claim->renewer.key),
+				buffer_bytes(&claim->value)},
+			.attempt = claim->attempt,
+			.token = claim->version,
+			.stop_at = lease_client_stop_at(&claim->renewer.timing)});
+	return worker->guardian != NULL;
 }
 
 static void report_loss(struct job_worker *worker)
@@ -194,7 +159,7 @@ static int give_back(struct job_worker *worker)
 {
 	/* The job is not at fault if CMD cannot be started here, or if the worker got a signal. */
 	bool undone = worker->died_of != 0 || worker->end.was_not_started;
-	uint32_t delay = (uint32_t)backoff_after(&retry_backoff, worker->claim.attempt);
+	uint32_t delay = job_backoff(worker->claim.attempt);
 	struct lease_renewer_answer answer;
 	int status;
 

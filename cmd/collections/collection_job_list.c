@@ -1,7 +1,8 @@
 /*
- * collection_job_list.c - `ls --taken` and `ls --failed` of a pqueue, and the hint that failed jobs fill its capacity.
+ * collection_job_list.c - `ls` and `len` with --taken or --failed, and the hint that failed jobs fill its capacity.
  */
 #include <inttypes.h>
+#include <string.h>
 
 #include "cmd/collections/collection_command.h"
 #include "cmd/collections/collection_pages.h"
@@ -48,34 +49,41 @@ static void show_job(void *self, uint64_t index, const struct bytes part[PARTS])
 	put_field(list, TYPE_U64, list->pages.tries, "\n");
 }
 
+static void skip_job(void *self, uint64_t index, const struct bytes part[PARTS])
+{
+	(void)self;
+	(void)index;
+	(void)part;
+}
+
 int collection_held_run(const struct collection_invocation *invocation)
 {
 	const struct collection_settings *settings = invocation->settings;
 	enum pages_list which = settings->failed ? PAGES_FAILED : PAGES_TAKEN;
+	bool counts = strcmp(invocation->verb, "len") == 0;
 	struct job_list list = {.options = collection_verb_options(settings),
-		.pages = {.shape = &list.shape, .list = which, .last_list = which, .entry = show_job, .self = &list}};
+		.pages = {.shape = &list.shape,
+			.list = which,
+			.last_list = which,
+			.entry = counts ? skip_job : show_job,
+			.self = &list}};
 	struct remote *remote;
 	int status = EXIT_YES;
 
 	if (invocation->count != 0 || (settings->taken && settings->failed))
-		usage_error("ls takes STORE and at most one of --taken and --failed");
+		usage_error("%s takes STORE and at most one of --taken and --failed", invocation->verb);
 	remote = collection_find(invocation, (struct remote_wanted){.is_persistent = false}, &list.shape);
 	if (!remote_check_capability(remote, SKILL_HOLDING))
 		return remote_free(remote, EXIT_PROTOCOL);
 	while (status == EXIT_YES && (status = collection_read_page(remote, settings, &list.pages)) == EXIT_YES)
 		status = list.pages.resumes ? collection_print_page(remote, &list.output) : EXIT_YES;
 	collection_warn_torn(&list.shape, list.pages.first, list.pages.last);
+	if (counts && status == EXIT_NO)
+		verb_show_count(&(struct verb_call){.options = &list.options}, list.pages.index, &list.output);
 	status = collection_end(remote, &list.output, status == EXIT_NO ? EXIT_YES : status);
 	pages_fini(&list.pages);
 	buffer_fini(&list.output);
 	return status;
-}
-
-static void skip_job(void *self, uint64_t index, const struct bytes part[PARTS])
-{
-	(void)self;
-	(void)index;
-	(void)part;
 }
 
 void collection_explain_full(struct remote *remote, const struct collection_settings *settings,

@@ -46,6 +46,9 @@ static const struct option_row rows[] = {
 	{0, "while", OPTION_FLAG, FIELD(holds, bool), NULL, NULL, "keep the key only while -- CMD runs"},
 	{0, "taken", OPTION_FLAG, FIELD(taken, bool), NULL, NULL, "select the running and delayed jobs"},
 	{0, "failed", OPTION_FLAG, FIELD(failed, bool), NULL, NULL, "select the failed jobs"},
+	{0, "all", OPTION_FLAG, FIELD(all, bool), NULL, NULL, "retry every failed job"},
+	{0, "delay", OPTION_DURATION, FIELD(delay, msec), "DUR", NULL, "make the job ready only after DUR"},
+	{'P', "parallel", OPTION_POSITIVE, FIELD(parallel, uint64_t), "N", NULL, "run up to N jobs at once (default 1)"},
 	{0, "desc", OPTION_FLAG, FIELD(descending, bool), NULL, NULL, "start at the highest priority"},
 	{0, "format", OPTION_TEXT, FIELD(format, const char *), "FORMAT", NULL, "read dump, ls or csv (default: detect)"},
 	{0, "separator", OPTION_TEXT, FIELD(separator, const char *), "CHAR", NULL, "read CSV with this separator, or tab"},
@@ -56,8 +59,8 @@ static const struct option_row rows[] = {
 _Static_assert(ROWS < COLLECTION_ROWS_MAX, "the table and its end");
 
 /* Verbs of all kinds. A verb that reads first and then writes takes the options of both. */
-#define READS "get has len keys values ls index-of min max subset tail dump watch wait update"
-#define WRITES "put del clear cas incr update txn set add rm push push-front pop pop-front insert swap truncate take reprio rm-range"
+#define READS "get has ttl len keys values ls index-of min max subset tail dump watch wait update"
+#define WRITES "put del clear cas incr update txn set add rm push push-front pop pop-front insert swap truncate take reprio retry rm-range"
 
 const struct scope collection_settings_scopes[] = {
 	{"data lan capacity", "serve recover"},
@@ -68,22 +71,25 @@ const struct scope collection_settings_scopes[] = {
 	{"archive", "dump"},
 	{"local", READS " status members"},
 	{"min-version", READS},
-	{"id", READS " " WRITES " load status members resolve"},
+	{"id", READS " " WRITES " load work status members resolve"},
 	{"print-version", WRITES},
-	{"prefix", "len keys values ls dump watch"},
+	{"prefix", "len keys values ls dump watch del rm"},
 	{"from", "cas watch"},
 	{"to delete", "cas"},
 	{"absent", "cas wait"},
 	{"value members", "wait"},
 	{"by", "incr"},
 	{"initial settle outcomes", "watch"},
-	{"retry", "watch take"},
+	{"retry", "watch take work"},
 	{"while", "put add"},
 	{"ttl", "put add cas txn"},
-	{"taken failed", "ls"},
+	{"taken failed", "ls len"},
+	{"all", "retry"},
+	{"delay", "push"},
+	{"parallel", "work"},
 	{"follow", "tail status members"},
-	{"count", "watch tail"},
-	{"max", "take"},
+	{"count", "watch tail work"},
+	{"max", "take work"},
 	{"desc", "ls"},
 	{"format separator header", "load"},
 	{.options = NULL}

@@ -53,6 +53,9 @@ struct collection_settings {
 	bool highest;                  /* --max */
 	bool descending;               /* --desc */
 	bool taken, failed;            /* ls: those items */
+	bool all;                      /* retry: every failed job */
+	uint64_t parallel;             /* work: -P; 0: not given */
+	msec delay;                    /* push; 0: not given */
 	bool outcomes;                 /* watch: also report how jobs end */
 	bool holds;                    /* put, add: --while */
 	msec ttl;                      /* put, add, cas, txn; 0: not given */

@@ -203,6 +203,8 @@ int collection_verb_run(const struct collection_invocation *invocation)
 	remote = collection_find(invocation, (struct remote_wanted){.writes = verb->writes, .is_brief = true}, &shape);
 	if (settings->ttl > 0 && !remote_check_capability(remote, is_swap ? SKILL_JOBS : SKILL_HOLDING))
 		return remote_free(remote, EXIT_PROTOCOL);
+	if ((settings->delay > 0 || verb->shown == SHOWN_TTL) && !remote_check_capability(remote, SKILL_RESTORE))
+		return remote_free(remote, EXIT_PROTOCOL);
 	if (options.input)
 		whole = input_of(shape.type[PART_VALUE], &input);
 	status = collection_ask(remote, settings, &call, &output);

@@ -60,8 +60,17 @@ static void insert(const struct verb_call *call, struct buffer *out)
 
 static void push(const struct verb_call *call, struct buffer *out)
 {
-	pqueue_push(out, &(struct pqueue_entry){buffer_bytes(&call->part[PART_PRIORITY]), buffer_bytes(&call->part[PART_KEY]),
-		buffer_bytes(&call->part[PART_VALUE])});
+	struct pqueue_entry entry = {buffer_bytes(&call->part[PART_PRIORITY]), buffer_bytes(&call->part[PART_KEY]),
+		buffer_bytes(&call->part[PART_VALUE])};
+	struct buffer jobs = {0};
+
+	if (call->options->delay == 0) {
+		pqueue_push(out, &entry);
+		return;
+	}
+	pqueue_job_put(&jobs, &entry, &(struct pqueue_job_state){.delay = (uint64_t)call->options->delay});
+	pqueue_push_jobs(out, buffer_bytes(&jobs));
+	buffer_fini(&jobs);
 }
 
 static void take(const struct verb_call *call, struct buffer *out)
@@ -130,6 +139,7 @@ static const struct verb map_verbs[] = {
 	{"put", "KEY VALUE|-", "kv", false, true, false, SHOWN_NOTHING, .parts = map_put},
 	{"del", "KEY...|-", "k", true, true, false, SHOWN_NOTHING, .part = map_remove_many},
 	{"has", "KEY", "k", false, false, true, SHOWN_NOTHING, .part = map_get},
+	{"ttl", "KEY", "k", false, false, true, SHOWN_TTL, .part = lease_get_ttl},
 	{"len", "", "", false, false, true, SHOWN_COUNT, .part = map_len},
 	{"keys", "", "", false, false, true, SHOWN_ENTRIES, .other = list_map},
 	{"values", "", "", false, false, true, SHOWN_ENTRIES, .other = list_map},
@@ -144,6 +154,7 @@ static const struct verb set_verbs[] = {
 	{"add", "KEY...|-", "k", true, true, false, SHOWN_NOTHING, .part = set_add_many},
 	{"rm", "KEY...|-", "k", true, true, false, SHOWN_NOTHING, .part = set_remove_many},
 	{"has", "KEY", "k", false, false, true, SHOWN_NOTHING, .part = set_has},
+	{"ttl", "KEY", "k", false, false, true, SHOWN_TTL, .part = lease_get_ttl},
 	{"len", "", "", false, false, true, SHOWN_COUNT, .part = set_len},
 	{"ls", "", "", false, false, true, SHOWN_ENTRIES, .other = list_set},
 	{"clear", "", "", false, true, false, SHOWN_NOTHING, .bare = set_clear},

@@ -32,6 +32,7 @@ struct verb_options {
 	const char *prefix;          /* of keys; NULL: all */
 	const char *value;           /* what else the verb needs to know; NULL: not given */
 	msec ttl;                    /* put, add, cas: the entry goes after so long; 0: it stays */
+	msec delay;                  /* push to a pqueue: until the job is ready; 0: none */
 	bool highest;                /* take the highest, not the lowest */
 	bool descending;
 	const struct bytes *input;   /* what `-` as the last operand stands for; NULL: `-` itself */
@@ -43,6 +44,7 @@ enum verb_shown {                    /* what to print of a positive answer */
 	SHOWN_NOTHING,
 	SHOWN_VALUE,
 	SHOWN_COUNT,
+	SHOWN_TTL,
 	SHOWN_ENTRIES,               /* for a pqueue or a list */
 	SHOWN_STANDING               /* for a once: the value that is set, also if somebody else set it */
 };
@@ -123,6 +125,8 @@ int verb_answer(struct verb_call *call, struct bytes answer, struct buffer *outp
 void verb_show(const struct verb_call *call, struct bytes value, struct buffer *output);
 /* Appends an entry as `ls` prints it. index: for a vec. Only call->shape and call->options are used. */
 void verb_show_entry(const struct verb_call *call, uint64_t index, const struct bytes part[PARTS], struct buffer *output);
+/* Appends a number as `len` prints it. Only call->options is used. */
+void verb_show_count(const struct verb_call *call, uint64_t count, struct buffer *output);
 void verb_fini(struct verb_call *call);
 
 #endif

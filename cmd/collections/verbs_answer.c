@@ -152,11 +152,25 @@ void verb_show_entry(const struct verb_call *call, uint64_t index, const struct 
 	show(call, &shown, output);
 }
 
-static void show_count(const struct verb_call *call, uint64_t count, struct buffer *out)
+void verb_show_count(const struct verb_call *call, uint64_t count, struct buffer *output)
 {
 	char text[40];
 
 	snprintf(text, sizeof text, call->options->form == VERB_JSON ? "{\"count\":%llu}" : "%llu", (unsigned long long)count);
+	buffer_append(output, bytes_of_text(text));
+	end_line(call, output);
+}
+
+/* left: msec; 0: the key has no TTL. Text has whole seconds, rounded up. */
+static void show_ttl(const struct verb_call *call, uint64_t left, struct buffer *out)
+{
+	bool is_json = call->options->form == VERB_JSON;
+	char text[40];
+
+	if (left == 0)
+		snprintf(text, sizeof text, "%s", is_json ? "{\"ttl_ms\":null}" : "none");
+	else
+		snprintf(text, sizeof text, is_json ? "{\"ttl_ms\":%llu}" : "%llu", (unsigned long long)(is_json ? left : (left - 1) / 1000 + 1));
 	buffer_append(out, bytes_of_text(text));
 	end_line(call, out);
 }
@@ -298,7 +312,10 @@ int verb_answer(struct verb_call *call, struct bytes answer, struct buffer *outp
 	case SHOWN_NOTHING:
 		return EXIT_YES;
 	case SHOWN_COUNT:
-		show_count(call, result.count, output);
+		verb_show_count(call, result.count, output);
+		break;
+	case SHOWN_TTL:
+		show_ttl(call, result.count, output);
 		break;
 	case SHOWN_VALUE:
 		is_shown = is_value;

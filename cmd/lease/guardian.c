@@ -54,7 +54,7 @@ struct report {
 struct guardian {
 	pid_t pid;
 	pid_t command;           /* 0: not started yet */
-	int orders;
+	int orders;              /* -1: dismissed */
 	int reports;
 	struct input *input;
 	struct guardian_end end;
@@ -552,13 +552,32 @@ void guardian_spare(struct guardian *guardian)
 	(void)!write(guardian->orders, &(struct order){.spares = true}, sizeof(struct order));
 }
 
+bool guardian_dismiss(struct guardian *guardian, bool spares)
+{
+	enum stdio_status status;
+	struct report report;
+	size_t size;
+
+	ASSERT(guardian->ended);
+	if (guardian->orders >= 0) {
+		if (spares)
+			guardian_spare(guardian);
+		close(guardian->orders);
+		guardian->orders = -1;
+	}
+	do
+		status = input_read(guardian->input, (uint8_t *)&report, sizeof report, &size);
+	while (status == STDIO_OK);
+	return status != STDIO_AGAIN;
+}
+
 void guardian_free(struct guardian *guardian)
 {
 	if (!guardian)
 		return;
-	ASSERT(guardian->ended);
 	input_close(guardian->input);
-	close(guardian->orders); /* ends the lease of processes that were not spared */
+	if (guardian->orders >= 0)
+		close(guardian->orders); /* ends the lease of processes that were not spared */
 	close(guardian->reports);
 	while (waitpid(guardian->pid, NULL, 0) < 0 && errno == EINTR)
 		continue;

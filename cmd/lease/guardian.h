@@ -63,7 +63,12 @@ bool guardian_has_ended(struct guardian *guardian, struct guardian_end *out);
 bool guardian_cannot_end(const struct guardian *guardian);
 /* After the command has ended: lets the processes that `may_spare` kept run on without a lease. */
 void guardian_spare(struct guardian *guardian);
-/* Only after the command has ended. Blocks until the guardian has exited. The loop must run once more. Accepts NULL. */
+/*
+ * After the command has ended: spares or ends the rest of its group, without blocking. Returns whether the guardian has exited,
+ * so that guardian_free will not wait. The event loop wakes when that happens; call it again then.
+ */
+bool guardian_dismiss(struct guardian *guardian, bool spares);
+/* Ends the lease, and blocks until the guardian has exited. The loop must run once more. Accepts NULL. */
 void guardian_free(struct guardian *guardian);
 
 #endif

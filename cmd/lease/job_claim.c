@@ -28,15 +28,19 @@ int job_claim_return(struct job_claim *claim, uint32_t delay, bool undone, struc
 	return lease_renewer_propose(&claim->renewer, &command, out);
 }
 
+int job_claim_too_large(void)
+{
+	report("refused", (const char *const[]){"upgrade and start all replicas, or remove the job with rm", NULL},
+		"the next job is larger than %u KiB, which an older version cannot take", STATE_RESULT_MAX / 1024);
+	return EXIT_DATA;
+}
+
 static int store_job(struct job_claim *claim, const struct result *result)
 {
 	struct buffer *part[PARTS] = {&claim->priority, &claim->renewer.key, &claim->value};
 
-	if (result->outcome == OUTCOME_LARGE) {
-		report("refused", (const char *const[]){"upgrade and start all replicas, or remove the job with rm", NULL},
-			"the next job is larger than %u KiB, which an older version cannot take", STATE_RESULT_MAX / 1024);
-		return EXIT_DATA;
-	}
+	if (result->outcome == OUTCOME_LARGE)
+		return job_claim_too_large();
 	if (result->outcome != OUTCOME_DONE || result->values != PARTS)
 		return remote_malformed();
 	for (unsigned i = 0; i < PARTS; i++) {

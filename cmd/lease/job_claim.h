@@ -25,6 +25,8 @@ struct job_choice {
 };
 /* Takes a job whose lease has enough time left to start the work. EXIT_NO: the queue is empty. */
 int job_claim_take(struct job_claim *claim, const struct job_choice *choice);
+/* Reports that older replicas cannot lease the next job. */
+int job_claim_too_large(void);
 /* Returns the job to the queue; see lease_requeue. */
 int job_claim_return(struct job_claim *claim, uint32_t delay, bool undone, struct lease_renewer_answer *out);
 

@@ -6,16 +6,18 @@
 static const struct subcommand verbs[] = {
 	{"serve", "STORE... [-T P:K:V] [-]", "run a replica; --data DIR stores it on disk"},
 	COLLECTION_HELP_REPAIR,
-	{"push", "STORE PRIO KEY VALUE|-", "add a job (- is stdin)"},
+	{"push", "STORE PRIO KEY VALUE|-", "add a job (- is stdin); --delay DUR defers it"},
 	{"take", "STORE [--max] [-- CMD]", "take the lowest (--max: highest) job; run CMD"},
+	{"work", "STORE [-P N] -- CMD", "run CMD for every job, N at a time"},
+	{"retry", "STORE KEY...|--all", "requeue failed jobs"},
 	{"min", "STORE", NULL},
 	{"max", "STORE", NULL},
 	{"get", "STORE [KEY...]", "print the lowest, the highest, or these jobs"},
 	{"len", "STORE", NULL},
 	{"ls", "STORE [--desc]", "count or list the ready jobs"},
-	{"reprio", "STORE KEY PRIO", "change the priority of a job"},
-	{"set", "STORE KEY VALUE|-", "change the value of a job"},
-	{"cas", "STORE KEY", "compare and swap: replace --from OLD with --to NEW"},
+	{"reprio", "STORE KEY PRIO", NULL},
+	{"set", "STORE KEY VALUE|-", NULL},
+	{"cas", "STORE KEY ...", "change the priority or the value of a job"},
 	{"rm", "STORE KEY...|-", NULL},
 	{"rm-range", "STORE LOW..HIGH", NULL},
 	{"clear", "STORE ...", "remove jobs by KEY, by LOW..HIGH, or all"},
@@ -39,7 +41,7 @@ static const struct collection_program program = {
 	.name = "mosaik-pqueue",
 	.examples = examples,
 	.subcommands = verbs,
-	.options = COLLECTION_OPTIONS " capacity to delete max desc prefix taken failed outcomes",
+	.options = COLLECTION_OPTIONS " capacity to delete max desc prefix taken failed outcomes all delay parallel",
 };
 
 int main(int argc, char **argv)

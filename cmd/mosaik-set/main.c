@@ -9,6 +9,7 @@ static const struct subcommand verbs[] = {
 	{"add", "STORE KEY...|-", "add keys (- is stdin); --ttl DUR expires one"},
 	{"rm", "STORE KEY...|-", "remove keys (- is stdin)"},
 	{"has", "STORE KEY", "test whether KEY exists"},
+	{"ttl", "STORE KEY", "print the seconds until KEY expires"},
 	{"len", "STORE", NULL},
 	{"ls", "STORE [--prefix P]", "count or list keys; --prefix selects them"},
 	{"clear", "STORE", "remove all keys"},

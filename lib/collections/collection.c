@@ -636,6 +636,7 @@ static const struct state_ops ops = {
 	.content_needs = staging_content_needs,
 	.due = staging_due,
 	.due_at = staging_due_at,
+	.set_time = expiry_set_time,
 	.idle = staging_idle,
 	.apply = apply,
 	.query = query,

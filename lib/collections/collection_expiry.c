@@ -67,6 +67,21 @@ uint64_t expiry_remaining(const struct collection *self, struct bytes key)
 	return due > start ? due - start : 1;
 }
 
+/* The time since the last commit of time is not in the log yet, so it comes from this member's clock. */
+uint64_t expiry_left(const struct collection *self, struct bytes key)
+{
+	uint64_t left = expiry_remaining(self, key), elapsed = (uint64_t)msec_min(self->now - self->aged_at, PASS_MAX);
+
+	if (left == 0 || self->aged_at == 0 || (bytes_get_be64(tree_entry_value(tree_get(&self->due, key)).data) & FRESH))
+		return left;
+	return left > elapsed ? left - elapsed : 1;
+}
+
+void expiry_set_time(void *self, msec now)
+{
+	((struct collection *)self)->now = now;
+}
+
 void expiry_forget(struct collection *self, struct bytes key)
 {
 	struct tree_entry *due = self->due.root != NULL ? tree_remove(&self->due, key) : NULL;
@@ -161,6 +176,7 @@ void expiry_passes(struct call *call)
 	if (cbor_end(&call->in) != OK)
 		return;
 	self->passed++;
+	self->aged_at = self->now;
 	self->age += self->due.root != NULL ? passed : 0;
 	for (; self->due.root != NULL && first_due(self) <= self->age; expired++) {
 		struct tree_entry *first = tree_remove_at(&self->by_due, 0);
@@ -193,6 +209,7 @@ enum error expiry_restore(struct collection *self, struct bytes key, struct byte
 
 		pqueue_leave(self, &parts);
 	}
+	self->aged_at = 0;
 	set_due(self, key, bytes_get_be64(due.data));
 	return OK;
 }

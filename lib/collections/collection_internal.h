@@ -64,6 +64,7 @@ struct collection {
 	struct staging *staging;     /* the restore in progress (staging.h), or NULL */
 	struct hold_clock clock;     /* not part of the content; nor is this: */
 	uint64_t passed;             /* how often time has passed here */
+	msec now, aged_at;           /* nor these: this member's time, now and when `age` last grew; 0: unknown */
 };
 
 /* One command while it is applied. */
@@ -209,6 +210,9 @@ void expiry_wraps(struct call *call);
 void expiry_begin(struct collection *self, struct bytes key, uint64_t ttl);   /* the key must have no TTL yet */
 bool expiry_has(const struct collection *self, struct bytes key);            /* a TTL; pqueue: a delay */
 uint64_t expiry_remaining(const struct collection *self, struct bytes key);   /* msec of it, at least 1; 0: it has none */
+/* Estimates the msec until the key's TTL or delay ends, at least 1. Returns 0 if it has none. Only for queries. */
+uint64_t expiry_left(const struct collection *self, struct bytes key);
+void expiry_set_time(void *self, msec now);
 void expiry_forget(struct collection *self, struct bytes key);
 MUST_CHECK enum error expiry_restore(struct collection *self, struct bytes key, struct bytes due);
 void expiry_restart(struct collection *self);     /* the remaining TTLs count from the next commit of time */

@@ -221,10 +221,19 @@ static void query_has_all(const struct collection *self, struct cbor *in, struct
 		answer_outcome(answer, here == asked ? OUTCOME_DONE : OUTCOME_NOTHING, here);
 }
 
-query_function *const keyed_queries[KEYED_HAS_ALL + 1] = {
+static void query_ttl(const struct collection *self, struct cbor *in, struct buffer *answer)
+{
+	struct bytes key = cbor_bytes(in);
+
+	if (cbor_end(in) == OK)
+		answer_outcome(answer, tree_get(&self->tree, key) != NULL ? OUTCOME_DONE : OUTCOME_NOTHING, expiry_left(self, key));
+}
+
+query_function *const keyed_queries[KEYED_TTL + 1] = {
 	[KEYED_GET] = query_get,
 	[KEYED_LEN] = query_len,
 	[KEYED_RANK] = query_rank,
 	[KEYED_LIST] = query_list,
 	[KEYED_HAS_ALL] = query_has_all,
+	[KEYED_TTL] = query_ttl,
 };

@@ -16,6 +16,6 @@ void keyed_remove(struct call *call);
 void keyed_remove_many(struct call *call);   /* count: keys that were present */
 
 extern command_function *const keyed_hold_commands[HOLD_OPS_END - HOLD_PUT];
-extern query_function *const keyed_queries[KEYED_HAS_ALL + 1];
+extern query_function *const keyed_queries[KEYED_TTL + 1];
 
 #endif

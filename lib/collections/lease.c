@@ -65,6 +65,11 @@ void lease_put_ttl(struct buffer *out, struct bytes key, struct bytes value, uin
 	cbor_put_uint(out, ttl);
 }
 
+void lease_get_ttl(struct buffer *out, struct bytes key)
+{
+	command_with_bytes(out, KEYED_TTL, key);
+}
+
 void lease_with_lifetime(struct buffer *out, uint64_t ttl, struct bytes command)
 {
 	command_head(out, HOLD_LIFETIME, 2);

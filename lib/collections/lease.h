@@ -73,6 +73,8 @@ void lease_end(struct buffer *out, struct bytes key, const struct id *holder);
 
 /* map, set: puts an entry that expires after `ttl` msec of the store's time, unless it is written again first. */
 void lease_put_ttl(struct buffer *out, struct bytes key, struct bytes value, uint64_t ttl);
+/* map, set, a query; the member needs SKILL_RESTORE. DONE; count: msec left, or 0 without a TTL. NOTHING: no such key. */
+void lease_get_ttl(struct buffer *out, struct bytes key);
 /* With SKILL_JOBS: wraps a command of map_wire.h or set_wire.h, and has its result. Each key that the command writes gets this
  * TTL in msec. With LEASE_KEEP_LIFETIME, the key keeps its TTL or lease instead. */
 #define LEASE_KEEP_LIFETIME 0

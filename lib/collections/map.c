@@ -160,5 +160,5 @@ const struct kind map_kind = {
 	.hold_commands = keyed_hold_commands,
 	.needs = needs,
 	.queries = keyed_queries,
-	.query_count = KEYED_HAS_ALL + 1,
+	.query_count = KEYED_TTL + 1,
 };

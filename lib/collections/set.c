@@ -31,5 +31,5 @@ const struct kind set_kind = {
 	.command_count = sizeof commands / sizeof commands[0],
 	.hold_commands = keyed_hold_commands,
 	.queries = keyed_queries,
-	.query_count = KEYED_HAS_ALL + 1,
+	.query_count = KEYED_TTL + 1,
 };

@@ -114,6 +114,7 @@ static bool apply_one(struct group *group, const struct log_entry *entry, struct
 
 	buffer_clear(changes);
 	group->log_size += blob_size(payload);
+	group_set_time(group);
 	replica_apply(&group->replica, &kept, group->options.tell_changes ? changes : NULL, &applied);
 	goes_on = after_entry(group, &kept, &applied, buffer_bytes(changes));
 	blob_drop(payload);

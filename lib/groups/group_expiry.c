@@ -22,6 +22,14 @@ void group_due(struct group *group)
 	buffer_fini(&command);
 }
 
+void group_set_time(struct group *group)
+{
+	const struct state *state = &group->replica.state;
+
+	if (state->ops->set_time != NULL)
+		state->ops->set_time(state->self, group->now);
+}
+
 msec group_due_at(const struct group *group)
 {
 	return runs_expiry(group) ? group->replica.state.ops->due_at(group->replica.state.self) : MSEC_NEVER;

@@ -445,6 +445,7 @@ struct id group_hash_at_log_end(struct group *group);    /* of the state, if eve
 
 /* group_expiry.c */
 void group_due(struct group *group);
+void group_set_time(struct group *group);   /* see set_time in state.h */
 msec group_due_at(const struct group *group);
 
 #endif

@@ -144,6 +144,7 @@ static void answer(struct group *group, struct pending_query *query)
 		fact->bytes = blob_keep(query->bytes);
 		return;
 	}
+	group_set_time(group);
 	if (query->bytes != NULL && query->takes_snapshot && state->ops->read != NULL)
 		reason = state->ops->read(state, &view, blob_bytes(query->bytes), &out);
 	else if (query->bytes != NULL)

@@ -62,6 +62,9 @@ struct state_ops {
 	msec (*due_at)(const void *self);          /* MSEC_NEVER: not before the next command */
 	void (*idle)(void *self);
 
+	/* Passes the member's time before commands and queries. Only answers to queries may depend on it. May be NULL. */
+	void (*set_time)(void *self, msec now);
+
 	/* Takes a part of what the commands came to outside: see log_base.h. NULL: nothing of this state is outside. */
 	void (*fold)(void *self, struct bytes part);
 

@@ -570,6 +570,11 @@ void runtime_leave(struct runtime *runtime, msec within)
 	runtime_again(runtime);
 }
 
+void runtime_forget_signals(struct runtime *runtime)
+{
+	runtime->signals = 0;
+}
+
 static void on_reader_gone(void *self)
 {
 	struct runtime *runtime = self;

@@ -94,6 +94,9 @@ const struct arbiter *runtime_arbiter(const struct runtime *runtime);
 msec runtime_now(struct runtime *runtime);
 msec runtime_wall(struct runtime *runtime);                /* msec since 1970 */
 
+/* Lets the program's signal() handle the next signal as if it were the first. */
+void runtime_forget_signals(struct runtime *runtime);
+
 void runtime_again(struct runtime *runtime);    /* another turn soon, without blocking */
 
 /*

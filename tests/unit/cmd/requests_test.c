@@ -111,6 +111,7 @@ static void record_verb(enum collection_kind kind, const char *line)
 	options.from = option(word, &count, "--from", false);
 	options.to = option(word, &count, "--to", false);
 	options.prefix = option(word, &count, "--prefix", false);
+	options.delay = option(word, &count, "--delay", true) != NULL ? 60000 : 0;
 	options.highest = option(word, &count, "--max", true) != NULL;
 	options.descending = option(word, &count, "--desc", true) != NULL;
 	call.verb = verb_find(kind, word[0]);
@@ -193,6 +194,9 @@ static const struct {
 	{COLLECTION_PQUEUE, "rm-range 5..300"},
 	{COLLECTION_PQUEUE, "rm-range 5..=300"},
 	{COLLECTION_PQUEUE, "rm-range 5.."},
+	{COLLECTION_PQUEUE, "push 5 a x --delay"},
+	{COLLECTION_MAP, "ttl a"},
+	{COLLECTION_SET, "ttl a"},
 	{COLLECTION_PQUEUE, "clear"},
 };
 

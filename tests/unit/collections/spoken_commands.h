@@ -185,6 +185,10 @@ static const struct spoken spoken_commands[] = {
 		"831841436b6579f6"},
 	{"deleted", 0,
 		"831842436b6579f6"},
+	{"pqueue push jobs", 0,
+		"82182b58264137436b65794576616c756546830219ea60f44137436b65794576616c7565468319012c00f5"},
+	{"keyed ttl", 0,
+		"8205436b6579"},
 };
 
 #endif

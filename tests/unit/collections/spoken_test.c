@@ -133,6 +133,20 @@ static void say_claims_and_lifetimes(void)
 	}
 }
 
+static void say_jobs(void)
+{
+	struct pqueue_entry entry = {bytes_of_text("7"), KEY, VALUE};
+	struct buffer jobs = {0};
+
+	pqueue_job_put(&jobs, &entry, &(struct pqueue_job_state){.attempts = 2, .delay = 60000});
+	pqueue_job_put(&jobs, &entry, &(struct pqueue_job_state){.attempts = 300, .is_failed = true});
+	pqueue_push_jobs(&said, buffer_bytes(&jobs));
+	say("pqueue push jobs");
+	lease_get_ttl(&said, KEY);
+	say("keyed ttl");
+	buffer_fini(&jobs);
+}
+
 static void say_set(struct bytes many)
 {
 	set_add(&said, KEY);
@@ -262,6 +276,7 @@ static void every_command_is_said_as_ever(void **state)
 	say_holds();
 	say_results();
 	say_claims_and_lifetimes();
+	say_jobs();
 	speech_end(&speech);
 	buffer_fini(&many);
 	buffer_fini(&said);

@@ -1,0 +1,124 @@
+#!/usr/bin/env bats
+# mosaik-backup restore.
+load ../helper
+load ../collections
+
+# fill STORE VALUE: about 3 MB, which is several parts
+fill() { seq -f "%0100g	$2" 30000 | mosaik-map load "$1"; }
+
+# agree NAME...: these replicas have the same hash
+agree() {
+	local name pid_of
+	for name; do
+		pid_of="pid_$name"
+		: >"$name.err"
+		kill -USR1 "${!pid_of}"
+		eventually grep -q state_hash= "$name.err"
+	done
+	[ "$(grep -ho 'state_hash=[0-9a-f]*' "${@/%/.err}" | uniq | wc -l)" = 1 ]
+}
+
+@test "restore replaces every kind, the version grows, and a watcher gets a reset" {
+	replicas map conf a -- -T str:u64
+	replicas set conf b
+	replicas vec list c
+	replicas cell flag d
+	mosaik-map put conf kept 1
+	mosaik-map put conf brief 2 --ttl 1h
+	mosaik-vec push list one
+	printf '\0\377' | mosaik-set add conf -
+	mosaik-set dump conf >set.before
+	mosaik-map put conf alive 3 --while -- mosaik-backup save all
+	mosaik-set clear conf
+	mosaik-vec push list two
+	mosaik-cell set flag up
+	version=$(mosaik-map put conf later 4 --print-version)
+	background mosaik-map -j watch conf --initial >watched
+	eventually grep -q later watched
+	run -0 mosaik-backup restore - --all <all
+	[ -z "$output" ]
+	[ "$(mosaik-map ls conf | xargs)" = "brief 2 kept 1" ]
+	mosaik-map dump conf | jq -se 'any(.key == "brief" and has("mosaik"))'
+	mosaik-set dump conf | cmp - set.before
+	[ "$(mosaik-vec len list)" = 1 ]
+	run -1 mosaik-cell get flag
+	[ "$(mosaik-map put conf last 5 --print-version)" -gt "$version" ]
+	eventually grep -q last watched
+	[ "$(jq -r '.key // .op' watched | sed -n '/reset/,$p' | tail -n 4 | sort -u | xargs)" = "brief kept last reset" ]
+}
+
+@test "a queue with a running job is refused, and a saved running job is ready with a greater token" {
+	replicas pqueue jobs a
+	mosaik-pqueue push jobs 1 job x
+	mosaik-pqueue push jobs 0 delayed x --delay 1h
+	mosaik-pqueue take jobs -- sh -c 'echo $MOSAIK_TOKEN >first; mosaik-backup save all
+		mosaik-backup restore all jobs 2>refusal; echo $? >status'
+	holds status 75
+	grep -q "error\[jobs-running\].* 1 running job" refusal
+	mosaik-backup restore all jobs
+	mosaik-pqueue take jobs -- sh -c 'echo $MOSAIK_TOKEN >second; echo $MOSAIK_KEY >key'
+	holds key job
+	[ "$(cat second)" -gt "$(cat first)" ]
+	[ "$(mosaik-pqueue ls jobs --taken -j | jq -r .key)" = delayed ]
+}
+
+@test "restore goes on after a store that it cannot change, and a bad file or name changes nothing" {
+	mosaik-key gen store.key >/dev/null
+	MOSAIK_GROUP_KEY=store.key replicas map keyed a
+	replicas map open b
+	replicas map typed c -- -T str:u64
+	replicas once first d
+	replicas pqueue jobs e
+	mosaik-pqueue push jobs 1 a x
+	mosaik-pqueue push jobs 1 b x
+	mosaik-backup save all -k store.key
+	kill "$pid_c" "$pid_e"
+	status_of "$pid_c"
+	status_of "$pid_e"
+	replicas map typed c -- -T str:str
+	replicas pqueue jobs e -- --capacity 1
+	mosaik-map put open new 1
+	mosaik-map put keyed new 1 -k store.key
+	mosaik-once set first value
+	head -c -1 all >short
+	run -65 mosaik-backup restore short --all
+	run -64 mosaik-backup restore all
+	run -64 mosaik-backup restore all open absent
+	run -64 mosaik-backup restore all open --saved-version 99
+	run -69 mosaik-backup restore all open --id zz
+	[ "$(mosaik-map len open)" = 1 ]
+	run -77 mosaik-backup restore all keyed open
+	[[ $output == *"map 'keyed' is unchanged"* ]]
+	[ "$(mosaik-map len open)" = 0 ]
+	run -69 mosaik-backup restore all typed keyed -k store.key
+	[[ $output == *"with types str:u64 is not served"* ]]
+	[ "$(mosaik-map len keyed -k store.key)" = 0 ]
+	run -65 mosaik-backup restore all first jobs
+	[[ $output == *"error[once-set]"* && $output == *"error[full]"* ]]
+	[ "$(mosaik-once get first)" = value ]
+}
+
+@test "two clients restore while a replica crashes and restarts; readers see only whole contents" {
+	replicas map m a b c -- -i %NAME.key --data %NAME.data
+	eventually replicas_vote a b c
+	for value in 1 2; do
+		fill m $value
+		mosaik-backup save $value.mosaik
+	done
+	for value in 1 2; do
+		background bash -c "for _ in 1 2 3 4 5 6; do mosaik-backup restore $value.mosaik m; echo \$? >>$value.status; done" 2>>errors
+		clients+=("$pid")
+	done
+	leader=$(mosaik-map status m -o leader)
+	for name in a b c; do [[ $(mosaik-key pub $name.key) != "$leader"* ]] || victim=$name; done
+	eventually test -s 1.status
+	[ "$(mosaik-map ls m | cut -f2 | uniq -c | awk '{ print $1 }')" = 30000 ]
+	crash "$victim"
+	replica map m "$victim" -i %NAME.key --data %NAME.data
+	for client in "${clients[@]}"; do wait "$client"; done
+	cat errors
+	run -1 grep -Evx '0|75|124' 1.status 2.status
+	mosaik-backup restore 1.mosaik m
+	[ "$(mosaik-map ls m | cut -f2 | uniq -c | xargs)" = "30000 1" ]
+	eventually agree a b c
+}

@@ -122,7 +122,7 @@ static int report_refusal(const struct backup_restore *restore, const char *kind
 			STAGING_TIMEOUT / 1000);
 		return EXIT_TEMPORARY;
 	case STAGING_ONCE_SET:
-		report("once-set", NULL, "%s '%s' is set, and the backup differs", kind, name);
+		report("set-before", NULL, "%s '%s' is set, and the backup differs", kind, name);
 		return EXIT_DATA;
 	case STAGING_OVER_CAPACITY:
 		report("full", NULL, "the saved jobs exceed the capacity of %s '%s', which is %" PRIu64 "", kind, name,

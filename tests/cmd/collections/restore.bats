@@ -34,7 +34,9 @@ agree() {
 	mosaik-cell set flag up
 	version=$(mosaik-map put conf later 4 --print-version)
 	background mosaik-map -j watch conf --initial >watched
+	background mosaik-map watch conf later --initial >watched.key
 	eventually grep -q later watched
+	eventually test -s watched.key
 	run -0 mosaik-backup restore - --all <all
 	[ -z "$output" ]
 	[ "$(mosaik-map ls conf | xargs)" = "brief 2 kept 1" ]
@@ -44,13 +46,13 @@ agree() {
 	run -1 mosaik-cell get flag
 	[ "$(mosaik-map put conf last 5 --print-version)" -gt "$version" ]
 	eventually grep -q last watched
+	eventually awk 'END { exit NR != 2 }' watched.key
 	[ "$(jq -r '.key // .op' watched | sed -n '/reset/,$p' | tail -n 4 | sort -u | xargs)" = "brief kept last reset" ]
 }
 
 @test "a queue with a running job is refused, and a saved running job is ready with a greater token" {
 	replicas pqueue jobs a
 	mosaik-pqueue push jobs 1 job x
-	mosaik-pqueue push jobs 0 delayed x --delay 1h
 	mosaik-pqueue take jobs -- sh -c 'echo $MOSAIK_TOKEN >first; mosaik-backup save all
 		mosaik-backup restore all jobs 2>refusal; echo $? >status'
 	holds status 75
@@ -59,7 +61,6 @@ agree() {
 	mosaik-pqueue take jobs -- sh -c 'echo $MOSAIK_TOKEN >second; echo $MOSAIK_KEY >key'
 	holds key job
 	[ "$(cat second)" -gt "$(cat first)" ]
-	[ "$(mosaik-pqueue ls jobs --taken -j | jq -r .key)" = delayed ]
 }
 
 @test "restore goes on after a store that it cannot change, and a bad file or name changes nothing" {
@@ -94,7 +95,7 @@ agree() {
 	[[ $output == *"with types str:u64 is not served"* ]]
 	[ "$(mosaik-map len keyed -k store.key)" = 0 ]
 	run -65 mosaik-backup restore all first jobs
-	[[ $output == *"error[once-set]"* && $output == *"error[full]"* ]]
+	[[ $output == *"error[set-before]"* && $output == *"error[full]"* ]]
 	[ "$(mosaik-once get first)" = value ]
 }
 

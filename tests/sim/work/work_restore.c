@@ -1,8 +1,8 @@
 /*
  * work_restore.c - the workload and the model for restores; see work.h.
  *
- * A restore's id is the first of the values that its BEGIN may write, and the backup is derived from it. Any client may send the
- * next step, so steps are repeated, reordered, abandoned and superseded.
+ * A restore's id is the first of the values that its BEGIN may write, and the backup is derived from it. Any client may send
+ * the next step, so steps are repeated, reordered, abandoned and superseded.
  */
 #include "tests/sim/work/work_step.h"
 

@@ -286,6 +286,28 @@ static void running_jobs_are_queued_and_other_jobs_keep_their_state(void **state
 	close_scene(scene);
 }
 
+static void a_delayed_job_keeps_its_delay_even_if_it_replaced_a_running_one(void **state)
+{
+	struct scene *scene = open_scene(&queue);
+	struct replicas *r = &scene->target;
+	struct buffer jobs = {0};
+
+	(void)state;
+	push(&scene->source, "job");
+	claim(&scene->source, 0);
+	pqueue_job_put(&jobs, &(struct pqueue_entry){T("p"), T("job"), T("later")}, &(struct pqueue_job_state){.delay = 5000});
+	assert_int_equal(RUN(&scene->source, pqueue_push_jobs, buffer_bytes(&jobs)), OUTCOME_DONE);
+	upload(scene, 9);
+	assert_int_equal(commit(scene), OUTCOME_DONE);
+	RUN(r, lease_advance_time, 0);
+	RUN(r, lease_advance_time, 4999);
+	assert_int_equal(claim(r, 0), OUTCOME_NOTHING);
+	RUN(r, lease_advance_time, 1);
+	assert_int_equal(claim(r, 0), OUTCOME_DONE);
+	buffer_fini(&jobs);
+	close_scene(scene);
+}
+
 static void a_queue_with_a_running_job_is_refused(void **state)
 {
 	struct scene *scene = open_scene(&queue);
@@ -423,6 +445,7 @@ int main(void)
 		cmocka_unit_test(the_leader_discards_an_idle_restore),
 		cmocka_unit_test(leased_entries_are_dropped_and_ttls_keep_their_remainder),
 		cmocka_unit_test(running_jobs_are_queued_and_other_jobs_keep_their_state),
+		cmocka_unit_test(a_delayed_job_keeps_its_delay_even_if_it_replaced_a_running_one),
 		cmocka_unit_test(a_queue_with_a_running_job_is_refused),
 		cmocka_unit_test(the_capacity_of_the_target_applies),
 		cmocka_unit_test(a_set_once_accepts_only_its_own_value),

@@ -16,6 +16,7 @@ static const struct subcommand subcommands[] = {
 	{"cell", "VERB STORE", "use a replicated single value"},
 	{"once", "VERB STORE", "use a replicated write-once value"},
 	{"pqueue", "VERB STORE", "use a replicated priority queue"},
+	{"status", "[STORE...]", "show the health of the whole network"},
 	{"catalog", "SUBCOMMAND", "list nodes, streams and stores"},
 	{"backup", "VERB FILE", "save and restore collections"},
 	{"key", "SUBCOMMAND", "generate network secrets, node keys and tickets"},

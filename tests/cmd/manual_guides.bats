@@ -45,6 +45,7 @@ try_report() { try "$@" || try "$@"; }
 	for heading in Deploy 'Monitor and alert' Metrics 'Lock servers'; do
 		try_report "$operations" "$heading"
 	done
+	try_report "$man/mosaik-status.1" EXAMPLES
 	try "$operations" 'Dump a running store'
 }
 

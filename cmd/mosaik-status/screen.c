@@ -1,0 +1,273 @@
+/*
+ * screen.c - see screen.h. Each section is a listing: a table, or an array in the JSON object.
+ */
+#include "cmd/mosaik-status/screen.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/memory.h"
+#include "cmd/io/listing.h"
+
+#define NODES_SHOWN 10   /* with more nodes, the table has only the servers */
+
+static const char *const verdicts[] = {
+	[OVERVIEW_HEALTHY] = "healthy", [OVERVIEW_DEGRADED] = "degraded", [OVERVIEW_UNAVAILABLE] = "unavailable"};
+
+static void put_text(struct listing *listing, size_t column, const char *text)
+{
+	if (text && text[0])
+		listing_text(listing, column, bytes_of_text(text));
+}
+
+/* ---- nodes ---- */
+
+enum { NODE_ID, NODE_HOST, NODE_ROLE, NODE_VERSION, NODE_STATE };
+
+static const struct column node_columns[] = {{"node", COLUMN_ID}, {"host", COLUMN_TEXT}, {"role", COLUMN_TEXTS},
+	{"version", COLUMN_TEXT}, {"state", COLUMN_TEXT}, {.name = NULL}};
+
+static void put_node(struct listing *listing, const struct overview_node *node)
+{
+	static const char *const states[] =
+		{[OVERVIEW_SILENT] = "silent", [OVERVIEW_TRUNCATED] = "up", [OVERVIEW_ANSWERED] = "up"};
+
+	listing_id(listing, NODE_ID, &node->peer);
+	put_text(listing, NODE_HOST, node->host);
+	put_text(listing, NODE_ROLE, node->is_daemon ? "daemon" : NULL);
+	put_text(listing, NODE_ROLE, node->is_replica ? "replica" : NULL);
+	put_text(listing, NODE_ROLE, node->is_lock_server ? "lock-server" : NULL);
+	put_text(listing, NODE_ROLE, node->is_producer ? "producer" : NULL);
+	put_text(listing, NODE_ROLE, overview_is_server(node) || node->is_producer ? NULL : "other");
+	put_text(listing, NODE_VERSION, node->version);
+	put_text(listing, NODE_STATE, states[node->answer]);
+	listing_end_row(listing);
+}
+
+static int compare_nodes(const void *a, const void *b)
+{
+	const struct overview_node *left = ((const struct id_table_slot *)a)->value;
+	const struct overview_node *right = ((const struct id_table_slot *)b)->value;
+	int order = overview_is_server(right) - overview_is_server(left);
+
+	if (order == 0)
+		order = strcmp(left->host, right->host);
+	return order != 0 ? order : id_compare(&left->peer, &right->peer);
+}
+
+/* The caller frees the result. */
+static struct id_table_slot *sorted(const struct id_table *table, int (*compare)(const void *, const void *))
+{
+	struct id_table_slot *slot = memory_new((table->count + 1) * sizeof *slot);
+
+	for (size_t i = 0; i < table->count; i++)
+		slot[i] = table->slot[i];
+	qsort(slot, table->count, sizeof *slot, compare);
+	return slot;
+}
+
+static void put_nodes(const struct screen *screen, struct listing *listing, bool json)
+{
+	const struct id_table *nodes = &screen->overview.nodes;
+	struct id_table_slot *slot = sorted(nodes, compare_nodes);
+
+	for (size_t i = 0; i < nodes->count; i++)
+		if (json || nodes->count <= NODES_SHOWN || overview_is_server(slot[i].value))
+			put_node(listing, slot[i].value);
+	memory_free(slot);
+}
+
+/* ---- stores ---- */
+
+enum { STORE_NAME, KIND, HEALTH, LEADER, VOTERS, UP, SURVIVES, LAG, DISK, DISK_BYTES, STORE_ID, LEADER_ID };
+
+static const struct column store_columns[] = {{"store", COLUMN_NAME}, {"kind", COLUMN_TEXT}, {"health", COLUMN_TEXT},
+	{"leader", COLUMN_NAME}, {"voters", COLUMN_NUMBER}, {"up", COLUMN_NUMBER}, {"survives", COLUMN_NUMBER},
+	{"lag", COLUMN_NUMBER}, {"disk", COLUMN_TEXT}, {"disk_bytes", COLUMN_NUMBER}, {"id", COLUMN_ID},
+	{"leader_id", COLUMN_ID}, {.name = NULL}};
+
+static void put_disk(struct listing *listing, uint64_t bytes)
+{
+	const char *unit = "KMGTPE";
+	double size = (double)bytes / 1024;
+	char text[32];
+
+	for (; size >= 1000; unit++)
+		size /= 1024;
+	snprintf(text, sizeof text, "%.*f%c", size < 10, size, *unit);
+	put_text(listing, DISK, text);
+	listing_number(listing, DISK_BYTES, bytes);
+}
+
+static void put_store(const struct overview *overview, struct listing *listing, const struct overview_store *store)
+{
+	const struct group_status *status = &store->status;
+	const struct overview_node *leader = id_table_get(&overview->nodes, &status->leader);
+	struct group_name name = overview_store_name(store);
+
+	listing_name(listing, STORE_NAME, &store->id, name.name);
+	if (store->listed)
+		listing_text(listing, KIND, name.kind);
+	put_text(listing, HEALTH, health_word(status->health.level));
+	if (status->online && !id_is_zero(&status->leader)) {
+		listing_name(listing, LEADER, &status->leader, bytes_of_text(leader ? leader->host : ""));
+		listing_id(listing, LEADER_ID, &status->leader);
+	}
+	if (store->source) {
+		listing_number(listing, VOTERS, status->voters);
+		listing_number(listing, UP, status->voters_up);
+		listing_number(listing, SURVIVES, status->health.survives);
+	}
+	if (store->lag != OVERVIEW_UNKNOWN)
+		listing_number(listing, LAG, store->lag);
+	if (store->disk_bytes != OVERVIEW_UNKNOWN)
+		put_disk(listing, store->disk_bytes);
+	listing_id(listing, STORE_ID, &store->id);
+	listing_end_row(listing);
+}
+
+static int compare_stores(const void *a, const void *b)
+{
+	const struct overview_store *left = ((const struct id_table_slot *)a)->value;
+	const struct overview_store *right = ((const struct id_table_slot *)b)->value;
+	int order = strcmp(left->listed ? left->listed : "", right->listed ? right->listed : "");
+
+	return order != 0 ? order : id_compare(&left->id, &right->id);
+}
+
+static void put_stores(const struct screen *screen, struct listing *listing, bool json)
+{
+	struct id_table_slot *slot = sorted(&screen->overview.stores, compare_stores);
+
+	(void)json;
+	for (size_t i = 0; i < screen->overview.stores.count; i++)
+		put_store(&screen->overview, listing, slot[i].value);
+	memory_free(slot);
+}
+
+/* ---- consumer groups ---- */
+
+enum { STREAM, GROUP, MEMBERS, RECORDS, OLDEST, FAILED };
+
+static const struct column group_columns[] = {{"stream", COLUMN_NAME}, {"group", COLUMN_NAME}, {"members", COLUMN_NUMBER},
+	{"lag", COLUMN_NUMBER}, {"oldest_s", COLUMN_NUMBER}, {"failed", COLUMN_NUMBER}, {.name = NULL}};
+
+static void put_groups(const struct screen *screen, struct listing *listing, bool json)
+{
+	(void)json;
+	for (size_t i = 0; i < screen->backlogs.count; i++) {
+		const struct backlog_row *row = &screen->backlogs.row[i];
+		const char *stream = backlogs_stream_name(screen->catalog, row);
+
+		listing_name(listing, STREAM, &row->stream, bytes_of_text(stream ? stream : ""));
+		if (!id_is_zero(&row->group))
+			listing_name(listing, GROUP, &row->group, bytes_of_text(row->label));
+		listing_number(listing, MEMBERS, row->members);
+		listing_number(listing, RECORDS, row->records);
+		listing_number(listing, OLDEST, (uint64_t)row->oldest_age / 1000);
+		listing_number(listing, FAILED, row->failed);
+		listing_end_row(listing);
+	}
+}
+
+/* ---- problems ---- */
+
+enum { PROBLEM, SEVERITY, TEXT, ADVICE };
+
+static const struct column problem_columns[] = {{"problem", COLUMN_TEXT}, {"severity", COLUMN_TEXT}, {"text", COLUMN_TEXT},
+	{"advice", COLUMN_TEXT}, {.name = NULL}};
+
+static void put_problems(const struct screen *screen, struct listing *listing, bool json)
+{
+	(void)json;
+	for (size_t i = 0; i < screen->overview.problems; i++) {
+		const struct overview_problem *problem = &screen->overview.problem[i];
+
+		put_text(listing, PROBLEM, problem->word);
+		put_text(listing, SEVERITY, verdicts[problem->verdict]);
+		put_text(listing, TEXT, problem->text);
+		put_text(listing, ADVICE, problem->advice);
+		listing_end_row(listing);
+	}
+}
+
+/* ---- the whole ---- */
+
+typedef void put_rows(const struct screen *screen, struct listing *listing, bool json);
+
+/* Returns the number of rows. shown: the names of the columns; NULL: all. */
+static size_t print_table(const struct screen *screen, const struct column *columns, const char *shown, put_rows *put)
+{
+	const char *unknown = NULL;
+	struct listing *listing = listing_new(stdout, LISTING_TABLE, columns, shown, &unknown);
+	size_t rows = 0;
+
+	put(screen, listing, false);
+	(void)!listing_finish(listing, &rows);   /* stdout keeps the error */
+	listing_free(listing);
+	return rows;
+}
+
+static void print_array(const struct screen *screen, const struct column *columns, put_rows *put)
+{
+	const char *unknown = NULL;
+	char *lines = NULL;
+	size_t size = 0, rows = 0;
+	FILE *file = open_memstream(&lines, &size);
+	struct listing *listing = listing_new(file, LISTING_JSON, columns, NULL, &unknown);
+
+	put(screen, listing, true);
+	(void)!listing_finish(listing, &rows);   /* cannot fail: writes to memory */
+	listing_free(listing);
+	fclose(file);
+	putchar('[');
+	for (size_t i = 0; i + 1 < size; i++)
+		putchar(lines[i] == '\n' ? ',' : lines[i]);
+	putchar(']');
+	free(lines);
+}
+
+static void print_json(const struct screen *screen)
+{
+	printf("{\"status\":\"%s\",\"problems\":", verdicts[screen->overview.verdict]);
+	print_array(screen, problem_columns, put_problems);
+	fputs(",\"nodes\":", stdout);
+	print_array(screen, node_columns, put_nodes);
+	fputs(",\"stores\":", stdout);
+	print_array(screen, store_columns, put_stores);
+	fputs(",\"consumer_groups\":", stdout);
+	print_array(screen, group_columns, put_groups);
+	if (screen->overview.locks == OVERVIEW_UNKNOWN)
+		fputs(",\"locks\":null}\n", stdout);
+	else
+		printf(",\"locks\":%" PRIu64 "}\n", screen->overview.locks);
+}
+
+/* The problems come last, where they stay visible if the tables scroll. */
+static void print_text(const struct screen *screen)
+{
+	const struct overview *overview = &screen->overview;
+	size_t hidden = overview->nodes.count - print_table(screen, node_columns, NULL, put_nodes);
+
+	if (hidden > 0)
+		printf("%zu producers, consumers and other nodes are not shown; -j lists them\n", hidden);
+	putchar('\n');
+	if (print_table(screen, store_columns, "store,kind,health,leader,voters,up,survives,lag,disk", put_stores) > 0)
+		putchar('\n');
+	if (print_table(screen, group_columns, NULL, put_groups) > 0)
+		putchar('\n');
+	if (overview->locks != OVERVIEW_UNKNOWN)
+		printf("locks held: %" PRIu64 "\n", overview->locks);
+	printf("status: %s\n", verdicts[overview->verdict]);
+	for (size_t i = 0; i < overview->problems; i++)
+		printf("%s: %s; %s\n", overview->problem[i].word, overview->problem[i].text, overview->problem[i].advice);
+}
+
+void screen_print(const struct screen *screen, bool json)
+{
+	if (json)
+		print_json(screen);
+	else
+		print_text(screen);
+}

@@ -1,0 +1,19 @@
+/*
+ * screen.h - prints the result of mosaik-status, as tables or as one JSON object.
+ */
+#ifndef STATUS_SCREEN_H
+#define STATUS_SCREEN_H
+
+#include "client/overview.h"
+#include "cmd/metrics/backlogs.h"
+
+struct screen {
+	const struct catalog *catalog;   /* borrowed */
+	struct overview overview;        /* after overview_judge */
+	struct backlogs backlogs;        /* after backlogs_sum */
+};
+
+/* Writes to stdout. The caller checks for write errors. */
+void screen_print(const struct screen *screen, bool json);
+
+#endif

@@ -1,0 +1,16 @@
+# fish completion for mosaik-status; tests/lint/options compares it with the program.
+
+complete -c mosaik-status -f -a '(__mosaik_names groups | string replace -r "^\S+ (\S+).*" \'$1\')'
+complete -c mosaik-status -s h -l help -d 'print a short help'
+complete -c mosaik-status -s V -l version -d 'print the version'
+complete -c mosaik-status -s n -l network -x -d 'set the network secret'
+complete -c mosaik-status -l network-file -r -F -d 'read the network secret from a file'
+complete -c mosaik-status -s p -l peer -x -d 'connect to this peer: [PEERID@]HOST:PORT'
+complete -c mosaik-status -s b -l bind -x -d 'listen on this UDP address'
+complete -c mosaik-status -l no-local -d 'do not look for nodes on this host'
+complete -c mosaik-status -l discover -x -a 'mdns dht mdns,dht none' -d 'find other nodes'
+complete -c mosaik-status -s v -l verbose -d 'log more on stderr'
+complete -c mosaik-status -s q -l quiet -d 'print only errors on stderr'
+complete -c mosaik-status -s i -l identity -r -F -d 'read the node key from a file'
+complete -c mosaik-status -s W -l timeout -x -d 'set a deadline for the whole operation'
+complete -c mosaik-status -s j -l json -d 'print one JSON object'

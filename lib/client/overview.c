@@ -1,0 +1,158 @@
+/*
+ * overview.c - see overview.h. It collects the cards and reports; overview_judge.c evaluates them.
+ */
+#include "client/overview.h"
+
+#include <stdio.h>
+
+#include "base/memory.h"
+
+static void keep_text(char *out, size_t size, struct bytes text)
+{
+	snprintf(out, size, "%.*s", (int)text.size, text.size > 0 ? (const char *)text.data : "");
+}
+
+static struct overview_store *store_of(struct overview *overview, const struct id *id)
+{
+	struct overview_store *store = id_table_get(&overview->stores, id);
+
+	if (!store) {
+		store = memory_new(sizeof *store);
+		store->id = *id;
+		id_table_put(&overview->stores, id, store);
+	}
+	return store;
+}
+
+/* A node may report a group that its card does not list, for example while it sends clients elsewhere. */
+static struct overview_replica *replica_of(struct overview *overview, struct overview_node *node, const struct id *group)
+{
+	struct overview_store *store = store_of(overview, group);
+	struct overview_replica *replica = id_table_get(&store->replicas, &node->peer);
+
+	if (!replica) {
+		replica = memory_new(sizeof *replica);
+		replica->node = node;
+		id_table_put(&store->replicas, &node->peer, replica);
+	}
+	node->is_lock_server |= overview_is_lock_group(store);
+	node->is_replica |= !overview_is_lock_group(store);
+	return replica;
+}
+
+static void add_member(struct overview_replica *replica, const struct report_item *item)
+{
+	struct overview_voter *voter;
+
+	if (!item->is_voter)
+		return;
+	replica->voter = memory_grow(replica->voter, &replica->voter_capacity, replica->voters + 1, sizeof *replica->voter);
+	voter = &replica->voter[replica->voters++];
+	*voter = (struct overview_voter){.peer = item->peer, .condition = item->condition};
+	keep_text(voter->host, sizeof voter->host, item->text);
+}
+
+static void add_fault(struct overview_node *node, struct bytes text)
+{
+	node->fault = memory_grow(node->fault, &node->fault_capacity, node->faults + 1, sizeof *node->fault);
+	node->fault[node->faults] = memory_new(text.size + 1);
+	keep_text(node->fault[node->faults++], text.size + 1, text);
+}
+
+static void store_free(struct overview_store *store)
+{
+	for (size_t i = 0; i < store->replicas.count; i++) {
+		struct overview_replica *replica = store->replicas.slot[i].value;
+
+		memory_free(replica->voter);
+		memory_free(replica);
+	}
+	id_table_fini(&store->replicas);
+	memory_free(store->listed);
+	memory_free(store);
+}
+
+static void node_drop(struct overview_node *node)
+{
+	for (size_t i = 0; i < node->faults; i++)
+		memory_free(node->fault[i]);
+	memory_free(node->fault);
+	memory_free(node);
+}
+
+void overview_fini(struct overview *overview)
+{
+	for (size_t i = 0; i < overview->stores.count; i++)
+		store_free(overview->stores.slot[i].value);
+	for (size_t i = 0; i < overview->nodes.count; i++)
+		node_drop(overview->nodes.slot[i].value);
+	for (size_t i = 0; i < overview->problems; i++)
+		memory_free(overview->problem[i].text);
+	id_table_fini(&overview->stores);
+	id_table_fini(&overview->nodes);
+	memory_free(overview->problem);
+	*overview = (struct overview){.problems = 0};
+}
+
+void overview_add_node(struct overview *overview, const struct card *card)
+{
+	struct overview_node *node = memory_new(sizeof *node);
+	struct id tag = id_hash(bytes_of_text("bootstrap"));
+
+	*node = (struct overview_node){.peer = card->peer,
+		.is_daemon = id_set_has(&card->tags, &tag) || (card->skills & SKILL_RELAYING) != 0,
+		.is_producer = card->streams.count > 0};
+	keep_text(node->host, sizeof node->host, bytes_of_text(card->host ? card->host : ""));
+	id_table_put(&overview->nodes, &card->peer, node);
+	for (size_t i = 0; i < card->groups.count; i++) {
+		struct overview_store *store = store_of(overview, &card->groups.id[i]);
+		const char *name = card_name(card, &store->id);
+
+		if (name && !store->listed)
+			store->listed = memory_copy_text(name);
+		(void)replica_of(overview, node, &store->id);
+	}
+}
+
+void overview_add_item(struct overview *overview, const struct id *peer, const struct report_item *item)
+{
+	struct overview_node *node = id_table_get(&overview->nodes, peer);
+
+	if (!node)
+		return;
+	if (item->kind == REPORT_NODE) {
+		keep_text(node->version, sizeof node->version, item->version);
+	} else if (item->kind == REPORT_TROUBLE) {
+		add_fault(node, item->text);
+	} else if (item->kind == REPORT_MEMBER) {
+		add_member(replica_of(overview, node, &item->group), item);
+	} else if (item->kind == REPORT_GROUP) {
+		struct overview_replica *replica = replica_of(overview, node, &item->group);
+
+		replica->has_report = true;
+		replica->report = *item;
+	}
+}
+
+void overview_end_report(struct overview *overview, const struct id *peer, bool is_complete)
+{
+	struct overview_node *node = id_table_get(&overview->nodes, peer);
+
+	if (node)
+		node->answer = is_complete ? OVERVIEW_ANSWERED : OVERVIEW_TRUNCATED;
+}
+
+bool overview_is_server(const struct overview_node *node)
+{
+	return node->is_daemon || node->is_replica || node->is_lock_server;
+}
+
+struct group_name overview_store_name(const struct overview_store *store)
+{
+	return group_name_read(store->listed ? store->listed : "");
+}
+
+bool overview_is_lock_group(const struct overview_store *store)
+{
+	return bytes_equal(overview_store_name(store).kind, bytes_of_text("locks"));
+}

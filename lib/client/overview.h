@@ -1,0 +1,89 @@
+/*
+ * overview.h - judges the health of a whole network from its catalog and the reports of its nodes.
+ *
+ *      overview_add_node       for each card of the catalog
+ *      overview_add_item       for each item of each report
+ *      overview_end_report     for each report that has ended
+ *      overview_judge          once; fills in the summary of each store, and the problems
+ */
+#ifndef CLIENT_OVERVIEW_H
+#define CLIENT_OVERVIEW_H
+
+#include "discovery/group_name.h"
+#include "node/node.h"
+
+#define OVERVIEW_UNKNOWN UINT64_MAX
+
+enum overview_answer { OVERVIEW_SILENT, OVERVIEW_TRUNCATED, OVERVIEW_ANSWERED };
+
+struct overview_node {
+	struct id peer;
+	char host[ENTRY_HOST_MAX + 1];      /* empty: not published */
+	char version[ENTRY_NAME_MAX + 1];   /* empty: not reported */
+	bool is_daemon, is_replica, is_lock_server, is_producer;
+	enum overview_answer answer;
+	char **fault;
+	size_t faults, fault_capacity;
+};
+
+struct overview_voter {
+	struct id peer;
+	enum member_condition condition;
+	char host[ENTRY_HOST_MAX + 1];   /* empty: unknown */
+};
+
+struct overview_replica {
+	const struct overview_node *node;
+	bool has_report;
+	struct report_item report;   /* REPORT_GROUP */
+	struct overview_voter *voter;   /* as this replica sees them; older versions report none */
+	size_t voters, voter_capacity;
+};
+
+struct overview_store {
+	struct id id;
+	char *listed;                /* see group_name.h; NULL: not published */
+	struct id_table replicas;    /* struct overview_replica, by peer */
+	/* The summary. */
+	const struct overview_replica *source;   /* has the most authoritative report; NULL: no replica has answered */
+	struct group_status status;         /* of that report, corrected by the others */
+	bool is_split;
+	uint64_t lag;                /* commands that the slowest replica has not applied; or OVERVIEW_UNKNOWN */
+	uint64_t disk_bytes;         /* of the largest replica; or OVERVIEW_UNKNOWN */
+};
+
+enum overview_verdict { OVERVIEW_HEALTHY, OVERVIEW_DEGRADED, OVERVIEW_UNAVAILABLE };
+
+struct overview_problem {
+	enum overview_verdict verdict;
+	const char *word;            /* stable; mosaik-status(1) lists them */
+	char *text;                  /* what is wrong */
+	const char *advice;          /* what to do */
+};
+
+struct overview {      /* zero-initialised: empty */
+	struct id_table nodes;       /* struct overview_node */
+	struct id_table stores;      /* struct overview_store, including the lock group */
+	struct overview_problem *problem;   /* the most severe first */
+	size_t problems, problem_capacity;
+	enum overview_verdict verdict;
+	uint64_t locks;              /* that are held; or OVERVIEW_UNKNOWN */
+};
+
+void overview_fini(struct overview *overview);
+
+/* The card and the item are borrowed. Items of a peer that was not added are ignored. */
+void overview_add_node(struct overview *overview, const struct card *card);
+void overview_add_item(struct overview *overview, const struct id *peer, const struct report_item *item);
+void overview_end_report(struct overview *overview, const struct id *peer, bool is_complete);
+
+/* required: the stores that must exist, each as NAME, "KIND NAME" or at least 10 digits of its id. */
+void overview_judge(struct overview *overview, char *const *required, size_t count);
+
+/* Whether the network's health depends on this node. Consumers and producers come and go, so their silence is no problem. */
+bool overview_is_server(const struct overview_node *node);
+/* The result is borrowed from the store. A store without a published name has an empty name. */
+struct group_name overview_store_name(const struct overview_store *store);
+bool overview_is_lock_group(const struct overview_store *store);
+
+#endif

@@ -1,0 +1,292 @@
+/*
+ * overview_judge.c - see overview.h. It summarises each store and lists the problems.
+ *
+ * One cause gives one problem: a dead host is reported once, and not once for each of its stores.
+ */
+#include "client/overview.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/memory.h"
+#include "base/minmax.h"
+
+#define TEXT_SIZE 1024
+#define LABEL_SIZE (ENTRY_NAME_MAX + ID_SHORT_SIZE + 8)
+
+struct problem_kind {
+	const char *word;
+	enum overview_verdict verdict;
+	const char *advice;
+};
+
+#define GUIDE(section) "see '" section "' in mosaik-operations(7)"
+
+static const struct problem_kind missing = {"missing", OVERVIEW_UNAVAILABLE, "check the name, and start its replicas"};
+static const struct problem_kind no_answer = {"no-quorum", OVERVIEW_UNAVAILABLE, "check the hosts of its replicas"};
+static const struct problem_kind unborn = {"no-quorum", OVERVIEW_UNAVAILABLE, "start as many replicas as --expect requires"};
+static const struct problem_kind no_quorum = {"no-quorum", OVERVIEW_UNAVAILABLE,
+	"bring the other voters back, or " GUIDE("Recover from quorum loss")};
+static const struct problem_kind split = {"split", OVERVIEW_DEGRADED, GUIDE("Resolve a split brain")};
+static const struct problem_kind changing = {"changing", OVERVIEW_DEGRADED, "wait before you stop another replica"};
+static const struct problem_kind voter_down = {"voter-down", OVERVIEW_DEGRADED, "start it, or " GUIDE("Replace a dead host")};
+static const struct problem_kind disk_full = {"disk-full", OVERVIEW_DEGRADED, "free some space on that host"};
+static const struct problem_kind disk_stalled = {"disk-stalled", OVERVIEW_DEGRADED, "check the disk of that host"};
+static const struct problem_kind lagging = {"lagging", OVERVIEW_DEGRADED,
+	"wait for it to catch up, and check its disk and network"};
+static const struct problem_kind partitioned = {"partitioned", OVERVIEW_DEGRADED, "run 'mosaik catalog doctor' on that host"};
+static const struct problem_kind silent = {"silent", OVERVIEW_DEGRADED, "check that host, and its firewall"};
+static const struct problem_kind fault = {"fault", OVERVIEW_DEGRADED, "read the log of that node"};
+static const struct problem_kind truncated = {"truncated", OVERVIEW_DEGRADED,
+	"check its stores with their 'status' subcommand"};
+
+static const struct {
+	const struct problem_kind *kind;
+	const char *text;
+} conditions[] = {[CONDITION_DOWN] = {&voter_down, "is down"},
+	[CONDITION_SILENT] = {&voter_down, "does not answer"},
+	[CONDITION_DISK_FULL] = {&disk_full, "has a full disk"},
+	[CONDITION_DISK_STALLED] = {&disk_stalled, "cannot write to its disk"},
+	[CONDITION_LAGGING] = {&lagging, "is behind the leader"},
+	[CONDITION_PARTITIONED] = {&partitioned, "cannot reach all other members"},
+	[CONDITION_OTHER] = {&fault, "is not up"}};
+
+/* A node that has the same condition in one or more stores. */
+struct impaired {
+	struct overview_voter node;
+	const struct overview_store *first;
+	size_t stores;
+};
+
+struct judgement {
+	struct overview *overview;
+	struct id_table impaired;   /* struct impaired; a node's first condition stands for any others */
+};
+
+__attribute__((format(printf, 3, 4))) static void add_problem(struct overview *overview, const struct problem_kind *kind,
+	const char *format, ...)
+{
+	size_t at = overview->problems++;
+	char text[TEXT_SIZE];
+	va_list arguments;
+
+	va_start(arguments, format);
+	vsnprintf(text, sizeof text, format, arguments);
+	va_end(arguments);
+	overview->problem = memory_grow(overview->problem, &overview->problem_capacity, at + 1, sizeof *overview->problem);
+	for (; at > 0 && overview->problem[at - 1].verdict < kind->verdict; at--)
+		overview->problem[at] = overview->problem[at - 1];
+	overview->problem[at] = (struct overview_problem){kind->verdict, kind->word, memory_copy_text(text), kind->advice};
+	overview->verdict = overview->problem[0].verdict;
+}
+
+static const char *store_label(const struct overview_store *store, char out[LABEL_SIZE])
+{
+	struct group_name name = overview_store_name(store);
+	char id[ID_SHORT_SIZE];
+
+	id_format_short(&store->id, id);
+	if (overview_is_lock_group(store))
+		return "the lock group";
+	if (store->listed)
+		snprintf(out, LABEL_SIZE, "%.*s '%.*s'", (int)name.kind.size, (const char *)name.kind.data, (int)name.name.size,
+			(const char *)name.name.data);
+	else
+		snprintf(out, LABEL_SIZE, "store #%s", id);
+	return out;
+}
+
+static const char *node_label(const struct id *peer, const char *host, char out[LABEL_SIZE])
+{
+	char id[ID_SHORT_SIZE];
+
+	id_format_short(peer, id);
+	snprintf(out, LABEL_SIZE, "%s (%s)", host[0] ? host : "a node", id);
+	return out;
+}
+
+/* ---- stores ---- */
+
+static void summarise(struct overview_store *store)
+{
+	uint64_t lowest = UINT64_MAX, highest = 0;
+	size_t answers = 0;
+
+	store->lag = store->disk_bytes = OVERVIEW_UNKNOWN;
+	for (size_t i = 0; i < store->replicas.count; i++) {
+		const struct overview_replica *replica = store->replicas.slot[i].value;
+
+		if (replica->has_report && (!store->source || health_is_fresher(&replica->report.status, &store->status))) {
+			store->source = replica;
+			store->status = replica->report.status;
+		}
+	}
+	for (size_t i = 0; i < store->replicas.count; i++) {
+		const struct overview_replica *replica = store->replicas.slot[i].value;
+		const struct report_item *report = &replica->report;
+
+		if (!replica->has_report)
+			continue;
+		answers++;
+		if (report->disk_used != UINT64_MAX &&
+			(store->disk_bytes == OVERVIEW_UNKNOWN || report->disk_used > store->disk_bytes))
+			store->disk_bytes = report->disk_used;
+		if (report->status.position > 0 && !id_equal(&report->status.lineage, &store->status.lineage)) {
+			store->is_split = true;
+			continue;
+		}
+		lowest = u64_min(lowest, report->status.position);
+		highest = u64_max(highest, report->status.position);
+		store->lag = highest - lowest;
+	}
+	store->is_split |= store->status.frozen;
+	/* An older version counts a frozen voter as up for a minute. */
+	health_limit(&store->status, answers);
+	if (store->is_split && store->status.health.level == HEALTH_GOOD)
+		store->status.health.level = HEALTH_WEAK;
+}
+
+static void impair(struct judgement *judgement, const struct overview_store *store, const struct overview_voter *node)
+{
+	struct impaired *impaired = id_table_get(&judgement->impaired, &node->peer);
+
+	if (!impaired) {
+		impaired = memory_new(sizeof *impaired);
+		*impaired = (struct impaired){.node = *node, .first = store};
+		id_table_put(&judgement->impaired, &node->peer, impaired);
+	}
+	if (overview_is_lock_group(impaired->first) ||
+		condition_is_disk_fault(node->condition) > condition_is_disk_fault(impaired->node.condition)) {
+		impaired->node.condition = node->condition;
+		impaired->first = store;
+	}
+	impaired->stores++;
+}
+
+static bool is_impaired_voter(const struct overview_store *store, const struct id *peer)
+{
+	for (size_t i = 0; i < store->source->voters; i++)
+		if (id_equal(&store->source->voter[i].peer, peer))
+			return store->source->voter[i].condition != CONDITION_OK;
+	return false;
+}
+
+/* Returns the number of voters that are not up and that the store's source has named. */
+static size_t find_impaired(struct judgement *judgement, const struct overview_store *store)
+{
+	size_t named = 0;
+
+	for (size_t i = 0; i < store->source->voters; i++) {
+		if (store->source->voter[i].condition != CONDITION_OK) {
+			impair(judgement, store, &store->source->voter[i]);
+			named++;
+		}
+	}
+	for (size_t i = 0; store->status.online && i < store->replicas.count; i++) {
+		const struct overview_replica *replica = store->replicas.slot[i].value;
+		struct overview_voter node = {.peer = replica->node->peer, .condition = CONDITION_PARTITIONED};
+
+		memcpy(node.host, replica->node->host, sizeof node.host);
+		if (replica->has_report && !replica->report.status.online && !store->is_split &&
+			!is_impaired_voter(store, &node.peer))
+			impair(judgement, store, &node);
+	}
+	return named;
+}
+
+static void judge_store(struct judgement *judgement, const struct overview_store *store)
+{
+	const struct group_status *status = &store->status;
+	struct overview *overview = judgement->overview;
+	char text[LABEL_SIZE];
+	const char *label = store_label(store, text);
+	size_t named = store->source ? find_impaired(judgement, store) : 0;
+
+	if (!store->source)
+		add_problem(overview, &no_answer, "no replica of %s answers", label);
+	else if (status->voters == 0)
+		add_problem(overview, &unborn, "%s has no voters yet", label);
+	else if (status->health.level == HEALTH_DOWN)
+		add_problem(overview, &no_quorum, "%s has no %s, with %u of %u voters up", label,
+			status->online ? "quorum" : "leader", status->voters_up, status->voters);
+	else if (status->voters_up < status->voters && named == 0)
+		add_problem(overview, &voter_down, "a voter of %s is down, with %u of %u up", label, status->voters_up,
+			status->voters);
+	else if (status->health.level == HEALTH_WEAK && named == 0 && !store->is_split)
+		add_problem(overview, &changing, "the voters of %s are changing", label);
+	if (store->is_split)
+		add_problem(overview, &split, "%s has more than one history", label);
+}
+
+static bool is_named(const struct overview_store *store, const char *text)
+{
+	struct group_name name = overview_store_name(store), wanted = group_name_read(text);
+	char id[ID_TEXT_SIZE];
+
+	id_format(&store->id, id);
+	if (strlen(text) >= ID_SHORT_SIZE - 1 && strncmp(id, text, strlen(text)) == 0)
+		return true;
+	return store->listed && bytes_equal(wanted.name, name.name) &&
+		(!strchr(text, ' ') || bytes_equal(wanted.kind, name.kind));
+}
+
+static void require_store(struct overview *overview, const char *name)
+{
+	for (size_t i = 0; i < overview->stores.count; i++)
+		if (is_named(overview->stores.slot[i].value, name))
+			return;
+	add_problem(overview, &missing, "no node serves '%s'", card_is_name(bytes_of_text(name)) ? name : "(an invalid name)");
+}
+
+/* ---- nodes ---- */
+
+static void judge_impaired(struct overview *overview, const struct impaired *impaired)
+{
+	const struct overview_voter *node = &impaired->node;
+	char who[LABEL_SIZE], store[LABEL_SIZE], more[48] = "";
+
+	if (impaired->stores > 1)
+		snprintf(more, sizeof more, " and %zu more", impaired->stores - 1);
+	add_problem(overview, conditions[node->condition].kind, "%s %s, which affects %s%s",
+		node_label(&node->peer, node->host, who), conditions[node->condition].text, store_label(impaired->first, store),
+		more);
+}
+
+static void judge_node(const struct judgement *judgement, const struct overview_node *node)
+{
+	const struct impaired *impaired = id_table_get(&judgement->impaired, &node->peer);
+	bool has_disk_problem = impaired && condition_is_disk_fault(impaired->node.condition);
+	char who[LABEL_SIZE];
+
+	node_label(&node->peer, node->host, who);
+	if (node->answer == OVERVIEW_SILENT && overview_is_server(node) && !impaired)
+		add_problem(judgement->overview, &silent, "%s does not answer", who);
+	if (node->answer == OVERVIEW_TRUNCATED)
+		add_problem(judgement->overview, &truncated, "the report of %s is too long, and is incomplete", who);
+	for (size_t i = 0; i < node->faults; i++)
+		if (!has_disk_problem || !strstr(node->fault[i], "' cannot write: "))
+			add_problem(judgement->overview, &fault, "%s: %s", who, node->fault[i]);
+}
+
+void overview_judge(struct overview *overview, char *const *required, size_t count)
+{
+	struct judgement judgement = {.overview = overview};
+
+	overview->locks = OVERVIEW_UNKNOWN;
+	for (size_t i = 0; i < count; i++)
+		require_store(overview, required[i]);
+	for (size_t i = 0; i < overview->stores.count; i++) {
+		struct overview_store *store = overview->stores.slot[i].value;
+
+		summarise(store);
+		judge_store(&judgement, store);
+		if (overview_is_lock_group(store) && store->status.online)
+			overview->locks = store->source->report.locks_held;
+	}
+	for (size_t i = 0; i < judgement.impaired.count; i++)
+		judge_impaired(overview, judgement.impaired.slot[i].value);
+	for (size_t i = 0; i < overview->nodes.count; i++)
+		judge_node(&judgement, overview->nodes.slot[i].value);
+	id_table_free_all(&judgement.impaired);
+}

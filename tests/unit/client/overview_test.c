@@ -1,0 +1,278 @@
+/*
+ * overview_test.c - the problems and the verdict that follow from the cards and reports of a network.
+ */
+#include "client/overview.h"
+
+#include <string.h>
+
+#include "tests/unit/discovery/fake.h"
+
+#define CONF "map conf bytes:bytes"
+#define LOCKS "locks all"
+#define HOSTS 3
+
+/* Three daemons, each with the map and the lock group. A test changes it, and then calls judge(). */
+struct network {
+	struct host {
+		bool is_silent, is_unlisted, is_truncated;
+		enum member_condition condition;   /* as all hosts report it */
+		const char *fault;
+		struct report_item report;   /* for both groups */
+	} host[HOSTS];
+	bool has_frozen_consumer;
+	char *required[2];
+	struct overview overview;
+};
+
+static const char *const hosts[] = {"web0", "web1", "web2"};
+static const char *const groups[] = {CONF, LOCKS};
+
+static struct id peer(unsigned n)
+{
+	return fake_pair(n + 1).public_key;
+}
+
+static struct network healthy(void)
+{
+	struct network network = {.has_frozen_consumer = false};
+
+	for (unsigned n = 0; n < HOSTS; n++)
+		network.host[n].report = (struct report_item){.kind = REPORT_GROUP,
+			.disk_used = 1000 * (n + 1),
+			.locks_held = 2,
+			.status = {.lineage = fake_id("history"),
+				.role = n == 0 ? RAFT_IS_LEADER : RAFT_FOLLOWER,
+				.term = 1,
+				.leader = peer(0),
+				.position = 50,
+				.voters = 3,
+				.voters_up = 3,
+				.online = true,
+				.health = {.level = HEALTH_GOOD, .survives = 1}}};
+	return network;
+}
+
+static void set_voters_up(struct network *network, uint8_t up, bool is_older)
+{
+	for (unsigned n = 0; n < HOSTS; n++) {
+		struct group_status *status = &network->host[n].report.status;
+
+		status->voters_up = up;
+		status->health = health_estimate(status);
+		status->health.is_estimate = is_older;
+	}
+}
+
+static void add_card(struct network *network, unsigned n)
+{
+	struct card card = {.peer = peer(n)};
+
+	for (size_t i = 0; n < HOSTS && i < 2; i++) {
+		struct id group = fake_id(groups[i]);
+
+		id_set_add(&card.groups, &group);
+		card_set_name(&card, &group, groups[i]);
+		card_set_host(&card, hosts[n]);
+	}
+	overview_add_node(&network->overview, &card);
+	card_fini(&card);
+}
+
+static void add_report(struct network *network, unsigned n)
+{
+	struct report_item report = network->host[n].report;
+	struct id from = peer(n);
+
+	if (network->host[n].fault)
+		overview_add_item(&network->overview, &from,
+			&(struct report_item){.kind = REPORT_TROUBLE, .text = bytes_of_text(network->host[n].fault)});
+	for (size_t i = 0; i < 2; i++) {
+		report.group = fake_id(groups[i]);
+		overview_add_item(&network->overview, &from, &report);
+		for (unsigned m = 0; m < HOSTS && !report.status.health.is_estimate; m++)
+			overview_add_item(&network->overview, &from,
+				&(struct report_item){.kind = REPORT_MEMBER,
+					.group = report.group,
+					.peer = peer(m),
+					.is_voter = true,
+					.condition = network->host[m].condition,
+					.text = bytes_of_text(hosts[m])});
+	}
+	overview_end_report(&network->overview, &from, !network->host[n].is_truncated);
+}
+
+/* words: those of the problems, in their order, each followed by a space. */
+static void judge(struct network *network, enum overview_verdict verdict, const char *words)
+{
+	char found[256] = "";
+	size_t size = 0;
+
+	overview_fini(&network->overview);
+	for (unsigned n = 0; n < HOSTS; n++)
+		if (!network->host[n].is_unlisted)
+			add_card(network, n);
+	if (network->has_frozen_consumer)
+		add_card(network, HOSTS);
+	for (unsigned n = 0; n < HOSTS; n++)
+		if (!network->host[n].is_silent)
+			add_report(network, n);
+	overview_judge(&network->overview, network->required, (size_t)(!!network->required[0] + !!network->required[1]));
+	for (size_t i = 0; i < network->overview.problems; i++)
+		size += (size_t)snprintf(found + size, sizeof found - size, "%s ", network->overview.problem[i].word);
+	assert_string_equal(found, words);
+	assert_int_equal(network->overview.verdict, verdict);
+}
+
+static const struct overview_store *conf_of(const struct network *network)
+{
+	struct id id = fake_id(CONF);
+
+	return id_table_get(&network->overview.stores, &id);
+}
+
+static void assert_mentions(const struct network *network, const char *text)
+{
+	assert_non_null(strstr(network->overview.problem[0].text, text));
+}
+
+static void a_healthy_network_has_figures_and_no_problem(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.host[2].report.status.position = 43;
+	network.has_frozen_consumer = true;
+	judge(&network, OVERVIEW_HEALTHY, "");
+	assert_int_equal(conf_of(&network)->lag, 7);
+	assert_int_equal(conf_of(&network)->disk_bytes, 3000);
+	assert_int_equal(network.overview.locks, 2);
+	overview_fini(&network.overview);
+}
+
+static void a_dead_host_is_one_problem_and_keeps_its_name(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.host[2].is_silent = true;
+	judge(&network, OVERVIEW_DEGRADED, "silent ");
+	network.host[2].condition = CONDITION_SILENT;
+	set_voters_up(&network, 2, false);
+	judge(&network, OVERVIEW_DEGRADED, "voter-down ");
+	network.host[2].is_unlisted = true;
+	judge(&network, OVERVIEW_DEGRADED, "voter-down ");
+	assert_mentions(&network, "web2 (");
+	assert_mentions(&network, "map 'conf' and 1 more");
+	overview_fini(&network.overview);
+}
+
+static void older_versions_cannot_count_frozen_voters(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	set_voters_up(&network, 3, true);
+	judge(&network, OVERVIEW_HEALTHY, "");
+	network.host[2].is_silent = network.host[2].is_unlisted = true;
+	judge(&network, OVERVIEW_DEGRADED, "voter-down voter-down ");
+	assert_int_equal(conf_of(&network)->status.voters_up, 2);
+	network.host[1].is_silent = true;
+	judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum silent ");
+	overview_fini(&network.overview);
+}
+
+static void a_store_without_a_leader_or_an_answer_is_unavailable(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.host[0].is_silent = network.host[1].is_silent = true;
+	network.host[0].condition = network.host[1].condition = CONDITION_DOWN;
+	network.host[2].report.status.online = false;
+	set_voters_up(&network, 1, false);
+	judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum voter-down voter-down ");
+	assert_true(network.overview.locks == OVERVIEW_UNKNOWN);
+	network.host[2].is_silent = true;
+	judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum silent silent silent ");
+	overview_fini(&network.overview);
+}
+
+static void an_isolated_replica_does_not_speak_for_the_store(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.host[1].report.status = (struct group_status){.lineage = fake_id("history"), .term = 9, .voters = 3};
+	judge(&network, OVERVIEW_DEGRADED, "partitioned ");
+	assert_mentions(&network, "web1 (");
+	overview_fini(&network.overview);
+}
+
+static void a_full_disk_is_one_problem_and_hides_no_other_fault(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.host[1].fault = "map 'conf' cannot write: its disk is full";
+	judge(&network, OVERVIEW_DEGRADED, "fault ");
+	network.host[1].condition = CONDITION_DISK_FULL;
+	set_voters_up(&network, 2, false);
+	judge(&network, OVERVIEW_DEGRADED, "disk-full ");
+	network.host[1].fault = "set 'users' is not served: its data cannot be used";
+	judge(&network, OVERVIEW_DEGRADED, "disk-full fault ");
+	overview_fini(&network.overview);
+}
+
+static void two_histories_changing_voters_and_cut_reports_degrade(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.host[2].is_truncated = true;
+	judge(&network, OVERVIEW_DEGRADED, "truncated ");
+	network.host[2].is_truncated = false;
+	network.host[0].report.status.health.level = HEALTH_WEAK;
+	judge(&network, OVERVIEW_DEGRADED, "changing changing ");
+	network.host[0].report.status.health.level = HEALTH_GOOD;
+	network.host[2].report.status.lineage = fake_id("another history");
+	judge(&network, OVERVIEW_DEGRADED, "split split ");
+	assert_int_equal(conf_of(&network)->status.health.level, HEALTH_WEAK);
+	overview_fini(&network.overview);
+}
+
+static void a_named_store_must_exist(void **state)
+{
+	char present[][ID_TEXT_SIZE] = {"conf", "map conf", ""}, absent[][16] = {"con", "set conf", "map", "\033[2J"};
+	struct network network = healthy();
+	struct id id = fake_id(CONF);
+
+	(void)state;
+	id_format_short(&id, present[2]);
+	for (size_t i = 0; i < sizeof present / sizeof *present; i++) {
+		network.required[0] = present[i];
+		judge(&network, OVERVIEW_HEALTHY, "");
+	}
+	network.host[2].is_silent = true;
+	for (size_t i = 0; i < sizeof absent / sizeof *absent; i++) {
+		network.required[1] = absent[i];
+		judge(&network, OVERVIEW_UNAVAILABLE, "missing silent ");
+		assert_null(strchr(network.overview.problem[0].text, '\033'));
+	}
+	overview_fini(&network.overview);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_healthy_network_has_figures_and_no_problem),
+		cmocka_unit_test(a_dead_host_is_one_problem_and_keeps_its_name),
+		cmocka_unit_test(older_versions_cannot_count_frozen_voters),
+		cmocka_unit_test(a_store_without_a_leader_or_an_answer_is_unavailable),
+		cmocka_unit_test(an_isolated_replica_does_not_speak_for_the_store),
+		cmocka_unit_test(a_full_disk_is_one_problem_and_hides_no_other_fault),
+		cmocka_unit_test(two_histories_changing_voters_and_cut_reports_degrade),
+		cmocka_unit_test(a_named_store_must_exist),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

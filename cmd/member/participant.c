@@ -16,6 +16,7 @@
 #include "cmd/member/async_open.h"
 #include "cmd/member/participant_data.h"
 #include "cmd/member/participant_disk.h"
+#include "cmd/member/participant_log.h"
 #include "cmd/session/awaited.h"
 #include "cmd/options/group_name.h"
 #include "cmd/options/key_file.h"
@@ -138,6 +139,7 @@ static int take_part(struct participant *participant, msec now, const struct asy
 			.is_common = wanted->is_common, .options = &opening->options, .has_machine = wanted->has_machine}, opening->group);
 	if (error == OK) {
 		participant->group = opening->group;
+		participant->log = participant_log_new(participant, now);
 		participant_history_open(participant, now);
 		return EXIT_YES;
 	}
@@ -349,6 +351,7 @@ bool participant_fact(struct participant *participant, msec now, const struct no
 		return true;
 	}
 	*out = fact->group_fact;
+	participant_log_fact(participant->log, now, out);
 	on_fact(participant, now, out);
 	return true;
 }
@@ -424,6 +427,7 @@ void participant_turn(struct participant *participant, msec now)
 		participant_stats(participant);
 	participant_disk_turn(participant, now);
 	participant_history_turn(participant, now);
+	participant_log_turn(participant->log, now);
 	look_for_others(participant);
 	if (participant->group && !participant->is_online && !participant->is_leaving)
 		awaited_turn(participant->session, now, &(struct awaited){AWAITED_MEMBER, participant->options.kind, participant->options.name,
@@ -456,6 +460,7 @@ void participant_close(struct participant *participant)
 	close_store(participant);
 	if (participant->key_lock >= 0)
 		close(participant->key_lock);
+	participant_log_free(participant->log);
 	memory_free(participant->listed);
 	memory_free(participant->aside);
 }

@@ -9,6 +9,7 @@
 
 struct async_job;
 struct lock_service;
+struct participant_log;
 struct store;
 
 struct participant_options {
@@ -50,6 +51,7 @@ struct participant {
 	struct store *store;             /* NULL: in memory */
 	struct async_job *errand;           /* reads the data; NULL: that is over */
 	struct lock_service *keeper;           /* NULL: we keep no locks */
+	struct participant_log *log;     /* NULL: changes of leader and voters are not logged */
 	char *listed;                    /* a copy of the one in the options */
 	char *aside;                     /* where damaged data of the group lies, found now or earlier; NULL: there is none */
 	struct id id;

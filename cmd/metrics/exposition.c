@@ -13,7 +13,7 @@ struct exposed {
 	struct report_item item;
 	uint64_t parts;              /* REPORT_NODE: faults. REPORT_CONSUMER: producers that it reads from */
 	uint64_t uptime;             /* seconds */
-	uint64_t online, leads, voters, voters_up; /* from item.status */
+	uint64_t online, leads, voters, voters_up, disk_fault, survives; /* from item.status */
 };
 
 /* ---- metrics ---- */
@@ -64,6 +64,16 @@ static const struct metric metrics[] = {
 	{REPORT_GROUP, "mosaik_store_version", "Commands that were committed and applied on this node.",
 		FIELD(item.status.position)},
 	{REPORT_GROUP, "mosaik_store_entries", "Entries of the collection.", FIELD(item.entries)},
+	{REPORT_GROUP, "mosaik_store_crashes_tolerated", "Further voters that may fail without a loss of quorum.",
+		FIELD(survives)},
+	{REPORT_GROUP, "mosaik_store_disk_fault", "Whether the disk of this replica is full or stalled.", FIELD(disk_fault)},
+	{REPORT_GROUP, "mosaik_store_disk_used_bytes", "Size of the files of this replica.", FIELD(item.disk_used)},
+	{REPORT_GROUP, "mosaik_store_disk_free_bytes", "Space available on the file system of this replica.",
+		FIELD(item.disk_free)},
+	{REPORT_GROUP, "mosaik_store_jobs_ready", "Jobs that a worker can take now.", FIELD(item.jobs_ready)},
+	{REPORT_GROUP, "mosaik_store_jobs_running", "Jobs that workers hold.", FIELD(item.jobs_running)},
+	{REPORT_GROUP, "mosaik_store_jobs_failed", "Jobs that reached the retry limit.", FIELD(item.jobs_failed)},
+	{REPORT_GROUP, "mosaik_store_locks_held", "Network-wide locks that have a holder.", FIELD(item.locks_held)},
 	{REPORT_PRODUCER, "mosaik_produced_records_total", "Records written to the stream, whether consumed or not.",
 		FIELD(item.records)},
 	{REPORT_PRODUCER, "mosaik_produced_consumers", "Connected consumers.", FIELD(item.subscribers)},
@@ -116,6 +126,8 @@ void exposition_add(void *self, const struct id *peer, const struct report_item 
 		.uptime = (uint64_t)(item->span / 1000),
 		.online = item->status.online,
 		.leads = item->status.role == RAFT_IS_LEADER,
+		.disk_fault = item->status.health.is_estimate ? UINT64_MAX : condition_is_disk_fault(item->status.health.own),
+		.survives = item->status.health.survives,
 		.voters = item->status.voters,
 		.voters_up = item->status.voters_up};
 }

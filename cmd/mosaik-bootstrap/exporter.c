@@ -12,6 +12,7 @@
 #include "cmd/options/exit.h"
 #include "cmd/metrics/exposition.h"
 #include "cmd/options/options.h"
+#include "os/host.h"
 #include "runtime/http_server.h"
 
 #define POLL_EVERY 2000          /* msec; also the timeout for a producer's response */
@@ -25,6 +26,8 @@ struct polled_producer {
 
 struct exporter {
 	struct runtime *runtime;
+	exporter_check *check;
+	void *self;   /* for check */
 	struct http_server *http_server;
 	struct id_table producers;   /* struct polled_producer */
 	msec poll_at;
@@ -136,21 +139,36 @@ struct address exporter_address(const char *text)
 	struct address address;
 
 	snprintf(whole, sizeof whole, "%s%s", strchr(text, ':') ? "" : "127.0.0.1:", text);
-	if (strlen(text) >= sizeof whole - sizeof "127.0.0.1:" || address_parse(whole, &address) != OK)
-		usage_error("--metrics: '%s' is not [HOST:]PORT, where HOST is an IP address", text);
+	if (strlen(text) >= sizeof whole - sizeof "127.0.0.1:" || text[0] == ':' || host_parse_bind(whole, &address) != OK)
+		usage_error("--metrics: '%s' is not [HOST:]PORT, where HOST is an IP address or *", text);
 	return address;
 }
 
-struct exporter *exporter_start(struct runtime *runtime, const char *text)
+static bool check_health(void *self, struct buffer *out)
+{
+	const struct exporter *exporter = self;
+
+	if (!exporter->check(exporter->self, out))
+		return false;
+	buffer_append(out, bytes_of_text("ok\n"));
+	return true;
+}
+
+struct exporter *exporter_start(struct runtime *runtime, const char *text, exporter_check *check, void *self)
 {
 	static const char *const hints[] = {"another program uses that port: choose a free one with --metrics PORT", NULL};
 	struct exporter *exporter = memory_new(sizeof *exporter);
-	struct http_server_options options = {.loop = runtime_loop(runtime), .render = render, .self = exporter};
+	struct http_server_options options = {.loop = runtime_loop(runtime),
+		.render = render,
+		.check = check_health,
+		.self = exporter};
 	char whole[ADDRESS_TEXT_SIZE];
 
 	exporter->runtime = runtime;
 	options.at = exporter_address(text);
 	address_format(&options.at, whole);
+	exporter->check = check;
+	exporter->self = self;
 	if (http_server_open(&options, &exporter->http_server) != OK)
 		fail(EXIT_SYSTEM, "bind", errno == EADDRINUSE ? hints : NULL, "cannot listen for --metrics on %s: %s", whole,
 			strerror(errno));

@@ -1,8 +1,8 @@
 /*
  * exporter.h - --metrics [HOST:]PORT: the Prometheus exporter for this node and for the backlog of the producers on its host.
  *
- * A scrape is answered at once, so the producers are polled in the background. Except for exporter_start, every function
- * accepts NULL.
+ * The same port serves /health. A scrape is answered at once, so the producers are polled in the background.
+ * Every function that takes an exporter accepts NULL.
  */
 #ifndef BOOTSTRAP_EXPORTER_H
 #define BOOTSTRAP_EXPORTER_H
@@ -13,8 +13,11 @@ struct exporter;
 
 /* Parses [HOST:]PORT. Exits the process if the text has another form. */
 struct address exporter_address(const char *text);
+/* Returns whether /health reports success. Otherwise it appends one line for each reason. */
+typedef bool exporter_check(void *self, struct buffer *reasons);
+
 /* text: [HOST:]PORT. Exits the process if it cannot listen on that address. */
-struct exporter *exporter_start(struct runtime *runtime, const char *text);
+struct exporter *exporter_start(struct runtime *runtime, const char *text, exporter_check *check, void *self);
 void exporter_close(struct exporter *exporter);      /* the loop must run once more */
 
 /* Returns true if the fact is a report, and then takes ownership of its message. */

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/memory.h"
+#include "base/version.h"
 #include "cmd/mosaik-bootstrap/advertise.h"
 #include "cmd/mosaik-bootstrap/config.h"
 #include "cmd/mosaik-bootstrap/exporter.h"
@@ -21,6 +22,7 @@
 #include "cmd/member/lock_service.h"
 #include "cmd/options/host_service.h"
 #include "cmd/options/key_file.h"
+#include "cmd/options/notice.h"
 #include "cmd/options/printed.h"
 #include "cmd/session/session_stats.h"
 #include "cmd/options/state_directory.h"
@@ -42,6 +44,7 @@ struct bootstrap {
 	struct stores *stores;       /* NULL: none */
 	struct exporter *metrics;    /* NULL: nobody collects them */
 	struct tunnel_server *outpost;     /* NULL: no --stdio */
+	bool has_started;            /* the start was logged */
 	bool is_ready;               /* and who waits for that knows it */
 	bool is_stopping;
 	bool is_late;                /* -W has passed */
@@ -113,6 +116,13 @@ static void serve_anew(struct bootstrap *bootstrap)
 	config_reload(bootstrap->config, bootstrap->argc, bootstrap->argv, bootstrap->stores);
 }
 
+static void stop(struct bootstrap *bootstrap, int number)
+{
+	if (!bootstrap->is_stopping)
+		notice("stopping on %s", number == SIGTERM ? "SIGTERM" : number == SIGINT ? "SIGINT" : "SIGHUP");
+	bootstrap->is_stopping = true;   /* the turn that follows begins with it */
+}
+
 static void on_signal(void *self, int number)
 {
 	struct bootstrap *bootstrap = self;
@@ -122,7 +132,7 @@ static void on_signal(void *self, int number)
 	else if (number == SIGHUP && bootstrap->config)
 		serve_anew(bootstrap);
 	else
-		bootstrap->is_stopping = true;   /* the turn that follows begins with it */
+		stop(bootstrap, number);
 }
 
 static void closing(void *self)
@@ -135,6 +145,18 @@ static void closing(void *self)
 	bootstrap->metrics = NULL;
 	lock_service_close(bootstrap->keeper);
 	stores_close(bootstrap->stores);
+	if (bootstrap->has_started)
+		notice("stopped");
+}
+
+static bool can_serve(void *self, struct buffer *reasons)
+{
+	const struct bootstrap *bootstrap = self;
+	const char *reason = bootstrap->is_stopping || bootstrap->session.leaving ? "the node is stopping\n" : NULL;
+
+	if (reason)
+		buffer_append(reasons, bytes_of_text(reason));
+	return !reason && stores_can_serve(bootstrap->stores, reasons);
 }
 
 static const struct program program = {turn, deadline, on_signal};
@@ -303,6 +325,14 @@ static void write_address(const char *path, const char *token)
 		fail(EXIT_IO, "write-addr", NULL, "cannot write '%s': %s", path, strerror(errno));
 }
 
+/* Errors before this point keep the form that all programs share. */
+static void log_start(struct bootstrap *bootstrap, const char *address)
+{
+	bootstrap->has_started = true;
+	notice_add_times();
+	notice("started version %s as %s", MOSAIK_VERSION, address);
+}
+
 static void print_token(struct bootstrap *bootstrap)
 {
 	struct dial token = runtime_token(bootstrap->session.runtime);
@@ -323,6 +353,8 @@ static void print_token(struct bootstrap *bootstrap)
 	status = printed(EXIT_YES);
 	if (status != EXIT_YES)
 		session_leave(&bootstrap->session, status);
+	else
+		log_start(bootstrap, text);
 }
 
 static void leave_for_users(const struct bootstrap *bootstrap)
@@ -370,8 +402,10 @@ int main(int argc, char **argv)
 	if (bootstrap.name)
 		bootstrap.advertise = advertise_start(bootstrap.session.runtime, bootstrap.name);
 	if (bootstrap.settings.metrics)
-		bootstrap.metrics = exporter_start(bootstrap.session.runtime, bootstrap.settings.metrics);
+		bootstrap.metrics = exporter_start(bootstrap.session.runtime, bootstrap.settings.metrics, can_serve, &bootstrap);
 	memory_wipe(&chosen, sizeof chosen);
+	if (!bootstrap.settings.stdio)
+		notice_enable();
 	keep_locks(&bootstrap);
 	if (bootstrap.settings.common.tags.count == 0)
 		node_add_tag(runtime_node(bootstrap.session.runtime), bootstrap.session.started_at, "bootstrap");

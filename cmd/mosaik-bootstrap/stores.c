@@ -450,6 +450,37 @@ bool stores_are_tried(const struct stores *stores)
 	return true;
 }
 
+/* Returns why this node cannot serve the store now, or NULL if it can. */
+static const char *obstacle_of(const struct served_store *store)
+{
+	struct group_status status;
+
+	if (store->phase != STORE_SERVED || !store->participant.group)
+		return "is not served";
+	group_status(store->participant.group, &status);
+	if (condition_is_disk_fault(status.health.own))
+		return "cannot write to its disk";
+	if (status.health.level == HEALTH_DOWN)
+		return "has no quorum";
+	return group_redirects(store->participant.group) ? "is served by another history" : NULL;
+}
+
+bool stores_can_serve(const struct stores *stores, struct buffer *obstacles)
+{
+	size_t before = obstacles->size;
+
+	for (const struct served_store *store = stores ? stores->first : NULL; store; store = store->next) {
+		const char *obstacle = store->is_configured ? obstacle_of(store) : NULL;
+		char line[ENTRY_NAME_MAX + 64];
+
+		if (!obstacle)
+			continue;
+		snprintf(line, sizeof line, "%s '%s' %s\n", store->line.kind, store->line.name, obstacle);
+		buffer_append(obstacles, bytes_of_text(line));
+	}
+	return obstacles->size == before;
+}
+
 void stores_stats(struct stores *stores)
 {
 	for (struct served_store *store = stores ? stores->first : NULL; store; store = store->next)

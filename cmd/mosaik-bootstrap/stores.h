@@ -31,6 +31,8 @@ msec stores_deadline(const struct stores *stores);
  * true, which takes at most STORES_STOP msec. */
 #define STORES_STOP 1000
 bool stores_stop(struct stores *stores, msec now);
+/* Returns whether this node can serve all its configured stores now. Otherwise appends one line for each obstacle. */
+bool stores_can_serve(const struct stores *stores, struct buffer *obstacles);
 void stores_stats(struct stores *stores);
 void stores_close(struct stores *stores); /* for session_options.closing */
 

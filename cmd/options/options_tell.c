@@ -11,12 +11,17 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "cmd/options/exit.h"
+#include "cmd/options/notice.h"
 
 #define HINTS_MAX 4
 #define LINE_SIZE 4096
+#define STAMP_SIZE 32
 #define VISIBLE_SIZE (LINE_SIZE * 4)     /* a control character takes up to four */
 
 /* A process is one program with one stderr, so here a global variable describes reality. */
@@ -26,6 +31,8 @@ static struct {
 	int usage_status;      /* while there is a place */
 	bool quiet;
 	bool verbose;
+	bool has_notices;
+	bool is_timed;         /* each line starts with the time */
 	bool is_over;          /* an unfinished line of progress is on the terminal */
 } speaker;
 
@@ -85,16 +92,26 @@ static void make_visible(const char *text, char out[VISIBLE_SIZE])
 	out[at] = '\0';
 }
 
+static void write_time(char out[STAMP_SIZE])
+{
+	time_t now = time(NULL);
+	struct tm utc;
+
+	if (!speaker.is_timed || !gmtime_r(&now, &utc) || strftime(out, STAMP_SIZE, "%Y-%m-%dT%H:%M:%SZ ", &utc) == 0)
+		out[0] = '\0';
+}
+
 /* Prints a line with one write, because other programs may use the same stderr. */
 __attribute__((format(printf, 2, 0)))
 static void say(const char *kind, const char *format, va_list arguments)
 {
-	char text[LINE_SIZE], visible[VISIBLE_SIZE];
+	char text[LINE_SIZE], visible[VISIBLE_SIZE], stamp[STAMP_SIZE];
 	size_t size = speaker.place ? (size_t)snprintf(text, sizeof text, "%.*s: ", LINE_SIZE / 2, speaker.place) : 0;
 
 	vsnprintf(text + size, sizeof text - size, format, arguments);
+	write_time(stamp);
 	make_visible(text, visible);
-	dprintf(STDERR_FILENO, "%s: %s: %s\n", speaker_name(), kind, visible);
+	dprintf(STDERR_FILENO, "%s%s: %s: %s\n", stamp, speaker_name(), kind, visible);
 }
 
 __attribute__((format(printf, 3, 0)))
@@ -138,6 +155,46 @@ void warn(const char *format, ...)
 	options_tell_clear();
 	va_start(arguments, format);
 	say("warning", format, arguments);
+	va_end(arguments);
+}
+
+/* Child processes inherit the variable, so it counts only if it names our stderr; see systemd.exec(5). */
+static bool is_journal(void)
+{
+	const char *stream = getenv("JOURNAL_STREAM");
+	struct stat status;
+	char own[48];
+
+	if (!stream || fstat(STDERR_FILENO, &status) != 0)
+		return false;
+	snprintf(own, sizeof own, "%llu:%llu", (unsigned long long)status.st_dev, (unsigned long long)status.st_ino);
+	return strcmp(stream, own) == 0;
+}
+
+void notice_enable(void)
+{
+	speaker.has_notices = true;
+}
+
+bool notice_is_enabled(void)
+{
+	return speaker.has_notices && !speaker.quiet;
+}
+
+void notice_add_times(void)
+{
+	speaker.is_timed = !is_journal();
+}
+
+void notice(const char *format, ...)
+{
+	va_list arguments;
+
+	if (!notice_is_enabled())
+		return;
+	options_tell_clear();
+	va_start(arguments, format);
+	say("notice", format, arguments);
 	va_end(arguments);
 }
 

@@ -1,5 +1,5 @@
 /*
- * http_server.h - serves GET /metrics over HTTP for Prometheus scrapes.
+ * http_server.h - serves GET /metrics for Prometheus, and GET /health for load balancers.
  */
 #ifndef RUNTIME_HTTP_SERVER_H
 #define RUNTIME_HTTP_SERVER_H
@@ -13,8 +13,9 @@ struct http_server;
 
 struct http_server_options {
 	struct uv_loop_s *loop;
-	struct address at;				/* listen address; port 0: the system picks one */
+	struct address at;    /* listen address; port 0: the system picks one */
 	void (*render)(void *self, struct buffer *out);   /* appends the response body in Prometheus text format */
+	bool (*check)(void *self, struct buffer *out);    /* appends the body of /health; true: status 200, false: 503 */
 	void *self;
 };
 

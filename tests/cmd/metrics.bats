@@ -78,13 +78,54 @@ daemon() { # OPTION...
 	eventually serves ""
 }
 
-@test "collectors that say nothing hold up nobody" {
+@test "idle connections block neither a store nor a scrape, however many they are" {
+	local fd open=()
 	daemon --serve 'map conf --lan'
-	for n in $(seq 10 30); do eval "exec $n<>/dev/tcp/127.0.0.1/$port"; done
+	for _ in $(seq 100); do
+		exec {fd}<>"/dev/tcp/127.0.0.1/$port"
+		open+=("$fd")
+	done
 	mosaik-map put conf one 1 -w "$(scaled 20)"
-	for n in $(seq 10 30); do eval "exec $n>&-"; done
-	answers() { fetch 'GET /metrics' && grep -q ' 200 ' head; }
-	eventually answers
+	answers() { fetch "GET $1" && grep -q ' 200 ' head; }
+	answers /health
+	# The daemon has kept the newest idle connection, so the answer did not wait for the idle timeout.
+	printf 'GET /health HTTP/1.0\r\n\r\n' >&"$fd"
+	grep -q ' 200 ' <&"$fd"
+	for fd in "${open[@]}"; do exec {fd}>&-; done
+	answers /metrics
+}
+
+@test "the host * means all addresses of both families" {
+	unshare -rn true || skip "there are no network namespaces"
+	cat >inside <<-'EOF'
+		ip link set lo up
+		mkfifo is_ready
+		timeout 60 mosaik-bootstrap -q --metrics '*:9464' --ready-fd 9 9>is_ready >/dev/null &
+		trap 'kill $!; wait' EXIT
+		read -r <is_ready
+		for host in 127.0.0.1 127.0.0.2 $(ip -6 -o address show lo | grep -o ::1); do
+			exec 7<>"/dev/tcp/$host/9464"
+			printf 'GET /health HTTP/1.0\r\n\r\n' >&7
+			grep -x ok <&7
+		done
+	EOF
+	unshare -rn bash -e inside 3>&-
+}
+
+@test "the metrics count the jobs of a queue, held locks and disk use" {
+	daemon -b "$(free_address)" --serve 'pqueue jobs --lan'
+	for key in a b c; do mosaik-pqueue push jobs 1 "$key" job -w "$(scaled 20)"; done
+	background mosaik-pqueue take jobs -q -- tail -f /dev/null
+	background mosaik-group lock backup -- tail -f /dev/null
+	has() { fetch 'GET /metrics' && grep -x "mosaik_store_$1" body; }
+	eventually has 'jobs_running{kind="pqueue",store="jobs"} 1'
+	eventually has 'locks_held{kind="locks",store="all"} 1'
+	has 'jobs_ready{kind="pqueue",store="jobs"} 2'
+	has 'jobs_failed{kind="pqueue",store="jobs"} 0'
+	has 'disk_fault{kind="pqueue",store="jobs"} 0'
+	eventually has 'disk_used_bytes{kind="pqueue",store="jobs"} [1-9][0-9]*'
+	has 'disk_free_bytes{kind="pqueue",store="jobs"} [1-9][0-9]*'
+	well_formed body
 }
 
 @test "promtool accepts what is served" {

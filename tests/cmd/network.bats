@@ -141,9 +141,9 @@ $secret" ]
 	ready mosaik-produce -n here s <>silence 2>loopback.err
 	ready mosaik-bootstrap -b 127.0.0.1:0 -n word -i "$(mosaik-key gen key >id; echo key)" >/dev/null 2>word.err
 	eventually grep -q "the secret of network 'word' can be guessed.*mosaik-key network FILE" word.err
-	[ "$(wc -l <word.err)" = 1 ]
+	[ "$(grep -cv " notice: started " word.err)" = 1 ]
 	# these have run for longer
-	[ ! -s digits.err ]
+	[ "$(grep -cv " notice: started " digits.err)" = 0 ]
 	[ ! -s quiet.err ]
 	[ ! -s loopback.err ]
 }

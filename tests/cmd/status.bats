@@ -1,0 +1,85 @@
+#!/usr/bin/env bats
+# mosaik status, /health and the daemon's log, on one cluster. tests/unit/client/overview_test.c covers the judgement.
+load helper
+
+# host N: starts a daemon; its pid is daemons[N], and its metrics port is at addresses[N].
+host() {
+	addresses[$1]=127.$((1 + RANDOM % 254)).$((RANDOM % 255)).$1:$((20000 + RANDOM % 12000))
+	ready mosaik-bootstrap -b 127.0.0.1:0 --name "web$1" --data "data$1" --metrics "${addresses[$1]}" \
+		--serve 'map conf --expect 3 --lan' --serve 'set secret -k key --expect 3 --lan' >/dev/null 2>"web$1.err"
+	daemons[$1]=$pid
+}
+
+# health_is N STATUS TEXT
+health_is() {
+	exec 7<>"/dev/tcp/${addresses[$1]/://}"
+	printf 'GET /health HTTP/1.0\r\n\r\n' >&7
+	cat <&7 >answer
+	exec 7>&-
+	grep "^HTTP/1.[01] $2 " answer && grep -x "$3" answer
+}
+
+# reports STATUS FILTER [STORE...]: the exit status, and a condition on the JSON output
+reports() {
+	local status=0
+	mosaik status -j "${@:3}" >report.err || status=$?
+	[ "$status" = "$1" ] && jq -e "$2" report.err
+}
+
+logs() { grep -E "^20[0-9-]{8}T[0-9:]{8}Z mosaik-bootstrap: $2" "web$1.err"; }
+
+@test "status, /health and the log follow a cluster from healthy to degraded to unavailable" {
+	mosaik-key gen key >/dev/null
+	host 1
+	reports 69 '[.problems[].problem] == ["no-quorum", "no-quorum"]'
+	health_is 1 503 "map 'conf' has no quorum"
+	host 2
+	host 3
+	eventually reports 0 '[.stores[] | [.store, .health, .up, .survives, .disk_bytes > 0]] ==
+		[["conf", "good", 3, 1, true], ["secret", "good", 3, 1, true]]' conf 'set secret'
+	reports 0 '[.nodes[] | [.host, .role, .version]][0] == ["web1", ["daemon", "replica"], "'"$(mosaik -V | cut -d ' ' -f 2)"'"]'
+	reports 69 '.status == "unavailable" and .problems[0].problem == "missing"' conf jobs
+	health_is 1 200 ok
+	logs 1 'notice: started version '
+	logs 1 "notice: map 'conf': the leader is web[123] "
+
+	kill -STOP "${daemons[3]}"
+	eventually reports 1 '[.problems[].problem] == ["voter-down"] and [.stores[].up] == [2, 2]'
+	run -1 mosaik status
+	[[ ${lines[-1]} == "voter-down: web3 ("*"; start it, or see "* ]]
+	health_is 1 200 ok
+	eventually logs 1 "warning: map 'conf': voter web3 .* is lost: "
+
+	kill "${daemons[2]}"
+	status_of "${daemons[2]}"
+	logs 2 'notice: stopping on SIGTERM'
+	logs 2 'notice: stopped'
+	eventually health_is 1 503 "map 'conf' has no quorum"
+	reports 69 '.problems[0].problem == "no-quorum"'
+	kill -CONT "${daemons[3]}"
+	eventually logs 1 "notice: map 'conf': voter web3 .* is up again"
+}
+
+@test "status shows locks and consumer lag, and gives up on a frozen network" {
+	run -69 mosaik status
+	[[ $output == *"error[no-peer]"* ]]
+	ready mosaik-bootstrap -q -b "$(free_address)" >/dev/null
+	background mosaik-group lock backup -- tail -f /dev/null
+	background mosaik-produce -q --data spool --keep all --linger inf jobs < <(seq 10)
+	background mosaik-consume -q --as workers --from begin jobs -- tail -f /dev/null
+	eventually reports 0 '.locks == 1 and [.consumer_groups[] | [.stream, .group, .lag]] == [["jobs", "workers", 10]]'
+	run -74 sh -c 'mosaik status >/dev/full'
+	kill -STOP "${children[@]}"
+	run -69 timeout "$(scaled 9)" mosaik status
+	[[ $output == *"error[no-answer]"* ]]
+}
+
+@test "the daemon logs no time to journald, and no notices with -q" {
+	touch journal
+	JOURNAL_STREAM=$(stat -c %d:%i journal) ready mosaik-bootstrap -b 127.0.0.1:0 >/dev/null 2>>journal
+	grep '^mosaik-bootstrap: notice: started version ' journal
+	JOURNAL_STREAM=$(stat -c %d:%i journal) ready mosaik-bootstrap -b 127.0.0.1:0 --data other >/dev/null 2>web1.err
+	logs 1 'notice: started version '
+	ready mosaik-bootstrap -q -b 127.0.0.1:0 --data quiet >/dev/null 2>quiet.err
+	[ ! -s quiet.err ]
+}

@@ -34,8 +34,8 @@ static void on_entry(void *self, uint64_t index, const struct bytes part[PARTS])
 	values_state_add(dumper->shape.kind, &dumper->pages.state, &dumper->output);
 	buffer_append(&dumper->output, bytes_of_text("\n"));
 	if (dumper->status == EXIT_YES && dumper->output.size >= PRINT_AT)
-		dumper->status =
-			dumper->remote ? collection_print_page(dumper->remote, &dumper->output) : collection_print(&dumper->output);
+		dumper->status = dumper->remote ? collection_print_page(dumper->remote, &dumper->output)
+						: collection_print(&dumper->output);
 }
 
 static void dumper_init(struct dumper *dumper, enum collection_kind kind, const char *prefix)
@@ -73,7 +73,8 @@ static int finish(const struct collection_invocation *invocation, struct dumper 
 
 	if (status != EXIT_YES)
 		return status;
-	if (collection_has(invocation->kind, PART_KEY) && !pages->with_states && remote_member_has(dumper->remote, SKILL_HOLDING))
+	if (collection_has(invocation->kind, PART_KEY) && !pages->with_states &&
+		remote_member_has(dumper->remote, SKILL_HOLDING))
 		warn("a replica of %s '%s' runs an older version, so this dump lacks %s", kind, invocation->store,
 			invocation->kind == COLLECTION_PQUEUE ? "delays and the attempts of ready jobs" : "TTLs and leases");
 	if (pages->first != pages->last) {

@@ -176,7 +176,9 @@ static struct pqueue_job_state job_state(const struct loader *loader)
 	const struct entry_state *state = &loader->state;
 	bool is_failed = state->phase == ENTRY_FAILED;
 
-	return (struct pqueue_job_state){.attempts = state->attempts, .delay = is_failed ? 0 : state->left, .is_failed = is_failed};
+	return (struct pqueue_job_state){.attempts = state->attempts,
+		.delay = is_failed ? 0 : state->left,
+		.is_failed = is_failed};
 }
 
 static bool needs_probe(const struct loader *loader)
@@ -218,7 +220,9 @@ static void add_entry(struct loader *loader)
 		lease_put_ttl(&loader->command, key, value, loader->state.left);
 	} else if (loader->job_states == JOB_STATES_KEPT) {
 		pqueue_job_put(&loader->sequence,
-			&(struct pqueue_entry){.priority = buffer_bytes(&loader->part[PART_PRIORITY]), .key = key, .value = value},
+			&(struct pqueue_entry){.priority = buffer_bytes(&loader->part[PART_PRIORITY]),
+				.key = key,
+				.value = value},
 			&job);
 	} else {
 		for (unsigned i = 0; i < PARTS; i++)

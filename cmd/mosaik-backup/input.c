@@ -75,7 +75,8 @@ void backup_input_open(const char *path, struct backup_input *out)
 		struct state state;
 
 		if (backup_load(store, &state) != OK)
-			fail(EXIT_DATA, "damaged", NULL, "%s '%s' in the backup '%s' has an entry that this version cannot read",
+			fail(EXIT_DATA, "damaged", NULL,
+				"%s '%s' in the backup '%s' has an entry that this version cannot read",
 				collection_kind_name(store->shape.kind), store->name, name);
 		state.ops->free(state.self);
 	}

@@ -26,7 +26,7 @@
 
 struct backup_output {
 	const char *path;
-	int fd;                  /* of the new file; -1: stdout is used */
+	int fd;		  /* of the new file; -1: stdout is used */
 	int directory;
 	char name[PATH_MAX];     /* in `directory`, after symbolic links */
 	char temporary[64];      /* its present name in `directory`; "": none */
@@ -50,7 +50,8 @@ static bool take_temporary_name(struct backup_output *output)
 			if (linkat(AT_FDCWD, open_file, output->directory, output->temporary, AT_SYMLINK_FOLLOW) == 0)
 				return true;
 		} else {
-			output->fd = openat(output->directory, output->temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, FILE_MODE);
+			output->fd = openat(output->directory, output->temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
+				FILE_MODE);
 			if (output->fd >= 0)
 				return true;
 		}

@@ -11,6 +11,7 @@
 #include "cmd/mosaik-backup/stores.h"
 #include "cmd/mosaik-backup/subcommands.h"
 #include "cmd/options/exit.h"
+#include "cmd/options/group_key.h"
 #include "cmd/options/group_name.h"
 #include "wire/skill.h"
 
@@ -92,7 +93,8 @@ static int save_store(struct saver *saver, const struct listed_store *store)
 }
 
 /* Returns the exit status. */
-static int report_unlisted(const struct backup_settings *settings, const struct texts *names, const struct listed_stores *stores)
+static int report_unlisted(const struct backup_settings *settings, const struct texts *names,
+	const struct listed_stores *stores)
 {
 	const char *network = settings->common.network_text;
 	int status = stores->count > 0 ? EXIT_YES : EXIT_UNAVAILABLE;
@@ -118,6 +120,8 @@ int save_run(const struct backup_settings *settings, const char *path, const str
 	options_require_network(&settings->common);
 	for (size_t i = 0; i < names->count; i++)
 		group_name_check("store", names->text[i]);
+	for (size_t i = 0; i < settings->keys.count; i++)
+		(void)group_key(&settings->common, "", "", settings->keys.text[i]); /* exits now if the file is unusable */
 	stores = stores_find(settings, names);
 	status = report_unlisted(settings, names, &stores);
 	saver.output = backup_output_open(path);
@@ -127,7 +131,8 @@ int save_run(const struct backup_settings *settings, const char *path, const str
 		int outcome = save_store(&saver, store);
 
 		if (outcome != EXIT_YES)
-			report("not-saved", NULL, "%s '%s' is not in the backup", collection_kind_name(store->shape.kind), store->name);
+			report("not-saved", NULL, "%s '%s' is not in the backup", collection_kind_name(store->shape.kind),
+				store->name);
 		saved += outcome == EXIT_YES;
 		status = stores_worse(status, outcome);
 	}

@@ -46,7 +46,7 @@ try_report() { try "$@" || try "$@"; }
 		try_report "$operations" "$heading"
 	done
 	try_report "$man/mosaik-status.1" EXAMPLES
-	try "$operations" 'Dump a running store'
+	for heading in 'Save the stores' 'Restore a store' 'Dump a running store'; do try "$operations" "$heading"; done
 }
 
 @test "mosaik-operations(7): recover from quorum loss" {

@@ -52,6 +52,13 @@ setup() {
 	for kind in map set vec cell once pqueue; do try_blocks "mosaik-$kind.1" 'item != ".Sh DESCRIPTION"'; done
 }
 
+@test "mosaik-backup(1)" {
+	share_terminal
+	replicas map conf a
+	mosaik-map put conf motd hello
+	try_blocks mosaik-backup.1 1
+}
+
 @test "mosaik-group(1)" {
 	mosaik-key network >net
 	export MOSAIK_NETWORK_FILE=$PWD/net

@@ -1,0 +1,120 @@
+#!/usr/bin/env bats
+# mosaik-backup save and list.
+load ../helper
+load ../collections
+
+# fill STORE: about 3 MB, which is several parts of a backup
+fill() { seq -f $'%0100g\t0' 30000 | mosaik-map load "$1"; }
+
+@test "save writes every kind with its types and capacity, and list reads them back" {
+	replicas map conf a -- -T str:u64
+	replicas set conf b
+	replicas vec list c
+	replicas cell flag d
+	replicas once first e
+	replicas pqueue jobs f -- --capacity 5
+	mosaik-map put conf a 1
+	mosaik-map put conf b 2 --ttl 1h
+	printf '\0\377' | mosaik-cell set flag -
+	mosaik-pqueue push jobs 1 job x
+	umask 0
+	mosaik-backup save all
+	[ "$(stat -c %a all)" = 600 ]
+	mosaik-backup list all -o name,kind,types,capacity,entries | tr '\t' ' ' >listed
+	diff listed - <<-END
+		conf map str:u64 0 2
+		conf set bytes 0 0
+		first once bytes 0 0
+		flag cell bytes 0 1
+		jobs pqueue u64:bytes:bytes 5 1
+		list vec bytes 0 0
+	END
+	[ "$(mosaik-backup save - jobs flag | mosaik-backup list - -j | jq -r .name | xargs)" = "flag jobs" ]
+	saved=$(date -d "$(mosaik-backup list all -o saved | head -1)" +%s)
+	[ $(($(date +%s) - saved)) -lt 600 ]
+}
+
+@test "save tries each key, names the stores that it leaves out, and keeps the old file if it saved nothing" {
+	for key in one two; do mosaik-key gen $key.key >/dev/null; done
+	MOSAIK_GROUP_KEY=one.key replicas map first a
+	MOSAIK_GROUP_KEY=two.key replicas map second b
+	replicas map open c
+	run -0 mosaik-backup save all -k two.key -k one.key
+	[ -z "$output" ]
+	[ "$(mosaik-backup list all -o name | xargs)" = "first open second" ]
+	run -77 mosaik-backup save some -k two.key
+	[[ $output == *"map 'first' is not in the backup"* ]]
+	[ "$(mosaik-backup list some -o name | xargs)" = "open second" ]
+	run -69 mosaik-backup save some open first absent
+	[[ $output == *"'absent'"* ]]
+	[ "$(mosaik-backup list some -o name)" = open ]
+	cp all before
+	run -77 mosaik-backup save all first
+	run -69 mosaik-backup save all absent
+	cmp all before
+}
+
+@test "list refuses a truncated, damaged or foreign file, and reads the stored sample" {
+	sample=$BATS_TEST_DIRNAME/../../stores/backup-1.mosaik
+	[ "$(mosaik-backup list "$sample" -o kind,entries | xargs)" = "cell 1 map 3 once 1 pqueue 4 set 1 vec 2" ]
+	head -c -1 "$sample" >short
+	sed 's/hello/jello/' "$sample" >changed
+	for file in short changed; do
+		run -65 mosaik-backup list $file
+		[[ $output == *"error[damaged]"*"'$file'"* ]]
+	done
+	sed '1s/backup 1/backup 2/' "$sample" >newer
+	run -65 mosaik-backup list newer
+	[[ $output == *"error[newer-format]"* ]]
+	run -65 mosaik-backup list /dev/zero
+	[[ $output == *"error[not-a-backup]"* ]]
+	run -74 mosaik-backup list absent
+}
+
+@test "an output that fails is reported, and leaves the old file and no other" {
+	replicas map m a
+	fill m
+	mkdir to
+	echo old >to/file
+	run -74 bash -c 'ulimit -f 1000; exec mosaik-backup save to/file'
+	[[ $output == *"cannot write 'to/file'"* ]]
+	[ "$(ls -A to)" = file ] && holds to/file old
+	run -74 mosaik-backup save /dev/full
+	[ -c /dev/full ]
+	run -74 mosaik-backup save to
+	run -74 mosaik-backup save absent/file
+	run -141 bash -c 'set -o pipefail; mosaik-backup save - | true'
+	ln -s to/file link
+	mosaik-backup save link
+	[ -L link ] && [ "$(mosaik-backup list to/file -o entries)" = 30000 ]
+}
+
+@test "a backup has one version while writes go on, and the largest entry fits" {
+	replicas map m a
+	fill m
+	head -c 1048511 /dev/zero | mosaik-map put m z -
+	version=$(mosaik-map put m a 1 --print-version)
+	mosaik-backup save - | { dd bs=1 count=100 status=none && mosaik-map clear m >/dev/null && cat; } >saved
+	[ "$(mosaik-backup list saved -o entries,version)" = "30002	$version" ]
+}
+
+@test "save begins again at another replica if its own fails" {
+	replicas map m a b c -- -i %NAME.key
+	eventually replicas_vote a b c
+	fill m
+	mkfifo pipe
+	# A client prefers the replica that sent it the catalog.
+	address=$(cat "$MOSAIK_RUNTIME_DIR"/*/"$(mosaik-key pub a.key)")
+	background sh -c 'exec "$@" >pipe' - mosaik-backup save - --no-local -p "$address" -W "$(scaled 60)"
+	saver=$pid
+	{
+		dd bs=1 count=100 status=none
+		kill "$pid_a"
+		status_of "$pid_a"
+		mosaik-map put m later 1 -w "$(scaled 20)"
+		cat
+	} <pipe >saved
+	status_of "$saver"
+	[ "$exit_status" = 0 ]
+	[ "$(mosaik-backup list saved -o entries)" = 30001 ]
+}

@@ -1,0 +1,89 @@
+#!/usr/bin/env bats
+# ls and dump read one snapshot; dump and load carry TTLs and the state of jobs.
+load ../helper
+load ../collections
+
+# meanwhile COMMAND...: copies stdin, and runs the command after the first line, while the writer is blocked
+meanwhile() { IFS= read -r line && echo "$line" && "$@" >/dev/null </dev/null && cat; }
+
+@test "ls, keys and dump of every kind show one version to a slow reader" {
+	set -o pipefail
+	replicas map s a
+	replicas set s b
+	replicas vec s c
+	replicas pqueue s d
+	seq -f '%0100g' 25000 >set.in
+	cp set.in vec.in
+	sed 's/$/\tv/' set.in >map.in
+	sed 's/^/1\t/' map.in >pqueue.in
+	for read in map:ls map:keys map:dump set:ls set:dump vec:ls vec:dump pqueue:ls pqueue:dump; do
+		kind=${read%:*}
+		"mosaik-$kind" load s <"$kind.in"
+		"mosaik-$kind" "${read#*:}" s 2>err | meanwhile "mosaik-$kind" clear s >out
+		[ "$(wc -l <out)" = 25000 ] && [ ! -s err ] || { echo "$read" && false; }
+	done
+}
+
+@test "a dump that continues at another replica after a write exits with status 75" {
+	replicas map m a b c -- -i %NAME.key
+	eventually replicas_vote a b c
+	seq -f $'%0100g\t0' 25000 | mosaik-map load m
+	address=$(cat "$MOSAIK_RUNTIME_DIR"/*/"$(mosaik-key pub a.key)")
+	fail_over() { kill "$pid_a" && status_of "$pid_a" && mosaik-map put m later 1 -w "$(scaled 20)"; }
+	mkfifo pipe
+	background sh -c 'exec "$@" >pipe 2>err' - mosaik-map dump m --no-local -p "$address"
+	dumper=$pid
+	meanwhile fail_over <pipe >out
+	status_of "$dumper"
+	[ "$exit_status" = 75 ]
+	grep -q 'error\[torn\]' err
+	[ "$(wc -l <out)" = 25001 ]
+}
+
+@test "dump and load keep TTLs, and load skips keys of --while" {
+	replicas map from a
+	replicas map to b
+	replicas set from c
+	replicas set to d
+	mosaik-map put from a plain
+	mosaik-map put from b long --ttl 1h
+	mosaik-map put from c plain
+	mosaik-map put from d held --while -- mosaik-map dump from >dump
+	[ "$(head -1 dump)" = '{"key":"a","value":"plain"}' ]
+	[ "$(tail -1 dump)" = '{"key":"d","value":"held","mosaik":{"state":"leased"}}' ]
+	echo '{"key":"e","value":"short","mosaik":{"ttl_ms":0,"later":true}}' >>dump
+	run -0 mosaik-map load to <dump
+	[[ $output == *"skipped 1 key written with --while"* ]]
+	mosaik-map wait to e --absent -W "$(scaled 20)"
+	[ "$(mosaik-map dump to | jq -r '"\(.key)=\((.mosaik.ttl_ms // 0) / 600000 | ceil)"' | xargs)" = "a=0 b=6 c=0" ]
+	mosaik-set add from x --ttl 1h
+	run -0 bash -c 'mosaik-set dump from | mosaik-set load to'
+	[ -z "$output" ]
+	mosaik-set dump to | jq -e '.mosaik.ttl_ms > 3000000'
+	for bad in 7 '{"ttl_ms":-1}' '{"ttl_ms":"1h"}' '{"state":"odd"}'; do
+		run -65 mosaik-map load to <<<"{\"key\":\"bad\",\"value\":\"\",\"mosaik\":$bad}"
+		[[ $output == *'"mosaik"'*'line 1'* ]]
+	done
+	run -1 mosaik-map has to bad
+}
+
+@test "dump and load keep failed and delayed jobs with their attempts, and a running job is ready again" {
+	replicas pqueue from a
+	replicas pqueue to b
+	replicas map other c
+	mosaik-pqueue push from 1 broken x
+	run -1 mosaik-pqueue take from --retry 0 -- false
+	mosaik-pqueue push from 2 running x
+	mosaik-pqueue push from 3 plain x
+	head -c 1048499 /dev/zero | tr '\0' x | jq -Rc '{priority: 4, key: "later", value: ., mosaik: {delay_ms: 3600000}}' |
+		mosaik-pqueue load from
+	mosaik-pqueue take from -- sh -c 'mosaik-pqueue dump from >dump'
+	states() { jq -r '"\(.key):\(.mosaik.state):\(.mosaik.attempts)"' | xargs; }
+	[ "$(states <dump)" = "plain:null:null later:delayed:0 running:running:1 broken:failed:1" ]
+	mosaik-pqueue load to <dump
+	[ "$(mosaik-pqueue dump to | states)" = "running:ready:1 plain:null:null later:delayed:0 broken:failed:1" ]
+	[ "$(mosaik-pqueue len to)" = 2 ]
+	run -0 mosaik-map load other <dump
+	[[ $output == *"another kind of store"* ]]
+	[ "$(mosaik-map len other)" = 4 ]
+}

@@ -519,7 +519,7 @@ void work_encode(const struct work_shape *shape, const struct work_op *op, struc
 	work_put_priority(shape, op->high, &wire.high);
 	if (work_is_restore(op))
 		work_encode_restore(shape, op, out);
-	else if ((op->verb >= WORK_HOLD && op->verb < WORK_GET) || op->verb == WORK_HELD)
+	else if ((op->verb >= WORK_HOLD && op->verb < WORK_GET) || op->verb == WORK_HELD || (op->many > 0 && op->item[0].is_due))
 		work_encode_hold(shape, op, out);
 	else
 		encode[shape->shape.kind](op, &wire, out);

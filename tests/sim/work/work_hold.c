@@ -14,10 +14,10 @@
 #include "wire/cbor.h"
 
 #define LATE (LEASE_DURATION * INT64_C(1000))   /* usec after a renewal at which the next one races with the expiry */
-#define DELAY_MAX 3000			  /* msec */
+#define DELAY_MAX 3000     /* msec */
 #define TTL_MAX 12000
-#define FASTEST 11 / 10			 /* the highest clock rate of a member */
-#define TICK 2				  /* msec of rounding error */
+#define FASTEST 11 / 10    /* the highest clock rate of a member */
+#define TICK 2      /* msec of rounding error */
 #define FRESH (UINT64_C(1) << 63)
 
 static const struct bytes host = {(const uint8_t *)"here", 4};
@@ -26,7 +26,7 @@ static const struct bytes host = {(const uint8_t *)"here", 4};
 
 bool work_is_out(const struct work_item *item)
 {
-	return item->is_held && item->hold.state != LEASE_QUEUED;
+	return item->is_due || (item->is_held && item->hold.state != LEASE_QUEUED);
 }
 
 size_t content_next_free(const struct work_content *content, size_t from)
@@ -92,6 +92,19 @@ static size_t draw_active(struct rng *rng, const struct work_content *seen)
 	return seen->count;
 }
 
+/* Turns a push into a pqueue_push_jobs of one delayed job. */
+static void make_delayed(struct work_op *op)
+{
+	struct work_item *item = &op->item[0];
+
+	op->verb = WORK_PUT_MANY;
+	op->many = 1;
+	*item = op->with;
+	item->is_due = item->is_fresh = true;
+	item->due = op->span;
+	extend_lifetime(item, op, op->span);
+}
+
 static void draw_new(struct rng *rng, const struct work_shape *shape, struct work_op *op)
 {
 	for (size_t i = 0; i < sizeof(uint64_t); i++)
@@ -105,6 +118,8 @@ static void draw_new(struct rng *rng, const struct work_shape *shape, struct wor
 	if (shape->shape.kind == COLLECTION_PQUEUE && rng_below(rng, 2) == 0) {
 		op->verb = WORK_PUT;
 		op->with.priority = 0;
+		if (op->span % 3 == 1)
+			make_delayed(op);
 	} else if (shape->shape.kind != COLLECTION_PQUEUE && rng_below(rng, 2) == 0) {
 		op->verb = WORK_PUT_FOR;
 	}
@@ -153,6 +168,19 @@ static void encode_with_lifetime(struct bytes key, struct bytes value, uint64_t 
 	buffer_fini(&command);
 }
 
+static void encode_delayed(const struct work_shape *shape, const struct work_op *op, struct pqueue_entry entry,
+	struct buffer *out)
+{
+	struct buffer priority = {0}, jobs = {0};
+
+	work_put_priority(shape, op->with.priority, &priority);
+	entry.priority = buffer_bytes(&priority);
+	pqueue_job_put(&jobs, &entry, &(struct pqueue_job_state){.delay = op->span});
+	pqueue_push_jobs(out, buffer_bytes(&jobs));
+	buffer_fini(&priority);
+	buffer_fini(&jobs);
+}
+
 void work_encode_hold(const struct work_shape *shape, const struct work_op *op, struct buffer *out)
 {
 	struct buffer key = {0}, value = {0};
@@ -173,6 +201,9 @@ void work_encode_hold(const struct work_shape *shape, const struct work_op *op, 
 			encode_with_lifetime(buffer_bytes(&key), kept, op->span, out);
 		else
 			lease_put_ttl(out, buffer_bytes(&key), kept, op->span);
+		break;
+	case WORK_PUT_MANY:
+		encode_delayed(shape, op, (struct pqueue_entry){.key = buffer_bytes(&key), .value = buffer_bytes(&value)}, out);
 		break;
 	case WORK_RENEW:
 		lease_renew(out, buffer_bytes(&key), &op->hold.holder);
@@ -250,9 +281,13 @@ static void do_pass(struct step *step)
 			continue;
 		}
 		check_not_early(step, item, "an entry goes before its time to live is over");
-		content_take(content, i);
+		if (step->shape->shape.kind == COLLECTION_PQUEUE)
+			*item = item_without_lease(item);
+		else
+			content_take(content, i);
 		expired++;
 	}
+	content->age = content_has_due(content) ? content->age : 0;
 	for (size_t i = 0; i < content->count; i++) {
 		if (content->item[i].is_fresh)
 			content->item[i].due += content->age;
@@ -347,7 +382,7 @@ static void list_held(struct step *step, const struct work_item *item)
 	work_put_value(step->shape, item->value, &part);
 	sequence_put(list, buffer_bytes(&part));
 	buffer_fini(&part);
-	sequence_put(list, host);
+	sequence_put(list, item->is_held ? host : bytes_of(NULL, 0));
 	type_put_u64(item->hold.tries, tries);
 	sequence_put(list, bytes_of(tries, sizeof(tries)));
 }
@@ -360,11 +395,11 @@ static void do_list_held(struct step *step)
 		size_t at = work_find(step->content, key);
 		const struct work_item *item = &step->content->item[at];
 
-		if (at == step->content->count || !item->is_held)
+		if (at == step->content->count || !work_is_out(item) || (item->hold.state == LEASE_FAILED) != step->op->failed)
 			continue;
 		if (step->result->value[0].size > COLLECTION_ENTRY_MAX / 2)
 			left++;
-		else if (work_is_out(item) && (item->hold.state == LEASE_FAILED) == step->op->failed)
+		else
 			list_held(step, item);
 	}
 	step->result->values = 1;

@@ -173,6 +173,18 @@ static void do_clear(struct step *step)
 	step->content->age = 0;
 }
 
+/* Writes a changed entry, which loses its lease and its TTL. A job keeps its delay. */
+static void rewrite(struct step *step, const struct work_item *item)
+{
+	struct work_item written = item_without_lease(item);
+	uint64_t age = step->content->age;
+	bool is_delayed = item->is_due && step->shape->shape.kind == COLLECTION_PQUEUE;
+
+	content_put(step->content, is_delayed ? item : &written);
+	if (is_delayed)
+		step->content->age = age;
+}
+
 static void do_cas(struct step *step)
 {
 	size_t at = work_find(step->content, step->op->with.key);
@@ -188,10 +200,9 @@ static void do_cas(struct step *step)
 	step_answer(step, OUTCOME_DONE, there || step->op->with.value != WORK_NONE);
 	if (step->shape->shape.kind == COLLECTION_PQUEUE && step->op->with.value != WORK_NONE)
 		step_tell_entry(step, &item);
-	item = item_without_lease(&item);
 	item.value = step->op->with.value;
 	if (item.value != WORK_NONE)
-		content_put(step->content, &item);
+		rewrite(step, &item);
 	else if (there)
 		content_take(step->content, at);
 }
@@ -337,8 +348,7 @@ static void do_update(struct step *step)
 		item.priority = step->op->with.priority;
 	else
 		item.value = step->op->with.value;
-	item = item_without_lease(&item);
-	content_put(step->content, &item);
+	rewrite(step, &item);
 }
 
 static bool is_inside(const struct work_op *op, unsigned priority)

@@ -24,7 +24,7 @@ void step_tell_entry(struct step *step, const struct work_item *item);
 /* ---- work_hold.c ---- */
 
 void work_apply_lease(struct step *step);                                    /* verbs from WORK_HOLD on, and WORK_HELD */
-bool work_is_out(const struct work_item *item);                            /* pqueue: the job is leased, in backoff or failed */
+bool work_is_out(const struct work_item *item);                            /* pqueue: the job is leased, delayed or failed */
 size_t content_next_free(const struct work_content *content, size_t from);   /* content->count: none */
 struct work_content content_free_items(const struct work_content *content);  /* copies the queued jobs; the caller frees them */
 struct work_item item_without_lease(const struct work_item *item);           /* as a write leaves it: no lease and no TTL */

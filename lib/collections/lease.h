@@ -99,9 +99,9 @@ void lease_get_claimed(struct buffer *out, const struct id *holder);
  * It has ended now, and the changed job, if there is one, is in the queue. */
 void lease_requeue(struct buffer *out, struct bytes key, const struct id *holder, uint32_t delay, bool undone);
 
-/* pqueue, a query: lists the ACTIVE, BACKOFF and delayed jobs, or the FAILED ones. after: the last key of the previous page; empty: from
- * the start. DONE with one value, a sequence (sequence.h) with five items per job: priority, key, value, host, and tries as a
- * u64 in stored form. count: 1 if there are more. */
+/* pqueue, a query: lists the ACTIVE, BACKOFF and delayed jobs, or the FAILED ones. after: the previous page's last key;
+ * empty: from the start. DONE with one value, a sequence (sequence.h) with five items per job: priority, key, value, host, and
+ * tries as a u64 in stored form. count: 1 if there are more. */
 void lease_list(struct buffer *out, bool failed, struct bytes after);
 /* Like lease_list, but continues after the empty key. Needs SKILL_JOBS. */
 void lease_list_after_empty(struct buffer *out, bool failed);

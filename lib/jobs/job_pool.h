@@ -1,8 +1,8 @@
 /*
  * job_pool.h - the decisions of a worker that runs several jobs of a pqueue at once, each under a lease.
  *
- * The inputs are answers, changes, exits of commands and the time, by a clock that advances during suspend. The driver sends the
- * requests and runs the commands. Each slot has at most one request in flight, and goes through these states:
+ * The inputs are answers, changes, exits of commands and the time, by a clock that advances during suspend. The driver sends
+ * the requests and runs the commands. Each slot has at most one request in flight, and goes through these states:
  *
  *      FREE -> CLAIMING -> FETCHING -> WAITING -> RUNNING -> ACKNOWLEDGING -> SWEEPING -> RETURNING -> FREE
  *
@@ -94,7 +94,7 @@ void job_pool_on_change(struct job_pool *pool, struct bytes change);
 
 /* ---- commands ---- */
 
-/* Returns true if the slot has now entered RUNNING. The driver starts the command, with lease_client_stop_at as its deadline. */
+/* Returns true if the slot has entered RUNNING. The driver starts the command, with the deadline lease_client_stop_at. */
 bool job_pool_start(struct job_pool *pool, msec now, struct job_slot *slot);
 
 enum job_exit {

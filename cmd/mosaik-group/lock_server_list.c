@@ -110,7 +110,7 @@ static void write_remembered(const struct common *common, const struct texts *se
 	file.content = buffer_bytes(&lines);
 	(void)file_replace_at(directory, &file);
 	buffer_fini(&lines);
-		close(directory);
+	close(directory);
 }
 
 void lock_server_list_remember(const struct common *common, const struct client_status *status)

@@ -130,6 +130,7 @@ int doctor_run(const struct catalog_settings *settings, int count, char **operan
 		doctor_peers_clocks(&doctor);
 		doctor_peers_identities(&doctor);
 		doctor_outside(&doctor);
+		doctor_stores(&doctor);
 	}
 	memory_free(doctor.claim);
 	status = print_close(doctor.listing);

@@ -7,6 +7,7 @@
  *     doctor_dht.c     who left a note in the DHT
  *     doctor_peers.c   what all answers together say about clocks and identities
  *     doctor_reachability.c whether others reach this host
+ *     doctor_stores.c  groups and stores that are not healthy
  */
 #ifndef CATALOG_DOCTOR_H
 #define CATALOG_DOCTOR_H
@@ -54,5 +55,6 @@ struct address doctor_bound(const struct doctor *doctor);
 void doctor_peers_clocks(struct doctor *doctor);
 void doctor_peers_identities(struct doctor *doctor);
 void doctor_outside(struct doctor *doctor);
+void doctor_stores(struct doctor *doctor);   /* does not affect the exit status */
 
 #endif

@@ -1,6 +1,8 @@
 /*
  * groups.c - lists groups and stores with their health. Queries one member of each, and all members if its report is in doubt.
  */
+#include "cmd/mosaik-catalog/groups.h"
+
 #include <string.h>
 
 #include "base/memory.h"
@@ -109,6 +111,20 @@ static void query_members(struct catalog_client *guest, struct id_table *groups)
 	select_peers(survey, groups, catalog_client_catalog(guest), true);
 	survey_ask(survey, TIMEOUT);
 	survey_free(survey);
+}
+
+void groups_visit(struct catalog_client *guest, groups_visitor *visit, void *self)
+{
+	struct id_table groups = {0};
+
+	list_groups(&groups, catalog_client_catalog(guest));
+	query_members(guest, &groups);
+	for (size_t i = 0; i < groups.count; i++) {
+		const struct listed_group *group = groups.slot[i].value;
+
+		visit(self, &groups.slot[i].key, group->name, group->has_report ? &group->report.status : NULL);
+	}
+	id_table_free_all(&groups);
 }
 
 /* ---- printing ---- */

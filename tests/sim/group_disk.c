@@ -197,6 +197,11 @@ void disk_done(struct world *world, size_t place, uint64_t token)
 	struct disk *disk = &member->disk;
 	bool fails = disk->failing;
 
+	if (disk->is_stuck) {
+		group_set_disk(member->group, &(struct group_disk){.is_full = disk->is_full && !member->older});
+		world_turn(world, place);
+		return;
+	}
 	ASSERT(disk->requests > 0 && disk->request[0].persist->token == token);
 	if (!fails || rng_below(&world->disks, 2) == 0)
 		disk_write(world, place, disk->request[0].persist);

@@ -117,6 +117,8 @@ struct disk {
 	struct disk_request *request;         /* under way, oldest first */
 	size_t requests, requests_capacity;
 	bool failing;                         /* the next request fails */
+	bool is_stuck;                        /* no request is ever answered */
+	bool is_full;                         /* with is_stuck: the owner reports that to its group */
 };
 
 /* ---- members ---- */

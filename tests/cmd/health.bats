@@ -1,0 +1,85 @@
+#!/usr/bin/env bats
+# Health of stores under faults, as status, members, groups, top and doctor report it.
+load helper
+load collections
+
+status_is() { [ "$(mosaik-map status conf -L -W 3 -o voters_up,crashes_tolerated | tr '\t' ' ')" = "$1" ]; }
+listed_as() { mosaik-catalog groups -o name,health,up,survives | tr '\t' ' ' | grep -q "^map conf .* $1\$"; }
+member_is() { mosaik-map members conf -W 3 -o host,up,condition | tr '\t' ' ' | grep -qx "$1"; }
+voter_host() { mosaik-map members conf -o role,host | awk '$1 == "voter" { print $2; exit }'; }
+
+# on_small_disk NAME [OPTION...]: a replica of conf on a file system of its own, which the test sees as $small.
+on_small_disk() {
+	unshare -rm true 2>/dev/null || skip "needs unshare -rm"
+	[ -p silence ] || mkfifo silence
+	mkdir small
+	# shellcheck disable=SC2016  # expanded by the inner shell
+	background unshare -rm sh -c 'mount -t tmpfs -o size=32m none small && exec "$@"' sh \
+		mosaik-map serve conf --lan --data small/data --name "$@" <>silence 2>small.err
+	small=/proc/$pid/root$PWD/small
+}
+
+write_until_full() {
+	head -c 400000 /dev/urandom | mosaik-map put conf "big$RANDOM" - -W 1 || true
+	grep -q "map 'conf' cannot write: the disk of .* is full" small.err
+}
+
+@test "a frozen voter of an idle store stops counting, keeps its host name when it is killed, and counts again" {
+	replicas map conf a b c -- --data %NAME --name %NAME
+	eventually status_is '3 1'
+	name=$(voter_host)
+	victim=pid_$name
+	kill -STOP "${!victim}"
+	eventually member_is "$name no silent"
+	eventually status_is '2 0'
+	eventually listed_as 'weak 2 0'
+	crash "$name"
+	eventually eval "! mosaik-catalog peers -o host | grep -qx $name"
+	member_is "$name no \(down\|silent\)"
+	run mosaik-catalog doctor -o level,what,detail
+	[[ "$output" == *"warn	store	map conf bytes:bytes is degraded, with 2 of 3 voters up"* ]]
+	replica map conf "$name" --data %NAME --name %NAME
+	eventually listed_as 'good 3 1'
+}
+
+@test "a voter with a full disk does not count, and sends its clients to the others" {
+	address=$(free_address)
+	on_small_disk full --expect 3 -b "$address"
+	replica map conf a --expect 3 --data a
+	replica map conf b --expect 3 --data b
+	mosaik-map put conf motd old -w "$(scaled 20)"
+	eventually status_is '3 1'
+	run ! cp /dev/zero "$small/filler"
+	eventually write_until_full
+	eventually member_is 'full no disk-full'
+	eventually listed_as 'weak 2 0'
+	mosaik-map status conf | grep "^trouble	full: map 'conf' cannot write: its disk is full"
+	mosaik-map put conf motd new -w "$(scaled 10)"
+	[ "$(mosaik-map get conf motd --no-local -p "$address")" = new ]
+	mosaik-map put conf motd newer --no-local -p "$address"
+	rm "$small/filler"
+	eventually listed_as 'good 3 1'
+	eventually eval '! mosaik-map status conf | grep ^trouble'
+}
+
+@test "a store whose only replica has a full disk is down, and still answers local reads" {
+	on_small_disk only --expect 1
+	mosaik-map put conf motd hello -w "$(scaled 20)"
+	run ! cp /dev/zero "$small/filler"
+	eventually write_until_full
+	listed_as 'down 0 0'
+	[ "$(mosaik-map get conf motd -L)" = hello ]
+	rm "$small/filler"
+	eventually listed_as 'good 1 0'
+}
+
+@test "entries counts a key with a TTL once, and top -c leaves its output on a terminal" {
+	command -v script >/dev/null || skip "no script(1)"
+	replicas map conf a
+	mosaik-map put conf plain 1
+	mosaik-map put conf timed 1 --ttl 1h
+	[ "$(mosaik-catalog groups -o name,entries | awk '/^map conf/ { print $NF }')" = 2 ]
+	TERM=xterm timeout "$(scaled 20)" script -qec 'mosaik-catalog top -c 1' /dev/null </dev/null >screen
+	grep -q 'map conf' screen
+	run ! grep -qF $'\e[?1049h' screen
+}

@@ -170,7 +170,7 @@ static void obey(struct served *served, msec now, const struct client_request *a
 /* A member that cannot write also stops applying entries. Operators who address one history are still served. */
 static bool turns_away(const struct hosted *hosted, uint64_t access)
 {
-	return access == 0 && group_refuses_clients(hosted->group);
+	return access < CLIENT_ANY_HISTORY && group_refuses_clients(hosted->group);
 }
 
 enum error served_receive(struct served *served, msec now, struct blob *message, struct outbox *out)

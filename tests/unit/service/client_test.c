@@ -77,6 +77,30 @@ static void a_member_that_redirects_answers_open_requests_and_then_refuses_clien
 	shop_free(&shop);
 }
 
+static void a_member_with_a_disk_fault_gives_open_requests_some_time_and_then_ends_the_link(void **state)
+{
+	struct shop shop = shop_open();
+
+	(void)state;
+	propose(&shop, 1, "a");
+	run(&shop, 200);
+	shop.group->refuses_clients = true;
+	propose(&shop, 2, "b");
+	run(&shop, 200);
+	expect_result(&shop, 2, ERROR_NOT_LEADER, "");
+	expect_nothing(&shop);
+	run(&shop, 3000);
+	fake_say(shop.group, &(struct group_fact){.kind = GROUP_ROOM});
+	run(&shop, 200);
+	expect_result(&shop, 1, ERROR_INDETERMINATE, "");
+	assert_int_equal(next(&shop).kind, CLIENT_DOWN);
+	dial(shop.mesh, CALLER);
+	run(&shop, 200);
+	assert_int_equal(next(&shop).kind, CLIENT_DOWN);
+	assert_int_equal(shop.group->commands, 1);
+	shop_free(&shop);
+}
+
 /* What came before is answered, and what comes then has certainly no effect. */
 static void a_member_that_is_about_to_stop_refuses_what_is_new(void **state)
 {
@@ -475,6 +499,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(commands_keep_their_order),
 		cmocka_unit_test(commands_wait_for_room),
+		cmocka_unit_test(a_member_with_a_disk_fault_gives_open_requests_some_time_and_then_ends_the_link),
 		cmocka_unit_test(a_member_that_redirects_answers_open_requests_and_then_refuses_clients),
 		cmocka_unit_test(a_member_that_is_about_to_stop_refuses_what_is_new),
 		cmocka_unit_test(too_many_open_commands_are_busy),

@@ -473,6 +473,11 @@ bool exchange_again(struct exchange *exchange, msec now, struct outbox *out)
 	return true;
 }
 
+link_id exchange_kept(const struct exchange *exchange)
+{
+	return exchange->kept != NULL ? exchange->kept->link.id : 0;
+}
+
 bool exchange_next_fact(struct exchange *exchange, struct exchange_fact *fact)
 {
 	if (!queue_take(&exchange->facts, fact, sizeof(*fact)))

@@ -81,6 +81,7 @@ link_id exchange_with(struct exchange *exchange, msec now, const struct dial *di
  */
 void exchange_keep(struct exchange *exchange);
 bool exchange_again(struct exchange *exchange, msec now, struct outbox *out);
+link_id exchange_kept(const struct exchange *exchange);   /* the link that exchange_again uses; 0: none */
 
 /*
  * Pulled by the owner after each call. EXCHANGE_ASKED: a peer began a round. EXCHANGE_DONE: a round that we began is over, also

@@ -376,6 +376,7 @@ bool node_ask_again(struct node *node, msec now)
 	ASSERT(node->options.guest);
 	if (!exchange_again(node->exchange, now, node_outbox(node, PROTOCOL_CATALOG_SYNC)))
 		return false;
+	node->answered_on = exchange_kept(node->exchange);   /* the latest answer may have come on another link */
 	node->asks++;
 	node_settle(node, now);
 	return true;

@@ -55,9 +55,9 @@ write_until_full() {
 	eventually listed_as 'weak 2 0'
 	mosaik-map status conf | grep "^trouble	full: map 'conf' cannot write: its disk is full"
 	full=$(mosaik-map members conf -o id,host | awk '$2 == "full" { print $1 }')
-	answered=$(mosaik-map status conf -L -o member --no-local -p "$address")
-	[ "$answered" != "$full" ]
 	mosaik-map put conf motd new -w "$(scaled 10)"
+	answered=$(mosaik-map status conf -o member --no-local -p "$address")
+	[ "$answered" != "$full" ]
 	[ "$(mosaik-map get conf motd --no-local -p "$address")" = new ]
 	mosaik-map put conf motd newer --no-local -p "$address"
 	rm "$small/filler"

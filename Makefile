@@ -19,7 +19,7 @@
 #   V=1 prints commands; WERROR=1 forbids warnings; CC=clang; SAN=address,undefined builds and tests with sanitizers.
 #   PKG_CONFIG_PATH=DIR finds libraries outside the system's directories; PKG_CONFIG=PROGRAM replaces pkg-config.
 
-VERSION := $(shell sed -n 's/^.define MOSAIK_VERSION "\(.*\)"/\1/p' lib/base/version.h)
+VERSION := $(shell sed -n 's/^.define MOSAIK_VERSION "\(.*\)"/\1/p' lib/node/version.h)
 PREFIX ?= /usr/local
 ZSH_FUNCTIONS ?= share/zsh/site-functions
 CC = gcc

@@ -13,7 +13,6 @@
 #include <unistd.h>
 
 #include "base/memory.h"
-#include "base/version.h"
 #include "cmd/mosaik-bootstrap/advertise.h"
 #include "cmd/mosaik-bootstrap/config.h"
 #include "cmd/mosaik-bootstrap/exporter.h"
@@ -28,6 +27,7 @@
 #include "cmd/options/state_directory.h"
 #include "keys/key.h"
 #include "local/local.h"
+#include "node/version.h"
 #include "os/core_dump.h"
 #include "runtime/tunnel_server.h"
 

@@ -18,7 +18,6 @@
 
 #include "base/check.h"
 #include "base/memory.h"
-#include "base/version.h"
 #include "cmd/options/discover.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/host_service.h"
@@ -27,6 +26,7 @@
 #include "cmd/options/printed.h"
 #include "node/node.h"
 #include "locate/tunnel.h"
+#include "node/version.h"
 #include "os/core_dump.h"
 
 #define SHARED_PREFIX "MOSAIK_"

@@ -5,9 +5,9 @@
 
 #include "base/check.h"
 #include "base/memory.h"
-#include "base/version.h"
 #include "node/node_internal.h"
 #include "node/report_internal.h"
+#include "node/version.h"
 
 #define MESSAGE_SIZE (64u << 10)       /* bytes of items after which a new message starts */
 

@@ -11,9 +11,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/version.h"
 #include "base/near.h"
 #include "cmd/options/options.h"
+#include "node/version.h"
 
 #include <cmocka.h>   /* last: it has a macro that is called fail, too */
 

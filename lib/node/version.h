@@ -3,8 +3,8 @@
  *
  * The Makefile reads it from here for the names of archives and packages. Do not include this file from another header.
  */
-#ifndef BASE_VERSION_H
-#define BASE_VERSION_H
+#ifndef NODE_VERSION_H
+#define NODE_VERSION_H
 
 #define MOSAIK_VERSION "0.3.0"
 

@@ -19,7 +19,6 @@
 #include "cmd/options/history_text.h"
 #include "cmd/options/printed.h"
 #include "cmd/options/shared_key.h"
-#include "service/client_limits.h"
 
 #define HINTS 4    /* further faults that are printed */
 

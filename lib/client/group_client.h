@@ -28,6 +28,7 @@
 #include "client/catalog_fetch.h"
 #include "client/find.h"
 #include "client/resume.h"
+#include "service/client_limits.h"
 
 struct group_client_options {
 	struct find_query query;   /* kind, name, types, id, skills and needs_machine; more skills may be added later */

@@ -7,7 +7,7 @@ files=$BATS_TEST_DIRNAME/../../completions
 verbs_of() { "$1" --list-options | sed -n 's/^subcommand //p'; }
 
 @test "every verb has a page of its own, which describes every option that only some verbs take" {
-	local path program verb page all option
+	local path listing program verb page all option
 	for path in "$MOSAIK_BIN"/mosaik-*; do
 		program=${path##*/}
 		[ -f "$BATS_TEST_DIRNAME/../../cmd/$program/main.c" ] || continue
@@ -26,8 +26,8 @@ verbs_of() { "$1" --list-options | sed -n 's/^subcommand //p'; }
 		all=$(verbs_of "$program" | wc -l)
 		for option in $(grep -ohE -- '--[a-z-]+' "options.$program".* | sort | uniq -c | awk -v all="$all" '$1 < all { print $2 }'); do
 			[ "$option" != --columns ] || continue
-			for path in $(grep -lE -- "$option( |\$)" "options.$program".*); do
-				grep -qE -- "^  (-., )?$option " "page.${path#options.}" || { echo "$path: $option has no line"; false; }
+			for listing in $(grep -lE -- "$option( |\$)" "options.$program".*); do
+				grep -qE -- "^  (-., )?$option " "page.${listing#options.}" || { echo "$listing: $option has no line"; false; }
 			done
 		done
 	done

@@ -9,7 +9,7 @@
 /* Makes this process log notices, unless -q was given. Call it before any group is opened. */
 void notice_enable(void);
 bool notice_is_enabled(void);
-/* From now on, notices, warnings and errors start with the UTC time, unless stderr is journald, which adds its own. */
+/* From now on, notices and warnings start with the UTC time, unless stderr is journald, which adds its own. */
 void notice_add_times(void);
 /* Logs a normal event as one line on stderr, if notices are enabled. */
 __attribute__((format(printf, 1, 2))) void notice(const char *format, ...);

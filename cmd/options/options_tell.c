@@ -32,7 +32,7 @@ static struct {
 	bool quiet;
 	bool verbose;
 	bool has_notices;
-	bool is_timed;         /* each line starts with the time */
+	bool is_timed;         /* notices and warnings start with the time */
 	bool is_over;          /* an unfinished line of progress is on the terminal */
 } speaker;
 
@@ -105,11 +105,13 @@ static void write_time(char out[STAMP_SIZE])
 __attribute__((format(printf, 2, 0)))
 static void say(const char *kind, const char *format, va_list arguments)
 {
-	char text[LINE_SIZE], visible[VISIBLE_SIZE], stamp[STAMP_SIZE];
+	char text[LINE_SIZE], visible[VISIBLE_SIZE], stamp[STAMP_SIZE] = "";
 	size_t size = speaker.place ? (size_t)snprintf(text, sizeof text, "%.*s: ", LINE_SIZE / 2, speaker.place) : 0;
 
 	vsnprintf(text + size, sizeof text - size, format, arguments);
-	write_time(stamp);
+	/* Scripts match errors from the start of the line. */
+	if (strncmp(kind, "error", strlen("error")) != 0)
+		write_time(stamp);
 	make_visible(text, visible);
 	dprintf(STDERR_FILENO, "%s%s: %s: %s\n", stamp, speaker_name(), kind, visible);
 }

@@ -1,6 +1,6 @@
 /*
- * participant_disk.h - passes the state of a participant's disk to its group, and reports disk faults on stderr and as faults of
- * the node (node_set_trouble).
+ * participant_disk.h - passes the state of a participant's disk to its group, and reports disk faults on stderr and as
+ * faults of the node (node_set_trouble).
  */
 #ifndef CMD_MEMBER_PARTICIPANT_DISK_H
 #define CMD_MEMBER_PARTICIPANT_DISK_H

@@ -79,7 +79,7 @@ static bool is_in_doubt(const struct listed_group *group)
 	return !group->has_report || health->level == HEALTH_DOWN || health->is_estimate;
 }
 
-/* Selects peers to query. First round: one member of each group. Second round: all members of groups whose report is in doubt. */
+/* Selects peers to query. First round: one member of each group. Second round: all members, if is_in_doubt. */
 static void select_peers(struct survey *survey, const struct id_table *groups, const struct catalog *catalog, bool is_second)
 {
 	const struct catalog_peer *peer;

@@ -7,7 +7,6 @@
 
 #include "base/check.h"
 #include "base/memory.h"
-#include "wire/skill.h"
 
 /* All times are in msec. */
 #define SEARCH_INTERVAL 100

@@ -576,6 +576,12 @@ struct session *remote_session(struct remote *remote)
 	return &remote->catalog.session;
 }
 
+struct catalog_client *remote_detach(struct remote *remote, struct id *group)
+{
+	*group = remote->client.last_group;
+	return &remote->catalog;
+}
+
 const struct catalog *remote_catalog(const struct remote *remote)
 {
 	return catalog_client_catalog(&remote->catalog);

@@ -58,8 +58,10 @@ struct remote *remote_try(struct remote_wanted *wanted, const struct texts *keys
 /* Shuts down and frees the client. Returns the exit status, or re-raises the signal that cancelled it. */
 int remote_free(struct remote *remote, int status);
 
-struct runtime *remote_runtime(struct remote *remote);             /* for stdin, stdout and CMD, whose events end remote_wait */
+struct runtime *remote_runtime(struct remote *remote); /* for stdin, stdout and CMD, whose events end remote_wait */
 struct session *remote_session(struct remote *remote);
+/* Hands the connection over to the caller, with the id of the group that was found. Only remote_free may follow. */
+struct catalog_client *remote_detach(struct remote *remote, struct id *group);
 const struct catalog *remote_catalog(const struct remote *remote); /* as of the last search for a member */
 /*
  * Whether every listed member has these capabilities (enum skill). Prints nothing. After it has returned true, no member
@@ -70,7 +72,7 @@ bool remote_has_capabilities(struct remote *remote, uint64_t skills);
 bool remote_members_have(const struct remote *remote, uint64_t skills);
 /* Whether the current member has these capabilities. */
 bool remote_member_has(const struct remote *remote, uint64_t skills);
-void remote_require(struct remote *remote, uint64_t skills);       /* no member without them is dialled from now on */
+void remote_require(struct remote *remote, uint64_t skills); /* no member without them is dialled from now on */
 /* Like remote_has_capabilities, but prints an error if it returns false. */
 bool remote_check_capability(struct remote *remote, uint64_t skill);
 /* From now on INT, TERM and HUP are stored in *number, for forwarding to a child command, and do not cancel the client. */

@@ -41,6 +41,8 @@ static const struct route {
 	{"serve", EVERY_KIND, collection_serve_run, true, false, false},
 	{"recover", EVERY_KIND, collection_recover_run, false, false, false},
 	{"resolve", EVERY_KIND, collection_resolve_run, false, false, true},
+	{"declare-dead", EVERY_KIND, collection_declare_dead_run, false, false, false},
+	{"drop", EVERY_KIND, collection_drop_run, false, false, true},
 	{"dump", EVERY_KIND, collection_dump_run, true, false, true},
 	{"load", EVERY_KIND, collection_load_run, true, false, false},
 	{"watch", EVERY_KIND, collection_watch_run, true, true, false},

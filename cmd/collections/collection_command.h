@@ -14,7 +14,8 @@
 #include "cmd/collections/verbs.h"
 
 /* The rows of help that all six programs have. */
-#define COLLECTION_HELP_REPAIR {"resolve", "STORE", NULL}, {"recover", "STORE", "end a split brain; recover from quorum loss"}
+#define COLLECTION_HELP_REPAIR {"resolve", "STORE", NULL}, {"recover", "STORE", NULL}, {"declare-dead", "STORE PEER", NULL}, \
+	{"drop", "STORE", "repair or delete a store"}
 #define COLLECTION_HELP_EXPORT {"dump", "STORE", NULL}, {"load", "STORE", "export JSON lines; merge JSON lines, TSV or CSV"}
 #define COLLECTION_HELP_STATUS {"status", "STORE", NULL}, {"members", "STORE [-f]", "show health; list replicas (-f: follow changes)"}
 /* The options that all six programs have. */
@@ -55,6 +56,8 @@ bool collection_takes_keys(const struct collection_invocation *invocation);
 collection_run collection_serve_run;
 collection_run collection_recover_run;
 collection_run collection_resolve_run;
+collection_run collection_declare_dead_run;
+collection_run collection_drop_run;
 collection_run collection_verb_run;
 collection_run collection_watch_run;
 collection_run collection_wait_run;

@@ -82,6 +82,8 @@ const struct help_note collection_help_notes[] = {
 	{NULL, "recover", NULL, "Recover from a permanent loss of quorum: start a new history from the data of\n"
 		"one stopped replica. Writes that this replica lacks are lost."},
 	{NULL, "resolve", NULL, "End a split brain by discarding the history that --discard names."},
+	{NULL, "declare-dead", NULL, "Remove a voter that is permanently lost. PEER is a host name or an id prefix."},
+	{NULL, "drop", NULL, "Delete this host's copy of a store that it no longer serves."},
 	{NULL, "cas", NULL, "Compare and swap. If the condition (--from or --absent) holds, make the change\n"
 		"(--to or --delete). Otherwise print the value, and exit with status 1."},
 	{NULL, "update", NULL, "Replace the value with the output of CMD, which reads the old value on stdin.\n"

@@ -63,7 +63,7 @@ _Static_assert(ROWS < COLLECTION_ROWS_MAX, "the table and its end");
 #define WRITES "put del clear cas incr update txn set add rm push push-front pop pop-front insert swap truncate take reprio retry rm-range"
 
 const struct scope collection_settings_scopes[] = {
-	{"data lan capacity", "serve recover"},
+	{"data lan capacity", "serve recover drop"},
 	{"expect reader", "serve"},
 	{"from-survivors", "recover"},
 	{"discard", "resolve"},
@@ -71,7 +71,7 @@ const struct scope collection_settings_scopes[] = {
 	{"archive", "dump"},
 	{"local", READS " status members"},
 	{"min-version", READS},
-	{"id", READS " " WRITES " load work status members resolve"},
+	{"id", READS " " WRITES " load work status members resolve declare-dead drop"},
 	{"print-version", WRITES},
 	{"prefix", "len keys values ls dump watch del rm"},
 	{"from", "cas watch"},

@@ -41,6 +41,7 @@ struct lock_service {
 	struct id *published; /* for each peer of -p, the key published in our notes */
 	msec warn_at; /* when to report that the group has no leader; 0: it has one; MSEC_NEVER: reported */
 	bool is_stopping;
+	bool is_drained; /* it has left the group, or is leaving */
 };
 
 static struct node *node_of(const struct lock_service *lock_service)
@@ -268,7 +269,9 @@ static void reopen_later(struct lock_service *lock_service)
 /* The error was already reported. The rest of the node keeps running. */
 static void over(void *self, int status)
 {
-	if (status == EXIT_IO)
+	const struct lock_service *lock_service = self;
+
+	if (status == EXIT_IO && !lock_service->is_drained)
 		reopen_later(self);
 }
 
@@ -293,7 +296,8 @@ static void on_reopened(void *self, int status)
 		return;
 	}
 	attach(lock_service);
-	warn("the lock server runs again in '%s'", lock_service->data);
+	if (lock_service->data)
+		warn("the lock server runs again in '%s'", lock_service->data);
 }
 
 static const struct participant_options member = {.kind = LOCK_GROUP_KIND,
@@ -396,10 +400,13 @@ struct lock_service *lock_service_open(struct session *session, const struct ses
 	lock_service->locks_directory = lock_service->directory_fd >= 0;
 	read_record(lock_service);
 	wanted = options_of(lock_service);
-	participant_open(&lock_service->participant, session, how, &wanted);
+	lock_service->is_drained = options->drain == DRAIN_COMPLETE;
+	if (!lock_service->is_drained)
+		participant_open(&lock_service->participant, session, how, &wanted);
 	lock_service->published = memory_new((session->common->peers.count + 1) * sizeof *lock_service->published);
 	lock_service->server.record.peer = session->identity.public_key;
-	attach(lock_service);
+	if (!lock_service->is_drained)
+		attach(lock_service);
 	runtime_serve_locks(session->runtime);
 	if (!options->owner_stops)
 		session->linger = (struct session_linger){linger, linger_deadline, lock_service};
@@ -453,6 +460,40 @@ msec lock_service_deadline(const struct lock_service *lock_service)
 	if (lock_service->warn_at != 0)
 		at = msec_min(at, lock_service->warn_at);
 	return lock_service->server.is_changed ? msec_min(at, lock_service->write_at) : at;
+}
+
+static enum drain_state drain_state_of(const struct lock_service *lock_service, msec now, bool is_forced)
+{
+	return group_drain_state(lock_service->participant.group, now, &(struct drain_terms){.is_forced = is_forced});
+}
+
+void lock_service_drain(struct lock_service *lock_service, msec now, enum drain_mode mode)
+{
+	enum drain_state state;
+
+	if (!lock_service || has_departed(lock_service) || lock_service->is_stopping)
+		return;
+	lock_service->server.is_draining = false;
+	if (mode == DRAIN_OFF && lock_service->is_drained && !lock_service->participant.group) {
+		lock_service->is_drained = false;
+		lock_service->reopen_at = now;
+	}
+	if (mode == DRAIN_OFF || !lock_service->participant.group)
+		return;
+	state = drain_state_of(lock_service, now, mode == DRAIN_FORCED);
+	lock_service->server.is_draining = group_drain_preference(state, PREFER_NORMAL) == PREFER_OBSERVER;
+	if (state == DRAIN_DONE) {
+		lock_service->is_drained = true;
+		participant_leave(&lock_service->participant, now, EXIT_YES);
+	}
+}
+
+void lock_service_survey(const struct lock_service *lock_service, msec now, struct drain_survey *survey)
+{
+	if (lock_service && lock_service->participant.group)
+		drain_survey_add(survey, NULL, NULL, drain_state_of(lock_service, now, survey->is_forced));
+	else if (lock_service && !lock_service->is_drained)
+		drain_survey_add_closed(survey, NULL, NULL);
 }
 
 bool lock_service_stop(struct lock_service *lock_service, msec now)

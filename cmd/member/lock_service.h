@@ -7,6 +7,7 @@
 #ifndef CMD_LOCK_SERVICE_H
 #define CMD_LOCK_SERVICE_H
 
+#include "cmd/member/drain_survey.h"
 #include "cmd/session/session.h"
 
 #define LOCK_GROUP_KIND "locks"          /* the group's listed name: see group_name.h */
@@ -21,6 +22,7 @@ struct lock_service_options {
 	const char *above;
 	const char *earlier;   /* an earlier value of `above`, from which our directory is moved; NULL: none */
 	uint8_t expect;        /* lock servers required before the first grant; 0 means 1 */
+	enum drain_mode drain; /* at the start */
 	bool owner_stops;      /* the owner calls lock_service_stop; otherwise session_leave does, and waits for it */
 };
 
@@ -35,6 +37,9 @@ struct lock_service *lock_service_open(struct session *session, const struct ses
 bool lock_service_on_fact(struct lock_service *lock_service, msec now, const struct node_fact *fact);
 void lock_service_turn(struct lock_service *lock_service, msec now);
 msec lock_service_deadline(const struct lock_service *lock_service);
+/* Call it in every turn. While a drain is on, the server leaves the group as soon as that is safe. DRAIN_OFF makes it rejoin. */
+void lock_service_drain(struct lock_service *lock_service, msec now, enum drain_mode mode);
+void lock_service_survey(const struct lock_service *lock_service, msec now, struct drain_survey *survey);
 /* Stops gracefully: a visitor leaves the group, a permanent server keeps its vote. Call it in every turn until it returns true,
  * which takes at most LOCK_SERVER_LEAVE_MAX. */
 bool lock_service_stop(struct lock_service *lock_service, msec now);

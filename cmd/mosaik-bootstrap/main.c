@@ -15,6 +15,7 @@
 #include "base/memory.h"
 #include "cmd/mosaik-bootstrap/advertise.h"
 #include "cmd/mosaik-bootstrap/config.h"
+#include "cmd/mosaik-bootstrap/drain.h"
 #include "cmd/mosaik-bootstrap/exporter.h"
 #include "cmd/mosaik-bootstrap/settings.h"
 #include "cmd/mosaik-bootstrap/takeover.h"
@@ -42,6 +43,8 @@ struct bootstrap {
 	const char *name;            /* --advertise, if it names a host; NULL: it does not */
 	struct advertise *advertise; /* NULL: none */
 	struct stores *stores;       /* NULL: none */
+	struct drain *drain;         /* NULL: this node has no directory of its own */
+	char home[STATE_PATH_SIZE];  /* that directory */
 	struct exporter *metrics;    /* NULL: nobody collects them */
 	struct tunnel_server *outpost;     /* NULL: no --stdio */
 	bool has_started;            /* the start was logged */
@@ -81,6 +84,8 @@ static void turn(void *self, msec now)
 		if (!lock_service_on_fact(bootstrap->keeper, now, &fact) && !stores_on_fact(bootstrap->stores, now, &fact) && session_hear(&bootstrap->session, &fact))
 			session_leave(&bootstrap->session, EXIT_REFUSED);
 	}
+	if (!bootstrap->session.leaving)
+		drain_turn(bootstrap->drain, now, bootstrap->stores, bootstrap->keeper);
 	lock_service_turn(bootstrap->keeper, now);
 	stores_turn(bootstrap->stores, now);
 	exporter_turn(bootstrap->metrics, now);
@@ -104,6 +109,8 @@ static msec deadline(void *self)
 
 	msec due = msec_min(session_deadline(&bootstrap->session), lock_service_deadline(bootstrap->keeper));
 
+	if (!bootstrap->session.leaving)
+		due = msec_min(due, drain_deadline(bootstrap->drain));
 	due = msec_min(due, exporter_deadline(bootstrap->metrics));
 	return msec_min(due, stores_deadline(bootstrap->stores));
 }
@@ -113,6 +120,7 @@ static void serve_anew(struct bootstrap *bootstrap)
 {
 	if (!bootstrap->stores)
 		bootstrap->stores = stores_new(&bootstrap->session, bootstrap->data);
+	stores_drain(bootstrap->stores, drain_mode(bootstrap->drain));
 	config_reload(bootstrap->config, bootstrap->argc, bootstrap->argv, bootstrap->stores);
 }
 
@@ -145,6 +153,8 @@ static void closing(void *self)
 	bootstrap->metrics = NULL;
 	lock_service_close(bootstrap->keeper);
 	stores_close(bootstrap->stores);
+	drain_close(bootstrap->drain);
+	bootstrap->drain = NULL;
 	if (bootstrap->has_started)
 		notice("stopped");
 }
@@ -154,6 +164,8 @@ static bool can_serve(void *self, struct buffer *reasons)
 	const struct bootstrap *bootstrap = self;
 	const char *reason = bootstrap->is_stopping || bootstrap->session.leaving ? "the node is stopping\n" : NULL;
 
+	if (!reason && drain_mode(bootstrap->drain) != DRAIN_OFF)
+		reason = "the node is drained\n";
 	if (reason)
 		buffer_append(reasons, bytes_of_text(reason));
 	return !reason && stores_can_serve(bootstrap->stores, reasons);
@@ -243,6 +255,24 @@ static const struct keypair *choose_key(struct bootstrap *bootstrap)
 	return pair;
 }
 
+static bool has_lasting_key(const struct bootstrap *bootstrap)
+{
+	return bootstrap->settings.seed || bootstrap->settings.common.identity_path || bootstrap->key_lock >= 0;
+}
+
+static void open_drain(struct bootstrap *bootstrap)
+{
+	const struct bootstrap_settings *settings = &bootstrap->settings;
+
+	if (settings->stdio || !has_lasting_key(bootstrap))
+		return;
+	if (settings->data)
+		snprintf(bootstrap->home, sizeof bootstrap->home, "%s", settings->data);
+	else if (!state_path(&settings->common.network, NULL, bootstrap->home))
+		return;
+	bootstrap->drain = drain_open(bootstrap->home, &bootstrap->session.identity.public_key);
+}
+
 /* ---- locks ---- */
 
 /*
@@ -252,7 +282,6 @@ static const struct keypair *choose_key(struct bootstrap *bootstrap)
 static void keep_locks(struct bootstrap *bootstrap)
 {
 	const struct bootstrap_settings *settings = &bootstrap->settings;
-	bool is_lasting = settings->seed || settings->common.identity_path || bootstrap->key_lock >= 0;
 	size_t others = settings->common.peers.count;
 	struct lock_service_options options = {.expect = others < 16 ? (uint8_t)(others / 2 + 1) : 9, .owner_stops = true};
 	char path[STATE_PATH_SIZE];
@@ -261,7 +290,8 @@ static void keep_locks(struct bootstrap *bootstrap)
 	if (settings->stdio || (settings->common.bind_text && !lock_service_has_port(&settings->common)))
 		return;
 	home = state_path(&settings->common.network, NULL, path) ? path : NULL;
-	if (is_lasting) {
+	options.drain = drain_mode(bootstrap->drain);
+	if (has_lasting_key(bootstrap)) {
 		options.above = settings->data ? settings->data : home;
 		options.earlier = settings->data ? home : NULL;   /* earlier versions ignored --data here */
 	}
@@ -273,6 +303,7 @@ static void keep_locks(struct bootstrap *bootstrap)
 static void serve(struct bootstrap *bootstrap)
 {
 	bootstrap->stores = stores_new(&bootstrap->session, bootstrap->data);
+	stores_drain(bootstrap->stores, drain_mode(bootstrap->drain));
 	stores_configure(bootstrap->stores, &bootstrap->settings.serve);
 	stores_apply(bootstrap->stores);
 }
@@ -362,6 +393,8 @@ static void leave_for_users(const struct bootstrap *bootstrap)
 	struct dial token = runtime_token(bootstrap->session.runtime);
 
 	host_service_publish(&bootstrap->settings.common.network, &token);
+	if (bootstrap->drain)
+		host_service_publish_data(&bootstrap->settings.common.network, bootstrap->home);
 }
 
 int main(int argc, char **argv)
@@ -406,6 +439,7 @@ int main(int argc, char **argv)
 	memory_wipe(&chosen, sizeof chosen);
 	if (!bootstrap.settings.stdio)
 		notice_enable();
+	open_drain(&bootstrap);
 	keep_locks(&bootstrap);
 	if (bootstrap.settings.common.tags.count == 0)
 		node_add_tag(runtime_node(bootstrap.session.runtime), bootstrap.session.started_at, "bootstrap");

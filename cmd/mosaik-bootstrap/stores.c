@@ -14,6 +14,7 @@
 #include "cmd/member/data_label.h"
 #include "cmd/mosaik-bootstrap/store_line.h"
 #include "cmd/mosaik-bootstrap/takeover.h"
+#include "groups/group_role.h"
 #include "keys/key.h"
 #include "os/needs.h"
 
@@ -41,6 +42,7 @@ struct served_store {
 	bool must_join;              /* it had a history, so an empty directory must not bootstrap another */
 	bool has_failed;             /* STORE_OVER: it ended with an error */
 	bool is_configured;          /* a current --serve line lists it */
+	bool is_drained;             /* a drain has made it leave */
 	bool differs;                /* that line differs from `line` */
 	msec backoff, retry_at;
 	msec check_at;               /* when to check for quarantined data again */
@@ -51,6 +53,7 @@ struct stores {
 	const char *data;
 	struct served_store *first;
 	msec stop_at;                /* deadline of the shutdown; MSEC_NEVER: not stopping */
+	enum drain_mode drain;
 	bool has_checked_labels;
 	char key[STORE_PATH_MAX];    /* path of the node's key if it is in the data directory; otherwise empty */
 };
@@ -114,19 +117,24 @@ static void check_quarantine(struct served_store *store, struct session *session
 	set_trouble(store, session);
 }
 
+static bool is_empty(const struct served_store *store)
+{
+	const struct state *state = group_state(store->participant.group);
+
+	return store->line.is_log ? group_role(store->participant.group).position == 0 : state->ops->count(state->self) == 0;
+}
+
 /* Returns false if this member may have the only copy of the data. */
 static bool may_leave(const struct served_store *store)
 {
-	struct group_status status;
 	struct group_member member;
 	size_t others = 0;
 
 	if (!store->participant.group)
 		return true;
-	group_status(store->participant.group, &status);
 	for (size_t n = 0; group_member_at(store->participant.group, n, &member); n++)
 		others += member.up && !id_equal(&member.member.peer, &store->participant.session->identity.public_key);
-	return others > 0 || status.position == 0 || store->line.preference == PREFER_OBSERVER;
+	return others > 0 || is_empty(store) || store->line.preference == PREFER_OBSERVER;
 }
 
 static void leave(struct served_store *store, msec now)
@@ -143,6 +151,45 @@ static void leave(struct served_store *store, msec now)
 	}
 	store->phase = STORE_LEAVING;
 	participant_leave(&store->participant, now, EXIT_YES);
+}
+
+/* Whether a drain keeps the store from being opened. */
+static bool stays_closed(const struct served_store *store)
+{
+	return store->is_drained || store->stores->drain == DRAIN_COMPLETE;
+}
+
+static enum drain_state drain_state_of(const struct served_store *store, msec now, bool is_forced)
+{
+	const struct drain_terms terms = {.is_forced = is_forced,
+		.is_reader = store->line.preference == PREFER_OBSERVER,
+		.is_empty = is_empty(store)};
+
+	return group_drain_state(store->participant.group, now, &terms);
+}
+
+/* Advances a drain, or undoes one that was cancelled. */
+static void drain_store(struct served_store *store, msec now)
+{
+	struct group *group = store->participant.group;
+	enum preference preference = store->line.preference;
+
+	if (store->phase != STORE_SERVED || !group)
+		return;
+	if (store->stores->drain != DRAIN_OFF) {
+		enum drain_state state = drain_state_of(store, now, store->stores->drain == DRAIN_FORCED);
+
+		if (state == DRAIN_DONE) {
+			store->is_drained = true;
+			store->must_join |= !is_empty(store);
+			store->phase = STORE_LEAVING;
+			participant_leave(&store->participant, now, EXIT_YES);
+			return;
+		}
+		preference = group_drain_preference(state, preference);
+	}
+	if (preference != group_role(group).preference)
+		group_role_prefer(group, now, preference);
 }
 
 static void opened(void *self, int status);
@@ -357,7 +404,7 @@ bool stores_on_fact(struct stores *stores, msec now, const struct node_fact *fac
 
 static void store_turn(struct served_store *store, msec now)
 {
-	if (store->phase == STORE_CLOSED && now >= store->retry_at && may_open(store->stores))
+	if (store->phase == STORE_CLOSED && !stays_closed(store) && now >= store->retry_at && may_open(store->stores))
 		open_store(store);
 	if (store->phase == STORE_TAKEN_OVER && takeover_turn(store->takeover, now)) {
 		store->must_join = takeover_had_history(store->takeover);
@@ -365,6 +412,7 @@ static void store_turn(struct served_store *store, msec now)
 		store->phase = STORE_CLOSED;
 	}
 	check_quarantine(store, store->stores->session, now);
+	drain_store(store, now);
 	if (is_open(store))
 		participant_turn(&store->participant, now);
 	if (is_open(store) && store->participant.is_online)
@@ -400,7 +448,7 @@ void stores_turn(struct stores *stores, msec now)
 		store_turn(store, now);
 		slot = &store->next;
 	}
-	if (stores && !stores->has_checked_labels && stores_are_tried(stores)) {
+	if (stores && !stores->has_checked_labels && stores->drain == DRAIN_OFF && stores_are_tried(stores)) {
 		stores->has_checked_labels = true;
 		data_label_warn_missing(stores->data);
 	}
@@ -428,12 +476,35 @@ bool stores_stop(struct stores *stores, msec now)
 	return node_has_answered(node) && !leads_any(stores);
 }
 
+void stores_drain(struct stores *stores, enum drain_mode mode)
+{
+	if (!stores || mode == stores->drain)
+		return;
+	stores->drain = mode;
+	for (struct served_store *store = stores->first; store && mode == DRAIN_OFF; store = store->next)
+		store->is_drained = false;
+}
+
+void stores_survey(const struct stores *stores, msec now, struct drain_survey *survey)
+{
+	for (const struct served_store *store = stores ? stores->first : NULL; store; store = store->next) {
+		const struct store_line *line = &store->line;
+
+		if (store->phase == STORE_SERVED && store->participant.group)
+			drain_survey_add(survey, line->kind, line->name, drain_state_of(store, now, survey->is_forced));
+		else if (!store->is_drained)
+			drain_survey_add_closed(survey, line->kind, line->name);
+		else if (store->phase != STORE_CLOSED)
+			drain_survey_add(survey, line->kind, line->name, DRAIN_DONE);
+	}
+}
+
 msec stores_deadline(const struct stores *stores)
 {
 	msec due = stores ? stores->stop_at : MSEC_NEVER;
 
 	for (const struct served_store *store = stores ? stores->first : NULL; store; store = store->next)
-		if (store->phase == STORE_CLOSED && may_open(stores))
+		if (store->phase == STORE_CLOSED && !stays_closed(store) && may_open(stores))
 			due = msec_min(due, store->retry_at);
 		else if (store->phase == STORE_TAKEN_OVER)
 			due = msec_min(due, takeover_deadline(store->takeover));
@@ -445,7 +516,8 @@ msec stores_deadline(const struct stores *stores)
 bool stores_are_tried(const struct stores *stores)
 {
 	for (const struct served_store *store = stores ? stores->first : NULL; store; store = store->next)
-		if (store->phase == STORE_OPENING || (store->phase == STORE_CLOSED && store->backoff == 0))
+		if (store->phase == STORE_OPENING ||
+			(store->phase == STORE_CLOSED && store->backoff == 0 && !stays_closed(store)))
 			return false;
 	return true;
 }

@@ -11,6 +11,7 @@
 #ifndef BOOTSTRAP_STORES_H
 #define BOOTSTRAP_STORES_H
 
+#include "cmd/member/drain_survey.h"
 #include "cmd/session/session.h"
 
 struct stores;
@@ -26,6 +27,9 @@ bool stores_are_tried(const struct stores *stores);
 /* Call it for every fact of the node. Returns whether the fact was for a store. Here and below, `stores` may be NULL. */
 bool stores_on_fact(struct stores *stores, msec now, const struct node_fact *fact);
 void stores_turn(struct stores *stores, msec now);
+/* While a drain is on, each store is left as soon as that is safe, and stays closed. DRAIN_OFF opens it again. */
+void stores_drain(struct stores *stores, enum drain_mode mode);
+void stores_survey(const struct stores *stores, msec now, struct drain_survey *survey);
 msec stores_deadline(const struct stores *stores);
 /* Starts a graceful shutdown: transfers leadership and answers pending client requests. Call it once per turn until it returns
  * true, which takes at most STORES_STOP msec. */

@@ -6,7 +6,7 @@
 
 int list_run(const struct catalog_settings *settings, int count, char **operand)
 {
-	const char *what = operand[0], *peer = count > 1 ? operand[1] : NULL;      /* an id prefix */
+	const char *what = operand[0], *peer = count > 1 ? operand[1] : NULL;      /* a host name or id prefix */
 	struct catalog_client guest = {.common = settings->common};
 	int status;
 

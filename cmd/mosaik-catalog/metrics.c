@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/peer_name.h"
 #include "cmd/client/survey.h"
 #include "cmd/mosaik-catalog/subcommands.h"
 #include "cmd/metrics/exposition.h"
@@ -41,14 +42,6 @@ static void on_end(void *self, const struct id *peer, bool is_whole)
 
 /* ---- selecting the node ---- */
 
-static bool matches(const struct card *card, const char *prefix, const char *host)
-{
-	char id[ID_TEXT_SIZE];
-
-	id_format(&card->peer, id);
-	return prefix ? strncmp(id, prefix, strlen(prefix)) == 0 : card->host && strcmp(card->host, host) == 0;
-}
-
 static bool is_better(const struct card *a, const struct card *b)
 {
 	struct id tag = id_hash(bytes_of_text("bootstrap"));
@@ -59,6 +52,7 @@ static bool is_better(const struct card *a, const struct card *b)
 
 static const struct card *choose(const struct catalog *catalog, const char *prefix, const char *host)
 {
+	const struct peer_name name = prefix ? peer_name_in(catalog, prefix) : (struct peer_name){host, .is_host = true};
 	const struct card *chosen = NULL;
 	const struct catalog_peer *peer;
 	size_t at = 0;
@@ -66,7 +60,7 @@ static const struct card *choose(const struct catalog *catalog, const char *pref
 	while ((peer = catalog_next(catalog, &at)) != NULL) {
 		const struct card *card = &peer->entry->card;
 
-		if (matches(card, prefix, host) && (!chosen || is_better(card, chosen)))
+		if (peer_name_matches(&name, &card->peer, card->host) && (!chosen || is_better(card, chosen)))
 			chosen = card;
 	}
 	return chosen;
@@ -99,7 +93,7 @@ static int print_metrics(struct catalog_client *guest, const char *prefix)
 		(void)!gethostname(host, sizeof host - 1);
 	card = choose(catalog_client_catalog(guest), prefix, host);
 	if (!card) {
-		report("no-peer", hints, prefix ? "no node has an id that begins with '%s'" : "no node runs on host '%s'",
+		report("no-peer", hints, prefix ? "no node has the host name or id prefix '%s'" : "no node runs on host '%s'",
 			prefix ? prefix : host);
 		return EXIT_UNAVAILABLE;
 	}

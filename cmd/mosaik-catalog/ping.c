@@ -9,6 +9,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "client/peer_name.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
 
@@ -79,20 +80,19 @@ static int print(const struct catalog_settings *settings, const struct id *peer,
 	return print_close(listing);
 }
 
-/* Some member knows whose id this is the beginning of. Opens the guest, which asks that peer from now on. */
+/* Looks up a host name or id prefix in the catalog. Opens the guest, which asks that peer from now on. */
 static void open_to_id(struct catalog_client *guest, const struct catalog_settings *settings, const char *prefix)
 {
 	const struct catalog_peer *peer;
 	size_t at = 0, count = 0;
 	struct id found = {{0}};
+	struct peer_name name;
 	int status;
 
 	subcommand_connect(guest);
+	name = peer_name_in(catalog_client_catalog(guest), prefix);
 	while ((peer = catalog_next(catalog_client_catalog(guest), &at)) != NULL) {
-		char text[ID_TEXT_SIZE];
-
-		id_format(&peer->entry->card.peer, text);
-		if (strncmp(text, prefix, strlen(prefix)) != 0)
+		if (!peer_name_matches(&name, &peer->entry->card.peer, peer->entry->card.host))
 			continue;
 		found = peer->entry->card.peer;
 		count++;
@@ -105,8 +105,9 @@ static void open_to_id(struct catalog_client *guest, const struct catalog_settin
 	if (status != EXIT_YES)
 		exit(status);
 	if (count > 1)
-		fail(EXIT_USAGE, "ambiguous", NULL, "%zu peers have an id that begins with '%s'", count, prefix);
-	fail(EXIT_UNAVAILABLE, "no-peer", NULL, "no peer of network '%s' has an id that begins with '%s'",
+		fail(EXIT_USAGE, "ambiguous", NULL, "%zu peers have %s '%s'", count,
+			name.is_host ? "the host name" : "an id that begins with", prefix);
+	fail(EXIT_UNAVAILABLE, "no-peer", NULL, "no peer of network '%s' has the host name or id prefix '%s'",
 		settings->common.network_text, prefix);
 }
 
@@ -129,7 +130,7 @@ int ping_run(const struct catalog_settings *settings, int count, char **operand)
 	int status, printed;
 
 	if (count < 2)
-		usage_error("ping needs a peer: an id prefix or HOST:PORT");
+		usage_error("ping needs a peer: a host name, an id prefix or HOST:PORT");
 	listing_check(&settings->common, columns);
 	open_to(&guest, settings, &operand[1]);
 	ping = measure(&guest, settings->count > 0 ? settings->count : ROUNDS);

@@ -9,6 +9,7 @@
 #include "base/memory.h"
 #include "base/table.h"
 #include "cmd/mosaik-catalog/reachability.h"
+#include "client/peer_name.h"
 #include "cmd/options/group_name.h"
 #include "cmd/io/listing.h"
 #include "cmd/options/printed.h"
@@ -131,26 +132,24 @@ static bool set_matches(const struct id_set *set, const char *wanted)
 	return !wanted || (id_from_text(wanted, &id) == OK && id_set_has(set, &id));
 }
 
-static bool peer_matches(const struct catalog_settings *settings, const char *peer, const struct card *card)
+static bool peer_matches(const struct catalog_settings *settings, const struct peer_name *name, const struct card *card)
 {
-	char text[ID_TEXT_SIZE];
-
 	for (size_t i = 0; i < settings->tags.count; i++)
 		if (!set_matches(&card->tags, settings->tags.text[i]))
 			return false;
-	id_format(&card->peer, text);
-	return (!peer || strncmp(text, peer, strlen(peer)) == 0) && set_matches(&card->streams, settings->stream) &&
+	return peer_name_matches(name, &card->peer, card->host) && set_matches(&card->streams, settings->stream) &&
 		(!settings->group || group_name_in(card, settings->group));
 }
 
 static int print_peers(const struct catalog_settings *settings, const char *peer, const struct catalog *catalog, msec now)
 {
+	const struct peer_name name = peer_name_in(catalog, peer ? peer : "");
 	struct listing *listing = listing_open(&settings->common, peer_columns);
 	const struct catalog_peer *one;
 	size_t at = 0;
 
 	while ((one = catalog_next(catalog, &at)) != NULL)
-		if (peer_matches(settings, peer, &one->entry->card))
+		if (peer_matches(settings, &name, &one->entry->card))
 			print_peer(listing, one, now);
 	return print_close(listing);
 }

@@ -36,7 +36,7 @@ static void check(const void *of)
 const struct catalog_settings settings_defaults = {.common = COMMON_DEFAULTS(TIMEOUT_DEFAULT), .retries = HOOK_RETRY_NEVER};
 
 static const struct subcommand subcommands[] = {
-	{"peers", "[PEER]", "list all nodes, or those with the id prefix PEER"},
+	{"peers", "[PEER]", "list all nodes, or those of a host or id prefix"},
 	{"tags", "", NULL},
 	{"streams", "", NULL},
 	{"groups", "", "list each name with its number of nodes"},
@@ -48,7 +48,7 @@ static const struct subcommand subcommands[] = {
 	{"id", "KIND NAME", "show this host's addresses; print a name's id"},
 	{"watch", "[--initial] [-- CMD]", "print nodes that join, change or leave, or run CMD"},
 	{"wait", "[--peers N] [-t T=N]", "wait for nodes; also --stream S=N, --group G=N"},
-	{"ping", "PEER [-c N]", "measure round trips to a peer id or HOST:PORT"},
+	{"ping", "PEER [-c N]", "measure round trips to a peer or HOST:PORT"},
 	{"explain", "KIND NAME", "check why a stream, tag or store is not found"},
 	{"graph", "[--dot]", "list the connections between nodes"},
 	{"doctor", "", "check why nodes do not connect"},
@@ -68,7 +68,7 @@ static const struct scope scopes[] = {
 };
 
 static const struct help_note notes[] = {
-	{NULL, "peers", NULL, "List all nodes, or those whose id starts with PEER."},
+	{NULL, "peers", NULL, "List all nodes, or those whose host name is PEER or whose id starts with it."},
 	{NULL, "tags", NULL, "List the tags, each with its number of nodes."},
 	{NULL, "streams", NULL, "List the streams, each with its number of producers."},
 	{NULL, "groups", NULL, "List the groups and stores, with their health."},
@@ -80,7 +80,7 @@ static const struct help_note notes[] = {
 	{NULL, "id", NULL, "Print the id of a network, tag, stream, group or store."},
 	{NULL, "watch", "[-- CMD...]", "Print nodes that join, change or leave, or run CMD for each change."},
 	{NULL, "wait", "", "Wait until the network has the nodes that the options describe."},
-	{NULL, "ping", "PEER", "Measure the round-trip time to a peer id or to HOST:PORT."},
+	{NULL, "ping", "PEER", "Measure the round-trip time to a host name, an id prefix or HOST:PORT."},
 	{NULL, "explain", NULL, "Check why a stream, tag, group or store is not found."},
 	{NULL, "graph", "", "List the connections between nodes."},
 	{NULL, "doctor", NULL, "Check why nodes do not connect."},

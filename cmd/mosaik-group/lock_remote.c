@@ -10,12 +10,14 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/memory.h"
 #include "cmd/member/lock_service.h"
 #include "cmd/mosaik-group/lock_server_list.h"
 #include "cmd/mosaik-group/lock_quorum.h"
 #include "locks/lock_client.h"
+#include "locks/lock_list.h"
 #include "keys/key.h"
 
 #define INTRODUCE_AGAIN 30000    /* msec */
@@ -39,6 +41,9 @@ struct remote_lock {
 	bool is_searching;     /* no command has been answered since searching_since */
 	msec searching_since;
 	msec introduce_at;     /* servers that fail the check may not have discovered each other */
+	struct id history;     /* the last one seen that has passed the check before, in any run; zero: none */
+	bool has_excused;      /* see lock_quorum_excuse */
+	bool is_labelled;      /* the label was sent since the last check */
 	bool warned_quorum;    /* about the missing quorum */
 	bool warned_queue;     /* about clients ahead in the queue */
 	bool warned_wait;      /* about an earlier holder's command that may still run */
@@ -71,6 +76,22 @@ static void send_proposal(struct remote_lock *run, const struct lock_command *pr
 
 	lock_command_encode(proposal, &encoded);
 	send_request(run, &(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&encoded)});
+	buffer_fini(&encoded);
+}
+
+/* Names the lock for `mosaik-group locks`. The result is ignored. The name of a lock with a key stays secret. */
+static void send_label(struct remote_lock *run)
+{
+	const struct lock_request *lock = run->lock;
+	char text[LOCK_NAME_MAX];
+	struct buffer encoded = {0};
+
+	if (run->is_labelled || !run->guardian || !run->lock_client.is_trusted || lock->settings->key_path)
+		return;
+	snprintf(text, sizeof text, "%s%s%s", lock->group, lock->name[0] ? "/" : "", lock->name);
+	lock_list_encode_label(&lock->id, &run->lock_client.options.owner, text, &encoded);
+	run->is_labelled = remote_send(run->remote,
+				   &(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&encoded)}) != 0;
 	buffer_fini(&encoded);
 }
 
@@ -124,6 +145,12 @@ static void fail_over(struct remote_lock *run)
 		lock_server_list_introduce(&run->lock->common, &run->signal);
 		run->introduce_at = now_of(run) + INTRODUCE_AGAIN;
 	}
+	/* After the introduction, the catalog lists every named server that is up. */
+	if (run->missing && !run->has_excused && !id_is_zero(&run->history)) {
+		lock_quorum_excuse(run->quorum, &run->history);
+		run->has_excused = true;
+		return;
+	}
 	report_no_quorum(run);
 }
 
@@ -150,6 +177,16 @@ static void run_actions(struct remote_lock *run)
 
 /* ---- replies ---- */
 
+static void remember_servers(const struct remote_lock *run, const struct client_status *status)
+{
+	const struct lock_request *lock = run->lock;
+	bool are_remembered = lock->settings->common.peers.count == 0 && !lock->are_listed;
+
+	if (!are_remembered || !lock_quorum_has_retired(run->quorum, status) ||
+		!lock_server_list_renew(&lock->common, status, remote_catalog(run->remote)))
+		lock_server_list_remember(&lock->common, status, lock->are_listed);
+}
+
 static void on_status(struct remote_lock *run, const struct client_fact *fact)
 {
 	struct client_status status;
@@ -162,8 +199,12 @@ static void on_status(struct remote_lock *run, const struct client_fact *fact)
 	}
 	run->lacks_quorum |= !status.status.online;
 	is_trusted = lock_quorum_holds(run->quorum, &status, &run->missing) && status.status.online;
-	if (is_trusted)
-		lock_server_list_remember(&run->lock->common, run->lock->are_listed ? &status : NULL);
+	if (is_trusted || lock_server_list_knows(&run->lock->common, &status.status.lineage))
+		run->history = status.status.lineage;
+	if (is_trusted) {
+		remember_servers(run, &status);
+		run->has_excused = run->is_labelled = false;
+	}
 	client_status_fini(&status);
 	lock_client_on_status(&run->lock_client, is_trusted);
 	lock_client_on_version(&run->lock_client, !remote_members_have(run->remote, SKILL_LOCK_SERVERS));
@@ -350,6 +391,7 @@ static void step(struct remote_lock *run)
 		run_command(run);
 	}
 	run_actions(run);
+	send_label(run);
 }
 
 static struct remote *find_server(const struct lock_request *lock, bool waits)
@@ -363,18 +405,29 @@ static struct remote *find_server(const struct lock_request *lock, bool waits)
 		.is_persistent = true});
 }
 
-static void open_client(struct remote_lock *run)
+static struct id new_owner(const struct common *common)
 {
+	char host[ENTRY_HOST_MAX + 1] = "";
 	struct keypair pair;
+	struct id owner;
 
 	key_random(&pair);
+	owner = pair.public_key;
+	memory_wipe(&pair, sizeof pair);
+	if (!common->hides_host)
+		(void)!gethostname(host, ENTRY_HOST_MAX);
+	lock_list_mark_owner(&owner, common->host_name ? common->host_name : host);
+	return owner;
+}
+
+static void open_client(struct remote_lock *run)
+{
 	lock_client_init(&run->lock_client, guardian_clock(),
 		&(struct lock_client_options){.name = bytes_of(run->lock->id.byte, sizeof run->lock->id.byte),
-			.owner = pair.public_key,
+			.owner = new_owner(&run->lock->common),
 			.token = lock_next_token(run->lock),
 			.grace = run->lock->settings->grace,
 			.is_try = run->lock->settings->try});
-	memory_wipe(&pair, sizeof pair);
 	run->remote = find_server(run->lock, !run->lock->settings->try);
 	remote_deadline(run->remote, MSEC_NEVER);
 	remote_capture_signals(run->remote, &run->signal);

@@ -28,6 +28,7 @@ static const struct group_route {
 	{"recover", recover_run, false, false},
 	{"resolve", resolve_run, false, true},
 	{"dump", NULL, false, false},
+	{"locks", NULL, false, false},
 };
 
 struct remote *invocation_find(const struct invocation *invocation, struct remote_wanted wanted)
@@ -61,6 +62,8 @@ static int run(struct group_settings *settings, int count, char **operand)
 	if (strcmp(name, "dump") == 0)
 		return dump_run(settings, count - 1);
 	settings->common.json = settings->common.json || settings->common.framing == FRAMING_JSON;
+	if (strcmp(name, "locks") == 0)
+		return locks_run(settings, count - 1);
 	settings->has_grace = settings->grace != GRACE_NOT_GIVEN;
 	if (!settings->has_grace)
 		settings->grace = LOCK_GRACE_DEFAULT;

@@ -66,7 +66,8 @@ static const struct subcommand subcommands[] = {
 	{"members", "GROUP", NULL},
 	{"leader", "GROUP", "list the members; print the leader"},
 	{"wait", "GROUP --leader", "wait for a leader, --members N or --committed I"},
-	{"lock", "GROUP[/NAME] [--try] -- CMD", "run CMD under a lock; see also --grace DUR"},
+	{"locks", "", NULL},
+	{"lock", "GROUP[/NAME] -- CMD", "list locks; run CMD under a lock (--try)"},
 	{"declare-dead", "GROUP PEER | LOCK", "remove a lost voter, or unblock a lock"},
 	{"recover", "GROUP|--locks", "recover from quorum loss"},
 	{.name = NULL}
@@ -92,7 +93,7 @@ static const struct scope scopes[] = {
 	{"try forget-keepers", "lock"},
 	{"grace", "lock recover"},
 	{"locks", "status members recover"},
-	{"columns", "status members"},
+	{"columns", "status members locks"},
 	{.options = NULL}
 };
 
@@ -110,6 +111,8 @@ static const struct help_note notes[] = {
 	{NULL, "wait", "GROUP", "Wait until the conditions of --leader, --members and --committed hold."},
 	{NULL, "lock", "GROUP[/NAME] -- CMD...", "Acquire a lock, run CMD, and release the lock when CMD exits.\n"
 		"If the lock is lost, stop CMD and exit with status 123."},
+	{NULL, "locks", "", "List the locks that are held across hosts, with the holder's host, the fencing\n"
+		"token and the number of waiters."},
 	{NULL, "recover", "GROUP", "Recover from a permanent loss of quorum: start a new history from the data of\n"
 		"one stopped member. Commands that this member lacks are lost."},
 	{NULL, "recover", "--grace", "with --locks: the longest --grace of any holder"},

@@ -34,6 +34,7 @@ subcommand_run declare_dead_run;
 subcommand_run recover_run;
 subcommand_run resolve_run;
 int dump_run(const struct group_settings *settings, int operands);   /* it takes no group */
+int locks_run(const struct group_settings *settings, int operands);  /* likewise */
 int lock_recover_run(const struct group_settings *settings);         /* recover --locks */
 
 #endif

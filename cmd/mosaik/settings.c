@@ -19,6 +19,7 @@ static const struct subcommand subcommands[] = {
 	{"status", "[STORE...]", "show the health of the whole network"},
 	{"catalog", "SUBCOMMAND", "list nodes, streams and stores"},
 	{"backup", "VERB FILE", "save and restore collections"},
+	{"node", "SUBCOMMAND", "drain this host, or remove a dead one"},
 	{"key", "SUBCOMMAND", "generate network secrets, node keys and tickets"},
 	{"version", "", "print the version"},
 	{"help", "[COMMAND [VERB]]", "print a summary of COMMAND, or of one verb"},

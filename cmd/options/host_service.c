@@ -78,6 +78,29 @@ bool host_service_token(const struct id *network, char out[LOCAL_TOKEN_SIZE])
 	return local_parse_token(out, &dial) == OK && !id_is_zero(&dial.peer);
 }
 
+static void data_name(const struct id *network, char out[ID_TEXT_SIZE])
+{
+	struct id name = id_derive(network, bytes_of_text("service data"));
+
+	id_format(&name, out);
+}
+
+const char *host_service_data(const struct id *network)
+{
+	static char data[PATH_SIZE];
+	char path[PATH_SIZE], name[ID_TEXT_SIZE];
+	struct buffer line = {0};
+	bool is_read;
+
+	data_name(network, name);
+	is_read = directory() && snprintf(path, sizeof path, "%s/%s", directory(), name) < PATH_SIZE &&
+		file_read_path(path, PATH_SIZE, &line) == 0 && line.size > 1;
+	if (is_read)
+		snprintf(data, sizeof data, "%.*s", (int)line.size - 1, (const char *)line.data);
+	buffer_fini(&line);
+	return is_read ? data : NULL;
+}
+
 /* ---- for the service ---- */
 
 /* The mode is 0640 regardless of the umask. Other users can never read the file. */
@@ -118,4 +141,14 @@ void host_service_publish(const struct id *network, const struct dial *self)
 	id_format(network, text);
 	if (!write_file(where, name, token) || !write_file(where, "network", text))
 		warn("cannot publish the network secret in '%s': %s; local users need --network-file", where, strerror(errno));
+}
+
+void host_service_publish_data(const struct id *network, const char *data)
+{
+	const char *where = getenv("RUNTIME_DIRECTORY");
+	char name[ID_TEXT_SIZE], absolute[PATH_SIZE];
+
+	data_name(network, name);
+	if (where && *where != '\0' && realpath(data, absolute))
+		(void)write_file(where, name, absolute); /* without it, commands need --data */
 }

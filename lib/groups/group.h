@@ -105,6 +105,8 @@ void group_peer_down(struct group *group, msec now, const struct id *peer, bool 
 void group_peer_capabilities(struct group *group, msec now, const struct id *peer, uint64_t skills);
 /* Records the host name of a peer, or our own, for group_member_at. host: at most ENTRY_HOST_MAX bytes, copied; NULL: none. */
 void group_peer_host(struct group *group, const struct id *peer, const char *host);
+/* Returns the n-th recorded host name, also of a recent former member, or NULL if there are fewer. Borrowed. */
+const char *group_host_at(const struct group *group, size_t n, struct id *peer);
 MUST_CHECK enum error group_receive(struct group *group, msec now, const struct id *peer, enum raft_lane lane,
 	struct bytes message);
 

@@ -541,6 +541,14 @@ void group_peer_host(struct group *group, const struct id *peer, const char *hos
 	memcpy(kept, host != NULL ? host : "", host != NULL ? strlen(host) + 1 : 1);
 }
 
+const char *group_host_at(const struct group *group, size_t n, struct id *peer)
+{
+	if (n >= group->health.hosts.count)
+		return NULL;
+	*peer = group->health.hosts.slot[n].key;
+	return group->health.hosts.slot[n].value;
+}
+
 void group_health_describe(const struct group *group, struct group_member *member)
 {
 	const char *host = id_table_get(&group->health.hosts, &member->member.peer);

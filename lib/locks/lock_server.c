@@ -173,7 +173,7 @@ bool lock_server_on_fact(struct lock_server *server, msec now, const struct grou
 
 static enum preference preference_of(const struct lock_server *server, const struct group_role *role)
 {
-	if (owes_anything(server) && !id_is_zero(&role->lineage) && !role->is_voter)
+	if (server->is_draining || (owes_anything(server) && !id_is_zero(&role->lineage) && !role->is_voter))
 		return PREFER_OBSERVER;
 	return lock_server_is_permanent(server) ? PREFER_NORMAL : PREFER_RELUCTANT;
 }

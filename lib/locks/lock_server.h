@@ -33,12 +33,13 @@ struct lock_server {
 	uint64_t known_position;
 	bool had_entries;                   /* of the present history, so clients may have counted this server */
 	bool is_complete;                   /* the present history has granted nothing beyond `known` */
-	msec safe_at;                       /* when the commands of record.owed have ended without a pause */
+	msec safe_at;		       /* when the commands of record.owed have ended without a pause */
 	msec propose_at;                    /* earliest time for the next attempt to pause */
 	uint64_t ticket;                    /* the last one used */
 	uint64_t pause_first, pause_last;   /* tickets of the attempt in flight; 0: none */
 	uint64_t pause_committed;           /* how many of them are committed */
 	bool has_raised_token;              /* that attempt is committed, and was for the token only */
+	bool is_draining;                   /* set by the owner: the server gives up its vote (group_drain.h) */
 	bool is_leaving;
 	msec leave_by;
 };

@@ -10,6 +10,7 @@
 #include "base/minmax.h"
 #include "locks/lock_clock.h"
 #include "locks/lock_carryover.h"
+#include "locks/lock_list.h"
 #include "wire/cbor.h"
 #include "wire/skill.h"
 
@@ -24,6 +25,7 @@ struct owner {
 
 struct lock {
 	struct buffer name;
+	struct buffer label;             /* see lock_list.h; not part of the content */
 	struct owner *queue;             /* [count]; the first one holds the lock */
 	size_t count;
 	size_t capacity;
@@ -48,6 +50,7 @@ static void locks_fini(struct locks *locks)
 {
 	for (size_t i = 0; i < locks->count; i++) {
 		buffer_fini(&locks->lock[i].name);
+		buffer_fini(&locks->lock[i].label);
 		memory_free(locks->lock[i].queue);
 	}
 	memory_free(locks->lock);
@@ -105,6 +108,7 @@ static bool forget_one(struct locks *locks)
 	if (!oldest)
 		return false;
 	buffer_fini(&oldest->name);
+	buffer_fini(&oldest->label);
 	memory_free(oldest->queue);
 	memmove(oldest, oldest + 1, (size_t)(locks->lock + locks->count - oldest - 1) * sizeof *oldest);
 	locks->count--;
@@ -224,6 +228,16 @@ static struct lock *lock_of(struct locks *locks, const struct lock_command *comm
 	return lock;
 }
 
+static void set_label(struct locks *locks, struct bytes name)
+{
+	struct lock *lock = find(locks, bytes_of(name.data, ID_SIZE));
+
+	if (!lock)
+		return;
+	buffer_clear(&lock->label);
+	buffer_append(&lock->label, bytes_of(name.data + ID_SIZE, name.size - ID_SIZE));
+}
+
 static void carry_out(struct locks *locks, uint64_t position, const struct lock_command *command)
 {
 	struct lock *lock = lock_of(locks, command);
@@ -235,6 +249,8 @@ static void carry_out(struct locks *locks, uint64_t position, const struct lock_
 		begin_pause(locks, position, command);
 	else if (command->verb == LOCK_RESUME)
 		end_pause(locks, command->renewals);
+	else if (command->verb == LOCK_RELEASE && command->name.size > ID_SIZE)
+		set_label(locks, command->name);
 	if (!lock)
 		return;
 	at = queue_place(lock, &command->owner);
@@ -269,39 +285,6 @@ static void carry_out(struct locks *locks, uint64_t position, const struct lock_
 	case LOCK_RESUME:
 		break;
 	}
-}
-
-void lock_command_encode(const struct lock_command *command, struct buffer *out)
-{
-	cbor_put_array(out, 6);
-	cbor_put_uint(out, command->verb);
-	cbor_put_bytes(out, command->name);
-	cbor_put_id(out, &command->owner);
-	cbor_put_uint(out, command->token_min);
-	cbor_put_uint(out, command->grace);
-	cbor_put_uint(out, command->renewals);
-}
-
-enum error lock_command_decode(struct bytes encoded, struct lock_command *out)
-{
-	struct lock_command read;
-	struct cbor in;
-	uint64_t verb;
-
-	cbor_init(&in, encoded);
-	cbor_array_of(&in, 6);
-	verb = cbor_uint(&in);
-	read.name = cbor_bytes(&in);
-	read.owner = cbor_id(&in);
-	read.token_min = cbor_uint(&in);
-	read.grace = cbor_uint(&in);
-	read.renewals = cbor_uint(&in);
-	/* Tokens are counted up from here, so there must be room above. Half of the range is more than any clock needs. */
-	if (cbor_end(&in) != OK || verb > LOCK_RESUME || read.name.size > LOCK_NAME_MAX || read.token_min > UINT64_MAX / 2)
-		return ERROR_MALFORMED;
-	read.verb = (enum lock_verb)verb;
-	*out = read;
-	return OK;
 }
 
 static void encode_standing(const struct locks *locks, struct bytes name, const struct id *owner, struct buffer *out)
@@ -460,12 +443,33 @@ static void idle(void *self)
 
 /* ---- queries and snapshots ---- */
 
+static void encode_list(const struct locks *locks, struct buffer *out)
+{
+	size_t held = 0;
+
+	for (size_t i = 0; i < locks->count; i++)
+		held += locks->lock[i].count > 0;
+	cbor_put_array(out, held);
+	for (size_t i = 0; i < locks->count; i++) {
+		const struct lock *lock = &locks->lock[i];
+
+		if (lock->count > 0)
+			lock_list_put(&(struct lock_listed){buffer_bytes(&lock->name), buffer_bytes(&lock->label),
+				lock->queue[0].id, lock->token, lock->count - 1}, out);
+	}
+}
+
 static enum error query(const void *self, struct bytes query, struct buffer *answer)
 {
 	struct bytes name;
 	struct id owner;
 	struct cbor in;
 
+	cbor_init(&in, query);
+	if (cbor_array(&in, 0) == 0 && cbor_end(&in) == OK) {
+		encode_list(self, answer);
+		return OK;
+	}
 	cbor_init(&in, query);
 	cbor_array_of(&in, 2);
 	name = cbor_bytes(&in);

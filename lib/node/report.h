@@ -26,7 +26,8 @@ enum report_part {
 	REPORT_OF_STREAMS = 4,
 	REPORT_OF_LINKS = 8,
 	REPORT_OF_BACKLOG = 16,            /* a node without SKILL_ACCOUNTING ignores it */
-	REPORT_OF_MEMBERS = 32             /* only with REPORT_OF_GROUPS; a node without SKILL_HEALTH ignores it */
+	REPORT_OF_MEMBERS = 32,            /* only with REPORT_OF_GROUPS; a node without SKILL_HEALTH ignores it */
+	REPORT_OF_HOSTS = 64               /* MEMBER items with only a host name, also of former members; ignored likewise */
 };
 
 struct node;

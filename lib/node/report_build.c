@@ -185,6 +185,21 @@ static void add_groups(struct builder *builder, bool with_members)
 	}
 }
 
+static void add_hosts(struct builder *builder)
+{
+	struct report_item item = {.kind = REPORT_MEMBER, .condition = CONDITION_OTHER};
+	const struct id *id;
+	const char *host;
+
+	for (size_t n = 0; (id = groups_at(builder->node->groups, n)) != NULL; n++) {
+		item.group = *id;
+		for (size_t i = 0; (host = group_host_at(groups_find(builder->node->groups, id), i, &item.peer)) != NULL; i++) {
+			item.text = bytes_of_text(host);
+			add_item(builder, &item);
+		}
+	}
+}
+
 /* ---- streams ---- */
 
 static msec since(const struct builder *builder, msec at)
@@ -279,6 +294,8 @@ static void add_parts(struct builder *builder, uint64_t parts)
 	}
 	if (parts & REPORT_OF_GROUPS)
 		add_groups(builder, (parts & REPORT_OF_MEMBERS) != 0);
+	if (parts & REPORT_OF_HOSTS)
+		add_hosts(builder);
 	if (parts & REPORT_OF_STREAMS)
 		add_streams(builder);
 	if (parts & REPORT_OF_LINKS)

@@ -392,6 +392,17 @@ static bool hand_over(struct raft *raft)
 	return true;
 }
 
+/* A declaration ends with the removal. Otherwise a member that returns would be promoted and removed forever. */
+static void forget_declarations(struct raft *raft)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < raft->declared_count; i++)
+		if (configuration_has(raft_config_effective(raft), &raft->declared[i]))
+			raft->declared[kept++] = raft->declared[i];
+	raft->declared_count = kept;
+}
+
 void raft_autopilot_tick(struct raft *raft)
 {
 	if (raft->now < raft->autopilot_at)
@@ -401,6 +412,7 @@ void raft_autopilot_tick(struct raft *raft)
 	if (!raft_is_operational(raft) || !member_is_none(&raft->transfer_to) ||
 		raft_config_index(raft) > raft->commit || configuration_is_joint(raft_config_effective(raft)))
 		return;
+	forget_declarations(raft);
 	if (!hand_over(raft) && !raft->is_hollow)
 		consider(raft);
 }

@@ -22,6 +22,7 @@ enum skill {
 	SKILL_LOCK_SERVERS = 1 << 15,     /* locks/lock_state.h: lock servers that leave, and histories that pause */
 	SKILL_RESTORE = 1 << 16,          /* collections: commands that restore a backup, delay a job and load a job's state */
 	SKILL_SNAPSHOT_READS = 1 << 17,   /* service/client.h: queries that read a snapshot; collections/export.h */
+	SKILL_LOCK_LIST = 1 << 18,        /* locks/lock_list.h: the query that lists the held locks */
 	SKILL_HEALTH = 1 << 19,           /* groups/group_health.c: the HEALTH message and request */
 };
 

@@ -12,6 +12,7 @@ guide=$man/mosaik-collections.7.md
 
 # The list items whose examples need a prepared failure.
 conflict_items='^.It Cm (resolve|dump Fl -archive)'
+retire_items='^.It Cm (declare-dead|drop) Ar STORE' # retire.bats types these
 dead_voter_item='^.It Cm declare-dead Ar GROUP PEER'
 
 # try_blocks PAGE CONDITION [SED_SCRIPT]: types the literal blocks for which the awk condition holds. In it, `item` is the last
@@ -41,7 +42,7 @@ setup() {
 }
 
 @test "mosaik-store(1)" {
-	try_blocks mosaik-store.1 "item !~ /$conflict_items/"
+	try_blocks mosaik-store.1 "item !~ /$conflict_items|$retire_items/"
 }
 
 @test "mosaik-map(1), -set, -vec, -cell, -once and -pqueue" {

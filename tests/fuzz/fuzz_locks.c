@@ -10,7 +10,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
-#include "locks/lock_state.h"
+#include "locks/lock_list.h"
 #include "wire/cbor.h"
 
 #define LOCKS 4
@@ -116,7 +116,9 @@ static void feed_raw_bytes(struct rig *rig, struct bytes *rest)
 	*rest = bytes_of(rest->data + bytes.size, rest->size - bytes.size);
 	buffer_clear(&rig->one);
 	status = rig->state.ops->query(rig->state.self, bytes, &rig->one);
-	ASSERT(status != OK || lock_standing_decode(buffer_bytes(&rig->one), &standing) == OK);
+	ASSERT(status != OK || lock_standing_decode(buffer_bytes(&rig->one), &standing) == OK ||
+		lock_list_decode(buffer_bytes(&rig->one), NULL, NULL) == OK);
+	(void)!lock_list_decode(bytes, NULL, NULL);
 	(void)!lock_standing_decode(bytes, &standing);
 	ASSERT(rig->state.ops->restore(rig->state.self, bytes) == rig->twin.ops->restore(rig->twin.self, bytes));
 	apply(rig, bytes);

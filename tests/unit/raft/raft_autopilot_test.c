@@ -417,6 +417,24 @@ static void who_is_declared_dead_lowers_the_floor(void **state)
 	cluster_free(c);
 }
 
+static void a_declared_member_that_returns_keeps_its_new_vote(void **state)
+{
+	struct cluster *c = cluster_new(3, 3);
+	size_t dead, leader = lose_one(c, &dead);
+	uint64_t last;
+
+	(void)state;
+	raft_declare_dead(c->node[leader].raft, c->now, &c->node[dead].self);
+	cluster_run(c, 1000);
+	cluster_restart(c, dead);
+	cluster_run(c, 10000);
+	last = raft_last(c->node[leader].raft);
+	cluster_run(c, 10000);
+	assert_int_equal(cluster_voter_count(c, leader), 3);
+	assert_int_equal(raft_last(c->node[leader].raft), last);
+	cluster_free(c);
+}
+
 /* It might become the only voter, and have nothing: simulator seed 848146. */
 static void who_is_filled_from_a_snapshot_changes_no_voters(void **state)
 {
@@ -559,6 +577,7 @@ int main(void)
 		cmocka_unit_test(the_last_one_cannot_leave),
 		cmocka_unit_test(a_standby_may_go_at_once),
 		cmocka_unit_test(who_is_declared_dead_lowers_the_floor),
+		cmocka_unit_test(a_declared_member_that_returns_keeps_its_new_vote),
 		cmocka_unit_test(who_is_filled_from_a_snapshot_changes_no_voters),
 		cmocka_unit_test(who_lives_on_as_another_does_not),
 		cmocka_unit_test(a_voter_that_turns_observer_goes),

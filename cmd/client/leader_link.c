@@ -1,0 +1,129 @@
+/*
+ * leader_link.c - see leader_link.h.
+ */
+#include "cmd/client/leader_link.h"
+
+#include "base/memory.h"
+#include "client/older_status.h"
+
+#define TIMEOUT 1500 /* msec for one member */
+
+/* Returns the link's result or its end. Facts of other links are dropped. The caller drops out->message. */
+static enum error await_result(struct catalog_client *client, const struct client *link, struct client_fact *out)
+{
+	msec until = catalog_client_now(client) + TIMEOUT;
+	enum catalog_client_event event;
+	struct node_fact fact;
+
+	do {
+		while ((event = catalog_client_next(client, &fact)) != CATALOG_CLIENT_NONE) {
+			if (event != CATALOG_CLIENT_FACT)
+				continue;
+			if (fact.kind == NODE_CLIENT && fact.client == link &&
+				(fact.client_fact.kind == CLIENT_RESULT || fact.client_fact.kind == CLIENT_DOWN)) {
+				*out = fact.client_fact;
+				return out->kind == CLIENT_DOWN && out->reason == OK ? ERROR_NO_ANSWER : out->reason;
+			}
+			blob_drop(fact.client_fact.message);
+			blob_drop(fact.report.message);
+		}
+	} while (catalog_client_now(client) < until && catalog_client_wait(client, true, until));
+	return ERROR_NO_ANSWER;
+}
+
+static enum error ask(struct leader_search *search, const struct leader_link *link, const struct id *peer,
+	struct client_request request, struct client_fact *out)
+{
+	struct catalog_client *client = search->client;
+	struct client_options options = {.group = link->group, .key = link->key[link->key_at]};
+	struct client *member = node_client(client->node, catalog_client_now(client), &options, &(struct dial){.peer = *peer});
+	enum error error;
+
+	memory_wipe(&options, sizeof options);
+	*out = (struct client_fact){.message = NULL};
+	request.ticket = 1;
+	error = node_client_ask(client->node, member, &request);
+	if (error == OK)
+		error = await_result(client, member, out);
+	node_client_free(client->node, member);
+	(void)id_table_remove(&search->silent, peer);
+	if (error == ERROR_NO_ANSWER)
+		id_table_put(&search->silent, peer, search);
+	return error;
+}
+
+/* Returns OK only if this member is the leader. */
+static enum error ask_status(struct leader_search *search, struct leader_link *link, struct id peer)
+{
+	const struct catalog *catalog = catalog_client_catalog(search->client);
+	const struct client_request request = {
+		.kind = catalog_skills(catalog, &peer) & SKILL_HEALTH ? REQUEST_HEALTH : REQUEST_STATUS};
+	struct client_fact answer = {.message = NULL};
+	struct client_status status;
+	enum error error = ERROR_BOND_PROOF;
+
+	for (size_t i = 0; i < link->key_count && error == ERROR_BOND_PROOF; i++) {
+		error = ask(search, link, &peer, request, &answer);
+		if (error == ERROR_BOND_PROOF)
+			link->key_at = (link->key_at + 1) % link->key_count;
+	}
+	if (error == OK)
+		error = client_status_decode(answer.bytes, &status);
+	blob_drop(answer.message);
+	if (error != OK)
+		return error == ERROR_BOND_PROOF ? error : ERROR_NOT_LEADER;
+	older_status_correct(catalog, &status);
+	client_status_fini(&link->status);
+	link->status = status;
+	return status.status.role == RAFT_IS_LEADER && status.status.online ? OK : ERROR_NOT_LEADER;
+}
+
+/* Picks the last known leader, or else any listed member. A silent peer is picked only if no other member is listed. */
+static bool pick(const struct leader_search *search, const struct leader_link *link, const struct id_table *tried,
+	struct id *out)
+{
+	const struct catalog *catalog = catalog_client_catalog(search->client);
+	const struct catalog_peer *peer;
+	unsigned best = 0;
+
+	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;) {
+		const struct card *card = &peer->entry->card;
+		bool leads = id_equal(&card->peer, &link->status.status.leader);
+		unsigned rank = id_table_get(&search->silent, &card->peer) ? 1 : leads ? 3 : 2;
+
+		if (rank == 1 && !leads && link->status.member_count > 0)
+			continue;
+		if (rank > best && id_set_has(&card->groups, &link->group) && !id_table_get(tried, &card->peer)) {
+			best = rank;
+			*out = card->peer;
+		}
+	}
+	return best > 0;
+}
+
+enum error leader_link_status(struct leader_search *search, struct leader_link *link)
+{
+	struct id_table tried = {0};
+	enum error error = ERROR_NOT_LEADER;
+	struct id peer;
+
+	while (error == ERROR_NOT_LEADER && search->client->over == 0 && pick(search, link, &tried, &peer)) {
+		id_table_put(&tried, &peer, link);
+		error = ask_status(search, link, peer);
+	}
+	id_table_fini(&tried);
+	return error;
+}
+
+void leader_link_send(struct leader_search *search, const struct leader_link *link, struct client_request request)
+{
+	struct client_fact answer;
+
+	(void)ask(search, link, &link->status.peer, request, &answer);
+	blob_drop(answer.message);
+}
+
+void leader_link_fini(struct leader_link *link)
+{
+	client_status_fini(&link->status);
+}

@@ -1,0 +1,31 @@
+/*
+ * leader_link.h - blocking requests to the leaders of several groups, over one catalog client. Nothing here prints or exits.
+ */
+#ifndef CMD_CLIENT_LEADER_LINK_H
+#define CMD_CLIENT_LEADER_LINK_H
+
+#include "cmd/client/catalog_client.h"
+
+/* Shared by all groups. */
+struct leader_search {
+	struct catalog_client *client;
+	struct id_table silent; /* peers that did not answer, which are tried last; the caller releases it */
+};
+
+struct leader_link {
+	/* Filled in by the caller. */
+	struct id group;
+	const struct id *key; /* candidates for the group's key; borrowed */
+	size_t key_count;
+
+	size_t key_at;               /* the candidate in use */
+	struct client_status status; /* of the last member that answered; it has no members if none did */
+};
+
+/* Updates `status` from the leader. ERROR_BOND_PROOF: no key fits. ERROR_NOT_LEADER: no leader answered. */
+MUST_CHECK enum error leader_link_status(struct leader_search *search, struct leader_link *link);
+/* Sends a request to the member that `status` is from, and discards the result. */
+void leader_link_send(struct leader_search *search, const struct leader_link *link, struct client_request request);
+void leader_link_fini(struct leader_link *link);
+
+#endif

@@ -1,0 +1,435 @@
+/*
+ * remove.c - see remove.h.
+ *
+ *      find each leader ---> choose the peers ---> refuse a live node ---> declare it dead, until no group has its vote
+ */
+#include "cmd/client/remove.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/memory.h"
+#include "client/removal.h"
+#include "cmd/client/leader_link.h"
+#include "cmd/client/survey.h"
+#include "cmd/options/group_key.h"
+#include "cmd/options/group_name.h"
+
+/* All times are in msec. */
+#define TIMEOUT 60000       /* unless -W is given */
+#define ELECTION_WAIT 8000  /* the dead node may have been the leader */
+#define SILENCE_WAIT 15000  /* for a leader to notice that a voter has stopped */
+#define REPORT_TIMEOUT 1500
+#define POLL_EVERY 200
+#define TITLE_SIZE (ENTRY_NAME_MAX + 16)
+
+struct remove_target {
+	struct leader_link link;
+	struct id *key;
+	char title[TITLE_SIZE];
+	enum { STORE_PENDING, STORE_FINISHED, STORE_LOCKED, STORE_DOWN, STORE_ALIVE } state;
+	msec led_at; /* when a leader last answered, or the search began */
+	bool had_vote;
+};
+
+struct remove_run {
+	struct leader_search search;
+	struct removal removal;
+	struct id_table groups; /* struct remove_target */
+	const char *peer;
+	bool is_single;         /* declare-dead */
+	msec deadline;
+	bool is_answering;      /* a named node has sent a report */
+};
+
+static struct remove_target *group_at(const struct remove_run *run, size_t n)
+{
+	return run->groups.slot[n].value;
+}
+
+static msec now_of(const struct remove_run *run)
+{
+	return catalog_client_now(run->search.client);
+}
+
+static bool goes_on(const struct remove_run *run)
+{
+	return run->search.client->over == 0 && now_of(run) < run->deadline;
+}
+
+/* Returns false if the time is up. */
+static bool pause_round(struct remove_run *run)
+{
+	msec until = now_of(run) + POLL_EVERY;
+
+	while (now_of(run) < until && catalog_client_wait(run->search.client, false, until))
+		continue;
+	return goes_on(run);
+}
+
+/* ---- the groups ---- */
+
+/* keys: from files. The key that follows from the name is tried first. */
+static void add_group(struct remove_run *run, const struct id *id, const char *listed, const struct id *keys, size_t count)
+{
+	struct remove_target *group = memory_new(sizeof *group);
+	struct group_name read = group_name_read(listed);
+	char kind[ENTRY_NAME_MAX + 1], name[ENTRY_NAME_MAX + 1];
+
+	snprintf(kind, sizeof kind, "%.*s", (int)read.kind.size, (const char *)read.kind.data);
+	snprintf(name, sizeof name, "%.*s", (int)read.name.size, (const char *)read.name.data);
+	if (strcmp(kind, "locks") == 0)
+		snprintf(group->title, sizeof group->title, "the lock group");
+	else
+		snprintf(group->title, sizeof group->title, "%.8s '%s'", kind, name);
+	group->key = memory_new((count + 1) * sizeof *group->key);
+	group->key[0] = group_key(&run->search.client->common, kind, name, NULL);
+	memcpy(group->key + 1, keys, count * sizeof *keys);
+	group->link = (struct leader_link){.group = *id, .key = group->key, .key_count = count + 1};
+	group->led_at = now_of(run);
+	id_table_put(&run->groups, id, group);
+}
+
+/* only: NULL for all groups. */
+static void add_listed(struct remove_run *run, const struct id *only, const struct id *keys, size_t count)
+{
+	const struct catalog_peer *peer;
+
+	for (size_t at = 0; (peer = catalog_next(catalog_client_catalog(run->search.client), &at)) != NULL;) {
+		const struct card *card = &peer->entry->card;
+
+		for (size_t i = 0; i < card->groups.count; i++) {
+			const struct id *id = &card->groups.id[i];
+			const char *listed = card_name(card, id);
+
+			if (!id_table_get(&run->groups, id) && (!only || id_equal(id, only)))
+				add_group(run, id, listed ? listed : "", keys, count);
+		}
+	}
+}
+
+/* Returns whether the group's status is now that of its leader. */
+static bool refresh(struct remove_run *run, struct remove_target *group)
+{
+	enum error error = leader_link_status(&run->search, &group->link);
+	const struct client_status *status = &group->link.status;
+	const struct common *common = &run->search.client->common;
+	msec waited = now_of(run) - group->led_at;
+
+	if (error == OK)
+		group->led_at = now_of(run);
+	else if (error == ERROR_BOND_PROOF)
+		group->state = STORE_LOCKED;
+	else if (status->member_count > 0 && id_is_zero(&status->status.lineage))
+		group->state = STORE_FINISHED; /* it has not bootstrapped, so it has no voters */
+	else if (!goes_on(run) || (waited >= ELECTION_WAIT && (!common->has_wait || waited >= common->wait)))
+		group->state = group->had_vote && !goes_on(run) ? STORE_PENDING : STORE_DOWN;
+	return error == OK;
+}
+
+static void find_leaders(struct remove_run *run)
+{
+	bool is_complete = false;
+
+	for (bool is_first = true; !is_complete; is_first = false) {
+		is_complete = true;
+		for (size_t i = 0; i < run->groups.count; i++) {
+			struct remove_target *group = group_at(run, i);
+			const struct group_status *last = &group->link.status.status;
+
+			if (group->state == STORE_PENDING && (is_first || last->role != RAFT_IS_LEADER || !last->online))
+				is_complete &= refresh(run, group) || group->state != STORE_PENDING;
+		}
+		if (!is_complete)
+			(void)pause_round(run);
+	}
+}
+
+/* ---- the peers ---- */
+
+static void on_item(void *self, const struct id *peer, const struct report_item *item)
+{
+	struct remove_run *run = self;
+
+	if (item->kind == REPORT_MEMBER && id_table_get(&run->groups, &item->group))
+		removal_learn(&run->removal, &item->peer, item->text);
+	run->is_answering |= id_table_get(&run->removal.named, peer) != NULL;
+}
+
+static const struct survey_ops survey_ops = {.on_item = on_item};
+
+static void learn_peers(struct remove_run *run)
+{
+	const struct catalog_peer *peer;
+
+	for (size_t at = 0; (peer = catalog_next(catalog_client_catalog(run->search.client), &at)) != NULL;) {
+		const struct card *card = &peer->entry->card;
+
+		if (card->groups.count > 0)
+			removal_learn(&run->removal, &card->peer, bytes_of_text(card->host ? card->host : ""));
+	}
+	for (size_t i = 0; i < run->groups.count; i++) {
+		const struct client_status *status = &group_at(run, i)->link.status;
+
+		for (size_t n = 0; n < status->member_count; n++)
+			removal_learn(&run->removal, &status->member[n].member.peer, bytes_of_text(status->member[n].host));
+	}
+}
+
+/* A node may have lost its vote already, to a replacement or together with another dead voter. */
+static void learn_former_members(struct remove_run *run)
+{
+	struct survey *survey = survey_new(run->search.client, REPORT_OF_HOSTS, &survey_ops, run);
+
+	for (size_t i = 0; i < run->removal.hosts.count; i++)
+		if (catalog_find(catalog_client_catalog(run->search.client), &run->removal.hosts.slot[i].key))
+			(void)survey_want(survey, &run->removal.hosts.slot[i].key);
+	survey_ask(survey, REPORT_TIMEOUT);
+	survey_free(survey);
+}
+
+static int refuse_ambiguous(const struct remove_run *run)
+{
+	char ids[4 * (ID_SHORT_SIZE + 1) + 1] = "", id[ID_SHORT_SIZE];
+	size_t count = run->removal.named.count, size = 0;
+
+	for (size_t i = 0; i < count && i < 4; i++) {
+		id_format_short(&run->removal.named.slot[i].key, id);
+		size += (size_t)snprintf(ids + size, sizeof ids - size, " %s", id);
+	}
+	report("ambiguous", NULL, "'%s' names %zu nodes:%s%s; give the id of one. Nothing was changed", run->peer, count, ids,
+		count > 4 ? " ..." : "");
+	return EXIT_USAGE;
+}
+
+/* A node that is cut off from the leaders, or cannot open its stores, still answers. */
+static bool is_answering(struct remove_run *run)
+{
+	const struct catalog *catalog = catalog_client_catalog(run->search.client);
+	struct survey *survey = survey_new(run->search.client, REPORT_OF_NODE, &survey_ops, run);
+
+	for (size_t i = 0; i < run->removal.named.count; i++) {
+		const struct id *id = &run->removal.named.slot[i].key;
+		const struct catalog_peer *peer = catalog_find(catalog, id);
+
+		/* For declare-dead, a node that no longer serves the store is dead. */
+		if (peer && (!run->is_single || id_set_has(&peer->entry->card.groups, &group_at(run, 0)->link.group)))
+			(void)survey_want(survey, id);
+	}
+	survey_ask(survey, REPORT_TIMEOUT);
+	survey_free(survey);
+	return run->is_answering;
+}
+
+/* Returns a group whose leader reports the named member as up, or NULL. */
+static struct remove_target *find_alive(const struct remove_run *run)
+{
+	struct id peer;
+
+	for (size_t i = 0; i < run->groups.count; i++) {
+		struct remove_target *group = group_at(run, i);
+		enum removal_verdict verdict = removal_judge(&run->removal, &group->link.status, &peer);
+
+		if (group->state == STORE_PENDING &&
+			(verdict == REMOVAL_ALIVE || (verdict == REMOVAL_STANDBY && !run->is_single)))
+			return group;
+	}
+	return NULL;
+}
+
+static int refuse_if_alive(struct remove_run *run)
+{
+	msec until = now_of(run) + SILENCE_WAIT;
+	struct remove_target *group;
+
+	if (is_answering(run)) {
+		report("alive", NULL, "'%s' is still up: stop it, or run 'mosaik node drain' on its host. Nothing was changed",
+			run->peer);
+		return EXIT_TEMPORARY;
+	}
+	while ((group = find_alive(run)) != NULL && now_of(run) < until && pause_round(run))
+		(void)refresh(run, group);
+	if (!group)
+		return EXIT_YES;
+	report("alive", NULL, "'%s' is still up according to the leader of %s. Nothing was changed", run->peer, group->title);
+	return EXIT_TEMPORARY;
+}
+
+/* ---- the removal ---- */
+
+static void step(struct remove_run *run, struct remove_target *group)
+{
+	struct client_request request = {.kind = REQUEST_ADMIN, .verb = VERB_DECLARE_DEAD};
+	enum removal_verdict verdict;
+
+	if (!refresh(run, group))
+		return;
+	verdict = removal_judge(&run->removal, &group->link.status, &request.peer);
+	if (verdict == REMOVAL_DECLARE) {
+		group->had_vote = true;
+		leader_link_send(&run->search, &group->link, request);
+	} else if (verdict == REMOVAL_ALIVE) {
+		group->state = STORE_ALIVE;
+	} else if (verdict != REMOVAL_CHANGING) {
+		group->state = STORE_FINISHED;
+		if (group->had_vote && group->link.status.status.voters == 1)
+			warn("%s now has one voter and survives no crash: it needs three replicas", group->title);
+	}
+}
+
+static void declare_all(struct remove_run *run)
+{
+	bool is_pending;
+
+	do {
+		is_pending = false;
+		for (size_t i = 0; i < run->groups.count; i++) {
+			if (group_at(run, i)->state == STORE_PENDING)
+				step(run, group_at(run, i));
+			is_pending |= group_at(run, i)->state == STORE_PENDING;
+		}
+	} while (is_pending && pause_round(run));
+}
+
+static int report_group(const struct remove_run *run, const struct remove_target *group)
+{
+	switch (group->state) {
+	case STORE_FINISHED:
+		break;
+	case STORE_LOCKED:
+		report("wrong-key", NULL, "%s was skipped: give its key with -k FILE", group->title);
+		return EXIT_REFUSED;
+	case STORE_DOWN:
+		report("no-leader", NULL,
+			"%s was skipped, because it has no quorum: start its voters, or run recover on a survivor",
+			group->title);
+		return run->is_single ? EXIT_TEMPORARY : EXIT_UNAVAILABLE;
+	case STORE_ALIVE:
+		report("alive", NULL, "'%s' has come back, and remains a voter of %s", run->peer, group->title);
+		return EXIT_TEMPORARY;
+	case STORE_PENDING:
+		report("deadline", NULL, "%s has not committed its new voters yet: run the command again", group->title);
+		return EXIT_DEADLINE;
+	}
+	return EXIT_YES;
+}
+
+/* Names each group that is not finished. A group without a quorum decides the exit status. */
+static int report_groups(const struct remove_run *run)
+{
+	int status = EXIT_YES;
+
+	for (size_t i = 0; i < run->groups.count; i++) {
+		int own = report_group(run, group_at(run, i));
+
+		if (status == EXIT_YES || own == EXIT_UNAVAILABLE)
+			status = own;
+	}
+	return status;
+}
+
+static int refuse_unknown(struct remove_run *run)
+{
+	int status;
+
+	for (size_t i = 0; i < run->groups.count; i++)
+		if (group_at(run, i)->state == STORE_PENDING)
+			group_at(run, i)->state = STORE_FINISHED;
+	status = report_groups(run);
+	report("no-peer", NULL,
+		"no member has the host name '%s', or an id that begins with it (%d digits or more); "
+		"members lists them",
+		run->peer, REMOVAL_PREFIX_MIN);
+	return status != EXIT_YES ? status : run->is_single ? EXIT_USAGE : EXIT_UNAVAILABLE;
+}
+
+static int remove_peer(struct remove_run *run)
+{
+	enum removal_choice choice;
+	bool had_vote = false;
+	int status;
+
+	find_leaders(run);
+	learn_peers(run);
+	if (run->search.client->over != 0)
+		return run->search.client->over;
+	choice = removal_choose(&run->removal, run->peer);
+	if (choice == REMOVAL_UNKNOWN) {
+		learn_former_members(run);
+		choice = removal_choose(&run->removal, run->peer);
+	}
+	for (size_t i = 0; i < run->groups.count; i++)
+		if (removal_is_ambiguous(&run->removal, &group_at(run, i)->link.status))
+			choice = REMOVAL_AMBIGUOUS;
+	if (choice != REMOVAL_CHOSEN)
+		return choice == REMOVAL_UNKNOWN ? refuse_unknown(run) : refuse_ambiguous(run);
+	if (run->is_single && group_at(run, 0)->state == STORE_PENDING &&
+		removal_judge(&run->removal, &group_at(run, 0)->link.status, &(struct id){{0}}) == REMOVAL_STANDBY)
+		return EXIT_NO;
+	status = refuse_if_alive(run);
+	if (status != EXIT_YES)
+		return status;
+	declare_all(run);
+	status = run->search.client->over != 0 ? run->search.client->over : report_groups(run);
+	for (size_t i = 0; i < run->groups.count; i++)
+		had_vote |= group_at(run, i)->had_vote;
+	if (status == EXIT_YES && !had_vote && !run->is_single)
+		warn("'%s' has no vote in any listed store", run->peer);
+	return status == EXIT_YES && !had_vote && run->is_single ? EXIT_NO : status;
+}
+
+/* keys: taken. */
+static int run_removal(struct remove_run *run, const struct id *only, struct id *keys, size_t count)
+{
+	struct catalog_client *client = run->search.client;
+	int status;
+
+	run->deadline = client->common.has_timeout ? client->session.deadline : now_of(run) + TIMEOUT;
+	client->session.deadline = MSEC_NEVER; /* so that the state of each group can still be reported */
+	add_listed(run, only, keys, count);
+	memory_wipe(keys, count * sizeof *keys);
+	memory_free(keys);
+	status = remove_peer(run);
+	for (size_t i = 0; i < run->groups.count; i++) {
+		struct remove_target *group = group_at(run, i);
+
+		leader_link_fini(&group->link);
+		memory_wipe(group->key, group->link.key_count * sizeof *group->key);
+		memory_free(group->key);
+		memory_free(group);
+	}
+	id_table_fini(&run->groups);
+	id_table_fini(&run->search.silent);
+	removal_fini(&run->removal);
+	return status;
+}
+
+int remove_everywhere(const struct common *common, const struct texts *key_paths, const char *peer)
+{
+	struct catalog_client client = {.common = *common};
+	struct remove_run run = {.search.client = &client, .peer = peer};
+	struct id *keys = memory_new((key_paths->count + 1) * sizeof *keys);
+
+	for (size_t i = 0; i < key_paths->count; i++)
+		keys[i] = group_key(common, NULL, NULL, key_paths->text[i]);
+	catalog_client_open(&client);
+	if (catalog_client_fetch(&client))
+		return catalog_client_close(&client, run_removal(&run, NULL, keys, key_paths->count));
+	memory_wipe(keys, key_paths->count * sizeof *keys);
+	memory_free(keys);
+	return catalog_client_close_or_fail(&client, EXIT_UNAVAILABLE);
+}
+
+int remove_from_group(struct remote_wanted wanted, const char *peer)
+{
+	struct remove_run run = {.peer = peer, .is_single = true};
+	struct remote *remote;
+	struct id group, *key;
+
+	wanted.writes = wanted.is_brief = true;
+	remote = remote_find(&wanted);
+	key = memory_new(sizeof *key);
+	*key = group_key(wanted.common, wanted.kind, wanted.name, wanted.key_path);
+	run.search.client = remote_detach(remote, &group);
+	return remote_free(remote, run_removal(&run, &group, key, wanted.key_path ? 1 : 0));
+}

@@ -1,0 +1,103 @@
+/*
+ * drain_marker.c - see drain_marker.h.
+ */
+#include "cmd/member/drain_marker.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "os/file.h"
+
+#define REASONS "drain.reasons"
+#define REASONS_MAX (1u << 20) /* bytes */
+
+static const char *const names[MARKERS] = {[MARKER_REQUEST] = "drain.request",
+	[MARKER_REQUEST_FORCED] = "drain.request-forced",
+	[MARKER_ACTIVE] = "drain.active",
+	[MARKER_ACTIVE_FORCED] = "drain.active-forced",
+	[MARKER_DONE] = "drain.done",
+	[MARKER_REFUSED] = "drain.refused",
+	[MARKER_RESUME] = "drain.resume"};
+
+int drain_marker_read(int directory, enum drain_marker *out)
+{
+	struct stat status;
+
+	for (enum drain_marker marker = MARKER_REQUEST; marker < MARKERS; marker++) {
+		if (fstatat(directory, names[marker], &status, AT_SYMLINK_NOFOLLOW) == 0) {
+			*out = marker;
+			return 0;
+		}
+		if (errno != ENOENT)
+			return errno;
+	}
+	*out = MARKER_NONE;
+	return 0;
+}
+
+static int create(int directory, const char *name)
+{
+	int fd = openat(directory, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+
+	return fd < 0 ? -1 : close(fd);
+}
+
+int drain_marker_move(int directory, enum drain_marker from, enum drain_marker to)
+{
+	int result;
+
+	if (from == MARKER_NONE)
+		result = create(directory, names[to]);
+	else if (to == MARKER_NONE)
+		result = unlinkat(directory, names[from], 0);
+	else
+		result = renameat(directory, names[from], directory, names[to]);
+	return result == 0 && (fsync(directory) == 0 || errno == EINVAL) ? 0 : errno;
+}
+
+void drain_marker_write_reasons(int directory, struct bytes text)
+{
+	const struct file_replacement file = {.name = REASONS, .temporary = "." REASONS, .mode = 0640, .content = text};
+
+	if (text.size == 0 || file_replace_at(directory, &file) != 0)
+		(void)unlinkat(directory, REASONS, 0);
+}
+
+void drain_marker_read_reasons(int directory, struct buffer *out)
+{
+	int fd = openat(directory, REASONS, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+
+	if (fd < 0)
+		return;
+	(void)file_read(fd, REASONS_MAX, out);
+	close(fd);
+}
+
+/* Each daemon holds a read lock on one byte of the directory, at an offset that is derived from its id. */
+void drain_marker_register(int directory, const struct id *peer)
+{
+	struct flock lock = {.l_type = F_RDLCK, .l_whence = SEEK_SET, .l_len = 1};
+
+	lock.l_start = 1 + (peer->byte[0] << 16 | peer->byte[1] << 8 | peer->byte[2]);
+	(void)fcntl(directory, F_OFD_SETLK, &lock);
+}
+
+/* Returns the offset of a lock in the range, or 0. A size of 0 extends to the end. */
+static off_t find_lock(int directory, off_t start, off_t size)
+{
+	struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = start, .l_len = size};
+
+	return fcntl(directory, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK ? lock.l_start : 0;
+}
+
+unsigned drain_marker_daemons(int directory)
+{
+	off_t first = find_lock(directory, 0, 0);
+
+	if (first == 0)
+		return 0;
+	return find_lock(directory, 0, first) != 0 || find_lock(directory, first + 1, 0) != 0 ? 2 : 1;
+}

@@ -1,0 +1,46 @@
+/*
+ * drain_survey.c - see drain_survey.h.
+ */
+#include "cmd/member/drain_survey.h"
+
+#include <stdio.h>
+
+#define LINE_SIZE 512
+
+static void append(struct buffer *out, const char *kind, const char *name, const char *text)
+{
+	char line[LINE_SIZE];
+
+	if (kind)
+		snprintf(line, sizeof line, "%s '%s' %s\n", kind, name, text);
+	else
+		snprintf(line, sizeof line, "the lock group %s\n", text);
+	buffer_append(out, bytes_of_text(line));
+}
+
+void drain_survey_add(struct drain_survey *survey, const char *kind, const char *name, enum drain_state state)
+{
+	append(&survey->pending, kind, name, group_drain_text(state));
+	if (state == DRAIN_DONE || state == DRAIN_MOVING || state == DRAIN_CATCHING_UP)
+		return;
+	append(&survey->obstacles, kind, name, group_drain_text(state));
+	if (state == DRAIN_NO_LEADER)
+		survey->unsettled++;
+	else
+		survey->refusing++;
+}
+
+void drain_survey_add_closed(struct drain_survey *survey, const char *kind, const char *name)
+{
+	static const char text[] = "is not open on this host, so its vote cannot be handed over; see the daemon's log";
+
+	append(&survey->pending, kind, name, text);
+	append(&survey->obstacles, kind, name, text);
+	survey->unsettled++;
+}
+
+void drain_survey_fini(struct drain_survey *survey)
+{
+	buffer_fini(&survey->obstacles);
+	buffer_fini(&survey->pending);
+}

@@ -1,0 +1,29 @@
+/*
+ * drain_survey.h - collects what the groups of a daemon still need before it is drained (groups/group_drain.h).
+ */
+#ifndef CMD_MEMBER_DRAIN_SURVEY_H
+#define CMD_MEMBER_DRAIN_SURVEY_H
+
+#include "groups/group_drain.h"
+
+enum drain_mode {
+	DRAIN_OFF,
+	DRAIN_ON,
+	DRAIN_FORCED,  /* see drain_terms */
+	DRAIN_COMPLETE /* no group is opened */
+};
+
+struct drain_survey {
+	bool is_forced;          /* set by the caller */
+	size_t refusing;         /* groups that cannot be left */
+	size_t unsettled;        /* groups for which that is not known yet */
+	struct buffer obstacles; /* one line for each group of these two kinds */
+	struct buffer pending;   /* one line for each group that has not been left */
+};
+
+/* Each adds a group that has not been left. kind: NULL for the lock group. */
+void drain_survey_add(struct drain_survey *survey, const char *kind, const char *name, enum drain_state state);
+void drain_survey_add_closed(struct drain_survey *survey, const char *kind, const char *name);
+void drain_survey_fini(struct drain_survey *survey);
+
+#endif

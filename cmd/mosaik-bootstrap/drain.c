@@ -1,0 +1,168 @@
+/*
+ * drain.c - see drain.h.
+ */
+#include "cmd/mosaik-bootstrap/drain.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/memory.h"
+#include "cmd/member/drain_marker.h"
+#include "cmd/options/notice.h"
+
+/* All times are in msec. */
+#define POLL_IDLE 1000
+#define POLL_BUSY 100
+#define ELECTION_WAIT 5000 /* for which a request waits for a leader, or for a store to open */
+
+struct drain {
+	const char *path;
+	struct id peer;
+	int directory; /* -1: not open */
+	enum drain_marker marker;
+	msec poll_at;
+	msec decide_by;        /* for a request; 0: there is none */
+	struct buffer reasons; /* as last written */
+	bool has_warned;
+};
+
+/* The directory may be created, or removed and created again, while the daemon runs. */
+static void read_marker(struct drain *drain)
+{
+	struct stat status;
+
+	if (drain->directory >= 0 && fstat(drain->directory, &status) == 0 && status.st_nlink == 0) {
+		close(drain->directory);
+		drain->directory = -1;
+	}
+	if (drain->directory < 0) {
+		drain->directory = open(drain->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+		if (drain->directory < 0)
+			return;
+		drain_marker_register(drain->directory, &drain->peer);
+	}
+	(void)drain_marker_read(drain->directory, &drain->marker); /* after an error, the last state stays in force */
+}
+
+static bool move_marker(struct drain *drain, enum drain_marker to)
+{
+	int error = drain_marker_move(drain->directory, drain->marker, to);
+
+	if (error == 0)
+		drain->marker = to;
+	else if (error != ENOENT && !drain->has_warned)
+		warn("cannot rename the drain marker in '%s': %s; retrying", drain->path, strerror(error));
+	drain->has_warned = error != 0;
+	return error == 0;
+}
+
+static void publish(struct drain *drain, const struct buffer *reasons)
+{
+	if (bytes_equal(buffer_bytes(reasons), buffer_bytes(&drain->reasons)) && drain->decide_by == 0)
+		return;
+	buffer_clear(&drain->reasons);
+	buffer_append(&drain->reasons, buffer_bytes(reasons));
+	drain_marker_write_reasons(drain->directory, buffer_bytes(reasons));
+}
+
+static bool is_request(enum drain_marker marker)
+{
+	return marker == MARKER_REQUEST || marker == MARKER_REQUEST_FORCED;
+}
+
+static void decide(struct drain *drain, msec now, const struct drain_survey *survey)
+{
+	if (drain->decide_by == 0)
+		drain->decide_by = now + ELECTION_WAIT;
+	if (survey->refusing == 0 && survey->unsettled == 0) {
+		if (move_marker(drain, survey->is_forced ? MARKER_ACTIVE_FORCED : MARKER_ACTIVE))
+			notice("draining: this node is leaving its stores and the lock group");
+	} else if (survey->refusing > 0 || now >= drain->decide_by) {
+		publish(drain, &survey->obstacles);
+		(void)move_marker(drain, MARKER_REFUSED);
+	}
+}
+
+static void advance(struct drain *drain, msec now, struct stores *stores, struct lock_service *locks)
+{
+	enum drain_mode mode = drain_mode(drain);
+	struct drain_survey survey = {.is_forced = mode == DRAIN_FORCED || drain->marker == MARKER_REQUEST_FORCED};
+
+	if (!is_request(drain->marker) && mode != DRAIN_ON && mode != DRAIN_FORCED)
+		return;
+	lock_service_survey(locks, now, &survey);
+	stores_survey(stores, now, &survey);
+	if (is_request(drain->marker)) {
+		decide(drain, now, &survey);
+	} else {
+		publish(drain, &survey.pending);
+		if (survey.pending.size == 0 && move_marker(drain, MARKER_DONE))
+			notice("drained: this node serves no store and no lock until 'mosaik node resume'");
+	}
+	drain_survey_fini(&survey);
+}
+
+struct drain *drain_open(const char *directory, const struct id *peer)
+{
+	struct drain *drain = memory_new(sizeof *drain);
+
+	*drain = (struct drain){.path = directory, .peer = *peer, .directory = -1};
+	read_marker(drain);
+	/* The command that waited for this request has already reported a failure. */
+	if (is_request(drain->marker))
+		(void)move_marker(drain, MARKER_NONE);
+	if (drain_mode(drain) != DRAIN_OFF)
+		warn("this node is %s: run 'mosaik node resume' to serve its stores and locks again",
+			drain->marker == MARKER_DONE ? "drained" : "being drained");
+	return drain;
+}
+
+void drain_close(struct drain *drain)
+{
+	if (!drain)
+		return;
+	if (drain->directory >= 0)
+		close(drain->directory);
+	buffer_fini(&drain->reasons);
+	memory_free(drain);
+}
+
+enum drain_mode drain_mode(const struct drain *drain)
+{
+	enum drain_marker marker = drain ? drain->marker : MARKER_NONE;
+
+	if (marker == MARKER_DONE)
+		return DRAIN_COMPLETE;
+	if (marker == MARKER_ACTIVE_FORCED)
+		return DRAIN_FORCED;
+	return marker == MARKER_ACTIVE ? DRAIN_ON : DRAIN_OFF;
+}
+
+void drain_turn(struct drain *drain, msec now, struct stores *stores, struct lock_service *locks)
+{
+	enum drain_mode mode;
+
+	if (drain && now >= drain->poll_at) {
+		read_marker(drain);
+		if (!is_request(drain->marker))
+			drain->decide_by = 0;
+		if (drain->marker == MARKER_RESUME && move_marker(drain, MARKER_NONE)) {
+			publish(drain, &(struct buffer){0});
+			notice("resumed: this node joins its stores and the lock group again");
+		}
+		advance(drain, now, stores, locks);
+		mode = drain_mode(drain);
+		drain->poll_at = now +
+			(is_request(drain->marker) || mode == DRAIN_ON || mode == DRAIN_FORCED ? POLL_BUSY : POLL_IDLE);
+	}
+	lock_service_drain(locks, now, drain_mode(drain));
+	stores_drain(stores, drain_mode(drain));
+}
+
+msec drain_deadline(const struct drain *drain)
+{
+	return drain ? drain->poll_at : MSEC_NEVER;
+}

@@ -1,0 +1,24 @@
+/*
+ * drain.h - the daemon's side of `mosaik node drain` and `resume`. It polls the marker file (cmd/member/drain_marker.h).
+ *
+ * A request is accepted only if the lock group and every store can be left, so a refused drain changes nothing.
+ */
+#ifndef BOOTSTRAP_DRAIN_H
+#define BOOTSTRAP_DRAIN_H
+
+#include "cmd/member/lock_service.h"
+#include "cmd/mosaik-bootstrap/stores.h"
+
+struct drain;
+
+/* directory: of the daemon, borrowed; it need not exist yet. Here and below, NULL is a daemon that cannot be drained. */
+struct drain *drain_open(const char *directory, const struct id *peer);
+void drain_close(struct drain *drain);
+
+/* The mode in which the stores and the lock server start. */
+enum drain_mode drain_mode(const struct drain *drain);
+/* Call it in every turn, before the turns of the stores and the lock server. Either may be NULL. */
+void drain_turn(struct drain *drain, msec now, struct stores *stores, struct lock_service *locks);
+msec drain_deadline(const struct drain *drain);
+
+#endif

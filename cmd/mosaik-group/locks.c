@@ -1,0 +1,80 @@
+/*
+ * locks.c - locks: lists the locks that the lock servers have granted.
+ */
+#include <errno.h>
+#include <string.h>
+
+#include "cmd/io/listing.h"
+#include "cmd/member/lock_service.h"
+#include "cmd/mosaik-group/subcommands.h"
+#include "cmd/options/printed.h"
+#include "locks/lock_list.h"
+
+enum { LOCKS_NAME, LOCKS_HOST, LOCKS_TOKEN, LOCKS_WAITERS };
+
+static const struct column columns[] = {{"name", COLUMN_NAME}, {"host", COLUMN_TEXT}, {"token", COLUMN_NUMBER},
+	{"waiters", COLUMN_NUMBER}, {.name = NULL}};
+
+static void print_lock(void *self, const struct lock_listed *lock)
+{
+	struct listing *listing = self;
+	struct bytes host = lock_list_host(&lock->holder);
+	struct id id;
+
+	if (lock->name.size != ID_SIZE)
+		return; /* the servers' own */
+	memcpy(id.byte, lock->name.data, ID_SIZE);
+	listing_name(listing, LOCKS_NAME, &id, lock->label);
+	if (host.size > 0)
+		listing_text(listing, LOCKS_HOST, host);
+	listing_number(listing, LOCKS_TOKEN, lock->token);
+	listing_number(listing, LOCKS_WAITERS, lock->waiters);
+	listing_end_row(listing);
+}
+
+static int print_locks(const struct common *common, struct bytes answer)
+{
+	struct listing *listing = listing_open(common, columns);
+	size_t rows;
+	int status = EXIT_YES;
+
+	if (lock_list_decode(answer, print_lock, listing) != OK)
+		status = remote_malformed();
+	else if (listing_finish(listing, &rows) != OK)
+		status = printed_not(errno);
+	listing_free(listing);
+	return status;
+}
+
+static int list(const struct common *common, struct remote *remote)
+{
+	struct buffer query = {0};
+	struct client_fact answer;
+	enum error error;
+
+	remote_require(remote, SKILL_LOCK_LIST);
+	if (!remote_member_has(remote, SKILL_LOCK_LIST) && !remote_move(remote)) {
+		report("older-member", NULL, "all lock servers run an older version, which cannot list locks: upgrade one");
+		return EXIT_PROTOCOL;
+	}
+	lock_list_encode_query(&query);
+	error = remote_ask(remote,
+		&(struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG, .bytes = buffer_bytes(&query)}, &answer);
+	buffer_fini(&query);
+	return error == OK ? print_locks(common, answer.bytes) : remote_outcome(remote, error);
+}
+
+int locks_run(const struct group_settings *settings, int operands)
+{
+	struct remote *remote;
+
+	if (operands > 0)
+		usage_error("locks takes no operand");
+	listing_check(&settings->common, columns);
+	remote = remote_find(&(struct remote_wanted){.common = &settings->common,
+		.kind = LOCK_GROUP_KIND,
+		.name = LOCK_GROUP_NAME,
+		.missing = "no lock server can be reached",
+		.is_brief = true});
+	return remote_free(remote, list(&settings->common, remote));
+}

@@ -1,0 +1,33 @@
+/*
+ * mosaik-node - retires a host: drains its daemon, or removes it after it has died.
+ */
+#include <string.h>
+
+#include "cmd/client/remove.h"
+#include "cmd/mosaik-node/drain.h"
+
+static int run(const struct node_settings *settings, int count, char **operand)
+{
+	const char *name = options_subcommand(&command, &settings->common, count > 0 ? operand[0] : NULL)->name;
+	int wanted = strcmp(name, "remove") == 0 ? 2 : 1;
+
+	if (count > wanted)
+		usage_error("unexpected operand '%s'%s", operand[wanted],
+			wanted == 1 ? ": run this command on the host of the daemon" : "");
+	if (wanted == 1)
+		return strcmp(name, "drain") == 0 ? drain_run(settings) : resume_run(settings);
+	if (count < wanted)
+		usage_error("remove needs a host name or an id prefix");
+	options_require_network(&settings->common);
+	return remove_everywhere(&settings->common, &settings->keys, operand[1]);
+}
+
+int main(int argc, char **argv)
+{
+	struct node_settings settings = settings_defaults;
+	int first = options_parse(&command, argc, argv, &settings);
+	int status = run(&settings, argc - first, argv + first);
+
+	options_free(&command, &settings);
+	return status;
+}

@@ -1,0 +1,32 @@
+/*
+ * settings.c - the options of mosaik-node.
+ */
+#include "cmd/mosaik-node/settings.h"
+
+#define TIMEOUT_DEFAULT 60000 /* msec */
+#define FIELD(member, type) OPTION_FIELD(struct node_settings, member, type)
+
+const struct node_settings settings_defaults = {.common = COMMON_DEFAULTS(TIMEOUT_DEFAULT)};
+
+static const struct option_row rows[] = {
+	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "address the daemon that uses DIR"},
+	{0, "force", OPTION_FLAG, FIELD(force, bool), NULL, NULL, "drain even if a store is left with one voter"},
+	{'k', "key", OPTION_TEXTS, FIELD(keys, struct texts), "FILE", "MOSAIK_GROUP_KEY",
+		"try the store key in FILE; repeatable"},
+	{.name = NULL}};
+
+static const struct subcommand subcommands[] = {{"drain", "[--force]", "make this host's daemon leave every store"},
+	{"resume", "", "undo a drain"}, {"remove", "PEER", "remove a dead host from every store"}, {.name = NULL}};
+
+static const struct scope scopes[] = {{"data", "drain resume"}, {"force", "drain"}, {"key", "remove"}, {.options = NULL}};
+
+static const char *const examples[] = {"mosaik-node drain", "mosaik-node remove web3", NULL};
+
+const struct command command = {.name = "mosaik-node",
+	.usage = "[options] SUBCOMMAND [PEER]",
+	.examples = examples,
+	.options = rows,
+	.subcommands = subcommands,
+	.scopes = scopes,
+	.common = "network network-file peer identity bind no-local discover timeout wait quiet verbose",
+	.network_optional = true};

@@ -1,0 +1,193 @@
+#!/usr/bin/env bats
+# Draining and removing hosts, and deleting stores. Daemon N has the host name webN and the data directory N.
+load helper
+load typist
+
+man=$BATS_TEST_DIRNAME/../../man
+
+setup() {
+	setup_network
+	# shellcheck disable=SC2034  # used by typist.bash
+	declare -gA keys shell screen entered since last
+	declare -ga at daemon
+	export MOSAIK_SERVICE_DIR=$PWD/service.1 MOSAIK_NETWORK_FILE=$PWD/net
+	unset MOSAIK_NETWORK
+	mosaik-key network >net
+	echo 'serve map conf --lan --expect 3' >conf
+	for n in 1 2 3 4; do at[n]=$(free_address); done
+}
+
+teardown() { leave; teardown_network; }
+
+# start N...: the first three name each other.
+start() {
+	local n
+	for n; do
+		mkdir -p "service.$n"
+		RUNTIME_DIRECTORY=$PWD/service.$n MOSAIK_RUNTIME_DIR=$PWD/run.$n ready mosaik-bootstrap --config conf --data "$n" \
+			--name "web$n" -b "${at[n]}" -p "${at[1]}" -p "${at[2]}" -p "${at[3]}" >/dev/null 2>>"$n.err"
+		daemon[n]=$pid
+	done
+}
+
+end() { # SIGNAL N
+	kill "-$1" "${daemon[$2]}"
+	status_of "${daemon[$2]}"
+}
+
+# hosts_are HOSTS VOTERS: of the map and of the lock group
+hosts_are() {
+	local members
+	for members in "mosaik-map members conf" "mosaik-group members --locks"; do
+		[ "$($members -o host | sort | xargs)" = "$1" ] || return 1
+		[ "$($members -o role,up | grep -cE '^(leader|voter).yes')" = "$2" ] || return 1
+	done
+}
+
+# try_item VERB: types the example of a verb in mosaik-store(1).
+try_item() {
+	{
+		printf '.Dd May 1, 2026\n.Dt X 1\n.Os\n.Sh EXAMPLES\nNext:\n.Bd -literal -offset indent\n'
+		sed -n "/^\.It Cm $1 /,/^\.Ed/p" "$man/mosaik-store.1" | sed '1,/^\.Bd/d'
+	} >item.1
+	try item.1 EXAMPLES
+}
+
+@test "drain hands over every vote, lasts across a restart, and resume undoes it" {
+	start 1 2 3
+	mosaik-map put conf a 1 -w 20
+	eventually hosts_are "web1 web2 web3" 3
+	run -75 mosaik node drain
+	[[ $output == *"the lock group would have one voter"*"map 'conf' would have one voter"* ]]
+	hosts_are "web1 web2 web3" 3
+	start 4
+	eventually hosts_are "web1 web2 web3 web4" 3
+
+	run -0 mosaik node drain
+	end KILL 1
+	export MOSAIK_SERVICE_DIR=$PWD/service.2
+	eventually hosts_are "web2 web3 web4" 3
+	run -0 mosaik-map put conf a 2
+	start 1
+	kill -HUP "${daemon[1]}"
+	run -0 mosaik node drain --data 1
+	run -0 mosaik-map drop conf --data 1
+	hosts_are "web2 web3 web4" 3
+	run -0 mosaik node resume --data 1
+	eventually hosts_are "web1 web2 web3 web4" 3
+	[ "$(mosaik-map get conf a)" = 2 ]
+}
+
+@test "drain never gives up the only copy, and a lock client outlives its drained servers" {
+	start 1 2 3
+	export MOSAIK_SERVICE_DIR=$PWD/service.3
+	mosaik-map put conf a 1 -w 20
+	eventually hosts_are "web1 web2 web3" 3
+	MOSAIK_RUNTIME_DIR=$PWD/idle mosaik-group lock l -- true
+	MOSAIK_RUNTIME_DIR=$PWD/named mosaik-group -p "${at[1]}" -p "${at[2]}" -p "${at[3]}" lock l -- true
+	background mosaik-group lock deploy/web --name client -- sh -c 'echo $MOSAIK_LOCK_TOKEN >token; read -r _ <release'
+	holder=$pid
+	mkfifo release
+	is_listed() { [ "$(mosaik-group locks | xargs)" = "deploy/web client $(cat token) 0" ]; }
+	eventually is_listed
+	for n in 1 2; do
+		run -0 mosaik node drain --force --data "$n"
+		end TERM "$n"
+	done
+	run -75 mosaik node drain --force
+	[[ $output == *"map 'conf' has no other replica on disk"* ]]
+	[ "$(mosaik-map get conf a)" = 1 ]
+
+	MOSAIK_RUNTIME_DIR=$PWD/idle run -0 mosaik-group lock l -W "$(scaled 20)" -- true
+	[ "$(cut -d @ -f 2 idle/*/keepers)" = "${at[3]}" ]
+	MOSAIK_RUNTIME_DIR=$PWD/named run -0 mosaik-group -p "${at[1]}" -p "${at[2]}" -p "${at[3]}" lock l --try -- true
+	MOSAIK_RUNTIME_DIR=$PWD/new run -69 mosaik-group -p "${at[1]}" -p "${at[2]}" -p "${at[3]}" lock l --try -- true
+	is_listed
+	echo >release
+	status_of "$holder"
+	[ "$exit_status" = 0 ]
+	[ -z "$(mosaik-group locks)" ]
+}
+
+@test "a drain that no daemon accepts has no later effect" {
+	run -69 mosaik node drain --data 1
+	start 1
+	kill -STOP "${daemon[1]}"
+	run -124 mosaik node drain -W 200ms
+	end KILL 1
+	run -69 mosaik node drain
+	run ! compgen -G '1/drain*'
+	run -64 mosaik node drain web1
+}
+
+@test "remove refuses a live host, names the stores that it cannot open, and lets the host rejoin" {
+	mosaik-key gen store.key >/dev/null
+	echo "serve set secret --lan --expect 3 -k $PWD/store.key" >>conf
+	start 1 2 3
+	mosaik-set add secret x -k store.key -w 20
+	eventually hosts_are "web1 web2 web3" 3
+	[ "$(mosaik-catalog peers web2 -o id)" = "$(mosaik-key pub 2/bootstrap.key)" ]
+	run -0 mosaik-catalog ping web2 -c 1
+	run -0 mosaik-catalog metrics web2
+	run -75 mosaik node remove web3
+	run -75 mosaik-map declare-dead conf web3
+	run -69 mosaik node remove web9 -k store.key
+	end KILL 3
+	run -77 mosaik node remove web3
+	[[ $output == *"map 'conf' now has one voter"*"set 'secret' was skipped"* ]]
+	hosts_are "web1 web2" 1
+	id=$(mosaik-key pub 3/bootstrap.key)
+	run -0 mosaik node remove "${id:0:10}" -k 1/bootstrap.key -k store.key
+	[ "$(mosaik-set status secret -k store.key -o voters)" = 1 ]
+	run -1 mosaik-map declare-dead conf "$id"
+	eventually eval '! mosaik-catalog peers web3'
+	run -0 mosaik node remove web3 -k store.key
+	start 3
+	eventually hosts_are "web1 web2 web3" 3
+}
+
+@test "remove points to recover for a store without a quorum" {
+	start 1 2 3
+	eventually hosts_are "web1 web2 web3" 3
+	end KILL 2
+	end KILL 3
+	eventually eval '! mosaik-map status conf -L'
+	run -69 mosaik node remove web3 -W 2
+	[[ $output == *"map 'conf' was skipped"*recover* ]]
+}
+
+@test "drop deletes only a store that is not served, and the last replica of an empty store leaves" {
+	printf 'serve pqueue jobs -T u64:str:json --capacity 5 --lan\nserve map conf\n' >conf
+	start 1
+	mosaik-map put conf a 1 -w 20
+	mosaik-pqueue push jobs 1 a '{}' -w 20
+	run -75 mosaik-map drop conf
+	echo '# nothing' >conf
+	kill -HUP "${daemon[1]}"
+	eventually grep -q "map 'conf' is still served" 1.err
+	run -75 mosaik-map drop conf
+	mosaik-map clear conf
+	mosaik-pqueue clear jobs
+	kill -HUP "${daemon[1]}"
+	run -78 mosaik-set drop conf
+	run -78 mosaik-pqueue drop jobs -n another-network --data 1
+	eventually mosaik-pqueue drop jobs
+	eventually eval '! mosaik-map len conf'
+	try_item drop
+	run ! compgen -G '1/*/label'
+	run -78 mosaik-map drop conf
+}
+
+@test "mosaik-node(1), and declare-dead in mosaik-store(1)" {
+	start 1 2 3
+	eventually hosts_are "web1 web2 web3" 3
+	sed '/^\.Ss A dead host/,$d' "$man/mosaik-node.1" >drain.1
+	try drain.1 EXAMPLES
+	eventually hosts_are "web1 web2 web3" 3
+	end TERM 3
+	try_item declare-dead
+	start 3
+	eventually hosts_are "web1 web2 web3" 3
+	end TERM 3
+	try "$man/mosaik-node.1" 'A dead host'
+}

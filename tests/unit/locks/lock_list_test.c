@@ -1,0 +1,75 @@
+/*
+ * lock_list_test.c - the listing of held locks, and the names that it adds to them.
+ */
+#include "locks/lock_list.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+/* Frees the command. */
+static void apply(const struct state *locks, struct buffer *command)
+{
+	struct buffer result = {0};
+
+	locks->ops->apply(locks->self, &(struct state_moment){.position = 1, .term = 1}, buffer_bytes(command), &result, NULL);
+	buffer_fini(command);
+	buffer_fini(&result);
+}
+
+static void run(const struct state *locks, enum lock_verb verb, const struct id *lock, const struct id *owner)
+{
+	struct buffer command = {0};
+
+	lock_command_encode(&(struct lock_command){verb, bytes_of(lock->byte, ID_SIZE), *owner, .token_min = 7}, &command);
+	apply(locks, &command);
+}
+
+static void check_lock(void *self, const struct lock_listed *lock)
+{
+	++*(int *)self;
+	assert_true(bytes_equal(lock->label, bytes_of_text("deploy/web")));
+	assert_true(bytes_equal(lock_list_host(&lock->holder), bytes_of_text("1234567890123")));
+	assert_int_equal(lock->token, 7);
+	assert_int_equal(lock->waiters, 1);
+}
+
+static void a_label_is_listed_but_is_not_part_of_the_content(void **state)
+{
+	struct state locks = lock_state_new();
+	struct id lock = {{1}}, released = {{2}}, holder = {{3}}, waiter = {{4}}, before, after;
+	struct buffer message = {0}, answer = {0};
+	int count = 0;
+
+	(void)state;
+	lock_list_mark_owner(&holder, "1234567890123\xc3\xa4.example.org");
+	assert_int_equal(lock_list_host(&waiter).size, 0);
+	run(&locks, LOCK_OPEN, &lock, &holder);
+	run(&locks, LOCK_ACQUIRE, &lock, &holder);
+	run(&locks, LOCK_ACQUIRE, &lock, &waiter);
+	run(&locks, LOCK_ACQUIRE, &released, &waiter);
+	run(&locks, LOCK_RELEASE, &released, &waiter);
+	before = locks.ops->hash(locks.self);
+	lock_list_encode_label(&lock, &holder, "deploy/web", &message);
+	apply(&locks, &message);
+	after = locks.ops->hash(locks.self);
+	assert_true(id_equal(&before, &after));
+	lock_list_encode_query(&message);
+	assert_int_equal(locks.ops->query(locks.self, buffer_bytes(&message), &answer), OK);
+	assert_int_equal(lock_list_decode(bytes_of(answer.data, answer.size - 1), check_lock, &count), ERROR_MALFORMED);
+	assert_int_equal(lock_list_decode(buffer_bytes(&answer), check_lock, &count), OK);
+	assert_int_equal(count, 1);
+	buffer_fini(&message);
+	buffer_fini(&answer);
+	locks.ops->free(locks.self);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {cmocka_unit_test(a_label_is_listed_but_is_not_part_of_the_content)};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -11,7 +11,6 @@
 #include "cmd/mosaik-backup/subcommands.h"
 #include "cmd/options/exit.h"
 #include "keys/key.h"
-#include "wire/skill.h"
 
 #define STALL_MAX 30000 /* msec to wait for one reply, without -W */
 #define END_WITHIN 2000 /* msec; the store is already restored, so the cleanup must not delay the exit */

@@ -17,6 +17,7 @@
 #include "base/id.h"
 #include "collections/collection.h"
 #include "collections/result.h"
+#include "wire/skill.h"
 
 #define STAGING_PART_MAX (512u << 10) /* bytes */
 #define STAGING_TIMEOUT 60000         /* msec */

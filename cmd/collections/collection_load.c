@@ -205,7 +205,8 @@ static void probe_job_states(struct loader *loader)
 	if (error == OK)
 		remote_require(loader->remote, SKILL_RESTORE);
 	else if (error == ERROR_OLDER_MEMBER)
-		warn("a replica of pqueue '%s' runs an older version: delayed and failed jobs are loaded as ready, without attempts",
+		warn("a replica of pqueue '%s' runs an older version: "
+		     "delayed and failed jobs are loaded as ready, without attempts",
 			loader->invocation->store);
 	else
 		stop_reading(loader, remote_outcome(loader->remote, error));

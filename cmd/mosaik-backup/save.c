@@ -13,7 +13,6 @@
 #include "cmd/options/exit.h"
 #include "cmd/options/group_key.h"
 #include "cmd/options/group_name.h"
-#include "wire/skill.h"
 
 #define STALL_MAX 30000   /* msec to wait for one answer, without -W */
 

@@ -27,8 +27,8 @@ struct listed_stores stores_find(const struct backup_settings *settings, const s
 bool stores_have(const struct listed_stores *stores, const char *name);
 
 /*
- * Connects to a replica, trying each -k. *wanted has the caller's flags; this function fills in the rest. Both it and *store must
- * outlive the result. On failure, prints an error, sets *status and returns NULL. Only one store can be open at a time.
+ * Connects to a replica, trying each -k. *wanted has the caller's flags; this function fills in the rest. Both it and *store
+ * must outlive the result. On failure, prints an error, sets *status and returns NULL. Only one store can be open at a time.
  */
 struct remote *store_open(const struct backup_settings *settings, const struct listed_store *store,
 	struct remote_wanted *wanted, int *status);

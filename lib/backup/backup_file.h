@@ -38,8 +38,8 @@ struct backup {
 };
 
 /*
- * Verifies all checksums and indexes the sections. `file` must outlive *out. ERROR_MALFORMED: not a backup. ERROR_NEWER_RELEASE:
- * a later version wrote it. ERROR_BAD_SIGNATURE: truncated or damaged.
+ * Verifies all checksums and indexes the sections. `file` must outlive *out. ERROR_MALFORMED: not a backup.
+ * ERROR_NEWER_RELEASE: a later version wrote it. ERROR_BAD_SIGNATURE: truncated or damaged.
  */
 MUST_CHECK enum error backup_open(struct bytes file, struct backup *out);
 void backup_fini(struct backup *backup);

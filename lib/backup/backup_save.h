@@ -1,12 +1,14 @@
 /*
  * backup_save.h - copies one store into a section of a backup, from the answers to export_items (collections/export.h).
  *
- * A snapshot belongs to one link. After a failover the section is abandoned, and begins again from a new snapshot.
+ * The member needs SKILL_SNAPSHOT_READS. A snapshot belongs to one link, so after a failover the section is abandoned, and
+ * begins again from a new snapshot.
  */
 #ifndef BACKUP_BACKUP_SAVE_H
 #define BACKUP_BACKUP_SAVE_H
 
 #include "backup/backup_file.h"
+#include "wire/skill.h"
 
 #define BACKUP_SAVE_TRIES 5   /* snapshots of one store */
 

@@ -87,3 +87,14 @@ meanwhile() { IFS= read -r line && echo "$line" && "$@" >/dev/null </dev/null &&
 	[[ $output == *"another kind of store"* ]]
 	[ "$(mosaik-map len other)" = 4 ]
 }
+
+@test "ls on the stdin of a replica lists several pages" {
+	replicas map m a
+	seq -f $'%0100g\t0' 25000 | mosaik-map load m
+	mkfifo lines
+	exec 8<>lines
+	ready mosaik-map serve m - -q --lan <lines >out
+	echo ls >&8
+	eventually grep -q 025000 out
+	mosaik-map ls m | cmp - out
+}

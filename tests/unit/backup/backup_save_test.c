@@ -14,6 +14,7 @@
 #include "collections/map_wire.h"
 #include "collections/result.h"
 #include "collections/sequence.h"
+#include "service/client_wire.h"
 
 struct bench {
 	struct state map;
@@ -203,9 +204,35 @@ static void pages_with_states_omit_no_entry(void **unused)
 	bench_fini(&bench);
 }
 
+/* Other versions rely on these bytes. */
+static void a_snapshot_request_keeps_its_encoding(void **unused)
+{
+	uint8_t expected[] = {0x87, 2, 9, 1, 0, 0, 0x44, 0x82, 0x18, 33, 5, 2};
+	struct client_request request = {.kind = REQUEST_QUERY,
+		.ticket = 9,
+		.level = QUERY_STRONG,
+		.snapshot = SNAPSHOT_CONTINUE};
+	struct buffer query = {0};
+	struct blob *message;
+
+	(void)unused;
+	export_items(&query, 5);
+	request.bytes = buffer_bytes(&query);
+	message = client_wire_request(&request);
+	assert_true(bytes_equal(blob_bytes(message), bytes_of(expected, sizeof expected)));
+	for (uint8_t snapshot = 0; snapshot <= 3; snapshot++) {
+		expected[sizeof expected - 1] = snapshot;
+		assert_int_equal(client_wire_decode_request(bytes_of(expected, sizeof expected), &request),
+			snapshot == 1 || snapshot == 2 ? OK : ERROR_MALFORMED);
+	}
+	blob_drop(message);
+	buffer_fini(&query);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_snapshot_request_keeps_its_encoding),
 		cmocka_unit_test(later_writes_are_not_saved),
 		cmocka_unit_test(a_lost_link_restarts_the_store),
 		cmocka_unit_test(restarts_are_bounded_and_leave_no_store),

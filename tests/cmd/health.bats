@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Health of stores under faults, as status, members, groups, top and doctor report it.
+# shellcheck disable=SC2154  # background sets pid
 load helper
 load collections
 

@@ -26,7 +26,7 @@
 
 struct backup_output {
 	const char *path;
-	int fd;		  /* of the new file; -1: stdout is used */
+	int fd;    /* of the new file; -1: stdout is used */
 	int directory;
 	char name[PATH_MAX];     /* in `directory`, after symbolic links */
 	char temporary[64];      /* its present name in `directory`; "": none */

@@ -37,7 +37,7 @@ struct lock_service *lock_service_open(struct session *session, const struct ses
 bool lock_service_on_fact(struct lock_service *lock_service, msec now, const struct node_fact *fact);
 void lock_service_turn(struct lock_service *lock_service, msec now);
 msec lock_service_deadline(const struct lock_service *lock_service);
-/* Call it in every turn. While a drain is on, the server leaves the group as soon as that is safe. DRAIN_OFF makes it rejoin. */
+/* Call it in every turn. During a drain, the server leaves the group as soon as that is safe. DRAIN_OFF makes it rejoin. */
 void lock_service_drain(struct lock_service *lock_service, msec now, enum drain_mode mode);
 void lock_service_survey(const struct lock_service *lock_service, msec now, struct drain_survey *survey);
 /* Stops gracefully: a visitor leaves the group, a permanent server keeps its vote. Call it in every turn until it returns true,

@@ -93,7 +93,8 @@ static int print_metrics(struct catalog_client *guest, const char *prefix)
 		(void)!gethostname(host, sizeof host - 1);
 	card = choose(catalog_client_catalog(guest), prefix, host);
 	if (!card) {
-		report("no-peer", hints, prefix ? "no node has the host name or id prefix '%s'" : "no node runs on host '%s'",
+		report("no-peer", hints,
+			prefix ? "no node has an id that begins with '%s', or that host name" : "no node runs on host '%s'",
 			prefix ? prefix : host);
 		return EXIT_UNAVAILABLE;
 	}

@@ -107,7 +107,7 @@ static void open_to_id(struct catalog_client *guest, const struct catalog_settin
 	if (count > 1)
 		fail(EXIT_USAGE, "ambiguous", NULL, "%zu peers have %s '%s'", count,
 			name.is_host ? "the host name" : "an id that begins with", prefix);
-	fail(EXIT_UNAVAILABLE, "no-peer", NULL, "no peer of network '%s' has the host name or id prefix '%s'",
+	fail(EXIT_UNAVAILABLE, "no-peer", NULL, "no peer of network '%s' has an id that begins with '%s', or that host name",
 		settings->common.network_text, prefix);
 }
 

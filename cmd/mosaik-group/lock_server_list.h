@@ -24,7 +24,7 @@ void lock_server_list_free(struct texts *found);                            /* f
 /* Remembers common->peers for clients without -p. status: of the history that passed the quorum check.
  * are_listed: remember only the servers that it shows as permanent, if there are any. */
 void lock_server_list_remember(const struct common *common, const struct client_status *status, bool are_listed);
-/* Remembers the permanent members in the catalog instead. Returns false, and changes nothing, if a voter is not listed there. */
+/* Remembers the permanent members in the catalog instead. Returns false, and changes nothing, if it lacks a voter. */
 bool lock_server_list_renew(const struct common *common, const struct client_status *status, const struct catalog *catalog);
 /* Returns whether common->peers were last remembered with this history. */
 bool lock_server_list_knows(const struct common *common, const struct id *lineage);

@@ -1,7 +1,7 @@
 /*
  * group_drain.h - decides when a member may leave its group at an operator's request, without endangering the data.
  *
- * Unlike group_leave, a drain has no timeout and can be cancelled. The member makes itself an observer, so that the leader moves
+ * Unlike group_leave, a drain has no timeout and can be cancelled. The member becomes an observer, so that the leader moves
  * its vote elsewhere, and it keeps replicating until that change is committed. An observer cannot be elected, so the member
  * returns to its own preference whenever the group has no leader or needs it again.
  */

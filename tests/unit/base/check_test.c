@@ -12,13 +12,22 @@
 #include <cmocka.h>
 
 #include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+/* qemu-user would add a line of its own about the signal. abort() still ends the process when this handler returns. */
+static void close_stderr(int number)
+{
+	(void)number;
+	close(STDERR_FILENO);
+}
+
 static void find_a_bug(void)
 {
+	signal(SIGABRT, close_stderr);
 	check_failed("lib/a.c", 12, "x > 0");
 }
 

@@ -630,8 +630,6 @@ bool group_client_retry(struct group_client *client, msec now, enum error reason
 {
 	if (reason == ERROR_NOT_ALLOWED)
 		return group_client_move(client, now); /* this member is read-only */
-	if (reason == ERROR_NOT_LEADER && !may_wait(client, now) && !client->options.is_local)
-		return group_client_move(client, now); /* this member is stopping, or has a disk fault */
 	if (!is_retryable(reason) || !may_wait(client, now) || (client->options.is_local && is_refusal(reason)))
 		return false;
 	client->delivery = DELIVERY_NONE;

@@ -175,6 +175,8 @@ static void at_every_step(bool is_full)
 	char before[80];
 	int at = 1;
 
+	if (getenv("TEST_EMULATED"))
+		skip();   /* qemu-user 7.2 aborts when the fork of a threaded process starts a thread */
 	fill(&bench);
 	bench_close(&bench);
 	snprintf(before, sizeof before, "%s.before", bench.directory);

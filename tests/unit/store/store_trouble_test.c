@@ -169,6 +169,8 @@ static void limits_are_no_damage(void **state)
 	struct bench bench;
 
 	(void)state;
+	if (getenv("TEST_EMULATED"))
+		skip();   /* qemu-user ignores RLIMIT_AS */
 	begin(&bench);
 	if (!getenv("SANITIZED") || !*getenv("SANITIZED"))   /* a sanitizer has mapped more than this before */
 		assert_int_equal(open_under(&bench, RLIMIT_AS, (rlim_t)800 << 20), ENOMEM);

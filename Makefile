@@ -128,7 +128,7 @@ fuzz-%: analyze-deps
 # The same tree gives the same archive.
 DIST := mosaik-$(VERSION)
 dist:
-	@mkdir -p build
+	@mkdir -p build && rm -f build/mosaik-*.tar.gz
 	$Qtar -cz --exclude=./build --exclude=./.git --sort=name --owner=0 --group=0 --numeric-owner --mtime=@$(SOURCE_DATE) \
 		--transform='s,^\.,$(DIST),' -f build/$(DIST).tar.gz .
 	@echo build/$(DIST).tar.gz

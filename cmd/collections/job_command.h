@@ -17,7 +17,7 @@ struct job_command {                 /* pointers are borrowed */
 	msec stop_at;                /* see lease_client_stop_at */
 };
 
-/* Sets the job's environment variables in this process. Returns NULL if the guardian could not be started, which was reported. */
+/* Sets the job's environment variables in this process. Reports the error and returns NULL if the guardian cannot start. */
 struct guardian *job_command_start(struct remote *remote, const struct job_command *job);
 /* Converts --retry to the `tries_max` of a lease. */
 uint32_t job_command_attempts(uint64_t retries);

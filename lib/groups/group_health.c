@@ -213,7 +213,7 @@ static bool hears_leader(const struct group *group)
 	return group->leads || (leader != NULL && leader->in_raft && !is_silent(group, leader));
 }
 
-/* Lowers the health to what one set of voters allows. The two voters of a pair share a host, so they count as surviving nothing. */
+/* Lowers the health to what one set of voters allows. The two voters of a pair share a host, so a pair survives nothing. */
 static void judge_set(const struct group *group, const struct voters *voters, struct health *health)
 {
 	const struct member *survivor = raft_pair_survivor(group->raft, voters);

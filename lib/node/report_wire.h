@@ -15,7 +15,7 @@
  *      LINK        [9, peer, way, rtt us]                                    a connected peer; way: see base/address.h
  *      BACKLOG     [10, stream, group, label or null, members, offset, records, bytes, in flight, failed, age of the oldest]
  *                  Uptime and ages are in msec. BACKLOG describes one consumer group; see struct group_backlog.
- *      MEMBER      [11, group, peer, is voter, is leader, condition, host or null]   of the preceding GROUP, as the node sees it
+ *      MEMBER      [11, group, peer, is voter, is leader, condition, host or null] of the preceding GROUP, in this node's view
  *
  * Older versions end NODE before the version, and GROUP before the health.
  */

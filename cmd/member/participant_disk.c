@@ -29,6 +29,9 @@ static void report_change(const struct participant *participant, enum member_con
 	if (fault == CONDITION_DISK_FULL) {
 		warn("%s '%s' cannot write: the disk of '%s' is full: waiting for free space", kind, name, data);
 		set_fault(participant, "cannot write: its disk is full. Free some space");
+	} else if (fault == CONDITION_DISK_STALLED && group_disk(participant->group)->is_missing) {
+		warn("the files of %s '%s' in '%s' were removed or replaced: the next write will fail", kind, name, data);
+		set_fault(participant, "has lost its files, which were removed or replaced");
 	} else if (fault == CONDITION_DISK_STALLED) {
 		warn("%s '%s' cannot write: a write to '%s' has not finished in %d s: check the disk", kind, name, data,
 			HEALTH_PATIENCE / 1000);
@@ -44,15 +47,18 @@ void participant_disk_turn(struct participant *participant, msec now)
 {
 	struct group_disk disk;
 	enum member_condition fault;
-	bool is_full;
+	bool is_full, is_stalled;
 
 	if (participant->store == NULL || participant->group == NULL)
 		return;
 	disk = *group_disk(participant->group);
 	is_full = store_is_full(participant->store);
 	/* Measuring a stalled disk could block the event loop. */
-	if (is_full != disk.is_full || (now >= participant->measure_at && participant->told_disk != CONDITION_DISK_STALLED)) {
+	is_stalled = participant->told_disk == CONDITION_DISK_STALLED && !disk.is_missing;
+	if (is_full != disk.is_full || (now >= participant->measure_at && !is_stalled)) {
 		disk.is_full = is_full;
+		/* The replica keeps running until a write fails, because its memory may hold the last copy. */
+		disk.is_missing = store_is_missing(participant->store);
 		disk.is_measured = store_measure(participant->store, &disk.used, &disk.free);
 		participant->measure_at = now + MEASURE_EVERY;
 		group_set_disk(participant->group, &disk);

@@ -48,6 +48,7 @@ struct overview_store {
 	const struct overview_replica *source;   /* has the most authoritative report; NULL: no replica has answered */
 	struct group_status status;         /* of that report, corrected by the others */
 	bool is_split;
+	bool is_hearsay;             /* the source follows a leader that has not answered */
 	uint64_t lag;                /* commands that the slowest replica has not applied; or OVERVIEW_UNKNOWN */
 	uint64_t disk_bytes;         /* of the largest replica; or OVERVIEW_UNKNOWN */
 };

@@ -108,6 +108,30 @@ static const char *node_label(const struct id *peer, const char *host, char out[
 
 /* ---- stores ---- */
 
+static bool has_answered(const struct overview_store *store, const struct id *peer)
+{
+	const struct overview_replica *replica = id_table_get(&store->replicas, peer);
+
+	return replica && replica->has_report;
+}
+
+/* A follower that can receive but not send learns that late. Without the leader, only the voters that answered count. */
+static void limit_hearsay(struct overview_store *store)
+{
+	struct health *health = &store->status.health;
+	size_t quorum = store->status.voters / 2u + 1, confirmed = 0;
+
+	store->is_hearsay = health->level != HEALTH_DOWN && !health->is_estimate && store->status.role != RAFT_IS_LEADER &&
+		!has_answered(store, &store->status.leader);
+	if (!store->is_hearsay)
+		return;
+	for (size_t i = 0; i < store->source->voters; i++)
+		confirmed += store->source->voter[i].condition == CONDITION_OK &&
+			has_answered(store, &store->source->voter[i].peer);
+	health->level = HEALTH_WEAK;
+	health->survives = (uint8_t)u64_min(health->survives, confirmed > quorum ? confirmed - quorum : 0);
+}
+
 static void summarise(struct overview_store *store)
 {
 	uint64_t lowest = UINT64_MAX, highest = 0;
@@ -143,6 +167,7 @@ static void summarise(struct overview_store *store)
 	store->is_split |= store->status.frozen;
 	/* An older version counts a frozen voter as up for a minute. */
 	health_limit(&store->status, answers);
+	limit_hearsay(store);
 	if (store->is_split && store->status.health.level == HEALTH_GOOD)
 		store->status.health.level = HEALTH_WEAK;
 }
@@ -213,7 +238,9 @@ static void judge_store(struct judgement *judgement, const struct overview_store
 	else if (status->voters_up < status->voters && named == 0)
 		add_problem(overview, &voter_down, "a voter of %s is down, with %u of %u up", label, status->voters_up,
 			status->voters);
-	else if (status->health.level == HEALTH_WEAK && named == 0 && !store->is_split)
+	else if (store->is_hearsay && !id_table_get(&store->replicas, &status->leader))
+		add_problem(overview, &silent, "the leader of %s does not answer", label);
+	else if (status->health.level == HEALTH_WEAK && named == 0 && !store->is_split && !store->is_hearsay)
 		add_problem(overview, &changing, "the voters of %s are changing", label);
 	if (store->is_split)
 		add_problem(overview, &split, "%s has more than one history", label);

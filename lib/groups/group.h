@@ -114,6 +114,7 @@ void group_persisted(struct group *group, msec now, uint64_t token, enum error s
 /* The state of our storage, as the owner last measured it. group_deadline may change. */
 struct group_disk {
 	bool is_full;                    /* a write is waiting for free space */
+	bool is_missing;                 /* the store's files were removed or replaced, so the next write will fail */
 	bool is_measured;                /* the next two are known */
 	uint64_t used, free;             /* bytes in the store's files, and bytes available on their file system */
 };

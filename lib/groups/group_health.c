@@ -107,7 +107,7 @@ enum member_condition group_own_condition(const struct group *group)
 
 	if (group->health.disk.is_full)
 		return CONDITION_DISK_FULL;
-	if (group->halted || stored < group->health.sample[0].token)
+	if (group->halted || group->health.disk.is_missing || stored < group->health.sample[0].token)
 		return CONDITION_DISK_STALLED;
 	return group->needs_snapshot || group->ending.is_archiving ? CONDITION_LAGGING : CONDITION_OK;
 }
@@ -161,6 +161,14 @@ static bool has_verdicts(const struct group *group)
 	return group->health.has_verdicts && group->now - group->health.verdicts_at < HEALTH_PATIENCE;
 }
 
+/* Our condition, if the leader gives this verdict on us and we see no fault. We know the state of our disk better. */
+static enum member_condition accept_verdict(enum member_condition verdict)
+{
+	if (verdict == CONDITION_SILENT)
+		return CONDITION_PARTITIONED; /* its messages arrive, but ours do not */
+	return verdict == CONDITION_LAGGING || verdict == CONDITION_PARTITIONED ? verdict : CONDITION_OK;
+}
+
 enum member_condition group_condition(const struct group *group, const struct member *member)
 {
 	enum member_condition seen = observe(group, member), verdict;
@@ -171,8 +179,7 @@ enum member_condition group_condition(const struct group *group, const struct me
 	if (group->leads)
 		return seen == CONDITION_OK && verdict == CONDITION_PARTITIONED ? verdict : seen;
 	if (member_equal(member, &group->self))
-		return seen == CONDITION_OK && (verdict == CONDITION_LAGGING || verdict == CONDITION_PARTITIONED) ? verdict
-														  : seen;
+		return seen == CONDITION_OK ? accept_verdict(verdict) : seen;
 	if (id_equal(&member->peer, &group->leader))
 		return seen;
 	if (verdict != CONDITION_OK)

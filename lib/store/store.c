@@ -63,6 +63,7 @@ struct store {
 	bool is_thrifty;                 /* the next work begins by giving back disk, if there is much to give */
 	int broken;                      /* why that closed the file: the answer to the next request */
 	bool full;
+	bool is_missing;                 /* the last result of store_is_missing */
 	bool failed;
 	bool closing;
 };
@@ -361,6 +362,13 @@ void store_note_commit(struct store *store, const struct chain *chain)
 bool store_is_full(const struct store *store)
 {
 	return store->full;
+}
+
+bool store_is_missing(struct store *store)
+{
+	if (!store->working)
+		store->is_missing = store_file_check_in_place(&store->file) != 0;
+	return store->is_missing;
 }
 
 bool store_measure(const struct store *store, uint64_t *used, uint64_t *available)

@@ -74,6 +74,8 @@ void store_put(struct store *store, struct persist *request);    /* taken; answe
 /* Sets image.committed for the next start. It is written within 200 ms and at close, but not synced (store_commit.h). */
 void store_note_commit(struct store *store, const struct chain *chain);
 bool store_is_full(const struct store *store);                   /* true while it waits for room on the disk */
+/* Whether its files were removed or replaced. During a write, which checks that itself, the previous result is returned. */
+bool store_is_missing(struct store *store);
 /* Measures the bytes that the store's files occupy, and those available on their file system. false: that failed. */
 bool store_measure(const struct store *store, uint64_t *used, uint64_t *available);
 /*

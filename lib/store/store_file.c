@@ -344,7 +344,7 @@ static bool was_rewound(const struct store_file *file)
 }
 
 /* Writes to a removed or overwritten file succeed, but the next start would not find them. */
-static int check_in_place(const struct store_file *file)
+int store_file_check_in_place(const struct store_file *file)
 {
 	ino_t inode = 0;
 	int error = inode_of(file->directory, &inode);
@@ -405,7 +405,7 @@ static int write_or_grow(struct store_file *file, struct persist *const *request
 
 int store_file_write(struct store_file *file, struct persist *const *request, size_t count)
 {
-	int error = check_in_place(file);
+	int error = store_file_check_in_place(file);
 
 	if (error == 0 && !file->env)
 		error = open_again(file);

@@ -46,6 +46,8 @@ bool store_file_is_damage(int error);
 
 int store_file_open(const char *directory, struct store_file *out);   /* the directory must exist */
 void store_file_close(struct store_file *file);
+/* Returns 0, or the error of the next write: ENOENT if LMDB's file was removed or replaced, ESTALE if it was overwritten. */
+int store_file_check_in_place(const struct store_file *file);
 
 /*
  * Writes all of `request[0 .. count)` in one transaction, or to the write-ahead log if they are only a few entries. Grows the map

@@ -66,6 +66,27 @@ write_until_full() {
 	eventually eval '! mosaik-map status conf | grep ^trouble'
 }
 
+@test "a voter of an idle store does not count while its files are missing" {
+	replicas map conf a b c -- --data %NAME --name %NAME
+	eventually status_is '3 1'
+	name=$(voter_host)
+	mv "$name" elsewhere
+	eventually member_is "$name no disk-stalled"
+	eventually status_is '2 0'
+	mosaik-map status conf | grep "^trouble	$name: map 'conf' has lost its files"
+	mv elsewhere "$name"
+	eventually status_is '3 1'
+	mosaik-map put conf motd hello
+}
+
+@test "the only replica of a store can still be dumped after its files were removed" {
+	replicas map conf a -- --data a
+	mosaik-map put conf motd hello
+	rm -r a
+	eventually status_is '0 0'
+	[ "$(mosaik-map dump conf -L)" = '{"key":"motd","value":"hello"}' ]
+}
+
 @test "a store whose only replica has a full disk is down, and still answers local reads" {
 	on_small_disk only --expect 1
 	mosaik-map put conf motd hello -w "$(scaled 20)"

@@ -208,6 +208,22 @@ static void an_isolated_replica_does_not_speak_for_the_store(void **state)
 	overview_fini(&network.overview);
 }
 
+static void a_follower_whose_leader_does_not_answer_cannot_claim_to_survive_a_crash(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.host[0].is_silent = true;
+	judge(&network, OVERVIEW_DEGRADED, "silent ");
+	assert_int_equal(conf_of(&network)->status.health.survives, 0);
+	network.host[0].is_unlisted = network.host[1].is_unlisted = true;
+	judge(&network, OVERVIEW_DEGRADED, "silent silent ");
+	assert_mentions(&network, "the leader of ");
+	assert_int_equal(conf_of(&network)->status.health.level, HEALTH_WEAK);
+	assert_int_equal(conf_of(&network)->status.health.survives, 0);
+	overview_fini(&network.overview);
+}
+
 static void a_full_disk_is_one_problem_and_hides_no_other_fault(void **state)
 {
 	struct network network = healthy();
@@ -269,6 +285,7 @@ int main(void)
 		cmocka_unit_test(older_versions_cannot_count_frozen_voters),
 		cmocka_unit_test(a_store_without_a_leader_or_an_answer_is_unavailable),
 		cmocka_unit_test(an_isolated_replica_does_not_speak_for_the_store),
+		cmocka_unit_test(a_follower_whose_leader_does_not_answer_cannot_claim_to_survive_a_crash),
 		cmocka_unit_test(a_full_disk_is_one_problem_and_hides_no_other_fault),
 		cmocka_unit_test(two_histories_changing_voters_and_cut_reports_degrade),
 		cmocka_unit_test(a_named_store_must_exist),

@@ -3,6 +3,7 @@
  */
 #include "groups/group_wire.h"
 #include "tests/unit/groups/groups_cluster.h"
+#include "wire/cbor.h"
 
 static struct cluster *three_on_disk(uint64_t last_lacks)
 {
@@ -102,6 +103,32 @@ static void followers_that_cannot_reach_each_other_do_not_survive_their_leader(v
 	finish(c);
 }
 
+static void a_follower_that_the_leader_does_not_hear_does_not_count_itself(void **state)
+{
+	struct cluster *c = three_on_disk(0);
+	struct group_status status = cluster_status(c, 2);
+	struct group_message message = {.kind = MESSAGE_HEALTH, .lineage = status.lineage, .number = status.term};
+	struct buffer verdicts = {0};
+	struct blob *blob;
+
+	(void)state;
+	cbor_put_array(&verdicts, 1);
+	cbor_put_array(&verdicts, 3);
+	cbor_put_id(&verdicts, &c->node[2].id);
+	cbor_put_uint(&verdicts, status.incarnation);
+	cbor_put_uint(&verdicts, CONDITION_SILENT);
+	message.bytes = buffer_bytes(&verdicts);
+	blob = group_wire_encode(&message);
+	assert_int_equal(group_receive(c->node[2].group, c->now, &status.leader, LANE_CONTROL, blob_bytes(blob)), OK);
+	blob_drop(blob);
+	buffer_fini(&verdicts);
+	expect_weak(c, 2);
+	assert_int_equal(cluster_status(c, 2).health.own, CONDITION_PARTITIONED);
+	cluster_run(c, HEALTH_PERIOD + 100);
+	assert_int_equal(cluster_status(c, 2).health.level, HEALTH_GOOD);
+	finish(c);
+}
+
 static void a_slow_disk_and_a_change_of_leader_raise_no_alarm(void **state)
 {
 	struct cluster *c = three_on_disk(0);
@@ -179,6 +206,7 @@ int main(void)
 		cmocka_unit_test(a_full_disk_shows_at_once_and_its_member_is_still_alive),
 		cmocka_unit_test(the_stuck_disk_of_an_older_member_shows_as_lag_and_outlasts_an_election),
 		cmocka_unit_test(followers_that_cannot_reach_each_other_do_not_survive_their_leader),
+		cmocka_unit_test(a_follower_that_the_leader_does_not_hear_does_not_count_itself),
 		cmocka_unit_test(a_slow_disk_and_a_change_of_leader_raise_no_alarm),
 		cmocka_unit_test(a_dead_voter_keeps_its_host_name),
 		cmocka_unit_test(damaged_verdicts_are_malformed_and_an_unknown_condition_does_not_count),

@@ -30,7 +30,8 @@ static const struct problem_kind no_quorum = {"no-quorum", OVERVIEW_UNAVAILABLE,
 	"bring the other voters back, or " GUIDE("Recover from quorum loss")};
 static const struct problem_kind split = {"split", OVERVIEW_DEGRADED, GUIDE("Resolve a split brain")};
 static const struct problem_kind changing = {"changing", OVERVIEW_DEGRADED, "wait before you stop another replica"};
-static const struct problem_kind voter_down = {"voter-down", OVERVIEW_DEGRADED, "start it, or " GUIDE("Replace a dead host")};
+static const struct problem_kind voter_down = {"voter-down", OVERVIEW_DEGRADED,
+	"start it, or if it is dead, run 'mosaik node remove HOST'; " GUIDE("Replace a dead host")};
 static const struct problem_kind disk_full = {"disk-full", OVERVIEW_DEGRADED, "free some space on that host"};
 static const struct problem_kind disk_stalled = {"disk-stalled", OVERVIEW_DEGRADED, "check the disk of that host"};
 static const struct problem_kind lagging = {"lagging", OVERVIEW_DEGRADED,

@@ -46,7 +46,7 @@ logs() { grep -E "^20[0-9-]{8}T[0-9:]{8}Z mosaik-bootstrap: $2" "web$1.err"; }
 	kill -STOP "${daemons[3]}"
 	eventually reports 1 '[.problems[].problem] == ["voter-down"] and [.stores[].up] == [2, 2]'
 	run -1 mosaik status
-	[[ ${lines[-1]} == "voter-down: web3 ("*"; start it, or see "* ]]
+	[[ ${lines[-1]} == "voter-down: web3 ("*"; start it, or "*"'mosaik node remove HOST'"* ]]
 	health_is 1 200 ok
 	eventually logs 1 "warning: map 'conf': voter web3 .* is lost: "
 

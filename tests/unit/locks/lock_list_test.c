@@ -67,9 +67,41 @@ static void a_label_is_listed_but_is_not_part_of_the_content(void **state)
 	locks.ops->free(locks.self);
 }
 
+#define ZEROS_15 "\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0"
+#define LOCK_ID "\x01" ZEROS_15 ZEROS_15 "\0"
+#define OWNER "\xd7\x48web1\0\0\0\0\0\0\0\0\0\0" ZEROS_15 "\x09"
+
+/* Frees the buffer. */
+static void assert_encoded(struct buffer *encoded, const char *expected, size_t size)
+{
+	assert_int_equal(encoded->size, size);
+	assert_memory_equal(encoded->data, expected, size);
+	buffer_fini(encoded);
+}
+
+/* Other versions rely on these bytes: never change them. */
+static void the_encodings_of_version_0_3_stay(void **state)
+{
+	static const char query[] = "\x80";
+	static const char label[] = "\x86\x03\x58\x23" LOCK_ID "x/y\x58\x20" OWNER "\0\0\0";
+	static const char item[] = "\x85\x58\x20" LOCK_ID "\x43x/y\x58\x20" OWNER "\x07\x02";
+	struct id lock = {{1}}, owner = {{[ID_SIZE - 1] = 9}};
+	struct buffer encoded = {0};
+
+	(void)state;
+	lock_list_mark_owner(&owner, "web1");
+	lock_list_encode_query(&encoded);
+	assert_encoded(&encoded, query, sizeof query - 1);
+	lock_list_encode_label(&lock, &owner, "x/y", &encoded);
+	assert_encoded(&encoded, label, sizeof label - 1);
+	lock_list_put(&(struct lock_listed){bytes_of(lock.byte, ID_SIZE), bytes_of_text("x/y"), owner, 7, 2}, &encoded);
+	assert_encoded(&encoded, item, sizeof item - 1);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(a_label_is_listed_but_is_not_part_of_the_content)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(a_label_is_listed_but_is_not_part_of_the_content),
+		cmocka_unit_test(the_encodings_of_version_0_3_stay)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

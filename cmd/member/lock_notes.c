@@ -74,8 +74,3 @@ bool lock_notes_is_elsewhere(const struct card *card, const struct id *lineage)
 	id_format_short(lineage, text);
 	return published && strcmp(published, text) != 0;
 }
-
-bool lock_notes_is_in(const struct card *card, const struct id *lineage)
-{
-	return read_note(card, &card->peer, HISTORY) && !lock_notes_is_elsewhere(card, lineage);
-}

@@ -17,6 +17,5 @@ bool lock_notes_is_visitor(const struct card *card);   /* false for a server of 
 bool lock_notes_names(const struct card *card, const struct id *peer);
 /* Returns whether the server has published a history, and it is not this one. */
 bool lock_notes_is_elsewhere(const struct card *card, const struct id *lineage);
-bool lock_notes_is_in(const struct card *card, const struct id *lineage); /* it has published this history */
 
 #endif

@@ -73,6 +73,17 @@ static bool is_request(enum drain_marker marker)
 	return marker == MARKER_REQUEST || marker == MARKER_REQUEST_FORCED;
 }
 
+/* On a full disk, the log is the only place for the reasons. */
+static void log_refusal(const struct buffer *reasons)
+{
+	for (size_t start = 0, at = 0; at < reasons->size; at++) {
+		if (reasons->data[at] != '\n')
+			continue;
+		warn("cannot drain: %.*s", (int)(at - start), (const char *)reasons->data + start);
+		start = at + 1;
+	}
+}
+
 static void decide(struct drain *drain, msec now, const struct drain_survey *survey)
 {
 	if (drain->decide_by == 0)
@@ -82,6 +93,7 @@ static void decide(struct drain *drain, msec now, const struct drain_survey *sur
 			notice("draining: this node is leaving its stores and the lock group");
 	} else if (survey->refusing > 0 || now >= drain->decide_by) {
 		publish(drain, &survey->obstacles);
+		log_refusal(&survey->obstacles);
 		(void)move_marker(drain, MARKER_REFUSED);
 	}
 }

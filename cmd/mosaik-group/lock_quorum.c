@@ -21,7 +21,6 @@ struct named_server {
 struct lock_quorum {
 	struct remote *remote;
 	const struct common *common;
-	struct id excusing;          /* see lock_quorum_excuse; zero: none */
 	struct named_server server[];
 };
 
@@ -144,26 +143,12 @@ static bool is_member(const struct client_status *status, const struct id *peer)
 	return lock_client_trusts(peer, 1, status->member, status->member_count, &missing);
 }
 
-/* peer: NULL if the server is not in the catalog. */
-static bool is_excused(const struct lock_quorum *quorum, const struct client_status *status, const struct catalog_peer *peer)
-{
-	const struct id *lineage = &status->status.lineage;
-
-	return !id_is_zero(lineage) && id_equal(lineage, &quorum->excusing) &&
-		(!peer || lock_notes_is_in(&peer->entry->card, lineage));
-}
-
 static bool is_listed(const struct client_status *status, const struct id *peer)
 {
 	for (size_t i = 0; i < status->member_count; i++)
 		if (id_equal(&status->member[i].member.peer, peer))
 			return true;
 	return false;
-}
-
-void lock_quorum_excuse(struct lock_quorum *quorum, const struct id *lineage)
-{
-	quorum->excusing = *lineage;
 }
 
 /* A server whose key is not known could be any member. */
@@ -175,8 +160,7 @@ bool lock_quorum_has_retired(const struct lock_quorum *quorum, const struct clie
 		const struct id *key = &quorum->server[i].key;
 		const struct catalog_peer *peer = catalog_find(catalog, key);
 
-		if (id_is_zero(key) ? is_excused(quorum, status, NULL) && status->status.voters_up == status->status.voters
-				    : !is_listed(status, key) && !(peer && lock_notes_is_server(&peer->entry->card)))
+		if (!id_is_zero(key) && !is_listed(status, key) && !(peer && lock_notes_is_server(&peer->entry->card)))
 			return true;
 	}
 	return false;
@@ -199,8 +183,6 @@ bool lock_quorum_holds(struct lock_quorum *quorum, struct client_status *status,
 
 		if (peer && !lock_notes_is_server(&peer->entry->card) && !is_member(status, key))
 			continue;   /* only a bootstrap node */
-		if (!is_listed(status, key) && is_excused(quorum, status, peer))
-			continue;
 		counted[count] = *key;
 		text[count++] = named->text[i];
 	}

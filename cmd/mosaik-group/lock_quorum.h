@@ -3,9 +3,6 @@
  *
  * A named peer is identified by the key in its token, or by the key that answered at its address. Until one has answered, the
  * only catalog entry that lists the address stands in for it.
- *
- * Servers are retired and replaced while the history goes on. So in a history that has passed the check before, a named server
- * that has left the group does not count, unless it turns up in another history.
  */
 #ifndef GROUP_LOCK_QUORUM_H
 #define GROUP_LOCK_QUORUM_H
@@ -22,8 +19,6 @@ void lock_quorum_close(struct lock_quorum *quorum);
  * not lock servers do not count. *missing: the first that is not in the group, or NULL. Without a majority, dials the missing
  * servers to learn their keys. Clears the votes in *status of servers that have moved to another history. */
 bool lock_quorum_holds(struct lock_quorum *quorum, struct client_status *status, const char **missing);
-/* From now on, servers that have left this history do not count. The caller must have tried to reach them. */
-void lock_quorum_excuse(struct lock_quorum *quorum, const struct id *lineage);
 /* After lock_quorum_holds: returns whether a named server is certainly no member any more. */
 bool lock_quorum_has_retired(const struct lock_quorum *quorum, const struct client_status *status);
 

@@ -41,8 +41,6 @@ struct remote_lock {
 	bool is_searching;     /* no command has been answered since searching_since */
 	msec searching_since;
 	msec introduce_at;     /* servers that fail the check may not have discovered each other */
-	struct id history;     /* the last one seen that has passed the check before, in any run; zero: none */
-	bool has_excused;      /* see lock_quorum_excuse */
 	bool is_labelled;      /* the label was sent since the last check */
 	bool warned_quorum;    /* about the missing quorum */
 	bool warned_queue;     /* about clients ahead in the queue */
@@ -104,6 +102,18 @@ static void follow(struct remote_lock *run)
 
 #define RECOVER_TEXT "; if most voters are lost for good, see 'recover --locks' in mosaik-group(1)"
 
+static bool are_remembered(const struct lock_request *lock)
+{
+	return lock->settings->common.peers.count == 0 && !lock->are_listed;
+}
+
+static const char *retirement_advice(const struct lock_request *lock)
+{
+	if (are_remembered(lock))
+		return "; if servers were retired, name the current ones with -p, or use --forget-keepers on a daemon's host";
+	return lock->are_listed ? "" : "; if servers were retired, update -p or MOSAIK_PEERS";
+}
+
 static void report_no_quorum(struct remote_lock *run)
 {
 	const struct common *common = &run->lock->common;
@@ -115,8 +125,8 @@ static void report_no_quorum(struct remote_lock *run)
 
 	if (run->missing)
 		snprintf(reason, sizeof reason,
-			"%smore than half of the named lock servers must be in the lock group, and %s is not",
-			run->lacks_quorum ? "there is no quorum: " : "", run->missing);
+			"%smore than half of the named lock servers must be in the lock group, and %.256s is not%s",
+			run->lacks_quorum ? "there is no quorum: " : "", run->missing, retirement_advice(run->lock));
 	if (gives_up) {
 		report("no-majority", NULL, "the lock cannot be granted: %s%s", reason, advice);
 		run->status = EXIT_UNAVAILABLE;
@@ -145,12 +155,6 @@ static void fail_over(struct remote_lock *run)
 		lock_server_list_introduce(&run->lock->common, &run->signal);
 		run->introduce_at = now_of(run) + INTRODUCE_AGAIN;
 	}
-	/* After the introduction, the catalog lists every named server that is up. */
-	if (run->missing && !run->has_excused && !id_is_zero(&run->history)) {
-		lock_quorum_excuse(run->quorum, &run->history);
-		run->has_excused = true;
-		return;
-	}
 	report_no_quorum(run);
 }
 
@@ -177,14 +181,14 @@ static void run_actions(struct remote_lock *run)
 
 /* ---- replies ---- */
 
+/* Only for a status that has passed the quorum check. */
 static void remember_servers(const struct remote_lock *run, const struct client_status *status)
 {
 	const struct lock_request *lock = run->lock;
-	bool are_remembered = lock->settings->common.peers.count == 0 && !lock->are_listed;
 
-	if (!are_remembered || !lock_quorum_has_retired(run->quorum, status) ||
+	if (!are_remembered(lock) || !lock_quorum_has_retired(run->quorum, status) ||
 		!lock_server_list_renew(&lock->common, status, remote_catalog(run->remote)))
-		lock_server_list_remember(&lock->common, status, lock->are_listed);
+		lock_server_list_remember(&lock->common, lock->are_listed ? status : NULL);
 }
 
 static void on_status(struct remote_lock *run, const struct client_fact *fact)
@@ -199,11 +203,9 @@ static void on_status(struct remote_lock *run, const struct client_fact *fact)
 	}
 	run->lacks_quorum |= !status.status.online;
 	is_trusted = lock_quorum_holds(run->quorum, &status, &run->missing) && status.status.online;
-	if (is_trusted || lock_server_list_knows(&run->lock->common, &status.status.lineage))
-		run->history = status.status.lineage;
 	if (is_trusted) {
 		remember_servers(run, &status);
-		run->has_excused = run->is_labelled = false;
+		run->is_labelled = false;
 	}
 	client_status_fini(&status);
 	lock_client_on_status(&run->lock_client, is_trusted);
@@ -394,12 +396,16 @@ static void step(struct remote_lock *run)
 	send_label(run);
 }
 
+#define NO_SERVER_TEXT "no lock server can be reached: run mosaik-bootstrap on a fixed port"
+
 static struct remote *find_server(const struct lock_request *lock, bool waits)
 {
 	return remote_find(&(struct remote_wanted){.common = &lock->common,
 		.kind = LOCK_GROUP_KIND,
 		.name = LOCK_GROUP_NAME,
-		.missing = "no lock server can be reached: run mosaik-bootstrap on a fixed port",
+		.missing = lock->settings->common.peers.count > 0 ? NO_SERVER_TEXT
+			"; if servers were retired, update -p or MOSAIK_PEERS"
+								  : NO_SERVER_TEXT,
 		.named_by = lock->settings->common.peers.count == 0 ? lock->remembered : NULL,
 		.waits = waits,
 		.is_persistent = true});

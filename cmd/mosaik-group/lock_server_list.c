@@ -19,7 +19,6 @@
 #include "os/host.h"
 
 #define FILE_NAME "keepers"
-#define HISTORY_NAME "keepers-history"
 #define PATH_SIZE (LOCAL_PATH_SIZE + 16)
 #define INTRODUCTION 1500        /* msec */
 #define OWN_ADDRESSES_MAX 64
@@ -93,40 +92,9 @@ static bool is_permanent(const char *token, const struct client_status *status)
 	return false;
 }
 
-static struct id fingerprint_of(const struct texts *servers, const struct id *lineage)
+/* Replaces the file atomically, because other processes may read or write it at any time. */
+static void write_remembered(const struct common *common, const struct texts *servers)
 {
-	struct id fingerprint = *lineage;
-
-	for (size_t i = 0; i < servers->count; i++)
-		fingerprint = id_derive(&fingerprint, bytes_of_text(servers->text[i]));
-	return fingerprint;
-}
-
-static bool has_fingerprint(const struct common *common, const struct id *fingerprint)
-{
-	char directory[LOCAL_PATH_SIZE], path[PATH_SIZE];
-	struct buffer stored = {0};
-	bool is_equal;
-
-	local_path(&common->network, directory);
-	snprintf(path, sizeof path, "%s/" HISTORY_NAME, directory);
-	is_equal = file_read_path(path, ID_SIZE, &stored) == 0 &&
-		bytes_equal(buffer_bytes(&stored), bytes_of(fingerprint->byte, ID_SIZE));
-	buffer_fini(&stored);
-	return is_equal;
-}
-
-bool lock_server_list_knows(const struct common *common, const struct id *lineage)
-{
-	struct id fingerprint = fingerprint_of(&common->peers, lineage);
-
-	return !common->no_local && has_fingerprint(common, &fingerprint);
-}
-
-/* Replaces the files atomically, because other processes may read or write them at any time. */
-static void write_remembered(const struct common *common, const struct texts *servers, const struct id *lineage)
-{
-	struct id fingerprint = fingerprint_of(servers, lineage);
 	int directory = common->no_local ? -1 : local_folder(&common->network);
 	char own[sizeof FILE_NAME + 16];
 	struct file_replacement file = {.name = FILE_NAME, .temporary = own, .mode = 0600};
@@ -142,22 +110,18 @@ static void write_remembered(const struct common *common, const struct texts *se
 	file.content = buffer_bytes(&lines);
 	(void)file_replace_at(directory, &file);
 	buffer_fini(&lines);
-	file.name = HISTORY_NAME;
-	file.content = bytes_of(fingerprint.byte, ID_SIZE);
-	if (!has_fingerprint(common, &fingerprint))
-		(void)file_replace_at(directory, &file);
 	close(directory);
 }
 
-void lock_server_list_remember(const struct common *common, const struct client_status *status, bool are_listed)
+void lock_server_list_remember(const struct common *common, const struct client_status *status)
 {
 	struct texts servers = {.count = 0};
 
 	for (size_t i = 0; i < common->peers.count; i++)
-		if (!are_listed || is_permanent(common->peers.text[i], status))
+		if (!status || is_permanent(common->peers.text[i], status))
 			add(&servers, common->peers.text[i]);
 	if (servers.count > 0)
-		write_remembered(common, &servers, &status->status.lineage);
+		write_remembered(common, &servers);
 	lock_server_list_free(&servers);
 }
 
@@ -185,21 +149,18 @@ static void add_listed(const struct catalog *catalog, bool are_visitors, struct 
 bool lock_server_list_renew(const struct common *common, const struct client_status *status, const struct catalog *catalog)
 {
 	struct common renewed = *common;
-	struct texts servers = {.count = 0};
 	bool has_permanent = false;
 
 	for (size_t i = 0; i < status->member_count; i++)
 		if (status->member[i].voter && !catalog_find(catalog, &status->member[i].member.peer))
 			return false;
-	add_listed(catalog, false, &servers);
-	for (size_t i = 0; i < servers.count; i++)
-		has_permanent |= is_permanent(servers.text[i], status);
-	if (!has_permanent)
-		add_listed(catalog, true, &servers);
-	renewed.peers = servers;
-	lock_server_list_remember(&renewed, status, has_permanent);
-	lock_server_list_free(&servers);
-	return true;
+	renewed.peers = (struct texts){.count = 0};
+	add_listed(catalog, false, &renewed.peers);
+	for (size_t i = 0; i < renewed.peers.count; i++)
+		has_permanent |= is_permanent(renewed.peers.text[i], status);
+	lock_server_list_remember(&renewed, status);
+	lock_server_list_free(&renewed.peers);
+	return has_permanent;
 }
 
 static bool is_ours(const struct address *address, const struct address *own, size_t count)

@@ -21,14 +21,12 @@ enum lock_servers_found {
 /* For NAMED and LISTED, puts the servers into common->peers, which borrows them from *found. */
 enum lock_servers_found lock_server_list_find(struct common *common, struct texts *found);
 void lock_server_list_free(struct texts *found);                            /* frees the result of lock_server_list_find */
-/* Remembers common->peers for clients without -p. status: of the history that passed the quorum check.
- * are_listed: remember only the servers that it shows as permanent, if there are any. */
-void lock_server_list_remember(const struct common *common, const struct client_status *status, bool are_listed);
-/* Remembers the permanent members in the catalog instead. Returns false, and changes nothing, if it lacks a voter. */
+/* Remembers common->peers for clients without -p. With a status, only those that it shows as permanent, if there are any. */
+void lock_server_list_remember(const struct common *common, const struct client_status *status);
+/* Remembers the group's permanent members instead. status: has passed the quorum check for common->peers.
+ * Returns false, and changes nothing, if there are none, or if the catalog lacks a voter. */
 bool lock_server_list_renew(const struct common *common, const struct client_status *status, const struct catalog *catalog);
-/* Returns whether common->peers were last remembered with this history. */
-bool lock_server_list_knows(const struct common *common, const struct id *lineage);
-void lock_server_list_forget(const struct common *common); /* deletes the remembered servers */
+void lock_server_list_forget(const struct common *common);                  /* deletes the remembered servers */
 /* Describes the file of remembered servers, for messages. */
 #define LOCK_SERVERS_SOURCE_SIZE (LOCAL_PATH_SIZE + 64)
 void lock_server_list_source(const struct common *common, char out[LOCK_SERVERS_SOURCE_SIZE]);

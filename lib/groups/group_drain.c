@@ -57,6 +57,11 @@ static bool has_vote(const struct group *group)
 	return commit == 0 || group_role(group).is_voter || configuration_has(group_configuration(group, commit), &group->self);
 }
 
+static enum drain_state while_moving(const struct group *group)
+{
+	return group_own_condition(group) == CONDITION_DISK_FULL ? DRAIN_DISK_FULL : DRAIN_MOVING;
+}
+
 enum drain_state group_drain_state(const struct group *group, msec now, const struct drain_terms *terms)
 {
 	struct group_role role = group_role(group);
@@ -69,7 +74,7 @@ enum drain_state group_drain_state(const struct group *group, msec now, const st
 	if (!role.is_online)
 		return DRAIN_NO_LEADER;
 	if (terms->is_reader)
-		return has_vote(group) ? DRAIN_MOVING : DRAIN_DONE;
+		return has_vote(group) ? while_moving(group) : DRAIN_DONE;
 	others = count_successors(group, now);
 	if (others.known == 0 && terms->is_empty)
 		return DRAIN_DONE;
@@ -80,18 +85,19 @@ enum drain_state group_drain_state(const struct group *group, msec now, const st
 	if (others.caught_up == 0)
 		return DRAIN_CATCHING_UP;
 	/* A quorum of the new voters has the entry that removed our vote, and therefore every command before it. */
-	return has_vote(group) || others.voting == 0 ? DRAIN_MOVING : DRAIN_DONE;
+	return has_vote(group) || others.voting == 0 ? while_moving(group) : DRAIN_DONE;
 }
 
 enum preference group_drain_preference(enum drain_state state, enum preference own)
 {
-	return state == DRAIN_DONE || state == DRAIN_MOVING ? PREFER_OBSERVER : own;
+	return state == DRAIN_DONE || state == DRAIN_MOVING || state == DRAIN_DISK_FULL ? PREFER_OBSERVER : own;
 }
 
 const char *group_drain_text(enum drain_state state)
 {
 	static const char *const text[] = {[DRAIN_DONE] = "is being left",
 		[DRAIN_MOVING] = "has not committed its new voters yet",
+		[DRAIN_DISK_FULL] = "cannot store its new voters, because this host's disk is full",
 		[DRAIN_CATCHING_UP] = "has no other replica that has caught up yet",
 		[DRAIN_NO_LEADER] = "has no leader; start its voters, or see recover",
 		[DRAIN_CONFLICT] = "has conflicting histories; see resolve",

@@ -19,6 +19,7 @@ struct drain_terms {
 enum drain_state {
 	DRAIN_DONE,        /* the member has no vote, and another has the data: call group_leave */
 	DRAIN_MOVING,      /* the change of voters is not committed yet */
+	DRAIN_DISK_FULL,   /* like DRAIN_MOVING, but the member cannot store the change, so it cannot see it committed */
 	DRAIN_CATCHING_UP, /* no other replica on disk has the whole state yet */
 	DRAIN_NO_LEADER,
 	DRAIN_CONFLICT,

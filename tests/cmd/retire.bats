@@ -9,12 +9,13 @@ setup() {
 	setup_network
 	# shellcheck disable=SC2034  # used by typist.bash
 	declare -gA keys shell screen entered since last
-	declare -ga at daemon
+	declare -ga at daemon wrapper
 	export MOSAIK_SERVICE_DIR=$PWD/service.1 MOSAIK_NETWORK_FILE=$PWD/net
 	unset MOSAIK_NETWORK
 	mosaik-key network >net
 	echo 'serve map conf --lan --expect 3' >conf
 	for n in 1 2 3 4; do at[n]=$(free_address); done
+	metrics=127.$((1 + RANDOM % 254)).$((RANDOM % 255))
 }
 
 teardown() { leave; teardown_network; }
@@ -24,8 +25,9 @@ start() {
 	local n
 	for n; do
 		mkdir -p "service.$n"
-		RUNTIME_DIRECTORY=$PWD/service.$n MOSAIK_RUNTIME_DIR=$PWD/run.$n ready mosaik-bootstrap --config conf --data "$n" \
-			--name "web$n" -b "${at[n]}" -p "${at[1]}" -p "${at[2]}" -p "${at[3]}" >/dev/null 2>>"$n.err"
+		RUNTIME_DIRECTORY=$PWD/service.$n MOSAIK_RUNTIME_DIR=$PWD/run.$n ready "${wrapper[@]}" mosaik-bootstrap --config conf \
+			--data "$n" --metrics "$metrics.$n:${at[n]#*:}" --name "web$n" \
+			-b "${at[n]}" -p "${at[1]}" -p "${at[2]}" -p "${at[3]}" >/dev/null 2>>"$n.err"
 		daemon[n]=$pid
 	done
 }
@@ -44,6 +46,17 @@ hosts_are() {
 	done
 }
 
+health_is() { # N STATUS TEXT
+	exec 7<>"/dev/tcp/$metrics.$1/${at[$1]#*:}"
+	printf 'GET /health HTTP/1.0\r\n\r\n' >&7
+	cat <&7 >answer
+	exec 7>&-
+	grep "^HTTP/1.[01] $2 " answer && grep -x "$3" answer
+}
+
+# lock_as USER [OPTION...]: each user has a runtime directory, and so a list of remembered servers.
+lock_as() { MOSAIK_RUNTIME_DIR=$PWD/$1 mosaik-group lock refresh -W "$(scaled 20)" "${@:2}" -- true; }
+
 # try_item VERB: types the example of a verb in mosaik-store(1).
 try_item() {
 	{
@@ -53,7 +66,7 @@ try_item() {
 	try item.1 EXAMPLES
 }
 
-@test "drain hands over every vote, lasts across a restart, and resume undoes it" {
+@test "drain hands over every vote, survives SIGKILL, fails /health, and resume undoes it" {
 	start 1 2 3
 	mosaik-map put conf a 1 -w 20
 	eventually hosts_are "web1 web2 web3" 3
@@ -63,7 +76,16 @@ try_item() {
 	start 4
 	eventually hosts_are "web1 web2 web3 web4" 3
 
-	run -0 mosaik node drain
+	background mosaik node drain 2>drain.err
+	drainer=$pid
+	eventually grep -q 'notice: draining' 1.err
+	end KILL 1
+	status_of "$drainer"
+	# On a loaded machine, the drain may finish before the signal arrives.
+	[ -e 1/drain.done ] || { [ "$exit_status" = 69 ] && grep 'the drain continues when it starts again' drain.err; }
+	start 1
+	health_is 1 503 'the node is drained'
+	eventually test -e 1/drain.done
 	end KILL 1
 	export MOSAIK_SERVICE_DIR=$PWD/service.2
 	eventually hosts_are "web2 web3 web4" 3
@@ -71,20 +93,51 @@ try_item() {
 	start 1
 	kill -HUP "${daemon[1]}"
 	run -0 mosaik node drain --data 1
+	health_is 1 503 'the node is drained'
 	run -0 mosaik-map drop conf --data 1
 	hosts_are "web2 web3 web4" 3
 	run -0 mosaik node resume --data 1
 	eventually hosts_are "web1 web2 web3 web4" 3
 	[ "$(mosaik-map get conf a)" = 2 ]
+	eventually health_is 1 200 ok
 }
 
-@test "drain never gives up the only copy, and a lock client outlives its drained servers" {
+@test "drain refuses on a full disk, and works once there is space" {
+	unshare -rm true 2>/dev/null || skip "needs unshare -rm"
+	mkdir 1
+	wrapper=(unshare -rm sh -c 'mount -t tmpfs -o size=32m,mode=700 none 1 && exec "$@"' sh)
+	start 1
+	wrapper=()
+	start 2 3
+	small=/proc/${daemon[1]}/root$PWD/1
+	mosaik-map put conf a 1 -w 20
+	eventually hosts_are "web1 web2 web3" 3
+	run ! cp /dev/zero "$small/filler"
+	write_until_full() {
+		head -c 400000 /dev/urandom | mosaik-map put conf "big$RANDOM" - -W 1 || true
+		grep -q "map 'conf' cannot write" 1.err
+	}
+	eventually write_until_full
+	run -75 mosaik node drain --force --data "$small"
+	[[ $output == *"disk is probably full"*"mosaik node remove HOST"* ]]
+	grep "cannot drain: map 'conf' cannot store its new voters, because this host's disk is full" 1.err
+	rm "$small/filler"
+	eventually mosaik node drain --force --data "$small"
+	end KILL 1
+	export MOSAIK_SERVICE_DIR=$PWD/service.2
+	eventually hosts_are "web2 web3" 1
+	[ "$(mosaik-map get conf a)" = 1 ]
+}
+
+@test "drain never gives up the only copy, and a lock needs a majority of the named or remembered servers" {
 	start 1 2 3
 	export MOSAIK_SERVICE_DIR=$PWD/service.3
 	mosaik-map put conf a 1 -w 20
 	eventually hosts_are "web1 web2 web3" 3
-	MOSAIK_RUNTIME_DIR=$PWD/idle mosaik-group lock l -- true
-	MOSAIK_RUNTIME_DIR=$PWD/named mosaik-group -p "${at[1]}" -p "${at[2]}" -p "${at[3]}" lock l -- true
+	all=(-p "${at[1]}" -p "${at[2]}" -p "${at[3]}")
+	lock_as idle
+	lock_as active
+	lock_as named "${all[@]}"
 	background mosaik-group lock deploy/web --name client -- sh -c 'echo $MOSAIK_LOCK_TOKEN >token; read -r _ <release'
 	holder=$pid
 	mkfifo release
@@ -92,16 +145,25 @@ try_item() {
 	eventually is_listed
 	for n in 1 2; do
 		run -0 mosaik node drain --force --data "$n"
+		lock_as active
 		end TERM "$n"
 	done
 	run -75 mosaik node drain --force
 	[[ $output == *"map 'conf' has no other replica on disk"* ]]
 	[ "$(mosaik-map get conf a)" = 1 ]
 
-	MOSAIK_RUNTIME_DIR=$PWD/idle run -0 mosaik-group lock l -W "$(scaled 20)" -- true
-	[ "$(cut -d @ -f 2 idle/*/keepers)" = "${at[3]}" ]
-	MOSAIK_RUNTIME_DIR=$PWD/named run -0 mosaik-group -p "${at[1]}" -p "${at[2]}" -p "${at[3]}" lock l --try -- true
-	MOSAIK_RUNTIME_DIR=$PWD/new run -69 mosaik-group -p "${at[1]}" -p "${at[2]}" -p "${at[3]}" lock l --try -- true
+	lock_as active
+	[ "$(cut -d @ -f 2 active/*/keepers)" = "${at[3]}" ]
+	background lock_as idle --try 2>idle.err
+	idle=$pid
+	run -69 lock_as named --try "${all[@]}"
+	[[ $output == *"error[no-majority]"*"update -p or MOSAIK_PEERS"* ]]
+	status_of "$idle"
+	[ "$exit_status" = 69 ]
+	grep 'error\[no-majority\].*--forget-keepers' idle.err
+	[ "$(cat idle/*/keepers | wc -l)" = 3 ]
+	lock_as idle --forget-keepers
+	lock_as named -p "${at[3]}"
 	is_listed
 	echo >release
 	status_of "$holder"
@@ -152,12 +214,12 @@ try_item() {
 	end KILL 2
 	end KILL 3
 	eventually eval '! mosaik-map status conf -L'
-	run -69 mosaik node remove web3 -W 2
+	run -69 mosaik node remove web3 -W 1
 	[[ $output == *"map 'conf' was skipped"*recover* ]]
 }
 
 @test "drop deletes only a store that is not served, and the last replica of an empty store leaves" {
-	printf 'serve pqueue jobs -T u64:str:json --capacity 5 --lan\nserve map conf\n' >conf
+	printf 'serve pqueue jobs -T u64:str:json --capacity 5 --lan\nserve map conf --expect 1\n' >conf
 	start 1
 	mosaik-map put conf a 1 -w 20
 	mosaik-pqueue push jobs 1 a '{}' -w 20

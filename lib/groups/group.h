@@ -121,7 +121,7 @@ struct group_disk {
 void group_set_disk(struct group *group, const struct group_disk *disk);
 const struct group_disk *group_disk(const struct group *group);
 enum member_condition group_own_condition(const struct group *group);   /* O(1), and without the verdict of the leader */
-/* Whether clients should use another member, because our disk has a fault and another voter is up. */
+/* Whether clients should use another member: our disk has a fault or the leader does not hear us, and another voter is up. */
 bool group_refuses_clients(const struct group *group);
 void group_tick(struct group *group, msec now);
 msec group_deadline(const struct group *group);

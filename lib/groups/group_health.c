@@ -254,11 +254,17 @@ void group_health_judge(const struct group *group, struct group_status *status)
 	status->health = health;
 }
 
+/* The leader's messages arrive, so we are online, but the requests that we forward do not reach it. */
+static bool is_unheard(const struct group *group)
+{
+	return !group->leads && has_verdicts(group) && verdict_on(&group->health.verdicts, &group->self) == CONDITION_SILENT;
+}
+
 bool group_refuses_clients(const struct group *group)
 {
 	struct electorate all;
 
-	if (!condition_is_disk_fault(group_own_condition(group)) || !group_has_lineage(group))
+	if ((!condition_is_disk_fault(group_own_condition(group)) && !is_unheard(group)) || !group_has_lineage(group))
 		return false;
 	all = electorate_of(group);
 	return count_voters(group, all.member, all.count).up > 0;

@@ -124,7 +124,9 @@ static void a_follower_that_the_leader_does_not_hear_does_not_count_itself(void 
 	buffer_fini(&verdicts);
 	expect_weak(c, 2);
 	assert_int_equal(cluster_status(c, 2).health.own, CONDITION_PARTITIONED);
+	assert_true(group_refuses_clients(c->node[2].group));
 	cluster_run(c, HEALTH_PERIOD + 100);
+	assert_false(group_refuses_clients(c->node[2].group));
 	assert_int_equal(cluster_status(c, 2).health.level, HEALTH_GOOD);
 	finish(c);
 }

@@ -58,6 +58,9 @@ static int status_of(enum error reason)
 
 static enum catalog_client_event on_failure(struct catalog_client *client, msec now, enum error reason)
 {
+	/* The failure is not final yet, because a peer whose name is being looked up has not been tried. */
+	if (runtime_is_resolving(client->runtime))
+		client->fetch.grace_until = msec_max(client->fetch.grace_until, now + 1);
 	if (catalog_fetch_on_failure(&client->fetch, now, reason))
 		warn_of_silence(client, now);
 	else

@@ -25,7 +25,7 @@ struct catalog_fetch {
 
 	enum { CATALOG_FETCH_IDLE, CATALOG_FETCH_FULL, CATALOG_FETCH_INCREMENTAL } state;
 	msec ask_at;          /* time of the next request; MSEC_NEVER: none is scheduled */
-	msec grace_until;     /* set while a group client replaces a lost member */
+	msec grace_until;     /* set while a group client replaces a lost member, or a name is being looked up */
 	size_t answers;
 	msec answered_at;
 	struct id member;     /* the node that responded last */

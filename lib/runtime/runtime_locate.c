@@ -457,6 +457,11 @@ size_t runtime_ask_others(struct runtime *runtime)
 	return runtime->only_discovering;
 }
 
+bool runtime_is_resolving(const struct runtime *runtime)
+{
+	return !named_peers_lookups_failed(runtime->named_peers);
+}
+
 void runtime_ask_peer(struct runtime *runtime, const struct id *peer)
 {
 	runtime->asked_one = false;

@@ -250,6 +250,16 @@ without_reader() {
 	done
 }
 
+@test "a client waits for the lookup of a peer's name, although another peer has refused it" {
+	getent hosts localhost >/dev/null || skip "needs /etc/hosts"
+	ready mosaik-bootstrap -b 127.0.0.1:0 >token
+	closed=$(free_address)
+	for _ in {1..30}; do
+		mosaik-catalog --no-local -p "$closed" -p "localhost:$(cut -d: -f2 token)" peers >/dev/null
+	done
+	run -77 mosaik-catalog --no-local -n other -p "$(cut -d@ -f2 token)" -p nobody.invalid:5 peers
+}
+
 @test "a host of -p that nobody knows is told of once, in words, by who goes on looking for it" {
 	run -124 mosaik-consume --no-local -p nobody.invalid:5 -W 3 s    # looked up three times
 	[[ ${lines[0]} == "mosaik-consume: warning: cannot resolve the host of peer 'nobody.invalid:5': "*"; retrying" ]]

@@ -114,6 +114,6 @@ int main(int argc, char **argv)
 	if (strcmp(argv[first], "help") == 0)
 		help(argv + first + 1);
 	if (strcmp(argv[first], "version") == 0)
-		answer((char[]){"-V"});
+		answer(first + 1 < argc && is_built_in(argv[first + 1]) ? (char[]){"-h"} : (char[]){"-V"});
 	dispatch(argv[first], argv + first);
 }

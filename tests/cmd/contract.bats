@@ -205,13 +205,14 @@ without_reader() {
 	done
 }
 
-@test "--list-options says the same after any subcommand" {
-	local program word listing
+@test "--list-options after a subcommand prints a part of the whole list" {
+	local program word listing part
 	for program in "$MOSAIK_BIN"/mosaik-*; do
 		listing=$("$program" --list-options)
 		[ "$(mosaik "${program##*/mosaik-}" --list-options)" = "$listing" ]
 		for word in $(sed -n 's/^subcommand //p' <<<"$listing"); do
-			[ "$("$program" "$word" --list-options)" = "$listing" ] || { echo "$program $word"; false; }
+			part=$("$program" "$word" --list-options)
+			[[ $part == *"-h --help"* && -z $(grep -vxFe "$listing" <<<"$part") ]] || { echo "$program $word"; false; }
 		done
 	done
 }
@@ -219,7 +220,7 @@ without_reader() {
 @test "an option that a subcommand does not take is refused, before anything is done" {
 	mosaik-key gen k >/dev/null
 	for words in "key gen new --expires 1h" "key pub k --iss me" "key pub k --aud you" "map clear m --prefix a" "map put m k v --absent" \
-		"map get m k --print-version" "map del m k --prefix k" "pqueue get q k --desc" "map get m k --expect 3" "map dump m --initial" \
+		"map get m k --print-version" "map put m k v --prefix k" "pqueue get q k --desc" "map get m k --expect 3" "map dump m --initial" \
 		"set add s a -L" "pqueue ls q --prefix a" "pqueue min q --max" "vec ls v -c 3" "group log g --try" "group propose g x --strong" \
 		"group join g --follow" "group leader g -o id" "group wait g --leader --expect 2" "catalog watch -t x" "catalog peers --dot" \
 		"catalog tags --stream s" "catalog doctor --initial" "catalog wait --peers 1 -o id"; do

@@ -151,7 +151,7 @@ static size_t boldest(const struct world *world, struct trial_counts *counts)
 static void stop_voters(struct trial *trial, size_t witness, size_t count)
 {
 	struct world *world = trial->world;
-	size_t up[GROUP_PLACES_MAX], ups = 0, leader = world_leader(world);
+	size_t up[GROUP_PLACES_MAX] = {0}, ups = 0, leader = world_leader(world);
 	struct group_member member;
 
 	for (size_t n = 0; group_member_at(world->place[witness].group, n, &member); n++)

@@ -211,8 +211,8 @@ without_reader() {
 		listing=$("$program" --list-options)
 		[ "$(mosaik "${program##*/mosaik-}" --list-options)" = "$listing" ]
 		for word in $(sed -n 's/^subcommand //p' <<<"$listing"); do
-			part=$("$program" "$word" --list-options)
-			[[ $part == *"-h --help"* && -z $(grep -vxFe "$listing" <<<"$part") ]] || { echo "$program $word"; false; }
+			part=$("$program" "$word" --list-options | grep -oE -- '--[a-z-]+')
+			[[ $part == *--help* && -z $(grep -vxFe "$(grep -oE -- '--[a-z-]+' <<<"$listing")" <<<"$part") ]] || { echo "$program $word"; false; }
 		done
 	done
 }

@@ -152,6 +152,19 @@ int remote_malformed(void)
 	return EXIT_PROTOCOL;
 }
 
+static void report_older_member(const struct remote *remote)
+{
+	char older[FIND_OLDER_SIZE];
+	size_t count = find_older_members(remote_catalog(remote), &remote->client.last_group, older);
+
+	report("older-member",
+		(const char *const[]){"upgrade all members; until then, only the commands of the older version work",
+			"a voter that is down counts as older until the other members have seen its version", NULL},
+		"a member of %s '%s' runs an older version, which does not support this command; nothing was changed; %s%s",
+		remote->wanted.kind, remote->wanted.name,
+		count > 0 ? "upgrade " : "look for a voter that is down with 'mosaik status'", older);
+}
+
 static int report_outcome(const struct remote *remote, enum error reason)
 {
 	const char *kind = remote->wanted.kind, *name = remote->wanted.name;
@@ -181,11 +194,7 @@ static int report_outcome(const struct remote *remote, enum error reason)
 		report("not-allowed", NULL, "%s '%s': only read-only members can be reached", kind, name);
 		return EXIT_REFUSED;
 	case ERROR_OLDER_MEMBER:
-		report("older-member",
-			(const char *const[]){"upgrade all members; until then, only the commands of the older version work",
-				"a voter that is down counts as older until the other members have seen its version", NULL},
-			"a member of %s '%s' runs an older version, which does not support this command; nothing was changed",
-			kind, name);
+		report_older_member(remote);
 		return EXIT_PROTOCOL;
 	default:
 		report(error_name(reason), NULL, "%s '%s': the contacted member %s%s", kind, name, error_text(reason),

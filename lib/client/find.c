@@ -8,8 +8,11 @@
 
 #include "discovery/group_name.h"
 #include "base/near.h"
+#include "wire/skill.h"
 
 #define GROUPS_MAX 16 /* with one name; further groups are ignored */
+#define STORE_SKILLS (SKILL_TRANSACTIONS | SKILL_HOLDING | SKILL_HISTORIES | SKILL_JOBS | SKILL_RESTORE)
+#define OLDER_NAMED 3 /* members; three of the longest names fit FIND_OLDER_SIZE */
 
 /* The member with the highest sum is preferred. */
 enum { RANK_ANY = 1, RANK_NEAREST = 2, RANK_CURRENT = 4, RANK_MACHINE = 8 };
@@ -142,4 +145,26 @@ void find_member(const struct catalog *catalog, const struct find_query *query, 
 	out->outcome = out->group.rank > 0 ? FIND_MEMBER : FIND_NONE;
 	if (search.count > 1 || query->needs_machine)
 		choose(&search);
+}
+
+size_t find_older_members(const struct catalog *catalog, const struct id *group, char out[FIND_OLDER_SIZE])
+{
+	const struct catalog_peer *one;
+	size_t at = 0, count = 0, size = 0;
+
+	out[0] = '\0';
+	while ((one = catalog_next(catalog, &at)) != NULL) {
+		const struct card *card = &one->entry->card;
+		char id[ID_SHORT_SIZE];
+
+		if (!id_set_has(&card->groups, group) || (card->skills & STORE_SKILLS) == STORE_SKILLS ||
+			count++ >= OLDER_NAMED)
+			continue;
+		id_format_short(&card->peer, id);
+		size += (size_t)snprintf(out + size, FIND_OLDER_SIZE - size, "%s%.*s (%s)", size > 0 ? ", " : "",
+			ENTRY_HOST_MAX, card->host && card->host[0] ? card->host : "a node", id);
+	}
+	if (count > OLDER_NAMED)
+		snprintf(out + size, FIND_OLDER_SIZE - size, ", ...");
+	return count;
 }

@@ -46,4 +46,8 @@ struct find_result {
 
 void find_member(const struct catalog *catalog, const struct find_query *query, struct find_result *out);
 
+#define FIND_OLDER_SIZE 256
+/* Names the listed members of a group that lack a capability of stores, as "HOST (ID), ...". Returns their number. */
+size_t find_older_members(const struct catalog *catalog, const struct id *group, char out[FIND_OLDER_SIZE]);
+
 #endif

@@ -37,6 +37,8 @@ static const struct problem_kind disk_stalled = {"disk-stalled", OVERVIEW_DEGRAD
 static const struct problem_kind lagging = {"lagging", OVERVIEW_DEGRADED,
 	"wait for it to catch up, and check its disk and network"};
 static const struct problem_kind partitioned = {"partitioned", OVERVIEW_DEGRADED, "run 'mosaik catalog doctor' on that host"};
+static const struct problem_kind older_member = {"older-member", OVERVIEW_DEGRADED,
+	"upgrade or stop it, because it cannot follow a store that has used a newer feature; " GUIDE("Upgrade")};
 static const struct problem_kind silent = {"silent", OVERVIEW_DEGRADED, "check that host, and its firewall"};
 static const struct problem_kind fault = {"fault", OVERVIEW_DEGRADED, "read the log of that node"};
 static const struct problem_kind truncated = {"truncated", OVERVIEW_DEGRADED,
@@ -58,6 +60,7 @@ struct impaired {
 	struct overview_voter node;
 	const struct overview_store *first;
 	size_t stores;
+	bool is_older;   /* it runs an older version, and has no leader in a store whose upgraded replicas have one */
 };
 
 struct judgement {
@@ -173,7 +176,8 @@ static void summarise(struct overview_store *store)
 		store->status.health.level = HEALTH_WEAK;
 }
 
-static void impair(struct judgement *judgement, const struct overview_store *store, const struct overview_voter *node)
+static struct impaired *impair(struct judgement *judgement, const struct overview_store *store,
+	const struct overview_voter *node)
 {
 	struct impaired *impaired = id_table_get(&judgement->impaired, &node->peer);
 
@@ -188,6 +192,7 @@ static void impair(struct judgement *judgement, const struct overview_store *sto
 		impaired->first = store;
 	}
 	impaired->stores++;
+	return impaired;
 }
 
 static bool is_impaired_voter(const struct overview_store *store, const struct id *peer)
@@ -216,7 +221,8 @@ static size_t find_impaired(struct judgement *judgement, const struct overview_s
 		memcpy(node.host, replica->node->host, sizeof node.host);
 		if (replica->has_report && !replica->report.status.online && !store->is_split &&
 			!is_impaired_voter(store, &node.peer))
-			impair(judgement, store, &node);
+			impair(judgement, store, &node)->is_older |= replica->report.status.health.is_estimate &&
+				!store->status.health.is_estimate;
 	}
 	return named;
 }
@@ -273,12 +279,14 @@ static void judge_impaired(struct overview *overview, const struct impaired *imp
 {
 	const struct overview_voter *node = &impaired->node;
 	char who[LABEL_SIZE], store[LABEL_SIZE], more[48] = "";
+	bool is_older = impaired->is_older && node->condition == CONDITION_PARTITIONED;
 
 	if (impaired->stores > 1)
 		snprintf(more, sizeof more, " and %zu more", impaired->stores - 1);
-	add_problem(overview, conditions[node->condition].kind, "%s %s, which affects %s%s",
-		node_label(&node->peer, node->host, who), conditions[node->condition].text, store_label(impaired->first, store),
-		more);
+	add_problem(overview, is_older ? &older_member : conditions[node->condition].kind, "%s %s, which affects %s%s",
+		node_label(&node->peer, node->host, who),
+		is_older ? "runs an older version and receives no data" : conditions[node->condition].text,
+		store_label(impaired->first, store), more);
 }
 
 static void judge_node(const struct judgement *judgement, const struct overview_node *node)

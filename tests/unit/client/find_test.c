@@ -3,7 +3,10 @@
  */
 #include "client/find.h"
 
+#include <string.h>
+
 #include "tests/unit/discovery/fake.h"
+#include "wire/skill.h"
 
 struct fixture {
 	struct catalog catalog;
@@ -11,6 +14,8 @@ struct fixture {
 	struct id nearest;
 	struct find_query query; /* the template for pick() */
 	struct find_result found;
+	uint64_t skills;         /* of the next card */
+	const char *host;
 };
 
 static struct fixture fixture_new(void)
@@ -54,6 +59,9 @@ static void list_as(struct fixture *fixture, unsigned number, const char *name, 
 		card_copy(&card, &before->entry->card);
 		card.version.update++;
 	}
+	card.skills = fixture->skills;
+	if (fixture->host)
+		card_set_host(&card, fixture->host);
 	id_set_add(&card.groups, &group);
 	if (has_machine)
 		id_set_add(&card.machines, &group);
@@ -227,6 +235,31 @@ static void a_similar_name_is_suggested(void **unused)
 	fixture_fini(&fixture);
 }
 
+static void only_the_older_members_of_the_group_are_named(void **state)
+{
+	struct fixture fixture = fixture_new();
+	struct id group = group_id("map m str:str", "");
+	char older[FIND_OLDER_SIZE], host[ENTRY_HOST_MAX + 1] = "";
+
+	(void)state;
+	list(&fixture, 1, "map other str:str", "");
+	fixture.skills = SKILL_TRANSACTIONS | SKILL_HOLDING | SKILL_HISTORIES | SKILL_JOBS | SKILL_RESTORE;
+	list(&fixture, 2, "map m str:str", "");
+	assert_int_equal(find_older_members(&fixture.catalog, &group, older), 0);
+	assert_string_equal(older, "");
+	fixture.skills = SKILL_TRANSACTIONS | SKILL_HOLDING;
+	fixture.host = "web3";
+	list(&fixture, 3, "map m str:str", "");
+	assert_int_equal(find_older_members(&fixture.catalog, &group, older), 1);
+	assert_memory_equal(older, "web3 (", 6);
+	fixture.host = memset(host, 'h', ENTRY_HOST_MAX);
+	for (unsigned number = 3; number < 8; number++)
+		list(&fixture, number, "map m str:str", "");
+	assert_int_equal(find_older_members(&fixture.catalog, &group, older), 5);
+	assert_non_null(strstr(older, "), ..."));
+	fixture_fini(&fixture);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -237,6 +270,7 @@ int main(void)
 		cmocka_unit_test(a_group_with_untried_members_is_preferred),
 		cmocka_unit_test(a_member_with_the_state_machine_is_preferred),
 		cmocka_unit_test(a_similar_name_is_suggested),
+		cmocka_unit_test(only_the_older_members_of_the_group_are_named),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

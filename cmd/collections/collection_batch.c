@@ -117,7 +117,15 @@ int collection_delete_prefix_run(const struct collection_invocation *invocation)
 		usage_error("%s takes either keys or --prefix", invocation->verb);
 	if (list.prefix.size == 0)
 		usage_error("--prefix is empty; use 'clear' to delete all keys");
+	if (batch.settings->prefixes.count > 1)
+		usage_error("%s takes only one --prefix; run it once for each prefix", invocation->verb);
 	batch.remote = collection_find(invocation, (struct remote_wanted){.writes = true}, &batch.shape);
+	if (batch.shape.type[PART_KEY] != TYPE_BYTES && batch.shape.type[PART_KEY] != TYPE_STR) {
+		report("usage", NULL, "%s --prefix needs keys of type str or bytes, but those of %s '%s' have type %s",
+			invocation->verb, collection_kind_name(invocation->kind), invocation->store,
+			type_name(batch.shape.type[PART_KEY]));
+		return remote_free(batch.remote, EXIT_USAGE);
+	}
 	do
 		status = delete_page(&batch, &list, &after);
 	while (status == EXIT_YES && list.resumes);

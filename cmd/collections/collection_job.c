@@ -157,8 +157,8 @@ static int acknowledge(struct job_worker *worker)
 /* Requeues the job after CMD has failed. Returns as acknowledge does. */
 static int give_back(struct job_worker *worker)
 {
-	/* The job is not at fault if CMD cannot be started here, or if the worker got a signal. */
-	bool undone = worker->died_of != 0 || worker->end.was_not_started;
+	/* The job is not at fault if CMD cannot be started here or cannot print, or if the worker got a signal. */
+	bool undone = worker->died_of != 0 || worker->end.was_not_started || job_command_has_lost_reader();
 	uint32_t delay = job_backoff(worker->claim.attempt);
 	struct lease_renewer_answer answer;
 	int status;

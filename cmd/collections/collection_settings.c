@@ -27,7 +27,7 @@ static const struct option_row rows[] = {
 	{'L', "local", OPTION_FLAG, FIELD(local, bool), NULL, NULL, "read without a quorum; the result may be stale"},
 	{0, "min-version", OPTION_NUMBER, FIELD(min_version, uint64_t), "N", NULL, "wait until the replica has version N"},
 	{0, "print-version", OPTION_FLAG, FIELD(print_version, bool), NULL, NULL, "print the store's version after the write"},
-	{0, "prefix", OPTION_TEXT, FIELD(prefix, const char *), "P", NULL, "select the keys that start with P"},
+	{0, "prefix", OPTION_TEXTS, FIELD(prefixes, struct texts), "P", NULL, "select the keys that start with P"},
 	{0, "from", OPTION_TEXT, FIELD(from, const char *), "V", NULL, "require that the value is V"},
 	{0, "to", OPTION_TEXT, FIELD(to, const char *), "V", NULL, "write the value V"},
 	{0, "absent", OPTION_FLAG, FIELD(absent, bool), NULL, NULL, "require that the entry does not exist"},

@@ -32,7 +32,8 @@ struct collection_settings {
 	bool local;                    /* -L */
 	uint64_t min_version;          /* 0: any; for `wait`, the version to wait for */
 	bool print_version;
-	const char *prefix;            /* NULL: all */
+	struct texts prefixes;         /* every --prefix */
+	const char *prefix;            /* the last of them; NULL: all keys */
 	/* cas, wait, watch */
 	const char *from;              /* cas: a value; watch: the first version wanted. NULL: not given */
 	const char *to;                /* cas; NULL: not given */

@@ -4,12 +4,14 @@
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "base/memory.h"
 #include "cmd/collections/collection_command.h"
 #include "cmd/collections/job_command.h"
 #include "cmd/lease/job_claim.h"
 #include "jobs/job_pool.h"
+#include "os/stdio.h"
 
 /* A job needs up to three descriptors, and a guardian closes only the first 1024 of those that it inherits. */
 #define PARALLEL_MAX 256
@@ -26,9 +28,9 @@ struct work {
 	struct job_pool pool;
 	struct work_process *process;   /* one for each slot */
 	msec drain_at;                  /* -W, by the remote's clock */
-	int signal;		     /* received, and not yet handled */
+	int signal;       /* received, and not yet handled */
 	bool was_signalled;
-	int died_of;                    /* the second signal */
+	int died_of;                    /* the second signal, or SIGPIPE */
 	enum error refusal;             /* the last one that was logged */
 	int status;
 };
@@ -42,6 +44,23 @@ static void log_job(const struct work *work, const struct job_slot *slot, const 
 	values_quote(buffer_bytes(&key), shown);
 	warn("job '%s', attempt %" PRIu64 ": %s", shown, slot->attempt, event);
 	buffer_fini(&key);
+}
+
+static void stop_without_reader(struct work *work)
+{
+	if (work->died_of == 0)
+		work->died_of = SIGPIPE;
+	job_pool_drain(&work->pool);
+}
+
+/* A worker that is already stopping keeps its exit status, unless a job fails. */
+static void on_reader_gone(void *self)
+{
+	struct work *work = self;
+
+	if (work->pool.phase == JOB_POOL_WORKING)
+		stop_without_reader(work);
+	runtime_again(remote_runtime(work->remote));
 }
 
 /* ---- commands ---- */
@@ -83,6 +102,8 @@ static void on_exit_of(struct work *work, struct job_slot *slot, const struct gu
 		how = JOB_EXIT_LEASE_OVER;
 	else if (end->was_not_started)
 		how = JOB_EXIT_NOT_STARTED;
+	else if (how == JOB_EXIT_FAILURE && job_command_has_lost_reader())
+		how = JOB_EXIT_NO_READER;
 	job_pool_on_exit(&work->pool, guardian_clock(), slot, how);
 	if (how == JOB_EXIT_NOT_STARTED && end->status != EXIT_WRAPPER) {
 		work->status = end->status;   /* CMD is missing or not executable, so no other job could run either */
@@ -91,6 +112,9 @@ static void on_exit_of(struct work *work, struct job_slot *slot, const struct gu
 		log_job(work, slot,
 			slot->timing.is_lost ? "stopped, because it was changed or removed, or its lease has expired"
 					     : "stopped, because its lease could not be renewed in time");
+	} else if (how == JOB_EXIT_NO_READER) {
+		log_job(work, slot, "failed after the reader of the output had exited; the attempt does not count");
+		stop_without_reader(work);
 	} else if (how == JOB_EXIT_FAILURE && slot->verdict == JOB_FAILED) {
 		log_failure(work, slot, end->status);
 	}
@@ -115,7 +139,7 @@ static void sweep(struct work *work, struct job_slot *slot, struct work_process 
 		return;
 	guardian_free(process->guardian);
 	process->guardian = NULL;
-	if (slot->verdict == JOB_LOST)
+	if (slot->verdict == JOB_LOST && !slot->was_changed)   /* a job may reschedule or remove itself */
 		log_job(work, slot, "succeeded, but it had been changed or removed, or its lease had expired");
 	job_pool_on_swept(slot);
 }
@@ -254,6 +278,7 @@ static int run_pool(struct work *work, const struct collection_shape *shape)
 		.slots = settings->parallel > 0 ? settings->parallel : 1,
 		.jobs_max = settings->count,
 		.take = {.highest = settings->highest, .tries_max = job_command_attempts(settings->retries)}};
+	struct reader_watch *reader;
 	int status;
 
 	job_claim_init(&work->identity, work->remote, shape);
@@ -263,11 +288,13 @@ static int run_pool(struct work *work, const struct collection_shape *shape)
 	job_pool_init(&work->pool, &options);
 	work->process = memory_new(options.slots * sizeof *work->process);
 	check_members(work);
+	reader = reader_watch_open(runtime_loop(remote_runtime(work->remote)), STDOUT_FILENO, on_reader_gone, work);
 	do {
 		receive(work);
 		check_stop(work);
 		step(work);
 	} while (!job_pool_is_over(&work->pool, guardian_clock()) && await_event(work));
+	reader_watch_close(reader);
 	status = finish(work);
 	memory_free(work->process);
 	job_pool_fini(&work->pool);
@@ -279,14 +306,18 @@ int collection_work_run(const struct collection_invocation *invocation)
 {
 	const struct collection_settings *settings = invocation->settings;
 	struct work work = {.invocation = invocation};
+	struct remote_wanted wanted = {.writes = true, .is_persistent = true, .waits = !settings->common.has_wait};
 	struct collection_shape shape;
+	char missing[ENTRY_NAME_MAX + 64];
 	int status;
 
 	if (!invocation->command)
 		usage_error("work takes STORE -- CMD");
 	if (settings->parallel > PARALLEL_MAX)
 		usage_error("-P: a worker can run at most %d jobs at once", PARALLEL_MAX);
-	work.remote = collection_find(invocation, (struct remote_wanted){.writes = true, .is_persistent = true}, &shape);
+	snprintf(missing, sizeof missing, "no replica of pqueue '%s' was found", invocation->store);
+	wanted.missing = wanted.waits ? missing : NULL;
+	work.remote = collection_find(invocation, wanted, &shape);
 	if (!remote_check_capability(work.remote, SKILL_HOLDING))
 		return remote_free(work.remote, EXIT_PROTOCOL);
 	work.drain_at = msec_after(remote_started(work.remote), settings->common.timeout);

@@ -5,9 +5,11 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cmd/collections/change_text.h"
 #include "cmd/io/hook.h"
@@ -48,6 +50,13 @@ struct guardian *job_command_start(struct remote *remote, const struct job_comma
 		report("command", NULL, "cannot run '%s': %s", options.argv[0], strerror(errno));
 	buffer_fini(&value);
 	return guardian;
+}
+
+bool job_command_has_lost_reader(void)
+{
+	struct pollfd output[] = {{.fd = STDOUT_FILENO}, {.fd = STDERR_FILENO}};
+
+	return poll(output, 2, 0) > 0 && ((output[0].revents | output[1].revents) & (POLLERR | POLLHUP)) != 0;
 }
 
 uint32_t job_command_attempts(uint64_t retries)

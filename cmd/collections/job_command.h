@@ -21,5 +21,7 @@ struct job_command {                 /* pointers are borrowed */
 struct guardian *job_command_start(struct remote *remote, const struct job_command *job);
 /* Converts --retry to the `tries_max` of a lease. */
 uint32_t job_command_attempts(uint64_t retries);
+/* Whether the reader of stdout or stderr has exited. Jobs inherit both, so a job that fails then may not be at fault. */
+bool job_command_has_lost_reader(void);
 
 #endif

@@ -3,6 +3,7 @@
  */
 #include "cmd/lease/lease_renewer.h"
 
+#include <stdio.h>
 #include <unistd.h>
 
 #include "base/memory.h"
@@ -12,8 +13,12 @@
 
 void lease_renewer_init(struct lease_renewer *renewer, struct remote *remote, const char *consequence)
 {
+	const char *name = remote_session(remote)->common->host_name;
+
 	*renewer = (struct lease_renewer){.remote = remote, .fallback = {.consequence = consequence}};
-	if (gethostname(renewer->host, sizeof renewer->host - 1) != 0)
+	if (name)
+		snprintf(renewer->host, sizeof renewer->host, "%s", name);
+	else if (gethostname(renewer->host, sizeof renewer->host - 1) != 0)
 		renewer->host[0] = '\0';
 }
 

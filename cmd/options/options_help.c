@@ -134,7 +134,10 @@ static void add_options(struct help_page *page, const struct command *command, c
 			if (rank_of(command, rows, verb, i) != rank || !row_for(command, verb, rows->row[i], &row) || !row.help)
 				continue;
 			row_format(&row, left, sizeof left);
-			page_add(page, "  %-*s %s\n", LEFT_COLUMN, left, row.help);
+			if (row.kind == OPTION_FRAMING && command->framings)
+				page_add(page, "  %-*s use one of: %s\n", LEFT_COLUMN, left, command->framings);
+			else
+				page_add(page, "  %-*s %s\n", LEFT_COLUMN, left, row.help);
 		}
 	}
 }

@@ -13,6 +13,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "backup/backup_file.h"
 #include "base/memory.h"
 #include "cmd/values/values.h"
 #include "cmd/values/values_csv.h"
@@ -662,6 +663,10 @@ enum feed_status collection_input_next(struct collection_input *input, struct bu
 		if (status != FEED_RECORD)
 			return status;
 		input->line = text_in_line(text_feed_text(input->text));
+		if (input->line == 1 && input->format.kind != INPUT_LS && backup_is_first_line(record)) {
+			report("entry", NULL, "the input is a backup file, not a list of entries; use 'mosaik backup restore'");
+			return FEED_BAD;
+		}
 		if (input->form != FORM_JSON && is_nothing(input, record)) {
 			input->skipped = input->skipped > 0 ? input->skipped : input->line;
 			continue;

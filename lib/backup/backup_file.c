@@ -103,6 +103,17 @@ static bool read_sections(struct bytes rest, struct backup *backup)
 	return rest.size == 0;
 }
 
+bool backup_is_first_line(struct bytes line)
+{
+	size_t digits = 0;
+
+	if (!skip_prefix(&line, bytes_of_text(MAGIC)))
+		return false;
+	while (digits < line.size && line.data[digits] >= '0' && line.data[digits] <= '9')
+		digits++;
+	return digits > 0 && digits == line.size;
+}
+
 /* For a file that does not begin with FIRST_LINE. */
 static enum error judge_first_line(struct bytes file)
 {

@@ -43,6 +43,8 @@ struct backup {
  */
 MUST_CHECK enum error backup_open(struct bytes file, struct backup *out);
 void backup_fini(struct backup *backup);
+/* Whether a backup of any version begins with this line, which has no line feed. */
+bool backup_is_first_line(struct bytes line);
 /* Builds a collection with the store's content; the caller frees it. ERROR_MALFORMED: an item is invalid. */
 MUST_CHECK enum error backup_load(const struct backup_store *store, struct state *out);
 

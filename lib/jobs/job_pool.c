@@ -200,6 +200,7 @@ static void on_result(struct job_pool *pool, msec now, struct job_slot *slot, co
 		lease_client_phase(&slot->timing, now) == LEASE_CLIENT_RUN;
 
 	slot->ticket = 0;
+	slot->was_changed = result->outcome == OUTCOME_MISMATCH;
 	if (slot->state == JOB_CLAIMING || slot->state == JOB_FETCHING)
 		on_job(pool, slot, result);
 	else if (slot->state == JOB_ACKNOWLEDGING)
@@ -288,6 +289,8 @@ void job_pool_on_exit(struct job_pool *pool, msec now, struct job_slot *slot, en
 	ASSERT(slot->state == JOB_RUNNING);
 	if (how == JOB_EXIT_NOT_STARTED)
 		pool->claim_at = now + START_PAUSE;
+	if (how == JOB_EXIT_NO_READER)
+		job_pool_drain(pool);
 	if (how == JOB_EXIT_SUCCESS)
 		enter(slot, JOB_ACKNOWLEDGING);
 	else

@@ -37,7 +37,7 @@ enum job_verdict {
 	JOB_LOST        /* the command succeeded, but the job had been changed or removed, or its lease had expired */
 };
 
-struct job_slot {		    /* the driver may read every field */
+struct job_slot {      /* the driver may read every field */
 	enum job_state state;
 	struct id holder;
 	struct lease_client timing;
@@ -48,6 +48,7 @@ struct job_slot {		    /* the driver may read every field */
 	uint64_t ticket;             /* of the request in flight; 0: none */
 	msec send_at;                /* when the request of this state is due */
 	bool is_claim;               /* the lease is from lease_claim, not from lease_take */
+	bool was_changed;            /* JOB_LOST: the lease still held, but the job had been changed or removed */
 	bool was_repeated;           /* an earlier copy of the request may have been applied */
 };
 
@@ -58,7 +59,7 @@ struct job_pool_options {
 	struct lease_take take;      /* `holder` is a random seed; `host` is borrowed */
 };
 
-struct job_pool {		    /* the driver may read every field */
+struct job_pool {      /* the driver may read every field */
 	struct job_pool_options options;
 	struct job_slot *slot;
 	bool can_claim;              /* every member has SKILL_JOBS; the driver may set it at any time */
@@ -101,6 +102,7 @@ enum job_exit {
 	JOB_EXIT_SUCCESS,
 	JOB_EXIT_FAILURE,
 	JOB_EXIT_LEASE_OVER, /* it failed, or was not started, because of that deadline */
+	JOB_EXIT_NO_READER,  /* it failed after the reader of its output had exited; the pool drains */
 	JOB_EXIT_NOT_STARTED /* the pool pauses before its next claim */
 };
 void job_pool_on_exit(struct job_pool *pool, msec now, struct job_slot *slot, enum job_exit how);

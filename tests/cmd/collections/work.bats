@@ -139,3 +139,76 @@ ttl_is_below() { [ "$(mosaik-map ttl m lease)" -lt "$1" ]; }
 	run -1 mosaik-map ttl m missing
 	[ "$output" = '' ]
 }
+
+@test "a worker stops when the reader of its output exits, and no attempt counts" {
+	replicas pqueue q a
+	mkfifo output
+	background sh -c 'exec mosaik-pqueue work q -- echo first >output'
+	mosaik-pqueue push q 1 first x
+	prints first head -1 output
+	status_of "$pid"
+	[ "$exit_status" = 141 ]
+	seq 9 | sed 's/.*/1\t&\tv/' | mosaik-pqueue load q
+	for command in 'work q -P 3 --retry 0 -- yes >output' 'work q --retry 0 -- sh -c "yes >&2" 2>output' \
+		'take q --retry 0 -- yes >output'; do
+		background sh -c "exec mosaik-pqueue $command"
+		prints y head -1 output
+		status_of "$pid"
+		[ "$exit_status" = 141 ]
+		prints 9 mosaik-pqueue len q
+	done
+	prints 1 mosaik-pqueue take q -- printenv MOSAIK_TRY
+}
+
+@test "work waits for its first replica, unless -w limits that" {
+	run -69 mosaik-pqueue work q -w 0 -- true
+	background mosaik-pqueue work q -c 1 -- printenv MOSAIK_KEY >out 2>err
+	local worker=$pid
+	replicas map m b
+	run -69 mosaik-pqueue work q -w 0 -- true
+	run -69 mosaik-pqueue work q -W 300ms -- true
+	eventually grep -q "no replica of pqueue 'q'" err
+	replicas pqueue q a
+	mosaik-pqueue push q 1 one x
+	status_of "$worker"
+	[ "$exit_status $(cat out)" = '0 one' ]
+}
+
+@test "a job reschedules itself without a warning, and a failed job shows the worker's --name" {
+	replicas pqueue q a
+	printf '1,again,x\n2,bad,x\n' | mosaik-pqueue load q
+	mosaik-pqueue work q -c 1 -- mosaik-pqueue push q 1 again y --delay 1h 2>err
+	holds err ''
+	prints $'1\tagain\ty' mosaik-pqueue get q again
+	mosaik-pqueue work q -c 1 --retry 0 --name worker7 -- false
+	prints $'2\tbad\tx\tworker7\t1' mosaik-pqueue ls q --failed
+}
+
+@test "del --prefix refuses numeric keys and a second prefix" {
+	replicas map n a -- -T i64:str
+	mosaik-map put n 3 x
+	run -64 mosaik-map del n --prefix $'\x80'
+	[[ $output == *'have type i64'* ]]
+	prints 3 mosaik-map keys n
+	replicas set s b
+	mosaik-set add s a1 b1
+	run -64 mosaik-set rm s --prefix a --prefix b
+	prints 2 mosaik-set len s
+	prints b1 mosaik-set ls s --prefix a --prefix b
+}
+
+@test "load refuses a backup file, and names restore" {
+	replicas set s a
+	mosaik-set add s one
+	mosaik-backup save file s
+	run -65 mosaik-set load s <file
+	[[ $output == *"'mosaik backup restore'"* ]]
+	prints one mosaik-set ls s
+	echo 'mosaik backup 1' | mosaik-set load s --format ls
+	mosaik-set has s 'mosaik backup 1'
+}
+
+@test "the help of a verb lists only the framings of stores" {
+	run -0 mosaik-pqueue push -h
+	[[ $output == *'lines null json'* && $output != *cbor* ]]
+}

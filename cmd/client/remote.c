@@ -219,7 +219,7 @@ static void report_timeout(const struct remote *remote)
 			remote->wanted.name);
 	else
 		report("deadline", NULL, "no answer within the timeout%s",
-			remote->client.writes ? ": the outcome is unknown" : "");
+			remote->client.writes && !remote->wanted.knows_outcome ? ": the outcome is unknown" : "");
 }
 
 /* Prints why the client was cancelled, unless it was by a signal, and corrects the exit status. */
@@ -552,7 +552,7 @@ struct remote *remote_try(struct remote_wanted *wanted, const struct texts *keys
 
 	for (size_t i = 0; i <= keys->count && !remote && failure == EXIT_REFUSED; i++) {
 		wanted->key_path = i < keys->count ? keys->text[i] : NULL;
-		remote = connect_to(wanted, i < keys->count, &failure);
+		remote = connect_to(wanted, i < keys->count || wanted->hides_wrong_key, &failure);
 	}
 	if (!remote)
 		*status = failure;

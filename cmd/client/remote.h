@@ -47,6 +47,8 @@ struct remote_wanted {          /* borrowed until remote_free */
 	bool writes;            /* the caller will write; if no request is ever sent, the failure is reported as definite */
 	bool is_brief;          /* only a few small messages, so the catalog and the group share one connection */
 	bool is_persistent;     /* if the member is lost, wait for another until -W expires, instead of a few seconds */
+	bool hides_wrong_key;   /* remote_try prints nothing if no key opens the group */
+	bool knows_outcome;     /* the caller reports whether a write that timed out has had an effect */
 };
 
 /* Blocks until a member is connected. If there is none, prints an error and exits. Sets wanted->types to the types of the group

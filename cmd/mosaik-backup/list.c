@@ -10,18 +10,18 @@
 #include "cmd/options/exit.h"
 #include "cmd/options/printed.h"
 
-enum { NAME, KIND, TYPE_NAMES, CAPACITY, ENTRIES, VERSION, BYTES, SAVED };
+enum { NAME, KIND, TYPE_NAMES, CAPACITY, ENTRIES, VERSION, BYTES, SAVED, STORE_ID };
 
 static const struct column columns[] = {{"name", COLUMN_TEXT}, {"kind", COLUMN_TEXT}, {"types", COLUMN_TEXT},
 	{"capacity", COLUMN_NUMBER}, {"entries", COLUMN_NUMBER}, {"version", COLUMN_NUMBER}, {"bytes", COLUMN_NUMBER},
-	{"saved", COLUMN_TEXT}, {.name = NULL}};
+	{"saved", COLUMN_TEXT}, {"id", COLUMN_TEXT}, {.name = NULL}};
 
 static void print_store(struct listing *listing, const struct backup_store *store)
 {
 	time_t seconds = (time_t)(store->saved_at / 1000);
 	struct buffer types = {0};
 	struct tm utc;
-	char saved[40];
+	char saved[40], id[ID_SHORT_SIZE];
 
 	collection_types_print(&store->shape, &types);
 	listing_text(listing, NAME, bytes_of_text(store->name));
@@ -33,6 +33,8 @@ static void print_store(struct listing *listing, const struct backup_store *stor
 	listing_number(listing, BYTES, store->content.size);
 	if (gmtime_r(&seconds, &utc) != NULL)
 		listing_text(listing, SAVED, bytes_of(saved, strftime(saved, sizeof saved, "%Y-%m-%dT%H:%M:%SZ", &utc)));
+	id_format_short(&store->id, id);
+	listing_text(listing, STORE_ID, bytes_of_text(id));
 	listing_end_row(listing);
 	buffer_fini(&types);
 }

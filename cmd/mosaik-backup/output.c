@@ -17,18 +17,20 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "backup/backup_file.h"
 #include "base/memory.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/printed.h"
 
 #define FILE_MODE 0600
 #define NAME_TRIES 100
+#define PARTIAL ".partial"
 
 struct backup_output {
 	const char *path;
 	int fd;    /* of the new file; -1: stdout is used */
 	int directory;
-	char name[PATH_MAX];     /* in `directory`, after symbolic links */
+	char name[PATH_MAX + sizeof PARTIAL];     /* in `directory`, after symbolic links */
 	char temporary[64];      /* its present name in `directory`; "": none */
 };
 
@@ -73,7 +75,7 @@ static bool create_file(struct backup_output *output)
 		snprintf(path, sizeof path, "%s", output->path);
 	}
 	slash = strrchr(path, '/');
-	snprintf(output->name, sizeof output->name, "%s", slash ? slash + 1 : path);
+	snprintf(output->name, PATH_MAX, "%s", slash ? slash + 1 : path);
 	if (output->name[0] == '\0')
 		return false;
 	output->directory = open(dirname(path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -82,6 +84,28 @@ static bool create_file(struct backup_output *output)
 	if (access("/proc/self/fd", X_OK) == 0)
 		output->fd = openat(output->directory, ".", O_TMPFILE | O_WRONLY | O_CLOEXEC, FILE_MODE);
 	return output->fd >= 0 || take_temporary_name(output);
+}
+
+/* Returns the exit status: EXIT_YES if the file at output->name is absent, empty or a backup. Sets *is_backup. */
+static int check_replaceable(const struct backup_output *output, bool *is_backup)
+{
+	char start[sizeof BACKUP_MAGIC - 1];
+	int fd = openat(output->directory, output->name, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+	ssize_t size;
+	int status;
+
+	*is_backup = false;
+	if (fd < 0)
+		return errno == ENOENT ? EXIT_YES : report_failure(output);
+	size = read(fd, start, sizeof start);
+	status = size < 0 ? report_failure(output) : EXIT_YES;
+	close(fd);
+	*is_backup = size == (ssize_t)sizeof start && memcmp(start, BACKUP_MAGIC, sizeof start) == 0;
+	if (size <= 0 || *is_backup)
+		return status;
+	report("exists", (const char *const[]){"name another file, or remove this one first", NULL},
+		"'%s' exists and is not a backup, so it is not replaced", output->name);
+	return EXIT_USAGE;
 }
 
 /* A device or a FIFO is written like stdout, and never replaced. */
@@ -96,7 +120,8 @@ struct backup_output *backup_output_open(const char *path)
 {
 	struct backup_output *output = memory_new(sizeof *output);
 	struct stat about;
-	bool is_open = true;
+	bool is_open = true, is_backup;
+	int status;
 
 	*output = (struct backup_output){.path = path, .fd = -1, .directory = -1};
 	signal(SIGXFSZ, SIG_IGN);
@@ -106,6 +131,11 @@ struct backup_output *backup_output_open(const char *path)
 		exit(report_failure(output));
 	if (output->fd < 0 && isatty(STDOUT_FILENO))
 		usage_error("a backup is binary data; redirect stdout, or name a file");
+	status = output->fd >= 0 ? check_replaceable(output, &is_backup) : EXIT_YES;
+	if (status != EXIT_YES) {
+		backup_output_free(output);
+		exit(status);
+	}
 	return output;
 }
 
@@ -136,14 +166,28 @@ int backup_output_write(struct backup_output *output, struct remote *remote, str
 	return status;
 }
 
-int backup_output_commit(struct backup_output *output)
+int backup_output_commit(struct backup_output *output, bool lacks_stores)
 {
+	bool is_backup, goes_beside;
+	int status;
+
 	if (output->fd < 0)
 		return printed_whole(EXIT_YES);
+	status = check_replaceable(output, &is_backup);
+	goes_beside = lacks_stores && is_backup;
+	if (goes_beside) {
+		memcpy(output->name + strlen(output->name), PARTIAL, sizeof PARTIAL);
+		status = check_replaceable(output, &is_backup);
+	}
+	if (status != EXIT_YES)
+		return status;
 	if (fsync(output->fd) != 0 || (output->temporary[0] == '\0' && !take_temporary_name(output)) ||
 		renameat(output->directory, output->temporary, output->directory, output->name) != 0)
 		return report_failure(output);
 	output->temporary[0] = '\0';
+	if (goes_beside)
+		report("partial", NULL, "'%s' is unchanged; the stores that could be saved are in '%s', in the same directory",
+			output->path, output->name);
 	/* EINVAL: this file system cannot sync directories. */
 	return fsync(output->directory) == 0 || errno == EINVAL ? EXIT_YES : report_failure(output);
 }

@@ -8,11 +8,12 @@
 
 struct backup_output;
 
-/* path: "-" is stdout; borrowed. If the destination cannot be used, prints an error and exits. */
+/* path: "-" is stdout; borrowed. If it cannot be used, or is a file but no backup, prints an error and exits. */
 struct backup_output *backup_output_open(const char *path);
 /* Writes and clears *data. remote: a link to keep alive meanwhile; may be NULL. This and the next return the exit status. */
 int backup_output_write(struct backup_output *output, struct remote *remote, struct buffer *data);
-int backup_output_commit(struct backup_output *output);
+/* A backup that lacks stores does not replace an existing one: it gets the suffix ".partial", which is reported. */
+int backup_output_commit(struct backup_output *output, bool lacks_stores);
 /* Discards a file that was not committed. */
 void backup_output_free(struct backup_output *output);
 

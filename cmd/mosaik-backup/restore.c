@@ -2,10 +2,10 @@
  * restore.c - replaces the content of stores with that of a backup.
  */
 #include <inttypes.h>
-#include <string.h>
 
 #include "backup/backup_restore.h"
 #include "base/memory.h"
+#include "cmd/mosaik-backup/disks.h"
 #include "cmd/mosaik-backup/input.h"
 #include "cmd/mosaik-backup/stores.h"
 #include "cmd/mosaik-backup/subcommands.h"
@@ -17,79 +17,67 @@
 
 struct job {
 	const struct backup_settings *settings;
-	const struct backup *backup;
-	const struct texts *names;
+	struct backup_request request;
 	struct listed_stores listed;
+	uint64_t unmeasured; /* see disks_have_room */
 };
 
 /* ---- matching saved stores to served ones ---- */
 
-static bool is_selected(const struct job *job, const struct backup_store *saved)
+static bool is_requested(const struct backup_request *request, const char *operand)
 {
-	if (job->settings->saved_version != 0 && saved->version != job->settings->saved_version)
-		return false;
-	for (size_t i = 0; i < job->names->count; i++)
-		if (strcmp(job->names->text[i], saved->name) == 0)
-			return true;
-	return job->settings->all;
-}
+	for (size_t i = 0; i < request->backup->count; i++) {
+		const struct backup_store *saved = &request->backup->store[i];
 
-static void check_names(const struct job *job, const char *path)
-{
-	for (size_t i = 0; i < job->names->count; i++) {
-		bool is_saved = false;
-
-		for (size_t at = 0; at < job->backup->count; at++)
-			is_saved |= strcmp(job->backup->store[at].name, job->names->text[i]) == 0 &&
-				is_selected(job, &job->backup->store[at]);
-		if (!is_saved)
-			fail(EXIT_USAGE, "usage",
-				(const char *const[]){"'mosaik-backup list' shows the stores of a backup", NULL},
-				"backup '%s' has no store '%s'%s; nothing was changed", path, job->names->text[i],
-				job->settings->saved_version != 0 ? " with that version" : "");
-	}
-}
-
-static bool same_types(const struct collection_shape *a, const struct collection_shape *b)
-{
-	for (unsigned part = 0; part < PARTS && a->kind == b->kind; part++)
-		if (collection_has(a->kind, (enum part)part) && a->type[part] != b->type[part])
-			return false;
-	return a->kind == b->kind;
-}
-
-/* Returns how many served stores fit, and sets *out to the last. Those with the saved capacity are preferred. */
-static size_t find_targets(const struct job *job, const struct backup_store *saved, const struct listed_store **out)
-{
-	const char *id = job->settings->id ? job->settings->id : "";
-	size_t count = 0;
-
-	for (int any_capacity = 0; any_capacity < 2 && count == 0; any_capacity++) {
-		for (size_t i = 0; i < job->listed.count; i++) {
-			const struct listed_store *store = &job->listed.store[i];
-
-			if (strcmp(store->name, saved->name) != 0 || !same_types(&store->shape, &saved->shape) ||
-				strncmp(store->id, id, strlen(id)) != 0 ||
-				(!any_capacity && store->shape.capacity != saved->shape.capacity))
-				continue;
-			*out = store;
-			count++;
-		}
-	}
-	return count;
-}
-
-static bool has_rival(const struct job *job, const struct backup_store *saved, const struct listed_store *target)
-{
-	for (size_t i = 0; i < job->backup->count; i++) {
-		const struct backup_store *other = &job->backup->store[i];
-		const struct listed_store *its = NULL;
-
-		if (other != saved && strcmp(other->name, saved->name) == 0 && is_selected(job, other) &&
-			find_targets(job, other, &its) == 1 && its == target)
+		if (backup_is_requested(request, saved) && backup_operand_names(operand, saved->shape.kind, saved->name))
 			return true;
 	}
 	return false;
+}
+
+static void check_names(const struct backup_request *request, const char *path)
+{
+	for (size_t i = 0; i < request->operands; i++)
+		if (!is_requested(request, request->operand[i]))
+			fail(EXIT_USAGE, "usage",
+				(const char *const[]){"'mosaik-backup list' shows the stores of a backup", NULL},
+				"backup '%s' has no store '%s'%s; nothing was changed", path, request->operand[i],
+				request->saved_id != NULL ? " with that id" : "");
+}
+
+/* An id implies the key, so only a store that is not in the backup has to be asked. */
+static void learn_key(const struct job *job, struct backup_target *target)
+{
+	struct store_link link = {.wanted = {.is_local = true, .hides_wrong_key = true}};
+	struct remote *remote;
+	int status;
+
+	if (backup_find(job->request.backup, &target->id) != NULL || !is_requested(&job->request, target->name))
+		return;
+	remote = store_open(job->settings, target, &link, &status);
+	if (remote == NULL)
+		return;
+	(void)remote_free(remote, EXIT_YES);
+	target->key = store_key_fingerprint(job->settings, link.wanted.key_path);
+	target->is_key_known = true;
+}
+
+static void find_targets(struct job *job, const char *path)
+{
+	const struct backup *backup = job->request.backup;
+	struct texts names = {memory_new((backup->count + 1) * sizeof *names.text), 0};
+
+	for (size_t i = 0; i < backup->count; i++)
+		if (backup_is_requested(&job->request, &backup->store[i]))
+			names.text[names.count++] = backup->store[i].name;
+	if (names.count == 0)
+		fail(EXIT_USAGE, "usage", NULL, "backup '%s' has no store to restore", path);
+	job->listed = stores_find(job->settings, &names);
+	memory_free(names.text);
+	for (size_t i = 0; i < job->listed.count; i++)
+		learn_key(job, &job->listed.store[i]);
+	job->request.target = job->listed.store;
+	job->request.targets = job->listed.count;
 }
 
 static int report_unserved(const struct job *job, const struct backup_store *saved)
@@ -106,6 +94,37 @@ static int report_unserved(const struct job *job, const struct backup_store *sav
 	return EXIT_UNAVAILABLE;
 }
 
+/* Returns the exit status. */
+static int report_mismatch(enum backup_match match, const struct backup_store *saved, const struct backup_target *target)
+{
+	const char *kind = collection_kind_name(saved->shape.kind);
+	char from[ID_SHORT_SIZE], to[ID_SHORT_SIZE];
+
+	id_format_short(&saved->id, from);
+	id_format_short(&target->id, to);
+	switch ((int)match) {
+	case MATCH_NO_KEY:
+		report("wrong-key", (const char *const[]){"add that key with -k FILE", NULL},
+			"%s '%s' with id %s was saved with a key that was not given", kind, saved->name, from);
+		return EXIT_REFUSED;
+	case MATCH_OTHER_STORE:
+		report("other-store", (const char *const[]){"if both have the same key, give it with -k FILE", NULL},
+			"the served %s '%s' may not be the store that was saved; to overwrite it anyway, "
+			"give its key and --saved-id %s --id %s",
+			kind, saved->name, from, to);
+		return EXIT_REFUSED;
+	case MATCH_SEVERAL_TARGETS:
+		report("ambiguous", (const char *const[]){"choose one with --id; 'mosaik groups' lists the ids", NULL},
+			"the network serves several stores that match %s '%s'", kind, saved->name);
+		return EXIT_USAGE;
+	default:
+		report("ambiguous",
+			(const char *const[]){"choose one with --saved-id; 'mosaik-backup list' shows the ids", NULL},
+			"the backup has several stores that match %s '%s'", kind, saved->name);
+		return EXIT_USAGE;
+	}
+}
+
 /* ---- one store ---- */
 
 static int report_refusal(const struct backup_restore *restore, const char *kind, const char *name)
@@ -113,7 +132,8 @@ static int report_refusal(const struct backup_restore *restore, const char *kind
 	switch ((int)restore->verdict) {
 	case STAGING_JOBS_RUNNING:
 		report("jobs-running",
-			(const char *const[]){"stop the workers first; 'mosaik-pqueue ls --taken' lists their jobs", NULL},
+			(const char *const[]){"stop the workers first; 'mosaik-pqueue ls --taken' lists their jobs",
+				"the job of a killed worker counts until its lease has ended", NULL},
 			"%s '%s' has %" PRIu64 " running job%s", kind, name, restore->count, restore->count == 1 ? "" : "s");
 		return EXIT_TEMPORARY;
 	case STAGING_DISCARDED:
@@ -170,6 +190,28 @@ static void send_end(struct remote *remote, const struct backup_restore *restore
 		;
 }
 
+/* Versions and tokens are positions in the store's log, which a restore cannot move. */
+static void warn_of_lower_version(const struct backup_store *saved, uint64_t version)
+{
+	if (version <= saved->version)
+		warn("%s '%s' was saved at version %" PRIu64 " and continues from version %" PRIu64 ", so %s",
+			collection_kind_name(saved->shape.kind), saved->name, saved->version, version,
+			saved->shape.kind == COLLECTION_PQUEUE
+				? "fencing tokens repeat; reset the highest token wherever MOSAIK_TOKEN is checked"
+				: "versions repeat; discard those that clients have kept");
+}
+
+/* Returns the exit status of a restore that has had no effect. */
+static int report_unchanged(const struct remote *remote, const struct backup_restore *restore, const struct backup_store *saved)
+{
+	const char *kind = collection_kind_name(saved->shape.kind);
+
+	if (restore->error == OK)
+		return report_refusal(restore, kind, saved->name);
+	/* Only the fate of a part is unknown, which does not matter. */
+	return remote_outcome(remote, restore->error == ERROR_INDETERMINATE ? ERROR_TIMEOUT : restore->error);
+}
+
 /* Frees the remote. Returns the exit status. */
 static int restore_into(const struct common *common, struct remote *remote, const struct backup_store *saved)
 {
@@ -181,14 +223,15 @@ static int restore_into(const struct common *common, struct remote *remote, cons
 	key_random(&random);
 	backup_restore_init(&restore, saved, &random.public_key);
 	send_all(common, remote, &restore);
-	if (restore.effect == RESTORE_REPLACED)
+	if (restore.effect == RESTORE_REPLACED) {
+		warn_of_lower_version(saved, restore.version);
 		send_end(remote, &restore);
-	else if (restore.effect == RESTORE_UNKNOWN)
+	} else if (restore.effect == RESTORE_UNKNOWN) {
 		report("indeterminate", (const char *const[]){"check the store, or restore it again", NULL},
 			"%s '%s' has either its old or the saved content; the reply was lost", kind, saved->name);
-	else
-		status = restore.error != OK ? remote_outcome(remote, restore.error)
-					     : report_refusal(&restore, kind, saved->name);
+	} else {
+		status = report_unchanged(remote, &restore, saved);
+	}
 	status = remote_free(remote, status);
 	if (restore.effect != RESTORE_UNCHANGED)
 		status = restore.effect == RESTORE_REPLACED ? EXIT_YES : EXIT_DEADLINE;
@@ -198,34 +241,46 @@ static int restore_into(const struct common *common, struct remote *remote, cons
 	return status;
 }
 
-static int restore_store(const struct job *job, const struct backup_store *saved)
+/* Returns the exit status. */
+static int replace_content(struct job *job, const struct backup_store *saved, const struct backup_target *target)
 {
-	struct remote_wanted wanted = {.needs_machine = true, .writes = true, .is_persistent = true};
-	const char *kind = collection_kind_name(saved->shape.kind);
-	const struct listed_store *target = NULL;
-	size_t targets = find_targets(job, saved, &target);
+	struct store_link link = {
+		.wanted = {.needs_machine = true, .writes = true, .is_persistent = true, .knows_outcome = true}};
 	struct remote *remote;
 	int status;
 
-	if (targets == 0)
-		return report_unserved(job, saved);
-	if (targets > 1) {
-		report("ambiguous", (const char *const[]){"choose one with --id; 'mosaik groups' lists the ids", NULL},
-			"the network serves %zu stores that match %s '%s'", targets, kind, saved->name);
-		return EXIT_USAGE;
-	}
-	if (has_rival(job, saved, target)) {
-		report("ambiguous",
-			(const char *const[]){"choose one with --saved-version; 'mosaik-backup list' shows them", NULL},
-			"the backup has several stores that match %s '%s'", kind, saved->name);
-		return EXIT_USAGE;
-	}
-	remote = store_open(job->settings, target, &wanted, &status);
+	if (!disks_have_room(job->settings, target, saved->content.size, &job->unmeasured))
+		return EXIT_TEMPORARY;
+	remote = store_open(job->settings, target, &link, &status);
 	if (remote == NULL)
 		return status;
 	if (!remote_check_capability(remote, SKILL_RESTORE))
 		return remote_free(remote, EXIT_PROTOCOL);
-	return restore_into(&job->settings->common, remote, saved);
+	status = restore_into(&job->settings->common, remote, saved);
+	if (status == EXIT_TEMPORARY || status == EXIT_DEADLINE || status == EXIT_UNAVAILABLE)
+		disks_report_full(job->settings, target);
+	return status;
+}
+
+/* Returns the exit status. */
+static int restore_store(struct job *job, const struct backup_store *saved)
+{
+	const struct backup_target *target = NULL;
+	enum backup_match match = backup_match(&job->request, saved, &target);
+	char id[ID_SHORT_SIZE];
+	int status;
+
+	if (match == MATCH_SKIPPED)
+		return EXIT_YES;
+	if (match == MATCH_FOUND)
+		status = replace_content(job, saved, target);
+	else
+		status = match == MATCH_UNSERVED ? report_unserved(job, saved) : report_mismatch(match, saved, target);
+	id_format_short(&saved->id, id);
+	if (status != EXIT_YES && status != EXIT_DEADLINE)
+		report("not-restored", NULL, "%s '%s' is unchanged; its saved id is %s",
+			collection_kind_name(saved->shape.kind), saved->name, id);
+	return status;
 }
 
 /* An unknown outcome outranks every other failure, because those mean that a store is unchanged. */
@@ -237,32 +292,30 @@ static int worse(int a, int b)
 int restore_run(const struct backup_settings *settings, const char *path, const struct texts *names)
 {
 	struct backup_input input;
-	struct job job = {.settings = settings, .backup = &input.backup, .names = names};
-	struct texts selected;
+	struct id *keys = memory_new((settings->keys.count + 1) * sizeof *keys);
+	struct job job = {.settings = settings,
+		.request = {.backup = &input.backup,
+			.operand = names->text,
+			.operands = names->count,
+			.key = keys,
+			.keys = settings->keys.count,
+			.saved_id = settings->saved_id,
+			.target_id = settings->id}};
 	int status = EXIT_YES;
 
 	if (settings->all == (names->count > 0))
 		usage_error("'restore' needs either the names of stores or --all");
 	options_require_network(&settings->common);
+	if ((settings->id && *settings->id == '\0') || (settings->saved_id && *settings->saved_id == '\0'))
+		usage_error("--id and --saved-id need at least one digit");
+	for (size_t i = 0; i < settings->keys.count; i++)
+		keys[i] = store_key_fingerprint(settings, settings->keys.text[i]);
 	backup_input_open(path, &input);
-	check_names(&job, path);
-	selected = (struct texts){memory_new((input.backup.count + 1) * sizeof *selected.text), 0};
+	check_names(&job.request, path);
+	find_targets(&job, path);
 	for (size_t i = 0; i < input.backup.count; i++)
-		if (is_selected(&job, &input.backup.store[i]))
-			selected.text[selected.count++] = input.backup.store[i].name;
-	if (selected.count == 0)
-		fail(EXIT_USAGE, "usage", NULL, "backup '%s' has no store to restore", path);
-	job.listed = stores_find(settings, &selected);
-	for (size_t i = 0; i < input.backup.count; i++) {
-		const struct backup_store *saved = &input.backup.store[i];
-		int outcome = is_selected(&job, saved) ? restore_store(&job, saved) : EXIT_YES;
-
-		if (outcome != EXIT_YES && outcome != EXIT_DEADLINE)
-			report("not-restored", NULL, "%s '%s' is unchanged", collection_kind_name(saved->shape.kind),
-				saved->name);
-		status = worse(status, outcome);
-	}
-	memory_free(selected.text);
+		status = worse(status, restore_store(&job, &input.backup.store[i]));
+	memory_free(keys);
 	memory_free(job.listed.store);
 	backup_input_close(&input);
 	return status;

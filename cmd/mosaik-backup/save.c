@@ -11,16 +11,17 @@
 #include "cmd/mosaik-backup/stores.h"
 #include "cmd/mosaik-backup/subcommands.h"
 #include "cmd/options/exit.h"
-#include "cmd/options/group_key.h"
 #include "cmd/options/group_name.h"
 
 #define STALL_MAX 30000   /* msec to wait for one answer, without -W */
+#define NOT_TRIED (-1)    /* in place of an exit status */
 
 struct saver {
 	const struct backup_settings *settings;
 	struct backup_output *output;
 	struct backup_writer writer;
 	int output_status;
+	bool *is_key_used;   /* for each -k: it has opened a store */
 };
 
 /* Without -W, the limit applies to each request, so that it fits a store of any size and a reader of any speed. */
@@ -68,23 +69,27 @@ static int read_store(struct saver *saver, struct remote *remote, struct backup_
 	return step == BACKUP_SAVE_MALFORMED ? remote_malformed() : EXIT_YES;
 }
 
-/* Returns the exit status. */
-static int save_store(struct saver *saver, const struct listed_store *store)
+/* Returns the exit status. A missing key is not reported yet. */
+static int save_store(struct saver *saver, const struct backup_target *store)
 {
-	struct backup_save save = {.writer = &saver->writer, .store.shape = store->shape};
-	struct remote_wanted wanted = {.is_persistent = true};
+	const struct texts *keys = &saver->settings->keys;
+	struct backup_save save = {.writer = &saver->writer, .store = {.shape = store->shape, .id = store->id}};
+	struct store_link link = {.wanted = {.is_persistent = true, .hides_wrong_key = true}};
 	int status = EXIT_YES;
-	struct remote *remote = store_open(saver->settings, store, &wanted, &status);
+	struct remote *remote = store_open(saver->settings, store, &link, &status);
 
 	if (!remote)
 		return status;
 	memcpy(save.store.name, store->name, sizeof store->name);
+	save.store.key = store_key_fingerprint(saver->settings, link.wanted.key_path);
+	for (size_t i = 0; i < keys->count; i++)
+		saver->is_key_used[i] |= keys->text[i] == link.wanted.key_path;
 	remote_require(remote, SKILL_SNAPSHOT_READS);
 	if (remote_member_has(remote, SKILL_SNAPSHOT_READS) || remote_move(remote)) {
 		status = read_store(saver, remote, &save);
 	} else {
 		report("older-member", NULL, "every replica of %s '%s' runs an older version; upgrade one, or use 'dump'",
-			wanted.kind, store->name);
+			link.wanted.kind, store->name);
 		status = EXIT_PROTOCOL;
 	}
 	status = remote_free(remote, status);
@@ -109,6 +114,74 @@ static int report_unlisted(const struct backup_settings *settings, const struct 
 	return status;
 }
 
+static bool is_named(const struct texts *names, const struct backup_target *store)
+{
+	for (size_t i = 0; i < names->count; i++)
+		if (backup_operand_names(names->text[i], store->shape.kind, store->name))
+			return true;
+	return names->count == 0;
+}
+
+/* outcome: for each listed store, its exit status or NOT_TRIED. */
+static bool has_saved_namesake(const struct listed_stores *stores, const int *outcome, const struct backup_target *store)
+{
+	for (size_t i = 0; i < stores->count; i++)
+		if (outcome[i] == EXIT_YES && stores->store[i].shape.kind == store->shape.kind &&
+			strcmp(stores->store[i].name, store->name) == 0)
+			return true;
+	return false;
+}
+
+/* Among named stores of one kind and name, the keys select, unless one of them has opened nothing. Returns the exit status. */
+static int report_locked(const struct saver *saver, const struct texts *names, const struct listed_stores *stores,
+	const int *outcome)
+{
+	const struct texts *keys = &saver->settings->keys;
+	bool keys_select = names->count > 0;
+	int status = EXIT_YES;
+
+	for (size_t i = 0; i < keys->count; i++) {
+		if (!saver->is_key_used[i])
+			warn("the key '%s' has opened none of the stores", keys->text[i]);
+		keys_select &= saver->is_key_used[i];
+	}
+	for (size_t i = 0; i < stores->count; i++) {
+		const struct backup_target *store = &stores->store[i];
+		char id[ID_SHORT_SIZE];
+
+		if (outcome[i] != EXIT_REFUSED || (keys_select && has_saved_namesake(stores, outcome, store)))
+			continue;
+		id_format_short(&store->id, id);
+		report("wrong-key", (const char *const[]){"add its key with -k FILE", NULL},
+			"%s '%s' is not in the backup, because no key opens it; its id is %s",
+			collection_kind_name(store->shape.kind), store->name, id);
+		status = EXIT_REFUSED;
+	}
+	return status;
+}
+
+/* Returns the exit status, and counts the stores in *saved. */
+static int save_stores(struct saver *saver, const struct texts *names, const struct listed_stores *stores, size_t *saved)
+{
+	int *outcome = memory_new((stores->count + 1) * sizeof *outcome);
+	int status = report_unlisted(saver->settings, names, stores);
+
+	for (size_t i = 0; i < stores->count; i++) {
+		const struct backup_target *store = &stores->store[i];
+
+		outcome[i] = saver->output_status == EXIT_YES && is_named(names, store) ? save_store(saver, store) : NOT_TRIED;
+		*saved += outcome[i] == EXIT_YES;
+		if (outcome[i] == EXIT_YES || outcome[i] == NOT_TRIED || outcome[i] == EXIT_REFUSED)
+			continue;
+		report("not-saved", NULL, "%s '%s' is not in the backup", collection_kind_name(store->shape.kind), store->name);
+		status = stores_worse(status, outcome[i]);
+	}
+	if (saver->output_status == EXIT_YES)
+		status = stores_worse(status, report_locked(saver, names, stores, outcome));
+	memory_free(outcome);
+	return status;
+}
+
 int save_run(const struct backup_settings *settings, const char *path, const struct texts *names)
 {
 	struct saver saver = {.settings = settings, .output_status = EXIT_YES};
@@ -120,30 +193,24 @@ int save_run(const struct backup_settings *settings, const char *path, const str
 	for (size_t i = 0; i < names->count; i++)
 		group_name_check("store", names->text[i]);
 	for (size_t i = 0; i < settings->keys.count; i++)
-		(void)group_key(&settings->common, "", "", settings->keys.text[i]); /* exits now if the file is unusable */
+		(void)store_key_fingerprint(settings, settings->keys.text[i]); /* exits now if the file is unusable */
 	stores = stores_find(settings, names);
-	status = report_unlisted(settings, names, &stores);
+	if (strpbrk(path, "/.") == NULL && strcmp(path, "-") != 0 && stores_have(&stores, path))
+		usage_error("'%s' is a store, but the first operand is the backup file; for a file of this name, use ./%s",
+			path, path);
 	saver.output = backup_output_open(path);
+	saver.is_key_used = memory_new((settings->keys.count + 1) * sizeof *saver.is_key_used);
 	backup_writer_init(&saver.writer);
-	for (size_t i = 0; i < stores.count && saver.output_status == EXIT_YES; i++) {
-		const struct listed_store *store = &stores.store[i];
-		int outcome = save_store(&saver, store);
-
-		if (outcome != EXIT_YES)
-			report("not-saved", NULL, "%s '%s' is not in the backup", collection_kind_name(store->shape.kind),
-				store->name);
-		saved += outcome == EXIT_YES;
-		status = stores_worse(status, outcome);
-	}
-	/* A backup without any store must not replace an earlier one. */
+	status = save_stores(&saver, names, &stores, &saved);
 	if (saved > 0 && saver.output_status == EXIT_YES) {
 		backup_write_end(&saver.writer);
 		saver.output_status = backup_output_write(saver.output, NULL, &saver.writer.output);
 		if (saver.output_status == EXIT_YES)
-			saver.output_status = backup_output_commit(saver.output);
+			saver.output_status = backup_output_commit(saver.output, status != EXIT_YES);
 	}
 	backup_writer_fini(&saver.writer);
 	backup_output_free(saver.output);
+	memory_free(saver.is_key_used);
 	memory_free(stores.store);
 	return saver.output_status != EXIT_YES ? saver.output_status : status;
 }

@@ -9,8 +9,8 @@ static const struct option_row rows[] = {
 	{'k', "key", OPTION_TEXTS, FIELD(keys, struct texts), "FILE", NULL, "try this store key; repeatable"},
 	{0, "all", OPTION_FLAG, FIELD(all, bool), NULL, NULL, "restore every store of the backup"},
 	{0, "id", OPTION_TEXT, FIELD(id, const char *), "ID", NULL, "restore into the store whose id starts with ID"},
-	{0, "saved-version", OPTION_POSITIVE, FIELD(saved_version, uint64_t), "N", NULL,
-		"restore only a store saved at version N"},
+	{0, "saved-id", OPTION_TEXT, FIELD(saved_id, const char *), "ID", NULL,
+		"restore the saved store whose id starts with ID"},
 	{.name = NULL},
 };
 
@@ -26,8 +26,27 @@ static const struct subcommand subcommands[] = {
 static const struct scope scopes[] = {
 	{"json columns", "list"},
 	{"key", "save restore"},
-	{"all id saved-version", "restore"},
+	{"all id saved-id", "restore"},
 	{.options = NULL},
+};
+
+static const struct help_note notes[] = {
+	{NULL, "save", NULL,
+		"Save all collections, or each STORE (NAME or KIND:NAME). FILE - is stdout.\n"
+		"Example: mosaik-backup -n demo save all.mosaik map:conf jobs"},
+	{NULL, "restore", NULL,
+		"Replace the content of each STORE (NAME or KIND:NAME), or of --all.\n"
+		"Example: mosaik-backup -n demo restore all.mosaik conf"},
+	{NULL, "list", "--network", NULL},
+	{NULL, "list", "--network-file", NULL},
+	{NULL, "list", "--peer", NULL},
+	{NULL, "list", "--identity", NULL},
+	{NULL, "list", "--bind", NULL},
+	{NULL, "list", "--no-local", NULL},
+	{NULL, "list", "--discover", NULL},
+	{NULL, "list", "--timeout", NULL},
+	{NULL, "list", "--wait", NULL},
+	{.subcommands = NULL},
 };
 
 static const char *const examples[] = {
@@ -44,6 +63,7 @@ const struct command command = {
 	.options = rows,
 	.subcommands = subcommands,
 	.scopes = scopes,
+	.notes = notes,
 	.common = "network network-file peer identity bind no-local discover timeout wait json columns quiet verbose",
 	.network_optional = true,
 };

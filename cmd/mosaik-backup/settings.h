@@ -11,7 +11,7 @@ struct backup_settings {
 	struct texts keys;   /* -k: paths of key files */
 	bool all;
 	const char *id;         /* a prefix of the target's id; NULL: any */
-	uint64_t saved_version; /* 0: any */
+	const char *saved_id;   /* a prefix of the saved store's id; NULL: any */
 };
 
 extern const struct backup_settings settings_defaults;

@@ -9,41 +9,34 @@
 #include "base/memory.h"
 #include "base/table.h"
 #include "cmd/options/exit.h"
+#include "cmd/options/group_key.h"
 #include "cmd/values/values.h"
 
 #define SEARCH_INTERVAL 100   /* msec */
 
-static bool is_wanted(const struct texts *names, struct bytes name)
-{
-	for (size_t i = 0; i < names->count; i++)
-		if (bytes_equal(name, bytes_of_text(names->text[i])))
-			return true;
-	return names->count == 0;
-}
-
 static int compare(const void *first, const void *second)
 {
-	const struct listed_store *a = first, *b = second;
+	const struct backup_target *a = first, *b = second;
 	int order = strcmp(a->name, b->name);
 
 	if (order == 0)
 		order = (int)a->shape.kind - (int)b->shape.kind;
-	return order != 0 ? order : strcmp(a->id, b->id);
+	return order != 0 ? order : memcmp(a->id.byte, b->id.byte, ID_SIZE);
 }
 
-/* Returns false if the group is not a wanted collection. */
-static bool read_store(const char *listed, const struct texts *names, struct listed_store *store)
+/* Returns false if the group is not a collection. */
+static bool read_store(const char *listed, struct backup_target *store)
 {
 	struct bytes name;
 
 	if (listed == NULL || values_read_listed(bytes_of_text(listed), &store->shape, &name) != OK || name.size == 0 ||
-		name.size > BACKUP_NAME_MAX || !is_wanted(names, name))
+		name.size > BACKUP_NAME_MAX)
 		return false;
 	memcpy(store->name, name.data, name.size);
 	return true;
 }
 
-static struct listed_stores read_catalog(const struct catalog *catalog, const struct texts *names)
+static struct listed_stores read_catalog(const struct catalog *catalog)
 {
 	struct listed_stores stores = {0};
 	const struct catalog_peer *peer;
@@ -55,11 +48,10 @@ static struct listed_stores read_catalog(const struct catalog *catalog, const st
 
 		for (size_t i = 0; i < card->groups.count; i++) {
 			const struct id *group = &card->groups.id[i];
-			struct listed_store store = {0};
+			struct backup_target store = {.id = *group};
 
-			if (id_table_get(&seen, group) || !read_store(card_name(card, group), names, &store))
+			if (id_table_get(&seen, group) || !read_store(card_name(card, group), &store))
 				continue;
-			id_format(group, store.id);
 			id_table_put(&seen, group, &seen);
 			stores.store = memory_grow(stores.store, &capacity, stores.count + 1, sizeof store);
 			stores.store[stores.count++] = store;
@@ -91,7 +83,7 @@ struct listed_stores stores_find(const struct backup_settings *settings, const s
 		msec now = catalog_client_now(&client);
 
 		memory_free(stores.store);
-		stores = read_catalog(catalog_client_catalog(&client), names);
+		stores = read_catalog(catalog_client_catalog(&client));
 		if (!catalog_fetch_is_new(&client.fetch, now) &&
 			(is_complete(&stores, names) || now - client.session.started_at >= wait))
 			break;
@@ -104,22 +96,35 @@ struct listed_stores stores_find(const struct backup_settings *settings, const s
 	return stores;
 }
 
-bool stores_have(const struct listed_stores *stores, const char *name)
+bool stores_have(const struct listed_stores *stores, const char *operand)
 {
 	for (size_t i = 0; i < stores->count; i++)
-		if (strcmp(stores->store[i].name, name) == 0)
+		if (backup_operand_names(operand, stores->store[i].shape.kind, stores->store[i].name))
 			return true;
 	return false;
 }
 
-struct remote *store_open(const struct backup_settings *settings, const struct listed_store *store,
-	struct remote_wanted *wanted, int *status)
+struct id store_key_fingerprint(const struct backup_settings *settings, const char *path)
 {
-	wanted->common = wanted->common ? wanted->common : &settings->common;
-	wanted->kind = collection_kind_name(store->shape.kind);
-	wanted->name = store->name;
-	wanted->id = store->id;
-	return remote_try(wanted, &settings->keys, status);
+	struct id key, fingerprint = {0};
+
+	if (path != NULL) {
+		key = group_key(&settings->common, "", "", path);
+		fingerprint = backup_key_fingerprint(&key);
+		memory_wipe(&key, sizeof key);
+	}
+	return fingerprint;
+}
+
+struct remote *store_open(const struct backup_settings *settings, const struct backup_target *store, struct store_link *link,
+	int *status)
+{
+	id_format(&store->id, link->id);
+	link->wanted.common = &settings->common;
+	link->wanted.kind = collection_kind_name(store->shape.kind);
+	link->wanted.name = store->name;
+	link->wanted.id = link->id;
+	return remote_try(&link->wanted, &settings->keys, status);
 }
 
 int stores_worse(int a, int b)

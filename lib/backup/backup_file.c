@@ -8,11 +8,15 @@
 #include "collections/sequence.h"
 #include "wire/cbor.h"
 
-#define MAGIC "mosaik backup "
-#define FIRST_LINE MAGIC "1\n"
-#define HEADER_FIELDS 6
+#define FIRST_LINE BACKUP_MAGIC "1\n"
+#define HEADER_FIELDS 8
 #define MARK_END 0x40         /* CBOR: the empty byte string */
 #define MARK_ABANDONED 0xf6   /* CBOR: null */
+
+struct id backup_key_fingerprint(const struct id *group_key)
+{
+	return id_derive(group_key, bytes_of_text("backup fingerprint"));
+}
 
 /* ---- reading ---- */
 
@@ -50,6 +54,8 @@ static bool read_header(struct bytes header, struct backup_store *store)
 	store->shape.capacity = cbor_uint(&in);
 	store->version = cbor_uint(&in);
 	store->saved_at = cbor_uint(&in);
+	store->id = cbor_id(&in);
+	store->key = cbor_id(&in);
 	if (cbor_end(&in) != OK || !is_name(name) || collection_kind_from_name(kind, &store->shape.kind) != OK ||
 		collection_types_from_text(types, &store->shape) != OK)
 		return false;
@@ -107,7 +113,7 @@ bool backup_is_first_line(struct bytes line)
 {
 	size_t digits = 0;
 
-	if (!skip_prefix(&line, bytes_of_text(MAGIC)))
+	if (!skip_prefix(&line, bytes_of_text(BACKUP_MAGIC)))
 		return false;
 	while (digits < line.size && line.data[digits] >= '0' && line.data[digits] <= '9')
 		digits++;
@@ -122,7 +128,7 @@ static enum error judge_first_line(struct bytes file)
 
 	if (file.size > 0 && skip_prefix(&line, file))
 		return ERROR_BAD_SIGNATURE;
-	if (!skip_prefix(&file, bytes_of_text(MAGIC)))
+	if (!skip_prefix(&file, bytes_of_text(BACKUP_MAGIC)))
 		return ERROR_MALFORMED;
 	while (digits < file.size && file.data[digits] >= '0' && file.data[digits] <= '9')
 		digits++;
@@ -155,6 +161,14 @@ void backup_fini(struct backup *backup)
 {
 	memory_free(backup->store);
 	*backup = (struct backup){0};
+}
+
+const struct backup_store *backup_find(const struct backup *backup, const struct id *id)
+{
+	for (size_t i = 0; i < backup->count; i++)
+		if (id_equal(&backup->store[i].id, id))
+			return &backup->store[i];
+	return NULL;
 }
 
 enum error backup_load(const struct backup_store *store, struct state *out)
@@ -229,6 +243,8 @@ void backup_write_header(struct backup_writer *writer, const struct backup_store
 	cbor_put_uint(&header, store->shape.capacity);
 	cbor_put_uint(&header, store->version);
 	cbor_put_uint(&header, store->saved_at);
+	cbor_put_id(&header, &store->id);
+	cbor_put_id(&header, &store->key);
 	sequence_put(&framed, buffer_bytes(&header));
 	put(writer, buffer_bytes(&framed));
 	hash_init(&writer->content);

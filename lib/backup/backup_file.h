@@ -4,7 +4,7 @@
  *      file      "mosaik backup 1\n"  section ...  0x40  BLAKE3 of everything before it
  *      section   header  content  0x40  BLAKE3 of the content
  *                header  content  0xf6                           abandoned: readers skip it
- *      header    a CBOR byte string that holds [kind, name, types, capacity, version, saved_at]
+ *      header    a CBOR byte string that holds [kind, name, types, capacity, version, saved_at, id, key]
  *      content   the output of `items` (replica/state.h): CBOR byte strings, none of them empty
  *
  * No size is stored in front of a section, and a section can be abandoned, so the file can be written to a pipe even if a
@@ -23,6 +23,8 @@ struct backup_store {
 	char name[BACKUP_NAME_MAX + 1];
 	uint64_t version;       /* of the store when it was read */
 	uint64_t saved_at;      /* msec since 1970, by the clock of the client */
+	struct id id;           /* of its group */
+	struct id key;          /* backup_key_fingerprint of its key; zero: it has no key file */
 
 	/* Set by the reader. */
 	uint64_t entries;       /* without the items for leases and TTLs */
@@ -30,7 +32,12 @@ struct backup_store {
 	struct id hash;         /* BLAKE3 of `content` */
 };
 
+/* Identifies a store key in any network, and does not reveal it. */
+struct id backup_key_fingerprint(const struct id *group_key);
+
 /* ---- reading ---- */
+
+#define BACKUP_MAGIC "mosaik backup " /* the start of a backup of any version */
 
 struct backup {
 	struct backup_store *store;   /* in the order of the file. Names can repeat: a map and a set may share one */
@@ -45,6 +52,8 @@ MUST_CHECK enum error backup_open(struct bytes file, struct backup *out);
 void backup_fini(struct backup *backup);
 /* Whether a backup of any version begins with this line, which has no line feed. */
 bool backup_is_first_line(struct bytes line);
+/* Returns the store that was saved with this id, or NULL. */
+const struct backup_store *backup_find(const struct backup *backup, const struct id *id);
 /* Builds a collection with the store's content; the caller frees it. ERROR_MALFORMED: an item is invalid. */
 MUST_CHECK enum error backup_load(const struct backup_store *store, struct state *out);
 

@@ -7,6 +7,7 @@
 #include "base/minmax.h"
 
 #define RETRY_INTERVAL 200 /* msec */
+#define SPACE_RESERVE (1u << 20) /* bytes */
 
 static void next_command(struct backup_restore *restore)
 {
@@ -52,6 +53,14 @@ static bool is_permanent(enum error reason)
 static bool may_have_applied(enum error reason)
 {
 	return reason == ERROR_INDETERMINATE || reason == ERROR_TIMEOUT || reason == ERROR_CANCELLED;
+}
+
+/* At worst the upload is in the log and in two successive snapshots, and the newer one has another copy of the old content. */
+uint64_t backup_restore_space(uint64_t size, uint64_t used)
+{
+	uint64_t upload = 3 * size + SPACE_RESERVE;
+
+	return upload + u64_min(used, UINT64_MAX - upload);
 }
 
 void backup_restore_init(struct backup_restore *restore, const struct backup_store *store, const struct id *id)

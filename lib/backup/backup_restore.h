@@ -48,6 +48,9 @@ struct restore_reply {
 	bool was_repeated; /* the command was sent more than once for this reply */
 };
 
+/* The free bytes that a replica needs to restore `size` bytes of content, if its files now have `used` bytes. */
+uint64_t backup_restore_space(uint64_t size, uint64_t used);
+
 /* store->content must outlive the restore. id: random. */
 void backup_restore_init(struct backup_restore *restore, const struct backup_store *store, const struct id *id);
 void backup_restore_fini(struct backup_restore *restore);

@@ -15,7 +15,7 @@
 struct backup_save {
 	/* Filled in by the caller. */
 	struct backup_writer *writer;
-	struct backup_store store;   /* shape and name */
+	struct backup_store store;   /* shape, name, id and key */
 
 	uint64_t offset;             /* bytes of content in the present section */
 	unsigned failures;

@@ -34,7 +34,7 @@ fill() { seq -f $'%0100g\t0' 30000 | mosaik-map load "$1"; }
 	[ $(($(date +%s) - saved)) -lt 600 ]
 }
 
-@test "save tries each key, names the stores that it leaves out, and keeps the old file if it saved nothing" {
+@test "save tries each key, names the stores that it leaves out, and then keeps the old file" {
 	for key in one two; do mosaik-key gen $key.key >/dev/null; done
 	MOSAIK_GROUP_KEY=one.key replicas map first a
 	MOSAIK_GROUP_KEY=two.key replicas map second b
@@ -45,13 +45,36 @@ fill() { seq -f $'%0100g\t0' 30000 | mosaik-map load "$1"; }
 	run -77 mosaik-backup save some -k two.key
 	[[ $output == *"map 'first' is not in the backup"* ]]
 	[ "$(mosaik-backup list some -o name | xargs)" = "open second" ]
-	run -69 mosaik-backup save some open first absent
-	[[ $output == *"'absent'"* ]]
-	[ "$(mosaik-backup list some -o name)" = open ]
 	cp all before
+	run -69 mosaik-backup save all open first absent
+	[[ $output == *"'absent'"* && $output == *"error[partial]"*"'all.partial'"* ]]
+	[ "$(mosaik-backup list all.partial -o name)" = open ]
+	cp two.key 'a, b.key'
+	MOSAIK_GROUP_KEY='a, b.key' run -77 mosaik-backup save all
+	[ "$(mosaik-backup list all.partial -o name | xargs)" = "open second" ]
 	run -77 mosaik-backup save all first
 	run -69 mosaik-backup save all absent
 	cmp all before
+}
+
+@test "save replaces no other file, notices a forgotten FILE, and takes KIND:NAME" {
+	replicas map conf a
+	replicas map users b
+	run -64 mosaik-backup save conf users
+	[ ! -e conf ]
+	mosaik-backup save ./conf map:users
+	[ "$(mosaik-backup list conf -o name)" = users ]
+	cp a.key before
+	run -64 mosaik-backup save a.key conf
+	[[ $output == *"error[exists]"* ]]
+	cmp a.key before
+	: >empty
+	mosaik-backup save empty conf
+	cp a.key empty.partial
+	run -64 mosaik-backup save empty map:conf set:conf
+	[[ $output == *"'set:conf'"* ]]
+	cmp empty.partial before
+	[[ $(mosaik-backup save -h) == *Example:* && $(mosaik-backup list -h) != *--peer* ]]
 }
 
 @test "list refuses a truncated, damaged or foreign file, and reads the stored sample" {
@@ -75,10 +98,10 @@ fill() { seq -f $'%0100g\t0' 30000 | mosaik-map load "$1"; }
 	replicas map m a
 	fill m
 	mkdir to
-	echo old >to/file
+	echo mosaik backup 1 >to/file
 	run -74 bash -c 'ulimit -f 1000; exec mosaik-backup save to/file'
 	[[ $output == *"cannot write 'to/file'"* ]]
-	[ "$(ls -A to)" = file ] && holds to/file old
+	[ "$(ls -A to)" = file ] && holds to/file "mosaik backup 1"
 	run -74 mosaik-backup save /dev/full
 	[ -c /dev/full ]
 	run -74 mosaik-backup save to

@@ -85,7 +85,7 @@ agree() {
 	run -65 mosaik-backup restore short --all
 	run -64 mosaik-backup restore all
 	run -64 mosaik-backup restore all open absent
-	run -64 mosaik-backup restore all open --saved-version 99
+	run -64 mosaik-backup restore all open --saved-id zz
 	run -69 mosaik-backup restore all open --id zz
 	[ "$(mosaik-map len open)" = 1 ]
 	run -77 mosaik-backup restore all keyed open
@@ -97,6 +97,81 @@ agree() {
 	run -65 mosaik-backup restore all first jobs
 	[[ $output == *"error[set-before]"* && $output == *"error[full]"* ]]
 	[ "$(mosaik-once get first)" = value ]
+}
+
+@test "the key selects among stores of one name, and only both ids move data between them" {
+	for key in one two; do mosaik-key gen $key.key >/dev/null; done
+	MOSAIK_GROUP_KEY=one.key replicas map sec a
+	replica map sec b -k two.key --expect 1
+	eventually mosaik-map put sec team two -k two.key
+	mosaik-map put sec team one -k one.key
+	teams() { for key in one two; do mosaik-map ls sec -k $key.key | cut -f2; done | xargs; }
+	spoil() { for key in one two; do mosaik-map put sec team new -k $key.key; done; }
+	mosaik-backup save both sec -k one.key -k two.key
+	for key in one two; do
+		run -0 mosaik-backup save $key.mosaik sec -k $key.key
+		[ -z "$output" ]
+	done
+	run -77 mosaik-backup save some sec -k one.key -k a.key
+	one=$(mosaik-backup list one.mosaik -o id) two=$(mosaik-backup list two.mosaik -o id)
+	spoil
+	MOSAIK_GROUP_KEY=two.key mosaik-backup restore both sec
+	[ "$(teams)" = "new two" ]
+	spoil
+	mosaik-backup restore both sec -k one.key -k two.key
+	[ "$(teams)" = "one two" ]
+	run -77 mosaik-backup restore one.mosaik sec -k two.key
+	run -77 mosaik-backup restore one.mosaik sec -k one.key -k two.key --id "$two"
+	[[ $output == *"--saved-id $one --id $two"* ]]
+	[ "$(teams)" = "one two" ]
+	mosaik-backup restore both sec -k two.key --saved-id "$one" --id "$two"
+	[ "$(teams)" = "one one" ]
+}
+
+@test "a restore into a new network finds the store by its key, and warns that tokens repeat" {
+	mosaik-key gen store.key >/dev/null
+	export MOSAIK_GROUP_KEY=store.key
+	replicas pqueue jobs a
+	for job in {1..12}; do mosaik-pqueue push jobs 1 "$job" x; done
+	mosaik-backup save all
+	export MOSAIK_NETWORK=$MOSAIK_NETWORK-new
+	replicas pqueue jobs b -- --capacity 20
+	run -0 mosaik-backup restore all jobs
+	[[ $output == *warning*"saved at version $(mosaik-backup list all -o version) "*"fencing tokens repeat"* ]]
+	[ "$(mosaik-pqueue len jobs)" = 12 ]
+}
+
+@test "a restore that does not fit a replica's disk is refused, and the store stays writable" {
+	load ../delivery
+	replicas map m a
+	fill m 1
+	mosaik-backup save big
+	kill "$pid_a"
+	status_of "$pid_a"
+	small_disk 6m
+	replicas map m b -- --data d --name small
+	run -75 mosaik-backup restore big m
+	[[ $output == *"error[no-space]: small needs 1"[0-9]" MiB"* ]]
+	mosaik-map put m key value
+	[ "$(mosaik-map len m)" = 1 ]
+}
+
+@test "a disk that fills up during a restore is named, and the outcome is stated once" {
+	load ../delivery
+	small_disk 30m
+	replicas map m a -- --data d --name small
+	head -c 1000000 /dev/zero | mosaik-map put m key -
+	mosaik-backup save all
+	# The restore begins unless the replica happens to measure its disk just before.
+	for _ in {1..8}; do
+		fill_disk
+		run -75 mosaik-backup restore all m -W "$(scaled 2)"
+		[[ $output == *"error[no-space]"* ]] || break
+		rm disk/filler
+		eventually mosaik-backup restore all m
+	done
+	[[ $output == *"error[disk-full]: small "* ]]
+	[[ $output == *"is unchanged"* && $output != *unknown* ]]
 }
 
 @test "two clients restore while a replica crashes and restarts; readers see only whole contents" {

@@ -1,0 +1,111 @@
+/*
+ * disks.c - see disks.h.
+ */
+#include "cmd/mosaik-backup/disks.h"
+
+#include <inttypes.h>
+
+#include "backup/backup_restore.h"
+#include "cmd/client/survey.h"
+#include "cmd/options/exit.h"
+
+#define SURVEY_TIMEOUT 2000  /* msec; a suspended node never responds */
+#define MEASURED_WITHIN 3000 /* msec until every replica has measured its disk again */
+
+struct inquiry {
+	const struct backup_target *store;
+	enum { COUNT_SHORT, REPORT_SHORT, REPORT_FULL } task;
+	uint64_t size, unmeasured;
+	msec delay;
+	const struct catalog *catalog;
+	size_t short_of_space;
+};
+
+static const char *host_of(const struct catalog *catalog, const struct id *peer, char short_id[ID_SHORT_SIZE])
+{
+	const struct catalog_peer *known = catalog_find(catalog, peer);
+
+	id_format_short(peer, short_id);
+	return known && known->entry->card.host ? known->entry->card.host : short_id;
+}
+
+static void on_item(void *self, const struct id *peer, const struct report_item *item)
+{
+	struct inquiry *inquiry = self;
+	const char *kind = collection_kind_name(inquiry->store->shape.kind), *name = inquiry->store->name;
+	char short_id[ID_SHORT_SIZE];
+	uint64_t needed;
+
+	if (!id_equal(&item->group, &inquiry->store->id))
+		return;
+	if (inquiry->task == REPORT_FULL) {
+		if (item->kind == REPORT_MEMBER && id_equal(&item->peer, peer) && item->condition == CONDITION_DISK_FULL)
+			report("disk-full", (const char *const[]){"free some space on that host, and restore again", NULL},
+				"%s has a full disk, which affects %s '%s'", host_of(inquiry->catalog, peer, short_id), kind,
+				name);
+		return;
+	}
+	if (item->kind != REPORT_GROUP || item->status.health.is_estimate || item->disk_free == UINT64_MAX)
+		return;
+	needed = backup_restore_space(inquiry->size, item->disk_used);
+	if (item->disk_free >= needed && item->disk_free - needed >= inquiry->unmeasured)
+		return;
+	inquiry->short_of_space++;
+	if (inquiry->task == REPORT_SHORT)
+		report("no-space", NULL,
+			"%s needs %" PRIu64 " MiB of free disk space to restore %s '%s', and has %" PRIu64 " MiB",
+			host_of(inquiry->catalog, peer, short_id), needed / MIB + (needed % MIB != 0), kind, name,
+			item->disk_free / MIB);
+}
+
+static void ask_replicas(struct catalog_client *client, struct inquiry *inquiry)
+{
+	static const struct survey_ops ops = {.on_item = on_item};
+	struct survey *survey = survey_new(client, REPORT_OF_GROUPS | REPORT_OF_MEMBERS, &ops, inquiry);
+	const struct catalog_peer *peer;
+
+	inquiry->catalog = catalog_client_catalog(client);
+	for (size_t at = 0; (peer = catalog_next(inquiry->catalog, &at)) != NULL;)
+		if (id_set_has(&peer->entry->card.groups, &inquiry->store->id))
+			(void)survey_want(survey, &peer->entry->card.peer);
+	survey_ask(survey, SURVEY_TIMEOUT);
+	survey_free(survey);
+}
+
+/* Returns how many replicas are short of space. If no node answers, the restore itself reports that. */
+static size_t inquire(const struct backup_settings *settings, struct inquiry inquiry)
+{
+	struct catalog_client client = {.common = settings->common};
+
+	client.common.has_wait = false;
+	if (client.common.timeout != MSEC_NEVER)
+		client.common.timeout += inquiry.delay;
+	catalog_client_open(&client);
+	if (inquiry.delay > 0)
+		catalog_client_fetch_at(&client, catalog_client_now(&client) + inquiry.delay);
+	if (catalog_client_fetch(&client))
+		ask_replicas(&client, &inquiry);
+	(void)catalog_client_close(&client, EXIT_YES);
+	return inquiry.short_of_space;
+}
+
+bool disks_have_room(const struct backup_settings *settings, const struct backup_target *store, uint64_t size,
+	uint64_t *unmeasured)
+{
+	struct inquiry inquiry = {.store = store, .task = COUNT_SHORT, .size = size, .unmeasured = *unmeasured};
+
+	if (*unmeasured == 0 || inquire(settings, inquiry) > 0) {
+		inquiry.task = REPORT_SHORT;
+		inquiry.delay = *unmeasured > 0 ? MEASURED_WITHIN : 0;
+		inquiry.unmeasured = *unmeasured = 0;
+		if (inquire(settings, inquiry) > 0)
+			return false;
+	}
+	*unmeasured += backup_restore_space(size, 0);
+	return true;
+}
+
+void disks_report_full(const struct backup_settings *settings, const struct backup_target *store)
+{
+	(void)inquire(settings, (struct inquiry){.store = store, .task = REPORT_FULL});
+}

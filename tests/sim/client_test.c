@@ -7,8 +7,13 @@
  * that the members apply. README.md lists the checks.
  */
 #include <inttypes.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
+
+#include <cmocka.h>
 
 #include "base/check.h"
 #include "base/memory.h"
@@ -485,7 +490,7 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t count[COUNT
 	return failure;
 }
 
-int main(int argc, char **argv)
+static int run_seeds(int argc, char **argv)
 {
 	uint64_t first = 1, seeds = SEEDS, failures = 0, count[COUNTERS] = {0};
 	bool stops = false, is_verbose = false;
@@ -519,4 +524,19 @@ int main(int argc, char **argv)
 		failures += is_missing;
 	}
 	return failures > 0;
+}
+
+static void the_default_seeds_pass(void **state)
+{
+	char name[] = "client_test", *argv[] = {name, NULL};
+
+	(void)state;
+	assert_int_equal(run_seeds(1, argv), 0);
+}
+
+int main(int argc, char **argv)
+{
+	const struct CMUnitTest tests[] = {cmocka_unit_test(the_default_seeds_pass)};
+
+	return argc > 1 ? run_seeds(argc, argv) : cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,6 +2,7 @@
  * catalog_metrics_test.c - the exit status of `mosaik-catalog metrics`. The network is a mock with one node, because a real
  * report is truncated only above 1 MiB.
  */
+#include "client/peer_name.h"
 #include "cmd/client/survey.h"
 
 #include <setjmp.h>
@@ -26,6 +27,7 @@ static const struct catalog_peer *next_peer(size_t *at)
 #define catalog_client_catalog(guest) ((const struct catalog *)NULL)
 #define catalog_client_close_or_fail(guest, status) (status)
 #define catalog_next(catalog, at) ((void)(catalog), next_peer(at))
+#define peer_name_in(catalog, prefix) ((struct peer_name){.text = (prefix)})
 #define survey_new(guest, parts, ops, self) (survey_ops = (ops), survey_self = (self), (struct survey *)NULL)
 #define survey_want(survey, peer) ((void)(survey), true)
 #define survey_ask(survey, timeout) survey_ops->on_end(survey_self, &only_entry.card.peer, is_report_whole)

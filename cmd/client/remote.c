@@ -21,6 +21,8 @@
 #include "cmd/options/shared_key.h"
 
 #define HINTS 4    /* further faults that are printed */
+#define IDLE_AFTER 100       /* msec without a response, after which remote_check_member checks */
+#define CHECK_TIMEOUT 3000   /* msec */
 
 struct remote {
 	struct remote_wanted wanted;
@@ -227,6 +229,12 @@ static void report_cancelled(struct remote *remote)
 {
 	struct catalog_client *catalog = &remote->catalog;
 
+	if (catalog->over == EXIT_DEADLINE && remote->client.is_key_wrong && remote->client.options.awaits_key &&
+		remote->client.connections == 0) {
+		catalog->over = EXIT_REFUSED;
+		report_missing(remote, EXIT_REFUSED);
+		return;
+	}
 	if (catalog->over == EXIT_DEADLINE && group_client_is_leaderless(&remote->client))
 		catalog->over = report_outcome(remote, ERROR_NOT_LEADER);
 	else if (catalog->over == EXIT_DEADLINE && catalog->fetch.answers > 0)
@@ -267,6 +275,9 @@ static void run_action(struct remote *remote)
 
 	if (action == GROUP_CLIENT_WARN) {
 		warn("still waiting: %s", remote->wanted.missing);
+	} else if (action == GROUP_CLIENT_WARN_KEY) {
+		warn("still waiting: the members of %s '%s' that were found use a different key", remote->wanted.kind,
+			remote->wanted.name);
 	} else if (action == GROUP_CLIENT_WARN_FULL || action == GROUP_CLIENT_FULL) {
 		tell_full(remote, action == GROUP_CLIENT_FULL);
 	} else if (action == GROUP_CLIENT_NO_LEADER) {
@@ -376,6 +387,22 @@ enum error remote_ask(struct remote *remote, const struct client_request *reques
 uint64_t remote_send(struct remote *remote, const struct client_request *request)
 {
 	return group_client_send(&remote->client, remote_now(remote), request);
+}
+
+void remote_check_member(struct remote *remote)
+{
+	struct client_request read = {.kind = REQUEST_QUERY, .level = QUERY_STRONG, .wait = CHECK_TIMEOUT};
+	struct client_fact answer;
+	enum error ignored;   /* the write will report the cause */
+
+	if (remote_now(remote) < remote->client.waits_from + IDLE_AFTER)
+		return;
+	remote->client.options.keeps_catalog = true;
+	ignored = remote_ask(remote, &read, &answer);
+	remote->client.options.keeps_catalog = false;
+	(void)ignored;
+	while (take(remote, &answer))   /* the link may have ended */
+		continue;
 }
 
 void remote_set_idempotent(struct remote *remote, bool repeats)
@@ -493,6 +520,7 @@ static struct group_client_options options_of(const struct remote_wanted *wanted
 		.has_deadline = common->has_timeout || common->timeout != MSEC_NEVER,
 		.warns = wanted->missing,
 		.is_local = wanted->is_local,
+		.limits_silence = wanted->limits_silence,
 		.is_persistent = wanted->is_persistent};
 
 	if (wanted->id && wanted->id[strspn(wanted->id, "0123456789abcdef")] != '\0')
@@ -507,12 +535,13 @@ static struct group_client_options options_of(const struct remote_wanted *wanted
 	return options;
 }
 
-static struct remote *connect_to(struct remote_wanted *wanted, bool has_more_keys, int *status)
+static struct remote *connect_to(struct remote_wanted *wanted, bool has_more_keys, bool awaits_key, int *status)
 {
 	struct group_client_options options = options_of(wanted);
 	struct remote *remote = memory_new(sizeof *remote);
 	struct client_fact fact;
 
+	options.awaits_key = awaits_key;
 	remote->wanted = *wanted;
 	remote->has_more_keys = has_more_keys;
 	remote->catalog = (struct catalog_client){.common = *wanted->common,
@@ -538,7 +567,7 @@ static struct remote *connect_to(struct remote_wanted *wanted, bool has_more_key
 struct remote *remote_find(struct remote_wanted *wanted)
 {
 	int status = EXIT_UNAVAILABLE;
-	struct remote *remote = connect_to(wanted, false, &status);
+	struct remote *remote = connect_to(wanted, false, wanted->common->has_wait, &status);
 
 	if (!remote)
 		exit(status);
@@ -552,7 +581,7 @@ struct remote *remote_try(struct remote_wanted *wanted, const struct texts *keys
 
 	for (size_t i = 0; i <= keys->count && !remote && failure == EXIT_REFUSED; i++) {
 		wanted->key_path = i < keys->count ? keys->text[i] : NULL;
-		remote = connect_to(wanted, i < keys->count || wanted->hides_wrong_key, &failure);
+		remote = connect_to(wanted, i < keys->count || wanted->hides_wrong_key, false, &failure);
 	}
 	if (!remote)
 		*status = failure;

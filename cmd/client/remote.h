@@ -46,6 +46,7 @@ struct remote_wanted {          /* borrowed until remote_free */
 	bool is_local;          /* -L: accept the member's local state, even if it has no leader */
 	bool writes;            /* the caller will write; if no request is ever sent, the failure is reported as definite */
 	bool is_brief;          /* only a few small messages, so the catalog and the group share one connection */
+	bool limits_silence;    /* writes fail with ERROR_INDETERMINATE if the member is silent for 5 s plus -w */
 	bool is_persistent;     /* if the member is lost, wait for another until -W expires, instead of a few seconds */
 	bool hides_wrong_key;   /* remote_try prints nothing if no key opens the group */
 	bool knows_outcome;     /* the caller reports whether a write that timed out has had an effect */
@@ -120,13 +121,16 @@ bool remote_is_cancelled(const struct remote *remote);
 
 /* Sends a request without retries. Returns its ticket, or 0 if there is no room or no member; try again after a fact. */
 uint64_t remote_send(struct remote *remote, const struct client_request *request);
+/* Call it before a write, with nothing in flight and no follow. If the member has been idle, blocks to replace it if it
+ * is silent or has no leader. A write that was sent to such a member could not be repeated. */
+void remote_check_member(struct remote *remote);
 /* Sets whether later requests may safely be executed twice. If so, the client fails over from an unresponsive member, and
  * delivers CLIENT_UP. */
 void remote_set_idempotent(struct remote *remote, bool repeats);
 /* Whether the last remote_ask sent its request more than once, so that the response may be that of a duplicate. */
 bool remote_was_repeated(const struct remote *remote);
-/* Call it with the outcome of the only request in flight. Returns true if the request definitely had no effect and -w allows a
- * retry; the next member then delivers CLIENT_UP. */
+/* Call it with the outcome of the only request in flight. Returns true if the request definitely had no effect, and either -w
+ * allows a retry or another member can take the write; the next member then delivers CLIENT_UP. */
 bool remote_retry(struct remote *remote, enum error reason);
 /* Fails over to a member that has not been tried yet. Returns false, and keeps the current member, if there is none. */
 bool remote_move(struct remote *remote);

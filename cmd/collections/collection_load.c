@@ -5,12 +5,14 @@
  *
  *     lines -> entries -> batches of BATCH_BYTES -> commands, pipelined up to the member's limit -> results
  *
- * A batch is one atomic command. After the first failed batch nothing more is sent, and the lines that are known to be stored
- * are reported on stderr.
+ * A batch is one atomic command. After a failed batch nothing more is sent. If all batches from that one on were refused, they
+ * may go to another member. Otherwise stderr reports which lines are stored, which are not, and which may be. A batch whose
+ * outcome is unknown is never resent, even to a map: a frozen member could apply its copy later, over newer values.
  *
  * A key with a TTL is a batch of its own. Jobs with a state need another command, which is used from the first such job on.
  */
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -30,13 +32,17 @@
 #define BATCH_BYTES (128u * 1024)
 #define JOB_STATE_MAX 20   /* bytes that pqueue_job_put adds for the state */
 
-/* A command in flight. */
+/* BATCH_UNKNOWN includes a batch in flight. */
+enum batch_outcome { BATCH_NOT_STORED, BATCH_UNKNOWN, BATCH_STORED };
+
+/* A command that was sent. */
 struct load_batch {
 	struct list link;               /* in send order */
 	uint64_t ticket;
-	uint64_t last_line;
+	uint64_t first_line, last_line;
 	uint64_t entries;
-	bool is_done;
+	struct buffer command;
+	enum batch_outcome outcome;
 };
 
 struct loader {
@@ -47,6 +53,7 @@ struct loader {
 	struct buffer part[PARTS];   /* of the last entry */
 	struct buffer sequence;      /* of the batch that is being filled */
 	struct buffer command;       /* encoded, but not sent yet; empty: none */
+	uint64_t first_line;         /* of the first entry in `sequence` or `command` */
 	uint64_t line;               /* of the last entry in a batch */
 	uint64_t entries;            /* in `sequence` or `command` */
 	struct list batches;
@@ -60,7 +67,10 @@ struct loader {
 	bool removes;                /* the keys are to be removed */
 	bool has_pending;            /* the entry in `part` is not in a batch yet */
 	bool ended;                  /* nothing more is read */
-	bool has_failed;             /* a batch failed; later ones are ignored */
+	bool has_failed;             /* a batch failed, so nothing is sent */
+	bool is_rejected;            /* the store rejected a batch, which is final */
+	bool resends;                /* some of `batches` are still to be sent again */
+	enum error reason;           /* of the first failed batch, or of one whose outcome is unknown */
 	int status;
 };
 
@@ -106,23 +116,59 @@ static void encode(struct loader *loader)
 	}
 }
 
-/* Returns false if there is no room for the command now. */
+/* Returns the ticket, or 0 if there is no room now. */
+static uint64_t propose(struct loader *loader, const struct buffer *command)
+{
+	uint64_t ticket;
+
+	if (remote_is_cancelled(loader->remote))
+		return 0;
+	ticket = remote_send(loader->remote, &(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(command)});
+	loader->in_flight += ticket != 0;
+	return ticket;
+}
+
+/* Returns false if there is no room for all refused batches now. */
+static bool resend_batches(struct loader *loader)
+{
+	LIST_EACH (link, &loader->batches) {
+		struct load_batch *batch = LIST_OF(link, struct load_batch, link);
+
+		if (batch->outcome != BATCH_NOT_STORED)
+			continue;
+		batch->ticket = propose(loader, &batch->command);
+		if (batch->ticket == 0)
+			return false;
+		batch->outcome = BATCH_UNKNOWN;
+	}
+	loader->resends = false;
+	return true;
+}
+
+/* Returns false if the command cannot be sent now. */
 static bool send_command(struct loader *loader)
 {
 	struct load_batch *batch;
 	uint64_t ticket;
 
+	if (loader->has_failed || (loader->resends && !resend_batches(loader)))
+		return false;
 	if (loader->command.size == 0)
 		return true;
-	ticket = remote_send(loader->remote,
-		&(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&loader->command)});
+	if (loader->in_flight == 0)
+		remote_check_member(loader->remote);
+	ticket = propose(loader, &loader->command);
 	if (ticket == 0)
 		return false;
 	batch = memory_new(sizeof *batch);
-	*batch = (struct load_batch){.ticket = ticket, .last_line = loader->line, .entries = loader->entries};
+	*batch = (struct load_batch){.ticket = ticket,
+		.first_line = loader->first_line,
+		.last_line = loader->line,
+		.entries = loader->entries,
+		.command = loader->command,
+		.outcome = BATCH_UNKNOWN};
 	list_append(&loader->batches, &batch->link);
-	loader->in_flight++;
-	buffer_clear(&loader->command);
+	loader->command = (struct buffer){0};
 	loader->entries = 0;
 	return true;
 }
@@ -230,8 +276,9 @@ static void add_entry(struct loader *loader)
 			if (has_part(loader, (enum part)i) && !is_single(loader))
 				sequence_put(&loader->sequence, buffer_bytes(&loader->part[i]));
 	}
-	loader->entries++;
 	loader->line = collection_input_line(loader->input);
+	if (loader->entries++ == 0)
+		loader->first_line = loader->line;
 }
 
 /* Puts the entry into the batch or, if that is full, into the next one. Returns false if there is no room for it now. */
@@ -290,6 +337,7 @@ static void read_entries(struct loader *loader)
 static void drop_batch(struct load_batch *batch)
 {
 	list_remove(&batch->link);
+	buffer_fini(&batch->command);
 	memory_free(batch);
 }
 
@@ -310,7 +358,7 @@ static void settle(struct loader *loader)
 	while (!list_is_empty(&loader->batches)) {
 		struct load_batch *batch = LIST_OF(loader->batches.next, struct load_batch, link);
 
-		if (!batch->is_done)
+		if (batch->outcome != BATCH_STORED)
 			return;
 		loader->stored_lines = batch->last_line;
 		drop_batch(batch);
@@ -318,12 +366,13 @@ static void settle(struct loader *loader)
 }
 
 /* Returns true if the batch was applied, false if it was refused as a whole. */
-static bool was_applied(struct loader *loader, const struct load_batch *batch, struct bytes bytes)
+static bool was_applied(struct loader *loader, struct load_batch *batch, struct bytes bytes)
 {
 	struct result result;
 
 	if (result_decode(bytes, &result) != OK) {
 		stop_reading(loader, remote_malformed());
+		batch->outcome = BATCH_UNKNOWN;
 		return false;
 	}
 	if (result.outcome == OUTCOME_MISMATCH) {
@@ -346,22 +395,38 @@ static bool was_applied(struct loader *loader, const struct load_batch *batch, s
 static void on_result(struct loader *loader, const struct client_fact *fact)
 {
 	struct load_batch *batch = find_batch(loader, fact->ticket);
+	bool is_unknown = fact->reason == ERROR_INDETERMINATE || fact->reason == ERROR_TIMEOUT;
 
 	ASSERT(batch);
 	loader->in_flight--;
-	if (fact->reason != OK && loader->status == EXIT_YES)
-		stop_reading(loader, remote_outcome(loader->remote, fact->reason));
+	batch->outcome = is_unknown ? BATCH_UNKNOWN : BATCH_NOT_STORED;
 	if (fact->reason == OK && was_applied(loader, batch, fact->bytes)) {
-		batch->is_done = true;
+		batch->outcome = BATCH_STORED;
 		settle(loader);
 		return;
 	}
-	/* Send nothing after a failed batch. */
 	loader->has_failed = true;
-	buffer_clear(&loader->command);
-	buffer_clear(&loader->sequence);
-	loader->entries = 0;
-	loader->has_pending = false;
+	loader->is_rejected |= fact->reason == OK;
+	if (loader->reason == OK || is_unknown)
+		loader->reason = fact->reason;
+}
+
+/* Call it after a failure, when nothing is in flight. Returns whether the load continues; otherwise sets the exit status. */
+static bool retry_batches(struct loader *loader)
+{
+	bool keeps_order = !loader->is_rejected;
+
+	LIST_EACH (link, &loader->batches)
+		keeps_order &= LIST_OF(link, struct load_batch, link)->outcome == BATCH_NOT_STORED;
+	if (keeps_order && remote_retry(loader->remote, loader->reason)) {
+		loader->has_failed = false;
+		loader->resends = true;
+		loader->reason = OK;
+		return true;
+	}
+	if (loader->status == EXIT_YES)
+		stop_reading(loader, remote_outcome(loader->remote, loader->reason));
+	return false;
 }
 
 /* ---- the main loop ---- */
@@ -375,14 +440,6 @@ static int await_leader(struct remote *remote)
 	return error == OK ? EXIT_YES : remote_outcome(remote, error);
 }
 
-/* Returns whether everything was stored, or a batch failed and no other is in flight. */
-static bool is_done(struct loader *loader)
-{
-	if (loader->has_failed)
-		return loader->in_flight == 0;
-	return loader->ended && send_batch(loader) && list_is_empty(&loader->batches);
-}
-
 static int load(struct loader *loader)
 {
 	struct client_fact fact;
@@ -391,25 +448,60 @@ static int load(struct loader *loader)
 		while (!(loader->has_failed && loader->in_flight == 0) && remote_take(loader->remote, &fact))
 			if (fact.kind == CLIENT_RESULT)
 				on_result(loader, &fact);
+		if (loader->has_failed && loader->in_flight == 0 && !retry_batches(loader))
+			return loader->status;
 		read_entries(loader);
 		/* Hold back a partial batch only while another is in flight: stdin may stay idle for hours. */
 		if (!loader->ended && list_is_empty(&loader->batches))
 			(void)send_batch(loader);
-		if (is_done(loader))
+		if (loader->ended && send_batch(loader) && list_is_empty(&loader->batches))
 			return loader->status;
 	} while (remote_wait(loader->remote, true, MSEC_NEVER));
 	return remote_outcome(loader->remote, ERROR_CANCELLED);
 }
 
+/* ---- the report after a failure ---- */
+
+/* Appends a clause such as "lines 3 to 7 are in map 'm'". */
+static void put_range(const struct loader *loader, const struct load_batch *range, struct buffer *text)
+{
+	static const char *const stored[] = {"are not in", "may or may not be in", "are in"};
+	static const char *const removed[] = {"were not taken out of", "may or may not be in", "are no longer in"};
+	char clause[ENTRY_NAME_MAX + 128];
+
+	snprintf(clause, sizeof clause, "%slines %" PRIu64 " to %" PRIu64 " %s %s '%s'", text->size > 0 ? "; " : "",
+		range->first_line, range->last_line, (loader->removes ? removed : stored)[range->outcome],
+		collection_kind_name(loader->shape.kind), loader->invocation->store);
+	buffer_append(text, bytes_of_text(clause));
+}
+
 static void report_progress(const struct loader *loader)
 {
-	const char *kind = collection_kind_name(loader->shape.kind), *store = loader->invocation->store;
+	struct load_batch range = {.first_line = 1, .last_line = loader->stored_lines, .outcome = BATCH_STORED};
+	struct buffer text = {0};
+	bool is_prefix = true;   /* the stored lines are exactly those up to stored_lines */
 
-	if (loader->stored_lines > 0)
-		report("stopped", NULL, "lines 1 to %" PRIu64 " are %s %s '%s'", loader->stored_lines,
-			loader->removes ? "no longer in" : "in", kind, store);
+	LIST_EACH (link, &loader->batches) {
+		const struct load_batch *batch = LIST_OF(link, struct load_batch, link);
+
+		is_prefix &= batch->outcome == BATCH_NOT_STORED;
+		if (batch->outcome != range.outcome) {
+			if (range.last_line > 0)
+				put_range(loader, &range, &text);
+			range = (struct load_batch){.first_line = batch->first_line, .outcome = batch->outcome};
+		}
+		range.last_line = batch->last_line;
+	}
+	if (range.outcome != BATCH_NOT_STORED && range.last_line > 0)
+		put_range(loader, &range, &text);
+	if (!is_prefix)
+		buffer_append(&text, bytes_of_text(loader->removes ? "; no later line was taken out" : "; no later line is"));
+	if (text.size > 0)
+		report("stopped", NULL, "%.*s", (int)text.size, (const char *)text.data);
 	else
-		report("stopped", NULL, "no line %s %s '%s'", loader->removes ? "was taken out of" : "is in", kind, store);
+		report("stopped", NULL, "no line %s %s '%s'", loader->removes ? "was taken out of" : "is in",
+			collection_kind_name(loader->shape.kind), loader->invocation->store);
+	buffer_fini(&text);
 }
 
 int collection_load_run(const struct collection_invocation *invocation)
@@ -423,7 +515,8 @@ int collection_load_run(const struct collection_invocation *invocation)
 		usage_error("unexpected operand '%s': entries are read from stdin", invocation->operand[0]);
 	list_init(&loader.batches);
 	loader.removes = loader.has_keys && strcmp(invocation->verb, "add") != 0;
-	loader.remote = collection_find(invocation, (struct remote_wanted){.writes = true}, &loader.shape);
+	loader.remote = collection_find(invocation, (struct remote_wanted){.writes = true, .limits_silence = true},
+		&loader.shape);
 	status = await_leader(loader.remote);
 	if (status == EXIT_YES) {
 		loader.input = collection_input_open(

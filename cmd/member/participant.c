@@ -22,6 +22,7 @@
 #include "cmd/options/key_file.h"
 #include "cmd/session/session_stats.h"
 #include "cmd/options/shared_key.h"
+#include "groups/group_role.h"
 #include "os/async_job.h"
 #include "store/store.h"
 
@@ -431,7 +432,7 @@ void participant_turn(struct participant *participant, msec now)
 	look_for_others(participant);
 	if (participant->group && !participant->is_online && !participant->is_leaving)
 		awaited_turn(participant->session, now, &(struct awaited){AWAITED_MEMBER, participant->options.kind, participant->options.name,
-			&participant->id, participant->options.expect});
+			&participant->id, participant->options.expect, group_role(participant->group).has_entries});
 	lock_service_turn(participant->keeper, now);
 	if (participant->group)
 		node_group_turn(node_of(participant), now, &participant->id);

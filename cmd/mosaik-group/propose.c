@@ -45,6 +45,7 @@ struct propose {
 	uint64_t records;
 	size_t in_flight;
 	uint64_t confirmed;        /* the highest record number that was confirmed */
+	uint64_t last_unknown;     /* the highest record number whose outcome is unknown; 0: none */
 	bool failed;               /* a command in flight has failed */
 	enum error reason;         /* of the first failure, or of a command whose outcome is unknown */
 	int status;                /* of reading stdin */
@@ -202,6 +203,8 @@ static void on_result(struct propose *propose, const struct client_fact *fact)
 		return;
 	}
 	unconfirmed->ticket = 0;
+	if (is_unknown(fact->reason) && unconfirmed->number > propose->last_unknown)
+		propose->last_unknown = unconfirmed->number;
 	if (!propose->failed || is_unknown(fact->reason))
 		propose->reason = fact->reason;
 	propose->failed = true;
@@ -219,6 +222,9 @@ static int fail_or_retry(struct propose *propose)
 	if (propose->confirmed < first && remote_retry(propose->remote, propose->reason))
 		return EXIT_YES;
 	status = remote_outcome(propose->remote, propose->reason);
+	if (!propose->is_text && propose->last_unknown > 0)
+		warn("commands %" PRIu64 " to %" PRIu64 " may be in the log, even if they were not confirmed", first,
+			propose->last_unknown);
 	if (!propose->is_text)
 		report("stopped", NULL, "command %" PRIu64 " was not confirmed%s", first,
 			propose->confirmed > first ? ", but some after it were" : ", nor was any later command");
@@ -266,7 +272,11 @@ int propose_run(const struct invocation *invocation)
 	list_init(&propose.unconfirmed);
 	propose.unsent = &propose.unconfirmed;
 	propose.remote = invocation_find(invocation,
-		(struct remote_wanted){.common = &common, .needs_machine = true, .is_brief = propose.is_text, .writes = true});
+		(struct remote_wanted){.common = &common,
+			.needs_machine = true,
+			.is_brief = propose.is_text,
+			.writes = true,
+			.limits_silence = !propose.is_text});
 	propose.output = output_open(runtime_loop(remote_runtime(propose.remote)), STDOUT_FILENO, printed_wake, NULL);
 	if (propose.is_text)
 		enqueue(&propose, bytes_of_text(invocation->operand[0]));

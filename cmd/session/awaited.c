@@ -134,12 +134,15 @@ static bool look(const struct session *session, const struct awaited *awaited)
 	size_t count = find_awaited(node_catalog(node), &session->identity.public_key, awaited, &silent);
 	char what[WHAT_SIZE];
 
-	snprintf(what, sizeof what, "%s of %s '%s'", whom[awaited->kind], awaited->thing, awaited->name);
+	snprintf(what, sizeof what, "%s of %s '%s'", awaited->has_formed ? "a quorum" : whom[awaited->kind],
+		awaited->thing, awaited->name);
 	if (node_catalog(node)->live <= 1 && node_neighbours(node) == 0)
 		return tell_alone(session, what);
 	if (silent.count > 0 && (silent.count == count || awaited->kind != AWAITED_PRODUCER))
 		warn("still waiting for %s: no answer from %s; if a firewall drops UDP, start that program on an open port, "
 			"for example with -b '*:6678'", what, silent.text);
+	else if (awaited->has_formed)
+		warn("still waiting for %s: it has no leader; 'mosaik status' shows the cause", what);
 	else if (count + 1 < awaited->expect)
 		warn("still waiting for %s: found %zu of %u (--expect)", what, count + 1, awaited->expect);
 	else

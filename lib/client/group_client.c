@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "client/group_client_internal.h"
 
 /* All times are in msec. */
 #define SEARCH_INTERVAL 100
@@ -18,17 +19,27 @@
 #define CHECK_INTERVAL 500          /* between health checks while a request is in flight */
 #define FOLLOW_CHECK_INTERVAL 3000  /* the same while following; also the timeout of that check */
 #define LEADERLESS_MAX 5000         /* longer than an election */
+#define SILENCE_MAX 5000            /* see limits_silence; the default timeout of a single write */
+#define STANDBY_MAX 1500            /* how long a scout's report of a leader is trusted */
+
+#define REROUTES_MAX 4
 
 #define TICKET_HEALTH UINT64_MAX
 #define TICKET_PROBE (UINT64_MAX - 1)
 
 /* ---- links ---- */
 
+static struct client *open_link(struct group_client *client, msec now, const struct id *peer)
+{
+	struct client_options options = {.key = client->options.key, .access = client->options.access, .group = client->group};
+
+	return node_client(client->fetch->node, now, &options, &(struct dial){.peer = *peer});
+}
+
 /* Returns NULL if no untried member is listed. The first connection fixes the types, because requests rely on them. */
 static struct client *dial(struct group_client *client, msec now, struct id *peer)
 {
 	struct find_query query = client->options.query;
-	struct client_options options = {.key = client->options.key, .access = client->options.access};
 
 	if (client->connections > 0)
 		query.types = client->types;
@@ -39,10 +50,10 @@ static struct client *dial(struct group_client *client, msec now, struct id *pee
 	if (client->found.outcome != FIND_MEMBER)
 		return NULL;
 	*peer = client->found.group.peer;
-	client->group = options.group = client->found.group.id;
+	client->group = client->found.group.id;
 	if (client->connections == 0)
 		snprintf(client->types, sizeof client->types, "%s", client->found.group.types);
-	return node_client(client->fetch->node, now, &options, &(struct dial){.peer = *peer});
+	return open_link(client, now, peer);
 }
 
 static void close_link(struct group_client *client, struct client **link)
@@ -52,13 +63,14 @@ static void close_link(struct group_client *client, struct client **link)
 	*link = NULL;
 }
 
-static void disconnect(struct group_client *client)
+void group_client_disconnect(struct group_client *client)
 {
 	close_link(client, &client->scout);
 	close_link(client, &client->link);
 	client->state = MEMBER_SEARCHING;
 	client->health = HEALTH_RESPONSIVE;
 	client->in_flight = 0;
+	client->standby_until = 0;
 	if (client->follow.state != FOLLOW_OFF)
 		client->follow.state = FOLLOW_PENDING;
 }
@@ -68,22 +80,26 @@ static void exclude_member(struct group_client *client)
 	id_table_put(&client->tried, &client->member, client);
 }
 
+static void replace_link(struct group_client *client, msec now, struct client *link)
+{
+	group_client_disconnect(client);
+	client->link = link;
+	client->state = MEMBER_DIALLING;
+	client->check_at = now + DIAL_TIMEOUT;
+}
+
 /* Replaces the link by one to an untried member. Returns false, and changes nothing, if there is none. */
 static bool dial_next(struct group_client *client, msec now)
 {
 	struct client *link = dial(client, now, &client->member);
 
-	if (!link)
-		return false;
-	disconnect(client);
-	client->link = link;
-	client->state = MEMBER_DIALLING;
-	client->check_at = now + DIAL_TIMEOUT;
-	return true;
+	if (link)
+		replace_link(client, now, link);
+	return link != NULL;
 }
 
 /* Only for requests that always have room: a status, a follow, or the first query on a link. */
-static uint64_t ask(struct group_client *client, struct client *link, struct client_request request)
+uint64_t group_client_ask(struct group_client *client, struct client *link, struct client_request request)
 {
 	enum error error;
 
@@ -96,10 +112,10 @@ static uint64_t ask(struct group_client *client, struct client *link, struct cli
 
 static void request_health(struct group_client *client, struct client *link)
 {
-	ask(client, link, (struct client_request){.kind = REQUEST_STATUS, .ticket = TICKET_HEALTH});
+	group_client_ask(client, link, (struct client_request){.kind = REQUEST_STATUS, .ticket = TICKET_HEALTH});
 }
 
-static bool read_status(const struct client_fact *fact, struct group_status *out)
+bool group_client_read_status(const struct client_fact *fact, struct group_status *out)
 {
 	struct client_status status;
 
@@ -114,7 +130,7 @@ static bool reports_leader(const struct client_fact *fact)
 {
 	struct group_status status;
 
-	return read_status(fact, &status) && status.online;
+	return group_client_read_status(fact, &status) && status.online;
 }
 
 /* ---- the search for a member ---- */
@@ -150,6 +166,22 @@ static void on_all_full(struct group_client *client, msec now)
 	client->has_warned_full = true;
 }
 
+/* A group of the same name with the client's key may still be starting. */
+static void on_wrong_key(struct group_client *client, msec now)
+{
+	msec until = msec_after(client->waits_from, client->options.wait);
+
+	if (!client->options.awaits_key || client->connections > 0 || now >= until) {
+		fail(client, GROUP_CLIENT_WRONG_KEY);
+		return;
+	}
+	client->fetch->ask_at = msec_min(now + SEARCH_INTERVAL_SLOW, until);
+	if (!client->has_warned_key && now >= client->waits_from + WARN_AFTER) {
+		client->action = GROUP_CLIENT_WARN_KEY;
+		client->has_warned_key = true;
+	}
+}
+
 static void on_all_tried(struct group_client *client, msec now)
 {
 	bool is_unlisted = client->found.group.members == 0;
@@ -158,7 +190,7 @@ static void on_all_tried(struct group_client *client, msec now)
 	id_table_fini(&client->with_leader);
 	id_table_fini(&client->tried);
 	if (client->is_key_wrong) {
-		fail(client, GROUP_CLIENT_WRONG_KEY);
+		on_wrong_key(client, now);
 	} else if (client->is_full) {
 		on_all_full(client, now);
 	} else if (client->is_redirected && client->options.falls_back && client->options.access == 0) {
@@ -206,7 +238,7 @@ static void search(struct group_client *client, msec now)
 {
 	bool probes = client->options.needs_leader && client->connections == 0 && client->leader != LEADER_WAIVED;
 
-	disconnect(client);
+	group_client_disconnect(client);
 	client->probe = probes ? PROBE_ONLY_GROUP : PROBE_NONE;
 	if (dial_next(client, now))
 		return;
@@ -229,119 +261,13 @@ static void on_down(struct group_client *client, msec now, enum error reason)
 	search(client, now);
 }
 
-/* ---- following events ---- */
-
-static void send_follow(struct group_client *client)
-{
-	client->follow.state = FOLLOW_ACTIVE;
-	client->follow.ticket = ask(client, client->link,
-		(struct client_request){.kind = REQUEST_FOLLOW,
-			.what = client->follow.what,
-			.position = client->follow.is_exact ? resume_restart(&client->follow.resume) : 0,
-			.bytes = buffer_bytes(&client->follow.filter)});
-}
-
-/* After a restart in memory or a restore, positions are reused. New events must not be mistaken for duplicates. */
-static void start_follow(struct group_client *client)
-{
-	if (!client->follow.is_exact) {
-		send_follow(client);
-		return;
-	}
-	client->follow.state = FOLLOW_CHECKING_HISTORY;
-	client->follow.check_ticket = ask(client, client->link, (struct client_request){.kind = REQUEST_STATUS});
-}
-
-/* Continues after this position of another history, and turns the fact into an EVENT_RESET. */
-static bool reset_follow(struct group_client *client, uint64_t position, struct client_fact *fact)
-{
-	client->follow.seen = position;
-	resume_init(&client->follow.resume, position + 1);
-	send_follow(client);
-	*fact = (struct client_fact){.kind = CLIENT_EVENT,
-		.event = EVENT_RESET,
-		.ticket = client->follow.ticket,
-		.position = position};
-	return true;
-}
-
-static bool on_history(struct group_client *client, struct client_fact *fact)
-{
-	struct id known = client->follow.history;
-	struct group_status status;
-
-	if (client->follow.state == FOLLOW_CHECKING_END) {
-		if (fact->reason == OK && fact->position < client->follow.seen)
-			return reset_follow(client, fact->position, fact);
-		send_follow(client);
-		return false;
-	}
-	if (!read_status(fact, &status))
-		return false; /* CLIENT_DOWN follows */
-	client->follow.history = status.lineage;
-	if (!id_is_zero(&known) && !id_equal(&status.lineage, &known))
-		return reset_follow(client, 0, fact);
-	if (id_is_zero(&known) || status.position >= client->follow.seen || client->options.is_local) {
-		send_follow(client);
-		return false;
-	}
-	/* Only a linearizable read distinguishes a lagging member from a shortened history. */
-	client->follow.state = FOLLOW_CHECKING_END;
-	client->follow.check_ticket = ask(client, client->link,
-		(struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG});
-	return false;
-}
-
-/* Members retain different events, so each one is tried. A second reset from the first member is final. */
-static bool try_other_retention(struct group_client *client, msec now)
-{
-	if (id_equal(&client->follow.reset_by, &client->member))
-		return false;
-	if (id_is_zero(&client->follow.reset_by))
-		client->follow.reset_by = client->member;
-	return group_client_move(client, now);
-}
-
-static bool on_event(struct group_client *client, msec now, const struct client_fact *fact)
-{
-	if (fact->ticket != client->follow.ticket || !client->follow.is_exact)
-		return fact->ticket == client->follow.ticket;
-	if (fact->event == EVENT_RESET && try_other_retention(client, now))
-		return false;
-	client->follow.reset_by = (struct id){{0}};
-	if (fact->event != EVENT_RESET)
-		return resume_accept(&client->follow.resume, fact->position);
-	resume_init(&client->follow.resume, fact->position + 1);
-	return true;
-}
-
-void group_client_follow(struct group_client *client, enum follow_what what, uint64_t from, struct bytes filter)
-{
-	client->follow.state = FOLLOW_PENDING;
-	client->follow.what = what;
-	client->follow.is_exact = from > 0;
-	client->follow.reset_by = (struct id){{0}};
-	resume_init(&client->follow.resume, from);
-	buffer_clear(&client->follow.filter);
-	buffer_append(&client->follow.filter, filter);
-	if (client->state == MEMBER_CONNECTED)
-		start_follow(client);
-}
-
-void group_client_unfollow(struct group_client *client, msec now)
-{
-	client->follow.state = FOLLOW_OFF;
-	client->follow.ticket = 0;
-	disconnect(client);
-	client->fetch->ask_at = now;
-}
-
 /* ---- health checks ---- */
 
 static void postpone_check(struct group_client *client, msec now)
 {
 	if (client->health == HEALTH_SUSPECT)
 		client->health = HEALTH_CHECKING;
+	client->silence = 0;
 	client->check_at = now + (client->follow.ticket != 0 ? FOLLOW_CHECK_INTERVAL : CHECK_INTERVAL);
 }
 
@@ -350,6 +276,12 @@ static bool can_move(const struct group_client *client)
 {
 	return client->state == MEMBER_CONNECTED && !client->options.is_local &&
 		(client->in_flight > 0 ? client->delivery == DELIVERY_MOVABLE : client->follow.ticket != 0);
+}
+
+static bool has_pinned_write(const struct group_client *client)
+{
+	return client->state == MEMBER_CONNECTED && client->in_flight > 0 && client->proposes &&
+		client->delivery == DELIVERY_PINNED;
 }
 
 /* Such a client drops a silent member even if there is no other. */
@@ -366,7 +298,7 @@ bool group_client_is_leaderless(const struct group_client *client)
 
 static void send_scout(struct group_client *client, msec now)
 {
-	if (!can_move(client) || client->scout)
+	if (!(can_move(client) || has_pinned_write(client)) || client->scout)
 		return;
 	exclude_member(client);
 	client->scout = dial(client, now, &client->scouted);
@@ -375,6 +307,8 @@ static void send_scout(struct group_client *client, msec now)
 	/* The catalog may list new members by now, and the tried ones may have a leader again. */
 	id_table_fini(&client->tried);
 	exclude_member(client);
+	if (!can_move(client) || client->options.keeps_catalog)
+		return;
 	client->fetch->retry_until = MSEC_NEVER; /* the request stays in flight even if no node sends the catalog */
 	client->fetch->ask_at = now;
 }
@@ -400,7 +334,9 @@ static void on_health(struct group_client *client, msec now, const struct client
 
 msec group_client_deadline(const struct group_client *client)
 {
-	return client->state == MEMBER_DIALLING || is_idle_follower(client) || can_move(client) ? client->check_at : MSEC_NEVER;
+	bool is_checked = is_idle_follower(client) || can_move(client) || has_pinned_write(client);
+
+	return client->state == MEMBER_DIALLING || is_checked ? client->check_at : MSEC_NEVER;
 }
 
 void group_client_tick(struct group_client *client, msec now)
@@ -417,7 +353,11 @@ void group_client_tick(struct group_client *client, msec now)
 		on_down(client, now, ERROR_NO_ANSWER);
 		return;
 	}
-	if (client->health == HEALTH_SUSPECT)
+	/* Intervals are counted, because the clock also advances while this process is suspended. */
+	client->silence += CHECK_INTERVAL;
+	if (has_pinned_write(client) && client->options.limits_silence && client->silence - SILENCE_MAX >= client->options.wait)
+		node_client_hang_up(client->fetch->node, client->link); /* the results and CLIENT_DOWN follow */
+	else if (client->health == HEALTH_SUSPECT && can_move(client))
 		send_scout(client, now);
 	else if (client->health == HEALTH_RESPONSIVE)
 		request_health(client, client->link);
@@ -441,7 +381,7 @@ static bool on_connected(struct group_client *client, msec now, struct client_fa
 		client->fetch->retry_until = MSEC_NEVER;
 	postpone_check(client, now);
 	if (client->follow.state == FOLLOW_PENDING)
-		start_follow(client);
+		group_client_start_follow(client);
 	fact->kind = CLIENT_UP;
 	return true;
 }
@@ -452,7 +392,7 @@ static bool on_probe(struct group_client *client, msec now, struct client_fact *
 	bool has_quorum = fact->ticket == TICKET_PROBE && fact->reason == OK;
 
 	if (fact->ticket == TICKET_HEALTH && reports_leader(fact)) {
-		ask(client, client->link,
+		group_client_ask(client, client->link,
 			(struct client_request){.kind = REQUEST_QUERY,
 				.ticket = TICKET_PROBE,
 				.level = QUERY_STRONG,
@@ -479,11 +419,15 @@ static bool on_scout(struct group_client *client, msec now, struct client_fact *
 		request_health(client, scout);
 	} else if (fact->kind == CLIENT_RESULT && reports_leader(fact) && can_move(client)) {
 		client->scout = NULL;
-		disconnect(client);
+		group_client_disconnect(client);
 		client->link = scout;
 		client->member = client->scouted;
 		client->leaderless_since = 0;
 		return on_connected(client, now, fact);
+	} else if (fact->kind == CLIENT_RESULT && reports_leader(fact) && has_pinned_write(client)) {
+		client->standby = client->scouted;
+		client->standby_until = now + STANDBY_MAX;
+		close_link(client, &client->scout);
 	} else if (fact->kind == CLIENT_RESULT || fact->kind == CLIENT_DOWN) {
 		id_table_put(&client->tried, &client->scouted, client);
 		close_link(client, &client->scout);
@@ -501,7 +445,7 @@ static bool is_refusal(enum error reason)
 static bool on_follow_busy(struct group_client *client, msec now)
 {
 	if (client->in_flight > 0 && client->writes)
-		send_follow(client);
+		group_client_send_follow(client);
 	else
 		on_down(client, now, ERROR_NO_CAPACITY);
 	return false;
@@ -522,16 +466,18 @@ static bool on_message(struct group_client *client, msec now, struct client_fact
 	postpone_check(client, now);
 	client->leaderless_since = 0;
 	if (is_result && fact->ticket == client->follow.check_ticket)
-		return on_history(client, fact);
+		return group_client_on_history(client, fact);
 	if (fact->position > client->follow.seen)
 		client->follow.seen = fact->position;
 	if (!is_result)
-		return fact->kind != CLIENT_EVENT || on_event(client, now, fact);
+		return fact->kind != CLIENT_EVENT || group_client_on_event(client, now, fact);
 	if (fact->ticket == client->follow.ticket)
 		return is_refusal(fact->reason) && !group_client_retry(client, now, fact->reason);
 	client->in_flight--;
-	if (fact->reason == OK)
+	if (fact->reason == OK) {
 		client->waits_from = now;
+		client->reroutes = 0;
+	}
 	return true;
 }
 
@@ -606,6 +552,10 @@ uint64_t group_client_send(struct group_client *client, msec now, const struct c
 	client->delivery = client->options.is_idempotent || is_linearizable_read ? DELIVERY_MOVABLE : DELIVERY_PINNED;
 	if (client->options.is_idempotent)
 		postpone_check(client, now); /* the member had no reason to send anything */
+	else if (request->kind == REQUEST_PROPOSE && client->in_flight == 0)
+		postpone_check(client, now);
+	client->proposes = request->kind == REQUEST_PROPOSE;
+	client->sent_at = now;
 	client->in_flight++;
 	return ++client->ticket;
 }
@@ -626,15 +576,37 @@ static bool is_retryable(enum error reason)
 		reason != ERROR_BAD_TEXT && reason != ERROR_STREAM_NOT_FOUND && reason != ERROR_OLDER_MEMBER;
 }
 
+/*
+ * Dials another member for a write that was refused for lack of a leader. A member without a leader would hold the write
+ * past the default deadline, and make its outcome unknown. So after a slow refusal, only the standby is acceptable.
+ */
+static bool reroute(struct group_client *client, msec now)
+{
+	if (!client->proposes || client->delivery != DELIVERY_PINNED || client->reroutes == REROUTES_MAX)
+		return false;
+	exclude_member(client);
+	if (now < client->standby_until) {
+		client->member = client->standby;
+		replace_link(client, now, open_link(client, now, &client->member));
+	} else if (may_wait(client, now) || now >= client->sent_at + CHECK_INTERVAL || !dial_next(client, now)) {
+		return false;
+	}
+	client->reroutes++;
+	client->delivery = DELIVERY_NONE;
+	return true;
+}
+
 bool group_client_retry(struct group_client *client, msec now, enum error reason)
 {
 	if (reason == ERROR_NOT_ALLOWED)
 		return group_client_move(client, now); /* this member is read-only */
+	if (reason == ERROR_NOT_LEADER && reroute(client, now))
+		return true;
 	if (!is_retryable(reason) || !may_wait(client, now) || (client->options.is_local && is_refusal(reason)))
 		return false;
 	client->delivery = DELIVERY_NONE;
 	exclude_member(client);
-	disconnect(client);
+	group_client_disconnect(client);
 	client->fetch->ask_at = now + SEARCH_INTERVAL;
 	return true;
 }
@@ -677,7 +649,7 @@ void group_client_init(struct group_client *client, struct catalog_fetch *fetch,
 
 void group_client_fini(struct group_client *client)
 {
-	disconnect(client);
+	group_client_disconnect(client);
 	buffer_fini(&client->follow.filter);
 	id_table_fini(&client->tried);
 	id_table_fini(&client->with_leader);

@@ -20,7 +20,8 @@
  *
  * A member without a leader holds a linearizable read, although another member may reach the quorum. So if a member is SUSPECT
  * or reports no leader, a second link (the scout) requests the status of the other members in turn. The first one with a
- * leader takes over, unless a request is in flight that must not be repeated.
+ * leader takes over, unless a request is in flight that must not be repeated. Such a write stays with its member.
+ * If the member then refuses it for lack of a leader, it goes to the member that the scout found (the standby).
  */
 #ifndef CLIENT_GROUP_CLIENT_H
 #define CLIENT_GROUP_CLIENT_H
@@ -42,6 +43,9 @@ struct group_client_options {
 	bool warns;                /* GROUP_CLIENT_WARN is wanted */
 	bool is_local;             /* the member's local state suffices */
 	bool is_persistent;        /* wait indefinitely to replace a lost member */
+	bool awaits_key;           /* while `wait` lasts, a group with another key does not end the search */
+	bool limits_silence;       /* pinned writes end as indeterminate if the member is silent for 5 s plus `wait` */
+	bool keeps_catalog;        /* the scout tries only the members that are listed already; may be changed at any time */
 	bool is_idempotent;        /* requests may be executed twice; may be changed at any time */
 };
 
@@ -49,6 +53,7 @@ enum group_client_action {
 	GROUP_CLIENT_WAIT,
 	GROUP_CLIENT_WARN,        /* once: the group is still not listed */
 	GROUP_CLIENT_WARN_FULL,   /* once: every member is at its limit of watchers or clients, and the client waits */
+	GROUP_CLIENT_WARN_KEY,    /* once: only a group with another key is listed, and the client waits */
 	GROUP_CLIENT_FULL,        /* final: the same, but it may not wait */
 	GROUP_CLIENT_NO_MEMBER,   /* final; `found` and `failure` have the reason */
 	GROUP_CLIENT_WRONG_KEY,   /* final */
@@ -74,7 +79,7 @@ struct group_client {                  /* the driver may read every field */
 	struct id_table with_leader;   /* groups that passed the probe */
 	msec waits_from;               /* the start of options.wait */
 	enum error failure;            /* why the last member failed */
-	bool has_warned, has_warned_full;
+	bool has_warned, has_warned_full, has_warned_key;
 	bool is_full;                  /* a member in `tried` is at its limit of watchers, clients or connections */
 	bool is_key_wrong;             /* a member has rejected the key */
 	bool is_redirected;            /* a member's history does not serve clients */
@@ -82,11 +87,17 @@ struct group_client {                  /* the driver may read every field */
 	enum { HEALTH_RESPONSIVE, HEALTH_SUSPECT, HEALTH_CHECKING } health;
 	msec check_at;                 /* DIALLING: when to dial another member. CONNECTED: the next health check */
 	msec leaderless_since;         /* 0: the member has a leader */
+	msec silence;                  /* the sum of the check intervals since the member's last message */
+	struct id standby;             /* another member that reported a leader */
+	msec standby_until;            /* when that report is too old */
 
 	/* Requests. */
 	uint64_t ticket;               /* the last one used */
 	size_t in_flight;
 	bool writes;                   /* the last request is a write; the driver may set this before the first */
+	bool proposes;                 /* the last request is a REQUEST_PROPOSE */
+	msec sent_at;                  /* of the last request */
+	unsigned reroutes;             /* of refused writes, since the last success */
 	enum { DELIVERY_NONE, DELIVERY_PINNED, DELIVERY_MOVABLE } delivery; /* of the last request; NONE: no member has it */
 	struct {
 		enum { CALL_IDLE, CALL_BLOCKED, CALL_SENT, CALL_REFUSED } state;

@@ -178,6 +178,7 @@ struct client *node_client(struct node *node, msec now, const struct client_opti
 void node_client_dial(struct node *node, msec now, struct client *client, const struct dial *dial);
 /* See client.h. */
 MUST_CHECK enum error node_client_ask(struct node *node, struct client *client, const struct client_request *request);
+void node_client_hang_up(struct node *node, struct client *client);   /* see client_hang_up */
 void node_client_free(struct node *node, struct client *client);   /* no facts follow */
 
 /* ---- reports ---- */

@@ -199,6 +199,11 @@ enum error node_client_ask(struct node *node, struct client *client, const struc
 	return client_ask(client, node->now, request, node_outbox(node, PROTOCOL_GROUPS));
 }
 
+void node_client_hang_up(struct node *node, struct client *client)
+{
+	client_hang_up(client, node_outbox(node, PROTOCOL_GROUPS));
+}
+
 static void disown_links(struct node *node, const struct client *client)
 {
 	for (size_t i = 0; i < node->client_links.count; i++)

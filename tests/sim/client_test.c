@@ -24,7 +24,9 @@
 #define SEEDS 40
 #define MEMBERS_MAX 5
 #define CLIENTS 4
+#define PIPELINE 4          /* writes in flight */
 #define WRITES_MAX 4096
+#define SILENCE_MAX 5100     /* msec, in addition to the wait */
 #define FAULTS_FROM 10000    /* msec; the group has formed by then */
 #define FAULTS_UNTIL 50000
 #define FINISH_WITHIN 90000  /* msec after the faults; a dead link times out after 30 s */
@@ -42,13 +44,17 @@ enum counter {
 	FOLLOWER_FAILOVERS,
 	SCOUT_FAILOVERS,
 	CATALOG_FAILOVERS,
+	PIPELINED_WRITES,
+	SILENT_MEMBERS,
+	STANDBY_FAILOVERS,
 	GIVE_UPS,
 	LEADER_CHANGES,
 	COUNTERS
 };
 
 static const char *const counter_name[COUNTERS] = {"acknowledged writes", "refused writes", "unknown writes", "reads", "events",
-	"resends", "failovers", "follower failovers", "scout failovers", "catalog failovers", "give-ups", "leader changes"};
+	"resends", "failovers", "follower failovers", "scout failovers", "catalog failovers", "pipelined writes",
+	"silent members", "standby failovers", "give-ups", "leader changes"};
 
 struct replica_host {
 	struct group *group;   /* NULL: crashed */
@@ -62,14 +68,19 @@ struct user {
 	struct sim_event timer;
 	struct catalog_fetch fetch;
 	struct group_client client;
-	bool follows, calls;
-	enum { USER_IDLE, USER_CALLING, USER_FAILED, USER_DONE } state;
+	bool follows, calls, pipelines;
+	enum { USER_IDLE, USER_CALLING, USER_PIPELINING, USER_FAILED, USER_DONE } state;
 	msec next_at;            /* of the next call */
 	msec called_at;
 	struct client_request request;
 	uint64_t write;          /* the number being written; 0: a read */
 	uint64_t read_floor;     /* the highest position that any client had seen when the read began */
 	uint64_t next_event;
+	struct {
+		uint64_t write, ticket;   /* ticket 0: not in flight */
+	} piped[PIPELINE];
+	enum error refusal;      /* of a pipelined write */
+	msec heard_at;           /* the last fact of the link, or the start of the pipeline */
 };
 
 struct run {
@@ -188,6 +199,7 @@ static void start_user(struct user *user)
 		.key = group_secret(),
 		.wait = wait,
 		.needs_leader = wait > 0,
+		.limits_silence = user->pipelines,
 		.is_persistent = user->follows};
 
 	if (user->node->node)
@@ -252,6 +264,53 @@ static void end_call(struct user *user, msec now, const struct client_fact *resu
 		run->observed = result->position;
 }
 
+static void begin_pipeline(struct user *user, msec now)
+{
+	for (size_t i = 0; i < PIPELINE; i++) {
+		uint64_t write = ++user->run->writes;
+
+		ASSERT(write < WRITES_MAX);
+		user->piped[i].write = write;
+		user->piped[i].ticket = group_client_send(&user->client, now,
+			&(struct client_request){.kind = REQUEST_PROPOSE, .bytes = bytes_of(&write, sizeof write)});
+		ASSERT(user->piped[i].ticket != 0);
+	}
+	user->state = USER_PIPELINING;
+	user->refusal = OK;
+	user->heard_at = now;
+}
+
+static void on_piped_result(struct user *user, msec now, const struct client_fact *result)
+{
+	bool is_unknown = result->reason == ERROR_INDETERMINATE || result->reason == ERROR_TIMEOUT;
+	struct run *run = user->run;
+	size_t i = 0;
+
+	while (i < PIPELINE && user->piped[i].ticket != result->ticket)
+		i++;
+	ASSERT(i < PIPELINE);
+	user->piped[i].ticket = 0;
+	user->write = user->piped[i].write;
+	record_write(user, result->reason == OK ? ACKNOWLEDGED : is_unknown ? UNKNOWN : NOT_APPLIED);
+	if (result->reason == OK)
+		expect(run, run->applied_at[user->write] == result->position, "an acknowledged write is not at its position");
+	else if (!is_unknown)
+		user->refusal = result->reason;
+	run->count[PIPELINED_WRITES]++;
+	if (user->client.in_flight > 0)
+		return;
+	(void)group_client_retry(&user->client, now, user->refusal);
+	user->state = USER_IDLE;
+	user->next_at = now + 1 + (msec)draw(run, 600);
+}
+
+static void check_pipeline(struct user *user, msec now)
+{
+	expect(user->run, user->client.in_flight > 0, "a pipelined write got no result");
+	expect(user->run, now - user->heard_at - SILENCE_MAX <= user->client.options.wait,
+		"pipelined writes stayed with a silent member");
+}
+
 /* With no request in flight, the programs report that no write is pending. */
 static void give_up(struct user *user, msec now)
 {
@@ -293,6 +352,12 @@ static void on_client_fact(struct user *user, msec now, const struct client *lin
 	struct id previous = user->client.member;
 	uint64_t *count = user->run->count;
 
+	if (link == user->client.link) {
+		if (user->state == USER_PIPELINING)
+			check_pipeline(user, now);
+		user->heard_at = now;
+		count[SILENT_MEMBERS] += fact.kind == CLIENT_DOWN && fact.reason == ERROR_CANCELLED;
+	}
 	if (!group_client_on_fact(&user->client, now, link, &fact))
 		return;
 	if (fact.kind == CLIENT_UP && user->client.connections > 1) {
@@ -300,8 +365,12 @@ static void on_client_fact(struct user *user, msec now, const struct client *lin
 		count[FOLLOWER_FAILOVERS] += user->follows;
 		count[SCOUT_FAILOVERS] += is_scout && !id_equal(&previous, &user->client.member);
 	}
+	count[STANDBY_FAILOVERS] += fact.kind == CLIENT_UP && user->client.options.wait == 0 && user->client.reroutes > 0 &&
+		id_equal(&user->client.member, &user->client.standby);
 	if (fact.kind == CLIENT_EVENT)
 		on_event(user, &fact, is_injected);
+	else if (user->state == USER_PIPELINING && fact.kind == CLIENT_RESULT)
+		on_piped_result(user, now, &fact);
 	else if (user->state == USER_CALLING && group_client_call_ends(&user->client, now, &fact))
 		end_call(user, now, &fact);
 }
@@ -342,6 +411,9 @@ static void on_timer(struct sim *sim, void *subject)
 		sim_at(sim, &user->timer, user->next_at);
 		return;
 	}
+	if (user->state == USER_IDLE && user->pipelines && now >= user->next_at && now < FAULTS_UNTIL &&
+		user->client.state == MEMBER_CONNECTED)
+		begin_pipeline(user, now);
 	if (user->state == USER_IDLE && user->calls && now >= user->next_at)
 		begin_call(user, now);
 	if (catalog_fetch_next(&user->fetch, now) == CATALOG_FETCH_ASK_SEEDS) {
@@ -440,6 +512,7 @@ static void play(struct run *run)
 			.timer = {.happen = on_timer, .subject = user},
 			.follows = i < 2,
 			.calls = i > 0,
+			.pipelines = i == CLIENTS - 1,
 			.next_event = 1};
 		user->node->is_guest = true;
 		start_user(user);

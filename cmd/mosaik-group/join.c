@@ -23,6 +23,7 @@
 
 #include "base/memory.h"
 #include "base/queue.h"
+#include "cmd/member/data_drop.h"
 #include "cmd/member/log_retention.h"
 #include "cmd/member/participant_data.h"
 #include "cmd/mosaik-group/coprocess.h"
@@ -641,4 +642,28 @@ int recover_run(const struct invocation *invocation)
 	if (invocation->count > 0)
 		usage_error("recover takes one group");
 	return participant_recover(&settings->common, &options, settings->from_survivors);
+}
+
+static bool group_of_label(const void *self, const struct store_label *label, struct id *out)
+{
+	const struct invocation *invocation = self;
+	struct group_settings settings = *invocation->settings;
+	struct participant_options options;
+
+	settings.lan = label->value[STORE_LABEL_LAN][0];
+	settings.machine = label->value[STORE_LABEL_SM_ID][0] ? label->value[STORE_LABEL_SM_ID] : NULL;
+	options = member_of(&settings, invocation->group);
+	*out = participant_group(&settings.common, &options);
+	return true;
+}
+
+int drop_run(const struct invocation *invocation)
+{
+	const struct group_settings *settings = invocation->settings;
+	struct participant_options options = member_of(settings, invocation->group);
+
+	data_drop(&(struct data_drop){.common = &settings->common, .data = settings->data, .kind = "group",
+		.name = invocation->group, .key_path = settings->key_path, .id = settings->id,
+		.unlabelled = participant_group(&settings->common, &options), .group_of = group_of_label, .self = invocation});
+	return EXIT_YES;
 }

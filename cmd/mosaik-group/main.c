@@ -26,6 +26,7 @@ static const struct group_route {
 	{"lock", lock_run, true, false},
 	{"declare-dead", declare_dead_run, false, false},
 	{"recover", recover_run, false, false},
+	{"drop", drop_run, false, true},
 	{"resolve", resolve_run, false, true},
 	{"dump", NULL, false, false},
 	{"locks", NULL, false, false},

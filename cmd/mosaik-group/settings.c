@@ -69,21 +69,22 @@ static const struct subcommand subcommands[] = {
 	{"locks", "", NULL},
 	{"lock", "GROUP[/NAME] -- CMD", "list locks; run CMD under a lock (--try)"},
 	{"declare-dead", "GROUP PEER | LOCK", "remove a lost voter, or unblock a lock"},
-	{"recover", "GROUP|--locks", "recover from quorum loss"},
+	{"drop", "GROUP", NULL},
+	{"recover", "GROUP|--locks", "delete a copy; recover from quorum loss"},
 	{.name = NULL}
 };
 
 static const struct scope scopes[] = {
-	{"data", "join lock recover"},
+	{"data", "join lock recover drop"},
 	{"expect", "join lock"},
 	{"from-survivors", "recover"},
 	{"discard", "resolve"},
 	{"history", "log status members leader"},
 	{"archive", "dump"},
-	{"lan", "join lock recover"},
+	{"lan", "join lock recover drop"},
 	{"observer reluctant join-only snapshot-every keep", "join"},
 	{"sm-id", "join recover"},
-	{"id", "propose query log status members leader wait declare-dead resolve"},
+	{"id", "propose query log status members leader wait declare-dead resolve drop"},
 	{"feed", "propose"},
 	{"strong", "query"},
 	{"local", "query log status members leader"},
@@ -113,6 +114,7 @@ static const struct help_note notes[] = {
 		"If the lock is lost, stop CMD and exit with status 123."},
 	{NULL, "locks", "", "List the locks that are held across hosts, with the holder's host, the fencing\n"
 		"token and the number of waiters."},
+	{NULL, "drop", "GROUP", "Delete this host's copy of a group that it no longer serves."},
 	{NULL, "recover", "GROUP", "Recover from a permanent loss of quorum: start a new history from the data of\n"
 		"one stopped member. Commands that this member lacks are lost."},
 	{NULL, "recover", "--grace", "with --locks: the longest --grace of any holder"},

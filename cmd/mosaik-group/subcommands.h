@@ -32,6 +32,7 @@ subcommand_run lock_run;
 subcommand_run lock_free_run;      /* declare-dead without a PEER */
 subcommand_run declare_dead_run;
 subcommand_run recover_run;
+subcommand_run drop_run;
 subcommand_run resolve_run;
 int dump_run(const struct group_settings *settings, int operands);   /* it takes no group */
 int locks_run(const struct group_settings *settings, int operands);  /* likewise */

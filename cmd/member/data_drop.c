@@ -1,0 +1,93 @@
+/*
+ * data_drop.c - see data_drop.h.
+ */
+#include "cmd/member/data_drop.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cmd/member/daemon_directory.h"
+#include "cmd/options/exit.h"
+#include "cmd/options/group_name.h"
+#include "store/store_drop.h"
+
+struct drop_search {
+	const struct data_drop *drop;
+	struct id group[2]; /* the first matches */
+	size_t count;
+};
+
+/* A directory may hold stores of several networks or keys under one name. The label has neither, but the id depends on both. */
+static bool is_wanted(const struct data_drop *drop, const struct id *group, const struct store_label *label)
+{
+	char text[ID_TEXT_SIZE];
+	struct id expected;
+
+	id_format(group, text);
+	if (drop->types && !group_name_types_match(label->value[STORE_LABEL_TYPES], drop->types))
+		return false;
+	if (drop->id)
+		return strncmp(text, drop->id, strlen(drop->id)) == 0;
+	if (label->value[STORE_LABEL_KEY][0] && !drop->key_path)
+		return true;
+	return drop->group_of(drop->self, label, &expected) && id_equal(&expected, group);
+}
+
+static void on_store(void *self, const struct id *group, const struct store_label *label)
+{
+	struct drop_search *search = self;
+
+	if (is_wanted(search->drop, group, label) && search->count < 2)
+		search->group[search->count++] = *group;
+}
+
+/* Returns 0 or errno. */
+static int drop_in(const struct data_drop *drop, const char *directory)
+{
+	struct drop_search search = {.drop = drop};
+	struct store_label name = {0};
+	char id[2][ID_SHORT_SIZE];
+	int error;
+
+	store_label_set(&name, STORE_LABEL_KIND, bytes_of_text(drop->kind));
+	store_label_set(&name, STORE_LABEL_NAME, bytes_of_text(drop->name));
+	error = store_drop_find(directory, &name, on_store, &search);
+	if (error != 0)
+		return error;
+	if (search.count > 1) {
+		id_format_short(&search.group[0], id[0]);
+		id_format_short(&search.group[1], id[1]);
+		fail(EXIT_USAGE, "ambiguous", NULL,
+			"'%s' has several stores named '%s', such as %s and %s: choose one with --id", directory, drop->name,
+			id[0], id[1]);
+	}
+	if (search.count == 1)
+		return store_drop(directory, &search.group[0]);
+	/* A store of an earlier version has no label. With a key, the id does not depend on the name. */
+	return drop->id || drop->key_path ? ENOENT : store_drop(directory, &drop->unlabelled);
+}
+
+void data_drop(const struct data_drop *drop)
+{
+	const char *kind = drop->kind;
+	char directory[STATE_PATH_SIZE], below[STATE_PATH_SIZE + sizeof "/stores"];
+	int error;
+
+	daemon_directory_find(drop->common, drop->data, directory);
+	snprintf(below, sizeof below, "%s/stores", directory);
+	error = drop_in(drop, directory);
+	if (error == ENOENT)
+		error = drop_in(drop, below);
+	if (error == ENOENT)
+		fail(EXIT_CONFIG, "no-data", NULL, "there is no data of %s '%s' of this network in '%s'", kind, drop->name,
+			directory);
+	if (error == EBUSY)
+		fail(EXIT_TEMPORARY, "in-use", NULL,
+			"%s '%s' is being served: remove its serve line and reload the daemon. If this is the last replica and has "
+			"data, restart the daemon. Nothing was changed",
+			kind, drop->name);
+	if (error != 0)
+		fail(EXIT_IO, "storage", NULL, "cannot delete %s '%s' in '%s': %s", kind, drop->name, directory,
+			strerror(error));
+}

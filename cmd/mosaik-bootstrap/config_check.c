@@ -98,6 +98,13 @@ static const char *surprise_in(const char *value)
 	return NULL;
 }
 
+/* Editors and web pages turn "--" into U+2010 to U+2015, or into the minus sign U+2212. */
+static bool starts_with_other_dash(const char *word)
+{
+	return (starts_with(word, "\xe2\x80") && (uint8_t)word[2] >= 0x90 && (uint8_t)word[2] <= 0x95) ||
+		starts_with(word, "\xe2\x88\x92");
+}
+
 static const char *surprise_in_serve(const char *value)
 {
 	const char *surprise = NULL;
@@ -110,6 +117,11 @@ static const char *surprise_in_serve(const char *value)
 
 		surprise = word[0] == '#' ? "a word that starts with '#' is a name; put a space after '#' for a comment"
 					  : surprise_in(equals ? equals + 1 : word);
+		if (starts_with_other_dash(word))
+			surprise = "a word starts with a dash that is not ASCII, so it is a store's name; an option needs '--'";
+		else if (i > 2 && strcmp(words.word[i - 1], "-k") != 0 && strcmp(words.word[i - 1], "--key") != 0 &&
+			store_line_is_option(word))
+			surprise = "the name of an option without '--' is a store's name";
 	}
 	words_fini(&words);
 	return surprise;

@@ -131,6 +131,14 @@ void store_line_read(const char *text, void (*each)(void *self, const struct sto
 	words_fini(&words);
 }
 
+bool store_line_is_option(const char *word)
+{
+	for (const struct option_row *row = rows; row->name; row++)
+		if (strcmp(row->name, word) == 0)
+			return true;
+	return false;
+}
+
 static bool texts_equal(const char *a, const char *b)
 {
 	return a && b ? strcmp(a, b) == 0 : a == b;

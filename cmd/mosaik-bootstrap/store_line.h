@@ -11,11 +11,11 @@
 
 /* The configuration of one store. It owns its strings. */
 struct store_line {
-	char *kind;		      /* "map", ..., "group" */
+	char *kind;        /* "map", ..., "group" */
 	char *name;
 	char *listed;                    /* the name that members publish in the catalog */
 	char *key_path;                  /* NULL: none */
-	bool is_log;		     /* a plain group */
+	bool is_log;       /* a plain group */
 	struct collection_shape shape;   /* only if !is_log */
 	uint8_t expect;
 	struct log_retention keep;       /* retention; only if is_log */
@@ -26,6 +26,8 @@ struct store_line {
 
 /* Calls `each` for every store in the text; the callback takes ownership of the strings. Invalid text exits the process. */
 void store_line_read(const char *text, void (*each)(void *self, const struct store_line *line), void *self);
+/* Returns whether the word is the long name of an option of a serve line, without the dashes. */
+bool store_line_is_option(const char *word);
 bool store_line_equal(const struct store_line *a, const struct store_line *b);
 void store_line_fini(struct store_line *line);
 /* The strings are borrowed from `line`. The caller sets `data`, the callbacks and `self`, whose first member must be `line`. */

@@ -3,9 +3,12 @@
  */
 #include "cmd/member/drain_marker.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -56,6 +59,62 @@ int drain_marker_move(int directory, enum drain_marker from, enum drain_marker t
 	else
 		result = renameat(directory, names[from], directory, names[to]);
 	return result == 0 && (fsync(directory) == 0 || errno == EINVAL) ? 0 : errno;
+}
+
+static DIR *open_list(int parent, const char *name)
+{
+	int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	DIR *list = fd < 0 ? NULL : fdopendir(fd);
+
+	if (!list && fd >= 0)
+		close(fd);
+	return list;
+}
+
+static bool is_written_after(int directory, const char *store, time_t time)
+{
+	static const char *const files[] = {"data.mdb", "recent.log", "wal"};
+	char path[2 * (NAME_MAX + 1)];
+	struct stat status;
+
+	for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
+		snprintf(path, sizeof path, "%s/%s", store, files[i]);
+		if (fstatat(directory, path, &status, 0) == 0 && status.st_mtime > time)
+			return true;
+	}
+	return false;
+}
+
+static bool has_store_written_after(int parent, const char *name, time_t time)
+{
+	DIR *list = open_list(parent, name);
+	bool found = false;
+
+	if (!list)
+		return false;
+	for (const struct dirent *entry; !found && (entry = readdir(list));)
+		found = strlen(entry->d_name) == ID_TEXT_SIZE - 1 && is_written_after(dirfd(list), entry->d_name, time);
+	closedir(list);
+	return found;
+}
+
+/* Stores are in the directory itself, or one level below: in stores/ and locks-NODE/. The rename has set the marker's ctime. */
+bool drain_marker_is_outdated(int directory)
+{
+	struct stat marker;
+	bool found = false;
+	DIR *list;
+
+	if (fstatat(directory, names[MARKER_DONE], &marker, AT_SYMLINK_NOFOLLOW) != 0)
+		return false;
+	list = open_list(directory, ".");
+	if (!list)
+		return true;
+	for (const struct dirent *entry; !found && (entry = readdir(list));)
+		found = strcmp(entry->d_name, "..") != 0 &&
+			has_store_written_after(dirfd(list), entry->d_name, marker.st_ctime);
+	closedir(list);
+	return found;
 }
 
 void drain_marker_write_reasons(int directory, struct bytes text)

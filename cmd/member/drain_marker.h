@@ -30,6 +30,9 @@ enum drain_marker {
 int drain_marker_read(int directory, enum drain_marker *out);
 int drain_marker_move(int directory, enum drain_marker from, enum drain_marker to);
 
+/* Returns whether a store was written after drain.done. An older version ignores the marker, and may have regained votes. */
+bool drain_marker_is_outdated(int directory);
+
 /* The daemon's explanation of a refused or unfinished drain, one line per store. Best effort. Empty text removes the file. */
 void drain_marker_write_reasons(int directory, struct bytes text);
 void drain_marker_read_reasons(int directory, struct buffer *out);

@@ -14,7 +14,8 @@ enum drain_mode {
 };
 
 struct drain_survey {
-	bool is_forced;          /* set by the caller */
+	bool is_forced;          /* set by the caller, as is the next */
+	msec began_at;           /* see group_drain_probe, which a survey calls */
 	size_t refusing;         /* groups that cannot be left */
 	size_t unsettled;        /* groups for which that is not known yet */
 	struct buffer obstacles; /* one line for each group of these two kinds */

@@ -490,10 +490,12 @@ void lock_service_drain(struct lock_service *lock_service, msec now, enum drain_
 
 void lock_service_survey(const struct lock_service *lock_service, msec now, struct drain_survey *survey)
 {
-	if (lock_service && lock_service->participant.group)
+	if (lock_service && lock_service->participant.group) {
+		group_drain_probe(lock_service->participant.group, now, survey->began_at);
 		drain_survey_add(survey, NULL, NULL, drain_state_of(lock_service, now, survey->is_forced));
-	else if (lock_service && !lock_service->is_drained)
+	} else if (lock_service && !lock_service->is_drained) {
 		drain_survey_add_closed(survey, NULL, NULL);
+	}
 }
 
 bool lock_service_stop(struct lock_service *lock_service, msec now)

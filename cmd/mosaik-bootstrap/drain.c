@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -16,14 +17,19 @@
 /* All times are in msec. */
 #define POLL_IDLE 1000
 #define POLL_BUSY 100
-#define ELECTION_WAIT 5000 /* for which a request waits for a leader, or for a store to open */
+#define SETTLE_WAIT HEALTH_DELAY_MAX /* for which a request waits for a leader, for answers, or for a store to open */
+#define STUCK_AFTER 5000             /* after which an unfinished drain is reported as a fault */
 
 struct drain {
 	const char *path;
 	struct id peer;
+	struct node *node;
 	int directory; /* -1: not open */
 	enum drain_marker marker;
 	msec poll_at;
+	msec began_at;         /* of the request or drain; 0: there is none */
+	msec accepted_at;
+	bool is_stuck;
 	msec decide_by;        /* for a request; 0: there is none */
 	struct buffer reasons; /* as last written */
 	bool has_warned;
@@ -87,10 +93,11 @@ static void log_refusal(const struct buffer *reasons)
 static void decide(struct drain *drain, msec now, const struct drain_survey *survey)
 {
 	if (drain->decide_by == 0)
-		drain->decide_by = now + ELECTION_WAIT;
+		drain->decide_by = now + SETTLE_WAIT;
 	if (survey->refusing == 0 && survey->unsettled == 0) {
 		if (move_marker(drain, survey->is_forced ? MARKER_ACTIVE_FORCED : MARKER_ACTIVE))
 			notice("draining: this node is leaving its stores and the lock group");
+		drain->accepted_at = now;
 	} else if (survey->refusing > 0 || now >= drain->decide_by) {
 		publish(drain, &survey->obstacles);
 		log_refusal(&survey->obstacles);
@@ -98,34 +105,59 @@ static void decide(struct drain *drain, msec now, const struct drain_survey *sur
 	}
 }
 
+/* Reports the first reason as a fault of the node. NULL clears it. */
+static void set_stuck(struct drain *drain, const struct buffer *reasons)
+{
+	const uint8_t *end = reasons && reasons->size > 0 ? memchr(reasons->data, '\n', reasons->size) : NULL;
+	char text[ENTRY_NAME_MAX + 1];
+
+	if (end)
+		snprintf(text, sizeof text, "the drain is stuck: %.*s", (int)(end - reasons->data),
+			(const char *)reasons->data);
+	if (end && !drain->is_stuck)
+		warn("%s", text);
+	if (end || drain->is_stuck)
+		node_set_trouble(drain->node, "node drain", end ? text : NULL);
+	drain->is_stuck = end != NULL;
+}
+
 static void advance(struct drain *drain, msec now, struct stores *stores, struct lock_service *locks)
 {
 	enum drain_mode mode = drain_mode(drain);
 	struct drain_survey survey = {.is_forced = mode == DRAIN_FORCED || drain->marker == MARKER_REQUEST_FORCED};
 
-	if (!is_request(drain->marker) && mode != DRAIN_ON && mode != DRAIN_FORCED)
+	if (!is_request(drain->marker) && mode != DRAIN_ON && mode != DRAIN_FORCED) {
+		drain->began_at = 0;
+		set_stuck(drain, NULL);
 		return;
+	}
+	if (drain->began_at == 0)
+		drain->began_at = drain->accepted_at = now;
+	survey.began_at = drain->began_at;
 	lock_service_survey(locks, now, &survey);
 	stores_survey(stores, now, &survey);
 	if (is_request(drain->marker)) {
 		decide(drain, now, &survey);
 	} else {
 		publish(drain, &survey.pending);
+		set_stuck(drain, now - drain->accepted_at >= STUCK_AFTER ? &survey.pending : NULL);
 		if (survey.pending.size == 0 && move_marker(drain, MARKER_DONE))
 			notice("drained: this node serves no store and no lock until 'mosaik node resume'");
 	}
 	drain_survey_fini(&survey);
 }
 
-struct drain *drain_open(const char *directory, const struct id *peer)
+struct drain *drain_open(const char *directory, const struct id *peer, struct node *node)
 {
 	struct drain *drain = memory_new(sizeof *drain);
 
-	*drain = (struct drain){.path = directory, .peer = *peer, .directory = -1};
+	*drain = (struct drain){.path = directory, .peer = *peer, .node = node, .directory = -1};
 	read_marker(drain);
 	/* The command that waited for this request has already reported a failure. */
 	if (is_request(drain->marker))
 		(void)move_marker(drain, MARKER_NONE);
+	if (drain->marker == MARKER_DONE && drain_marker_is_outdated(drain->directory) && move_marker(drain, MARKER_ACTIVE))
+		warn("the stores were used after the drain, so this node may have votes: draining again");
 	if (drain_mode(drain) != DRAIN_OFF)
 		warn("this node is %s: run 'mosaik node resume' to serve its stores and locks again",
 			drain->marker == MARKER_DONE ? "drained" : "being drained");

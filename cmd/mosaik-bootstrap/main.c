@@ -270,7 +270,8 @@ static void open_drain(struct bootstrap *bootstrap)
 		snprintf(bootstrap->home, sizeof bootstrap->home, "%s", settings->data);
 	else if (!state_path(&settings->common.network, NULL, bootstrap->home))
 		return;
-	bootstrap->drain = drain_open(bootstrap->home, &bootstrap->session.identity.public_key);
+	bootstrap->drain = drain_open(bootstrap->home, &bootstrap->session.identity.public_key,
+		runtime_node(bootstrap->session.runtime));
 }
 
 /* ---- locks ---- */

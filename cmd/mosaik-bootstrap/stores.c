@@ -44,6 +44,7 @@ struct served_store {
 	bool is_configured;          /* a current --serve line lists it */
 	bool is_drained;             /* a drain has made it leave */
 	bool differs;                /* that line differs from `line` */
+	struct store_line corrected; /* replaces `line` before the next attempt to open the store; kind NULL: none */
 	msec backoff, retry_at;
 	msec check_at;               /* when to check for quarantined data again */
 };
@@ -124,6 +125,20 @@ static bool is_empty(const struct served_store *store)
 	return store->line.is_log ? group_role(store->participant.group).position == 0 : state->ops->count(state->self) == 0;
 }
 
+/* Whether the replica is empty, or cannot serve because it lacks a quorum. A sole voter is about to elect itself. */
+static bool is_of_no_use(const struct served_store *store)
+{
+	const struct group *group = store->participant.group;
+	struct group_member member;
+	size_t members = 0, up = 0;
+
+	if (group_role(group).is_online)
+		return is_empty(store);
+	for (; group_member_at(group, members, &member); members++)
+		up += member.up;
+	return members > 1 && up == 1;
+}
+
 /* Returns false if this member may have the only copy of the data. */
 static bool may_leave(const struct served_store *store)
 {
@@ -134,7 +149,7 @@ static bool may_leave(const struct served_store *store)
 		return true;
 	for (size_t n = 0; group_member_at(store->participant.group, n, &member); n++)
 		others += member.up && !id_equal(&member.member.peer, &store->participant.session->identity.public_key);
-	return others > 0 || is_empty(store) || store->line.preference == PREFER_OBSERVER;
+	return others > 0 || is_empty(store) || is_of_no_use(store) || store->line.preference == PREFER_OBSERVER;
 }
 
 static void leave(struct served_store *store, msec now)
@@ -237,6 +252,11 @@ static void end_takeover(struct served_store *store)
 	store->takeover = NULL;
 }
 
+static void warn_of_new_options(const struct served_store *store)
+{
+	warn("%s '%s' keeps its current options: the new ones apply after a restart", store->line.kind, store->line.name);
+}
+
 static void opened(void *self, int status)
 {
 	struct served_store *store = self;
@@ -247,6 +267,9 @@ static void opened(void *self, int status)
 		retry_later(store, now);
 		return;
 	}
+	if (store->corrected.kind)
+		warn_of_new_options(store);
+	store_line_fini(&store->corrected);
 	store->phase = STORE_SERVED;
 	store->check_at = now + QUARANTINE_POLL;
 	set_trouble(store, session);
@@ -304,7 +327,11 @@ static void add(void *self, const struct store_line *line)
 			usage_error("--serve: %s '%s' is given twice", line->kind, line->name);
 		store->differs = !store_line_equal(&store->line, line);
 		store->is_configured = true;
-		store_line_fini(&taken);
+		store_line_fini(&store->corrected);
+		if (store->differs && !is_open(store))
+			store->corrected = taken;
+		else
+			store_line_fini(&taken);
 		return;
 	}
 	store = memory_new(sizeof *store);
@@ -318,17 +345,17 @@ static void refuse_shared_keys(const struct stores *stores)
 	struct id_table seen = {0};
 
 	for (struct served_store *store = stores->first; store; store = store->next) {
+		struct store_line *line = store->corrected.kind ? &store->corrected : &store->line;
 		const struct served_store *other;
 		struct id group;
 
-		if (!store->is_configured || !store->line.key_path ||
-			!store_line_group(&store->line, stores->session->common, &group))
+		if (!store->is_configured || !line->key_path || !store_line_group(line, stores->session->common, &group))
 			continue;
 		other = id_table_get(&seen, &group);
 		if (other)
 			usage_error("--serve: '%s' and '%s' would be one store, because both use the key in '%s' (-k, "
 				    "MOSAIK_GROUP_KEY); give each its own key",
-				other->line.name, store->line.name, store->line.key_path);
+				other->line.name, line->name, line->key_path);
 		id_table_put(&seen, &group, store);
 	}
 	id_table_fini(&seen);
@@ -359,9 +386,8 @@ void stores_apply(struct stores *stores)
 		count++;
 		if (!store->is_configured)
 			leave(store, now);
-		else if (store->differs)
-			warn("%s '%s' keeps its current options: the new ones apply after a restart", store->line.kind,
-				store->line.name);
+		else if (store->differs && !store->corrected.kind)
+			warn_of_new_options(store);
 		store->differs = false;
 	}
 	needs_stores(count);
@@ -402,8 +428,25 @@ bool stores_on_fact(struct stores *stores, msec now, const struct node_fact *fac
 	return false;
 }
 
+/* The old options may be the reason why the store is not open. */
+static void correct_line(struct served_store *store, msec now)
+{
+	end_takeover(store);
+	node_set_trouble(runtime_node(store->stores->session->runtime), store->line.listed, NULL);
+	store_line_fini(&store->line);
+	store->line = store->corrected;
+	store->corrected = (struct store_line){0};
+	store->phase = STORE_CLOSED;
+	store->retry_at = now;
+	set_trouble(store, store->stores->session);
+}
+
 static void store_turn(struct served_store *store, msec now)
 {
+	if (store->corrected.kind && (store->phase == STORE_CLOSED || store->phase == STORE_TAKEN_OVER))
+		correct_line(store, now);
+	if (!store->is_configured && store->phase == STORE_SERVED && store->participant.group && is_of_no_use(store))
+		leave(store, now);
 	if (store->phase == STORE_CLOSED && !stays_closed(store) && now >= store->retry_at && may_open(store->stores))
 		open_store(store);
 	if (store->phase == STORE_TAKEN_OVER && takeover_turn(store->takeover, now)) {
@@ -439,6 +482,7 @@ void stores_turn(struct stores *stores, msec now)
 				node_set_trouble(runtime_node(stores->session->runtime), store->line.listed, NULL);
 				*slot = store->next;
 				store_line_fini(&store->line);
+				store_line_fini(&store->corrected);
 				memory_free(store);
 				continue;
 			}
@@ -490,12 +534,14 @@ void stores_survey(const struct stores *stores, msec now, struct drain_survey *s
 	for (const struct served_store *store = stores ? stores->first : NULL; store; store = store->next) {
 		const struct store_line *line = &store->line;
 
-		if (store->phase == STORE_SERVED && store->participant.group)
+		if (store->phase == STORE_SERVED && store->participant.group) {
+			group_drain_probe(store->participant.group, now, survey->began_at);
 			drain_survey_add(survey, line->kind, line->name, drain_state_of(store, now, survey->is_forced));
-		else if (!store->is_drained)
+		} else if (!store->is_drained) {
 			drain_survey_add_closed(survey, line->kind, line->name);
-		else if (store->phase != STORE_CLOSED)
+		} else if (store->phase != STORE_CLOSED) {
 			drain_survey_add(survey, line->kind, line->name, DRAIN_DONE);
+		}
 	}
 }
 
@@ -571,6 +617,7 @@ void stores_close(struct stores *stores)
 		if (store->participant.session)
 			participant_close(&store->participant);
 		store_line_fini(&store->line);
+		store_line_fini(&store->corrected);
 		memory_free(store);
 	}
 	memory_free(stores);

@@ -157,6 +157,9 @@ int drain_run(const struct node_settings *settings)
 	int status;
 
 	open_run(&run, settings);
+	/* A running daemon has checked this when it started. */
+	if (drain_marker_daemons(run.directory) == 0 && drain_marker_is_outdated(run.directory))
+		fail_no_daemon(&run);
 	status = await_drain(&run, settings->force);
 	close(run.directory);
 	return status;

@@ -187,6 +187,9 @@ enum member_condition group_condition(const struct group *group, const struct me
 	/* If the leader blames us for a broken path, the member at its other end still counts. */
 	if (verdict_on(&group->health.verdicts, &group->self) == CONDITION_PARTITIONED)
 		return CONDITION_OK;
+	/* With a disk fault, we may have missed the change of voters after which they stopped sending to us. */
+	if (seen == CONDITION_SILENT && condition_is_disk_fault(group_own_condition(group)))
+		return CONDITION_OK;
 	/* The leader hears from members that have no reason to send to us, whatever the catalog lists. */
 	return seen == CONDITION_SILENT && !is_watched(group, member) ? CONDITION_OK : seen;
 }

@@ -111,6 +111,15 @@ struct group_peer {
 	struct group_hello hello;
 	msec asks_until;                 /* leader: the peer wants to be offered a snapshot until then */
 	msec asks_since;                 /* and has been asking since then */
+	msec probed_at;                  /* when we sent the latest drain probe that it has answered; 0: none */
+};
+
+/* See group_drain.c. A time of 0 means never. */
+struct drain_watch {
+	msec began_at;
+	msec moved_at;                   /* since when the committed voters are these: */
+	struct voters voters;
+	msec shrunk_at;                  /* when the voters last became fewer than three */
 };
 
 struct pending_query {
@@ -202,6 +211,7 @@ struct group {
 	struct sync sync;
 	struct restore restore;
 	struct health_watch health;
+	struct drain_watch drain;
 	struct id_table peers;           /* struct group_peer * */
 	msec now;                        /* of the latest input */
 	struct id_table capabilities;    /* uint64_t *: enum skill, of peers and of voters that are down */
@@ -358,6 +368,11 @@ void group_health_soon(struct group *group);                              /* the
 void group_health_tick(struct group *group);
 msec group_health_deadline(const struct group *group);
 void group_health_fini(struct group *group);
+
+/* ---- group_drain.c ---- */
+
+/* Returns whether the message is the answer to a probe. */
+bool group_drain_receive(const struct group *group, struct group_peer *peer, const struct group_message *message);
 
 /* ---- group_query.c ---- */
 

@@ -282,7 +282,7 @@ static enum error receive_ours(struct group *group, struct group_peer *peer, str
 		return group_health_receive(group, peer, &message);
 	if (message.kind >= MESSAGE_STATEMENT)
 		return group_meeting_receive(group, peer, &message);
-	if (group->ending.is_archiving)
+	if (group->ending.is_archiving || group_drain_receive(group, peer, &message))
 		return OK;
 	if (message.kind == MESSAGE_PROPOSE)
 		return receive_propose(group, peer, &message);

@@ -12,7 +12,7 @@
 
 void raft_stop(struct raft *raft, enum raft_output_kind why, enum error reason, uint64_t index)
 {
-	log_event(raft->options.log, LOG_ERROR, raft->now, "raft", "stopped why=%s index=%llu",
+	log_event(raft->options.log, LOG_INFO, raft->now, "raft", "stopped why=%s index=%llu",
 		why == RAFT_HALTED ? "disk" : why == RAFT_DIVERGED ? "diverged" : "regressed", (unsigned long long)index);
 	raft_become_follower(raft, raft->hard.term, &(struct member){0});
 	raft_hold_nothing(raft);

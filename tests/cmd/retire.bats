@@ -171,6 +171,58 @@ try_item() {
 	[ -z "$(mosaik-group locks)" ]
 }
 
+@test "drain is refused if the standby has just stopped answering" {
+	start 1 2 3
+	eventually hosts_are "web1 web2 web3" 3
+	start 4
+	eventually hosts_are "web1 web2 web3 web4" 3
+	kill -STOP "${daemon[4]}"
+	run -75 mosaik node drain
+	kill -CONT "${daemon[4]}"
+	run ! grep -E 'was (removed|replaced)' 2.err
+}
+
+@test "a drain is repeated if the stores were used after it, and status reports that it is stuck" {
+	start 1 2 3
+	eventually hosts_are "web1 web2 web3" 3
+	end TERM 1
+	# As after a rollback to a version that ignores the marker.
+	touch 1/drain.done
+	touch -d '1 minute' 1/*/data.mdb
+	run -69 mosaik node drain --data 1
+	start 1
+	run -124 mosaik node drain -W 1
+	eventually eval 'mosaik status | grep "the drain is stuck: .* would have one voter"'
+	run -0 mosaik node drain --force
+	eventually hosts_are "web2 web3" 1
+	eventually eval '! mosaik status | grep "the drain is stuck"'
+}
+
+@test "a reload corrects the options of a store that is not open" {
+	echo 'serve map conf' >conf
+	start 1
+	mosaik-map put conf a 1 -w 20
+	end TERM 1
+	echo 'serve map conf -T str:u64' >conf
+	start 1
+	eventually grep -q 'error\[options\]' 1.err
+	echo 'serve map conf' >conf
+	kill -HUP "${daemon[1]}"
+	[ "$(mosaik-map get conf a -w 20)" = 1 ]
+	eventually eval '! mosaik status | grep "is not served"'
+}
+
+@test "a reload closes a removed store that has no quorum, so that it can be dropped" {
+	start 1 2 3
+	mosaik-map put conf a 1 -w 20
+	eventually hosts_are "web1 web2 web3" 3
+	for n in 1 2 3; do end KILL "$n"; done
+	start 1
+	echo '# nothing' >conf
+	kill -HUP "${daemon[1]}"
+	eventually mosaik-map drop conf
+}
+
 @test "a drain that no daemon accepts has no later effect" {
 	run -69 mosaik node drain --data 1
 	start 1
@@ -230,7 +282,6 @@ try_item() {
 	run -75 mosaik-map drop conf
 	mosaik-map clear conf
 	mosaik-pqueue clear jobs
-	kill -HUP "${daemon[1]}"
 	run -78 mosaik-set drop conf
 	run -78 mosaik-pqueue drop jobs -n another-network --data 1
 	eventually mosaik-pqueue drop jobs
@@ -238,6 +289,22 @@ try_item() {
 	try_item drop
 	run ! compgen -G '1/*/label'
 	run -78 mosaik-map drop conf
+}
+
+@test "drop deletes a plain group, and a removed directory adds no internal line to the log" {
+	printf 'serve group events --lan\nserve map conf --lan\n' >conf
+	start 1
+	mosaik-group propose events x -w 20
+	mosaik-map put conf a 1 -w 20
+	run -75 mosaik-group drop events
+	rm -r "$(dirname "$(grep -l conf 1/*/label)")"
+	run mosaik-map put conf a 2 -W 1
+	eventually grep -q "map 'conf' is not served" 1.err
+	run ! grep 'raft:' 1.err
+	end TERM 1
+	run -78 mosaik-group drop events -n another-network --data 1
+	run -0 mosaik-group drop events --data 1
+	run -78 mosaik-group drop events --data 1
 }
 
 @test "mosaik-node(1), and declare-dead in mosaik-store(1)" {

@@ -84,8 +84,8 @@ void data_drop(const struct data_drop *drop)
 			directory);
 	if (error == EBUSY)
 		fail(EXIT_TEMPORARY, "in-use", NULL,
-			"%s '%s' is being served: remove its serve line and reload the daemon. If this is the last replica and has "
-			"data, restart the daemon. Nothing was changed",
+			"%s '%s' is being served: remove its serve line and reload the daemon. If this is the last replica "
+			"and has data, restart the daemon. Nothing was changed",
 			kind, drop->name);
 	if (error != 0)
 		fail(EXIT_IO, "storage", NULL, "cannot delete %s '%s' in '%s': %s", kind, drop->name, directory,

@@ -71,14 +71,14 @@ static DIR *open_list(int parent, const char *name)
 	return list;
 }
 
-static bool is_written_after(int directory, const char *store, time_t time)
+static bool is_written_after(int directory, const char *below, const char *store, time_t time)
 {
 	static const char *const files[] = {"data.mdb", "recent.log", "wal"};
-	char path[2 * (NAME_MAX + 1)];
+	char path[3 * (NAME_MAX + 1)];
 	struct stat status;
 
 	for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
-		snprintf(path, sizeof path, "%s/%s", store, files[i]);
+		snprintf(path, sizeof path, "%s/%s/%s", below, store, files[i]);
 		if (fstatat(directory, path, &status, 0) == 0 && status.st_mtime > time)
 			return true;
 	}
@@ -93,7 +93,7 @@ static bool has_store_written_after(int parent, const char *name, time_t time)
 	if (!list)
 		return false;
 	for (const struct dirent *entry; !found && (entry = readdir(list));)
-		found = strlen(entry->d_name) == ID_TEXT_SIZE - 1 && is_written_after(dirfd(list), entry->d_name, time);
+		found = strlen(entry->d_name) == ID_TEXT_SIZE - 1 && is_written_after(parent, name, entry->d_name, time);
 	closedir(list);
 	return found;
 }
@@ -112,7 +112,7 @@ bool drain_marker_is_outdated(int directory)
 		return true;
 	for (const struct dirent *entry; !found && (entry = readdir(list));)
 		found = strcmp(entry->d_name, "..") != 0 &&
-			has_store_written_after(dirfd(list), entry->d_name, marker.st_ctime);
+			has_store_written_after(directory, entry->d_name, marker.st_ctime);
 	closedir(list);
 	return found;
 }

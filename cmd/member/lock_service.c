@@ -474,6 +474,8 @@ void lock_service_drain(struct lock_service *lock_service, msec now, enum drain_
 	if (!lock_service || has_departed(lock_service) || lock_service->is_stopping)
 		return;
 	lock_service->server.is_draining = false;
+	if (lock_service->is_drained && !lock_service->participant.group)
+		close_participant(lock_service); /* which writes to the store: see drain_marker_is_outdated */
 	if (mode == DRAIN_OFF && lock_service->is_drained && !lock_service->participant.group) {
 		lock_service->is_drained = false;
 		lock_service->reopen_at = now;
@@ -495,6 +497,8 @@ void lock_service_survey(const struct lock_service *lock_service, msec now, stru
 		drain_survey_add(survey, NULL, NULL, drain_state_of(lock_service, now, survey->is_forced));
 	} else if (lock_service && !lock_service->is_drained) {
 		drain_survey_add_closed(survey, NULL, NULL);
+	} else if (lock_service && lock_service->participant.session) {
+		drain_survey_add(survey, NULL, NULL, DRAIN_DONE);
 	}
 }
 

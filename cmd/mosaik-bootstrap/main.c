@@ -165,7 +165,7 @@ static bool can_serve(void *self, struct buffer *reasons)
 	const char *reason = bootstrap->is_stopping || bootstrap->session.leaving ? "the node is stopping\n" : NULL;
 
 	if (!reason && drain_mode(bootstrap->drain) != DRAIN_OFF)
-		reason = "the node is drained\n";
+		reason = drain_mode(bootstrap->drain) == DRAIN_COMPLETE ? "the node is drained\n" : "the node is being drained\n";
 	if (reason)
 		buffer_append(reasons, bytes_of_text(reason));
 	return !reason && stores_can_serve(bootstrap->stores, reasons);

@@ -84,7 +84,7 @@ try_item() {
 	# On a loaded machine, the drain may finish before the signal arrives.
 	[ -e 1/drain.done ] || { [ "$exit_status" = 69 ] && grep 'the drain continues when it starts again' drain.err; }
 	start 1
-	health_is 1 503 'the node is drained'
+	health_is 1 503 'the node is .*drained'
 	eventually test -e 1/drain.done
 	end KILL 1
 	export MOSAIK_SERVICE_DIR=$PWD/service.2
@@ -191,11 +191,15 @@ try_item() {
 	touch -d '1 minute' 1/*/data.mdb
 	run -69 mosaik node drain --data 1
 	start 1
+	touch 1/*/data.mdb
 	run -124 mosaik node drain -W 1
+	health_is 1 503 'the node is being drained'
 	eventually eval 'mosaik status | grep "the drain is stuck: .* would have one voter"'
 	run -0 mosaik node drain --force
 	eventually hosts_are "web2 web3" 1
 	eventually eval '! mosaik status | grep "the drain is stuck"'
+	end TERM 1
+	[ -z "$(find 1 -type f -path '1/*/*' -newermc 1/drain.done)" ]
 }
 
 @test "a reload corrects the options of a store that is not open" {

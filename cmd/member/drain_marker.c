@@ -111,8 +111,7 @@ bool drain_marker_is_outdated(int directory)
 	if (!list)
 		return true;
 	for (const struct dirent *entry; !found && (entry = readdir(list));)
-		found = strcmp(entry->d_name, "..") != 0 &&
-			has_store_written_after(directory, entry->d_name, marker.st_ctime);
+		found = strcmp(entry->d_name, "..") != 0 && has_store_written_after(directory, entry->d_name, marker.st_ctime);
 	closedir(list);
 	return found;
 }

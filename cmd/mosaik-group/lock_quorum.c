@@ -3,6 +3,9 @@
  */
 #include "cmd/mosaik-group/lock_quorum.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "base/memory.h"
 #include "cmd/member/lock_service.h"
 #include "cmd/member/lock_notes.h"
@@ -166,7 +169,34 @@ bool lock_quorum_has_retired(const struct lock_quorum *quorum, const struct clie
 	return false;
 }
 
-bool lock_quorum_holds(struct lock_quorum *quorum, struct client_status *status, const char **missing)
+bool lock_quorum_is_elsewhere(const struct lock_quorum *quorum, const struct client_status *status)
+{
+	size_t here = 0, elsewhere = 0;
+
+	for (size_t i = 0; i < quorum->common->peers.count; i++) {
+		const struct id *key = &quorum->server[i].key;
+		const struct catalog_peer *peer = catalog_find(remote_catalog(quorum->remote), key);
+
+		if (is_member(status, key))
+			here++;
+		else if (peer && lock_notes_is_elsewhere(&peer->entry->card, &status->status.lineage))
+			elsewhere++;
+	}
+	return elsewhere > here;
+}
+
+/* A token is shortened to its addresses. A list that does not fit ends with "...". */
+static void add_missing(char list[LOCK_QUORUM_MISSING_SIZE], const char *named)
+{
+	const char *at = strchr(named, '@'), *address = at ? at + 1 : named;
+	size_t size = strlen(list);
+
+	if (snprintf(list + size, LOCK_QUORUM_MISSING_SIZE - size, "%s%s", size > 0 ? ", " : "", address) >=
+		(int)(LOCK_QUORUM_MISSING_SIZE - size))
+		memcpy(list + LOCK_QUORUM_MISSING_SIZE - sizeof "...", "...", sizeof "...");
+}
+
+bool lock_quorum_holds(struct lock_quorum *quorum, struct client_status *status, char missing[LOCK_QUORUM_MISSING_SIZE])
 {
 	const struct catalog *catalog = remote_catalog(quorum->remote);
 	const struct texts *named = &quorum->common->peers;
@@ -187,7 +217,10 @@ bool lock_quorum_holds(struct lock_quorum *quorum, struct client_status *status,
 		text[count++] = named->text[i];
 	}
 	holds = lock_client_trusts(counted, count, status->member, status->member_count, &at);
-	*missing = text[at];         /* NULL after the last one */
+	missing[0] = '\0';
+	for (size_t i = at; i < count && !holds; i++)
+		if (!is_member(status, &counted[i]))
+			add_missing(missing, text[i]);
 	for (size_t i = 0; i < named->count && !holds; i++)
 		if (!is_member(status, &quorum->server[i].key))
 			probe(quorum, i);

@@ -9,6 +9,8 @@
 
 #include "cmd/client/remote.h"
 
+#define LOCK_QUORUM_MISSING_SIZE 1024
+
 struct lock_quorum;
 
 /* remote: found with common->peers. Both are borrowed until lock_quorum_close, which must precede remote_free. */
@@ -16,9 +18,12 @@ struct lock_quorum *lock_quorum_open(struct remote *remote, const struct common 
 void lock_quorum_close(struct lock_quorum *quorum);
 
 /* Returns whether more than half of the named servers are in the group that a member reports. Named nodes that are up but are
- * not lock servers do not count. *missing: the first that is not in the group, or NULL. Without a majority, dials the missing
- * servers to learn their keys. Clears the votes in *status of servers that have moved to another history. */
-bool lock_quorum_holds(struct lock_quorum *quorum, struct client_status *status, const char **missing);
+ * not lock servers do not count. missing: those that are not in the group, separated by commas; empty with a majority.
+ * Without a majority, dials the missing servers to learn their keys. Clears the votes in *status of servers that have moved to
+ * another history. */
+bool lock_quorum_holds(struct lock_quorum *quorum, struct client_status *status, char missing[LOCK_QUORUM_MISSING_SIZE]);
+/* After lock_quorum_holds: returns whether the catalog shows more named servers in other histories than in this one. */
+bool lock_quorum_is_elsewhere(const struct lock_quorum *quorum, const struct client_status *status);
 /* After lock_quorum_holds: returns whether a named server is certainly no member any more. */
 bool lock_quorum_has_retired(const struct lock_quorum *quorum, const struct client_status *status);
 

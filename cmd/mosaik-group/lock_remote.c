@@ -23,6 +23,7 @@
 #define INTRODUCE_AGAIN 30000    /* msec */
 #define ROUND_MAX 15000          /* msec; the remote restarts its round when a dial fails, so the round may never end */
 #define WARN_AFTER 2000          /* msec before the reason for waiting is printed */
+#define REASON_SIZE (LOCK_QUORUM_MISSING_SIZE + 256)
 
 struct remote_lock {
 	struct lock_request *lock;
@@ -36,15 +37,16 @@ struct remote_lock {
 
 	uint64_t request_id;   /* of the last request */
 	bool is_untrusted;     /* the last server replied, but failed the quorum check or had no leader */
-	const char *missing;   /* a named server that is not in its group; NULL: it only lacks a leader */
-	bool lacks_quorum;     /* in this search, a member had no leader or did not answer a command */
-	bool is_searching;     /* no command has been answered since searching_since */
+	char missing[LOCK_QUORUM_MISSING_SIZE]; /* the named servers that are not in its group; "": it only lacks a leader */
+	bool lacks_quorum; /* in this search, a member had no leader or did not answer a command */
+	bool is_searching; /* no command has been answered since searching_since */
 	msec searching_since;
-	msec introduce_at;     /* servers that fail the check may not have discovered each other */
-	bool is_labelled;      /* the label was sent since the last check */
-	bool warned_quorum;    /* about the missing quorum */
-	bool warned_queue;     /* about clients ahead in the queue */
-	bool warned_wait;      /* about an earlier holder's command that may still run */
+	msec introduce_at; /* servers that fail the check may not have discovered each other */
+	bool is_labelled; /* the label was sent since the last check */
+	bool warned_quorum; /* about the missing quorum */
+	bool warned_retired; /* about renewing without a majority of the named servers */
+	bool warned_queue; /* about clients ahead in the queue */
+	bool warned_wait; /* about an earlier holder's command that may still run */
 };
 
 static msec now_of(const struct remote_lock *run)
@@ -114,6 +116,17 @@ static const char *retirement_advice(const struct lock_request *lock)
 	return lock->are_listed ? "" : "; if servers were retired, update -p or MOSAIK_PEERS";
 }
 
+static void explain(const struct remote_lock *run, const char *otherwise, char out[REASON_SIZE])
+{
+	if (run->missing[0])
+		snprintf(out, REASON_SIZE,
+			"%smore than half of the named lock servers must be in the lock group, and %s %s not%s",
+			run->lacks_quorum ? "there is no quorum: " : "", run->missing,
+			strstr(run->missing, ", ") ? "are" : "is", retirement_advice(run->lock));
+	else
+		snprintf(out, REASON_SIZE, "%s", otherwise);
+}
+
 static void report_no_quorum(struct remote_lock *run)
 {
 	const struct common *common = &run->lock->common;
@@ -121,18 +134,15 @@ static void report_no_quorum(struct remote_lock *run)
 	bool gives_up = run->lock->settings->try && !run->guardian && waited >= WARN_AFTER &&
 		waited >= (common->has_wait ? common->wait : 0);
 	const char *advice = run->lacks_quorum ? RECOVER_TEXT : "";
-	char reason[512] = "the lock group has no quorum";
+	char reason[REASON_SIZE];
 
-	if (run->missing)
-		snprintf(reason, sizeof reason,
-			"%smore than half of the named lock servers must be in the lock group, and %.256s is not%s",
-			run->lacks_quorum ? "there is no quorum: " : "", run->missing, retirement_advice(run->lock));
+	explain(run, "the lock group has no quorum", reason);
 	if (gives_up) {
 		report("no-majority", NULL, "the lock cannot be granted: %s%s", reason, advice);
 		run->status = EXIT_UNAVAILABLE;
 		lock_client_end(&run->lock_client, guardian_clock(), true);
 	} else if (!run->warned_quorum && waited >= WARN_AFTER) {
-		warn("waiting: %s%s", reason, advice);
+		warn("%s: %s%s", run->guardian ? "cannot renew the lease yet" : "waiting", reason, advice);
 		run->warned_quorum = true;
 	}
 }
@@ -146,12 +156,12 @@ static void fail_over(struct remote_lock *run)
 	if (run->lock_client.is_trusted) {
 		/* A standby can report a leader that has stepped down, so only an answered command proves a quorum. */
 		run->lacks_quorum = true;
-		run->missing = NULL;
+		run->missing[0] = '\0';
 	}
 	lock_client_failed_over(&run->lock_client, guardian_clock(), remote_move(run->remote));
 	if (!(run->is_untrusted && run->lock_client.must_rediscover) && now_of(run) - run->searching_since < ROUND_MAX)
 		return;
-	if (run->missing && !run->guardian && now_of(run) >= run->introduce_at) {
+	if (run->missing[0] && !run->guardian && now_of(run) >= run->introduce_at) {
 		lock_server_list_introduce(&run->lock->common, &run->signal);
 		run->introduce_at = now_of(run) + INTRODUCE_AGAIN;
 	}
@@ -191,6 +201,37 @@ static void remember_servers(const struct remote_lock *run, const struct client_
 		lock_server_list_remember(&lock->common, lock->are_listed ? status : NULL);
 }
 
+/* An observer, such as a server that is being drained, refuses commands. */
+static bool is_from_observer(const struct client_status *status)
+{
+	for (size_t i = 0; i < status->member_count; i++)
+		if (id_equal(&status->member[i].member.peer, &status->peer))
+			return status->member[i].preference == PREFER_OBSERVER;
+	return false;
+}
+
+/* Returns whether commands may be sent to the server that reported this status. */
+static bool accepts(struct remote_lock *run, struct client_status *status)
+{
+	bool has_our_lease = lock_client_on_history(&run->lock_client, &status->status.lineage);
+	bool has_majority = lock_quorum_holds(run->quorum, status, run->missing);
+
+	if (!status->status.online || (has_our_lease && is_from_observer(status)))
+		return false;
+	if (has_majority) {
+		remember_servers(run, status);
+		return true;
+	}
+	if (!has_our_lease || lock_quorum_is_elsewhere(run->quorum, status))
+		return false;
+	if (!run->warned_retired)
+		warn("the lock is still held, but a new one would not be granted: the lock group lacks %s%s", run->missing,
+			retirement_advice(run->lock));
+	run->warned_retired = true;
+	run->missing[0] = '\0';
+	return true;
+}
+
 static void on_status(struct remote_lock *run, const struct client_fact *fact)
 {
 	struct client_status status;
@@ -202,11 +243,9 @@ static void on_status(struct remote_lock *run, const struct client_fact *fact)
 		return;
 	}
 	run->lacks_quorum |= !status.status.online;
-	is_trusted = lock_quorum_holds(run->quorum, &status, &run->missing) && status.status.online;
-	if (is_trusted) {
-		remember_servers(run, &status);
+	is_trusted = accepts(run, &status);
+	if (is_trusted)
 		run->is_labelled = false;
-	}
 	client_status_fini(&status);
 	lock_client_on_status(&run->lock_client, is_trusted);
 	lock_client_on_version(&run->lock_client, !remote_members_have(run->remote, SKILL_LOCK_SERVERS));
@@ -278,7 +317,9 @@ static void on_reply(struct remote_lock *run, const struct client_fact *fact)
 		guardian_renew(run->guardian, run->lock_client.lease_until);
 		break;
 	case LOCK_CLIENT_LOST:
-		report("lost", NULL, "the lock '%s%s%s' was lost", lock->group, slash, lock->name);
+		report("lost", NULL, "the lock '%s%s%s' was lost: %s", lock->group, slash, lock->name,
+			standing.held ? "the lock servers have granted it to another client"
+				      : "the lock servers no longer have its lease");
 		run->status = EXIT_LOST;
 		guardian_renew(run->guardian, 0);
 		break;
@@ -326,13 +367,25 @@ static void run_command(struct remote_lock *run)
 		return;
 	snprintf(token, sizeof token, "%" PRIu64, run->lock_client.token);
 	if (local_next_counter(&run->lock->common.network, run->lock_client.token, &above) != OK)
-		above = 0;           /* harmless: the lock servers also track the token */
+		above = 0; /* harmless: the lock servers also track the token */
 	if (guardian_start(runtime_loop(remote_runtime(run->remote)), &options, &run->guardian) == OK) {
 		lock_client_started(&run->lock_client);
 		return;
 	}
 	report("command", NULL, "cannot run '%s': %s", run->lock->argv[0], strerror(errno));
 	end(run, EXIT_WRAPPER);
+}
+
+static void report_expired(const struct remote_lock *run)
+{
+	char reason[REASON_SIZE];
+
+	explain(run,
+		run->lacks_quorum ? "the lock group had no quorum, or could not be reached"
+				  : "no lock server answered in time, or this process was suspended",
+		reason);
+	report("lost", NULL, "the lock was lost: '%s' was stopped, because the lease was not renewed for %d s: %s",
+		run->lock->argv[0], LOCK_CLIENT_LEASE / 1000, reason);
 }
 
 static void watch_command(struct remote_lock *run)
@@ -344,7 +397,7 @@ static void watch_command(struct remote_lock *run)
 	guardian_free(run->guardian);
 	run->guardian = NULL;
 	if (last.lease_was_over && run->status != EXIT_LOST)
-		report("lost", NULL, "the lock was lost: '%s' was stopped", run->lock->argv[0]);
+		report_expired(run);
 	lock_warn_killed(&last, run->lock->argv[0]);
 	run->status = last.lease_was_over || run->status == EXIT_LOST ? EXIT_LOST : last.status;
 	lock_client_end(&run->lock_client, guardian_clock(), last.unknown);

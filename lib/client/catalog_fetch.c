@@ -29,12 +29,23 @@ msec catalog_fetch_deadline(const struct catalog_fetch *fetch)
 
 size_t catalog_fetch_ask_peers(struct catalog_fetch *fetch, msec now)
 {
-	struct id other[PEERS_MAX];
-	size_t at = 0, count = 0;
-	const struct catalog_peer *peer;
+	const struct catalog *catalog = node_catalog(fetch->node);
+	struct id other[PEERS_MAX + 1];
+	size_t count = 0;
 
-	while (fetch->answers > 0 && count < PEERS_MAX && (peer = catalog_next(node_catalog(fetch->node), &at)) != NULL)
-		other[count++] = peer->entry->card.peer;
+	for (size_t i = 0; fetch->answers > 0 && i < PEERS_MAX && i < catalog->live; i++) {
+		const struct catalog_peer *peer = catalog_next(catalog, &fetch->cursor);
+
+		if (!peer) {
+			fetch->cursor = 0;
+			peer = catalog_next(catalog, &fetch->cursor);
+		}
+		if (peer && !id_equal(&peer->entry->card.peer, &fetch->preferred))
+			other[count++] = peer->entry->card.peer;
+	}
+	if (!id_is_zero(&fetch->preferred))
+		other[count++] = fetch->preferred;
+	fetch->preferred = (struct id){{0}};
 	for (size_t i = 0; i < count; i++)
 		node_ask(fetch->node, now, &(struct dial){.peer = other[i]});
 	return count;

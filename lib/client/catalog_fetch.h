@@ -8,7 +8,7 @@
  *       +---------------------------------+-------------------------------------------------+
  *
  * A full request goes to the seeds (-p and the nodes of this host), which only the driver knows. It also goes to some peers of
- * the last response, so that the client outlives its seeds.
+ * the last response, so that the client outlives its seeds. Each request takes the next few, because some may be gone.
  */
 #ifndef CLIENT_CATALOG_FETCH_H
 #define CLIENT_CATALOG_FETCH_H
@@ -29,6 +29,8 @@ struct catalog_fetch {
 	size_t answers;
 	msec answered_at;
 	struct id member;     /* the node that responded last */
+	struct id preferred;  /* a peer that is known to be up, for the next full request; zero: none */
+	size_t cursor;        /* in the catalog: where the peers of the next full request start */
 	enum error failure;   /* why the last request failed */
 };
 

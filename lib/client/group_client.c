@@ -332,16 +332,23 @@ static void on_health(struct group_client *client, msec now, const struct client
 		send_scout(client, now);
 }
 
-msec group_client_deadline(const struct group_client *client)
+static msec check_due_at(const struct group_client *client)
 {
 	bool is_checked = is_idle_follower(client) || can_move(client) || has_pinned_write(client);
 
 	return client->state == MEMBER_DIALLING || is_checked ? client->check_at : MSEC_NEVER;
 }
 
+msec group_client_deadline(const struct group_client *client)
+{
+	return msec_min(check_due_at(client), client->state == MEMBER_CONNECTED ? client->roster.check_at : MSEC_NEVER);
+}
+
 void group_client_tick(struct group_client *client, msec now)
 {
-	if (now < group_client_deadline(client))
+	if (client->state == MEMBER_CONNECTED)
+		roster_tick(&client->roster, now, client->fetch, client->link);
+	if (now < check_due_at(client))
 		return;
 	if (client->state == MEMBER_DIALLING) {
 		exclude_member(client);
@@ -379,6 +386,7 @@ static bool on_connected(struct group_client *client, msec now, struct client_fa
 	client->fetch->grace_until = 0;
 	if (client->options.is_persistent)
 		client->fetch->retry_until = MSEC_NEVER;
+	client->roster.check_at = client->options.is_persistent ? now + ROSTER_INTERVAL : MSEC_NEVER;
 	postpone_check(client, now);
 	if (client->follow.state == FOLLOW_PENDING)
 		group_client_start_follow(client);
@@ -504,6 +512,10 @@ bool group_client_on_fact(struct group_client *client, msec now, const struct cl
 		on_down(client, now, fact->reason);
 		return false;
 	}
+	if (fact->kind == CLIENT_RESULT && fact->ticket == ROSTER_TICKET) {
+		roster_on_result(&client->roster, now, client->fetch, &client->last_group, fact);
+		return false;
+	}
 	if (client->state == MEMBER_CONNECTED)
 		return on_connected_fact(client, now, fact);
 	if (client->state == MEMBER_PROBING)
@@ -520,7 +532,7 @@ void group_client_on_catalog(struct group_client *client, msec now)
 {
 	if (client->state == MEMBER_SEARCHING)
 		search(client, now);
-	else if (client->state != MEMBER_FAILED && !client->scout)
+	else if (can_move(client) && !client->scout && (client->health != HEALTH_RESPONSIVE || client->leaderless_since != 0))
 		client->scout = dial(client, now, &client->scouted);
 }
 
@@ -565,7 +577,8 @@ bool group_client_move(struct group_client *client, msec now)
 	exclude_member(client);
 	if (!dial_next(client, now))
 		return false;
-	client->check_at = MSEC_NEVER;
+	if (!client->options.is_persistent || client->follow.is_exact)
+		client->check_at = MSEC_NEVER; /* a slow member is not skipped */
 	return true;
 }
 

@@ -29,6 +29,7 @@
 #include "client/catalog_fetch.h"
 #include "client/find.h"
 #include "client/resume.h"
+#include "client/roster.h"
 #include "service/client_limits.h"
 
 struct group_client_options {
@@ -90,6 +91,7 @@ struct group_client {                  /* the driver may read every field */
 	msec silence;                  /* the sum of the check intervals since the member's last message */
 	struct id standby;             /* another member that reported a leader */
 	msec standby_until;            /* when that report is too old */
+	struct roster roster;          /* CONNECTED, with is_persistent */
 
 	/* Requests. */
 	uint64_t ticket;               /* the last one used */

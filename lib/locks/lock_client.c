@@ -155,6 +155,12 @@ void lock_client_on_status(struct lock_client *lock_client, bool is_trusted)
 	lock_client->is_ours = lock_client->is_ours && lock_client->is_running;
 }
 
+bool lock_client_on_history(struct lock_client *lock_client, const struct id *history)
+{
+	lock_client->offered = *history;
+	return lock_client->has_run && !id_is_zero(history) && id_equal(history, &lock_client->history);
+}
+
 void lock_client_on_version(struct lock_client *lock_client, bool has_old_server)
 {
 	lock_client->has_old_server = has_old_server;
@@ -184,6 +190,7 @@ static enum lock_client_event held(struct lock_client *lock_client, msec now, co
 	if (standing->token != lock_client->token)
 		lock_client->run_at = 0;   /* a new grant: time waited under the previous one does not count */
 	lock_client->token = standing->token;
+	lock_client->history = lock_client->offered;
 	if (!lock_client->is_ours) {
 		lock_client->is_ours = true;
 		lock_client->lease_until = 0;

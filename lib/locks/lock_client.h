@@ -14,6 +14,10 @@
  *
  * After each quorum check, a client whose command is not running starts again with ACQUIRE. The caller's clock must keep
  * running while the host is suspended.
+ *
+ * The quorum check selects the history in which a command may start. A client whose command has started needs no check to renew
+ * and release in that history (lock_client_on_history). A renewal needs a quorum of that history, and starts no command. The
+ * check never limited how long a holder stays in a history, because a client does not repeat it while its server answers.
  */
 #ifndef LOCKS_LOCK_CLIENT_H
 #define LOCKS_LOCK_CLIENT_H
@@ -49,6 +53,8 @@ struct lock_client {            /* private, except for the fields marked "readab
 	bool is_running;        /* the command */
 	bool has_run;           /* the command was started, so all earlier holders' commands have ended */
 	bool is_lost;           /* the lease was lost while the command ran */
+	struct id offered;      /* the history of the current server */
+	struct id history;      /* the one that last confirmed our lease; zero: none */
 	uint64_t token;         /* readable: the command's fencing token, once it may run */
 	msec lease_until;       /* readable */
 	msec run_at;            /* when an expired holder's command has certainly ended */
@@ -75,12 +81,14 @@ void lock_client_send_failed(struct lock_client *lock_client);
 
 void lock_client_connected(struct lock_client *lock_client);   /* to another server; cancels the request in flight */
 void lock_client_failed_over(struct lock_client *lock_client, msec now, bool is_another); /* false: no untried server is left */
-void lock_client_woken(struct lock_client *lock_client);       /* the lock was granted to us */
+void lock_client_woken(struct lock_client *lock_client); /* the lock was granted to us */
 /* The quorum check: returns whether more than half of the named lock servers are among the members. named: their ids; zero if
  * unknown. *missing: index of the first that is not, or `count`. A standby counts once it has log entries, which only it and
  * the leader can report. An observer does not count (lock_server.h). A duplicate id counts once. */
 bool lock_client_trusts(const struct id *named, size_t count, const struct group_member *member, size_t members,
 	size_t *missing);
+/* Takes the history of each status. Returns whether it holds our command's lease, which replaces the quorum check. */
+bool lock_client_on_history(struct lock_client *lock_client, const struct id *history);
 /* the quorum check passed, and there is a leader */
 void lock_client_on_status(struct lock_client *lock_client, bool is_trusted);
 /* Older lock servers clear a wait only after a client has sat it out. With them, a client with `is_try` must wait too. */
@@ -88,12 +96,12 @@ void lock_client_on_version(struct lock_client *lock_client, bool has_old_server
 
 enum lock_client_event {
 	LOCK_CLIENT_NO_EVENT,
-	LOCK_CLIENT_QUEUED,      /* other clients are ahead */
-	LOCK_CLIENT_RENEWED,     /* the command may run until lease_until */
-	LOCK_CLIENT_LOST,        /* the lease is lost: the command must stop */
-	LOCK_CLIENT_BLOCKED,     /* the last holder's command cannot be stopped; an operator must declare it dead */
-	LOCK_CLIENT_TOO_EARLY,   /* with `is_try`: an earlier holder's command may run too long; call lock_client_end */
-	LOCK_CLIENT_REFUSED      /* final: the lock is held, its queue is full, or too many locks are in use */
+	LOCK_CLIENT_QUEUED, /* other clients are ahead */
+	LOCK_CLIENT_RENEWED, /* the command may run until lease_until */
+	LOCK_CLIENT_LOST, /* the lease is lost: the command must stop */
+	LOCK_CLIENT_BLOCKED, /* the last holder's command cannot be stopped; an operator must declare it dead */
+	LOCK_CLIENT_TOO_EARLY, /* with `is_try`: an earlier holder's command may run too long; call lock_client_end */
+	LOCK_CLIENT_REFUSED /* final: the lock is held, its queue is full, or too many locks are in use */
 };
 /* standing: NULL if the request failed. */
 enum lock_client_event lock_client_on_reply(struct lock_client *lock_client, msec now, const struct lock_standing *standing);

@@ -157,7 +157,7 @@ try_item() {
 	background lock_as idle --try 2>idle.err
 	idle=$pid
 	run -69 lock_as named --try "${all[@]}"
-	[[ $output == *"error[no-majority]"*"update -p or MOSAIK_PEERS"* ]]
+	[[ $output == *"error[no-majority]"*"${at[1]}, ${at[2]} are not"*"update -p or MOSAIK_PEERS"* ]]
 	status_of "$idle"
 	[ "$exit_status" = 69 ]
 	grep 'error\[no-majority\].*--forget-keepers' idle.err
@@ -323,4 +323,34 @@ try_item() {
 	eventually hosts_are "web1 web2 web3" 3
 	end TERM 3
 	try "$man/mosaik-node.1" 'A dead host'
+}
+
+@test "a lock holder and a watcher outlive all the servers that they name" {
+	start 1 2 3
+	mosaik-map put conf a 1 -w 20
+	eventually hosts_are "web1 web2 web3" 3
+	named=(--no-local -vv -p "${at[1]}" -p "${at[2]}" -p "${at[3]}")
+	mkfifo release
+	background mosaik-group lock l "${named[@]}" -- sh -c 'touch held; read -r _ <release' 2>holder.err
+	holder=$pid
+	background mosaik-map watch conf "${named[@]}" >watched 2>watcher.err
+	eventually test -e held
+	is_watched() { mosaik-map put conf "$1" 1 -w 20 && grep -q "$1" watched; }
+	eventually is_watched before
+	start 4
+	export MOSAIK_SERVICE_DIR=$PWD/service.4
+	knows_four() { [ "$(grep -c 'catalog: new' "$1")" -ge 4 ]; }
+	eventually knows_four holder.err
+	eventually knows_four watcher.err
+	for n in 1 2 3; do
+		run -0 mosaik node drain --force --data "$n"
+		end TERM "$n"
+	done
+	eventually is_watched after
+	eventually grep -q 'the lock is still held.*update -p' holder.err
+	run -75 mosaik-group -p "${at[4]}" lock l --no-local --try -- true
+	echo >release
+	status_of "$holder"
+	[ "$exit_status" = 0 ]
+	[ -z "$(mosaik-group locks)" ]
 }

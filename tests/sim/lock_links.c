@@ -6,6 +6,7 @@
 #include "tests/sim/lock_sim.h"
 
 #include "base/memory.h"
+#include "groups/group_role.h"
 #include "wire/cbor.h"
 
 #define QUIET_LATENCY_MAX 200000   /* usec: maximum latency in quiet periods; a holder has about a second for two round trips */
@@ -125,7 +126,10 @@ void lock_link_deliver(struct lockers *lockers, size_t at)
 		return;
 	}
 	if (!message->is_proposal) {
+		struct group_role role = group_role(member->group);
+
 		message->is_trusted = has_quorum(lockers, message->server_id);
+		message->history = role.is_online ? role.lineage : (struct id){{0}};
 		answer(lockers, at);
 		return;
 	}

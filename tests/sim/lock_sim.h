@@ -60,6 +60,7 @@ struct lock_message {
 	struct lock_command proposal;
 	bool is_known;                   /* in the reply: `standing` is valid */
 	bool is_trusted;
+	struct id history;               /* of a server that has a leader; otherwise zero */
 	struct lock_standing standing;
 };
 

@@ -281,6 +281,31 @@ static void no_command_starts_while_the_history_is_closed(void **unused)
 	assert_int_equal(lock_client_lease(&lock_client, 100), 0);
 }
 
+static void only_a_started_command_skips_the_quorum_check_and_only_in_its_history(void **unused)
+{
+	const struct id first = {{7}}, second = {{8}}, none = {{0}};
+	struct lock_standing standing = ours(0);
+	struct lock_client lock_client = begin(0);
+	struct lock_command proposal;
+
+	(void)unused;
+	assert_false(lock_client_on_history(&lock_client, &first));
+	grant(&lock_client, 10, &standing);
+	assert_false(lock_client_on_history(&lock_client, &first));
+	lock_client_started(&lock_client);
+	assert_true(lock_client_on_history(&lock_client, &first));
+	assert_false(lock_client_on_history(&lock_client, &none));
+	assert_false(lock_client_on_history(&lock_client, &second));
+	assert_false(lock_client_on_history(&lock_client, &second));
+
+	/* The second history passes the quorum check and confirms the lease, so the first one no longer counts. */
+	reconnect(&lock_client, 20, &proposal);
+	assert_int_equal(lock_client_on_reply(&lock_client, 30, &standing), LOCK_CLIENT_RENEWED);
+	assert_false(lock_client_on_history(&lock_client, &first));
+	lock_client_end(&lock_client, 40, false);
+	assert_true(lock_client_on_history(&lock_client, &second));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -295,6 +320,7 @@ int main(void)
 		cmocka_unit_test(a_majority_of_named_servers_must_be_in_the_group),
 		cmocka_unit_test(a_server_counts_once_and_an_observer_does_not_count),
 		cmocka_unit_test(a_try_does_not_wait_for_a_long_grace_or_a_pause),
+		cmocka_unit_test(only_a_started_command_skips_the_quorum_check_and_only_in_its_history),
 		cmocka_unit_test(no_command_starts_while_the_history_is_closed),
 	};
 

@@ -155,15 +155,15 @@ void lock_client_on_status(struct lock_client *lock_client, bool is_trusted)
 	lock_client->is_ours = lock_client->is_ours && lock_client->is_running;
 }
 
+void lock_client_on_version(struct lock_client *lock_client, bool has_old_server)
+{
+	lock_client->has_old_server = has_old_server;
+}
+
 bool lock_client_on_history(struct lock_client *lock_client, const struct id *history)
 {
 	lock_client->offered = *history;
 	return lock_client->has_run && !id_is_zero(history) && id_equal(history, &lock_client->history);
-}
-
-void lock_client_on_version(struct lock_client *lock_client, bool has_old_server)
-{
-	lock_client->has_old_server = has_old_server;
 }
 
 /* ---- replies ---- */
@@ -187,10 +187,10 @@ static enum lock_client_event wait_for_work(struct lock_client *lock_client, mse
 /* Only a renewal starts the lease: the leader's expiry timer for the grant may have started long ago. */
 static enum lock_client_event held(struct lock_client *lock_client, msec now, const struct lock_standing *standing)
 {
+	lock_client->history = lock_client->offered;
 	if (standing->token != lock_client->token)
 		lock_client->run_at = 0;   /* a new grant: time waited under the previous one does not count */
 	lock_client->token = standing->token;
-	lock_client->history = lock_client->offered;
 	if (!lock_client->is_ours) {
 		lock_client->is_ours = true;
 		lock_client->lease_until = 0;

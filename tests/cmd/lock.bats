@@ -158,6 +158,7 @@ no_overlap() {
 	eventually says 'begin b .*'
 	kill -KILL "$keeper_2"
 	ends_with "$pid_b" 123
+	grep "error\[lost\].*not renewed for 10 s: .*no quorum" b.err
 	on c run -124 mosaik-group lock l -W 5 -- ./hold c
 	keeper 1
 	touch d.go

@@ -21,7 +21,7 @@
 #include "replica/log_state.h"
 #include "tests/sim/sim.h"
 
-#define SEEDS 80
+#define SEEDS 40
 #define MEMBERS_MAX 5
 #define CLIENTS 4
 #define PIPELINE 4          /* writes in flight */

@@ -242,6 +242,9 @@ static void report_cancelled(struct remote *remote)
 	else if (catalog->over == EXIT_UNAVAILABLE && catalog->fetch.answers > 0)
 		report("no-answer", NULL, "%s '%s': all members have stopped answering", remote->wanted.kind,
 			remote->wanted.name);
+	if (catalog->over == EXIT_UNAVAILABLE && remote->client.proposes && remote->client.in_flight > 0 &&
+		remote->client.delivery == DELIVERY_PINNED)
+		catalog->over = report_outcome(remote, ERROR_INDETERMINATE);
 	if (catalog->over == EXIT_DEADLINE && remote->client.writes && remote->client.delivery == DELIVERY_NONE) {
 		catalog->over = EXIT_UNAVAILABLE;   /* nothing was written */
 		catalog->fetch.failure = ERROR_NO_ANSWER;

@@ -307,9 +307,12 @@ static void send_scout(struct group_client *client, msec now)
 	/* The catalog may list new members by now, and the tried ones may have a leader again. */
 	id_table_fini(&client->tried);
 	exclude_member(client);
-	if (!can_move(client) || client->options.keeps_catalog)
+	if (client->options.keeps_catalog)
 		return;
-	client->fetch->retry_until = MSEC_NEVER; /* the request stays in flight even if no node sends the catalog */
+	if (can_move(client))
+		client->fetch->retry_until = MSEC_NEVER; /* the request stays in flight even if no node sends the catalog */
+	else
+		client->fetch->grace_until = now + GRACE;
 	client->fetch->ask_at = now;
 }
 

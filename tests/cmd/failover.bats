@@ -69,8 +69,17 @@ three_hosts() {
 	for n in 1 2; do drop 3 "$n" && drop "$n" 3; done
 	eventually grep -F "still waiting for a quorum of vec 'v'" 3.err
 	run ! grep -F -- "(--expect)" 3.err
-	client push v once -p 10.98.0.3:6677 -W "$(scaled 5)"
-	[ "$(client ls v -p 10.98.0.1:6677 | grep -c once)" = 1 ]
+	# Whichever node answers first provides the catalog, and the one that is cut off may list only itself by now.
+	writers=()
+	for n in {1..8}; do
+		background on 4 mosaik-vec push v "$n" -p 10.98.0.3:6677 -p 10.98.0.1:6677 -W "$(scaled 5)"
+		writers+=("$pid")
+	done
+	for writer in "${writers[@]}"; do
+		status_of "$writer"
+		[ "$exit_status" = 0 ]
+	done
+	[ "$(client len v -p 10.98.0.1:6677)" = 8 ]
 }
 
 @test "with -w, a store of the same name with another key does not end the wait" {

@@ -247,6 +247,14 @@ long_function() { # NAME LINES, at least 3
 	sees mandoc 'man/x.1'
 }
 
+@test "mandoc: a list label does not lose a leading No" {
+	printf '%s\n' '.Dd November 1, 2025' '.Dt X 1' .Os '.Sh NAME' '.Nm x' '.Nd does x' '.Sh DESCRIPTION' '.Bl -tag -width Ds' \
+		'.It \&No limit, or Fl k No alone' 'Text.' .El >man/x.1
+	passes mandoc
+	sed -i 's/\\&No/No/' man/x.1
+	sees mandoc 'man/x.1:9: the page omits a leading No'
+}
+
 @test "mandoc: a guide becomes a page that fits a terminal and loses no text" {
 	printf '# x - does x\n\n## Use\n\n| A | B |\n|---|---|\n| `--a` | %s |\n' "$(seq -s ' ' 60)" >man/x.7.md
 	passes mandoc

@@ -177,3 +177,14 @@ groups_resume() {
 	[ "$(jq -s 'map(.origin, .from) | unique | length' resumed)" = 3 ]
 	[ "$(jq -c .produced resumed | paste -sd ' ')" = '1798247306409 1798247306469' ]
 }
+
+@test "delayed jobs in a snapshot and in a log, and a restore in a log" {
+	opened restored-1
+	member mosaik-pqueue -q serve mails -T u64:str:str
+	member mosaik-map -q serve conf
+	mosaik-pqueue dump mails -w "$(scaled 20)" >mails
+	[ "$(jq -r '"\(.key)=\(.mosaik.state // "ready")"' mails | sort | xargs)" = "first=delayed ready=ready second=delayed" ]
+	[ "$(mosaik-pqueue len mails)" = 1 ]
+	[ "$(mosaik-map ls conf -w "$(scaled 20)" | xargs)" = "later 2 motd hello" ]
+	run ! grep -q damaged err
+}

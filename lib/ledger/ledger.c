@@ -283,7 +283,7 @@ void ledger_mark_all(struct ledger *ledger)
 void ledger_init(struct ledger *ledger, uint64_t first, uint64_t next)
 {
 	ASSERT(first <= next);
-	*ledger = (struct ledger){.first = first, .next = next, .laggard.offset = UINT64_MAX};
+	*ledger = (struct ledger){.first = first, .next = next};
 	list_init(&ledger->accounts);
 }
 
@@ -294,6 +294,7 @@ void ledger_fini(struct ledger *ledger)
 	ranges_fini(&ledger->acknowledged);
 	ranges_fini(&ledger->finished);
 	succession_fini(&ledger->succession);
+	laggards_fini(&ledger->laggards);
 	ranges_fini(&ledger->owed);
 	ranges_fini(&ledger->owed_excused);
 }

@@ -23,6 +23,7 @@
 
 #include "base/list.h"
 #include "records/criteria.h"
+#include "ledger/laggards.h"
 #include "ledger/ranges.h"
 #include "ledger/succession.h"
 #include "wire/stamp.h"
@@ -60,19 +61,19 @@ struct account {
 	struct criteria *criteria;   /* NULL: no filter */
 	uint64_t first;
 	uint64_t cursor;
-	bool has_gaps;    /* a plain consumer was not sent some of its records, so its cursor does not prove that it has them */
-	bool has_successors;         /* a plain consumer that counts in ledger.succession */
+	bool has_gaps; /* a plain consumer was not sent some of its records, so its cursor does not prove that it has them */
+	bool has_successors; /* a plain consumer that counts in ledger.succession */
 	/* Groups only. */
 	bool is_group;
 	struct id name;
-	char *label;                 /* the name as text; NULL: unknown */
-	uint64_t epoch;              /* see struct stream_session */
-	struct list open;            /* struct open_record, by offset */
+	char *label; /* the name as text; NULL: unknown */
+	uint64_t epoch; /* see struct stream_session */
+	struct list open; /* struct open_record, by offset */
 	size_t open_count;
 	size_t open_bytes;
-	uint64_t exposed;            /* records before this offset are marked when they are delivered */
-	uint64_t failed;             /* records that reached the retry limit */
-	uint64_t missed;             /* records dropped before delivery and not yet reported to a member */
+	uint64_t exposed; /* records before this offset are marked when they are delivered */
+	uint64_t failed; /* records that reached the retry limit */
+	uint64_t missed; /* records dropped before delivery and not yet reported to a member */
 };
 
 static inline struct account *account_of(struct list *node)
@@ -85,31 +86,23 @@ static inline struct open_record *open_record_of(struct list *node)
 	return LIST_OF(node, struct open_record, place);
 }
 
-#define LAGGARD_STOPPED UINT64_MAX /* as a key: a plain consumer had stopped, and its successor takes over at the offset */
-
-/* The slowest reader that had a backlog when the producer stopped. The next run holds its records briefly. */
-struct laggard {
-	uint64_t offset;   /* its first unfinished record; UINT64_MAX: there is no such reader */
-	uint64_t key;      /* of a plain consumer; 0: it is a group */
-};
-
 struct ledger {
-	uint64_t first;                 /* the oldest retained record */
+	uint64_t first; /* the oldest retained record */
 	uint64_t next;
 	struct list accounts;
 	/* Of closed accounts. */
 	struct ranges acknowledged;
 	struct ranges finished;
-	uint64_t exposed;               /* a consumer that is gone may have seen unacknowledged records before this offset */
-	uint64_t consumed;              /* plain consumers acknowledged no record from this offset on */
-	uint64_t excused;               /* a plain consumer chose to leave the records before this offset */
-	struct succession succession;   /* only with retention */
-	struct laggard laggard;
+	uint64_t exposed; /* a consumer that is gone may have seen unacknowledged records before this offset */
+	uint64_t consumed; /* plain consumers acknowledged no record from this offset on */
+	uint64_t excused; /* a plain consumer chose to leave the records before this offset */
+	struct succession succession; /* only with retention */
+	struct laggards laggards;
 	/* Records that closed plain accounts left unacknowledged, and that other readers may acknowledge (dead_letter.c). Not
 	 * stored. */
 	struct ranges owed;
-	struct ranges owed_excused;     /* a subset: left by choice */
-	uint64_t expired;               /* records that retention dropped before any reader finished them */
+	struct ranges owed_excused; /* a subset: left by choice */
+	uint64_t expired; /* records that retention dropped before any reader finished them */
 };
 
 void ledger_init(struct ledger *ledger, uint64_t first, uint64_t next);
@@ -128,15 +121,15 @@ struct account *ledger_find_group(const struct ledger *ledger, const struct id *
 /* Moves a group to `offset` and frees its open records. Records that it skips count as finished. */
 void ledger_rewind(struct ledger *ledger, struct account *account, uint64_t offset);
 
-void account_set_criteria(struct account *account, const struct criteria *criteria);   /* copied */
-void account_set_label(struct account *account, struct bytes label);                   /* copied; empty: unchanged */
-uint64_t account_offset(const struct account *account);                                /* its first unfinished record */
-uint64_t account_backlog(const struct account *account, uint64_t next);                /* its unfinished records */
+void account_set_criteria(struct account *account, const struct criteria *criteria); /* copied */
+void account_set_label(struct account *account, struct bytes label); /* copied; empty: unchanged */
+uint64_t account_offset(const struct account *account); /* its first unfinished record */
+uint64_t account_backlog(const struct account *account, uint64_t next); /* its unfinished records */
 
 /* Opens a record above all open ones. encoded: copied; it may be empty. */
 struct open_record *account_open(struct account *account, uint64_t offset, struct bytes encoded);
 void account_load(struct account *account, struct open_record *record, struct bytes encoded); /* copied; record was empty */
-void account_finish(struct account *account, struct open_record *record);   /* removes it from its queue and frees it */
+void account_finish(struct account *account, struct open_record *record); /* removes it from its queue and frees it */
 
 /* Adds the records that the account is done with, including those that its filter left out. */
 void account_add_done(const struct account *account, struct ranges *set);

@@ -1,9 +1,9 @@
 /*
  * ledger_stored.c - the ledger as it is stored in the file `places`. Both formats are CBOR arrays.
  *
- * Format 2   [2, exposed, consumed, finished, acknowledged, [group, ...], plain, laggard]
+ * Format 2   [2, exposed, consumed, finished, acknowledged, [group, ...], plain, laggards]
  *   plain    [criteria, done, successor, skips], see succession.h; left out if both sets are empty and nothing follows
- *   laggard  [offset, key]; left out if there is none
+ *   laggards [offset, key, offset, key, ...]; left out if there are none
  *   group    [name, label, criteria, first, cursor, exposed, missed, failed, epoch, open]
  *   sets     a byte string of ranges: first [8], end [8]
  *   open     a byte string of runs of equal records: offset [8], holder [8], count [4], attempts [4], status [1], marked [1]
@@ -22,7 +22,7 @@
 #include "wire/cbor.h"
 
 #define FORMAT 2
-#define FIELDS 6 /* without `plain` and `laggard` */
+#define FIELDS 6 /* without `plain` and `laggards` */
 #define GROUP_FIELDS 10
 #define SUCCESSION_FIELDS 4
 #define FORMAT_1_FIELDS 2
@@ -103,11 +103,20 @@ static void put_succession(struct buffer *out, const struct succession *successi
 	put_ranges(out, &succession->skips);
 }
 
+static void put_laggards(struct buffer *out, const struct laggards *set)
+{
+	cbor_put_array(out, 2 * set->count);
+	for (size_t i = 0; i < set->count; i++) {
+		cbor_put_uint(out, set->laggard[i].offset);
+		cbor_put_uint(out, set->laggard[i].key);
+	}
+}
+
 void ledger_encode(const struct ledger *ledger, struct buffer *out)
 {
 	struct ledger closed; /* as if the plain accounts were closed */
 	size_t groups = 0;
-	bool has_laggard = ledger->laggard.offset != UINT64_MAX, has_succession;
+	bool has_laggard = ledger->laggards.count > 0, has_succession;
 
 	ledger_init(&closed, ledger->first, ledger->next);
 	closed.succession = succession_copy(&ledger->succession);
@@ -132,11 +141,8 @@ void ledger_encode(const struct ledger *ledger, struct buffer *out)
 			put_group(out, account_of(node));
 	if (has_succession)
 		put_succession(out, &closed.succession);
-	if (has_laggard) {
-		cbor_put_array(out, 2);
-		cbor_put_uint(out, ledger->laggard.offset);
-		cbor_put_uint(out, ledger->laggard.key);
-	}
+	if (has_laggard)
+		put_laggards(out, &ledger->laggards);
 	ledger_fini(&closed);
 }
 
@@ -263,6 +269,20 @@ static void get_succession(struct cbor *in, struct ledger *ledger)
 	get_ranges(in, ledger, &succession->skips);
 }
 
+static void get_laggards(struct cbor *in, struct ledger *ledger)
+{
+	size_t items = cbor_array(in, (size_t)2 * (LAGGARDS_MAX + 2));
+
+	if (items % 2 != 0)
+		cbor_fail(in);
+	for (; items > 0 && !in->failed; items -= 2) {
+		uint64_t offset = get_offset(in, ledger), key = cbor_uint(in);
+
+		if (!in->failed)
+			laggards_add(&ledger->laggards, (struct laggard){offset, key});
+	}
+}
+
 static void get_format_1_group(struct cbor *in, struct ledger *ledger)
 {
 	uint64_t first, unfinished, missed, exposed, span;
@@ -317,10 +337,7 @@ bool ledger_decode(struct ledger *ledger, struct bytes stored)
 		return false;
 	if (fields > FIELDS)
 		get_succession(&in, ledger);
-	if (fields > FIELDS + 1) {
-		cbor_array_of(&in, 2);
-		ledger->laggard.offset = get_offset(&in, ledger);
-		ledger->laggard.key = cbor_uint(&in);
-	}
+	if (fields > FIELDS + 1)
+		get_laggards(&in, ledger);
 	return cbor_end(&in) == OK;
 }

@@ -103,7 +103,6 @@ struct stream_outcome producer_outcome(const struct producer *producer, struct u
 
 msec producer_finishes_at(const struct producer *producer)
 {
-	const struct laggard *laggard = &producer->ledger.laggard;
 	msec lingers_until = msec_after(producer->ended_at, producer->options.linger);
 
 	if (!producer->ended || producer->subscriptions.count > 0 || producer_away(producer) > 0 ||
@@ -111,7 +110,7 @@ msec producer_finishes_at(const struct producer *producer)
 		return MSEC_NEVER;
 	if (leftovers_of(producer).all > 0)
 		return lingers_until;
-	if (laggard->offset != UINT64_MAX && laggard->key != 0 && laggard->key != LAGGARD_STOPPED)
+	if (laggards_lowest_expected(&producer->ledger.laggards) != UINT64_MAX)
 		return msec_min(lingers_until, producer->started_at + LAGGARD_WAIT);
 	return 0;
 }

@@ -18,17 +18,17 @@ uint64_t producer_first(const struct producer *producer)
 }
 
 /*
- * Stops holding the laggard's records. Reports those that other readers have finished, because they can now be deleted. A spool
- * counts the records that no reader acknowledges as lost. The laggard's filter is not stored, so all of its backlog counts.
+ * Stops holding the laggards' records. Reports those that other readers have finished, because they can now be deleted. A spool
+ * counts the records that no reader acknowledges as lost. A laggard's filter is not stored, so all of its backlog counts.
  */
-static void release_laggard(struct producer *producer)
+static void release_laggards(struct producer *producer)
 {
 	const struct known_past *past = producer->past;
-	struct laggard *laggard = &producer->ledger.laggard;
+	uint64_t first = laggards_lowest_plain(&producer->ledger.laggards);
 	struct ranges unheld = {.range = NULL}, unfinished = {.range = NULL};
 
-	if (past != NULL && laggard->offset != UINT64_MAX && laggard->key != 0) {
-		ranges_add(&unheld, laggard->offset, past->run[past->runs - 1].first);
+	if (past != NULL && first != UINT64_MAX) {
+		ranges_add(&unheld, first, past->run[past->runs - 1].first);
 		if (past->is_spool)
 			ranges_unite(&producer->ledger.owed, &unheld);
 		ledger_unfinished(&producer->ledger, &unfinished);
@@ -38,14 +38,14 @@ static void release_laggard(struct producer *producer)
 		producer_put_fact(producer, PRODUCER_LAGGARD_ABSENT)->untaken = ranges_size(&unheld);
 	ranges_fini(&unheld);
 	ranges_fini(&unfinished);
-	laggard->offset = UINT64_MAX;
+	laggards_fini(&producer->ledger.laggards);
 }
 
 void producer_retained_from(struct streams *streams, msec now, struct producer *producer, uint64_t first, struct outbox *out)
 {
 	ASSERT(producer->streams == streams && producer->past != NULL && first <= producer->next);
 	if (now - producer->started_at >= LAGGARD_WAIT)
-		release_laggard(producer);
+		release_laggards(producer);
 	write_off_skipped(producer);
 	if (first <= producer->ledger.first)
 		return;
@@ -82,7 +82,8 @@ static uint64_t needed_by(const struct producer *producer, const struct account 
 struct deletion_limits producer_deletion_limits(const struct producer *producer, msec now, enum deletion_rule rule)
 {
 	const struct ledger *ledger = &producer->ledger;
-	uint64_t held = producer->options.on_slow == SLOW_BLOCK ? ledger->laggard.offset : UINT64_MAX, needed = UINT64_MAX;
+	uint64_t held = producer->options.on_slow == SLOW_BLOCK ? laggards_lowest(&ledger->laggards) : UINT64_MAX;
+	uint64_t needed = UINT64_MAX;
 
 	if (rule != DELETE_FINISHED) {
 		if (producer->options.on_slow == SLOW_BLOCK)
@@ -280,29 +281,29 @@ void producer_stop_seeking(struct stream_link *link)
 
 /* ---- state stored for the next start ---- */
 
-void past_note_laggard(struct producer *producer)
+void past_note_laggards(struct producer *producer)
 {
 	bool has_groups = producer->past != NULL && (!list_is_empty(&producer->crews) || producer->absent_count > 0);
-	struct laggard laggard = {.offset = UINT64_MAX};
+	struct laggards laggards = {.laggard = NULL};
 
 	for (size_t i = 0; producer->past != NULL && i < producer->subscriptions.count; i++) {
 		const struct subscription *subscription = subscription_at(producer, i);
 		uint64_t offset = account_offset(subscription->account);
+		uint64_t key = subscription->crew != NULL ? LAGGARD_GROUPS : subscription->key;
 
-		if ((subscription->reader != NULL || subscription->crew != NULL) &&
-			offset < u64_min(laggard.offset, producer->next))
-			laggard = (struct laggard){offset, subscription->crew != NULL ? 0 : subscription->key};
+		if ((subscription->reader != NULL || subscription->crew != NULL) && offset < producer->next)
+			laggards_add(&laggards, (struct laggard){offset, key});
 	}
 	/* Without a group, nothing can finish the records of an awaited consumer, so they stay anyway. */
 	LIST_EACH (node, &producer->readers) {
 		const struct known_reader *reader = reader_of(node);
+		uint64_t key = reader->may_return ? reader->key : LAGGARD_STOPPED;
 
 		if (has_groups && reader->subscription == NULL && reader->account->cursor < producer->next)
-			laggard = (struct laggard){u64_min(laggard.offset, reader->account->cursor),
-				reader->may_return ? reader->key : LAGGARD_STOPPED};
+			laggards_add(&laggards, (struct laggard){reader->account->cursor, key});
 	}
-	release_laggard(producer);
-	producer->ledger.laggard = laggard;
+	release_laggards(producer);
+	producer->ledger.laggards = laggards;
 }
 
 void producer_encode_offsets(const struct producer *producer, struct buffer *out)

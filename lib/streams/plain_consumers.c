@@ -262,11 +262,9 @@ struct beginning reader_begin(struct subscription *subscription, msec now, const
 		begin.again = reader->again;
 	else if (producer_ran_without(producer, claim))
 		begin.again = start_offset_seen(producer);
-	/* The laggard is back, or this consumer takes over its records. */
-	if (producer->ledger.laggard.key != 0 &&
-		(claim->key == producer->ledger.laggard.key ||
-			(!has_begun && begin.next <= producer->ledger.laggard.offset && wish->from.kind == ORIGIN_USUAL)))
-		producer->ledger.laggard.offset = UINT64_MAX;
+	laggards_remove(&producer->ledger.laggards, claim->key);
+	if (!has_begun && wish->from.kind == ORIGIN_USUAL)
+		laggards_take_over(&producer->ledger.laggards, begin.next);
 	if (is_back && next >= first)
 		outcome_count_return(producer, claim->key);
 	if (reader != NULL)

@@ -331,7 +331,7 @@ void producer_shut_down(struct streams *streams, msec now, struct producer *prod
 {
 	ASSERT(producer->streams == streams);
 	producer->is_paused = true;
-	past_note_laggard(producer);
+	past_note_laggards(producer);
 	write_off_skipped(producer);
 	dismiss_line(producer, ERROR_GRACEFUL, out);
 	while (producer->subscriptions.count > 0)
@@ -340,7 +340,7 @@ void producer_shut_down(struct streams *streams, msec now, struct producer *prod
 	while (!list_is_empty(&producer->readers))
 		reader_forget(LIST_OF(producer->readers.next, struct known_reader, place));
 	if (producer->past != NULL)
-		ranges_fini(&producer->ledger.owed);   /* the next run holds them for the laggard */
+		ranges_fini(&producer->ledger.owed);   /* the next run holds them for the laggards */
 	crews_give_up(producer);
 	crews_report_expired(producer);
 }

@@ -91,16 +91,15 @@ static bool was_running_first(const struct producer *producer, msec now, const s
 static struct beginning default_start(const struct subscription *subscription, msec now, const struct wish *wish)
 {
 	const struct producer *producer = subscription->producer;
-	const struct laggard *laggard = &producer->ledger.laggard;
+	uint64_t stopped_at = laggards_lowest_stopped(&producer->ledger.laggards);
 	struct beginning begin = {.next = producer->next, .again = start_offset_seen(producer)};
 	bool is_alone = producer->subscriptions.count == 1;
 	uint64_t first = producer_first(producer);
 
 	if (is_alone || (wish->room == 0 && start_offset_is_sole(subscription)))
 		begin.next = left_by_predecessors(producer, subscription->criteria);
-	if (wish->room == 0 && start_offset_is_sole(subscription) && laggard->key == LAGGARD_STOPPED &&
-		laggard->offset < begin.next)
-		begin.next = laggard->offset;
+	if (wish->room == 0 && start_offset_is_sole(subscription) && stopped_at < begin.next)
+		begin.next = stopped_at;
 	if (is_alone && producer->options.keep > 0) {
 		uint64_t unfinished = ledger_first_unfinished(&producer->ledger);
 

@@ -291,9 +291,9 @@ struct known_past {
 	struct stream_run run[STREAM_RUNS_MAX];
 };
 
-#define LAGGARD_WAIT 10000 /* msec after the start; see struct laggard */
+#define LAGGARD_WAIT 10000 /* msec after the start; see ledger/laggards.h */
 
-void past_note_laggard(struct producer *producer); /* before the subscribers are disconnected at a stop */
+void past_note_laggards(struct producer *producer); /* before the subscribers are disconnected at a stop */
 void past_begin(struct producer *producer, const struct past *from);
 uint64_t producer_first(const struct producer *producer);      /* the first record that is kept; `next`: there is none */
 void producer_want(struct producer *producer, uint64_t sequence);

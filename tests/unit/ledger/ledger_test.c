@@ -194,7 +194,8 @@ static void a_stored_succession_and_laggard_are_read(void **state)
 	ledger_init(&ledger, 0, 100);
 	assert_true(ledger_decode(&ledger, bytes_of(stored, sizeof stored)));
 	assert_int_equal(succession_next_skip(&ledger.succession, 7, 0).end, 20);
-	assert_true(ledger.laggard.offset == 5 && ledger.laggard.key == 9);
+	assert_true(
+		ledger.laggards.count == 1 && ledger.laggards.laggard[0].offset == 5 && ledger.laggards.laggard[0].key == 9);
 	ledger_encode(&ledger, &again);
 	assert_true(bytes_equal(buffer_bytes(&again), bytes_of(stored, sizeof stored)));
 	buffer_fini(&again);

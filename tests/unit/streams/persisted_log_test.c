@@ -254,7 +254,7 @@ static void a_spool_counts_the_filtered_backlog_of_an_absent_consumer_as_lost(vo
 		struct ledger ledger;
 
 		ledger_init(&ledger, 0, 20);
-		ledger.laggard = (struct laggard){.offset = 2, .key = 9};
+		laggards_add(&ledger.laggards, (struct laggard){.offset = 2, .key = 9});
 		ranges_add(&ledger.finished, 0, 20);
 		ranges_add(&ledger.acknowledged, 0, row[i].acknowledged);
 		ledger_encode(&ledger, &disk.offsets);
@@ -277,6 +277,48 @@ static void a_spool_counts_the_filtered_backlog_of_an_absent_consumer_as_lost(vo
 	}
 }
 
+/* Node 1 is a plain consumer that has acknowledged 10 of 20 records. Node 2 is slower, and is a group or a plain consumer. */
+static void a_stop_stores_every_lagging_consumer_not_only_the_slowest(void **state)
+{
+	(void)state;
+	for (int is_group = 0; is_group <= 1; is_group++) {
+		struct disk disk = {.is_spool = true};
+		struct scene scene = {.mesh = mesh_new(3, 7)};
+		struct mesh_node *node = &scene.mesh->node[0];
+		struct consumer_options group = {.crew = mesh_id(99), .room = 60}, plain = {.room = 0};
+		struct ledger ledger;
+
+		scene.mesh->skills = SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING;
+		start(&scene, &disk);
+		subscribe_with(&scene, 1, plain);
+		subscribe_with(&scene, 2, is_group ? group : plain);
+		produce(&scene, 20, 20);
+		run_with(&scene, &disk);
+		acknowledge(&scene, 1, 10);
+		producer_shut_down(node->streams, scene.mesh->now, scene.producer, &node->out);
+		producer_encode_offsets(scene.producer, &disk.offsets);
+
+		ledger_init(&ledger, 0, 20);
+		assert_true(ledger_decode(&ledger, buffer_bytes(&disk.offsets)));
+		assert_int_equal(ledger.laggards.count, 2);
+		assert_int_equal(laggards_lowest(&ledger.laggards), 0);
+		if (!is_group) {
+			const struct laggard *both = ledger.laggards.laggard;
+
+			laggards_remove(&ledger.laggards, both[both[0].offset == 0 ? 0 : 1].key); /* the slower one is back */
+		}
+		assert_int_equal(laggards_lowest_expected(&ledger.laggards), 10);
+		laggards_take_over(&ledger.laggards, 11);
+		assert_int_equal(laggards_lowest_plain(&ledger.laggards), 10);
+		laggards_take_over(&ledger.laggards, 0);
+		assert_int_equal(laggards_lowest_plain(&ledger.laggards), UINT64_MAX);
+		assert_int_equal(ledger.laggards.count, is_group);
+		ledger_fini(&ledger);
+		buffer_fini(&disk.offsets);
+		scene_free(&scene);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -285,6 +327,7 @@ int main(void)
 		cmocka_unit_test(a_group_resumes_with_its_unfinished_records),
 		cmocka_unit_test(an_absent_group_repeats_its_disk_read),
 		cmocka_unit_test(a_spool_counts_the_filtered_backlog_of_an_absent_consumer_as_lost),
+		cmocka_unit_test(a_stop_stores_every_lagging_consumer_not_only_the_slowest),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

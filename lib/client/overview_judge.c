@@ -65,7 +65,7 @@ struct impaired {
 
 struct judgement {
 	struct overview *overview;
-	struct id_table impaired;   /* struct impaired; a node's first condition stands for any others */
+	struct id_table impaired;   /* struct impaired; only a node's first condition is kept */
 };
 
 __attribute__((format(printf, 3, 4))) static void add_problem(struct overview *overview, const struct problem_kind *kind,

@@ -254,7 +254,7 @@ static bool next_held(struct held_keys *keys, struct bytes *out)
 	return true;
 }
 
-/* [failed, the last key that was listed]; the empty key stands for the start, and null for the empty key. */
+/* [failed, the last key that was listed]; the empty key means the start, and null means the empty key. */
 void pqueue_query_held(const struct collection *self, struct cbor *in, struct buffer *answer)
 {
 	bool failed = cbor_bool(in), has_after, has_more = false;

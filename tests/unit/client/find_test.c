@@ -46,7 +46,7 @@ static struct id group_id(const char *name, const char *salt)
 	return id_derive(&salted, bytes_of_text(name));
 }
 
-/* Adds a group to the card of peer `number`. `salt` stands for the other inputs of the group's id: its key and timing. */
+/* Adds a group to the card of peer `number`. `salt` replaces the other inputs of the group's id: its key and timing. */
 static void list_as(struct fixture *fixture, unsigned number, const char *name, const char *salt, bool has_machine)
 {
 	struct keypair pair = fake_pair(number);

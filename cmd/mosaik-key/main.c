@@ -21,7 +21,7 @@
 #include "cmd/options/exit.h"
 #include "cmd/options/key_file.h"
 #include "cmd/options/printed.h"
-#include "discovery/jwt.h"
+#include "tickets/jwt.h"
 #include "keys/key.h"
 
 #define SECRET_INPUT_SIZE 256   /* 64 digits, also in UTF-16, and room to notice that there are more */

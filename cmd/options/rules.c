@@ -49,7 +49,7 @@ void rule_add_rtt(struct rule *rule, msec most)
 
 /* One --require-ticket, split in place. */
 struct ticket_text {
-	char *key, *issuer, *audience, *leeway;
+	char *key, *issuer, *audience, *leeway, *name;
 };
 
 static void split_ticket(char *text, struct ticket_text *out)
@@ -57,7 +57,7 @@ static void split_ticket(char *text, struct ticket_text *out)
 	const struct {
 		const char *name;
 		char **value;
-	} parts[] = {{",iss=", &out->issuer}, {",aud=", &out->audience}, {",leeway=", &out->leeway}};
+	} parts[] = {{",iss=", &out->issuer}, {",aud=", &out->audience}, {",leeway=", &out->leeway}, {",id=", &out->name}};
 
 	*out = (struct ticket_text){.key = text};
 	/* A comma that is not followed by one of these parts belongs to a name. */
@@ -158,6 +158,8 @@ static struct ticket_rule *ticket_of(char *text)
 	else
 		read_public(parts.key, &jwt);
 	made = ticket_rule_new(&jwt);
+	if (parts.name)
+		ticket_rule_set_name(made, parts.name);
 	if (secret.size > 0)
 		memory_wipe(secret.data, secret.size);
 	buffer_fini(&secret);
@@ -170,6 +172,19 @@ void rule_add_tickets(struct rule *rule, const struct texts *tickets)
 		char *text = memory_copy_text(tickets->text[i]);
 
 		add(rule, PEER_HAS_TICKET)->ticket = ticket_of(text);
+		memory_free(text);
+	}
+}
+
+void rule_read_policy(const struct texts *tickets, struct ticket_policy *out)
+{
+	if (tickets->count > POLICY_RULES_MAX)
+		usage_error("--require-ticket: a group has at most %d rules", POLICY_RULES_MAX);
+	*out = (struct ticket_policy){0};
+	for (size_t i = 0; i < tickets->count; i++) {
+		char *text = memory_copy_text(tickets->text[i]);
+
+		out->rule[out->count++] = ticket_of(text);
 		memory_free(text);
 	}
 }

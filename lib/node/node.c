@@ -320,6 +320,12 @@ void node_remove_ticket(struct node *node, msec now, struct bytes token)
 	announce_changed(node->announce, now);
 }
 
+void node_rules_changed(struct node *node, msec now)
+{
+	node_judge_all(node, now);
+	node_settle(node, now);
+}
+
 /* ---- finding others ---- */
 
 size_t node_add_bootstrap(struct node *node, msec now, const struct dial *dial)

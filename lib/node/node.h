@@ -70,6 +70,8 @@ void node_add_tag(struct node *node, msec now, const char *tag);
 /* Adds a JWT of ours (ticket.h), for the rules of other nodes. false: too large, or CARD_TICKETS_MAX are there. */
 MUST_CHECK bool node_add_ticket(struct node *node, msec now, struct bytes token);
 void node_remove_ticket(struct node *node, msec now, struct bytes token);
+/* Judges every peer again, because a rule has other keys now, or a validator has delivered a result. */
+void node_rules_changed(struct node *node, msec now);
 
 /* ---- finding others ---- */
 

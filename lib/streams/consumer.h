@@ -19,7 +19,7 @@
 #define STREAMS_CONSUMER_H
 
 #include "base/machine.h"
-#include "discovery/peer_rule.h"
+#include "tickets/peer_rule.h"
 
 #define CONSUMER_RETRY_MIN 250         /* msec; x 1.5 up to the maximum, each +- 20 % */
 #define CONSUMER_RETRY_REFUSED 5000    /* msec; the first wait after a refusal */

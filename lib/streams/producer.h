@@ -19,7 +19,7 @@
 
 #include "base/machine.h"
 #include "streams/pace.h"
-#include "discovery/peer_rule.h"
+#include "tickets/peer_rule.h"
 #include "wire/stamp.h"
 
 #define BATCH_HEADROOM 64              /* bytes in front of the records in a blob given to producer_write, at least */

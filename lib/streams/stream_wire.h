@@ -7,7 +7,7 @@
 #include "base/blob.h"
 #include "base/id.h"
 #include "streams/consumer.h"
-#include "discovery/peer_rule.h"
+#include "tickets/peer_rule.h"
 #include "wire/stamp.h"
 
 enum stream_message_kind {

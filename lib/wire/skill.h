@@ -24,6 +24,7 @@ enum skill {
 	SKILL_SNAPSHOT_READS = 1 << 17,   /* service/client.h: queries that read a snapshot; collections/export.h */
 	SKILL_LOCK_LIST = 1 << 18,        /* locks/lock_list.h: the query that lists the held locks */
 	SKILL_HEALTH = 1 << 19,           /* groups/group_health.c: the HEALTH message and request */
+	SKILL_TICKETS = 1 << 20,          /* service/client.h: the TICKETS message */
 };
 
 #endif

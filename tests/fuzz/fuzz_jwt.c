@@ -13,7 +13,7 @@
 #include "base/check.h"
 #include "base/crypto.h"
 #include "base/memory.h"
-#include "discovery/jwt.h"
+#include "tickets/jwt.h"
 #include "wire/json.h"
 
 #define SECRET "a secret that is long enough: 32"

@@ -2,7 +2,7 @@
 #include "tests/unit/node/lone.h"
 
 #include "streams/stream_wire.h"
-#include "tests/unit/discovery/ticket_office.h"
+#include "tests/unit/tickets/ticket_office.h"
 
 #define SECOND 1000
 #define END 60                        /* seconds after LONE_NOW */

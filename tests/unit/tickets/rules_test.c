@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "discovery/peer_rule.h"
+#include "tickets/peer_rule.h"
 #include "tests/unit/discovery/fake.h"
 
 static struct peer_condition tag(const char *text)

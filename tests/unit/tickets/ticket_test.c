@@ -8,9 +8,9 @@
 #include <string.h>
 
 #include "base/memory.h"
-#include "discovery/ticket.h"
+#include "tickets/ticket.h"
 #include "tests/unit/discovery/fake.h"
-#include "tests/unit/discovery/ticket_office.h"
+#include "tests/unit/tickets/ticket_office.h"
 
 static struct ticket_rule *rule_of(const struct keypair *issuer)
 {

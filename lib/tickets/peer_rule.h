@@ -4,11 +4,11 @@
  * A rule is data and not a function, so that it can be shown, compared, and judged anew whenever a peer says something
  * else, or when time changes the verdict.
  */
-#ifndef STREAMS_PEER_RULE_H
-#define STREAMS_PEER_RULE_H
+#ifndef TICKETS_PEER_RULE_H
+#define TICKETS_PEER_RULE_H
 
 #include "discovery/catalog.h"
-#include "discovery/ticket.h"
+#include "tickets/ticket.h"
 
 enum peer_condition_kind {   /* the numbers stand in REFUSED */
 	PEER_HAS_TAG,      /* id: the tag. Of several such conditions, all have to hold */
@@ -35,6 +35,7 @@ struct peer_verdict {
 	msec until;                               /* our time: holds until then if the peer says nothing else; or MSEC_NEVER */
 	const struct peer_condition *lacks;       /* the first condition that does not hold; NULL: allowed */
 	enum jwt_fault ticket;                    /* PEER_HAS_TICKET: what is wrong */
+	bool is_pending;                          /* PEER_HAS_TICKET: see struct ticket_verdict */
 };
 
 /* What a peer lacks, for the people behind it. */

@@ -8,8 +8,8 @@
  * Of the claims, "exp" has to be there, and "sub" has to be the peer's id (64 lower-case hex digits): a ticket is public, and
  * only "sub" keeps others from using it. "iss", "aud" and "nbf" count as the RFC says; others are the issuer's own business.
  */
-#ifndef DISCOVERY_JWT_H
-#define DISCOVERY_JWT_H
+#ifndef TICKETS_JWT_H
+#define TICKETS_JWT_H
 
 #include "base/p256.h"
 #include "base/time.h"

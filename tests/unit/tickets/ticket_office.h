@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "discovery/ticket.h"
+#include "tickets/ticket.h"
 
 static inline struct keypair ticket_office(uint8_t number)
 {

@@ -1,7 +1,7 @@
 /*
  * peer_rule.c - see peer_rule.h. A rule has a handful of conditions, so it is walked each time, and nothing is prepared.
  */
-#include "discovery/peer_rule.h"
+#include "tickets/peer_rule.h"
 
 #include "base/check.h"
 
@@ -26,7 +26,7 @@ static bool holds(const struct peer_condition *condition, const struct catalog_p
 static struct peer_verdict judge_ticket(const struct peer_condition *condition, msec now, const struct catalog *catalog,
 	const struct catalog_peer *known)
 {
-	struct ticket_verdict verdict = {JWT_ABSENT, MSEC_NEVER};
+	struct ticket_verdict verdict = {.fault = JWT_ABSENT, .until = MSEC_NEVER};
 	msec wall = 0;
 
 	if (known != NULL) {
@@ -35,7 +35,8 @@ static struct peer_verdict judge_ticket(const struct peer_condition *condition, 
 	}
 	if (verdict.fault == JWT_FINE)
 		return (struct peer_verdict){.allowed = true, .until = until_of(&verdict, now, wall)};
-	return (struct peer_verdict){.until = until_of(&verdict, now, wall), .lacks = condition, .ticket = verdict.fault};
+	return (struct peer_verdict){.until = until_of(&verdict, now, wall), .lacks = condition, .ticket = verdict.fault,
+		.is_pending = verdict.is_pending};
 }
 
 /* Leaves out a name that is not fit to be shown. */

@@ -15,7 +15,7 @@
 
 #include "base/base64.h"
 #include "base/crypto.h"
-#include "discovery/jwt.h"
+#include "tickets/jwt.h"
 #include "wire/limits.h"
 
 #define NOW 1800000000             /* seconds */

@@ -1,7 +1,7 @@
 /*
  * jwt.c - see jwt.h. The signature is verified before the claims are read: until then anybody may have written them.
  */
-#include "discovery/jwt.h"
+#include "tickets/jwt.h"
 
 #include "base/base64.h"
 #include "base/check.h"

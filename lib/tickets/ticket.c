@@ -1,0 +1,304 @@
+/*
+ * ticket.c - see ticket.h.
+ *
+ * An opinion is stored by the peer and the ticket's id, which is a hash of its data. So it stays true whatever else an entry
+ * says, and a peer that announces itself again is not verified again. When the memory is full, it starts over. To make that
+ * happen, an attacker pays for a signed entry each time.
+ */
+#include "tickets/ticket.h"
+
+#include "base/check.h"
+#include "base/memory.h"
+#include "base/table.h"
+#include "wire/cbor.h"
+
+#include <string.h>
+
+struct opinion {
+	enum jwt_fault fault;
+	struct jwt_span span;
+};
+
+struct ticket_rule {
+	struct jwt_rule jwt;
+	uint8_t *secret;           /* what the rule borrows */
+	char *issuer;
+	char *audience;
+	char *name;
+	struct jwt_rule key[TICKET_KEYS_MAX];   /* `jwt`, with each of the accepted keys */
+	size_t key_count;
+	struct ticket_validator validator;
+	void (*release)(void *self);
+	void *source;              /* the argument of `release` */
+	struct id_table opinions;  /* peer and ticket -> struct opinion * */
+	uint64_t verified;
+};
+
+struct id ticket_id(const char *class, struct bytes data)
+{
+	struct id named = id_hash(bytes_of_text(class));
+
+	return id_derive(&named, data);
+}
+
+bool ticket_add(struct card *card, struct bytes token)
+{
+	struct id id = ticket_id(TICKET_JWT, token);
+	struct blob *data = blob_copy(token);
+	bool added = card_set_ticket(card, &id, data);
+
+	blob_drop(data);
+	return added;
+}
+
+void ticket_remove(struct card *card, struct bytes token)
+{
+	struct id id = ticket_id(TICKET_JWT, token);
+
+	card_set_ticket(card, &id, NULL);
+}
+
+void ticket_set_assign(struct ticket_set *set, const struct card_ticket *ticket, size_t count)
+{
+	struct ticket_set old = *set;
+
+	ASSERT(count <= CARD_TICKETS_MAX);
+	for (size_t i = 0; i < count; i++)
+		set->ticket[i] = (struct card_ticket){ticket[i].id, blob_keep(ticket[i].data)};
+	set->count = count;
+	ticket_set_fini(&old);
+}
+
+bool ticket_set_equals(const struct ticket_set *set, const struct card_ticket *ticket, size_t count)
+{
+	if (set->count != count)
+		return false;
+	for (size_t i = 0; i < count; i++)
+		if (!id_equal(&set->ticket[i].id, &ticket[i].id) ||
+			!bytes_equal(blob_bytes(set->ticket[i].data), blob_bytes(ticket[i].data)))
+			return false;
+	return true;
+}
+
+void ticket_set_fini(struct ticket_set *set)
+{
+	for (size_t i = 0; i < set->count; i++)
+		blob_drop(set->ticket[i].data);
+	set->count = 0;
+}
+
+struct ticket_rule *ticket_rule_new(const struct jwt_rule *jwt)
+{
+	struct ticket_rule *rule = memory_new(sizeof(*rule));
+
+	ASSERT(jwt->leeway >= 0);
+	ASSERT(jwt->algorithm != JWT_HS256 || (jwt->secret.size >= JWT_SECRET_MIN && jwt->secret.size <= JWT_SECRET_MAX));
+	rule->jwt = *jwt;
+	rule->secret = memory_copy(jwt->secret.data, jwt->secret.size);
+	rule->jwt.secret.data = rule->secret;
+	rule->issuer = jwt->issuer != NULL ? memory_copy_text(jwt->issuer) : NULL;
+	rule->audience = jwt->audience != NULL ? memory_copy_text(jwt->audience) : NULL;
+	rule->jwt.issuer = rule->issuer;
+	rule->jwt.audience = rule->audience;
+	rule->key[rule->key_count++] = rule->jwt;
+	return rule;
+}
+
+struct ticket_rule *ticket_rule_new_validator(const struct ticket_validator *validator, const char *name)
+{
+	struct ticket_rule *rule = memory_new(sizeof(*rule));
+
+	rule->validator = *validator;
+	rule->name = memory_copy_text(name);
+	return rule;
+}
+
+static void forget(struct ticket_rule *rule)
+{
+	id_table_free_all(&rule->opinions);
+}
+
+void ticket_rule_free(struct ticket_rule *rule)
+{
+	if (rule == NULL)
+		return;
+	if (rule->release != NULL)
+		rule->release(rule->source);
+	forget(rule);
+	if (rule->secret != NULL)
+		memory_wipe(rule->secret, rule->jwt.secret.size);
+	memory_free(rule->name);
+	memory_free(rule->secret);
+	memory_free(rule->issuer);
+	memory_free(rule->audience);
+	memory_free(rule);
+}
+
+const struct jwt_rule *ticket_rule_jwt(const struct ticket_rule *rule)
+{
+	return &rule->jwt;
+}
+
+void ticket_rule_set_name(struct ticket_rule *rule, const char *name)
+{
+	ASSERT(rule->name == NULL);
+	rule->name = memory_copy_text(name);
+}
+
+const char *ticket_rule_name(const struct ticket_rule *rule)
+{
+	return rule->name;
+}
+
+void ticket_rule_on_free(struct ticket_rule *rule, void (*release)(void *self), void *self)
+{
+	ASSERT(rule->release == NULL);
+	rule->release = release;
+	rule->source = self;
+}
+
+void ticket_rule_set_keys(struct ticket_rule *rule, const struct jwt_rule *key, size_t count)
+{
+	ASSERT(rule->name != NULL && rule->validator.judge == NULL && count >= 1 && count <= TICKET_KEYS_MAX);
+	for (size_t i = 0; i < count; i++) {
+		ASSERT(key[i].algorithm != JWT_HS256);
+		rule->key[i] = rule->jwt;
+		rule->key[i].algorithm = key[i].algorithm;
+		rule->key[i].key = key[i].key;
+		rule->key[i].point = key[i].point;
+	}
+	rule->key_count = count;
+	forget(rule);
+}
+
+static void put_optional_text(struct buffer *out, const char *text)
+{
+	if (text != NULL)
+		cbor_put_bytes(out, bytes_of_text(text));
+	else
+		cbor_put_null(out);
+}
+
+static void put_key(struct buffer *out, const char *kind, struct bytes key)
+{
+	struct id hash = id_hash(key);
+
+	cbor_put_text(out, bytes_of_text(kind));
+	cbor_put_id(out, &hash);
+}
+
+struct id ticket_rule_digest(const struct ticket_rule *rule)
+{
+	const struct jwt_rule *jwt = &rule->jwt;
+	struct buffer text = {0};
+	struct id digest;
+
+	cbor_put_array(&text, 5);
+	cbor_put_text(&text, bytes_of_text("mosaik rule 1"));
+	if (rule->name != NULL)
+		put_key(&text, "id", bytes_of_text(rule->name));
+	else if (jwt->algorithm == JWT_EDDSA)
+		put_key(&text, "EdDSA", bytes_of(jwt->key.byte, sizeof(jwt->key.byte)));
+	else if (jwt->algorithm == JWT_ES256)
+		put_key(&text, "ES256", bytes_of(jwt->point.byte, sizeof(jwt->point.byte)));
+	else
+		put_key(&text, "HS256", jwt->secret);
+	put_optional_text(&text, jwt->issuer);
+	put_optional_text(&text, jwt->audience);
+	digest = id_hash(buffer_bytes(&text));
+	buffer_fini(&text);
+	return digest;
+}
+
+static void verify(const struct ticket_rule *rule, const struct id *peer, struct bytes token, struct opinion *out)
+{
+	for (size_t i = 0; i < rule->key_count && out->fault != JWT_FINE; i++) {
+		enum jwt_fault fault = jwt_check(&rule->key[i], token, peer, &out->span);
+
+		if (fault > out->fault)
+			out->fault = fault;
+	}
+}
+
+static const struct opinion *opinion_of(struct ticket_rule *rule, const struct id *peer, const struct card_ticket *ticket)
+{
+	struct bytes data = blob_bytes(ticket->data);
+	struct id key = id_derive(peer, bytes_of(ticket->id.byte, sizeof(ticket->id.byte))), id;
+	struct opinion *opinion = id_table_get(&rule->opinions, &key);
+
+	if (opinion != NULL)
+		return opinion;
+	if (rule->opinions.count == TICKETS_REMEMBERED)
+		forget(rule);
+	opinion = memory_new(sizeof(*opinion));
+	id = ticket_id(TICKET_JWT, data);
+	/* A ticket of another class is none for this rule. */
+	if (id_equal(&id, &ticket->id)) {
+		verify(rule, peer, data, opinion);
+		rule->verified++;
+	}
+	id_table_put(&rule->opinions, &key, opinion);
+	return opinion;
+}
+
+/* Of two good tickets, the one that lasts longer is better; of two others, the one that came closer, or is good sooner. */
+static bool is_better(const struct ticket_verdict *than, const struct ticket_verdict *this)
+{
+	if (this->fault != than->fault)
+		return this->fault > than->fault;
+	return this->fault == JWT_FINE ? this->until > than->until : this->until < than->until;
+}
+
+static struct ticket_verdict verdict_of(const struct opinion *opinion, msec wall)
+{
+	struct ticket_verdict verdict = {.fault = opinion->fault, .until = MSEC_NEVER};
+
+	if (verdict.fault != JWT_FINE)
+		return verdict;
+	verdict.fault = jwt_span_at(&opinion->span, wall);
+	if (verdict.fault == JWT_FINE)
+		verdict.until = opinion->span.until;
+	else if (verdict.fault == JWT_EARLY)
+		verdict.until = opinion->span.from;
+	return verdict;
+}
+
+static struct ticket_verdict judge(struct ticket_rule *rule, const struct id *peer, const struct card_ticket *ticket, size_t count,
+	msec wall)
+{
+	const struct ticket_validator *validator = &rule->validator;
+	struct ticket_verdict best = {.fault = JWT_ABSENT, .until = MSEC_NEVER};
+	msec changes = MSEC_NEVER;
+	bool is_pending = false;
+
+	for (size_t i = 0; i < count; i++) {
+		struct ticket_verdict verdict = validator->judge != NULL ? validator->judge(validator->self, peer, &ticket[i], wall) :
+			verdict_of(opinion_of(rule, peer, &ticket[i]), wall);
+
+		is_pending |= verdict.is_pending;
+		if (verdict.fault != JWT_FINE)
+			changes = msec_min(changes, verdict.until);
+		if (is_better(&best, &verdict))
+			best = verdict;
+	}
+	/* An expired ticket came closer than one that is not valid yet, so the time of the latter is kept separately. */
+	if (best.fault != JWT_FINE)
+		best.until = changes;
+	best.is_pending = is_pending && best.fault != JWT_FINE;
+	return best;
+}
+
+struct ticket_verdict ticket_rule_judge(struct ticket_rule *rule, const struct card *card, msec wall)
+{
+	return judge(rule, &card->peer, card->ticket, card->ticket_count, wall);
+}
+
+struct ticket_verdict ticket_rule_judge_set(struct ticket_rule *rule, const struct id *peer, const struct ticket_set *set, msec wall)
+{
+	return judge(rule, peer, set->ticket, set->count, wall);
+}
+
+uint64_t ticket_rule_verified(const struct ticket_rule *rule)
+{
+	return rule->verified;
+}

@@ -302,6 +302,8 @@ static bool take(struct remote *remote, struct client_fact *fact)
 	while ((event = catalog_client_next(&remote->catalog, &input)) != CATALOG_CLIENT_NONE) {
 		if (event == CATALOG_CLIENT_FETCHED) {
 			group_client_on_catalog(&remote->client, remote_now(remote));
+		} else if (event == CATALOG_CLIENT_FACT && input.kind == NODE_GREETED) {
+			group_client_on_hello(&remote->client, remote_now(remote), &input.peer);
 		} else if (event == CATALOG_CLIENT_FACT && input.kind == NODE_CLIENT) {
 			*fact = input.client_fact;
 			blob_drop(remote->message);
@@ -515,6 +517,10 @@ static struct group_client_options options_of(const struct remote_wanted *wanted
 	const struct common *common = wanted->common;
 	struct group_client_options options = {
 		.query = {wanted->kind, wanted->name, wanted->types, wanted->id, .needs_machine = wanted->needs_machine},
+		.is_key_public = !wanted->key_path,
+		.connects_early = wanted->is_brief,
+		.predict = wanted->predict,
+		.predict_self = wanted->predict_self,
 		.access = wanted->access == REMOTE_ANY_HISTORY ? CLIENT_ANY_HISTORY : 0,
 		.falls_back = wanted->access == REMOTE_PREFER_SERVING,
 		.wait = common->has_wait ? common->wait : 0,
@@ -565,6 +571,13 @@ static struct remote *connect_to(struct remote_wanted *wanted, bool has_more_key
 	wanted->types = remote->client.types;
 	warn_of_shared_key(remote);
 	return remote;
+}
+
+bool remote_predict_fixed(void *request, const char *types, struct client_request *out)
+{
+	(void)types;
+	*out = *(const struct client_request *)request;
+	return true;
 }
 
 struct remote *remote_find(struct remote_wanted *wanted)

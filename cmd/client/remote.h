@@ -50,7 +50,13 @@ struct remote_wanted {          /* borrowed until remote_free */
 	bool is_persistent;     /* if the member is lost, wait for another until -W expires, instead of a few seconds */
 	bool hides_wrong_key;   /* remote_try prints nothing if no key opens the group */
 	bool knows_outcome;     /* the caller reports whether a write that timed out has had an effect */
+	/* Saves a round trip if the first request is a read: see group_client.h. Used only until remote_find returns. */
+	bool (*predict)(void *self, const char *types, struct client_request *out);
+	void *predict_self;
 };
+
+/* A `predict` for a request that does not depend on the types. predict_self is the struct client_request. */
+bool remote_predict_fixed(void *request, const char *types, struct client_request *out);
 
 /* Blocks until a member is connected. If there is none, prints an error and exits. Sets wanted->types to the types of the group
  * that was found, as its members list them; borrowed until remote_free. */

@@ -5,6 +5,7 @@
  * member is connected. stdin is read first, so that -W counts from its end.
  */
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -114,6 +115,18 @@ static int handle_answer(struct remote *remote, const struct collection_settings
 	return verb_is_list(call->verb) && call->resumes ? collection_print_page(remote, output) : collection_print(output);
 }
 
+static struct client_request request_of(const struct collection_settings *settings, const struct verb_call *call,
+	const struct buffer *text)
+{
+	struct client_request request = collection_query(settings, buffer_bytes(text));
+
+	if (call->verb->writes)
+		request.kind = REQUEST_PROPOSE;
+	if (verb_is_list(call->verb))
+		request.snapshot = call->resumes ? SNAPSHOT_CONTINUE : SNAPSHOT_BEGIN;
+	return request;
+}
+
 int collection_ask(struct remote *remote, const struct collection_settings *settings, struct verb_call *call,
 	struct buffer *output)
 {
@@ -122,14 +135,10 @@ int collection_ask(struct remote *remote, const struct collection_settings *sett
 	uint64_t first_version = 0, version = 0;
 
 	while ((last == EXIT_YES || last == EXIT_NO) && verb_next(call, &text)) {
-		struct client_request request = collection_query(settings, buffer_bytes(&text));
+		struct client_request request = request_of(settings, call, &text);
 		struct client_fact answer;
 		enum error error;
 
-		if (call->verb->writes)
-			request.kind = REQUEST_PROPOSE;
-		if (verb_is_list(call->verb))
-			request.snapshot = call->resumes ? SNAPSHOT_CONTINUE : SNAPSHOT_BEGIN;
 		if (text.size > GROUP_COMMAND_MAX) {
 			report_too_large(call);
 			last = EXIT_DATA;
@@ -170,6 +179,49 @@ bool collection_read_stdin(size_t size_max, struct buffer *input)
 	return true;
 }
 
+struct prediction {
+	const struct collection_invocation *invocation;
+	const struct verb_call *call;   /* not begun yet */
+	struct buffer text;
+};
+
+/* Encodes the first request on a copy of the call. Invalid operands are reported later, for the types of the chosen group. */
+static bool predict(void *self, const char *types, struct client_request *out)
+{
+	struct prediction *prediction = self;
+	const struct collection_invocation *invocation = prediction->invocation;
+	struct verb_call call = *prediction->call;
+	struct collection_shape shape;
+	char listed[ENTRY_NAME_MAX + 1];
+	struct bytes name;
+	bool is_valid;
+
+	snprintf(listed, sizeof listed, "%s %s %s", collection_kind_name(invocation->kind), invocation->store, types);
+	if (values_read_listed(bytes_of_text(listed), &shape, &name) != OK)
+		return false;
+	call.shape = &shape;
+	buffer_clear(&prediction->text);
+	is_valid = verb_next(&call, &prediction->text) && prediction->text.size <= GROUP_COMMAND_MAX;
+	*out = request_of(invocation->settings, &call, &prediction->text);
+	verb_fini(&call);
+	return is_valid;
+}
+
+static struct remote *find_store(const struct collection_invocation *invocation, const struct verb_call *call,
+	struct collection_shape *shape)
+{
+	struct prediction prediction = {.invocation = invocation, .call = call};
+	struct remote *remote = collection_find(invocation,
+		(struct remote_wanted){.writes = call->verb->writes,
+			.is_brief = true,
+			.predict = call->verb->writes || call->options->input ? NULL : predict,
+			.predict_self = &prediction},
+		shape);
+
+	buffer_fini(&prediction.text);
+	return remote;
+}
+
 int collection_verb_run(const struct collection_invocation *invocation)
 {
 	const struct collection_settings *settings = invocation->settings;
@@ -200,7 +252,7 @@ int collection_verb_run(const struct collection_invocation *invocation)
 			fail(EXIT_DATA, "too-large", NULL, "%s", limit);
 		options.input = &whole;
 	}
-	remote = collection_find(invocation, (struct remote_wanted){.writes = verb->writes, .is_brief = true}, &shape);
+	remote = find_store(invocation, &call, &shape);
 	if (settings->ttl > 0 && !remote_check_capability(remote, is_swap ? SKILL_JOBS : SKILL_HOLDING))
 		return remote_free(remote, EXIT_PROTOCOL);
 	if ((settings->delay > 0 || verb->shown == SHOWN_TTL) && !remote_check_capability(remote, SKILL_RESTORE))

@@ -451,7 +451,7 @@ static void step(struct remote_lock *run)
 
 #define NO_SERVER_TEXT "no lock server can be reached: run mosaik-bootstrap on a fixed port"
 
-static struct remote *find_server(const struct lock_request *lock, bool waits)
+static struct remote *find_server(const struct lock_request *lock, bool waits, struct client_request first)
 {
 	return remote_find(&(struct remote_wanted){.common = &lock->common,
 		.kind = LOCK_GROUP_KIND,
@@ -461,7 +461,10 @@ static struct remote *find_server(const struct lock_request *lock, bool waits)
 								  : NO_SERVER_TEXT,
 		.named_by = lock->settings->common.peers.count == 0 ? lock->remembered : NULL,
 		.waits = waits,
-		.is_persistent = true});
+		.is_brief = true,
+		.is_persistent = true,
+		.predict = remote_predict_fixed,
+		.predict_self = &first});
 }
 
 static struct id new_owner(const struct common *common)
@@ -487,11 +490,12 @@ static void open_client(struct remote_lock *run)
 			.token = lock_next_token(run->lock),
 			.grace = run->lock->settings->grace,
 			.is_try = run->lock->settings->try});
-	run->remote = find_server(run->lock, !run->lock->settings->try);
+	run->remote = find_server(run->lock, !run->lock->settings->try, (struct client_request){.kind = REQUEST_STATUS});
 	remote_deadline(run->remote, MSEC_NEVER);
 	remote_capture_signals(run->remote, &run->signal);
 	run->quorum = lock_quorum_open(run->remote, &run->lock->common);
 	follow(run);
+	run_actions(run); /* claims the prefetched status before any fact is read */
 }
 
 int lock_remote_run(struct lock_request *lock)
@@ -518,7 +522,8 @@ int lock_remote_run(struct lock_request *lock)
 int lock_remote_declare_dead(const struct lock_request *lock)
 {
 	struct lock_command freeing = {.verb = LOCK_FREE, .name = bytes_of(lock->id.byte, sizeof lock->id.byte)};
-	struct remote *remote = find_server(lock, false);
+	struct client_request read = {.kind = REQUEST_QUERY, .level = QUERY_STRONG};
+	struct remote *remote;
 	struct lock_standing standing = {.wait = 0};
 	struct buffer query = {0}, proposal = {0};
 	struct client_fact answer;
@@ -526,8 +531,9 @@ int lock_remote_declare_dead(const struct lock_request *lock)
 
 	lock_query_encode(freeing.name, &freeing.owner, &query);
 	lock_command_encode(&freeing, &proposal);
-	error = remote_ask(remote,
-		&(struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG, .bytes = buffer_bytes(&query)}, &answer);
+	read.bytes = buffer_bytes(&query);
+	remote = find_server(lock, false, read);
+	error = remote_ask(remote, &read, &answer);
 	if (error == OK)
 		error = lock_standing_decode(answer.bytes, &standing);
 	if (error == OK && standing.wait > 0)

@@ -29,13 +29,6 @@
 
 /* ---- links ---- */
 
-static struct client *open_link(struct group_client *client, msec now, const struct id *peer)
-{
-	struct client_options options = {.key = client->options.key, .access = client->options.access, .group = client->group};
-
-	return node_client(client->fetch->node, now, &options, &(struct dial){.peer = *peer});
-}
-
 /* Returns NULL if no untried member is listed. The first connection fixes the types, because requests rely on them. */
 static struct client *dial(struct group_client *client, msec now, struct id *peer)
 {
@@ -45,7 +38,7 @@ static struct client *dial(struct group_client *client, msec now, struct id *pee
 		query.types = client->types;
 	query.present = client->link || client->probe == PROBE_ONE_OF_TWO ? &client->group : NULL;
 	query.tried = &client->tried;
-	query.nearest = &client->fetch->member;
+	query.nearest = client->early.link ? &client->early.member : &client->fetch->member;
 	find_member(node_catalog(client->fetch->node), &query, &client->found);
 	if (client->found.outcome != FIND_MEMBER)
 		return NULL;
@@ -53,20 +46,13 @@ static struct client *dial(struct group_client *client, msec now, struct id *pee
 	client->group = client->found.group.id;
 	if (client->connections == 0)
 		snprintf(client->types, sizeof client->types, "%s", client->found.group.types);
-	return open_link(client, now, peer);
-}
-
-static void close_link(struct group_client *client, struct client **link)
-{
-	if (*link)
-		node_client_free(client->fetch->node, *link);
-	*link = NULL;
+	return group_client_open_found(client, now);
 }
 
 void group_client_disconnect(struct group_client *client)
 {
-	close_link(client, &client->scout);
-	close_link(client, &client->link);
+	group_client_close(client, &client->scout);
+	group_client_close(client, &client->link);
 	client->state = MEMBER_SEARCHING;
 	client->health = HEALTH_RESPONSIVE;
 	client->in_flight = 0;
@@ -438,10 +424,10 @@ static bool on_scout(struct group_client *client, msec now, struct client_fact *
 	} else if (fact->kind == CLIENT_RESULT && reports_leader(fact) && has_pinned_write(client)) {
 		client->standby = client->scouted;
 		client->standby_until = now + STANDBY_MAX;
-		close_link(client, &client->scout);
+		group_client_close(client, &client->scout);
 	} else if (fact->kind == CLIENT_RESULT || fact->kind == CLIENT_DOWN) {
 		id_table_put(&client->tried, &client->scouted, client);
-		close_link(client, &client->scout);
+		group_client_close(client, &client->scout);
 	}
 	return false;
 }
@@ -507,7 +493,7 @@ static bool on_connected_fact(struct group_client *client, msec now, struct clie
 
 bool group_client_on_fact(struct group_client *client, msec now, const struct client *link, struct client_fact *fact)
 {
-	if (client->state == MEMBER_FAILED)
+	if (client->state == MEMBER_FAILED || group_client_drops_prefetch(client, fact))
 		return false;
 	if (link != client->link)
 		return link == client->scout && on_scout(client, now, fact);
@@ -537,6 +523,7 @@ void group_client_on_catalog(struct group_client *client, msec now)
 		search(client, now);
 	else if (can_move(client) && !client->scout && (client->health != HEALTH_RESPONSIVE || client->leaderless_since != 0))
 		client->scout = dial(client, now, &client->scouted);
+	group_client_close(client, &client->early.link);
 }
 
 enum group_client_action group_client_next(struct group_client *client)
@@ -552,15 +539,14 @@ enum group_client_action group_client_next(struct group_client *client)
 uint64_t group_client_send(struct group_client *client, msec now, const struct client_request *request)
 {
 	bool is_linearizable_read = request->kind == REQUEST_QUERY && request->level == QUERY_STRONG;
-	struct client_request sent = *request;
+	struct client_request sent = group_client_adapt(client, &client->member, request);
+	uint64_t prefetched;
 
+	if (client->state != MEMBER_CONNECTED)
+		return 0;
 	sent.ticket = client->ticket + 1;
-	/* An older member would close the link. It answers from its current state instead. */
-	if (!(catalog_skills(node_catalog(client->fetch->node), &client->member) & SKILL_SNAPSHOT_READS))
-		sent.snapshot = SNAPSHOT_NONE;
-	if (sent.kind == REQUEST_HEALTH && !(catalog_skills(node_catalog(client->fetch->node), &client->member) & SKILL_HEALTH))
-		sent.kind = REQUEST_STATUS;
-	if (client->state != MEMBER_CONNECTED || node_client_ask(client->fetch->node, client->link, &sent) != OK)
+	prefetched = group_client_claim_prefetch(client, &sent);
+	if (prefetched == 0 && node_client_ask(client->fetch->node, client->link, &sent) != OK)
 		return 0;
 	if (request->kind != REQUEST_HISTORIES)
 		client->writes = request->kind == REQUEST_PROPOSE || request->kind == REQUEST_ADMIN;
@@ -572,7 +558,7 @@ uint64_t group_client_send(struct group_client *client, msec now, const struct c
 	client->proposes = request->kind == REQUEST_PROPOSE;
 	client->sent_at = now;
 	client->in_flight++;
-	return ++client->ticket;
+	return prefetched != 0 ? prefetched : ++client->ticket;
 }
 
 bool group_client_move(struct group_client *client, msec now)
@@ -603,7 +589,7 @@ static bool reroute(struct group_client *client, msec now)
 	exclude_member(client);
 	if (now < client->standby_until) {
 		client->member = client->standby;
-		replace_link(client, now, open_link(client, now, &client->member));
+		replace_link(client, now, group_client_open(client, now, &client->group, &client->member));
 	} else if (may_wait(client, now) || now >= client->sent_at + CHECK_INTERVAL || !dial_next(client, now)) {
 		return false;
 	}
@@ -666,6 +652,7 @@ void group_client_init(struct group_client *client, struct catalog_fetch *fetch,
 void group_client_fini(struct group_client *client)
 {
 	group_client_disconnect(client);
+	group_client_close(client, &client->early.link);
 	buffer_fini(&client->follow.filter);
 	id_table_fini(&client->tried);
 	id_table_fini(&client->with_leader);

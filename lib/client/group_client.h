@@ -22,6 +22,13 @@
  * or reports no leader, a second link (the scout) requests the status of the other members in turn. The first one with a
  * leader takes over, unless a request is in flight that must not be repeated. Such a write stays with its member.
  * If the member then refuses it for lack of a leader, it goes to the member that the scout found (the standby).
+ *
+ * Two shortcuts save a round trip each. Neither changes which member is selected or what the caller sees:
+ *
+ *      early link   If the hello of a seed lists the group, the proof travels with the catalog request. The link's facts are
+ *                   held until the search selects that member from the whole catalog. Otherwise the link is closed.
+ *      prefetch     The read that options.predict names follows the proof, as far as client_ask allows. Its result is used
+ *                   only if the caller's first request, made right after CLIENT_UP, is identical.
  */
 #ifndef CLIENT_GROUP_CLIENT_H
 #define CLIENT_GROUP_CLIENT_H
@@ -35,6 +42,14 @@
 struct group_client_options {
 	struct find_query query;   /* kind, name, types, id, skills and needs_machine; more skills may be added later */
 	struct id key;             /* of the group */
+	bool is_key_public;        /* see client.h */
+	bool connects_early;       /* open an early link; it should share the connection of the catalog request */
+	/*
+	 * Predicts the caller's first request to a group of these types, or returns false. Only reads are prefetched. out->bytes
+	 * is borrowed until the next call. It is not called after the first CLIENT_UP. NULL: no prefetch.
+	 */
+	bool (*predict)(void *self, const char *types, struct client_request *out);
+	void *predict_self;
 	uint64_t access;           /* see client.h */
 	bool falls_back;           /* use any history if no member of the serving one is reachable */
 	msec wait;                 /* how long to search and retry after the last response; MSEC_NEVER: indefinitely */
@@ -93,6 +108,16 @@ struct group_client {                  /* the driver may read every field */
 	msec standby_until;            /* when that report is too old */
 	struct roster roster;          /* CONNECTED, with is_persistent */
 
+	struct {
+		struct client *link;   /* NULL: none */
+		struct id group, member;
+	} early;
+	struct {
+		const struct client *link;
+		uint64_t ticket;       /* 0: none, or it was claimed */
+		struct blob *message;  /* the encoded request; NULL: it can no longer be claimed */
+	} prefetch;
+
 	/* Requests. */
 	uint64_t ticket;               /* the last one used */
 	size_t in_flight;
@@ -126,6 +151,7 @@ struct group_client {                  /* the driver may read every field */
 void group_client_init(struct group_client *client, struct catalog_fetch *fetch, const struct group_client_options *options);
 void group_client_fini(struct group_client *client);
 
+void group_client_on_hello(struct group_client *client, msec now, const struct id *peer);   /* for NODE_GREETED */
 /* Call group_client_next after each of these three inputs. */
 void group_client_on_catalog(struct group_client *client, msec now);
 /* For NODE_CLIENT. Returns whether *fact, which may be rewritten, is for the caller; see remote_take. */

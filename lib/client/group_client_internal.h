@@ -1,5 +1,5 @@
 /*
- * group_client_internal.h - what group_client.c and group_client_follow.c share.
+ * group_client_internal.h - what the files of the group client share.
  */
 #ifndef CLIENT_GROUP_CLIENT_INTERNAL_H
 #define CLIENT_GROUP_CLIENT_INTERNAL_H
@@ -11,6 +11,20 @@ void group_client_disconnect(struct group_client *client);
 uint64_t group_client_ask(struct group_client *client, struct client *link, struct client_request request);
 bool group_client_read_status(const struct client_fact *fact, struct group_status *out);
 
+/* group_client_early.c */
+struct client *group_client_open(struct group_client *client, msec now, const struct id *group, const struct id *member);
+/* Returns a link to the member in client->found: the early link if it fits, or a new one. */
+struct client *group_client_open_found(struct group_client *client, msec now);
+void group_client_close(struct group_client *client, struct client **link);   /* sets *link to NULL */
+/* Returns the request in the form that this member supports. */
+struct client_request group_client_adapt(const struct group_client *client, const struct id *member,
+	const struct client_request *request);
+/* Returns the ticket of the prefetched read if it equals this request, which then need not be sent. Otherwise returns 0. */
+uint64_t group_client_claim_prefetch(struct group_client *client, const struct client_request *request);
+/* Returns whether the fact is the result of a prefetched read that was not claimed. */
+bool group_client_drops_prefetch(struct group_client *client, const struct client_fact *fact);
+
+/* group_client_follow.c */
 void group_client_start_follow(struct group_client *client);   /* checks the member's history first, if necessary */
 void group_client_send_follow(struct group_client *client);
 /* These two return whether *fact is for the caller. */

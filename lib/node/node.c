@@ -146,6 +146,8 @@ void node_met(struct node *node, msec now, const struct id *peer, const struct a
 		return;   /* counted by the catalog; the peer is treated like a guest */
 	if (catalog_find(&node->catalog, peer))
 		observe(node, peer, from);
+	if (node->asks > 0 && catalog_find(&node->catalog, peer))
+		node_fact_put(node, &(struct node_fact){.kind = NODE_GREETED, .peer = *peer});
 	if (result == CATALOG_NEW || result == CATALOG_UPDATED) {
 		announce_spread(node->announce, entry, node_outbox(node, PROTOCOL_ANNOUNCE));
 	}

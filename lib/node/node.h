@@ -216,6 +216,7 @@ struct node_fact {
 		NODE_NEIGHBOUR_UP,         /* peer */
 		NODE_NEIGHBOUR_DOWN,       /* peer, reason */
 		NODE_BOOTSTRAP_FAILED,     /* peer (zero: unknown), address, reason: it is tried again */
+		NODE_GREETED,              /* peer: its hello came while an answer to node_ask is due, and it is listed now */
 		NODE_LISTED,               /* peer: it answered node_ask, and the catalog is filled */
 		NODE_LIST_FAILED,          /* reason */
 		NODE_GROUP,                /* group, group_fact: see group.h; its bytes are taken by the reader */

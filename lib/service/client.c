@@ -5,8 +5,8 @@
  *       ^                          |                                   |                          |
  *       +--------------------------+------- the link ends, or time is up ----------------------+
  *
- * Every request has a struct client_ask from the call until its fact. Its message waits there until the link is up. When the
- * link ends, every request is answered with what can be known: a command that was sent may have been carried out.
+ * Every request has a struct client_ask from the call until its fact. Its message waits there until may_send allows it. When
+ * the link ends, every request is answered with what can be known: a command that was sent may have been carried out.
  */
 #include "service/client.h"
 
@@ -48,6 +48,7 @@ struct client {
 	size_t open;                     /* bytes of all asks */
 	bool choked;                     /* ERROR_FULL was returned, and CLIENT_ROOM not told yet */
 	struct queue facts;              /* struct client_fact */
+	bool holds_facts;
 	size_t owed;                     /* bytes of messages that the owner took and did not credit */
 };
 
@@ -64,7 +65,7 @@ static struct client_fact *put_fact(struct client *client, unsigned kind)
 
 bool client_next_fact(struct client *client, struct client_fact *out)
 {
-	if (!queue_take(&client->facts, out, sizeof *out))
+	if (client->holds_facts || !queue_take(&client->facts, out, sizeof *out))
 		return false;
 	if (out->message)
 		client->owed += blob_size(out->message);
@@ -80,7 +81,12 @@ void client_credit(struct client *client, struct outbox *out)
 
 bool client_has_fact(const struct client *client)
 {
-	return !queue_is_empty(&client->facts);
+	return !client->holds_facts && !queue_is_empty(&client->facts);
+}
+
+void client_hold_facts(struct client *client, bool holds)
+{
+	client->holds_facts = holds;
 }
 
 /* ---- asks ---- */
@@ -113,6 +119,37 @@ static void send_now(struct client *client, struct blob *message, struct outbox 
 	outbox_send(out, client->link.id, message);
 }
 
+bool client_is_read(enum client_request_kind kind)
+{
+	return kind == REQUEST_QUERY || kind == REQUEST_STATUS || kind == REQUEST_HEALTH || kind == REQUEST_HISTORIES;
+}
+
+/* Whether no request may be disclosed to the member before it has been checked. */
+static bool must_check_member(const struct client *client)
+{
+	return !client->options.is_key_public;
+}
+
+static bool may_send(const struct client *client, enum client_request_kind kind)
+{
+	return client->state == CLIENT_IS_UP ||
+		(client->state == CLIENT_PROVING && client_is_read(kind) && !must_check_member(client));
+}
+
+/* Requests keep their order, so a read does not overtake a write that waits. */
+static void send_waiting(struct client *client, struct outbox *out)
+{
+	LIST_EACH_SAFE(place, after, &client->waiting) {
+		struct client_ask *ask = LIST_OF(place, struct client_ask, place);
+
+		if (!may_send(client, ask->kind))
+			return;
+		send_now(client, ask->message, out);
+		ask->message = NULL;
+		list_remove(place);
+	}
+}
+
 enum error client_ask(struct client *client, msec now, const struct client_request *request, struct outbox *out)
 {
 	bool needs_room = request->kind == REQUEST_PROPOSE || request->kind == REQUEST_QUERY;
@@ -133,13 +170,9 @@ enum error client_ask(struct client *client, msec now, const struct client_reque
 	number_table_put(&client->asks, ask->ticket, ask);
 	client->timed += has_limit;
 	client->open += ask->size;
-	list_init(&ask->place);
-	if (client->state == CLIENT_IS_UP) {
-		send_now(client, message, out);
-	} else {
-		ask->message = message;
-		list_append(&client->waiting, &ask->place);
-	}
+	ask->message = message;
+	list_append(&client->waiting, &ask->place);
+	send_waiting(client, out);
 	return OK;
 }
 
@@ -225,6 +258,7 @@ static void linked(void *self, msec now, const struct link *link, struct outbox 
 	client->due = now + BOND_HANDSHAKE_MAX;
 	handshake.proof = proof_of(client, &prover, &handshake);
 	send_now(client, bond_wire_handshake(&handshake), out);
+	send_waiting(client, out);
 }
 
 static void unlinked(void *self, msec now, link_id link, enum error reason, struct outbox *out)
@@ -254,13 +288,7 @@ static void come_up(struct client *client, struct outbox *out)
 	client->state = CLIENT_IS_UP;
 	client->due = MSEC_NEVER;
 	put_fact(client, CLIENT_UP);
-	LIST_EACH_SAFE(place, after, &client->waiting) {
-		struct client_ask *ask = LIST_OF(place, struct client_ask, place);
-
-		send_now(client, ask->message, out);
-		ask->message = NULL;
-		list_remove(place);
-	}
+	send_waiting(client, out);
 }
 
 static void hear(struct client *client, const struct client_reply *reply, struct blob *message, struct outbox *out)
@@ -353,7 +381,7 @@ static void check(const void *self)
 		const struct client_ask *ask = client->asks.slot[i].value;
 
 		ASSERT(ask->ticket == client->asks.slot[i].key);
-		ASSERT((ask->message != NULL) == (client->state != CLIENT_IS_UP));
+		ASSERT(ask->message ? client->state != CLIENT_IS_UP : may_send(client, ask->kind));
 	}
 }
 
@@ -386,7 +414,7 @@ void client_free(struct client *client)
 	while (client->asks.count > 0)
 		ask_free(client, client->asks.slot[0].value);
 	number_table_fini(&client->asks);
-	while (client_next_fact(client, &fact))
+	while (queue_take(&client->facts, &fact, sizeof fact))
 		blob_drop(fact.message);
 	queue_fini(&client->facts);
 	memory_wipe(client, sizeof *client);

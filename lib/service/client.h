@@ -53,6 +53,7 @@ struct client_options {
 	struct id self;
 	struct id group;
 	struct id key;                       /* the group's secret */
+	bool is_key_public;                  /* every node can derive the key, so reads need not wait for the member's proof */
 	const struct log *log;               /* borrowed; NULL: silent */
 };
 
@@ -102,8 +103,12 @@ struct client_request {
 	struct bytes bytes;
 };
 
+bool client_is_read(enum client_request_kind kind);   /* it changes nothing, and has a single result */
+
 /*
- * Requests may be made before the link is up. ERROR_FULL, only for PROPOSE and QUERY: too much is open or under way. Try again
+ * Requests may be made before the link is up. They wait for the member's proof, except for reads with is_key_public, which
+ * follow our proof at once. No result is accepted before the member's proof.
+ * ERROR_FULL, only for PROPOSE and QUERY: too much is open or under way. Try again
  * after the next result, or after CLIENT_ROOM.
  */
 MUST_CHECK enum error client_ask(struct client *client, msec now, const struct client_request *request, struct outbox *out);
@@ -136,6 +141,8 @@ struct client_fact {
 };
 bool client_next_fact(struct client *client, struct client_fact *out);
 bool client_has_fact(const struct client *client);
+/* While `holds` is set, facts stay queued, and the two functions above return false. */
+void client_hold_facts(struct client *client, bool holds);
 /* Lets the member send as many more bytes as were in the facts taken since the last call. */
 void client_credit(struct client *client, struct outbox *out);
 

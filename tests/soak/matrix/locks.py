@@ -1,0 +1,68 @@
+"""The lock workload. All hosts compete for one lock, and one host holds a second lock throughout. The relays grant both."""
+import time
+
+from matrix.flows import CommandFlow, Flow
+from matrix.nodes import Nodes, exit_status
+from matrix.oracle import Verdict
+
+LEASE = 10      # seconds
+GRACE = 1       # seconds
+LOCK = ["mosaik-group", "lock", "--grace", str(GRACE)]
+UNDER_LOCK = 'flock -n held sh -c "echo $MOSAIK_LOCK_TOKEN >>tokens; sleep 0.05" || echo overlap >>tokens'
+
+
+class Contender(CommandFlow):
+    def __init__(self, nodes: Nodes, host: str) -> None:
+        super().__init__(nodes, host, "lock", lambda oracle: oracle.for_lock(host))
+
+    def command(self, number: int) -> list[str]:
+        return [*LOCK, "shared", "--", "sh", "-c", f"{UNDER_LOCK}; echo {number} >>{self.host}.runs"]
+
+    def lines(self, name: str) -> list[str]:
+        path = self.nodes.directory / name
+        return path.read_text().split() if path.exists() else []
+
+    def verify(self) -> None:
+        granted = {str(number) for number, operation in enumerate(self.operations, 1) if operation.done}
+        tokens = self.lines("tokens")
+        if not granted <= set(self.lines(f"{self.host}.runs")):
+            self.violations.append("lock reported success without running the command")
+        if "overlap" in tokens:
+            self.violations.append("two commands ran under the lock at once")
+        elif any(int(earlier) >= int(later) for earlier, later in zip(tokens, tokens[1:])):
+            self.violations.append("a fencing token did not grow")
+
+
+class Holder(Flow):
+    """Its two operations are the acquisition before the event and the release after it."""
+
+    def __init__(self, nodes: Nodes, host: str) -> None:
+        super().__init__(nodes, f"holder on {host}", lambda oracle: oracle.for_lock(host))
+        self.host = host
+        self.is_continuous = False
+        self.process = nodes.spawn(host, "holder", [*LOCK, "long", "--", "sh", "-c", "echo held; cat"], is_command=True)
+
+    def run(self) -> None:
+        assert self.process.stdin and self.process.stdout
+        acquisition = self.begin()
+        if self.process.stdout.readline():
+            acquisition.done = time.monotonic()
+        self.stopping.wait()
+        if self.after is Verdict.PATH:
+            release = self.begin()
+            self.process.stdin.close()
+            self.process.wait()
+            release.done = time.monotonic()
+
+    def verify(self) -> None:
+        if self.after is Verdict.PATH and (status := exit_status(self.process, 0)) != 0:
+            self.violations.append(f"exit status {status}: {self.nodes.last_log_line(self.host, 'holder')}")
+
+
+def start(nodes: Nodes) -> list[Flow]:
+    cell = nodes.cell
+    contenders = [Contender(nodes, host) for host in cell.hosts]
+    if any(flow.before is Verdict.PATH and flow.after is not Verdict.PATH for flow in contenders):
+        for flow in contenders:     # a client that is cut off may hold the lock, which then must not be granted
+            flow.stall_seconds_max += LEASE + GRACE
+    return [*contenders, Holder(nodes, cell.target if cell.target in cell.hosts else "a")]

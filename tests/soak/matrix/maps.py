@@ -1,0 +1,48 @@
+"""The map workload. Each of three hosts has a replica and a writer. Of two hosts, a has the replica and b the writer."""
+from matrix.flows import PAYLOAD, CommandFlow, Flow
+from matrix.nodes import Nodes
+from matrix.oracle import Oracle, Verdict
+
+WAIT = "60"     # seconds; longer than any cell waits, so a command has to recover by itself
+
+
+class Writer(CommandFlow):
+    def __init__(self, nodes: Nodes, host: str, replicas: list[str]) -> None:
+        def verdict(oracle: Oracle) -> Verdict:
+            return oracle.for_replica(host) if host in replicas else oracle.for_command(host, replicas[0])
+        super().__init__(nodes, host, "put", verdict)
+        self.replicas = replicas
+
+    def command(self, number: int) -> list[str]:
+        return ["mosaik-map", "put", "conf", f"{self.host}{number}", PAYLOAD, "-w", WAIT]
+
+    def reader(self) -> str | None:
+        """Return a host on which a linearizable read must work, preferably not the writer's."""
+        oracle = Oracle(self.nodes.cell, True)
+        readers = [host for host in self.replicas if len(self.replicas) == 1 or oracle.for_replica(host) is Verdict.PATH]
+        return min(readers, key=lambda host: host == self.host, default=None)
+
+    def verify(self) -> None:
+        acknowledged = [f"{self.host}{number}" for number, operation in enumerate(self.operations, 1) if operation.done]
+        if not acknowledged:
+            return
+        # Without a quorum, the union of the replicas' own copies must have every acknowledged write.
+        reader = self.reader()
+        stored: set[str] = set()
+        for host in [reader] if reader else self.replicas:
+            words = ["mosaik-map", "ls", "conf", "--prefix", self.host, "-W", "20", *([] if reader else ["--local"])]
+            process = self.nodes.spawn(host, "ls", words, is_command=True)
+            stored.update(process.communicate()[0].splitlines())
+            if process.returncode not in (0, 1):
+                self.violations.append(f"ls on {host} exits with {process.returncode}: {self.nodes.last_log_line(host, 'ls')}")
+                return
+        if lost := [key for key in acknowledged if f"{key}\t{PAYLOAD}" not in stored]:
+            self.violations.append(f"{len(lost)} of {len(acknowledged)} acknowledged writes are lost: {lost[:5]}")
+
+
+def start(nodes: Nodes) -> list[Flow]:
+    hosts = nodes.cell.hosts
+    replicas, writers = (hosts, hosts) if len(hosts) == 3 else (["a"], ["b"])
+    for host in replicas:
+        nodes.start_daemon(host, "replica", ["mosaik-map", "serve", "conf", "--expect", str(len(replicas))])
+    return [Writer(nodes, host, replicas) for host in writers]

@@ -1,0 +1,43 @@
+"""Records the destination of every packet at the router and at each NAT, and finds those that belong to no node."""
+import json
+import subprocess
+from collections.abc import Iterator
+
+from matrix.internet import ROUTER, Internet, enter, nft
+
+MDNS_PORT = 5353
+RULES = """table inet traffic {
+    set ipv4 { type ipv4_addr . inet_proto . inet_service; flags dynamic; }
+    set ipv6 { type ipv6_addr . inet_proto . inet_service; flags dynamic; }
+    chain record {
+        type filter hook prerouting priority -300;
+        meta l4proto { icmp, ipv6-icmp, igmp } accept
+        add @ipv4 { ip daddr . meta l4proto . th dport }
+        add @ipv6 { ip6 daddr . meta l4proto . th dport }
+    }
+}"""
+
+
+def routers(internet: Internet) -> list[str]:
+    return [ROUTER] + [nat.namespace for nat in internet.nats.values()]
+
+
+def start_recording(internet: Internet) -> None:
+    for namespace in routers(internet):
+        nft(namespace, RULES)
+
+
+def destinations(namespace: str) -> Iterator[tuple[str, str, int]]:
+    listing = subprocess.check_output([*enter(namespace), "nft", "-j", "list", "table", "inet", "traffic"])
+    for item in json.loads(listing)["nftables"]:
+        for element in item.get("set", {}).get("elem", []):
+            address, protocol, port = element["concat"]
+            yield address, protocol, port
+
+
+def violations(internet: Internet) -> list[str]:
+    seen = {destination for namespace in routers(internet) for destination in destinations(namespace)}
+    if not seen:
+        return ["no packet was recorded"]
+    return [f"a {protocol} packet went to {address} port {port}, which is no node" for address, protocol, port in sorted(seen)
+            if address not in internet.addresses or protocol != "udp" or port < 1024 or port == MDNS_PORT]

@@ -20,6 +20,7 @@
 const struct links_tuning links_tuning_default = {
 	.handshake_max = 5000,
 	.next_address_after = 250,
+	.redial_next_after = 100,
 	.idle_max = 5000,
 	.idle_unwanted_max = 2000,
 	.silent_max = 2500,

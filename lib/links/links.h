@@ -9,6 +9,9 @@
  * and new links prefer the one that the smaller id dialled. Idle connections close with code 200, sooner if they are not
  * preferred.
  *
+ * When a connection falls silent, its peer is dialled again (redial.h), and new links avoid it. It is closed once the peer is
+ * proven on another path. Its links then end with ERROR_STALE if the same process answered there, and otherwise with ERROR_IDLE.
+ *
  * Flow control is the only back-pressure. A link's receive window is extended when the reader has consumed data
  * (links_consumed). Sent messages are held, by reference, until the peer acknowledges them (ops->sent).
  *
@@ -57,6 +60,8 @@ struct links_options {
 	bool shares;                        /* links of all protocols to a peer that we dial use one connection, if it knows how */
 	bool is_idle;                       /* see quic_options */
 	bool (*credit_at_once)(void *self, enum protocol protocol);   /* true: extend the window when received() returns */
+	void (*locate)(void *self, struct dial *dial);      /* adds the addresses of dial->peer for a redial; NULL: no redials */
+	uint64_t (*process_of)(struct bytes entry);         /* identifies the process behind a hello; 0 or NULL: unknown */
 };
 
 /* ERROR_SYSTEM (errno says why: address in use, not available) or ERROR_BAD_KEY. */

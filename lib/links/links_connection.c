@@ -72,7 +72,7 @@ struct connection *links_connection_preferred(const struct links *links, enum pr
 	LIST_EACH(node, &links->connections) {
 		struct connection *connection = LIST_OF(node, struct connection, node);
 		if (!connection->proven || connection->faulted || !carries(connection, protocol) ||
-			!id_equal(&connection->peer, peer))
+			!id_equal(&connection->peer, peer) || links_redial_is_silent(connection))
 			continue;
 		if (is_preferred(connection))
 			return connection;
@@ -88,7 +88,7 @@ struct connection *links_connection_share(const struct links *links, const struc
 	LIST_EACH(node, &links->connections) {
 		struct connection *connection = LIST_OF(node, struct connection, node);
 		if (connection->proven && !connection->faulted && connection->version >= HELLO_NAMES_STREAMS &&
-			id_equal(&connection->peer, peer))
+			id_equal(&connection->peer, peer) && !links_redial_is_silent(connection))
 			newest = connection;
 	}
 	if (newest)
@@ -183,6 +183,9 @@ static void prove(struct connection *connection, struct bytes entry)
 	bool exported = quic_export(connection->quic, LINKS_BINDING_EXPORTER, connection->binding.byte);
 	ASSERT(exported);
 	connection->proven = true;
+	connection->is_guest = entry.size == 0;
+	if (links->options.process_of)
+		connection->process = links->options.process_of(entry);
 	if (!connection->dialled)
 		send_hello(connection);
 	quic_prove(connection->quic, keep_alive);
@@ -200,39 +203,6 @@ static void review_idle(const struct connection *newcomer)
 		struct connection *connection = LIST_OF(node, struct connection, node);
 		if (connection->protocol == newcomer->protocol && id_equal(&connection->peer, &newcomer->peer))
 			links_connection_check_idle(connection);
-	}
-}
-
-/* On links of announce, streams and groups each side says something every second or so. Those of catalog-sync may be idle. */
-static bool has_much_to_say(const struct connection *connection)
-{
-	LIST_EACH(node, &connection->open)
-		if (LIST_OF(node, struct net_link, node)->protocol != PROTOCOL_CATALOG_SYNC)
-			return true;
-	return false;
-}
-
-static bool is_silent(const struct connection *connection, const struct address *elsewhere)
-{
-	nsec silent_max = (nsec)connection->links->tuning.silent_max * NSEC_PER_MSEC;
-	struct address remote;
-
-	if (!connection->proven || connection->ended || !connection->quic || !has_much_to_say(connection) ||
-		uv_hrtime() < quic_heard_at(connection->quic) + silent_max)
-		return false;
-	remote = quic_remote(connection->quic);
-	return !address_equal(&remote, elsewhere);
-}
-
-/* The peer is here. Connections to where it was, on which nothing is heard any more, would hold their links for a minute. */
-static void end_silent(const struct connection *newcomer)
-{
-	const struct address here = quic_remote(newcomer->quic);
-
-	LIST_EACH_SAFE(node, after, &newcomer->links->connections) {
-		struct connection *connection = LIST_OF(node, struct connection, node);
-		if (connection != newcomer && id_equal(&connection->peer, &newcomer->peer) && is_silent(connection, &here))
-			links_connection_end(connection, ERROR_IDLE);
 	}
 }
 
@@ -289,7 +259,7 @@ void links_connection_hello(struct connection *connection, struct blob *message)
 	buffer_fini(&entry);
 	if (connection->ended || links->shut)
 		return;   /* `met` may have expelled the peer */
-	end_silent(connection);
+	links_redial_start(connection);
 	links_dial_proven(connection);
 	review_idle(connection);
 }
@@ -313,6 +283,7 @@ void links_connection_end(struct connection *connection, enum error reason)
 	connection->ended = true;
 	log_end(connection, reason);
 	timers_cancel(quic_timers(links->quic), &connection->idle);
+	links_redial_stop(connection);
 	list_remove(&connection->node);
 	connection->quic = NULL;
 	connection->hello.stream = NULL;
@@ -337,6 +308,9 @@ void links_connection_closed(struct connection *connection, const struct quic_en
 	/* The first release has no better word for a hello of a later one. */
 	enum error reason = is_refused && end->reason == ERROR_MALFORMED ? ERROR_OLDER_RELEASE : end->reason;
 
+	/* If only one direction has failed, the peer replaces the connection first, and its close still arrives. */
+	if (end->by_peer && end->application && reason == ERROR_UNEXPECTED_CLOSE && links_redial_has_successor(connection))
+		reason = ERROR_STALE;
 	connection->quic = NULL;
 	if (is_refused)
 		tell_release(connection->links, &remote, reason);

@@ -111,6 +111,21 @@ static enum error dial_one(struct attempt *attempt, const struct address *addres
 	return OK;
 }
 
+static bool is_wanted(const struct attempt *attempt)
+{
+	return attempt->is_redial || !list_is_empty(&attempt->waiting);
+}
+
+static bool is_in_progress(const struct attempt *attempt, const struct address *address)
+{
+	LIST_EACH(node, &attempt->connections) {
+		const struct address remote = quic_remote(LIST_OF(node, struct connection, attempt_node)->quic);
+		if (address_equal(&remote, address))
+			return true;
+	}
+	return false;
+}
+
 static bool has_another(const struct attempt *attempt)
 {
 	return attempt->next < attempt->dial.count && (attempt->next < TRIED_ALWAYS || !is_in_vain(attempt));
@@ -124,12 +139,18 @@ static void dial_next(struct attempt *attempt)
 
 	/* An address without a route costs nobody anything. */
 	while (!dialled && attempt->next < attempt->dial.count) {
-		enum error error = dial_one(attempt, &attempt->dial.address[attempt->next++]);
+		const struct address *address = &attempt->dial.address[attempt->next++];
+		if (is_in_progress(attempt, address)) {
+			dialled = !has_another(attempt);
+			continue;
+		}
+		enum error error = dial_one(attempt, address);
 		note_failure(attempt, error);
 		dialled = error == OK;
 	}
 	if (has_another(attempt)) {
-		nsec at = uv_hrtime() + (nsec)links->tuning.next_address_after * NSEC_PER_MSEC;
+		msec delay = attempt->is_redial ? links->tuning.redial_next_after : links->tuning.next_address_after;
+		nsec at = uv_hrtime() + (nsec)delay * NSEC_PER_MSEC;
 		timers_set(quic_timers(links->quic), &attempt->alarm, at);
 	}
 	if (!list_is_empty(&attempt->connections))
@@ -143,7 +164,7 @@ static void on_next_address(struct alarm *alarm, nsec now)
 	struct attempt *attempt = ALARM_OF(alarm, struct attempt, alarm);
 
 	(void)now;
-	if (!list_is_empty(&attempt->waiting))
+	if (is_wanted(attempt))
 		dial_next(attempt);
 }
 
@@ -183,6 +204,37 @@ static void wait_for(struct net_link *link, struct attempt *attempt)
 	list_append(&attempt->waiting, &link->node);
 }
 
+static struct attempt *attempt_new(struct links *links, enum protocol protocol, const struct dial *dial)
+{
+	struct attempt *attempt = memory_new(sizeof *attempt);
+
+	attempt->links = links;
+	attempt->protocol = protocol;
+	list_append(&links->attempts, &attempt->node);
+	list_init(&attempt->connections);
+	list_init(&attempt->waiting);
+	attempt->alarm.fire = on_next_address;
+	attempt->dial.peer = dial->peer;
+	attempt->dial.process = dial->process;
+	return attempt;
+}
+
+void links_dial_again(struct links *links, enum protocol protocol, const struct dial *dial)
+{
+	struct attempt *attempt = find(links, protocol, &dial->peer);
+
+	if (!attempt)
+		attempt = attempt_new(links, protocol, dial);
+	const struct dial before = attempt->dial;
+	attempt->is_redial = true;
+	attempt->next = attempt->dial.count = 0;
+	merge(attempt, dial);
+	merge(attempt, &before);
+	if (is_in_vain(attempt))
+		shuffle_others(&attempt->dial);
+	dial_next(attempt);
+}
+
 void links_dial_join(struct net_link *link, const struct dial *dial)
 {
 	struct links *links = link->links;
@@ -195,15 +247,7 @@ void links_dial_join(struct net_link *link, const struct dial *dial)
 		wait_for(link, attempt);
 		return;
 	}
-	attempt = memory_new(sizeof *attempt);
-	attempt->links = links;
-	attempt->protocol = link->protocol;
-	list_append(&links->attempts, &attempt->node);
-	list_init(&attempt->connections);
-	list_init(&attempt->waiting);
-	attempt->alarm.fire = on_next_address;
-	attempt->dial.peer = dial->peer;
-	attempt->dial.process = dial->process;
+	attempt = attempt_new(links, link->protocol, dial);
 	merge(attempt, dial);
 	if (is_in_vain(attempt))
 		shuffle_others(&attempt->dial);
@@ -236,7 +280,7 @@ void links_dial_leave(struct net_link *link)
 
 	link->attempt = NULL;
 	list_remove(&link->node);
-	if (attempt && list_is_empty(&attempt->waiting))
+	if (attempt && !is_wanted(attempt))
 		links_dial_abandon(attempt, ERROR_CANCELLED);
 }
 
@@ -297,9 +341,21 @@ void links_dial_proven(struct connection *connection)
 		attempt_free(own);
 	}
 	struct attempt *other = find(links, connection->protocol, &connection->peer);
-	if (other)
+	if (other) {
+		other->is_redial = false;
 		serve(other, preferred);
+	}
 	tell_others(connection);
+}
+
+void links_dial_recovered(struct connection *connection)
+{
+	struct attempt *attempt = find(connection->links, connection->protocol, &connection->peer);
+
+	if (!attempt || connection->faulted)
+		return;
+	serve(attempt, connection);
+	links_dial_abandon(attempt, ERROR_CANCELLED);
 }
 
 void links_dial_failed(struct connection *connection, enum error reason)
@@ -309,7 +365,7 @@ void links_dial_failed(struct connection *connection, enum error reason)
 	connection->attempt = NULL;
 	list_remove(&connection->attempt_node);
 	note_failure(attempt, reason);
-	if (!list_is_empty(&attempt->waiting))
+	if (is_wanted(attempt))
 		dial_next(attempt);
 	else if (list_is_empty(&attempt->connections))
 		attempt_free(attempt);

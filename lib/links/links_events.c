@@ -95,6 +95,12 @@ static void on_roomier(void *self, struct quic_connection *quic)
 	links_push(self, &(struct links_event){.kind = EVENT_ROOM, .connection = quic_owner(quic)});
 }
 
+static void on_asked(void *self, struct quic_connection *quic)
+{
+	(void)self;
+	links_redial_asked(quic_owner(quic));
+}
+
 /* From here on: outside ngtcp2 again. */
 static void on_closed(void *self, struct quic_connection *quic, const struct quic_end *end)
 {
@@ -118,6 +124,7 @@ const struct quic_ops links_quic_ops = {
 	.finished = on_finished,
 	.roomier = on_roomier,
 	.closed = on_closed,
+	.asked = on_asked,
 	.turn = on_turn,
 };
 

@@ -5,6 +5,7 @@
  *      links_events.c      events from inside ngtcp2, delivered outside of it, in order
  *      links_dial.c        attempts: addresses in turn until one connection is proven
  *      links_connection.c  hello and proof, preference, idleness, the end
+ *      links_redial.c      silent connections: redial and replacement
  *      links_link.c        framing, credit, close
  *
  * Lifetimes: a link is freed after its UNLINKED event was delivered, a connection after its GONE event. These are the
@@ -19,6 +20,7 @@
 #include "net/allowance.h"
 #include "links/hello.h"
 #include "links/links.h"
+#include "links/redial.h"
 #include "quic/quic.h"
 #include "wire/frame.h"
 #include "wire/limits.h"
@@ -27,6 +29,7 @@
 struct links_tuning {
 	msec handshake_max;          /* for TLS and hello together */
 	msec next_address_after;
+	msec redial_next_after;      /* the same in a redial, for which links have already waited */
 	msec idle_max;               /* how long a connection without links lives; the acceptor waits half as long again */
 	msec idle_unwanted_max;      /* the same, if new links prefer another connection */
 	msec silent_max;             /* without a packet, although each side sends some: the peer may be elsewhere by now */
@@ -130,6 +133,15 @@ struct connection {
 	struct list queued;              /* links that wait for the peer to allow another stream */
 	struct net_link hello;
 	struct alarm idle;
+
+	/* silence: see links_redial.c */
+	bool is_guest;                   /* the peer presented no entry */
+	uint64_t process;                /* see links_options.process_of */
+	msec proven_at;
+	struct redial redial;            /* due 0: not watched */
+	struct dial *located;            /* the peer's addresses at the last redial; NULL: none yet */
+	struct alarm watch;              /* for redial_check */
+	struct alarm confirm;            /* for redial_confirm_at */
 };
 
 struct attempt {
@@ -138,6 +150,7 @@ struct attempt {
 	struct dial dial;
 	size_t next;                     /* index of the address to try next */
 	struct list node;
+	bool is_redial;                  /* it continues although no link waits */
 	struct list connections;         /* in progress */
 	struct list waiting;             /* links */
 	struct alarm alarm;              /* for the next address */
@@ -172,6 +185,16 @@ void links_dial_leave(struct net_link *link);
 void links_dial_proven(struct connection *connection);                  /* gives it to the links that wait for one */
 void links_dial_failed(struct connection *connection, enum error reason);
 void links_dial_abandon(struct attempt *attempt, enum error reason);    /* ends its links */
+/* Dials every address that is not being dialled already, although no link waits. */
+void links_dial_again(struct links *links, enum protocol protocol, const struct dial *dial);
+void links_dial_recovered(struct connection *connection);               /* it was silent; gives it to the links that wait */
+
+/* links_redial.c */
+void links_redial_start(struct connection *connection);   /* it is proven: watches it, and closes those that it replaces */
+void links_redial_stop(struct connection *connection);
+void links_redial_asked(struct connection *connection);   /* see quic_ops.asked */
+bool links_redial_is_silent(const struct connection *connection);
+bool links_redial_has_successor(const struct connection *connection);   /* the same process has just connected again */
 
 /* links_link.c */
 struct net_link *links_link_new(struct links *links, enum protocol protocol, link_id id);

@@ -15,6 +15,7 @@
 #include "quic/detour.h"
 #include "os/child.h"
 #include "locate/packet_pipe.h"
+#include "locate/tunnel_watch.h"
 
 #define GREETING_TIMEOUT 10000   /* msec until a warning is printed */
 #define KILL_TIMEOUT 1000        /* msec from SIGTERM to SIGKILL */
@@ -25,12 +26,15 @@ static const struct backoff restart_backoff = {.min = 500, .max = 3000, .growth_
 
 struct tunnel {
 	struct tunnel_options options;
-	uv_timer_t timer;            /* greeting timeout or restart */
+	uv_timer_t timer;            /* greeting timeout, stall or restart */
 	struct child *child;         /* NULL: not running */
 	struct packet_pipe *pipe;
 	int end[2];
 	uint16_t detour;
 	struct dial own;             /* count 0: no greeting yet */
+	struct dial node;            /* the node at the far end, once it has greeted */
+	struct tunnel_watch watch;
+	bool has_ended;              /* the pipe has closed, and the timer is set for the cleanup */
 	msec backoff;
 	bool has_warned;
 };
@@ -56,7 +60,9 @@ static int stop(struct tunnel *tunnel)
 
 	packet_pipe_close(tunnel->pipe);
 	tunnel->pipe = NULL;
-	tunnel->own.count = 0;
+	tunnel->own.count = tunnel->node.count = 0;
+	tunnel->watch = (struct tunnel_watch){.probes = 0};
+	tunnel->has_ended = false;
 	if (!tunnel->child)
 		return status;
 	close(tunnel->end[0]);
@@ -93,6 +99,29 @@ static void on_command_ended(uv_timer_t *timer)
 	start_later(tunnel);
 }
 
+static void on_watch(uv_timer_t *timer);
+
+static void arm_watch(struct tunnel *tunnel, msec now)
+{
+	if (tunnel->watch.due != 0 && !tunnel->has_ended)
+		uv_timer_start(&tunnel->timer, on_watch, (uint64_t)(tunnel->watch.due - now), 0);
+}
+
+static void on_watch(uv_timer_t *timer)
+{
+	struct tunnel *tunnel = timer->data;
+	msec now = (msec)uv_now(tunnel->options.loop);
+
+	if (!tunnel_watch_has_stalled(&tunnel->watch, now)) {
+		arm_watch(tunnel, now);
+		return;
+	}
+	(void)stop(tunnel);
+	report_failure(tunnel, "nothing has arrived through the command for 10 s; restarting it");
+	detour_cut(tunnel->options.endpoint, tunnel->detour);
+	start_later(tunnel);
+}
+
 /* ---- receiving ---- */
 
 /* The pipe may still be in use, so the cleanup is deferred. */
@@ -100,6 +129,7 @@ static void on_ended(void *self)
 {
 	struct tunnel *tunnel = self;
 
+	tunnel->has_ended = true;
 	uv_timer_start(&tunnel->timer, on_command_ended, 0, 0);
 }
 
@@ -122,6 +152,7 @@ static bool on_greeted(void *self, const char *greeting)
 	tunnel->has_warned = false;
 	for (size_t i = 0; i < node.count; i++)
 		node.address[i].detour = tunnel->detour;
+	tunnel->node = node;
 	tunnel->options.reached(tunnel->options.self, &node);
 	return true;
 }
@@ -131,6 +162,7 @@ static void on_frame(void *self, const struct tunnel_frame *frame)
 	struct tunnel *tunnel = self;
 	struct udp_packet packet = {.from = frame->address, .data = frame->data, .ecn = frame->kind};
 
+	tunnel->watch = (struct tunnel_watch){.probes = 0};
 	packet.from.detour = tunnel->detour;
 	if (frame->kind <= TUNNEL_PACKET + 3 && frame->data.size > 0)
 		detour_receive(tunnel->options.endpoint, &packet);
@@ -148,10 +180,21 @@ static void on_frames(void *self)
 
 /* ---- sending ---- */
 
+/* Other nodes may be down, but the node at the far end runs in the command's own process. */
+static void watch_packet(struct tunnel *tunnel, const struct address *to)
+{
+	msec now = (msec)uv_now(tunnel->options.loop);
+
+	for (size_t i = 0; i < tunnel->node.count; i++)
+		if (address_equal(&tunnel->node.address[i], to) && tunnel_watch_sent(&tunnel->watch, now))
+			arm_watch(tunnel, now);
+}
+
 static void on_send(void *self, const struct udp_target *target, struct bytes packet)
 {
 	struct tunnel *tunnel = self;
 
+	watch_packet(tunnel, &target->to);
 	if (tunnel->pipe)
 		packet_pipe_put(tunnel->pipe,
 			&(struct tunnel_frame){.kind = target->ecn, .address = target->to, .data = packet});

@@ -171,6 +171,9 @@ void node_unlinked(struct node *node, msec now, enum protocol protocol, link_id 
 {
 	struct port port = port_of(node, protocol, link);
 
+	/* Only streams distinguish a replaced connection from one that timed out. */
+	if (reason == ERROR_STALE && protocol != PROTOCOL_STREAMS)
+		reason = ERROR_IDLE;
 	if (port.ops)
 		port.ops->unlinked(port.self, now, link, reason, node_outbox(node, protocol));
 	number_table_remove(&node->client_links, link);

@@ -58,6 +58,8 @@ bool node_credit_at_once(enum protocol protocol);
 
 /* Takes the oldest effect. A CONNECT has its addresses filled in from the catalog. false: there is none. */
 bool node_next_effect(struct node *node, struct effect *effect);
+/* Fills in the known addresses of dial->peer, best first. dial->count must be 0. */
+void node_fill_dial(const struct node *node, struct dial *dial);
 
 /* What to present in hellos: our newest entry; empty for a guest, and after node_depart. Borrowed until the next call. */
 struct bytes node_hello(struct node *node, msec now);

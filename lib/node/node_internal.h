@@ -137,6 +137,5 @@ void node_card_remove(struct node *node, msec now, struct id_set *set, const str
 
 /* dial.c: the addresses to try, best first: for the peer that this card describes, or for dial->peer. */
 struct dial node_dial_of(const struct node *node, const struct card *theirs);
-void node_fill_dial(const struct node *node, struct dial *dial);
 
 #endif

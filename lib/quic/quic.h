@@ -50,6 +50,8 @@ struct quic_ops {
 	void (*roomier)(void *self, struct quic_connection *connection);
 	/* Outside. The connection and its streams are freed after the call. Not called for a connection without an owner. */
 	void (*closed)(void *self, struct quic_connection *connection, const struct quic_end *end);
+	/* Inside; optional. quic_asked_at of a proven connection may have become earlier. */
+	void (*asked)(void *self, struct quic_connection *connection);
 	/* Outside, after a batch of packets or timers. */
 	void (*turn)(void *self);
 };
@@ -105,6 +107,10 @@ struct bytes quic_alpn(const struct quic_connection *connection);          /* fr
 struct address quic_remote(const struct quic_connection *connection);
 struct address quic_local(const struct quic_connection *connection);        /* ours; its port says nothing */
 nsec quic_heard_at(const struct quic_connection *connection);              /* when the last packet came, by uv_hrtime */
+/* When the first packet since quic_heard_at left that the peer must answer, or when the keep-alive packet is due. */
+nsec quic_asked_at(const struct quic_connection *connection);
+nsec quic_probe_timeout(const struct quic_connection *connection);         /* RFC 9002 section 6.2.1, without backoff */
+bool quic_is_local(const struct quic_connection *connection);              /* its packets never leave this host */
 uint64_t quic_rtt_us(const struct quic_connection *connection);
 bool quic_export(const struct quic_connection *connection, const char *label, uint8_t out[32]);   /* see tls_export */
 

@@ -104,6 +104,7 @@ int quic_birth_conn(struct quic_connection *connection, const struct quic_birth 
 	connection->memory = quic_memory_of(connection);
 	connection->narrow = settings.max_tx_udp_payload_size == PAYLOAD_SMALL;
 	connection->unpaced = settings.max_tx_udp_payload_size == PAYLOAD_JUMBO;
+	connection->is_local = connection->quic->jumbo && within_host(birth);
 	if (initial)
 		return ngtcp2_conn_server_new(&connection->conn, &initial->scid, source, &path, initial->version,
 			&quic_callbacks, &settings, &params, &connection->memory, connection);

@@ -155,6 +155,7 @@ static int on_acked(ngtcp2_conn *conn, int64_t id, uint64_t offset, uint64_t siz
 	(void)offset;
 	if (!stream)
 		return 0;
+	stream->progress_at = quic->now;
 	size_t released = send_queue_acknowledge(&stream->queue, size);
 	if (stream->owner)
 		quic->options.ops->acked(quic->options.self, stream, released);

@@ -72,6 +72,7 @@ void quic_connection_free(struct quic_connection *connection)
 	leave_half_open(connection);
 	timers_cancel(quic->timers, &connection->expiry);
 	timers_cancel(quic->timers, &connection->deadline);
+	timers_cancel(quic->timers, &connection->stall);
 	list_remove(&connection->dirty_node);
 	list_remove(&connection->node);
 	quic->connection_count--;
@@ -90,6 +91,7 @@ static void end(struct quic_connection *connection, const struct quic_end *why)
 
 	ASSERT(connection->state == QUIC_LIVE);
 	timers_cancel(quic->timers, &connection->deadline);
+	timers_cancel(quic->timers, &connection->stall);
 	timers_cancel(quic->timers, &connection->expiry);   /* from here on this alarm frees the connection */
 	leave_half_open(connection);
 	if (connection->owner)
@@ -378,6 +380,33 @@ nsec quic_heard_at(const struct quic_connection *connection)
 	return connection->heard_at;
 }
 
+nsec quic_asked_at(const struct quic_connection *connection)
+{
+	nsec ping_at = connection->heard_at + connection->keep_alive;
+
+	if (ping_at < connection->keep_alive_since)
+		ping_at = connection->keep_alive_since;
+	return connection->asked_at > connection->heard_at && connection->asked_at < ping_at ? connection->asked_at : ping_at;
+}
+
+nsec quic_probe_timeout(const struct quic_connection *connection)
+{
+	return ngtcp2_conn_get_pto(connection->conn);
+}
+
+bool quic_is_local(const struct quic_connection *connection)
+{
+	return connection->is_local;
+}
+
+void quic_tell_asked(struct quic_connection *connection)
+{
+	const struct quic_options *options = &connection->quic->options;
+
+	if (connection->proven && connection->owner && options->ops->asked)
+		options->ops->asked(options->self, connection);
+}
+
 uint64_t quic_rtt_us(const struct quic_connection *connection)
 {
 	return compat_smoothed_rtt(connection->conn) / NGTCP2_MICROSECONDS;
@@ -401,7 +430,11 @@ void quic_prove(struct quic_connection *connection, nsec keep_alive)
 
 void quic_keep_alive(struct quic_connection *connection, nsec after)
 {
+	if (after != connection->keep_alive)
+		connection->keep_alive_since = uv_hrtime();
+	connection->keep_alive = after;
 	ngtcp2_conn_set_keep_alive_timeout(connection->conn, after);
+	quic_tell_asked(connection);
 	quic_mark_dirty(connection);
 }
 

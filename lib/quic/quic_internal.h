@@ -8,6 +8,7 @@
  *      quic_path.c         from which addresses a connection takes packets
  *      quic_callbacks.c    callbacks of ngtcp2; one decrypts, and has quic_screen.c look at what strangers sent
  *      quic_write.c        writing packets
+ *      black_hole.c        when to send small packets only
  *      quic_stream.c       streams
  *      detour.c            packets that our socket does not carry
  *      relay.c             packets that we carry for others, and others for us
@@ -18,6 +19,7 @@
 
 #include "base/list.h"
 #include "net/allowance.h"
+#include "quic/black_hole.h"
 #include "quic/detour.h"
 #include "quic/quic.h"
 #include "quic/quic_screen.h"
@@ -109,6 +111,13 @@ struct quic_connection {
 	bool narrow;                    /* small packets only */
 	bool is_uprooted;               /* our address of the path is gone: packets leave from any other */
 	nsec heard_at;                  /* on the usual path */
+	nsec asked_at;                  /* when stream data first left after heard_at; stale if it is not later */
+	nsec keep_alive;                /* the interval */
+	nsec keep_alive_since;          /* when that was set */
+	bool is_local;                  /* within this host */
+	struct black_hole black_hole;
+	struct alarm stall;             /* for black_hole_check */
+	bool checks_stall;              /* that alarm is set */
 	nsec sought_at;                 /* when we last asked elsewhere */
 	unsigned sought;                /* how often, lately */
 	struct address copies_to;       /* where the peer may be by now */
@@ -138,6 +147,7 @@ struct quic_stream {
 	struct list node;
 	struct list sending_node;
 	struct send_queue queue;
+	nsec progress_at;               /* while data is in flight: when it left, or was last acknowledged in part */
 	bool announced;                 /* the peer knows of it */
 	bool hollow;                    /* announced by an empty frame, and nothing was sent since */
 	bool parked;                    /* waits until the peer extends the stream's window */
@@ -185,6 +195,7 @@ void quic_connection_read(struct quic_connection *connection, const struct udp_p
 void quic_connection_fail(struct quic_connection *connection, int failure);   /* closes after an ngtcp2 error */
 void quic_connection_give_up(struct quic_connection *connection, enum error reason);   /* not proven in time: may free */
 void quic_connection_lost(struct quic_connection *connection, enum error reason);   /* the peer is gone: frees */
+void quic_tell_asked(struct quic_connection *connection);        /* calls ops->asked */
 ngtcp2_path quic_path(struct sockaddr_in6 *local, struct sockaddr_in6 *remote);
 
 /* quic_path.c */

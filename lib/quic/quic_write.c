@@ -53,6 +53,10 @@ static void account(struct quic_stream *stream, size_t took, bool fin, bool full
 	stream->announced = true;
 	if (fin)
 		stream->finished = true;
+	if (stream->queue.flying == 0)
+		stream->progress_at = connection->quic->now;
+	if (connection->asked_at <= connection->heard_at)
+		connection->asked_at = connection->quic->now;
 	send_queue_advance(&stream->queue, took);
 	if (!quic_stream_wants(stream)) {
 		list_remove(&stream->sending_node);
@@ -157,14 +161,48 @@ static nsec next_call(struct quic_connection *connection)
 	return due > now + GRANULARITY ? due : now + GRANULARITY;
 }
 
+static msec now_of(const struct quic_connection *connection)
+{
+	return (msec)(connection->quic->now / NSEC_PER_MSEC);
+}
+
+static void on_stall(struct alarm *alarm, nsec now);
+
+/* Each stream counts by itself, because small packets of other streams and keep-alives still pass a black hole. */
+static void check_stall(struct quic_connection *connection)
+{
+	struct black_hole_path path = {
+		.stalled_since = MSEC_NEVER, .probe_timeout = (msec)(quic_probe_timeout(connection) / NSEC_PER_MSEC)};
+
+	LIST_EACH(node, &connection->streams) {
+		const struct quic_stream *stream = LIST_OF(node, struct quic_stream, node);
+		if (stream->queue.flying > 0 && !stream->reset)
+			path.stalled_since = msec_min(path.stalled_since, (msec)(stream->progress_at / NSEC_PER_MSEC));
+	}
+	msec due = black_hole_check(&connection->black_hole, now_of(connection), path);
+	connection->checks_stall = due != MSEC_NEVER;
+	connection->stall.fire = on_stall;
+	if (connection->checks_stall)
+		timers_set(connection->quic->timers, &connection->stall, (nsec)due * NSEC_PER_MSEC);
+}
+
+static void on_stall(struct alarm *alarm, nsec now)
+{
+	struct quic_connection *connection = ALARM_OF(alarm, struct quic_connection, stall);
+
+	(void)now;
+	quic_tick(connection->quic);
+	check_stall(connection);
+}
+
 /*
  * Returns whether everything is written. This saves asking ngtcp2 for a packet in vain: had it more to say, the last
  * packet had room for it. A handshake, however, has packets of several encryption levels, and after a timer two packets
  * are better than one (RFC 9002 section 6.2.4).
  */
-static bool is_all(const struct quic_connection *connection, size_t last)
+static bool is_all(const struct quic_connection *connection, size_t last, size_t room)
 {
-	return connection->proven && !connection->expired && list_is_empty(&connection->sending) &&
+	return connection->proven && !connection->expired && list_is_empty(&connection->sending) && last + FRAME_ROOM <= room &&
 	       last + FRAME_ROOM <= ngtcp2_conn_get_path_max_tx_udp_payload_size(connection->conn);
 }
 
@@ -173,6 +211,8 @@ static size_t packet_max(const struct quic_connection *connection)
 {
 	if (connection->unpaced && !connection->proven)
 		return NGTCP2_MAX_UDP_PAYLOAD_SIZE;
+	if (black_hole_is_capped(&connection->black_hole, now_of(connection)))
+		return BLACK_HOLE_CAP;   /* ngtcp2 splits lost frames to fit */
 	return ngtcp2_conn_get_max_tx_udp_payload_size(connection->conn);
 }
 
@@ -181,6 +221,8 @@ void quic_write(struct quic_connection *connection)
 	struct quic *quic = connection->quic;
 	struct packet_out out = {.room = packet_max(connection)};
 	size_t budget = QUANTA_A_TURN * ngtcp2_conn_get_send_quantum(connection->conn);
+	nsec asked_at = connection->asked_at;
+	bool sent_large = false;
 
 	/*
 	 * Handle ngtcp2's timers that are due, including a pacing timer for earlier packets that none followed. If this
@@ -209,18 +251,23 @@ void quic_write(struct quic_connection *connection)
 			break;
 		struct udp_target target = target_of(connection, &out);
 		quic_commit(quic, &target, out.at, (size_t)size);
+		sent_large |= size > BLACK_HOLE_CAP;
 		if (connection->copies_left > 0 && target.to.detour == 0)   /* a detour may have packed it for its own use */
 			send_copy(connection, target, out.at, (size_t)size);
 		if ((size_t)size >= budget) {
 			quic_mark_dirty(connection);
 			break;
 		}
-		if (is_all(connection, (size_t)size))
+		if (is_all(connection, (size_t)size, out.room))
 			break;
 		budget -= (size_t)size;
 	}
 	connection->expired = false;
 	timers_set(quic->timers, &connection->expiry, next_call(connection));
+	if (sent_large && !connection->checks_stall && !connection->unpaced)
+		check_stall(connection);
+	if (connection->asked_at != asked_at)
+		quic_tell_asked(connection);
 }
 
 void quic_write_close(struct quic_connection *connection)

@@ -136,14 +136,34 @@ static const struct links_ops links_ops = {on_met, on_linked, on_unlinked, on_re
 
 /* ---- the turn ---- */
 
+static void open_paths(struct runtime *runtime, struct dial *dial)
+{
+	relays_open_paths(runtime, runtime_now(runtime), dial);
+	named_peers_add_paths(runtime->named_peers, dial);
+}
+
+static void locate(void *self, struct dial *dial)
+{
+	struct runtime *runtime = self;
+
+	node_fill_dial(runtime->node, dial);
+	open_paths(runtime, dial);
+}
+
+static uint64_t process_of(struct bytes entry)
+{
+	struct entry_label label;
+
+	return entry.size > 0 && entry_peek(entry, &label) == OK ? label.version.start : 0;
+}
+
 static void connect_link(struct runtime *runtime, const struct effect *effect)
 {
 	struct dial *dial = effect->dial;
 
 	if (runtime->options.brief && unix_links_connect(runtime->unix_links, effect->protocol, effect->link, dial))
 		return;
-	relays_open_paths(runtime, runtime_now(runtime), dial);
-	named_peers_add_paths(runtime->named_peers, dial);
+	open_paths(runtime, dial);
 	links_connect(runtime->links, effect->protocol, effect->link, dial);
 }
 
@@ -414,7 +434,7 @@ static enum error open_links(struct runtime *runtime, const char **what)
 {
 	struct links_options options = {.loop = &runtime->loop, .ops = &links_ops, .self = runtime,
 		.identity = runtime->options.identity, .network = runtime->options.network, .log = &runtime->log,
-		.stream_asked_max = FRAME_SUBSCRIBE_MAX, .credit_at_once = credit_at_once,
+		.stream_asked_max = FRAME_SUBSCRIBE_MAX, .credit_at_once = credit_at_once, .locate = locate, .process_of = process_of,
 		.shares = runtime->options.shares, .is_idle = runtime->options.brief};
 	const char *bind = runtime->options.bind;
 

@@ -186,14 +186,17 @@ static void unlinked(void *self, msec now, link_id id, enum error reason, struct
 {
 	struct streams *streams = self;
 	struct stream_link *link = link_of(streams, id);
+	bool is_replaced = reason == ERROR_STALE;   /* the same process has connected on another path */
 
+	if (is_replaced)
+		reason = ERROR_IDLE;
 	/* A link ends well only after END was acknowledged, and then it is ours to close. */
 	if (reason == OK)
 		reason = ERROR_UNEXPECTED_CLOSE;
 	if (link->role == LINK_SUBSCRIBER) {
 		struct producer *producer = link->subscription->producer;
 
-		producer_depart(producer, now, link->subscription, (struct departure){.reason = reason});
+		producer_depart(producer, now, link->subscription, (struct departure){.reason = reason, .returns = is_replaced});
 		producer_admit(producer, now, out);
 	} else if (link->role == LINK_WAITING) {
 		producer_unqueue(link);

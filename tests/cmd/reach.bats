@@ -175,6 +175,27 @@ strays() { ip netns exec "mosaik-$$-2" nft list counter inet spy strays | sed -n
 	status_of "$producer"   # with its command
 }
 
+@test "a command that stops carrying packets is restarted, and the stream continues" {
+	[ "$(id -u)" = 0 ] && command -v ip >/dev/null && host 1 || skip "needs root and ip netns"
+	host 2
+	ip -n "mosaik-$$-2" link set eth0 down
+	echo 'echo $$ >far.pid; exec "$@"' >shell
+	far="exec:ip netns exec mosaik-$$-1 env MOSAIK_BIND='*:0' MOSAIK_RUNTIME_DIR=$PWD/run1 sh shell mosaik-bootstrap --stdio"
+	mkfifo lines
+	exec 8<>lines
+	background on 1 0 mosaik-produce logs <lines 2>producer.err
+	background on 2 0 mosaik-consume -p "$far" logs >out 2>consumer.err
+	consumer=$pid
+	seq 1000 >&8
+	eventually arrived 1000
+	kill -STOP "$(cat far.pid)"
+	seq 1001 2000 >&8
+	eventually grep -q 'nothing has arrived through the command' consumer.err
+	eventually arrived 2000
+	kill "$consumer"
+	status_of "$consumer"   # with its command
+}
+
 @test "a command that is no way into the network is named, and started again" {
 	background mosaik-consume -p 'exec:echo hello; exit 3' logs 2>consumer.err
 	eventually grep -q "peer 'exec:echo hello; exit 3': the command exited with status 3 without a greeting from mosaik-bootstrap --stdio" consumer.err

@@ -154,7 +154,8 @@ static void stale_connection_closes_when_the_peer_answers_elsewhere(void **state
 	exchange_messages(&scene);
 	scene.server->links->tuning = scene.member->links->tuning = impatient;
 	scene.translator.deaf[0] = true;            /* the member receives nothing more on this path */
-	pair_run(&scene.pair, 60);
+	const struct connection *old = LIST_OF(scene.member->links->connections.next, struct connection, node);
+	pair_run(&scene.pair, 60 + 3 * quic_probe_timeout(old->quic) / NSEC_PER_MSEC);
 	assert_false(scene.note->unlinked);
 	struct dial dial = dial_to(scene.server);   /* bypasses the NAT */
 	link_id id = connect_to(scene.member, PROTOCOL_ANNOUNCE, &dial);

@@ -18,6 +18,7 @@ struct translator {
 	size_t face;                            /* packets to the client leave from front[face] */
 	bool is_copied;                         /* and copies of them from the other one */
 	bool deaf[TRANSLATOR_PORTS];            /* what the server sends there is lost */
+	size_t size_max;                        /* larger packets are lost in both directions; 0: no limit */
 	bool only_answers;                      /* what comes from elsewhere than the server is kept out, and counted */
 	unsigned kept_out;
 	void (*meddle)(void *self, const uv_buf_t *packet);   /* sees and may change what comes from the server; NULL: nobody does */
@@ -38,8 +39,11 @@ static inline void translator_buffer(uv_handle_t *handle, size_t size, uv_buf_t 
 
 static inline void translator_pass(uv_udp_t *by, const struct sockaddr_storage *to, const uv_buf_t *buffer, ssize_t size)
 {
+	const struct translator *translator = by->data;
 	uv_buf_t packet = uv_buf_init(buffer->base, (unsigned)size);
 
+	if (translator->size_max > 0 && (size_t)size > translator->size_max)
+		return;
 	uv_udp_try_send(by, &packet, 1, (const struct sockaddr *)to);   /* what does not fit is lost, as anywhere */
 }
 

@@ -282,6 +282,27 @@ static void a_member_does_not_join_a_producer_without_groups(void **state)
 	scene_free(scene);
 }
 
+static void a_replaced_connection_uses_up_no_retry(void **state)
+{
+	static const enum error reasons[] = {ERROR_STALE, ERROR_IDLE};
+
+	(void)state;
+	for (size_t i = 0; i < 2; i++) {
+		struct scene *scene = scene_new(2,
+			(struct producer_options){.max_stall = 20000, .linger = 5000, .tries_max = 1});
+		bool is_replaced = reasons[i] == ERROR_STALE;
+
+		subscribe(scene, 1, 1);
+		produce(scene, 1);
+		cut_link(scene, 1, reasons[i]);
+		mesh_sleep(scene->mesh, 500);
+		run(scene);
+		assert_int_equal(scene->gave_up, !is_replaced);
+		assert_int_equal(scene->marked[0], is_replaced);
+		scene_free(scene);
+	}
+}
+
 /* Seeded: workers join, crash, disconnect, fail and return records. Every record is processed, and every repeat is marked. */
 static void every_record_is_done(void **state)
 {
@@ -342,6 +363,7 @@ int main(void)
 		cmocka_unit_test(a_group_keeps_its_offset),
 		cmocka_unit_test(a_late_member_returns_its_unacknowledged_records),
 		cmocka_unit_test(a_member_does_not_join_a_producer_without_groups),
+		cmocka_unit_test(a_replaced_connection_uses_up_no_retry),
 		cmocka_unit_test(every_record_is_done),
 	};
 

@@ -1,0 +1,190 @@
+/*
+ * links_redial_test.c - paths that die, stall or stop carrying large packets, with real sockets.
+ */
+#include "tests/unit/quic/translator.h"
+
+#include "quic/quic_internal.h"
+
+#define SILENT_MAX 200   /* msec */
+
+/* The client reaches the server through a translator. Its redials find the addresses in `located`. */
+struct scene {
+	struct pair pair;
+	struct side *server, *client;
+	struct translator translator;
+	const struct note *out, *in;   /* one link, at the client and at the server */
+	struct dial through;
+};
+
+static struct dial located;
+static unsigned redials;
+
+static void locate(void *self, struct dial *dial)
+{
+	(void)self;
+	*dial = located;
+	redials++;
+}
+
+static uint64_t process_of(struct bytes entry)
+{
+	return entry.data[0];
+}
+
+static void scene_init(struct scene *scene)
+{
+	memset(scene, 0, sizeof *scene);
+	pair_init_two(&scene->pair, NULL, &scene->server, &scene->client);
+	for (size_t i = 0; i < 2; i++) {
+		struct links *links = scene->pair.side[i].links;
+
+		links->quic->jumbo = false;   /* as between hosts */
+		links->options.process_of = process_of;
+		links_set_hello(links, bytes_of_text("1"));
+	}
+	scene->client->links->options.locate = locate;
+	located = scene->through = dial_to(scene->server);
+	redials = 0;
+	translator_open(&scene->translator, &scene->pair.loop, &located.address[0]);
+	scene->through.address[0] = translator_address(&scene->translator);
+	scene->out = note_of(scene->client, connect_to(scene->client, PROTOCOL_STREAMS, &scene->through));
+	scene->in = &scene->server->note[0];
+	UNTIL(&scene->pair, scene->out->linked && scene->in->linked);
+}
+
+static void scene_fini(struct scene *scene)
+{
+	translator_close(&scene->translator);
+	pair_fini(&scene->pair);
+}
+
+/* Drops all packets through the translator. Each end then sends a message, which stays unanswered. */
+static void cut(struct scene *scene)
+{
+	pair_run(&scene->pair, 20);
+	scene->translator.size_max = 1;
+	scene->client->links->tuning.silent_max = scene->server->links->tuning.silent_max = SILENT_MAX;
+	links_send(scene->client->links, scene->out->id, message_of(1));
+	links_send(scene->server->links, scene->in->id, message_of(1));
+}
+
+static void a_dead_path_is_replaced_at_both_ends(void **state)
+{
+	struct scene scene;
+
+	(void)state;
+	scene_init(&scene);
+	cut(&scene);
+	UNTIL(&scene.pair, scene.out->unlinked);
+	assert_int_equal(scene.out->reason, ERROR_STALE);
+	UNTIL(&scene.pair, scene.in->unlinked);
+	assert_int_equal(scene.in->reason, ERROR_STALE);
+	/* The new connection serves a link for which only the dead address is known. */
+	const struct note *next = note_of(scene.client, connect_to(scene.client, PROTOCOL_STREAMS, &scene.through));
+	UNTIL(&scene.pair, next->linked);
+	scene_fini(&scene);
+}
+
+static void a_restarted_peer_is_not_the_same_process(void **state)
+{
+	struct scene scene;
+
+	(void)state;
+	scene_init(&scene);
+	links_set_hello(scene.server->links, bytes_of_text("2"));
+	cut(&scene);
+	UNTIL(&scene.pair, scene.out->unlinked);
+	assert_int_equal(scene.out->reason, ERROR_IDLE);
+	scene_fini(&scene);
+}
+
+static void an_address_that_is_learned_later_is_dialled(void **state)
+{
+	struct scene scene;
+
+	(void)state;
+	scene_init(&scene);
+	located.count = 0;
+	cut(&scene);
+	UNTIL(&scene.pair, redials > 0);
+	located.count = 1;
+	UNTIL(&scene.pair, scene.out->unlinked);
+	assert_int_equal(scene.out->reason, ERROR_STALE);
+	scene_fini(&scene);
+}
+
+/* The server never redials, like the previous version, and has not been silent for long enough at the first redial. */
+static void a_peer_whose_silence_began_later_also_closes(void **state)
+{
+	struct scene scene;
+
+	(void)state;
+	scene_init(&scene);
+	cut(&scene);
+	scene.client->links->tuning.silent_max = 600;
+	scene.server->links->tuning.silent_max = 800;
+	UNTIL(&scene.pair, scene.out->unlinked && scene.in->unlinked);
+	assert_int_equal(scene.in->reason, ERROR_STALE);
+	scene_fini(&scene);
+}
+
+static void silence_alone_closes_nothing(void **state)
+{
+	struct scene scene;
+
+	(void)state;
+	scene_init(&scene);
+	located = scene.through;
+	cut(&scene);
+	UNTIL(&scene.pair, redials > 0);
+	const struct note *next = note_of(scene.client, connect_to(scene.client, PROTOCOL_STREAMS, &scene.through));
+	pair_run(&scene.pair, 20);
+	assert_false(next->linked);   /* it avoids the silent connection */
+	scene.translator.size_max = 0;
+	UNTIL(&scene.pair, next->linked && scene.in->received == 1 && scene.out->received == 1);
+	assert_false(scene.out->unlinked || scene.in->unlinked);
+	scene_fini(&scene);
+}
+
+static size_t packet_size(const struct side *side)
+{
+	const struct connection *connection = LIST_OF(side->links->connections.next, struct connection, node);
+
+	return ngtcp2_conn_get_path_max_tx_udp_payload_size(connection->quic->conn);
+}
+
+/* Small messages on another link still pass, and must not hide the stall. */
+static void transfers_continue_when_the_path_mtu_falls(void **state)
+{
+	enum { MESSAGES = 20 };
+	struct scene scene;
+
+	(void)state;
+	scene_init(&scene);
+	link_id small = connect_to(scene.client, PROTOCOL_STREAMS, &scene.through);
+	UNTIL(&scene.pair, packet_size(scene.client) > 1400);
+	scene.translator.size_max = 1232;
+	for (size_t i = 0; i < MESSAGES; i++)
+		links_send(scene.client->links, scene.out->id, message_of(50000));
+	for (int i = 0; i < PATIENCE_MS / 20 && scene.in->received < MESSAGES; i++) {
+		links_send(scene.client->links, small, message_of(1));
+		pair_run(&scene.pair, 20);
+	}
+	assert_int_equal(scene.in->received, MESSAGES);
+	assert_false(scene.out->unlinked || scene.in->unlinked);
+	scene_fini(&scene);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_dead_path_is_replaced_at_both_ends),
+		cmocka_unit_test(a_restarted_peer_is_not_the_same_process),
+		cmocka_unit_test(an_address_that_is_learned_later_is_dialled),
+		cmocka_unit_test(a_peer_whose_silence_began_later_also_closes),
+		cmocka_unit_test(silence_alone_closes_nothing),
+		cmocka_unit_test(transfers_continue_when_the_path_mtu_falls),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -21,6 +21,7 @@ const struct links_tuning links_tuning_default = {
 	.handshake_max = 5000,
 	.next_address_after = 250,
 	.redial_next_after = 100,
+	.relays_after = 1000,
 	.idle_max = 5000,
 	.idle_unwanted_max = 2000,
 	.silent_max = 2500,
@@ -121,7 +122,7 @@ void links_review_paths(struct links *links)
 		quic_review_paths(links->quic);
 }
 
-void links_connect(struct links *links, enum protocol protocol, link_id id, const struct dial *dial)
+static void connect_link(struct links *links, enum protocol protocol, link_id id, const struct dial *dial, bool is_direct)
 {
 	struct connection *connection = NULL;
 
@@ -129,15 +130,28 @@ void links_connect(struct links *links, enum protocol protocol, link_id id, cons
 	if (links->shut)
 		return;
 	struct net_link *link = links_link_new(links, protocol, id);
+	link->is_direct = is_direct;
 	/* At a bare address the peer is unknown until it answers. */
 	if (!id_is_zero(&dial->peer))
 		connection = links_connection_preferred(links, protocol, &dial->peer);
 	if (!connection && dial->shares)
 		connection = links_connection_share(links, &dial->peer);
+	if (connection && is_direct && quic_remote(connection->quic).detour != 0)
+		connection = NULL;
 	if (connection)
 		links_link_attach(link, connection);
 	else
 		links_dial_join(link, dial);
+}
+
+void links_connect(struct links *links, enum protocol protocol, link_id id, const struct dial *dial)
+{
+	connect_link(links, protocol, id, dial, false);
+}
+
+void links_connect_direct(struct links *links, enum protocol protocol, link_id id, const struct dial *dial)
+{
+	connect_link(links, protocol, id, dial, true);
 }
 
 static void keep_early(struct net_link *link, struct blob *message)

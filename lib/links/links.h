@@ -62,6 +62,12 @@ struct links_options {
 	bool (*credit_at_once)(void *self, enum protocol protocol);   /* true: extend the window when received() returns */
 	void (*locate)(void *self, struct dial *dial);      /* adds the addresses of dial->peer for a redial; NULL: no redials */
 	uint64_t (*process_of)(struct bytes entry);         /* identifies the process behind a hello; 0 or NULL: unknown */
+	/*
+	 * Called when the peer's addresses have failed or stayed silent for a second. Adds paths through relays
+	 * to `out`, best first. is_refused: all addresses have failed, one with a closed port. It may run inside links_connect,
+	 * and must not call a function that changes links. NULL: there are no relays.
+	 */
+	void (*find_relays)(void *self, const struct id *peer, bool is_refused, struct dial *out);
 };
 
 /* ERROR_SYSTEM (errno says why: address in use, not available) or ERROR_BAD_KEY. */
@@ -100,6 +106,8 @@ void links_review_paths(struct links *links);
  * wins. Answered by linked() or unlinked(), never from inside this call.
  */
 void links_connect(struct links *links, enum protocol protocol, link_id id, const struct dial *dial);
+/* The same, but this link reuses no relayed connection, and its dial does not fall back to relays. */
+void links_connect_direct(struct links *links, enum protocol protocol, link_id id, const struct dial *dial);
 void links_send(struct links *links, link_id link, struct blob *message);   /* taken; dropped if the link is unknown */
 void links_consumed(struct links *links, link_id link, size_t bytes);
 /* With reason OK, finishes our direction after everything that was sent. Otherwise resets the link with the close code. */

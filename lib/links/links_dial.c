@@ -6,6 +6,8 @@
  * inbound connection that is proven meanwhile serves the waiting links, but the attempt's own connections go on: if
  * both sides cancelled theirs in favour of the other's, none would be left.
  *
+ * If all addresses fail, or none has answered after a second, the attempt also dials through relays (options.find_relays).
+ *
  * An entry may claim up to 16 addresses, and nobody has verified them: they may be out of date, or a stranger's. Once a peer was
  * dialled at many in vain, an attempt tries the best one and a random other one, so that whoever lives there is left in peace.
  */
@@ -18,6 +20,7 @@
 #include <string.h>
 
 #define TRIED_ALWAYS 2           /* addresses */
+#define REDIAL_RELAYS_AFTER 300  /* msec; links have already waited for the silence */
 #define VAINLY_DIALLED_MAX 1024   /* peers */
 
 static const struct allowance_rule vain_dial_rule = {.most = 32, .pace = 30 * NSEC_PER_SEC};
@@ -55,6 +58,7 @@ static void attempt_free(struct attempt *attempt)
 {
 	ASSERT(list_is_empty(&attempt->waiting) && list_is_empty(&attempt->connections));
 	timers_cancel(quic_timers(attempt->links->quic), &attempt->alarm);
+	timers_cancel(quic_timers(attempt->links->quic), &attempt->relay_alarm);
 	list_remove(&attempt->node);
 	memory_free(attempt);
 }
@@ -86,7 +90,7 @@ static void end_waiting(struct attempt *attempt, enum error reason)
 	}
 }
 
-static enum error dial_one(struct attempt *attempt, const struct address *address)
+static enum error open_connection(struct attempt *attempt, const struct address *address)
 {
 	struct connection *connection = links_connection_new(attempt->links, attempt->protocol);
 	struct quic_dial dial = {
@@ -105,10 +109,18 @@ static enum error dial_one(struct attempt *attempt, const struct address *addres
 		links_connection_end(connection, error);
 		return error;
 	}
-	note_dial(attempt, address);
 	connection->attempt = attempt;
 	list_append(&attempt->connections, &connection->attempt_node);
 	return OK;
+}
+
+static enum error dial_one(struct attempt *attempt, const struct address *address)
+{
+	enum error error = open_connection(attempt, address);
+
+	if (error == OK)
+		note_dial(attempt, address);
+	return error;
 }
 
 static bool is_wanted(const struct attempt *attempt)
@@ -129,6 +141,52 @@ static bool is_in_progress(const struct attempt *attempt, const struct address *
 static bool has_another(const struct attempt *attempt)
 {
 	return attempt->next < attempt->dial.count && (attempt->next < TRIED_ALWAYS || !is_in_vain(attempt));
+}
+
+static bool may_use_relays(const struct attempt *attempt)
+{
+	if (attempt->has_tried_relays || !attempt->links->options.find_relays || id_is_zero(&attempt->dial.peer))
+		return false;
+	if (attempt->is_redial && attempt->protocol != PROTOCOL_REPORT)
+		return true;   /* a connection for reports may be the one to a relay */
+	LIST_EACH(node, &attempt->waiting)
+		if (!LIST_OF(node, struct net_link, node)->is_direct)
+			return true;
+	return false;
+}
+
+static void schedule_relays(struct attempt *attempt, msec delay)
+{
+	timers_set(quic_timers(attempt->links->quic), &attempt->relay_alarm, uv_hrtime() + (nsec)delay * NSEC_PER_MSEC);
+}
+
+/* These dials do not count as vain ones: each relay keeps its own count. */
+static void dial_relays(struct attempt *attempt)
+{
+	const struct links_options *options = &attempt->links->options;
+	bool is_refused = attempt->reason == ERROR_REFUSED && list_is_empty(&attempt->connections);
+	struct dial paths = {.count = 0};
+
+	if (!may_use_relays(attempt))
+		return;
+	options->find_relays(options->self, &attempt->dial.peer, is_refused, &paths);
+	attempt->has_tried_relays = paths.count > 0;
+	for (size_t i = 0; i < paths.count; i++)
+		if (!is_in_progress(attempt, &paths.address[i]))
+			note_failure(attempt, open_connection(attempt, &paths.address[i]));
+}
+
+/* Repeats, because a relay may enter the catalog later. A peer that has completed the TLS handshake is only slow. */
+static void on_relays_due(struct alarm *alarm, nsec now)
+{
+	struct attempt *attempt = ALARM_OF(alarm, struct attempt, relay_alarm);
+
+	(void)now;
+	schedule_relays(attempt, attempt->links->tuning.relays_after);
+	LIST_EACH(node, &attempt->connections)
+		if (LIST_OF(node, struct connection, attempt_node)->ready)
+			return;
+	dial_relays(attempt);
 }
 
 /* Dials the next address that can be dialled. If none is left and no connection is in progress, the attempt has failed. */
@@ -153,6 +211,8 @@ static void dial_next(struct attempt *attempt)
 		nsec at = uv_hrtime() + (nsec)delay * NSEC_PER_MSEC;
 		timers_set(quic_timers(links->quic), &attempt->alarm, at);
 	}
+	if (list_is_empty(&attempt->connections))
+		dial_relays(attempt);
 	if (!list_is_empty(&attempt->connections))
 		return;
 	end_waiting(attempt, attempt->reason == OK ? ERROR_UNREACHABLE : attempt->reason);
@@ -214,6 +274,8 @@ static struct attempt *attempt_new(struct links *links, enum protocol protocol, 
 	list_init(&attempt->connections);
 	list_init(&attempt->waiting);
 	attempt->alarm.fire = on_next_address;
+	attempt->relay_alarm.fire = on_relays_due;
+	schedule_relays(attempt, links->tuning.relays_after);
 	attempt->dial.peer = dial->peer;
 	attempt->dial.process = dial->process;
 	return attempt;
@@ -227,6 +289,8 @@ void links_dial_again(struct links *links, enum protocol protocol, const struct 
 		attempt = attempt_new(links, protocol, dial);
 	const struct dial before = attempt->dial;
 	attempt->is_redial = true;
+	attempt->has_tried_relays = false;
+	schedule_relays(attempt, REDIAL_RELAYS_AFTER);
 	attempt->next = attempt->dial.count = 0;
 	merge(attempt, dial);
 	merge(attempt, &before);
@@ -333,6 +397,9 @@ void links_dial_proven(struct connection *connection)
 
 	ASSERT(preferred);
 	if (own) {
+		LIST_EACH_SAFE(node, after, &own->waiting)
+			if (LIST_OF(node, struct net_link, node)->is_direct && quic_remote(preferred->quic).detour != 0)
+				links_link_attach(LIST_OF(node, struct net_link, node), connection);
 		allowances_restore(&links->vain_dials, key_of(&own->dial));
 		connection->attempt = NULL;
 		list_remove(&connection->attempt_node);

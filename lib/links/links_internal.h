@@ -30,6 +30,7 @@ struct links_tuning {
 	msec handshake_max;          /* for TLS and hello together */
 	msec next_address_after;
 	msec redial_next_after;      /* the same in a redial, for which links have already waited */
+	msec relays_after;           /* from the start of a dial until it also goes through relays */
 	msec idle_max;               /* how long a connection without links lives; the acceptor waits half as long again */
 	msec idle_unwanted_max;      /* the same, if new links prefer another connection */
 	msec silent_max;             /* without a packet, although each side sends some: the peer may be elsewhere by now */
@@ -94,6 +95,7 @@ struct net_link {
 	link_id id;
 	enum protocol protocol;
 	bool is_hello;
+	bool is_direct;                  /* see links_connect_direct */
 	bool is_unnamed;                 /* the peer opened it, and has not said for which protocol: the owner has not heard of it */
 	bool closed;                     /* links_close with reason OK: nothing more is sent */
 	bool muted;                      /* links_close with another reason: nothing more is delivered */
@@ -154,6 +156,8 @@ struct attempt {
 	struct list connections;         /* in progress */
 	struct list waiting;             /* links */
 	struct alarm alarm;              /* for the next address */
+	struct alarm relay_alarm;        /* for the fallback to relays */
+	bool has_tried_relays;
 	enum error reason;               /* the most telling failure so far */
 };
 

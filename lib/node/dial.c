@@ -61,12 +61,27 @@ static bool has_moved(const struct card *card, const struct address *observed)
 	return is_listed;
 }
 
+static bool has_same_addresses(const struct card *ours, const struct card *theirs)
+{
+	return ours->address_count > 0 && (lists_all_of(ours, theirs) || lists_all_of(theirs, ours));
+}
+
+bool node_is_on_this_host(const struct node *node, const struct card *theirs, bool is_behind_nat)
+{
+	const struct address *observed = id_table_get(&node->observed, &theirs->peer);
+	const struct card nothing = {.address_count = 0};
+
+	if (!has_same_addresses(announce_card(node->announce), theirs))
+		return false;
+	return !is_behind_nat || lists_all_of(&nothing, theirs) || (observed && address_is_loopback(observed));
+}
+
 struct dial node_dial_of(const struct node *node, const struct card *theirs)
 {
 	const struct card *ours = announce_card(node->announce);
 	const struct address *observed = id_table_get(&node->observed, &theirs->peer);
 	struct dial dial = {.peer = theirs->peer, .process = theirs->version.start, .shares = (theirs->skills & SKILL_ONE_CONNECTION) != 0};
-	bool same_host = ours->address_count > 0 && (lists_all_of(ours, theirs) || lists_all_of(theirs, ours));
+	bool same_host = has_same_addresses(ours, theirs);
 
 	if (same_host)
 		add_loopback(&dial, theirs);

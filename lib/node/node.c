@@ -445,6 +445,16 @@ void node_let_go(struct node *node, const struct id *peer)
 	reports_release(node->reports, peer, node_outbox(node, PROTOCOL_REPORT));
 }
 
+void node_ping_held(struct node *node, const struct id *peer)
+{
+	reports_ping(node->reports, peer, node_outbox(node, PROTOCOL_REPORT));
+}
+
+bool node_held_peer(const struct node *node, link_id link, struct id *out)
+{
+	return reports_held_peer(node->reports, link, out);
+}
+
 void node_report_end(struct node *node, link_id link)
 {
 	reports_close(node->reports, link, node_outbox(node, PROTOCOL_REPORT));

@@ -195,9 +195,16 @@ link_id node_report_ask(struct node *node, const struct id *peer, link_id link, 
 /* Tells what this node would answer, without a link. What `told` is given is borrowed; its peer is this node. */
 void node_report(const struct node *node, msec now, report_sink *told, void *self);
 void node_report_end(struct node *node, link_id link);             /* closes it; no facts follow. 0, or one that is gone, is fine */
-/* Keeps a connection with this peer, which relays for us; to be called again every second or so. Only for peers with SKILL_RELAYING. */
+/* Keeps a connection with a relay, or with a member for which we relay: see reports_hold. Only for peers with SKILL_REPORTING. */
 void node_hold(struct node *node, const struct id *peer);
 void node_let_go(struct node *node, const struct id *peer);
+void node_ping_held(struct node *node, const struct id *peer);                /* see reports_ping */
+bool node_held_peer(const struct node *node, link_id link, struct id *out);   /* see reports_held_peer */
+/*
+ * Whether this peer runs on our host, so that no relay can help to reach it. is_behind_nat: a host of another network may have
+ * our private address, so equal addresses are no proof.
+ */
+bool node_is_on_this_host(const struct node *node, const struct card *theirs, bool is_behind_nat);
 /*
  * Something that this node should do and cannot, for people who ask how it is: about what, and a sentence of at most ENTRY_NAME_MAX
  * bytes. NULL: it can again.

@@ -11,6 +11,7 @@
 
 /* Limit on unacknowledged bytes. A peer may send its next request just before it acknowledges the last report. */
 #define OUTSTANDING_MAX (2 * (size_t)REPORT_SIZE_MAX)
+#define OUTSTANDING_HELD_MAX 4096   /* the same for a link that has received only empty reports */
 
 struct report_link {
 	struct id peer;
@@ -18,6 +19,7 @@ struct report_link {
 	bool is_held;         /* outgoing: only keeps the connection alive */
 	msec keepalive_at;    /* held: time of the next keepalive; MSEC_NEVER: not open yet */
 	uint64_t parts;       /* outgoing: the parts to request once the link is open */
+	bool is_reader;       /* incoming: it has requested parts */
 	size_t outstanding;   /* incoming: bytes sent and not acknowledged */
 	msec idle_at;         /* incoming: idle deadline; MSEC_NEVER: already closed */
 };
@@ -25,7 +27,7 @@ struct report_link {
 struct reports {
 	const struct node *node;
 	struct number_table links;       /* struct report_link, until unlinked */
-	size_t accepted;
+	size_t accepted, readers;
 	struct queue facts;              /* struct report_fact */
 };
 
@@ -120,6 +122,24 @@ void reports_release(struct reports *reports, const struct id *peer, struct outb
 		reports_close(reports, link, out);
 }
 
+void reports_ping(struct reports *reports, const struct id *peer, struct outbox *out)
+{
+	link_id id = held_link(reports, peer);
+	const struct report_link *link = number_table_get(&reports->links, id);
+
+	if (link && link->keepalive_at != MSEC_NEVER)
+		outbox_send(out, id, report_encode_ask(0));
+}
+
+bool reports_held_peer(const struct reports *reports, link_id link, struct id *out)
+{
+	const struct report_link *found = number_table_get(&reports->links, link);
+
+	if (found && found->is_held)
+		*out = found->peer;
+	return found && found->is_held;
+}
+
 /* ---- links ---- */
 
 static void accept(struct reports *reports, msec now, const struct link *opened, struct outbox *out)
@@ -166,6 +186,7 @@ static void unlinked(void *self, msec now, link_id id, enum error reason, struct
 			.reason = reason == OK ? ERROR_GRACEFUL : reason};
 	else if (!link->is_outgoing)
 		reports->accepted--;
+	reports->readers -= link->is_reader;
 	memory_free(link);
 }
 
@@ -175,9 +196,18 @@ static void answer(struct reports *reports, msec now, link_id id, uint64_t parts
 
 	if (link->idle_at == MSEC_NEVER)
 		return;
+	if (parts != 0 && !link->is_reader) {
+		if (reports->readers == REPORT_READERS_MAX) {
+			link->idle_at = MSEC_NEVER;
+			outbox_close(out, id, ERROR_NO_CAPACITY);
+			return;
+		}
+		link->is_reader = true;
+		reports->readers++;
+	}
 	link->idle_at = now + REPORT_IDLE;
 	link->outstanding += report_send(reports->node, now, parts, id, out);
-	if (link->outstanding <= OUTSTANDING_MAX)
+	if (link->outstanding <= (link->is_reader ? OUTSTANDING_MAX : OUTSTANDING_HELD_MAX))
 		return;
 	link->idle_at = MSEC_NEVER;
 	outbox_close(out, id, ERROR_TOO_SLOW);

@@ -15,7 +15,8 @@
 #include "base/machine.h"
 #include "node/report_wire.h"
 
-#define REPORT_LINKS_MAX 256         /* incoming links */
+#define REPORT_LINKS_MAX 4096        /* incoming links, most of which only hold a connection */
+#define REPORT_READERS_MAX 256       /* incoming links that have requested parts */
 #define REPORT_SIZE_MAX (1u << 20)   /* bytes; a longer report is truncated */
 #define REPORT_IDLE 60000            /* msec without a request until a link is closed */
 #define REPORT_KEEPALIVE 5000        /* msec between empty requests on a held link */
@@ -50,6 +51,10 @@ void reports_close(struct reports *reports, link_id link, struct outbox *out);
 /* Keeps a link to this peer alive, opening one if needed. If the link ends, the next call reopens it. Produces no facts. */
 void reports_hold(struct reports *reports, const struct id *peer, struct outbox *out);
 void reports_release(struct reports *reports, const struct id *peer, struct outbox *out);
+/* Sends an empty request now, if the held link to this peer is open. */
+void reports_ping(struct reports *reports, const struct id *peer, struct outbox *out);
+/* Returns whether `link` is a held link, and sets its peer. */
+bool reports_held_peer(const struct reports *reports, link_id link, struct id *out);
 
 struct report_fact {
 	link_id link;

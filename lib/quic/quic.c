@@ -271,6 +271,7 @@ void quic_review_paths(struct quic *quic)
 {
 	quic_tick(quic);
 	dialback_reset(quic);
+	relay_on_moved(quic);
 	LIST_EACH_SAFE(node, after, &quic->connections) {
 		struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
 		if (connection->state == QUIC_LIVE)

@@ -426,6 +426,7 @@ void quic_prove(struct quic_connection *connection, nsec keep_alive)
 	ngtcp2_conn_extend_max_offset(connection->conn, WINDOW_CONNECTION - WINDOW_UNPROVEN);
 	ngtcp2_conn_extend_max_streams_bidi(connection->conn, LINKS_PER_CONNECTION_MAX);
 	quic_keep_alive(connection, keep_alive);
+	relay_on_proven(connection->quic, &connection->peer);
 }
 
 void quic_keep_alive(struct quic_connection *connection, nsec after)

@@ -122,6 +122,7 @@ struct quic_connection {
 	unsigned sought;                /* how often, lately */
 	struct address copies_to;       /* where the peer may be by now */
 	unsigned copies_left;           /* how many more packets go there, too */
+	nsec keep_alive_unused;         /* to a relay: the interval to restore when it carries nothing for us */
 	struct list streams;
 	struct list sending;            /* streams with something to send, in turn */
 	uint64_t credit;                /* connection credit that is not granted yet */

@@ -19,6 +19,7 @@
 #define INTRODUCE_AGAIN NSEC_PER_SEC           /* interval for the same pair of peers */
 #define INTRODUCE_NEXT (100 * NSEC_PER_MSEC)   /* interval for a different pair */
 #define GONE_AFTER (2 * NSEC_PER_SEC)
+#define KEEP_ALIVE_IN_USE (900 * NSEC_PER_MSEC)   /* to a relay that carries a connection of ours */
 
 /* ---- peer table ---- */
 
@@ -27,25 +28,50 @@ static struct bytes prefix_bytes(const void *prefix)
 	return bytes_of(prefix, RELAY_PREFIX_SIZE);
 }
 
-/* Adds a peer to the table. Of several connections to one peer, the one that received a packet last wins. */
-static void add_peer(struct relay *relay, const struct routes *before, const struct quic_connection *connection)
+/* Datagrams go back along the path on which the peer was heard last. */
+static void prefer(const struct relay_source *source, nsec heard_at)
+{
+	struct relay_peer *peer = source->peer;
+
+	if (heard_at < peer->heard_at)
+		return;
+	peer->heard_at = heard_at;
+	peer->address = source->address;
+	peer->local = source->local;
+}
+
+static void add_connection(struct relay *relay, const struct routes *before, const struct quic_connection *connection)
 {
 	const struct bytes prefix = prefix_bytes(connection->peer.byte);
 	const struct address address = quic_remote(connection);
+	const struct relay_peer *known = routes_get(before, prefix);
 	struct relay_peer *entry = routes_get(&relay->by_prefix, prefix);
+	struct relay_source *source, *rival;
+	uint8_t room[ADDRESS_WIRE_SIZE];
 
-	if (!connection->proven || address.detour != 0 || (entry && entry->heard_at > connection->heard_at))
+	if (!connection->proven || address.detour != 0)
 		return;
 	if (!entry) {
-		const struct relay_peer *known = routes_get(before, prefix);
-
 		entry = &relay->entry[relay->count++];
 		*entry = known ? *known : (struct relay_peer){.introduced_at = 0};
+		entry->heard_at = 0;
 		memcpy(entry->prefix, prefix.data, prefix.size);
 		routes_put(&relay->by_prefix, prefix, entry);
 	}
-	entry->heard_at = connection->heard_at;
-	entry->address = address;
+	/* The connection of a crashed process may have the same address as that of its successor. */
+	rival = routes_get(&relay->by_address, address_wire_put(room, &address));
+	source = &relay->source[relay->source_count++];
+	*source = (struct relay_source){.peer = entry, .address = address, .heard_at = connection->heard_at};
+	if (!connection->is_uprooted)
+		source->local = quic_local(connection);
+	if (known && known->heard_at > source->heard_at && address_equal(&known->address, &address) &&
+		address_same_host(&known->local, &source->local))
+		source->heard_at = known->heard_at;
+	prefer(source, source->heard_at);
+	if (!rival)
+		routes_put(&relay->by_address, address_wire_put(room, &address), source);
+	else if (rival->heard_at < source->heard_at)
+		*rival = *source;
 }
 
 static void rebuild_peers(struct quic *quic)
@@ -53,27 +79,26 @@ static void rebuild_peers(struct quic *quic)
 	struct relay *relay = &quic->relay;
 	struct relay_peer *old_entries = relay->entry;
 	struct routes before = relay->by_prefix;
-	uint8_t room[ADDRESS_WIRE_SIZE];
 
 	routes_fini(&relay->by_address);
 	routes_init(&relay->by_address, before.secret);
 	routes_init(&relay->by_prefix, before.secret);
 	relay->entry = memory_new((quic->connection_count + 1) * sizeof *relay->entry);
-	relay->count = 0;
+	memory_free(relay->source);
+	relay->source = memory_new((quic->connection_count + 1) * sizeof *relay->source);
+	relay->count = relay->source_count = 0;
 	relay->built_at = quic->now;
 	LIST_EACH (node, &quic->connections) {
 		const struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
 		if (connection->state == QUIC_LIVE)
-			add_peer(relay, &before, connection);
+			add_connection(relay, &before, connection);
 	}
-	for (size_t i = 0; i < relay->count; i++)
-		routes_put(&relay->by_address, address_wire_put(room, &relay->entry[i].address), &relay->entry[i]);
 	routes_fini(&before);
 	memory_free(old_entries);
 }
 
 /* Looks up one peer by id prefix and one by address; either key may be NULL. Returns whether all requested peers were found.
- * The results are valid until the next call. */
+ * A lookup by address counts as a packet from there. The results are valid until the next call. */
 static bool find(struct quic *quic, const void *prefix, struct relay_peer **with_prefix, const struct address *address,
 	struct relay_peer **at_address)
 {
@@ -86,8 +111,13 @@ static bool find(struct quic *quic, const void *prefix, struct relay_peer **with
 			rebuild_peers(quic);
 		if (prefix)
 			*with_prefix = routes_get(&relay->by_prefix, prefix_bytes(prefix));
-		if (address)
-			*at_address = routes_get(&relay->by_address, address_wire_put(room, address));
+		if (address) {
+			const struct relay_source *source = routes_get(&relay->by_address, address_wire_put(room, address));
+
+			*at_address = source ? source->peer : NULL;
+			if (source)
+				prefer(source, quic->now);
+		}
 		if ((!prefix || *with_prefix) && (!address || *at_address))
 			return true;
 		if (quic->now < relay->built_at + REBUILD_ON_MISS)
@@ -108,7 +138,7 @@ static struct relay_peer *find_peer(struct quic *quic, const void *prefix)
 static void put_datagram(struct quic *quic, const struct relay_peer *to, enum relay_type type, const uint8_t *prefix,
 	const struct udp_packet *packet)
 {
-	const struct udp_target target = {.to = to->address, .ecn = packet->ecn};
+	const struct udp_target target = {.to = to->address, .from = to->local, .ecn = packet->ecn};
 	size_t size = RELAY_HEAD_SIZE + packet->data.size;
 	uint8_t *room = udp_room(quic->udp, size);
 
@@ -167,20 +197,34 @@ static void on_due(struct alarm *alarm, nsec now)
 		timers_set(relay->quic->timers, alarm, fair_queue_deadline(&relay->queue, now));
 }
 
-static void forward(struct quic *quic, const uint8_t *prefix, const struct udp_packet *inner)
+static void send_unreachable(struct quic *quic, const struct relay_peer *to, const uint8_t *peer)
+{
+	put_datagram(quic, to, RELAY_UNREACHABLE, peer, &(struct udp_packet){.data = {.size = 0}});
+}
+
+/* Only handshake packets wait. An established connection recovers from a loss quickly. */
+static void defer(struct quic *quic, struct relay_route route, struct bytes packet)
+{
+	if ((packet.data[0] & 0x80) != 0)
+		relay_backlog_push(&quic->relay.backlog, quic->now, route, packet);
+}
+
+static void dial_on_demand(struct quic *quic, const struct relay_peer *from, const uint8_t *peer, struct bytes packet)
+{
+	const struct relay *relay = &quic->relay;
+	const struct relay_route route = {.next_hop = bytes_get_be64(peer), .other = bytes_get_be64(from->prefix)};
+
+	if (relay->dialler && relay->dialler(relay->dialler_self, route.other, route.next_hop))
+		defer(quic, route, packet);
+	else
+		send_unreachable(quic, from, peer);
+}
+
+static void pass_on(struct quic *quic, struct relay_peer *from, struct relay_peer *to, const struct udp_packet *inner)
 {
 	struct relay *relay = &quic->relay;
-	struct relay_peer *from = NULL, *to = NULL;
 
-	(void)find(quic, prefix, &to, &inner->from, &from);
-	if (!from)
-		return;
-	if (relay->queue.rate == 0 || !to) {
-		put_datagram(quic, from, RELAY_UNREACHABLE, prefix, &(struct udp_packet){.data = {.size = 0}});
-		return;
-	}
-	if (to == from)
-		return;
+	to->is_active = true;
 	if (fair_queue_bypass(&relay->queue, quic->now, inner->data.size)) {
 		deliver(quic, to, from->prefix, inner);
 	} else {
@@ -191,6 +235,21 @@ static void forward(struct quic *quic, const uint8_t *prefix, const struct udp_p
 			timers_set(quic->timers, &relay->alarm, fair_queue_deadline(&relay->queue, quic->now));
 	}
 	introduce(quic, from, to);
+}
+
+static void forward(struct quic *quic, const uint8_t *prefix, const struct udp_packet *inner)
+{
+	struct relay_peer *from = NULL, *to = NULL;
+
+	(void)find(quic, prefix, &to, &inner->from, &from);
+	if (!from)
+		return;
+	if (quic->relay.queue.rate == 0)
+		send_unreachable(quic, from, prefix);
+	else if (!to)
+		dial_on_demand(quic, from, prefix, inner->data);
+	else if (to != from)
+		pass_on(quic, from, to, inner);
 }
 
 void relay_send_to(struct quic *quic, const struct relay_peer *to, enum relay_type type, struct bytes content)
@@ -228,11 +287,14 @@ static bool goes_through(const struct quic_connection *connection, const uint8_t
 static void on_send(void *self, const struct udp_target *target, struct bytes packet)
 {
 	struct quic *quic = self;
+	const uint8_t *peer = target->to.ip + RELAY_PREFIX_SIZE;
 	const struct relay_peer *relay = find_peer(quic, target->to.ip);
+	const struct relay_route route = {.next_hop = bytes_get_be64(target->to.ip), .other = bytes_get_be64(peer), .is_ours = true};
 
-	if (relay)   /* otherwise it is still being dialled, or is gone */
-		put_datagram(quic, relay, RELAY_SEND, target->to.ip + RELAY_PREFIX_SIZE,
-			&(struct udp_packet){.ecn = target->ecn, .data = packet});
+	if (relay)
+		put_datagram(quic, relay, RELAY_SEND, peer, &(struct udp_packet){.ecn = target->ecn, .data = packet});
+	else
+		defer(quic, route, packet);   /* the relay is still being dialled, or is gone */
 }
 
 static const struct detour_ops ops = {.send = on_send};
@@ -271,7 +333,8 @@ void relay_receive(struct quic *quic, const struct udp_packet *packet)
 bool relay_is_refused(struct quic *quic, const struct address *to, struct bytes quoted)
 {
 	uint8_t room[ADDRESS_WIRE_SIZE];
-	const struct relay_peer *relay = routes_get(&quic->relay.by_address, address_wire_put(room, to));
+	const struct relay_source *source = routes_get(&quic->relay.by_address, address_wire_put(room, to));
+	const struct relay_peer *relay = source ? source->peer : NULL;
 	bool is_genuine = false;
 
 	if (!relay || quoted.size <= RELAY_HEAD_SIZE || !relay_is_packet(quoted))
@@ -288,6 +351,64 @@ bool relay_is_refused(struct quic *quic, const struct address *to, struct bytes 
 			connection->heard_at = 0;
 	}
 	return is_genuine;
+}
+
+/* ---- the outcome of a dial ---- */
+
+/* Does not rebuild the table, so earlier results stay valid. */
+static struct relay_peer *known_peer(const struct quic *quic, const uint8_t *prefix)
+{
+	return routes_get(&quic->relay.by_prefix, prefix_bytes(prefix));
+}
+
+void relay_on_proven(struct quic *quic, const struct id *peer)
+{
+	struct relay *relay = &quic->relay;
+	struct relay_waiting *waiting;
+	struct relay_peer *to;
+
+	relay->built_at = 0;
+	if (relay->backlog.count == 0 || (to = find_peer(quic, peer->byte)) == NULL)
+		return;
+	while ((waiting = relay_backlog_pop(&relay->backlog, quic->now, bytes_get_be64(peer->byte))) != NULL) {
+		const struct udp_packet packet = {.data = bytes_of(waiting->data, waiting->size)};
+		uint8_t other[RELAY_PREFIX_SIZE];
+
+		bytes_put_be64(other, waiting->route.other);
+		if (waiting->route.is_ours)
+			put_datagram(quic, to, RELAY_SEND, other, &packet);
+		else if (known_peer(quic, other))
+			pass_on(quic, known_peer(quic, other), to, &packet);
+		memory_free(waiting);
+	}
+}
+
+void relay_give_up(struct quic *quic, const struct id *peer)
+{
+	struct relay_waiting *waiting;
+
+	quic_tick(quic);
+	quic->relay.built_at = 0;
+	if (find_peer(quic, peer->byte))
+		return;   /* another connection serves as well */
+	while ((waiting = relay_backlog_pop(&quic->relay.backlog, quic->now, bytes_get_be64(peer->byte))) != NULL) {
+		uint8_t other[RELAY_PREFIX_SIZE];
+
+		bytes_put_be64(other, waiting->route.other);
+		if (!waiting->route.is_ours && known_peer(quic, other))
+			send_unreachable(quic, known_peer(quic, other), peer->byte);
+		memory_free(waiting);
+	}
+	LIST_EACH_SAFE (node, after, &quic->connections) {
+		struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
+		if (connection->dialled && !connection->complete && goes_through(connection, peer->byte))
+			quic_connection_lost(connection, ERROR_UNREACHABLE);
+	}
+}
+
+void relay_on_moved(struct quic *quic)
+{
+	quic->relay.built_at = 0;
 }
 
 /* ---- setup, teardown and queries ---- */
@@ -319,6 +440,8 @@ void relay_fini(struct quic *quic)
 	routes_fini(&quic->relay.by_prefix);
 	routes_fini(&quic->relay.by_address);
 	memory_free(quic->relay.entry);
+	memory_free(quic->relay.source);
+	relay_backlog_fini(&quic->relay.backlog);
 }
 
 void relay_set_rate(struct quic *quic, uint64_t rate)
@@ -329,6 +452,27 @@ void relay_set_rate(struct quic *quic, uint64_t rate)
 uint64_t relay_forwarded(const struct quic *quic)
 {
 	return quic->relay.forwarded;
+}
+
+void relay_set_dialler(struct quic *quic, relay_dialler *dialler, void *self)
+{
+	quic->relay.dialler = dialler;
+	quic->relay.dialler_self = self;
+}
+
+bool relay_take_activity(struct quic *quic, const struct id *peer)
+{
+	struct relay_peer *entry = known_peer(quic, peer->byte);
+	bool was_active = entry && entry->is_active;
+
+	if (entry)
+		entry->is_active = false;
+	return was_active;
+}
+
+bool relay_is_connected(struct quic *quic, const struct id *peer)
+{
+	return find_peer(quic, peer->byte) != NULL;
 }
 
 struct address relay_path(const struct address *through, const struct id *peer)
@@ -354,6 +498,38 @@ bool relay_is_used(struct quic *quic, const struct id *relay)
 	return false;
 }
 
+/*
+ * A relayed connection depends on the connection to its relay, which is otherwise silent for seconds. Frequent packets show the
+ * relay a new address of our NAT, and let a dead path to the relay be detected as early as the silence of the relayed connection.
+ */
+static void watch_relays(struct quic *quic)
+{
+	(void)find(quic, NULL, NULL, NULL, NULL);   /* refreshes the table */
+	for (size_t i = 0; i < quic->relay.count; i++)
+		quic->relay.entry[i].is_our_relay = false;
+	LIST_EACH (node, &quic->connections) {
+		const struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
+		if (connection->state != QUIC_LIVE)
+			continue;
+		const struct address remote = quic_remote(connection);
+		if (remote.detour == RELAY_DETOUR && known_peer(quic, remote.ip))
+			known_peer(quic, remote.ip)->is_our_relay = true;
+	}
+	LIST_EACH (node, &quic->connections) {
+		struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
+		if (connection->state != QUIC_LIVE || !connection->proven)
+			continue;
+		const struct relay_peer *peer = known_peer(quic, connection->peer.byte);
+		bool is_watched = peer && peer->is_our_relay;
+		if (is_watched && connection->keep_alive > NSEC_PER_SEC) {
+			connection->keep_alive_unused = connection->keep_alive;
+			quic_keep_alive(connection, KEEP_ALIVE_IN_USE);
+		} else if (!is_watched && connection->keep_alive == KEEP_ALIVE_IN_USE && connection->keep_alive_unused != 0) {
+			quic_keep_alive(connection, connection->keep_alive_unused);
+		}
+	}
+}
+
 void relay_review(struct quic *quic)
 {
 	quic_tick(quic);
@@ -365,4 +541,5 @@ void relay_review(struct quic *quic)
 		if (quic->now > connection->heard_at + GONE_AFTER && !find_peer(quic, remote.ip))
 			quic_connection_lost(connection, ERROR_IDLE);
 	}
+	watch_relays(quic);
 }

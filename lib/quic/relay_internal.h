@@ -6,6 +6,7 @@
 
 #include "quic/dialback.h"
 #include "quic/relay.h"
+#include "quic/relay_backlog.h"
 #include "quic/fair_queue.h"
 #include "net/routes.h"
 #include "os/timers.h"
@@ -18,12 +19,22 @@
 /* A peer with a direct, authenticated connection. */
 struct relay_peer {
 	uint8_t prefix[RELAY_PREFIX_SIZE];
-	struct address address;
+	struct address address;                  /* the one from which it sent last */
+	struct address local;                    /* our address on that path; wildcard: any */
 	nsec heard_at;
+	bool is_active;                          /* see relay_take_activity */
+	bool is_our_relay;                       /* during relay_review: it carries a connection of ours */
 	uint8_t introduced[RELAY_PREFIX_SIZE];   /* the last peer whose address it was sent, and when */
 	nsec introduced_at;
 	nsec probes_since;                       /* start of the dialback rate limit period, and the probes sent in it */
 	unsigned probes;
+};
+
+/* The path of one direct, authenticated connection. */
+struct relay_source {
+	struct relay_peer *peer;
+	struct address address, local;
+	nsec heard_at;
 };
 
 struct relay {
@@ -33,8 +44,14 @@ struct relay {
 	struct alarm alarm;                    /* for the next queued packet */
 	struct relay_peer *entry;
 	size_t count;
-	struct routes by_prefix, by_address;   /* -> struct relay_peer */
-	nsec built_at;    /* when the peer table was built; 0: never */
+	struct relay_source *source;
+	size_t source_count;
+	struct routes by_prefix;               /* -> struct relay_peer */
+	struct routes by_address;              /* -> struct relay_source */
+	struct relay_backlog backlog;
+	relay_dialler *dialler;                /* NULL: peers are not dialled on demand */
+	void *dialler_self;
+	nsec built_at;    /* when the peer table was built; 0: it is out of date */
 };
 
 #define RELAY_VERSION 0x6D736B01                  /* not an assigned QUIC version (RFC 9000 section 15) */
@@ -66,6 +83,8 @@ static inline void relay_put_head(uint8_t *out, enum relay_type type, const uint
 void relay_init(struct quic *quic, uint64_t secret);
 void relay_stop(struct quic *quic);
 void relay_fini(struct quic *quic);
+void relay_on_proven(struct quic *quic, const struct id *peer);   /* sends the packets that wait for this peer */
+void relay_on_moved(struct quic *quic);                           /* our addresses have changed */
 void relay_receive(struct quic *quic, const struct udp_packet *packet);
 /* Handles an ICMP port unreachable error. Returns whether it quotes a packet that we sent through a relay; if so, the next
  * relay_review closes the connections through that relay. */

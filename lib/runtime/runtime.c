@@ -74,6 +74,7 @@ static void on_met(void *self, const struct id *peer, const struct address *from
 	if (hello.size > 0)
 		named_peers_set_key(runtime->named_peers, peer, from);
 	node_met(runtime->node, runtime_now(runtime), peer, &where, hello);
+	relays_on_met(runtime, runtime_now(runtime), peer, &where);
 	runtime->has_met_relay |= (catalog_skills(node_catalog(runtime->node), peer) & SKILL_RELAYING) != 0;
 	note_way(runtime, peer);
 }
@@ -91,6 +92,8 @@ static void on_unlinked(void *self, enum protocol protocol, link_id link, enum e
 	struct runtime *runtime = self;
 
 	runtime->events++;
+	if (protocol == PROTOCOL_REPORT)
+		relays_on_unlinked(runtime, runtime_now(runtime), link);
 	node_unlinked(runtime->node, runtime_now(runtime), protocol, link, reason);
 }
 
@@ -160,7 +163,14 @@ static uint64_t process_of(struct bytes entry)
 static void connect_link(struct runtime *runtime, const struct effect *effect)
 {
 	struct dial *dial = effect->dial;
+	struct id held;
 
+	/* Relayed packets need a direct QUIC connection at each hop. */
+	if (effect->protocol == PROTOCOL_REPORT && node_held_peer(runtime->node, effect->link, &held)) {
+		relays_remove_paths(dial);
+		links_connect_direct(runtime->links, effect->protocol, effect->link, dial);
+		return;
+	}
 	if (runtime->options.brief && unix_links_connect(runtime->unix_links, effect->protocol, effect->link, dial))
 		return;
 	open_paths(runtime, dial);
@@ -236,10 +246,18 @@ static void give_back(struct runtime *runtime, msec now)
 	runtime->handshakes[0] = handshakes;
 }
 
+/* The only periodic work of a client is to review the relays that it uses. */
+static bool has_housekeeping(const struct runtime *runtime)
+{
+	return !runtime->options.guest || (runtime->relays.used.count > 0 && !runtime->leaving);
+}
+
 static void review_relays(struct runtime *runtime, msec now)
 {
-	if (runtime->options.guest || runtime->leaving || (!runtime->has_met_relay && now < runtime->housekeeping_due))
+	if (!has_housekeeping(runtime) || runtime->leaving || (!runtime->has_met_relay && now < runtime->housekeeping_due))
 		return;
+	if (runtime->options.guest)
+		runtime->housekeeping_due = now + HOUSEKEEPING;
 	runtime->has_met_relay = false;
 	if (relays_review(runtime, now))
 		runtime_update_addresses(runtime);
@@ -279,7 +297,7 @@ static void arm(struct runtime *runtime, msec now)
 	const struct program *program = runtime->options.program;
 	msec due = runtime->node_due;
 
-	if (!runtime->options.guest)
+	if (has_housekeeping(runtime))
 		due = msec_min(due, runtime->housekeeping_due);
 	due = msec_min(due, runtime_ask_deadline(runtime));
 	if (runtime->leaving)
@@ -435,6 +453,7 @@ static enum error open_links(struct runtime *runtime, const char **what)
 	struct links_options options = {.loop = &runtime->loop, .ops = &links_ops, .self = runtime,
 		.identity = runtime->options.identity, .network = runtime->options.network, .log = &runtime->log,
 		.stream_asked_max = FRAME_SUBSCRIBE_MAX, .credit_at_once = credit_at_once, .locate = locate, .process_of = process_of,
+		.find_relays = relays_find,
 		.shares = runtime->options.shares, .is_idle = runtime->options.brief};
 	const char *bind = runtime->options.bind;
 
@@ -445,7 +464,7 @@ static enum error open_links(struct runtime *runtime, const char **what)
 		return ERROR_BAD_TEXT;
 	enum error error = links_open(&options, &runtime->links);
 	if (error == OK)
-		relay_set_rate(links_endpoint(runtime->links), runtime->options.relay_rate);
+		relays_open(runtime);
 	return error;
 }
 
@@ -546,6 +565,7 @@ void runtime_close(struct runtime *runtime)
 	uv_run(&runtime->loop, UV_RUN_DEFAULT);
 	left = uv_loop_close(&runtime->loop);
 	ASSERT(left == 0);
+	relays_close(&runtime->relays);
 	node_free(runtime->node);
 	arbiter_close(runtime->arbiter);
 	bearer_close(runtime->options.bearer);

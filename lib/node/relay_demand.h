@@ -15,27 +15,27 @@
 #define RELAY_DEMAND_BURST 64              /* dials per requester */
 #define RELAY_DEMAND_PACE 250              /* msec per further dial */
 #define RELAY_DEMAND_RETRY 500             /* msec after a failure in which the member is not dialled again */
-#define RELAY_DEMAND_IDLE 45000            /* msec without a packet until a member is released; over two keep-alive intervals */
+#define RELAY_DEMAND_IDLE 45000 /* msec without a packet until a member is released; over two keep-alive intervals */
 
 /* Zero-initialised, it is empty and valid. */
 struct relay_demand {
-	struct number_table members;      /* id prefix -> the state of its dial */
-	struct number_table requesters;   /* id prefix -> msec *: when its bucket is full again */
+	struct number_table members; /* id prefix -> the state of its dial */
+	struct number_table requesters; /* id prefix -> msec *: when its bucket is full again */
 };
 
 struct relay_request {
-	uint64_t requester, peer;         /* id prefixes, big-endian */
+	uint64_t requester, peer; /* id prefixes, big-endian */
 };
 
 enum relay_verdict {
-	RELAY_DEMAND_REFUSE,              /* reply that the peer is unreachable */
-	RELAY_DEMAND_DIAL,                /* dial the member, and hold the connection */
-	RELAY_DEMAND_WAIT                 /* the member is being dialled */
+	RELAY_DEMAND_REFUSE, /* reply that the peer is unreachable */
+	RELAY_DEMAND_DIAL, /* dial the member, and hold the connection */
+	RELAY_DEMAND_WAIT /* the member is being dialled */
 };
 
 struct relay_demand_ops {
-	bool (*was_used)(void *self, const struct id *member);   /* whether it was sent a packet since the last call */
-	void (*release)(void *self, const struct id *member);    /* the member is no longer held */
+	bool (*was_used)(void *self, const struct id *member); /* whether it was sent a packet since the last call */
+	void (*release)(void *self, const struct id *member); /* the member is no longer held */
 };
 
 void relay_demand_fini(struct relay_demand *demand);

@@ -289,7 +289,9 @@ static void on_send(void *self, const struct udp_target *target, struct bytes pa
 	struct quic *quic = self;
 	const uint8_t *peer = target->to.ip + RELAY_PREFIX_SIZE;
 	const struct relay_peer *relay = find_peer(quic, target->to.ip);
-	const struct relay_route route = {.next_hop = bytes_get_be64(target->to.ip), .other = bytes_get_be64(peer), .is_ours = true};
+	const struct relay_route route = {.next_hop = bytes_get_be64(target->to.ip),
+		.other = bytes_get_be64(peer),
+		.is_ours = true};
 
 	if (relay)
 		put_datagram(quic, relay, RELAY_SEND, peer, &(struct udp_packet){.ecn = target->ecn, .data = packet});

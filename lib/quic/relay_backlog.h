@@ -36,7 +36,7 @@ struct relay_backlog {
 };
 
 void relay_backlog_fini(struct relay_backlog *backlog);
-void relay_backlog_push(struct relay_backlog *backlog, nsec now, struct relay_route route, struct bytes packet);   /* copied */
+void relay_backlog_push(struct relay_backlog *backlog, nsec now, struct relay_route route, struct bytes packet); /* copied */
 /* Removes the oldest unexpired packet for this next hop; the caller frees it with memory_free. NULL: there is none. */
 struct relay_waiting *relay_backlog_pop(struct relay_backlog *backlog, nsec now, uint64_t next_hop);
 

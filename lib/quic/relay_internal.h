@@ -22,7 +22,7 @@ struct relay_peer {
 	struct address address;                  /* the one from which it sent last */
 	struct address local;                    /* our address on that path; wildcard: any */
 	nsec heard_at;
-	bool is_active;                          /* see relay_take_activity */
+	bool is_active;			  /* see relay_take_activity */
 	bool is_our_relay;                       /* during relay_review: it carries a connection of ours */
 	uint8_t introduced[RELAY_PREFIX_SIZE];   /* the last peer whose address it was sent, and when */
 	nsec introduced_at;

@@ -108,6 +108,7 @@ static void review_used(struct runtime *runtime, msec now)
 			used->connect_by = now + CONNECT_WITHIN;
 			note_failure(relays, now, &relay);
 			node_let_go(runtime->node, &relay);
+			node_hold(runtime->node, &relay);
 		}
 		if (used->is_home || now < used->until || relay_is_used(endpoint_of(runtime), &relay)) {
 			node_hold(runtime->node, &relay);
@@ -224,8 +225,8 @@ static bool use_named(struct runtime *runtime, msec now, const struct address *t
 	const struct card *relay;
 
 	for (size_t at = 0; (relay = relay_choice_next(&choice, &at)) != NULL;) {
-		struct relay_in_use *used =
-			address_names_relay(through, &relay->peer) ? use_relay(runtime, now, &relay->peer) : NULL;
+		struct relay_in_use *used = address_names_relay(through, &relay->peer) ? use_relay(runtime, now, &relay->peer)
+										       : NULL;
 
 		if (used) {
 			used->until = now + KEEP_FOR;
@@ -382,5 +383,5 @@ void relays_find(void *self, const struct id *peer, bool is_refused, struct dial
 	relays_open_paths(runtime, runtime_now(runtime), &all);
 	/* A closed port usually means a crash, which a silent relay must not hide. The next dial finds the others connected. */
 	*out = is_refused && connected.count > 0 ? connected : all;
-	runtime->events++;   /* the node has new effects */
+	runtime->events++; /* the node has new effects */
 }

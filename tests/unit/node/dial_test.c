@@ -226,6 +226,31 @@ static void a_relay_is_tried_although_we_list_it_too(void **state)
 	assert_dialled(&dial, expected, 3);
 }
 
+static bool is_on_this_host(struct address ours, struct address theirs, struct address from, bool is_behind_nat)
+{
+	struct lone *lone = lone_new();
+	const struct id peer = fake_pair(PEER).public_key;
+
+	node_set_addresses(lone->node, lone->now, &ours, 1);
+	lone_hear(lone, &(struct saying){.peer = PEER, .address = &theirs, .address_count = 1, .from = &from});
+	bool result = node_is_on_this_host(lone->node, &catalog_find(node_catalog(lone->node), &peer)->entry->card, is_behind_nat);
+	lone_free(lone);
+	return result;
+}
+
+/* Two homes may use the same private address. */
+static void no_relay_is_used_within_a_host(void **state)
+{
+	const struct address ours = world_address(1, 7000), same = world_address(1, 7001), other = world_address(2, 7001);
+
+	(void)state;
+	assert_true(is_on_this_host(ours, same, same, false));
+	assert_false(is_on_this_host(ours, other, other, false));
+	assert_false(is_on_this_host(ours, same, other, true));
+	assert_true(is_on_this_host(ours, same, world_loopback(7001), true));
+	assert_true(is_on_this_host(ours, world_loopback(7001), other, true));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -243,6 +268,7 @@ int main(void)
 		cmocka_unit_test(the_newest_observation_counts),
 		cmocka_unit_test(addresses_that_a_dial_brings_along_are_left_alone),
 		cmocka_unit_test(a_relay_is_tried_although_we_list_it_too),
+		cmocka_unit_test(no_relay_is_used_within_a_host),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,7 +1,7 @@
 /*
  * report_test.c - a node reports its groups and streams on request, also to clients.
  */
-#include "tests/unit/node/world.h"
+#include "tests/unit/node/lone.h"
 
 #include "replica/log_state.h"
 #include "tests/unit/node/join.h"
@@ -311,6 +311,41 @@ static void keepalives_to_a_relay_produce_no_facts(void **state)
 	world_free(world);
 }
 
+/* Returns whether the node closed the link. */
+static bool is_refused(struct lone *lone, link_id id, uint64_t parts)
+{
+	struct blob *request = report_encode_ask(parts);
+	struct effect effect;
+	bool is_closed = false;
+
+	node_linked(lone->node, lone->now, PROTOCOL_REPORT, &(struct link){.id = id, .peer = fake_pair(1).public_key});
+	assert_int_equal(node_received(lone->node, lone->now, PROTOCOL_REPORT, id, request), OK);
+	blob_drop(request);
+	while (node_next_effect(lone->node, &effect)) {
+		is_closed = is_closed || (effect.kind == EFFECT_CLOSE && effect.reason == ERROR_NO_CAPACITY);
+		effect_drop(&effect);
+	}
+	return is_closed;
+}
+
+static void held_links_have_a_higher_limit_than_readers(void **state)
+{
+	struct lone *lone = lone_new();
+	link_id id = 1;
+
+	(void)state;
+	for (size_t i = 0; i <= REPORT_READERS_MAX; i++, id += 2)
+		assert_int_equal(is_refused(lone, id, REPORT_OF_NODE), i == REPORT_READERS_MAX);
+	node_unlinked(lone->node, lone->now, PROTOCOL_REPORT, id - 2, ERROR_NO_CAPACITY);
+	node_unlinked(lone->node, lone->now, PROTOCOL_REPORT, 1, OK);
+	assert_false(is_refused(lone, id, REPORT_OF_NODE));
+	for (size_t i = REPORT_READERS_MAX; i <= REPORT_LINKS_MAX; i++) {
+		id += 2;
+		assert_int_equal(is_refused(lone, id, 0), i == REPORT_LINKS_MAX);
+	}
+	lone_free(lone);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -322,6 +357,7 @@ int main(void)
 		cmocka_unit_test(an_unprintable_label_or_age_is_malformed),
 		cmocka_unit_test(unknown_items_and_fields_are_skipped),
 		cmocka_unit_test(keepalives_to_a_relay_produce_no_facts),
+		cmocka_unit_test(held_links_have_a_higher_limit_than_readers),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

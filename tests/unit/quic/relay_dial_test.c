@@ -199,8 +199,8 @@ static void a_relay_accepts_packets_from_every_connection_of_a_peer(void **state
 	relay_put_head(packet, RELAY_SEND, scene.b->keys.public_key.byte);
 	relay_receive(endpoint(scene.relay), &direct);
 	assert_int_equal(relay_forwarded(endpoint(scene.relay)), 100);
-	const struct relay_peer *peer =
-		routes_get(&endpoint(scene.relay)->relay.by_prefix, bytes_of(scene.a->keys.public_key.byte, RELAY_PREFIX_SIZE));
+	const struct relay_peer *peer = routes_get(&endpoint(scene.relay)->relay.by_prefix,
+		bytes_of(scene.a->keys.public_key.byte, RELAY_PREFIX_SIZE));
 	assert_true(address_equal(&peer->address, &direct.from));
 	translator_close(&translator);
 	pair_fini(&scene.pair);

@@ -40,6 +40,7 @@ enum counter {
 	READS,
 	EVENTS,
 	RESENDS,
+	PREFETCHED_READS,
 	FAILOVERS,
 	FOLLOWER_FAILOVERS,
 	SCOUT_FAILOVERS,
@@ -53,8 +54,8 @@ enum counter {
 };
 
 static const char *const counter_name[COUNTERS] = {"acknowledged writes", "refused writes", "unknown writes", "reads", "events",
-	"resends", "failovers", "follower failovers", "scout failovers", "catalog failovers", "pipelined writes",
-	"silent members", "standby failovers", "give-ups", "leader changes"};
+	"resends", "prefetched reads", "failovers", "follower failovers", "scout failovers", "catalog failovers",
+	"pipelined writes", "silent members", "standby failovers", "give-ups", "leader changes"};
 
 struct replica_host {
 	struct group *group;   /* NULL: crashed */
@@ -188,6 +189,15 @@ static void on_group_fact(struct run *run, const struct group_fact *fact)
 
 /* ---- clients ---- */
 
+/* Right only if the first call is a read. That call begins at the start, so before the prefetch. */
+static bool predict_read(void *self, const char *types, struct client_request *out)
+{
+	(void)self;
+	(void)types;
+	*out = (struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG};
+	return true;
+}
+
 /* As a new process would, after the last one gave up. A follower continues at its next event. */
 static void start_user(struct user *user)
 {
@@ -197,6 +207,9 @@ static void start_user(struct user *user)
 	msec wait = waits[draw(run, 3)];
 	struct group_client_options options = {.query = {.kind = "group", .name = "log"},
 		.key = group_secret(),
+		.is_key_public = draw(run, 4) > 0,
+		.connects_early = draw(run, 4) > 0,
+		.predict = predict_read,
 		.wait = wait,
 		.needs_leader = wait > 0,
 		.limits_silence = user->pipelines,
@@ -206,6 +219,7 @@ static void start_user(struct user *user)
 		group_client_fini(&user->client);
 	sim_crash(sim, user->node->place, false);
 	sim_start(sim, user->node->place, false);
+	user->node->shares = options.connects_early;
 	user->fetch = (struct catalog_fetch){.node = user->node->node,
 		.started_at = sim->now,
 		.retry_until = wait == MSEC_NEVER ? MSEC_NEVER : sim->now + wait,
@@ -337,6 +351,8 @@ static void on_event(struct user *user, const struct client_fact *event, bool is
 /* These members retain everything and accept every follower, so a reset or a refusal is injected in place of a new event. */
 static bool inject(struct user *user, msec now, struct client_fact *fact)
 {
+	if (fact->ticket != user->client.follow.ticket)
+		return false; /* a member refuses each follow at most once */
 	if (fact->kind != CLIENT_EVENT || fact->position != user->next_event || now >= FAULTS_UNTIL || draw(user->run, 50) != 0)
 		return false;
 	if (draw(user->run, 2) == 0)
@@ -350,7 +366,7 @@ static void on_client_fact(struct user *user, msec now, const struct client *lin
 {
 	bool is_injected = inject(user, now, &fact), is_scout = link == user->client.scout;
 	struct id previous = user->client.member;
-	uint64_t *count = user->run->count;
+	uint64_t *count = user->run->count, prefetched = user->client.prefetch.ticket;
 
 	if (link == user->client.link) {
 		if (user->state == USER_PIPELINING)
@@ -373,6 +389,7 @@ static void on_client_fact(struct user *user, msec now, const struct client *lin
 		on_piped_result(user, now, &fact);
 	else if (user->state == USER_CALLING && group_client_call_ends(&user->client, now, &fact))
 		end_call(user, now, &fact);
+	count[PREFETCHED_READS] += prefetched != 0 && user->client.call.ticket == prefetched;
 }
 
 static void on_user_fact(struct user *user, msec now, const struct node_fact *fact)
@@ -383,6 +400,8 @@ static void on_user_fact(struct user *user, msec now, const struct node_fact *fa
 		return;
 	if (fact->kind == NODE_CLIENT) {
 		on_client_fact(user, now, fact->client, fact->client_fact);
+	} else if (fact->kind == NODE_GREETED) {
+		group_client_on_hello(&user->client, now, &fact->peer);
 	} else if (fact->kind == NODE_LIST_FAILED && !catalog_fetch_on_failure(&user->fetch, now, fact->reason)) {
 		give_up(user, now);
 	} else if (fact->kind == NODE_LISTED && catalog_fetch_on_response(&user->fetch, now, &fact->peer)) {

@@ -393,7 +393,7 @@ static struct sim_side *usable(const struct sim_node *node, enum protocol protoc
 	LIST_EACH(place, &node->connections) {
 		struct sim_side *side = LIST_OF(place, struct sim_side, place);
 
-		if (side->proven && !side->over && side->connection->protocol == protocol &&
+		if (side->proven && !side->over && (side->connection->protocol == protocol || node->shares) &&
 			id_equal(&other_side(side)->node->identity.public_key, peer))
 			return side;
 	}

@@ -1,0 +1,391 @@
+/*
+ * client_start_test.c - the first request of a short command, in fixed scenarios: its round trips, and which member answers.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "client/group_client.h"
+#include "replica/log_state.h"
+#include "tests/sim/sim.h"
+
+#define TRIP 150      /* msec */
+#define SETTLE 20000  /* msec for nodes to meet and elect, and for a command to end */
+#define SECRET "a request that must stay secret"
+
+enum place { FIRST, SECOND, BOOTSTRAP, GUEST, PLACES };
+
+static const struct client_request read_request = {.kind = REQUEST_QUERY, .level = QUERY_STRONG};
+static const struct client_request secret_read = {.kind = REQUEST_QUERY, .bytes = {(const uint8_t *)SECRET, sizeof SECRET}};
+static const struct client_request write_request = {.kind = REQUEST_PROPOSE, .bytes = {(const uint8_t *)SECRET, sizeof SECRET}};
+
+struct command {
+	enum place seed;
+	const struct client_request *request;
+	const struct client_request *predicted;   /* NULL: `request` */
+	const char *key;     /* as with -k; NULL: the members' key, which is then public */
+	msec catalog_lag;                         /* added to the arrival of the catalog */
+};
+
+struct outcome {
+	bool has_result;
+	enum error reason;
+	uint64_t position;
+	enum group_client_action failure;
+	size_t member;          /* the place that answered */
+	msec took;
+	uint64_t disclosed;     /* messages that contained SECRET */
+};
+
+struct world {
+	struct sim *sim;
+	struct sim_event timer, catalog;
+	struct catalog_fetch fetch;
+	struct group_client client;
+	struct id source;       /* of the catalog that is held back */
+	struct command command;
+	struct outcome outcome;
+	bool is_running;
+};
+
+static struct id key_of(const char *text)
+{
+	return id_hash(bytes_of_text(text ? text : "the key"));
+}
+
+/* ---- the client, driven as cmd/client/remote.c drives it ---- */
+
+static bool predict(void *self, const char *types, struct client_request *out)
+{
+	const struct command *command = self;
+
+	(void)types;
+	*out = command->predicted ? *command->predicted : *command->request;
+	return true;
+}
+
+static void on_timer(struct sim *sim, void *subject)
+{
+	struct world *world = subject;
+	msec due;
+
+	group_client_tick(&world->client, sim->now);
+	world->outcome.failure = group_client_next(&world->client);
+	world->is_running &= world->outcome.failure == GROUP_CLIENT_WAIT;
+	if (!world->is_running)
+		return;
+	if (catalog_fetch_next(&world->fetch, sim->now) == CATALOG_FETCH_ASK_SEEDS)
+		node_ask(world->fetch.node, sim->now,
+			&(struct dial){.count = 1, .address = {sim_address(world->command.seed)}});
+	due = msec_min(group_client_deadline(&world->client), catalog_fetch_deadline(&world->fetch));
+	if (due != MSEC_NEVER)
+		sim_at(sim, &world->timer, msec_max(due, sim->now));
+	sim_turn(sim, &sim->node[GUEST]);
+}
+
+static void on_catalog(struct sim *sim, void *subject)
+{
+	struct world *world = subject;
+
+	assert_true(catalog_fetch_on_response(&world->fetch, sim->now, &world->source));
+	group_client_on_catalog(&world->client, sim->now);
+	sim_at(sim, &world->timer, sim->now);
+}
+
+static void on_client_fact(struct world *world, msec now, const struct client *link, struct client_fact fact)
+{
+	if (!group_client_on_fact(&world->client, now, link, &fact))
+		return;
+	assert_true(world->fetch.answers > 0);
+	if (world->client.call.state == CALL_IDLE) {
+		assert_int_equal(fact.kind, CLIENT_UP);
+		group_client_call(&world->client, now, world->command.request);
+	} else if (group_client_call_ends(&world->client, now, &fact)) {
+		world->outcome = (struct outcome){.has_result = true,
+			.reason = fact.reason,
+			.position = fact.position,
+			.member = sim_place_of(world->sim, &world->client.member),
+			.took = now - world->fetch.started_at};
+		world->is_running = false;
+	}
+}
+
+static void on_fact(struct sim *sim, struct sim_node *node, const struct node_fact *fact)
+{
+	struct world *world = sim->observer;
+
+	if (fact->kind == NODE_GROUP_PERSIST)
+		node_group_persisted(node->node, sim->now, &fact->group, fact->persist->token, OK);
+	if (!node->is_guest || !world->is_running)
+		return;
+	if (fact->kind == NODE_GREETED) {
+		group_client_on_hello(&world->client, sim->now, &fact->peer);
+	} else if (fact->kind == NODE_LISTED) {
+		world->source = fact->peer;
+		sim_at(sim, &world->catalog, sim->now + world->command.catalog_lag);
+	} else if (fact->kind == NODE_CLIENT) {
+		on_client_fact(world, sim->now, fact->client, fact->client_fact);
+	}
+	sim_at(sim, &world->timer, sim->now);
+}
+
+static void begin(struct world *world, struct command command)
+{
+	struct sim *sim = world->sim;
+
+	world->command = command;
+	world->outcome = (struct outcome){.has_result = false};
+	world->is_running = true;
+	sim->count.watched[PROTOCOL_GROUPS] = 0;
+	sim_start(sim, GUEST, false);
+	world->fetch = (struct catalog_fetch){.node = sim->node[GUEST].node, .started_at = sim->now};
+	group_client_init(&world->client, &world->fetch,
+		&(struct group_client_options){.query = {.kind = "group", .name = "log"},
+			.key = key_of(command.key),
+			.is_key_public = !command.key,
+			.connects_early = true,
+			.predict = predict,
+			.predict_self = &world->command});
+	sim_at(sim, &world->timer, sim->now);
+}
+
+static void settle(struct world *world)
+{
+	sim_run_until(world->sim, world->sim->now + SETTLE);
+}
+
+static struct outcome finish(struct world *world)
+{
+	settle(world);
+	assert_false(world->is_running);
+	sim_cancel(world->sim, &world->timer);
+	sim_cancel(world->sim, &world->catalog);
+	group_client_fini(&world->client);
+	sim_crash(world->sim, GUEST, false);
+	world->outcome.disclosed = world->sim->count.watched[PROTOCOL_GROUPS];
+	return world->outcome;
+}
+
+static struct outcome run(struct world *world, struct command command)
+{
+	begin(world, command);
+	return finish(world);
+}
+
+/* ---- the nodes ---- */
+
+/* Members with different values of voters_cap form different groups. */
+static void start_member(struct world *world, enum place place, uint8_t voters_cap, uint8_t expect)
+{
+	struct sim *sim = world->sim;
+	struct group_options options = {.terms = {.key = key_of(NULL), .timing = raft_timing_default, .voters_cap = voters_cap},
+		.state = log_state_new(),
+		.incarnation = (uint64_t)place + 1,
+		.expect = expect,
+		.wall_ahead = SIM_WALL_ZERO,
+		.durable = true, /* histories in memory would merge */
+		.seed = (uint64_t)place + 1};
+	struct group *group;
+
+	sim_start(sim, place, false);
+	options = node_group_options(sim->node[place].node, &options);
+	assert_int_equal(group_new(&options, NULL, sim->now, &group), OK);
+	assert_int_equal(node_group_adopt(sim->node[place].node, sim->now,
+				 &(struct node_group){.name = "log", .options = &options}, group),
+		OK);
+	sim_turn(sim, &sim->node[place]);
+	settle(world);
+}
+
+static void introduce(struct world *world, enum place place)
+{
+	sim_bootstrap(world->sim, place, BOOTSTRAP);
+	settle(world);
+}
+
+static void expect_result(struct outcome outcome, enum place member, uint64_t position)
+{
+	assert_true(outcome.has_result);
+	assert_int_equal(outcome.reason, OK);
+	assert_int_equal(outcome.member, member);
+	assert_int_equal(outcome.position, position);
+}
+
+static void write_at(struct world *world, enum place place, uint64_t count)
+{
+	for (uint64_t i = 1; i <= count; i++)
+		expect_result(run(world, (struct command){.seed = place, .request = &write_request}), place, i);
+}
+
+/* The member FIRST has one write, and knows the bootstrap node. */
+static int set_up(void **state)
+{
+	struct world *world = test_calloc(1, sizeof *world);
+	struct sim_options options = sim_defaults;
+
+	options.seed = 1;
+	options.places = PLACES;
+	options.latency_min = options.latency_max = TRIP / 2;
+	options.check_every = 1;
+	world->sim = sim_new(&options);
+	world->sim->fact = on_fact;
+	world->sim->observer = world;
+	world->sim->watch = bytes_of_text(SECRET);
+	world->sim->node[GUEST].is_guest = world->sim->node[GUEST].shares = true;
+	world->timer = (struct sim_event){.happen = on_timer, .subject = world};
+	world->catalog = (struct sim_event){.happen = on_catalog, .subject = world};
+	sim_start(world->sim, BOOTSTRAP, false);
+	start_member(world, FIRST, 5, 1);
+	introduce(world, FIRST);
+	write_at(world, FIRST, 1);
+	*state = world;
+	return 0;
+}
+
+static int tear_down(void **state)
+{
+	struct world *world = *state;
+
+	world->sim->fact = NULL;
+	sim_free(world->sim);
+	test_free(world);
+	return 0;
+}
+
+/* ---- round trips ---- */
+
+static void expect_trips(struct world *world, struct command command, msec trips)
+{
+	struct outcome outcome = run(world, command);
+
+	assert_true(outcome.has_result && outcome.reason == OK);
+	assert_int_equal(outcome.took, trips * TRIP);
+}
+
+static void a_read_takes_three_round_trips_at_a_member_and_six_through_a_bootstrap_node(void **state)
+{
+	expect_trips(*state, (struct command){.seed = FIRST, .request = &read_request}, 3);
+	expect_trips(*state, (struct command){.seed = BOOTSTRAP, .request = &read_request}, 6);
+}
+
+static void a_write_and_a_read_with_a_key_file_wait_for_the_proof(void **state)
+{
+	expect_trips(*state, (struct command){.seed = FIRST, .request = &write_request}, 4);
+	expect_trips(*state, (struct command){.seed = BOOTSTRAP, .request = &write_request}, 7);
+	expect_trips(*state, (struct command){.seed = FIRST, .request = &read_request, .key = "the key"}, 4);
+	expect_trips(*state, (struct command){.seed = BOOTSTRAP, .request = &read_request, .key = "the key"}, 7);
+}
+
+static void a_result_and_a_write_wait_for_a_slow_catalog(void **state)
+{
+	expect_trips(*state, (struct command){.seed = FIRST, .request = &read_request, .catalog_lag = 5 * TRIP}, 3 + 5);
+	expect_trips(*state, (struct command){.seed = FIRST, .request = &write_request, .catalog_lag = 5 * TRIP}, 4 + 5);
+}
+
+static void the_result_of_a_wrong_prediction_is_dropped(void **state)
+{
+	struct outcome outcome = run(*state,
+		(struct command){.seed = FIRST, .request = &read_request, .predicted = &secret_read});
+
+	expect_result(outcome, FIRST, 1);
+	assert_int_equal(outcome.took, 4 * TRIP);
+	assert_int_equal(outcome.disclosed, 1);
+	expect_result(run(*state, (struct command){.seed = FIRST, .request = &write_request, .predicted = &read_request}),
+		FIRST, 2);
+}
+
+/* ---- the choice of a member ---- */
+
+static void a_wrong_key_fails_and_discloses_no_request(void **state)
+{
+	for (int i = 0; i < 8; i++) {
+		struct outcome outcome = run(*state,
+			(struct command){.seed = i & 1 ? FIRST : BOOTSTRAP,
+				.request = i & 2 ? &secret_read : &write_request,
+				.key = "another key",
+				.catalog_lag = i & 4 ? 5 * TRIP : 0});
+
+		assert_false(outcome.has_result);
+		assert_int_equal(outcome.failure, GROUP_CLIENT_WRONG_KEY);
+		assert_int_equal(outcome.disclosed, 0);
+	}
+}
+
+static void two_groups_with_leaders_are_ambiguous_although_one_has_answered(void **state)
+{
+	struct world *world = *state;
+	struct outcome outcome;
+
+	start_member(world, SECOND, 3, 1);
+	introduce(world, SECOND);
+	for (int i = 0; i < 4; i++) {
+		outcome = run(world,
+			(struct command){.seed = FIRST,
+				.request = i & 1 ? &secret_read : &write_request,
+				.catalog_lag = i & 2 ? 5 * TRIP : 0});
+		assert_false(outcome.has_result);
+		assert_int_equal(outcome.failure, GROUP_CLIENT_NO_MEMBER);
+		assert_int_equal(world->client.found.outcome, FIND_AMBIGUOUS);
+		assert_int_equal(outcome.disclosed, i & 1);
+	}
+}
+
+static void of_two_groups_the_one_with_a_leader_answers(void **state)
+{
+	static const struct client_request local_read = {.kind = REQUEST_QUERY, .level = QUERY_LOCAL};
+
+	start_member(*state, SECOND, 3, 3);
+	introduce(*state, SECOND);
+	expect_result(run(*state, (struct command){.seed = SECOND, .request = &local_read, .catalog_lag = 5 * TRIP}), FIRST, 1);
+	expect_result(run(*state, (struct command){.seed = SECOND, .request = &write_request}), FIRST, 2);
+}
+
+/* The older history serves clients, although it has fewer writes. */
+static void of_two_conflicting_histories_only_the_serving_one_answers(void **state)
+{
+	struct world *world = *state;
+
+	start_member(world, SECOND, 5, 1);
+	write_at(world, SECOND, 3);
+	introduce(world, SECOND);
+	for (enum place seed = FIRST; seed <= BOOTSTRAP; seed++)
+		for (msec lag = 0; lag <= 5 * TRIP; lag += 5 * TRIP)
+			expect_result(run(world, (struct command){.seed = seed, .request = &read_request, .catalog_lag = lag}),
+				FIRST, 1);
+	expect_result(run(world, (struct command){.seed = SECOND, .request = &write_request}), FIRST, 2);
+	assert_true(world->client.is_redirected);
+}
+
+static void an_early_link_that_has_ended_is_dialled_again(void **state)
+{
+	struct world *world = *state;
+	struct sim *sim = world->sim;
+
+	begin(world, (struct command){.seed = FIRST, .request = &read_request, .catalog_lag = 5 * TRIP});
+	sim_run_until(sim, sim->now + 2 * TRIP + 1);
+	assert_non_null(world->client.early.link);
+	node_client_hang_up(world->fetch.node, world->client.early.link);
+	sim_turn(sim, &sim->node[GUEST]);
+	expect_result(finish(world), FIRST, 1);
+}
+
+#define SCENARIO(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		SCENARIO(a_read_takes_three_round_trips_at_a_member_and_six_through_a_bootstrap_node),
+		SCENARIO(a_write_and_a_read_with_a_key_file_wait_for_the_proof),
+		SCENARIO(a_result_and_a_write_wait_for_a_slow_catalog),
+		SCENARIO(the_result_of_a_wrong_prediction_is_dropped),
+		SCENARIO(a_wrong_key_fails_and_discloses_no_request),
+		SCENARIO(two_groups_with_leaders_are_ambiguous_although_one_has_answered),
+		SCENARIO(of_two_groups_the_one_with_a_leader_answers),
+		SCENARIO(of_two_conflicting_histories_only_the_serving_one_answers),
+		SCENARIO(an_early_link_that_has_ended_is_dialled_again),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

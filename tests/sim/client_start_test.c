@@ -138,7 +138,7 @@ static void begin(struct world *world, struct command command)
 	world->command = command;
 	world->outcome = (struct outcome){.has_result = false};
 	world->is_running = true;
-	sim->count.watched[PROTOCOL_GROUPS] = 0;
+	sim->count.watched_sent = 0;
 	sim_start(sim, GUEST, false);
 	world->fetch = (struct catalog_fetch){.node = sim->node[GUEST].node, .started_at = sim->now};
 	group_client_init(&world->client, &world->fetch,
@@ -164,7 +164,7 @@ static struct outcome finish(struct world *world)
 	sim_cancel(world->sim, &world->catalog);
 	group_client_fini(&world->client);
 	sim_crash(world->sim, GUEST, false);
-	world->outcome.disclosed = world->sim->count.watched[PROTOCOL_GROUPS];
+	world->outcome.disclosed = world->sim->count.watched_sent;
 	return world->outcome;
 }
 

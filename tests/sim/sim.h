@@ -102,6 +102,7 @@ struct sim_counters {
 	uint64_t stops_by_count, stops_by_record;   /* of members that held unprocessed records, by how they acknowledge */
 	uint64_t producer_stops;          /* graceful ones */
 	uint64_t watched[PROTOCOL_COUNT]; /* messages that contained sim.watch */
+	uint64_t watched_sent;            /* the same for all protocols, including those that were never delivered */
 };
 
 struct sim {

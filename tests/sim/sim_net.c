@@ -244,6 +244,11 @@ static void connection_close(struct sim *sim, struct sim_side *side, enum error 
 
 /* ---- arrivals ---- */
 
+static bool is_watched(const struct sim *sim, const struct blob *message)
+{
+	return sim->watch.size > 0 && memmem(blob_bytes(message).data, blob_size(message), sim->watch.data, sim->watch.size);
+}
+
 static void deliver_message(struct sim *sim, struct sim_end *end, struct item *item)
 {
 	struct sim_link *link = end->link;
@@ -253,7 +258,7 @@ static void deliver_message(struct sim *sim, struct sim_end *end, struct item *i
 
 	sim->count.messages[link->protocol]++;
 	sim->count.bytes[link->protocol] += bytes;
-	if (sim->watch.size > 0 && memmem(blob_bytes(item->blob).data, bytes, sim->watch.data, sim->watch.size))
+	if (is_watched(sim, item->blob))
 		sim->count.watched[link->protocol]++;
 	push(sim, other_end(end),
 		(struct item){.kind = ITEM_ACK, .bytes = bytes, .credit = node_credit_at_once(link->protocol)});
@@ -526,6 +531,7 @@ void sim_carry_out(struct sim *sim, struct sim_node *node, struct effect *effect
 	case EFFECT_SEND:
 		if (!end || end->fin_sent)
 			break;
+		sim->count.watched_sent += is_watched(sim, effect->payload);
 		send_message(sim, end, effect->payload);
 		break;
 	case EFFECT_CONSUMED:

@@ -45,8 +45,8 @@ struct group_client_options {
 	bool is_key_public;        /* see client.h */
 	bool connects_early;       /* open an early link; it should share the connection of the catalog request */
 	/*
-	 * Predicts the caller's first request to a group of these types, or returns false. Only reads are prefetched. out->bytes
-	 * is borrowed until the next call. It is not called after the first CLIENT_UP. NULL: no prefetch.
+	 * Predicts the caller's first request to a group of these types, or returns false. Only reads are prefetched.
+	 * out->bytes is borrowed until the next call. It is not called after the first CLIENT_UP. NULL: no prefetch.
 	 */
 	bool (*predict)(void *self, const char *types, struct client_request *out);
 	void *predict_self;

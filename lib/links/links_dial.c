@@ -8,6 +8,9 @@
  *
  * If all addresses fail, or none has answered after a second, the attempt also dials through relays (options.find_relays).
  *
+ * A handshake cannot migrate, so it hangs if a NAT changes our address meanwhile. After tuning.silent_max, an attempt therefore
+ * starts one of its handshakes again. This retry does not delay the failure of the attempt, unless it is answered.
+ *
  * An entry may claim up to 16 addresses, and nobody has verified them: they may be out of date, or a stranger's. Once a peer was
  * dialled at many in vain, an attempt tries the best one and a random other one, so that whoever lives there is left in peace.
  */
@@ -59,6 +62,7 @@ static void attempt_free(struct attempt *attempt)
 	ASSERT(list_is_empty(&attempt->waiting) && list_is_empty(&attempt->connections));
 	timers_cancel(quic_timers(attempt->links->quic), &attempt->alarm);
 	timers_cancel(quic_timers(attempt->links->quic), &attempt->relay_alarm);
+	timers_cancel(quic_timers(attempt->links->quic), &attempt->retry_alarm);
 	list_remove(&attempt->node);
 	memory_free(attempt);
 }
@@ -176,16 +180,56 @@ static void dial_relays(struct attempt *attempt)
 			note_failure(attempt, open_connection(attempt, &paths.address[i]));
 }
 
+static nsec silent_at(const struct links *links, nsec heard_at)
+{
+	return heard_at + (nsec)links->tuning.silent_max * NSEC_PER_MSEC;
+}
+
+/* Retries the handshake that was answered last, or else the first. */
+static void on_retry_due(struct alarm *alarm, nsec now)
+{
+	struct attempt *attempt = ALARM_OF(alarm, struct attempt, retry_alarm);
+	const struct quic_connection *best = NULL;
+
+	LIST_EACH(node, &attempt->connections) {
+		const struct quic_connection *quic = LIST_OF(node, struct connection, attempt_node)->quic;
+		if (!best || quic_heard_at(quic) > quic_heard_at(best))
+			best = quic;
+	}
+	if (!best || quic_is_local(best) || !is_wanted(attempt) || is_in_vain(attempt))
+		return;
+	if (now < silent_at(attempt->links, quic_heard_at(best))) {
+		timers_set(quic_timers(attempt->links->quic), alarm, silent_at(attempt->links, quic_heard_at(best)));
+		return;
+	}
+	const struct address address = quic_remote(best);
+	if (dial_one(attempt, &address) == OK)
+		LIST_OF(attempt->connections.prev, struct connection, attempt_node)->is_retry = true;
+}
+
+static void drop_unanswered_retry(struct attempt *attempt)
+{
+	if (list_is_empty(&attempt->connections) || attempt->connections.next != attempt->connections.prev)
+		return;
+	struct connection *last = LIST_OF(attempt->connections.next, struct connection, attempt_node);
+	if (!last->is_retry || quic_heard_at(last->quic) != 0)
+		return;
+	list_remove(&last->attempt_node);
+	last->attempt = NULL;
+	links_connection_end(last, ERROR_CANCELLED);
+}
+
 /* Repeats, because a relay may enter the catalog later. A peer that has completed the TLS handshake is only slow. */
 static void on_relays_due(struct alarm *alarm, nsec now)
 {
 	struct attempt *attempt = ALARM_OF(alarm, struct attempt, relay_alarm);
 
-	(void)now;
 	schedule_relays(attempt, attempt->links->tuning.relays_after);
-	LIST_EACH(node, &attempt->connections)
-		if (LIST_OF(node, struct connection, attempt_node)->ready)
+	LIST_EACH(node, &attempt->connections) {
+		const struct connection *connection = LIST_OF(node, struct connection, attempt_node);
+		if (connection->ready && now < silent_at(attempt->links, quic_heard_at(connection->quic)))
 			return;
+	}
 	dial_relays(attempt);
 }
 
@@ -276,6 +320,8 @@ static struct attempt *attempt_new(struct links *links, enum protocol protocol, 
 	attempt->alarm.fire = on_next_address;
 	attempt->relay_alarm.fire = on_relays_due;
 	schedule_relays(attempt, links->tuning.relays_after);
+	attempt->retry_alarm.fire = on_retry_due;
+	timers_set(quic_timers(links->quic), &attempt->retry_alarm, silent_at(links, uv_hrtime()));
 	attempt->dial.peer = dial->peer;
 	attempt->dial.process = dial->process;
 	return attempt;
@@ -432,6 +478,7 @@ void links_dial_failed(struct connection *connection, enum error reason)
 	connection->attempt = NULL;
 	list_remove(&connection->attempt_node);
 	note_failure(attempt, reason);
+	drop_unanswered_retry(attempt);
 	if (is_wanted(attempt))
 		dial_next(attempt);
 	else if (list_is_empty(&attempt->connections))

@@ -127,6 +127,7 @@ struct connection {
 	unsigned version;                /* of the protocols that both speak, once it is proven: see hello.h */
 	struct address seen;             /* where the peer sees us, if we dialled it and it says so; port 0: unknown */
 	struct address seen_from;        /* which address of ours that was; we may have moved since */
+	bool is_retry;                   /* it repeats a silent handshake of its attempt */
 	bool presented;                  /* our hello carried our entry: the peer lists us from now on */
 	bool faulted;                    /* whatever it still sends is ignored */
 	struct list node;
@@ -152,6 +153,7 @@ struct attempt {
 	struct dial dial;
 	size_t next;                     /* index of the address to try next */
 	struct list node;
+	struct alarm retry_alarm;        /* for a handshake that has fallen silent */
 	bool is_redial;                  /* it continues although no link waits */
 	struct list connections;         /* in progress */
 	struct list waiting;             /* links */

@@ -146,6 +146,33 @@ static void silence_alone_closes_nothing(void **state)
 	scene_fini(&scene);
 }
 
+static void rebind(void *self, const uv_buf_t *packet)
+{
+	struct translator *translator = self;
+
+	(void)packet;
+	translator->port = 1;
+	translator->deaf[0] = true;
+}
+
+/* The NAT changes the client's address as the server's first packet passes. */
+static void a_handshake_is_retried_after_a_nat_change(void **state)
+{
+	struct scene scene;
+
+	(void)state;
+	scene_init(&scene);
+	scene.client->links->tuning.silent_max = SILENT_MAX;
+	pair_run(&scene.pair, 50);
+	scene.translator.self = &scene.translator;
+	scene.translator.meddle = rebind;
+	const struct note *next = note_of(scene.client, connect_to(scene.client, PROTOCOL_GROUPS, &scene.through));
+	UNTIL(&scene.pair, next->linked || next->unlinked);
+	assert_true(next->linked);
+	assert_true(scene.client->links->handshakes > 1 && scene.translator.sent[1] > 0);
+	scene_fini(&scene);
+}
+
 static size_t packet_size(const struct side *side)
 {
 	const struct connection *connection = LIST_OF(side->links->connections.next, struct connection, node);
@@ -183,6 +210,7 @@ int main(void)
 		cmocka_unit_test(an_address_that_is_learned_later_is_dialled),
 		cmocka_unit_test(a_peer_whose_silence_began_later_also_closes),
 		cmocka_unit_test(silence_alone_closes_nothing),
+		cmocka_unit_test(a_handshake_is_retried_after_a_nat_change),
 		cmocka_unit_test(transfers_continue_when_the_path_mtu_falls),
 	};
 

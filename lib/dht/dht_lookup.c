@@ -7,11 +7,26 @@
 
 #include "base/check.h"
 
-void dht_lookup_begin(struct dht_lookup *lookup, const struct krpc_id *target)
+static bool is_awaited(const struct dht_node *node, msec now)
 {
+	return node->is_awaited && now - node->asked_at <= DHT_RESPONSE_WAIT;
+}
+
+void dht_lookup_begin(struct dht_lookup *lookup, msec now, const struct krpc_id *target)
+{
+	size_t before = memcmp(&lookup->target, target, sizeof *target) == 0 ? lookup->count : 0;
+
 	lookup->target = *target;
 	lookup->count = 0;
 	lookup->queries = 0;
+	for (size_t i = 0; i < before; i++) {
+		struct dht_node node = lookup->node[i];
+
+		if (node.state == DHT_STORING || !node.is_awaited || now - node.first_asked_at > DHT_RESPONSE_WAIT)
+			continue;
+		node.state = DHT_UNQUERIED;
+		lookup->node[lookup->count++] = node;
+	}
 }
 
 /* Compares the XOR distances of a and b to the target. */
@@ -83,6 +98,11 @@ static size_t first_unqueried(const struct dht_lookup *lookup)
 {
 	size_t near = 0;
 
+	/* If the remembered contacts are silent, do not try them all before the routers. */
+	if (dht_lookup_is_unanswered(lookup))
+		for (size_t i = 0; i < lookup->count; i++)
+			if (lookup->node[i].is_router && lookup->node[i].state == DHT_UNQUERIED)
+				return i;
 	for (size_t i = 0; i < lookup->count && near < DHT_NEAREST; i++) {
 		if (lookup->node[i].state == DHT_UNQUERIED)
 			return i;
@@ -100,7 +120,7 @@ static size_t count_pending(const struct dht_lookup *lookup)
 	return count;
 }
 
-const struct dht_node *dht_lookup_next(struct dht_lookup *lookup, msec now, uint32_t transaction)
+struct dht_node *dht_lookup_next(struct dht_lookup *lookup, msec now, uint32_t transaction)
 {
 	size_t first = first_unqueried(lookup);
 	struct dht_node *next = &lookup->node[first];
@@ -108,39 +128,54 @@ const struct dht_node *dht_lookup_next(struct dht_lookup *lookup, msec now, uint
 	if (first == lookup->count || lookup->queries == DHT_QUERIES_MAX || count_pending(lookup) >= DHT_CONCURRENCY)
 		return NULL;
 	next->state = DHT_PENDING;
+	if (!is_awaited(next, now)) {
+		next->transaction = transaction;
+		next->first_asked_at = now;
+	}
+	next->is_awaited = true;
 	next->asked_at = now;
-	next->transaction = transaction;
 	lookup->queries++;
 	return next;
 }
 
-struct dht_node *dht_lookup_match(struct dht_lookup *lookup, const struct address *at, uint32_t transaction)
+struct dht_node *dht_lookup_match(struct dht_lookup *lookup, msec now, const struct address *at, uint32_t transaction)
 {
 	for (size_t i = 0; i < lookup->count; i++) {
 		struct dht_node *node = &lookup->node[i];
 
-		if ((node->state == DHT_PENDING || node->state == DHT_TIMED_OUT) && node->transaction == transaction &&
-			address_equal(&node->contact.address, at))
+		if (is_awaited(node, now) && node->transaction == transaction && address_equal(&node->contact.address, at))
 			return node;
 	}
 	return NULL;
 }
 
-void dht_lookup_tick(struct dht_lookup *lookup, msec now)
+void dht_lookup_tick(struct dht_lookup *lookup, msec now, msec timeout)
 {
 	for (size_t i = 0; i < lookup->count; i++)
-		if (lookup->node[i].state == DHT_PENDING && now - lookup->node[i].asked_at >= DHT_TIMEOUT)
+		if (lookup->node[i].state == DHT_PENDING && now - lookup->node[i].asked_at >= timeout)
 			lookup->node[i].state = DHT_TIMED_OUT;
 }
 
-msec dht_lookup_deadline(const struct dht_lookup *lookup)
+msec dht_lookup_deadline(const struct dht_lookup *lookup, msec timeout)
 {
 	msec due = MSEC_NEVER;
 
 	for (size_t i = 0; i < lookup->count; i++)
 		if (lookup->node[i].state == DHT_PENDING)
-			due = msec_min(due, lookup->node[i].asked_at + DHT_TIMEOUT);
+			due = msec_min(due, lookup->node[i].asked_at + timeout);
 	return due;
+}
+
+bool dht_lookup_is_unanswered(const struct dht_lookup *lookup)
+{
+	bool has_timed_out = false;
+
+	for (size_t i = 0; i < lookup->count; i++) {
+		if (lookup->node[i].state == DHT_ANSWERED && !lookup->node[i].is_router)
+			return false;
+		has_timed_out |= lookup->node[i].state == DHT_TIMED_OUT;
+	}
+	return has_timed_out;
 }
 
 bool dht_lookup_is_over(const struct dht_lookup *lookup)

@@ -7,6 +7,9 @@
  *
  * Members that start together all find the slots empty, and only one write per slot survives. While they have no neighbour they
  * soon read again, and then connect to the member whose write won.
+ *
+ * libtorrent ignores a host for five minutes after 50 packets in 10 s. A read sends at most one packet per slot to a node, plus
+ * one if it is a router, plus a put. A token bucket for reads keeps that below PACKET_BURST + 10 s / PACKET_COST = 45.
  */
 #include "dht/dht_rendezvous.h"
 
@@ -29,6 +32,11 @@
 #define CHECK_AFTER 4000
 #define DIAL_WAIT 4000           /* a live peer is in our catalog by then */
 #define CLOCK_SKEW (HOUR / 6)    /* msec before midnight from which peers may be on the next day */
+#define PACKET_COST 400          /* msec */
+#define PACKET_BURST 20
+#define BUDGET_POLL 250          /* msec between attempts to read; meanwhile, another process may cache records */
+#define CACHE_HEAD_START 500
+#define TOKEN_REFRESH 270000     /* write tokens are valid for at least five minutes (BEP 5) */
 #define NO_SLOT SIZE_MAX
 
 struct slot {
@@ -45,19 +53,25 @@ struct dht_rendezvous {
 	struct dht *dht;
 	struct rng rng;
 	msec wall_offset;                    /* wall clock minus `now` */
-	enum { RENDEZVOUS_IDLE, RENDEZVOUS_READING, RENDEZVOUS_WAITING, RENDEZVOUS_WRITING } state;
-	msec due;			    /* of the next transition, while idle or waiting */
+	enum { RENDEZVOUS_IDLE, RENDEZVOUS_READING, RENDEZVOUS_WAITING, RENDEZVOUS_WRITING, RENDEZVOUS_REFRESHING } state;
+	msec due;       /* of the next transition, while idle or waiting */
 	msec backoff;
 	bool is_alone;
 	struct dial own;
-	msec own_at;			 /* time of the last or next read caused by a change of `own` */
+	msec own_at;    /* time of the last or next read caused by a change of `own` */
 	struct slot slot[DHT_RECORDS_MAX];   /* today's slots first */
-	size_t count;			/* slots in use */
+	size_t count;   /* slots in use */
 	size_t reading;                      /* lookups still running */
 	size_t dials;
 	size_t writing;
 	size_t answers;                      /* during the current read */
 	struct dht_rendezvous_state status;
+	msec spent_until;                    /* when the packet budget is full again */
+	msec first_read_at;                  /* no read starts earlier */
+	msec refresh_at;                     /* when to fetch new write tokens for our slot */
+	struct dial cached[DHT_RECORDS_MAX]; /* peers from the cache */
+	size_t cached_count, cached_dialled;
+	bool has_news;         /* the slots have changed since they were last saved */
 };
 
 _Static_assert(DHT_RECORDS_MAX == 2 * DHT_SLOTS, "near midnight, the boards of two days are read");
@@ -73,6 +87,8 @@ struct dht_rendezvous *dht_rendezvous_new(const struct dht_rendezvous_options *o
 	rendezvous->due = MSEC_NEVER; /* no routers yet */
 	rendezvous->backoff = ALONE_MIN;
 	rendezvous->is_alone = true;
+	rendezvous->status.silent_since = MSEC_NEVER;
+	rendezvous->spent_until = rendezvous->first_read_at = now;
 	rendezvous->own_at = now - CLAIM_EVERY;
 	return rendezvous;
 }
@@ -93,14 +109,14 @@ static msec wall_of(const struct dht_rendezvous *rendezvous, msec now)
 
 static void read_by(struct dht_rendezvous *rendezvous, msec due)
 {
-	if (rendezvous->state == RENDEZVOUS_IDLE && dht_routers(rendezvous->dht) > 0)
+	if ((rendezvous->state == RENDEZVOUS_IDLE || rendezvous->state == RENDEZVOUS_REFRESHING) &&
+		dht_has_nodes(rendezvous->dht))
 		rendezvous->due = msec_min(rendezvous->due, due);
 }
 
 void dht_rendezvous_add_router(struct dht_rendezvous *rendezvous, msec now, const struct address *router)
 {
-	dht_add_router(rendezvous->dht, router);
-	if (rendezvous->status.answers == 0)
+	if (dht_add_router(rendezvous->dht, router) && rendezvous->status.answers == 0)
 		read_by(rendezvous, now);
 }
 
@@ -118,17 +134,34 @@ void dht_rendezvous_set_alone(struct dht_rendezvous *rendezvous, msec now, bool 
 
 /* ---- reading ---- */
 
+static void look_up(struct dht_rendezvous *rendezvous, msec now, size_t number)
+{
+	const uint8_t salt = (uint8_t)('0' + number % DHT_SLOTS);
+
+	dht_get(rendezvous->dht, now, number, &rendezvous->slot[number].key.public_key, bytes_of(&salt, 1));
+	rendezvous->reading++;
+	rendezvous->refresh_at = now + TOKEN_REFRESH;
+}
+
+/* Takes the packets of a read from the budget. Returns false if it has too few. */
+static bool spend(struct dht_rendezvous *rendezvous, msec now, msec slots)
+{
+	msec until = msec_max(now, rendezvous->spent_until) + (slots + 2) * PACKET_COST;
+
+	if (until - now > (msec)PACKET_BURST * PACKET_COST)
+		return false;
+	rendezvous->spent_until = until;
+	return true;
+}
+
 static void read_day(struct dht_rendezvous *rendezvous, msec now, int64_t day)
 {
 	struct keypair key;
 
 	dht_record_key(rendezvous->options.crypto, &rendezvous->options.network, day, &key);
 	for (size_t i = 0; i < DHT_SLOTS; i++) {
-		const uint8_t salt = (uint8_t)('0' + i);
-
 		rendezvous->slot[rendezvous->count] = (struct slot){.day = day, .key = key};
-		dht_get(rendezvous->dht, now, rendezvous->count++, &key.public_key, bytes_of(&salt, 1));
-		rendezvous->reading++;
+		look_up(rendezvous, now, rendezvous->count++);
 	}
 	memory_wipe(&key, sizeof key);
 }
@@ -138,11 +171,17 @@ static void read_slots(struct dht_rendezvous *rendezvous, msec now)
 {
 	msec wall = wall_of(rendezvous, now);
 	int64_t today = wall / DHT_DAY, before = (wall - HOUR) / DHT_DAY, after = (wall + CLOCK_SKEW) / DHT_DAY;
+	bool is_near_midnight = before != today || after != today;
 
+	if (now < rendezvous->first_read_at || !spend(rendezvous, now, is_near_midnight ? DHT_RECORDS_MAX : DHT_SLOTS)) {
+		rendezvous->due = now + BUDGET_POLL;
+		return;
+	}
 	rendezvous->state = RENDEZVOUS_READING;
+	rendezvous->status.silent_since = msec_min(rendezvous->status.silent_since, now);
 	rendezvous->count = rendezvous->reading = rendezvous->dials = rendezvous->answers = 0;
 	read_day(rendezvous, now, today);
-	if (before != today || after != today)
+	if (is_near_midnight)
 		read_day(rendezvous, now, before != today ? before : after);
 }
 
@@ -158,6 +197,8 @@ static void on_item(struct dht_rendezvous *rendezvous, msec now, struct slot *sl
 	struct bytes sealed;
 	struct dht_record record;
 
+	rendezvous->has_news = true;
+	slot->has_record = false; /* a withdrawal replaces the older record that another node returned */
 	if (!bencode_string(item->value, &sealed) || !dht_record_open(&rendezvous->options.network, slot->day, sealed, &record))
 		return;
 	slot->has_record = !is_stale(rendezvous, now, &record);
@@ -187,6 +228,10 @@ static bool is_ours(const struct dht_rendezvous *rendezvous, const struct dht_re
 
 bool dht_rendezvous_next_dial(struct dht_rendezvous *rendezvous, struct dial *out)
 {
+	if (rendezvous->cached_dialled < rendezvous->cached_count) {
+		*out = rendezvous->cached[rendezvous->cached_dialled++];
+		return true;
+	}
 	for (size_t i = 0; i < rendezvous->count && rendezvous->dials < DHT_DIALS_MAX; i++) {
 		struct slot *slot = &rendezvous->slot[i];
 
@@ -320,6 +365,7 @@ static bool withdraw(struct dht_rendezvous *rendezvous, msec now)
 		!may_write(&rendezvous->slot[number], dht_item(rendezvous->dht, number)))
 		return false;
 	rendezvous->slot[number].has_record = rendezvous->status.is_listed = false;
+	rendezvous->has_news = true;
 	rendezvous->writing = NO_SLOT;
 	rendezvous->state = RENDEZVOUS_WRITING;
 	nothing.sequence = dht_item(rendezvous->dht, number)->sequence + 1;
@@ -356,6 +402,7 @@ static void decide(struct dht_rendezvous *rendezvous, msec now, bool may_replace
 static void finish_reading(struct dht_rendezvous *rendezvous, msec now)
 {
 	rendezvous->status.read++;
+	rendezvous->has_news |= rendezvous->answers > 0;
 	rendezvous->status.answers = rendezvous->answers;
 	rendezvous->status.records = 0;
 	for (size_t i = 0; i < rendezvous->count; i++)
@@ -372,10 +419,26 @@ static void finish_writing(struct dht_rendezvous *rendezvous, msec now, bool is_
 		struct slot *slot = &rendezvous->slot[rendezvous->writing];
 
 		slot->has_record = is_stored;
+		rendezvous->has_news = true;
 		rendezvous->status.is_listed = is_stored && is_current(rendezvous, now, &slot->record);
 	}
 	go_idle(rendezvous, now);
 	read_by(rendezvous, now + rng_jitter(&rendezvous->rng, CHECK_AFTER, 50));
+}
+
+/* A process that exits has no time for a lookup, so a published member keeps the write tokens for its withdrawal fresh. */
+static msec refresh_deadline(const struct dht_rendezvous *rendezvous)
+{
+	bool is_published = rendezvous->status.is_listed && find_own(rendezvous) != NO_SLOT;
+
+	return rendezvous->state == RENDEZVOUS_IDLE && is_published ? rendezvous->refresh_at : MSEC_NEVER;
+}
+
+static void finish_refreshing(struct dht_rendezvous *rendezvous, msec now)
+{
+	rendezvous->state = RENDEZVOUS_IDLE;
+	if (find_own(rendezvous) == NO_SLOT || rendezvous->own.count == 0)
+		read_by(rendezvous, now);
 }
 
 static void handle_facts(struct dht_rendezvous *rendezvous, msec now)
@@ -392,7 +455,11 @@ static void handle_facts(struct dht_rendezvous *rendezvous, msec now)
 		case DHT_LOOKUP_DONE:
 			slot->is_known = fact.count > 0;
 			rendezvous->answers += fact.count;
-			if (--rendezvous->reading == 0)
+			if (--rendezvous->reading > 0)
+				break;
+			if (rendezvous->state == RENDEZVOUS_REFRESHING)
+				finish_refreshing(rendezvous, now);
+			else
 				finish_reading(rendezvous, now);
 			break;
 		case DHT_STORED:
@@ -423,6 +490,64 @@ void dht_rendezvous_set_own(struct dht_rendezvous *rendezvous, msec now, const s
 	read_by(rendezvous, rendezvous->own_at);
 }
 
+/* ---- the cache ---- */
+
+static void add_cached(struct dht_rendezvous *rendezvous, msec now, const struct dht_record *record)
+{
+	if (rendezvous->cached_count == DHT_RECORDS_MAX || is_stale(rendezvous, now, record) || is_ours(rendezvous, record))
+		return;
+	for (size_t i = 0; i < rendezvous->cached_count; i++)
+		if (id_equal(&rendezvous->cached[i].peer, &record->dial.peer))
+			return;
+	if (rendezvous->options.prefers_cache && rendezvous->cached_count == 0)
+		rendezvous->first_read_at = now + CACHE_HEAD_START;
+	rendezvous->cached[rendezvous->cached_count++] = record->dial;
+}
+
+void dht_rendezvous_load(struct dht_rendezvous *rendezvous, msec now, const struct dht_cache *cache)
+{
+	msec wall = wall_of(rendezvous, now);
+
+	/* A later time means that the clock was set back. */
+	if (cache->spent_until > wall && cache->spent_until - wall <= 2 * (msec)PACKET_BURST * PACKET_COST)
+		rendezvous->spent_until = msec_max(rendezvous->spent_until, now + (cache->spent_until - wall));
+	if (rendezvous->count > 0)
+		return;
+	for (size_t i = 0; i < cache->contact_count; i++)
+		dht_add_contact(rendezvous->dht, &cache->contact[i]);
+	for (size_t i = 0; i < cache->record_count; i++)
+		add_cached(rendezvous, now, &cache->record[i]);
+	read_by(rendezvous, now);
+}
+
+static void save_record(struct dht_cache *cache, const struct dht_record *record)
+{
+	for (size_t i = 0; i < cache->record_count; i++)
+		if (id_equal(&cache->record[i].dial.peer, &record->dial.peer))
+			return;
+	if (cache->record_count < DHT_RECORDS_MAX)
+		cache->record[cache->record_count++] = *record;
+}
+
+void dht_rendezvous_save(struct dht_rendezvous *rendezvous, msec now, struct dht_cache *cache)
+{
+	const struct dht_cache before = *cache;
+
+	cache->spent_until = msec_max(0, wall_of(rendezvous, rendezvous->spent_until));
+	if (!rendezvous->has_news)
+		return;
+	rendezvous->has_news = false;
+	cache->contact_count = dht_contacts(rendezvous->dht, cache->contact);
+	cache->record_count = 0;
+	for (size_t i = 0; i < rendezvous->count; i++)
+		if (rendezvous->slot[i].has_record)
+			save_record(cache, &rendezvous->slot[i].record);
+	/* An unfinished read does not show that the other records are gone. */
+	for (size_t i = 0; i < before.record_count && rendezvous->state == RENDEZVOUS_READING; i++)
+		if (!is_stale(rendezvous, now, &before.record[i]))
+			save_record(cache, &before.record[i]);
+}
+
 /* ---- events ---- */
 
 void dht_rendezvous_received(struct dht_rendezvous *rendezvous, msec now, const struct address *from, struct bytes packet)
@@ -435,6 +560,11 @@ void dht_rendezvous_tick(struct dht_rendezvous *rendezvous, msec now)
 {
 	dht_tick(rendezvous->dht, now);
 	handle_facts(rendezvous, now);
+	if (rendezvous->due > now && refresh_deadline(rendezvous) <= now) {
+		rendezvous->state = RENDEZVOUS_REFRESHING;
+		look_up(rendezvous, now, find_own(rendezvous));
+		handle_facts(rendezvous, now);
+	}
 	if (rendezvous->due > now)
 		return;
 	if (rendezvous->state == RENDEZVOUS_IDLE)
@@ -447,8 +577,9 @@ void dht_rendezvous_tick(struct dht_rendezvous *rendezvous, msec now)
 msec dht_rendezvous_deadline(const struct dht_rendezvous *rendezvous)
 {
 	bool is_waiting = rendezvous->state == RENDEZVOUS_IDLE || rendezvous->state == RENDEZVOUS_WAITING;
+	msec due = msec_min(dht_deadline(rendezvous->dht), refresh_deadline(rendezvous));
 
-	return msec_min(dht_deadline(rendezvous->dht), is_waiting ? rendezvous->due : MSEC_NEVER);
+	return msec_min(due, is_waiting ? rendezvous->due : MSEC_NEVER);
 }
 
 struct dht *dht_rendezvous_client(const struct dht_rendezvous *rendezvous)
@@ -460,6 +591,9 @@ struct dht_rendezvous_state dht_rendezvous_state(const struct dht_rendezvous *re
 {
 	struct dht_rendezvous_state state = rendezvous->status;
 
+	if (dht_has_responded(rendezvous->dht))
+		state.silent_since = MSEC_NEVER;
+	state.has_news = rendezvous->has_news;
 	state.is_reachable = rendezvous->own.count > 0;
 	return state;
 }

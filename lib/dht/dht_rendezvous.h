@@ -8,11 +8,10 @@
 #ifndef DHT_DHT_RENDEZVOUS_H
 #define DHT_DHT_RENDEZVOUS_H
 
-#include "dht/dht.h"
-#include "dht/dht_record.h"
+#include "dht/dht_cache.h"
 
 #define DHT_SLOTS 4
-#define DHT_DIALS_MAX 3        /* per read; any past holder of the network secret can write records */
+#define DHT_DIALS_MAX 16       /* per read: every slot, and once more if a newer record arrives */
 
 struct dht_rendezvous;
 
@@ -21,6 +20,7 @@ struct dht_rendezvous_options {
 	const struct crypto *crypto; /* borrowed */
 	const struct log *log;       /* borrowed */
 	uint64_t seed;
+	bool prefers_cache;          /* cached records get a head start over the first read; for short commands */
 };
 
 struct dht_rendezvous *dht_rendezvous_new(const struct dht_rendezvous_options *options, msec now, msec wall);
@@ -35,12 +35,16 @@ void dht_rendezvous_set_own(struct dht_rendezvous *rendezvous, msec now, const s
 void dht_rendezvous_set_alone(struct dht_rendezvous *rendezvous, msec now, bool is_alone);
 
 /* The owner iterates over the records, reports which peers are already members, and then takes the peers to dial. */
-#define DHT_RECORDS_MAX DHT_LOOKUPS_MAX
 const struct dht_record *dht_rendezvous_record(const struct dht_rendezvous *rendezvous, size_t number); /* NULL: empty */
 void dht_rendezvous_set_member(struct dht_rendezvous *rendezvous, msec now, size_t number, bool is_member);
 bool dht_rendezvous_next_dial(struct dht_rendezvous *rendezvous, struct dial *out);
 
-/* Withdraws our record if it is recent; write tokens last a few minutes. Afterwards, only send the remaining packets. */
+/* Exchanges state with the host's other processes. To share the packet budget, the owner locks the cache, loads it, calls
+ * dht_rendezvous_tick and saves it. Until the first read begins, cached records are dialled too. */
+void dht_rendezvous_load(struct dht_rendezvous *rendezvous, msec now, const struct dht_cache *cache);
+void dht_rendezvous_save(struct dht_rendezvous *rendezvous, msec now, struct dht_cache *cache); /* updates a loaded cache */
+
+/* Withdraws our record. Afterwards, only send the remaining packets. */
 void dht_rendezvous_leave(struct dht_rendezvous *rendezvous, msec now);
 
 void dht_rendezvous_received(struct dht_rendezvous *rendezvous, msec now, const struct address *from, struct bytes packet);
@@ -55,6 +59,8 @@ struct dht_rendezvous_state {
 	size_t records;      /* published by other members */
 	bool is_listed;      /* our record is published */
 	bool is_reachable;   /* we have an address to publish */
+	msec silent_since;   /* start of the first read, until a DHT node responds; otherwise MSEC_NEVER */
+	bool has_news;       /* the cache should be saved */
 };
 struct dht_rendezvous_state dht_rendezvous_state(const struct dht_rendezvous *rendezvous);
 

@@ -101,8 +101,11 @@ void krpc_get_item(struct buffer *out, const struct krpc_sender *sender, const s
 void krpc_put_item(struct buffer *out, const struct krpc_sender *sender, struct bytes token, struct bytes salt,
 	const struct krpc_item *item)
 {
-	bencode_put_raw(out, "d1:ad3:cas");
-	bencode_put_integer(out, item->cas);
+	bencode_put_raw(out, "d1:ad");
+	if (item->cas != 0) {
+		bencode_put_text(out, "cas");
+		bencode_put_integer(out, item->cas);
+	}
 	put_sender(out, sender);
 	bencode_put_text(out, "k");
 	bencode_put_string(out, bytes_of(item->key.byte, ID_SIZE));

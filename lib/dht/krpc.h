@@ -31,7 +31,7 @@ struct krpc_item {
 	int64_t sequence;
 	struct bytes value;   /* bencoded; size 0: there is no item. Borrowed */
 	struct signature signature;
-	int64_t cas;          /* for a put: the sequence number that a stored item must have; 0: none may exist */
+	int64_t cas;          /* for a put: the sequence number that a stored item must have; 0: no condition */
 };
 
 struct krpc_id krpc_target(const struct id *key, struct bytes salt);
@@ -52,12 +52,12 @@ void krpc_put_item(struct buffer *out, const struct krpc_sender *sender, struct 
 
 struct krpc_response {
 	uint32_t transaction;
-	bool is_error;           /* if set, the fields below are empty */
+	bool is_error; /* if set, the fields below are empty */
 	struct krpc_id id;
-	struct address seen;     /* source address of our query; port 0: not reported */
-	struct bytes token;      /* for krpc_put_item; size 0: none. Borrowed, as are the nodes */
-	struct bytes nodes;      /* for krpc_next_node */
-	struct krpc_item item;   /* not verified */
+	struct address seen; /* source address of our query; port 0: not reported */
+	struct bytes token; /* for krpc_put_item; size 0: none. Borrowed, as are the nodes */
+	struct bytes nodes; /* for krpc_next_node */
+	struct krpc_item item; /* not verified */
 };
 
 bool krpc_read(struct bytes packet, struct krpc_response *out); /* false: not a valid response */

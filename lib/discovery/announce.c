@@ -377,6 +377,13 @@ void announce_move_bootstrap(struct announce *announce, msec now, size_t number,
 	announce_contacts_move(announce, number, dial, out);
 }
 
+void announce_resolved(struct announce *announce, msec now, size_t number, struct announce_addresses list, struct outbox *out)
+{
+	ASSERT(list.count > 0);
+	advance(announce, now);
+	announce_names_resolved(announce, number, list, out);
+}
+
 static bool is_busy_with(const struct announce *announce, const struct dial *dial)
 {
 	if (id_is_zero(&dial->peer))

@@ -88,6 +88,15 @@ size_t announce_add_bootstrap(struct announce *announce, msec now, const struct 
 bool announce_misses_bootstrap(const struct announce *announce, size_t number);
 /* It has other addresses. If it is missed, it is dialled there at once. */
 void announce_move_bootstrap(struct announce *announce, msec now, size_t number, const struct dial *dial, struct outbox *out);
+/*
+ * Reports a lookup of a bootstrap peer that was given as a host name without a peer id. Dials up to 16 random addresses at which
+ * no current member has answered. The addresses are copied; there must be at least one, and no duplicates.
+ */
+struct announce_addresses {
+	const struct address *address;
+	size_t count;
+};
+void announce_resolved(struct announce *announce, msec now, size_t number, struct announce_addresses list, struct outbox *out);
 
 /* Dials a peer once, without a retry, because it is probably there: one on the same host, for example. */
 void announce_add_hint(struct announce *announce, msec now, const struct dial *dial, struct outbox *out);

@@ -22,7 +22,7 @@ static bool is_self(const struct announce *announce, const struct id *peer)
 }
 
 /* Nothing to do: the contact is a neighbour, whoever dialled, or it turned out to be this node. */
-static bool is_satisfied(const struct announce *announce, const struct contact *contact)
+bool announce_contacts_is_satisfied(const struct announce *announce, const struct contact *contact)
 {
 	if (id_is_zero(&contact->answered))
 		return false;
@@ -33,9 +33,14 @@ static bool is_satisfied(const struct announce *announce, const struct contact *
 	       catalog_find(announce->catalog, &contact->answered) != NULL;
 }
 
+bool announce_contacts_is_promising(const struct contact *contact)
+{
+	return !contact->is_lost && contact->name == NULL;
+}
+
 static bool waits_for_dial(const struct announce *announce, const struct contact *contact)
 {
-	return contact->link == 0 && contact->kind == CONTACT_BOOTSTRAP && !is_satisfied(announce, contact);
+	return contact->link == 0 && contact->kind == CONTACT_BOOTSTRAP && !announce_contacts_is_satisfied(announce, contact);
 }
 
 void announce_contacts_add(struct announce *announce, enum contact_kind kind, const struct dial *dial)
@@ -64,7 +69,7 @@ size_t announce_contacts_add_bootstrap(struct announce *announce, const struct d
 }
 
 /* Bootstrap peers are never removed, so the order in which they were added numbers them. */
-static struct contact *bootstrap_of(const struct announce *announce, size_t number)
+struct contact *announce_contacts_bootstrap(const struct announce *announce, size_t number)
 {
 	size_t at = 0;
 
@@ -77,12 +82,12 @@ static struct contact *bootstrap_of(const struct announce *announce, size_t numb
 
 bool announce_misses_bootstrap(const struct announce *announce, size_t number)
 {
-	return !is_satisfied(announce, bootstrap_of(announce, number));
+	return !announce_contacts_is_satisfied(announce, announce_contacts_bootstrap(announce, number));
 }
 
 void announce_contacts_move(struct announce *announce, size_t number, const struct dial *dial, struct outbox *out)
 {
-	struct contact *contact = bootstrap_of(announce, number);
+	struct contact *contact = announce_contacts_bootstrap(announce, number);
 	const struct announce_link *link = number_table_get(&announce->links, contact->link);
 
 	contact->dial = *dial;
@@ -185,6 +190,7 @@ void announce_contacts_unlinked(struct announce *announce, struct contact *conta
 
 	ASSERT(contact->link != 0);
 	contact->link = 0;
+	announce_names_unlinked(contact);
 	if (contact->kind != CONTACT_ONCE)
 		return;
 	while (announce->contact[at] != contact) {
@@ -340,7 +346,7 @@ msec announce_contacts_deadline(const struct announce *announce)
 	for (size_t i = 0; i < announce->contact_count; i++) {
 		const struct contact *contact = announce->contact[i];
 		bool may_be_redrawn = draws && contact->kind == CONTACT_DRAWN && contact->link == 0 &&
-			!is_satisfied(announce, contact);
+			!announce_contacts_is_satisfied(announce, contact);
 
 		if (may_be_redrawn)
 			due = msec_min(
@@ -359,8 +365,10 @@ void announce_contacts_init(struct announce *announce)
 
 void announce_contacts_free(struct announce *announce)
 {
-	for (size_t i = 0; i < announce->contact_count; i++)
+	for (size_t i = 0; i < announce->contact_count; i++) {
+		memory_free(announce->contact[i]->address);
 		memory_free(announce->contact[i]);
+	}
 	memory_free(announce->contact);
 }
 

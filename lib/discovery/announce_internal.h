@@ -7,6 +7,7 @@
  *     announce_doubts.c     pings, probes, suspicions, with suspicion.[ch]
  *     announce_links.c      links and neighbours
  *     announce_contacts.c   whom to dial, and when
+ *     announce_names.c      host names with several addresses
  *     announce_strangers.c  the lost, and mixing
  */
 #ifndef DISCOVERY_ANNOUNCE_INTERNAL_H
@@ -36,6 +37,9 @@ struct contact {
 	bool is_urgent;          /* may take a neighbour's place: the end of a joining walk, the lost, early mixing */
 	bool is_lost;            /* one of announce.lost: it may not exist any more */
 	bool is_probe;           /* dialled only to see whether it answers; not kept unless there is room */
+	struct name_address *address;   /* a bootstrap peer given by name: all its addresses, sorted */
+	size_t address_count;
+	struct contact *name;    /* the bootstrap contact of which this one tries a single address; NULL: none */
 };
 
 enum announce_link_state { LINK_DIALLING, LINK_WAITING, LINK_UP, LINK_CLOSING };
@@ -82,7 +86,7 @@ struct announce {
 
 	struct number_table links;       /* link id -> struct announce_link, ours and theirs */
 	struct id_table neighbours;      /* peer -> struct announce_link, the one that is LINK_UP */
-	size_t dialling;                 /* links in LINK_DIALLING, without those to the lost */
+	size_t dialling;                 /* links in LINK_DIALLING, of promising contacts */
 	struct contact **contact;        /* in the order they were added */
 	size_t contact_count;
 	size_t contact_capacity;
@@ -170,6 +174,10 @@ void announce_links_check(const struct announce *announce);
 void announce_contacts_init(struct announce *announce);
 void announce_contacts_add(struct announce *announce, enum contact_kind kind, const struct dial *dial);
 size_t announce_contacts_add_bootstrap(struct announce *announce, const struct dial *dial);   /* returns its number */
+struct contact *announce_contacts_bootstrap(const struct announce *announce, size_t number);
+bool announce_contacts_is_satisfied(const struct announce *announce, const struct contact *contact);
+/* Whether its dial counts in announce.dialling. Dials that often fail must not keep us from dialling members. */
+bool announce_contacts_is_promising(const struct contact *contact);
 void announce_contacts_move(struct announce *announce, size_t number, const struct dial *dial, struct outbox *out);
 void announce_contacts_tick(struct announce *announce, struct outbox *out);   /* dials the contacts that are due */
 msec announce_contacts_deadline(const struct announce *announce);
@@ -188,6 +196,11 @@ void announce_contacts_unlinked(struct announce *announce, struct contact *conta
 void announce_contacts_departed(struct announce *announce, const struct id *peer);
 void announce_contacts_free(struct announce *announce);
 void announce_contacts_check(const struct announce *announce);
+
+/* announce_names.c */
+void announce_names_resolved(struct announce *announce, size_t number, struct announce_addresses list, struct outbox *out);
+void announce_names_answered(struct announce *announce, struct contact *contact);   /* after contact->answered was set */
+void announce_names_unlinked(const struct contact *contact);
 
 /* announce_strangers.c */
 void announce_strangers_init(struct announce *announce);

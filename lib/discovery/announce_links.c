@@ -40,7 +40,7 @@ void announce_links_dial(struct announce *announce, struct contact *contact, str
 	ASSERT(!announce->options.guest);
 	contact->link = outbox_connect(out, &contact->dial);
 	link_new(announce, contact->link, contact)->state = LINK_DIALLING;
-	announce->dialling += !contact->is_lost;
+	announce->dialling += announce_contacts_is_promising(contact);
 }
 
 static void log_link(const struct announce *announce, const char *what, const struct id *peer, enum error reason)
@@ -150,9 +150,10 @@ void announce_links_linked(struct announce *announce, const struct link *opened,
 		link = link_new(announce, opened->id, NULL);
 	} else {
 		ASSERT(link->state == LINK_DIALLING);
-		announce->dialling -= !link->contact->is_lost;
+		announce->dialling -= announce_contacts_is_promising(link->contact);
 		announce_contacts_succeeded(announce);
 		link->contact->answered = opened->peer;
+		announce_names_answered(announce, link->contact);
 	}
 	link->link.peer = opened->peer;
 	link->state = LINK_WAITING;
@@ -173,7 +174,7 @@ static void dial_failed(
 	struct contact *contact = link->contact;
 
 	ASSERT(contact != NULL);
-	announce->dialling -= !contact->is_lost;
+	announce->dialling -= announce_contacts_is_promising(contact);
 	announce_contacts_unanswered(announce, contact);
 	announce_strangers_dial_failed(announce, contact, reason);
 	if (!id_is_zero(&contact->answered))
@@ -363,7 +364,7 @@ void announce_links_check(const struct announce *announce)
 		if (link->state == LINK_UP)
 			ASSERT(id_table_get(&announce->neighbours, &link->link.peer) == link);
 		up += link->state == LINK_UP;
-		dialling += link->state == LINK_DIALLING && !link->contact->is_lost;
+		dialling += link->state == LINK_DIALLING && announce_contacts_is_promising(link->contact);
 	}
 	ASSERT(up == announce->neighbours.count);
 	ASSERT(dialling == announce->dialling);

@@ -12,9 +12,11 @@
 #include "os/host.h"
 #include "keys/key.h"
 #include "os/needs.h"
+#include "locate/dht_file.h"
 #include "locate/resolve.h"
 
 #define HANDLES 2
+#define RESOLVE_EVERY 600000 /* msec between lookups of the routers; also after each read without a response */
 
 struct dht_loop {
 	struct dht_loop_options options;
@@ -24,7 +26,10 @@ struct dht_loop {
 	unsigned closed;                   /* how many of the two handles are closed */
 	struct resolver *resolver;         /* for the routers; NULL: they are numeric */
 	char *routers;
+	struct id scope;                   /* of the cache */
+	unsigned reads;                    /* completed reads, as last seen */
 	bool is_alone, has_warned;
+	bool has_cache;                    /* the last attempt to open it succeeded */
 	char packet[DHT_PACKET_MAX + 1];   /* longer packets are truncated and dropped */
 };
 
@@ -68,13 +73,41 @@ static void send_packets(struct dht_loop *dht)
 	}
 }
 
+/* Runs `step`, which may be NULL, with the host's cache locked. */
+static void share(struct dht_loop *dht, void (*step)(struct dht_rendezvous *rendezvous, msec now))
+{
+	struct dht_file file;
+	bool is_open = dht_file_open(&file, &dht->options.network, &dht->scope);
+
+	if (is_open) {
+		struct dht_cache usable = file.cache;
+
+		if (dht->options.role == DHT_LOOP_CHECK)
+			usable.record_count = usable.contact_count = 0;
+		dht_rendezvous_load(dht->rendezvous, now_of(dht), &usable);
+	}
+	if (step)
+		step(dht->rendezvous, now_of(dht));
+	if (is_open) {
+		dht_rendezvous_save(dht->rendezvous, now_of(dht), &file.cache);
+		dht_file_close(&file);
+	}
+	dht->has_cache = is_open;
+}
+
 static void on_timer(uv_timer_t *timer);
 
 static void settle(struct dht_loop *dht)
 {
+	const struct dht_rendezvous_state state = dht_rendezvous_state(dht->rendezvous);
 	struct dial dial;
 	msec due;
 
+	if (state.has_news && dht->has_cache)
+		share(dht, NULL);
+	if (state.read != dht->reads && state.answers == 0 && dht->resolver)
+		resolve_again(dht->resolver);
+	dht->reads = state.read;
 	update_rendezvous(dht);
 	while (dht_rendezvous_next_dial(dht->rendezvous, &dial))
 		dht->options.found(dht->options.self, &dial);
@@ -90,7 +123,7 @@ static void on_timer(uv_timer_t *timer)
 {
 	struct dht_loop *dht = timer->data;
 
-	dht_rendezvous_tick(dht->rendezvous, now_of(dht));
+	share(dht, dht_rendezvous_tick);
 	settle(dht);
 }
 
@@ -191,16 +224,37 @@ static int bind_socket(struct dht_loop *dht)
 	return uv_udp_bind(&dht->socket, (const struct sockaddr *)&storage, 0);
 }
 
+/* Contacts from other routers may belong to another DHT, and a node on loopback must not use those of other hosts. */
+static struct id scope_of(const struct dht_loop *dht)
+{
+	struct id key = id_derive(&dht->options.network,
+		bytes_of_text(address_is_loopback(&dht->options.bound) ? "dht-cache-loopback" : "dht-cache"));
+
+	return id_keyed(&key, bytes_of_text(dht->routers));
+}
+
+static bool start(struct dht_loop *dht)
+{
+	if (resolve_peer(dht->options.loop, dht->routers, &ops, dht, &dht->resolver) != OK)
+		return false;
+	if (dht->resolver)
+		resolve_every(dht->resolver, RESOLVE_EVERY);
+	uv_timer_start(&dht->timer, on_timer, 0, 0); /* the cache does not wait for DNS */
+	return true;
+}
+
 struct dht_loop *dht_loop_open(const struct dht_loop_options *options, const char **why)
 {
 	struct dht_rendezvous_options rendezvous = {.network = options->network,
 		.crypto = &crypto_ed25519,
-		.log = options->log};
+		.log = options->log,
+		.prefers_cache = options->role == DHT_LOOP_CLIENT};
 	struct dht_loop *dht = memory_new(sizeof *dht);
 	int failed;
 
 	dht->options = *options;
 	dht->routers = copy_routers(options->routers);
+	dht->scope = scope_of(dht);
 	dht->is_alone = true;
 	key_entropy(&rendezvous.seed, sizeof rendezvous.seed);
 	dht->rendezvous = dht_rendezvous_new(&rendezvous, now_of(dht), host_wall());
@@ -212,7 +266,7 @@ struct dht_loop *dht_loop_open(const struct dht_loop_options *options, const cha
 		failed = uv_udp_recv_start(&dht->socket, on_alloc, on_packet);
 	if (failed != 0)
 		*why = uv_strerror(failed);
-	else if (resolve_peer(options->loop, dht->routers, &ops, dht, &dht->resolver) == OK)
+	else if (start(dht))
 		return dht;
 	else
 		*why = "MOSAIK_DHT_ROUTERS is not a list of HOST:PORT";
@@ -251,9 +305,11 @@ void dht_loop_leave(struct dht_loop *dht)
 {
 	if (!dht)
 		return;
+	resolve_cancel(dht->resolver);
+	dht->resolver = NULL;
 	uv_timer_stop(&dht->timer);
 	uv_udp_recv_stop(&dht->socket);
-	dht_rendezvous_leave(dht->rendezvous, now_of(dht));
+	share(dht, dht_rendezvous_leave);
 	send_packets(dht);
 }
 
@@ -267,7 +323,7 @@ struct dht_rendezvous_state dht_loop_state(const struct dht_loop *dht)
 
 /* ---- one-shot search ---- */
 
-#define SEARCH_TIMEOUT 10000 /* msec */
+#define SEARCH_TIMEOUT 20000 /* msec */
 
 static void no_addresses(void *self, const struct address *seen, struct dial *out)
 {
@@ -288,6 +344,11 @@ static void on_found(void *self, const struct dial *dial)
 {
 	struct dht_search *search = self;
 
+	for (size_t i = 0; i < search->count; i++)
+		if (id_equal(&search->found[i].peer, &dial->peer)) {
+			search->found[i] = *dial;
+			return;
+		}
 	if (search->count < DHT_DIALS_MAX)
 		search->found[search->count++] = *dial;
 }
@@ -305,6 +366,7 @@ bool dht_search(const struct id *network, const struct address *bound, const cha
 		.network = *network,
 		.bound = *bound,
 		.routers = routers,
+		.role = DHT_LOOP_CHECK,
 		.own = no_addresses,
 		.is_member = never_member,
 		.found = on_found,

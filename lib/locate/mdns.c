@@ -5,9 +5,12 @@
  *
  *     _mosaik._udp.local            PTR  NAME._mosaik._udp.local
  *     NAME._mosaik._udp.local       SRV  NAME.local, our port        TXT  a beacon, renewed in each time slot
- *     NAME.local                    A or AAAA, one address per interface
+ *     NAME.local                    A or AAAA, every address, on its own interface
  *
  * NAME is random, so no conflict probing is needed. Neither the host name nor the operating system is published.
+ *
+ * Publishing and browsing use separate Avahi servers. Avahi doubles the interval between queries up to an hour and has no call
+ * to query now, so a node that is alone replaces the browsing server. Its published records are not disturbed by that.
  */
 #include "locate/mdns.h"
 
@@ -35,7 +38,12 @@
 #define TTL 120            /* seconds; RFC 6762 section 10, for host names */
 #define RESOLVERS_MAX 16   /* LAN input is untrusted and may be a flood */
 #define CACHE_MAX 256      /* records per interface */
-#define DIALS_MAX 8        /* per minute */
+#define DIALS_MAX 32       /* different addresses per minute */
+#define HOST_DIALS_MAX 4   /* addresses of one node, per family */
+#define LINKS_MAX 256      /* published addresses */
+#define TICK 1000          /* msec */
+#define BROWSE_FOR 3000    /* msec for which a node's addresses are collected */
+#define QUERY_EVERY 10000  /* msec, while alone: a distant switch that comes up causes no link event here */
 #define MINUTE 60000
 
 /* clang-format off */
@@ -44,7 +52,8 @@
 	CALL(avahi_server_add) CALL(avahi_s_entry_group_new) CALL(avahi_s_entry_group_reset) CALL(avahi_s_entry_group_commit) \
 	CALL(avahi_s_service_browser_new) CALL(avahi_s_service_resolver_new) CALL(avahi_s_service_resolver_free) \
 	CALL(avahi_record_new_full) CALL(avahi_record_unref) CALL(avahi_string_list_add) CALL(avahi_strdup) \
-	CALL(avahi_server_errno) CALL(avahi_strerror) CALL(avahi_free) CALL(avahi_set_log_function)
+	CALL(avahi_server_errno) CALL(avahi_strerror) CALL(avahi_free) CALL(avahi_set_log_function) \
+	CALL(avahi_key_new) CALL(avahi_key_unref) CALL(avahi_s_record_browser_new) CALL(avahi_s_record_browser_free)
 /* clang-format on */
 
 /* Process-wide: the library is loaded once, and its log callback has no context argument. */
@@ -54,18 +63,35 @@ static struct {
 } avahi;
 static const struct log *logs;
 
+/* Collects the A or AAAA records of one member. Avahi's service resolver returns only one address. */
+struct address_browser {
+	struct mdns *mdns;
+	AvahiSRecordBrowser *browser; /* NULL: unused */
+	uint16_t port;
+	unsigned found;
+	msec until;
+};
+
 struct mdns {
 	struct mdns_options options;
 	AvahiPoll poll;
-	AvahiServer *server;
+	uv_timer_t timer;
+	AvahiServer *server;       /* publishes; NULL: browse only */
+	AvahiServer *browser;      /* NULL: its restart failed */
+	msec query_at;
 	AvahiSEntryGroup *group;   /* our records; NULL: browse only */
 	char name[NAME_SIZE], instance[RECORD_NAME_SIZE], host[RECORD_NAME_SIZE];
-	struct dial published;     /* the addresses in those records */
+	struct host_link published[LINKS_MAX]; /* the addresses in those records */
+	size_t published_count;
 	msec slot;                 /* time slot of the current beacon */
 	AvahiSServiceResolver *resolver[RESOLVERS_MAX];
 	size_t next;               /* index of the oldest resolver */
 	msec minute;               /* start of the rate limit window */
-	unsigned dials;            /* in that window */
+	struct address dialled[DIALS_MAX]; /* in that window */
+	msec dialled_at[DIALS_MAX];
+	size_t dials;
+	struct address_browser addresses[2 * RESOLVERS_MAX];
+	size_t next_addresses;     /* index of the oldest */
 };
 
 static bool load(const char **why)
@@ -147,39 +173,106 @@ static void publish_address(struct mdns *mdns, AvahiIfIndex interface, const str
 		memcpy(&one->data.a.address, address->ip + 12, 4);
 	else
 		memcpy(&one->data.aaaa.address, address->ip, 16);
-	publish(mdns, interface, OURS, one);
+	publish(mdns, interface, OURS | AVAHI_PUBLISH_ALLOW_MULTIPLE, one);
 }
 
 /* Replaces all our records. */
 static void publish_all(struct mdns *mdns)
 {
-	struct host_link link[DIAL_ADDRESSES_MAX];
-	size_t count = host_links(&mdns->options.bound, link, DIAL_ADDRESSES_MAX);
-
 	avahi.avahi_s_entry_group_reset(mdns->group);
 	publish_service(mdns);
-	for (size_t i = 0; i < count; i++) {
-		size_t first = 0;
-
-		while (link[first].index != link[i].index)
-			first++;
-		if (first == i)   /* one address per interface is enough */
-			publish_address(mdns, (AvahiIfIndex)link[i].index, &link[i].address);
-	}
+	for (size_t i = 0; i < mdns->published_count; i++)
+		publish_address(mdns, (AvahiIfIndex)mdns->published[i].index, &mdns->published[i].address);
 	avahi.avahi_s_entry_group_commit(mdns->group);
+}
+
+/* Reads our addresses into mdns->published. Returns whether they have changed. */
+static bool update_links(struct mdns *mdns)
+{
+	struct host_link link[LINKS_MAX];
+	size_t count = host_links(&mdns->options.bound, link, LINKS_MAX);
+	bool has_changed = count != mdns->published_count;
+
+	for (size_t i = 0; i < count; i++) {
+		has_changed |= link[i].index != mdns->published[i].index ||
+			!address_equal(&link[i].address, &mdns->published[i].address);
+		mdns->published[i] = link[i];
+	}
+	mdns->published_count = count;
+	return has_changed;
 }
 
 /* ---- browsing ---- */
 
-static bool may_dial(struct mdns *mdns)
+/* An address arrives several times at once, over IPv4 and IPv6 and on each shared interface. It counts once. */
+static bool may_dial(struct mdns *mdns, const struct address *address)
 {
 	msec now = (msec)uv_now(mdns->options.loop);
+	size_t at = 0;
 
 	if (now - mdns->minute >= MINUTE) {
 		mdns->minute = now;
 		mdns->dials = 0;
 	}
-	return mdns->dials++ < DIALS_MAX;
+	while (at < mdns->dials && !address_equal(&mdns->dialled[at], address))
+		at++;
+	if (at == DIALS_MAX || (at < mdns->dials && now - mdns->dialled_at[at] < BROWSE_FOR))
+		return false;
+	mdns->dials += at == mdns->dials;
+	mdns->dialled[at] = *address;
+	mdns->dialled_at[at] = now;
+	return true;
+}
+
+static void on_address(AvahiSRecordBrowser *browser, AvahiIfIndex interface, AvahiProtocol protocol, AvahiBrowserEvent event,
+	AvahiRecord *one, AvahiLookupResultFlags flags, void *self)
+{
+	struct address_browser *addresses = self;
+	struct mdns *mdns = addresses->mdns;
+	struct address address = {.port = addresses->port};
+
+	(void)browser, (void)interface, (void)protocol, (void)flags;
+	if (event != AVAHI_BROWSER_NEW || addresses->found == HOST_DIALS_MAX)
+		return;
+	if (one->key->type == AVAHI_DNS_TYPE_A)
+		address_set_ipv4(&address, &one->data.a.address);
+	else if (one->key->type == AVAHI_DNS_TYPE_AAAA)
+		memcpy(address.ip, &one->data.aaaa.address, sizeof address.ip);
+	else
+		return;
+	/* An attacker may replay a member's beacon with the address of a third party. */
+	if (!host_is_near(&address))
+		return;
+	addresses->found++;
+	if (may_dial(mdns, &address))
+		mdns->options.found(mdns->options.self, &address);
+}
+
+static void stop_addresses(struct address_browser *addresses)
+{
+	if (addresses->browser)
+		avahi.avahi_s_record_browser_free(addresses->browser);
+	addresses->browser = NULL;
+}
+
+static void browse_addresses(struct mdns *mdns, AvahiIfIndex interface, AvahiProtocol protocol, const char *host, uint16_t port)
+{
+	static const uint16_t type[] = {AVAHI_DNS_TYPE_A, AVAHI_DNS_TYPE_AAAA};
+
+	for (size_t i = 0; i < sizeof type / sizeof *type; i++) {
+		struct address_browser *addresses = &mdns->addresses[mdns->next_addresses++ % ((size_t)2 * RESOLVERS_MAX)];
+		AvahiKey *key = avahi.avahi_key_new(host, AVAHI_DNS_CLASS_IN, type[i]);
+
+		if (!key)
+			return;
+		stop_addresses(addresses);
+		*addresses = (struct address_browser){.mdns = mdns,
+			.port = port,
+			.until = (msec)uv_now(mdns->options.loop) + BROWSE_FOR};
+		addresses->browser = avahi.avahi_s_record_browser_new(mdns->browser, interface, protocol, key,
+			AVAHI_LOOKUP_USE_MULTICAST, on_address, addresses);
+		avahi.avahi_key_unref(key);
+	}
 }
 
 static bool is_member(const struct mdns *mdns, const AvahiStringList *text, uint16_t port)
@@ -195,21 +288,13 @@ static void on_resolved(AvahiSServiceResolver *resolver, AvahiIfIndex interface,
 	const AvahiAddress *at, uint16_t port, AvahiStringList *text, AvahiLookupResultFlags flags, void *self)
 {
 	struct mdns *mdns = self;
-	struct address address = {.port = port};
 
-	(void)interface, (void)protocol, (void)name, (void)type, (void)domain, (void)host, (void)flags;
+	(void)name, (void)type, (void)domain, (void)at, (void)flags;
 	for (size_t i = 0; i < RESOLVERS_MAX; i++)
 		if (mdns->resolver[i] == resolver)
 			mdns->resolver[i] = NULL;
-	if (event == AVAHI_RESOLVER_FOUND && is_member(mdns, text, port)) {
-		if (at->proto == AVAHI_PROTO_INET)
-			address_set_ipv4(&address, &at->data.ipv4);
-		else
-			memcpy(address.ip, &at->data.ipv6, sizeof address.ip);
-		/* An attacker may replay a member's beacon with the address of a third party. */
-		if (host_is_near(&address) && may_dial(mdns))
-			mdns->options.found(mdns->options.self, &address);
-	}
+	if (event == AVAHI_RESOLVER_FOUND && is_member(mdns, text, port))
+		browse_addresses(mdns, interface, protocol, host, port);
 	avahi.avahi_s_service_resolver_free(resolver);
 }
 
@@ -219,13 +304,13 @@ static void on_browsed(AvahiSServiceBrowser *browser, AvahiIfIndex interface, Av
 	struct mdns *mdns = self;
 	AvahiSServiceResolver **slot = &mdns->resolver[mdns->next];
 
-	(void)browser;
-	if (event != AVAHI_BROWSER_NEW || (flags & AVAHI_LOOKUP_RESULT_LOCAL))
+	(void)browser, (void)flags;
+	if (event != AVAHI_BROWSER_NEW || strcmp(name, mdns->name) == 0)
 		return;
 	if (*slot)
 		avahi.avahi_s_service_resolver_free(*slot);
-	*slot = avahi.avahi_s_service_resolver_new(mdns->server, interface, protocol, name, type, domain, AVAHI_PROTO_UNSPEC, 0,
-		on_resolved, mdns);
+	*slot = avahi.avahi_s_service_resolver_new(mdns->browser, interface, protocol, name, type, domain, AVAHI_PROTO_UNSPEC,
+		AVAHI_LOOKUP_NO_ADDRESS, on_resolved, mdns);
 	mdns->next = (mdns->next + 1) % RESOLVERS_MAX;
 }
 
@@ -241,11 +326,66 @@ static AvahiServer *start(struct mdns *mdns, int *error)
 	config.host_name = avahi.avahi_strdup(mdns->name);   /* the default could leak the system's host name */
 	config.publish_hinfo = config.publish_addresses = config.publish_workstation = config.publish_domain = 0;
 	config.enable_wide_area = 0;
+	config.use_iff_running = 1; /* announce and query when a link comes up (RFC 6762, section 8) */
 	config.n_cache_entries_max = CACHE_MAX;
 	config.deny_interfaces = avahi.avahi_string_list_add(config.deny_interfaces, "lo");
 	server = avahi.avahi_server_new(&mdns->poll, &config, NULL, NULL, error); /* no callback: our names cannot conflict */
 	avahi.avahi_server_config_free(&config);
 	return server;
+}
+
+static bool start_publishing(struct mdns *mdns, int *error)
+{
+	mdns->server = start(mdns, error);
+	if (!mdns->server)
+		return false;
+	mdns->group = avahi.avahi_s_entry_group_new(mdns->server, NULL, NULL);
+	if (!mdns->group) {
+		*error = avahi.avahi_server_errno(mdns->server);
+		return false;
+	}
+	(void)update_links(mdns);
+	publish_all(mdns);
+	return true;
+}
+
+static bool start_browsing(struct mdns *mdns, int *error)
+{
+	mdns->query_at = (msec)uv_now(mdns->options.loop) + QUERY_EVERY;
+	mdns->browser = start(mdns, error);
+	if (!mdns->browser)
+		return false;
+	if (avahi.avahi_s_service_browser_new(mdns->browser, AVAHI_IF_UNSPEC, AVAHI_PROTO_UNSPEC, SERVICE, "local", 0,
+		    on_browsed, mdns))
+		return true;
+	*error = avahi.avahi_server_errno(mdns->browser);
+	return false;
+}
+
+static void stop_browsing(struct mdns *mdns)
+{
+	if (mdns->browser)
+		avahi.avahi_server_free(mdns->browser); /* also frees its browsers and resolvers */
+	mdns->browser = NULL;
+	memset(mdns->resolver, 0, sizeof mdns->resolver);
+	memset(mdns->addresses, 0, sizeof mdns->addresses);
+}
+
+static void on_tick(uv_timer_t *timer)
+{
+	struct mdns *mdns = timer->data;
+	msec now = (msec)uv_now(mdns->options.loop);
+	int error = 0;
+
+	mdns_refresh(mdns);
+	for (size_t i = 0; i < (size_t)2 * RESOLVERS_MAX; i++)
+		if (now >= mdns->addresses[i].until)
+			stop_addresses(&mdns->addresses[i]);
+	if (now < mdns->query_at || !mdns->options.is_alone || (mdns->browser && !mdns->options.is_alone(mdns->options.self)))
+		return;
+	stop_browsing(mdns);
+	if (!start_browsing(mdns, &error))
+		log_event(mdns->options.log, LOG_WARN, now, "mdns", "cannot browse: %s", avahi.avahi_strerror(error));
 }
 
 struct mdns *mdns_open(const struct mdns_options *options, const char **why)
@@ -265,47 +405,42 @@ struct mdns *mdns_open(const struct mdns_options *options, const char **why)
 	bytes_put_hex(mdns->name, bytes_of(random, sizeof random));
 	snprintf(mdns->instance, sizeof mdns->instance, "%s." SERVICE ".local", mdns->name);
 	snprintf(mdns->host, sizeof mdns->host, "%s.local", mdns->name);
-	mdns->server = start(mdns, &error);
-	if (!mdns->server) {
+	uv_timer_init(options->loop, &mdns->timer);
+	mdns->timer.data = mdns;
+	if ((!options->browse_only && !start_publishing(mdns, &error)) || !start_browsing(mdns, &error)) {
 		*why = avahi.avahi_strerror(error);
-		memory_free(mdns);
-		return NULL;
-	}
-	if (!options->browse_only)
-		mdns->group = avahi.avahi_s_entry_group_new(mdns->server, NULL, NULL);
-	if ((!options->browse_only && !mdns->group) ||
-		!avahi.avahi_s_service_browser_new(mdns->server, AVAHI_IF_UNSPEC, AVAHI_PROTO_UNSPEC, SERVICE, "local", 0,
-			on_browsed, mdns)) {
-		*why = avahi.avahi_strerror(avahi.avahi_server_errno(mdns->server));
 		mdns_close(mdns);
 		return NULL;
 	}
-	mdns_refresh(mdns);
+	uv_timer_start(&mdns->timer, on_tick, TICK, TICK);
 	return mdns;
 }
 
 void mdns_refresh(struct mdns *mdns)
 {
-	struct dial now = {.count = 0};
-
 	if (!mdns->group)
 		return;
-	host_list(&mdns->options.bound, &now);
-	if (mdns->published.count == 0 || !dial_equal(&now, &mdns->published))
+	if (update_links(mdns))
 		publish_all(mdns);
 	else if (mdns->slot != host_wall() / BEACON_SLOT)
 		publish_beacon(mdns, OURS | AVAHI_PUBLISH_UPDATE);
-	mdns->published = now;
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+	memory_free(handle->data);
 }
 
 void mdns_close(struct mdns *mdns)
 {
 	if (!mdns)
 		return;
-	avahi.avahi_server_free(mdns->server); /* also frees its group, browser and resolvers */
+	stop_browsing(mdns);
+	if (mdns->server)
+		avahi.avahi_server_free(mdns->server); /* also frees its group */
 	if (logs == mdns->options.log)
 		logs = NULL; /* another node of this process may still use libavahi */
-	memory_free(mdns);
+	uv_close((uv_handle_t *)&mdns->timer, on_closed);
 }
 
 /* ---- one-shot search ---- */

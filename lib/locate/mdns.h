@@ -16,12 +16,13 @@ struct uv_loop_s;
 struct mdns;
 
 struct mdns_options {
-	struct uv_loop_s *loop;                                /* borrowed */
-	const struct log *log;                                 /* borrowed */
+	struct uv_loop_s *loop;				/* borrowed */
+	const struct log *log;				 /* borrowed */
 	struct id network;
-	struct address bound;                                  /* our address, as for host_addresses; not loopback */
-	bool browse_only;                                      /* publish nothing */
+	struct address bound;				  /* our address, as for host_addresses; not loopback */
+	bool browse_only;				      /* publish nothing */
 	void (*found)(void *self, const struct address *at);   /* a probable member address */
+	bool (*is_alone)(void *self);                          /* if so, the query is repeated every 10 s; may be NULL */
 	void *self;
 };
 
@@ -29,7 +30,7 @@ struct mdns_options {
 struct mdns *mdns_open(const struct mdns_options *options, const char **why);
 void mdns_close(struct mdns *mdns);     /* the loop must run until the handles are closed; accepts NULL */
 
-void mdns_refresh(struct mdns *mdns);   /* call about once a second, and when our addresses change */
+void mdns_refresh(struct mdns *mdns);   /* call when our addresses change */
 
 /* Browses for two seconds on its own loop and publishes nothing. Writes up to `most` member addresses and returns their count.
  * Returns SIZE_MAX on failure, with the reason in *why. */

@@ -14,6 +14,9 @@
 #include "locate/resolve.h"
 #include "locate/tunnel.h"
 
+#define RESOLVE_EVERY 30000 /* msec */
+#define RESOLVE_ALONE 3000
+
 static const struct backoff resolve_backoff = {.min = 1000, .max = 3000, .growth_percent = 50};
 
 struct named_peer {
@@ -27,6 +30,7 @@ struct named_peer {
 	bool has_failed;
 	msec resolve_at;             /* 0: the node is not missing this peer */
 	msec backoff;
+	msec resolved_at;
 };
 
 struct named_peers {
@@ -35,18 +39,42 @@ struct named_peers {
 	struct named_peer peer[];
 };
 
+static bool is_set(const struct named_peer *one)
+{
+	return one->resolver && id_is_zero(&one->dial.peer);
+}
+
+/* DNS servers rotate their answers, which is no move. */
+static bool has_same_addresses(const struct dial *a, const struct dial *b)
+{
+	size_t shared = 0;
+
+	for (size_t i = 0; i < a->count; i++)
+		for (size_t j = 0; j < b->count; j++)
+			shared += address_equal(&a->address[i], &b->address[j]);
+	return a->count == b->count && shared == a->count;
+}
+
 static void on_resolved(void *self, const struct dial *dial)
 {
 	struct named_peer *one = self;
 	struct named_peers *named_peers = one->named_peers;
+	const struct named_peers_options *options = &named_peers->options;
 	bool is_known = one->dial.count > 0;
 
-	if (is_known && dial_equal(&one->dial, dial) && id_equal(&one->dial.peer, &dial->peer))
-		return;
+	one->resolved_at = (msec)uv_now(options->loop);
 	if (!is_known)
 		one->number = named_peers->found++;
-	one->dial = *dial;
-	named_peers->options.found(named_peers->options.self, one->number, dial, is_known);
+	if (!is_known || !has_same_addresses(&one->dial, dial) || !id_equal(&one->dial.peer, &dial->peer)) {
+		one->dial = *dial;
+		options->found(options->self, one->number, dial, is_known);
+	}
+	if (is_set(one)) {
+		size_t count;
+		const struct address *address = resolve_addresses(one->resolver, &count);
+
+		options->resolved(options->self, one->number, address, count);
+	}
 }
 
 /* The same peer may be given in the environment and on the command line; warn only once. */
@@ -129,6 +157,8 @@ void named_peers_resolve_missing(struct named_peers *named_peers, msec now, cons
 
 		if (!one->resolver || one->dial.count == 0)
 			continue;
+		if (is_set(one) && now - one->resolved_at >= (node_neighbours(node) == 0 ? RESOLVE_ALONE : RESOLVE_EVERY))
+			resolve_again(one->resolver);
 		if (!node_misses_bootstrap(node, one->number)) {
 			one->resolve_at = 0;
 		} else if (one->resolve_at == 0) {
@@ -146,6 +176,13 @@ void named_peers_resolve_all(struct named_peers *named_peers)
 {
 	for (size_t i = 0; i < named_peers->options.count; i++)
 		if (named_peers->peer[i].resolver)
+			resolve_again(named_peers->peer[i].resolver);
+}
+
+void named_peers_resolve_large(struct named_peers *named_peers)
+{
+	for (size_t i = 0; i < named_peers->options.count; i++)
+		if (named_peers->peer[i].resolver && named_peers->peer[i].dial.count == DIAL_ADDRESSES_MAX)
 			resolve_again(named_peers->peer[i].resolver);
 }
 
@@ -174,6 +211,14 @@ const struct dial *named_peers_dial(const struct named_peers *named_peers, size_
 		if (named_peers->peer[i].dial.count > 0 && named_peers->peer[i].number == peer)
 			return &named_peers->peer[i].dial;
 	return NULL;
+}
+
+bool named_peers_is_set(const struct named_peers *named_peers, size_t peer)
+{
+	for (size_t i = 0; i < named_peers->options.count; i++)
+		if (named_peers->peer[i].dial.count > 0 && named_peers->peer[i].number == peer)
+			return is_set(&named_peers->peer[i]);
+	return false;
 }
 
 size_t named_peers_unresolved(const struct named_peers *named_peers)

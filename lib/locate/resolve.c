@@ -21,13 +21,21 @@
 #include "base/check.h"
 #include "base/crypto.h"
 #include "base/memory.h"
+#include "base/rng.h"
 #include "base/time.h"
+#include "keys/key.h"
 #include "local/local.h"
 #include "os/async_job.h"
+#include "os/needs.h"
 
 #define HOST_SIZE 256
 
 static const struct backoff retry_backoff = {.min = 1000, .max = 3000, .growth_percent = 50};
+
+struct address_set {
+	struct address *address;     /* in the order of the answer */
+	size_t count, capacity;
+};
 
 struct resolver {
 	uv_timer_t timer;
@@ -35,6 +43,8 @@ struct resolver {
 	const char *text;
 	const char *host;            /* the one being looked up; points into text */
 	struct dial dial;
+	struct address_set found;    /* so far, in the lookup under way */
+	struct address_set last;     /* of the last successful one */
 	const struct resolve_ops *ops;
 	void *self;
 	msec retry;
@@ -48,7 +58,7 @@ struct lookup {
 	char port[8];
 	struct resolver *resolver;   /* used only on the loop */
 	int status;                  /* 0 or libuv's error */
-	struct dial found;
+	struct address_set found;
 };
 
 static void ask(struct resolver *resolver);
@@ -82,27 +92,38 @@ static bool split_host(const char *text, char host[HOST_SIZE], char port[8])
 	return true;
 }
 
-static void take_addresses(const struct addrinfo *found, struct dial *dial)
+static void add_address(struct address_set *set, const struct address *address)
 {
-	for (; found && dial->count < DIAL_ADDRESSES_MAX; found = found->ai_next) {
-		struct address *address = &dial->address[dial->count];
+	if (set->count == RESOLVE_ADDRESSES_MAX)
+		return;
+	for (size_t i = 0; i < set->count; i++)
+		if (address_equal(&set->address[i], address))
+			return;
+	set->address = memory_grow(set->address, &set->capacity, set->count + 1, sizeof *set->address);
+	set->address[set->count++] = *address;
+}
+
+static void take_addresses(const struct addrinfo *found, struct address_set *set)
+{
+	for (; found; found = found->ai_next) {
+		struct address address = {.port = 0};
 
 		if (found->ai_family == AF_INET) {
 			struct sockaddr_in in;
 
 			memcpy(&in, found->ai_addr, sizeof in);
-			address_set_ipv4(address, &in.sin_addr);
-			address->port = ntohs(in.sin_port);
-			dial->count++;
+			address_set_ipv4(&address, &in.sin_addr);
+			address.port = ntohs(in.sin_port);
+			add_address(set, &address);
 		} else if (found->ai_family == AF_INET6) {
 			struct sockaddr_in6 in6;
 
 			memcpy(&in6, found->ai_addr, sizeof in6);
 			if (IN6_IS_ADDR_LINKLOCAL(&in6.sin6_addr))
 				continue;   /* as names of .local have them; without an interface they lead nowhere */
-			memcpy(address->ip, &in6.sin6_addr, 16);
-			address->port = ntohs(in6.sin6_port);
-			dial->count++;
+			memcpy(address.ip, &in6.sin6_addr, 16);
+			address.port = ntohs(in6.sin6_port);
+			add_address(set, &address);
 		}
 	}
 }
@@ -133,13 +154,38 @@ static void begin(struct resolver *resolver)
 
 	resolver->is_busy = true;
 	resolver->host = at ? at + 1 : resolver->text;
-	resolver->dial.count = 0;
+	resolver->found.count = 0;
 	ask(resolver);
 }
 
 static void on_retry(uv_timer_t *timer)
 {
 	begin(timer->data);
+}
+
+static void accept_found(struct resolver *resolver)
+{
+	const struct address_set found = resolver->found;
+	struct dial *dial = &resolver->dial;
+	struct rng rng;
+	uint64_t seed;
+
+	resolver->found = resolver->last;
+	resolver->last = found;
+	key_entropy(&seed, sizeof seed);
+	rng_init(&rng, seed);
+	dial->count = 0;
+	for (size_t i = 0; i < found.count; i++)
+		if (rng_below(&rng, found.count - i) < DIAL_ADDRESSES_MAX - dial->count)
+			dial->address[dial->count++] = found.address[i];
+}
+
+static void free_lookup(void *self)
+{
+	struct lookup *lookup = self;
+
+	memory_free(lookup->found.address);
+	memory_free(lookup);
 }
 
 /* Goes on to the next host of the text, or reports the outcome. */
@@ -149,14 +195,15 @@ static void go_on(struct resolver *resolver, int status)
 	if (*resolver->host == ',') {
 		resolver->host++;
 		ask(resolver);
-	} else if (resolver->dial.count > 0) {
+	} else if (resolver->found.count > 0) {
+		accept_found(resolver);
 		resolver->is_busy = false;
 		resolver->retry = retry_backoff.min;
 		if (resolver->refresh > 0)
 			uv_timer_start(&resolver->timer, on_retry, (uint64_t)resolver->refresh, 0);
 		resolver->ops->resolved(resolver->self, &resolver->dial);
 	} else {
-		resolver->ops->failed(resolver->self, resolver->text, status == 0 ? "it has link-local addresses only" : uv_strerror(status));
+		resolver->ops->failed(resolver->self, resolver->text, status == 0 ? "it has only link-local IPv6 addresses, which are not supported" : uv_strerror(status));
 		uv_timer_start(&resolver->timer, on_retry, (uint64_t)resolver->retry, 0);
 		resolver->retry = backoff_next(&retry_backoff, resolver->retry);
 	}
@@ -166,20 +213,19 @@ static void on_answer(void *self)
 {
 	struct lookup *lookup = self;
 	struct resolver *resolver = lookup->resolver;
-	struct dial *dial = &resolver->dial;
 	int status = lookup->status;
 
 	resolver->job = NULL;
-	for (size_t i = 0; i < lookup->found.count && dial->count < DIAL_ADDRESSES_MAX; i++)
-		dial->address[dial->count++] = lookup->found.address[i];
-	memory_free(lookup);
+	for (size_t i = 0; i < lookup->found.count; i++)
+		add_address(&resolver->found, &lookup->found.address[i]);
+	free_lookup(lookup);
 	go_on(resolver, status);
 }
 
 /* The thread blocks all signals, which leaves them to the threads that handle them. */
 static void ask(struct resolver *resolver)
 {
-	static const struct async_job_ops ops = {.run = look_up, .done = on_answer, .drop = memory_free};
+	static const struct async_job_ops ops = {.run = look_up, .done = on_answer, .drop = free_lookup};
 	struct lookup *lookup = memory_new(sizeof *lookup);
 	bool whole = split_host(resolver->host, lookup->host, lookup->port);
 	sigset_t all, before;
@@ -259,6 +305,12 @@ void resolve_every(struct resolver *resolver, msec interval)
 	resolver->refresh = interval;
 }
 
+const struct address *resolve_addresses(const struct resolver *resolver, size_t *count)
+{
+	*count = resolver->last.count;
+	return resolver->last.address;
+}
+
 void resolve_again(struct resolver *resolver)
 {
 	if (!resolver->is_busy)
@@ -267,7 +319,11 @@ void resolve_again(struct resolver *resolver)
 
 static void on_closed(uv_handle_t *handle)
 {
-	memory_free(handle->data);
+	struct resolver *resolver = handle->data;
+
+	memory_free(resolver->found.address);
+	memory_free(resolver->last.address);
+	memory_free(resolver);
 }
 
 void resolve_cancel(struct resolver *resolver)
@@ -276,4 +332,59 @@ void resolve_cancel(struct resolver *resolver)
 		return;
 	async_job_abandon(resolver->job);
 	uv_close((uv_handle_t *)&resolver->timer, on_closed);
+}
+
+/* ---- one-shot search ---- */
+
+struct search {
+	struct dial dial;
+	const char *why;
+};
+
+static void on_search_resolved(void *self, const struct dial *dial)
+{
+	((struct search *)self)->dial = *dial;
+}
+
+static void on_search_failed(void *self, const char *peer, const char *reason)
+{
+	(void)peer;
+	((struct search *)self)->why = reason;
+}
+
+static void on_search_timeout(uv_timer_t *timer)
+{
+	((struct search *)timer->data)->why = "the name server does not respond";
+	uv_stop(timer->loop);
+}
+
+struct resolve_search resolve_search(const char *text, msec timeout)
+{
+	static const struct resolve_ops ops = {on_search_resolved, on_search_failed};
+	struct resolve_search result = {.count = 0};
+	struct search search = {.why = NULL};
+	const struct address *address = search.dial.address;
+	struct resolver *resolver;
+	uv_timer_t timer;
+	uv_loop_t loop;
+
+	needs_loop(&loop);
+	uv_timer_init(&loop, &timer);
+	timer.data = &search;
+	uv_timer_start(&timer, on_search_timeout, (uint64_t)timeout, 0);
+	if (resolve_peer(&loop, text, &ops, &search, &resolver) != OK)
+		search.why = "it is not [PEERID@]HOST:PORT";
+	while (search.dial.count == 0 && !search.why)
+		uv_run(&loop, UV_RUN_ONCE);
+	result.peer = search.dial.peer;
+	result.count = search.dial.count;
+	if (resolver && result.count > 0)
+		address = resolve_addresses(resolver, &result.count);
+	result.address = memory_copy(address, result.count * sizeof *address);
+	result.why = search.why;
+	resolve_cancel(resolver);
+	uv_close((uv_handle_t *)&timer, NULL);
+	uv_run(&loop, UV_RUN_DEFAULT);
+	uv_loop_close(&loop);
+	return result;
 }

@@ -358,6 +358,12 @@ void node_move_bootstrap(struct node *node, msec now, size_t number, const struc
 	announce_move_bootstrap(node->announce, now, number, dial, node_outbox(node, PROTOCOL_ANNOUNCE));
 }
 
+void node_resolved(struct node *node, msec now, size_t number, const struct address *address, size_t count)
+{
+	announce_resolved(node->announce, now, number, (struct announce_addresses){address, count},
+		node_outbox(node, PROTOCOL_ANNOUNCE));
+}
+
 void node_add_hint(struct node *node, msec now, const struct dial *dial)
 {
 	announce_add_hint(node->announce, now, dial, node_outbox(node, PROTOCOL_ANNOUNCE));

@@ -82,6 +82,8 @@ size_t node_add_bootstrap(struct node *node, msec now, const struct dial *dial);
 bool node_misses_bootstrap(const struct node *node, size_t number);
 size_t node_bootstraps_reached(const struct node *node);   /* how many of them are not missed */
 void node_move_bootstrap(struct node *node, msec now, size_t number, const struct dial *dial);   /* it has other addresses */
+/* Its host name has these addresses, which may be those of several nodes; see announce_resolved. */
+void node_resolved(struct node *node, msec now, size_t number, const struct address *address, size_t count);
 /* This peer is dialled once, because it is probably there: one on the same host, for example. */
 void node_add_hint(struct node *node, msec now, const struct dial *dial);
 /*

@@ -55,6 +55,7 @@ struct runtime_options {
 	const char *service;                /* guests: token of a node that is asked first if the rendezvous has none; NULL: none */
 	bool lan;                           /* finds nodes of this LAN, and is found by them: see mdns.h */
 	const char *dht_routers;            /* HOST:PORT,...: finds nodes anywhere, and is found by them: see dht_loop.h. NULL: does not */
+	msec timeout;                       /* the user's -W, which extends the wait for a silent DHT; 0: not given */
 	bool stays_on_hangup;               /* SIGHUP asks for something, as SIGUSR1 does, and ends nothing */
 	bool no_names;                      /* this and the next one: see node_options */
 	const char *host;

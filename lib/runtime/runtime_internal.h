@@ -14,8 +14,8 @@
 #include "runtime/spin.h"
 
 #define RUNTIME_SIGNALS 4        /* number of signals handled */
-#define RUNTIME_MDNS_MAX 8
-#define RUNTIME_DHT_PEERS_MAX 3
+#define RUNTIME_MDNS_MAX 16
+#define RUNTIME_DHT_PEERS_MAX 16
 
 struct runtime {
 	struct runtime_options options;

@@ -13,7 +13,8 @@
 
 #define HINTS_MAX 3          /* local nodes dialled at the start; gossip finds the others */
 #define MDNS_TIMEOUT 2000    /* msec */
-#define DHT_READ_TIMEOUT 8000
+#define DHT_READ_TIMEOUT ((msec)2 * DHT_RESPONSE_WAIT)
+#define DHT_SILENCE 2000     /* msec until a client stops waiting for a first response; the lookup continues */
 #define MDNS_REDIAL 5000     /* msec between dials of mDNS results while we have no neighbour */
 #define ASK_AT_ONCE 3        /* members that a client queries first; without a reply, twice as many local ones */
 #define OTHERS_AFTER 100     /* msec of head start for the preferred local node */
@@ -44,6 +45,17 @@ static bool may_ask_more(const struct runtime *runtime)
 	return runtime->ask_more > 0 && runtime->ask_more <= ASK_MOST && node_awaits_answer(runtime->node);
 }
 
+/* A lookup needs at least two round trips, so a first response after half of the user's timeout would be too late. */
+static msec dht_read_deadline(const struct runtime *runtime)
+{
+	const struct dht_rendezvous_state state = dht_loop_state(runtime->dht);
+	msec patience = msec_min(msec_max(DHT_SILENCE, runtime->options.timeout / 2), DHT_RESPONSE_WAIT);
+
+	if (state.read > 0)
+		return 0;
+	return state.silent_since == MSEC_NEVER ? runtime->dht_read_deadline : state.silent_since + patience;
+}
+
 /* Returns when mDNS or the DHT stops being expected to find a peer, or MSEC_NEVER if neither is still searching. */
 static msec discovery_deadline(const struct runtime *runtime)
 {
@@ -51,8 +63,8 @@ static msec discovery_deadline(const struct runtime *runtime)
 
 	if (runtime->mdns && now < runtime->mdns_deadline)
 		until = runtime->mdns_deadline;
-	if (runtime->dht && now < runtime->dht_read_deadline && dht_loop_state(runtime->dht).read == 0)
-		until = msec_min(until, runtime->dht_read_deadline);
+	if (runtime->dht && now < dht_read_deadline(runtime))
+		until = msec_min(until, dht_read_deadline(runtime));
 	return until;
 }
 
@@ -85,6 +97,7 @@ void runtime_ask_more(struct runtime *runtime, msec now)
 	if (!may_ask_more(runtime) || now < runtime->ask_more_at)
 		return;
 	ask_local(runtime, runtime->ask_more);
+	named_peers_resolve_large(runtime->named_peers);
 	runtime->ask_more *= 2;
 	runtime->ask_more_at = now + ASK_MORE_AFTER;
 }
@@ -123,6 +136,17 @@ static bool update_addresses(struct runtime *runtime)
 	return true;
 }
 
+/* Each address of a name may be another node, and only some of them may be running. */
+static void ask_named(struct runtime *runtime, msec now, size_t peer, const struct dial *dial)
+{
+	if (!named_peers_is_set(runtime->named_peers, peer)) {
+		node_ask(runtime->node, now, dial);
+		return;
+	}
+	for (size_t i = 0; i < dial->count; i++)
+		node_ask(runtime->node, now, &(struct dial){.count = 1, .address = {dial->address[i]}});
+}
+
 static void on_peer(void *self, size_t peer, const struct dial *dial, bool is_moved)
 {
 	struct runtime *runtime = self;
@@ -130,14 +154,22 @@ static void on_peer(void *self, size_t peer, const struct dial *dial, bool is_mo
 
 	if (runtime->options.guest) {
 		if (is_moved ? node_awaits_answer(runtime->node) : runtime->asking)
-			node_ask(runtime->node, now, dial);
+			ask_named(runtime, now, peer, dial);
 		return;
 	}
 	(void)update_addresses(runtime);
-	if (is_moved)
-		node_move_bootstrap(runtime->node, now, peer, dial);
-	else
+	if (!is_moved)
 		(void)node_add_bootstrap(runtime->node, now, dial);
+	else if (!named_peers_is_set(runtime->named_peers, peer))
+		node_move_bootstrap(runtime->node, now, peer, dial);
+}
+
+static void on_peer_resolved(void *self, size_t peer, const struct address *address, size_t count)
+{
+	struct runtime *runtime = self;
+
+	if (!runtime->options.guest && !runtime->leaving)
+		node_resolved(runtime->node, runtime_now(runtime), peer, address, count);
 }
 
 static void on_peer_unknown(void *self)
@@ -198,6 +230,7 @@ enum error runtime_open_peers(struct runtime *runtime, const char **what)
 					.text = runtime->options.peer,
 					.count = runtime->options.peer_count,
 					.found = on_peer,
+					.resolved = on_peer_resolved,
 					.failed = on_peer_unknown,
 					.self = runtime},
 		&runtime->named_peers, what);
@@ -272,6 +305,15 @@ static void on_mdns_found(void *self, const struct address *at)
 	dial_mdns_peer(runtime, now, at);
 }
 
+static bool is_alone(void *self)
+{
+	const struct runtime *runtime = self;
+	size_t cursor = 0;
+
+	return runtime->options.guest ? !catalog_next(node_catalog(runtime->node), &cursor)
+				      : node_neighbours(runtime->node) == 0;
+}
+
 void runtime_open_mdns(struct runtime *runtime)
 {
 	const struct mdns_options options = {.loop = &runtime->loop,
@@ -280,6 +322,7 @@ void runtime_open_mdns(struct runtime *runtime)
 		.bound = links_address(runtime->links),
 		.browse_only = runtime->options.guest,
 		.found = on_mdns_found,
+		.is_alone = is_alone,
 		.self = runtime};
 	const char *why = "this node listens only on loopback (-b)";
 
@@ -313,6 +356,16 @@ static void addresses_for_dht(void *self, const struct address *seen, struct dia
 	out->peer = runtime->token.peer;
 }
 
+static void remember_dht_peer(struct runtime *runtime, const struct dial *dial)
+{
+	for (size_t i = 0; i < runtime->dht_count && i < RUNTIME_DHT_PEERS_MAX; i++)
+		if (id_equal(&runtime->dht_found[i].peer, &dial->peer)) {
+			runtime->dht_found[i] = *dial;
+			return;
+		}
+	runtime->dht_found[runtime->dht_count++ % RUNTIME_DHT_PEERS_MAX] = *dial;
+}
+
 static void on_dht_found(void *self, const struct dial *dial)
 {
 	struct runtime *runtime = self;
@@ -327,7 +380,7 @@ static void on_dht_found(void *self, const struct dial *dial)
 		node_add_hint(runtime->node, runtime_now(runtime), dial);
 		return;
 	}
-	runtime->dht_found[runtime->dht_count++ % RUNTIME_DHT_PEERS_MAX] = *dial;
+	remember_dht_peer(runtime, dial);
 	if (runtime->asking)
 		node_ask(runtime->node, runtime_now(runtime), dial);
 }
@@ -340,6 +393,7 @@ void runtime_open_dht(struct runtime *runtime)
 		.network = runtime->options.network,
 		.bound = links_address(runtime->links),
 		.routers = runtime->options.dht_routers,
+		.role = runtime->options.guest ? DHT_LOOP_CLIENT : DHT_LOOP_NODE,
 		.own = addresses_for_dht,
 		.is_member = runtime_is_member,
 		.found = on_dht_found,
@@ -370,8 +424,6 @@ void runtime_discover(struct runtime *runtime, msec now)
 {
 	size_t known = runtime->mdns_count < RUNTIME_MDNS_MAX ? runtime->mdns_count : RUNTIME_MDNS_MAX;
 
-	if (runtime->mdns)
-		mdns_refresh(runtime->mdns);
 	if (runtime->dht)
 		dht_loop_refresh(runtime->dht, node_neighbours(runtime->node) == 0);
 	if (node_neighbours(runtime->node) > 0)
@@ -392,13 +444,13 @@ static size_t ask_all(struct runtime *runtime)
 
 	/* all: any named peer may be the only live one */
 	for (; (dial = named_peers_dial(runtime->named_peers, count)) != NULL; count++)
-		node_ask(runtime->node, now, dial);
+		ask_named(runtime, now, count, dial);
 	if (runtime->asking)
 		named_peers_resolve_all(runtime->named_peers);
 	count += ask_local(runtime, count < ASK_AT_ONCE ? ASK_AT_ONCE - count : 0);
-	for (size_t i = 0; i < runtime->mdns_count && count < ASK_AT_ONCE; i++, count++)
+	for (size_t i = 0; i < runtime->mdns_count && i < RUNTIME_MDNS_MAX; i++, count++)
 		node_ask(runtime->node, now, &(struct dial){.count = 1, .address = {runtime->mdns_found[i]}});
-	for (size_t i = 0; i < runtime->dht_count && i < RUNTIME_DHT_PEERS_MAX && count < ASK_AT_ONCE; i++, count++)
+	for (size_t i = 0; i < runtime->dht_count && i < RUNTIME_DHT_PEERS_MAX; i++, count++)
 		node_ask(runtime->node, now, &runtime->dht_found[i]);
 	if (count == 0)
 		runtime_open_dht(runtime); /* last resort, so that local queries leave no trace in the DHT */

@@ -27,6 +27,7 @@ says() { [ "$(tail -n 1 world)" = "$1" ]; }
 	grep -q '^ok.dht.the DHT sees this host at its own address 127.0.0.1' checks
 	grep -q '^ok.dht.1 nodes are announced in the DHT' checks
 	grep -q '^ok.member.* answers and knows ' checks
+	for _ in {1..20}; do mosaik-catalog --discover dht peers >/dev/null; done # libtorrent would ban 20 lookups
 	mosaik-produce -w 30 --discover mdns,dht -m hello logs
 	eventually diff out <(echo hello)
 	run -69 mosaik-catalog -n "$(mosaik-key network)" --discover dht peers
@@ -47,6 +48,12 @@ says() { [ "$(tail -n 1 world)" = "$1" ]; }
 	"$items" "$net.1:6881" alice salt ours
 	echo "get $key salt" >&8
 	eventually says ours
+}
+
+@test "a silent DHT is reported as no peer, not as a timeout" {
+	MOSAIK_NETWORK=$(mosaik-key network)
+	MOSAIK_DHT_ROUTERS=$(free_address) run -69 mosaik-catalog --discover dht peers
+	[[ $output == *"error[no-peer]"* ]]
 }
 
 @test "a name that can be guessed does not get into the DHT" {

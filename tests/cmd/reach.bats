@@ -35,6 +35,25 @@ are_at() { diff <(on 1 0 mosaik-catalog -j peers | grep -o '10\.98\.0\.[0-9]*' |
 	eventually diff out <(printf 'before\nafter\n')
 }
 
+# named COMMAND...: runs it with the file `hosts` in place of /etc/hosts
+named() { unshare -m sh -c 'mount --bind hosts /etc/hosts && RESOLV_MULTI=on exec "$@"' sh "$@"; }
+lists() { [ "$(mosaik-catalog -p "$1" peers | wc -l)" = "$2" ]; }
+
+@test "one name for all nodes forms one network, and a client finds it among dead addresses" {
+	local address port
+	unshare -m true 2>/dev/null || skip "needs root and unshare -m"
+	export MOSAIK_NO_LOCAL=1
+	address=$(free_address) port=${address#*:}
+	printf '127.0.0.%d peers.test\n' 2 3 4 5 >hosts
+	for i in 2 3 4 5; do
+		ready unshare -m sh -c 'mount --bind hosts /etc/hosts && RESOLV_MULTI=on exec "$@"' sh \
+			mosaik-bootstrap -q -b "127.0.0.$i:$port" -p "peers.test:$port" >"token$i"
+	done
+	for i in 2 3 4 5; do eventually lists "127.0.0.$i:$port" 4; done
+	printf '127.0.0.%d peers.test\n' {10..29} 2 3 4 5 >hosts
+	[ "$(named mosaik-catalog -w 20 -p "peers.test:$port" peers | wc -l)" = 4 ]
+}
+
 @test "a link-local address names a host on one link only" {
 	run -64 mosaik-consume -p '[fe80::1]:6677' logs
 	[[ ${lines[0]} == *"'[fe80::1]:6677' is a link-local address, which other hosts cannot use: give another address of that host" ]]
@@ -104,6 +123,17 @@ speaks_mdns() { ip netns exec "mosaik-$$-$1" ss -Hlun 'sport = :5353' | grep -q 
 	[ ! -s strange ]
 	run -64 mosaik-consume --discover dns logs
 	[ "$(awk '{ print $14 + $15 }' "/proc/$vain/stat")" -lt 20 ] # hundredths of a second: whoever waits in vain sleeps
+}
+
+@test "mDNS finds a host at the last of its many addresses" {
+	[ "$(id -u)" = 0 ] && command -v ip >/dev/null && host 1 || skip "needs root and ip netns"
+	host 2
+	ip -n "mosaik-$$-2" addr flush dev eth0
+	for i in {100..119} 0; do ip -n "mosaik-$$-2" addr add "10.98.$i.2/24" dev eth0; done
+	ready on 2 0 mosaik-consume --discover mdns logs >out 2>consumer.err
+	on 1 0 mosaik-catalog --discover mdns -w 10 peers >peers 2>asker.err &
+	status_of $!
+	[ "$(wc -l <peers)" = 1 ]
 }
 
 # strays: how many packets host 2 has sent to others than the two members

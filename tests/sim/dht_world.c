@@ -13,6 +13,9 @@
 #define NAMED 8     /* nodes in a response */
 #define ITEMS_MAX 64
 #define DATAGRAMS_MAX 4096
+#define TOKEN_PERIOD 300000
+#define RATE_WINDOW 10000
+#define RECENT_MAX 64
 #define LATENCY 80  /* msec, at most */
 
 struct stored {
@@ -27,6 +30,8 @@ struct sim_node {
 	size_t known[KNOWN];
 	struct stored *item;
 	size_t item_count;
+	msec recent[RECENT_MAX]; /* ring of arrival times */
+	size_t arrivals;
 };
 
 struct datagram {
@@ -44,7 +49,7 @@ struct dht_world {
 	size_t client_count;
 	struct datagram *datagram[DATAGRAMS_MAX];
 	size_t datagram_count;
-	size_t packets, stray;
+	size_t packets, stray, router_queries, peak;
 };
 
 static int compare_distance(const struct krpc_id *to, const struct krpc_id *a, const struct krpc_id *b)
@@ -136,7 +141,7 @@ void dht_world_remove(struct dht_world *world, const void *self)
 			world->client[i] = world->client[--world->client_count];
 }
 
-static void post(struct dht_world *world, const struct address *from, const struct address *to, struct bytes text)
+static void post(struct dht_world *world, const struct address *from, const struct address *to, struct bytes text, msec delay)
 {
 	struct datagram *datagram;
 
@@ -144,7 +149,7 @@ static void post(struct dht_world *world, const struct address *from, const stru
 		return;
 	ASSERT(world->datagram_count < DATAGRAMS_MAX && text.size <= DHT_PACKET_MAX);
 	datagram = world->datagram[world->datagram_count++] = memory_new(sizeof *datagram);
-	*datagram = (struct datagram){.at = world->now + 1 + (msec)rng_below(&world->rng, LATENCY),
+	*datagram = (struct datagram){.at = world->now + delay + 1 + (msec)rng_below(&world->rng, LATENCY),
 		.from = *from,
 		.packet = {.to = *to, .size = text.size}};
 	memcpy(datagram->packet.data, text.data, text.size);
@@ -199,8 +204,13 @@ static struct stored *find_item(struct sim_node *node, const struct krpc_id *pla
 	return NULL;
 }
 
+static bool is_valid_token(msec now, struct bytes token)
+{
+	return token.size == 1 && (uint8_t)(now / TOKEN_PERIOD - token.data[0]) <= 1;
+}
+
 /* Returns whether the item was stored. */
-static bool store(struct sim_node *node, struct bytes arguments)
+static bool store(msec now, struct sim_node *node, struct bytes arguments)
 {
 	struct bytes key = string_of(arguments, "k"), salt = string_of(arguments, "salt"),
 		     signature = string_of(arguments, "sig"), sequence;
@@ -210,9 +220,8 @@ static bool store(struct sim_node *node, struct bytes arguments)
 	struct stored *stored;
 
 	if (key.size != ID_SIZE || signature.size != sizeof item.signature.byte ||
-		!bytes_equal(string_of(arguments, "token"), bytes_of_text("token")) ||
-		!bencode_find(arguments, "seq", &sequence) || !bencode_integer(sequence, &item.sequence) ||
-		!bencode_find(arguments, "v", &item.value))
+		!is_valid_token(now, string_of(arguments, "token")) || !bencode_find(arguments, "seq", &sequence) ||
+		!bencode_integer(sequence, &item.sequence) || !bencode_find(arguments, "v", &item.value))
 		return false;
 	memcpy(item.key.byte, key.data, key.size);
 	memcpy(item.signature.byte, signature.data, signature.size);
@@ -220,13 +229,15 @@ static bool store(struct sim_node *node, struct bytes arguments)
 		return false;
 	place = krpc_target(&item.key, salt);
 	stored = find_item(node, &place);
+	if (bencode_find(arguments, "cas", &cas) &&
+		(!stored || !bencode_integer(cas, &item.cas) || item.cas != stored->item.sequence))
+		return false;
 	if (!stored) {
 		ASSERT(node->item_count < ITEMS_MAX);
 		if (!node->item)
 			node->item = memory_new(ITEMS_MAX * sizeof *node->item);
 		stored = &node->item[node->item_count++];
-	} else if (stored->item.sequence >= item.sequence || !bencode_find(arguments, "cas", &cas) ||
-		!bencode_integer(cas, &item.cas) || item.cas != stored->item.sequence) {
+	} else if (stored->item.sequence >= item.sequence) {
 		return false;
 	}
 	stored->place = place;
@@ -248,6 +259,17 @@ static void put_item(const struct stored *stored, struct buffer *out, bool is_en
 	bencode_put_string(out, bytes_of(stored->item.signature.byte, sizeof stored->item.signature.byte));
 }
 
+static void count_arrival(struct dht_world *world, struct sim_node *node)
+{
+	size_t count = 0;
+
+	node->recent[node->arrivals++ % RECENT_MAX] = world->now;
+	for (size_t i = 0; i < node->arrivals && i < RECENT_MAX; i++)
+		count += world->now - node->recent[i] <= RATE_WINDOW;
+	if (count > world->peak)
+		world->peak = count;
+}
+
 static void answer(struct dht_world *world, struct sim_node *node, const struct datagram *request)
 {
 	struct bytes packet = bytes_of(request->packet.data, request->packet.size), arguments = {NULL, 0}, target,
@@ -255,13 +277,16 @@ static void answer(struct dht_world *world, struct sim_node *node, const struct 
 	struct krpc_id place = {{0}};
 	struct stored *stored = NULL;
 	struct buffer out = {0};
+	bool is_router_query = bytes_equal(query, bytes_of_text("find_node"));
 	uint8_t seen[6];
 
 	ASSERT(bencode_is_whole(packet) && bencode_find(packet, "a", &arguments));
+	world->router_queries += is_router_query;
+	count_arrival(world, node);
 	put_peer(seen, &request->from);
 	bencode_put_raw(&out, "d2:ip");
 	bencode_put_string(&out, bytes_of(seen, sizeof seen));
-	if (bytes_equal(query, bytes_of_text("put")) && !store(node, arguments)) {
+	if (bytes_equal(query, bytes_of_text("put")) && !store(world->now, node, arguments)) {
 		buffer_clear(&out);
 		bencode_put_raw(&out, "d1:eli302e4:lesse");
 	} else {
@@ -276,7 +301,8 @@ static void answer(struct dht_world *world, struct sim_node *node, const struct 
 			put_nodes(world, node, &place, &out);
 			if (stored)
 				put_item(stored, &out, true);
-			bencode_put_raw(&out, "5:token5:token");
+			bencode_put_text(&out, "token");
+			bencode_put_string(&out, bytes_of(&(uint8_t){(uint8_t)(world->now / TOKEN_PERIOD)}, 1));
 			if (stored) {
 				bencode_put_raw(&out, "1:v");
 				buffer_append(&out, bytes_of(stored->value, stored->item.value.size));
@@ -287,7 +313,8 @@ static void answer(struct dht_world *world, struct sim_node *node, const struct 
 	bencode_put_raw(&out, "1:t");
 	bencode_put_string(&out, string_of(packet, "t"));
 	bencode_put_raw(&out, out.data[3] == 'e' ? "1:y1:ee" : "1:y1:re");
-	post(world, &node->is.address, &request->from, buffer_bytes(&out));
+	post(world, &node->is.address, &request->from, buffer_bytes(&out),
+		is_router_query ? world->options.router_delay : world->options.delay);
 	buffer_fini(&out);
 }
 
@@ -321,7 +348,7 @@ static void serve_clients(struct dht_world *world)
 			client->tick(client->self, world->now);
 		while (client->next_packet(client->self, &packet)) {
 			count(world, &packet.to);
-			post(world, &client->at, &packet.to, bytes_of(packet.data, packet.size));
+			post(world, &client->at, &packet.to, bytes_of(packet.data, packet.size), 0);
 		}
 	}
 }
@@ -368,6 +395,16 @@ msec dht_world_now(const struct dht_world *world)
 size_t dht_world_packets(const struct dht_world *world)
 {
 	return world->packets;
+}
+
+size_t dht_world_router_queries(const struct dht_world *world)
+{
+	return world->router_queries;
+}
+
+size_t dht_world_peak(const struct dht_world *world)
+{
+	return world->peak;
 }
 
 size_t dht_world_stray(const struct dht_world *world)

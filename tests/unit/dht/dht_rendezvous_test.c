@@ -30,6 +30,7 @@ struct member {
 	unsigned changes;
 	size_t partition;
 	size_t dials;
+	bool shares_cache;
 };
 
 struct cluster {
@@ -38,6 +39,7 @@ struct cluster {
 	msec wall; /* at the start of the simulation */
 	struct member member[MEMBERS_MAX];
 	size_t count;
+	struct dht_cache cache;
 };
 
 static void connect_member(struct member *member, const struct dial *dial)
@@ -112,7 +114,11 @@ static void tick(void *self, msec now)
 {
 	struct member *member = self;
 
+	if (member->shares_cache)
+		dht_rendezvous_load(member->rendezvous, now, &member->cluster->cache);
 	dht_rendezvous_tick(member->rendezvous, now);
+	if (member->shares_cache)
+		dht_rendezvous_save(member->rendezvous, now, &member->cluster->cache);
 	settle(member, now);
 }
 
@@ -142,7 +148,8 @@ static struct member *add_member(struct cluster *cluster, bool is_reachable)
 	msec now = dht_world_now(cluster->world);
 	struct dht_rendezvous_options options = {.network = cluster->network,
 		.crypto = &crypto_ed25519,
-		.seed = cluster->count + 1};
+		.seed = cluster->count + 1,
+		.prefers_cache = !is_reachable};
 	struct dht_world_client client = {{.port = 1}, member, received, tick, deadline, next_packet};
 
 	assert_in_range(cluster->count, 0, MEMBERS_MAX - 1);
@@ -294,9 +301,13 @@ static void leaving_withdraws_the_record(void **state)
 	struct member *late;
 
 	(void)state;
+	dht_world_free(cluster->world); /* no loss, because a withdrawal is sent only once */
+	cluster->world = dht_world_new(&(struct dht_world_options){.seed = 7, .nodes = 100, .dead = 20});
 	add_member(cluster, true);
 	run(cluster, 20000);
 	assert_true(dht_rendezvous_state(cluster->member[0].rendezvous).is_listed);
+	add_member(cluster, false);
+	run(cluster, HOUR * 2 / 3); /* the tokens of the last read have expired */
 	leave(&cluster->member[0]);
 	late = add_member(cluster, true);
 	run(cluster, 20000);
@@ -354,6 +365,99 @@ static void connected_members_read_hourly(void **state)
 	cluster_free(cluster);
 }
 
+static void every_record_is_dialled(void **state)
+{
+	struct cluster *cluster = cluster_new(11);
+	struct member *late;
+
+	(void)state;
+	for (int i = 0; i < DHT_SLOTS; i++) {
+		add_member(cluster, true);
+		run(cluster, HOUR / 10);
+	}
+	for (int i = 0; i < DHT_SLOTS; i++)
+		crash(&cluster->member[i]);
+	late = add_member(cluster, false);
+	while (dht_rendezvous_state(late->rendezvous).read == 0)
+		run(cluster, 100);
+	assert_int_equal(late->dials, DHT_SLOTS);
+	cluster_free(cluster);
+}
+
+/* Runs a short command on the host that has the cache. Returns how many peers it dialled. */
+static size_t run_command(struct cluster *cluster, msec span)
+{
+	struct member *command = add_member(cluster, false);
+
+	command->shares_cache = true;
+	run(cluster, span);
+	dht_rendezvous_save(command->rendezvous, dht_world_now(cluster->world), &cluster->cache);
+	crash(command);
+	cluster->count--;
+	return command->dials;
+}
+
+static void short_commands_use_cached_records(void **state)
+{
+	struct cluster *cluster = cluster_new(12);
+	size_t packets;
+
+	(void)state;
+	add_member(cluster, true);
+	run(cluster, HOUR / 4);
+	assert_int_equal(run_command(cluster, 5000), 1);
+	packets = dht_world_packets(cluster->world);
+	for (int i = 0; i < 20; i++)
+		assert_int_equal(run_command(cluster, 100), 1);
+	assert_int_equal(dht_world_packets(cluster->world), packets);
+
+	leave(&cluster->member[0]);
+	run_command(cluster, 8000);
+	assert_int_equal(cluster->cache.record_count, 0);
+	cluster_free(cluster);
+}
+
+/* No record exists, so every command wants to read. Near midnight, a read has twice as many lookups. */
+static void commands_of_a_host_stay_below_the_rate_limit(void **state)
+{
+	(void)state;
+	for (int is_midnight = 0; is_midnight < 2; is_midnight++) {
+		struct cluster *cluster = cluster_new(13);
+
+		dht_world_free(cluster->world);
+		cluster->world = dht_world_new(&(struct dht_world_options){.seed = 1, .nodes = 4});
+		cluster->wall += is_midnight ? DHT_DAY / 2 : 0;
+		for (int i = 0; i < 60; i++)
+			run_command(cluster, 500);
+		assert_in_range(dht_world_peak(cluster->world), 20, 45);
+		cluster_free(cluster);
+	}
+}
+
+static void damaged_or_foreign_cache_is_ignored(void **state)
+{
+	const struct id scope = {{1}}, other = {{2}};
+	struct dht_cache cache = {.spent_until = WALL, .contact_count = 1, .record_count = 1}, read;
+	struct buffer data = {0};
+
+	(void)state;
+	address_set_ipv4(&cache.contact[0].address, (const uint8_t[4]){198, 18, 0, 1});
+	cache.record[0] = (struct dht_record){.written = WALL, .dial = {.peer = other, .count = 1, .address = {{.port = 7}}}};
+	dht_cache_encode(&cache, &scope, &data);
+	assert_true(dht_cache_decode(buffer_bytes(&data), &scope, &read));
+	assert_true(read.spent_until == WALL && read.contact_count == 1 && read.record_count == 1);
+	assert_true(address_equal(&read.contact[0].address, &cache.contact[0].address));
+	assert_true(id_equal(&read.record[0].dial.peer, &other) && dial_equal(&read.record[0].dial, &cache.record[0].dial));
+	assert_false(dht_cache_decode(buffer_bytes(&data), &other, &read));
+	for (size_t i = 0; i < data.size; i++) {
+		assert_false(dht_cache_decode(bytes_of(data.data, i), &scope, &read));
+		data.data[i] ^= 1;
+		assert_false(dht_cache_decode(buffer_bytes(&data), &scope, &read));
+		data.data[i] ^= 1;
+	}
+	buffer_fini(&data);
+}
+
 static void record_is_sealed_per_network_and_day(void **state)
 {
 	const struct id ours = id_hash(bytes_of_text("ours")), other = id_hash(bytes_of_text("other"));
@@ -403,6 +507,10 @@ int main(void)
 		cmocka_unit_test(becoming_unreachable_withdraws_the_record),
 		cmocka_unit_test(unreachable_member_writes_no_record),
 		cmocka_unit_test(connected_members_read_hourly),
+		cmocka_unit_test(every_record_is_dialled),
+		cmocka_unit_test(short_commands_use_cached_records),
+		cmocka_unit_test(commands_of_a_host_stay_below_the_rate_limit),
+		cmocka_unit_test(damaged_or_foreign_cache_is_ignored),
 		cmocka_unit_test(record_is_sealed_per_network_and_day),
 	};
 

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "dht/dht_lookup.h"
+#include "dht/dht_vote.h"
 #include "tests/sim/dht_world.h"
 
 static void received(void *self, msec now, const struct address *from, struct bytes packet)
@@ -113,6 +114,85 @@ static void stored_item_is_found_despite_dead_nodes_and_loss(void **state)
 		check_world(&(struct dht_world_options){.seed = seed, .nodes = 200, .dead = 30, .loss = 5});
 }
 
+static void slow_responses_are_accepted(void **state)
+{
+	static const msec delay[][2] = {{1200, 1200}, {4000, 0}, {0, 4000}, {6000, 6000}, {14000, 14000}};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof delay / sizeof *delay; i++)
+		check_world(&(struct dht_world_options){.seed = i + 1,
+			.nodes = 8,
+			.delay = delay[i][0],
+			.router_delay = delay[i][1]});
+}
+
+static void concurrent_lookups_query_each_router_once(void **state)
+{
+	struct dht_world *world = dht_world_new(&(struct dht_world_options){.seed = 1, .nodes = 100});
+	struct dht *dht = join(world, 1);
+
+	(void)state;
+	for (int round = 0; round < 2; round++) {
+		for (uint8_t i = 0; i < 4; i++)
+			dht_get(dht, dht_world_now(world), i, &(struct id){{i}}, bytes_of_text("salt"));
+		for (int i = 0; i < 4; i++)
+			assert_in_range(finish(world, dht).count, DHT_NEAREST, DHT_QUERIES_MAX);
+		assert_int_equal(dht_world_router_queries(world), DHT_WORLD_ROUTERS);
+	}
+	dht_free(dht);
+	dht_world_free(world);
+}
+
+static struct address host(uint8_t number, uint16_t port)
+{
+	struct address address = {.port = port};
+
+	address_set_ipv4(&address, (const uint8_t[4]){203, 0, 113, number});
+	return address;
+}
+
+static void dead_contacts_delay_the_routers_by_one_timeout(void **state)
+{
+	struct dht_world *world = dht_world_new(&(struct dht_world_options){.seed = 1, .nodes = 20});
+	struct dht *dht = join(world, 1);
+
+	(void)state;
+	for (uint8_t i = 0; i < DHT_CONTACTS_MAX; i++)
+		dht_add_contact(dht, &(struct krpc_node){.id = {{(uint8_t)(8 * i)}}, .address = host(i, 1)});
+	dht_get(dht, 0, 0, &(struct id){{1}}, bytes_of_text("salt"));
+	dht_world_run(world, DHT_TIMEOUT_MIN + 100);
+	assert_int_equal(dht_world_router_queries(world), DHT_WORLD_ROUTERS);
+	assert_in_range(finish(world, dht).count, DHT_NEAREST, DHT_QUERIES_MAX);
+	dht_free(dht);
+	dht_world_free(world);
+}
+
+/* Returns the last byte of the elected address. The ports always differ. */
+static uint8_t cast(struct dht_vote *vote, uint8_t voter, uint8_t seen)
+{
+	static uint16_t port;
+	const struct address from = host(voter, ++port), ours = host(seen, port);
+
+	dht_vote_cast(vote, &from, &ours);
+	return vote->elected.ip[15];
+}
+
+static void our_address_changes_only_by_a_majority_of_hosts(void **state)
+{
+	struct dht_vote vote = {.count = 0};
+
+	(void)state;
+	assert_int_equal(cast(&vote, 1, 200), 200);
+	assert_int_equal(cast(&vote, 2, 100), 200);
+	assert_int_equal(cast(&vote, 3, 100), 100);
+	for (int i = 0; i < 50; i++)
+		assert_int_equal(cast(&vote, 1, 200), 100);
+	for (uint8_t i = 4; i < 40; i++)
+		assert_int_equal(cast(&vote, i, 100), 100);
+	for (uint8_t i = 1; i <= DHT_VOTERS_MAX; i++)
+		assert_int_equal(cast(&vote, i, 101), 2 * i > DHT_VOTERS_MAX ? 101 : 100);
+}
+
 /* Malicious nodes refer to ten hosts. Each is queried once per lookup, under whatever ids it appears. */
 static void false_referrals_cause_bounded_traffic(void **state)
 {
@@ -134,8 +214,10 @@ static void lookup_ends_without_reachable_nodes(void **state)
 {
 	struct dht *dht = dht_new(&crypto_ed25519, NULL, 1);
 	struct address nobody = {.port = 1};
-	struct dht_packet packet;
+	struct dht_packet packet, first;
 	struct dht_fact fact;
+	size_t packets = 0;
+	msec now = 0;
 
 	(void)state;
 	dht_get(dht, 0, 0, &(struct id){{1}}, bytes_of_text(""));
@@ -143,12 +225,16 @@ static void lookup_ends_without_reachable_nodes(void **state)
 	address_set_ipv4(&nobody, (const uint8_t[4]){198, 18, 0, 1});
 	dht_add_router(dht, &nobody);
 	dht_get(dht, 0, 0, &(struct id){{1}}, bytes_of_text(""));
-	for (int i = 0; i < 2; i++) { /* the first packet may have been lost */
-		assert_true(dht_next_packet(dht, &packet) && !dht_next_packet(dht, &packet));
-		assert_false(dht_next_fact(dht, &fact));
-		dht_tick(dht, dht_deadline(dht));
+	assert_true(dht_next_packet(dht, &first));
+	for (int i = 0; i < 20 && !dht_next_fact(dht, &fact); i++) {
+		now = dht_deadline(dht);
+		dht_tick(dht, now);
+		for (; dht_next_packet(dht, &packet); packets++) /* repetitions keep the transaction id */
+			assert_memory_equal(packet.data, first.data, first.size);
 	}
-	assert_true(dht_next_fact(dht, &fact) && fact.kind == DHT_LOOKUP_DONE && fact.count == 0);
+	assert_int_equal(packets, 3);
+	assert_int_equal(now, DHT_RESPONSE_WAIT);
+	assert_true(fact.kind == DHT_LOOKUP_DONE && fact.count == 0);
 	assert_int_equal(dht_deadline(dht), MSEC_NEVER);
 	dht_free(dht);
 }
@@ -183,7 +269,7 @@ static void referrals_are_filtered(void **state)
 
 		address_set_ipv4(&node.address, row[i].ip);
 		address_set_ipv4(&by, row[i].by);
-		dht_lookup_begin(&lookup, &(struct krpc_id){{0}});
+		dht_lookup_begin(&lookup, 0, &(struct krpc_id){{0}});
 		dht_lookup_add_referral(&lookup, &node, &by);
 		node.address.port = 2;
 		node.id.byte[0] = 1;
@@ -197,6 +283,10 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(stored_item_is_found),
 		cmocka_unit_test(stored_item_is_found_despite_dead_nodes_and_loss),
+		cmocka_unit_test(slow_responses_are_accepted),
+		cmocka_unit_test(concurrent_lookups_query_each_router_once),
+		cmocka_unit_test(dead_contacts_delay_the_routers_by_one_timeout),
+		cmocka_unit_test(our_address_changes_only_by_a_majority_of_hosts),
 		cmocka_unit_test(false_referrals_cause_bounded_traffic),
 		cmocka_unit_test(lookup_ends_without_reachable_nodes),
 		cmocka_unit_test(referrals_are_filtered),

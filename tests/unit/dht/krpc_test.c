@@ -85,6 +85,10 @@ static void queries_are_encoded_exactly(void **state)
 	assert_non_null(memmem(out.data, out.size, "d1:ad3:casi6e2:id20:" TWENTY "1:k32:", 46));
 	assert_non_null(memmem(out.data, out.size, "4:salt1:s3:seqi7e3:sig64:", 25));
 	assert_non_null(memmem(out.data, out.size, "5:token3:tok1:v2:hie1:q3:put2:roi1e1:t4:aabb1:y1:qe", 50));
+	buffer_clear(&out);
+	item.cas = 0;
+	krpc_put_item(&out, &sender, bytes_of_text("tok"), bytes_of_text("s"), &item);
+	assert_memory_equal(out.data, "d1:ad2:id20:", 12);
 	buffer_fini(&out);
 }
 

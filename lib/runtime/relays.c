@@ -49,6 +49,14 @@ static struct relay_choice choice_of(struct runtime *runtime)
 		.self = runtime};
 }
 
+static void log_peer(struct runtime *runtime, const char *event, const struct id *peer)
+{
+	char text[ID_SHORT_SIZE];
+
+	id_format_short(peer, text);
+	log_event(&runtime->log, LOG_DEBUG, runtime_now(runtime), "relay", "%s peer=%s", event, text);
+}
+
 /* ---- held connections ---- */
 
 /* Keeps a connection to the relay. Returns NULL if RELAYS_MAX are in use. */
@@ -137,7 +145,6 @@ static bool on_demand(void *self, uint64_t requester, uint64_t peer)
 {
 	struct runtime *runtime = self;
 	msec now = runtime_now(runtime);
-	char text[ID_SHORT_SIZE];
 	struct id member;
 	enum relay_verdict verdict;
 
@@ -146,8 +153,7 @@ static bool on_demand(void *self, uint64_t requester, uint64_t peer)
 	verdict = relay_demand_request(&runtime->relays.demand, now, node_catalog(runtime->node),
 		(struct relay_request){.requester = requester, .peer = peer}, &member);
 	if (verdict == RELAY_DEMAND_DIAL) {
-		id_format_short(&member, text);
-		log_event(&runtime->log, LOG_DEBUG, now, "relay", "dialling on demand peer=%s", text);
+		log_peer(runtime, "dial-on-demand", &member);
 		node_hold(runtime->node, &member);
 	}
 	return verdict != RELAY_DEMAND_REFUSE;
@@ -200,6 +206,7 @@ static bool choose_home_relays(struct runtime *runtime, msec now)
 		struct relay_in_use *used = relays->used.slot[i].value;
 
 		if (used->is_home && !(relays->is_unreachable && relay_choice_keeps(&choice, &relays->used.slot[i].key))) {
+			log_peer(runtime, "home-dropped", &relays->used.slot[i].key);
 			used->is_home = false;
 			has_changed = true;
 		}
@@ -211,6 +218,7 @@ static bool choose_home_relays(struct runtime *runtime, msec now)
 
 		if (!used)
 			break;
+		log_peer(runtime, "home-chosen", &relay->peer);
 		used->is_home = has_changed = true;
 	}
 	return has_changed;

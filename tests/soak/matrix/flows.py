@@ -77,6 +77,10 @@ class CommandFlow(Flow):
     def command(self, number: int) -> list[str]:
         raise NotImplementedError
 
+    def await_effect(self, number: int) -> bool:
+        """Called after the command has succeeded. Return whether the operation is complete."""
+        return True
+
     def attempt(self, operation: Operation) -> None:
         operation.attempted = time.monotonic()
         process = self.nodes.spawn(self.host, self.role, self.command(len(self.operations)), is_command=True)
@@ -84,8 +88,8 @@ class CommandFlow(Flow):
         status = process.returncode
         self.nodes.note(f"{self.name}: number {len(self.operations)} exits with {status} after {operation.seconds():.2f} s")
         if status == 0:
-            operation.done = time.monotonic()
-        elif status not in self.RETRYABLE or (self.nodes.cell.is_control and len(self.operations) > 1):
+            operation.done = time.monotonic() if self.await_effect(len(self.operations)) else None
+        elif status not in self.RETRYABLE or self.nodes.cell.is_control:
             self.violations.append(f"exit status {status}: {self.nodes.last_log_line(self.host, self.role)}")
 
     def run(self) -> None:

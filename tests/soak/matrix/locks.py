@@ -4,6 +4,7 @@ import time
 from matrix.flows import CommandFlow, Flow
 from matrix.nodes import Nodes, exit_status
 from matrix.oracle import Verdict
+from testbed import TIMEOUT, require
 
 LEASE = 10      # seconds
 GRACE = 1       # seconds
@@ -61,6 +62,8 @@ class Holder(Flow):
 
 def start(nodes: Nodes) -> list[Flow]:
     cell = nodes.cell
+    first = nodes.spawn("r1", "lock", [*LOCK, "-W", str(TIMEOUT), "first", "--", "true"], is_command=True)
+    require(first.wait() == 0, f"the lock servers do not start: {nodes.last_log_line('r1', 'lock')}")
     contenders = [Contender(nodes, host) for host in cell.hosts]
     if any(flow.before is Verdict.PATH and flow.after is not Verdict.PATH for flow in contenders):
         for flow in contenders:     # a client that is cut off may hold the lock, which then must not be granted

@@ -1,4 +1,7 @@
-"""The map workload. Each of three hosts has a replica and a writer. Of two hosts, a has the replica and b the writer."""
+"""The map workload.
+
+With three hosts, each has a replica and a writer. With two, a has the only replica, and b writes to it and watches it.
+"""
 from matrix.flows import PAYLOAD, CommandFlow, Flow
 from matrix.nodes import Nodes
 from matrix.oracle import Oracle, Verdict
@@ -40,9 +43,35 @@ class Writer(CommandFlow):
             self.violations.append(f"{len(lost)} of {len(acknowledged)} acknowledged writes are lost: {lost[:5]}")
 
 
+class Watcher(CommandFlow):
+    """Unlike a short command, a watcher has a connection when the event comes. Each operation is a write on a that b sees."""
+
+    def __init__(self, nodes: Nodes) -> None:
+        super().__init__(nodes, "a", "watched", lambda oracle: oracle.between("a", "b"))
+        self.name = "watch on b"
+        words = ["mosaik-map", "watch", "conf", "--prefix", "watched", "--from", "1", "-o", "key,value", "-w", WAIT]
+        self.process = nodes.spawn("b", "watch", words, is_command=True)
+
+    def command(self, number: int) -> list[str]:
+        return ["mosaik-map", "put", "conf", f"watched{number}", PAYLOAD, "-w", WAIT]
+
+    def await_effect(self, number: int) -> bool:
+        assert self.process.stdout
+        line = self.process.stdout.readline()
+        if line and line != f"watched{number}\t{PAYLOAD}\n":
+            self.violations.append(f"'{line[:20]}' arrived in place of change {number}")
+        return bool(line)
+
+    def verify(self) -> None:
+        status = self.process.poll()
+        if status == 0 or (status is not None and self.after is Verdict.PATH):
+            self.violations.append(f"exit status {status}: {self.nodes.last_log_line('b', 'watch')}")
+
+
 def start(nodes: Nodes) -> list[Flow]:
     hosts = nodes.cell.hosts
     replicas, writers = (hosts, hosts) if len(hosts) == 3 else (["a"], ["b"])
     for host in replicas:
         nodes.start_daemon(host, "replica", ["mosaik-map", "serve", "conf", "--expect", str(len(replicas))])
-    return [Writer(nodes, host, replicas) for host in writers]
+    flows: list[Flow] = [Writer(nodes, host, replicas) for host in writers]
+    return flows if len(hosts) == 3 else [*flows, Watcher(nodes)]

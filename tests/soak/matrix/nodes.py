@@ -28,7 +28,6 @@ class Nodes:
         self.cell = internet.cell
         self.builds = builds
         self.directory = directory
-        self.began = time.monotonic()
         self.processes: list[tuple[str, Process]] = []
         self.daemons: dict[str, Process] = {}       # by log name: the processes that must run until the cell ends
         self.secret = self.key_tool("network")
@@ -38,8 +37,9 @@ class Nodes:
         return subprocess.check_output([self.builds.current / "bin/mosaik-key", *words], text=True).strip()
 
     def note(self, text: str) -> None:
+        """The second column is the clock of the nodes' -v lines."""
         with open(self.directory / "events.log", "a") as log:
-            print(f"{time.strftime('%H:%M:%S', time.gmtime())} {time.monotonic() - self.began:7.3f} {text}", file=log)
+            print(f"{time.strftime('%H:%M:%S', time.gmtime())} {time.monotonic():.3f} {text}", file=log)
 
     def build_of(self, host: str, is_command: bool) -> Path:
         """Short commands are never old: nothing can redial them, so their connections would have no upgraded end."""
@@ -69,8 +69,11 @@ class Nodes:
         self.daemons[f"{host}-{role}"] = self.spawn(host, role, words)
         return self.daemons[f"{host}-{role}"]
 
+    def log(self, host: str, role: str) -> str:
+        return (self.directory / f"{host}-{role}.log").read_text(errors="replace")
+
     def last_log_line(self, host: str, role: str) -> str:
-        return "".join((self.directory / f"{host}-{role}.log").read_text(errors="replace").splitlines()[-1:])
+        return "".join(self.log(host, role).splitlines()[-1:])
 
     def send_signal(self, host: str, number: signal.Signals) -> None:
         for process in [process for owner, process in self.processes if owner == host]:

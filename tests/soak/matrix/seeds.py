@@ -2,10 +2,11 @@
 import random
 from dataclasses import replace
 
-from matrix.cells import HOST_PLACEMENTS, WORKLOADS, Cell, parse
+from matrix.cells import HOST_PLACEMENTS, Cell, parse
 from matrix.oracle import Oracle, may_be_old
 
-EVENT_WEIGHTS = {"none": 2, "host-address": 4, "nat-address": 6, "mtu-1400": 1, "mtu-1280": 1, "black-hole-1400": 1,
+WORKLOAD_WEIGHTS = {"stream": 3, "map": 3, "lock": 2}
+EVENT_WEIGHTS = {"none": 1, "host-address": 4, "nat-address": 6, "mtu-1400": 1, "mtu-1280": 1, "black-hole-1400": 1,
                  "black-hole-1280": 1, "ipv4-dies": 2, "ipv6-dies": 2, "relay-dies": 4}
 RELAY_WEIGHTS = {"public": 6, "floating": 1, "cloud": 2, "home": 1}
 CROWDED_SHARE = 0.12
@@ -22,6 +23,7 @@ CONTROL_CELLS = [parse(name) for name in [
     "stream/cone,symmetric,public/public/bufferbloat:a",
     "map/cone,symmetric,public/public/bufferbloat:a",
     "lock/cone,public/public,public,public/bufferbloat:a",
+    "map/public,cone/public/bufferbloat:b",
     "stream/cone,symmetric,public/public/lossy",
     "map/cone,public,public/public/lossy",
     "lock/cone,public/public/lossy",
@@ -38,7 +40,8 @@ def draw_topology(chance: random.Random) -> Cell:
         relays = weighted(chance, RELAY_WEIGHTS, chance.choice([1, 3]))
         if "lan" in hosts:
             relays[0] = "home"
-        cell = Cell(chance.choice(WORKLOADS), tuple(hosts), tuple(relays), weighted(chance, EVENT_WEIGHTS, 1)[0])
+        workload, event = weighted(chance, WORKLOAD_WEIGHTS, 1)[0], weighted(chance, EVENT_WEIGHTS, 1)[0]
+        cell = Cell(workload, tuple(hosts), tuple(relays), event)
         if not cell.possible_targets():
             continue
         cell = replace(cell, target=chance.choice(cell.possible_targets()))

@@ -19,6 +19,7 @@ class Stream(Flow):
         self.stream, self.source, self.sink = stream, source, sink
         self.is_group = stream == "jobs"
         self.received = 0
+        self.last_arrival = 0.0
         self.unsent: queue.SimpleQueue[str] = queue.SimpleQueue()
         # With one attempt, a job fails if a replaced connection counts as an attempt, as it does in the previous version.
         retry = ["--retry", "1"] if self.is_group and nodes.cell.old != source else []
@@ -52,8 +53,9 @@ class Stream(Flow):
             self.violations.append(f"job {number} was redelivered")
         if not operation.done:
             operation.done = time.monotonic()
-            if operation.seconds() > 1:
+            if operation.done - self.last_arrival > 1:
                 self.nodes.note(f"{self.name}: record {number} arrives after {operation.seconds():.2f} s")
+            self.last_arrival = operation.done
         self.received = number + 1
 
     def run(self) -> None:
@@ -64,6 +66,11 @@ class Stream(Flow):
             self.unsent.put(f"{len(self.operations) - 1} {PAYLOAD}\n")
         self.unsent.put("")
 
+    def verify_never_closed(self) -> None:
+        for host, event in ((self.source, "subscriber-started"), (self.sink, "source-started")):
+            if (count := self.nodes.log(host, self.stream).count(f" streams: {event} ")) != 1:
+                self.violations.append(f"the stream was opened {count} times on {host}")
+
     def verify(self) -> None:
         has_path = self.after is Verdict.PATH
         deadline = time.monotonic() + (self.stall_seconds_max if has_path else 0) + LINGER + 1
@@ -71,6 +78,8 @@ class Stream(Flow):
                     for host, process in ((self.source, self.producer), (self.sink, self.consumer))}
         if statuses[self.sink] is not None:
             self.reader.join(STALL_SECONDS_MAX)
+        if self.nodes.cell.is_control:
+            self.verify_never_closed()
         missing = sum(not operation.done for operation in self.operations)
         if has_path and missing:
             self.violations.append(f"{missing} of {len(self.operations)} records are missing")

@@ -1,4 +1,5 @@
 """Runs one cell, in namespaces that the caller has made: start, settle, apply the event, observe, stop and verify."""
+import os
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -15,7 +16,7 @@ from testbed import TIME_FACTOR, Violation, require, system
 
 WORKLOADS = {"stream": streams.start, "map": maps.start, "lock": locks.start}
 POLL_INTERVAL = 0.1     # seconds, as are all times here
-ELECTION = 5            # allowed on top of a stall for the first operation of a group
+ELECTION = 5            # allowed on top of a stall for the first write to a new map
 SETTLE = 4              # for hole punching and path MTU discovery
 OBSERVE = STALL_SECONDS_MAX + 1
 PATIENCE = 10           # how long a stall is measured beyond its limit
@@ -47,7 +48,7 @@ def isolate_names(directory: Path) -> None:
 
 def await_start(cell: Cell, flows: list[Flow], outcome: Outcome) -> None:
     expected = [flow for flow in flows if flow.before is Verdict.PATH]
-    limit = CONTROL_STALL_MAX if cell.is_control else (STALL_SECONDS_MAX + ELECTION * (cell.workload != "stream")) * TIME_FACTOR
+    limit = CONTROL_STALL_MAX if cell.is_control else (STALL_SECONDS_MAX + ELECTION * (cell.workload == "map")) * TIME_FACTOR
     wait_until(lambda: all(flow.has_succeeded_since(0) for flow in expected), limit + PATIENCE)
     outcome.start = max((flow.longest_stall(0) for flow in expected), default=0)
     for flow in expected:
@@ -89,7 +90,7 @@ def exercise(nodes: Nodes, flows: list[Flow], outcome: Outcome) -> None:
     await_start(nodes.cell, flows, outcome)
     started = time.monotonic()
     time.sleep(SETTLE)
-    nodes.note(f"event {nodes.cell.event} {nodes.cell.target}")
+    nodes.note(f"event {nodes.cell.event} {nodes.cell.target}, at a load average of {os.getloadavg()[0]:.1f}")
     events.apply(nodes)
     event_time = time.monotonic()
     observe(flows, event_time)

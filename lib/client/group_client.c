@@ -49,8 +49,28 @@ static struct client *dial(struct group_client *client, msec now, struct id *pee
 	return group_client_open_found(client, now);
 }
 
+/* Dials an untried member beside the current dial, which becomes the last slow one. Returns false if there is none. */
+static bool dial_beside(struct group_client *client, msec now)
+{
+	struct client *link;
+
+	if (client->slow_count == GROUP_CLIENT_SLOW_MAX)
+		group_client_remove_slow(client, 0);
+	client->slow[client->slow_count].link = client->link;
+	client->slow[client->slow_count++].member = client->member;
+	link = dial(client, now, &client->member);
+	if (!link) {
+		client->slow_count--;
+		return false;
+	}
+	client->link = link;
+	client->check_at = now + DIAL_TIMEOUT;
+	return true;
+}
+
 void group_client_disconnect(struct group_client *client)
 {
+	group_client_close_slow(client);
 	group_client_close(client, &client->scout);
 	group_client_close(client, &client->link);
 	client->state = MEMBER_SEARCHING;
@@ -244,7 +264,13 @@ static void on_down(struct group_client *client, msec now, enum error reason)
 	if (client->state == MEMBER_CONNECTED)
 		client->fetch->grace_until = now + GRACE;
 	exclude_member(client);
-	search(client, now);
+	/* A member that has answered, if only with a refusal, shows that the slow ones do not just lack a direct path. */
+	if (client->slow_count == 0 || (reason != ERROR_REFUSED && reason != ERROR_UNREACHABLE && reason != ERROR_NO_ANSWER))
+		search(client, now);
+	else if (dial_beside(client, now))
+		group_client_remove_slow(client, client->slow_count - 1);
+	else
+		group_client_resume_slow(client, client->slow_count - 1);
 }
 
 /* ---- health checks ---- */
@@ -341,8 +367,8 @@ void group_client_tick(struct group_client *client, msec now)
 		return;
 	if (client->state == MEMBER_DIALLING) {
 		exclude_member(client);
-		if (!dial_next(client, now))
-			client->check_at = MSEC_NEVER; /* the last member gets the full handshake timeout */
+		if (!dial_beside(client, now))
+			client->check_at = MSEC_NEVER;
 		return;
 	}
 	if (client->health == HEALTH_SUSPECT && is_idle_follower(client)) {
@@ -495,6 +521,7 @@ bool group_client_on_fact(struct group_client *client, msec now, const struct cl
 {
 	if (client->state == MEMBER_FAILED || group_client_drops_prefetch(client, fact))
 		return false;
+	group_client_on_slow_fact(client, link, fact);
 	if (link != client->link)
 		return link == client->scout && on_scout(client, now, fact);
 	if (fact->kind == CLIENT_DOWN) {
@@ -510,6 +537,7 @@ bool group_client_on_fact(struct group_client *client, msec now, const struct cl
 	if (client->state == MEMBER_PROBING)
 		return fact->kind == CLIENT_RESULT && on_probe(client, now, fact);
 	ASSERT(client->state == MEMBER_DIALLING && fact->kind == CLIENT_UP);
+	group_client_close_slow(client);
 	if (client->probe == PROBE_NONE)
 		return on_connected(client, now, fact);
 	client->state = MEMBER_PROBING;

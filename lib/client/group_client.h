@@ -12,6 +12,9 @@
  *       v                             +-- next member ----+----------------------------+
  *      FAILED
  *
+ * While DIALLING, another member is dialled each second. The earlier dials continue, because a path through a relay takes longer
+ * than that. The first link that is up wins.
+ *
  * While CONNECTED:
  *
  *      health   RESPONSIVE -- silence --> SUSPECT -- any message --> CHECKING -- status --> RESPONSIVE
@@ -38,6 +41,8 @@
 #include "client/resume.h"
 #include "client/roster.h"
 #include "service/client_limits.h"
+
+#define GROUP_CLIENT_SLOW_MAX 8
 
 struct group_client_options {
 	struct find_query query;   /* kind, name, types, id, skills and needs_machine; more skills may be added later */
@@ -108,6 +113,11 @@ struct group_client {                  /* the driver may read every field */
 	msec standby_until;            /* when that report is too old */
 	struct roster roster;          /* CONNECTED, with is_persistent */
 
+	struct {
+		struct client *link;
+		struct id member;
+	} slow[GROUP_CLIENT_SLOW_MAX]; /* DIALLING: earlier dials that are still in progress, oldest first */
+	size_t slow_count;
 	struct {
 		struct client *link;   /* NULL: none */
 		struct id group, member;

@@ -35,14 +35,14 @@ static void forget_prefetch(struct group_client *client)
 	client->prefetch.message = NULL;
 }
 
-/* A probe must confirm the leader first, so a client that needs one prefetches nothing. */
+/* A probe must confirm the leader first, so a client that needs one prefetches nothing. Only one link may prefetch. */
 static struct client *open_with_prefetch(struct group_client *client, msec now, const struct found_group *found)
 {
 	const struct group_client_options *options = &client->options;
 	struct client *link = group_client_open(client, now, &found->id, &found->peer);
 	struct client_request request;
 
-	if (!options->predict || options->needs_leader || client->connections > 0 ||
+	if (!options->predict || options->needs_leader || client->connections > 0 || client->slow_count > 0 ||
 		!options->predict(options->predict_self, found->types, &request) || !client_is_read(request.kind))
 		return link;
 	request = group_client_adapt(client, &found->peer, &request);

@@ -24,6 +24,13 @@ uint64_t group_client_claim_prefetch(struct group_client *client, const struct c
 /* Returns whether the fact is the result of a prefetched read that was not claimed. */
 bool group_client_drops_prefetch(struct group_client *client, const struct client_fact *fact);
 
+/* group_client_slow.c */
+void group_client_remove_slow(struct group_client *client, size_t index);
+void group_client_close_slow(struct group_client *client);
+void group_client_resume_slow(struct group_client *client, size_t index);   /* closes the current dial, and takes its place */
+/* If `link` is a slow dial, resumes it when it is up, and removes it when it has failed. */
+void group_client_on_slow_fact(struct group_client *client, const struct client *link, const struct client_fact *fact);
+
 /* group_client_follow.c */
 void group_client_start_follow(struct group_client *client);   /* checks the member's history first, if necessary */
 void group_client_send_follow(struct group_client *client);

@@ -24,7 +24,6 @@
 
 #define TRIED_ALWAYS 2           /* addresses */
 #define REDIAL_RELAYS_AFTER 300  /* msec; links have already waited for the silence */
-#define HURRY_FOR 3000           /* msec; see note_abandoned */
 #define VAINLY_DIALLED_MAX 1024   /* peers */
 
 static const struct allowance_rule vain_dial_rule = {.most = 32, .pace = 30 * NSEC_PER_SEC};
@@ -322,8 +321,7 @@ static struct attempt *attempt_new(struct links *links, enum protocol protocol, 
 	attempt->relay_alarm.fire = on_relays_due;
 	attempt->retry_alarm.fire = on_retry_due;
 	timers_set(quic_timers(links->quic), &attempt->retry_alarm, silent_at(links, uv_hrtime()));
-	attempt->started_at = links_now(links);
-	schedule_relays(attempt, links->tuning.relays_after / (attempt->started_at < links->hurry_until ? 4 : 1));
+	schedule_relays(attempt, links->tuning.relays_after);
 	attempt->dial.peer = dial->peer;
 	attempt->dial.process = dial->process;
 	return attempt;
@@ -386,28 +384,14 @@ void links_dial_abandon(struct attempt *attempt, enum error reason)
 	attempt_free(attempt);
 }
 
-/*
- * A client gives each member of a group about a second, and so abandons a silent dial just when it falls back to relays. The
- * other members are probably in the same place, so the next dials fall back sooner.
- */
-static void note_abandoned(const struct attempt *attempt)
-{
-	struct links *links = attempt->links;
-
-	if (links_now(links) >= attempt->started_at + links->tuning.relays_after / 2)
-		links->hurry_until = links_now(links) + HURRY_FOR;
-}
-
 void links_dial_leave(struct net_link *link)
 {
 	struct attempt *attempt = link->attempt;
 
 	link->attempt = NULL;
 	list_remove(&link->node);
-	if (!attempt || is_wanted(attempt))
-		return;
-	note_abandoned(attempt);
-	links_dial_abandon(attempt, ERROR_CANCELLED);
+	if (attempt && !is_wanted(attempt))
+		links_dial_abandon(attempt, ERROR_CANCELLED);
 }
 
 static void serve(struct attempt *attempt, struct connection *connection)

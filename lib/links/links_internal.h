@@ -80,7 +80,6 @@ struct links {
 	struct list connections;     /* those that have not ended */
 	struct list attempts;
 	struct allowances vain_dials;   /* by peer: dials beyond this host since the last one that found it */
-	msec hurry_until;            /* until then, dials fall back to relays sooner */
 	struct list acked;           /* links with acknowledged bytes to report by sent() */
 	struct queue events;         /* struct links_event: noted inside ngtcp2, not delivered yet */
 	bool delivering, flushing, shut;
@@ -161,7 +160,6 @@ struct attempt {
 	struct alarm alarm;              /* for the next address */
 	struct alarm relay_alarm;        /* for the fallback to relays */
 	bool has_tried_relays;
-	msec started_at;
 	enum error reason;               /* the most telling failure so far */
 };
 

@@ -371,6 +371,33 @@ static void an_early_link_that_has_ended_is_dialled_again(void **state)
 	expect_result(finish(world), FIRST, 1);
 }
 
+/* A dial through a relay takes more than a second. The member that is dialled next is silent, or its port is closed. */
+static void a_slow_dial_succeeds_although_the_last_member_is_dead(void **state)
+{
+	static const struct client_request local_read = {.kind = REQUEST_QUERY, .level = QUERY_LOCAL};
+	struct world *world = *state;
+	struct sim *sim = world->sim;
+
+	start_member(world, SECOND, 5, 2);
+	introduce(world, SECOND);
+	for (int crashes = 0; crashes <= 1; crashes++) {
+		begin(world, (struct command){.seed = BOOTSTRAP, .request = &local_read});
+		while (world->client.state == MEMBER_SEARCHING)
+			sim_run_until(sim, sim->now + 1);
+		enum place slow = sim_place_of(sim, &world->client.member) == FIRST ? FIRST : SECOND;
+		enum place dead = slow == FIRST ? SECOND : FIRST;
+		sim_pause(sim, slow, 2000);
+		if (crashes)
+			sim_crash(sim, dead, false);
+		else
+			sim_cut(sim, GUEST, dead, true);
+		struct outcome outcome = finish(world);
+		expect_result(outcome, slow, 1);
+		assert_in_range(outcome.took, 2000, 3000);
+		sim_heal(sim);
+	}
+}
+
 #define SCENARIO(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -385,6 +412,7 @@ int main(void)
 		SCENARIO(of_two_groups_the_one_with_a_leader_answers),
 		SCENARIO(of_two_conflicting_histories_only_the_serving_one_answers),
 		SCENARIO(an_early_link_that_has_ended_is_dialled_again),
+		SCENARIO(a_slow_dial_succeeds_although_the_last_member_is_dead),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -125,23 +125,6 @@ static void a_direct_link_and_a_working_address_use_no_relay(void **state)
 	pair_fini(&scene.pair);
 }
 
-static void the_dial_after_an_abandoned_one_falls_back_sooner(void **state)
-{
-	struct dial dial;
-
-	(void)state;
-	scene_init("127.0.0.1:0");
-	int silent = open_silent(&dial);
-	link_id link = connect_to(scene.a, PROTOCOL_GROUPS, &dial);
-	LIST_OF(scene.a->links->attempts.next, struct attempt, node)->started_at -= links_tuning_default.relays_after;
-	links_close(scene.a->links, link, ERROR_CANCELLED);
-	(void)connect_to(scene.a, PROTOCOL_GROUPS, &dial);
-	const struct attempt *attempt = LIST_OF(scene.a->links->attempts.next, struct attempt, node);
-	assert_true(attempt->relay_alarm.node.key <= uv_hrtime() + (nsec)links_tuning_default.relays_after / 4 * NSEC_PER_MSEC);
-	close(silent);
-	pair_fini(&scene.pair);
-}
-
 static void the_first_packet_waits_for_each_hop(void **state)
 {
 	(void)state;
@@ -267,7 +250,6 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_silent_or_closed_address_falls_back_to_a_relay),
 		cmocka_unit_test(a_direct_link_and_a_working_address_use_no_relay),
-		cmocka_unit_test(the_dial_after_an_abandoned_one_falls_back_sooner),
 		cmocka_unit_test(the_first_packet_waits_for_each_hop),
 		cmocka_unit_test(a_failed_hop_fails_the_dial_at_once),
 		cmocka_unit_test(a_relay_answers_from_the_address_that_was_dialled),

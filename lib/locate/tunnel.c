@@ -34,7 +34,6 @@ struct tunnel {
 	struct dial own;             /* count 0: no greeting yet */
 	struct dial node;            /* the node at the far end, once it has greeted */
 	struct tunnel_watch watch;
-	bool has_ended;              /* the pipe has closed, and the timer is set for the cleanup */
 	msec backoff;
 	bool has_warned;
 };
@@ -62,7 +61,6 @@ static int stop(struct tunnel *tunnel)
 	tunnel->pipe = NULL;
 	tunnel->own.count = tunnel->node.count = 0;
 	tunnel->watch = (struct tunnel_watch){.probes = 0};
-	tunnel->has_ended = false;
 	if (!tunnel->child)
 		return status;
 	close(tunnel->end[0]);
@@ -99,21 +97,32 @@ static void on_command_ended(uv_timer_t *timer)
 	start_later(tunnel);
 }
 
-static void on_watch(uv_timer_t *timer);
-
-static void arm_watch(struct tunnel *tunnel, msec now)
+/* The far end ignores unknown frames, so a ping frame would get no answer from an older version. */
+static void probe(struct tunnel *tunnel)
 {
-	if (tunnel->watch.due != 0 && !tunnel->has_ended)
-		uv_timer_start(&tunnel->timer, on_watch, (uint64_t)(tunnel->watch.due - now), 0);
+	uint8_t packet[DETOUR_PROBE_SIZE];
+	struct tunnel_frame frame = {.kind = TUNNEL_PACKET, .data = bytes_of(packet, sizeof packet)};
+
+	detour_make_probe(packet);
+	for (size_t i = 0; i < tunnel->node.count; i++) {
+		frame.address = tunnel->node.address[i];
+		if (!address_is_through(&frame.address))
+			packet_pipe_put(tunnel->pipe, &frame);
+	}
+	packet_pipe_flush(tunnel->pipe);
 }
 
 static void on_watch(uv_timer_t *timer)
 {
 	struct tunnel *tunnel = timer->data;
 	msec now = (msec)uv_now(tunnel->options.loop);
+	enum tunnel_action action = tunnel_watch_check(&tunnel->watch, now);
 
-	if (!tunnel_watch_has_stalled(&tunnel->watch, now)) {
-		arm_watch(tunnel, now);
+	if (action != TUNNEL_RESTART) {
+		if (tunnel->watch.due != 0)
+			uv_timer_start(timer, on_watch, (uint64_t)(tunnel->watch.due - now), 0);
+		if (action == TUNNEL_PROBE)
+			probe(tunnel);
 		return;
 	}
 	(void)stop(tunnel);
@@ -129,7 +138,7 @@ static void on_ended(void *self)
 {
 	struct tunnel *tunnel = self;
 
-	tunnel->has_ended = true;
+	tunnel->node.count = 0;
 	uv_timer_start(&tunnel->timer, on_command_ended, 0, 0);
 }
 
@@ -180,21 +189,21 @@ static void on_frames(void *self)
 
 /* ---- sending ---- */
 
-/* Other nodes may be down, but the node at the far end runs in the command's own process. */
-static void watch_packet(struct tunnel *tunnel, const struct address *to)
+/* Before the greeting and after the end, the timer has another job. */
+static void watch_packet(struct tunnel *tunnel)
 {
-	msec now = (msec)uv_now(tunnel->options.loop);
-
-	for (size_t i = 0; i < tunnel->node.count; i++)
-		if (address_equal(&tunnel->node.address[i], to) && tunnel_watch_sent(&tunnel->watch, now))
-			arm_watch(tunnel, now);
+	if (tunnel->node.count == 0)
+		return;
+	tunnel_watch_sent(&tunnel->watch, (msec)uv_now(tunnel->options.loop));
+	if (!uv_is_active((uv_handle_t *)&tunnel->timer))
+		uv_timer_start(&tunnel->timer, on_watch, (uint64_t)(tunnel->watch.due - (msec)uv_now(tunnel->options.loop)), 0);
 }
 
 static void on_send(void *self, const struct udp_target *target, struct bytes packet)
 {
 	struct tunnel *tunnel = self;
 
-	watch_packet(tunnel, &target->to);
+	watch_packet(tunnel);
 	if (tunnel->pipe)
 		packet_pipe_put(tunnel->pipe,
 			&(struct tunnel_frame){.kind = target->ecn, .address = target->to, .data = packet});

@@ -4,31 +4,26 @@
 #include "locate/tunnel_watch.h"
 
 #define PROBES 3
-#define PROBE_SPACING 1000   /* msec */
-#define ANSWER_WITHIN 3000   /* msec for the last probe */
-#define LATE 500             /* msec; after a check this late, we were stalled, and the command may have been too */
+#define INTERVAL 2500   /* msec */
+#define LATE 500        /* msec; after a check this late, answers may be waiting in the pipe */
 
-bool tunnel_watch_sent(struct tunnel_watch *watch, msec now)
+void tunnel_watch_sent(struct tunnel_watch *watch, msec now)
 {
-	if (watch->probes == PROBES || (watch->probes > 0 && now < watch->last_at + PROBE_SPACING))
-		return false;
-	/* After a long pause, the earlier packets were not being retransmitted. */
-	if (watch->probes == 0 || now >= watch->last_at + TUNNEL_WATCH_SILENCE)
-		*watch = (struct tunnel_watch){.first_at = now};
-	watch->last_at = now;
-	if (++watch->probes < PROBES)
-		return false;
-	watch->due = msec_max(watch->first_at + TUNNEL_WATCH_SILENCE, now + ANSWER_WITHIN);
-	return true;
+	if (watch->due == 0)
+		watch->due = now + INTERVAL;
 }
 
-bool tunnel_watch_has_stalled(struct tunnel_watch *watch, msec now)
+/* Probes are counted, because the clock also advances while this process is suspended. */
+enum tunnel_action tunnel_watch_check(struct tunnel_watch *watch, msec now)
 {
 	if (watch->due == 0 || now < watch->due)
-		return false;
-	if (watch->is_deferred || now <= watch->due + LATE)
-		return true;
-	watch->is_deferred = true;
-	watch->due = now + ANSWER_WITHIN;
-	return false;
+		return TUNNEL_WAIT;
+	if (watch->probes < PROBES)
+		watch->probes++;
+	else if (!watch->is_deferred && now > watch->due + LATE)
+		watch->is_deferred = true;
+	else
+		return TUNNEL_RESTART;
+	watch->due = now + INTERVAL;
+	return TUNNEL_PROBE;
 }

@@ -6,6 +6,10 @@
 #include "base/check.h"
 #include "quic/quic_internal.h"
 
+#include <string.h>
+
+#define VERSION_RESERVED 0x1a2a3a4a   /* RFC 9000 section 15 */
+
 uint16_t detour_open(struct quic *quic, const struct detour_ops *ops, void *self)
 {
 	if (quic->detour_count == DETOURS_MAX)
@@ -46,4 +50,11 @@ void detour_batch_done(struct quic *quic)
 {
 	if (!quic->shut)
 		quic->options.ops->turn(quic->options.self);
+}
+
+void detour_make_probe(uint8_t out[DETOUR_PROBE_SIZE])
+{
+	memset(out, 0, DETOUR_PROBE_SIZE);   /* both connection ids are empty */
+	out[0] = 0xc0;		       /* a long header */
+	bytes_put_be32(out + 1, VERSION_RESERVED);
 }

@@ -31,4 +31,8 @@ void detour_receive(struct quic *quic, const struct udp_packet *packet);
 void detour_unreachable(struct quic *quic, const struct address *to, enum error reason, struct bytes quoted);
 void detour_batch_done(struct quic *quic);
 
+/* Writes a packet that every QUIC endpoint answers without a connection, by version negotiation (RFC 9000 section 6). */
+#define DETOUR_PROBE_SIZE 1200
+void detour_make_probe(uint8_t out[DETOUR_PROBE_SIZE]);
+
 #endif

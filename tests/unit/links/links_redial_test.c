@@ -173,6 +173,32 @@ static void a_handshake_is_retried_after_a_nat_change(void **state)
 	scene_fini(&scene);
 }
 
+static void count_negotiation(void *self, const uv_buf_t *packet)
+{
+	unsigned *count = self;
+
+	*count += packet->len > 5 && (packet->base[0] & 0x80) != 0 && bytes_get_be32((const uint8_t *)packet->base + 1) == 0;
+}
+
+static void the_probe_of_a_tunnel_is_answered(void **state)
+{
+	uint8_t probe[DETOUR_PROBE_SIZE];
+	struct scene scene;
+	unsigned answers = 0;
+
+	(void)state;
+	scene_init(&scene);
+	scene.translator.self = &answers;
+	scene.translator.meddle = count_negotiation;
+	detour_make_probe(probe);
+	quic_send_now(scene.client->links->quic, &(struct udp_target){.to = scene.through.address[0]},
+		bytes_of(probe, sizeof probe));
+	UNTIL(&scene.pair, answers == 1);
+	links_send(scene.server->links, scene.in->id, message_of(1));
+	UNTIL(&scene.pair, scene.out->received == 1);
+	scene_fini(&scene);
+}
+
 static size_t packet_size(const struct side *side)
 {
 	const struct connection *connection = LIST_OF(side->links->connections.next, struct connection, node);
@@ -211,6 +237,7 @@ int main(void)
 		cmocka_unit_test(a_peer_whose_silence_began_later_also_closes),
 		cmocka_unit_test(silence_alone_closes_nothing),
 		cmocka_unit_test(a_handshake_is_retried_after_a_nat_change),
+		cmocka_unit_test(the_probe_of_a_tunnel_is_answered),
 		cmocka_unit_test(transfers_continue_when_the_path_mtu_falls),
 	};
 

@@ -12,53 +12,52 @@
 
 #define START 1000000
 
-/* QUIC's retransmissions on a fast path. */
-static struct tunnel_watch retransmit(void)
+static struct tunnel_watch probed_three_times(void)
 {
 	struct tunnel_watch watch = {0};
 
-	for (msec after = 0; after < TUNNEL_WATCH_SILENCE; after = 2 * after + 30)
-		(void)tunnel_watch_sent(&watch, START + after);
+	tunnel_watch_sent(&watch, START);
+	for (msec after = 2500; after <= 7500; after += 2500) {
+		tunnel_watch_sent(&watch, START + after - 1);
+		assert_int_equal(tunnel_watch_check(&watch, START + after - 1), TUNNEL_WAIT);
+		assert_int_equal(tunnel_watch_check(&watch, START + after), TUNNEL_PROBE);
+	}
 	return watch;
 }
 
-static void unanswered_retransmissions_stall_after_ten_seconds(void **state)
+static void unanswered_probes_restart_after_ten_seconds(void **state)
 {
-	struct tunnel_watch watch = retransmit();
+	struct tunnel_watch watch = probed_three_times();
 
 	(void)state;
-	assert_int_equal(watch.due, START + 10000);
-	assert_false(tunnel_watch_has_stalled(&watch, START + 9999));
-	assert_true(tunnel_watch_has_stalled(&watch, START + 10000));
+	assert_int_equal(tunnel_watch_check(&watch, START + 9999), TUNNEL_WAIT);
+	assert_int_equal(tunnel_watch_check(&watch, START + 10000), TUNNEL_RESTART);
 }
 
-static void packets_that_need_no_answer_prove_nothing(void **state)
+static void an_idle_tunnel_is_not_probed(void **state)
 {
-	static const msec sent_after[] = {0, 1, 2, 5000, 30000, 60000, 60100};
-	struct tunnel_watch watch = {0};
-
 	(void)state;
-	for (size_t i = 0; i < sizeof sent_after / sizeof sent_after[0]; i++)
-		assert_false(tunnel_watch_sent(&watch, START + sent_after[i]));
-	assert_false(tunnel_watch_has_stalled(&watch, START + 100000));
+	assert_int_equal(tunnel_watch_check(&(struct tunnel_watch){0}, START), TUNNEL_WAIT);
 }
 
-static void a_late_check_waits_once_for_the_pipe(void **state)
+static void our_own_stall_restarts_nothing(void **state)
 {
-	struct tunnel_watch watch = retransmit();
+	struct tunnel_watch early = {0}, late = probed_three_times();
 
 	(void)state;
-	assert_false(tunnel_watch_has_stalled(&watch, START + 30000));
-	assert_true(watch.due > START + 30000);
-	assert_true(tunnel_watch_has_stalled(&watch, watch.due + 1000));
+	tunnel_watch_sent(&early, START);
+	assert_int_equal(tunnel_watch_check(&early, START + 30000), TUNNEL_PROBE);
+	assert_int_equal(tunnel_watch_check(&early, early.due), TUNNEL_PROBE);
+	assert_int_equal(tunnel_watch_check(&late, START + 30000), TUNNEL_PROBE);
+	assert_int_equal(tunnel_watch_check(&late, late.due + 1000), TUNNEL_RESTART);
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(unanswered_retransmissions_stall_after_ten_seconds),
-		cmocka_unit_test(packets_that_need_no_answer_prove_nothing),
-		cmocka_unit_test(a_late_check_waits_once_for_the_pipe),
+		cmocka_unit_test(unanswered_probes_restart_after_ten_seconds),
+		cmocka_unit_test(an_idle_tunnel_is_not_probed),
+		cmocka_unit_test(our_own_stall_restarts_nothing),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -12,8 +12,8 @@
  *       v                             +-- next member ----+----------------------------+
  *      FAILED
  *
- * While DIALLING, another member is dialled each second. The earlier dials continue, because a path through a relay takes longer
- * than that. The first link that is up wins.
+ * While DIALLING, another member is dialled each second. The earlier dials continue, because a path through a relay takes
+ * longer than that. The first link that is up wins.
  *
  * While CONNECTED:
  *

@@ -502,7 +502,7 @@ bool relay_is_used(struct quic *quic, const struct id *relay)
 
 /*
  * A relayed connection depends on the connection to its relay, which is otherwise silent for seconds. Frequent packets show the
- * relay a new address of our NAT, and let a dead path to the relay be detected as early as the silence of the relayed connection.
+ * relay a new address of our NAT, and let a dead path to the relay be detected as early as a silent relayed connection.
  */
 static void watch_relays(struct quic *quic)
 {

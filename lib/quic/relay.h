@@ -5,8 +5,8 @@
  *
  * These datagrams share the QUIC socket and look like packets of an unassigned QUIC version. A special first byte would not
  * work, because ngtcp2 uses every value (RFC 9287). The relay forwards only between the addresses of its authenticated
- * connections. If it has none to B, its owner may dial B (relay_dialler); otherwise it replies UNREACHABLE. Packets are encrypted
- * end to end.
+ * connections. If it has none to B, its owner may dial B (relay_dialler); otherwise it replies UNREACHABLE. Packets are
+ * encrypted end to end.
  *
  * A relayed peer has a synthetic address (relay_path) that is routed through a detour (detour.h).
  */
@@ -23,8 +23,8 @@ void relay_set_rate(struct quic *quic, uint64_t rate);
 uint64_t relay_forwarded(const struct quic *quic);   /* bytes since the start */
 
 /*
- * Called for a packet to an unconnected peer. Both peers are id prefixes, big-endian. Returns whether the peer is being dialled;
- * the owner then calls relay_give_up if that fails. It must not call back into the network code.
+ * Called for a packet to an unconnected peer. Both peers are id prefixes, big-endian. Returns whether the peer is being
+ * dialled; the owner then calls relay_give_up if that fails. It must not call back into the network code.
  */
 typedef bool relay_dialler(void *self, uint64_t requester, uint64_t peer);
 void relay_set_dialler(struct quic *quic, relay_dialler *dialler, void *self);

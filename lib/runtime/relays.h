@@ -3,9 +3,9 @@
  * node/relay_demand.h.
  *
  * A relay advertises that capability in its catalog entry. If it observes us at an address that is not ours, or its dialback
- * fails (quic/dialback.h), other nodes cannot dial us. We then stay connected to two home relays, so that one may fail, and list
- * them among our addresses. Other relays are held while a dial or a connection goes through them. A relay in turn holds the
- * members that it has dialled on demand.
+ * fails (quic/dialback.h), other nodes cannot dial us. We then stay connected to two home relays, so that one may fail, and
+ * list them among our addresses. Other relays are held while a dial or a connection goes through them. A relay in turn holds
+ * the members that it has dialled on demand.
  */
 #ifndef RUNTIME_RELAYS_H
 #define RUNTIME_RELAYS_H

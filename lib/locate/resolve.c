@@ -336,25 +336,25 @@ void resolve_cancel(struct resolver *resolver)
 
 /* ---- one-shot search ---- */
 
-struct search {
+struct search_outcome {
 	struct dial dial;
 	const char *why;
 };
 
 static void on_search_resolved(void *self, const struct dial *dial)
 {
-	((struct search *)self)->dial = *dial;
+	((struct search_outcome *)self)->dial = *dial;
 }
 
 static void on_search_failed(void *self, const char *peer, const char *reason)
 {
 	(void)peer;
-	((struct search *)self)->why = reason;
+	((struct search_outcome *)self)->why = reason;
 }
 
 static void on_search_timeout(uv_timer_t *timer)
 {
-	((struct search *)timer->data)->why = "the name server does not respond";
+	((struct search_outcome *)timer->data)->why = "the name server does not respond";
 	uv_stop(timer->loop);
 }
 
@@ -362,7 +362,7 @@ struct resolve_search resolve_search(const char *text, msec timeout)
 {
 	static const struct resolve_ops ops = {on_search_resolved, on_search_failed};
 	struct resolve_search result = {.count = 0};
-	struct search search = {.why = NULL};
+	struct search_outcome search = {.why = NULL};
 	const struct address *address = search.dial.address;
 	struct resolver *resolver;
 	uv_timer_t timer;

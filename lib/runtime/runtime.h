@@ -165,7 +165,7 @@ size_t runtime_ask(struct runtime *runtime);
  * looked for.
  */
 size_t runtime_ask_others(struct runtime *runtime);
-bool runtime_is_resolving(const struct runtime *runtime);   /* the first lookup of a peer of -p has not ended */
+bool runtime_is_resolving(const struct runtime *runtime);   /* a peer of -p is in its first lookup, or has yet to answer */
 /* Asks this peer of the catalog, and nobody else until the next runtime_ask. */
 void runtime_ask_peer(struct runtime *runtime, const struct id *peer);
 /* True if the last runtime_ask found nobody to ask, and every name that is being looked up has failed at least once. */

@@ -511,7 +511,8 @@ size_t runtime_ask_others(struct runtime *runtime)
 
 bool runtime_is_resolving(const struct runtime *runtime)
 {
-	return !named_peers_lookups_failed(runtime->named_peers);
+	/* A lookup may have ended, and its peer been queried, between a failure and the caller's handling of it. */
+	return !named_peers_lookups_failed(runtime->named_peers) || node_awaits_answer(runtime->node);
 }
 
 void runtime_ask_peer(struct runtime *runtime, const struct id *peer)

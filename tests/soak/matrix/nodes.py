@@ -48,7 +48,8 @@ class Nodes:
         return self.builds.second if self.builds.second and host in self.cell.second else self.builds.current
 
     def environment(self, host: str) -> dict[str, str]:
-        peers = [f"{peer_id}@{','.join(self.internet.endpoints(relay, host))}"
+        order = -1 if self.cell.event == "ipv6-dies" else 1     # the family that will fail is dialled first
+        peers = [f"{peer_id}@{','.join(self.internet.endpoints(relay, host)[::order])}"
                  for relay, peer_id in self.relay_ids.items() if relay != host]
         home = self.directory / host
         home.mkdir(exist_ok=True)

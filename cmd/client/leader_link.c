@@ -2,6 +2,7 @@
  * leader_link.c - see leader_link.h.
  */
 #include "cmd/client/leader_link.h"
+#include "cmd/options/rules.h"
 
 #include "base/memory.h"
 #include "client/older_status.h"
@@ -35,7 +36,9 @@ static enum error ask(struct leader_search *search, const struct leader_link *li
 	struct client_request request, struct client_fact *out)
 {
 	struct catalog_client *client = search->client;
-	struct client_options options = {.group = link->group, .key = link->key[link->key_at]};
+	struct client_options options = {.group = link->group,
+		.key = link->key[link->key_at],
+		.policy = rule_policy(&client->common)};
 	struct client *member = node_client(client->node, catalog_client_now(client), &options, &(struct dial){.peer = *peer});
 	enum error error;
 
@@ -45,6 +48,8 @@ static enum error ask(struct leader_search *search, const struct leader_link *li
 	error = node_client_ask(client->node, member, &request);
 	if (error == OK)
 		error = await_result(client, member, out);
+	if (error == ERROR_BOND_NOT_ALLOWED)
+		search->refusal = *client_refusal(member);
 	node_client_free(client->node, member);
 	(void)id_table_remove(&search->silent, peer);
 	if (error == ERROR_NO_ANSWER)
@@ -71,7 +76,7 @@ static enum error ask_status(struct leader_search *search, struct leader_link *l
 		error = client_status_decode(answer.bytes, &status);
 	blob_drop(answer.message);
 	if (error != OK)
-		return error == ERROR_BOND_PROOF ? error : ERROR_NOT_LEADER;
+		return error == ERROR_BOND_PROOF || error == ERROR_BOND_NOT_ALLOWED ? error : ERROR_NOT_LEADER;
 	older_status_correct(catalog, &status);
 	client_status_fini(&link->status);
 	link->status = status;
@@ -105,14 +110,22 @@ enum error leader_link_status(struct leader_search *search, struct leader_link *
 {
 	struct id_table tried = {0};
 	enum error error = ERROR_NOT_LEADER;
+	bool is_refused = false, is_other = false;
 	struct id peer;
 
 	while (error == ERROR_NOT_LEADER && search->client->over == 0 && pick(search, link, &tried, &peer)) {
 		id_table_put(&tried, &peer, link);
+		search->refusal.is_of_client = false;
 		error = ask_status(search, link, peer);
+		is_other |= error == ERROR_NOT_LEADER && !id_table_get(&search->silent, &peer);
+		if (search->refusal.is_of_client)
+			link->refusal = search->refusal;
+		is_refused |= search->refusal.is_of_client;
+		if (error == ERROR_BOND_NOT_ALLOWED)
+			error = ERROR_NOT_LEADER;
 	}
 	id_table_fini(&tried);
-	return error;
+	return error == ERROR_NOT_LEADER && is_refused && !is_other ? ERROR_BOND_NOT_ALLOWED : error;
 }
 
 void leader_link_send(struct leader_search *search, const struct leader_link *link, struct client_request request)

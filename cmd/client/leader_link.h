@@ -10,6 +10,7 @@
 struct leader_search {
 	struct catalog_client *client;
 	struct id_table silent; /* peers that did not answer, which are tried last; the caller releases it */
+	struct client_refusal refusal; /* by the last member that was asked */
 };
 
 struct leader_link {
@@ -20,9 +21,13 @@ struct leader_link {
 
 	size_t key_at;               /* the candidate in use */
 	struct client_status status; /* of the last member that answered; it has no members if none did */
+	struct client_refusal refusal; /* after ERROR_BOND_NOT_ALLOWED */
 };
 
-/* Updates `status` from the leader. ERROR_BOND_PROOF: no key fits. ERROR_NOT_LEADER: no leader answered. */
+/*
+ * Updates `status` from the leader. ERROR_BOND_PROOF: no key fits. ERROR_BOND_NOT_ALLOWED: the members refuse our tickets.
+ * ERROR_NOT_LEADER: no leader answered.
+ */
 MUST_CHECK enum error leader_link_status(struct leader_search *search, struct leader_link *link);
 /* Sends a request to the member that `status` is from, and discards the result. */
 void leader_link_send(struct leader_search *search, const struct leader_link *link, struct client_request request);

@@ -18,6 +18,7 @@
 #include "cmd/options/group_name.h"
 #include "cmd/options/history_text.h"
 #include "cmd/options/printed.h"
+#include "cmd/options/rules.h"
 #include "cmd/options/shared_key.h"
 
 #define HINTS 4    /* further faults that are printed */
@@ -195,6 +196,10 @@ static int report_outcome(const struct remote *remote, enum error reason)
 	case ERROR_NOT_ALLOWED:
 		report("not-allowed", NULL, "%s '%s': only read-only members can be reached", kind, name);
 		return EXIT_REFUSED;
+	case ERROR_BOND_NOT_ALLOWED:
+		report("ticket-refused", NULL, "%s '%s': a ticket of this client or of its member is no longer valid", kind,
+			name);
+		return EXIT_REFUSED;
 	case ERROR_OLDER_MEMBER:
 		report_older_member(remote);
 		return EXIT_PROTOCOL;
@@ -208,6 +213,21 @@ static int report_outcome(const struct remote *remote, enum error reason)
 int remote_outcome(const struct remote *remote, enum error reason)
 {
 	return remote->catalog.over != 0 ? remote->catalog.over : report_outcome(remote, reason);
+}
+
+static int report_refusal(const struct remote *remote)
+{
+	static const char *const hints[] = {"give a valid ticket with --ticket FILE, and the key that it names with -i FILE",
+		NULL};
+	const struct client_refusal *refusal = &remote->client.refusal;
+	const char *kind = remote->wanted.kind, *name = remote->wanted.name;
+
+	if (refusal->is_of_client)
+		report("ticket-refused", hints, "%s '%s' refused this client: %s", kind, name, refusal->words);
+	else
+		report("ticket-refused", NULL, "no member of %s '%s' with a valid ticket answered: %s", kind, name,
+			refusal->words);
+	return remote->client.has_unknown_write ? report_outcome(remote, ERROR_INDETERMINATE) : EXIT_REFUSED;
 }
 
 static void report_timeout(const struct remote *remote)
@@ -229,6 +249,10 @@ static void report_cancelled(struct remote *remote)
 {
 	struct catalog_client *catalog = &remote->catalog;
 
+	if (catalog->over == EXIT_DEADLINE && remote->client.is_refused) {
+		catalog->over = report_refusal(remote);
+		return;
+	}
 	if (catalog->over == EXIT_DEADLINE && remote->client.is_key_wrong && remote->client.options.awaits_key &&
 		remote->client.connections == 0) {
 		catalog->over = EXIT_REFUSED;
@@ -283,6 +307,9 @@ static void run_action(struct remote *remote)
 			remote->wanted.name);
 	} else if (action == GROUP_CLIENT_WARN_FULL || action == GROUP_CLIENT_FULL) {
 		tell_full(remote, action == GROUP_CLIENT_FULL);
+	} else if (action == GROUP_CLIENT_REFUSED) {
+		remote->has_reported = true;
+		catalog_client_cancel(&remote->catalog, report_refusal(remote));
 	} else if (action == GROUP_CLIENT_NO_LEADER) {
 		catalog_client_cancel(&remote->catalog, EXIT_DEADLINE);
 	} else if (action != GROUP_CLIENT_WAIT) {
@@ -522,6 +549,7 @@ static struct group_client_options options_of(const struct remote_wanted *wanted
 		.predict = wanted->predict,
 		.predict_self = wanted->predict_self,
 		.access = wanted->access == REMOTE_ANY_HISTORY ? CLIENT_ANY_HISTORY : 0,
+		.policy = rule_policy(common),
 		.falls_back = wanted->access == REMOTE_PREFER_SERVING,
 		.wait = common->has_wait ? common->wait : 0,
 		.awaits_group = wanted->waits,
@@ -564,6 +592,8 @@ static struct remote *connect_to(struct remote_wanted *wanted, bool has_more_key
 	remote->client.writes = wanted->writes;
 	while (!take(remote, &fact)) { /* CLIENT_UP */
 		if (!remote_wait(remote, true, MSEC_NEVER)) {
+			wanted->is_ticket_refused = remote->client.is_refused &&
+				(remote->client.refusal.is_of_client || !remote->client.is_key_wrong);
 			*status = remote_free(remote, EXIT_UNAVAILABLE);
 			return NULL;
 		}
@@ -595,7 +625,8 @@ struct remote *remote_try(struct remote_wanted *wanted, const struct texts *keys
 	struct remote *remote = NULL;
 	int failure = EXIT_REFUSED;
 
-	for (size_t i = 0; i <= keys->count && !remote && failure == EXIT_REFUSED; i++) {
+	wanted->is_ticket_refused = false;
+	for (size_t i = 0; i <= keys->count && !remote && failure == EXIT_REFUSED && !wanted->is_ticket_refused; i++) {
 		wanted->key_path = i < keys->count ? keys->text[i] : NULL;
 		remote = connect_to(wanted, i < keys->count || wanted->hides_wrong_key, false, &failure);
 	}

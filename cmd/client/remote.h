@@ -49,6 +49,7 @@ struct remote_wanted {          /* borrowed until remote_free */
 	bool limits_silence;    /* writes fail with ERROR_INDETERMINATE if the member is silent for 5 s plus -w */
 	bool is_persistent;     /* if the member is lost, wait for another until -W expires, instead of a few seconds */
 	bool hides_wrong_key;   /* remote_try prints nothing if no key opens the group */
+	bool is_ticket_refused; /* set by remote_try: it failed because of a ticket, and has printed that */
 	bool knows_outcome;     /* the caller reports whether a write that timed out has had an effect */
 	/* Saves a round trip if the first request is a read: see group_client.h. Used only until remote_find returns. */
 	bool (*predict)(void *self, const char *types, struct client_request *out);

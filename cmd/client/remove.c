@@ -27,7 +27,7 @@ struct remove_target {
 	struct leader_link link;
 	struct id *key;
 	char title[TITLE_SIZE];
-	enum { STORE_PENDING, STORE_FINISHED, STORE_LOCKED, STORE_DOWN, STORE_ALIVE } state;
+	enum { STORE_PENDING, STORE_FINISHED, STORE_LOCKED, STORE_REFUSED, STORE_DOWN, STORE_ALIVE } state;
 	msec led_at; /* when a leader last answered, or the search began */
 	bool had_vote;
 };
@@ -120,6 +120,8 @@ static bool refresh(struct remove_run *run, struct remove_target *group)
 		group->led_at = now_of(run);
 	else if (error == ERROR_BOND_PROOF)
 		group->state = STORE_LOCKED;
+	else if (error == ERROR_BOND_NOT_ALLOWED)
+		group->state = STORE_REFUSED;
 	else if (status->member_count > 0 && id_is_zero(&status->status.lineage))
 		group->state = STORE_FINISHED; /* it has not bootstrapped, so it has no voters */
 	else if (!goes_on(run) || (waited >= ELECTION_WAIT && (!common->has_wait || waited >= common->wait)))
@@ -298,6 +300,10 @@ static int report_group(const struct remove_run *run, const struct remove_target
 		break;
 	case STORE_LOCKED:
 		report("wrong-key", NULL, "%s was skipped: give its key with -k FILE", group->title);
+		return EXIT_REFUSED;
+	case STORE_REFUSED:
+		report("ticket-refused", NULL, "%s was skipped: %s; use -i FILE and --ticket FILE", group->title,
+			group->link.refusal.words);
 		return EXIT_REFUSED;
 	case STORE_DOWN:
 		report("no-leader", NULL,

@@ -5,6 +5,7 @@
 #include "cmd/collections/collection_command.h"
 #include "cmd/values/values.h"
 #include "cmd/member/participant_data.h"
+#include "cmd/options/rules.h"
 #include "collections/lease.h"
 
 static struct state make_state(void *self)
@@ -24,7 +25,8 @@ int collection_recover_run(const struct collection_invocation *invocation)
 	values_listed(&shape, bytes_of_text(invocation->store), &listed);
 	buffer_append(&listed, bytes_of("\0", 1));
 	status = participant_recover(&settings->common, &(struct participant_options){.kind = collection_kind_name(shape.kind),
-		.name = invocation->store, .listed = (const char *)listed.data, .key_path = settings->key_path, .data = settings->data,
+		.name = invocation->store, .listed = (const char *)listed.data, .key_path = settings->key_path,
+		.policy = rule_policy(&settings->common), .data = settings->data,
 		.state = make_state, .self = &shape, .lan = settings->lan,
 		.lease_span = shape.kind == COLLECTION_PQUEUE ? LEASE_DURATION : 0}, settings->from_survivors);
 	buffer_fini(&listed);

@@ -13,6 +13,7 @@
 #include "cmd/member/data_label.h"
 #include "cmd/member/participant.h"
 #include "cmd/options/group_name.h"
+#include "cmd/options/rules.h"
 #include "os/needs.h"
 
 #define READY_AGAIN 100                /* msec until the group is asked again whether we have everything */
@@ -221,7 +222,8 @@ static void join(struct store_replica *replica, const struct session_options *ho
 	buffer_append(&listed, bytes_of("\0", 1));
 	participant_open(&replica->participant, &serve->session, how, &(struct participant_options){
 		.kind = collection_kind_name(serve->shape.kind), .name = replica->store, .listed = (const char *)listed.data,
-		.key_path = settings->key_path, .data = settings->data, .state = make_state, .over = on_over, .self = replica,
+		.key_path = settings->key_path, .policy = rule_policy(&settings->common),
+		.data = settings->data, .state = make_state, .over = on_over, .self = replica,
 		.tell_changes = true, .lan = settings->lan, .expect = (uint8_t)settings->expect, .observers_read = true,
 		.preference = settings->reader ? PREFER_OBSERVER : PREFER_NORMAL, .join_only = settings->reader});
 	buffer_fini(&listed);

@@ -29,7 +29,7 @@ static bool is_wanted(const struct data_drop *drop, const struct id *group, cons
 		return false;
 	if (drop->id)
 		return strncmp(text, drop->id, strlen(drop->id)) == 0;
-	if (label->value[STORE_LABEL_KEY][0] && !drop->key_path)
+	if ((label->value[STORE_LABEL_KEY][0] && !drop->key_path) || label->value[STORE_LABEL_RULES][0])
 		return true;
 	return drop->group_of(drop->self, label, &expected) && id_equal(&expected, group);
 }

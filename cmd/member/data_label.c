@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/member/participant_data.h"
 #include "cmd/options/group_name.h"
 #include "store/store_survey.h"
 
@@ -26,6 +27,15 @@ static void set_sm_id(const struct participant_options *options, struct store_la
 	state.ops->free(state.self);
 }
 
+static void set_rules(const struct ticket_policy *policy, struct store_label *label)
+{
+	struct id digest = ticket_policy_digest(policy);
+	char text[ID_TEXT_SIZE];
+
+	id_format(&digest, text);
+	store_label_set(label, STORE_LABEL_RULES, bytes_of_text(text));
+}
+
 void data_label_of(const struct participant_options *options, struct store_label *out)
 {
 	const char *types = group_name_read(options->listed).types;
@@ -40,6 +50,8 @@ void data_label_of(const struct participant_options *options, struct store_label
 	store_label_set(out, STORE_LABEL_CAPACITY, bytes_of_text(types[size] ? types + size + 1 : ""));
 	store_label_set(out, STORE_LABEL_LAN, bytes_of_text(options->lan ? "yes" : ""));
 	store_label_set(out, STORE_LABEL_KEY, bytes_of_text(options->key_path ? "yes" : ""));
+	if (options->policy)
+		set_rules(options->policy, out);
 	if (strcmp(options->kind, "group") == 0)
 		set_sm_id(options, out);
 }
@@ -53,7 +65,8 @@ static void describe(const struct store_label *label, const struct store_label *
 	for (enum store_label_field field = STORE_LABEL_TYPES; field < STORE_LABEL_FIELDS && size < OPTIONS_TEXT_SIZE;
 		field++) {
 		const char *value = label->value[field];
-		bool shows_value = value[0] && field != STORE_LABEL_LAN && field != STORE_LABEL_KEY;
+		bool shows_value = value[0] && field != STORE_LABEL_LAN && field != STORE_LABEL_KEY &&
+			field != STORE_LABEL_RULES;
 
 		if (strcmp(value, other->value[field]) == 0)
 			continue;
@@ -76,7 +89,9 @@ static void report_options(const struct participant_options *options, const stru
 	describe(&rival->label, &label, stored);
 	describe(&label, &rival->label, given);
 	/* The label omits the key, so the key must differ if everything else is equal. */
-	if (stored[0])
+	if (stored[0] && strcmp(stored, given) == 0)
+		snprintf(difference, sizeof difference, "other --require-ticket rules: a key, id=, iss= or aud= differs");
+	else if (stored[0])
 		snprintf(difference, sizeof difference, "%s, but is now started with %s", stored, given);
 	else
 		snprintf(difference, sizeof difference, "another --key (-k)");
@@ -113,6 +128,23 @@ void data_label_check(const struct participant_options *options, const struct id
 	data_label_of(options, &label);
 	if (!store_survey_check(options->data, group, &label, &rival))
 		exit(data_label_report(options, &rival));
+}
+
+int data_label_check_rules(const struct participant_options *options, const struct common *common)
+{
+	struct participant_options plain = *options;
+	struct store_rival rival = {.kind = STORE_OTHER_OPTIONS};
+	struct id group;
+
+	if (!options->policy || !options->data)
+		return EXIT_YES;
+	plain.policy = NULL;
+	group = participant_group(common, options);
+	rival.group = participant_group(common, &plain);
+	if (!store_survey_may_have_history(options->data, &rival.group) || store_survey_may_have_history(options->data, &group))
+		return EXIT_YES;
+	data_label_of(&plain, &rival.label);
+	return data_label_report(options, &rival);
 }
 
 void data_label_warn_missing(const char *data)

@@ -16,6 +16,12 @@ int data_label_report(const struct participant_options *options, const struct st
 /* Exits with that error if the data directory holds the store under other options or another name. */
 void data_label_check(const struct participant_options *options, const struct id *group);
 
+/*
+ * Prints that error if the options have ticket rules, but the directory holds the store without them. This also covers a store
+ * that has no label yet. Returns the exit status.
+ */
+int data_label_check_rules(const struct participant_options *options, const struct common *common);
+
 /* Warns about stores that have no label. Call it after all stores of the process have been opened. data may be NULL. */
 void data_label_warn_missing(const char *data);
 

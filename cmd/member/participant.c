@@ -17,6 +17,7 @@
 #include "cmd/member/participant_data.h"
 #include "cmd/member/participant_disk.h"
 #include "cmd/member/participant_log.h"
+#include "cmd/member/participant_tickets.h"
 #include "cmd/session/awaited.h"
 #include "cmd/options/group_name.h"
 #include "cmd/options/key_file.h"
@@ -136,7 +137,7 @@ static int take_part(struct participant *participant, msec now, const struct asy
 	}
 	if (error == OK)
 		error = node_group_adopt(node_of(participant), now, &(struct node_group){.name = wanted->listed,
-			.checks_name = wanted->key_path != NULL,
+			.checks_name = wanted->key_path != NULL, .policy = wanted->policy,
 			.is_common = wanted->is_common, .options = &opening->options, .has_machine = wanted->has_machine}, opening->group);
 	if (error == OK) {
 		participant->group = opening->group;
@@ -223,6 +224,8 @@ int participant_try(struct participant *participant, struct session *session, co
 	struct data_errand *errand;
 
 	*participant = (struct participant){.session = NULL};
+	if (status == EXIT_YES)
+		status = data_label_check_rules(options, session->common);
 	if (status != EXIT_YES)
 		return status;
 	begin(participant, session, options);
@@ -243,8 +246,10 @@ int participant_try(struct participant *participant, struct session *session, co
 void participant_open(struct participant *participant, struct session *session, const struct session_options *how,
 	const struct participant_options *options)
 {
-	int status;
+	int status = data_label_check_rules(options, how ? how->common : session->common);
 
+	if (status != EXIT_YES)
+		exit(status);
 	begin(participant, session, options);
 	if (how)
 		open_session(participant, how);
@@ -279,6 +284,7 @@ static void quit(struct participant *participant, msec now)
 	note_commit(participant);
 	if (participant->group) {
 		participant_disk_close(participant);
+		participant_tickets_close(participant);
 		participant_history_close(participant);
 		node_group_quit(node_of(participant), now, participant->group);
 	}
@@ -388,7 +394,7 @@ static void tell_other(struct participant *participant, const char *listed)
 
 	participant->told_others = true;
 	if (strcmp(listed, options->listed) == 0)
-		warn("another %s '%s' exists with a different --key, --lan or state machine; the two do not share data",
+		warn("another %s '%s' exists with a different --key, --require-ticket, --lan or state machine; the two do not share data",
 			options->kind, options->name);
 	else
 		warn("another %s '%s' exists with different types ('%s', not '%s'); the two do not share data",
@@ -430,7 +436,8 @@ void participant_turn(struct participant *participant, msec now)
 	participant_history_turn(participant, now);
 	participant_log_turn(participant->log, now);
 	look_for_others(participant);
-	if (participant->group && !participant->is_online && !participant->is_leaving)
+	participant_tickets_turn(participant);
+	if (participant->group && !participant->is_online && !participant->is_leaving && !participant_tickets_fail(participant))
 		awaited_turn(participant->session, now, &(struct awaited){AWAITED_MEMBER, participant->options.kind, participant->options.name,
 			&participant->id, participant->options.expect, group_role(participant->group).has_entries});
 	lock_service_turn(participant->keeper, now);

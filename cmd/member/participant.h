@@ -17,6 +17,7 @@ struct participant_options {
 	const char *name;                /* as the user typed it */
 	const char *listed;              /* the name that members list */
 	const char *key_path;            /* -k; NULL: none */
+	const struct ticket_policy *policy;   /* --require-ticket; borrowed until participant_close; NULL: none */
 	const char *data;                /* directory; NULL: keep everything in memory */
 	/* Creates an empty state: at the start, and again after our history lost against another one. */
 	struct state (*state)(void *self);
@@ -62,6 +63,8 @@ struct participant {
 	msec measure_at;                 /* when the disk is measured next */
 	uint64_t snapshots;              /* how often the whole content was fetched, the last time at snapshot_version */
 	uint64_t snapshot_version;
+	bool is_ticket_refused;          /* as last reported, */
+	enum jwt_fault ticket_fault;     /* and why */
 	bool told_others;
 	size_t seen;                     /* how many peers there were at the last search for other groups of this name */
 	struct participant_history history;

@@ -34,7 +34,8 @@ uint64_t participant_random(void)
 struct group_terms participant_terms(const struct common *common, const struct participant_options *options)
 {
 	return (struct group_terms){.key = group_key(common, options->kind, options->name, options->key_path),
-		.timing = options->lan ? raft_timing_lan : raft_timing_default, .copies_min = options->copies_min};
+		.timing = options->lan ? raft_timing_lan : raft_timing_default, .copies_min = options->copies_min,
+		.rules = options->policy ? ticket_policy_digest(options->policy) : (struct id){{0}}};
 }
 
 struct id participant_group(const struct common *common, const struct participant_options *options)

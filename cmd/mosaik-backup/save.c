@@ -15,6 +15,7 @@
 
 #define STALL_MAX 30000   /* msec to wait for one answer, without -W */
 #define NOT_TRIED (-1)    /* in place of an exit status */
+#define NOT_ADMITTED (-2) /* likewise: a ticket was refused, which is no matter of keys */
 
 struct saver {
 	const struct backup_settings *settings;
@@ -69,7 +70,7 @@ static int read_store(struct saver *saver, struct remote *remote, struct backup_
 	return step == BACKUP_SAVE_MALFORMED ? remote_malformed() : EXIT_YES;
 }
 
-/* Returns the exit status. A missing key is not reported yet. */
+/* Returns the exit status or NOT_ADMITTED. A missing key is not reported yet. */
 static int save_store(struct saver *saver, const struct backup_target *store)
 {
 	const struct texts *keys = &saver->settings->keys;
@@ -79,7 +80,7 @@ static int save_store(struct saver *saver, const struct backup_target *store)
 	struct remote *remote = store_open(saver->settings, store, &link, &status);
 
 	if (!remote)
-		return status;
+		return link.wanted.is_ticket_refused ? NOT_ADMITTED : status;
 	memcpy(save.store.name, store->name, sizeof store->name);
 	save.store.key = store_key_fingerprint(saver->settings, link.wanted.key_path);
 	for (size_t i = 0; i < keys->count; i++)
@@ -93,6 +94,8 @@ static int save_store(struct saver *saver, const struct backup_target *store)
 		status = EXIT_PROTOCOL;
 	}
 	status = remote_free(remote, status);
+	if (status == EXIT_REFUSED)
+		return NOT_ADMITTED;
 	return status == EXIT_DEADLINE && !saver->settings->common.has_timeout ? EXIT_UNAVAILABLE : status;
 }
 
@@ -174,7 +177,7 @@ static int save_stores(struct saver *saver, const struct texts *names, const str
 		if (outcome[i] == EXIT_YES || outcome[i] == NOT_TRIED || outcome[i] == EXIT_REFUSED)
 			continue;
 		report("not-saved", NULL, "%s '%s' is not in the backup", collection_kind_name(store->shape.kind), store->name);
-		status = stores_worse(status, outcome[i]);
+		status = stores_worse(status, outcome[i] == NOT_ADMITTED ? EXIT_REFUSED : outcome[i]);
 	}
 	if (saver->output_status == EXIT_YES)
 		status = stores_worse(status, report_locked(saver, names, stores, outcome));

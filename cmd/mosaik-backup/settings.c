@@ -25,7 +25,7 @@ static const struct subcommand subcommands[] = {
 
 static const struct scope scopes[] = {
 	{"json columns", "list"},
-	{"key", "save restore"},
+	{"key ticket require-ticket", "save restore"},
 	{"all id saved-id", "restore"},
 	{.options = NULL},
 };
@@ -64,6 +64,7 @@ const struct command command = {
 	.subcommands = subcommands,
 	.scopes = scopes,
 	.notes = notes,
-	.common = "network network-file peer identity bind no-local discover timeout wait json columns quiet verbose",
+	.common =
+		"network network-file peer identity ticket require-ticket bind no-local discover timeout wait json columns quiet verbose",
 	.network_optional = true,
 };

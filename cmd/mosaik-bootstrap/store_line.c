@@ -10,6 +10,7 @@
 #include "cmd/member/participant_data.h"
 #include "cmd/options/words.h"
 #include "cmd/options/group_name.h"
+#include "cmd/options/rules.h"
 #include "replica/log_state.h"
 #include "keys/key.h"
 
@@ -49,6 +50,7 @@ static const struct scope scopes[] = {{"types reader", "map vec set cell once pq
 static const struct command command = {.name = "mosaik-bootstrap --serve",
 	.usage = "'KIND STORE... [options]'",
 	.options = rows,
+	.common = "require-ticket",
 	.subcommands = kinds,
 	.scopes = scopes};
 
@@ -64,6 +66,22 @@ static char *listed_name(const struct collection_shape *shape, const char *name)
 	copy = memory_copy_text((const char *)listed.data);
 	buffer_fini(&listed);
 	return copy;
+}
+
+static void read_rules(const struct texts *rules, struct store_line *line)
+{
+	struct buffer all = {0};
+
+	if (rules->count == 0)
+		return;
+	line->policy = memory_new(sizeof *line->policy);
+	rule_read_policy(rules, line->policy);
+	for (size_t i = 0; i < rules->count; i++) {
+		buffer_append(&all, bytes_of_text(rules->text[i]));
+		buffer_append(&all, bytes_of(i + 1 < rules->count ? "\n" : "", 1));
+	}
+	line->rules = memory_copy_text((const char *)all.data);
+	buffer_fini(&all);
 }
 
 static struct store_line line_of(const char *kind, const char *name, const struct store_words *words)
@@ -83,6 +101,7 @@ static struct store_line line_of(const char *kind, const char *name, const struc
 	if (collection_kind_from_name(bytes_of_text(kind), &line.shape.kind) == OK)
 		line.shape = collection_shape_of(line.shape.kind, words->types, words->capacity);
 	line.listed = line.is_log ? memory_copy_text(name) : listed_name(&line.shape, name);
+	read_rules(&words->common.rules, &line);
 	return line;
 }
 
@@ -128,6 +147,7 @@ void store_line_read(const char *text, void (*each)(void *self, const struct sto
 		line = line_of(kind, words.word[i], &settings);
 		each(self, &line);
 	}
+	options_free(&command, &settings);
 	words_fini(&words);
 }
 
@@ -136,7 +156,7 @@ bool store_line_is_option(const char *word)
 	for (const struct option_row *row = rows; row->name; row++)
 		if (strcmp(row->name, word) == 0)
 			return true;
-	return false;
+	return options_has_word(command.common, word);
 }
 
 static bool texts_equal(const char *a, const char *b)
@@ -148,7 +168,8 @@ bool store_line_equal(const struct store_line *a, const struct store_line *b)
 {
 	return strcmp(a->kind, b->kind) == 0 && strcmp(a->listed, b->listed) == 0 && texts_equal(a->key_path, b->key_path) &&
 		a->keep.commands == b->keep.commands && a->keep.bytes == b->keep.bytes && a->expect == b->expect &&
-		a->preference == b->preference && a->join_only == b->join_only && a->lan == b->lan;
+		a->preference == b->preference && a->join_only == b->join_only && a->lan == b->lan &&
+		texts_equal(a->rules, b->rules);
 }
 
 void store_line_fini(struct store_line *line)
@@ -157,6 +178,10 @@ void store_line_fini(struct store_line *line)
 	memory_free(line->name);
 	memory_free(line->listed);
 	memory_free(line->key_path);
+	if (line->policy)
+		ticket_policy_fini(line->policy);
+	memory_free(line->policy);
+	memory_free(line->rules);
 	*line = (struct store_line){0};
 }
 
@@ -175,6 +200,7 @@ struct participant_options store_line_options(struct store_line *line)
 		.name = line->name,
 		.listed = line->listed,
 		.key_path = line->key_path,
+		.policy = line->policy,
 		.state = make_state,
 		.tell_applied = line->is_log,
 		.tell_changes = !line->is_log,

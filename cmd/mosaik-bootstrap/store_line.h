@@ -15,6 +15,8 @@ struct store_line {
 	char *name;
 	char *listed;                    /* the name that members publish in the catalog */
 	char *key_path;                  /* NULL: none */
+	struct ticket_policy *policy;    /* NULL: none */
+	char *rules;		     /* their texts, one on each line; NULL: none */
 	bool is_log;       /* a plain group */
 	struct collection_shape shape;   /* only if !is_log */
 	uint8_t expect;

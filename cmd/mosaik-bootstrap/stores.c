@@ -12,6 +12,7 @@
 #include "base/memory.h"
 #include "cmd/member/data_key.h"
 #include "cmd/member/data_label.h"
+#include "cmd/member/participant_tickets.h"
 #include "cmd/mosaik-bootstrap/store_line.h"
 #include "cmd/mosaik-bootstrap/takeover.h"
 #include "groups/group_role.h"
@@ -575,6 +576,8 @@ static const char *obstacle_of(const struct served_store *store)
 
 	if (store->phase != STORE_SERVED || !store->participant.group)
 		return "is not served";
+	if (participant_tickets_fail(&store->participant))
+		return "is not served: this node has no valid ticket";
 	group_status(store->participant.group, &status);
 	if (condition_is_disk_fault(status.health.own))
 		return "cannot write to its disk";

@@ -98,7 +98,9 @@ struct takeover *takeover_new(struct session *session, const struct participant_
 	takeover = memory_new(sizeof *takeover);
 	*takeover = (struct takeover){.session = session,
 		.options = *options,
-		.client_options = {.group = group, .key = participant_terms(session->common, options).key},
+		.client_options = {.group = group,
+			.policy = options->policy,
+			.key = participant_terms(session->common, options).key},
 		.lineage = summary.lineage,
 		.has_leader = id_is_zero(&summary.lineage)};
 	warn("%s '%s' belongs to the key in '%s': this node joins as a new member when it finds the store's "

@@ -32,6 +32,7 @@
 #include "cmd/io/command.h"
 #include "cmd/io/feed.h"
 #include "cmd/options/printed.h"
+#include "cmd/options/rules.h"
 #include "replica/log_state.h"
 #include "os/stdio.h"
 
@@ -591,6 +592,7 @@ static struct state make_state(void *self)
 static struct participant_options member_of(const struct group_settings *settings, const char *group)
 {
 	return (struct participant_options){.kind = "group", .name = group, .listed = group, .key_path = settings->key_path,
+		.policy = rule_policy(&settings->common),
 		.data = settings->data, .state = make_state, .self = (void *)(uintptr_t)settings, .lan = settings->lan};
 }
 

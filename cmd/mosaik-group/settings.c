@@ -85,6 +85,7 @@ static const struct scope scopes[] = {
 	{"observer reluctant join-only snapshot-every keep", "join"},
 	{"sm-id", "join recover"},
 	{"id", "propose query log status members leader wait declare-dead resolve drop"},
+	{"require-ticket", "join recover propose query log status members leader wait declare-dead resolve drop"},
 	{"feed", "propose"},
 	{"strong", "query"},
 	{"local", "query log status members leader"},
@@ -141,7 +142,7 @@ const struct command command = {
 	.subcommands = subcommands,
 	.scopes = scopes,
 	.notes = notes,
-	.common = "network network-file peer tag identity bind no-local discover name timeout wait framing json null columns ready-fd quiet verbose stats",
+	.common = "network network-file peer tag identity ticket require-ticket bind no-local discover name timeout wait framing json null columns ready-fd quiet verbose stats",
 	.framing_of_input = true,
 	.check = check,
 };

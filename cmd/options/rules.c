@@ -11,8 +11,11 @@
 #include "base/memory.h"
 #include "cmd/options/exit.h"
 #include "keys/key.h"
+#include "keys/key_list.h"
+#include "runtime/issuer_keys.h"
 
 #define SECRET_PREFIX "hs256:"
+#define KEYS_PREFIX "keys:"
 #define UNSEEN_MAX 16   /* bytes of a secret's file that are dropped, besides half of it in UTF-16: see key_load_secret */
 #define POINT_DIGITS (2 + 2 * P256_POINT_SIZE)   /* SEC 1, uncompressed: 04 x y */
 
@@ -137,6 +140,29 @@ static void read_secret(const char *path, struct buffer *secret, struct jwt_rule
 	jwt->secret = buffer_bytes(secret);
 }
 
+static struct ticket_rule *keys_rule_of(const char *path, const char *name, const struct jwt_rule *jwt)
+{
+	static const char *const hints[] = {"list public keys: one in hex on each line (mosaik-key pub), or as PEM blocks", NULL};
+	struct ticket_rule *rule;
+	enum error error;
+	size_t line;
+
+	if (!name)
+		usage_error("--require-ticket: keys:FILE needs a name that stays when the keys change; add ,id=NAME");
+	rule = ticket_rule_new(jwt);
+	ticket_rule_set_name(rule, name);
+	error = issuer_keys_open(rule, path, &line);
+	if (error == OK)
+		return rule;
+	if (error == ERROR_SYSTEM)
+		fail(EXIT_CONFIG, "issuer", NULL, "key list '%s': %s", path, strerror(errno));
+	if (error == ERROR_FULL || error == ERROR_FRAME_TOO_LARGE)
+		fail(EXIT_CONFIG, "issuer", NULL, "key list '%s' is too long: the limits are %d keys and 64 KiB", path, KEY_LIST_MAX);
+	if (line == 0)
+		fail(EXIT_CONFIG, "issuer", hints, "key list '%s' contains no key", path);
+	fail(EXIT_CONFIG, "issuer", hints, "key list '%s', line %zu: not an Ed25519 or P-256 public key", path, line);
+}
+
 static struct ticket_rule *ticket_of(char *text)
 {
 	struct ticket_text parts;
@@ -151,6 +177,8 @@ static struct ticket_rule *ticket_of(char *text)
 		usage_error("--require-ticket: '%s' is not a valid leeway; use a duration such as 5s", parts.leeway);
 	if (*parts.key == '\0')
 		usage_error("--require-ticket: the issuer's key is missing");
+	if (strncmp(parts.key, KEYS_PREFIX, strlen(KEYS_PREFIX)) == 0)
+		return keys_rule_of(parts.key + strlen(KEYS_PREFIX), parts.name, &jwt);
 	if (strncmp(parts.key, SECRET_PREFIX, strlen(SECRET_PREFIX)) == 0)
 		read_secret(parts.key + strlen(SECRET_PREFIX), &secret, &jwt);
 	else if (is_hex(parts.key) && strlen(parts.key) >= ID_SIZE)
@@ -187,6 +215,17 @@ void rule_read_policy(const struct texts *tickets, struct ticket_policy *out)
 		out->rule[out->count++] = ticket_of(text);
 		memory_free(text);
 	}
+}
+
+const struct ticket_policy *rule_policy(const struct common *common)
+{
+	static struct ticket_policy policy;
+
+	if (common->rules.count == 0)
+		return NULL;
+	if (policy.count == 0)
+		rule_read_policy(&common->rules, &policy);
+	return &policy;
 }
 
 void rule_free(struct rule *rule)

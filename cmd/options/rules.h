@@ -22,12 +22,14 @@ void rule_add_peers(struct rule *rule, const struct texts *peers);   /* 64 hex d
 void rule_add_rtt(struct rule *rule, msec most);                     /* MSEC_NEVER: any */
 /*
  * KEY[,iss=NAME][,aud=NAME][,leeway=DUR][,id=NAME]. KEY: an Ed25519 key as 64 hex digits, a point of P-256 as 130, a PEM file
- * with either, or hs256:FILE with a secret. Exits with 77 if others can read the secret, and with 78 if a file is
+ * with either, hs256:FILE with a secret, or keys:FILE with a list of keys. Exits with 77 if others can read the secret, and with 78 if a file is
  * missing or holds no such key.
  */
 void rule_add_tickets(struct rule *rule, const struct texts *tickets);
 /* The same for a group or its client. The caller ends with ticket_policy_fini. */
 void rule_read_policy(const struct texts *tickets, struct ticket_policy *out);
+/* The policy of common->rules, which lasts as long as the process. NULL: there are no rules. */
+const struct ticket_policy *rule_policy(const struct common *common);
 void rule_free(struct rule *rule);   /* frees what was allocated for its conditions */
 
 /* Borrows the conditions. */

@@ -188,6 +188,17 @@ static void on_wrong_key(struct group_client *client, msec now)
 	}
 }
 
+/* Even a persistent client waits for a new ticket only as long as the user has asked. */
+static void on_refused(struct group_client *client, msec now)
+{
+	msec until = msec_after(client->waits_from, client->options.wait);
+
+	if (now >= until)
+		fail(client, GROUP_CLIENT_REFUSED);
+	else
+		client->fetch->ask_at = msec_min(now + SEARCH_INTERVAL_SLOW, until);
+}
+
 static void on_all_tried(struct group_client *client, msec now)
 {
 	bool is_unlisted = client->found.group.members == 0;
@@ -195,7 +206,9 @@ static void on_all_tried(struct group_client *client, msec now)
 
 	id_table_fini(&client->with_leader);
 	id_table_fini(&client->tried);
-	if (client->is_key_wrong) {
+	if (client->is_refused && client->refusal.is_of_client) {
+		on_refused(client, now);
+	} else if (client->is_key_wrong) {
 		on_wrong_key(client, now);
 	} else if (client->is_full) {
 		on_all_full(client, now);
@@ -212,7 +225,7 @@ static void on_all_tried(struct group_client *client, msec now)
 		client->leader = LEADER_WAIVED; /* a member will report the missing leader to the caller */
 		search(client, now);
 	} else {
-		fail(client, GROUP_CLIENT_NO_MEMBER);
+		fail(client, client->is_refused ? GROUP_CLIENT_REFUSED : GROUP_CLIENT_NO_MEMBER);
 	}
 }
 
@@ -256,7 +269,10 @@ static void search(struct group_client *client, msec now)
 
 static void on_down(struct group_client *client, msec now, enum error reason)
 {
+	if (reason == ERROR_BOND_NOT_ALLOWED && !(client->is_refused && client->refusal.is_of_client))
+		client->refusal = *client_refusal(client->link);
 	client->failure = reason;
+	client->is_refused |= reason == ERROR_BOND_NOT_ALLOWED;
 	client->is_key_wrong |= reason == ERROR_BOND_PROOF;
 	client->is_redirected |= reason == ERROR_CONFLICT;
 	client->is_full |= reason == ERROR_NO_CAPACITY;
@@ -395,7 +411,7 @@ static bool on_connected(struct group_client *client, msec now, struct client_fa
 	client->state = MEMBER_CONNECTED;
 	client->probe = PROBE_NONE;
 	client->connections++;
-	client->is_key_wrong = false;
+	client->is_key_wrong = client->is_refused = false;
 	client->last_group = client->group;
 	id_table_fini(&client->with_leader);
 	client->fetch->grace_until = 0;
@@ -497,7 +513,9 @@ static bool on_message(struct group_client *client, msec now, struct client_fact
 	if (fact->ticket == client->follow.ticket)
 		return is_refusal(fact->reason) && !group_client_retry(client, now, fact->reason);
 	client->in_flight--;
+	client->has_unknown_write |= fact->reason == ERROR_INDETERMINATE;
 	if (fact->reason == OK) {
+		client->has_unknown_write = false;
 		client->waits_from = now;
 		client->reroutes = 0;
 	}
@@ -630,6 +648,10 @@ bool group_client_retry(struct group_client *client, msec now, enum error reason
 {
 	if (reason == ERROR_NOT_ALLOWED)
 		return group_client_move(client, now); /* this member is read-only */
+	if (reason == ERROR_BOND_NOT_ALLOWED && client->link) {
+		on_down(client, now, reason); /* another member may have other keys, or a valid ticket */
+		return true;
+	}
 	if (reason == ERROR_NOT_LEADER && reroute(client, now))
 		return true;
 	if (!is_retryable(reason) || !may_wait(client, now) || (client->options.is_local && is_refusal(reason)))

@@ -55,6 +55,7 @@ struct group_client_options {
 	 */
 	bool (*predict)(void *self, const char *types, struct client_request *out);
 	void *predict_self;
+	const struct ticket_policy *policy;   /* see client.h */
 	uint64_t access;           /* see client.h */
 	bool falls_back;           /* use any history if no member of the serving one is reachable */
 	msec wait;                 /* how long to search and retry after the last response; MSEC_NEVER: indefinitely */
@@ -78,6 +79,7 @@ enum group_client_action {
 	GROUP_CLIENT_FULL,        /* final: the same, but it may not wait */
 	GROUP_CLIENT_NO_MEMBER,   /* final; `found` and `failure` have the reason */
 	GROUP_CLIENT_WRONG_KEY,   /* final */
+	GROUP_CLIENT_REFUSED,     /* final; `refusal` has the reason */
 	GROUP_CLIENT_NO_LEADER    /* final */
 };
 
@@ -103,6 +105,8 @@ struct group_client {                  /* the driver may read every field */
 	bool has_warned, has_warned_full, has_warned_key;
 	bool is_full;                  /* a member in `tried` is at its limit of watchers, clients or connections */
 	bool is_key_wrong;             /* a member has rejected the key */
+	bool is_refused;               /* since the last connection, a link has ended because of a ticket */
+	struct client_refusal refusal; /* why; a refusal of our tickets takes precedence */
 	bool is_redirected;            /* a member's history does not serve clients */
 
 	enum { HEALTH_RESPONSIVE, HEALTH_SUSPECT, HEALTH_CHECKING } health;
@@ -132,6 +136,7 @@ struct group_client {                  /* the driver may read every field */
 	uint64_t ticket;               /* the last one used */
 	size_t in_flight;
 	bool writes;                   /* the last request is a write; the driver may set this before the first */
+	bool has_unknown_write;        /* a write was indeterminate, and no request has succeeded since */
 	bool proposes;                 /* the last request is a REQUEST_PROPOSE */
 	msec sent_at;                  /* of the last request */
 	unsigned reroutes;             /* of refused writes, since the last success */

@@ -24,6 +24,7 @@ struct client *group_client_open(struct group_client *client, msec now, const st
 	struct client_options options = {.key = client->options.key,
 		.is_key_public = client->options.is_key_public,
 		.access = client->options.access,
+		.policy = client->options.policy,
 		.group = *group};
 
 	return node_client(client->fetch->node, now, &options, &(struct dial){.peer = *member});

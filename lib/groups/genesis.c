@@ -403,7 +403,7 @@ static msec propose_at(const struct genesis *genesis, struct ranked *ranked, siz
 
 	*count = rank(genesis, ranked, &expect);
 	place = own_rank(genesis, ranked, *count);
-	if (place == *count || *count < expect)
+	if (place == *count || *count < expect || genesis->is_barred)
 		return MSEC_NEVER;
 	return settled_at(genesis) + (msec)place * genesis->options.delay;
 }
@@ -441,6 +441,13 @@ msec genesis_deadline(const struct genesis *genesis)
 	size_t count;
 
 	return genesis->state == GENESIS_WAITING ? propose_at(genesis, ranked, &count) : genesis->act_at;
+}
+
+void genesis_set_barred(struct genesis *genesis, msec now, bool is_barred)
+{
+	if (genesis->is_barred && !is_barred)
+		genesis->started_at = genesis->changed_at = now;
+	genesis->is_barred = is_barred;
 }
 
 /* ---- the other members ---- */

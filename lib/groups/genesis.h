@@ -67,6 +67,7 @@ struct genesis {
 	msec changed_at;
 	msec not_before;                 /* after a failure */
 	size_t missing;                  /* peers that should be there and are not bonded */
+	bool is_barred;                  /* we propose nothing */
 	struct id_table candidates;      /* bonded, without a lineage: struct candidate * */
 	enum { GENESIS_WAITING, GENESIS_PROPOSING, GENESIS_BOUND, GENESIS_OVER } state;
 	struct birth {
@@ -92,6 +93,8 @@ void genesis_fini(struct genesis *genesis);
 void genesis_peer(struct genesis *genesis, msec now, const struct candidate *peer, const struct id *lineage);
 void genesis_peer_gone(struct genesis *genesis, msec now, const struct id *peer);
 void genesis_missing(struct genesis *genesis, msec now, size_t missing);
+/* When the bar is lifted, the wait for other members starts again. */
+void genesis_set_barred(struct genesis *genesis, msec now, bool is_barred);
 void genesis_receive(struct genesis *genesis, msec now, const struct id *peer, const struct group_message *message);
 /* An operator says that this participant will never speak again. */
 void genesis_declare_dead(struct genesis *genesis, msec now, const struct id *peer);

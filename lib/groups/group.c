@@ -14,7 +14,7 @@ struct id group_id_of(const struct group_terms *terms, const struct state *state
 	struct id id;
 
 	state->ops->signature(state->self, &signature);
-	cbor_put_array(&text, 12);
+	cbor_put_array(&text, id_is_zero(&terms->rules) ? 12 : 13);
 	cbor_put_text(&text, bytes_of_text("mosaik group 1"));
 	cbor_put_int(&text, terms->timing.heartbeat);
 	cbor_put_int(&text, terms->timing.election_timeout);
@@ -27,6 +27,8 @@ struct id group_id_of(const struct group_terms *terms, const struct state *state
 	cbor_put_uint(&text, terms->voters_min);
 	cbor_put_uint(&text, terms->copies_min);
 	cbor_put_bytes(&text, buffer_bytes(&signature));
+	if (!id_is_zero(&terms->rules))
+		cbor_put_id(&text, &terms->rules);
 	id = id_keyed(&terms->key, buffer_bytes(&text));
 	buffer_fini(&text);
 	buffer_fini(&signature);

@@ -31,6 +31,7 @@ struct group_terms {
 	uint8_t voters_cap;
 	uint8_t voters_min;
 	uint8_t copies_min;
+	struct id rules;                 /* digest of the ticket rules (tickets/policy.h); zero: none */
 };
 
 /* BLAKE3 over key, the terms that matter and the signature of the state. */
@@ -123,6 +124,8 @@ const struct group_disk *group_disk(const struct group *group);
 enum member_condition group_own_condition(const struct group *group);   /* O(1), and without the verdict of the leader */
 /* Whether clients should use another member: our disk has a fault or the leader does not hear us, and another voter is up. */
 bool group_refuses_clients(const struct group *group);
+/* A barred member does not bootstrap the group. It is barred while its own tickets fail the group's rules. */
+void group_set_barred(struct group *group, msec now, bool is_barred);
 void group_tick(struct group *group, msec now);
 msec group_deadline(const struct group *group);
 

@@ -139,6 +139,11 @@ void group_peer_expected(struct group *group, msec now, const struct id *id, boo
 	group_turn(group);
 }
 
+void group_set_barred(struct group *group, msec now, bool is_barred)
+{
+	genesis_set_barred(&group->genesis, now, is_barred);
+}
+
 static void tell_genesis(struct group *group, const struct group_peer *peer)
 {
 	struct candidate candidate = {

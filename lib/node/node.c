@@ -59,6 +59,7 @@ struct node *node_new(const struct node_options *options, msec now, msec wall)
 		.catalog = &node->catalog, .seed = rng_next(&rng)}, now);
 	node->groups = groups_new(&(struct groups_options){.self = options->identity->public_key, .log = options->log,
 		.seed = rng_next(&rng)});
+	groups_set_wall(node->groups, now, wall);
 	node->group_seed = rng_next(&rng);
 	node->reports = reports_new(node);
 	node->started_at = now;
@@ -99,6 +100,7 @@ void node_set_wall(struct node *node, msec now, msec wall)
 	node->now = now;
 	announce_set_wall(node->announce, now, wall);
 	catalog_set_wall(&node->catalog, now, wall);
+	groups_set_wall(node->groups, now, wall);
 	/* The wall clock was set, or we slept: the times that were computed from it are wrong. */
 	if (node->catalog.wall_ahead - node->judged_ahead > WALL_STEP || node->judged_ahead - node->catalog.wall_ahead > WALL_STEP) {
 		node->judged_ahead = node->catalog.wall_ahead;
@@ -315,14 +317,14 @@ bool node_add_ticket(struct node *node, msec now, struct bytes token)
 {
 	bool added = ticket_add(announce_card(node->announce), token);
 
-	announce_changed(node->announce, now);
+	node_tickets_changed(node, now);
 	return added;
 }
 
 void node_remove_ticket(struct node *node, msec now, struct bytes token)
 {
 	ticket_remove(announce_card(node->announce), token);
-	announce_changed(node->announce, now);
+	node_tickets_changed(node, now);
 }
 
 void node_rules_changed(struct node *node, msec now)

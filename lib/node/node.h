@@ -161,6 +161,7 @@ struct node_group {
 	 * only after a check of the catalog. See NODE_GROUP_NAME.
 	 */
 	bool checks_name;
+	const struct ticket_policy *policy;    /* borrowed until the group is quit; its digest is in the terms; NULL: none */
 };
 
 /*
@@ -169,6 +170,8 @@ struct node_group {
  */
 struct group_options node_group_options(struct node *node, const struct group_options *options);
 MUST_CHECK enum error node_group_adopt(struct node *node, msec now, const struct node_group *join, struct group *group);
+/* The decision on our own tickets. NULL: the group has no rules. Borrowed until the next call of the node. */
+const struct admission *node_group_admission(const struct node *node, const struct id *group);
 /* To be called after any verb of group.h on this group. */
 void node_group_turn(struct node *node, msec now, const struct id *group);
 /* Ends our part in a group: after GROUP_LEFT, or at once. node_depart does this for every group. */

@@ -28,14 +28,14 @@ void node_tell_groups(struct node *node, msec now, const struct card *card, bool
 	if (id_equal(&card->peer, &node->options.identity->public_key))
 		return;
 	for (size_t n = 0; (group = groups_at(node->groups, n)) != NULL; n++) {
-		if (!departed && id_set_has(&card->groups, group))
-			groups_peer_found(node->groups, now, group, &card->peer, card->skills);
-		else
+		/* A peer that is refused must neither delay a bootstrap nor lower the group's capabilities. */
+		if (departed || !groups_peer_presents(node->groups, now, group, card) || !id_set_has(&card->groups, group)) {
 			groups_peer_gone(node->groups, now, group, &card->peer);
-		if (!departed && id_set_has(&card->groups, group)) {
-			groups_peer_named(node->groups, group, &card->peer, card_name(card, group));
-			groups_peer_host(node->groups, group, &card->peer, card->host);
+			continue;
 		}
+		groups_peer_found(node->groups, now, group, &card->peer, card->skills);
+		groups_peer_named(node->groups, group, &card->peer, card_name(card, group));
+		groups_peer_host(node->groups, group, &card->peer, card->host);
 	}
 }
 
@@ -59,6 +59,32 @@ void node_introduce_groups(struct node *node, msec now)
 		}
 	while ((known = catalog_next(&node->catalog, &at)) != NULL)
 		node_tell_groups(node, now, &known->entry->card, false);
+}
+
+/* ---- tickets ---- */
+
+/* Nodes that use no tickets lack the capability, which spares their clients a message and a round trip. */
+void node_tickets_changed(struct node *node, msec now)
+{
+	struct card *card = announce_card(node->announce);
+
+	card->skills |= SKILL_TICKETS;
+	announce_changed(node->announce, now);
+	groups_set_tickets(node->groups, card);
+	for (struct node_client *one = node->clients; one; one = one->next)
+		client_set_tickets(one->client, card);
+}
+
+void node_judge_groups(struct node *node, msec now)
+{
+	groups_rules_changed(node->groups);
+	for (struct node_client *one = node->clients; one; one = one->next)
+		client_set_wall(one->client, now, catalog_wall(&node->catalog, now));
+}
+
+const struct admission *node_group_admission(const struct node *node, const struct id *group)
+{
+	return groups_own_admission(node->groups, group);
 }
 
 /* ---- groups ---- */
@@ -94,6 +120,10 @@ enum error node_group_adopt(struct node *node, msec now, const struct node_group
 
 	if (error != OK)
 		return error;
+	if (join->policy) {
+		groups_require_tickets(node->groups, now, group_id(group), join->policy);
+		node_tickets_changed(node, now);
+	}
 	group_peer_host(group, &node->options.identity->public_key, announce_card(node->announce)->host);
 	if (join->checks_name)
 		node_names_add(node, now, group_id(group), join);
@@ -182,6 +212,8 @@ struct client *node_client(struct node *node, msec now, const struct client_opti
 	own.self = node->options.identity->public_key;
 	own.log = node->options.log;
 	one->client = client_new(&own);
+	client_set_tickets(one->client, announce_card(node->announce));
+	client_set_wall(one->client, now, catalog_wall(&node->catalog, now));
 	one->next = node->clients;
 	node->clients = one;
 	node_client_dial(node, now, one->client, dial);

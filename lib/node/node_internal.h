@@ -119,6 +119,8 @@ bool node_next_client_fact(struct node *node, struct node_fact *fact);
 bool node_has_client_fact(const struct node *node);
 void node_tell_groups(struct node *node, msec now, const struct card *card, bool departed);
 void node_introduce_groups(struct node *node, msec now);    /* after events were lost: goes through the whole catalog again */
+void node_tickets_changed(struct node *node, msec now);     /* after a change of the tickets in our card */
+void node_judge_groups(struct node *node, msec now);        /* the part of node_judge_all for groups and clients */
 void node_quit_all_groups(struct node *node, msec now);
 void node_show_group(struct node *node, msec now, const struct id *group, const struct node_group *join);   /* in our entry */
 

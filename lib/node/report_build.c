@@ -135,12 +135,15 @@ static void add_group(struct builder *builder, const struct group *group)
 	const struct group_disk *disk = group_disk(group);
 	struct state_figures figures = {STATE_FIGURE_NONE, STATE_FIGURE_NONE, STATE_FIGURE_NONE, STATE_FIGURE_NONE,
 		STATE_FIGURE_NONE};
+	/* Any node may ask for a report, so it has nothing that is computed from the content of a protected store. */
+	const struct admission *own = groups_own_admission(builder->node->groups, group_id(group));
+	bool is_protected = own != NULL;
 	struct report_item item;
 	struct group_member member;
 
-	if (state->ops->figures)
+	if (!is_protected && state->ops->figures)
 		state->ops->figures(state->self, &figures);
-	else if (state->ops->count)
+	else if (!is_protected && state->ops->count)
 		figures.entries = state->ops->count(state->self);
 	item = (struct report_item){.kind = REPORT_GROUP,
 		.group = *group_id(group),
@@ -152,6 +155,15 @@ static void add_group(struct builder *builder, const struct group *group)
 		.jobs_failed = figures.jobs_failed,
 		.locks_held = figures.locks_held};
 	group_status(group, &item.status);
+	if (is_protected)
+		item.status.state_hash = (struct id){{0}};
+	/* Even a sole voter, which still leads, serves no client. */
+	if (is_protected && own->state != ADMISSION_GRANTED) {
+		item.status.online = false;
+		item.status.voters_up = 0;
+		item.status.health.level = HEALTH_DOWN;
+		item.status.health.survives = 0;
+	}
 	while (group_member_at(group, item.members, &member)) {
 		item.members++;
 		item.members_up += member.condition == CONDITION_OK;

@@ -249,6 +249,7 @@ msec node_tickets_deadline(const struct node *node)
 
 void node_judge_all(struct node *node, msec now)
 {
+	node_judge_groups(node, now);
 	node->outbox.protocol = PROTOCOL_STREAMS;
 	for (struct node_consumer *consumer = node->consumers; consumer; consumer = consumer->next)
 		introduce_again(node, now, consumer);
@@ -401,5 +402,7 @@ void node_settle(struct node *node, msec now)
 	while (settle_announce(node, now) || settle_exchange(node, now) || settle_rival(node, now) || settle_catalog(node, now))
 		;
 	settle_lost_events(node, now);
+	while (groups_take_admissions_changed(node->groups))
+		node_introduce_groups(node, now);
 	node_names_review(node, now);
 }

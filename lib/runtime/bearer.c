@@ -19,6 +19,7 @@
 struct file {
 	char *path;
 	struct stat seen;            /* when it was last read; zero: there was no file */
+	bool was_missing;            /* at the last look */
 	struct buffer token;         /* empty: none */
 	struct buffer presented;     /* what the entry holds now */
 };
@@ -49,7 +50,7 @@ static enum error read_token(struct file *file)
 		text.size = line.size;
 		if (text.size > ENTRY_TICKET_MAX)
 			error = ERROR_FULL;
-		else if (!jwt_is_shaped(buffer_bytes(&text)))
+		else if (!jwt_is_shaped(buffer_bytes(&text)) || (file->token.size > 0 && jwt_is_cut_off(buffer_bytes(&text))))
 			error = ERROR_BAD_TEXT;
 	}
 	if (error == OK) {
@@ -116,10 +117,13 @@ static bool is_same(const struct stat *a, const struct stat *b)
 static void look(struct file *file, msec now, const struct log *log)
 {
 	struct stat seen = {0};
+	bool was_missing = file->was_missing;
 
-	if (stat(file->path, &seen) != 0)
+	file->was_missing = stat(file->path, &seen) != 0;
+	if (file->was_missing)
 		memset(&seen, 0, sizeof seen);
-	if (is_same(&seen, &file->seen))
+	/* A file that is missing only once may be in the middle of its replacement. */
+	if (is_same(&seen, &file->seen) || (file->was_missing && !was_missing))
 		return;
 	file->seen = seen;
 	if (seen.st_ino == 0 && errno == ENOENT) {

@@ -24,6 +24,7 @@
 #include "net/udp.h"
 #include "local/arbiter.h"
 #include "runtime/bearer.h"
+#include "runtime/issuer_keys.h"
 #include "os/allocator.h"
 #include "os/netmon.h"
 #include "locate/dht_loop.h"
@@ -263,14 +264,24 @@ static void review_relays(struct runtime *runtime, msec now)
 		runtime_update_addresses(runtime);
 }
 
+/* Clients also follow their ticket files and key lists. */
+static void refresh_tickets(struct runtime *runtime, msec now)
+{
+	if (now < runtime->tickets_due)
+		return;
+	runtime->tickets_due = now + HOUSEKEEPING;
+	if (runtime->options.bearer)
+		bearer_refresh(runtime->options.bearer, runtime->node, now, &runtime->log);
+	if (issuer_keys_refresh(now, &runtime->log))
+		node_rules_changed(runtime->node, now);
+}
+
 static void keep_house(struct runtime *runtime, msec now)
 {
 	if (now < runtime->housekeeping_due || runtime->options.guest)
 		return;
 	runtime->housekeeping_due = now + HOUSEKEEPING;
 	refresh_ways(runtime);
-	if (runtime->options.bearer)
-		bearer_refresh(runtime->options.bearer, runtime->node, now, &runtime->log);
 	give_back(runtime, now);
 	named_peers_resolve_missing(runtime->named_peers, now, runtime->node);
 	local_renew(runtime->local);
@@ -299,6 +310,8 @@ static void arm(struct runtime *runtime, msec now)
 
 	if (has_housekeeping(runtime))
 		due = msec_min(due, runtime->housekeeping_due);
+	if (runtime->options.bearer || issuer_keys_any())
+		due = msec_min(due, runtime->tickets_due);
 	due = msec_min(due, runtime_ask_deadline(runtime));
 	if (runtime->leaving)
 		due = msec_min(due, runtime->leave_by);
@@ -380,6 +393,7 @@ static void on_turn(uv_prepare_t *prepare)
 	runtime->again = false;
 	node_set_wall(runtime->node, now, runtime_wall(runtime));
 	review_relays(runtime, now);
+	refresh_tickets(runtime, now);
 	keep_house(runtime, now);
 	for (int round = 0; round < ROUNDS_A_TURN && moved && !runtime->shut; round++)
 		moved = take_round(runtime, now);
@@ -444,7 +458,7 @@ static void open_node(struct runtime *runtime)
 	runtime->node = node_new(&options, runtime_now(runtime), runtime_wall(runtime));
 	for (size_t i = 0; i < runtime->options.tag_count; i++)
 		node_add_tag(runtime->node, runtime_now(runtime), runtime->options.tag[i]);
-	if (runtime->options.bearer && !runtime->options.guest)
+	if (runtime->options.bearer)
 		bearer_refresh(runtime->options.bearer, runtime->node, runtime_now(runtime), &runtime->log);
 }
 
@@ -518,7 +532,7 @@ enum error runtime_open(const struct runtime_options *options, struct runtime **
 	runtime_open_mdns(runtime);
 	if (!options->guest)
 		runtime_open_dht(runtime);
-	runtime->housekeeping_due = runtime_now(runtime) + HOUSEKEEPING;
+	runtime->housekeeping_due = runtime->tickets_due = runtime_now(runtime) + HOUSEKEEPING;
 	runtime->give_back_due = runtime_now(runtime) + GIVE_BACK;
 	*out = runtime;
 	return OK;

@@ -53,6 +53,7 @@ struct runtime {
 	uint64_t events;    /* count of link events; lets a turn detect new input */
 	msec node_due;      /* node_deadline at the end of the last round */
 	msec housekeeping_due;
+	msec tickets_due;
 	msec give_back_due;
 	uint64_t handshakes[2];                         /* counts at the last two calls of give_back */
 	msec leave_by;

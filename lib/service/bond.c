@@ -133,10 +133,10 @@ void bond_review(struct bond *bond, msec now)
 		groups_timer_set(bond->hosted->groups, &bond->timer, now + greater_waits(bond));
 }
 
-/* Silence may only mean a slow path. Any other reason proves that the process at the other end is gone. */
+/* Silence may be a slow path, and a refusal comes from a live process. Any other reason proves that the process is gone. */
 static bool is_closed(enum error reason)
 {
-	return reason != ERROR_IDLE && reason != ERROR_NO_ANSWER && reason != ERROR_BOND_TIMEOUT;
+	return reason != ERROR_IDLE && reason != ERROR_NO_ANSWER && reason != ERROR_BOND_TIMEOUT && reason != ERROR_BOND_NOT_ALLOWED;
 }
 
 static void tell_down(struct bond *bond, msec now, enum error reason)
@@ -251,6 +251,8 @@ static enum error judge(const struct bond *bond, const struct groups_link *link,
 		return ERROR_BOND_HANDSHAKE;
 	if (!bond_proof_holds(&bond->hosted->proof_key, link, answer, BOND_ACCEPTOR))
 		return ERROR_BOND_PROOF;
+	if (!admit_allows_bond(bond->hosted, &bond->peer))
+		return ERROR_BOND_NOT_ALLOWED;
 	return bond_name_admits(bond, &answer->hello) ? OK : ERROR_BOND_NOT_ALLOWED;
 }
 
@@ -373,7 +375,9 @@ void bond_ping(struct bond *bond, msec now, struct outbox *out)
 
 void bond_tick(struct bond *bond, msec now, struct outbox *out)
 {
-	if (bond->state == BOND_IDLE)
+	if (bond->state == BOND_IDLE && !admit_allows_bond(bond->hosted, &bond->peer))
+		groups_timer_set(bond->hosted->groups, &bond->timer, now + BOND_RETRY_MAX);   /* admission brings it forward */
+	else if (bond->state == BOND_IDLE)
 		dial(bond, now, out);
 	else
 		bond_end(bond, now, bond->pinged ? ERROR_UNEXPECTED_CLOSE : ERROR_BOND_TIMEOUT, out);

@@ -18,7 +18,9 @@
 #include "service/bond_wire.h"
 #include "service/client_wire.h"
 #include "service/groups.h"
+#include "service/ticket_wire.h"
 #include "wire/protocol.h"
+#include "wire/skill.h"
 
 #define ASKS_MAX 4096
 /* Bytes of unanswered requests. Even with one more of the largest kind, this is less than a member holds back for a client. */
@@ -50,6 +52,13 @@ struct client {
 	struct queue facts;              /* struct client_fact */
 	bool holds_facts;
 	size_t owed;                     /* bytes of messages that the owner took and did not credit */
+	bool is_proven;                  /* the member's proof holds */
+	struct ticket_set tickets;       /* ours */
+	bool must_present;               /* the member does not have them yet */
+	struct admission member;         /* under options.policy */
+	bool must_review;
+	msec wall_ahead;                 /* the wall clock minus `now` */
+	struct client_refusal refusal;
 };
 
 /* ---- facts ---- */
@@ -124,10 +133,15 @@ bool client_is_read(enum client_request_kind kind)
 	return kind == REQUEST_QUERY || kind == REQUEST_STATUS || kind == REQUEST_HEALTH || kind == REQUEST_HISTORIES;
 }
 
-/* Whether no request may be disclosed to the member before it has been checked. */
+static bool exchanges_tickets(const struct client *client)
+{
+	return client->state >= CLIENT_PROVING && (client->link.skills & SKILL_TICKETS) != 0;
+}
+
+/* Whether requests wait for the member's handshake: either it must be checked first, or it may still be validating our tickets. */
 static bool must_check_member(const struct client *client)
 {
-	return !client->options.is_key_public;
+	return !client->options.is_key_public || client->options.policy || exchanges_tickets(client);
 }
 
 static bool may_send(const struct client *client, enum client_request_kind kind)
@@ -190,6 +204,8 @@ static void over(struct client *client, enum error reason)
 	client->state = CLIENT_OFF;
 	client->due = MSEC_NEVER;
 	client->owed = 0;
+	client->is_proven = false;
+	admission_fini(&client->member);
 	while (client->asks.count > 0) {
 		struct client_ask *ask = client->asks.slot[0].value;
 		struct client_fact *fact = put_fact(client, CLIENT_RESULT);
@@ -218,6 +234,7 @@ void client_dial(struct client *client, msec now, const struct dial *dial, struc
 	client->link = (struct link){.id = outbox_connect(out, dial), .peer = dial->peer};
 	client->due = now + 2 * BOND_HANDSHAKE_MAX;
 	client->number++;
+	client->refusal = (struct client_refusal){.is_of_client = true, .words = "a ticket is required"};
 }
 
 void client_hang_up(struct client *client, struct outbox *out)
@@ -245,6 +262,13 @@ static struct id proof_of(const struct client *client, const struct prover *prov
 	return bond_wire_proof(&client->proof_key, prover, handshake);
 }
 
+static void present(struct client *client, struct outbox *out)
+{
+	if (exchanges_tickets(client))
+		send_now(client, ticket_wire_tickets(&client->tickets), out);
+	client->must_present = false;
+}
+
 static void linked(void *self, msec now, const struct link *link, struct outbox *out)
 {
 	struct client *client = self;
@@ -257,6 +281,7 @@ static void linked(void *self, msec now, const struct link *link, struct outbox 
 	client->state = CLIENT_PROVING;
 	client->due = now + BOND_HANDSHAKE_MAX;
 	handshake.proof = proof_of(client, &prover, &handshake);
+	present(client, out);
 	send_now(client, bond_wire_handshake(&handshake), out);
 	send_waiting(client, out);
 }
@@ -291,6 +316,49 @@ static void come_up(struct client *client, struct outbox *out)
 	send_waiting(client, out);
 }
 
+/* Decides on a member whose proof holds. While a result is pending, the timer of the handshake keeps running. */
+static void review(struct client *client, msec now, struct outbox *out)
+{
+	const struct ticket_policy *policy = client->options.policy;
+	enum admission_state state = ADMISSION_GRANTED;
+
+	client->must_review = false;
+	if (!client->is_proven)
+		return;
+	if (policy)
+		state = admission_review(&client->member, policy, &client->link.peer, now + client->wall_ahead);
+	if (state == ADMISSION_GRANTED && client->state == CLIENT_PROVING) {
+		come_up(client, out);
+	} else if (state == ADMISSION_REFUSED || (state == ADMISSION_PENDING && client->state == CLIENT_IS_UP)) {
+		client->refusal.is_of_client = false;
+		admission_words(&client->member, policy, "the member's", client->refusal.words);
+		hang_up(client, ERROR_BOND_NOT_ALLOWED, out);
+	}
+}
+
+static msec review_due(const struct client *client)
+{
+	if (client->must_review || client->must_present)
+		return 0;
+	if (!client->options.policy || !client->is_proven || client->member.until == MSEC_NEVER)
+		return MSEC_NEVER;
+	return client->member.until - client->wall_ahead;
+}
+
+static enum error hear_of_tickets(struct client *client, msec now, struct bytes message, struct outbox *out)
+{
+	if (ticket_wire_kind(message) == TICKET_WIRE_REFUSED) {
+		if (ticket_wire_decode_refused(message, &client->refusal) != OK)
+			return ERROR_MALFORMED;
+		hang_up(client, ERROR_BOND_NOT_ALLOWED, out);
+		return OK;
+	}
+	if (ticket_wire_decode_tickets(message, &client->member.tickets) != OK)
+		return ERROR_MALFORMED;
+	review(client, now, out);
+	return OK;
+}
+
 static void hear(struct client *client, const struct client_reply *reply, struct blob *message, struct outbox *out)
 {
 	struct client_ask *ask = number_table_get(&client->asks, reply->ticket);
@@ -319,14 +387,18 @@ static enum error receive(void *self, msec now, link_id link, struct blob *messa
 	struct client_reply reply;
 	enum error error;
 
-	(void)now;
 	if (!is_ours(client, link))
 		return OK;
+	if (exchanges_tickets(client) && ticket_wire_kind(blob_bytes(message)) != TICKET_WIRE_OTHER) {
+		outbox_consumed(out, link, blob_size(message));
+		return hear_of_tickets(client, now, blob_bytes(message), out);
+	}
 	if (client->state != CLIENT_IS_UP) {
 		outbox_consumed(out, link, blob_size(message));
 		error = judge(client, blob_bytes(message));
+		client->is_proven = error == OK;
 		if (error == OK)
-			come_up(client, out);
+			review(client, now, out);
 		else
 			hang_up(client, error, out);
 		return OK;
@@ -343,6 +415,10 @@ static void tick(void *self, msec now, struct outbox *out)
 {
 	struct client *client = self;
 
+	if (client->must_present)
+		present(client, out);
+	if (review_due(client) <= now)
+		review(client, now, out);
 	if (client->due <= now) {
 		hang_up(client, ERROR_BOND_TIMEOUT, out);
 		return;
@@ -363,7 +439,7 @@ static void tick(void *self, msec now, struct outbox *out)
 static msec deadline(const void *self)
 {
 	const struct client *client = self;
-	msec due = client->due;
+	msec due = msec_min(client->due, review_due(client));
 
 	for (size_t i = 0; client->timed > 0 && i < client->asks.count; i++)
 		due = msec_min(due, ((const struct client_ask *)client->asks.slot[i].value)->deadline);
@@ -405,6 +481,23 @@ struct client *client_new(const struct client_options *options)
 	return client;
 }
 
+void client_set_tickets(struct client *client, const struct card *own)
+{
+	ticket_set_assign(&client->tickets, own->ticket, own->ticket_count);
+	client->must_present = exchanges_tickets(client);
+}
+
+void client_set_wall(struct client *client, msec now, msec wall)
+{
+	client->wall_ahead = wall - now;
+	client->must_review = client->options.policy && client->is_proven;
+}
+
+const struct client_refusal *client_refusal(const struct client *client)
+{
+	return &client->refusal;
+}
+
 void client_free(struct client *client)
 {
 	struct client_fact fact;
@@ -417,6 +510,8 @@ void client_free(struct client *client)
 	while (queue_take(&client->facts, &fact, sizeof fact))
 		blob_drop(fact.message);
 	queue_fini(&client->facts);
+	ticket_set_fini(&client->tickets);
+	admission_fini(&client->member);
 	memory_wipe(client, sizeof *client);
 	memory_free(client);
 }

@@ -24,6 +24,11 @@
  * A member whose history does not serve clients (group_redirects) refuses the handshake with 30409, and closes the links that it
  * has. Clients of every version then try the next member. The number in the handshake can override that: see `access` below.
  *
+ * If the member has SKILL_TICKETS, tickets surround the handshake (admit.c, ticket_wire.h):
+ *
+ *     both    TICKETS [9, [[id, data] ...]]                    before the sender's handshake, and after each renewal
+ *     M -> C  REFUSED [10, [is the client's fault, text]]      in place of the handshake, or at an expiry; the link then ends
+ *
  * feed: RESULT OK with position 0 comes as soon as the member has begun with the command. Nothing follows it.
  *
  * Requests on one link are answered in any order. A member that stops answers what it can, and ends the link. What was
@@ -41,6 +46,7 @@
 
 #include "base/machine.h"
 #include "groups/group.h"
+#include "tickets/policy.h"
 
 struct client;
 
@@ -54,6 +60,7 @@ struct client_options {
 	struct id group;
 	struct id key;                       /* the group's secret */
 	bool is_key_public;                  /* every node can derive the key, so reads need not wait for the member's proof */
+	const struct ticket_policy *policy;  /* borrowed: a member must satisfy it before it gets a request; NULL: none */
 	const struct log *log;               /* borrowed; NULL: silent */
 };
 
@@ -64,6 +71,18 @@ extern const struct machine_ops client_ops;
 /* To be called when there is no link: at first, and after CLIENT_DOWN. */
 void client_dial(struct client *client, msec now, const struct dial *dial, struct outbox *out);
 link_id client_link(const struct client *client);   /* 0: none */
+
+/* Our tickets, which are copied. A change is sent at the next tick. */
+void client_set_tickets(struct client *client, const struct card *own);
+/* To be called after client_new, and again when the wall clock was set or a rule has changed. */
+void client_set_wall(struct client *client, msec now, msec wall);
+
+/* Why the last link ended with ERROR_BOND_NOT_ALLOWED. */
+struct client_refusal {
+	bool is_of_client;                   /* our tickets failed; otherwise the member's did */
+	char words[POLICY_WORDS_SIZE];       /* names the rule; safe to print */
+};
+const struct client_refusal *client_refusal(const struct client *client);
 
 enum client_request_kind {
 	REQUEST_PROPOSE = 1,

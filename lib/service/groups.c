@@ -15,6 +15,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "service/ticket_wire.h"
 #include "wire/protocol.h"
 
 #include <string.h>
@@ -252,6 +253,7 @@ static void unlinked(void *self, msec now, link_id id, enum error reason, struct
 		bond_detach(bond, ERROR_CANCELLED, out);
 		bond_end(bond, now, reason == OK ? ERROR_UNEXPECTED_CLOSE : reason, out);
 	}
+	admit_forget_link(link);
 	memory_free(link);
 	settle_touched(groups, now, out);
 }
@@ -263,7 +265,9 @@ static void receive_from_guest(struct groups *groups, msec now, struct groups_li
 	struct hosted *hosted;
 	bool holds;
 
-	if (message.size > HANDSHAKE_SIZE_MAX || bond_wire_decode_handshake(message, &handshake) != OK || handshake.has_hello) {
+	/* A client whose handshake is held must wait for the answer. */
+	if ((link->presented && link->presented->is_proven) || message.size > HANDSHAKE_SIZE_MAX ||
+		bond_wire_decode_handshake(message, &handshake) != OK || handshake.has_hello) {
 		refuse(groups, now, link, ERROR_BOND_HANDSHAKE, out);
 		return;
 	}
@@ -271,10 +275,12 @@ static void receive_from_guest(struct groups *groups, msec now, struct groups_li
 	holds = bond_proof_holds(hosted ? &hosted->proof_key : &groups->decoy, link, &handshake, BOND_OPENER);
 	if (!hosted || !holds)
 		refuse(groups, now, link, hosted ? ERROR_BOND_PROOF : ERROR_GROUP_NOT_FOUND, out);
-	else if (handshake.role == BOND_MEMBER)
-		bond_accept(hosted, now, link, &handshake, out);
+	else if (handshake.role == BOND_CLIENT)
+		admit_client(hosted, now, link, &handshake, out);
+	else if (link->presented || !admit_allows_bond(hosted, &link->link.peer))
+		refuse(groups, now, link, ERROR_BOND_NOT_ALLOWED, out);
 	else
-		served_accept(hosted, link, &handshake, out);
+		bond_accept(hosted, now, link, &handshake, out);
 }
 
 static enum error receive_from_client(struct served *served, msec now, struct blob *message, struct outbox *out)
@@ -305,10 +311,17 @@ static enum error receive(void *self, msec now, link_id id, struct blob *message
 	struct groups_link *link = link_of(groups, id);
 	enum error error = OK;
 
+	/* After a pause of the process, messages may come before the tick that is overdue. */
+	if (now >= admit_deadline(groups)) {
+		admit_review(groups, now, out);
+		settle_touched(groups, now, out);
+	}
 	/* Any message is used up here. This comes first, because handling the message may close the link. */
 	if (link->role != LINK_CLOSED)
 		outbox_consumed(out, id, blob_size(message));
-	if (link->role == LINK_GUEST)
+	if ((link->role == LINK_GUEST || link->role == LINK_SERVED) && ticket_wire_kind(blob_bytes(message)) == TICKET_WIRE_TICKETS)
+		error = admit_receive_tickets(groups, now, link, blob_bytes(message), out);
+	else if (link->role == LINK_GUEST)
 		receive_from_guest(groups, now, link, blob_bytes(message), out);
 	else if (link->role == LINK_BOND)
 		error = receive_from_member(groups, now, link, blob_bytes(message), out);
@@ -354,6 +367,7 @@ static void tick(void *self, msec now, struct outbox *out)
 	struct groups *groups = self;
 	struct heap_node *first;
 
+	admit_review(groups, now, out);
 	/* A timer that fires is set again only to a later time, and that of a group only when the group settles. */
 	while ((first = heap_first(&groups->timers)) && first->key <= (uint64_t)now)
 		tick_one(groups, now, LIST_OF(first, struct groups_timer, node), out);
@@ -364,7 +378,7 @@ static msec deadline(const void *self)
 {
 	const struct heap_node *first = heap_first(&((const struct groups *)self)->timers);
 
-	return first ? (msec)first->key : MSEC_NEVER;
+	return msec_min(first ? (msec)first->key : MSEC_NEVER, admit_deadline(self));
 }
 
 const struct machine_ops groups_ops = {
@@ -393,6 +407,8 @@ struct groups *groups_new(const struct groups_options *options)
 	for (size_t i = 0; i < ID_SIZE; i++)
 		groups->decoy.byte[i] = (uint8_t)rng_next(&groups->rng);
 	groups->next_ticket = GROUPS_TICKET;
+	groups->tickets_version = 1;
+	groups->review_wall = MSEC_NEVER;
 	return groups;
 }
 
@@ -405,6 +421,7 @@ static void hosted_free(struct hosted *hosted)
 		served_drop(served);
 	}
 	served_forget(hosted);
+	admit_forget_group(hosted);
 	while (hosted->bonds.count > 0)
 		bond_free(hosted->bonds.slot[0].value);
 	id_table_fini(&hosted->bonds);
@@ -431,7 +448,10 @@ void groups_free(struct groups *groups)
 	}
 	queue_fini(&groups->facts);
 	heap_fini(&groups->timers);   /* before the guests, whose timers are in it */
+	for (size_t i = 0; i < groups->links.count; i++)
+		admit_forget_link(groups->links.slot[i].value);
 	number_table_free_all(&groups->links);
+	ticket_set_fini(&groups->tickets);
 	memory_free(groups);
 }
 

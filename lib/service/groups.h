@@ -28,6 +28,7 @@
 
 #include "base/machine.h"
 #include "groups/group.h"
+#include "tickets/policy.h"
 
 #define BOND_VERSION 1
 #define BOND_HANDSHAKE_MAX 5000              /* msec */
@@ -70,6 +71,20 @@ void groups_peer_gone(struct groups *groups, msec now, const struct id *group, c
 void groups_require_name(struct groups *groups, const struct id *group, const char *name);
 /* After groups_peer_found: the name under which the peer lists the group. NULL: it lists none. */
 void groups_peer_named(struct groups *groups, const struct id *group, const struct id *peer, const char *name);
+
+/* ---- tickets: see admit.c ---- */
+
+/* Call it right after groups_add. policy: not empty; borrowed until the group is removed. */
+void groups_require_tickets(struct groups *groups, msec now, const struct id *group, const struct ticket_policy *policy);
+/* The decision on our own tickets. NULL: the group has no rules, or we are not in it. */
+const struct admission *groups_own_admission(const struct groups *groups, const struct id *group);
+/* Takes the tickets of a peer's newest entry. Returns false if the peer is refused; it must then not count as found. */
+bool groups_peer_presents(struct groups *groups, msec now, const struct id *group, const struct card *card);
+void groups_set_tickets(struct groups *groups, const struct card *own);
+void groups_set_wall(struct groups *groups, msec now, msec wall);
+void groups_rules_changed(struct groups *groups);   /* see node_rules_changed */
+/* Whether a decision on a member may have changed since the last call. The owner then presents all entries again. */
+bool groups_take_admissions_changed(struct groups *groups);
 
 /* Sends out what follows from requests of group.h to this group. To be called after any such request from outside. */
 void groups_turn(struct groups *groups, msec now, const struct id *group, struct outbox *out);

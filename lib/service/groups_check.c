@@ -42,6 +42,7 @@ static void check_bond(const struct bond *bond, const struct hosted *hosted)
 	ASSERT(bond->state != BOND_IDLE || wanted);   /* otherwise it would be forgotten */
 	ASSERT(is_set(&bond->timer) == has_deadline);
 	ASSERT(!bond->pinged || bond->state == BOND_UP);
+	ASSERT(bond->state == BOND_IDLE || admit_allows_bond(hosted, &bond->peer) || hosted->groups->must_review);
 	ASSERT(bond->retry >= BOND_RETRY && bond->retry <= BOND_RETRY_MAX);
 	for (int i = 0; i < LANES; i++)
 		check_lane(bond, &bond->lane[i]);
@@ -52,6 +53,7 @@ static void check_served(const struct served *served, const struct hosted *hoste
 	size_t count = 0, bytes = 0;
 
 	ASSERT(served->hosted == hosted && served->link->served == served);
+	ASSERT(!hosted->policy || served->link->presented->admission.state == ADMISSION_GRANTED);
 	LIST_EACH(place, &served->requests) {
 		const struct request *request = LIST_OF(place, struct request, place);
 

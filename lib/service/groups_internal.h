@@ -12,6 +12,7 @@
  * client may let go of it earlier. Then it is LINK_CLOSED, and whatever still arrives is ignored.
  *
  *      groups.c       entry points, links, effects and facts of groups
+ *      admit.c        tickets of members and clients
  *      bond.c         handshakes and lanes
  *      bond_accept.c  a bond that a peer opens, and which of two bonds stands
  *      serve.c        clients and their requests
@@ -52,6 +53,14 @@ enum groups_link_role {
 	LINK_CLOSED                /* closed by us: only unlinked() is still to come */
 };
 
+/* What is known about a client that has sent TICKETS. */
+struct presented {
+	struct admission admission;
+	bool is_proven;                      /* `handshake` has arrived, and its proof holds */
+	struct handshake handshake;
+	uint64_t told;                       /* the version of our tickets that it has; 0: none */
+};
+
 struct groups_link {
 	struct link link;                    /* peer and binding: zero while dialling */
 	enum groups_link_role role;
@@ -60,6 +69,7 @@ struct groups_link {
 	struct bond *bond;                   /* BOND */
 	enum raft_lane lane;                 /* BOND: which of its lanes */
 	struct served *served;               /* SERVED */
+	struct presented *presented;         /* GUEST, SERVED; may be NULL */
 	size_t outstanding;                  /* bytes sent and not acknowledged */
 };
 
@@ -82,6 +92,12 @@ struct groups {
 	struct heap timers;                  /* struct groups_timer */
 	struct queue facts;                  /* struct groups_fact */
 	struct groups_counters counters;
+	struct ticket_set tickets;           /* our own */
+	uint64_t tickets_version;            /* from 1 on */
+	msec wall_ahead;                     /* the wall clock minus `now` */
+	msec review_wall;                    /* wall clock: no admission changes by itself before this; or MSEC_NEVER */
+	bool must_review;                    /* admit_review is due at once */
+	bool admissions_changed;
 };
 
 /* One group of this node. */
@@ -91,6 +107,9 @@ struct hosted {
 	struct id id;
 	struct id proof_key;
 	struct id name;                      /* hash of the name that members must have; zero: any */
+	const struct ticket_policy *policy;  /* NULL: no tickets are required */
+	struct admission own;
+	struct id_table admissions;          /* struct admission, by member */
 	uint64_t hello_version;              /* of the hello that the bonds were told */
 	bool hello_due;                      /* bonds that came up since may not know it */
 	struct id_table bonds;               /* struct bond, by peer */
@@ -225,6 +244,18 @@ void served_answer(struct groups *groups, const struct group_fact *fact, struct 
 void served_feed(struct hosted *hosted, msec now, struct outbox *out);             /* proposes commands that waited for room */
 void served_sweep(struct hosted *hosted, msec now, struct outbox *out);      /* drops the clients that do not read, or are redirected */
 void served_forget(struct hosted *hosted);                  /* drops the requests of a group that is being removed */
+
+/* admit.c */
+bool admit_allows_bond(const struct hosted *hosted, const struct id *peer);
+/* A guest's handshake as a client, after its proof was found right. The client is served, refused or held. */
+void admit_client(struct hosted *hosted, msec now, struct groups_link *link, const struct handshake *handshake,
+	struct outbox *out);
+MUST_CHECK enum error admit_receive_tickets(struct groups *groups, msec now, struct groups_link *link, struct bytes message,
+	struct outbox *out);
+msec admit_deadline(const struct groups *groups);
+void admit_review(struct groups *groups, msec now, struct outbox *out);   /* does nothing before the deadline */
+void admit_forget_link(struct groups_link *link);
+void admit_forget_group(struct hosted *hosted);
 
 /* serve_follow.c */
 /* false: the client follows too much already. */

@@ -19,7 +19,8 @@
 
 const char *store_label_word(enum store_label_field field)
 {
-	static const char *const words[STORE_LABEL_FIELDS] = {"kind", "name", "types", "capacity", "lan", "sm-id", "key"};
+	static const char *const words[STORE_LABEL_FIELDS] = {"kind", "name", "types", "capacity", "lan", "sm-id", "key",
+		"require-ticket"};
 
 	ASSERT(field < STORE_LABEL_FIELDS);
 	return words[field];

@@ -25,6 +25,7 @@ enum store_label_field {
 	STORE_LABEL_LAN,                 /* "yes" or empty */
 	STORE_LABEL_SM_ID,
 	STORE_LABEL_KEY,                 /* "yes" or empty */
+	STORE_LABEL_RULES,               /* the digest of the ticket rules, or empty */
 	STORE_LABEL_FIELDS
 };
 

@@ -52,7 +52,7 @@ bool store_survey_summary(const char *directory, const struct id *group, struct 
 	return is_read;
 }
 
-static bool may_have_history(const char *directory, const struct id *group)
+bool store_survey_may_have_history(const char *directory, const struct id *group)
 {
 	struct store_summary summary;
 
@@ -74,7 +74,7 @@ static void find_conflict(const char *directory, const struct id *group, const s
 
 	while (out->kind != STORE_OTHER_OPTIONS && next_id(listing, &other.group)) {
 		if (id_equal(&other.group, group) || !read_label(directory, &other.group, &other.label) ||
-			!store_label_same_name(&other.label, label) || !may_have_history(directory, &other.group))
+			!store_label_same_name(&other.label, label) || !store_survey_may_have_history(directory, &other.group))
 			continue;
 		other.kind = is_of_other_network(label, &other.label) ? STORE_OTHER_NETWORK : STORE_OTHER_OPTIONS;
 		*out = other;
@@ -89,7 +89,7 @@ bool store_survey_check(const char *directory, const struct id *group, const str
 	*rival = (struct store_rival){.kind = STORE_NO_RIVAL, .group = *group};
 	if (label->value[STORE_LABEL_KIND][0] == '\0')
 		return true;
-	if (!may_have_history(directory, group))
+	if (!store_survey_may_have_history(directory, group))
 		find_conflict(directory, group, label, rival);
 	else if (read_label(directory, group, &rival->label) && !store_label_same_name(&rival->label, label))
 		rival->kind = STORE_OTHER_NAME;

@@ -17,6 +17,9 @@ struct store_summary {
 /* Returns false if the store exists but cannot be read: it is in use, damaged or of a newer format, for example. */
 bool store_survey_summary(const char *directory, const struct id *group, struct store_summary *out);
 
+/* Returns false only if the store is absent, or can be read and has no history. */
+bool store_survey_may_have_history(const char *directory, const struct id *group);
+
 /*
  * Returns whether `directory` may hold the store `group` under this label; always true if the label has no kind. Otherwise
  * *rival has the reason:

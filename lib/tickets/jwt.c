@@ -255,6 +255,21 @@ bool jwt_is_shaped(struct bytes token)
 		base64url_decode(parts.signature, scratch, &size);
 }
 
+bool jwt_is_cut_off(struct bytes token)
+{
+	static const size_t signature_size[] = {[JWT_EDDSA] = 64, [JWT_ES256] = 64, [JWT_HS256] = 32};
+	uint8_t scratch[PART_MAX];
+	struct jwt_parts parts;
+	size_t size;
+
+	if (!split(token, &parts) || !base64url_decode(parts.signature, scratch, &size))
+		return true;
+	for (enum jwt_algorithm algorithm = JWT_EDDSA; algorithm <= JWT_HS256; algorithm++)
+		if (check_header(&(struct jwt_rule){.algorithm = algorithm}, parts.header) == JWT_FINE)
+			return size < signature_size[algorithm];
+	return false;
+}
+
 bool jwt_names(struct bytes token, const struct id *subject)
 {
 	uint8_t scratch[PART_MAX];

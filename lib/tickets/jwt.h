@@ -64,6 +64,9 @@ enum jwt_fault jwt_span_at(const struct jwt_span *span, msec wall);
 /* Does it have the form of a signed JWT, so that it is worth presenting? Nothing is verified. */
 bool jwt_is_shaped(struct bytes token);
 
+/* Is its signature shorter than its algorithm requires, as in a file that is half written? */
+bool jwt_is_cut_off(struct bytes token);
+
 /* Does it claim to be this peer's? Nothing is verified. */
 bool jwt_names(struct bytes token, const struct id *subject);
 

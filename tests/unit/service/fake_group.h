@@ -217,6 +217,11 @@ void group_declare_dead(struct group *group, msec now, const struct id *peer)
 	group->dead = *peer;
 }
 
+void group_set_barred(struct group *group, msec now, bool is_barred)
+{
+	(void)group, (void)now, (void)is_barred;
+}
+
 void group_peer_host(struct group *group, const struct id *peer, const char *host)
 {
 	(void)group;

@@ -390,8 +390,8 @@ void relay_give_up(struct quic *quic, const struct id *peer)
 	struct relay_waiting *waiting;
 
 	quic_tick(quic);
-	quic->relay.built_at = 0;
-	if (find_peer(quic, peer->byte))
+	rebuild_peers(quic);
+	if (known_peer(quic, peer->byte))
 		return;   /* another connection serves as well */
 	while ((waiting = relay_backlog_pop(&quic->relay.backlog, quic->now, bytes_get_be64(peer->byte))) != NULL) {
 		uint8_t other[RELAY_PREFIX_SIZE];

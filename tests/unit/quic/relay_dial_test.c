@@ -3,6 +3,7 @@
  */
 #include "translator.h"
 
+#include "base/check.h"
 #include "base/memory.h"
 #include "quic/quic_internal.h"
 
@@ -79,6 +80,7 @@ static int open_silent(struct dial *out)
 	socklen_t size = sizeof at;
 	int silent = socket(AF_INET, SOCK_DGRAM, 0);
 
+	ASSERT(silent >= 0);
 	assert_int_equal(bind(silent, (const struct sockaddr *)&at, size), 0);
 	assert_int_equal(getsockname(silent, (struct sockaddr *)&at, &size), 0);
 	*out = dial_to(scene.b);

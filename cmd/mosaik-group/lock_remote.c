@@ -165,7 +165,8 @@ static void fail_over(struct remote_lock *run)
 		lock_server_list_introduce(&run->lock->common, &run->signal);
 		run->introduce_at = now_of(run) + INTRODUCE_AGAIN;
 	}
-	report_no_quorum(run);
+	if (run->lock_client.release_by == MSEC_NEVER)   /* a failed release must not replace the command's status */
+		report_no_quorum(run);
 }
 
 static void run_actions(struct remote_lock *run)

@@ -5,10 +5,12 @@
 
 #define RENEW_EVERY 2000     /* msec between sending two lease renewals */
 #define POLL_EVERY 5000      /* msec between polls while queued; a grant also wakes the client */
+#define POLL_NEXT_EVERY 1000 /* the same for the next holder, whose server may die before it sends the grant */
 #define RETRY_DELAY 500      /* msec before a failed request is retried */
 #define REPLY_TIMEOUT 2500   /* msec before failing over to another lock server */
 #define MARGIN 500
 #define RELEASE_TIMEOUT 2000
+#define RELEASE_HELD_TIMEOUT 7000   /* msec; enough to fail over twice, which spares the next holder the lease */
 
 void lock_client_init(struct lock_client *lock_client, msec now, const struct lock_client_options *options)
 {
@@ -223,9 +225,9 @@ static enum lock_client_event lost(struct lock_client *lock_client)
 	return LOCK_CLIENT_LOST;
 }
 
-static enum lock_client_event queued(struct lock_client *lock_client, msec now)
+static enum lock_client_event queued(struct lock_client *lock_client, msec now, uint64_t ahead)
 {
-	lock_client->send_at = lock_client->woken ? 0 : now + POLL_EVERY;
+	lock_client->send_at = lock_client->woken ? 0 : now + (ahead <= 1 ? POLL_NEXT_EVERY : POLL_EVERY);
 	return LOCK_CLIENT_QUEUED;
 }
 
@@ -255,7 +257,7 @@ enum lock_client_event lock_client_on_reply(struct lock_client *lock_client, mse
 		return LOCK_CLIENT_TOO_EARLY;
 	if (lock_client->is_ours)
 		return lost(lock_client);
-	return standing->queued ? queued(lock_client, now) : refused(lock_client, standing);
+	return standing->queued ? queued(lock_client, now, standing->ahead) : refused(lock_client, standing);
 }
 
 /* ---- the command ---- */
@@ -278,10 +280,18 @@ void lock_client_cannot_stop(struct lock_client *lock_client)
 	lock_client->options.grace = MSEC_NEVER;
 }
 
+/* A second call, as after a signal, only shortens the time. */
+static msec release_deadline(const struct lock_client *lock_client, msec now)
+{
+	if (lock_client->release_by != MSEC_NEVER || !lock_client->is_running)
+		return msec_min(lock_client->release_by, now + RELEASE_TIMEOUT);
+	return msec_max(now + RELEASE_TIMEOUT, msec_min(now + RELEASE_HELD_TIMEOUT, lock_client->lease_until));
+}
+
 void lock_client_end(struct lock_client *lock_client, msec now, bool unknown)
 {
+	lock_client->release_by = release_deadline(lock_client, now);
 	lock_client->is_running = false;
-	lock_client->release_by = now + RELEASE_TIMEOUT;
 	lock_client->send_at = 0;
 	lock_client->in_flight = false;            /* ignore the reply to the request in flight */
 	lock_client->is_over = unknown || !lock_client->may_be_queued;

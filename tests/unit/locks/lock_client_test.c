@@ -192,6 +192,46 @@ static void an_early_release_passes_the_wait_to_the_next_holder(void **unused)
 	assert_int_equal(proposal.renewals, 1);
 }
 
+static void a_release_fails_over_while_the_lease_lasts(void **unused)
+{
+	struct lock_standing standing = ours(0);
+	struct lock_client lock_client = begin(0), late, interrupted;
+	struct lock_command proposal;
+
+	(void)unused;
+	grant(&lock_client, 0, &standing);
+	lock_client_started(&lock_client);
+	late = lock_client;
+	lock_client_end(&lock_client, 1000, false);
+	interrupted = lock_client;
+	assert_int_equal(lock_client_next(&lock_client, 1000, &proposal), LOCK_CLIENT_PROPOSE);
+	assert_int_equal(lock_client_next(&lock_client, 3500, &proposal), LOCK_CLIENT_FAIL_OVER);
+	lock_client_failed_over(&lock_client, 3500, true);
+	reconnect(&lock_client, 3600, &proposal);
+	assert_int_equal(proposal.verb, LOCK_RELEASE);
+	assert_int_equal(lock_client_next(&lock_client, 8000, &proposal), LOCK_CLIENT_WAIT);
+	assert_true(lock_client.is_over);
+	lock_client_end(&late, LOCK_CLIENT_LEASE, false);
+	assert_int_equal(late.release_by, LOCK_CLIENT_LEASE + 2000);
+	lock_client_end(&interrupted, 1500, false);
+	assert_int_equal(interrupted.release_by, 3500);
+}
+
+static void the_next_holder_polls_more_often_than_other_waiters(void **unused)
+{
+	struct lock_standing standing = {.is_open = true, .held = true, .holder = other, .queued = true, .ahead = 2};
+	struct lock_client lock_client = begin(0);
+	struct lock_command proposal;
+
+	(void)unused;
+	lock_client_on_reply(&lock_client, 0, &standing);
+	assert_int_equal(lock_client_deadline(&lock_client, 0), 5000);
+	assert_int_equal(lock_client_next(&lock_client, 5000, &proposal), LOCK_CLIENT_PROPOSE);
+	standing.ahead = 1;
+	lock_client_on_reply(&lock_client, 5000, &standing);
+	assert_int_equal(lock_client_deadline(&lock_client, 5000), 6000);
+}
+
 static void a_lost_lease_stops_the_command_and_sends_no_release(void **unused)
 {
 	struct lock_standing standing = ours(0);
@@ -229,7 +269,7 @@ static void a_majority_of_named_servers_must_be_in_the_group(void **unused)
 	assert_int_equal(missing, 1);
 	assert_true(lock_client_trusts(named, 2, member, 2, &missing));
 	assert_int_equal(missing, 2);
-	member[1].match = 0;					       /* it has just joined */
+	member[1].match = 0;            /* it has just joined */
 	assert_false(lock_client_trusts(named, 2, member, 2, &missing));
 }
 
@@ -316,6 +356,8 @@ int main(void)
 		cmocka_unit_test(a_holder_rediscovers_servers_before_they_regrant_its_lock),
 		cmocka_unit_test(only_a_running_holder_reclaims_its_lock),
 		cmocka_unit_test(an_early_release_passes_the_wait_to_the_next_holder),
+		cmocka_unit_test(a_release_fails_over_while_the_lease_lasts),
+		cmocka_unit_test(the_next_holder_polls_more_often_than_other_waiters),
 		cmocka_unit_test(a_lost_lease_stops_the_command_and_sends_no_release),
 		cmocka_unit_test(a_majority_of_named_servers_must_be_in_the_group),
 		cmocka_unit_test(a_server_counts_once_and_an_observer_does_not_count),

@@ -34,6 +34,7 @@ class Flow:
         self.is_continuous = True      # whether it begins operations all the time
         self.operations: list[Operation] = []
         self.violations: list[str] = []
+        self.event_applied = threading.Event()
         self.stopping = threading.Event()
         self.thread = self.in_thread(self.run)
 

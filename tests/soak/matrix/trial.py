@@ -61,6 +61,8 @@ def observe(flows: list[Flow], event_time: float) -> None:
     """Return when every flow with a path has recovered and has then been stopped."""
     expected = [flow for flow in flows if flow.after is Verdict.PATH]
     end = event_time + max(flow.stall_seconds_max for flow in flows) + PATIENCE
+    for flow in flows:
+        flow.event_applied.set()
     time.sleep(OBSERVE)
     wait_until(lambda: all(flow.has_succeeded_since(event_time) for flow in expected if flow.is_continuous),
                end - time.monotonic())

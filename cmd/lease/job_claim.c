@@ -64,6 +64,8 @@ static int take_once(struct job_claim *claim, const struct job_choice *choice)
 	int status;
 
 	lease_renewer_begin(renewer, true);
+	if (take.tries_max > 0)
+		lease_client_require_renewal(&renewer->timing);
 	take.holder = renewer->holder;
 	lease_claim(&newer, &take, choice->last_key);
 	lease_take(&older, &take);
@@ -81,7 +83,8 @@ static int take_once(struct job_claim *claim, const struct job_choice *choice)
 	return store_job(claim, &answer.result);
 }
 
-/* The take may have waited for a leader for most of the lease. EXIT_LOST: the lease could not be renewed. */
+/* Renews a lease that needs it before the job starts, for example after a long wait for a leader.
+ * EXIT_LOST: the lease could not be renewed. */
 static int refresh(struct job_claim *claim)
 {
 	struct lease_renewer *renewer = &claim->renewer;
@@ -93,7 +96,9 @@ static int refresh(struct job_claim *claim)
 
 		lease_client_init(&renewer->timing, true, guardian_clock());
 		lease_renew(&command, buffer_bytes(&renewer->key), &renewer->holder);
+		remote_set_idempotent(renewer->remote, true);
 		status = lease_renewer_propose(renewer, &command, &answer);
+		remote_set_idempotent(renewer->remote, false);
 		if (status != EXIT_YES)
 			return status;
 		if (answer.result.outcome != OUTCOME_DONE) {

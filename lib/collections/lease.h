@@ -91,12 +91,15 @@ struct lease_take {
 };
 void lease_take(struct buffer *out, const struct lease_take *take);
 /* Like lease_take, but makes a claim; needs SKILL_JOBS. Never LARGE: a job that does not fit the result is left out, and
- * lease_get_claimed reads it. last_key: break ties at the highest priority by the highest key, as pqueue_take_max does. */
+ * lease_get_claimed reads it. last_key: break ties at the highest priority by the highest key, as pqueue_take_max does.
+ * With tries_max, a claim that expires without any renewal is no attempt, because its result may never have reached the worker.
+ * So the worker must renew it before it starts the job. */
 void lease_claim(struct buffer *out, const struct lease_take *take, bool last_key);
 /* pqueue, a query: DONE with the job that this holder has claimed. NOTHING: the claim is revoked or has ended. */
 void lease_get_claimed(struct buffer *out, const struct id *holder);
 /* pqueue: returns the job to the queue after `delay` msec. undone: the attempt does not count. MISMATCH: the claim was revoked.
- * It has ended now, and the changed job, if there is one, is in the queue. */
+ * It has ended now, and the changed job, if there is one, is in the queue. If the holder's lease has expired and the job has
+ * failed for that reason, `undone` queues it again; the outcome is still NOTHING. */
 void lease_requeue(struct buffer *out, struct bytes key, const struct id *holder, uint32_t delay, bool undone);
 
 /* pqueue, a query: lists the ACTIVE, BACKOFF and delayed jobs, or the FAILED ones. after: the previous page's last key;

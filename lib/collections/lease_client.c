@@ -12,9 +12,15 @@ void lease_client_init(struct lease_client *holder, bool is_job, msec sent_at)
 	*holder = (struct lease_client){.is_job = is_job, .renewed_at = sent_at, .next_at = sent_at + LEASE_RENEW_EVERY};
 }
 
+void lease_client_require_renewal(struct lease_client *holder)
+{
+	holder->needs_renewal = true;
+	holder->next_at = holder->renewed_at;
+}
+
 bool lease_client_may_begin(const struct lease_client *holder, msec now)
 {
-	return !holder->is_job || now < holder->renewed_at + LEASE_RENEW_EVERY;
+	return !holder->is_job || (!holder->needs_renewal && now < holder->renewed_at + LEASE_RENEW_EVERY);
 }
 
 enum lease_client_action lease_client_next(struct lease_client *holder, msec now)
@@ -44,7 +50,7 @@ void lease_client_answered(struct lease_client *holder, msec now, bool is_done)
 	if (is_done) {
 		holder->renewed_at = holder->requested_at;
 		holder->next_at = holder->requested_at + LEASE_RENEW_EVERY;
-		holder->needs_put = holder->is_refused = false;
+		holder->needs_put = holder->needs_renewal = holder->is_refused = false;
 	} else if (holder->is_job || holder->is_refused) {
 		holder->is_lost = true;
 		holder->lost_at = now;

@@ -33,6 +33,7 @@ struct lease_client {
 	msec next_at;        /* when the next request is due */
 	msec renewed_at;     /* when the last successful request was sent */
 	bool needs_put;      /* the lease has ended, and the entry must be put again */
+	bool needs_renewal;  /* the work may not begin before a renewal */
 	bool is_refused;     /* the put found the key: from another client, or from our own put whose answer was lost */
 	bool is_lost;        /* the job or entry is no longer ours */
 	msec lost_at;        /* when the loss was detected */
@@ -40,6 +41,8 @@ struct lease_client {
 
 /* sent_at: when the successful take or put was sent. */
 void lease_client_init(struct lease_client *holder, bool is_job, msec sent_at);
+/* For a claim with a limit on attempts: its attempt counts only from the first renewal (lease.h), which is now due. */
+void lease_client_require_renewal(struct lease_client *holder);
 /* Returns false if a job needs a renewal before its work may begin. */
 bool lease_client_may_begin(const struct lease_client *holder, msec now);
 enum lease_client_action lease_client_next(struct lease_client *holder, msec now);

@@ -164,6 +164,13 @@ void pqueue_delay_ends(struct call *call, struct bytes key)
 	enter_if_ready(call, &parts);
 }
 
+/* A worker that could not reach the queue returns its job late, and the expiry may have used up the last attempt. */
+static bool has_failed_under(const struct collection *self, struct bytes key, const struct id *holder, struct lease *out)
+{
+	return hold_find(self, key, out) && out->state == LEASE_FAILED && id_equal(&out->holder, holder) &&
+		out->tries_max > 0 && out->tries == out->tries_max;
+}
+
 static void give_back(struct call *call)
 {
 	struct bytes key = cbor_bytes(&call->in);
@@ -172,7 +179,9 @@ static void give_back(struct call *call)
 	bool undone = cbor_bool(&call->in);
 	struct lease lease;
 
-	if (!check_holder(call, key, &holder, &lease))
+	if (cbor_end(&call->in) != OK)
+		return;
+	if (!check_holder(call, key, &holder, &lease) && !(undone && has_failed_under(call->self, key, &holder, &lease)))
 		return;
 	lease.tries -= undone;
 	requeue(call, key, &lease, (uint32_t)delay);
@@ -191,8 +200,11 @@ static void release(struct call *call)
 	is_expired = hold_find(call->self, key, &lease) && (lease.state == LEASE_ACTIVE || lease.state == LEASE_BACKOFF) &&
 		id_equal(&lease.holder, &holder) && lease.renewals == renewals;
 	call_outcome(call, is_expired ? OUTCOME_DONE : OUTCOME_NOTHING, is_expired);
-	if (is_expired)
-		requeue(call, key, &lease, 0);
+	if (!is_expired)
+		return;
+	if (lease.form == LEASE_CLAIMED && lease.tries_max > 0 && lease.renewals == 0 && lease.tries > 0)
+		lease.tries--;     /* the job has not started; see lease_claim */
+	requeue(call, key, &lease, 0);
 }
 
 command_function *const pqueue_hold_commands[HOLD_OPS_END - HOLD_PUT] = {

@@ -75,6 +75,8 @@ static void begin_claim(struct job_pool *pool, msec now, struct job_slot *slot, 
 	slot->version = 0;
 	slot->is_claim = pool->can_claim && !pool->was_refused;
 	lease_client_init(&slot->timing, true, now);
+	if (slot->is_claim && take.tries_max > 0)
+		lease_client_require_renewal(&slot->timing);
 	pool->may_have_jobs = false;
 	if (slot->is_claim)
 		lease_claim(out, &take, false);
@@ -347,6 +349,8 @@ msec job_pool_deadline(const struct job_pool *pool)
 			at = msec_min(at, slot->send_at);
 		else if (!slot->timing.is_lost)
 			at = msec_min(at, slot->timing.next_at);
+		else if (slot->state == JOB_WAITING)
+			at = msec_min(at, slot->timing.lost_at);   /* it must be returned */
 	}
 	return at;
 }

@@ -293,7 +293,8 @@ static void every_end_of_a_taken_job_is_an_optional_change(void **state)
 	for (unsigned crashes = 0; crashes < 2; crashes++) {
 		push(r, "1", T("a"), T("v"));
 		claim(r, 0, 1);
-		assert_int_equal(crashes ? expire(r, T("a"), 0, 0) : give_back(r, T("a"), 0), OUTCOME_DONE);
+		as_worker(r, lease_renew, T("a"), 0);
+		assert_int_equal(crashes ? expire(r, T("a"), 0, 1) : give_back(r, T("a"), 0), OUTCOME_DONE);
 		assert_outcome(r, CHANGE_FAILED);
 		pqueue_remove(&r->command, T("a"));
 		replicas_do(r);

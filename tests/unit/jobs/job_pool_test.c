@@ -203,6 +203,54 @@ static void an_unanswered_claim_costs_no_attempt(void **state)
 	world_close(&w);
 }
 
+static void a_job_with_one_attempt_runs_after_an_outage_at_any_point_before_its_start(void **state)
+{
+	(void)state;
+	for (unsigned point = 0; point < 4; point++) {
+		bool has_renewal = point >= 2, is_lost = point % 2 == 0;
+		struct world w;
+		struct job_pool *pool = &w.pool[0];
+
+		world_open(&w, 1, 1, true);
+		pool->options.take.tries_max = 1;
+		push(&w, 0);
+		exchange(&w, pool, &pool->slot[0], is_lost && !has_renewal);
+		assert_false(job_pool_start(pool, w.now, &pool->slot[0]));
+		if (has_renewal)
+			exchange(&w, pool, &pool->slot[0], is_lost);
+		w.down_until = w.now + 3 * (msec)LEASE_DURATION;
+		if (has_renewal && !is_lost)
+			w.now += LEASE_RENEW_EVERY; /* the worker was suspended */
+		while (!w.is_running[0] && w.now < 60000)
+			step(&w);
+		assert_true(w.is_running[0]);
+		for (size_t n = 0; n < SLOTS; n++)
+			assert_true(pool->slot[n].attempt <= 1);
+		world_close(&w);
+	}
+}
+
+static void a_crash_after_the_start_uses_up_the_attempt(void **state)
+{
+	struct world w;
+	struct job_pool *pool = &w.pool[0];
+
+	(void)state;
+	world_open(&w, 1, 1, true);
+	pool->options.take.tries_max = 1;
+	push(&w, 0);
+	for (int request = 0; request < 2; request++)
+		exchange(&w, pool, &pool->slot[0], false);
+	assert_true(job_pool_start(pool, w.now, &pool->slot[0]));
+	for (w.workers = 0; w.now < 2 * (msec)LEASE_DURATION;)
+		step(&w);
+	w.workers = 1;
+	exchange(&w, pool, &pool->slot[1], false);
+	assert_int_equal(w.queue.position, 5); /* push, claim, renewal, expiry, and a claim that finds nothing */
+	assert_int_equal(pool->slot[1].state, JOB_FREE);
+	world_close(&w);
+}
+
 static void a_draining_worker_gives_up_on_a_silent_queue(void **state)
 {
 	struct world w;
@@ -229,6 +277,8 @@ int main(void)
 		cmocka_unit_test(one_worker_never_overlaps_attempts_even_with_older_replicas),
 		cmocka_unit_test(an_idle_worker_writes_nothing),
 		cmocka_unit_test(an_unanswered_claim_costs_no_attempt),
+		cmocka_unit_test(a_job_with_one_attempt_runs_after_an_outage_at_any_point_before_its_start),
+		cmocka_unit_test(a_crash_after_the_start_uses_up_the_attempt),
 		cmocka_unit_test(a_draining_worker_gives_up_on_a_silent_queue),
 	};
 

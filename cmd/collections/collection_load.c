@@ -368,6 +368,7 @@ static void settle(struct loader *loader)
 /* Returns true if the batch was applied, false if it was refused as a whole. */
 static bool was_applied(struct loader *loader, struct load_batch *batch, struct bytes bytes)
 {
+	bool pushes = loader->shape.kind == COLLECTION_PQUEUE && !loader->removes;
 	struct result result;
 
 	if (result_decode(bytes, &result) != OK) {
@@ -381,13 +382,14 @@ static bool was_applied(struct loader *loader, struct load_batch *batch, struct 
 		stop_reading(loader, EXIT_NO);
 		return false;
 	}
-	if (outcome_is_refusal(result.outcome)) {
+	/* FULL: the queue had room for no entry of this batch. Later entries may have higher priorities. */
+	if (outcome_is_refusal(result.outcome) && !(pushes && result.outcome == OUTCOME_FULL)) {
 		report("refused", NULL, "the batch that ends at line %" PRIu64 " was refused: %s", batch->last_line,
 			outcome_name(result.outcome));
 		stop_reading(loader, EXIT_DATA);
 		return false;
 	}
-	if (loader->shape.kind == COLLECTION_PQUEUE && !loader->removes && result.count < batch->entries)
+	if (pushes && result.count < batch->entries)
 		loader->refused += batch->entries - result.count;
 	return true;
 }
@@ -473,6 +475,8 @@ static void put_range(const struct loader *loader, const struct load_batch *rang
 		range->first_line, range->last_line, (loader->removes ? removed : stored)[range->outcome],
 		collection_kind_name(loader->shape.kind), loader->invocation->store);
 	buffer_append(text, bytes_of_text(clause));
+	if (range->outcome == BATCH_STORED && loader->refused > 0)
+		buffer_append(text, bytes_of_text(", except those that the full queue refused"));
 }
 
 static void report_progress(const struct loader *loader)

@@ -20,6 +20,7 @@
 #define FOLLOW_CHECK_INTERVAL 3000  /* the same while following; also the timeout of that check */
 #define LEADERLESS_MAX 5000         /* longer than an election */
 #define SILENCE_MAX 5000            /* see limits_silence; the default timeout of a single write */
+#define OUTAGE_MAX 30000            /* see limits_silence; longer than several elections or a restart */
 #define STANDBY_MAX 1500            /* how long a scout's report of a leader is trusted */
 
 #define REROUTES_MAX 4
@@ -137,6 +138,14 @@ static bool reports_leader(const struct client_fact *fact)
 	struct group_status status;
 
 	return group_client_read_status(fact, &status) && status.online;
+}
+
+/* For example, the disks of a majority are full. Such a member answers health checks, but no write. */
+static bool reports_stalled_leader(const struct client_fact *fact)
+{
+	struct group_status status;
+
+	return group_client_read_status(fact, &status) && status.online && status.health.level == HEALTH_DOWN;
 }
 
 /* ---- the search for a member ---- */
@@ -347,9 +356,12 @@ static void send_scout(struct group_client *client, msec now)
 static void on_health(struct group_client *client, msec now, const struct client_fact *fact)
 {
 	const struct group_client_options *options = &client->options;
+	msec silence = client->silence;
 
 	client->health = HEALTH_RESPONSIVE;
 	postpone_check(client, now);
+	if (reports_stalled_leader(fact))
+		client->silence = silence;
 	if (fact->reason != OK || reports_leader(fact)) {
 		client->leaderless_since = 0;
 		return;
@@ -359,6 +371,9 @@ static void on_health(struct group_client *client, msec now, const struct client
 	if (group_client_is_leaderless(client) && client->follow.ticket == 0 && !options->has_deadline &&
 		now - client->leaderless_since - LEADERLESS_MAX >= options->wait)
 		fail(client, GROUP_CLIENT_NO_LEADER);
+	else if (has_pinned_write(client) && options->limits_silence && !options->has_deadline &&
+		now - client->leaderless_since - OUTAGE_MAX >= options->wait)
+		node_client_hang_up(client->fetch->node, client->link); /* the results and CLIENT_DOWN follow */
 	else
 		send_scout(client, now);
 }

@@ -24,6 +24,17 @@ load ../collections
 	[ "$(mosaik-pqueue ls q -o key)" = $'b\na' ]
 }
 
+@test "load goes on after a batch that a full queue refuses entirely, and does not call it stored" {
+	replicas pqueue q a -- --capacity 1
+	mosaik-pqueue push q 5 present v
+	{ printf '1\tlow\t%0200000d\n' 0 && printf '9\thigh\tv\n'; } >lines
+	run -1 mosaik-pqueue load q <lines
+	[[ $output == *'error[full]: 1 entries were not stored'* ]]
+	[ "$(mosaik-pqueue ls q -o key)" = high ]
+	run -65 mosaik-pqueue load q < <(cat lines && printf 'bad\tkey\tv\n')
+	[[ $output == *"lines 1 to 2 are in pqueue 'q', except those that the full queue refused"* ]]
+}
+
 @test "ls --failed honours -o and -0" {
 	replicas pqueue q a
 	mosaik-pqueue push q 7 key $'two\nlines'
@@ -38,4 +49,18 @@ load ../collections
 	mosaik-pqueue push q 1 key value
 	run -74 sh -c 'mosaik-pqueue take q >/dev/full'
 	[[ $output == *"'take' changed the store"* ]]
+}
+
+@test "load gives up if its replica leads, but the disks of the other voters are full" {
+	load ../delivery
+	small_disk 16m
+	replicas pqueue q a -- -i a.key
+	for name in b c; do
+		mkdir -m 700 "disk/$name"
+		replica pqueue q "$name" -i %NAME.key --data disk/%NAME
+	done
+	eventually replicas_vote a b c
+	fill_disk
+	run -124 timeout -s KILL "$(scaled 40)" mosaik-pqueue load q < <(seq -f $'1\t%03000g\tv' 3000)
+	[[ $output == *"error[stopped]"*"may or may not be in pqueue 'q'"* ]]
 }

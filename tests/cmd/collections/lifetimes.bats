@@ -34,3 +34,13 @@ load ../collections
 	status_of "$second"
 	run -1 mosaik-set has s alice
 }
+
+@test "a TTL of 0 expires the key at once" {
+	replicas map m a
+	mosaik-map put m permanent x
+	mosaik-map put m old x --ttl 1h
+	mosaik-map put m old x --ttl 0
+	mosaik-map txn m --ttl 0 <<<'put new x'
+	for key in old new; do mosaik-map wait m $key --absent -W "$(scaled 10)"; done
+	[ "$(mosaik-map keys m)" = permanent ]
+}

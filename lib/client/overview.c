@@ -4,6 +4,7 @@
 #include "client/overview.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/memory.h"
 
@@ -97,10 +98,9 @@ void overview_fini(struct overview *overview)
 void overview_add_node(struct overview *overview, const struct card *card)
 {
 	struct overview_node *node = memory_new(sizeof *node);
-	struct id tag = id_hash(bytes_of_text("bootstrap"));
 
 	*node = (struct overview_node){.peer = card->peer,
-		.is_daemon = id_set_has(&card->tags, &tag) || (card->skills & SKILL_RELAYING) != 0,
+		.is_daemon = overview_is_daemon(card),
 		.is_producer = card->streams.count > 0};
 	keep_text(node->host, sizeof node->host, bytes_of_text(card->host ? card->host : ""));
 	id_table_put(&overview->nodes, &card->peer, node);
@@ -140,6 +140,29 @@ void overview_end_report(struct overview *overview, const struct id *peer, bool 
 
 	if (node)
 		node->answer = is_complete ? OVERVIEW_ANSWERED : OVERVIEW_TRUNCATED;
+}
+
+bool overview_is_daemon(const struct card *card)
+{
+	struct id tag = id_hash(bytes_of_text("bootstrap"));
+
+	return id_set_has(&card->tags, &tag) || (card->skills & SKILL_RELAYING) != 0;
+}
+
+bool overview_read_unserved(struct bytes fault, struct group_name *out)
+{
+	static const char suffix[] = "' is not served: ";
+	const uint8_t *start = fault.size > 0 ? memmem(fault.data, fault.size, " '", 2) : NULL, *end;
+
+	if (start == NULL)
+		return false;
+	end = memmem(start + 2, fault.size - (size_t)(start + 2 - fault.data), suffix, sizeof suffix - 1);
+	if (end == NULL)
+		return false;
+	*out = (struct group_name){.kind = bytes_of(fault.data, (size_t)(start - fault.data)),
+		.name = bytes_of(start + 2, (size_t)(end - start - 2)),
+		.types = ""};
+	return true;
 }
 
 bool overview_is_server(const struct overview_node *node)

@@ -81,6 +81,9 @@ void overview_end_report(struct overview *overview, const struct id *peer, bool 
 /* required: the stores that must exist, each as NAME, "KIND NAME" or at least 10 digits of its id. */
 void overview_judge(struct overview *overview, char *const *required, size_t count);
 
+bool overview_is_daemon(const struct card *card);
+/* Returns whether a fault is of the form "KIND 'NAME' is not served: ...". *out borrows from it, and has no types. */
+bool overview_read_unserved(struct bytes fault, struct group_name *out);
 /* Whether the network's health depends on this node. Consumers and producers come and go, so their silence is no problem. */
 bool overview_is_server(const struct overview_node *node);
 /* The result is borrowed from the store. A store without a published name has an empty name. */

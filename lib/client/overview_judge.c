@@ -28,10 +28,14 @@ static const struct problem_kind no_answer = {"no-quorum", OVERVIEW_UNAVAILABLE,
 static const struct problem_kind unborn = {"no-quorum", OVERVIEW_UNAVAILABLE, "start as many replicas as --expect requires"};
 static const struct problem_kind no_quorum = {"no-quorum", OVERVIEW_UNAVAILABLE,
 	"bring the other voters back, or " GUIDE("Recover from quorum loss")};
+static const struct problem_kind no_lock_quorum = {"no-quorum", OVERVIEW_UNAVAILABLE,
+	"start the other lock servers, or if their data is lost, " GUIDE("Recover the lock group")};
 static const struct problem_kind split = {"split", OVERVIEW_DEGRADED, GUIDE("Resolve a split brain")};
 static const struct problem_kind changing = {"changing", OVERVIEW_DEGRADED, "wait before you stop another replica"};
 static const struct problem_kind voter_down = {"voter-down", OVERVIEW_DEGRADED,
 	"start it, or if it is dead, run 'mosaik node remove HOST'; " GUIDE("Replace a dead host")};
+static const struct problem_kind unserved = {"voter-down", OVERVIEW_DEGRADED,
+	"read the log of that node, and check its configuration and data directory"};
 static const struct problem_kind disk_full = {"disk-full", OVERVIEW_DEGRADED, "free some space on that host"};
 static const struct problem_kind disk_stalled = {"disk-stalled", OVERVIEW_DEGRADED, "check the disk of that host"};
 static const struct problem_kind lagging = {"lagging", OVERVIEW_DEGRADED,
@@ -234,13 +238,14 @@ static void judge_store(struct judgement *judgement, const struct overview_store
 	char text[LABEL_SIZE];
 	const char *label = store_label(store, text);
 	size_t named = store->source ? find_impaired(judgement, store) : 0;
+	bool is_locks = overview_is_lock_group(store);
 
 	if (!store->source)
 		add_problem(overview, &no_answer, "no replica of %s answers", label);
 	else if (status->voters == 0)
-		add_problem(overview, &unborn, "%s has no voters yet", label);
+		add_problem(overview, is_locks ? &no_lock_quorum : &unborn, "%s has no voters yet", label);
 	else if (status->health.level == HEALTH_DOWN)
-		add_problem(overview, &no_quorum, "%s has no %s, with %u of %u voters up", label,
+		add_problem(overview, is_locks ? &no_lock_quorum : &no_quorum, "%s has no %s, with %u of %u voters up", label,
 			status->online ? "quorum" : "leader", status->voters_up, status->voters);
 	else if (status->voters_up < status->voters && named == 0)
 		add_problem(overview, &voter_down, "a voter of %s is down, with %u of %u up", label, status->voters_up,
@@ -275,6 +280,16 @@ static void require_store(struct overview *overview, const char *name)
 
 /* ---- nodes ---- */
 
+/* Whether a voter that is down for its store has sent a complete report, which lacks that store. */
+static bool is_running_without(const struct overview *overview, const struct overview_voter *voter,
+	const struct overview_store *store)
+{
+	const struct overview_node *node = id_table_get(&overview->nodes, &voter->peer);
+
+	return conditions[voter->condition].kind == &voter_down && node && node->answer == OVERVIEW_ANSWERED &&
+		!has_answered(store, &voter->peer);
+}
+
 static void judge_impaired(struct overview *overview, const struct impaired *impaired)
 {
 	const struct overview_voter *node = &impaired->node;
@@ -283,6 +298,11 @@ static void judge_impaired(struct overview *overview, const struct impaired *imp
 
 	if (impaired->stores > 1)
 		snprintf(more, sizeof more, " and %zu more", impaired->stores - 1);
+	if (is_running_without(overview, node, impaired->first)) {
+		add_problem(overview, &unserved, "%s is running, but does not serve %s%s",
+			node_label(&node->peer, node->host, who), store_label(impaired->first, store), more);
+		return;
+	}
 	add_problem(overview, is_older ? &older_member : conditions[node->condition].kind, "%s %s, which affects %s%s",
 		node_label(&node->peer, node->host, who),
 		is_older ? "runs an older version and receives no data" : conditions[node->condition].text,

@@ -14,7 +14,7 @@
 /* Three daemons, each with the map and the lock group. A test changes it, and then calls judge(). */
 struct network {
 	struct host {
-		bool is_silent, is_unlisted, is_truncated;
+		bool is_silent, is_unlisted, is_truncated, serves_nothing;
 		enum member_condition condition;   /* as all hosts report it */
 		const char *fault;
 		struct report_item report;   /* for both groups */
@@ -86,7 +86,7 @@ static void add_report(struct network *network, unsigned n)
 	if (network->host[n].fault)
 		overview_add_item(&network->overview, &from,
 			&(struct report_item){.kind = REPORT_TROUBLE, .text = bytes_of_text(network->host[n].fault)});
-	for (size_t i = 0; i < 2; i++) {
+	for (size_t i = 0; i < 2 && !network->host[n].serves_nothing; i++) {
 		report.group = fake_id(groups[i]);
 		overview_add_item(&network->overview, &from, &report);
 		for (unsigned m = 0; m < HOSTS && !report.status.health.is_estimate; m++)
@@ -282,6 +282,43 @@ static void a_named_store_must_exist(void **state)
 	overview_fini(&network.overview);
 }
 
+static void a_running_node_that_cannot_open_a_store_is_not_to_be_removed(void **state)
+{
+	struct network network = healthy();
+	struct group_name name;
+
+	(void)state;
+	set_voters_up(&network, 2, false);
+	network.host[2].serves_nothing = true;
+	network.host[2].condition = CONDITION_DOWN;
+	network.host[2].fault = "map 'conf' is not served: its data cannot be used";
+	judge(&network, OVERVIEW_DEGRADED, "voter-down fault ");
+	assert_non_null(strstr(network.overview.problem[0].text, "is running, but does not serve map 'conf'"));
+	assert_null(strstr(network.overview.problem[0].advice, "remove"));
+	assert_true(overview_read_unserved(bytes_of_text(network.host[2].fault), &name));
+	assert_true(bytes_equal(name.kind, bytes_of_text("map")) && bytes_equal(name.name, bytes_of_text("conf")));
+	assert_false(overview_read_unserved(bytes_of_text("map 'conf' cannot write: its disk is full"), &name));
+	assert_false(overview_read_unserved(bytes_of_text("map ' is not served: "), &name));
+	overview_fini(&network.overview);
+}
+
+static void the_lock_group_has_its_own_recovery(void **state)
+{
+	(void)state;
+	for (uint8_t voters = 0; voters <= 3; voters += 3) {
+		struct network network = healthy();
+
+		for (unsigned n = 0; n < HOSTS; n++)
+			network.host[n].report.status.voters = voters;
+		set_voters_up(&network, voters > 0, false);
+		judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum ");
+		for (size_t i = 0; i < 2; i++)
+			assert_int_equal(strstr(network.overview.problem[i].text, "the lock group") != NULL,
+				strstr(network.overview.problem[i].advice, "Recover the lock group") != NULL);
+		overview_fini(&network.overview);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -294,6 +331,8 @@ int main(void)
 		cmocka_unit_test(a_full_disk_is_one_problem_and_hides_no_other_fault),
 		cmocka_unit_test(two_histories_changing_voters_and_cut_reports_degrade),
 		cmocka_unit_test(a_named_store_must_exist),
+		cmocka_unit_test(a_running_node_that_cannot_open_a_store_is_not_to_be_removed),
+		cmocka_unit_test(the_lock_group_has_its_own_recovery),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

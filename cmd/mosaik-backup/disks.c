@@ -11,14 +11,16 @@
 
 #define SURVEY_TIMEOUT 2000  /* msec; a suspended node never responds */
 #define MEASURED_WITHIN 3000 /* msec until every replica has measured its disk again */
+#define CATCH_UP_WITHIN 3000 /* msec */
+#define CATCH_UP_POLL 100    /* msec */
 
 struct inquiry {
 	const struct backup_target *store;
-	enum { COUNT_SHORT, REPORT_SHORT, REPORT_FULL } task;
-	uint64_t size, unmeasured;
+	enum { COUNT_SHORT, REPORT_SHORT, COUNT_BEHIND, REPORT_FULL } task;
+	uint64_t size, unmeasured, version;
 	msec delay;
 	const struct catalog *catalog;
-	size_t short_of_space;
+	size_t short_of_space, behind;
 };
 
 static const char *host_of(const struct catalog *catalog, const struct id *peer, char short_id[ID_SHORT_SIZE])
@@ -38,11 +40,18 @@ static void on_item(void *self, const struct id *peer, const struct report_item 
 
 	if (!id_equal(&item->group, &inquiry->store->id))
 		return;
+	if (inquiry->task == COUNT_BEHIND) {
+		inquiry->behind += item->kind == REPORT_GROUP && item->status.position < inquiry->version;
+		return;
+	}
 	if (inquiry->task == REPORT_FULL) {
-		if (item->kind == REPORT_MEMBER && id_equal(&item->peer, peer) && item->condition == CONDITION_DISK_FULL)
-			report("disk-full", (const char *const[]){"free some space on that host, and restore again", NULL},
-				"%s has a full disk, which affects %s '%s'", host_of(inquiry->catalog, peer, short_id), kind,
-				name);
+		if (item->kind != REPORT_MEMBER || !id_equal(&item->peer, peer) || item->condition != CONDITION_DISK_FULL)
+			return;
+		report("disk-full", NULL, "%s has a full disk, which affects %s '%s'; %s",
+			host_of(inquiry->catalog, peer, short_id), kind, name,
+			inquiry->version > 0 ? "the store is restored, but that host needs free space"
+					     : "free some space on that host, and restore again");
+		inquiry->short_of_space++;
 		return;
 	}
 	if (item->kind != REPORT_GROUP || item->status.health.is_estimate || item->disk_free == UINT64_MAX)
@@ -72,6 +81,21 @@ static void ask_replicas(struct catalog_client *client, struct inquiry *inquiry)
 	survey_free(survey);
 }
 
+static void await_version(struct catalog_client *client, struct inquiry inquiry)
+{
+	msec until = catalog_client_now(client) + CATCH_UP_WITHIN;
+
+	inquiry.task = COUNT_BEHIND;
+	while (catalog_client_fetch(client)) {
+		inquiry.behind = 0;
+		ask_replicas(client, &inquiry);
+		if (inquiry.behind == 0 || catalog_client_now(client) >= until)
+			break;
+		catalog_client_fetch_at(client, catalog_client_now(client) + CATCH_UP_POLL);
+	}
+	catalog_client_fetch_at(client, catalog_client_now(client));
+}
+
 /* Returns how many replicas are short of space. If no node answers, the restore itself reports that. */
 static size_t inquire(const struct backup_settings *settings, struct inquiry inquiry)
 {
@@ -79,10 +103,12 @@ static size_t inquire(const struct backup_settings *settings, struct inquiry inq
 
 	client.common.has_wait = false;
 	if (client.common.timeout != MSEC_NEVER)
-		client.common.timeout += inquiry.delay;
+		client.common.timeout += inquiry.delay + (inquiry.version > 0 ? CATCH_UP_WITHIN + SURVEY_TIMEOUT : 0);
 	catalog_client_open(&client);
 	if (inquiry.delay > 0)
 		catalog_client_fetch_at(&client, catalog_client_now(&client) + inquiry.delay);
+	if (inquiry.version > 0)
+		await_version(&client, inquiry);
 	if (catalog_client_fetch(&client))
 		ask_replicas(&client, &inquiry);
 	(void)catalog_client_close(&client, EXIT_YES);
@@ -105,7 +131,7 @@ bool disks_have_room(const struct backup_settings *settings, const struct backup
 	return true;
 }
 
-void disks_report_full(const struct backup_settings *settings, const struct backup_target *store)
+bool disks_report_full(const struct backup_settings *settings, const struct backup_target *store, uint64_t version)
 {
-	(void)inquire(settings, (struct inquiry){.store = store, .task = REPORT_FULL});
+	return inquire(settings, (struct inquiry){.store = store, .task = REPORT_FULL, .version = version}) > 0;
 }

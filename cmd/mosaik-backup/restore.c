@@ -20,6 +20,7 @@ struct job {
 	struct backup_request request;
 	struct listed_stores listed;
 	uint64_t unmeasured; /* see disks_have_room */
+	bool has_full_disk;    /* on a replica of one of the stores */
 };
 
 /* ---- matching saved stores to served ones ---- */
@@ -212,8 +213,8 @@ static int report_unchanged(const struct remote *remote, const struct backup_res
 	return remote_outcome(remote, restore->error == ERROR_INDETERMINATE ? ERROR_TIMEOUT : restore->error);
 }
 
-/* Frees the remote. Returns the exit status. */
-static int restore_into(const struct common *common, struct remote *remote, const struct backup_store *saved)
+/* Frees the remote. Returns the exit status. Sets *version if the content was replaced. */
+static int restore_into(const struct common *common, struct remote *remote, const struct backup_store *saved, uint64_t *version)
 {
 	const char *kind = collection_kind_name(saved->shape.kind);
 	struct backup_restore restore;
@@ -224,6 +225,7 @@ static int restore_into(const struct common *common, struct remote *remote, cons
 	backup_restore_init(&restore, saved, &random.public_key);
 	send_all(common, remote, &restore);
 	if (restore.effect == RESTORE_REPLACED) {
+		*version = restore.version;
 		warn_of_lower_version(saved, restore.version);
 		send_end(remote, &restore);
 	} else if (restore.effect == RESTORE_UNKNOWN) {
@@ -247,6 +249,7 @@ static int replace_content(struct job *job, const struct backup_store *saved, co
 	struct store_link link = {
 		.wanted = {.needs_machine = true, .writes = true, .is_persistent = true, .knows_outcome = true}};
 	struct remote *remote;
+	uint64_t version = 0;
 	int status;
 
 	if (!disks_have_room(job->settings, target, saved->content.size, &job->unmeasured))
@@ -256,9 +259,9 @@ static int replace_content(struct job *job, const struct backup_store *saved, co
 		return status;
 	if (!remote_check_capability(remote, SKILL_RESTORE))
 		return remote_free(remote, EXIT_PROTOCOL);
-	status = restore_into(&job->settings->common, remote, saved);
-	if (status == EXIT_TEMPORARY || status == EXIT_DEADLINE || status == EXIT_UNAVAILABLE)
-		disks_report_full(job->settings, target);
+	status = restore_into(&job->settings->common, remote, saved, &version);
+	if (status == EXIT_YES || status == EXIT_TEMPORARY || status == EXIT_DEADLINE || status == EXIT_UNAVAILABLE)
+		job->has_full_disk |= disks_report_full(job->settings, target, version);
 	return status;
 }
 
@@ -318,5 +321,5 @@ int restore_run(const struct backup_settings *settings, const char *path, const 
 	memory_free(keys);
 	memory_free(job.listed.store);
 	backup_input_close(&input);
-	return status;
+	return status == EXIT_YES && job.has_full_disk ? EXIT_NO : status;
 }

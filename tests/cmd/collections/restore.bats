@@ -174,6 +174,28 @@ agree() {
 	[[ $output == *"is unchanged"* && $output != *unknown* ]]
 }
 
+@test "a restore that succeeds although one replica's disk has just filled up names that host" {
+	load ../delivery
+	small_disk 30m
+	replicas map m a b -- -i %NAME.key
+	replica map m c -i c.key --data d --name small
+	eventually replicas_vote a b c
+	head -c 1000000 /dev/zero | mosaik-map put m key -
+	mosaik-backup save all
+	mosaik-map put m later value
+	# The restore begins unless the replica happens to measure its disk just before.
+	for _ in {1..8}; do
+		fill_disk
+		run mosaik-backup restore all m
+		[[ $output == *"error[no-space]"* ]] || break
+		rm disk/filler
+		eventually mosaik-backup restore all m
+	done
+	[ "$status" = 1 ]
+	[[ $output == *"error[disk-full]: small "* && $output != *unchanged* ]]
+	[ "$(mosaik-map keys m)" = key ]
+}
+
 @test "two clients restore while a replica crashes and restarts; readers see only whole contents" {
 	replicas map m a b c -- -i %NAME.key --data %NAME.data
 	eventually replicas_vote a b c

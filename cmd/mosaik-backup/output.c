@@ -14,10 +14,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "backup/backup_file.h"
+#include "backup/backup_save.h"
 #include "base/memory.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/printed.h"
@@ -163,6 +164,64 @@ int backup_output_write(struct backup_output *output, struct remote *remote, str
 	else
 		status = printed_at_once(buffer_bytes(data)) ? EXIT_YES : printed_not(errno);
 	buffer_clear(data);
+	return status;
+}
+
+/* Returns whether `saved` can take the place of the backup in `file`. */
+static bool supersedes(const struct backup_output *output, const struct backup *saved, struct bytes file)
+{
+	static const char *const reasons[] = {[BACKUP_LOSS_MISSING] = "is missing from the new backup",
+		[BACKUP_LOSS_OTHER_HISTORY] = "now has another history, as after it was deployed again or recovered",
+		[BACKUP_LOSS_EARLIER_VERSION] = "is now at an earlier version"};
+	struct backup earlier = {0};
+	enum error error = backup_open(file, &earlier);
+	bool is_safe = error != ERROR_NEWER_RELEASE;
+
+	if (error == ERROR_NEWER_RELEASE)
+		report("newer-format", NULL, "the backup '%s' was written by a newer version", output->path);
+	else if (error == ERROR_BAD_SIGNATURE)
+		warn("the earlier backup '%s' is truncated or damaged", output->path);
+	for (size_t i = 0; i < earlier.count; i++) {
+		const struct backup_store *store = &earlier.store[i];
+		enum backup_loss loss = backup_save_loss(store, saved);
+
+		if (loss != BACKUP_LOSS_NONE)
+			report("would-lose", NULL, "%s '%s' is in '%s', but %s", collection_kind_name(store->shape.kind),
+				store->name, output->path, reasons[loss]);
+		is_safe &= loss == BACKUP_LOSS_NONE;
+	}
+	backup_fini(&earlier);
+	return is_safe;
+}
+
+int backup_output_compare(const struct backup_output *output, const struct backup *saved)
+{
+	struct stat about;
+	int fd, status = EXIT_YES;
+
+	if (output->fd < 0)
+		return EXIT_YES;
+	fd = openat(output->directory, output->name, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+	if (fd < 0)
+		return errno == ENOENT ? EXIT_YES : report_failure(output);
+	if (fstat(fd, &about) != 0) {
+		status = report_failure(output);
+	} else if (about.st_size > 0) {
+		size_t size = (size_t)about.st_size;
+		void *file = mmap(NULL, size, PROT_READ, MAP_PRIVATE, fd, 0);
+
+		if (file == MAP_FAILED) {
+			status = report_failure(output);
+		} else {
+			status = supersedes(output, saved, bytes_of(file, size)) ? EXIT_YES : EXIT_DATA;
+			munmap(file, size);
+		}
+	}
+	close(fd);
+	if (status == EXIT_DATA)
+		report("not-replaced", NULL,
+			"if data was lost, restore it from '%s'; if the change is intended, save once with --force",
+			output->path);
 	return status;
 }
 

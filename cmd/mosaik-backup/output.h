@@ -4,14 +4,17 @@
 #ifndef BACKUP_OUTPUT_H
 #define BACKUP_OUTPUT_H
 
+#include "backup/backup_file.h"
 #include "cmd/client/remote.h"
 
 struct backup_output;
 
 /* path: "-" is stdout; borrowed. If it cannot be used, or is a file but no backup, prints an error and exits. */
 struct backup_output *backup_output_open(const char *path);
-/* Writes and clears *data. remote: a link to keep alive meanwhile; may be NULL. This and the next return the exit status. */
+/* Writes and clears *data. remote: a link to keep alive meanwhile; may be NULL. This and the next two return the exit status. */
 int backup_output_write(struct backup_output *output, struct remote *remote, struct buffer *data);
+/* Compares the stores that were saved with the backup that would be replaced, and reports each one that would be lost. */
+int backup_output_compare(const struct backup_output *output, const struct backup *saved);
 /* A backup that lacks stores does not replace an existing one: it gets the suffix ".partial", which is reported. */
 int backup_output_commit(struct backup_output *output, bool lacks_stores);
 /* Discards a file that was not committed. */

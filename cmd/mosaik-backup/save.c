@@ -21,6 +21,8 @@ struct saver {
 	const struct backup_settings *settings;
 	struct backup_output *output;
 	struct backup_writer writer;
+	struct backup saved;   /* the headers of the complete sections */
+	size_t saved_capacity;
 	int output_status;
 	bool *is_key_used;   /* for each -k: it has opened a store */
 };
@@ -42,6 +44,25 @@ static enum error ask(const struct saver *saver, struct remote *remote, const st
 }
 
 /* Returns the exit status. */
+static int read_history(const struct saver *saver, struct remote *remote, struct id *out)
+{
+	struct client_fact answer;
+	struct client_status status;
+	/* After a linearizable read, the replica has joined the history that serves clients. */
+	enum error error = ask(saver, remote, &(struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG}, &answer);
+
+	if (error == OK)
+		error = ask(saver, remote, &(struct client_request){.kind = REQUEST_STATUS}, &answer);
+	if (error != OK)
+		return remote_outcome(remote, error);
+	if (remote_status(&answer, &status) != OK)
+		return EXIT_PROTOCOL;
+	*out = status.status.lineage;
+	client_status_fini(&status);
+	return EXIT_YES;
+}
+
+/* Returns the exit status. */
 static int read_store(struct saver *saver, struct remote *remote, struct backup_save *save)
 {
 	enum backup_save_step step = BACKUP_SAVE_MORE;
@@ -50,8 +71,11 @@ static int read_store(struct saver *saver, struct remote *remote, struct backup_
 		struct client_request request = {.kind = REQUEST_QUERY, .level = QUERY_STRONG};
 		struct client_fact answer;
 		struct buffer query = {0};
+		int status = save->offset == 0 ? read_history(saver, remote, &save->store.history) : EXIT_YES;
 		enum error error;
 
+		if (status != EXIT_YES)
+			return status;
 		request.snapshot = backup_save_ask(save, &query) ? SNAPSHOT_BEGIN : SNAPSHOT_CONTINUE;
 		request.bytes = buffer_bytes(&query);
 		error = ask(saver, remote, &request, &answer);
@@ -94,6 +118,12 @@ static int save_store(struct saver *saver, const struct backup_target *store)
 		status = EXIT_PROTOCOL;
 	}
 	status = remote_free(remote, status);
+	if (status == EXIT_YES) {
+		struct backup *saved = &saver->saved;
+
+		saved->store = memory_grow(saved->store, &saver->saved_capacity, saved->count + 1, sizeof *saved->store);
+		saved->store[saved->count++] = save.store;
+	}
 	if (status == EXIT_REFUSED)
 		return NOT_ADMITTED;
 	return status == EXIT_DEADLINE && !saver->settings->common.has_timeout ? EXIT_UNAVAILABLE : status;
@@ -106,6 +136,8 @@ static int report_unlisted(const struct backup_settings *settings, const struct 
 	const char *network = settings->common.network_text;
 	int status = stores->count > 0 ? EXIT_YES : EXIT_UNAVAILABLE;
 
+	if (names->count == 0 && stores_report_unserved(settings, stores) > 0)
+		status = EXIT_UNAVAILABLE;
 	if (stores->count == 0 && names->count == 0)
 		report("no-replica", NULL, "no collection is served on network '%s'", network);
 	for (size_t i = 0; i < names->count; i++) {
@@ -163,8 +195,8 @@ static int report_locked(const struct saver *saver, const struct texts *names, c
 	return status;
 }
 
-/* Returns the exit status, and counts the stores in *saved. */
-static int save_stores(struct saver *saver, const struct texts *names, const struct listed_stores *stores, size_t *saved)
+/* Returns the exit status. */
+static int save_stores(struct saver *saver, const struct texts *names, const struct listed_stores *stores)
 {
 	int *outcome = memory_new((stores->count + 1) * sizeof *outcome);
 	int status = report_unlisted(saver->settings, names, stores);
@@ -173,7 +205,6 @@ static int save_stores(struct saver *saver, const struct texts *names, const str
 		const struct backup_target *store = &stores->store[i];
 
 		outcome[i] = saver->output_status == EXIT_YES && is_named(names, store) ? save_store(saver, store) : NOT_TRIED;
-		*saved += outcome[i] == EXIT_YES;
 		if (outcome[i] == EXIT_YES || outcome[i] == NOT_TRIED || outcome[i] == EXIT_REFUSED)
 			continue;
 		report("not-saved", NULL, "%s '%s' is not in the backup", collection_kind_name(store->shape.kind), store->name);
@@ -189,7 +220,6 @@ int save_run(const struct backup_settings *settings, const char *path, const str
 {
 	struct saver saver = {.settings = settings, .output_status = EXIT_YES};
 	struct listed_stores stores;
-	size_t saved = 0;
 	int status;
 
 	options_require_network(&settings->common);
@@ -204,14 +234,17 @@ int save_run(const struct backup_settings *settings, const char *path, const str
 	saver.output = backup_output_open(path);
 	saver.is_key_used = memory_new((settings->keys.count + 1) * sizeof *saver.is_key_used);
 	backup_writer_init(&saver.writer);
-	status = save_stores(&saver, names, &stores, &saved);
-	if (saved > 0 && saver.output_status == EXIT_YES) {
+	status = save_stores(&saver, names, &stores);
+	if (saver.saved.count > 0 && saver.output_status == EXIT_YES) {
 		backup_write_end(&saver.writer);
 		saver.output_status = backup_output_write(saver.output, NULL, &saver.writer.output);
+		if (saver.output_status == EXIT_YES && status == EXIT_YES && !settings->force)
+			status = backup_output_compare(saver.output, &saver.saved);
 		if (saver.output_status == EXIT_YES)
 			saver.output_status = backup_output_commit(saver.output, status != EXIT_YES);
 	}
 	backup_writer_fini(&saver.writer);
+	backup_fini(&saver.saved);
 	backup_output_free(saver.output);
 	memory_free(saver.is_key_used);
 	memory_free(stores.store);

@@ -8,11 +8,19 @@
 
 #include "base/memory.h"
 #include "base/table.h"
+#include "client/overview.h"
+#include "cmd/client/survey.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/group_key.h"
 #include "cmd/values/values.h"
 
 #define SEARCH_INTERVAL 100   /* msec */
+#define SURVEY_TIMEOUT 2000   /* msec; a suspended node never responds */
+
+struct unserved_search {
+	const struct listed_stores *stores;
+	size_t found;
+};
 
 static int compare(const void *first, const void *second)
 {
@@ -102,6 +110,48 @@ bool stores_have(const struct listed_stores *stores, const char *operand)
 		if (backup_operand_names(operand, stores->store[i].shape.kind, stores->store[i].name))
 			return true;
 	return false;
+}
+
+static void on_item(void *self, const struct id *peer, const struct report_item *item)
+{
+	struct unserved_search *search = self;
+	enum collection_kind kind;
+	struct group_name name;
+	char id[ID_SHORT_SIZE];
+
+	if (item->kind != REPORT_TROUBLE || !overview_read_unserved(item->text, &name) ||
+		collection_kind_from_name(name.kind, &kind) != OK)
+		return;
+	for (size_t i = 0; i < search->stores->count; i++)
+		if (search->stores->store[i].shape.kind == kind &&
+			bytes_equal(bytes_of_text(search->stores->store[i].name), name.name))
+			return;
+	id_format_short(peer, id);
+	report("not-served", NULL, "a store is not in the backup; node %s reports: %.*s", id, (int)item->text.size,
+		(const char *)item->text.data);
+	search->found++;
+}
+
+size_t stores_report_unserved(const struct backup_settings *settings, const struct listed_stores *stores)
+{
+	static const struct survey_ops ops = {.on_item = on_item};
+	struct catalog_client client = {.common = settings->common};
+	struct unserved_search search = {.stores = stores};
+
+	client.common.has_wait = false;
+	catalog_client_open(&client);
+	if (catalog_client_fetch(&client)) {
+		struct survey *survey = survey_new(&client, REPORT_OF_NODE, &ops, &search);
+		const struct catalog_peer *peer;
+
+		for (size_t at = 0; (peer = catalog_next(catalog_client_catalog(&client), &at)) != NULL;)
+			if (overview_is_daemon(&peer->entry->card))
+				(void)survey_want(survey, &peer->entry->card.peer);
+		survey_ask(survey, SURVEY_TIMEOUT);
+		survey_free(survey);
+	}
+	(void)catalog_client_close(&client, EXIT_YES);
+	return search.found;
 }
 
 struct id store_key_fingerprint(const struct backup_settings *settings, const char *path)

@@ -45,9 +45,12 @@ static bool read_header(struct bytes header, struct backup_store *store)
 {
 	struct bytes kind, name, types;
 	struct cbor in;
+	size_t fields;
 
 	cbor_init(&in, header);
-	cbor_array_of(&in, HEADER_FIELDS);
+	fields = cbor_array(&in, HEADER_FIELDS + 1);
+	if (fields < HEADER_FIELDS)
+		return false;
 	kind = cbor_text(&in);
 	name = cbor_bytes(&in);
 	types = cbor_text(&in);
@@ -56,6 +59,8 @@ static bool read_header(struct bytes header, struct backup_store *store)
 	store->saved_at = cbor_uint(&in);
 	store->id = cbor_id(&in);
 	store->key = cbor_id(&in);
+	if (fields > HEADER_FIELDS)
+		store->history = cbor_id(&in);
 	if (cbor_end(&in) != OK || !is_name(name) || collection_kind_from_name(kind, &store->shape.kind) != OK ||
 		collection_types_from_text(types, &store->shape) != OK)
 		return false;
@@ -232,11 +237,12 @@ void backup_writer_fini(struct backup_writer *writer)
 void backup_write_header(struct backup_writer *writer, const struct backup_store *store)
 {
 	struct buffer types = {0}, header = {0}, framed = {0};
+	bool has_history = !id_is_zero(&store->history);
 
 	ASSERT(is_name(bytes_of_text(store->name)));
 	abandon_section(writer);
 	collection_types_print(&store->shape, &types);
-	cbor_put_array(&header, HEADER_FIELDS);
+	cbor_put_array(&header, HEADER_FIELDS + has_history);
 	cbor_put_text(&header, bytes_of_text(collection_kind_name(store->shape.kind)));
 	cbor_put_bytes(&header, bytes_of_text(store->name));
 	cbor_put_text(&header, buffer_bytes(&types));
@@ -245,6 +251,8 @@ void backup_write_header(struct backup_writer *writer, const struct backup_store
 	cbor_put_uint(&header, store->saved_at);
 	cbor_put_id(&header, &store->id);
 	cbor_put_id(&header, &store->key);
+	if (has_history)
+		cbor_put_id(&header, &store->history);
 	sequence_put(&framed, buffer_bytes(&header));
 	put(writer, buffer_bytes(&framed));
 	hash_init(&writer->content);

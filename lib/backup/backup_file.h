@@ -4,7 +4,8 @@
  *      file      "mosaik backup 1\n"  section ...  0x40  BLAKE3 of everything before it
  *      section   header  content  0x40  BLAKE3 of the content
  *                header  content  0xf6                           abandoned: readers skip it
- *      header    a CBOR byte string that holds [kind, name, types, capacity, version, saved_at, id, key]
+ *      header    a CBOR byte string that holds [kind, name, types, capacity, version, saved_at, id, key, history];
+ *                `history` may be absent
  *      content   the output of `items` (replica/state.h): CBOR byte strings, none of them empty
  *
  * No size is stored in front of a section, and a section can be abandoned, so the file can be written to a pipe even if a
@@ -25,6 +26,7 @@ struct backup_store {
 	uint64_t saved_at;      /* msec since 1970, by the clock of the client */
 	struct id id;           /* of its group */
 	struct id key;          /* backup_key_fingerprint of its key; zero: it has no key file */
+	struct id history;      /* the lineage of its group; zero: unknown */
 
 	/* Set by the reader. */
 	uint64_t entries;       /* without the items for leases and TTLs */

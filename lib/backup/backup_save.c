@@ -36,3 +36,14 @@ enum backup_save_step backup_save_answer(struct backup_save *save, uint64_t wall
 		return BACKUP_SAVE_MORE;
 	return backup_write_section_end(save->writer) == OK ? BACKUP_SAVE_DONE : BACKUP_SAVE_MALFORMED;
 }
+
+enum backup_loss backup_save_loss(const struct backup_store *earlier, const struct backup *next)
+{
+	const struct backup_store *store = backup_find(next, &earlier->id);
+
+	if (store == NULL)
+		return BACKUP_LOSS_MISSING;
+	if (!id_is_zero(&earlier->history) && !id_equal(&earlier->history, &store->history))
+		return BACKUP_LOSS_OTHER_HISTORY;
+	return store->version < earlier->version ? BACKUP_LOSS_EARLIER_VERSION : BACKUP_LOSS_NONE;
+}

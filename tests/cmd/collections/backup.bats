@@ -78,8 +78,9 @@ fill() { seq -f $'%0100g\t0' 30000 | mosaik-map load "$1"; }
 }
 
 @test "list refuses a truncated, damaged or foreign file, and reads the stored sample" {
-	sample=$BATS_TEST_DIRNAME/../../stores/backup-1.mosaik
-	[ "$(mosaik-backup list "$sample" -o kind,entries | xargs)" = "cell 1 map 3 once 1 pqueue 4 set 1 vec 2" ]
+	for sample in "$BATS_TEST_DIRNAME"/../../stores/backup-{1,2}.mosaik; do
+		[ "$(mosaik-backup list "$sample" -o kind,entries | xargs)" = "cell 1 map 3 once 1 pqueue 4 set 1 vec 2" ]
+	done
 	head -c -1 "$sample" >short
 	sed 's/hello/jello/' "$sample" >changed
 	for file in short changed; do
@@ -140,4 +141,43 @@ fill() { seq -f $'%0100g\t0' 30000 | mosaik-map load "$1"; }
 	status_of "$saver"
 	[ "$exit_status" = 0 ]
 	[ "$(mosaik-backup list saved -o entries)" = 30001 ]
+}
+
+@test "save keeps a backup whose store has since vanished or begun again, until it is forced" {
+	replicas map conf a
+	replicas set users b
+	mosaik-map put conf key precious
+	mosaik-backup save all
+	mosaik-backup save all
+	cp all before
+	run -65 mosaik-backup save all conf
+	[[ $output == *"set 'users' is in 'all', but is missing"*--force*"'all.partial'"* ]]
+	kill "$pid_a"
+	status_of "$pid_a"
+	replicas map conf c
+	for value in 1 2 3; do mosaik-map put conf other $value; done
+	run -65 mosaik-backup save all conf users
+	[[ $output == *"map 'conf' is in 'all', but now has another history"* && $output != *"'users'"* ]]
+	run -69 mosaik-backup save --force all conf absent
+	cmp all before
+	mosaik-backup save --force all
+	mosaik-backup save all
+	[ "$(mosaik-backup list all -o version | xargs)" = "3 0" ]
+	head -c -1 before >all
+	run -0 mosaik-backup save all
+	[[ $output == *damaged* ]]
+	mosaik-backup list all
+}
+
+@test "save fails if a daemon is configured for a store that no node serves" {
+	background mosaik-bootstrap -q --data data --serve 'map conf' --serve 'pqueue jobs'
+	mosaik-pqueue push jobs 1 key value -w "$(scaled 20)"
+	kill "$pid"
+	status_of "$pid"
+	background mosaik-bootstrap -q --data data --serve 'map conf' --serve 'pqueue jobs --capacity 5' 2>daemon.err
+	mosaik-map put conf key value -w "$(scaled 20)"
+	eventually grep -q 'error.options' daemon.err
+	run -69 mosaik-backup save all
+	[[ $output == *"error[not-served]"*"pqueue 'jobs'"* ]]
+	mosaik-backup save all conf
 }

@@ -229,9 +229,28 @@ static void a_snapshot_request_keeps_its_encoding(void **unused)
 	buffer_fini(&query);
 }
 
+static void a_store_is_superseded_only_by_a_continuation_of_its_history(void **state)
+{
+	struct backup_store earlier = {.id = {{1}}, .history = {{7}}, .version = 5}, store = earlier;
+	struct backup next = {&store, 1};
+
+	(void)state;
+	assert_int_equal(backup_save_loss(&earlier, &next), BACKUP_LOSS_NONE);
+	store.version = 4;
+	assert_int_equal(backup_save_loss(&earlier, &next), BACKUP_LOSS_EARLIER_VERSION);
+	store.version = 6;
+	store.history.byte[0] = 8;
+	assert_int_equal(backup_save_loss(&earlier, &next), BACKUP_LOSS_OTHER_HISTORY);
+	earlier.history = (struct id){0};
+	assert_int_equal(backup_save_loss(&earlier, &next), BACKUP_LOSS_NONE);
+	store.id.byte[0] = 2;
+	assert_int_equal(backup_save_loss(&earlier, &next), BACKUP_LOSS_MISSING);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_store_is_superseded_only_by_a_continuation_of_its_history),
 		cmocka_unit_test(a_snapshot_request_keeps_its_encoding),
 		cmocka_unit_test(later_writes_are_not_saved),
 		cmocka_unit_test(a_lost_link_restarts_the_store),

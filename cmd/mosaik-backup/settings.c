@@ -66,7 +66,7 @@ const struct command command = {
 	.subcommands = subcommands,
 	.scopes = scopes,
 	.notes = notes,
-	.common =
-		"network network-file peer identity ticket require-ticket bind no-local discover timeout wait json columns quiet verbose",
+	.common = "network network-file peer identity ticket require-ticket bind no-local discover timeout wait "
+		  "json columns quiet verbose",
 	.network_optional = true,
 };

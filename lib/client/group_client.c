@@ -288,6 +288,8 @@ static void on_down(struct group_client *client, msec now, enum error reason)
 	client->follow.was_accepted |= client->follow.state == FOLLOW_ACTIVE && reason != ERROR_NO_CAPACITY;
 	if (client->state == MEMBER_CONNECTED)
 		client->fetch->grace_until = now + GRACE;
+	if (client->state == MEMBER_CONNECTED && client->is_refused && client->refusal.is_of_client)
+		client->waits_from = now; /* the wait for a new ticket begins */
 	exclude_member(client);
 	/* A member that has answered, if only with a refusal, shows that the slow ones do not just lack a direct path. */
 	if (client->slow_count == 0 || (reason != ERROR_REFUSED && reason != ERROR_UNREACHABLE && reason != ERROR_NO_ANSWER))

@@ -110,7 +110,7 @@ static void on_group_fact(struct run *run, struct place *place, const struct gro
 	uint64_t number;
 
 	assert_true(fact->kind != GROUP_SPLIT && fact->kind != GROUP_CONFLICT && fact->kind != GROUP_DISSOLVED &&
-	            fact->kind != GROUP_DIVERGED);
+		fact->kind != GROUP_DIVERGED);
 	place->has_bootstrapped |= fact->kind == GROUP_BOOTSTRAPPED;
 	if (fact->kind == GROUP_LEADER && !id_is_zero(&fact->peer) && fact->term > run->term) {
 		run->tally.elections += run->term > 0;
@@ -238,14 +238,14 @@ static void join(struct run *run, size_t at, uint8_t expect, bool is_false)
 {
 	struct place *place = &run->place[at];
 	struct group_options options = {
-	        .terms = {.key = {{1}}, .timing = raft_timing_default, .rules = ticket_policy_digest(&place->policy)},
-	        .state = log_state_new(),
-	        .incarnation = at + 1,
-	        .expect = expect,
-	        .durable = run->setup == ON_DISK,
-	        .arbiter = run->setup == PAIR ? &run->arbiter : NULL,
-	        .tell_applied = true,
-	        .seed = draw(run, UINT32_MAX)};
+		.terms = {.key = {{1}}, .timing = raft_timing_default, .rules = ticket_policy_digest(&place->policy)},
+		.state = log_state_new(),
+		.incarnation = at + 1,
+		.expect = expect,
+		.durable = run->setup == ON_DISK,
+		.arbiter = run->setup == PAIR ? &run->arbiter : NULL,
+		.tell_applied = true,
+		.seed = draw(run, UINT32_MAX)};
 	struct node_group wanted = {.name = "log", .options = &options, .policy = is_false ? NULL : &place->policy};
 
 	options = node_group_options(node_at(run, at), &options);
@@ -515,12 +515,12 @@ static void a_client_waits_for_a_pending_verdict(void **state)
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
-	        cmocka_unit_test(expiry_with_skewed_clocks_keeps_operations_linearizable),
-	        cmocka_unit_test(renewals_cause_no_election_and_close_no_link),
-	        cmocka_unit_test(an_expired_voter_is_silent_within_a_second_but_not_dead),
-	        cmocka_unit_test(a_member_without_a_ticket_neither_bootstraps_nor_delays_a_bootstrap),
-	        cmocka_unit_test(a_false_member_receives_neither_requests_nor_entries),
-	        cmocka_unit_test(a_client_waits_for_a_pending_verdict),
+		cmocka_unit_test(expiry_with_skewed_clocks_keeps_operations_linearizable),
+		cmocka_unit_test(renewals_cause_no_election_and_close_no_link),
+		cmocka_unit_test(an_expired_voter_is_silent_within_a_second_but_not_dead),
+		cmocka_unit_test(a_member_without_a_ticket_neither_bootstraps_nor_delays_a_bootstrap),
+		cmocka_unit_test(a_false_member_receives_neither_requests_nor_entries),
+		cmocka_unit_test(a_client_waits_for_a_pending_verdict),
 	};
 
 	if (argc == 3) {

@@ -1,8 +1,8 @@
 /*
  * ticket_office.h - issuers of tickets, by number. Their signatures are real, whatever a test's nodes sign with.
  */
-#ifndef TESTS_DISCOVERY_TICKET_OFFICE_H
-#define TESTS_DISCOVERY_TICKET_OFFICE_H
+#ifndef TESTS_TICKETS_TICKET_OFFICE_H
+#define TESTS_TICKETS_TICKET_OFFICE_H
 
 #include <stdio.h>
 #include <string.h>

@@ -442,6 +442,11 @@ void remote_set_idempotent(struct remote *remote, bool repeats)
 	remote->client.options.is_idempotent = repeats;
 }
 
+void remote_await_ticket(struct remote *remote, bool awaits)
+{
+	remote->client.options.awaits_ticket = awaits;
+}
+
 bool remote_was_repeated(const struct remote *remote)
 {
 	return remote->client.call.was_repeated;

@@ -200,7 +200,7 @@ static void on_wrong_key(struct group_client *client, msec now)
 /* Even a persistent client waits for a new ticket only as long as the user has asked. */
 static void on_refused(struct group_client *client, msec now)
 {
-	msec until = msec_after(client->waits_from, client->options.wait);
+	msec until = client->options.awaits_ticket ? MSEC_NEVER : msec_after(client->waits_from, client->options.wait);
 
 	if (now >= until)
 		fail(client, GROUP_CLIENT_REFUSED);

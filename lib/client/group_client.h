@@ -66,6 +66,7 @@ struct group_client_options {
 	bool is_local;             /* the member's local state suffices */
 	bool is_persistent;        /* wait indefinitely to replace a lost member */
 	bool awaits_key;           /* while `wait` lasts, a group with another key does not end the search */
+	bool awaits_ticket;        /* wait indefinitely for a refused ticket to be renewed; may be changed at any time */
 	bool limits_silence;       /* pinned writes end as indeterminate if the member is silent or its leader stalls for
 				    * 5 s plus `wait`; without a deadline, also if it has no leader for 30 s plus `wait` */
 	bool keeps_catalog;        /* the scout tries only the members that are listed already; may be changed at any time */

@@ -253,6 +253,19 @@ is_after() { [ "$(date +%s)" -ge "$1" ]; }
 	has_voters "good 3"
 }
 
+@test "put --while outlasts an expiry, and ends with its command" {
+	member a -v
+	first_write
+	issue holder issuer --expires "$(scaled 2)s"
+	mkfifo stop
+	background mosaik-map put prices here 1 --while -i holder.key --ticket holder.jwt -- cat stop 2>holder.err
+	eventually map has here
+	eventually grep -q "its ticket has expired" a.err
+	: >stop
+	status_of "$pid" 10
+	grep -q "the client's ticket has expired" holder.err
+}
+
 @test "a ticket file that is half written or briefly missing interrupts nothing" {
 	member a -v
 	first_write

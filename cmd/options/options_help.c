@@ -116,7 +116,7 @@ static enum rank rank_of(const struct command *command, const struct option_rows
 	const char *name = rows->row[i]->name;
 
 	if (i >= rows->own)
-		return verb && options_has_word(COMMON_FIRST, name) ? RANK_COMMON_FIRST : RANK_COMMON;
+		return verb && (options_has_word(COMMON_FIRST, name) || options_scope(command, name)) ? RANK_COMMON_FIRST : RANK_COMMON;
 	if (!options_scope(command, name))
 		return RANK_OWN;
 	return verb ? RANK_OF_VERB : RANK_OF_SOME_VERB;

@@ -17,7 +17,7 @@ struct key_list {
 };
 
 /*
- * On failure *out is untouched. ERROR_BAD_TEXT: *line, counted from 1, starts no valid key, or is 0 because the text has no key.
+ * On failure *out is untouched. ERROR_BAD_TEXT: *line, counted from 1, starts no valid key, or is 0 if there is no key.
  * ERROR_FULL: *line starts one key too many.
  */
 MUST_CHECK enum error key_list_parse(struct bytes text, struct key_list *out, size_t *line);

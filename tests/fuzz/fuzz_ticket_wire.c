@@ -1,6 +1,6 @@
 /*
- * fuzz_ticket_wire.c - TICKETS and REFUSED on a client's link. Tickets must encode to the same bytes, and a refusal must be safe
- * to print.
+ * fuzz_ticket_wire.c - TICKETS and REFUSED on a client's link. Tickets must encode to the same bytes, and a refusal must be
+ * safe to print.
  */
 #include "base/check.h"
 #include "service/ticket_wire.h"

@@ -98,7 +98,7 @@ void lease_claim(struct buffer *out, const struct lease_take *take, bool last_ke
 /* pqueue, a query: DONE with the job that this holder has claimed. NOTHING: the claim is revoked or has ended. */
 void lease_get_claimed(struct buffer *out, const struct id *holder);
 /* pqueue: returns the job to the queue after `delay` msec. undone: the attempt does not count. MISMATCH: the claim was revoked.
- * It has ended now, and the changed job, if there is one, is in the queue. If the holder's lease has expired and the job has
+ * It has ended now, and the changed job, if there is one, is in the queue. If the holder's claim has expired and the job has
  * failed for that reason, `undone` queues it again; the outcome is still NOTHING. */
 void lease_requeue(struct buffer *out, struct bytes key, const struct id *holder, uint32_t delay, bool undone);
 

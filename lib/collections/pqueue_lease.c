@@ -20,6 +20,7 @@
 #include "collections/sequence.h"
 
 #define LISTED_MAX (COLLECTION_ANSWER_MAX - 24u)     /* bytes of listed jobs that fit an answer */
+#define SPAN_CLAIM_EXPIRED UINT32_MAX                /* marks a FAILED lease, whose span is otherwise unused */
 
 /* Returns the lowest job, or else the first or last by key of those with the highest priority. */
 static const struct tree_entry *next_job(const struct collection *self, bool highest, bool last_key)
@@ -125,6 +126,11 @@ static void enter_if_ready(struct call *call, const struct parts *parts)
 	call_changed(call, CHANGE_PUT, parts);
 }
 
+static bool is_last_attempt(const struct lease *lease)
+{
+	return lease->tries_max > 0 && lease->tries >= lease->tries_max;
+}
+
 /* Ends a job's lease or backoff. Depending on its attempts and `delay`, the job fails, backs off or is queued. */
 static void requeue(struct call *call, struct bytes key, struct lease *lease, uint32_t delay)
 {
@@ -143,7 +149,7 @@ static void requeue(struct call *call, struct bytes key, struct lease *lease, ui
 	lease->form = LEASE_SINGLE;
 	lease->renewals++;
 	lease->span = delay;
-	if (lease->tries_max > 0 && lease->tries >= lease->tries_max)
+	if (is_last_attempt(lease))
 		lease->state = LEASE_FAILED;
 	else
 		lease->state = delay > 0 ? LEASE_BACKOFF : LEASE_QUEUED;
@@ -164,11 +170,14 @@ void pqueue_delay_ends(struct call *call, struct bytes key)
 	enter_if_ready(call, &parts);
 }
 
-/* A worker that could not reach the queue returns its job late, and the expiry may have used up the last attempt. */
+/*
+ * A worker that could not reach the queue returns its job late, and the expiry may have used up the last attempt. This applies
+ * only to claims: version 0.2 applies the same commands for lease_take, and ignores a late return.
+ */
 static bool has_failed_under(const struct collection *self, struct bytes key, const struct id *holder, struct lease *out)
 {
 	return hold_find(self, key, out) && out->state == LEASE_FAILED && id_equal(&out->holder, holder) &&
-		out->tries_max > 0 && out->tries == out->tries_max;
+		out->span == SPAN_CLAIM_EXPIRED && out->tries == out->tries_max;
 }
 
 static void give_back(struct call *call)
@@ -204,7 +213,7 @@ static void release(struct call *call)
 		return;
 	if (lease.form == LEASE_CLAIMED && lease.tries_max > 0 && lease.renewals == 0 && lease.tries > 0)
 		lease.tries--;     /* the job has not started; see lease_claim */
-	requeue(call, key, &lease, 0);
+	requeue(call, key, &lease, lease.form == LEASE_CLAIMED && is_last_attempt(&lease) ? SPAN_CLAIM_EXPIRED : 0);
 }
 
 command_function *const pqueue_hold_commands[HOLD_OPS_END - HOLD_PUT] = {

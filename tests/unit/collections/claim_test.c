@@ -302,6 +302,30 @@ static void every_end_of_a_taken_job_is_an_optional_change(void **state)
 	}
 }
 
+/* Version 0.2 applies these commands too, except for the claim. It ignores a late return, and replicas must not diverge. */
+static void a_late_return_undoes_only_the_expiry_of_a_claim(void **state)
+{
+	struct replicas *r = *state;
+	const struct lease_take take = {.holder = worker(0), .tries_max = 1};
+
+	for (unsigned round = 0; round < 4; round++) {
+		bool is_claim = round / 2 == 1, expires = round % 2 == 1;
+
+		push(r, "1", T("a"), T("v"));
+		if (is_claim)
+			lease_claim(&r->command, &take, false);
+		else
+			lease_take(&r->command, &take);
+		assert_int_equal(replicas_do(r), OUTCOME_DONE);
+		as_worker(r, lease_renew, T("a"), 0);
+		assert_int_equal(expires ? expire(r, T("a"), 0, 1) : give_back(r, T("a"), 0), OUTCOME_DONE);
+		replicas_check(r);
+		lease_requeue(&r->command, T("a"), &take.holder, 0, true);
+		assert_int_equal(replicas_do(r), OUTCOME_NOTHING);
+		assert_int_equal(claim(r, 1, 1), is_claim && expires ? OUTCOME_DONE : OUTCOME_NOTHING);
+	}
+}
+
 #define QUEUE_TEST(name) cmocka_unit_test_setup_teardown(name, open_queue, close_queue)
 
 int main(void)
@@ -315,6 +339,7 @@ int main(void)
 		QUEUE_TEST(a_list_of_large_jobs_continues_on_the_next_page),
 		QUEUE_TEST(a_claim_can_break_ties_as_take_max_does),
 		QUEUE_TEST(every_end_of_a_taken_job_is_an_optional_change),
+		QUEUE_TEST(a_late_return_undoes_only_the_expiry_of_a_claim),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

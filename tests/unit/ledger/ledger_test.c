@@ -183,6 +183,25 @@ static void a_successor_skips_what_was_done_before_it_started_also_after_a_resta
 	ledger_fini(&restored);
 }
 
+static void a_stored_list_of_laggards_is_read(void **state)
+{
+	static const uint8_t stored[] = {0x88, 2, 0, 0, 0x40, 0x40, 0x80, 0x84, 0x40, 0x40, 0, 0x40, 0x86, 3, 0, 5, 9, 8, 0x1b,
+		0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
+	struct buffer again = {0};
+	struct ledger ledger;
+
+	(void)state;
+	ledger_init(&ledger, 0, 100);
+	assert_true(ledger_decode(&ledger, bytes_of(stored, sizeof stored)));
+	assert_int_equal(laggards_lowest(&ledger.laggards), 3);
+	assert_int_equal(laggards_lowest_expected(&ledger.laggards), 5);
+	assert_int_equal(laggards_lowest_stopped(&ledger.laggards), 8);
+	ledger_encode(&ledger, &again);
+	assert_true(bytes_equal(buffer_bytes(&again), bytes_of(stored, sizeof stored)));
+	buffer_fini(&again);
+	ledger_fini(&ledger);
+}
+
 static void a_stored_succession_and_laggard_are_read(void **state)
 {
 	static const uint8_t stored[] = {0x88, 2, 0, 0, 0x40, 0x40, 0x80, 0x84, 0x40, 0x40, 7, 0x50, 0, 0, 0, 0, 0, 0, 0, 10, 0,
@@ -238,6 +257,7 @@ int main(void)
 		cmocka_unit_test(a_rewound_group_owes_its_records_again_and_they_are_marked),
 		cmocka_unit_test(the_stored_form_keeps_attempts_marks_and_filters),
 		cmocka_unit_test(a_successor_skips_what_was_done_before_it_started_also_after_a_restart),
+		cmocka_unit_test(a_stored_list_of_laggards_is_read),
 		cmocka_unit_test(a_stored_succession_and_laggard_are_read),
 		cmocka_unit_test(format_1_keeps_finished_records_after_an_unfinished_one),
 	};

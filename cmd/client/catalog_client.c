@@ -7,11 +7,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/diagnosis.h"
 #include "cmd/session/awaited.h"
 #include "cmd/session/session_stats.h"
 #include "local/local.h"
 
 #define TRIED_SIZE 256      /* for addresses of -p in a hint */
+#define CAUSE_SIZE 320      /* for a text of diagnosis.h */
 
 msec catalog_client_now(const struct catalog_client *client)
 {
@@ -26,10 +28,54 @@ void catalog_client_cancel(struct catalog_client *client, int status)
 
 /* ---- requests ---- */
 
+/* failure: OK if the dial is still in progress. */
+static bool may_lack_path(enum error failure)
+{
+	return failure == OK || failure == ERROR_NO_ANSWER || failure == ERROR_UNREACHABLE;
+}
+
+/* Returns why the peers of -p are silent, if the addresses of all of them show the same cause. Otherwise NULL. */
+static const char *find_cause(const struct catalog_client *client)
+{
+	enum diagnosis cause = DIAGNOSIS_SILENT;
+	struct dial ours;
+
+	if (client->fetch.answers > 0 || !may_lack_path(client->fetch.failure))
+		return NULL;
+	ours = runtime_token(client->runtime);
+	for (size_t i = 0; ours.count > 0 && i < client->common.peers.count; i++) {
+		const struct dial peer = runtime_named_peer(client->runtime, i);
+		enum diagnosis diagnosis = diagnosis_of_named(&ours, &peer, false);
+
+		if (peer.count == 0 || peer.address[0].detour != 0 || (i > 0 && diagnosis != cause))
+			return NULL;
+		cause = diagnosis;
+	}
+	return cause == DIAGNOSIS_SILENT ? NULL : diagnosis_text(cause);
+}
+
 void catalog_client_warn(const struct catalog_client *client)
 {
-	warn("no node of network '%s' answers yet: %s%s", client->common.network_text,
-		error_is_of_release(client->fetch.failure) ? "the contacted node " : "", error_text(client->fetch.failure));
+	const char *cause = find_cause(client);
+
+	warn("no node of network '%s' answers yet: %s%s%s%s", client->common.network_text,
+		error_is_of_release(client->fetch.failure) ? "the contacted node " : "", error_text(client->fetch.failure),
+		cause ? "; " : "", cause ? cause : "");
+}
+
+const char *catalog_client_path_cause(const struct catalog_client *client, const struct id *peer, enum error failure)
+{
+	const struct catalog *catalog = catalog_client_catalog(client);
+	const struct catalog_peer *listed = catalog_find(catalog, peer);
+	const struct dial ours = runtime_token(client->runtime);
+	struct dial theirs;
+
+	if (!listed || !may_lack_path(failure) || runtime_way(client->runtime, peer) != WAY_NONE)
+		return "";
+	theirs = diagnosis_addresses(&listed->entry->card);
+	if (ours.count == 0 || diagnosis_is_this_host(&ours, &theirs))
+		return "";
+	return diagnosis_text(diagnosis_in_catalog(catalog, &ours, &listed->entry->card, NULL));
 }
 
 static void warn_of_silence(struct catalog_client *client, msec now)
@@ -207,6 +253,7 @@ void catalog_client_open(struct catalog_client *client)
 
 int catalog_client_close(struct catalog_client *client, int status)
 {
+	client->cause = find_cause(client);
 	if (client->over > 128)
 		session_leave_signal(&client->session, client->over - 128);
 	else
@@ -253,7 +300,7 @@ _Noreturn void catalog_client_fail(const struct catalog_client *client, int stat
 {
 	const struct common *common = &client->common;
 	char where[LOCAL_PATH_SIZE], tried[TRIED_SIZE], looked[TRIED_SIZE + LOCAL_PATH_SIZE + 32];
-	char named[TRIED_SIZE + LOCAL_PATH_SIZE + 32];
+	char named[TRIED_SIZE + LOCAL_PATH_SIZE + 32], detail[sizeof named + CAUSE_SIZE];
 	const char *const hints[] = {looked,
 		"start a node, or give its address with -p PEERID@HOST:PORT (mosaik-bootstrap prints it); "
 		"on a LAN, use --discover mdns",
@@ -263,13 +310,15 @@ _Noreturn void catalog_client_fail(const struct catalog_client *client, int stat
 	write_tried(&common->peers, tried);
 	snprintf(named, sizeof named, "%s%s%s", tried, client->named_by ? ", from " : "",
 		client->named_by ? client->named_by : "");
+	snprintf(detail, sizeof detail, "%s%s%s%s", client->lists_peers ? "; " : "", client->lists_peers ? named : "",
+		client->cause ? "; " : "", client->cause ? client->cause : "");
 	if (common->no_local)
 		snprintf(looked, sizeof looked, "%s; --no-local is set", tried);
 	else
 		snprintf(looked, sizeof looked, "%s, and the local nodes in %s", tried, where);
 	if (status == EXIT_DEADLINE)
-		fail(status, "deadline", hints, "no answer from network '%s' within the timeout%s%s", common->network_text,
-			client->lists_peers ? "; " : "", client->lists_peers ? named : "");
+		fail(status, "deadline", hints, "no answer from network '%s' within the timeout%s", common->network_text,
+			detail);
 	if (client->found_no_peer)
 		fail(status, "no-peer", hints, "no node of network '%s' was found", common->network_text);
 	if (status == EXIT_PROTOCOL)
@@ -279,8 +328,8 @@ _Noreturn void catalog_client_fail(const struct catalog_client *client, int stat
 		fail(status, error_name(client->fetch.failure), NULL,
 			"the contacted node %s: it is not in network '%s', or its peer id differs from the one in -p",
 			error_text(client->fetch.failure), common->network_text);
-	fail(status, "no-answer", hints, "no node of network '%s' answered: %s%s%s", common->network_text,
-		error_text(client->fetch.failure), client->lists_peers ? "; " : "", client->lists_peers ? named : "");
+	fail(status, "no-answer", hints, "no node of network '%s' answered: %s%s", common->network_text,
+		error_text(client->fetch.failure), detail);
 }
 
 int catalog_client_close_or_fail(struct catalog_client *client, int status)

@@ -32,6 +32,7 @@ struct catalog_client {
 	struct node *node;
 	struct catalog_fetch fetch;
 	bool found_no_peer;        /* no node was found to send the request to */
+	const char *cause;         /* why the peers of -p are silent, if their addresses show it; otherwise NULL */
 	bool has_warned;           /* the warning that no node responds was printed */
 
 	/* Wait state. */
@@ -62,6 +63,8 @@ void catalog_client_pin(struct catalog_client *client, char **token);
 void catalog_client_switch_to(struct catalog_client *client, const struct id *peer);
 /* Warns that no node has responded yet, with the reason. */
 void catalog_client_warn(const struct catalog_client *client);
+/* Returns why a dial to a listed peer of another host may have failed, or "" if the path is not in doubt. */
+const char *catalog_client_path_cause(const struct catalog_client *client, const struct id *peer, enum error failure);
 
 /* ---- for callers that wait for more than the catalog ---- */
 

@@ -129,6 +129,7 @@ static void report_redirected(const struct remote *remote)
 static void report_missing(struct remote *remote, int status)
 {
 	const struct remote_wanted *wanted = &remote->wanted;
+	const char *cause = catalog_client_path_cause(&remote->catalog, &remote->client.member, remote->client.failure);
 
 	if (status == EXIT_REFUSED)
 		report("wrong-key", (const char *const[]){"use -k FILE with the key that the members were started with", NULL},
@@ -141,8 +142,8 @@ static void report_missing(struct remote *remote, int status)
 		(remote->client.is_redirected || (wanted->history && remote->client.failure == OK)))
 		report_redirected(remote);
 	else if (remote->client.found.group.members > 0)
-		report("no-answer", NULL, "no member of %s '%s' answered: %s", wanted->kind, wanted->name,
-			error_text(remote->client.failure));
+		report("no-answer", NULL, "no member of %s '%s' answered: %s%s%s", wanted->kind, wanted->name,
+			error_text(remote->client.failure), *cause ? "; " : "", cause);
 	else if (wanted->missing)
 		report("missing", NULL, "network '%s': %s", remote->catalog.common.network_text, wanted->missing);
 	else if (!report_faults(remote))
@@ -232,13 +233,15 @@ static int report_refusal(const struct remote *remote)
 
 static void report_timeout(const struct remote *remote)
 {
+	const char *cause = catalog_client_path_cause(&remote->catalog, &remote->client.member, remote->client.failure);
+
 	if (remote->client.in_flight == 0 && remote->client.connections > 0)
 		report("deadline", NULL,
 			remote->client.writes ? "the command did not finish within the timeout; no write is pending"
 					      : "the condition was not met within the timeout");
 	else if (remote->client.in_flight == 0)
-		report("deadline", NULL, "no member of %s '%s' was found within the timeout", remote->wanted.kind,
-			remote->wanted.name);
+		report("deadline", NULL, "no member of %s '%s' was found within the timeout%s%s", remote->wanted.kind,
+			remote->wanted.name, *cause ? "; " : "", cause);
 	else
 		report("deadline", NULL, "no answer within the timeout%s",
 			remote->client.writes && !remote->wanted.knows_outcome ? ": the outcome is unknown" : "");

@@ -129,10 +129,12 @@ int doctor_run(const struct catalog_settings *settings, int count, char **operan
 	if (doctor.answers > 0) {
 		doctor_peers_clocks(&doctor);
 		doctor_peers_identities(&doctor);
+		doctor_paths(&doctor);
 		doctor_outside(&doctor);
 		doctor_stores(&doctor);
 	}
 	memory_free(doctor.claim);
+	memory_free(doctor.source);
 	status = print_close(doctor.listing);
 	return status == EXIT_YES && doctor.worst != DOCTOR_OK ? EXIT_NO : status;
 }

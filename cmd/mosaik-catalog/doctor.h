@@ -6,6 +6,7 @@
  *     doctor_mdns.c     who is on the LAN
  *     doctor_dht.c     who left a note in the DHT
  *     doctor_peers.c   what all answers together say about clocks and identities
+ *     doctor_paths.c   names, and the paths to the nodes of other hosts
  *     doctor_reachability.c whether others reach this host
  *     doctor_stores.c  groups and stores that are not healthy
  */
@@ -36,6 +37,9 @@ struct doctor {
 	size_t claim_count;
 	size_t claim_capacity;
 	size_t answers;
+	char *source;                      /* owned: the token of the member that knows most peers; NULL: none answered */
+	size_t source_peers;
+	bool are_relays_down;              /* relays are listed, but none answers */
 	bool reads_notes;                  /* the members that are asked are known from notes in the DHT, which outlive them */
 };
 
@@ -54,6 +58,12 @@ struct address doctor_bound(const struct doctor *doctor);
 
 void doctor_peers_clocks(struct doctor *doctor);
 void doctor_peers_identities(struct doctor *doctor);
+/*
+ * For a peer of -p that gave no answer. Returns a static text if there is evidence of a cause, otherwise NULL. Prints a row if
+ * the name has no address. is_silent: the dial timed out.
+ */
+const char *doctor_explain_named(struct doctor *doctor, const char *token, bool is_silent);
+void doctor_paths(struct doctor *doctor);
 void doctor_outside(struct doctor *doctor);
 void doctor_stores(struct doctor *doctor);   /* does not affect the exit status */
 

@@ -32,6 +32,8 @@ static bool is_silence(enum error failure)
 
 static void tell_failure(struct doctor *doctor, const char *token, int status, enum error failure)
 {
+	const char *cause;
+
 	if (status == EXIT_DEADLINE)
 		failure = ERROR_NO_ANSWER;
 	if (doctor->reads_notes && is_silence(failure)) {
@@ -51,10 +53,15 @@ static void tell_failure(struct doctor *doctor, const char *token, int status, e
 		break;
 	case ERROR_NO_ANSWER:
 	case ERROR_IDLE:
-		doctor_say(doctor, DOCTOR_FAIL, "udp", "%s: no response; UDP is blocked, or the host is down. If ssh works, use -p 'exec:ssh HOST mosaik-bootstrap --stdio'", token);
+		cause = doctor_explain_named(doctor, token, true);
+		doctor_say(doctor, DOCTOR_FAIL, "udp", "%s: no response; %s. If ssh works, use -p 'exec:ssh HOST mosaik-bootstrap --stdio'",
+			token, cause ? cause : "UDP is blocked, the host is down, or its NAT does not forward the port: "
+			"open the port, or run mosaik-bootstrap as a relay on a host that all nodes can reach");
 		break;
 	case ERROR_UNREACHABLE:
-		doctor_say(doctor, DOCTOR_FAIL, "reach", "%s: there is no route to that address", token);
+		cause = doctor_explain_named(doctor, token, false);
+		doctor_say(doctor, DOCTOR_FAIL, "reach", "%s: there is no route to that address%s%s", token, cause ? "; " : "",
+			cause ? cause : "");
 		break;
 	default:
 		doctor_say(doctor, DOCTOR_FAIL, "reach", "%s: %s", token, error_text(failure));
@@ -80,7 +87,11 @@ void doctor_probe(struct doctor *doctor, char *token)
 		tell_failure(doctor, token, status, guest.fetch.failure);
 		return;
 	}
-	doctor->answers++;
+	if (doctor->answers++ == 0 || peers > doctor->source_peers) {
+		memory_free(doctor->source);
+		doctor->source = memory_copy_text(token);
+		doctor->source_peers = peers;
+	}
 	id_format_short(&guest.fetch.member, text);
 	doctor_say(doctor, DOCTOR_OK, "member", "%s answers and knows %zu peers", text, peers);
 }

@@ -6,9 +6,10 @@
 
 void doctor_outside(struct doctor *doctor)
 {
-	const struct reachability reachability = reachability_probe(&doctor->common);
+	struct reachability reachability = reachability_probe(&doctor->common);
 	char at[ADDRESS_TEXT_SIZE];
 
+	reachability.is_relayed &= !doctor->are_relays_down;
 	address_format(&reachability.seen, at);
 	switch (reachability.kind) {
 	case REACHABILITY_UNKNOWN:
@@ -40,7 +41,7 @@ void doctor_outside(struct doctor *doctor)
 		return;
 	case REACHABILITY_BLOCKED:
 		doctor_say(doctor, DOCTOR_FAIL, "udp",
-			"nodes on other hosts are known, but none answers: UDP is blocked. If ssh "
-			"works, use -p 'exec:ssh HOST mosaik-bootstrap --stdio'");
+			"nodes on other hosts are known, but none answers: UDP is blocked, or they are down. "
+			"If ssh works, use -p 'exec:ssh HOST mosaik-bootstrap --stdio'");
 	}
 }

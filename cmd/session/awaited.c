@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/diagnosis.h"
 #include "cmd/session/session.h"
 
 #define STALE_AFTER 1000             /* msec: nothing was waited for when it was due, so this is another wait */
@@ -28,6 +29,7 @@ static struct {
 struct silent {
 	char text[NAMES_SIZE];
 	size_t size, count;
+	const struct card *first;
 };
 
 static void silent_add(struct silent *silent, const struct address *address)
@@ -85,8 +87,10 @@ static size_t find_awaited(const struct catalog *catalog, const struct id *self,
 		if (id_equal(&card->peer, self) || !is_awaited(awaited, card, catalog->live - 1))
 			continue;
 		count++;
-		if (peer->rtt_us == 0 && address)
-			silent_add(silent, address);
+		if (peer->rtt_us != 0 || !address)
+			continue;
+		silent->first = silent->first ? silent->first : card;
+		silent_add(silent, address);
 	}
 	silent_end(silent);
 	return count;
@@ -130,6 +134,7 @@ static bool look(const struct session *session, const struct awaited *awaited)
 	static const char *const whom[] = {[AWAITED_CONSUMER] = "a consumer", [AWAITED_PRODUCER] = "a producer",
 		[AWAITED_MEMBER] = "members"};
 	const struct node *node = runtime_node(session->runtime);
+	const struct dial ours = runtime_token(session->runtime);
 	struct silent silent = {.count = 0};
 	size_t count = find_awaited(node_catalog(node), &session->identity.public_key, awaited, &silent);
 	char what[WHAT_SIZE];
@@ -139,8 +144,8 @@ static bool look(const struct session *session, const struct awaited *awaited)
 	if (node_catalog(node)->live <= 1 && node_neighbours(node) == 0)
 		return tell_alone(session, what);
 	if (silent.count > 0 && (silent.count == count || awaited->kind != AWAITED_PRODUCER))
-		warn("still waiting for %s: no answer from %s; if a firewall drops UDP, start that program on an open port, "
-			"for example with -b '*:6678'", what, silent.text);
+		warn("still waiting for %s: no answer from %s; %s", what, silent.text,
+			diagnosis_text(diagnosis_in_catalog(node_catalog(node), &ours, silent.first, NULL)));
 	else if (awaited->has_formed)
 		warn("still waiting for %s: it has no leader; 'mosaik status' shows the cause", what);
 	else if (count + 1 < awaited->expect)

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/memory.h"
+#include "client/diagnosis.h"
 #include "cmd/session/awaited.h"
 #include "cmd/options/discover.h"
 #include "cmd/options/key_file.h"
@@ -81,6 +82,32 @@ static bool is_on_this_host_only(const struct session *session)
 	return true;
 }
 
+static bool is_alone(const struct session *session)
+{
+	struct node *node = runtime_node(session->runtime);
+
+	return node_catalog(node)->live <= 1 && node_neighbours(node) == 0;   /* the one that is listed is us */
+}
+
+/* A node that dials only itself sees no failure, so nothing else would report it. */
+static void warn_of_own_name(const struct session *session)
+{
+	const struct texts *peers = &session->common->peers;
+	const struct dial ours = runtime_token(session->runtime);
+
+	if (session->leaving || !is_alone(session) || ours.count == 0)
+		return;
+	for (size_t i = 0; i < peers->count; i++) {
+		const struct dial peer = runtime_named_peer(session->runtime, i);
+
+		if (!diagnosis_is_shared_name(peers->text[i]) || peer.count == 0 ||
+			peer.address[0].port != ours.address[0].port || !diagnosis_is_this_host(&ours, &peer))
+			return;
+	}
+	warn("found no node of network '%s': '%s' resolves only to this node; add the other hosts to its DNS records, "
+		"and check /etc/hosts; retrying", session->common->network_text, peers->text[0]);
+}
+
 static void linger(struct session *session, msec now, bool takes_facts)
 {
 	session->is_lingering = session->linger.turn(session->linger.self, now, takes_facts);
@@ -96,6 +123,10 @@ static void turn(void *self, msec now)
 		linger(session, now, true);
 		return;
 	}
+	if (now >= session->names_due) {
+		session->names_due = MSEC_NEVER;
+		warn_of_own_name(session);
+	}
 	if (now >= session->judge_at) {
 		session->judge_at = MSEC_NEVER;
 		if (!is_on_this_host_only(session))
@@ -108,7 +139,7 @@ static void turn(void *self, msec now)
 static msec deadline(void *self)
 {
 	struct session *session = self;
-	msec due = msec_min(session->judge_at, awaited_deadline(runtime_now(session->runtime)));
+	msec due = msec_min(msec_min(session->judge_at, session->names_due), awaited_deadline(runtime_now(session->runtime)));
 
 	if (session->is_lingering)
 		return session->linger.deadline(session->linger.self);
@@ -192,6 +223,7 @@ void session_open(struct session *session, const struct session_options *options
 	session->program = options->program;
 	session->player = options->self;
 	session->judge_at = MSEC_NEVER;
+	session->names_due = MSEC_NEVER;
 	if (options->identity)
 		session->identity = *options->identity;
 	else
@@ -200,6 +232,8 @@ void session_open(struct session *session, const struct session_options *options
 	session->started_at = runtime_now(session->runtime);
 	if (common->network_is_word && !options->guest)
 		session->judge_at = session->started_at + (common->ways & DISCOVER_MDNS ? 0 : LONG_RUNNING);   /* the LAN can test guesses at once */
+	if (common->peers.count > 0 && !options->guest)
+		session->names_due = session->started_at + AWAITED_FOR;
 	session->deadline = MSEC_NEVER;
 	if (common->timeout != MSEC_NEVER && common->timeout > 0)
 		session->deadline = session->started_at + common->timeout;
@@ -254,13 +288,6 @@ void session_leave_signal(struct session *session, int signal_number)
 	session_leave(session, 128 + signal_number);
 }
 
-static bool is_alone(const struct session *session)
-{
-	struct node *node = runtime_node(session->runtime);
-
-	return node_catalog(node)->live <= 1 && node_neighbours(node) == 0;   /* the one that is listed is us */
-}
-
 static const char *trouble_words(enum error reason)
 {
 	if (reason == ERROR_DIFFERENT_NETWORK)
@@ -268,13 +295,27 @@ static const char *trouble_words(enum error reason)
 	if (reason == ERROR_WRONG_PEER)
 		return "does not have the peer id given in -p: it is another node, or has a new key";
 	return reason == ERROR_REFUSED ? "does not answer: no process listens on that port" :
-		"does not answer: start mosaik-bootstrap there, or allow UDP in its firewall";
+		"does not answer: start mosaik-bootstrap there, or allow UDP in its firewall and forward the port at its NAT "
+		"('mosaik-catalog doctor' tests the path)";
+}
+
+/* Returns NULL if the addresses show no cause. */
+static const char *trouble_cause(const struct session *session, const struct node_fact *fact)
+{
+	const struct dial ours = runtime_token(session->runtime), peer = {.count = 1, .address = {fact->address}};
+	enum diagnosis diagnosis = diagnosis_of_named(&ours, &peer, false);
+
+	if (diagnosis == DIAGNOSIS_SILENT || fact->address.detour != 0 ||
+		(fact->reason != ERROR_NO_ANSWER && fact->reason != ERROR_UNREACHABLE && fact->reason != ERROR_IDLE))
+		return NULL;
+	return diagnosis_text(diagnosis);
 }
 
 /* The address is tried for ever, and nothing else would say why nothing happens. */
 static void tell_trouble(struct session *session, const struct node_fact *fact)
 {
 	char address[ADDRESS_TEXT_SIZE];
+	const char *cause;
 
 	session->release_differs = session->release_differs || error_is_of_release(fact->reason);
 	/* Others may be found in a moment, on this host or through another -p. */
@@ -288,8 +329,9 @@ static void tell_trouble(struct session *session, const struct node_fact *fact)
 	if (error_is_of_release(fact->reason))
 		return;   /* the user was told when the node was met */
 	address_format(&fact->address, address);
-	warn("found no node of network '%s': the peer at %s %s; retrying", session->common->network_text, address,
-		trouble_words(fact->reason));
+	cause = trouble_cause(session, fact);
+	warn("found no node of network '%s': the peer at %s %s%s; retrying", session->common->network_text, address,
+		cause ? "does not answer: " : "", cause ? cause : trouble_words(fact->reason));
 }
 
 bool session_hear(struct session *session, const struct node_fact *fact)

@@ -30,6 +30,7 @@ struct session {
 	const struct program *program;   /* gets its turns and signals from the session */
 	void *player;                /* first argument of its functions */
 	msec started_at;
+	msec names_due;              /* when to check that the names of -p lead to other nodes; MSEC_NEVER: not needed */
 	msec judge_at;               /* when the network's name is judged; MSEC_NEVER: it was, or need not be */
 	msec deadline;               /* -W; MSEC_NEVER: none */
 	msec stats_due;              /* --stats; MSEC_NEVER: none */

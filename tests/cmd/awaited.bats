@@ -49,11 +49,11 @@ drop() { ip -n "mosaik-$$-$1" neigh replace "10.98.0.$2" lladdr 02:00:00:00:00:9
 	drop 3 2
 	mkfifo silence
 	background on 3 0 mosaik-consume -n "$MOSAIK_NETWORK-other" logs 2>alone.err
-	ready on 1 6677 mosaik-bootstrap >printed
+	ready on 1 6677 mosaik-bootstrap --no-relay >printed
 	export MOSAIK_PEERS=10.98.0.1:6677
 	background on 2 6678 mosaik-produce logs <>silence 2>producer.err
 	background on 3 0 mosaik-consume logs 2>consumer.err
-	tells consumer "still waiting for a producer of stream 'logs': no answer from 10.98.0.2:6678; if a firewall drops UDP"
+	tells consumer "still waiting for a producer of stream 'logs': no answer from 10.98.0.2:6678; there is no relay: if a firewall"
 	tells producer "still waiting for a consumer of stream 'logs': no answer from 10.98.0.3:"
 	tells alone "; on other hosts use -p "
 	words=$(sed -n 's/.* on other hosts use //p' alone.err)

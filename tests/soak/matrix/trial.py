@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from matrix import events, locks, maps, streams, traffic
+from matrix import diagnosis, events, locks, maps, streams, traffic
 from matrix.cells import Cell
 from matrix.flows import STALL_SECONDS_MAX, Flow
 from matrix.internet import Internet
@@ -119,6 +119,8 @@ def run(cell: Cell, builds: Builds, directory: Path) -> Outcome:
             nodes.start_crowd()
         flows = WORKLOADS[cell.workload](nodes)
         exercise(nodes, flows, outcome)
+        if any(flow.after is Verdict.NO_PATH for flow in flows):
+            outcome.violations += diagnosis.violations(nodes)
     except Violation as violation:
         outcome.violations.append(str(violation))
     outcome.verdicts = sorted({flow.after.value for flow in flows})

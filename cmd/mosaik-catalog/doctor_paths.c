@@ -1,0 +1,265 @@
+/*
+ * doctor_paths.c - dials the listed nodes of other hosts as any client would, and explains each one that does not answer.
+ */
+#include <stdio.h>
+
+#include "base/memory.h"
+#include "client/diagnosis.h"
+#include "cmd/client/survey.h"
+#include "cmd/mosaik-catalog/doctor.h"
+#include "local/local.h"
+#include "locate/resolve.h"
+#include "locate/small_probe.h"
+#include "os/host.h"
+
+#define PATH_TIMEOUT 5000        /* msec for the catalog, and again for all dials, which may need a relay */
+#define ADDRESS_TIMEOUT 2000     /* msec for one direct dial */
+#define SMALL_PROBE_TIMEOUT 700
+#define DIALLED_MAX 64
+#define ADVERTISED_MAX 3         /* relays whose first address is tested */
+
+struct paths {
+	struct doctor *doctor;
+	struct catalog_client client;
+	struct dial ours;
+	struct id_set silent;    /* dialled, and has not answered yet */
+	struct dial live_relay[ADVERTISED_MAX];
+	size_t live_relay_count;
+};
+
+static msec limited(const struct doctor *doctor, msec timeout)
+{
+	const struct common *common = &doctor->common;
+
+	return common->has_timeout && common->timeout > 0 ? msec_min(common->timeout, timeout) : timeout;
+}
+
+static struct dial own_addresses(const struct doctor *doctor)
+{
+	const struct address bound = doctor_bound(doctor);
+	struct dial ours = {.count = 0};
+
+	host_list(&bound, &ours);
+	return ours;
+}
+
+/* ---- peers of -p ---- */
+
+/* Returns NULL, or why the text has no address. */
+static const char *resolve(const struct doctor *doctor, const char *text, struct dial *out)
+{
+	struct resolve_search search = resolve_search(text, limited(doctor, PATH_TIMEOUT));
+
+	*out = (struct dial){.peer = search.peer};
+	for (size_t i = 0; i < search.count; i++)
+		dial_add(out, &search.address[i]);
+	memory_free(search.address);
+	return search.count > 0 ? NULL : search.why;
+}
+
+const char *doctor_explain_named(struct doctor *doctor, const char *token, bool is_silent)
+{
+	const struct address bound = doctor_bound(doctor);
+	const struct dial ours = own_addresses(doctor);
+	enum diagnosis diagnosis;
+	struct dial peer;
+	const char *why;
+
+	if (!resolve_accepts(token))
+		return NULL;
+	why = resolve(doctor, token, &peer);
+	if (why) {
+		doctor_say(doctor, DOCTOR_FAIL, "name", "%s has no usable address: %s; check the name and its DNS records",
+			token, why);
+		return NULL;
+	}
+	diagnosis = diagnosis_of_named(&ours, &peer,
+		is_silent && small_probe(&bound, &peer, limited(doctor, SMALL_PROBE_TIMEOUT)));
+	return diagnosis == DIAGNOSIS_SILENT ? NULL : diagnosis_text(diagnosis);
+}
+
+static void check_names(struct doctor *doctor, const struct dial *ours)
+{
+	for (size_t i = 0; i < doctor->common.peers.count; i++) {
+		const char *text = doctor->common.peers.text[i];
+		struct dial peer;
+
+		if (diagnosis_is_shared_name(text) && !resolve(doctor, text, &peer) && diagnosis_is_this_host(ours, &peer))
+			doctor_say(doctor, DOCTOR_WARN, "name",
+				"%s resolves only to this host, and no node of another host is known: add the other "
+				"hosts to its DNS records (in Kubernetes, set publishNotReadyAddresses), and check "
+				"/etc/hosts",
+				text);
+	}
+}
+
+/* ---- nodes of the catalog ---- */
+
+static void on_item(void *self, const struct id *peer, const struct report_item *item)
+{
+	(void)self;
+	(void)peer;
+	(void)item;
+}
+
+static void on_end(void *self, const struct id *peer, bool is_complete)
+{
+	struct paths *paths = self;
+
+	(void)is_complete;
+	id_set_remove(&paths->silent, peer);
+}
+
+static bool is_relay(const struct card *card)
+{
+	return (card->skills & SKILL_RELAYING) != 0;
+}
+
+/* Relays are dialled first, then nodes that offer a stream or a group, then the rest. */
+static int priority_of(const struct card *card)
+{
+	if (is_relay(card))
+		return 0;
+	return card->streams.count + card->groups.count > 0 ? 1 : 2;
+}
+
+/* Returns whether the catalog lists a node of another host. */
+static bool dial_nodes(struct paths *paths)
+{
+	static const struct survey_ops ops = {on_item, on_end};
+	const struct catalog *catalog = catalog_client_catalog(&paths->client);
+	struct survey *survey = survey_new(&paths->client, REPORT_OF_NODE, &ops, paths);
+	const struct catalog_peer *peer;
+	bool has_other_host = false;
+
+	for (int priority = 0; priority <= 2; priority++) {
+		for (size_t at = 0; paths->silent.count < DIALLED_MAX && (peer = catalog_next(catalog, &at)) != NULL;) {
+			const struct card *card = &peer->entry->card;
+			const struct dial theirs = diagnosis_addresses(card);
+
+			if (priority_of(card) != priority || diagnosis_is_this_host(&paths->ours, &theirs))
+				continue;
+			has_other_host = true;
+			if (survey_want(survey, &card->peer))
+				id_set_add(&paths->silent, &card->peer);
+		}
+	}
+	survey_ask(survey, limited(paths->doctor, PATH_TIMEOUT));
+	/* A node that is connected has a path, even if it sent no report. */
+	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
+		if (runtime_way(paths->client.runtime, &peer->entry->card.peer) != WAY_NONE)
+			id_set_remove(&paths->silent, &peer->entry->card.peer);
+	survey_free(survey);
+	return has_other_host;
+}
+
+static bool has_silent_relay(const struct paths *paths)
+{
+	const struct catalog *catalog = catalog_client_catalog(&paths->client);
+
+	for (size_t i = 0; i < paths->silent.count; i++)
+		if ((catalog_skills(catalog, &paths->silent.id[i]) & SKILL_RELAYING) != 0)
+			return true;
+	return false;
+}
+
+static void explain_silent(struct paths *paths, const struct card *card)
+{
+	const struct catalog *catalog = catalog_client_catalog(&paths->client);
+	char id[ID_SHORT_SIZE], address[ADDRESS_TEXT_SIZE];
+
+	id_format_short(&card->peer, id);
+	address_format(&card->address[0], address);
+	doctor_say(paths->doctor, DOCTOR_FAIL, "path", "%s %s (%s%s%s) is listed but does not answer; %s",
+		is_relay(card) ? "relay" : "node", id, card->host ? card->host : "", card->host ? ", " : "", address,
+		diagnosis_text(diagnosis_in_catalog(catalog, &paths->ours, card, &paths->silent)));
+}
+
+static void judge_nodes(struct paths *paths)
+{
+	const struct catalog *catalog = catalog_client_catalog(&paths->client);
+	const struct catalog_peer *peer;
+	size_t relays = 0, silent_relays = 0;
+
+	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;) {
+		const struct card *card = &peer->entry->card;
+		const struct dial theirs = diagnosis_addresses(card);
+		bool is_silent = id_set_has(&paths->silent, &card->peer);
+
+		relays += is_relay(card);
+		silent_relays += is_relay(card) && is_silent;
+		if (is_silent && card->address_count > 0)
+			explain_silent(paths, card);
+		else if (is_relay(card) && paths->live_relay_count < ADVERTISED_MAX &&
+			runtime_way(paths->client.runtime, &card->peer) == WAY_DIRECT &&
+			diagnosis_can_test_advertised(&paths->ours, &theirs))
+			paths->live_relay[paths->live_relay_count++] = theirs;
+	}
+	paths->doctor->are_relays_down = relays > 0 && silent_relays == relays;
+}
+
+/* ---- advertised addresses ---- */
+
+static bool answers_at(const struct doctor *doctor, const struct dial *dial)
+{
+	struct catalog_client client = {.common = doctor->common, .is_silent = true};
+	char text[LOCAL_TOKEN_SIZE], *token = text;
+
+	if (dial->count == 0)
+		return false;
+	local_format_token(dial, text);
+	catalog_client_pin(&client, &token);
+	client.common.has_wait = false;
+	client.common.timeout = limited(doctor, ADDRESS_TIMEOUT);
+	catalog_client_open(&client);
+	(void)catalog_client_fetch(&client);
+	return catalog_client_close(&client, EXIT_YES) == EXIT_YES;
+}
+
+static void check_advertised(struct doctor *doctor, const struct dial *relay)
+{
+	const struct dial first = {.peer = relay->peer, .count = 1, .address = {relay->address[0]}};
+	struct dial others = {.peer = relay->peer};
+	char id[ID_SHORT_SIZE], address[ADDRESS_TEXT_SIZE];
+
+	/* No dial is needed if even complete silence would prove nothing. */
+	if (!diagnosis_is_misadvertised(relay, false) || answers_at(doctor, &first))
+		return;
+	for (size_t i = 1; i < relay->count; i++)
+		if (!address_is_loopback(&relay->address[i]))
+			dial_add(&others, &relay->address[i]);
+	if (!diagnosis_is_misadvertised(relay, answers_at(doctor, &others)))
+		return;
+	id_format_short(&relay->peer, id);
+	address_format(&relay->address[0], address);
+	doctor_say(doctor, DOCTOR_WARN, "advertise",
+		"relay %s is up, but does not answer at %s, the first address that it lists: correct its --advertise, "
+		"or forward and open that UDP port",
+		id, address);
+}
+
+void doctor_paths(struct doctor *doctor)
+{
+	struct paths paths = {.doctor = doctor, .ours = own_addresses(doctor)};
+	bool is_alone = false;
+
+	paths.client = (struct catalog_client){.common = doctor->common, .is_persistent = true, .is_silent = true};
+	/* A node that has just started may answer first, with an incomplete catalog. */
+	catalog_client_pin(&paths.client, &doctor->source);
+	paths.client.common.has_wait = false;
+	paths.client.common.timeout = 2 * limited(doctor, PATH_TIMEOUT);
+	catalog_client_open(&paths.client);
+	if (catalog_client_fetch(&paths.client)) {
+		is_alone = !dial_nodes(&paths);
+		/* A node that has left in the meantime is no fault, unless it was cut off with its relay. */
+		if (paths.silent.count > 0 && !has_silent_relay(&paths))
+			(void)catalog_client_fetch(&paths.client);
+		judge_nodes(&paths);
+	}
+	(void)catalog_client_close(&paths.client, EXIT_YES); /* doctor_probe has reported the members that do not answer */
+	id_set_fini(&paths.silent);
+	if (is_alone)
+		check_names(doctor, &paths.ours);
+	for (size_t i = 0; i < paths.live_relay_count; i++)
+		check_advertised(doctor, &paths.live_relay[i]);
+}

@@ -1,0 +1,67 @@
+/*
+ * small_probe.c - see small_probe.h.
+ */
+#include "locate/small_probe.h"
+
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "net/sockaddr.h"
+
+#define PACKET_SIZE 100
+#define SHORT_HEADER 0x40   /* RFC 9000 section 17.3 */
+
+/* Returns a socket that has sent the packet, or -1. It is connected, so it receives only from `to`. */
+static int send_packet(const struct address *bound, const struct address *to)
+{
+	const uint8_t packet[PACKET_SIZE] = {SHORT_HEADER};
+	sa_family_t family = address_is_ipv4(to) ? AF_INET : AF_INET6;
+	struct address from = *bound;
+	struct sockaddr_storage local, remote;
+	socklen_t size = sockaddr_from_address(to, family, &remote);
+	int fd = socket(family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	bool is_bound = address_is_wildcard(&from);
+
+	if (fd < 0)
+		return -1;
+	from.port = 0;
+	if (!is_bound && address_is_ipv4(&from) == address_is_ipv4(to))
+		is_bound = bind(fd, (struct sockaddr *)&local, sockaddr_from_address(&from, family, &local)) == 0;
+	if (is_bound && connect(fd, (struct sockaddr *)&remote, size) == 0 && send(fd, packet, sizeof packet, 0) > 0)
+		return fd;
+	close(fd);
+	return -1;
+}
+
+bool small_probe(const struct address *bound, const struct dial *peer, msec timeout)
+{
+	struct pollfd waiting[DIAL_ADDRESSES_MAX];
+	bool is_answered = false;
+	size_t count = 0;
+
+	for (size_t i = 0; i < peer->count; i++) {
+		int fd = address_is_through(&peer->address[i]) ? -1 : send_packet(bound, &peer->address[i]);
+
+		if (fd >= 0)
+			waiting[count++] = (struct pollfd){.fd = fd, .events = POLLIN};
+	}
+	/* Each round closes a socket that has an answer or an ICMP error. */
+	while (count > 0 && !is_answered && poll(waiting, count, (int)timeout) > 0) {
+		for (size_t i = count; i-- > 0;) {
+			uint8_t answer[PACKET_SIZE];
+			ssize_t size;
+
+			if (waiting[i].revents == 0)
+				continue;
+			/* A reset is shorter than its cause, which tells it from an echo. */
+			size = recv(waiting[i].fd, answer, sizeof answer, 0);
+			is_answered |= size > 0 && size < PACKET_SIZE;
+			close(waiting[i].fd);
+			waiting[i] = waiting[--count];
+		}
+	}
+	while (count > 0)
+		close(waiting[--count].fd);
+	return is_answered;
+}

@@ -1,0 +1,16 @@
+/*
+ * small_probe.h - tests whether a node answers a small packet. For diagnosis.
+ *
+ * A QUIC handshake needs packets of 1,200 bytes, so a path that drops them looks like blocked UDP. A node also answers a small
+ * packet of an unknown connection, with a stateless reset (RFC 9000 section 10.3). The answer is not authenticated.
+ */
+#ifndef LOCATE_SMALL_PROBE_H
+#define LOCATE_SMALL_PROBE_H
+
+#include "base/address.h"
+#include "base/time.h"
+
+/* Sends one packet to each address, from the IP address of `bound`. Returns whether one answered within `timeout` msec. */
+bool small_probe(const struct address *bound, const struct dial *peer, msec timeout);
+
+#endif

@@ -55,14 +55,14 @@ writer() {
 	for ((n = 1; n < 5000; n++)); do
 		[ ! -e enough ] || break
 		status=0
-		map put "k$n" "$n" "$@" 2>>writer.err || status=$?
+		map put "k$n" "$n" 2>>writer.err || status=$?
 		echo "k$n $status" >>writes
 		read -r -t 0.03 <> <(:) || true
 	done
 }
 has_writes() { [ "$(wc -l <writes)" -ge "$1" ]; }
 more_writes() { eventually has_writes $(($(wc -l <writes) + 5)); }
-start_writer() { : >writes && background writer "$@" && writer_pid=$pid && more_writes; }
+start_writer() { : >writes && background writer && writer_pid=$pid && more_writes; }
 stop_writer() { more_writes && touch enough && status_of "$writer_pid"; }
 is_after() { [ "$(date +%s)" -ge "$1" ]; }
 

@@ -433,6 +433,21 @@ static void an_expired_voter_is_silent_within_a_second_but_not_dead(void **state
 	run_free(run);
 }
 
+/* The survivor of a pair claims it at once if the other process has ended. */
+static void a_refusal_does_not_count_as_the_end_of_a_process(void **state)
+{
+	struct run *run = start_all(1, PAIR);
+
+	(void)state;
+	run->place[0].renew_at = MSEC_NEVER;
+	for (unsigned steps = 0; steps < 1000 && status_at(run, 1).voters_up == 2; steps++)
+		work_for(run, STEP);
+	work_for(run, 4 * STEP);
+	assert_int_equal(status_at(run, 1).voters_up, 1);
+	assert_int_equal(run->pairs, 0);
+	run_free(run);
+}
+
 static void a_member_without_a_ticket_neither_bootstraps_nor_delays_a_bootstrap(void **state)
 {
 	struct run *run = run_new(1, ON_DISK);
@@ -521,6 +536,7 @@ int main(int argc, char **argv)
 		cmocka_unit_test(a_member_without_a_ticket_neither_bootstraps_nor_delays_a_bootstrap),
 		cmocka_unit_test(a_false_member_receives_neither_requests_nor_entries),
 		cmocka_unit_test(a_client_waits_for_a_pending_verdict),
+		cmocka_unit_test(a_refusal_does_not_count_as_the_end_of_a_process),
 	};
 
 	if (argc == 3) {

@@ -6,6 +6,9 @@
 #include "base/check.h"
 #include "wire/limits.h"
 
+/* The first message is a handshake, or a list of up to four tickets. */
+#define GROUPS_FIRST_MAX (FRAME_HANDSHAKE_MAX + 4 * ENTRY_TICKET_MAX)
+
 struct protocol_row {
 	const char *alpn;
 	size_t frame_max;
@@ -16,7 +19,7 @@ static const struct protocol_row rows[PROTOCOL_COUNT] = {
 	[PROTOCOL_ANNOUNCE] = {"/mosaik/announce", FRAME_ANNOUNCE_MAX, 0},
 	[PROTOCOL_CATALOG_SYNC] = {"/mosaik/catalog-sync", FRAME_CATALOG_MAX, 0},
 	[PROTOCOL_STREAMS] = {"/mosaik/streams/1.0", FRAME_STREAMS_MAX, 0},
-	[PROTOCOL_GROUPS] = {"/mosaik/groups/1", FRAME_GROUPS_MAX, FRAME_HANDSHAKE_MAX},
+	[PROTOCOL_GROUPS] = {"/mosaik/groups/1", FRAME_GROUPS_MAX, GROUPS_FIRST_MAX},
 	[PROTOCOL_REPORT] = {"/mosaik/report/1", FRAME_REPORT_MAX, 0},
 };
 

@@ -402,11 +402,11 @@ static void a_first_message_of_groups_is_a_small_one(void **state)
 	pair_init_two(&pair, NULL, &a, &b);
 	struct dial dial = dial_to(b);
 	link_id id = connect_to(a, PROTOCOL_GROUPS, &dial);
-	links_send(a->links, id, message_of(FRAME_HANDSHAKE_MAX));
+	links_send(a->links, id, message_of(protocol_first_max(PROTOCOL_GROUPS)));
 	links_send(a->links, id, message_of(FRAME_GROUPS_MAX));
 	UNTIL(&pair, b->note_count == 1 && b->note[0].received == 2);
 	id = connect_to(a, PROTOCOL_GROUPS, &dial);
-	links_send(a->links, id, message_of(FRAME_HANDSHAKE_MAX + 1));
+	links_send(a->links, id, message_of(protocol_first_max(PROTOCOL_GROUPS) + 1));
 	UNTIL(&pair, note_of(a, id)->unlinked);
 	assert_int_equal(note_of(a, id)->reason, ERROR_FRAME_TOO_LARGE);
 	assert_true(b->note_count < 2 || b->note[1].received == 0);

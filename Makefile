@@ -43,10 +43,11 @@ GUIDES := $(patsubst %.md,$B/%,$(wildcard man/*.[1-8].md))
 
 BUILD_TOOLS := $(firstword $(CC))=$(if $(IS_CLANG),clang,gcc) $(firstword $(PKG_CONFIG))=pkg-config lowdown=lowdown
 BUILD_MODULES := libngtcp2=libngtcp2-dev libngtcp2_crypto_gnutls=libngtcp2-crypto-gnutls-dev gnutls=libgnutls28-dev \
-	nettle=nettle-dev hogweed=nettle-dev libuv=libuv1-dev libcbor=libcbor-dev lmdb=liblmdb-dev avahi-core=libavahi-core-dev libmicrohttpd=libmicrohttpd-dev libxxhash=libxxhash-dev
+	nettle=nettle-dev hogweed=nettle-dev libuv=libuv1-dev libcbor=libcbor-dev lmdb=liblmdb-dev avahi-core=libavahi-core-dev libmicrohttpd=libmicrohttpd-dev libxxhash=libxxhash-dev \
+	libtasn1=libtasn1-6-dev
 # The versions of Debian 12, which are the oldest that are tested.
 OLDEST := libngtcp2=0.12.1 libngtcp2_crypto_gnutls=0.12.1 gnutls=3.7.9 nettle=3.8.1 hogweed=3.8.1 libuv=1.44.2 libcbor=0.8.0 \
-	lmdb=0.9.24 avahi-core=0.8 libmicrohttpd=0.9.75 libxxhash=0.8.1
+	lmdb=0.9.24 avahi-core=0.8 libmicrohttpd=0.9.75 libxxhash=0.8.1 libtasn1=4.19.0
 TEST_TOOLS := bats=bats mandoc=mandoc jq=jq pkill=procps valgrind=valgrind \
 	ip=iproute2 nft=nftables unshare=util-linux script=bsdutils col=bsdextrautils mkfs.ext4=e2fsprogs patch=patch strace=strace flock=util-linux python3=python3 flake8=flake8 shellcheck=shellcheck
 TEST_MODULES := cmocka=libcmocka-dev
@@ -211,7 +212,7 @@ SIM_SRC := $(filter-out %_test.c $(SIM_PROGRAMS),$(wildcard tests/sim/*.c tests/
 SIM := $(SIM_PROGRAMS:%.c=$B/%)
 UNIT := $(patsubst %.c,$B/%,$(wildcard tests/unit/*/*_test.c tests/sim/*_test.c tests/sim/work/*_test.c tests/net/*_test.c))
 FUZZ := $(patsubst %.c,$B/%,$(wildcard tests/fuzz/fuzz_*.c))
-TOOLS := $(patsubst %.c,$B/%,$(wildcard tests/net/hostile*.c tests/net/group_*.c tests/net/dht_*.c tests/bench/*.c))
+TOOLS := $(patsubst %.c,$B/%,$(wildcard tests/net/hostile*.c tests/net/group_*.c tests/net/dht_*.c tests/net/tdx_*.c tests/bench/*.c))
 
 all: $(BINARIES) $(GUIDES)
 tests: $(UNIT) $(FUZZ) $(TOOLS) $(SIM)
@@ -254,12 +255,14 @@ $B/%.a:
 
 LINK = $Q$(CC) $(ALL_LDFLAGS) -o $@ $^
 define PROGRAM_RULE
-$B/bin/$1: $(patsubst %.c,$B/%.o,$(wildcard cmd/$1/*.c)) $(if $(LAZY),$B/lazy_load.o) $(COMMON) $(LIB)
+$B/bin/$1: $(patsubst %.c,$B/%.o,$(wildcard cmd/$1/*.c)) $(if $(LAZY),$(if $(filter mosaik-tdx,$1),,$B/lazy_load.o)) $(COMMON) $(LIB)
 	@mkdir -p $$(@D)
 	$(if $(V),,@echo "  link  $1")
 	$$(LINK) $$(PROGRAM_LDLIBS)
 endef
 $(foreach p,$(PROGRAMS),$(eval $(call PROGRAM_RULE,$p)))
+# Only this program links libtasn1, and it always needs GnuTLS.
+$B/bin/mosaik-tdx: PROGRAM_LDLIBS := $(LDLIBS)
 
 $(UNIT): %: %.o $B/libsim.a $(COMMON) $(LIB)
 	$(LINK) $(TEST_LDLIBS) $(LDLIBS)

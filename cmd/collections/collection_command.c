@@ -193,7 +193,7 @@ int collection_main(const struct collection_program *program, int argc, char **a
 		.subcommands = program->subcommands,
 		.scopes = collection_settings_scopes,
 		.notes = collection_help_notes,
-		.common = "network network-file peer tag identity ticket require-ticket bind no-local discover name timeout wait framing json null columns ready-fd quiet verbose stats",
+		.common = "network network-file peer tag identity ticket raw-ticket require-ticket bind no-local discover name timeout wait framing json null columns ready-fd quiet verbose stats",
 		.framings = "lines null json",
 	};
 	static char min_version[] = "--min-version";

@@ -26,7 +26,7 @@ static const struct subcommand subcommands[] = {
 
 static const struct scope scopes[] = {
 	{"json columns", "list"},
-	{"key ticket require-ticket", "save restore"},
+	{"key ticket raw-ticket require-ticket", "save restore"},
 	{"force", "save"},
 	{"all id saved-id", "restore"},
 	{.options = NULL},
@@ -66,7 +66,7 @@ const struct command command = {
 	.subcommands = subcommands,
 	.scopes = scopes,
 	.notes = notes,
-	.common = "network network-file peer identity ticket require-ticket bind no-local discover timeout wait "
+	.common = "network network-file peer identity ticket raw-ticket require-ticket bind no-local discover timeout wait "
 		  "json columns quiet verbose",
 	.network_optional = true,
 };

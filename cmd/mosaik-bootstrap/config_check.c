@@ -312,6 +312,8 @@ void config_check_words(const char *path, struct word_list *words, enum config_o
 		check_readable(&checker, "identity", settings.common.identity_path, "key");
 		for (size_t i = 0; i < settings.common.tickets.count; i++)
 			check_readable(&checker, "ticket", settings.common.tickets.text[i], "ticket");
+		for (size_t i = 0; i < settings.common.raw_tickets.count; i++)
+			check_readable(&checker, "raw-ticket", settings.common.raw_tickets.text[i], "ticket");
 	}
 	check_values(&checker, &settings);
 	options_free(&command, &settings);

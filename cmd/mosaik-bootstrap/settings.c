@@ -60,7 +60,7 @@ const struct command command = {
 	.usage = "--network-file FILE | -n NAME [options]",
 	.examples = examples,
 	.options = rows,
-	.common = "network network-file peer tag ticket identity bind no-local discover no-names name timeout quiet verbose ready-fd stats",
+	.common = "network network-file peer tag ticket raw-ticket identity bind no-local discover no-names name timeout quiet verbose ready-fd stats",
 	.environment_prefix = "MOSAIK_BOOTSTRAP_",
 	.check = check,
 };

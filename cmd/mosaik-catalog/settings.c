@@ -109,7 +109,7 @@ const struct command command = {
 	.subcommands = subcommands,
 	.scopes = scopes,
 	.notes = notes,
-	.common = "network network-file peer ticket identity bind no-local discover no-names name timeout wait json columns ready-fd quiet verbose stats",
+	.common = "network network-file peer ticket raw-ticket identity bind no-local discover no-names name timeout wait json columns ready-fd quiet verbose stats",
 	.network_optional = true,   /* `id` needs none */
 	.check = check,
 };

@@ -142,7 +142,7 @@ const struct command command = {
 	.subcommands = subcommands,
 	.scopes = scopes,
 	.notes = notes,
-	.common = "network network-file peer tag identity ticket require-ticket bind no-local discover name timeout wait framing json null columns ready-fd quiet verbose stats",
+	.common = "network network-file peer tag identity ticket raw-ticket require-ticket bind no-local discover name timeout wait framing json null columns ready-fd quiet verbose stats",
 	.framing_of_input = true,
 	.check = check,
 };

@@ -204,6 +204,6 @@ const struct command command = {
 	.usage = "-n NETWORK [options] STREAM",
 	.examples = examples,
 	.options = rows,
-	.common = "network network-file peer tag ticket identity bind no-local discover no-names name timeout wait framing null json quiet verbose ready-fd stats",
+	.common = "network network-file peer tag ticket raw-ticket identity bind no-local discover no-names name timeout wait framing null json quiet verbose ready-fd stats",
 	.check = check,
 };

@@ -21,6 +21,7 @@ static const struct subcommand subcommands[] = {
 	{"backup", "VERB FILE", "save and restore collections"},
 	{"node", "SUBCOMMAND", "drain this host, or remove a dead one"},
 	{"key", "SUBCOMMAND", "generate network secrets, node keys and tickets"},
+	{"tdx", "SUBCOMMAND", "make and verify Intel TDX attestation tickets"},
 	{"version", "", "print the version"},
 	{"help", "[COMMAND [VERB]]", "print a summary of COMMAND, or of one verb"},
 	{.name = NULL}

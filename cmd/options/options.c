@@ -48,6 +48,8 @@ static const struct option_row common_rows[] = {
 	{'b', "bind", OPTION_TEXT, FIELD(bind_text, const char *), "ADDR", "MOSAIK_BIND", "listen on this UDP address"},
 	{0, "ticket", OPTION_TEXTS, FIELD(tickets, struct texts), "FILE", "MOSAIK_TICKET",
 		"present the ticket in FILE to peers"},
+	{0, "raw-ticket", OPTION_TEXTS, FIELD(raw_tickets, struct texts), "FILE", "MOSAIK_RAW_TICKET",
+		"present FILE as a ticket that is not a JWT"},
 	{0, "require-ticket", OPTION_TEXTS, FIELD(rules, struct texts), "RULE", NULL,
 		"accept only peers with a ticket that meets RULE"},
 	{0, "network-file", OPTION_TEXT, FIELD(network_file, const char *), "FILE", "MOSAIK_NETWORK_FILE",

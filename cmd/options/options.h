@@ -65,6 +65,7 @@ struct common {
 	const char *identity_path;   /* -i */
 	const char *bind_text;       /* -b; NULL: the program's default */
 	struct texts tickets;        /* --ticket */
+	struct texts raw_tickets;    /* --raw-ticket */
 	struct texts rules;          /* --require-ticket of a store or group: see rule_policy */
 	bool no_local;
 	const char *discover;        /* "mdns", "dht", both with a comma, or "none"; NULL: as "none" */

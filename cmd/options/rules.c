@@ -10,6 +10,7 @@
 
 #include "base/memory.h"
 #include "cmd/options/exit.h"
+#include "cmd/options/validator_rule.h"
 #include "keys/key.h"
 #include "keys/key_list.h"
 #include "runtime/issuer_keys.h"
@@ -171,6 +172,11 @@ static struct ticket_rule *ticket_of(char *text)
 	struct jwt_rule jwt = {.algorithm = JWT_EDDSA};
 
 	split_ticket(text, &parts);
+	if (validator_rule_is(parts.key)) {
+		if (parts.issuer || parts.audience || parts.leeway)
+			usage_error("--require-ticket: iss=, aud= and leeway= apply to JWT rules, and not to '%s'", parts.key);
+		return validator_rule_new(parts.key, parts.name);
+	}
 	jwt.issuer = parts.issuer;
 	jwt.audience = parts.audience;
 	if (parts.leeway && (options_duration(parts.leeway, &jwt.leeway) != OK || jwt.leeway == MSEC_NEVER))

@@ -43,9 +43,15 @@ static struct bearer *read_tickets(const struct common *common)
 	const char *path;
 	enum error error;
 
-	if (common->tickets.count == 0)
+	if (common->tickets.count + common->raw_tickets.count == 0)
 		return NULL;
 	error = bearer_open(common->tickets.text, common->tickets.count, &bearer, &path);
+	for (size_t i = 0; error == OK && i < common->raw_tickets.count; i++) {
+		path = common->raw_tickets.text[i];
+		error = bearer_add_raw(bearer, path);
+		if (error == ERROR_BAD_TEXT)
+			fail(EXIT_CONFIG, "ticket", NULL, "ticket file '%s' is empty", path);
+	}
 	if (error == ERROR_FULL)
 		usage_error("--ticket: a node can present at most %d tickets; '%s' is one too many", CARD_TICKETS_MAX, path);
 	if (error == ERROR_SYSTEM)
@@ -53,7 +59,7 @@ static struct bearer *read_tickets(const struct common *common)
 	if (error == ERROR_FRAME_TOO_LARGE)
 		fail(EXIT_CONFIG, "ticket", NULL, "'%s' is too large: a ticket has at most %u bytes", path, ENTRY_TICKET_MAX);
 	if (error != OK)
-		fail(EXIT_CONFIG, "ticket", NULL, "'%s' does not contain a ticket (JWT)", path);
+		fail(EXIT_CONFIG, "ticket", NULL, "'%s' does not contain a ticket (JWT); for another format, use --raw-ticket", path);
 	return bearer;
 }
 

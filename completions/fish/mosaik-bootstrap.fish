@@ -25,6 +25,7 @@ complete -c mosaik-bootstrap -l relay -x -d 'relay up to this many bytes per sec
 complete -c mosaik-bootstrap -l no-relay -d 'do not relay traffic between other nodes'
 complete -c mosaik-bootstrap -l purge-after -x -d 'remove nodes that are silent for this long'
 complete -c mosaik-bootstrap -l ticket -r -F -d 'present this ticket'
+complete -c mosaik-bootstrap -l raw-ticket -r -F -d 'present this ticket, which is not a JWT'
 complete -c mosaik-bootstrap -l serve -x -d 'run replicas of these stores'
 complete -c mosaik-bootstrap -l data -r -F -d 'store the key and the replicas in this directory'
 complete -c mosaik-bootstrap -l stdio -d 'run as the remote end of an exec peer'

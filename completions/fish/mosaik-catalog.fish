@@ -53,3 +53,4 @@ complete -c mosaik-catalog -n '__fish_seen_subcommand_from id' -a 'network tag s
 complete -c mosaik-catalog -n '__fish_seen_subcommand_from explain' -a 'stream tag group' -d kind
 complete -c mosaik-catalog -n '__fish_seen_subcommand_from consumers backlog' -a '(__mosaik_names streams)' -d stream
 complete -c mosaik-catalog -l ticket -r -F -d 'present this ticket'
+complete -c mosaik-catalog -l raw-ticket -r -F -d 'present this ticket, which is not a JWT'

@@ -41,4 +41,5 @@ complete -c mosaik-consume -s P -l parallel -x -d 'run up to N commands at a tim
 complete -c mosaik-consume -l strict -d 'exit with status 65 if a record is missed'
 complete -c mosaik-consume -a '(__mosaik_names streams)' -d stream
 complete -c mosaik-consume -l ticket -r -F -d 'present this ticket'
+complete -c mosaik-consume -l raw-ticket -r -F -d 'present this ticket, which is not a JWT'
 complete -c mosaik-consume -l require-ticket -r -F -d 'read only from producers with a ticket signed by this key'

@@ -49,4 +49,5 @@ complete -c mosaik-produce -l retry -x -d 'mark a record as failed after N attem
 complete -c mosaik-produce -l linger -x -d 'wait this long for the last acknowledgements'
 complete -c mosaik-produce -a '(__mosaik_names streams)' -d stream
 complete -c mosaik-produce -l ticket -r -F -d 'present this ticket'
+complete -c mosaik-produce -l raw-ticket -r -F -d 'present this ticket, which is not a JWT'
 complete -c mosaik-produce -l require-ticket -r -F -d 'refuse consumers without a ticket signed by this key'

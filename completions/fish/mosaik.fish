@@ -13,9 +13,10 @@ complete -c mosaik -n __fish_use_subcommand -a catalog -d 'list nodes, streams a
 complete -c mosaik -n __fish_use_subcommand -a backup -d 'save and restore collections'
 complete -c mosaik -n __fish_use_subcommand -a node -d 'drain this host, or remove a dead one'
 complete -c mosaik -n __fish_use_subcommand -a key -d 'generate network secrets, node keys and tickets'
+complete -c mosaik -n __fish_use_subcommand -a tdx -d 'make and verify Intel TDX attestation tickets'
 complete -c mosaik -n __fish_use_subcommand -a version -d 'print the version'
 complete -c mosaik -n __fish_use_subcommand -a help -d 'print a summary of a command'
-complete -c mosaik -n '__fish_seen_subcommand_from help' -a 'bootstrap produce consume group map vec set cell once pqueue status catalog backup node key'
+complete -c mosaik -n '__fish_seen_subcommand_from help' -a 'bootstrap produce consume group map vec set cell once pqueue status catalog backup node key tdx'
 
 # mosaik produce ... completes as mosaik-produce ... does.
 function __mosaik_delegate

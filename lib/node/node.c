@@ -36,7 +36,7 @@ struct node *node_new(const struct node_options *options, msec now, msec wall)
 {
 	struct node *node = memory_new(sizeof *node);
 	/* Who knows the id of a network is in it, so entries, which others keep and show, name the network by another one. */
-	struct id network = id_derive(&options->network, bytes_of_text("entry"));
+	struct id network = node_public_network(&options->network);
 	struct rng rng;
 
 	rng_init(&rng, options->seed);
@@ -324,6 +324,25 @@ bool node_add_ticket(struct node *node, msec now, struct bytes token)
 void node_remove_ticket(struct node *node, msec now, struct bytes token)
 {
 	ticket_remove(announce_card(node->announce), token);
+	node_tickets_changed(node, now);
+}
+
+bool node_add_raw_ticket(struct node *node, msec now, struct bytes data)
+{
+	struct id id = ticket_id(TICKET_RAW, data);
+	struct blob *copy = blob_copy(data);
+	bool added = card_set_ticket(announce_card(node->announce), &id, copy);
+
+	blob_drop(copy);
+	node_tickets_changed(node, now);
+	return added;
+}
+
+void node_remove_raw_ticket(struct node *node, msec now, struct bytes data)
+{
+	struct id id = ticket_id(TICKET_RAW, data);
+
+	card_set_ticket(announce_card(node->announce), &id, NULL);
 	node_tickets_changed(node, now);
 }
 

@@ -72,6 +72,14 @@ void node_add_tag(struct node *node, msec now, const char *tag);
 /* Adds a JWT of ours (ticket.h), for the rules of other nodes. false: too large, or CARD_TICKETS_MAX are there. */
 MUST_CHECK bool node_add_ticket(struct node *node, msec now, struct bytes token);
 void node_remove_ticket(struct node *node, msec now, struct bytes token);
+/* The same for a ticket that is not a JWT. */
+MUST_CHECK bool node_add_raw_ticket(struct node *node, msec now, struct bytes data);
+void node_remove_raw_ticket(struct node *node, msec now, struct bytes data);
+/* The id that entries and tickets name a network by. It does not reveal the network secret. */
+static inline struct id node_public_network(const struct id *network)
+{
+	return id_derive(network, bytes_of_text("entry"));
+}
 /* Judges every peer again, because a rule has other keys now, or a validator has delivered a result. */
 void node_rules_changed(struct node *node, msec now);
 

@@ -140,6 +140,10 @@ static void tell_consumer(struct node *node, msec now, struct node_consumer *con
 
 	if (!departed && id_set_has(&card->streams, &consumer->stream))
 		verdict = judge_producer(node, now, consumer, &card->peer);
+	told = id_table_get(&consumer->told, &card->peer);
+	/* While a renewed ticket is validated, the previous one counts until it expires. */
+	if (verdict.is_pending && told && told->start == card->version.start && has_time_left(node, now, consumer, told))
+		return;
 	if (!verdict.allowed) {
 		producer_left(node, now, consumer, &card->peer);
 		return;

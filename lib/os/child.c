@@ -110,6 +110,14 @@ static int input_of(const struct bytes *input)
 	return fd;
 }
 
+/* CLOSE_RANGE_CLOEXEC needs Linux 5.11. On older kernels, the descriptors that shells and service managers pass are covered. */
+static void close_others_on_exec(void)
+{
+	if (close_range(STDERR_FILENO + 1, ~0u, CLOSE_RANGE_CLOEXEC) != 0)
+		for (int fd = STDERR_FILENO + 1; fd < FD_SETSIZE; fd++)
+			(void)fcntl(fd, F_SETFD, FD_CLOEXEC);
+}
+
 _Noreturn static void become(const struct child_options *options, pid_t parent, struct ends ends, int failure)
 {
 	static const int number[] = {SIGINT, SIGTERM, SIGUSR1, SIGPIPE, SIGXFSZ, SIGCHLD, SIGHUP};
@@ -128,8 +136,10 @@ _Noreturn static void become(const struct child_options *options, pid_t parent, 
 	prctl(PR_SET_PDEATHSIG, SIGTERM);
 	if (getppid() != parent)
 		_exit(128 + SIGTERM);   /* the parent died before we asked for its death signal */
+	if (options->environment)
+		close_others_on_exec();
 	if ((ends.input < 0 || dup2(ends.input, STDIN_FILENO) >= 0) && (ends.output < 0 || dup2(ends.output, STDOUT_FILENO) >= 0))
-		execvp(options->argv[0], options->argv);
+		execvpe(options->argv[0], options->argv, options->environment ? options->environment : environ);
 	saved = errno;
 	(void)!write(failure, &saved, sizeof saved);
 	_exit(127);
@@ -205,20 +215,20 @@ static bool open_answer(const struct child_options *options, struct ends *ends)
 /* Opens the command's ends, and ours in options->pipes. On false, errno says why. */
 static bool open_ends(const struct child_options *options, struct ends *ends)
 {
-	int in[2], out[2];
+	int in[2] = {-1, -1}, out[2];
 
 	*ends = (struct ends){-1, -1};
 	if (options->input && options->output)
 		return open_answer(options, ends);
-	if (options->input)
+	if (options->input && !options->pipes)
 		return (ends->input = input_of(options->input)) >= 0;
 	if (!options->pipes)
 		return true;
-	if (pipe2(in, O_CLOEXEC) != 0)
+	if (options->input ? (in[0] = input_of(options->input)) < 0 : pipe2(in, O_CLOEXEC) != 0)
 		return false;
 	if (pipe2(out, O_CLOEXEC) != 0) {
 		close(in[0]);
-		close(in[1]);
+		close_end(in[1]);
 		return false;
 	}
 	*ends = (struct ends){in[0], out[1]};
@@ -251,7 +261,7 @@ enum error child_start(struct uv_loop_s *loop, const struct child_options *optio
 		if (options->output)
 			close(*options->output);
 		if (options->pipes) {
-			close(options->pipes[0]);
+			close_end(options->pipes[0]);
 			close(options->pipes[1]);
 		}
 		if (was_in_front)

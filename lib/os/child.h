@@ -23,6 +23,8 @@ struct child_options {
 	const struct bytes *input;    /* for its stdin; NULL: it has our stdin, and the terminal if we have it */
 	int *output;                  /* with input; NULL: our stdout. Filled in: a file in memory that has its stdout; the caller's */
 	int *pipes;                   /* [2]; NULL: none. Filled in: write end to its stdin, read end of its stdout; the caller's */
+	                              /* With input, only stdout is a pipe, and pipes[0] is -1. */
+	char *const *environment;     /* NULL: ours. Otherwise it also inherits no file descriptor above stderr */
 };
 
 /*

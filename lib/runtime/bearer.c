@@ -18,6 +18,7 @@
 
 struct file {
 	char *path;
+	bool is_raw;
 	struct stat seen;            /* when it was last read; zero: there was no file */
 	bool was_missing;            /* at the last look */
 	struct buffer token;         /* empty: none */
@@ -43,7 +44,10 @@ static enum error read_token(struct file *file)
 	struct buffer text = {0};
 	enum error error = key_read_file(file->path, false, FILE_MAX, &text);
 
-	if (error == OK) {
+	if (error == OK && file->is_raw) {
+		if (text.size == 0 || text.size > ENTRY_TICKET_MAX)
+			error = text.size == 0 ? ERROR_BAD_TEXT : ERROR_FULL;
+	} else if (error == OK) {
 		struct bytes line = without_quotes(one_line(text.data, text.size));
 
 		buffer_drop_front(&text, (size_t)(line.data - text.data));
@@ -63,6 +67,20 @@ static enum error read_token(struct file *file)
 	return error == ERROR_FULL ? ERROR_FRAME_TOO_LARGE : error;
 }
 
+static enum error add_file(struct bearer *bearer, const char *path, bool is_raw)
+{
+	struct file *file = &bearer->file[bearer->count++];
+
+	file->path = memory_copy_text(path);
+	file->is_raw = is_raw;
+	return stat(path, &file->seen) == 0 ? read_token(file) : ERROR_SYSTEM;
+}
+
+enum error bearer_add_raw(struct bearer *bearer, const char *path)
+{
+	return bearer->count < CARD_TICKETS_MAX ? add_file(bearer, path, true) : ERROR_FULL;
+}
+
 enum error bearer_open(char *const *path, size_t count, struct bearer **out, const char **what)
 {
 	struct bearer *bearer;
@@ -74,11 +92,8 @@ enum error bearer_open(char *const *path, size_t count, struct bearer **out, con
 	}
 	bearer = memory_new(sizeof *bearer);
 	for (size_t i = 0; error == OK && i < count; i++) {
-		struct file *file = &bearer->file[bearer->count++];
-
 		*what = path[i];
-		file->path = memory_copy_text(path[i]);
-		error = stat(path[i], &file->seen) == 0 ? read_token(file) : ERROR_SYSTEM;
+		error = add_file(bearer, path[i], false);
 	}
 	if (error == OK) {
 		*out = bearer;
@@ -154,14 +169,15 @@ void bearer_refresh(struct bearer *bearer, struct node *node, msec now, const st
 	 */
 	for (size_t i = 0; i < bearer->count; i++)
 		if (bearer->file[i].presented.size > 0)
-			node_remove_ticket(node, now, buffer_bytes(&bearer->file[i].presented));
+			(bearer->file[i].is_raw ? node_remove_raw_ticket : node_remove_ticket)(node, now,
+				buffer_bytes(&bearer->file[i].presented));
 	for (size_t i = 0; i < bearer->count; i++) {
 		struct file *file = &bearer->file[i];
 
 		buffer_clear(&file->presented);
 		buffer_append(&file->presented, buffer_bytes(&file->token));
 		if (file->token.size > 0) {
-			bool added = node_add_ticket(node, now, buffer_bytes(&file->token));
+			bool added = (file->is_raw ? node_add_raw_ticket : node_add_ticket)(node, now, buffer_bytes(&file->token));
 
 			ASSERT(added);
 		}

@@ -19,6 +19,8 @@ struct bearer;
  * ERROR_FRAME_TOO_LARGE: it holds more than ENTRY_TICKET_MAX bytes.
  */
 MUST_CHECK enum error bearer_open(char *const *path, size_t count, struct bearer **out, const char **what);
+/* Adds a file whose bytes are the ticket. An empty file holds none. Errors as above, after which only bearer_close may follow. */
+MUST_CHECK enum error bearer_add_raw(struct bearer *bearer, const char *path);
 void bearer_close(struct bearer *bearer);   /* NULL is fine */
 
 /* Returns the n-th ticket, borrowed until the next refresh; empty if there is none. */

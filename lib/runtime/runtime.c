@@ -25,6 +25,7 @@
 #include "local/arbiter.h"
 #include "runtime/bearer.h"
 #include "runtime/issuer_keys.h"
+#include "runtime/validators.h"
 #include "os/allocator.h"
 #include "os/netmon.h"
 #include "locate/dht_loop.h"
@@ -276,6 +277,18 @@ static void refresh_tickets(struct runtime *runtime, msec now)
 		node_rules_changed(runtime->node, now);
 }
 
+static void run_validators(struct runtime *runtime, msec now)
+{
+	struct validators_turn turn = {.loop = &runtime->loop, .now = now, .log = &runtime->log};
+
+	if (!validators_any())
+		return;
+	turn.network = node_public_network(&runtime->options.network);
+	turn.wall = runtime_wall(runtime);
+	if (validators_run(&turn))
+		node_rules_changed(runtime->node, now);
+}
+
 static void keep_house(struct runtime *runtime, msec now)
 {
 	if (now < runtime->housekeeping_due || runtime->options.guest)
@@ -312,6 +325,7 @@ static void arm(struct runtime *runtime, msec now)
 		due = msec_min(due, runtime->housekeeping_due);
 	if (runtime->options.bearer || issuer_keys_any())
 		due = msec_min(due, runtime->tickets_due);
+	due = msec_min(due, validators_deadline(now));
 	due = msec_min(due, runtime_ask_deadline(runtime));
 	if (runtime->leaving)
 		due = msec_min(due, runtime->leave_by);
@@ -394,6 +408,7 @@ static void on_turn(uv_prepare_t *prepare)
 	node_set_wall(runtime->node, now, runtime_wall(runtime));
 	review_relays(runtime, now);
 	refresh_tickets(runtime, now);
+	run_validators(runtime, now);
 	keep_house(runtime, now);
 	for (int round = 0; round < ROUNDS_A_TURN && moved && !runtime->shut; round++)
 		moved = take_round(runtime, now);
@@ -570,6 +585,7 @@ void runtime_close(struct runtime *runtime)
 	netmon_close(runtime->netmon);
 	mdns_close(runtime->mdns);
 	dht_loop_close(runtime->dht);
+	validators_stop();
 	orphans_close(runtime->orphans);
 	uv_close((uv_handle_t *)&runtime->prepare, NULL);
 	uv_close((uv_handle_t *)&runtime->idle, NULL);

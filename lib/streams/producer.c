@@ -16,6 +16,8 @@
 #include "base/memory.h"
 #include "wire/limits.h"
 
+#define HOLD_MAX 10000   /* msec; a consumer whose link is closed then tries again */
+
 static void log_peer(const struct producer *producer, msec now, const char *event, const struct stream_link *link,
 	enum error reason)
 {
@@ -373,6 +375,9 @@ static void judge_link(struct producer *producer, msec now, struct stream_link *
 	struct outbox *out)
 {
 	ASSERT(link->role == LINK_WAITING || link->role == LINK_SUBSCRIBER);
+	/* While a renewed ticket is validated, the previous one counts until its timer fires. */
+	if (verdict->is_pending && stream_timer_is_set(&link->timer))
+		return;
 	if (verdict->allowed) {
 		stream_timer_set(producer->streams, &link->timer, verdict->until);
 	} else if (link->role == LINK_WAITING) {
@@ -394,11 +399,41 @@ static bool has_links_of(const struct producer *producer, const struct id *peer)
 	return false;
 }
 
+/* Delays the answer to a new subscriber until its ticket has been validated. The criteria are taken. */
+static void hold(struct producer *producer, msec now, struct stream_link *link, const struct wish *wish)
+{
+	link->is_held = true;
+	link->held_for = producer->options.stream;
+	link->wish = *wish;
+	producer->has_held = true;
+	stream_timer_set(producer->streams, &link->timer, now + HOLD_MAX);
+}
+
+static void judge_held(struct producer *producer, msec now, const struct id *peer, struct outbox *out)
+{
+	struct streams *streams = producer->streams;
+
+	for (size_t i = 0; producer->has_held && i < streams->links.count; i++) {
+		struct stream_link *link = streams->links.slot[i].value;
+		struct wish wish;
+
+		if (!link->is_held || !id_equal(&link->peer, peer) || !id_equal(&link->held_for, &producer->options.stream) ||
+			peer_rule_judge(&producer->options.accept, now, streams->catalog, peer).is_pending)
+			continue;
+		wish = link->wish;
+		link->is_held = false;
+		link->wish.criteria = NULL;
+		stream_timer_set(streams, &link->timer, MSEC_NEVER);
+		producer_accept(producer, now, link, &wish, out);
+	}
+}
+
 void producer_judge(struct streams *streams, msec now, struct producer *producer, const struct id *peer,
 	struct outbox *out)
 {
 	struct peer_verdict verdict;
 
+	judge_held(producer, now, peer, out);
 	/* This comes first, so that a peer that wants nothing of us cannot make us verify its tickets. */
 	if (!has_links_of(producer, peer))
 		return;
@@ -423,6 +458,7 @@ void producer_judge_link(struct stream_link *link, msec now, struct outbox *out)
 {
 	struct producer *producer = link->role == LINK_WAITING ? link->waits_for : link->subscription->producer;
 
+	stream_timer_set(producer->streams, &link->timer, MSEC_NEVER);
 	producer_judge(producer->streams, now, producer, &link->peer, out);
 }
 
@@ -468,6 +504,10 @@ void producer_accept(struct producer *producer, msec now, struct stream_link *li
 	enum error refusal = OK;
 
 	ASSERT(link->role == LINK_GUEST);
+	if (verdict.is_pending) {
+		hold(producer, now, link, wish);
+		return;
+	}
 	if (verdict.allowed && producer_seek(producer, now, link, wish))
 		return;
 	if (verdict.allowed && wish->remembers)

@@ -55,9 +55,19 @@ struct stream_link *streams_add_link(struct streams *streams, link_id id, const 
 	return link;
 }
 
+static void stop_holding(struct stream_link *link)
+{
+	if (!link->is_held)
+		return;
+	link->is_held = false;
+	criteria_free(link->wish.criteria);
+	link->wish.criteria = NULL;
+}
+
 void streams_close_link(struct streams *streams, struct stream_link *link, enum error reason, struct outbox *out)
 {
 	ASSERT(link->role != LINK_CLOSED);
+	stop_holding(link);
 	if (link->seeks != NULL)
 		producer_stop_seeking(link);
 	stream_timer_set(streams, &link->timer, MSEC_NEVER);
@@ -68,8 +78,14 @@ void streams_close_link(struct streams *streams, struct stream_link *link, enum 
 void streams_refuse_link(struct streams *streams, msec now, struct stream_link *link, const struct peer_lack *lack,
 	struct outbox *out)
 {
-	struct blob *refused = stream_wire_refused(lack);
+	const struct catalog_peer *known = streams->catalog != NULL ? catalog_find(streams->catalog, &link->peer) : NULL;
+	struct peer_lack told = *lack;
+	struct blob *refused;
 
+	/* Older versions reject the faults of validators as malformed. */
+	if (told.fault > JWT_EXPIRED && (known == NULL || !(known->entry->card.skills & SKILL_TICKETS)))
+		told.fault = JWT_BAD_SIGNATURE;
+	refused = stream_wire_refused(&told);
 	/* Closing with a reason overtakes what was sent, so we close when REFUSED is acknowledged. */
 	link->role = LINK_REFUSED;
 	link->early += blob_size(refused);
@@ -129,7 +145,7 @@ static enum error receive_from_guest(struct streams *streams, msec now, struct s
 	wish.name = message->name;
 	wish.room = message->room;
 	wish.answers = message->answers;
-	if (link->seeks != NULL)
+	if (link->seeks != NULL || link->is_held)
 		return ERROR_MALFORMED;
 	if (message->kind == STREAM_SINCE && link->wish.from.kind == ORIGIN_USUAL) {
 		link->wish.from = message->from;
@@ -205,6 +221,7 @@ static void unlinked(void *self, msec now, link_id id, enum error reason, struct
 	} else if (link->role == LINK_SOURCE) {
 		source_unlinked(link->source, now, reason);
 	}
+	stop_holding(link);
 	ASSERT(link->subscription == NULL && link->source == NULL);
 	stream_timer_set(streams, &link->timer, MSEC_NEVER);
 	number_table_remove(&streams->links, id);
@@ -339,6 +356,8 @@ void streams_free(struct streams *streams)
 		producer_drop(streams->producers.slot[i].value);
 	while (!list_is_empty(&streams->consumers))
 		consumer_drop(LIST_OF(streams->consumers.next, struct consumer, place));
+	for (size_t i = 0; i < streams->links.count; i++)
+		stop_holding(streams->links.slot[i].value);
 	heap_fini(&streams->timers);   /* before the guests whose timers are in it */
 	facts_fini(&streams->facts);
 	stamp_drop(&streams->lent);

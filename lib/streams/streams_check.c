@@ -14,7 +14,8 @@ static void check_link(const struct stream_link *link, link_id key)
 	ASSERT((link->role == LINK_SUBSCRIBER) == (link->subscription != NULL));
 	ASSERT((link->role == LINK_SOURCE) == (link->source != NULL));
 	ASSERT((link->role == LINK_WAITING) == (link->waits_for != NULL));
-	ASSERT(link->wish.criteria == NULL || link->role == LINK_WAITING || link->seeks != NULL);
+	ASSERT(link->wish.criteria == NULL || link->role == LINK_WAITING || link->seeks != NULL || link->is_held);
+	ASSERT(!link->is_held || link->role == LINK_GUEST);
 	ASSERT(link->seeks == NULL || link->role == LINK_GUEST);
 	ASSERT((link->role != LINK_GUEST && link->role != LINK_REFUSED) || stream_timer_is_set(&link->timer));
 	ASSERT((link->role != LINK_SOURCE && link->role != LINK_CLOSED) || !stream_timer_is_set(&link->timer));

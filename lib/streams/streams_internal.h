@@ -76,6 +76,8 @@ struct stream_link {
 	struct list place;                     /* WAITING: in waits_for->waiting */
 	struct wish wish;                      /* WAITING; GUEST: what SINCE and INTRO said, or all while it */
 	struct producer *seeks;                /* GUEST: waits until the owner of this one has found where it begins */
+	bool is_held;                          /* GUEST: its wish waits for a validator of the producer of `held_for` */
+	struct id held_for;
 	size_t early;                          /* bytes sent while WAITING or REFUSED, and not acknowledged: no subscription's */
 	struct subscription *subscription;     /* SUBSCRIBER */
 	struct source *source;                 /* SOURCE */
@@ -146,6 +148,7 @@ struct producer {
 	struct number_table subscriptions;     /* struct subscription, by link */
 	struct list waiting;                   /* struct stream_link, the longest waiting first */
 	size_t waiting_count;
+	bool has_held;                         /* a link has waited for a validator */
 	uint64_t next;                         /* sequence of the next record */
 	struct ledger ledger;
 	struct delivery_counts counts;

@@ -40,6 +40,8 @@ const char *jwt_fault_text(enum jwt_fault fault)
 		[JWT_BAD_TIMES] = "has no valid expiry time",
 		[JWT_EARLY] = "is not valid yet",
 		[JWT_EXPIRED] = "has expired",
+		[JWT_REJECTED] = "was rejected by the validator",
+		[JWT_UNVALIDATED] = "could not be validated",
 		[JWT_FINE] = "is valid",
 	};
 

@@ -42,6 +42,8 @@ enum jwt_fault {
 	JWT_BAD_TIMES,                 /* no "exp", or times that are no numbers of seconds from 0 to 2^53 */
 	JWT_EARLY,
 	JWT_EXPIRED,
+	JWT_REJECTED,                  /* by a validator. Only peers with SKILL_TICKETS know this value and the next */
+	JWT_UNVALIDATED,               /* the validator failed, or is still running */
 	JWT_FINE
 };
 

@@ -85,8 +85,13 @@ struct peer_verdict peer_rule_judge(const struct peer_rule *rule, msec now, cons
 			is_named |= id_equal(&condition->id, peer);
 		} else if (condition->kind == PEER_HAS_TICKET) {
 			one = judge_ticket(condition, now, catalog, known);
-			if (!one.allowed)
+			if (!one.allowed && !one.is_pending)
 				return one;
+			/* A later condition may refuse the peer whatever the validator decides. */
+			if (one.is_pending) {
+				one.until = msec_min(verdict.until, one.until);
+				verdict = one;
+			}
 			verdict.until = msec_min(verdict.until, one.until);
 		} else if (!holds(condition, known)) {
 			return (struct peer_verdict){.until = MSEC_NEVER, .lacks = condition};

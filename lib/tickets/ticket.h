@@ -11,6 +11,7 @@
 #include "tickets/jwt.h"
 
 #define TICKET_JWT "mosaik.tickets.jwt.v1"   /* the class of JSON Web Tokens */
+#define TICKET_RAW "mosaik.tickets.raw.v1"   /* the class of tickets that only a validator reads */
 
 struct id ticket_id(const char *class, struct bytes data);   /* id_derive(BLAKE3(class), data) */
 

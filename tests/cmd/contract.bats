@@ -21,7 +21,7 @@ without_reader() {
 	background mosaik-map serve m -q --lan <>silence
 	mosaik-map put m a 1 -w "$(scaled 10)"
 	for words in "catalog peers" "catalog me" "catalog graph --dot" "catalog doctor" "catalog id tag x" "catalog -V" "catalog -h" \
-		"map get m a" "map ls m -j" "map put m a 1 --print-version" "map dump m" "map watch m --initial -c 1" "key gen" "bootstrap -h" "bootstrap -q -b 127.0.0.1:0"; do
+		"map get m a" "map ls m -j" "map put m a 1 --print-version" "map dump m" "map watch m --initial -c 1" "key gen" "tdx -h" "bootstrap -h" "bootstrap -q -b 127.0.0.1:0"; do
 		program=mosaik-${words%% *}
 		read -r -a arguments <<<"${words#* }"
 		exit_status=0
@@ -219,13 +219,13 @@ without_reader() {
 
 @test "an option that a subcommand does not take is refused, before anything is done" {
 	mosaik-key gen k >/dev/null
-	for words in "key gen new --expires 1h" "key pub k --iss me" "key pub k --aud you" "map clear m --prefix a" "map put m k v --absent" \
+	for words in "key gen new --expires 1h" "key pub k --iss me" "tdx show k --expires 1h" "key pub k --aud you" "map clear m --prefix a" "map put m k v --absent" \
 		"map get m k --print-version" "map put m k v --prefix k" "pqueue get q k --desc" "map get m k --expect 3" "map dump m --initial" \
 		"set add s a -L" "pqueue ls q --prefix a" "pqueue min q --max" "vec ls v -c 3" "group log g --try" "group propose g x --strong" \
 		"group join g --follow" "group leader g -o id" "group wait g --leader --expect 2" "catalog watch -t x" "catalog peers --dot" \
 		"catalog tags --stream s" "catalog doctor --initial" "catalog wait --peers 1 -o id"; do
 		read -r -a arguments <<<"$words"
-		[ "${arguments[0]}" = key ] || arguments+=(-w inf)
+		[[ ${arguments[0]} == @(key|tdx) ]] || arguments+=(-w inf)
 		run -64 "mosaik-${arguments[0]}" "${arguments[@]:1}" </dev/null
 		[[ ${lines[0]} == *"error[usage]: '${arguments[1]}'"*" does not accept --"* ]]
 	done

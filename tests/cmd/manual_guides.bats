@@ -3,6 +3,7 @@
 # tests/packages types the sh blocks of mosaik-operations(7).
 load helper
 load typist
+load tdx_guest
 
 teardown() { leave; teardown_network; }
 
@@ -128,6 +129,7 @@ has_conflict() {
 }
 
 @test "mosaik-security(7)" {
+	start_guest here
 	try "$man/mosaik-security.7.md"
 }
 

@@ -24,6 +24,7 @@ EXCUSED_IN_BOTH = {
     "--network-file": "another way to give --network",
     "--identity": "another way to give the key that --data stores",
     "--ticket": "access control acts before a subscription exists",
+    "--raw-ticket": "access control acts before a subscription exists",
     "--require-ticket": "access control acts before a subscription exists",
 }
 

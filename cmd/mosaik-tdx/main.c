@@ -1,0 +1,53 @@
+/*
+ * mosaik-tdx - makes, prints and verifies Intel TDX quotes. It is a separate program so that nodes parse no X.509 for it.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "cmd/mosaik-tdx/subcommands.h"
+#include "cmd/options/exit.h"
+#include "cmd/options/printed.h"
+#include "os/file.h"
+#include "tdx/tdx_quote.h"
+
+static void read_input(const char *path, struct buffer *out)
+{
+	bool is_stdin = !path || strcmp(path, "-") == 0;
+	int error;
+
+	if (!path && isatty(STDIN_FILENO))
+		usage_error("give the file of a ticket or quote, or pipe it to stdin");
+	error = is_stdin ? file_read(STDIN_FILENO, TDX_QUOTE_MAX, out) : file_read_path(path, TDX_QUOTE_MAX, out);
+	if (error != 0)
+		fail(EXIT_IO, "ticket", NULL, "cannot read '%s': %s", is_stdin ? "stdin" : path, strerror(error));
+}
+
+int main(int argc, char **argv)
+{
+	struct tdx_settings settings = settings_defaults;
+	int first = options_parse(&command, argc, argv, &settings), count = argc - first - 1, status;
+	const char *word = options_subcommand(&command, &settings.common, first < argc ? argv[first] : NULL)->name;
+	char **operand = argv + first + 1;
+	bool is_verify = strcmp(word, "verify") == 0;
+	struct buffer input = {0};
+
+	if (count > 1 + is_verify)
+		usage_error("unexpected operand '%s'", operand[1 + is_verify]);
+	if (strcmp(word, "show") == 0) {
+		read_input(count > 0 ? operand[0] : NULL, &input);
+		status = show_run(buffer_bytes(&input));
+	} else if (count == 0) {
+		usage_error("%s needs %s", word, is_verify ? "a policy file" : "a peer id");
+	} else if (is_verify) {
+		read_input(count > 1 ? operand[1] : NULL, &input);
+		status = verify_run(&settings, operand[0], buffer_bytes(&input));
+	} else {
+		status = quote_run(&settings, operand[0]);
+	}
+	if (fflush(stdout) != 0 || ferror(stdout))
+		fail(EXIT_IO, "stdout", NULL, "cannot write to stdout: %s", strerror(errno));
+	buffer_fini(&input);
+	options_free(&command, &settings);
+	return printed_whole(status);
+}

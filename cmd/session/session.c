@@ -18,6 +18,8 @@
 #include "runtime/bearer.h"
 #include "keys/key.h"
 
+#define LEAVE_WITHIN_MAX 8000   /* msec */
+
 static const char *const bind_hints[] = {"the port is in use: choose another with -b HOST:PORT, or any free port with -b HOST:0", NULL};
 
 static void load_identity(struct session *session, const char *path)
@@ -114,11 +116,19 @@ static void warn_of_own_name(const struct session *session)
 		"and check /etc/hosts; retrying", session->common->network_text, peers->text[0]);
 }
 
+/* On a slow path, a lost final acknowledgement would make the producer report a loss. A signal or a failure does not wait. */
+static msec leave_within(const struct session *session)
+{
+	if (session->was_signalled || session->status != EXIT_YES)
+		return LEAVE_WITHIN;
+	return msec_max(LEAVE_WITHIN, msec_min(runtime_flush_time(session->runtime), LEAVE_WITHIN_MAX));
+}
+
 static void linger(struct session *session, msec now, bool takes_facts)
 {
 	session->is_lingering = session->linger.turn(session->linger.self, now, takes_facts);
 	if (!session->is_lingering)
-		runtime_leave(session->runtime, LEAVE_WITHIN);
+		runtime_leave(session->runtime, leave_within(session));
 }
 
 static void turn(void *self, msec now)
@@ -156,6 +166,7 @@ static void on_signal(void *self, int number)
 {
 	struct session *session = self;
 
+	session->was_signalled |= number != SIGUSR1;
 	if (session->program->signal)
 		session->program->signal(session->player, number);
 }
@@ -284,7 +295,7 @@ void session_leave(struct session *session, int status)
 	if (session->is_lingering)
 		linger(session, runtime_now(session->runtime), false);
 	else
-		runtime_leave(session->runtime, LEAVE_WITHIN);
+		runtime_leave(session->runtime, leave_within(session));
 }
 
 void session_leave_signal(struct session *session, int signal_number)

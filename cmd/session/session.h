@@ -35,6 +35,7 @@ struct session {
 	msec deadline;               /* -W; MSEC_NEVER: none */
 	msec stats_due;              /* --stats; MSEC_NEVER: none */
 	int status;                  /* what session_close returns */
+	bool was_signalled;
 	int died_of;                 /* signal to die of after everything is closed; 0: none */
 	struct address *told;        /* peers of -p that the user knows to be no way into the network */
 	size_t told_count;

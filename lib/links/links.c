@@ -276,6 +276,18 @@ bool links_busy(const struct links *links)
 	return false;
 }
 
+msec links_stream_probe_timeout(const struct links *links)
+{
+	msec longest = 0;
+
+	LIST_EACH(node, &links->connections) {
+		const struct connection *connection = LIST_OF(node, struct connection, node);
+		if (connection->proven && connection->quic && connection->protocol == PROTOCOL_STREAMS)
+			longest = msec_max(longest, (msec)(quic_probe_timeout(connection->quic) / NSEC_PER_MSEC));
+	}
+	return longest;
+}
+
 void links_shut(struct links *links)
 {
 	enum error reason = links->hello.size > 0 ? ERROR_GRACEFUL : OK;

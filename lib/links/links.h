@@ -130,6 +130,8 @@ uint64_t links_handshakes(const struct links *links);                  /* how ma
  * with us yet, over which we could say goodbye. A graceful exit waits until this is false.
  */
 bool links_busy(const struct links *links);
+/* The longest probe timeout (RFC 9002) of the connections that carry streams of records; 0 if there is none. */
+msec links_stream_probe_timeout(const struct links *links);
 
 /*
  * Closes every connection, with code 204 GracefulShutdown, or 200 for a guest. The caller has first waited for

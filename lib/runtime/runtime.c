@@ -640,6 +640,12 @@ void runtime_leave(struct runtime *runtime, msec within)
 	runtime_again(runtime);
 }
 
+/* The retransmissions leave after one and three probe timeouts. */
+msec runtime_flush_time(const struct runtime *runtime)
+{
+	return 4 * links_stream_probe_timeout(runtime->links);
+}
+
 void runtime_forget_signals(struct runtime *runtime)
 {
 	runtime->signals = 0;

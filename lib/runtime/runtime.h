@@ -105,6 +105,8 @@ void runtime_again(struct runtime *runtime);    /* another turn soon, without bl
  * the connections. Then runtime_run returns. The program's turn is not called any more.
  */
 void runtime_leave(struct runtime *runtime, msec within);
+/* How long the last message of a stream may need on the slowest path, if it is lost twice. */
+msec runtime_flush_time(const struct runtime *runtime);
 
 /*
  * From now on the program's signal() gets SIGPIPE as soon as nobody reads stdout any more, even if the program has

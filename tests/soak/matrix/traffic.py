@@ -4,6 +4,7 @@ import subprocess
 from collections.abc import Iterator
 
 from matrix.internet import ROUTER, Internet, enter, nft
+from matrix.oracle import Oracle
 
 MDNS_PORT = 5353
 RULES = """table inet traffic {
@@ -37,7 +38,8 @@ def destinations(namespace: str) -> Iterator[tuple[str, str, int]]:
 
 def violations(internet: Internet) -> list[str]:
     seen = {destination for namespace in routers(internet) for destination in destinations(namespace)}
-    if not seen:
+    oracle = Oracle(internet.cell, False)
+    if not seen and any(map(oracle.reaches_named_peer, internet.cell.hosts)):
         return ["no packet was recorded"]
     return [f"a {protocol} packet went to {address} port {port}, which is no node" for address, protocol, port in sorted(seen)
             if address not in internet.addresses or protocol != "udp" or port < 1024 or port == MDNS_PORT]

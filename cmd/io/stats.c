@@ -13,6 +13,7 @@
 #include "cmd/formats/jsontext.h"
 #include "cmd/io/foreground.h"
 #include "cmd/options/options.h"
+#include "os/log_queue.h"
 
 #define PROGRESS_EVERY 500    /* msec */
 #define MIB_SIZE (1024.0 * 1024.0)
@@ -93,7 +94,7 @@ void stats_print(struct stats *stats)
 		add(stats, "%s", stats->in_channels ? "}]}" : ",\"channels\":[]}");
 	add(stats, "\n");
 	options_tell_clear();
-	fwrite(stats->text.data, 1, stats->text.size, stderr);
+	log_queue_write(buffer_bytes(&stats->text), false);
 	buffer_fini(&stats->text);
 }
 

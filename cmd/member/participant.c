@@ -21,6 +21,7 @@
 #include "cmd/session/awaited.h"
 #include "cmd/options/group_name.h"
 #include "cmd/options/key_file.h"
+#include "cmd/options/notice.h"
 #include "cmd/session/session_stats.h"
 #include "cmd/options/shared_key.h"
 #include "groups/group_role.h"
@@ -168,6 +169,7 @@ static bool keeps_locks(const struct participant_options *options, const struct 
 static void begin(struct participant *participant, struct session *session, const struct participant_options *options)
 {
 	*participant = (struct participant){.session = session, .options = *options, .key_lock = -1};
+	notice_never_block();
 	participant->listed = memory_copy_text(options->listed);
 	participant->options.listed = participant->listed;
 }

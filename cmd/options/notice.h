@@ -6,6 +6,8 @@
 
 #include <stdbool.h>
 
+/* From now on, a stalled reader of stderr does not block this process; see os/log_queue.h. */
+void notice_never_block(void);
 /* Makes this process log notices, unless -q was given. Call it before any group is opened. */
 void notice_enable(void);
 bool notice_is_enabled(void);

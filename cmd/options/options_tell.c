@@ -18,6 +18,7 @@
 
 #include "cmd/options/exit.h"
 #include "cmd/options/notice.h"
+#include "os/log_queue.h"
 
 #define HINTS_MAX 4
 #define LINE_SIZE 4096
@@ -101,19 +102,32 @@ static void write_time(char out[STAMP_SIZE])
 		out[0] = '\0';
 }
 
+__attribute__((format(printf, 2, 3)))
+static void put_line(bool is_error, const char *format, ...)
+{
+	char line[VISIBLE_SIZE + LINE_SIZE];
+	va_list arguments;
+
+	va_start(arguments, format);
+	vsnprintf(line, sizeof line, format, arguments);
+	va_end(arguments);
+	log_queue_write(bytes_of_text(line), is_error);
+}
+
 /* Prints a line with one write, because other programs may use the same stderr. */
 __attribute__((format(printf, 2, 0)))
 static void say(const char *kind, const char *format, va_list arguments)
 {
 	char text[LINE_SIZE], visible[VISIBLE_SIZE], stamp[STAMP_SIZE] = "";
 	size_t size = speaker.place ? (size_t)snprintf(text, sizeof text, "%.*s: ", LINE_SIZE / 2, speaker.place) : 0;
+	bool is_error = strncmp(kind, "error", strlen("error")) == 0;
 
 	vsnprintf(text + size, sizeof text - size, format, arguments);
 	/* Scripts match errors from the start of the line. */
-	if (strncmp(kind, "error", strlen("error")) != 0)
+	if (!is_error)
 		write_time(stamp);
 	make_visible(text, visible);
-	dprintf(STDERR_FILENO, "%s%s: %s: %s\n", stamp, speaker_name(), kind, visible);
+	put_line(is_error, "%s%s: %s: %s\n", stamp, speaker_name(), kind, visible);
 }
 
 __attribute__((format(printf, 3, 0)))
@@ -126,7 +140,7 @@ static void tell(const char *slug, const char *const *hints, const char *format,
 	say(kind, format, arguments);
 	if (hints && (speaker.verbose || isatty(STDERR_FILENO)))
 		for (size_t i = 0; i < HINTS_MAX && hints[i]; i++)
-			fprintf(stderr, "  %s\n", hints[i]);
+			put_line(true, "  %s\n", hints[i]);
 }
 
 void fail(int status, const char *slug, const char *const *hints, const char *format, ...)
@@ -173,6 +187,20 @@ static bool is_journal(void)
 	return strcmp(stream, own) == 0;
 }
 
+static void describe_drops(uint64_t dropped, char *out, size_t size)
+{
+	char stamp[STAMP_SIZE];
+
+	write_time(stamp);
+	snprintf(out, size, "%s%s: warning: %llu log lines were dropped, because stderr was not read\n", stamp, speaker_name(),
+		(unsigned long long)dropped);
+}
+
+void notice_never_block(void)
+{
+	log_queue_start(describe_drops);
+}
+
 void notice_enable(void)
 {
 	speaker.has_notices = true;
@@ -208,9 +236,9 @@ void usage_error(const char *format, ...)
 	say(speaker.place && speaker.usage_status == EXIT_CONFIG ? "error[config]" : "error[usage]", format, arguments);
 	va_end(arguments);
 	if (speaker.place) {
-		fputs("try: man mosaik.conf\n", stderr);
+		put_line(true, "try: man mosaik.conf\n");
 		exit(speaker.usage_status);
 	}
-	fprintf(stderr, "try: %s -h\n", speaker_name());
+	put_line(true, "try: %s -h\n", speaker_name());
 	exit(EXIT_USAGE);
 }

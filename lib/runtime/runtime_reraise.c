@@ -4,12 +4,14 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include "os/log_queue.h"
 #include "runtime/runtime.h"
 
 void runtime_die_of(int signal_number)
 {
 	sigset_t set;
 
+	log_queue_finish();
 	signal(signal_number, SIG_DFL);
 	sigemptyset(&set);
 	sigaddset(&set, signal_number);

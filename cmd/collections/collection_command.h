@@ -19,7 +19,7 @@
 #define COLLECTION_HELP_EXPORT {"dump", "STORE", NULL}, {"load", "STORE", "export JSON lines; merge JSON lines, TSV or CSV"}
 #define COLLECTION_HELP_STATUS {"status", "STORE", NULL}, {"members", "STORE [-f]", "show health; list replicas (-f: follow changes)"}
 /* The options that all six programs have. */
-#define COLLECTION_OPTIONS "types key format separator header data from-survivors discard history archive expect reader lan id " \
+#define COLLECTION_OPTIONS "types key format separator header data from-survivors new-key discard history archive expect reader lan id " \
 	"local min-version print-version initial retry settle from count value absent follow members"
 
 struct collection_program {

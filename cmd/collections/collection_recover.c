@@ -28,7 +28,7 @@ int collection_recover_run(const struct collection_invocation *invocation)
 		.name = invocation->store, .listed = (const char *)listed.data, .key_path = settings->key_path,
 		.policy = rule_policy(&settings->common), .data = settings->data,
 		.state = make_state, .self = &shape, .lan = settings->lan,
-		.lease_span = shape.kind == COLLECTION_PQUEUE ? LEASE_DURATION : 0}, settings->from_survivors);
+		.lease_span = shape.kind == COLLECTION_PQUEUE ? LEASE_DURATION : 0}, settings->new_key, settings->from_survivors);
 	buffer_fini(&listed);
 	return status;
 }

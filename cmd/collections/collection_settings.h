@@ -24,6 +24,7 @@ struct collection_settings {
 	uint64_t capacity;             /* pqueue; 0: no limit */
 	bool reader;
 	bool lan;
+	const char *new_key;           /* recover */
 	bool from_survivors;           /* recover */
 	const char *discard;           /* resolve; this and the next two: NULL if not given */
 	const char *history;           /* dump, status, members */

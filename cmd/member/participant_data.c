@@ -103,7 +103,9 @@ static _Noreturn void refuse_without_key(const struct participant_options *optio
 	error = store_directory_lock(path, &lock);
 	if (error != 0)
 		participant_trouble(options, store_trouble_of(error));
-	fail(EXIT_CONFIG, "identity", hints, "the data in '%s' belongs to a node key that was given with -i", options->data);
+	fail(EXIT_CONFIG, "identity", hints,
+		"the data in '%s' belongs to a node key that is not stored with it: give that key with -i, "
+		"or see 'The node key was lost' in mosaik-operations(7)", options->data);
 }
 
 void participant_keep_identity(const struct participant_options *options, const struct id *group, struct keypair *out, int *lock)

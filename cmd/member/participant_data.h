@@ -28,6 +28,7 @@ uint64_t participant_random(void);                       /* never 0 */
  * position up to which it goes. Without `sure`, only says what would be done. Returns the exit status, or ends the
  * process.
  */
-int participant_recover(const struct common *common, const struct participant_options *options, bool sure);
+/* new_key: a key file that is to own the store in place of a lost key, or NULL. */
+int participant_recover(const struct common *common, const struct participant_options *options, const char *new_key, bool sure);
 
 #endif

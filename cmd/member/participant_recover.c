@@ -69,7 +69,7 @@ static void wait_for_leases(msec span)
 		continue;
 }
 
-int participant_recover(const struct common *common, const struct participant_options *options, bool sure)
+int participant_recover(const struct common *common, const struct participant_options *options, const char *new_key, bool sure)
 {
 	struct store_recovery recovery = {.directory = options->data, .seed = participant_random(), .is_trial = !sure};
 	struct store_recovery_result result = {.trouble = STORE_NO_TROUBLE};
@@ -83,8 +83,9 @@ int participant_recover(const struct common *common, const struct participant_op
 	data_label_check(options, &recovery.group);
 	if (!participant_has_data(options, &recovery.group))
 		absent(options);
-	if (common->identity_path)
-		key_file_load(common->identity_path, &pair);
+	recovery.changes_owner = new_key != NULL;
+	if (new_key || common->identity_path)
+		key_file_load(new_key ? new_key : common->identity_path, &pair);
 	else
 		participant_keep_identity(options, &recovery.group, &pair, &lock);
 	recovery.peer = pair.public_key;

@@ -62,7 +62,8 @@ int participant_tell_trouble(const struct participant_options *options, enum sto
 		report("in-use", NULL, "another process uses '%s' for this %s", data, options->kind);
 		return EXIT_CONFIG;
 	case STORE_FOREIGN:
-		report("identity", identity, "the data in '%s' belongs to another node key", data);
+		report("identity", identity,
+			"the data in '%s' belongs to another node key; see 'The node key was lost' in mosaik-operations(7)", data);
 		return EXIT_CONFIG;
 	case STORE_NEWER:
 		report("newer", NULL, "the data in '%s' was written by a newer version of mosaik", data);

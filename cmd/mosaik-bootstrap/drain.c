@@ -13,6 +13,7 @@
 #include "base/memory.h"
 #include "cmd/member/drain_marker.h"
 #include "cmd/options/notice.h"
+#include "os/directory.h"
 
 /* All times are in msec. */
 #define POLL_IDLE 1000
@@ -33,10 +34,11 @@ struct drain {
 	msec decide_by;        /* for a request; 0: there is none */
 	struct buffer reasons; /* as last written */
 	bool has_warned;
+	bool was_missing;      /* at the last poll, the marker of an accepted drain was gone */
 };
 
 /* The directory may be created, or removed and created again, while the daemon runs. */
-static void read_marker(struct drain *drain)
+static bool open_directory(struct drain *drain)
 {
 	struct stat status;
 
@@ -47,10 +49,40 @@ static void read_marker(struct drain *drain)
 	if (drain->directory < 0) {
 		drain->directory = open(drain->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 		if (drain->directory < 0)
-			return;
+			return false;
 		drain_marker_register(drain->directory, &drain->peer);
 	}
-	(void)drain_marker_read(drain->directory, &drain->marker); /* after an error, the last state stays in force */
+	return true;
+}
+
+/* Without the marker, the next start would undo the drain. */
+static void restore_marker(struct drain *drain)
+{
+	if (directory_make_all(drain->path) != 0 || !open_directory(drain) ||
+		drain_marker_move(drain->directory, MARKER_NONE, drain->marker) != 0) {
+		node_set_trouble(drain->node, "drain marker", "the drain marker is missing: a restart would undo the drain");
+		return;
+	}
+	warn("the drain marker in '%s' was removed, and has been written again; 'mosaik node resume' ends the drain",
+		drain->path);
+}
+
+static void read_marker(struct drain *drain)
+{
+	enum drain_marker found = MARKER_NONE;
+	bool was_missing = drain->was_missing;
+
+	if (open_directory(drain) && drain_marker_read(drain->directory, &found) != 0)
+		return; /* the last state stays in force */
+	/* Another daemon in the same directory removes the marker when it resumes. */
+	drain->was_missing = found == MARKER_NONE && drain_mode(drain) != DRAIN_OFF &&
+		(drain->directory < 0 || drain_marker_daemons(drain->directory) == 0);
+	if (!drain->was_missing) {
+		drain->marker = found;
+		node_set_trouble(drain->node, "drain marker", NULL);
+	} else if (was_missing) { /* not at once, because the directory may still be being removed */
+		restore_marker(drain);
+	}
 }
 
 static bool move_marker(struct drain *drain, enum drain_marker to)
@@ -162,6 +194,14 @@ struct drain *drain_open(const char *directory, const struct id *peer, struct no
 		warn("this node is %s: run 'mosaik node resume' to serve its stores and locks again",
 			drain->marker == MARKER_DONE ? "drained" : "being drained");
 	return drain;
+}
+
+void drain_save(struct drain *drain)
+{
+	if (!drain)
+		return;
+	drain->was_missing = true;
+	read_marker(drain);
 }
 
 void drain_close(struct drain *drain)

@@ -13,6 +13,8 @@ struct drain;
 
 /* directory: of the daemon, borrowed; it need not exist yet. Here and below, NULL is a daemon that cannot be drained. */
 struct drain *drain_open(const char *directory, const struct id *peer, struct node *node);
+/* Before a stop: writes a marker that was deleted since the last poll again. */
+void drain_save(struct drain *drain);
 void drain_close(struct drain *drain);
 
 /* The mode in which the stores and the lock server start. */

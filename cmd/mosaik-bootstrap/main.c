@@ -17,6 +17,7 @@
 #include "cmd/mosaik-bootstrap/config.h"
 #include "cmd/mosaik-bootstrap/drain.h"
 #include "cmd/mosaik-bootstrap/exporter.h"
+#include "cmd/mosaik-bootstrap/key_watch.h"
 #include "cmd/mosaik-bootstrap/settings.h"
 #include "cmd/mosaik-bootstrap/takeover.h"
 #include "cmd/member/lock_service.h"
@@ -40,6 +41,7 @@ struct bootstrap {
 	struct session session;
 	struct lock_service *keeper;       /* NULL: we keep no locks */
 	int key_lock;                /* descriptor of the locked key file; -1: none */
+	struct key_watch key_watch;
 	const char *name;            /* --advertise, if it names a host; NULL: it does not */
 	struct advertise *advertise; /* NULL: none */
 	struct stores *stores;       /* NULL: none */
@@ -86,6 +88,7 @@ static void turn(void *self, msec now)
 	}
 	if (!bootstrap->session.leaving)
 		drain_turn(bootstrap->drain, now, bootstrap->stores, bootstrap->keeper);
+	key_watch_turn(&bootstrap->key_watch, now);
 	lock_service_turn(bootstrap->keeper, now);
 	stores_turn(bootstrap->stores, now);
 	exporter_turn(bootstrap->metrics, now);
@@ -111,6 +114,7 @@ static msec deadline(void *self)
 
 	if (!bootstrap->session.leaving)
 		due = msec_min(due, drain_deadline(bootstrap->drain));
+	due = msec_min(due, key_watch_deadline(&bootstrap->key_watch));
 	due = msec_min(due, exporter_deadline(bootstrap->metrics));
 	return msec_min(due, stores_deadline(bootstrap->stores));
 }
@@ -119,7 +123,7 @@ static msec deadline(void *self)
 static void serve_anew(struct bootstrap *bootstrap)
 {
 	if (!bootstrap->stores)
-		bootstrap->stores = stores_new(&bootstrap->session, bootstrap->data);
+		bootstrap->stores = stores_new(&bootstrap->session, bootstrap->data, &bootstrap->key_watch);
 	stores_drain(bootstrap->stores, drain_mode(bootstrap->drain));
 	config_reload(bootstrap->config, bootstrap->argc, bootstrap->argv, bootstrap->stores);
 }
@@ -128,6 +132,8 @@ static void stop(struct bootstrap *bootstrap, int number)
 {
 	if (!bootstrap->is_stopping)
 		notice("stopping on %s", number == SIGTERM ? "SIGTERM" : number == SIGINT ? "SIGINT" : "SIGHUP");
+	key_watch_check(&bootstrap->key_watch);
+	drain_save(bootstrap->drain);
 	bootstrap->is_stopping = true;   /* the turn that follows begins with it */
 }
 
@@ -260,6 +266,19 @@ static bool has_lasting_key(const struct bootstrap *bootstrap)
 	return bootstrap->settings.seed || bootstrap->settings.common.identity_path || bootstrap->key_lock >= 0;
 }
 
+static void watch_key(struct bootstrap *bootstrap)
+{
+	struct key_watch *watch = &bootstrap->key_watch;
+
+	watch->session = &bootstrap->session;
+	if (bootstrap->key_lock >= 0) {
+		watch->path = bootstrap->key;
+		watch->lock = &bootstrap->key_lock;
+	} else if (!bootstrap->settings.seed && !bootstrap->settings.stdio) {
+		watch->path = bootstrap->settings.common.identity_path;
+	}
+}
+
 static void open_drain(struct bootstrap *bootstrap)
 {
 	const struct bootstrap_settings *settings = &bootstrap->settings;
@@ -303,7 +322,7 @@ static void keep_locks(struct bootstrap *bootstrap)
 
 static void serve(struct bootstrap *bootstrap)
 {
-	bootstrap->stores = stores_new(&bootstrap->session, bootstrap->data);
+	bootstrap->stores = stores_new(&bootstrap->session, bootstrap->data, &bootstrap->key_watch);
 	stores_drain(bootstrap->stores, drain_mode(bootstrap->drain));
 	stores_configure(bootstrap->stores, &bootstrap->settings.serve);
 	stores_apply(bootstrap->stores);
@@ -440,6 +459,8 @@ int main(int argc, char **argv)
 	memory_wipe(&chosen, sizeof chosen);
 	if (!bootstrap.settings.stdio)
 		notice_enable();
+	notice_never_block();
+	watch_key(&bootstrap);
 	open_drain(&bootstrap);
 	keep_locks(&bootstrap);
 	if (bootstrap.settings.common.tags.count == 0)

@@ -10,13 +10,11 @@
 
 #include "base/backoff.h"
 #include "base/memory.h"
-#include "cmd/member/data_key.h"
 #include "cmd/member/data_label.h"
 #include "cmd/member/participant_tickets.h"
 #include "cmd/mosaik-bootstrap/store_line.h"
 #include "cmd/mosaik-bootstrap/takeover.h"
 #include "groups/group_role.h"
-#include "keys/key.h"
 #include "os/needs.h"
 
 #define OPENING_MAX 16         /* stores that are opened concurrently */
@@ -57,16 +55,14 @@ struct stores {
 	msec stop_at;                /* deadline of the shutdown; MSEC_NEVER: not stopping */
 	enum drain_mode drain;
 	bool has_checked_labels;
-	char key[STORE_PATH_MAX];    /* path of the node's key if it is in the data directory; otherwise empty */
+	struct key_watch *key;
 };
 
-struct stores *stores_new(struct session *session, const char *data)
+struct stores *stores_new(struct session *session, const char *data, struct key_watch *key)
 {
 	struct stores *stores = memory_new(sizeof *stores);
 
-	*stores = (struct stores){.session = session, .data = data, .stop_at = MSEC_NEVER};
-	if (!data_key_of_daemon(data, &session->identity.public_key, stores->key))
-		stores->key[0] = '\0';
+	*stores = (struct stores){.session = session, .data = data, .key = key, .stop_at = MSEC_NEVER};
 	return stores;
 }
 
@@ -280,14 +276,6 @@ static void opened(void *self, int status)
 		leave(store, now);
 }
 
-/* Rewrites a deleted key file. Otherwise the next start would create a new key, which could not use the data stored from now
- * on. */
-static void restore_key(const struct stores *stores)
-{
-	if (stores->key[0] && access(stores->key, F_OK) != 0 && key_save(stores->key, &stores->session->identity) != OK)
-		warn("the key file '%s' is gone and cannot be written again: %s", stores->key, strerror(errno));
-}
-
 static void open_store(struct served_store *store)
 {
 	struct participant_options options = options_of(store);
@@ -295,7 +283,7 @@ static void open_store(struct served_store *store)
 
 	if (begin_takeover(store))
 		return;
-	restore_key(store->stores);
+	key_watch_check(store->stores->key);   /* no data may be stored without its key */
 	store->phase = STORE_OPENING;
 	status = participant_try(&store->participant, store->stores->session, &options);
 	if (status != EXIT_YES)

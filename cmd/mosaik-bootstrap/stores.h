@@ -12,12 +12,13 @@
 #define BOOTSTRAP_STORES_H
 
 #include "cmd/member/drain_survey.h"
+#include "cmd/mosaik-bootstrap/key_watch.h"
 #include "cmd/session/session.h"
 
 struct stores;
 
-/* data: the data directory, borrowed. No store is served yet. */
-struct stores *stores_new(struct session *session, const char *data);
+/* data: the data directory. It and the key are borrowed. No store is served yet. */
+struct stores *stores_new(struct session *session, const char *data, struct key_watch *key);
 /* Replaces the configuration with these --serve lines. An invalid line exits the process. */
 void stores_configure(struct stores *stores, const struct texts *lines);
 /* Opens the configured stores, each in its own thread, and leaves the groups of those that are no longer configured. */

@@ -643,7 +643,7 @@ int recover_run(const struct invocation *invocation)
 
 	if (invocation->count > 0)
 		usage_error("recover takes one group");
-	return participant_recover(&settings->common, &options, settings->from_survivors);
+	return participant_recover(&settings->common, &options, settings->new_key, settings->from_survivors);
 }
 
 static bool group_of_label(const void *self, const struct store_label *label, struct id *out)

@@ -153,6 +153,8 @@ int lock_recover_run(const struct group_settings *settings)
 
 	if (settings->has_grace && (uint64_t)settings->grace >= LOCK_ENDLESS)
 		usage_error("recover --locks: --grace must be finite");
+	if (settings->new_key)
+		usage_error("recover --locks: --new-key does not apply, because the lock history starts empty");
 	find_directory(settings, directory);
 	error = lock_directory_read(directory, &record);
 	if (error != 0)

@@ -30,6 +30,7 @@ struct group_settings {
 	bool strong;
 	bool local;
 	bool feed;
+	const char *new_key;           /* recover */
 	bool from_survivors;           /* recover */
 	const char *discard;           /* resolve; this and the next two: NULL if not given */
 	const char *history;           /* log, status, members, leader */

@@ -438,7 +438,7 @@ static int write_frame(struct store_file *file, const struct id *group, const st
 	if (error != 0)
 		return error;
 	if (group)
-		error = store_owner_put(txn, file, &(struct store_owner){.group = *group, .peer = *peer});
+		error = store_owner_put(txn, file, &(struct store_owner){.group = *group, .peer = *peer, .needs = file->needs});
 	return end_write(txn, file, &scratch, error);
 }
 

@@ -17,13 +17,31 @@ static bool is_usable(enum store_read read)
 	return read == STORE_READ_WHOLE || read == STORE_READ_WAL_LOST;
 }
 
-static int change(struct store_file *file, const struct store_recovery *recovery, struct recovered *out, enum store_recovered *done)
+/* This is the last step, so that an interrupted recovery can be repeated. The new history has none of the old owner's votes. */
+static int change_owner(struct store_file *file, const struct store_recovery *recovery)
+{
+	int error = store_file_settle(file);
+
+	return error == 0 ? store_file_put_owner(file, &recovery->group, &recovery->peer) : error;
+}
+
+static struct id owner_of(const char *path, const struct store_recovery *recovery)
+{
+	struct store_summary summary;
+
+	if (recovery->changes_owner && store_judge_summary(path, &summary) && !id_is_zero(&summary.peer))
+		return summary.peer;
+	return recovery->peer;
+}
+
+static int change(struct store_file *file, const struct store_recovery *recovery, const struct id *owner, struct recovered *out,
+	enum store_recovered *done)
 {
 	enum store_read read = STORE_READ_DAMAGED;
 	struct persist *request = NULL;
 	struct image image = {0};
 	enum recovery outcome;
-	int error = store_file_read(file, &recovery->group, &recovery->peer, &image, &read);
+	int error = store_file_read(file, &recovery->group, owner, &image, &read);
 
 	*done = STORE_RECOVER_DAMAGED;
 	if (error != 0 || !is_usable(read))
@@ -31,8 +49,11 @@ static int change(struct store_file *file, const struct store_recovery *recovery
 	outcome = recovery_fork(&(struct recovery_input){&image, recovery->peer, recovery->seed, recovery->state}, out, &request);
 	image_fini(&image);
 	*done = outcome == RECOVERY_POSSIBLE ? STORE_RECOVERED : outcome == RECOVERY_EMPTY ? STORE_RECOVER_EMPTY : STORE_RECOVER_DISSOLVED;
-	if (outcome == RECOVERY_POSSIBLE && !recovery->is_trial)
+	if (outcome == RECOVERY_POSSIBLE && !recovery->is_trial) {
 		error = store_file_write(file, &request, 1);
+		if (error == 0 && !id_equal(owner, &recovery->peer))
+			error = change_owner(file, recovery);
+	}
 	persist_free(request);
 	return error;
 }
@@ -42,7 +63,8 @@ static enum store_recovered recover_at(const char *path, const struct store_reco
 	enum store_recovered done = STORE_RECOVER_TROUBLE;
 	struct store_file file;
 	enum store_read read = STORE_READ_EMPTY;
-	int error = store_judge(path, &recovery->group, &recovery->peer, &read);
+	struct id owner = owner_of(path, recovery);
+	int error = store_judge(path, &recovery->group, &owner, &read);
 
 	*out = (struct store_recovery_result){.trouble = store_trouble_of(error), .is_wal_lost = read == STORE_READ_WAL_LOST};
 	if (error == 0 && (read == STORE_READ_FOREIGN || read == STORE_READ_NEWER))
@@ -53,7 +75,7 @@ static enum store_recovered recover_at(const char *path, const struct store_reco
 		return read == STORE_READ_EMPTY ? STORE_RECOVER_EMPTY : STORE_RECOVER_DAMAGED;
 	error = store_file_open(path, &file);
 	if (error == 0) {
-		error = change(&file, recovery, &out->found, &done);
+		error = change(&file, recovery, &owner, &out->found, &done);
 		store_file_close(&file);
 	}
 	out->trouble = store_trouble_of(error);

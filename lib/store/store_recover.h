@@ -18,6 +18,7 @@ struct store_recovery {
 	struct id peer;
 	uint64_t seed;                   /* random */
 	struct state state;              /* as in struct recovery_input */
+	bool changes_owner;              /* accept a store of any peer, and give it to `peer` */
 	bool is_trial;                   /* only find out whether it is possible */
 };
 

@@ -187,3 +187,36 @@ patiently() { "$@" -w "$(scaled 20)" -W "$(scaled 20)"; }
 	holds d/bootstrap.key "$key"
 	run -69 mosaik-map len conf -w 2
 }
+
+@test "a daemon without --data writes its key and its drain marker again, and reports a changed key" {
+	local home key
+	XDG_STATE_HOME=$PWD/state daemon -b 127.0.0.1:0 --serve 'map conf --lan'
+	home=$(echo state/mosaik/*)
+	key=$(cat "$home/bootstrap.key")
+	run -0 mosaik node drain --data "$home" --force
+	rm -r "$home"
+	eventually holds "$home/bootstrap.key" "$key"
+	eventually test -e "$home/drain.done"
+	cp other.key "$home/bootstrap.key"
+	eventually sh -c "mosaik status | grep '^fault: .*the node key file was changed'"
+	rm "$home/bootstrap.key" "$home/drain.done"
+	stop "$pid"
+	holds "$home/bootstrap.key" "$key"
+	[ -e "$home/drain.done" ]
+}
+
+@test "recover --new-key gives a store whose key is lost to the daemon's new key" {
+	daemon --data d --serve 'map conf --lan'
+	patiently mosaik-map put conf a 1
+	kill -KILL "$pid"
+	wait "$pid" || true
+	mv other.key d/bootstrap.key
+	run -78 mosaik-map recover conf --lan --data d --from-survivors
+	[[ $output = *"error[identity]"*"The node key was lost"* ]]
+	run -64 mosaik-map recover conf --lan --data d --new-key d/bootstrap.key
+	run -78 mosaik-map recover conf --lan --data d --from-survivors
+	mosaik-map recover conf --lan --data d --new-key d/bootstrap.key --from-survivors
+	daemon --data d --serve 'map conf --lan'
+	[ "$(patiently mosaik-map get conf a)" = 1 ]
+	patiently mosaik-map put conf b 2
+}

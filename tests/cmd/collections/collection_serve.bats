@@ -419,7 +419,7 @@ milliseconds() { # COMMAND...: how long it takes, in $took
 	status_of "$pid"
 	rm data/*.key
 	run -78 mosaik-map serve m --lan --data data </dev/null
-	[ "$output" = "mosaik-map: error[identity]: the data in 'data' belongs to a node key that was given with -i" ]
+	[[ $output = "mosaik-map: error[identity]: the data in 'data' belongs to a node key that is not stored with it: "*-i* ]]
 }
 
 @test "load takes what ls prints as well as what dump prints; wait takes --version" {

@@ -11,7 +11,9 @@
 #include "cmd/session/awaited.h"
 #include "cmd/session/session_stats.h"
 #include "local/local.h"
+#include "node/node_asks.h"
 
+#define MERGED_MAX 16       /* listed servers whose catalogs are requested, in addition to the seeds */
 #define TRIED_SIZE 256      /* for addresses of -p in a hint */
 #define CAUSE_SIZE 320      /* for a text of diagnosis.h */
 
@@ -141,6 +143,8 @@ enum catalog_client_event catalog_client_next(struct catalog_client *client, str
 		*fact = client->fact;
 		if (fact->kind != NODE_LISTED && fact->kind != NODE_LIST_FAILED)
 			return CATALOG_CLIENT_FACT;
+		if (client->is_merging && client->fetch.state == CATALOG_FETCH_IDLE)
+			continue;
 		if (fact->kind == NODE_LIST_FAILED && runtime_ask_others(client->runtime) == 0)
 			return on_failure(client, now, fact->reason);
 		if (fact->kind == NODE_LISTED && catalog_fetch_on_response(&client->fetch, now, &fact->peer))
@@ -182,6 +186,40 @@ bool catalog_client_fetch(struct catalog_client *client)
 				blob_drop(fact.report.message);      /* a late report */
 	} while (catalog_client_wait(client, true, MSEC_NEVER));
 	return false;
+}
+
+static void ask_listed_servers(struct catalog_client *client, struct id_table *asked)
+{
+	const struct catalog_peer *peer;
+
+	for (size_t at = 0; asked->count <= MERGED_MAX && (peer = catalog_next(node_catalog(client->node), &at)) != NULL;) {
+		struct id id = peer->entry->card.peer;
+
+		if (peer->entry->card.groups.count == 0 || id_table_get(asked, &id))
+			continue;
+		id_table_put(asked, &id, client);
+		runtime_ask_peer(client->runtime, &id);
+	}
+}
+
+void catalog_client_merge_all(struct catalog_client *client)
+{
+	msec now = catalog_client_now(client);
+	/* Most of a short -W is left for the command itself. */
+	msec until = now + msec_min(CATALOG_MERGE_WAIT, (client->session.deadline - now) / 4);
+	struct id_table asked = {0};
+	struct node_fact fact;
+
+	client->is_merging = true;
+	id_table_put(&asked, &client->fetch.member, client);
+	(void)runtime_ask(client->runtime);
+	do {
+		while (catalog_client_next(client, &fact) != CATALOG_CLIENT_NONE)
+			blob_drop(fact.report.message);
+		ask_listed_servers(client, &asked);
+	} while ((!node_asks_are_finished(client->node) || runtime_is_resolving(client->runtime)) &&
+		catalog_client_now(client) < until && catalog_client_wait(client, true, until));
+	id_table_fini(&asked);
 }
 
 void catalog_client_fetch_at(struct catalog_client *client, msec at)

@@ -32,6 +32,7 @@ struct catalog_client {
 	struct node *node;
 	struct catalog_fetch fetch;
 	bool found_no_peer;        /* no node was found to send the request to */
+	bool is_merging;           /* catalog_client_merge_all was called, so requests may end while none is due */
 	const char *cause;         /* why the peers of -p are silent, if their addresses show it; otherwise NULL */
 	bool has_warned;           /* the warning that no node responds was printed */
 
@@ -54,6 +55,12 @@ _Noreturn void catalog_client_fail(const struct catalog_client *client, int stat
 
 /* Blocks until the next response has updated the catalog. Returns false if the client is cancelled; `over` has the reason. */
 bool catalog_client_fetch(struct catalog_client *client);
+/*
+ * After a response: adds the catalogs of all other seeds, and of the servers that they list. A node that is cut off lists only its
+ * side, so a command that judges the whole network must not rely on one. Blocks for at most CATALOG_MERGE_WAIT.
+ */
+#define CATALOG_MERGE_WAIT 1000   /* msec */
+void catalog_client_merge_all(struct catalog_client *client);
 /* Schedules the next request. catalog_client_next reports its outcome. */
 void catalog_client_fetch_at(struct catalog_client *client, msec at);
 const struct catalog *catalog_client_catalog(const struct catalog_client *client);

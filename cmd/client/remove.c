@@ -419,8 +419,10 @@ int remove_everywhere(const struct common *common, const struct texts *key_paths
 	for (size_t i = 0; i < key_paths->count; i++)
 		keys[i] = group_key(common, NULL, NULL, key_paths->text[i]);
 	catalog_client_open(&client);
-	if (catalog_client_fetch(&client))
+	if (catalog_client_fetch(&client)) {
+		catalog_client_merge_all(&client);
 		return catalog_client_close(&client, run_removal(&run, NULL, keys, key_paths->count));
+	}
 	memory_wipe(keys, key_paths->count * sizeof *keys);
 	memory_free(keys);
 	return catalog_client_close_or_fail(&client, EXIT_UNAVAILABLE);

@@ -90,6 +90,8 @@ struct listed_stores stores_find(const struct backup_settings *settings, const s
 	while (catalog_client_fetch(&client)) {
 		msec now = catalog_client_now(&client);
 
+		if (!client.is_merging)
+			catalog_client_merge_all(&client);
 		memory_free(stores.store);
 		stores = read_catalog(catalog_client_catalog(&client));
 		if (!catalog_fetch_is_new(&client.fetch, now) &&

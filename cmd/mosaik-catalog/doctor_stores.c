@@ -4,7 +4,7 @@
 #include "cmd/mosaik-catalog/doctor.h"
 #include "cmd/mosaik-catalog/groups.h"
 
-#define PATIENCE 3000 /* msec for the catalog and the reports */
+#define PATIENCE 4000 /* msec for the catalog and the reports */
 
 static void check_store(void *self, const struct id *id, const char *name, const struct group_status *status)
 {
@@ -31,8 +31,10 @@ void doctor_stores(struct doctor *doctor)
 	if (!guest.common.has_timeout || guest.common.timeout > PATIENCE)
 		guest.common.timeout = PATIENCE;
 	catalog_client_open(&guest);
-	if (catalog_client_fetch(&guest))
+	if (catalog_client_fetch(&guest)) {
+		catalog_client_merge_all(&guest);
 		groups_visit(&guest, check_store, doctor);
+	}
 	(void)catalog_client_close(&guest, EXIT_YES); /* the other checks have reported the nodes that do not answer */
 	doctor->worst = worst;                        /* scripts use the exit status as a test of connectivity */
 }

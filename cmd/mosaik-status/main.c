@@ -79,6 +79,7 @@ static int show(struct catalog_client *client, char *const *stores, size_t count
 	struct screen screen = {.catalog = catalog_client_catalog(client)};
 	int status;
 
+	catalog_client_merge_all(client);
 	query_nodes(&screen, client);
 	status = client->over;   /* after -W or a signal, nodes would look silent that had no time to answer */
 	if (status == EXIT_DEADLINE)

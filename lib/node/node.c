@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "node/node_asks.h"
 #include "node/node_internal.h"
 
 #define WALL_STEP 250   /* msec that the wall clock may drift from ours before times are computed anew */
@@ -395,6 +396,7 @@ void node_ask(struct node *node, msec now, const struct dial *dial)
 	ASSERT(node->options.guest);
 	node->outbox.protocol = PROTOCOL_CATALOG_SYNC;
 	node->asks++;
+	node->unfinished_asks++;
 	exchange_with(node->exchange, now, dial, &node->outbox);
 	node_settle(node, now);
 }
@@ -402,6 +404,11 @@ void node_ask(struct node *node, msec now, const struct dial *dial)
 bool node_awaits_answer(const struct node *node)
 {
 	return node->asks > 0;
+}
+
+bool node_asks_are_finished(const struct node *node)
+{
+	return node->unfinished_asks == 0;
 }
 
 void node_stay(struct node *node)
@@ -416,6 +423,7 @@ bool node_ask_again(struct node *node, msec now)
 		return false;
 	node->answered_on = exchange_kept(node->exchange);   /* the latest answer may have come on another link */
 	node->asks++;
+	node->unfinished_asks++;
 	node_settle(node, now);
 	return true;
 }

@@ -77,6 +77,7 @@ struct node {
 	 */
 	struct queue facts;
 	size_t asks;                   /* guests: questions under way */
+	size_t unfinished_asks;        /* the same, including those that another answer has overtaken */
 	link_id asks_from;             /* their links have this id or a later one: earlier questions are answered */
 	enum error ask_failure;        /* the most telling one, while questions are under way */
 	link_id answered_on;           /* the link of the last answer, which may be kept and asked on again; 0: none */

@@ -382,6 +382,7 @@ static bool settle_exchange(struct node *node, msec now)
 	}
 	if (fact.kind == EXCHANGE_ASKED)
 		return true;
+	node->unfinished_asks -= node->unfinished_asks > 0;
 	if (node->asks == 0 || (fact.link < node->asks_from && fact.link != node->answered_on))
 		return true;   /* a round between members, or what came of a question after its answer */
 	node->asks--;

@@ -83,3 +83,31 @@ logs() { grep -E "^20[0-9-]{8}T[0-9:]{8}Z mosaik-bootstrap: $2" "web$1.err"; }
 	ready mosaik-bootstrap -q -b 127.0.0.1:0 --data quiet >/dev/null 2>quiet.err
 	[ ! -s quiet.err ]
 }
+
+@test "a daemon whose log is not read serves clients, and stops on SIGTERM" {
+	mkfifo log
+	exec 8<>log
+	run ! dd if=/dev/zero of=log bs=4096 count=1024 oflag=nonblock
+	ready mosaik-bootstrap -vv -b 127.0.0.1:0 --data data --serve 'map conf --lan' >/dev/null 2>log
+	mosaik-map put conf a 1 -w "$(scaled 20)" -W "$(scaled 20)"
+	kill "$pid"
+	status_of "$pid"
+	exec 8>&-
+}
+
+@test "status and backup use every named peer, also if the peers do not know each other" {
+	local one two
+	one=$(free_address)
+	two=$(free_address)
+	ready mosaik-bootstrap -q --no-local -b "$one" --data one --serve 'map left --lan' >/dev/null
+	ready mosaik-bootstrap -q --no-local -b "$two" --data two --serve 'map right --lan' >/dev/null
+	mosaik-map put left a 1 -p "$one" -w "$(scaled 20)"
+	mosaik-map put right a 1 -p "$two" -w "$(scaled 20)"
+	for _ in 1 2 3; do
+		run mosaik status -j -p "$one" -p "$two"
+		jq -e '[.stores[].store] | contains(["left", "right"])' <<<"$output"
+	done
+	mosaik backup save all.mosaik -p "$one" -p "$two"
+	run -0 mosaik backup list all.mosaik
+	[[ $output == *left*right* ]]
+}

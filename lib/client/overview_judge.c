@@ -30,10 +30,18 @@ static const struct problem_kind no_quorum = {"no-quorum", OVERVIEW_UNAVAILABLE,
 	"bring the other voters back, or " GUIDE("Recover from quorum loss")};
 static const struct problem_kind no_lock_quorum = {"no-quorum", OVERVIEW_UNAVAILABLE,
 	"start the other lock servers, or if their data is lost, " GUIDE("Recover the lock group")};
+static const struct problem_kind no_quorum_disks = {"no-quorum", OVERVIEW_UNAVAILABLE,
+	"free some space on its voters, or repair their disks"};
+static const struct problem_kind no_quorum_network = {"no-quorum", OVERVIEW_UNAVAILABLE,
+	"its replicas are running but may not reach each other, so check the network between them"};
+static const struct problem_kind no_quorum_unserved = {"no-quorum", OVERVIEW_UNAVAILABLE,
+	"its other voters are running without it, so read their logs, or if it was deleted, " GUIDE("Delete a store")};
 static const struct problem_kind split = {"split", OVERVIEW_DEGRADED, GUIDE("Resolve a split brain")};
 static const struct problem_kind changing = {"changing", OVERVIEW_DEGRADED, "wait before you stop another replica"};
 static const struct problem_kind voter_down = {"voter-down", OVERVIEW_DEGRADED,
 	"start it, or if it is dead, run 'mosaik node remove HOST'; " GUIDE("Replace a dead host")};
+static const struct problem_kind former_voter = {"voter-down", OVERVIEW_DEGRADED,
+	"another node of that host is up; start this one, or if it is gone, run 'mosaik node remove ID' with its id"};
 static const struct problem_kind unserved = {"voter-down", OVERVIEW_DEGRADED,
 	"read the log of that node, and check its configuration and data directory"};
 static const struct problem_kind disk_full = {"disk-full", OVERVIEW_DEGRADED, "free some space on that host"};
@@ -123,6 +131,62 @@ static bool has_answered(const struct overview_store *store, const struct id *pe
 	return replica && replica->has_report;
 }
 
+/* Returns the replica's own status, or NULL if it has not answered. */
+static const struct group_status *status_of(const struct overview_store *store, const struct id *peer)
+{
+	const struct overview_replica *replica = id_table_get(&store->replicas, peer);
+
+	return replica && replica->has_report ? &replica->report.status : NULL;
+}
+
+/* A standby may go on reporting a leader that has stepped down. The leader's own report decides. */
+static struct group_status corrected_status(const struct overview_store *store, const struct overview_replica *replica)
+{
+	struct group_status status = replica->report.status;
+	const struct group_status *leader = status_of(store, &status.leader);
+
+	if (status.online && leader && !leader->online && leader->role != RAFT_IS_LEADER && leader->term >= status.term &&
+		id_equal(&leader->lineage, &status.lineage)) {
+		status.online = false;
+		status.leader = (struct id){{0}};
+		status.health.level = HEALTH_DOWN;
+		status.health.survives = 0;
+	}
+	return status;
+}
+
+/* Corrects the source's view of a voter by that voter's own report. */
+static enum member_condition condition_of(const struct overview_store *store, const struct overview_voter *voter)
+{
+	const struct group_status *own = status_of(store, &voter->peer);
+
+	if (!own || !id_equal(&own->lineage, &store->status.lineage))
+		return voter->condition;
+	if (condition_is_disk_fault(own->health.own))
+		return own->health.own;
+	return condition_is_alive(voter->condition) ? voter->condition : CONDITION_PARTITIONED;
+}
+
+/* A source that is no voter, or has no leader, does not learn of the voters' disks. */
+static void limit_by_disks(struct overview_store *store)
+{
+	struct group_status *status = &store->status;
+	size_t quorum = status->voters / 2u + 1, faults = 0, up = 0;
+
+	for (size_t i = 0; i < store->source->voters; i++) {
+		faults += condition_is_disk_fault(condition_of(store, &store->source->voter[i]));
+		up += condition_of(store, &store->source->voter[i]) == CONDITION_OK;
+	}
+	if (faults == 0 || up >= status->voters_up)
+		return;
+	status->voters_up = (uint8_t)up;
+	status->health.survives = (uint8_t)u64_min(status->health.survives, up > quorum ? up - quorum : 0);
+	if (store->source->voters - faults < quorum)
+		status->health.level = HEALTH_DOWN;
+	else if (status->health.level == HEALTH_GOOD)
+		status->health.level = HEALTH_WEAK;
+}
+
 /* A follower that can receive but not send learns that late. Without the leader, only the voters that answered count. */
 static void limit_hearsay(struct overview_store *store)
 {
@@ -148,10 +212,11 @@ static void summarise(struct overview_store *store)
 	store->lag = store->disk_bytes = OVERVIEW_UNKNOWN;
 	for (size_t i = 0; i < store->replicas.count; i++) {
 		const struct overview_replica *replica = store->replicas.slot[i].value;
+		struct group_status status = corrected_status(store, replica);
 
-		if (replica->has_report && (!store->source || health_is_fresher(&replica->report.status, &store->status))) {
+		if (replica->has_report && (!store->source || health_is_fresher(&status, &store->status))) {
 			store->source = replica;
-			store->status = replica->report.status;
+			store->status = status;
 		}
 	}
 	for (size_t i = 0; i < store->replicas.count; i++) {
@@ -176,6 +241,8 @@ static void summarise(struct overview_store *store)
 	/* An older version counts a frozen voter as up for a minute. */
 	health_limit(&store->status, answers);
 	limit_hearsay(store);
+	if (store->source)
+		limit_by_disks(store);
 	if (store->is_split && store->status.health.level == HEALTH_GOOD)
 		store->status.health.level = HEALTH_WEAK;
 }
@@ -184,10 +251,13 @@ static struct impaired *impair(struct judgement *judgement, const struct overvie
 	const struct overview_voter *node)
 {
 	struct impaired *impaired = id_table_get(&judgement->impaired, &node->peer);
+	const struct overview_node *listed = id_table_get(&judgement->overview->nodes, &node->peer);
 
 	if (!impaired) {
 		impaired = memory_new(sizeof *impaired);
 		*impaired = (struct impaired){.node = *node, .first = store};
+		if (listed && !node->host[0])
+			memcpy(impaired->node.host, listed->host, sizeof listed->host);
 		id_table_put(&judgement->impaired, &node->peer, impaired);
 	}
 	if (overview_is_lock_group(impaired->first) ||
@@ -203,7 +273,7 @@ static bool is_impaired_voter(const struct overview_store *store, const struct i
 {
 	for (size_t i = 0; i < store->source->voters; i++)
 		if (id_equal(&store->source->voter[i].peer, peer))
-			return store->source->voter[i].condition != CONDITION_OK;
+			return condition_of(store, &store->source->voter[i]) != CONDITION_OK;
 	return false;
 }
 
@@ -213,8 +283,11 @@ static size_t find_impaired(struct judgement *judgement, const struct overview_s
 	size_t named = 0;
 
 	for (size_t i = 0; i < store->source->voters; i++) {
-		if (store->source->voter[i].condition != CONDITION_OK) {
-			impair(judgement, store, &store->source->voter[i]);
+		struct overview_voter voter = store->source->voter[i];
+
+		voter.condition = condition_of(store, &voter);
+		if (voter.condition != CONDITION_OK) {
+			impair(judgement, store, &voter);
 			named++;
 		}
 	}
@@ -223,12 +296,44 @@ static size_t find_impaired(struct judgement *judgement, const struct overview_s
 		struct overview_voter node = {.peer = replica->node->peer, .condition = CONDITION_PARTITIONED};
 
 		memcpy(node.host, replica->node->host, sizeof node.host);
+		if (condition_is_disk_fault(replica->report.status.health.own))
+			node.condition = replica->report.status.health.own;
 		if (replica->has_report && !replica->report.status.online && !store->is_split &&
 			!is_impaired_voter(store, &node.peer))
 			impair(judgement, store, &node)->is_older |= replica->report.status.health.is_estimate &&
 				!store->status.health.is_estimate;
 	}
 	return named;
+}
+
+static bool is_running(const struct overview *overview, const struct id *peer)
+{
+	const struct overview_node *node = id_table_get(&overview->nodes, peer);
+
+	return node && node->answer != OVERVIEW_SILENT;
+}
+
+/* Recovery is advised only if nothing shows that a quorum of the voters still exists. */
+static const struct problem_kind *cause_of_outage(const struct overview *overview, const struct overview_store *store)
+{
+	size_t quorum = store->status.voters / 2u + 1, serving = 0, running = 0, faults = 0, cut_off = 0;
+
+	for (size_t i = 0; i < store->source->voters; i++) {
+		const struct overview_voter *voter = &store->source->voter[i];
+		enum member_condition condition = condition_of(store, voter);
+
+		serving += condition_is_alive(condition);
+		running += condition_is_alive(condition) || is_running(overview, &voter->peer);
+		faults += condition_is_disk_fault(condition);
+		cut_off += condition == CONDITION_PARTITIONED;
+	}
+	if (serving >= quorum && faults > 0)
+		return &no_quorum_disks;
+	if (serving >= quorum || cut_off > 0)
+		return &no_quorum_network;
+	if (overview_is_lock_group(store))
+		return &no_lock_quorum;
+	return running >= quorum ? &no_quorum_unserved : &no_quorum;
 }
 
 static void judge_store(struct judgement *judgement, const struct overview_store *store)
@@ -245,7 +350,7 @@ static void judge_store(struct judgement *judgement, const struct overview_store
 	else if (status->voters == 0)
 		add_problem(overview, is_locks ? &no_lock_quorum : &unborn, "%s has no voters yet", label);
 	else if (status->health.level == HEALTH_DOWN)
-		add_problem(overview, is_locks ? &no_lock_quorum : &no_quorum, "%s has no %s, with %u of %u voters up", label,
+		add_problem(overview, cause_of_outage(overview, store), "%s has no %s, with %u of %u voters up", label,
 			status->online ? "quorum" : "leader", status->voters_up, status->voters);
 	else if (status->voters_up < status->voters && named == 0)
 		add_problem(overview, &voter_down, "a voter of %s is down, with %u of %u up", label, status->voters_up,
@@ -280,14 +385,16 @@ static void require_store(struct overview *overview, const char *name)
 
 /* ---- nodes ---- */
 
-/* Whether a voter that is down for its store has sent a complete report, which lacks that store. */
-static bool is_running_without(const struct overview *overview, const struct overview_voter *voter,
-	const struct overview_store *store)
+/* For example, the daemon of that host has a new key. */
+static bool is_host_up(const struct overview *overview, const char *host)
 {
-	const struct overview_node *node = id_table_get(&overview->nodes, &voter->peer);
+	for (size_t i = 0; host[0] && i < overview->nodes.count; i++) {
+		const struct overview_node *node = overview->nodes.slot[i].value;
 
-	return conditions[voter->condition].kind == &voter_down && node && node->answer == OVERVIEW_ANSWERED &&
-		!has_answered(store, &voter->peer);
+		if (node->answer != OVERVIEW_SILENT && strcmp(node->host, host) == 0)
+			return true;
+	}
+	return false;
 }
 
 static void judge_impaired(struct overview *overview, const struct impaired *impaired)
@@ -295,16 +402,18 @@ static void judge_impaired(struct overview *overview, const struct impaired *imp
 	const struct overview_voter *node = &impaired->node;
 	char who[LABEL_SIZE], store[LABEL_SIZE], more[48] = "";
 	bool is_older = impaired->is_older && node->condition == CONDITION_PARTITIONED;
+	const struct problem_kind *kind = is_older ? &older_member : conditions[node->condition].kind;
 
 	if (impaired->stores > 1)
 		snprintf(more, sizeof more, " and %zu more", impaired->stores - 1);
-	if (is_running_without(overview, node, impaired->first)) {
+	if (kind == &voter_down && is_running(overview, &node->peer)) {
 		add_problem(overview, &unserved, "%s is running, but does not serve %s%s",
 			node_label(&node->peer, node->host, who), store_label(impaired->first, store), more);
 		return;
 	}
-	add_problem(overview, is_older ? &older_member : conditions[node->condition].kind, "%s %s, which affects %s%s",
-		node_label(&node->peer, node->host, who),
+	if (kind == &voter_down && is_host_up(overview, node->host))
+		kind = &former_voter;
+	add_problem(overview, kind, "%s %s, which affects %s%s", node_label(&node->peer, node->host, who),
 		is_older ? "runs an older version and receives no data" : conditions[node->condition].text,
 		store_label(impaired->first, store), more);
 }

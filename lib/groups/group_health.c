@@ -220,7 +220,12 @@ static bool hears_leader(const struct group *group)
 {
 	const struct group_peer *leader = group_peer_find(group, &group->leader);
 
-	return group->leads || (leader != NULL && leader->in_raft && !is_silent(group, leader));
+	if (group->leads)
+		return true;
+	if (leader == NULL || !leader->in_raft || is_silent(group, leader))
+		return false;
+	/* A standby holds no elections, so only the end of the verdicts shows that its leader has stepped down. */
+	return !speaks_health(group, &leader->id) || !group->health.has_verdicts || has_verdicts(group);
 }
 
 /* Lowers the health to what one set of voters allows. The two voters of a pair share a host, so a pair survives nothing. */

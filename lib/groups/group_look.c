@@ -46,9 +46,21 @@ void group_hello(const struct group *group, struct group_hello *out)
 	};
 }
 
+/* After a restart, the commit index may be unknown until there is a leader. Returns NULL if the group has no voters yet. */
+static const struct configuration *reported_configuration(const struct group *group)
+{
+	uint64_t commit = raft_commit(group->raft);
+
+	if (!group_has_lineage(group))
+		return NULL;
+	if (commit > 0)
+		return group_configuration(group, commit);
+	return !group->online && raft_last(group->raft) > 0 ? group_latest_configuration(group) : NULL;
+}
+
 void group_status(const struct group *group, struct group_status *out)
 {
-	const struct configuration *committed = NULL;
+	const struct configuration *committed = reported_configuration(group);
 
 	*out = (struct group_status){
 		.lineage = *raft_lineage(group->raft),
@@ -65,9 +77,8 @@ void group_status(const struct group *group, struct group_status *out)
 		.state_hash = group->replica.state.ops->hash(group->replica.state.self),
 	};
 	out->health.own = group_condition(group, &group->self);
-	if (!group_has_lineage(group) || out->commit == 0)
+	if (committed == NULL || committed->incoming.count == 0)
 		return;
-	committed = group_configuration(group, out->commit);
 	out->joint = configuration_is_joint(committed);
 	out->voters = committed->incoming.count;
 	group_health_judge(group, out);
@@ -92,7 +103,7 @@ bool group_leads(const struct group *group)
 
 static void show_self(const struct group *group, struct group_member *out)
 {
-	uint64_t commit = raft_commit(group->raft);
+	const struct configuration *configuration = reported_configuration(group);
 
 	*out = (struct group_member){
 		.member = group->self,
@@ -100,12 +111,12 @@ static void show_self(const struct group *group, struct group_member *out)
 		.leader = id_equal(&group->leader, &group->self.peer),
 		.match = raft_last(group->raft),
 	};
-	if (group_has_lineage(group) && commit > 0)
-		out->voter = configuration_has(group_configuration(group, commit), &group->self);
+	out->voter = configuration != NULL && configuration_has(configuration, &group->self);
 }
 
 bool group_member_at(const struct group *group, size_t n, struct group_member *out)
 {
+	const struct configuration *configuration = reported_configuration(group);
 	struct raft_progress progress;
 	size_t before = 0;
 
@@ -122,7 +133,8 @@ bool group_member_at(const struct group *group, size_t n, struct group_member *o
 	*out = (struct group_member){
 		.member = progress.member,
 		.preference = progress.preference,
-		.voter = progress.voter,
+		.voter = raft_commit(group->raft) > 0 ? progress.voter
+						      : configuration != NULL && configuration_has(configuration, &progress.member),
 		.leader = id_equal(&group->leader, &progress.member.peer),
 		.match = progress.match,
 	};

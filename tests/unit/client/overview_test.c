@@ -310,13 +310,82 @@ static void the_lock_group_has_its_own_recovery(void **state)
 
 		for (unsigned n = 0; n < HOSTS; n++)
 			network.host[n].report.status.voters = voters;
+		for (unsigned n = 1; n < HOSTS; n++) {
+			network.host[n].is_silent = true;
+			network.host[n].condition = CONDITION_DOWN;
+		}
 		set_voters_up(&network, voters > 0, false);
-		judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum ");
+		judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum voter-down voter-down ");
 		for (size_t i = 0; i < 2; i++)
 			assert_int_equal(strstr(network.overview.problem[i].text, "the lock group") != NULL,
 				strstr(network.overview.problem[i].advice, "Recover the lock group") != NULL);
 		overview_fini(&network.overview);
 	}
+}
+
+static void lose_leader(struct network *network, unsigned n, enum member_condition own)
+{
+	struct group_status *status = &network->host[n].report.status;
+
+	status->online = false;
+	status->role = RAFT_FOLLOWER;
+	status->leader = (struct id){{0}};
+	status->health = (struct health){.level = HEALTH_DOWN, .own = own};
+}
+
+static void expect_advice(struct network *network, const char *wanted)
+{
+	assert_non_null(strstr(network->overview.problem[0].advice, wanted));
+	for (size_t i = 0; i < network->overview.problems; i++) {
+		assert_null(strstr(network->overview.problem[i].advice, "Recover"));
+		assert_null(strstr(network->overview.problem[i].advice, "remove"));
+		assert_null(strstr(network->overview.problem[i].text, "is down"));
+	}
+	overview_fini(&network->overview);
+}
+
+static void a_leader_that_has_stepped_down_outweighs_its_follower(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	lose_leader(&network, 0, CONDITION_DISK_FULL);
+	lose_leader(&network, 1, CONDITION_DISK_FULL);
+	judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum disk-full disk-full ");
+	expect_advice(&network, "free some space");
+}
+
+static void voters_that_answer_are_partitioned_and_not_down(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.host[1].condition = CONDITION_DOWN;
+	network.host[2].condition = CONDITION_SILENT;
+	for (unsigned n = 0; n < HOSTS; n++)
+		lose_leader(&network, n, CONDITION_OK);
+	judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum partitioned partitioned ");
+	expect_advice(&network, "check the network");
+}
+
+static void the_running_voters_of_a_deleted_store_are_not_down(void **state)
+{
+	struct network network = healthy();
+	bool mentions_deletion = false;
+
+	(void)state;
+	lose_leader(&network, 0, CONDITION_OK);
+	for (unsigned n = 1; n < HOSTS; n++) {
+		network.host[n].condition = CONDITION_DOWN;
+		network.host[n].serves_nothing = true;
+	}
+	judge(&network, OVERVIEW_UNAVAILABLE, "no-quorum no-quorum voter-down voter-down ");
+	for (size_t i = 0; i < 2; i++) {
+		mentions_deletion |= strstr(network.overview.problem[i].advice, "Delete a store") != NULL;
+		assert_non_null(strstr(network.overview.problem[2 + i].text, "is running"));
+	}
+	assert_true(mentions_deletion);
+	overview_fini(&network.overview);
 }
 
 int main(void)
@@ -333,6 +402,9 @@ int main(void)
 		cmocka_unit_test(a_named_store_must_exist),
 		cmocka_unit_test(a_running_node_that_cannot_open_a_store_is_not_to_be_removed),
 		cmocka_unit_test(the_lock_group_has_its_own_recovery),
+		cmocka_unit_test(a_leader_that_has_stepped_down_outweighs_its_follower),
+		cmocka_unit_test(voters_that_answer_are_partitioned_and_not_down),
+		cmocka_unit_test(the_running_voters_of_a_deleted_store_are_not_down),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -150,6 +150,25 @@ static void a_slow_disk_and_a_change_of_leader_raise_no_alarm(void **state)
 	finish(c);
 }
 
+static void a_lone_member_reports_its_voters_after_a_restart(void **state)
+{
+	struct cluster *c = three_on_disk(0);
+
+	(void)state;
+	for (size_t n = 0; n < 3; n++)
+		cluster_stop(c, n);
+	memset(&c->node[0].disk.committed, 0, sizeof c->node[0].disk.committed); /* the lock group stores none */
+	cluster_start(c, 0);
+	cluster_run(c, 100);
+	assert_int_equal(cluster_status(c, 0).commit, 0);
+	assert_int_equal(cluster_status(c, 0).voters, 3);
+	assert_int_equal(cluster_status(c, 0).voters_up, 1);
+	assert_int_equal(cluster_status(c, 0).health.level, HEALTH_DOWN);
+	for (size_t n = 0; n < 3; n++)
+		assert_true(member_at(c, 0, n).voter);
+	finish(c);
+}
+
 static void a_dead_voter_keeps_its_host_name(void **state)
 {
 	struct cluster *c = three_on_disk(0);
@@ -210,6 +229,7 @@ int main(void)
 		cmocka_unit_test(followers_that_cannot_reach_each_other_do_not_survive_their_leader),
 		cmocka_unit_test(a_follower_that_the_leader_does_not_hear_does_not_count_itself),
 		cmocka_unit_test(a_slow_disk_and_a_change_of_leader_raise_no_alarm),
+		cmocka_unit_test(a_lone_member_reports_its_voters_after_a_restart),
 		cmocka_unit_test(a_dead_voter_keeps_its_host_name),
 		cmocka_unit_test(damaged_verdicts_are_malformed_and_an_unknown_condition_does_not_count),
 		cmocka_unit_test(the_counts_of_an_older_version_give_a_cautious_estimate),

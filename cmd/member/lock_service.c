@@ -168,8 +168,8 @@ static void watch_quorum(struct lock_service *lock_service, msec now)
 		     "stop this server, remove '%s' and start it again",
 			lock_service->data);
 	else
-		warn("the lock group has no quorum, so this server grants no lock; if most voters or their disks are lost "
-		     "for good, see 'recover --locks' in mosaik-group(1)");
+		warn("the lock group has no quorum, so this server grants no lock; 'mosaik status' shows why; "
+		     "if most voters or their disks are lost for good, see 'recover --locks' in mosaik-group(1)");
 }
 
 /* ---- the directory ---- */

@@ -39,6 +39,7 @@ struct remote_lock {
 	bool is_untrusted;     /* the last server replied, but failed the quorum check or had no leader */
 	char missing[LOCK_QUORUM_MISSING_SIZE]; /* the named servers that are not in its group; "": it only lacks a leader */
 	bool lacks_quorum; /* in this search, a member had no leader or did not answer a command */
+	char bad_disk[ENTRY_HOST_MAX + 1];   /* in this search, the host of a voter that cannot write; "": none */
 	bool is_searching; /* no command has been answered since searching_since */
 	msec searching_since;
 	msec introduce_at; /* servers that fail the check may not have discovered each other */
@@ -134,9 +135,14 @@ static void report_no_quorum(struct remote_lock *run)
 	bool gives_up = run->lock->settings->try && !run->guardian && waited >= WARN_AFTER &&
 		waited >= (common->has_wait ? common->wait : 0);
 	const char *advice = run->lacks_quorum ? RECOVER_TEXT : "";
-	char reason[REASON_SIZE];
+	char reason[REASON_SIZE], disks[ENTRY_HOST_MAX + 128];
 
 	explain(run, "the lock group has no quorum", reason);
+	if (run->bad_disk[0]) {
+		snprintf(disks, sizeof disks,
+			"; the disk of %s is full or has failed, and 'mosaik status' lists all such disks", run->bad_disk);
+		advice = disks;
+	}
 	if (gives_up) {
 		report("no-majority", NULL, "the lock cannot be granted: %s%s", reason, advice);
 		run->status = EXIT_UNAVAILABLE;
@@ -178,7 +184,9 @@ static void run_actions(struct remote_lock *run)
 		lock_client_cannot_stop(&run->lock_client);
 	while ((action = lock_client_next(&run->lock_client, guardian_clock(), &proposal)) != LOCK_CLIENT_WAIT) {
 		if (action == LOCK_CLIENT_GET_STATUS) {
-			send_request(run, &(struct client_request){.kind = REQUEST_STATUS});
+			bool wants_cause = run->is_searching && !run->guardian;
+
+			send_request(run, &(struct client_request){.kind = wants_cause ? REQUEST_HEALTH : REQUEST_STATUS});
 		} else if (action == LOCK_CLIENT_PROPOSE) {
 			send_proposal(run, &proposal);
 		} else if (action == LOCK_CLIENT_FAIL_OVER) {
@@ -233,18 +241,35 @@ static bool accepts(struct remote_lock *run, struct client_status *status)
 	return true;
 }
 
+/* Returns whether the server's leader cannot commit, because too many voters cannot write. */
+static bool note_disks(struct remote_lock *run, const struct client_status *status)
+{
+	bool has_bad_disk = false;
+
+	for (size_t i = 0; i < status->member_count; i++) {
+		const struct group_member *member = &status->member[i];
+
+		if (!member->voter || !condition_is_disk_fault(member->condition))
+			continue;
+		snprintf(run->bad_disk, sizeof run->bad_disk, "%s", member->host[0] ? member->host : "a voter");
+		has_bad_disk = true;
+	}
+	return has_bad_disk && !status->status.health.is_estimate && status->status.health.level == HEALTH_DOWN;
+}
+
 static void on_status(struct remote_lock *run, const struct client_fact *fact)
 {
 	struct client_status status;
-	bool is_trusted;
+	bool is_trusted, is_stalled;
 
 	run->is_untrusted = fact->reason == OK && client_status_decode(fact->bytes, &status) == OK;
 	if (!run->is_untrusted) {
 		lock_client_on_status(&run->lock_client, false);
 		return;
 	}
-	run->lacks_quorum |= !status.status.online;
-	is_trusted = accepts(run, &status);
+	is_stalled = note_disks(run, &status);
+	run->lacks_quorum |= !status.status.online || is_stalled;
+	is_trusted = accepts(run, &status) && !is_stalled;
 	if (is_trusted)
 		run->is_labelled = false;
 	client_status_fini(&status);
@@ -300,8 +325,10 @@ static void on_reply(struct remote_lock *run, const struct client_fact *fact)
 	struct lock_standing standing = {.held = false};
 	bool is_known = fact->reason == OK && lock_standing_decode(fact->bytes, &standing) == OK;
 
-	if (is_known)
+	if (is_known) {
 		run->is_searching = run->lacks_quorum = false;
+		run->bad_disk[0] = '\0';
+	}
 	switch (lock_client_on_reply(&run->lock_client, guardian_clock(), is_known ? &standing : NULL)) {
 	case LOCK_CLIENT_NO_EVENT:
 		warn_wait(run, &standing);

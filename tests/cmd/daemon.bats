@@ -183,7 +183,7 @@ health() { mosaik-catalog groups -j | jq -r "select(.name == \"$1\") | \"\(.heal
 	kill "$host_1"
 	status_of "$host_1"
 	mkdir -m 700 moved
-	cp -a state/mosaik/*/bootstrap.key state/mosaik/*/locks-* state/mosaik/*/stores/* moved/
+	cp -a state/mosaik/*/bootstrap.key state/mosaik/*/stores/* moved/
 	host 1 --data moved
 	says 0 value mosaik-map get conf key -w "$(scaled 20)"
 	run ! grep 'are not used' host1.err

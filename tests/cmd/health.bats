@@ -108,3 +108,19 @@ write_until_full() {
 	grep -q 'map conf' screen
 	run ! grep -qF $'\e[?1049h' screen
 }
+
+@test "lock --try names a full disk instead of recovery" {
+	unshare -rm true 2>/dev/null || skip "needs unshare -rm"
+	mkdir small
+	# shellcheck disable=SC2016  # expanded by the inner shell
+	ready unshare -rm sh -c 'mount -t tmpfs -o size=8m none small && exec "$@"' sh \
+		mosaik-bootstrap -b "$(free_address)" --data small/data --name only >/dev/null 2>small.err
+	small=/proc/$pid/root$PWD/small
+	mosaik-group lock first -w "$(scaled 20)" -- true
+	run ! cp /dev/zero "$small/filler"
+	for n in $(seq 600); do # the write-ahead log has preallocated space
+		mosaik-group lock "n$n" --try -- true 2>try.err || break
+	done
+	grep "error\[no-majority\]: .*the disk of only is full" try.err
+	run ! grep recover try.err
+}

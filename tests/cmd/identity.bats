@@ -202,7 +202,10 @@ patiently() { "$@" -w "$(scaled 20)" -W "$(scaled 20)"; }
 	rm "$home/bootstrap.key" "$home/drain.done"
 	stop "$pid"
 	holds "$home/bootstrap.key" "$key"
-	[ -e "$home/drain.done" ]
+	mkdir -m 700 moved
+	mv "$home/bootstrap.key" "$home"/drain.* moved
+	daemon --data moved --serve 'map conf --lan'
+	grep 'this node is drained' daemon.err
 }
 
 @test "recover --new-key gives a store whose key is lost to the daemon's new key" {

@@ -169,6 +169,33 @@ static void a_lone_member_reports_its_voters_after_a_restart(void **state)
 	finish(c);
 }
 
+static void a_standby_notices_that_its_leader_has_stepped_down(void **state)
+{
+	struct cluster *c = memory_new(sizeof *c);
+	size_t leader;
+
+	(void)state;
+	cluster_init_empty(c, 4);
+	for (size_t n = 0; n < 4; n++) {
+		c->node[n].durable = true;
+		c->node[n].expect = 3;
+	}
+	for (size_t n = 0; n < 3; n++)
+		cluster_start(c, n);
+	CLUSTER_UNTIL(c, cluster_has_voters(c, 3), 10000);
+	cluster_start(c, 3);
+	CLUSTER_UNTIL(c, cluster_status(c, 3).health.level == HEALTH_GOOD, 10000);
+	cluster_run(c, HEALTH_PERIOD);
+	assert_false(member_at(c, 3, 3).voter);
+	leader = cluster_leader(c);
+	for (size_t n = 0; n < 3; n++)
+		cluster_cut(c, n, (n + 1) % 3, true);
+	cluster_run(c, HEALTH_DELAY_MAX + HEALTH_PERIOD);
+	assert_false(cluster_status(c, leader).online);
+	assert_int_equal(cluster_status(c, 3).health.level, HEALTH_DOWN);
+	finish(c);
+}
+
 static void a_dead_voter_keeps_its_host_name(void **state)
 {
 	struct cluster *c = three_on_disk(0);
@@ -230,6 +257,7 @@ int main(void)
 		cmocka_unit_test(a_follower_that_the_leader_does_not_hear_does_not_count_itself),
 		cmocka_unit_test(a_slow_disk_and_a_change_of_leader_raise_no_alarm),
 		cmocka_unit_test(a_lone_member_reports_its_voters_after_a_restart),
+		cmocka_unit_test(a_standby_notices_that_its_leader_has_stepped_down),
 		cmocka_unit_test(a_dead_voter_keeps_its_host_name),
 		cmocka_unit_test(damaged_verdicts_are_malformed_and_an_unknown_condition_does_not_count),
 		cmocka_unit_test(the_counts_of_an_older_version_give_a_cautious_estimate),

@@ -11,7 +11,6 @@
 #include "cmd/session/awaited.h"
 #include "cmd/session/session_stats.h"
 #include "local/local.h"
-#include "node/node_asks.h"
 
 #define MERGED_MAX 16       /* listed servers whose catalogs are requested, in addition to the seeds */
 #define TRIED_SIZE 256      /* for addresses of -p in a hint */
@@ -217,7 +216,7 @@ void catalog_client_merge_all(struct catalog_client *client)
 		while (catalog_client_next(client, &fact) != CATALOG_CLIENT_NONE)
 			blob_drop(fact.report.message);
 		ask_listed_servers(client, &asked);
-	} while ((!node_asks_are_finished(client->node) || runtime_is_resolving(client->runtime)) &&
+	} while ((catalog_fetch_has_open_requests(&client->fetch) || runtime_is_resolving(client->runtime)) &&
 		catalog_client_now(client) < until && catalog_client_wait(client, true, until));
 	id_table_fini(&asked);
 }

@@ -3,6 +3,8 @@
  */
 #include "client/catalog_fetch.h"
 
+#include "node/node_asks.h"
+
 #define JOIN_TIME 1000   /* msec until a new node has the whole catalog */
 
 #define BACKOFF_MIN 100     /* msec */
@@ -85,4 +87,9 @@ bool catalog_fetch_is_new(const struct catalog_fetch *fetch, msec now)
 
 	return source && now - fetch->started_at < JOIN_TIME &&
 		source->entry->card.version.start + JOIN_TIME > (uint64_t)catalog_wall(catalog, now);
+}
+
+bool catalog_fetch_has_open_requests(const struct catalog_fetch *fetch)
+{
+	return !node_asks_are_finished(fetch->node);
 }

@@ -50,5 +50,7 @@ bool catalog_fetch_on_response(struct catalog_fetch *fetch, msec now, const stru
 bool catalog_fetch_on_failure(struct catalog_fetch *fetch, msec now, enum error reason);
 /* Whether the node that answered has just started, so that its catalog may still be incomplete. */
 bool catalog_fetch_is_new(const struct catalog_fetch *fetch, msec now);
+/* Whether some node has yet to respond or fail. A response after the first is no event, but adds to the catalog. */
+bool catalog_fetch_has_open_requests(const struct catalog_fetch *fetch);
 
 #endif

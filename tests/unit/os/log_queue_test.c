@@ -14,6 +14,8 @@
 
 #include <cmocka.h>
 
+#include "base/check.h"
+
 #define LINE_SIZE 1000
 #define LINES 3000 /* more than a pipe and the queue hold */
 
@@ -58,6 +60,7 @@ static void every_line_is_written_or_counted_and_the_last_error_arrives(void **s
 	close(done[1]);
 	assert_int_equal(read(done[0], line, 1), 0);
 	reader = fdopen(log[0], "r");
+	ASSERT(reader != NULL);
 	while (fgets(line, sizeof line, reader)) {
 		written += line[0] == 'x';
 		if (line[0] == 'd')

@@ -208,7 +208,6 @@ int collection_main(const struct collection_program *program, int argc, char **a
 		ASSERT(route_of(program->kind, row->name) || verb_find(program->kind, row->name));
 	first = options_parse(&command, argc, argv, &settings);
 	settings.prefix = settings.prefixes.count > 0 ? settings.prefixes.text[settings.prefixes.count - 1] : NULL;
-	settings.ttl = settings.ttl == COLLECTION_TTL_NOT_GIVEN ? 0 : msec_max(settings.ttl, 1);   /* --ttl 0 expires at once */
 	settings.common.json = settings.common.framing == FRAMING_JSON;
 	settings.common.null = settings.common.framing == FRAMING_NULL;
 	status = run(program->kind, &command, &settings, &(struct words){argv + first, argc - first});

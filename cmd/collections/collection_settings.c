@@ -98,8 +98,7 @@ const struct scope collection_settings_scopes[] = {
 	{.options = NULL}
 };
 
-const struct collection_settings collection_settings_defaults = {.common = COMMON_DEFAULTS(COLLECTION_TIMEOUT),
-	.retries = HOOK_RETRY_NEVER, .ttl = COLLECTION_TTL_NOT_GIVEN};
+const struct collection_settings collection_settings_defaults = {.common = COMMON_DEFAULTS(COLLECTION_TIMEOUT), .retries = HOOK_RETRY_NEVER};
 
 void collection_settings_rows(const char *words, struct option_row *out)
 {

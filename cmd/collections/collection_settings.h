@@ -63,7 +63,6 @@ struct collection_settings {
 	msec ttl;                      /* put, add, cas, txn; 0: not given */
 };
 
-#define COLLECTION_TTL_NOT_GIVEN (-1)   /* only while the options are parsed */
 extern const struct collection_settings collection_settings_defaults;
 extern const struct help_note collection_help_notes[];
 extern const struct scope collection_settings_scopes[];     /* which verbs take which options */

@@ -35,12 +35,12 @@ load ../collections
 	run -1 mosaik-set has s alice
 }
 
-@test "a TTL of 0 expires the key at once" {
+@test "a TTL of 0 makes the key permanent, as in version 0.2" {
 	replicas map m a
+	mosaik-map put m k x --ttl 1h
+	mosaik-map put m k x --ttl 0
+	mosaik-map put m brief x --ttl 1ms
+	mosaik-map wait m brief --absent -W "$(scaled 10)"
 	mosaik-map put m permanent x
-	mosaik-map put m old x --ttl 1h
-	mosaik-map put m old x --ttl 0
-	mosaik-map txn m --ttl 0 <<<'put new x'
-	for key in old new; do mosaik-map wait m $key --absent -W "$(scaled 10)"; done
-	[ "$(mosaik-map keys m)" = permanent ]
+	[ "$(mosaik-map ttl m k)" = "$(mosaik-map ttl m permanent)" ]
 }

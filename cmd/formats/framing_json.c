@@ -16,6 +16,7 @@
 
 #include "base/base64.h"
 #include "base/check.h"
+#include "cmd/formats/framing_streams.h"
 #include "cmd/formats/jsontext.h"
 #include "node/node.h"
 #include "os/stdio.h"
@@ -45,6 +46,30 @@ static enum error decode_member(struct record_reader *reader, struct bytes objec
 	/* The stored form escapes no character of base64. */
 	if (!base64_decode(bytes_of(base64.data + 1, base64.size - 2), &reader->decoded))
 		return framing_fail(reader, ERROR_MALFORMED, "\"data_b64\" is not base64");
+	return OK;
+}
+
+void record_reader_collect_streams(struct record_reader *reader, struct buffer *names)
+{
+	ASSERT(reader->framing == FRAMING_JSON);
+	reader->streams = names;
+}
+
+static enum error decode_stream(struct record_reader *reader, struct bytes object)
+{
+	struct buffer *names = reader->streams;
+	size_t start = names->size;
+	struct bytes member;
+
+	if (!document_member(object, "stream", &member))
+		return framing_fail(reader, ERROR_MALFORMED, "needs the member \"stream\"");
+	if (!document_text(member, names) || names->size == start || memchr(names->data + start, 0, names->size - start)) {
+		names->size = start;
+		return framing_fail(reader, ERROR_MALFORMED, "\"stream\" is not a name");
+	}
+	buffer_append(names, bytes_of("", 1));
+	if (reader->decoded.size > reader->record_max && reader->on_long != LONG_CUT)
+		names->size = start;   /* the record will not be returned */
 	return OK;
 }
 
@@ -104,6 +129,8 @@ static enum error decode(struct record_reader *reader, struct bytes text)
 		error = check_tokens(reader, text);
 	if (error == OK)
 		error = decode_member(reader, buffer_bytes(&stored));
+	if (error == OK && reader->streams)
+		error = decode_stream(reader, buffer_bytes(&stored));
 	buffer_fini(&stored);
 	return error;
 }

@@ -65,8 +65,65 @@ void intake_open(struct record_intake *intake, struct uv_loop_s *loop, const str
 		intake->input = input_open(loop, STDIN_FILENO, on_input, intake);
 }
 
+void intake_open_routed(struct record_intake *intake, const struct produce_settings *settings)
+{
+	*intake = (struct record_intake){.settings = settings,
+		.stop_by = MSEC_NEVER,
+		.is_routed = true,
+		.queue_end = STDIO_AGAIN};
+	intake->reader = record_reader_new(FRAMING_U32, settings->max_record);
+}
+
+void intake_put(struct record_intake *intake, struct bytes record)
+{
+	bytes_put_be32(buffer_extend(&intake->queue, sizeof(uint32_t)), (uint32_t)record.size);
+	buffer_append(&intake->queue, record);
+	intake->is_readable = true;
+}
+
+void intake_put_end(struct record_intake *intake, bool is_complete)
+{
+	if (intake->queue_end == STDIO_AGAIN)
+		intake->queue_end = is_complete ? STDIO_END : STDIO_FAILED;
+}
+
+size_t intake_queued(const struct record_intake *intake)
+{
+	return intake->queue.size - intake->queue_at;
+}
+
+bool intake_has_failed(const struct record_intake *intake)
+{
+	return intake->queue_end == STDIO_FAILED && intake_queued(intake) == 0 && record_reader_is_empty(intake->reader);
+}
+
+static enum stdio_status read_queue(struct record_intake *intake, size_t most, size_t *work)
+{
+	size_t size = intake_queued(intake), room;
+	uint8_t *space;
+
+	if (size == 0) {
+		intake->has_ended = intake->queue_end == STDIO_END;
+		return intake->queue_end;
+	}
+	space = record_reader_space(intake->reader, &room);
+	most = room < most ? room : most;
+	size = size < most ? size : most;
+	memcpy(space, intake->queue.data + intake->queue_at, size);
+	record_reader_filled(intake->reader, size);
+	intake->queue_at += size;
+	if (intake->queue_at >= intake_queued(intake)) {
+		buffer_drop_front(&intake->queue, intake->queue_at);
+		intake->queue_at = 0;
+	}
+	intake->is_readable = intake_queued(intake) > 0;
+	*work += size;
+	return STDIO_OK;
+}
+
 void intake_free(struct record_intake *intake)
 {
+	buffer_fini(&intake->queue);
 	record_reader_free(intake->reader);
 }
 
@@ -98,6 +155,8 @@ enum stdio_status intake_read(struct record_intake *intake, msec now, size_t mos
 	size_t room, size;
 	uint8_t *space;
 
+	if (intake->is_routed)
+		return read_queue(intake, most, work);
 	if (is_stopping && (record_reader_is_empty(intake->reader) || now >= intake->stop_by))
 		stop_here(intake);
 	if (intake->has_ended)
@@ -126,11 +185,13 @@ enum stdio_status intake_read(struct record_intake *intake, msec now, size_t mos
 	return status;
 }
 
-/* Reads one more byte of the current record, if that is possible without blocking. */
+/* Reads one more byte of the current record, if that is possible without blocking; of a routed input, as much as fits. */
 static bool read_next_byte(struct record_intake *intake)
 {
 	size_t work = 0;
 
+	if (intake->is_routed)
+		return read_queue(intake, SIZE_MAX, &work) == STDIO_OK;
 	if (!intake->input || record_reader_is_empty(intake->reader) || intake->settings->common.framing == FRAMING_WHOLE)
 		return false;
 	intake->stop_by = MSEC_NEVER - 1;
@@ -164,6 +225,8 @@ bool intake_is_exhausted(struct record_intake *intake)
 {
 	if (!record_reader_is_empty(intake->reader))
 		return false;
+	if (intake->is_routed)
+		return intake_queued(intake) == 0 && intake->queue_end == STDIO_END;
 	if (intake->input && input_is_at_end(intake->input))
 		reach_end(intake);
 	return intake->has_ended;
@@ -173,7 +236,9 @@ void intake_stop(struct record_intake *intake, msec now)
 {
 	enum framing framing = intake->settings->common.framing;
 
-	if (!intake->input) {
+	if (intake->is_routed) {
+		intake_put_end(intake, true);
+	} else if (!intake->input) {
 		intake->has_ended = true;
 	} else if (input_is_at_end(intake->input)) {
 		reach_end(intake);

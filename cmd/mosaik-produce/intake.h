@@ -20,12 +20,23 @@ struct record_intake {
 	bool is_cut;            /* stopped before the end of a byte stream, which is incomplete without it */
 	msec stop_by;           /* after a stop: deadline for the rest of the current record; MSEC_NEVER otherwise */
 	size_t read_at_exit;    /* bytes */
+	bool is_routed;         /* the input is `queue` instead of stdin */
+	struct buffer queue;    /* records in FRAMING_U32, of which `queue_at` bytes were read */
+	size_t queue_at;
+	enum stdio_status queue_end; /* what follows the queue: STDIO_AGAIN, STDIO_END or STDIO_FAILED */
 	uint64_t long_warned;   /* see too_long_next_batch */
 };
 
 /* With --collect there is no input, and it ends only through intake_stop. tee: borrowed; NULL: none. */
 void intake_open(struct record_intake *intake, struct uv_loop_s *loop, const struct produce_settings *settings,
 	struct aside *tee);
+/* An input that a router fills with intake_put. Its records have already been read from stdin, so a stop keeps them. */
+void intake_open_routed(struct record_intake *intake, const struct produce_settings *settings);
+void intake_put(struct record_intake *intake, struct bytes record);
+void intake_put_end(struct record_intake *intake, bool is_complete); /* only the first call counts */
+bool intake_has_failed(const struct record_intake *intake); /* every record was taken, and the input is incomplete */
+size_t intake_queued(const struct record_intake *intake);           /* bytes */
+
 void intake_close(struct record_intake *intake); /* stops reading; the records that were read can still be taken */
 void intake_free(struct record_intake *intake);
 

@@ -17,16 +17,12 @@
 #include <unistd.h>
 
 #include "base/memory.h"
-#include "cmd/mosaik-produce/dead_letters.h"
 #include "cmd/mosaik-produce/enqueue.h"
 #include "cmd/mosaik-produce/group_command.h"
-#include "cmd/mosaik-produce/collector.h"
-#include "cmd/mosaik-produce/intake.h"
-#include "cmd/mosaik-produce/messages.h"
-#include "cmd/mosaik-produce/replies.h"
+#include "cmd/mosaik-produce/produce.h"
+#include "cmd/mosaik-produce/router.h"
 #include "cmd/mosaik-produce/too_long.h"
 #include "cmd/session/awaited.h"
-#include "cmd/options/rules.h"
 #include "cmd/io/stats.h"
 
 #define TURN_BYTES (1024 * 1024)   /* bytes read in one turn, before the network gets its share */
@@ -34,41 +30,9 @@
 #define LINGER_WARNING_AFTER 6000   /* msec after the end of the input; longer than the default of --linger */
 #define HINT_SIZE 512
 
-enum produce_phase { WAITING, RUNNING, ENDING, BROKEN };
-
-struct produce {
-	struct produce_settings settings;
-	struct session session;
-	const char *stream;
-	struct producer *producer;
-	struct rule accept;
-	struct rule counted;         /* --consumer-tag */
-	struct record_intake intake;
-	struct pace pace;
-	bool is_held;                /* only the rate keeps us from sending */
-	struct spool spool;
-	struct collector hub;
-	struct replies replies;
-	struct aside out;            /* --replies or --tee */
-	struct dead_letters dead_letters;
-	struct progress progress;
-	struct messages messages;
-	enum produce_phase phase;
-	bool has_run;                /* the phase was RUNNING at some time */
-	bool has_scanned;            /* the inbox, after the end of the input */
-	int broken;                  /* BROKEN: the exit status */
-	msec drained_at;             /* BROKEN: since when only acknowledgements are missing; MSEC_NEVER: more is */
-	msec pause_at;               /* when delivery pauses; MSEC_NEVER: it does not */
-	bool is_paused;
-	msec warn_at;                /* ENDING: when to say why the producer still runs; MSEC_NEVER: it was said */
-	msec waiting_since;
-	uint64_t records;
-	uint64_t bytes;
-};
-
 static struct node *node_of(struct produce *produce)
 {
-	return runtime_node(produce->session.runtime);
+	return runtime_node(produce->session->runtime);
 }
 
 static const char *state_of(const struct subscription_stats *channel)
@@ -76,7 +40,7 @@ static const char *state_of(const struct subscription_stats *channel)
 	return channel->ended ? "ended" : channel->queued > 0 ? "behind" : "running";
 }
 
-static void print_stats(struct produce *produce, msec now)
+void produce_print_stats(struct produce *produce, msec now)
 {
 	struct stats stats = stats_begin("mosaik-produce", produce->settings.common.json);
 	struct stream_backlog backlog = {0, 0};
@@ -85,6 +49,8 @@ static void print_stats(struct produce *produce, msec now)
 	spool_measure(&produce->spool, now);
 	if (produce->producer)
 		backlog = producer_backlog(produce->producer, now);
+	if (produce->router)
+		stats_word(&stats, "stream", produce->stream);
 	stats_number(&stats, "records", produce->records + produce->hub.records);
 	stats_number(&stats, "bytes", produce->bytes + produce->hub.bytes);
 	stats_number(&stats, "consumers", produce->producer ? producer_subscribers(produce->producer) : 0);
@@ -95,7 +61,7 @@ static void print_stats(struct produce *produce, msec now)
 	stats_number(&stats, "cut", record_reader_long(produce->intake.reader).cut);
 	stats_number(&stats, "backlog", backlog.records);
 	stats_number(&stats, "backlog_bytes", backlog.bytes);
-	stats_seconds(&stats, "seconds", now - produce->session.started_at);
+	stats_seconds(&stats, "seconds", now - produce->session->started_at);
 	for (size_t n = 0; produce->producer && producer_subscription(produce->producer, n, &channel); n++) {
 		stats_channel(&stats, &channel.peer);
 		stats_word(&stats, "state", state_of(&channel));
@@ -113,8 +79,8 @@ static void print_stats(struct produce *produce, msec now)
 
 static struct record_origin origin_at(struct produce *produce, uint64_t sequence)
 {
-	return (struct record_origin){.stream = produce->stream, .from = produce->session.identity.public_key,
-		.sequence = sequence, .wall = runtime_wall(produce->session.runtime)};
+	return (struct record_origin){.stream = produce->stream, .from = produce->session->identity.public_key,
+		.sequence = sequence, .wall = runtime_wall(produce->session->runtime)};
 }
 
 static void on_dead_letter(struct produce *produce, const struct streams_fact *fact)
@@ -146,7 +112,7 @@ static void on_answered(struct produce *produce, const struct streams_fact *fact
 		warn("a reply contains a NUL byte, which this framing cannot hold; it is lost and printed as empty");
 }
 
-static void on_stream_fact(struct produce *produce, const struct streams_fact *fact)
+void produce_on_fact(struct produce *produce, const struct streams_fact *fact)
 {
 	enum streams_fact_kind kind = fact->kind;
 
@@ -154,7 +120,7 @@ static void on_stream_fact(struct produce *produce, const struct streams_fact *f
 		collector_on_fact(&produce->hub, fact);
 		return;
 	}
-	messages_on_fact(&produce->messages, runtime_now(produce->session.runtime), fact);
+	messages_on_fact(&produce->messages, runtime_now(produce->session->runtime), fact);
 	if (kind == PRODUCER_GAVE_UP || kind == PRODUCER_UNDELIVERED)
 		on_dead_letter(produce, fact);
 	if (kind == PRODUCER_GAVE_UP || kind == PRODUCER_ANSWERED || kind == PRODUCER_FORGOT)
@@ -171,11 +137,13 @@ static bool pull_facts(struct produce *produce)
 {
 	struct node_fact fact;
 
+	if (produce->router)
+		return router_pull_facts(produce->router);
 	while (node_next_fact(node_of(produce), &fact)) {
-		if (session_hear(&produce->session, &fact) && !produce->messages.is_closing)
+		if (session_hear(produce->session, &fact) && !produce->messages.is_closing)
 			return false;
 		if (fact.kind == NODE_STREAM)
-			on_stream_fact(produce, &fact.stream);
+			produce_on_fact(produce, &fact.stream);
 	}
 	return true;
 }
@@ -188,7 +156,7 @@ static uint64_t put_unsent_aside(struct produce *produce, msec now)
 	uint64_t unsent = 0, count;
 	struct blob *batch;
 
-	while (produce->has_run && (batch = intake_take_rest(&produce->intake, &count)) != NULL) {
+	while ((produce->has_run || produce->router) && (batch = intake_take_rest(&produce->intake, &count)) != NULL) {
 		struct record_origin origin = origin_at(produce, spool_written(&produce->spool) + unsent);
 
 		if (produce->settings.data && !produce->spool.has_failed && spool_has_room(&produce->spool, true)) {
@@ -231,19 +199,21 @@ static int close_stream(struct produce *produce, msec now, int status)
 
 static void leave(struct produce *produce, int status)
 {
-	msec now = runtime_now(produce->session.runtime);
+	msec now = runtime_now(produce->session->runtime);
 
 	too_long_print_total(produce->intake.reader);
-	if (session_stats_last(&produce->session))
-		print_stats(produce, now);
+	if (session_stats_last(produce->session))
+		produce_print_stats(produce, now);
 	progress_end(&produce->progress);
-	status = close_stream(produce, now, status == EXIT_YES && produce->session.died_of ? 128 + produce->session.died_of : status);
+	status = close_stream(produce, now, status == EXIT_YES && produce->session->died_of ? 128 + produce->session->died_of : status);
 	node_stop_producing(node_of(produce), now, produce->producer);
 	produce->producer = NULL;
 	if (aside_flush(&produce->out) == STDIO_OK && produce->settings.replies && produce->out.is_blocked)
 		report("output", NULL, "cannot write the last replies: stdout is blocked");
 	aside_close(&produce->out);
-	session_leave(&produce->session, status);
+	produce->status = status;
+	if (!produce->router)
+		session_leave(produce->session, status);
 }
 
 /* What was sent is valid, and consumers still get it. But nobody may take it for everything, so no end record follows. */
@@ -256,7 +226,7 @@ static void break_off(struct produce *produce, int status)
 	spool_stop_importing(&produce->spool);
 	produce->phase = BROKEN;
 	produce->broken = status;
-	runtime_again(produce->session.runtime);
+	runtime_again(produce->session->runtime);
 }
 
 /* With --data, delivering more would only produce results that cannot be stored. */
@@ -288,7 +258,7 @@ static bool serve_outputs(struct produce *produce, msec now)
 	node_dead_letters_stored(node_of(produce), now, produce->producer, produce->dead_letters.stored);
 	if (out != STDIO_END && letters != STDIO_END)
 		return true;
-	produce->session.died_of = SIGPIPE;
+	produce->session->died_of = SIGPIPE;
 	leave(produce, 128 + SIGPIPE);
 	return false;
 }
@@ -301,20 +271,20 @@ static void end_stream(struct produce *produce, msec now)
 	produce->warn_at = now + LINGER_WARNING_AFTER;
 	spool_stop_importing(&produce->spool);
 	node_end(node_of(produce), now, produce->producer);
-	runtime_again(produce->session.runtime);
+	runtime_again(produce->session->runtime);
 }
 
 /* Every record of the input was taken. Returns whether the inbox is imported and the producer has everything. */
 static bool is_all_written(struct produce *produce)
 {
-	if (produce->session.died_of != 0)
+	if (produce->session->died_of != 0)
 		spool_stop_importing(&produce->spool);
 	else if (produce->settings.follow)
 		return false;
 	if (!produce->has_scanned) {
 		produce->has_scanned = true;
 		spool_scan(&produce->spool);
-		runtime_again(produce->session.runtime);
+		runtime_again(produce->session->runtime);
 	}
 	return spool_is_done(&produce->spool);   /* otherwise a turn follows when the disk has more */
 }
@@ -325,7 +295,7 @@ static void conclude(struct produce *produce, msec now)
 		return;
 	intake_warn_of_cut(&produce->intake);
 	if (produce->intake.is_cut)
-		break_off(produce, 128 + produce->session.died_of);
+		break_off(produce, 128 + produce->session->died_of);
 	else
 		end_stream(produce, now);
 }
@@ -333,7 +303,7 @@ static void conclude(struct produce *produce, msec now)
 /* Sends the whole records that were read. Returns true if that was all of them, so that more can be read. */
 static bool send_batches(struct produce *produce, msec now)
 {
-	bool is_urgent = produce->settings.data && produce->session.died_of != 0;
+	bool is_urgent = produce->settings.data && produce->session->died_of != 0;
 	struct blob *batch;
 	uint64_t count;
 
@@ -366,7 +336,7 @@ static size_t may_read(struct produce *produce)
 		return SIZE_MAX;
 	if (aside_is_full(&produce->out) || dead_letters_are_full(&produce->dead_letters))
 		return 0;
-	if (produce->session.died_of != 0 || !produce->intake.is_readable)
+	if (produce->session->died_of != 0 || !produce->intake.is_readable)
 		return SIZE_MAX;
 	return spool_may_read(&produce->spool, record_reader_is_empty(produce->intake.reader));
 }
@@ -388,13 +358,13 @@ static void run(struct produce *produce, msec now)
 	if (status == STDIO_FAILED)
 		break_off(produce, EXIT_IO);
 	else if (status == STDIO_OK || imported > 0)
-		runtime_again(produce->session.runtime);
+		runtime_again(produce->session->runtime);
 	if (produce->phase != RUNNING)
 		return;
 	/* The end does not have to wait for room: the disk may be full, or the rate used up. */
 	if (status == STDIO_END || (produce->settings.data && !produce->settings.message && intake_is_exhausted(&produce->intake)))
 		conclude(produce, now);
-	else if (produce->session.died_of != 0 && record_reader_is_empty(produce->intake.reader))
+	else if (produce->session->died_of != 0 && record_reader_is_empty(produce->intake.reader))
 		spool_stop_importing(&produce->spool);
 }
 
@@ -402,7 +372,7 @@ static size_t counted_consumers(const struct produce *produce)
 {
 	struct peer_rule rule = rule_of(&produce->counted);
 
-	return producer_subscribers_of(produce->producer, runtime_now(produce->session.runtime), &rule);
+	return producer_subscribers_of(produce->producer, runtime_now(produce->session->runtime), &rule);
 }
 
 static bool enough_consumers(const struct produce *produce)
@@ -441,16 +411,20 @@ static void wait_for_consumers(struct produce *produce, msec now)
 		end_stream(produce, now);
 		return;
 	}
+	if (produce->router && intake_has_failed(&produce->intake)) {
+		break_off(produce, EXIT_IO);
+		return;
+	}
 	if (produce->phase == RUNNING) {
 		produce->phase = WAITING;
 		produce->waiting_since = now;
 		warn("no consumer is left: waiting for one");
 	}
-	if (common_waits_bounded(produce->session.common) && now - produce->waiting_since >= produce->session.common->wait) {
+	if (common_waits_bounded(produce->session->common) && now - produce->waiting_since >= produce->session->common->wait) {
 		no_consumer(produce);
-		break_off(produce, session_found_nobody(&produce->session));
+		break_off(produce, session_found_nobody(produce->session));
 	} else {
-		awaited_turn(&produce->session, now, &(struct awaited){AWAITED_CONSUMER, .thing = "stream", .name = produce->stream});
+		awaited_turn(produce->session, now, &(struct awaited){AWAITED_CONSUMER, .thing = "stream", .name = produce->stream});
 	}
 }
 
@@ -468,7 +442,7 @@ static msec leaves_at(const struct produce *produce)
 		return produce->drained_at == MSEC_NEVER || settings->linger == MSEC_NEVER ? MSEC_NEVER :
 			produce->drained_at + settings->linger;
 	/* After a signal, records in --data need not wait for a consumer that may come. */
-	if (produce->session.died_of != 0 && settings->data &&
+	if (produce->session->died_of != 0 && settings->data &&
 		(producer_subscribers(produce->producer) == 0 || (produce->is_paused && producer_is_acknowledged(produce->producer))))
 		return 0;
 	return is_archive ? MSEC_NEVER : producer_finishes_at(produce->producer);
@@ -499,13 +473,13 @@ static void move(struct produce *produce, msec now)
 		produce->is_paused = true;
 		producer_pause(produce->producer);
 	}
-	if (session_is_late(&produce->session, now)) {
-		if (produce->session.died_of == 0)
+	if (session_is_late(produce->session, now)) {
+		if (produce->session->died_of == 0)
 			report("deadline", NULL, "the timeout (-W) expired");
 		leave(produce, EXIT_DEADLINE);
 	} else if (produce->phase == BROKEN || produce->phase == ENDING) {
 		finish(produce, now);
-	} else if (enough_consumers(produce) || (produce->session.died_of != 0 && produce->settings.data)) {
+	} else if (enough_consumers(produce) || (produce->session->died_of != 0 && produce->settings.data)) {
 		produce->phase = RUNNING;
 		collector_turn(&produce->hub, now);
 		run(produce, now);
@@ -523,30 +497,30 @@ static void turn(void *self, msec now)
 		return;
 	if (!spool_turn(&produce->spool, now))
 		storage_failed(produce, now);
-	if (session_stats_due(&produce->session, now))
-		print_stats(produce, now);
+	if (!produce->router && session_stats_due(produce->session, now))
+		produce_print_stats(produce, now);
 	progress_show(&produce->progress, now, &(struct progress_now){produce->records + produce->hub.records,
 		produce->bytes + produce->hub.bytes, producer_subscribers(produce->producer), "consumers"});
 	move(produce, now);
 	/* Records just written may have had no consumer, and records just read must be passed on. */
-	if (!produce->session.leaving)
+	if (produce->producer)
 		(void)serve_outputs(produce, now);
 }
 
 static msec deadline(void *self)
 {
 	const struct produce *produce = self;
-	msec due = session_deadline(&produce->session);
+	msec due = session_deadline(produce->session);
 
-	if (produce->phase == WAITING && common_waits_bounded(produce->session.common))
-		due = msec_min(due, produce->waiting_since + produce->session.common->wait);
+	if (produce->phase == WAITING && common_waits_bounded(produce->session->common))
+		due = msec_min(due, produce->waiting_since + produce->session->common->wait);
 	if (produce->is_held)
 		due = msec_min(due, pace_due(&produce->pace));
 	if (produce->producer && (produce->phase == ENDING || produce->phase == BROKEN))
 		due = msec_min(due, leaves_at(produce));
-	if (produce->intake.stop_by > runtime_now(produce->session.runtime))
+	if (produce->intake.stop_by > runtime_now(produce->session->runtime))
 		due = msec_min(due, produce->intake.stop_by);
-	if (produce->warn_at > runtime_now(produce->session.runtime))
+	if (produce->warn_at > runtime_now(produce->session->runtime))
 		due = msec_min(due, produce->warn_at);
 	if (!produce->is_paused)
 		due = msec_min(due, produce->pause_at);
@@ -556,30 +530,30 @@ static msec deadline(void *self)
 static void on_signal(void *self, int number)
 {
 	struct produce *produce = self;
-	msec now = runtime_now(produce->session.runtime);
+	msec now = runtime_now(produce->session->runtime);
 
 	if (number == SIGUSR1) {
-		print_stats(produce, now);
+		produce_print_stats(produce, now);
 		return;
 	}
 	/* On a signal, what was accepted is still sent, with an end record, for a limited time. */
-	produce->session.died_of = number;
-	produce->session.deadline = msec_min(produce->session.deadline, now + INTERRUPT_WITHIN);
+	produce->session->died_of = number;
+	produce->session->deadline = msec_min(produce->session->deadline, now + INTERRUPT_WITHIN);
 	if (produce->settings.data)
 		produce->pause_at = msec_min(produce->pause_at, now + PAUSE_AFTER);
 	collector_stop(&produce->hub);
-	if (produce->phase == RUNNING || (produce->phase == WAITING && produce->has_run && produce->settings.data))
+	if (produce->phase == RUNNING || (produce->phase == WAITING && (produce->has_run || produce->router) && produce->settings.data))
 		intake_stop(&produce->intake, now);
 	else if (produce->phase == WAITING)
 		leave(produce, 128 + number);
 }
 
-static const struct program program = {turn, deadline, on_signal};
+const struct program produce_program = {turn, deadline, on_signal};
 
 static void open_asides(struct produce *produce)
 {
 	const struct produce_settings *settings = &produce->settings;
-	struct uv_loop_s *loop = runtime_loop(produce->session.runtime);
+	struct uv_loop_s *loop = runtime_loop(produce->session->runtime);
 
 	if (settings->replies || settings->tee)
 		aside_open(&produce->out, loop);
@@ -603,8 +577,34 @@ static void open_producer(struct produce *produce)
 	rule_add_tickets(&produce->accept, &settings->tickets);
 	rule_add_tags(&produce->counted, &settings->consumer_tags);
 	options.accept = rule_of(&produce->accept);
-	produce->producer = spool_produce(&produce->spool, &produce->session, produce->stream, &options);
+	produce->producer = spool_produce(&produce->spool, produce->session, produce->stream, &options);
 	producer_gather(produce->producer, settings->data && settings->min_consumers > 1);
+}
+
+void produce_open(struct produce *produce)
+{
+	const struct produce_settings *settings = &produce->settings;
+
+	produce->messages.settings = settings;
+	produce->drained_at = produce->warn_at = produce->pause_at = MSEC_NEVER;
+	produce->waiting_since = produce->router ? runtime_now(produce->session->runtime) : produce->session->started_at;
+	produce->pace = pace_new(settings->rate, produce->waiting_since);
+	produce->progress = produce->router || settings->message || (settings->tee && isatty(STDOUT_FILENO)) ? progress_none() :
+		progress_begin(&settings->common, STDIN_FILENO, produce->session->started_at);
+	open_asides(produce);
+	open_producer(produce);
+	collector_open(&produce->hub, &produce->spool, produce->session, settings);
+	if (produce->router)
+		intake_open_routed(&produce->intake, settings);
+	else
+		intake_open(&produce->intake, runtime_loop(produce->session->runtime), settings, settings->tee ? &produce->out : NULL);
+}
+
+void produce_free(struct produce *produce)
+{
+	rule_free(&produce->accept);
+	intake_free(&produce->intake);
+	replies_free(&produce->replies);
 }
 
 static void start(struct produce *produce)
@@ -612,21 +612,12 @@ static void start(struct produce *produce)
 	const struct produce_settings *settings = &produce->settings;
 	struct keypair own;
 
-	session_open(&produce->session, &(struct session_options){.common = &settings->common, .program = &program,
+	session_open(produce->session, &(struct session_options){.common = &settings->common, .program = &produce_program,
 		.identity = spool_identity(&produce->spool, settings, produce->stream, &own),
 		.self = produce, .record_max = settings->max_record, .shares = settings->message && !settings_keep(settings)});
 	memory_wipe(&own, sizeof own);
-	produce->messages.settings = settings;
-	produce->drained_at = produce->warn_at = produce->pause_at = MSEC_NEVER;
-	produce->waiting_since = produce->session.started_at;
-	produce->pace = pace_new(settings->rate, produce->session.started_at);
-	produce->progress = settings->message || (settings->tee && isatty(STDOUT_FILENO)) ? progress_none() :
-		progress_begin(&settings->common, STDIN_FILENO, produce->session.started_at);
-	open_asides(produce);
-	open_producer(produce);
-	collector_open(&produce->hub, &produce->spool, &produce->session, settings);
-	intake_open(&produce->intake, runtime_loop(produce->session.runtime), settings, settings->tee ? &produce->out : NULL);
-	session_ready(&produce->session);
+	produce_open(produce);
+	session_ready(produce->session);
 }
 
 static int write_to_inbox(const struct produce_settings *settings, const char *stream)
@@ -640,12 +631,18 @@ static int write_to_inbox(const struct produce_settings *settings, const char *s
 
 int main(int argc, char **argv)
 {
-	struct produce produce = {.settings = settings_defaults};
+	struct session session;
+	struct produce produce = {.settings = settings_defaults, .session = &session};
 	int first = options_parse(&command, argc, argv, &produce.settings);
 	int status;
 
+	if (first != argc - 1 && produce.settings.common.framing == FRAMING_JSON) {
+		status = router_run(&produce.settings, argv + first, (size_t)(argc - first));
+		options_free(&command, &produce.settings);
+		return status;
+	}
 	if (first != argc - 1)
-		usage_error(first == argc ? "missing operand: STREAM" : "unexpected operand '%s': a producer has only one stream", argv[argc - 1]);
+		usage_error(first == argc ? "missing operand: STREAM" : "unexpected operand '%s': several streams need -j", argv[argc - 1]);
 	options_id("stream", argv[first]);
 	settings_read(&produce.settings);
 	if (produce.settings.collect && strcmp(produce.settings.collect, argv[first]) == 0)
@@ -655,10 +652,8 @@ int main(int argc, char **argv)
 		status = write_to_inbox(&produce.settings, produce.stream);
 	} else {
 		start(&produce);
-		status = session_run(&produce.session);
-		rule_free(&produce.accept);
-		intake_free(&produce.intake);
-		replies_free(&produce.replies);
+		status = session_run(&session);
+		produce_free(&produce);
 	}
 	options_free(&command, &produce.settings);
 	return status;

@@ -85,17 +85,22 @@ void spool_create_identity(const struct produce_settings *settings, const struct
 	memory_wipe(&pair, sizeof pair);
 }
 
+void spool_init(struct spool *spool, const struct produce_settings *settings, const char *stream)
+{
+	*spool = (struct spool){.settings = settings,
+		.key_lock = -1,
+		.behind_since = MSEC_NEVER,
+		.imports = true,
+		.stream = spool_journal_id(settings, stream)};
+}
+
 const struct keypair *spool_identity(struct spool *spool, const struct produce_settings *settings, const char *stream,
 	struct keypair *own)
 {
 	char path[STORE_PATH_MAX];
 	int error;
 
-	*spool = (struct spool){.settings = settings,
-		.key_lock = -1,
-		.behind_since = MSEC_NEVER,
-		.imports = true,
-		.stream = spool_journal_id(settings, stream)};
+	spool_init(spool, settings, stream);
 	if (!settings->data || settings->common.identity_path)
 		return NULL;
 	key_path(settings, &spool->stream, path);
@@ -168,7 +173,7 @@ struct producer *spool_produce(struct spool *spool, struct session *session, con
 		options->keep = CACHE_BYTES;
 		options->past = &past;
 	}
-	spool->producer = node_produce(node_of(spool), session->started_at, stream, options);
+	spool->producer = node_produce(node_of(spool), runtime_now(session->runtime), stream, options);
 	options->past = NULL;
 	return spool->producer;
 }

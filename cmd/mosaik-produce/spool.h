@@ -25,7 +25,7 @@ struct spool {
 	uint64_t unsynced;           /* bytes */
 	uint64_t space;              /* bytes that are known to be free for further records */
 	int key_lock;
-	msec due;                    /* of the next maintenance: ledger, deletion, inbox */
+	msec due;		    /* of the next maintenance: ledger, deletion, inbox */
 	bool is_over;                /* consumers need more than the retention allows, so the input waits */
 	bool lacks_space;            /* only a small reserve is free, so the input waits */
 	bool has_retention;
@@ -49,6 +49,8 @@ void spool_create_identity(const struct produce_settings *settings, const struct
 /* Call it before the session is opened. Returns the identity that is kept with the data; NULL without --data, or with -i. */
 const struct keypair *spool_identity(struct spool *spool, const struct produce_settings *settings, const char *stream,
 	struct keypair *own);
+/* Replaces spool_identity for a stream whose node has its key from elsewhere. */
+void spool_init(struct spool *spool, const struct produce_settings *settings, const char *stream);
 /* Opens the data, or ends the process with an error, and creates the producer. */
 struct producer *spool_produce(struct spool *spool, struct session *session, const char *stream,
 	struct producer_options *options);

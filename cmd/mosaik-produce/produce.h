@@ -1,0 +1,60 @@
+/*
+ * produce.h - the producer of one stream, which main.c implements. A router (router.h) runs several of them in one node.
+ */
+#ifndef PRODUCE_PRODUCE_H
+#define PRODUCE_PRODUCE_H
+
+#include "cmd/io/stats.h"
+#include "cmd/mosaik-produce/collector.h"
+#include "cmd/mosaik-produce/dead_letters.h"
+#include "cmd/mosaik-produce/intake.h"
+#include "cmd/mosaik-produce/messages.h"
+#include "cmd/mosaik-produce/replies.h"
+#include "cmd/options/rules.h"
+
+struct router;
+
+enum produce_phase { WAITING, RUNNING, ENDING, BROKEN };
+
+struct produce {
+	struct produce_settings settings;
+	struct session *session;
+	struct router *router;       /* NULL: this is the only stream, and it reads stdin */
+	int status;                  /* the exit status, once `producer` is NULL */
+	const char *stream;
+	struct producer *producer;
+	struct rule accept;
+	struct rule counted;         /* --consumer-tag */
+	struct record_intake intake;
+	struct pace pace;
+	bool is_held;                /* only the rate keeps us from sending */
+	struct spool spool;
+	struct collector hub;
+	struct replies replies;
+	struct aside out;            /* --replies or --tee */
+	struct dead_letters dead_letters;
+	struct progress progress;
+	struct messages messages;
+	enum produce_phase phase;
+	bool has_run;                /* the phase was RUNNING at some time */
+	bool has_scanned;            /* the inbox, after the end of the input */
+	int broken;                  /* BROKEN: the exit status */
+	msec drained_at;             /* BROKEN: since when only acknowledgements are missing; MSEC_NEVER: more is */
+	msec pause_at;               /* when delivery pauses; MSEC_NEVER: it does not */
+	bool is_paused;
+	msec warn_at;                /* ENDING: when to say why the producer still runs; MSEC_NEVER: it was said */
+	msec waiting_since;
+	uint64_t records;
+	uint64_t bytes;
+};
+
+/* Its functions take a struct produce, and may be called only while `producer` is set. */
+extern const struct program produce_program;
+
+/* Starts the producer in an open session. `settings`, `session`, `router`, `stream` and `spool` must be set. */
+void produce_open(struct produce *produce);
+void produce_free(struct produce *produce);
+void produce_on_fact(struct produce *produce, const struct streams_fact *fact); /* takes fact->message */
+void produce_print_stats(struct produce *produce, msec now);
+
+#endif

@@ -1,0 +1,373 @@
+/*
+ * router.c - see router.h.
+ */
+#include "cmd/mosaik-produce/router.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/memory.h"
+#include "cmd/formats/framing_streams.h"
+#include "cmd/mosaik-produce/produce.h"
+#include "cmd/mosaik-produce/too_long.h"
+
+#define STREAMS_MAX 64
+#define QUEUE_MAX (1u << 20)               /* bytes for one stream, above which stdin is not read */
+#define READS_PER_TURN 8
+#define KEY_NAME "mosaik-produce: routing" /* with --data, the node key is stored like that of a stream with this name */
+
+struct lane {
+	struct produce produce;
+	struct id id;
+	char *name;
+	char place[OPTIONS_SHORT_SIZE + 16]; /* starts its messages */
+};
+
+struct router {
+	const struct produce_settings *settings;
+	struct session session;
+	struct lane *lane[STREAMS_MAX];
+	size_t count;
+	bool is_fixed;            /* the operands name all streams */
+	struct input *input;      /* NULL: reading has stopped */
+	bool is_readable;
+	struct record_reader *reader;
+	struct buffer names;      /* see framing_streams.h */
+	uint64_t records;
+	uint64_t long_warned;
+	const struct lane *current; /* the stream that has its turn; NULL: none */
+	int status;               /* of the input */
+	const struct lane *cause; /* the first producer that failed; NULL: none */
+	bool is_refused;          /* an older process has our identity */
+};
+
+/* ---- streams ---- */
+
+/* Messages name this stream until the next call; NULL: none. */
+static void report_as(const struct lane *lane)
+{
+	options_tell_place(lane ? lane->place : NULL, EXIT_USAGE);
+}
+
+static struct lane *find_lane(const struct router *router, const struct id *id)
+{
+	for (size_t i = 0; i < router->count; i++)
+		if (id_equal(&router->lane[i]->id, id))
+			return router->lane[i];
+	return NULL;
+}
+
+static struct lane *open_lane(struct router *router, const char *name, const struct id *id)
+{
+	struct lane *lane = memory_new(sizeof *lane);
+	char shown[OPTIONS_SHORT_SIZE];
+
+	ASSERT(router->count < STREAMS_MAX);
+	router->lane[router->count++] = lane;
+	lane->id = *id;
+	lane->name = memory_copy_text(name);
+	options_shorten(name, shown);
+	snprintf(lane->place, sizeof lane->place, "stream '%s'", shown);
+	lane->produce = (struct produce){.settings = *router->settings,
+		.session = &router->session,
+		.router = router,
+		.stream = lane->name};
+	spool_init(&lane->produce.spool, &lane->produce.settings, name);
+	produce_open(&lane->produce);
+	return lane;
+}
+
+bool router_pull_facts(struct router *router)
+{
+	struct node_fact fact;
+
+	while (node_next_fact(runtime_node(router->session.runtime), &fact)) {
+		size_t i = 0;
+
+		router->is_refused |= session_hear(&router->session, &fact);
+		if (fact.kind != NODE_STREAM)
+			continue;
+		while (i < router->count && router->lane[i]->produce.producer != fact.stream.producer)
+			i++;
+		if (i < router->count && fact.stream.producer) {
+			report_as(router->lane[i]);
+			produce_on_fact(&router->lane[i]->produce, &fact.stream);
+			report_as(router->current);
+			if (router->lane[i] != router->current)
+				runtime_again(router->session.runtime);   /* its turn may be over */
+		} else {
+			blob_drop(fact.stream.message);
+		}
+	}
+	return !router->is_refused;
+}
+
+/* ---- stdin ---- */
+
+static void on_input(void *self)
+{
+	struct router *router = self;
+
+	router->is_readable = true;
+}
+
+static void stop_reading(struct router *router, bool is_complete)
+{
+	if (!router->input)
+		return;
+	input_close(router->input);
+	router->input = NULL;
+	too_long_print_total(router->reader);
+	for (size_t i = 0; i < router->count; i++)
+		intake_put_end(&router->lane[i]->produce.intake, is_complete);
+	runtime_again(router->session.runtime);
+}
+
+static void fail_input(struct router *router, int status)
+{
+	router->status = status;
+	stop_reading(router, false);
+}
+
+/* Returns false, after printing an error, if the record cannot go to this stream. */
+static bool route(struct router *router, const char *name, struct bytes record)
+{
+	struct id id;
+	bool is_name = id_from_text(name, &id) == OK;
+	struct lane *lane = is_name ? find_lane(router, &id) : NULL;
+	uint64_t number = ++router->records + record_reader_long(router->reader).skipped;
+
+	if (!lane && is_name && !router->is_fixed && router->count < STREAMS_MAX)
+		lane = open_lane(router, name, &id);
+	if (lane)
+		intake_put(&lane->produce.intake, record);
+	else if (!is_name || router->is_fixed)
+		report("framing", NULL, "record %" PRIu64 ": stream '%.100s' is not %s", number, name,
+			is_name ? "among the operands" : "a valid name or id");
+	else
+		report("framing", NULL, "record %" PRIu64 ": stream '%.100s' exceeds the limit of %d streams", number, name,
+			STREAMS_MAX);
+	return lane != NULL;
+}
+
+/* Queues every whole record that was read. Returns false if one is invalid. */
+static bool route_all(struct router *router)
+{
+	struct blob *batch;
+	uint64_t count;
+
+	while (too_long_next_batch(router->reader, &router->long_warned, "", &batch, &count)) {
+		struct bytes rest, record;
+		bool is_valid = true;
+		size_t used = 0;
+
+		if (!batch)
+			return true;
+		for (rest = blob_bytes(batch); is_valid && records_next(&rest, &record);) {
+			const char *name = (const char *)router->names.data + used;
+
+			ASSERT(used < router->names.size);
+			used += strlen(name) + 1;
+			is_valid = route(router, name, record);
+		}
+		buffer_drop_front(&router->names, used);
+		blob_drop(batch);
+		if (!is_valid)
+			break;
+	}
+	return false;
+}
+
+static bool has_room(const struct router *router)
+{
+	for (size_t i = 0; i < router->count; i++)
+		if (intake_queued(&router->lane[i]->produce.intake) >= QUEUE_MAX)
+			return false;
+	return true;
+}
+
+/* Reads at most `most` bytes. Returns whether there were any. */
+static bool read_once(struct router *router, size_t most)
+{
+	size_t room, size;
+	uint8_t *space = record_reader_space(router->reader, &room);
+	enum stdio_status status = input_read(router->input, space, room < most ? room : most, &size);
+
+	router->is_readable = status == STDIO_OK;
+	if (status == STDIO_OK)
+		record_reader_filled(router->reader, size);
+	else if (status == STDIO_END)
+		record_reader_end(router->reader);
+	if (status == STDIO_FAILED) {
+		report("stdin", NULL, "cannot read stdin: %s", strerror(errno));
+		fail_input(router, EXIT_IO);
+	} else if (!route_all(router)) {
+		fail_input(router, EXIT_DATA);
+	} else if (status == STDIO_END) {
+		stop_reading(router, true);
+	}
+	return status == STDIO_OK;
+}
+
+/* Completes the current record from input that is available now, so that a later reader of stdin starts with a whole one. */
+static void finish_record(struct router *router)
+{
+	for (size_t i = 0; router->input && i < QUEUE_MAX / 4 && !record_reader_is_empty(router->reader); i++)
+		if (!read_once(router, 1))
+			break;
+	if (router->input && !record_reader_is_empty(router->reader))
+		report("unfinished", NULL,
+			"stopped inside a record: the part that was read is not sent, and the rest stays in the input");
+}
+
+static void read_input(struct router *router)
+{
+	for (int i = 0; i < READS_PER_TURN && router->input && router->is_readable && has_room(router); i++)
+		(void)read_once(router, SIZE_MAX);
+}
+
+/* ---- the program ---- */
+
+static void print_stats(struct router *router, msec now)
+{
+	for (size_t i = 0; i < router->count; i++)
+		if (router->lane[i]->produce.producer)
+			produce_print_stats(&router->lane[i]->produce, now);
+}
+
+/* Returns whether any producer still runs. */
+static bool turn_lanes(struct router *router, msec now)
+{
+	bool runs = false;
+
+	for (size_t i = 0; i < router->count; i++) {
+		struct produce *produce = &router->lane[i]->produce;
+
+		report_as(router->current = router->lane[i]);
+		if (produce->producer)
+			produce_program.turn(produce, now);
+		if (!router->cause && (produce->producer ? produce->phase == BROKEN : produce->status != EXIT_YES))
+			router->cause = router->lane[i];
+		runs |= produce->producer != NULL;
+	}
+	report_as(router->current = NULL);
+	return runs;
+}
+
+static void turn(void *self, msec now)
+{
+	struct router *router = self;
+	bool runs;
+
+	if (!router_pull_facts(router))
+		fail_input(router, EXIT_REFUSED);
+	if (router->count == 0 && router->input && session_is_late(&router->session, now)) {
+		report("deadline", NULL, "the timeout (-W) expired");
+		fail_input(router, EXIT_DEADLINE);
+	}
+	read_input(router);
+	runs = turn_lanes(router, now);
+	if (router->cause && router->input) {
+		warn("%s has failed, so the rest of the input is not read", router->cause->place);
+		stop_reading(router, false);
+	}
+	if (session_stats_due(&router->session, now))
+		print_stats(router, now);
+	if (router->input && router->is_readable && has_room(router))
+		runtime_again(router->session.runtime);
+	if (!runs && !router->input)
+		session_leave(&router->session,
+			router->status == EXIT_YES && router->cause ? router->cause->produce.status : router->status);
+}
+
+static msec deadline(void *self)
+{
+	const struct router *router = self;
+	msec due = session_deadline(&router->session);
+
+	for (size_t i = 0; i < router->count; i++)
+		if (router->lane[i]->produce.producer)
+			due = msec_min(due, produce_program.deadline(&router->lane[i]->produce));
+	return due;
+}
+
+static void on_signal(void *self, int number)
+{
+	struct router *router = self;
+
+	if (number != SIGUSR1) {
+		finish_record(router);
+		stop_reading(router, true);
+		router->session.died_of = number;
+	}
+	for (size_t i = 0; i < router->count; i++) {
+		report_as(router->current = router->lane[i]);
+		if (router->lane[i]->produce.producer)
+			produce_program.signal(&router->lane[i]->produce, number);
+	}
+	report_as(router->current = NULL);
+}
+
+static void check(const struct produce_settings *settings, char *const *stream, size_t count)
+{
+	const struct {
+		bool is_given;
+		const char *name;
+	} single[] = {{settings->message != NULL, "-m"}, {settings->tee, "--tee"}, {settings->replies, "--replies"},
+		{settings->undelivered != NULL, "--undelivered"}, {settings->collect != NULL, "--collect"},
+		{settings->enqueue, "--enqueue"}, {settings->rewind != NULL, "--rewind"},
+		{settings->delete_group != NULL, "--delete-group"}};
+
+	for (size_t i = 0; i < sizeof single / sizeof single[0]; i++)
+		if (single[i].is_given)
+			usage_error("%s needs exactly one STREAM", single[i].name);
+	if (settings->data && count == 0)
+		usage_error("--data needs the streams as operands, so that a restart resumes all of them");
+	if (count > STREAMS_MAX)
+		usage_error("a producer has at most %d streams, not %zu", STREAMS_MAX, count);
+	for (size_t i = 0; i < count; i++)
+		(void)options_id("stream", stream[i]);
+}
+
+int router_run(struct produce_settings *settings, char *const *stream, size_t count)
+{
+	static const struct program program = {turn, deadline, on_signal};
+	struct router router = {.settings = settings, .is_fixed = count > 0, .is_readable = true};
+	struct spool key;
+	struct keypair own;
+	struct id id;
+	int status;
+
+	check(settings, stream, count);
+	settings_read(settings);
+	session_open(&router.session,
+		&(struct session_options){.common = &settings->common,
+			.program = &program,
+			.identity = spool_identity(&key, settings, KEY_NAME, &own),
+			.self = &router,
+			.record_max = settings->max_record});
+	memory_wipe(&own, sizeof own);
+	for (size_t i = 0; i < count; i++)
+		if (id_from_text(stream[i], &id) == OK && !find_lane(&router, &id))
+			(void)open_lane(&router, stream[i], &id);
+	router.reader = record_reader_new(FRAMING_JSON, settings->max_record);
+	record_reader_on_long(router.reader, settings->on_long);
+	record_reader_collect_streams(router.reader, &router.names);
+	router.input = input_open(runtime_loop(router.session.runtime), STDIN_FILENO, on_input, &router);
+	session_ready(&router.session);
+	status = session_run(&router.session);
+	for (size_t i = 0; i < router.count; i++) {
+		produce_free(&router.lane[i]->produce);
+		memory_free(router.lane[i]->name);
+		memory_free(router.lane[i]);
+	}
+	record_reader_free(router.reader);
+	buffer_fini(&router.names);
+	if (key.key_lock >= 0)
+		close(key.key_lock);
+	return status;
+}

@@ -12,6 +12,7 @@
 
 #include "base/memory.h"
 #include "client/older_status.h"
+#include "client/peer_name.h"
 #include "cmd/options/history_text.h"
 #include "cmd/io/listing.h"
 #include "cmd/options/printed.h"
@@ -325,6 +326,24 @@ int status_show(const struct status_options *options, struct remote *remote)
 
 /* ---- waiting ---- */
 
+static bool is_led_by(const struct client_status *status, const char *text)
+{
+	char id[ID_TEXT_SIZE];
+	bool is_address = strcspn(text, "@") == ID_TEXT_SIZE - 1;
+	struct peer_name name = {.text = is_address ? id : text};
+	const char *host = NULL;
+
+	snprintf(id, sizeof id, "%s", text);
+	for (size_t i = 0; i < status->member_count; i++) {
+		const struct group_member *member = &status->member[i];
+
+		peer_name_offer(&name, member->host);
+		if (id_equal(&member->member.peer, &status->status.leader))
+			host = member->host;
+	}
+	return status->status.online && host && peer_name_matches(&name, &status->status.leader, host);
+}
+
 static bool is_met(const struct status_condition *condition, const struct client_status *status)
 {
 	size_t up = 0;
@@ -332,7 +351,8 @@ static bool is_met(const struct status_condition *condition, const struct client
 	for (size_t i = 0; i < status->member_count; i++)
 		up += status->member[i].up;
 	return (!condition->leader || (status->status.online && !id_is_zero(&status->status.leader))) &&
-		up >= condition->members && status->status.position >= condition->committed;
+		(!condition->leader_is || is_led_by(status, condition->leader_is)) && up >= condition->members &&
+		status->status.position >= condition->committed;
 }
 
 int status_await(const struct status_condition *condition, struct remote *remote)
@@ -341,7 +361,7 @@ int status_await(const struct status_condition *condition, struct remote *remote
 	bool done = false;
 	int outcome;
 
-	remote_follow(remote, FOLLOW_STATUS, 0, bytes_of(NULL, 0));
+	remote_follow(remote, FOLLOW_STATUS, 0, bytes_of_text(condition->leader_is ? "health" : ""));
 	while (!done && (outcome = next_status(remote, &status)) == EXIT_YES) {
 		done = is_met(condition, &status);
 		client_status_fini(&status);

@@ -22,6 +22,7 @@ int status_show(const struct status_options *options, struct remote *remote);
 
 struct status_condition {     /* all conditions must hold */
 	bool leader;
+	const char *leader_is; /* host name, id prefix or address of the leader; NULL: any */
 	uint64_t members;     /* minimum number of members that are up; 0: any */
 	uint64_t committed;   /* minimum index or version; 0: any */
 };

@@ -14,6 +14,7 @@
 #include "cmd/member/participant.h"
 #include "cmd/options/group_name.h"
 #include "cmd/options/rules.h"
+#include "cmd/options/timing.h"
 #include "os/needs.h"
 
 #define READY_AGAIN 100                /* msec until the group is asked again whether we have everything */
@@ -220,11 +221,13 @@ static void join(struct store_replica *replica, const struct session_options *ho
 
 	values_listed(&serve->shape, bytes_of_text(replica->store), &listed);
 	buffer_append(&listed, bytes_of("\0", 1));
+	timing_check(settings->lan, settings->wan);
 	participant_open(&replica->participant, &serve->session, how, &(struct participant_options){
 		.kind = collection_kind_name(serve->shape.kind), .name = replica->store, .listed = (const char *)listed.data,
 		.key_path = settings->key_path, .policy = rule_policy(&settings->common),
 		.data = settings->data, .state = make_state, .over = on_over, .self = replica,
-		.tell_changes = true, .lan = settings->lan, .expect = (uint8_t)settings->expect, .observers_read = true,
+		.tell_changes = true, .lan = settings->lan, .wan = settings->wan,
+		.expect = (uint8_t)settings->expect, .observers_read = true,
 		.preference = settings->reader ? PREFER_OBSERVER : PREFER_NORMAL, .join_only = settings->reader});
 	buffer_fini(&listed);
 }

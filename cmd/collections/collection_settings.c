@@ -18,6 +18,7 @@ static const struct option_row rows[] = {
 	{0, "reader", OPTION_FLAG, FIELD(reader, bool), NULL, NULL, "run a read-only replica, which never votes"},
 	{0, "capacity", OPTION_POSITIVE, FIELD(capacity, uint64_t), "N", NULL, "limit the queue to N entries"},
 	{0, "lan", OPTION_FLAG, FIELD(lan, bool), NULL, NULL, "use short Raft timeouts"},
+	{0, "wan", OPTION_FLAG, FIELD(wan, bool), NULL, NULL, "use long Raft timeouts, for slow links"},
 	{0, "id", OPTION_TEXT, FIELD(id, const char *), "ID", NULL, "use the store whose id starts with ID"},
 	{0, "new-key", OPTION_TEXT, FIELD(new_key, const char *), "FILE", NULL,
 		"recover: give the data to this node key, because its own is lost"},
@@ -66,7 +67,7 @@ _Static_assert(ROWS < COLLECTION_ROWS_MAX, "the table and its end");
 
 const struct scope collection_settings_scopes[] = {
 	{"data lan capacity", "serve recover drop"},
-	{"expect reader", "serve"},
+	{"expect reader wan", "serve"},
 	{"from-survivors", "recover"},
 	{"new-key", "recover"},
 	{"discard", "resolve"},

@@ -25,6 +25,7 @@ struct collection_settings {
 	bool reader;
 	bool lan;
 	const char *new_key;           /* recover */
+	bool wan;
 	bool from_survivors;           /* recover */
 	const char *discard;           /* resolve; this and the next two: NULL if not given */
 	const char *history;           /* dump, status, members */

@@ -121,7 +121,7 @@ static struct client_request request_of(const struct collection_settings *settin
 	struct client_request request = collection_query(settings, buffer_bytes(text));
 
 	if (call->verb->writes)
-		request.kind = REQUEST_PROPOSE;
+		request = (struct client_request){.kind = REQUEST_PROPOSE, .bytes = request.bytes};
 	if (verb_is_list(call->verb))
 		request.snapshot = call->resumes ? SNAPSHOT_CONTINUE : SNAPSHOT_BEGIN;
 	return request;

@@ -55,7 +55,7 @@ static bool is_number(enum column_kind kind)
 
 static bool is_many(enum column_kind kind)
 {
-	return kind == COLUMN_TEXTS || kind == COLUMN_NAMES;
+	return kind == COLUMN_TEXTS || kind == COLUMN_NAMES || kind == COLUMN_DETAIL_TEXTS;
 }
 
 /* Width on a terminal, assuming that every character takes one column. */
@@ -80,7 +80,7 @@ struct listing *listing_new(FILE *file, enum listing_form form, const struct col
 		listing->column_count++;
 	ASSERT(listing->column_count > 0 && listing->column_count <= COLUMNS_MAX);
 	for (size_t i = 0; i < listing->column_count && !wanted; i++)
-		if (columns[i].kind < COLUMN_EXTRA_TEXT || form != LISTING_TSV)
+		if (columns[i].kind < (form == LISTING_TSV ? COLUMN_EXTRA_TEXT : COLUMN_DETAIL_TEXT) || form == LISTING_JSON)
 			listing->shown.one[listing->shown.count++] = i;
 	if (!choose(listing, wanted, unknown)) {
 		listing_free(listing);

@@ -34,7 +34,10 @@ enum column_kind {
 	/* In tsv only if -o names them: scripts read columns by their places, and the last variable of a read takes the rest. */
 	COLUMN_EXTRA_TEXT,
 	COLUMN_EXTRA_NUMBER,
-	COLUMN_EXTRA_ID
+	COLUMN_EXTRA_ID,
+	/* In json; in the other forms only if -o names them. */
+	COLUMN_DETAIL_TEXT,
+	COLUMN_DETAIL_TEXTS
 };
 
 struct column {

@@ -142,6 +142,8 @@ static int take_part(struct participant *participant, msec now, const struct asy
 			.is_common = wanted->is_common, .options = &opening->options, .has_machine = wanted->has_machine}, opening->group);
 	if (error == OK) {
 		participant->group = opening->group;
+		if (wanted->reluctance > 0)
+			group_role_set_reluctance(participant->group, wanted->reluctance);
 		participant->log = participant_log_new(participant, now);
 		participant_history_open(participant, now);
 		return EXIT_YES;

@@ -35,6 +35,8 @@ struct participant_options {
 	bool tell_applied;
 	bool tell_changes;
 	bool lan;                        /* raft_timing_lan */
+	bool wan;                        /* raft_timing_wan */
+	unsigned reluctance;             /* see raft_tuning.h; 0: the default */
 	bool observers_read;             /* as in group.h */
 	bool keeps_no_locks;             /* see participant_open */
 	bool is_common;                  /* as in node.h */

@@ -15,6 +15,7 @@
 #include "cmd/options/group_key.h"
 #include "cmd/options/key_file.h"
 #include "keys/key.h"
+#include "raft/raft_tuning.h"
 #include "store/store_directory.h"
 #include "store/store_survey.h"
 
@@ -34,7 +35,8 @@ uint64_t participant_random(void)
 struct group_terms participant_terms(const struct common *common, const struct participant_options *options)
 {
 	return (struct group_terms){.key = group_key(common, options->kind, options->name, options->key_path),
-		.timing = options->lan ? raft_timing_lan : raft_timing_default, .copies_min = options->copies_min,
+		.timing = options->lan ? raft_timing_lan : options->wan ? raft_timing_wan : raft_timing_default,
+		.copies_min = options->copies_min,
 		.rules = options->policy ? ticket_policy_digest(options->policy) : (struct id){{0}}};
 }
 

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "cmd/mosaik-bootstrap/config_check.h"
+#include "node/node_card.h"
 #include "os/file.h"
 
 #define FILE_SIZE_MAX (1u << 20)
@@ -48,6 +49,7 @@ struct config_source {
 	char **argv;
 	struct bytes text;
 	struct stores *stores;
+	struct runtime *runtime;   /* gets the tags; NULL: they are only checked */
 };
 
 /* Fills *out with the options of the text, and then with the arguments. An invalid line exits the process. */
@@ -140,7 +142,15 @@ int config_check(const char *path, int argc, char **argv)
 
 /* ---- reloading ---- */
 
-/* Passes the --serve lines to stores_configure. An invalid option exits the process. */
+void config_set_tags(struct runtime *runtime, const struct texts *tags)
+{
+	static const char *const fallback[] = {"bootstrap"};
+
+	node_card_set_tags(runtime_node(runtime), runtime_now(runtime),
+		tags->count > 0 ? (const char *const *)tags->text : fallback, tags->count > 0 ? tags->count : 1);
+}
+
+/* Passes the --serve lines to stores_configure, and applies the tags. An invalid option exits the process. */
 static void configure_stores(const struct config_source *source)
 {
 	struct bootstrap_settings settings = settings_defaults;
@@ -148,7 +158,10 @@ static void configure_stores(const struct config_source *source)
 
 	collect(source, &words);
 	(void)options_parse_inner(&command, words.count, words.word, &settings);
+	options_check_tags(&settings.common.tags);
 	stores_configure(source->stores, &settings.serve);
+	if (source->runtime)
+		config_set_tags(source->runtime, &settings.common.tags);
 	options_free(&command, &settings);
 	words_fini(&words);
 }
@@ -163,6 +176,7 @@ static void try_reload(struct config_source *source)
 {
 	if (atexit(skip_destructors) != 0)
 		skip_destructors();
+	source->runtime = NULL;   /* this is the child process */
 	check_text(source, CONFIG_RELOAD);
 	configure_stores(source);
 }
@@ -179,10 +193,10 @@ static bool is_blank(struct bytes text)
 	return blank;
 }
 
-void config_reload(const char *path, int argc, char **argv, struct stores *stores)
+void config_reload(const char *path, int argc, char **argv, struct stores *stores, struct runtime *runtime)
 {
 	struct buffer text = {0};
-	struct config_source source = {.path = path, .argc = argc, .argv = argv, .stores = stores};
+	struct config_source source = {.path = path, .argc = argc, .argv = argv, .stores = stores, .runtime = runtime};
 	bool is_read = read_file(path, &text);
 
 	source.text = buffer_bytes(&text);

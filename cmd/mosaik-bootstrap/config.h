@@ -15,7 +15,9 @@ void config_read(const char *path, int argc, char **argv, struct word_list *out)
 bool config_wants_check(int argc, char **argv);
 /* Checks the file, if there is one, with the command line and the environment. Returns the exit status: 0 or 78. */
 int config_check(const char *path, int argc, char **argv);
-/* Reloads the file and applies its --serve lines. If the file is invalid, prints a warning and changes nothing. */
-void config_reload(const char *path, int argc, char **argv, struct stores *stores);
+/* Reloads the file and applies its serve and tag lines. If the file is invalid, prints a warning and changes nothing. */
+void config_reload(const char *path, int argc, char **argv, struct stores *stores, struct runtime *runtime);
+/* Publishes these tags, or "bootstrap" if there are none. */
+void config_set_tags(struct runtime *runtime, const struct texts *tags);
 
 #endif

@@ -112,7 +112,7 @@ static const char *surprise_in_serve(const char *value)
 
 	words_begin(&words, "serve");
 	(void)words_split(&words, value);
-	for (int i = 1; i < words.count && !surprise; i++) {
+	for (int i = 1; i < words.count && !surprise && strcmp(words.word[i], "--") != 0; i++) {
 		const char *word = words.word[i], *equals = word[0] == '-' ? strchr(word, '=') : NULL;
 
 		surprise = word[0] == '#' ? "a word that starts with '#' is a name; put a space after '#' for a comment"
@@ -288,6 +288,21 @@ static void check_values(struct config_checker *checker, const struct bootstrap_
 	at_line(checker, 0);
 }
 
+static void warn_of_second_bind(struct config_checker *checker)
+{
+	const struct word_list *words = checker->words;
+	const char *earlier = NULL;
+
+	for (int i = 1; i < words->count && words->line[i] > 0; i++) {
+		const char *address = value_of(words->owned[i], "bind");
+
+		at_line(checker, words->line[i]);
+		if (address && earlier && strcmp(address, earlier) != 0)
+			warn("bind %s is ignored: a node listens only on the last address", earlier);
+		earlier = address ? address : earlier;
+	}
+}
+
 void config_check_words(const char *path, struct word_list *words, enum config_occasion occasion)
 {
 	struct config_checker checker = {.path = path, .words = words, .occasion = occasion};
@@ -306,6 +321,8 @@ void config_check_words(const char *path, struct word_list *words, enum config_o
 		at_line(&checker, words->line[i]);
 		warn_of_line(words->owned[i]);
 	}
+	if (!settings.common.quiet)
+		warn_of_second_bind(&checker);
 	/* A reload does not read these files again. */
 	if (occasion != CONFIG_RELOAD) {
 		check_readable(&checker, "network-file", settings.common.network_file, "network-file");

@@ -125,7 +125,7 @@ static void serve_anew(struct bootstrap *bootstrap)
 	if (!bootstrap->stores)
 		bootstrap->stores = stores_new(&bootstrap->session, bootstrap->data, &bootstrap->key_watch);
 	stores_drain(bootstrap->stores, drain_mode(bootstrap->drain));
-	config_reload(bootstrap->config, bootstrap->argc, bootstrap->argv, bootstrap->stores);
+	config_reload(bootstrap->config, bootstrap->argc, bootstrap->argv, bootstrap->stores, bootstrap->session.runtime);
 }
 
 static void stop(struct bootstrap *bootstrap, int number)
@@ -463,8 +463,7 @@ int main(int argc, char **argv)
 	watch_key(&bootstrap);
 	open_drain(&bootstrap);
 	keep_locks(&bootstrap);
-	if (bootstrap.settings.common.tags.count == 0)
-		node_add_tag(runtime_node(bootstrap.session.runtime), bootstrap.session.started_at, "bootstrap");
+	config_set_tags(bootstrap.session.runtime, &bootstrap.settings.common.tags);
 	if (bootstrap.settings.serve.count > 0)
 		serve(&bootstrap);
 	if (bootstrap.settings.stdio)

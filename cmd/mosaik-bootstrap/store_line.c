@@ -7,10 +7,12 @@
 
 #include "base/memory.h"
 #include "cmd/collections/collection_command.h"
+#include "cmd/machine/applier.h"
 #include "cmd/member/participant_data.h"
 #include "cmd/options/words.h"
 #include "cmd/options/group_name.h"
 #include "cmd/options/rules.h"
+#include "cmd/options/timing.h"
 #include "replica/log_state.h"
 #include "keys/key.h"
 
@@ -23,7 +25,11 @@ struct store_words {
 	const char *keep;
 	uint64_t expect;
 	uint64_t capacity;
-	bool reader, lan, observer, reluctant, join_only;
+	const char *reluctant;
+	const char *machine;
+	uint64_t snapshot_every;
+	char **argv;   /* CMD; NULL: none */
+	bool reader, lan, wan, observer, join_only;
 };
 
 #define FIELD(member, type) OPTION_FIELD(struct store_words, member, type)
@@ -36,8 +42,12 @@ static const struct option_row rows[] = {
 	{0, "reader", OPTION_FLAG, FIELD(reader, bool), NULL, NULL, "collections: replicate, but never vote"},
 	{0, "keep", OPTION_TEXT, FIELD(keep, const char *), "SIZE|N", NULL, "group: retain only the newest commands"},
 	{0, "lan", OPTION_FLAG, FIELD(lan, bool), NULL, NULL, "use short Raft timeouts"},
+	{0, "wan", OPTION_FLAG, FIELD(wan, bool), NULL, NULL, "use long Raft timeouts, for slow links"},
+	{0, "sm-id", OPTION_TEXT, FIELD(machine, const char *), "NAME", NULL, "group: name the state machine"},
+	{0, "snapshot-every", OPTION_NUMBER, FIELD(snapshot_every, uint64_t), "N", NULL,
+		"group: take a snapshot every N commands"},
 	{0, "observer", OPTION_FLAG, FIELD(observer, bool), NULL, NULL, "group: replicate, but never vote"},
-	{0, "reluctant", OPTION_FLAG, FIELD(reluctant, bool), NULL, NULL, "group: lead only if no other member can"},
+	{0, "reluctant", OPTION_TEXT, FIELD(reluctant, const char *), "[=N]", NULL, "group: lead only if no other member can"},
 	{0, "join-only", OPTION_FLAG, FIELD(join_only, bool), NULL, NULL, "group: never bootstrap the group"}, {.name = NULL}};
 
 static const struct subcommand kinds[] = {{"map", "STORE...", NULL}, {"vec", "STORE...", NULL}, {"set", "STORE...", NULL},
@@ -45,7 +55,7 @@ static const struct subcommand kinds[] = {{"map", "STORE...", NULL}, {"vec", "ST
 	{"group", "GROUP...", "run a member of each replicated log"}, {.name = NULL}};
 
 static const struct scope scopes[] = {{"types reader", "map vec set cell once pqueue"}, {"capacity", "pqueue"},
-	{"keep observer reluctant join-only", "group"}, {.options = NULL}};
+	{"keep observer reluctant join-only sm-id snapshot-every", "group"}, {.options = NULL}};
 
 static const struct command command = {.name = "mosaik-bootstrap --serve",
 	.usage = "'KIND STORE... [options]'",
@@ -84,6 +94,19 @@ static void read_rules(const struct texts *rules, struct store_line *line)
 	buffer_fini(&all);
 }
 
+static char **copy_words(char *const *word)
+{
+	size_t count = 0;
+	char **copy;
+
+	while (word[count])
+		count++;
+	copy = memory_new((count + 1) * sizeof *copy);
+	for (size_t i = 0; i < count; i++)
+		copy[i] = memory_copy_text(word[i]);
+	return copy;
+}
+
 static struct store_line line_of(const char *kind, const char *name, const struct store_words *words)
 {
 	struct store_line line = {.kind = memory_copy_text(kind),
@@ -93,7 +116,12 @@ static struct store_line line_of(const char *kind, const char *name, const struc
 		.expect = (uint8_t)words->expect,
 		.keep = log_retention_parse(words->keep),
 		.join_only = words->join_only || words->reader,
-		.lan = words->lan};
+		.lan = words->lan,
+		.wan = words->wan,
+		.reluctance = timing_reluctance(words->reluctant),
+		.machine = words->machine ? memory_copy_text(words->machine) : NULL,
+		.argv = words->argv ? copy_words(words->argv) : NULL,
+		.snapshot_every = words->snapshot_every};
 
 	line.preference = words->reader || words->observer ? PREFER_OBSERVER
 		: words->reluctant                         ? PREFER_RELUCTANT
@@ -109,27 +137,36 @@ static void check(const struct store_words *words)
 {
 	if (words->expect > EXPECT_MAX)
 		usage_error("--expect: a group can start with at most %d members", EXPECT_MAX);
+	timing_check(words->lan, words->wan);
 	if (words->observer && words->reluctant)
 		usage_error("--observer and --reluctant exclude each other: an observer never votes");
 }
 
-/* `mosaik-group join` and `serve` take a command or read stdin. Here, those words would become the names of further stores. */
-static void refuse_command(char **name, int count, int behind)
+/* Returns the number of names. Words after "--" are CMD, unless they are all the names or start with a dash. */
+static int take_command(const char *kind, char **name, int count, struct store_words *words)
 {
-	if (behind > 0 && behind < count && name[count - behind][0] != '-')
-		usage_error("--serve cannot run the command '%s'; use mosaik-group join for a group with a state machine",
-			name[count - behind]);
+	int behind = words->common.behind;
+
 	for (int i = 0; i < count - behind; i++)
 		if (strcmp(name[i], "-") == 0)
 			usage_error("--serve cannot read stdin; remove the '-'");
+	if (behind == 0 || behind >= count || name[count - behind][0] == '-')
+		return count;
+	if (strcmp(kind, "group") != 0)
+		usage_error("--serve cannot run the command '%s' for a %s; only a group has a state machine",
+			name[count - behind], kind);
+	if (words->keep)
+		usage_error("--keep cannot be used with CMD, whose snapshots compact the log (--snapshot-every)");
+	words->argv = name + count - behind;
+	return count - behind;
 }
 
 void store_line_read(const char *text, void (*each)(void *self, const struct store_line *line), void *self)
 {
-	struct store_words settings = {.common = COMMON_DEFAULTS(MSEC_NEVER)};
+	struct store_words settings = {.common = COMMON_DEFAULTS(MSEC_NEVER), .snapshot_every = APPLIER_SNAPSHOT_EVERY};
 	struct word_list words;
 	const char *kind;
-	int first;
+	int first, names;
 
 	words_begin(&words, command.name);
 	if (!words_split(&words, text))
@@ -139,8 +176,8 @@ void store_line_read(const char *text, void (*each)(void *self, const struct sto
 	check(&settings);
 	if (first + 1 == words.count)
 		usage_error("--serve \"%s\": the name of the %s is missing", text, kind);
-	refuse_command(words.word + first + 1, words.count - first - 1, settings.common.behind);
-	for (int i = first + 1; i < words.count; i++) {
+	names = take_command(kind, words.word + first + 1, words.count - first - 1, &settings);
+	for (int i = first + 1; i <= first + names; i++) {
 		struct store_line line;
 
 		group_name_check(kind, words.word[i]);
@@ -164,12 +201,20 @@ static bool texts_equal(const char *a, const char *b)
 	return a && b ? strcmp(a, b) == 0 : a == b;
 }
 
+static bool commands_equal(char *const *a, char *const *b)
+{
+	for (; a && b && *a && texts_equal(*a, *b); a++, b++)
+		continue;
+	return a && b ? !*a && !*b : a == b;
+}
+
 bool store_line_equal(const struct store_line *a, const struct store_line *b)
 {
 	return strcmp(a->kind, b->kind) == 0 && strcmp(a->listed, b->listed) == 0 && texts_equal(a->key_path, b->key_path) &&
 		a->keep.commands == b->keep.commands && a->keep.bytes == b->keep.bytes && a->expect == b->expect &&
-		a->preference == b->preference && a->join_only == b->join_only && a->lan == b->lan &&
-		texts_equal(a->rules, b->rules);
+		a->preference == b->preference && a->join_only == b->join_only && a->lan == b->lan && a->wan == b->wan &&
+		a->reluctance == b->reluctance && a->snapshot_every == b->snapshot_every &&
+		texts_equal(a->machine, b->machine) && commands_equal(a->argv, b->argv) && texts_equal(a->rules, b->rules);
 }
 
 void store_line_fini(struct store_line *line)
@@ -182,6 +227,10 @@ void store_line_fini(struct store_line *line)
 		ticket_policy_fini(line->policy);
 	memory_free(line->policy);
 	memory_free(line->rules);
+	memory_free(line->machine);
+	for (char **word = line->argv; word && *word; word++)
+		memory_free(*word);
+	memory_free(line->argv);
 	*line = (struct store_line){0};
 }
 
@@ -191,7 +240,7 @@ static struct state make_state(void *self)
 {
 	const struct store_line *line = self;
 
-	return line->is_log ? log_state_new() : collection_new(&line->shape);
+	return line->is_log ? log_state_named(line->machine) : collection_new(&line->shape);
 }
 
 struct participant_options store_line_options(struct store_line *line)
@@ -206,6 +255,10 @@ struct participant_options store_line_options(struct store_line *line)
 		.tell_changes = !line->is_log,
 		.observers_read = !line->is_log,
 		.lan = line->lan,
+		.wan = line->wan,
+		.reluctance = line->reluctance,
+		.external = line->argv != NULL,
+		.has_machine = line->argv != NULL,
 		.expect = line->expect,
 		.preference = line->preference,
 		.join_only = line->join_only,

@@ -1,6 +1,6 @@
 /*
  * store_line.h - parses the argument of --serve: 'map conf users -T str:json --expect 3', 'group log'. The options are those of
- * `mosaik-map serve` and the other collections, and of `mosaik-group join` without a CMD.
+ * `mosaik-map serve` and the other collections, and of `mosaik-group join`.
  */
 #ifndef BOOTSTRAP_STORE_LINE_H
 #define BOOTSTRAP_STORE_LINE_H
@@ -16,7 +16,7 @@ struct store_line {
 	char *listed;                    /* the name that members publish in the catalog */
 	char *key_path;                  /* NULL: none */
 	struct ticket_policy *policy;    /* NULL: none */
-	char *rules;		     /* their texts, one on each line; NULL: none */
+	char *rules;       /* their texts, one on each line; NULL: none */
 	bool is_log;       /* a plain group */
 	struct collection_shape shape;   /* only if !is_log */
 	uint8_t expect;
@@ -24,6 +24,11 @@ struct store_line {
 	enum preference preference;
 	bool join_only;
 	bool lan;
+	bool wan;
+	unsigned reluctance;             /* 0: not reluctant */
+	char *machine;                   /* --sm-id; NULL: none */
+	char **argv;		     /* the state machine, ending with NULL; NULL: none */
+	uint64_t snapshot_every;
 };
 
 /* Calls `each` for every store in the text; the callback takes ownership of the strings. Invalid text exits the process. */

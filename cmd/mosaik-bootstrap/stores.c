@@ -13,6 +13,7 @@
 #include "cmd/member/data_label.h"
 #include "cmd/member/participant_tickets.h"
 #include "cmd/mosaik-bootstrap/store_line.h"
+#include "cmd/mosaik-bootstrap/supervisor.h"
 #include "cmd/mosaik-bootstrap/takeover.h"
 #include "groups/group_role.h"
 #include "os/needs.h"
@@ -37,6 +38,7 @@ struct served_store {
 	struct stores *stores;
 	struct participant participant;
 	struct takeover *takeover;   /* STORE_TAKEN_OVER */
+	struct supervisor *machine;  /* NULL: the store is closed, or has no CMD */
 	enum store_phase phase;
 	bool must_join;              /* it had a history, so an empty directory must not bootstrap another */
 	bool has_failed;             /* STORE_OVER: it ended with an error */
@@ -94,6 +96,8 @@ static void set_trouble(const struct served_store *store, struct session *sessio
 	else if (store->phase == STORE_TAKEN_OVER)
 		snprintf(text, sizeof text, "%s '%s' is not served: another key owns its data, and no leader was found",
 			store->line.kind, store->line.name);
+	else if (supervisor_is_down(store->machine))
+		snprintf(text, sizeof text, "%s '%s' has no running state machine", store->line.kind, store->line.name);
 	else if (aside)
 		snprintf(text, sizeof text, "%s '%s' restarted empty: its damaged data is in '%s'", store->line.kind,
 			store->line.name, slash ? slash + 1 : aside);
@@ -268,6 +272,7 @@ static void opened(void *self, int status)
 		warn_of_new_options(store);
 	store_line_fini(&store->corrected);
 	store->phase = STORE_SERVED;
+	store->machine = supervisor_new(&store->participant, &store->line);
 	store->check_at = now + QUARANTINE_POLL;
 	set_trouble(store, session);
 	if (store->backoff > 0)
@@ -411,6 +416,7 @@ bool stores_on_fact(struct stores *stores, msec now, const struct node_fact *fac
 			return true;
 		if (!is_open(store) || !participant_fact(&store->participant, now, fact, &event))
 			continue;
+		supervisor_on_fact(store->machine, now, &event);
 		blob_drop(event.bytes);
 		return true;
 	}
@@ -445,12 +451,24 @@ static void store_turn(struct served_store *store, msec now)
 	}
 	check_quarantine(store, store->stores->session, now);
 	drain_store(store, now);
+	if (supervisor_turn(store->machine, now))
+		set_trouble(store, store->stores->session);
 	if (is_open(store))
 		participant_turn(&store->participant, now);
 	if (is_open(store) && store->participant.is_online)
 		store->backoff = 0;
 	if (is_open(store) && store->line.is_log && log_retention_turn(&store->line.keep, store->participant.group, now))
 		participant_turn(&store->participant, now);
+}
+
+static void close_machine(struct served_store *store)
+{
+	bool was_down = supervisor_is_down(store->machine);
+
+	supervisor_free(store->machine);
+	store->machine = NULL;
+	if (was_down)
+		set_trouble(store, store->stores->session);
 }
 
 void stores_turn(struct stores *stores, msec now)
@@ -462,6 +480,7 @@ void stores_turn(struct stores *stores, msec now)
 
 		if (store->phase == STORE_OVER) {
 			end_takeover(store);
+			close_machine(store);
 			if (store->participant.session)
 				participant_close(&store->participant);
 			store->participant = (struct participant){0};
@@ -545,6 +564,8 @@ msec stores_deadline(const struct stores *stores)
 			due = msec_min(due, takeover_deadline(store->takeover));
 		else if (store->participant.aside)
 			due = msec_min(due, store->check_at);
+	for (const struct served_store *store = stores ? stores->first : NULL; store; store = store->next)
+		due = msec_min(due, supervisor_deadline(store->machine));
 	return due;
 }
 
@@ -566,6 +587,8 @@ static const char *obstacle_of(const struct served_store *store)
 		return "is not served";
 	if (participant_tickets_fail(&store->participant))
 		return "is not served: this node has no valid ticket";
+	if (supervisor_is_down(store->machine))
+		return "has no running state machine";
 	group_status(store->participant.group, &status);
 	if (condition_is_disk_fault(status.health.own))
 		return "cannot write to its disk";
@@ -604,6 +627,7 @@ void stores_close(struct stores *stores)
 	for (struct served_store *store = stores->first, *next; store; store = next) {
 		next = store->next;
 		end_takeover(store);
+		supervisor_free(store->machine);
 		store->participant.group = NULL;         /* the node has already left the network and all its groups */
 		if (store->participant.session)
 			participant_close(&store->participant);

@@ -40,19 +40,31 @@ static int compare(const void *a, const void *b)
 	return order != 0 ? order : id_compare(&left->channel.peer, &right->channel.peer);
 }
 
+static void on_end(void *self, const struct id *peer, bool is_complete)
+{
+	struct consumers *consumers = self;
+
+	(void)peer;
+	consumers->silent -= is_complete && consumers->silent > 0;
+}
+
 void consumers_open(struct consumers *consumers, struct catalog_client *guest, const struct id *stream)
 {
-	static const struct survey_ops ops = {.on_item = on_item};
+	static const struct survey_ops ops = {.on_item = on_item, .on_end = on_end};
 
-	*consumers = (struct consumers){.survey = survey_new(guest, REPORT_OF_STREAMS, &ops, consumers)};
+	*consumers = (struct consumers){.guest = guest, .survey = survey_new(guest, REPORT_OF_STREAMS, &ops, consumers)};
 	if (stream)
 		consumers->stream = *stream;
 }
 
 void consumers_query(struct consumers *consumers)
 {
-	consumers->count = 0;
-	survey_want_all(consumers->survey);
+	const struct catalog_peer *peer;
+	size_t at = 0;
+
+	consumers->count = consumers->silent = 0;
+	while ((peer = catalog_next(catalog_client_catalog(consumers->guest), &at)) != NULL)
+		consumers->silent += survey_want(consumers->survey, &peer->entry->card.peer);
 	survey_ask(consumers->survey, TIMEOUT);
 	if (consumers->count > 0)
 		qsort(consumers->consumer, consumers->count, sizeof *consumers->consumer, compare);

@@ -17,6 +17,8 @@ struct consumers {
 	struct stream_consumer *consumer;   /* sorted by stream, peer and producer */
 	size_t count, capacity;
 	struct id stream;                   /* filter; zero: all streams */
+	size_t silent;                      /* nodes that did not answer the last query */
+	struct catalog_client *guest;
 	struct survey *survey;
 };
 

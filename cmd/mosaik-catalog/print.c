@@ -4,6 +4,7 @@
 #include "cmd/mosaik-catalog/print.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <string.h>
 
 #include "base/memory.h"
@@ -14,7 +15,7 @@
 #include "cmd/io/listing.h"
 #include "cmd/options/printed.h"
 
-enum { PEER_ID, PEER_ADDR, PEER_TAGS, PEER_STREAMS, PEER_GROUPS, PEER_RTT, PEER_AGE, PEER_HOST };
+enum { PEER_ID, PEER_ADDR, PEER_TAGS, PEER_STREAMS, PEER_GROUPS, PEER_RTT, PEER_AGE, PEER_HOST, PEER_ADDRS, PEER_TICKETS, PEER_VERSION };
 
 static const struct column peer_columns[] = {
 	[PEER_ID] = {"id", COLUMN_ID},
@@ -25,6 +26,9 @@ static const struct column peer_columns[] = {
 	[PEER_RTT] = {"rtt_ms", COLUMN_NUMBER},
 	[PEER_AGE] = {"age_s", COLUMN_NUMBER},
 	[PEER_HOST] = {"host", COLUMN_EXTRA_TEXT},
+	[PEER_ADDRS] = {"addrs", COLUMN_DETAIL_TEXTS},
+	[PEER_TICKETS] = {"tickets", COLUMN_DETAIL_TEXTS},
+	[PEER_VERSION] = {"version", COLUMN_DETAIL_TEXT},
 	{.name = NULL}
 };
 
@@ -111,6 +115,26 @@ void print_card(struct listing *listing, size_t column, const struct card *card)
 	print_names(listing, column + 3, card, &card->groups);
 }
 
+static void print_details(struct listing *listing, const struct card *card)
+{
+	char address[ADDRESS_TEXT_SIZE], version[48];
+
+	for (size_t i = 0; i < card->address_count; i++) {
+		address_format(&card->address[i], address);
+		listing_text(listing, PEER_ADDRS, bytes_of_text(address));
+	}
+	for (size_t i = 0; i < card->ticket_count; i++) {
+		struct bytes ticket = blob_bytes(card->ticket[i].data);
+
+		if (bytes_are_utf8(ticket))
+			listing_text(listing, PEER_TICKETS, ticket);
+		else
+			listing_id(listing, PEER_TICKETS, &card->ticket[i].id);
+	}
+	snprintf(version, sizeof version, "%" PRIu64 ".%" PRIu64, card->version.start, card->version.update);
+	listing_text(listing, PEER_VERSION, bytes_of_text(version));
+}
+
 static void print_peer(struct listing *listing, const struct catalog_peer *peer, msec now)
 {
 	const struct card *card = &peer->entry->card;
@@ -122,6 +146,7 @@ static void print_peer(struct listing *listing, const struct catalog_peer *peer,
 	listing_real(listing, PEER_AGE, (double)(now - peer->heard_at) / 1000);
 	if (card->host)
 		listing_text(listing, PEER_HOST, bytes_of_text(card->host));
+	print_details(listing, card);
 	listing_end_row(listing);
 }
 

@@ -14,6 +14,7 @@ static const struct option_row rows[] = {
 	{0, "consumers", OPTION_TEXT, FIELD(consumers, const char *), "STREAM", NULL,
 		"wait for consumers of STREAM; STREAM=N for N"},
 	{0, "peers", OPTION_POSITIVE, FIELD(peers, uint64_t), "N", NULL, "wait for N nodes"},
+	{0, "absent", OPTION_FLAG, FIELD(absent, bool), NULL, NULL, "wait until there are none, or fewer than N"},
 	{'c', "count", OPTION_POSITIVE, FIELD(count, uint64_t), "N", NULL, "exit after N changes"},
 	{0, "initial", OPTION_FLAG, FIELD(initial, bool), NULL, NULL, "first report the nodes that are present"},
 	{0, "retry", OPTION_NUMBER, FIELD(retries, uint64_t), "N", NULL, "retry a failed CMD up to N times"},
@@ -59,7 +60,7 @@ static const struct subcommand subcommands[] = {
 static const struct scope scopes[] = {
 	{"tag", "peers wait announce"},
 	{"stream group", "peers wait"},
-	{"peers consumers", "wait"},
+	{"peers consumers absent", "wait"},
 	{"count", "ping watch top"},
 	{"initial retry settle", "watch"},
 	{"dot", "graph"},

@@ -19,6 +19,7 @@ struct catalog_settings {
 	uint64_t retries;              /* watch: as in hook.h, and the next one */
 	msec settle;
 	bool initial;                  /* watch: also those that are there already */
+	bool absent;                   /* wait: for fewer than the conditions name */
 	bool dot;                      /* graph */
 };
 

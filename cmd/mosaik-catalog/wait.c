@@ -28,6 +28,7 @@ struct catalog_waiting {
 	struct condition *condition;
 	size_t count;
 	size_t capacity;
+	bool for_absence;
 };
 
 static void add(struct catalog_waiting *waiting, const char *kind, const char *name, uint64_t wanted)
@@ -49,7 +50,7 @@ static void add_text(struct catalog_waiting *waiting, const char *kind, const ch
 	struct condition *condition;
 
 	if (has_number && wanted == 0)      /* this would always be true */
-		usage_error("--%s: '0' is not a positive number", kind);
+		usage_error("--%s: use --absent to wait for none; '0' is not a positive number", kind);
 	add(waiting, kind, text, has_number ? wanted : 1);
 	condition = &waiting->condition[waiting->count - 1];
 	if (has_number)
@@ -95,7 +96,7 @@ static uint64_t count_readers(struct condition *condition, struct catalog_client
 	return consumers_peer_count(&condition->readers);
 }
 
-static bool is_met(struct condition *condition, struct catalog_client *guest)
+static bool is_present(struct condition *condition, struct catalog_client *guest)
 {
 	const struct catalog *catalog = catalog_client_catalog(guest);
 	const struct catalog_peer *peer;
@@ -111,12 +112,23 @@ static bool is_met(struct condition *condition, struct catalog_client *guest)
 	return condition->found >= condition->wanted;
 }
 
+/* A node that did not answer may be a consumer, so it counts against an absence. */
+static bool is_met(const struct catalog_waiting *waiting, struct condition *condition, struct catalog_client *guest)
+{
+	bool present = is_present(condition, guest);
+
+	if (!waiting->for_absence)
+		return present;
+	condition->found += condition->is_open ? condition->readers.silent : 0;
+	return condition->found < condition->wanted;
+}
+
 static bool are_met(struct catalog_waiting *waiting, struct catalog_client *guest)
 {
 	bool all = true;
 
 	for (size_t i = 0; i < waiting->count; i++)
-		all = is_met(&waiting->condition[i], guest) && all;
+		all = is_met(waiting, &waiting->condition[i], guest) && all;
 	return all;
 }
 
@@ -125,7 +137,10 @@ static void tell_missing(const struct catalog_waiting *waiting, const char *netw
 	for (size_t i = 0; i < waiting->count; i++) {
 		const struct condition *condition = &waiting->condition[i];
 
-		if (condition->found < condition->wanted)
+		if (waiting->for_absence && condition->found >= condition->wanted)
+			report("deadline", NULL, "%s%s%s%s: still %llu in network '%s'", condition->kind, *condition->name ? " '" : "s",
+				condition->name, *condition->name ? "'" : "", (unsigned long long)condition->found, network);
+		if (!waiting->for_absence && condition->found < condition->wanted)
 			report("deadline", NULL, "%s%s%s%s: %llu of %llu in network '%s'", condition->kind, *condition->name ? " '" : "s",
 				condition->name, *condition->name ? "'" : "", (unsigned long long)condition->found,
 				(unsigned long long)condition->wanted, network);
@@ -134,7 +149,7 @@ static void tell_missing(const struct catalog_waiting *waiting, const char *netw
 
 int wait_run(const struct catalog_settings *settings, int count, char **operand)
 {
-	struct catalog_waiting waiting = {.count = 0};
+	struct catalog_waiting waiting = {.for_absence = settings->absent};
 	struct catalog_client guest = {.common = settings->common, .retries = true, .is_persistent = true};
 	int status;
 

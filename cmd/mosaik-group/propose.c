@@ -8,6 +8,8 @@
  *
  * A command that the members' CMD refuses is still in the log. Its index is printed, later commands continue, and the exit
  * status reports the refusal.
+ *
+ * With --atomic, nothing is sent before the input has ended, and all commands form one unit (service/unit.h).
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,12 +19,13 @@
 #include "base/list.h"
 #include "base/memory.h"
 #include "cmd/client/remote.h"
-#include "cmd/mosaik-group/coprocess.h"
+#include "cmd/machine/coprocess.h"
 #include "cmd/mosaik-group/subcommands.h"
 #include "cmd/io/feed.h"
 #include "cmd/options/printed.h"
 #include "cmd/values/values.h"
 #include "os/stdio.h"
+#include "service/unit.h"
 
 #define PENDING_MAX (64u * 1024)   /* bytes buffered for stdout above which proposing pauses */
 
@@ -43,6 +46,8 @@ struct propose {
 	struct list unconfirmed;   /* in command order */
 	struct list *unsent;       /* the first that is not in flight; the list's head: none */
 	uint64_t records;
+	size_t size;               /* bytes in all records */
+	uint64_t last_index;       /* of the commands that were confirmed; 0: none */
 	size_t in_flight;
 	uint64_t confirmed;        /* the highest record number that was confirmed */
 	uint64_t last_unknown;     /* the highest record number whose outcome is unknown; 0: none */
@@ -62,6 +67,13 @@ static void enqueue(struct propose *propose, struct bytes data)
 	if (data.size > GROUP_COMMAND_MAX) {
 		report("too-large", NULL, "command %" PRIu64 " has %zu bytes; the maximum is %u", propose->records, data.size,
 			GROUP_COMMAND_MAX);
+		propose->status = EXIT_DATA;
+		return;
+	}
+	propose->size += data.size;
+	if (propose->settings->atomic && (propose->records > UNIT_COMMANDS_MAX || propose->size > UNIT_SIZE_MAX)) {
+		report("too-large", NULL, "--atomic takes at most %d commands and %d bytes; command %" PRIu64 " exceeds that",
+			UNIT_COMMANDS_MAX, UNIT_SIZE_MAX, propose->records);
 		propose->status = EXIT_DATA;
 		return;
 	}
@@ -99,7 +111,8 @@ static bool send_next(struct propose *propose)
 
 	unconfirmed->ticket = remote_send(propose->remote,
 		&(struct client_request){.kind = REQUEST_PROPOSE,
-			.feed = propose->settings->feed,
+			.feed = propose->settings->feed && !propose->settings->print_index,
+			.position = propose->settings->atomic ? unit_position(unconfirmed->number, propose->records) : 0,
 			.bytes = bytes_of(unconfirmed->command, unconfirmed->size)});
 	if (unconfirmed->ticket == 0)
 		return false;
@@ -144,8 +157,29 @@ static bool read_next(struct propose *propose)
 	return false;
 }
 
+static void drop_all(struct propose *propose)
+{
+	LIST_EACH_SAFE (place, after, &propose->unconfirmed)
+		drop(LIST_OF(place, struct unconfirmed, place));
+	propose->unsent = &propose->unconfirmed;
+}
+
+/* Returns whether the whole input has been read and is valid. */
+static bool read_unit(struct propose *propose)
+{
+	while (read_next(propose))
+		continue;
+	if (propose->status != EXIT_YES && !list_is_empty(&propose->unconfirmed)) {
+		warn("--atomic: no command was proposed");
+		drop_all(propose);
+	}
+	return !propose->feed && propose->status == EXIT_YES;
+}
+
 static void propose_all(struct propose *propose)
 {
+	if (propose->settings->atomic && !read_unit(propose))
+		return;
 	while (!propose->failed && output_pending(propose->output) <= PENDING_MAX)
 		if (propose->unsent != &propose->unconfirmed ? !send_next(propose) : !read_next(propose))
 			return;
@@ -175,6 +209,15 @@ static void print(const struct propose *propose, const struct client_fact *fact)
 	buffer_fini(&line);
 }
 
+static void print_last_index(const struct propose *propose)
+{
+	char line[40];
+
+	snprintf(line, sizeof line, propose->settings->common.json ? "{\"index\":%" PRIu64 "}\n" : "%" PRIu64 "\n",
+		propose->last_index);
+	output_put(propose->output, bytes_of_text(line));
+}
+
 /* CMD answered err. */
 static void report_refused(struct propose *propose, const struct client_fact *fact)
 {
@@ -198,6 +241,7 @@ static void on_result(struct propose *propose, const struct client_fact *fact)
 		report_refused(propose, fact);
 	if (fact->reason == OK || fact->reason == ERROR_BAD_TEXT) {
 		print(propose, fact);
+		propose->last_index = fact->position > propose->last_index ? fact->position : propose->last_index;
 		propose->confirmed = unconfirmed->number > propose->confirmed ? unconfirmed->number : propose->confirmed;
 		drop(unconfirmed);
 		return;
@@ -219,9 +263,17 @@ static int fail_or_retry(struct propose *propose)
 
 	propose->failed = false;
 	propose->unsent = propose->unconfirmed.next;
-	if (propose->confirmed < first && remote_retry(propose->remote, propose->reason))
+	if ((propose->settings->atomic ? first == 1 && propose->confirmed == 0 : propose->confirmed < first) &&
+		remote_retry(propose->remote, propose->reason))
 		return EXIT_YES;
 	status = remote_outcome(propose->remote, propose->reason);
+	if (propose->settings->atomic) {
+		warn("--atomic: %s",
+			propose->confirmed > 0              ? "all commands are in the log, but not all results were received"
+				: propose->last_unknown > 0 ? "either all commands are in the log, or none"
+							    : "no command is in the log");
+		return propose->confirmed > 0 ? EXIT_DEADLINE : status;
+	}
 	if (!propose->is_text && propose->last_unknown > 0)
 		warn("commands %" PRIu64 " to %" PRIu64 " may be in the log, even if they were not confirmed", first,
 			propose->last_unknown);
@@ -247,6 +299,11 @@ static int run_loop(struct propose *propose)
 			status = fail_or_retry(propose);
 		if (status == EXIT_YES) {
 			propose_all(propose);
+			if (propose->settings->print_index && propose->last_index > 0 && !propose->feed &&
+				list_is_empty(&propose->unconfirmed)) {
+				print_last_index(propose);
+				propose->last_index = 0;
+			}
 			status = printed_output(propose->output);
 		}
 		if (status != EXIT_YES)
@@ -277,6 +334,8 @@ int propose_run(const struct invocation *invocation)
 			.is_brief = propose.is_text,
 			.writes = true,
 			.limits_silence = !propose.is_text});
+	if (settings->atomic && !remote_check_capability(propose.remote, SKILL_UNITS))
+		return remote_free(propose.remote, EXIT_PROTOCOL);
 	propose.output = output_open(runtime_loop(remote_runtime(propose.remote)), STDOUT_FILENO, printed_wake, NULL);
 	if (propose.is_text)
 		enqueue(&propose, bytes_of_text(invocation->operand[0]));
@@ -286,7 +345,6 @@ int propose_run(const struct invocation *invocation)
 	end_reading(&propose);
 	(void)output_flush(propose.output);    /* prints what was confirmed before a deadline or a signal */
 	output_close(propose.output);
-	LIST_EACH_SAFE (place, after, &propose.unconfirmed)
-		drop(LIST_OF(place, struct unconfirmed, place));
+	drop_all(&propose);
 	return remote_free(propose.remote, status);
 }

@@ -1,6 +1,7 @@
 /*
  * query.c - sends a query, through one member, to the state machine that the members run as CMD.
  */
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -31,14 +32,17 @@ static int read_query(struct remote *remote, struct buffer *query)
 }
 
 /* With -j, the output has the same format as that of propose. */
-static void print(bool in_json, const char *name, struct bytes answer)
+static void print(bool in_json, const char *name, const struct client_fact *fact)
 {
+	struct bytes answer = fact->bytes;
 	struct buffer line = {0};
+	char index[40];
 
 	if (in_json) {
 		buffer_append(&line, bytes_of_text("{"));
 		values_member(name, TYPE_BYTES, answer, &line);
-		buffer_append(&line, bytes_of_text("}\n"));
+		snprintf(index, sizeof index, ",\"index\":%" PRIu64 "}\n", fact->position);
+		buffer_append(&line, bytes_of_text(index));
 	} else {
 		buffer_append(&line, answer);
 		if (answer.size > 0 && answer.data[answer.size - 1] != '\n')
@@ -69,7 +73,7 @@ static int send_query(struct remote *remote, const struct invocation *invocation
 			.bytes = query},
 		&answer);
 	if (error == OK) {
-		print(settings->common.json, "result", answer.bytes);
+		print(settings->common.json, "result", &answer);
 		return printed(EXIT_YES);
 	}
 	if (error == ERROR_STREAM_NOT_FOUND) {
@@ -82,7 +86,7 @@ static int send_query(struct remote *remote, const struct invocation *invocation
 	/* CMD answered err. */
 	report("refused", NULL, "%.*s", (int)answer.bytes.size, (const char *)answer.bytes.data);
 	if (settings->common.json)
-		print(true, "error", answer.bytes);
+		print(true, "error", &answer);
 	return printed(EXIT_DATA);
 }
 

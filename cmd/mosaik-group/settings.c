@@ -3,6 +3,9 @@
  */
 #include "cmd/mosaik-group/settings.h"
 
+#include "cmd/machine/applier.h"
+#include "cmd/options/timing.h"
+
 #define FIELD(member, type) OPTION_FIELD(struct group_settings, member, type)
 
 static const struct option_row rows[] = {
@@ -10,21 +13,26 @@ static const struct option_row rows[] = {
 	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "use DIR as the data directory"},
 	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap a new group with N members (default 1)"},
 	{0, "observer", OPTION_FLAG, FIELD(observer, bool), NULL, NULL, "replicate the log, but never vote"},
-	{0, "reluctant", OPTION_FLAG, FIELD(reluctant, bool), NULL, NULL, "lead only if no other member can"},
+	{0, "reluctant", OPTION_TEXT, FIELD(reluctant, const char *), "[=N]", NULL, "lead only if no other member can"},
 	{0, "join-only", OPTION_FLAG, FIELD(join_only, bool), NULL, NULL, "never bootstrap the group"},
 	{0, "lan", OPTION_FLAG, FIELD(lan, bool), NULL, NULL, "use short Raft timeouts"},
+	{0, "wan", OPTION_FLAG, FIELD(wan, bool), NULL, NULL, "use long Raft timeouts, for slow links"},
+	{0, "while-leader", OPTION_FLAG, FIELD(while_leader, bool), NULL, NULL, "run CMD only while this member is the leader"},
 	{0, "sm-id", OPTION_TEXT, FIELD(machine, const char *), "NAME", NULL, "name the state machine; part of the group's id"},
 	{0, "id", OPTION_TEXT, FIELD(id, const char *), "ID", NULL, "use the group whose id starts with ID"},
 	{0, "snapshot-every", OPTION_NUMBER, FIELD(snapshot_every, uint64_t), "N", NULL,
 		"take a snapshot every N commands (default 20000)"},
 	{0, "keep", OPTION_TEXT, FIELD(keep, const char *), "SIZE|N", NULL, "retain only the newest SIZE bytes or N commands"},
 	{0, "feed", OPTION_FLAG, FIELD(feed, bool), NULL, NULL, "do not wait for the commit"},
+	{0, "print-index", OPTION_FLAG, FIELD(print_index, bool), NULL, NULL, "with --feed: print the last command's index"},
+	{0, "atomic", OPTION_FLAG, FIELD(atomic, bool), NULL, NULL, "commit all records of stdin, or none"},
 	{0, "strong", OPTION_FLAG, FIELD(strong, bool), NULL, NULL, "make the read linearizable (the default)"},
 	{'L', "local", OPTION_FLAG, FIELD(local, bool), NULL, NULL, "read without a quorum; the result may be stale"},
 	{0, "from", OPTION_NUMBER, FIELD(from, uint64_t), "INDEX", NULL, "start at the command with this index"},
 	{'c', "count", OPTION_POSITIVE, FIELD(count, uint64_t), "N", NULL, "exit after N commands"},
 	{'f', "follow", OPTION_FLAG, FIELD(follow, bool), NULL, NULL, "keep printing changes"},
 	{0, "leader", OPTION_FLAG, FIELD(leader, bool), NULL, NULL, "wait until the group has a leader"},
+	{0, "leader-is", OPTION_TEXT, FIELD(leader_is, const char *), "PEER", NULL, "wait until this host or peer is the leader"},
 	{0, "members", OPTION_POSITIVE, FIELD(members, uint64_t), "N", NULL, "wait until N members are up"},
 	{0, "committed", OPTION_POSITIVE, FIELD(committed, uint64_t), "INDEX", NULL, "wait until this index is committed"},
 	{0, "try", OPTION_FLAG, FIELD(try, bool), NULL, NULL, "exit with status 75 if the lock is held"},
@@ -48,6 +56,14 @@ static void check(const void *of)
 
 	if (settings->observer && settings->reluctant)
 		usage_error("--observer and --reluctant exclude each other: an observer never votes");
+	(void)timing_reluctance(settings->reluctant);
+	timing_check(settings->lan, settings->wan);
+	if (settings->observer && settings->while_leader)
+		usage_error("--observer and --while-leader exclude each other: an observer never leads");
+	if (settings->print_index && !settings->feed)
+		usage_error("--print-index needs --feed; without it, propose prints every index");
+	if (settings->leader_is && (settings->leader_is[0] == '\0' || settings->leader_is[0] == '@'))
+		usage_error("--leader-is needs a host name or a peer id");
 	if (settings->strong && settings->local)
 		usage_error("--strong and --local exclude each other");
 	if (settings->expect > 9)
@@ -55,7 +71,7 @@ static void check(const void *of)
 }
 
 const struct group_settings settings_defaults = {.common = COMMON_DEFAULTS(TIMEOUT_DEFAULT), .grace = GRACE_NOT_GIVEN,
-	.snapshot_every = 20000};
+	.snapshot_every = APPLIER_SNAPSHOT_EVERY};
 
 static const struct subcommand subcommands[] = {
 	{"join", "GROUP [--data DIR] [-- CMD]", "run a member: propose stdin, print the log"},
@@ -85,18 +101,18 @@ static const struct scope scopes[] = {
 	{"history", "log status members leader"},
 	{"archive", "dump"},
 	{"lan", "join lock recover drop"},
-	{"observer reluctant join-only snapshot-every keep", "join"},
+	{"observer reluctant join-only snapshot-every keep wan while-leader", "join"},
 	{"sm-id", "join recover"},
 	{"id", "propose query log status members leader wait declare-dead resolve drop"},
 	{"require-ticket", "join recover propose query log status members leader wait declare-dead resolve drop"},
-	{"feed", "propose"},
+	{"feed print-index atomic", "propose"},
 	{"strong", "query"},
 	{"local", "query log status members leader"},
 	{"follow", "log status members leader"},
 	{"from count", "log"},
-	{"leader members committed", "wait"},
+	{"leader leader-is members committed", "wait"},
 	{"try forget-keepers", "lock"},
-	{"grace", "lock recover"},
+	{"grace", "join lock recover"},
 	{"locks", "status members recover"},
 	{"columns", "status members locks"},
 	{.options = NULL}
@@ -113,7 +129,7 @@ static const struct help_note notes[] = {
 	{NULL, "resolve", "GROUP", "End a split brain by discarding the history that --discard names."},
 	{NULL, "members", "GROUP", "List the members, with their roles and whether they are up."},
 	{NULL, "leader", "GROUP", "Print the peer id of the leader. Exit with status 1 if there is none."},
-	{NULL, "wait", "GROUP", "Wait until the conditions of --leader, --members and --committed hold."},
+	{NULL, "wait", "GROUP", "Wait until the conditions of all options hold."},
 	{NULL, "lock", "GROUP[/NAME] -- CMD...", "Acquire a lock, run CMD, and release the lock when CMD exits.\n"
 		"If the lock is lost, stop CMD and exit with status 123."},
 	{NULL, "locks", "", "List the locks that are held across hosts, with the holder's host, the fencing\n"

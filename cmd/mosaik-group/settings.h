@@ -23,7 +23,12 @@ struct group_settings {
 	uint64_t committed;            /* wait */
 	msec grace;                    /* lock */
 	bool observer;
-	bool reluctant;
+	const char *reluctant;         /* the factor; "": the default; NULL: not given */
+	const char *leader_is;         /* wait; NULL: not given */
+	bool while_leader;             /* join */
+	bool atomic;                   /* propose */
+	bool print_index;              /* propose --feed */
+	bool wan;
 	bool join_only;
 	bool lan;
 	bool follow;

@@ -53,12 +53,13 @@ int wait_run(const struct invocation *invocation)
 {
 	const struct group_settings *settings = invocation->settings;
 	const struct status_condition awaited = {.leader = settings->leader,
+		.leader_is = settings->leader_is,
 		.members = settings->members,
 		.committed = settings->committed};
 	struct remote *remote;
 
-	if (!settings->leader && settings->members == 0 && settings->committed == 0)
-		usage_error("wait needs a condition: --leader, --members N or --committed INDEX");
+	if (!settings->leader && !settings->leader_is && settings->members == 0 && settings->committed == 0)
+		usage_error("wait needs a condition: --leader, --leader-is PEER, --members N or --committed INDEX");
 	remote = invocation_find(invocation, (struct remote_wanted){.waits = true, .is_persistent = true, .is_brief = true});
 	return remote_free(remote, status_await(&awaited, remote));
 }

@@ -121,6 +121,7 @@ struct parse {
 	struct option_rows rows;
 	enum given given[OPTIONS_ROWS_MAX];
 	struct option longs[OPTIONS_ROWS_MAX + 4];
+	const char *ignored_bind;   /* an earlier -b that a later one has replaced; NULL: none */
 	char letters[2 * OPTIONS_ROWS_MAX + 8];
 };
 
@@ -128,7 +129,7 @@ static int needs_value(const struct option_row *row)
 {
 	if (row->kind == OPTION_FLAG || row->kind == OPTION_COUNT)
 		return no_argument;
-	return row->kind == OPTION_OPTIONAL_DURATION ? optional_argument : required_argument;
+	return row->kind == OPTION_OPTIONAL_DURATION || options_has_optional_text(row) ? optional_argument : required_argument;
 }
 
 static void build_getopt(struct parse *parse)
@@ -233,11 +234,15 @@ static void take_option(struct parse *parse, int code)
 	char source[VARIABLE_MAX];
 
 	ASSERT(i < parse->rows.count);
+	if (strcmp(row->name, "bind") == 0 && parse->given[i] == BY_LINE)
+		parse->ignored_bind = ((struct common *)parse->settings)->bind_text;
 	parse->given[i] = BY_LINE;
 	((struct common *)parse->settings)->said |= UINT64_C(1) << i;
 	if (optarg) {
 		snprintf(source, sizeof source, "--%s", row->name);
 		options_assign(row, parse->settings, source, optarg);
+	} else if (options_has_optional_text(row)) {
+		options_assign(row, parse->settings, row->name, "");
 	} else {
 		options_assign_bare(row, parse->settings);
 	}
@@ -480,6 +485,20 @@ static void settle_discovery(struct common *common)
 			    "create a secret with mosaik-key network", common->network_text);
 }
 
+/* With a configuration file, the command line is meant to replace the file's address. */
+static void settle_bind(const struct parse *parse, const struct common *common)
+{
+	bool has_config = false;
+
+	for (size_t i = 0; i < parse->rows.own; i++)
+		has_config |= strcmp(parse->rows.row[i]->name, "config") == 0 && parse->given[i] != BY_NOBODY;
+	if (common->bind_text)
+		options_refuse_link_local("-b", common->bind_text);
+	if (parse->ignored_bind && !has_config && strcmp(parse->ignored_bind, common->bind_text) != 0)
+		warn("-b %s is ignored: a node listens only on the last address, %s; '*:PORT' listens on all addresses",
+			parse->ignored_bind, common->bind_text);
+}
+
 static void settle(const struct parse *parse, struct common *common)
 {
 	const struct command *command = parse->command;
@@ -500,8 +519,7 @@ static void settle(const struct parse *parse, struct common *common)
 	for (size_t i = 0; i < common->peers.count; i++)
 		if (!tunnel_is_command(common->peers.text[i]))
 			options_refuse_link_local("-p", common->peers.text[i]);
-	if (common->bind_text)
-		options_refuse_link_local("-b", common->bind_text);
+	settle_bind(parse, common);
 	settle_discovery(common);
 	common->hides_host = common->no_names || options_has_flag("MOSAIK_NO_NAMES");
 	if (common->stats == 0)

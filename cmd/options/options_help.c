@@ -105,7 +105,7 @@ static void row_format(const struct option_row *row, char *out, size_t size)
 
 	snprintf(out, size, "%s%s--%s%s%s%s%s", row->letter ? letter : "", row->letter ? ", " : "",
 		row->name, row->kind == OPTION_OPTIONAL_DURATION ? "[=" : "",
-		row->value && row->kind != OPTION_OPTIONAL_DURATION ? " " : "", value,
+		row->value && row->kind != OPTION_OPTIONAL_DURATION && !options_has_optional_text(row) ? " " : "", value,
 		row->kind == OPTION_OPTIONAL_DURATION ? "]" : "");
 }
 
@@ -225,7 +225,7 @@ void options_print_list(const struct command *command, const struct option_rows 
 			printf("-%c ", row.letter);
 		printf("--%s", row.name);
 		if (row.value)
-			printf(row.kind == OPTION_OPTIONAL_DURATION ? "[=%s]" : " %s", row.value);
+			printf(row.kind == OPTION_OPTIONAL_DURATION ? "[=%s]" : options_has_optional_text(&row) ? "%s" : " %s", row.value);
 		printf("\n");
 	}
 	for (const struct subcommand *row = command->subcommands; !verb && row && row->name; row++) {

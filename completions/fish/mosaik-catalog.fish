@@ -27,6 +27,7 @@ complete -c mosaik-catalog -n '__mosaik_takes mosaik-catalog count' -s c -l coun
 complete -c mosaik-catalog -n '__mosaik_takes mosaik-catalog initial' -l initial -d 'watch: also report the nodes that are already present'
 complete -c mosaik-catalog -n '__mosaik_takes mosaik-catalog retry' -x -l retry -d 'watch: retry a failed CMD up to N times'
 complete -c mosaik-catalog -n '__mosaik_takes mosaik-catalog settle' -x -l settle -d 'watch: run CMD once, after DUR without changes'
+complete -c mosaik-catalog -n '__mosaik_takes mosaik-catalog absent' -l absent -d 'wait: until there are none, or fewer than N'
 complete -c mosaik-catalog -n '__mosaik_takes mosaik-catalog dot' -l dot -d 'graph: print in Graphviz format'
 complete -c mosaik-catalog -l stats -d 'print statistics on stderr'
 complete -c mosaik-catalog -l ready-fd -x -d 'write a newline to this descriptor when ready'

@@ -4,24 +4,30 @@
 #include "groups/group_internal.h"
 
 #include "base/check.h"
+#include "raft/raft_tuning.h"
 #include "base/memory.h"
 #include "wire/cbor.h"
 #include "wire/skill.h"
 
+#include <string.h>
+
 struct id group_id_of(const struct group_terms *terms, const struct state *state)
 {
+	/* The timing for slow links can be mixed with the default, so it must not make another group. */
+	bool is_wan = memcmp(&terms->timing, &raft_timing_wan, sizeof raft_timing_wan) == 0;
+	const struct raft_timing *timing = is_wan ? &raft_timing_default : &terms->timing;
 	struct buffer text = {0}, signature = {0};
 	struct id id;
 
 	state->ops->signature(state->self, &signature);
 	cbor_put_array(&text, id_is_zero(&terms->rules) ? 12 : 13);
 	cbor_put_text(&text, bytes_of_text("mosaik group 1"));
-	cbor_put_int(&text, terms->timing.heartbeat);
-	cbor_put_int(&text, terms->timing.election_timeout);
-	cbor_put_int(&text, terms->timing.election_jitter);
-	cbor_put_int(&text, terms->timing.grow_stabilise);
-	cbor_put_int(&text, terms->timing.stabilise);
-	cbor_put_int(&text, terms->timing.dead_after);
+	cbor_put_int(&text, timing->heartbeat);
+	cbor_put_int(&text, timing->election_timeout);
+	cbor_put_int(&text, timing->election_jitter);
+	cbor_put_int(&text, timing->grow_stabilise);
+	cbor_put_int(&text, timing->stabilise);
+	cbor_put_int(&text, timing->dead_after);
 	cbor_put_int(&text, MSEC_NEVER);   /* a former setting; the ids of groups depend on it */
 	cbor_put_uint(&text, terms->voters_cap);
 	cbor_put_uint(&text, terms->voters_min);

@@ -199,6 +199,7 @@ struct ending {
 
 struct group {
 	struct group_options options;
+	unsigned reluctance;             /* see group_role_set_reluctance; 0: the default */
 	struct id id;
 	struct member self;
 	uint32_t life;                   /* counts our incarnations */

@@ -8,6 +8,7 @@
 #include "groups/group_internal.h"
 
 #include "base/check.h"
+#include "raft/raft_tuning.h"
 #include "base/memory.h"
 
 #define PATIENCE_MIN 2500        /* msec: by then two elections of a local network are over, which take 1.2 s at most */
@@ -28,6 +29,8 @@ void group_raft_start(struct group *group, const struct image *image)
 		.log = options->log,
 		.seed = rng_next(&group->rng),
 	}, image, group->now);
+	if (group->reluctance > 0)
+		raft_election_set_reluctance(group->raft, group->reluctance);
 }
 
 /* ---- beginnings ---- */

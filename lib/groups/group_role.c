@@ -4,6 +4,7 @@
 #include "groups/group_role.h"
 
 #include "groups/group_internal.h"
+#include "raft/raft_tuning.h"
 
 struct group_role group_role(const struct group *group)
 {
@@ -25,6 +26,17 @@ void group_role_prefer(struct group *group, msec now, enum preference preference
 	raft_set_preference(group->raft, now, preference);
 	group->hello_version++;
 	group->dirty = true;
+}
+
+void group_role_set_reluctance(struct group *group, unsigned factor)
+{
+	group->reluctance = factor;
+	raft_election_set_reluctance(group->raft, factor);
+}
+
+bool group_role_begin_unit(struct group *group, size_t count, size_t size)
+{
+	return handle_begin_unit(&group->handle, count, size);
 }
 
 void group_role_refuse_commands(struct group *group, bool refuses)

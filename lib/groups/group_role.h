@@ -21,6 +21,15 @@ struct group_role group_role(const struct group *group);   /* O(1), unlike group
 /* Changes the preference and announces it to the other members. The leader adjusts the voters. */
 void group_role_prefer(struct group *group, msec now, enum preference preference);
 
+/* Sets the factor by which this member multiplies its election timeout while it is reluctant: see raft/raft_tuning.h. */
+void group_role_set_reluctance(struct group *group, unsigned factor);
+
+/*
+ * Makes the next `count` calls of group_propose, whose encoded commands total `size` bytes, share one log entry. The calls
+ * must follow at once. Returns false if there is no room for all of them. The limits are those of one entry in handle.h.
+ */
+MUST_CHECK bool group_role_begin_unit(struct group *group, size_t count, size_t size);
+
 /* For an observer: sets whether group_propose refuses commands (group_options.observers_read). */
 void group_role_refuse_commands(struct group *group, bool refuses);
 /* Answers all commands that have not been sent to a leader of the present history with ERROR_NOT_ALLOWED. */

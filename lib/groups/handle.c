@@ -73,14 +73,22 @@ bool handle_has_room(const struct handle *handle)
 	return handle->commands < HANDLE_COMMANDS_MAX && handle->size < HANDLE_SIZE_MAX;
 }
 
+bool handle_begin_unit(struct handle *handle, size_t count, size_t size)
+{
+	ASSERT(count <= HANDLE_BATCH_COMMANDS && size <= HANDLE_BATCH_SIZE);
+	handle->starts_batch = handle->commands + count <= HANDLE_COMMANDS_MAX && handle->size + size <= HANDLE_SIZE_MAX;
+	return handle->starts_batch;
+}
+
 /* The batch that takes a command of so many bytes, head included. */
 static struct command_batch *batch_for(struct handle *handle, msec now, size_t size)
 {
 	struct command_batch *last = list_is_empty(&handle->batches) ? NULL : batch_of(handle->batches.prev);
 
-	if (last != NULL && last->sequence == 0 && last->count < HANDLE_BATCH_COMMANDS
+	if (last != NULL && !handle->starts_batch && last->sequence == 0 && last->count < HANDLE_BATCH_COMMANDS
 		&& last->size + size <= HANDLE_BATCH_SIZE)
 		return last;
+	handle->starts_batch = false;
 	last = batch_new(now, size < 256 ? 256 : size);
 	list_append(&handle->batches, &last->node);
 	return last;

@@ -44,6 +44,7 @@ struct handle {
 	size_t size;
 	msec again_at;                   /* when everything in flight is sent again; MSEC_NEVER */
 	bool was_full;
+	bool starts_batch;               /* the next command goes into a new batch */
 	struct queue outcomes;           /* struct handle_outcome */
 };
 
@@ -51,6 +52,8 @@ void handle_init(struct handle *handle, uint64_t nonce, msec retry);
 void handle_fini(struct handle *handle);
 
 bool handle_has_room(const struct handle *handle);
+/* Keeps the next `count` commands, of `size` encoded bytes in all, in one batch. false: there is no room for all of them. */
+bool handle_begin_unit(struct handle *handle, size_t count, size_t size);
 /* Call this only if there is room. ticket: never 0. */
 void handle_propose(struct handle *handle, msec now, uint64_t ticket, struct bytes command);
 /*

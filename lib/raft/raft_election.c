@@ -14,8 +14,8 @@
 #include "raft/raft_internal.h"
 
 #include "base/check.h"
+#include "raft/raft_tuning.h"
 
-#define RELUCTANT_FACTOR 2
 #define JITTER_DOUBLINGS_MAX 3
 
 static msec jitter(struct raft *raft)
@@ -33,13 +33,24 @@ static bool is_reluctant(const struct raft *raft)
 	return raft->options.preference == PREFER_RELUCTANT || raft->leaving;
 }
 
+static msec reluctance(const struct raft *raft)
+{
+	return raft->reluctance > 0 ? raft->reluctance : RAFT_RELUCTANCE_DEFAULT;
+}
+
 void raft_election_reset(struct raft *raft)
 {
 	msec timeout = raft->options.timing.election_timeout;
 
 	if (is_reluctant(raft))
-		timeout *= RELUCTANT_FACTOR;
+		timeout *= reluctance(raft);
 	raft->election_at = raft->now + timeout + jitter(raft);
+}
+
+void raft_election_set_reluctance(struct raft *raft, unsigned factor)
+{
+	ASSERT(factor >= RAFT_RELUCTANCE_DEFAULT && factor <= RAFT_RELUCTANCE_MAX);
+	raft->reluctance = factor;
 }
 
 void raft_election_heard(struct raft *raft)
@@ -56,7 +67,7 @@ void raft_election_soon(struct raft *raft)
 	msec wait = jitter(raft) / 2;
 
 	if (is_reluctant(raft))
-		wait += raft->options.timing.election_timeout / 2;
+		wait += raft->options.timing.election_timeout / 2 * (reluctance(raft) - 1);
 	raft->election_at = msec_min(raft->election_at, raft->now + wait);
 }
 

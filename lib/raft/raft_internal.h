@@ -133,6 +133,7 @@ struct raft_reading {
 
 struct raft {
 	struct raft_options options;
+	unsigned reluctance;         /* see raft_tuning.h; 0: the default */
 	struct rng rng;
 	msec now;                    /* of the latest input */
 	bool stopped;                /* halted, regressed or diverged: we say and believe nothing more */

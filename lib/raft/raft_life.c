@@ -4,6 +4,7 @@
 #include "raft/raft_internal.h"
 
 #include "base/check.h"
+#include "raft/raft_tuning.h"
 #include "base/memory.h"
 
 const struct raft_timing raft_timing_default = {
@@ -13,6 +14,15 @@ const struct raft_timing raft_timing_default = {
 	.grow_stabilise = 1000,
 	.stabilise = 10000,
 	.dead_after = 15000,
+};
+
+const struct raft_timing raft_timing_wan = {
+	.heartbeat = 500,
+	.election_timeout = 6000,
+	.election_jitter = 3000,
+	.grow_stabilise = 1000,
+	.stabilise = 10000,
+	.dead_after = 45000,
 };
 
 const struct raft_timing raft_timing_lan = {

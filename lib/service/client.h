@@ -4,7 +4,7 @@
  *
  * One link, after the handshake of groups.h with role client:
  *
- *     C -> M  PROPOSE [1, ticket, command, feed]               one after another, in order; pipelined
+ *     C -> M  PROPOSE [1, ticket, command, feed]               in order; pipelined. In a unit (unit.h): also number, count
  *     C -> M  QUERY   [2, ticket, level, position, wait, query]     wait: msec until it is answered with a timeout, at
  *                                                              most 10 min; 0: 10 min
  *     C -> M  QUERY   [2, ticket, level, position, wait, query, snapshot]     snapshot: enum client_snapshot, not 0
@@ -110,7 +110,7 @@ struct client_request {
 	enum query_level level;              /* QUERY */
 	enum client_snapshot snapshot;       /* QUERY */
 	bool feed;                           /* PROPOSE: answered when the member has begun with the command, which may still be lost */
-	uint64_t position;                   /* QUERY: wait until this has been applied. FOLLOW: the first one wanted; 0: from now on */
+	uint64_t position;                   /* QUERY: awaited. FOLLOW: the first one; 0: from now on. PROPOSE: unit.h */
 	uint64_t wait;                       /* QUERY: msec until ERROR_TIMEOUT; 0: the longest that the member allows */
 	enum follow_what what;               /* FOLLOW */
 	enum client_verb verb;               /* ADMIN */

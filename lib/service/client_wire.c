@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "service/unit.h"
 #include "wire/cbor.h"
 
 #define FIELDS_MAX 7
@@ -51,15 +52,20 @@ static size_t request_fields(uint64_t kind)
 struct blob *client_wire_request(const struct client_request *request)
 {
 	bool has_snapshot = request->kind == REQUEST_QUERY && request->snapshot != SNAPSHOT_NONE;
+	bool has_unit = request->kind == REQUEST_PROPOSE && request->position != 0;
 	struct buffer out = {0};
 
-	cbor_put_array(&out, request_fields(request->kind) + has_snapshot);
+	cbor_put_array(&out, request_fields(request->kind) + has_snapshot + (has_unit ? 2 : 0));
 	cbor_put_uint(&out, request->kind);
 	cbor_put_uint(&out, request->ticket);
 	switch (request->kind) {
 	case REQUEST_PROPOSE:
 		cbor_put_bytes(&out, request->bytes);
 		cbor_put_bool(&out, request->feed);
+		if (has_unit) {
+			cbor_put_uint(&out, unit_number(request->position));
+			cbor_put_uint(&out, unit_count(request->position));
+		}
 		break;
 	case REQUEST_QUERY:
 		cbor_put_uint(&out, request->level);
@@ -119,6 +125,16 @@ static void decode_fields(struct cbor *in, struct client_request *request)
 		cbor_fail(in);
 }
 
+static uint64_t decode_unit(struct cbor *in)
+{
+	uint64_t number = cbor_uint_up_to(in, UNIT_COMMANDS_MAX);
+	uint64_t count = cbor_uint_up_to(in, UNIT_COMMANDS_MAX);
+
+	if (number == 0 || number > count)
+		cbor_fail(in);
+	return unit_position(number, count);
+}
+
 enum error client_wire_decode_request(struct bytes message, struct client_request *out)
 {
 	struct client_request read = {0};
@@ -128,13 +144,16 @@ enum error client_wire_decode_request(struct bytes message, struct client_reques
 	size_t fields = cbor_array(&in, FIELDS_MAX);
 	uint64_t kind = cbor_uint(&in);
 	bool has_snapshot = kind == REQUEST_QUERY && fields == request_fields(kind) + 1;
-	if (fields == 0 || fields != request_fields(kind) + has_snapshot)
+	bool has_unit = kind == REQUEST_PROPOSE && fields == request_fields(kind) + 2;
+	if (fields == 0 || fields != request_fields(kind) + has_snapshot + (has_unit ? 2 : 0))
 		return ERROR_MALFORMED;
 	read.kind = (enum client_request_kind)kind;
 	read.ticket = cbor_uint(&in);
 	if (read.ticket == 0)
 		cbor_fail(&in);
 	decode_fields(&in, &read);
+	if (has_unit)
+		read.position = decode_unit(&in);
 	if (has_snapshot)
 		read.snapshot = (enum client_snapshot)cbor_uint_up_to(&in, SNAPSHOT_CONTINUE);
 	if (cbor_end(&in) != OK || has_snapshot != (read.snapshot != SNAPSHOT_NONE))

@@ -32,6 +32,7 @@
 #include "service/groups.h"
 #include "service/history.h"
 #include "service/request_table.h"
+#include "service/unit.h"
 
 /* ---- timers ---- */
 
@@ -216,6 +217,7 @@ struct served {
 	size_t request_count;
 	struct list waiting;                 /* requests PROPOSE whose commands wait for room */
 	size_t waiting_bytes;
+	struct unit unit;                    /* commands that wait for the rest of their unit */
 	struct follow follow[FOLLOWS_MAX];
 	size_t follow_count;
 	uint64_t access;                     /* the number of its handshake: see client.h */

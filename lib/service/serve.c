@@ -14,7 +14,10 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "groups/group_role.h"
+#include "replica/log_state.h"
 #include "service/client_limits.h"
+#include "wire/cbor.h"
 
 #define QUERY_WAIT_MAX 600000    /* msec; also ends the queries of clients that are gone, for positions that never come */
 #define TURN_AWAY_GRACE 3000     /* msec that open requests get to finish when our disk has a fault */
@@ -173,12 +176,51 @@ static bool turns_away(const struct hosted *hosted, uint64_t access)
 	return access < CLIENT_ANY_HISTORY && group_refuses_clients(hosted->group);
 }
 
+/* Returns OK if the complete unit must be proposed now. Otherwise all its commands are refused for the same reason. */
+static enum error begin_unit(struct served *served)
+{
+	const struct unit *unit = &served->unit;
+	struct group *group = served->hosted->group;
+
+	if (!log_state_is(group_state(group)))   /* other states may refuse single commands */
+		return ERROR_NOT_ALLOWED;
+	if (served->hosted->groups->refuses_clients || turns_away(served->hosted, served->access))
+		return ERROR_NOT_LEADER;
+	if (!list_is_empty(&served->waiting) || served->request_count + unit->count > SERVED_REQUESTS_MAX)
+		return ERROR_BUSY;
+	return group_role_begin_unit(group, unit->count, unit->size + unit->count * CBOR_HEAD_MAX) ? OK : ERROR_BUSY;
+}
+
+static void propose_unit(struct served *served, msec now, struct outbox *out)
+{
+	enum error verdict = begin_unit(served);
+
+	for (size_t i = 0; i < served->unit.count; i++) {
+		struct client_request asked;
+		enum error error = client_wire_decode_request(blob_bytes(served->unit.message[i]), &asked);
+
+		ASSERT(error == OK);   /* it was decoded when it arrived */
+		if (verdict == OK)
+			ask_to_propose(served, now, &asked, served->unit.message[i], out);
+		else
+			answer(served, asked.ticket, verdict, out);
+	}
+	unit_fini(&served->unit);
+}
+
 enum error served_receive(struct served *served, msec now, struct blob *message, struct outbox *out)
 {
 	struct client_request asked;
 
 	if (client_wire_decode_request(blob_bytes(message), &asked) != OK)
 		return ERROR_MALFORMED;
+	if (asked.kind == REQUEST_PROPOSE && asked.position != 0) {
+		enum error error = unit_add(&served->unit, asked.position, message, asked.bytes.size);
+
+		if (error == OK && served->unit.received == served->unit.count)
+			propose_unit(served, now, out);
+		return error;
+	}
 	if (served->request_count >= SERVED_REQUESTS_MAX || served->waiting_bytes + asked.bytes.size > SERVED_WAITING_MAX) {
 		answer(served, asked.ticket, ERROR_BUSY, out);
 		return OK;
@@ -328,6 +370,7 @@ void served_drop(struct served *served)
 		blob_drop(served->follow[i].filter);
 	}
 	group_view_fini(&served->view);
+	unit_fini(&served->unit);
 	served->hosted->watchers -= served->follow_count > 0;
 	served->hosted->groups->watchers -= served->follow_count > 0;
 	served->link->served = NULL;

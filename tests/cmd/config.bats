@@ -33,7 +33,7 @@ serves() { [ "$(stores)" = "$1" ]; }
 	for line in 'nonsense 1' 'relay fast' 'relay 1K' 'purge-after 2d' 'no-relay yes' 'data' 'bind nowhere' 'peer a' 'advertise a' \
 		'metrics x:y' 'discover radio' "name $(printf 'n%.0s' {1..65})" "tag $(printf 'a%.0s' {1..63})" 'help' 'version' 'stdio' \
 		'check' 'serve map' 'serve mop a' 'serve map first' 'serve map a -T text' 'serve map a --keep 1' 'serve map "a' \
-		'serve map a -h' 'serve map a -' 'serve group a -- ./machine'; do
+		'serve map a -h' 'serve map a -' 'serve map a -- ./machine' 'serve group a --keep 1 -- ./machine'; do
 		echo "$line"
 		printf '%s\n' '# ours' 'serve map first' "$line" 'verbose' >conf
 		run -78 mosaik-bootstrap --config conf --check

@@ -21,9 +21,9 @@ echoes() { # a machine that answers with what it was asked
 	member a --expect 1 -- bash -c echoes
 	mosaik-group wait g --leader -W "$(scaled 20)"
 	run -0 mosaik-group query -j g 'a "b"'
-	[ "$output" = '{"result":"a \"b\""}' ]
+	[ "$output" = '{"result":"a \"b\"","index":0}' ]
 	run -65 --separate-stderr mosaik-group query -j g no
-	[ "$output" = '{"error":"\"no\""}' ]
+	[ "$output" = '{"error":"\"no\"","index":0}' ]
 	run -65 --separate-stderr mosaik-group query g rude
 	# shellcheck disable=SC2154
 	[ "$stderr" = 'mosaik-group: error[refused]: two\r\nlines \x1b[2J' ]

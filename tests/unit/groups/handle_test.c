@@ -112,6 +112,26 @@ static void what_arrives_meanwhile_becomes_one_entry(void **unused)
 	handle_fini(&handle);
 }
 
+static void a_unit_is_not_split_between_entries(void **unused)
+{
+	struct handle handle;
+	struct sending sent[8];
+
+	(void)unused;
+	open_handle(&handle);
+	assert_true(handle_begin_unit(&handle, HANDLE_BATCH_COMMANDS, 2 * (size_t)HANDLE_BATCH_COMMANDS));
+	for (uint64_t i = 0; i < HANDLE_BATCH_COMMANDS; i++)
+		handle_propose(&handle, 0, 2 + i, bytes_of_text("x"));
+	assert_int_equal(next_all(&handle, 0, sent, 8), 2);
+	assert_int_equal(sent[0].commands, 1);
+	assert_int_equal(sent[1].commands, HANDLE_BATCH_COMMANDS);
+	while (handle.commands < HANDLE_COMMANDS_MAX - 1)
+		handle_propose(&handle, 0, 2 + handle.commands, bytes_of_text("x"));
+	assert_false(handle_begin_unit(&handle, 2, 4));
+	drop(sent, 2);
+	handle_fini(&handle);
+}
+
 static void large_batches_are_pipelined(void **unused)
 {
 	static uint8_t large[HANDLE_LARGE_SIZE];
@@ -382,6 +402,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(what_arrives_meanwhile_becomes_one_entry),
+		cmocka_unit_test(a_unit_is_not_split_between_entries),
 		cmocka_unit_test(large_batches_are_pipelined),
 		cmocka_unit_test(after_a_change_of_leader_everything_goes_again_alike),
 		cmocka_unit_test(silence_and_gaps_are_tried_again),

@@ -1,6 +1,7 @@
 /*
  * raft_election_test.c - rules E1 to E10 of elections, and what went wrong with them elsewhere.
  */
+#include "raft/raft_tuning.h"
 #include "lone.h"
 
 static void to_deadline(struct lone *l)
@@ -268,6 +269,20 @@ static void e10_a_reluctant_leader_hands_over(void **state)
 	cluster_free(c);
 }
 
+static void e10_reluctance_multiplies_the_timeout(void **state)
+{
+	struct lone *l = lone_new(3);
+
+	(void)state;
+	l->raft->options.timing = raft_timing_wan;
+	raft_set_preference(l->raft, l->now, PREFER_RELUCTANT);
+	raft_election_set_reluctance(l->raft, 5);
+	lone_hear(l, 1, &(struct raft_message){.kind = RAFT_HEARTBEAT, .term = 2, .match = 1, .commit = 1, .round = 1});
+	assert_in_range(l->raft->election_at - l->now, 5 * 6000, 5 * 6000 + 3000);
+	assert_true(raft_beat_at_rest(l->raft) < raft_timing_default.election_timeout);   /* so the two can be mixed */
+	lone_free(l);
+}
+
 /* Its host answers in its place if the process is gone. */
 static void e11_who_misses_a_beat_knocks_once(void **state)
 {
@@ -420,6 +435,7 @@ int main(void)
 		cmocka_unit_test(e8_a_leader_without_a_quorum_steps_down),
 		cmocka_unit_test(e9_a_leader_whose_disk_stalls_hands_over),
 		cmocka_unit_test(e10_a_reluctant_leader_hands_over),
+		cmocka_unit_test(e10_reluctance_multiplies_the_timeout),
 		cmocka_unit_test(e11_who_misses_a_beat_knocks_once),
 		cmocka_unit_test(e12_after_a_split_vote_nobody_waits_for_a_timeout),
 		cmocka_unit_test(b9_a_voter_of_the_committed_configuration_may_campaign),

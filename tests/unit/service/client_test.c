@@ -3,6 +3,9 @@
  */
 #include "shop.h"
 
+#include "replica/log_state.h"
+#include "service/unit.h"
+
 /* ---- asking ---- */
 
 static void commands_keep_their_order(void **state)
@@ -35,6 +38,42 @@ static void commands_keep_their_order(void **state)
 	expect_result(&shop, 7, ERROR_FROZEN, "");
 	expect_nothing(&shop);
 	assert_int_equal(mesh_facts(shop.mesh, MEMBER, GROUPS_FACT), 0);   /* tickets of clients stay here */
+	shop_free(&shop);
+}
+
+static void propose_part(struct shop *shop, uint64_t ticket, uint64_t number, uint64_t count)
+{
+	const struct client_request request = {.kind = REQUEST_PROPOSE, .ticket = ticket,
+		.position = unit_position(number, count), .bytes = bytes_of_text("c")};
+	enum error error = client_ask(shop->client, shop->mesh->now, &request, shop->out);
+
+	assert_int_equal(error, OK);
+	run(shop, 200);
+}
+
+static void a_unit_is_proposed_whole_or_not_at_all(void **state)
+{
+	struct shop shop = shop_open();
+	struct state fake = shop.group->state;
+
+	(void)state;
+	shop.group->state = log_state_new();
+	shop.group->room = 3;
+	propose_part(&shop, 1, 1, 2);
+	assert_int_equal(shop.group->commands, 0);
+	propose_part(&shop, 2, 2, 2);
+	assert_int_equal(shop.group->commands, 2);
+	propose_part(&shop, 3, 1, 2);   /* there is room for only one */
+	propose_part(&shop, 4, 2, 2);
+	expect_result(&shop, 3, ERROR_BUSY, "");
+	expect_result(&shop, 4, ERROR_BUSY, "");
+	shop.group->room = 10;
+	propose_part(&shop, 5, 1, 3);
+	propose_part(&shop, 6, 3, 3);   /* a gap ends the link */
+	assert_int_equal(next(&shop).reason, ERROR_INDETERMINATE);
+	assert_int_equal(shop.group->commands, 2);
+	shop.group->state.ops->free(shop.group->state.self);
+	shop.group->state = fake;
 	shop_free(&shop);
 }
 
@@ -498,6 +537,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(commands_keep_their_order),
+		cmocka_unit_test(a_unit_is_proposed_whole_or_not_at_all),
 		cmocka_unit_test(commands_wait_for_room),
 		cmocka_unit_test(a_member_with_a_disk_fault_gives_open_requests_some_time_and_then_ends_the_link),
 		cmocka_unit_test(a_member_that_redirects_answers_open_requests_and_then_refuses_clients),

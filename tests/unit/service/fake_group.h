@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "groups/group.h"
+#include "groups/group_role.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -185,6 +186,12 @@ void group_propose(struct group *group, msec now, uint64_t ticket, struct bytes 
 bool group_has_room(const struct group *group)
 {
 	return group->room > 0;
+}
+
+bool group_role_begin_unit(struct group *group, size_t count, size_t size)
+{
+	(void)size;
+	return (size_t)group->room >= count;
 }
 
 void group_query(struct group *group, msec now, const struct group_query *query)

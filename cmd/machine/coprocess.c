@@ -1,7 +1,7 @@
 /*
  * coprocess.c - see coprocess.h.
  */
-#include "cmd/mosaik-group/coprocess.h"
+#include "cmd/machine/coprocess.h"
 
 #include <signal.h>
 #include <stdio.h>

@@ -1,0 +1,14 @@
+/*
+ * node_card.h - changes to the catalog entry of a running node.
+ */
+#ifndef NODE_NODE_CARD_H
+#define NODE_NODE_CARD_H
+
+#include "node/node.h"
+
+/* Replaces our tags. The caller has checked their texts and their number. */
+void node_card_set_tags(struct node *node, msec now, const char *const *tag, size_t count);
+/* Publishes whether we run the state machine of a group of which we are a member. Clients prefer members that do. */
+void node_card_set_machine(struct node *node, msec now, const struct id *group, bool runs);
+
+#endif

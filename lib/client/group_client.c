@@ -278,21 +278,15 @@ static void search(struct group_client *client, msec now)
 
 static void on_down(struct group_client *client, msec now, enum error reason)
 {
-	if (reason == ERROR_BOND_NOT_ALLOWED && !(client->is_refused && client->refusal.is_of_client))
-		client->refusal = *client_refusal(client->link);
 	client->failure = reason;
-	client->is_refused |= reason == ERROR_BOND_NOT_ALLOWED;
-	client->is_key_wrong |= reason == ERROR_BOND_PROOF;
-	client->is_redirected |= reason == ERROR_CONFLICT;
-	client->is_full |= reason == ERROR_NO_CAPACITY;
+	group_client_note_refusal(client, client->link, reason);
 	client->follow.was_accepted |= client->follow.state == FOLLOW_ACTIVE && reason != ERROR_NO_CAPACITY;
 	if (client->state == MEMBER_CONNECTED)
 		client->fetch->grace_until = now + GRACE;
 	if (client->state == MEMBER_CONNECTED && client->is_refused && client->refusal.is_of_client)
 		client->waits_from = now; /* the wait for a new ticket begins */
 	exclude_member(client);
-	/* A member that has answered, if only with a refusal, shows that the slow ones do not just lack a direct path. */
-	if (client->slow_count == 0 || (reason != ERROR_REFUSED && reason != ERROR_UNREACHABLE && reason != ERROR_NO_ANSWER))
+	if (!group_client_keeps_slow(client, reason))
 		search(client, now);
 	else if (dial_beside(client, now))
 		group_client_remove_slow(client, client->slow_count - 1);

@@ -27,12 +27,37 @@ void group_client_resume_slow(struct group_client *client, size_t index)
 	client->check_at = MSEC_NEVER;
 }
 
+void group_client_note_refusal(struct group_client *client, const struct client *link, enum error reason)
+{
+	if (reason == ERROR_BOND_NOT_ALLOWED && !(client->is_refused && client->refusal.is_of_client))
+		client->refusal = *client_refusal(link);
+	client->is_refused |= reason == ERROR_BOND_NOT_ALLOWED;
+	client->is_key_wrong |= reason == ERROR_BOND_PROOF;
+	client->is_redirected |= reason == ERROR_CONFLICT;
+	client->is_full |= reason == ERROR_NO_CAPACITY;
+}
+
+/*
+ * A member that has answered, if only with a refusal, shows that the slow ones do not just lack a direct path. But if its own
+ * ticket has failed, a slow one may be the true member, whose validator is still running.
+ */
+bool group_client_keeps_slow(const struct group_client *client, enum error reason)
+{
+	if (client->slow_count == 0)
+		return false;
+	if (reason == ERROR_BOND_NOT_ALLOWED)
+		return !client_refusal(client->link)->is_of_client;
+	return reason == ERROR_REFUSED || reason == ERROR_UNREACHABLE || reason == ERROR_NO_ANSWER;
+}
+
 void group_client_on_slow_fact(struct group_client *client, const struct client *link, const struct client_fact *fact)
 {
 	for (size_t i = client->slow_count; i-- > 0;) {
-		if (link == client->slow[i].link && fact->kind == CLIENT_UP)
+		if (link == client->slow[i].link && fact->kind == CLIENT_UP) {
 			group_client_resume_slow(client, i);
-		else if (link == client->slow[i].link && fact->kind == CLIENT_DOWN)
+		} else if (link == client->slow[i].link && fact->kind == CLIENT_DOWN) {
+			group_client_note_refusal(client, link, fact->reason);
 			group_client_remove_slow(client, i);
+		}
 	}
 }

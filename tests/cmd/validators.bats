@@ -60,6 +60,24 @@ serve() {
 	[[ $output == *"has expired"* ]]
 }
 
+@test "a member whose own ticket fails does not end the wait for a slow validator" {
+	issue a
+	ready mosaik-bootstrap -b 127.0.0.1:0 -i a.key --raw-ticket a.raw --data data \
+		--serve "map m --lan --require-ticket $rule" >address
+	issue c
+	as c mosaik-map put m k v -w "$(scaled 20)" -W "$(scaled 20)"
+	issue b accept -5
+	background mosaik-map serve m --lan -i b.key --raw-ticket b.raw --require-ticket "$rule" 2>b.err
+	eventually grep -q ticket-refused b.err
+	eventually sh -c 'mosaik-status | grep "has expired"'
+	issue c wait
+	background as c mosaik-map get m k --no-local -p "$(head -n 1 address)" >value 2>c.err
+	eventually has_runs 2 wait
+	touch go
+	status_of "$pid"
+	[ "$(cat value)" = v ]
+}
+
 @test "four tickets of the largest size reach the validator, locally and over QUIC" {
 	for name in a c; do
 		issue $name

@@ -398,6 +398,22 @@ static void a_slow_dial_succeeds_although_the_last_member_is_dead(void **state)
 	}
 }
 
+static void the_refusal_of_a_slow_dial_is_reported(void **state)
+{
+	struct world *world = *state;
+	struct sim *sim = world->sim;
+
+	start_member(world, SECOND, 5, 2);
+	introduce(world, SECOND);
+	begin(world, (struct command){.seed = BOOTSTRAP, .request = &read_request, .key = "another key"});
+	while (world->client.state == MEMBER_SEARCHING)
+		sim_run_until(sim, sim->now + 1);
+	enum place slow = sim_place_of(sim, &world->client.member) == FIRST ? FIRST : SECOND;
+	sim_pause(sim, slow, 2000);
+	sim_cut(sim, GUEST, slow == FIRST ? SECOND : FIRST, true);
+	assert_int_equal(finish(world).failure, GROUP_CLIENT_WRONG_KEY);
+}
+
 #define SCENARIO(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -413,6 +429,7 @@ int main(void)
 		SCENARIO(of_two_conflicting_histories_only_the_serving_one_answers),
 		SCENARIO(an_early_link_that_has_ended_is_dialled_again),
 		SCENARIO(a_slow_dial_succeeds_although_the_last_member_is_dead),
+		SCENARIO(the_refusal_of_a_slow_dial_is_reported),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

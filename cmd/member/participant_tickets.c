@@ -46,6 +46,7 @@ void participant_tickets_turn(struct participant *participant)
 	admission_words(own, options->policy, "this node's", words);
 	report("ticket-refused", NULL, "%s '%s' is not served until this node has a valid ticket (--ticket): %s", options->kind,
 		options->name, words);
+	/* status recognises this text: see OVERVIEW_TICKET_FAULT. */
 	snprintf(fault, sizeof fault, "%s '%s' is not served: this node's ticket %s", options->kind, options->name,
 		jwt_fault_text(own->fault));
 	set_fault(participant, fault);

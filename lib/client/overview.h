@@ -13,6 +13,7 @@
 #include "node/node.h"
 
 #define OVERVIEW_UNKNOWN UINT64_MAX
+#define OVERVIEW_TICKET_FAULT "is not served: this node's ticket"   /* in the fault of a replica whose own tickets fail */
 
 enum overview_answer { OVERVIEW_SILENT, OVERVIEW_TRUNCATED, OVERVIEW_ANSWERED };
 

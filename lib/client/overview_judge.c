@@ -36,6 +36,8 @@ static const struct problem_kind no_quorum_network = {"no-quorum", OVERVIEW_UNAV
 	"its replicas are running but may not reach each other, so check the network between them"};
 static const struct problem_kind no_quorum_unserved = {"no-quorum", OVERVIEW_UNAVAILABLE,
 	"its other voters are running without it, so read their logs, or if it was deleted, " GUIDE("Delete a store")};
+static const struct problem_kind no_quorum_tickets = {"no-quorum", OVERVIEW_UNAVAILABLE, "renew the tickets of its replicas"};
+static const struct problem_kind no_ticket = {"voter-down", OVERVIEW_DEGRADED, "give that node a valid ticket"};
 static const struct problem_kind split = {"split", OVERVIEW_DEGRADED, GUIDE("Resolve a split brain")};
 static const struct problem_kind changing = {"changing", OVERVIEW_DEGRADED, "wait before you stop another replica"};
 static const struct problem_kind voter_down = {"voter-down", OVERVIEW_DEGRADED,
@@ -153,6 +155,22 @@ static struct group_status corrected_status(const struct overview_store *store, 
 		status.health.survives = 0;
 	}
 	return status;
+}
+
+/* Such a replica answers and has no leader, like one that is partitioned. Only its fault tells them apart. */
+static bool lacks_ticket(const struct overview_store *store, const struct id *peer)
+{
+	const struct overview_replica *replica = id_table_get(&store->replicas, peer);
+	struct group_name name = overview_store_name(store), unserved_name;
+
+	for (size_t i = 0; replica && i < replica->node->faults; i++) {
+		const char *text = replica->node->fault[i];
+
+		if (strstr(text, OVERVIEW_TICKET_FAULT) && overview_read_unserved(bytes_of_text(text), &unserved_name) &&
+			bytes_equal(unserved_name.kind, name.kind) && bytes_equal(unserved_name.name, name.name))
+			return true;
+	}
+	return false;
 }
 
 /* Corrects the source's view of a voter by that voter's own report. */
@@ -327,6 +345,9 @@ static const struct problem_kind *cause_of_outage(const struct overview *overvie
 		faults += condition_is_disk_fault(condition);
 		cut_off += condition == CONDITION_PARTITIONED;
 	}
+	for (size_t i = 0; i < store->replicas.count; i++)
+		if (lacks_ticket(store, &store->replicas.slot[i].key))
+			return &no_quorum_tickets;
 	if (serving >= quorum && faults > 0)
 		return &no_quorum_disks;
 	if (serving >= quorum || cut_off > 0)
@@ -402,12 +423,13 @@ static void judge_impaired(struct overview *overview, const struct impaired *imp
 	const struct overview_voter *node = &impaired->node;
 	char who[LABEL_SIZE], store[LABEL_SIZE], more[48] = "";
 	bool is_older = impaired->is_older && node->condition == CONDITION_PARTITIONED;
+	bool is_refused = !condition_is_disk_fault(node->condition) && lacks_ticket(impaired->first, &node->peer);
 	const struct problem_kind *kind = is_older ? &older_member : conditions[node->condition].kind;
 
 	if (impaired->stores > 1)
 		snprintf(more, sizeof more, " and %zu more", impaired->stores - 1);
-	if (kind == &voter_down && is_running(overview, &node->peer)) {
-		add_problem(overview, &unserved, "%s is running, but does not serve %s%s",
+	if (is_refused || (kind == &voter_down && is_running(overview, &node->peer))) {
+		add_problem(overview, is_refused ? &no_ticket : &unserved, "%s is running, but does not serve %s%s",
 			node_label(&node->peer, node->host, who), store_label(impaired->first, store), more);
 		return;
 	}

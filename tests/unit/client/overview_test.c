@@ -302,6 +302,22 @@ static void a_running_node_that_cannot_open_a_store_is_not_to_be_removed(void **
 	overview_fini(&network.overview);
 }
 
+static void an_expired_ticket_is_blamed_on_neither_the_host_nor_the_network(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	set_voters_up(&network, 2, false);
+	network.host[2].condition = CONDITION_DOWN;
+	network.host[2].report.status.online = false;
+	network.host[2].fault = "map 'conf' " OVERVIEW_TICKET_FAULT " has expired";
+	judge(&network, OVERVIEW_DEGRADED, "voter-down fault ");
+	assert_string_equal(network.overview.problem[0].advice, "give that node a valid ticket");
+	network.host[2].fault = "map 'other' " OVERVIEW_TICKET_FAULT " has expired";
+	judge(&network, OVERVIEW_DEGRADED, "partitioned fault ");
+	overview_fini(&network.overview);
+}
+
 static void the_lock_group_has_its_own_recovery(void **state)
 {
 	(void)state;
@@ -401,6 +417,7 @@ int main(void)
 		cmocka_unit_test(two_histories_changing_voters_and_cut_reports_degrade),
 		cmocka_unit_test(a_named_store_must_exist),
 		cmocka_unit_test(a_running_node_that_cannot_open_a_store_is_not_to_be_removed),
+		cmocka_unit_test(an_expired_ticket_is_blamed_on_neither_the_host_nor_the_network),
 		cmocka_unit_test(the_lock_group_has_its_own_recovery),
 		cmocka_unit_test(a_leader_that_has_stepped_down_outweighs_its_follower),
 		cmocka_unit_test(voters_that_answer_are_partitioned_and_not_down),

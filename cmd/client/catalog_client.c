@@ -161,9 +161,12 @@ bool catalog_client_wait(struct catalog_client *client, bool wakes_on_fact, msec
 
 	if (session_stats_due(session, runtime_now(client->runtime)))
 		session_stats(session);
-	client->wakes_on_fact = wakes_on_fact;
-	client->due = msec_min(msec_min(until, session_deadline(session)), catalog_fetch_deadline(&client->fetch));
+	/* A cancelled client reads no facts and sends no requests, so neither may end the wait. */
+	client->wakes_on_fact = wakes_on_fact && client->over == 0;
+	client->due = msec_min(until, session_deadline(session));
 	if (client->over == 0)
+		client->due = msec_min(client->due, catalog_fetch_deadline(&client->fetch));
+	if (client->over == 0 || client->supervises)
 		runtime_wait(session->runtime);
 	if (session_is_late(session, runtime_now(client->runtime)))
 		catalog_client_cancel(client, EXIT_DEADLINE);

@@ -358,7 +358,7 @@ bool remote_take(struct remote *remote, struct client_fact *fact)
 
 bool remote_wait(struct remote *remote, bool wakes_on_fact, msec until)
 {
-	if (wakes_on_fact) {
+	if (wakes_on_fact && !remote_is_cancelled(remote)) {
 		group_client_tick(&remote->client, remote_now(remote));
 		run_action(remote);
 		until = msec_min(until, group_client_deadline(&remote->client));
@@ -445,9 +445,9 @@ void remote_set_idempotent(struct remote *remote, bool repeats)
 	remote->client.options.is_idempotent = repeats;
 }
 
-void remote_await_ticket(struct remote *remote, bool awaits)
+void remote_set_supervising(struct remote *remote, bool supervises)
 {
-	remote->client.options.awaits_ticket = awaits;
+	remote->client.options.awaits_ticket = remote->catalog.supervises = supervises;
 }
 
 bool remote_was_repeated(const struct remote *remote)

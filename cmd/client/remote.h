@@ -134,8 +134,9 @@ void remote_check_member(struct remote *remote);
 /* Sets whether later requests may safely be executed twice. If so, the client fails over from an unresponsive member, and
  * delivers CLIENT_UP. */
 void remote_set_idempotent(struct remote *remote, bool repeats);
-/* Sets whether a refused ticket is retried until it is renewed. A caller that supervises a command must not be cancelled. */
-void remote_await_ticket(struct remote *remote, bool awaits);
+/* Sets whether the caller waits for a command to end. If so, a refused ticket is retried until it is renewed, and remote_wait
+ * runs the event loop even after a cancellation. */
+void remote_set_supervising(struct remote *remote, bool supervises);
 /* Whether the last remote_ask sent its request more than once, so that the response may be that of a duplicate. */
 bool remote_was_repeated(const struct remote *remote);
 /* Call it with the outcome of the only request in flight. Returns true if the request definitely had no effect, and either -w

@@ -96,7 +96,7 @@ static void run_command(struct job_worker *worker)
 	remote_deadline(worker->remote, MSEC_NEVER);
 	remote_set_idempotent(worker->remote, true);      /* all further commands are idempotent */
 	remote_capture_signals(worker->remote, &worker->signal);
-	remote_await_ticket(worker->remote, true);
+	remote_set_supervising(worker->remote, true);
 	if (!start_command(worker))
 		worker->end = (struct guardian_end){.status = EXIT_WRAPPER, .was_not_started = true};
 	while (worker->guardian && !guardian_has_ended(worker->guardian, &worker->end)) {
@@ -108,7 +108,7 @@ static void run_command(struct job_worker *worker)
 		}
 		lease_renewer_wait(&worker->claim.renewer);
 	}
-	remote_await_ticket(worker->remote, false);
+	remote_set_supervising(worker->remote, false);
 	if (worker->end.lease_was_over)
 		report_loss(worker);
 	if (worker->end.unknown)

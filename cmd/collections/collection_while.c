@@ -123,9 +123,9 @@ static int hold_while_running(struct leased_entry *entry)
 		status = acquire(entry);
 	if (status != EXIT_YES)
 		return status;
-	remote_await_ticket(entry->renewer.remote, true);
+	remote_set_supervising(entry->renewer.remote, true);
 	status = run_command(entry);
-	remote_await_ticket(entry->renewer.remote, false);
+	remote_set_supervising(entry->renewer.remote, false);
 	lease_end(&command, buffer_bytes(&entry->renewer.key), &entry->renewer.holder);
 	if (lease_renewer_propose(&entry->renewer, &command, &answer) != EXIT_YES)
 		warn("cannot remove the entry; its lease expires %d s after the last renewal", LEASE_DURATION / 1000);

@@ -188,3 +188,15 @@ groups_resume() {
 	[ "$(mosaik-map ls conf -w "$(scaled 20)" | xargs)" = "later 2 motd hello" ]
 	run ! grep -q damaged err
 }
+
+@test "a map that requires tickets opens only under its rule" {
+	opened protected-1
+	issuer=$(mosaik-key gen issuer.key)
+	mosaik-key ticket --iss office --aud prices issuer.key "$(mosaik-key pub d/a.key)" >a.jwt
+	mosaik-key ticket --iss office --aud prices issuer.key "$(mosaik-key gen b.key)" >b.jwt
+	run -78 mosaik-map serve prices --lan --data d -i d/a.key
+	[[ $output == *"was created with --require-ticket"* ]]
+	member mosaik-map -q serve prices -i d/a.key --ticket a.jwt --require-ticket "$issuer,id=staff,iss=office,aud=prices"
+	[ "$(mosaik-map get prices eth -i b.key --ticket b.jwt -w "$(scaled 20)")" = 17 ]
+	run -77 mosaik-map get prices eth
+}

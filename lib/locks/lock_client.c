@@ -4,8 +4,9 @@
 #include "locks/lock_client.h"
 
 #define RENEW_EVERY 2000     /* msec between sending two lease renewals */
-#define POLL_EVERY 5000      /* msec between polls while queued; a grant also wakes the client */
+#define POLL_EVERY 5000      /* msec between polls at the back of a long queue; a grant also wakes the client */
 #define POLL_NEXT_EVERY 1000 /* the same for the next holder, whose server may die before it sends the grant */
+#define HANDOVER_MIN 10      /* msec; about the shortest time for which a client holds the lock */
 #define RETRY_DELAY 500      /* msec before a failed request is retried */
 #define REPLY_TIMEOUT 2500   /* msec before failing over to another lock server */
 #define MARGIN 500
@@ -225,9 +226,19 @@ static enum lock_client_event lost(struct lock_client *lock_client)
 	return LOCK_CLIENT_LOST;
 }
 
+/* Only a poll detects a dead server. The interval grows no faster than the time that the clients ahead need, so a waiter at
+ * any position delays its own handover no longer than the next holder would. */
+static msec poll_interval(uint64_t ahead)
+{
+	uint64_t waiters = ahead > 1 ? ahead - 1 : 0;
+
+	return waiters < (POLL_EVERY - POLL_NEXT_EVERY) / HANDOVER_MIN ? POLL_NEXT_EVERY + (msec)waiters * HANDOVER_MIN
+								       : POLL_EVERY;
+}
+
 static enum lock_client_event queued(struct lock_client *lock_client, msec now, uint64_t ahead)
 {
-	lock_client->send_at = lock_client->woken ? 0 : now + (ahead <= 1 ? POLL_NEXT_EVERY : POLL_EVERY);
+	lock_client->send_at = lock_client->woken ? 0 : now + poll_interval(ahead);
 	return LOCK_CLIENT_QUEUED;
 }
 

@@ -219,7 +219,7 @@ static void a_release_fails_over_while_the_lease_lasts(void **unused)
 
 static void the_next_holder_polls_more_often_than_other_waiters(void **unused)
 {
-	struct lock_standing standing = {.is_open = true, .held = true, .holder = other, .queued = true, .ahead = 2};
+	struct lock_standing standing = {.is_open = true, .held = true, .holder = other, .queued = true, .ahead = 1000};
 	struct lock_client lock_client = begin(0);
 	struct lock_command proposal;
 
@@ -230,6 +230,17 @@ static void the_next_holder_polls_more_often_than_other_waiters(void **unused)
 	standing.ahead = 1;
 	lock_client_on_reply(&lock_client, 5000, &standing);
 	assert_int_equal(lock_client_deadline(&lock_client, 5000), 6000);
+}
+
+/* Its server may die, and the clients ahead may hold the lock only briefly. */
+static void a_waiter_near_the_front_polls_almost_as_often_as_the_next_holder(void **unused)
+{
+	struct lock_standing standing = {.is_open = true, .held = true, .holder = other, .queued = true, .ahead = 11};
+	struct lock_client lock_client = begin(0);
+
+	(void)unused;
+	lock_client_on_reply(&lock_client, 0, &standing);
+	assert_int_equal(lock_client_deadline(&lock_client, 0), 1100);
 }
 
 static void a_lost_lease_stops_the_command_and_sends_no_release(void **unused)
@@ -358,6 +369,7 @@ int main(void)
 		cmocka_unit_test(an_early_release_passes_the_wait_to_the_next_holder),
 		cmocka_unit_test(a_release_fails_over_while_the_lease_lasts),
 		cmocka_unit_test(the_next_holder_polls_more_often_than_other_waiters),
+		cmocka_unit_test(a_waiter_near_the_front_polls_almost_as_often_as_the_next_holder),
 		cmocka_unit_test(a_lost_lease_stops_the_command_and_sends_no_release),
 		cmocka_unit_test(a_majority_of_named_servers_must_be_in_the_group),
 		cmocka_unit_test(a_server_counts_once_and_an_observer_does_not_count),

@@ -10,6 +10,8 @@
  *
  * A handshake cannot migrate, so it hangs if a NAT changes our address meanwhile. After tuning.silent_max, an attempt therefore
  * starts one of its handshakes again. This retry does not delay the failure of the attempt, unless it is answered.
+ * A relayed handshake also hangs while either end replaces its connection to the relay, and QUIC's backoff would then add
+ * seconds. It is retried every tuning.relays_after, and as soon as our own connection to the relay has been replaced.
  *
  * An entry may claim up to 16 addresses, and nobody has verified them: they may be out of date, or a stranger's. Once a peer was
  * dialled at many in vain, an attempt tries the best one and a random other one, so that whoever lives there is left in peace.
@@ -19,6 +21,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "links/links_internal.h"
+#include "quic/relay.h"
 
 #include <string.h>
 
@@ -106,6 +109,7 @@ static enum error open_connection(struct attempt *attempt, const struct address 
 	};
 
 	connection->dialled = true;
+	connection->dialled_at = links_now(attempt->links);
 	connection->peer = attempt->dial.peer;
 	enum error error = quic_connect(attempt->links->quic, &dial, &connection->quic);
 	if (error != OK) {
@@ -207,16 +211,63 @@ static void on_retry_due(struct alarm *alarm, nsec now)
 		LIST_OF(attempt->connections.prev, struct connection, attempt_node)->is_retry = true;
 }
 
-static void drop_unanswered_retry(struct attempt *attempt)
+static void cancel(struct connection *connection)
 {
-	if (list_is_empty(&attempt->connections) || attempt->connections.next != attempt->connections.prev)
+	list_remove(&connection->attempt_node);
+	connection->attempt = NULL;
+	links_connection_end(connection, ERROR_CANCELLED);
+}
+
+/* Retries alone do not keep an attempt alive. */
+static void drop_unanswered_retries(struct attempt *attempt)
+{
+	LIST_EACH(node, &attempt->connections) {
+		const struct connection *connection = LIST_OF(node, struct connection, attempt_node);
+		if (!connection->is_retry || quic_heard_at(connection->quic) != 0)
+			return;
+	}
+	while (!list_is_empty(&attempt->connections))
+		cancel(LIST_OF(attempt->connections.next, struct connection, attempt_node));
+}
+
+/* The oldest handshake continues, because the path may only be slow. The new retry replaces the previous one. */
+static void retry_path(struct attempt *attempt, const struct address *path, msec dialled_by)
+{
+	struct connection *newest = NULL;
+	size_t count = 0;
+
+	LIST_EACH(node, &attempt->connections) {
+		struct connection *connection = LIST_OF(node, struct connection, attempt_node);
+		const struct address remote = quic_remote(connection->quic);
+		if (!address_equal(&remote, path))
+			continue;
+		if (quic_heard_at(connection->quic) != 0 || connection->dialled_at > dialled_by)
+			return;
+		newest = connection;
+		count++;
+	}
+	if (open_connection(attempt, path) != OK)
 		return;
-	struct connection *last = LIST_OF(attempt->connections.next, struct connection, attempt_node);
-	if (!last->is_retry || quic_heard_at(last->quic) != 0)
+	LIST_OF(attempt->connections.prev, struct connection, attempt_node)->is_retry = true;
+	if (count > 1)
+		cancel(newest);
+}
+
+/* Retries the unanswered handshakes through `relay`, or through any relay if it is NULL. */
+static void retry_relayed(struct attempt *attempt, const struct id *relay, msec dialled_by)
+{
+	struct dial paths = {.count = 0};
+
+	if (!is_wanted(attempt) || is_in_vain(attempt))
 		return;
-	list_remove(&last->attempt_node);
-	last->attempt = NULL;
-	links_connection_end(last, ERROR_CANCELLED);
+	LIST_EACH(node, &attempt->connections) {
+		const struct address remote = quic_remote(LIST_OF(node, struct connection, attempt_node)->quic);
+		const struct address through = relay_advertised(&remote);
+		if (address_is_through(&through) && (!relay || address_names_relay(&through, relay)))
+			dial_add(&paths, &remote);
+	}
+	for (size_t i = 0; i < paths.count; i++)
+		retry_path(attempt, &paths.address[i], dialled_by);
 }
 
 /* Repeats, because a relay may enter the catalog later. A peer that has completed the TLS handshake is only slow. */
@@ -230,6 +281,7 @@ static void on_relays_due(struct alarm *alarm, nsec now)
 		if (connection->ready && now < silent_at(attempt->links, quic_heard_at(connection->quic)))
 			return;
 	}
+	retry_relayed(attempt, NULL, links_now(attempt->links) - attempt->links->tuning.relays_after / 2);
 	dial_relays(attempt);
 }
 
@@ -461,6 +513,12 @@ void links_dial_proven(struct connection *connection)
 	tell_others(connection);
 }
 
+void links_dial_rerouted(struct links *links, const struct id *relay)
+{
+	LIST_EACH(node, &links->attempts)
+		retry_relayed(LIST_OF(node, struct attempt, node), relay, MSEC_NEVER);
+}
+
 void links_dial_recovered(struct connection *connection)
 {
 	struct attempt *attempt = find(connection->links, connection->protocol, &connection->peer);
@@ -478,7 +536,7 @@ void links_dial_failed(struct connection *connection, enum error reason)
 	connection->attempt = NULL;
 	list_remove(&connection->attempt_node);
 	note_failure(attempt, reason);
-	drop_unanswered_retry(attempt);
+	drop_unanswered_retries(attempt);
 	if (is_wanted(attempt))
 		dial_next(attempt);
 	else if (list_is_empty(&attempt->connections))

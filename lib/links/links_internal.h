@@ -127,6 +127,7 @@ struct connection {
 	unsigned version;                /* of the protocols that both speak, once it is proven: see hello.h */
 	struct address seen;             /* where the peer sees us, if we dialled it and it says so; port 0: unknown */
 	struct address seen_from;        /* which address of ours that was; we may have moved since */
+	msec dialled_at;
 	bool is_retry;                   /* it repeats a silent handshake of its attempt */
 	bool presented;                  /* our hello carried our entry: the peer lists us from now on */
 	bool faulted;                    /* whatever it still sends is ignored */
@@ -193,6 +194,7 @@ void links_dial_failed(struct connection *connection, enum error reason);
 void links_dial_abandon(struct attempt *attempt, enum error reason);    /* ends its links */
 /* Dials every address that is not being dialled already, although no link waits. */
 void links_dial_again(struct links *links, enum protocol protocol, const struct dial *dial);
+void links_dial_rerouted(struct links *links, const struct id *relay);  /* retries the unanswered handshakes through it */
 void links_dial_recovered(struct connection *connection);               /* it was silent; gives it to the links that wait */
 
 /* links_redial.c */

@@ -133,6 +133,7 @@ static bool share_path(const struct connection *a, const struct connection *b)
 static void replace_silent(struct connection *newcomer)
 {
 	msec now = links_now(newcomer->links), confirm_at = 0;
+	bool has_replaced = false;
 
 	LIST_EACH_SAFE (node, after, &newcomer->links->connections) {
 		struct connection *old = LIST_OF(node, struct connection, node);
@@ -146,7 +147,10 @@ static void replace_silent(struct connection *newcomer)
 		if (is_same_process && !list_is_empty(&old->open) && redial_confirm_at(&path, now) != MSEC_NEVER)
 			confirm_at = msec_max(confirm_at, redial_confirm_at(&path, now));
 		links_connection_end(old, is_same_process ? ERROR_STALE : ERROR_IDLE);
+		has_replaced = true;
 	}
+	if (has_replaced)
+		links_dial_rerouted(newcomer->links, &newcomer->peer);
 	if (confirm_at != 0 && can_dial(newcomer))
 		set_alarm(newcomer, &newcomer->confirm, confirm_at);
 }

@@ -20,6 +20,7 @@
 #define INTRODUCE_NEXT (100 * NSEC_PER_MSEC)   /* interval for a different pair */
 #define GONE_AFTER (2 * NSEC_PER_SEC)
 #define KEEP_ALIVE_IN_USE (900 * NSEC_PER_MSEC)   /* to a relay that carries a connection of ours */
+#define KEEP_ALIVE_HELD (1500 * NSEC_PER_MSEC)    /* to a relay that may have to; the longest that does not delay a redial */
 
 /* ---- peer table ---- */
 
@@ -500,39 +501,51 @@ bool relay_is_used(struct quic *quic, const struct id *relay)
 	return false;
 }
 
+/* interval: 0 restores the connection's own. A shorter interval of its own is kept. */
+static void set_watch(struct quic_connection *connection, nsec interval)
+{
+	bool is_watched = connection->keep_alive_unused != 0 &&
+		(connection->keep_alive == KEEP_ALIVE_IN_USE || connection->keep_alive == KEEP_ALIVE_HELD);
+
+	if (!is_watched && (interval == 0 || connection->keep_alive <= KEEP_ALIVE_HELD))
+		return;
+	if (!is_watched)
+		connection->keep_alive_unused = connection->keep_alive;
+	if (interval != connection->keep_alive)
+		quic_keep_alive(connection, interval != 0 ? interval : connection->keep_alive_unused);
+}
+
 /*
  * A relayed connection depends on the connection to its relay, which is otherwise silent for seconds. Frequent packets show the
  * relay a new address of our NAT, and let a dead path to the relay be detected as early as a silent relayed connection.
+ * An unused relay is watched too: it is the fallback when a direct path fails, often for the same cause.
  */
-static void watch_relays(struct quic *quic)
+static void watch_relays(struct quic *quic, const struct id *held, size_t count)
 {
 	(void)find(quic, NULL, NULL, NULL, NULL);   /* refreshes the table */
 	for (size_t i = 0; i < quic->relay.count; i++)
-		quic->relay.entry[i].is_our_relay = false;
+		quic->relay.entry[i].keep_alive = 0;
+	for (size_t i = 0; i < count; i++)
+		if (known_peer(quic, held[i].byte))
+			known_peer(quic, held[i].byte)->keep_alive = KEEP_ALIVE_HELD;
 	LIST_EACH (node, &quic->connections) {
 		const struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
 		if (connection->state != QUIC_LIVE)
 			continue;
 		const struct address remote = quic_remote(connection);
 		if (remote.detour == RELAY_DETOUR && known_peer(quic, remote.ip))
-			known_peer(quic, remote.ip)->is_our_relay = true;
+			known_peer(quic, remote.ip)->keep_alive = KEEP_ALIVE_IN_USE;
 	}
 	LIST_EACH (node, &quic->connections) {
 		struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
 		if (connection->state != QUIC_LIVE || !connection->proven)
 			continue;
 		const struct relay_peer *peer = known_peer(quic, connection->peer.byte);
-		bool is_watched = peer && peer->is_our_relay;
-		if (is_watched && connection->keep_alive > NSEC_PER_SEC) {
-			connection->keep_alive_unused = connection->keep_alive;
-			quic_keep_alive(connection, KEEP_ALIVE_IN_USE);
-		} else if (!is_watched && connection->keep_alive == KEEP_ALIVE_IN_USE && connection->keep_alive_unused != 0) {
-			quic_keep_alive(connection, connection->keep_alive_unused);
-		}
+		set_watch(connection, peer ? peer->keep_alive : 0);
 	}
 }
 
-void relay_review(struct quic *quic)
+void relay_review(struct quic *quic, const struct id *held, size_t count)
 {
 	quic_tick(quic);
 	LIST_EACH_SAFE (node, after, &quic->connections) {
@@ -543,5 +556,5 @@ void relay_review(struct quic *quic)
 		if (quic->now > connection->heard_at + GONE_AFTER && !find_peer(quic, remote.ip))
 			quic_connection_lost(connection, ERROR_IDLE);
 	}
-	watch_relays(quic);
+	watch_relays(quic, held, count);
 }

@@ -41,7 +41,7 @@ struct address relay_advertised(const struct address *address);
 bool relay_is_used(struct quic *quic, const struct id *relay);        /* whether any connection goes through it */
 
 /* Call about once a second. Closes the connections whose relay is gone, and shortens the keep-alive interval of the
- * connections to relays that are in use. */
-void relay_review(struct quic *quic);
+ * connections to relays that are in use, or that are among the `count` relays in `held`. */
+void relay_review(struct quic *quic, const struct id *held, size_t count);
 
 #endif

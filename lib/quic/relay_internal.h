@@ -23,7 +23,7 @@ struct relay_peer {
 	struct address local;                    /* our address on that path; wildcard: any */
 	nsec heard_at;
 	bool is_active;			  /* see relay_take_activity */
-	bool is_our_relay;                       /* during relay_review: it carries a connection of ours */
+	nsec keep_alive;                        /* for our connections to it, if it is our relay; otherwise 0 */
 	uint8_t introduced[RELAY_PREFIX_SIZE];   /* the last peer whose address it was sent, and when */
 	nsec introduced_at;
 	nsec probes_since;                       /* start of the dialback rate limit period, and the probes sent in it */

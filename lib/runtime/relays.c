@@ -274,9 +274,12 @@ void relays_close(struct relays *relays)
 
 bool relays_review(struct runtime *runtime, msec now)
 {
+	struct id held[RELAYS_MAX];
 	bool has_changed = false;
 
-	relay_review(endpoint_of(runtime));
+	for (size_t i = 0; i < runtime->relays.used.count; i++)
+		held[i] = runtime->relays.used.slot[i].key;
+	relay_review(endpoint_of(runtime), held, runtime->relays.used.count);
 	if (!runtime->options.guest) {
 		check_reachability(runtime);
 		has_changed = choose_home_relays(runtime, now);
@@ -326,13 +329,19 @@ void relays_on_met(struct runtime *runtime, msec now, const struct id *peer, con
 		memory_free(id_table_remove(&runtime->relays.failed, peer));
 }
 
-void relays_on_unlinked(struct runtime *runtime, msec now, link_id link)
+void relays_on_unlinked(struct runtime *runtime, msec now, link_id link, enum error reason)
 {
 	struct relay_in_use *used;
 	struct id peer;
 
 	if (!node_held_peer(runtime->node, link, &peer))
 		return;
+	/* The connection was replaced. If the new one cannot carry the link, the dial fails and leads here again. */
+	if (reason == ERROR_STALE || (reason == ERROR_IDLE && relay_is_connected(endpoint_of(runtime), &peer))) {
+		node_let_go(runtime->node, &peer);
+		node_hold(runtime->node, &peer);
+		return;
+	}
 	used = id_table_get(&runtime->relays.used, &peer);
 	if (used) {
 		used->until = now;

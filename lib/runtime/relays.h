@@ -38,7 +38,7 @@ void relays_add_own(const struct runtime *runtime, struct dial *own);
 /* Call when a connection is proven. from: as returned by relay_advertised. */
 void relays_on_met(struct runtime *runtime, msec now, const struct id *peer, const struct address *from);
 /* Call when a link has ended, before node_unlinked. */
-void relays_on_unlinked(struct runtime *runtime, msec now, link_id link);
+void relays_on_unlinked(struct runtime *runtime, msec now, link_id link, enum error reason);
 
 /* Converts the relay addresses in `dial` to dialable paths and connects to those relays. Removes unusable ones. */
 void relays_open_paths(struct runtime *runtime, msec now, struct dial *dial);

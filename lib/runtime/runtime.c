@@ -95,7 +95,7 @@ static void on_unlinked(void *self, enum protocol protocol, link_id link, enum e
 
 	runtime->events++;
 	if (protocol == PROTOCOL_REPORT)
-		relays_on_unlinked(runtime, runtime_now(runtime), link);
+		relays_on_unlinked(runtime, runtime_now(runtime), link, reason);
 	node_unlinked(runtime->node, runtime_now(runtime), protocol, link, reason);
 }
 

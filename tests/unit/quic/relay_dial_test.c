@@ -216,12 +216,85 @@ static void a_relay_in_use_is_watched_closely(void **state)
 	const struct quic_connection *held = LIST_OF(endpoint(scene.a)->connections.next, struct quic_connection, node);
 	nsec usual = held->keep_alive;
 	link_id link = dial_b_through_the_relay();
-	relay_review(endpoint(scene.a));
+	relay_review(endpoint(scene.a), NULL, 0);
 	assert_true(held->keep_alive <= NSEC_PER_SEC && usual > NSEC_PER_SEC);
 	links_close(scene.a->links, link, ERROR_CANCELLED);
 	UNTIL(&scene.pair, !relay_is_used(endpoint(scene.a), &scene.relay->keys.public_key));
-	relay_review(endpoint(scene.a));
+	relay_review(endpoint(scene.a), NULL, 0);
 	assert_int_equal(held->keep_alive, usual);
+	pair_fini(&scene.pair);
+}
+
+static void a_held_relay_is_watched_while_it_is_unused(void **state)
+{
+	(void)state;
+	scene_init("127.0.0.1:0");
+	link_up(scene.a, PROTOCOL_REPORT, dial_to(scene.relay));
+	const struct quic_connection *held = LIST_OF(endpoint(scene.a)->connections.next, struct quic_connection, node);
+	nsec usual = held->keep_alive;
+	relay_review(endpoint(scene.a), &scene.relay->keys.public_key, 1);
+	assert_int_equal(held->keep_alive, 1500 * NSEC_PER_MSEC);
+	dial_b_through_the_relay();
+	relay_review(endpoint(scene.a), &scene.relay->keys.public_key, 1);
+	assert_true(held->keep_alive <= NSEC_PER_SEC);
+	links_dial_abandon(LIST_OF(scene.a->links->attempts.next, struct attempt, node), ERROR_CANCELLED);
+	relay_review(endpoint(scene.a), NULL, 0);
+	assert_int_equal(held->keep_alive, usual);
+	pair_fini(&scene.pair);
+}
+
+static size_t handshakes_of_a(void)
+{
+	size_t count = 0;
+
+	LIST_EACH (node, &scene.a->links->connections)
+		count += !LIST_OF(node, struct connection, node)->proven;
+	return count;
+}
+
+static msec newest_dial_of_a(void)
+{
+	return LIST_OF(scene.a->links->connections.prev, struct connection, node)->dialled_at;
+}
+
+static void an_unanswered_relayed_handshake_is_retried_until_the_first_times_out(void **state)
+{
+	(void)state;
+	scene_init("127.0.0.1:0");
+	link_up(scene.a, PROTOCOL_REPORT, dial_to(scene.relay));
+	scene.a->links->tuning.relays_after = 20;
+	scene.a->links->quic->options.handshake_max = NSEC_PER_SEC;
+	link_id link = dial_b_through_the_relay();
+	UNTIL(&scene.pair, handshakes_of_a() == 2);
+	msec first_retry = newest_dial_of_a();
+	UNTIL(&scene.pair, newest_dial_of_a() > first_retry);
+	assert_int_equal(handshakes_of_a(), 2);
+	UNTIL(&scene.pair, note_of(scene.a, link)->unlinked);
+	assert_int_equal(note_of(scene.a, link)->reason, ERROR_NO_ANSWER);
+	pair_fini(&scene.pair);
+}
+
+/* No timer retries here. The old connection to the relay passes a translator, and is made to look silent. */
+static void a_relayed_handshake_is_retried_when_the_connection_to_the_relay_is_replaced(void **state)
+{
+	struct translator translator;
+
+	(void)state;
+	scene_init("127.0.0.1:0");
+	struct dial dial = dial_to(scene.relay);
+	translator_open(&translator, &scene.pair.loop, &dial.address[0]);
+	dial.address[0] = translator_address(&translator);
+	link_up(scene.a, PROTOCOL_REPORT, dial);
+	translator.size_max = 1;
+	scene.a->links->tuning.relays_after = scene.a->links->tuning.silent_max = PATIENCE_MS;
+	struct quic_connection *old = LIST_OF(scene.a->links->connections.next, struct connection, node)->quic;
+	dial_b_through_the_relay();
+	scene.a->links->tuning.silent_max = 1;
+	old->heard_at = 1;
+	old->asked_at = 2;
+	link_up(scene.a, PROTOCOL_GROUPS, dial_to(scene.relay));
+	assert_int_equal(handshakes_of_a(), 2);
+	translator_close(&translator);
 	pair_fini(&scene.pair);
 }
 
@@ -257,6 +330,9 @@ int main(void)
 		cmocka_unit_test(a_relay_answers_from_the_address_that_was_dialled),
 		cmocka_unit_test(a_relay_accepts_packets_from_every_connection_of_a_peer),
 		cmocka_unit_test(a_relay_in_use_is_watched_closely),
+		cmocka_unit_test(a_held_relay_is_watched_while_it_is_unused),
+		cmocka_unit_test(an_unanswered_relayed_handshake_is_retried_until_the_first_times_out),
+		cmocka_unit_test(a_relayed_handshake_is_retried_when_the_connection_to_the_relay_is_replaced),
 		cmocka_unit_test(the_backlog_is_bounded_and_expires),
 	};
 

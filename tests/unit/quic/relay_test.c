@@ -317,13 +317,13 @@ static void relayed_connections_close_when_the_relay_is_gone(void **state)
 	UNTIL(&scene.pair, note_of(scene.a, link)->linked);
 	links_shut(scene.relay->links);
 	UNTIL(&scene.pair, scene.a->note[0].unlinked && scene.b->note[0].unlinked);
-	relay_review(links_endpoint(scene.a->links));
+	relay_review(links_endpoint(scene.a->links), NULL, 0);
 	assert_false(note_of(scene.a, link)->unlinked);   /* the relay may reconnect shortly */
 	struct quic_connection *connection = connection_through(scene.a);
 	assert_non_null(connection);
 	if (connection)
 		connection->heard_at = 0;
-	UNTIL(&scene.pair, (relay_review(links_endpoint(scene.a->links)), note_of(scene.a, link)->unlinked));
+	UNTIL(&scene.pair, (relay_review(links_endpoint(scene.a->links), NULL, 0), note_of(scene.a, link)->unlinked));
 	assert_int_equal(note_of(scene.a, link)->reason, ERROR_IDLE);
 	pair_fini(&scene.pair);
 }

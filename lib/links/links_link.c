@@ -186,7 +186,8 @@ static void complete(struct net_link *link, struct blob *body)
 			&(struct links_event){.kind = EVENT_HELLO, .connection = connection, .message = body});
 		return;
 	}
-	link->reader.body_max = frame_max(link);
+	if (!protocol_keeps_first_max(link->protocol, blob_bytes(body)))
+		link->reader.body_max = frame_max(link);
 	links_push(link->links, &(struct links_event){.kind = EVENT_RECEIVED, .link = link, .message = body});
 }
 

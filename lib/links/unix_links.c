@@ -255,7 +255,8 @@ static enum error on_message(struct unix_link *link, struct blob *message)
 
 	if (size == 0)
 		return ERROR_MALFORMED;
-	link->reader.body_max = frame_max(link, false);
+	if (!protocol_keeps_first_max(link->protocol, blob_bytes(message)))
+		link->reader.body_max = frame_max(link, false);
 	link->unconsumed += size;
 	error = options->ops->received(options->self, link->protocol, link->id, message);
 	if (error == OK && options->credit_at_once(options->self, link->protocol))

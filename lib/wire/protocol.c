@@ -56,3 +56,11 @@ size_t protocol_first_max(enum protocol protocol)
 
 	return row->first_max > 0 ? row->first_max : row->frame_max;
 }
+
+bool protocol_keeps_first_max(enum protocol protocol, struct bytes message)
+{
+	static const uint8_t tickets[] = {0x82, 0x09};   /* the CBOR of "[9," */
+
+	return protocol == PROTOCOL_GROUPS && message.size >= sizeof tickets &&
+		bytes_equal(bytes_of(message.data, sizeof tickets), bytes_of(tickets, sizeof tickets));
+}

@@ -22,5 +22,7 @@ bool protocol_from_alpn(struct bytes alpn, enum protocol *out);
 size_t protocol_frame_max(enum protocol protocol);
 /* The same for the first message in each direction on a link. A handshake is small, and its sender has proven nothing yet. */
 size_t protocol_first_max(enum protocol protocol);
+/* Whether that limit also applies to the message after this one. Tickets precede the handshake, so they must not lift it. */
+bool protocol_keeps_first_max(enum protocol protocol, struct bytes message);
 
 #endif

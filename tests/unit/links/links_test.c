@@ -1,6 +1,7 @@
 /*
  * links_test.c - endpoints talk to each other over real sockets on the loopback device: messages, credit, ends.
  */
+#include "service/ticket_wire.h"
 #include "net/udp.h"
 #include "pair.h"
 
@@ -413,6 +414,22 @@ static void a_first_message_of_groups_is_a_small_one(void **state)
 	pair_fini(&pair);
 }
 
+static void tickets_do_not_lift_the_limit_of_the_first_message(void **state)
+{
+	struct pair pair;
+	struct side *a, *b;
+
+	(void)state;
+	pair_init_two(&pair, NULL, &a, &b);
+	struct dial dial = dial_to(b);
+	link_id id = connect_to(a, PROTOCOL_GROUPS, &dial);
+	links_send(a->links, id, ticket_wire_tickets(&(struct ticket_set){0}));
+	links_send(a->links, id, message_of(protocol_first_max(PROTOCOL_GROUPS) + 1));
+	UNTIL(&pair, note_of(a, id)->unlinked);
+	assert_int_equal(note_of(a, id)->reason, ERROR_FRAME_TOO_LARGE);
+	pair_fini(&pair);
+}
+
 /* A request and FIN; the answer goes out although the peer's end has come before it. */
 static void an_answer_after_the_peers_end_still_goes(void **state)
 {
@@ -571,6 +588,7 @@ int main(void)
 		cmocka_unit_test(an_idle_connection_is_reused_then_closed),
 		cmocka_unit_test(a_message_above_the_limit_closes_with_413),
 		cmocka_unit_test(a_first_message_of_groups_is_a_small_one),
+		cmocka_unit_test(tickets_do_not_lift_the_limit_of_the_first_message),
 		cmocka_unit_test(an_answer_after_the_peers_end_still_goes),
 		cmocka_unit_test(credit_at_once_needs_no_consumer),
 		cmocka_unit_test(leaving_from_inside_a_callback_works),

@@ -21,7 +21,10 @@ static size_t count_unwanted(const struct unserved *unserved, char lack[RULE_WOR
 
 		if (!id_set_has(&card->streams, &stream) || verdict.allowed)
 			continue;
-		rule_words(&verdict, lack);
+		if (verdict.is_pending)
+			snprintf(lack, RULE_WORDS_SIZE, "its ticket is still being validated");
+		else
+			rule_words(&verdict, lack);
 		count++;
 	}
 	return count;
@@ -33,6 +36,7 @@ void unserved_report(const struct unserved *unserved)
 	const char *others = unserved->streams > 1 ? " and others" : "";
 	char start[HINT_SIZE], near[HINT_SIZE], lack[RULE_WORDS_SIZE], words[OPTIONS_NETWORK_SIZE];
 	const char *const hints[] = {start, near, NULL};
+	bool has_tickets = unserved->common->tickets.count + unserved->common->raw_tickets.count > 0;
 	size_t unwanted = count_unwanted(unserved, lack);
 
 	options_network_words(unserved->common, words);
@@ -43,8 +47,9 @@ void unserved_report(const struct unserved *unserved)
 			network);
 	else if (unserved->listed > 0)
 		report("no-producer", NULL,
-			"none of %zu producers of stream '%s'%s on network '%s' served this consumer within the wait (-w)",
-			unserved->listed, name, others, network);
+			"none of %zu producers of stream '%s'%s on network '%s' served this consumer within the wait (-w)%s",
+			unserved->listed, name, others, network,
+			has_tickets ? "; one may still be validating this consumer's ticket, so see its log" : "");
 	else if (unwanted > 0)
 		report("no-producer", NULL,
 			"%zu producers of stream '%s' on network '%s' were found, but none"

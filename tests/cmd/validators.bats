@@ -161,6 +161,18 @@ serve() {
 	[[ $output == *"was rejected by the validator"* && $output != *three* ]]
 }
 
+@test "a consumer that gives up during a validation names that cause" {
+	issue p hang && issue c hang
+	mkfifo feed && exec 8<>feed
+	ready mosaik-produce s -i p.key --raw-ticket p.raw --require-ticket "$rule" <feed 2>p.err
+	producer=$pid
+	run -69 as c mosaik-consume s -w 1
+	[[ $output == *"may still be validating this consumer's ticket"* ]]
+	run -69 as c mosaik-consume s -w 1 --require-ticket "$rule"
+	[[ $output == *"its ticket is still being validated"* ]]
+	kill "$producer" && status_of "$producer"
+}
+
 @test "a pending result does not extend a consumer's expiry" {
 	mkfifo feed && exec 8<>feed
 	ready mosaik-produce s --require-ticket "$rule" <feed 2>p.err

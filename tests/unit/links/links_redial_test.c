@@ -228,6 +228,25 @@ static void transfers_continue_when_the_path_mtu_falls(void **state)
 	scene_fini(&scene);
 }
 
+/* The translator stalls with the loop, so the acknowledgement of the message arrives late. */
+static void the_time_to_flush_grows_with_the_round_trip_of_a_stream(void **state)
+{
+	enum { DELAY = 300 };   /* msec */
+	struct scene scene;
+
+	(void)state;
+	scene_init(&scene);
+	links_send(scene.client->links, scene.out->id, message_of(1));
+	links_flush(scene.client->links);
+	uv_sleep(DELAY);
+	UNTIL(&scene.pair, links_stream_probe_timeout(scene.client->links) >= DELAY / 2);
+	links_connection_end(LIST_OF(scene.client->links->connections.next, struct connection, node), OK);
+	const struct note *other = note_of(scene.client, connect_to(scene.client, PROTOCOL_GROUPS, &scene.through));
+	UNTIL(&scene.pair, other->linked);
+	assert_int_equal(links_stream_probe_timeout(scene.client->links), 0);
+	scene_fini(&scene);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -239,6 +258,7 @@ int main(void)
 		cmocka_unit_test(a_handshake_is_retried_after_a_nat_change),
 		cmocka_unit_test(the_probe_of_a_tunnel_is_answered),
 		cmocka_unit_test(transfers_continue_when_the_path_mtu_falls),
+		cmocka_unit_test(the_time_to_flush_grows_with_the_round_trip_of_a_stream),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -60,8 +60,8 @@ static void tell_failure(struct doctor *doctor, const char *token, int status, e
 		break;
 	case ERROR_UNREACHABLE:
 		cause = doctor_explain_named(doctor, token, false);
-		doctor_say(doctor, DOCTOR_FAIL, "reach", "%s: there is no route to that address%s%s", token, cause ? "; " : "",
-			cause ? cause : "");
+		doctor_say(doctor, DOCTOR_FAIL, "reach", "%s: there is no route to that address; %s", token,
+			cause ? cause : "the host is down, or a router or firewall rejects the packets");
 		break;
 	default:
 		doctor_say(doctor, DOCTOR_FAIL, "reach", "%s: %s", token, error_text(failure));

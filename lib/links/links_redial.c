@@ -121,12 +121,14 @@ static bool is_busy(const struct connection *connection)
 	return false;
 }
 
-/* On the same path, the old connection works whenever the new one does. */
+/* On the same path, the old connection works whenever the new one does. Only the peer sees a NAT's new address. */
 static bool share_path(const struct connection *a, const struct connection *b)
 {
 	const struct address a_remote = quic_remote(a->quic), b_remote = quic_remote(b->quic);
 	const struct address a_local = quic_local(a->quic), b_local = quic_local(b->quic);
 
+	if (a->seen.port != 0 && b->seen.port != 0 && !address_equal(&a->seen, &b->seen))
+		return false;
 	return address_equal(&a_remote, &b_remote) && memcmp(a_local.ip, b_local.ip, sizeof a_local.ip) == 0;
 }
 

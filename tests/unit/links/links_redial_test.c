@@ -173,6 +173,25 @@ static void a_handshake_is_retried_after_a_nat_change(void **state)
 	scene_fini(&scene);
 }
 
+/* The server ignores the old connection at its new address, so the client does not even receive the close. */
+static void a_connection_that_fails_to_migrate_after_a_nat_change_is_replaced(void **state)
+{
+	struct scene scene;
+
+	(void)state;
+	scene_init(&scene);
+	located = scene.through;
+	pair_run(&scene.pair, 20);
+	LIST_OF(scene.server->links->connections.next, struct connection, node)->quic->unpaced = true;
+	scene.translator.port = 1;
+	scene.translator.deaf[0] = true;
+	scene.client->links->tuning.silent_max = SILENT_MAX;
+	links_send(scene.client->links, scene.out->id, message_of(1));
+	UNTIL(&scene.pair, scene.out->unlinked);
+	assert_int_equal(scene.out->reason, ERROR_STALE);
+	scene_fini(&scene);
+}
+
 static void count_negotiation(void *self, const uv_buf_t *packet)
 {
 	unsigned *count = self;
@@ -256,6 +275,7 @@ int main(void)
 		cmocka_unit_test(a_peer_whose_silence_began_later_also_closes),
 		cmocka_unit_test(silence_alone_closes_nothing),
 		cmocka_unit_test(a_handshake_is_retried_after_a_nat_change),
+		cmocka_unit_test(a_connection_that_fails_to_migrate_after_a_nat_change_is_replaced),
 		cmocka_unit_test(the_probe_of_a_tunnel_is_answered),
 		cmocka_unit_test(transfers_continue_when_the_path_mtu_falls),
 		cmocka_unit_test(the_time_to_flush_grows_with_the_round_trip_of_a_stream),

@@ -182,12 +182,26 @@ static bool route_all(struct router *router)
 	return false;
 }
 
-static bool has_room(const struct router *router)
+/* Returns how many bytes may be read now. With --data, all input must fit on the disk, or a stop would lose it. */
+static size_t may_read(struct router *router)
 {
-	for (size_t i = 0; i < router->count; i++)
-		if (intake_queued(&router->lane[i]->produce.intake) >= QUEUE_MAX)
-			return false;
-	return true;
+	uint64_t pending = 0;
+
+	if (!router->input || !router->is_readable)
+		return 0;
+	for (size_t i = 0; i < router->count; i++) {
+		const struct produce *produce = &router->lane[i]->produce;
+		size_t queued = intake_queued(&produce->intake);
+
+		if (queued >= QUEUE_MAX || !produce->producer)
+			return 0;
+		pending += queued + produce->spool.unsynced;
+		if (!record_reader_is_empty(produce->intake.reader)) /* an upper bound for what it has taken from the queue */
+			pending += QUEUE_MAX + router->settings->max_record;
+	}
+	if (router->count == 0)
+		return SIZE_MAX;
+	return spool_may_read_shared(&router->lane[0]->produce.spool, pending, record_reader_is_empty(router->reader));
 }
 
 /* Reads at most `most` bytes. Returns whether there were any. */
@@ -226,8 +240,10 @@ static void finish_record(struct router *router)
 
 static void read_input(struct router *router)
 {
-	for (int i = 0; i < READS_PER_TURN && router->input && router->is_readable && has_room(router); i++)
-		(void)read_once(router, SIZE_MAX);
+	size_t most;
+
+	for (int i = 0; i < READS_PER_TURN && (most = may_read(router)) > 0; i++)
+		(void)read_once(router, most);
 }
 
 /* ---- the program ---- */
@@ -277,7 +293,7 @@ static void turn(void *self, msec now)
 	}
 	if (session_stats_due(&router->session, now))
 		print_stats(router, now);
-	if (router->input && router->is_readable && has_room(router))
+	if (may_read(router) > 0)
 		runtime_again(router->session.runtime);
 	if (!runs && !router->input)
 		session_leave(&router->session,
@@ -354,6 +370,8 @@ int router_run(struct produce_settings *settings, char *const *stream, size_t co
 	for (size_t i = 0; i < count; i++)
 		if (id_from_text(stream[i], &id) == OK && !find_lane(&router, &id))
 			(void)open_lane(&router, stream[i], &id);
+	for (size_t i = 0; i < router.count; i++)
+		router.lane[i]->produce.spool.other_streams = router.count - 1;
 	router.reader = record_reader_new(FRAMING_JSON, settings->max_record);
 	record_reader_on_long(router.reader, settings->on_long);
 	record_reader_collect_streams(router.reader, &router.names);

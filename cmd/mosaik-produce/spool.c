@@ -189,6 +189,12 @@ bool spool_has_room(const struct spool *spool, bool is_urgent)
 	return is_urgent || (journal_has_room(spool->journal) && !spool->is_over && !spool->is_ahead);
 }
 
+/* Every stream needs its own reserve at a stop. */
+static uint64_t space_reserve(const struct spool *spool)
+{
+	return SPACE_RESERVE * (1 + (uint64_t)spool->other_streams);
+}
+
 static void measure_space(struct spool *spool)
 {
 	uint64_t free_bytes = UINT64_MAX;
@@ -197,23 +203,35 @@ static void measure_space(struct spool *spool)
 	if (statvfs(spool->settings->data, &disk) == 0 && disk.f_blocks > 0)
 		free_bytes = (uint64_t)(geteuid() == 0 ? disk.f_bfree : disk.f_bavail) * disk.f_frsize;
 	spool->space = free_bytes > spool->unsynced ? free_bytes - spool->unsynced : 0;
-	spool->lacks_space = free_bytes <= SPACE_RESERVE;
+	spool->lacks_space = free_bytes <= space_reserve(spool);
 }
 
 /* Records that were read and do not fit on the disk are lost at a stop, so the input must not run ahead of the free space. */
 size_t spool_may_read(struct spool *spool, bool is_between_records)
 {
+	uint64_t reserve = space_reserve(spool), margin = SPACE_MARGIN + reserve - SPACE_RESERVE;
+
 	if (!spool->journal)
 		return SIZE_MAX;
-	if (spool->space <= SPACE_MARGIN || journal_is_idle(spool->journal))
+	if (spool->space <= margin || journal_is_idle(spool->journal))
 		measure_space(spool);
-	if (spool->space > SPACE_MARGIN)
+	if (spool->space > margin)
 		return SIZE_MAX;
 	if (!journal_is_idle(spool->journal))
 		return 0;
-	if (spool->space <= SPACE_RESERVE)
+	if (spool->space <= reserve)
 		return is_between_records ? 1 : 0; /* only a read shows the end of some inputs */
-	return (size_t)(spool->space - SPACE_RESERVE) / 2 + READ_MIN;
+	return (size_t)(spool->space - reserve) / 2 + READ_MIN;
+}
+
+size_t spool_may_read_shared(struct spool *spool, uint64_t pending, bool is_between_records)
+{
+	if (!spool->journal)
+		return SIZE_MAX;
+	measure_space(spool);
+	if (pending > 0 && spool->space <= pending + SPACE_MARGIN + space_reserve(spool))
+		return 0;
+	return spool_may_read(spool, is_between_records);
 }
 
 void spool_write(struct spool *spool, msec now, struct blob *batch, uint64_t count, const struct stamp *stamp)

@@ -24,6 +24,7 @@ struct spool {
 	struct ranges sole_copies;   /* unsynced records that neither the inbox nor another producer has */
 	uint64_t unsynced;           /* bytes */
 	uint64_t space;              /* bytes that are known to be free for further records */
+	size_t other_streams;        /* that this process stores on the same disk */
 	int key_lock;
 	msec due;		    /* of the next maintenance: ledger, deletion, inbox */
 	bool is_over;                /* consumers need more than the retention allows, so the input waits */
@@ -59,18 +60,20 @@ struct producer *spool_produce(struct spool *spool, struct session *session, con
 bool spool_has_room(const struct spool *spool, bool is_urgent);
 /* Returns the number of bytes for the next read of the input; 0: the disk is full or nearly full. */
 size_t spool_may_read(struct spool *spool, bool is_between_records);
+/* The same for an input that feeds several streams. pending: bytes that were read for any of them, and not synced. */
+size_t spool_may_read_shared(struct spool *spool, uint64_t pending, bool is_between_records);
 /* Takes ownership of a batch. stamp: from another producer, which keeps the records until they are synced; NULL: our input. */
 void spool_write(struct spool *spool, msec now, struct blob *batch, uint64_t count, const struct stamp *stamp);
-uint64_t spool_written(const struct spool *spool);   /* the offset of the next record */
-bool spool_is_done(const struct spool *spool);       /* the producer has every record that was written or is being imported */
+uint64_t spool_written(const struct spool *spool); /* the offset of the next record */
+bool spool_is_done(const struct spool *spool); /* the producer has every record that was written or is being imported */
 
-uint64_t spool_import(struct spool *spool);   /* imports a part of the inbox, and returns the number of records */
-void spool_scan(struct spool *spool);         /* looks for new files in the inbox now */
+uint64_t spool_import(struct spool *spool); /* imports a part of the inbox, and returns the number of records */
+void spool_scan(struct spool *spool); /* looks for new files in the inbox now */
 void spool_stop_importing(struct spool *spool);
 
-bool spool_turn(struct spool *spool, msec now);       /* returns false if the disk has failed; the error is printed once */
-void spool_maintain(struct spool *spool, msec now);   /* applies commands, stores the ledger and deletes, even if not due */
-void spool_measure(struct spool *spool, msec now);    /* updates the sizes of the backlogs, as spool_maintain does */
+bool spool_turn(struct spool *spool, msec now); /* returns false if the disk has failed; the error is printed once */
+void spool_maintain(struct spool *spool, msec now); /* applies commands, stores the ledger and deletes, even if not due */
+void spool_measure(struct spool *spool, msec now); /* updates the sizes of the backlogs, as spool_maintain does */
 msec spool_due(const struct spool *spool);
 void spool_on_fact(struct spool *spool, const struct streams_fact *fact); /* handles the facts that need the disk */
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # mosaik-produce -j with no STREAM or several: records go to the stream that they name.
 load helper
+load delivery
 
 records() { # STREAM:DATA...
 	local pair
@@ -74,6 +75,23 @@ records() { # STREAM:DATA...
 	status_of "$a"
 	seq -f %020.0f 1 2 200000 | cmp - a.out
 	seq -f %020.0f 2 2 200000 | cmp - b.out
+}
+
+@test "a full disk stops the input, and a stop then loses no record of any stream" {
+	small_disk 600k
+	seq 20000 | awk '{ printf "{\"stream\":\"%s\",\"data\":\"%0100d\"}\n", $1 % 2 ? "a" : "b", $1 }' >input
+	local unread stored
+	exec {unread}<input
+	background mosaik-produce -j --data d a b <&"$unread" 2>produce.err
+	eventually grep -q 'is full' produce.err
+	kill -TERM "$pid"
+	status_of "$pid"
+	[[ $exit_status = 143 && $(<produce.err) != *lost* ]]
+	stored=$((20000 - $(wc -l <&"$unread")))
+	cp -r d/ large
+	ready mosaik-produce -j --data large --follow a b </dev/null 2>produce.err
+	mosaik-consume a -c $(((stored + 1) / 2)) -W "$(scaled 20)" | cmp - <(seq -f %0100.0f 1 2 "$stored")
+	mosaik-consume b -c $((stored / 2)) -W "$(scaled 20)" | cmp - <(seq -f %0100.0f 2 2 "$stored")
 }
 
 @test "options that need one stream are refused by name" {

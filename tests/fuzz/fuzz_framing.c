@@ -3,6 +3,7 @@
  * verdict however the input is cut.
  *
  * Input: kind + 7 * what becomes of long records, record_max / 8, seed of the cuts, then what stdin would give.
+ * JSON is read a second time with the member "stream" required, and then every record must have exactly one name.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -11,6 +12,7 @@
 #include "base/memory.h"
 #include "base/rng.h"
 #include "cmd/formats/framing.h"
+#include "cmd/formats/framing_streams.h"
 #include "node/node.h"
 
 #define HEAD 3
@@ -20,6 +22,7 @@
 /* What came out: all records one after the other as CBOR, and how it ended. */
 struct result {
 	struct buffer records;
+	struct buffer names;
 	uint64_t count;
 	struct long_records long_records;
 	enum error error;
@@ -29,9 +32,22 @@ struct reading {
 	enum framing framing;
 	size_t record_max;
 	enum long_action on_long;
+	bool has_streams;
 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static uint64_t count_names(const struct buffer *names)
+{
+	uint64_t count = 0;
+
+	for (size_t i = 0; i < names->size; i++) {
+		ASSERT(names->data[i] != 0 || (i > 0 && names->data[i - 1] != 0));
+		count += names->data[i] == 0;
+	}
+	ASSERT(names->size == 0 || names->data[names->size - 1] == 0);
+	return count;
+}
 
 static enum error drain(struct record_reader *reader, size_t record_max, struct result *result)
 {
@@ -59,7 +75,8 @@ static struct result read_all(const struct reading *reading, struct bytes text, 
 	struct result result = {.error = OK};
 
 	record_reader_on_long(reader, reading->on_long);
-
+	if (reading->has_streams)
+		record_reader_collect_streams(reader, &result.names);
 	while (text.size > 0 && result.error == OK) {
 		size_t room, part;
 		uint8_t *space = record_reader_space(reader, &room);
@@ -78,32 +95,46 @@ static struct result read_all(const struct reading *reading, struct bytes text, 
 		record_reader_end(reader);
 		result.error = drain(reader, record_max, &result);
 	}
+	ASSERT(count_names(&result.names) == (reading->has_streams ? result.count : 0));
 	result.long_records = record_reader_long(reader);
 	record_reader_free(reader);
 	return result;
 }
 
+static void check(const struct reading *reading, struct bytes text, uint8_t seed)
+{
+	bool is_raw = reading->framing == FRAMING_RAW;
+	struct result once, cut;
+	struct rng rng;
+
+	rng_init(&rng, seed);
+	once = read_all(reading, text, NULL);
+	cut = read_all(reading, text, &rng);
+	ASSERT(once.error == cut.error);
+	ASSERT(once.error != ERROR_FRAME_TOO_LARGE || reading->on_long == LONG_FAIL);
+	ASSERT(once.long_records.skipped == cut.long_records.skipped && once.long_records.cut == cut.long_records.cut);
+	/* raw promises the bytes, which are the same by construction, but not where the records end. */
+	ASSERT(is_raw || bytes_equal(buffer_bytes(&once.records), buffer_bytes(&cut.records)));
+	ASSERT(is_raw || once.count == cut.count);
+	ASSERT(bytes_equal(buffer_bytes(&once.names), buffer_bytes(&cut.names)));
+	buffer_fini(&once.records);
+	buffer_fini(&once.names);
+	buffer_fini(&cut.records);
+	buffer_fini(&cut.names);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct reading reading;
-	struct result once, cut;
-	struct rng rng;
-	bool is_raw;
 
 	if (size < HEAD)
 		return 0;
-	reading = (struct reading){(enum framing)(data[0] % KINDS), 8u * data[1] + 1, (enum long_action)(data[0] / KINDS % ACTIONS)};
-	rng_init(&rng, data[2]);
-	once = read_all(&reading, bytes_of(data + HEAD, size - HEAD), NULL);
-	cut = read_all(&reading, bytes_of(data + HEAD, size - HEAD), &rng);
-	ASSERT(once.error == cut.error);
-	ASSERT(once.error != ERROR_FRAME_TOO_LARGE || reading.on_long == LONG_FAIL);
-	ASSERT(once.long_records.skipped == cut.long_records.skipped && once.long_records.cut == cut.long_records.cut);
-	/* raw promises the bytes, which are the same by construction, but not where the records end. */
-	is_raw = reading.framing == FRAMING_RAW;
-	ASSERT(is_raw || bytes_equal(buffer_bytes(&once.records), buffer_bytes(&cut.records)));
-	ASSERT(is_raw || once.count == cut.count);
-	buffer_fini(&once.records);
-	buffer_fini(&cut.records);
+	reading = (struct reading){.framing = (enum framing)(data[0] % KINDS),
+		.record_max = 8u * data[1] + 1,
+		.on_long = (enum long_action)(data[0] / KINDS % ACTIONS)};
+	check(&reading, bytes_of(data + HEAD, size - HEAD), data[2]);
+	reading.has_streams = reading.framing == FRAMING_JSON;
+	if (reading.has_streams)
+		check(&reading, bytes_of(data + HEAD, size - HEAD), data[2]);
 	return 0;
 }

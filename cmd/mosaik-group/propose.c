@@ -254,6 +254,16 @@ static void on_result(struct propose *propose, const struct client_fact *fact)
 	propose->failed = true;
 }
 
+/* With --feed, a confirmation means only that the member has received the command. */
+static const char *outcome_of_unit(const struct propose *propose)
+{
+	if (propose->confirmed > 0 && (!propose->settings->feed || propose->settings->print_index))
+		return "all commands are in the log, but not all results were received";
+	if (propose->confirmed > 0 || propose->last_unknown > 0)
+		return "either all commands are in the log, or none";
+	return "no command is in the log";
+}
+
 /* Called when nothing is in flight and a command has failed. Retries only if no command after the first failed one was
  * confirmed, since the log would otherwise be out of order. Returns the exit status, or EXIT_YES to continue. */
 static int fail_or_retry(struct propose *propose)
@@ -268,10 +278,7 @@ static int fail_or_retry(struct propose *propose)
 		return EXIT_YES;
 	status = remote_outcome(propose->remote, propose->reason);
 	if (propose->settings->atomic) {
-		warn("--atomic: %s",
-			propose->confirmed > 0              ? "all commands are in the log, but not all results were received"
-				: propose->last_unknown > 0 ? "either all commands are in the log, or none"
-							    : "no command is in the log");
+		warn("--atomic: %s", outcome_of_unit(propose));
 		return propose->confirmed > 0 ? EXIT_DEADLINE : status;
 	}
 	if (!propose->is_text && propose->last_unknown > 0)

@@ -288,19 +288,30 @@ static void check_values(struct config_checker *checker, const struct bootstrap_
 	at_line(checker, 0);
 }
 
-static void warn_of_second_bind(struct config_checker *checker)
+/* The file and the command line may each have one address. */
+static void check_one_bind(struct config_checker *checker)
 {
 	const struct word_list *words = checker->words;
-	const char *earlier = NULL;
+	struct bootstrap_settings settings = settings_defaults;
+	const char *first = NULL;
+	struct word_list arguments;
+	int i;
 
-	for (int i = 1; i < words->count && words->line[i] > 0; i++) {
+	for (i = 1; i < words->count && words->line[i] > 0; i++) {
 		const char *address = value_of(words->owned[i], "bind");
 
 		at_line(checker, words->line[i]);
-		if (address && earlier && strcmp(address, earlier) != 0)
-			warn("bind %s is ignored: a node listens only on the last address", earlier);
-		earlier = address ? address : earlier;
+		if (address && first && strcmp(address, first) != 0)
+			options_refuse_second_bind(first);
+		first = first ? first : address;
 	}
+	at_line(checker, 0);
+	words_begin(&arguments, command.name);
+	for (; i < words->count; i++)
+		words_add(&arguments, bytes_of_text(words->owned[i]));
+	options_check_one_bind(&command, arguments.count, arguments.word, &settings);
+	options_free(&command, &settings);
+	words_fini(&arguments);
 }
 
 void config_check_words(const char *path, struct word_list *words, enum config_occasion occasion)
@@ -321,8 +332,7 @@ void config_check_words(const char *path, struct word_list *words, enum config_o
 		at_line(&checker, words->line[i]);
 		warn_of_line(words->owned[i]);
 	}
-	if (!settings.common.quiet)
-		warn_of_second_bind(&checker);
+	check_one_bind(&checker);
 	/* A reload does not read these files again. */
 	if (occasion != CONFIG_RELOAD) {
 		check_readable(&checker, "network-file", settings.common.network_file, "network-file");

@@ -121,7 +121,7 @@ struct parse {
 	struct option_rows rows;
 	enum given given[OPTIONS_ROWS_MAX];
 	struct option longs[OPTIONS_ROWS_MAX + 4];
-	const char *ignored_bind;   /* an earlier -b that a later one has replaced; NULL: none */
+	const char *first_bind;     /* an earlier -b that differs from a later one; NULL: none */
 	char letters[2 * OPTIONS_ROWS_MAX + 8];
 };
 
@@ -234,8 +234,9 @@ static void take_option(struct parse *parse, int code)
 	char source[VARIABLE_MAX];
 
 	ASSERT(i < parse->rows.count);
-	if (strcmp(row->name, "bind") == 0 && parse->given[i] == BY_LINE)
-		parse->ignored_bind = ((struct common *)parse->settings)->bind_text;
+	if (strcmp(row->name, "bind") == 0 && parse->given[i] == BY_LINE && !parse->first_bind &&
+		strcmp(((struct common *)parse->settings)->bind_text, optarg) != 0)
+		parse->first_bind = ((struct common *)parse->settings)->bind_text;
 	parse->given[i] = BY_LINE;
 	((struct common *)parse->settings)->said |= UINT64_C(1) << i;
 	if (optarg) {
@@ -485,7 +486,12 @@ static void settle_discovery(struct common *common)
 			    "create a secret with mosaik-key network", common->network_text);
 }
 
-/* With a configuration file, the command line is meant to replace the file's address. */
+void options_refuse_second_bind(const char *first)
+{
+	usage_error("a second bind address after '%s': a node has only one; '*:PORT' listens on all addresses", first);
+}
+
+/* With a configuration file, the words of two sources are joined, and the program has checked each source. */
 static void settle_bind(const struct parse *parse, const struct common *common)
 {
 	bool has_config = false;
@@ -494,9 +500,8 @@ static void settle_bind(const struct parse *parse, const struct common *common)
 		has_config |= strcmp(parse->rows.row[i]->name, "config") == 0 && parse->given[i] != BY_NOBODY;
 	if (common->bind_text)
 		options_refuse_link_local("-b", common->bind_text);
-	if (parse->ignored_bind && !has_config && strcmp(parse->ignored_bind, common->bind_text) != 0)
-		warn("-b %s is ignored: a node listens only on the last address, %s; '*:PORT' listens on all addresses",
-			parse->ignored_bind, common->bind_text);
+	if (parse->first_bind && !has_config)
+		options_refuse_second_bind(parse->first_bind);
 }
 
 static void settle(const struct parse *parse, struct common *common)
@@ -606,6 +611,17 @@ int options_parse_words(const struct command *command, int argc, char **argv, vo
 	options_rows(command, &parse.rows);
 	build_getopt(&parse);
 	return parse_line(&parse, argc, argv);
+}
+
+void options_check_one_bind(const struct command *command, int argc, char **argv, void *settings)
+{
+	struct parse parse = {.command = command, .settings = settings};
+
+	options_rows(command, &parse.rows);
+	build_getopt(&parse);
+	(void)parse_line(&parse, argc, argv);
+	if (parse.first_bind)
+		options_refuse_second_bind(parse.first_bind);
 }
 
 int options_parse_inner(const struct command *command, int argc, char **argv, void *settings)

@@ -141,7 +141,7 @@ is_gone() { ! kill -0 "$1"; }
 @test "a reload changes tags, and wait --absent sees the old ones go" {
 	printf 'tag %s\n' old both >conf
 	ready mosaik-bootstrap --config conf >/dev/null 2>daemon.err
-	run -124 mosaik-catalog wait -t old --absent -W 1s
+	run -124 mosaik-catalog wait -t old --absent -W 300ms
 	mosaik-catalog wait -t old=2 --consumers s --absent -W "$(scaled 20)"
 	printf 'tag %s\n' both new >conf
 	kill -HUP "$pid"
@@ -153,15 +153,29 @@ is_gone() { ! kill -0 "$1"; }
 	mosaik-catalog wait -t both -t new --absent
 }
 
-@test "peers shows the whole entry on request; a second -b is reported" {
+@test "peers shows the whole entry on request" {
 	local address
 	address=$(free_address)
 	mosaik-key gen node.key >/dev/null
 	mosaik-key gen issuer.key >/dev/null
 	mosaik-key ticket issuer.key "$(mosaik-key pub node.key)" >ticket
-	ready mosaik-bootstrap -i node.key --ticket ticket -b 127.0.0.1:0 -b "$address" >/dev/null 2>daemon.err
-	grep -q -- "-b 127.0.0.1:0 is ignored" daemon.err
+	ready mosaik-bootstrap -i node.key --ticket ticket -b "$address" >/dev/null 2>daemon.err
 	mosaik-catalog -j peers | jq -e --arg a "$address" --arg t "$(<ticket)" \
 		'.addrs == [$a] and .tickets == [$t] and (.version | test("^[0-9]+[.][0-9]+$"))'
 	[[ $(mosaik-catalog peers | awk -F '\t' '{ print NF }') = 7 && $(mosaik-catalog -o addrs peers) = "$address" ]]
+}
+
+@test "a second bind address from one source is refused; the command line overrides the others" {
+	local hint="a second bind address after '127.0.0.1:1'*'\*:PORT' listens on all addresses"
+	run -64 mosaik-consume s -b 127.0.0.1:1 --bind 127.0.0.1:0 -W 1
+	# shellcheck disable=SC2053  # a pattern
+	[[ $output == *$hint* ]]
+	printf '%s\n' 'bind 127.0.0.1:1' verbose 'bind 127.0.0.1:0' >conf
+	run -78 mosaik-bootstrap --config conf --check -q
+	[[ $output == *"'conf', line 3: "$hint* ]]
+	run -64 mosaik-bootstrap --config conf -b 127.0.0.1:0 -W 1
+	printf '%s\n' 'bind 127.0.0.1:1' 'bind 127.0.0.1:1' >conf
+	run -64 mosaik-bootstrap --config conf -b 127.0.0.1:2 -qb127.0.0.1:0 -W 1
+	MOSAIK_BIND=127.0.0.1:2 ready mosaik-bootstrap --config conf -b 127.0.0.1:0 -b 127.0.0.1:0 >address
+	[[ $(<address) == *@127.0.0.1:[0-9][0-9]* ]]
 }

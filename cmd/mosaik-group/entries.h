@@ -6,10 +6,12 @@
 
 #include "base/error.h"
 #include "cmd/formats/framing.h"
+#include "replica/log_origins.h"
 
 struct log_place {
 	uint64_t index;                /* counts users' commands, from 1 on */
 	uint64_t term;
+	const struct log_origin *origin; /* printed before the data; NULL: not wanted */
 };
 
 /* ERROR_BAD_TEXT: this framing cannot hold the data (a NUL inside, framing null). */

@@ -60,7 +60,7 @@ static void print_base(const struct log_base *base)
 	for (uint32_t i = 0; i < base->have; i++)
 		buffer_append(&content, log_base_part(base, i).bytes);
 	if (content.size > 0)
-		print_line(&(struct log_place){base->position, base->term}, "snapshot", buffer_bytes(&content));
+		print_line(&(struct log_place){base->position, base->term, NULL}, "snapshot", buffer_bytes(&content));
 	buffer_fini(&content);
 }
 
@@ -75,7 +75,7 @@ static bool print_page(const struct state *state, uint64_t *next)
 	log_state_query(*next, UINT64_MAX, &query);
 	if (state->ops->query(state->self, buffer_bytes(&query), &answer) == OK) {
 		for (rest = buffer_bytes(&answer); log_record_next(&rest, &record); has_any = true) {
-			print_line(&(struct log_place){record.position, record.term}, "data", record.command);
+			print_line(&(struct log_place){record.position, record.term, NULL}, "data", record.command);
 			*next = record.position + 1;
 		}
 	}

@@ -63,7 +63,7 @@ static void print(void *self, uint64_t position, uint64_t term, struct bytes dat
 	struct join *join = self;
 
 	if (join->output && entries_put(join->output, settings_output(join->settings),
-			&(struct log_place){position, term}, data) != OK) {
+			&(struct log_place){position, term, NULL}, data) != OK) {
 		report("framing", NULL, "command %" PRIu64 " contains a NUL byte: it cannot be written with framing null", position);
 		stop(join, EXIT_DATA);
 	}

@@ -45,9 +45,15 @@ static int find_end(struct log_reading *reading, struct remote *remote)
 static int on_record(struct log_reading *reading, const struct client_fact *fact)
 {
 	const struct group_settings *settings = reading->settings;
+	struct log_origin origin = {0};
+	struct log_place place = {fact->position, fact->term, settings->proposer ? &origin : NULL};
+	struct bytes data = fact->bytes;
 
-	if (entries_put(reading->output, settings_output(settings), &(struct log_place){fact->position, fact->term},
-		    fact->bytes) != OK) {
+	if (fact->event == EVENT_CHANGE && log_origin_decode(fact->bytes, &origin, &data) != OK) {
+		report("malformed", NULL, "the member sent command %" PRIu64 " in an unknown form", fact->position);
+		return EXIT_PROTOCOL;
+	}
+	if (entries_put(reading->output, settings_output(settings), &place, data) != OK) {
 		report("framing", NULL, "command %" PRIu64 " contains a NUL byte: it cannot be written with framing null",
 			fact->position);
 		return EXIT_DATA;
@@ -88,7 +94,7 @@ static int on_fact(struct log_reading *reading, struct remote *remote, const str
 {
 	if (fact->kind == CLIENT_RESULT)
 		return remote_outcome(remote, fact->reason);
-	if (fact->kind == CLIENT_EVENT && fact->event == EVENT_RECORD)
+	if (fact->kind == CLIENT_EVENT && (fact->event == EVENT_RECORD || fact->event == EVENT_CHANGE))
 		return on_record(reading, fact);
 	if (fact->kind != CLIENT_EVENT || fact->event != EVENT_RESET)
 		return EXIT_YES;
@@ -104,7 +110,7 @@ static int print_log(struct log_reading *reading, struct remote *remote)
 	if (!reading->settings->follow)
 		status = find_end(reading, remote);
 	if (status == EXIT_YES && !reading->done)
-		remote_follow(remote, FOLLOW_LOG, reading->next, bytes_of(NULL, 0));
+		remote_follow(remote, FOLLOW_LOG, reading->next, bytes_of_text(reading->settings->proposer ? "origin" : ""));
 	for (;;) {
 		while (status == EXIT_YES && !reading->done && output_pending(reading->output) < PRINT_AHEAD &&
 			remote_take(remote, &fact))

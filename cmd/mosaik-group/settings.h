@@ -28,6 +28,7 @@ struct group_settings {
 	bool while_leader;             /* join */
 	bool atomic;                   /* propose */
 	bool print_index;              /* propose --feed */
+	bool proposer;                 /* log */
 	bool wan;
 	bool join_only;
 	bool lan;

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "raft/raft_tuning.h"
 #include "base/memory.h"
+#include "replica/log_origins.h"
 #include "wire/cbor.h"
 #include "wire/skill.h"
 
@@ -83,7 +84,8 @@ static struct group *group_alone(const struct group_options *options, msec now)
 	rng_init(&group->rng, options->seed);
 	replica_init(&group->replica, &options->state);
 	lineage_init(&group->lineage, options->always_merges || (options->lacks & SKILL_HISTORIES) != 0);
-	handle_init(&group->handle, rng_next(&group->rng), 2 * options->terms.timing.election_timeout);
+	handle_init(&group->handle, log_origins_nonce(&options->peer, rng_next(&group->rng)),
+		2 * options->terms.timing.election_timeout);
 	return group;
 }
 

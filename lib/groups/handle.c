@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "replica/log_origins.h"
 #include "wire/cbor.h"
 
 #include <string.h>
@@ -275,7 +276,7 @@ static struct blob *opening(const struct handle *handle)
 {
 	struct buffer buffer = {0};
 
-	cbor_put_uint(&buffer, handle->nonce);
+	log_origins_encode_nonce(handle->nonce, &buffer);
 	return blob_from_buffer(&buffer);
 }
 

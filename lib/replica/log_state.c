@@ -15,6 +15,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "replica/log_base.h"
+#include "replica/log_origins.h"
 #include "wire/cbor.h"
 
 #include <string.h>
@@ -52,6 +53,7 @@ struct log_state {
 	struct content content;
 	struct hash hash;                     /* of the records */
 	struct id parts_hash;                 /* of the parts; zero: none */
+	struct log_origins origins;           /* not content: it differs between members */
 	struct buffer scratch;
 };
 
@@ -227,6 +229,7 @@ static void drop_records(struct log_state *log, uint64_t position)
 		hash_update(&log->hash, record);
 	}
 	blocks_fini(&old);
+	log_origins_drop(&log->origins, position);
 }
 
 /* The coming base is whole, and takes the place of the old one. */
@@ -379,6 +382,7 @@ static void clear(void *self)
 	struct log_state *log = self;
 
 	content_fini(&log->content);
+	log_origins_fini(&log->origins);
 	hash_init(&log->hash);
 	log->parts_hash = (struct id){{0}};
 }
@@ -426,6 +430,7 @@ static void log_state_free(void *self)
 	if (log == NULL)
 		return;
 	content_fini(&log->content);
+	log_origins_fini(&log->origins);
 	buffer_fini(&log->scratch);
 	memory_free(log->machine);
 	memory_free(log);
@@ -469,6 +474,12 @@ static const struct content *content_of(const struct state *state)
 {
 	ASSERT(state->ops == &log_state_ops);
 	return &((const struct log_state *)state->self)->content;
+}
+
+struct log_origins *log_state_origins(const struct state *state)
+{
+	ASSERT(log_state_is(state));
+	return &((struct log_state *)state->self)->origins;
 }
 
 uint64_t log_state_count(const struct state *state)

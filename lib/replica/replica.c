@@ -7,6 +7,8 @@
 #include "replica/replica.h"
 
 #include "base/check.h"
+#include "replica/log_origins.h"
+#include "replica/log_state.h"
 #include "wire/cbor.h"
 
 void replica_init(struct replica *replica, const struct state *state)
@@ -126,6 +128,8 @@ static void apply_commands(struct replica *replica, const struct log_entry *entr
 	sessions_keep(&replica->sessions, &out->command, entry->head.position, results);
 	out->results = blob_bytes(results);
 	blob_drop(results);   /* the session keeps it, as it always keeps the latest */
+	if (log_state_is(&replica->state))
+		log_origins_note_commands(log_state_origins(&replica->state), entry->head.position + 1, out->command.session);
 }
 
 static void apply_expiry(struct replica *replica, const struct log_entry *entry)
@@ -192,6 +196,8 @@ void replica_apply(struct replica *replica, const struct log_entry *entry, struc
 		break;
 	case ENTRY_SESSION_OPEN:
 		sessions_open(&replica->sessions, entry->head.index);
+		if (log_state_is(&replica->state))
+			log_origins_note_session(log_state_origins(&replica->state), entry->head.index, blob_bytes(entry->payload));
 		break;
 	case ENTRY_SESSION_EXPIRE:
 		apply_expiry(replica, entry);

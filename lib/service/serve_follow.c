@@ -8,10 +8,14 @@
  * beyond what it has acknowledged. If the event that it needs next is gone, it is told to begin with the state
  * (RESET). A plain log is its own state: there, records that are gone from the history are read from the state, and
  * nothing is missed except what a base stands for (log_base.h).
+ *
+ * A follow of a plain log with a filter that is not empty requests origins. Each record is then sent as a change, in the form of
+ * log_origin_encode. Version 0.2 ignores the filter and sends plain records.
  */
 #include "service/groups_internal.h"
 
 #include "base/check.h"
+#include "replica/log_origins.h"
 #include "replica/log_state.h"
 #include "service/client_limits.h"
 #include "wire/cbor.h"
@@ -190,6 +194,17 @@ static bool is_optional(const struct history_event *change)
 	return cbor_peek(&in) == CBOR_UINT && cbor_uint(&in) >= STATE_CHANGE_OPTIONAL;
 }
 
+static void tell_with_origin(struct served *served, uint64_t ticket, const struct history_event *event, struct outbox *out)
+{
+	struct log_origin origin = log_origins_find(log_state_origins(group_state(served->hosted->group)), event->position);
+	struct buffer bytes = {0};
+
+	log_origin_encode(&origin, event->bytes ? blob_bytes(event->bytes) : bytes_of(NULL, 0), &bytes);
+	tell(served, &(struct client_reply){.kind = REPLY_EVENT, .ticket = ticket, .event = EVENT_CHANGE,
+		.position = event->position, .term = event->term, .bytes = buffer_bytes(&bytes)}, out);
+	buffer_fini(&bytes);
+}
+
 static void tell_event(struct served *served, const struct follow *follow, const struct history_event *event, struct outbox *out)
 {
 	bool wanted = follow->what == FOLLOW_LOG ? event->kind == EVENT_RECORD : event->kind == EVENT_CHANGE;
@@ -198,6 +213,10 @@ static void tell_event(struct served *served, const struct follow *follow, const
 		return;
 	if (follow->what == FOLLOW_CHANGES && is_optional(event))
 		return;
+	if (follow->what == FOLLOW_LOG && blob_size(follow->filter) > 0 && log_state_is(group_state(served->hosted->group))) {
+		tell_with_origin(served, follow->ticket, event, out);
+		return;
+	}
 	tell(served, &(struct client_reply){.kind = REPLY_EVENT, .ticket = follow->ticket, .event = (enum client_event)event->kind,
 		.position = event->position, .term = event->term,
 		.bytes = event->bytes ? blob_bytes(event->bytes) : bytes_of(NULL, 0)}, out);

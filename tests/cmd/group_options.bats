@@ -179,3 +179,24 @@ is_gone() { ! kill -0 "$1"; }
 	MOSAIK_BIND=127.0.0.1:2 ready mosaik-bootstrap --config conf -b 127.0.0.1:0 -b 127.0.0.1:0 >address
 	[[ $(<address) == *@127.0.0.1:[0-9][0-9]* ]]
 }
+
+@test "log --proposer names the member and its session, also after a crash" {
+	local a b
+	member a --data a.d
+	mosaik-group propose g one -w 20s
+	mosaik-key gen b.key >/dev/null
+	background mosaik-group -q --lan -i b.key join g --observer <<<two >b.log
+	mosaik-group wait g --committed 2 -W "$(scaled 20)"
+	a=$(mosaik-key pub a.key | cut -c 1-6) b=$(mosaik-key pub b.key | cut -c 1-6)
+	# shellcheck disable=SC2154  # set by member
+	kill -KILL "$pid" "$pid_a"
+	status_of "$pid"
+	status_of "$pid_a"
+	member a --data a.d
+	mosaik-group propose g three -w 20s
+	[ "$(mosaik-group log g --proposer | cut -f 1,3)" = "$(printf '%s\t%s\n' "$a" one "$b" two "$a" three)" ]
+	mosaik-group log g --proposer -j | jq -se --arg a "$a" '.[2].proposer == $a and (map(.session) | unique | length) == 3'
+	[ "$(mosaik-group log g -j -c 1 | jq -c keys)" = '["data","index","term"]' ]
+	head -c 1048576 /dev/zero | tr '\0' x | mosaik-group propose g -
+	[ "$(mosaik-group log g --proposer --from 4 | cut -f 3 | wc -c)" = 1048577 ]
+}

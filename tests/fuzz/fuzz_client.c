@@ -5,6 +5,7 @@
  */
 #include "base/check.h"
 #include "base/memory.h"
+#include "replica/log_origins.h"
 #include "service/bond_wire.h"
 #include "service/client.h"
 #include "wire/limits.h"
@@ -63,6 +64,8 @@ static void drain(struct rig *rig)
 {
 	struct client_fact fact;
 	struct client_status status;
+	struct log_origin origin;
+	struct bytes command;
 	struct handshake said;
 	struct effect effect;
 
@@ -71,6 +74,8 @@ static void drain(struct rig *rig)
 			rig->answered++;
 		if (fact.bytes.size > 0 && client_status_decode(fact.bytes, &status) == OK)
 			client_status_fini(&status);
+		if (fact.bytes.size > 0 && log_origin_decode(fact.bytes, &origin, &command) == OK)
+			ASSERT(command.size < fact.bytes.size);
 		blob_drop(fact.message);
 	}
 	client_credit(rig->client, &rig->out);

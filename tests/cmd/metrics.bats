@@ -30,7 +30,7 @@ fetch() {
 
 daemon() { # OPTION...
 	port=$(free_port)
-	ready mosaik-bootstrap -q -b 127.0.0.1:0 --metrics "$port" "$@" >token
+	MOSAIK_BIND=127.0.0.1:0 ready mosaik-bootstrap -q --metrics "$port" "$@" >token
 }
 
 @test "the daemon answers over HTTP what mosaik-catalog says, and nothing else" {

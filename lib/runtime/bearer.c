@@ -12,6 +12,7 @@
 #include "base/memory.h"
 #include "base/one_line.h"
 #include "keys/key.h"
+#include "tickets/jwt_span.h"
 #include "wire/limits.h"
 
 #define FILE_MAX (2 * ENTRY_TICKET_MAX + 64)   /* UTF-16, a mark, blank lines */
@@ -151,15 +152,27 @@ static void look(struct file *file, msec now, const struct log *log)
 	}
 }
 
+/* A renewal that is not valid yet waits for as long as the presented ticket is valid. */
+static bool is_due(const struct file *file, msec wall)
+{
+	struct bytes token = buffer_bytes(&file->token), presented = buffer_bytes(&file->presented);
+
+	if (bytes_equal(token, presented))
+		return false;
+	return file->is_raw || token.size == 0 || presented.size == 0 || jwt_claimed_at(token, wall) != JWT_EARLY ||
+		jwt_claimed_at(presented, wall) != JWT_FINE;
+}
+
 void bearer_refresh(struct bearer *bearer, struct node *node, msec now, const struct log *log)
 {
+	msec wall = catalog_wall(node_catalog(node), now);
 	bool changed = false;
 
 	for (size_t i = 0; i < bearer->count; i++) {
 		struct file *file = &bearer->file[i];
 
 		look(file, now, log);
-		changed |= !bytes_equal(buffer_bytes(&file->token), buffer_bytes(&file->presented));
+		changed |= is_due(file, wall);
 	}
 	if (!changed)
 		return;
@@ -174,10 +187,12 @@ void bearer_refresh(struct bearer *bearer, struct node *node, msec now, const st
 	for (size_t i = 0; i < bearer->count; i++) {
 		struct file *file = &bearer->file[i];
 
-		buffer_clear(&file->presented);
-		buffer_append(&file->presented, buffer_bytes(&file->token));
-		if (file->token.size > 0) {
-			bool added = (file->is_raw ? node_add_raw_ticket : node_add_ticket)(node, now, buffer_bytes(&file->token));
+		if (is_due(file, wall)) {
+			buffer_clear(&file->presented);
+			buffer_append(&file->presented, buffer_bytes(&file->token));
+		}
+		if (file->presented.size > 0) {
+			bool added = (file->is_raw ? node_add_raw_ticket : node_add_ticket)(node, now, buffer_bytes(&file->presented));
 
 			ASSERT(added);
 		}

@@ -2,6 +2,7 @@
  * jwt.c - see jwt.h. The signature is verified before the claims are read: until then anybody may have written them.
  */
 #include "tickets/jwt.h"
+#include "tickets/jwt_span.h"
 
 #include "base/base64.h"
 #include "base/check.h"
@@ -279,6 +280,19 @@ bool jwt_names(struct bytes token, const struct id *subject)
 	struct jwt_parts parts;
 
 	return split(token, &parts) && read_part(parts.claims, scratch, &claims) && names(&claims, subject);
+}
+
+enum jwt_fault jwt_claimed_at(struct bytes token, msec wall)
+{
+	uint8_t scratch[PART_MAX];
+	struct json_object claims;
+	struct jwt_parts parts;
+	struct jwt_span span;
+
+	if (!split(token, &parts) || !read_part(parts.claims, scratch, &claims) ||
+		!read_times(&(struct jwt_rule){.leeway = 0}, &claims, &span))
+		return JWT_BAD_TIMES;
+	return jwt_span_at(&span, wall);
 }
 
 void jwt_sign(const struct keypair *issuer, struct bytes claims, struct buffer *out)

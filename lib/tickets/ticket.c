@@ -31,6 +31,7 @@ struct ticket_rule {
 	void (*release)(void *self);
 	void *source;              /* the argument of `release` */
 	struct id_table opinions;  /* peer and ticket -> struct opinion * */
+	struct id_table accepted;  /* peer -> struct card_ticket *: its last ticket that was fine */
 	uint64_t verified;
 };
 
@@ -118,6 +119,13 @@ static void forget(struct ticket_rule *rule)
 	id_table_free_all(&rule->opinions);
 }
 
+static void forget_accepted(struct ticket_rule *rule)
+{
+	for (size_t i = 0; i < rule->accepted.count; i++)
+		blob_drop(((struct card_ticket *)rule->accepted.slot[i].value)->data);
+	id_table_free_all(&rule->accepted);
+}
+
 void ticket_rule_free(struct ticket_rule *rule)
 {
 	if (rule == NULL)
@@ -125,6 +133,7 @@ void ticket_rule_free(struct ticket_rule *rule)
 	if (rule->release != NULL)
 		rule->release(rule->source);
 	forget(rule);
+	forget_accepted(rule);
 	if (rule->secret != NULL)
 		memory_wipe(rule->secret, rule->jwt.secret.size);
 	memory_free(rule->name);
@@ -263,29 +272,72 @@ static struct ticket_verdict verdict_of(const struct opinion *opinion, msec wall
 	return verdict;
 }
 
+static struct ticket_verdict judge_one(struct ticket_rule *rule, const struct id *peer, const struct card_ticket *ticket, msec wall)
+{
+	const struct ticket_validator *validator = &rule->validator;
+
+	return validator->judge != NULL ? validator->judge(validator->self, peer, ticket, wall) :
+		verdict_of(opinion_of(rule, peer, ticket), wall);
+}
+
+static void remember_accepted(struct ticket_rule *rule, const struct id *peer, const struct card_ticket *ticket)
+{
+	struct card_ticket *last = id_table_get(&rule->accepted, peer);
+	struct blob *data = blob_keep(ticket->data);
+
+	if (last == NULL) {
+		if (rule->accepted.count == TICKETS_REMEMBERED)
+			forget_accepted(rule);
+		last = memory_new(sizeof *last);
+		id_table_put(&rule->accepted, peer, last);
+	}
+	blob_drop(last->data);
+	*last = (struct card_ticket){ticket->id, data};
+}
+
+/*
+ * While a renewal may still become valid, the ticket that it replaced counts. That ticket is judged again, so it fails once it
+ * has expired or its key has been removed.
+ */
+static struct ticket_verdict bridge_renewal(struct ticket_rule *rule, const struct id *peer, struct ticket_verdict renewal, msec wall)
+{
+	const struct card_ticket *last = id_table_get(&rule->accepted, peer);
+	struct ticket_verdict previous;
+
+	if (last == NULL || (!renewal.is_pending && renewal.until == MSEC_NEVER))
+		return renewal;
+	previous = judge_one(rule, peer, last, wall);
+	previous.until = msec_min(previous.until, renewal.until);
+	return previous.fault == JWT_FINE ? previous : renewal;
+}
+
 static struct ticket_verdict judge(struct ticket_rule *rule, const struct id *peer, const struct card_ticket *ticket, size_t count,
 	msec wall)
 {
-	const struct ticket_validator *validator = &rule->validator;
+	const struct card_ticket *chosen = NULL;
 	struct ticket_verdict best = {.fault = JWT_ABSENT, .until = MSEC_NEVER};
 	msec changes = MSEC_NEVER;
 	bool is_pending = false;
 
 	for (size_t i = 0; i < count; i++) {
-		struct ticket_verdict verdict = validator->judge != NULL ? validator->judge(validator->self, peer, &ticket[i], wall) :
-			verdict_of(opinion_of(rule, peer, &ticket[i]), wall);
+		struct ticket_verdict verdict = judge_one(rule, peer, &ticket[i], wall);
 
 		is_pending |= verdict.is_pending;
 		if (verdict.fault != JWT_FINE)
 			changes = msec_min(changes, verdict.until);
-		if (is_better(&best, &verdict))
+		if (is_better(&best, &verdict)) {
 			best = verdict;
+			chosen = &ticket[i];
+		}
+	}
+	if (chosen != NULL && best.fault == JWT_FINE) {
+		remember_accepted(rule, peer, chosen);
+		return best;
 	}
 	/* An expired ticket came closer than one that is not valid yet, so the time of the latter is kept separately. */
-	if (best.fault != JWT_FINE)
-		best.until = changes;
-	best.is_pending = is_pending && best.fault != JWT_FINE;
-	return best;
+	best.until = changes;
+	best.is_pending = is_pending;
+	return bridge_renewal(rule, peer, best, wall);
 }
 
 struct ticket_verdict ticket_rule_judge(struct ticket_rule *rule, const struct card *card, msec wall)

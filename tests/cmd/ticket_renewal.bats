@@ -69,3 +69,17 @@ load tickets
 	[ "$(map get eth)" = 17 ]
 	run -1 grep ticket-refused a.err
 }
+
+@test "a replica presents its previous ticket until the renewal is valid" {
+	mosaik-key gen a.key >/dev/null
+	PATH=$(dirname "$MOSAIK_BIN")/tests/net:$PATH
+	point=$(hostile_tickets new secret.pem public.pem)
+	sign() { hostile_tickets es256 secret.pem "{\"sub\":\"$(mosaik-key pub "$1.key")\",\"nbf\":$2,\"exp\":4000000000}"; }
+	rule=$point
+	sign a 0 >a.jwt && sign client 0 >client.jwt
+	member a -v
+	first_write
+	sign a 3000000000 >a.new && mv a.new a.jwt
+	eventually grep -q 'read file="a.jwt"' a.err
+	[ "$(map get eth)" = 17 ]
+}

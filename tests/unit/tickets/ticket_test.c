@@ -62,6 +62,61 @@ static void the_ticket_that_is_good_for_longest_counts(void **state)
 	card_fini(&card);
 }
 
+static void an_early_renewal_leaves_the_previous_ticket_in_force(void **state)
+{
+	struct keypair issuer = ticket_office(1);
+	struct jwt_rule other = {.algorithm = JWT_EDDSA, .key = ticket_office(2).public_key};
+	struct jwt_rule both[] = {other, {.algorithm = JWT_EDDSA, .key = issuer.public_key}};
+	struct keypair next = ticket_office(2);
+	struct ticket_rule *rule = rule_of(&issuer);
+	struct card old = fake_card(1, 1, 1), renewed = fake_card(1, 1, 2), none = fake_card(1, 1, 3);
+
+	(void)state;
+	ticket_rule_set_name(rule, "office");
+	ticket_rule_set_keys(rule, both, 2);
+	present(&old, &issuer, 0, 30);
+	present(&renewed, &next, 40, 50);
+	assert_int_equal(ticket_rule_judge(rule, &renewed, 5000).fault, JWT_EARLY);
+	assert_int_equal(ticket_rule_judge(rule, &old, 5000).fault, JWT_FINE);
+	assert_int_equal(ticket_rule_judge(rule, &renewed, 5000).fault, JWT_FINE);
+	assert_int_equal(ticket_rule_judge(rule, &renewed, 5000).until, 30000);
+	assert_int_equal(ticket_rule_judge(rule, &renewed, 30000).fault, JWT_EARLY);
+	assert_int_equal(ticket_rule_judge(rule, &none, 5000).fault, JWT_ABSENT);
+	ticket_rule_set_keys(rule, &other, 1);
+	assert_int_equal(ticket_rule_judge(rule, &renewed, 5000).fault, JWT_EARLY);
+	ticket_rule_free(rule);
+	card_fini(&old);
+	card_fini(&renewed);
+	card_fini(&none);
+}
+
+/* Accepts the ticket "old" for 30 s, and fails on any other, with a retry after 1 s. */
+static struct ticket_verdict fail_on_new(void *self, const struct id *peer, const struct card_ticket *ticket, msec wall)
+{
+	(void)self, (void)peer;
+	if (!bytes_equal(blob_bytes(ticket->data), bytes_of_text("old")))
+		return (struct ticket_verdict){.fault = JWT_UNVALIDATED, .until = wall + 1000};
+	return wall < 30000 ? (struct ticket_verdict){.fault = JWT_FINE, .until = 30000}
+			    : (struct ticket_verdict){.fault = JWT_EXPIRED, .until = MSEC_NEVER};
+}
+
+static void a_failing_validator_leaves_the_previous_ticket_in_force(void **state)
+{
+	struct ticket_rule *rule = ticket_rule_new_validator(&(struct ticket_validator){fail_on_new, NULL}, "v");
+	struct card card = fake_card(1, 1, 1);
+
+	(void)state;
+	assert_true(ticket_add(&card, bytes_of_text("old")));
+	assert_int_equal(ticket_rule_judge(rule, &card, 0).fault, JWT_FINE);
+	ticket_remove(&card, bytes_of_text("old"));
+	assert_true(ticket_add(&card, bytes_of_text("new")));
+	assert_int_equal(ticket_rule_judge(rule, &card, 5000).fault, JWT_FINE);
+	assert_int_equal(ticket_rule_judge(rule, &card, 5000).until, 6000);
+	assert_int_equal(ticket_rule_judge(rule, &card, 30000).fault, JWT_UNVALIDATED);
+	ticket_rule_free(rule);
+	card_fini(&card);
+}
+
 /* The issuer's ticket for one peer does not let in another who copies it from the catalog. */
 static void a_ticket_is_nobody_elses(void **state)
 {
@@ -169,6 +224,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(an_id_is_of_its_class_and_data),
 		cmocka_unit_test(the_ticket_that_is_good_for_longest_counts),
+		cmocka_unit_test(an_early_renewal_leaves_the_previous_ticket_in_force),
+		cmocka_unit_test(a_failing_validator_leaves_the_previous_ticket_in_force),
 		cmocka_unit_test(a_ticket_is_nobody_elses),
 		cmocka_unit_test(a_ticket_of_another_class_is_none),
 		cmocka_unit_test(a_signature_is_verified_once),

@@ -65,6 +65,7 @@ struct participant {
 	msec measure_at;                 /* when the disk is measured next */
 	uint64_t snapshots;              /* how often the whole content was fetched, the last time at snapshot_version */
 	uint64_t snapshot_version;
+	size_t refused_peers, obstacles; /* as last reported: see group_admission.h */
 	bool is_ticket_refused;          /* as last reported, */
 	enum jwt_fault ticket_fault;     /* and why */
 	bool told_others;

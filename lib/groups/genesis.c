@@ -34,6 +34,7 @@ void genesis_fini(struct genesis *genesis)
 	struct genesis_output output;
 
 	id_table_free_all(&genesis->candidates);
+	id_set_fini(&genesis->unadmitted);
 	while (genesis_next(genesis, &output))
 		blob_drop(output.payload);
 	queue_fini(&genesis->outputs);
@@ -395,6 +396,25 @@ static msec settled_at(const struct genesis *genesis)
 	return at > genesis->not_before ? at : genesis->not_before;
 }
 
+/* Peers that we refuse, or that may be refusing us, could have a history. The expected members must outnumber them. */
+static bool is_outnumbered(const struct genesis *genesis, uint8_t expect)
+{
+	return genesis->is_protected && genesis->missing + genesis->unadmitted.count >= expect;
+}
+
+size_t genesis_obstacles(const struct genesis *genesis, msec now)
+{
+	struct ranked ranked[GENESIS_PARTICIPANTS_MAX];
+	uint8_t expect;
+
+	if (genesis->state != GENESIS_WAITING || !is_eligible(&genesis->options.self))
+		return 0;
+	(void)rank(genesis, ranked, &expect);
+	if (!is_outnumbered(genesis, expect) || now < settled_at(genesis))
+		return 0;
+	return genesis->missing + genesis->unadmitted.count;
+}
+
 /* When we propose unless something changes. Every rank below the best waits one delay longer. */
 static msec propose_at(const struct genesis *genesis, struct ranked *ranked, size_t *count)
 {
@@ -404,6 +424,8 @@ static msec propose_at(const struct genesis *genesis, struct ranked *ranked, siz
 	*count = rank(genesis, ranked, &expect);
 	place = own_rank(genesis, ranked, *count);
 	if (place == *count || *count < expect || genesis->is_barred)
+		return MSEC_NEVER;
+	if (is_outnumbered(genesis, expect))
 		return MSEC_NEVER;
 	return settled_at(genesis) + (msec)place * genesis->options.delay;
 }

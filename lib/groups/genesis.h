@@ -31,6 +31,7 @@
 #include "base/rng.h"
 #include "base/table.h"
 #include "base/time.h"
+#include "discovery/id_set.h"
 #include "groups/group_wire.h"
 
 #define GENESIS_PARTICIPANTS_MAX 255
@@ -67,6 +68,8 @@ struct genesis {
 	msec changed_at;
 	msec not_before;                 /* after a failure */
 	size_t missing;                  /* peers that should be there and are not bonded */
+	bool is_protected;               /* the group requires tickets: see group_admission.h */
+	struct id_set unadmitted;        /* peers that list the group, and whose tickets we refuse */
 	bool is_barred;                  /* we propose nothing */
 	struct id_table candidates;      /* bonded, without a lineage: struct candidate * */
 	enum { GENESIS_WAITING, GENESIS_PROPOSING, GENESIS_BOUND, GENESIS_OVER } state;
@@ -95,6 +98,8 @@ void genesis_peer_gone(struct genesis *genesis, msec now, const struct id *peer)
 void genesis_missing(struct genesis *genesis, msec now, size_t missing);
 /* When the bar is lifted, the wait for other members starts again. */
 void genesis_set_barred(struct genesis *genesis, msec now, bool is_barred);
+/* The number of peers that prevent a bootstrap, or 0. Peers that may only be slow to connect do not count at first. */
+size_t genesis_obstacles(const struct genesis *genesis, msec now);
 void genesis_receive(struct genesis *genesis, msec now, const struct id *peer, const struct group_message *message);
 /* An operator says that this participant will never speak again. */
 void genesis_declare_dead(struct genesis *genesis, msec now, const struct id *peer);

@@ -4,6 +4,7 @@
  * raft hears only of peers that are up and in our lineage. If a peer is bonded with another incarnation than the log
  * names, that proves that the one in the log has ended.
  */
+#include "groups/group_admission.h"
 #include "groups/group_internal.h"
 
 #include "base/check.h"
@@ -142,6 +143,26 @@ void group_peer_expected(struct group *group, msec now, const struct id *id, boo
 void group_set_barred(struct group *group, msec now, bool is_barred)
 {
 	genesis_set_barred(&group->genesis, now, is_barred);
+}
+
+void group_set_protected(struct group *group)
+{
+	group->genesis.is_protected = true;
+}
+
+bool group_set_refused(struct group *group, const struct id *peer, bool is_refused)
+{
+	return is_refused ? id_set_add(&group->genesis.unadmitted, peer) : id_set_remove(&group->genesis.unadmitted, peer);
+}
+
+const struct id_set *group_refused(const struct group *group)
+{
+	return &group->genesis.unadmitted;
+}
+
+size_t group_bootstrap_obstacles(const struct group *group, msec now)
+{
+	return genesis_obstacles(&group->genesis, now);
 }
 
 static void tell_genesis(struct group *group, const struct group_peer *peer)

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "node/node_internal.h"
+#include "service/admit.h"
 
 /* ---- whose link ---- */
 
@@ -28,14 +29,30 @@ void node_tell_groups(struct node *node, msec now, const struct card *card, bool
 	if (id_equal(&card->peer, &node->options.identity->public_key))
 		return;
 	for (size_t n = 0; (group = groups_at(node->groups, n)) != NULL; n++) {
-		/* A peer that is refused must neither delay a bootstrap nor lower the group's capabilities. */
-		if (departed || !groups_peer_presents(node->groups, now, group, card) || !id_set_has(&card->groups, group)) {
+		bool is_listed = !departed && id_set_has(&card->groups, group);
+
+		/* A refused peer must not lower the group's capabilities. Without any ticket, it delays no bootstrap either. */
+		if (departed || !groups_peer_presents(node->groups, now, group, card) || !is_listed) {
+			admit_set_refused(node->groups, now, group, &card->peer, is_listed && card->ticket_count > 0);
 			groups_peer_gone(node->groups, now, group, &card->peer);
 			continue;
 		}
 		groups_peer_found(node->groups, now, group, &card->peer, card->skills);
 		groups_peer_named(node->groups, group, &card->peer, card_name(card, group));
 		groups_peer_host(node->groups, group, &card->peer, card->host);
+		admit_set_refused(node->groups, now, group, &card->peer, false);
+	}
+}
+
+static void forget_refused(struct node *node, msec now, const struct id *group)
+{
+	const struct id_set *refused = admit_refused(node->groups, group);
+
+	for (size_t i = refused->count; i-- > 0;) {
+		struct id peer = refused->id[i];
+
+		if (!catalog_find(&node->catalog, &peer))
+			admit_set_refused(node->groups, now, group, &peer, false);
 	}
 }
 
@@ -57,6 +74,8 @@ void node_introduce_groups(struct node *node, msec now)
 			else
 				groups_peer_gone(node->groups, now, group, &peer);
 		}
+	for (size_t n = 0; (group = groups_at(node->groups, n)) != NULL; n++)
+		forget_refused(node, now, group);
 	while ((known = catalog_next(&node->catalog, &at)) != NULL)
 		node_tell_groups(node, now, &known->entry->card, false);
 }

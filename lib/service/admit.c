@@ -7,10 +7,12 @@
  * A member whose own tickets fail has no bonds, serves no clients and does not bootstrap. Raft sees a refusal only as a
  * partition: tickets play no part in quorums or in applying the log, so clocks that differ cannot break linearizability.
  */
-#include "service/groups_internal.h"
+#include "service/admit.h"
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "groups/group_admission.h"
+#include "service/groups_internal.h"
 #include "service/ticket_wire.h"
 
 static enum admission_state review(struct hosted *hosted, msec now, struct admission *admission, const struct id *peer)
@@ -104,6 +106,21 @@ bool groups_peer_presents(struct groups *groups, msec now, const struct id *grou
 	if (is_final(admission))
 		forget_member(hosted, card->peer);
 	return !is_refused;
+}
+
+void admit_set_refused(struct groups *groups, msec now, const struct id *group, const struct id *peer, bool is_refused)
+{
+	struct hosted *hosted = id_table_get(&groups->hosted, group);
+
+	if (group_set_refused(hosted->group, peer, is_refused))
+		groups_timer_set(groups, &hosted->timer, now);
+}
+
+const struct id_set *admit_refused(const struct groups *groups, const struct id *group)
+{
+	const struct hosted *hosted = id_table_get(&groups->hosted, group);
+
+	return group_refused(hosted->group);
 }
 
 static void review_own(struct hosted *hosted, msec now)
@@ -277,6 +294,7 @@ void groups_require_tickets(struct groups *groups, msec now, const struct id *gr
 
 	ASSERT(hosted && !hosted->policy && policy->count > 0);
 	hosted->policy = policy;
+	group_set_protected(hosted->group);
 	group_set_barred(hosted->group, now, true);
 	review_own(hosted, now);
 }

@@ -470,6 +470,38 @@ static void a_member_without_a_ticket_neither_bootstraps_nor_delays_a_bootstrap(
 	run_free(run);
 }
 
+/* The first member knows only the old key. The second has a ticket of the new key, and knows that key or both. */
+static void a_refusal_in_either_direction_prevents_a_second_history(void **state)
+{
+	const struct jwt_rule keys[] = {{.algorithm = JWT_EDDSA, .key = ticket_office(2).public_key},
+		{.algorithm = JWT_EDDSA, .key = ticket_office(1).public_key}};
+
+	(void)state;
+	for (size_t known = 1; known <= 2; known++) {
+		struct run *run = run_new(1, ON_DISK);
+
+		for (size_t at = 0; at < 2; at++)
+			ticket_rule_set_name(run->place[at].policy.rule[0], "office");
+		ticket_rule_set_keys(run->place[1].policy.rule[0], keys, known);
+		start_node(run, 0, HOUR);
+		join(run, 0, 1, false);
+		wait_for(run, 10000);
+		run->issuer = ticket_office(2);
+		start_node(run, 1, HOUR);
+		join(run, 1, 1, false);
+		wait_for(run, 120000);
+		assert_false(status_at(run, 1).online);
+		for (size_t at = 0; at < 2; at++) {
+			ticket_rule_set_keys(run->place[at].policy.rule[0], keys, 2);
+			node_rules_changed(node_at(run, at), run->sim->now);
+			sim_turn(run->sim, &run->sim->node[at]);
+		}
+		wait_for(run, 10000);
+		assert_true(status_at(run, 1).online && !run->place[1].has_bootstrapped);
+		run_free(run);
+	}
+}
+
 static void a_false_member_receives_neither_requests_nor_entries(void **state)
 {
 	static const char secret[] = "a secret";
@@ -534,6 +566,7 @@ int main(int argc, char **argv)
 		cmocka_unit_test(renewals_cause_no_election_and_close_no_link),
 		cmocka_unit_test(an_expired_voter_is_silent_within_a_second_but_not_dead),
 		cmocka_unit_test(a_member_without_a_ticket_neither_bootstraps_nor_delays_a_bootstrap),
+		cmocka_unit_test(a_refusal_in_either_direction_prevents_a_second_history),
 		cmocka_unit_test(a_false_member_receives_neither_requests_nor_entries),
 		cmocka_unit_test(a_client_waits_for_a_pending_verdict),
 		cmocka_unit_test(a_refusal_does_not_count_as_the_end_of_a_process),

@@ -1,0 +1,12 @@
+/*
+ * admit.h - records which of the peers that list a protected group are refused. See groups/group_admission.h.
+ */
+#ifndef SERVICE_ADMIT_H
+#define SERVICE_ADMIT_H
+
+#include "service/groups.h"
+
+void admit_set_refused(struct groups *groups, msec now, const struct id *group, const struct id *peer, bool is_refused);
+const struct id_set *admit_refused(const struct groups *groups, const struct id *group); /* borrowed until the next change */
+
+#endif

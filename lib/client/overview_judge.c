@@ -222,6 +222,30 @@ static void limit_hearsay(struct overview_store *store)
 	health->survives = (uint8_t)u64_min(health->survives, confirmed > quorum ? confirmed - quorum : 0);
 }
 
+static size_t replicas_in(const struct overview_store *store, const struct id *lineage)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < store->replicas.count; i++) {
+		const struct group_status *status = status_of(store, &store->replicas.slot[i].key);
+
+		count += status && id_equal(&status->lineage, lineage);
+	}
+	return count;
+}
+
+/* Terms of different histories cannot be compared, so of two that have a leader, the one with more replicas is shown. */
+static bool is_better_source(const struct overview_store *store, const struct group_status *status)
+{
+	if (status->online && store->status.online && !id_equal(&status->lineage, &store->status.lineage)) {
+		size_t its = replicas_in(store, &status->lineage), ours = replicas_in(store, &store->status.lineage);
+
+		if (its != ours)
+			return its > ours;
+	}
+	return health_is_fresher(status, &store->status);
+}
+
 static void summarise(struct overview_store *store)
 {
 	uint64_t lowest = UINT64_MAX, highest = 0;
@@ -232,7 +256,7 @@ static void summarise(struct overview_store *store)
 		const struct overview_replica *replica = store->replicas.slot[i].value;
 		struct group_status status = corrected_status(store, replica);
 
-		if (replica->has_report && (!store->source || health_is_fresher(&status, &store->status))) {
+		if (replica->has_report && (!store->source || is_better_source(store, &status))) {
 			store->source = replica;
 			store->status = status;
 		}
@@ -247,7 +271,8 @@ static void summarise(struct overview_store *store)
 		if (report->disk_used != UINT64_MAX &&
 			(store->disk_bytes == OVERVIEW_UNKNOWN || report->disk_used > store->disk_bytes))
 			store->disk_bytes = report->disk_used;
-		if (report->status.position > 0 && !id_equal(&report->status.lineage, &store->status.lineage)) {
+		if ((report->status.position > 0 || report->status.online) &&
+			!id_equal(&report->status.lineage, &store->status.lineage)) {
 			store->is_split = true;
 			continue;
 		}

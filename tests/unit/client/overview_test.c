@@ -261,6 +261,25 @@ static void two_histories_changing_voters_and_cut_reports_degrade(void **state)
 	overview_fini(&network.overview);
 }
 
+static void a_second_history_without_writes_is_a_split_and_the_larger_one_is_shown(void **state)
+{
+	(void)state;
+	for (unsigned n = 1; n < HOSTS; n++) {
+		struct network network = healthy();
+		struct group_status *lone = &network.host[n].report.status;
+
+		lone->lineage = fake_id("another history");
+		lone->role = RAFT_IS_LEADER;
+		lone->leader = peer(n);
+		lone->term = 2;
+		lone->position = 0;
+		lone->voters = lone->voters_up = 1;
+		judge(&network, OVERVIEW_DEGRADED, "split split ");
+		assert_int_equal(conf_of(&network)->status.voters, 3);
+		overview_fini(&network.overview);
+	}
+}
+
 static void a_named_store_must_exist(void **state)
 {
 	char present[][ID_TEXT_SIZE] = {"conf", "map conf", ""}, absent[][16] = {"con", "set conf", "map", "\033[2J"};
@@ -415,6 +434,7 @@ int main(void)
 		cmocka_unit_test(a_follower_whose_leader_does_not_answer_cannot_claim_to_survive_a_crash),
 		cmocka_unit_test(a_full_disk_is_one_problem_and_hides_no_other_fault),
 		cmocka_unit_test(two_histories_changing_voters_and_cut_reports_degrade),
+		cmocka_unit_test(a_second_history_without_writes_is_a_split_and_the_larger_one_is_shown),
 		cmocka_unit_test(a_named_store_must_exist),
 		cmocka_unit_test(a_running_node_that_cannot_open_a_store_is_not_to_be_removed),
 		cmocka_unit_test(an_expired_ticket_is_blamed_on_neither_the_host_nor_the_network),

@@ -110,17 +110,18 @@ enum error leader_link_status(struct leader_search *search, struct leader_link *
 {
 	struct id_table tried = {0};
 	enum error error = ERROR_NOT_LEADER;
-	bool is_refused = false, is_other = false;
+	bool is_refused = false, is_other = false, has_rules = search->client->common.rules.count > 0;
 	struct id peer;
 
 	while (error == ERROR_NOT_LEADER && search->client->over == 0 && pick(search, link, &tried, &peer)) {
 		id_table_put(&tried, &peer, link);
-		search->refusal.is_of_client = false;
+		search->refusal = (struct client_refusal){.is_of_client = false};
 		error = ask_status(search, link, peer);
 		is_other |= error == ERROR_NOT_LEADER && !id_table_get(&search->silent, &peer);
-		if (search->refusal.is_of_client)
+		if (search->refusal.is_of_client || (has_rules && !is_refused && search->refusal.words[0] != '\0')) {
 			link->refusal = search->refusal;
-		is_refused |= search->refusal.is_of_client;
+			is_refused = true;
+		}
 		if (error == ERROR_BOND_NOT_ALLOWED)
 			error = ERROR_NOT_LEADER;
 	}

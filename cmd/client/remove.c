@@ -302,8 +302,8 @@ static int report_group(const struct remove_run *run, const struct remove_target
 		report("wrong-key", NULL, "%s was skipped: give its key with -k FILE", group->title);
 		return EXIT_REFUSED;
 	case STORE_REFUSED:
-		report("ticket-refused", NULL, "%s was skipped: %s; use -i FILE and --ticket FILE", group->title,
-			group->link.refusal.words);
+		report("ticket-refused", NULL, "%s was skipped: %s%s", group->title, group->link.refusal.words,
+			group->link.refusal.is_of_client ? "; use -i FILE and --ticket FILE" : "");
 		return EXIT_REFUSED;
 	case STORE_DOWN:
 		report("no-leader", NULL,

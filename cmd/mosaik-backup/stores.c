@@ -12,6 +12,7 @@
 #include "cmd/client/survey.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/group_key.h"
+#include "cmd/options/rules.h"
 #include "cmd/values/values.h"
 
 #define SEARCH_INTERVAL 100   /* msec */
@@ -79,11 +80,74 @@ static bool is_complete(const struct listed_stores *stores, const struct texts *
 	return stores->count > 0;
 }
 
+/* The cards of the nodes that present tickets. They are judged after the search, whose end would abort a validator. */
+struct holders {
+	struct card *card;
+	size_t count, capacity;
+	msec wall;
+};
+
+static void copy_holders(const struct catalog *catalog, msec now, struct holders *out)
+{
+	const struct catalog_peer *peer;
+
+	out->wall = catalog_wall(catalog, now);
+	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;) {
+		if (peer->entry->card.ticket_count == 0)
+			continue;
+		out->card = memory_grow(out->card, &out->capacity, out->count + 1, sizeof *out->card);
+		card_copy(&out->card[out->count++], &peer->entry->card);
+	}
+}
+
+static bool may_meet_rules(const struct holders *holders, const struct ticket_policy *policy, const struct id *group)
+{
+	bool may = false;
+
+	for (size_t i = 0; i < holders->count && !may; i++) {
+		const struct card *card = &holders->card[i];
+		struct admission admission = {0};
+
+		if (!id_set_has(&card->groups, group))
+			continue;
+		ticket_set_assign(&admission.tickets, card->ticket, card->ticket_count);
+		may = admission_review(&admission, policy, &card->peer, holders->wall) != ADMISSION_REFUSED;
+		admission_fini(&admission);
+	}
+	return may;
+}
+
+static bool is_outranked(const struct listed_stores *stores, const struct backup_target *store, const struct holders *holders,
+	const struct ticket_policy *policy)
+{
+	for (size_t i = 0; i < stores->count; i++) {
+		const struct backup_target *other = &stores->store[i];
+
+		if (other != store && other->shape.kind == store->shape.kind && strcmp(other->name, store->name) == 0 &&
+			may_meet_rules(holders, policy, &other->id))
+			return !may_meet_rules(holders, policy, &store->id);
+	}
+	return false;
+}
+
+/* Among stores of one kind and name, keeps those with a replica that meets the rules, if there are any. Frees the holders. */
+static void select_by_rules(struct listed_stores *stores, struct holders *holders, const struct ticket_policy *policy)
+{
+	for (size_t i = stores->count; i-- > 0;)
+		if (is_outranked(stores, &stores->store[i], holders, policy))
+			memmove(&stores->store[i], &stores->store[i + 1], (--stores->count - i) * sizeof *stores->store);
+	for (size_t i = 0; i < holders->count; i++)
+		card_fini(&holders->card[i]);
+	memory_free(holders->card);
+}
+
 struct listed_stores stores_find(const struct backup_settings *settings, const struct texts *names)
 {
 	struct catalog_client client = {.common = settings->common};
 	msec wait = settings->common.has_wait ? settings->common.wait : 0;
+	const struct ticket_policy *policy = names->count > 0 ? rule_policy(&settings->common) : NULL;
 	struct listed_stores stores = {0};
+	struct holders holders = {0};
 	int status;
 
 	catalog_client_open(&client);
@@ -99,10 +163,13 @@ struct listed_stores stores_find(const struct backup_settings *settings, const s
 			break;
 		catalog_client_fetch_at(&client, now + SEARCH_INTERVAL);
 	}
+	if (policy && stores.count > 1)
+		copy_holders(catalog_client_catalog(&client), catalog_client_now(&client), &holders);
 	status = catalog_client_close_or_fail(&client, EXIT_YES);
 	if (status != EXIT_YES)
 		fail(status, status == EXIT_DEADLINE ? "deadline" : "no-answer", NULL,
 			"the search for the stores of network '%s' did not finish", settings->common.network_text);
+	select_by_rules(&stores, &holders, policy);
 	return stores;
 }
 

@@ -255,7 +255,9 @@ static void end_takeover(struct served_store *store)
 
 static void warn_of_new_options(const struct served_store *store)
 {
-	warn("%s '%s' keeps its current options: the new ones apply after a restart", store->line.kind, store->line.name);
+	warn("%s '%s' keeps its current options: the new ones apply after a restart, but a change of -T, --capacity, --lan, "
+	     "--sm-id, -k or --require-ticket needs a migration; see 'Change the options of a store' in mosaik-operations(7)",
+		store->line.kind, store->line.name);
 }
 
 static void opened(void *self, int status)

@@ -18,8 +18,8 @@ static const struct option_row rows[] = {
 static const struct subcommand subcommands[] = {{"drain", "[--force]", "make this host's daemon leave every store"},
 	{"resume", "", "undo a drain"}, {"remove", "PEER", "remove a dead host from every store"}, {.name = NULL}};
 
-static const struct scope scopes[] = {{"data", "drain resume"}, {"force", "drain"}, {"key ticket raw-ticket", "remove"},
-	{.options = NULL}};
+static const struct scope scopes[] = {{"data", "drain resume"}, {"force", "drain"},
+	{"key ticket raw-ticket require-ticket", "remove"}, {.options = NULL}};
 
 static const char *const examples[] = {"mosaik-node drain", "mosaik-node remove web3", NULL};
 
@@ -29,5 +29,6 @@ const struct command command = {.name = "mosaik-node",
 	.options = rows,
 	.subcommands = subcommands,
 	.scopes = scopes,
-	.common = "network network-file peer identity ticket raw-ticket bind no-local discover timeout wait quiet verbose",
+	.common = "network network-file peer identity ticket raw-ticket require-ticket bind no-local discover timeout wait "
+		  "quiet verbose",
 	.network_optional = true};

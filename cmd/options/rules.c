@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/memory.h"
 #include "cmd/options/exit.h"
@@ -17,6 +18,7 @@
 
 #define SECRET_PREFIX "hs256:"
 #define KEYS_PREFIX "keys:"
+#define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 #define UNSEEN_MAX 16   /* bytes of a secret's file that are dropped, besides half of it in UTF-16: see key_load_secret */
 #define POINT_DIGITS (2 + 2 * P256_POINT_SIZE)   /* SEC 1, uncompressed: 04 x y */
 
@@ -56,6 +58,38 @@ struct ticket_text {
 	char *key, *issuer, *audience, *leeway, *name;
 };
 
+static _Noreturn void refuse_part(const char *part)
+{
+	usage_error("--require-ticket: unknown part '%s'; the parts are ,iss= ,aud= ,leeway= and ,id=", part);
+}
+
+/* A path, an issuer or an audience may contain commas, as in CN=a,O=b. Text that resembles one of our parts is a mistake. */
+static void check_value(const char *value)
+{
+	static const char *const starts[] = {"is", "au", "le", "id"};
+
+	for (const char *at = value ? strpbrk(value, ",; ") : NULL; at; at = strpbrk(at + 1, ",; ")) {
+		const char *word = at + 1 + strspn(at + 1, " "), *end = word + strspn(word, LETTERS);
+		char sign = end[strspn(end, " ")];
+
+		for (size_t i = 0; (sign == '=' || sign == ':') && i < sizeof starts / sizeof *starts; i++)
+			if (strncasecmp(word, starts[i], strlen(starts[i])) == 0)
+				refuse_part(at);
+		if (sign == '=' && *at != ' ')
+			warn("--require-ticket: '%s' is not a known part, so it belongs to the value '%s'", at, value);
+	}
+}
+
+static void check_name(const char *name)
+{
+	const char *rest = name + strspn(name, LETTERS "0123456789._-");
+
+	if (*rest == ',' || *rest == ';')
+		refuse_part(rest);
+	if (*rest != '\0')
+		usage_error("--require-ticket: id '%s' may contain only ASCII letters, digits, '.', '_' and '-'", name);
+}
+
 static void split_ticket(char *text, struct ticket_text *out)
 {
 	const struct {
@@ -78,6 +112,11 @@ static void split_ticket(char *text, struct ticket_text *out)
 			break;
 		}
 	}
+	check_value(out->key);
+	check_value(out->issuer);
+	check_value(out->audience);
+	if (out->name)
+		check_name(out->name);
 }
 
 static bool is_hex(const char *text)

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <signal.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/memory.h"
@@ -17,6 +18,7 @@
 #include "cmd/session/sd_notify.h"
 #include "runtime/bearer.h"
 #include "keys/key.h"
+#include "tickets/jwt_span.h"
 
 #define LEAVE_WITHIN_MAX 8000   /* msec */
 
@@ -67,7 +69,18 @@ static struct bearer *read_tickets(const struct common *common)
 
 void session_check_tickets(const struct common *common)
 {
-	bearer_close(read_tickets(common));
+	struct bearer *bearer = read_tickets(common);
+	struct keypair identity;
+
+	for (size_t i = 0; i < common->tickets.count; i++)
+		if (jwt_claimed_at(bearer_ticket(bearer, i), (msec)time(NULL) * 1000) == JWT_EXPIRED)
+			warn("the ticket in '%s' has expired", common->tickets.text[i]);
+	if (bearer && common->identity_path) {
+		key_file_load(common->identity_path, &identity);
+		warn_of_others_tickets(bearer, common, &identity.public_key);
+		memory_wipe(&identity, sizeof identity);
+	}
+	bearer_close(bearer);
 }
 
 static struct bearer *open_bearer(const struct session *session)

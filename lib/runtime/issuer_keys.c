@@ -3,6 +3,8 @@
  */
 #include "runtime/issuer_keys.h"
 
+#include <stdio.h>
+
 #include "base/memory.h"
 #include "keys/key.h"
 #include "keys/key_list.h"
@@ -92,7 +94,17 @@ static bool handle(const struct issuer_file *file, msec now, struct bytes text, 
 	return true;
 }
 
-static bool refresh(struct issuer_file *file, msec now, const struct log *log)
+static void set_fault(struct node *node, const struct issuer_file *file, bool is_usable)
+{
+	char about[ENTRY_NAME_MAX], text[2 * ENTRY_NAME_MAX];
+
+	snprintf(about, sizeof about, "keys %s", file->path);
+	snprintf(text, sizeof text, "key list '%.200s' is invalid or unreadable, so the previous keys stay in force",
+		file->path);
+	node_set_trouble(node, about, is_usable ? NULL : text);
+}
+
+static bool refresh(struct issuer_file *file, struct node *node, msec now, const struct log *log)
 {
 	struct buffer text = {0};
 	struct id hash = {{0}};
@@ -103,17 +115,18 @@ static bool refresh(struct issuer_file *file, msec now, const struct log *log)
 	if (id_equal(&hash, &file->seen) && !id_equal(&hash, &file->handled)) {
 		file->handled = hash;
 		has_changed = handle(file, now, buffer_bytes(&text), log);
+		set_fault(node, file, has_changed);
 	}
 	file->seen = hash;
 	buffer_fini(&text);
 	return has_changed;
 }
 
-bool issuer_keys_refresh(msec now, const struct log *log)
+bool issuer_keys_refresh(struct node *node, msec now, const struct log *log)
 {
 	bool has_changed = false;
 
 	for (struct issuer_file *file = files; file; file = file->next)
-		has_changed |= refresh(file, now, log);
+		has_changed |= refresh(file, node, now, log);
 	return has_changed;
 }

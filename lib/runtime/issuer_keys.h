@@ -9,6 +9,7 @@
 #define RUNTIME_ISSUER_KEYS_H
 
 #include "base/log.h"
+#include "node/node.h"
 #include "tickets/ticket.h"
 
 /*
@@ -18,7 +19,10 @@
 MUST_CHECK enum error issuer_keys_open(struct ticket_rule *rule, const char *path, size_t *line);
 bool issuer_keys_any(void);
 
-/* Reads every file. Returns whether a rule has other keys now; the caller then calls node_rules_changed. */
-bool issuer_keys_refresh(msec now, const struct log *log);
+/*
+ * Reads every file; one that cannot be used is a fault of the node. Returns whether a rule has other keys now; the caller then
+ * calls node_rules_changed.
+ */
+bool issuer_keys_refresh(struct node *node, msec now, const struct log *log);
 
 #endif

@@ -273,7 +273,7 @@ static void refresh_tickets(struct runtime *runtime, msec now)
 	runtime->tickets_due = now + HOUSEKEEPING;
 	if (runtime->options.bearer)
 		bearer_refresh(runtime->options.bearer, runtime->node, now, &runtime->log);
-	if (issuer_keys_refresh(now, &runtime->log))
+	if (issuer_keys_refresh(runtime->node, now, &runtime->log))
 		node_rules_changed(runtime->node, now);
 }
 

@@ -23,6 +23,7 @@ load tickets
 	[[ $stderr != *wrong-key* ]]
 	[ ! -e all.mosaik ]
 	refused "is missing" mosaik-node remove gone
+	refused "the member's ticket" mosaik-node remove gone "${client[@]}" --require-ticket "$other"
 	mosaik-backup save all.mosaik "${client[@]}" --require-ticket "$rule"
 	map put eth 18
 	refused "is missing" mosaik-backup restore all.mosaik prices
@@ -135,4 +136,54 @@ load tickets
 	map put eth 18 -w "$(scaled 20)" -W "$(scaled 20)"
 	[ "$(field voters)" = 1 ]
 	refused "is missing" mosaik-map get prices eth
+}
+
+@test "a mistyped part of a rule is refused by name, and other commas stay in the value" {
+	echo "$issuer" >issuers
+	for part in ,audience=prices ,Aud=prices ,aud:prices ', aud=prices' ';aud=prices' ,leway=30s ,issuer=me; do
+		for start in keys:issuers,id=office "$issuer" "$issuer,iss=me"; do
+			run -64 mosaik-map get prices eth --require-ticket "$start$part"
+			[[ $output == *"unknown part '$part'"* ]]
+		done
+	done
+	run -64 mosaik-map get prices eth --require-ticket keys:issuers,id=office,prices
+	run -64 mosaik-map get prices eth --require-ticket 'keys:issuers,id=the office'
+	run -0 mosaik-bootstrap --check --serve "map prices --require-ticket $issuer,iss=CN=a,O=b"
+	[[ $output == *"belongs to the value 'CN=a,O=b'"* ]]
+}
+
+@test "a rule selects the store of a backup among those of one name" {
+	background mosaik-map serve prices --lan -q
+	mosaik-map put prices eth 0 -w "$(scaled 20)"
+	member a
+	first_write
+	mosaik-backup save prices.mosaik prices "${client[@]}" --require-ticket "$rule"
+	map put eth 18
+	run -0 mosaik-backup restore prices.mosaik prices "${client[@]}" --require-ticket "$rule"
+	[[ $output != *error* ]]
+	[ "$(map get eth)" = 17 ]
+}
+
+@test "a new replica that lists only a new key reports the refusal, and joins instead of bootstrapping" {
+	echo "$issuer" >old && echo "$other" >new
+	rule=keys:old,id=office,aud=prices
+	member a
+	first_write
+	issue b other
+	rule=keys:new,id=office,aud=prices member b
+	eventually grep -q "is not bootstrapped" b.err
+	eventually status_says "refuses the ticket of node $(mosaik-key pub b.key | cut -c1-10)"
+	echo nonsense >new
+	eventually status_says "key list 'new' is invalid"
+	printf '%s\n' "$issuer" "$other" | tee old >new
+	eventually mosaik-status
+	[ "$(map get eth)" = 17 ]
+}
+
+@test "--check warns of a ticket that has expired or is for another peer" {
+	issue a issuer --expires 1s
+	run -0 mosaik-bootstrap --check -i a.key --ticket client.jwt
+	[[ $output == *"is for another peer id"* ]]
+	is_reported() { mosaik-bootstrap --check -i a.key --ticket a.jwt 2>&1 | grep "'a.jwt' has expired"; }
+	eventually is_reported
 }

@@ -44,7 +44,7 @@ static void set_peer_fault(const struct participant *participant, const char *to
 
 static void report_refused_peers(struct participant *participant, bool is_granted)
 {
-	const struct id_set *refused = group_refused(participant->group);
+	const struct id_table *refused = group_refused(participant->group);
 	size_t count = is_granted ? refused->count : 0;
 	char text[2 * ENTRY_NAME_MAX], peer[ID_SHORT_SIZE];
 
@@ -52,7 +52,7 @@ static void report_refused_peers(struct participant *participant, bool is_grante
 		return;
 	participant->refused_peers = count;
 	if (count > 0) {
-		id_format_short(&refused->id[0], peer);
+		id_format_short(&refused->slot[0].key, peer);
 		snprintf(text, sizeof text, "%s '%s' refuses the ticket of node %s%s; check the tickets and the key lists",
 			participant->options.kind, participant->options.name, peer, count > 1 ? " and others" : "");
 	}

@@ -45,6 +45,7 @@ struct served_store {
 	bool is_configured;          /* a current --serve line lists it */
 	bool is_drained;             /* a drain has made it leave */
 	bool differs;                /* that line differs from `line` */
+	bool has_other_rules;        /* than that line */
 	struct store_line corrected; /* replaces `line` before the next attempt to open the store; kind NULL: none */
 	msec backoff, retry_at;
 	msec check_at;               /* when to check for quarantined data again */
@@ -322,6 +323,8 @@ static void add(void *self, const struct store_line *line)
 		if (store->is_configured)
 			usage_error("--serve: %s '%s' is given twice", line->kind, line->name);
 		store->differs = !store_line_equal(&store->line, line);
+		store->has_other_rules = strcmp(store->line.rules ? store->line.rules : "", line->rules ? line->rules : "") !=
+			0;
 		store->is_configured = true;
 		store_line_fini(&store->corrected);
 		if (store->differs && !is_open(store))
@@ -373,6 +376,18 @@ void stores_configure(struct stores *stores, const struct texts *lines)
 	refuse_shared_keys(stores);
 }
 
+/* The operator may believe that the store is protected as the configuration says. */
+static void set_rules_fault(const struct served_store *store)
+{
+	char about[ENTRY_NAME_MAX + 16], text[ENTRY_NAME_MAX + 96];
+	bool has_fault = store->is_configured && store->has_other_rules && is_open(store);
+
+	snprintf(about, sizeof about, "rules %s", store->line.listed);
+	snprintf(text, sizeof text, "%s '%s' does not enforce the --require-ticket rules of the reloaded configuration",
+		store->line.kind, store->line.name);
+	node_set_trouble(runtime_node(store->stores->session->runtime), about, has_fault ? text : NULL);
+}
+
 void stores_apply(struct stores *stores)
 {
 	msec now = runtime_now(stores->session->runtime);
@@ -380,6 +395,7 @@ void stores_apply(struct stores *stores)
 
 	for (struct served_store *store = stores->first; store; store = store->next) {
 		count++;
+		set_rules_fault(store);
 		if (!store->is_configured)
 			leave(store, now);
 		else if (store->differs && !store->corrected.kind)

@@ -34,7 +34,7 @@ void genesis_fini(struct genesis *genesis)
 	struct genesis_output output;
 
 	id_table_free_all(&genesis->candidates);
-	id_set_fini(&genesis->unadmitted);
+	id_table_fini(&genesis->unadmitted);
 	while (genesis_next(genesis, &output))
 		blob_drop(output.payload);
 	queue_fini(&genesis->outputs);

@@ -31,7 +31,6 @@
 #include "base/rng.h"
 #include "base/table.h"
 #include "base/time.h"
-#include "discovery/id_set.h"
 #include "groups/group_wire.h"
 
 #define GENESIS_PARTICIPANTS_MAX 255
@@ -69,7 +68,7 @@ struct genesis {
 	msec not_before;                 /* after a failure */
 	size_t missing;                  /* peers that should be there and are not bonded */
 	bool is_protected;               /* the group requires tickets: see group_admission.h */
-	struct id_set unadmitted;        /* peers that list the group, and whose tickets we refuse */
+	struct id_table unadmitted;      /* its keys: peers that list the group, and whose tickets we refuse */
 	bool is_barred;                  /* we propose nothing */
 	struct id_table candidates;      /* bonded, without a lineage: struct candidate * */
 	enum { GENESIS_WAITING, GENESIS_PROPOSING, GENESIS_BOUND, GENESIS_OVER } state;

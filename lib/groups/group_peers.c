@@ -152,10 +152,18 @@ void group_set_protected(struct group *group)
 
 bool group_set_refused(struct group *group, const struct id *peer, bool is_refused)
 {
-	return is_refused ? id_set_add(&group->genesis.unadmitted, peer) : id_set_remove(&group->genesis.unadmitted, peer);
+	struct id_table *refused = &group->genesis.unadmitted;
+
+	if (is_refused == (id_table_get(refused, peer) != NULL))
+		return false;
+	if (is_refused)
+		id_table_put(refused, peer, group);
+	else
+		(void)id_table_remove(refused, peer);
+	return true;
 }
 
-const struct id_set *group_refused(const struct group *group)
+const struct id_table *group_refused(const struct group *group)
 {
 	return &group->genesis.unadmitted;
 }

@@ -46,10 +46,10 @@ void node_tell_groups(struct node *node, msec now, const struct card *card, bool
 
 static void forget_refused(struct node *node, msec now, const struct id *group)
 {
-	const struct id_set *refused = admit_refused(node->groups, group);
+	const struct id_table *refused = admit_refused(node->groups, group);
 
 	for (size_t i = refused->count; i-- > 0;) {
-		struct id peer = refused->id[i];
+		struct id peer = refused->slot[i].key;
 
 		if (!catalog_find(&node->catalog, &peer))
 			admit_set_refused(node->groups, now, group, &peer, false);

@@ -116,7 +116,7 @@ void admit_set_refused(struct groups *groups, msec now, const struct id *group, 
 		groups_timer_set(groups, &hosted->timer, now);
 }
 
-const struct id_set *admit_refused(const struct groups *groups, const struct id *group)
+const struct id_table *admit_refused(const struct groups *groups, const struct id *group)
 {
 	const struct hosted *hosted = id_table_get(&groups->hosted, group);
 

@@ -7,6 +7,6 @@
 #include "service/groups.h"
 
 void admit_set_refused(struct groups *groups, msec now, const struct id *group, const struct id *peer, bool is_refused);
-const struct id_set *admit_refused(const struct groups *groups, const struct id *group); /* borrowed until the next change */
+const struct id_table *admit_refused(const struct groups *groups, const struct id *group); /* the keys; borrowed */
 
 #endif

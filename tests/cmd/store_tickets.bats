@@ -187,3 +187,16 @@ load tickets
 	is_reported() { mosaik-bootstrap --check -i a.key --ticket a.jwt 2>&1 | grep "'a.jwt' has expired"; }
 	eventually is_reported
 }
+
+@test "a rule that a reload cannot apply is a fault until it is taken back" {
+	echo "serve map prices --lan" >conf
+	ready mosaik-bootstrap -b 127.0.0.1:0 --config conf >/dev/null 2>a.err
+	mosaik-map put prices eth 17 -w "$(scaled 20)"
+	echo "serve map prices --lan --require-ticket $rule" >conf
+	kill -HUP "$pid"
+	eventually status_says "does not enforce the --require-ticket rules"
+	grep -q "needs a migration" a.err
+	echo "serve map prices --lan" >conf
+	kill -HUP "$pid"
+	eventually mosaik-status
+}

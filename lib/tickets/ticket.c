@@ -19,6 +19,11 @@ struct opinion {
 	struct jwt_span span;
 };
 
+struct accepted {
+	struct card_ticket ticket; /* the peer's last one that was fine */
+	bool is_bridging;          /* its renewal has been refused, but only for now */
+};
+
 struct ticket_rule {
 	struct jwt_rule jwt;
 	uint8_t *secret;           /* what the rule borrows */
@@ -31,7 +36,7 @@ struct ticket_rule {
 	void (*release)(void *self);
 	void *source;              /* the argument of `release` */
 	struct id_table opinions;  /* peer and ticket -> struct opinion * */
-	struct id_table accepted;  /* peer -> struct card_ticket *: its last ticket that was fine */
+	struct id_table accepted;  /* peer -> struct accepted * */
 	uint64_t verified;
 };
 
@@ -122,7 +127,7 @@ static void forget(struct ticket_rule *rule)
 static void forget_accepted(struct ticket_rule *rule)
 {
 	for (size_t i = 0; i < rule->accepted.count; i++)
-		blob_drop(((struct card_ticket *)rule->accepted.slot[i].value)->data);
+		blob_drop(((struct accepted *)rule->accepted.slot[i].value)->ticket.data);
 	id_table_free_all(&rule->accepted);
 }
 
@@ -282,7 +287,7 @@ static struct ticket_verdict judge_one(struct ticket_rule *rule, const struct id
 
 static void remember_accepted(struct ticket_rule *rule, const struct id *peer, const struct card_ticket *ticket)
 {
-	struct card_ticket *last = id_table_get(&rule->accepted, peer);
+	struct accepted *last = id_table_get(&rule->accepted, peer);
 	struct blob *data = blob_keep(ticket->data);
 
 	if (last == NULL) {
@@ -291,22 +296,25 @@ static void remember_accepted(struct ticket_rule *rule, const struct id *peer, c
 		last = memory_new(sizeof *last);
 		id_table_put(&rule->accepted, peer, last);
 	}
-	blob_drop(last->data);
-	*last = (struct card_ticket){ticket->id, data};
+	blob_drop(last->ticket.data);
+	*last = (struct accepted){.ticket = {ticket->id, data}};
 }
 
 /*
  * While a renewal may still become valid, the ticket that it replaced counts. That ticket is judged again, so it fails once it
- * has expired or its key has been removed.
+ * has expired or its key has been removed. A validator's first result is awaited, since it may be a rejection; its retries
+ * are not.
  */
 static struct ticket_verdict bridge_renewal(struct ticket_rule *rule, const struct id *peer, struct ticket_verdict renewal, msec wall)
 {
-	const struct card_ticket *last = id_table_get(&rule->accepted, peer);
+	struct accepted *last = id_table_get(&rule->accepted, peer);
 	struct ticket_verdict previous;
 
-	if (last == NULL || (!renewal.is_pending && renewal.until == MSEC_NEVER))
+	if (last != NULL && !renewal.is_pending)
+		last->is_bridging = renewal.until != MSEC_NEVER;
+	if (last == NULL || !last->is_bridging)
 		return renewal;
-	previous = judge_one(rule, peer, last, wall);
+	previous = judge_one(rule, peer, &last->ticket, wall);
 	previous.until = msec_min(previous.until, renewal.until);
 	return previous.fault == JWT_FINE ? previous : renewal;
 }

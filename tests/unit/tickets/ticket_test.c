@@ -90,10 +90,12 @@ static void an_early_renewal_leaves_the_previous_ticket_in_force(void **state)
 	card_fini(&none);
 }
 
-/* Accepts the ticket "old" for 30 s, and fails on any other, with a retry after 1 s. */
+/* Accepts the ticket "old" for 30 s, and fails on any other, with a retry after 1 s. *self: the result is pending. */
 static struct ticket_verdict fail_on_new(void *self, const struct id *peer, const struct card_ticket *ticket, msec wall)
 {
-	(void)self, (void)peer;
+	(void)peer;
+	if (*(bool *)self && !bytes_equal(blob_bytes(ticket->data), bytes_of_text("old")))
+		return (struct ticket_verdict){.fault = JWT_UNVALIDATED, .until = MSEC_NEVER, .is_pending = true};
 	if (!bytes_equal(blob_bytes(ticket->data), bytes_of_text("old")))
 		return (struct ticket_verdict){.fault = JWT_UNVALIDATED, .until = wall + 1000};
 	return wall < 30000 ? (struct ticket_verdict){.fault = JWT_FINE, .until = 30000}
@@ -102,7 +104,8 @@ static struct ticket_verdict fail_on_new(void *self, const struct id *peer, cons
 
 static void a_failing_validator_leaves_the_previous_ticket_in_force(void **state)
 {
-	struct ticket_rule *rule = ticket_rule_new_validator(&(struct ticket_validator){fail_on_new, NULL}, "v");
+	bool is_running = true;
+	struct ticket_rule *rule = ticket_rule_new_validator(&(struct ticket_validator){fail_on_new, &is_running}, "v");
 	struct card card = fake_card(1, 1, 1);
 
 	(void)state;
@@ -110,8 +113,12 @@ static void a_failing_validator_leaves_the_previous_ticket_in_force(void **state
 	assert_int_equal(ticket_rule_judge(rule, &card, 0).fault, JWT_FINE);
 	ticket_remove(&card, bytes_of_text("old"));
 	assert_true(ticket_add(&card, bytes_of_text("new")));
+	assert_true(ticket_rule_judge(rule, &card, 4000).is_pending);
+	is_running = false;
 	assert_int_equal(ticket_rule_judge(rule, &card, 5000).fault, JWT_FINE);
 	assert_int_equal(ticket_rule_judge(rule, &card, 5000).until, 6000);
+	is_running = true;
+	assert_int_equal(ticket_rule_judge(rule, &card, 6000).fault, JWT_FINE);
 	assert_int_equal(ticket_rule_judge(rule, &card, 30000).fault, JWT_UNVALIDATED);
 	ticket_rule_free(rule);
 	card_fini(&card);

@@ -135,9 +135,11 @@ serve() {
 	[ "$(grep -c '^MOSAIK_' environment)" = 2 ]
 	grep -Eqx 'MOSAIK_TICKET_NETWORK=[0-9a-f]{64}' environment
 	issue c flaky
-	run -77 as c mosaik-map get m k
+	[ "$(as c mosaik-map get m k)" = v ] # its previous ticket is still valid
+	issue new flaky
+	run -77 as new mosaik-map get m k
 	touch go
-	eventually as c mosaik-map get m k
+	eventually as new mosaik-map get m k
 }
 
 @test "both ends of a stream wait for the validator, and a renewal interrupts nothing" {

@@ -1,7 +1,7 @@
 /*
  * collection_batch.c - `del --prefix` and `retry`: verbs that list a page, change its entries, and go on to the next page.
  *
- * They use only requests that every version has, and are not atomic. Without -W, each request has its own timeout.
+ * They are not atomic. Without -W, each request has its own timeout.
  */
 #include <inttypes.h>
 
@@ -19,10 +19,12 @@ struct bulk_change {
 	const struct collection_settings *settings;
 	struct remote *remote;
 	struct collection_shape shape;
+	bool has_proposed;        /* so entries may have changed, even if no reply has arrived */
 	uint64_t changed;         /* entries */
 	uint64_t version;         /* of the last write; 0: none */
 	struct id_table wanted;   /* retry: the hashes of the keys that were not found yet */
-	struct buffer commands;   /* retry: a sequence of the commands for the current page */
+	uint64_t listed;          /* retry: the wanted jobs that were listed as failed */
+	struct buffer keys;       /* retry: a sequence of those on the current page */
 };
 
 /* Returns the exit status. *result is borrowed until the next request. */
@@ -49,6 +51,7 @@ static int propose(struct bulk_change *batch, struct bytes command)
 {
 	struct result result;
 
+	batch->has_proposed = true;
 	return exchange(batch, &(struct client_request){.kind = REQUEST_PROPOSE, .bytes = command}, &result);
 }
 
@@ -57,8 +60,8 @@ static int finish(struct bulk_change *batch, int status, const char *done)
 {
 	struct buffer output = {0};
 
-	if (status != EXIT_YES && status != EXIT_NO && batch->changed > 0)
-		warn("%" PRIu64 " %s before the failure; run the command again for the rest", batch->changed, done);
+	if (status != EXIT_YES && status != EXIT_NO && (batch->changed > 0 || (batch->has_proposed && status != EXIT_PROTOCOL)))
+		warn("at least %" PRIu64 " %s before the failure; run the command again for the rest", batch->changed, done);
 	if (status == EXIT_YES && batch->settings->print_version && batch->version > 0)
 		collection_put_version(batch->version, &output);
 	status = collection_end(batch->remote, &output, status);
@@ -140,15 +143,13 @@ static void plan_retry(void *self, uint64_t index, const struct bytes part[PARTS
 {
 	struct bulk_change *batch = self;
 	struct id hash = id_hash(part[PART_KEY]);
-	struct buffer command = {0};
 
 	(void)index;
 	if (!batch->settings->all && !id_table_get(&batch->wanted, &hash))
 		return;
 	id_table_remove(&batch->wanted, &hash);
-	pqueue_set_priority(&command, part[PART_KEY], part[PART_PRIORITY]);
-	sequence_put(&batch->commands, buffer_bytes(&command));
-	buffer_fini(&command);
+	sequence_put(&batch->keys, part[PART_KEY]);
+	batch->listed++;
 }
 
 static int read_keys(struct bulk_change *batch, const struct collection_invocation *invocation)
@@ -195,14 +196,19 @@ static int retry_failed(struct bulk_change *batch)
 	int status = EXIT_YES;
 
 	while (status == EXIT_YES && (batch->settings->all || batch->wanted.count > 0)) {
-		struct bytes rest, command;
+		struct buffer command = {0};
 
-		buffer_clear(&batch->commands);
+		buffer_clear(&batch->keys);
 		status = read_failed(batch, &pages);
-		for (rest = buffer_bytes(&batch->commands); status == EXIT_YES && sequence_next(&rest, &command);)
-			status = propose(batch, command);
+		if (status != EXIT_YES || batch->keys.size == 0)
+			continue;
+		pqueue_retry(&command, buffer_bytes(&batch->keys));
+		status = propose(batch, buffer_bytes(&command));
+		buffer_fini(&command);
 	}
 	pages_fini(&pages);
+	if (status == EXIT_YES && batch->changed < batch->listed)
+		status = EXIT_NO;
 	return status == EXIT_NO && batch->settings->all ? EXIT_YES : status;
 }
 
@@ -215,10 +221,10 @@ int collection_retry_run(const struct collection_invocation *invocation)
 		usage_error("retry takes STORE, and either KEY... or --all");
 	batch.remote = collection_find(invocation, (struct remote_wanted){.writes = true, .limits_silence = true},
 		&batch.shape);
-	status = remote_check_capability(batch.remote, SKILL_HOLDING) ? read_keys(&batch, invocation) : EXIT_PROTOCOL;
+	status = remote_check_capability(batch.remote, SKILL_RESTORE) ? read_keys(&batch, invocation) : EXIT_PROTOCOL;
 	if (status == EXIT_YES)
 		status = retry_failed(&batch);
 	id_table_fini(&batch.wanted);
-	buffer_fini(&batch.commands);
+	buffer_fini(&batch.keys);
 	return finish(&batch, status, "jobs were requeued");
 }

@@ -24,7 +24,7 @@ enum keyed_query { KEYED_GET, KEYED_LEN, KEYED_RANK, KEYED_LIST, KEYED_HAS_ALL, 
 enum hold_op {
 	HOLD_PUT = 32, HOLD_RENEW, HOLD_RELEASE, HOLD_END, HOLD_TAKE, HOLD_BACK, HOLD_PUT_FOR, HOLD_PASS,
 	HOLD_CLAIM, HOLD_JOIN, HOLD_LIFETIME,        /* these need SKILL_JOBS */
-	HOLD_PUSH_JOBS,                              /* needs SKILL_RESTORE */
+	HOLD_PUSH_JOBS, HOLD_RETRY,                  /* these need SKILL_RESTORE */
 	HOLD_OPS_END
 };
 enum staging_op { STAGING_BEGIN = 45, STAGING_PART, STAGING_COMMIT, STAGING_END };  /* staging.h; of all kinds */

@@ -216,6 +216,27 @@ static void release(struct call *call)
 	requeue(call, key, &lease, lease.form == LEASE_CLAIMED && is_last_attempt(&lease) ? SPAN_CLAIM_EXPIRED : 0);
 }
 
+static void retry(struct call *call)
+{
+	uint64_t count = 0;
+	struct parts parts;
+	struct walk keys;
+
+	if (!call_reads_many(call, WITH_KEY, &keys))
+		return;
+	while (walk_next(&keys, &parts)) {
+		struct bytes key = parts.part[PART_KEY];
+		struct lease lease;
+
+		if (!hold_find(call->self, key, &lease) || lease.state != LEASE_FAILED)
+			continue;
+		lease.tries = 0;
+		requeue(call, key, &lease, 0);
+		count++;
+	}
+	call_outcome(call, count > 0 ? OUTCOME_DONE : OUTCOME_NOTHING, count);
+}
+
 command_function *const pqueue_hold_commands[HOLD_OPS_END - HOLD_PUT] = {
 	[HOLD_RENEW - HOLD_PUT] = hold_renews,
 	[HOLD_RELEASE - HOLD_PUT] = release,
@@ -225,6 +246,7 @@ command_function *const pqueue_hold_commands[HOLD_OPS_END - HOLD_PUT] = {
 	[HOLD_CLAIM - HOLD_PUT] = claim,
 	[HOLD_PASS - HOLD_PUT] = expiry_passes,
 	[HOLD_PUSH_JOBS - HOLD_PUT] = pqueue_pushes_jobs,
+	[HOLD_RETRY - HOLD_PUT] = retry,
 };
 
 /* Appends a job to a list. Returns false if it does not fit. The first job always fits, if need be without its host. */

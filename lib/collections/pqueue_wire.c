@@ -40,6 +40,11 @@ void pqueue_push_jobs(struct buffer *out, struct bytes jobs)
 	command_with_bytes(out, HOLD_PUSH_JOBS, jobs);
 }
 
+void pqueue_retry(struct buffer *out, struct bytes keys)
+{
+	command_with_bytes(out, HOLD_RETRY, keys);
+}
+
 void pqueue_set_priority(struct buffer *out, struct bytes key, struct bytes priority)
 {
 	command_head(out, PQUEUE_SET_PRIORITY, 2);

@@ -37,6 +37,11 @@ void pqueue_job_put(struct buffer *jobs, const struct pqueue_entry *entry, const
  * (lease.h) gets only its delay, because the claim must end first. Changing a job's priority or value keeps the delay.
  */
 void pqueue_push_jobs(struct buffer *out, struct bytes jobs);
+/*
+ * Queues those of the jobs that are marked as failed, with no attempts counted, and leaves all others alone. keys: a sequence.
+ * count: jobs that were queued. Every member needs SKILL_RESTORE.
+ */
+void pqueue_retry(struct buffer *out, struct bytes keys);
 
 /* DONE with the entry as it was before, or NOTHING: there is no such key. */
 void pqueue_set_priority(struct buffer *out, struct bytes key, struct bytes priority);

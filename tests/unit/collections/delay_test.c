@@ -136,6 +136,40 @@ static void loaded_jobs_keep_their_state(void **state)
 	assert_int_equal(r->result.count, 5);
 }
 
+static uint64_t retry(struct replicas *r, const char *keys)
+{
+	struct buffer sequence = {0};
+
+	for (; *keys != '\0'; keys++)
+		sequence_put(&sequence, bytes_of(keys, 1));
+	pqueue_retry(&r->command, buffer_bytes(&sequence));
+	buffer_fini(&sequence);
+	assert_true(r->state.ops->needs(r->state.self, buffer_bytes(&r->command)) & SKILL_RESTORE);
+	replicas_do(r);
+	return r->result.count;
+}
+
+static void retry_changes_only_jobs_that_are_still_failed(void **state)
+{
+	struct replicas *r = *state;
+
+	push(r, "a", (struct pqueue_job_state){.attempts = 3, .is_failed = true});
+	push(r, "b", (struct pqueue_job_state){.delay = 1000});
+	push(r, "c", (struct pqueue_job_state){.attempts = 2});
+	push(r, "d", (struct pqueue_job_state){.attempts = 3, .is_failed = true});
+	assert_int_equal(retry(r, "aabcx"), 1);
+	assert_int_equal(ready(r), 2);
+	assert_held(r, true, "", "d");
+	assert_int_equal(claim(r), OUTCOME_DONE);
+	assert_int_equal(r->result.count, 1); /* the first attempt of a */
+	assert_int_equal(retry(r, "abc"), 0);
+	assert_held(r, false, "", "ab");
+	lease_renew(&r->command, T("a"), &worker);
+	assert_int_equal(replicas_do(r), OUTCOME_DONE);
+	assert_int_equal(claim(r), OUTCOME_DONE);
+	assert_int_equal(r->result.count, 3); /* c has kept its attempts */
+}
+
 static void a_malformed_batch_changes_nothing(void **state)
 {
 	struct replicas *r = *state;
@@ -235,6 +269,7 @@ int main(void)
 		QUEUE_TEST(a_delay_ends_on_time_and_leaves_no_trace),
 		QUEUE_TEST(a_job_waits_for_both_its_delay_and_the_claim_that_it_replaced),
 		QUEUE_TEST(loaded_jobs_keep_their_state),
+		QUEUE_TEST(retry_changes_only_jobs_that_are_still_failed),
 		QUEUE_TEST(a_malformed_batch_changes_nothing),
 		QUEUE_TEST(random_commands_keep_the_invariants_of_a_full_queue),
 		QUEUE_TEST(the_time_left_includes_time_that_is_not_committed),

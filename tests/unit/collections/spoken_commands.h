@@ -189,6 +189,8 @@ static const struct spoken spoken_commands[] = {
 		"82182b58264137436b65794576616c756546830219ea60f44137436b65794576616c7565468319012c00f5"},
 	{"keyed ttl", 0,
 		"8205436b6579"},
+	{"pqueue retry", 0,
+		"82182c436b6579"},
 };
 
 #endif

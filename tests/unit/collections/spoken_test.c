@@ -144,6 +144,8 @@ static void say_jobs(void)
 	say("pqueue push jobs");
 	lease_get_ttl(&said, KEY);
 	say("keyed ttl");
+	pqueue_retry(&said, KEY);
+	say("pqueue retry");
 	buffer_fini(&jobs);
 }
 

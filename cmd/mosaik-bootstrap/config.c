@@ -14,11 +14,13 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/memory.h"
 #include "cmd/mosaik-bootstrap/config_check.h"
 #include "node/node_card.h"
 #include "os/file.h"
 
 #define FILE_SIZE_MAX (1u << 20)
+#define RELOAD_CHECK_MAX 5 /* seconds; the node waits for the check, which blocks if a file is a FIFO without a writer */
 #define OPTION "--config"
 
 const char *config_path(int argc, char **argv)
@@ -88,8 +90,22 @@ static void read_checked(struct config_source *source, enum config_occasion occa
 	buffer_fini(&text);
 }
 
+/* Parsing the options exports MOSAIK_NETWORK_FILE, which would stand in for a line that the file has lost since. */
+static char **start_environment;
+
+static void save_environment(void)
+{
+	size_t count = 0;
+
+	while (environ[count])
+		count++;
+	start_environment = memory_new((count + 1) * sizeof *environ);
+	memcpy(start_environment, environ, count * sizeof *environ);
+}
+
 void config_read(const char *path, int argc, char **argv, struct word_list *out)
 {
+	save_environment();
 	read_checked(&(struct config_source){.path = path, .argc = argc, .argv = argv}, CONFIG_START, out);
 }
 
@@ -122,14 +138,21 @@ bool config_wants_check(int argc, char **argv)
 	return false;
 }
 
-static void check_all(struct config_source *source)
+/* Changes the process as a start does, so it runs only in a child. */
+static void check_settings(const struct config_source *source, struct word_list *words)
 {
 	struct bootstrap_settings settings = settings_defaults;
+
+	(void)options_parse(&command, words->count, words->word, &settings);
+	config_check_settings(source->path, words, &settings);
+}
+
+static void check_all(struct config_source *source)
+{
 	struct word_list words;
 
 	read_checked(source, CONFIG_CHECK, &words);
-	(void)options_parse(&command, words.count, words.word, &settings);
-	config_check_settings(source->path, &words, &settings);
+	check_settings(source, &words);
 }
 
 int config_check(const char *path, int argc, char **argv)
@@ -174,10 +197,17 @@ static void skip_destructors(void)
 
 static void try_reload(struct config_source *source)
 {
+	struct word_list words;
+
 	if (atexit(skip_destructors) != 0)
 		skip_destructors();
 	source->runtime = NULL;   /* this is the child process */
-	check_text(source, CONFIG_RELOAD);
+	environ = start_environment;
+	alarm(RELOAD_CHECK_MAX);
+	check_text(source, CONFIG_CHECK);
+	collect(source, &words);
+	words_add(&words, bytes_of_text("--ready-fd=2")); /* the real one was closed after the start */
+	check_settings(source, &words);
 	configure_stores(source);
 }
 

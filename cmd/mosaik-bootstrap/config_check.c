@@ -333,15 +333,12 @@ void config_check_words(const char *path, struct word_list *words, enum config_o
 		warn_of_line(words->owned[i]);
 	}
 	check_one_bind(&checker);
-	/* A reload does not read these files again. */
-	if (occasion != CONFIG_RELOAD) {
-		check_readable(&checker, "network-file", settings.common.network_file, "network-file");
-		check_readable(&checker, "identity", settings.common.identity_path, "key");
-		for (size_t i = 0; i < settings.common.tickets.count; i++)
-			check_readable(&checker, "ticket", settings.common.tickets.text[i], "ticket");
-		for (size_t i = 0; i < settings.common.raw_tickets.count; i++)
-			check_readable(&checker, "raw-ticket", settings.common.raw_tickets.text[i], "ticket");
-	}
+	check_readable(&checker, "network-file", settings.common.network_file, "network-file");
+	check_readable(&checker, "identity", settings.common.identity_path, "key");
+	for (size_t i = 0; i < settings.common.tickets.count; i++)
+		check_readable(&checker, "ticket", settings.common.tickets.text[i], "ticket");
+	for (size_t i = 0; i < settings.common.raw_tickets.count; i++)
+		check_readable(&checker, "raw-ticket", settings.common.raw_tickets.text[i], "ticket");
 	check_values(&checker, &settings);
 	options_free(&command, &settings);
 }

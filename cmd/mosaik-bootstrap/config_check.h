@@ -9,7 +9,7 @@
 #include "cmd/mosaik-bootstrap/settings.h"
 #include "cmd/options/words.h"
 
-enum config_occasion { CONFIG_START, CONFIG_RELOAD, CONFIG_CHECK };
+enum config_occasion { CONFIG_START, CONFIG_CHECK };
 
 /* Checks the options of the file `path` and of the command line, and warns of literal shell syntax. Reorders words->word. */
 void config_check_words(const char *path, struct word_list *words, enum config_occasion occasion);

@@ -15,6 +15,7 @@
 #include "cmd/mosaik-bootstrap/store_line.h"
 #include "cmd/mosaik-bootstrap/supervisor.h"
 #include "cmd/mosaik-bootstrap/takeover.h"
+#include "cmd/options/notice.h"
 #include "groups/group_role.h"
 #include "os/needs.h"
 
@@ -154,9 +155,16 @@ static bool may_leave(const struct served_store *store)
 	return others > 0 || is_empty(store) || is_of_no_use(store) || store->line.preference == PREFER_OBSERVER;
 }
 
+static void log_removal(const struct served_store *store)
+{
+	if (!store->is_configured)
+		notice("leaving %s '%s', because the configuration no longer has it", store->line.kind, store->line.name);
+}
+
 static void leave(struct served_store *store, msec now)
 {
 	if (store->phase == STORE_CLOSED || store->phase == STORE_TAKEN_OVER) {
+		log_removal(store);
 		store->phase = STORE_OVER;
 		return;
 	}
@@ -166,6 +174,7 @@ static void leave(struct served_store *store, msec now)
 		warn("%s '%s' is still served: no other member has its data", store->line.kind, store->line.name);
 		return;
 	}
+	log_removal(store);
 	store->phase = STORE_LEAVING;
 	participant_leave(&store->participant, now, EXIT_YES);
 }

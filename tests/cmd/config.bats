@@ -87,6 +87,27 @@ serves() { [ "$(stores)" = "$1" ]; }
 	[[ $output == *"line 1: "*"save the file as UTF-8"* ]]
 }
 
+@test "a reload refuses a truncated file as --check does, and logs each store that it leaves" {
+	local text count=0
+	refused() { [ "$(grep -c 'nothing was changed' daemon.err)" = "$count" ]; }
+	(umask 077 && echo "$MOSAIK_NETWORK" >net)
+	printf '%s\n' 'network-file net' 'serve map conf --lan' >conf
+	ready env -u MOSAIK_NETWORK mosaik-bootstrap --config conf >token 2>daemon.err
+	eventually serves 'map conf'
+	for text in '# a comment' 'network-file ne'; do
+		echo "$text" >conf
+		run -78 env -u MOSAIK_NETWORK mosaik-bootstrap --config conf --check
+		kill -HUP "$pid"
+		count=$((count + 1))
+		eventually refused
+	done
+	run -1 grep leaving daemon.err
+	serves 'map conf'
+	echo 'network-file net' >conf
+	kill -HUP "$pid"
+	eventually grep -q "leaving map 'conf'" daemon.err
+}
+
 @test "a reload of an invalid file changes nothing, and the child that checks it exits normally" {
 	local text count=0
 	refused() { [ "$(grep -c 'nothing was changed' daemon.err)" = "$count" ]; }

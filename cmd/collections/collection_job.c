@@ -10,6 +10,7 @@
 #include "cmd/collections/collection_command.h"
 #include "cmd/collections/job_command.h"
 #include "cmd/lease/job_claim.h"
+#include "cmd/options/notice.h"
 #include "jobs/job_pool.h"
 
 struct job_worker {
@@ -193,6 +194,7 @@ int collection_job_run(const struct collection_invocation *invocation)
 	msec until = 0;
 	int status;
 
+	notice_never_block();
 	if (invocation->count != 0)
 		usage_error("take takes STORE -- CMD");
 	if (common.has_wait && !common.has_timeout)

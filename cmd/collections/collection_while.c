@@ -6,6 +6,7 @@
  */
 #include "cmd/collections/collection_command.h"
 #include "cmd/lease/lease_renewer.h"
+#include "cmd/options/notice.h"
 #include "cmd/values/values.h"
 #include "cmd/io/command.h"
 #include "cmd/lease/guardian.h"
@@ -138,6 +139,7 @@ int collection_while_run(const struct collection_invocation *invocation)
 	int wanted = invocation->kind == COLLECTION_MAP ? 2 : 1, status;
 	struct remote *remote;
 
+	notice_never_block();
 	if (!invocation->command || invocation->count != wanted)
 		usage_error("%s --while takes STORE KEY%s -- CMD", invocation->verb, wanted == 2 ? " VALUE" : "");
 	remote = collection_find(invocation, (struct remote_wanted){.writes = true, .is_persistent = true}, &entry.shape);

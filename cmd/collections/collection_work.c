@@ -10,6 +10,7 @@
 #include "cmd/collections/collection_command.h"
 #include "cmd/collections/job_command.h"
 #include "cmd/lease/job_claim.h"
+#include "cmd/options/notice.h"
 #include "jobs/job_pool.h"
 #include "os/stdio.h"
 
@@ -311,6 +312,7 @@ int collection_work_run(const struct collection_invocation *invocation)
 	char missing[ENTRY_NAME_MAX + 64];
 	int status;
 
+	notice_never_block();
 	if (!invocation->command)
 		usage_error("work takes STORE -- CMD");
 	if (settings->parallel > PARALLEL_MAX)

@@ -16,6 +16,7 @@
 #include "cmd/member/lock_service.h"
 #include "cmd/mosaik-group/lock_server_list.h"
 #include "cmd/mosaik-group/lock_quorum.h"
+#include "cmd/options/notice.h"
 #include "locks/lock_client.h"
 #include "locks/lock_list.h"
 #include "keys/key.h"
@@ -531,6 +532,7 @@ int lock_remote_run(struct lock_request *lock)
 	struct remote_lock run = {.lock = lock};
 	struct client_fact fact;
 
+	notice_never_block();
 	if (lock->deadline != MSEC_NEVER)
 		lock->common.timeout = msec_max(lock->deadline - guardian_clock(), 1);
 	open_client(&run);

@@ -68,6 +68,18 @@ gated_job() {
 	run -64 mosaik-pqueue retry q a --all
 }
 
+@test "work goes on while nobody reads its stderr" {
+	replicas pqueue q a
+	printf '1,a,exit 3\n2,b,touch ran\n' | mosaik-pqueue load q
+	mkfifo stalled
+	exec {reader}<>stalled
+	run ! dd if=/dev/zero of=stalled bs=4096 count=1024 oflag=nonblock
+	background mosaik-pqueue work q --retry 0 -- sh 2>stalled
+	eventually test -e ran
+	eventually prints 1 mosaik-pqueue len q --failed
+	exec {reader}<&-
+}
+
 @test "work stops if CMD is missing or -W expires, and loses no job" {
 	replicas pqueue q a
 	run -124 mosaik-pqueue work q -W 300ms -- true
@@ -124,6 +136,16 @@ gated_job() {
 	mosaik-set add s a1 a2 b1
 	mosaik-set rm s --prefix a
 	prints b1 mosaik-set ls s
+}
+
+@test "del --prefix reports a failure in its first batch as unfinished" {
+	load ../delivery
+	small_disk 30m
+	replicas map m a -- --data d
+	seq -f $'p%0800g\tx' 1000 | mosaik-map load m
+	fill_disk
+	run ! mosaik-map del m --prefix p -W "$(scaled 2)"
+	[[ $output == *"at least "*" keys were deleted before the failure"* ]]
 }
 
 ttl_is_below() { [ "$(mosaik-map ttl m lease)" -lt "$1" ]; }

@@ -21,6 +21,7 @@ struct inquiry {
 	msec delay;
 	const struct catalog *catalog;
 	size_t short_of_space, behind;
+	bool has_reported_quorum;
 };
 
 static const char *host_of(const struct catalog *catalog, const struct id *peer, char short_id[ID_SHORT_SIZE])
@@ -29,6 +30,16 @@ static const char *host_of(const struct catalog *catalog, const struct id *peer,
 
 	id_format_short(peer, short_id);
 	return known && known->entry->card.host ? known->entry->card.host : short_id;
+}
+
+static void report_quorum(struct inquiry *inquiry, const struct group_status *status)
+{
+	if (inquiry->has_reported_quorum || status->health.level != HEALTH_DOWN || status->voters_up > status->voters / 2)
+		return;
+	report("no-leader", (const char *const[]){"see 'Recover from quorum loss' in mosaik-operations(7)", NULL},
+		"%s '%s' has no quorum, with %u of %u voters up", collection_kind_name(inquiry->store->shape.kind),
+		inquiry->store->name, status->voters_up, status->voters);
+	inquiry->has_reported_quorum = true;
 }
 
 static void on_item(void *self, const struct id *peer, const struct report_item *item)
@@ -45,6 +56,8 @@ static void on_item(void *self, const struct id *peer, const struct report_item 
 		return;
 	}
 	if (inquiry->task == REPORT_FULL) {
+		if (item->kind == REPORT_GROUP && inquiry->version == 0)
+			report_quorum(inquiry, &item->status);
 		if (item->kind != REPORT_MEMBER || !id_equal(&item->peer, peer) || item->condition != CONDITION_DISK_FULL)
 			return;
 		report("disk-full", NULL, "%s has a full disk, which affects %s '%s'; %s",

@@ -251,6 +251,40 @@ int backup_output_commit(struct backup_output *output, bool lacks_stores)
 	return fsync(output->directory) == 0 || errno == EINVAL ? EXIT_YES : report_failure(output);
 }
 
+static bool is_obsolete(struct bytes file, const struct backup *saved)
+{
+	struct backup earlier = {0};
+	bool obsolete = backup_open(file, &earlier) == OK;
+
+	for (size_t i = 0; i < earlier.count; i++)
+		obsolete &= backup_save_loss(&earlier.store[i], saved) == BACKUP_LOSS_NONE;
+	backup_fini(&earlier);
+	return obsolete;
+}
+
+void backup_output_remove_partial(const struct backup_output *output, const struct backup *saved)
+{
+	char name[sizeof output->name + sizeof PARTIAL];
+	void *file = MAP_FAILED;
+	struct stat about;
+	int fd;
+
+	snprintf(name, sizeof name, "%s" PARTIAL, output->name);
+	fd = output->fd < 0 ? -1 : openat(output->directory, name, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_NOFOLLOW | O_CLOEXEC);
+	if (fd < 0)
+		return;
+	if (fstat(fd, &about) == 0 && S_ISREG(about.st_mode))
+		file = mmap(NULL, (size_t)about.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
+	close(fd);
+	if (file == MAP_FAILED)
+		return;
+	if (!is_obsolete(bytes_of(file, (size_t)about.st_size), saved))
+		warn("the earlier '%s' is kept, because it has data that is not in the new backup", name);
+	else if (unlinkat(output->directory, name, 0) != 0)
+		warn("cannot remove the earlier '%s': %s", name, strerror(errno));
+	munmap(file, (size_t)about.st_size);
+}
+
 void backup_output_free(struct backup_output *output)
 {
 	if (output->temporary[0] != '\0')

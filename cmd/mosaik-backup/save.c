@@ -24,6 +24,7 @@ struct saver {
 	struct backup saved;   /* the headers of the complete sections */
 	size_t saved_capacity;
 	int output_status;
+	bool has_conflict;   /* a saved store has another history, which is not in the backup */
 	bool *is_key_used;   /* for each -k: it has opened a store */
 };
 
@@ -59,6 +60,27 @@ static int read_history(const struct saver *saver, struct remote *remote, struct
 		return EXIT_PROTOCOL;
 	*out = status.status.lineage;
 	client_status_fini(&status);
+	return EXIT_YES;
+}
+
+/* Reports a split brain, in which only the serving history is saved. Returns the exit status of the request. */
+static int check_histories(struct saver *saver, struct remote *remote, const struct backup_store *store)
+{
+	static const char *const hints[] = {
+		"'dump --history' reads the other; see 'Resolve a split brain' in mosaik-operations(7)", NULL};
+	struct client_histories histories;
+	struct client_fact answer;
+	enum error error = ask(saver, remote, &(struct client_request){.kind = REQUEST_HISTORIES}, &answer);
+
+	if (error != OK)
+		return remote_outcome(remote, error);
+	if (client_histories_decode(answer.bytes, &histories) != OK)
+		return remote_malformed();
+	if (histories.count > 1) {
+		report("conflict", hints, "%s '%s' has a split brain: of its %zu histories, only the serving one is saved",
+			collection_kind_name(store->shape.kind), store->name, histories.count);
+		saver->has_conflict = true;
+	}
 	return EXIT_YES;
 }
 
@@ -111,7 +133,9 @@ static int save_store(struct saver *saver, const struct backup_target *store)
 		saver->is_key_used[i] |= keys->text[i] == link.wanted.key_path;
 	remote_require(remote, SKILL_SNAPSHOT_READS);
 	if (remote_member_has(remote, SKILL_SNAPSHOT_READS) || remote_move(remote)) {
-		status = read_store(saver, remote, &save);
+		status = check_histories(saver, remote, &save.store);
+		if (status == EXIT_YES)
+			status = read_store(saver, remote, &save);
 	} else {
 		report("older-member", NULL, "every replica of %s '%s' runs an older version; upgrade one, or use 'dump'",
 			link.wanted.kind, store->name);
@@ -213,7 +237,19 @@ static int save_stores(struct saver *saver, const struct texts *names, const str
 	if (saver->output_status == EXIT_YES)
 		status = stores_worse(status, report_locked(saver, names, stores, outcome));
 	memory_free(outcome);
-	return status;
+	return status == EXIT_YES && saver->has_conflict ? EXIT_DATA : status;
+}
+
+/* Returns the NAME of KIND:NAME, or else the whole operand. */
+static const char *without_kind(const char *operand)
+{
+	const char *colon = strchr(operand, ':');
+	enum collection_kind kind;
+
+	if (colon == NULL || colon[1] == '\0' ||
+		collection_kind_from_name(bytes_of(operand, (size_t)(colon - operand)), &kind) != OK)
+		return operand;
+	return colon + 1;
 }
 
 int save_run(const struct backup_settings *settings, const char *path, const struct texts *names)
@@ -224,7 +260,7 @@ int save_run(const struct backup_settings *settings, const char *path, const str
 
 	options_require_network(&settings->common);
 	for (size_t i = 0; i < names->count; i++)
-		group_name_check("store", names->text[i]);
+		group_name_check("store", without_kind(names->text[i]));
 	for (size_t i = 0; i < settings->keys.count; i++)
 		(void)store_key_fingerprint(settings, settings->keys.text[i]); /* exits now if the file is unusable */
 	stores = stores_find(settings, names);
@@ -242,6 +278,8 @@ int save_run(const struct backup_settings *settings, const char *path, const str
 			status = backup_output_compare(saver.output, &saver.saved);
 		if (saver.output_status == EXIT_YES)
 			saver.output_status = backup_output_commit(saver.output, status != EXIT_YES);
+		if (saver.output_status == EXIT_YES && status == EXIT_YES)
+			backup_output_remove_partial(saver.output, &saver.saved);
 	}
 	backup_writer_fini(&saver.writer);
 	backup_fini(&saver.saved);

@@ -40,6 +40,10 @@ has_members() { [ "$(mosaik-map members conf | wc -l)" = "$1" ]; }
 	[ "$(mosaik-map -p "$address" --no-local get conf old1)" = old ]
 	[ "$(mosaik-map dump conf --history "$(cat b.history)" | grep -c new)" = 3 ]
 
+	run -65 mosaik-backup save split.mosaik conf
+	[[ "$output" == *"error[conflict]: map 'conf' has a split brain"* ]]
+	[ "$(mosaik-backup list split.mosaik -o entries)" = 3 ]
+
 	run -64 mosaik-map resolve conf
 	run -64 mosaik-map resolve conf --discard 12
 	run -75 mosaik-map resolve conf --discard 0123456789
@@ -47,6 +51,7 @@ has_members() { [ "$(mosaik-map members conf | wc -l)" = "$1" ]; }
 	run -0 mosaik-map resolve conf --discard "$(cat b.history)"
 	eventually has_members 2
 	keys_are 'loaded old1 old2'
+	eventually mosaik-backup save split.mosaik conf
 	run -75 mosaik-map resolve conf --discard "$(cat a.history)"
 	archive=$(ls b/archive-*.snapshot)
 	[ "$(mosaik-map dump --archive "$archive" | grep -c new)" = 3 ]

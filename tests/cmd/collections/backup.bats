@@ -55,6 +55,13 @@ fill() { seq -f $'%0100g\t0' 30000 | mosaik-map load "$1"; }
 	run -77 mosaik-backup save all first
 	run -69 mosaik-backup save all absent
 	cmp all before
+	mosaik-backup save all -k two.key -k one.key
+	[ ! -e all.partial ]
+	cp all one.partial
+	run -0 mosaik-backup save one open
+	[[ $output == *"'one.partial' is kept"* ]]
+	cmp all one.partial
+	run -69 mosaik-backup save long "map:$(printf %0125d 7)"
 }
 
 @test "save replaces no other file, notices a forgotten FILE, and takes KIND:NAME" {

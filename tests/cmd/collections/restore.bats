@@ -196,6 +196,15 @@ agree() {
 	[ "$(mosaik-map keys m)" = key ]
 }
 
+@test "a restore without a quorum says so" {
+	replicas map m a b c -- -i %NAME.key
+	eventually replicas_vote a b c
+	mosaik-backup save all
+	kill -KILL "$pid_b" "$pid_c"
+	names_quorum() { [[ $(mosaik-backup restore all m -W "$(scaled 2)" 2>&1) == *"map 'm' has no quorum"* ]]; }
+	eventually names_quorum
+}
+
 @test "two clients restore while a replica crashes and restarts; readers see only whole contents" {
 	replicas map m a b c -- -i %NAME.key --data %NAME.data
 	eventually replicas_vote a b c

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/memory.h"
+#include "client/diagnosis.h"
 #include "cmd/options/options.h"
 #include "locate/resolve.h"
 
@@ -18,6 +19,8 @@
 struct advertise {
 	struct runtime *runtime;
 	struct resolver *resolver;
+	const char *text;            /* borrowed */
+	bool is_loopback;            /* the last lookup found only loopback addresses */
 	bool was_told;               /* the user knows that the lookup fails */
 };
 
@@ -25,7 +28,15 @@ static void resolved(void *self, const struct dial *dial)
 {
 	struct advertise *advertise = self;
 	struct dial found = *dial;
+	bool is_loopback = diagnosis_is_loopback_alias(advertise->text, dial);
 
+	if (is_loopback && !advertise->is_loopback)
+		warn("--advertise: '%s' resolves only to a loopback address on this host, and is not advertised: "
+		     "remove the name from /etc/hosts, or give the public IP address",
+			advertise->text);
+	advertise->is_loopback = is_loopback;
+	if (is_loopback)
+		found.count = 0;
 	found.count = found.count < FOUND_MAX ? found.count : FOUND_MAX;
 	runtime_advertise(advertise->runtime, &found);
 }
@@ -53,6 +64,7 @@ struct advertise *advertise_start(struct runtime *runtime, const char *text)
 	struct advertise *advertise = memory_new(sizeof *advertise);
 
 	advertise->runtime = runtime;
+	advertise->text = text;
 	if (strpbrk(text, "@,") || resolve_peer(runtime_loop(runtime), text, &ops, advertise, &advertise->resolver) != OK)
 		usage_error("--advertise: '%s' is not HOST:PORT", text);
 	if (advertise->resolver)

@@ -16,6 +16,7 @@
 #include "cmd/mosaik-catalog/subcommands.h"
 #include "keys/key.h"
 #include "local/local.h"
+#include "locate/small_probe.h"
 
 #define LOCAL_PROBES 8   /* nodes of this host to ask */
 
@@ -90,6 +91,23 @@ static void check_rendezvous(struct doctor *doctor)
 		doctor_say(doctor, DOCTOR_OK, "rendezvous", "%zu live nodes in %s", state.live, path);
 }
 
+/* The program that is being diagnosed may hold the port of -b. */
+static void check_bind(struct doctor *doctor)
+{
+	struct address bound = doctor_bound(doctor);
+	const char *given = doctor->common.bind_text;
+
+	if (bound.port == 0 || !small_probe_is_port_taken(&bound))
+		return;
+	bound.port = 0;
+	if (address_is_wildcard(&bound) && !address_is_ipv4(&bound))
+		snprintf(doctor->free_bind, sizeof doctor->free_bind, "*:0");
+	else
+		address_format(&bound, doctor->free_bind);
+	doctor->common.bind_text = doctor->free_bind;
+	doctor_say(doctor, DOCTOR_OK, "bind", "%s is in use, so the checks use a free port", given);
+}
+
 static void check_members(struct doctor *doctor)
 {
 	struct dial found[LOCAL_PROBES];
@@ -125,9 +143,10 @@ int doctor_run(const struct catalog_settings *settings, int count, char **operan
 	doctor.listing = listing_open(&settings->common, columns);
 	check_key(&doctor);
 	check_rendezvous(&doctor);
+	check_bind(&doctor);
 	check_members(&doctor);
 	if (doctor.answers > 0) {
-		doctor_peers_clocks(&doctor);
+		doctor_clocks(&doctor);
 		doctor_peers_identities(&doctor);
 		doctor_paths(&doctor);
 		doctor_outside(&doctor);

@@ -5,7 +5,8 @@
  *     doctor_probe.c   asks one member, and says what a missing answer means
  *     doctor_mdns.c     who is on the LAN
  *     doctor_dht.c     who left a note in the DHT
- *     doctor_peers.c   what all answers together say about clocks and identities
+ *     doctor_peers.c   what all answers together say about identities
+ *     doctor_clocks.c  clock skew
  *     doctor_paths.c   names, and the paths to the nodes of other hosts
  *     doctor_reachability.c whether others reach this host
  *     doctor_stores.c  groups and stores that are not healthy
@@ -23,8 +24,7 @@ enum doctor_level { DOCTOR_OK, DOCTOR_WARN, DOCTOR_FAIL };
 struct doctor_claim {
 	struct id peer;
 	uint64_t start;            /* when the peer's process started, as the peer says */
-	msec skew;                 /* of its clock against ours; positive: it is ahead */
-	bool is_own;               /* the member spoke of itself */
+	msec skew;                 /* a lower bound (client/skew.h); positive: its clock is ahead of ours */
 };
 
 struct doctor {
@@ -39,6 +39,9 @@ struct doctor {
 	size_t answers;
 	char *source;                      /* owned: the token of the member that knows most peers; NULL: none answered */
 	size_t source_peers;
+	char free_bind[ADDRESS_TEXT_SIZE]; /* replaces -b if that port is in use; otherwise empty */
+	bool has_tunnel;                   /* a member has answered through an exec: command */
+	bool has_udp;                      /* a member on another host has answered without one */
 	bool are_relays_down;              /* relays are listed, but none answers */
 	bool reads_notes;                  /* the members that are asked are known from notes in the DHT, which outlive them */
 };
@@ -56,13 +59,16 @@ size_t doctor_dht(struct doctor *doctor);
 /* As --bind says. */
 struct address doctor_bound(const struct doctor *doctor);
 
-void doctor_peers_clocks(struct doctor *doctor);
+void doctor_clocks(struct doctor *doctor);
 void doctor_peers_identities(struct doctor *doctor);
-/*
- * For a peer of -p that gave no answer. Returns a static text if there is evidence of a cause, otherwise NULL. Prints a row if
- * the name has no address. is_silent: the dial timed out.
- */
+/* For a peer of -p that gave no answer. Prints a row and returns true if its name has no address. */
+bool doctor_report_unresolved(struct doctor *doctor, const char *token);
+/* For such a peer. Returns a static text if there is evidence of a cause, otherwise NULL. is_silent: the dial timed out. */
 const char *doctor_explain_named(struct doctor *doctor, const char *token, bool is_silent);
+/* For a member that has answered at `token` over UDP. listed: its addresses in the catalog. */
+void doctor_check_named(struct doctor *doctor, const char *token, const struct dial *listed, bool is_relay);
+/* Fetches the catalog from the member that knows most peers. Returns false if that fails. The caller closes the client. */
+bool doctor_open_source(struct doctor *doctor, struct catalog_client *client);
 void doctor_paths(struct doctor *doctor);
 void doctor_outside(struct doctor *doctor);
 void doctor_stores(struct doctor *doctor);   /* does not affect the exit status */

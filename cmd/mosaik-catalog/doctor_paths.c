@@ -10,13 +10,14 @@
 #include "local/local.h"
 #include "locate/resolve.h"
 #include "locate/small_probe.h"
+#include "locate/tunnel.h"
 #include "os/host.h"
 
 #define PATH_TIMEOUT 5000        /* msec for the catalog, and again for all dials, which may need a relay */
 #define ADDRESS_TIMEOUT 2000     /* msec for one direct dial */
 #define SMALL_PROBE_TIMEOUT 700
 #define DIALLED_MAX 64
-#define ADVERTISED_MAX 3         /* relays whose first address is tested */
+#define ADVERTISED_MAX 5         /* relays whose first address is tested */
 
 struct paths {
 	struct doctor *doctor;
@@ -57,22 +58,26 @@ static const char *resolve(const struct doctor *doctor, const char *text, struct
 	return search.count > 0 ? NULL : search.why;
 }
 
+bool doctor_report_unresolved(struct doctor *doctor, const char *token)
+{
+	struct dial peer;
+	const char *why = resolve_accepts(token) ? resolve(doctor, token, &peer) : NULL;
+
+	if (why)
+		doctor_say(doctor, DOCTOR_FAIL, "name", "%s has no usable address: %s; check the name and its DNS records",
+			token, why);
+	return why != NULL;
+}
+
 const char *doctor_explain_named(struct doctor *doctor, const char *token, bool is_silent)
 {
 	const struct address bound = doctor_bound(doctor);
 	const struct dial ours = own_addresses(doctor);
 	enum diagnosis diagnosis;
 	struct dial peer;
-	const char *why;
 
-	if (!resolve_accepts(token))
+	if (!resolve_accepts(token) || resolve(doctor, token, &peer))
 		return NULL;
-	why = resolve(doctor, token, &peer);
-	if (why) {
-		doctor_say(doctor, DOCTOR_FAIL, "name", "%s has no usable address: %s; check the name and its DNS records",
-			token, why);
-		return NULL;
-	}
 	diagnosis = diagnosis_of_named(&ours, &peer,
 		is_silent && small_probe(&bound, &peer, limited(doctor, SMALL_PROBE_TIMEOUT)));
 	return diagnosis == DIAGNOSIS_SILENT ? NULL : diagnosis_text(diagnosis);
@@ -183,22 +188,32 @@ static void judge_nodes(struct paths *paths)
 
 	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;) {
 		const struct card *card = &peer->entry->card;
-		const struct dial theirs = diagnosis_addresses(card);
 		bool is_silent = id_set_has(&paths->silent, &card->peer);
 
 		relays += is_relay(card);
 		silent_relays += is_relay(card) && is_silent;
 		if (is_silent && card->address_count > 0)
 			explain_silent(paths, card);
-		else if (is_relay(card) && paths->live_relay_count < ADVERTISED_MAX &&
-			runtime_way(paths->client.runtime, &card->peer) == WAY_DIRECT &&
-			diagnosis_can_test_advertised(&paths->ours, &theirs))
-			paths->live_relay[paths->live_relay_count++] = theirs;
 	}
 	paths->doctor->are_relays_down = relays > 0 && silent_relays == relays;
 }
 
 /* ---- advertised addresses ---- */
+
+static void choose_live_relays(struct paths *paths, enum way way)
+{
+	const struct catalog *catalog = catalog_client_catalog(&paths->client);
+	const struct catalog_peer *peer;
+
+	for (size_t at = 0; paths->live_relay_count < ADVERTISED_MAX && (peer = catalog_next(catalog, &at)) != NULL;) {
+		const struct card *card = &peer->entry->card;
+		const struct dial theirs = diagnosis_addresses(card);
+
+		if (is_relay(card) && runtime_way(paths->client.runtime, &card->peer) == way &&
+			diagnosis_can_test_advertised(&paths->ours, &theirs))
+			paths->live_relay[paths->live_relay_count++] = theirs;
+	}
+}
 
 static bool answers_at(const struct doctor *doctor, const struct dial *dial)
 {
@@ -238,23 +253,62 @@ static void check_advertised(struct doctor *doctor, const struct dial *relay)
 		id, address);
 }
 
+void doctor_check_named(struct doctor *doctor, const char *token, const struct dial *listed, bool is_relay)
+{
+	const struct dial ours = own_addresses(doctor);
+	struct dial named, direct = {.peer = listed->peer};
+	char id[ID_SHORT_SIZE], address[ADDRESS_TEXT_SIZE];
+
+	if (diagnosis_shares_host(&ours, listed))
+		return;
+	doctor->has_udp = true;
+	if (!is_relay || !resolve_accepts(token) || resolve(doctor, token, &named) ||
+		!diagnosis_lacks_advertise(&named, listed))
+		return;
+	for (size_t i = 0; i < listed->count; i++)
+		if (!address_is_loopback(&listed->address[i]) && !address_is_through(&listed->address[i]))
+			dial_add(&direct, &listed->address[i]);
+	if (answers_at(doctor, &direct))
+		return;
+	id_format_short(&listed->peer, id);
+	address_format(&listed->address[0], address);
+	doctor_say(doctor, DOCTOR_WARN, "advertise",
+		"relay %s answers at %s, but not at the addresses that it lists, such as %s: it is behind a 1:1 NAT or a "
+		"forwarded port; give it its public address with --advertise (a name must not resolve to loopback there)",
+		id, token, address);
+}
+
+bool doctor_open_source(struct doctor *doctor, struct catalog_client *client)
+{
+	*client = (struct catalog_client){.common = doctor->common, .is_persistent = true, .is_silent = true};
+	/* A node that has just started may answer first, with an incomplete catalog. */
+	catalog_client_pin(client, &doctor->source);
+	client->common.has_wait = false;
+	client->common.timeout = 2 * limited(doctor, PATH_TIMEOUT);
+	catalog_client_open(client);
+	if (!catalog_client_fetch(client))
+		return false;
+	/* The node of an exec: command has always just started. */
+	if (tunnel_is_command(doctor->source))
+		catalog_client_merge_all(client);
+	return true;
+}
+
 void doctor_paths(struct doctor *doctor)
 {
 	struct paths paths = {.doctor = doctor, .ours = own_addresses(doctor)};
 	bool is_alone = false;
 
-	paths.client = (struct catalog_client){.common = doctor->common, .is_persistent = true, .is_silent = true};
-	/* A node that has just started may answer first, with an incomplete catalog. */
-	catalog_client_pin(&paths.client, &doctor->source);
-	paths.client.common.has_wait = false;
-	paths.client.common.timeout = 2 * limited(doctor, PATH_TIMEOUT);
-	catalog_client_open(&paths.client);
-	if (catalog_client_fetch(&paths.client)) {
+	if (doctor_open_source(doctor, &paths.client)) {
 		is_alone = !dial_nodes(&paths);
 		/* A node that has left in the meantime is no fault, unless it was cut off with its relay. */
 		if (paths.silent.count > 0 && !has_silent_relay(&paths))
 			(void)catalog_client_fetch(&paths.client);
 		judge_nodes(&paths);
+		/* A relay that answers only through another relay is the likeliest to advertise a wrong address. */
+		if (!tunnel_is_command(doctor->source))
+			choose_live_relays(&paths, WAY_RELAYED);
+		choose_live_relays(&paths, WAY_DIRECT);
 	}
 	(void)catalog_client_close(&paths.client, EXIT_YES); /* doctor_probe has reported the members that do not answer */
 	id_set_fini(&paths.silent);

@@ -2,7 +2,9 @@
  * doctor_probe.c - asks one member, and says what a missing answer means.
  */
 #include "base/memory.h"
+#include "client/diagnosis.h"
 #include "cmd/mosaik-catalog/doctor.h"
+#include "locate/tunnel.h"
 
 #define PATIENCE 3000   /* msec for one member; a handshake takes three round trips */
 
@@ -19,8 +21,7 @@ static size_t hear(struct doctor *doctor, const struct catalog_client *guest)
 		doctor->claim = memory_grow(doctor->claim, &doctor->claim_capacity, doctor->claim_count + 1, sizeof *doctor->claim);
 		/* An entry that was signed `age` ago by our clock carries the time that the peer's clock showed then. */
 		doctor->claim[doctor->claim_count++] = (struct doctor_claim){.peer = card->peer, .start = card->version.start,
-			.skew = (msec)card->version.update - (wall - (now - peer->heard_at)),
-			.is_own = id_equal(&card->peer, &guest->fetch.member)};
+			.skew = (msec)card->version.update - (wall - (now - peer->heard_at))};
 	}
 	return peers;
 }
@@ -40,6 +41,13 @@ static void tell_failure(struct doctor *doctor, const char *token, int status, e
 		doctor_say(doctor, DOCTOR_WARN, "dht", "%s is announced in the DHT but does not answer: it stopped uncleanly in the last two hours, or UDP is blocked", token);
 		return;
 	}
+	if (tunnel_is_command(token) && (is_silence(failure) || failure == ERROR_UNREACHABLE)) {
+		doctor_say(doctor, DOCTOR_FAIL, "reach", "%s: no node answers through this command; check that it starts "
+			"mosaik-bootstrap --stdio without a prompt", token);
+		return;
+	}
+	if ((is_silence(failure) || failure == ERROR_UNREACHABLE) && doctor_report_unresolved(doctor, token))
+		return;
 	switch ((int)failure) {
 	case ERROR_DIFFERENT_NETWORK:
 		doctor_say(doctor, DOCTOR_FAIL, "network", "%s does not belong to network '%s': check -n", token,
@@ -49,7 +57,7 @@ static void tell_failure(struct doctor *doctor, const char *token, int status, e
 		doctor_say(doctor, DOCTOR_FAIL, "peer-key", "%s: the node at this address has another key; a new node took the address, or the id is mistyped", token);
 		break;
 	case ERROR_REFUSED:
-		doctor_say(doctor, DOCTOR_FAIL, "reach", "%s: no process listens on that UDP port", token);
+		doctor_say(doctor, DOCTOR_FAIL, "reach", "%s: no process listens on that UDP port, or a firewall rejects the packets", token);
 		break;
 	case ERROR_NO_ANSWER:
 	case ERROR_IDLE:
@@ -60,8 +68,8 @@ static void tell_failure(struct doctor *doctor, const char *token, int status, e
 		break;
 	case ERROR_UNREACHABLE:
 		cause = doctor_explain_named(doctor, token, false);
-		doctor_say(doctor, DOCTOR_FAIL, "reach", "%s: there is no route to that address; %s", token,
-			cause ? cause : "the host is down, or a router or firewall rejects the packets");
+		doctor_say(doctor, DOCTOR_FAIL, "reach", "%s: there is no route to that address, or a firewall rejects the packets; %s",
+			token, cause ? cause : "check that the host is up, and open the UDP port");
 		break;
 	default:
 		doctor_say(doctor, DOCTOR_FAIL, "reach", "%s: %s", token, error_text(failure));
@@ -72,6 +80,8 @@ void doctor_probe(struct doctor *doctor, char *token)
 {
 	struct catalog_client guest = {.common = doctor->common};
 	char text[ID_SHORT_SIZE];
+	struct dial listed = {.count = 0};
+	bool is_relay = false;
 	size_t peers = 0;
 	int status;
 
@@ -80,8 +90,15 @@ void doctor_probe(struct doctor *doctor, char *token)
 	if (!guest.common.has_timeout || guest.common.timeout > PATIENCE)
 		guest.common.timeout = PATIENCE;
 	catalog_client_open(&guest);
-	if (catalog_client_fetch(&guest))
+	if (catalog_client_fetch(&guest)) {
+		const struct catalog_peer *member = catalog_find(catalog_client_catalog(&guest), &guest.fetch.member);
+
 		peers = hear(doctor, &guest);
+		if (member) {
+			listed = diagnosis_addresses(&member->entry->card);
+			is_relay = (member->entry->card.skills & SKILL_RELAYING) != 0;
+		}
+	}
 	status = catalog_client_close(&guest, EXIT_YES);
 	if (status != EXIT_YES) {
 		tell_failure(doctor, token, status, guest.fetch.failure);
@@ -94,4 +111,8 @@ void doctor_probe(struct doctor *doctor, char *token)
 	}
 	id_format_short(&guest.fetch.member, text);
 	doctor_say(doctor, DOCTOR_OK, "member", "%s answers and knows %zu peers", text, peers);
+	if (tunnel_is_command(token))
+		doctor->has_tunnel = true;
+	else
+		doctor_check_named(doctor, token, &listed, is_relay);
 }

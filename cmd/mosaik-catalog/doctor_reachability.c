@@ -11,6 +11,19 @@ void doctor_outside(struct doctor *doctor)
 
 	reachability.is_relayed &= !doctor->are_relays_down;
 	address_format(&reachability.seen, at);
+	if (reachability.kind == REACHABILITY_BLOCKED && doctor->has_udp)
+		return;   /* doctor_paths has reported the nodes that do not answer */
+	if (reachability.kind == REACHABILITY_BLOCKED && doctor->has_tunnel) {
+		doctor_say(doctor, DOCTOR_OK, "udp", "no node answers over UDP, but the exec: command carries the packets");
+		return;
+	}
+	if (reachability.kind == REACHABILITY_FIREWALL && !reachability.is_relayed && doctor->free_bind[0] != '\0') {
+		doctor_say(doctor, DOCTOR_WARN, "firewall",
+			"a NAT or firewall blocks incoming connections to %s, and there is no relay; the port of -b is in use "
+			"and was not tested: run doctor on another host, or stop the program that uses the port",
+			at);
+		return;
+	}
 	switch (reachability.kind) {
 	case REACHABILITY_UNKNOWN:
 		return;   /* members on this host cannot observe its external address */

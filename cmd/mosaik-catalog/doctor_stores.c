@@ -27,6 +27,7 @@ void doctor_stores(struct doctor *doctor)
 	enum doctor_level worst = doctor->worst;
 
 	guest.common.identity_path = NULL;
+	guest.common.bind_text = doctor->common.bind_text;
 	guest.common.has_wait = false;
 	if (!guest.common.has_timeout || guest.common.timeout > PATIENCE)
 		guest.common.timeout = PATIENCE;

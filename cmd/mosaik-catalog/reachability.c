@@ -3,9 +3,9 @@
  */
 #include "cmd/mosaik-catalog/reachability.h"
 
-#include <string.h>
-
+#include "client/diagnosis.h"
 #include "local/local.h"
+#include "locate/tunnel.h"
 
 #define PROBE_TIMEOUT 2000   /* msec for each member: a handshake, and one second for its dial-back */
 #define DIALBACK_TIMEOUT 1000
@@ -19,25 +19,19 @@ struct targets {
 	bool is_silent;              /* not even the peers of -p respond */
 };
 
-static bool is_ours(const struct dial *ours, const struct address *address)
-{
-	for (size_t i = 0; i < ours->count; i++)
-		if (memcmp(ours->address[i].ip, address->ip, sizeof address->ip) == 0)
-			return true;
-	return false;
-}
-
 /* Collects the peer's direct, non-loopback addresses. Returns false if there are none, or if the peer is on this host. */
 static bool find_addresses(const struct card *card, const struct dial *ours, struct dial *out)
 {
-	*out = (struct dial){.peer = card->peer};
-	for (size_t i = 0; i < card->address_count; i++) {
-		const struct address *address = &card->address[i];
+	const struct dial listed = diagnosis_addresses(card);
 
-		if (!address_is_loopback(address) && is_ours(ours, address))
-			return false;
-		if (!address_is_loopback(address) && !address_is_through(address))
-			dial_add(out, address);
+	*out = (struct dial){.peer = card->peer};
+	if (diagnosis_shares_host(ours, &listed))
+		return false;
+	for (size_t i = 0; i < listed.count; i++) {
+		const struct dial one = {.count = 1, .address = {listed.address[i]}};
+
+		if (!diagnosis_is_this_host(ours, &one))
+			dial_add(out, &listed.address[i]);
 	}
 	return out->count > 0;
 }
@@ -114,6 +108,11 @@ struct reachability reachability_probe(const struct common *common)
 	reachability.is_relayed = targets.is_relayed;
 	for (size_t i = 0; i < targets.count && reachability.kind == REACHABILITY_UNKNOWN; i++)
 		is_answered |= probe(&own, targets.token[i], &reachability);
+	/* A node behind a 1:1 NAT may answer only at the address of -p. */
+	for (size_t i = 0; targets.count > 0 && !is_answered && i < own.peers.count && i < PROBED_MAX; i++)
+		if (!tunnel_is_command(own.peers.text[i]))
+			is_answered = probe(&own, own.peers.text[i], &reachability) &&
+				reachability.kind != REACHABILITY_UNKNOWN;
 	if (targets.is_silent || (targets.relays > 0 && !is_answered))
 		reachability.kind = REACHABILITY_BLOCKED;
 	return reachability;

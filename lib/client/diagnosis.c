@@ -198,6 +198,28 @@ bool diagnosis_is_this_host(const struct dial *ours, const struct dial *peer)
 	return true;
 }
 
+static bool has_host(const struct dial *dial, const struct address *address)
+{
+	for (size_t i = 0; i < dial->count; i++)
+		if (address_same_host(&dial->address[i], address))
+			return true;
+	return false;
+}
+
+/* Bridges for containers and virtual machines have the same address on every host, such as 172.17.0.1. */
+static bool may_be_bridge(const struct address *address)
+{
+	return is_private(address) && address->ip[15] == 1;
+}
+
+bool diagnosis_shares_host(const struct dial *ours, const struct dial *peer)
+{
+	for (size_t i = 0; i < ours->count; i++)
+		if (is_routable(&ours->address[i]) && !may_be_bridge(&ours->address[i]) && has_host(peer, &ours->address[i]))
+			return true;
+	return diagnosis_is_this_host(ours, peer) || (families_of(ours) != 0 && diagnosis_is_this_host(peer, ours));
+}
+
 bool diagnosis_is_shared_name(const char *text)
 {
 	size_t host_size = strcspn(text, ":");
@@ -230,4 +252,19 @@ bool diagnosis_is_misadvertised(const struct dial *relay, bool answers_at_others
 		return false;
 	/* A private address may belong to a container bridge. Many NATs do not loop their public address back into the LAN. */
 	return has_neighbour || (!is_private(first) && (has_public || !answers_at_others));
+}
+
+bool diagnosis_lacks_advertise(const struct dial *named, const struct dial *relay)
+{
+	if (families_of(named) == 0 || families_of(relay) == 0)
+		return false;
+	for (size_t i = 0; i < named->count; i++)
+		if (has_host(relay, &named->address[i]))
+			return false;
+	return !is_routable(&relay->address[0]) || is_private(&relay->address[0]);
+}
+
+bool diagnosis_is_loopback_alias(const char *text, const struct dial *resolved)
+{
+	return diagnosis_is_shared_name(text) && families_of(resolved) == 0;
 }

@@ -45,6 +45,8 @@ const char *diagnosis_text(enum diagnosis diagnosis);
 
 /* Returns whether every address of `peer` is a loopback address or one of `ours`. Ports and relays are ignored. */
 bool diagnosis_is_this_host(const struct dial *ours, const struct dial *peer);
+/* Like diagnosis_is_this_host, but also for a peer that advertises another address or is bound to only one of ours. */
+bool diagnosis_shares_host(const struct dial *ours, const struct dial *peer);
 /* Returns whether a peer of -p is a DNS name that may stand for several hosts: not numeric, not localhost, no peer id. */
 bool diagnosis_is_shared_name(const char *text);
 
@@ -52,5 +54,9 @@ bool diagnosis_is_shared_name(const char *text);
 bool diagnosis_can_test_advertised(const struct dial *ours, const struct dial *relay);
 /* For a live relay that is silent at its first address. Returns false if a correct set-up explains that too. */
 bool diagnosis_is_misadvertised(const struct dial *relay, bool answers_at_others);
+/* For a relay that has answered at one of `named`. Returns whether it lists none of them, and no public address first. */
+bool diagnosis_lacks_advertise(const struct dial *named, const struct dial *relay);
+/* Returns whether the name of --advertise, HOST:PORT, has only loopback addresses without being localhost. */
+bool diagnosis_is_loopback_alias(const char *text, const struct dial *resolved);
 
 #endif

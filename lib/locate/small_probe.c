@@ -3,6 +3,7 @@
  */
 #include "locate/small_probe.h"
 
+#include <errno.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -64,4 +65,25 @@ bool small_probe(const struct address *bound, const struct dial *peer, msec time
 	while (count > 0)
 		close(waiting[--count].fd);
 	return is_answered;
+}
+
+static bool is_taken_in(const struct address *bound, sa_family_t family)
+{
+	struct sockaddr_storage local;
+	int fd = socket(family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	bool is_taken;
+
+	if (fd < 0)
+		return false;
+	is_taken = bind(fd, (struct sockaddr *)&local, sockaddr_from_address(bound, family, &local)) != 0 &&
+		errno == EADDRINUSE;
+	close(fd);
+	return is_taken;
+}
+
+bool small_probe_is_port_taken(const struct address *bound)
+{
+	if (address_is_wildcard(bound) && !address_is_ipv4(bound))
+		return is_taken_in(bound, AF_INET6) || is_taken_in(bound, AF_INET);
+	return is_taken_in(bound, address_is_ipv4(bound) ? AF_INET : AF_INET6);
 }

@@ -12,5 +12,7 @@
 
 /* Sends one packet to each address, from the IP address of `bound`. Returns whether one answered within `timeout` msec. */
 bool small_probe(const struct address *bound, const struct dial *peer, msec timeout);
+/* Returns whether another socket of this host has the UDP port of `bound`. Sends nothing. */
+bool small_probe_is_port_taken(const struct address *bound);
 
 #endif

@@ -39,7 +39,7 @@ says() {
 	run -1 mosaik-catalog doctor
 	says FAIL members "no node of network '$MOSAIK_NETWORK'"
 	run -1 mosaik-catalog doctor -p 127.0.0.1:9
-	says FAIL reach "no process listens"
+	says FAIL reach "no process listens.*firewall"
 }
 
 @test "doctor 4: UDP swallowed, while others answer" {
@@ -51,7 +51,7 @@ says() {
 	says ok member
 }
 
-# A process whose wall clock is 100 s ahead.
+# A process whose wall clock is 100 s ahead, or by the seconds given to make_ahead.
 ahead() { LD_PRELOAD=$BATS_TEST_TMPDIR/ahead.so exec "$@"; }
 
 make_ahead() {
@@ -65,11 +65,11 @@ make_ahead() {
 			int status = (int)syscall(SYS_clock_gettime, clock, now);
 
 			if (clock == CLOCK_REALTIME)
-				now->tv_sec += 100;
+				now->tv_sec += SECONDS;
 			return status;
 		}
 	EOF
-	${CC:-cc} -D_GNU_SOURCE -shared -fPIC -o ahead.so ahead.c
+	${CC:-cc} -D_GNU_SOURCE -DSECONDS="${1:-100}" -shared -fPIC -o ahead.so ahead.c
 }
 
 @test "doctor 5: a skewed clock, theirs and ours" {
@@ -84,6 +84,20 @@ make_ahead() {
 	mosaik-catalog wait --peers 2
 	run -1 ahead mosaik-catalog doctor
 	says FAIL clock "this host is [0-9]* s ahead of"
+}
+
+@test "doctor: the uptime confirms a skew that the age of an entry could explain" {
+	make_ahead -15
+	ready ahead mosaik-bootstrap -b 127.0.0.1:0 >skewed
+	run -1 mosaik-catalog doctor
+	says FAIL clock "$(cut -d@ -f1 skewed) is 1[4-7] s behind"
+}
+
+@test "doctor: the port of -b may be in use" {
+	ready mosaik-bootstrap -b 127.0.0.1:0 >token
+	run -0 mosaik-catalog doctor -b "$(cut -d@ -f2 token)"
+	says ok bind "is in use"
+	says ok member
 }
 
 @test "doctor 6: one identity, two processes" {

@@ -149,6 +149,59 @@ static void names(void **state)
 	assert_false(diagnosis_is_this_host(&ours, &mixed));
 }
 
+static void shared_hosts(void **state)
+{
+	static const struct {
+		const char *ours, *peer;
+		bool expected;
+	} rows[] = {
+		{HOME " 172.17.0.1:1", FAR_HOME " 172.17.0.1:1", false},
+		{"172.17.0.1:1 " HOME, FAR_V4 " 172.17.0.1:1 " FAR_HOME, false},
+		{HOME " 172.17.0.1:1", FAR_V4 " " HOME, true},
+		{"10.0.0.1:1 172.17.0.1:1", FAR_V4 " 10.0.0.1:2 172.17.0.1:2", true},
+		{"10.0.0.1:1 172.17.0.1:1", "10.0.0.1:2", true},
+		{V4, "127.0.0.1:2", true},
+		{"127.0.0.1:1", FAR_HOME, false},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+		const struct dial ours = dial_of(OURS, rows[i].ours), peer = dial_of(PEER, rows[i].peer);
+
+		if (diagnosis_shares_host(&ours, &peer) != rows[i].expected)
+			fail_msg("row %zu", i);
+	}
+}
+
+static void missing_advertise(void **state)
+{
+	static const struct {
+		const char *named, *relay;
+		bool expected;
+	} rows[] = {
+		{FAR_V4, FAR_HOME, true},
+		{FAR_V4, "127.0.1.1:1 " FAR_HOME THROUGH, true},
+		{HOME, "172.17.0.2:1", true},
+		{FAR_V4, FAR_V4 " " FAR_HOME, false},
+		{FAR_V4, RELAY_V4 " " FAR_HOME, false},
+		{HOME, HOME, false},
+		{"127.0.0.1:1", FAR_HOME, false},
+		{FAR_V4, "", false},
+	};
+	const struct dial loopback = dial_of(PEER, "127.0.1.1:1 [::1]:1"), mixed = dial_of(PEER, V4);
+
+	(void)state;
+	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+		const struct dial named = dial_of(RELAY, rows[i].named), relay = dial_of(RELAY, rows[i].relay);
+
+		if (diagnosis_lacks_advertise(&named, &relay) != rows[i].expected)
+			fail_msg("row %zu", i);
+	}
+	assert_true(diagnosis_is_loopback_alias("a.example.org:1", &loopback));
+	assert_false(diagnosis_is_loopback_alias("localhost:1", &loopback));
+	assert_false(diagnosis_is_loopback_alias("a.example.org:1", &mixed));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -156,6 +209,8 @@ int main(void)
 		cmocka_unit_test(listed_peers),
 		cmocka_unit_test(advertised_addresses),
 		cmocka_unit_test(names),
+		cmocka_unit_test(shared_hosts),
+		cmocka_unit_test(missing_advertise),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -145,6 +145,11 @@ int doctor_run(const struct catalog_settings *settings, int count, char **operan
 	check_rendezvous(&doctor);
 	check_bind(&doctor);
 	check_members(&doctor);
+	/* A node of this host may know more peers, but only the tunnel leads to them. */
+	if (doctor.tunnel && !doctor.has_udp) {
+		memory_free(doctor.source);
+		doctor.source = memory_copy_text(doctor.tunnel);
+	}
 	if (doctor.answers > 0) {
 		doctor_clocks(&doctor);
 		doctor_peers_identities(&doctor);

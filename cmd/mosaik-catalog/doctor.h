@@ -40,7 +40,7 @@ struct doctor {
 	char *source;                      /* owned: the token of the member that knows most peers; NULL: none answered */
 	size_t source_peers;
 	char free_bind[ADDRESS_TEXT_SIZE]; /* replaces -b if that port is in use; otherwise empty */
-	bool has_tunnel;                   /* a member has answered through an exec: command */
+	const char *tunnel;                /* borrowed: an exec: peer through which a member has answered; NULL: none */
 	bool has_udp;                      /* a member on another host has answered without one */
 	bool are_relays_down;              /* relays are listed, but none answers */
 	bool reads_notes;                  /* the members that are asked are known from notes in the DHT, which outlive them */

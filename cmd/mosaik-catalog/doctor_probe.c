@@ -112,7 +112,7 @@ void doctor_probe(struct doctor *doctor, char *token)
 	id_format_short(&guest.fetch.member, text);
 	doctor_say(doctor, DOCTOR_OK, "member", "%s answers and knows %zu peers", text, peers);
 	if (tunnel_is_command(token))
-		doctor->has_tunnel = true;
+		doctor->tunnel = token;
 	else
 		doctor_check_named(doctor, token, &listed, is_relay);
 }

@@ -13,7 +13,7 @@ void doctor_outside(struct doctor *doctor)
 	address_format(&reachability.seen, at);
 	if (reachability.kind == REACHABILITY_BLOCKED && doctor->has_udp)
 		return;   /* doctor_paths has reported the nodes that do not answer */
-	if (reachability.kind == REACHABILITY_BLOCKED && doctor->has_tunnel) {
+	if (reachability.kind == REACHABILITY_BLOCKED && doctor->tunnel) {
 		doctor_say(doctor, DOCTOR_OK, "udp", "no node answers over UDP, but the exec: command carries the packets");
 		return;
 	}

@@ -90,7 +90,7 @@ static void read_checked(struct config_source *source, enum config_occasion occa
 	buffer_fini(&text);
 }
 
-/* Parsing the options exports MOSAIK_NETWORK_FILE, which would stand in for a line that the file has lost since. */
+/* Parsing the options exports MOSAIK_NETWORK_FILE, which would replace a line that the file has lost since. */
 static char **start_environment;
 
 static void save_environment(void)

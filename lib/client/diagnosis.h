@@ -47,7 +47,7 @@ const char *diagnosis_text(enum diagnosis diagnosis);
 bool diagnosis_is_this_host(const struct dial *ours, const struct dial *peer);
 /* Like diagnosis_is_this_host, but also for a peer that advertises another address or is bound to only one of ours. */
 bool diagnosis_shares_host(const struct dial *ours, const struct dial *peer);
-/* Returns whether a peer of -p is a DNS name that may stand for several hosts: not numeric, not localhost, no peer id. */
+/* Returns whether a peer of -p is a DNS name that may resolve to several hosts: not numeric, not localhost, no peer id. */
 bool diagnosis_is_shared_name(const char *text);
 
 /* --advertise puts its address first. Returns whether a relay may have such an address that this host can test. */

@@ -1,5 +1,5 @@
 /*
- * announce_names.c - bootstrap peers that are given as a host name, which may stand for many nodes.
+ * announce_names.c - bootstrap peers that are given as a host name, which may resolve to many nodes.
  *
  * The bootstrap contact of a name connects to one node, like any other. That is not enough: four nodes could form two pairs. So
  * each lookup also dials, once and separately, the addresses at which no current member has answered.

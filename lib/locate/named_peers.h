@@ -2,7 +2,7 @@
  * named_peers.h - resolves the peers given with -p, and resolves them again from time to time.
  *
  * If a name resolves to a new address, the peer is dialled there. A node resolves again after it has missed the peer for a
- * second; a client does so on each retry. A name without a peer id stands for all the nodes at its addresses, so a node also
+ * second; a client does so on each retry. A name without a peer id refers to all the nodes at its addresses, so a node also
  * resolves it every 30 s, or every 3 s while it has no neighbour.
  */
 #ifndef LOCATE_NAMED_PEERS_H

@@ -1,6 +1,6 @@
 /*
  * tdx_json.h - looks up values in nested JSON without modifying it, because a signature covers its exact bytes. A value is
- * its text, and an empty one stands for a value that is missing. The functions are safe on any input, but do not validate it.
+ * its text, and an empty one means that the value is missing. The functions are safe on any input, but do not validate it.
  */
 #ifndef TDX_TDX_JSON_H
 #define TDX_TDX_JSON_H

@@ -31,7 +31,7 @@ void ticket_set_fini(struct ticket_set *set);
 
 struct ticket_verdict {
 	enum jwt_fault fault;      /* JWT_FINE: one of the tickets is; else the fault of the ticket that came closest */
-	msec until;                /* wall clock: the verdict holds until then, if the card stays the same; MSEC_NEVER: for ever */
+	msec until;                /* wall clock: the verdict holds until then, if the card stays the same; MSEC_NEVER: forever */
 	/*
 	 * No ticket is fine, but a validator's result for one is still to come. This admits no peer and extends no expiry. The
 	 * validator's owner calls node_rules_changed when the result arrives.

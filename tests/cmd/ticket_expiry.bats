@@ -4,7 +4,7 @@
 load helper
 load tickets
 
-@test "a daemon that restarts with an expired ticket says so, and serves again after the renewal" {
+@test "a daemon that restarts with an expired ticket reports it, and serves again after the renewal" {
 	issue a
 	printf '%s\n' "data $PWD/data" "identity $PWD/a.key" "ticket $PWD/a.jwt" "serve map prices --lan --require-ticket $rule" >conf
 	ready mosaik-bootstrap -b 127.0.0.1:0 --config conf >/dev/null 2>a.err

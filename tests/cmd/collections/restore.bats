@@ -196,7 +196,7 @@ agree() {
 	[ "$(mosaik-map keys m)" = key ]
 }
 
-@test "a restore without a quorum says so" {
+@test "a restore without a quorum names the cause" {
 	replicas map m a b c -- -i %NAME.key
 	eventually replicas_vote a b c
 	mosaik-backup save all

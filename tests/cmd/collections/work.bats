@@ -68,7 +68,7 @@ gated_job() {
 	run -64 mosaik-pqueue retry q a --all
 }
 
-@test "work goes on while nobody reads its stderr" {
+@test "work continues while its stderr is blocked" {
 	replicas pqueue q a
 	printf '1,a,exit 3\n2,b,touch ran\n' | mosaik-pqueue load q
 	mkfifo stalled

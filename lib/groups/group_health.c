@@ -196,6 +196,8 @@ enum member_condition group_condition(const struct group *group, const struct me
 
 /* ---- the health of the group ---- */
 
+#define PROMOTION_WAIT 30000 /* msec; longer than a leader waits before it promotes a standby */
+
 struct headcount {
 	size_t up;         /* CONDITION_OK */
 	size_t current;    /* these, and the partitioned ones: they acknowledge entries of the present leader */
@@ -244,10 +246,39 @@ static void judge_set(const struct group *group, const struct voters *voters, st
 	health->survives = (uint8_t)u64_min(health->survives, heads.up > quorum ? heads.up - quorum : 0);
 }
 
+/* Whether enough members are up and willing for the next odd number of voters. */
+static bool lacks_voters(const struct group *group)
+{
+	size_t cap = group->options.terms.voters_cap > 0 ? group->options.terms.voters_cap : 5, willing = 0, voters = 0;
+	struct group_member member;
+
+	for (size_t n = 0; group_member_at(group, n, &member); n++) {
+		voters += member.voter;
+		willing += member.condition == CONDITION_OK && member.preference != PREFER_OBSERVER;
+	}
+	return u64_min(willing, cap) >= ((voters + 1) | 1);
+}
+
+static void watch_promotions(struct group *group)
+{
+	if (!group->leads || !lacks_voters(group))
+		group->health.lacks_voters_since = 0;
+	else if (group->health.lacks_voters_since == 0)
+		group->health.lacks_voters_since = group->now;
+}
+
+static bool is_promotion_overdue(const struct group *group)
+{
+	msec since = group->health.lacks_voters_since;
+
+	return since != 0 && group->now - since >= PROMOTION_WAIT && lacks_voters(group);
+}
+
 void group_health_judge(const struct group *group, struct group_status *status)
 {
 	struct electorate all = electorate_of(group);
-	struct health health = {.level = status->joint || status->frozen ? HEALTH_WEAK : HEALTH_GOOD,
+	struct health health = {.level = status->joint || status->frozen || is_promotion_overdue(group) ? HEALTH_WEAK
+													: HEALTH_GOOD,
 		.survives = VOTERS_MAX,
 		.own = group_condition(group, &group->self)};
 
@@ -514,6 +545,7 @@ void group_health_tick(struct group *group)
 	health->told_own = group_own_condition(group);
 	all = electorate_of(group);
 	watch_peers(group, &all);
+	watch_promotions(group);
 	if (group->leads) {
 		judge_members(group, &all, &verdicts);
 		keep_verdicts(group, &verdicts);

@@ -92,6 +92,7 @@ struct health_watch {
 	msec sample_at, check_at;
 	uint64_t led_term;               /* the latest term in which we led, */
 	msec led_since;                  /* and when that began */
+	msec lacks_voters_since;         /* leader: standbys could have been promoted since then; 0: none could */
 	struct verdicts verdicts;        /* of the latest leader */
 	msec verdicts_at;
 	bool has_verdicts;

@@ -62,21 +62,27 @@ static bool is_named(const struct raft *raft, const struct id *peer)
 	return configuration_has_peer(effective, peer) || configuration_has_peer(committed, peer);
 }
 
+static bool is_among(const struct member *list, size_t count, const struct member *member)
+{
+	for (size_t i = 0; i < count; i++)
+		if (member_equal(&list[i], member))
+			return true;
+	return false;
+}
+
+/* A declared member counts as dead only until it is removed: it may have been frozen, and return on the same connection. */
 bool raft_is_dead(const struct raft *raft, const struct member *member)
 {
 	if (id_equal(&member->peer, &raft->options.self.peer))
 		return member->incarnation != raft->options.self.incarnation;
-	for (size_t i = 0; i < raft->dead_count; i++)
-		if (member_equal(&raft->dead[i], member))
-			return true;
-	return false;
+	return is_among(raft->dead, raft->dead_count, member) || is_among(raft->declared, raft->declared_count, member);
 }
 
 static void add_dead(struct raft *raft, const struct member *member)
 {
 	size_t kept = 0;
 
-	if (raft_is_dead(raft, member))
+	if (is_among(raft->dead, raft->dead_count, member))
 		return;
 	if (raft->dead_count == RAFT_DEAD_MAX) {
 		for (size_t i = 0; i < raft->dead_count; i++)
@@ -198,11 +204,11 @@ void raft_declare_dead(struct raft *raft, msec now, const struct member *member)
 {
 	size_t kept = 0;
 
-	raft_outlived(raft, now, member);
+	raft->now = raft->autopilot_at = now;
 	for (size_t i = 0; i < raft->declared_count; i++)
 		if (configuration_has(raft_config_effective(raft), &raft->declared[i]))
 			raft->declared[kept++] = raft->declared[i];
 	raft->declared_count = kept;
-	if (kept < RAFT_DECLARED_MAX)
+	if (kept < RAFT_DECLARED_MAX && !is_among(raft->declared, kept, member))
 		raft->declared[raft->declared_count++] = *member;
 }

@@ -13,6 +13,7 @@
 
 #include <cmocka.h>
 
+#include "tests/sim/group_oracle.h"
 #include "tests/sim/group_sim.h"
 
 #define SEEDS 150
@@ -248,9 +249,50 @@ static void a_group_survives_as_many_crashes_as_any_member_reports(void **state)
 		assert_true(counts.seen[condition] > 0);
 }
 
+/* Starts the next world of three durable members. It freezes a follower for 15 s, and removes it. Returns the leader. */
+static size_t remove_frozen_voter(struct trial *trial, uint64_t *seed, size_t *frozen)
+{
+	struct world *world;
+	size_t leader;
+
+	for (begin(trial, ++*seed); trial->places != 3 || trial->world->options.older[0] || !trial->world->options.durable[0];
+		begin(trial, ++*seed))
+		world_free(trial->world);
+	world = trial->world;
+	run_for(world, 15 * SECOND);
+	leader = world_leader(world);
+	assert_true(leader < 3);
+	*frozen = (leader + 1) % 3;
+	world->place[*frozen].paused_until = world->now + 15 * SECOND;
+	run_for(world, 8 * SECOND);
+	oracle_left(world->oracle);
+	group_declare_dead(world->place[leader].group, world_clock(world, leader), &world->place[*frozen].peer);
+	world_turn(world, leader);
+	run_for(world, 6 * SECOND);
+	assert_int_equal(status_at(world, leader).voters, 1);
+	return leader;
+}
+
+static void a_frozen_voter_that_was_removed_votes_again_when_it_returns(void **state)
+{
+	uint64_t seed = 0;
+
+	(void)state;
+	for (unsigned round = 0; round < 4; round++) {
+		struct trial trial;
+		size_t frozen, leader = remove_frozen_voter(&trial, &seed, &frozen);
+
+		run_for(trial.world, 20 * SECOND);
+		assert_string_equal(trial.world->failure, "");
+		assert_int_equal(status_at(trial.world, leader).voters, 3);
+		world_free(trial.world);
+	}
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(a_group_survives_as_many_crashes_as_any_member_reports)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(a_frozen_voter_that_was_removed_votes_again_when_it_returns),
+		cmocka_unit_test(a_group_survives_as_many_crashes_as_any_member_reports)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

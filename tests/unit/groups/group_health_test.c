@@ -1,6 +1,7 @@
 /*
  * group_health_test.c - the conditions of members and the health of a group, one cause at a time.
  */
+#include "groups/group_internal.h"
 #include "groups/group_wire.h"
 #include "tests/unit/groups/groups_cluster.h"
 #include "wire/cbor.h"
@@ -248,9 +249,29 @@ static void the_counts_of_an_older_version_give_a_cautious_estimate(void **state
 	assert_int_equal(old.health.level, HEALTH_DOWN);
 }
 
+static void a_group_that_does_not_promote_its_standbys_is_weak(void **state)
+{
+	struct cluster *c = three_on_disk(0);
+	size_t leader = cluster_leader(c);
+	struct group *group = c->node[leader].group;
+	struct member other = c->node[2].group->self;
+
+	(void)state;
+	/* The leader wrongly takes this life of the member for ended. */
+	raft_outlived(group->raft, c->now, &other);
+	group_declare_dead(group, c->now, &other.peer);
+	cluster_run(c, 10000);
+	assert_int_equal(cluster_status(c, leader).health.level, HEALTH_GOOD);
+	cluster_run(c, 30000);
+	assert_int_equal(cluster_status(c, leader).voters, 1);
+	assert_int_equal(cluster_status(c, leader).health.level, HEALTH_WEAK);
+	finish(c);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_group_that_does_not_promote_its_standbys_is_weak),
 		cmocka_unit_test(a_full_disk_shows_at_once_and_its_member_is_still_alive),
 		cmocka_unit_test(the_stuck_disk_of_an_older_member_shows_as_lag_and_outlasts_an_election),
 		cmocka_unit_test(followers_that_cannot_reach_each_other_do_not_survive_their_leader),

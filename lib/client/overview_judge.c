@@ -40,6 +40,8 @@ static const struct problem_kind no_quorum_tickets = {"no-quorum", OVERVIEW_UNAV
 static const struct problem_kind no_ticket = {"voter-down", OVERVIEW_DEGRADED, "give that node a valid ticket"};
 static const struct problem_kind split = {"split", OVERVIEW_DEGRADED, GUIDE("Resolve a split brain")};
 static const struct problem_kind changing = {"changing", OVERVIEW_DEGRADED, "wait before you stop another replica"};
+static const struct problem_kind few_voters = {"few-voters", OVERVIEW_DEGRADED,
+	"read the log of its leader, and restart the standbys one at a time"};
 static const struct problem_kind voter_down = {"voter-down", OVERVIEW_DEGRADED,
 	"start it, or if it is dead, run 'mosaik node remove HOST'; " GUIDE("Replace a dead host")};
 static const struct problem_kind former_voter = {"voter-down", OVERVIEW_DEGRADED,
@@ -234,12 +236,35 @@ static size_t replicas_in(const struct overview_store *store, const struct id *l
 	return count;
 }
 
-/* Terms of different histories cannot be compared, so of two that have a leader, the one with more replicas is shown. */
-static bool is_better_source(const struct overview_store *store, const struct group_status *status)
+static bool is_own_voter(const struct overview_replica *replica)
 {
+	for (size_t i = 0; i < replica->voters; i++)
+		if (id_equal(&replica->voter[i].peer, &replica->node->peer))
+			return true;
+	return false;
+}
+
+/* A replica reports this condition of itself only if its history does not serve clients. */
+static bool redirects(const struct group_status *status)
+{
+	return status->health.own == CONDITION_OTHER;
+}
+
+/*
+ * Terms of different histories cannot be compared. Of two that have a leader, the one that serves clients is shown, or else the
+ * one with more replicas. Without a leader, a standby hears from no voter, so a voter's view is preferred.
+ */
+static bool is_better_source(const struct overview_store *store, const struct overview_replica *replica,
+	const struct group_status *status)
+{
+	if (!status->online && !store->status.online && replica->voters > 0 && store->source->voters > 0 &&
+		is_own_voter(replica) != is_own_voter(store->source))
+		return is_own_voter(replica);
 	if (status->online && store->status.online && !id_equal(&status->lineage, &store->status.lineage)) {
 		size_t its = replicas_in(store, &status->lineage), ours = replicas_in(store, &store->status.lineage);
 
+		if (redirects(status) != redirects(&store->status))
+			return !redirects(status);
 		if (its != ours)
 			return its > ours;
 	}
@@ -256,7 +281,7 @@ static void summarise(struct overview_store *store)
 		const struct overview_replica *replica = store->replicas.slot[i].value;
 		struct group_status status = corrected_status(store, replica);
 
-		if (replica->has_report && (!store->source || is_better_source(store, &status))) {
+		if (replica->has_report && (!store->source || is_better_source(store, replica, &status))) {
 			store->source = replica;
 			store->status = status;
 		}
@@ -390,6 +415,7 @@ static void judge_store(struct judgement *judgement, const struct overview_store
 	const char *label = store_label(store, text);
 	size_t named = store->source ? find_impaired(judgement, store) : 0;
 	bool is_locks = overview_is_lock_group(store);
+	bool is_unexplained = status->health.level == HEALTH_WEAK && named == 0 && !store->is_split && !store->is_hearsay;
 
 	if (!store->source)
 		add_problem(overview, &no_answer, "no replica of %s answers", label);
@@ -403,7 +429,10 @@ static void judge_store(struct judgement *judgement, const struct overview_store
 			status->voters);
 	else if (store->is_hearsay && !id_table_get(&store->replicas, &status->leader))
 		add_problem(overview, &silent, "the leader of %s does not answer", label);
-	else if (status->health.level == HEALTH_WEAK && named == 0 && !store->is_split && !store->is_hearsay)
+	else if (is_unexplained && !status->joint && store->source->report.members_up >= ((status->voters + 1u) | 1))
+		add_problem(overview, &few_voters, "%s does not promote its standbys, with %u of %llu replicas voting", label,
+			status->voters, (unsigned long long)store->source->report.members_up);
+	else if (is_unexplained)
 		add_problem(overview, &changing, "the voters of %s are changing", label);
 	if (store->is_split)
 		add_problem(overview, &split, "%s has more than one history", label);

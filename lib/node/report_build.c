@@ -155,6 +155,9 @@ static void add_group(struct builder *builder, const struct group *group)
 		.jobs_failed = figures.jobs_failed,
 		.locks_held = figures.locks_held};
 	group_status(group, &item.status);
+	/* This tells a reader which of two histories does not serve clients. */
+	if (group_redirects(group) && item.status.health.own == CONDITION_OK)
+		item.status.health.own = CONDITION_OTHER;
 	if (is_protected)
 		item.status.state_hash = (struct id){{0}};
 	/* Even a sole voter, which still leads, serves no client. */

@@ -423,6 +423,73 @@ static void the_running_voters_of_a_deleted_store_are_not_down(void **state)
 	overview_fini(&network.overview);
 }
 
+static void standbys_that_are_not_promoted_degrade(void **state)
+{
+	struct network network = healthy();
+
+	(void)state;
+	network.host[0].report.status.health.level = HEALTH_WEAK;
+	network.host[0].report.members_up = 5;
+	judge(&network, OVERVIEW_DEGRADED, "few-voters few-voters ");
+	overview_fini(&network.overview);
+}
+
+static void the_history_that_serves_clients_is_shown(void **state)
+{
+	(void)state;
+	for (unsigned alone_serves = 0; alone_serves < 2; alone_serves++) {
+		struct network network = healthy();
+		struct group_status *alone = &network.host[2].report.status;
+
+		alone->lineage = fake_id("recovered");
+		alone->role = RAFT_IS_LEADER;
+		alone->leader = peer(2);
+		alone->term = alone_serves ? 1 : 9;
+		for (unsigned n = 0; n < HOSTS; n++)
+			if ((n == 2) != alone_serves)
+				network.host[n].report.status.health.own = CONDITION_OTHER;
+		judge(&network, OVERVIEW_DEGRADED, "split split ");
+		assert_int_equal(id_equal(&conf_of(&network)->status.lineage, &alone->lineage), alone_serves);
+		overview_fini(&network.overview);
+	}
+}
+
+/* Two daemons came back with new keys. They are standbys, and the third, intact one sends them nothing. */
+static void without_a_leader_a_voter_outweighs_a_standby(void **state)
+{
+	(void)state;
+	for (unsigned intact = 0; intact < HOSTS; intact++) {
+		struct network network = healthy();
+		struct id group = fake_id(CONF);
+
+		for (unsigned n = 0; n < HOSTS; n++) {
+			struct report_item *report = &network.host[n].report;
+			struct id from = peer(n);
+
+			add_card(&network, n);
+			lose_leader(&network, n, CONDITION_OK);
+			report->group = group;
+			report->status.voters_up = n == intact;
+			overview_add_item(&network.overview, &from, report);
+			for (unsigned m = 0; m < HOSTS; m++)
+				overview_add_item(&network.overview, &from,
+					&(struct report_item){.kind = REPORT_MEMBER,
+						.group = group,
+						.peer = peer(m == intact ? m : HOSTS + m),
+						.is_voter = true,
+						.condition = m == intact && n == intact ? CONDITION_OK : CONDITION_SILENT});
+			overview_end_report(&network.overview, &from, true);
+		}
+		overview_judge(&network.overview, NULL, 0);
+		assert_int_equal(conf_of(&network)->status.voters_up, 1);
+		for (size_t i = 0; i < network.overview.problems; i++) {
+			assert_string_not_equal(network.overview.problem[i].word, "partitioned");
+			assert_null(strstr(network.overview.problem[i].advice, "network"));
+		}
+		overview_fini(&network.overview);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -435,6 +502,9 @@ int main(void)
 		cmocka_unit_test(a_full_disk_is_one_problem_and_hides_no_other_fault),
 		cmocka_unit_test(two_histories_changing_voters_and_cut_reports_degrade),
 		cmocka_unit_test(a_second_history_without_writes_is_a_split_and_the_larger_one_is_shown),
+		cmocka_unit_test(standbys_that_are_not_promoted_degrade),
+		cmocka_unit_test(the_history_that_serves_clients_is_shown),
+		cmocka_unit_test(without_a_leader_a_voter_outweighs_a_standby),
 		cmocka_unit_test(a_named_store_must_exist),
 		cmocka_unit_test(a_running_node_that_cannot_open_a_store_is_not_to_be_removed),
 		cmocka_unit_test(an_expired_ticket_is_blamed_on_neither_the_host_nor_the_network),

@@ -6,11 +6,15 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
+#include "base/memory.h"
 #include "cmd/member/lock_service.h"
 #include "cmd/member/lock_directory.h"
 #include "cmd/member/participant_data.h"
 #include "cmd/mosaik-group/subcommands.h"
+#include "cmd/options/key_file.h"
+#include "keys/key.h"
 #include "locks/lock_clock.h"
 #include "locks/lock_recovery.h"
 #include "os/bare_loop.h"
@@ -47,23 +51,62 @@ static size_t find_below(const char *above, char out[STATE_PATH_SIZE])
 	return count;
 }
 
+/* Finds the server below `above` that belongs to the key of -i, or else to the daemon's key in that directory. */
+static bool find_current(const struct common *common, const char *above, char out[STATE_PATH_SIZE])
+{
+	char path[STATE_PATH_SIZE];
+	struct keypair pair;
+	bool is_found;
+
+	if (common->identity_path)
+		key_file_load(common->identity_path, &pair);
+	else if (snprintf(path, sizeof path, "%s/bootstrap.key", above) >= (int)sizeof path || key_load(path, &pair) != OK)
+		return false;
+	is_found = lock_directory_path(above, &pair.public_key, out) && has_record(out);
+	memory_wipe(&pair, sizeof pair);
+	return is_found;
+}
+
+/* The directory of a lost key stays behind, and no server would start the history that is recovered in it. */
+static void refuse_former(const struct common *common, const char *directory)
+{
+	char above[STATE_PATH_SIZE + sizeof "/.."], current[STATE_PATH_SIZE];
+	struct stat ours, theirs;
+
+	snprintf(above, sizeof above, "%s/..", directory);
+	if (find_current(common, above, current) && stat(directory, &ours) == 0 && stat(current, &theirs) == 0 &&
+		ours.st_ino != theirs.st_ino)
+		fail(EXIT_CONFIG, "identity", NULL,
+			"'%s' belongs to another node key, and the current lock server is '%s' beside it: choose that one, "
+			"or give the server's key with -i. Nothing was changed",
+			directory, strrchr(current, '/') + 1);
+}
+
 static void find_directory(const struct group_settings *settings, char out[STATE_PATH_SIZE])
 {
 	static const char *const hints[] = {"--data DIR names the data directory of the lock server",
 		"if an older version wrote it, start and stop the server once with this version", NULL};
-	char home[STATE_PATH_SIZE];
+	char home[STATE_PATH_SIZE], current[STATE_PATH_SIZE];
 	const char *above = settings->data ? settings->data : home;
 	size_t count;
 
 	if (!settings->data && !state_path(&settings->common.network, NULL, home))
 		usage_error("recover --locks: there is no home directory; use --data DIR");
-	if (snprintf(out, STATE_PATH_SIZE, "%s", above) < STATE_PATH_SIZE && has_record(out))
+	if (snprintf(out, STATE_PATH_SIZE, "%s", above) < STATE_PATH_SIZE && has_record(out)) {
+		refuse_former(&settings->common, out);
 		return;
+	}
 	count = find_below(above, out);
 	if (count == 0)
 		fail(EXIT_CONFIG, "no-data", hints, "'%s' contains no lock state", above);
-	if (count > 1)
-		usage_error("'%s' contains %zu lock servers; choose one, such as --data '%s'", above, count, out);
+	if (count == 1)
+		return;
+	if (!find_current(&settings->common, above, current))
+		usage_error("'%s' contains %zu lock servers; give the server's key with -i, or choose one, such as --data '%s'",
+			above, count, out);
+	memcpy(out, current, sizeof current);
+	warn("'%s' contains %zu lock servers: using the one that belongs to %s", above, count,
+		settings->common.identity_path ? "the key of -i" : "its bootstrap.key");
 }
 
 /* ---- recover ---- */

@@ -76,6 +76,21 @@ has_voters() { [ "$(on hub mosaik-group members --locks | grep -cE 'voter|leader
 	[ "$(cat second)" -gt "$(cat first)" ]
 }
 
+@test "recover --locks chooses the current server after a lost key, and refuses the former one" {
+	server hub --data hub.data
+	eventually on hub mosaik-group status --locks
+	stop "$pid_hub"
+	former=$(echo hub.data/locks-*)
+	rm hub.data/bootstrap.key
+	server hub --data hub.data
+	eventually eval '[ "$(ls hub.data/locks-*/lock-server | wc -l)" = 2 ]'
+	stop "$pid_hub"
+	run -78 mosaik-group recover --locks --from-survivors --data "$former"
+	[[ $output == *"error[identity]"*"the current lock server is 'locks-"* ]]
+	run -0 mosaik-group recover --locks --from-survivors --data hub.data
+	[[ $output == *"has a new lock history"* && $output != *"$former"* ]]
+}
+
 @test "a server that was restored from a backup does not grant a lock that it has forgotten" {
 	server hub --data hub.data
 	export MOSAIK_PEERS=$at_hub

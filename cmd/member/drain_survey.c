@@ -39,6 +39,23 @@ void drain_survey_add_closed(struct drain_survey *survey, const char *kind, cons
 	survey->unsettled++;
 }
 
+void drain_survey_add_unserved(struct drain_survey *survey, const char *kind, const char *name, enum unserved_vote vote)
+{
+	static const char *const text[] = {[UNSERVED_ASKED] = "has not named its voters yet",
+		[UNSERVED_VOTER] = "is not served here, but this node is one of its voters; "
+				   "serve it again, or remove the vote with its 'declare-dead' subcommand",
+		[UNSERVED_UNKNOWN] = "has data on this host, and no replica says whether this node is one of its voters; "
+				     "serve it again, drop it, or use --force"};
+
+	append(&survey->pending, kind, name, text[vote]);
+	append(&survey->obstacles, kind, name, text[vote]);
+	/* A configured store that is still being opened looks like an unserved one. */
+	if (vote == UNSERVED_ASKED || survey->unsettled > 0)
+		survey->unsettled++;
+	else
+		survey->refusing++;
+}
+
 void drain_survey_fini(struct drain_survey *survey)
 {
 	buffer_fini(&survey->obstacles);

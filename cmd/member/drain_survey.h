@@ -22,9 +22,13 @@ struct drain_survey {
 	struct buffer pending;   /* one line for each group that has not been left */
 };
 
+/* What is known of this node's vote in a store that it does not serve. */
+enum unserved_vote { UNSERVED_ASKED, UNSERVED_VOTER, UNSERVED_UNKNOWN };
+
 /* Each adds a group that has not been left. kind: NULL for the lock group. */
 void drain_survey_add(struct drain_survey *survey, const char *kind, const char *name, enum drain_state state);
 void drain_survey_add_closed(struct drain_survey *survey, const char *kind, const char *name);
+void drain_survey_add_unserved(struct drain_survey *survey, const char *kind, const char *name, enum unserved_vote vote);
 void drain_survey_fini(struct drain_survey *survey);
 
 #endif

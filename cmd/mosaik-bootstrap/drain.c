@@ -12,6 +12,7 @@
 
 #include "base/memory.h"
 #include "cmd/member/drain_marker.h"
+#include "cmd/mosaik-bootstrap/unserved_votes.h"
 #include "cmd/options/notice.h"
 #include "os/directory.h"
 
@@ -23,6 +24,8 @@
 
 struct drain {
 	const char *path;
+	const char *data;
+	struct unserved_votes *unserved; /* NULL: there is no request or drain */
 	struct id peer;
 	struct node *node;
 	int directory; /* -1: not open */
@@ -122,6 +125,15 @@ static void log_refusal(const struct buffer *reasons)
 	}
 }
 
+/* The next request may arrive before the next poll, and must not be decided by what this one has learnt. */
+static void forget_request(struct drain *drain)
+{
+	drain->began_at = drain->decide_by = 0;
+	unserved_votes_hang_up(drain->unserved);
+	unserved_votes_free(drain->unserved);
+	drain->unserved = NULL;
+}
+
 static void decide(struct drain *drain, msec now, const struct drain_survey *survey)
 {
 	if (drain->decide_by == 0)
@@ -133,7 +145,8 @@ static void decide(struct drain *drain, msec now, const struct drain_survey *sur
 	} else if (survey->refusing > 0 || now >= drain->decide_by) {
 		publish(drain, &survey->obstacles);
 		log_refusal(&survey->obstacles);
-		(void)move_marker(drain, MARKER_REFUSED);
+		if (move_marker(drain, MARKER_REFUSED))
+			forget_request(drain);
 	}
 }
 
@@ -159,15 +172,18 @@ static void advance(struct drain *drain, msec now, struct stores *stores, struct
 	struct drain_survey survey = {.is_forced = mode == DRAIN_FORCED || drain->marker == MARKER_REQUEST_FORCED};
 
 	if (!is_request(drain->marker) && mode != DRAIN_ON && mode != DRAIN_FORCED) {
-		drain->began_at = 0;
+		forget_request(drain);
 		set_stuck(drain, NULL);
 		return;
 	}
 	if (drain->began_at == 0)
 		drain->began_at = drain->accepted_at = now;
+	if (!drain->unserved)
+		drain->unserved = unserved_votes_new(drain->node, &drain->peer, drain->data);
 	survey.began_at = drain->began_at;
 	lock_service_survey(locks, now, &survey);
 	stores_survey(stores, now, &survey);
+	unserved_votes_survey(drain->unserved, now, &survey);
 	if (is_request(drain->marker)) {
 		decide(drain, now, &survey);
 	} else {
@@ -179,11 +195,13 @@ static void advance(struct drain *drain, msec now, struct stores *stores, struct
 	drain_survey_fini(&survey);
 }
 
-struct drain *drain_open(const char *directory, const struct id *peer, struct node *node)
+struct drain *drain_open(const char *directory, const char *data, const struct id *peer, struct node *node)
 {
 	struct drain *drain = memory_new(sizeof *drain);
 
-	*drain = (struct drain){.path = directory, .peer = *peer, .node = node, .directory = -1};
+	*drain = (struct drain){.path = directory, .data = data, .peer = *peer, .node = node, .directory = -1};
+	/* The command finds the daemon through the directory. If this fails, the stores and the lock server report it. */
+	(void)directory_make_all(directory);
 	read_marker(drain);
 	/* The command that waited for this request has already reported a failure. */
 	if (is_request(drain->marker))
@@ -210,6 +228,7 @@ void drain_close(struct drain *drain)
 		return;
 	if (drain->directory >= 0)
 		close(drain->directory);
+	unserved_votes_free(drain->unserved);
 	buffer_fini(&drain->reasons);
 	memory_free(drain);
 }
@@ -223,6 +242,11 @@ enum drain_mode drain_mode(const struct drain *drain)
 	if (marker == MARKER_ACTIVE_FORCED)
 		return DRAIN_FORCED;
 	return marker == MARKER_ACTIVE ? DRAIN_ON : DRAIN_OFF;
+}
+
+bool drain_on_fact(struct drain *drain, const struct node_fact *fact)
+{
+	return drain && unserved_votes_on_fact(drain->unserved, fact);
 }
 
 void drain_turn(struct drain *drain, msec now, struct stores *stores, struct lock_service *locks)

@@ -11,14 +11,19 @@
 
 struct drain;
 
-/* directory: of the daemon, borrowed; it need not exist yet. Here and below, NULL is a daemon that cannot be drained. */
-struct drain *drain_open(const char *directory, const struct id *peer, struct node *node);
+/*
+ * directory: of the daemon, created if it is missing. data: of its stores. Both are borrowed. Here and below, NULL is a daemon
+ * that cannot be drained.
+ */
+struct drain *drain_open(const char *directory, const char *data, const struct id *peer, struct node *node);
 /* Before a stop: writes a marker that was deleted since the last poll again. */
 void drain_save(struct drain *drain);
 void drain_close(struct drain *drain);
 
 /* The mode in which the stores and the lock server start. */
 enum drain_mode drain_mode(const struct drain *drain);
+/* Returns true if the fact was taken. */
+bool drain_on_fact(struct drain *drain, const struct node_fact *fact);
 /* Call it in every turn, before the turns of the stores and the lock server. Either may be NULL. */
 void drain_turn(struct drain *drain, msec now, struct stores *stores, struct lock_service *locks);
 msec drain_deadline(const struct drain *drain);

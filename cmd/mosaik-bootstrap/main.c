@@ -81,7 +81,7 @@ static void turn(void *self, msec now)
 	struct node_fact fact;
 
 	while (node_next_fact(runtime_node(bootstrap->session.runtime), &fact)) {
-		if (exporter_on_fact(bootstrap->metrics, &fact))
+		if (drain_on_fact(bootstrap->drain, &fact) || exporter_on_fact(bootstrap->metrics, &fact))
 			continue;
 		if (!lock_service_on_fact(bootstrap->keeper, now, &fact) && !stores_on_fact(bootstrap->stores, now, &fact) && session_hear(&bootstrap->session, &fact))
 			session_leave(&bootstrap->session, EXIT_REFUSED);
@@ -289,7 +289,7 @@ static void open_drain(struct bootstrap *bootstrap)
 		snprintf(bootstrap->home, sizeof bootstrap->home, "%s", settings->data);
 	else if (!state_path(&settings->common.network, NULL, bootstrap->home))
 		return;
-	bootstrap->drain = drain_open(bootstrap->home, &bootstrap->session.identity.public_key,
+	bootstrap->drain = drain_open(bootstrap->home, bootstrap->data, &bootstrap->session.identity.public_key,
 		runtime_node(bootstrap->session.runtime));
 }
 

@@ -102,6 +102,26 @@ try_item() {
 	eventually health_is 1 200 ok
 }
 
+@test "drain names a store that is no longer served but has this node's vote" {
+	start 1 2 3
+	mosaik-map put conf a 1 -w 20
+	eventually hosts_are "web1 web2 web3" 3
+	end TERM 1
+	: >conf
+	start 1
+	run -75 mosaik node drain --force --data 1
+	[[ $output == *"map 'conf' is not served here, but this node is one of its voters"* ]]
+	MOSAIK_SERVICE_DIR=$PWD/service.2 eventually mosaik-map declare-dead conf web1
+	run -0 mosaik node drain --force --data 1
+}
+
+@test "drain finds a daemon with -i whose data directory did not exist at its start" {
+	mosaik-key gen key >/dev/null
+	ready mosaik-bootstrap -i key --data new/1 -b "${at[1]}" >/dev/null
+	run mosaik node drain --data new/1 -W 0.2
+	[ "$status" != 69 ]
+}
+
 @test "drain refuses on a full disk, and works once there is space" {
 	unshare -rm true 2>/dev/null || skip "needs unshare -rm"
 	mkdir 1

@@ -1,0 +1,229 @@
+/*
+ * unserved_votes.c - see unserved_votes.h.
+ */
+#include "cmd/mosaik-bootstrap/unserved_votes.h"
+
+#include <dirent.h>
+#include <stdio.h>
+
+#include "base/memory.h"
+#include "discovery/group_name.h"
+#include "store/store_survey.h"
+
+#define ASK_EVERY 1000   /* msec */
+#define LEADER_WAIT 4000 /* msec from the start of the drain, after which other evidence than a leader's answer counts */
+
+struct known_store {
+	char kind[ENTRY_NAME_MAX + 1], name[ENTRY_NAME_MAX + 1];
+	bool is_served; /* at some time during the drain, so the store's own survey covers it */
+	enum { VOTERS_UNKNOWN, VOTERS_FROM_FOLLOWER, VOTERS_FROM_LEADER } source;
+	bool has_vote;
+	bool is_examined, has_history; /* on this node's disk, under its key */
+};
+
+/* In a report, the members of a group follow that group. The last four fields describe the group that is being read. */
+struct asked_replica {
+	link_id link;
+	msec ask_at;
+	struct known_store *store; /* NULL: none */
+	bool is_leader, names_voters, names_us;
+};
+
+struct unserved_votes {
+	struct node *node;
+	struct id self;
+	const char *data;
+	struct id_table stores; /* struct known_store */
+	struct id_table asked;  /* struct asked_replica, by peer */
+};
+
+static struct known_store *store_of(struct unserved_votes *votes, const struct id *group)
+{
+	struct known_store *store = id_table_get(&votes->stores, group);
+
+	if (!store) {
+		store = memory_new(sizeof *store);
+		*store = (struct known_store){.kind = "store"};
+		id_format_short(group, store->name);
+		id_table_put(&votes->stores, group, store);
+	}
+	return store;
+}
+
+static void set_name(struct known_store *store, struct bytes kind, struct bytes name)
+{
+	snprintf(store->kind, sizeof store->kind, "%.*s", (int)kind.size, (const char *)kind.data);
+	snprintf(store->name, sizeof store->name, "%.*s", (int)name.size, (const char *)name.data);
+}
+
+static void find_on_disk(struct unserved_votes *votes)
+{
+	DIR *listing = opendir(votes->data);
+	const struct dirent *entry;
+
+	if (!listing)
+		return;
+	while ((entry = readdir(listing)) != NULL) {
+		char path[STORE_PATH_MAX];
+		struct store_label label;
+		struct id group;
+
+		if (id_from_hex(entry->d_name, &group) == OK &&
+			snprintf(path, sizeof path, "%s/%s", votes->data, entry->d_name) < (int)sizeof path &&
+			store_label_read(path, &label))
+			set_name(store_of(votes, &group), bytes_of_text(label.value[STORE_LABEL_KIND]),
+				bytes_of_text(label.value[STORE_LABEL_NAME]));
+	}
+	closedir(listing);
+}
+
+struct unserved_votes *unserved_votes_new(struct node *node, const struct id *self, const char *data)
+{
+	struct unserved_votes *votes = memory_new(sizeof *votes);
+
+	*votes = (struct unserved_votes){.node = node, .self = *self, .data = data};
+	find_on_disk(votes);
+	return votes;
+}
+
+void unserved_votes_hang_up(struct unserved_votes *votes)
+{
+	for (size_t i = 0; votes && i < votes->asked.count; i++) {
+		const struct asked_replica *asked = votes->asked.slot[i].value;
+
+		node_report_end(votes->node, asked->link);
+	}
+}
+
+void unserved_votes_free(struct unserved_votes *votes)
+{
+	if (!votes)
+		return;
+	id_table_free_all(&votes->asked);
+	id_table_free_all(&votes->stores);
+	memory_free(votes);
+}
+
+/* ---- asking the replicas ---- */
+
+static void ask(struct unserved_votes *votes, msec now, const struct id *peer)
+{
+	struct asked_replica *asked = id_table_get(&votes->asked, peer);
+
+	if (!asked) {
+		asked = memory_new(sizeof *asked);
+		*asked = (struct asked_replica){.ask_at = now};
+		id_table_put(&votes->asked, peer, asked);
+	}
+	if (now < asked->ask_at)
+		return;
+	asked->ask_at = now + ASK_EVERY;
+	asked->link = node_report_ask(votes->node, peer, asked->link, REPORT_OF_GROUPS | REPORT_OF_MEMBERS);
+}
+
+static void ask_replicas(struct unserved_votes *votes, msec now)
+{
+	const struct catalog_peer *peer;
+
+	for (size_t at = 0; (peer = catalog_next(node_catalog(votes->node), &at)) != NULL;) {
+		const struct card *card = &peer->entry->card;
+
+		for (size_t i = 0; i < card->groups.count; i++) {
+			struct known_store *store = store_of(votes, &card->groups.id[i]);
+			const char *listed = card_name(card, &card->groups.id[i]);
+
+			if (listed)
+				set_name(store, group_name_read(listed).kind, group_name_read(listed).name);
+			if (!store->is_served && (card->skills & SKILL_REPORTING) != 0)
+				ask(votes, now, &card->peer);
+		}
+	}
+}
+
+/* An older version, and a replica that has no history yet, name no voters. */
+static void end_group(struct asked_replica *asked)
+{
+	struct known_store *store = asked->store;
+
+	asked->store = NULL;
+	if (!store || !asked->names_voters || (store->source == VOTERS_FROM_LEADER && !asked->is_leader))
+		return;
+	store->has_vote = asked->names_us || (store->has_vote && !asked->is_leader);
+	store->source = asked->is_leader ? VOTERS_FROM_LEADER : VOTERS_FROM_FOLLOWER;
+}
+
+static void read_item(struct unserved_votes *votes, struct asked_replica *asked, const struct report_item *item)
+{
+	if (item->kind == REPORT_GROUP) {
+		end_group(asked);
+		asked->store = id_table_get(&votes->stores, &item->group);
+		asked->is_leader = item->status.role == RAFT_IS_LEADER && item->status.online && !item->status.joint &&
+			!item->status.frozen;
+		asked->names_voters = asked->names_us = false;
+	} else if (item->kind == REPORT_MEMBER && item->is_voter) {
+		asked->names_voters = true;
+		asked->names_us |= id_equal(&item->peer, &votes->self);
+	}
+}
+
+bool unserved_votes_on_fact(struct unserved_votes *votes, const struct node_fact *fact)
+{
+	struct asked_replica *asked = votes && fact->kind == NODE_REPORT ? id_table_get(&votes->asked, &fact->report.peer)
+									 : NULL;
+	struct report_message message;
+	struct report_item item;
+
+	if (!asked || asked->link != fact->report.link)
+		return false;
+	if (fact->report.reason == OK && report_decode(blob_bytes(fact->report.message), &message) == OK) {
+		while (report_next_item(&message, &item))
+			read_item(votes, asked, &item);
+		if (message.rest == REPORT_COMPLETE)
+			end_group(asked);
+	} else {
+		node_report_end(votes->node, asked->link);
+		*asked = (struct asked_replica){.ask_at = asked->ask_at};
+	}
+	blob_drop(fact->report.message);
+	return true;
+}
+
+/* ---- the result ---- */
+
+static void note_served(void *self, const struct id *peer, const struct report_item *item)
+{
+	(void)peer;
+	if (item->kind == REPORT_GROUP)
+		store_of(self, &item->group)->is_served = true;
+}
+
+/* It blocks, so it is done once, and only if no replica has answered. */
+static bool has_history(const struct unserved_votes *votes, const struct id *group, struct known_store *store)
+{
+	struct store_summary summary;
+
+	if (!store->is_examined)
+		store->has_history = store_survey_summary(votes->data, group, &summary) &&
+			id_equal(&summary.peer, &votes->self) && !id_is_zero(&summary.lineage);
+	store->is_examined = true;
+	return store->has_history;
+}
+
+void unserved_votes_survey(struct unserved_votes *votes, msec now, struct drain_survey *survey)
+{
+	node_report(votes->node, now, note_served, votes);
+	ask_replicas(votes, now);
+	for (size_t i = 0; i < votes->stores.count; i++) {
+		struct known_store *store = votes->stores.slot[i].value;
+
+		if (store->is_served)
+			continue;
+		if (store->source != VOTERS_FROM_LEADER && now - survey->began_at < LEADER_WAIT)
+			drain_survey_add_unserved(survey, store->kind, store->name, UNSERVED_ASKED);
+		else if (store->has_vote)
+			drain_survey_add_unserved(survey, store->kind, store->name, UNSERVED_VOTER);
+		else if (store->source == VOTERS_UNKNOWN && !survey->is_forced &&
+			has_history(votes, &votes->stores.slot[i].key, store))
+			drain_survey_add_unserved(survey, store->kind, store->name, UNSERVED_UNKNOWN);
+	}
+}

@@ -621,6 +621,8 @@ static const char *obstacle_of(const struct served_store *store)
 		return "cannot write to its disk";
 	if (status.health.level == HEALTH_DOWN)
 		return "has no quorum";
+	if (group_refuses_clients(store->participant.group))
+		return "cannot reach its leader";
 	return group_redirects(store->participant.group) ? "is served by another history" : NULL;
 }
 

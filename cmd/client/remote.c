@@ -141,6 +141,10 @@ static void report_missing(struct remote *remote, int status)
 	else if (remote->client.found.group.members > 0 &&
 		(remote->client.is_redirected || (wanted->history && remote->client.failure == OK)))
 		report_redirected(remote);
+	else if (remote->client.is_turned_away)
+		report("no-answer", (const char *const[]){"name the other members with -p, and run mosaik status", NULL},
+			"a member of %s '%s' cannot reach its leader or write to its disk, and no other member answered",
+			wanted->kind, wanted->name);
 	else if (remote->client.found.group.members > 0)
 		report("no-answer", NULL, "no member of %s '%s' answered: %s%s%s", wanted->kind, wanted->name,
 			error_text(remote->client.failure), *cause ? "; " : "", cause);

@@ -6,6 +6,7 @@
 #include "node/node_asks.h"
 
 #define JOIN_TIME 1000   /* msec until a new node has the whole catalog */
+#define WIDEN_TIME 2000  /* msec for the other seeds to respond */
 
 #define BACKOFF_MIN 100     /* msec */
 #define BACKOFF_MAX 2000
@@ -16,7 +17,7 @@ enum catalog_fetch_action catalog_fetch_next(struct catalog_fetch *fetch, msec n
 {
 	if (now < catalog_fetch_deadline(fetch))
 		return CATALOG_FETCH_WAIT;
-	if (fetch->is_persistent && node_ask_again(fetch->node, now)) {
+	if (fetch->is_persistent && !fetch->is_partial && node_ask_again(fetch->node, now)) {
 		fetch->state = CATALOG_FETCH_INCREMENTAL;
 		return CATALOG_FETCH_WAIT;
 	}
@@ -56,7 +57,8 @@ size_t catalog_fetch_ask_peers(struct catalog_fetch *fetch, msec now)
 bool catalog_fetch_on_response(struct catalog_fetch *fetch, msec now, const struct id *peer)
 {
 	/* A full response only adds entries. The first incremental one removes those that are outdated. */
-	if (fetch->is_persistent && fetch->state != CATALOG_FETCH_INCREMENTAL && node_ask_again(fetch->node, now)) {
+	if (fetch->is_persistent && !fetch->is_partial && fetch->state != CATALOG_FETCH_INCREMENTAL &&
+		node_ask_again(fetch->node, now)) {
 		fetch->state = CATALOG_FETCH_INCREMENTAL;
 		return false;
 	}
@@ -77,6 +79,13 @@ bool catalog_fetch_on_failure(struct catalog_fetch *fetch, msec now, enum error 
 	fetch->failure = reason;
 	fetch->ask_at = msec_max(msec_min(now + backoff, until), now + BACKOFF_MIN);
 	return now < until;
+}
+
+void catalog_fetch_widen(struct catalog_fetch *fetch, msec now)
+{
+	if (!fetch->is_partial)
+		fetch->grace_until = msec_max(fetch->grace_until, now + WIDEN_TIME);
+	fetch->is_partial = true;
 }
 
 /* The node's clock may be wrong, so the delay is at most JOIN_TIME. */

@@ -26,6 +26,7 @@ struct catalog_fetch {
 	enum { CATALOG_FETCH_IDLE, CATALOG_FETCH_FULL, CATALOG_FETCH_INCREMENTAL } state;
 	msec ask_at;          /* time of the next request; MSEC_NEVER: none is scheduled */
 	msec grace_until;     /* set while a group client replaces a lost member, or a name is being looked up */
+	bool is_partial;      /* see catalog_fetch_widen; cleared when a member is found */
 	size_t answers;
 	msec answered_at;
 	struct id member;     /* the node that responded last */
@@ -48,6 +49,11 @@ size_t catalog_fetch_ask_peers(struct catalog_fetch *fetch, msec now);
 bool catalog_fetch_on_response(struct catalog_fetch *fetch, msec now, const struct id *peer);
 /* For NODE_LIST_FAILED, or if there is no node to contact. Returns false if the failure is final. */
 bool catalog_fetch_on_failure(struct catalog_fetch *fetch, msec now, enum error reason);
+/*
+ * The node that answered may be cut off, and list too few others. From now on, each request is a full one, and the responses
+ * add up. The first call extends `grace_until`, so that the other seeds have time to respond.
+ */
+void catalog_fetch_widen(struct catalog_fetch *fetch, msec now);
 /* Whether the node that answered has just started, so that its catalog may still be incomplete. */
 bool catalog_fetch_is_new(const struct catalog_fetch *fetch, msec now);
 /* Whether some node has yet to respond or fail. A response after the first is no event, but adds to the catalog. */

@@ -3,8 +3,6 @@
  */
 #include "client/group_client.h"
 
-#include <stdio.h>
-
 #include "base/check.h"
 #include "base/memory.h"
 #include "client/group_client_internal.h"
@@ -30,26 +28,6 @@
 
 /* ---- links ---- */
 
-/* Returns NULL if no untried member is listed. The first connection fixes the types, because requests rely on them. */
-static struct client *dial(struct group_client *client, msec now, struct id *peer)
-{
-	struct find_query query = client->options.query;
-
-	if (client->connections > 0)
-		query.types = client->types;
-	query.present = client->link || client->probe == PROBE_ONE_OF_TWO ? &client->group : NULL;
-	query.tried = &client->tried;
-	query.nearest = client->early.link ? &client->early.member : &client->fetch->member;
-	find_member(node_catalog(client->fetch->node), &query, &client->found);
-	if (client->found.outcome != FIND_MEMBER)
-		return NULL;
-	*peer = client->found.group.peer;
-	client->group = client->found.group.id;
-	if (client->connections == 0)
-		snprintf(client->types, sizeof client->types, "%s", client->found.group.types);
-	return group_client_open_found(client, now);
-}
-
 /* Dials an untried member beside the current dial, which becomes the last slow one. Returns false if there is none. */
 static bool dial_beside(struct group_client *client, msec now)
 {
@@ -59,7 +37,7 @@ static bool dial_beside(struct group_client *client, msec now)
 		group_client_remove_slow(client, 0);
 	client->slow[client->slow_count].link = client->link;
 	client->slow[client->slow_count++].member = client->member;
-	link = dial(client, now, &client->member);
+	link = group_client_dial(client, now, &client->member);
 	if (!link) {
 		client->slow_count--;
 		return false;
@@ -98,7 +76,7 @@ static void replace_link(struct group_client *client, msec now, struct client *l
 /* Replaces the link by one to an untried member. Returns false, and changes nothing, if there is none. */
 static bool dial_next(struct group_client *client, msec now)
 {
-	struct client *link = dial(client, now, &client->member);
+	struct client *link = group_client_dial(client, now, &client->member);
 
 	if (link)
 		replace_link(client, now, link);
@@ -215,6 +193,8 @@ static void on_all_tried(struct group_client *client, msec now)
 
 	id_table_fini(&client->with_leader);
 	id_table_fini(&client->tried);
+	if (client->is_turned_away)
+		catalog_fetch_widen(client->fetch, now);
 	if (client->is_refused && client->refusal.is_of_client) {
 		on_refused(client, now);
 	} else if (client->is_key_wrong) {
@@ -334,7 +314,7 @@ static void send_scout(struct group_client *client, msec now)
 	if (!(can_move(client) || has_pinned_write(client)) || client->scout)
 		return;
 	exclude_member(client);
-	client->scout = dial(client, now, &client->scouted);
+	client->scout = group_client_dial(client, now, &client->scouted);
 	if (client->scout)
 		return;
 	/* The catalog may list new members by now, and the tried ones may have a leader again. */
@@ -378,6 +358,7 @@ static msec check_due_at(const struct group_client *client)
 {
 	bool is_checked = is_idle_follower(client) || can_move(client) || has_pinned_write(client);
 
+	is_checked |= client->state == MEMBER_VETTING;
 	return client->state == MEMBER_DIALLING || is_checked ? client->check_at : MSEC_NEVER;
 }
 
@@ -396,6 +377,10 @@ void group_client_tick(struct group_client *client, msec now)
 		exclude_member(client);
 		if (!dial_beside(client, now))
 			client->check_at = MSEC_NEVER;
+		return;
+	}
+	if (client->state == MEMBER_VETTING) {
+		group_client_vet_tick(client, now);
 		return;
 	}
 	if (client->health == HEALTH_SUSPECT && is_idle_follower(client)) {
@@ -422,7 +407,7 @@ static bool on_connected(struct group_client *client, msec now, struct client_fa
 	client->state = MEMBER_CONNECTED;
 	client->probe = PROBE_NONE;
 	client->connections++;
-	client->is_key_wrong = client->is_refused = false;
+	client->is_key_wrong = client->is_refused = client->is_turned_away = client->fetch->is_partial = false;
 	client->last_group = client->group;
 	id_table_fini(&client->with_leader);
 	client->fetch->grace_until = 0;
@@ -550,6 +535,12 @@ bool group_client_on_fact(struct group_client *client, msec now, const struct cl
 {
 	if (client->state == MEMBER_FAILED || group_client_drops_prefetch(client, fact))
 		return false;
+	if (group_client_is_vet_result(fact) || client->state == MEMBER_VETTING) {
+		if (group_client_vet_on_fact(client, now, link, fact))
+			return on_connected(client, now, fact);
+		if (link != client->link || fact->kind != CLIENT_DOWN)
+			return false;
+	}
 	group_client_on_slow_fact(client, link, fact);
 	if (link != client->link)
 		return link == client->scout && on_scout(client, now, fact);
@@ -568,7 +559,7 @@ bool group_client_on_fact(struct group_client *client, msec now, const struct cl
 	ASSERT(client->state == MEMBER_DIALLING && fact->kind == CLIENT_UP);
 	group_client_close_slow(client);
 	if (client->probe == PROBE_NONE)
-		return on_connected(client, now, fact);
+		return !group_client_vet_begin(client, now) && on_connected(client, now, fact);
 	client->state = MEMBER_PROBING;
 	request_health(client, client->link);
 	return false;
@@ -579,7 +570,7 @@ void group_client_on_catalog(struct group_client *client, msec now)
 	if (client->state == MEMBER_SEARCHING)
 		search(client, now);
 	else if (can_move(client) && !client->scout && (client->health != HEALTH_RESPONSIVE || client->leaderless_since != 0))
-		client->scout = dial(client, now, &client->scouted);
+		client->scout = group_client_dial(client, now, &client->scouted);
 	group_client_close(client, &client->early.link);
 }
 

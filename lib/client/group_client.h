@@ -15,6 +15,9 @@
  * While DIALLING, another member is dialled each second. The earlier dials continue, because a path through a relay takes
  * longer than that. The first link that is up wins.
  *
+ * A write cannot be taken back from a member without a leader. So the first link of a client that writes passes through
+ * VETTING, which may replace it by a link to a member that has a leader; see group_client_vet.c.
+ *
  * While CONNECTED:
  *
  *      health   RESPONSIVE -- silence --> SUSPECT -- any message --> CHECKING -- status --> RESPONSIVE
@@ -89,7 +92,7 @@ struct group_client {                  /* the driver may read every field */
 	struct group_client_options options;
 	struct catalog_fetch *fetch;
 	enum group_client_action action;
-	enum { MEMBER_SEARCHING, MEMBER_DIALLING, MEMBER_PROBING, MEMBER_CONNECTED, MEMBER_FAILED } state;
+	enum { MEMBER_SEARCHING, MEMBER_DIALLING, MEMBER_PROBING, MEMBER_VETTING, MEMBER_CONNECTED, MEMBER_FAILED } state;
 	struct client *link, *scout;   /* NULL: none */
 	struct id member, scouted;     /* their peers */
 	size_t connections;            /* how often CONNECTED was entered */
@@ -97,6 +100,7 @@ struct group_client {                  /* the driver may read every field */
 	/* The search. */
 	enum { PROBE_NONE, PROBE_ONLY_GROUP, PROBE_ONE_OF_TWO } probe;
 	enum { LEADER_EXPECTED, LEADER_MISSING, LEADER_WAIVED } leader;
+	bool has_looked_around;        /* VETTING has begun to look for another member; it does so only once */
 	struct find_result found;      /* by the last search */
 	struct id group, last_group;   /* being dialled or used; of the last member that was CONNECTED */
 	char types[FIND_TYPES_MAX];
@@ -110,6 +114,7 @@ struct group_client {                  /* the driver may read every field */
 	bool is_refused;               /* since the last connection, a link has ended because of a ticket */
 	struct client_refusal refusal; /* why; a refusal of our tickets takes precedence */
 	bool is_redirected;            /* a member's history does not serve clients */
+	bool is_turned_away;           /* since the last connection, a member has sent the client to the others */
 
 	enum { HEALTH_RESPONSIVE, HEALTH_SUSPECT, HEALTH_CHECKING } health;
 	msec check_at;                 /* DIALLING: when to dial another member. CONNECTED: the next health check */

@@ -3,6 +3,8 @@
  */
 #include "client/group_client_internal.h"
 
+#include <stdio.h>
+
 #include "service/client_wire.h"
 
 /* An older member would close the link. It answers from its current state instead. */
@@ -26,8 +28,10 @@ struct client *group_client_open(struct group_client *client, msec now, const st
 		.access = client->options.access,
 		.policy = client->options.policy,
 		.group = *group};
+	struct client *link = node_client(client->fetch->node, now, &options, &(struct dial){.peer = *member});
 
-	return node_client(client->fetch->node, now, &options, &(struct dial){.peer = *member});
+	group_client_vet_ask(client, link);
+	return link;
 }
 
 static void forget_prefetch(struct group_client *client)
@@ -87,7 +91,7 @@ void group_client_on_hello(struct group_client *client, msec now, const struct i
 }
 
 /* An early link that has ended is replaced, because the cause may have passed while the catalog was fetched. */
-struct client *group_client_open_found(struct group_client *client, msec now)
+static struct client *open_found(struct group_client *client, msec now)
 {
 	const struct found_group *found = &client->found.group;
 	struct client *link = client->early.link;
@@ -100,6 +104,26 @@ struct client *group_client_open_found(struct group_client *client, msec now)
 	client->early.link = NULL;
 	client_hold_facts(link, false);
 	return link;
+}
+
+/* The first connection fixes the types, because requests rely on them. */
+struct client *group_client_dial(struct group_client *client, msec now, struct id *peer)
+{
+	struct find_query query = client->options.query;
+
+	if (client->connections > 0)
+		query.types = client->types;
+	query.present = client->link || client->probe == PROBE_ONE_OF_TWO ? &client->group : NULL;
+	query.tried = &client->tried;
+	query.nearest = client->early.link ? &client->early.member : &client->fetch->member;
+	find_member(node_catalog(client->fetch->node), &query, &client->found);
+	if (client->found.outcome != FIND_MEMBER)
+		return NULL;
+	*peer = client->found.group.peer;
+	client->group = client->found.group.id;
+	if (client->connections == 0)
+		snprintf(client->types, sizeof client->types, "%s", client->found.group.types);
+	return open_found(client, now);
 }
 
 /* Only the first request may match. A later read must observe everything that the caller has done or seen since. */

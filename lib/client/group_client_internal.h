@@ -13,8 +13,8 @@ bool group_client_read_status(const struct client_fact *fact, struct group_statu
 
 /* group_client_early.c */
 struct client *group_client_open(struct group_client *client, msec now, const struct id *group, const struct id *member);
-/* Returns a link to the member in client->found: the early link if it fits, or a new one. */
-struct client *group_client_open_found(struct group_client *client, msec now);
+/* Returns a link to an untried member: the early link if it fits, or a new one. Returns NULL if none is listed. */
+struct client *group_client_dial(struct group_client *client, msec now, struct id *peer);
 void group_client_close(struct group_client *client, struct client **link);   /* sets *link to NULL */
 /* Returns the request in the form that this member supports. */
 struct client_request group_client_adapt(const struct group_client *client, const struct id *member,
@@ -34,6 +34,15 @@ void group_client_note_refusal(struct group_client *client, const struct client 
 bool group_client_keeps_slow(const struct group_client *client, enum error reason);
 /* If `link` is a slow dial, resumes it when it is up, and removes it when it has failed. */
 void group_client_on_slow_fact(struct group_client *client, const struct client *link, const struct client_fact *fact);
+
+/* group_client_vet.c */
+void group_client_vet_ask(struct group_client *client, struct client *link);   /* for each new link */
+/* For the CLIENT_UP of a dial. Returns whether the client has entered VETTING. */
+bool group_client_vet_begin(struct group_client *client, msec now);
+bool group_client_is_vet_result(const struct client_fact *fact);
+/* Takes these results, and in VETTING every fact. Returns whether client->link is now the one to use. */
+bool group_client_vet_on_fact(struct group_client *client, msec now, const struct client *link, const struct client_fact *fact);
+void group_client_vet_tick(struct group_client *client, msec now);
 
 /* group_client_follow.c */
 void group_client_start_follow(struct group_client *client);   /* checks the member's history first, if necessary */

@@ -34,6 +34,7 @@ void group_client_note_refusal(struct group_client *client, const struct client 
 	client->is_refused |= reason == ERROR_BOND_NOT_ALLOWED;
 	client->is_key_wrong |= reason == ERROR_BOND_PROOF;
 	client->is_redirected |= reason == ERROR_CONFLICT;
+	client->is_turned_away |= reason == ERROR_NOT_LEADER;
 	client->is_full |= reason == ERROR_NO_CAPACITY;
 }
 

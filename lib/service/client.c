@@ -144,6 +144,11 @@ static bool must_check_member(const struct client *client)
 	return !client->options.is_key_public || client->options.policy || exchanges_tickets(client);
 }
 
+bool client_sends_reads_early(const struct client *client)
+{
+	return !must_check_member(client);
+}
+
 static bool may_send(const struct client *client, enum client_request_kind kind)
 {
 	return client->state == CLIENT_IS_UP ||

@@ -23,6 +23,7 @@
  *
  * A member whose history does not serve clients (group_redirects) refuses the handshake with 30409, and closes the links that it
  * has. Clients of every version then try the next member. The number in the handshake can override that: see `access` below.
+ * A member that sends clients to the others (group_refuses_clients) refuses the handshake with 30503.
  *
  * If the member has SKILL_TICKETS, tickets surround the handshake (admit.c, ticket_wire.h):
  *
@@ -123,6 +124,9 @@ struct client_request {
 };
 
 bool client_is_read(enum client_request_kind kind);   /* it changes nothing, and has a single result */
+
+/* Whether reads follow our proof at once. Tickets prevent that, which is known only once the link exists. */
+bool client_sends_reads_early(const struct client *client);
 
 /*
  * Requests may be made before the link is up. They wait for the member's proof, except for reads with is_key_public, which

@@ -332,7 +332,7 @@ void served_accept(struct hosted *hosted, struct groups_link *link, const struct
 	struct served *served;
 
 	if (turns_away(hosted, handshake->number)) {
-		groups_close_link(hosted->groups, link, ERROR_GRACEFUL, out);
+		groups_close_link(hosted->groups, link, ERROR_NOT_LEADER, out);
 		return;
 	}
 	if (clients_of(hosted) >= GROUP_CLIENTS_MAX) {

@@ -15,7 +15,7 @@
 #define SETTLE 20000  /* msec for nodes to meet and elect, and for a command to end */
 #define SECRET "a request that must stay secret"
 
-enum place { FIRST, SECOND, BOOTSTRAP, GUEST, PLACES };
+enum place { FIRST, SECOND, BOOTSTRAP, GUEST, THIRD, PLACES };
 
 static const struct client_request read_request = {.kind = REQUEST_QUERY, .level = QUERY_STRONG};
 static const struct client_request secret_read = {.kind = REQUEST_QUERY, .bytes = {(const uint8_t *)SECRET, sizeof SECRET}};
@@ -26,6 +26,7 @@ struct command {
 	const struct client_request *request;
 	const struct client_request *predicted;   /* NULL: `request` */
 	const char *key;     /* as with -k; NULL: the members' key, which is then public */
+	bool has_second_seed;                     /* requests after the first also go to FIRST */
 	msec catalog_lag;                         /* added to the arrival of the catalog */
 };
 
@@ -76,9 +77,12 @@ static void on_timer(struct sim *sim, void *subject)
 	world->is_running &= world->outcome.failure == GROUP_CLIENT_WAIT;
 	if (!world->is_running)
 		return;
-	if (catalog_fetch_next(&world->fetch, sim->now) == CATALOG_FETCH_ASK_SEEDS)
+	if (catalog_fetch_next(&world->fetch, sim->now) == CATALOG_FETCH_ASK_SEEDS) {
 		node_ask(world->fetch.node, sim->now,
 			&(struct dial){.count = 1, .address = {sim_address(world->command.seed)}});
+		if (world->command.has_second_seed && world->fetch.answers > 0)
+			node_ask(world->fetch.node, sim->now, &(struct dial){.count = 1, .address = {sim_address(FIRST)}});
+	}
 	due = msec_min(group_client_deadline(&world->client), catalog_fetch_deadline(&world->fetch));
 	if (due != MSEC_NEVER)
 		sim_at(sim, &world->timer, msec_max(due, sim->now));
@@ -148,6 +152,7 @@ static void begin(struct world *world, struct command command)
 			.connects_early = true,
 			.predict = predict,
 			.predict_self = &world->command});
+	world->client.writes = command.request->kind == REQUEST_PROPOSE;
 	sim_at(sim, &world->timer, sim->now);
 }
 
@@ -414,6 +419,57 @@ static void the_refusal_of_a_slow_dial_is_reported(void **state)
 	assert_int_equal(finish(world).failure, GROUP_CLIENT_WRONG_KEY);
 }
 
+/* ---- a member that cannot serve ---- */
+
+static void form_three_on_a_lan(struct world *world)
+{
+	world->sim->options.latency_min = world->sim->options.latency_max = 5;
+	start_member(world, SECOND, 5, 2);
+	introduce(world, SECOND);
+	start_member(world, THIRD, 5, 2);
+	introduce(world, THIRD);
+}
+
+static void isolate(struct world *world, enum place place)
+{
+	for (enum place other = FIRST; other < PLACES; other++) {
+		sim_cut(world->sim, place, other, other != GUEST && other != place);
+		sim_cut(world->sim, other, place, other != GUEST && other != place);
+	}
+	settle(world);
+}
+
+/* In the end, the catalog of the isolated member lists no other. The positions show that no write is applied twice. */
+static void a_write_avoids_a_member_without_a_leader(void **state)
+{
+	struct world *world = *state;
+
+	form_three_on_a_lan(world);
+	isolate(world, THIRD);
+	for (uint64_t i = 0; i < 6; i++) {
+		struct outcome outcome = run(world,
+			(struct command){.seed = THIRD, .has_second_seed = true, .request = &write_request});
+
+		assert_true(outcome.has_result && outcome.reason == OK);
+		assert_int_equal(outcome.position, 2 + i);
+		assert_in_range(outcome.took, 0, 300);
+	}
+}
+
+static void without_any_leader_a_write_is_refused_before_the_default_timeout(void **state)
+{
+	struct world *world = *state;
+	struct outcome outcome;
+
+	form_three_on_a_lan(world);
+	sim_crash(world->sim, FIRST, true);
+	isolate(world, THIRD);
+	outcome = run(world, (struct command){.seed = THIRD, .has_second_seed = true, .request = &write_request});
+	assert_true(outcome.has_result);
+	assert_int_equal(outcome.reason, ERROR_NOT_LEADER);
+	assert_in_range(outcome.took, 4000, 4500);
+}
+
 #define SCENARIO(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -430,6 +486,8 @@ int main(void)
 		SCENARIO(an_early_link_that_has_ended_is_dialled_again),
 		SCENARIO(a_slow_dial_succeeds_although_the_last_member_is_dead),
 		SCENARIO(the_refusal_of_a_slow_dial_is_reported),
+		SCENARIO(a_write_avoids_a_member_without_a_leader),
+		SCENARIO(without_any_leader_a_write_is_refused_before_the_default_timeout),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -38,7 +38,7 @@ static void close_codes_are_the_documented_ones(void **state)
 		{ERROR_CANCELLED, 102}, {ERROR_UNEXPECTED_CLOSE, 103}, {ERROR_MALFORMED, 400},
 		{ERROR_UNKNOWN_PEER, 401}, {ERROR_FRAME_TOO_LARGE, 413}, {ERROR_RATE_LIMITED, 429},
 		{ERROR_NOT_ALLOWED, 10403}, {ERROR_STREAM_NOT_FOUND, 10404}, {ERROR_TOO_SLOW, 10413},
-		{ERROR_NO_CAPACITY, 10509}, {ERROR_GROUP_NOT_FOUND, 30404},
+		{ERROR_NO_CAPACITY, 10509}, {ERROR_GROUP_NOT_FOUND, 30404}, {ERROR_NOT_LEADER, 30503},
 	};
 
 	(void)state;
@@ -62,7 +62,8 @@ static void private_errors_travel_as_unexpected_close(void **state)
 {
 	(void)state;
 	for (unsigned i = ERROR_INVALID_ALPN; i < ERROR_COUNT; i++)
-		assert_int_equal(error_close_code((enum error)i), 103);
+		if (i != ERROR_NOT_LEADER)
+			assert_int_equal(error_close_code((enum error)i), 103);
 	/* A peer may send any code; 0 is what a QUIC stack sends by default. */
 	assert_int_equal(error_from_close_code(0), ERROR_UNEXPECTED_CLOSE);
 	assert_int_equal(error_from_close_code(201), ERROR_UNEXPECTED_CLOSE);

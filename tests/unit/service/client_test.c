@@ -135,7 +135,9 @@ static void a_member_with_a_disk_fault_gives_open_requests_some_time_and_then_en
 	assert_int_equal(next(&shop).kind, CLIENT_DOWN);
 	dial(shop.mesh, CALLER);
 	run(&shop, 200);
-	assert_int_equal(next(&shop).kind, CLIENT_DOWN);
+	struct client_fact refusal = next(&shop);
+	assert_int_equal(refusal.kind, CLIENT_DOWN);
+	assert_int_equal(refusal.reason, ERROR_NOT_LEADER);
 	assert_int_equal(shop.group->commands, 1);
 	shop_free(&shop);
 }

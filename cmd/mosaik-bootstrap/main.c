@@ -75,6 +75,33 @@ static void tell_ready(struct bootstrap *bootstrap)
 	session_ready(&bootstrap->session);
 }
 
+static void on_left(void *self)
+{
+	struct bootstrap *bootstrap = self;
+
+	bootstrap->is_stopping = true;
+	runtime_again(bootstrap->session.runtime);
+}
+
+static msec outpost_deadline(const struct bootstrap *bootstrap)
+{
+	bool is_pending = bootstrap->settings.stdio && !bootstrap->outpost && !bootstrap->session.leaving;
+
+	return is_pending ? bootstrap->session.started_at + TUNNEL_SERVER_JOIN_MAX : MSEC_NEVER;
+}
+
+/* Opens the far end of a tunnel once the node has joined the network. */
+static void open_outpost(struct bootstrap *bootstrap, msec now)
+{
+	const struct tunnel_server_options options = {.runtime = bootstrap->session.runtime, .in = STDIN_FILENO, .out = STDOUT_FILENO,
+		.ended = on_left, .self = bootstrap};
+
+	if (now < outpost_deadline(bootstrap) && (outpost_deadline(bootstrap) == MSEC_NEVER || !tunnel_server_is_ready(options.runtime)))
+		return;
+	if (tunnel_server_open(&options, &bootstrap->outpost) != OK)
+		fail(EXIT_SYSTEM, "bind", NULL, "cannot open a second UDP socket: %s", strerror(errno));
+}
+
 static void turn(void *self, msec now)
 {
 	struct bootstrap *bootstrap = self;
@@ -92,6 +119,7 @@ static void turn(void *self, msec now)
 	lock_service_turn(bootstrap->keeper, now);
 	stores_turn(bootstrap->stores, now);
 	exporter_turn(bootstrap->metrics, now);
+	open_outpost(bootstrap, now);
 	tell_ready(bootstrap);
 	if (session_is_late(&bootstrap->session, now)) {
 		bootstrap->session.deadline = MSEC_NEVER;
@@ -115,6 +143,7 @@ static msec deadline(void *self)
 	if (!bootstrap->session.leaving)
 		due = msec_min(due, drain_deadline(bootstrap->drain));
 	due = msec_min(due, key_watch_deadline(&bootstrap->key_watch));
+	due = msec_min(due, outpost_deadline(bootstrap));
 	due = msec_min(due, exporter_deadline(bootstrap->metrics));
 	return msec_min(due, stores_deadline(bootstrap->stores));
 }
@@ -328,27 +357,6 @@ static void serve(struct bootstrap *bootstrap)
 	stores_apply(bootstrap->stores);
 }
 
-/* ---- the far end of a pipe ---- */
-
-static void on_left(void *self)
-{
-	struct bootstrap *bootstrap = self;
-
-	bootstrap->is_stopping = true;
-	runtime_again(bootstrap->session.runtime);
-}
-
-static void open_outpost(struct bootstrap *bootstrap)
-{
-	const struct tunnel_server_options options = {.runtime = bootstrap->session.runtime, .in = STDIN_FILENO, .out = STDOUT_FILENO,
-		.ended = on_left, .self = bootstrap};
-
-	if (isatty(STDOUT_FILENO))
-		usage_error("--stdio cannot use a terminal: on the other host, use -p 'exec:ssh HOST mosaik-bootstrap --stdio'");
-	if (tunnel_server_open(&options, &bootstrap->outpost) != OK)
-		fail(EXIT_SYSTEM, "bind", NULL, "cannot open a second UDP socket: %s", strerror(errno));
-}
-
 /* ---- the token ---- */
 
 /* Returns the one address that a person would pass on: an IPv4 address that is not loopback if there is one, else the first. */
@@ -466,12 +474,12 @@ int main(int argc, char **argv)
 	config_set_tags(bootstrap.session.runtime, &bootstrap.settings.common.tags);
 	if (bootstrap.settings.serve.count > 0)
 		serve(&bootstrap);
-	if (bootstrap.settings.stdio)
-		open_outpost(&bootstrap);
-	else
+	if (bootstrap.settings.stdio && isatty(STDOUT_FILENO))
+		usage_error("--stdio cannot use a terminal: on the other host, use -p 'exec:ssh HOST mosaik-bootstrap --stdio'");
+	if (!bootstrap.settings.stdio) {
 		print_token(&bootstrap);
-	if (!bootstrap.settings.stdio)
 		leave_for_users(&bootstrap);
+	}
 	tell_ready(&bootstrap);
 	status = session_run(&bootstrap.session);
 	if (bootstrap.key_lock >= 0)

@@ -18,6 +18,7 @@
 #include "cmd/mosaik-consume/unserved.h"
 #include "cmd/session/awaited.h"
 #include "os/stdio.h"
+#include "runtime/runtime_recovery.h"
 
 #define SETTLE_WITHIN 5000         /* msec behind the deadline in which a file may still be synced */
 #define CATALOG_WITHIN 1000        /* msec; see knows_all_producers */
@@ -214,6 +215,12 @@ static bool all_ended(const struct consume *consume)
 	return true;
 }
 
+/* Returns until when the lost producers may be alive behind our own restarted tunnel, or 0. */
+static msec awaits_lost_until(const struct consume *consume)
+{
+	return consume->lost.count > 0 ? runtime_recovers_until(consume->session.runtime) : 0;
+}
+
 /* With --to, one producer can be read to its end before the catalog lists the others. So the exit waits for the catalog. */
 static bool knows_all_producers(struct consume *consume, msec now)
 {
@@ -391,7 +398,7 @@ static void turn(void *self, msec now)
 	(void)settle(consume);
 	if (consume->session.leaving)
 		return;
-	if (consume->settings.end && all_ended(consume) && knows_all_producers(consume, now))
+	if (consume->settings.end && all_ended(consume) && now >= awaits_lost_until(consume) && knows_all_producers(consume, now))
 		intake_conclude(consume);
 	if (!consume->done || !is_used_up(consume))
 		return;
@@ -415,6 +422,8 @@ static msec deadline(void *self)
 		due = msec_min(due, consume->last_record_at + settings->idle);
 	if (consume->catalog_due > runtime_now(consume->session.runtime))
 		due = msec_min(due, consume->catalog_due);
+	if (awaits_lost_until(consume) > runtime_now(consume->session.runtime))
+		due = msec_min(due, awaits_lost_until(consume));
 	if (is_given(settings->run_for))
 		due = msec_min(due, consume->session.started_at + settings->run_for);
 	if (common_waits_bounded(&consume->settings.common) && !was_served(consume))

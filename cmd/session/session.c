@@ -335,6 +335,9 @@ static const char *trouble_cause(const struct session *session, const struct nod
 	const struct dial ours = runtime_token(session->runtime), peer = {.count = 1, .address = {fact->address}};
 	enum diagnosis diagnosis = diagnosis_of_named(&ours, &peer, false);
 
+	/* The remote node's loopback address is also dialled here, so a closed port says nothing about that node. */
+	if (fact->address.detour != 0 && (fact->reason == ERROR_REFUSED || fact->reason == ERROR_NO_ANSWER))
+		return "no packet has come back through the exec: command";
 	if (diagnosis == DIAGNOSIS_SILENT || fact->address.detour != 0 ||
 		(fact->reason != ERROR_NO_ANSWER && fact->reason != ERROR_UNREACHABLE && fact->reason != ERROR_IDLE))
 		return NULL;

@@ -123,6 +123,8 @@ void links_flush(struct links *links);
 enum way links_way(const struct links *links, const struct id *peer, uint64_t *rtt_us);
 
 const struct udp_counters *links_traffic(const struct links *links);   /* see udp.h */
+/* Whether no peer on another host has been heard for half the time after which a connection counts as silent. */
+bool links_are_silent(const struct links *links);
 uint64_t links_handshakes(const struct links *links);                  /* how many were completed, as either side */
 
 /*

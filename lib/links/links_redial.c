@@ -140,8 +140,13 @@ static void replace_silent(struct connection *newcomer)
 	LIST_EACH_SAFE (node, after, &newcomer->links->connections) {
 		struct connection *old = LIST_OF(node, struct connection, node);
 
-		if (!is_sibling(newcomer, old) || share_path(newcomer, old))
+		if (!is_sibling(newcomer, old))
 			continue;
+		if (share_path(newcomer, old)) {
+			if (links_redial_is_silent(old))
+				quic_path_works(old->quic);
+			continue;
+		}
 		const struct redial_path path = path_of(old);
 		if (!redial_is_replaced(&path, now, is_busy(old)))
 			continue;
@@ -207,4 +212,18 @@ bool links_redial_is_silent(const struct connection *connection)
 		return false;
 	const struct redial_path path = path_of(connection);
 	return redial_is_silent(&connection->redial, &path);
+}
+
+bool links_are_silent(const struct links *links)
+{
+	msec since = links_now(links) - links->tuning.silent_max / 2;
+
+	LIST_EACH (node, &links->connections) {
+		const struct connection *connection = LIST_OF(node, struct connection, node);
+
+		if (connection->proven && connection->quic && !quic_is_local(connection->quic) &&
+			path_of(connection).heard_at > since)
+			return false;
+	}
+	return true;
 }

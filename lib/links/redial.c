@@ -9,7 +9,7 @@
 #define LATE 100    /* msec; after a check this late, packets may be waiting in the socket */
 #define MARGIN 50   /* msec; our last acknowledgement reached the peer a little later, and it must count the silence too */
 
-static const struct backoff dial_backoff = {.min = 1000, .max = 8000, .growth_percent = 100};
+static const struct backoff dial_backoff = {.min = 1000, .max = 2000, .growth_percent = 100};
 
 /* The interval between the packets of a busy connection: 1 s by default. */
 static msec busy_interval(const struct redial_path *path)

@@ -240,6 +240,16 @@ void named_peers_add_own(const struct named_peers *named_peers, struct dial *own
 			dial_add(own, &tunnel_own(named_peers->peer[i].tunnel)->address[j]);
 }
 
+msec named_peers_recover_until(const struct named_peers *named_peers)
+{
+	msec until = 0;
+
+	for (size_t i = 0; i < named_peers->options.count; i++)
+		if (named_peers->peer[i].tunnel)
+			until = msec_max(until, tunnel_recovers_until(named_peers->peer[i].tunnel));
+	return until;
+}
+
 bool named_peers_lookups_failed(const struct named_peers *named_peers)
 {
 	for (size_t i = 0; i < named_peers->options.count; i++)

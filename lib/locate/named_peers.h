@@ -3,7 +3,7 @@
  *
  * If a name resolves to a new address, the peer is dialled there. A node resolves again after it has missed the peer for a
  * second; a client does so on each retry. A name without a peer id refers to all the nodes at its addresses, so a node also
- * resolves it every 30 s, or every 3 s while it has no neighbour.
+ * resolves it every 30 s, or every 3 s while it has no neighbour. Both also resolve when all their connections are silent.
  */
 #ifndef LOCATE_NAMED_PEERS_H
 #define LOCATE_NAMED_PEERS_H
@@ -53,6 +53,7 @@ size_t named_peers_unresolved(const struct named_peers *named_peers);
 /* For the tunnels among the peers: add the tunnelled paths to `dial`, and our addresses at the far ends to `own`. */
 void named_peers_add_paths(const struct named_peers *named_peers, struct dial *dial);
 void named_peers_add_own(const struct named_peers *named_peers, struct dial *own);
+msec named_peers_recover_until(const struct named_peers *named_peers);    /* the latest tunnel_recovers_until, or 0 */
 bool named_peers_lookups_failed(const struct named_peers *named_peers);   /* every unresolved peer has failed at least once */
 
 #endif

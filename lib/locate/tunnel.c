@@ -34,6 +34,7 @@ struct tunnel {
 	struct dial own;             /* count 0: no greeting yet */
 	struct dial node;            /* the node at the far end, once it has greeted */
 	struct tunnel_watch watch;
+	struct tunnel_outage outage;
 	msec backoff;
 	bool has_warned;
 };
@@ -57,6 +58,8 @@ static int stop(struct tunnel *tunnel)
 {
 	int status = 0;
 
+	if (tunnel->own.count > 0)
+		tunnel_outage_begin(&tunnel->outage, (msec)uv_now(tunnel->options.loop));
 	packet_pipe_close(tunnel->pipe);
 	tunnel->pipe = NULL;
 	tunnel->own.count = tunnel->node.count = 0;
@@ -156,6 +159,7 @@ static bool on_greeted(void *self, const char *greeting)
 	if (local_parse_token(token, &node) != OK || local_parse_token(greeting + size + 1, &own) != OK)
 		return false;
 	uv_timer_stop(&tunnel->timer);
+	tunnel_outage_end(&tunnel->outage, (msec)uv_now(tunnel->options.loop));
 	tunnel->own = own;
 	tunnel->backoff = restart_backoff.min;
 	tunnel->has_warned = false;
@@ -304,4 +308,9 @@ void tunnel_add_paths(const struct tunnel *tunnel, struct dial *dial)
 const struct dial *tunnel_own(const struct tunnel *tunnel)
 {
 	return &tunnel->own;
+}
+
+msec tunnel_recovers_until(const struct tunnel *tunnel)
+{
+	return tunnel->outage.recovers_until;
 }

@@ -18,11 +18,11 @@ struct quic;
 struct tunnel;
 
 struct tunnel_options {
-	struct uv_loop_s *loop;				 /* all borrowed */
+	struct uv_loop_s *loop;     /* all borrowed */
 	struct quic *endpoint;
 	const struct log *log;
-	warner *warn;					   /* NULL: failures are only logged */
-	const char *text;				       /* with TUNNEL_PREFIX */
+	warner *warn;        /* NULL: failures are only logged */
+	const char *text;           /* with TUNNEL_PREFIX */
 	void (*reached)(void *self, const struct dial *node);   /* reports the remote node after each start */
 	void (*failed)(void *self);                             /* the command exited and will be restarted */
 	void *self;
@@ -37,5 +37,6 @@ void tunnel_close(struct tunnel *tunnel); /* stops the command; the loop must ru
 void tunnel_add_paths(const struct tunnel *tunnel, struct dial *dial);
 /* Returns our addresses on the remote host. */
 const struct dial *tunnel_own(const struct tunnel *tunnel);
+msec tunnel_recovers_until(const struct tunnel *tunnel); /* see tunnel_outage */
 
 #endif

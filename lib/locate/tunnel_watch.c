@@ -6,6 +6,8 @@
 #define PROBES 3
 #define INTERVAL 2500   /* msec */
 #define LATE 500        /* msec; after a check this late, answers may be waiting in the pipe */
+#define OUTAGE_MAX 60000   /* msec; the idle timeout of a connection without a path */
+#define REJOIN_MAX 10000   /* msec from the greeting until the peers have been found and dialled again */
 
 void tunnel_watch_sent(struct tunnel_watch *watch, msec now)
 {
@@ -26,4 +28,15 @@ enum tunnel_action tunnel_watch_check(struct tunnel_watch *watch, msec now)
 		return TUNNEL_RESTART;
 	watch->due = now + INTERVAL;
 	return TUNNEL_PROBE;
+}
+
+void tunnel_outage_begin(struct tunnel_outage *outage, msec now)
+{
+	outage->recovers_until = now + OUTAGE_MAX;
+}
+
+void tunnel_outage_end(struct tunnel_outage *outage, msec now)
+{
+	if (outage->recovers_until != 0)
+		outage->recovers_until = now + REJOIN_MAX;
 }

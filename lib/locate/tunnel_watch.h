@@ -22,4 +22,12 @@ enum tunnel_action { TUNNEL_WAIT, TUNNEL_PROBE, TUNNEL_RESTART };
 void tunnel_watch_sent(struct tunnel_watch *watch, msec now);   /* a packet to any address */
 enum tunnel_action tunnel_watch_check(struct tunnel_watch *watch, msec now);
 
+/* A restart cuts every connection through the tunnel, which says nothing about the peers. */
+struct tunnel_outage {
+	msec recovers_until;   /* until then, a lost peer may be alive and not yet reached again; 0: no restart so far */
+};
+
+void tunnel_outage_begin(struct tunnel_outage *outage, msec now);   /* a command that had greeted has ended */
+void tunnel_outage_end(struct tunnel_outage *outage, msec now);     /* a command has greeted */
+
 #endif

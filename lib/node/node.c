@@ -401,6 +401,20 @@ void node_ask(struct node *node, msec now, const struct dial *dial)
 	node_settle(node, now);
 }
 
+void node_refresh_from(struct node *node, msec now, const struct dial *dial)
+{
+	ASSERT(node->options.guest);
+	if (node->asks > 0) {
+		node_ask(node, now, dial);
+		return;
+	}
+	node->outbox.protocol = PROTOCOL_CATALOG_SYNC;
+	node->unfinished_asks++;
+	exchange_with(node->exchange, now, dial, &node->outbox);
+	node->asks_from = node->outbox.next_link;
+	node_settle(node, now);
+}
+
 bool node_awaits_answer(const struct node *node)
 {
 	return node->asks > 0;

@@ -110,6 +110,7 @@ nsec quic_heard_at(const struct quic_connection *connection);              /* wh
 /* When the first packet since quic_heard_at left that the peer must answer, or when the keep-alive packet is due. */
 nsec quic_asked_at(const struct quic_connection *connection);
 nsec quic_probe_timeout(const struct quic_connection *connection);         /* RFC 9002 section 6.2.1, without backoff */
+void quic_path_works(struct quic_connection *connection);                  /* after an outage: retransmit without backoff */
 bool quic_is_local(const struct quic_connection *connection);              /* its packets never leave this host */
 uint64_t quic_rtt_us(const struct quic_connection *connection);
 bool quic_export(const struct quic_connection *connection, const char *label, uint8_t out[32]);   /* see tls_export */

@@ -73,6 +73,7 @@ void quic_connection_free(struct quic_connection *connection)
 	timers_cancel(quic->timers, &connection->expiry);
 	timers_cancel(quic->timers, &connection->deadline);
 	timers_cancel(quic->timers, &connection->stall);
+	timers_cancel(quic->timers, &connection->resume);
 	list_remove(&connection->dirty_node);
 	list_remove(&connection->node);
 	quic->connection_count--;
@@ -92,6 +93,7 @@ static void end(struct quic_connection *connection, const struct quic_end *why)
 	ASSERT(connection->state == QUIC_LIVE);
 	timers_cancel(quic->timers, &connection->deadline);
 	timers_cancel(quic->timers, &connection->stall);
+	timers_cancel(quic->timers, &connection->resume);
 	timers_cancel(quic->timers, &connection->expiry);   /* from here on this alarm frees the connection */
 	leave_half_open(connection);
 	if (connection->owner)
@@ -134,7 +136,8 @@ static void on_expiry(struct alarm *alarm, nsec now)
 		return;
 	}
 	connection->expired = true;
-	int failed = ngtcp2_conn_handle_expiry(connection->conn, quic_tick(connection->quic));
+	quic_tick(connection->quic);
+	int failed = ngtcp2_conn_handle_expiry(connection->conn, quic_timestamp(connection));
 	if (failed == NGTCP2_ERR_IDLE_CLOSE)
 		quic_connection_lost(connection, ERROR_IDLE);
 	else if (failed)
@@ -279,7 +282,7 @@ static void answer(struct quic_connection *connection, size_t size)
 		quic_mark_dirty(connection);
 		return;
 	}
-	due = ngtcp2_conn_get_expiry(connection->conn);
+	due = quic_expiry(connection);
 	timers_set(quic->timers, &connection->expiry, due > connection->answer_by ? due : connection->answer_by);
 }
 
@@ -290,6 +293,7 @@ void quic_connection_read(struct quic_connection *connection, const struct udp_p
 	ngtcp2_path path = quic_path(&way.local, &way.remote);
 	ngtcp2_pkt_info info = {.ecn = packet->ecn};
 	ngtcp2_pkt_hd header;
+	nsec heard_before = connection->heard_at;
 
 	if (connection->state != QUIC_LIVE) {
 		if (connection->state == QUIC_CLOSING)
@@ -298,12 +302,14 @@ void quic_connection_read(struct quic_connection *connection, const struct udp_p
 	}
 	if (!quic_path_enter(connection, packet, &way))
 		return;
-	int result = ngtcp2_conn_read_pkt(connection->conn, &path, &info, packet->data.data, packet->data.size, quic->now);
+	int result = ngtcp2_conn_read_pkt(connection->conn, &path, &info, packet->data.data, packet->data.size,
+		quic_timestamp(connection));
 	if (way.label != 0)
 		quic_path_settle(connection, &way);
 	switch (result) {
 	case 0:
 		answer(connection, packet->data.size);
+		quic_resume_heard(connection, heard_before);
 		break;
 	case NGTCP2_ERR_DRAINING:
 		drain(connection);

@@ -8,6 +8,7 @@
  *      quic_path.c         from which addresses a connection takes packets
  *      quic_callbacks.c    callbacks of ngtcp2; one decrypts, and has quic_screen.c look at what strangers sent
  *      quic_write.c        writing packets
+ *      quic_resume.c       retransmission after an outage
  *      black_hole.c        when to send small packets only
  *      quic_stream.c       streams
  *      detour.c            packets that our socket does not carry
@@ -118,6 +119,9 @@ struct quic_connection {
 	struct black_hole black_hole;
 	struct alarm stall;             /* for black_hole_check */
 	bool checks_stall;              /* that alarm is set */
+	struct alarm resume;            /* see quic_resume.c */
+	nsec skipped;                   /* how far ngtcp2's clock is ahead of ours */
+	nsec skipped_for;               /* heard_at when it last skipped ahead */
 	nsec sought_at;                 /* when we last asked elsewhere */
 	unsigned sought;                /* how often, lately */
 	struct address copies_to;       /* where the peer may be by now */
@@ -221,5 +225,11 @@ struct quic_stream *quic_stream_new(struct quic_connection *connection, int64_t 
 void quic_stream_free(struct quic_stream *stream);
 void quic_stream_unpark(struct quic_stream *stream);
 bool quic_stream_wants(const struct quic_stream *stream);       /* it has something to put into a packet */
+
+/* quic_resume.c. Every timestamp that is exchanged with ngtcp2 goes through the first two. */
+ngtcp2_tstamp quic_timestamp(const struct quic_connection *connection);
+nsec quic_expiry(const struct quic_connection *connection);          /* ngtcp2's next timer, on our clock */
+void quic_resume_heard(struct quic_connection *connection, nsec before);   /* a packet came; before: the previous heard_at */
+nsec quic_stalled_since(const struct quic_connection *connection);   /* the oldest progress_at in flight; UINT64_MAX: none */
 
 #endif

@@ -113,7 +113,7 @@ static void seek(struct quic_connection *connection, struct quic_way *way)
 {
 	ngtcp2_path path = quic_path(&way->local, &way->remote);
 
-	if (way->is_sought || !may_seek(connection, way) || ngtcp2_conn_initiate_migration(connection->conn, &path, connection->quic->now) != 0)
+	if (way->is_sought || !may_seek(connection, way) || ngtcp2_conn_initiate_migration(connection->conn, &path, quic_timestamp(connection)) != 0)
 		return;
 	way->is_sought = true;
 	connection->copies_to = sockaddr_plain_address(path.remote.addr);
@@ -133,7 +133,7 @@ void quic_path_try(struct quic_connection *connection, const struct udp_packet *
 		return;
 	way = side_way(connection, &seen);
 	ngtcp2_path path = quic_path(&way->local, &way->remote);
-	if (way->is_sought || ngtcp2_conn_initiate_migration(connection->conn, &path, connection->quic->now) != 0)
+	if (way->is_sought || ngtcp2_conn_initiate_migration(connection->conn, &path, quic_timestamp(connection)) != 0)
 		return;
 	way->is_sought = true;
 	quic_mark_dirty(connection);
@@ -201,7 +201,7 @@ static bool move(struct quic_connection *connection, const struct address *ours)
 		return false;
 	memcpy(&remote, current->remote.addr, sizeof remote);
 	local.sin6_port = next_label(connection);
-	if (ngtcp2_conn_initiate_immediate_migration(connection->conn, &path, connection->quic->now) != 0)
+	if (ngtcp2_conn_initiate_immediate_migration(connection->conn, &path, quic_timestamp(connection)) != 0)
 		return false;   /* a peer of an earlier release takes packets from one address only */
 	quic_mark_dirty(connection);
 	return true;

@@ -92,7 +92,7 @@ static ngtcp2_ssize write_packet(struct quic_connection *connection, struct pack
 				(fin ? NGTCP2_WRITE_STREAM_FLAG_FIN : 0);
 		}
 		ngtcp2_ssize size = ngtcp2_conn_writev_stream(connection->conn, &out->path.path, &out->info, out->at,
-			out->room, &took, flags, stream ? stream->id : -1, vector, count, connection->quic->now);
+			out->room, &took, flags, stream ? stream->id : -1, vector, count, quic_timestamp(connection));
 		if (stream && took >= 0)
 			account(stream, (size_t)took, fin && (size_t)took == total, size != NGTCP2_ERR_WRITE_MORE);
 		if (size >= 0)
@@ -150,14 +150,14 @@ static nsec next_call(struct quic_connection *connection)
 	 * by milliseconds. We let it be: ten packets need no pacing.
 	 */
 	if (!connection->complete)
-		return ngtcp2_conn_get_expiry(conn);
+		return quic_expiry(connection);
 	if (!list_is_empty(&connection->sending) && !connection->unpaced) {
-		ngtcp2_conn_update_pkt_tx_time(conn, now);
-		return ngtcp2_conn_get_expiry(conn);
+		ngtcp2_conn_update_pkt_tx_time(conn, quic_timestamp(connection));
+		return quic_expiry(connection);
 	}
-	due = ngtcp2_conn_get_expiry(conn);
+	due = quic_expiry(connection);
 	if (!connection->unpaced)
-		compat_forget_pacing(conn, now);
+		compat_forget_pacing(conn, quic_timestamp(connection));
 	return due > now + GRANULARITY ? due : now + GRANULARITY;
 }
 
@@ -171,14 +171,12 @@ static void on_stall(struct alarm *alarm, nsec now);
 /* Each stream counts by itself, because small packets of other streams and keep-alives still pass a black hole. */
 static void check_stall(struct quic_connection *connection)
 {
+	nsec since = quic_stalled_since(connection);
 	struct black_hole_path path = {
 		.stalled_since = MSEC_NEVER, .probe_timeout = (msec)(quic_probe_timeout(connection) / NSEC_PER_MSEC)};
 
-	LIST_EACH(node, &connection->streams) {
-		const struct quic_stream *stream = LIST_OF(node, struct quic_stream, node);
-		if (stream->queue.flying > 0 && !stream->reset)
-			path.stalled_since = msec_min(path.stalled_since, (msec)(stream->progress_at / NSEC_PER_MSEC));
-	}
+	if (since != UINT64_MAX)
+		path.stalled_since = (msec)(since / NSEC_PER_MSEC);
 	msec due = black_hole_check(&connection->black_hole, now_of(connection), path);
 	connection->checks_stall = due != MSEC_NEVER;
 	connection->stall.fire = on_stall;
@@ -228,8 +226,8 @@ void quic_write(struct quic_connection *connection)
 	 * Handle ngtcp2's timers that are due, including a pacing timer for earlier packets that none followed. If this
 	 * fails, it will fail again in on_expiry, which is due at once and ends the connection.
 	 */
-	if (ngtcp2_conn_get_expiry(connection->conn) <= quic->now &&
-			ngtcp2_conn_handle_expiry(connection->conn, quic->now) != 0) {
+	if (quic_expiry(connection) <= quic->now &&
+			ngtcp2_conn_handle_expiry(connection->conn, quic_timestamp(connection)) != 0) {
 		timers_set(quic->timers, &connection->expiry, quic->now);
 		return;
 	}
@@ -280,7 +278,7 @@ void quic_write_close(struct quic_connection *connection)
 	connection->state = QUIC_CLOSING;
 	ngtcp2_path_storage_zero(&out.path);
 	ngtcp2_ssize size = ngtcp2_conn_write_connection_close(connection->conn, &out.path.path, &out.info, out.at,
-		out.room, &connection->close_error, quic->now);
+		out.room, &connection->close_error, quic_timestamp(connection));
 	if (size > 0) {
 		connection->close_packet = memory_copy(packet, (size_t)size);
 		connection->close_packet_size = (size_t)size;

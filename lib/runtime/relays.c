@@ -389,6 +389,7 @@ void relays_find(void *self, const struct id *peer, bool is_refused, struct dial
 
 	if (!listed || runtime->leaving || node_is_on_this_host(runtime->node, &listed->entry->card, is_behind_nat(runtime)))
 		return;
+	runtime_resolve_if_silent(runtime);
 	count = relay_choice_fallbacks(&choice, &listed->entry->card, relay);
 	for (size_t i = 0; i < count; i++) {
 		const struct address through = address_through(&relay[i]), path = relay_path(&through, peer);

@@ -151,6 +151,7 @@ static void locate(void *self, struct dial *dial)
 {
 	struct runtime *runtime = self;
 
+	runtime_resolve_if_silent(runtime);
 	node_fill_dial(runtime->node, dial);
 	open_paths(runtime, dial);
 }

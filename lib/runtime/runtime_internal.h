@@ -33,6 +33,7 @@ struct runtime {
 	struct arbiter *arbiter;
 	struct orphans *orphans;
 	struct named_peers *named_peers;
+	msec silent_lookup_at;     /* the earliest next lookup of runtime_resolve_if_silent; 0: there was none */
 	struct mdns *mdns;         /* NULL: mDNS is off */
 	msec mdns_deadline;        /* nodes on the LAN have responded by then */
 	struct address mdns_found[RUNTIME_MDNS_MAX];    /* ring of the latest addresses found */
@@ -80,8 +81,10 @@ void runtime_open_local(struct runtime *runtime);
 void runtime_open_mdns(struct runtime *runtime);
 void runtime_open_dht(struct runtime *runtime);
 void runtime_discover(struct runtime *runtime, msec now);   /* once a second; redials if we have no neighbour */
+/* Call when a peer does not answer. If no other host does either, all may have moved, so the names of -p are resolved again. */
+void runtime_resolve_if_silent(struct runtime *runtime);
 bool runtime_is_listed(const struct runtime *runtime, const struct address *at); /* as a member's address */
-msec runtime_ask_deadline(const struct runtime *runtime);   /* clients: next query round, or end of discovery */
+msec runtime_ask_deadline(const struct runtime *runtime); /* clients: next query round, or end of discovery */
 void runtime_ask_more(struct runtime *runtime, msec now);
 
 #endif

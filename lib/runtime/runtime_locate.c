@@ -10,6 +10,8 @@
 #include "os/host.h"
 #include "locate/mdns.h"
 #include "locate/named_peers.h"
+#include "node/node_asks.h"
+#include "runtime/runtime_recovery.h"
 
 #define HINTS_MAX 3          /* local nodes dialled at the start; gossip finds the others */
 #define MDNS_TIMEOUT 2000    /* msec */
@@ -20,6 +22,7 @@
 #define OTHERS_AFTER 100     /* msec of head start for the preferred local node */
 #define ASK_MORE_AFTER 500   /* msec between rounds */
 #define ASK_MOST 24          /* members in the last and largest round; at most 45 dials in total */
+#define SILENT_LOOKUP 900    /* msec between lookups while all peers are silent; redials are at least 1 s apart */
 
 static void hint_local(struct runtime *runtime, msec now)
 {
@@ -137,14 +140,33 @@ static bool update_addresses(struct runtime *runtime)
 }
 
 /* Each address of a name may be another node, and only some of them may be running. */
-static void ask_named(struct runtime *runtime, msec now, size_t peer, const struct dial *dial)
+static void ask_named(struct runtime *runtime, size_t peer, const struct dial *dial,
+	void (*ask)(struct node *node, msec now, const struct dial *dial))
 {
+	msec now = runtime_now(runtime);
+
 	if (!named_peers_is_set(runtime->named_peers, peer)) {
-		node_ask(runtime->node, now, dial);
+		ask(runtime->node, now, dial);
 		return;
 	}
 	for (size_t i = 0; i < dial->count; i++)
-		node_ask(runtime->node, now, &(struct dial){.count = 1, .address = {dial->address[i]}});
+		ask(runtime->node, now, &(struct dial){.count = 1, .address = {dial->address[i]}});
+}
+
+void runtime_resolve_if_silent(struct runtime *runtime)
+{
+	msec now = runtime_now(runtime);
+
+	if (runtime->leaving || now < runtime->silent_lookup_at || !links_are_silent(runtime->links))
+		return;
+	runtime->silent_lookup_at = now + SILENT_LOOKUP;
+	named_peers_resolve_all(runtime->named_peers);
+}
+
+/* The hellos at the new addresses replace the silent connections, and the dials in progress learn the addresses. */
+static bool follows_move(const struct runtime *runtime)
+{
+	return runtime->silent_lookup_at != 0 && !runtime->leaving && links_are_silent(runtime->links);
 }
 
 static void on_peer(void *self, size_t peer, const struct dial *dial, bool is_moved)
@@ -154,7 +176,9 @@ static void on_peer(void *self, size_t peer, const struct dial *dial, bool is_mo
 
 	if (runtime->options.guest) {
 		if (is_moved ? node_awaits_answer(runtime->node) : runtime->asking)
-			ask_named(runtime, now, peer, dial);
+			ask_named(runtime, peer, dial, node_ask);
+		else if (is_moved && follows_move(runtime))
+			ask_named(runtime, peer, dial, node_refresh_from);
 		return;
 	}
 	(void)update_addresses(runtime);
@@ -239,6 +263,11 @@ enum error runtime_open_peers(struct runtime *runtime, const char **what)
 struct dial runtime_named_peer(const struct runtime *runtime, size_t index)
 {
 	return named_peers_get(runtime->named_peers, index);
+}
+
+msec runtime_recovers_until(const struct runtime *runtime)
+{
+	return named_peers_recover_until(runtime->named_peers);
 }
 
 void runtime_serve_locks(struct runtime *runtime)
@@ -444,7 +473,7 @@ static size_t ask_all(struct runtime *runtime)
 
 	/* all: any named peer may be the only live one */
 	for (; (dial = named_peers_dial(runtime->named_peers, count)) != NULL; count++)
-		ask_named(runtime, now, count, dial);
+		ask_named(runtime, count, dial, node_ask);
 	if (runtime->asking)
 		named_peers_resolve_all(runtime->named_peers);
 	count += ask_local(runtime, count < ASK_AT_ONCE ? ASK_AT_ONCE - count : 0);

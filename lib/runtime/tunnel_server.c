@@ -129,6 +129,18 @@ static void on_poll(uv_poll_t *poll, int status, int events)
 
 /* ---- opening and closing ---- */
 
+bool tunnel_server_is_ready(const struct runtime *runtime)
+{
+	const struct runtime_options *options = &runtime->options;
+	struct dial other;
+
+	if (node_count(runtime->node).exchange.completed > 0)
+		return true;
+	if (options->peer_count > 0 || runtime->mdns || runtime->dht)
+		return false;
+	return !options->local || local_find(&options->network, &options->identity->public_key, &other, 1) == 0;
+}
+
 /* Sends the near side the address of our node, and the addresses of its socket on this host. */
 static void greet(struct tunnel_server *tunnel_server)
 {

@@ -17,6 +17,10 @@ struct tunnel_server_options {
 	void *self;
 };
 
+#define TUNNEL_SERVER_JOIN_MAX 1000 /* msec to wait for tunnel_server_is_ready */
+
+/* Whether the node has the catalog, or has no peer to get it from. A client that is greeted earlier sees too few nodes. */
+bool tunnel_server_is_ready(const struct runtime *runtime);
 MUST_CHECK enum error tunnel_server_open(const struct tunnel_server_options *options,
 	struct tunnel_server **out);                             /* ERROR_SYSTEM (errno) */
 void tunnel_server_close(struct tunnel_server *tunnel_server);   /* call before the runtime closes; accepts NULL */

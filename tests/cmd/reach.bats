@@ -200,6 +200,9 @@ strays() { ip netns exec "mosaik-$$-2" nft list counter inet spy strays | sed -n
 	status_of $!
 	[ "$exit_status" = 0 ]
 	[ "$(on 2 0 mosaik-map -p "$far" get users alice)" = 17 ]
+	for _ in 1 2 3; do   # the remote node is new each time, and must have the catalog before it answers
+		[ "$(on 2 0 mosaik-catalog -p "$far" --no-local -o id peers | wc -l)" -ge 4 ]
+	done
 	[ "$(on 2 0 mosaik-catalog -p "$far" --no-local doctor | grep -c '^ok.member.* answers and knows ')" = 1 ]
 	kill "$producer"
 	status_of "$producer"   # with its command
@@ -214,7 +217,7 @@ strays() { ip netns exec "mosaik-$$-2" nft list counter inet spy strays | sed -n
 	mkfifo lines
 	exec 8<>lines
 	background on 1 0 mosaik-produce logs <lines 2>producer.err
-	background on 2 0 mosaik-consume -p "$far" logs >out 2>consumer.err
+	background on 2 0 mosaik-consume -e -p "$far" logs >out 2>consumer.err
 	consumer=$pid
 	seq 1000 >&8
 	eventually arrived 1000
@@ -222,6 +225,7 @@ strays() { ip netns exec "mosaik-$$-2" nft list counter inet spy strays | sed -n
 	seq 1001 2000 >&8
 	eventually grep -q 'nothing has arrived through the command' consumer.err
 	eventually arrived 2000
+	[ "$(grep -c 'no process listens' consumer.err)" = 0 ]
 	kill "$consumer"
 	status_of "$consumer"   # with its command
 }

@@ -51,7 +51,7 @@ static void unanswered_data_advances_the_check(void **state)
 
 static void redials_back_off_until_a_packet_arrives(void **state)
 {
-	static const msec delay[] = {1000, 2000, 4000, 8000, 8000};
+	static const msec delay[] = {1000, 2000, 2000, 2000};
 	struct redial_path path = path_with(1000, 30);
 	struct redial redial = watching(&path);
 

@@ -52,12 +52,26 @@ static void our_own_stall_restarts_nothing(void **state)
 	assert_int_equal(tunnel_watch_check(&late, late.due + 1000), TUNNEL_RESTART);
 }
 
+static void peers_get_time_to_return_only_after_a_restart(void **state)
+{
+	struct tunnel_outage outage = {0};
+
+	(void)state;
+	tunnel_outage_end(&outage, START);
+	assert_int_equal(outage.recovers_until, 0);
+	tunnel_outage_begin(&outage, START + 1000);
+	assert_int_equal(outage.recovers_until, START + 61000);
+	tunnel_outage_end(&outage, START + 2000);
+	assert_int_equal(outage.recovers_until, START + 12000);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(unanswered_probes_restart_after_ten_seconds),
 		cmocka_unit_test(an_idle_tunnel_is_not_probed),
 		cmocka_unit_test(our_own_stall_restarts_nothing),
+		cmocka_unit_test(peers_get_time_to_return_only_after_a_restart),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

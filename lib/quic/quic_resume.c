@@ -1,0 +1,80 @@
+/*
+ * quic_resume.c - retransmits at once when a path works again after an outage.
+ *
+ * The probe timeout doubles during an outage, so the next probe may be as far away as the outage was long. A sender whose
+ * congestion window is full of lost data sends nothing else that the peer must acknowledge. ngtcp2 has no call that resets the
+ * backoff, so the clock that it sees for this connection skips ahead instead.
+ */
+#include "quic/quic.h"
+
+#include "quic/quic_internal.h"
+
+#define OUTAGE_MIN (1 * NSEC_PER_SEC)
+#define OUTAGE_PROBE_TIMEOUTS 3
+#define SETTLE (100 * NSEC_PER_MSEC)    /* a peer that was only stalled acknowledges the data within this time and one PTO */
+#define SILENCE_MAX (45 * NSEC_PER_SEC) /* including the skip; well below the idle timeout */
+
+ngtcp2_tstamp quic_timestamp(const struct quic_connection *connection)
+{
+	return connection->quic->now + connection->skipped;
+}
+
+nsec quic_expiry(const struct quic_connection *connection)
+{
+	ngtcp2_tstamp due = ngtcp2_conn_get_expiry(connection->conn);
+
+	if (due == UINT64_MAX)
+		return due;
+	return due > connection->skipped ? due - connection->skipped : 0;
+}
+
+nsec quic_stalled_since(const struct quic_connection *connection)
+{
+	nsec since = UINT64_MAX;
+
+	LIST_EACH (node, &connection->streams) {
+		const struct quic_stream *stream = LIST_OF(node, struct quic_stream, node);
+
+		if (stream->queue.flying > 0 && !stream->reset && stream->progress_at < since)
+			since = stream->progress_at;
+	}
+	return since;
+}
+
+static bool is_outage(const struct quic_connection *connection, nsec since)
+{
+	nsec now = connection->quic->now;
+
+	return since < now && now - since > OUTAGE_MIN && now - since > OUTAGE_PROBE_TIMEOUTS * quic_probe_timeout(connection);
+}
+
+static void on_resume(struct alarm *alarm, nsec now)
+{
+	struct quic_connection *connection = ALARM_OF(alarm, struct quic_connection, resume);
+	nsec since = quic_stalled_since(connection), silence;
+
+	now = quic_tick(connection->quic);
+	silence = now - connection->heard_at;
+	if (connection->state != QUIC_LIVE || !is_outage(connection, since) || silence >= SILENCE_MAX ||
+		connection->skipped_for == connection->heard_at)
+		return;
+	connection->skipped += now - since < SILENCE_MAX - silence ? now - since : SILENCE_MAX - silence;
+	connection->skipped_for = connection->heard_at;
+	timers_set(connection->quic->timers, &connection->expiry, now);
+}
+
+void quic_path_works(struct quic_connection *connection)
+{
+	if (connection->state != QUIC_LIVE || !connection->proven || connection->is_local ||
+		!is_outage(connection, quic_stalled_since(connection)))
+		return;
+	connection->resume.fire = on_resume;
+	timers_set(connection->quic->timers, &connection->resume,
+		connection->quic->now + SETTLE + quic_probe_timeout(connection));
+}
+
+void quic_resume_heard(struct quic_connection *connection, nsec before)
+{
+	if (connection->heard_at - before > OUTAGE_MIN && is_outage(connection, before))
+		quic_path_works(connection);
+}

@@ -57,7 +57,7 @@ enum error {
 	ERROR_SYSTEM,              /* a system call failed; errno says why */
 
 	/* outcomes of requests to a group */
-	ERROR_NOT_LEADER,          /* no leader can do it; certainly not done */
+	ERROR_NOT_LEADER,          /* no leader can do it; certainly not done. Also close code 30503 */
 	ERROR_BUSY,                /* too many requests in flight; certainly not done */
 	ERROR_FROZEN,              /* two histories of the group met and this one waits; certainly not done */
 	ERROR_TIMEOUT,             /* a read missed its deadline; nothing was changed */

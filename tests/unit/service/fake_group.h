@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "groups/group.h"
+#include "groups/group_admission.h"
 #include "groups/group_role.h"
 
 #include <setjmp.h>
@@ -44,6 +45,7 @@ struct group {
 	size_t commands;
 	struct state state;              /* of no kind, unless a test says so */
 	bool refuses_clients;
+	struct id_table refused;         /* stays empty */
 	struct group_query query;        /* the last */
 	size_t room;                     /* commands until it has none */
 	struct id voter[FAKE_PEERS];
@@ -227,6 +229,22 @@ void group_declare_dead(struct group *group, msec now, const struct id *peer)
 void group_set_barred(struct group *group, msec now, bool is_barred)
 {
 	(void)group, (void)now, (void)is_barred;
+}
+
+void group_set_protected(struct group *group)
+{
+	(void)group;
+}
+
+bool group_set_refused(struct group *group, const struct id *peer, bool is_refused)
+{
+	(void)group, (void)peer, (void)is_refused;
+	return false;
+}
+
+const struct id_table *group_refused(const struct group *group)
+{
+	return &group->refused;
 }
 
 void group_peer_host(struct group *group, const struct id *peer, const char *host)

@@ -21,7 +21,7 @@ static const struct option_row rows[] = {
 	{0, "wan", OPTION_FLAG, FIELD(wan, bool), NULL, NULL, "use long Raft timeouts, for slow links"},
 	{0, "id", OPTION_TEXT, FIELD(id, const char *), "ID", NULL, "use the store whose id starts with ID"},
 	{0, "new-key", OPTION_TEXT, FIELD(new_key, const char *), "FILE", NULL,
-		"recover: give the data to this node key, because its own is lost"},
+		"replace the lost node key with the one in FILE"},
 	{0, "from-survivors", OPTION_FLAG, FIELD(from_survivors, bool), NULL, NULL,
 		"confirm that the other voters are lost for good"},
 	{0, "discard", OPTION_TEXT, FIELD(discard, const char *), "HISTORY", NULL, "discard the history with this id"},

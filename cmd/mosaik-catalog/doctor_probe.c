@@ -69,7 +69,7 @@ static void tell_failure(struct doctor *doctor, const char *token, int status, e
 	case ERROR_UNREACHABLE:
 		cause = doctor_explain_named(doctor, token, false);
 		doctor_say(doctor, DOCTOR_FAIL, "reach", "%s: there is no route to that address, or a firewall rejects the packets; %s",
-			token, cause ? cause : "check that the host is up, and open the UDP port");
+			token, cause ? cause : "check whether the host is down, and open the UDP port");
 		break;
 	default:
 		doctor_say(doctor, DOCTOR_FAIL, "reach", "%s: %s", token, error_text(failure));

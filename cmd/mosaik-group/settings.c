@@ -40,7 +40,7 @@ static const struct option_row rows[] = {
 	{0, "forget-keepers", OPTION_FLAG, FIELD(forget_keepers, bool), NULL, NULL,
 		"forget the lock servers that this host remembers"},
 	{0, "new-key", OPTION_TEXT, FIELD(new_key, const char *), "FILE", NULL,
-		"recover: give the data to this node key, because its own is lost"},
+		"replace the lost node key with the one in FILE"},
 	{0, "from-survivors", OPTION_FLAG, FIELD(from_survivors, bool), NULL, NULL,
 		"confirm that the other voters are lost for good"},
 	{0, "discard", OPTION_TEXT, FIELD(discard, const char *), "HISTORY", NULL, "discard the history with this id"},

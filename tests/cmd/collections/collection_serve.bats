@@ -457,7 +457,7 @@ milliseconds() { # COMMAND...: how long it takes, in $took
 	eventually told "warning: another map 'm' exists with different types ('map m str:u64', not 'map m bytes:bytes'); the two do not share data"
 	kill -TERM "$pid" && status_of "$pid"
 	background mosaik-map serve m -T str:u64 --reader <>silence 2>err
-	eventually told "warning: another map 'm' exists with a different --key, --lan or state machine; the two do not share data"
+	eventually told "warning: another map 'm' exists with a different --key, --require-ticket, --lan or state machine; the two do not share data"
 	kill -TERM "$pid" && status_of "$pid"
 	alone() { [ "$(mosaik-catalog -o id peers | wc -l)" = 1 ]; }
 	eventually alone

@@ -224,7 +224,7 @@ static void more_hosts_than_a_dial_holds_are_cut_off(void **state)
 	size_t size = (size_t)snprintf(text, sizeof text, "localhost:9");
 
 	for (int i = 0; i < DIAL_ADDRESSES_MAX; i++)
-		size += (size_t)snprintf(text + size, sizeof text - size, ",127.0.0.1:9");
+		size += (size_t)snprintf(text + size, sizeof text - size, ",127.0.0.1:%d", 10 + i);
 	resolver = start(ear, text);
 	uv_run(&ear->loop, UV_RUN_DEFAULT);
 	assert_int_equal(ear->resolved, 1);

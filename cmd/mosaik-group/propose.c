@@ -112,7 +112,7 @@ static bool send_next(struct propose *propose)
 	unconfirmed->ticket = remote_send(propose->remote,
 		&(struct client_request){.kind = REQUEST_PROPOSE,
 			.feed = propose->settings->feed && !propose->settings->print_index,
-			.position = propose->settings->atomic ? unit_position(unconfirmed->number, propose->records) : 0,
+			.unit = propose->settings->atomic ? unit_position(unconfirmed->number, propose->records) : 0,
 			.bytes = bytes_of(unconfirmed->command, unconfirmed->size)});
 	if (unconfirmed->ticket == 0)
 		return false;

@@ -111,7 +111,8 @@ struct client_request {
 	enum query_level level;              /* QUERY */
 	enum client_snapshot snapshot;       /* QUERY */
 	bool feed;                           /* PROPOSE: answered when the member has begun with the command, which may still be lost */
-	uint64_t position;                   /* QUERY: awaited. FOLLOW: the first one; 0: from now on. PROPOSE: unit.h */
+	uint64_t position;                   /* QUERY: awaited. FOLLOW: the first one; 0: from now on */
+	uint64_t unit;                       /* PROPOSE: unit_position (unit.h); 0: a command of its own */
 	uint64_t wait;                       /* QUERY: msec until ERROR_TIMEOUT; 0: the longest that the member allows */
 	enum follow_what what;               /* FOLLOW */
 	enum client_verb verb;               /* ADMIN */

@@ -52,7 +52,7 @@ static size_t request_fields(uint64_t kind)
 struct blob *client_wire_request(const struct client_request *request)
 {
 	bool has_snapshot = request->kind == REQUEST_QUERY && request->snapshot != SNAPSHOT_NONE;
-	bool has_unit = request->kind == REQUEST_PROPOSE && request->position != 0;
+	bool has_unit = request->kind == REQUEST_PROPOSE && request->unit != 0;
 	struct buffer out = {0};
 
 	cbor_put_array(&out, request_fields(request->kind) + has_snapshot + (has_unit ? 2 : 0));
@@ -63,8 +63,8 @@ struct blob *client_wire_request(const struct client_request *request)
 		cbor_put_bytes(&out, request->bytes);
 		cbor_put_bool(&out, request->feed);
 		if (has_unit) {
-			cbor_put_uint(&out, unit_number(request->position));
-			cbor_put_uint(&out, unit_count(request->position));
+			cbor_put_uint(&out, unit_number(request->unit));
+			cbor_put_uint(&out, unit_count(request->unit));
 		}
 		break;
 	case REQUEST_QUERY:
@@ -153,7 +153,7 @@ enum error client_wire_decode_request(struct bytes message, struct client_reques
 		cbor_fail(&in);
 	decode_fields(&in, &read);
 	if (has_unit)
-		read.position = decode_unit(&in);
+		read.unit = decode_unit(&in);
 	if (has_snapshot)
 		read.snapshot = (enum client_snapshot)cbor_uint_up_to(&in, SNAPSHOT_CONTINUE);
 	if (cbor_end(&in) != OK || has_snapshot != (read.snapshot != SNAPSHOT_NONE))

@@ -214,8 +214,8 @@ enum error served_receive(struct served *served, msec now, struct blob *message,
 
 	if (client_wire_decode_request(blob_bytes(message), &asked) != OK)
 		return ERROR_MALFORMED;
-	if (asked.kind == REQUEST_PROPOSE && asked.position != 0) {
-		enum error error = unit_add(&served->unit, asked.position, message, asked.bytes.size);
+	if (asked.kind == REQUEST_PROPOSE && asked.unit != 0) {
+		enum error error = unit_add(&served->unit, asked.unit, message, asked.bytes.size);
 
 		if (error == OK && served->unit.received == served->unit.count)
 			propose_unit(served, now, out);

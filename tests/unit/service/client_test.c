@@ -44,7 +44,7 @@ static void commands_keep_their_order(void **state)
 static void propose_part(struct shop *shop, uint64_t ticket, uint64_t number, uint64_t count)
 {
 	const struct client_request request = {.kind = REQUEST_PROPOSE, .ticket = ticket,
-		.position = unit_position(number, count), .bytes = bytes_of_text("c")};
+		.unit = unit_position(number, count), .bytes = bytes_of_text("c")};
 	enum error error = client_ask(shop->client, shop->mesh->now, &request, shop->out);
 
 	assert_int_equal(error, OK);

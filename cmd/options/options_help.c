@@ -20,6 +20,7 @@
 
 /* The common options that matter most to a subcommand. */
 #define COMMON_FIRST "network peer timeout wait json columns"
+#define COMMON_LAST "ticket raw-ticket require-ticket"
 
 /* The help text is built first and its lines are counted, so that it cannot outgrow the terminal unnoticed. */
 struct help_page {
@@ -109,14 +110,16 @@ static void row_format(const struct option_row *row, char *out, size_t size)
 		row->kind == OPTION_OPTIONAL_DURATION ? "]" : "");
 }
 
-enum rank { RANK_OF_VERB, RANK_OWN, RANK_COMMON_FIRST, RANK_COMMON, RANK_OF_SOME_VERB, RANKS };
+enum rank { RANK_OF_VERB, RANK_OWN, RANK_COMMON_FIRST, RANK_COMMON, RANK_COMMON_LAST, RANK_OF_SOME_VERB, RANKS };
 
 static enum rank rank_of(const struct command *command, const struct option_rows *rows, const struct subcommand *verb, size_t i)
 {
 	const char *name = rows->row[i]->name;
 
+	if (i >= rows->own && verb && (options_has_word(COMMON_FIRST, name) || options_scope(command, name)))
+		return RANK_COMMON_FIRST;
 	if (i >= rows->own)
-		return verb && (options_has_word(COMMON_FIRST, name) || options_scope(command, name)) ? RANK_COMMON_FIRST : RANK_COMMON;
+		return verb && options_has_word(COMMON_LAST, name) ? RANK_COMMON_LAST : RANK_COMMON;
 	if (!options_scope(command, name))
 		return RANK_OWN;
 	return verb ? RANK_OF_VERB : RANK_OF_SOME_VERB;

@@ -599,6 +599,8 @@ static struct remote *connect_to(struct remote_wanted *wanted, bool has_more_key
 		.lists_peers = wanted->missing,
 		.named_by = wanted->named_by};
 	catalog_client_open(&remote->catalog);
+	if (wanted->was_listed)
+		catalog_fetch_widen(&remote->catalog.fetch, catalog_client_now(&remote->catalog));
 	group_client_init(&remote->client, &remote->catalog.fetch, &options);
 	memory_wipe(&options.key, sizeof options.key);
 	remote->client.writes = wanted->writes;

@@ -46,6 +46,7 @@ struct remote_wanted {          /* borrowed until remote_free */
 	bool is_local;          /* -L: accept the member's local state, even if it has no leader */
 	bool writes;            /* the caller will write; if no request is ever sent, the failure is reported as definite */
 	bool is_brief;          /* only a few small messages, so the catalog and the group share one connection */
+	bool was_listed;        /* an earlier catalog listed the group, so every seed is asked before it counts as missing */
 	bool limits_silence;    /* writes fail with ERROR_INDETERMINATE if the member is silent for 5 s plus -w */
 	bool is_persistent;     /* if the member is lost, wait for another until -W expires, instead of a few seconds */
 	bool hides_wrong_key;   /* remote_try prints nothing if no key opens the group */

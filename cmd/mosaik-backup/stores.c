@@ -243,6 +243,7 @@ struct remote *store_open(const struct backup_settings *settings, const struct b
 	link->wanted.kind = collection_kind_name(store->shape.kind);
 	link->wanted.name = store->name;
 	link->wanted.id = link->id;
+	link->wanted.was_listed = true;
 	return remote_try(&link->wanted, &settings->keys, status);
 }
 

@@ -107,7 +107,7 @@ logs() { grep -E "^20[0-9-]{8}T[0-9:]{8}Z mosaik-bootstrap: $2" "web$1.err"; }
 		run mosaik status -j -p "$one" -p "$two"
 		jq -e '[.stores[].store] | contains(["left", "right"])' <<<"$output"
 	done
-	mosaik backup save all.mosaik -p "$one" -p "$two"
+	for _ in 1 2 3 4 5; do mosaik backup save all.mosaik -p "$one" -p "$two"; done
 	run -0 mosaik backup list all.mosaik
 	[[ $output == *left*right* ]]
 }

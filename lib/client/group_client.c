@@ -376,7 +376,7 @@ void group_client_tick(struct group_client *client, msec now)
 	if (client->state == MEMBER_DIALLING) {
 		exclude_member(client);
 		if (!dial_beside(client, now))
-			client->check_at = MSEC_NEVER;
+			group_client_revisit(client, now);
 		return;
 	}
 	if (client->state == MEMBER_VETTING) {
@@ -440,6 +440,7 @@ static bool on_probe(struct group_client *client, msec now, struct client_fact *
 		id_table_put(&client->with_leader, &client->group, client);
 	else
 		exclude_member(client);
+	client->leaderless = client->member;
 	if (!has_quorum && client->leader == LEADER_EXPECTED)
 		client->leader = LEADER_MISSING;
 	search(client, now);
@@ -449,14 +450,19 @@ static bool on_probe(struct group_client *client, msec now, struct client_fact *
 static bool on_scout(struct group_client *client, msec now, struct client_fact *fact)
 {
 	struct client *scout = client->scout;
+	bool is_revisit = client->state == MEMBER_DIALLING;
 
 	if (fact->kind == CLIENT_UP) {
 		request_health(client, scout);
-	} else if (fact->kind == CLIENT_RESULT && reports_leader(fact) && can_move(client)) {
+	} else if (fact->kind == CLIENT_RESULT && reports_leader(fact) && (is_revisit || can_move(client))) {
 		client->scout = NULL;
 		group_client_disconnect(client);
 		client->link = scout;
 		client->member = client->scouted;
+		if (is_revisit) {
+			client->state = MEMBER_PROBING;
+			return on_probe(client, now, fact);
+		}
 		client->leaderless_since = 0;
 		return on_connected(client, now, fact);
 	} else if (fact->kind == CLIENT_RESULT && reports_leader(fact) && has_pinned_write(client)) {
@@ -558,6 +564,7 @@ bool group_client_on_fact(struct group_client *client, msec now, const struct cl
 		return fact->kind == CLIENT_RESULT && on_probe(client, now, fact);
 	ASSERT(client->state == MEMBER_DIALLING && fact->kind == CLIENT_UP);
 	group_client_close_slow(client);
+	group_client_close(client, &client->scout);
 	if (client->probe == PROBE_NONE)
 		return !group_client_vet_begin(client, now) && on_connected(client, now, fact);
 	client->state = MEMBER_PROBING;

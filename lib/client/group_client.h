@@ -95,6 +95,7 @@ struct group_client {                  /* the driver may read every field */
 	enum { MEMBER_SEARCHING, MEMBER_DIALLING, MEMBER_PROBING, MEMBER_VETTING, MEMBER_CONNECTED, MEMBER_FAILED } state;
 	struct client *link, *scout;   /* NULL: none */
 	struct id member, scouted;     /* their peers */
+	struct id leaderless;          /* with LEADER_MISSING: the last member that was probed */
 	size_t connections;            /* how often CONNECTED was entered */
 
 	/* The search. */

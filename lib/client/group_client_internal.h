@@ -25,6 +25,11 @@ uint64_t group_client_claim_prefetch(struct group_client *client, const struct c
 bool group_client_drops_prefetch(struct group_client *client, const struct client_fact *fact);
 
 /* group_client_slow.c */
+/*
+ * Only dials that may take seconds to fail are left. A member that had no leader may have one by now, so the scout asks it
+ * again at intervals. Sets `check_at`.
+ */
+void group_client_revisit(struct group_client *client, msec now);
 void group_client_remove_slow(struct group_client *client, size_t index);
 void group_client_close_slow(struct group_client *client);
 void group_client_resume_slow(struct group_client *client, size_t index);   /* closes the current dial, and takes its place */

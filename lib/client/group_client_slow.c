@@ -3,6 +3,20 @@
  */
 #include "client/group_client_internal.h"
 
+#define REVISIT_INTERVAL 500 /* msec */
+
+void group_client_revisit(struct group_client *client, msec now)
+{
+	bool revisits = client->probe == PROBE_ONLY_GROUP && client->leader == LEADER_MISSING;
+
+	client->check_at = revisits ? now + REVISIT_INTERVAL : MSEC_NEVER;
+	if (!revisits || client->scout || id_equal(&client->leaderless, &client->member))
+		return;
+	id_table_remove(&client->tried, &client->leaderless);
+	client->scout = group_client_dial(client, now, &client->scouted);
+	id_table_put(&client->tried, &client->leaderless, client);
+}
+
 void group_client_remove_slow(struct group_client *client, size_t index)
 {
 	group_client_close(client, &client->slow[index].link);
@@ -24,7 +38,8 @@ void group_client_resume_slow(struct group_client *client, size_t index)
 	client->member = client->slow[index].member;
 	client->slow[index].link = NULL;
 	group_client_remove_slow(client, index);
-	client->check_at = MSEC_NEVER;
+	if (client->leader != LEADER_MISSING)   /* otherwise group_client_revisit is due */
+		client->check_at = MSEC_NEVER;
 }
 
 void group_client_note_refusal(struct group_client *client, const struct client *link, enum error reason)

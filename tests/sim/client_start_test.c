@@ -27,6 +27,7 @@ struct command {
 	const struct client_request *predicted;   /* NULL: `request` */
 	const char *key;     /* as with -k; NULL: the members' key, which is then public */
 	bool has_second_seed;                     /* requests after the first also go to FIRST */
+	msec wait;                                /* as with -w */
 	msec catalog_lag;                         /* added to the arrival of the catalog */
 };
 
@@ -150,6 +151,8 @@ static void begin(struct world *world, struct command command)
 			.key = key_of(command.key),
 			.is_key_public = !command.key,
 			.connects_early = true,
+			.wait = command.wait,
+			.needs_leader = command.wait > 0,
 			.predict = predict,
 			.predict_self = &world->command});
 	world->client.writes = command.request->kind == REQUEST_PROPOSE;
@@ -470,6 +473,24 @@ static void without_any_leader_a_write_is_refused_before_the_default_timeout(voi
 	assert_in_range(outcome.took, 4000, 4500);
 }
 
+/* The client reaches only one member. That member loses its leader, and the two remaining members elect another. */
+static void a_waiting_client_returns_to_a_member_that_had_no_leader(void **state)
+{
+	struct world *world = *state;
+	struct outcome outcome;
+
+	form_three_on_a_lan(world);
+	sim_cut(world->sim, GUEST, SECOND, true);
+	sim_cut(world->sim, GUEST, FIRST, true);
+	for (enum place other = SECOND; other <= THIRD; other++) {
+		sim_cut(world->sim, FIRST, other, true);
+		sim_cut(world->sim, other, FIRST, true);
+	}
+	outcome = run(world, (struct command){.seed = THIRD, .request = &write_request, .wait = 60000});
+	assert_true(outcome.has_result && outcome.reason == OK);
+	assert_in_range(outcome.took, 1000, 4500);
+}
+
 #define SCENARIO(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -487,6 +508,7 @@ int main(void)
 		SCENARIO(a_slow_dial_succeeds_although_the_last_member_is_dead),
 		SCENARIO(the_refusal_of_a_slow_dial_is_reported),
 		SCENARIO(a_write_avoids_a_member_without_a_leader),
+		SCENARIO(a_waiting_client_returns_to_a_member_that_had_no_leader),
 		SCENARIO(without_any_leader_a_write_is_refused_before_the_default_timeout),
 	};
 

@@ -310,9 +310,16 @@ static struct ticket_verdict bridge_renewal(struct ticket_rule *rule, const stru
 	struct accepted *last = id_table_get(&rule->accepted, peer);
 	struct ticket_verdict previous;
 
-	if (last != NULL && !renewal.is_pending)
-		last->is_bridging = renewal.until != MSEC_NEVER;
-	if (last == NULL || !last->is_bridging)
+	if (last == NULL)
+		return renewal;
+	/* The peer has withdrawn its ticket, and no later renewal may bring it back. */
+	if (!renewal.is_pending && renewal.until == MSEC_NEVER) {
+		blob_drop(last->ticket.data);
+		memory_free(id_table_remove(&rule->accepted, peer));
+		return renewal;
+	}
+	last->is_bridging |= !renewal.is_pending;
+	if (!last->is_bridging)
 		return renewal;
 	previous = judge_one(rule, peer, &last->ticket, wall);
 	previous.until = msec_min(previous.until, renewal.until);

@@ -82,6 +82,8 @@ static void an_early_renewal_leaves_the_previous_ticket_in_force(void **state)
 	assert_int_equal(ticket_rule_judge(rule, &renewed, 5000).until, 30000);
 	assert_int_equal(ticket_rule_judge(rule, &renewed, 30000).fault, JWT_EARLY);
 	assert_int_equal(ticket_rule_judge(rule, &none, 5000).fault, JWT_ABSENT);
+	assert_int_equal(ticket_rule_judge(rule, &renewed, 5000).fault, JWT_EARLY); /* the old ticket was withdrawn */
+	assert_int_equal(ticket_rule_judge(rule, &old, 5000).fault, JWT_FINE);
 	ticket_rule_set_keys(rule, &other, 1);
 	assert_int_equal(ticket_rule_judge(rule, &renewed, 5000).fault, JWT_EARLY);
 	ticket_rule_free(rule);

@@ -6,6 +6,7 @@
 
 #include "base/memory.h"
 #include "client/older_status.h"
+#include "service/ticket_wire.h"
 
 #define TIMEOUT 1500 /* msec for one member */
 
@@ -32,13 +33,13 @@ static enum error await_result(struct catalog_client *client, const struct clien
 	return ERROR_NO_ANSWER;
 }
 
-static enum error ask(struct leader_search *search, const struct leader_link *link, const struct id *peer,
+static enum error ask_once(struct leader_search *search, const struct leader_link *link, const struct id *peer,
 	struct client_request request, struct client_fact *out)
 {
 	struct catalog_client *client = search->client;
 	struct client_options options = {.group = link->group,
 		.key = link->key[link->key_at],
-		.policy = rule_policy(&client->common)};
+		.policy = ticket_refusal_is_unprotected(&search->refusal) ? NULL : rule_policy(&client->common)};
 	struct client *member = node_client(client->node, catalog_client_now(client), &options, &(struct dial){.peer = *peer});
 	enum error error;
 
@@ -54,6 +55,41 @@ static enum error ask(struct leader_search *search, const struct leader_link *li
 	(void)id_table_remove(&search->silent, peer);
 	if (error == ERROR_NO_ANSWER)
 		id_table_put(&search->silent, peer, search);
+	return error;
+}
+
+/* Judges the tickets in the peer's catalog entry. Sets search->refusal if they fail. */
+static bool is_entry_refused(struct leader_search *search, const struct id *peer)
+{
+	const struct catalog *catalog = catalog_client_catalog(search->client);
+	const struct catalog_peer *listed = catalog_find(catalog, peer);
+	const struct ticket_policy *policy = rule_policy(&search->client->common);
+	msec wall = catalog_wall(catalog, catalog_client_now(search->client));
+	struct admission admission = {0};
+	bool is_refused;
+
+	if (listed)
+		ticket_set_assign(&admission.tickets, listed->entry->card.ticket, listed->entry->card.ticket_count);
+	is_refused = admission_review(&admission, policy, peer, wall) == ADMISSION_REFUSED;
+	if (is_refused)
+		admission_words(&admission, policy, "the member's", search->refusal.words);
+	admission_fini(&admission);
+	return is_refused;
+}
+
+/* A host also votes in groups without rules, such as the lock group. These requests carry no data, so they may go there. */
+static enum error ask(struct leader_search *search, const struct leader_link *link, const struct id *peer,
+	struct client_request request, struct client_fact *out)
+{
+	enum error error;
+
+	search->refusal = (struct client_refusal){.is_of_client = false};
+	error = ask_once(search, link, peer, request, out);
+	if (!ticket_refusal_is_unprotected(&search->refusal) || is_entry_refused(search, peer))
+		return error;
+	error = ask_once(search, link, peer, request, out);
+	if (error != ERROR_BOND_NOT_ALLOWED)
+		search->refusal = (struct client_refusal){.is_of_client = false};
 	return error;
 }
 
@@ -110,15 +146,14 @@ enum error leader_link_status(struct leader_search *search, struct leader_link *
 {
 	struct id_table tried = {0};
 	enum error error = ERROR_NOT_LEADER;
-	bool is_refused = false, is_other = false, has_rules = search->client->common.rules.count > 0;
+	bool is_refused = false, is_other = false;
 	struct id peer;
 
 	while (error == ERROR_NOT_LEADER && search->client->over == 0 && pick(search, link, &tried, &peer)) {
 		id_table_put(&tried, &peer, link);
-		search->refusal = (struct client_refusal){.is_of_client = false};
 		error = ask_status(search, link, peer);
 		is_other |= error == ERROR_NOT_LEADER && !id_table_get(&search->silent, &peer);
-		if (search->refusal.is_of_client || (has_rules && !is_refused && search->refusal.words[0] != '\0')) {
+		if (search->refusal.is_of_client || (!is_refused && search->refusal.words[0] != '\0')) {
 			link->refusal = search->refusal;
 			is_refused = true;
 		}

@@ -230,8 +230,7 @@ static int report_refusal(const struct remote *remote)
 	if (refusal->is_of_client)
 		report("ticket-refused", hints, "%s '%s' refused this client: %s", kind, name, refusal->words);
 	else
-		report("ticket-refused", NULL, "no member of %s '%s' with a valid ticket answered: %s", kind, name,
-			refusal->words);
+		report("ticket-refused", NULL, "no member of %s '%s' was accepted: %s", kind, name, refusal->words);
 	return remote->client.has_unknown_write ? report_outcome(remote, ERROR_INDETERMINATE) : EXIT_REFUSED;
 }
 

@@ -245,8 +245,8 @@ static int refuse_if_alive(struct remove_run *run)
 	struct remove_target *group;
 
 	if (is_answering(run)) {
-		report("alive", NULL, "'%s' is still up: stop it, or run 'mosaik node drain' on its host. Nothing was changed",
-			run->peer);
+		report("alive", (const char *const[]){"a node without a valid ticket cannot be drained: stop it first", NULL},
+			"'%s' is still up: stop it, or run 'mosaik node drain' on its host. Nothing was changed", run->peer);
 		return EXIT_TEMPORARY;
 	}
 	while ((group = find_alive(run)) != NULL && now_of(run) < until && pause_round(run))

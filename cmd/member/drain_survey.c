@@ -30,6 +30,16 @@ void drain_survey_add(struct drain_survey *survey, const char *kind, const char 
 		survey->refusing++;
 }
 
+void drain_survey_add_no_ticket(struct drain_survey *survey, const char *kind, const char *name)
+{
+	static const char text[] = "cannot be handed over, because this node has no valid ticket; renew it, "
+				   "or stop the daemon and run 'mosaik node remove HOST' on another host";
+
+	append(&survey->pending, kind, name, text);
+	append(&survey->obstacles, kind, name, text);
+	survey->unsettled++; /* a validator may still be running */
+}
+
 void drain_survey_add_closed(struct drain_survey *survey, const char *kind, const char *name)
 {
 	static const char text[] = "is not open on this host, so its vote cannot be handed over; see the daemon's log";

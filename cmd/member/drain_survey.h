@@ -27,6 +27,8 @@ enum unserved_vote { UNSERVED_ASKED, UNSERVED_VOTER, UNSERVED_UNKNOWN };
 
 /* Each adds a group that has not been left. kind: NULL for the lock group. */
 void drain_survey_add(struct drain_survey *survey, const char *kind, const char *name, enum drain_state state);
+/* For a store that this node cannot leave because its own ticket is not valid. */
+void drain_survey_add_no_ticket(struct drain_survey *survey, const char *kind, const char *name);
 void drain_survey_add_closed(struct drain_survey *survey, const char *kind, const char *name);
 void drain_survey_add_unserved(struct drain_survey *survey, const char *kind, const char *name, enum unserved_vote vote);
 void drain_survey_fini(struct drain_survey *survey);

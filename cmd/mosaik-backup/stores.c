@@ -85,6 +85,7 @@ struct holders {
 	struct card *card;
 	size_t count, capacity;
 	msec wall;
+	struct id_table protected;   /* the stores with a namesake that are reported to require tickets */
 };
 
 static void copy_holders(const struct catalog *catalog, msec now, struct holders *out)
@@ -100,10 +101,17 @@ static void copy_holders(const struct catalog *catalog, msec now, struct holders
 	}
 }
 
+static bool are_namesakes(const struct backup_target *a, const struct backup_target *b)
+{
+	return a != b && a->shape.kind == b->shape.kind && strcmp(a->name, b->name) == 0;
+}
+
 static bool may_meet_rules(const struct holders *holders, const struct ticket_policy *policy, const struct id *group)
 {
 	bool may = false;
 
+	if (!id_table_get(&holders->protected, group))
+		return false;
 	for (size_t i = 0; i < holders->count && !may; i++) {
 		const struct card *card = &holders->card[i];
 		struct admission admission = {0};
@@ -123,14 +131,13 @@ static bool is_outranked(const struct listed_stores *stores, const struct backup
 	for (size_t i = 0; i < stores->count; i++) {
 		const struct backup_target *other = &stores->store[i];
 
-		if (other != store && other->shape.kind == store->shape.kind && strcmp(other->name, store->name) == 0 &&
-			may_meet_rules(holders, policy, &other->id))
+		if (are_namesakes(other, store) && may_meet_rules(holders, policy, &other->id))
 			return !may_meet_rules(holders, policy, &store->id);
 	}
 	return false;
 }
 
-/* Among stores of one kind and name, keeps those with a replica that meets the rules, if there are any. Frees the holders. */
+/* Among stores of one kind and name, keeps the protected ones whose replicas meet the rules, if any. Frees the holders. */
 static void select_by_rules(struct listed_stores *stores, struct holders *holders, const struct ticket_policy *policy)
 {
 	for (size_t i = stores->count; i-- > 0;)
@@ -139,6 +146,40 @@ static void select_by_rules(struct listed_stores *stores, struct holders *holder
 	for (size_t i = 0; i < holders->count; i++)
 		card_fini(&holders->card[i]);
 	memory_free(holders->card);
+	id_table_fini(&holders->protected);
+}
+
+static bool has_namesake(const struct listed_stores *stores, const struct backup_target *store)
+{
+	for (size_t i = 0; i < stores->count; i++)
+		if (are_namesakes(&stores->store[i], store))
+			return true;
+	return false;
+}
+
+static void note_protected(void *protected, const struct id *peer, const struct report_item *item)
+{
+	(void)peer;
+	if (item->kind == REPORT_GROUP && overview_is_protected(item))
+		id_table_put(protected, &item->group, protected);
+}
+
+/* Asks the replicas of stores that share their name whether they require tickets. */
+static void find_protected(struct catalog_client *client, const struct listed_stores *stores, struct id_table *out)
+{
+	static const struct survey_ops ops = {.on_item = note_protected};
+	struct survey *survey = survey_new(client, REPORT_OF_GROUPS, &ops, out);
+	const struct catalog_peer *peer;
+
+	for (size_t i = 0; i < stores->count; i++) {
+		if (!has_namesake(stores, &stores->store[i]))
+			continue;
+		for (size_t at = 0; (peer = catalog_next(catalog_client_catalog(client), &at)) != NULL;)
+			if (id_set_has(&peer->entry->card.groups, &stores->store[i].id))
+				(void)survey_want(survey, &peer->entry->card.peer);
+	}
+	survey_ask(survey, SURVEY_TIMEOUT);
+	survey_free(survey);
 }
 
 struct listed_stores stores_find(const struct backup_settings *settings, const struct texts *names)
@@ -163,8 +204,10 @@ struct listed_stores stores_find(const struct backup_settings *settings, const s
 			break;
 		catalog_client_fetch_at(&client, now + SEARCH_INTERVAL);
 	}
-	if (policy && stores.count > 1)
+	if (policy && stores.count > 1 && client.over == 0) {
+		find_protected(&client, &stores, &holders.protected);
 		copy_holders(catalog_client_catalog(&client), catalog_client_now(&client), &holders);
+	}
 	status = catalog_client_close_or_fail(&client, EXIT_YES);
 	if (status != EXIT_YES)
 		fail(status, status == EXIT_DEADLINE ? "deadline" : "no-answer", NULL,

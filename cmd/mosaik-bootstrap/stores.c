@@ -564,6 +564,16 @@ void stores_drain(struct stores *stores, enum drain_mode mode)
 		store->is_drained = false;
 }
 
+static void survey_served(const struct served_store *store, msec now, struct drain_survey *survey)
+{
+	enum drain_state state = drain_state_of(store, now, survey->is_forced);
+
+	if (state != DRAIN_DONE && state != DRAIN_CONFLICT && participant_tickets_fail(&store->participant))
+		drain_survey_add_no_ticket(survey, store->line.kind, store->line.name);
+	else
+		drain_survey_add(survey, store->line.kind, store->line.name, state);
+}
+
 void stores_survey(const struct stores *stores, msec now, struct drain_survey *survey)
 {
 	for (const struct served_store *store = stores ? stores->first : NULL; store; store = store->next) {
@@ -571,7 +581,7 @@ void stores_survey(const struct stores *stores, msec now, struct drain_survey *s
 
 		if (store->phase == STORE_SERVED && store->participant.group) {
 			group_drain_probe(store->participant.group, now, survey->began_at);
-			drain_survey_add(survey, line->kind, line->name, drain_state_of(store, now, survey->is_forced));
+			survey_served(store, now, survey);
 		} else if (!store->is_drained) {
 			drain_survey_add_closed(survey, line->kind, line->name);
 		} else if (store->phase != STORE_CLOSED) {

@@ -70,6 +70,21 @@ static struct found_group *group_of(struct find_search *search, const struct id 
 	return group;
 }
 
+struct id find_listing(const struct id *peer, const struct id *group)
+{
+	return id_derive(peer, bytes_of(group->byte, sizeof group->byte));
+}
+
+static bool is_ignored(const struct find_query *query, const struct id *peer, const struct id *group)
+{
+	struct id listing;
+
+	if (!query->ignored || query->ignored->count == 0)
+		return false;
+	listing = find_listing(peer, group);
+	return id_table_get(query->ignored, &listing) != NULL;
+}
+
 static void consider(struct find_search *search, const struct card *card, const struct id *id)
 {
 	const struct find_query *query = search->query;
@@ -87,7 +102,7 @@ static void consider(struct find_search *search, const struct card *card, const 
 		snprintf(search->result->other_types, sizeof search->result->other_types, "%s", types);
 		return;
 	}
-	group = group_of(search, id, types);
+	group = is_ignored(query, &card->peer, id) ? NULL : group_of(search, id, types);
 	if (!group)
 		return;
 	group->members++;

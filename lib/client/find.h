@@ -20,6 +20,7 @@ struct find_query {
 	const char *id;                 /* prefix of the group id, in hexadecimal; NULL: any */
 	const struct id *present;       /* the group in use, which is selected as long as it is listed; NULL: none */
 	const struct id_table *tried;   /* peers to exclude */
+	const struct id_table *ignored; /* by find_listing: treated as if they were not in the catalog; NULL: none */
 	const struct id *nearest;       /* preferred, because it is already connected */
 	uint64_t skills;                /* enum skill: members that lack one of these are not picked */
 	bool needs_machine;             /* if any member runs the state machine, select only such a member */
@@ -44,6 +45,8 @@ struct find_result {
 	char near[ENTRY_NAME_MAX]; /* a listed name similar to the wanted one, or a store of another kind; "": none */
 };
 
+/* Identifies one peer's listing of one group. */
+struct id find_listing(const struct id *peer, const struct id *group);
 void find_member(const struct catalog *catalog, const struct find_query *query, struct find_result *out);
 
 #define FIND_OLDER_SIZE 256

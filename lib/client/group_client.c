@@ -259,7 +259,7 @@ static void search(struct group_client *client, msec now)
 static void on_down(struct group_client *client, msec now, enum error reason)
 {
 	client->failure = reason;
-	group_client_note_refusal(client, client->link, reason);
+	group_client_note_refusal(client, client->link, &client->member, reason);
 	client->follow.was_accepted |= client->follow.state == FOLLOW_ACTIVE && reason != ERROR_NO_CAPACITY;
 	if (client->state == MEMBER_CONNECTED)
 		client->fetch->grace_until = now + GRACE;
@@ -684,5 +684,6 @@ void group_client_fini(struct group_client *client)
 	buffer_fini(&client->follow.filter);
 	id_table_fini(&client->tried);
 	id_table_fini(&client->with_leader);
+	id_table_fini(&client->unprotected);
 	memory_wipe(&client->options.key, sizeof client->options.key);
 }

@@ -107,6 +107,7 @@ struct group_client {                  /* the driver may read every field */
 	char types[FIND_TYPES_MAX];
 	struct id_table tried;         /* members that failed since the catalog was fetched */
 	struct id_table with_leader;   /* groups that passed the probe */
+	struct id_table unprotected;   /* by find_listing: members whose group has no rules, although the client has */
 	msec waits_from;               /* the start of options.wait */
 	enum error failure;            /* why the last member failed */
 	bool has_warned, has_warned_full, has_warned_key;

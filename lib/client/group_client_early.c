@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "service/client_wire.h"
+#include "service/ticket_wire.h"
 
 /* An older member would close the link. It answers from its current state instead. */
 struct client_request group_client_adapt(const struct group_client *client, const struct id *member,
@@ -106,6 +107,15 @@ static struct client *open_found(struct group_client *client, msec now)
 	return link;
 }
 
+/* An unprotected group is the cause of a failure only while no other group of that name is listed. */
+static void note_unprotected(struct group_client *client)
+{
+	if (client->unprotected.count == 0 || (client->is_refused && !ticket_refusal_is_unprotected(&client->refusal)))
+		return;
+	client->is_refused = client->found.group.members == 0;
+	client->refusal = ticket_refusal_unprotected();
+}
+
 /* The first connection fixes the types, because requests rely on them. */
 struct client *group_client_dial(struct group_client *client, msec now, struct id *peer)
 {
@@ -116,7 +126,9 @@ struct client *group_client_dial(struct group_client *client, msec now, struct i
 	query.present = client->link || client->probe == PROBE_ONE_OF_TWO ? &client->group : NULL;
 	query.tried = &client->tried;
 	query.nearest = client->early.link ? &client->early.member : &client->fetch->member;
+	query.ignored = &client->unprotected;
 	find_member(node_catalog(client->fetch->node), &query, &client->found);
+	note_unprotected(client);
 	if (client->found.outcome != FIND_MEMBER)
 		return NULL;
 	*peer = client->found.group.peer;

@@ -34,7 +34,8 @@ void group_client_remove_slow(struct group_client *client, size_t index);
 void group_client_close_slow(struct group_client *client);
 void group_client_resume_slow(struct group_client *client, size_t index);   /* closes the current dial, and takes its place */
 /* Records why a member has refused the current dial or a slow one. Other reasons have no effect. */
-void group_client_note_refusal(struct group_client *client, const struct client *link, enum error reason);
+void group_client_note_refusal(struct group_client *client, const struct client *link, const struct id *member,
+	enum error reason);
 /* Whether the slow dials continue after the current one has failed for this reason. */
 bool group_client_keeps_slow(const struct group_client *client, enum error reason);
 /* If `link` is a slow dial, resumes it when it is up, and removes it when it has failed. */

@@ -3,6 +3,8 @@
  */
 #include "client/group_client_internal.h"
 
+#include "service/ticket_wire.h"
+
 #define REVISIT_INTERVAL 500 /* msec */
 
 void group_client_revisit(struct group_client *client, msec now)
@@ -42,8 +44,16 @@ void group_client_resume_slow(struct group_client *client, size_t index)
 		client->check_at = MSEC_NEVER;
 }
 
-void group_client_note_refusal(struct group_client *client, const struct client *link, enum error reason)
+void group_client_note_refusal(struct group_client *client, const struct client *link, const struct id *member,
+	enum error reason)
 {
+	/* Only this member is ignored from now on, so a false member cannot hide the true ones of its group. */
+	if (reason == ERROR_BOND_NOT_ALLOWED && ticket_refusal_is_unprotected(client_refusal(link))) {
+		struct id listing = find_listing(member, &client->group);
+
+		id_table_put(&client->unprotected, &listing, client);
+		return;
+	}
 	if (reason == ERROR_BOND_NOT_ALLOWED && !(client->is_refused && client->refusal.is_of_client))
 		client->refusal = *client_refusal(link);
 	client->is_refused |= reason == ERROR_BOND_NOT_ALLOWED;
@@ -72,7 +82,7 @@ void group_client_on_slow_fact(struct group_client *client, const struct client 
 		if (link == client->slow[i].link && fact->kind == CLIENT_UP) {
 			group_client_resume_slow(client, i);
 		} else if (link == client->slow[i].link && fact->kind == CLIENT_DOWN) {
-			group_client_note_refusal(client, link, fact->reason);
+			group_client_note_refusal(client, link, &client->slow[i].member, fact->reason);
 			group_client_remove_slow(client, i);
 		}
 	}

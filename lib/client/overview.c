@@ -142,6 +142,11 @@ void overview_end_report(struct overview *overview, const struct id *peer, bool 
 		node->answer = is_complete ? OVERVIEW_ANSWERED : OVERVIEW_TRUNCATED;
 }
 
+bool overview_is_protected(const struct report_item *report)
+{
+	return report->entries == UINT64_MAX && id_is_zero(&report->status.state_hash);
+}
+
 bool overview_is_daemon(const struct card *card)
 {
 	struct id tag = id_hash(bytes_of_text("bootstrap"));

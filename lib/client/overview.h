@@ -82,6 +82,8 @@ void overview_end_report(struct overview *overview, const struct id *peer, bool 
 /* required: the stores that must exist, each as NAME, "KIND NAME" or at least 10 digits of its id. */
 void overview_judge(struct overview *overview, char *const *required, size_t count);
 
+/* Whether a REPORT_GROUP is of a group that requires tickets. Such a report has nothing that is computed from the content. */
+bool overview_is_protected(const struct report_item *report);
 bool overview_is_daemon(const struct card *card);
 /* Returns whether a fault is of the form "KIND 'NAME' is not served: ...". *out borrows from it, and has no types. */
 bool overview_read_unserved(struct bytes fault, struct group_name *out);

@@ -39,6 +39,8 @@ static const struct problem_kind no_quorum_unserved = {"no-quorum", OVERVIEW_UNA
 static const struct problem_kind no_quorum_tickets = {"no-quorum", OVERVIEW_UNAVAILABLE, "renew the tickets of its replicas"};
 static const struct problem_kind no_ticket = {"voter-down", OVERVIEW_DEGRADED, "give that node a valid ticket"};
 static const struct problem_kind split = {"split", OVERVIEW_DEGRADED, GUIDE("Resolve a split brain")};
+static const struct problem_kind unprotected = {"unprotected", OVERVIEW_DEGRADED,
+	"stop that replica, drop its data, and give it the --require-ticket rules of the others"};
 static const struct problem_kind changing = {"changing", OVERVIEW_DEGRADED, "wait before you stop another replica"};
 static const struct problem_kind few_voters = {"few-voters", OVERVIEW_DEGRADED,
 	"read the log of its leader, and restart the standbys one at a time"};
@@ -438,6 +440,28 @@ static void judge_store(struct judgement *judgement, const struct overview_store
 		add_problem(overview, &split, "%s has more than one history", label);
 }
 
+static void judge_namesakes(struct overview *overview, const struct overview_store *store)
+{
+	struct group_name name = overview_store_name(store);
+	char label[LABEL_SIZE], who[LABEL_SIZE];
+
+	if (!store->listed || !store->source || overview_is_protected(&store->source->report))
+		return;
+	for (size_t i = 0; i < overview->stores.count; i++) {
+		const struct overview_store *other = overview->stores.slot[i].value;
+		struct group_name its = overview_store_name(other);
+
+		if (other->source && overview_is_protected(&other->source->report) && bytes_equal(its.kind, name.kind) &&
+			bytes_equal(its.name, name.name)) {
+			add_problem(overview, &unprotected,
+				"%s requires tickets, but %s serves an unprotected store of that name",
+				store_label(store, label),
+				node_label(&store->source->node->peer, store->source->node->host, who));
+			return;
+		}
+	}
+}
+
 static bool is_named(const struct overview_store *store, const char *text)
 {
 	struct group_name name = overview_store_name(store), wanted = group_name_read(text);
@@ -525,6 +549,8 @@ void overview_judge(struct overview *overview, char *const *required, size_t cou
 		if (overview_is_lock_group(store) && store->status.online)
 			overview->locks = store->source->report.locks_held;
 	}
+	for (size_t i = 0; i < overview->stores.count; i++)
+		judge_namesakes(overview, overview->stores.slot[i].value);
 	for (size_t i = 0; i < judgement.impaired.count; i++)
 		judge_impaired(overview, judgement.impaired.slot[i].value);
 	for (size_t i = 0; i < overview->nodes.count; i++)

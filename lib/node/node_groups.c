@@ -22,6 +22,12 @@ struct port node_groups_port(const struct node *node, link_id link)
 
 /* ---- groups and the catalog ---- */
 
+/* A daemon that has lost its ticket file still has its data. Other nodes without any ticket delay no bootstrap. */
+static bool may_have_data(const struct card *card)
+{
+	return card->ticket_count > 0 || (card->skills & SKILL_RELAYING) != 0;
+}
+
 void node_tell_groups(struct node *node, msec now, const struct card *card, bool departed)
 {
 	const struct id *group;
@@ -31,9 +37,9 @@ void node_tell_groups(struct node *node, msec now, const struct card *card, bool
 	for (size_t n = 0; (group = groups_at(node->groups, n)) != NULL; n++) {
 		bool is_listed = !departed && id_set_has(&card->groups, group);
 
-		/* A refused peer must not lower the group's capabilities. Without any ticket, it delays no bootstrap either. */
+		/* A refused peer must not lower the group's capabilities. */
 		if (departed || !groups_peer_presents(node->groups, now, group, card) || !is_listed) {
-			admit_set_refused(node->groups, now, group, &card->peer, is_listed && card->ticket_count > 0);
+			admit_set_refused(node->groups, now, group, &card->peer, is_listed && may_have_data(card));
 			groups_peer_gone(node->groups, now, group, &card->peer);
 			continue;
 		}

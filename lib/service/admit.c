@@ -200,7 +200,8 @@ static void review_client(struct hosted *hosted, msec now, struct groups_link *l
 		refuse_client(hosted, now, link, out);
 		return;
 	}
-	tell_tickets(hosted->groups, link, out);
+	if (hosted->policy) /* a client with rules recognises an unprotected group by the absence of this message */
+		tell_tickets(hosted->groups, link, out);
 	if (!link->served)
 		served_accept(hosted, link, &presented->handshake, out);
 }

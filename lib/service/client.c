@@ -56,6 +56,7 @@ struct client {
 	struct ticket_set tickets;       /* ours */
 	bool must_present;               /* the member does not have them yet */
 	struct admission member;         /* under options.policy */
+	bool is_protected;               /* the member has sent TICKETS, so its group has rules */
 	bool must_review;
 	msec wall_ahead;                 /* the wall clock minus `now` */
 	struct client_refusal refusal;
@@ -209,7 +210,7 @@ static void over(struct client *client, enum error reason)
 	client->state = CLIENT_OFF;
 	client->due = MSEC_NEVER;
 	client->owed = 0;
-	client->is_proven = false;
+	client->is_proven = client->is_protected = false;
 	admission_fini(&client->member);
 	while (client->asks.count > 0) {
 		struct client_ask *ask = client->asks.slot[0].value;
@@ -330,6 +331,11 @@ static void review(struct client *client, msec now, struct outbox *out)
 	client->must_review = false;
 	if (!client->is_proven)
 		return;
+	if (policy && !client->is_protected) {
+		client->refusal = ticket_refusal_unprotected();
+		hang_up(client, ERROR_BOND_NOT_ALLOWED, out);
+		return;
+	}
 	if (policy)
 		state = admission_review(&client->member, policy, &client->link.peer, now + client->wall_ahead);
 	if (state == ADMISSION_GRANTED && client->state == CLIENT_PROVING) {
@@ -360,6 +366,7 @@ static enum error hear_of_tickets(struct client *client, msec now, struct bytes 
 	}
 	if (ticket_wire_decode_tickets(message, &client->member.tickets) != OK)
 		return ERROR_MALFORMED;
+	client->is_protected = true;
 	review(client, now, out);
 	return OK;
 }

@@ -5,7 +5,10 @@
 
 #include "wire/cbor.h"
 
+#include <string.h>
+
 #define ARRAY_OF_TWO 0x82
+#define UNPROTECTED "it is served without --require-ticket, and a client with rules uses only a protected store"
 
 enum ticket_message ticket_wire_kind(struct bytes message)
 {
@@ -106,4 +109,14 @@ enum error ticket_wire_decode_refused(struct bytes message, struct client_refusa
 	out->words[text.size] = '\0';
 	out->is_of_client = is_of_client;
 	return OK;
+}
+
+struct client_refusal ticket_refusal_unprotected(void)
+{
+	return (struct client_refusal){.is_of_client = false, .words = UNPROTECTED};
+}
+
+bool ticket_refusal_is_unprotected(const struct client_refusal *refusal)
+{
+	return strcmp(refusal->words, UNPROTECTED) == 0;
 }

@@ -59,13 +59,37 @@ load tickets
 	issue false other
 	background mosaik-map serve prices --lan -q -i false.key --ticket false.jwt
 	mosaik-map put prices eth 0 -w "$(scaled 20)"
-	refused "the member's ticket is not signed by the issuer's key" map put secret 1
+	refused "is served without --require-ticket" map put secret 1
 	[ "$(mosaik-map keys prices)" = eth ]
 	false_id=$(mosaik-catalog id map prices)
 	member a
 	first_write
 	[ "$(map get eth)" = 17 ]
 	[ "$(mosaik-map ls prices --id "$false_id")" = "$(printf 'eth\t0')" ]
+}
+
+@test "a client with rules never uses an unprotected store whose replica has a valid ticket" {
+	issue open
+	background mosaik-map serve prices --lan -q --name open -i open.key --ticket open.jwt
+	mosaik-map put prices eth 0 -w "$(scaled 20)"
+	refused "is served without --require-ticket" map put secret 1
+	refused "is served without --require-ticket" mosaik-backup save no.mosaik prices "${client[@]}" --require-ticket "$rule"
+	mosaik-node remove gone "${client[@]}" --require-ticket "$rule" 2>remove.err || true
+	run -1 grep ticket-refused remove.err
+	run -77 mosaik-node remove gone "${client[@]}" --require-ticket "$other"
+	open_id=$(mosaik-catalog id map prices)
+	member a
+	first_write
+	refused "the member's ticket is not signed" mosaik-map get prices eth "${client[@]}" --require-ticket "$other"
+	eventually status_says "requires tickets, but open .* serves an unprotected store"
+	mosaik-backup save prices.mosaik prices "${client[@]}" --require-ticket "$rule"
+	map put eth 18
+	mosaik-backup restore prices.mosaik prices "${client[@]}" --require-ticket "$rule"
+	[ "$(map get eth)" = 17 ]
+	stop "$pid_a"
+	member a --expect 3 # it has no quorum
+	run ! map put secret 1 -W 1
+	[ "$(mosaik-map ls prices --id "$open_id")" = "$(printf 'eth\t0')" ]
 }
 
 @test "a data directory is refused if a rule was added, removed or changed, but not if they were reordered" {

@@ -108,3 +108,35 @@ load tickets
 	grep -q 'its ticket has expired' a.err
 	[ "$(mosaik-group log log "${client[@]}" | xargs)" = "first second" ]
 }
+
+# daemon NAME [OPTION...]: a daemon that serves the map with these options; its pid is pid_NAME
+daemon() {
+	issue "$1" && mkdir -m 700 "$1"
+	ready mosaik-bootstrap -b 127.0.0.1:0 --name "$1" -i "$1.key" --ticket "$1.jwt" --data "$1" >/dev/null 2>"$1.err" \
+		--serve "map prices --lan --require-ticket $rule ${*:2}"
+	declare -g "pid_$1=$pid"
+}
+
+@test "a host whose ticket has expired is not advised to recover, and is removed once it has stopped" {
+	for name in a b c; do daemon $name --expect 3; done
+	first_write
+	eventually has_voters "good 3"
+	issue c issuer --expires 1s
+	eventually grep -q "is not served until" c.err
+	run -75 mosaik-node drain --force --data c
+	[[ $output == *"this node has no valid ticket"*"node remove"* && $output != *"map 'prices' has no leader"* ]]
+	stop "$pid_c"
+	mosaik-node remove c "${client[@]}" --require-ticket "$rule" -W "$(scaled 30)"
+	map put eth 18 -w "$(scaled 20)"
+}
+
+@test "a daemon that has lost its ticket file keeps a new replica from bootstrapping" {
+	daemon a
+	first_write
+	rm a.jwt
+	eventually grep -q "is not served until" a.err
+	member b
+	eventually grep -q "is not bootstrapped" b.err
+	issue a
+	[ "$(map get eth -w "$(scaled 20)")" = 17 ]
+}

@@ -14,6 +14,7 @@
 #ifndef GROUPS_GROUP_H
 #define GROUPS_GROUP_H
 
+#include "base/address.h"
 #include "replica/archive.h"
 #include "groups/health.h"
 #include "groups/profile.h"
@@ -106,6 +107,8 @@ void group_peer_down(struct group *group, msec now, const struct id *peer, bool 
 void group_peer_capabilities(struct group *group, msec now, const struct id *peer, uint64_t skills);
 /* Records the host name of a peer, or our own, for group_member_at. host: at most ENTRY_HOST_MAX bytes, copied; NULL: none. */
 void group_peer_host(struct group *group, const struct id *peer, const char *host);
+/* The relay through which we reach a connected peer (address_through); all zero: none. The next HEALTH reflects it. */
+void group_peer_relay(struct group *group, const struct id *peer, const struct address *relay);
 /* Returns the n-th recorded host name, also of a recent former member, or NULL if there are fewer. Borrowed. */
 const char *group_host_at(const struct group *group, size_t n, struct id *peer);
 MUST_CHECK enum error group_receive(struct group *group, msec now, const struct id *peer, enum raft_lane lane,

@@ -363,6 +363,20 @@ static void judge_members(const struct group *group, const struct electorate *al
 	}
 }
 
+/* Such a path ends with the crash of that voter, so it does not help the group to survive one. */
+static bool is_relayed_by_voter(const struct group *group, const struct electorate *all, const struct member *member)
+{
+	const struct group_peer *peer = connected(group, member);
+
+	for (size_t i = 0; peer != NULL && i < all->count; i++) {
+		const struct address through = address_through(&all->member[i].peer);
+
+		if (address_equal(&through, &peer->health.relay))
+			return true;
+	}
+	return false;
+}
+
 static void list_unheard(const struct group *group, const struct electorate *all, struct verdicts *out)
 {
 	for (size_t i = 0; i < all->count; i++) {
@@ -370,6 +384,8 @@ static void list_unheard(const struct group *group, const struct electorate *all
 
 		if (condition == CONDITION_DOWN || (condition == CONDITION_SILENT && is_watched(group, &all->member[i])))
 			add_verdict(out, &all->member[i], condition);
+		else if (is_relayed_by_voter(group, all, &all->member[i]))
+			add_verdict(out, &all->member[i], CONDITION_SILENT);
 	}
 }
 
@@ -578,6 +594,14 @@ static void prune_hosts(struct group *group)
 			!id_equal(&peer, &group->self.peer))
 			memory_free(id_table_remove(hosts, &peer));
 	}
+}
+
+void group_peer_relay(struct group *group, const struct id *peer, const struct address *relay)
+{
+	struct group_peer *known = group_peer_find(group, peer);
+
+	if (known != NULL)
+		known->health.relay = *relay;
 }
 
 void group_peer_host(struct group *group, const struct id *peer, const char *host)

@@ -77,6 +77,7 @@ struct peer_health {
 	msec heard_at;                   /* its latest message of any kind, in any term */
 	bool is_watched;                 /* it owes us regular messages, */
 	msec watched_since;              /* since then */
+	struct address relay;            /* see group_peer_relay */
 	bool is_told;                    /* it has our latest HEALTH */
 	bool is_suspect;                 /* our latest HEALTH has a verdict on it */
 	enum member_condition reported;         /* from its latest HEALTH, as is the next */

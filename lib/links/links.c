@@ -224,7 +224,7 @@ static enum way way_of(const struct connection *connection)
 	return address_is_through(&named) ? WAY_RELAYED : WAY_PIPED;
 }
 
-enum way links_way(const struct links *links, const struct id *peer, uint64_t *rtt_us)
+static const struct connection *last_heard(const struct links *links, const struct id *peer)
 {
 	const struct connection *last = NULL;
 
@@ -234,6 +234,23 @@ enum way links_way(const struct links *links, const struct id *peer, uint64_t *r
 			(!last || quic_heard_at(connection->quic) > quic_heard_at(last->quic)))
 			last = connection;
 	}
+	return last;
+}
+
+struct address links_relay_to(const struct links *links, const struct id *peer)
+{
+	const struct connection *last = last_heard(links, peer);
+	struct address remote = {.port = 0};
+
+	if (last && way_of(last) == WAY_RELAYED)
+		remote = quic_remote(last->quic);
+	return relay_advertised(&remote);
+}
+
+enum way links_way(const struct links *links, const struct id *peer, uint64_t *rtt_us)
+{
+	const struct connection *last = last_heard(links, peer);
+
 	if (!last)
 		return WAY_NONE;
 	*rtt_us = quic_rtt_us(last->quic);

@@ -121,6 +121,8 @@ void links_flush(struct links *links);
  * is none, and *rtt_us is untouched.
  */
 enum way links_way(const struct links *links, const struct id *peer, uint64_t *rtt_us);
+/* The relay of that connection, as from address_through; all zero unless it is WAY_RELAYED. */
+struct address links_relay_to(const struct links *links, const struct id *peer);
 
 const struct udp_counters *links_traffic(const struct links *links);   /* see udp.h */
 /* Whether no peer on another host has been heard for half the time after which a connection counts as silent. */

@@ -208,6 +208,11 @@ void node_set_rtt(struct node *node, const struct id *peer, uint64_t rtt_us)
 	catalog_set_rtt(&node->catalog, peer, rtt_us);
 }
 
+void node_set_relay(struct node *node, const struct id *peer, const struct address *relay)
+{
+	groups_peer_relay(node->groups, peer, relay);
+}
+
 void node_set_way(struct node *node, const struct id *peer, enum way way)
 {
 	catalog_set_way(&node->catalog, peer, way);

@@ -61,7 +61,9 @@ msec runtime_wall(struct runtime *runtime)
 static void note_way(struct runtime *runtime, const struct id *peer)
 {
 	uint64_t rtt_us = unix_links_rtt(runtime->unix_links, peer);
+	const struct address relay = links_relay_to(runtime->links, peer);
 
+	node_set_relay(runtime->node, peer, &relay);
 	node_set_way(runtime->node, peer, rtt_us > 0 ? WAY_DIRECT : links_way(runtime->links, peer, &rtt_us));
 	if (rtt_us > 0)
 		node_set_rtt(runtime->node, peer, rtt_us);

@@ -490,6 +490,12 @@ void groups_remove(struct groups *groups, msec now, const struct id *group, stru
 	hosted_free(hosted);
 }
 
+void groups_peer_relay(struct groups *groups, const struct id *peer, const struct address *relay)
+{
+	for (size_t i = 0; i < groups->hosted.count; i++)
+		group_peer_relay(((struct hosted *)groups->hosted.slot[i].value)->group, peer, relay);
+}
+
 void groups_peer_host(struct groups *groups, const struct id *group, const struct id *peer, const char *host)
 {
 	const struct hosted *hosted = id_table_get(&groups->hosted, group);

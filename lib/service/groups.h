@@ -55,6 +55,7 @@ extern const struct machine_ops groups_ops;
 MUST_CHECK enum error groups_add(struct groups *groups, msec now, struct group *group, const struct id *key);
 /* Closes the bonds with 204, and the links of clients after everything that they were told. The group is freed. */
 void groups_remove(struct groups *groups, msec now, const struct id *group, struct outbox *out);
+void groups_peer_relay(struct groups *groups, const struct id *peer, const struct address *relay);   /* group_peer_relay, for all */
 void groups_peer_host(struct groups *groups, const struct id *group, const struct id *peer, const char *host);   /* group_peer_host */
 const struct group *groups_find(const struct groups *groups, const struct id *group);   /* NULL: we are not in it */
 const struct id *groups_at(const struct groups *groups, size_t n);   /* the n-th by id; NULL: there are not so many */

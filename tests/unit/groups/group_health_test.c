@@ -104,6 +104,29 @@ static void followers_that_cannot_reach_each_other_do_not_survive_their_leader(v
 	finish(c);
 }
 
+static void a_path_that_a_voter_relays_does_not_survive_that_voter(void **state)
+{
+	struct cluster *c = three_on_disk(0);
+	size_t leader = cluster_leader(c), follower = 1 - leader;
+	const struct id outsider = id_hash(bytes_of_text("outsider"));
+	const struct {
+		const struct id *peer, *relay;
+		uint8_t survives;
+	} row[] = {{&c->node[follower].id, &c->node[leader].id, 0}, {&c->node[follower].id, &outsider, 1},
+		{&c->node[leader].id, &c->node[follower].id, 0}, {&c->node[leader].id, &outsider, 1}};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof row / sizeof row[0]; i++) {
+		const struct address relay = address_through(row[i].relay);
+
+		group_peer_relay(c->node[2].group, row[i].peer, &relay);
+		cluster_run(c, (msec)2 * HEALTH_PERIOD);
+		for (size_t viewer = 0; viewer < 3; viewer++)
+			assert_int_equal(cluster_status(c, viewer).health.survives, row[i].survives);
+	}
+	finish(c);
+}
+
 static void a_follower_that_the_leader_does_not_hear_does_not_count_itself(void **state)
 {
 	struct cluster *c = three_on_disk(0);
@@ -275,6 +298,7 @@ int main(void)
 		cmocka_unit_test(a_full_disk_shows_at_once_and_its_member_is_still_alive),
 		cmocka_unit_test(the_stuck_disk_of_an_older_member_shows_as_lag_and_outlasts_an_election),
 		cmocka_unit_test(followers_that_cannot_reach_each_other_do_not_survive_their_leader),
+		cmocka_unit_test(a_path_that_a_voter_relays_does_not_survive_that_voter),
 		cmocka_unit_test(a_follower_that_the_leader_does_not_hear_does_not_count_itself),
 		cmocka_unit_test(a_slow_disk_and_a_change_of_leader_raise_no_alarm),
 		cmocka_unit_test(a_lone_member_reports_its_voters_after_a_restart),

@@ -247,6 +247,11 @@ const struct id_table *group_refused(const struct group *group)
 	return &group->refused;
 }
 
+void group_peer_relay(struct group *group, const struct id *peer, const struct address *relay)
+{
+	(void)group, (void)peer, (void)relay;
+}
+
 void group_peer_host(struct group *group, const struct id *peer, const char *host)
 {
 	(void)group;

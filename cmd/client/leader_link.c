@@ -6,7 +6,6 @@
 
 #include "base/memory.h"
 #include "client/older_status.h"
-#include "service/ticket_wire.h"
 
 #define TIMEOUT 1500 /* msec for one member */
 

@@ -6,7 +6,6 @@
 #include <stdio.h>
 
 #include "service/client_wire.h"
-#include "service/ticket_wire.h"
 
 /* An older member would close the link. It answers from its current state instead. */
 struct client_request group_client_adapt(const struct group_client *client, const struct id *member,

@@ -3,8 +3,6 @@
  */
 #include "client/group_client_internal.h"
 
-#include "service/ticket_wire.h"
-
 #define REVISIT_INTERVAL 500 /* msec */
 
 void group_client_revisit(struct group_client *client, msec now)

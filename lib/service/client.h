@@ -83,6 +83,11 @@ struct client_refusal {
 	bool is_of_client;                   /* our tickets failed; otherwise the member's did */
 	char words[POLICY_WORDS_SIZE];       /* names the rule; safe to print */
 };
+
+/* The refusal with which a client that has rules ends its link to a group that has none. */
+struct client_refusal ticket_refusal_unprotected(void);
+bool ticket_refusal_is_unprotected(const struct client_refusal *refusal);
+
 const struct client_refusal *client_refusal(const struct client *client);
 
 enum client_request_kind {

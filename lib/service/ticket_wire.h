@@ -19,8 +19,4 @@ struct blob *ticket_wire_refused(const struct client_refusal *refusal);
 /* Control characters become '?', so the text is safe to print. ERROR_MALFORMED. */
 MUST_CHECK enum error ticket_wire_decode_refused(struct bytes message, struct client_refusal *out);
 
-/* The refusal with which a client that has rules ends its link to a group that has none. */
-struct client_refusal ticket_refusal_unprotected(void);
-bool ticket_refusal_is_unprotected(const struct client_refusal *refusal);
-
 #endif

@@ -48,7 +48,7 @@ static enum error ask_once(struct leader_search *search, const struct leader_lin
 	error = node_client_ask(client->node, member, &request);
 	if (error == OK)
 		error = await_result(client, member, out);
-	if (error == ERROR_BOND_NOT_ALLOWED)
+	if (error != OK) /* a write that was never sent fails with another reason than its link */
 		search->refusal = *client_refusal(member);
 	node_client_free(client->node, member);
 	(void)id_table_remove(&search->silent, peer);

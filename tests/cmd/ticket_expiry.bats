@@ -130,6 +130,20 @@ daemon() {
 	map put eth 18 -w "$(scaled 20)"
 }
 
+@test "node remove with a rule also removes the host from a store without rules" {
+	for name in a b c; do
+		issue $name
+		ready mosaik-bootstrap -b 127.0.0.1:0 --name $name -i $name.key --ticket $name.jwt --data $name >/dev/null 2>&1 \
+			--serve "map open --lan --expect 3"
+	done
+	mosaik-map put open k v -w "$(scaled 20)"
+	kill -KILL "$pid"
+	eventually mosaik-node remove c "${client[@]}" --require-ticket "$rule" -W "$(scaled 10)"
+	mosaik-map put open k w -w "$(scaled 20)"
+	run -0 mosaik-map members open -o host,role
+	run -1 grep -E '^c\s+(voter|leader)' <<<"$output"
+}
+
 @test "a daemon that has lost its ticket file keeps a new replica from bootstrapping" {
 	daemon a
 	first_write

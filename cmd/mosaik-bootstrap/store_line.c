@@ -11,6 +11,7 @@
 #include "cmd/member/participant_data.h"
 #include "cmd/options/words.h"
 #include "cmd/options/group_name.h"
+#include "cmd/options/rule_part.h"
 #include "cmd/options/rules.h"
 #include "cmd/options/timing.h"
 #include "replica/log_state.h"
@@ -161,6 +162,14 @@ static int take_command(const char *kind, char **name, int count, struct store_w
 	return count - behind;
 }
 
+/* A line may have any number of names, so no other check notices a stray word. name: those before "--". */
+static void refuse_rule_parts(const struct store_words *words, char *const *name, int count)
+{
+	for (int i = 0; words->common.rules.count > 0 && i < count; i++)
+		if (rule_part_is(name[i]) || strchr(name[i], '=') || name[i][0] == ',')
+			rule_part_refuse(name[i]);
+}
+
 void store_line_read(const char *text, void (*each)(void *self, const struct store_line *line), void *self)
 {
 	struct store_words settings = {.common = COMMON_DEFAULTS(MSEC_NEVER), .snapshot_every = APPLIER_SNAPSHOT_EVERY};
@@ -176,6 +185,7 @@ void store_line_read(const char *text, void (*each)(void *self, const struct sto
 	check(&settings);
 	if (first + 1 == words.count)
 		usage_error("--serve \"%s\": the name of the %s is missing", text, kind);
+	refuse_rule_parts(&settings, words.word + first + 1, words.count - first - 1 - settings.common.behind);
 	names = take_command(kind, words.word + first + 1, words.count - first - 1, &settings);
 	for (int i = first + 1; i <= first + names; i++) {
 		struct store_line line;

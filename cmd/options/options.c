@@ -24,6 +24,7 @@
 #include "base/near.h"
 #include "cmd/options/options_words.h"
 #include "cmd/options/printed.h"
+#include "cmd/options/rule_part.h"
 #include "node/node.h"
 #include "locate/tunnel.h"
 #include "node/version.h"
@@ -249,9 +250,15 @@ static void take_option(struct parse *parse, int code)
 	}
 }
 
+static bool is_rule(const struct parse *parse, int code)
+{
+	return code >= CODE_ROW && strcmp(parse->rows.row[code - CODE_ROW]->name, "require-ticket") == 0;
+}
+
 static int parse_line(struct parse *parse, int argc, char **argv)
 {
 	char **operand = memory_new((size_t)argc * sizeof *operand);
+	const char *detached = NULL;   /* an operand that directly follows a ticket rule, and looks like a part of it */
 	size_t count = 0;
 	int first;
 
@@ -272,7 +279,11 @@ static int parse_line(struct parse *parse, int argc, char **argv)
 			answer(parse, code, count > 0 ? operand[0] : optind < argc ? argv[optind] : NULL);
 		else
 			take_option(parse, code);
+		if (!detached && is_rule(parse, code) && optind < argc && rule_part_is(argv[optind]))
+			detached = argv[optind];
 	}
+	if (detached && (int)count + argc - optind > 1)   /* a sole operand is the name of a stream */
+		rule_part_refuse(detached);
 	if (parse->command->subcommands && count > 0 && strcmp(operand[0], "help") == 0)
 		answer(parse, CODE_HELP, count > 1 ? operand[1] : NULL);
 	((struct common *)parse->settings)->behind = argc - optind;

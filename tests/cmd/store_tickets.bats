@@ -176,6 +176,26 @@ load tickets
 	[[ $output == *"belongs to the value 'CN=a,O=b'"* ]]
 }
 
+@test "a part that a space separates from its rule is refused, and is a name without a rule" {
+	for part in aud=prices iss=me leeway=5s id=office ,aud=prices Audience=prices; do
+		run -64 mosaik-map get prices --require-ticket "$issuer" "$part"
+		[[ $output == *"'$part' is separated from the rule"* ]]
+		run -64 mosaik-produce --require-ticket "$issuer" "$part" logs
+		[[ $output == *"'$part' is separated from the rule"* ]]
+	done
+	for rest in aud=prices "--lan aud=prices" "aud = prices" ", audiance=prices"; do
+		echo "serve map prices --require-ticket $issuer $rest" >conf
+		run -78 mosaik-bootstrap --config conf --check
+		[[ $output == *"line 1"*"is separated from the rule"* ]]
+	done
+	run -64 mosaik-bootstrap --serve "map prices --require-ticket $issuer aud=prices"
+	mosaik-bootstrap --check --serve "map prices aud=prices" --serve "map --require-ticket $rule -- id=7"
+	member a
+	first_write
+	map put id=7 aud=x
+	[ "$(mosaik-map get prices "${client[@]}" --require-ticket "$rule" -- id=7)" = aud=x ]
+}
+
 @test "a rule selects the store of a backup among those of one name" {
 	background mosaik-map serve prices --lan -q
 	mosaik-map put prices eth 0 -w "$(scaled 20)"

@@ -31,6 +31,12 @@ static const struct error_row rows[ERROR_COUNT] = {
 	[ERROR_NEWER_RELEASE] = {"newer-release", "runs a newer, incompatible version", 104},
 	[ERROR_MALFORMED] = {"malformed", "sent a malformed message", 400},
 	[ERROR_UNKNOWN_PEER] = {"unknown-peer", "did not send its catalog entry", 401},
+	[ERROR_PEER_UNCERTIFIED] = {"peer-uncertified", "has no host certificate from a CA that this host trusts", 402},
+	[ERROR_NO_CERTIFICATE] = {"no-certificate", "requires a host certificate from its CA", 0},
+	[ERROR_PEER_REVOKED] = {"peer-revoked", "has a revoked host certificate", 403},
+	[ERROR_REVOKED] = {"revoked", "says that this host's certificate is revoked", 0},
+	[ERROR_BAD_CERTIFICATE] = {"bad-certificate", "failed the check of host certificates", 405},
+	[ERROR_NO_PERMISSION] = {"no-permission", "refused the request for lack of a permission", 406},
 	[ERROR_FRAME_TOO_LARGE] = {"frame-too-large", "sent a message above the size limit", 413},
 	[ERROR_RATE_LIMITED] = {"rate-limited", "exceeded the rate limit", 429},
 	[ERROR_NOT_ALLOWED] = {"not-allowed", "is not allowed to do that", 10403},
@@ -95,9 +101,13 @@ uint64_t error_close_code(enum error error)
 	return code != 0 ? code : CLOSE_UNEXPECTED;
 }
 
-/* What one side finds older, the other finds newer. */
+/* What one side finds older, the other finds newer. What one side says about its peer, the other hears about itself. */
 static enum error seen_from_here(enum error error)
 {
+	if (error == ERROR_PEER_UNCERTIFIED)
+		return ERROR_NO_CERTIFICATE;
+	if (error == ERROR_PEER_REVOKED)
+		return ERROR_REVOKED;
 	if (error == ERROR_OLDER_RELEASE)
 		return ERROR_NEWER_RELEASE;
 	return error == ERROR_NEWER_RELEASE ? ERROR_OLDER_RELEASE : error;

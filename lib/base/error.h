@@ -24,6 +24,12 @@ enum error {
 	ERROR_NEWER_RELEASE,       /* 104 the peer no longer speaks any version that we speak */
 	ERROR_MALFORMED,           /* 400 ProtocolViolation: bytes that no honest peer sends */
 	ERROR_UNKNOWN_PEER,        /* 401 the peer presented no entry where one is needed */
+	ERROR_PEER_UNCERTIFIED,    /* 402 we refuse a peer without a host certificate */
+	ERROR_NO_CERTIFICATE,      /*     the same code received: the peer refuses us for that reason */
+	ERROR_PEER_REVOKED,        /* 403 we refuse a peer whose host certificate is revoked */
+	ERROR_REVOKED,             /*     the same code received */
+	ERROR_BAD_CERTIFICATE,     /* 405 a host certificate, policy or proof is forged */
+	ERROR_NO_PERMISSION,       /* 406 a host certificate lacks the permission */
 	ERROR_FRAME_TOO_LARGE,     /* 413 */
 	ERROR_RATE_LIMITED,        /* 429 */
 	ERROR_NOT_ALLOWED,         /* 10403 */

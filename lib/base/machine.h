@@ -25,12 +25,16 @@
 
 typedef uint64_t link_id;   /* never reused in the life of a node; even if opened here, odd if opened by the peer */
 
+struct host_certificate;
+
 struct link {
 	link_id id;
 	struct id peer;
 	/* Derived from the encrypted session that carries the link: equal at both ends, unique to the session, and secret. */
 	struct id binding;
 	uint64_t skills;   /* what the peer understands: enum skill of wire/skill.h; 0 where nobody asks */
+	/* The peer's verified certificate, for host_may; it outlives the machine. NULL: the peer was admitted without one. */
+	const struct host_certificate *certificate;
 };
 
 enum effect_kind {

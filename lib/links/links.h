@@ -28,6 +28,8 @@
 #include "base/machine.h"
 #include "wire/protocol.h"
 
+struct access;
+struct access_peer;
 struct links;
 struct quic;
 struct udp_counters;
@@ -47,6 +49,16 @@ struct links_ops {
 	void (*sent)(void *self, enum protocol protocol, link_id link, size_t bytes);
 };
 
+/* The outcome of a peer's certificate check, or of a review that closed its connection. Borrowed. */
+struct admission {
+	struct id peer;
+	struct address from;                /* all zero on the Unix socket */
+	bool is_client;                     /* it presented no catalog entry */
+	const struct access_peer *proven;
+	enum error outcome;                 /* of access_admit or access_review */
+};
+typedef void admission_sink(void *self, const struct admission *admission);
+
 struct links_options {
 	uv_loop_t *loop;                    /* borrowed until links_free */
 	const struct links_ops *ops;
@@ -58,6 +70,8 @@ struct links_options {
 	size_t stream_frame_max;            /* largest message of streams, in bytes; 0: FRAME_STREAMS_MAX */
 	size_t stream_asked_max;            /* the same on links that peers open, which carry only requests; 0: as above */
 	bool shares;                        /* links of all protocols to a peer that we dial use one connection, if it knows how */
+	struct access *access;              /* borrowed; NULL: no host file, so every peer with the network secret is admitted */
+	admission_sink *on_admission;       /* may be NULL */
 	bool is_idle;                       /* see quic_options */
 	bool (*credit_at_once)(void *self, enum protocol protocol);   /* true: extend the window when received() returns */
 	void (*locate)(void *self, struct dial *dial);      /* adds the addresses of dial->peer for a redial; NULL: no redials */

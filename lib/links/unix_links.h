@@ -24,6 +24,8 @@ struct unix_links_options {
 	const struct buffer *entry;                                   /* borrowed; our catalog entry, empty for a client */
 	bool (*credit_at_once)(void *self, enum protocol protocol);   /* as in links_options */
 	bool (*is_listed)(void *self, const struct id *peer);         /* clients may not use the id of a listed node */
+	struct access *access;                                        /* this and the next: as in links_options */
+	admission_sink *on_admission;
 	const struct log *log;                                        /* borrowed */
 };
 

@@ -1,0 +1,99 @@
+/*
+ * access_policy.c - encodes, decodes, orders and merges policies.
+ */
+#include "access/access_policy.h"
+
+#include "base/check.h"
+#include "wire/cbor.h"
+
+#define PREFIX "mosaik access policy 1"
+#define ITEMS 5
+
+void access_policy_sign(const struct access_policy *policy, const struct access_signer *signer, struct buffer *out)
+{
+	struct buffer body = {0};
+	size_t size = ACCESS_BITMAP_SIZE;
+
+	ASSERT(policy->version <= ACCESS_VERSION_MAX);
+	while (size > 0 && policy->revoked[size - 1] == 0)
+		size--;
+	cbor_put_array(&body, ITEMS);
+	cbor_put_id(&body, &policy->network);
+	cbor_put_id(&body, &signer->key->public_key);
+	cbor_put_uint(&body, policy->version);
+	cbor_put_bool(&body, policy->is_enforcing);
+	cbor_put_bytes(&body, bytes_of(policy->revoked, size));
+	signed_object_put(out, signer, PREFIX, buffer_bytes(&body));
+	buffer_fini(&body);
+}
+
+enum error access_policy_decode(struct bytes encoded, struct access_policy *out)
+{
+	struct signed_object object;
+	struct cbor in;
+
+	if (signed_object_decode(encoded, &object) != OK)
+		return ERROR_MALFORMED;
+	cbor_init(&in, object.body);
+	cbor_array_of(&in, ITEMS);
+	out->network = cbor_id(&in);
+	out->ca = cbor_id(&in);
+	out->version = cbor_uint_up_to(&in, ACCESS_VERSION_MAX);
+	out->is_enforcing = cbor_bool(&in);
+	struct bytes bitmap = cbor_bytes(&in);
+	if (cbor_end(&in) != OK || bitmap.size > ACCESS_BITMAP_SIZE || (bitmap.size > 0 && bitmap.data[bitmap.size - 1] == 0))
+		return ERROR_MALFORMED;
+	memset(out->revoked, 0, sizeof out->revoked);
+	if (bitmap.size > 0)
+		memcpy(out->revoked, bitmap.data, bitmap.size);
+	return access_policy_revokes(out, HOST_SERIAL_CA) ? ERROR_MALFORMED : OK;
+}
+
+bool access_policy_verify(const struct crypto *crypto, const struct id *ca, struct bytes encoded)
+{
+	return signed_object_verify(crypto, ca, PREFIX, encoded);
+}
+
+bool access_policy_revokes(const struct access_policy *policy, uint32_t serial)
+{
+	ASSERT(serial <= HOST_SERIAL_MAX);
+	return (policy->revoked[serial / 8] >> (serial % 8)) & 1;
+}
+
+void access_policy_revoke(struct access_policy *policy, uint32_t serial)
+{
+	ASSERT(serial != HOST_SERIAL_CA && serial <= HOST_SERIAL_MAX);
+	policy->revoked[serial / 8] |= (uint8_t)(1 << (serial % 8));
+}
+
+static bool keeps_revocations(const struct access_policy *policy, const struct access_policy *of)
+{
+	uint8_t missing = 0;
+
+	for (size_t i = 0; i < ACCESS_BITMAP_SIZE; i++)
+		missing |= of->revoked[i] & (uint8_t)~policy->revoked[i];
+	return missing == 0;
+}
+
+enum access_order access_policy_order(const struct access_policy *offered, const struct access_policy *held)
+{
+	if (offered->version > held->version)
+		return keeps_revocations(offered, held) ? ACCESS_NEWER : ACCESS_CONFLICTING;
+	if (offered->version < held->version)
+		return keeps_revocations(held, offered) ? ACCESS_OLDER : ACCESS_CONFLICTING;
+	if (offered->is_enforcing == held->is_enforcing && memcmp(offered->revoked, held->revoked, ACCESS_BITMAP_SIZE) == 0)
+		return ACCESS_SAME;
+	return ACCESS_CONFLICTING;
+}
+
+void access_policy_merge(struct access_policy *policy, const struct access_policy *other)
+{
+	for (size_t i = 0; i < ACCESS_BITMAP_SIZE; i++)
+		policy->revoked[i] |= other->revoked[i];
+	if (other->version > policy->version) {
+		policy->version = other->version;
+		policy->is_enforcing = other->is_enforcing;
+	} else if (other->version == policy->version) {
+		policy->is_enforcing |= other->is_enforcing;
+	}
+}

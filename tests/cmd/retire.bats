@@ -37,13 +37,20 @@ end() { # SIGNAL N
 	status_of "${daemon[$2]}"
 }
 
-# hosts_are HOSTS VOTERS: of the map and of the lock group
+# hosts_are HOSTS VOTERS: of the map and of the lock group, as one replica sees them. That view lags after a change.
 hosts_are() {
 	local members
 	for members in "mosaik-map members conf" "mosaik-group members --locks"; do
 		[ "$($members -o host | sort | xargs)" = "$1" ] || return 1
 		[ "$($members -o role,up | grep -cE '^(leader|voter).yes')" = "$2" ] || return 1
 	done
+}
+
+# has_one_voter STATUS_COMMAND...: checks the first confirmed answer, which includes every change that was committed before.
+has_one_voter() {
+	confirm() { "$@" -o voters,changing >confirmed; }
+	eventually confirm "$@"
+	[ "$(xargs <confirmed)" = "1 no" ]
 }
 
 health_is() { # N STATUS TEXT
@@ -273,10 +280,12 @@ try_item() {
 	end KILL 3
 	run -77 mosaik node remove web3
 	[[ $output == *"map 'conf' now has one voter"*"set 'secret' was skipped"* ]]
-	hosts_are "web1 web2" 1
+	has_one_voter mosaik-map status conf
+	has_one_voter mosaik-group status --locks
+	eventually hosts_are "web1 web2" 1
 	id=$(mosaik-key pub 3/bootstrap.key)
 	run -0 mosaik node remove "${id:0:10}" -k 1/bootstrap.key -k store.key
-	[ "$(mosaik-set status secret -k store.key -o voters)" = 1 ]
+	has_one_voter mosaik-set status secret -k store.key
 	run -1 mosaik-map declare-dead conf "$id"
 	eventually eval '! mosaik-catalog peers web3'
 	run -0 mosaik node remove web3 -k store.key

@@ -50,14 +50,14 @@ struct links_ops {
 };
 
 /* The outcome of a peer's certificate check, or of a review that closed its connection. Borrowed. */
-struct admission {
+struct peer_check {
 	struct id peer;
 	struct address from;                /* all zero on the Unix socket */
 	bool is_client;                     /* it presented no catalog entry */
 	const struct access_peer *proven;
 	enum error outcome;                 /* of access_admit or access_review */
 };
-typedef void admission_sink(void *self, const struct admission *admission);
+typedef void peer_check_sink(void *self, const struct peer_check *check);
 
 struct links_options {
 	uv_loop_t *loop;                    /* borrowed until links_free */
@@ -71,7 +71,7 @@ struct links_options {
 	size_t stream_asked_max;            /* the same on links that peers open, which carry only requests; 0: as above */
 	bool shares;                        /* links of all protocols to a peer that we dial use one connection, if it knows how */
 	struct access *access;              /* borrowed; NULL: no host file, so every peer with the network secret is admitted */
-	admission_sink *on_admission;       /* may be NULL */
+	peer_check_sink *on_peer_check;   /* may be NULL */
 	bool is_idle;                       /* see quic_options */
 	bool (*credit_at_once)(void *self, enum protocol protocol);   /* true: extend the window when received() returns */
 	void (*locate)(void *self, struct dial *dial);      /* adds the addresses of dial->peer for a redial; NULL: no redials */

@@ -25,7 +25,7 @@ struct unix_links_options {
 	bool (*credit_at_once)(void *self, enum protocol protocol);   /* as in links_options */
 	bool (*is_listed)(void *self, const struct id *peer);         /* clients may not use the id of a listed node */
 	struct access *access;                                        /* this and the next: as in links_options */
-	admission_sink *on_admission;
+	peer_check_sink *on_peer_check;
 	const struct log *log;                                        /* borrowed */
 };
 

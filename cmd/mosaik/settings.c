@@ -20,6 +20,7 @@ static const struct subcommand subcommands[] = {
 	{"catalog", "SUBCOMMAND", "list nodes, streams and stores"},
 	{"backup", "VERB FILE", "save and restore collections"},
 	{"node", "SUBCOMMAND", "drain this host, or remove a dead one"},
+	{"access", "SUBCOMMAND", "issue and revoke host certificates"},
 	{"key", "SUBCOMMAND", "generate network secrets, node keys and tickets"},
 	{"tdx", "SUBCOMMAND", "make and verify Intel TDX attestation tickets"},
 	{"version", "", "print the version"},

@@ -1,0 +1,58 @@
+/*
+ * issue.c - init and issue, which use only the CA directory.
+ */
+#include <errno.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "access/host_file.h"
+#include "base/memory.h"
+#include "cmd/mosaik-access/ca_directory.h"
+#include "cmd/mosaik-access/subcommands.h"
+#include "cmd/options/exit.h"
+#include "cmd/options/printed.h"
+#include "keys/key.h"
+#include "os/file.h"
+
+int init_run(const struct access_settings *settings, char **operand)
+{
+	options_require_network(&settings->common);
+	ca_directory_create(operand[0], &settings->common, settings->enforce);
+	return EXIT_YES;
+}
+
+/* The shell creates a file with the user's umask, which usually lets others read it. */
+static void protect_output(void)
+{
+	struct stat about;
+
+	if (isatty(STDOUT_FILENO))
+		usage_error("a host file holds a secret key, so it is not printed to a terminal; redirect it to a file");
+	if (fstat(STDOUT_FILENO, &about) == 0 && S_ISREG(about.st_mode) && (about.st_mode & 0077) != 0 &&
+		fchmod(STDOUT_FILENO, about.st_mode & 0700) != 0)
+		warn("cannot restrict the output file to mode 0600: %s", strerror(errno));
+}
+
+int issue_run(const struct access_settings *settings, char **operand)
+{
+	struct ca_request request = {.name = operand[1], .permissions = &settings->permissions};
+	struct buffer certificate = {0}, text = {0};
+	struct ca_directory ca;
+	struct keypair key;
+
+	ca_request_check(&request);
+	protect_output();
+	key_random(&key);
+	request.key = key.public_key;
+	ca_directory_open(&ca, operand[0], &settings->common);
+	(void)ca_directory_issue(&ca, &request, &certificate);
+	host_file_put(&text, &key, buffer_bytes(&certificate), buffer_bytes(&ca.encoded_policy));
+	ca_directory_close(&ca);
+
+	int error = file_write(STDOUT_FILENO, buffer_bytes(&text));
+	memory_wipe(text.data, text.size);
+	memory_wipe(&key, sizeof key);
+	buffer_fini(&text);
+	buffer_fini(&certificate);
+	return error == 0 ? printed_whole(EXIT_YES) : printed_not(error);
+}

@@ -1,0 +1,18 @@
+/*
+ * settings.h - the settings of mosaik-access, from the command line and the environment.
+ */
+#ifndef ACCESS_SETTINGS_H
+#define ACCESS_SETTINGS_H
+
+#include "cmd/options/options.h"
+
+struct access_settings {
+	struct common common;
+	struct texts permissions; /* --allow */
+	bool enforce;
+};
+
+extern const struct access_settings settings_defaults;
+extern const struct command command;
+
+#endif

@@ -1,0 +1,14 @@
+/*
+ * subcommands.h - the subcommands of mosaik-access.
+ */
+#ifndef ACCESS_SUBCOMMANDS_H
+#define ACCESS_SUBCOMMANDS_H
+
+#include "cmd/mosaik-access/settings.h"
+
+/* operand: those after the subcommand, as many as main.c allows, followed by NULL. Returns the exit status. */
+typedef int subcommand_run(const struct access_settings *settings, char **operand);
+
+subcommand_run init_run, issue_run;
+
+#endif

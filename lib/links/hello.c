@@ -3,6 +3,7 @@
  */
 #include "links/hello.h"
 
+#include "access/access.h"
 #include "base/address_wire.h"
 #include "base/check.h"
 #include "base/crypto.h"
@@ -18,12 +19,16 @@
 
 /* A guest, and a node that says little about itself, look alike; others show how often their entry doubled. */
 #define PADDED_MIN 512
-#define PADDED_MAX (SIZE_PREFIX + ENTRY_SIZE_MAX)
+
+#define FRAMING_MAX 256   /* all but the entry and the credentials, including the head of a request on the Unix socket */
+_Static_assert(ENTRY_SIZE_MAX + ACCESS_CREDENTIALS_MAX + FRAMING_MAX <= FRAME_HELLO_MAX, "the largest hello fits its frame");
 
 struct hello_keys hello_keys(const struct id *network)
 {
 	return (struct hello_keys){.proof = id_derive(network, bytes_of_text("proof")),
-		.seal = id_derive(network, bytes_of_text("seal"))};
+		.seal = id_derive(network, bytes_of_text("seal")),
+		.credentials = id_derive(network, bytes_of_text("credentials")),
+		.host_binding = id_derive(network, bytes_of_text("host binding"))};
 }
 
 static struct id bound(const struct id *key, const struct hello_speaker *speaker)
@@ -41,35 +46,40 @@ struct id hello_proof(const struct hello_keys *keys, const struct hello_speaker 
 	return bound(&keys->proof, speaker);
 }
 
-static size_t padded_size(size_t size)
+struct id hello_host_binding(const struct hello_keys *keys, const struct hello_speaker *speaker)
+{
+	return bound(&keys->host_binding, speaker);
+}
+
+static size_t padded_size(size_t size, size_t size_max)
 {
 	size_t padded = PADDED_MIN;
 
 	while (padded < size)
 		padded *= 2;
-	return padded < PADDED_MAX ? padded : PADDED_MAX;
+	return padded < size_max ? padded : size_max;
 }
 
-struct blob *hello_seal(const struct hello_keys *keys, const struct hello_speaker *speaker, struct bytes entry)
+static struct blob *seal(const struct id *network_key, const struct hello_speaker *speaker, struct bytes content, size_t size_max)
 {
-	size_t size = padded_size(SIZE_PREFIX + entry.size);
+	size_t size = padded_size(SIZE_PREFIX + content.size, SIZE_PREFIX + size_max);
 	uint8_t *plain = memory_new(size);
 	struct blob *sealed = blob_new(0, size + SEAL_SIZE);
-	struct id key = bound(&keys->seal, speaker);
+	struct id key = bound(network_key, speaker);
 
-	ASSERT(entry.size <= ENTRY_SIZE_MAX);
-	bytes_put_be32(plain, (uint32_t)entry.size);
-	if (entry.size > 0)
-		memcpy(plain + SIZE_PREFIX, entry.data, entry.size);
+	ASSERT(content.size <= size_max);
+	bytes_put_be32(plain, (uint32_t)content.size);
+	if (content.size > 0)
+		memcpy(plain + SIZE_PREFIX, content.data, content.size);
 	crypto_seal(&key, bytes_of(plain, size), sealed->data);
 	sealed->end = size + SEAL_SIZE;
 	memory_free(plain);
 	return sealed;
 }
 
-enum error hello_open(const struct hello_keys *keys, const struct hello_speaker *speaker, struct bytes sealed, struct buffer *out)
+static enum error unseal(const struct id *network_key, const struct hello_speaker *speaker, struct bytes sealed, struct buffer *out)
 {
-	struct id key = bound(&keys->seal, speaker);
+	struct id key = bound(network_key, speaker);
 	enum error error = ERROR_MALFORMED;
 
 	if (sealed.size < SEAL_SIZE + SIZE_PREFIX)
@@ -84,34 +94,65 @@ enum error hello_open(const struct hello_keys *keys, const struct hello_speaker 
 	return error;
 }
 
+struct blob *hello_seal(const struct hello_keys *keys, const struct hello_speaker *speaker, struct bytes entry)
+{
+	return seal(&keys->seal, speaker, entry, ENTRY_SIZE_MAX);
+}
+
+enum error hello_open(const struct hello_keys *keys, const struct hello_speaker *speaker, struct bytes sealed, struct buffer *out)
+{
+	return unseal(&keys->seal, speaker, sealed, out);
+}
+
+struct blob *hello_seal_credentials(const struct hello_keys *keys, const struct hello_speaker *speaker, struct bytes credentials)
+{
+	return seal(&keys->credentials, speaker, credentials, ACCESS_CREDENTIALS_MAX);
+}
+
+enum error hello_open_credentials(const struct hello_keys *keys, const struct hello_speaker *speaker, struct bytes sealed,
+	struct buffer *out)
+{
+	return unseal(&keys->credentials, speaker, sealed, out);
+}
+
 static void put_seen(struct buffer *out, const struct address *seen)
 {
 	uint8_t data[ADDRESS_WIRE_SIZE];
 
-	cbor_put_bytes(out, address_wire_put(data, seen));
+	cbor_put_bytes(out, seen->port != 0 ? address_wire_put(data, seen) : bytes_of(data, 0));
 }
 
 /* A later release may have something else there. */
-static struct address read_seen(struct cbor *in)
+static struct bytes read_optional(struct cbor *in)
 {
 	struct cbor ahead = *in;
 	struct bytes data = cbor_bytes(&ahead);
 
 	cbor_skip(in);
-	return !ahead.failed && data.size == ADDRESS_WIRE_SIZE ? address_wire_get(data.data) : (struct address){.port = 0};
+	return ahead.failed ? (struct bytes){.size = 0} : data;
+}
+
+static struct address read_seen(struct cbor *in)
+{
+	struct bytes data = read_optional(in);
+
+	return data.size == ADDRESS_WIRE_SIZE ? address_wire_get(data.data) : (struct address){.port = 0};
 }
 
 struct blob *hello_encode(const struct hello *hello)
 {
 	struct buffer out = {0};
+	bool has_credentials = hello->credentials.size > 0, has_seen = has_credentials || hello->seen.port != 0;
 
-	cbor_put_array(&out, HELLO_ITEMS + (hello->seen.port != 0));
+	cbor_put_array(&out, (size_t)HELLO_ITEMS + has_seen + has_credentials);
 	cbor_put_uint(&out, hello->speaks.lowest);
 	cbor_put_uint(&out, hello->speaks.highest);
 	cbor_put_id(&out, &hello->proof);
 	cbor_put_bytes(&out, hello->sealed);
-	if (hello->seen.port != 0)
+	if (has_seen)
 		put_seen(&out, &hello->seen);
+	if (has_credentials)
+		cbor_put_bytes(&out, hello->credentials);
 	ASSERT(out.size <= FRAME_HELLO_MAX);
 	return blob_from_buffer(&out);
 }
@@ -144,7 +185,9 @@ enum error hello_decode(struct bytes message, struct hello_range ours, struct he
 	hello.sealed = cbor_bytes(&in);
 	if (items > HELLO_ITEMS)
 		hello.seen = read_seen(&in);
-	for (size_t i = HELLO_ITEMS + 1; i < items; i++)
+	if (items > HELLO_ITEMS + 1)
+		hello.credentials = read_optional(&in);
+	for (size_t i = HELLO_ITEMS + 2; i < items; i++)
 		cbor_skip(&in);
 	enum error error = cbor_end(&in);
 	if (error == OK)

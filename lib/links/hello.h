@@ -1,5 +1,5 @@
 /*
- * hello.h - the first message on a connection, in both directions: [lowest, highest, proof, sealed entry, seen?].
+ * hello.h - the first message on a connection, in both directions: [lowest, highest, proof, sealed entry, seen?, sealed credentials?].
  *
  *     proof  = BLAKE3-keyed(key = derive(network id, "proof"), exporter || role || peer id of the prover)
  *     sealed = crypto_seal(key = BLAKE3-keyed(key = derive(network id, "seal"), the same), size || entry || padding)
@@ -8,6 +8,9 @@
  * session, so a recorded or relayed proof is worthless. Role and peer id make a reflected proof fail. The dialer speaks first,
  * and whoever answers at that address has proven nothing yet: to a stranger the entry is noise of one of a few lengths.
  * The acceptor also says at which address it sees the dialer: 16 bytes and a port.
+ *
+ * A sender with a host file adds its credentials (access/access.h). They are sealed like the entry, under the key "credentials".
+ * If such a hello has no `seen`, an empty byte string takes its place.
  *
  * lowest and highest say which versions of the protocols the sender speaks. Both sides go on with the highest that they have in
  * common, so a release can talk to the one before it. What a later release adds stands behind the entry, and is stepped over.
@@ -29,8 +32,9 @@ struct hello_range {
 	uint16_t lowest, highest;
 };
 #define HELLO_LOWEST 2           /* what this release speaks */
-#define HELLO_HIGHEST 3
+#define HELLO_HIGHEST 4
 #define HELLO_NAMES_STREAMS 3    /* from this version on, the first byte of each stream but that of the hello is its enum protocol */
+#define HELLO_CREDENTIALS 4      /* from this version on, the hello may carry credentials, and policies may follow it */
 
 enum hello_role { HELLO_DIALER, HELLO_ACCEPTOR };   /* as the byte in the proof */
 
@@ -42,7 +46,7 @@ struct hello_speaker {
 };
 
 struct hello_keys {                  /* of a network; secret */
-	struct id proof, seal;
+	struct id proof, seal, credentials, host_binding;
 };
 
 struct hello {
@@ -50,6 +54,7 @@ struct hello {
 	struct id proof;
 	struct bytes sealed;         /* borrowed from the message */
 	struct address seen;         /* where the sender sees us; port 0: it does not say */
+	struct bytes credentials;    /* sealed, and borrowed from the message; empty: none */
 };
 
 struct hello_keys hello_keys(const struct id *network);
@@ -59,6 +64,12 @@ struct blob *hello_seal(const struct hello_keys *keys, const struct hello_speake
 /* Appends the entry to `out`. ERROR_MALFORMED. */
 MUST_CHECK enum error hello_open(const struct hello_keys *keys, const struct hello_speaker *speaker, struct bytes sealed,
 	struct buffer *out);
+/* The same pair for credentials, which have at most ACCESS_CREDENTIALS_MAX bytes. */
+struct blob *hello_seal_credentials(const struct hello_keys *keys, const struct hello_speaker *speaker, struct bytes credentials);
+MUST_CHECK enum error hello_open_credentials(const struct hello_keys *keys, const struct hello_speaker *speaker,
+	struct bytes sealed, struct buffer *out);
+/* The value that the speaker's host key signs. */
+struct id hello_host_binding(const struct hello_keys *keys, const struct hello_speaker *speaker);
 
 struct blob *hello_encode(const struct hello *hello);
 /*

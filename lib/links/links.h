@@ -111,6 +111,13 @@ enum links_view {
 };
 enum links_view links_seen_by(const struct links *links, const struct id *peer, struct address *out);
 
+/*
+ * Call this when access_generation has changed. It closes the connections that are now refused and those that their peers relay,
+ * and sends the new policies to the other peers. It calls on_peer_check, which must not call a function that changes links.
+ * Nothing of a refused peer is delivered even before this call.
+ */
+void links_review_access(struct links *links);
+
 /* Our addresses or routes have changed: connections go on from others. Those that cannot end with ERROR_IDLE. */
 void links_review_paths(struct links *links);
 

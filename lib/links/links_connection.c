@@ -7,6 +7,8 @@
  *        |                              HELLO, FIN  |
  *        | <--------------------------------------- | proven here: links may be opened
  *   proven here
+ *
+ * Peers that share a CA send no FIN, because policies follow on that stream (links_access.c).
  */
 #include "links/links.h"
 
@@ -35,7 +37,7 @@ struct connection *links_connection_new(struct links *links, enum protocol proto
 {
 	struct connection *connection = memory_new(sizeof *connection);
 
-	*connection = (struct connection){.links = links, .protocol = protocol};
+	*connection = (struct connection){.links = links, .protocol = protocol, .admission = {.access = links->options.access}};
 	connection->idle.fire = on_idle;
 	list_append(&links->connections, &connection->node);
 	list_init(&connection->attempt_node);
@@ -128,17 +130,24 @@ static void send_hello(struct connection *connection)
 		connection->dialled ? HELLO_DIALER : HELLO_ACCEPTOR);
 	struct blob *sealed = hello_seal(&links->keys, &self, buffer_bytes(&links->hello));
 	struct hello hello = {.speaks = links->tuning.speaks, .proof = hello_proof(&links->keys, &self), .sealed = blob_bytes(sealed)};
+	struct blob *credentials = NULL;
 
+	if (links->tuning.speaks.highest >= HELLO_CREDENTIALS)
+		credentials = peer_access_present(&connection->admission, &links->keys, &self);
+	if (credentials)
+		hello.credentials = blob_bytes(credentials);
 	if (!connection->dialled && quic_remote(connection->quic).detour == 0)
 		hello.seen = quic_remote(connection->quic);
 	connection->presented = links->hello.size > 0;
 	quic_stream_send(connection->hello.stream, hello_encode(&hello));
-	quic_stream_finish(connection->hello.stream);
+	if (!credentials)
+		quic_stream_finish(connection->hello.stream);
+	blob_drop(credentials);
 	blob_drop(sealed);
 }
 
-/* Checks the peer's proof, and appends the entry that it presents. */
-static enum error judge(const struct connection *connection, const struct hello *hello, struct buffer *entry)
+/* Checks the peer's proof and certificate, and appends the entry that it presents. */
+static enum error judge(struct connection *connection, const struct hello *hello, struct buffer *entry)
 {
 	const struct links *links = connection->links;
 	struct hello_speaker peer = speaker_of(connection, &connection->peer, connection->dialled ? HELLO_ACCEPTOR : HELLO_DIALER);
@@ -146,7 +155,12 @@ static enum error judge(const struct connection *connection, const struct hello 
 
 	if (!id_equal_secret(&right, &hello->proof))
 		return ERROR_DIFFERENT_NETWORK;
-	return hello_open(&links->keys, &peer, hello->sealed, entry);
+	enum error error = hello_open(&links->keys, &peer, hello->sealed, entry);
+	if (error != OK)
+		return error;
+	connection->version = hello_version(links->tuning.speaks, hello->speaks);
+	connection->is_guest = entry->size == 0;
+	return links_access_admit(connection, &peer, hello);
 }
 
 void links_connection_ready(struct connection *connection)
@@ -183,12 +197,14 @@ static void prove(struct connection *connection, struct bytes entry)
 	bool exported = quic_export(connection->quic, LINKS_BINDING_EXPORTER, connection->binding.byte);
 	ASSERT(exported);
 	connection->proven = true;
-	connection->is_guest = entry.size == 0;
 	if (links->options.process_of)
 		connection->process = links->options.process_of(entry);
 	if (!connection->dialled)
 		send_hello(connection);
+	else if (connection->hello.stream && !peer_access_shares_ca(&connection->admission))
+		quic_stream_finish(connection->hello.stream);
 	quic_prove(connection->quic, keep_alive);
+	links_access_send_policies(connection);   /* those that we adopted since our hello */
 	id_format_short(&connection->peer, peer);
 	format_remote(connection, from);
 	LINKS_LOG(links, LOG_DEBUG, "proven peer=%s address=%s alpn=%s dialled=%d version=%u", peer, from,
@@ -221,7 +237,7 @@ static void tell_release(struct links *links, const struct address *remote, enum
 	log_event(links->options.log, LOG_WARN, links_now(links), "releases differ", "the node at %s %s", from, error_text(reason));
 }
 
-static void refuse(struct connection *connection, enum error reason)
+void links_connection_refuse(struct connection *connection, enum error reason)
 {
 	struct links *links = connection->links;
 	struct address remote = quic_remote(connection->quic);
@@ -248,11 +264,11 @@ void links_connection_hello(struct connection *connection, struct blob *message)
 	if (error == ERROR_DIFFERENT_NETWORK)
 		quic_guessed(connection->quic);
 	if (error != OK) {
-		refuse(connection, error);
+		buffer_fini(&entry);
+		links_connection_refuse(connection, error);
 		return;
 	}
 	quic_credit(connection->quic, connection->hello.owed);
-	connection->version = hello_version(links->tuning.speaks, hello.speaks);
 	connection->seen = hello.seen;
 	connection->seen_from = quic_local(connection->quic);
 	prove(connection, buffer_bytes(&entry));

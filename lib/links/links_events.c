@@ -131,10 +131,18 @@ const struct quic_ops links_quic_ops = {
 static void tell_linked(struct net_link *link)
 {
 	const struct links_options *options = &link->links->options;
-	struct link opened = {.id = link->id, .peer = link->connection->peer, .binding = link->connection->binding};
+	struct connection *connection = link->connection;
+	struct link opened = {.id = link->id,
+		.peer = connection->peer,
+		.binding = connection->binding,
+		.certificate = connection->admission.proven.certificate};
 
-	if (!link->muted && !link->links->shut)
+	if (link->muted || link->links->shut)
+		return;
+	if (links_access_confirm(connection))
 		options->ops->linked(options->self, link->protocol, &opened);
+	else if (link->id % 2 == 1)
+		link->is_unnamed = true;   /* the owner does not know this link, so it gets no unlinked() either */
 }
 
 static void tell_received(struct net_link *link, struct blob *message)
@@ -145,7 +153,7 @@ static void tell_received(struct net_link *link, struct blob *message)
 	size_t size = blob_size(message);
 
 	/* A link that has ended meanwhile still delivers what came before its end, unless we no longer want it. */
-	if (!link->muted && !connection->faulted && !links->shut) {
+	if (!link->muted && !connection->faulted && !links->shut && links_access_confirm(connection)) {
 		enum error error = options->ops->received(options->self, link->protocol, link->id, message);
 		if (error != OK) {
 			connection->faulted = true;
@@ -174,6 +182,13 @@ static void tell_hello(struct connection *connection, struct blob *message)
 	blob_drop(message);
 }
 
+static void tell_policy(struct connection *connection, struct blob *message)
+{
+	if (!connection->ended && !connection->faulted)
+		links_access_receive_policy(connection, blob_bytes(message));
+	blob_drop(message);
+}
+
 static void gone(struct connection *connection)
 {
 	frame_reader_fini(&connection->hello.reader);
@@ -186,6 +201,8 @@ static void tell_connection(const struct links_event *event)
 
 	if (event->kind == EVENT_HELLO)
 		tell_hello(connection, event->message);
+	else if (event->kind == EVENT_POLICY)
+		tell_policy(connection, event->message);
 	else if (event->kind == EVENT_GONE)
 		gone(connection);
 	else if (connection->ended)

@@ -5,6 +5,7 @@
  *      links_events.c      events from inside ngtcp2, delivered outside of it, in order
  *      links_dial.c        attempts: addresses in turn until one connection is proven
  *      links_connection.c  hello and proof, preference, idleness, the end
+ *      links_access.c      certificates, policies and revocation
  *      links_redial.c      silent connections: redial and replacement
  *      links_link.c        framing, credit, close
  *
@@ -18,6 +19,7 @@
 #include "base/queue.h"
 #include "base/table.h"
 #include "net/allowance.h"
+#include "links/peer_access.h"
 #include "links/hello.h"
 #include "links/links.h"
 #include "links/redial.h"
@@ -47,6 +49,7 @@ MUST_CHECK enum error links_open_tuned(const struct links_options *options, cons
 enum event_kind {
 	EVENT_READY,             /* connection: the TLS handshake is complete */
 	EVENT_HELLO,             /* connection, message */
+	EVENT_POLICY,            /* connection, message */
 	EVENT_FAULT,             /* connection, reason: the peer broke the rules */
 	EVENT_ROOM,              /* connection: more streams may be opened */
 	EVENT_GONE,              /* connection: its last event */
@@ -131,6 +134,8 @@ struct connection {
 	bool is_retry;                   /* it repeats a silent handshake of its attempt */
 	bool presented;                  /* our hello carried our entry: the peer lists us from now on */
 	bool faulted;                    /* whatever it still sends is ignored */
+	bool is_refused;                 /* a policy refused the peer after it was proven */
+	struct peer_access admission;
 	struct list node;
 	struct list attempt_node;
 	struct list open;                /* links with a stream */
@@ -176,6 +181,7 @@ void links_connection_ready(struct connection *connection);
 void links_connection_hello(struct connection *connection, struct blob *message);
 /* Ends the connection and its links. Tells the peer, if it is still there, by the reason's close code. */
 void links_connection_end(struct connection *connection, enum error reason);
+void links_connection_refuse(struct connection *connection, enum error reason);   /* logs the reason, and ends it */
 /* The QUIC connection is gone. */
 void links_connection_closed(struct connection *connection, const struct quic_end *end);
 /* A proven connection of any protocol that can carry all others, and is watched as closely as they need from now on. NULL: none. */
@@ -183,6 +189,14 @@ struct connection *links_connection_share(const struct links *links, const struc
 void links_connection_check_idle(struct connection *connection);
 /* Returns the connection that a new link should use, or NULL if none is proven. With options.shares it may be one of another protocol. */
 struct connection *links_connection_preferred(const struct links *links, enum protocol protocol, const struct id *peer);
+
+/* links_access.c */
+MUST_CHECK enum error links_access_admit(struct connection *connection, const struct hello_speaker *peer,
+	const struct hello *hello);
+/* Returns whether the current policies still admit a proven connection, and ends it if they do not. */
+bool links_access_confirm(struct connection *connection);
+void links_access_send_policies(struct connection *connection);   /* those that the peer may lack */
+void links_access_receive_policy(struct connection *connection, struct bytes policy);
 
 /* links_dial.c */
 void links_dial_init(struct links *links);

@@ -178,10 +178,17 @@ static void complete(struct net_link *link, struct blob *body)
 {
 	struct connection *connection = link->connection;
 
+	if (link->is_hello && link->held > 0) {
+		credit(link, link->frame_bytes);
+		link->frame_bytes = 0;
+		links_push(link->links, &(struct links_event){.kind = EVENT_POLICY, .connection = connection, .message = body});
+		return;
+	}
 	link->held += blob_size(body);
 	link->owed += link->frame_bytes - link->frame_prepaid;
 	link->frame_bytes = link->frame_prepaid = 0;
 	if (link->is_hello) {
+		link->reader.body_max = ACCESS_POLICY_MAX;
 		links_push(link->links,
 			&(struct links_event){.kind = EVENT_HELLO, .connection = connection, .message = body});
 		return;
@@ -208,6 +215,14 @@ static void hear_name(struct net_link *link, struct bytes *data)
 	links_push(link->links, &(struct links_event){.kind = EVENT_LINKED, .link = link});
 }
 
+/* Only policies may follow a hello. A dialer may receive one before it has processed the acceptor's hello. */
+static bool expects_policies(const struct connection *connection)
+{
+	if (connection->proven)
+		return peer_access_shares_ca(&connection->admission);
+	return connection->dialled && connection->admission.access;
+}
+
 void links_link_take(struct net_link *link, struct bytes data, bool last)
 {
 	struct connection *connection = link->connection;
@@ -218,8 +233,7 @@ void links_link_take(struct net_link *link, struct bytes data, bool last)
 	while (data.size > 0 && !connection->faulted) {
 		struct blob *body;
 		size_t before = data.size;
-		/* Each side sends one hello. Anything that follows it on its stream violates the protocol. */
-		if (link->is_hello && link->held > 0) {
+		if (link->is_hello && link->held > 0 && !expects_policies(connection)) {
 			fault(connection, ERROR_MALFORMED);
 			return;
 		}

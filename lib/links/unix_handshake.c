@@ -49,20 +49,23 @@ struct hello_speaker unix_handshake_speaker(const struct id *secret, enum hello_
 	return out;
 }
 
-struct blob *unix_handshake_hello(const struct unix_identity *self, const struct id *secret, enum hello_role role)
+struct blob *unix_handshake_hello(const struct unix_identity *self, struct unix_session *session, enum hello_role role)
 {
-	struct hello_speaker us = unix_handshake_speaker(secret, role, &self->id);
+	struct hello_speaker us = unix_handshake_speaker(&session->secret, role, &self->id);
 	struct blob *sealed = hello_seal(&self->keys, &us, buffer_bytes(self->entry)), *encoded;
+	struct blob *credentials = peer_access_present(&session->admission, &self->keys, &us);
 
 	encoded = hello_encode(&(struct hello){.speaks = {HELLO_LOWEST, HELLO_HIGHEST},
 		.proof = hello_proof(&self->keys, &us),
-		.sealed = blob_bytes(sealed)});
+		.sealed = blob_bytes(sealed),
+		.credentials = credentials ? blob_bytes(credentials) : (struct bytes){.size = 0}});
+	blob_drop(credentials);
 	blob_drop(sealed);
 	return encoded;
 }
 
 enum error unix_handshake_verify(const struct unix_identity *self, const struct hello_speaker *peer, struct bytes hello,
-	struct buffer *entry)
+	struct unix_session *session)
 {
 	struct id expected = hello_proof(&self->keys, peer);
 	struct hello decoded;
@@ -72,7 +75,14 @@ enum error unix_handshake_verify(const struct unix_identity *self, const struct 
 		return error;
 	if (!id_equal_secret(&expected, &decoded.proof))
 		return ERROR_DIFFERENT_NETWORK;
-	return hello_open(&self->keys, peer, decoded.sealed, entry);
+	error = hello_open(&self->keys, peer, decoded.sealed, &session->entry);
+	if (error != OK)
+		return error;
+	if (decoded.speaks.highest < HELLO_CREDENTIALS)
+		decoded.credentials.size = 0;
+	session->is_decided = true;
+	session->decision = peer_access_decide(&session->admission, &self->keys, peer, decoded.credentials);
+	return session->decision;
 }
 
 enum error unix_handshake_decode(struct bytes frame, struct unix_request *out)
@@ -111,9 +121,9 @@ static bool receive(int fd, void *out, size_t size)
 }
 
 static bool send_request(int fd, const struct unix_target *target, const struct id *nonce, const struct unix_identity *self,
-	const struct id *secret)
+	struct unix_session *session)
 {
-	struct blob *hello = unix_handshake_hello(self, secret, HELLO_DIALER);
+	struct blob *hello = unix_handshake_hello(self, session, HELLO_DIALER);
 	struct buffer frame = {0};
 	bool sent;
 
@@ -128,7 +138,8 @@ static bool send_request(int fd, const struct unix_target *target, const struct 
 	return sent;
 }
 
-static bool receive_hello(int fd, const struct unix_identity *self, const struct hello_speaker *node, struct buffer *entry)
+static bool receive_hello(int fd, const struct unix_identity *self, const struct hello_speaker *node,
+	struct unix_session *session)
 {
 	uint8_t prefix[FRAME_PREFIX_SIZE];
 	struct buffer hello = {0};
@@ -140,13 +151,12 @@ static bool receive_hello(int fd, const struct unix_identity *self, const struct
 	size = bytes_get_be32(prefix);
 	if (size > 0 && size <= FRAME_HELLO_MAX && receive(fd, buffer_extend(&hello, size), size))
 		is_valid = hello.data[0] == UNIX_FRAME_HELLO &&
-			unix_handshake_verify(self, node, bytes_of(hello.data + 1, size - 1), entry) == OK;
+			unix_handshake_verify(self, node, bytes_of(hello.data + 1, size - 1), session) == OK;
 	buffer_fini(&hello);
 	return is_valid;
 }
 
-int unix_handshake_dial(const struct unix_identity *self, const struct unix_target *target, struct id *secret,
-	struct buffer *entry)
+int unix_handshake_dial(const struct unix_identity *self, const struct unix_target *target, struct unix_session *session)
 {
 	struct id theirs, ours;
 	struct hello_speaker node;
@@ -156,9 +166,9 @@ int unix_handshake_dial(const struct unix_identity *self, const struct unix_targ
 		return -1;
 	key_entropy(&ours, sizeof ours);
 	if (receive(fd, &theirs, sizeof theirs)) {
-		*secret = unix_handshake_secret(&theirs, &ours);
-		node = unix_handshake_speaker(secret, HELLO_ACCEPTOR, &target->peer);
-		if (send_request(fd, target, &ours, self, secret) && receive_hello(fd, self, &node, entry))
+		session->secret = unix_handshake_secret(&theirs, &ours);
+		node = unix_handshake_speaker(&session->secret, HELLO_ACCEPTOR, &target->peer);
+		if (send_request(fd, target, &ours, self, session) && receive_hello(fd, self, &node, session))
 			return fd;
 	}
 	close(fd);

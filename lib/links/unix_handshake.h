@@ -21,19 +21,29 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
-#include "links/hello.h"
+#include "links/peer_access.h"
 #include "wire/protocol.h"
 
 enum unix_frame_type {
 	UNIX_FRAME_HELLO,
 	UNIX_FRAME_MESSAGE,
-	UNIX_FRAME_END                     /* the last frame; holds an 8-byte close code */
+	UNIX_FRAME_END,                    /* the last frame; holds an 8-byte close code */
+	UNIX_FRAME_POLICY                  /* see peer_access.h */
 };
 
 struct unix_identity {
 	struct hello_keys keys;      /* derived from the network secret */
 	struct id id;                /* ours */
 	const struct buffer *entry;  /* borrowed; our catalog entry, empty for a client */
+};
+
+/* The state of one handshake. Zero-initialise it, and set admission.access. The owner frees `entry`. */
+struct unix_session {
+	struct id secret;            /* see unix_handshake_secret */
+	struct peer_access admission;
+	struct buffer entry;         /* the peer's catalog entry */
+	bool is_decided;             /* the peer's certificate was checked */
+	enum error decision;         /* of that check */
 };
 
 /* The client's first frame. */
@@ -51,21 +61,20 @@ bool unix_handshake_is_same_user(int fd);
 struct id unix_handshake_secret(const struct id *node_nonce, const struct id *client_nonce);
 
 struct hello_speaker unix_handshake_speaker(const struct id *secret, enum hello_role role, const struct id *peer);
-struct blob *unix_handshake_hello(const struct unix_identity *self, const struct id *secret, enum hello_role role);
-/* Verifies the peer's hello and appends its catalog entry. ERROR_MALFORMED, ERROR_DIFFERENT_NETWORK, or a version error. */
+struct blob *unix_handshake_hello(const struct unix_identity *self, struct unix_session *session, enum hello_role role);
+/* Verifies the peer's hello. ERROR_MALFORMED, ERROR_DIFFERENT_NETWORK, a version error, or an error of peer_access_decide. */
 MUST_CHECK enum error unix_handshake_verify(const struct unix_identity *self, const struct hello_speaker *peer,
-	struct bytes hello, struct buffer *entry);
+	struct bytes hello, struct unix_session *session);
 
 MUST_CHECK enum error unix_handshake_decode(struct bytes frame, struct unix_request *out);
 
 /* unix_handshake_dial runs the client side, blocking. It returns a connected socket, or -1 if the node is absent, rejects the
- * client, or takes more than UNIX_HANDSHAKE_TIMEOUT msec for a step. */
+ * client, is refused, or takes more than UNIX_HANDSHAKE_TIMEOUT msec for a step. */
 #define UNIX_HANDSHAKE_TIMEOUT 100
 struct unix_target {
 	struct id network, peer;
 	enum protocol protocol;
 };
-int unix_handshake_dial(const struct unix_identity *self, const struct unix_target *target, struct id *secret,
-	struct buffer *entry);
+int unix_handshake_dial(const struct unix_identity *self, const struct unix_target *target, struct unix_session *session);
 
 #endif

@@ -31,12 +31,12 @@ struct unix_link {
 	link_id id;
 	enum protocol protocol;
 	struct id peer;
-	struct id secret;          /* during the handshake: the nonce that we sent */
+	struct id nonce;           /* the one that we sent as the node */
+	struct unix_session session;
 	struct frame_reader reader;
 	size_t unconsumed;         /* message bytes */
 	uint64_t rtt_us;           /* 0: an inbound link */
 	struct address at;         /* address of the dialled node */
-	struct buffer entry;       /* its catalog entry, kept until the met() callback */
 	bool is_open, is_paused;
 	bool end_sent;
 	bool end_received;
@@ -83,8 +83,8 @@ static void on_link_closed(uv_handle_t *handle)
 	struct unix_links *links = link->links;
 
 	frame_reader_fini(&link->reader);
-	buffer_fini(&link->entry);
-	memory_wipe(&link->secret, sizeof link->secret);
+	buffer_fini(&link->session.entry);
+	memory_wipe(link, sizeof *link);
 	memory_free(link);
 	links->handles--;
 	free_when_closed(links);
@@ -154,6 +154,56 @@ static void send_end(struct unix_link *link, enum error reason)
 	send_frame(link, UNIX_FRAME_END, code);
 }
 
+static void abort_link(struct unix_link *link, enum error reason)
+{
+	link->is_aborted = link->links->has_events = true;
+	link->reason = reason;
+}
+
+/* ---- access control ---- */
+
+static void report_check(const struct unix_links *links, const struct id *peer, const struct unix_session *session,
+	bool is_client)
+{
+	const struct peer_check check = {.peer = *peer,
+		.is_client = is_client,
+		.proven = &session->admission.proven,
+		.outcome = session->decision};
+
+	if (session->is_decided && links->options.on_peer_check)
+		links->options.on_peer_check(links->options.self, &check);
+}
+
+/* Aborts the link if the current policies refuse its peer. Returns whether the link may still deliver. */
+static bool confirm_access(struct unix_link *link)
+{
+	if (link->is_aborted)
+		return false;
+	link->session.decision = peer_access_review(&link->session.admission);
+	if (link->session.decision == OK)
+		return true;
+	report_check(link->links, &link->peer, &link->session, link->rtt_us == 0);
+	if (!link->end_sent)
+		send_end(link, link->session.decision);
+	abort_link(link, link->session.decision);
+	return false;
+}
+
+void unix_links_review_access(struct unix_links *links)
+{
+	if (!links)
+		return;
+	LIST_EACH (node, &links->open) {
+		struct unix_link *link = LIST_OF(node, struct unix_link, node);
+		struct blob *policy;
+
+		if (!confirm_access(link) || link->end_sent)
+			continue;
+		while ((policy = peer_access_next_policy(&link->session.admission)) != NULL)
+			send_frame(link, UNIX_FRAME_POLICY, policy);
+	}
+}
+
 /* ---- receiving ---- */
 
 static size_t frame_max(const struct unix_link *link, bool is_first)
@@ -187,7 +237,8 @@ static void notify_linked(const struct unix_link *link)
 	const struct unix_links_options *options = &link->links->options;
 	struct link opened = {.id = link->id,
 		.peer = link->peer,
-		.binding = id_derive(&link->secret, bytes_of_text("binding"))};
+		.binding = id_derive(&link->session.secret, bytes_of_text("binding")),
+		.certificate = link->session.admission.proven.certificate};
 
 	options->ops->linked(options->self, link->protocol, &opened);
 }
@@ -199,7 +250,7 @@ static enum error on_request(struct unix_link *link, struct bytes frame)
 	const struct unix_links_options *options = &links->options;
 	struct hello_speaker client;
 	struct unix_request request;
-	struct buffer entry = {0};
+	struct unix_session *session = &link->session;
 	enum error error = unix_handshake_decode(frame, &request);
 
 	if (error != OK)
@@ -207,12 +258,12 @@ static enum error on_request(struct unix_link *link, struct bytes frame)
 	if (!is_client_protocol(request.protocol) || id_equal(&request.peer, &options->id) ||
 		options->is_listed(options->self, &request.peer))
 		return ERROR_NOT_ALLOWED;
-	link->secret = unix_handshake_secret(&link->secret, &request.nonce);
-	client = unix_handshake_speaker(&link->secret, HELLO_DIALER, &request.peer);
-	error = unix_handshake_verify(&links->self, &client, request.hello, &entry);
-	if (error == OK && entry.size > 0)
+	session->secret = unix_handshake_secret(&link->nonce, &request.nonce);
+	client = unix_handshake_speaker(&session->secret, HELLO_DIALER, &request.peer);
+	error = unix_handshake_verify(&links->self, &client, request.hello, session);
+	report_check(links, &request.peer, session, session->entry.size == 0);
+	if (error == OK && session->entry.size > 0)
 		error = ERROR_NOT_ALLOWED;
-	buffer_fini(&entry);
 	if (error != OK)
 		return error;
 	list_remove(&link->node);
@@ -222,7 +273,7 @@ static enum error on_request(struct unix_link *link, struct bytes frame)
 	link->id = links->next;
 	links->next += 2;
 	add(link);
-	send_frame(link, UNIX_FRAME_HELLO, unix_handshake_hello(&links->self, &link->secret, HELLO_ACCEPTOR));
+	send_frame(link, UNIX_FRAME_HELLO, unix_handshake_hello(&links->self, session, HELLO_ACCEPTOR));
 	notify_linked(link);
 	return OK;
 }
@@ -272,7 +323,9 @@ static enum error on_frame(struct unix_link *link, struct blob *body)
 		return on_request(link, blob_bytes(body));
 	body->start++;
 	if (what == UNIX_FRAME_MESSAGE)
-		return link->is_aborted ? OK : on_message(link, body);
+		return confirm_access(link) ? on_message(link, body) : OK;
+	if (what == UNIX_FRAME_POLICY)
+		return peer_access_receive_policy(&link->session.admission, blob_bytes(body));
 	if (what != UNIX_FRAME_END)
 		return ERROR_MALFORMED;
 	on_end(link, blob_bytes(body));
@@ -334,6 +387,7 @@ static struct unix_link *link_new(struct unix_links *links)
 	struct unix_link *link = memory_new(sizeof *link);
 
 	link->links = links;
+	link->session.admission.access = links->options.access;
 	list_init(&link->node);
 	uv_pipe_init(links->options.loop, &link->pipe, 0);
 	link->pipe.data = link;
@@ -347,7 +401,7 @@ static bool send_nonce(struct unix_link *link)
 
 	return link->links->open_count < UNIX_LINKS_MAX && uv_fileno((uv_handle_t *)&link->pipe, &fd) == 0 &&
 		unix_handshake_is_same_user(fd) &&
-		send(fd, &link->secret, sizeof link->secret, MSG_NOSIGNAL | MSG_DONTWAIT) == (ssize_t)sizeof link->secret;
+		send(fd, &link->nonce, sizeof link->nonce, MSG_NOSIGNAL | MSG_DONTWAIT) == (ssize_t)sizeof link->nonce;
 }
 
 static void on_connection(uv_stream_t *listener, int status)
@@ -363,7 +417,7 @@ static void on_connection(uv_stream_t *listener, int status)
 	list_append(&links->pending, &link->node);
 	links->pending_count++;
 	frame_reader_init(&link->reader, FRAME_HELLO_MAX);
-	key_entropy(&link->secret, sizeof link->secret);
+	key_entropy(&link->nonce, sizeof link->nonce);
 	if (uv_accept(listener, (uv_stream_t *)&link->pipe) != 0 || !send_nonce(link) ||
 		uv_read_start((uv_stream_t *)&link->pipe, on_alloc, on_read) != 0)
 		close_link(link, ERROR_NOT_ALLOWED);
@@ -432,37 +486,31 @@ void unix_links_close(struct unix_links *links)
 
 /* ---- link operations ---- */
 
-static void abort_link(struct unix_link *link, enum error reason)
-{
-	link->is_aborted = link->links->has_events = true;
-	link->reason = reason;
-}
-
 bool unix_links_connect(struct unix_links *links, enum protocol protocol, link_id id, const struct dial *dial)
 {
 	struct unix_target target = {.protocol = protocol, .peer = dial->peer};
 	uint64_t begun = uv_hrtime(), took;
-	struct buffer entry = {0};
+	struct unix_session session = {.is_decided = false};
 	struct unix_link *link;
-	struct id secret;
 	int fd;
 
 	if (!links || links->is_disabled || !is_client_protocol(protocol) || id_is_zero(&dial->peer))
 		return false;
 	target.network = links->options.network;
-	fd = unix_handshake_dial(&links->self, &target, &secret, &entry);
+	session.admission.access = links->options.access;
+	fd = unix_handshake_dial(&links->self, &target, &session);
 	took = uv_hrtime() - begun;
+	report_check(links, &dial->peer, &session, false);
 	if (fd < 0) {
 		links->is_disabled = took >= UNIX_HANDSHAKE_TIMEOUT * 1000000ull;
-		buffer_fini(&entry);
+		buffer_fini(&session.entry);
 		return false;
 	}
 	link = link_new(links);
 	link->id = id;
 	link->protocol = protocol;
 	link->peer = dial->peer;
-	link->secret = secret;
-	link->entry = entry;
+	link->session = session;
 	link->rtt_us = 1 + took / 2000;   /* two round trips */
 	link->at = dial->count > 0 ? dial->address[0] : (struct address){.port = 0};
 	link->is_new = links->has_events = true;
@@ -524,8 +572,8 @@ static void notify_new(struct unix_link *link)
 
 	link->is_new = false;
 	if (link->at.port != 0)
-		options->ops->met(options->self, &link->peer, &link->at, buffer_bytes(&link->entry));
-	buffer_fini(&link->entry);
+		options->ops->met(options->self, &link->peer, &link->at, buffer_bytes(&link->session.entry));
+	buffer_fini(&link->session.entry);
 	notify_linked(link);
 }
 
@@ -537,7 +585,7 @@ void unix_links_flush(struct unix_links *links)
 	LIST_EACH_SAFE (node, after, &links->open) {
 		struct unix_link *link = LIST_OF(node, struct unix_link, node);
 
-		if (link->is_aborted)
+		if (!confirm_access(link))
 			close_link(link, link->reason);
 		else if (link->is_new)
 			notify_new(link);

@@ -392,13 +392,14 @@ static void client_cannot_use_the_id_of_a_node(void **state)
 static void wrong_network_secret_is_rejected(void **state)
 {
 	struct buffer none = {0};
-	struct id right = network(), wrong = id_hash(bytes_of_text("another")), secret;
+	struct id right = network(), wrong = id_hash(bytes_of_text("another"));
+	struct unix_session session = {.is_decided = false};
 	struct unix_identity self = {.keys = hello_keys(&wrong), .id = client_id, .entry = &none};
 
 	(void)state;
 	assert_int_equal(unix_handshake_dial(&self,
-				 &(struct unix_target){.network = right, .peer = node_id, .protocol = PROTOCOL_GROUPS}, &secret,
-				 &none),
+				 &(struct unix_target){.network = right, .peer = node_id, .protocol = PROTOCOL_GROUPS},
+				 &session),
 		-1);
 }
 

@@ -132,6 +132,21 @@ static bool share_path(const struct connection *a, const struct connection *b)
 	return address_equal(&a_remote, &b_remote) && memcmp(a_local.ip, b_local.ip, sizeof a_local.ip) == 0;
 }
 
+static bool is_replaced(struct connection *old, const struct connection *newcomer, msec now)
+{
+	const struct redial_path path = path_of(old);
+
+	if (!share_path(newcomer, old))
+		return redial_is_replaced(&path, now, is_busy(old));
+	if (!links_redial_is_silent(old))
+		return false;
+	if (redial_is_forgotten(&old->redial, now, &path))
+		return true;
+	set_alarm(old, &old->watch, old->redial.due);
+	quic_path_works(old->quic);
+	return false;
+}
+
 static void replace_silent(struct connection *newcomer)
 {
 	msec now = links_now(newcomer->links), confirm_at = 0;
@@ -140,16 +155,9 @@ static void replace_silent(struct connection *newcomer)
 	LIST_EACH_SAFE (node, after, &newcomer->links->connections) {
 		struct connection *old = LIST_OF(node, struct connection, node);
 
-		if (!is_sibling(newcomer, old))
+		if (!is_sibling(newcomer, old) || !is_replaced(old, newcomer, now))
 			continue;
-		if (share_path(newcomer, old)) {
-			if (links_redial_is_silent(old))
-				quic_path_works(old->quic);
-			continue;
-		}
 		const struct redial_path path = path_of(old);
-		if (!redial_is_replaced(&path, now, is_busy(old)))
-			continue;
 		bool is_same_process = old->process != 0 && old->process == newcomer->process;
 		if (is_same_process && !list_is_empty(&old->open) && redial_confirm_at(&path, now) != MSEC_NEVER)
 			confirm_at = msec_max(confirm_at, redial_confirm_at(&path, now));

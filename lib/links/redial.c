@@ -69,6 +69,18 @@ bool redial_is_replaced(const struct redial_path *path, msec now, bool is_busy)
 	return now >= redial_silent_at(&expected);
 }
 
+/* The first hello starts the time for a keep-alive packet and its answer. The second shows that the path has kept working. */
+bool redial_is_forgotten(struct redial *redial, msec now, const struct redial_path *path)
+{
+	if (!redial_is_silent(redial, path))
+		return false;
+	if (redial->answer_by != 0 && now < redial->answer_by + path->silent_max)
+		return now >= redial->answer_by;
+	redial->answer_by = now + busy_interval(path) + LATE + ANSWER_PROBE_TIMEOUTS * path->probe_timeout;
+	redial->due = redial->answer_by;
+	return false;
+}
+
 msec redial_confirm_at(const struct redial_path *path, msec now)
 {
 	msec at = path->heard_at + busy_interval(path) + path->silent_max + MARGIN;

@@ -4,7 +4,8 @@
  *      live --- no packet for too long ---> silent: dial at once, then with backoff --- a packet arrives ---> live
  *
  * Silence alone closes nothing: the peer may only be stalled, and closing would make its writes indeterminate. A connection is
- * closed only when the peer has passed the hello on another path, and the old path is still silent.
+ * closed only when the peer has passed the hello on another path, and the old path is still silent; or twice on
+ * the same path, without answering on the old connection in between.
  */
 #ifndef LINKS_REDIAL_H
 #define LINKS_REDIAL_H
@@ -24,6 +25,7 @@ struct redial {               /* zero-initialised is live */
 	msec due;             /* when to call redial_check */
 	msec delay;           /* from the last dial to the next; 0: the connection is live */
 	msec heard_at;        /* of the path, when it was found silent */
+	msec answer_by;       /* the path is known to work, so a packet is due by then; 0: not known */
 	bool is_deferred;     /* the last check ran late and decided nothing */
 };
 
@@ -44,6 +46,11 @@ bool redial_is_silent(const struct redial *redial, const struct redial_path *pat
 
 /* Whether a new connection on another path replaces this one. is_busy: its links send something about once a second. */
 bool redial_is_replaced(const struct redial_path *path, msec now, bool is_busy);
+/*
+ * Call when a new connection has passed the hello on the same path. Returns whether the peer has forgotten this one. A dialler
+ * cannot say so: its first connection id has no stateless reset token (RFC 9000 section 10.3). May move redial->due.
+ */
+bool redial_is_forgotten(struct redial *redial, msec now, const struct redial_path *path);
 /*
  * The peer's silence may have begun later than ours, and then it has kept the connection that we replaced. Returns when a
  * further connection makes it close that one too, or MSEC_NEVER if the first came late enough.

@@ -128,6 +128,24 @@ static void a_peer_whose_silence_began_later_also_closes(void **state)
 	scene_fini(&scene);
 }
 
+/* The dialler's stateless resets have no effect, because its first connection id has no token. */
+static void a_connection_that_the_dialler_has_forgotten_is_replaced(void **state)
+{
+	struct scene scene;
+
+	(void)state;
+	scene_init(&scene);
+	scene.server->links->options.locate = locate;
+	scene.server->links->tuning.silent_max = SILENT_MAX;
+	located.count = 0;
+	pair_run(&scene.pair, 20);
+	quic_connection_lost(LIST_OF(scene.client->links->connections.next, struct connection, node)->quic, ERROR_IDLE);
+	links_send(scene.server->links, scene.in->id, message_of(1));
+	UNTIL(&scene.pair, scene.in->unlinked);
+	assert_int_equal(scene.in->reason, ERROR_STALE);
+	scene_fini(&scene);
+}
+
 static void silence_alone_closes_nothing(void **state)
 {
 	struct scene scene;
@@ -273,6 +291,7 @@ int main(void)
 		cmocka_unit_test(a_restarted_peer_is_not_the_same_process),
 		cmocka_unit_test(an_address_that_is_learned_later_is_dialled),
 		cmocka_unit_test(a_peer_whose_silence_began_later_also_closes),
+		cmocka_unit_test(a_connection_that_the_dialler_has_forgotten_is_replaced),
 		cmocka_unit_test(silence_alone_closes_nothing),
 		cmocka_unit_test(a_handshake_is_retried_after_a_nat_change),
 		cmocka_unit_test(a_connection_that_fails_to_migrate_after_a_nat_change_is_replaced),

@@ -106,6 +106,28 @@ static void an_early_replacement_is_confirmed(void **state)
 	assert_int_equal(redial_confirm_at(&path, HEARD + 3600), MSEC_NEVER);
 }
 
+static void a_connection_that_stays_silent_on_a_working_path_is_forgotten(void **state)
+{
+	struct redial_path path = path_with(1000, 30);
+	struct redial redial = watching(&path);
+	msec now = redial.due;
+
+	(void)state;
+	assert_false(redial_is_forgotten(&redial, now, &path));
+	assert_int_equal(redial_check(&redial, now, &path), REDIAL_DIAL);
+	/* A stalled peer completes several handshakes at once. */
+	assert_false(redial_is_forgotten(&redial, now + 10, &path));
+	assert_false(redial_is_forgotten(&redial, now + 20, &path));
+	assert_in_range(redial.due, now + 1100, now + 1300);
+	now = redial.due;
+	assert_int_equal(redial_check(&redial, now, &path), REDIAL_DIAL);
+	assert_true(redial_is_forgotten(&redial, now + 10, &path));
+	/* After a long pause, the path may have failed again in between. */
+	assert_false(redial_is_forgotten(&redial, now + 5000, &path));
+	path.heard_at = now + 5010;
+	assert_false(redial_is_forgotten(&redial, redial.due, &path));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -115,6 +137,7 @@ int main(void)
 		cmocka_unit_test(our_own_stall_is_not_silence),
 		cmocka_unit_test(only_a_silent_connection_is_replaced),
 		cmocka_unit_test(an_early_replacement_is_confirmed),
+		cmocka_unit_test(a_connection_that_stays_silent_on_a_working_path_is_forgotten),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

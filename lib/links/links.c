@@ -136,7 +136,7 @@ static void connect_link(struct links *links, enum protocol protocol, link_id id
 		connection = links_connection_preferred(links, protocol, &dial->peer);
 	if (!connection && dial->shares)
 		connection = links_connection_share(links, &dial->peer);
-	if (connection && is_direct && quic_remote(connection->quic).detour != 0)
+	if (connection && is_direct && relay_carries(connection->quic))
 		connection = NULL;
 	if (connection)
 		links_link_attach(link, connection);

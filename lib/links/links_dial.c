@@ -496,7 +496,7 @@ void links_dial_proven(struct connection *connection)
 	ASSERT(preferred);
 	if (own) {
 		LIST_EACH_SAFE(node, after, &own->waiting)
-			if (LIST_OF(node, struct net_link, node)->is_direct && quic_remote(preferred->quic).detour != 0)
+			if (LIST_OF(node, struct net_link, node)->is_direct && relay_carries(preferred->quic))
 				links_link_attach(LIST_OF(node, struct net_link, node), connection);
 		allowances_restore(&links->vain_dials, key_of(&own->dial));
 		connection->attempt = NULL;

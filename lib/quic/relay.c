@@ -18,15 +18,23 @@
 #define REBUILD_ON_MISS (20 * NSEC_PER_MSEC)
 #define INTRODUCE_AGAIN NSEC_PER_SEC           /* interval for the same pair of peers */
 #define INTRODUCE_NEXT (100 * NSEC_PER_MSEC)   /* interval for a different pair */
-#define GONE_AFTER (2 * NSEC_PER_SEC)
 #define KEEP_ALIVE_IN_USE (900 * NSEC_PER_MSEC)   /* to a relay that carries a connection of ours */
 #define KEEP_ALIVE_HELD (1500 * NSEC_PER_MSEC)    /* to a relay that may have to; the longest that does not delay a redial */
+#define ADDRESS_KEY_SIZE (ADDRESS_WIRE_SIZE + sizeof(uint16_t))
 
 /* ---- peer table ---- */
 
 static struct bytes prefix_bytes(const void *prefix)
 {
 	return bytes_of(prefix, RELAY_PREFIX_SIZE);
+}
+
+/* The same IP address and port may be different sockets at the two ends of a tunnel. */
+static struct bytes address_key(uint8_t room[ADDRESS_KEY_SIZE], const struct address *address)
+{
+	(void)address_wire_put(room, address);
+	memcpy(room + ADDRESS_WIRE_SIZE, &address->detour, sizeof address->detour);
+	return bytes_of(room, ADDRESS_KEY_SIZE);
 }
 
 /* Datagrams go back along the path on which the peer was heard last. */
@@ -48,9 +56,9 @@ static void add_connection(struct relay *relay, const struct routes *before, con
 	const struct relay_peer *known = routes_get(before, prefix);
 	struct relay_peer *entry = routes_get(&relay->by_prefix, prefix);
 	struct relay_source *source, *rival;
-	uint8_t room[ADDRESS_WIRE_SIZE];
+	uint8_t room[ADDRESS_KEY_SIZE];
 
-	if (!connection->proven || address.detour != 0)
+	if (!connection->proven || address.detour == RELAY_DETOUR)
 		return;
 	if (!entry) {
 		entry = &relay->entry[relay->count++];
@@ -60,7 +68,7 @@ static void add_connection(struct relay *relay, const struct routes *before, con
 		routes_put(&relay->by_prefix, prefix, entry);
 	}
 	/* The connection of a crashed process may have the same address as that of its successor. */
-	rival = routes_get(&relay->by_address, address_wire_put(room, &address));
+	rival = routes_get(&relay->by_address, address_key(room, &address));
 	source = &relay->source[relay->source_count++];
 	*source = (struct relay_source){.peer = entry, .address = address, .heard_at = connection->heard_at};
 	if (!connection->is_uprooted)
@@ -70,7 +78,7 @@ static void add_connection(struct relay *relay, const struct routes *before, con
 		source->heard_at = known->heard_at;
 	prefer(source, source->heard_at);
 	if (!rival)
-		routes_put(&relay->by_address, address_wire_put(room, &address), source);
+		routes_put(&relay->by_address, address_key(room, &address), source);
 	else if (rival->heard_at < source->heard_at)
 		*rival = *source;
 }
@@ -105,7 +113,7 @@ static bool find(struct quic *quic, const void *prefix, struct relay_peer **with
 {
 	struct relay *relay = &quic->relay;
 	nsec max_age = REBUILD_INTERVAL;
-	uint8_t room[ADDRESS_WIRE_SIZE];
+	uint8_t room[ADDRESS_KEY_SIZE];
 
 	for (;;) {
 		if (relay->built_at == 0 || quic->now >= relay->built_at + max_age)
@@ -113,7 +121,7 @@ static bool find(struct quic *quic, const void *prefix, struct relay_peer **with
 		if (prefix)
 			*with_prefix = routes_get(&relay->by_prefix, prefix_bytes(prefix));
 		if (address) {
-			const struct relay_source *source = routes_get(&relay->by_address, address_wire_put(room, address));
+			const struct relay_source *source = routes_get(&relay->by_address, address_key(room, address));
 
 			*at_address = source ? source->peer : NULL;
 			if (source)
@@ -149,7 +157,7 @@ static void put_datagram(struct quic *quic, const struct relay_peer *to, enum re
 	if (packet->data.size > 0)
 		memmove(room + RELAY_HEAD_SIZE, packet->data.data, packet->data.size);
 	relay_put_head(room, type, prefix);
-	udp_commit(quic->udp, &target, size);
+	quic_commit(quic, &target, room, size);
 }
 
 static void send_peer_address(struct quic *quic, const struct relay_peer *to, const struct relay_peer *of)
@@ -165,6 +173,8 @@ static void introduce(struct quic *quic, struct relay_peer *a, struct relay_peer
 {
 	bool is_known = memcmp(a->introduced, b->prefix, RELAY_PREFIX_SIZE) == 0;
 
+	if (a->address.detour != 0 || b->address.detour != 0)
+		return;   /* an address behind our tunnel means nothing on this side of it */
 	if (memcmp(a->prefix, b->prefix, RELAY_PREFIX_SIZE) > 0 ||
 		quic->now < a->introduced_at + (is_known ? INTRODUCE_AGAIN : INTRODUCE_NEXT))
 		return;   /* traffic flows both ways, and one direction is enough to notify both */
@@ -262,7 +272,7 @@ void relay_send(struct quic *quic, const uint8_t *prefix, enum relay_type type, 
 {
 	const struct relay_peer *to = find_peer(quic, prefix);
 
-	if (to)
+	if (to && to->address.detour == 0)
 		relay_send_to(quic, to, type, content);
 }
 
@@ -309,8 +319,10 @@ void relay_receive(struct quic *quic, const struct udp_packet *packet)
 	const uint8_t type = packet->data.data[0], *prefix = packet->data.data + 5;
 
 	inner.data = bytes_of(packet->data.data + RELAY_HEAD_SIZE, packet->data.size - RELAY_HEAD_SIZE);
-	if (packet->from.detour != 0)
+	if (packet->from.detour == RELAY_DETOUR)
 		return;          /* relays cannot be chained */
+	if (packet->from.detour != 0 && type != RELAY_SEND && type != RELAY_DELIVER && type != RELAY_UNREACHABLE)
+		return;          /* hole punching and dialback concern our own socket, not that of a tunnel */
 	if (type == RELAY_SEND && inner.data.size > 0)
 		forward(quic, prefix, &inner);
 	if (type == RELAY_PUNCH)
@@ -335,25 +347,19 @@ void relay_receive(struct quic *quic, const struct udp_packet *packet)
 
 bool relay_is_refused(struct quic *quic, const struct address *to, struct bytes quoted)
 {
-	uint8_t room[ADDRESS_WIRE_SIZE];
-	const struct relay_source *source = routes_get(&quic->relay.by_address, address_wire_put(room, to));
+	uint8_t room[ADDRESS_KEY_SIZE];
+	const struct relay_source *source = routes_get(&quic->relay.by_address, address_key(room, to));
 	const struct relay_peer *relay = source ? source->peer : NULL;
-	bool is_genuine = false;
 
 	if (!relay || quoted.size <= RELAY_HEAD_SIZE || !relay_is_packet(quoted))
 		return false;
 	quoted = bytes_of(quoted.data + RELAY_HEAD_SIZE, quoted.size - RELAY_HEAD_SIZE);
 	LIST_EACH (node, &quic->connections) {
 		const struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
-		is_genuine = is_genuine ||
-			(connection->complete && goes_through(connection, relay->prefix) && quic_is_quoted(connection, quoted));
+		if (connection->complete && goes_through(connection, relay->prefix) && quic_is_quoted(connection, quoted))
+			return true;
 	}
-	LIST_EACH (node, &quic->connections) {
-		struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
-		if (is_genuine && goes_through(connection, relay->prefix))
-			connection->heard_at = 0;
-	}
-	return is_genuine;
+	return false;
 }
 
 /* ---- the outcome of a dial ---- */
@@ -478,6 +484,13 @@ bool relay_is_connected(struct quic *quic, const struct id *peer)
 	return find_peer(quic, peer->byte) != NULL;
 }
 
+bool relay_is_tunnelled(struct quic *quic, const struct id *peer)
+{
+	const struct relay_peer *found = find_peer(quic, peer->byte);
+
+	return found && found->address.detour != 0;
+}
+
 struct address relay_path(const struct address *through, const struct id *peer)
 {
 	return path_of(through->ip + sizeof through->ip - RELAY_PREFIX_SIZE, peer->byte);
@@ -491,6 +504,11 @@ struct address relay_advertised(const struct address *address)
 		return *address;
 	memcpy(relay.byte, address->ip, RELAY_PREFIX_SIZE);
 	return address_through(&relay);
+}
+
+bool relay_carries(const struct quic_connection *connection)
+{
+	return quic_remote(connection).detour == RELAY_DETOUR;
 }
 
 bool relay_is_used(struct quic *quic, const struct id *relay)
@@ -520,8 +538,9 @@ static void set_watch(struct quic_connection *connection, nsec interval)
  * relay a new address of our NAT, and let a dead path to the relay be detected as early as a silent relayed connection.
  * An unused relay is watched too: it is the fallback when a direct path fails, often for the same cause.
  */
-static void watch_relays(struct quic *quic, const struct id *held, size_t count)
+void relay_review(struct quic *quic, const struct id *held, size_t count)
 {
+	quic_tick(quic);
 	(void)find(quic, NULL, NULL, NULL, NULL);   /* refreshes the table */
 	for (size_t i = 0; i < quic->relay.count; i++)
 		quic->relay.entry[i].keep_alive = 0;
@@ -543,18 +562,4 @@ static void watch_relays(struct quic *quic, const struct id *held, size_t count)
 		const struct relay_peer *peer = known_peer(quic, connection->peer.byte);
 		set_watch(connection, peer ? peer->keep_alive : 0);
 	}
-}
-
-void relay_review(struct quic *quic, const struct id *held, size_t count)
-{
-	quic_tick(quic);
-	LIST_EACH_SAFE (node, after, &quic->connections) {
-		struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
-		if (connection->state != QUIC_LIVE || !connection->proven || quic_remote(connection).detour != RELAY_DETOUR)
-			continue;
-		const struct address remote = quic_remote(connection);
-		if (quic->now > connection->heard_at + GONE_AFTER && !find_peer(quic, remote.ip))
-			quic_connection_lost(connection, ERROR_IDLE);
-	}
-	watch_relays(quic, held, count);
 }

@@ -16,7 +16,7 @@
 
 #define RELAY_DETOUR 1           /* the first detour of every endpoint */
 
-/* A peer with a direct, authenticated connection. */
+/* A peer with an authenticated connection that is direct or tunnelled. */
 struct relay_peer {
 	uint8_t prefix[RELAY_PREFIX_SIZE];
 	struct address address;                  /* the one from which it sent last */
@@ -30,7 +30,7 @@ struct relay_peer {
 	unsigned probes;
 };
 
-/* The path of one direct, authenticated connection. */
+/* The path of one such connection. */
 struct relay_source {
 	struct relay_peer *peer;
 	struct address address, local;
@@ -86,11 +86,11 @@ void relay_fini(struct quic *quic);
 void relay_on_proven(struct quic *quic, const struct id *peer);   /* sends the packets that wait for this peer */
 void relay_on_moved(struct quic *quic);                           /* our addresses have changed */
 void relay_receive(struct quic *quic, const struct udp_packet *packet);
-/* Handles an ICMP port unreachable error. Returns whether it quotes a packet that we sent through a relay; if so, the next
- * relay_review closes the connections through that relay. */
+/* Handles an ICMP port unreachable error. Returns whether it quotes a packet that we sent through a relay, which
+ * proves that this relay is gone. */
 bool relay_is_refused(struct quic *quic, const struct address *to, struct bytes quoted);
 
-/* Sends a control datagram to a connected peer. Does nothing if the peer is not connected. */
+/* Sends a control datagram to a connected peer. Does nothing if the peer is not connected directly. */
 void relay_send(struct quic *quic, const uint8_t *prefix, enum relay_type type, struct bytes content);
 void relay_send_to(struct quic *quic, const struct relay_peer *to, enum relay_type type, struct bytes content);
 

@@ -174,7 +174,7 @@ static void check_reachability(struct runtime *runtime)
 	const struct relay_choice choice = choice_of(runtime);
 	const struct card *relay;
 	struct address seen;
-	bool is_seen = false;
+	bool is_seen = false, is_tunnelled = false;
 
 	/* The NAT forwards the advertised address. Older versions would not use a relay that lists relays itself. */
 	if (runtime->options.advertise && runtime->options.relay_rate > 0)
@@ -189,7 +189,11 @@ static void check_reachability(struct runtime *runtime)
 		if (view == LINKS_SEEN || view == LINKS_SEEN_ONCE)
 			dialback_start(endpoint_of(runtime), &relay->peer);
 		is_seen = is_seen || view == LINKS_SEEN;
+		is_tunnelled = is_tunnelled || relay_is_tunnelled(endpoint_of(runtime), &relay->peer);
 	}
+	/* The far end of a tunnel cannot be tested, and may be behind a NAT or firewall. */
+	if (!is_seen && is_tunnelled && runtime->options.relay_rate == 0)
+		runtime->relays.is_unreachable = true;
 	if (is_seen && dialback_result(endpoint_of(runtime)) != DIALBACK_UNKNOWN)
 		runtime->relays.is_unreachable = dialback_result(endpoint_of(runtime)) == DIALBACK_BLOCKED;
 }

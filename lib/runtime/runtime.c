@@ -170,9 +170,10 @@ static void connect_link(struct runtime *runtime, const struct effect *effect)
 	struct dial *dial = effect->dial;
 	struct id held;
 
-	/* Relayed packets need a direct QUIC connection at each hop. */
+	/* Relayed packets need a direct or tunnelled QUIC connection at each hop. */
 	if (effect->protocol == PROTOCOL_REPORT && node_held_peer(runtime->node, effect->link, &held)) {
 		relays_remove_paths(dial);
+		named_peers_add_paths(runtime->named_peers, dial);
 		links_connect_direct(runtime->links, effect->protocol, effect->link, dial);
 		return;
 	}

@@ -127,10 +127,10 @@ static bool update_addresses(struct runtime *runtime)
 		dial_add(&token, &seen);
 	host_list(&bound, &ours);
 	add_some(&token, &(struct dial){.count = ours.count > 0, .address = {ours.address[0]}}, false);
-	relays_add_own(runtime, &token);
-	add_some(&token, &ours, false);
 	if (runtime->named_peers)
 		named_peers_add_own(runtime->named_peers, &token);
+	relays_add_own(runtime, &token);
+	add_some(&token, &ours, false);
 	add_some(&token, &ours, true);
 	if (dial_equal(&token, &runtime->token))
 		return false;
@@ -175,6 +175,8 @@ static void on_peer(void *self, size_t peer, const struct dial *dial, bool is_mo
 	msec now = runtime_now(runtime);
 
 	if (runtime->options.guest) {
+		if (dial->address[0].detour != 0)
+			(void)update_addresses(runtime);   /* the choice of relays depends on our addresses behind the tunnel */
 		if (is_moved ? node_awaits_answer(runtime->node) : runtime->asking)
 			ask_named(runtime, peer, dial, node_ask);
 		else if (is_moved && follows_move(runtime))

@@ -31,7 +31,7 @@ has_homes() { [ "$(grep -c 'relay: home-chosen' "$1")" = "$2" ]; }
 	[ "$(on 2 0 mosaik-map get conf key)" = value ]
 	background on 3 0 mosaik-consume -p '[fd98::1]:6677' logs >out 2>consumer.err
 	(on 2 0 mosaik-produce -w 20 -m hello logs)
-	eventually diff out <(echo hello)
+	eventually grep -qx hello out
 }
 
 @test "a relay behind a forwarded port connects a client outside with a replica in its LAN" {
@@ -58,4 +58,47 @@ has_homes() { [ "$(grep -c 'relay: home-chosen' "$1")" = "$2" ]; }
 	[ "$(on 1 0 mosaik-consume -w 20 -c 1 logs)" = hello ]
 	has_homes relay2.err 0
 	has_homes relay3.err 0
+}
+
+@test "a stream with -e survives the crash and restart of its only relay" {
+	need_hosts
+	for number in 2 3; do gate "$number" random; done
+	ready on 1 6677 mosaik-bootstrap -q >token
+	relay=$pid
+	export MOSAIK_PEERS=10.98.0.1:6677
+	mkfifo lines
+	background on 3 0 mosaik-consume -vv -e logs >out 2>consumer.err
+	consumer=$pid
+	exec 8<>lines
+	background on 2 0 mosaik-produce logs <lines 2>producer.err
+	echo 1 >&8
+	eventually grep -qx 1 out
+	kill -KILL "$relay"
+	status_of "$relay"
+	echo 2 >&8
+	eventually grep -Eq 'net: redial .*alpn=/mosaik/streams|source-lost' consumer.err
+	ready on 1 6677 mosaik-bootstrap -q >token
+	exec 8>&-
+	status_of "$consumer"
+	[ "$exit_status" = 0 ]
+	diff out <(seq 2)
+	[ "$(grep -c 'source-lost' consumer.err)" = 0 ]
+}
+
+@test "a node and a client behind a tunnel use a relay" {
+	need_hosts
+	for number in 2 3 4; do host "$number"; done
+	ip -n "mosaik-$$-3" addr del 10.98.0.3/24 dev eth0
+	for number in 1 3; do ip -n "mosaik-$$-$number" addr add "fd98::$number/64" dev eth0 nodad || skip "needs IPv6"; done
+	ip -n "mosaik-$$-4" link del eth0
+	ready on 1 6677 mosaik-bootstrap -q >token
+	ready on 3 6677 mosaik-bootstrap -q --no-relay -p '[fd98::1]:6677' --serve 'map conf' >token 2>replica.err
+	far="exec:ip netns exec mosaik-$$-2 env MOSAIK_RUNTIME_DIR=$PWD/run2 mosaik-bootstrap -p 10.98.0.1:6677 --stdio"
+	(on 4 0 mosaik-map -p "$far" put conf key value -w 20)
+	background on 4 0 mosaik-produce -vv -p "$far" -w 60 -m hello logs 2>producer.err
+	producer=$pid
+	eventually has_homes producer.err 1
+	[ "$(on 3 0 mosaik-consume -p '[fd98::1]:6677' -W 20 -e logs)" = hello ]
+	status_of "$producer"
+	[ "$exit_status" = 0 ]
 }

@@ -306,7 +306,7 @@ static void flood_is_rate_limited_and_starves_no_peer(void **state)
 	pair_fini(&scene.pair);
 }
 
-static void relayed_connections_close_when_the_relay_is_gone(void **state)
+static void relayed_connections_survive_a_restart_of_the_relay(void **state)
 {
 	struct scene scene;
 
@@ -317,14 +317,20 @@ static void relayed_connections_close_when_the_relay_is_gone(void **state)
 	UNTIL(&scene.pair, note_of(scene.a, link)->linked);
 	links_shut(scene.relay->links);
 	UNTIL(&scene.pair, scene.a->note[0].unlinked && scene.b->note[0].unlinked);
-	relay_review(links_endpoint(scene.a->links), NULL, 0);
-	assert_false(note_of(scene.a, link)->unlinked);   /* the relay may reconnect shortly */
 	struct quic_connection *connection = connection_through(scene.a);
 	assert_non_null(connection);
 	if (connection)
-		connection->heard_at = 0;
-	UNTIL(&scene.pair, (relay_review(links_endpoint(scene.a->links), NULL, 0), note_of(scene.a, link)->unlinked));
-	assert_int_equal(note_of(scene.a, link)->reason, ERROR_IDLE);
+		connection->heard_at -= 3 * NSEC_PER_SEC;
+	links_endpoint(scene.a->links)->relay.built_at = 0;
+	relay_review(links_endpoint(scene.a->links), NULL, 0);
+	links_send(scene.a->links, link, message_of(100));
+	scene.relay = pair_add(&scene.pair, "relay", "net", "127.0.0.1:0", NULL);
+	relay_set_rate(links_endpoint(scene.relay->links), RATE);
+	dial = dial_to(scene.relay);
+	(void)connect_to(scene.a, PROTOCOL_ANNOUNCE, &dial);
+	(void)connect_to(scene.b, PROTOCOL_ANNOUNCE, &dial);
+	UNTIL(&scene.pair, note_of(scene.a, link)->sent_bytes > 0 || note_of(scene.a, link)->unlinked);
+	assert_false(note_of(scene.a, link)->unlinked);
 	pair_fini(&scene.pair);
 }
 
@@ -338,7 +344,7 @@ int main(void)
 		cmocka_unit_test(unreachable_peer_fails_without_a_timeout),
 		cmocka_unit_test(unauthenticated_senders_are_not_relayed),
 		cmocka_unit_test(flood_is_rate_limited_and_starves_no_peer),
-		cmocka_unit_test(relayed_connections_close_when_the_relay_is_gone),
+		cmocka_unit_test(relayed_connections_survive_a_restart_of_the_relay),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

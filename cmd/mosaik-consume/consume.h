@@ -38,6 +38,7 @@ struct consume {
 	uint64_t gaps;            /* records missed */
 	unsigned ends;            /* end markers received */
 	struct id_table lost;     /* peer -> struct consume_source *: left without an end marker, and has not reconnected */
+	msec awaits_lost_until;   /* until then, a lost producer may only have lost its path */
 	struct id counted;        /* the producer whose offsets --from and --to use */
 	struct refusals refusals;
 	struct worker worker;

@@ -6,6 +6,7 @@
 
 #define PENDING_MAX ((size_t)512 * 1024) /* bytes pending for stdout at which backpressure starts */
 #define TURN_BATCHES 64                  /* facts handled in one turn, before the network is served again */
+#define RECONNECT_WITHIN 10000           /* msec for which -e waits for a producer whose path has failed */
 
 static struct consume_source *source_of(struct consume *consume, const struct consumer *consumer)
 {
@@ -147,6 +148,8 @@ static void on_subscribed(struct consume *consume, const struct streams_fact *fa
 	if (fact->resumes)
 		acks_move(&consume->acks, fact->before, fact->link);
 	id_table_remove(&consume->lost, &fact->peer);
+	if (consume->lost.count == 0)
+		consume->awaits_lost_until = 0;
 	refusals_forget(&consume->refusals, &fact->peer);
 	if (fact->is_older) {
 		consume->data_error = "a producer was restored from an older copy of its data";
@@ -156,11 +159,16 @@ static void on_subscribed(struct consume *consume, const struct streams_fact *fa
 		consume_finish(consume, EXIT_USAGE);
 }
 
+/* A connection that timed out, was replaced or was reset does not show that the producer has stopped. */
+static bool is_path_failure(enum error reason)
+{
+	return reason == ERROR_IDLE || reason == ERROR_UNEXPECTED_CLOSE;
+}
+
 /* Returns whether the reason concerns the peer or its connection, and not this stream. */
 static bool is_departure(enum error reason)
 {
-	return reason == ERROR_GRACEFUL || reason == ERROR_CANCELLED || reason == ERROR_REFUSED || reason == ERROR_IDLE ||
-		reason == ERROR_UNEXPECTED_CLOSE;
+	return reason == ERROR_GRACEFUL || reason == ERROR_CANCELLED || reason == ERROR_REFUSED || is_path_failure(reason);
 }
 
 static void on_lost(struct consume *consume, const struct streams_fact *fact, const char *peer)
@@ -179,6 +187,8 @@ static void on_lost(struct consume *consume, const struct streams_fact *fact, co
 	/* Not lost: a producer that never answered (it may be a stale catalog entry), and one that refused us. */
 	if (was_active || (fact->was_there && is_departure(fact->reason)))
 		id_table_put(&consume->lost, &fact->peer, source_of(consume, fact->consumer));
+	if (fact->was_there && is_path_failure(fact->reason))
+		consume->awaits_lost_until = runtime_now(consume->session.runtime) + RECONNECT_WITHIN;
 	if (!refusals_hear(&consume->refusals, fact) && was_active)
 		losses_warn(consume_node(consume), runtime_now(consume->session.runtime), &consume->rule, fact);
 	blob_drop(fact->message);

@@ -215,10 +215,10 @@ static bool all_ended(const struct consume *consume)
 	return true;
 }
 
-/* Returns until when the lost producers may be alive behind our own restarted tunnel, or 0. */
+/* Returns until when the lost producers may be alive behind a failed path or our own restarted tunnel, or 0. */
 static msec awaits_lost_until(const struct consume *consume)
 {
-	return consume->lost.count > 0 ? runtime_recovers_until(consume->session.runtime) : 0;
+	return consume->lost.count > 0 ? msec_max(consume->awaits_lost_until, runtime_recovers_until(consume->session.runtime)) : 0;
 }
 
 /* With --to, one producer can be read to its end before the catalog lists the others. So the exit waits for the catalog. */

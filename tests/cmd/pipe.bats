@@ -281,3 +281,28 @@ law() {
 	kill -USR1 "$pid"
 	eventually grep -q 'stats records=0' err
 }
+
+@test "a reset connection does not end -e before the producer has had time to return" {
+	mosaik-key gen key >/dev/null
+	address=$(free_address)
+	mkfifo lines
+	exec 8<>lines
+	background mosaik-consume -vv -e logs >out 2>consumer.err
+	consumer=$pid
+	background mosaik-produce -i key -b "$address" logs <lines 2>producer.err
+	echo 1 >&8
+	eventually grep -qx 1 out
+	kill -STOP "$consumer"   # so that it sees no closed port
+	eventually eval "ps -o stat= -p $consumer | grep -q T"
+	kill -KILL "$pid"
+	status_of "$pid"
+	ready mosaik-consume -i key -b "$address" other 2>other.err
+	kill -CONT "$consumer"
+	eventually grep -q 'source-lost .*reason=unexpected-close' consumer.err
+	kill "$pid"
+	status_of "$pid"
+	mosaik-produce -i key -b "$address" -w 10 -m 2 logs
+	status_of "$consumer"
+	[ "$exit_status" = 0 ]
+	diff out <(seq 2)
+}

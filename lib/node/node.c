@@ -75,6 +75,7 @@ void node_free(struct node *node)
 	if (!node)
 		return;
 	reports_free(node->reports);
+	memory_free(node->seed);
 	while (node->troubles)
 		node_set_trouble(node, node->troubles->about, NULL);
 	node_free_groups(node);
@@ -362,7 +363,10 @@ void node_rules_changed(struct node *node, msec now)
 
 size_t node_add_bootstrap(struct node *node, msec now, const struct dial *dial)
 {
-	node->bootstraps += !node->options.guest;
+	if (!node->options.guest) {
+		node->seed = memory_grow(node->seed, &node->seed_capacity, node->bootstraps + 1, sizeof *node->seed);
+		node->seed[node->bootstraps++] = (struct node_seed){.dial = *dial};
+	}
 	return announce_add_bootstrap(node->announce, now, dial);
 }
 
@@ -382,6 +386,8 @@ bool node_misses_bootstrap(const struct node *node, size_t number)
 
 void node_move_bootstrap(struct node *node, msec now, size_t number, const struct dial *dial)
 {
+	if (number < node->bootstraps)
+		node->seed[number] = (struct node_seed){.dial = *dial};
 	announce_move_bootstrap(node->announce, now, number, dial, node_outbox(node, PROTOCOL_ANNOUNCE));
 }
 

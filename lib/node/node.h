@@ -29,6 +29,7 @@ struct node_options {
 	const struct crypto *crypto;       /* borrowed */
 	const struct log *log;             /* borrowed; NULL: silent */
 	uint64_t seed;
+	size_t named_peers;   /* how many the user gave, for reports; node_add_bootstrap adds those that have an address */
 	bool guest;                        /* it asks, and leaves no trace: no entry, no gossip, no streams of its own */
 	msec purge_after;                  /* msec without news until a peer is dropped; 0: CATALOG_PURGE_AFTER */
 	bool relays;                       /* the driver carries packets for other nodes, and our entry says so */

@@ -37,6 +37,12 @@ struct node_trouble {
 	struct node_trouble *next;
 };
 
+/* A bootstrap peer, for reports. */
+struct node_seed {
+	struct dial dial;
+	enum error failure;   /* of the last dial; OK: none has failed */
+};
+
 struct node_client {
 	struct client *client;
 	struct node_client *next;
@@ -59,6 +65,8 @@ struct node {
 	struct node_traffic traffic;
 	struct node_trouble *troubles;
 	size_t bootstraps;               /* added by node_add_bootstrap */
+	struct node_seed *seed;          /* one for each of them */
+	size_t seed_capacity;
 	msec started_at;
 	struct id_table name_checks;   /* group -> struct name_check *, of node_names.c */
 	struct node_client *clients;

@@ -28,7 +28,8 @@ enum report_part {
 	REPORT_OF_LINKS = 8,
 	REPORT_OF_BACKLOG = 16,            /* a node without SKILL_ACCOUNTING ignores it */
 	REPORT_OF_MEMBERS = 32,            /* only with REPORT_OF_GROUPS; a node without SKILL_HEALTH ignores it */
-	REPORT_OF_HOSTS = 64               /* MEMBER items with only a host name, also of former members; ignored likewise */
+	REPORT_OF_HOSTS = 64,              /* MEMBER items with only a host name, also of former members; ignored likewise */
+	REPORT_OF_SEEDS = 128              /* older versions ignore it */
 };
 
 struct node;

@@ -72,6 +72,48 @@ static void add_node(struct builder *builder)
 		add_item(builder, &(struct report_item){.kind = REPORT_TROUBLE, .text = bytes_of_text(trouble->text)});
 }
 
+/* Returns the first address of the dial that is on another host, or NULL. */
+static const struct address *find_foreign(const struct card *own, const struct dial *dial)
+{
+	for (size_t i = 0; i < dial->count; i++) {
+		bool is_own = address_is_loopback(&dial->address[i]);
+
+		for (size_t j = 0; j < own->address_count; j++)
+			is_own |= address_same_host(&own->address[j], &dial->address[i]);
+		if (!is_own)
+			return &dial->address[i];
+	}
+	return NULL;
+}
+
+static void add_seed(struct builder *builder, size_t number)
+{
+	const struct node *node = builder->node;
+	const struct node_seed *seed = &node->seed[number];
+	const struct address *foreign = find_foreign(announce_card(node->announce), &seed->dial);
+	/* A name of several hosts counts as reached even if only this node has answered. */
+	bool is_only_self = foreign && seed->dial.count > 1 && node_neighbours(node) == 0;
+	char text[ADDRESS_TEXT_SIZE] = "";
+
+	if (seed->dial.count > 0 && seed->dial.address[0].detour == 0)
+		address_format(foreign ? foreign : &seed->dial.address[0], text);
+	add_item(builder,
+		&(struct report_item){.kind = REPORT_SEED,
+			.text = bytes_of_text(text),
+			.is_missed = is_only_self || node_misses_bootstrap(node, number),
+			.failure = seed->failure});
+}
+
+static void add_seeds(struct builder *builder)
+{
+	const struct node *node = builder->node;
+
+	for (size_t number = 0; number < node->bootstraps; number++)
+		add_seed(builder, number);
+	for (size_t unresolved = node->bootstraps; unresolved < node->options.named_peers; unresolved++)
+		add_item(builder, &(struct report_item){.kind = REPORT_SEED, .is_missed = true});
+}
+
 static void add_counts(struct builder *builder)
 {
 	const struct node *node = builder->node;
@@ -303,6 +345,8 @@ static void add_backlogs(struct builder *builder)
 
 static void add_parts(struct builder *builder, uint64_t parts)
 {
+	if (parts & REPORT_OF_SEEDS)
+		add_seeds(builder);
 	if (parts & REPORT_OF_NODE) {
 		add_node(builder);
 		add_counts(builder);

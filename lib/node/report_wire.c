@@ -22,7 +22,8 @@ static const uint8_t known_fields[REPORT_KINDS] = {[REPORT_NODE] = 9,
 	[REPORT_COUNTS] = 1 + COUNTS,
 	[REPORT_LINK] = 4,
 	[REPORT_BACKLOG] = 11,
-	[REPORT_MEMBER] = 7};
+	[REPORT_MEMBER] = 7,
+	[REPORT_SEED] = 4};
 
 /* The number of optional fields that an item has. */
 static size_t extra_fields(const struct report_item *item)
@@ -64,6 +65,13 @@ static void put_member(struct buffer *out, const struct report_item *item)
 	cbor_put_bool(out, item->is_leader);
 	cbor_put_uint(out, item->condition);
 	put_optional_text(out, item->text);
+}
+
+static void put_seed(struct buffer *out, const struct report_item *item)
+{
+	put_optional_text(out, item->text);
+	cbor_put_bool(out, item->is_missed);
+	put_optional_text(out, bytes_of_text(item->failure == OK ? "" : error_name(item->failure)));
 }
 
 static void put_group(struct buffer *out, const struct report_item *item)
@@ -115,6 +123,8 @@ void report_put_item(struct buffer *out, const struct report_item *item)
 		put_numbers(out, item->counted, COUNTS);
 	else if (item->kind == REPORT_MEMBER)
 		put_member(out, item);
+	else if (item->kind == REPORT_SEED)
+		put_seed(out, item);
 	else if (item->kind != REPORT_LINK)
 		cbor_put_id(out, &item->stream);
 	if (item->kind == REPORT_SUBSCRIBER || item->kind == REPORT_CHANNEL || item->kind == REPORT_LINK)
@@ -212,6 +222,18 @@ static void get_member(struct cbor *in, struct report_item *item)
 	item->text = get_optional_text(in);
 }
 
+static void get_seed(struct cbor *in, struct report_item *item)
+{
+	struct bytes word;
+
+	item->text = get_optional_text(in);
+	item->is_missed = cbor_bool(in);
+	word = get_optional_text(in);
+	for (int error = OK + 1; error < ERROR_COUNT; error++)
+		if (bytes_equal(word, bytes_of_text(error_name((enum error)error))))
+			item->failure = (enum error)error;
+}
+
 static void get_group(struct cbor *in, size_t fields, struct report_item *item)
 {
 	uint64_t *figures[] = {&item->disk_used, &item->disk_free, &item->jobs_ready, &item->jobs_running, &item->jobs_failed,
@@ -303,6 +325,8 @@ static bool get_item(struct cbor *in, struct report_item *item)
 		get_backlog(in, item);
 	else if (kind == REPORT_MEMBER)
 		get_member(in, item);
+	else if (kind == REPORT_SEED)
+		get_seed(in, item);
 	else if (is_known)
 		get_stream(in, item);
 	for (size_t i = known + extra_fields(item); !in->failed && i < fields; i++)

@@ -16,6 +16,7 @@
  *      BACKLOG     [10, stream, group, label or null, members, offset, records, bytes, in flight, failed, age of the oldest]
  *                  Uptime and ages are in msec. BACKLOG describes one consumer group; see struct group_backlog.
  *      MEMBER      [11, group, peer, is voter, is leader, condition, host or null] of the preceding GROUP, in this node's view
+ *      SEED        [12, address or null, is missed, error word or null]      a peer of -p, and why its last dial failed
  *
  * Older versions end NODE before the version, and GROUP before the health.
  */
@@ -40,6 +41,7 @@ enum report_kind {
 	REPORT_LINK,
 	REPORT_BACKLOG,
 	REPORT_MEMBER,
+	REPORT_SEED,
 	REPORT_KINDS
 };
 
@@ -58,7 +60,7 @@ enum report_count {
 
 struct report_item {
 	enum report_kind kind;
-	msec span;		       /* NODE: uptime. SUBSCRIBER, CHANNEL: running time; 0: not running */
+	msec span;         /* NODE: uptime. SUBSCRIBER, CHANNEL: running time; 0: not running */
 	/* NODE */
 	uint64_t neighbours;
 	uint64_t peers;                  /* in its catalog, including itself */
@@ -79,6 +81,9 @@ struct report_item {
 	/* MEMBER also uses group, peer and text (the host name, or empty). */
 	bool is_voter, is_leader;
 	enum member_condition condition;
+	/* SEED also uses text: the address, or empty for an exec: command and for a name that has no address. */
+	bool is_missed;                  /* the node has not reached it */
+	enum error failure;              /* OK: no dial has failed yet, or the word is unknown */
 	/* other kinds */
 	struct id stream;
 	struct id peer;                  /* SUBSCRIBER, CHANNEL, LINK: the remote end */

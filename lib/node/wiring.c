@@ -282,6 +282,14 @@ static void meet_ourselves(struct node *node, msec now)
 	judge(node, now, &node->catalog.self);
 }
 
+static void note_seed_failure(struct node *node, const struct announce_fact *fact)
+{
+	for (size_t i = 0; i < node->bootstraps; i++)
+		for (size_t j = 0; j < node->seed[i].dial.count; j++)
+			if (address_equal(&node->seed[i].dial.address[j], &fact->address))
+				node->seed[i].failure = fact->reason;
+}
+
 static bool settle_announce(struct node *node, msec now)
 {
 	struct announce_fact fact;
@@ -299,6 +307,8 @@ static bool settle_announce(struct node *node, msec now)
 	case ANNOUNCE_NEIGHBOUR_DOWN:
 		if (!fact.bootstrap)
 			exchange_neighbour_down(node->exchange, &fact.peer, &node->outbox);
+		else
+			note_seed_failure(node, &fact);
 		told.kind = fact.bootstrap ? NODE_BOOTSTRAP_FAILED : NODE_NEIGHBOUR_DOWN;
 		break;
 	case ANNOUNCE_ENTRY_SIGNED:

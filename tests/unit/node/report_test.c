@@ -119,6 +119,27 @@ static void a_node_reports_its_status(void **state)
 	world_free(world);
 }
 
+static void a_node_reports_the_peers_that_it_was_given(void **state)
+{
+	struct world *world = running_world();
+	struct dial absent = {.count = 1};
+	struct report_message message;
+	struct report_item item;
+	link_id link = 0;
+
+	(void)state;
+	assert_int_equal(address_parse("192.0.2.99:6677", &absent.address[0]), OK);
+	(void)node_add_bootstrap(world->node[1].node, world->now, &absent);
+	world_run(world, 20000);
+	message = ask(world, 1, &link, REPORT_OF_SEEDS);
+	assert_false(next(&message, REPORT_SEED).is_missed);
+	item = next(&message, REPORT_SEED);
+	assert_true(item.is_missed && bytes_equal(item.text, bytes_of_text("192.0.2.99:6677")));
+	assert_int_not_equal(item.failure, OK);
+	assert_false(report_next_item(&message, &item));
+	world_free(world);
+}
+
 static void a_node_reports_its_connections(void **state)
 {
 	struct world *world = running_world();
@@ -350,6 +371,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_node_reports_its_status),
+		cmocka_unit_test(a_node_reports_the_peers_that_it_was_given),
 		cmocka_unit_test(a_node_reports_its_connections),
 		cmocka_unit_test(a_consumer_reports_its_producers),
 		cmocka_unit_test(a_producer_reports_the_backlog_of_a_group),

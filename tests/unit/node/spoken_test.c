@@ -371,7 +371,7 @@ static void say_reports(void)
 		.failed = 30};
 
 	say("report", REPORT_ASK, report_encode_ask(REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS), read_report);
-	for (unsigned kind = REPORT_NODE; kind < REPORT_KINDS; kind++) {
+	for (unsigned kind = REPORT_NODE; kind <= REPORT_MEMBER; kind++) {
 		item.kind = (enum report_kind)kind;
 		say_item(&item);
 	}
@@ -384,6 +384,10 @@ static void say_reports(void)
 		.jobs_running = 34,
 		.jobs_failed = 35,
 		.locks_held = UINT64_MAX});
+	say_item(&(struct report_item){.kind = REPORT_SEED,
+		.text = bytes_of_text("192.0.2.1:6677"),
+		.is_missed = true,
+		.failure = ERROR_REFUSED});
 }
 
 static void the_bytes_of_version_2_stay_as_they_are(void **state)

@@ -475,7 +475,8 @@ int main(int argc, char **argv)
 	if (bootstrap.settings.serve.count > 0)
 		serve(&bootstrap);
 	if (bootstrap.settings.stdio && isatty(STDOUT_FILENO))
-		usage_error("--stdio cannot use a terminal: on the other host, use -p 'exec:ssh HOST mosaik-bootstrap --stdio'");
+		usage_error("--stdio cannot use a terminal: on the other host, use "
+			    "-p 'exec:ssh HOST mosaik-bootstrap --network-file FILE --stdio'");
 	if (!bootstrap.settings.stdio) {
 		print_token(&bootstrap);
 		leave_for_users(&bootstrap);

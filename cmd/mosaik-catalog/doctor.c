@@ -19,6 +19,7 @@
 #include "locate/small_probe.h"
 
 #define LOCAL_PROBES 8   /* nodes of this host to ask */
+#define LOCAL_RECHECKED 64
 
 enum { CHECK_LEVEL, CHECK_WHAT, CHECK_DETAIL };
 
@@ -108,20 +109,45 @@ static void check_bind(struct doctor *doctor)
 	doctor_say(doctor, DOCTOR_OK, "bind", "%s is in use, so the checks use a free port", given);
 }
 
-static void check_members(struct doctor *doctor)
+static bool is_still_local(const struct doctor *doctor, const struct id *peer)
+{
+	struct dial found[LOCAL_RECHECKED];
+	size_t count = local_find(&doctor->common.network, NULL, found, LOCAL_RECHECKED);
+
+	for (size_t i = 0; i < count; i++)
+		if (id_equal(&found[i].peer, peer))
+			return true;
+	return count == LOCAL_RECHECKED;
+}
+
+/* Returns the number of nodes that were found and have not exited since. */
+static size_t check_local(struct doctor *doctor)
 {
 	struct dial found[LOCAL_PROBES];
-	char token[LOCAL_TOKEN_SIZE];
+	size_t count = local_find(&doctor->common.network, NULL, found, LOCAL_PROBES), exited = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		char token[LOCAL_TOKEN_SIZE];
+		enum error failure;
+
+		local_format_token(&found[i], token);
+		failure = doctor_query(doctor, token);
+		if (failure != OK && is_still_local(doctor, &found[i].peer))
+			doctor_report_failure(doctor, token, failure);
+		else
+			exited += failure != OK;
+	}
+	return count - exited;
+}
+
+static void check_members(struct doctor *doctor)
+{
 	size_t count = 0;
 
 	for (size_t i = 0; i < doctor->settings->common.peers.count; i++)
 		doctor_probe(doctor, doctor->settings->common.peers.text[i]);
 	if (!doctor->common.no_local)
-		count = local_find(&doctor->common.network, NULL, found, LOCAL_PROBES);
-	for (size_t i = 0; i < count; i++) {
-		local_format_token(&found[i], token);
-		doctor_probe(doctor, token);
-	}
+		count = check_local(doctor);
 	count += doctor_lan(doctor) + doctor_dht(doctor);
 	if (count + doctor->settings->common.peers.count == 0)
 		doctor_say(doctor, DOCTOR_FAIL, "members", "no node of network '%s' is known: none runs on this host, and -p is not given (--discover mdns searches this LAN, dht the Internet)",
@@ -157,6 +183,7 @@ int doctor_run(const struct catalog_settings *settings, int count, char **operan
 		doctor_outside(&doctor);
 		doctor_stores(&doctor);
 	}
+	id_set_fini(&doctor.examined);
 	memory_free(doctor.claim);
 	memory_free(doctor.source);
 	status = print_close(doctor.listing);

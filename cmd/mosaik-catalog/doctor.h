@@ -3,6 +3,7 @@
  *
  *     doctor.c         the order of checks, and their lines
  *     doctor_probe.c   asks one member, and says what a missing answer means
+ *     doctor_alone.c   members that have joined no other host
  *     doctor_mdns.c     who is on the LAN
  *     doctor_dht.c     who left a note in the DHT
  *     doctor_peers.c   what all answers together say about identities
@@ -17,6 +18,9 @@
 #include "cmd/io/listing.h"
 #include "cmd/client/catalog_client.h"
 #include "cmd/mosaik-catalog/settings.h"
+
+#define DOCTOR_SSH_HINT "If ssh works, use -p 'exec:ssh HOST mosaik-bootstrap --network-file FILE --stdio'"
+#define DOCTOR_SMALL_PROBE_TIMEOUT 700   /* msec */
 
 enum doctor_level { DOCTOR_OK, DOCTOR_WARN, DOCTOR_FAIL };
 
@@ -43,6 +47,11 @@ struct doctor {
 	const char *tunnel;                /* borrowed: an exec: peer through which a member has answered; NULL: none */
 	bool has_udp;                      /* a member on another host has answered without one */
 	bool are_relays_down;              /* relays are listed, but none answers */
+	struct dial small_only;            /* addresses that have answered a small packet, but no handshake */
+	struct id_set examined;            /* the members that doctor_check_alone has seen */
+	bool has_silent_node;              /* a row has explained why a listed node does not answer */
+	bool is_cut_off;                   /* nodes of other hosts are listed, and none of them answers */
+	bool has_self_seed;                /* a member that is alone has itself as a peer of -p */
 	bool reads_notes;                  /* the members that are asked are known from notes in the DHT, which outlive them */
 };
 
@@ -51,6 +60,11 @@ void doctor_say(struct doctor *doctor, enum doctor_level level, const char *what
 
 /* Asks the member at this token (any form of -p), prints the outcome, and keeps the claims. */
 void doctor_probe(struct doctor *doctor, char *token);
+/* The same, but prints no failure. Returns OK if the member has answered. */
+enum error doctor_query(struct doctor *doctor, char *token);
+void doctor_report_failure(struct doctor *doctor, const char *token, enum error failure);
+/* For the member that has just answered `client`. Prints a row for each reason why it has joined no other host. */
+void doctor_check_alone(struct doctor *doctor, struct catalog_client *client, const char *token);
 
 /* With --discover mdns: asks whoever is heard on the LAN. Returns how many that are. */
 size_t doctor_lan(struct doctor *doctor);

@@ -1,6 +1,7 @@
 /*
  * doctor_mdns.c - checks for --discover mdns: finds the network's nodes on this LAN, and probes each of them.
  */
+#include "client/diagnosis.h"
 #include "cmd/mosaik-catalog/doctor.h"
 #include "cmd/options/discover.h"
 #include "os/host.h"
@@ -8,6 +9,7 @@
 #include "local/local.h"
 
 #define FOUND_MAX 8
+#define RECHECKED_MAX 256
 
 struct address doctor_bound(const struct doctor *doctor)
 {
@@ -17,6 +19,43 @@ struct address doctor_bound(const struct doctor *doctor)
 	if (doctor->common.bind_text && host_parse_bind(doctor->common.bind_text, &bound) != OK)
 		bound = (struct address){.port = 0};
 	return bound;
+}
+
+static void format_token(const struct address *address, char out[LOCAL_TOKEN_SIZE])
+{
+	local_format_token(&(struct dial){.count = 1, .address = {*address}}, out);
+}
+
+/* A node may exit during the search, so a failure counts only if a second search finds it again. Returns how many remain. */
+static size_t probe_found(struct doctor *doctor, const struct address *found, size_t count)
+{
+	const struct address bound = doctor_bound(doctor);
+	struct address again[RECHECKED_MAX];
+	enum error failure[FOUND_MAX];
+	char token[LOCAL_TOKEN_SIZE];
+	size_t failed = 0, exited = 0, again_count;
+	const char *why;
+
+	for (size_t i = 0; i < count; i++) {
+		format_token(&found[i], token);
+		failure[i] = doctor_query(doctor, token);
+		failed += failure[i] != OK;
+	}
+	if (failed == 0)
+		return count;
+	again_count = mdns_search(&doctor->common.network, &bound, again, RECHECKED_MAX, &why);
+	for (size_t i = 0; i < count; i++) {
+		if (failure[i] == OK)
+			continue;
+		format_token(&found[i], token);
+		if (again_count < RECHECKED_MAX && diagnosis_has_left_lan(&found[i], again, again_count)) {
+			doctor_say(doctor, DOCTOR_OK, "lan", "%s is no longer announced: that node has exited", token);
+			exited++;
+		} else {
+			doctor_report_failure(doctor, token, failure[i]);
+		}
+	}
+	return count - exited;
 }
 
 size_t doctor_lan(struct doctor *doctor)
@@ -40,11 +79,5 @@ size_t doctor_lan(struct doctor *doctor)
 			doctor->common.network_text);
 	else
 		doctor_say(doctor, DOCTOR_OK, "lan", "%zu nodes are announced on this LAN", count);
-	for (size_t i = 0; i < count; i++) {
-		char token[LOCAL_TOKEN_SIZE];
-
-		local_format_token(&(struct dial){.count = 1, .address = {found[i]}}, token);
-		doctor_probe(doctor, token);
-	}
-	return count;
+	return probe_found(doctor, found, count);
 }

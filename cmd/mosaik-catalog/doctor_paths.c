@@ -15,7 +15,6 @@
 
 #define PATH_TIMEOUT 5000        /* msec for the catalog, and again for all dials, which may need a relay */
 #define ADDRESS_TIMEOUT 2000     /* msec for one direct dial */
-#define SMALL_PROBE_TIMEOUT 700
 #define DIALLED_MAX 64
 #define ADVERTISED_MAX 5         /* relays whose first address is tested */
 
@@ -24,6 +23,8 @@ struct paths {
 	struct catalog_client client;
 	struct dial ours;
 	struct id_set silent;    /* dialled, and has not answered yet */
+	size_t dialled;
+	struct id_set small_only;   /* those of `silent` that answer a small packet */
 	struct dial live_relay[ADVERTISED_MAX];
 	size_t live_relay_count;
 };
@@ -79,7 +80,9 @@ const char *doctor_explain_named(struct doctor *doctor, const char *token, bool 
 	if (!resolve_accepts(token) || resolve(doctor, token, &peer))
 		return NULL;
 	diagnosis = diagnosis_of_named(&ours, &peer,
-		is_silent && small_probe(&bound, &peer, limited(doctor, SMALL_PROBE_TIMEOUT)));
+		is_silent && small_probe(&bound, &peer, limited(doctor, DOCTOR_SMALL_PROBE_TIMEOUT)));
+	if (diagnosis == DIAGNOSIS_LARGE_PACKETS && peer.count == 1)
+		dial_add(&doctor->small_only, &peer.address[0]);
 	return diagnosis == DIAGNOSIS_SILENT ? NULL : diagnosis_text(diagnosis);
 }
 
@@ -89,11 +92,19 @@ static void check_names(struct doctor *doctor, const struct dial *ours)
 		const char *text = doctor->common.peers.text[i];
 		struct dial peer;
 
-		if (diagnosis_is_shared_name(text) && !resolve(doctor, text, &peer) && diagnosis_is_this_host(ours, &peer))
+		if (!diagnosis_is_shared_name(text) || resolve(doctor, text, &peer) || !diagnosis_is_this_host(ours, &peer))
+			continue;
+		/* A relay that dials nobody waits for the other hosts. Only a node that dials its own name looks for them. */
+		if (doctor->has_self_seed)
 			doctor_say(doctor, DOCTOR_WARN, "name",
-				"%s resolves only to this host, and no node of another host is known: add the other "
-				"hosts to its DNS records (in Kubernetes, set publishNotReadyAddresses), and check "
-				"/etc/hosts",
+				"%s resolves only to this host, whose node dials only itself: if the name stands for all "
+				"hosts, add them to its DNS records (in Kubernetes, set publishNotReadyAddresses) and check "
+				"/etc/hosts; otherwise no other host has joined yet, and this node needs no -p",
+				text);
+		else
+			doctor_say(doctor, DOCTOR_OK, "name",
+				"%s is this host, and no other host has joined yet: run doctor on another host to test "
+				"the path",
 				text);
 	}
 }
@@ -128,6 +139,16 @@ static int priority_of(const struct card *card)
 	return card->streams.count + card->groups.count > 0 ? 1 : 2;
 }
 
+/* Without a relay, a second handshake would only repeat the wait for a peer of -p. */
+static bool has_failed_already(const struct doctor *doctor, const struct dial *node)
+{
+	for (size_t i = 0; !doctor->has_udp && !doctor->tunnel && i < doctor->small_only.count; i++)
+		for (size_t j = 0; j < node->count; j++)
+			if (address_equal(&doctor->small_only.address[i], &node->address[j]))
+				return true;
+	return false;
+}
+
 /* Returns whether the catalog lists a node of another host. */
 static bool dial_nodes(struct paths *paths)
 {
@@ -145,10 +166,11 @@ static bool dial_nodes(struct paths *paths)
 			if (priority_of(card) != priority || diagnosis_is_this_host(&paths->ours, &theirs))
 				continue;
 			has_other_host = true;
-			if (survey_want(survey, &card->peer))
+			if (has_failed_already(paths->doctor, &theirs) || survey_want(survey, &card->peer))
 				id_set_add(&paths->silent, &card->peer);
 		}
 	}
+	paths->dialled = paths->silent.count;
 	survey_ask(survey, limited(paths->doctor, PATH_TIMEOUT));
 	/* A node that is connected has a path, even if it sent no report. */
 	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
@@ -168,16 +190,43 @@ static bool has_silent_relay(const struct paths *paths)
 	return false;
 }
 
+static void probe_silent(struct paths *paths)
+{
+	const struct catalog *catalog = catalog_client_catalog(&paths->client);
+	const struct address bound = doctor_bound(paths->doctor);
+	struct dial targets[DIALLED_MAX];
+	bool is_answered[DIALLED_MAX];
+	size_t count = 0;
+
+	for (size_t i = 0; i < paths->silent.count; i++) {
+		const struct catalog_peer *peer = catalog_find(catalog, &paths->silent.id[i]);
+		struct dial theirs;
+
+		if (!peer)
+			continue;
+		theirs = diagnosis_addresses(&peer->entry->card);
+		targets[count++] = diagnosis_small_probe_targets(&paths->ours, &theirs);
+	}
+	if (count == 0)
+		return;
+	small_probe_all(&bound, targets, count, limited(paths->doctor, DOCTOR_SMALL_PROBE_TIMEOUT), is_answered);
+	for (size_t i = 0; i < count; i++)
+		if (is_answered[i])
+			id_set_add(&paths->small_only, &targets[i].peer);
+}
+
 static void explain_silent(struct paths *paths, const struct card *card)
 {
 	const struct catalog *catalog = catalog_client_catalog(&paths->client);
+	enum diagnosis guess = diagnosis_in_catalog(catalog, &paths->ours, card, &paths->silent);
 	char id[ID_SHORT_SIZE], address[ADDRESS_TEXT_SIZE];
 
+	paths->doctor->has_silent_node = true;
 	id_format_short(&card->peer, id);
 	address_format(&card->address[0], address);
 	doctor_say(paths->doctor, DOCTOR_FAIL, "path", "%s %s (%s%s%s) is listed but does not answer; %s",
 		is_relay(card) ? "relay" : "node", id, card->host ? card->host : "", card->host ? ", " : "", address,
-		diagnosis_text(diagnosis_in_catalog(catalog, &paths->ours, card, &paths->silent)));
+		diagnosis_text(diagnosis_refine(guess, id_set_has(&paths->small_only, &card->peer))));
 }
 
 static void judge_nodes(struct paths *paths)
@@ -196,6 +245,8 @@ static void judge_nodes(struct paths *paths)
 			explain_silent(paths, card);
 	}
 	paths->doctor->are_relays_down = relays > 0 && silent_relays == relays;
+	paths->doctor->is_cut_off = paths->doctor->has_silent_node && paths->silent.count == paths->dialled &&
+		!paths->doctor->has_udp && !paths->doctor->tunnel;
 }
 
 /* ---- advertised addresses ---- */
@@ -248,9 +299,8 @@ static void check_advertised(struct doctor *doctor, const struct dial *relay)
 	id_format_short(&relay->peer, id);
 	address_format(&relay->address[0], address);
 	doctor_say(doctor, DOCTOR_WARN, "advertise",
-		"relay %s is up, but does not answer at %s, the first address that it lists: correct its --advertise, "
-		"or forward and open that UDP port",
-		id, address);
+		"relay %s is up, but does not answer at %s, the first address that it lists: %s", id, address,
+		diagnosis_misadvertised_text());
 }
 
 void doctor_check_named(struct doctor *doctor, const char *token, const struct dial *listed, bool is_relay)
@@ -304,6 +354,7 @@ void doctor_paths(struct doctor *doctor)
 		/* A node that has left in the meantime is no fault, unless it was cut off with its relay. */
 		if (paths.silent.count > 0 && !has_silent_relay(&paths))
 			(void)catalog_client_fetch(&paths.client);
+		probe_silent(&paths);
 		judge_nodes(&paths);
 		/* A relay that answers only through another relay is the likeliest to advertise a wrong address. */
 		if (!tunnel_is_command(doctor->source))
@@ -312,6 +363,7 @@ void doctor_paths(struct doctor *doctor)
 	}
 	(void)catalog_client_close(&paths.client, EXIT_YES); /* doctor_probe has reported the members that do not answer */
 	id_set_fini(&paths.silent);
+	id_set_fini(&paths.small_only);
 	if (is_alone)
 		check_names(doctor, &paths.ours);
 	for (size_t i = 0; i < paths.live_relay_count; i++)

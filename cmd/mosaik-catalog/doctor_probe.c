@@ -31,19 +31,17 @@ static bool is_silence(enum error failure)
 	return failure == ERROR_REFUSED || failure == ERROR_NO_ANSWER || failure == ERROR_IDLE;
 }
 
-static void tell_failure(struct doctor *doctor, const char *token, int status, enum error failure)
+void doctor_report_failure(struct doctor *doctor, const char *token, enum error failure)
 {
 	const char *cause;
 
-	if (status == EXIT_DEADLINE)
-		failure = ERROR_NO_ANSWER;
 	if (doctor->reads_notes && is_silence(failure)) {
 		doctor_say(doctor, DOCTOR_WARN, "dht", "%s is announced in the DHT but does not answer: it stopped uncleanly in the last two hours, or UDP is blocked", token);
 		return;
 	}
 	if (tunnel_is_command(token) && (is_silence(failure) || failure == ERROR_UNREACHABLE)) {
 		doctor_say(doctor, DOCTOR_FAIL, "reach", "%s: no node answers through this command; check that it starts "
-			"mosaik-bootstrap --stdio without a prompt", token);
+			"mosaik-bootstrap --network-file FILE --stdio without a prompt", token);
 		return;
 	}
 	if ((is_silence(failure) || failure == ERROR_UNREACHABLE) && doctor_report_unresolved(doctor, token))
@@ -62,7 +60,7 @@ static void tell_failure(struct doctor *doctor, const char *token, int status, e
 	case ERROR_NO_ANSWER:
 	case ERROR_IDLE:
 		cause = doctor_explain_named(doctor, token, true);
-		doctor_say(doctor, DOCTOR_FAIL, "udp", "%s: no response; %s. If ssh works, use -p 'exec:ssh HOST mosaik-bootstrap --stdio'",
+		doctor_say(doctor, DOCTOR_FAIL, "udp", "%s: no response; %s. " DOCTOR_SSH_HINT,
 			token, cause ? cause : "UDP is blocked, the host is down, or its NAT does not forward the port: "
 			"open the port, or run mosaik-bootstrap as a relay on a host that all nodes can reach");
 		break;
@@ -76,12 +74,12 @@ static void tell_failure(struct doctor *doctor, const char *token, int status, e
 	}
 }
 
-void doctor_probe(struct doctor *doctor, char *token)
+enum error doctor_query(struct doctor *doctor, char *token)
 {
 	struct catalog_client guest = {.common = doctor->common};
 	char text[ID_SHORT_SIZE];
 	struct dial listed = {.count = 0};
-	bool is_relay = false;
+	bool is_relay = false, has_answered;
 	size_t peers = 0;
 	int status;
 
@@ -90,7 +88,8 @@ void doctor_probe(struct doctor *doctor, char *token)
 	if (!guest.common.has_timeout || guest.common.timeout > PATIENCE)
 		guest.common.timeout = PATIENCE;
 	catalog_client_open(&guest);
-	if (catalog_client_fetch(&guest)) {
+	has_answered = catalog_client_fetch(&guest);
+	if (has_answered) {
 		const struct catalog_peer *member = catalog_find(catalog_client_catalog(&guest), &guest.fetch.member);
 
 		peers = hear(doctor, &guest);
@@ -98,21 +97,29 @@ void doctor_probe(struct doctor *doctor, char *token)
 			listed = diagnosis_addresses(&member->entry->card);
 			is_relay = (member->entry->card.skills & SKILL_RELAYING) != 0;
 		}
+		id_format_short(&guest.fetch.member, text);
+		doctor_say(doctor, DOCTOR_OK, "member", "%s answers and knows %zu peers", text, peers);
+		doctor_check_alone(doctor, &guest, token);
 	}
 	status = catalog_client_close(&guest, EXIT_YES);
-	if (status != EXIT_YES) {
-		tell_failure(doctor, token, status, guest.fetch.failure);
-		return;
-	}
+	if (!has_answered)
+		return status == EXIT_DEADLINE || guest.fetch.failure == OK ? ERROR_NO_ANSWER : guest.fetch.failure;
 	if (doctor->answers++ == 0 || peers > doctor->source_peers) {
 		memory_free(doctor->source);
 		doctor->source = memory_copy_text(token);
 		doctor->source_peers = peers;
 	}
-	id_format_short(&guest.fetch.member, text);
-	doctor_say(doctor, DOCTOR_OK, "member", "%s answers and knows %zu peers", text, peers);
 	if (tunnel_is_command(token))
 		doctor->tunnel = token;
 	else
 		doctor_check_named(doctor, token, &listed, is_relay);
+	return OK;
+}
+
+void doctor_probe(struct doctor *doctor, char *token)
+{
+	enum error failure = doctor_query(doctor, token);
+
+	if (failure != OK)
+		doctor_report_failure(doctor, token, failure);
 }

@@ -6,12 +6,15 @@
 
 void doctor_outside(struct doctor *doctor)
 {
-	struct reachability reachability = reachability_probe(&doctor->common);
+	struct reachability reachability;
 	char at[ADDRESS_TEXT_SIZE];
 
+	if (doctor->is_cut_off)
+		return;   /* doctor_paths has named the cause, and no member can observe this host */
+	reachability = reachability_probe(&doctor->common);
 	reachability.is_relayed &= !doctor->are_relays_down;
 	address_format(&reachability.seen, at);
-	if (reachability.kind == REACHABILITY_BLOCKED && doctor->has_udp)
+	if (reachability.kind == REACHABILITY_BLOCKED && (doctor->has_udp || (doctor->has_silent_node && !doctor->tunnel)))
 		return;   /* doctor_paths has reported the nodes that do not answer */
 	if (reachability.kind == REACHABILITY_BLOCKED && doctor->tunnel) {
 		doctor_say(doctor, DOCTOR_OK, "udp", "no node answers over UDP, but the exec: command carries the packets");
@@ -54,7 +57,6 @@ void doctor_outside(struct doctor *doctor)
 		return;
 	case REACHABILITY_BLOCKED:
 		doctor_say(doctor, DOCTOR_FAIL, "udp",
-			"nodes on other hosts are known, but none answers: UDP is blocked, or they are down. "
-			"If ssh works, use -p 'exec:ssh HOST mosaik-bootstrap --stdio'");
+			"nodes on other hosts are known, but none answers: UDP is blocked, or they are down. " DOCTOR_SSH_HINT);
 	}
 }

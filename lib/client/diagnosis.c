@@ -154,6 +154,11 @@ enum diagnosis diagnosis_in_catalog(const struct catalog *catalog, const struct 
 	return diagnosis_of_listed(ours, &theirs, &relays);
 }
 
+enum diagnosis diagnosis_refine(enum diagnosis guess, bool answers_small_packet)
+{
+	return answers_small_packet ? DIAGNOSIS_LARGE_PACKETS : guess;
+}
+
 const char *diagnosis_text(enum diagnosis diagnosis)
 {
 	static const char *const texts[] = {
@@ -220,6 +225,20 @@ bool diagnosis_shares_host(const struct dial *ours, const struct dial *peer)
 	return diagnosis_is_this_host(ours, peer) || (families_of(ours) != 0 && diagnosis_is_this_host(peer, ours));
 }
 
+struct dial diagnosis_small_probe_targets(const struct dial *ours, const struct dial *peer)
+{
+	struct dial targets = {.peer = peer->peer};
+
+	for (size_t i = 0; i < peer->count; i++) {
+		const struct address *address = &peer->address[i];
+
+		/* A node behind a NAT lists relays. */
+		if (is_routable(address) && !has_host(ours, address) && !(is_private(address) && lists_relay(peer)))
+			dial_add(&targets, address);
+	}
+	return targets;
+}
+
 bool diagnosis_is_shared_name(const char *text)
 {
 	size_t host_size = strcspn(text, ":");
@@ -227,6 +246,62 @@ bool diagnosis_is_shared_name(const char *text)
 	if (strchr(text, '@') || text[0] == '[' || strncmp(text, "exec:", strlen("exec:")) == 0)
 		return false;
 	return strspn(text, "0123456789.") < host_size && strncmp(text, "localhost:", strlen("localhost:")) != 0;
+}
+
+bool diagnosis_has_left_lan(const struct address *silent, const struct address *announced, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (address_equal(&announced[i], silent))
+			return false;
+	return true;
+}
+
+bool diagnosis_lists_other_host(const struct catalog *catalog, const struct dial *node)
+{
+	const struct catalog_peer *listed;
+
+	for (size_t at = 0; (listed = catalog_next(catalog, &at)) != NULL;) {
+		const struct dial other = diagnosis_addresses(&listed->entry->card);
+
+		if (!diagnosis_shares_host(node, &other))
+			return true;
+	}
+	return false;
+}
+
+enum diagnosis_seed_state diagnosis_of_seed(const struct dial *node, size_t listed, const struct diagnosis_seed *seed)
+{
+	const struct dial peer = {.count = 1, .address = {seed->address}};
+	bool is_on_host = seed->address.port != 0 && diagnosis_is_this_host(node, &peer);
+
+	/* Another daemon may have the same port at another loopback address. */
+	for (size_t i = 0; is_on_host && i < node->count; i++)
+		if (address_equal(&node->address[i], &seed->address) ||
+			(!seed->is_missed && node->address[i].port == seed->address.port))
+			return DIAGNOSIS_SEED_SELF;
+	/* A node that has company on its host gains nothing from another peer there. */
+	return seed->is_missed && (!is_on_host || listed <= 1) ? DIAGNOSIS_SEED_MISSED : DIAGNOSIS_SEED_FINE;
+}
+
+const char *diagnosis_seed_text(const struct dial *node, const struct diagnosis_seed *seed, bool answers_small_packet)
+{
+	const struct dial peer = {.count = 1, .address = {seed->address}};
+	enum diagnosis diagnosis;
+
+	if (seed->failure == ERROR_DIFFERENT_NETWORK)
+		return "that peer has another network secret: check -n or --network-file on both";
+	if (seed->failure == ERROR_WRONG_PEER)
+		return "that peer has another peer id than the one in -p";
+	if (error_is_of_release(seed->failure))
+		return "that peer runs an incompatible version: upgrade the older of the two";
+	if (seed->address.port == 0)
+		return "a name has no address, or an exec: command does not answer: see the log of that node";
+	if (seed->failure == ERROR_REFUSED)
+		return "no process listens on that UDP port, or a firewall rejects the packets";
+	diagnosis = diagnosis_of_named(node, &peer, answers_small_packet);
+	if (diagnosis != DIAGNOSIS_SILENT)
+		return diagnosis_text(diagnosis);
+	return "UDP is blocked, the host is down, or its NAT does not forward the port";
 }
 
 bool diagnosis_can_test_advertised(const struct dial *ours, const struct dial *relay)
@@ -252,6 +327,12 @@ bool diagnosis_is_misadvertised(const struct dial *relay, bool answers_at_others
 		return false;
 	/* A private address may belong to a container bridge. Many NATs do not loop their public address back into the LAN. */
 	return has_neighbour || (!is_private(first) && (has_public || !answers_at_others));
+}
+
+const char *diagnosis_misadvertised_text(void)
+{
+	return "if the address of its --advertise name has just changed, wait: the relay resolves the name again within 30 s; "
+	       "otherwise correct its --advertise or the DNS record, or forward and open that UDP port";
 }
 
 bool diagnosis_lacks_advertise(const struct dial *named, const struct dial *relay)

@@ -40,6 +40,13 @@ enum diagnosis diagnosis_of_listed(const struct dial *ours, const struct dial *p
 /* The same, with the catalog's relays. silent: the peers that are known not to answer; NULL: none. */
 enum diagnosis diagnosis_in_catalog(const struct catalog *catalog, const struct dial *ours, const struct card *peer,
 	const struct id_set *silent);
+/*
+ * Returns the addresses of a listed peer at which an answer to a small packet can only be the peer's: no address of this host,
+ * and no private address of another LAN, which may belong to another node here.
+ */
+struct dial diagnosis_small_probe_targets(const struct dial *ours, const struct dial *peer);
+/* Replaces a cause that was guessed from addresses, once a small packet has shown that the peer runs and has a path. */
+enum diagnosis diagnosis_refine(enum diagnosis guess, bool answers_small_packet);
 /* Returns the cause and its remedy, as a static text. */
 const char *diagnosis_text(enum diagnosis diagnosis);
 
@@ -49,11 +56,35 @@ bool diagnosis_is_this_host(const struct dial *ours, const struct dial *peer);
 bool diagnosis_shares_host(const struct dial *ours, const struct dial *peer);
 /* Returns whether a peer of -p is a DNS name that may resolve to several hosts: not numeric, not localhost, no peer id. */
 bool diagnosis_is_shared_name(const char *text);
+/* For an address from mDNS that did not answer. announced: the complete result of a later search. */
+bool diagnosis_has_left_lan(const struct address *silent, const struct address *announced, size_t count);
+
+/* A peer of -p, as reported by the node that was given it. */
+struct diagnosis_seed {
+	struct address address;   /* port 0: a name without an address, or an exec: command */
+	bool is_missed;           /* the node has not reached it */
+	enum error failure;       /* of the last dial; OK: none has failed yet */
+};
+
+enum diagnosis_seed_state {
+	DIAGNOSIS_SEED_FINE,      /* reached, or not needed */
+	DIAGNOSIS_SEED_SELF,      /* it is the node itself */
+	DIAGNOSIS_SEED_MISSED     /* the node is alone because it cannot reach this peer */
+};
+
+/* Returns whether the catalog lists a node on another host than `node`. */
+bool diagnosis_lists_other_host(const struct catalog *catalog, const struct dial *node);
+/* For a node that lists no other host. listed: the nodes in its catalog, including itself. */
+enum diagnosis_seed_state diagnosis_of_seed(const struct dial *node, size_t listed, const struct diagnosis_seed *seed);
+/* Returns why the node misses the peer, and the remedy, as a static text. */
+const char *diagnosis_seed_text(const struct dial *node, const struct diagnosis_seed *seed, bool answers_small_packet);
 
 /* --advertise puts its address first. Returns whether a relay may have such an address that this host can test. */
 bool diagnosis_can_test_advertised(const struct dial *ours, const struct dial *relay);
 /* For a live relay that is silent at its first address. Returns false if a correct set-up explains that too. */
 bool diagnosis_is_misadvertised(const struct dial *relay, bool answers_at_others);
+/* Returns the causes and remedies for such a relay, as a static text. */
+const char *diagnosis_misadvertised_text(void);
 /* For a relay that has answered at one of `named`. Returns whether it lists none of them, and no public address first. */
 bool diagnosis_lacks_advertise(const struct dial *named, const struct dial *relay);
 /* Returns whether the name of --advertise, HOST:PORT, has only loopback addresses without being localhost. */

@@ -35,21 +35,26 @@ static int send_packet(const struct address *bound, const struct address *to)
 	return -1;
 }
 
-bool small_probe(const struct address *bound, const struct dial *peer, msec timeout)
+void small_probe_all(const struct address *bound, const struct dial *peer, size_t count, msec timeout, bool *is_answered)
 {
-	struct pollfd waiting[DIAL_ADDRESSES_MAX];
-	bool is_answered = false;
-	size_t count = 0;
+	struct pollfd waiting[SMALL_PROBE_ADDRESSES_MAX];
+	size_t owner[SMALL_PROBE_ADDRESSES_MAX];
+	size_t sockets = 0, unanswered = count;
 
-	for (size_t i = 0; i < peer->count; i++) {
-		int fd = address_is_through(&peer->address[i]) ? -1 : send_packet(bound, &peer->address[i]);
+	for (size_t n = 0; n < count; n++) {
+		is_answered[n] = false;
+		for (size_t i = 0; i < peer[n].count && sockets < SMALL_PROBE_ADDRESSES_MAX; i++) {
+			int fd = address_is_through(&peer[n].address[i]) ? -1 : send_packet(bound, &peer[n].address[i]);
 
-		if (fd >= 0)
-			waiting[count++] = (struct pollfd){.fd = fd, .events = POLLIN};
+			if (fd < 0)
+				continue;
+			owner[sockets] = n;
+			waiting[sockets++] = (struct pollfd){.fd = fd, .events = POLLIN};
+		}
 	}
 	/* Each round closes a socket that has an answer or an ICMP error. */
-	while (count > 0 && !is_answered && poll(waiting, count, (int)timeout) > 0) {
-		for (size_t i = count; i-- > 0;) {
+	while (sockets > 0 && unanswered > 0 && poll(waiting, sockets, (int)timeout) > 0) {
+		for (size_t i = sockets; i-- > 0;) {
 			uint8_t answer[PACKET_SIZE];
 			ssize_t size;
 
@@ -57,13 +62,24 @@ bool small_probe(const struct address *bound, const struct dial *peer, msec time
 				continue;
 			/* A reset is shorter than its cause, which tells it from an echo. */
 			size = recv(waiting[i].fd, answer, sizeof answer, 0);
-			is_answered |= size > 0 && size < PACKET_SIZE;
+			if (size > 0 && size < PACKET_SIZE && !is_answered[owner[i]]) {
+				is_answered[owner[i]] = true;
+				unanswered--;
+			}
 			close(waiting[i].fd);
-			waiting[i] = waiting[--count];
+			waiting[i] = waiting[--sockets];
+			owner[i] = owner[sockets];
 		}
 	}
-	while (count > 0)
-		close(waiting[--count].fd);
+	while (sockets > 0)
+		close(waiting[--sockets].fd);
+}
+
+bool small_probe(const struct address *bound, const struct dial *peer, msec timeout)
+{
+	bool is_answered;
+
+	small_probe_all(bound, peer, 1, timeout, &is_answered);
 	return is_answered;
 }
 

@@ -48,7 +48,51 @@ says() {
 	ready mosaik-bootstrap -b 127.0.0.1:0 >/dev/null
 	run -1 mosaik-catalog doctor -p "$(cat silent)" -W 500ms
 	says FAIL udp "$(cut -d@ -f2 silent)"
+	says FAIL udp "exec:ssh HOST mosaik-bootstrap --network-file FILE --stdio"
 	says ok member
+}
+
+# finds LEVEL WHAT WORDS: doctor exits with status 1 and prints such a line.
+finds() {
+	local status=0
+
+	output=$(mosaik-catalog doctor) || status=$?
+	[ "$status" = 1 ] && says "$@"
+}
+
+@test "doctor: a node that reaches none of its peers is alone" {
+	MOSAIK_NETWORK=other ready mosaik-bootstrap -b 127.0.0.1:0 >stranger
+	ready mosaik-bootstrap -b 127.0.0.1:0 -p 127.0.0.1:9 -p "$(cat stranger)" >/dev/null
+	eventually finds FAIL alone "its peer 127.0.0.1:9; no process listens"
+	eventually finds FAIL alone "its peer $(cut -d@ -f2 stranger); .*another network secret"
+}
+
+@test "doctor: the remote end of an exec: command has joined nothing" {
+	far="exec:mosaik-bootstrap --no-local --stdio"
+	mosaik-catalog doctor -p "$far" >lonely &
+	lonely=$!
+	run -1 mosaik-catalog doctor -p "$far -p 127.0.0.1:9"
+	says FAIL alone "remote end.*127.0.0.1:9; no process listens"
+	status_of "$lonely"
+	[ "$exit_status" = 1 ]
+	grep "^FAIL.alone.*remote end has found no other node" lonely
+	ready mosaik-bootstrap -b 127.0.0.1:0 --no-local >token
+	run -0 mosaik-catalog doctor -p "$far -p $(cat token)"
+}
+
+has_socket() { find "/proc/$1/fd" -lname 'socket:*' | grep -q .; }
+
+@test "doctor: a node of this host that exits during its probe is no fault" {
+	ready mosaik-bootstrap -b 127.0.0.1:0 >/dev/null
+	leaving=$pid
+	kill -STOP "$leaving"
+	background mosaik-catalog doctor >checks
+	eventually has_socket "$pid"
+	kill -KILL "$leaving"
+	status_of "$pid"
+	output=$(cat checks)
+	says FAIL members "no node of network .* is known"
+	[ "$(grep -c ^FAIL checks)" = 1 ]
 }
 
 # A process whose wall clock is 100 s ahead, or by the seconds given to make_ahead.

@@ -202,6 +202,93 @@ static void missing_advertise(void **state)
 	assert_false(diagnosis_is_loopback_alias("a.example.org:1", &mixed));
 }
 
+static void small_packets(void **state)
+{
+	static const struct {
+		const char *peer, *targets;
+	} rows[] = {
+		{FAR_V4 " " FAR_V6 " 127.0.0.1:1", FAR_V4 " " FAR_V6},
+		{FAR_HOME " 172.17.0.1:1", "192.168.2.2:1"},
+		{FAR_HOME " " FAR_V6 THROUGH, FAR_V6},
+	};
+	const struct dial ours = dial_of(OURS, HOME " 172.17.0.1:1");
+
+	(void)state;
+	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+		const struct dial peer = dial_of(PEER, rows[i].peer), expected = dial_of(PEER, rows[i].targets);
+		const struct dial targets = diagnosis_small_probe_targets(&ours, &peer);
+
+		if (!dial_equal(&targets, &expected))
+			fail_msg("row %zu", i);
+	}
+	assert_int_equal(diagnosis_refine(DIAGNOSIS_DESPITE_RELAY, true), DIAGNOSIS_LARGE_PACKETS);
+	assert_int_equal(diagnosis_refine(DIAGNOSIS_DESPITE_RELAY, false), DIAGNOSIS_DESPITE_RELAY);
+}
+
+static void nodes_that_left_the_lan(void **state)
+{
+	const struct dial announced = dial_of(PEER, "192.168.1.2:1 192.168.1.3:1");
+	const struct dial silent = dial_of(PEER, "192.168.1.3:1 192.168.1.3:2");
+
+	(void)state;
+	assert_false(diagnosis_has_left_lan(&silent.address[0], announced.address, announced.count));
+	assert_true(diagnosis_has_left_lan(&silent.address[1], announced.address, announced.count));
+}
+
+static void seeds_of_a_lone_node(void **state)
+{
+	static const struct {
+		const char *seed;
+		size_t listed;
+		bool is_missed;
+		enum diagnosis_seed_state expected;
+	} rows[] = {
+		{FAR_V4, 1, true, DIAGNOSIS_SEED_MISSED}, {FAR_V4, 3, true, DIAGNOSIS_SEED_MISSED},
+		{"", 3, true, DIAGNOSIS_SEED_MISSED}, {FAR_V4, 1, false, DIAGNOSIS_SEED_FINE},
+		{"127.0.0.1:2", 1, true, DIAGNOSIS_SEED_MISSED}, {"127.0.0.1:2", 2, true, DIAGNOSIS_SEED_FINE},
+		{"127.0.0.1:2", 2, false, DIAGNOSIS_SEED_FINE}, {"127.0.0.2:1", 1, true, DIAGNOSIS_SEED_MISSED},
+		{"127.0.1.1:1", 1, false, DIAGNOSIS_SEED_SELF}, {"192.0.2.1:1", 1, false, DIAGNOSIS_SEED_SELF},
+		{"192.0.2.1:1", 1, true, DIAGNOSIS_SEED_SELF}, /* its advertised address, behind a NAT without hairpinning */
+	};
+	const struct dial node = dial_of(OURS, V4);
+
+	(void)state;
+	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+		const struct diagnosis_seed seed = {dial_of(PEER, rows[i].seed).address[0], rows[i].is_missed, OK};
+
+		if (diagnosis_of_seed(&node, rows[i].listed, &seed) != rows[i].expected)
+			fail_msg("row %zu", i);
+	}
+}
+
+static void causes_of_a_missed_seed(void **state)
+{
+	static const struct {
+		const char *seed;
+		enum error failure;
+		bool answers_small_packet;
+		const char *words;
+	} rows[] = {
+		{FAR_V4, ERROR_DIFFERENT_NETWORK, false, "another network secret"},
+		{FAR_V4, ERROR_WRONG_PEER, false, "another peer id"},
+		{FAR_V4, ERROR_OLDER_RELEASE, false, "incompatible version"},
+		{FAR_V4, ERROR_REFUSED, false, "no process listens"},
+		{FAR_V4, ERROR_NO_ANSWER, false, "UDP is blocked"},
+		{FAR_V4, ERROR_NO_ANSWER, true, "drops large packets"},
+		{FAR_V6, ERROR_UNREACHABLE, false, "only IPv6"},
+		{"", OK, false, "a name has no address"},
+	};
+	const struct dial node = dial_of(OURS, V4);
+
+	(void)state;
+	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+		const struct diagnosis_seed seed = {dial_of(PEER, rows[i].seed).address[0], true, rows[i].failure};
+
+		if (!strstr(diagnosis_seed_text(&node, &seed, rows[i].answers_small_packet), rows[i].words))
+			fail_msg("row %zu", i);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -211,6 +298,10 @@ int main(void)
 		cmocka_unit_test(names),
 		cmocka_unit_test(shared_hosts),
 		cmocka_unit_test(missing_advertise),
+		cmocka_unit_test(small_packets),
+		cmocka_unit_test(nodes_that_left_the_lan),
+		cmocka_unit_test(seeds_of_a_lone_node),
+		cmocka_unit_test(causes_of_a_missed_seed),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -87,7 +87,7 @@ three_hosts() {
 	mosaik-key gen own.key
 	mkfifo silence
 	ready mosaik-map serve m -k other.key --expect 1 -q <>silence
-	run -77 mosaik-map put m a 1 -k own.key -w 200ms
+	run -77 mosaik-map put m a 1 -k own.key -w "$(scaled 2)"
 	background mosaik-map put m a 2 -k own.key -w "$(scaled 20)" 2>put.err
 	writer=$pid
 	eventually grep -F "use a different key" put.err

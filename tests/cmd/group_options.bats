@@ -54,7 +54,7 @@ is_gone() { ! kill -0 "$1"; }
 	touch stop
 	status_of "$x"
 	status_of "$pid"
-	mosaik-group log g -w 20s | awk '$2 != (NR - 1) % 700 + 1 || ($2 > 1 && $1 != last) { exit 1 } { last = $1 } END { if (NR < 4900 || NR % 700) exit 1 }'
+	mosaik-group log g -w "$(scaled 20)" | awk '$2 != (NR - 1) % 700 + 1 || ($2 > 1 && $1 != last) { exit 1 } { last = $1 } END { if (NR < 4900 || NR % 700) exit 1 }'
 }
 
 @test "--while-leader runs CMD on the leader, and stops it when the quorum is lost" {
@@ -93,21 +93,23 @@ is_gone() { ! kill -0 "$1"; }
 
 @test "--wan keeps a store's id and data" {
 	ready mosaik-map serve m --data d -q
-	mosaik-map put m k v -w 20s
+	mosaik-map put m k v -w "$(scaled 20)"
 	local id
 	id=$(mosaik-catalog -o id groups)
 	kill -TERM "$pid"
 	status_of "$pid"
 	ready mosaik-map serve m --data d -q --wan
 	ready mosaik-map serve m -q --reader
-	[[ $(mosaik-map get m k -w 20s) = v && $(mosaik-catalog -o id,peers groups) = "$id"$'\t2' ]]
+	[ "$(mosaik-map get m k -w "$(scaled 20)")" = v ]
+	is_one_store() { [ "$(mosaik-catalog -o id,peers groups)" = "$id"$'\t2' ]; }
+	eventually is_one_store
 }
 
 @test "the daemon restarts a state machine from its snapshot, and stops it on a reload" {
 	echo 'serve group g --lan --reluctant=3 --snapshot-every 2 -- ./counter' >conf
 	ready mosaik-bootstrap --config conf --data d >/dev/null 2>daemon.err
 	local daemon=$pid
-	run -0 mosaik-group propose g - -w 20s < <(seq 3)
+	run -0 mosaik-group propose g - -w "$(scaled 20)" < <(seq 3)
 	[ "$output" = $'1\t1\n2\t3\n3\t6' ]
 	[ "$(mosaik-catalog -o name groups | grep -c counter)" = 0 ]
 	touch broken
@@ -128,7 +130,7 @@ is_gone() { ! kill -0 "$1"; }
 
 @test "a drain stops the daemon's state machine, and cancelling it starts a new one" {
 	ready mosaik-bootstrap --serve 'group g --lan -- ./counter' --data d >/dev/null 2>daemon.err
-	mosaik-group propose g 5 -w 20s
+	mosaik-group propose g 5 -w "$(scaled 20)"
 	member b --join-only --data b.d
 	mosaik-group wait g --members 2 -W "$(scaled 20)"
 	mosaik-node drain --data d --force -W "$(scaled 60)"
@@ -183,7 +185,7 @@ is_gone() { ! kill -0 "$1"; }
 @test "log --proposer names the member and its session, also after a crash" {
 	local a b
 	member a --data a.d
-	mosaik-group propose g one -w 20s
+	mosaik-group propose g one -w "$(scaled 20)"
 	mosaik-key gen b.key >/dev/null
 	background mosaik-group -q --lan -i b.key join g --observer <<<two >b.log
 	mosaik-group wait g --committed 2 -W "$(scaled 20)"
@@ -193,7 +195,7 @@ is_gone() { ! kill -0 "$1"; }
 	status_of "$pid"
 	status_of "$pid_a"
 	member a --data a.d
-	mosaik-group propose g three -w 20s
+	mosaik-group propose g three -w "$(scaled 20)"
 	[ "$(mosaik-group log g --proposer | cut -f 1,3)" = "$(printf '%s\t%s\n' "$a" one "$b" two "$a" three)" ]
 	mosaik-group log g --proposer -j | jq -se --arg a "$a" '.[2].proposer == $a and (map(.session) | unique | length) == 3'
 	[ "$(mosaik-group log g -j -c 1 | jq -c keys)" = '["data","index","term"]' ]

@@ -7,6 +7,7 @@ load collections
 status_is() { [ "$(mosaik-map status conf -L -W 3 -o voters_up,crashes_tolerated | tr '\t' ' ')" = "$1" ]; }
 listed_as() { mosaik-catalog groups -o name,health,up,survives | tr '\t' ' ' | grep -q "^map conf .* $1\$"; }
 member_is() { mosaik-map members conf -W 3 -o host,up,condition | tr '\t' ' ' | grep -qx "$1"; }
+has_trouble() { mosaik-map status conf | grep "^trouble	$1"; }
 voter_host() { mosaik-map members conf -o role,host | awk '$1 == "voter" { print $2; exit }'; }
 
 # on_small_disk NAME [OPTION...]: a replica of conf on a file system of its own, which the test sees as $small.
@@ -54,7 +55,7 @@ write_until_full() {
 	eventually write_until_full
 	eventually member_is 'full no disk-full'
 	eventually listed_as 'weak 2 0'
-	mosaik-map status conf | grep "^trouble	full: map 'conf' cannot write: its disk is full"
+	eventually has_trouble "full: map 'conf' cannot write: its disk is full"
 	full=$(mosaik-map members conf -o id,host | awk '$2 == "full" { print $1 }')
 	mosaik-map put conf motd new -w "$(scaled 10)"
 	answered=$(mosaik-map status conf -o member --no-local -p "$address")
@@ -73,7 +74,7 @@ write_until_full() {
 	mv "$name" elsewhere
 	eventually member_is "$name no disk-stalled"
 	eventually status_is '2 0'
-	mosaik-map status conf | grep "^trouble	$name: map 'conf' has lost its files"
+	eventually has_trouble "$name: map 'conf' has lost its files"
 	mv elsewhere "$name"
 	eventually status_is '3 1'
 	mosaik-map put conf motd hello
@@ -92,7 +93,7 @@ write_until_full() {
 	mosaik-map put conf motd hello -w "$(scaled 20)"
 	run ! cp /dev/zero "$small/filler"
 	eventually write_until_full
-	listed_as 'down 0 0'
+	eventually listed_as 'down 0 0'
 	[ "$(mosaik-map get conf motd -L)" = hello ]
 	rm "$small/filler"
 	eventually listed_as 'good 1 0'

@@ -89,11 +89,19 @@ eventually() {
 	done
 }
 
-# An address that nobody uses, for nodes that others have to find there again. Others take their ports from above 32768.
+# Prints an address whose port is free for UDP and TCP. The kernel chooses its own ports above 32768. The port stays reserved
+# for the whole run, because a test may bind it late, or again after a restart.
 free_address() {
-	local port
-	while port=$((20000 + RANDOM % 12000)) && ss -Huln "sport = :$port" | grep -q .; do :; done
-	echo "127.0.0.1:$port"
+	local port reserved=${TEST_PORTS:-$BATS_RUN_TMPDIR}
+	for _ in {1..100}; do
+		port=$((20000 + RANDOM % 12000))
+		if mkdir "$reserved/port.$port" 2>/dev/null && [ -z "$(ss -Htuan "sport = :$port")" ]; then
+			echo "127.0.0.1:$port"
+			return
+		fi
+	done
+	echo "cannot reserve a port in $reserved" >&2
+	return 1
 }
 
 resident_kib() { awk '/^VmHWM/ { print $2 }' "/proc/$1/status"; }

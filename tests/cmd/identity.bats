@@ -205,7 +205,7 @@ patiently() { "$@" -w "$(scaled 20)" -W "$(scaled 20)"; }
 	mkdir -m 700 moved
 	mv "$home/bootstrap.key" "$home"/drain.* moved
 	daemon --data moved --serve 'map conf --lan'
-	grep 'this node is drained' daemon.err
+	eventually grep 'this node is drained' daemon.err
 }
 
 @test "recover --new-key gives a store whose key is lost to the daemon's new key" {

@@ -13,9 +13,7 @@ well_formed() { # FILE
 }
 
 free_port() {
-	local port
-	while port=$((20000 + RANDOM % 12000)) && ss -Htln "sport = :$port" | grep -q .; do :; done
-	echo "$port"
+	free_address | cut -d : -f 2
 }
 
 # fetch REQUEST: what the daemon answers; the head in `head`, the rest in `body`
@@ -81,6 +79,7 @@ daemon() { # OPTION...
 @test "idle connections block neither a store nor a scrape, however many they are" {
 	local fd open=()
 	daemon --serve 'map conf --lan'
+	mosaik-map put conf zero 0 -w "$(scaled 20)" # so that the election does not use up the idle timeout
 	for _ in $(seq 100); do
 		exec {fd}<>"/dev/tcp/127.0.0.1/$port"
 		open+=("$fd")

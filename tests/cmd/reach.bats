@@ -93,7 +93,7 @@ speaks_mdns() { ip netns exec "mosaik-$$-$1" ss -Hlun 'sport = :5353' | grep -q 
 		echo "void *$call(void) { return 0; }" |
 			cc -shared -fPIC -o libavahi-core.so.7 -Wl,--no-as-needed ./libavahi-real.so.7 -x c -
 		LD_LIBRARY_PATH=$PWD ready on 1 0 mosaik-consume --discover mdns logs 2>"$call.err"
-		grep -q 'cannot use mDNS' "$call.err"
+		eventually grep -q 'cannot use mDNS' "$call.err"
 	done
 }
 

@@ -75,7 +75,7 @@ try_item() {
 
 @test "drain hands over every vote, survives SIGKILL, fails /health, and resume undoes it" {
 	start 1 2 3
-	mosaik-map put conf a 1 -w 20
+	mosaik-map put conf a 1 -w "$(scaled 20)"
 	eventually hosts_are "web1 web2 web3" 3
 	run -75 mosaik node drain
 	[[ $output == *"the lock group would have one voter"*"map 'conf' would have one voter"* ]]
@@ -111,7 +111,7 @@ try_item() {
 
 @test "drain names a store that is no longer served but has this node's vote" {
 	start 1 2 3
-	mosaik-map put conf a 1 -w 20
+	mosaik-map put conf a 1 -w "$(scaled 20)"
 	eventually hosts_are "web1 web2 web3" 3
 	end TERM 1
 	: >conf
@@ -137,7 +137,7 @@ try_item() {
 	wrapper=()
 	start 2 3
 	small=/proc/${daemon[1]}/root$PWD/1
-	mosaik-map put conf a 1 -w 20
+	mosaik-map put conf a 1 -w "$(scaled 20)"
 	eventually hosts_are "web1 web2 web3" 3
 	run ! cp /dev/zero "$small/filler"
 	write_until_full() {
@@ -147,7 +147,7 @@ try_item() {
 	eventually write_until_full
 	run -75 mosaik node drain --force --data "$small"
 	[[ $output == *"disk is probably full"*"mosaik node remove HOST"* ]]
-	grep "cannot drain: map 'conf' cannot store its new voters, because this host's disk is full" 1.err
+	eventually grep "cannot drain: map 'conf' cannot store its new voters, because this host's disk is full" 1.err
 	rm "$small/filler"
 	eventually mosaik node drain --force --data "$small"
 	end KILL 1
@@ -159,15 +159,15 @@ try_item() {
 @test "drain never gives up the only copy, and a lock needs a majority of the named or remembered servers" {
 	start 1 2 3
 	export MOSAIK_SERVICE_DIR=$PWD/service.3
-	mosaik-map put conf a 1 -w 20
+	mosaik-map put conf a 1 -w "$(scaled 20)"
 	eventually hosts_are "web1 web2 web3" 3
 	all=(-p "${at[1]}" -p "${at[2]}" -p "${at[3]}")
 	lock_as idle
 	lock_as active
 	lock_as named "${all[@]}"
+	mkfifo release
 	background mosaik-group lock deploy/web --name client -- sh -c 'echo $MOSAIK_LOCK_TOKEN >token; read -r _ <release'
 	holder=$pid
-	mkfifo release
 	is_listed() { [ "$(mosaik-group locks | xargs)" = "deploy/web client $(cat token) 0" ]; }
 	eventually is_listed
 	for n in 1 2; do
@@ -220,7 +220,7 @@ try_item() {
 	start 1
 	touch 1/*/data.mdb
 	run -124 mosaik node drain -W 1
-	health_is 1 503 'the node is being drained'
+	eventually health_is 1 503 'the node is being drained'
 	eventually eval 'mosaik status | grep "the drain is stuck: .* would have one voter"'
 	run -0 mosaik node drain --force
 	eventually hosts_are "web2 web3" 1
@@ -232,20 +232,20 @@ try_item() {
 @test "a reload corrects the options of a store that is not open" {
 	echo 'serve map conf' >conf
 	start 1
-	mosaik-map put conf a 1 -w 20
+	mosaik-map put conf a 1 -w "$(scaled 20)"
 	end TERM 1
 	echo 'serve map conf -T str:u64' >conf
 	start 1
 	eventually grep -q 'error\[options\]' 1.err
 	echo 'serve map conf' >conf
 	kill -HUP "${daemon[1]}"
-	[ "$(mosaik-map get conf a -w 20)" = 1 ]
+	[ "$(mosaik-map get conf a -w "$(scaled 20)")" = 1 ]
 	eventually eval '! mosaik status | grep "is not served"'
 }
 
 @test "a reload closes a removed store that has no quorum, so that it can be dropped" {
 	start 1 2 3
-	mosaik-map put conf a 1 -w 20
+	mosaik-map put conf a 1 -w "$(scaled 20)"
 	eventually hosts_are "web1 web2 web3" 3
 	for n in 1 2 3; do end KILL "$n"; done
 	start 1
@@ -269,7 +269,7 @@ try_item() {
 	mosaik-key gen store.key >/dev/null
 	echo "serve set secret --lan --expect 3 -k $PWD/store.key" >>conf
 	start 1 2 3
-	mosaik-set add secret x -k store.key -w 20
+	mosaik-set add secret x -k store.key -w "$(scaled 20)"
 	eventually hosts_are "web1 web2 web3" 3
 	[ "$(mosaik-catalog peers web2 -o id)" = "$(mosaik-key pub 2/bootstrap.key)" ]
 	run -0 mosaik-catalog ping web2 -c 1
@@ -306,8 +306,8 @@ try_item() {
 @test "drop deletes only a store that is not served, and the last replica of an empty store leaves" {
 	printf 'serve pqueue jobs -T u64:str:json --capacity 5 --lan\nserve map conf --expect 1\n' >conf
 	start 1
-	mosaik-map put conf a 1 -w 20
-	mosaik-pqueue push jobs 1 a '{}' -w 20
+	mosaik-map put conf a 1 -w "$(scaled 20)"
+	mosaik-pqueue push jobs 1 a '{}' -w "$(scaled 20)"
 	run -75 mosaik-map drop conf
 	echo '# nothing' >conf
 	kill -HUP "${daemon[1]}"
@@ -327,8 +327,8 @@ try_item() {
 @test "drop deletes a plain group, and a removed directory adds no internal line to the log" {
 	printf 'serve group events --lan\nserve map conf --lan\n' >conf
 	start 1
-	mosaik-group propose events x -w 20
-	mosaik-map put conf a 1 -w 20
+	mosaik-group propose events x -w "$(scaled 20)"
+	mosaik-map put conf a 1 -w "$(scaled 20)"
 	run -75 mosaik-group drop events
 	rm -r "$(dirname "$(grep -l conf 1/*/label)")"
 	run mosaik-map put conf a 2 -W 1
@@ -356,7 +356,7 @@ try_item() {
 
 @test "a lock holder and a watcher outlive all the servers that they name" {
 	start 1 2 3
-	mosaik-map put conf a 1 -w 20
+	mosaik-map put conf a 1 -w "$(scaled 20)"
 	eventually hosts_are "web1 web2 web3" 3
 	named=(--no-local -vv -p "${at[1]}" -p "${at[2]}" -p "${at[3]}")
 	mkfifo release
@@ -364,7 +364,7 @@ try_item() {
 	holder=$pid
 	background mosaik-map watch conf "${named[@]}" >watched 2>watcher.err
 	eventually test -e held
-	is_watched() { mosaik-map put conf "$1" 1 -w 20 && grep -q "$1" watched; }
+	is_watched() { mosaik-map put conf "$1" 1 -w "$(scaled 20)" && grep -q "$1" watched; }
 	eventually is_watched before
 	start 4
 	export MOSAIK_SERVICE_DIR=$PWD/service.4

@@ -31,7 +31,7 @@ logs() { grep -E "^20[0-9-]{8}T[0-9:]{8}Z mosaik-bootstrap: $2" "web$1.err"; }
 @test "status, /health and the log follow a cluster from healthy to degraded to unavailable" {
 	mosaik-key gen key >/dev/null
 	host 1
-	reports 69 '[.problems[].problem] == ["no-quorum", "no-quorum"]'
+	eventually reports 69 '[.problems[].problem] == ["no-quorum", "no-quorum"]'
 	health_is 1 503 "map 'conf' has no quorum"
 	host 2
 	host 3
@@ -39,15 +39,15 @@ logs() { grep -E "^20[0-9-]{8}T[0-9:]{8}Z mosaik-bootstrap: $2" "web$1.err"; }
 		[["conf", "good", 3, 1, true], ["secret", "good", 3, 1, true]]' conf 'set secret'
 	reports 0 '[.nodes[] | [.host, .role, .version]][0] == ["web1", ["daemon", "replica"], "'"$(mosaik -V | cut -d ' ' -f 2)"'"]'
 	reports 69 '.status == "unavailable" and .problems[0].problem == "missing"' conf jobs
-	health_is 1 200 ok
-	logs 1 'notice: started version '
-	logs 1 "notice: map 'conf': the leader is web[123] "
+	eventually health_is 1 200 ok
+	eventually logs 1 'notice: started version '
+	eventually logs 1 "notice: map 'conf': the leader is web[123] "
 
 	kill -STOP "${daemons[3]}"
 	eventually reports 1 '[.problems[].problem] == ["voter-down"] and [.stores[].up] == [2, 2]'
 	run -1 mosaik status
 	[[ ${lines[-1]} == "voter-down: web3 ("*"; start it, or "*"'mosaik node remove HOST'"* ]]
-	health_is 1 200 ok
+	eventually health_is 1 200 ok
 	eventually logs 1 "warning: map 'conf': voter web3 .* is lost: "
 
 	kill "${daemons[2]}"
@@ -55,7 +55,7 @@ logs() { grep -E "^20[0-9-]{8}T[0-9:]{8}Z mosaik-bootstrap: $2" "web$1.err"; }
 	logs 2 'notice: stopping on SIGTERM'
 	logs 2 'notice: stopped'
 	eventually health_is 1 503 "map 'conf' has no quorum"
-	reports 69 '.problems[0].problem == "no-quorum"'
+	eventually reports 69 '.problems[0].problem == "no-quorum"'
 	kill -CONT "${daemons[3]}"
 	eventually logs 1 "notice: map 'conf': voter web3 .* is up again"
 }
@@ -77,9 +77,9 @@ logs() { grep -E "^20[0-9-]{8}T[0-9:]{8}Z mosaik-bootstrap: $2" "web$1.err"; }
 @test "the daemon logs no time to journald, and no notices with -q" {
 	touch journal
 	JOURNAL_STREAM=$(stat -c %d:%i journal) ready mosaik-bootstrap -b 127.0.0.1:0 >/dev/null 2>>journal
-	grep '^mosaik-bootstrap: notice: started version ' journal
+	eventually grep '^mosaik-bootstrap: notice: started version ' journal
 	JOURNAL_STREAM=$(stat -c %d:%i journal) ready mosaik-bootstrap -b 127.0.0.1:0 --data other >/dev/null 2>web1.err
-	logs 1 'notice: started version '
+	eventually logs 1 'notice: started version '
 	ready mosaik-bootstrap -q -b 127.0.0.1:0 --data quiet >/dev/null 2>quiet.err
 	[ ! -s quiet.err ]
 }

@@ -239,7 +239,7 @@ load tickets
 	echo "serve map prices --lan --require-ticket $rule" >conf
 	kill -HUP "$pid"
 	eventually status_says "does not enforce the --require-ticket rules"
-	grep -q "needs a migration" a.err
+	eventually grep -q "needs a migration" a.err
 	echo "serve map prices --lan" >conf
 	kill -HUP "$pid"
 	eventually mosaik-status

@@ -32,7 +32,7 @@ in_days() { date -u -d "$1 days" +%FT%TZ; }
 	for reason in measurements debug report-data; do
 		run --separate-stderr -77 mosaik-map get m k -i $reason.key --raw-ticket $reason.tdx
 		[ -z "$output" ]
-		grep -q "rejected rule=\"enclave\".* reason=\"$reason: " a.err
+		eventually grep -q "rejected rule=\"enclave\".* reason=\"$reason: " a.err
 	done
 }
 

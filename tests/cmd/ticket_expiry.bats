@@ -105,7 +105,7 @@ load tickets
 	status_of "$pid"
 	[ "$exit_status" = 124 ]
 	grep -q 'the outcome is unknown' writer.err
-	grep -q 'its ticket has expired' a.err
+	eventually grep -q 'its ticket has expired' a.err
 	[ "$(mosaik-group log log "${client[@]}" | xargs)" = "first second" ]
 }
 

@@ -15,7 +15,7 @@ load tickets
 		for name in a b c watcher; do issue "$name" issuer --expires "$(scaled 5)s"; done
 		eventually is_after $(($(date +%s) + $(scaled 2)))
 	done
-	for name in a b c; do issue "$name"; done
+	for name in a b c watcher; do issue "$name"; done
 	stop_writer
 	eventually grep -q "\"$(tail -n 1 writes | cut -d' ' -f1)\"" events
 	issue watcher issuer --expires 1s

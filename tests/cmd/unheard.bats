@@ -9,7 +9,7 @@ on() {
 }
 
 follower() { (on 9 mosaik-map members conf -o role,host) | awk '$1 == "voter" { print $2; exit }'; }
-is_healthy() { (on 9 mosaik-map status conf -o voters_up) | grep -qx 3; }
+is_healthy() { (on 9 mosaik-map status conf -o voters_up,confirmed) | grep -qx $'3\tyes'; }
 
 health_is() { # N STATUS TEXT
 	(on 9 bash -c "exec 7<>/dev/tcp/127.0.0.$1/9464 && printf 'GET /health HTTP/1.0\r\n\r\n' >&7 && cat <&7") >answer

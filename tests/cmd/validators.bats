@@ -53,7 +53,7 @@ serve() {
 	issue thief && cp c.raw thief.raw
 	run -77 as thief mosaik-map get m k
 	[[ $output == *"under rule 'badge'"*"was rejected by the validator"* ]]
-	grep -q 'rejected rule="badge".*reason="another peer"' a.err b.err
+	eventually grep -q 'rejected rule="badge".*reason="another peer"' a.err b.err
 	run -77 mosaik-map get m k
 	issue c accept -5
 	run -77 as c mosaik-map get m k

@@ -82,7 +82,7 @@ gated_job() {
 
 @test "work stops if CMD is missing or -W expires, and loses no job" {
 	replicas pqueue q a
-	run -124 mosaik-pqueue work q -W 300ms -- true
+	run -124 mosaik-pqueue work q -W "$(scaled 2)" -- true
 	mosaik-pqueue push q 1 a x
 	run -127 mosaik-pqueue work q --retry 0 -- ./missing
 	prints 1 mosaik-pqueue len q

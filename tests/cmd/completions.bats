@@ -70,6 +70,10 @@ offered() {
 	mkdir folder
 	[ "$(stores "mosaik-map serve conf --data fo")" = folder/ ]
 	[ "$(stores "mosaik-group join jobs -k fo")" = folder/ ]
+	[ "$(stores "mosaik-backup list fo")" = folder/ ]
+	[ "$(stores "mosaik-tdx show fo")" = folder/ ]
+	[ "$(stores "mosaik-node dr")" = drain ]
+	[ "$(stores "mosaik-node remove fo")" = "" ]
 }
 
 @test "zsh: the same" {

@@ -250,9 +250,8 @@ static void put_kept(struct applier *applier, const struct state *state)
 }
 
 /*
- * Some commands were not passed on: a snapshot, fetched or from the disk, replaced them, or the reader was too slow.
- * The state has all commands after its base, and the base stands for those before. It may be ahead of facts that were
- * not pulled yet.
+ * Delivers the commands that were skipped because a snapshot replaced them or the reader was too slow. The state holds a
+ * base, which replaces the oldest commands, and every later command. It may include commands whose facts are still queued.
  */
 static void catch_up(struct applier *applier)
 {
@@ -314,7 +313,7 @@ int applier_start(struct applier *applier)
 	return EXIT_YES;
 }
 
-/* Another history has won. It is told from its beginning, to a new CMD that knows nothing of the old one. */
+/* Discards the state that CMD built from a replaced or diverged history: restarts CMD and replays the log from its start. */
 static void begin_anew(struct applier *applier)
 {
 	if (applier->machine)

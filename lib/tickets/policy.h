@@ -33,8 +33,8 @@ struct admission {
 };
 
 /*
- * Decides anew, and returns the state. While a result is pending, an admitted peer stays admitted until its earlier tickets
- * expire, so a renewal interrupts nothing.
+ * Checks the peer's tickets against the policy again, and returns the new state. While a validator's result is pending, an
+ * admitted peer stays admitted until its previous tickets expire, so that a renewal does not interrupt it.
  */
 enum admission_state admission_review(struct admission *admission, const struct ticket_policy *policy, const struct id *peer,
 	msec wall);

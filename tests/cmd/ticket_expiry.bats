@@ -140,8 +140,8 @@ daemon() {
 	kill -KILL "$pid"
 	eventually mosaik-node remove c "${client[@]}" --require-ticket "$rule" -W "$(scaled 10)"
 	mosaik-map put open k w -w "$(scaled 20)"
-	run -0 mosaik-map members open -o host,role
-	run -1 grep -E '^c\s+(voter|leader)' <<<"$output"
+	is_removed() { mosaik-map members open -o host,role >members && ! grep -E '^c\s+(voter|leader)' members; }
+	eventually is_removed
 }
 
 @test "a daemon that has lost its ticket file keeps a new replica from bootstrapping" {

@@ -189,6 +189,15 @@ groups_resume() {
 	run ! grep -q damaged err
 }
 
+@test "a retry in a log requeues only its job, with a new count of attempts" {
+	opened retried-1
+	member mosaik-pqueue -q serve mails -T u64:str:str
+	[ "$(mosaik-pqueue ls mails -w "$(scaled 20)")" = $'1\tretried\ta' ]
+	[ "$(mosaik-pqueue ls mails --failed)" = $'2\tfailed\tb\tworker\t1' ]
+	[ "$(mosaik-pqueue take mails -- printenv MOSAIK_TRY)" = 1 ]
+	run ! grep -q damaged err
+}
+
 @test "a map that requires tickets opens only under its rule" {
 	opened protected-1
 	issuer=$(mosaik-key gen issuer.key)

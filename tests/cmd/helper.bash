@@ -64,8 +64,8 @@ ready_before() {
 
 # status_of PID: waits for a child of this shell, bounded, and sets $exit_status.
 status_of() {
-	local deadline=$((SECONDS + $(scaled "${2:-40}")))
-	while kill -0 "$1" 2>/dev/null && [ "$(ps -o stat= -p "$1" | cut -c1)" != Z ]; do
+	local deadline=$((SECONDS + $(scaled "${2:-40}"))) stat
+	while read -r stat 2>/dev/null <"/proc/$1/stat" && [[ ${stat##*) } != Z* ]]; do
 		if [ "$SECONDS" -ge "$deadline" ]; then
 			echo "still running: $(ps -o args= -p "$1")" >&2
 			return 1

@@ -92,7 +92,7 @@ static enum error ask(struct leader_search *search, const struct leader_link *li
 	return error;
 }
 
-/* Returns OK only if this member is the leader. */
+/* Returns OK only if this member is the leader. ERROR_NO_ANSWER: it sent no status, for example because it has crashed. */
 static enum error ask_status(struct leader_search *search, struct leader_link *link, struct id peer)
 {
 	const struct catalog *catalog = catalog_client_catalog(search->client);
@@ -111,7 +111,7 @@ static enum error ask_status(struct leader_search *search, struct leader_link *l
 		error = client_status_decode(answer.bytes, &status);
 	blob_drop(answer.message);
 	if (error != OK)
-		return error == ERROR_BOND_PROOF || error == ERROR_BOND_NOT_ALLOWED ? error : ERROR_NOT_LEADER;
+		return error == ERROR_BOND_PROOF || error == ERROR_BOND_NOT_ALLOWED ? error : ERROR_NO_ANSWER;
 	older_status_correct(catalog, &status);
 	client_status_fini(&link->status);
 	link->status = status;
@@ -148,15 +148,16 @@ enum error leader_link_status(struct leader_search *search, struct leader_link *
 	bool is_refused = false, is_other = false;
 	struct id peer;
 
+	link->refusal = (struct client_refusal){.is_of_client = false};
 	while (error == ERROR_NOT_LEADER && search->client->over == 0 && pick(search, link, &tried, &peer)) {
 		id_table_put(&tried, &peer, link);
 		error = ask_status(search, link, peer);
-		is_other |= error == ERROR_NOT_LEADER && !id_table_get(&search->silent, &peer);
-		if (search->refusal.is_of_client || (!is_refused && search->refusal.words[0] != '\0')) {
+		is_other |= error == ERROR_NOT_LEADER;
+		if (error == ERROR_BOND_NOT_ALLOWED && (search->refusal.is_of_client || !is_refused)) {
 			link->refusal = search->refusal;
 			is_refused = true;
 		}
-		if (error == ERROR_BOND_NOT_ALLOWED)
+		if (error == ERROR_BOND_NOT_ALLOWED || error == ERROR_NO_ANSWER)
 			error = ERROR_NOT_LEADER;
 	}
 	id_table_fini(&tried);

@@ -21,7 +21,7 @@ struct leader_link {
 
 	size_t key_at;               /* the candidate in use */
 	struct client_status status; /* of the last member that answered; it has no members if none did */
-	struct client_refusal refusal; /* after ERROR_BOND_NOT_ALLOWED */
+	struct client_refusal refusal; /* by a member in the last leader_link_status; empty: none */
 };
 
 /*

@@ -126,6 +126,8 @@ static bool refresh(struct remove_run *run, struct remove_target *group)
 		group->state = STORE_FINISHED; /* it has not bootstrapped, so it has no voters */
 	else if (!goes_on(run) || (waited >= ELECTION_WAIT && (!common->has_wait || waited >= common->wait)))
 		group->state = group->had_vote && !goes_on(run) ? STORE_PENDING : STORE_DOWN;
+	if (group->state == STORE_DOWN && group->link.refusal.is_of_client)
+		group->state = STORE_REFUSED; /* the member that refuses us may be the leader */
 	return error == OK;
 }
 

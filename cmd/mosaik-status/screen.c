@@ -192,6 +192,22 @@ static void put_problems(const struct screen *screen, struct listing *listing, b
 	}
 }
 
+enum { NOTE, NOTE_TEXT, NOTE_ADVICE };
+
+static const struct column note_columns[] = {{"note", COLUMN_TEXT}, {"text", COLUMN_TEXT}, {"advice", COLUMN_TEXT},
+	{.name = NULL}};
+
+static void put_notes(const struct screen *screen, struct listing *listing, bool json)
+{
+	(void)json;
+	for (size_t i = 0; i < screen->overview.notes; i++) {
+		put_text(listing, NOTE, screen->overview.note[i].word);
+		put_text(listing, NOTE_TEXT, screen->overview.note[i].text);
+		put_text(listing, NOTE_ADVICE, screen->overview.note[i].advice);
+		listing_end_row(listing);
+	}
+}
+
 /* ---- the whole ---- */
 
 typedef void put_rows(const struct screen *screen, struct listing *listing, bool json);
@@ -232,6 +248,8 @@ static void print_json(const struct screen *screen)
 {
 	printf("{\"status\":\"%s\",\"problems\":", verdicts[screen->overview.verdict]);
 	print_array(screen, problem_columns, put_problems);
+	fputs(",\"notes\":", stdout);
+	print_array(screen, note_columns, put_notes);
 	fputs(",\"nodes\":", stdout);
 	print_array(screen, node_columns, put_nodes);
 	fputs(",\"stores\":", stdout);
@@ -262,6 +280,8 @@ static void print_text(const struct screen *screen)
 	printf("status: %s\n", verdicts[overview->verdict]);
 	for (size_t i = 0; i < overview->problems; i++)
 		printf("%s: %s; %s\n", overview->problem[i].word, overview->problem[i].text, overview->problem[i].advice);
+	for (size_t i = 0; i < overview->notes; i++)
+		printf("note: %s: %s; %s\n", overview->note[i].word, overview->note[i].text, overview->note[i].advice);
 }
 
 void screen_print(const struct screen *screen, bool json)

@@ -89,9 +89,12 @@ void overview_fini(struct overview *overview)
 		node_drop(overview->nodes.slot[i].value);
 	for (size_t i = 0; i < overview->problems; i++)
 		memory_free(overview->problem[i].text);
+	for (size_t i = 0; i < overview->notes; i++)
+		memory_free(overview->note[i].text);
 	id_table_fini(&overview->stores);
 	id_table_fini(&overview->nodes);
 	memory_free(overview->problem);
+	memory_free(overview->note);
 	*overview = (struct overview){.problems = 0};
 }
 
@@ -126,6 +129,11 @@ void overview_add_item(struct overview *overview, const struct id *peer, const s
 		add_fault(node, item->text);
 	} else if (item->kind == REPORT_MEMBER) {
 		add_member(replica_of(overview, node, &item->group), item);
+	} else if (item->kind == REPORT_KEYS) {
+		struct overview_replica *replica = replica_of(overview, node, &item->group);
+
+		replica->key_count = item->key_count;
+		replica->key_digest = item->key_digest;
 	} else if (item->kind == REPORT_GROUP) {
 		struct overview_replica *replica = replica_of(overview, node, &item->group);
 

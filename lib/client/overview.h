@@ -14,6 +14,7 @@
 
 #define OVERVIEW_UNKNOWN UINT64_MAX
 #define OVERVIEW_TICKET_FAULT "is not served: this node's ticket"   /* in the fault of a replica whose own tickets fail */
+#define OVERVIEW_TICKET_FILE "so the previous ticket stays in force" /* in the fault of a node whose ticket file is invalid */
 
 enum overview_answer { OVERVIEW_SILENT, OVERVIEW_TRUNCATED, OVERVIEW_ANSWERED };
 
@@ -39,6 +40,8 @@ struct overview_replica {
 	struct report_item report;   /* REPORT_GROUP */
 	struct overview_voter *voter;   /* as this replica sees them; older versions report none */
 	size_t voters, voter_capacity;
+	uint64_t key_count; /* of the issuer keys that it accepts; 0: not reported */
+	struct id key_digest;
 };
 
 struct overview_store {
@@ -68,6 +71,8 @@ struct overview {      /* zero-initialised: empty */
 	struct id_table stores;      /* struct overview_store, including the lock group */
 	struct overview_problem *problem;   /* the most severe first */
 	size_t problems, problem_capacity;
+	struct overview_problem *note; /* these impair no store now, so their verdict is OVERVIEW_HEALTHY */
+	size_t notes, note_capacity;
 	enum overview_verdict verdict;
 	uint64_t locks;              /* that are held; or OVERVIEW_UNKNOWN */
 };

@@ -11,6 +11,7 @@
 
 #include "base/memory.h"
 #include "base/minmax.h"
+#include "client/overview_keys.h"
 
 #define TEXT_SIZE 1024
 #define LABEL_SIZE (ENTRY_NAME_MAX + ID_SHORT_SIZE + 8)
@@ -26,6 +27,8 @@ struct problem_kind {
 static const struct problem_kind missing = {"missing", OVERVIEW_UNAVAILABLE, "check the name, and start its replicas"};
 static const struct problem_kind no_answer = {"no-quorum", OVERVIEW_UNAVAILABLE, "check the hosts of its replicas"};
 static const struct problem_kind unborn = {"no-quorum", OVERVIEW_UNAVAILABLE, "start as many replicas as --expect requires"};
+static const struct problem_kind unborn_namesake = {"no-quorum", OVERVIEW_UNAVAILABLE,
+	"give that node the same --require-ticket rules, -k, -T and --lan as the others"};
 static const struct problem_kind no_quorum = {"no-quorum", OVERVIEW_UNAVAILABLE,
 	"bring the other voters back, or " GUIDE("Recover from quorum loss")};
 static const struct problem_kind no_lock_quorum = {"no-quorum", OVERVIEW_UNAVAILABLE,
@@ -61,6 +64,10 @@ static const struct problem_kind silent = {"silent", OVERVIEW_DEGRADED, "check t
 static const struct problem_kind fault = {"fault", OVERVIEW_DEGRADED, "read the log of that node"};
 static const struct problem_kind truncated = {"truncated", OVERVIEW_DEGRADED,
 	"check its stores with their 'status' subcommand"};
+static const struct problem_kind keys_differ = {"keys-differ", OVERVIEW_HEALTHY,
+	"unless you are changing the key lists now, make them equal: a retired key works while one replica lists it"};
+static const struct problem_kind ticket_file = {"ticket-file", OVERVIEW_HEALTHY,
+	"replace the file before that ticket expires or the node restarts"};
 
 static const struct {
 	const struct problem_kind *kind;
@@ -89,14 +96,22 @@ struct judgement {
 __attribute__((format(printf, 3, 4))) static void add_problem(struct overview *overview, const struct problem_kind *kind,
 	const char *format, ...)
 {
-	size_t at = overview->problems++;
+	size_t at = overview->problems;
 	char text[TEXT_SIZE];
 	va_list arguments;
 
 	va_start(arguments, format);
 	vsnprintf(text, sizeof text, format, arguments);
 	va_end(arguments);
-	overview->problem = memory_grow(overview->problem, &overview->problem_capacity, at + 1, sizeof *overview->problem);
+	if (kind->verdict == OVERVIEW_HEALTHY) {
+		overview->note = memory_grow(overview->note, &overview->note_capacity, overview->notes + 1,
+			sizeof *overview->note);
+		overview->note[overview->notes++] = (struct overview_problem){kind->verdict, kind->word, memory_copy_text(text),
+			kind->advice};
+		return;
+	}
+	overview->problem = memory_grow(overview->problem, &overview->problem_capacity, ++overview->problems,
+		sizeof *overview->problem);
 	for (; at > 0 && overview->problem[at - 1].verdict < kind->verdict; at--)
 		overview->problem[at] = overview->problem[at - 1];
 	overview->problem[at] = (struct overview_problem){kind->verdict, kind->word, memory_copy_text(text), kind->advice};
@@ -409,6 +424,32 @@ static const struct problem_kind *cause_of_outage(const struct overview *overvie
 	return running >= quorum ? &no_quorum_unserved : &no_quorum;
 }
 
+static bool are_namesakes(const struct overview_store *a, const struct overview_store *b)
+{
+	struct group_name one = overview_store_name(a), other = overview_store_name(b);
+
+	return a != b && a->listed && bytes_equal(one.kind, other.kind) && bytes_equal(one.name, other.name);
+}
+
+/* A replica with a mistyped option forms a store of its own, and more replicas of that store would not help. */
+static void judge_unborn(struct overview *overview, const struct overview_store *store, const char *label)
+{
+	char who[LABEL_SIZE];
+
+	for (size_t i = 0; i < overview->stores.count; i++) {
+		const struct overview_store *other = overview->stores.slot[i].value;
+
+		if (!are_namesakes(store, other) ||
+			(other->status.voters == 0 && other->replicas.count < store->replicas.count))
+			continue;
+		add_problem(overview, &unborn_namesake,
+			"%s on %s has no voters yet, and differs from another store of that name", label,
+			node_label(&store->source->node->peer, store->source->node->host, who));
+		return;
+	}
+	add_problem(overview, &unborn, "%s has no voters yet", label);
+}
+
 static void judge_store(struct judgement *judgement, const struct overview_store *store)
 {
 	const struct group_status *status = &store->status;
@@ -421,8 +462,10 @@ static void judge_store(struct judgement *judgement, const struct overview_store
 
 	if (!store->source)
 		add_problem(overview, &no_answer, "no replica of %s answers", label);
+	else if (status->voters == 0 && is_locks)
+		add_problem(overview, &no_lock_quorum, "%s has no voters yet", label);
 	else if (status->voters == 0)
-		add_problem(overview, is_locks ? &no_lock_quorum : &unborn, "%s has no voters yet", label);
+		judge_unborn(overview, store, label);
 	else if (status->health.level == HEALTH_DOWN)
 		add_problem(overview, cause_of_outage(overview, store), "%s has no %s, with %u of %u voters up", label,
 			status->online ? "quorum" : "leader", status->voters_up, status->voters);
@@ -442,17 +485,14 @@ static void judge_store(struct judgement *judgement, const struct overview_store
 
 static void judge_namesakes(struct overview *overview, const struct overview_store *store)
 {
-	struct group_name name = overview_store_name(store);
 	char label[LABEL_SIZE], who[LABEL_SIZE];
 
 	if (!store->listed || !store->source || overview_is_protected(&store->source->report))
 		return;
 	for (size_t i = 0; i < overview->stores.count; i++) {
 		const struct overview_store *other = overview->stores.slot[i].value;
-		struct group_name its = overview_store_name(other);
 
-		if (other->source && overview_is_protected(&other->source->report) && bytes_equal(its.kind, name.kind) &&
-			bytes_equal(its.name, name.name)) {
+		if (other->source && overview_is_protected(&other->source->report) && are_namesakes(store, other)) {
 			add_problem(overview, &unprotected,
 				"%s requires tickets, but %s serves an unprotected store of that name",
 				store_label(store, label),
@@ -460,6 +500,32 @@ static void judge_namesakes(struct overview *overview, const struct overview_sto
 			return;
 		}
 	}
+}
+
+/* The stores of a daemon usually share one key list, so each node is noted once. */
+static void judge_keys(struct overview *overview)
+{
+	char who[LABEL_SIZE], other[LABEL_SIZE], label[LABEL_SIZE];
+	struct id_table noted = {0};
+
+	for (size_t i = 0; i < overview->stores.count; i++) {
+		const struct overview_store *store = overview->stores.slot[i].value;
+		const struct overview_replica *usual = overview_keys_usual(store);
+
+		for (size_t n = 0; usual && n < store->replicas.count; n++) {
+			struct overview_replica *replica = store->replicas.slot[n].value;
+
+			if (!overview_keys_differ(replica, usual) || id_table_get(&noted, &replica->node->peer))
+				continue;
+			id_table_put(&noted, &replica->node->peer, replica);
+			add_problem(overview, &keys_differ,
+				"%s accepts other issuer keys for %s than %s: they list %llu and %llu",
+				node_label(&replica->node->peer, replica->node->host, who), store_label(store, label),
+				node_label(&usual->node->peer, usual->node->host, other),
+				(unsigned long long)replica->key_count, (unsigned long long)usual->key_count);
+		}
+	}
+	id_table_fini(&noted);
 }
 
 static bool is_named(const struct overview_store *store, const char *text)
@@ -531,7 +597,8 @@ static void judge_node(const struct judgement *judgement, const struct overview_
 		add_problem(judgement->overview, &truncated, "the report of %s is too long, and is incomplete", who);
 	for (size_t i = 0; i < node->faults; i++)
 		if (!has_disk_problem || !strstr(node->fault[i], "' cannot write: "))
-			add_problem(judgement->overview, &fault, "%s: %s", who, node->fault[i]);
+			add_problem(judgement->overview, strstr(node->fault[i], OVERVIEW_TICKET_FILE) ? &ticket_file : &fault,
+				"%s: %s", who, node->fault[i]);
 }
 
 void overview_judge(struct overview *overview, char *const *required, size_t count)
@@ -541,10 +608,11 @@ void overview_judge(struct overview *overview, char *const *required, size_t cou
 	overview->locks = OVERVIEW_UNKNOWN;
 	for (size_t i = 0; i < count; i++)
 		require_store(overview, required[i]);
+	for (size_t i = 0; i < overview->stores.count; i++)
+		summarise(overview->stores.slot[i].value);
 	for (size_t i = 0; i < overview->stores.count; i++) {
-		struct overview_store *store = overview->stores.slot[i].value;
+		const struct overview_store *store = overview->stores.slot[i].value;
 
-		summarise(store);
 		judge_store(&judgement, store);
 		if (overview_is_lock_group(store) && store->status.online)
 			overview->locks = store->source->report.locks_held;
@@ -555,5 +623,6 @@ void overview_judge(struct overview *overview, char *const *required, size_t cou
 		judge_impaired(overview, judgement.impaired.slot[i].value);
 	for (size_t i = 0; i < overview->nodes.count; i++)
 		judge_node(&judgement, overview->nodes.slot[i].value);
+	judge_keys(overview);
 	id_table_free_all(&judgement.impaired);
 }

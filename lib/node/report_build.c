@@ -8,6 +8,7 @@
 #include "node/node_internal.h"
 #include "node/report_internal.h"
 #include "node/version.h"
+#include "service/admit.h"
 
 #define MESSAGE_SIZE (64u << 10)       /* bytes of items after which a new message starts */
 
@@ -231,14 +232,26 @@ static void add_members(struct builder *builder, const struct group *group)
 				.text = bytes_of_text(member.host)});
 }
 
+static void add_keys(struct builder *builder, const struct id *group)
+{
+	const struct ticket_policy *policy = admit_policy(builder->node->groups, group);
+	struct report_item item = {.kind = REPORT_KEYS, .group = *group};
+
+	item.key_count = policy ? ticket_policy_keys(policy, &item.key_digest) : 0;
+	if (item.key_count > 0)
+		add_item(builder, &item);
+}
+
 static void add_groups(struct builder *builder, bool with_members)
 {
 	const struct id *id;
 
 	for (size_t n = 0; (id = groups_at(builder->node->groups, n)) != NULL; n++) {
 		add_group(builder, groups_find(builder->node->groups, id));
-		if (with_members)
-			add_members(builder, groups_find(builder->node->groups, id));
+		if (!with_members)
+			continue;
+		add_members(builder, groups_find(builder->node->groups, id));
+		add_keys(builder, id);
 	}
 }
 

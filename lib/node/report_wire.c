@@ -23,7 +23,8 @@ static const uint8_t known_fields[REPORT_KINDS] = {[REPORT_NODE] = 9,
 	[REPORT_LINK] = 4,
 	[REPORT_BACKLOG] = 11,
 	[REPORT_MEMBER] = 7,
-	[REPORT_SEED] = 4};
+	[REPORT_SEED] = 4,
+	[REPORT_KEYS] = 4};
 
 /* The number of optional fields that an item has. */
 static size_t extra_fields(const struct report_item *item)
@@ -72,6 +73,13 @@ static void put_seed(struct buffer *out, const struct report_item *item)
 	put_optional_text(out, item->text);
 	cbor_put_bool(out, item->is_missed);
 	put_optional_text(out, bytes_of_text(item->failure == OK ? "" : error_name(item->failure)));
+}
+
+static void put_keys(struct buffer *out, const struct report_item *item)
+{
+	cbor_put_id(out, &item->group);
+	cbor_put_uint(out, item->key_count);
+	cbor_put_id(out, &item->key_digest);
 }
 
 static void put_group(struct buffer *out, const struct report_item *item)
@@ -125,6 +133,8 @@ void report_put_item(struct buffer *out, const struct report_item *item)
 		put_member(out, item);
 	else if (item->kind == REPORT_SEED)
 		put_seed(out, item);
+	else if (item->kind == REPORT_KEYS)
+		put_keys(out, item);
 	else if (item->kind != REPORT_LINK)
 		cbor_put_id(out, &item->stream);
 	if (item->kind == REPORT_SUBSCRIBER || item->kind == REPORT_CHANNEL || item->kind == REPORT_LINK)
@@ -234,6 +244,13 @@ static void get_seed(struct cbor *in, struct report_item *item)
 			item->failure = (enum error)error;
 }
 
+static void get_keys(struct cbor *in, struct report_item *item)
+{
+	item->group = cbor_id(in);
+	item->key_count = cbor_uint(in);
+	item->key_digest = cbor_id(in);
+}
+
 static void get_group(struct cbor *in, size_t fields, struct report_item *item)
 {
 	uint64_t *figures[] = {&item->disk_used, &item->disk_free, &item->jobs_ready, &item->jobs_running, &item->jobs_failed,
@@ -327,6 +344,8 @@ static bool get_item(struct cbor *in, struct report_item *item)
 		get_member(in, item);
 	else if (kind == REPORT_SEED)
 		get_seed(in, item);
+	else if (kind == REPORT_KEYS)
+		get_keys(in, item);
 	else if (is_known)
 		get_stream(in, item);
 	for (size_t i = known + extra_fields(item); !in->failed && i < fields; i++)

@@ -17,6 +17,7 @@
  *                  Uptime and ages are in msec. BACKLOG describes one consumer group; see struct group_backlog.
  *      MEMBER      [11, group, peer, is voter, is leader, condition, host or null] of the preceding GROUP, in this node's view
  *      SEED        [12, address or null, is missed, error word or null]      a peer of -p, and why its last dial failed
+ *      KEYS        [13, group, number of keys, digest]                       the issuer keys that the preceding GROUP accepts
  *
  * Older versions end NODE before the version, and GROUP before the health.
  */
@@ -42,6 +43,7 @@ enum report_kind {
 	REPORT_BACKLOG,
 	REPORT_MEMBER,
 	REPORT_SEED,
+	REPORT_KEYS,
 	REPORT_KINDS
 };
 
@@ -84,6 +86,9 @@ struct report_item {
 	/* SEED also uses text: the address, or empty for an exec: command and for a name that has no address. */
 	bool is_missed;                  /* the node has not reached it */
 	enum error failure;              /* OK: no dial has failed yet, or the word is unknown */
+	/* KEYS also uses group. See ticket_policy_keys. */
+	uint64_t key_count;
+	struct id key_digest;
 	/* other kinds */
 	struct id stream;
 	struct id peer;                  /* SUBSCRIBER, CHANNEL, LINK: the remote end */

@@ -5,6 +5,7 @@
 #include "runtime/bearer.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -22,6 +23,7 @@ struct file {
 	bool is_raw;
 	struct stat seen;            /* when it was last read; zero: there was no file */
 	bool was_missing;            /* at the last look */
+	bool is_unusable;            /* when it was last read */
 	struct buffer token;         /* empty: none */
 	struct buffer presented;     /* what the entry holds now */
 };
@@ -130,7 +132,18 @@ static bool is_same(const struct stat *a, const struct stat *b)
 		a->st_mtim.tv_sec == b->st_mtim.tv_sec && a->st_mtim.tv_nsec == b->st_mtim.tv_nsec;
 }
 
-static void look(struct file *file, msec now, const struct log *log)
+static void set_fault(struct node *node, const struct file *file, bool has_fault)
+{
+	char about[ENTRY_NAME_MAX], text[2 * ENTRY_NAME_MAX];
+
+	snprintf(about, sizeof about, "ticket-file %s", file->path);
+	/* status recognises this text: see OVERVIEW_TICKET_FILE. */
+	snprintf(text, sizeof text, "ticket file '%.150s' is invalid or unreadable, so the previous ticket stays in force",
+		file->path);
+	node_set_trouble(node, about, has_fault ? text : NULL);
+}
+
+static void look(struct file *file, struct node *node, msec now, const struct log *log)
 {
 	struct stat seen = {0};
 	bool was_missing = file->was_missing;
@@ -139,17 +152,29 @@ static void look(struct file *file, msec now, const struct log *log)
 	if (file->was_missing)
 		memset(&seen, 0, sizeof seen);
 	/* A file that is missing only once may be in the middle of its replacement. */
-	if (is_same(&seen, &file->seen) || (file->was_missing && !was_missing))
+	if (file->was_missing && !was_missing)
 		return;
+	if (is_same(&seen, &file->seen)) {
+		/* No writer is at work, so this is a fault. A change of the file's mode or owner may also repair it. */
+		if (file->is_unusable) {
+			file->is_unusable = read_token(file) != OK;
+			set_fault(node, file, file->is_unusable && file->token.size > 0);
+		}
+		return;
+	}
 	file->seen = seen;
+	file->is_unusable = false;
 	if (seen.st_ino == 0 && errno == ENOENT) {
 		log_event(log, LOG_WARN, now, "ticket", "gone file=\"%s\"", file->path);
 		buffer_clear(&file->token);
 	} else if (read_token(file) != OK) {
+		file->is_unusable = true;
 		log_event(log, LOG_WARN, now, "ticket", "unusable file=\"%s\" kept=\"what it held before\"", file->path);
 	} else {
 		log_event(log, LOG_INFO, now, "ticket", "read file=\"%s\"", file->path);
 	}
+	if (!file->is_unusable)
+		set_fault(node, file, false);
 }
 
 /* A renewal that is not valid yet waits for as long as the presented ticket is valid. */
@@ -171,7 +196,7 @@ void bearer_refresh(struct bearer *bearer, struct node *node, msec now, const st
 	for (size_t i = 0; i < bearer->count; i++) {
 		struct file *file = &bearer->file[i];
 
-		look(file, now, log);
+		look(file, node, now, log);
 		changed |= is_due(file, wall);
 	}
 	if (!changed)

@@ -3,7 +3,7 @@
  * changes, so renewing a ticket needs no restart.
  *
  * If a file no longer holds a token (it is half written, say), the node keeps presenting the one that was read
- * before. If the file is missing at two refreshes in a row, its ticket is withdrawn.
+ * before, and reports a fault. If the file is missing at two refreshes in a row, its ticket is withdrawn.
  */
 #ifndef RUNTIME_BEARER_H
 #define RUNTIME_BEARER_H

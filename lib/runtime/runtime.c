@@ -283,7 +283,7 @@ static void refresh_tickets(struct runtime *runtime, msec now)
 
 static void run_validators(struct runtime *runtime, msec now)
 {
-	struct validators_turn turn = {.loop = &runtime->loop, .now = now, .log = &runtime->log};
+	struct validators_turn turn = {.loop = &runtime->loop, .node = runtime->node, .now = now, .log = &runtime->log};
 
 	if (!validators_any())
 		return;

@@ -9,12 +9,15 @@
 #include <signal.h>
 #include <stdio.h>
 #include <unistd.h>
+#include <uv.h>
 
 #include "base/memory.h"
 #include "os/child.h"
 #include "tickets/validation.h"
 
 #define OUTPUT_MAX 256
+#define FAILURES_REPORTED 2 /* in a row; a single failure is retried after a second */
+#define POLL_EVERY 10 /* msec */
 #define NO_STATUS (-1)
 #define VARIABLE_SIZE (32 + ID_TEXT_SIZE)
 
@@ -22,6 +25,10 @@ struct validator_program {
 	uint64_t number;
 	char *argv[VALIDATOR_WORDS_MAX + 1];
 	char *name;
+	unsigned failures;                /* since its last acceptance or rejection */
+	struct validation_request failed; /* the last request that failed, if `failures` > 0; owns the ticket */
+	msec retry_at;                    /* of `failed` */
+	char failure[64];
 };
 
 struct validator_run {
@@ -37,6 +44,7 @@ static const char *const inherited[] = {"PATH=", "HOME=", "TMPDIR=", "TZ=", "LAN
 static struct validation validation;
 static struct number_table programs; /* number -> struct validator_program * */
 static uint64_t last_number;
+static bool has_fault_changed;
 static struct validator_run runs[VALIDATORS_RUNNING_MAX];
 
 static struct ticket_verdict judge(void *self, const struct id *peer, const struct card_ticket *ticket, msec wall)
@@ -46,10 +54,63 @@ static struct ticket_verdict judge(void *self, const struct id *peer, const stru
 	return validation_judge(&validation, &(struct validation_request){program->number, *peer, ticket->data}, wall);
 }
 
+static void forget_failures(struct validator_program *program)
+{
+	has_fault_changed |= program->failures >= FAILURES_REPORTED;
+	if (program->failures > 0)
+		blob_drop(program->failed.ticket);
+	program->failures = 0;
+}
+
+static void remember_failure(const struct validators_turn *turn, struct validator_program *program,
+	const struct validation_request *request, const char *failure)
+{
+	if (program->failures++ > 0)
+		blob_drop(program->failed.ticket);
+	program->failed = *request;
+	program->retry_at = turn->now;
+	(void)blob_keep(request->ticket);
+	(void)snprintf(program->failure, sizeof program->failure, "%s", failure);
+	has_fault_changed |= program->failures >= FAILURES_REPORTED;
+}
+
+/* The peer may have left, and without another run the fault would outlast the repair. The backoff applies. */
+static void retry_failed(const struct validators_turn *turn)
+{
+	for (size_t i = 0; i < programs.count; i++) {
+		struct validator_program *program = programs.slot[i].value;
+		struct ticket_verdict verdict;
+
+		if (program->failures == 0 || turn->now < program->retry_at)
+			continue;
+		verdict = validation_judge(&validation, &program->failed, turn->wall);
+		program->retry_at = turn->now +
+			(verdict.until == MSEC_NEVER ? VALIDATION_RETRY_MAX : verdict.until - turn->wall);
+	}
+}
+
+/* Each store has its own copy of a rule, so one fault covers all validators. */
+static void report_failures(struct node *node)
+{
+	char text[2 * ENTRY_NAME_MAX] = "";
+
+	for (size_t i = 0; i < programs.count; i++) {
+		const struct validator_program *program = programs.slot[i].value;
+
+		if (program->failures >= FAILURES_REPORTED)
+			(void)snprintf(text, sizeof text,
+				"the validator of rule '%.100s' keeps failing (%s), so new tickets are refused", program->name,
+				program->failure);
+	}
+	node_set_trouble(node, "validators", text[0] ? text : NULL);
+	has_fault_changed = false;
+}
+
 static void release(void *self)
 {
 	struct validator_program *program = self;
 
+	forget_failures(program);
 	number_table_remove(&programs, program->number);
 	if (programs.count == 0)
 		number_table_fini(&programs);
@@ -63,10 +124,16 @@ static void release(void *self)
 static void finish(const struct validators_turn *turn, const struct validation_request *request, int status,
 	struct bytes output, const char *failure)
 {
-	const struct validator_program *program = number_table_get(&programs, request->rule);
+	struct validator_program *program = number_table_get(&programs, request->rule);
+	struct blob *ticket = blob_keep(request->ticket);
 	enum validation_outcome outcome = validation_finish(&validation, turn->wall, request, status, output);
 	char peer[ID_SHORT_SIZE];
 
+	if (program && outcome == VALIDATION_FAILED)
+		remember_failure(turn, program, request, failure);
+	else if (program)
+		forget_failures(program);
+	blob_drop(ticket);
 	if (!program)
 		return;
 	id_format_short(&request->peer, peer);
@@ -185,6 +252,7 @@ bool validators_run(const struct validators_turn *turn)
 {
 	bool has_result = false;
 
+	retry_failed(turn);
 	for (struct validator_run *run = runs; run < runs + VALIDATORS_RUNNING_MAX; run++) {
 		if (run->child)
 			has_result |= collect(turn, run);
@@ -197,6 +265,8 @@ bool validators_run(const struct validators_turn *turn)
 			has_result = true;
 		}
 	}
+	if (has_fault_changed && turn->node)
+		report_failures(turn->node);
 	return has_result;
 }
 
@@ -204,6 +274,12 @@ msec validators_deadline(msec now)
 {
 	msec due = MSEC_NEVER;
 
+	for (size_t i = 0; i < programs.count; i++) {
+		const struct validator_program *program = programs.slot[i].value;
+
+		if (program->failures > 0)
+			due = msec_min(due, program->retry_at);
+	}
 	for (const struct validator_run *run = runs; run < runs + VALIDATORS_RUNNING_MAX; run++) {
 		if (run->child)
 			due = msec_min(due, run->deadline);
@@ -211,6 +287,40 @@ msec validators_deadline(msec now)
 			return now;
 	}
 	return due;
+}
+
+static bool is_idle(void)
+{
+	for (const struct validator_run *run = runs; run < runs + VALIDATORS_RUNNING_MAX; run++)
+		if (run->child)
+			return false;
+	return validation.queued == 0;
+}
+
+static void on_poll(uv_timer_t *timer)
+{
+	(void)timer; /* it only ends the loop's wait */
+}
+
+/* The wall clock stands still, so no failure is retried. */
+void validators_run_queue(const struct id *network, msec wall)
+{
+	uv_loop_t loop;
+	uv_timer_t timer;
+	struct validators_turn turn = {.loop = &loop, .network = *network, .wall = wall};
+
+	if (uv_loop_init(&loop) != 0)
+		return;
+	(void)uv_timer_init(&loop, &timer);
+	(void)uv_timer_start(&timer, on_poll, POLL_EVERY, POLL_EVERY);
+	while (!is_idle()) {
+		(void)uv_run(&loop, UV_RUN_ONCE);
+		turn.now = (msec)uv_now(&loop);
+		(void)validators_run(&turn);
+	}
+	uv_close((uv_handle_t *)&timer, NULL);
+	(void)uv_run(&loop, UV_RUN_NOWAIT);
+	(void)uv_loop_close(&loop);
 }
 
 void validators_stop(void)
@@ -223,5 +333,7 @@ void validators_stop(void)
 		child_stop(run->child, 0);
 		free_slot(run);
 	}
+	for (size_t i = 0; i < programs.count; i++)
+		forget_failures(programs.slot[i].value);
 	validation_fini(&validation);
 }

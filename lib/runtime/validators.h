@@ -9,6 +9,7 @@
 #define RUNTIME_VALIDATORS_H
 
 #include "base/log.h"
+#include "node/node.h"
 #include "tickets/ticket.h"
 
 #define VALIDATORS_RUNNING_MAX 4
@@ -21,6 +22,7 @@ struct uv_loop_s;
 
 struct validators_turn {
 	struct uv_loop_s *loop;
+	struct node *node; /* gets a fault while a validator keeps failing; may be NULL */
 	struct id network; /* the public id */
 	msec now, wall;
 	const struct log *log;
@@ -33,6 +35,8 @@ bool validators_any(void);
 /* Collects results and starts queued requests. Returns whether a result arrived; the caller then calls node_rules_changed. */
 bool validators_run(const struct validators_turn *turn);
 msec validators_deadline(msec now);
+/* For a process without a runtime: blocks until every queued request has a result. network: the public id. */
+void validators_run_queue(const struct id *network, msec wall);
 /* Kills the running validators and forgets all results. The loop must run once more. */
 void validators_stop(void);
 

@@ -123,6 +123,13 @@ const struct id_table *admit_refused(const struct groups *groups, const struct i
 	return group_refused(hosted->group);
 }
 
+const struct ticket_policy *admit_policy(const struct groups *groups, const struct id *group)
+{
+	const struct hosted *hosted = id_table_get(&groups->hosted, group);
+
+	return hosted->policy;
+}
+
 static void review_own(struct hosted *hosted, msec now)
 {
 	struct groups *groups = hosted->groups;

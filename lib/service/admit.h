@@ -8,5 +8,6 @@
 
 void admit_set_refused(struct groups *groups, msec now, const struct id *group, const struct id *peer, bool is_refused);
 const struct id_table *admit_refused(const struct groups *groups, const struct id *group); /* the keys; borrowed */
+const struct ticket_policy *admit_policy(const struct groups *groups, const struct id *group); /* NULL: no rules */
 
 #endif

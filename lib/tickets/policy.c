@@ -33,6 +33,19 @@ struct id ticket_policy_digest(const struct ticket_policy *policy)
 	return digest;
 }
 
+size_t ticket_policy_keys(const struct ticket_policy *policy, struct id *digest)
+{
+	struct id_set keys = {0};
+	size_t count;
+
+	for (size_t i = 0; i < policy->count; i++)
+		ticket_rule_list_keys(policy->rule[i], &keys);
+	count = keys.count;
+	*digest = count > 0 ? id_hash(bytes_of(keys.id, count * sizeof *keys.id)) : (struct id){{0}};
+	id_set_fini(&keys);
+	return count;
+}
+
 enum admission_state admission_review(struct admission *admission, const struct ticket_policy *policy, const struct id *peer,
 	msec wall)
 {

@@ -21,6 +21,9 @@ void ticket_policy_fini(struct ticket_policy *policy); /* frees the rules */
 /* The hash of the sorted, distinct digests of the rules. Zero if there are none. */
 struct id ticket_policy_digest(const struct ticket_policy *policy);
 
+/* Returns the number of public keys that the rules accept now. *digest: a hash of them, regardless of their order. */
+size_t ticket_policy_keys(const struct ticket_policy *policy, struct id *digest);
+
 enum admission_state { ADMISSION_REFUSED, ADMISSION_PENDING, ADMISSION_GRANTED };
 
 /* One peer's tickets and the latest decision on them. Zero-initialised, the peer has no tickets and is refused. */

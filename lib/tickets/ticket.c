@@ -224,6 +224,19 @@ struct id ticket_rule_digest(const struct ticket_rule *rule)
 	return digest;
 }
 
+void ticket_rule_list_keys(const struct ticket_rule *rule, struct id_set *out)
+{
+	struct id digest = ticket_rule_digest(rule);
+
+	for (size_t i = 0; i < rule->key_count && rule->key[i].algorithm != JWT_HS256; i++) {
+		const struct jwt_rule *key = &rule->key[i];
+		struct id hash = id_derive(&digest, key->algorithm == JWT_EDDSA ? bytes_of(key->key.byte, sizeof(key->key.byte)) :
+			bytes_of(key->point.byte, sizeof(key->point.byte)));
+
+		id_set_add(out, &hash);
+	}
+}
+
 static void verify(const struct ticket_rule *rule, const struct id *peer, struct bytes token, struct opinion *out)
 {
 	for (size_t i = 0; i < rule->key_count && out->fault != JWT_FINE; i++) {

@@ -73,6 +73,9 @@ void ticket_rule_on_free(struct ticket_rule *rule, void (*release)(void *self), 
  */
 void ticket_rule_set_keys(struct ticket_rule *rule, const struct jwt_rule *key, size_t count);
 
+/* Adds a hash of the rule's digest and each of its public keys. A secret or a validator adds nothing. */
+void ticket_rule_list_keys(const struct ticket_rule *rule, struct id_set *out);
+
 /* A hash of the name or else the key, the issuer and the audience. Group ids depend on it, so it must never change. */
 struct id ticket_rule_digest(const struct ticket_rule *rule);
 

@@ -17,6 +17,7 @@ struct network {
 		bool is_silent, is_unlisted, is_truncated, serves_nothing;
 		enum member_condition condition;   /* as all hosts report it */
 		const char *fault;
+		const char *keys; /* one letter for each issuer key; NULL: none */
 		struct report_item report;   /* for both groups */
 	} host[HOSTS];
 	bool has_frozen_consumer;
@@ -89,6 +90,12 @@ static void add_report(struct network *network, unsigned n)
 	for (size_t i = 0; i < 2 && !network->host[n].serves_nothing; i++) {
 		report.group = fake_id(groups[i]);
 		overview_add_item(&network->overview, &from, &report);
+		if (network->host[n].keys)
+			overview_add_item(&network->overview, &from,
+				&(struct report_item){.kind = REPORT_KEYS,
+					.group = report.group,
+					.key_count = strlen(network->host[n].keys),
+					.key_digest = fake_id(network->host[n].keys)});
 		for (unsigned m = 0; m < HOSTS && !report.status.health.is_estimate; m++)
 			overview_add_item(&network->overview, &from,
 				&(struct report_item){.kind = REPORT_MEMBER,
@@ -337,6 +344,27 @@ static void an_expired_ticket_is_blamed_on_neither_the_host_nor_the_network(void
 	overview_fini(&network.overview);
 }
 
+static void other_issuer_keys_are_one_note_for_each_unusual_node(void **state)
+{
+	static const struct {
+		const char *keys[HOSTS], *noted;
+	} cases[] = {{{"a", "a", "a"}, NULL}, {{"a", NULL, "a"}, NULL}, {{"b", "b", "ab"}, "web2"}, {{"a", "ab", "ab"}, "web0"},
+		{{"ab", "ac", "ab"}, "web1"}, {{"ab", "b", NULL}, "web0"}, {{"b", "ab", NULL}, "web1"}};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		struct network network = healthy();
+
+		for (unsigned n = 0; n < HOSTS; n++)
+			network.host[n].keys = cases[i].keys[n];
+		judge(&network, OVERVIEW_HEALTHY, "");
+		assert_int_equal(network.overview.notes, cases[i].noted != NULL);
+		if (cases[i].noted)
+			assert_memory_equal(network.overview.note[0].text, cases[i].noted, strlen(cases[i].noted));
+		overview_fini(&network.overview);
+	}
+}
+
 static void the_lock_group_has_its_own_recovery(void **state)
 {
 	(void)state;
@@ -508,6 +536,7 @@ int main(void)
 		cmocka_unit_test(a_named_store_must_exist),
 		cmocka_unit_test(a_running_node_that_cannot_open_a_store_is_not_to_be_removed),
 		cmocka_unit_test(an_expired_ticket_is_blamed_on_neither_the_host_nor_the_network),
+		cmocka_unit_test(other_issuer_keys_are_one_note_for_each_unusual_node),
 		cmocka_unit_test(the_lock_group_has_its_own_recovery),
 		cmocka_unit_test(a_leader_that_has_stepped_down_outweighs_its_follower),
 		cmocka_unit_test(voters_that_answer_are_partitioned_and_not_down),

@@ -368,7 +368,9 @@ static void say_reports(void)
 		.rtt_us = 27,
 		.offset = 28,
 		.in_flight = 29,
-		.failed = 30};
+		.failed = 30,
+		.key_count = 2,
+		.key_digest = named("keys")};
 
 	say("report", REPORT_ASK, report_encode_ask(REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS), read_report);
 	for (unsigned kind = REPORT_NODE; kind <= REPORT_MEMBER; kind++) {

@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -21,6 +22,7 @@
 
 #define FILE_SIZE_MAX (1u << 20)
 #define RELOAD_CHECK_MAX 5 /* seconds; the node waits for the check, which blocks if a file is a FIFO without a writer */
+#define NAME_SIZE 32
 #define OPTION "--config"
 
 const char *config_path(int argc, char **argv)
@@ -103,10 +105,38 @@ static void save_environment(void)
 	memcpy(start_environment, environ, count * sizeof *environ);
 }
 
+/* The lines of one option that only a start applies. They may hold the network secret, so only their hash is stored. */
+struct config_option {
+	char name[NAME_SIZE];
+	struct id hash;
+};
+
+static struct id_table start_options; /* hash of the name -> struct config_option * */
+
+static void list_options(const struct word_list *words, struct id_table *out)
+{
+	for (int i = 1; i < words->count && words->line[i] > 0; i++) {
+		const char *word = words->owned[i] + 2;
+		struct bytes name = bytes_of(word, strcspn(word, "="));
+		struct id key = id_hash(name);
+		struct config_option *option = id_table_get(out, &key);
+
+		if (bytes_equal(name, bytes_of_text("serve")) || bytes_equal(name, bytes_of_text("tag")))
+			continue;
+		if (!option) {
+			option = memory_new(sizeof *option);
+			snprintf(option->name, sizeof option->name, "%.*s", (int)name.size, word);
+			id_table_put(out, &key, option);
+		}
+		option->hash = id_derive(&option->hash, bytes_of_text(word));
+	}
+}
+
 void config_read(const char *path, int argc, char **argv, struct word_list *out)
 {
 	save_environment();
 	read_checked(&(struct config_source){.path = path, .argc = argc, .argv = argv}, CONFIG_START, out);
+	list_options(out, &start_options);
 }
 
 /* Returns whether a forked child that calls `run` exits with status 0. */
@@ -173,6 +203,28 @@ void config_set_tags(struct runtime *runtime, const struct texts *tags)
 		tags->count > 0 ? (const char *const *)tags->text : fallback, tags->count > 0 ? tags->count : 1);
 }
 
+static void warn_of_restart(const struct config_source *source)
+{
+	struct id_table options = {0};
+	struct word_list words;
+
+	collect(source, &words);
+	list_options(&words, &options);
+	for (size_t i = 0; i < options.count; i++) {
+		const struct config_option *option = options.slot[i].value;
+		const struct config_option *before = id_table_get(&start_options, &options.slot[i].key);
+
+		if (!before || !id_equal(&before->hash, &option->hash))
+			warn("the option '%s' has changed; restart the daemon to apply it", option->name);
+	}
+	for (size_t i = 0; i < start_options.count; i++)
+		if (!id_table_get(&options, &start_options.slot[i].key))
+			warn("the option '%s' was removed; restart the daemon to apply that",
+				((const struct config_option *)start_options.slot[i].value)->name);
+	id_table_free_all(&options);
+	words_fini(&words);
+}
+
 /* Passes the --serve lines to stores_configure, and applies the tags. An invalid option exits the process. */
 static void configure_stores(const struct config_source *source)
 {
@@ -183,8 +235,10 @@ static void configure_stores(const struct config_source *source)
 	(void)options_parse_inner(&command, words.count, words.word, &settings);
 	options_check_tags(&settings.common.tags);
 	stores_configure(source->stores, &settings.serve);
-	if (source->runtime)
+	if (source->runtime) {
 		config_set_tags(source->runtime, &settings.common.tags);
+		warn_of_restart(source);
+	}
 	options_free(&command, &settings);
 	words_fini(&words);
 }

@@ -15,6 +15,7 @@
 #include "base/memory.h"
 #include "cmd/mosaik-bootstrap/advertise.h"
 #include "cmd/mosaik-bootstrap/exporter.h"
+#include "cmd/mosaik-bootstrap/serve_check.h"
 #include "cmd/mosaik-bootstrap/store_line.h"
 #include "cmd/options/discover.h"
 #include "cmd/options/key_file.h"
@@ -35,6 +36,7 @@ struct config_checker {
 	const struct word_list *words;
 	enum config_occasion occasion;
 	const struct common *common;   /* complete, after options_parse; NULL before that */
+	struct serve_check serve;      /* only with `common` */
 	struct id_table stores;        /* of the serve lines so far, by kind and name */
 	struct id_table keyed;         /* those with a key, by the id of their group */
 	unsigned line;                 /* that `place` names; 0: none */
@@ -241,6 +243,8 @@ static void check_store(void *self, const struct store_line *taken)
 				line.name, line.key_path);
 		id_table_put(&checker->keyed, &id, checker);
 	}
+	if (checker->common)
+		serve_check_line(&checker->serve, &line);
 	store_line_fini(&line);
 }
 
@@ -346,11 +350,15 @@ void config_check_words(const char *path, struct word_list *words, enum config_o
 void config_check_settings(const char *path, const struct word_list *words, const struct bootstrap_settings *settings)
 {
 	struct config_checker checker = {.path = path, .words = words, .occasion = CONFIG_CHECK, .common = &settings->common};
+	struct bearer *bearer;
 
 	if (at_option(&checker, "identity", settings->common.identity_path))
 		check_key(settings->common.identity_path);
 	if (at_option(&checker, "data", settings->data))
 		check_data(settings->data);
+	at_line(&checker, 0);
+	bearer = session_check_tickets(&settings->common);
+	checker.serve = (struct serve_check){settings, bearer, settings->only_check};
 	check_values(&checker, settings);
-	session_check_tickets(&settings->common);
+	bearer_close(bearer);
 }

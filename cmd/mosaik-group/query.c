@@ -81,6 +81,11 @@ static int send_query(struct remote *remote, const struct invocation *invocation
 			invocation->group);
 		return EXIT_UNAVAILABLE;
 	}
+	if (error == ERROR_BUSY) { /* the protocol has one outcome for both causes */
+		report("busy", (const char *const[]){"run 'mosaik status', and read the logs of the members", NULL},
+			"group '%s': the CMD of the contacted member is not running, or is overloaded", invocation->group);
+		return EXIT_TEMPORARY;
+	}
 	if (error != ERROR_BAD_TEXT)
 		return remote_outcome(remote, error);
 	/* CMD answered err. */

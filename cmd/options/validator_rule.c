@@ -5,14 +5,11 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "cmd/options/exit.h"
 #include "cmd/options/options.h"
 #include "os/file.h"
+#include "os/program_path.h"
 #include "runtime/validators.h"
 
 #define COMMAND_PREFIX "cmd:"
@@ -24,50 +21,16 @@ static const char *after(const char *text, const char *prefix)
 	return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
 }
 
-/* Returns false with errno set. */
-static bool is_program(const char *path)
-{
-	struct stat about;
-
-	if (stat(path, &about) != 0 || access(path, X_OK) != 0)
-		return false;
-	errno = EISDIR;
-	return !S_ISDIR(about.st_mode);
-}
-
-static bool is_in_directory(const char *directory, size_t size, const char *name, char out[PATH_MAX])
-{
-	return size > 0 && snprintf(out, PATH_MAX, "%.*s/%s", (int)size, directory, name) < PATH_MAX && is_program(out);
-}
-
-static bool search_path(const char *name, char out[PATH_MAX])
-{
-	for (const char *rest = getenv("PATH"); rest; rest = strchr(rest, ':')) {
-		rest += *rest == ':';
-		if (is_in_directory(rest, strcspn(rest, ":"), name, out))
-			return true;
-	}
-	return false;
-}
-
-static bool is_beside_us(const char *name, char out[PATH_MAX])
-{
-	char self[PATH_MAX] = "";
-	const char *slash = readlink("/proc/self/exe", self, sizeof self - 1) > 0 ? strrchr(self, '/') : NULL;
-
-	return slash && is_in_directory(self, (size_t)(slash - self), name, out);
-}
-
 static struct ticket_rule *command_rule(const char *path, const char *name)
 {
 	char found[PATH_MAX];
 
 	if (!strchr(path, '/')) {
-		if (!search_path(path, found))
+		if (!program_path_search(path, found))
 			fail(EXIT_CONFIG, "validator", NULL, "validator '%s' is not in PATH; for a file here, write cmd:./%s",
 				path, path);
 		path = found;
-	} else if (!is_program(path)) {
+	} else if (!program_path_is_executable(path)) {
 		fail(EXIT_CONFIG, "validator", NULL, "cannot run validator '%s': %s", path, strerror(errno));
 	}
 	return validators_rule_new((const char *const[]){path, NULL}, name);
@@ -80,7 +43,7 @@ static struct ticket_rule *tdx_rule(const char *path, const char *name)
 
 	validator_rule_read_policy(path, &policy);
 	tdx_policy_fini(&policy);
-	if (!is_beside_us(TDX_PROGRAM, program) && !search_path(TDX_PROGRAM, program))
+	if (!program_path_beside_us(TDX_PROGRAM, program) && !program_path_search(TDX_PROGRAM, program))
 		fail(EXIT_CONFIG, "validator", NULL, "the rule tdx:%s needs " TDX_PROGRAM ", which is not in PATH", path);
 	return validators_rule_new((const char *const[]){program, "verify", "--", path, NULL}, name);
 }

@@ -67,7 +67,7 @@ static struct bearer *read_tickets(const struct common *common)
 	return bearer;
 }
 
-void session_check_tickets(const struct common *common)
+struct bearer *session_check_tickets(const struct common *common)
 {
 	struct bearer *bearer = read_tickets(common);
 	struct keypair identity;
@@ -80,7 +80,7 @@ void session_check_tickets(const struct common *common)
 		warn_of_others_tickets(bearer, common, &identity.public_key);
 		memory_wipe(&identity, sizeof identity);
 	}
-	bearer_close(bearer);
+	return bearer;
 }
 
 static struct bearer *open_bearer(const struct session *session)

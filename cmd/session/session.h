@@ -111,7 +111,7 @@ bool session_stats_last(const struct session *session);
 msec session_deadline(const struct session *session);
 
 /* These exit as session_open would if the tickets of --ticket, or the value of --name, are invalid. */
-void session_check_tickets(const struct common *common);
+struct bearer *session_check_tickets(const struct common *common); /* the caller closes the result; NULL: no tickets */
 void session_check_host_name(const char *name);
 
 #endif

@@ -103,18 +103,9 @@ static void say_announce(const struct entry *entry)
 {
 	for (unsigned kind = ANNOUNCE_GOSSIP; kind <= ANNOUNCE_WANT; kind++) {
 		struct message_id id = {named("peer"), {1000, 70000}, true};
-		struct announce_message message = {.kind = (enum announce_kind)kind,
-			.flag = true,
-			.round = 3,
-			.id = id,
-			.whole = {{2, blob_bytes(entry->signed_bytes)}},
-			.whole_count = 1,
-			.way = {named("way")},
-			.way_count = 1,
-			.sample = {named("a"), named("b")},
-			.sample_count = 2,
-			.have = {{id, 4, false}},
-			.have_count = 1};
+		struct announce_message message = {.kind = (enum announce_kind)kind, .flag = true, .round = 3, .id = id,
+			.whole = {{2, blob_bytes(entry->signed_bytes)}}, .whole_count = 1, .way = {named("way")}, .way_count = 1,
+			.sample = {named("a"), named("b")}, .sample_count = 2, .have = {{id, 4, false}}, .have_count = 1};
 
 		say("announce", kind, announce_wire_put(&message), read_announce);
 	}
@@ -126,7 +117,7 @@ static void say_exchange(const struct entry *entry)
 	struct catalog_digest digest = {{1, UINT64_MAX}};
 	uint64_t sum[1 << EXCHANGE_BITS_MIN] = {1, 2, 3, 4, 5, 6, 7, UINT64_MAX};
 	struct exchange_frame list = {.kind = EXCHANGE_LIST}, want = {.kind = EXCHANGE_WANT}, give = {.kind = EXCHANGE_GIVE},
-			      all = {.kind = EXCHANGE_ALL};
+		all = {.kind = EXCHANGE_ALL};
 	struct id wanted = named("peer");
 	struct entry_label label;
 	enum error error = entry_peek(blob_bytes(entry->signed_bytes), &label);
@@ -160,11 +151,7 @@ static struct blob *batch(void)
 static void say_streams(void)
 {
 	struct id stream = named("logs");
-	struct stream_message picked = {.sequence = 300,
-		.count = 2,
-		.span = 3,
-		.skipped = 1,
-		.picked = bytes_of("\x05", 1),
+	struct stream_message picked = {.sequence = 300, .count = 2, .span = 3, .skipped = 1, .picked = bytes_of("\x05", 1),
 		.records = bytes_of("\x41x\x41y", 4)};
 	struct stream_message join = {.stream = stream, .name = named("crew"), .reader.key = 7, .room = 4};
 	struct peer_lack no_ticket = {.kind = PEER_HAS_TICKET, .fault = JWT_EXPIRED, .issuer = bytes_of_text("office")};
@@ -181,8 +168,7 @@ static void say_streams(void)
 	say("streams", STREAM_REFUSED, stream_wire_refused(&no_ticket), read_stream);
 	say("streams", STREAM_REFUSED, stream_wire_refused(&too_far), read_stream);
 	say("streams", STREAM_LEFT, stream_wire_left(301, true), read_stream);
-	say("streams", STREAM_ATTACH, stream_wire_attach(&stream, bytes_of_text(""), &(struct reader_claim){7, 8, 300}),
-		read_stream);
+	say("streams", STREAM_ATTACH, stream_wire_attach(&stream, bytes_of_text(""), &(struct reader_claim){7, 8, 300}), read_stream);
 	say("streams", STREAM_PLACED, stream_wire_placed(300, 8, 301), read_stream);
 	say("streams", STREAM_TAKEN, stream_wire_taken(301), read_stream);
 	say("streams", STREAM_PARTED, stream_wire_parted(301, true, false), read_stream);
@@ -199,15 +185,8 @@ static void say_stream_accounting(void)
 {
 	struct id peer = named("peer");
 	struct stamp stamp = {.produced = 1700000000000, .origin = stamp_origin_new(&peer, "web1"), .again = true};
-	struct stream_intro intro = {.uptime = 700,
-		.record_max = 1000,
-		.wants_stamps = true,
-		.label = bytes_of_text("crew"),
-		.to = {LIMIT_OFFSET, 90},
-		.run = 8,
-		.first = 10,
-		.acknowledged = 20,
-		.next = 30};
+	struct stream_intro intro = {.uptime = 700, .record_max = 1000, .wants_stamps = true, .label = bytes_of_text("crew"),
+		.to = {LIMIT_OFFSET, 90}, .run = 8, .first = 10, .acknowledged = 20, .next = 30};
 
 	say("streams", STREAM_INTRO, stream_wire_intro(&intro), read_stream);
 	say("streams", STREAM_SESSION, stream_wire_session(&(struct stream_session){9, 90, true}), read_stream);
@@ -219,15 +198,8 @@ static void say_stream_accounting(void)
 
 static void say_bonds(void)
 {
-	struct group_hello hello = {.incarnation = 7,
-		.lineage = named("lineage"),
-		.preference = PREFER_NORMAL,
-		.durable = true,
-		.expect = 3,
-		.commit = 300,
-		.position = 250,
-		.leader = named("leader"),
-		.arbiter = 9};
+	struct group_hello hello = {.incarnation = 7, .lineage = named("lineage"), .preference = PREFER_NORMAL, .durable = true,
+		.expect = 3, .commit = 300, .position = 250, .leader = named("leader"), .arbiter = 9};
 	struct handshake handshake = {.group = named("group"), .role = BOND_CLIENT, .number = 5, .proof = named("proof")};
 
 	say("handshake", BOND_CLIENT, bond_wire_handshake(&handshake), read_handshake);
@@ -245,16 +217,8 @@ static void say_profile(void)
 {
 	struct buffer encoded = {0};
 
-	profile_put(&encoded,
-		&(struct profile){.lineage = named("lineage"),
-			.position = 250,
-			.state_hash = named("state"),
-			.index = 300,
-			.echo = 20,
-			.voters = 3,
-			.on_disk = true,
-			.confirmed = true,
-			.redirects = true});
+	profile_put(&encoded, &(struct profile){.lineage = named("lineage"), .position = 250, .state_hash = named("state"),
+		.index = 300, .echo = 20, .voters = 3, .on_disk = true, .confirmed = true, .redirects = true});
 	speech_say(&speech, "profile", 0, buffer_bytes(&encoded));
 	buffer_fini(&encoded);
 }
@@ -262,19 +226,9 @@ static void say_profile(void)
 static void say_groups(void)
 {
 	for (unsigned kind = MESSAGE_PROPOSE; kind < MESSAGE_END; kind++) {
-		struct group_message message = {.kind = (enum group_message_kind)kind,
-			.lineage = named("lineage"),
-			.what = 1,
-			.index = 300,
-			.number = 70000,
-			.root = named("root"),
-			.bytes = bytes_of_text("bytes"),
-			.meta = {.index = 300,
-				.term = 4,
-				.position = 250,
-				.chain = {{9}},
-				.chunks = 3,
-				.configuration_index = 2,
+		struct group_message message = {.kind = (enum group_message_kind)kind, .lineage = named("lineage"), .what = 1,
+			.index = 300, .number = 70000, .root = named("root"), .bytes = bytes_of_text("bytes"),
+			.meta = {.index = 300, .term = 4, .position = 250, .chain = {{9}}, .chunks = 3, .configuration_index = 2,
 				.root = named("chunks"),
 				.configuration.incoming = {.count = 1, .member = {{named("peer"), 77}}}}};
 
@@ -289,26 +243,10 @@ static void say_raft(void)
 		.payload = blob_copy(bytes_of_text("command"))};
 
 	for (unsigned kind = RAFT_PREVOTE; kind < RAFT_KINDS; kind++) {
-		struct raft_message message = {.kind = (enum raft_message_kind)kind,
-			.lineage = named("lineage"),
-			.from = 3,
-			.to = 4,
-			.term = 70000,
-			.last_index = 5,
-			.last_term = 6,
-			.transfer = true,
-			.granted = true,
-			.prev_index = 7,
-			.prev_term = 8,
-			.prev_chain = {{9, 9}},
-			.commit = 10,
-			.match = 11,
-			.index = 12,
-			.index_term = 13,
-			.round = 14,
-			.id = 15,
-			.count = 1,
-			.entry = &entry};
+		struct raft_message message = {.kind = (enum raft_message_kind)kind, .lineage = named("lineage"), .from = 3, .to = 4,
+			.term = 70000, .last_index = 5, .last_term = 6, .transfer = true, .granted = true, .prev_index = 7,
+			.prev_term = 8, .prev_chain = {{9, 9}}, .commit = 10, .match = 11, .index = 12, .index_term = 13, .round = 14,
+			.id = 15, .count = 1, .entry = &entry};
 
 		say("raft", kind, raft_wire_encode(&message), read_raft);
 	}
@@ -337,34 +275,17 @@ static void say_choices(void)
 static void say_clients(void)
 {
 	for (unsigned kind = REQUEST_PROPOSE; kind <= REQUEST_ADMIN; kind++) {
-		struct client_request request = {.kind = (enum client_request_kind)kind,
-			.ticket = 300,
-			.level = QUERY_STRONG,
-			.position = 250,
-			.wait = 1000,
-			.what = FOLLOW_CHANGES,
-			.verb = VERB_DECLARE_DEAD,
-			.peer = named("peer"),
+		struct client_request request = {.kind = (enum client_request_kind)kind, .ticket = 300, .level = QUERY_STRONG,
+			.position = 250, .wait = 1000, .what = FOLLOW_CHANGES, .verb = VERB_DECLARE_DEAD, .peer = named("peer"),
 			.bytes = bytes_of_text("bytes")};
 
 		say("request", kind, client_wire_request(&request), read_request);
 	}
 	say_choices();
-	say("reply", REPLY_RESULT,
-		client_wire_reply(&(struct client_reply){.kind = REPLY_RESULT,
-			.ticket = 300,
-			.outcome = ERROR_BUSY,
-			.position = 250,
-			.bytes = bytes_of_text("bytes")}),
-		read_reply);
-	say("reply", REPLY_EVENT,
-		client_wire_reply(&(struct client_reply){.kind = REPLY_EVENT,
-			.ticket = 300,
-			.event = EVENT_CHANGE,
-			.position = 250,
-			.term = 4,
-			.bytes = bytes_of_text("bytes")}),
-		read_reply);
+	say("reply", REPLY_RESULT, client_wire_reply(&(struct client_reply){.kind = REPLY_RESULT, .ticket = 300,
+		.outcome = ERROR_BUSY, .position = 250, .bytes = bytes_of_text("bytes")}), read_reply);
+	say("reply", REPLY_EVENT, client_wire_reply(&(struct client_reply){.kind = REPLY_EVENT, .ticket = 300,
+		.event = EVENT_CHANGE, .position = 250, .term = 4, .bytes = bytes_of_text("bytes")}), read_reply);
 }
 
 /* The outcomes that have a number on the wire. */
@@ -392,12 +313,8 @@ static enum error read_lock(struct bytes message)
 static void say_locks(void)
 {
 	for (unsigned verb = LOCK_ACQUIRE; verb <= LOCK_EXPIRE; verb++) {
-		struct lock_command command = {.verb = (enum lock_verb)verb,
-			.name = bytes_of_text("backup"),
-			.owner = named("owner"),
-			.token_min = 70000,
-			.grace = 1000,
-			.renewals = 3};
+		struct lock_command command = {.verb = (enum lock_verb)verb, .name = bytes_of_text("backup"), .owner = named("owner"),
+			.token_min = 70000, .grace = 1000, .renewals = 3};
 		struct buffer out = {0};
 
 		lock_command_encode(&command, &out);
@@ -471,8 +388,10 @@ static void say_reports(void)
 		.text = bytes_of_text("192.0.2.1:6677"),
 		.is_missed = true,
 		.failure = ERROR_REFUSED});
-	say_item(&(
-		struct report_item){.kind = REPORT_KEYS, .group = named("group"), .key_count = 2, .key_digest = named("keys")});
+	say_item(&(struct report_item){.kind = REPORT_KEYS,
+		.group = named("group"),
+		.key_count = 2,
+		.key_digest = named("keys")});
 }
 
 static void the_bytes_of_version_2_stay_as_they_are(void **state)

@@ -1,7 +1,8 @@
 /*
  * links_access.c - admits the peer of a QUIC connection, exchanges policies with it, and closes it when a policy refuses it.
  *
- * Policies follow the hello on stream 0, which stays open if the peers share a CA.
+ * Policies follow the hello on stream 0, which stays open if the peers share a CA. That stream is urgent, so links whose
+ * readers have stalled cannot hold up a policy.
  */
 #include "links/links.h"
 
@@ -28,7 +29,22 @@ enum error links_access_admit(struct connection *connection, const struct hello_
 	enum error error = peer_access_decide(&connection->admission, &connection->links->keys, peer, sealed);
 
 	report(connection, error);
+	if (error != OK)
+		quic_refused(connection->quic);
 	return error;
+}
+
+void links_access_start(struct connection *connection)
+{
+	struct quic_stream *stream = connection->hello.stream;
+
+	if (!stream)
+		return;
+	if (peer_access_shares_ca(&connection->admission))
+		quic_stream_make_urgent(stream);
+	else
+		quic_stream_finish(stream);
+	links_access_send_policies(connection); /* those that we adopted since our hello */
 }
 
 void links_access_send_policies(struct connection *connection)

@@ -201,10 +201,8 @@ static void prove(struct connection *connection, struct bytes entry)
 		connection->process = links->options.process_of(entry);
 	if (!connection->dialled)
 		send_hello(connection);
-	else if (connection->hello.stream && !peer_access_shares_ca(&connection->admission))
-		quic_stream_finish(connection->hello.stream);
 	quic_prove(connection->quic, keep_alive);
-	links_access_send_policies(connection);   /* those that we adopted since our hello */
+	links_access_start(connection);
 	id_format_short(&connection->peer, peer);
 	format_remote(connection, from);
 	LINKS_LOG(links, LOG_DEBUG, "proven peer=%s address=%s alpn=%s dialled=%d version=%u", peer, from,

@@ -13,6 +13,9 @@
  * A relayed handshake also hangs while either end replaces its connection to the relay, and QUIC's backoff would then add
  * seconds. It is retried every tuning.relays_after, and as soon as our own connection to the relay has been replaced.
  *
+ * If either side refuses the other's certificate, no other path would help, and the attempt ends. After a few such refusals, each
+ * attempt to that peer starts with a pause.
+ *
  * An entry may claim up to 16 addresses, and nobody has verified them: they may be out of date, or a stranger's. Once a peer was
  * dialled at many in vain, an attempt tries the best one and a random other one, so that whoever lives there is left in peace.
  */
@@ -28,18 +31,22 @@
 #define TRIED_ALWAYS 2           /* addresses */
 #define REDIAL_RELAYS_AFTER 300  /* msec; links have already waited for the silence */
 #define VAINLY_DIALLED_MAX 1024   /* peers */
+#define REFUSED_PAUSE 500        /* msec */
 
+static const struct allowance_rule refused_dial_rule = {.most = 8, .pace = REFUSED_PAUSE * NSEC_PER_MSEC};
 static const struct allowance_rule vain_dial_rule = {.most = 32, .pace = 30 * NSEC_PER_SEC};
 
 void links_dial_init(struct links *links)
 {
 	list_init(&links->attempts);
 	allowances_init(&links->vain_dials, &vain_dial_rule, VAINLY_DIALLED_MAX);
+	allowances_init(&links->refused_dials, &refused_dial_rule, VAINLY_DIALLED_MAX);
 }
 
 void links_dial_fini(struct links *links)
 {
 	allowances_fini(&links->vain_dials);
+	allowances_fini(&links->refused_dials);
 }
 
 /* A process that was started since then is another one: it may be where the last one was not. */
@@ -322,6 +329,8 @@ static void on_next_address(struct alarm *alarm, nsec now)
 	(void)now;
 	if (is_wanted(attempt))
 		dial_next(attempt);
+	else if (list_is_empty(&attempt->connections))
+		attempt_free(attempt);   /* an inbound connection served its links during the pause */
 }
 
 static struct attempt *find(const struct links *links, enum protocol protocol, const struct id *peer)
@@ -414,7 +423,12 @@ void links_dial_join(struct net_link *link, const struct dial *dial)
 	if (is_in_vain(attempt))
 		shuffle_others(&attempt->dial);
 	wait_for(link, attempt);
-	dial_next(attempt);
+	if (!allowances_are_spent(&links->refused_dials, key_of(dial), uv_hrtime())) {
+		dial_next(attempt);
+		return;
+	}
+	timers_set(quic_timers(links->quic), &attempt->alarm, uv_hrtime() + REFUSED_PAUSE * NSEC_PER_MSEC);
+	schedule_relays(attempt, REFUSED_PAUSE + links->tuning.relays_after);
 }
 
 /* Closes connections whose handshake is incomplete: the peer cannot have seen them proven. The others may become idle. */
@@ -499,6 +513,7 @@ void links_dial_proven(struct connection *connection)
 			if (LIST_OF(node, struct net_link, node)->is_direct && relay_carries(preferred->quic))
 				links_link_attach(LIST_OF(node, struct net_link, node), connection);
 		allowances_restore(&links->vain_dials, key_of(&own->dial));
+		allowances_restore(&links->refused_dials, key_of(&own->dial));
 		connection->attempt = NULL;
 		list_remove(&connection->attempt_node);
 		serve(own, preferred);
@@ -529,12 +544,24 @@ void links_dial_recovered(struct connection *connection)
 	links_dial_abandon(attempt, ERROR_CANCELLED);
 }
 
+static bool is_certificate_refusal(enum error reason)
+{
+	return reason == ERROR_PEER_UNCERTIFIED || reason == ERROR_NO_CERTIFICATE || reason == ERROR_PEER_REVOKED ||
+		reason == ERROR_REVOKED || reason == ERROR_BAD_CERTIFICATE;
+}
+
 void links_dial_failed(struct connection *connection, enum error reason)
 {
 	struct attempt *attempt = connection->attempt;
 
 	connection->attempt = NULL;
 	list_remove(&connection->attempt_node);
+	/* Before TLS has authenticated the peer, anybody may have sent the code. Bare addresses may lead to different peers. */
+	if (is_certificate_refusal(reason) && connection->ready && !id_is_zero(&attempt->dial.peer)) {
+		allowances_spend(&attempt->links->refused_dials, key_of(&attempt->dial), uv_hrtime());
+		links_dial_abandon(attempt, reason);
+		return;
+	}
 	note_failure(attempt, reason);
 	drop_unanswered_retries(attempt);
 	if (is_wanted(attempt))

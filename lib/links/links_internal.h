@@ -83,6 +83,7 @@ struct links {
 	struct list connections;     /* those that have not ended */
 	struct list attempts;
 	struct allowances vain_dials;   /* by peer: dials beyond this host since the last one that found it */
+	struct allowances refused_dials;   /* by peer: dials that failed the check of certificates, at either end */
 	struct list acked;           /* links with acknowledged bytes to report by sent() */
 	struct queue events;         /* struct links_event: noted inside ngtcp2, not delivered yet */
 	bool delivering, flushing, shut;
@@ -193,6 +194,7 @@ struct connection *links_connection_preferred(const struct links *links, enum pr
 /* links_access.c */
 MUST_CHECK enum error links_access_admit(struct connection *connection, const struct hello_speaker *peer,
 	const struct hello *hello);
+void links_access_start(struct connection *connection);   /* it is proven, and both hellos were sent */
 /* Returns whether the current policies still admit a proven connection, and ends it if they do not. */
 bool links_access_confirm(struct connection *connection);
 void links_access_send_policies(struct connection *connection);   /* those that the peer may lack */

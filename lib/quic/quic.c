@@ -22,6 +22,7 @@
 #define GUESSERS_MAX 512     /* sources whose wrong proofs are remembered */
 
 static const struct allowance_rule guess_rule = {.most = 32, .pace = 500 * NSEC_PER_MSEC, .debt_max = 10 * NSEC_PER_SEC};
+static const struct allowance_rule refusal_rule = {.most = 32, .pace = 100 * NSEC_PER_MSEC};
 
 nsec quic_tick(struct quic *quic)
 {
@@ -240,6 +241,7 @@ enum error quic_open(const struct quic_options *options, struct quic **out)
 	list_init(&quic->dirty);
 	list_init(&quic->half_open);
 	allowances_init(&quic->guesses, &guess_rule, GUESSERS_MAX);
+	allowances_init(&quic->refusals, &refusal_rule, GUESSERS_MAX);
 	quic_tick(quic);
 	quic->jumbo = udp_loopback_mtu(quic->udp) >= JUMBO_MTU_MIN;
 	quic->timers = timers_new(options->loop, on_timers, quic);
@@ -355,6 +357,7 @@ void quic_free(struct quic *quic)
 	relay_fini(quic);
 	sources_fini(&quic->sources);
 	allowances_fini(&quic->guesses);
+	allowances_fini(&quic->refusals);
 	memory_wipe(&quic->token_secret, sizeof quic->token_secret);
 	memory_free(quic);
 }

@@ -127,6 +127,11 @@ void quic_keep_alive(struct quic_connection *connection, nsec after);   /* pings
  */
 void quic_guessed(struct quic_connection *connection);
 /*
+ * The peer's certificate was refused. After many refusals, handshakes from its address and port are rate-limited. Other hosts
+ * behind the same NAT have other ports, and are not affected.
+ */
+void quic_refused(struct quic_connection *connection);
+/*
  * Sends CONNECTION_CLOSE with this application code at the next flush. The owner gets no more callbacks about
  * the connection and its streams.
  */
@@ -142,6 +147,11 @@ struct quic_stream *quic_stream_open(struct quic_connection *connection);
 void quic_stream_set_owner(struct quic_stream *stream, void *owner);       /* inside too */
 void *quic_stream_owner(const struct quic_stream *stream);
 void quic_stream_send(struct quic_stream *stream, struct blob *message);   /* taken */
+/*
+ * Gives one stream of a proven connection priority, for a few small messages. The other streams leave part of the connection's
+ * window to it, and its credit is not batched. Both peers must call this.
+ */
+void quic_stream_make_urgent(struct quic_stream *stream);
 /*
  * True if nothing was sent on the stream but the empty frame that announced it. Such a stream must be reset, never
  * finished. An empty FIN would have the same offset as that frame. If both are lost, ngtcp2 0.12.1 finds the offset

@@ -11,6 +11,7 @@
  */
 #include "quic/quic.h"
 
+#include "base/address_wire.h"
 #include "base/check.h"
 #include "quic/quic_internal.h"
 #include "net/sockaddr.h"
@@ -131,6 +132,22 @@ static bool make_room(struct quic *quic, uint64_t source)
 	return true;
 }
 
+static uint64_t socket_key(const struct address *address)
+{
+	uint8_t room[ADDRESS_WIRE_SIZE];
+	const struct id hash = id_hash(address_wire_put(room, address));
+
+	return bytes_get_be64(hash.byte) ^ address->detour;
+}
+
+void quic_refused(struct quic_connection *connection)
+{
+	const struct address remote = quic_remote(connection);
+
+	if (!connection->dialled)
+		allowances_spend(&connection->quic->refusals, socket_key(&remote), connection->quic->now);
+}
+
 /* What to do with the first packet of a stranger. */
 enum accept_verdict { DROP, TAKE, TAKE_RETRIED };
 
@@ -142,7 +159,8 @@ static enum accept_verdict judge(struct quic *quic, const struct udp_packet *pac
 	size_t token_size;
 	const uint8_t *token = compat_token(header, &token_size);
 
-	if (allowances_are_spent(&quic->guesses, source_of(&packet->from), quic->now))
+	if (allowances_are_spent(&quic->guesses, source_of(&packet->from), quic->now) ||
+		allowances_are_spent(&quic->refusals, socket_key(&packet->from), quic->now))
 		return DROP;
 	if (token_size > 0 && token[0] == NGTCP2_CRYPTO_TOKEN_MAGIC_RETRY) {
 		if (ngtcp2_crypto_verify_retry_token(original, token, token_size, quic->token_secret.byte, ID_SIZE,

@@ -63,6 +63,7 @@ struct quic {
 	size_t half_open_count;
 	struct sources sources;         /* where they come from */
 	struct allowances guesses;      /* by source: wrong proofs */
+	struct allowances refusals;     /* by address and port: refused certificates */
 	bool jumbo;                     /* the loopback device takes large packets */
 	struct quic_detour detour[DETOURS_MAX];   /* number n is at n - 1 */
 	size_t detour_count;
@@ -129,6 +130,7 @@ struct quic_connection {
 	nsec keep_alive_unused;         /* to a relay: the interval to restore when it carries nothing for us */
 	struct list streams;
 	struct list sending;            /* streams with something to send, in turn */
+	struct quic_stream *urgent;     /* see quic_stream_make_urgent; NULL: none */
 	uint64_t credit;                /* connection credit that is not granted yet */
 	size_t unanswered;              /* bytes received since we last wrote */
 	nsec answer_by;                 /* when they must be acknowledged at the latest */

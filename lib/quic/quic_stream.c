@@ -39,6 +39,8 @@ struct quic_stream *quic_stream_new(struct quic_connection *connection, int64_t 
 
 void quic_stream_free(struct quic_stream *stream)
 {
+	if (stream->connection->urgent == stream)
+		stream->connection->urgent = NULL;
 	list_remove(&stream->node);
 	list_remove(&stream->sending_node);
 	send_queue_fini(&stream->queue);
@@ -88,6 +90,12 @@ void quic_stream_send_raw(struct quic_stream *stream, struct bytes data)
 	schedule(stream);
 }
 
+void quic_stream_make_urgent(struct quic_stream *stream)
+{
+	ASSERT(stream->connection->proven && !stream->connection->urgent);
+	stream->connection->urgent = stream;
+}
+
 bool quic_stream_is_hollow(const struct quic_stream *stream)
 {
 	return stream->hollow && stream->queue.waiting == 0;
@@ -112,7 +120,12 @@ bool quic_stream_is_busy(const struct quic_stream *stream)
 
 void quic_stream_credit(struct quic_stream *stream, uint64_t bytes)
 {
-	quic_credit(stream->connection, bytes);
+	if (stream == stream->connection->urgent) {
+		ngtcp2_conn_extend_max_offset(stream->connection->conn, bytes);
+		quic_mark_dirty(stream->connection);
+	} else {
+		quic_credit(stream->connection, bytes);
+	}
 	stream->credit += bytes;
 	if (stream->credit < CREDIT_BATCH)
 		return;

@@ -7,6 +7,7 @@
 #include "base/memory.h"
 #include "quic/quic_internal.h"
 #include "net/sockaddr.h"
+#include "wire/limits.h"
 
 #include <string.h>
 
@@ -19,6 +20,12 @@
 #define CLOSE_PACKET_MAX 1200
 #define FRAME_ROOM 256    /* enough for any frame that cannot be split */
 #define GRANULARITY NSEC_PER_MSEC   /* of timers (RFC 9002 section 6.1.2) */
+
+/*
+ * Bytes of the connection's window that only the urgent stream may use. ngtcp2 withholds credit until it exceeds half the
+ * initial window, and the last packet of another stream may reach 32 KiB into the reserve.
+ */
+#define URGENT_RESERVE (WINDOW_UNPROVEN / 2 + 64 * KIB)
 
 struct packet_out {
 	ngtcp2_path_storage path;
@@ -34,8 +41,11 @@ struct packet_out {
  */
 static struct quic_stream *next_stream(struct quic_connection *connection)
 {
-	bool open = ngtcp2_conn_get_max_data_left(connection->conn) > 0;
+	uint64_t left = ngtcp2_conn_get_max_data_left(connection->conn);
+	bool open = left > (connection->urgent ? URGENT_RESERVE : 0);
 
+	if (connection->urgent && left > 0 && list_is_linked(&connection->urgent->sending_node))
+		return connection->urgent;
 	LIST_EACH(node, &connection->sending) {
 		struct quic_stream *stream = LIST_OF(node, struct quic_stream, sending_node);
 		if (open || stream->queue.waiting == 0)

@@ -3,7 +3,7 @@
  */
 #include "pair.h"
 
-static const struct hello_range today = {2, 2}, next = {2, 3}, later = {3, 3};
+static const struct hello_range today = {2, 2}, next = {2, 3}, later = {3, 3}, certified = {2, 4};
 
 static struct side *add(struct pair *pair, const char *seed, struct hello_range speaks)
 {
@@ -35,7 +35,8 @@ static void both_speak_the_highest_common_version(void **state)
 	static const struct {
 		struct hello_range a, b;
 		unsigned version;
-	} rows[] = {{today, today, 2}, {today, next, 2}, {next, today, 2}, {next, next, 3}, {next, later, 3}, {later, next, 3}};
+	} rows[] = {{today, today, 2}, {today, next, 2}, {next, today, 2}, {next, next, 3}, {next, later, 3}, {later, next, 3},
+		{certified, today, 2}, {today, certified, 2}, {certified, next, 3}, {next, certified, 3}, {certified, certified, 4}};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {

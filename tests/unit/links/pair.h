@@ -25,6 +25,7 @@ struct note {                        /* one link, as one side sees it */
 	link_id id;
 	enum protocol protocol;
 	struct id peer, binding;
+	const struct host_certificate *certificate;
 	bool linked, unlinked;
 	enum error reason;
 	size_t received, received_bytes, sent_bytes;
@@ -101,6 +102,7 @@ static inline void note_linked(void *self, enum protocol protocol, const struct 
 	note->protocol = protocol;
 	note->peer = link->peer;
 	note->binding = link->binding;
+	note->certificate = link->certificate;
 }
 
 static inline void note_unlinked(void *self, enum protocol protocol, link_id link, enum error reason)

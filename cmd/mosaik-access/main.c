@@ -1,6 +1,7 @@
 /*
  * mosaik-access - the certificate authority of a network: issues and revokes host certificates.
  */
+#include <limits.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -15,6 +16,9 @@ static const struct route {
 } routes[] = {
 	{"init", init_run, 1, 1, "the path of a new CA directory"},
 	{"issue", issue_run, 2, 2, "a CA directory and a host name"},
+	{"invite", invite_run, 2, 2, "a CA directory and a host name"},
+	/* join refuses further operands itself, without printing them. */
+	{"join", join_run, 1, INT_MAX, "the path of a new network file"},
 };
 
 static const struct route *route_of(const char *name)

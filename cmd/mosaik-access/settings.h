@@ -9,6 +9,7 @@
 struct access_settings {
 	struct common common;
 	struct texts permissions; /* --allow */
+	const char *advertise;
 	bool enforce;
 };
 

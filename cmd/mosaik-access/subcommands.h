@@ -10,5 +10,6 @@
 typedef int subcommand_run(const struct access_settings *settings, char **operand);
 
 subcommand_run init_run, issue_run;
+subcommand_run invite_run, join_run;
 
 #endif

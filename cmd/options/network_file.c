@@ -5,6 +5,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -13,7 +15,9 @@
 #include "base/one_line.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/options.h"
+#include "os/file.h"
 
+#define PEERS_FILE_MAX 65536
 #define FILE_SIZE_MAX 4096           /* a name is a word or 64 digits; a larger file was meant for something else */
 
 _Noreturn static void refuse(const char *path, const char *why)
@@ -83,4 +87,28 @@ struct id network_file_read(const char *path, bool *is_word)
 	memory_wipe(text, sizeof text);
 	memory_wipe(name, sizeof name);
 	return id;
+}
+
+void network_file_peers(const char *path, struct buffer *out)
+{
+	char name[PATH_MAX];
+	struct buffer text = {0};
+	bool is_comment = false;
+
+	/* Without a host file, a file of this name belongs to the user's own scripts. */
+	if (snprintf(name, sizeof name, "%s.host", path) >= (int)sizeof name || access(name, F_OK) != 0 ||
+		snprintf(name, sizeof name, "%s" PEERS_FILE_SUFFIX, path) >= (int)sizeof name)
+		return;
+	int error = file_read_path(name, PEERS_FILE_MAX + 1, &text);
+	if ((error != 0 && error != ENOENT) || text.size > PEERS_FILE_MAX)
+		fail(EXIT_CONFIG, "network-file", NULL, "peers file '%s': %s", name, error ? strerror(error) : "it is too large");
+	struct bytes list = text.size > 0 ? one_line(text.data, text.size) : buffer_bytes(&text);
+	for (size_t i = 0; i < list.size; i++) {
+		is_comment = list.data[i] == '#' || (is_comment && list.data[i] != '\n');
+		if (!is_comment)
+			buffer_append(out, bytes_of(&list.data[i], 1));
+	}
+	if (out->size > 0)
+		buffer_append(out, bytes_of("", 1));
+	buffer_fini(&text);
 }

@@ -21,6 +21,7 @@
 #include "cmd/options/discover.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/host_service.h"
+#include "cmd/options/network_file.h"
 #include "base/near.h"
 #include "cmd/options/options_words.h"
 #include "cmd/options/printed.h"
@@ -489,6 +490,21 @@ static void take_host_network(struct common *common)
 		options_take_network(common, true, false);
 }
 
+/* The peers that an invitation brought apply if the user names none. */
+static void take_invited_peers(const struct parse *parse, const struct common *common)
+{
+	struct buffer list = {0};
+
+	for (size_t i = parse->rows.own; i < parse->rows.count; i++) {
+		if (parse->rows.row[i]->kind != OPTION_PEERS || parse->given[i] != BY_NOBODY)
+			continue;
+		network_file_peers(common->network_file, &list);
+		if (list.size > 0)
+			options_assign_variable(parse->rows.row[i], parse->settings, "the peers file", (const char *)list.data);
+		buffer_fini(&list);
+	}
+}
+
 static void settle_discovery(struct common *common)
 {
 	common->ways = discover_read(common->discover);
@@ -523,6 +539,8 @@ static void settle(const struct parse *parse, struct common *common)
 	settle_network(parse, common);
 	if (!common->has_network && takes_network)
 		take_host_network(common);
+	if (common->network_file && common->network_text == common->network_file)
+		take_invited_peers(parse, common);
 	common->has_timeout = given(parse, "timeout") != BY_NOBODY;
 	common->has_wait = given(parse, "wait") != BY_NOBODY;
 	settle_framing(parse, common);

@@ -1,0 +1,109 @@
+#!/usr/bin/env bats
+# mosaik-access invite and join.
+load helper
+
+setup() {
+	setup_network
+	unset MOSAIK_NETWORK
+	mosaik-key network >net
+	mosaik-access init ca --network-file net --enforce
+	mkdir guest
+}
+
+# invite [OPTION...]: the invitation is in the file of that name when this returns.
+invite() {
+	rm -f invitation
+	background mosaik-access invite ca laptop --allow write:map/conf --network-file net "$@" >invitation 2>invite.err
+	inviter=$pid
+	eventually test -s invitation
+}
+
+# on_guest COMMAND...: another host shares no state or rendezvous with this one.
+on_guest() { MOSAIK_RUNTIME_DIR=$PWD/guest/run XDG_STATE_HOME=$PWD/guest/state "$@"; }
+
+@test "a new host joins an enforcing network with one command on each side, and then needs no -p" {
+	mosaik-access issue ca server --allow all >net.host
+	echo 'serve map conf --expect 1' >conf
+	ready mosaik-bootstrap --config conf --data data --network-file net -b "$(free_address)" >/dev/null 2>daemon.err
+	invite
+	run -0 on_guest mosaik-access join guest/net <invitation
+	[[ $output == *"joined as 'laptop', serial 2"* ]]
+	status_of "$inviter"
+	[ "$exit_status" = 0 ]
+	grep -F "$(grep -oE '[0-9a-f]{64}' <<<"$output")" invite.err
+	[ "$(cd guest && stat -c '%n %a' net* | xargs)" = "net 600 net.host 600 net.peers 600" ]
+	cmp net guest/net
+	run -0 on_guest mosaik-map put conf a 1 --network-file guest/net -w "$(scaled 20)"
+	printf '\xef\xbb\xbf# edited\r\n%s # the server\r\n' "$(cat guest/net.peers)" >edited
+	mv edited guest/net.peers
+	[ "$(on_guest mosaik-map get conf a --network-file guest/net)" = 1 ]
+	run -69 on_guest mosaik-map get conf a --network-file guest/net -p "$(free_address)" -W 1
+	run -69 mosaik-access join again <invitation
+	[[ $output == *"used or expired"* ]]
+	run ! compgen -G 'again*'
+}
+
+@test "of simultaneous joins, exactly one succeeds" {
+	invite
+	local joiners=() winners=0
+	for n in 1 2 3 4; do
+		background mosaik-access join "guest/$n" <invitation 2>"$n.err"
+		joiners+=("$pid")
+	done
+	for joiner in "${joiners[@]}"; do
+		status_of "$joiner"
+		[[ $exit_status =~ ^(0|69|77)$ ]]
+		[ "$exit_status" != 0 ] || winners=$((winners + 1))
+	done
+	[ "$winners" = 1 ]
+	[ "$(compgen -G 'guest/*.host' | wc -l)" = 1 ]
+	[ "$(grep -c 'issued serial' invite.err)" = 1 ]
+}
+
+@test "a join that could not store its files can be repeated, and nobody else can" {
+	invite -p db.example.org:6677 -p 'exec:ssh db'
+	mkdir guest/net.peers
+	run -74 mosaik-access join guest/net <invitation
+	[ ! -e guest/net.host ]
+	run -77 mosaik-access join thief <invitation
+	run ! compgen -G 'thief*'
+	rmdir guest/net.peers
+	run -0 mosaik-access join guest/net <invitation
+	[[ $output == *"serial 1,"* ]]
+	[ "$(cat guest/net.peers)" = db.example.org:6677 ]
+	[ ! -e guest/net.joining ]
+}
+
+@test "mistakes do not use up the invitation or overwrite a file" {
+	invite
+	sed 's/invitation-../invitation-/' invitation >mistyped
+	run -65 mosaik-access join guest/net <mistyped
+	run -65 mosaik-access join guest/net </dev/null
+	run -64 mosaik-access join guest/net "$(cat invitation)"
+	[[ $output != *"$(cut -c 30-50 invitation)"* ]]
+	run -64 mosaik-access join "$(cat invitation)"
+	run -74 mosaik-access join net/file <invitation
+	mosaik-key network >guest/net
+	cp guest/net before
+	run -78 mosaik-access join guest/net <invitation
+	cmp before guest/net
+	cp net guest/net
+	touch guest/net.host
+	run -78 mosaik-access join guest/net <invitation
+	rm guest/net.host
+	run -0 mosaik-access join guest/net <invitation
+}
+
+@test "an invitation expires, and its secret opens nothing else" {
+	address=$(free_address)
+	invite -b "$address" -W 1ms
+	status_of "$inviter"
+	[ "$exit_status" = 124 ]
+	mv invitation expired
+	run -69 mosaik-access join guest/net <expired
+	invite -b "$address"
+	run -69 mosaik-access join guest/net <expired
+	secret=$(cut -c 19-110 invitation | basenc --base64url -d | od -An -v -tx1 -N32 | tr -d ' \n')
+	run ! mosaik-catalog peers -n "$secret" -p "$address" -W 1
+	run -0 mosaik-access join guest/net <invitation
+}

@@ -96,6 +96,7 @@ static void open_session(struct participant *participant, const struct session_o
 	if (keeps)
 		keep_identity(participant, how->common, &pair);
 	options.identity = keeps ? &pair : NULL;
+	options.data = participant->options.data;
 	options.has_store = true;   /* who asks for our group, and is told by us where it is, has no second handshake to make */
 	session_open(participant->session, &options);
 	if (keeps)

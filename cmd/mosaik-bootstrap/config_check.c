@@ -347,6 +347,17 @@ void config_check_words(const char *path, struct word_list *words, enum config_o
 	options_free(&command, &settings);
 }
 
+static void check_host_files(struct config_checker *checker, const struct bootstrap_settings *settings)
+{
+	struct buffer text = {0};
+
+	(void)at_option(checker, "host-file", settings->common.host_file);
+	host_access_check(&settings->common, settings->data);
+	if (at_option(checker, "users-host-file", settings->users_host_file))
+		host_access_read_shared(&settings->common, settings->users_host_file, &text);
+	buffer_fini(&text);
+}
+
 void config_check_settings(const char *path, const struct word_list *words, const struct bootstrap_settings *settings)
 {
 	struct config_checker checker = {.path = path, .words = words, .occasion = CONFIG_CHECK, .common = &settings->common};
@@ -356,6 +367,7 @@ void config_check_settings(const char *path, const struct word_list *words, cons
 		check_key(settings->common.identity_path);
 	if (at_option(&checker, "data", settings->data))
 		check_data(settings->data);
+	check_host_files(&checker, settings);
 	at_line(&checker, 0);
 	bearer = session_check_tickets(&settings->common);
 	checker.serve = (struct serve_check){settings, bearer, settings->only_check};

@@ -58,6 +58,7 @@ struct bootstrap {
 	const char *config;          /* the file that SIGHUP reads again; NULL: none */
 	int argc;                    /* as the program was called, without what the file says */
 	char **argv;
+	struct buffer users_host_file;   /* its text, until it is published */
 };
 
 static void tell_stats(struct bootstrap *bootstrap)
@@ -416,10 +417,13 @@ static void print_token(struct bootstrap *bootstrap)
 		log_start(bootstrap, text);
 }
 
-static void leave_for_users(const struct bootstrap *bootstrap)
+static void leave_for_users(struct bootstrap *bootstrap)
 {
 	struct dial token = runtime_token(bootstrap->session.runtime);
 
+	host_service_publish_host_file((const char *)bootstrap->users_host_file.data);
+	memory_wipe(bootstrap->users_host_file.data, bootstrap->users_host_file.size);
+	buffer_fini(&bootstrap->users_host_file);
 	host_service_publish(&bootstrap->settings.common.network, &token);
 	if (bootstrap->drain)
 		host_service_publish_data(&bootstrap->settings.common.network, bootstrap->home);
@@ -451,6 +455,8 @@ int main(int argc, char **argv)
 	if (bootstrap.settings.only_check)   /* by MOSAIK_BOOTSTRAP_CHECK */
 		return config_check(bootstrap.config, argc, argv);
 	find_folders(&bootstrap);
+	if (bootstrap.settings.users_host_file)
+		host_access_read_shared(&bootstrap.settings.common, bootstrap.settings.users_host_file, &bootstrap.users_host_file);
 	pair = choose_key(&bootstrap);
 	if (pair)
 		chosen = *pair;
@@ -459,7 +465,7 @@ int main(int argc, char **argv)
 	session_open(&bootstrap.session, &(struct session_options){.common = &bootstrap.settings.common, .program = &program,
 		.self = &bootstrap, .bind = bootstrap.settings.stdio ? BIND_PASSING : BIND_DEFAULT, .purge_after = bootstrap.settings.purge_after,
 		.advertise = bootstrap.settings.advertise, .relay_rate = bootstrap.settings.no_relay || bootstrap.settings.stdio ? 0 : bootstrap.settings.relay, .identity = pair ? &chosen : NULL, .closing = closing,
-		.leads = !bootstrap.settings.stdio, .stays_on_hangup = bootstrap.config != NULL});
+		.data = bootstrap.settings.data, .leads = !bootstrap.settings.stdio, .stays_on_hangup = bootstrap.config != NULL});
 	if (bootstrap.name)
 		bootstrap.advertise = advertise_start(bootstrap.session.runtime, bootstrap.name);
 	if (bootstrap.settings.metrics)

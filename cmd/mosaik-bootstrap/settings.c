@@ -25,6 +25,10 @@ static const struct option_row rows[] = {
 	{0, "no-relay", OPTION_FLAG, FIELD(no_relay, bool), NULL, "MOSAIK_NO_RELAY", "do not relay traffic between other nodes"},
 	{0, "serve", OPTION_TEXTS, FIELD(serve, struct texts), "WORDS", NULL, "run store replicas, such as 'map conf --expect 3'"},
 	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", "MOSAIK_DATA", "store the key and the replicas in DIR"},
+	{0, "host-file", OPTION_TEXT, FIELD(common.host_file, const char *), "FILE", "MOSAIK_HOST_FILE",
+		"read this host's certificate from FILE"},
+	{0, "users-host-file", OPTION_TEXT, FIELD(users_host_file, const char *), "FILE", NULL,
+		"publish FILE as the host file of local users"},
 	{0, "stdio", OPTION_FLAG, FIELD(stdio, bool), NULL, NULL, "run as the remote end of -p 'exec:ssh HOST ...'"},
 	{0, "config", OPTION_TEXT, FIELD(config, const char *), "FILE", "MOSAIK_CONFIG", "read options from FILE, and reload it on SIGHUP"},
 	{0, "check", OPTION_FLAG, FIELD(only_check, bool), NULL, NULL, "check the configuration, and exit with 0 or 78"},
@@ -40,6 +44,8 @@ static void check(const void *of)
 		usage_error("--seed and --identity exclude each other");
 	if (settings->stdio && (settings->serve.count > 0 || settings->config))
 		usage_error("--stdio cannot be used with --serve or --config, because the node exits when its connection closes");
+	if (settings->stdio && settings->users_host_file)
+		usage_error("--stdio cannot be used with --users-host-file, because the node publishes nothing");
 	if (settings->relay < RELAY_MIN)
 		usage_error("--relay must be at least 64K; use --no-relay to disable relaying");
 	if (settings->purge_after < 1000 || settings->purge_after > PURGE_AFTER_MAX)

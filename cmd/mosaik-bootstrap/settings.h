@@ -19,6 +19,7 @@ struct bootstrap_settings {
 	const char *config;            /* see config.h, which has read it already */
 	bool only_check;               /* --check */
 	const char *metrics;           /* see exporter.h; NULL: nobody collects them */
+	const char *users_host_file;   /* published for local users; NULL: none */
 	const char *write_addr;        /* file for the address token; NULL: none */
 };
 

@@ -614,7 +614,7 @@ static void start(struct produce *produce)
 
 	session_open(produce->session, &(struct session_options){.common = &settings->common, .program = &produce_program,
 		.identity = spool_identity(&produce->spool, settings, produce->stream, &own),
-		.self = produce, .record_max = settings->max_record, .shares = settings->message && !settings_keep(settings)});
+		.data = settings->data, .self = produce, .record_max = settings->max_record, .shares = settings->message && !settings_keep(settings)});
 	memory_wipe(&own, sizeof own);
 	produce_open(produce);
 	session_ready(produce->session);

@@ -365,6 +365,7 @@ int router_run(struct produce_settings *settings, char *const *stream, size_t co
 			.program = &program,
 			.identity = spool_identity(&key, settings, KEY_NAME, &own),
 			.self = &router,
+			.data = settings->data,
 			.record_max = settings->max_record});
 	memory_wipe(&own, sizeof own);
 	for (size_t i = 0; i < count; i++)

@@ -15,6 +15,7 @@
 #include "os/file.h"
 
 #define DEFAULT_DIRECTORY "/run/mosaik"
+#define HOST_FILE_NAME "network.host"
 #define PATH_SIZE 4096
 
 static bool is_daemon;
@@ -101,6 +102,13 @@ const char *host_service_data(const struct id *network)
 	return is_read ? data : NULL;
 }
 
+bool host_service_is_host_file(const char *path)
+{
+	size_t size = directory() ? strlen(directory()) : 0;
+
+	return size > 0 && strncmp(path, directory(), size) == 0 && strcmp(path + size, "/" HOST_FILE_NAME) == 0;
+}
+
 /* ---- for the service ---- */
 
 /* The mode is 0640 regardless of the umask. Other users can never read the file. */
@@ -141,6 +149,19 @@ void host_service_publish(const struct id *network, const struct dial *self)
 	id_format(network, text);
 	if (!write_file(where, name, token) || !write_file(where, "network", text))
 		warn("cannot publish the network secret in '%s': %s; local users need --network-file", where, strerror(errno));
+}
+
+void host_service_publish_host_file(const char *text)
+{
+	const char *where = unit_directory();
+	char path[PATH_SIZE];
+
+	if (!where && text)
+		warn("--users-host-file has no effect, because RUNTIME_DIRECTORY is not set");
+	else if (where && text && !write_file(where, HOST_FILE_NAME, text))
+		warn("cannot publish the users' host file in '%s': %s; local users need MOSAIK_HOST_FILE", where, strerror(errno));
+	else if (where && !text && snprintf(path, sizeof path, "%s/" HOST_FILE_NAME, where) < PATH_SIZE)
+		(void)unlink(path);
 }
 
 void host_service_publish_data(const struct id *network, const char *data)

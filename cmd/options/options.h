@@ -53,6 +53,8 @@ struct option_row {
 	(offsetof(settings, field) + \
 		0 * sizeof(char[__builtin_types_compatible_p(type, __typeof__(((settings *)0)->field)) ? 1 : -1]))
 
+struct access;
+
 /* Settings shared by every program; the first member of its own settings struct. */
 struct common {
 	const char *network_text;    /* how messages call it: the name, its beginning if it is long, or the path of its file */
@@ -60,6 +62,9 @@ struct common {
 	char *network_name;          /* a long name of -n; released by options_free; NULL: it is short, or in a file */
 	struct id network;           /* of -n or --network-file */
 	bool network_is_word;        /* a name that people choose, and others guess */
+	const char *host_file;       /* the daemon's --host-file; NULL: see host_access.h */
+	bool ignores_host_file;      /* set by a program: the session reads no host file, stores no policy, and uses `access` */
+	struct access *access;       /* borrowed by the session; NULL: it presents no certificate */
 	struct texts peers;          /* -p */
 	struct texts tags;           /* -t */
 	const char *identity_path;   /* -i */

@@ -26,15 +26,21 @@ static bool directory_of(const struct id *name, char out[STATE_PATH_SIZE])
 	return home && *home && snprintf(out, STATE_PATH_SIZE, "%s/.local/state/mosaik/%s", home, hex) < STATE_PATH_SIZE;
 }
 
+bool state_directory_of(const struct id *network, char out[STATE_PATH_SIZE])
+{
+	struct id derived = id_derive(network, bytes_of_text("state"));
+
+	return directory_of(&derived, out);
+}
+
 /* The network id is a credential, and paths appear in messages and backups, so the directory has a derived name. Older versions
  * used the id itself: such a directory is renamed, or used unchanged if the rename fails. */
 bool state_path(const struct id *network, const char *name, char out[STATE_PATH_SIZE])
 {
-	struct id derived = id_derive(network, bytes_of_text("state"));
 	char directory[STATE_PATH_SIZE], legacy[STATE_PATH_SIZE];
 	const char *chosen = directory;
 
-	if (!directory_of(&derived, directory) || !directory_of(network, legacy))
+	if (!state_directory_of(network, directory) || !directory_of(network, legacy))
 		return false;
 	if (access(directory, F_OK) != 0 && access(legacy, F_OK) == 0 && rename(legacy, directory) != 0)
 		chosen = legacy;

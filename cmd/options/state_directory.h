@@ -13,6 +13,8 @@
 /* Formats the path $XDG_STATE_HOME/mosaik/NETWORK/<name>, by default under ~/.local/state. name: NULL for the network's
  * directory. Returns false if there is no home directory or the path is too long. Creates nothing. */
 bool state_path(const struct id *network, const char *name, char out[STATE_PATH_SIZE]);
+/* The network's directory, without a look at the disk. Only for reading: state_path may still have to rename an older one. */
+bool state_directory_of(const struct id *network, char out[STATE_PATH_SIZE]);
 
 /* Creates a directory and its parents, and locks it until the returned descriptor is closed. Returns -1 if it cannot be
  * created, or if another process holds the lock (errno is EWOULDBLOCK). */

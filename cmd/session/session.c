@@ -15,6 +15,7 @@
 #include "cmd/options/discover.h"
 #include "cmd/options/key_file.h"
 #include "cmd/options/host_service.h"
+#include "cmd/options/notice.h"
 #include "cmd/session/sd_notify.h"
 #include "runtime/bearer.h"
 #include "keys/key.h"
@@ -221,6 +222,7 @@ static void open_runtime(struct session *session, const struct session_options *
 		.timeout = common->has_timeout ? common->timeout : 0,
 		.host = options->guest ? NULL : name_host(common, host),
 		.record_max = options->record_max, .relay_rate = options->relay_rate, .purge_after = options->purge_after, .stays_on_hangup = options->stays_on_hangup, .log_level = options_log_level(common),
+		.access = common->ignores_host_file ? common->access : session->host.access, .policies = session->host.policies, .notice = notice,
 		.program_name = program_invocation_short_name, .warn = warn, .program = &around, .self = session};
 	const char *what = "";
 	enum error error;
@@ -258,6 +260,8 @@ void session_open(struct session *session, const struct session_options *options
 		session->identity = *options->identity;
 	else
 		load_identity(session, common->identity_path);
+	if (!common->ignores_host_file)
+		host_access_open(common, options->data, &session->host);
 	open_runtime(session, options);
 	session->started_at = runtime_now(session->runtime);
 	if (common->network_is_word && !options->guest)
@@ -278,6 +282,7 @@ int session_run(struct session *session)
 	if (session->closing)
 		session->closing(session->self);
 	runtime_close(session->runtime);
+	host_access_close(&session->host);
 	memory_wipe(&session->identity, sizeof session->identity);
 	memory_free(session->told);
 	if (session->died_of != 0)

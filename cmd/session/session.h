@@ -7,6 +7,7 @@
 
 #include "cmd/options/exit.h"
 #include "cmd/options/options.h"
+#include "cmd/session/host_access.h"
 #include "runtime/runtime.h"
 
 #define LONG_RUNNING 2000        /* msec after which the user hears that others can guess the network's name */
@@ -26,6 +27,7 @@ struct session {
 	char service[LOCAL_TOKEN_SIZE], *service_peer;    /* see host_service.h */
 	struct runtime *runtime;
 	struct keypair identity;
+	struct host_access host;     /* zero without a host file */
 	const struct common *common;
 	const struct program *program;   /* gets its turns and signals from the session */
 	void *player;                /* first argument of its functions */
@@ -55,6 +57,7 @@ struct session_options {
 	bool guest;
 	const char *bind;            /* used when -b was not given; NULL: a wildcard and any port */
 	const char *advertise;
+	const char *data;            /* the data directory, which also stores the access policy; NULL: none */
 	size_t record_max;
 	uint64_t relay_rate;         /* see runtime.h */
 	msec purge_after;            /* 0: the library's default */

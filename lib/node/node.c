@@ -76,6 +76,7 @@ void node_free(struct node *node)
 		return;
 	reports_free(node->reports);
 	memory_free(node->seed);
+	sightings_fini(&node->sightings);
 	while (node->troubles)
 		node_set_trouble(node, node->troubles->about, NULL);
 	node_free_groups(node);

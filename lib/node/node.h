@@ -21,6 +21,7 @@
 
 #define NODE_LISTED_MAX ENTRY_SET_MAX   /* tags, streams, groups in the entry of a node, of each; others do not see more */
 
+struct access;
 struct node;
 
 struct node_options {
@@ -37,6 +38,7 @@ struct node_options {
 	bool no_names;                     /* keep the texts behind ids out of the entry */
 	const char *host;                  /* borrowed: what lists call the host; NULL: nothing */
 	struct entry_cache *pool;          /* borrowed; shared with other nodes of this process; NULL: none */
+	const struct access *access;       /* borrowed; NULL: this process has no host file */
 };
 
 struct node *node_new(const struct node_options *options, msec now, msec wall);
@@ -110,6 +112,7 @@ void node_stay(struct node *node);
 bool node_ask_again(struct node *node, msec now);
 
 const struct catalog *node_catalog(const struct node *node);
+const struct access *node_access(const struct node *node);   /* NULL without a host file */
 size_t node_neighbours(const struct node *node);
 
 /* Counted since the start. */

@@ -4,9 +4,11 @@
 #ifndef NODE_NODE_INTERNAL_H
 #define NODE_NODE_INTERNAL_H
 
+#include "access/access.h"
 #include "base/queue.h"
 #include "base/rng.h"
 #include "node/node.h"
+#include "node/sightings.h"
 
 /* What a consumer was told of a producer. */
 struct told_producer {
@@ -64,6 +66,9 @@ struct node {
 	struct reports *reports;
 	struct node_traffic traffic;
 	struct node_trouble *troubles;
+	struct sightings sightings;
+	uint64_t refusals_sent, refusals_received;
+	uint64_t stored_policy[ACCESS_CAS_MAX];   /* versions */
 	size_t bootstraps;               /* added by node_add_bootstrap */
 	struct node_seed *seed;          /* one for each of them */
 	size_t seed_capacity;

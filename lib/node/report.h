@@ -29,7 +29,9 @@ enum report_part {
 	REPORT_OF_BACKLOG = 16,            /* a node without SKILL_ACCOUNTING ignores it */
 	REPORT_OF_MEMBERS = 32,            /* only with REPORT_OF_GROUPS; a node without SKILL_HEALTH ignores it */
 	REPORT_OF_HOSTS = 64,              /* MEMBER items with only a host name, also of former members; ignored likewise */
-	REPORT_OF_SEEDS = 128              /* older versions ignore it */
+	REPORT_OF_SEEDS = 128,             /* older versions ignore it */
+	REPORT_OF_ACCESS = 256,            /* ACCESS and REFUSALS; a version without access control ignores it */
+	REPORT_OF_SIGHTINGS = 512          /* CERTIFIED and UNCERTIFIED; ignored likewise */
 };
 
 struct node;

@@ -356,6 +356,63 @@ static void add_backlogs(struct builder *builder)
 		add_backlog(builder, producer);
 }
 
+/* ---- access control ---- */
+
+static void add_certificate(struct builder *builder, const struct host_certificate *certificate, struct report_item *item)
+{
+	struct buffer lines = {0};
+
+	for (size_t i = 0; i < certificate->permission_count; i++) {
+		if (!card_is_name(certificate->permission[i]))
+			continue;
+		buffer_append(&lines, certificate->permission[i]);
+		buffer_append(&lines, bytes_of_text("\n"));
+	}
+	item->ca = certificate->ca;
+	item->key = certificate->key;
+	item->serial = certificate->serial;
+	item->text = bytes_of_text(certificate->name);
+	item->permissions = buffer_bytes(&lines);
+	add_item(builder, item);
+	buffer_fini(&lines);
+}
+
+static void add_access(struct builder *builder)
+{
+	const struct node *node = builder->node;
+	const struct access *access = node->options.access;
+	const struct report_item refusals = {.kind = REPORT_REFUSALS,
+		.sent = node->refusals_sent,
+		.received = node->refusals_received};
+
+	for (size_t i = 0; access && i < access_ca_count(access); i++)
+		add_certificate(builder, access_own_certificate(access, i),
+			&(struct report_item){.kind = REPORT_ACCESS,
+				.policy = access_encoded_policy(access, i),
+				.stored_version = node->stored_policy[i]});
+	if (access || refusals.received > 0)
+		add_item(builder, &refusals);
+}
+
+static void add_sightings(struct builder *builder, const struct sighting_list *list)
+{
+	for (size_t i = 0; i < list->count; i++) {
+		const struct sighting *seen = &list->item[i];
+		struct report_item item = {.kind = seen->certificate ? REPORT_CERTIFIED : REPORT_UNCERTIFIED,
+			.peer = seen->peer,
+			.address = seen->address,
+			.is_client = seen->is_client,
+			.span = since(builder, seen->at)};
+
+		if (item.span > SIGHTING_AGE_MAX)
+			continue;
+		if (seen->certificate)
+			add_certificate(builder, seen->certificate, &item);
+		else
+			add_item(builder, &item);
+	}
+}
+
 static void add_parts(struct builder *builder, uint64_t parts)
 {
 	if (parts & REPORT_OF_SEEDS)
@@ -374,13 +431,19 @@ static void add_parts(struct builder *builder, uint64_t parts)
 		add_links(builder);
 	if (parts & REPORT_OF_BACKLOG)
 		add_backlogs(builder);
+	if (parts & REPORT_OF_ACCESS)
+		add_access(builder);
+	if (parts & REPORT_OF_SIGHTINGS) {
+		add_sightings(builder, &builder->node->sightings.uncertified); /* first, because a long report is truncated */
+		add_sightings(builder, &builder->node->sightings.certified);
+	}
 }
 
 void node_report(const struct node *node, msec now, report_sink *sink, void *self)
 {
 	struct builder builder = {.node = node, .now = now, .sink = sink, .self = self};
 
-	add_parts(&builder, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS | REPORT_OF_BACKLOG);
+	add_parts(&builder, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS | REPORT_OF_BACKLOG | REPORT_OF_ACCESS);
 }
 
 size_t report_send(const struct node *node, msec now, uint64_t parts, link_id link, struct outbox *out)

@@ -3,6 +3,9 @@
  */
 #include "node/report_wire.h"
 
+#include <string.h>
+
+#include "access/access_policy.h"
 #include "base/check.h"
 #include "discovery/card.h"
 #include "service/client_wire.h"
@@ -24,7 +27,11 @@ static const uint8_t known_fields[REPORT_KINDS] = {[REPORT_NODE] = 9,
 	[REPORT_BACKLOG] = 11,
 	[REPORT_MEMBER] = 7,
 	[REPORT_SEED] = 4,
-	[REPORT_KEYS] = 4};
+	[REPORT_KEYS] = 4,
+	[REPORT_ACCESS] = 8,
+	[REPORT_CERTIFIED] = 10,
+	[REPORT_UNCERTIFIED] = 4,
+	[REPORT_REFUSALS] = 3};
 
 /* The number of optional fields that an item has. */
 static size_t extra_fields(const struct report_item *item)
@@ -109,6 +116,31 @@ static void put_backlog(struct buffer *out, const struct report_item *item)
 	put_numbers(out, numbers, sizeof numbers / sizeof *numbers);
 }
 
+/* The kinds from REPORT_ACCESS on. */
+static void put_access(struct buffer *out, const struct report_item *item)
+{
+	if (item->kind == REPORT_ACCESS || item->kind == REPORT_CERTIFIED) {
+		cbor_put_id(out, &item->ca);
+		cbor_put_id(out, &item->key);
+		cbor_put_uint(out, item->serial);
+		cbor_put_text(out, item->text);
+		cbor_put_text(out, item->permissions);
+	}
+	if (item->kind == REPORT_ACCESS) {
+		cbor_put_bytes(out, item->policy);
+		cbor_put_uint(out, item->stored_version);
+	} else if (item->kind == REPORT_REFUSALS) {
+		cbor_put_uint(out, item->sent);
+		cbor_put_uint(out, item->received);
+	} else {
+		if (item->kind == REPORT_CERTIFIED)
+			cbor_put_id(out, &item->peer);
+		cbor_put_bytes(out, bytes_of(item->address.ip, sizeof item->address.ip));
+		cbor_put_bool(out, item->is_client);
+		cbor_put_uint(out, (uint64_t)item->span);
+	}
+}
+
 void report_put_item(struct buffer *out, const struct report_item *item)
 {
 	const uint64_t node[] = {(uint64_t)item->span, item->neighbours, item->peers, item->sent, item->received,
@@ -135,6 +167,8 @@ void report_put_item(struct buffer *out, const struct report_item *item)
 		put_seed(out, item);
 	else if (item->kind == REPORT_KEYS)
 		put_keys(out, item);
+	else if (item->kind >= REPORT_ACCESS)
+		put_access(out, item);
 	else if (item->kind != REPORT_LINK)
 		cbor_put_id(out, &item->stream);
 	if (item->kind == REPORT_SUBSCRIBER || item->kind == REPORT_CHANNEL || item->kind == REPORT_LINK)
@@ -317,6 +351,69 @@ static void get_stream(struct cbor *in, struct report_item *item)
 	item->span = get_span(in);
 }
 
+static struct bytes get_lines(struct cbor *in)
+{
+	struct bytes text = cbor_text(in);
+	size_t start = 0;
+
+	for (size_t i = 0; i < text.size; i++) {
+		if (text.data[i] == '\n' && card_is_name(bytes_of(text.data + start, i - start)))
+			start = i + 1;
+	}
+	if (start < text.size)
+		cbor_fail(in);
+	return text;
+}
+
+static void get_certificate(struct cbor *in, struct report_item *item)
+{
+	item->ca = cbor_id(in);
+	item->key = cbor_id(in);
+	item->serial = (uint32_t)cbor_uint_up_to(in, HOST_SERIAL_MAX);
+	item->text = cbor_text(in);
+	item->permissions = get_lines(in);
+	if (!host_name_is_valid(item->text))
+		cbor_fail(in);
+}
+
+static void get_policy(struct cbor *in, struct report_item *item)
+{
+	struct access_policy policy;
+
+	item->policy = cbor_bytes(in);
+	item->stored_version = cbor_uint_up_to(in, ACCESS_VERSION_MAX);
+	if (access_policy_decode(item->policy, &policy) != OK || !id_equal(&policy.ca, &item->ca))
+		cbor_fail(in);
+}
+
+static void get_sighting(struct cbor *in, struct report_item *item)
+{
+	struct bytes ip = cbor_bytes(in);
+
+	if (ip.size == sizeof item->address.ip)
+		memcpy(item->address.ip, ip.data, ip.size);
+	else
+		cbor_fail(in);
+	item->is_client = cbor_bool(in);
+	item->span = get_span(in);
+}
+
+static void get_access(struct cbor *in, struct report_item *item)
+{
+	if (item->kind == REPORT_ACCESS || item->kind == REPORT_CERTIFIED)
+		get_certificate(in, item);
+	if (item->kind == REPORT_ACCESS) {
+		get_policy(in, item);
+	} else if (item->kind == REPORT_REFUSALS) {
+		item->sent = cbor_uint(in);
+		item->received = cbor_uint(in);
+	} else {
+		if (item->kind == REPORT_CERTIFIED)
+			item->peer = cbor_id(in);
+		get_sighting(in, item);
+	}
+}
+
 /* Returns whether the item is valid and of a known kind. */
 static bool get_item(struct cbor *in, struct report_item *item)
 {
@@ -346,6 +443,8 @@ static bool get_item(struct cbor *in, struct report_item *item)
 		get_seed(in, item);
 	else if (kind == REPORT_KEYS)
 		get_keys(in, item);
+	else if (is_known && kind >= REPORT_ACCESS)
+		get_access(in, item);
 	else if (is_known)
 		get_stream(in, item);
 	for (size_t i = known + extra_fields(item); !in->failed && i < fields; i++)

@@ -18,6 +18,12 @@
  *      MEMBER      [11, group, peer, is voter, is leader, condition, host or null] of the preceding GROUP, in this node's view
  *      SEED        [12, address or null, is missed, error word or null]      a peer of -p, and why its last dial failed
  *      KEYS        [13, group, number of keys, digest]                       the issuer keys that the preceding GROUP accepts
+ *      ACCESS      [14, CERTIFICATE, policy, stored version]                 one for each CA in the node's host file
+ *      CERTIFIED   [15, CERTIFICATE, peer, IP address, is client, age]       a peer that was seen; see sightings.h
+ *      UNCERTIFIED [16, IP address, is client, age]                          the same, without a certificate
+ *      REFUSALS    [17, sent, received]                                      connections; only with a host file, or if not 0
+ *
+ * CERTIFICATE stands for five fields: CA, host key, serial, name, and the permissions as lines of one text.
  *
  * Older versions end NODE before the version, and GROUP before the health.
  */
@@ -44,6 +50,10 @@ enum report_kind {
 	REPORT_MEMBER,
 	REPORT_SEED,
 	REPORT_KEYS,
+	REPORT_ACCESS,
+	REPORT_CERTIFIED,
+	REPORT_UNCERTIFIED,
+	REPORT_REFUSALS,
 	REPORT_KINDS
 };
 
@@ -104,6 +114,15 @@ struct report_item {
 	uint64_t rtt_us;                 /* LINK */
 	/* BACKLOG also uses stream, group, members, records, bytes, span (oldest record's age) and text (label, or empty). */
 	uint64_t offset, in_flight, failed;
+	/* ACCESS: the node's own certificate. CERTIFIED: a peer's. Both use text (its name). The node's word is the only proof. */
+	struct id ca, key;
+	uint32_t serial;
+	struct bytes permissions;        /* each is safe on a terminal and ends with a newline; borrowed */
+	struct bytes policy;             /* ACCESS: encoded and well-formed, but the signature is not checked; borrowed */
+	uint64_t stored_version;         /* ACCESS: of the policy that the node would have after a restart */
+	/* CERTIFIED and UNCERTIFIED also use span (age), and CERTIFIED peer (zero: a client). REFUSALS: sent, received. */
+	struct address address;          /* without a port; zero: the Unix socket, a relay or a tunnel */
+	bool is_client;
 };
 
 void report_put_item(struct buffer *out, const struct report_item *item);

@@ -98,6 +98,7 @@ static void on_unlinked(void *self, enum protocol protocol, link_id link, enum e
 	runtime->events++;
 	if (protocol == PROTOCOL_REPORT)
 		relays_on_unlinked(runtime, runtime_now(runtime), link, reason);
+	runtime_note_refusal(runtime, reason);
 	node_unlinked(runtime->node, runtime_now(runtime), protocol, link, reason);
 }
 
@@ -330,7 +331,7 @@ static void arm(struct runtime *runtime, msec now)
 	if (runtime->options.bearer || issuer_keys_any())
 		due = msec_min(due, runtime->tickets_due);
 	due = msec_min(due, validators_deadline(now));
-	due = msec_min(due, runtime_ask_deadline(runtime));
+	due = msec_min(due, msec_min(runtime_ask_deadline(runtime), runtime_policies_deadline(runtime)));
 	if (runtime->leaving)
 		due = msec_min(due, runtime->leave_by);
 	else if (program->deadline)
@@ -387,6 +388,7 @@ static bool take_round(struct runtime *runtime, msec now)
 	uint64_t events = runtime->events;
 	bool any;
 
+	runtime_follow_policies(runtime, now);
 	runtime_ask_more(runtime, now);
 	if (runtime->node_due <= now)
 		node_tick(runtime->node, now);
@@ -396,6 +398,7 @@ static bool take_round(struct runtime *runtime, msec now)
 	any = carry_out(runtime);
 	unix_links_flush(runtime->unix_links);
 	links_flush(runtime->links);
+	runtime_follow_policies(runtime, now);   /* the program may have adopted one */
 	runtime->node_due = node_deadline(runtime->node);
 	/* The program may have caused facts after it looked for them. If it did nothing, it leaves them for later. */
 	return runtime->events != events || runtime->node_due <= now || (any && node_has_fact(runtime->node));
@@ -472,7 +475,7 @@ static void open_node(struct runtime *runtime)
 		.crypto = runtime->options.guest ? &crypto_ed25519_second_hand : &crypto_ed25519, .log = &runtime->log,
 		.guest = runtime->options.guest, .no_names = runtime->options.no_names, .host = runtime->options.host, .relays = runtime->options.relay_rate > 0,
 		.named_peers = runtime->options.peer_count,
-		.shares = runtime->options.shares, .purge_after = runtime->options.purge_after};
+		.shares = runtime->options.shares, .purge_after = runtime->options.purge_after, .access = runtime->options.access};
 
 	key_entropy(&options.seed, sizeof options.seed);
 	runtime->node = node_new(&options, runtime_now(runtime), runtime_wall(runtime));
@@ -487,7 +490,7 @@ static enum error open_links(struct runtime *runtime, const char **what)
 	struct links_options options = {.loop = &runtime->loop, .ops = &links_ops, .self = runtime,
 		.identity = runtime->options.identity, .network = runtime->options.network, .log = &runtime->log,
 		.stream_asked_max = FRAME_SUBSCRIBE_MAX, .credit_at_once = credit_at_once, .locate = locate, .process_of = process_of,
-		.find_relays = relays_find,
+		.find_relays = relays_find, .access = runtime->options.access, .on_peer_check = runtime_on_peer_check,
 		.shares = runtime->options.shares, .is_idle = runtime->options.brief};
 	const char *bind = runtime->options.bind;
 
@@ -513,7 +516,8 @@ static void open_guest_links(struct runtime *runtime)
 {
 	const struct unix_links_options options = {.loop = &runtime->loop, .ops = &links_ops, .self = runtime,
 		.id = runtime->options.identity->public_key, .network = runtime->options.network, .entry = &runtime->hello,
-		.credit_at_once = credit_at_once, .is_listed = runtime_is_member, .log = &runtime->log};
+		.credit_at_once = credit_at_once, .is_listed = runtime_is_member, .log = &runtime->log,
+		.access = runtime->options.access, .on_peer_check = runtime_on_peer_check};
 
 	if (!runtime->options.local || (runtime->options.guest && !runtime->options.brief))
 		return;

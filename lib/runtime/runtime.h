@@ -18,6 +18,7 @@
 struct uv_loop_s;
 struct runtime;
 struct bearer;
+struct policy_store;
 
 struct program {
 	/* Pulls facts and moves data. Called again at once after runtime_again(), otherwise when something happened. */
@@ -41,6 +42,8 @@ struct runtime_options {
 	char *const *tag;
 	size_t tag_count;
 	struct bearer *bearer;              /* taken, also on failure: the tickets to present; NULL: none */
+	struct access *access;              /* borrowed; NULL: this process has no host file */
+	struct policy_store *policies;      /* borrowed: where the policies of `access` are stored; NULL: nowhere */
 	/*
 	 * HOST:PORT to put first into the entry, or NULL. If the host has a name, the program looks it up (runtime_advertise);
 	 * the runtime then leaves the order of the addresses alone.
@@ -66,6 +69,7 @@ struct runtime_options {
 	const char *program_name;           /* starts log lines on stderr */
 	/* Tells the program's user something in words. Also gets what the node logs as a warning. NULL: that goes to the log. */
 	warner *warn;
+	warner *notice;                     /* logs a normal event, as a daemon does; NULL: none are logged */
 	const struct program *program;
 	void *self;                         /* first argument of the program's functions */
 };
@@ -88,6 +92,8 @@ void runtime_wait(struct runtime *runtime);
 void runtime_close(struct runtime *runtime);
 
 struct node *runtime_node(struct runtime *runtime);
+/* NULL without a host file. The caller may adopt a policy; the next turn applies, stores and forwards it. */
+struct access *runtime_access(struct runtime *runtime);
 void runtime_report(struct runtime *runtime, report_sink *told, void *self);       /* see node_report */
 struct uv_loop_s *runtime_loop(struct runtime *runtime);   /* for stdio.h */
 /* The arbiter for groups in memory; borrowed. NULL: there is none, as always without the same-host rendezvous. */

@@ -3,12 +3,14 @@
  *
  *     runtime.c          the loop, the turn, signals, opening and closing
  *     runtime_locate.c   peer discovery and our own addresses
+ *     runtime_access.c   access policies and refusals
  */
 #ifndef RUNTIME_RUNTIME_INTERNAL_H
 #define RUNTIME_RUNTIME_INTERNAL_H
 
 #include <uv.h>
 
+#include "access/access.h"
 #include "runtime/relays.h"
 #include "runtime/runtime.h"
 #include "runtime/spin.h"
@@ -16,6 +18,21 @@
 #define RUNTIME_SIGNALS 4        /* number of signals handled */
 #define RUNTIME_MDNS_MAX 16
 #define RUNTIME_DHT_PEERS_MAX 16
+
+struct peer_check;
+
+struct refusal_log {
+	msec next_at;
+	uint64_t skipped;          /* refusals since the last line */
+};
+
+struct runtime_access {
+	uint64_t generation;       /* that the links were last reviewed for */
+	uint64_t version[ACCESS_CAS_MAX];               /* of the policies that were logged */
+	msec due;                  /* of the next look at the stored policies */
+	bool has_fault;
+	struct refusal_log refused_peers, refused_us;
+};
 
 struct runtime {
 	struct runtime_options options;
@@ -44,6 +61,7 @@ struct runtime {
 	struct dial dht_found[RUNTIME_DHT_PEERS_MAX];   /* ring of members found, for a client to query */
 	size_t dht_count;
 	struct relays relays;
+	struct runtime_access access;
 	bool has_met_relay;        /* since the last relays_review */
 	struct netmon *netmon;                          /* NULL: address changes are not monitored */
 	struct dial token;
@@ -86,5 +104,11 @@ void runtime_resolve_if_silent(struct runtime *runtime);
 bool runtime_is_listed(const struct runtime *runtime, const struct address *at); /* as a member's address */
 msec runtime_ask_deadline(const struct runtime *runtime); /* clients: next query round, or end of discovery */
 void runtime_ask_more(struct runtime *runtime, msec now);
+
+/* runtime_access.c */
+void runtime_on_peer_check(void *self, const struct peer_check *check);
+void runtime_note_refusal(struct runtime *runtime, enum error reason);   /* reason: why a link ended */
+void runtime_follow_policies(struct runtime *runtime, msec now);         /* in every round */
+msec runtime_policies_deadline(const struct runtime *runtime);
 
 #endif

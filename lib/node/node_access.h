@@ -1,0 +1,17 @@
+/*
+ * node_access.h - what the driver tells a node about access control, so that the node can report it.
+ */
+#ifndef NODE_NODE_ACCESS_H
+#define NODE_NODE_ACCESS_H
+
+#include "node/node.h"
+#include "node/sightings.h"
+
+/* Records a peer whose credentials were checked, whether or not it was admitted. */
+void node_saw_peer(struct node *node, const struct sighting *sighting);
+/* Counts a connection that this node refused, or that the peer refused. */
+void node_count_refusal(struct node *node, bool is_by_peer);
+/* The version of this CA's policy that is on disk; 0: none. ca: an index into node_access. */
+void node_set_stored_policy(struct node *node, size_t ca, uint64_t version);
+
+#endif

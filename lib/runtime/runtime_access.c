@@ -1,0 +1,162 @@
+/*
+ * runtime_access.c - applies and stores new access policies, and counts and logs refusals.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "links/links.h"
+#include "links/unix_links.h"
+#include "node/node_access.h"
+#include "runtime/policy_store.h"
+#include "runtime/runtime_internal.h"
+
+#define REFUSAL_LOG_INTERVAL 10000 /* msec between lines, in each direction */
+#define TEXT_SIZE 256
+
+struct access *runtime_access(struct runtime *runtime)
+{
+	return runtime->options.access;
+}
+
+/* ---- refusals ---- */
+
+static void log_refusal(struct runtime *runtime, struct refusal_log *log, const char *text)
+{
+	msec now = runtime_now(runtime);
+
+	if (now < log->next_at) {
+		log->skipped++;
+		return;
+	}
+	if (log->skipped > 0)
+		runtime->options.notice("%s (and %" PRIu64 " more refusals since the last such line)", text, log->skipped);
+	else
+		runtime->options.notice("%s", text);
+	*log = (struct refusal_log){.next_at = now + REFUSAL_LOG_INTERVAL};
+}
+
+static const struct host_certificate *certificate_of(const struct access_peer *proven)
+{
+	const struct host_certificate *certificate = proven->certificate;
+
+	for (size_t i = ACCESS_CAS_MAX; !certificate && i-- > 0;)
+		certificate = proven->presented[i];
+	return certificate;
+}
+
+static void log_refused_peer(struct runtime *runtime, const struct peer_check *check)
+{
+	const struct host_certificate *certificate = certificate_of(check->proven);
+	char text[TEXT_SIZE], who[TEXT_SIZE / 2], address[ADDRESS_TEXT_SIZE] = "the Unix socket", peer[ID_SHORT_SIZE];
+
+	id_format_short(&check->peer, peer);
+	if (check->from.port != 0 || check->from.detour != 0)
+		address_format(&check->from, address);
+	if (certificate)
+		snprintf(who, sizeof who, "host '%s' (serial %" PRIu32 ")", certificate->name, certificate->serial);
+	else
+		snprintf(who, sizeof who, "%s %s", check->is_client ? "client" : "node", peer);
+	snprintf(text, sizeof text, "refused %s at %s: %s", who, address, error_name(check->outcome));
+	log_refusal(runtime, &runtime->access.refused_peers, text);
+}
+
+void runtime_on_peer_check(void *self, const struct peer_check *check)
+{
+	struct runtime *runtime = self;
+
+	/* A forged certificate says nothing about who was seen. */
+	if (check->outcome != ERROR_BAD_CERTIFICATE)
+		node_saw_peer(runtime->node,
+			&(struct sighting){.certificate = certificate_of(check->proven),
+				.peer = check->peer,
+				.address = check->from,
+				.is_client = check->is_client,
+				.at = runtime_now(runtime)});
+	if (check->outcome == OK || check->outcome == ERROR_STALE)
+		return;
+	node_count_refusal(runtime->node, false);
+	if (runtime->options.notice)
+		log_refused_peer(runtime, check);
+}
+
+void runtime_note_refusal(struct runtime *runtime, enum error reason)
+{
+	char text[TEXT_SIZE];
+
+	if (reason != ERROR_NO_CERTIFICATE && reason != ERROR_REVOKED)
+		return;
+	node_count_refusal(runtime->node, true);
+	snprintf(text, sizeof text, "refused by a peer: %s: the peer %s; retrying", error_name(reason), error_text(reason));
+	if (runtime->options.notice)
+		log_refusal(runtime, &runtime->access.refused_us, text);
+}
+
+/* ---- policies ---- */
+
+static void log_policies(struct runtime *runtime)
+{
+	const struct access *access = runtime->options.access;
+	char ca[ID_SHORT_SIZE];
+
+	for (size_t i = 0; i < access_ca_count(access); i++) {
+		const struct access_policy *policy = access_current_policy(access, i);
+		const struct host_certificate *own = access_own_certificate(access, i);
+
+		id_format_short(&policy->ca, ca);
+		if (policy->version != runtime->access.version[i] && runtime->options.notice)
+			runtime->options.notice("%s policy %" PRIu64 " of CA %s: %s; this host is '%s' (serial %" PRIu32 ")%s",
+				runtime->access.generation == 0 ? "using" : "adopted", policy->version, ca,
+				policy->is_enforcing ? "enforcing" : "permissive", own->name, own->serial,
+				access_policy_revokes(policy, own->serial) ? ", which is revoked" : "");
+		runtime->access.version[i] = policy->version;
+	}
+}
+
+/* The closes and the new policy are sent before we wait for the disk. */
+static void apply_policies(struct runtime *runtime)
+{
+	log_policies(runtime);
+	runtime->access.generation = access_generation(runtime->options.access);
+	links_review_access(runtime->links);
+	unix_links_review_access(runtime->unix_links);
+	unix_links_flush(runtime->unix_links);
+	links_flush(runtime->links);
+}
+
+static void store_policies(struct runtime *runtime, msec now)
+{
+	struct policy_store *store = runtime->options.policies;
+
+	runtime->access.due = policy_store_write(store, now, runtime->options.access);
+	for (size_t i = 0; i < access_ca_count(runtime->options.access); i++)
+		node_set_stored_policy(runtime->node, i, policy_store_version(store, i));
+	const char *fault = policy_store_fault(store);
+	node_set_trouble(runtime->node, "access policy", fault);
+	if (fault && !runtime->access.has_fault)
+		log_event(&runtime->log, LOG_WARN, now, "access", "%s; the policy applies until this process exits", fault);
+	if (!fault && runtime->access.has_fault && runtime->options.notice)
+		runtime->options.notice("the access policy is stored again");
+	runtime->access.has_fault = fault != NULL;
+}
+
+void runtime_follow_policies(struct runtime *runtime, msec now)
+{
+	struct access *access = runtime->options.access;
+
+	if (!access)
+		return;
+	bool is_due = now >= runtime_policies_deadline(runtime);
+	if (is_due)
+		policy_store_reread(runtime->options.policies, access);
+	bool has_changed = access_generation(access) != runtime->access.generation;
+	if (has_changed)
+		apply_policies(runtime);
+	if (runtime->options.policies && (is_due || has_changed))
+		store_policies(runtime, now);
+}
+
+msec runtime_policies_deadline(const struct runtime *runtime)
+{
+	return runtime->options.policies ? runtime->access.due : MSEC_NEVER;
+}

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Draining and removing hosts, and deleting stores. Daemon N has the host name webN and the data directory N.
+# tests/run: mostly idle
 load helper
 load typist
 

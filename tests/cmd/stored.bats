@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # What an earlier release stored opens whole, under the same names and with the same identities. See tests/stores/make.
+# tests/run: mostly idle
 load helper
 load collections
 

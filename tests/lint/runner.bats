@@ -100,6 +100,23 @@ END
 	verdict "1 passed, 2 failed"
 }
 
+@test "command tests: mostly idle files run once, also beside a full set of other jobs" {
+	mkfifo meeting
+	printf '#!/bin/sh\necho 1\n' >B/bin/nproc
+	printf '#!/bin/sh\ntimeout 60 cat "%s"\n' "$PWD/meeting" >tests/lint/full
+	chmod +x B/bin/nproc tests/lint/full
+	idle() { printf '# tests/run: mostly idle\n@test "x" {\n\t%s\n}\n' "$2" >"tests/cmd/idle_$1.bats"; }
+	idle a true
+	idle b "timeout 60 tee '$PWD/meeting' </dev/null"
+	idle c false
+	idle d true
+	printf '@test "x" {\n\ttrue\n}\n' >tests/cmd/other.bats
+	run -1 "$runner" B
+	verdict "5 passed, 1 failed"
+	run -0 "$runner" B idle_d
+	verdict "1 passed, 0 failed"
+}
+
 @test "a process that is left behind is seen and ended" {
 	cp "$(command -v sleep)" B/bin/mosaik-x     # poll: stands for a daemon
 	printf '@test "leaves one" {\n\tsetsid mosaik-x 60 >/dev/null 2>&1 3>&- 4>&- &\n}\n' >tests/cmd/a.bats

@@ -2,6 +2,7 @@
  * fuzz_hello.c - what decodes as a hello keeps its bounds, says the same when it is encoded again, and opens only if it was
  * sealed for us. The first byte chooses the versions that we speak.
  */
+#include "../unit/links/certified.h"
 #include "base/check.h"
 #include "links/hello.h"
 #include "wire/limits.h"
@@ -19,6 +20,7 @@ static void say_again(const struct hello *hello, struct hello_range ours, size_t
 	ASSERT(error == OK && blob_size(again) <= size);   /* less by what a later release said more */
 	ASSERT(back.speaks.lowest == hello->speaks.lowest && back.speaks.highest == hello->speaks.highest);
 	ASSERT(id_equal(&back.proof, &hello->proof) && bytes_equal(back.sealed, hello->sealed));
+	ASSERT(bytes_equal(back.credentials, hello->credentials));
 	blob_drop(again);
 }
 
@@ -32,6 +34,30 @@ static void open(const struct hello *hello)
 	if (hello_open(&keys, &speaker, hello->sealed, &entry) == OK)
 		ASSERT(entry.size < hello->sealed.size);
 	buffer_fini(&entry);
+}
+
+/* A fuzzer cannot seal, so the credentials count as plaintext here. The sealed entry serves as a policy that follows them. */
+static void admit(const struct hello *hello)
+{
+	const struct id network = id_hash(bytes_of_text("net"));
+	const struct hello_keys keys = hello_keys(&network);
+	const struct hello_speaker speaker = {.role = HELLO_DIALER};
+	struct test_ca ca;
+
+	if (hello->credentials.size == 0 || hello->credentials.size > ACCESS_CREDENTIALS_MAX)
+		return;
+	ca_init(&ca, "ca", true);
+	struct peer_access ours = {.access = host_of(&ca, NULL, 2)};
+	struct blob *sealed = hello_seal_credentials(&keys, &speaker, hello->credentials);
+	if (peer_access_decide(&ours, &keys, &speaker, blob_bytes(sealed)) == OK) {
+		ASSERT(ours.proven.certificate && ours.proven.certificate->serial == 1);
+		if (peer_access_receive_policy(&ours, hello->sealed) == OK)
+			ASSERT(peer_access_receive_policy(&ours, hello->sealed) == ERROR_MALFORMED);
+	}
+	ASSERT(access_is_enforcing(ours.access) && !access_is_revoked(ours.access));
+	blob_drop(sealed);
+	access_free(ours.access);
+	ca_fini(&ca);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -54,5 +80,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	ASSERT(hello.sealed.size == 0 || (hello.sealed.data >= data && hello.sealed.data + hello.sealed.size <= data + size));
 	say_again(&hello, ours, size);
 	open(&hello);
+	admit(&hello);
 	return 0;
 }

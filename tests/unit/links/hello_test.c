@@ -3,6 +3,7 @@
  */
 #include "links/hello.h"
 
+#include "certified.h"
 #include "discovery/entry.h"
 #include "hello_releases.h"
 #include "wire/cbor.h"
@@ -212,6 +213,34 @@ static void the_hello_of_version_2_is_accepted(void **state)
 	buffer_fini(&said);
 }
 
+static void the_hello_of_version_4_is_admitted(void **state)
+{
+	const struct id net = network();
+	const struct hello_keys keys = hello_keys(&net);
+	const struct hello_speaker peer = speaker();
+	const struct bytes message = bytes_of(fourth_hello, sizeof fourth_hello);
+	struct buffer entry = {0};
+	struct hello hello;
+	struct test_ca ca;
+
+	(void)state;
+	ca_init(&ca, "ca", true);
+	struct peer_access ours = {.access = host_of(&ca, NULL, 2)};
+	assert_int_equal(hear(message, &entry), OK);
+	assert_int_equal(hello_decode(message, speaks, &hello), OK);
+	assert_int_equal(hello.seen.port, 0);
+	assert_false(shows(message, bytes_of_text("host1")));
+	/* The credentials have a key of their own, because a key seals only once. */
+	assert_int_equal(hello_open(&keys, &peer, hello.credentials, &entry), ERROR_MALFORMED);
+	assert_int_equal(peer_access_decide(&ours, &keys, &peer, hello.sealed), ERROR_BAD_CERTIFICATE);
+	assert_int_equal(peer_access_decide(&ours, &keys, &peer, hello.credentials), OK);
+	assert_string_equal(ours.proven.certificate->name, "host1");
+	assert_true(access_policy_revokes(access_current_policy(ours.access, 0), 9));
+	access_free(ours.access);
+	ca_fini(&ca);
+	buffer_fini(&entry);
+}
+
 /* The recorded hello, with another range, and with something behind the entry. */
 static struct blob *later_hello(struct hello_range range, bool says_more)
 {
@@ -243,6 +272,7 @@ static void a_later_release_is_understood_as_long_as_it_speaks_our_version(void 
 		enum error expected;
 		unsigned version;
 	} rows[] = {
+		{{2, 3}, OK, 3},
 		{{HELLO_HIGHEST, HELLO_HIGHEST + 1}, OK, HELLO_HIGHEST},
 		{{HELLO_LOWEST, UINT16_MAX}, OK, HELLO_HIGHEST},
 		{{HELLO_HIGHEST + 1, HELLO_HIGHEST + 2}, ERROR_NEWER_RELEASE, 0},
@@ -273,6 +303,7 @@ int main(void)
 		cmocka_unit_test(a_stranger_sees_no_byte_of_the_network_or_the_entry),
 		cmocka_unit_test(the_hello_of_the_first_release_is_known_as_such),
 		cmocka_unit_test(the_hello_of_version_2_is_accepted),
+		cmocka_unit_test(the_hello_of_version_4_is_admitted),
 		cmocka_unit_test(a_later_release_is_understood_as_long_as_it_speaks_our_version),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

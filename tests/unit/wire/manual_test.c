@@ -18,6 +18,7 @@
 
 #include <cmocka.h>
 
+#include "access/access.h"
 #include "collections/map_wire.h"
 #include "collections/result.h"
 #include "values/type.h"
@@ -240,6 +241,50 @@ static void both_hellos_match(void **state)
 	entry_drop(entry);
 }
 
+static void check_credentials(const struct host_file *file, const struct id *public_id)
+{
+	const struct access_options options = {.crypto = &crypto_ed25519, .network = *public_id, .host = file};
+	const struct hello_keys keys = hello_keys(&network);
+	struct hello_speaker speaker = {.role = HELLO_DIALER, .peer = client.public_key};
+	struct buffer credentials = {0};
+	struct access *access = NULL;
+
+	memcpy(speaker.exporter, counting_from(0).byte, HELLO_EXPORTER_SIZE);
+	const struct id binding = hello_host_binding(&keys, &speaker);
+	check_id("host binding", binding);
+	check_id("credentials encryption key", hello_proof(&(struct hello_keys){.proof = keys.credentials}, &speaker));
+	assert_int_equal(access_new(&options, &access), OK);
+	access_present(access, &binding, &credentials);
+	check_bytes("credentials", buffer_bytes(&credentials));
+	buffer_fini(&credentials);
+	access_free(access);
+}
+
+static void the_access_examples_match(void **state)
+{
+	const struct id public_id = id_derive(&network, bytes_of_text("entry"));
+	struct host_certificate certificate = {.network = public_id, .serial = 1, .name = "laptop", .permission_count = 1};
+	struct access_policy policy = {.network = public_id, .version = 2, .is_enforcing = true};
+	struct buffer signed_policy = {0};
+	struct host_file file = {.part_count = 1, .policy = &signed_policy, .policy_count = 1};
+	struct keypair ca;
+	const struct access_signer signer = {&crypto_ed25519, &ca};
+
+	(void)state;
+	make_key(&ca, 3);
+	make_key(&file.part[0].key, 4);
+	certificate.key = file.part[0].key.public_key;
+	certificate.permission[0] = bytes_of_text("read:stream/events");
+	assert_int_equal(host_certificate_sign(&certificate, &signer, &file.part[0].certificate), OK);
+	check_bytes("host certificate", buffer_bytes(&file.part[0].certificate));
+	access_policy_revoke(&policy, 9);
+	access_policy_sign(&policy, &signer, &signed_policy);
+	check_frame("policy message", blob_copy(buffer_bytes(&signed_policy)));
+	check_credentials(&file, &public_id);
+	buffer_fini(&file.part[0].certificate);
+	buffer_fini(&signed_policy);
+}
+
 static void check_batch_and_end(struct bytes records, uint64_t count)
 {
 	struct blob *batch = blob_new(STREAM_BATCH_HEAD_MAX, records.size);
@@ -380,6 +425,7 @@ int main(void)
 		cmocka_unit_test(ids_and_keys_match),
 		cmocka_unit_test(the_catalog_examples_match),
 		cmocka_unit_test(both_hellos_match),
+		cmocka_unit_test(the_access_examples_match),
 		cmocka_unit_test(the_subscription_matches),
 		cmocka_unit_test(the_filter_example_matches),
 		cmocka_unit_test(the_consumer_group_example_matches),

@@ -29,7 +29,7 @@ says() { [ "$(tail -n 1 world)" = "$1" ]; }
 	grep -q '^ok.member.* answers and knows ' checks
 	for _ in {1..20}; do mosaik-catalog --discover dht peers >/dev/null; done # libtorrent would ban 20 lookups
 	mosaik-produce -w 30 --discover mdns,dht -m hello logs
-	eventually diff out <(echo hello)
+	eventually eval 'diff out <(echo hello)'
 	run -69 mosaik-catalog -n "$(mosaik-key network)" --discover dht peers
 	[[ $output == *"error[no-peer]: no node of network "*" was found"* ]]
 	kill -9 "$pid"

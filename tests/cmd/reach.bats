@@ -32,7 +32,7 @@ are_at() { diff <(on 1 0 mosaik-catalog -j peers | grep -o '10\.98\.0\.[0-9]*' |
 	echo "127.0.0.3 hub.test" >hosts
 	ready mosaik-bootstrap -b "127.0.0.3:$port" >token
 	mosaik-produce -q -w 10 -p "127.0.0.3:$port" -m after logs
-	eventually diff out <(printf 'before\nafter\n')
+	eventually eval "diff out <(printf 'before\nafter\n')"
 }
 
 # named COMMAND...: runs it with the file `hosts` in place of /etc/hosts
@@ -111,7 +111,7 @@ speaks_mdns() { ip netns exec "mosaik-$$-$1" ss -Hlun 'sport = :5353' | grep -q 
 	on 1 0 mosaik-produce -w 10 --discover mdns -m hello logs 2>producer.err &
 	status_of $!
 	[ "$exit_status" = 0 ]
-	eventually diff out <(echo hello)
+	eventually eval 'diff out <(echo hello)'
 	on 1 0 mosaik-catalog --discover mdns -w 5 peers >peers 2>asker.err &
 	status_of $!
 	grep -q 10.98.0.2 peers
@@ -281,7 +281,7 @@ is_advised() { (on 2 0 mosaik-catalog doctor) | grep "^ok.firewall.a NAT or fire
 	export MOSAIK_PEERS=10.98.0.1:6677
 	background on 2 0 mosaik-consume logs >out 2>consumer.err
 	(on 3 0 mosaik-produce -w 10 -m hello logs)
-	eventually diff out <(echo hello)
+	eventually eval 'diff out <(echo hello)'
 	eventually is_reached firewall
 	eventually is_advised
 	ip netns exec "mosaik-$$-2" nft delete table ip wall

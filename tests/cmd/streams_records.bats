@@ -163,7 +163,7 @@ load helper
 	seq 11 | mosaik-produce --rate 20/s s
 	after=$(date +%s%N)
 	[ $(((after - before) / 1000000)) -ge 400 ]
-	eventually cmp out <(seq 11)
+	eventually eval 'cmp out <(seq 11)'
 	run mosaik-produce --rate fast s
 	[ "$status" = 64 ]
 }

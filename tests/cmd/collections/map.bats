@@ -76,7 +76,8 @@ load ../collections
 	mosaik-map load two <dumped
 	mosaik-map dump two | cmp - dumped
 	mosaik-map get two "$key" | cmp - blob
-	eventually test "$(wc -l <watched)" = 3 || eventually grep -q empty watched
+	eventually grep -q empty watched
+	[ "$(wc -l <watched)" = 3 ]
 	jq -r 'select(.version == 1) | .value_b64' watched | base64 -d | cmp - blob
 	jq -j 'select(.version == 1) | .key_b64' watched | base64 -d >seen
 	printf '%s' "$key" | cmp - seen

@@ -142,8 +142,11 @@ enum catalog_client_event catalog_client_next(struct catalog_client *client, str
 		*fact = client->fact;
 		if (fact->kind != NODE_LISTED && fact->kind != NODE_LIST_FAILED)
 			return CATALOG_CLIENT_FACT;
-		if (client->is_merging && client->fetch.state == CATALOG_FETCH_IDLE)
+		if (client->is_merging && client->fetch.state == CATALOG_FETCH_IDLE) {
+			if (fact->kind == NODE_LISTED)
+				client->merged = fact->peer;
 			continue;
+		}
 		if (fact->kind == NODE_LIST_FAILED && runtime_ask_others(client->runtime) == 0)
 			return on_failure(client, now, fact->reason);
 		if (fact->kind == NODE_LISTED && catalog_fetch_on_response(&client->fetch, now, &fact->peer))
@@ -222,6 +225,20 @@ void catalog_client_merge_all(struct catalog_client *client)
 	} while ((catalog_fetch_has_open_requests(&client->fetch) || runtime_is_resolving(client->runtime)) &&
 		catalog_client_now(client) < until && catalog_client_wait(client, true, until));
 	id_table_fini(&asked);
+}
+
+bool catalog_client_merge_from(struct catalog_client *client, const struct id *peer, msec until)
+{
+	struct node_fact fact;
+
+	client->is_merging = true;
+	client->merged = (struct id){{0}};
+	runtime_ask_peer(client->runtime, peer);
+	do {
+		while (catalog_client_next(client, &fact) != CATALOG_CLIENT_NONE)
+			blob_drop(fact.report.message);
+	} while (node_awaits_answer(client->node) && catalog_client_now(client) < until && catalog_client_wait(client, true, until));
+	return id_equal(&client->merged, peer);
 }
 
 void catalog_client_fetch_at(struct catalog_client *client, msec at)

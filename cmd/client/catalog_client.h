@@ -34,6 +34,7 @@ struct catalog_client {
 	struct catalog_fetch fetch;
 	bool found_no_peer;        /* no node was found to send the request to */
 	bool is_merging;           /* catalog_client_merge_all was called, so requests may end while none is due */
+	struct id merged;          /* the last node that responded to such a request */
 	const char *cause;         /* why the peers of -p are silent, if their addresses show it; otherwise NULL */
 	bool has_warned;           /* the warning that no node responds was printed */
 
@@ -62,6 +63,8 @@ bool catalog_client_fetch(struct catalog_client *client);
  */
 #define CATALOG_MERGE_WAIT 1000   /* msec */
 void catalog_client_merge_all(struct catalog_client *client);
+/* The same for one listed peer. Returns false if its response has not arrived by `until`. */
+bool catalog_client_merge_from(struct catalog_client *client, const struct id *peer, msec until);
 /* Schedules the next request. catalog_client_next reports its outcome. */
 void catalog_client_fetch_at(struct catalog_client *client, msec at);
 const struct catalog *catalog_client_catalog(const struct catalog_client *client);

@@ -16,6 +16,7 @@ enum asked_state { ASKED_IDLE, ASKED_WANTED, ASKED_OPEN };
 struct asked_peer {
 	enum asked_state state;
 	link_id link;                /* 0: none */
+	const struct host_certificate *certificate;
 };
 
 struct survey {
@@ -107,6 +108,7 @@ static void on_report(struct survey *survey, const struct report_fact *fact)
 		drop_peer(survey, &fact->peer, asked);
 		return;
 	}
+	asked->certificate = fact->certificate;
 	while (report_next_item(&message, &item))
 		survey->ops->on_item(survey->self, &fact->peer, &item);
 	if (message.rest == REPORT_MORE || asked->state != ASKED_OPEN)
@@ -147,4 +149,11 @@ void survey_ask(struct survey *survey, msec timeout)
 	} while (survey->open > 0 && catalog_client_now(survey->guest) < until &&
 		catalog_client_wait(survey->guest, true, until));
 	drop_pending(survey);
+}
+
+const struct host_certificate *survey_certificate(const struct survey *survey, const struct id *peer)
+{
+	const struct asked_peer *asked = id_table_get(&survey->peers, peer);
+
+	return asked ? asked->certificate : NULL;
 }

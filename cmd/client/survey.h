@@ -30,5 +30,7 @@ bool survey_want(struct survey *survey, const struct id *peer);
 void survey_want_all(struct survey *survey);
 /* Queries the wanted peers, and waits at most `timeout` msec until each has responded or failed. Clears the wanted set. */
 void survey_ask(struct survey *survey, msec timeout);
+/* For on_end: the certificate that the peer proved on its connection (see struct link); NULL: none. */
+const struct host_certificate *survey_certificate(const struct survey *survey, const struct id *peer);
 
 #endif

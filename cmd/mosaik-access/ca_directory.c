@@ -218,9 +218,16 @@ void ca_directory_open(struct ca_directory *ca, const char *path, const struct c
 			common->network_text);
 }
 
+void ca_directory_unlock(struct ca_directory *ca)
+{
+	if (ca->fd >= 0)
+		close(ca->fd);
+	ca->fd = -1;
+}
+
 void ca_directory_close(struct ca_directory *ca)
 {
-	close(ca->fd);
+	ca_directory_unlock(ca);
 	ca_records_fini(&ca->records);
 	buffer_fini(&ca->encoded_policy);
 	memory_wipe(ca, sizeof *ca);

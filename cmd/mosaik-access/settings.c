@@ -11,6 +11,9 @@ static const struct option_row rows[] = {
 	{0, "enforce", OPTION_FLAG, FIELD(enforce, bool), NULL, NULL, "start in enforcing mode, for a new network"},
 	{0, "allow", OPTION_TEXTS, FIELD(permissions, struct texts), "PERM", NULL, "grant VERB:KIND/NAME, or all; repeatable"},
 	{0, "advertise", OPTION_TEXT, FIELD(advertise, const char *), "ADDR", NULL, "the HOST:PORT to put into the invitation"},
+	{0, "undo", OPTION_FLAG, FIELD(undo, bool), NULL, NULL, "return to permissive mode"},
+	{0, "force", OPTION_FLAG, FIELD(force, bool), NULL, NULL, "enforce even if that locks out known peers"},
+	{0, "serial", OPTION_POSITIVE, FIELD(serial, uint64_t), "N", NULL, "revoke only the certificate with serial number N"},
 	{.name = NULL},
 };
 
@@ -19,6 +22,9 @@ static const struct subcommand subcommands[] = {
 	{"issue", "CA NAME", "print a host file with a new key and certificate"},
 	{"invite", "CA NAME", "print an invitation, and wait for the new host"},
 	{"join", "FILE", "use the invitation on stdin; write a network file"},
+	{"hosts", "CA", "list certificates, and peers that have none"},
+	{"enforce", "CA", "refuse peers that have no certificate"},
+	{"revoke", "CA [NAME]", "revoke all certificates of a host, or --serial N"},
 	{.name = NULL},
 };
 
@@ -26,12 +32,16 @@ static const struct scope scopes[] = {
 	{"enforce", "init"},
 	{"allow", "issue invite"},
 	{"advertise", "invite"},
+	{"undo force", "enforce"},
+	{"serial", "revoke"},
+	{"json columns", "hosts"},
 	{.options = NULL},
 };
 
 static const char *const examples[] = {
 	"mosaik-access init ca",
 	"mosaik-access issue ca web1 --allow write:stream/logs >web1.host",
+	"mosaik-access revoke ca laptop",
 	NULL,
 };
 

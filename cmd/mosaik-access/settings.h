@@ -10,7 +10,8 @@ struct access_settings {
 	struct common common;
 	struct texts permissions; /* --allow */
 	const char *advertise;
-	bool enforce;
+	uint64_t serial; /* 0: not given */
+	bool enforce, undo, force;
 };
 
 extern const struct access_settings settings_defaults;

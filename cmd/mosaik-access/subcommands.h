@@ -11,5 +11,6 @@ typedef int subcommand_run(const struct access_settings *settings, char **operan
 
 subcommand_run init_run, issue_run;
 subcommand_run invite_run, join_run;
+subcommand_run hosts_run, enforce_run, revoke_run;
 
 #endif

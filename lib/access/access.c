@@ -34,6 +34,7 @@ struct access {
 	struct trusted_ca ca[ACCESS_CAS_MAX];
 	size_t ca_count;
 	uint64_t generation;
+	bool is_observer;
 };
 
 /* One item of the credentials; borrowed from them. */
@@ -156,6 +157,17 @@ struct access *access_new_for_ca(const struct access_signer *ca, const struct ke
 	return access;
 }
 
+void access_observe(struct access *access)
+{
+	ASSERT(access->ca_count == 1);
+	access->is_observer = true;
+}
+
+bool access_is_observer(const struct access *access)
+{
+	return access && access->is_observer;
+}
+
 void access_free(struct access *access)
 {
 	if (!access)
@@ -219,7 +231,9 @@ static enum error decide(const struct access *access, const struct access_peer *
 {
 	bool is_revoked = false;
 
-	*chosen = NULL;
+	*chosen = access->is_observer ? peer->presented[0] : NULL;
+	if (access->is_observer)
+		return OK;
 	for (size_t i = access->ca_count; i-- > 0;) {
 		if (!peer->presented[i])
 			continue;

@@ -34,6 +34,12 @@ struct access_options {
 MUST_CHECK enum error access_new(const struct access_options *options, struct access **out);
 /* For a CA command: presents a temporary certificate for `key`. The policy is the CA's own, encoded; it must be valid. */
 struct access *access_new_for_ca(const struct access_signer *ca, const struct keypair *key, struct bytes policy);
+/*
+ * Makes a CA command admit revoked peers, with their certificates, and peers without one. It serves nothing, and must identify
+ * their nodes and reach the nodes behind them.
+ */
+void access_observe(struct access *access);
+bool access_is_observer(const struct access *access);   /* false for NULL */
 void access_free(struct access *access);   /* accepts NULL */
 
 /* CAs are in the order of the host file. Results are borrowed: certificates until access_free, policies until they change. */

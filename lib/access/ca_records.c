@@ -108,8 +108,11 @@ uint32_t ca_records_next_serial(const struct ca_records *records, const struct a
 static void format_checksum(const struct ca_records *records, char out[ID_TEXT_SIZE])
 {
 	struct hash hash;
+	uint8_t version[8];
 
 	hash_init(&hash);
+	bytes_put_be64(version, records->mode_version);
+	hash_update(&hash, bytes_of(version, sizeof version));
 	for (size_t i = 0; i < records->count; i++) {
 		const struct ca_record *record = &records->record[i];
 		uint8_t head[8];
@@ -143,7 +146,7 @@ void ca_records_put(const struct ca_records *records, struct buffer *out)
 		buffer_append(out, bytes_of_text(line));
 	}
 	format_checksum(records, checksum);
-	(void)snprintf(line, sizeof line, "end %s\n", checksum);
+	(void)snprintf(line, sizeof line, "mode-version %" PRIu64 "\nend %s\n", records->mode_version, checksum);
 	buffer_append(out, bytes_of_text(line));
 }
 
@@ -181,20 +184,26 @@ static bool read_certificate(struct bytes text, const struct id *ca, struct ca_r
 	return is_valid;
 }
 
+static bool read_number(struct bytes text, uint64_t most, uint64_t *out)
+{
+	*out = 0;
+	for (size_t i = 0; i < text.size && *out <= most; i++) {
+		if (text.data[i] < '0' || text.data[i] > '9')
+			return false;
+		*out = *out * 10 + (uint64_t)(text.data[i] - '0');
+	}
+	return *out <= most;
+}
+
 static bool read_reported(struct bytes number, struct bytes text, struct ca_records *records)
 {
 	char name[HOST_NAME_LENGTH_MAX + 1] = {0};
-	uint32_t serial = 0;
+	uint64_t serial;
 
-	for (size_t i = 0; i < number.size; i++) {
-		if (number.data[i] < '0' || number.data[i] > '9' || serial > HOST_SERIAL_MAX)
-			return false;
-		serial = serial * 10 + (uint32_t)(number.data[i] - '0');
-	}
-	if (serial == HOST_SERIAL_CA || serial > HOST_SERIAL_MAX || !host_name_is_valid(text))
+	if (!read_number(number, HOST_SERIAL_MAX, &serial) || serial == HOST_SERIAL_CA || !host_name_is_valid(text))
 		return false;
 	memcpy(name, text.data, text.size);
-	return ca_records_add_reported(records, serial, name);
+	return ca_records_add_reported(records, (uint32_t)serial, name);
 }
 
 static bool is_line_of(const struct words *words, const char *keyword, size_t count)
@@ -210,6 +219,8 @@ static bool read_line(const struct words *words, const struct id *ca, struct ca_
 		return read_certificate(words->word[1], ca, records);
 	if (is_line_of(words, "reported", 3))
 		return read_reported(words->word[1], words->word[2], records);
+	if (is_line_of(words, "mode-version", 2))
+		return read_number(words->word[1], ACCESS_VERSION_MAX, &records->mode_version);
 	format_checksum(records, checksum);
 	*has_ended = is_line_of(words, "end", 2) && bytes_equal(words->word[1], bytes_of_text(checksum));
 	return *has_ended;

@@ -15,6 +15,7 @@
 
 struct report_link {
 	struct id peer;
+	const struct host_certificate *certificate;
 	bool is_outgoing;
 	bool is_held;         /* outgoing: only keeps the connection alive */
 	msec keepalive_at;    /* held: time of the next keepalive; MSEC_NEVER: not open yet */
@@ -166,6 +167,7 @@ static void linked(void *self, msec now, const struct link *opened, struct outbo
 		return;
 	}
 	link->peer = opened->peer;
+	link->certificate = opened->certificate;
 	if (link->is_held)
 		link->keepalive_at = now + REPORT_KEEPALIVE;
 	outbox_send(out, opened->id, report_encode_ask(link->parts));
@@ -226,6 +228,7 @@ static enum error receive(void *self, msec now, link_id id, struct blob *blob, s
 	if (link->is_outgoing && !link->is_held)
 		*(struct report_fact *)queue_put(&reports->facts, sizeof(struct report_fact)) = (struct report_fact){.link = id,
 			.peer = link->peer,
+			.certificate = link->certificate,
 			.message = blob_keep(blob)};
 	else if (!link->is_outgoing)
 		answer(reports, now, id, message.parts, out);

@@ -62,6 +62,7 @@ bool reports_held_peer(const struct reports *reports, link_id link, struct id *o
 struct report_fact {
 	link_id link;
 	struct id peer;
+	const struct host_certificate *certificate;   /* with a message: that of struct link */
 	enum error reason;                 /* not OK: the link has closed, and there is no message */
 	struct blob *message;              /* a TELL, owned by the caller; see report_decode */
 };

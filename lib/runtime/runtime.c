@@ -471,8 +471,10 @@ static void open_loop(struct runtime *runtime)
 
 static void open_node(struct runtime *runtime)
 {
+	/* A CA command also asks revoked hosts, so it verifies their catalog entries. */
+	bool trusts_members = runtime->options.guest && !access_is_observer(runtime->options.access);
 	struct node_options options = {.network = runtime->options.network, .identity = runtime->options.identity,
-		.crypto = runtime->options.guest ? &crypto_ed25519_second_hand : &crypto_ed25519, .log = &runtime->log,
+		.crypto = trusts_members ? &crypto_ed25519_second_hand : &crypto_ed25519, .log = &runtime->log,
 		.guest = runtime->options.guest, .no_names = runtime->options.no_names, .host = runtime->options.host, .relays = runtime->options.relay_rate > 0,
 		.named_peers = runtime->options.peer_count,
 		.shares = runtime->options.shares, .purge_after = runtime->options.purge_after, .access = runtime->options.access};

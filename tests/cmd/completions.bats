@@ -72,6 +72,7 @@ offered() {
 	[ "$(stores "mosaik-group join jobs -k fo")" = folder/ ]
 	[ "$(stores "mosaik-backup list fo")" = folder/ ]
 	[ "$(stores "mosaik-tdx show fo")" = folder/ ]
+	[ "$(stores "mosaik-access revoke fo")" = folder/ ]
 	[ "$(stores "mosaik-node dr")" = drain ]
 	[ "$(stores "mosaik-node remove fo")" = "" ]
 }

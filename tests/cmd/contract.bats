@@ -20,8 +20,10 @@ without_reader() {
 	ready mosaik-bootstrap -b 127.0.0.1:0 >token
 	background mosaik-map serve m -q --lan <>silence
 	mosaik-map put m a 1 -w "$(scaled 10)"
+	mosaik-access init ca
 	for words in "catalog peers" "catalog me" "catalog graph --dot" "catalog doctor" "catalog id tag x" "catalog -V" "catalog -h" \
-		"map get m a" "map ls m -j" "map put m a 1 --print-version" "map dump m" "map watch m --initial -c 1" "key gen" "tdx -h" "bootstrap -h" "bootstrap -q -b 127.0.0.1:0"; do
+		"map get m a" "map ls m -j" "map put m a 1 --print-version" "map dump m" "map watch m --initial -c 1" "key gen" "tdx -h" \
+		"access issue ca h --allow all" "access hosts ca" "bootstrap -h" "bootstrap -q -b 127.0.0.1:0"; do
 		program=mosaik-${words%% *}
 		read -r -a arguments <<<"${words#* }"
 		exit_status=0
@@ -147,7 +149,7 @@ without_reader() {
 @test "a column or a key that there is not is told before anybody is asked" {
 	# Nobody of the network is there: whoever asked first would say that.
 	for words in "catalog peers" "catalog tags" "catalog streams" "catalog groups" "catalog me" "catalog watch" "catalog ping 127.0.0.1:1" \
-		"catalog explain stream s" "catalog graph" "catalog doctor" "group status g" "group members g"; do
+		"catalog explain stream s" "catalog graph" "catalog doctor" "group status g" "group members g" "access hosts ca"; do
 		read -r -a arguments <<<"$words"
 		run -64 "mosaik-${arguments[0]}" "${arguments[@]:1}" -o "id,bogus" -w inf
 		[[ ${lines[0]} == *"error[usage]: there is no column '"* ]]
@@ -223,7 +225,8 @@ without_reader() {
 		"map get m k --print-version" "map put m k v --prefix k" "pqueue get q k --desc" "map get m k --expect 3" "map dump m --initial" \
 		"set add s a -L" "pqueue ls q --prefix a" "pqueue min q --max" "vec ls v -c 3" "group log g --try" "group propose g x --strong" \
 		"group join g --follow" "group leader g -o id" "group wait g --leader --expect 2" "catalog watch -t x" "catalog peers --dot" \
-		"catalog tags --stream s" "catalog doctor --initial" "catalog wait --peers 1 -o id"; do
+		"catalog tags --stream s" "catalog doctor --initial" "catalog wait --peers 1 -o id" "access init new --allow all" \
+		"access revoke ca h --force" "access enforce ca --serial 1"; do
 		read -r -a arguments <<<"$words"
 		[[ ${arguments[0]} == @(key|tdx) ]] || arguments+=(-w inf)
 		run -64 "mosaik-${arguments[0]}" "${arguments[@]:1}" </dev/null

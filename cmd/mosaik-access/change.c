@@ -1,0 +1,275 @@
+/*
+ * change.c - revoke and enforce, which record a new policy and deliver it.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/memory.h"
+#include "base/near.h"
+#include "cmd/mosaik-access/inquiry.h"
+#include "cmd/mosaik-access/subcommands.h"
+#include "cmd/options/printed.h"
+#include "discovery/group_name.h"
+
+static const char *mode_of(const struct access_policy *policy)
+{
+	return policy->is_enforcing ? "enforcing" : "permissive";
+}
+
+/* ---- delivery ---- */
+
+static const char *problem_of(const struct census_node *node, enum census_state state)
+{
+	if (state == CENSUS_UNCERTIFIED)
+		return "has no host file of this CA, so it admits revoked hosts";
+	if (state == CENSUS_UNSTORED)
+		return "applies the policy, but has not stored it; see its log";
+	if (state == CENSUS_SILENT && !node->is_listed)
+		return "is a voter that is down; if it is gone for good, run 'mosaik node remove'";
+	return state == CENSUS_SILENT ? "did not answer" : "has not confirmed the policy";
+}
+
+static void report_incomplete(const struct inquiry *inquiry, size_t missing)
+{
+	const char *failure = inquiry_failure(inquiry);
+
+	if (failure)
+		report("no-answer", NULL, "no node of network '%s' answered: %s", inquiry->common->network_text, failure);
+	else if (missing == 0)
+		report("no-answer", NULL, "no node with a valid certificate listed the network; name one with -p");
+	report("not-delivered", NULL,
+		"policy %" PRIu64
+		" is recorded, but not confirmed by every node. Run this command again, or append '%s/policy' to "
+		"the host file of each remaining host and restart its programs",
+		inquiry->policy.version, inquiry->path);
+}
+
+static int report_delivery(const struct inquiry *inquiry)
+{
+	const struct census *census = &inquiry->census;
+	size_t current = 0, missing = 0;
+
+	if (inquiry->decision.has_conflict)
+		warn("the policies of the nodes and of '%s' were in conflict, and have been merged", inquiry->path);
+	if (inquiry->decision.has_taken_mode)
+		warn("'%s' was out of date: the network is in %s mode, which is kept", inquiry->path,
+			mode_of(&inquiry->policy));
+	for (size_t i = 0; i < census->nodes.count; i++) {
+		const struct census_node *node = census->nodes.slot[i].value;
+		enum census_state state = census_state(census, node, &inquiry->policy);
+		char label[INQUIRY_LABEL_SIZE];
+
+		current += state == CENSUS_CURRENT;
+		if (!census_is_missing(census, state, &inquiry->policy))
+			continue;
+		missing++;
+		inquiry_label(inquiry, node, label);
+		report("not-delivered", NULL, "%s %s", label, problem_of(node, state));
+	}
+	printf("policy %" PRIu64 " (%s) is stored on %zu node%s\n", inquiry->policy.version, mode_of(&inquiry->policy), current,
+		current == 1 ? "" : "s");
+	if (census_is_complete(census, &inquiry->policy))
+		return EXIT_YES;
+	report_incomplete(inquiry, missing);
+	return EXIT_UNAVAILABLE;
+}
+
+/* ---- revoke ---- */
+
+static int report_unknown_name(const struct inquiry *inquiry)
+{
+	const char *name = inquiry->census.goal.name;
+	struct near near = near_to(name);
+	struct ca_directory ca;
+
+	ca_directory_open(&ca, inquiry->path, inquiry->common);
+	ca_directory_unlock(&ca);
+	for (size_t i = 0; i < ca.records.count; i++)
+		near_offer(&near, ca.records.record[i].name);
+	report("unknown-host", NULL, "'%s' has no certificate named '%s'%s; nothing was revoked%s%s%s", ca.path, name,
+		inquiry_failure(inquiry) ? ", and no node answered" : "", near.best ? ". Did you mean '" : "",
+		near.best ? near.best : "", near.best ? "'?" : "");
+	ca_directory_close(&ca);
+	return EXIT_USAGE;
+}
+
+static void print_revoked(const struct inquiry *inquiry)
+{
+	const struct census_goal *goal = &inquiry->census.goal;
+	struct ca_directory ca;
+
+	ca_directory_open(&ca, inquiry->path, inquiry->common);
+	ca_directory_unlock(&ca);
+	for (size_t i = 0; i < ca.records.count; i++) {
+		const struct ca_record *record = &ca.records.record[i];
+
+		if (access_policy_revokes(&ca.policy, record->serial) &&
+			(goal->name ? ca_records_find(&ca.records, record->serial, goal->name) != NULL
+				    : record->serial == goal->serial))
+			printf("revoked %s, serial %" PRIu32 "\n", record->name, record->serial);
+	}
+	if (!goal->name && !ca_records_find(&ca.records, goal->serial, NULL)) {
+		warn("no certificate with serial %" PRIu32 " is known; check the number with 'mosaik access hosts'",
+			goal->serial);
+		printf("revoked serial %" PRIu32 "\n", goal->serial);
+	}
+	ca_directory_close(&ca);
+}
+
+/* A restored CA may have given the number of a forgotten certificate to another host. */
+static bool report_shared_serial(const struct inquiry *inquiry)
+{
+	const struct census *census = &inquiry->census;
+
+	for (size_t i = 0; census->goal.name && i < census->sightings.count; i++) {
+		const struct census_sighting *seen = &census->sightings.item[i];
+
+		if (strcmp(seen->name, census->goal.name) != 0 || !census_trusts(census, seen->reporter) ||
+			access_policy_revokes(&inquiry->policy, seen->serial))
+			continue;
+		report("shared-serial", NULL,
+			"a node has seen '%s' with serial %" PRIu32 ", which another host has in '%s'. It was not revoked; to "
+			"revoke both hosts, use --serial %" PRIu32,
+			seen->name, seen->serial, inquiry->path, seen->serial);
+		return true;
+	}
+	return false;
+}
+
+static const char *listed_name(const struct catalog *catalog, const struct id *group)
+{
+	const struct catalog_peer *peer;
+
+	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
+		if (card_name(&peer->entry->card, group))
+			return card_name(&peer->entry->card, group);
+	return NULL;
+}
+
+static void warn_of_quorums(const struct inquiry *inquiry)
+{
+	struct id_table groups = {0};
+
+	census_lost_quorums(&inquiry->census, &groups);
+	for (size_t i = 0; i < groups.count; i++) {
+		const char *listed = listed_name(catalog_client_catalog(&inquiry->client), &groups.slot[i].key);
+		char id[ID_SHORT_SIZE];
+
+		id_format_short(&groups.slot[i].key, id);
+		struct group_name name = group_name_read(listed ? listed : id);
+		warn("%.*s '%.*s' has no quorum without its revoked voters; see 'Recover from quorum loss' in mosaik-operations(7)",
+			(int)name.kind.size, name.kind.data, (int)name.name.size, name.name.data);
+	}
+	id_table_fini(&groups);
+}
+
+static void warn_of_other_ways_in(const struct inquiry *inquiry)
+{
+	const struct census *census = &inquiry->census;
+	bool has_other_ca = false;
+
+	for (size_t i = 0; i < census->nodes.count; i++) {
+		const struct census_node *node = census->nodes.slot[i].value;
+
+		has_other_ca |= node->has_other_ca && census_trusts(census, node);
+	}
+	if (has_other_ca)
+		warn("some nodes also trust a second CA; if the host has a certificate of that CA, revoke it there too");
+	if (!inquiry->policy.is_enforcing)
+		warn("the policy is permissive, so the host can still connect without its certificate; run 'mosaik access enforce'");
+}
+
+int revoke_run(const struct access_settings *settings, char **operand)
+{
+	struct census_goal goal = {.name = operand[1], .serial = (uint32_t)settings->serial};
+	struct inquiry inquiry;
+
+	if ((goal.name != NULL) == (settings->serial != 0))
+		usage_error("'revoke' needs either a host name or --serial");
+	if (settings->serial > HOST_SERIAL_MAX)
+		usage_error("--serial: the highest serial number is %d", HOST_SERIAL_MAX);
+	if (goal.name && !host_name_is_valid(bytes_of_text(goal.name)))
+		usage_error("invalid host name '%s'; 'mosaik access hosts' lists the names", goal.name);
+	inquiry_open(&inquiry, operand[0], &settings->common, &goal);
+	inquiry_decide(&inquiry);
+	if (inquiry.decision.matches == 0)
+		return inquiry_close(&inquiry, report_shared_serial(&inquiry) ? EXIT_DATA : report_unknown_name(&inquiry));
+	inquiry_deliver(&inquiry);
+	print_revoked(&inquiry);
+	warn_of_quorums(&inquiry);
+	warn_of_other_ways_in(&inquiry);
+	int status = report_delivery(&inquiry);
+	return inquiry_close(&inquiry, printed(report_shared_serial(&inquiry) ? EXIT_DATA : status));
+}
+
+/* ---- enforce ---- */
+
+static size_t report_uncertified_nodes(const struct inquiry *inquiry)
+{
+	const struct census *census = &inquiry->census;
+	char label[INQUIRY_LABEL_SIZE];
+	size_t count = 0;
+
+	for (size_t i = 0; i < census->nodes.count; i++) {
+		const struct census_node *node = census->nodes.slot[i].value;
+
+		if (!census_node_lacks_certificate(census, node))
+			continue;
+		count++;
+		inquiry_label(inquiry, node, label);
+		report("uncertified", NULL, "%s %s", label,
+			node->has_answered ? "has no certificate of this CA" : "did not answer, and may have no certificate");
+	}
+	return count;
+}
+
+/* A node that has left may be a job that runs again, or a daemon that has since got its host file under another address. */
+static size_t report_recent_peers(const struct inquiry *inquiry)
+{
+	char label[INQUIRY_LABEL_SIZE], address[ADDRESS_TEXT_SIZE];
+	struct census_sightings recent = {0};
+	size_t clients = 0;
+
+	census_uncertified_peers(&inquiry->census, &recent);
+	for (size_t i = 0; i < recent.count; i++) {
+		const struct census_sighting *seen = &recent.item[i];
+
+		inquiry_label(inquiry, seen->reporter, label);
+		inquiry_address(seen, address);
+		const char *from = *address ? address : "its own host, a relay or a tunnel";
+		if (seen->is_client)
+			report("uncertified", NULL, "%s saw a client without a certificate %" PRId64 " s ago, from %s", label,
+				seen->age / 1000, from);
+		else
+			warn("%s saw a node without a certificate %" PRId64 " s ago, from %s", label, seen->age / 1000, from);
+		clients += seen->is_client;
+	}
+	memory_free(recent.item);
+	return clients;
+}
+
+static bool would_lock_out(const struct inquiry *inquiry)
+{
+	size_t nodes = report_uncertified_nodes(inquiry);
+
+	return nodes + report_recent_peers(inquiry) > 0;
+}
+
+int enforce_run(const struct access_settings *settings, char **operand)
+{
+	struct census_goal goal = {.mode = settings->undo ? CENSUS_PERMIT : CENSUS_ENFORCE};
+	bool is_checked = !settings->undo && !settings->force;
+	struct inquiry inquiry;
+
+	inquiry_open(&inquiry, operand[0], &settings->common, &goal);
+	if (is_checked && census_is_permissive(&inquiry.census) && would_lock_out(&inquiry)) {
+		report("uncertified", NULL,
+			"enforcement would lock these peers out, so nothing was changed. Give them host files, or use --force");
+		return inquiry_close(&inquiry, EXIT_TEMPORARY);
+	}
+	inquiry_decide(&inquiry);
+	if (is_checked && inquiry_failure(&inquiry))
+		warn("peers without a certificate could not be looked for; --undo withdraws the change");
+	inquiry_deliver(&inquiry);
+	return inquiry_close(&inquiry, printed(report_delivery(&inquiry)));
+}

@@ -1,0 +1,319 @@
+/*
+ * inquiry.c - see inquiry.h.
+ */
+#include "cmd/mosaik-access/inquiry.h"
+
+#include <stdio.h>
+
+#include "base/memory.h"
+#include "keys/key.h"
+
+#define PATIENCE_DEFAULT 5000 /* msec */
+#define ROUND_MAX 2000 /* msec until silent nodes are dialled again */
+#define PAUSE_MIN 10 /* msec between rounds; it doubles */
+#define PAUSE_MAX 500
+#define WITNESS_TRIES 3
+#define REVOKED_ROUNDS 3
+#define REVOKED_ROUND_MAX 200 /* msec */
+#define PARTS (REPORT_OF_ACCESS | REPORT_OF_SIGHTINGS | REPORT_OF_GROUPS | REPORT_OF_MEMBERS)
+
+static msec now_of(const struct inquiry *inquiry)
+{
+	return catalog_client_now(&inquiry->client);
+}
+
+static msec deadline_of(const struct inquiry *inquiry)
+{
+	return inquiry->patience == MSEC_NEVER ? MSEC_NEVER : now_of(inquiry) + inquiry->patience;
+}
+
+static msec round_time(const struct inquiry *inquiry)
+{
+	return msec_min(inquiry->patience, ROUND_MAX);
+}
+
+static void add_sighting(struct census *census, const struct id *peer, const struct report_item *item)
+{
+	struct census_sighting sighting = {.address = item->address, .is_client = item->is_client, .age = item->span};
+
+	if (item->kind == REPORT_CERTIFIED) {
+		if (item->serial == HOST_SERIAL_CA || !id_equal(&item->ca, &census->known.ca))
+			return;
+		sighting.serial = item->serial;
+		sighting.peer = item->peer;
+		(void)snprintf(sighting.name, sizeof sighting.name, "%.*s", (int)item->text.size, item->text.data);
+	}
+	census_add_sighting(census, peer, &sighting);
+}
+
+static void on_item(void *self, const struct id *peer, const struct report_item *item)
+{
+	struct inquiry *inquiry = self;
+
+	if (item->kind == REPORT_ACCESS)
+		census_add_policy(&inquiry->census, peer, item->policy, item->stored_version);
+	else if (item->kind == REPORT_CERTIFIED || item->kind == REPORT_UNCERTIFIED)
+		add_sighting(&inquiry->census, peer, item);
+	else if (item->kind == REPORT_MEMBER && item->is_voter)
+		census_add_voter(&inquiry->census, peer, &item->group, &item->peer, item->text);
+}
+
+static void on_end(void *self, const struct id *peer, bool is_complete)
+{
+	struct inquiry *inquiry = self;
+
+	(void)is_complete;
+	census_answer(&inquiry->census, peer, survey_certificate(inquiry->survey, peer));
+}
+
+static void ask(struct inquiry *inquiry, const struct census_node *node)
+{
+	/* A version without reports has no access control either. */
+	if (!survey_want(inquiry->survey, &node->peer))
+		census_answer(&inquiry->census, &node->peer, NULL);
+}
+
+static void collect_answers(struct inquiry *inquiry, msec timeout)
+{
+	survey_ask(inquiry->survey, timeout);
+	/* A hello may have brought a policy from a node that did not report. */
+	census_add_policy(&inquiry->census, &(struct id){{0}}, access_encoded_policy(inquiry->access, 0), 0);
+}
+
+static void ask_new_nodes(struct inquiry *inquiry, msec timeout)
+{
+	const struct catalog_peer *peer;
+
+	for (size_t at = 0; (peer = catalog_next(catalog_client_catalog(&inquiry->client), &at)) != NULL;) {
+		const struct card *card = &peer->entry->card;
+		const struct census_node *known = id_table_get(&inquiry->census.nodes, &card->peer);
+
+		if (!known || !known->is_listed)
+			ask(inquiry, census_list(&inquiry->census, &card->peer, bytes_of_text(card->host ? card->host : "")));
+	}
+	collect_answers(inquiry, timeout);
+}
+
+/* The first catalog may be that of the revoked host, so this adds the catalog of a trusted node. It also refreshes addresses. */
+static void consult_witness(struct inquiry *inquiry)
+{
+	struct census *census = &inquiry->census;
+
+	for (size_t i = 0, tries = 0; i < census->nodes.count && tries < WITNESS_TRIES; i++) {
+		struct census_node *node = census->nodes.slot[i].value;
+
+		if (!census_trusts(census, node))
+			continue;
+		tries++;
+		if (catalog_client_merge_from(&inquiry->client, &node->peer, now_of(inquiry) + round_time(inquiry))) {
+			node->is_witness = true;
+			ask_new_nodes(inquiry, round_time(inquiry));
+			return;
+		}
+	}
+}
+
+static bool fetch_catalog(struct inquiry *inquiry)
+{
+	struct catalog_client *client = &inquiry->client;
+	msec until = msec_max(deadline_of(inquiry), client->fetch.retry_until);
+	enum catalog_client_event event;
+	struct node_fact fact;
+
+	do {
+		while ((event = catalog_client_next(client, &fact)) != CATALOG_CLIENT_NONE)
+			if (event == CATALOG_CLIENT_FETCHED)
+				return true;
+		if (client->over == 0 && now_of(inquiry) >= until) {
+			client->fetch.failure = ERROR_TIMEOUT;
+			catalog_client_cancel(client, EXIT_UNAVAILABLE);
+		}
+	} while (catalog_client_wait(client, true, until));
+	return false;
+}
+
+static void prepare_access(struct inquiry *inquiry, const struct census_goal *goal)
+{
+	struct buffer blank = {0};
+	struct ca_directory ca;
+
+	ca_directory_open(&ca, inquiry->path, inquiry->common);
+	struct access_signer signer = {&crypto_ed25519, &ca.key};
+	access_policy_sign(&(struct access_policy){.network = ca.policy.network}, &signer, &blank);
+	key_random(&inquiry->key);
+	inquiry->access = access_new_for_ca(&signer, &inquiry->key, buffer_bytes(&blank));
+	access_observe(inquiry->access);
+	census_init(&inquiry->census, &crypto_ed25519, &ca.policy, goal);
+	buffer_fini(&blank);
+	ca_directory_close(&ca);
+}
+
+static bool is_signalled(const struct inquiry *inquiry)
+{
+	return inquiry->client.over > 128;
+}
+
+void inquiry_open(struct inquiry *inquiry, const char *path, const struct common *common, const struct census_goal *goal)
+{
+	static const struct survey_ops ops = {.on_item = on_item, .on_end = on_end};
+	struct catalog_client *client = &inquiry->client;
+
+	options_require_network(common);
+	*inquiry = (struct inquiry){.path = path, .common = common};
+	inquiry->patience = common->has_timeout && common->timeout > 0 ? common->timeout : PATIENCE_DEFAULT;
+	prepare_access(inquiry, goal);
+	/* is_bulky: no Unix socket, which leads to only one node. -W must not cancel the client before the policy is recorded. */
+	*client = (struct catalog_client){.common = *common, .is_bulky = true, .is_silent = true};
+	client->common.timeout = MSEC_NEVER;
+	client->common.has_timeout = false;
+	client->common.ignores_host_file = true;
+	client->common.access = inquiry->access;
+	catalog_client_open(client);
+	inquiry->survey = survey_new(client, PARTS, &ops, inquiry);
+	if (fetch_catalog(inquiry)) {
+		catalog_client_merge_all(client);
+		ask_new_nodes(inquiry, common->has_timeout ? inquiry->patience : ROUND_MAX);
+		consult_witness(inquiry);
+	}
+	if (is_signalled(inquiry))
+		(void)inquiry_close(inquiry, EXIT_UNAVAILABLE);
+}
+
+int inquiry_close(struct inquiry *inquiry, int status)
+{
+	survey_free(inquiry->survey);
+	(void)catalog_client_close(&inquiry->client, status);
+	census_fini(&inquiry->census);
+	access_free(inquiry->access);
+	buffer_fini(&inquiry->encoded_policy);
+	memory_wipe(&inquiry->key, sizeof inquiry->key);
+	return status;
+}
+
+void inquiry_decide(struct inquiry *inquiry)
+{
+	struct census_decision decision;
+	struct ca_directory ca;
+
+	ca_directory_open(&ca, inquiry->path, inquiry->common);
+	if (!id_equal(&ca.policy.ca, &inquiry->census.known.ca))
+		fail(EXIT_CONFIG, "ca-directory", NULL, "'%s' was replaced by another CA while the command ran", ca.path);
+	if (census_decide(&inquiry->census, &(struct access_signer){&crypto_ed25519, &ca.key}, &ca.records, &ca.policy,
+		    &decision) != OK)
+		fail(EXIT_CONFIG, "ca-directory", NULL,
+			"a policy of '%s' has the highest possible version, so the CA key was misused; see 'Replace the CA' in "
+			"mosaik-security(7)",
+			ca.path);
+	if (decision.has_new_records)
+		ca_directory_save_records(&ca);
+	if (decision.has_new_policy)
+		ca_directory_save_policy(&ca);
+	decision.has_conflict |= inquiry->decision.has_conflict;
+	decision.has_taken_mode |= inquiry->decision.has_taken_mode;
+	inquiry->decision = decision;
+	inquiry->policy = ca.policy;
+	buffer_clear(&inquiry->encoded_policy);
+	buffer_append(&inquiry->encoded_policy, buffer_bytes(&ca.encoded_policy));
+	ca_directory_close(&ca);
+}
+
+/* Asks the nodes that may yet confirm the policy, and returns their number. */
+static size_t ask_pending(struct inquiry *inquiry)
+{
+	const struct census *census = &inquiry->census;
+	size_t count = 0;
+
+	for (size_t i = 0; i < census->nodes.count; i++) {
+		const struct census_node *node = census->nodes.slot[i].value;
+		enum census_state state = census_state(census, node, &inquiry->policy);
+
+		if (node->is_listed && state != CENSUS_UNCERTIFIED && census_is_missing(census, state, &inquiry->policy)) {
+			ask(inquiry, node);
+			count++;
+		}
+	}
+	return count;
+}
+
+static void pause_until(struct inquiry *inquiry, msec until)
+{
+	struct node_fact fact;
+
+	do {
+		while (catalog_client_next(&inquiry->client, &fact) != CATALOG_CLIENT_NONE)
+			blob_drop(fact.report.message);
+	} while (now_of(inquiry) < until && catalog_client_wait(&inquiry->client, true, until));
+}
+
+static void deliver_to_admitted(struct inquiry *inquiry)
+{
+	msec until = deadline_of(inquiry);
+
+	for (msec pause = PAUSE_MIN; inquiry->client.over == 0; pause = msec_min(2 * pause, PAUSE_MAX)) {
+		(void)access_adopt(inquiry->access, buffer_bytes(&inquiry->encoded_policy));
+		runtime_again(inquiry->client.runtime);
+		pause_until(inquiry, now_of(inquiry) + pause);
+		if (now_of(inquiry) >= until || ask_pending(inquiry) == 0)
+			return;
+		collect_answers(inquiry, msec_min(until - now_of(inquiry), ROUND_MAX));
+		if (!census_is_complete(&inquiry->census, &inquiry->policy) && now_of(inquiry) < until)
+			consult_witness(inquiry);
+		inquiry_decide(inquiry);
+		if (census_is_complete(&inquiry->census, &inquiry->policy))
+			return;
+	}
+}
+
+/* An honest revoked node applies the policy too, and forwards it to nodes that we cannot reach. Its answer decides nothing. */
+static size_t ask_revoked(struct inquiry *inquiry)
+{
+	const struct census *census = &inquiry->census;
+	size_t count = 0;
+
+	for (size_t i = 0; i < census->nodes.count; i++) {
+		const struct census_node *node = census->nodes.slot[i].value;
+
+		if (node->policy && node->policy->version < inquiry->policy.version &&
+			census_state(census, node, &inquiry->policy) == CENSUS_REVOKED)
+			count += survey_want(inquiry->survey, &node->peer);
+	}
+	return count;
+}
+
+void inquiry_deliver(struct inquiry *inquiry)
+{
+	deliver_to_admitted(inquiry);
+	for (int round = 0; round < REVOKED_ROUNDS && inquiry->client.over == 0 && ask_revoked(inquiry) > 0; round++)
+		survey_ask(inquiry->survey, REVOKED_ROUND_MAX);
+}
+
+const char *inquiry_failure(const struct inquiry *inquiry)
+{
+	const struct catalog_client *client = &inquiry->client;
+
+	if (client->fetch.answers > 0)
+		return NULL;
+	return client->found_no_peer ? "none was found; use -p HOST:PORT" : error_text(client->fetch.failure);
+}
+
+void inquiry_label(const struct inquiry *inquiry, const struct census_node *node, char out[INQUIRY_LABEL_SIZE])
+{
+	const struct census_sighting *seen = census_last_seen(&inquiry->census, node);
+	const char *name = node->certificate ? node->certificate->name : seen && !node->has_answered ? seen->name : node->host;
+	char peer[ID_SHORT_SIZE];
+
+	id_format_short(&node->peer, peer);
+	if (name)
+		(void)snprintf(out, INQUIRY_LABEL_SIZE, "node %s of host '%s'", peer, name);
+	else
+		(void)snprintf(out, INQUIRY_LABEL_SIZE, "node %s", peer);
+}
+
+void inquiry_address(const struct census_sighting *sighting, char out[ADDRESS_TEXT_SIZE])
+{
+	char text[ADDRESS_TEXT_SIZE];
+
+	address_format(&sighting->address, text);
+	const char *start = text + (text[0] == '['), *end = strrchr(text, text[0] == '[' ? ']' : ':');
+	(void)snprintf(out, ADDRESS_TEXT_SIZE, "%.*s", address_is_wildcard(&sighting->address) ? 0 : (int)(end - start), start);
+}

@@ -1,0 +1,181 @@
+/*
+ * census_decide.c - merges the findings of a census and its goal into the CA's policy and records.
+ *
+ * Revocations are a union, so only the mode needs a decision. A CA that was restored from a backup may have signed higher versions
+ * than the nodes have, so its own version proves nothing. Instead, the records hold the version up to which the CA knows the
+ * history of the mode. Older policies are ignored, and the others come from a time that the CA has forgotten.
+ */
+#include "access/census.h"
+
+#include "base/check.h"
+
+static const struct census_node *node_at(const struct census *census, size_t i)
+{
+	return census->nodes.slot[i].value;
+}
+
+/* ---- certificates ---- */
+
+static bool has_certificate(const struct ca_records *records, uint32_t serial, const char *name)
+{
+	const struct ca_record *end = records->record ? records->record + records->count : NULL;
+
+	for (const struct ca_record *record = ca_records_find(records, serial, name);
+		record && record < end && record->serial == serial; record++)
+		if (record->certificate.size > 0 && (!name || strcmp(record->name, name) == 0))
+			return true;
+	return false;
+}
+
+/* A report may not give a known certificate another name, or a lie could revoke an innocent host. */
+static bool is_contradicted(const struct ca_records *records, uint32_t serial, const char *name)
+{
+	return has_certificate(records, serial, NULL) && !has_certificate(records, serial, name);
+}
+
+static bool recover_certificates(const struct census *census, const struct access_signer *signer, struct ca_records *records)
+{
+	bool has_changed = false;
+
+	for (size_t i = 0; i < census->nodes.count; i++) {
+		const struct host_certificate *certificate = node_at(census, i)->certificate;
+		struct buffer encoded = {0};
+
+		if (certificate && !has_certificate(records, certificate->serial, certificate->name) &&
+			host_certificate_sign(certificate, signer, &encoded) == OK)
+			has_changed |= ca_records_add(records, buffer_bytes(&encoded));
+		buffer_fini(&encoded);
+	}
+	return has_changed;
+}
+
+static bool record_sightings(const struct census *census, struct ca_records *records)
+{
+	uint32_t highest = 0;
+	bool has_changed = false;
+
+	for (size_t i = 0; i < records->count; i++)
+		if (records->record[i].certificate.size > 0)
+			highest = records->record[i].serial;
+	for (size_t i = 0; i < census->sightings.count; i++) {
+		const struct census_sighting *seen = &census->sightings.item[i];
+
+		if (seen->serial == 0 || !census_trusts(census, seen->reporter) || has_certificate(records, seen->serial, NULL))
+			continue;
+		/* The limits keep false reports from filling the records, but never hide the host that is being revoked. */
+		if ((census->goal.name && strcmp(seen->name, census->goal.name) == 0) ||
+			(seen->serial <= highest + CENSUS_SERIALS_AHEAD && !ca_records_find(records, seen->serial, NULL)))
+			has_changed |= ca_records_add_reported(records, seen->serial, seen->name);
+	}
+	return has_changed;
+}
+
+static size_t revoke_matches(struct census *census, const struct ca_records *records)
+{
+	const struct census_goal *goal = &census->goal;
+	size_t matches = goal->serial != 0;
+
+	if (goal->serial != 0)
+		access_policy_revoke(&census->known, goal->serial);
+	for (size_t i = 0; goal->name && i < records->count; i++) {
+		const struct ca_record *record = &records->record[i];
+
+		if (strcmp(record->name, goal->name) != 0 || is_contradicted(records, record->serial, record->name))
+			continue;
+		access_policy_revoke(&census->known, record->serial);
+		matches++;
+	}
+	return matches;
+}
+
+/* ---- the mode ---- */
+
+/* Returns the permissive policy with the highest version that a trusted node has; NULL: none. */
+static const struct access_policy *newest_permissive(const struct census *census)
+{
+	const struct access_policy *newest = NULL;
+
+	for (size_t i = 0; i < census->nodes.count; i++) {
+		const struct access_policy *policy = node_at(census, i)->policy;
+
+		if (policy && !policy->is_enforcing && census_trusts(census, node_at(census, i)) &&
+			(!newest || policy->version > newest->version))
+			newest = policy;
+	}
+	return newest;
+}
+
+/* Returns whether the network is enforcing, and advances *version to the policy that shows it. */
+static bool merge_mode(const struct census *census, bool is_enforcing, uint64_t *version)
+{
+	const struct access_policy *permissive = newest_permissive(census);
+	uint64_t since = *version;
+
+	if (permissive && permissive->version > since) {
+		is_enforcing = false;
+		*version = permissive->version;
+	}
+	for (size_t i = 0; i < census->nodes.count; i++) {
+		const struct access_policy *policy = node_at(census, i)->policy;
+
+		if (!policy || !policy->is_enforcing || policy->version < since ||
+			(permissive && access_policy_order(permissive, policy) == ACCESS_NEWER))
+			continue;
+		is_enforcing = true;
+		*version = policy->version > *version ? policy->version : *version;
+	}
+	return is_enforcing;
+}
+
+/* ---- the version ---- */
+
+static bool replaces(const struct access_policy *policy, const struct access_policy *other)
+{
+	enum access_order order = other ? access_policy_order(policy, other) : ACCESS_NEWER;
+
+	return order == ACCESS_SAME || order == ACCESS_NEWER;
+}
+
+static bool needs_new_version(const struct census *census, const struct access_policy *own)
+{
+	for (size_t i = 0; i < census->nodes.count; i++)
+		if (!replaces(&census->known, node_at(census, i)->policy))
+			return true;
+	return !replaces(&census->known, own);
+}
+
+enum error census_decide(struct census *census, const struct access_signer *signer, struct ca_records *records,
+	struct access_policy *policy, struct census_decision *out)
+{
+	const struct census_goal *goal = &census->goal;
+	struct access_policy *next = &census->known;
+	uint64_t mode_version = records->mode_version;
+
+	*out = (struct census_decision){0};
+	access_policy_merge(next, policy);
+	out->has_new_records = recover_certificates(census, signer, records);
+	out->has_new_records |= record_sightings(census, records);
+	next->is_enforcing = merge_mode(census, policy->is_enforcing, &mode_version);
+	out->has_conflict = needs_new_version(census, policy);
+	if (out->has_conflict && !goal->name && goal->serial == 0 && goal->mode == CENSUS_KEEP_MODE)
+		return OK;
+
+	out->matches = revoke_matches(census, records);
+	if (goal->mode != CENSUS_KEEP_MODE)
+		next->is_enforcing = goal->mode == CENSUS_ENFORCE;
+	else
+		out->has_taken_mode = next->is_enforcing != policy->is_enforcing;
+	if (needs_new_version(census, policy)) {
+		if (next->version == ACCESS_VERSION_MAX)
+			return ERROR_FULL;
+		next->version++;
+	}
+	if (goal->mode != CENSUS_KEEP_MODE || out->has_taken_mode)
+		mode_version = next->version;
+	out->has_new_records |= mode_version != records->mode_version;
+	out->has_new_policy = access_policy_order(next, policy) != ACCESS_SAME;
+	ASSERT(replaces(next, policy));
+	records->mode_version = mode_version;
+	*policy = *next;
+	return OK;
+}

@@ -502,10 +502,23 @@ static void judge_namesakes(struct overview *overview, const struct overview_sto
 	}
 }
 
+static void note_keys(struct overview *overview, const struct overview_store *store, const struct overview_replica *replica,
+	const struct overview_replica *usual)
+{
+	size_t stores = overview_keys_unusual_stores(overview, &replica->node->peer);
+	char who[LABEL_SIZE], other[LABEL_SIZE], label[LABEL_SIZE], more[64] = "";
+
+	if (stores > 1)
+		snprintf(more, sizeof more, ", and this affects %zu stores", stores);
+	add_problem(overview, &keys_differ, "%s accepts other issuer keys for %s than %s (%llu and %llu keys)%s",
+		node_label(&replica->node->peer, replica->node->host, who), store_label(store, label),
+		node_label(&usual->node->peer, usual->node->host, other), (unsigned long long)replica->key_count,
+		(unsigned long long)usual->key_count, more);
+}
+
 /* The stores of a daemon usually share one key list, so each node is noted once. */
 static void judge_keys(struct overview *overview)
 {
-	char who[LABEL_SIZE], other[LABEL_SIZE], label[LABEL_SIZE];
 	struct id_table noted = {0};
 
 	for (size_t i = 0; i < overview->stores.count; i++) {
@@ -518,11 +531,7 @@ static void judge_keys(struct overview *overview)
 			if (!overview_keys_differ(replica, usual) || id_table_get(&noted, &replica->node->peer))
 				continue;
 			id_table_put(&noted, &replica->node->peer, replica);
-			add_problem(overview, &keys_differ,
-				"%s accepts other issuer keys for %s than %s: they list %llu and %llu",
-				node_label(&replica->node->peer, replica->node->host, who), store_label(store, label),
-				node_label(&usual->node->peer, usual->node->host, other),
-				(unsigned long long)replica->key_count, (unsigned long long)usual->key_count);
+			note_keys(overview, store, replica, usual);
 		}
 	}
 	id_table_fini(&noted);

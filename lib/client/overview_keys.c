@@ -39,3 +39,17 @@ bool overview_keys_differ(const struct overview_replica *a, const struct overvie
 {
 	return a->key_count > 0 && b->key_count > 0 && !id_equal(&a->key_digest, &b->key_digest);
 }
+
+size_t overview_keys_unusual_stores(const struct overview *overview, const struct id *peer)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < overview->stores.count; i++) {
+		const struct overview_store *store = overview->stores.slot[i].value;
+		const struct overview_replica *replica = id_table_get(&store->replicas, peer);
+		const struct overview_replica *usual = overview_keys_usual(store);
+
+		count += replica && usual && overview_keys_differ(replica, usual);
+	}
+	return count;
+}

@@ -13,5 +13,7 @@
 const struct overview_replica *overview_keys_usual(const struct overview_store *store);
 /* Returns whether both replicas report keys, and not the same ones. */
 bool overview_keys_differ(const struct overview_replica *a, const struct overview_replica *b);
+/* Returns the number of stores in which this peer's keys differ from the usual ones. */
+size_t overview_keys_unusual_stores(const struct overview *overview, const struct id *peer);
 
 #endif

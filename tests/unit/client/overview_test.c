@@ -361,6 +361,7 @@ static void other_issuer_keys_are_one_note_for_each_unusual_node(void **state)
 		assert_int_equal(network.overview.notes, cases[i].noted != NULL);
 		if (cases[i].noted)
 			assert_memory_equal(network.overview.note[0].text, cases[i].noted, strlen(cases[i].noted));
+		assert_true(!cases[i].noted || strstr(network.overview.note[0].text, "affects 2 stores"));
 		overview_fini(&network.overview);
 	}
 }

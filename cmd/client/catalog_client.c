@@ -5,10 +5,12 @@
 
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "client/diagnosis.h"
 #include "cmd/session/awaited.h"
+#include "cmd/session/refusal.h"
 #include "cmd/session/session_stats.h"
 #include "local/local.h"
 
@@ -103,12 +105,33 @@ static int status_of(enum error reason)
 		: EXIT_UNAVAILABLE;
 }
 
+static void refuse(struct catalog_client *client, enum error reason)
+{
+	refusal_report(&client->common, node_access(client->node), reason);
+	client->is_refused = true;
+	client->over = EXIT_REFUSED;
+}
+
+/* Every node that was asked has failed. Waiting does not cure a refusal, but -w may bring up a node that we accept. */
+static bool is_refusal_final(const struct catalog_client *client, enum error reason)
+{
+	if (!refusal_is(reason) || runtime_is_resolving(client->runtime))
+		return false;
+	return error_refuses_us(reason) || access_is_revoked(node_access(client->node)) ||
+		(client->fetch.answers == 0 && !client->common.has_wait);
+}
+
 static enum catalog_client_event on_failure(struct catalog_client *client, msec now, enum error reason)
 {
+	bool may_retry;
+
 	/* The failure is not final yet, because a peer whose name is being looked up has not been tried. */
 	if (runtime_is_resolving(client->runtime))
 		client->fetch.grace_until = msec_max(client->fetch.grace_until, now + 1);
-	if (catalog_fetch_on_failure(&client->fetch, now, reason))
+	may_retry = catalog_fetch_on_failure(&client->fetch, now, reason);
+	if (is_refusal_final(client, reason) || (refusal_is(reason) && !may_retry))
+		refuse(client, reason);
+	else if (may_retry)
 		warn_of_silence(client, now);
 	else
 		catalog_client_cancel(client, status_of(reason));
@@ -171,9 +194,12 @@ bool catalog_client_wait(struct catalog_client *client, bool wakes_on_fact, msec
 		client->due = msec_min(client->due, catalog_fetch_deadline(&client->fetch));
 	if (client->over == 0 || client->supervises)
 		runtime_wait(session->runtime);
-	if (session_is_late(session, runtime_now(client->runtime)))
-		catalog_client_cancel(client, EXIT_DEADLINE);
-	return client->over == 0;
+	if (!session_is_late(session, runtime_now(client->runtime)))
+		return client->over == 0;
+	if (client->over == 0 && client->fetch.answers == 0 && refusal_is(client->fetch.failure))
+		refuse(client, client->fetch.failure);
+	catalog_client_cancel(client, EXIT_DEADLINE);
+	return false;
 }
 
 bool catalog_client_fetch(struct catalog_client *client)
@@ -363,6 +389,8 @@ _Noreturn void catalog_client_fail(const struct catalog_client *client, int stat
 		"on a LAN, use --discover mdns",
 		"use -w 10s to wait for a node, or run 'mosaik-catalog doctor' to find the cause", NULL};
 
+	if (client->is_refused)
+		exit(EXIT_REFUSED);
 	local_path(&common->network, where);
 	write_tried(&common->peers, tried);
 	snprintf(named, sizeof named, "%s%s%s", tried, client->named_by ? ", from " : "",

@@ -36,6 +36,7 @@ struct catalog_client {
 	bool is_merging;           /* catalog_client_merge_all was called, so requests may end while none is due */
 	struct id merged;          /* the last node that responded to such a request */
 	const char *cause;         /* why the peers of -p are silent, if their addresses show it; otherwise NULL */
+	bool is_refused;           /* it was cancelled because of host certificates, and has printed that */
 	bool has_warned;           /* the warning that no node responds was printed */
 
 	/* Wait state. */

@@ -38,6 +38,7 @@ static enum error ask_once(struct leader_search *search, const struct leader_lin
 	struct catalog_client *client = search->client;
 	struct client_options options = {.group = link->group,
 		.key = link->key[link->key_at],
+		.target = link->target,
 		.policy = ticket_refusal_is_unprotected(&search->refusal) ? NULL : rule_policy(&client->common)};
 	struct client *member = node_client(client->node, catalog_client_now(client), &options, &(struct dial){.peer = *peer});
 	enum error error;
@@ -110,8 +111,10 @@ static enum error ask_status(struct leader_search *search, struct leader_link *l
 	if (error == OK)
 		error = client_status_decode(answer.bytes, &status);
 	blob_drop(answer.message);
+	if (error == ERROR_BOND_PROOF || error == ERROR_BOND_NOT_ALLOWED || error == ERROR_NO_PERMISSION)
+		return error;
 	if (error != OK)
-		return error == ERROR_BOND_PROOF || error == ERROR_BOND_NOT_ALLOWED ? error : ERROR_NO_ANSWER;
+		return ERROR_NO_ANSWER;
 	older_status_correct(catalog, &status);
 	client_status_fini(&link->status);
 	link->status = status;
@@ -145,7 +148,7 @@ enum error leader_link_status(struct leader_search *search, struct leader_link *
 {
 	struct id_table tried = {0};
 	enum error error = ERROR_NOT_LEADER;
-	bool is_refused = false, is_other = false;
+	bool is_refused = false, is_other = false, is_denied = false;
 	struct id peer;
 
 	link->refusal = (struct client_refusal){.is_of_client = false};
@@ -157,19 +160,34 @@ enum error leader_link_status(struct leader_search *search, struct leader_link *
 			link->refusal = search->refusal;
 			is_refused = true;
 		}
-		if (error == ERROR_BOND_NOT_ALLOWED || error == ERROR_NO_ANSWER)
+		if (error == ERROR_NO_PERMISSION && !is_refused)
+			link->refusal.is_of_client |= search->refusal.is_of_client;
+		is_denied |= error == ERROR_NO_PERMISSION;
+		if (error == ERROR_BOND_NOT_ALLOWED || error == ERROR_NO_ANSWER || error == ERROR_NO_PERMISSION)
 			error = ERROR_NOT_LEADER;
 	}
 	id_table_fini(&tried);
+	if (error == ERROR_NOT_LEADER && is_denied && !is_refused && !is_other)
+		return ERROR_NO_PERMISSION;
 	return error == ERROR_NOT_LEADER && is_refused && !is_other ? ERROR_BOND_NOT_ALLOWED : error;
 }
 
-void leader_link_send(struct leader_search *search, const struct leader_link *link, struct client_request request)
+enum error leader_link_send(struct leader_search *search, const struct leader_link *link, struct client_request request)
 {
 	struct client_fact answer;
+	enum error error = ask(search, link, &link->status.peer, request, &answer);
 
-	(void)ask(search, link, &link->status.peer, request, &answer);
 	blob_drop(answer.message);
+	return error;
+}
+
+bool leader_link_is_barred(struct leader_search *search, const struct leader_link *link, const struct id *peer)
+{
+	struct client_fact answer;
+	enum error error = ask(search, link, peer, (struct client_request){.kind = REQUEST_STATUS}, &answer);
+
+	blob_drop(answer.message);
+	return error == ERROR_NO_PERMISSION && !search->refusal.is_of_client;
 }
 
 void leader_link_fini(struct leader_link *link)

@@ -18,6 +18,7 @@ struct leader_link {
 	struct id group;
 	const struct id *key; /* candidates for the group's key; borrowed */
 	size_t key_count;
+	struct access_target target; /* borrowed: members need `serve` on it */
 
 	size_t key_at;               /* the candidate in use */
 	struct client_status status; /* of the last member that answered; it has no members if none did */
@@ -26,11 +27,13 @@ struct leader_link {
 
 /*
  * Updates `status` from the leader. ERROR_BOND_PROOF: no key fits. ERROR_BOND_NOT_ALLOWED: the members refuse our tickets.
- * ERROR_NOT_LEADER: no leader answered.
+ * ERROR_NOT_LEADER: no leader answered. ERROR_NO_PERMISSION: every member that answered lacks a permission, or says that we do.
  */
 MUST_CHECK enum error leader_link_status(struct leader_search *search, struct leader_link *link);
-/* Sends a request to the member that `status` is from, and discards the result. */
-void leader_link_send(struct leader_search *search, const struct leader_link *link, struct client_request request);
+/* Sends a request to the member that `status` is from, and returns its outcome. */
+enum error leader_link_send(struct leader_search *search, const struct leader_link *link, struct client_request request);
+/* Returns whether the peer has shown a host certificate without `serve` on the group. */
+bool leader_link_is_barred(struct leader_search *search, const struct leader_link *link, const struct id *peer);
 void leader_link_fini(struct leader_link *link);
 
 #endif

@@ -19,6 +19,7 @@
 #include "cmd/options/printed.h"
 #include "cmd/options/rules.h"
 #include "cmd/options/shared_key.h"
+#include "cmd/session/refusal.h"
 
 #define IDLE_AFTER 100       /* msec without a response, after which remote_check_member checks */
 #define CHECK_TIMEOUT 3000   /* msec */
@@ -58,6 +59,10 @@ static void run_action(struct remote *remote)
 	} else if (action == GROUP_CLIENT_REFUSED) {
 		remote->has_reported = true;
 		catalog_client_cancel(&remote->catalog, remote_report_refusal(remote));
+	} else if (action == GROUP_CLIENT_DENIED) {
+		remote->has_reported = true;
+		if (!remote_is_cancelled(remote))
+			catalog_client_cancel(&remote->catalog, remote_report_denial(remote));
 	} else if (action == GROUP_CLIENT_NO_LEADER) {
 		catalog_client_cancel(&remote->catalog, EXIT_DEADLINE);
 	} else if (action != GROUP_CLIENT_WAIT) {
@@ -139,6 +144,11 @@ int remote_print(struct remote *remote, struct bytes data)
 bool remote_is_cancelled(const struct remote *remote)
 {
 	return remote->catalog.over != 0;
+}
+
+bool remote_is_denied(const struct remote *remote)
+{
+	return remote->catalog.is_refused;
 }
 
 void remote_deadline(struct remote *remote, msec at)
@@ -325,6 +335,23 @@ static struct group_client_options options_of(const struct remote_wanted *wanted
 	return options;
 }
 
+enum access_verb remote_verb(const struct remote_wanted *wanted)
+{
+	return wanted->administers ? ACCESS_SERVE : wanted->writes ? ACCESS_WRITE : ACCESS_READ;
+}
+
+/* Frees the remote, unless our own certificate allows what it is for. */
+static bool check_permission(struct remote *remote)
+{
+	const struct remote_wanted *wanted = &remote->wanted;
+
+	if (refusal_check(node_access(remote->catalog.node), remote_verb(wanted), &(struct access_target){wanted->kind, wanted->name}))
+		return true;
+	(void)catalog_client_close(&remote->catalog, EXIT_REFUSED);
+	memory_free(remote);
+	return false;
+}
+
 static struct remote *connect_to(struct remote_wanted *wanted, bool has_more_keys, bool awaits_key, int *status)
 {
 	struct group_client_options options = options_of(wanted);
@@ -340,6 +367,12 @@ static struct remote *connect_to(struct remote_wanted *wanted, bool has_more_key
 		.lists_peers = wanted->missing,
 		.named_by = wanted->named_by};
 	catalog_client_open(&remote->catalog);
+	if (!check_permission(remote)) {
+		memory_wipe(&options.key, sizeof options.key);
+		wanted->is_ticket_refused = true;
+		*status = EXIT_REFUSED;
+		return NULL;
+	}
 	if (wanted->was_listed)
 		catalog_fetch_widen(&remote->catalog.fetch, catalog_client_now(&remote->catalog));
 	group_client_init(&remote->client, &remote->catalog.fetch, &options);
@@ -347,8 +380,8 @@ static struct remote *connect_to(struct remote_wanted *wanted, bool has_more_key
 	remote->client.writes = wanted->writes;
 	while (!take(remote, &fact)) { /* CLIENT_UP */
 		if (!remote_wait(remote, true, MSEC_NEVER)) {
-			wanted->is_ticket_refused = remote->client.is_refused &&
-				(remote->client.refusal.is_of_client || !remote->client.is_key_wrong);
+			wanted->is_ticket_refused = remote_is_denied(remote) ||
+				(remote->client.is_refused && (remote->client.refusal.is_of_client || !remote->client.is_key_wrong));
 			*status = remote_free(remote, EXIT_UNAVAILABLE);
 			return NULL;
 		}

@@ -45,12 +45,13 @@ struct remote_wanted {          /* borrowed until remote_free */
 	bool waits;             /* wait indefinitely for the group to appear, regardless of -w */
 	bool is_local;          /* -L: accept the member's local state, even if it has no leader */
 	bool writes;            /* the caller will write; if no request is ever sent, the failure is reported as definite */
+	bool administers;       /* it needs the permission `serve`; otherwise `write` with `writes`, and else `read` */
 	bool is_brief;          /* only a few small messages, so the catalog and the group share one connection */
 	bool was_listed;        /* an earlier catalog listed the group, so every seed is asked before it counts as missing */
 	bool limits_silence;    /* writes fail with ERROR_INDETERMINATE if the member is silent for 5 s plus -w */
 	bool is_persistent;     /* if the member is lost, wait for another until -W expires, instead of a few seconds */
 	bool hides_wrong_key;   /* remote_try prints nothing if no key opens the group */
-	bool is_ticket_refused; /* set by remote_try: it failed because of a ticket, and has printed that */
+	bool is_ticket_refused; /* set by remote_try: it failed because of a ticket or a certificate, and has printed that */
 	bool knows_outcome;     /* the caller reports whether a write that timed out has had an effect */
 	/* Saves a round trip if the first request is a read: see group_client.h. Used only until remote_find returns. */
 	bool (*predict)(void *self, const char *types, struct client_request *out);
@@ -124,6 +125,7 @@ bool remote_wait(struct remote *remote, bool wakes_on_fact, msec until);
 /* Writes to stdout, and keeps the link and its snapshot alive while the reader is slow. Returns the exit status. */
 int remote_print(struct remote *remote, struct bytes data);
 bool remote_is_cancelled(const struct remote *remote);
+bool remote_is_denied(const struct remote *remote);   /* it is cancelled because of a host certificate */
 
 /* ---- pipelined requests ---- */
 

@@ -22,5 +22,7 @@ struct remote {
 void remote_report_missing(struct remote *remote, int status); /* no member was found */
 int remote_report_refusal(const struct remote *remote);        /* returns the exit status */
 void remote_report_cancelled(struct remote *remote);           /* may change the exit status in catalog.over */
+enum access_verb remote_verb(const struct remote_wanted *wanted);
+int remote_report_denial(struct remote *remote);   /* for GROUP_CLIENT_DENIED; returns the exit status */
 
 #endif

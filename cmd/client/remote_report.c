@@ -12,6 +12,7 @@
 #include "cmd/options/history_text.h"
 #include "cmd/options/printed.h"
 #include "cmd/options/rules.h"
+#include "cmd/session/refusal.h"
 
 #define HINTS 4    /* further faults that are printed */
 
@@ -212,6 +213,35 @@ int remote_report_refusal(const struct remote *remote)
 	return remote->client.has_unknown_write ? report_outcome(remote, ERROR_INDETERMINATE) : EXIT_REFUSED;
 }
 
+/* A write that a member may have applied before the refusal keeps its own status. */
+static int refused_status(const struct remote *remote)
+{
+	const struct group_client *client = &remote->client;
+	bool is_pending = client->proposes && client->in_flight > 0 && client->delivery != DELIVERY_NONE;
+
+	if (remote->catalog.supervises || strcmp(remote->wanted.kind, "locks") == 0)
+		return EXIT_REFUSED;   /* the write concerned a lease, which expires */
+	if (client->has_unknown_write || (is_pending && client->denial != ERROR_NO_PERMISSION))
+		return report_outcome(remote, ERROR_INDETERMINATE);
+	return EXIT_REFUSED;
+}
+
+int remote_report_denial(struct remote *remote)
+{
+	const struct access *access = node_access(remote->catalog.node);
+	const struct access_target target = {remote->wanted.kind, remote->wanted.name};
+	const struct group_client *client = &remote->client;
+
+	if (access_is_revoked(access) || error_refuses_us(client->denial))
+		refusal_report(&remote->catalog.common, access, client->denial);
+	else if (client->denial != OK)
+		refusal_report_denied(access, client->proposes ? ACCESS_WRITE : remote_verb(&remote->wanted), &target);
+	else
+		refusal_report_barred(client->bar, &target);
+	remote->catalog.is_refused = true;
+	return refused_status(remote);
+}
+
 static void report_timeout(const struct remote *remote)
 {
 	const char *cause = catalog_client_path_cause(&remote->catalog, &remote->client.member, remote->client.failure);
@@ -233,6 +263,15 @@ void remote_report_cancelled(struct remote *remote)
 {
 	struct catalog_client *catalog = &remote->catalog;
 
+	if (catalog->is_refused) {
+		catalog->over = refused_status(remote);
+		return;
+	}
+	if (catalog->over == EXIT_DEADLINE && remote->client.state != MEMBER_CONNECTED && !remote->client.is_refused &&
+		(remote->client.denial != OK || (remote->client.bar != OK && remote->client.connections == 0))) {
+		catalog->over = remote_report_denial(remote);
+		return;
+	}
 	if (catalog->over == EXIT_DEADLINE && remote->client.is_refused) {
 		catalog->over = remote_report_refusal(remote);
 		return;

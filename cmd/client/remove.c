@@ -14,6 +14,7 @@
 #include "cmd/client/survey.h"
 #include "cmd/options/group_key.h"
 #include "cmd/options/group_name.h"
+#include "cmd/session/refusal.h"
 
 /* All times are in msec. */
 #define TIMEOUT 60000       /* unless -W is given */
@@ -27,7 +28,8 @@ struct remove_target {
 	struct leader_link link;
 	struct id *key;
 	char title[TITLE_SIZE];
-	enum { STORE_PENDING, STORE_FINISHED, STORE_LOCKED, STORE_REFUSED, STORE_DOWN, STORE_ALIVE } state;
+	char kind[ENTRY_NAME_MAX + 1], name[ENTRY_NAME_MAX + 1];
+	enum { STORE_PENDING, STORE_FINISHED, STORE_LOCKED, STORE_REFUSED, STORE_DENIED, STORE_DOWN, STORE_ALIVE } state;
 	msec led_at; /* when a leader last answered, or the search began */
 	bool had_vote;
 };
@@ -37,6 +39,7 @@ struct remove_run {
 	struct removal removal;
 	struct id_table groups; /* struct remove_target */
 	const char *peer;
+	const struct remote_wanted *named; /* declare-dead: the store as the user named it; otherwise NULL */
 	bool is_single;         /* declare-dead */
 	msec deadline;
 	bool is_answering;      /* a named node has sent a report */
@@ -50,6 +53,11 @@ static struct remove_target *group_at(const struct remove_run *run, size_t n)
 static msec now_of(const struct remove_run *run)
 {
 	return catalog_client_now(run->search.client);
+}
+
+static const struct access *access_of(const struct remove_run *run)
+{
+	return node_access(run->search.client->node);
 }
 
 static bool goes_on(const struct remove_run *run)
@@ -74,10 +82,11 @@ static void add_group(struct remove_run *run, const struct id *id, const char *l
 {
 	struct remove_target *group = memory_new(sizeof *group);
 	struct group_name read = group_name_read(listed);
-	char kind[ENTRY_NAME_MAX + 1], name[ENTRY_NAME_MAX + 1];
+	struct id alias = id_derive(id, bytes_of_text(listed));
+	char *kind = group->kind, *name = group->name;
 
-	snprintf(kind, sizeof kind, "%.*s", (int)read.kind.size, (const char *)read.kind.data);
-	snprintf(name, sizeof name, "%.*s", (int)read.name.size, (const char *)read.name.data);
+	snprintf(kind, sizeof group->kind, "%.*s", (int)read.kind.size, (const char *)read.kind.data);
+	snprintf(name, sizeof group->name, "%.*s", (int)read.name.size, (const char *)read.name.data);
 	if (strcmp(kind, "locks") == 0)
 		snprintf(group->title, sizeof group->title, "the lock group");
 	else
@@ -85,9 +94,30 @@ static void add_group(struct remove_run *run, const struct id *id, const char *l
 	group->key = memory_new((count + 1) * sizeof *group->key);
 	group->key[0] = group_key(&run->search.client->common, kind, name, NULL);
 	memcpy(group->key + 1, keys, count * sizeof *keys);
-	group->link = (struct leader_link){.group = *id, .key = group->key, .key_count = count + 1};
+	group->link = (struct leader_link){.group = *id, .key = group->key, .key_count = count + 1, .target = {kind, name}};
 	group->led_at = now_of(run);
-	id_table_put(&run->groups, id, group);
+	if (!host_may(access_self(access_of(run)), ACCESS_SERVE, &group->link.target))
+		group->state = STORE_DENIED;
+	id_table_put(&run->groups, id_table_get(&run->groups, id) ? &alias : id, group);
+}
+
+/* With host certificates, each name under which a group is listed is tried. A false name then hides no store. */
+static bool is_added(const struct remove_run *run, const struct id *id, const char *listed)
+{
+	const struct remove_target *first = id_table_get(&run->groups, id);
+	struct id alias = id_derive(id, bytes_of_text(listed));
+	const char *types;
+
+	if (!first || !access_of(run) || listed[0] == '\0')
+		return first != NULL;
+	return group_name_matches(listed, first->kind, first->name, &types) || id_table_get(&run->groups, &alias);
+}
+
+static bool is_named(const struct remove_run *run, const char *listed)
+{
+	const char *types;
+
+	return !run->named || group_name_matches(listed, run->named->kind, run->named->name, &types);
 }
 
 /* only: NULL for all groups. */
@@ -100,10 +130,10 @@ static void add_listed(struct remove_run *run, const struct id *only, const stru
 
 		for (size_t i = 0; i < card->groups.count; i++) {
 			const struct id *id = &card->groups.id[i];
-			const char *listed = card_name(card, id);
+			const char *listed = card_name(card, id) ? card_name(card, id) : "";
 
-			if (!id_table_get(&run->groups, id) && (!only || id_equal(id, only)))
-				add_group(run, id, listed ? listed : "", keys, count);
+			if (!is_added(run, id, listed) && (!only || id_equal(id, only)) && is_named(run, listed))
+				add_group(run, id, listed, keys, count);
 		}
 	}
 }
@@ -122,6 +152,8 @@ static bool refresh(struct remove_run *run, struct remove_target *group)
 		group->state = STORE_LOCKED;
 	else if (error == ERROR_BOND_NOT_ALLOWED)
 		group->state = STORE_REFUSED;
+	else if (error == ERROR_NO_PERMISSION)
+		group->state = STORE_DENIED;
 	else if (status->member_count > 0 && id_is_zero(&status->status.lineage))
 		group->state = STORE_FINISHED; /* it has not bootstrapped, so it has no voters */
 	else if (!goes_on(run) || (waited >= ELECTION_WAIT && (!common->has_wait || waited >= common->wait)))
@@ -271,7 +303,10 @@ static void step(struct remove_run *run, struct remove_target *group)
 	verdict = removal_judge(&run->removal, &group->link.status, &request.peer);
 	if (verdict == REMOVAL_DECLARE) {
 		group->had_vote = true;
-		leader_link_send(&run->search, &group->link, request);
+		if (leader_link_send(&run->search, &group->link, request) == ERROR_NO_PERMISSION) {
+			group->link.refusal.is_of_client = true;
+			group->state = STORE_DENIED;
+		}
 	} else if (verdict == REMOVAL_ALIVE) {
 		group->state = STORE_ALIVE;
 	} else if (verdict != REMOVAL_CHANGING) {
@@ -295,6 +330,17 @@ static void declare_all(struct remove_run *run)
 	} while (is_pending && pause_round(run));
 }
 
+static int report_denied(const struct remove_run *run, const struct remove_target *group)
+{
+	if (!refusal_check(access_of(run), ACCESS_SERVE, &group->link.target))
+		return EXIT_REFUSED;
+	if (group->link.refusal.is_of_client)
+		refusal_report_denied(access_of(run), ACCESS_SERVE, &group->link.target);
+	else
+		refusal_report_barred(ERROR_NO_PERMISSION, &group->link.target);
+	return EXIT_REFUSED;
+}
+
 static int report_group(const struct remove_run *run, const struct remove_target *group)
 {
 	switch (group->state) {
@@ -307,6 +353,8 @@ static int report_group(const struct remove_run *run, const struct remove_target
 		report("ticket-refused", NULL, "%s was skipped: %s%s", group->title, group->link.refusal.words,
 			group->link.refusal.is_of_client ? "; use -i FILE and --ticket FILE" : "");
 		return EXIT_REFUSED;
+	case STORE_DENIED:
+		return report_denied(run, group);
 	case STORE_DOWN:
 		report("no-leader", NULL,
 			"%s was skipped, because it has no quorum: start its voters, or run recover on a survivor",
@@ -351,6 +399,14 @@ static int refuse_unknown(struct remove_run *run)
 	return status != EXIT_YES ? status : run->is_single ? EXIT_USAGE : EXIT_UNAVAILABLE;
 }
 
+static bool is_all_denied(const struct remove_run *run)
+{
+	for (size_t i = 0; i < run->groups.count; i++)
+		if (group_at(run, i)->state != STORE_DENIED)
+			return false;
+	return run->groups.count > 0;
+}
+
 static int remove_peer(struct remove_run *run)
 {
 	enum removal_choice choice;
@@ -361,6 +417,8 @@ static int remove_peer(struct remove_run *run)
 	learn_peers(run);
 	if (run->search.client->over != 0)
 		return run->search.client->over;
+	if (is_all_denied(run))
+		return report_groups(run);
 	choice = removal_choose(&run->removal, run->peer);
 	if (choice == REMOVAL_UNKNOWN) {
 		learn_former_members(run);
@@ -432,11 +490,11 @@ int remove_everywhere(const struct common *common, const struct texts *key_paths
 
 int remove_from_group(struct remote_wanted wanted, const char *peer)
 {
-	struct remove_run run = {.peer = peer, .is_single = true};
+	struct remove_run run = {.peer = peer, .named = &wanted, .is_single = true};
 	struct remote *remote;
 	struct id group, *key;
 
-	wanted.writes = wanted.is_brief = true;
+	wanted.writes = wanted.administers = wanted.is_brief = true;
 	remote = remote_find(&wanted);
 	key = memory_new(sizeof *key);
 	*key = group_key(wanted.common, wanted.kind, wanted.name, wanted.key_path);

@@ -17,6 +17,7 @@
 #include "cmd/options/exit.h"
 #include "cmd/options/group_name.h"
 #include "cmd/options/printed.h"
+#include "cmd/session/refusal.h"
 #include "collections/lease.h"
 
 /* The subcommands that are not a single verb of verbs.h. Rows for one kind come before rows for every kind. */
@@ -216,6 +217,12 @@ int collection_main(const struct collection_program *program, int argc, char **a
 }
 
 /* ---- for everything that asks a member ---- */
+
+void collection_require(const struct collection_invocation *invocation, bool writes)
+{
+	refusal_require(&invocation->settings->common, writes ? ACCESS_WRITE : ACCESS_READ,
+		&(struct access_target){collection_kind_name(invocation->kind), invocation->store});
+}
 
 struct remote *collection_find(const struct collection_invocation *invocation, struct remote_wanted wanted,
 	struct collection_shape *shape)

@@ -130,5 +130,7 @@ void collection_warn_torn(const struct collection_shape *shape, uint64_t first, 
 int collection_end(struct remote *remote, struct buffer *output, int status);
 /* Says why an operand is not of its type. Returns EXIT_USAGE. */
 int collection_refuse(const char *operand, enum type type);
+/* For a command that reads its input before collection_find: exits unless this host's certificate allows that. */
+void collection_require(const struct collection_invocation *invocation, bool writes);
 
 #endif

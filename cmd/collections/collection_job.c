@@ -102,6 +102,8 @@ static void run_command(struct job_worker *worker)
 		worker->end = (struct guardian_end){.status = EXIT_WRAPPER, .was_not_started = true};
 	while (worker->guardian && !guardian_has_ended(worker->guardian, &worker->end)) {
 		renew(worker);
+		if (remote_is_denied(worker->remote))
+			guardian_renew(worker->guardian, 0);   /* no renewal can succeed any more */
 		if (worker->signal != 0) {
 			worker->died_of = worker->signal;
 			guardian_signal(worker->guardian, worker->signal);

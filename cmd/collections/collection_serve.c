@@ -15,6 +15,7 @@
 #include "cmd/options/group_name.h"
 #include "cmd/options/rules.h"
 #include "cmd/options/timing.h"
+#include "cmd/session/refusal.h"
 #include "os/needs.h"
 
 #define READY_AGAIN 100                /* msec until the group is asked again whether we have everything */
@@ -256,6 +257,8 @@ static void add_store(struct serve *serve, const char *store)
 	if (serve->count > 0 && serve->invocation->settings->key_path)
 		usage_error("serve: '%s' and '%s' would be one store, because both use the key in '%s' (-k, MOSAIK_GROUP_KEY); "
 			"serve each with its own key", serve->replica[0].store, store, serve->invocation->settings->key_path);
+	refusal_require(&serve->invocation->settings->common, ACCESS_SERVE,
+		&(struct access_target){collection_kind_name(serve->shape.kind), store});
 	serve->replica[serve->count++] = (struct store_replica){.serve = serve, .store = store};
 }
 

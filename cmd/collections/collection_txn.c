@@ -203,6 +203,7 @@ int collection_txn_run(const struct collection_invocation *invocation)
 
 	if (invocation->count > 1 || (invocation->count == 1 && strcmp(invocation->operand[0], "-") != 0))
 		usage_error("txn takes only STORE; the steps are read from stdin");
+	collection_require(invocation, true);
 	text = read_lines();
 	remote = collection_find(invocation, (struct remote_wanted){.writes = true}, &shape);
 	status = make_steps(&transaction, text);

@@ -247,6 +247,7 @@ int collection_verb_run(const struct collection_invocation *invocation)
 	if (call.count > 0 && strchr(verb->usage, '-') && strcmp(call.operand[call.count - 1], "-") == 0) {
 		char limit[VALUES_LIMIT_SIZE];
 
+		collection_require(invocation, verb->writes);
 		values_limit(invocation->kind, limit);
 		if (!collection_read_stdin(GROUP_COMMAND_MAX, &input))
 			fail(EXIT_DATA, "too-large", NULL, "%s", limit);

@@ -4,6 +4,8 @@
  * CMD does not depend on the lease, so it runs without a guardian. If the lease is lost, CMD keeps running, and the entry is
  * written again when a member can be reached.
  */
+#include <signal.h>
+
 #include "cmd/collections/collection_command.h"
 #include "cmd/lease/lease_renewer.h"
 #include "cmd/options/notice.h"
@@ -12,6 +14,7 @@
 #include "cmd/lease/guardian.h"
 
 struct leased_entry {
+	bool is_stopped;   /* CMD was sent TERM, because this host is refused */
 	const struct collection_invocation *invocation;
 	struct collection_shape shape;
 	struct lease_renewer renewer;
@@ -65,6 +68,10 @@ static int run_command(struct leased_entry *entry)
 			entry->died_of = entry->signal;
 			child_signal(child, entry->signal);
 			entry->signal = 0;
+		}
+		if (remote_is_denied(remote) && !entry->is_stopped) {
+			child_signal(child, SIGTERM);   /* no renewal can succeed any more */
+			entry->is_stopped = true;
 		}
 		renew(entry);
 		lease_renewer_wait(&entry->renewer);

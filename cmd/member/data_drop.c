@@ -10,6 +10,7 @@
 #include "cmd/member/daemon_directory.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/group_name.h"
+#include "cmd/session/refusal.h"
 #include "store/store_drop.h"
 
 struct drop_search {
@@ -74,6 +75,7 @@ void data_drop(const struct data_drop *drop)
 	char directory[STATE_PATH_SIZE], below[STATE_PATH_SIZE + sizeof "/stores"];
 	int error;
 
+	refusal_require(drop->common, ACCESS_SERVE, &(struct access_target){kind, drop->name});
 	daemon_directory_find(drop->common, drop->data, directory);
 	snprintf(below, sizeof below, "%s/stores", directory);
 	error = drop_in(drop, directory);

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "access/access.h"
 #include "base/backoff.h"
 #include "base/memory.h"
 #include "cmd/member/lock_directory.h"
@@ -376,6 +377,13 @@ bool lock_service_has_port(const struct common *common)
 	struct address bind;
 
 	return common->bind_text && host_parse_bind(common->bind_text, &bind) == OK && bind.port != 0;
+}
+
+bool lock_service_is_allowed(const struct session *session)
+{
+	const struct access *access = node_access(runtime_node(session->runtime));
+
+	return !access_is_revoked(access) && host_may(access_self(access), ACCESS_SERVE, &LOCK_TARGET);
 }
 
 struct id lock_service_group(const struct common *common)

@@ -12,6 +12,7 @@
 
 #define LOCK_GROUP_KIND "locks"          /* the group's listed name: see group_name.h */
 #define LOCK_GROUP_NAME "all"
+#define LOCK_TARGET ((struct access_target){LOCK_GROUP_KIND, LOCK_GROUP_NAME})
 
 struct lock_service;
 
@@ -28,6 +29,7 @@ struct lock_service_options {
 
 /* Returns whether -b sets a fixed port, so that other nodes can name us with -p across restarts. */
 bool lock_service_has_port(const struct common *common);
+bool lock_service_is_allowed(const struct session *session);   /* by this host's certificate; prints nothing */
 struct id lock_service_group(const struct common *common);    /* the id of the lock group */
 struct state lock_service_state(void *self); /* for participant_options.state; ignores self */
 /* how: NULL if the session is already open. Exits if the data cannot be used. */

@@ -22,15 +22,32 @@
 #include "cmd/options/group_name.h"
 #include "cmd/options/key_file.h"
 #include "cmd/options/notice.h"
+#include "cmd/session/refusal.h"
 #include "cmd/session/session_stats.h"
 #include "cmd/options/shared_key.h"
 #include "groups/group_role.h"
+#include "locks/lock_state.h"
 #include "os/async_job.h"
 #include "store/store.h"
 
 static struct node *node_of(const struct participant *participant)
 {
 	return runtime_node(participant->session->runtime);
+}
+
+static struct access_target target_of(const struct participant_options *options)
+{
+	return (struct access_target){options->kind, options->name};
+}
+
+/* how: NULL if the session is open. */
+static bool may_serve(const struct session *session, const struct session_options *how, const struct participant_options *options)
+{
+	struct access_target target = target_of(options);
+
+	if (how)
+		refusal_require(how->common, ACCESS_SERVE, &target);
+	return how || refusal_check(node_access(runtime_node(session->runtime)), ACCESS_SERVE, &target);
 }
 
 static void on_stored(void *self, uint64_t token, enum error status)
@@ -139,6 +156,7 @@ static int take_part(struct participant *participant, msec now, const struct asy
 	}
 	if (error == OK)
 		error = node_group_adopt(node_of(participant), now, &(struct node_group){.name = wanted->listed,
+			.permit = {target_of(wanted), strcmp(wanted->kind, LOCK_GROUP_KIND) == 0 ? lock_command_is_of_server : NULL},
 			.checks_name = wanted->key_path != NULL, .policy = wanted->policy,
 			.is_common = wanted->is_common, .options = &opening->options, .has_machine = wanted->has_machine}, opening->group);
 	if (error == OK) {
@@ -230,7 +248,7 @@ int participant_try(struct participant *participant, struct session *session, co
 
 	*participant = (struct participant){.session = NULL};
 	if (status == EXIT_YES)
-		status = data_label_check_rules(options, session->common);
+		status = may_serve(session, NULL, options) ? data_label_check_rules(options, session->common) : EXIT_REFUSED;
 	if (status != EXIT_YES)
 		return status;
 	begin(participant, session, options);
@@ -251,7 +269,8 @@ int participant_try(struct participant *participant, struct session *session, co
 void participant_open(struct participant *participant, struct session *session, const struct session_options *how,
 	const struct participant_options *options)
 {
-	int status = data_label_check_rules(options, how ? how->common : session->common);
+	const struct common *common = how ? how->common : session->common;
+	int status = may_serve(session, how, options) ? data_label_check_rules(options, common) : EXIT_REFUSED;
 
 	if (status != EXIT_YES)
 		exit(status);
@@ -261,7 +280,7 @@ void participant_open(struct participant *participant, struct session *session, 
 	status = join(participant, runtime_now(session->runtime));
 	if (status != EXIT_YES)
 		exit(status);
-	if (how && keeps_locks(options, session->common))
+	if (how && keeps_locks(options, common) && lock_service_is_allowed(session))
 		participant->keeper = lock_service_open(session, NULL,
 			&(struct lock_service_options){.above = options->data, .expect = options->expect / 2 + 1});
 	if (!options->over)

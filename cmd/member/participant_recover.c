@@ -11,6 +11,7 @@
 #include "cmd/member/data_label.h"
 #include "cmd/member/participant_data.h"
 #include "cmd/options/key_file.h"
+#include "cmd/session/refusal.h"
 #include "store/store_recover.h"
 
 static _Noreturn void absent(const struct participant_options *options)
@@ -79,6 +80,7 @@ int participant_recover(const struct common *common, const struct participant_op
 
 	if (!options->data)
 		usage_error("recover needs --data DIR");
+	refusal_require(common, ACCESS_SERVE, &(struct access_target){options->kind, options->name});
 	recovery.group = participant_group(common, options);
 	data_label_check(options, &recovery.group);
 	if (!participant_has_data(options, &recovery.group))

@@ -45,8 +45,10 @@ static bool read_store(const char *listed, struct backup_target *store)
 	return true;
 }
 
-static struct listed_stores read_catalog(const struct catalog *catalog)
+/* With host certificates, each name under which a group is listed is tried. A false name then hides no store. */
+static struct listed_stores read_catalog(const struct catalog_client *client)
 {
+	const struct catalog *catalog = catalog_client_catalog(client);
 	struct listed_stores stores = {0};
 	const struct catalog_peer *peer;
 	struct id_table seen = {0};
@@ -58,10 +60,14 @@ static struct listed_stores read_catalog(const struct catalog *catalog)
 		for (size_t i = 0; i < card->groups.count; i++) {
 			const struct id *group = &card->groups.id[i];
 			struct backup_target store = {.id = *group};
+			struct id key;
 
-			if (id_table_get(&seen, group) || !read_store(card_name(card, group), &store))
+			if (!read_store(card_name(card, group), &store))
 				continue;
-			id_table_put(&seen, group, &seen);
+			key = node_access(client->node) ? id_derive(group, bytes_of_text(card_name(card, group))) : *group;
+			if (id_table_get(&seen, &key))
+				continue;
+			id_table_put(&seen, &key, &seen);
 			stores.store = memory_grow(stores.store, &capacity, stores.count + 1, sizeof store);
 			stores.store[stores.count++] = store;
 		}
@@ -198,7 +204,7 @@ struct listed_stores stores_find(const struct backup_settings *settings, const s
 		if (!client.is_merging)
 			catalog_client_merge_all(&client);
 		memory_free(stores.store);
-		stores = read_catalog(catalog_client_catalog(&client));
+		stores = read_catalog(&client);
 		if (!catalog_fetch_is_new(&client.fetch, now) &&
 			(is_complete(&stores, names) || now - client.session.started_at >= wait))
 			break;
@@ -209,6 +215,8 @@ struct listed_stores stores_find(const struct backup_settings *settings, const s
 		copy_holders(catalog_client_catalog(&client), catalog_client_now(&client), &holders);
 	}
 	status = catalog_client_close_or_fail(&client, EXIT_YES);
+	if (client.is_refused)
+		exit(EXIT_REFUSED);
 	if (status != EXIT_YES)
 		fail(status, status == EXIT_DEADLINE ? "deadline" : "no-answer", NULL,
 			"the search for the stores of network '%s' did not finish", settings->common.network_text);

@@ -21,6 +21,7 @@
 #include "cmd/options/key_file.h"
 #include "cmd/options/options_words.h"
 #include "cmd/options/state_directory.h"
+#include "cmd/session/refusal.h"
 #include "locate/resolve.h"
 #include "locate/tunnel.h"
 #include "os/host.h"
@@ -235,6 +236,8 @@ static void check_store(void *self, const struct store_line *taken)
 	id_table_put(&checker->stores, &id, checker);
 	if (checker->stores.count >= NODE_LISTED_MAX)
 		usage_error("a node has at most %u stores", NODE_LISTED_MAX - 1);
+	if (checker->common)
+		refusal_require(checker->common, ACCESS_SERVE, &(struct access_target){line.kind, line.name});
 	if (checker->common && line.key_path) {
 		check_key(line.key_path);
 		if (store_line_group(&line, checker->common, &id) && id_table_get(&checker->keyed, &id))

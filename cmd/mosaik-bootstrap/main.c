@@ -339,6 +339,10 @@ static void keep_locks(struct bootstrap *bootstrap)
 
 	if (settings->stdio || (settings->common.bind_text && !lock_service_has_port(&settings->common)))
 		return;
+	if (!lock_service_is_allowed(&bootstrap->session)) {
+		notice("this node runs no lock server, because its host certificate is revoked or lacks serve:locks/all");
+		return;
+	}
 	home = state_path(&settings->common.network, NULL, path) ? path : NULL;
 	options.drain = drain_mode(bootstrap->drain);
 	if (has_lasting_key(bootstrap)) {
@@ -465,6 +469,7 @@ int main(int argc, char **argv)
 	session_open(&bootstrap.session, &(struct session_options){.common = &bootstrap.settings.common, .program = &program,
 		.self = &bootstrap, .bind = bootstrap.settings.stdio ? BIND_PASSING : BIND_DEFAULT, .purge_after = bootstrap.settings.purge_after,
 		.advertise = bootstrap.settings.advertise, .relay_rate = bootstrap.settings.no_relay || bootstrap.settings.stdio ? 0 : bootstrap.settings.relay, .identity = pair ? &chosen : NULL, .closing = closing,
+		.is_daemon = true,
 		.data = bootstrap.settings.data, .leads = !bootstrap.settings.stdio, .stays_on_hangup = bootstrap.config != NULL});
 	if (bootstrap.name)
 		bootstrap.advertise = advertise_start(bootstrap.session.runtime, bootstrap.name);

@@ -99,6 +99,7 @@ struct takeover *takeover_new(struct session *session, const struct participant_
 	*takeover = (struct takeover){.session = session,
 		.options = *options,
 		.client_options = {.group = group,
+			.target = {options->kind, options->name},
 			.policy = options->policy,
 			.key = participant_terms(session->common, options).key},
 		.lineage = summary.lineage,

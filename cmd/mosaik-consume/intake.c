@@ -3,6 +3,7 @@
 
 #include "base/memory.h"
 #include "cmd/mosaik-consume/losses.h"
+#include "cmd/session/refusal.h"
 
 #define PENDING_MAX ((size_t)512 * 1024) /* bytes pending for stdout at which backpressure starts */
 #define TURN_BATCHES 64                  /* facts handled in one turn, before the network is served again */
@@ -171,6 +172,18 @@ static bool is_departure(enum error reason)
 	return reason == ERROR_GRACEFUL || reason == ERROR_CANCELLED || reason == ERROR_REFUSED || is_path_failure(reason);
 }
 
+static bool is_denied(struct consume *consume, const struct streams_fact *fact)
+{
+	const struct consume_source *source = source_of(consume, fact->consumer);
+	const struct access_target target = {"stream", source ? source->name : ""};
+	size_t listed = node_producers_listed(consume_node(consume), fact->consumer);
+
+	if (!refusals_hear_access(&consume->refusals, fact, target.name, listed))
+		return false;
+	refusal_report_denied(node_access(consume_node(consume)), consume->worker.is_on ? ACCESS_WORK : ACCESS_READ, &target);
+	return true;
+}
+
 static void on_lost(struct consume *consume, const struct streams_fact *fact, const char *peer)
 {
 	bool was_active = readings_lose(&consume->readings, fact->link);
@@ -182,6 +195,10 @@ static void on_lost(struct consume *consume, const struct streams_fact *fact, co
 		report("older-release", NULL, "producer %s runs an older version, which does not support --to: upgrade it",
 			peer);
 		consume_finish(consume, EXIT_PROTOCOL);
+		return;
+	}
+	if (is_denied(consume, fact)) {
+		consume_finish(consume, EXIT_REFUSED);
 		return;
 	}
 	/* Not lost: a producer that never answered (it may be a stale catalog entry), and one that refused us. */

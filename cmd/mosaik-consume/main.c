@@ -17,6 +17,7 @@
 #include "cmd/mosaik-consume/intake.h"
 #include "cmd/mosaik-consume/unserved.h"
 #include "cmd/session/awaited.h"
+#include "cmd/session/refusal.h"
 #include "os/stdio.h"
 #include "runtime/runtime_recovery.h"
 
@@ -244,6 +245,10 @@ static void no_producer(struct consume *consume)
 
 	for (size_t i = 0; i < consume->source_count; i++)
 		unserved.listed += node_producers_listed(consume_node(consume), consume->source[i].consumer);
+	if (session_report_refusal(&consume->session) || refusals_report_barred(&consume->refusals)) {
+		consume_finish(consume, EXIT_REFUSED);
+		return;
+	}
 	unserved_report(&unserved);
 	consume_finish(consume, unserved.not_allowed ? EXIT_REFUSED : session_found_nobody(&consume->session));
 }
@@ -475,6 +480,9 @@ static void start(struct consume *consume, int count, char **stream, char **argv
 	rule_add_tags(&consume->rule, &settings->producer_tags);
 	rule_add_rtt(&consume->rule, settings->max_rtt);
 	rule_add_tickets(&consume->rule, &settings->tickets);
+	for (int i = 0; i < count; i++)
+		refusal_require(&settings->common, options.room > 0 ? ACCESS_WORK : ACCESS_READ,
+			&(struct access_target){"stream", stream[i]});
 	options.producers = rule_of(&consume->rule);
 	options.criteria = buffer_bytes(&consume->criteria);
 	session_open(&consume->session, &(struct session_options){.common = &settings->common, .program = &program,

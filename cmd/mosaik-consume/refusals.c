@@ -7,6 +7,7 @@
 
 #include "cmd/options/options.h"
 #include "cmd/options/rules.h"
+#include "cmd/session/refusal.h"
 
 /* What a producer says about us, in words for the user. The close code is printed as well, for looking it up. */
 static struct word {
@@ -18,6 +19,9 @@ static struct word {
 	{ERROR_NO_CAPACITY, "has no capacity for another consumer"},
 	{ERROR_TOO_SLOW, "disconnected this consumer as too slow; records may be missed until it reconnects"},
 	{ERROR_OLDER_RELEASE, "runs an older version, which does not support consumer groups (--as)"},
+	{ERROR_NO_PERMISSION, "says that this host lacks the permission"},
+	{ERROR_PEER_REVOKED, "is refused, because its host certificate is revoked"},
+	{ERROR_PEER_UNCERTIFIED, "is refused, because it has no host certificate"},
 	{ERROR_FRAME_TOO_LARGE, "sends records that exceed --max-record"},
 };
 
@@ -52,9 +56,35 @@ static void tell_lack(struct refusals *refusals, const struct streams_fact *fact
 	tell(refusals, fact, &lacks[fact->lack.kind + fact->lack.fault], text);
 }
 
+static bool lacks_write(const struct streams_fact *lost)
+{
+	return lost->reason == ERROR_NO_PERMISSION && !lost->was_there;
+}
+
+bool refusals_hear_access(struct refusals *refusals, const struct streams_fact *lost, const char *stream, size_t listed)
+{
+	if (lacks_write(lost) || error_refuses_peer(lost->reason)) {
+		refusals->bar = lost->reason;
+		refusals->barred_stream = stream;
+		return false;
+	}
+	if (lost->reason != ERROR_NO_PERMISSION)
+		return false;
+	id_table_put(&refusals->denying, &lost->peer, refusals);
+	return refusals->denying.count >= listed;
+}
+
+bool refusals_report_barred(const struct refusals *refusals)
+{
+	if (refusals->bar != OK)
+		refusal_report_barred(refusals->bar, &(struct access_target){"stream", refusals->barred_stream});
+	return refusals->bar != OK;
+}
+
 bool refusals_hear(struct refusals *refusals, const struct streams_fact *lost)
 {
-	struct word *word = word_of(lost->reason);
+	static struct word unpermitted = {ERROR_NO_PERMISSION, "is refused, because its host may not write this stream"};
+	struct word *word = lacks_write(lost) ? &unpermitted : word_of(lost->reason);
 
 	if (lost->message)
 		tell_lack(refusals, lost);
@@ -66,9 +96,11 @@ bool refusals_hear(struct refusals *refusals, const struct streams_fact *lost)
 void refusals_forget(struct refusals *refusals, const struct id *peer)
 {
 	id_table_remove(&refusals->told, peer);
+	id_table_remove(&refusals->denying, peer);
 }
 
 void refusals_free(struct refusals *refusals)
 {
 	id_table_fini(&refusals->told);
+	id_table_fini(&refusals->denying);
 }

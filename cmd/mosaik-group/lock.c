@@ -8,12 +8,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cmd/member/lock_service.h"
 #include "cmd/mosaik-group/lock_server_list.h"
 #include "cmd/mosaik-group/lock_server_child.h"
 #include "cmd/mosaik-group/lock_remote.h"
 #include "cmd/mosaik-group/subcommands.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/group_name.h"
+#include "cmd/session/refusal.h"
 
 #define NAME_SIZE 300
 #define LOOK_AGAIN 1000          /* msec between looks for keepers */
@@ -94,6 +96,7 @@ int lock_run(const struct invocation *invocation)
 	if (!lock.argv)
 		usage_error("lock needs a command: lock GROUP[/NAME] -- CMD...");
 	read_name(invocation, name, &lock);
+	refusal_require(common, lock_server_child_is_wanted(&lock) ? ACCESS_SERVE : ACCESS_WRITE, &LOCK_TARGET);
 	lock_server_list_source(&lock.common, remembered);
 	lock.remembered = remembered;
 	if (settings->forget_keepers)
@@ -115,6 +118,7 @@ int lock_free_run(const struct invocation *invocation)
 	int status = EXIT_NO;
 
 	read_name(invocation, name, &lock);
+	refusal_require(&lock.common, ACCESS_WRITE, &LOCK_TARGET);
 	lock_server_list_source(&lock.common, remembered);
 	lock.remembered = remembered;
 	outcome = lock_server_list_find(&lock.common, &found);

@@ -118,6 +118,7 @@ static void probe(struct lock_quorum *quorum, size_t number)
 	if (server->probe)
 		node_client_free(node_of(quorum), server->probe);
 	options = (struct client_options){.group = lock_service_group(quorum->common),
+		.target = LOCK_TARGET,
 		.key = group_key(quorum->common, LOCK_GROUP_KIND, LOCK_GROUP_NAME, NULL)};
 	dial.peer = (struct id){{0}};   /* another server may have taken over the address */
 	server->probe = node_client(node_of(quorum), now, &options, &dial);

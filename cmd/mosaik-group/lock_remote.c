@@ -527,6 +527,20 @@ static void open_client(struct remote_lock *run)
 	run_actions(run); /* claims the prefetched status before any fact is read */
 }
 
+/* The lease cannot be renewed, so the command must end before this process does. */
+static void stop_after_denial(struct remote_lock *run)
+{
+	struct guardian_end last;
+
+	remote_set_supervising(run->remote, true);
+	guardian_renew(run->guardian, 0);
+	while (!guardian_has_ended(run->guardian, &last))
+		(void)remote_wait(run->remote, false, MSEC_NEVER);
+	guardian_free(run->guardian);
+	run->guardian = NULL;
+	lock_warn_killed(&last, run->lock->argv[0]);
+}
+
 int lock_remote_run(struct lock_request *lock)
 {
 	struct remote_lock run = {.lock = lock};
@@ -541,6 +555,8 @@ int lock_remote_run(struct lock_request *lock)
 			on_fact(&run, &fact);
 		step(&run);
 	} while (!run.lock_client.is_over && remote_wait(run.remote, true, next_deadline(&run)));
+	if (run.guardian && remote_is_denied(run.remote))
+		stop_after_denial(&run);
 	lock_quorum_close(run.quorum);
 	run.status = remote_free(run.remote, run.status);
 	local_lock_release(&lock->here);

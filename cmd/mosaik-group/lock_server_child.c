@@ -109,12 +109,17 @@ static void rebind_client(struct lock_request *lock)
 		lock->common.peers = (struct texts){peers, 1};
 }
 
+bool lock_server_child_is_wanted(const struct lock_request *lock)
+{
+	return lock->settings->expect != 0 && lock_service_has_port(&lock->common);
+}
+
 void lock_server_child_start(struct lock_request *lock)
 {
 	int ready[2], status;
 	char byte;
 
-	if (lock->settings->expect == 0 || !lock_service_has_port(&lock->common))
+	if (!lock_server_child_is_wanted(lock))
 		return;
 	if (pipe2(ready, O_CLOEXEC) != 0 || (child = fork()) < 0)
 		fail(EXIT_SYSTEM, "keeper", NULL, "cannot start a lock server process: %s", strerror(errno));

@@ -9,5 +9,6 @@
 /* Starts the server on our port if both options are set; the client then uses another port. Exits on failure. */
 void lock_server_child_start(struct lock_request *lock);
 void lock_server_child_stop(void);         /* waits until its port is free */
+bool lock_server_child_is_wanted(const struct lock_request *lock);
 
 #endif

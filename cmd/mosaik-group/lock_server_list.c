@@ -12,10 +12,13 @@
 
 #include "base/memory.h"
 #include "os/file.h"
+#include "cmd/client/leader_link.h"
 #include "cmd/member/lock_service.h"
 #include "cmd/member/lock_notes.h"
 #include "cmd/options/discover.h"
+#include "cmd/options/group_key.h"
 #include "cmd/options/host_service.h"
+#include "cmd/session/refusal.h"
 #include "os/host.h"
 
 #define FILE_NAME "keepers"
@@ -212,13 +215,45 @@ static bool has_other_hosts(const struct common *common, const struct catalog *c
 	return has_others;
 }
 
-static enum lock_servers_found read_catalog(const struct common *common, const struct catalog *catalog, struct texts *out)
+/* A peer without serve:locks/all cannot be in the lock group, so it must not count towards the quorum. Returns how many were. */
+static size_t remove_barred(struct catalog_client *guest, struct texts *servers)
 {
+	struct id key = group_key(&guest->common, LOCK_GROUP_KIND, LOCK_GROUP_NAME, NULL);
+	struct leader_link link = {.group = lock_service_group(&guest->common), .key = &key, .key_count = 1, .target = LOCK_TARGET};
+	struct leader_search search = {.client = guest};
+	size_t kept = 0, count = servers->count;
+	struct dial dial;
+
+	for (size_t i = 0; i < count; i++) {
+		if (node_access(guest->node) && local_parse_token(servers->text[i], &dial) == OK &&
+			leader_link_is_barred(&search, &link, &dial.peer))
+			memory_free(servers->text[i]);
+		else
+			servers->text[kept++] = servers->text[i];
+	}
+	servers->count = kept;
+	id_table_fini(&search.silent);
+	memory_wipe(&key, sizeof key);
+	return count - kept;
+}
+
+static enum lock_servers_found read_catalog(const struct common *common, struct catalog_client *guest, struct texts *out)
+{
+	const struct catalog *catalog = catalog_client_catalog(guest);
+	size_t barred;
+
 	add_listed(catalog, false, out);
-	if (out->count == 0)
+	barred = remove_barred(guest, out);
+	if (out->count == 0) {
 		add_listed(catalog, true, out);
+		barred += remove_barred(guest, out);
+	}
 	if (out->count > 0)
 		return LOCK_SERVERS_LISTED;
+	if (barred > 0) {
+		refusal_report_barred(ERROR_NO_PERMISSION, &LOCK_TARGET);
+		guest->is_refused = true;
+	}
 	return has_other_hosts(common, catalog) ? LOCK_SERVERS_NONE_FOR_HOSTS : LOCK_SERVERS_NONE;
 }
 
@@ -237,10 +272,12 @@ static enum lock_servers_found query_catalog(const struct common *common, struct
 	catalog_client_open(&guest);
 	/* A DHT record outlives its node, but an mDNS answer does not. */
 	if (catalog_client_fetch(&guest))
-		found = read_catalog(common, catalog_client_catalog(&guest), out);
+		found = read_catalog(common, &guest, out);
 	else if (has_service || guest.over == EXIT_DEADLINE || (common->ways == DISCOVER_MDNS && !guest.found_no_peer))
 		found = LOCK_SERVERS_UNREACHABLE;
 	(void)catalog_client_close(&guest, EXIT_YES);
+	if (guest.is_refused)
+		catalog_client_fail(&guest, EXIT_REFUSED);   /* the lock servers may be hidden from us, so the kernel must not decide */
 	if (found != LOCK_SERVERS_LISTED && has_nodes && local_leader(&common->network, LOCAL_LOCKS, &dial))
 		return LOCK_SERVERS_UNREACHABLE;
 	return found;
@@ -310,6 +347,6 @@ void lock_server_list_introduce(const struct common *common, int *signalled)
 	ours.identity_path = NULL;       /* the lock client is still using that key */
 	ours.network_is_word = false;    /* do not repeat the warning about a weak network secret */
 	session_open(&introduction.session,
-		&(struct session_options){.common = &ours, .program = &program, .self = &introduction});
+		&(struct session_options){.common = &ours, .program = &program, .self = &introduction, .is_daemon = true});
 	(void)session_run(&introduction.session);
 }

@@ -24,6 +24,7 @@
 #include "cmd/mosaik-produce/too_long.h"
 #include "cmd/session/awaited.h"
 #include "cmd/io/stats.h"
+#include "cmd/session/refusal.h"
 
 #define TURN_BYTES (1024 * 1024)   /* bytes read in one turn, before the network gets its share */
 #define PAUSE_AFTER 1000           /* msec after a signal until delivery from --data pauses, so that acknowledgements can arrive */
@@ -421,7 +422,8 @@ static void wait_for_consumers(struct produce *produce, msec now)
 		warn("no consumer is left: waiting for one");
 	}
 	if (common_waits_bounded(produce->session->common) && now - produce->waiting_since >= produce->session->common->wait) {
-		no_consumer(produce);
+		if (!session_report_refusal(produce->session))
+			no_consumer(produce);
 		break_off(produce, session_found_nobody(produce->session));
 	} else {
 		awaited_turn(produce->session, now, &(struct awaited){AWAITED_CONSUMER, .thing = "stream", .name = produce->stream});
@@ -629,6 +631,15 @@ static int write_to_inbox(const struct produce_settings *settings, const char *s
 	return settings->enqueue ? enqueue_run(settings, &journal) : group_command_run(settings, stream, &journal);
 }
 
+static void require_permissions(const struct produce_settings *settings, const char *stream)
+{
+	enum access_verb verb = settings->rewind || settings->delete_group ? ACCESS_WORK : ACCESS_WRITE;
+
+	refusal_require(&settings->common, verb, &(struct access_target){"stream", stream});
+	if (settings->collect)
+		refusal_require(&settings->common, ACCESS_WORK, &(struct access_target){"stream", settings->collect});
+}
+
 int main(int argc, char **argv)
 {
 	struct session session;
@@ -648,6 +659,7 @@ int main(int argc, char **argv)
 	if (produce.settings.collect && strcmp(produce.settings.collect, argv[first]) == 0)
 		usage_error("--collect: stream '%s' cannot collect itself; choose another name for the output stream", argv[first]);
 	produce.stream = argv[first];
+	require_permissions(&produce.settings, produce.stream);
 	if (produce.settings.enqueue || produce.settings.rewind || produce.settings.delete_group) {
 		status = write_to_inbox(&produce.settings, produce.stream);
 	} else {

@@ -14,6 +14,7 @@
 #include "cmd/formats/framing_streams.h"
 #include "cmd/mosaik-produce/produce.h"
 #include "cmd/mosaik-produce/too_long.h"
+#include "cmd/session/refusal.h"
 
 #define STREAMS_MAX 64
 #define QUEUE_MAX (1u << 20)               /* bytes for one stream, above which stdin is not read */
@@ -42,7 +43,8 @@ struct router {
 	const struct lane *current; /* the stream that has its turn; NULL: none */
 	int status;               /* of the input */
 	const struct lane *cause; /* the first producer that failed; NULL: none */
-	bool is_refused;          /* an older process has our identity */
+	bool is_refused;          /* see session_hear */
+	bool is_denied;           /* a record names a stream that this host may not write */
 };
 
 /* ---- streams ---- */
@@ -141,8 +143,13 @@ static bool route(struct router *router, const char *name, struct bytes record)
 	struct lane *lane = is_name ? find_lane(router, &id) : NULL;
 	uint64_t number = ++router->records + record_reader_long(router->reader).skipped;
 
-	if (!lane && is_name && !router->is_fixed && router->count < STREAMS_MAX)
+	if (!lane && is_name && !router->is_fixed && router->count < STREAMS_MAX) {
+		router->is_denied = !refusal_check(node_access(runtime_node(router->session.runtime)), ACCESS_WRITE,
+			&(struct access_target){"stream", name});
+		if (router->is_denied)
+			return false;
 		lane = open_lane(router, name, &id);
+	}
 	if (lane)
 		intake_put(&lane->produce.intake, record);
 	else if (!is_name || router->is_fixed)
@@ -220,7 +227,7 @@ static bool read_once(struct router *router, size_t most)
 		report("stdin", NULL, "cannot read stdin: %s", strerror(errno));
 		fail_input(router, EXIT_IO);
 	} else if (!route_all(router)) {
-		fail_input(router, EXIT_DATA);
+		fail_input(router, router->is_denied ? EXIT_REFUSED : EXIT_DATA);
 	} else if (status == STDIO_END) {
 		stop_reading(router, true);
 	}
@@ -345,8 +352,10 @@ static void check(const struct produce_settings *settings, char *const *stream, 
 		usage_error("--data needs the streams as operands, so that a restart resumes all of them");
 	if (count > STREAMS_MAX)
 		usage_error("a producer has at most %d streams, not %zu", STREAMS_MAX, count);
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = 0; i < count; i++) {
 		(void)options_id("stream", stream[i]);
+		refusal_require(&settings->common, ACCESS_WRITE, &(struct access_target){"stream", stream[i]});
+	}
 }
 
 int router_run(struct produce_settings *settings, char *const *stream, size_t count)

@@ -16,7 +16,9 @@
 #include "cmd/options/key_file.h"
 #include "cmd/options/host_service.h"
 #include "cmd/options/notice.h"
+#include "cmd/session/refusal.h"
 #include "cmd/session/sd_notify.h"
+#include "node/node_refusal.h"
 #include "runtime/bearer.h"
 #include "keys/key.h"
 #include "tickets/jwt_span.h"
@@ -250,6 +252,8 @@ void session_open(struct session *session, const struct session_options *options
 
 	memset(session, 0, sizeof *session);
 	session->common = common;
+	session->is_daemon = options->is_daemon;
+	session->has_store = options->has_store;
 	session->closing = options->closing;
 	session->self = options->self;
 	session->program = options->program;
@@ -301,10 +305,64 @@ void session_ready(struct session *session)
 		close((int)session->common->ready_fd);
 }
 
+static const struct access *access_of(const struct session *session)
+{
+	return node_access(runtime_node(session->runtime));
+}
+
+/* A node that has been in the network outlasts its refused peers. An unsigned close code does not stop a certified replica. */
+static bool is_kept_out(const struct session *session)
+{
+	struct node_refusal refusal = node_refusal(runtime_node(session->runtime));
+
+	if (refusal.reason == OK || session->is_daemon)
+		return false;
+	if (!refusal.was_admitted || access_is_revoked(access_of(session)))
+		return true;
+	return error_refuses_us(refusal.reason) && !(session->has_store && access_of(session));
+}
+
+bool session_report_refusal(struct session *session)
+{
+	if (!session->is_refused && is_kept_out(session)) {
+		refusal_report(session->common, access_of(session), node_refusal(runtime_node(session->runtime)).reason);
+		session->is_refused = true;
+	}
+	return session->is_refused;
+}
+
+/* A node that only refuses others keeps waiting, because an acceptable peer may still find it. */
+static bool hear_refusal(struct session *session, enum error reason)
+{
+	bool is_ours = error_refuses_us(reason) || access_is_revoked(access_of(session));
+
+	if (is_ours && session_report_refusal(session))
+		return true;
+	if (reason != session->warned_refusal)
+		refusal_warn(session->common, access_of(session), reason);
+	session->warned_refusal = reason;
+	return false;
+}
+
+/* Whether a refusal may be the true cause of this status. A replica's timeout may stand for a write with an unknown outcome. */
+static bool may_hide_refusal(const struct session *session, int status)
+{
+	struct node_refusal refusal = node_refusal(runtime_node(session->runtime));
+
+	if (session->was_signalled)
+		return false;
+	if (status == EXIT_YES)
+		return !refusal.was_admitted && error_refuses_us(refusal.reason);
+	return status == EXIT_NO || status == EXIT_UNAVAILABLE || status == EXIT_TEMPORARY || status == EXIT_IO ||
+		(status == EXIT_DEADLINE && !session->has_store);
+}
+
 void session_leave(struct session *session, int status)
 {
 	if (session->leaving)
 		return;
+	if (may_hide_refusal(session, status) && session_report_refusal(session))
+		status = EXIT_REFUSED;
 	session->leaving = true;
 	session->status = status;
 	if (status == 128 + SIGPIPE)
@@ -355,6 +413,8 @@ static void tell_trouble(struct session *session, const struct node_fact *fact)
 	char address[ADDRESS_TEXT_SIZE];
 	const char *cause;
 
+	if (refusal_is(fact->reason))
+		return;   /* NODE_REFUSED follows */
 	session->release_differs = session->release_differs || error_is_of_release(fact->reason);
 	/* Others may be found in a moment, on this host or through another -p. */
 	if (runtime_now(session->runtime) - session->started_at < ALONE_FOR || !is_alone(session))
@@ -379,6 +439,8 @@ bool session_hear(struct session *session, const struct node_fact *fact)
 
 	if (fact->kind == NODE_BOOTSTRAP_FAILED && !session->leaving)
 		tell_trouble(session, fact);
+	if (fact->kind == NODE_REFUSED && !session->leaving)
+		return hear_refusal(session, fact->reason);
 	if (fact->kind != NODE_DUPLICATE || session->leaving)
 		return false;
 	own = runtime_token(session->runtime);

@@ -43,6 +43,9 @@ struct session {
 	size_t told_count;
 	size_t told_capacity;
 	bool release_differs;        /* a peer that we dialled runs a release that cannot talk to this one */
+	bool is_daemon, has_store;   /* from the options */
+	bool is_refused;             /* an error about host certificates was printed */
+	enum error warned_refusal;   /* the last one that was only a warning */
 	bool leaving;
 	struct session_linger linger;   /* may be set after session_open; skipped for EXIT_REFUSED */
 	bool is_lingering;
@@ -61,6 +64,7 @@ struct session_options {
 	size_t record_max;
 	uint64_t relay_rate;         /* see runtime.h */
 	msec purge_after;            /* 0: the library's default */
+	bool is_daemon;              /* it keeps trying while the network refuses its host */
 	bool stays_on_hangup;        /* this and the next one: see runtime_options */
 	bool leads;
 	bool has_store;
@@ -91,9 +95,13 @@ void session_leave_signal(struct session *session, int signal_number);
 /*
  * Handles facts that concern every program. If a peer of -p is no way into the network, and nobody else was found
  * either, the user is told once, with the reason. If another process runs with our key, the user is told both
- * addresses. Returns true if that process is the older one: the program must then leave with EXIT_REFUSED.
+ * addresses. Returns true if that process is the older one, or if the network refuses this host: the program must then leave
+ * with EXIT_REFUSED.
  */
 bool session_hear(struct session *session, const struct node_fact *fact);
+
+/* For a program that gives up: returns whether host certificates keep it out of the network, and prints that once. */
+bool session_report_refusal(struct session *session);
 
 /* What the host of a peer is called; NULL: it does not say. Borrowed from the catalog. */
 const char *session_host_of(const struct session *session, const struct id *peer);

@@ -81,6 +81,18 @@ static inline bool error_is_of_release(enum error error)
 	return error == ERROR_OLDER_RELEASE || error == ERROR_NEWER_RELEASE;
 }
 
+/* Did we refuse the peer's host certificate, or its lack of one? */
+static inline bool error_refuses_peer(enum error error)
+{
+	return error == ERROR_PEER_UNCERTIFIED || error == ERROR_PEER_REVOKED || error == ERROR_BAD_CERTIFICATE;
+}
+
+/* Did the peer refuse ours? */
+static inline bool error_refuses_us(enum error error)
+{
+	return error == ERROR_NO_CERTIFICATE || error == ERROR_REVOKED;
+}
+
 /* 200 for OK. Errors that have no close code are sent as 103 UnexpectedClose. */
 uint64_t error_close_code(enum error error);
 /* Unknown codes: ERROR_UNEXPECTED_CLOSE. Whoever says that we are the older release is itself the newer one, and vice versa. */

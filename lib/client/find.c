@@ -79,6 +79,8 @@ static bool is_ignored(const struct find_query *query, const struct id *peer, co
 {
 	struct id listing;
 
+	if (query->barred && id_table_get(query->barred, peer))
+		return true;
 	if (!query->ignored || query->ignored->count == 0)
 		return false;
 	listing = find_listing(peer, group);
@@ -107,7 +109,7 @@ static void consider(struct find_search *search, const struct card *card, const 
 		return;
 	group->members++;
 	group->machines += has_machine;
-	group->skills &= card->skills;
+	group->skills &= card->skills | query->assumed;
 	rank |= has_machine ? RANK_MACHINE : 0;
 	rank |= id_equal(&card->peer, query->nearest) ? RANK_NEAREST : 0;
 	/* A member of an older version may be excluded from its group. */

@@ -21,8 +21,10 @@ struct find_query {
 	const struct id *present;       /* the group in use, which is selected as long as it is listed; NULL: none */
 	const struct id_table *tried;   /* peers to exclude */
 	const struct id_table *ignored; /* by find_listing: treated as if they were not in the catalog; NULL: none */
+	const struct id_table *barred;  /* by peer: the same, for all its groups; NULL: none */
 	const struct id *nearest;       /* preferred, because it is already connected */
 	uint64_t skills;                /* enum skill: members that lack one of these are not picked */
+	uint64_t assumed;               /* enum skill: an entry that lacks these does not lower found_group.skills */
 	bool needs_machine;             /* if any member runs the state machine, select only such a member */
 };
 

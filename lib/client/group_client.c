@@ -191,6 +191,8 @@ static void on_all_tried(struct group_client *client, msec now)
 	bool is_unlisted = client->found.group.members == 0;
 	bool is_overdue = client->options.warns && is_unlisted && now >= client->waits_from + WARN_AFTER;
 
+	if (group_client_ends_denied(client))
+		return;
 	id_table_fini(&client->with_leader);
 	id_table_fini(&client->tried);
 	if (client->is_turned_away)
@@ -214,7 +216,7 @@ static void on_all_tried(struct group_client *client, msec now)
 		client->leader = LEADER_WAIVED; /* a member will report the missing leader to the caller */
 		search(client, now);
 	} else {
-		fail(client, client->is_refused ? GROUP_CLIENT_REFUSED : GROUP_CLIENT_NO_MEMBER);
+		fail(client, group_client_final_action(client));
 	}
 }
 
@@ -407,6 +409,8 @@ static bool on_connected(struct group_client *client, msec now, struct client_fa
 	client->state = MEMBER_CONNECTED;
 	client->probe = PROBE_NONE;
 	client->connections++;
+	client->denial = client->bar = OK;
+	client->denials = 0;
 	client->is_key_wrong = client->is_refused = client->is_turned_away = client->fetch->is_partial = false;
 	client->last_group = client->group;
 	id_table_fini(&client->with_leader);
@@ -500,6 +504,8 @@ static bool on_message(struct group_client *client, msec now, struct client_fact
 		return on_follow_busy(client, now);
 	if (client->follow.state == FOLLOW_ACTIVE && (fact->kind == CLIENT_EVENT || fact->ticket == TICKET_HEALTH))
 		client->follow.was_accepted = true;
+	if (is_result && fact->reason == ERROR_NO_PERMISSION)
+		return group_client_on_denial(client);
 	if (is_result && fact->ticket == TICKET_HEALTH) {
 		on_health(client, now, fact);
 		return false;
@@ -626,13 +632,6 @@ bool group_client_move(struct group_client *client, msec now)
 	return true;
 }
 
-/* Whether the request definitely had no effect, and may succeed later. */
-static bool is_retryable(enum error reason)
-{
-	return reason != OK && reason != ERROR_TIMEOUT && reason != ERROR_INDETERMINATE && reason != ERROR_MALFORMED &&
-		reason != ERROR_BAD_TEXT && reason != ERROR_STREAM_NOT_FOUND && reason != ERROR_OLDER_MEMBER;
-}
-
 /*
  * Dials another member for a write that was refused for lack of a leader. A member without a leader would hold the write
  * past the default deadline, and make its outcome unknown. So after a slow refusal, only the standby is acceptable.
@@ -657,13 +656,13 @@ bool group_client_retry(struct group_client *client, msec now, enum error reason
 {
 	if (reason == ERROR_NOT_ALLOWED)
 		return group_client_move(client, now); /* this member is read-only */
-	if (reason == ERROR_BOND_NOT_ALLOWED && client->link) {
-		on_down(client, now, reason); /* another member may have other keys, or a valid ticket */
+	if ((reason == ERROR_BOND_NOT_ALLOWED || error_refuses_us(reason) || error_refuses_peer(reason)) && client->link) {
+		on_down(client, now, reason); /* another member may have other keys, a valid ticket or a valid certificate */
 		return true;
 	}
 	if (reason == ERROR_NOT_LEADER && reroute(client, now))
 		return true;
-	if (!is_retryable(reason) || !may_wait(client, now) || (client->options.is_local && is_refusal(reason)))
+	if (!group_client_is_retryable(reason) || !may_wait(client, now) || (client->options.is_local && is_refusal(reason)))
 		return false;
 	client->delivery = DELIVERY_NONE;
 	exclude_member(client);
@@ -685,5 +684,6 @@ void group_client_fini(struct group_client *client)
 	id_table_fini(&client->tried);
 	id_table_fini(&client->with_leader);
 	id_table_fini(&client->unprotected);
+	id_table_fini(&client->barred);
 	memory_wipe(&client->options.key, sizeof client->options.key);
 }

@@ -85,6 +85,7 @@ enum group_client_action {
 	GROUP_CLIENT_NO_MEMBER,   /* final; `found` and `failure` have the reason */
 	GROUP_CLIENT_WRONG_KEY,   /* final */
 	GROUP_CLIENT_REFUSED,     /* final; `refusal` has the reason */
+	GROUP_CLIENT_DENIED,      /* final; `denial` has the reason, or else `bar` */
 	GROUP_CLIENT_NO_LEADER    /* final */
 };
 
@@ -108,6 +109,10 @@ struct group_client {                  /* the driver may read every field */
 	struct id_table tried;         /* members that failed since the catalog was fetched */
 	struct id_table with_leader;   /* groups that passed the probe */
 	struct id_table unprotected;   /* by find_listing: members whose group has no rules, although the client has */
+	struct id_table barred;        /* peers in `tried` whose host certificate does not allow them to be members */
+	enum error bar;                /* why the last one was barred: ERROR_NO_PERMISSION, or see error_refuses_peer */
+	enum error denial;             /* why a member last refused this host: the same, or see error_refuses_us */
+	size_t denials;                /* how many members in `tried` did */
 	msec waits_from;               /* the start of options.wait */
 	enum error failure;            /* why the last member failed */
 	bool has_warned, has_warned_full, has_warned_key;

@@ -1,7 +1,7 @@
 /*
  * group_client_call.c - one request with retries; see group_client.h.
  */
-#include "client/group_client.h"
+#include "client/group_client_internal.h"
 
 static void send_call(struct group_client *client, msec now)
 {
@@ -32,4 +32,10 @@ bool group_client_call_ends(struct group_client *client, msec now, struct client
 	else
 		client->call.state = group_client_retry(client, now, fact->reason) ? CALL_REFUSED : CALL_IDLE;
 	return client->call.state == CALL_IDLE;
+}
+
+bool group_client_is_retryable(enum error reason)
+{
+	return reason != OK && reason != ERROR_TIMEOUT && reason != ERROR_INDETERMINATE && reason != ERROR_MALFORMED &&
+		reason != ERROR_BAD_TEXT && reason != ERROR_STREAM_NOT_FOUND && reason != ERROR_OLDER_MEMBER;
 }

@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 
+#include "access/access.h"
 #include "service/client_wire.h"
 
 /* An older member would close the link. It answers from its current state instead. */
@@ -24,6 +25,7 @@ struct client_request group_client_adapt(const struct group_client *client, cons
 struct client *group_client_open(struct group_client *client, msec now, const struct id *group, const struct id *member)
 {
 	struct client_options options = {.key = client->options.key,
+		.target = {client->options.query.kind, client->options.query.name},
 		.is_key_public = client->options.is_key_public,
 		.access = client->options.access,
 		.policy = client->options.policy,
@@ -126,6 +128,8 @@ struct client *group_client_dial(struct group_client *client, msec now, struct i
 	query.tried = &client->tried;
 	query.nearest = client->early.link ? &client->early.member : &client->fetch->member;
 	query.ignored = &client->unprotected;
+	query.barred = &client->barred;
+	query.assumed = access_is_enforcing(node_access(client->fetch->node)) ? SKILLS_OF_CERTIFIED : 0;
 	find_member(node_catalog(client->fetch->node), &query, &client->found);
 	note_unprotected(client);
 	if (client->found.outcome != FIND_MEMBER)

@@ -11,6 +11,17 @@ void group_client_disconnect(struct group_client *client);
 uint64_t group_client_ask(struct group_client *client, struct client *link, struct client_request request);
 bool group_client_read_status(const struct client_fact *fact, struct group_status *out);
 
+/* group_client_call.c: whether the request definitely had no effect, and may succeed later. */
+bool group_client_is_retryable(enum error reason);
+
+/* group_client_denial.c */
+void group_client_note_denial(struct group_client *client, const struct client *link, const struct id *member,
+	enum error reason);
+/* After all members were tried. Returns whether the client has failed; otherwise the next round begins. */
+bool group_client_ends_denied(struct group_client *client);
+bool group_client_on_denial(struct group_client *client);   /* for the result ERROR_NO_PERMISSION; returns false */
+enum group_client_action group_client_final_action(const struct group_client *client);   /* when no time is left */
+
 /* group_client_early.c */
 struct client *group_client_open(struct group_client *client, msec now, const struct id *group, const struct id *member);
 /* Returns a link to an untried member: the early link if it fits, or a new one. Returns NULL if none is listed. */

@@ -45,6 +45,7 @@ void group_client_resume_slow(struct group_client *client, size_t index)
 void group_client_note_refusal(struct group_client *client, const struct client *link, const struct id *member,
 	enum error reason)
 {
+	group_client_note_denial(client, link, member, reason);
 	/* Only this member is ignored from now on, so a false member cannot hide the true ones of its group. */
 	if (reason == ERROR_BOND_NOT_ALLOWED && ticket_refusal_is_unprotected(client_refusal(link))) {
 		struct id listing = find_listing(member, &client->group);
@@ -69,7 +70,9 @@ bool group_client_keeps_slow(const struct group_client *client, enum error reaso
 {
 	if (client->slow_count == 0)
 		return false;
-	if (reason == ERROR_BOND_NOT_ALLOWED)
+	if (error_refuses_peer(reason) || error_refuses_us(reason))
+		return true;
+	if (reason == ERROR_BOND_NOT_ALLOWED || reason == ERROR_NO_PERMISSION)
 		return !client_refusal(client->link)->is_of_client;
 	return reason == ERROR_REFUSED || reason == ERROR_UNREACHABLE || reason == ERROR_NO_ANSWER;
 }

@@ -71,6 +71,7 @@ struct lock_standing {
 
 void lock_command_encode(const struct lock_command *command, struct buffer *out);
 MUST_CHECK enum error lock_command_decode(struct bytes encoded, struct lock_command *out);
+bool lock_command_is_of_server(struct bytes encoded);   /* no lock client sends it */
 MUST_CHECK enum error lock_standing_decode(struct bytes encoded, struct lock_standing *out);
 /* A query: how does this lock stand, for this owner? */
 void lock_query_encode(struct bytes name, const struct id *owner, struct buffer *out);

@@ -37,3 +37,10 @@ enum error lock_command_decode(struct bytes encoded, struct lock_command *out)
 	*out = read;
 	return OK;
 }
+
+bool lock_command_is_of_server(struct bytes encoded)
+{
+	struct lock_command command;
+
+	return lock_command_decode(encoded, &command) == OK && command.verb > LOCK_RELEASE && command.verb != LOCK_FREE;
+}

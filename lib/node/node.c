@@ -9,6 +9,7 @@
 #include "base/memory.h"
 #include "node/node_asks.h"
 #include "node/node_internal.h"
+#include "node/node_refusal.h"
 
 #define WALL_STEP 250   /* msec that the wall clock may drift from ours before times are computed anew */
 
@@ -182,6 +183,7 @@ void node_unlinked(struct node *node, msec now, enum protocol protocol, link_id 
 	if (port.ops)
 		port.ops->unlinked(port.self, now, link, reason, node_outbox(node, protocol));
 	number_table_remove(&node->client_links, link);
+	node_refusal_on_unlinked(node, now, reason);
 	node_settle(node, now);
 }
 
@@ -190,6 +192,8 @@ enum error node_received(struct node *node, msec now, enum protocol protocol, li
 	struct port port = port_of(node, protocol, link);
 	enum error error = OK;
 
+	if (protocol == PROTOCOL_ANNOUNCE)
+		node_refusal_on_gossip(node, now);
 	if (port.ops)
 		error = port.ops->receive(port.self, now, link, message, node_outbox(node, protocol));
 	node_settle(node, now);
@@ -231,6 +235,7 @@ void node_tick(struct node *node, msec now)
 	node->outbox.protocol = PROTOCOL_STREAMS;
 	node_judge_tickets(node, now);
 	node_tick_clients(node, now);
+	node_refusal_tick(node, now);
 	if (catalog_deadline(&node->catalog) <= now)
 		catalog_purge(&node->catalog, now);
 	node_settle(node, now);
@@ -242,6 +247,7 @@ msec node_deadline(const struct node *node)
 
 	due = msec_min(due, node_tickets_deadline(node));
 	due = msec_min(due, node_names_deadline(node));
+	due = msec_min(due, node_refusal_deadline(node));
 	for (enum protocol protocol = 0; protocol < PROTOCOL_COUNT; protocol++) {
 		struct port port = port_of(node, protocol, 0);
 

@@ -15,6 +15,7 @@
 #include "node/report.h"
 #include "service/client.h"
 #include "service/groups.h"
+#include "service/permit.h"
 #include "streams/streams.h"
 #include "wire/limits.h"
 #include "wire/protocol.h"
@@ -131,7 +132,7 @@ void node_depart(struct node *node, msec now);
 
 /* ---- streams ---- */
 
-/* The stream appears in our entry at once. NULL: this node produces it already. */
+/* stream: borrowed, here and for a consumer. It appears in our entry at once. NULL: this node produces it already. */
 struct producer *node_produce(struct node *node, msec now, const char *stream, const struct producer_options *options);
 /* Sends a batch, as producer_write does: the blob is taken, and dropped if nobody is subscribed. */
 void node_write(struct node *node, msec now, struct producer *producer, struct blob *batch, uint64_t count);
@@ -174,6 +175,7 @@ struct node_group {
 	 * only after a check of the catalog. See NODE_GROUP_NAME.
 	 */
 	bool checks_name;
+	struct group_permit permit;            /* zero: a peer with a certificate needs a permission for every kind and name */
 	const struct ticket_policy *policy;    /* borrowed until the group is quit; its digest is in the terms; NULL: none */
 };
 
@@ -252,6 +254,7 @@ struct node_fact {
 		NODE_GROUP_NAME,
 		NODE_CLIENT,               /* client, client_fact: see client.h; its message is taken by the reader */
 		NODE_REPORT,               /* report: its message is taken by the reader */
+		NODE_REFUSED,              /* reason: see node_refusal.h */
 		NODE_DUPLICATE             /* address: where another live process has our key; is_newer: we are the newer one */
 	} kind;
 	struct streams_fact stream;

@@ -28,6 +28,12 @@ static bool may_have_data(const struct card *card)
 	return card->ticket_count > 0 || (card->skills & SKILL_RELAYING) != 0;
 }
 
+/* Otherwise the entry is false or its node is refused. Such a node may never answer a dial, which would bar it. */
+static bool may_be_admitted(const struct node *node, const struct card *card)
+{
+	return !access_is_enforcing(node->options.access) || (card->skills & SKILLS_OF_CERTIFIED) == SKILLS_OF_CERTIFIED;
+}
+
 void node_tell_groups(struct node *node, msec now, const struct card *card, bool departed)
 {
 	const struct id *group;
@@ -35,7 +41,7 @@ void node_tell_groups(struct node *node, msec now, const struct card *card, bool
 	if (id_equal(&card->peer, &node->options.identity->public_key))
 		return;
 	for (size_t n = 0; (group = groups_at(node->groups, n)) != NULL; n++) {
-		bool is_listed = !departed && id_set_has(&card->groups, group);
+		bool is_listed = !departed && id_set_has(&card->groups, group) && may_be_admitted(node, card);
 
 		/* A refused peer must not lower the group's capabilities. */
 		if (departed || !groups_peer_presents(node->groups, now, group, card) || !is_listed) {
@@ -145,6 +151,8 @@ enum error node_group_adopt(struct node *node, msec now, const struct node_group
 
 	if (error != OK)
 		return error;
+	if (join->permit.target.kind)
+		permit_set(node->groups, group_id(group), &join->permit);
 	if (join->policy) {
 		groups_require_tickets(node->groups, now, group_id(group), join->policy);
 		node_tickets_changed(node, now);

@@ -60,6 +60,7 @@ static void review(struct node *node, msec now, struct name_check *check)
 	struct group_names names = group_names_in(&node->catalog, &check->group, check->name);
 	bool is_new = !check->is_listed || !has_history(node, &check->group);
 	bool is_taken = is_new && names.other && !names.has_ours &&
+		!permit_is_barred(node->groups, &check->group, &names.other_peer->peer) &&
 		(!check->is_listed || started_before_us(node, names.other_peer));
 
 	check->revision = node->catalog.revision;

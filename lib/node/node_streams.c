@@ -15,6 +15,7 @@ struct producer *node_produce(struct node *node, msec now, const char *stream, c
 	if (id_set_has(&card->streams, &id))
 		return NULL;
 	own.stream = node_card_insert(node, now, &card->streams, stream);
+	own.name = stream;
 	producer = producer_new(node->streams, now, &own);
 	if (own.accept.count > 0) {
 		struct node_producer *one = memory_new(sizeof *one);
@@ -97,6 +98,7 @@ struct consumer *node_consume(struct node *node, msec now, const char *stream, c
 	struct consumer_options own = *options;
 
 	own.stream = consumer->stream = node_id_of(stream);
+	own.name = stream;
 	consumer->rule = own.producers;
 	consumer->due = MSEC_NEVER;
 	consumer->consumer = consumer_new(node->streams, now, &own);

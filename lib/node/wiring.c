@@ -372,6 +372,14 @@ static void rival_was_dialled(struct node *node, msec now, enum error reason)
 	announce_outdo(node->announce, now, &node->rival);
 }
 
+/* A node that has another version or refuses us explains more than silence. Our own refusal must be the sole cause. */
+static int failure_rank(enum error reason)
+{
+	if (error_is_of_release(reason) || error_refuses_us(reason))
+		return 3;
+	return reason == OK ? 0 : error_refuses_peer(reason) ? 1 : 2;
+}
+
 static bool settle_exchange(struct node *node, msec now)
 {
 	struct exchange_fact fact;
@@ -396,8 +404,7 @@ static bool settle_exchange(struct node *node, msec now)
 	if (node->asks == 0 || (fact.link < node->asks_from && fact.link != node->answered_on))
 		return true;   /* a round between members, or what came of a question after its answer */
 	node->asks--;
-	/* That somebody is there, but runs another release, says more than how others failed. */
-	if (!error_is_of_release(node->ask_failure))
+	if (failure_rank(fact.reason) >= failure_rank(node->ask_failure) && !error_is_of_release(node->ask_failure))
 		node->ask_failure = fact.reason;
 	if (fact.kind == EXCHANGE_FAILED && node->asks > 0)
 		return true;

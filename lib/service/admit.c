@@ -138,8 +138,7 @@ static void review_own(struct hosted *hosted, msec now)
 	ticket_set_assign(&hosted->own.tickets, groups->tickets.ticket, groups->tickets.count);
 	if (was_granted == (review(hosted, now, &hosted->own, &groups->options.self) == ADMISSION_GRANTED))
 		return;
-	group_set_barred(hosted->group, now, was_granted);
-	groups_timer_set(groups, &hosted->timer, now);
+	permit_review_bootstrap(hosted, now);
 	for (size_t i = hosted->bonds.count; !was_granted && i-- > 0;)
 		hurry(hosted->bonds.slot[i].value, now);
 }

@@ -136,6 +136,8 @@ void bond_review(struct bond *bond, msec now)
 /* Silence may be a slow path, and a refusal comes from a live process. Any other reason proves that the process is gone. */
 static bool is_closed(enum error reason)
 {
+	if (reason == ERROR_NO_PERMISSION || error_refuses_peer(reason) || error_refuses_us(reason))
+		return false;
 	return reason != ERROR_IDLE && reason != ERROR_NO_ANSWER && reason != ERROR_BOND_TIMEOUT && reason != ERROR_BOND_NOT_ALLOWED;
 }
 
@@ -235,6 +237,7 @@ static void open_lane(struct bond *bond, msec now, struct bond_lane *lane, const
 	hosted->hello_due = true;
 	log_bond(bond, now, "bonded", OK);
 	hosted->status_changed = true;
+	permit_unbar(bond, now, lane->link->link.skills);
 	/* The catalog may have the peer's entry although that does not list the group yet. */
 	if (!bond->listed && lane->link->link.skills != 0)
 		group_peer_capabilities(hosted->group, now, &bond->peer, lane->link->link.skills);

@@ -10,6 +10,7 @@
  */
 #include "service/client.h"
 
+#include "access/host_certificate.h"
 #include "base/check.h"
 #include "base/list.h"
 #include "base/memory.h"
@@ -283,6 +284,11 @@ static void linked(void *self, msec now, const struct link *link, struct outbox 
 
 	if (!is_ours(client, link->id))
 		return;   /* it was given up meanwhile */
+	if (!host_may(link->certificate, ACCESS_SERVE, &client->options.target)) {
+		client->refusal = (struct client_refusal){.is_of_client = false};
+		hang_up(client, ERROR_NO_PERMISSION, out);
+		return;
+	}
 	client->link = *link;
 	client->state = CLIENT_PROVING;
 	client->due = now + BOND_HANDSHAKE_MAX;
@@ -489,6 +495,8 @@ struct client *client_new(const struct client_options *options)
 	struct client *client = memory_new(sizeof *client);
 
 	*client = (struct client){.options = *options, .proof_key = bond_wire_key(&options->key), .due = MSEC_NEVER};
+	if (!options->target.kind)
+		client->options.target = (struct access_target){"", ""};
 	list_init(&client->waiting);
 	return client;
 }

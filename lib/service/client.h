@@ -30,6 +30,8 @@
  *     both    TICKETS [9, [[id, data] ...]]                    before the sender's handshake, and after each renewal
  *     M -> C  REFUSED [10, [is the client's fault, text]]      in place of the handshake, or at an expiry; the link then ends
  *
+ * A request that the client's host certificate does not allow (permit.h) is answered with ERROR_NO_PERMISSION.
+ *
  * feed: RESULT OK with position 0 comes as soon as the member has begun with the command. Nothing follows it.
  *
  * Requests on one link are answered in any order. A member that stops answers what it can, and ends the link. What was
@@ -45,6 +47,7 @@
 #ifndef SERVICE_CLIENT_H
 #define SERVICE_CLIENT_H
 
+#include "access/permission.h"
 #include "base/machine.h"
 #include "groups/group.h"
 #include "tickets/policy.h"
@@ -60,6 +63,7 @@ struct client_options {
 	struct id self;
 	struct id group;
 	struct id key;                       /* the group's secret */
+	struct access_target target;         /* borrowed: the member needs `serve` on it; zero: on every kind and name */
 	bool is_key_public;                  /* every node can derive the key, so reads need not wait for the member's proof */
 	const struct ticket_policy *policy;  /* borrowed: a member must satisfy it before it gets a request; NULL: none */
 	const struct log *log;               /* borrowed; NULL: silent */
@@ -78,7 +82,7 @@ void client_set_tickets(struct client *client, const struct card *own);
 /* To be called after client_new, and again when the wall clock was set or a rule has changed. */
 void client_set_wall(struct client *client, msec now, msec wall);
 
-/* Why the last link ended with ERROR_BOND_NOT_ALLOWED. */
+/* Why the last link ended with ERROR_BOND_NOT_ALLOWED. For ERROR_NO_PERMISSION, only is_of_client applies. */
 struct client_refusal {
 	bool is_of_client;                   /* our tickets failed; otherwise the member's did */
 	char words[POLICY_WORDS_SIZE];       /* names the rule; safe to print */

@@ -234,8 +234,15 @@ static void linked(void *self, msec now, const struct link *opened, struct outbo
 	}
 	link->link = *opened;
 	link->linked = true;
-	if (link->role == LINK_BOND)
+	if (link->role != LINK_BOND)
+		return;
+	if (permit_allows(link->bond->hosted, link, ACCESS_SERVE)) {
 		bond_linked(link->bond, link, out);
+		return;
+	}
+	permit_bar(link->bond, now, ERROR_NO_PERMISSION);
+	bond_end(link->bond, now, ERROR_NO_PERMISSION, out);
+	settle_touched(groups, now, out);
 }
 
 static void unlinked(void *self, msec now, link_id id, enum error reason, struct outbox *out)
@@ -249,6 +256,8 @@ static void unlinked(void *self, msec now, link_id id, enum error reason, struct
 	if (link->served)
 		served_drop(link->served);
 	if (bond) {
+		if (error_refuses_peer(reason))
+			permit_bar(bond, now, reason);
 		bond->lane[link->lane].link = NULL;
 		bond_detach(bond, ERROR_CANCELLED, out);
 		bond_end(bond, now, reason == OK ? ERROR_UNEXPECTED_CLOSE : reason, out);
@@ -275,6 +284,8 @@ static void receive_from_guest(struct groups *groups, msec now, struct groups_li
 	holds = bond_proof_holds(hosted ? &hosted->proof_key : &groups->decoy, link, &handshake, BOND_OPENER);
 	if (!hosted || !holds)
 		refuse(groups, now, link, hosted ? ERROR_BOND_PROOF : ERROR_GROUP_NOT_FOUND, out);
+	else if (!permit_allows(hosted, link, handshake.role == BOND_CLIENT ? ACCESS_READ : ACCESS_SERVE))
+		refuse(groups, now, link, ERROR_NO_PERMISSION, out);
 	else if (handshake.role == BOND_CLIENT)
 		admit_client(hosted, now, link, &handshake, out);
 	else if (link->presented || !admit_allows_bond(hosted, &link->link.peer))
@@ -429,6 +440,8 @@ static void hosted_free(struct hosted *hosted)
 	groups_timer_set(hosted->groups, &hosted->timer, MSEC_NEVER);
 	id_table_remove(&hosted->groups->hosted, &hosted->id);
 	group_free(hosted->group);
+	memory_free(hosted->target_kind);
+	memory_free(hosted->target_name);
 	memory_free(hosted);
 }
 
@@ -474,6 +487,8 @@ enum error groups_add(struct groups *groups, msec now, struct group *group, cons
 	/* What the group wants to say from the start goes out at the next tick, which is due at once. */
 	groups_timer_set(groups, &hosted->timer, now);
 	look_for_voters(hosted, now);
+	if (groups->is_excluded)
+		permit_review_bootstrap(hosted, now);
 	return OK;
 }
 
@@ -551,7 +566,7 @@ static void set_listed(struct hosted *hosted, msec now, const struct id *peer, b
 	bond->retry = BOND_RETRY;
 	if (bond->state == BOND_IDLE)
 		groups_timer_set(hosted->groups, &bond->timer, MSEC_NEVER);   /* forgets how long it was to wait */
-	group_peer_expected(hosted->group, now, peer, listed);
+	group_peer_expected(hosted->group, now, peer, listed && !bond->is_barred);
 	bond_review(bond, now);
 	/* What the group makes of that is carried out at the next tick. */
 	groups_timer_set(hosted->groups, &hosted->timer, now);

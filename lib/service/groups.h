@@ -20,12 +20,14 @@
  * If both sides open a bond at once, that of the smaller id stands. A second bond of a peer is refused. If it came in
  * another session, the peer may have begun a new life, so the first bond is pinged to see whether it still lives.
  *
- * Refusals close the link: 30400 InvalidHandshake, 30403 NotAllowed, 30404 GroupNotFound, 30405 InvalidProof, 30408
- * Timeout, 30409 Conflict (for clients), 30429 AlreadyBonded. An error after the handshake closes the connection with 400.
+ * Refusals close the link: 406 NoPermission (permit.h), 30400 InvalidHandshake, 30403 NotAllowed, 30404 GroupNotFound,
+ * 30405 InvalidProof, 30408 Timeout, 30409 Conflict (for clients), 30429 AlreadyBonded.
+ * An error after the handshake closes the connection with 400.
  */
 #ifndef SERVICE_GROUPS_H
 #define SERVICE_GROUPS_H
 
+#include "access/permission.h"
 #include "base/machine.h"
 #include "groups/group.h"
 #include "tickets/policy.h"

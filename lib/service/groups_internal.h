@@ -13,6 +13,7 @@
  *
  *      groups.c       entry points, links, effects and facts of groups
  *      admit.c        tickets of members and clients
+ *      permit.c       permissions of members and clients
  *      bond.c         handshakes and lanes
  *      bond_accept.c  a bond that a peer opens, and which of two bonds stands
  *      serve.c        clients and their requests
@@ -99,6 +100,7 @@ struct groups {
 	msec review_wall;                    /* wall clock: no admission changes by itself before this; or MSEC_NEVER */
 	bool must_review;                    /* admit_review is due at once */
 	bool admissions_changed;
+	bool is_excluded;                    /* see permit_set_excluded */
 };
 
 /* One group of this node. */
@@ -109,6 +111,8 @@ struct hosted {
 	struct id proof_key;
 	struct id name;                      /* hash of the name that members must have; zero: any */
 	const struct ticket_policy *policy;  /* NULL: no tickets are required */
+	char *target_kind, *target_name;     /* see struct group_permit; NULL: not set */
+	bool (*is_member_command)(struct bytes command);
 	struct admission own;
 	struct id_table admissions;          /* struct admission, by member */
 	uint64_t hello_version;              /* of the hello that the bonds were told */
@@ -151,6 +155,7 @@ struct bond {
 	struct id peer;
 	bool listed;                         /* its entry says that it is in this group */
 	bool told;                           /* the group's log says so */
+	bool is_barred;                      /* its last link showed that it may not be a member */
 	struct id name;                      /* hash of its name for the group; zero: not known */
 	struct id lineage;                   /* of its last hello */
 	enum bond_state state;
@@ -222,6 +227,7 @@ struct served {
 	size_t follow_count;
 	uint64_t access;                     /* the number of its handshake: see client.h */
 	struct group_view view;              /* its snapshot: see enum client_snapshot */
+	bool may_write, may_serve;           /* by its certificate; every client may read */
 	bool drowned;                        /* it does not read, and is to be dropped */
 };
 
@@ -258,6 +264,13 @@ msec admit_deadline(const struct groups *groups);
 void admit_review(struct groups *groups, msec now, struct outbox *out);   /* does nothing before the deadline */
 void admit_forget_link(struct groups_link *link);
 void admit_forget_group(struct hosted *hosted);
+
+/* permit.c */
+bool permit_allows(const struct hosted *hosted, const struct groups_link *link, enum access_verb verb);
+bool permit_allows_request(const struct served *served, const struct client_request *request);
+void permit_bar(struct bond *bond, msec now, enum error reason);   /* accepts NULL */
+void permit_unbar(struct bond *bond, msec now, uint64_t skills);
+void permit_review_bootstrap(struct hosted *hosted, msec now);
 
 /* serve_follow.c */
 /* false: the client follows too much already. */

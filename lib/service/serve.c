@@ -214,6 +214,10 @@ enum error served_receive(struct served *served, msec now, struct blob *message,
 
 	if (client_wire_decode_request(blob_bytes(message), &asked) != OK)
 		return ERROR_MALFORMED;
+	if (!permit_allows_request(served, &asked)) {
+		answer(served, asked.ticket, ERROR_NO_PERMISSION, out);
+		return OK;
+	}
 	if (asked.kind == REQUEST_PROPOSE && asked.unit != 0) {
 		enum error error = unit_add(&served->unit, asked.unit, message, asked.bytes.size);
 
@@ -345,6 +349,8 @@ void served_accept(struct hosted *hosted, struct groups_link *link, const struct
 	}
 	served = memory_new(sizeof *served);
 	*served = (struct served){.hosted = hosted, .link = link, .access = handshake->number};
+	served->may_write = permit_allows(hosted, link, ACCESS_WRITE);
+	served->may_serve = permit_allows(hosted, link, ACCESS_SERVE);
 	list_init(&served->requests);
 	list_init(&served->waiting);
 	list_append(&hosted->clients, &served->place);

@@ -57,6 +57,11 @@ struct stream_limit {
 
 struct consumer_options {
 	struct id stream;
+	/*
+	 * Borrowed: as the user gave it, for permissions; NULL: producers need every name. A producer without `write` is lost with
+	 * ERROR_NO_PERMISSION and without `was_there`.
+	 */
+	const char *name;
 	struct peer_rule producers;        /* applied by node/wiring.c: only these producers are found */
 	struct bytes criteria;             /* borrowed as long as the consumer lives; from criteria_encode; empty: everything */
 	size_t record_max;                 /* bytes; a larger record is skipped and reported as CONSUMER_OVERSIZED */

@@ -32,6 +32,7 @@ enum slow_policy { SLOW_BLOCK, SLOW_DISCONNECT, SLOW_DROP };
 
 struct producer_options {
 	struct id stream;
+	const char *name;                  /* borrowed: as the user gave it, for permissions; NULL: peers need every name */
 	size_t subscribers_max;            /* 0: STREAM_SUBSCRIBERS_MAX; further ones wait in line for a place */
 	size_t waiting_max;                /* length of that line; when it is full, a subscriber gets ERROR_NO_CAPACITY */
 	struct peer_rule accept;           /* others get ERROR_NOT_ALLOWED: at once, or as soon as the rule excludes them */

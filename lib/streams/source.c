@@ -110,7 +110,7 @@ static void close_link(struct source *source, enum error reason, struct outbox *
 static bool is_refusal(enum error reason)
 {
 	return reason == ERROR_NOT_ALLOWED || reason == ERROR_OLDER_RELEASE || reason == ERROR_NO_CAPACITY || reason == ERROR_MALFORMED ||
-		reason == ERROR_FRAME_TOO_LARGE;
+		reason == ERROR_FRAME_TOO_LARGE || reason == ERROR_NO_PERMISSION;
 }
 
 static void wait_for_retry(struct source *source, msec now, enum error reason)
@@ -420,6 +420,11 @@ void source_linked(struct source *source, msec now, struct outbox *out)
 		outbox_send(out, source->link->id, say_where_we_begin(source->consumer, now));
 	outbox_send(out, source->link->id, say_what_we_want(source));
 	stream_timer_set(streams_of(source), &source->timer, msec_after(now, STREAM_HANDSHAKE_MAX));
+}
+
+void source_refuse(struct source *source, msec now, struct outbox *out)
+{
+	give_up(source, now, ERROR_NO_PERMISSION, out);
 }
 
 void source_unlinked(struct source *source, msec now, enum error reason)

@@ -72,6 +72,7 @@ void source_peer_restarted(struct source *source, msec now, struct outbox *out);
 void source_suspect(struct source *source, msec now, struct outbox *out); /* the peer may have crashed */
 void source_leave(struct source *source, msec now, struct outbox *out);   /* the peer is no longer listed */
 void source_linked(struct source *source, msec now, struct outbox *out);
+void source_refuse(struct source *source, msec now, struct outbox *out);   /* in place of source_linked: it lacks `write` */
 void source_unlinked(struct source *source, msec now, enum error reason);
 void source_tick(struct source *source, msec now, struct outbox *out);
 void source_finish(struct source *source);                           /* END_ACK or PARTED was sent, and nothing may follow it */

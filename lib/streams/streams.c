@@ -13,6 +13,7 @@
  */
 #include "streams/streams_internal.h"
 
+#include "access/host_certificate.h"
 #include "base/check.h"
 #include "base/memory.h"
 #include "streams/source.h"
@@ -133,6 +134,11 @@ static void take_intro(struct wish *wish, msec now, const struct stream_intro *i
 		memcpy(wish->label, intro->label.data, intro->label.size);
 }
 
+static bool may(const struct stream_link *link, enum access_verb verb, const char *name)
+{
+	return host_may(link->certificate, verb, &(struct access_target){"stream", name ? name : ""});
+}
+
 static enum error receive_from_guest(struct streams *streams, msec now, struct stream_link *link,
 	const struct stream_message *message, struct outbox *out)
 {
@@ -160,6 +166,8 @@ static enum error receive_from_guest(struct streams *streams, msec now, struct s
 	stream_timer_set(streams, &link->timer, MSEC_NEVER);
 	if (producer == NULL)
 		refusal.reason = ERROR_STREAM_NOT_FOUND;
+	else if (!may(link, message->kind == STREAM_JOIN ? ACCESS_WORK : ACCESS_READ, producer->options.name))
+		refusal.reason = ERROR_NO_PERMISSION;
 	else if (message->criteria.size > 0 && criteria_new(message->criteria, &wish.criteria) != OK)
 		refusal.reason = ERROR_NOT_ALLOWED;
 	if (refusal.reason != OK)
@@ -190,11 +198,16 @@ static void linked(void *self, msec now, const struct link *opened, struct outbo
 	if (link == NULL) {
 		ASSERT(opened->id % 2 == 1);
 		link = streams_add_link(streams, opened->id, &opened->peer, LINK_GUEST);
+		link->certificate = opened->certificate;
 		stream_timer_set(streams, &link->timer, msec_after(now, STREAM_HANDSHAKE_MAX));
 	} else if (link->role != LINK_CLOSED) {   /* else the consumer changed its mind during the dial */
 		ASSERT(link->role == LINK_SOURCE && id_equal(&link->peer, &opened->peer));
 		learn_skills(link->source, opened);
-		source_linked(link->source, now, out);
+		link->certificate = opened->certificate;
+		if (may(link, ACCESS_WRITE, link->source->consumer->options.name))
+			source_linked(link->source, now, out);
+		else
+			source_refuse(link->source, now, out);
 	}
 }
 

@@ -70,6 +70,7 @@ struct wish {
 struct stream_link {
 	link_id id;
 	struct id peer;
+	const struct host_certificate *certificate;   /* of the peer; see struct link */
 	enum link_role role;
 	struct stream_timer timer;             /* GUEST: has to speak; REFUSED: has to hear; WAITING, SUBSCRIBER: is allowed */
 	struct producer *waits_for;            /* WAITING */

@@ -27,4 +27,9 @@ enum skill {
 	SKILL_TICKETS = 1 << 20,          /* service/client.h: the TICKETS message */
 };
 
+/* Capabilities for groups that every version with host certificates has. Never add to this list. */
+#define SKILLS_OF_CERTIFIED \
+	(SKILL_TRANSACTIONS | SKILL_HOLDING | SKILL_HISTORIES | SKILL_JOBS | SKILL_LOCK_SERVERS | SKILL_RESTORE | \
+		SKILL_SNAPSHOT_READS | SKILL_LOCK_LIST | SKILL_HEALTH)
+
 #endif

@@ -250,6 +250,8 @@ static const struct spoken spoken_2[] = {
 		"850101000040"},
 	{"malformed", 1,
 		"850101060040"},
+	{"no-permission", 1,
+		"8501010b0040"},
 	{"not-allowed", 1,
 		"850101070040"},
 	{"stream-not-found", 1,

@@ -45,6 +45,7 @@ struct mesh_node {
 	struct groups *groups;           /* NULL: a client's node, or gone */
 	struct client *client;
 	struct outbox out;
+	const struct host_certificate *certificate;
 	bool unreachable;
 	size_t consumed;
 	enum error last_close;           /* reason of its last CLOSE */
@@ -282,7 +283,8 @@ static inline void mesh_arrive(struct mesh *mesh, struct mesh_item *item)
 	if (!wire->end[item->end].alive || !self)
 		return;
 	if (item->kind == MESH_LINKED) {
-		struct link link = {.id = id, .peer = mesh->node[wire->end[1 - item->end].node].id, .binding = wire->binding};
+		struct link link = {.id = id, .peer = mesh->node[wire->end[1 - item->end].node].id, .binding = wire->binding,
+			.certificate = mesh->node[wire->end[1 - item->end].node].certificate};
 		ops->linked(self, mesh->now, &link, &node->out);
 	} else if (item->kind == MESH_MESSAGE) {
 		mesh_push(mesh, (struct mesh_item){.kind = MESH_SENT, .wire = item->wire, .end = 1 - item->end,

@@ -50,6 +50,7 @@ struct mesh_node {
 	struct streams *streams;
 	struct outbox out;
 	struct id id;
+	const struct host_certificate *certificate;
 	bool down;                             /* nobody answers there */
 };
 
@@ -275,7 +276,8 @@ static inline bool mesh_open(struct mesh *mesh, size_t w)
 	mesh->next_odd += 2;
 	for (size_t e = 0; e < 2; e++) {
 		struct mesh_node *node = mesh_node_of(mesh, &wire->end[e]);
-		struct link link = {.id = wire->end[e].id, .peer = mesh_node_of(mesh, &wire->end[1 - e])->id, .skills = mesh->skills};
+		struct link link = {.id = wire->end[e].id, .peer = mesh_node_of(mesh, &wire->end[1 - e])->id, .skills = mesh->skills,
+			.certificate = mesh_node_of(mesh, &wire->end[1 - e])->certificate};
 
 		streams_ops.linked(node->streams, mesh->now, &link, &node->out);
 		streams_ops.check(node->streams);

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "access/access_policy.h"
 #include "base/memory.h"
 #include "cmd/options/group_name.h"
 
@@ -14,6 +15,7 @@ struct exposed {
 	uint64_t parts;              /* REPORT_NODE: faults. REPORT_CONSUMER: producers that it reads from */
 	uint64_t uptime;             /* seconds */
 	uint64_t online, leads, voters, voters_up, disk_fault, survives; /* from item.status */
+	uint64_t policy_version, is_enforcing;                           /* from item.policy, which is not kept */
 };
 
 /* ---- metrics ---- */
@@ -54,6 +56,14 @@ static const struct metric metrics[] = {
 		FIELD(item.counted[COUNT_MEMBER_BYTES_RECEIVED])},
 	{REPORT_NODE, "mosaik_troubles", "Stores that cannot be served, or were damaged; mosaik-catalog top names them.",
 		FIELD(parts)},
+	{REPORT_ACCESS, "mosaik_access_policy_version", "Version of the access policy in force.", FIELD(policy_version)},
+	{REPORT_ACCESS, "mosaik_access_stored_policy_version", "Version of the access policy that survives a restart.",
+		FIELD(item.stored_version)},
+	{REPORT_ACCESS, "mosaik_access_enforcing", "Whether the policy refuses peers without a certificate.",
+		FIELD(is_enforcing)},
+	{REPORT_REFUSALS, "mosaik_access_refusals_sent_total", "Connections that this node refused.", FIELD(item.sent)},
+	{REPORT_REFUSALS, "mosaik_access_refusals_received_total", "Links that ended because a peer refused this host.",
+		FIELD(item.received)},
 	{REPORT_GROUP, "mosaik_store_online", "Whether this member is the leader or is in contact with one.", FIELD(online)},
 	{REPORT_GROUP, "mosaik_store_leads", "Whether this node is the store's leader.", FIELD(leads)},
 	{REPORT_GROUP, "mosaik_store_voters", "Members that vote.", FIELD(voters)},
@@ -108,7 +118,10 @@ void exposition_add(void *self, const struct id *peer, const struct report_item 
 {
 	struct exposition *exposition = self;
 	struct exposed *last = exposition->count > 0 ? &exposition->item[exposition->count - 1] : NULL;
+	struct access_policy policy = {0};
 
+	if (item->kind == REPORT_ACCESS && access_policy_decode(item->policy, &policy) != OK)
+		return;
 	if (item->kind == REPORT_BACKLOG) {
 		backlogs_add(&exposition->backlogs, peer, item);
 		return;
@@ -124,6 +137,8 @@ void exposition_add(void *self, const struct id *peer, const struct report_item 
 		sizeof *exposition->item);
 	exposition->item[exposition->count++] = (struct exposed){.item = *item,
 		.uptime = (uint64_t)(item->span / 1000),
+		.policy_version = policy.version,
+		.is_enforcing = policy.is_enforcing,
 		.online = item->status.online,
 		.leads = item->status.role == RAFT_IS_LEADER,
 		.disk_fault = item->status.health.is_estimate ? UINT64_MAX : condition_is_disk_fault(item->status.health.own),
@@ -159,8 +174,10 @@ static void print_labels(const struct card *card, const struct report_item *item
 	const char *name = card_name(card, id);
 	char short_id[ID_SHORT_SIZE];
 
-	id_format_short(id, short_id);
-	if (item->kind == REPORT_GROUP) {
+	id_format_short(item->kind == REPORT_ACCESS ? &item->ca : id, short_id);
+	if (item->kind == REPORT_ACCESS) {
+		print_label("{ca", bytes_of_text(short_id), out);
+	} else if (item->kind == REPORT_GROUP) {
 		struct group_name read = group_name_read(name ? name : short_id);
 
 		print_label("{kind", read.kind, out);
@@ -204,7 +221,7 @@ static void print_metric(const struct exposition *exposition, const struct metri
 				is_counter ? "counter" : "gauge");
 		is_first = false;
 		fputs(metric->name, out);
-		if (item->kind != REPORT_NODE && item->kind != REPORT_COUNTS)
+		if (item->kind != REPORT_NODE && item->kind != REPORT_COUNTS && item->kind != REPORT_REFUSALS)
 			print_labels(card, item, out);
 		fprintf(out, " %" PRIu64 "\n", value);
 	}

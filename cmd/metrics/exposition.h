@@ -1,6 +1,6 @@
 /*
- * exposition.h - prints a node's metrics in the Prometheus text format. Labels name stores, streams and consumer groups, and
- * never a network, a key or a peer.
+ * exposition.h - prints a node's metrics in the Prometheus text format. Labels name stores, streams, consumer groups and
+ * CAs, and never a network, a secret or a peer.
  */
 #ifndef CMD_EXPOSITION_H
 #define CMD_EXPOSITION_H

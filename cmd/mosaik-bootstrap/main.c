@@ -204,7 +204,12 @@ static bool can_serve(void *self, struct buffer *reasons)
 		reason = drain_mode(bootstrap->drain) == DRAIN_COMPLETE ? "the node is drained\n" : "the node is being drained\n";
 	if (reason)
 		buffer_append(reasons, bytes_of_text(reason));
-	return !reason && stores_can_serve(bootstrap->stores, reasons);
+	const char *refusal = runtime_refusal(bootstrap->session.runtime);
+	if (refusal) {
+		buffer_append(reasons, bytes_of_text(refusal));
+		buffer_append(reasons, bytes_of_text("\n"));
+	}
+	return !reason && stores_can_serve(bootstrap->stores, reasons) && !refusal;
 }
 
 static const struct program program = {turn, deadline, on_signal};

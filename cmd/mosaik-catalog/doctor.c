@@ -166,6 +166,7 @@ int doctor_run(const struct catalog_settings *settings, int count, char **operan
 	(void)operand;
 	doctor.common.identity_path = NULL;
 	doctor.common.ways = 0;   /* each member is asked alone */
+	(void)host_access_peek(&doctor.common);   /* all checks then share the policies that they learn */
 	doctor.listing = listing_open(&settings->common, columns);
 	check_key(&doctor);
 	check_rendezvous(&doctor);
@@ -183,6 +184,7 @@ int doctor_run(const struct catalog_settings *settings, int count, char **operan
 		doctor_outside(&doctor);
 		doctor_stores(&doctor);
 	}
+	doctor_access(&doctor);
 	id_set_fini(&doctor.examined);
 	memory_free(doctor.claim);
 	memory_free(doctor.source);

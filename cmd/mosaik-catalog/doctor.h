@@ -10,6 +10,7 @@
  *     doctor_clocks.c  clock skew
  *     doctor_paths.c   names, and the paths to the nodes of other hosts
  *     doctor_reachability.c whether others reach this host
+ *     doctor_access.c  host certificates and access policies
  *     doctor_stores.c  groups and stores that are not healthy
  */
 #ifndef CATALOG_DOCTOR_H
@@ -85,6 +86,9 @@ void doctor_check_named(struct doctor *doctor, const char *token, const struct d
 bool doctor_open_source(struct doctor *doctor, struct catalog_client *client);
 void doctor_paths(struct doctor *doctor);
 void doctor_outside(struct doctor *doctor);
+/* Prints a row and returns true if the failure is a refusal because of host certificates. */
+bool doctor_report_refusal(struct doctor *doctor, const char *token, enum error failure);
+void doctor_access(struct doctor *doctor);   /* prints nothing without a host file */
 void doctor_stores(struct doctor *doctor);   /* does not affect the exit status */
 
 #endif

@@ -35,6 +35,8 @@ void doctor_report_failure(struct doctor *doctor, const char *token, enum error 
 {
 	const char *cause;
 
+	if (doctor_report_refusal(doctor, token, failure))
+		return;
 	if (doctor->reads_notes && is_silence(failure)) {
 		doctor_say(doctor, DOCTOR_WARN, "dht", "%s is announced in the DHT but does not answer: it stopped uncleanly in the last two hours, or UDP is blocked", token);
 		return;

@@ -60,7 +60,7 @@ static void want_nodes(struct survey *survey, const struct overview *overview, b
 static void query_nodes(struct screen *screen, struct catalog_client *client)
 {
 	static const struct survey_ops ops = {.on_item = on_item, .on_end = on_end};
-	struct survey *survey = survey_new(client, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_MEMBERS | REPORT_OF_BACKLOG,
+	struct survey *survey = survey_new(client, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_MEMBERS | REPORT_OF_BACKLOG | REPORT_OF_ACCESS,
 		&ops, screen);
 	const struct catalog_peer *peer;
 	size_t at = 0;
@@ -76,7 +76,7 @@ static void query_nodes(struct screen *screen, struct catalog_client *client)
 
 static int show(struct catalog_client *client, char *const *stores, size_t count)
 {
-	struct screen screen = {.catalog = catalog_client_catalog(client)};
+	struct screen screen = {.catalog = catalog_client_catalog(client), .access = runtime_access(client->session.runtime)};
 	int status;
 
 	catalog_client_merge_all(client);
@@ -85,6 +85,7 @@ static int show(struct catalog_client *client, char *const *stores, size_t count
 	if (status == EXIT_DEADLINE)
 		report("deadline", NULL, "not all nodes answered within the timeout");
 	if (status == 0) {
+		policy_census_add_own(&screen.overview.census, screen.access);
 		overview_judge(&screen.overview, stores, count);
 		backlogs_sum(&screen.backlogs);
 		screen_print(&screen, client->common.json);

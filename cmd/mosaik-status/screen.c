@@ -171,6 +171,36 @@ static void put_groups(const struct screen *screen, struct listing *listing, boo
 	}
 }
 
+/* ---- access control ---- */
+
+enum { CA, MODE, POLICY, OWN_NAME, OWN_SERIAL };
+
+static const struct column access_columns[] = {{"ca", COLUMN_ID}, {"mode", COLUMN_TEXT}, {"policy", COLUMN_NUMBER},
+	{"this_host", COLUMN_TEXT}, {"serial", COLUMN_NUMBER}, {.name = NULL}};
+
+static void put_access(const struct screen *screen, struct listing *listing, bool json)
+{
+	const struct id_table *newest = &screen->overview.census.newest;
+
+	(void)json;
+	for (size_t i = 0; i < newest->count; i++) {
+		const struct access_policy *policy = newest->slot[i].value;
+
+		listing_id(listing, CA, &policy->ca);
+		put_text(listing, MODE, policy->is_enforcing ? "enforcing" : "permissive");
+		listing_number(listing, POLICY, policy->version);
+		for (size_t n = 0; screen->access && n < access_ca_count(screen->access); n++) {
+			const struct host_certificate *own = access_own_certificate(screen->access, n);
+
+			if (!id_equal(&own->ca, &policy->ca))
+				continue;
+			put_text(listing, OWN_NAME, own->name);
+			listing_number(listing, OWN_SERIAL, own->serial);
+		}
+		listing_end_row(listing);
+	}
+}
+
 /* ---- problems ---- */
 
 enum { PROBLEM, SEVERITY, TEXT, ADVICE };
@@ -256,6 +286,10 @@ static void print_json(const struct screen *screen)
 	print_array(screen, store_columns, put_stores);
 	fputs(",\"consumer_groups\":", stdout);
 	print_array(screen, group_columns, put_groups);
+	if (screen->overview.census.count > 0) {
+		fputs(",\"access\":", stdout);
+		print_array(screen, access_columns, put_access);
+	}
 	if (screen->overview.locks == OVERVIEW_UNKNOWN)
 		fputs(",\"locks\":null}\n", stdout);
 	else
@@ -274,6 +308,8 @@ static void print_text(const struct screen *screen)
 	if (print_table(screen, store_columns, "store,kind,health,leader,voters,up,survives,lag,disk", put_stores) > 0)
 		putchar('\n');
 	if (print_table(screen, group_columns, NULL, put_groups) > 0)
+		putchar('\n');
+	if (print_table(screen, access_columns, NULL, put_access) > 0)
 		putchar('\n');
 	if (overview->locks != OVERVIEW_UNKNOWN)
 		printf("locks held: %" PRIu64 "\n", overview->locks);

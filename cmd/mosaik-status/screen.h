@@ -9,6 +9,7 @@
 
 struct screen {
 	const struct catalog *catalog;   /* borrowed */
+	const struct access *access;     /* borrowed; NULL: this host has no host file */
 	struct overview overview;        /* after overview_judge */
 	struct backlogs backlogs;        /* after backlogs_sum */
 };

@@ -20,6 +20,8 @@ complete -c mosaik-bootstrap -l ready-fd -x -d 'write a newline to this descript
 complete -c mosaik-bootstrap -l stats -d 'print statistics on stderr'
 complete -c mosaik-bootstrap -s s -l seed -x -d 'derive the key from 64 hex digits or a text'
 complete -c mosaik-bootstrap -l advertise -x -d 'advertise this public address'
+complete -c mosaik-bootstrap -l host-file -r -F -d 'read the certificate of this host from this file'
+complete -c mosaik-bootstrap -l users-host-file -r -F -d 'publish this host file for local users'
 complete -c mosaik-bootstrap -l write-addr -r -F -d 'also write the address to this file'
 complete -c mosaik-bootstrap -l relay -x -d 'relay up to this many bytes per second'
 complete -c mosaik-bootstrap -l no-relay -d 'do not relay traffic between other nodes'

@@ -91,6 +91,7 @@ void overview_fini(struct overview *overview)
 		memory_free(overview->problem[i].text);
 	for (size_t i = 0; i < overview->notes; i++)
 		memory_free(overview->note[i].text);
+	policy_census_fini(&overview->census);
 	id_table_fini(&overview->stores);
 	id_table_fini(&overview->nodes);
 	memory_free(overview->problem);
@@ -127,6 +128,8 @@ void overview_add_item(struct overview *overview, const struct id *peer, const s
 		keep_text(node->version, sizeof node->version, item->version);
 	} else if (item->kind == REPORT_TROUBLE) {
 		add_fault(node, item->text);
+	} else if (item->kind == REPORT_ACCESS) {
+		policy_census_add(&overview->census, peer, item);
 	} else if (item->kind == REPORT_MEMBER) {
 		add_member(replica_of(overview, node, &item->group), item);
 	} else if (item->kind == REPORT_KEYS) {

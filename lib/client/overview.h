@@ -9,6 +9,7 @@
 #ifndef CLIENT_OVERVIEW_H
 #define CLIENT_OVERVIEW_H
 
+#include "client/policy_census.h"
 #include "discovery/group_name.h"
 #include "node/node.h"
 
@@ -69,6 +70,7 @@ struct overview_problem {
 struct overview {      /* zero-initialised: empty */
 	struct id_table nodes;       /* struct overview_node */
 	struct id_table stores;      /* struct overview_store, including the lock group */
+	struct policy_census census; /* of the nodes; the owner may add its own policies */
 	struct overview_problem *problem;   /* the most severe first */
 	size_t problems, problem_capacity;
 	struct overview_problem *note; /* these impair no store now, so their verdict is OVERVIEW_HEALTHY */

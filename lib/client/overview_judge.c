@@ -68,6 +68,10 @@ static const struct problem_kind keys_differ = {"keys-differ", OVERVIEW_HEALTHY,
 	"unless you are changing the key lists now, make them equal: a retired key works while one replica lists it"};
 static const struct problem_kind ticket_file = {"ticket-file", OVERVIEW_HEALTHY,
 	"replace the file before that ticket expires or the node restarts"};
+static const struct problem_kind policy_problems[] = {
+	[POLICY_BEHIND] = {"policy-behind", OVERVIEW_DEGRADED, "if that lasts, append the CA's policy file to its host file"},
+	[POLICY_CONFLICTS] = {"policy-conflict", OVERVIEW_DEGRADED, "run 'mosaik access hosts' where the CA is"},
+	[POLICY_UNSTORED] = {"policy-unstored", OVERVIEW_HEALTHY, "check its state directory and disk space"}};
 
 static const struct {
 	const struct problem_kind *kind;
@@ -610,6 +614,19 @@ static void judge_node(const struct judgement *judgement, const struct overview_
 				"%s: %s", who, node->fault[i]);
 }
 
+static void judge_policies(struct overview *overview)
+{
+	struct policy_finding finding;
+	char who[LABEL_SIZE];
+
+	for (size_t at = 0; policy_census_next(&overview->census, &at, &finding);) {
+		const struct overview_node *node = id_table_get(&overview->nodes, &finding.peer);
+
+		add_problem(overview, &policy_problems[finding.kind], "%s %s",
+			node ? node_label(&node->peer, node->host, who) : "this host", finding.text);
+	}
+}
+
 void overview_judge(struct overview *overview, char *const *required, size_t count)
 {
 	struct judgement judgement = {.overview = overview};
@@ -633,5 +650,6 @@ void overview_judge(struct overview *overview, char *const *required, size_t cou
 	for (size_t i = 0; i < overview->nodes.count; i++)
 		judge_node(&judgement, overview->nodes.slot[i].value);
 	judge_keys(overview);
+	judge_policies(overview);
 	id_table_free_all(&judgement.impaired);
 }

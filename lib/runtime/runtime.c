@@ -102,17 +102,18 @@ static void on_unlinked(void *self, enum protocol protocol, link_id link, enum e
 	node_unlinked(runtime->node, runtime_now(runtime), protocol, link, reason);
 }
 
-static void count_traffic(struct runtime *runtime)
+static void prepare_report(struct runtime *runtime)
 {
 	const struct udp_counters *counters = links_traffic(runtime->links);
 
+	runtime_report_refusal(runtime);
 	node_set_traffic(runtime->node, &(struct node_traffic){.sent = counters->bytes_sent, .received = counters->bytes_received,
 		.connections = links_handshakes(runtime->links)});
 }
 
 void runtime_report(struct runtime *runtime, report_sink *told, void *self)
 {
-	count_traffic(runtime);
+	prepare_report(runtime);
 	node_report(runtime->node, runtime_now(runtime), told, self);
 }
 
@@ -122,7 +123,7 @@ static enum error on_received(void *self, enum protocol protocol, link_id link, 
 
 	runtime->events++;
 	if (protocol == PROTOCOL_REPORT)
-		count_traffic(runtime);
+		prepare_report(runtime);
 	return node_received(runtime->node, runtime_now(runtime), protocol, link, message);
 }
 

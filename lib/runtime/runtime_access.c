@@ -12,6 +12,7 @@
 #include "runtime/runtime_internal.h"
 
 #define REFUSAL_LOG_INTERVAL 10000 /* msec between lines, in each direction */
+#define REFUSAL_LASTS 30000         /* msec; longer than the pause between two dials of a peer of -p */
 #define TEXT_SIZE 256
 
 struct access *runtime_access(struct runtime *runtime)
@@ -87,9 +88,36 @@ void runtime_note_refusal(struct runtime *runtime, enum error reason)
 	if (reason != ERROR_NO_CERTIFICATE && reason != ERROR_REVOKED)
 		return;
 	node_count_refusal(runtime->node, true);
+	runtime->access.refusal = reason;
+	runtime->access.refused_at = runtime_now(runtime);
 	snprintf(text, sizeof text, "refused by a peer: %s: the peer %s; retrying", error_name(reason), error_text(reason));
 	if (runtime->options.notice)
 		log_refusal(runtime, &runtime->access.refused_us, text);
+}
+
+/*
+ * A close code is not signed, so with a host file it counts only while no peer admits us. Without one, our neighbours may be
+ * other processes that are locked out as well.
+ */
+const char *runtime_refusal(struct runtime *runtime)
+{
+	const struct runtime_access *state = &runtime->access;
+	const struct access *access = runtime->options.access;
+
+	if (access_is_revoked(access))
+		return "revoked: this host's certificate is revoked";
+	if (state->refusal == OK || runtime_now(runtime) - state->refused_at > REFUSAL_LASTS)
+		return NULL;
+	if (node_neighbours(runtime->node) > 0 &&
+		(access || node_bootstraps_reached(runtime->node) >= runtime->options.peer_count))
+		return NULL;
+	return state->refusal == ERROR_REVOKED ? "revoked: peers say that this host's certificate is revoked"
+					       : "no-certificate: peers refuse this host, which needs a host file from their CA";
+}
+
+void runtime_report_refusal(struct runtime *runtime)
+{
+	node_set_trouble(runtime->node, "access refusal", runtime_refusal(runtime));
 }
 
 /* ---- policies ---- */

@@ -3,6 +3,8 @@
  */
 #include "tests/unit/node/lone.h"
 
+#include "access/host_certificate.h"
+#include "node/node_access.h"
 #include "replica/log_state.h"
 #include "tests/unit/node/join.h"
 
@@ -367,6 +369,70 @@ static void held_links_have_a_higher_limit_than_readers(void **state)
 	lone_free(lone);
 }
 
+static void a_node_reports_the_peers_of_the_last_day(void **state)
+{
+	const struct host_certificate web = {.serial = 3, .name = "web1", .permission_count = 2,
+		.permission = {bytes_of_text("read:map/a b"), bytes_of_text("write:stream/logs")}};
+	struct world *world = running_world();
+	struct node *node = world->node[0].node;
+	struct report_item item;
+	link_id link = 0;
+
+	(void)state;
+	node_saw_peer(node, &(struct sighting){.address = {.ip = {8}}, .at = world->now - SIGHTING_AGE_MAX - 1});
+	for (uint16_t port = 1; port < 4; port++)
+		node_saw_peer(node, &(struct sighting){.address = {.ip = {9}, .port = port}, .is_client = true, .at = world->now - 5000});
+	node_saw_peer(node, &(struct sighting){.certificate = &web, .peer = {{7}}, .address = {.ip = {9}, .detour = 1}, .at = world->now});
+	struct report_message message = ask(world, 0, &link, REPORT_OF_ACCESS | REPORT_OF_SIGHTINGS);
+	item = next(&message, REPORT_UNCERTIFIED);
+	assert_true(item.is_client && address_equal(&item.address, &(struct address){.ip = {9}}));
+	assert_in_range(item.span, 5000, 5100);
+	item = next(&message, REPORT_CERTIFIED);
+	assert_true(!item.is_client && item.serial == 3 && item.peer.byte[0] == 7 && item.address.ip[0] == 0);
+	assert_true(bytes_equal(item.text, bytes_of_text("web1")));
+	assert_true(bytes_equal(item.permissions, bytes_of_text("read:map/a b\nwrite:stream/logs\n")));
+	assert_false(report_next_item(&message, &item));
+	world_free(world);
+}
+
+static void many_peers_of_one_kind_do_not_displace_the_others(void **state)
+{
+	const struct host_certificate quiet = {.serial = 1}, busy = {.serial = 2};
+	struct sightings sightings = {0};
+
+	(void)state;
+	sightings_add(&sightings, &(struct sighting){.certificate = &quiet});
+	for (int i = 1; i <= 2 * SIGHTINGS_CERTIFIED_MAX; i++) {
+		const uint8_t high = (uint8_t)(i >> 8), low = (uint8_t)i;
+
+		sightings_add(&sightings, &(struct sighting){.certificate = &busy, .peer = {{high, low}}, .at = i});
+		sightings_add(&sightings, &(struct sighting){.address = {.ip = {0x20, high, low}}, .at = i});
+	}
+	assert_int_equal(sightings.certified.count, 1 + SIGHTINGS_PER_CERTIFICATE_MAX);
+	assert_ptr_equal(sightings.certified.item[0].certificate, &quiet);
+	assert_int_equal(sightings.uncertified.count, SIGHTINGS_UNCERTIFIED_MAX);
+	for (size_t i = 0; i < sightings.uncertified.count; i++)
+		assert_true(sightings.uncertified.item[i].at > 2 * SIGHTINGS_CERTIFIED_MAX - SIGHTINGS_UNCERTIFIED_MAX);
+	sightings_fini(&sightings);
+}
+
+static void an_unprintable_permission_is_malformed(void **state)
+{
+	static const char *const texts[] = {"all\n", "all", "\033[2J\n", "all\n\n"};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+		struct buffer items = {0};
+		struct report_message message;
+
+		report_put_item(&items, &(struct report_item){.kind = REPORT_CERTIFIED, .text = bytes_of_text("a"), .permissions = bytes_of_text(texts[i])});
+		struct blob *tell = report_encode_tell(REPORT_COMPLETE, 1, buffer_bytes(&items));
+		assert_int_equal(report_decode(blob_bytes(tell), &message), i == 0 ? OK : ERROR_MALFORMED);
+		blob_unref(tell);
+		buffer_fini(&items);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -379,6 +445,9 @@ int main(void)
 		cmocka_unit_test(an_unprintable_label_or_age_is_malformed),
 		cmocka_unit_test(unknown_items_and_fields_are_skipped),
 		cmocka_unit_test(keepalives_to_a_relay_produce_no_facts),
+		cmocka_unit_test(a_node_reports_the_peers_of_the_last_day),
+		cmocka_unit_test(many_peers_of_one_kind_do_not_displace_the_others),
+		cmocka_unit_test(an_unprintable_permission_is_malformed),
 		cmocka_unit_test(held_links_have_a_higher_limit_than_readers),
 	};
 

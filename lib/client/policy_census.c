@@ -45,8 +45,6 @@ static void add(struct policy_census *census, const struct id *peer, struct byte
 	if (!policy)
 		return;
 	const struct access_policy *newest = id_table_get(&census->newest, &policy->ca);
-	if (newest && newest->version < policy->version)
-		(void)id_table_remove(&census->newest, &policy->ca);
 	if (!newest || newest->version < policy->version)
 		id_table_put(&census->newest, &policy->ca, policy);
 	census->entry = memory_grow(census->entry, &census->capacity, census->count + 1, sizeof *census->entry);

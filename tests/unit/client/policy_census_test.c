@@ -40,7 +40,7 @@ static struct policy_census census_of(const struct reported *node, size_t count)
 		assert_int_equal(report_decode(blob_bytes(tell), &message), OK);
 		assert_true(report_next_item(&message, &item));
 		policy_census_add(&census, &(struct id){{(uint8_t)(i + 1)}}, &item);
-		blob_unref(tell);
+		blob_drop(tell);
 		buffer_fini(&encoded);
 		buffer_fini(&items);
 	}

@@ -428,7 +428,7 @@ static void an_unprintable_permission_is_malformed(void **state)
 		report_put_item(&items, &(struct report_item){.kind = REPORT_CERTIFIED, .text = bytes_of_text("a"), .permissions = bytes_of_text(texts[i])});
 		struct blob *tell = report_encode_tell(REPORT_COMPLETE, 1, buffer_bytes(&items));
 		assert_int_equal(report_decode(blob_bytes(tell), &message), i == 0 ? OK : ERROR_MALFORMED);
-		blob_unref(tell);
+		blob_drop(tell);
 		buffer_fini(&items);
 	}
 }

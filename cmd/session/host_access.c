@@ -235,7 +235,7 @@ const struct access *host_access_peek(const struct common *common)
 	if (common->ignores_host_file)
 		return common->access;
 	load_own(common);
-	if (own.file.part_count > 0 && !peeked.access)
+	if (!peeked.access)
 		open_source(&own, common, NULL, &peeked);
 	return peeked.access;
 }

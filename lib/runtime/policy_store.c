@@ -132,7 +132,7 @@ struct policy_store *policy_store_open(const struct policy_store_options *option
 	id_format_short(&options->network, network);
 	snprintf(store->name, sizeof store->name, "access-%s.policy", network);
 	add_place(store, options->state, true);
-	add_place(store, options->data, false);
+	add_place(store, options->data, options->data && access(options->data, F_OK) != 0);
 	return store;
 }
 
@@ -304,6 +304,17 @@ static int replace(const struct policy_store *store, struct place *place, const 
 	return error;
 }
 
+/* NFS locks need write access. A file that root has created can only be read. */
+static int open_lock(const char *path)
+{
+	const int flags = O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
+	int fd = open(path, O_RDWR | flags, FILE_MODE);
+
+	if (fd >= 0)
+		(void)set_mode(fd, NULL);
+	return fd < 0 && errno == EACCES ? open(path, O_RDONLY | flags, FILE_MODE) : fd;
+}
+
 /* Returns 0 or errno. EWOULDBLOCK: another process holds the lock. */
 static int write_place(const struct policy_store *store, struct place *place, const struct access *access)
 {
@@ -314,11 +325,7 @@ static int write_place(const struct policy_store *store, struct place *place, co
 		return error;
 	if (snprintf(path, sizeof path, "%s.lock", place->path) >= (int)sizeof path)
 		return ENAMETOOLONG;
-	int lock = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600); /* NFS locks need write access */
-	if (lock < 0 && errno == EACCES && unlink(path) == 0)                                /* root created it */
-		lock = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600);
-	else if (lock < 0 && errno == ENOENT && faccessat(AT_FDCWD, place->directory, F_OK, 0) == 0)
-		errno = EACCES;
+	int lock = open_lock(path);
 	if (lock < 0)
 		return errno;
 	error = flock(lock, LOCK_EX | LOCK_NB) == 0 ? 0 : errno;

@@ -19,7 +19,7 @@ struct policy_store;
 struct policy_store_options {
 	struct id network; /* the public network id */
 	const char *state; /* copied; created when needed; NULL: none */
-	const char *data;  /* copied; never created here; NULL: none */
+	const char *data;  /* copied; created only if it is missing at the start; NULL: none */
 };
 
 /* Reads the files. A missing file is no error. */

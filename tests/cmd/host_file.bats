@@ -88,8 +88,8 @@ revoke_offline() { run -69 on offline mosaik-access revoke "${2:-ca}" "$1"; }
 
 @test "a policy that one command finds in its host file reaches the other processes of the user" {
 	daemon --data data
-	on laptop background mosaik-catalog watch -p "$address" >watch.out 2>watch.err
-	eventually test -s watch.out
+	on laptop ready mosaik-bootstrap -p "$address" >/dev/null 2>laptop.err
+	eventually answers /metrics '^mosaik_neighbours 1$'
 	revoke_offline laptop
 	mosaik-access init foreign
 	cat ca/policy foreign/policy >>net.host

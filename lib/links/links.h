@@ -117,6 +117,8 @@ enum links_view links_seen_by(const struct links *links, const struct id *peer, 
  * Nothing of a refused peer is delivered even before this call.
  */
 void links_review_access(struct links *links);
+/* Calls on_peer_check again for each admitted connection. */
+void links_report_peers(const struct links *links);
 
 /* Our addresses or routes have changed: connections go on from others. Those that cannot end with ERROR_IDLE. */
 void links_review_paths(struct links *links);

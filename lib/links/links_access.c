@@ -130,3 +130,13 @@ void links_review_access(struct links *links)
 			links_access_send_policies(connection);
 	}
 }
+
+void links_report_peers(const struct links *links)
+{
+	LIST_EACH (node, &links->connections) {
+		const struct connection *connection = LIST_OF(node, struct connection, node);
+
+		if (connection->proven)
+			report(connection, OK);
+	}
+}

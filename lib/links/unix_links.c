@@ -204,6 +204,18 @@ void unix_links_review_access(struct unix_links *links)
 	}
 }
 
+void unix_links_report_peers(const struct unix_links *links)
+{
+	if (!links)
+		return;
+	LIST_EACH (node, &links->open) {
+		const struct unix_link *link = LIST_OF(node, struct unix_link, node);
+
+		if (link->session.decision == OK)
+			report_check(links, &link->peer, &link->session, link->rtt_us == 0);
+	}
+}
+
 /* ---- receiving ---- */
 
 static size_t frame_max(const struct unix_link *link, bool is_first)

@@ -44,6 +44,7 @@ bool unix_links_end(struct unix_links *links, link_id link, enum error reason); 
 
 /* Like links_review_access; accepts NULL. unix_links_flush reports the closed links. */
 void unix_links_review_access(struct unix_links *links);
+void unix_links_report_peers(const struct unix_links *links); /* like links_report_peers; accepts NULL */
 
 void unix_links_flush(struct unix_links *links);   /* runs the callbacks that the calls above deferred */
 bool unix_links_busy(const struct unix_links *links);

@@ -302,6 +302,7 @@ static void keep_house(struct runtime *runtime, msec now)
 	runtime->housekeeping_due = now + HOUSEKEEPING;
 	refresh_ways(runtime);
 	give_back(runtime, now);
+	runtime_renew_sightings(runtime, now);
 	named_peers_resolve_missing(runtime->named_peers, now, runtime->node);
 	local_renew(runtime->local);
 	if (runtime->options.has_store && !local_leader(&runtime->options.network, LOCAL_MEMBER, &(struct dial){0}))

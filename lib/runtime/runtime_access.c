@@ -13,6 +13,7 @@
 
 #define REFUSAL_LOG_INTERVAL 10000 /* msec between lines, in each direction */
 #define REFUSAL_LASTS 30000         /* msec; longer than the pause between two dials of a peer of -p */
+#define SIGHTINGS_INTERVAL 60000    /* msec */
 #define TEXT_SIZE 256
 
 struct access *runtime_access(struct runtime *runtime)
@@ -79,6 +80,16 @@ void runtime_on_peer_check(void *self, const struct peer_check *check)
 	node_count_refusal(runtime->node, false);
 	if (runtime->options.notice)
 		log_refused_peer(runtime, check);
+}
+
+/* Otherwise a client that has been connected for more than a day would be missing from our reports. */
+void runtime_renew_sightings(struct runtime *runtime, msec now)
+{
+	if (now < runtime->access.sightings_due)
+		return;
+	runtime->access.sightings_due = now + SIGHTINGS_INTERVAL;
+	links_report_peers(runtime->links);
+	unix_links_report_peers(runtime->unix_links);
 }
 
 void runtime_note_refusal(struct runtime *runtime, enum error reason)

@@ -99,8 +99,8 @@ static int print_metrics(struct catalog_client *guest, const char *prefix)
 		return EXIT_UNAVAILABLE;
 	}
 	node_metrics.peer = card->peer;
-	survey = survey_new(guest, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS | REPORT_OF_BACKLOG | REPORT_OF_ACCESS, &ops,
-		&node_metrics);
+	survey = survey_new(guest, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS | REPORT_OF_BACKLOG | REPORT_OF_ACCESS,
+		&ops, &node_metrics);
 	if (!prefix)
 		select_producers(survey, catalog_client_catalog(guest), host);
 	if (survey_want(survey, &card->peer))

@@ -60,8 +60,8 @@ static void want_nodes(struct survey *survey, const struct overview *overview, b
 static void query_nodes(struct screen *screen, struct catalog_client *client)
 {
 	static const struct survey_ops ops = {.on_item = on_item, .on_end = on_end};
-	struct survey *survey = survey_new(client, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_MEMBERS | REPORT_OF_BACKLOG | REPORT_OF_ACCESS,
-		&ops, screen);
+	struct survey *survey = survey_new(client,
+		REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_MEMBERS | REPORT_OF_BACKLOG | REPORT_OF_ACCESS, &ops, screen);
 	const struct catalog_peer *peer;
 	size_t at = 0;
 

@@ -159,7 +159,8 @@ void host_service_publish_host_file(const char *text)
 	if (!where && text)
 		warn("--users-host-file has no effect, because RUNTIME_DIRECTORY is not set");
 	else if (where && text && !write_file(where, HOST_FILE_NAME, text))
-		warn("cannot publish the users' host file in '%s': %s; local users need MOSAIK_HOST_FILE", where, strerror(errno));
+		warn("cannot publish the users' host file in '%s': %s; local users need MOSAIK_HOST_FILE", where,
+			strerror(errno));
 	else if (where && !text && snprintf(path, sizeof path, "%s/" HOST_FILE_NAME, where) < PATH_SIZE)
 		(void)unlink(path);
 }

@@ -87,7 +87,8 @@ static void read_text(const char *path, bool is_shared, struct buffer *out)
 			path);
 	if (error == ERROR_SYSTEM)
 		fail(EXIT_CONFIG, "host-file", NULL, "cannot read host file '%s': %s; %s", path, strerror(errno),
-			errno == EACCES ? "set " VARIABLE " to a host file of this user" : "create it with mosaik access issue");
+			errno == EACCES ? "set " VARIABLE " to a host file of this user"
+					: "create it with mosaik access issue");
 	if (error != OK)
 		fail(EXIT_CONFIG, "host-file", NULL, "'%s' is not a host file: it is %s", path,
 			error == ERROR_FULL ? "too large" : "not a regular file");
@@ -103,8 +104,8 @@ static void parse_text(const struct common *common, const char *path, struct byt
 		fail(EXIT_CONFIG, "host-file", NULL, "host file '%s', line %zu: %s; copy it again, or issue a new one", path,
 			problem.line, problem.text);
 	if (out->part_count == 0)
-		fail(EXIT_CONFIG, "host-file", NULL, "host file '%s' has no certificate; replace it with the output of %s", path,
-			"mosaik access issue");
+		fail(EXIT_CONFIG, "host-file", NULL, "host file '%s' has no certificate; replace it with the output of %s",
+			path, "mosaik access issue");
 	for (size_t i = 0; i < out->part_count; i++)
 		if (host_certificate_decode(buffer_bytes(&out->part[i].certificate), &certificate) != OK ||
 			!id_equal(&certificate.network, &network))
@@ -136,9 +137,12 @@ static void warn_of_ignored_policies(const char *path, const struct host_file *f
 static struct policy_store *open_policies(const struct common *common, const char *data, bool has_host_file)
 {
 	char state[STATE_PATH_SIZE];
-	bool has_state = has_host_file ? state_path(&common->network, NULL, state) : state_directory_of(&common->network, state);
-	struct policy_store *store = policy_store_open(&(struct policy_store_options){
-		.network = node_public_network(&common->network), .state = has_state ? state : NULL, .data = data});
+	bool has_state = has_host_file ? state_path(&common->network, NULL, state)
+				       : state_directory_of(&common->network, state);
+	struct policy_store *store = policy_store_open(
+		&(struct policy_store_options){.network = node_public_network(&common->network),
+			.state = has_state ? state : NULL,
+			.data = data});
 	struct policy_file file;
 
 	for (size_t i = 0; policy_store_file(store, i, &file); i++)

@@ -17,16 +17,16 @@
 struct unix_links;
 
 struct unix_links_options {
-	uv_loop_t *loop;					      /* borrowed until unix_links_close */
+	uv_loop_t *loop;           /* borrowed until unix_links_close */
 	const struct links_ops *ops;                                  /* met() is called only on the client side */
-	void *self;						   /* first argument of every callback */
+	void *self;         /* first argument of every callback */
 	struct id id, network;
 	const struct buffer *entry;                                   /* borrowed; our catalog entry, empty for a client */
 	bool (*credit_at_once)(void *self, enum protocol protocol);   /* as in links_options */
 	bool (*is_listed)(void *self, const struct id *peer);         /* clients may not use the id of a listed node */
-	struct access *access;					/* this and the next: as in links_options */
+	struct access *access;     /* this and the next: as in links_options */
 	peer_check_sink *on_peer_check;
-	const struct log *log;					/* borrowed */
+	const struct log *log;     /* borrowed */
 };
 
 struct unix_links *unix_links_open(const struct unix_links_options *options);

@@ -117,11 +117,11 @@ struct report_item {
 	/* ACCESS: the node's own certificate. CERTIFIED: a peer's. Both use text (its name). The node's word is the only proof. */
 	struct id ca, key;
 	uint32_t serial;
-	struct bytes permissions;        /* each is safe on a terminal and ends with a newline; borrowed */
-	struct bytes policy;             /* ACCESS: encoded and well-formed, but the signature is not checked; borrowed */
-	uint64_t stored_version;         /* ACCESS: of the policy that the node would have after a restart */
+	struct bytes permissions; /* each is safe on a terminal and ends with a newline; borrowed */
+	struct bytes policy; /* ACCESS: encoded and well-formed, but the signature is not checked; borrowed */
+	uint64_t stored_version; /* ACCESS: of the policy that the node would have after a restart */
 	/* CERTIFIED and UNCERTIFIED also use span (age), and CERTIFIED peer (zero: a client). REFUSALS: sent, received. */
-	struct address address;          /* without a port; zero: the Unix socket, a relay or a tunnel */
+	struct address address; /* without a port; zero: the Unix socket, a relay or a tunnel */
 	bool is_client;
 };
 
@@ -132,15 +132,15 @@ enum report_rest { REPORT_COMPLETE, REPORT_MORE, REPORT_TRUNCATED };
 
 struct report_message {
 	enum report_message_kind kind;
-	uint64_t parts;          /* ASK: bit mask of enum report_part; unknown bits are ignored */
-	enum report_rest rest;   /* TELL */
-	size_t count;            /* TELL: items not read yet */
-	struct cbor items;       /* TELL: positioned at the next item; borrowed from the message */
+	uint64_t parts; /* ASK: bit mask of enum report_part; unknown bits are ignored */
+	enum report_rest rest; /* TELL */
+	size_t count; /* TELL: items not read yet */
+	struct cbor items; /* TELL: positioned at the next item; borrowed from the message */
 };
 
 struct blob *report_encode_ask(uint64_t parts);
-struct blob *report_encode_tell(enum report_rest rest, size_t count, struct bytes items);   /* items: from report_put_item */
-MUST_CHECK enum error report_decode(struct bytes message, struct report_message *out);      /* ERROR_MALFORMED */
+struct blob *report_encode_tell(enum report_rest rest, size_t count, struct bytes items); /* items: from report_put_item */
+MUST_CHECK enum error report_decode(struct bytes message, struct report_message *out); /* ERROR_MALFORMED */
 
 /* Reads the next item of a known kind. Returns false if there is none left. */
 bool report_next_item(struct report_message *message, struct report_item *out);

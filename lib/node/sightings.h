@@ -19,8 +19,8 @@ struct host_certificate;
 
 struct sighting {
 	const struct host_certificate *certificate; /* outlives the list; NULL: none */
-	struct id peer;                             /* kept only for a node with a certificate */
-	struct address address;                     /* only the IP address is kept; zero: the Unix socket, a relay or a tunnel */
+	struct id peer;			     /* kept only for a node with a certificate */
+	struct address address; /* only the IP address is kept; zero: the Unix socket, a relay or a tunnel */
 	bool is_client;
 	msec at;
 };

@@ -122,8 +122,9 @@ const char *runtime_refusal(struct runtime *runtime)
 	if (node_neighbours(runtime->node) > 0 &&
 		(access || node_bootstraps_reached(runtime->node) >= runtime->options.peer_count))
 		return NULL;
-	return state->refusal == ERROR_REVOKED ? "revoked: peers say that this host's certificate is revoked"
-					       : "no-certificate: peers refuse this host, which needs a host file from their CA";
+	return state->refusal == ERROR_REVOKED
+		? "revoked: peers say that this host's certificate is revoked"
+		: "no-certificate: peers refuse this host, which needs a host file from their CA";
 }
 
 void runtime_report_refusal(struct runtime *runtime)

@@ -29,7 +29,7 @@ struct refusal_log {
 struct runtime_access {
 	uint64_t generation;       /* that the links were last reviewed for */
 	uint64_t version[ACCESS_CAS_MAX];               /* of the policies that were logged */
-	msec due;                  /* of the next look at the stored policies */
+	msec due;		  /* of the next look at the stored policies */
 	msec sightings_due;        /* of the next runtime_renew_sightings */
 	bool has_fault;
 	enum error refusal;        /* why a peer last refused us; OK: none has */
@@ -110,10 +110,10 @@ void runtime_ask_more(struct runtime *runtime, msec now);
 
 /* runtime_access.c */
 void runtime_on_peer_check(void *self, const struct peer_check *check);
-void runtime_note_refusal(struct runtime *runtime, enum error reason);   /* reason: why a link ended */
-void runtime_report_refusal(struct runtime *runtime);                    /* as a fault, before a report */
-void runtime_renew_sightings(struct runtime *runtime, msec now);         /* once a second */
-void runtime_follow_policies(struct runtime *runtime, msec now);         /* in every round */
+void runtime_note_refusal(struct runtime *runtime, enum error reason); /* reason: why a link ended */
+void runtime_report_refusal(struct runtime *runtime); /* as a fault, before a report */
+void runtime_renew_sightings(struct runtime *runtime, msec now); /* once a second */
+void runtime_follow_policies(struct runtime *runtime, msec now); /* in every round */
 msec runtime_policies_deadline(const struct runtime *runtime);
 
 #endif

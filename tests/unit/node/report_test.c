@@ -371,7 +371,9 @@ static void held_links_have_a_higher_limit_than_readers(void **state)
 
 static void a_node_reports_the_peers_of_the_last_day(void **state)
 {
-	const struct host_certificate web = {.serial = 3, .name = "web1", .permission_count = 2,
+	const struct host_certificate web = {.serial = 3,
+		.name = "web1",
+		.permission_count = 2,
 		.permission = {bytes_of_text("read:map/a b"), bytes_of_text("write:stream/logs")}};
 	struct world *world = running_world();
 	struct node *node = world->node[0].node;
@@ -381,8 +383,10 @@ static void a_node_reports_the_peers_of_the_last_day(void **state)
 	(void)state;
 	node_saw_peer(node, &(struct sighting){.address = {.ip = {8}}, .at = world->now - SIGHTING_AGE_MAX - 1});
 	for (uint16_t port = 1; port < 4; port++)
-		node_saw_peer(node, &(struct sighting){.address = {.ip = {9}, .port = port}, .is_client = true, .at = world->now - 5000});
-	node_saw_peer(node, &(struct sighting){.certificate = &web, .peer = {{7}}, .address = {.ip = {9}, .detour = 1}, .at = world->now});
+		node_saw_peer(node,
+			&(struct sighting){.address = {.ip = {9}, .port = port}, .is_client = true, .at = world->now - 5000});
+	node_saw_peer(node,
+		&(struct sighting){.certificate = &web, .peer = {{7}}, .address = {.ip = {9}, .detour = 1}, .at = world->now});
 	struct report_message message = ask(world, 0, &link, REPORT_OF_ACCESS | REPORT_OF_SIGHTINGS);
 	item = next(&message, REPORT_UNCERTIFIED);
 	assert_true(item.is_client && address_equal(&item.address, &(struct address){.ip = {9}}));
@@ -425,7 +429,10 @@ static void an_unprintable_permission_is_malformed(void **state)
 		struct buffer items = {0};
 		struct report_message message;
 
-		report_put_item(&items, &(struct report_item){.kind = REPORT_CERTIFIED, .text = bytes_of_text("a"), .permissions = bytes_of_text(texts[i])});
+		report_put_item(&items,
+			&(struct report_item){.kind = REPORT_CERTIFIED,
+				.text = bytes_of_text("a"),
+				.permissions = bytes_of_text(texts[i])});
 		struct blob *tell = report_encode_tell(REPORT_COMPLETE, 1, buffer_bytes(&items));
 		assert_int_equal(report_decode(blob_bytes(tell), &message), i == 0 ? OK : ERROR_MALFORMED);
 		blob_drop(tell);

@@ -16,7 +16,6 @@
 
 #include <cmocka.h>
 
-
 #define PATH_SIZE 1024
 
 static const struct id network = {{1}};
@@ -52,11 +51,15 @@ static struct process start_in(uint8_t ca, const char *state, const char *data)
 	const struct keypair ca_key = key_of(ca);
 	struct buffer policy = policy_of(ca, 1, 0);
 	struct host_file host = {.part = {{.key = key_of(100)}}, .part_count = 1, .policy = &policy, .policy_count = 1};
-	const struct host_certificate certificate = {.network = network, .key = host.part[0].key.public_key, .serial = 9, .name = "a"};
+	const struct host_certificate certificate = {.network = network,
+		.key = host.part[0].key.public_key,
+		.serial = 9,
+		.name = "a"};
 	struct process process = {policy_store_open(&(struct policy_store_options){network, state, data}), NULL};
 
-	assert_int_equal(
-		host_certificate_sign(&certificate, &(struct access_signer){&crypto_ed25519, &ca_key}, &host.part[0].certificate), OK);
+	assert_int_equal(host_certificate_sign(&certificate, &(struct access_signer){&crypto_ed25519, &ca_key},
+				 &host.part[0].certificate),
+		OK);
 	assert_int_equal(policy_store_new_access(process.store, &host, &process.access), OK);
 	buffer_fini(&host.part[0].certificate);
 	buffer_fini(&policy);

@@ -38,6 +38,22 @@ static const struct scope scopes[] = {
 	{.options = NULL},
 };
 
+static const struct help_note notes[] = {
+	{NULL, "hosts enforce revoke", "--timeout DUR", "wait up to DUR for the nodes in each step"},
+	{NULL, "invite", "--timeout DUR", "let the invitation expire after DUR (1h)"},
+	{NULL, "invite", "--peer ADDR", "pass this peer on to the new host; repeatable"},
+	{NULL, "init issue", "--timeout", NULL},
+	{NULL, "init issue", "--bind", NULL},
+	{NULL, "init issue join", "--peer", NULL},
+	{NULL, "init issue join", "--no-local", NULL},
+	{NULL, "init issue invite join", "--wait", NULL},
+	{NULL, "init issue invite join", "--identity", NULL},
+	{NULL, "init issue invite join", "--discover", NULL},
+	{NULL, "join", "--network", NULL},
+	{NULL, "join", "--network-file", NULL},
+	{.subcommands = NULL},
+};
+
 static const char *const examples[] = {
 	"mosaik-access init ca",
 	"mosaik-access issue ca web1 --allow write:stream/logs >web1.host",
@@ -52,6 +68,7 @@ const struct command command = {
 	.options = rows,
 	.subcommands = subcommands,
 	.scopes = scopes,
+	.notes = notes,
 	.common = "network network-file peer identity bind no-local discover timeout wait json columns quiet verbose",
 	.network_optional = true,
 };

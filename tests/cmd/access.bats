@@ -46,12 +46,6 @@ network() {
 lists() { [ "$(on "$1" mosaik-catalog -p "${address[$1]}" peers | wc -l)" = "$2" ]; }
 peers_of() { on "$1" mosaik-catalog -p "${address[$2]}" peers; }
 
-# is_refused HOST BY
-is_refused() {
-	run ! peers_of "$1" "$2"
-	[[ $output == *certificate* ]]
-}
-
 @test "init never overwrites, and finishes an interrupted init" {
 	mosaik-access init ca
 	cp -a ca before
@@ -110,6 +104,13 @@ is_refused() {
 	[[ $output == *"newer version"* ]]
 }
 
+@test "a CA directory of format 1 opens" {
+	tar -xzf "$BATS_TEST_DIRNAME/../stores/ca-1.tar.gz" --no-same-owner
+	run -69 --separate-stderr mosaik-access hosts ca -n sample -o name,serial,state,permissions
+	[ "$(xargs <<<"$output")" = "db1 1 valid all web1 2 revoked write:stream/logs,read:map/conf cron 3 reported" ]
+	mosaik-access issue ca new -n sample --allow all | grep -q 'serial 4 '
+}
+
 @test "enforce waits for every node and client to have a certificate, and can be undone" {
 	mosaik-access init ca
 	network a
@@ -123,7 +124,7 @@ is_refused() {
 	eventually hosts_are a name,state,mode "a valid permissive b valid permissive"
 	run -0 via a enforce
 	[ "$output" = "policy 2 (enforcing) is stored on 2 nodes" ]
-	is_refused stranger b
+	run -77 peers_of stranger b
 	run -0 via a enforce
 	[ "$output" = "policy 2 (enforcing) is stored on 2 nodes" ]
 	run -0 via b enforce --undo
@@ -131,7 +132,7 @@ is_refused() {
 	run -75 via b enforce
 	[[ $output == *"saw a client without a certificate"* ]]
 	run -0 via b enforce --force
-	is_refused stranger a
+	run -77 peers_of stranger a
 }
 
 @test "revoke works through the revoked host, and with the administrator's own host file damaged" {
@@ -142,8 +143,8 @@ is_refused() {
 	echo damaged >admin.host
 	run -0 on admin via laptop revoke laptop
 	[ "$output" = $'revoked laptop, serial 1\npolicy 2 (enforcing) is stored on 2 nodes' ]
-	is_refused laptop a
-	is_refused laptop b
+	run -77 peers_of laptop a
+	run -77 peers_of laptop b
 	run -0 via a revoke --serial 1
 	[ "${lines[1]}" = "policy 2 (enforcing) is stored on 2 nodes" ]
 	[ "$(via a hosts -j | jq -sc 'map([.name, .state, .sync, .permissions])')" = \
@@ -174,7 +175,7 @@ is_refused() {
 	kill -CONT "${process[b]}"
 	finishes() { via a revoke laptop | grep -qx 'policy 2 (enforcing) is stored on 2 nodes'; }
 	eventually finishes
-	is_refused laptop b
+	run -77 peers_of laptop b
 }
 
 @test "without a reachable node the policy is recorded, and can be installed by hand" {
@@ -189,7 +190,7 @@ is_refused() {
 	[ "$(xargs <<<"$output")" = "a valid laptop revoked b valid" ]
 	cat ca/policy >>a.host
 	start a
-	is_refused laptop a
+	run -77 peers_of laptop a
 }
 
 @test "a restored CA directory undoes no revocation and no mode, and recovers forgotten certificates" {
@@ -208,7 +209,7 @@ is_refused() {
 	for name in one two three; do run -69 mosaik-access revoke ca "$name"; done
 	run -0 via a revoke client
 	[[ $output == *"revoked client, serial 6"* && $output == *"(enforcing) is stored on 2 nodes"* ]]
-	for name in one two three client stranger; do is_refused "$name" b; done
+	for name in one two three client stranger; do run -77 peers_of "$name" b; done
 	issue new
 	grep -q 'serial 7 ' new.host
 }
@@ -224,7 +225,7 @@ is_refused() {
 	run -0 via a hosts -o name,sync
 	[[ ${lines[0]} == $'a\tconflict' && $output == *"are in conflict"* ]]
 	run -0 via a revoke two
-	for name in one two; do is_refused "$name" a; done
+	for name in one two; do run -77 peers_of "$name" a; done
 }
 
 @test "the administrator recovers after revoking every host" {
@@ -234,7 +235,7 @@ is_refused() {
 	on a mosaik-map put conf k v -p "${address[a]}" -w "$(scaled 20)"
 	run -69 via a revoke a
 	[[ $output == *"no node with a valid certificate"* ]]
-	is_refused a a
+	run -77 peers_of a a
 	hosts_are a name,state,nodes "a revoked 1"
 	stop a
 	issue a

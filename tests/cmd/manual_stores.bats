@@ -60,6 +60,10 @@ setup() {
 	try_blocks mosaik-backup.1 1
 }
 
+@test "mosaik-access(1)" {
+	try_blocks mosaik-access.1 1
+}
+
 @test "mosaik-group(1)" {
 	mosaik-key network >net
 	export MOSAIK_NETWORK_FILE=$PWD/net

@@ -170,7 +170,7 @@ peers_of() { on "$1" mosaik-catalog -p "${address[$2]}" peers; }
 	network a b
 	issue laptop
 	kill -STOP "${process[b]}"
-	run -69 via a revoke laptop -W 500ms
+	run -69 via a revoke laptop -W "$(scaled 1)"
 	[[ $output == *"of host 'b' did not answer"* ]]
 	kill -CONT "${process[b]}"
 	finishes() { via a revoke laptop | grep -qx 'policy 2 (enforcing) is stored on 2 nodes'; }

@@ -102,3 +102,21 @@ has_homes() { [ "$(grep -c 'relay: home-chosen' "$1")" = "$2" ]; }
 	status_of "$producer"
 	[ "$exit_status" = 0 ]
 }
+
+@test "the revocation of a relay reaches a node that has no other path" {
+	need_hosts
+	gate 2 random
+	gate 3 random
+	mosaik-access init ca --enforce
+	for name in relay node; do mosaik-access issue ca "$name" --allow all >"$name.host"; done
+	export MOSAIK_PEERS=10.98.0.1:6677
+	MOSAIK_HOST_FILE=relay.host ready on 1 6677 mosaik-bootstrap >token 2>relay.err
+	MOSAIK_HOST_FILE=node.host background on 2 0 mosaik-consume -vv logs 2>node.err
+	eventually has_homes node.err 1
+	is_listed() { [ "$(on 3 0 mosaik-access hosts ca -o sync | xargs)" = "current current" ]; }
+	eventually is_listed
+	# The node drops its relay before it can confirm.
+	run -69 on 3 0 mosaik-access revoke ca relay -W "$(scaled 2)"
+	[[ $output == *"of host 'node' "* ]]
+	eventually grep -rq '^# mosaik policy 2 ' state2
+}

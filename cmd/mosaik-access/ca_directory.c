@@ -1,8 +1,8 @@
 /*
  * ca_directory.c - see ca_directory.h.
  *
- * Creation writes the format file first, as FORMAT_PENDING, and renames it last. That tells an interrupted creation, which may be
- * overwritten, from a CA that has lost its format file.
+ * Creation writes the format file first, as FORMAT_PENDING, and renames it last. That tells an interrupted creation, which
+ * may be overwritten, from a CA that has lost its format file.
  */
 #include "cmd/mosaik-access/ca_directory.h"
 

@@ -1,8 +1,8 @@
 /*
  * ca_directory.h - the directory of a certificate authority. mosaik-access(1) describes its files.
  *
- * An open directory is locked, so open it for each step and close it before waiting for anything. Every change replaces one file
- * atomically, and is on disk when the function returns. On any failure these functions print an error and end the process.
+ * An open directory is locked, so open it for each step and close it before waiting for anything. Every change replaces one
+ * file atomically, and is on disk when the function returns. On any failure these functions print an error and end the process.
  */
 #ifndef ACCESS_CA_DIRECTORY_H
 #define ACCESS_CA_DIRECTORY_H

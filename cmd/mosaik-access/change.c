@@ -157,7 +157,8 @@ static void warn_of_quorums(const struct inquiry *inquiry)
 
 		id_format_short(&groups.slot[i].key, id);
 		struct group_name name = group_name_read(listed ? listed : id);
-		warn("%.*s '%.*s' has no quorum without its revoked voters; see 'Recover from quorum loss' in mosaik-operations(7)",
+		warn("%.*s '%.*s' has no quorum without its revoked voters; "
+		     "see 'Recover from quorum loss' in mosaik-operations(7)",
 			(int)name.kind.size, name.kind.data, (int)name.name.size, name.name.data);
 	}
 	id_table_fini(&groups);
@@ -176,7 +177,8 @@ static void warn_of_other_ways_in(const struct inquiry *inquiry)
 	if (has_other_ca)
 		warn("some nodes also trust a second CA; if the host has a certificate of that CA, revoke it there too");
 	if (!inquiry->policy.is_enforcing)
-		warn("the policy is permissive, so the host can still connect without its certificate; run 'mosaik access enforce'");
+		warn("the policy is permissive, so the host can still connect without its certificate; "
+		     "run 'mosaik access enforce'");
 }
 
 int revoke_run(const struct access_settings *settings, char **operand)

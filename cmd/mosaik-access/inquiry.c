@@ -94,7 +94,7 @@ static void ask_new_nodes(struct inquiry *inquiry, msec timeout)
 	collect_answers(inquiry, timeout);
 }
 
-/* The first catalog may be that of the revoked host, so this adds the catalog of a trusted node. It also refreshes addresses. */
+/* The first catalog may be that of the revoked host, so this adds that of a trusted node. It also refreshes addresses. */
 static void consult_witness(struct inquiry *inquiry)
 {
 	struct census *census = &inquiry->census;
@@ -162,7 +162,7 @@ void inquiry_open(struct inquiry *inquiry, const char *path, const struct common
 	*inquiry = (struct inquiry){.path = path, .common = common};
 	inquiry->patience = common->has_timeout && common->timeout > 0 ? common->timeout : PATIENCE_DEFAULT;
 	prepare_access(inquiry, goal);
-	/* is_bulky: no Unix socket, which leads to only one node. -W must not cancel the client before the policy is recorded. */
+	/* is_bulky selects QUIC even on this host. -W must not cancel the client before the policy is recorded. */
 	*client = (struct catalog_client){.common = *common, .is_bulky = true, .is_silent = true};
 	client->common.timeout = MSEC_NEVER;
 	client->common.has_timeout = false;

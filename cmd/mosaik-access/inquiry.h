@@ -1,8 +1,8 @@
 /*
  * inquiry.h - a CA command's connection to the network. It fills a census (access/census.h), and delivers a policy.
  *
- * The command ignores this host's own host file and stored policy. Until inquiry_deliver it presents a policy of version 0, which
- * no node adopts: the CA's own policy may come from a backup, and must be merged first.
+ * The command ignores this host's own host file and stored policy. Until inquiry_deliver it presents a policy of version 0,
+ * which no node adopts: the CA's own policy may come from a backup, and must be merged first.
  */
 #ifndef ACCESS_INQUIRY_H
 #define ACCESS_INQUIRY_H

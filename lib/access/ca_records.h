@@ -34,7 +34,7 @@ struct ca_records {
 
 void ca_records_fini(struct ca_records *records);
 
-/* Adds a well-formed certificate, which replaces a reported record of the same serial number and name. False: nothing changed. */
+/* Adds a well-formed certificate, replacing a reported record of the same number and name. False: nothing changed. */
 bool ca_records_add(struct ca_records *records, struct bytes certificate);
 /* The name must be valid. False: a record with this serial number and name exists. */
 bool ca_records_add_reported(struct ca_records *records, uint32_t serial, const char *name);
@@ -45,8 +45,8 @@ uint32_t ca_records_next_serial(const struct ca_records *records, const struct a
 
 void ca_records_put(const struct ca_records *records, struct buffer *out);
 /*
- * Adds the records of `text` to an empty list. ERROR_BAD_TEXT: *line, counted from 1, is damaged or has a certificate of another
- * CA; the caller still calls ca_records_fini.
+ * Adds the records of `text` to an empty list. ERROR_BAD_TEXT: *line, counted from 1, is damaged or has a certificate of
+ * another CA; the caller still calls ca_records_fini.
  */
 MUST_CHECK enum error ca_records_parse(struct bytes text, const struct id *ca, struct ca_records *records, size_t *line);
 

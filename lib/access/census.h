@@ -5,9 +5,9 @@
  *     census_decide                                  merges the findings and the goal into the CA's policy and records
  *     census_state, census_is_complete               judge the delivery of that policy
  *
- * A stolen host may lie. A node is therefore identified by the certificate of its connection, never by its report. Policies count
- * from any source because they are signed, but only a trusted node can end enforcement. Other statements count only from a trusted
- * node: one whose certificate is neither revoked nor about to be.
+ * A stolen host may lie. A node is therefore identified by the certificate of its connection, never by its report. Policies
+ * count from any source because they are signed, but only a trusted node can end enforcement. Other statements count only from
+ * a trusted node: one whose certificate is neither revoked nor about to be.
  */
 #ifndef ACCESS_CENSUS_H
 #define ACCESS_CENSUS_H
@@ -133,8 +133,8 @@ bool census_is_permissive(const struct census *census);
 /* Whether enforcement could lock out this node. */
 bool census_node_lacks_certificate(const struct census *census, const struct census_node *node);
 /*
- * Fills an empty list with the latest sighting without a certificate for each address and role; the caller frees `item`. It leaves
- * out nodes whose address has since been used by a node with a certificate, because every migration leaves such sightings.
+ * Fills an empty list with the latest sighting without a certificate for each address and role; the caller frees `item`.
+ * It leaves out nodes whose address has since been used by a node with a certificate, as after a migration.
  */
 void census_uncertified_peers(const struct census *census, struct census_sightings *out);
 /* Adds the groups that have a revoked voter, and no quorum without it. The values of the table mean nothing. */

@@ -1,9 +1,9 @@
 /*
  * census_decide.c - merges the findings of a census and its goal into the CA's policy and records.
  *
- * Revocations are a union, so only the mode needs a decision. A CA that was restored from a backup may have signed higher versions
- * than the nodes have, so its own version proves nothing. Instead, the records hold the version up to which the CA knows the
- * history of the mode. Older policies are ignored, and the others come from a time that the CA has forgotten.
+ * Revocations are a union, so only the mode needs a decision. A CA that was restored from a backup may have signed higher
+ * versions than the nodes have, so its own version proves nothing. Instead, the records hold the version up to which the CA
+ * knows the history of the mode. Older policies are ignored, and the others come from a time that the CA has forgotten.
  */
 #include "access/census.h"
 

@@ -1,5 +1,5 @@
 /*
- * fuzz_ca_records.c - the certificates file of a CA directory. Whatever was read, even before an error, must survive a round trip.
+ * fuzz_ca_records.c - the certificates file of a CA directory. Records must survive a round trip.
  */
 #include "access/ca_records.h"
 #include "base/check.h"

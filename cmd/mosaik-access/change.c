@@ -29,7 +29,7 @@ static const char *problem_of(const struct census_node *node, enum census_state 
 	return state == CENSUS_SILENT ? "did not answer" : "has not confirmed the policy";
 }
 
-static void report_incomplete(const struct inquiry *inquiry, size_t missing)
+static void report_incomplete(const struct ca_inquiry *inquiry, size_t missing)
 {
 	const char *failure = inquiry_failure(inquiry);
 
@@ -44,7 +44,7 @@ static void report_incomplete(const struct inquiry *inquiry, size_t missing)
 		inquiry->policy.version, inquiry->path);
 }
 
-static int report_delivery(const struct inquiry *inquiry)
+static int report_delivery(const struct ca_inquiry *inquiry)
 {
 	const struct census *census = &inquiry->census;
 	size_t current = 0, missing = 0;
@@ -76,7 +76,7 @@ static int report_delivery(const struct inquiry *inquiry)
 
 /* ---- revoke ---- */
 
-static int report_unknown_name(const struct inquiry *inquiry)
+static int report_unknown_name(const struct ca_inquiry *inquiry)
 {
 	const char *name = inquiry->census.goal.name;
 	struct near near = near_to(name);
@@ -93,7 +93,7 @@ static int report_unknown_name(const struct inquiry *inquiry)
 	return EXIT_USAGE;
 }
 
-static void print_revoked(const struct inquiry *inquiry)
+static void print_revoked(const struct ca_inquiry *inquiry)
 {
 	const struct census_goal *goal = &inquiry->census.goal;
 	struct ca_directory ca;
@@ -117,7 +117,7 @@ static void print_revoked(const struct inquiry *inquiry)
 }
 
 /* A restored CA may have given the number of a forgotten certificate to another host. */
-static bool report_shared_serial(const struct inquiry *inquiry)
+static bool report_shared_serial(const struct ca_inquiry *inquiry)
 {
 	const struct census *census = &inquiry->census;
 
@@ -146,7 +146,7 @@ static const char *listed_name(const struct catalog *catalog, const struct id *g
 	return NULL;
 }
 
-static void warn_of_quorums(const struct inquiry *inquiry)
+static void warn_of_quorums(const struct ca_inquiry *inquiry)
 {
 	struct id_table groups = {0};
 
@@ -164,7 +164,7 @@ static void warn_of_quorums(const struct inquiry *inquiry)
 	id_table_fini(&groups);
 }
 
-static void warn_of_other_ways_in(const struct inquiry *inquiry)
+static void warn_of_other_ways_in(const struct ca_inquiry *inquiry)
 {
 	const struct census *census = &inquiry->census;
 	bool has_other_ca = false;
@@ -184,7 +184,7 @@ static void warn_of_other_ways_in(const struct inquiry *inquiry)
 int revoke_run(const struct access_settings *settings, char **operand)
 {
 	struct census_goal goal = {.name = operand[1], .serial = (uint32_t)settings->serial};
-	struct inquiry inquiry;
+	struct ca_inquiry inquiry;
 
 	if ((goal.name != NULL) == (settings->serial != 0))
 		usage_error("'revoke' needs either a host name or --serial");
@@ -206,7 +206,7 @@ int revoke_run(const struct access_settings *settings, char **operand)
 
 /* ---- enforce ---- */
 
-static size_t report_uncertified_nodes(const struct inquiry *inquiry)
+static size_t report_uncertified_nodes(const struct ca_inquiry *inquiry)
 {
 	const struct census *census = &inquiry->census;
 	char label[INQUIRY_LABEL_SIZE];
@@ -226,7 +226,7 @@ static size_t report_uncertified_nodes(const struct inquiry *inquiry)
 }
 
 /* A node that has left may be a job that runs again, or a daemon that has since got its host file under another address. */
-static size_t report_recent_peers(const struct inquiry *inquiry)
+static size_t report_recent_peers(const struct ca_inquiry *inquiry)
 {
 	char label[INQUIRY_LABEL_SIZE], address[ADDRESS_TEXT_SIZE];
 	struct census_sightings recent = {0};
@@ -250,7 +250,7 @@ static size_t report_recent_peers(const struct inquiry *inquiry)
 	return clients;
 }
 
-static bool would_lock_out(const struct inquiry *inquiry)
+static bool would_lock_out(const struct ca_inquiry *inquiry)
 {
 	size_t nodes = report_uncertified_nodes(inquiry);
 
@@ -261,7 +261,7 @@ int enforce_run(const struct access_settings *settings, char **operand)
 {
 	struct census_goal goal = {.mode = settings->undo ? CENSUS_PERMIT : CENSUS_ENFORCE};
 	bool is_checked = !settings->undo && !settings->force;
-	struct inquiry inquiry;
+	struct ca_inquiry inquiry;
 
 	inquiry_open(&inquiry, operand[0], &settings->common, &goal);
 	if (is_checked && census_is_permissive(&inquiry.census) && would_lock_out(&inquiry)) {

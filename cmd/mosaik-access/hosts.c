@@ -138,7 +138,7 @@ static void put_uncertified(struct listing *listing, const struct census *census
 	memory_free(recent.item);
 }
 
-static int print_hosts(const struct inquiry *inquiry)
+static int print_hosts(const struct ca_inquiry *inquiry)
 {
 	struct listing *listing = listing_open(inquiry->common, columns);
 	struct ca_directory ca;
@@ -160,7 +160,7 @@ static int print_hosts(const struct inquiry *inquiry)
 
 int hosts_run(const struct access_settings *settings, char **operand)
 {
-	struct inquiry inquiry;
+	struct ca_inquiry inquiry;
 
 	listing_check(&settings->common, columns);
 	inquiry_open(&inquiry, operand[0], &settings->common, &(struct census_goal){0});

@@ -17,17 +17,17 @@
 #define REVOKED_ROUND_MAX 200 /* msec */
 #define PARTS (REPORT_OF_ACCESS | REPORT_OF_SIGHTINGS | REPORT_OF_GROUPS | REPORT_OF_MEMBERS)
 
-static msec now_of(const struct inquiry *inquiry)
+static msec now_of(const struct ca_inquiry *inquiry)
 {
 	return catalog_client_now(&inquiry->client);
 }
 
-static msec deadline_of(const struct inquiry *inquiry)
+static msec deadline_of(const struct ca_inquiry *inquiry)
 {
 	return inquiry->patience == MSEC_NEVER ? MSEC_NEVER : now_of(inquiry) + inquiry->patience;
 }
 
-static msec round_time(const struct inquiry *inquiry)
+static msec round_time(const struct ca_inquiry *inquiry)
 {
 	return msec_min(inquiry->patience, ROUND_MAX);
 }
@@ -48,7 +48,7 @@ static void add_sighting(struct census *census, const struct id *peer, const str
 
 static void on_item(void *self, const struct id *peer, const struct report_item *item)
 {
-	struct inquiry *inquiry = self;
+	struct ca_inquiry *inquiry = self;
 
 	if (item->kind == REPORT_ACCESS)
 		census_add_policy(&inquiry->census, peer, item->policy, item->stored_version);
@@ -60,27 +60,27 @@ static void on_item(void *self, const struct id *peer, const struct report_item 
 
 static void on_end(void *self, const struct id *peer, bool is_complete)
 {
-	struct inquiry *inquiry = self;
+	struct ca_inquiry *inquiry = self;
 
 	(void)is_complete;
 	census_answer(&inquiry->census, peer, survey_certificate(inquiry->survey, peer));
 }
 
-static void ask(struct inquiry *inquiry, const struct census_node *node)
+static void ask(struct ca_inquiry *inquiry, const struct census_node *node)
 {
 	/* A version without reports has no access control either. */
 	if (!survey_want(inquiry->survey, &node->peer))
 		census_answer(&inquiry->census, &node->peer, NULL);
 }
 
-static void collect_answers(struct inquiry *inquiry, msec timeout)
+static void collect_answers(struct ca_inquiry *inquiry, msec timeout)
 {
 	survey_ask(inquiry->survey, timeout);
 	/* A hello may have brought a policy from a node that did not report. */
 	census_add_policy(&inquiry->census, &(struct id){{0}}, access_encoded_policy(inquiry->access, 0), 0);
 }
 
-static void ask_new_nodes(struct inquiry *inquiry, msec timeout)
+static void ask_new_nodes(struct ca_inquiry *inquiry, msec timeout)
 {
 	const struct catalog_peer *peer;
 
@@ -95,7 +95,7 @@ static void ask_new_nodes(struct inquiry *inquiry, msec timeout)
 }
 
 /* The first catalog may be that of the revoked host, so this adds that of a trusted node. It also refreshes addresses. */
-static void consult_witness(struct inquiry *inquiry)
+static void consult_witness(struct ca_inquiry *inquiry)
 {
 	struct census *census = &inquiry->census;
 
@@ -113,7 +113,7 @@ static void consult_witness(struct inquiry *inquiry)
 	}
 }
 
-static bool fetch_catalog(struct inquiry *inquiry)
+static bool fetch_catalog(struct ca_inquiry *inquiry)
 {
 	struct catalog_client *client = &inquiry->client;
 	msec until = msec_max(deadline_of(inquiry), client->fetch.retry_until);
@@ -132,7 +132,7 @@ static bool fetch_catalog(struct inquiry *inquiry)
 	return false;
 }
 
-static void prepare_access(struct inquiry *inquiry, const struct census_goal *goal)
+static void prepare_access(struct ca_inquiry *inquiry, const struct census_goal *goal)
 {
 	struct buffer blank = {0};
 	struct ca_directory ca;
@@ -148,18 +148,18 @@ static void prepare_access(struct inquiry *inquiry, const struct census_goal *go
 	ca_directory_close(&ca);
 }
 
-static bool is_signalled(const struct inquiry *inquiry)
+static bool is_signalled(const struct ca_inquiry *inquiry)
 {
 	return inquiry->client.over > 128;
 }
 
-void inquiry_open(struct inquiry *inquiry, const char *path, const struct common *common, const struct census_goal *goal)
+void inquiry_open(struct ca_inquiry *inquiry, const char *path, const struct common *common, const struct census_goal *goal)
 {
 	static const struct survey_ops ops = {.on_item = on_item, .on_end = on_end};
 	struct catalog_client *client = &inquiry->client;
 
 	options_require_network(common);
-	*inquiry = (struct inquiry){.path = path, .common = common};
+	*inquiry = (struct ca_inquiry){.path = path, .common = common};
 	inquiry->patience = common->has_timeout && common->timeout > 0 ? common->timeout : PATIENCE_DEFAULT;
 	prepare_access(inquiry, goal);
 	/* is_bulky selects QUIC even on this host. -W must not cancel the client before the policy is recorded. */
@@ -179,7 +179,7 @@ void inquiry_open(struct inquiry *inquiry, const char *path, const struct common
 		(void)inquiry_close(inquiry, EXIT_UNAVAILABLE);
 }
 
-int inquiry_close(struct inquiry *inquiry, int status)
+int inquiry_close(struct ca_inquiry *inquiry, int status)
 {
 	survey_free(inquiry->survey);
 	(void)catalog_client_close(&inquiry->client, status);
@@ -190,7 +190,7 @@ int inquiry_close(struct inquiry *inquiry, int status)
 	return status;
 }
 
-void inquiry_decide(struct inquiry *inquiry)
+void inquiry_decide(struct ca_inquiry *inquiry)
 {
 	struct census_decision decision;
 	struct ca_directory ca;
@@ -218,7 +218,7 @@ void inquiry_decide(struct inquiry *inquiry)
 }
 
 /* Asks the nodes that may yet confirm the policy, and returns their number. */
-static size_t ask_pending(struct inquiry *inquiry)
+static size_t ask_pending(struct ca_inquiry *inquiry)
 {
 	const struct census *census = &inquiry->census;
 	size_t count = 0;
@@ -235,7 +235,7 @@ static size_t ask_pending(struct inquiry *inquiry)
 	return count;
 }
 
-static void pause_until(struct inquiry *inquiry, msec until)
+static void pause_until(struct ca_inquiry *inquiry, msec until)
 {
 	struct node_fact fact;
 
@@ -245,7 +245,7 @@ static void pause_until(struct inquiry *inquiry, msec until)
 	} while (now_of(inquiry) < until && catalog_client_wait(&inquiry->client, true, until));
 }
 
-static void deliver_to_admitted(struct inquiry *inquiry)
+static void deliver_to_admitted(struct ca_inquiry *inquiry)
 {
 	msec until = deadline_of(inquiry);
 
@@ -265,7 +265,7 @@ static void deliver_to_admitted(struct inquiry *inquiry)
 }
 
 /* An honest revoked node applies the policy too, and forwards it to nodes that we cannot reach. Its answer decides nothing. */
-static size_t ask_revoked(struct inquiry *inquiry)
+static size_t ask_revoked(struct ca_inquiry *inquiry)
 {
 	const struct census *census = &inquiry->census;
 	size_t count = 0;
@@ -280,14 +280,14 @@ static size_t ask_revoked(struct inquiry *inquiry)
 	return count;
 }
 
-void inquiry_deliver(struct inquiry *inquiry)
+void inquiry_deliver(struct ca_inquiry *inquiry)
 {
 	deliver_to_admitted(inquiry);
 	for (int round = 0; round < REVOKED_ROUNDS && inquiry->client.over == 0 && ask_revoked(inquiry) > 0; round++)
 		survey_ask(inquiry->survey, REVOKED_ROUND_MAX);
 }
 
-const char *inquiry_failure(const struct inquiry *inquiry)
+const char *inquiry_failure(const struct ca_inquiry *inquiry)
 {
 	const struct catalog_client *client = &inquiry->client;
 
@@ -296,7 +296,7 @@ const char *inquiry_failure(const struct inquiry *inquiry)
 	return client->found_no_peer ? "none was found; use -p HOST:PORT" : error_text(client->fetch.failure);
 }
 
-void inquiry_label(const struct inquiry *inquiry, const struct census_node *node, char out[INQUIRY_LABEL_SIZE])
+void inquiry_label(const struct ca_inquiry *inquiry, const struct census_node *node, char out[INQUIRY_LABEL_SIZE])
 {
 	const struct census_sighting *seen = census_last_seen(&inquiry->census, node);
 	const char *name = node->certificate ? node->certificate->name : seen && !node->has_answered ? seen->name : node->host;

@@ -14,7 +14,7 @@
 
 #define INQUIRY_LABEL_SIZE (ENTRY_HOST_MAX + HOST_NAME_LENGTH_MAX + 48)
 
-struct inquiry {
+struct ca_inquiry {
 	const char *path; /* of the CA directory, which is closed between the steps */
 	const struct common *common;
 	msec patience; /* for each wait on the nodes */
@@ -29,19 +29,19 @@ struct inquiry {
 };
 
 /* Checks the CA directory and asks all nodes. It returns even if none answers, but dies of a signal. Arguments are borrowed. */
-void inquiry_open(struct inquiry *inquiry, const char *path, const struct common *common, const struct census_goal *goal);
+void inquiry_open(struct ca_inquiry *inquiry, const char *path, const struct common *common, const struct census_goal *goal);
 /* Returns the status, or dies of a signal that has arrived. */
-int inquiry_close(struct inquiry *inquiry, int status);
+int inquiry_close(struct ca_inquiry *inquiry, int status);
 
 /* Applies census_decide to the CA directory, and stores the result. Exits on failure. */
-void inquiry_decide(struct inquiry *inquiry);
+void inquiry_decide(struct ca_inquiry *inquiry);
 /* Sends the policy, and waits until it is stored everywhere or time is up. It merges policies that turn up meanwhile. */
-void inquiry_deliver(struct inquiry *inquiry);
+void inquiry_deliver(struct ca_inquiry *inquiry);
 
 /* Returns why no node has answered, or NULL if one has. */
-const char *inquiry_failure(const struct inquiry *inquiry);
+const char *inquiry_failure(const struct ca_inquiry *inquiry);
 /* Names a node for messages. */
-void inquiry_label(const struct inquiry *inquiry, const struct census_node *node, char out[INQUIRY_LABEL_SIZE]);
+void inquiry_label(const struct ca_inquiry *inquiry, const struct census_node *node, char out[INQUIRY_LABEL_SIZE]);
 /* Writes the IP address of a sighting; empty if it has none. */
 void inquiry_address(const struct census_sighting *sighting, char out[ADDRESS_TEXT_SIZE]);
 

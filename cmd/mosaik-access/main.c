@@ -8,7 +8,7 @@
 #include "cmd/mosaik-access/subcommands.h"
 #include "cmd/options/printed.h"
 
-static const struct route {
+static const struct access_route {
 	const char *name;
 	subcommand_run *run;
 	int operands_min, operands_max;
@@ -24,7 +24,7 @@ static const struct route {
 	{"revoke", revoke_run, 1, 2, "a CA directory"},
 };
 
-static const struct route *route_of(const char *name)
+static const struct access_route *route_of(const char *name)
 {
 	size_t i = 0;
 
@@ -38,7 +38,7 @@ int main(int argc, char **argv)
 {
 	struct access_settings settings = settings_defaults;
 	int first = options_parse(&command, argc, argv, &settings);
-	const struct route *route = route_of(options_subcommand(&command, &settings.common, argv[first])->name);
+	const struct access_route *route = route_of(options_subcommand(&command, &settings.common, argv[first])->name);
 	char **operand = argv + first + 1;
 	int count = argc - first - 1;
 

@@ -13,7 +13,7 @@
 #define LINE_SIZE 128
 #define WORDS_MAX 3
 
-struct words {
+struct record_words {
 	struct bytes word[WORDS_MAX];
 	size_t count; /* may exceed WORDS_MAX */
 };
@@ -155,9 +155,9 @@ static bool is_blank(uint8_t c)
 	return c == ' ' || c == '\t' || c == '\r';
 }
 
-static struct words split(struct bytes line)
+static struct record_words split(struct bytes line)
 {
-	struct words words = {0};
+	struct record_words words = {0};
 
 	for (size_t at = 0; at < line.size && line.data[at] != '#';) {
 		size_t start = at;
@@ -206,12 +206,12 @@ static bool read_reported(struct bytes number, struct bytes text, struct ca_reco
 	return ca_records_add_reported(records, (uint32_t)serial, name);
 }
 
-static bool is_line_of(const struct words *words, const char *keyword, size_t count)
+static bool is_line_of(const struct record_words *words, const char *keyword, size_t count)
 {
 	return words->count == count && bytes_equal(words->word[0], bytes_of_text(keyword));
 }
 
-static bool read_line(const struct words *words, const struct id *ca, struct ca_records *records, bool *has_ended)
+static bool read_line(const struct record_words *words, const struct id *ca, struct ca_records *records, bool *has_ended)
 {
 	char checksum[ID_TEXT_SIZE];
 
@@ -238,7 +238,7 @@ enum error ca_records_parse(struct bytes text, const struct id *ca, struct ca_re
 
 		while (end < text.size && text.data[end] != '\n')
 			end++;
-		struct words words = split(bytes_of(text.data + at, end - at));
+		struct record_words words = split(bytes_of(text.data + at, end - at));
 		if (words.count > 0 && (has_ended || !read_line(&words, ca, records, &has_ended)))
 			return ERROR_BAD_TEXT;
 		at = end + 1;

@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 
-struct tally {
+struct voter_tally {
 	size_t voters, revoked, usable;
 };
 
@@ -252,7 +252,7 @@ static void count_votes(const struct census *census, const struct census_node *n
 
 	for (size_t i = 0; i < node->votes; i++) {
 		const struct census_vote *vote = &node->vote[i];
-		struct tally *tally = id_table_get(tallies, &vote->group);
+		struct voter_tally *tally = id_table_get(tallies, &vote->group);
 
 		if (census_trusts(census, vote->reporter) != is_trusted || id_table_get(&counted, &vote->group))
 			continue;
@@ -278,9 +278,10 @@ void census_lost_quorums(const struct census *census, struct id_table *groups)
 	}
 	for (size_t i = 0; i < other.count; i++)
 		if (!id_table_get(&trusted, &other.slot[i].key))
-			id_table_put(&trusted, &other.slot[i].key, memory_copy(other.slot[i].value, sizeof(struct tally)));
+			id_table_put(&trusted, &other.slot[i].key,
+				memory_copy(other.slot[i].value, sizeof(struct voter_tally)));
 	for (size_t i = 0; i < trusted.count; i++) {
-		const struct tally *tally = trusted.slot[i].value;
+		const struct voter_tally *tally = trusted.slot[i].value;
 
 		if (tally->revoked > 0 && tally->usable <= tally->voters / 2)
 			id_table_put(groups, &trusted.slot[i].key, groups);

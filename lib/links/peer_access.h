@@ -2,8 +2,8 @@
  * peer_access.h - access control on one connection, for QUIC and the Unix socket alike: the credentials in the hello, and the
  * policies that follow it.
  *
- * Two peers exchange the policies of each CA for which both have a certificate. For each CA, every policy that a peer sends has a
- * higher version than its previous one. A peer therefore cannot make us check the same signature twice.
+ * Two peers exchange the policies of each CA for which both have a certificate. For each CA, every policy that a peer sends has
+ * a higher version than its previous one. A peer therefore cannot make us check the same signature twice.
  */
 #ifndef LINKS_PEER_ACCESS_H
 #define LINKS_PEER_ACCESS_H

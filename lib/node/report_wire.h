@@ -120,7 +120,7 @@ struct report_item {
 	struct bytes permissions; /* each is safe on a terminal and ends with a newline; borrowed */
 	struct bytes policy; /* ACCESS: encoded and well-formed, but the signature is not checked; borrowed */
 	uint64_t stored_version; /* ACCESS: of the policy that the node would have after a restart */
-	/* CERTIFIED and UNCERTIFIED also use span (age), and CERTIFIED peer (zero: a client). REFUSALS: sent, received. */
+	/* CERTIFIED and UNCERTIFIED use span (age), and CERTIFIED peer (zero: a client). REFUSALS: sent, received. */
 	struct address address; /* without a port; zero: the Unix socket, a relay or a tunnel */
 	bool is_client;
 };

@@ -1,8 +1,8 @@
 /*
  * sightings.h - the peers whose host certificates this node has checked in the last day, for reports.
  *
- * A certificate has one record for each node that presented it, and one for all its clients. Peers without a certificate share a
- * record for each IP address and role. At a limit, a new record replaces the oldest.
+ * A certificate has one record for each node that presented it, and one for all its clients. Peers without a certificate share
+ * a record for each IP address and role. At a limit, a new record replaces the oldest.
  */
 #ifndef NODE_SIGHTINGS_H
 #define NODE_SIGHTINGS_H

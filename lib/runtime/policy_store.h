@@ -1,9 +1,9 @@
 /*
  * policy_store.h - the access policies that this host has stored, in the state directory and in the data directory.
  *
- * Each directory has one policy file (access/host_file.h) for each network, with the newest policy of each CA. All processes that
- * use the directory share the file. A writer holds the lock file beside it, and replaces a policy only with a newer one. Policies
- * of CAs that the writer does not trust are kept, because another process may trust them. All functions block on the disk.
+ * Each directory has one policy file (access/host_file.h) for each network, with the newest policy of each CA. All processes
+ * that use the directory share the file. A writer holds the lock file beside it, and replaces a policy only with a newer one.
+ * Policies of CAs that it does not trust are kept, because another process may trust them. All functions block on the disk.
  */
 #ifndef RUNTIME_POLICY_STORE_H
 #define RUNTIME_POLICY_STORE_H

@@ -177,6 +177,8 @@ static void peers_without_host_files_are_reported_too(void **state)
 
 	(void)state;
 	assert_true(a->checks == 1 && b->checks == 1);
+	links_report_peers(a->side->links);
+	assert_true(a->checks == 2 && a->last.outcome == OK);
 	assert_true(!ends.near->certificate && !ends.far->certificate);
 }
 

@@ -114,7 +114,7 @@ struct report_item {
 	uint64_t rtt_us;                 /* LINK */
 	/* BACKLOG also uses stream, group, members, records, bytes, span (oldest record's age) and text (label, or empty). */
 	uint64_t offset, in_flight, failed;
-	/* ACCESS: the node's own certificate. CERTIFIED: a peer's. Both use text (its name). The node's word is the only proof. */
+	/* ACCESS: the node's own certificate. CERTIFIED: a peer's. Both use text (its name). There is no signature. */
 	struct id ca, key;
 	uint32_t serial;
 	struct bytes permissions; /* each is safe on a terminal and ends with a newline; borrowed */

@@ -23,10 +23,11 @@
 #define PROBLEM_SIZE 128
 #define FILE_MODE 0644     /* a policy is no secret, and a file that root wrote must not stop the directory's owner */
 #define OTHER_CAS_MAX 14   /* policies that are kept for CAs that we do not trust */
+#define TEXT_MAX ((size_t)256 << 10) /* bytes; more than twice what the largest policies of all CAs need */
 #define LOCK_RETRY 20      /* msec */
 #define LOCK_WAIT_MAX 2000 /* msec until a held lock is a fault */
 
-struct place {
+struct policy_place {
 	char *directory, *path;
 	bool is_created;
 	struct stat stamp;          /* of the file that was read; zero: it must be read again */
@@ -39,7 +40,7 @@ struct place {
 struct policy_store {
 	struct id network;
 	char name[NAME_SIZE];
-	struct place place[POLICY_STORE_PLACES_MAX];
+	struct policy_place place[POLICY_STORE_PLACES_MAX];
 	size_t place_count;
 	uint64_t host_version[ACCESS_CAS_MAX]; /* of the newest usable policy in the host file */
 	uint64_t version[ACCESS_CAS_MAX];
@@ -57,7 +58,7 @@ static struct access_policy decoded(const struct buffer *encoded)
 
 /* ---- reading ---- */
 
-static void parse(const struct policy_store *store, struct place *place, struct bytes text)
+static void parse(const struct policy_store *store, struct policy_place *place, struct bytes text)
 {
 	struct host_file_problem problem;
 
@@ -87,7 +88,7 @@ static bool means_missing(int error)
 	return error == ENOENT || error == ENOTDIR || error == EACCES || error == ENAMETOOLONG || error == ELOOP;
 }
 
-static void read_place(const struct policy_store *store, struct place *place)
+static void read_place(const struct policy_store *store, struct policy_place *place)
 {
 	struct buffer text = {0};
 	struct stat stamp;
@@ -100,7 +101,7 @@ static void read_place(const struct policy_store *store, struct place *place)
 	place->stamp = (struct stat){0};
 	if (means_missing(failure))
 		return;
-	enum error error = key_read_file(place->path, false, HOST_FILE_SIZE_MAX, &text);
+	enum error error = key_read_file(place->path, false, TEXT_MAX, &text);
 	if (error == OK)
 		parse(store, place, buffer_bytes(&text));
 	else
@@ -114,10 +115,12 @@ static void add_place(struct policy_store *store, const char *directory, bool is
 {
 	if (!directory)
 		return;
-	struct place *place = &store->place[store->place_count++];
+	struct policy_place *place = &store->place[store->place_count++];
 	size_t size = strlen(directory) + 1 + NAME_SIZE;
 
-	*place = (struct place){.directory = memory_copy_text(directory), .is_created = is_created, .locked_since = MSEC_NEVER};
+	*place = (struct policy_place){.directory = memory_copy_text(directory),
+		.is_created = is_created,
+		.locked_since = MSEC_NEVER};
 	place->path = memory_new(size);
 	snprintf(place->path, size, "%s/%s", directory, store->name);
 	read_place(store, place);
@@ -150,7 +153,7 @@ bool policy_store_file(const struct policy_store *store, size_t index, struct po
 {
 	if (index >= store->place_count)
 		return false;
-	const struct place *place = &store->place[index];
+	const struct policy_place *place = &store->place[index];
 
 	*out = (struct policy_file){.path = place->path, .problem = place->problem[0] ? place->problem : NULL};
 	for (size_t i = 0; i < place->held.policy_count; i++)
@@ -213,7 +216,7 @@ enum error policy_store_new_access(struct policy_store *store, const struct host
 void policy_store_reread(struct policy_store *store, struct access *access)
 {
 	for (size_t i = 0; i < store->place_count; i++) {
-		struct place *place = &store->place[i];
+		struct policy_place *place = &store->place[i];
 
 		read_place(store, place);
 		for (size_t p = 0; p < place->held.policy_count; p++)
@@ -235,7 +238,7 @@ static enum access_order order_in(const struct host_file *held, const struct acc
 	return ACCESS_NEWER;
 }
 
-static bool has_order(const struct place *place, const struct access *access, enum access_order order)
+static bool has_order(const struct policy_place *place, const struct access *access, enum access_order order)
 {
 	for (size_t ca = 0; ca < access_ca_count(access); ca++)
 		if (order_in(&place->held, access_current_policy(access, ca)) == order)
@@ -243,7 +246,7 @@ static bool has_order(const struct place *place, const struct access *access, en
 	return false;
 }
 
-static bool needs_write(const struct place *place, const struct access *access)
+static bool needs_write(const struct policy_place *place, const struct access *access)
 {
 	return !place->problem[0] && (place->is_unsynced || has_order(place, access, ACCESS_NEWER));
 }
@@ -279,7 +282,7 @@ static int set_mode(int fd, const void *context)
 }
 
 /* Returns 0 or errno. Without a lock, the temporary name is our own, so that two writers cannot mix their contents. */
-static int replace(const struct policy_store *store, struct place *place, const struct access *access, bool is_locked)
+static int replace(const struct policy_store *store, struct policy_place *place, const struct access *access, bool is_locked)
 {
 	char temporary[2 * NAME_SIZE];
 	struct buffer text = {0};
@@ -316,7 +319,7 @@ static int open_lock(const char *path)
 }
 
 /* Returns 0 or errno. EWOULDBLOCK: another process holds the lock. */
-static int write_place(const struct policy_store *store, struct place *place, const struct access *access)
+static int write_place(const struct policy_store *store, struct policy_place *place, const struct access *access)
 {
 	char path[PATH_MAX];
 	int error = place->is_created ? directory_make_all(place->directory) : 0;
@@ -336,7 +339,8 @@ static int write_place(const struct policy_store *store, struct place *place, co
 }
 
 /* Returns why the file lacks a policy, or NULL. */
-static const char *update_place(const struct policy_store *store, struct place *place, msec now, const struct access *access)
+static const char *update_place(const struct policy_store *store, struct policy_place *place, msec now,
+	const struct access *access)
 {
 	int error = needs_write(place, access) ? write_place(store, place, access) : 0;
 
@@ -365,7 +369,7 @@ msec policy_store_write(struct policy_store *store, msec now, const struct acces
 	if (store->place_count == 0 && is_needed)
 		snprintf(store->fault, sizeof store->fault, "cannot store the access policy: set HOME or XDG_STATE_HOME");
 	for (size_t i = 0; i < store->place_count; i++) {
-		struct place *place = &store->place[i];
+		struct policy_place *place = &store->place[i];
 		const char *reason = update_place(store, place, now, access);
 
 		if (place->problem[0])

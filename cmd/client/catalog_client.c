@@ -263,7 +263,8 @@ bool catalog_client_merge_from(struct catalog_client *client, const struct id *p
 	do {
 		while (catalog_client_next(client, &fact) != CATALOG_CLIENT_NONE)
 			blob_drop(fact.report.message);
-	} while (node_awaits_answer(client->node) && catalog_client_now(client) < until && catalog_client_wait(client, true, until));
+	} while (node_awaits_answer(client->node) && catalog_client_now(client) < until &&
+		catalog_client_wait(client, true, until));
 	return id_equal(&client->merged, peer);
 }
 

@@ -345,7 +345,8 @@ static bool check_permission(struct remote *remote)
 {
 	const struct remote_wanted *wanted = &remote->wanted;
 
-	if (refusal_check(node_access(remote->catalog.node), remote_verb(wanted), &(struct access_target){wanted->kind, wanted->name}))
+	if (refusal_check(node_access(remote->catalog.node), remote_verb(wanted),
+		    &(struct access_target){wanted->kind, wanted->name}))
 		return true;
 	(void)catalog_client_close(&remote->catalog, EXIT_REFUSED);
 	memory_free(remote);
@@ -381,7 +382,8 @@ static struct remote *connect_to(struct remote_wanted *wanted, bool has_more_key
 	while (!take(remote, &fact)) { /* CLIENT_UP */
 		if (!remote_wait(remote, true, MSEC_NEVER)) {
 			wanted->is_ticket_refused = remote_is_denied(remote) ||
-				(remote->client.is_refused && (remote->client.refusal.is_of_client || !remote->client.is_key_wrong));
+				(remote->client.is_refused &&
+					(remote->client.refusal.is_of_client || !remote->client.is_key_wrong));
 			*status = remote_free(remote, EXIT_UNAVAILABLE);
 			return NULL;
 		}

@@ -125,7 +125,7 @@ bool remote_wait(struct remote *remote, bool wakes_on_fact, msec until);
 /* Writes to stdout, and keeps the link and its snapshot alive while the reader is slow. Returns the exit status. */
 int remote_print(struct remote *remote, struct bytes data);
 bool remote_is_cancelled(const struct remote *remote);
-bool remote_is_denied(const struct remote *remote);   /* it is cancelled because of a host certificate */
+bool remote_is_denied(const struct remote *remote); /* it is cancelled because of a host certificate */
 
 /* ---- pipelined requests ---- */
 

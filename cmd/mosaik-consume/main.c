@@ -360,7 +360,7 @@ static bool run_commands(struct consume *consume)
 /* A slow reader is waited for, but not beyond the deadline. */
 static void give_up_reader(struct consume *consume)
 {
-	if (consume->session.died_of == 0 && consume->status != EXIT_DEADLINE)
+	if (consume->session.died_of == 0 && consume->status != EXIT_DEADLINE && !consume->is_refused)
 		report("deadline", NULL, "the timeout (-W) expired while stdout was blocked");
 	leave(consume, EXIT_DEADLINE);
 }
@@ -371,11 +371,22 @@ static msec give_up_at(const struct consume *consume)
 	return consume->session.deadline == MSEC_NEVER ? MSEC_NEVER : consume->session.deadline + SETTLE_WITHIN;
 }
 
+/* No record can be acknowledged any more, so commands and a blocked stdout get only as long as after a signal. */
+static void stop_if_refused(struct consume *consume, msec now)
+{
+	if (consume->is_refused || !session_is_refused(&consume->session))
+		return;
+	consume->is_refused = true;
+	consume->session.deadline = msec_min(consume->session.deadline, now + INTERRUPT_WITHIN);
+	interrupt(consume, SIGTERM, EXIT_REFUSED);
+}
+
 static void turn(void *self, msec now)
 {
 	struct consume *consume = self;
 	bool more = intake_pull(consume), is_written;
 
+	stop_if_refused(consume, now);
 	if (holds_records(consume))
 		consume->last_record_at = now;   /* --idle counts from the last acknowledgement */
 	if (consume->runner)

@@ -215,11 +215,14 @@ static bool has_other_hosts(const struct common *common, const struct catalog *c
 	return has_others;
 }
 
-/* A peer without serve:locks/all cannot be in the lock group, so it must not count towards the quorum. Returns how many were. */
+/* A peer without serve:locks/all cannot be in the lock group, so it must not count. Returns how many were removed. */
 static size_t remove_barred(struct catalog_client *guest, struct texts *servers)
 {
 	struct id key = group_key(&guest->common, LOCK_GROUP_KIND, LOCK_GROUP_NAME, NULL);
-	struct leader_link link = {.group = lock_service_group(&guest->common), .key = &key, .key_count = 1, .target = LOCK_TARGET};
+	struct leader_link link = {.group = lock_service_group(&guest->common),
+		.key = &key,
+		.key_count = 1,
+		.target = LOCK_TARGET};
 	struct leader_search search = {.client = guest};
 	size_t kept = 0, count = servers->count;
 	struct dial dial;
@@ -277,7 +280,8 @@ static enum lock_servers_found query_catalog(const struct common *common, struct
 		found = LOCK_SERVERS_UNREACHABLE;
 	(void)catalog_client_close(&guest, EXIT_YES);
 	if (guest.is_refused)
-		catalog_client_fail(&guest, EXIT_REFUSED);   /* the lock servers may be hidden from us, so the kernel must not decide */
+		catalog_client_fail(&guest,
+			EXIT_REFUSED); /* the lock servers may be hidden from us, so the kernel must not decide */
 	if (found != LOCK_SERVERS_LISTED && has_nodes && local_leader(&common->network, LOCAL_LOCKS, &dial))
 		return LOCK_SERVERS_UNREACHABLE;
 	return found;
@@ -342,10 +346,10 @@ void lock_server_list_introduce(const struct common *common, int *signalled)
 	ours.timeout = INTRODUCTION;
 	ours.stats = MSEC_NEVER;
 	if (lock_service_has_port(common))
-		ours.bind_text = NULL;   /* the port is already in use by us */
-	ours.ways = 0;                   /* only the named servers are introduced */
-	ours.identity_path = NULL;       /* the lock client is still using that key */
-	ours.network_is_word = false;    /* do not repeat the warning about a weak network secret */
+		ours.bind_text = NULL; /* the port is already in use by us */
+	ours.ways = 0; /* only the named servers are introduced */
+	ours.identity_path = NULL; /* the lock client is still using that key */
+	ours.network_is_word = false; /* do not repeat the warning about a weak network secret */
 	session_open(&introduction.session,
 		&(struct session_options){.common = &ours, .program = &program, .self = &introduction, .is_daemon = true});
 	(void)session_run(&introduction.session);

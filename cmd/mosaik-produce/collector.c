@@ -103,7 +103,8 @@ static void warn_of(const struct streams_fact *fact)
 		warn("record %" PRIu64 " of producer %s has %" PRIu64 " bytes, which exceeds --max-record of this collector",
 			fact->sequence, peer, fact->size);
 	else if (fact->kind == CONSUMER_LOST && fact->reason == ERROR_NO_PERMISSION)
-		warn("producer %s %s", peer, fact->was_there ? "says that this host lacks the permission work" : "lacks the permission write");
+		warn("producer %s %s", peer,
+			fact->was_there ? "says that this host lacks the permission work" : "lacks the permission write");
 	else if (fact->kind == CONSUMER_LOST && !fact->retry_failed)
 		warn("producer %s: %s", peer, error_text(fact->reason));
 	else if (fact->kind == CONSUMER_SUBSCRIBED && fact->is_older)

@@ -332,11 +332,17 @@ bool session_report_refusal(struct session *session)
 }
 
 /* A node that only refuses others keeps waiting, because an acceptable peer may still find it. */
+bool session_is_refused(struct session *session)
+{
+	struct node_refusal refusal = node_refusal(runtime_node(session->runtime));
+
+	return refusal.is_confirmed && (error_refuses_us(refusal.reason) || access_is_revoked(access_of(session))) &&
+		session_report_refusal(session);
+}
+
 static bool hear_refusal(struct session *session, enum error reason)
 {
-	bool is_ours = error_refuses_us(reason) || access_is_revoked(access_of(session));
-
-	if (is_ours && session_report_refusal(session))
+	if (session_is_refused(session))
 		return true;
 	if (reason != session->warned_refusal)
 		refusal_warn(session->common, access_of(session), reason);

@@ -102,6 +102,8 @@ bool session_hear(struct session *session, const struct node_fact *fact);
 
 /* For a program that gives up: returns whether host certificates keep it out of the network, and prints that once. */
 bool session_report_refusal(struct session *session);
+/* For a program that may not be reading facts: whether session_hear would end it because of host certificates. */
+bool session_is_refused(struct session *session);
 
 /* What the host of a peer is called; NULL: it does not say. Borrowed from the catalog. */
 const char *session_host_of(const struct session *session, const struct id *peer);

@@ -1,8 +1,9 @@
 /*
  * group_client_denial.c - refusals that concern host certificates; see group_client.h.
  *
- * A peer that may not be a member is barred: the search treats it as unlisted, so that it hides no true member. A close code that
- * refuses this host is not signed. It ends the search only if every listed member sends one, or if no time is left.
+ * A peer that may not be a member is barred: the search treats it as unlisted, so that it hides no true member.
+ * A close code that refuses this host is not signed. It ends the search only if every listed member sends one,
+ * or if no time is left.
  */
 #include "client/group_client_internal.h"
 

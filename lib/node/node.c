@@ -16,6 +16,8 @@
 /* The machine that owns a link. link 0: the protocol's own machine. Only clients of groups share another machine's protocol. */
 static struct port port_of(const struct node *node, enum protocol protocol, link_id link)
 {
+	if (link % 2 == 1 && number_table_get(&node->client_links, link))   /* turned away in node_linked */
+		return (struct port){NULL, NULL};
 	switch (protocol) {
 	case PROTOCOL_ANNOUNCE:
 		return (struct port){&announce_ops, node->announce};
@@ -165,6 +167,11 @@ void node_linked(struct node *node, msec now, enum protocol protocol, const stru
 	struct port port = port_of(node, protocol, link->id);
 	struct link known = *link;
 
+	if (link->id % 2 == 1 && node_refusal_passes_on(node, now)) {
+		number_table_put(&node->client_links, link->id, &node->nobody);
+		outbox_close(node_outbox(node, protocol), link->id, ERROR_PEER_UNCERTIFIED);
+		return;
+	}
 	known.skills = catalog_skills(&node->catalog, &link->peer);
 	if (port.ops)
 		port.ops->linked(port.self, now, &known, node_outbox(node, protocol));
@@ -192,7 +199,7 @@ enum error node_received(struct node *node, msec now, enum protocol protocol, li
 	struct port port = port_of(node, protocol, link);
 	enum error error = OK;
 
-	if (protocol == PROTOCOL_ANNOUNCE)
+	if (port.ops && protocol == PROTOCOL_ANNOUNCE)
 		node_refusal_on_gossip(node, now);
 	if (port.ops)
 		error = port.ops->receive(port.self, now, link, message, node_outbox(node, protocol));

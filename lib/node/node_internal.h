@@ -98,8 +98,10 @@ struct node {
 	struct address rival_address;
 	link_id rival_link;            /* 0: none */
 	bool rival_told;               /* our owner was told of it */
-	enum error refusal;            /* this and the next two: see node_refusal.h */
+	enum error refusal;            /* this and the next four: see node_refusal.h */
 	msec refusal_due;              /* of NODE_REFUSED; 0: none is due */
+	msec refusal_passed_until;
+	bool is_refusal_confirmed;
 	bool was_admitted;
 	bool gives_way;                /* we leave to an older process with our key */
 	bool departed;                 /* nothing of ours is presented any more */

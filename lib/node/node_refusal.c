@@ -7,7 +7,7 @@
 
 struct node_refusal node_refusal(const struct node *node)
 {
-	return (struct node_refusal){node->refusal, node->was_admitted};
+	return (struct node_refusal){node->refusal, node->is_refusal_confirmed, node->was_admitted};
 }
 
 void node_refusal_on_unlinked(struct node *node, msec now, enum error reason)
@@ -16,16 +16,24 @@ void node_refusal_on_unlinked(struct node *node, msec now, enum error reason)
 		return;
 	if (!error_refuses_us(node->refusal))
 		node->refusal = reason;
+	if (reason == ERROR_NO_CERTIFICATE)
+		node->refusal_passed_until = now + REFUSAL_PASSED_FOR;
 	if (node->refusal_due == 0)
 		node->refusal_due = now + (node->bootstraps > 1 ? REFUSAL_GRACE_SEVERAL : REFUSAL_GRACE);
 	permit_set_excluded(node->groups, now, error_refuses_us(node->refusal));
+}
+
+bool node_refusal_passes_on(const struct node *node, msec now)
+{
+	return node->is_refusal_confirmed && now < node->refusal_passed_until;
 }
 
 void node_refusal_on_gossip(struct node *node, msec now)
 {
 	node->was_admitted = true;
 	node->refusal = OK;
-	node->refusal_due = 0;
+	node->is_refusal_confirmed = false;
+	node->refusal_due = node->refusal_passed_until = 0;
 	permit_set_excluded(node->groups, now, false);
 }
 
@@ -34,6 +42,7 @@ void node_refusal_tick(struct node *node, msec now)
 	if (now < node_refusal_deadline(node))
 		return;
 	node->refusal_due = 0;
+	node->is_refusal_confirmed = true;
 	node_fact_put(node, &(struct node_fact){.kind = NODE_REFUSED, .reason = node->refusal});
 }
 

@@ -93,6 +93,12 @@ lacks() { refused "error[not-allowed]: host 'web1' lacks $1" web1 "${@:2}"; }
 		# shellcheck disable=SC2086  # the words of a command
 		refused "error[no-certificate]" stranger mosaik-$command
 	done
+	on stranger ready mosaik-bootstrap -b "$(free_address)" >/dev/null 2>stranger.err
+	eventually grep -F 'this host has no host file; retrying' stranger.err
+	unset MOSAIK_PEERS
+	refused "error[no-certificate]" stranger mosaik-map get conf a
+	refused "error[no-certificate]" stranger mosaik-consume logs
+	refused "error[no-certificate]" stranger mosaik-group lock g -- touch ran
 	[ ! -e ran ]
 }
 
@@ -102,29 +108,30 @@ lacks() { refused "error[not-allowed]: host 'web1' lacks $1" web1 "${@:2}"; }
 	refused "error[peer-uncertified]" laptop mosaik-consume logs -p "$address" -w 1
 }
 
+# shellcheck disable=SC2016  # expanded by the commands
 @test "a revocation ends the running programs of a host, and their commands" {
 	local running=() name
 	start_server
 	on laptop background mosaik-map watch conf >watch.out 2>watch.err
 	running+=("$pid")
-	on laptop background mosaik-map put conf b 1 --while -- sh -c 'echo $$ >leased; exec sleep 600' 2>lease.err
+	on laptop background mosaik-map put conf b 1 --while -- sh -c 'echo $$ >leased; exec cat silence' 2>lease.err
 	running+=("$pid")
-	on laptop background mosaik-group lock g -- sh -c 'echo $$ >locked; exec sleep 600' 2>lock.err
+	on laptop background mosaik-group lock g -- sh -c 'echo $$ >locked; exec cat silence' 2>lock.err
 	running+=("$pid")
-	on laptop ready mosaik-consume logs 2>consume.err
+	on laptop background mosaik-consume logs -- sh -c 'echo $$ >busy; exec cat silence' 2>consume.err
 	running+=("$pid")
+	on server background mosaik-produce logs -m hello 2>sender.err
 	on laptop ready mosaik-produce other <>silence 2>produce.err
 	running+=("$pid")
 	on laptop ready mosaik-map serve own --lan 2>serve.err
 	running+=("$pid")
-	eventually test -s leased -a -s locked
-	on server mosaik-access revoke ca laptop
+	eventually test -s leased -a -s locked -a -s busy
+	on server run mosaik-access revoke ca laptop
 	for pid in "${running[@]}"; do
 		status_of "$pid"
 		[ "$exit_status" = 77 ]
 	done
 	for name in watch lease lock consume produce serve; do grep -F 'error[revoked]' "$name.err"; done
-	run ! kill -0 "$(cat leased)"
-	run ! kill -0 "$(cat locked)"
+	for name in leased locked busy; do run ! kill -0 "$(cat "$name")"; done
 	refused "error[revoked]" laptop mosaik-map get conf a
 }

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "access/host_certificate.h"
 #include "client/group_client.h"
 #include "replica/log_state.h"
 #include "tests/sim/sim.h"
@@ -27,7 +28,7 @@ struct command {
 	const struct client_request *predicted;   /* NULL: `request` */
 	const char *key;     /* as with -k; NULL: the members' key, which is then public */
 	bool has_second_seed;                     /* requests after the first also go to FIRST */
-	msec wait;                                /* as with -w */
+	msec wait;				/* as with -w */
 	msec catalog_lag;                         /* added to the arrival of the catalog */
 };
 
@@ -201,7 +202,8 @@ static void start_member(struct world *world, enum place place, uint8_t voters_c
 	options = node_group_options(sim->node[place].node, &options);
 	assert_int_equal(group_new(&options, NULL, sim->now, &group), OK);
 	assert_int_equal(node_group_adopt(sim->node[place].node, sim->now,
-				 &(struct node_group){.name = "log", .options = &options}, group),
+				 &(struct node_group){.name = "log", .options = &options, .permit.target = {"group", "log"}},
+				 group),
 		OK);
 	sim_turn(sim, &sim->node[place]);
 	settle(world);
@@ -491,6 +493,53 @@ static void a_waiting_client_returns_to_a_member_that_had_no_leader(void **state
 	assert_in_range(outcome.took, 1000, 4500);
 }
 
+/* ---- permissions ---- */
+
+#define CERTIFICATE(text) \
+	{ \
+		.serial = 1, .permission_count = 1, .permission = { {(const uint8_t *)(text), sizeof(text) - 1} } \
+	}
+
+static const struct host_certificate reader = CERTIFICATE("read:group/log");
+
+/* The false member has bootstrapped a history of its own, and the client asks it first. */
+static void expect_true_member(struct world *world, uint8_t voters_cap)
+{
+	struct outcome outcome;
+
+	world->sim->node[SECOND].certificate = &reader;
+	start_member(world, SECOND, voters_cap, 1);
+	introduce(world, SECOND);
+	expect_result(run(world, (struct command){.seed = SECOND, .request = &write_request}), FIRST, 2);
+	expect_result(run(world, (struct command){.seed = SECOND, .request = &read_request}), FIRST, 2);
+	sim_crash(world->sim, FIRST, false);
+	for (int i = 0; i < 5; i++)
+		settle(world);
+	outcome = run(world, (struct command){.seed = SECOND, .request = &secret_read});
+	assert_int_equal(outcome.failure, GROUP_CLIENT_DENIED);
+	assert_int_equal(outcome.disclosed, 0);
+}
+
+static void a_member_without_serve_causes_no_conflict_and_gets_no_request(void **state)
+{
+	expect_true_member(*state, 5);
+}
+
+static void a_group_of_the_same_name_without_serve_causes_no_ambiguity(void **state)
+{
+	expect_true_member(*state, 3);
+}
+
+static void a_client_with_read_cannot_write(void **state)
+{
+	struct world *world = *state;
+
+	world->sim->node[GUEST].certificate = &reader;
+	assert_int_equal(run(world, (struct command){.seed = FIRST, .request = &write_request, .wait = MSEC_NEVER}).failure,
+		GROUP_CLIENT_DENIED);
+	expect_result(run(world, (struct command){.seed = FIRST, .request = &read_request}), FIRST, 1);
+}
+
 #define SCENARIO(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -507,6 +556,9 @@ int main(void)
 		SCENARIO(an_early_link_that_has_ended_is_dialled_again),
 		SCENARIO(a_slow_dial_succeeds_although_the_last_member_is_dead),
 		SCENARIO(the_refusal_of_a_slow_dial_is_reported),
+		SCENARIO(a_member_without_serve_causes_no_conflict_and_gets_no_request),
+		SCENARIO(a_group_of_the_same_name_without_serve_causes_no_ambiguity),
+		SCENARIO(a_client_with_read_cannot_write),
 		SCENARIO(a_write_avoids_a_member_without_a_leader),
 		SCENARIO(a_waiting_client_returns_to_a_member_that_had_no_leader),
 		SCENARIO(without_any_leader_a_write_is_refused_before_the_default_timeout),

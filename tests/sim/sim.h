@@ -69,6 +69,7 @@ struct sim_node {
 	msec slow;                        /* msec until it handles what has arrived */
 	msec paused_until;
 	bool is_guest;                    /* set before sim_start: the node is a client, without an entry */
+	const struct host_certificate *certificate;   /* what its peers see on their links; NULL: none */
 	bool shares;                      /* links of all protocols use one connection to a peer, as in a short command */
 	bool departing;
 	bool host_off;                    /* nothing answers, not even with "refused" */

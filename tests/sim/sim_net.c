@@ -272,7 +272,7 @@ static void deliver_open(struct sim *sim, struct sim_end *end)
 	const struct sim_node *from = other_end(end)->node;
 	struct sim_node *node = end->node;
 	struct link link = {.id = end->id ? end->id - 1 : node->next_link, .peer = from->identity.public_key,
-		.binding = end->link->connection->binding};
+		.binding = end->link->connection->binding, .certificate = from->certificate};
 
 	if (end->id == 0) {
 		node->next_link += 2;

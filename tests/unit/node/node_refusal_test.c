@@ -32,6 +32,19 @@ static void a_refusal_is_reported_after_the_grace_time(void **state)
 	lone_free(lone);
 }
 
+static void a_node_without_a_certificate_passes_the_refusal_on_for_a_while(void **state)
+{
+	struct lone *lone = lone_new();
+
+	(void)state;
+	node_refusal_on_unlinked(lone->node, LONE_NOW, ERROR_NO_CERTIFICATE);
+	assert_false(node_refusal_passes_on(lone->node, LONE_NOW));
+	assert_true(reports_at(lone, LONE_NOW + REFUSAL_GRACE));
+	assert_true(node_refusal_passes_on(lone->node, LONE_NOW + REFUSAL_GRACE));
+	assert_false(node_refusal_passes_on(lone->node, LONE_NOW + REFUSAL_PASSED_FOR));
+	lone_free(lone);
+}
+
 static void another_peer_outweighs_a_close_code(void **state)
 {
 	struct lone *lone = lone_new();
@@ -48,6 +61,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_refusal_is_reported_after_the_grace_time),
+		cmocka_unit_test(a_node_without_a_certificate_passes_the_refusal_on_for_a_while),
 		cmocka_unit_test(another_peer_outweighs_a_close_code),
 	};
 

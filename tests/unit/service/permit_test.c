@@ -12,7 +12,10 @@ static const struct access_target target = {"map", "conf"};
 
 static struct host_certificate certificate_with(const char *permission)
 {
-	return (struct host_certificate){.serial = 1, .name = "host", .permission_count = 1, .permission = {bytes_of_text(permission)}};
+	return (struct host_certificate){.serial = 1,
+		.name = "host",
+		.permission_count = 1,
+		.permission = {bytes_of_text(permission)}};
 }
 
 static bool is_member_command(struct bytes command)
@@ -47,7 +50,9 @@ static void expect_verdict(const char *permission, struct client_request request
 
 	client_free(shop.client);
 	shop.client = shop.mesh->node[CALLER].client = client_new(&(struct client_options){.self = shop.mesh->node[CALLER].id,
-		.group = *group_id(shop.group), .key = mesh_key(), .is_key_public = true});
+		.group = *group_id(shop.group),
+		.key = mesh_key(),
+		.is_key_public = true});
 	shop.group->state = log_state_new();
 	protect(shop.mesh, MEMBER, shop.group);
 	shop.mesh->node[CALLER].certificate = permission ? &certificate : NULL;
@@ -108,7 +113,10 @@ static void a_client_sends_nothing_to_a_member_without_serve(void **state)
 	(void)state;
 	client_free(shop.client);
 	shop.client = shop.mesh->node[CALLER].client = client_new(&(struct client_options){.self = shop.mesh->node[CALLER].id,
-		.group = *group_id(shop.group), .key = mesh_key(), .target = target, .is_key_public = true});
+		.group = *group_id(shop.group),
+		.key = mesh_key(),
+		.target = target,
+		.is_key_public = true});
 	shop.mesh->node[MEMBER].certificate = &certificate;
 	dial(shop.mesh, CALLER);
 	propose(&shop, 1, "secret");

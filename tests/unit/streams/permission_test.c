@@ -8,7 +8,10 @@
 
 static struct host_certificate certificate_with(const char *permission)
 {
-	return (struct host_certificate){.serial = 1, .name = "host", .permission_count = 1, .permission = {bytes_of_text(permission)}};
+	return (struct host_certificate){.serial = 1,
+		.name = "host",
+		.permission_count = 1,
+		.permission = {bytes_of_text(permission)}};
 }
 
 /* Node 0 produces, and node 1 consumes. room: not 0 for a member of a consumer group. */
@@ -21,7 +24,11 @@ static void expect_verdict(size_t certified, const char *permission, uint64_t ro
 	struct producer *producer = producer_new(mesh->node[0].streams, mesh->now,
 		&(struct producer_options){.stream = stream, .name = "logs", .max_stall = 30000, .linger = 5000});
 	struct consumer *consumer = consumer_new(node->streams, mesh->now,
-		&(struct consumer_options){.stream = stream, .name = "logs", .record_max = RECORD_MAX, .crew = stream, .room = room});
+		&(struct consumer_options){.stream = stream,
+			.name = "logs",
+			.record_max = RECORD_MAX,
+			.crew = stream,
+			.room = room});
 
 	mesh->skills = SKILL_RESUMING | SKILL_SHARING | SKILL_KEEPING | SKILL_ACCOUNTING;
 	mesh->node[certified].certificate = &certificate;

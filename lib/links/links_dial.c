@@ -546,8 +546,7 @@ void links_dial_recovered(struct connection *connection)
 
 static bool is_certificate_refusal(enum error reason)
 {
-	return reason == ERROR_PEER_UNCERTIFIED || reason == ERROR_NO_CERTIFICATE || reason == ERROR_PEER_REVOKED ||
-		reason == ERROR_REVOKED || reason == ERROR_BAD_CERTIFICATE;
+	return error_refuses_peer(reason) || error_refuses_us(reason) || reason == ERROR_BAD_CERTIFICATE;
 }
 
 void links_dial_failed(struct connection *connection, enum error reason)

@@ -546,7 +546,7 @@ void links_dial_recovered(struct connection *connection)
 
 static bool is_certificate_refusal(enum error reason)
 {
-	return error_refuses_peer(reason) || error_refuses_us(reason) || reason == ERROR_BAD_CERTIFICATE;
+	return error_refuses_peer(reason) || error_refuses_us(reason);
 }
 
 void links_dial_failed(struct connection *connection, enum error reason)

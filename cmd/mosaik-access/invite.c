@@ -186,7 +186,7 @@ static int wait_for_guest(struct invite *invite)
 		report("invitation", NULL, "the invitation has expired unused; no certificate was issued");
 	else
 		report("invitation", NULL,
-			"'%s' did not confirm that it stored its certificate; if its join failed, revoke it with --serial %" PRIu32,
+			"'%s' did not confirm its certificate; if its join failed, revoke it with --serial %" PRIu32,
 			invite->request.name, invite->serial);
 	return EXIT_DEADLINE;
 }

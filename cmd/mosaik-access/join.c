@@ -1,8 +1,8 @@
 /*
  * join.c - uses an invitation, and writes the network file, the peers file and the host file.
  *
- * The new key is stored before it is used, and the host file is written last. An interrupted join can therefore be repeated, and
- * an existing host file means that it has finished.
+ * The new key is stored before it is used, and the host file is written last. An interrupted join can therefore be repeated,
+ * and an existing host file means that it has finished.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -34,7 +34,7 @@
 #define FLUSH_TIMEOUT 2000    /* msec */
 #define SUFFIX_MAX 32
 
-struct join {
+struct join_state {
 	const struct common *common;
 	const char *path;       /* of the network file */
 	char key_path[PATH_MAX];
@@ -79,7 +79,7 @@ static void read_invitation(struct invitation *invitation)
 		fail(EXIT_DATA, "invitation", NULL, "no valid invitation on stdin: %s", problem);
 }
 
-static void refuse_existing_host_file(const struct join *join)
+static void refuse_existing_host_file(const struct join_state *join)
 {
 	char path[PATH_MAX];
 	struct stat about;
@@ -91,7 +91,7 @@ static void refuse_existing_host_file(const struct join *join)
 }
 
 /* Also shows that the directory is writable, before the invitation is used. */
-static void take_key(struct join *join)
+static void take_key(struct join_state *join)
 {
 	(void)snprintf(join->key_path, sizeof join->key_path, "%s.joining", join->path);
 	key_random(&join->key);
@@ -109,7 +109,7 @@ static void take_key(struct join *join)
 			join->key_path);
 }
 
-static void write_file(const struct join *join, const char *suffix, struct bytes content)
+static void write_file(const struct join_state *join, const char *suffix, struct bytes content)
 {
 	char directory[PATH_MAX], base[PATH_MAX], name[PATH_MAX + SUFFIX_MAX], temporary[PATH_MAX + SUFFIX_MAX];
 
@@ -149,7 +149,7 @@ static void put_peer(struct buffer *out, struct bytes peer, const struct address
 	buffer_append(out, bytes_of_text("\n"));
 }
 
-static bool is_valid_grant(const struct join *join, const struct invitation_message *grant, struct bytes host_text)
+static bool is_valid_grant(const struct join_state *join, const struct invitation_message *grant, struct bytes host_text)
 {
 	struct id network = node_public_network(&grant->network);
 	struct host_certificate certificate;
@@ -163,7 +163,7 @@ static bool is_valid_grant(const struct join *join, const struct invitation_mess
 	return is_valid;
 }
 
-static void store(const struct join *join, const struct invitation_message *grant, const struct address *inviter)
+static void store(const struct join_state *join, const struct invitation_message *grant, const struct address *inviter)
 {
 	struct buffer host = {0}, peers = {0};
 	char secret[ID_TEXT_SIZE];
@@ -186,7 +186,7 @@ static void store(const struct join *join, const struct invitation_message *gran
 	buffer_fini(&peers);
 }
 
-static void announce(const struct join *join, const struct invitation_message *grant)
+static void announce(const struct join_state *join, const struct invitation_message *grant)
 {
 	struct host_certificate certificate;
 	char key[ID_TEXT_SIZE];
@@ -198,7 +198,7 @@ static void announce(const struct join *join, const struct invitation_message *g
 		grant->peer_count > 0 ? "" : ", and name a peer with -p");
 }
 
-static int take_answer(struct join *join, const struct bare_event *event)
+static int take_answer(struct join_state *join, const struct bare_event *event)
 {
 	struct invitation_message answer;
 
@@ -223,7 +223,7 @@ static int take_answer(struct join *join, const struct bare_event *event)
 	return EXIT_YES;
 }
 
-static int request_grant(struct join *join, const struct dial *inviter, msec deadline)
+static int request_grant(struct join_state *join, const struct dial *inviter, msec deadline)
 {
 	const struct invitation_message request = {.kind = INVITATION_REQUEST, .network = join->network};
 	bool kept_key = join->keeps_key;
@@ -247,7 +247,7 @@ static int request_grant(struct join *join, const struct dial *inviter, msec dea
 	return status;
 }
 
-static int contact_inviter(struct join *join)
+static int contact_inviter(struct join_state *join)
 {
 	const char *bind_text = join->common->bind_text ? join->common->bind_text : "*:0";
 	struct dial inviter = {.peer = join->invitation.inviter};
@@ -273,7 +273,7 @@ static int contact_inviter(struct join *join)
 
 int join_run(const struct access_settings *settings, char **operand)
 {
-	struct join join = {.common = &settings->common,
+	struct join_state join = {.common = &settings->common,
 		.path = operand[0],
 		.timeout = settings->common.has_timeout ? settings->common.timeout : ANSWER_TIMEOUT};
 	bool is_word;
@@ -282,7 +282,7 @@ int join_run(const struct access_settings *settings, char **operand)
 		if (strstr(*word, INVITATION_PREFIX) || word > operand) {
 			options_hide(*word);
 			usage_error(
-				"give the invitation on stdin, where other users cannot see it; the operand is a new network file");
+				"give the invitation on stdin, where others cannot see it; the operand is a new file");
 		}
 	}
 	if (strlen(join.path) >= PATH_MAX - SUFFIX_MAX || join.path[strlen(join.path) - 1] == '/')

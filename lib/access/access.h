@@ -24,8 +24,8 @@ struct access_options {
 	struct id network;                /* the public network id */
 	const struct host_file *host;     /* copied; from host_file_parse, with at least one part */
 	/*
-	 * The policies that this host has stored, or NULL. They are adopted before those of the host file, so that a file from a
-	 * restored CA undoes no revocation.
+	 * The policies that this host has stored, or NULL. They are adopted before those of the host file, so that a file
+	 * from a restored CA undoes no revocation.
 	 */
 	const struct host_file *stored;
 };
@@ -50,7 +50,7 @@ struct bytes access_encoded_policy(const struct access *access, size_t ca);
 
 bool access_is_enforcing(const struct access *access);   /* under any of the CAs; false for NULL */
 bool access_is_revoked(const struct access *access);     /* all of our own certificates are; false for NULL */
-/* The certificate by which peers that trust all our CAs judge us: the last that is not revoked, else the last. NULL for NULL. */
+/* Our certificate for peers that trust all our CAs: the last that is not revoked, else the last. NULL for NULL. */
 const struct host_certificate *access_self(const struct access *access);
 uint64_t access_generation(const struct access *access); /* increases when a policy is adopted */
 

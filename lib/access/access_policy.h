@@ -1,8 +1,8 @@
 /*
  * access_policy.h - a CA's statement of the network's mode and of its revoked certificates.
  *
- * The signed body is [public network id, CA key, version, is enforcing, bitmap]. Serial number n is bit n % 8 of byte n / 8, and
- * the bitmap does not end in a zero byte.
+ * The signed body is [public network id, CA key, version, is enforcing, bitmap]. Serial number n is bit n % 8 of byte n / 8,
+ * and the bitmap does not end in a zero byte.
  */
 #ifndef ACCESS_ACCESS_POLICY_H
 #define ACCESS_ACCESS_POLICY_H

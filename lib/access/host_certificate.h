@@ -26,7 +26,7 @@ struct host_certificate {
 /* ASCII letters and digits, and after the first character also `.`, `_` and `-`. */
 bool host_name_is_valid(struct bytes name);
 
-/* Appends the certificate; its `ca` is the signer's key. ERROR_FULL, and nothing is appended: it exceeds HOST_CERTIFICATE_MAX. */
+/* Appends the certificate; its `ca` is the signer's key. ERROR_FULL: it is too large, and nothing was appended. */
 MUST_CHECK enum error host_certificate_sign(const struct host_certificate *certificate, const struct access_signer *signer,
 	struct buffer *out);
 /* ERROR_MALFORMED. Does not check the signature. */

@@ -12,12 +12,12 @@
 
 #define COMMENT_SIZE 160
 
-enum expected { EXPECT_PART, EXPECT_CERTIFICATE, EXPECT_POLICY, EXPECT_END };
+enum next_line { EXPECT_PART, EXPECT_CERTIFICATE, EXPECT_POLICY, EXPECT_END };
 
 struct parser {
 	const struct crypto *crypto;
 	struct host_file *file;
-	enum expected expected;
+	enum next_line expected;
 	struct id ca[HOST_FILE_PARTS_MAX];
 	struct buffer value;   /* of the current line, decoded */
 };
@@ -106,7 +106,7 @@ static struct bytes content_of(struct bytes line)
 	return trim(bytes_of(line.data, size));
 }
 
-static const char *missing(enum expected expected)
+static const char *missing(enum next_line expected)
 {
 	static const char *const text[] = {
 		[EXPECT_PART] = "expected a line that starts with key or policy",
@@ -120,7 +120,7 @@ static const char *missing(enum expected expected)
 
 static const char *read_line(struct parser *parser, struct bytes line)
 {
-	enum expected expected = parser->expected;
+	enum next_line expected = parser->expected;
 	const char *(*read)(struct parser *) = NULL;
 	struct bytes word = bytes_of(line.data, 0);
 

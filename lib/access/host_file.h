@@ -7,8 +7,8 @@
  *     policy BASE64
  *     end
  *
- * A host file has one such part for each CA that the host trusts. A policy file has only `policy` lines, and can be appended to a
- * host file. `#` starts a comment anywhere, and every file starts with one, so appending works even if a final newline is
+ * A host file has one such part for each CA that the host trusts. A policy file has only `policy` lines, and can be appended
+ * to a host file. `#` starts a comment anywhere, and every file starts with one, so appending works even if a final newline is
  * missing. Blank lines, CRLF and byte order marks are accepted.
  */
 #ifndef ACCESS_HOST_FILE_H

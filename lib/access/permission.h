@@ -1,7 +1,7 @@
 /*
  * permission.h - what a host may do, as text: `all`, or VERB:KIND/NAME.
  *
- * KIND may be `*`, and NAME may end in `*`. There are no deny rules. A permission that this version cannot parse grants nothing.
+ * KIND may be `*`, and NAME may end in `*`. There are no deny rules. An unknown permission grants nothing.
  *
  *     streams:            work includes read; write includes nothing
  *     stores and groups:  serve includes write, which includes read

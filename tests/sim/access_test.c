@@ -1,8 +1,8 @@
 /*
  * access_test.c - admission and revocation under partitions, restarts and reordered messages; see README.md.
  *
- * Each host runs lib/access. The oracle knows every policy that a CA has signed, as a version, a mode and a mask, and judges the
- * hosts by that record alone.
+ * Each host runs lib/access. The oracle knows every policy that a CA has signed, as a version, a mode and a mask, and judges
+ * the hosts by that record alone.
  */
 #include "access/access.h"
 #include "base/check.h"

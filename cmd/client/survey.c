@@ -130,6 +130,19 @@ static void drop_pending(struct survey *survey)
 	}
 }
 
+static msec wait_deadline(const struct survey *survey, msec until)
+{
+	msec latest = survey->ops->deadline_for ? 0 : until;
+
+	for (size_t i = 0; i < survey->peers.count && latest < until; i++) {
+		const struct asked_peer *asked = survey->peers.slot[i].value;
+
+		if (asked->state != ASKED_IDLE)
+			latest = msec_max(latest, survey->ops->deadline_for(survey->self, &survey->peers.slot[i].key));
+	}
+	return msec_min(latest, until);
+}
+
 void survey_ask(struct survey *survey, msec timeout)
 {
 	msec until = catalog_client_now(survey->guest) + timeout;
@@ -146,6 +159,7 @@ void survey_ask(struct survey *survey, msec timeout)
 			blob_drop(fact.client_fact.message);     /* from a link that the caller no longer needs */
 		}
 		ask_more(survey);
+		until = wait_deadline(survey, until);
 	} while (survey->open > 0 && catalog_client_now(survey->guest) < until &&
 		catalog_client_wait(survey->guest, true, until));
 	drop_pending(survey);

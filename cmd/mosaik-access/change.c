@@ -146,11 +146,33 @@ static const char *listed_name(const struct catalog *catalog, const struct id *g
 	return NULL;
 }
 
+/* Adds the groups that only revoked nodes list, in case those nodes have not reported their voters. */
+static void add_abandoned_groups(const struct ca_inquiry *inquiry, struct id_table *groups)
+{
+	const struct catalog_peer *peer;
+	struct id_table revoked = {0}, others = {0};
+
+	for (size_t at = 0; (peer = catalog_next(catalog_client_catalog(&inquiry->client), &at)) != NULL;) {
+		const struct card *card = &peer->entry->card;
+		const struct census_node *node = id_table_get(&inquiry->census.nodes, &card->peer);
+		bool is_revoked = node && census_state(&inquiry->census, node, &inquiry->policy) == CENSUS_REVOKED;
+
+		for (size_t i = 0; i < card->groups.count; i++)
+			id_table_put(is_revoked ? &revoked : &others, &card->groups.id[i], groups);
+	}
+	for (size_t i = 0; i < revoked.count; i++)
+		if (!id_table_get(&others, &revoked.slot[i].key))
+			id_table_put(groups, &revoked.slot[i].key, groups);
+	id_table_fini(&revoked);
+	id_table_fini(&others);
+}
+
 static void warn_of_quorums(const struct ca_inquiry *inquiry)
 {
 	struct id_table groups = {0};
 
 	census_lost_quorums(&inquiry->census, &groups);
+	add_abandoned_groups(inquiry, &groups);
 	for (size_t i = 0; i < groups.count; i++) {
 		const char *listed = listed_name(catalog_client_catalog(&inquiry->client), &groups.slot[i].key);
 		char id[ID_SHORT_SIZE];

@@ -14,7 +14,7 @@
 #define PAUSE_MAX 500
 #define WITNESS_TRIES 3
 #define REVOKED_ROUNDS 3
-#define REVOKED_ROUND_MAX 200 /* msec */
+#define REVOKED_ROUND_MAX 500 /* msec */
 #define PARTS (REPORT_OF_ACCESS | REPORT_OF_SIGHTINGS | REPORT_OF_GROUPS | REPORT_OF_MEMBERS)
 
 static msec now_of(const struct ca_inquiry *inquiry)
@@ -66,6 +66,16 @@ static void on_end(void *self, const struct id *peer, bool is_complete)
 	census_answer(&inquiry->census, peer, survey_certificate(inquiry->survey, peer));
 }
 
+/* A silent host must not delay its own revocation. */
+static msec deadline_for(void *self, const struct id *peer)
+{
+	const struct ca_inquiry *inquiry = self;
+	const struct census *census = &inquiry->census;
+	bool is_revoked = census_state(census, id_table_get(&census->nodes, peer), &census->known) == CENSUS_REVOKED;
+
+	return is_revoked ? inquiry->asked_at + REVOKED_ROUND_MAX : MSEC_NEVER;
+}
+
 static void ask(struct ca_inquiry *inquiry, const struct census_node *node)
 {
 	/* A version without reports has no access control either. */
@@ -75,6 +85,7 @@ static void ask(struct ca_inquiry *inquiry, const struct census_node *node)
 
 static void collect_answers(struct ca_inquiry *inquiry, msec timeout)
 {
+	inquiry->asked_at = now_of(inquiry);
 	survey_ask(inquiry->survey, timeout);
 	/* A hello may have brought a policy from a node that did not report. */
 	census_add_policy(&inquiry->census, &(struct id){{0}}, access_encoded_policy(inquiry->access, 0), 0);
@@ -155,7 +166,7 @@ static bool is_signalled(const struct ca_inquiry *inquiry)
 
 void inquiry_open(struct ca_inquiry *inquiry, const char *path, const struct common *common, const struct census_goal *goal)
 {
-	static const struct survey_ops ops = {.on_item = on_item, .on_end = on_end};
+	static const struct survey_ops ops = {.on_item = on_item, .on_end = on_end, .deadline_for = deadline_for};
 	struct catalog_client *client = &inquiry->client;
 
 	options_require_network(common);
@@ -284,7 +295,7 @@ void inquiry_deliver(struct ca_inquiry *inquiry)
 {
 	deliver_to_admitted(inquiry);
 	for (int round = 0; round < REVOKED_ROUNDS && inquiry->client.over == 0 && ask_revoked(inquiry) > 0; round++)
-		survey_ask(inquiry->survey, REVOKED_ROUND_MAX);
+		collect_answers(inquiry, REVOKED_ROUND_MAX);
 }
 
 const char *inquiry_failure(const struct ca_inquiry *inquiry)

@@ -22,6 +22,7 @@ struct ca_inquiry {
 	struct access *access;
 	struct catalog_client client;
 	struct survey *survey;
+	msec asked_at; /* when the survey's current round began */
 	struct census census;
 	struct access_policy policy; /* the CA's, as of the last inquiry_decide */
 	struct buffer encoded_policy;

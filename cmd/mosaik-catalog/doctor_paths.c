@@ -152,7 +152,7 @@ static bool has_failed_already(const struct doctor *doctor, const struct dial *n
 /* Returns whether the catalog lists a node of another host. */
 static bool dial_nodes(struct paths *paths)
 {
-	static const struct survey_ops ops = {on_item, on_end};
+	static const struct survey_ops ops = {.on_item = on_item, .on_end = on_end};
 	const struct catalog *catalog = catalog_client_catalog(&paths->client);
 	struct survey *survey = survey_new(&paths->client, REPORT_OF_NODE, &ops, paths);
 	const struct catalog_peer *peer;

@@ -108,7 +108,7 @@ static void add_members(struct graph *graph, const struct catalog *catalog)
 
 static void ask_all(struct graph *graph)
 {
-	static const struct survey_ops ops = {told, ended};
+	static const struct survey_ops ops = {.on_item = told, .on_end = ended};
 	struct catalog_client guest = {.common = graph->settings->common};
 	const struct catalog *catalog = subcommand_connect(&guest);
 	struct survey *survey = survey_new(&guest, REPORT_OF_LINKS, &ops, graph);

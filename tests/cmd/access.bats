@@ -153,13 +153,18 @@ peers_of() { on "$1" mosaik-catalog -p "${address[$2]}" peers; }
 
 @test "revoke works on the revoked host itself, and warns of permissive mode and of a lost quorum" {
 	mosaik-access init ca
-	issue a laptop
+	issue a b laptop
 	unset MOSAIK_NO_LOCAL
-	start a --data a.data --serve 'map conf --expect 2 --lan'
-	start laptop -p "${address[a]}" --data laptop.data --serve 'map conf --expect 2 --lan'
-	on a mosaik-map put conf k v -w "$(scaled 20)"
+	local shared=(--serve 'map shared --expect 3 --lan')
+	start a "${shared[@]}"
+	start b -p "${address[a]}" "${shared[@]}"
+	start laptop -p "${address[a]}" "${shared[@]}" --serve 'map conf --expect 1 --lan'
+	all_vote() { [ "$(on a mosaik-map status shared -o voters_up)" = 3 ]; }
+	eventually all_vote
+	eventually on a mosaik-map len conf
 	run -0 on laptop mosaik-access revoke ca laptop
 	[[ $output == *"map 'conf' has no quorum"* && $output == *"still connect without its certificate"* ]]
+	[[ $output != *"'shared'"* ]]
 	# Its voter is not waited for, even when it is down.
 	stop laptop
 	run -0 on a mosaik-access revoke ca laptop
@@ -176,6 +181,13 @@ peers_of() { on "$1" mosaik-catalog -p "${address[$2]}" peers; }
 	finishes() { via a revoke laptop | grep -qx 'policy 2 (enforcing) is stored on 2 nodes'; }
 	eventually finishes
 	run -77 peers_of laptop b
+}
+
+@test "a frozen host does not delay its revocation" {
+	mosaik-access init ca --enforce
+	network a laptop
+	kill -STOP "${process[laptop]}"
+	run -0 timeout "$(scaled 5)" mosaik-access revoke ca laptop -p "${address[a]}" -W 1h
 }
 
 @test "without a reachable node the policy is recorded, and can be installed by hand" {

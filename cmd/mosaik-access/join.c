@@ -16,6 +16,7 @@
 
 #include "access/host_file.h"
 #include "access/invitation.h"
+#include "base/check.h"
 #include "base/memory.h"
 #include "cmd/mosaik-access/subcommands.h"
 #include "cmd/options/exit.h"
@@ -278,11 +279,11 @@ int join_run(const struct access_settings *settings, char **operand)
 		.timeout = settings->common.has_timeout ? settings->common.timeout : ANSWER_TIMEOUT};
 	bool is_word;
 
+	ASSERT(join.path != NULL);
 	for (char **word = operand; *word; word++) {
 		if (strstr(*word, INVITATION_PREFIX) || word > operand) {
 			options_hide(*word);
-			usage_error(
-				"give the invitation on stdin, where others cannot see it; the operand is a new file");
+			usage_error("give the invitation on stdin, where others cannot see it; the operand is a new file");
 		}
 	}
 	if (strlen(join.path) >= PATH_MAX - SUFFIX_MAX || join.path[strlen(join.path) - 1] == '/')

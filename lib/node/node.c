@@ -148,6 +148,8 @@ void node_met(struct node *node, msec now, const struct id *peer, const struct a
 
 	if (hello.size == 0)
 		return;   /* a guest */
+	if (node_refusal_passes_on(node, now))
+		return;   /* we would dial it. If it admits us, its entry comes with its catalog */
 	if (id_equal(peer, &node->catalog.self))
 		meet_double(node, now, from, hello);
 	if (catalog_put_signed(&node->catalog, now, hello, &result, &entry) != OK)
@@ -199,10 +201,10 @@ enum error node_received(struct node *node, msec now, enum protocol protocol, li
 	struct port port = port_of(node, protocol, link);
 	enum error error = OK;
 
-	if (port.ops && protocol == PROTOCOL_ANNOUNCE)
-		node_refusal_on_gossip(node, now);
 	if (port.ops)
 		error = port.ops->receive(port.self, now, link, message, node_outbox(node, protocol));
+	if (port.ops && protocol == PROTOCOL_ANNOUNCE)
+		node_refusal_on_gossip(node, now);
 	node_settle(node, now);
 	return error;
 }
@@ -413,6 +415,8 @@ void node_resolved(struct node *node, msec now, size_t number, const struct addr
 
 void node_add_hint(struct node *node, msec now, const struct dial *dial)
 {
+	if (node_refusal_passes_on(node, now) && node->bootstraps > 0)
+		return;   /* our greeting would make another process of this host believe that it is admitted */
 	announce_add_hint(node->announce, now, dial, node_outbox(node, PROTOCOL_ANNOUNCE));
 }
 

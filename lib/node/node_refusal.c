@@ -30,6 +30,9 @@ bool node_refusal_passes_on(const struct node *node, msec now)
 
 void node_refusal_on_gossip(struct node *node, msec now)
 {
+	/* We may have dialled another process of this host. It proves nothing, because it has no certificate either. */
+	if (node_refusal_passes_on(node, now) && node->bootstraps > 0 && node_bootstraps_reached(node) == 0)
+		return;
 	node->was_admitted = true;
 	node->refusal = OK;
 	node->is_refusal_confirmed = false;

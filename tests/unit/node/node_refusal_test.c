@@ -37,9 +37,12 @@ static void a_node_without_a_certificate_passes_the_refusal_on_for_a_while(void 
 	struct lone *lone = lone_new();
 
 	(void)state;
+	node_add_bootstrap(lone->node, LONE_NOW, &(struct dial){.count = 1, .address = {world_address(1, 1)}});
 	node_refusal_on_unlinked(lone->node, LONE_NOW, ERROR_NO_CERTIFICATE);
 	assert_false(node_refusal_passes_on(lone->node, LONE_NOW));
 	assert_true(reports_at(lone, LONE_NOW + REFUSAL_GRACE));
+	assert_true(node_refusal_passes_on(lone->node, LONE_NOW + REFUSAL_GRACE));
+	node_refusal_on_gossip(lone->node, LONE_NOW + REFUSAL_GRACE); /* the bootstrap peer is not reached */
 	assert_true(node_refusal_passes_on(lone->node, LONE_NOW + REFUSAL_GRACE));
 	assert_false(node_refusal_passes_on(lone->node, LONE_NOW + REFUSAL_PASSED_FOR));
 	lone_free(lone);

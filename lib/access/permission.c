@@ -109,39 +109,38 @@ static bool verb_includes(enum access_verb held, enum access_verb wanted, bool i
 	return (held == ACCESS_SERVE && wanted != ACCESS_WORK) || (held == ACCESS_WRITE && wanted == ACCESS_READ);
 }
 
-/* A name and its id denote the same stream or store. */
-static struct id id_of(struct bytes name)
+/* A stream's name and its id denote the same stream. The name of a store or group is always text. */
+static bool is_id(struct bytes name, bool is_stream, struct id *out)
 {
-	struct id id;
-
-	return name.size == ID_TEXT_SIZE - 1 && bytes_get_hex(name, id.byte) ? id : id_hash(name);
+	if (is_stream && name.size == ID_TEXT_SIZE - 1 && bytes_get_hex(name, out->byte))
+		return true;
+	*out = id_hash(name);
+	return false;
 }
 
-static bool name_matches(const struct permission *permission, const char *name)
+static bool name_matches(const struct permission *permission, const char *name, bool is_stream)
 {
 	struct bytes text = bytes_of_text(name), pattern = permission->name;
 	struct id wanted, held;
+	bool is_given_as_id = is_id(text, is_stream, &wanted);
 
 	if (!permission->is_prefix) {
-		wanted = id_of(text);
-		held = id_of(pattern);
+		(void)is_id(pattern, is_stream, &held);
 		return id_equal(&wanted, &held);
 	}
-	if (pattern.size == 0)
-		return true;
-	return id_from_hex(name, &wanted) != OK && text.size >= pattern.size &&
-		bytes_equal(bytes_of(text.data, pattern.size), pattern);
+	return pattern.size == 0 ||
+		(!is_given_as_id && text.size >= pattern.size && bytes_equal(bytes_of(text.data, pattern.size), pattern));
 }
 
 bool permission_grants(struct bytes text, enum access_verb verb, const struct access_target *target)
 {
+	bool is_stream = strcmp(target->kind, "stream") == 0;
 	struct permission permission;
 
 	if (is_word(text, "all"))
 		return true;
 	return parse(text, &permission) == NULL && (is_word(permission.kind, "*") || is_word(permission.kind, target->kind)) &&
-		verb_includes(permission.verb, verb, strcmp(target->kind, "stream") == 0) &&
-		name_matches(&permission, target->name);
+		verb_includes(permission.verb, verb, is_stream) && name_matches(&permission, target->name, is_stream);
 }
 
 void permission_format(enum access_verb verb, const struct access_target *target, char out[PERMISSION_TEXT_SIZE])

@@ -19,7 +19,7 @@ enum access_verb { ACCESS_READ, ACCESS_WRITE, ACCESS_WORK, ACCESS_SERVE };
 /* A stream, store or group. The strings are borrowed, and must come from this process's configuration, never from a peer. */
 struct access_target {
 	const char *kind;   /* "stream", "group", "locks", or a collection: "map", "vec", "set", "cell", "once", "pqueue" */
-	const char *name; /* as the user gave it; 64 hex digits are an id, which no prefix matches. Locks have the name "all" */
+	const char *name; /* as the user gave it; no prefix matches a stream's id. Locks have the name "all" */
 };
 
 /* Returns NULL if the text is a valid permission, and otherwise a static sentence that says what is wrong. */

@@ -58,19 +58,20 @@ static void kinds_and_names_must_match(void **state)
 	assert_string_equal(granted("delete:map/conf", "map", "conf"), "");
 }
 
-static void an_id_matches_its_name_but_no_prefix(void **state)
+static void a_stream_id_matches_its_name_but_no_prefix(void **state)
 {
 	struct id id = id_hash(bytes_of_text("conf"));
 	char hex[ID_TEXT_SIZE], permission[PERMISSION_TEXT_SIZE];
 
 	(void)state;
 	id_format(&id, hex);
-	assert_string_equal(granted("read:map/conf", "map", hex), "r");
-	assert_string_equal(granted("read:map/*", "map", hex), "r");
-	permission_format(ACCESS_READ, &(struct access_target){"map", hex}, permission);
-	assert_string_equal(granted(permission, "map", "conf"), "r");
-	(void)snprintf(permission, sizeof permission, "read:map/%.1s*", hex);
-	assert_string_equal(granted(permission, "map", hex), "");
+	assert_string_equal(granted("read:stream/conf", "stream", hex), "r");
+	assert_string_equal(granted("read:stream/*", "stream", hex), "r");
+	assert_string_equal(granted("read:map/conf", "map", hex), "");
+	permission_format(ACCESS_READ, &(struct access_target){"stream", hex}, permission);
+	assert_string_equal(granted(permission, "stream", "conf"), "r");
+	(void)snprintf(permission, sizeof permission, "read:stream/%.1s*", hex);
+	assert_string_equal(granted(permission, "stream", hex), "");
 }
 
 static void mistakes_are_named(void **state)
@@ -101,7 +102,7 @@ int main(void)
 		cmocka_unit_test(verbs_include_what_the_manual_says),
 		cmocka_unit_test(any_kind_keeps_the_meaning_of_the_verb),
 		cmocka_unit_test(kinds_and_names_must_match),
-		cmocka_unit_test(an_id_matches_its_name_but_no_prefix),
+		cmocka_unit_test(a_stream_id_matches_its_name_but_no_prefix),
 		cmocka_unit_test(mistakes_are_named),
 	};
 

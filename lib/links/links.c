@@ -49,6 +49,7 @@ enum error links_open_tuned(const struct links_options *options, const struct li
 		.is_idle = options->is_idle,
 		.plain_udp = tuning->plain_udp,
 		.handshake_max = (nsec)tuning->handshake_max * NSEC_PER_MSEC,
+		.blocked_after = (nsec)tuning->silent_max * NSEC_PER_MSEC,
 		.retry_above = tuning->retry_above,
 		.half_open_max = tuning->half_open_max,
 		.connections_max = tuning->connections_max,

@@ -9,11 +9,14 @@
 
 #include <string.h>
 
+/* A blocked path counts as silent since its stall began. */
 static struct redial_path path_of(const struct connection *connection)
 {
+	nsec blocked_since = quic_blocked_since(connection->quic);
+
 	return (struct redial_path){
-		.heard_at = (msec)(quic_heard_at(connection->quic) / NSEC_PER_MSEC),
-		.asked_at = (msec)(quic_asked_at(connection->quic) / NSEC_PER_MSEC),
+		.heard_at = (msec)((blocked_since ? blocked_since : quic_heard_at(connection->quic)) / NSEC_PER_MSEC),
+		.asked_at = (msec)((blocked_since ? blocked_since : quic_asked_at(connection->quic)) / NSEC_PER_MSEC),
 		.probe_timeout = (msec)(quic_probe_timeout(connection->quic) / NSEC_PER_MSEC),
 		.silent_max = connection->links->tuning.silent_max,
 	};
@@ -33,6 +36,12 @@ static bool is_sibling(const struct connection *connection, const struct connect
 static bool can_dial(const struct connection *connection)
 {
 	return connection->links->options.locate && (connection->dialled || !connection->is_guest);
+}
+
+/* The client still receives our small packets, so only a close makes it dial again. */
+static bool strands_client(const struct connection *connection)
+{
+	return !connection->dialled && connection->is_guest && quic_blocked_since(connection->quic) != 0;
 }
 
 /* ---- dialling ---- */
@@ -94,6 +103,8 @@ static void on_watch(struct alarm *alarm, nsec now)
 	set_alarm(connection, alarm, connection->redial.due);
 	if (action == REDIAL_RECOVERED)
 		links_dial_recovered(connection);
+	else if (action == REDIAL_DIAL && strands_client(connection))
+		links_connection_end(connection, ERROR_STALE);
 	else if (action == REDIAL_DIAL && can_dial(connection) && !list_is_empty(&connection->open))
 		dial_again(connection);
 }

@@ -9,6 +9,10 @@
 #define STALL_PROBE_TIMEOUTS 3
 #define LATE 50         /* msec; after a check this late, acknowledgements may be waiting in the socket */
 
+#define BLOCKED_PROBE_TIMEOUTS 8
+#define BLOCKED_BYTES_MIN 512   /* less data fits into a packet that any path carries */
+#define PAUSE_MAX 1500          /* msec; a live peer sends a keep-alive packet every second */
+
 static const struct backoff cap_backoff = {.min = 60000, .max = 600000, .growth_percent = 100};
 
 static void cap(struct black_hole *hole, msec now)
@@ -43,4 +47,22 @@ msec black_hole_check(struct black_hole *hole, msec now, struct black_hole_path 
 bool black_hole_is_capped(const struct black_hole *hole, msec now)
 {
 	return now < hole->capped_until;
+}
+
+/* A pause may be a stall of either process or an outage, so the time before it does not count. */
+bool black_hole_heard(struct blockage *blockage, msec now, const struct blockage_path *path)
+{
+	msec since = path->stall.stalled_since;
+	msec patience = msec_max(path->stall_min, BLOCKED_PROBE_TIMEOUTS * path->stall.probe_timeout);
+
+	if (now - blockage->heard_at > PAUSE_MAX)
+		blockage->steady_since = now;
+	blockage->heard_at = now;
+	if (blockage->since == since)
+		return false;
+	blockage->since = 0;
+	if (path->flying < BLOCKED_BYTES_MIN || now < msec_after(msec_max(since, blockage->steady_since), patience))
+		return false;
+	blockage->since = since;
+	return true;
 }

@@ -5,15 +5,20 @@
  *
  * ngtcp2 only ever raises the packet size of a path. The caller therefore limits packets to BLACK_HOLE_CAP bytes while the
  * connection is capped. Lifting the cap restores the old size without a probe, so each cap lasts twice as long as the last.
+ *
+ * A path that drops even packets of that size cannot carry QUIC, but keep-alive packets still pass, so it never falls silent.
+ * Such a path is called blocked, and the layer above replaces it.
  */
 #ifndef QUIC_BLACK_HOLE_H
 #define QUIC_BLACK_HOLE_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/time.h"
 
 #define BLACK_HOLE_CAP 1200   /* bytes of UDP payload that every QUIC path carries */
+#define BLOCKAGE_INTERVAL 20  /* msec */
 
 struct black_hole {           /* zero-initialised is open */
 	msec capped_until;
@@ -30,5 +35,20 @@ struct black_hole_path {
 /* Caps the connection if it has stalled. Returns when to call again; MSEC_NEVER: after the next large packet. */
 msec black_hole_check(struct black_hole *hole, msec now, struct black_hole_path path);
 bool black_hole_is_capped(const struct black_hole *hole, msec now);
+
+struct blockage {             /* zero-initialised is not blocked */
+	msec since;           /* when the stall began; 0: not blocked */
+	msec steady_since;    /* the peer's packets have arrived without a long pause since then */
+	msec heard_at;        /* of the last call */
+};
+
+struct blockage_path {
+	struct black_hole_path stall;
+	uint64_t flying;      /* unacknowledged bytes of all streams */
+	msec stall_min;       /* the shortest stall that counts */
+};
+
+/* Call when a packet has arrived; calls may be up to BLOCKAGE_INTERVAL apart. Returns whether the path has become blocked. */
+bool black_hole_heard(struct blockage *blockage, msec now, const struct blockage_path *path);
 
 #endif

@@ -50,7 +50,7 @@ struct quic_ops {
 	void (*roomier)(void *self, struct quic_connection *connection);
 	/* Outside. The connection and its streams are freed after the call. Not called for a connection without an owner. */
 	void (*closed)(void *self, struct quic_connection *connection, const struct quic_end *end);
-	/* Inside; optional. quic_asked_at of a proven connection may have become earlier. */
+	/* Inside; optional. quic_asked_at of a proven connection may have become earlier, or its path is blocked. */
 	void (*asked)(void *self, struct quic_connection *connection);
 	/* Outside, after a batch of packets or timers. */
 	void (*turn)(void *self);
@@ -65,6 +65,7 @@ struct quic_options {
 	bool is_idle;                 /* it may well never have a connection: what only these need is opened with the first one */
 	bool plain_udp;                   /* no GSO, no GRO */
 	nsec handshake_max;               /* from the first packet to quic_prove */
+	nsec blocked_after;               /* see quic_blocked_since; 0: never */
 	size_t retry_above;               /* half-open connections; above this, strangers must prove their address first */
 	size_t half_open_max;             /* one source (see sources.h) has at most half of them */
 	size_t connections_max;
@@ -107,6 +108,11 @@ struct bytes quic_alpn(const struct quic_connection *connection);          /* fr
 struct address quic_remote(const struct quic_connection *connection);
 struct address quic_local(const struct quic_connection *connection);        /* ours; its port says nothing */
 nsec quic_heard_at(const struct quic_connection *connection);              /* when the last packet came, by uv_hrtime */
+/*
+ * A path is blocked if the peer's packets keep arriving, but not the acknowledgement of a large packet; see black_hole.h.
+ * Returns since when the data has waited, or 0 if the path is not blocked. ops->asked is called when it becomes blocked.
+ */
+nsec quic_blocked_since(const struct quic_connection *connection);
 /* When the first packet since quic_heard_at left that the peer must answer, or when the keep-alive packet is due. */
 nsec quic_asked_at(const struct quic_connection *connection);
 nsec quic_probe_timeout(const struct quic_connection *connection);         /* RFC 9002 section 6.2.1, without backoff */

@@ -118,6 +118,7 @@ struct quic_connection {
 	nsec keep_alive_since;          /* when that was set */
 	bool is_local;                  /* within this host */
 	struct black_hole black_hole;
+	struct blockage blockage;
 	struct alarm stall;             /* for black_hole_check */
 	bool checks_stall;              /* that alarm is set */
 	struct alarm resume;            /* see quic_resume.c */

@@ -1,5 +1,5 @@
 /*
- * quic_resume.c - retransmits at once when a path works again after an outage.
+ * quic_resume.c - notices a blocked path, and retransmits at once when a path works again after an outage.
  *
  * The probe timeout doubles during an outage, so the next probe may be as far away as the outage was long. A sender whose
  * congestion window is full of lost data sends nothing else that the peer must acknowledge. ngtcp2 has no call that resets the
@@ -73,8 +73,34 @@ void quic_path_works(struct quic_connection *connection)
 		connection->quic->now + SETTLE + quic_probe_timeout(connection));
 }
 
+static void check_blockage(struct quic_connection *connection)
+{
+	msec now = (msec)(connection->heard_at / NSEC_PER_MSEC);
+	struct blockage_path path = {.stall_min = (msec)(connection->quic->options.blocked_after / NSEC_PER_MSEC)};
+
+	if (path.stall_min == 0 || !connection->proven || connection->is_local ||
+		(connection->blockage.since == 0 && now < connection->blockage.heard_at + BLOCKAGE_INTERVAL))
+		return;
+	nsec since = quic_stalled_since(connection);
+	path.stall.stalled_since = since == UINT64_MAX ? MSEC_NEVER : (msec)(since / NSEC_PER_MSEC);
+	path.stall.probe_timeout = (msec)(quic_probe_timeout(connection) / NSEC_PER_MSEC);
+	LIST_EACH (node, &connection->streams)
+		path.flying += LIST_OF(node, struct quic_stream, node)->queue.flying;
+	if (black_hole_heard(&connection->blockage, now, &path))
+		quic_tell_asked(connection);
+}
+
+nsec quic_blocked_since(const struct quic_connection *connection)
+{
+	nsec since = (nsec)connection->blockage.since * NSEC_PER_MSEC;
+
+	/* The stalled stream may have been closed since the last packet. */
+	return since != 0 && quic_stalled_since(connection) < since + NSEC_PER_MSEC ? since : 0;
+}
+
 void quic_resume_heard(struct quic_connection *connection, nsec before)
 {
+	check_blockage(connection);
 	if (connection->heard_at - before > OUTAGE_MIN && is_outage(connection, before))
 		quic_path_works(connection);
 }

@@ -265,6 +265,48 @@ static void transfers_continue_when_the_path_mtu_falls(void **state)
 	scene_fini(&scene);
 }
 
+/* Only packets below QUIC's minimum pass. The receiver keeps sending, so the connection does not fall silent. */
+static void send_into_blockage(struct scene *scene, struct side *sender)
+{
+	struct side *receiver = sender == scene->client ? scene->server : scene->client;
+	const struct note *sending = sender == scene->client ? scene->out : scene->in;
+	const struct note *receiving = sender == scene->client ? scene->in : scene->out;
+
+	pair_run(&scene->pair, 20);
+	scene->translator.size_max = 1100;
+	sender->links->tuning.silent_max = SILENT_MAX;
+	sender->links->quic->options.blocked_after = SILENT_MAX * NSEC_PER_MSEC;
+	links_send(sender->links, sending->id, message_of(50000));
+	for (int i = 0; i < PATIENCE_MS / 20 && !receiving->unlinked; i++) {
+		links_send(receiver->links, receiving->id, message_of(1));
+		pair_run(&scene->pair, 20);
+	}
+	assert_true(sending->unlinked && receiving->unlinked);
+	assert_int_equal(sending->reason, ERROR_STALE);
+}
+
+static void a_path_that_carries_only_small_packets_is_replaced(void **state)
+{
+	struct scene scene;
+
+	(void)state;
+	scene_init(&scene);
+	send_into_blockage(&scene, scene.client);
+	assert_true(redials > 0);
+	scene_fini(&scene);
+}
+
+static void a_blocked_connection_to_a_client_is_closed(void **state)
+{
+	struct scene scene;
+
+	(void)state;
+	scene_init(&scene);
+	LIST_OF(scene.server->links->connections.next, struct connection, node)->is_guest = true;
+	send_into_blockage(&scene, scene.server);
+	scene_fini(&scene);
+}
+
 /* The translator stalls with the loop, so the acknowledgement of the message arrives late. */
 static void the_time_to_flush_grows_with_the_round_trip_of_a_stream(void **state)
 {
@@ -297,6 +339,8 @@ int main(void)
 		cmocka_unit_test(a_connection_that_fails_to_migrate_after_a_nat_change_is_replaced),
 		cmocka_unit_test(the_probe_of_a_tunnel_is_answered),
 		cmocka_unit_test(transfers_continue_when_the_path_mtu_falls),
+		cmocka_unit_test(a_path_that_carries_only_small_packets_is_replaced),
+		cmocka_unit_test(a_blocked_connection_to_a_client_is_closed),
 		cmocka_unit_test(the_time_to_flush_grows_with_the_round_trip_of_a_stream),
 	};
 

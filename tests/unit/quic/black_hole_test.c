@@ -72,9 +72,49 @@ static void a_late_check_waits_once_for_the_socket(void **state)
 	assert_true(black_hole_is_capped(&hole, due + 1000));
 }
 
+#define STALLED 1000000
+
+/* A packet arrives every second from `first` on. Returns the time from STALLED until the path is blocked, or MSEC_NEVER. */
+static msec blocked_after(struct blockage *blockage, msec first, msec probe_timeout, uint64_t flying)
+{
+	const struct blockage_path path = {.stall = {STALLED, probe_timeout}, .flying = flying, .stall_min = 2500};
+
+	*blockage = (struct blockage){.heard_at = STALLED};
+	for (msec after = first; after < 60000; after += 1000)
+		if (black_hole_heard(blockage, STALLED + after, &path))
+			return after;
+	return MSEC_NEVER;
+}
+
+static void a_stall_with_a_live_peer_blocks_the_path_until_data_is_acknowledged(void **state)
+{
+	struct blockage_path path = {.stall = {STALLED, 30}, .flying = 4000, .stall_min = 2500};
+	struct blockage blockage;
+
+	(void)state;
+	assert_int_equal(blocked_after(&blockage, 1000, 30, 4000), 3000);
+	assert_false(black_hole_heard(&blockage, STALLED + 9000, &path));
+	assert_int_equal(blockage.since, STALLED);
+	path.stall.stalled_since = STALLED + 9100;
+	assert_false(black_hole_heard(&blockage, STALLED + 9100, &path));
+	assert_int_equal(blockage.since, 0);
+}
+
+static void pauses_slow_paths_and_small_packets_are_no_blockage(void **state)
+{
+	struct blockage blockage;
+
+	(void)state;
+	assert_int_equal(blocked_after(&blockage, 20000, 30, 4000), 23000);
+	assert_int_equal(blocked_after(&blockage, 1000, 700, 4000), 6000);
+	assert_int_equal(blocked_after(&blockage, 1000, 30, 100), MSEC_NEVER);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_stall_with_a_live_peer_blocks_the_path_until_data_is_acknowledged),
+		cmocka_unit_test(pauses_slow_paths_and_small_packets_are_no_blockage),
 		cmocka_unit_test(a_stall_caps_after_500_ms_or_three_probe_timeouts),
 		cmocka_unit_test(progress_prevents_the_cap),
 		cmocka_unit_test(the_cap_doubles_up_to_ten_minutes_and_resets),

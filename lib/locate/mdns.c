@@ -11,6 +11,9 @@
  *
  * Publishing and browsing use separate Avahi servers. Avahi doubles the interval between queries up to an hour and has no call
  * to query now, so a node that is alone replaces the browsing server. Its published records are not disturbed by that.
+ *
+ * Two groups of nodes must also meet when a distant switch joins them. Browsers repeat their query when a cached record reaches
+ * 80 % of its TTL (RFC 6762 section 5.2), so the short TTL of the PTR record causes a query about every 10 s.
  */
 #include "locate/mdns.h"
 
@@ -36,6 +39,7 @@
 #define NAME_SIZE 13       /* 48 random bits in hex */
 #define RECORD_NAME_SIZE 64
 #define TTL 120            /* seconds; RFC 6762 section 10, for host names */
+#define PTR_TTL 12         /* seconds; see above */
 #define RESOLVERS_MAX 16   /* LAN input is untrusted and may be a flood */
 #define CACHE_MAX 256      /* records per interface */
 #define DIALS_MAX 32       /* different addresses per minute */
@@ -156,6 +160,7 @@ static void publish_service(struct mdns *mdns)
 {
 	AvahiRecord *one = record(SERVICE ".local", AVAHI_DNS_TYPE_PTR);
 
+	one->ttl = PTR_TTL;
 	one->data.ptr.name = avahi.avahi_strdup(mdns->instance);
 	publish(mdns, AVAHI_IF_UNSPEC, 0, one);
 	one = record(mdns->instance, AVAHI_DNS_TYPE_SRV);

@@ -27,6 +27,7 @@ struct named_peer {
 	struct dial dial;            /* count 0: not resolved yet */
 	struct id proven_key;        /* the last key authenticated at one of its addresses */
 	size_t number;               /* index among the node's bootstrap peers */
+	size_t walked;               /* addresses of the last lookup that named_peers_take_rest has passed */
 	bool has_failed;
 	msec resolve_at;             /* 0: the node is not missing this peer */
 	msec backoff;
@@ -63,6 +64,7 @@ static void on_resolved(void *self, const struct dial *dial)
 	bool is_known = one->dial.count > 0;
 
 	one->resolved_at = (msec)uv_now(options->loop);
+	one->walked = 0;
 	if (!is_known)
 		one->number = named_peers->found++;
 	if (!is_known || !has_same_addresses(&one->dial, dial) || !id_equal(&one->dial.peer, &dial->peer)) {
@@ -179,11 +181,28 @@ void named_peers_resolve_all(struct named_peers *named_peers)
 			resolve_again(named_peers->peer[i].resolver);
 }
 
-void named_peers_resolve_large(struct named_peers *named_peers)
+static bool is_in_dial(const struct dial *dial, const struct address *address)
 {
-	for (size_t i = 0; i < named_peers->options.count; i++)
-		if (named_peers->peer[i].resolver && named_peers->peer[i].dial.count == DIAL_ADDRESSES_MAX)
-			resolve_again(named_peers->peer[i].resolver);
+	for (size_t i = 0; i < dial->count; i++)
+		if (address_equal(&dial->address[i], address))
+			return true;
+	return false;
+}
+
+struct dial named_peers_take_rest(struct named_peers *named_peers)
+{
+	struct dial rest = {.count = 0};
+
+	for (size_t i = 0; i < named_peers->options.count; i++) {
+		struct named_peer *one = &named_peers->peer[i];
+		size_t count = 0;
+		const struct address *address = is_set(one) ? resolve_addresses(one->resolver, &count) : NULL;
+
+		for (; one->walked < count && rest.count < DIAL_ADDRESSES_MAX; one->walked++)
+			if (!is_in_dial(&one->dial, &address[one->walked]))
+				rest.address[rest.count++] = address[one->walked];
+	}
+	return rest;
 }
 
 void named_peers_set_key(struct named_peers *named_peers, const struct id *key, const struct address *at)

@@ -41,7 +41,11 @@ void named_peers_close(struct named_peers *named_peers); /* the loop must run un
 /* Call about once a second. Resolves the bootstrap peers that are due; the node uses the same numbering. */
 void named_peers_resolve_missing(struct named_peers *named_peers, msec now, const struct node *node);
 void named_peers_resolve_all(struct named_peers *named_peers);
-void named_peers_resolve_large(struct named_peers *named_peers); /* picks other addresses of the names that exceed a dial */
+/*
+ * A name without a peer id may have more addresses than its dial holds. Returns the next of the others, each once per lookup.
+ * The count is 0 when none is left.
+ */
+struct dial named_peers_take_rest(struct named_peers *named_peers);
 
 /* Records the key that a node authenticated with at this address. Accepts NULL. */
 void named_peers_set_key(struct named_peers *named_peers, const struct id *key, const struct address *at);

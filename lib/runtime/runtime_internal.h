@@ -29,7 +29,7 @@ struct refusal_log {
 struct runtime_access {
 	uint64_t generation;       /* that the links were last reviewed for */
 	uint64_t version[ACCESS_CAS_MAX];               /* of the policies that were logged */
-	msec due;		  /* of the next look at the stored policies */
+	msec due;    /* of the next look at the stored policies */
 	msec sightings_due;        /* of the next runtime_renew_sightings */
 	bool has_fault;
 	enum error refusal;        /* why a peer last refused us; OK: none has */
@@ -87,6 +87,7 @@ struct runtime {
 	msec others_at;     /* when to query the other members */
 	size_t ask_more;    /* how many local nodes to query next */
 	msec ask_more_at;          /* when to query them if there is no reply */
+	msec ask_rest_at; /* when to query further addresses of large names; MSEC_NEVER: after a failure; 0: not at all */
 	bool serves_locks;
 	bool again;
 	bool leaving;

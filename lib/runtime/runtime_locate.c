@@ -22,6 +22,7 @@
 #define OTHERS_AFTER 100     /* msec of head start for the preferred local node */
 #define ASK_MORE_AFTER 500   /* msec between rounds */
 #define ASK_MOST 24          /* members in the last and largest round; at most 45 dials in total */
+#define ASK_REST_AFTER 250   /* msec between batches of the addresses of a large name */
 #define SILENT_LOOKUP 900    /* msec between lookups while all peers are silent; redials are at least 1 s apart */
 
 static void hint_local(struct runtime *runtime, msec now)
@@ -41,6 +42,17 @@ static size_t ask_local(struct runtime *runtime, size_t most)
 	for (size_t i = 0; i < count; i++)
 		node_ask(runtime->node, runtime_now(runtime), &member[i]);
 	return count;
+}
+
+/* Queries the next addresses of the names that have more than a dial holds. Returns their count. */
+static size_t ask_rest(struct runtime *runtime, msec now)
+{
+	const struct dial rest = named_peers_take_rest(runtime->named_peers);
+
+	runtime->ask_rest_at = rest.count > 0 ? now + ASK_REST_AFTER : 0;
+	for (size_t i = 0; i < rest.count; i++)
+		node_ask(runtime->node, now, &(struct dial){.count = 1, .address = {rest.address[i]}});
+	return rest.count;
 }
 
 static bool may_ask_more(const struct runtime *runtime)
@@ -82,6 +94,8 @@ msec runtime_ask_deadline(const struct runtime *runtime)
 
 	if (runtime->asked_one && node_awaits_answer(runtime->node))
 		due = msec_min(due, runtime->others_at);
+	if (runtime->ask_rest_at != 0 && node_awaits_answer(runtime->node))
+		due = msec_min(due, runtime->ask_rest_at);
 
 	if (!runtime->asking || (runtime->asked > 0 && !runtime->only_discovering))
 		return due;
@@ -94,13 +108,16 @@ void runtime_ask_more(struct runtime *runtime, msec now)
 	if (!node_awaits_answer(runtime->node)) {
 		runtime->ask_more = 0; /* the next request may use only the link that replied */
 		runtime->others_at = MSEC_NEVER;
+		if (runtime->ask_rest_at != 0)
+			runtime->ask_rest_at = MSEC_NEVER;
 	}
+	if (runtime->ask_rest_at != 0 && now >= runtime->ask_rest_at)
+		(void)ask_rest(runtime, now);
 	if (runtime->asked_one && now >= runtime->others_at)
 		(void)runtime_ask_others(runtime);
 	if (!may_ask_more(runtime) || now < runtime->ask_more_at)
 		return;
 	ask_local(runtime, runtime->ask_more);
-	named_peers_resolve_large(runtime->named_peers);
 	runtime->ask_more *= 2;
 	runtime->ask_more_at = now + ASK_MORE_AFTER;
 }
@@ -149,6 +166,8 @@ static void ask_named(struct runtime *runtime, size_t peer, const struct dial *d
 		ask(runtime->node, now, dial);
 		return;
 	}
+	if (ask == node_ask && dial->count == DIAL_ADDRESSES_MAX)
+		runtime->ask_rest_at = now + ASK_REST_AFTER;
 	for (size_t i = 0; i < dial->count; i++)
 		ask(runtime->node, now, &(struct dial){.count = 1, .address = {dial->address[i]}});
 }
@@ -176,7 +195,7 @@ static void on_peer(void *self, size_t peer, const struct dial *dial, bool is_mo
 
 	if (runtime->options.guest) {
 		if (dial->address[0].detour != 0)
-			(void)update_addresses(runtime);   /* the choice of relays depends on our addresses behind the tunnel */
+			(void)update_addresses(runtime); /* the choice of relays depends on our addresses behind the tunnel */
 		if (is_moved ? node_awaits_answer(runtime->node) : runtime->asking)
 			ask_named(runtime, peer, dial, node_ask);
 		else if (is_moved && follows_move(runtime))
@@ -200,7 +219,7 @@ static void on_peer_resolved(void *self, size_t peer, const struct address *addr
 
 static void on_peer_unknown(void *self)
 {
-	runtime_update_addresses(self);   /* the addresses of a stopped tunnel are no longer valid */
+	runtime_update_addresses(self); /* the addresses of a stopped tunnel are no longer valid */
 }
 
 /* Publishes the file with the new addresses before it withdraws the old one. */
@@ -535,6 +554,10 @@ size_t runtime_ask_others(struct runtime *runtime)
 		runtime->asked_one = false;
 		return ask_all(runtime);
 	}
+	if (runtime->ask_rest_at != 0 && ask_rest(runtime, runtime_now(runtime)) > 0) {
+		runtime_again(runtime);
+		return 1;
+	}
 	runtime_open_dht(runtime);
 	runtime->only_discovering = is_discovering(runtime);
 	return runtime->only_discovering;
@@ -550,6 +573,7 @@ void runtime_ask_peer(struct runtime *runtime, const struct id *peer)
 {
 	runtime->asked_one = false;
 	runtime->ask_more = 0;
+	runtime->ask_rest_at = 0;
 	node_ask(runtime->node, runtime_now(runtime), &(struct dial){.peer = *peer});
 	runtime_again(runtime);
 }

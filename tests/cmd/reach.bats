@@ -54,6 +54,25 @@ lists() { [ "$(mosaik-catalog -p "$1" peers | wc -l)" = "$2" ]; }
 	[ "$(named mosaik-catalog -w 20 -p "peers.test:$port" peers | wc -l)" = 4 ]
 }
 
+@test "a client without -w tries every address of a name, whether the dead ones refuse or stay silent" {
+	local address port
+	unshare -m true 2>/dev/null || skip "needs root and unshare -m"
+	export MOSAIK_NO_LOCAL=1
+	address=$(free_address) port=${address#*:}
+	ready mosaik-bootstrap -q -b "127.0.0.2:$port" >token
+	printf '127.0.0.%d peers.test\n' {10..105} 2 >hosts
+	for _ in 1 2 3; do named mosaik-catalog -p "peers.test:$port" peers; done
+	background python3 -c 'import signal, socket, sys
+held = [socket.socket(type=socket.SOCK_DGRAM) for _ in range(40)]
+for i, one in enumerate(held):
+    one.bind((f"127.0.0.{10 + i}", int(sys.argv[1])))
+print("bound", flush=True)
+signal.pause()' "$port" >silent
+	eventually test -s silent
+	printf '127.0.0.%d peers.test\n' {10..49} 2 >hosts
+	for _ in 1 2 3; do named mosaik-catalog -p "peers.test:$port" peers; done
+}
+
 @test "a link-local address names a host on one link only" {
 	run -64 mosaik-consume -p '[fe80::1]:6677' logs
 	[[ ${lines[0]} == *"'[fe80::1]:6677' is a link-local address, which other hosts cannot use: give another address of that host" ]]

@@ -17,7 +17,7 @@ static struct word {
 	{ERROR_NOT_ALLOWED, "does not accept this consumer"},
 	{ERROR_STREAM_NOT_FOUND, "no longer has this stream"},
 	{ERROR_NO_CAPACITY, "has no capacity for another consumer"},
-	{ERROR_TOO_SLOW, "disconnected this consumer as too slow; records may be missed until it reconnects"},
+	{ERROR_TOO_SLOW, "disconnected this consumer as too slow or unreachable; records may be missed until it reconnects"},
 	{ERROR_OLDER_RELEASE, "runs an older version, which does not support consumer groups (--as)"},
 	{ERROR_NO_PERMISSION, "says that this host lacks the permission"},
 	{ERROR_PEER_REVOKED, "is refused, because its host certificate is revoked"},

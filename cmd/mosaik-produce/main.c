@@ -588,6 +588,7 @@ void produce_open(struct produce *produce)
 	const struct produce_settings *settings = &produce->settings;
 
 	produce->messages.settings = settings;
+	produce->messages.runtime = produce->session->runtime;
 	produce->drained_at = produce->warn_at = produce->pause_at = MSEC_NEVER;
 	produce->waiting_since = produce->router ? runtime_now(produce->session->runtime) : produce->session->started_at;
 	produce->pace = pace_new(settings->rate, produce->waiting_since);

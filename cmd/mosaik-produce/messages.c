@@ -6,6 +6,7 @@
 
 #include "cmd/options/exit.h"
 #include "cmd/options/rules.h"
+#include "runtime/runtime_recovery.h"
 
 #define GROUP_TEXT_SIZE (ENTRY_NAME_MAX + 1)
 
@@ -41,6 +42,11 @@ static void warn_awaited(const char *peer, const struct streams_fact *fact)
 		warn("consumer %s is gone: %s", peer, why);
 }
 
+static const char *stall_cause(const struct messages *messages, const struct streams_fact *fact)
+{
+	return runtime_stream_is_silent(messages->runtime, &fact->peer) ? "unreachable" : "too slow";
+}
+
 static void warn_too_slow(const struct messages *messages, const char *peer, const struct streams_fact *fact)
 {
 	const char *result = "it missed records";
@@ -52,7 +58,7 @@ static void warn_too_slow(const struct messages *messages, const char *peer, con
 			 "raise --linger for slow commands or readers";
 	else if (settings_keep(messages->settings))
 		result = "its unacknowledged records are delivered again if they are still retained";
-	warn("consumer %s was too slow and is disconnected: %s (10413)", peer, result);
+	warn("consumer %s was %s and is disconnected: %s (10413)", peer, stall_cause(messages, fact), result);
 }
 
 static void warn_departure(const struct messages *messages, const struct streams_fact *fact)
@@ -63,8 +69,8 @@ static void warn_departure(const struct messages *messages, const struct streams
 
 	id_format_short(&fact->peer, peer);
 	if (fact->missed > 0)
-		warn("consumer %s missed %" PRIu64 " records: it was too slow, or they were too large for it or unreadable",
-			peer, fact->missed);
+		warn("consumer %s missed %" PRIu64 " records: it was %s, or they were too large for it or unreadable", peer,
+			fact->missed, stall_cause(messages, fact));
 	if (fact->returns || fact->is_ours)
 		return;
 	if (fact->acknowledged && !fact->verified) {

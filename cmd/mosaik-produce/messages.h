@@ -6,7 +6,10 @@
 
 #include "cmd/mosaik-produce/settings.h"
 
+struct runtime;
+
 struct messages {
+	const struct runtime *runtime; /* borrowed */
 	const struct produce_settings *settings;
 	uint64_t refused; /* refused subscription attempts */
 	bool is_closing;  /* the producer is disconnecting its consumers */

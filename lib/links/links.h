@@ -150,6 +150,7 @@ struct address links_relay_to(const struct links *links, const struct id *peer);
 const struct udp_counters *links_traffic(const struct links *links);   /* see udp.h */
 /* Whether no peer on another host has been heard for half the time after which a connection counts as silent. */
 bool links_are_silent(const struct links *links);
+bool links_stream_is_silent(const struct links *links, const struct id *peer);   /* a connection for streams; see redial.h */
 uint64_t links_handshakes(const struct links *links);                  /* how many were completed, as either side */
 
 /*

@@ -246,3 +246,15 @@ bool links_are_silent(const struct links *links)
 	}
 	return true;
 }
+
+bool links_stream_is_silent(const struct links *links, const struct id *peer)
+{
+	LIST_EACH (node, &links->connections) {
+		const struct connection *connection = LIST_OF(node, struct connection, node);
+
+		if (connection->proven && connection->quic && connection->protocol == PROTOCOL_STREAMS &&
+			id_equal(&connection->peer, peer) && links_redial_is_silent(connection))
+			return true;
+	}
+	return false;
+}

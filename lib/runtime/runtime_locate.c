@@ -291,6 +291,11 @@ msec runtime_recovers_until(const struct runtime *runtime)
 	return named_peers_recover_until(runtime->named_peers);
 }
 
+bool runtime_stream_is_silent(const struct runtime *runtime, const struct id *peer)
+{
+	return links_stream_is_silent(runtime->links, peer);
+}
+
 void runtime_serve_locks(struct runtime *runtime)
 {
 	runtime->serves_locks = true;

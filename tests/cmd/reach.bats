@@ -101,6 +101,20 @@ signal.pause()' "$port" >silent
 	eventually are_at 10.98.0.12 10.98.0.13
 }
 
+@test "a producer calls a consumer unreachable if --max-stall ends during an outage" {
+	[ "$(id -u)" = 0 ] && command -v ip >/dev/null && host 1 || skip "needs root and ip netns"
+	host 2
+	mkfifo lines
+	exec 8<>lines
+	ready on 1 6677 mosaik-produce --max-stall "$(scaled 5)" logs <lines 2>producer.err
+	background on 2 0 mosaik-consume -p 10.98.0.1:6677 logs >out 2>consumer.err
+	echo 1 >&8
+	eventually arrived 1
+	ip -n "mosaik-$$-2" route add blackhole 10.98.0.1/32
+	echo 2 >&8
+	eventually grep -q 'was unreachable and is disconnected: it missed records (10413)' producer.err
+}
+
 # speaks_mdns NUMBER: somebody on that host listens to the LAN
 speaks_mdns() { ip netns exec "mosaik-$$-$1" ss -Hlun 'sport = :5353' | grep -q .; }
 

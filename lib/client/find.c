@@ -7,10 +7,10 @@
 #include <string.h>
 
 #include "discovery/group_name.h"
+#include "base/memory.h"
 #include "base/near.h"
 #include "wire/skill.h"
 
-#define GROUPS_MAX 16 /* with one name; further groups are ignored */
 #define STORE_SKILLS (SKILL_TRANSACTIONS | SKILL_HOLDING | SKILL_HISTORIES | SKILL_JOBS | SKILL_RESTORE)
 #define OLDER_NAMED 3 /* members; three of the longest names fit FIND_OLDER_SIZE */
 
@@ -21,8 +21,9 @@ struct find_search {
 	const struct find_query *query;
 	struct find_result *result;
 	struct near near;
-	struct found_group group[GROUPS_MAX];
-	size_t count;
+	struct id_table by_id;        /* struct found_group, owned */
+	struct found_group **group;   /* the same, in the order of the catalog */
+	size_t count, capacity;
 };
 
 /* Records a similar name, as a suggestion in case the wanted name is not found. */
@@ -53,20 +54,19 @@ static bool is_wanted(const struct find_query *query, const struct id *group, co
 	return !query->id || strncmp(id, query->id, strlen(query->id)) == 0;
 }
 
-/* Returns NULL if there are too many groups. */
+/* A limit on their number would let false listings hide the true group. */
 static struct found_group *group_of(struct find_search *search, const struct id *id, const char *types)
 {
-	struct found_group *group = search->group;
+	struct found_group *group = id_table_get(&search->by_id, id);
 
-	while (group < search->group + search->count && !id_equal(&group->id, id))
-		group++;
-	if (group == search->group + GROUPS_MAX)
-		return NULL;
-	if (group == search->group + search->count) {
-		*group = (struct found_group){.id = *id, .skills = UINT64_MAX};
-		snprintf(group->types, sizeof group->types, "%s", types);
-		search->count++;
-	}
+	if (group)
+		return group;
+	group = memory_new(sizeof *group);
+	*group = (struct found_group){.id = *id, .skills = UINT64_MAX};
+	snprintf(group->types, sizeof group->types, "%s", types);
+	id_table_put(&search->by_id, id, group);
+	search->group = memory_grow(search->group, &search->capacity, search->count + 1, sizeof(struct found_group *));
+	search->group[search->count++] = group;
 	return group;
 }
 
@@ -104,9 +104,9 @@ static void consider(struct find_search *search, const struct card *card, const 
 		snprintf(search->result->other_types, sizeof search->result->other_types, "%s", types);
 		return;
 	}
-	group = is_ignored(query, &card->peer, id) ? NULL : group_of(search, id, types);
-	if (!group)
+	if (is_ignored(query, &card->peer, id))
 		return;
+	group = group_of(search, id, types);
 	group->members++;
 	group->machines += has_machine;
 	group->skills &= card->skills | query->assumed;
@@ -118,6 +118,7 @@ static void consider(struct find_search *search, const struct card *card, const 
 		return;
 	group->rank = rank;
 	group->peer = card->peer;
+	snprintf(group->types, sizeof group->types, "%s", types);
 }
 
 /* Chooses among the groups that still have an untried member. */
@@ -127,7 +128,7 @@ static void choose(struct find_search *search)
 	size_t count = 0;
 
 	for (size_t i = 0; i < search->count; i++) {
-		struct found_group *group = &search->group[i];
+		struct found_group *group = search->group[i];
 
 		if (search->query->needs_machine && group->machines > 0 && group->rank < RANK_MACHINE)
 			group->rank = 0;
@@ -158,10 +159,13 @@ void find_member(const struct catalog *catalog, const struct find_query *query, 
 			consider(&search, card, &card->groups.id[i]);
 	}
 	/* The usual case is a single group. */
-	out->group = search.group[0];
+	if (search.count > 0)
+		out->group = *search.group[0];
 	out->outcome = out->group.rank > 0 ? FIND_MEMBER : FIND_NONE;
 	if (search.count > 1 || query->needs_machine)
 		choose(&search);
+	id_table_free_all(&search.by_id);
+	memory_free(search.group);
 }
 
 size_t find_older_members(const struct catalog *catalog, const struct id *group, char out[FIND_OLDER_SIZE])

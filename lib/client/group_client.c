@@ -408,7 +408,8 @@ static bool on_connected(struct group_client *client, msec now, struct client_fa
 {
 	client->state = MEMBER_CONNECTED;
 	client->probe = PROBE_NONE;
-	client->connections++;
+	if (client->connections++ == 0)
+		group_client_fix_types(client);
 	client->denial = client->bar = OK;
 	client->denials = 0;
 	client->is_key_wrong = client->is_refused = client->is_turned_away = client->fetch->is_partial = false;
@@ -530,10 +531,16 @@ static bool on_message(struct group_client *client, msec now, struct client_fact
 	return true;
 }
 
+static bool is_call_denied(const struct group_client *client, const struct client_fact *fact)
+{
+	return fact->kind == CLIENT_RESULT && fact->ticket == client->call.ticket && fact->reason == ERROR_NO_PERMISSION;
+}
+
 /* A reset or a refused follow closes the link. If a call's write was in flight, it must not be sent to the next member. */
 static bool on_connected_fact(struct group_client *client, msec now, struct client_fact *fact)
 {
-	bool is_at_risk = client->call.state == CALL_SENT && client->writes && client->delivery == DELIVERY_PINNED;
+	bool is_pending = client->call.state == CALL_SENT && !is_call_denied(client, fact);
+	bool is_at_risk = is_pending && client->writes && client->delivery == DELIVERY_PINNED;
 	bool is_for_caller = on_message(client, now, fact);
 
 	if (!is_at_risk || client->state == MEMBER_CONNECTED)

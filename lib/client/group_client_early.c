@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "access/access.h"
+#include "discovery/group_name.h"
 #include "service/client_wire.h"
 
 /* An older member would close the link. It answers from its current state instead. */
@@ -139,6 +140,15 @@ struct client *group_client_dial(struct group_client *client, msec now, struct i
 	if (client->connections == 0)
 		snprintf(client->types, sizeof client->types, "%s", client->found.group.types);
 	return open_found(client, now);
+}
+
+void group_client_fix_types(struct group_client *client)
+{
+	const struct catalog_peer *member = catalog_find(node_catalog(client->fetch->node), &client->member);
+	const char *listed = member ? card_name(&member->entry->card, &client->group) : NULL;
+
+	if (listed)
+		snprintf(client->types, sizeof client->types, "%s", group_name_read(listed).types);
 }
 
 /* Only the first request may match. A later read must observe everything that the caller has done or seen since. */

@@ -26,6 +26,8 @@ enum group_client_action group_client_final_action(const struct group_client *cl
 struct client *group_client_open(struct group_client *client, msec now, const struct id *group, const struct id *member);
 /* Returns a link to an untried member: the early link if it fits, or a new one. Returns NULL if none is listed. */
 struct client *group_client_dial(struct group_client *client, msec now, struct id *peer);
+/* Takes the types from the entry of the connected member, which has shown its permission. */
+void group_client_fix_types(struct group_client *client);
 void group_client_close(struct group_client *client, struct client **link);   /* sets *link to NULL */
 /* Returns the request in the form that this member supports. */
 struct client_request group_client_adapt(const struct group_client *client, const struct id *member,

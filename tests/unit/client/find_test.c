@@ -16,6 +16,7 @@ struct fixture {
 	struct find_result found;
 	uint64_t skills;         /* of the next card */
 	const char *host;
+	const char *listed;      /* the text for the next group; NULL: its name */
 };
 
 static struct fixture fixture_new(void)
@@ -65,7 +66,7 @@ static void list_as(struct fixture *fixture, unsigned number, const char *name, 
 	id_set_add(&card.groups, &group);
 	if (has_machine)
 		id_set_add(&card.machines, &group);
-	card_set_name(&card, &group, name);
+	card_set_name(&card, &group, fixture->listed ? fixture->listed : name);
 	entry = entry_sign(&card, &pair, &fake_crypto);
 	catalog_put(&fixture->catalog, 1, entry);
 	entry_drop(entry);
@@ -260,6 +261,38 @@ static void only_the_older_members_of_the_group_are_named(void **state)
 	fixture_fini(&fixture);
 }
 
+static void the_types_are_those_of_the_picked_member(void **unused)
+{
+	(void)unused;
+	for (unsigned liar = 1; liar <= 2; liar++) {
+		struct fixture fixture = fixture_new();
+
+		list(&fixture, 3 - liar, "map m str:str", "");
+		fixture.listed = "map m u64:u64";
+		list(&fixture, liar, "map m str:str", "");
+		fixture.nearest = peer(3 - liar);
+		assert_int_equal(pick(&fixture, "map", "m", NULL), 3 - liar);
+		assert_string_equal(fixture.found.group.types, "str:str");
+		fixture_fini(&fixture);
+	}
+}
+
+static void many_false_listings_hide_no_group(void **unused)
+{
+	(void)unused;
+	for (unsigned liar = 1; liar <= 2; liar++) {
+		struct fixture fixture = fixture_new();
+		struct id tried = peer(liar);
+
+		for (char salt[] = "a"; salt[0] <= 'z'; salt[0]++)
+			list(&fixture, liar, "map m str:str", salt);
+		list(&fixture, 3 - liar, "map m str:str", "");
+		id_table_put(&fixture.tried, &tried, &fixture);
+		assert_int_equal(pick(&fixture, "map", "m", NULL), 3 - liar);
+		fixture_fini(&fixture);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -270,6 +303,8 @@ int main(void)
 		cmocka_unit_test(a_group_with_untried_members_is_preferred),
 		cmocka_unit_test(a_member_with_the_state_machine_is_preferred),
 		cmocka_unit_test(a_similar_name_is_suggested),
+		cmocka_unit_test(the_types_are_those_of_the_picked_member),
+		cmocka_unit_test(many_false_listings_hide_no_group),
 		cmocka_unit_test(only_the_older_members_of_the_group_are_named),
 	};
 

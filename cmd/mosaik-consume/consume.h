@@ -17,6 +17,7 @@
 struct consume_source {
 	const char *name;
 	struct consumer *consumer;
+	struct id_table denying;   /* its keys: producers that say that this host lacks a permission */
 };
 
 struct consume {
@@ -47,7 +48,7 @@ struct consume {
 	bool done;                /* accept no more records: finish what is pending, then exit with `status` */
 	int status;
 	msec last_record_at;
-	msec catalog_due;      /* with --to: deadline for the first catalog exchange before the exit; MSEC_NEVER: not set yet */
+	msec catalog_due; /* with --to: deadline for the first catalog exchange before the exit; MSEC_NEVER: not set yet */
 };
 
 static inline struct node *consume_node(const struct consume *consume)

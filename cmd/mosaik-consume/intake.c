@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "cmd/mosaik-consume/losses.h"
 #include "cmd/session/refusal.h"
+#include "node/node_refusal.h"
 
 #define PENDING_MAX ((size_t)512 * 1024) /* bytes pending for stdout at which backpressure starts */
 #define TURN_BATCHES 64                  /* facts handled in one turn, before the network is served again */
@@ -15,6 +16,12 @@ static struct consume_source *source_of(struct consume *consume, const struct co
 		if (consume->source[i].consumer == consumer)
 			return &consume->source[i];
 	return NULL;
+}
+
+static void forget_denial(struct consume_source *source, const struct id *peer)
+{
+	if (source)
+		id_table_remove(&source->denying, peer);
 }
 
 static struct provenance *provenance_of(struct consume *consume, const struct streams_fact *fact)
@@ -152,6 +159,7 @@ static void on_subscribed(struct consume *consume, const struct streams_fact *fa
 	if (consume->lost.count == 0)
 		consume->awaits_lost_until = 0;
 	refusals_forget(&consume->refusals, &fact->peer);
+	forget_denial(source_of(consume, fact->consumer), &fact->peer);
 	if (fact->is_older) {
 		consume->data_error = "a producer was restored from an older copy of its data";
 		losses_warn_restored(fact);
@@ -172,13 +180,17 @@ static bool is_departure(enum error reason)
 	return reason == ERROR_GRACEFUL || reason == ERROR_CANCELLED || reason == ERROR_REFUSED || is_path_failure(reason);
 }
 
+/* A denial is final once it has come from every listed producer of the stream. */
 static bool is_denied(struct consume *consume, const struct streams_fact *fact)
 {
-	const struct consume_source *source = source_of(consume, fact->consumer);
+	struct consume_source *source = source_of(consume, fact->consumer);
 	const struct access_target target = {"stream", source ? source->name : ""};
-	size_t listed = node_producers_listed(consume_node(consume), fact->consumer);
 
-	if (!refusals_hear_access(&consume->refusals, fact, target.name, listed))
+	refusals_hear_access(&consume->refusals, fact, target.name);
+	if (!source || fact->reason != ERROR_NO_PERMISSION || !fact->was_there)
+		return false;
+	id_table_put(&source->denying, &fact->peer, source);
+	if (!node_producers_are_among(consume_node(consume), fact->consumer, &source->denying))
 		return false;
 	refusal_report_denied(node_access(consume_node(consume)), consume->worker.is_on ? ACCESS_WORK : ACCESS_READ, &target);
 	return true;

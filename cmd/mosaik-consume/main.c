@@ -545,6 +545,8 @@ int main(int argc, char **argv)
 	buffer_fini(&consume.criteria);
 	rule_free(&consume.rule);
 	runner_free(consume.runner);
+	for (size_t i = 0; i < consume.source_count; i++)
+		id_table_fini(&consume.source[i].denying);
 	memory_free(consume.source);
 	options_free(&command, &consume.settings);
 	return status;

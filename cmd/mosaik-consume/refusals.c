@@ -61,17 +61,12 @@ static bool lacks_write(const struct streams_fact *lost)
 	return lost->reason == ERROR_NO_PERMISSION && !lost->was_there;
 }
 
-bool refusals_hear_access(struct refusals *refusals, const struct streams_fact *lost, const char *stream, size_t listed)
+void refusals_hear_access(struct refusals *refusals, const struct streams_fact *lost, const char *stream)
 {
 	if (lacks_write(lost) || error_refuses_peer(lost->reason)) {
 		refusals->bar = lost->reason;
 		refusals->barred_stream = stream;
-		return false;
 	}
-	if (lost->reason != ERROR_NO_PERMISSION)
-		return false;
-	id_table_put(&refusals->denying, &lost->peer, refusals);
-	return refusals->denying.count >= listed;
 }
 
 bool refusals_report_barred(const struct refusals *refusals)
@@ -96,11 +91,9 @@ bool refusals_hear(struct refusals *refusals, const struct streams_fact *lost)
 void refusals_forget(struct refusals *refusals, const struct id *peer)
 {
 	id_table_remove(&refusals->told, peer);
-	id_table_remove(&refusals->denying, peer);
 }
 
 void refusals_free(struct refusals *refusals)
 {
 	id_table_fini(&refusals->told);
-	id_table_fini(&refusals->denying);
 }

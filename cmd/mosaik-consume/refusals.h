@@ -11,16 +11,12 @@
 struct refusals {
 	struct id_table told;            /* peer -> the answer that the user was told */
 	bool not_allowed;                /* some producer did not allow us to subscribe */
-	struct id_table denying;         /* producers that say that this host lacks a permission */
 	enum error bar;                  /* why we last refused a producer's host certificate; OK: we have not */
 	const char *barred_stream;
 };
 
-/*
- * For each CONSUMER_LOST. Returns whether every one of the `listed` producers of the stream has now denied this host the
- * permission, which is final.
- */
-bool refusals_hear_access(struct refusals *refusals, const struct streams_fact *lost, const char *stream, size_t listed);
+/* For each CONSUMER_LOST. Remembers that we have refused the producer's host, if so. */
+void refusals_hear_access(struct refusals *refusals, const struct streams_fact *lost, const char *stream);
 /* For a consumer that was never served: returns whether it has refused a producer, and prints an error then. */
 bool refusals_report_barred(const struct refusals *refusals);
 /* Tells the user if CONSUMER_LOST is a refusal, and returns whether it is. */

@@ -22,7 +22,7 @@
 
 static const char
 	no_keeper[] = "--expect requires a lock across hosts, but no lock server is known: name one with -p";
-static const char silent_keeper[] = "a lock server of this host or LAN does not answer";
+static const char silent_keeper[] = "a lock server of this host or LAN does not answer, or a local node reaches none of its peers";
 
 /* GROUP[/NAME]; text: of NAME_SIZE bytes, kept by the lock. */
 static void read_name(const struct invocation *invocation, char *text, struct lock_request *lock)

@@ -19,6 +19,7 @@
 #include "cmd/options/group_key.h"
 #include "cmd/options/host_service.h"
 #include "cmd/session/refusal.h"
+#include "node/node_refusal.h"
 #include "os/host.h"
 
 #define FILE_NAME "keepers"
@@ -240,9 +241,45 @@ static size_t remove_barred(struct catalog_client *guest, struct texts *servers)
 	return count - kept;
 }
 
+/* Returns why a node of this host, or its service, may not see the lock servers. A refusal takes precedence. OK: all do. */
+static enum error find_cut_off(const struct common *common, const struct catalog *catalog)
+{
+	struct dial *local = memory_new((catalog->live + 2) * sizeof *local);
+	size_t count = common->no_local ? 0 : local_find(&common->network, NULL, local, catalog->live + 1);
+	char token[LOCAL_TOKEN_SIZE];
+	enum error found = OK;
+
+	if (!common->no_local && host_service_token(&common->network, token) && local_parse_token(token, &local[count]) == OK)
+		count++;
+	for (size_t i = 0; i < count && !error_refuses_us(found); i++) {
+		enum error reason = node_cut_off_reason(catalog, &local[i].peer);
+
+		found = reason != OK ? reason : found;
+	}
+	memory_free(local);
+	return found;
+}
+
+/* A lock server that is refused does not bootstrap, so it is useless unless it already has a history. */
+static bool has_useful_server(const struct catalog *catalog)
+{
+	const struct catalog_peer *peer;
+	size_t at = 0;
+
+	while ((peer = catalog_next(catalog, &at)) != NULL) {
+		const struct card *card = &peer->entry->card;
+		bool has_history = lock_notes_is_elsewhere(card, &(struct id){{0}});
+
+		if (lock_notes_is_server(card) && (has_history || !error_refuses_us(node_cut_off_reason(catalog, &card->peer))))
+			return true;
+	}
+	return false;
+}
+
 static enum lock_servers_found read_catalog(const struct common *common, struct catalog_client *guest, struct texts *out)
 {
 	const struct catalog *catalog = catalog_client_catalog(guest);
+	enum error cut_off = find_cut_off(common, catalog);
 	size_t barred;
 
 	add_listed(catalog, false, out);
@@ -251,12 +288,16 @@ static enum lock_servers_found read_catalog(const struct common *common, struct 
 		add_listed(catalog, true, out);
 		barred += remove_barred(guest, out);
 	}
-	if (out->count > 0)
+	if (out->count > 0 && (!error_refuses_us(cut_off) || has_useful_server(catalog)))
 		return LOCK_SERVERS_LISTED;
-	if (barred > 0) {
+	if (barred > 0)
 		refusal_report_barred(ERROR_NO_PERMISSION, &LOCK_TARGET);
-		guest->is_refused = true;
-	}
+	else if (error_refuses_us(cut_off))
+		report(error_name(cut_off), NULL, "a node of this host cannot see the lock servers: its peer %s",
+			error_text(cut_off));
+	guest->is_refused |= barred > 0 || error_refuses_us(cut_off);
+	if (cut_off != OK)
+		return LOCK_SERVERS_UNREACHABLE;
 	return has_other_hosts(common, catalog) ? LOCK_SERVERS_NONE_FOR_HOSTS : LOCK_SERVERS_NONE;
 }
 

@@ -331,13 +331,16 @@ bool session_report_refusal(struct session *session)
 	return session->is_refused;
 }
 
-/* A node that only refuses others keeps waiting, because an acceptable peer may still find it. */
+/*
+ * A node that only refuses others keeps waiting, because an acceptable peer may still find it. Once a node has had a peer,
+ * only the signed policy ends it.
+ */
 bool session_is_refused(struct session *session)
 {
 	struct node_refusal refusal = node_refusal(runtime_node(session->runtime));
+	bool is_final = (error_refuses_us(refusal.reason) && !refusal.was_admitted) || access_is_revoked(access_of(session));
 
-	return refusal.is_confirmed && (error_refuses_us(refusal.reason) || access_is_revoked(access_of(session))) &&
-		session_report_refusal(session);
+	return refusal.is_confirmed && is_final && session_report_refusal(session);
 }
 
 static bool hear_refusal(struct session *session, enum error reason)

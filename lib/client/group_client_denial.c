@@ -7,6 +7,8 @@
  */
 #include "client/group_client_internal.h"
 
+#include "node/node_refusal.h"
+
 static void deny(struct group_client *client)
 {
 	client->state = MEMBER_FAILED;
@@ -25,8 +27,23 @@ void group_client_note_denial(struct group_client *client, const struct client *
 	}
 }
 
+/* The group is not listed because the node that answered lacks a certificate, as this host does. */
+static bool is_hidden(const struct group_client *client)
+{
+	const struct catalog_fetch *fetch = client->fetch;
+
+	return client->found.group.members == 0 && client->connections == 0 && !node_access(fetch->node) &&
+		node_cut_off_reason(node_catalog(fetch->node), &fetch->member) == ERROR_NO_CERTIFICATE &&
+		!catalog_fetch_has_open_requests(fetch);
+}
+
 bool group_client_ends_denied(struct group_client *client)
 {
+	if (is_hidden(client)) {
+		client->denial = ERROR_NO_CERTIFICATE;
+		deny(client);
+		return true;
+	}
 	if (client->denials > 0 && client->denials >= client->found.group.members) {
 		deny(client);
 		return true;

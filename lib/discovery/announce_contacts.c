@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/backoff.h"
 #include "base/memory.h"
+#include "discovery/announce_reach.h"
 #include "discovery/announce_internal.h"
 
 #include <string.h>
@@ -83,6 +84,24 @@ struct contact *announce_contacts_bootstrap(const struct announce *announce, siz
 bool announce_misses_bootstrap(const struct announce *announce, size_t number)
 {
 	return !announce_contacts_is_satisfied(announce, announce_contacts_bootstrap(announce, number));
+}
+
+bool announce_is_cut_off(const struct announce *announce)
+{
+	bool has_others = false;
+
+	for (size_t i = 0; i < announce->contact_count; i++) {
+		const struct contact *contact = announce->contact[i];
+		bool is_own = is_self(announce, &contact->answered);
+
+		if (contact->kind != CONTACT_BOOTSTRAP || (is_own && contact->address_count <= 1))
+			continue;
+		/* A name of several hosts is satisfied even if only this node has answered. */
+		if (is_own ? announce->neighbours.count > 0 : announce_contacts_is_satisfied(announce, contact))
+			return false;
+		has_others = true;
+	}
+	return has_others;
 }
 
 void announce_contacts_move(struct announce *announce, size_t number, const struct dial *dial, struct outbox *out)

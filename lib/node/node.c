@@ -9,6 +9,7 @@
 #include "base/memory.h"
 #include "node/node_asks.h"
 #include "node/node_internal.h"
+#include "node/node_probe.h"
 #include "node/node_refusal.h"
 
 #define WALL_STEP 250   /* msec that the wall clock may drift from ours before times are computed anew */
@@ -16,8 +17,6 @@
 /* The machine that owns a link. link 0: the protocol's own machine. Only clients of groups share another machine's protocol. */
 static struct port port_of(const struct node *node, enum protocol protocol, link_id link)
 {
-	if (link % 2 == 1 && number_table_get(&node->client_links, link))   /* turned away in node_linked */
-		return (struct port){NULL, NULL};
 	switch (protocol) {
 	case PROTOCOL_ANNOUNCE:
 		return (struct port){&announce_ops, node->announce};
@@ -96,6 +95,8 @@ void node_free(struct node *node)
 		node_consumer_free(consumer);
 	}
 	id_table_free_all(&node->observed);
+	id_table_free_all(&node->probes);
+	id_table_fini(&node->hinted);
 	queue_fini(&node->facts);
 	outbox_fini(&node->outbox);
 	memory_free(node);
@@ -148,12 +149,11 @@ void node_met(struct node *node, msec now, const struct id *peer, const struct a
 
 	if (hello.size == 0)
 		return;   /* a guest */
-	if (node_refusal_passes_on(node, now))
-		return;   /* we would dial it. If it admits us, its entry comes with its catalog */
 	if (id_equal(peer, &node->catalog.self))
 		meet_double(node, now, from, hello);
 	if (catalog_put_signed(&node->catalog, now, hello, &result, &entry) != OK)
 		return;   /* counted by the catalog; the peer is treated like a guest */
+	node_refusal_on_contact(node, now, peer);
 	if (catalog_find(&node->catalog, peer))
 		observe(node, peer, from);
 	if (node->asks > 0 && catalog_find(&node->catalog, peer))
@@ -169,11 +169,8 @@ void node_linked(struct node *node, msec now, enum protocol protocol, const stru
 	struct port port = port_of(node, protocol, link->id);
 	struct link known = *link;
 
-	if (link->id % 2 == 1 && node_refusal_passes_on(node, now)) {
-		number_table_put(&node->client_links, link->id, &node->nobody);
-		outbox_close(node_outbox(node, protocol), link->id, ERROR_PEER_UNCERTIFIED);
-		return;
-	}
+	node_refusal_on_contact(node, now, &link->peer);
+	node_probe_on_linked(node, now, link);
 	known.skills = catalog_skills(&node->catalog, &link->peer);
 	if (port.ops)
 		port.ops->linked(port.self, now, &known, node_outbox(node, protocol));
@@ -192,7 +189,8 @@ void node_unlinked(struct node *node, msec now, enum protocol protocol, link_id 
 	if (port.ops)
 		port.ops->unlinked(port.self, now, link, reason, node_outbox(node, protocol));
 	number_table_remove(&node->client_links, link);
-	node_refusal_on_unlinked(node, now, reason);
+	node_refusal_on_unlinked(node, now, link, reason);
+	node_probe_on_unlinked(node, now, link, reason);
 	node_settle(node, now);
 }
 
@@ -204,7 +202,7 @@ enum error node_received(struct node *node, msec now, enum protocol protocol, li
 	if (port.ops)
 		error = port.ops->receive(port.self, now, link, message, node_outbox(node, protocol));
 	if (port.ops && protocol == PROTOCOL_ANNOUNCE)
-		node_refusal_on_gossip(node, now);
+		node_refusal_on_gossip(node);
 	node_settle(node, now);
 	return error;
 }
@@ -245,6 +243,7 @@ void node_tick(struct node *node, msec now)
 	node_judge_tickets(node, now);
 	node_tick_clients(node, now);
 	node_refusal_tick(node, now);
+	node_probe_tick(node, now);
 	if (catalog_deadline(&node->catalog) <= now)
 		catalog_purge(&node->catalog, now);
 	node_settle(node, now);
@@ -257,6 +256,7 @@ msec node_deadline(const struct node *node)
 	due = msec_min(due, node_tickets_deadline(node));
 	due = msec_min(due, node_names_deadline(node));
 	due = msec_min(due, node_refusal_deadline(node));
+	due = msec_min(due, node_probe_deadline(node));
 	for (enum protocol protocol = 0; protocol < PROTOCOL_COUNT; protocol++) {
 		struct port port = port_of(node, protocol, 0);
 
@@ -379,11 +379,15 @@ void node_rules_changed(struct node *node, msec now)
 
 size_t node_add_bootstrap(struct node *node, msec now, const struct dial *dial)
 {
+	size_t number;
+
 	if (!node->options.guest) {
 		node->seed = memory_grow(node->seed, &node->seed_capacity, node->bootstraps + 1, sizeof *node->seed);
 		node->seed[node->bootstraps++] = (struct node_seed){.dial = *dial};
 	}
-	return announce_add_bootstrap(node->announce, now, dial);
+	number = announce_add_bootstrap(node->announce, now, dial);
+	node_refusal_review(node, now);
+	return number;
 }
 
 size_t node_bootstraps_reached(const struct node *node)
@@ -415,8 +419,7 @@ void node_resolved(struct node *node, msec now, size_t number, const struct addr
 
 void node_add_hint(struct node *node, msec now, const struct dial *dial)
 {
-	if (node_refusal_passes_on(node, now) && node->bootstraps > 0)
-		return;   /* our greeting would make another process of this host believe that it is admitted */
+	node_refusal_on_hint(node, &dial->peer);
 	announce_add_hint(node->announce, now, dial, node_outbox(node, PROTOCOL_ANNOUNCE));
 }
 

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "node/node_internal.h"
+#include "node/node_probe.h"
 #include "service/admit.h"
 
 /* ---- whose link ---- */
@@ -45,7 +46,8 @@ void node_tell_groups(struct node *node, msec now, const struct card *card, bool
 
 		/* A refused peer must not lower the group's capabilities. */
 		if (departed || !groups_peer_presents(node->groups, now, group, card) || !is_listed) {
-			admit_set_refused(node->groups, now, group, &card->peer, is_listed && may_have_data(card));
+			admit_set_refused(node->groups, now, group, &card->peer,
+				is_listed && may_have_data(card) && node_probe(node, now, group, card) != PROBE_BARRED);
 			groups_peer_gone(node->groups, now, group, &card->peer);
 			continue;
 		}

@@ -74,6 +74,7 @@ struct node {
 	size_t seed_capacity;
 	msec started_at;
 	struct id_table name_checks;   /* group -> struct name_check *, of node_names.c */
+	struct id_table probes;        /* peer -> struct probe *, of node_probe.c */
 	struct node_client *clients;
 	struct number_table client_links;   /* link of a client, until its last event -> struct client *, later &nobody */
 	char nobody;
@@ -98,9 +99,11 @@ struct node {
 	struct address rival_address;
 	link_id rival_link;            /* 0: none */
 	bool rival_told;               /* our owner was told of it */
-	enum error refusal;            /* this and the next four: see node_refusal.h */
+	enum error refusal;            /* this and the next six: see node_refusal.h */
 	msec refusal_due;              /* of NODE_REFUSED; 0: none is due */
-	msec refusal_passed_until;
+	msec refusal_until;
+	enum error cut_off;            /* what our entry says */
+	struct id_table hinted;        /* its keys: peers of hints, until we are admitted */
 	bool is_refusal_confirmed;
 	bool was_admitted;
 	bool gives_way;                /* we leave to an older process with our key */
@@ -147,6 +150,7 @@ void node_show_group(struct node *node, msec now, const struct id *group, const 
 void node_names_add(struct node *node, msec now, const struct id *group, const struct node_group *join);
 void node_names_remove(struct node *node, const struct id *group);   /* any group is fine */
 void node_names_review(struct node *node, msec now);
+void node_names_recheck(struct node *node);   /* the next review checks every name again */
 msec node_names_deadline(const struct node *node);
 void node_names_clear(struct node *node);
 

@@ -7,8 +7,11 @@
  */
 #include "node/node_internal.h"
 
+#include <string.h>
+
 #include "base/memory.h"
 #include "node/group_names.h"
+#include "node/node_probe.h"
 
 struct name_check {
 	struct id group;
@@ -55,17 +58,44 @@ static bool started_before_us(const struct node *node, const struct card *card)
 	return id_compare(&card->peer, &node->catalog.self) < 0;
 }
 
+/* With a host file, another name counts only if its peer has shown `serve`. Returns whether a first probe is still open. */
+static bool find_other_name(struct node *node, msec now, const struct name_check *check, struct group_names *names)
+{
+	const struct catalog_peer *peer;
+	bool is_pending = false;
+	size_t at = 0;
+
+	names->other = NULL;
+	names->other_peer = NULL;
+	while ((peer = catalog_next(&node->catalog, &at)) != NULL) {
+		const struct card *card = &peer->entry->card;
+		const char *listed = id_set_has(&card->groups, &check->group) ? card_name(card, &check->group) : NULL;
+		enum probe_verdict verdict;
+
+		if (!listed || strcmp(listed, check->name) == 0 || permit_is_barred(node->groups, &check->group, &card->peer))
+			continue;
+		verdict = node_probe(node, now, &check->group, card);
+		is_pending |= verdict == PROBE_PENDING;
+		if (verdict == PROBE_MAY_SERVE && (!names->other || card->version.start < names->other_peer->version.start)) {
+			names->other = listed;
+			names->other_peer = card;
+		}
+	}
+	return is_pending;
+}
+
 static void review(struct node *node, msec now, struct name_check *check)
 {
 	struct group_names names = group_names_in(&node->catalog, &check->group, check->name);
+	bool is_pending = node->options.access && names.other && find_other_name(node, now, check, &names);
 	bool is_new = !check->is_listed || !has_history(node, &check->group);
 	bool is_taken = is_new && names.other && !names.has_ours &&
-		!permit_is_barred(node->groups, &check->group, &names.other_peer->peer) &&
 		(!check->is_listed || started_before_us(node, names.other_peer));
 
 	check->revision = node->catalog.revision;
-	if (is_taken && !check->is_taken)
-		check->due = now + check->period;   /* an entry with our name may still be on its way */
+	/* An entry with our name, or the result of a probe, may still be on its way. */
+	if (is_taken ? !check->is_taken : is_pending && now >= check->due)
+		check->due = now + check->period;
 	check->is_taken = is_taken;
 	if (is_taken && now >= check->due)
 		report(node, check, ERROR_NOT_ALLOWED);
@@ -110,6 +140,12 @@ void node_names_review(struct node *node, msec now)
 		if (!check->has_reported && (check->revision != node->catalog.revision || now >= check->due))
 			review(node, now, check);
 	}
+}
+
+void node_names_recheck(struct node *node)
+{
+	for (size_t i = 0; i < node->name_checks.count; i++)
+		((struct name_check *)node->name_checks.slot[i].value)->revision = node->catalog.revision - 1;
 }
 
 msec node_names_deadline(const struct node *node)

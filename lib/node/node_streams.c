@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "node/node_internal.h"
+#include "node/node_refusal.h"
 
 struct producer *node_produce(struct node *node, msec now, const char *stream, const struct producer_options *options)
 {
@@ -184,4 +185,17 @@ size_t node_producers_listed(const struct node *node, const struct consumer *con
 	for (size_t i = 0; one && i < one->told.count; i++)
 		listed += !((const struct told_producer *)one->told.slot[i].value)->doubted;
 	return listed;
+}
+
+bool node_producers_are_among(const struct node *node, const struct consumer *consumer, const struct id_table *peers)
+{
+	const struct node_consumer *one = node->consumers;
+
+	while (one && one->consumer != consumer)
+		one = one->next;
+	for (size_t i = 0; one && i < one->told.count; i++)
+		if (!((const struct told_producer *)one->told.slot[i].value)->doubted &&
+			!id_table_get(peers, &one->told.slot[i].key))
+			return false;
+	return true;
 }

@@ -22,6 +22,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "node/node_internal.h"
+#include "node/node_refusal.h"
 
 void node_fact_put(struct node *node, const struct node_fact *fact)
 {
@@ -427,4 +428,5 @@ void node_settle(struct node *node, msec now)
 	while (groups_take_admissions_changed(node->groups))
 		node_introduce_groups(node, now);
 	node_names_review(node, now);
+	node_refusal_review(node, now);
 }

@@ -6,6 +6,7 @@
 #include "access/host_certificate.h"
 #include "base/check.h"
 #include "base/memory.h"
+#include "service/admit.h"
 #include "service/groups_internal.h"
 
 static struct access_target target_of(const struct hosted *hosted)
@@ -19,6 +20,13 @@ bool permit_allows(const struct hosted *hosted, const struct groups_link *link, 
 	struct access_target target = target_of(hosted);
 
 	return host_may(link->link.certificate, verb, &target);
+}
+
+bool admit_may_serve(const struct groups *groups, const struct id *group, const struct host_certificate *certificate)
+{
+	struct access_target target = target_of(id_table_get(&groups->hosted, group));
+
+	return host_may(certificate, ACCESS_SERVE, &target);
 }
 
 static enum access_verb verb_of(const struct hosted *hosted, const struct client_request *request)

@@ -86,6 +86,47 @@ lacks() { refused "error[not-allowed]: host 'web1' lacks $1" web1 "${@:2}"; }
 	[ "$(on laptop mosaik-consume logs -c 1)" = hello ]
 }
 
+@test "producers that refuse a consumer do not end it while another one serves it" {
+	local consumer
+	start_server
+	mosaik-access issue ca reader --allow 'read:stream/lo*' >reader.host
+	on server ready mosaik-produce logs <>silence
+	on reader ready mosaik-consume logs -c 2 >out 2>consume.err
+	consumer=$pid
+	echo first >silence
+	eventually grep first out
+	for count in 1 2; do
+		on server ready mosaik-produce "$(mosaik-catalog id stream logs)" -m unread
+		eventually awk -v count="$count" '/lacks the permission/ { count-- } END { exit count != 0 }' consume.err
+		kill "$pid"
+		status_of "$pid"
+	done
+	echo second >silence
+	status_of "$consumer"
+	[ "$exit_status" = 0 ]
+}
+
+@test "a write that only the member refuses has a known outcome" {
+	start_server
+	mosaik-access init other --enforce
+	mosaik-access issue other web1 --allow all >>web1.host
+	refused "error[not-allowed]" web1 mosaik-map put conf a 2
+}
+
+@test "a lock does not fall back to its host while the daemon is refused, or reaches no peer" {
+	mosaik-access issue ca web2 --allow write:locks/all >web2.host
+	on web2 ready mosaik-bootstrap -p "$address" >/dev/null 2>web2.err
+	run -69 on web2 mosaik-group lock g --try -- touch ran
+	kill "$pid"
+	status_of "$pid"
+	start_server
+	on server mosaik-access revoke ca web2
+	on web2 ready mosaik-bootstrap >/dev/null 2>web2.err
+	unset MOSAIK_PEERS
+	refused "error[revoked]" web2 mosaik-group lock g -- touch ran
+	[ ! -e ran ]
+}
+
 @test "every program of a host without a certificate says so" {
 	start_server
 	for command in 'map get conf a -w 1m' 'map watch conf' 'catalog peers' 'catalog watch' status 'backup save saved' \

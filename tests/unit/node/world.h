@@ -60,6 +60,8 @@ struct world_node {
 	struct address address[4];                /* the first one is where its packets come from */
 	size_t address_count;
 	bool guest;
+	const struct access *access;              /* as in node_options */
+	const struct host_certificate *certificate;   /* what its links show to peers */
 	bool cut_off;                             /* nobody gets through to it, nor it to others */
 	msec ahead;                               /* its wall clock, less everybody else's */
 	struct node_fact *fact;                   /* all so far; batches have lost their bytes */
@@ -109,7 +111,7 @@ static inline void world_start(struct world *world, size_t n)
 {
 	struct world_node *own = &world->node[n];
 	const struct node_options options = {.network = fake_secret(), .identity = &own->pair, .crypto = &fake_crypto,
-		.seed = 1000 * (n + 1) + (uint64_t)world->now, .guest = own->guest};
+		.seed = 1000 * (n + 1) + (uint64_t)world->now, .guest = own->guest, .access = own->access};
 
 	assert_null(own->node);
 	own->node = node_new(&options, world->now, world_wall(world, n));
@@ -523,7 +525,8 @@ static inline void world_meet(struct world *world, size_t n, size_t whom, struct
 
 static inline void world_link(struct world *world, struct world_wire *wire, size_t e)
 {
-	const struct link link = {.id = wire->end[e].id, .peer = *world_id(world, wire->end[1 - e].node), .binding = wire->binding};
+	const struct link link = {.id = wire->end[e].id, .peer = *world_id(world, wire->end[1 - e].node), .binding = wire->binding,
+		.certificate = world->node[wire->end[1 - e].node].certificate};
 
 	node_linked(world->node[wire->end[e].node].node, world->now, wire->protocol, &link);
 	node_check(world->node[wire->end[e].node].node);

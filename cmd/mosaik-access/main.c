@@ -2,6 +2,7 @@
  * mosaik-access - the certificate authority of a network: issues and revokes host certificates.
  */
 #include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -34,9 +35,25 @@ static const struct access_route *route_of(const char *name)
 	return &routes[i];
 }
 
+/* The environment may already name the network file that join is about to create, so join must not read it. */
+static void ignore_network_if_joining(char **argv)
+{
+	for (char **word = argv + 1; *word; word++) {
+		for (size_t i = 0; i < sizeof routes / sizeof routes[0]; i++) {
+			if (strcmp(*word, routes[i].name) != 0)
+				continue;
+			if (routes[i].run == join_run)
+				unsetenv("MOSAIK_NETWORK_FILE");
+			return;
+		}
+	}
+}
+
 int main(int argc, char **argv)
 {
 	struct access_settings settings = settings_defaults;
+
+	ignore_network_if_joining(argv);
 	int first = options_parse(&command, argc, argv, &settings);
 	const struct access_route *route = route_of(options_subcommand(&command, &settings.common, argv[first])->name);
 	char **operand = argv + first + 1;

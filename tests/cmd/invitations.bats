@@ -26,7 +26,7 @@ on_guest() { MOSAIK_RUNTIME_DIR=$PWD/guest/run XDG_STATE_HOME=$PWD/guest/state "
 	echo 'serve map conf --expect 1' >conf
 	ready mosaik-bootstrap --config conf --data data --network-file net -b "$(free_address)" >/dev/null 2>daemon.err
 	invite
-	run -0 on_guest mosaik-access join guest/net <invitation
+	MOSAIK_NETWORK_FILE=guest/net run -0 on_guest mosaik-access join guest/net <invitation
 	[[ $output == *"joined as 'laptop', serial 2"* ]]
 	status_of "$inviter"
 	[ "$exit_status" = 0 ]

@@ -421,7 +421,7 @@ static bool is_flood(struct announce *announce)
 
 bool announce_spread_from(struct announce *announce, const struct id *from, struct entry *news, struct outbox *out)
 {
-	suspicion_refuted(&announce->suspicion, &news->card.peer, &news->card.version);
+	announce_doubts_on_news(announce, from, news);
 	if (announce->options.guest)
 		return true;
 	/* Neighbours would mistake an old entry for a skewed clock. The exchange brings it to them. */

@@ -168,6 +168,23 @@ static void receive_suspicion(struct announce *announce, const struct announce_l
 	/* A suspicion of a stranger is kept, because its entry may be on its way, but it is not passed on. */
 	if (known != NULL)
 		tell_all(announce, &link->link.peer, &id->peer, &id->version, out);
+	else
+		suspicion_mark_stranger(&announce->suspicion, &id->peer);
+}
+
+/*
+ * The time to refute protects a listed peer from a false departure. A stranger is not listed, so it stays hidden until it
+ * refutes. Otherwise each new node would list all recently crashed peers during its first second.
+ */
+void announce_doubts_on_news(struct announce *announce, const struct id *from, const struct entry *news)
+{
+	const struct id *peer = &news->card.peer;
+	bool is_second_hand = from != NULL && !id_equal(from, peer) && id_table_get(&announce->neighbours, peer) == NULL;
+
+	if (suspicion_take_stranger(&announce->suspicion, peer, &news->card.version) && is_second_hand &&
+		catalog_suspect(announce->catalog, announce->now, peer, &news->card.version))
+		announce->counters.deaths++;
+	suspicion_refuted(&announce->suspicion, peer, &news->card.version);
 }
 
 /* A new neighbour gets the entries of dead peers like all others. We tell it of them, as nobody suspects them a second time. */
@@ -219,6 +236,8 @@ static void decide(struct announce *announce, struct outbox *out)
 			continue;   /* the peer spoke, or left, or was settled before */
 		if (order < 0 && verdict.kind == SUSPICION_DEAD) {
 			suspicion_await(&announce->suspicion, announce->now, &verdict);
+			if (known == NULL && suspicion_holds(&announce->suspicion, &verdict.peer))
+				suspicion_mark_stranger(&announce->suspicion, &verdict.peer);
 		} else if (verdict.kind == SUSPICION_TELL) {
 			announce->counters.suspicions++;
 			tell_all(announce, NULL, &verdict.peer, &verdict.version, out);

@@ -314,7 +314,7 @@ static enum error receive_entry(struct announce *announce, struct announce_link 
 	if (entry == NULL)
 		return OK;
 	announce_gossip_spread(announce, entry, whole->round, &from, out);
-	suspicion_refuted(&announce->suspicion, &head.peer, &head.version);
+	announce_doubts_on_news(announce, NULL, entry);
 	return OK;
 }
 

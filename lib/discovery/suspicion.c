@@ -9,6 +9,7 @@
 struct doubt {
 	struct version version;   /* the version that is doubted */
 	bool is_told;             /* SUSPECTED: everybody was told; else our own DOUBT */
+	bool is_of_stranger;      /* no entry of the peer has arrived yet */
 	size_t open;              /* answers still to come */
 	unsigned awaited;         /* how often we waited for that version */
 	msec due;
@@ -75,6 +76,24 @@ bool suspicion_told(struct suspicion *suspicion, msec now, const struct id *peer
 	doubt->version = *version;
 	doubt->due = now + SUSPICION_REFUTE;
 	return true;
+}
+
+void suspicion_mark_stranger(struct suspicion *suspicion, const struct id *peer)
+{
+	struct doubt *doubt = id_table_get(&suspicion->doubts, peer);
+
+	ASSERT(doubt != NULL && doubt->is_told);
+	doubt->is_of_stranger = true;
+}
+
+bool suspicion_take_stranger(struct suspicion *suspicion, const struct id *peer, const struct version *version)
+{
+	struct doubt *doubt = id_table_get(&suspicion->doubts, peer);
+
+	if (doubt == NULL || !doubt->is_of_stranger)
+		return false;
+	doubt->is_of_stranger = false;
+	return version_compare(version, &doubt->version) == 0;
 }
 
 bool suspicion_next_told(const struct suspicion *suspicion, size_t *at, struct id *peer, struct version *version)

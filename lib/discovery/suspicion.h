@@ -38,6 +38,10 @@ void suspicion_denied(struct suspicion *suspicion, msec now, const struct id *pe
 void suspicion_alive(struct suspicion *suspicion, const struct id *peer);
 /* Another node suspects the peer. false: that is known already, or there is no room. */
 bool suspicion_told(struct suspicion *suspicion, msec now, const struct id *peer, const struct version *version);
+/* After suspicion_told: the catalog has no entry of the peer. */
+void suspicion_mark_stranger(struct suspicion *suspicion, const struct id *peer);
+/* An entry of the peer has arrived. Returns whether it is the first one of a marked peer, and has the suspected version. */
+bool suspicion_take_stranger(struct suspicion *suspicion, const struct id *peer, const struct version *version);
 /* Walks the suspicions that everybody was told of and that are not settled: start with *at = 0; false at the end. */
 bool suspicion_next_told(const struct suspicion *suspicion, size_t *at, struct id *peer, struct version *version);
 bool suspicion_holds(const struct suspicion *suspicion, const struct id *peer);

@@ -305,6 +305,62 @@ static void who_refuses_every_dial_is_suspected_like_any_other(void **state)
 	solo_fini(&solo);
 }
 
+/* Delivers an entry of the accused as anti-entropy with the neighbour does. */
+static void give_accused(struct solo *solo, uint64_t update)
+{
+	struct entry *entry = fake_entry(ACCUSED, WALL, update);
+	struct id neighbour = fake_pair(NEIGHBOUR).public_key;
+
+	assert_true(catalog_is_news(catalog_put(&solo->catalog, solo->now, entry)));
+	(void)announce_spread_from(solo->announce, &neighbour, entry, &solo->out);
+	carry_out(solo);
+	entry_drop(entry);
+}
+
+static void init_without_accused(struct solo *solo)
+{
+	struct id accused = fake_pair(ACCUSED).public_key;
+
+	solo_init(solo);
+	catalog_forget(&solo->catalog, solo->now, &accused);
+}
+
+static void a_suspected_stranger_is_listed_only_after_it_refutes(void **state)
+{
+	struct solo solo;
+
+	(void)state;
+	for (msec delay = 0; delay < 2 * SUSPICION_REFUTE; delay += SUSPICION_REFUTE + 200) {
+		init_without_accused(&solo);
+		accuse(&solo);
+		listen_for(&solo, delay);
+		give_accused(&solo, WALL);
+		assert_false(is_listed(&solo, ACCUSED));
+		give_accused(&solo, WALL + 1);
+		listen_for(&solo, 2 * SUSPICION_REFUTE);
+		assert_true(is_listed(&solo, ACCUSED));
+		solo_fini(&solo);
+	}
+}
+
+static void a_peer_that_was_listed_keeps_its_time_to_refute(void **state)
+{
+	struct announce_message suspicion = {.kind = ANNOUNCE_SUSPECT};
+	struct solo solo;
+
+	(void)state;
+	suspicion.id.peer = fake_pair(ACCUSED).public_key;
+	suspicion.id.version = (struct version){WALL, WALL + 1};
+	init_without_accused(&solo);
+	say(&solo, &suspicion);
+	give_accused(&solo, WALL);
+	give_accused(&solo, WALL + 1);
+	assert_true(is_listed(&solo, ACCUSED));
+	listen_for(&solo, SUSPICION_REFUTE + 100);
+	assert_false(is_listed(&solo, ACCUSED));
+	solo_fini(&solo);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -316,6 +372,8 @@ int main(void)
 		cmocka_unit_test(a_skewed_clock_refutes_as_well),
 		cmocka_unit_test(only_what_was_said_is_doubted),
 		cmocka_unit_test(who_refuses_every_dial_is_suspected_like_any_other),
+		cmocka_unit_test(a_suspected_stranger_is_listed_only_after_it_refutes),
+		cmocka_unit_test(a_peer_that_was_listed_keeps_its_time_to_refute),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

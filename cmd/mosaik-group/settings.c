@@ -133,6 +133,8 @@ static const struct help_note notes[] = {
 	{NULL, "wait", "GROUP", "Wait until the conditions of all options hold."},
 	{NULL, "lock", "GROUP[/NAME] -- CMD...", "Acquire a lock, run CMD, and release the lock when CMD exits.\n"
 		"If the lock is lost, stop CMD and exit with status 123."},
+	{NULL, "lock", "--wait DUR", "with --try: wait up to DUR for the lock servers"},
+	{NULL, "lock", "--timeout DUR", "wait up to DUR for the lock (default: no limit)"},
 	{NULL, "locks", "", "List the locks that are held across hosts, with the holder's host, the fencing\n"
 		"token and the number of waiters."},
 	{NULL, "drop", "GROUP", "Delete this host's copy of a group that it no longer serves."},

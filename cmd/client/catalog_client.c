@@ -15,7 +15,7 @@
 #include "local/local.h"
 
 #define MERGED_MAX 16       /* listed servers whose catalogs are requested, in addition to the seeds */
-#define TRIED_SIZE 256      /* for addresses of -p in a hint */
+#define TRIED_SIZE CATALOG_CLIENT_TRIED_SIZE
 #define CAUSE_SIZE 320      /* for a text of diagnosis.h */
 
 msec catalog_client_now(const struct catalog_client *client)
@@ -364,8 +364,7 @@ void catalog_client_switch_to(struct catalog_client *client, const struct id *pe
 
 /* ---- no node responded ---- */
 
-/* Lists the addresses of -p that fit, without their peer ids. */
-static void write_tried(const struct texts *peers, char out[TRIED_SIZE])
+void catalog_client_write_tried(const struct texts *peers, char out[TRIED_SIZE])
 {
 	size_t size = (size_t)snprintf(out, TRIED_SIZE, "tried %s", peers->count == 0 ? "no peer (-p)" : "");
 
@@ -393,7 +392,7 @@ _Noreturn void catalog_client_fail(const struct catalog_client *client, int stat
 	if (client->is_refused)
 		exit(EXIT_REFUSED);
 	local_path(&common->network, where);
-	write_tried(&common->peers, tried);
+	catalog_client_write_tried(&common->peers, tried);
 	snprintf(named, sizeof named, "%s%s%s", tried, client->named_by ? ", from " : "",
 		client->named_by ? client->named_by : "");
 	snprintf(detail, sizeof detail, "%s%s%s%s", client->lists_peers ? "; " : "", client->lists_peers ? named : "",

@@ -75,6 +75,9 @@ void catalog_client_pin(struct catalog_client *client, char **token);
 void catalog_client_switch_to(struct catalog_client *client, const struct id *peer);
 /* Warns that no node has responded yet, with the reason. */
 void catalog_client_warn(const struct catalog_client *client);
+/* Writes "tried" and the addresses of -p that fit, without their peer ids. */
+#define CATALOG_CLIENT_TRIED_SIZE 256
+void catalog_client_write_tried(const struct texts *peers, char out[CATALOG_CLIENT_TRIED_SIZE]);
 /* Returns why a dial to a listed peer of another host may have failed, or "" if the path is not in doubt. */
 const char *catalog_client_path_cause(const struct catalog_client *client, const struct id *peer, enum error failure);
 

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/memory.h"
+#include "cmd/client/isolation.h"
 #include "cmd/client/remote_internal.h"
 #include "cmd/options/group_key.h"
 #include "cmd/options/group_name.h"
@@ -50,7 +51,9 @@ static void run_action(struct remote *remote)
 	int status = action == GROUP_CLIENT_WRONG_KEY ? EXIT_REFUSED : EXIT_UNAVAILABLE;
 
 	if (action == GROUP_CLIENT_WARN) {
-		warn("still waiting: %s", remote->wanted.missing);
+		char isolation[ISOLATION_TEXT_SIZE];
+
+		warn("still waiting: %s", isolation_check(&remote->catalog, isolation) ? isolation : remote->wanted.missing);
 	} else if (action == GROUP_CLIENT_WARN_KEY) {
 		warn("still waiting: the members of %s '%s' that were found use a different key", remote->wanted.kind,
 			remote->wanted.name);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/memory.h"
+#include "cmd/client/isolation.h"
 #include "cmd/options/group_name.h"
 #include "cmd/options/history_text.h"
 #include "cmd/options/printed.h"
@@ -90,6 +91,23 @@ static void report_unlisted(const struct remote *remote)
 		wanted->kind, wanted->name, common->network_text);
 }
 
+static void report_not_found(struct remote *remote)
+{
+	const struct remote_wanted *wanted = &remote->wanted;
+	const char *network = remote->catalog.common.network_text;
+	char isolation[ISOLATION_TEXT_SIZE];
+
+	if (!wanted->missing && report_faults(remote))
+		return;
+	if (isolation_examine(&remote->catalog, isolation))
+		report("no-answer", NULL, "%s '%s' was not found on network '%s': %s", wanted->kind, wanted->name, network,
+			isolation);
+	else if (wanted->missing)
+		report("missing", NULL, "network '%s': %s", network, wanted->missing);
+	else
+		report_unlisted(remote);
+}
+
 static void report_redirected(const struct remote *remote)
 {
 	const struct remote_wanted *wanted = &remote->wanted;
@@ -127,10 +145,8 @@ void remote_report_missing(struct remote *remote, int status)
 	else if (remote->client.found.group.members > 0)
 		report("no-answer", NULL, "no member of %s '%s' answered: %s%s%s", wanted->kind, wanted->name,
 			error_text(remote->client.failure), *cause ? "; " : "", cause);
-	else if (wanted->missing)
-		report("missing", NULL, "network '%s': %s", remote->catalog.common.network_text, wanted->missing);
-	else if (!report_faults(remote))
-		report_unlisted(remote);
+	else
+		report_not_found(remote);
 }
 
 int remote_malformed(void)
@@ -245,7 +261,10 @@ int remote_report_denial(struct remote *remote)
 static void report_timeout(const struct remote *remote)
 {
 	const char *cause = catalog_client_path_cause(&remote->catalog, &remote->client.member, remote->client.failure);
+	char isolation[ISOLATION_TEXT_SIZE];
 
+	if (!*cause && isolation_check(&remote->catalog, isolation))
+		cause = isolation;
 	if (remote->client.in_flight == 0 && remote->client.connections > 0)
 		report("deadline", NULL,
 			remote->client.writes ? "the command did not finish within the timeout; no write is pending"

@@ -9,6 +9,7 @@
 #include "base/memory.h"
 #include "base/table.h"
 #include "client/overview.h"
+#include "cmd/client/isolation.h"
 #include "cmd/client/survey.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/group_key.h"
@@ -195,6 +196,7 @@ struct listed_stores stores_find(const struct backup_settings *settings, const s
 	const struct ticket_policy *policy = names->count > 0 ? rule_policy(&settings->common) : NULL;
 	struct listed_stores stores = {0};
 	struct holders holders = {0};
+	char isolation[ISOLATION_TEXT_SIZE];
 	int status;
 
 	catalog_client_open(&client);
@@ -210,6 +212,8 @@ struct listed_stores stores_find(const struct backup_settings *settings, const s
 			break;
 		catalog_client_fetch_at(&client, now + SEARCH_INTERVAL);
 	}
+	if (client.over == 0 && isolation_check(&client, isolation))
+		warn("the stores of other hosts cannot be found: %s", isolation);
 	if (policy && stores.count > 1 && client.over == 0) {
 		find_protected(&client, &stores, &holders.protected);
 		copy_holders(catalog_client_catalog(&client), catalog_client_now(&client), &holders);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/memory.h"
+#include "cmd/client/isolation.h"
 #include "cmd/mosaik-catalog/consumers.h"
 #include "cmd/mosaik-catalog/subcommands.h"
 #include "cmd/options/group_name.h"
@@ -29,6 +30,8 @@ struct catalog_waiting {
 	size_t count;
 	size_t capacity;
 	bool for_absence;
+	bool has_network;        /* some catalog was not isolated, so later departures are real */
+	char isolation[ISOLATION_TEXT_SIZE];   /* why the last catalog was incomplete; "": it was complete */
 };
 
 static void add(struct catalog_waiting *waiting, const char *kind, const char *name, uint64_t wanted)
@@ -147,26 +150,68 @@ static void tell_missing(const struct catalog_waiting *waiting, const char *netw
 	}
 }
 
+static bool is_isolated(struct catalog_waiting *waiting, const struct catalog_client *guest)
+{
+	waiting->has_network = waiting->has_network || !isolation_check(guest, waiting->isolation);
+	if (waiting->has_network)
+		waiting->isolation[0] = '\0';
+	return !waiting->has_network;
+}
+
+/* Returns false if a local node has answered with a catalog that cannot show an absence. */
+static bool poll_catalog(struct catalog_waiting *waiting, struct catalog_client *guest, msec interval)
+{
+	while (catalog_client_fetch(guest)) {
+		bool is_blind = is_isolated(waiting, guest) && waiting->for_absence;
+
+		if (is_blind && !guest->common.no_local)
+			return false;
+		if (!is_blind && are_met(waiting, guest))
+			break;
+		catalog_client_fetch_at(guest, catalog_client_now(guest) + interval);
+	}
+	for (size_t i = 0; i < waiting->count; i++)
+		if (waiting->condition[i].is_open)
+			consumers_close(&waiting->condition[i].readers);
+	return true;
+}
+
+/* Replaces the client with one that asks only the named peers, and has the same deadline. */
+static void reopen_without_local(struct catalog_client *guest)
+{
+	struct catalog_client named = {.common = guest->common, .retries = true, .is_persistent = true};
+	int status;
+
+	named.common.no_local = true;
+	if (guest->session.deadline != MSEC_NEVER)
+		named.common.timeout = msec_max(guest->session.deadline - catalog_client_now(guest), 1);
+	status = catalog_client_close(guest, EXIT_YES);
+	if (status != EXIT_YES)
+		exit(status);
+	*guest = named;
+	catalog_client_open(guest);
+}
+
 int wait_run(const struct catalog_settings *settings, int count, char **operand)
 {
 	struct catalog_waiting waiting = {.for_absence = settings->absent};
 	struct catalog_client guest = {.common = settings->common, .retries = true, .is_persistent = true};
+	const char *network = settings->common.network_text;
 	int status;
 
 	(void)count;
 	(void)operand;
 	add_all(&waiting, settings);
 	catalog_client_open(&guest);
-	while (catalog_client_fetch(&guest) && !are_met(&waiting, &guest))
-		catalog_client_fetch_at(&guest, catalog_client_now(&guest) + (settings->consumers ? INTERVAL_OF_ALL : INTERVAL));
-	for (size_t i = 0; i < waiting.count; i++)
-		if (waiting.condition[i].is_open)
-			consumers_close(&waiting.condition[i].readers);
+	while (!poll_catalog(&waiting, &guest, settings->consumers ? INTERVAL_OF_ALL : INTERVAL))
+		reopen_without_local(&guest);
 	status = catalog_client_close(&guest, EXIT_YES);
-	if (status == EXIT_DEADLINE && guest.fetch.answers == 0)
-		report("deadline", NULL, "no node of network '%s' answered in time", settings->common.network_text);
-	else if (status == EXIT_DEADLINE)
-		tell_missing(&waiting, settings->common.network_text);
+	if (status == EXIT_DEADLINE && guest.fetch.answers > 0)
+		tell_missing(&waiting, network);
+	if (status == EXIT_DEADLINE && waiting.isolation[0])
+		report("deadline", NULL, "network '%s': %s", network, waiting.isolation);
+	else if (status == EXIT_DEADLINE && guest.fetch.answers == 0)
+		report("deadline", NULL, "no node of network '%s' answered in time", network);
 	for (size_t i = 0; i < waiting.count; i++)
 		memory_free(waiting.condition[i].name);
 	memory_free(waiting.condition);

@@ -1,6 +1,7 @@
 /*
  * mosaik-status - prints the health of a whole network. It queries every node, and client/overview.h judges the reports.
  */
+#include "cmd/client/isolation.h"
 #include "cmd/client/survey.h"
 #include "cmd/mosaik-status/screen.h"
 #include "cmd/mosaik-status/settings.h"
@@ -77,9 +78,13 @@ static void query_nodes(struct screen *screen, struct catalog_client *client)
 static int show(struct catalog_client *client, char *const *stores, size_t count)
 {
 	struct screen screen = {.catalog = catalog_client_catalog(client), .access = runtime_access(client->session.runtime)};
+	char isolation[ISOLATION_TEXT_SIZE];
 	int status;
 
 	catalog_client_merge_all(client);
+	isolation_await_peers(client, CATALOG_TIMEOUT - CATALOG_MERGE_WAIT);
+	if (isolation_examine(client, isolation))
+		screen.overview.isolation = isolation;
 	query_nodes(&screen, client);
 	status = client->over;   /* after -W or a signal, nodes would look silent that had no time to answer */
 	if (status == EXIT_DEADLINE)

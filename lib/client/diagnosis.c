@@ -269,6 +269,47 @@ bool diagnosis_lists_other_host(const struct catalog *catalog, const struct dial
 	return false;
 }
 
+/* A node of this host may be named by any of the host's addresses. */
+static bool answers_at(const struct dial *node, const struct address *address)
+{
+	const struct dial named = {.count = 1, .address = {*address}};
+	bool is_on_host = address->detour == 0 && diagnosis_is_this_host(node, &named);
+
+	for (size_t i = 0; is_on_host && i < node->count; i++)
+		if (node->address[i].port == address->port)
+			return true;
+	return false;
+}
+
+static bool lists_named(const struct catalog *catalog, const struct dial *named)
+{
+	const struct catalog_peer *listed;
+
+	for (size_t at = 0; (listed = catalog_next(catalog, &at)) != NULL;) {
+		const struct dial node = diagnosis_addresses(&listed->entry->card);
+
+		for (size_t i = 0; i < named->count; i++)
+			if (answers_at(&node, &named->address[i]))
+				return true;
+	}
+	return catalog_find(catalog, &named->peer) != NULL;
+}
+
+bool diagnosis_is_isolated(const struct catalog *catalog, const struct dial *ours, const struct dial *named, size_t count)
+{
+	bool names_other_host = false;
+
+	if (diagnosis_lists_other_host(catalog, ours))
+		return false;
+	for (size_t i = 0; i < count; i++) {
+		if (lists_named(catalog, &named[i]))
+			return false;
+		names_other_host |= named[i].count == 0 || named[i].address[0].detour != 0 ||
+			!diagnosis_is_this_host(ours, &named[i]);
+	}
+	return names_other_host;
+}
+
 enum diagnosis_seed_state diagnosis_of_seed(const struct dial *node, size_t listed, const struct diagnosis_seed *seed)
 {
 	const struct dial peer = {.count = 1, .address = {seed->address}};

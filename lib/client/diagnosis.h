@@ -79,6 +79,12 @@ enum diagnosis_seed_state diagnosis_of_seed(const struct dial *node, size_t list
 /* Returns why the node misses the peer, and the remedy, as a static text. */
 const char *diagnosis_seed_text(const struct dial *node, const struct diagnosis_seed *seed, bool answers_small_packet);
 
+/*
+ * Returns whether the catalog covers only the host of `ours`, because none of the named peers has been reached and one of them
+ * is on another host. A peer without an address counts as being on another host.
+ */
+bool diagnosis_is_isolated(const struct catalog *catalog, const struct dial *ours, const struct dial *named, size_t count);
+
 /* --advertise puts its address first. Returns whether a relay may have such an address that this host can test. */
 bool diagnosis_can_test_advertised(const struct dial *ours, const struct dial *relay);
 /* For a live relay that is silent at its first address. Returns false if a correct set-up explains that too. */

@@ -71,6 +71,7 @@ struct overview {      /* zero-initialised: empty */
 	struct id_table nodes;       /* struct overview_node */
 	struct id_table stores;      /* struct overview_store, including the lock group */
 	struct policy_census census; /* of the nodes; the owner may add its own policies */
+	const char *isolation;       /* set by the owner if the catalog covers only one host: the cause; borrowed */
 	struct overview_problem *problem;   /* the most severe first */
 	size_t problems, problem_capacity;
 	struct overview_problem *note; /* these impair no store now, so their verdict is OVERVIEW_HEALTHY */

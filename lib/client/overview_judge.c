@@ -22,6 +22,7 @@ struct problem_kind {
 	const char *advice;
 };
 
+#define ISOLATED_ADVICE "other hosts are missing from this report, so repair the path, or correct -p"
 #define GUIDE(section) "see '" section "' in mosaik-operations(7)"
 
 static const struct problem_kind missing = {"missing", OVERVIEW_UNAVAILABLE, "check the name, and start its replicas"};
@@ -57,7 +58,11 @@ static const struct problem_kind disk_full = {"disk-full", OVERVIEW_DEGRADED, "f
 static const struct problem_kind disk_stalled = {"disk-stalled", OVERVIEW_DEGRADED, "check the disk of that host"};
 static const struct problem_kind lagging = {"lagging", OVERVIEW_DEGRADED,
 	"wait for it to catch up, and check its disk and network"};
-static const struct problem_kind partitioned = {"partitioned", OVERVIEW_DEGRADED, "run 'mosaik catalog doctor' on that host"};
+static const struct problem_kind partitioned = {"partitioned", OVERVIEW_DEGRADED,
+	"open or forward a UDP port between the voters, because a path through a third voter does not count; " GUIDE(
+		"How health is determined")};
+static const struct problem_kind isolated[] = {{"isolated", OVERVIEW_UNAVAILABLE, ISOLATED_ADVICE},
+	{"isolated", OVERVIEW_DEGRADED, ISOLATED_ADVICE}}; /* by whether a server is listed */
 static const struct problem_kind older_member = {"older-member", OVERVIEW_DEGRADED,
 	"upgrade or stop it, because it cannot follow a store that has used a newer feature; " GUIDE("Upgrade")};
 static const struct problem_kind silent = {"silent", OVERVIEW_DEGRADED, "check that host, and its firewall"};
@@ -627,11 +632,22 @@ static void judge_policies(struct overview *overview)
 	}
 }
 
+static void judge_isolation(struct overview *overview)
+{
+	bool has_server = false;
+
+	for (size_t i = 0; i < overview->nodes.count; i++)
+		has_server |= overview_is_server(overview->nodes.slot[i].value);
+	if (overview->isolation)
+		add_problem(overview, &isolated[has_server], "%s", overview->isolation);
+}
+
 void overview_judge(struct overview *overview, char *const *required, size_t count)
 {
 	struct judgement judgement = {.overview = overview};
 
 	overview->locks = OVERVIEW_UNKNOWN;
+	judge_isolation(overview);
 	for (size_t i = 0; i < count; i++)
 		require_store(overview, required[i]);
 	for (size_t i = 0; i < overview->stores.count; i++)

@@ -212,6 +212,7 @@ static void an_isolated_replica_does_not_speak_for_the_store(void **state)
 	network.host[1].report.status = (struct group_status){.lineage = fake_id("history"), .term = 9, .voters = 3};
 	judge(&network, OVERVIEW_DEGRADED, "partitioned ");
 	assert_mentions(&network, "web1 (");
+	assert_non_null(strstr(network.overview.problem[0].advice, "UDP port"));
 	network.host[1].report.status.health.is_estimate = true;
 	judge(&network, OVERVIEW_DEGRADED, "older-member ");
 	assert_mentions(&network, "web1 (");

@@ -96,7 +96,7 @@ static void add_group(struct remove_run *run, const struct id *id, const char *l
 	memcpy(group->key + 1, keys, count * sizeof *keys);
 	group->link = (struct leader_link){.group = *id, .key = group->key, .key_count = count + 1, .target = {kind, name}};
 	group->led_at = now_of(run);
-	if (!host_may(access_self(access_of(run)), ACCESS_SERVE, &group->link.target))
+	if (!access_may(access_of(run), ACCESS_SERVE, &group->link.target))
 		group->state = STORE_DENIED;
 	id_table_put(&run->groups, id_table_get(&run->groups, id) ? &alias : id, group);
 }

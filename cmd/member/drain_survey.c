@@ -66,6 +66,20 @@ void drain_survey_add_unserved(struct drain_survey *survey, const char *kind, co
 		survey->refusing++;
 }
 
+void drain_survey_set_revoked(struct drain_survey *survey)
+{
+	static const char text[] = "this host's certificate is revoked, so it cannot hand over its votes; "
+				   "stop the daemon and run 'mosaik node remove HOST' on another host\n";
+
+	if (survey->pending.size == 0)
+		return;
+	buffer_clear(&survey->pending);
+	buffer_clear(&survey->obstacles);
+	buffer_append(&survey->pending, bytes_of_text(text));
+	buffer_append(&survey->obstacles, bytes_of_text(text));
+	survey->refusing++;
+}
+
 void drain_survey_fini(struct drain_survey *survey)
 {
 	buffer_fini(&survey->obstacles);

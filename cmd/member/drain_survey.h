@@ -31,6 +31,8 @@ void drain_survey_add(struct drain_survey *survey, const char *kind, const char 
 void drain_survey_add_no_ticket(struct drain_survey *survey, const char *kind, const char *name);
 void drain_survey_add_closed(struct drain_survey *survey, const char *kind, const char *name);
 void drain_survey_add_unserved(struct drain_survey *survey, const char *kind, const char *name, enum unserved_vote vote);
+/* Replaces the reasons of all groups that have not been left, because a revoked host can leave none. */
+void drain_survey_set_revoked(struct drain_survey *survey);
 void drain_survey_fini(struct drain_survey *survey);
 
 #endif

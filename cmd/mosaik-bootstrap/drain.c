@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "access/access.h"
 #include "base/memory.h"
 #include "cmd/member/drain_marker.h"
 #include "cmd/mosaik-bootstrap/unserved_votes.h"
@@ -184,6 +185,8 @@ static void advance(struct drain *drain, msec now, struct stores *stores, struct
 	lock_service_survey(locks, now, &survey);
 	stores_survey(stores, now, &survey);
 	unserved_votes_survey(drain->unserved, now, &survey);
+	if (access_is_revoked(node_access(drain->node)))
+		drain_survey_set_revoked(&survey);
 	if (is_request(drain->marker)) {
 		decide(drain, now, &survey);
 	} else {

@@ -29,7 +29,7 @@ bool refusal_check(const struct access *access, enum access_verb verb, const str
 		report_revoked(self);
 		return false;
 	}
-	if (host_may(self, verb, target))
+	if (access_may(access, verb, target))
 		return true;
 	permission_format(verb, target, permission);
 	report("not-allowed", NULL, "host '%s' lacks %s", self->name, permission);

@@ -7,7 +7,7 @@
 #include "access/access.h"
 #include "cmd/options/options.h"
 
-/* Returns whether our own certificate is not revoked and has the permission. Otherwise prints an error. access: may be NULL. */
+/* Returns whether a valid certificate of ours has the permission. Otherwise prints an error. access: may be NULL. */
 bool refusal_check(const struct access *access, enum access_verb verb, const struct access_target *target);
 /* The same before a session is open, and exits instead of returning false. */
 void refusal_require(const struct common *common, enum access_verb verb, const struct access_target *target);

@@ -271,6 +271,17 @@ const struct host_certificate *access_self(const struct access *access)
 	return valid ? valid : access_own_certificate(access, access->ca_count - 1);
 }
 
+bool access_may(const struct access *access, enum access_verb verb, const struct access_target *target)
+{
+	for (size_t i = 0; access && i < access->ca_count; i++) {
+		const struct host_certificate *own = access_own_certificate(access, i);
+
+		if (!access_policy_revokes(&access->ca[i].policy, own->serial) && host_may(own, verb, target))
+			return true;
+	}
+	return !access;
+}
+
 static struct bytes proof_of(const struct id *binding, uint8_t out[PROOF_SIZE])
 {
 	memcpy(out, PROOF_PREFIX, sizeof PROOF_PREFIX);

@@ -106,11 +106,21 @@ lacks() { refused "error[not-allowed]: host 'web1' lacks $1" web1 "${@:2}"; }
 	[ "$exit_status" = 0 ]
 }
 
-@test "a write that only the member refuses has a known outcome" {
+@test "of two certificates, the one that the member trusts decides, and a refused write has a known outcome" {
 	start_server
 	mosaik-access init other --enforce
 	mosaik-access issue other web1 --allow all >>web1.host
 	refused "error[not-allowed]" web1 mosaik-map put conf a 2
+	mosaik-access issue other laptop --allow read:map/conf >>laptop.host
+	on laptop mosaik-map put conf a 3
+}
+
+@test "a revoked daemon says why it cannot be drained" {
+	start_server
+	on laptop run mosaik-access revoke ca server
+	eventually grep -F 'adopted policy 2' daemon.err
+	run -75 on server mosaik-node drain --data data --force
+	[[ $output == *"certificate is revoked"*"mosaik node remove"* ]]
 }
 
 @test "a lock does not fall back to its host while the daemon is refused, or reaches no peer" {

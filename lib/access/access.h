@@ -52,7 +52,7 @@ bool access_is_enforcing(const struct access *access);   /* under any of the CAs
 bool access_is_revoked(const struct access *access);     /* all of our own certificates are; false for NULL */
 /* Our certificate for peers that trust all our CAs: the last that is not revoked, else the last. NULL for NULL. */
 const struct host_certificate *access_self(const struct access *access);
-/* Returns whether one of our certificates is not revoked and allows this. Which one applies is up to the peer. True for NULL. */
+/* Returns whether an unrevoked certificate of ours allows this. The peer decides which one applies. True for NULL. */
 bool access_may(const struct access *access, enum access_verb verb, const struct access_target *target);
 uint64_t access_generation(const struct access *access); /* increases when a policy is adopted */
 

@@ -3,6 +3,7 @@
  */
 #include "cmd/options/network_file.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -15,6 +16,7 @@
 #include "base/one_line.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/options.h"
+#include "locate/tunnel.h"
 #include "os/file.h"
 
 #define PEERS_FILE_MAX 65536
@@ -89,6 +91,37 @@ struct id network_file_read(const char *path, bool *is_word)
 	return id;
 }
 
+_Noreturn static void refuse_peers(const char *path, const char *why)
+{
+	fail(EXIT_CONFIG, "network-file", NULL, "peers file '%s': %s", path, why);
+}
+
+static void read_peers(const char *path, struct buffer *out)
+{
+	int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	struct stat about;
+
+	if (fd < 0 && errno == ENOENT)
+		return;
+	if (fd < 0 || fstat(fd, &about) != 0)
+		refuse_peers(path, strerror(errno));
+	int error = file_read(fd, PEERS_FILE_MAX + 1, out);
+	if (error != 0 || out->size > PEERS_FILE_MAX)
+		refuse_peers(path, error != 0 ? strerror(error) : "it is too large");
+	if ((about.st_mode & (S_IWGRP | S_IWOTH)) != 0 || (about.st_uid != geteuid() && about.st_uid != 0))
+		refuse_peers(path, "other users can change it; run chown and chmod go-w on it");
+	close(fd);
+}
+
+/* A host name may end in "exec". */
+static bool has_command(const char *list)
+{
+	for (const char *at = list; (at = strstr(at, TUNNEL_PREFIX)) != NULL; at++)
+		if (at == list || !(isalnum((unsigned char)at[-1]) || strchr("-._", at[-1])))
+			return true;
+	return false;
+}
+
 void network_file_peers(const char *path, struct buffer *out)
 {
 	char name[PATH_MAX];
@@ -99,9 +132,7 @@ void network_file_peers(const char *path, struct buffer *out)
 	if (snprintf(name, sizeof name, "%s.host", path) >= (int)sizeof name || access(name, F_OK) != 0 ||
 		snprintf(name, sizeof name, "%s" PEERS_FILE_SUFFIX, path) >= (int)sizeof name)
 		return;
-	int error = file_read_path(name, PEERS_FILE_MAX + 1, &text);
-	if ((error != 0 && error != ENOENT) || text.size > PEERS_FILE_MAX)
-		fail(EXIT_CONFIG, "network-file", NULL, "peers file '%s': %s", name, error ? strerror(error) : "it is too large");
+	read_peers(name, &text);
 	struct bytes list = text.size > 0 ? one_line(text.data, text.size) : buffer_bytes(&text);
 	for (size_t i = 0; i < list.size; i++) {
 		is_comment = list.data[i] == '#' || (is_comment && list.data[i] != '\n');
@@ -110,5 +141,7 @@ void network_file_peers(const char *path, struct buffer *out)
 	}
 	if (out->size > 0)
 		buffer_append(out, bytes_of("", 1));
+	if (out->size > 0 && has_command((const char *)out->data))
+		refuse_peers(name, "it must not contain exec: commands; give those with -p or MOSAIK_PEERS");
 	buffer_fini(&text);
 }

@@ -62,6 +62,20 @@ revoke_offline() { run -69 on offline mosaik-access revoke "${2:-ca}" "$1"; }
 	CREDENTIALS_DIRECTORY=$PWD MOSAIK_HOST_FILE=$PWD/good run -69 mosaik-catalog peers
 }
 
+@test "the peers file runs no command, and must not be writable by other users" {
+	printf '127.0.0.1:1\n exec:touch ran\n' >net.peers
+	chmod 600 net.peers
+	run -78 mosaik-catalog peers -W 1
+	[[ $output == *"must not contain exec:"* && ! -e ran ]]
+	echo '127.0.0.1:1 # not exec:' >net.peers
+	mosaik-bootstrap --check
+	for mode in 620 602; do
+		chmod $mode net.peers
+		run -78 mosaik-catalog peers -W 1
+		[[ $output == *"other users can change it"* ]]
+	done
+}
+
 @test "without its host file, a host starts only after the files that the message names are deleted" {
 	daemon --data data
 	eventually compgen -G 'data/access-*.policy'

@@ -35,6 +35,7 @@ on_guest() { MOSAIK_RUNTIME_DIR=$PWD/guest/run XDG_STATE_HOME=$PWD/guest/state "
 	cmp net guest/net
 	run -0 on_guest mosaik-map put conf a 1 --network-file guest/net -w "$(scaled 20)"
 	printf '\xef\xbb\xbf# edited\r\n%s # the server\r\n' "$(cat guest/net.peers)" >edited
+	chmod 644 edited
 	mv edited guest/net.peers
 	[ "$(on_guest mosaik-map get conf a --network-file guest/net)" = 1 ]
 	run -69 on_guest mosaik-map get conf a --network-file guest/net -p "$(free_address)" -W 1

@@ -128,6 +128,7 @@ void ca_directory_create(const char *path, const struct common *common, bool is_
 	ca.policy = (struct access_policy){.network = node_public_network(&common->network),
 		.ca = ca.key.public_key,
 		.version = 1,
+		.mode_version = 1,
 		.is_enforcing = is_enforcing};
 	(void)snprintf(format, sizeof format, FORMAT_PREFIX "%d\n", FORMAT);
 	write_file(&ca, FORMAT_PENDING, bytes_of_text(format));

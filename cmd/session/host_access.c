@@ -100,7 +100,7 @@ static void parse_text(const struct common *common, const char *path, struct byt
 	struct host_file_problem problem;
 	struct host_certificate certificate;
 
-	if (host_file_parse(&crypto_ed25519, text, out, &problem) != OK)
+	if (host_file_parse(NULL, text, out, &problem) != OK)
 		fail(EXIT_CONFIG, "host-file", NULL, "host file '%s', line %zu: %s; copy it again, or issue a new one", path,
 			problem.line, problem.text);
 	if (out->part_count == 0)
@@ -134,22 +134,21 @@ static void warn_of_ignored_policies(const char *path, const struct host_file *f
 
 /* ---- the stored policies ---- */
 
-static struct policy_store *open_policies(const struct common *common, const char *data, bool has_host_file)
+static struct policy_store *open_policies(const struct common *common, const char *data, const struct host_file *host)
 {
 	char state[STATE_PATH_SIZE];
-	bool has_state = has_host_file ? state_path(&common->network, NULL, state)
-				       : state_directory_of(&common->network, state);
+	bool has_state = host ? state_path(&common->network, NULL, state) : state_directory_of(&common->network, state);
 	struct policy_store *store = policy_store_open(
 		&(struct policy_store_options){.network = node_public_network(&common->network),
 			.state = has_state ? state : NULL,
-			.data = data});
+			.data = data,
+			.host = host});
 	struct policy_file file;
 
 	for (size_t i = 0; policy_store_file(store, i, &file); i++)
 		if (file.problem)
-			fail(EXIT_CONFIG, "stored-policy", NULL,
-				"cannot use the stored policy '%s': %s; replace it with the CA's current policy, or delete it",
-				file.path, file.problem);
+			fail(EXIT_CONFIG, "stored-policy", NULL, "cannot use the stored policy '%s': %s; %s", file.path,
+				file.problem, file.remedy);
 	return store;
 }
 
@@ -186,7 +185,8 @@ static void load_source(const struct common *common, struct host_source *out)
 
 static void open_source(struct host_source *source, const struct common *common, const char *data, struct host_access *out)
 {
-	*out = (struct host_access){.policies = open_policies(common, data, source->file.part_count > 0)};
+	*out = (struct host_access){
+		.policies = open_policies(common, data, source->file.part_count > 0 ? &source->file : NULL)};
 	if (source->file.part_count == 0) {
 		refuse_if_enforcing(out->policies, source->path);
 		host_access_close(out);

@@ -7,20 +7,21 @@
 #include "wire/cbor.h"
 
 #define PREFIX "mosaik access policy 1"
-#define ITEMS 5
+#define ITEMS 6
 
 void access_policy_sign(const struct access_policy *policy, const struct access_signer *signer, struct buffer *out)
 {
 	struct buffer body = {0};
 	size_t size = ACCESS_BITMAP_SIZE;
 
-	ASSERT(policy->version <= ACCESS_VERSION_MAX);
+	ASSERT(policy->version <= ACCESS_VERSION_MAX && policy->mode_version <= policy->version);
 	while (size > 0 && policy->revoked[size - 1] == 0)
 		size--;
 	cbor_put_array(&body, ITEMS);
 	cbor_put_id(&body, &policy->network);
 	cbor_put_id(&body, &signer->key->public_key);
 	cbor_put_uint(&body, policy->version);
+	cbor_put_uint(&body, policy->mode_version);
 	cbor_put_bool(&body, policy->is_enforcing);
 	cbor_put_bytes(&body, bytes_of(policy->revoked, size));
 	signed_object_put(out, signer, PREFIX, buffer_bytes(&body));
@@ -39,6 +40,7 @@ enum error access_policy_decode(struct bytes encoded, struct access_policy *out)
 	out->network = cbor_id(&in);
 	out->ca = cbor_id(&in);
 	out->version = cbor_uint_up_to(&in, ACCESS_VERSION_MAX);
+	out->mode_version = cbor_uint_up_to(&in, out->version);
 	out->is_enforcing = cbor_bool(&in);
 	struct bytes bitmap = cbor_bytes(&in);
 	if (cbor_end(&in) != OK || bitmap.size > ACCESS_BITMAP_SIZE || (bitmap.size > 0 && bitmap.data[bitmap.size - 1] == 0))
@@ -75,25 +77,35 @@ static bool keeps_revocations(const struct access_policy *policy, const struct a
 	return missing == 0;
 }
 
+bool access_policy_has_later_mode(const struct access_policy *policy, const struct access_policy *other)
+{
+	if (policy->mode_version != other->mode_version)
+		return policy->mode_version > other->mode_version;
+	return policy->is_enforcing && !other->is_enforcing;
+}
+
+static bool includes(const struct access_policy *policy, const struct access_policy *other)
+{
+	return keeps_revocations(policy, other) && !access_policy_has_later_mode(other, policy);
+}
+
 enum access_order access_policy_order(const struct access_policy *offered, const struct access_policy *held)
 {
 	if (offered->version > held->version)
-		return keeps_revocations(offered, held) ? ACCESS_NEWER : ACCESS_CONFLICTING;
+		return includes(offered, held) ? ACCESS_NEWER : ACCESS_CONFLICTING;
 	if (offered->version < held->version)
-		return keeps_revocations(held, offered) ? ACCESS_OLDER : ACCESS_CONFLICTING;
-	if (offered->is_enforcing == held->is_enforcing && memcmp(offered->revoked, held->revoked, ACCESS_BITMAP_SIZE) == 0)
-		return ACCESS_SAME;
-	return ACCESS_CONFLICTING;
+		return includes(held, offered) ? ACCESS_OLDER : ACCESS_CONFLICTING;
+	return includes(offered, held) && includes(held, offered) ? ACCESS_SAME : ACCESS_CONFLICTING;
 }
 
 void access_policy_merge(struct access_policy *policy, const struct access_policy *other)
 {
 	for (size_t i = 0; i < ACCESS_BITMAP_SIZE; i++)
 		policy->revoked[i] |= other->revoked[i];
-	if (other->version > policy->version) {
+	if (other->version > policy->version)
 		policy->version = other->version;
+	if (access_policy_has_later_mode(other, policy)) {
+		policy->mode_version = other->mode_version;
 		policy->is_enforcing = other->is_enforcing;
-	} else if (other->version == policy->version) {
-		policy->is_enforcing |= other->is_enforcing;
 	}
 }

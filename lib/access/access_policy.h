@@ -1,8 +1,11 @@
 /*
  * access_policy.h - a CA's statement of the network's mode and of its revoked certificates.
  *
- * The signed body is [public network id, CA key, version, is enforcing, bitmap]. Serial number n is bit n % 8 of byte n / 8,
- * and the bitmap does not end in a zero byte.
+ * The signed body is [public network id, CA key, version, mode version, is enforcing, bitmap]. Serial number n is bit n % 8 of
+ * byte n / 8, and the bitmap does not end in a zero byte.
+ *
+ * A CA that was restored from a backup can sign a high version with an outdated mode. Modes therefore have their own order: the
+ * higher mode version is the later mode, and between equal ones the enforcing mode is.
  */
 #ifndef ACCESS_ACCESS_POLICY_H
 #define ACCESS_ACCESS_POLICY_H
@@ -16,6 +19,7 @@
 struct access_policy {
 	struct id network, ca;
 	uint64_t version;
+	uint64_t mode_version;                 /* the version that last set the mode; at most `version` */
 	bool is_enforcing;                     /* peers without a certificate are refused */
 	uint8_t revoked[ACCESS_BITMAP_SIZE];
 };
@@ -23,8 +27,8 @@ struct access_policy {
 /* How an offered policy relates to one that is held. Only a newer one may replace it. */
 enum access_order {
 	ACCESS_SAME,
-	ACCESS_OLDER,       /* a lower version, and it revokes nothing more */
-	ACCESS_NEWER,       /* a higher version, and it keeps every revocation */
+	ACCESS_OLDER,       /* a lower version, and it has no further revocation and no later mode */
+	ACCESS_NEWER,       /* a higher version, and it keeps every revocation and has no earlier mode */
 	ACCESS_CONFLICTING  /* neither; a CA that was restored from a backup signs such policies */
 };
 
@@ -36,10 +40,11 @@ bool access_policy_verify(const struct crypto *crypto, const struct id *ca, stru
 
 bool access_policy_revokes(const struct access_policy *policy, uint32_t serial);
 void access_policy_revoke(struct access_policy *policy, uint32_t serial);   /* 1 to HOST_SERIAL_MAX; leaves the version */
+bool access_policy_has_later_mode(const struct access_policy *policy, const struct access_policy *other);
 enum access_order access_policy_order(const struct access_policy *offered, const struct access_policy *held);
 /*
- * For the CA: adds the revocations of `other`, and takes the version and mode of the higher version. Between equal versions the
- * stricter mode wins. With its version increased, the result is newer than both.
+ * For the CA: adds the revocations of `other`, and takes the higher version and the later mode. With its version increased,
+ * the result is newer than both.
  */
 void access_policy_merge(struct access_policy *policy, const struct access_policy *other);
 

@@ -108,11 +108,8 @@ uint32_t ca_records_next_serial(const struct ca_records *records, const struct a
 static void format_checksum(const struct ca_records *records, char out[ID_TEXT_SIZE])
 {
 	struct hash hash;
-	uint8_t version[8];
 
 	hash_init(&hash);
-	bytes_put_be64(version, records->mode_version);
-	hash_update(&hash, bytes_of(version, sizeof version));
 	for (size_t i = 0; i < records->count; i++) {
 		const struct ca_record *record = &records->record[i];
 		uint8_t head[8];
@@ -146,7 +143,7 @@ void ca_records_put(const struct ca_records *records, struct buffer *out)
 		buffer_append(out, bytes_of_text(line));
 	}
 	format_checksum(records, checksum);
-	(void)snprintf(line, sizeof line, "mode-version %" PRIu64 "\nend %s\n", records->mode_version, checksum);
+	(void)snprintf(line, sizeof line, "end %s\n", checksum);
 	buffer_append(out, bytes_of_text(line));
 }
 
@@ -219,8 +216,6 @@ static bool read_line(const struct record_words *words, const struct id *ca, str
 		return read_certificate(words->word[1], ca, records);
 	if (is_line_of(words, "reported", 3))
 		return read_reported(words->word[1], words->word[2], records);
-	if (is_line_of(words, "mode-version", 2))
-		return read_number(words->word[1], ACCESS_VERSION_MAX, &records->mode_version);
 	format_checksum(records, checksum);
 	*has_ended = is_line_of(words, "end", 2) && bytes_equal(words->word[1], bytes_of_text(checksum));
 	return *has_ended;

@@ -6,7 +6,6 @@
  *
  *     certificate BASE64   # web1, serial 1
  *     reported 5 laptop
- *     mode-version 3
  *     end CHECKSUM
  *
  * A CA that was restored from a backup has forgotten its latest certificates. A `reported` record holds the serial number and
@@ -29,7 +28,6 @@ struct ca_record {
 struct ca_records {
 	struct ca_record *record;
 	size_t count, capacity;
-	uint64_t mode_version; /* of the latest policy whose mode the CA has chosen or seen on a node; see census_decide.c */
 };
 
 void ca_records_fini(struct ca_records *records);

@@ -209,7 +209,8 @@ bool census_is_permissive(const struct census *census)
 	for (size_t i = 0; i < census->nodes.count; i++) {
 		const struct census_node *node = census->nodes.slot[i].value;
 
-		if (node->policy && census_trusts(census, node) && (!newest || node->policy->version > newest->version))
+		if (node->policy && census_trusts(census, node) &&
+			(!newest || access_policy_has_later_mode(node->policy, newest)))
 			newest = node->policy;
 	}
 	return !newest || !newest->is_enforcing;

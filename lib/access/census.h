@@ -66,7 +66,7 @@ struct census_node {
 struct census {
 	const struct crypto *crypto;
 	struct census_goal goal;
-	struct access_policy known; /* the revocations and the highest version of all policies; its mode means nothing */
+	struct access_policy known; /* all policies, merged; only census_decide settles its mode */
 	struct id_table nodes; /* struct census_node, by peer id */
 	struct census_sightings sightings;
 };

@@ -1,9 +1,5 @@
 /*
  * census_decide.c - merges the findings of a census and its goal into the CA's policy and records.
- *
- * Revocations are a union, so only the mode needs a decision. A CA that was restored from a backup may have signed higher
- * versions than the nodes have, so its own version proves nothing. Instead, the records hold the version up to which the CA
- * knows the history of the mode. Older policies are ignored, and the others come from a time that the CA has forgotten.
  */
 #include "access/census.h"
 
@@ -90,41 +86,19 @@ static size_t revoke_matches(struct census *census, const struct ca_records *rec
 
 /* ---- the mode ---- */
 
-/* Returns the permissive policy with the highest version that a trusted node has; NULL: none. */
-static const struct access_policy *newest_permissive(const struct census *census)
+/* A revoked host may show a permissive policy and withhold the enforcing one that followed it, so its policy is ignored. */
+static bool is_network_enforcing(const struct census *census, const struct access_policy *own)
 {
-	const struct access_policy *newest = NULL;
+	const struct access_policy *latest = own;
 
 	for (size_t i = 0; i < census->nodes.count; i++) {
-		const struct access_policy *policy = node_at(census, i)->policy;
+		const struct census_node *node = node_at(census, i);
 
-		if (policy && !policy->is_enforcing && census_trusts(census, node_at(census, i)) &&
-			(!newest || policy->version > newest->version))
-			newest = policy;
+		if (node->policy && (node->policy->is_enforcing || census_trusts(census, node)) &&
+			access_policy_has_later_mode(node->policy, latest))
+			latest = node->policy;
 	}
-	return newest;
-}
-
-/* Returns whether the network is enforcing, and advances *version to the policy that shows it. */
-static bool merge_mode(const struct census *census, bool is_enforcing, uint64_t *version)
-{
-	const struct access_policy *permissive = newest_permissive(census);
-	uint64_t since = *version;
-
-	if (permissive && permissive->version > since) {
-		is_enforcing = false;
-		*version = permissive->version;
-	}
-	for (size_t i = 0; i < census->nodes.count; i++) {
-		const struct access_policy *policy = node_at(census, i)->policy;
-
-		if (!policy || !policy->is_enforcing || policy->version < since ||
-			(permissive && access_policy_order(permissive, policy) == ACCESS_NEWER))
-			continue;
-		is_enforcing = true;
-		*version = policy->version > *version ? policy->version : *version;
-	}
-	return is_enforcing;
+	return latest->is_enforcing;
 }
 
 /* ---- the version ---- */
@@ -149,33 +123,30 @@ enum error census_decide(struct census *census, const struct access_signer *sign
 {
 	const struct census_goal *goal = &census->goal;
 	struct access_policy *next = &census->known;
-	uint64_t mode_version = records->mode_version;
 
 	*out = (struct census_decision){0};
 	access_policy_merge(next, policy);
 	out->has_new_records = recover_certificates(census, signer, records);
 	out->has_new_records |= record_sightings(census, records);
-	next->is_enforcing = merge_mode(census, policy->is_enforcing, &mode_version);
+	next->is_enforcing = is_network_enforcing(census, policy);
 	out->has_conflict = needs_new_version(census, policy);
 	if (out->has_conflict && !goal->name && goal->serial == 0 && goal->mode == CENSUS_KEEP_MODE)
 		return OK;
 
 	out->matches = revoke_matches(census, records);
-	if (goal->mode != CENSUS_KEEP_MODE)
-		next->is_enforcing = goal->mode == CENSUS_ENFORCE;
-	else
-		out->has_taken_mode = next->is_enforcing != policy->is_enforcing;
-	if (needs_new_version(census, policy)) {
+	bool sets_mode = goal->mode != CENSUS_KEEP_MODE && next->is_enforcing != (goal->mode == CENSUS_ENFORCE);
+	out->has_taken_mode = goal->mode == CENSUS_KEEP_MODE && next->is_enforcing != policy->is_enforcing;
+	if (sets_mode || needs_new_version(census, policy)) {
 		if (next->version == ACCESS_VERSION_MAX)
 			return ERROR_FULL;
 		next->version++;
 	}
-	if (goal->mode != CENSUS_KEEP_MODE || out->has_taken_mode)
-		mode_version = next->version;
-	out->has_new_records |= mode_version != records->mode_version;
+	if (sets_mode) {
+		next->is_enforcing = goal->mode == CENSUS_ENFORCE;
+		next->mode_version = next->version;
+	}
 	out->has_new_policy = access_policy_order(next, policy) != ACCESS_SAME;
 	ASSERT(replaces(next, policy));
-	records->mode_version = mode_version;
 	*policy = *next;
 	return OK;
 }

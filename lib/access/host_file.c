@@ -11,6 +11,8 @@
 #include <stdio.h>
 
 #define COMMENT_SIZE 160
+#define VALUE_CHECKSUM_SIZE 8
+#define KEY_VALUE_SIZE (SEED_SIZE + ID_SIZE)
 
 enum next_line { EXPECT_PART, EXPECT_CERTIFICATE, EXPECT_POLICY, EXPECT_END };
 
@@ -28,11 +30,13 @@ static const char *read_key(struct parser *parser)
 
 	if (file->part_count == HOST_FILE_PARTS_MAX)
 		return "a host file has at most two certificates; remove the oldest";
-	if (parser->value.size != SEED_SIZE)
+	if (parser->value.size != KEY_VALUE_SIZE)
 		return "the key is damaged";
 	struct keypair *key = &file->part[file->part_count].key;
 	memcpy(key->seed, parser->value.data, SEED_SIZE);
-	parser->crypto->derive(key);
+	memcpy(key->public_key.byte, parser->value.data + SEED_SIZE, ID_SIZE);
+	if (parser->crypto)
+		parser->crypto->derive(key);
 	parser->expected = EXPECT_CERTIFICATE;
 	return NULL;
 }
@@ -45,7 +49,7 @@ static const char *read_certificate(struct parser *parser)
 	struct host_certificate certificate;
 
 	if (host_certificate_decode(encoded, &certificate) != OK ||
-		!host_certificate_verify(parser->crypto, &certificate.ca, encoded))
+		(parser->crypto && !host_certificate_verify(parser->crypto, &certificate.ca, encoded)))
 		return "the certificate is damaged";
 	if (!id_equal(&certificate.key, &part->key.public_key))
 		return "the certificate does not belong to the key before it";
@@ -64,7 +68,8 @@ static const char *read_policy(struct parser *parser)
 	struct bytes encoded = buffer_bytes(&parser->value);
 	struct access_policy policy;
 
-	if (access_policy_decode(encoded, &policy) != OK || !access_policy_verify(parser->crypto, &policy.ca, encoded))
+	if (access_policy_decode(encoded, &policy) != OK ||
+		(parser->crypto && !access_policy_verify(parser->crypto, &policy.ca, encoded)))
 		return "the policy is damaged";
 	if (parser->expected == EXPECT_POLICY) {
 		if (!id_equal(&policy.ca, &parser->ca[file->part_count - 1]))
@@ -118,6 +123,16 @@ static const char *missing(enum next_line expected)
 	return text[expected];
 }
 
+/* Removes the checksum from the end of a value, and returns whether it matches. */
+static bool take_checksum(struct buffer *value)
+{
+	if (value->size < VALUE_CHECKSUM_SIZE)
+		return false;
+	value->size -= VALUE_CHECKSUM_SIZE;
+	const struct id sum = id_hash(buffer_bytes(value));
+	return memcmp(value->data + value->size, sum.byte, VALUE_CHECKSUM_SIZE) == 0;
+}
+
 static const char *read_line(struct parser *parser, struct bytes line)
 {
 	enum next_line expected = parser->expected;
@@ -139,9 +154,9 @@ static const char *read_line(struct parser *parser, struct bytes line)
 	else
 		return missing(expected);
 	buffer_clear(&parser->value);
-	if (!base64_decode(trim(bytes_of(line.data + word.size, line.size - word.size)), &parser->value))
-		return "the line is damaged or incomplete";
-	const char *problem = read(parser);
+	bool is_whole = base64_decode(trim(bytes_of(line.data + word.size, line.size - word.size)), &parser->value) &&
+		take_checksum(&parser->value);
+	const char *problem = is_whole ? read(parser) : "the line is damaged or incomplete";
 	if (parser->value.size > 0)
 		memory_wipe(parser->value.data, parser->value.size);
 	return problem;
@@ -183,9 +198,26 @@ void host_file_fini(struct host_file *file)
 
 static void put_line(struct buffer *out, const char *start, struct bytes value)
 {
+	const struct id sum = id_hash(value);
+	struct buffer checked = {0};
+
+	memcpy(buffer_extend(&checked, value.size + VALUE_CHECKSUM_SIZE), value.data, value.size);
+	memcpy(checked.data + value.size, sum.byte, VALUE_CHECKSUM_SIZE);
 	buffer_append(out, bytes_of_text(start));
-	(void)base64_encode(buffer_extend(out, base64_size(value.size)), value);
+	(void)base64_encode(buffer_extend(out, base64_size(checked.size)), buffer_bytes(&checked));
 	buffer_append(out, bytes_of_text("\n"));
+	memory_wipe(checked.data, checked.size);
+	buffer_fini(&checked);
+}
+
+static void put_key(struct buffer *out, const struct keypair *key)
+{
+	uint8_t value[KEY_VALUE_SIZE];
+
+	memcpy(value, key->seed, SEED_SIZE);
+	memcpy(value + SEED_SIZE, key->public_key.byte, ID_SIZE);
+	put_line(out, "key ", bytes_of(value, sizeof value));
+	memory_wipe(value, sizeof value);
 }
 
 void host_file_put(struct buffer *out, const struct keypair *key, struct bytes certificate, struct bytes policy)
@@ -199,7 +231,7 @@ void host_file_put(struct buffer *out, const struct keypair *key, struct bytes c
 	(void)snprintf(comment, sizeof comment, "# mosaik host file of %s, serial %" PRIu32 " of CA %s. Keep it secret.\n",
 		decoded.name, decoded.serial, ca);
 	buffer_append(out, bytes_of_text(comment));
-	put_line(out, "key ", bytes_of(key->seed, SEED_SIZE));
+	put_key(out, key);
 	put_line(out, "certificate ", certificate);
 	put_line(out, "policy ", policy);
 	buffer_append(out, bytes_of_text("end\n"));

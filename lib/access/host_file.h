@@ -9,7 +9,7 @@
  *
  * A host file has one such part for each CA that the host trusts. A policy file has only `policy` lines, and can be appended
  * to a host file. `#` starts a comment anywhere, and every file starts with one, so appending works even if a final newline is
- * missing. Blank lines, CRLF and byte order marks are accepted.
+ * missing. Blank lines, CRLF and byte order marks are accepted. Each value ends in a checksum.
  */
 #ifndef ACCESS_HOST_FILE_H
 #define ACCESS_HOST_FILE_H
@@ -38,8 +38,10 @@ struct host_file_problem {
 };
 
 /*
- * Adds the parts and policies of `text` to `file`, which has no part yet. It checks every signature, and that each key belongs
- * to its certificate, but not the network.
+ * Adds the parts and policies of `text` to `file`, which has no part yet. It checks the checksums, and that each key belongs to
+ * its certificate, but not the network.
+ *
+ * crypto: also checks every signature. It may be NULL for a host's own file, which names the CA and so could hold any signature.
  *
  * ERROR_BAD_TEXT fills *problem; the caller still calls host_file_fini.
  */

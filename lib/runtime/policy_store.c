@@ -29,10 +29,11 @@
 
 struct policy_place {
 	char *directory, *path;
-	bool is_created;
+	bool is_state, is_created;
 	struct stat stamp;          /* of the file that was read; zero: it must be read again */
 	struct host_file held;      /* its content */
 	char problem[PROBLEM_SIZE]; /* empty: none */
+	bool is_hidden;             /* the problem is in a directory on its path */
 	bool is_unsynced;           /* our last write failed, possibly after the rename */
 	msec locked_since;          /* MSEC_NEVER: no other process held the lock at our last attempt */
 };
@@ -40,11 +41,13 @@ struct policy_place {
 struct policy_store {
 	struct id network;
 	char name[NAME_SIZE];
+	bool has_host_file;
+	const struct host_file *host; /* only during policy_store_open; otherwise NULL */
 	struct policy_place place[POLICY_STORE_PLACES_MAX];
 	size_t place_count;
 	uint64_t host_version[ACCESS_CAS_MAX]; /* of the newest usable policy in the host file */
 	uint64_t version[ACCESS_CAS_MAX];
-	char fault[PATH_MAX + 2 * PROBLEM_SIZE];
+	char fault[PATH_MAX + 3 * PROBLEM_SIZE];
 };
 
 static struct access_policy decoded(const struct buffer *encoded)
@@ -58,11 +61,20 @@ static struct access_policy decoded(const struct buffer *encoded)
 
 /* ---- reading ---- */
 
+/* Whoever can write a data directory must not be able to forge a policy. A copy of one in the host file needs no check. */
+static bool is_authentic(const struct policy_store *store, const struct id *ca, struct bytes encoded)
+{
+	for (size_t i = 0; store->host && i < store->host->policy_count; i++)
+		if (bytes_equal(buffer_bytes(&store->host->policy[i]), encoded))
+			return true;
+	return access_policy_verify(&crypto_ed25519, ca, encoded);
+}
+
 static void parse(const struct policy_store *store, struct policy_place *place, struct bytes text)
 {
 	struct host_file_problem problem;
 
-	if (host_file_parse(&crypto_ed25519, text, &place->held, &problem) != OK)
+	if (host_file_parse(NULL, text, &place->held, &problem) != OK)
 		snprintf(place->problem, PROBLEM_SIZE, "line %zu: %s", problem.line, problem.text);
 	else if (place->held.part_count > 0 || place->held.policy_count == 0)
 		snprintf(place->problem, PROBLEM_SIZE, "it is not a policy file");
@@ -71,6 +83,8 @@ static void parse(const struct policy_store *store, struct policy_place *place, 
 
 		if (!id_equal(&policy.network, &store->network))
 			snprintf(place->problem, PROBLEM_SIZE, "it is for another network");
+		else if (!is_authentic(store, &policy.ca, buffer_bytes(&place->held.policy[i])))
+			snprintf(place->problem, PROBLEM_SIZE, "its signature is wrong");
 	}
 	if (place->problem[0])
 		host_file_fini(&place->held);
@@ -82,10 +96,9 @@ static bool is_same_file(const struct stat *a, const struct stat *b)
 		a->st_ctim.tv_sec == b->st_ctim.tv_sec && a->st_ctim.tv_nsec == b->st_ctim.tv_nsec;
 }
 
-/* A directory that we cannot search, such as another user's home, holds nothing that we stored. */
 static bool means_missing(int error)
 {
-	return error == ENOENT || error == ENOTDIR || error == EACCES || error == ENAMETOOLONG || error == ELOOP;
+	return error == ENOENT || error == ENOTDIR || error == ENAMETOOLONG;
 }
 
 static void read_place(const struct policy_store *store, struct policy_place *place)
@@ -99,7 +112,8 @@ static void read_place(const struct policy_store *store, struct policy_place *pl
 	host_file_fini(&place->held);
 	place->problem[0] = '\0';
 	place->stamp = (struct stat){0};
-	if (means_missing(failure))
+	place->is_hidden = failure == EACCES || failure == ELOOP;
+	if (means_missing(failure) || (place->is_hidden && !store->has_host_file))
 		return;
 	enum error error = key_read_file(place->path, false, TEXT_MAX, &text);
 	if (error == OK)
@@ -111,7 +125,7 @@ static void read_place(const struct policy_store *store, struct policy_place *pl
 	buffer_fini(&text);
 }
 
-static void add_place(struct policy_store *store, const char *directory, bool is_created)
+static void add_place(struct policy_store *store, const char *directory, bool is_state)
 {
 	if (!directory)
 		return;
@@ -119,7 +133,8 @@ static void add_place(struct policy_store *store, const char *directory, bool is
 	size_t size = strlen(directory) + 1 + NAME_SIZE;
 
 	*place = (struct policy_place){.directory = memory_copy_text(directory),
-		.is_created = is_created,
+		.is_state = is_state,
+		.is_created = is_state || access(directory, F_OK) != 0,
 		.locked_since = MSEC_NEVER};
 	place->path = memory_new(size);
 	snprintf(place->path, size, "%s/%s", directory, store->name);
@@ -132,10 +147,13 @@ struct policy_store *policy_store_open(const struct policy_store_options *option
 	char network[ID_SHORT_SIZE];
 
 	store->network = options->network;
+	store->has_host_file = options->host != NULL;
+	store->host = options->host;
 	id_format_short(&options->network, network);
 	snprintf(store->name, sizeof store->name, "access-%s.policy", network);
 	add_place(store, options->state, true);
-	add_place(store, options->data, options->data && access(options->data, F_OK) != 0);
+	add_place(store, options->data, false);
+	store->host = NULL;
 	return store;
 }
 
@@ -149,6 +167,14 @@ void policy_store_close(struct policy_store *store)
 	memory_free(store);
 }
 
+static const char *remedy_for(const struct policy_place *place)
+{
+	if (!place->is_hidden)
+		return "replace it with the CA's current policy, or delete it";
+	return place->is_state ? "give this user access to its directory, or set XDG_STATE_HOME to a directory of this user"
+			       : "give this user access to its directory";
+}
+
 bool policy_store_file(const struct policy_store *store, size_t index, struct policy_file *out)
 {
 	if (index >= store->place_count)
@@ -156,6 +182,7 @@ bool policy_store_file(const struct policy_store *store, size_t index, struct po
 	const struct policy_place *place = &store->place[index];
 
 	*out = (struct policy_file){.path = place->path, .problem = place->problem[0] ? place->problem : NULL};
+	out->remedy = remedy_for(place);
 	for (size_t i = 0; i < place->held.policy_count; i++)
 		out->is_enforcing |= decoded(&place->held.policy[i]).is_enforcing;
 	return true;
@@ -373,8 +400,8 @@ msec policy_store_write(struct policy_store *store, msec now, const struct acces
 		const char *reason = update_place(store, place, now, access);
 
 		if (place->problem[0])
-			snprintf(store->fault, sizeof store->fault, "the stored policy is unusable (%s); delete '%s'",
-				place->problem, place->path);
+			snprintf(store->fault, sizeof store->fault, "the stored policy is unusable (%s) in '%s'; %s",
+				place->problem, place->path, remedy_for(place));
 		else if (reason && is_needed)
 			snprintf(store->fault, sizeof store->fault, "cannot store the access policy (%s) in '%s'", reason,
 				place->path);

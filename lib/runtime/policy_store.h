@@ -20,9 +20,10 @@ struct policy_store_options {
 	struct id network; /* the public network id */
 	const char *state; /* copied; created when needed; NULL: none */
 	const char *data;  /* copied; created only if it is missing at the start; NULL: none */
+	const struct host_file *host; /* borrowed for the call; NULL: the process has no host file */
 };
 
-/* Reads the files. A missing file is no error. */
+/* Reads the files. A missing file is no error. Without a host file, neither is a directory that cannot be searched. */
 struct policy_store *policy_store_open(const struct policy_store_options *options);
 void policy_store_close(struct policy_store *store); /* accepts NULL */
 
@@ -30,6 +31,7 @@ void policy_store_close(struct policy_store *store); /* accepts NULL */
 struct policy_file {
 	const char *path;
 	const char *problem; /* why it cannot be used; NULL: it can, or is missing */
+	const char *remedy;  /* what the user can do about the problem */
 	bool is_enforcing;   /* under any CA */
 };
 bool policy_store_file(const struct policy_store *store, size_t index, struct policy_file *out);

@@ -19,8 +19,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	memcpy(ca.byte, data, ID_SIZE);
 	enum error error = ca_records_parse(bytes_of(data + ID_SIZE, size - ID_SIZE), &ca, &records, &line);
 	ASSERT(line <= size);
-	if (error != OK)
-		records.mode_version = 0;
 	ca_records_put(&records, &text);
 	error = ca_records_parse(buffer_bytes(&text), &ca, &again, &line);
 	ASSERT(error == OK && again.count <= records.count);

@@ -1,5 +1,5 @@
 /*
- * fuzz_host_file.c - host files and policy files. Every signature passes, so that the fuzzer gets past them.
+ * fuzz_host_file.c - host files and policy files. fuzz_credentials.c covers the objects behind the checksums.
  */
 #include "access/access.h"
 #include "base/check.h"
@@ -12,7 +12,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct host_file_problem problem;
 	struct host_certificate first;
 	struct access *access = NULL;
-	enum error error = host_file_parse(&crypto_ed25519_second_hand, bytes_of(data, size), &file, &problem);
+	enum error error = host_file_parse(NULL, bytes_of(data, size), &file, &problem);
 
 	ASSERT((error == OK) == (problem.text == NULL) && problem.line <= size);
 	if (error == OK && file.part_count > 0) {

@@ -34,6 +34,7 @@ static const char *const counter_name[COUNTERS] = {"revoked hosts refused", "hos
 struct signed_policy {
 	size_t ca;
 	uint64_t version;
+	uint64_t chosen_at; /* the version in which the administrator chose this mode */
 	bool is_enforcing;
 	unsigned revoked;   /* bit n: host n */
 	struct buffer encoded;
@@ -124,6 +125,9 @@ static void check_policies(struct world *world, struct host *host)
 			return;
 		expect(world, host->trusts[now->ca], "a host holds a policy of a foreign CA");
 		expect(world, follows(now, host->held[now->ca]), "a host went back to an older policy, or forgot a revocation");
+		const struct signed_policy *before = host->held[now->ca];
+		expect(world, !before || !before->is_enforcing || now->is_enforcing || now->chosen_at > before->chosen_at,
+			"a host stopped enforcing without a later decision of the administrator");
 		host->held[now->ca] = now;
 	}
 }
@@ -325,6 +329,7 @@ static const struct signed_policy *sign(struct world *world, size_t ca, const st
 	ASSERT(world->policies < POLICIES_MAX);
 	*record = (struct signed_policy){.ca = ca,
 		.version = policy->version,
+		.chosen_at = policy->mode_version,
 		.is_enforcing = policy->is_enforcing,
 		.revoked = (policy->revoked[0] | (unsigned)policy->revoked[1] << 8) >> 1};
 	access_policy_sign(policy, &(struct access_signer){&sim_crypto, &world->ca_key[ca]}, &record->encoded);
@@ -359,6 +364,8 @@ static void command(struct world *world, size_t ca, size_t contact, enum change 
 	}
 	policy.version++;
 	policy.is_enforcing ^= change == TOGGLE;
+	if (change == TOGGLE)
+		policy.mode_version = policy.version;
 	if (change == REVOKE)
 		access_policy_revoke(&policy, 1 + (uint32_t)draw(world, world->hosts));
 	world->ca_policy[ca] = sign(world, ca, &policy);

@@ -73,7 +73,7 @@ static const char *problem_of(struct bytes text)
 {
 	struct host_file file = {0};
 	struct host_file_problem problem;
-	enum error error = host_file_parse(&crypto_ed25519, text, &file, &problem);
+	enum error error = host_file_parse(NULL, text, &file, &problem);
 
 	assert_int_equal(error == OK, problem.text == NULL);
 	host_file_fini(&file);
@@ -174,7 +174,8 @@ static void an_oversized_certificate_is_not_signed(void **state)
 
 static void files_from_windows_can_be_appended(void **state)
 {
-	struct buffer file[3] = {{0}}, text = {0}, policy = sign_policy(1, &(struct access_policy){.version = 7});
+	struct buffer file[3] = {{0}}, text = {0};
+	struct buffer policy = sign_policy(1, &(struct access_policy){.version = 7, .mode_version = 7});
 
 	(void)state;
 	issue(&file[0], 1, 1);
@@ -218,6 +219,22 @@ static void a_damaged_or_truncated_host_file_is_refused(void **state)
 	buffer_fini(&text);
 }
 
+static void the_full_check_refuses_a_wrong_signature_behind_a_valid_checksum(void **state)
+{
+	struct buffer text = {0}, policy = sign_policy(1, &(struct access_policy){.version = 1});
+	struct host_file file = {0};
+	struct host_file_problem problem;
+
+	(void)state;
+	policy.data[policy.size - 1] ^= 1;
+	host_file_put_policy(&text, buffer_bytes(&policy));
+	assert_null(problem_of(buffer_bytes(&text)));
+	assert_int_equal(host_file_parse(&crypto_ed25519, buffer_bytes(&text), &file, &problem), ERROR_BAD_TEXT);
+	host_file_fini(&file);
+	buffer_fini(&policy);
+	buffer_fini(&text);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -227,6 +244,7 @@ int main(void)
 		cmocka_unit_test(an_oversized_certificate_is_not_signed),
 		cmocka_unit_test(files_from_windows_can_be_appended),
 		cmocka_unit_test(a_damaged_or_truncated_host_file_is_refused),
+		cmocka_unit_test(the_full_check_refuses_a_wrong_signature_behind_a_valid_checksum),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

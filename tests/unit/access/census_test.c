@@ -42,6 +42,12 @@ static struct access_policy policy_of(uint64_t version, bool is_enforcing, uint8
 		.revoked = {revoked}};
 }
 
+static struct access_policy with_mode_version(uint64_t version, struct access_policy policy)
+{
+	policy.mode_version = version;
+	return policy;
+}
+
 static void record(uint8_t n)
 {
 	struct buffer encoded = {0};
@@ -182,7 +188,7 @@ static void test_the_reports_of_the_revoked_host_change_nothing(void **state)
 	see(1, (struct census_sighting){.serial = 1, .name = "h1", .peer = peer(3)});
 	vote(1, 1, 7);
 	send_policy(1, &(struct access_signer){&crypto_ed25519, &forged}, policy_of(9, PERMISSIVE, 1 << 2), 9);
-	answer(1, policy_of(3, PERMISSIVE, 0));
+	answer(1, with_mode_version(3, policy_of(3, PERMISSIVE, 0)));
 	(void)list(3);
 	expect_policy(4, ENFORCING, 1 << 1);
 	assert_int_equal(ca.records.count, 3);
@@ -227,16 +233,36 @@ static void test_a_restored_ca_keeps_revocations_and_enforcement_despite_its_hig
 	(void)state;
 	ca.policy = policy_of(5, PERMISSIVE, 1 << 3);
 	begin((struct census_goal){.name = "h1"});
-	answer(2, policy_of(3, ENFORCING, 1 << 4));
+	answer(2, with_mode_version(2, policy_of(3, ENFORCING, 1 << 4)));
 	expect_policy(6, ENFORCING, 1 << 1 | 1 << 3 | 1 << 4);
 	assert_true(ca.decision.has_conflict && ca.decision.has_taken_mode);
+}
+
+static void test_a_restored_ca_that_reaches_no_node_cannot_end_enforcement(void **state)
+{
+	(void)state;
+	ca.policy = policy_of(1, PERMISSIVE, 0);
+	const struct access_policy backup = ca.policy;
+	begin((struct census_goal){.mode = CENSUS_ENFORCE});
+	expect_policy(2, ENFORCING, 0);
+	const struct access_policy held = ca.policy;
+	ca.policy = backup;
+	begin((struct census_goal){.serial = 1});
+	expect_policy(2, PERMISSIVE, 1 << 1);
+	begin((struct census_goal){.serial = 2});
+	expect_policy(3, PERMISSIVE, 1 << 1 | 1 << 2);
+	assert_int_equal(access_policy_order(&ca.policy, &held), ACCESS_CONFLICTING);
+	begin((struct census_goal){.mode = CENSUS_PERMIT});
+	answer(3, held);
+	expect_policy(4, PERMISSIVE, 1 << 1 | 1 << 2);
+	assert_int_equal(access_policy_order(&ca.policy, &held), ACCESS_NEWER);
 }
 
 static void test_a_restored_ca_keeps_a_later_undo(void **state)
 {
 	(void)state;
 	begin((struct census_goal){.name = "h1"});
-	answer(2, policy_of(2, PERMISSIVE, 0));
+	answer(2, with_mode_version(2, policy_of(2, PERMISSIVE, 0)));
 	answer(3, policy_of(1, ENFORCING, 0));
 	expect_policy(3, PERMISSIVE, 1 << 1);
 }
@@ -252,7 +278,7 @@ static void test_a_node_that_is_behind_does_not_revert_a_change_of_mode(void **s
 	begin((struct census_goal){.mode = CENSUS_ENFORCE});
 	expect_policy(4, ENFORCING, 1 << 1);
 	begin((struct census_goal){.name = "h1"});
-	answer(2, policy_of(3, PERMISSIVE, 1 << 1));
+	answer(2, with_mode_version(2, policy_of(3, PERMISSIVE, 1 << 1)));
 	expect_policy(4, ENFORCING, 1 << 1);
 }
 
@@ -351,14 +377,13 @@ static void test_records_are_read_back_whole_or_refused(void **state)
 
 	(void)state;
 	assert_true(ca_records_add_reported(&ca.records, 9, "cron"));
-	ca.records.mode_version = 7;
 	ca_records_put(&ca.records, &text);
 	for (size_t size = 0; size <= text.size; size++) {
 		struct ca_records read = {0};
 		enum error error = ca_records_parse(bytes_of(text.data, size), &ca.key.public_key, &read, &line);
 
 		assert_int_equal(error, size + 1 >= text.size ? OK : ERROR_BAD_TEXT);
-		assert_true(error != OK || (read.count == 4 && read.mode_version == 7));
+		assert_true(error != OK || read.count == 4);
 		ca_records_fini(&read);
 	}
 	buffer_fini(&text);
@@ -375,6 +400,7 @@ int main(void)
 		TEST(test_a_silent_node_is_waited_for_unless_it_was_last_seen_with_a_revoked_certificate),
 		TEST(test_a_node_without_a_certificate_matters_only_to_a_permissive_revocation),
 		TEST(test_a_restored_ca_keeps_revocations_and_enforcement_despite_its_higher_version),
+		TEST(test_a_restored_ca_that_reaches_no_node_cannot_end_enforcement),
 		TEST(test_a_restored_ca_keeps_a_later_undo),
 		TEST(test_a_node_that_is_behind_does_not_revert_a_change_of_mode),
 		TEST(test_without_a_goal_a_newer_policy_is_taken_but_a_conflict_is_left),

@@ -29,7 +29,12 @@ static inline struct keypair keypair_named(const char *name)
 /* Signs ca->policy as the next version. The result is valid until the next call. */
 static inline struct bytes ca_publish(struct test_ca *ca)
 {
+	struct access_policy last;
+
 	ca->policy.version++;
+	if (ca->encoded.size == 0 || access_policy_decode(buffer_bytes(&ca->encoded), &last) != OK ||
+		last.is_enforcing != ca->policy.is_enforcing)
+		ca->policy.mode_version = ca->policy.version;
 	buffer_clear(&ca->encoded);
 	access_policy_sign(&ca->policy, &(struct access_signer){&crypto_ed25519, &ca->key}, &ca->encoded);
 	return buffer_bytes(&ca->encoded);

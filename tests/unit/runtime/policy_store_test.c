@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -55,7 +56,7 @@ static struct process start_in(uint8_t ca, const char *state, const char *data)
 		.key = host.part[0].key.public_key,
 		.serial = 9,
 		.name = "a"};
-	struct process process = {policy_store_open(&(struct policy_store_options){network, state, data}), NULL};
+	struct process process = {policy_store_open(&(struct policy_store_options){network, state, data, &host}), NULL};
 
 	assert_int_equal(host_certificate_sign(&certificate, &(struct access_signer){&crypto_ed25519, &ca_key},
 				 &host.part[0].certificate),
@@ -247,6 +248,53 @@ static void only_a_policy_that_the_host_file_lacks_needs_a_directory(void **stat
 	stop(with_data);
 }
 
+static bool has_problem(const struct host_file *host)
+{
+	struct policy_store *store = policy_store_open(&(struct policy_store_options){network, root, NULL, host});
+	struct policy_file file;
+	bool is_unusable = policy_store_file(store, 0, &file) && file.problem;
+
+	policy_store_close(store);
+	return is_unusable;
+}
+
+static void a_directory_that_cannot_be_searched_is_a_problem_only_with_a_host_file(void **state)
+{
+	const uid_t user = geteuid(), nobody = 65534;
+	struct process process = start(1);
+
+	(void)state;
+	assert_int_equal(chmod(root, 0), 0);
+	assert_int_equal(seteuid(user == 0 ? nobody : user), 0);
+	bool with_host_file = has_problem(&(struct host_file){0}), without = has_problem(NULL);
+	policy_store_reread(process.store, process.access);
+	(void)policy_store_write(process.store, 0, process.access);
+	assert_int_equal(seteuid(user), 0);
+	assert_int_equal(chmod(root, 0700), 0);
+	assert_true(with_host_file);
+	assert_false(without);
+	assert_non_null(strstr(policy_store_fault(process.store), "XDG_STATE_HOME"));
+	stop(process);
+}
+
+static void a_stored_policy_is_verified_unless_the_host_file_has_it(void **state)
+{
+	struct buffer genuine = policy_of(1, 2, 0), forged = policy_of(1, 2, 0), text = {0};
+	FILE *file = fopen(path, "w");
+
+	(void)state;
+	forged.data[forged.size - 1] ^= 1;
+	host_file_put_policy(&text, buffer_bytes(&forged));
+	assert_non_null(file);
+	assert_int_equal(fwrite(text.data, 1, text.size, file), text.size);
+	assert_int_equal(fclose(file), 0);
+	assert_true(has_problem(&(struct host_file){.policy = &genuine, .policy_count = 1}));
+	assert_false(has_problem(&(struct host_file){.policy = &forged, .policy_count = 1}));
+	buffer_fini(&genuine);
+	buffer_fini(&forged);
+	buffer_fini(&text);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -257,6 +305,9 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_held_lock_delays_the_write_and_later_is_a_fault, setup, teardown),
 		cmocka_unit_test_setup_teardown(a_damaged_file_is_reported_and_a_deleted_one_is_written_again, setup, teardown),
 		cmocka_unit_test_setup_teardown(only_a_policy_that_the_host_file_lacks_needs_a_directory, setup, teardown),
+		cmocka_unit_test_setup_teardown(a_directory_that_cannot_be_searched_is_a_problem_only_with_a_host_file, setup,
+			teardown),
+		cmocka_unit_test_setup_teardown(a_stored_policy_is_verified_unless_the_host_file_has_it, setup, teardown),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -264,7 +264,7 @@ static void the_access_examples_match(void **state)
 {
 	const struct id public_id = id_derive(&network, bytes_of_text("entry"));
 	struct host_certificate certificate = {.network = public_id, .serial = 1, .name = "laptop", .permission_count = 1};
-	struct access_policy policy = {.network = public_id, .version = 2, .is_enforcing = true};
+	struct access_policy policy = {.network = public_id, .version = 2, .mode_version = 1, .is_enforcing = true};
 	struct buffer signed_policy = {0};
 	struct host_file file = {.part_count = 1, .policy = &signed_policy, .policy_count = 1};
 	struct keypair ca;

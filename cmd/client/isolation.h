@@ -1,5 +1,5 @@
 /*
- * isolation.h - detects that a catalog is incomplete, because only nodes of one host have answered and no peer of -p was reached.
+ * isolation.h - detects a catalog that is incomplete, because only one host has answered and no peer of -p was reached.
  *
  * A command must not conclude from such a catalog that something is absent or that the network is healthy. The functions that
  * return a bool need a client that has fetched a catalog. If they return true, `out` names the peers and the likely cause.

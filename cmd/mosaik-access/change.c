@@ -35,6 +35,8 @@ static void report_incomplete(const struct ca_inquiry *inquiry, size_t missing)
 
 	if (failure)
 		report("no-answer", NULL, "no node of network '%s' answered: %s", inquiry->common->network_text, failure);
+	else if (inquiry->census.has_overflowed)
+		report("not-delivered", NULL, "the nodes list more entries than a catalog holds, so some nodes may be hidden");
 	else if (missing == 0)
 		report("no-answer", NULL, "no node with a valid certificate listed the network; name one with -p");
 	report("not-delivered", NULL,

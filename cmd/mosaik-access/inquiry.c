@@ -66,20 +66,30 @@ static void on_end(void *self, const struct id *peer, bool is_complete)
 	census_answer(&inquiry->census, peer, survey_certificate(inquiry->survey, peer));
 }
 
-/* A silent host must not delay its own revocation. */
+static void on_listed(void *self, const struct id *member, const struct id *peer)
+{
+	struct ca_inquiry *inquiry = self;
+
+	inquiry->census.has_overflowed |= catalog_client_catalog(&inquiry->client)->told_full;
+	census_add_listing(&inquiry->census, member, peer);
+}
+
+/* A silent host must not delay its own revocation, and neither must the nodes that only it lists. */
 static msec deadline_for(void *self, const struct id *peer)
 {
 	const struct ca_inquiry *inquiry = self;
 	const struct census *census = &inquiry->census;
-	bool is_revoked = census_state(census, id_table_get(&census->nodes, peer), &census->known) == CENSUS_REVOKED;
+	enum census_state state = census_state(census, id_table_get(&census->nodes, peer), &census->known);
 
-	return is_revoked ? inquiry->asked_at + REVOKED_ROUND_MAX : MSEC_NEVER;
+	if (state == CENSUS_ABSENT)
+		return inquiry->asked_at + ROUND_MAX;
+	return state == CENSUS_REVOKED ? inquiry->asked_at + REVOKED_ROUND_MAX : MSEC_NEVER;
 }
 
 static void ask(struct ca_inquiry *inquiry, const struct census_node *node)
 {
-	/* A version without reports has no access control either. */
-	if (!survey_want(inquiry->survey, &node->peer))
+	/* A version without reports has no access control either. A node that has left the catalog stays as it was. */
+	if (!survey_want(inquiry->survey, &node->peer) && catalog_find(catalog_client_catalog(&inquiry->client), &node->peer))
 		census_answer(&inquiry->census, &node->peer, NULL);
 }
 
@@ -91,22 +101,51 @@ static void collect_answers(struct ca_inquiry *inquiry, msec timeout)
 	census_add_policy(&inquiry->census, &(struct id){{0}}, access_encoded_policy(inquiry->access, 0), 0);
 }
 
-static void ask_new_nodes(struct ca_inquiry *inquiry, msec timeout)
+static void list_nodes(struct ca_inquiry *inquiry)
 {
+	const struct catalog *catalog = catalog_client_catalog(&inquiry->client);
 	const struct catalog_peer *peer;
 
-	for (size_t at = 0; (peer = catalog_next(catalog_client_catalog(&inquiry->client), &at)) != NULL;) {
+	inquiry->census.has_overflowed |= catalog->told_full;
+	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;) {
 		const struct card *card = &peer->entry->card;
-		const struct census_node *known = id_table_get(&inquiry->census.nodes, &card->peer);
 
-		if (!known || !known->is_listed)
-			ask(inquiry, census_list(&inquiry->census, &card->peer, bytes_of_text(card->host ? card->host : "")));
+		(void)census_list(&inquiry->census, &card->peer, bytes_of_text(card->host ? card->host : ""));
+	}
+}
+
+/* Their certificates show whose catalog can be believed. */
+static void ask_listers(struct ca_inquiry *inquiry)
+{
+	const struct census *census = &inquiry->census;
+
+	for (size_t i = 0; i < census->nodes.count; i++) {
+		const struct census_node *node = census->nodes.slot[i].value;
+
+		if (node->has_sent_catalog)
+			ask(inquiry, node);
+	}
+	collect_answers(inquiry, msec_min(inquiry->patience, REVOKED_ROUND_MAX));
+}
+
+static void ask_new_nodes(struct ca_inquiry *inquiry, bool includes_absent, msec timeout)
+{
+	const struct census *census = &inquiry->census;
+
+	for (size_t i = 0; i < census->nodes.count; i++) {
+		struct census_node *node = census->nodes.slot[i].value;
+
+		if (!node->is_listed || node->has_answered || id_table_get(&inquiry->asked, &node->peer) ||
+			(!includes_absent && census_state(census, node, &census->known) == CENSUS_ABSENT))
+			continue;
+		id_table_put(&inquiry->asked, &node->peer, node);
+		ask(inquiry, node);
 	}
 	collect_answers(inquiry, timeout);
 }
 
 /* The first catalog may be that of the revoked host, so this adds that of a trusted node. It also refreshes addresses. */
-static void consult_witness(struct ca_inquiry *inquiry)
+static void consult_witness(struct ca_inquiry *inquiry, msec timeout)
 {
 	struct census *census = &inquiry->census;
 
@@ -117,11 +156,23 @@ static void consult_witness(struct ca_inquiry *inquiry)
 			continue;
 		tries++;
 		if (catalog_client_merge_from(&inquiry->client, &node->peer, now_of(inquiry) + round_time(inquiry))) {
-			node->is_witness = true;
-			ask_new_nodes(inquiry, round_time(inquiry));
+			list_nodes(inquiry);
+			census_add_witness(census, node);
+			ask_new_nodes(inquiry, false, timeout);
 			return;
 		}
 	}
+}
+
+/* Only some nodes are asked at a time, so those that a trusted node lists come before those that may be invented. */
+static void ask_all_nodes(struct ca_inquiry *inquiry, msec timeout)
+{
+	list_nodes(inquiry);
+	ask_listers(inquiry);
+	consult_witness(inquiry, timeout);
+	ask_new_nodes(inquiry, true, timeout);
+	if (!inquiry->census.witness)
+		consult_witness(inquiry, round_time(inquiry));
 }
 
 static bool fetch_catalog(struct ca_inquiry *inquiry)
@@ -180,11 +231,11 @@ void inquiry_open(struct ca_inquiry *inquiry, const char *path, const struct com
 	client->common.ignores_host_file = true;
 	client->common.access = inquiry->access;
 	catalog_client_open(client);
+	node_watch_lists(client->node, (struct exchange_watcher){on_listed, inquiry});
 	inquiry->survey = survey_new(client, PARTS, &ops, inquiry);
 	if (fetch_catalog(inquiry)) {
 		catalog_client_merge_all(client);
-		ask_new_nodes(inquiry, common->has_timeout ? inquiry->patience : ROUND_MAX);
-		consult_witness(inquiry);
+		ask_all_nodes(inquiry, common->has_timeout ? inquiry->patience : ROUND_MAX);
 	}
 	if (is_signalled(inquiry))
 		(void)inquiry_close(inquiry, EXIT_UNAVAILABLE);
@@ -195,6 +246,7 @@ int inquiry_close(struct ca_inquiry *inquiry, int status)
 	survey_free(inquiry->survey);
 	(void)catalog_client_close(&inquiry->client, status);
 	census_fini(&inquiry->census);
+	id_table_fini(&inquiry->asked);
 	access_free(inquiry->access);
 	buffer_fini(&inquiry->encoded_policy);
 	memory_wipe(&inquiry->key, sizeof inquiry->key);
@@ -268,7 +320,7 @@ static void deliver_to_admitted(struct ca_inquiry *inquiry)
 			return;
 		collect_answers(inquiry, msec_min(until - now_of(inquiry), ROUND_MAX));
 		if (!census_is_complete(&inquiry->census, &inquiry->policy) && now_of(inquiry) < until)
-			consult_witness(inquiry);
+			consult_witness(inquiry, round_time(inquiry));
 		inquiry_decide(inquiry);
 		if (census_is_complete(&inquiry->census, &inquiry->policy))
 			return;

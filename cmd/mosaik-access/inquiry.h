@@ -24,6 +24,7 @@ struct ca_inquiry {
 	struct survey *survey;
 	msec asked_at; /* when the survey's current round began */
 	struct census census;
+	struct id_table asked; /* the nodes that have had their first full round */
 	struct access_policy policy; /* the CA's, as of the last inquiry_decide */
 	struct buffer encoded_policy;
 	struct census_decision decision; /* the flags are those of all calls of inquiry_decide */

@@ -25,6 +25,7 @@ void census_fini(struct census *census)
 		memory_free(node->policy);
 		memory_free(node->seen.item);
 		memory_free(node->vote);
+		id_table_fini(&node->listers);
 	}
 	id_table_free_all(&census->nodes);
 	memory_free(census->sightings.item);
@@ -57,6 +58,21 @@ struct census_node *census_list(struct census *census, const struct id *peer, st
 	node->is_listed = true;
 	set_host(node, host);
 	return node;
+}
+
+void census_add_listing(struct census *census, const struct id *lister, const struct id *peer)
+{
+	if (census->has_overflowed)
+		return;
+	struct census_node *source = node_of(census, lister);
+	source->has_sent_catalog = true;
+	id_table_put(&node_of(census, peer)->listers, lister, source);
+}
+
+void census_add_witness(struct census *census, struct census_node *node)
+{
+	node->is_witness = true;
+	census->witness = node;
 }
 
 void census_add_policy(struct census *census, const struct id *peer, struct bytes policy, uint64_t stored_version)
@@ -152,7 +168,13 @@ static bool is_expected(const struct census *census, const struct census_node *n
 	for (size_t i = 0; i < node->votes; i++)
 		if (census_trusts(census, node->vote[i].reporter))
 			return true;
-	return node->is_listed;
+	if (!node->is_listed || node->has_answered)
+		return node->is_listed;
+	for (size_t i = 0; i < node->listers.count; i++)
+		if (census_trusts(census, node->listers.slot[i].value))
+			return true;
+	/* A revoked host can list nodes that do not exist, but only the catalog of a trusted node can show that. */
+	return !census->witness || !census_trusts(census, census->witness) || census->has_overflowed;
 }
 
 static bool is_of_revoked_host(const struct census *census, const struct census_node *node)
@@ -199,7 +221,7 @@ bool census_is_complete(const struct census *census, const struct access_policy 
 			return false;
 		has_witness |= node->is_witness && state == CENSUS_CURRENT;
 	}
-	return has_witness;
+	return has_witness && !census->has_overflowed;
 }
 
 bool census_is_permissive(const struct census *census)

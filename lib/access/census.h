@@ -51,8 +51,10 @@ struct census_node {
 	struct id peer;
 	char *host; /* as it calls itself, for messages; NULL: unknown */
 	bool is_listed; /* in a catalog */
+	struct id_table listers; /* struct census_node: those whose catalog has it */
+	bool has_sent_catalog;
 	bool has_answered;
-	bool is_witness; /* set by the caller once the nodes of this node's catalog are listed */
+	bool is_witness; /* see census_add_witness */
 	bool has_other_ca;
 	const struct host_certificate *certificate; /* borrowed; NULL: none of this CA */
 	struct access_policy *policy; /* NULL: it has reported no valid one */
@@ -69,6 +71,8 @@ struct census {
 	struct access_policy known; /* all policies, merged; only census_decide settles its mode */
 	struct id_table nodes; /* struct census_node, by peer id */
 	struct census_sightings sightings;
+	const struct census_node *witness; /* the latest; NULL: none */
+	bool has_overflowed; /* set by the caller once its catalog was full, and so may have lost nodes */
 };
 
 void census_init(struct census *census, const struct crypto *crypto, const struct access_policy *own,
@@ -77,6 +81,10 @@ void census_fini(struct census *census);
 
 /* Adds a node of a catalog. host: empty if unknown. */
 struct census_node *census_list(struct census *census, const struct id *peer, struct bytes host);
+/* Records that the catalog of `lister` has `peer`. Ignored after an overflow, which bounds the memory. */
+void census_add_listing(struct census *census, const struct id *lister, const struct id *peer);
+/* Records that the whole catalog of this trusted node has been added. No witness counts after an overflow. */
+void census_add_witness(struct census *census, struct census_node *node);
 /* Ignores an invalid policy. peer: zero for one of unknown origin. */
 void census_add_policy(struct census *census, const struct id *peer, struct bytes policy, uint64_t stored_version);
 /* These two take only a node's first report. The sighting's `reporter` is ignored. */
@@ -110,7 +118,7 @@ MUST_CHECK enum error census_decide(struct census *census, const struct access_s
 /* ---- its delivery ---- */
 
 enum census_state {
-	CENSUS_ABSENT, /* only mentioned: neither listed, nor a voter according to a trusted node */
+	CENSUS_ABSENT, /* only mentioned, or silent and listed only by nodes that are not trusted */
 	CENSUS_REVOKED,
 	CENSUS_CURRENT, /* has stored the policy */
 	CENSUS_UNSTORED, /* applies the policy, but has not stored it */

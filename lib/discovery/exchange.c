@@ -461,6 +461,12 @@ void exchange_keep(struct exchange *exchange)
 	exchange->keeps = true;
 }
 
+void exchange_watch(struct exchange *exchange, struct exchange_watcher watcher)
+{
+	ASSERT(exchange->options.guest);
+	exchange->watcher = watcher;
+}
+
 bool exchange_again(struct exchange *exchange, msec now, struct outbox *out)
 {
 	struct exchange_session *session = exchange->kept;

@@ -83,6 +83,13 @@ void exchange_keep(struct exchange *exchange);
 bool exchange_again(struct exchange *exchange, msec now, struct outbox *out);
 link_id exchange_kept(const struct exchange *exchange);   /* the link that exchange_again uses; 0: none */
 
+/* For guests that must know which member lists whom. It is called for each peer of a full list that the catalog has. */
+struct exchange_watcher {
+	void (*on_listed)(void *self, const struct id *member, const struct id *peer);   /* NULL: no watcher */
+	void *self;
+};
+void exchange_watch(struct exchange *exchange, struct exchange_watcher watcher);
+
 /*
  * Pulled by the owner after each call. EXCHANGE_ASKED: a peer began a round. EXCHANGE_DONE: a round that we began is over, also
  * one with a neighbour.

@@ -70,6 +70,7 @@ struct exchange {
 	struct id_table neighbours;    /* peer -> struct exchange_neighbour */
 	struct queue facts;            /* struct exchange_fact */
 	struct exchange_counters counters;
+	struct exchange_watcher watcher;
 };
 
 static inline bool session_is_ours(const struct exchange_session *session)

@@ -548,6 +548,16 @@ static void take(struct exchange *exchange, const struct exchange_session *sessi
 		.link = session->link.id, .peer = session->link.peer});
 }
 
+static void notify_watcher(const struct exchange *exchange, const struct exchange_session *session, struct bytes entry)
+{
+	const struct exchange_watcher *watcher = &exchange->watcher;
+	struct entry_label head;
+
+	if (watcher->on_listed && catalog_peek(exchange->catalog, entry, &head) == OK &&
+		catalog_find(exchange->catalog, &head.peer))
+		watcher->on_listed(watcher->self, &session->link.peer, &head.peer);
+}
+
 static enum error on_entries(struct exchange *exchange, struct exchange_session *session,
 	const struct exchange_message *message, struct outbox *out)
 {
@@ -557,8 +567,11 @@ static enum error on_entries(struct exchange *exchange, struct exchange_session 
 		return ERROR_MALFORMED;
 	if (!is_listing && !(session->state == SESSION_SWAPPING && session->taking))
 		return ERROR_MALFORMED;
-	for (size_t i = 0; i < message->item_count; i++)
+	for (size_t i = 0; i < message->item_count; i++) {
 		take(exchange, session, &message->item[i]);
+		if (is_listing)
+			notify_watcher(exchange, session, message->item[i].signed_bytes);
+	}
 	if (message->more)
 		return OK;
 	if (is_listing) {

@@ -457,6 +457,11 @@ bool node_asks_are_finished(const struct node *node)
 	return node->unfinished_asks == 0;
 }
 
+void node_watch_lists(struct node *node, struct exchange_watcher watcher)
+{
+	exchange_watch(node->exchange, watcher);
+}
+
 void node_stay(struct node *node)
 {
 	exchange_keep(node->exchange);

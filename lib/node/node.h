@@ -111,6 +111,7 @@ bool node_awaits_answer(const struct node *node);   /* an answer to node_ask is 
  */
 void node_stay(struct node *node);
 bool node_ask_again(struct node *node, msec now);
+void node_watch_lists(struct node *node, struct exchange_watcher watcher);   /* see exchange_watch */
 
 const struct catalog *node_catalog(const struct node *node);
 const struct access *node_access(const struct node *node);   /* NULL without a host file */

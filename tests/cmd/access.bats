@@ -183,6 +183,15 @@ peers_of() { on "$1" mosaik-catalog -p "${address[$2]}" peers; }
 	run -77 peers_of laptop b
 }
 
+@test "a silent node that only the revoked host lists does not block the revocation" {
+	mosaik-access init ca --enforce
+	network a
+	network laptop other
+	kill -STOP "${process[other]}"
+	run -0 via a revoke laptop -p "${address[laptop]}"
+	[ "${lines[1]}" = "policy 2 (enforcing) is stored on 1 node" ]
+}
+
 @test "a frozen host does not delay its revocation" {
 	mosaik-access init ca --enforce
 	network a laptop

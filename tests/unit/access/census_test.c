@@ -109,7 +109,12 @@ static void answer(uint8_t n, struct access_policy policy)
 {
 	send_policy(n, &ca.signer, policy, policy.version);
 	census_answer(&ca.census, &list(n)->peer, &ca.host[n]);
-	list(n)->is_witness = true;
+	census_add_witness(&ca.census, list(n));
+}
+
+static void list_by(uint8_t lister, uint8_t n)
+{
+	census_add_listing(&ca.census, &list(lister)->peer, &list(n)->peer);
 }
 
 static void see(uint8_t reporter, struct census_sighting sighting)
@@ -150,7 +155,7 @@ static void test_a_revocation_is_complete_when_every_other_node_has_stored_it(vo
 	begin((struct census_goal){.name = "h1"});
 	answer(1, ca.policy);
 	answer(2, ca.policy);
-	(void)list(3);
+	list_by(2, 3);
 	expect_policy(2, ENFORCING, 1 << 1);
 	assert_int_equal(state_of(1), CENSUS_REVOKED);
 	assert_int_equal(state_of(2), CENSUS_BEHIND);
@@ -210,6 +215,35 @@ static void test_a_silent_node_is_waited_for_unless_it_was_last_seen_with_a_revo
 	assert_int_equal(state_of(1), CENSUS_REVOKED);
 	assert_int_equal(state_of(3), CENSUS_SILENT);
 	assert_false(is_complete());
+}
+
+static void test_a_silent_node_counts_only_if_a_trusted_node_lists_it(void **state)
+{
+	(void)state;
+	begin((struct census_goal){.serial = 1});
+	expect_policy(2, ENFORCING, 1 << 1);
+	answer(1, ca.policy);
+	list_by(1, 7);
+	assert_int_equal(state_of(7), CENSUS_SILENT); /* no trusted node has sent its catalog yet */
+	answer(2, ca.policy);
+	assert_int_equal(state_of(7), CENSUS_ABSENT);
+	assert_false(census_node_lacks_certificate(&ca.census, list(7)));
+	assert_true(is_complete());
+	list_by(2, 7);
+	assert_true(census_node_lacks_certificate(&ca.census, list(7)));
+	assert_false(is_complete());
+}
+
+static void test_a_catalog_that_was_full_confirms_nothing(void **state)
+{
+	(void)state;
+	begin((struct census_goal){.serial = 1});
+	expect_policy(2, ENFORCING, 1 << 1);
+	ca.census.has_overflowed = true;
+	answer(2, ca.policy);
+	assert_false(is_complete());
+	list_by(2, 3);
+	assert_true(census_node_lacks_certificate(&ca.census, list(3)));
 }
 
 static void test_a_node_without_a_certificate_matters_only_to_a_permissive_revocation(void **state)
@@ -332,6 +366,8 @@ static void test_uncertified_peers_are_listed_once_and_migrated_nodes_not_at_all
 	census_uncertified_peers(&ca.census, &recent);
 	assert_int_equal(recent.count, 1);
 	assert_int_equal(recent.item[0].age, 80);
+	list_by(1, 3);
+	list_by(1, 4);
 	assert_false(census_node_lacks_certificate(&ca.census, list(3)));
 	assert_true(census_node_lacks_certificate(&ca.census, list(4)));
 	memory_free(recent.item);
@@ -398,6 +434,8 @@ int main(void)
 		TEST(test_the_revoked_host_alone_cannot_confirm),
 		TEST(test_the_reports_of_the_revoked_host_change_nothing),
 		TEST(test_a_silent_node_is_waited_for_unless_it_was_last_seen_with_a_revoked_certificate),
+		TEST(test_a_silent_node_counts_only_if_a_trusted_node_lists_it),
+		TEST(test_a_catalog_that_was_full_confirms_nothing),
 		TEST(test_a_node_without_a_certificate_matters_only_to_a_permissive_revocation),
 		TEST(test_a_restored_ca_keeps_revocations_and_enforcement_despite_its_higher_version),
 		TEST(test_a_restored_ca_that_reaches_no_node_cannot_end_enforcement),

@@ -11,6 +11,8 @@
 #include "cmd/options/printed.h"
 #include "discovery/group_name.h"
 
+#define NAMES_MAX 10 /* in one warning */
+
 static const char *mode_of(const struct access_policy *policy)
 {
 	return policy->is_enforcing ? "enforcing" : "permissive";
@@ -46,6 +48,29 @@ static void report_incomplete(const struct ca_inquiry *inquiry, size_t missing)
 		inquiry->policy.version, inquiry->path);
 }
 
+/* Reports the replicas that an earlier command has left unconfirmed and that no catalog lists now. Returns their number. */
+static size_t report_awaited(const struct ca_inquiry *inquiry)
+{
+	struct ca_directory ca;
+	size_t count = 0;
+
+	ca_directory_open(&ca, inquiry->path, inquiry->common);
+	ca_directory_unlock(&ca);
+	for (size_t i = 0; i < ca.records.count; i++) {
+		const struct ca_record *record = &ca.records.record[i];
+
+		if (!record->is_awaited)
+			continue;
+		count++;
+		report("not-delivered", NULL,
+			"host '%s' (serial %" PRIu32
+			") ran a replica and has not confirmed the policy; if it is gone for good, revoke it",
+			record->name, record->serial);
+	}
+	ca_directory_close(&ca);
+	return count;
+}
+
 static int report_delivery(const struct ca_inquiry *inquiry)
 {
 	const struct census *census = &inquiry->census;
@@ -68,9 +93,11 @@ static int report_delivery(const struct ca_inquiry *inquiry)
 		inquiry_label(inquiry, node, label);
 		report("not-delivered", NULL, "%s %s", label, problem_of(node, state));
 	}
+	if (missing == 0)
+		missing = report_awaited(inquiry);
 	printf("policy %" PRIu64 " (%s) is stored on %zu node%s\n", inquiry->policy.version, mode_of(&inquiry->policy), current,
 		current == 1 ? "" : "s");
-	if (census_is_complete(census, &inquiry->policy))
+	if (missing == 0 && census_is_complete(census, &inquiry->policy))
 		return EXIT_YES;
 	report_incomplete(inquiry, missing);
 	return EXIT_UNAVAILABLE;
@@ -118,24 +145,46 @@ static void print_revoked(const struct ca_inquiry *inquiry)
 	ca_directory_close(&ca);
 }
 
+/* Returns a serial number of the goal's name that is not revoked; 0: none. */
+static uint32_t spared_serial(const struct ca_inquiry *inquiry)
+{
+	const struct census *census = &inquiry->census;
+	struct ca_directory ca;
+	struct census_serials shared;
+	uint32_t serial = 0;
+
+	ca_directory_open(&ca, inquiry->path, inquiry->common);
+	census_shared_serials(census, &ca.records, &shared);
+	for (size_t i = 0; i < ca.records.count; i++) {
+		const struct ca_record *record = &ca.records.record[i];
+
+		if (shared.has[record->serial] && strcmp(record->name, census->goal.name) == 0 &&
+			!access_policy_revokes(&inquiry->policy, record->serial))
+			serial = record->serial;
+	}
+	ca_directory_close(&ca);
+	for (size_t i = 0; i < census->sightings.count; i++) {
+		const struct census_sighting *seen = &census->sightings.item[i];
+
+		if (strcmp(seen->name, census->goal.name) == 0 && census_trusts(census, seen->reporter) &&
+			!access_policy_revokes(&inquiry->policy, seen->serial))
+			serial = seen->serial;
+	}
+	return serial;
+}
+
 /* A restored CA may have given the number of a forgotten certificate to another host. */
 static bool report_shared_serial(const struct ca_inquiry *inquiry)
 {
-	const struct census *census = &inquiry->census;
+	const char *name = inquiry->census.goal.name;
+	uint32_t serial = name ? spared_serial(inquiry) : 0;
 
-	for (size_t i = 0; census->goal.name && i < census->sightings.count; i++) {
-		const struct census_sighting *seen = &census->sightings.item[i];
-
-		if (strcmp(seen->name, census->goal.name) != 0 || !census_trusts(census, seen->reporter) ||
-			access_policy_revokes(&inquiry->policy, seen->serial))
-			continue;
+	if (serial != 0)
 		report("shared-serial", NULL,
-			"a node has seen '%s' with serial %" PRIu32 ", which another host has in '%s'. It was not revoked; to "
-			"revoke both hosts, use --serial %" PRIu32,
-			seen->name, seen->serial, inquiry->path, seen->serial);
-		return true;
-	}
-	return false;
+			"'%s' shares serial %" PRIu32
+			" with another host. It was not revoked; to revoke both hosts, use --serial %" PRIu32,
+			name, serial, serial);
+	return serial != 0;
 }
 
 static const char *listed_name(const struct catalog *catalog, const struct id *group)
@@ -157,7 +206,7 @@ static void add_abandoned_groups(const struct ca_inquiry *inquiry, struct id_tab
 	for (size_t at = 0; (peer = catalog_next(catalog_client_catalog(&inquiry->client), &at)) != NULL;) {
 		const struct card *card = &peer->entry->card;
 		const struct census_node *node = id_table_get(&inquiry->census.nodes, &card->peer);
-		bool is_revoked = node && census_state(&inquiry->census, node, &inquiry->policy) == CENSUS_REVOKED;
+		bool is_revoked = node && census_node_is_lost(&inquiry->census, node);
 
 		for (size_t i = 0; i < card->groups.count; i++)
 			id_table_put(is_revoked ? &revoked : &others, &card->groups.id[i], groups);
@@ -196,13 +245,60 @@ static void warn_of_other_ways_in(const struct ca_inquiry *inquiry)
 	for (size_t i = 0; i < census->nodes.count; i++) {
 		const struct census_node *node = census->nodes.slot[i].value;
 
-		has_other_ca |= node->has_other_ca && census_trusts(census, node);
+		has_other_ca |= node->has_other_ca && node->certificate;
 	}
 	if (has_other_ca)
 		warn("some nodes also trust a second CA; if the host has a certificate of that CA, revoke it there too");
 	if (!inquiry->policy.is_enforcing)
 		warn("the policy is permissive, so the host can still connect without its certificate; "
 		     "run 'mosaik access enforce'");
+}
+
+static bool allows_serving(const struct ca_record *record)
+{
+	struct host_certificate certificate;
+
+	if (host_certificate_decode(buffer_bytes(&record->certificate), &certificate) != OK)
+		return false;
+	for (size_t i = 0; i < certificate.permission_count; i++)
+		if (permission_allows_serving(certificate.permission[i]))
+			return true;
+	return false;
+}
+
+/* No node reports a store whose replicas are all down, so only the certificates show where one may be. */
+static void warn_of_absent_servers(const struct ca_inquiry *inquiry)
+{
+	const struct census *census = &inquiry->census;
+	struct census_serials answered = {0};
+	struct buffer names = {0};
+	struct ca_directory ca;
+	size_t count = 0;
+
+	for (size_t i = 0; i < census->nodes.count; i++) {
+		const struct census_node *node = census->nodes.slot[i].value;
+
+		if (node->certificate)
+			answered.has[node->certificate->serial] = true;
+	}
+	ca_directory_open(&ca, inquiry->path, inquiry->common);
+	ca_directory_unlock(&ca);
+	for (size_t i = 0; i < ca.records.count && count <= NAMES_MAX; i++) {
+		const struct ca_record *record = &ca.records.record[i];
+
+		if (answered.has[record->serial] || access_policy_revokes(&ca.policy, record->serial) ||
+			!allows_serving(record))
+			continue;
+		buffer_append(&names, bytes_of_text(count > 0 ? ", " : ""));
+		buffer_append(&names,
+			bytes_of_text(count++ < NAMES_MAX ? record->name : "and more (see 'mosaik access hosts')"));
+	}
+	if (count > 0)
+		warn("these hosts may run replicas, but no node of theirs answered: %.*s. "
+		     "A replica that starts there admits the revoked host until it reaches a node with the new policy",
+			(int)names.size, names.data);
+	buffer_fini(&names);
+	ca_directory_close(&ca);
 }
 
 int revoke_run(const struct access_settings *settings, char **operand)
@@ -225,6 +321,8 @@ int revoke_run(const struct access_settings *settings, char **operand)
 	warn_of_quorums(&inquiry);
 	warn_of_other_ways_in(&inquiry);
 	int status = report_delivery(&inquiry);
+	if (status == EXIT_YES)
+		warn_of_absent_servers(&inquiry);
 	return inquiry_close(&inquiry, printed(report_shared_serial(&inquiry) ? EXIT_DATA : status));
 }
 

@@ -2,6 +2,7 @@
  * hosts.c - lists the certificates of a CA with what the nodes report of them, and the peers that have none.
  */
 #include <errno.h>
+#include <inttypes.h>
 
 #include "base/memory.h"
 #include "cmd/io/listing.h"
@@ -73,22 +74,12 @@ static void put_record(struct listing *listing, const struct ca_directory *ca, c
 	listing_end_row(listing);
 }
 
-static const struct ca_record *record_of(const struct census *census, const struct census_node *node,
-	const struct ca_records *records)
-{
-	const struct census_sighting *seen = node->has_answered ? NULL : census_last_seen(census, node);
-
-	if (node->certificate)
-		return ca_records_find(records, node->certificate->serial, node->certificate->name);
-	return seen ? ca_records_find(records, seen->serial, seen->name) : NULL;
-}
-
 /* usage: one for each record. */
 static void find_usage(const struct census *census, const struct ca_directory *ca, struct usage *usage)
 {
 	for (size_t i = 0; i < census->nodes.count; i++) {
 		const struct census_node *node = census->nodes.slot[i].value;
-		const struct ca_record *record = record_of(census, node, &ca->records);
+		const struct ca_record *record = census_record_of(census, node, &ca->records);
 		enum census_state state = census_state(census, node, &ca->policy);
 
 		if (!record)
@@ -138,6 +129,33 @@ static void put_uncertified(struct listing *listing, const struct census *census
 	memory_free(recent.item);
 }
 
+static void warn_of_shared_serials(const struct census *census, const struct ca_directory *ca)
+{
+	struct census_serials shared;
+
+	census_shared_serials(census, &ca->records, &shared);
+	for (uint32_t serial = 1; serial <= HOST_SERIAL_MAX; serial++)
+		if (shared.has[serial] && !access_policy_revokes(&ca->policy, serial))
+			warn("several hosts have serial %" PRIu32
+			     "; issue new certificates for them, then revoke it with --serial",
+				serial);
+}
+
+static void warn_of_weaker_mode(const struct ca_inquiry *inquiry)
+{
+	const struct census *census = &inquiry->census;
+	bool has_stricter_ca = false;
+
+	for (size_t i = 0; i < census->nodes.count; i++) {
+		const struct census_node *node = census->nodes.slot[i].value;
+
+		has_stricter_ca |= node->has_other_enforcing_ca && census_trusts(census, node);
+	}
+	if (has_stricter_ca && !inquiry->policy.is_enforcing)
+		warn("'%s' is permissive, but the nodes' other CA is enforcing; run 'mosaik access enforce' before you remove that CA",
+			inquiry->path);
+}
+
 static int print_hosts(const struct ca_inquiry *inquiry)
 {
 	struct listing *listing = listing_open(inquiry->common, columns);
@@ -152,6 +170,8 @@ static int print_hosts(const struct ca_inquiry *inquiry)
 		put_record(listing, &ca, &ca.records.record[i], &usage[i]);
 	put_uncertified(listing, &inquiry->census);
 	int status = listing_finish(listing, &rows) == OK ? printed(EXIT_YES) : printed_not(errno);
+	warn_of_shared_serials(&inquiry->census, &ca);
+	warn_of_weaker_mode(inquiry);
 	memory_free(usage);
 	ca_directory_close(&ca);
 	listing_free(listing);

@@ -109,8 +109,10 @@ static void list_nodes(struct ca_inquiry *inquiry)
 	inquiry->census.has_overflowed |= catalog->told_full;
 	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;) {
 		const struct card *card = &peer->entry->card;
+		struct census_node *node = census_list(&inquiry->census, &card->peer,
+			bytes_of_text(card->host ? card->host : ""));
 
-		(void)census_list(&inquiry->census, &card->peer, bytes_of_text(card->host ? card->host : ""));
+		node->has_replicas = card->groups.count > 0;
 	}
 }
 

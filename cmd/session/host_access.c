@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/memory.h"
+#include "base/one_line.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/host_service.h"
 #include "cmd/options/state_directory.h"
@@ -92,6 +93,13 @@ static void read_text(const char *path, bool is_shared, struct buffer *out)
 	if (error != OK)
 		fail(EXIT_CONFIG, "host-file", NULL, "'%s' is not a host file: it is %s", path,
 			error == ERROR_FULL ? "too large" : "not a regular file");
+	if (is_utf16(buffer_bytes(out))) {
+		const struct bytes text = one_line(out->data, out->size);
+
+		memmove(out->data, text.data, text.size);
+		memory_wipe(out->data + text.size, out->size - text.size);
+		out->size = text.size;
+	}
 }
 
 static void parse_text(const struct common *common, const char *path, struct bytes text, struct host_file *out)
@@ -170,6 +178,25 @@ static void refuse_if_enforcing(const struct policy_store *store, const char *ex
 			count > 1 ? path[1] : "");
 }
 
+/* A replacement CA that was created without --enforce must not open the network when the old CA is removed. */
+static void refuse_if_weakened(const struct host_access *host, const char *host_path)
+{
+	struct policy_file file;
+
+	for (size_t ca = 0; ca < access_ca_count(host->access); ca++) {
+		const struct access_policy *policy = access_current_policy(host->access, ca);
+
+		if (policy->is_enforcing || policy->mode_version > 1)
+			return;
+	}
+	for (size_t i = 0; policy_store_file(host->policies, i, &file); i++)
+		if (file.is_enforcing)
+			fail(EXIT_CONFIG, "host-file", NULL,
+				"the CA of host file '%s' is permissive, but this host's previous CA was enforcing. Run mosaik access "
+				"enforce on the new CA and append its policy to the host file, or delete '%s' to admit every peer",
+				host_path, file.path);
+}
+
 static void load_source(const struct common *common, struct host_source *out)
 {
 	struct buffer text = {0};
@@ -195,6 +222,7 @@ static void open_source(struct host_source *source, const struct common *common,
 	if (policy_store_new_access(out->policies, &source->file, &out->access) != OK)
 		fail(EXIT_CONFIG, "host-file", NULL, "host file '%s' has no policy for this network; issue a new one",
 			source->path);
+	refuse_if_weakened(out, source->path);
 	if (!source->is_reviewed)
 		warn_of_ignored_policies(source->path, &source->file, out->access);
 	source->is_reviewed = true;

@@ -74,6 +74,8 @@ static enum error explain(const struct common *common, const struct access *acce
 	if (reason == ERROR_REVOKED && self)
 		snprintf(out, TEXT_SIZE, "network '%s' refuses host '%s': its certificate (serial %u) is revoked", network,
 			self->name, (unsigned)self->serial);
+	else if (reason == ERROR_NO_CERTIFICATE && access_is_observer(access))
+		snprintf(out, TEXT_SIZE, "the nodes of network '%s' do not trust this CA", network);
 	else if (reason == ERROR_NO_CERTIFICATE && self)
 		snprintf(out, TEXT_SIZE, "network '%s' refuses host '%s': its certificate is from another CA", network,
 			self->name);
@@ -92,7 +94,7 @@ void refusal_report(const struct common *common, const struct access *access, en
 	char text[TEXT_SIZE];
 
 	reason = explain(common, access, reason, text);
-	report(error_name(reason), error_refuses_us(reason) ? issue_hints : NULL, "%s", text);
+	report(error_name(reason), error_refuses_us(reason) && !access_is_observer(access) ? issue_hints : NULL, "%s", text);
 }
 
 void refusal_warn(const struct common *common, const struct access *access, enum error reason)

@@ -115,7 +115,7 @@ static void format_checksum(const struct ca_records *records, char out[ID_TEXT_S
 		uint8_t head[8];
 
 		bytes_put_be32(head, record->serial);
-		bytes_put_be32(head + 4, (uint32_t)record->certificate.size);
+		bytes_put_be32(head + 4, (uint32_t)record->certificate.size | (uint32_t)record->is_awaited << 31);
 		hash_update(&hash, bytes_of(head, sizeof head));
 		hash_update(&hash, bytes_of(record->name, strlen(record->name) + 1));
 		hash_update(&hash, buffer_bytes(&record->certificate));
@@ -141,6 +141,9 @@ void ca_records_put(const struct ca_records *records, struct buffer *out)
 			(void)snprintf(line, sizeof line, "reported %" PRIu32 " %s\n", record->serial, record->name);
 		}
 		buffer_append(out, bytes_of_text(line));
+		(void)snprintf(line, sizeof line, "awaited %" PRIu32 " %s\n", record->serial, record->name);
+		if (record->is_awaited)
+			buffer_append(out, bytes_of_text(line));
 	}
 	format_checksum(records, checksum);
 	(void)snprintf(line, sizeof line, "end %s\n", checksum);
@@ -203,6 +206,19 @@ static bool read_reported(struct bytes number, struct bytes text, struct ca_reco
 	return ca_records_add_reported(records, (uint32_t)serial, name);
 }
 
+/* The line follows that of its record. */
+static bool read_awaited(struct bytes number, struct bytes name, struct ca_records *records)
+{
+	struct ca_record *last = records->count > 0 ? &records->record[records->count - 1] : NULL;
+	uint64_t serial;
+
+	if (!last || !read_number(number, HOST_SERIAL_MAX, &serial) || serial != last->serial ||
+		!bytes_equal(name, bytes_of_text(last->name)))
+		return false;
+	last->is_awaited = true;
+	return true;
+}
+
 static bool is_line_of(const struct record_words *words, const char *keyword, size_t count)
 {
 	return words->count == count && bytes_equal(words->word[0], bytes_of_text(keyword));
@@ -216,6 +232,8 @@ static bool read_line(const struct record_words *words, const struct id *ca, str
 		return read_certificate(words->word[1], ca, records);
 	if (is_line_of(words, "reported", 3))
 		return read_reported(words->word[1], words->word[2], records);
+	if (is_line_of(words, "awaited", 3))
+		return read_awaited(words->word[1], words->word[2], records);
 	format_checksum(records, checksum);
 	*has_ended = is_line_of(words, "end", 2) && bytes_equal(words->word[1], bytes_of_text(checksum));
 	return *has_ended;

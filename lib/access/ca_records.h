@@ -6,6 +6,7 @@
  *
  *     certificate BASE64   # web1, serial 1
  *     reported 5 laptop
+ *     awaited 1 web1
  *     end CHECKSUM
  *
  * A CA that was restored from a backup has forgotten its latest certificates. A `reported` record holds the serial number and
@@ -22,6 +23,7 @@ struct ca_record {
 	uint32_t serial; /* from 1 */
 	char name[HOST_NAME_LENGTH_MAX + 1];
 	struct buffer certificate; /* encoded; empty for a reported record */
+	bool is_awaited; /* a replica with this certificate has not confirmed a policy */
 };
 
 /* Ordered by serial number, which a restored CA may have used twice. A zero-initialised one is empty and valid. */

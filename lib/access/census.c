@@ -84,6 +84,7 @@ void census_add_policy(struct census *census, const struct id *peer, struct byte
 		return;
 	if (!id_equal(&decoded.ca, &census->known.ca)) {
 		node->has_other_ca = true;
+		node->has_other_enforcing_ca = decoded.is_enforcing;
 		return;
 	}
 	if (!access_policy_verify(census->crypto, &census->known.ca, policy))
@@ -161,6 +162,33 @@ const struct census_sighting *census_last_seen(const struct census *census, cons
 			last = sighting;
 	}
 	return last;
+}
+
+const struct ca_record *census_record_of(const struct census *census, const struct census_node *node,
+	const struct ca_records *records)
+{
+	const struct census_sighting *seen = node->has_answered ? NULL : census_last_seen(census, node);
+
+	if (node->certificate)
+		return ca_records_find(records, node->certificate->serial, node->certificate->name);
+	return seen ? ca_records_find(records, seen->serial, seen->name) : NULL;
+}
+
+void census_shared_serials(const struct census *census, const struct ca_records *records, struct census_serials *out)
+{
+	memset(out, 0, sizeof *out);
+	for (size_t i = 1; i < records->count; i++) {
+		const struct ca_record *record = &records->record[i], *before = record - 1;
+
+		out->has[record->serial] |= record->serial == before->serial && strcmp(record->name, before->name) != 0;
+	}
+	for (size_t i = 0; i < census->sightings.count; i++) {
+		const struct census_sighting *seen = &census->sightings.item[i];
+		const struct ca_record *record = ca_records_find(records, seen->serial, NULL);
+
+		out->has[seen->serial] |= record && census_trusts(census, seen->reporter) &&
+			strcmp(record->name, seen->name) != 0;
+	}
 }
 
 static bool is_expected(const struct census *census, const struct census_node *node)
@@ -267,10 +295,15 @@ void census_uncertified_peers(const struct census *census, struct census_sightin
 	id_table_fini(&latest);
 }
 
+bool census_node_is_lost(const struct census *census, const struct census_node *node)
+{
+	return is_of_revoked_host(census, node) && !node->has_other_ca;
+}
+
 /* Counts a voter once in each of its groups. A trusted node's view is preferred, but a store may have no trusted replica. */
 static void count_votes(const struct census *census, const struct census_node *node, bool is_trusted, struct id_table *tallies)
 {
-	bool is_lost = is_of_revoked_host(census, node);
+	bool is_lost = census_node_is_lost(census, node);
 	struct id_table counted = {0};
 
 	for (size_t i = 0; i < node->votes; i++) {

@@ -53,9 +53,10 @@ struct census_node {
 	bool is_listed; /* in a catalog */
 	struct id_table listers; /* struct census_node: those whose catalog has it */
 	bool has_sent_catalog;
+	bool has_replicas; /* set by the caller if its catalog entry lists a group */
 	bool has_answered;
 	bool is_witness; /* see census_add_witness */
-	bool has_other_ca;
+	bool has_other_ca, has_other_enforcing_ca;
 	const struct host_certificate *certificate; /* borrowed; NULL: none of this CA */
 	struct access_policy *policy; /* NULL: it has reported no valid one */
 	uint64_t stored_version;
@@ -98,6 +99,16 @@ bool census_trusts(const struct census *census, const struct census_node *node);
 /* The latest sighting of this node by a trusted one; NULL: none. */
 const struct census_sighting *census_last_seen(const struct census *census, const struct census_node *node);
 
+/* The record of the certificate that the node has presented, or was last seen with; NULL: none. */
+const struct ca_record *census_record_of(const struct census *census, const struct census_node *node,
+	const struct ca_records *records);
+
+struct census_serials {
+	bool has[HOST_SERIAL_MAX + 1];
+};
+/* Finds the serial numbers that the records or trusted nodes know under several names. A restored CA issues such numbers. */
+void census_shared_serials(const struct census *census, const struct ca_records *records, struct census_serials *out);
+
 /* ---- the new policy ---- */
 
 struct census_decision {
@@ -111,6 +122,9 @@ struct census_decision {
 /*
  * Updates the CA's records and policy. It can be repeated, and then changes nothing unless there are new findings. The signer
  * recreates forgotten certificates that nodes have presented. ERROR_FULL: no higher version is left.
+ *
+ * A name does not revoke a shared serial number. A goal marks the records of replicas that lack the policy as awaited, until a
+ * node with that certificate has stored the policy or the certificate is revoked.
  */
 MUST_CHECK enum error census_decide(struct census *census, const struct access_signer *signer, struct ca_records *records,
 	struct access_policy *policy, struct census_decision *out);
@@ -145,6 +159,8 @@ bool census_node_lacks_certificate(const struct census *census, const struct cen
  * It leaves out nodes whose address has since been used by a node with a certificate, as after a migration.
  */
 void census_uncertified_peers(const struct census *census, struct census_sightings *out);
+/* Whether the node is revoked, and has no certificate of a second CA that may still admit it. */
+bool census_node_is_lost(const struct census *census, const struct census_node *node);
 /* Adds the groups that have a revoked voter, and no quorum without it. The values of the table mean nothing. */
 void census_lost_quorums(const struct census *census, struct id_table *groups);
 

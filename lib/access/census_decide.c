@@ -4,6 +4,7 @@
 #include "access/census.h"
 
 #include "base/check.h"
+#include "base/memory.h"
 
 static const struct census_node *node_at(const struct census *census, size_t i)
 {
@@ -21,12 +22,6 @@ static bool has_certificate(const struct ca_records *records, uint32_t serial, c
 		if (record->certificate.size > 0 && (!name || strcmp(record->name, name) == 0))
 			return true;
 	return false;
-}
-
-/* A report may not give a known certificate another name, or a lie could revoke an innocent host. */
-static bool is_contradicted(const struct ca_records *records, uint32_t serial, const char *name)
-{
-	return has_certificate(records, serial, NULL) && !has_certificate(records, serial, name);
 }
 
 static bool recover_certificates(const struct census *census, const struct access_signer *signer, struct ca_records *records)
@@ -70,18 +65,52 @@ static size_t revoke_matches(struct census *census, const struct ca_records *rec
 {
 	const struct census_goal *goal = &census->goal;
 	size_t matches = goal->serial != 0;
+	struct census_serials shared;
 
+	census_shared_serials(census, records, &shared);
 	if (goal->serial != 0)
 		access_policy_revoke(&census->known, goal->serial);
 	for (size_t i = 0; goal->name && i < records->count; i++) {
 		const struct ca_record *record = &records->record[i];
 
-		if (strcmp(record->name, goal->name) != 0 || is_contradicted(records, record->serial, record->name))
+		if (strcmp(record->name, goal->name) != 0 ||
+			(shared.has[record->serial] && !access_policy_revokes(&census->known, record->serial)))
 			continue;
 		access_policy_revoke(&census->known, record->serial);
 		matches++;
 	}
 	return matches;
+}
+
+/* A replica that is down leaves the catalog, and no other node may report it as a voter. Only the records remember it. */
+static bool update_awaited(const struct census *census, const struct access_policy *policy, struct ca_records *records)
+{
+	struct progress {
+		bool has_confirmed, has_missing_replica;
+	} *progress = memory_new((records->count + 1) * sizeof *progress);
+	bool has_changed = false;
+
+	for (size_t i = 0; i < census->nodes.count; i++) {
+		const struct census_node *node = node_at(census, i);
+		const struct ca_record *record = census_record_of(census, node, records);
+		enum census_state state = census_state(census, node, policy);
+
+		if (!record)
+			continue;
+		struct progress *of_record = &progress[record - records->record];
+		of_record->has_confirmed |= state == CENSUS_CURRENT;
+		of_record->has_missing_replica |= node->has_replicas && census_is_missing(census, state, policy);
+	}
+	for (size_t i = 0; i < records->count; i++) {
+		struct ca_record *record = &records->record[i];
+		bool is_awaited = !access_policy_revokes(policy, record->serial) &&
+			(progress[i].has_missing_replica || (record->is_awaited && !progress[i].has_confirmed));
+
+		has_changed |= is_awaited != record->is_awaited;
+		record->is_awaited = is_awaited;
+	}
+	memory_free(progress);
+	return has_changed;
 }
 
 /* ---- the mode ---- */
@@ -123,6 +152,7 @@ enum error census_decide(struct census *census, const struct access_signer *sign
 {
 	const struct census_goal *goal = &census->goal;
 	struct access_policy *next = &census->known;
+	bool has_goal = goal->name || goal->serial != 0 || goal->mode != CENSUS_KEEP_MODE;
 
 	*out = (struct census_decision){0};
 	access_policy_merge(next, policy);
@@ -130,7 +160,7 @@ enum error census_decide(struct census *census, const struct access_signer *sign
 	out->has_new_records |= record_sightings(census, records);
 	next->is_enforcing = is_network_enforcing(census, policy);
 	out->has_conflict = needs_new_version(census, policy);
-	if (out->has_conflict && !goal->name && goal->serial == 0 && goal->mode == CENSUS_KEEP_MODE)
+	if (out->has_conflict && !has_goal)
 		return OK;
 
 	out->matches = revoke_matches(census, records);
@@ -148,5 +178,7 @@ enum error census_decide(struct census *census, const struct access_signer *sign
 	out->has_new_policy = access_policy_order(next, policy) != ACCESS_SAME;
 	ASSERT(replaces(next, policy));
 	*policy = *next;
+	if (has_goal)
+		out->has_new_records |= update_awaited(census, policy, records);
 	return OK;
 }

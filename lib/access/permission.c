@@ -143,6 +143,14 @@ bool permission_grants(struct bytes text, enum access_verb verb, const struct ac
 		verb_includes(permission.verb, verb, is_stream) && name_matches(&permission, target->name, is_stream);
 }
 
+bool permission_allows_serving(struct bytes text)
+{
+	const struct bytes verb = bytes_of_text("serve:");
+
+	return bytes_equal(text, bytes_of_text("all")) ||
+		(text.size > verb.size && bytes_equal(bytes_of(text.data, verb.size), verb));
+}
+
 void permission_format(enum access_verb verb, const struct access_target *target, char out[PERMISSION_TEXT_SIZE])
 {
 	(void)snprintf(out, PERMISSION_TEXT_SIZE, "%s:%s/%s", verbs[verb], target->kind, target->name);

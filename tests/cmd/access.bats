@@ -189,7 +189,44 @@ peers_of() { on "$1" mosaik-catalog -p "${address[$2]}" peers; }
 	network laptop other
 	kill -STOP "${process[other]}"
 	run -0 via a revoke laptop -p "${address[laptop]}"
-	[ "${lines[1]}" = "policy 2 (enforcing) is stored on 1 node" ]
+	[[ $output == *"policy 2 (enforcing) is stored on 1 node"* ]]
+}
+
+@test "a sole replica that has missed a revocation is awaited, and a host that may run one is named" {
+	mosaik-access init ca --enforce
+	network a
+	issue solo laptop spare
+	start solo -p "${address[a]}" --serve 'map conf --expect 1 --lan'
+	eventually on a mosaik-map len conf -p "${address[a]}"
+	mv solo.state kept && touch solo.state # it cannot store the policy
+	run -69 via a revoke laptop -W "$(scaled 1)"
+	stop solo
+	eventually lists a 1
+	run -69 via a revoke laptop
+	[[ $output == *"host 'solo' (serial 2) ran a replica"* ]]
+	run -0 via a revoke solo
+	[[ $output == *"no node of theirs answered: spare."* ]]
+}
+
+@test "a replacement CA without --enforce does not open the network" {
+	mosaik-access init old --enforce
+	mosaik-access init ca
+	mosaik-access issue old a --allow all >a.host
+	start a
+	run -69 via a hosts
+	[[ $output == *"do not trust this CA"* ]]
+	stop a
+	mosaik-access issue ca a --allow all | tee new >>a.host
+	start a
+	run -0 via a hosts
+	[[ $output == *"other CA is enforcing"* ]]
+	stop a
+	cat new >a.host
+	run -78 on a mosaik-bootstrap --check
+	[[ $output == *"previous CA was enforcing"* ]]
+	run -69 mosaik-access enforce ca
+	cat new ca/policy | iconv -t UTF-16 >a.host
+	on a mosaik-bootstrap --check
 }
 
 @test "a frozen host does not delay its revocation" {

@@ -350,6 +350,41 @@ static void test_forgotten_certificates_are_revoked_by_name_and_their_numbers_no
 	assert_int_equal(ca_records_next_serial(&ca.records, &ca.policy), 8);
 }
 
+static void test_a_name_does_not_revoke_a_serial_number_that_another_host_has(void **state)
+{
+	(void)state;
+	begin((struct census_goal){.name = "h1"});
+	see(2, (struct census_sighting){.serial = 1, .name = "forgotten", .is_client = true});
+	answer(2, ca.policy);
+	expect_policy(1, ENFORCING, 0);
+	ca.host[4].serial = 3;
+	begin((struct census_goal){.name = "h3"});
+	answer(4, ca.policy);
+	expect_policy(1, ENFORCING, 0);
+	begin((struct census_goal){.serial = 3});
+	expect_policy(2, ENFORCING, 1 << 3);
+}
+
+static void test_an_unconfirmed_replica_is_awaited_until_it_confirms(void **state)
+{
+	(void)state;
+	begin((struct census_goal){.serial = 1});
+	see(2, (struct census_sighting){.serial = 3, .name = "h3", .peer = peer(3)});
+	list_by(2, 3);
+	list(3)->has_replicas = true;
+	answer(2, ca.policy);
+	expect_policy(2, ENFORCING, 1 << 1);
+	assert_true(ca.decision.has_new_records);
+	begin((struct census_goal){.serial = 1});
+	answer(2, ca.policy);
+	expect_policy(2, ENFORCING, 1 << 1);
+	assert_true(ca_records_find(&ca.records, 3, NULL)->is_awaited);
+	assert_false(ca_records_find(&ca.records, 2, NULL)->is_awaited);
+	answer(3, ca.policy);
+	expect_policy(2, ENFORCING, 1 << 1);
+	assert_false(ca_records_find(&ca.records, 3, NULL)->is_awaited);
+}
+
 static void test_uncertified_peers_are_listed_once_and_migrated_nodes_not_at_all(void **state)
 {
 	struct census_sightings recent = {0};
@@ -392,6 +427,10 @@ static void test_a_quorum_is_lost_only_without_a_majority_of_other_running_voter
 	assert_int_equal(groups.slot[0].key.byte[0], 1);
 	assert_int_equal(groups.slot[1].key.byte[0], 3);
 	id_table_fini(&groups);
+	groups = (struct id_table){0};
+	list(1)->has_other_ca = true;
+	census_lost_quorums(&ca.census, &groups);
+	assert_int_equal(groups.count, 0);
 }
 
 static void test_serial_numbers_skip_revoked_ones_and_end_at_the_limit(void **state)
@@ -413,13 +452,14 @@ static void test_records_are_read_back_whole_or_refused(void **state)
 
 	(void)state;
 	assert_true(ca_records_add_reported(&ca.records, 9, "cron"));
+	ca.records.record[1].is_awaited = true;
 	ca_records_put(&ca.records, &text);
 	for (size_t size = 0; size <= text.size; size++) {
 		struct ca_records read = {0};
 		enum error error = ca_records_parse(bytes_of(text.data, size), &ca.key.public_key, &read, &line);
 
 		assert_int_equal(error, size + 1 >= text.size ? OK : ERROR_BAD_TEXT);
-		assert_true(error != OK || read.count == 4);
+		assert_true(error != OK || (read.count == 4 && read.record[1].is_awaited));
 		ca_records_fini(&read);
 	}
 	buffer_fini(&text);
@@ -444,6 +484,8 @@ int main(void)
 		TEST(test_without_a_goal_a_newer_policy_is_taken_but_a_conflict_is_left),
 		TEST(test_the_last_version_is_an_error),
 		TEST(test_forgotten_certificates_are_revoked_by_name_and_their_numbers_not_reused),
+		TEST(test_a_name_does_not_revoke_a_serial_number_that_another_host_has),
+		TEST(test_an_unconfirmed_replica_is_awaited_until_it_confirms),
 		TEST(test_uncertified_peers_are_listed_once_and_migrated_nodes_not_at_all),
 		TEST(test_a_quorum_is_lost_only_without_a_majority_of_other_running_voters),
 		TEST(test_serial_numbers_skip_revoked_ones_and_end_at_the_limit),

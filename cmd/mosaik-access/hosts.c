@@ -152,7 +152,8 @@ static void warn_of_weaker_mode(const struct ca_inquiry *inquiry)
 		has_stricter_ca |= node->has_other_enforcing_ca && census_trusts(census, node);
 	}
 	if (has_stricter_ca && !inquiry->policy.is_enforcing)
-		warn("'%s' is permissive, but the nodes' other CA is enforcing; run 'mosaik access enforce' before you remove that CA",
+		warn("'%s' is permissive, but the nodes' other CA is enforcing; "
+		     "run 'mosaik access enforce' before you remove that CA",
 			inquiry->path);
 }
 

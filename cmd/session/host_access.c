@@ -192,8 +192,9 @@ static void refuse_if_weakened(const struct host_access *host, const char *host_
 	for (size_t i = 0; policy_store_file(host->policies, i, &file); i++)
 		if (file.is_enforcing)
 			fail(EXIT_CONFIG, "host-file", NULL,
-				"the CA of host file '%s' is permissive, but this host's previous CA was enforcing. Run mosaik access "
-				"enforce on the new CA and append its policy to the host file, or delete '%s' to admit every peer",
+				"the CA of host file '%s' is permissive, but this host's previous CA was enforcing. "
+				"Run mosaik access enforce on the new CA and append its policy to the host file, "
+				"or delete '%s' to admit every peer",
 				host_path, file.path);
 }
 

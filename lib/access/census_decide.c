@@ -85,7 +85,7 @@ static size_t revoke_matches(struct census *census, const struct ca_records *rec
 /* A replica that is down leaves the catalog, and no other node may report it as a voter. Only the records remember it. */
 static bool update_awaited(const struct census *census, const struct access_policy *policy, struct ca_records *records)
 {
-	struct progress {
+	struct confirmation {
 		bool has_confirmed, has_missing_replica;
 	} *progress = memory_new((records->count + 1) * sizeof *progress);
 	bool has_changed = false;
@@ -97,7 +97,7 @@ static bool update_awaited(const struct census *census, const struct access_poli
 
 		if (!record)
 			continue;
-		struct progress *of_record = &progress[record - records->record];
+		struct confirmation *of_record = &progress[record - records->record];
 		of_record->has_confirmed |= state == CENSUS_CURRENT;
 		of_record->has_missing_replica |= node->has_replicas && census_is_missing(census, state, policy);
 	}

@@ -41,7 +41,7 @@ struct host_file_problem {
  * Adds the parts and policies of `text` to `file`, which has no part yet. It checks the checksums, and that each key belongs to
  * its certificate, but not the network.
  *
- * crypto: also checks every signature. It may be NULL for a host's own file, which names the CA and so could hold any signature.
+ * crypto: also checks every signature. NULL suits a host's own file, which is trusted because it names the CA.
  *
  * ERROR_BAD_TEXT fills *problem; the caller still calls host_file_fini.
  */

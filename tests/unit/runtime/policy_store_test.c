@@ -280,14 +280,13 @@ static void a_directory_that_cannot_be_searched_is_a_problem_only_with_a_host_fi
 static void a_stored_policy_is_verified_unless_the_host_file_has_it(void **state)
 {
 	struct buffer genuine = policy_of(1, 2, 0), forged = policy_of(1, 2, 0), text = {0};
-	FILE *file = fopen(path, "w");
+	int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 
 	(void)state;
 	forged.data[forged.size - 1] ^= 1;
 	host_file_put_policy(&text, buffer_bytes(&forged));
-	assert_non_null(file);
-	assert_int_equal(fwrite(text.data, 1, text.size, file), text.size);
-	assert_int_equal(fclose(file), 0);
+	assert_int_equal(write(fd, text.data, text.size), text.size);
+	assert_int_equal(close(fd), 0);
 	assert_true(has_problem(&(struct host_file){.policy = &genuine, .policy_count = 1}));
 	assert_false(has_problem(&(struct host_file){.policy = &forged, .policy_count = 1}));
 	buffer_fini(&genuine);

@@ -11,6 +11,8 @@ void allocator_tune(void)
 #ifdef __GLIBC__
 	mallopt(M_MMAP_THRESHOLD, 4 * 1024 * 1024);
 	mallopt(M_TRIM_THRESHOLD, 16 * 1024 * 1024);
+	/* A thread loads a store. With an arena of its own, the loop could not reuse the memory of replaced entries. */
+	mallopt(M_ARENA_MAX, 1);
 #endif
 }
 

@@ -379,6 +379,25 @@ static int grow(struct store_file *file)
 	return mdb_env_set_mapsize(file->env, file->map_size);
 }
 
+/* The next write opens the environment again. */
+static void close_environment(struct store_file *file)
+{
+	store_close_recent(file);
+	mdb_env_close(file->env);
+	file->env = NULL;
+}
+
+/* Deleting a snapshot and the log before it reads pages all over the file. Other transactions read only a few. */
+static void release_pages_if_due(struct store_file *file, struct persist *const *request, size_t count)
+{
+	bool is_due = ++file->map_uses >= STORE_MAP_USES_MAX;
+
+	for (size_t i = 0; i < count; i++)
+		is_due = is_due || request[i]->has_meta;
+	if (is_due && store_release_pages(file) != 0)
+		close_environment(file);   /* the transaction is committed all the same */
+}
+
 /*
  * When a disk that copies on write is full, even LMDB's meta page cannot be overwritten. LMDB refuses everything from then
  * on, and what became of the transaction is open. So the environment is closed, and the next attempt begins with
@@ -393,13 +412,13 @@ static int write_or_grow(struct store_file *file, struct persist *const *request
 		if (error == 0)
 			error = write_all(file, request, count, salt);
 	}
-	if (error == 0)
+	if (error == 0) {
 		file->is_in_doubt = false;
+		release_pages_if_due(file, request, count);
+	}
 	if (!is_for_room(file, error))
 		return error;
-	store_close_recent(file);
-	mdb_env_close(file->env);
-	file->env = NULL;
+	close_environment(file);
 	return ENOSPC;
 }
 
@@ -433,7 +452,7 @@ static int write_frame(struct store_file *file, const struct id *group, const st
 {
 	struct buffer scratch = {0};
 	MDB_txn *txn;
-	int error = mdb_txn_begin(file->env, NULL, 0, &txn);
+	int error = file->env ? mdb_txn_begin(file->env, NULL, 0, &txn) : ENOMEM;   /* the last remap failed */
 
 	if (error != 0)
 		return error;

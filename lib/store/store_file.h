@@ -27,7 +27,7 @@
 #include "store/store_wal.h"
 
 struct store_file {
-	MDB_env *env;                    /* NULL after ENOSPC, until the next store_file_write */
+	MDB_env *env;                    /* NULL after ENOSPC or a failed remap, until the next store_file_write */
 	MDB_dbi log, chunk, state;
 	size_t map_size;
 	char *directory;
@@ -38,6 +38,7 @@ struct store_file {
 	struct store_wal_legacy recent;      /* owner format 2, until the first transaction */
 	bool is_wal_lost;                /* the write-ahead log is missing or damaged. The next write accepts the loss */
 	unsigned wal_pause;              /* writes until the next attempt to create the write-ahead log */
+	unsigned map_uses;               /* transactions and chunk reads since the mapped pages were last released */
 	bool is_in_doubt;                /* whether what failed for want of room was written after all */
 };
 
@@ -75,13 +76,13 @@ enum store_read {
 };
 /*
  * image: filled in if the store is WHOLE or WAL_LOST, then the caller's (image_fini). NULL: the store is only judged, which takes
- * little memory. Any error says nothing about the store.
+ * little memory. An error says nothing about the store, but the file must then be closed.
  */
 int store_file_read(struct store_file *file, const struct id *group, const struct id *peer, struct image *image,
 	enum store_read *out);
 
 /* Reads only the owner and the history. MDB_CORRUPTED: one of these records is damaged, or of a newer format. */
-int store_file_summary(const struct store_file *file, struct store_summary *out);
+int store_file_summary(struct store_file *file, struct store_summary *out);
 
 struct store_size {
 	size_t used, unused;             /* bytes of pages with records, and of free ones */

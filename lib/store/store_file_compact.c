@@ -67,7 +67,7 @@ int store_file_compact(struct store_file *file, const struct id *group, const st
 	error = store_file_settle(file);   /* transactions are counted anew: what follows one of the old file would follow another */
 	if (error != 0 && error != ENOSPC)
 		store_file_close(file);
-	if (error != 0)
+	if (error != 0 || !file->env)
 		return error == ENOSPC ? 0 : error;
 	snprintf(now, sizeof now, "%s/" STORE_DATA, file->directory);
 	if (copy_to(file, copy) != 0 || finish_copy(copy, group, peer) != 0 || rename(copy, now) != 0) {

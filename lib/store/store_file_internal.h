@@ -16,6 +16,7 @@
 #define STORE_SUM_SIZE 8
 #define STORE_CHUNK_KEY_SIZE 12
 #define STORE_CHUNKS_MAX (1u << 20)
+#define STORE_MAP_USES_MAX 32            /* transactions or chunk reads between two releases of the mapped pages */
 #define STORE_FREE_TABLE 0               /* LMDB's own: transaction -> pages that it freed */
 #define STORE_DATA "data.mdb"            /* LMDB's name for the file in its directory */
 #define STORE_COPY "data.mdb.compact"    /* see store_file_compact.c */
@@ -75,5 +76,10 @@ int store_meta_pages_fit(const char *path);
  * would overwrite it.
  */
 int store_free_pages(MDB_txn *txn, size_t *out);
+/*
+ * Maps the file again, so that the pages that were read no longer count as resident. No transaction may be active, and every
+ * pointer into the file becomes invalid. After an error the environment can only be closed.
+ */
+int store_release_pages(struct store_file *file);
 
 #endif

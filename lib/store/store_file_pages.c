@@ -134,6 +134,12 @@ int store_free_pages(MDB_txn *txn, size_t *out)
 	return error == MDB_NOTFOUND ? 0 : error;
 }
 
+int store_release_pages(struct store_file *file)
+{
+	file->map_uses = 0;
+	return mdb_env_set_mapsize(file->env, file->map_size);
+}
+
 int store_file_size(const struct store_file *file, struct store_size *out)
 {
 	size_t free_pages = 0;

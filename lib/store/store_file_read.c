@@ -15,7 +15,7 @@
 enum store_finding { FOUND, ABSENT, BROKEN, UNKNOWN, FAILED };
 
 struct store_reading {
-	const struct store_file *file;
+	struct store_file *file;
 	MDB_txn *txn;
 	struct image *image;
 	bool keeps;              /* false: the snapshot's chunks and the entries are only looked at */
@@ -106,6 +106,18 @@ static enum store_finding read_meta(struct store_reading *reading, struct snapsh
 	return known(&in);
 }
 
+/* No cursor may be open. Nothing else writes to the file meanwhile, so the renewed transaction sees the same records. */
+static enum store_finding release_pages_if_due(struct store_reading *reading)
+{
+	if (++reading->file->map_uses < STORE_MAP_USES_MAX)
+		return FOUND;
+	mdb_txn_reset(reading->txn);
+	reading->error = store_release_pages(reading->file);
+	if (reading->error == 0)
+		reading->error = mdb_txn_renew(reading->txn);
+	return reading->error == 0 ? FOUND : FAILED;
+}
+
 /* Reads every chunk that the meta record promises. */
 static enum store_finding read_chunks(struct store_reading *reading)
 {
@@ -123,6 +135,8 @@ static enum store_finding read_chunks(struct store_reading *reading)
 		found = get(reading, reading->file->chunk, &key, &value);
 		if (found == FOUND && reading->keeps)
 			image->chunk[i] = blob_copy(value);
+		if (found == FOUND)
+			found = release_pages_if_due(reading);
 	}
 	return found == ABSENT ? BROKEN : found;
 }
@@ -333,14 +347,16 @@ int store_file_read(struct store_file *file, const struct id *group, const struc
 		return error;
 	*out = read_all(&reading, group, peer);
 	mdb_txn_abort(reading.txn);
-	if (image && (*out == STORE_READ_WHOLE || *out == STORE_READ_WAL_LOST))
+	if (reading.error == 0)
+		reading.error = store_release_pages(file);
+	if (image && reading.error == 0 && (*out == STORE_READ_WHOLE || *out == STORE_READ_WAL_LOST))
 		*image = whole;
 	else
 		drop(&whole);
 	return reading.error;
 }
 
-int store_file_summary(const struct store_file *file, struct store_summary *out)
+int store_file_summary(struct store_file *file, struct store_summary *out)
 {
 	struct store_reading reading = {.file = file};
 	struct store_owner owner = {0};

@@ -8,12 +8,24 @@
 #include "cmd/member/data_label.h"
 #include "cmd/member/participant_data.h"
 
+/* The store was intact a moment ago, so a chunk that cannot be read is an I/O error and no reason to quarantine it. */
+static void check_stream(struct async_open *async_open)
+{
+	async_open->trouble = store_stream_trouble(async_open->store);
+	async_open->reason = errno;
+	if (async_open->trouble == STORE_NO_TROUBLE)
+		return;
+	store_close(async_open->store);
+	async_open->store = NULL;
+}
+
 void async_open_run(struct async_open *async_open)
 {
 	struct state *state = &async_open->options.state;
 	struct image image = {0};
 
 	if (async_open->stored.directory) {
+		async_open->stored.streams_snapshot = true;
 		async_open->trouble = store_open(&async_open->stored, &async_open->store, &image, &async_open->found);
 		async_open->reason = errno;
 	}
@@ -23,6 +35,8 @@ void async_open_run(struct async_open *async_open)
 	}
 	async_open->error = group_new(&async_open->options, &image, async_open->now, &async_open->group);
 	image_fini(&image);
+	if (async_open->error != OK && async_open->store)
+		check_stream(async_open);
 }
 
 int async_open_report(const struct async_open *async_open, const struct participant_options *options)

@@ -3,6 +3,7 @@
  */
 #include "raft/persist.h"
 
+#include "base/check.h"
 #include "base/memory.h"
 #include "wire/cbor.h"
 
@@ -126,10 +127,16 @@ void persist_free(struct persist *persist)
 	memory_free(persist);
 }
 
+struct blob *image_chunk(const struct image *image, uint32_t number)
+{
+	ASSERT(number < image->meta.chunks);
+	return image->read_chunk ? image->read_chunk(image->source, number) : blob_keep(image->chunk[number]);
+}
+
 void image_fini(struct image *image)
 {
 	drop_entries(image->entry, image->count);
-	for (uint32_t i = 0; i < image->meta.chunks; i++)
+	for (uint32_t i = 0; image->chunk && i < image->meta.chunks; i++)
 		blob_drop(image->chunk[i]);
 	memory_free(image->chunk);
 	*image = (struct image){0};

@@ -118,12 +118,16 @@ void persist_free(struct persist *persist);      /* NULL is fine */
 struct image {
 	struct hard_state hard;
 	struct snapshot_meta meta;               /* index 0: no snapshot */
-	struct blob **chunk;                     /* [meta.chunks] */
+	struct blob **chunk;                     /* [meta.chunks]; NULL if read_chunk is set */
+	struct blob *(*read_chunk)(void *source, uint32_t number);   /* see image_chunk */
+	void *source;
 	struct log_entry *entry;                 /* contiguous; the first has index <= meta.index + 1 */
 	size_t count;
 	struct chain committed;                  /* at an entry that was committed; ignored if no entry has it */
 };
 
+/* Returns a chunk of the snapshot, which the caller must drop. It may block. NULL: the store failed to read it. */
+struct blob *image_chunk(const struct image *image, uint32_t number);
 void image_fini(struct image *image);
 
 #endif

@@ -327,8 +327,12 @@ enum error snapshot_restore_image(const struct image *image, struct replica *int
 	if (image->meta.index == 0)
 		return OK;
 	restore_begin(&restore, into);
-	for (uint32_t i = 0; error == OK && i < image->meta.chunks; i++)
-		error = restore_chunk(&restore, blob_bytes(image->chunk[i]));
+	for (uint32_t i = 0; error == OK && i < image->meta.chunks; i++) {
+		struct blob *chunk = image_chunk(image, i);
+
+		error = chunk != NULL ? restore_chunk(&restore, blob_bytes(chunk)) : ERROR_SYSTEM;
+		blob_drop(chunk);
+	}
 	if (error == OK)
 		error = restore_end(&restore, &image->meta, &image->hard.lineage);
 	restore_fini(&restore);

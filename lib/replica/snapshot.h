@@ -56,7 +56,7 @@ void restore_fini(struct restore *restore);
 MUST_CHECK enum error restore_chunk(struct restore *restore, struct bytes chunk);
 /* To be called after the last chunk. OK: the replica is at meta->index. ERROR_MALFORMED. */
 MUST_CHECK enum error restore_end(struct restore *restore, const struct snapshot_meta *meta, const struct id *lineage);
-/* Restores the snapshot of a store, if it has one, into an empty replica. ERROR_MALFORMED. */
+/* Restores the snapshot of a store, if it has one, into an empty replica. ERROR_MALFORMED. ERROR_SYSTEM: see image_chunk. */
 MUST_CHECK enum error snapshot_restore_image(const struct image *image, struct replica *into);
 
 #endif

@@ -49,6 +49,8 @@ struct store {
 	char path[STORE_PATH_MAX];
 	int lock;
 	struct store_file file;
+	uint64_t streamed_index;         /* of the snapshot that the image reads on demand */
+	int stream_error;                /* why a chunk of it could not be read */
 	uv_work_t work;
 	uv_timer_t retry;                /* while the disk is full; otherwise for COMMIT_DELAY */
 	struct requests waiting;
@@ -102,6 +104,30 @@ static int memory_for(size_t size)
 	return 0;
 }
 
+static struct blob *stream_chunk(void *source, uint32_t number)
+{
+	struct store *store = source;
+	struct blob *chunk = NULL;
+
+	ASSERT(!store->working);
+	if (store->stream_error == 0)
+		store->stream_error = store_file_read_chunk(&store->file, store->streamed_index, number, &chunk);
+	return chunk;
+}
+
+static int read_records(struct store *store, struct image *image, enum store_read *out)
+{
+	int error;
+
+	if (!store->options.streams_snapshot)
+		return store_file_read(&store->file, &store->options.group, &store->options.peer, image, out);
+	error = store_file_read_log(&store->file, &store->options.group, &store->options.peer, image, out);
+	store->streamed_index = image->meta.index;
+	image->read_chunk = stream_chunk;
+	image->source = store;
+	return error;
+}
+
 static int read_image(struct store *store, struct image *image)
 {
 	enum store_read read = STORE_READ_DAMAGED;
@@ -115,7 +141,7 @@ static int read_image(struct store *store, struct image *image)
 	if (error == 0)
 		error = memory_for(size.used);
 	if (error == 0)
-		error = store_file_read(&store->file, &store->options.group, &store->options.peer, image, &read);
+		error = read_records(store, image, &read);
 	if (error == 0)
 		image->committed = store_commit_read(store->path);
 	return error == 0 && read != STORE_READ_WHOLE ? EIO : error;   /* it was whole a moment ago */
@@ -198,6 +224,11 @@ enum store_trouble store_open(const struct store_options *options, struct store 
 		store_attach(store, options->loop);
 	*out = store;
 	return STORE_NO_TROUBLE;
+}
+
+enum store_trouble store_stream_trouble(const struct store *store)
+{
+	return store_trouble_of(store->stream_error);
 }
 
 void store_attach(struct store *store, struct uv_loop_s *loop)

@@ -26,6 +26,11 @@ struct store_options {
 	struct id peer;                  /* whose promises are stored here; another peer's are of no use */
 	struct store_label label;        /* without a kind: the store has no label, and none is checked */
 	struct uv_loop_s *loop;          /* NULL: another thread opens it; see store_attach */
+	/*
+	 * The image reads each chunk of the snapshot on demand, instead of holding them all. That works until the first
+	 * store_put or store_close. Call store_stream_trouble afterwards.
+	 */
+	bool streams_snapshot;
 	/* Never called from within store_put. status: OK, or ERROR_SYSTEM, and errno says why. */
 	void (*done)(void *self, uint64_t token, enum error status);
 	void *self;
@@ -68,6 +73,8 @@ struct store_found {
 /* *image: what the store holds; its incarnation is 0 if the store is empty. */
 MUST_CHECK enum store_trouble store_open(const struct store_options *options, struct store **out, struct image *image,
 	struct store_found *found);
+/* Why image_chunk returned NULL, if it did. Sets errno. After any trouble the store can only be closed. */
+MUST_CHECK enum store_trouble store_stream_trouble(const struct store *store);
 /* Before anything else is asked of a store that was opened without a loop; on the thread of this one. */
 void store_attach(struct store *store, struct uv_loop_s *loop);
 void store_put(struct store *store, struct persist *request);    /* taken; answered by done() */

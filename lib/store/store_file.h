@@ -80,6 +80,14 @@ enum store_read {
  */
 int store_file_read(struct store_file *file, const struct id *group, const struct id *peer, struct image *image,
 	enum store_read *out);
+/* The same, but the snapshot's chunks are neither read nor checked, and image->chunk is NULL. */
+int store_file_read_log(struct store_file *file, const struct id *group, const struct id *peer, struct image *image,
+	enum store_read *out);
+/*
+ * Reads and checks one chunk of the snapshot at `index`. The caller must drop *out. MDB_CORRUPTED: it is missing or damaged.
+ * After an error the file must be closed.
+ */
+int store_file_read_chunk(struct store_file *file, uint64_t index, uint32_t number, struct blob **out);
 
 /* Reads only the owner and the history. MDB_CORRUPTED: one of these records is damaged, or of a newer format. */
 int store_file_summary(struct store_file *file, struct store_summary *out);

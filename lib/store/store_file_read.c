@@ -19,6 +19,7 @@ struct store_reading {
 	MDB_txn *txn;
 	struct image *image;
 	bool keeps;              /* false: the snapshot's chunks and the entries are only looked at */
+	bool skips_chunks;       /* the caller reads them later, one by one */
 	int error;               /* FAILED: why */
 };
 
@@ -118,6 +119,22 @@ static enum store_finding release_pages_if_due(struct store_reading *reading)
 	return reading->error == 0 ? FOUND : FAILED;
 }
 
+/* out: NULL only checks the chunk. It is set only if the result is FOUND. */
+static enum store_finding read_chunk(struct store_reading *reading, uint64_t index, uint32_t number, struct blob **out)
+{
+	uint8_t at[STORE_CHUNK_KEY_SIZE];
+	MDB_val key = {.mv_size = sizeof at, .mv_data = at};
+	struct bytes value;
+	enum store_finding found = release_pages_if_due(reading);
+
+	store_chunk_key(index, number, at);
+	if (found == FOUND)
+		found = get(reading, reading->file->chunk, &key, &value);
+	if (found == FOUND && out)
+		*out = blob_copy(value);
+	return found == ABSENT ? BROKEN : found;
+}
+
 /* Reads every chunk that the meta record promises. */
 static enum store_finding read_chunks(struct store_reading *reading)
 {
@@ -126,19 +143,9 @@ static enum store_finding read_chunks(struct store_reading *reading)
 
 	if (reading->keeps)
 		image->chunk = memory_new(image->meta.chunks * sizeof(struct blob *));
-	for (uint32_t i = 0; i < image->meta.chunks && found == FOUND; i++) {
-		uint8_t at[STORE_CHUNK_KEY_SIZE];
-		MDB_val key = {.mv_size = sizeof at, .mv_data = at};
-		struct bytes value;
-
-		store_chunk_key(image->meta.index, i, at);
-		found = get(reading, reading->file->chunk, &key, &value);
-		if (found == FOUND && reading->keeps)
-			image->chunk[i] = blob_copy(value);
-		if (found == FOUND)
-			found = release_pages_if_due(reading);
-	}
-	return found == ABSENT ? BROKEN : found;
+	for (uint32_t i = 0; i < image->meta.chunks && found == FOUND; i++)
+		found = read_chunk(reading, image->meta.index, i, reading->keeps ? &image->chunk[i] : NULL);
+	return found;
 }
 
 /* payload: borrowed from the record */
@@ -298,7 +305,7 @@ static enum store_finding read_rest(struct store_reading *reading)
 	meta = read_meta(reading, &image->meta);
 	if (meta != FOUND && meta != ABSENT)
 		return meta;
-	found = read_chunks(reading);
+	found = reading->skips_chunks ? FOUND : read_chunks(reading);
 	if (found != FOUND)
 		return found;
 	error = mdb_cursor_open(reading->txn, reading->file->log, &cursor);
@@ -330,30 +337,49 @@ static enum store_read read_all(struct store_reading *reading, const struct id *
 		found == UNKNOWN ? STORE_READ_NEWER : STORE_READ_DAMAGED;
 }
 
-static void drop(struct image *image)
+static int read_file(struct store_reading reading, const struct id *group, const struct id *peer, struct image *image,
+	enum store_read *out)
 {
-	if (!image->chunk)
-		image->meta.chunks = 0;
-	image_fini(image);
+	struct image whole = {0};
+	int error = mdb_txn_begin(reading.file->env, NULL, MDB_RDONLY, &reading.txn);
+
+	if (error != 0)
+		return error;
+	reading.image = &whole;
+	reading.keeps = image != NULL;
+	*out = read_all(&reading, group, peer);
+	mdb_txn_abort(reading.txn);
+	if (reading.error == 0)
+		reading.error = store_release_pages(reading.file);
+	if (image && reading.error == 0 && (*out == STORE_READ_WHOLE || *out == STORE_READ_WAL_LOST))
+		*image = whole;
+	else
+		image_fini(&whole);
+	return reading.error;
 }
 
 int store_file_read(struct store_file *file, const struct id *group, const struct id *peer, struct image *image, enum store_read *out)
 {
-	struct image whole = {0};
-	struct store_reading reading = {.file = file, .image = &whole, .keeps = image != NULL};
+	return read_file((struct store_reading){.file = file}, group, peer, image, out);
+}
+
+int store_file_read_log(struct store_file *file, const struct id *group, const struct id *peer, struct image *image,
+	enum store_read *out)
+{
+	return read_file((struct store_reading){.file = file, .skips_chunks = true}, group, peer, image, out);
+}
+
+int store_file_read_chunk(struct store_file *file, uint64_t index, uint32_t number, struct blob **out)
+{
+	struct store_reading reading = {.file = file};
+	enum store_finding found;
 	int error = mdb_txn_begin(file->env, NULL, MDB_RDONLY, &reading.txn);
 
 	if (error != 0)
 		return error;
-	*out = read_all(&reading, group, peer);
+	found = read_chunk(&reading, index, number, out);
 	mdb_txn_abort(reading.txn);
-	if (reading.error == 0)
-		reading.error = store_release_pages(file);
-	if (image && reading.error == 0 && (*out == STORE_READ_WHOLE || *out == STORE_READ_WAL_LOST))
-		*image = whole;
-	else
-		drop(&whole);
-	return reading.error;
+	return found == BROKEN ? MDB_CORRUPTED : reading.error;
 }
 
 int store_file_summary(struct store_file *file, struct store_summary *out)

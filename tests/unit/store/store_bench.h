@@ -33,6 +33,7 @@ struct bench {
 	uint64_t answered;       /* the newest token */
 	enum error status;
 	uint64_t token;
+	bool streams_snapshot;
 };
 
 static inline struct id group_id(void)
@@ -52,7 +53,8 @@ static inline void done(void *self, uint64_t token, enum error status)
 static inline enum store_trouble open_as(struct bench *bench, const char *peer)
 {
 	struct store_options options = {.directory = bench->directory, .group = group_id(),
-		.peer = id_hash(bytes_of_text(peer)), .loop = &bench->loop, .done = done, .self = bench};
+		.peer = id_hash(bytes_of_text(peer)), .loop = &bench->loop, .done = done, .self = bench,
+		.streams_snapshot = bench->streams_snapshot};
 
 	return store_open(&options, &bench->store, &bench->image, &bench->found);
 }

@@ -91,11 +91,74 @@ static void pages_are_released_after_a_snapshot_is_replaced(void **state)
 	bench_fini(&bench);
 }
 
+static void a_snapshot_is_read_on_demand(void **state)
+{
+	struct bench bench;
+
+	(void)state;
+	fill(&bench);
+	bench.streams_snapshot = true;
+	bench_again(&bench);
+	assert_null(bench.image.chunk);
+	assert_int_equal(bench.image.meta.chunks, CHUNKS);
+	assert_int_equal(bench.image.count, 20);
+	for (uint32_t i = 0; i < CHUNKS; i++) {
+		struct blob *chunk = image_chunk(&bench.image, i);
+
+		assert_chunk(chunk, i);
+		blob_drop(chunk);
+	}
+	assert_int_equal(store_stream_trouble(bench.store), STORE_NO_TROUBLE);
+	put_entries(&bench, 31, 32, 1);
+	bench_again(&bench);
+	assert_int_equal(bench.image.count, 22);
+	bench_fini(&bench);
+}
+
+/* Changes one byte of a chunk in the file. */
+static void damage_chunk(const struct bench *bench, uint32_t number)
+{
+	struct blob *chunk = chunk_of(number);
+	uint8_t block[512];
+	char path[256];
+	off_t at = 0;
+	int fd;
+
+	data_path(bench, path);
+	fd = open(path, O_RDWR);
+	do {
+		at += (off_t)sizeof block;
+		assert_int_equal(pread(fd, block, sizeof block, at), sizeof block);
+	} while (memcmp(block, chunk->data, sizeof block) != 0);
+	assert_int_equal(pwrite(fd, "", 1, at), 1);
+	close(fd);
+	blob_drop(chunk);
+}
+
+static void a_streamed_chunk_is_checked_at_the_start_and_when_it_is_read(void **state)
+{
+	struct bench bench;
+
+	(void)state;
+	fill(&bench);
+	bench.streams_snapshot = true;
+	bench_again(&bench);
+	damage_chunk(&bench, CHUNKS - 1);
+	assert_null(image_chunk(&bench.image, CHUNKS - 1));
+	assert_int_equal(store_stream_trouble(bench.store), STORE_FAILED);
+	assert_int_equal(errno, EIO);
+	bench_again(&bench);
+	assert_int_equal(bench.found.state, STORE_SET_ASIDE);
+	bench_fini(&bench);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(pages_are_released_after_the_start),
 		cmocka_unit_test(pages_are_released_after_a_snapshot_is_replaced),
+		cmocka_unit_test(a_snapshot_is_read_on_demand),
+		cmocka_unit_test(a_streamed_chunk_is_checked_at_the_start_and_when_it_is_read),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

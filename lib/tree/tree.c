@@ -15,8 +15,8 @@
  * common prefix is determined when a node is split or two are joined, and shrinks when a key with another beginning is
  * inserted.
  *
- * A full node is split where that helps the next insertion: near the end if the new slot is the last, so that trees
- * filled in order (a log, a restored snapshot) have nodes three quarters full, not half.
+ * A full leaf first passes entries to its left sibling, so that trees filled in order (a log, a restored snapshot) have
+ * full leaves. Otherwise a full node is split where that helps the next insertion: near the end if the new slot is the last.
  */
 #include "tree/tree_internal.h"
 
@@ -24,6 +24,8 @@
 #include "base/memory.h"
 
 #include <string.h>
+
+#define SHIFT_MIN 4      /* entries; moving fewer to a sibling would only postpone the split */
 
 /* --- entries --- */
 
@@ -278,6 +280,39 @@ static struct tree_node *put_slot(struct tree_node *node, size_t at, struct tree
 	return right;
 }
 
+/* Moves the first n slots of a node to the end of its left sibling. The caller updates heads and counts. */
+static void shift_left(struct tree_node *left, struct tree_node *right, size_t n)
+{
+	move_slots(left, left->used, right, 0, n);
+	move_slots(right, 0, right, n, right->used - n);
+	left->used = (uint16_t)(left->used + n);
+	right->used = (uint16_t)(right->used - n);
+}
+
+/*
+ * Makes room in the full leaf at slot `at` for an insertion at `rank` in it, if its left sibling has room. Only entries
+ * before that rank move. Returns their number. This pays only for ascending keys, which arrive near the end of the leaf.
+ */
+static size_t make_room(struct tree_node *node, size_t at, uint64_t rank)
+{
+	struct tree_node **child = tree_branch_of(node)->child;
+	size_t n;
+
+	if (node->height != 1 || at == 0 || tree_branch_of(node)->count[at] < TREE_FANOUT || rank < TREE_FANOUT - SHIFT_MIN)
+		return 0;
+	n = TREE_FANOUT - (size_t)tree_branch_of(node)->count[at - 1];
+	ASSERT(n <= rank && n <= TREE_FANOUT - TREE_FILL_MIN);
+	if (n < SHIFT_MIN)
+		return 0;
+	shift_left(own(&child[at - 1]), own(&child[at]), n);
+	for (size_t i = at - 1; i <= at; i++) {
+		find_heads(child[i]);
+		recount(child[i]);
+		refresh_child(node, i);
+	}
+	return n;
+}
+
 static struct tree_node *insert(struct tree_node **place, uint64_t rank, struct tree_entry *entry)
 {
 	struct tree_node *node = own(place), *right;
@@ -287,6 +322,7 @@ static struct tree_node *insert(struct tree_node **place, uint64_t rank, struct 
 	if (node->height == 0)
 		return put_slot(node, (size_t)rank, entry, NULL);
 	at = child_of(node, &rank);
+	rank -= make_room(node, at, rank);
 	right = insert(&tree_branch_of(node)->child[at], rank, entry);
 	refresh_child(node, at);
 	if (right != NULL)
@@ -330,12 +366,7 @@ static void join(struct tree_node *node, size_t at)
 		node_drop(right);
 		close_slot(node, at + 1);
 	} else if (left->used < right->used) {
-		size_t n = both / 2 - left->used;
-
-		move_slots(left, left->used, right, 0, n);
-		move_slots(right, 0, right, n, right->used - n);
-		left->used = (uint16_t)(left->used + n);
-		right->used = (uint16_t)(right->used - n);
+		shift_left(left, right, both / 2 - left->used);
 	} else {
 		size_t n = left->used - both / 2;
 

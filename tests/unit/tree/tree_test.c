@@ -380,6 +380,33 @@ static void filled_in_order_and_emptied_from_either_end(void **state)
 	assert_null(tree.root);
 }
 
+static size_t leaves_of(struct tree_node *node)
+{
+	size_t count = node->height == 0;
+
+	for (size_t i = 0; node->height > 0 && i < node->used; i++)
+		count += leaves_of(tree_branch_of(node)->child[i]);
+	return count;
+}
+
+static void ascending_keys_fill_their_leaves(void **state)
+{
+	(void)state;
+	for (uint32_t greater = 0; greater <= 3; greater += 3) { /* keys that were there before */
+		struct tree tree = {0};
+		uint8_t text[4];
+
+		for (uint32_t i = 0; i < greater; i++)
+			assert_null(tree_put(&tree, number(UINT32_MAX - i, text), bytes_of(NULL, 0)));
+		for (uint32_t i = 0; i < 300 * TREE_FANOUT; i++)
+			assert_null(tree_put(&tree, number(i, text), bytes_of(NULL, 0)));
+		tree_check(&tree);
+		tree_check_order(&tree);
+		assert_in_range(leaves_of(tree.root), 300, 315);
+		tree_fini(&tree);
+	}
+}
+
 static struct id digest_of(const char *const *values, size_t count)
 {
 	struct tree tree = {0};
@@ -450,6 +477,7 @@ int main(void)
 		cmocka_unit_test(random_steps_with_keys_that_begin_alike),
 		cmocka_unit_test(random_steps_by_rank_with_snapshots),
 		cmocka_unit_test(filled_in_order_and_emptied_from_either_end),
+		cmocka_unit_test(ascending_keys_fill_their_leaves),
 		cmocka_unit_test(digest_tells_order_count_and_borders_apart),
 		cmocka_unit_test(bases_of_the_digest_have_full_order),
 	};

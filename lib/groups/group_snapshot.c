@@ -185,8 +185,8 @@ void group_snapshot_stored(struct group *group, uint64_t token)
 			group->kept_chunks = snapshot_meta(image->snapshot)->chunks;
 		}
 		image_drop(image);
-		if (!group->restoring && has_shrunk(group))
-			group_compact(group);   /* it became smaller while this was written, and nothing more may come */
+		if (!group->restoring)
+			group_compact(group);   /* the log may have grown or the state shrunk meanwhile, and nothing more may come */
 		return;
 	}
 }

@@ -100,11 +100,30 @@ static void a_member_without_a_disk_cuts_its_log_no_more_often(void **unused)
 	cluster_fini(&c);
 }
 
+static void a_log_that_grew_during_a_snapshot_is_compacted_without_another_write(void **unused)
+{
+	struct cluster c;
+	size_t slow;
+	uint64_t before;
+
+	(void)unused;
+	fill(&c);
+	slow = (cluster_leader(&c) + 1) % MEMBERS;
+	before = c.node[slow].disk.meta.index;
+	c.node[slow].disk_delay = 2000;
+	for (uint32_t i = 0; i < 70; i++)
+		put(&c, cluster_leader(&c), i, 10);
+	c.node[slow].disk_delay = 0;
+	CLUSTER_UNTIL(&c, c.node[slow].disk.meta.index > before + 50, 10000);
+	cluster_fini(&c);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(one_command_that_empties_a_state_empties_the_disk),
 		cmocka_unit_test(a_member_without_a_disk_cuts_its_log_no_more_often),
+		cmocka_unit_test(a_log_that_grew_during_a_snapshot_is_compacted_without_another_write),
 	};
 
 	return cmocka_run_group_tests_name("group_shrunk", tests, NULL, NULL);

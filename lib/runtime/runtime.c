@@ -238,12 +238,14 @@ static void refresh_ways(struct runtime *runtime)
 
 /*
  * Hundreds of connections may come and go while a network starts. glibc keeps their memory, in fragments, until it is
- * asked to return it.
+ * asked to return it. The same holds for the log entries of a bulk load.
  */
 static void give_back(struct runtime *runtime, msec now)
 {
 	uint64_t handshakes = links_handshakes(runtime->links);
 
+	if (allocator_should_trim(&runtime->load, allocator_cpu_time()))
+		allocator_trim();
 	if (now < runtime->give_back_due)
 		return;
 	runtime->give_back_due = now + GIVE_BACK;

@@ -11,6 +11,7 @@
 #include <uv.h>
 
 #include "access/access.h"
+#include "os/allocator.h"
 #include "runtime/relays.h"
 #include "runtime/runtime.h"
 #include "runtime/spin.h"
@@ -77,6 +78,7 @@ struct runtime {
 	msec housekeeping_due;
 	msec tickets_due;
 	msec give_back_due;
+	struct allocator_load load;
 	uint64_t handshakes[2];                         /* counts at the last two calls of give_back */
 	msec leave_by;
 	unsigned signals;

@@ -50,10 +50,25 @@ static void memory_from_another_thread_is_reused(void **state)
 #endif
 }
 
+static void a_trim_follows_work_once_the_process_is_idle(void **state)
+{
+	struct allocator_load load = {0};
+
+	(void)state;
+	assert_false(allocator_should_trim(&load, 5));    /* idle, but nothing was done */
+	assert_false(allocator_should_trim(&load, 900));  /* busy */
+	assert_false(allocator_should_trim(&load, 1000)); /* still busy */
+	assert_true(allocator_should_trim(&load, 1002));
+	assert_false(allocator_should_trim(&load, 1004));
+	assert_false(allocator_should_trim(&load, 1500));
+	assert_true(allocator_should_trim(&load, 1500));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(memory_from_another_thread_is_reused),
+		cmocka_unit_test(a_trim_follows_work_once_the_process_is_idle),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

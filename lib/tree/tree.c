@@ -74,6 +74,11 @@ static struct tree_node *node_new(uint8_t height)
 	node->summed = false;
 	node->skip = 0;
 	node->count = 0;
+	if (height == 0) {
+		tree_leaf_of(node)->hash = NULL;
+		tree_leaf_of(node)->replaced = 0;
+		tree_leaf_of(node)->was_summed = false;
+	}
 	return node;
 }
 
@@ -88,7 +93,17 @@ static void node_drop(struct tree_node *node)
 		else
 			tree_entry_drop(tree_leaf_of(node)->entry[i]);
 	}
+	if (node->height == 0)
+		memory_free(tree_leaf_of(node)->hash);
 	memory_free(node);
+}
+
+static void move_hashes(struct tree_leaf *to, size_t to_at, const struct tree_leaf *from, size_t from_at, size_t n)
+{
+	if (to->hash != NULL && from->hash != NULL)
+		memmove(&to->hash[to_at], &from->hash[from_at], n * sizeof(struct tree_hash));
+	for (size_t i = 0; to->hash != NULL && from->hash == NULL && i < n; i++)
+		to->hash[to_at + i].lane[0] = TREE_UNHASHED;
 }
 
 /* Moves slots between nodes of one height, or inside one. The caller updates counts and references. */
@@ -99,7 +114,7 @@ static void move_slots(struct tree_node *to, size_t to_at, struct tree_node *fro
 	memmove(&to->key_head[to_at], &from->key_head[from_at], n * sizeof(uint64_t));
 	if (to->height == 0) {
 		memmove(&tree_leaf_of(to)->entry[to_at], &tree_leaf_of(from)->entry[from_at], n * sizeof(void *));
-		memmove(&tree_leaf_of(to)->hash[to_at], &tree_leaf_of(from)->hash[from_at], n * sizeof(struct tree_hash));
+		move_hashes(tree_leaf_of(to), to_at, tree_leaf_of(from), from_at, n);
 		return;
 	}
 	memmove(&tree_branch_of(to)->child[to_at], &tree_branch_of(from)->child[from_at], n * sizeof(void *));
@@ -196,7 +211,22 @@ static void refresh_child(struct tree_node *node, size_t at)
 static void set_entry(struct tree_node *node, size_t at, struct tree_entry *entry)
 {
 	tree_leaf_of(node)->entry[at] = entry;
-	tree_leaf_of(node)->hash[at].lane[0] = TREE_UNHASHED;
+	if (tree_leaf_of(node)->hash != NULL)
+		tree_leaf_of(node)->hash[at].lane[0] = TREE_UNHASHED;
+}
+
+/* Prepares a new leaf to be the copy of another, before the slots are moved. */
+static void copy_digest(struct tree_leaf *to, const struct tree_leaf *from)
+{
+	if (from->hash != NULL)
+		tree_digest_add_cache(to);
+	to->replaced = from->replaced;
+	to->was_summed = from->was_summed;
+	to->head.summed = from->head.summed;
+	if (!from->head.summed)
+		return;
+	memcpy(to->head.sum, from->head.sum, sizeof to->head.sum);
+	memcpy(to->head.power, from->head.power, sizeof to->head.power);
 }
 
 /*
@@ -210,6 +240,8 @@ static struct tree_node *own(struct tree_node **place)
 	if (shared->references == 1)
 		return shared;
 	node = node_new(shared->height);
+	if (node->height == 0)
+		copy_digest(tree_leaf_of(node), tree_leaf_of(shared));
 	move_slots(node, 0, shared, 0, shared->used);
 	node->used = shared->used;
 	node->skip = shared->skip;
@@ -249,6 +281,9 @@ static struct tree_node *split(struct tree_node **node, size_t *at)
 		keep = TREE_FANOUT - TREE_FILL_MIN;
 	else if (*at == 0)
 		keep = TREE_FILL_MIN;
+	/* Appending would hand the cache on to every new leaf, although those do not change again. */
+	if (left->height == 0 && tree_leaf_of(left)->hash != NULL && *at < left->used)
+		tree_digest_add_cache(tree_leaf_of(right));
 	move_slots(right, 0, left, keep, TREE_FANOUT - keep);
 	right->used = (uint16_t)(TREE_FANOUT - keep);
 	left->used = (uint16_t)keep;
@@ -422,9 +457,9 @@ static struct tree_entry *replace(struct tree *tree, uint64_t rank, struct tree_
 		place = &tree_branch_of(node)->child[slot[depth++]];
 	}
 	old = tree_leaf_of(node)->entry[rank];
+	tree_digest_replace(tree_leaf_of(node), (size_t)rank, entry);
 	set_entry(node, (size_t)rank, entry);
 	set_head(node, (size_t)rank);
-	node->summed = false;
 	while (depth-- > 0)
 		refresh_child(path[depth], slot[depth]);
 	return old;

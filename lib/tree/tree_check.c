@@ -37,7 +37,7 @@ static const struct tree_entry *check_node(const struct tree_node *node, bool is
 		for (size_t i = 0; i < node->used; i++) {
 			ASSERT(leaf->entry[i]->references > 0);
 			check_head(node, i, leaf->entry[i]);
-			ASSERT(!node->summed || leaf->hash[i].lane[0] != TREE_UNHASHED);
+			ASSERT(!node->summed || leaf->hash == NULL || leaf->hash[i].lane[0] != TREE_UNHASHED);
 		}
 		ASSERT(node->count == node->used);
 		return leaf->entry[0];

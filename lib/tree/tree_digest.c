@@ -9,12 +9,19 @@
  * with one R of high order per lane. The sum of two sequences in a row is sum(left) R^n(right) + sum(right), so a node
  * needs only the sum and R^n of its children, and keeps its own until something below it changes. This cache is the
  * only thing that may change in a node shared with a snapshot.
+ *
+ * The hashes of a leaf's entries take more memory than the rest of the leaf, so most leaves do not keep them. Replacing
+ * entry i adds (new h - old h) R^(n-1-i) to the sum, which needs no other hash. A leaf gets a cache of hashes when it has
+ * to be summed a second time: after an insertion, a removal or frequent replacements. A leaf of large entries gets one at once.
  */
 #include "tree/tree_internal.h"
 
 #include "base/check.h"
+#include "base/memory.h"
 
 #define PRIME 0x7FFFFFFFu
+#define REPLACED_MAX (2 * TREE_FANOUT)   /* between two digests; beyond that, a cache saves most of the hashing */
+#define LARGE_LEAF (32u << 10)           /* bytes of keys and values, to which a cache adds at most 3 % */
 
 /* One base per lane, each of order p - 1 (a unit test proves it), so that no two places have the same weight. */
 static const uint32_t bases[TREE_DIGEST_LANES] = {TREE_DIGEST_BASES};
@@ -67,19 +74,72 @@ static void add_child(struct tree_node *node, const struct tree_node *child)
 	}
 }
 
+void tree_digest_add_cache(struct tree_leaf *leaf)
+{
+	ASSERT(leaf->hash == NULL);
+	leaf->hash = memory_resize(NULL, TREE_FANOUT * sizeof *leaf->hash);
+	for (size_t i = 0; i < TREE_FANOUT; i++)
+		leaf->hash[i].lane[0] = TREE_UNHASHED;
+}
+
+void tree_digest_replace(struct tree_leaf *leaf, size_t at, const struct tree_entry *entry)
+{
+	struct tree_node *node = &leaf->head;
+	struct tree_hash before, after;
+	uint32_t change[TREE_DIGEST_LANES];
+
+	ASSERT(node->references == 1 && at < node->used);
+	if (!node->summed || leaf->hash != NULL || leaf->replaced == REPLACED_MAX) {
+		node->summed = false;
+		return;
+	}
+	leaf->replaced++;
+	hash_entry(leaf->entry[at], &before);
+	hash_entry(entry, &after);
+	for (size_t lane = 0; lane < TREE_DIGEST_LANES; lane++)
+		change[lane] = reduce((uint64_t)after.lane[lane] + PRIME - before.lane[lane]);
+	for (size_t i = at + 1; i < node->used; i++) {
+		for (size_t lane = 0; lane < TREE_DIGEST_LANES; lane++)
+			change[lane] = multiply_add(change[lane], bases[lane], 0);
+	}
+	for (size_t lane = 0; lane < TREE_DIGEST_LANES; lane++)
+		node->sum[lane] = reduce((uint64_t)node->sum[lane] + change[lane]);
+}
+
+static bool is_large(const struct tree_leaf *leaf)
+{
+	uint64_t size = 0;
+
+	for (size_t i = 0; i < leaf->head.used; i++)
+		size += (uint64_t)leaf->entry[i]->key_size + leaf->entry[i]->value_size;
+	return size >= LARGE_LEAF;
+}
+
+static void add_entries(struct tree_leaf *leaf)
+{
+	if (leaf->hash == NULL && (leaf->was_summed || is_large(leaf)))
+		tree_digest_add_cache(leaf);
+	leaf->was_summed = true;
+	for (size_t i = 0; i < leaf->head.used; i++) {
+		struct tree_hash uncached = {{TREE_UNHASHED}};
+
+		add_entry(&leaf->head, leaf->entry[i], leaf->hash != NULL ? &leaf->hash[i] : &uncached);
+	}
+}
+
 static void sum_up(struct tree_node *node)
 {
+	if (node->height == 0)
+		tree_leaf_of(node)->replaced = 0;
 	if (node->summed)
 		return;
 	for (size_t lane = 0; lane < TREE_DIGEST_LANES; lane++) {
 		node->sum[lane] = 0;
 		node->power[lane] = 1;
 	}
-	for (size_t i = 0; i < node->used; i++) {
-		if (node->height == 0) {
-			add_entry(node, tree_leaf_of(node)->entry[i], &tree_leaf_of(node)->hash[i]);
-			continue;
-		}
+	if (node->height == 0)
+		add_entries(tree_leaf_of(node));
+	for (size_t i = 0; node->height > 0 && i < node->used; i++) {
 		sum_up(tree_branch_of(node)->child[i]);
 		add_child(node, tree_branch_of(node)->child[i]);
 	}

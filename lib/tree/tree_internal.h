@@ -31,7 +31,7 @@ struct tree_node {
 	uint64_t key_head[TREE_FANOUT];      /* of each slot's (first) key, the 8 bytes after the prefix, zero-padded */
 };
 
-/* The hash of an entry, computed on demand. It is kept in the leaf, so that summing up touches no entry. */
+/* The hash of an entry, computed on demand. A leaf may cache it: see tree_digest.c. */
 struct tree_hash {
 	uint32_t lane[TREE_DIGEST_LANES];    /* lane[0] is TREE_UNHASHED until it is computed */
 };
@@ -39,7 +39,9 @@ struct tree_hash {
 struct tree_leaf {
 	struct tree_node head;
 	struct tree_entry *entry[TREE_FANOUT];
-	struct tree_hash hash[TREE_FANOUT];
+	struct tree_hash *hash;              /* [TREE_FANOUT], owned; NULL: hashes are not cached */
+	uint8_t replaced;                    /* entries that tree_digest_replace has handled since the last digest */
+	bool was_summed;                     /* at any time */
 };
 
 /* A branch keeps the count and first entry of each child, so that a search need not touch the other children. */
@@ -49,6 +51,11 @@ struct tree_branch {
 	const struct tree_entry *least[TREE_FANOUT];   /* first entry below; the child's reference keeps it alive */
 	struct tree_node *child[TREE_FANOUT];
 };
+
+/* Gives a leaf an empty cache of hashes. */
+void tree_digest_add_cache(struct tree_leaf *leaf);
+/* Call before the entry of a slot is replaced. Corrects the sum of the leaf, or marks it as not summed. */
+void tree_digest_replace(struct tree_leaf *leaf, size_t at, const struct tree_entry *entry);
 
 /* Returns the 8 bytes of a key after the first `skip`, as a number that sorts like them. */
 static inline uint64_t tree_key_head(struct bytes key, size_t skip)

@@ -407,6 +407,74 @@ static void ascending_keys_fill_their_leaves(void **state)
 	}
 }
 
+static size_t caches_of(struct tree_node *node)
+{
+	size_t count = node->height == 0 && tree_leaf_of(node)->hash != NULL;
+
+	for (size_t i = 0; node->height > 0 && i < node->used; i++)
+		count += caches_of(tree_branch_of(node)->child[i]);
+	return count;
+}
+
+static void put_number(struct tree *tree, uint32_t key, uint32_t value)
+{
+	uint8_t key_text[4], value_text[4];
+
+	tree_entry_drop(tree_put(tree, number(key, key_text), number(value, value_text)));
+}
+
+static void only_leaves_that_are_summed_again_cache_hashes(void **state)
+{
+	struct tree tree = {0};
+	uint8_t text[4];
+
+	(void)state;
+	for (uint32_t round = 0; round < 5; round++) {
+		struct tree snapshot = round % 2 ? tree_snapshot(&tree) : (struct tree){0};
+
+		for (uint32_t i = 0; i < 2000; i++)
+			put_number(&tree, i, i * round);
+		assert_digest_is_of_content(&tree);
+		assert_digest_is_of_content(&snapshot);
+		assert_int_equal(caches_of(tree.root), 0);
+		tree_fini(&snapshot);
+	}
+	for (uint32_t i = 0; i < 1000; i++)
+		put_number(&tree, 7, i);
+	assert_digest_is_of_content(&tree);
+	assert_int_equal(caches_of(tree.root), 1);
+	tree_entry_drop(tree_remove(&tree, number(1000, text)));
+	assert_digest_is_of_content(&tree);
+	assert_int_equal(caches_of(tree.root), 2);
+	tree_fini(&tree);
+}
+
+/* Replicas of different versions compare digests. This one was computed by version 0.2. */
+static void digest_is_that_of_earlier_versions(void **state)
+{
+	struct tree tree = {0};
+	char text[ID_TEXT_SIZE];
+	struct id digest;
+	uint8_t key[4];
+	struct rng rng;
+
+	(void)state;
+	rng_init(&rng, 1);
+	for (uint32_t i = 1; i <= 20000; i++) {
+		uint32_t at = (uint32_t)rng_below(&rng, 3000);
+
+		if (i % 50 == 0)
+			tree_entry_drop(tree_remove(&tree, number(at, key)));
+		else
+			put_number(&tree, at, i);
+		if (i % 100 == 0)
+			digest = tree_digest(&tree);
+	}
+	id_format(&digest, text);
+	assert_string_equal(text, "b7e849eba03de7db370a35f4196ed5eba453dfc65cd5712421fc99c508255d24");
+	tree_fini(&tree);
+}
+
 static struct id digest_of(const char *const *values, size_t count)
 {
 	struct tree tree = {0};
@@ -478,6 +546,8 @@ int main(void)
 		cmocka_unit_test(random_steps_by_rank_with_snapshots),
 		cmocka_unit_test(filled_in_order_and_emptied_from_either_end),
 		cmocka_unit_test(ascending_keys_fill_their_leaves),
+		cmocka_unit_test(only_leaves_that_are_summed_again_cache_hashes),
+		cmocka_unit_test(digest_is_that_of_earlier_versions),
 		cmocka_unit_test(digest_tells_order_count_and_borders_apart),
 		cmocka_unit_test(bases_of_the_digest_have_full_order),
 	};

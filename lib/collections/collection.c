@@ -504,6 +504,14 @@ bool collection_items(void *frozen, uint64_t *cursor, size_t enough, struct buff
 	return out->size > before;
 }
 
+static void forget(void *frozen, uint64_t cursor)
+{
+	struct collection *self = frozen;
+
+	if (cursor < tree_count(&self->tree))
+		tree_forget_before(&self->tree, cursor);
+}
+
 static void clear(void *self)
 {
 	struct collection *collection = self;
@@ -644,6 +652,7 @@ static const struct state_ops ops = {
 	.read_end = export_read_end,
 	.freeze = freeze,
 	.items = staging_items,
+	.forget = forget,
 	.thaw = free_collection,
 	.clear = clear,
 	.restore = staging_add_item,

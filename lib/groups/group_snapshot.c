@@ -249,10 +249,12 @@ static bool make_chunks(struct group *group, struct frozen_image *image)
 			became_whole(group, image);
 			return true;
 		}
-		if (image->to_store)
+		if (image->to_store) {
+			snapshot_forget(image->snapshot);   /* such an image is never served */
 			group_store_chunk(group, index_of(image), number, chunk);
-		else
+		} else {
 			blob_drop(chunk);
+		}
 	}
 	group->more = true;
 	return false;

@@ -37,6 +37,7 @@ struct snapshot {
 	struct buffer hashes;
 	struct buffer scratch;
 	bool is_whole;
+	bool has_forgotten;
 };
 
 static void put_head(const struct replica *replica, struct buffer *out)
@@ -152,6 +153,13 @@ struct blob *snapshot_next(struct snapshot *snapshot)
 	return chunk;
 }
 
+void snapshot_forget(struct snapshot *snapshot)
+{
+	snapshot->has_forgotten = true;
+	if (snapshot->ops->forget != NULL)
+		snapshot->ops->forget(snapshot->frozen, snapshot->next.cursor);
+}
+
 bool snapshot_is_whole(const struct snapshot *snapshot)
 {
 	return snapshot->is_whole;
@@ -174,7 +182,7 @@ struct blob *snapshot_chunk(const struct snapshot *snapshot, uint32_t number)
 	struct place place;
 	struct blob *chunk;
 
-	ASSERT(snapshot->is_whole && number < snapshot->meta.chunks);
+	ASSERT(snapshot->is_whole && !snapshot->has_forgotten && number < snapshot->meta.chunks);
 	place = snapshot->start[number];
 	chunk = make_chunk(snapshot, &place, &scratch);
 	buffer_fini(&scratch);

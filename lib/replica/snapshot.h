@@ -32,6 +32,8 @@ void snapshot_free(struct snapshot *snapshot);       /* NULL is fine */
  * has chunks and root. snapshot_hashes and snapshot_chunk need a whole snapshot.
  */
 struct blob *snapshot_next(struct snapshot *snapshot);
+/* Releases the content of the chunks made so far, which later commands may have replaced. Rules out snapshot_chunk. */
+void snapshot_forget(struct snapshot *snapshot);
 bool snapshot_is_whole(const struct snapshot *snapshot);
 const struct snapshot_meta *snapshot_meta(const struct snapshot *snapshot);
 struct bytes snapshot_hashes(const struct snapshot *snapshot);                  /* 32 bytes for each chunk */

@@ -85,6 +85,8 @@ struct state_ops {
 	 * least `enough` bytes were appended. Begins at `*cursor` (0 at first), and moves it. false: no items were left.
 	 */
 	bool (*items)(void *frozen, uint64_t *cursor, size_t enough, struct buffer *out);
+	/* The items before `cursor` will not be requested again, so their memory may be released. May be NULL. */
+	void (*forget)(void *frozen, uint64_t cursor);
 	void (*thaw)(void *frozen);
 
 	/*

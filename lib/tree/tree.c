@@ -84,6 +84,8 @@ static struct tree_node *node_new(uint8_t height)
 
 static void node_drop(struct tree_node *node)
 {
+	if (node == NULL)      /* see tree_forget_before */
+		return;
 	ASSERT(node->references > 0);
 	if (--node->references > 0)
 		return;
@@ -98,14 +100,6 @@ static void node_drop(struct tree_node *node)
 	memory_free(node);
 }
 
-static void move_hashes(struct tree_leaf *to, size_t to_at, const struct tree_leaf *from, size_t from_at, size_t n)
-{
-	if (to->hash != NULL && from->hash != NULL)
-		memmove(&to->hash[to_at], &from->hash[from_at], n * sizeof(struct tree_hash));
-	for (size_t i = 0; to->hash != NULL && from->hash == NULL && i < n; i++)
-		to->hash[to_at + i].lane[0] = TREE_UNHASHED;
-}
-
 /* Moves slots between nodes of one height, or inside one. The caller updates counts and references. */
 static void move_slots(struct tree_node *to, size_t to_at, struct tree_node *from, size_t from_at, size_t n)
 {
@@ -114,7 +108,7 @@ static void move_slots(struct tree_node *to, size_t to_at, struct tree_node *fro
 	memmove(&to->key_head[to_at], &from->key_head[from_at], n * sizeof(uint64_t));
 	if (to->height == 0) {
 		memmove(&tree_leaf_of(to)->entry[to_at], &tree_leaf_of(from)->entry[from_at], n * sizeof(void *));
-		move_hashes(tree_leaf_of(to), to_at, tree_leaf_of(from), from_at, n);
+		tree_digest_move(tree_leaf_of(to), to_at, tree_leaf_of(from), from_at, n);
 		return;
 	}
 	memmove(&tree_branch_of(to)->child[to_at], &tree_branch_of(from)->child[from_at], n * sizeof(void *));
@@ -215,20 +209,6 @@ static void set_entry(struct tree_node *node, size_t at, struct tree_entry *entr
 		tree_leaf_of(node)->hash[at].lane[0] = TREE_UNHASHED;
 }
 
-/* Prepares a new leaf to be the copy of another, before the slots are moved. */
-static void copy_digest(struct tree_leaf *to, const struct tree_leaf *from)
-{
-	if (from->hash != NULL)
-		tree_digest_add_cache(to);
-	to->replaced = from->replaced;
-	to->was_summed = from->was_summed;
-	to->head.summed = from->head.summed;
-	if (!from->head.summed)
-		return;
-	memcpy(to->head.sum, from->head.sum, sizeof to->head.sum);
-	memcpy(to->head.power, from->head.power, sizeof to->head.power);
-}
-
 /*
  * Makes sure that nobody else refers to the node at *place, by copying it if need be. The caller has already done so
  * for the node that contains *place.
@@ -241,7 +221,7 @@ static struct tree_node *own(struct tree_node **place)
 		return shared;
 	node = node_new(shared->height);
 	if (node->height == 0)
-		copy_digest(tree_leaf_of(node), tree_leaf_of(shared));
+		tree_digest_copy(tree_leaf_of(node), tree_leaf_of(shared));
 	move_slots(node, 0, shared, 0, shared->used);
 	node->used = shared->used;
 	node->skip = shared->skip;
@@ -552,8 +532,7 @@ static uint64_t find(const struct tree *tree, struct bytes key, bool past, const
 
 void tree_fini(struct tree *tree)
 {
-	if (tree->root != NULL)
-		node_drop(tree->root);
+	node_drop(tree->root);
 	tree->root = NULL;
 }
 
@@ -564,6 +543,22 @@ struct tree tree_snapshot(const struct tree *tree)
 		tree->root->references++;
 	}
 	return *tree;
+}
+
+/* Counts stay as they are, so ranks do too. A node with a NULL child is this tree's own, and is never shared again. */
+void tree_forget_before(struct tree *tree, uint64_t rank)
+{
+	ASSERT(rank < tree_count(tree));
+	for (struct tree_node **place = &tree->root; (*place)->height > 0;) {
+		struct tree_branch *branch = tree_branch_of(own(place));
+		size_t at = child_of(&branch->head, &rank);
+
+		for (size_t i = 0; i < at; i++) {
+			node_drop(branch->child[i]);
+			branch->child[i] = NULL;
+		}
+		place = &branch->child[at];
+	}
 }
 
 uint64_t tree_count(const struct tree *tree)

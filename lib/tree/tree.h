@@ -47,6 +47,11 @@ void tree_entry_drop(struct tree_entry *entry);                    /* NULL is fi
 void tree_fini(struct tree *tree);                                 /* leaves it empty and valid; O(n) at worst */
 struct tree tree_snapshot(const struct tree *tree);                /* O(1); released by tree_fini */
 uint64_t tree_count(const struct tree *tree);                      /* O(1) */
+/*
+ * Releases the leaves before `rank` of a snapshot that is read once; rank < count, and it may not fall between calls.
+ * Afterwards the tree allows only tree_count, tree_fini, this call, and reading by rank from `rank` on.
+ */
+void tree_forget_before(struct tree *tree, uint64_t rank);
 
 /* By key. The entry is borrowed until the tree changes; NULL: absent. */
 const struct tree_entry *tree_get(const struct tree *tree, struct bytes key);

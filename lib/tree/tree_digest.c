@@ -19,6 +19,8 @@
 #include "base/check.h"
 #include "base/memory.h"
 
+#include <string.h>
+
 #define PRIME 0x7FFFFFFFu
 #define REPLACED_MAX (2 * TREE_FANOUT)   /* between two digests; beyond that, a cache saves most of the hashing */
 #define LARGE_LEAF (32u << 10)           /* bytes of keys and values, to which a cache adds at most 3 % */
@@ -80,6 +82,27 @@ void tree_digest_add_cache(struct tree_leaf *leaf)
 	leaf->hash = memory_resize(NULL, TREE_FANOUT * sizeof *leaf->hash);
 	for (size_t i = 0; i < TREE_FANOUT; i++)
 		leaf->hash[i].lane[0] = TREE_UNHASHED;
+}
+
+void tree_digest_copy(struct tree_leaf *to, const struct tree_leaf *from)
+{
+	if (from->hash != NULL)
+		tree_digest_add_cache(to);
+	to->replaced = from->replaced;
+	to->was_summed = from->was_summed;
+	to->head.summed = from->head.summed;
+	if (!from->head.summed)
+		return;
+	memcpy(to->head.sum, from->head.sum, sizeof to->head.sum);
+	memcpy(to->head.power, from->head.power, sizeof to->head.power);
+}
+
+void tree_digest_move(struct tree_leaf *to, size_t to_at, const struct tree_leaf *from, size_t from_at, size_t n)
+{
+	if (to->hash != NULL && from->hash != NULL)
+		memmove(&to->hash[to_at], &from->hash[from_at], n * sizeof(struct tree_hash));
+	for (size_t i = 0; to->hash != NULL && from->hash == NULL && i < n; i++)
+		to->hash[to_at + i].lane[0] = TREE_UNHASHED;
 }
 
 void tree_digest_replace(struct tree_leaf *leaf, size_t at, const struct tree_entry *entry)

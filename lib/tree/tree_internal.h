@@ -54,6 +54,10 @@ struct tree_branch {
 
 /* Gives a leaf an empty cache of hashes. */
 void tree_digest_add_cache(struct tree_leaf *leaf);
+/* Prepares a new leaf to be the copy of another, before the slots are moved. */
+void tree_digest_copy(struct tree_leaf *to, const struct tree_leaf *from);
+/* Moves the cached hashes of n slots, if `to` has a cache. */
+void tree_digest_move(struct tree_leaf *to, size_t to_at, const struct tree_leaf *from, size_t from_at, size_t n);
 /* Call before the entry of a slot is replaced. Corrects the sum of the leaf, or marks it as not summed. */
 void tree_digest_replace(struct tree_leaf *leaf, size_t at, const struct tree_entry *entry);
 

@@ -374,6 +374,14 @@ static bool items(void *self, uint64_t *cursor, size_t enough, struct buffer *ou
 	return frozen->ops->items(frozen->frozen, cursor, enough, out);
 }
 
+static void forget(void *self, uint64_t cursor)
+{
+	struct named_frozen *frozen = self;
+
+	if (frozen->ops->forget != NULL)
+		frozen->ops->forget(frozen->frozen, cursor);
+}
+
 static void thaw(void *self)
 {
 	struct named_frozen *frozen = self;
@@ -414,7 +422,7 @@ static void release(void *self)
 
 static const struct state_ops ops = {.signature = signature, .needs = needs, .content_needs = content_needs,
 	.apply = apply, .due = due, .due_at = due_at, .idle = idle, .query = query, .freeze = freeze,
-	.items = items, .thaw = thaw, .clear = clear, .restore = restore, .hash = hash, .free = release};
+	.items = items, .forget = forget, .thaw = thaw, .clear = clear, .restore = restore, .hash = hash, .free = release};
 
 struct state workload_state(struct workload *workload, uint64_t skills)
 {

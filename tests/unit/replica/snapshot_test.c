@@ -11,6 +11,8 @@
 #include <cmocka.h>
 
 #include "base/rng.h"
+#include "collections/collection.h"
+#include "collections/map_wire.h"
 #include "replica/log_state.h"
 #include "replica/snapshot.h"
 #include "sum_state.h"
@@ -176,6 +178,48 @@ static void what_is_restored_is_the_same(void **unused)
 	replica_fini(&feed.replica);
 }
 
+static void put_keys(struct feed *feed, uint32_t step, uint8_t fill)
+{
+	struct buffer command = {0};
+	uint8_t key[4], value[500];
+
+	memset(value, fill, sizeof value);
+	for (uint32_t i = 0; i < 4000; i += step) {
+		bytes_put_be32(key, i);
+		buffer_clear(&command);
+		map_put(&command, bytes_of(key, sizeof key), bytes_of(value, sizeof value));
+		give_command(feed, buffer_bytes(&command));
+	}
+	buffer_fini(&command);
+}
+
+static void forgetting_changes_no_chunk(void **unused)
+{
+	struct snapshot *snapshot;
+	struct snapshot_meta meta;
+	struct blob *chunk;
+	struct feed feed;
+
+	(void)unused;
+	feed_init(&feed, collection_new(&(struct collection_shape){.kind = COLLECTION_MAP}));
+	open_session(&feed);
+	put_keys(&feed, 1, 'a');
+	snapshot = whole(&feed.replica);
+	meta = *snapshot_meta(snapshot);
+	snapshot_free(snapshot);
+	assert_true(meta.chunks > 5);
+	snapshot = snapshot_freeze(&feed.replica, &meta);
+	for (uint32_t step = 11; (chunk = snapshot_next(snapshot)) != NULL; step++) {
+		blob_drop(chunk);
+		snapshot_forget(snapshot);
+		put_keys(&feed, step, 'b');
+	}
+	assert_true(id_equal(&snapshot_meta(snapshot)->root, &meta.root));
+	snapshot_free(snapshot);
+	collection_check(&feed.replica.state);
+	replica_fini(&feed.replica);
+}
+
 static void another_state_is_refused(void **unused)
 {
 	struct feed feed;
@@ -294,6 +338,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(chunks_are_made_again_alike),
 		cmocka_unit_test(what_is_restored_is_the_same),
+		cmocka_unit_test(forgetting_changes_no_chunk),
 		cmocka_unit_test(another_state_is_refused),
 		cmocka_unit_test(a_cut_snapshot_is_refused),
 		cmocka_unit_test(a_frozen_history_carries_nothing_out),

@@ -475,6 +475,33 @@ static void digest_is_that_of_earlier_versions(void **state)
 	tree_fini(&tree);
 }
 
+static void a_snapshot_releases_what_was_read_while_its_tree_changes(void **state)
+{
+	enum { COUNT = 5000, STEP = 37 };
+	struct tree tree = {0}, snapshot;
+	const struct tree_entry *first;
+
+	(void)state;
+	for (uint32_t i = 0; i < COUNT; i++)
+		put_number(&tree, i, i);
+	snapshot = tree_snapshot(&tree);
+	put_number(&tree, 1, 1); /* now each of the two has its own first leaf */
+	first = tree_at(&tree, 0);
+	assert_int_equal(first->references, 2);
+	for (uint32_t i = 0; i < COUNT; i++) {
+		if (i % STEP == 0)
+			tree_forget_before(&snapshot, i);
+		assert_int_equal(number_of(tree_entry_value(tree_at(&snapshot, i))), i);
+		put_number(&tree, 1 + i * 7919 % (2 * COUNT), 0);
+	}
+	assert_int_equal(first->references, 1);
+	assert_int_equal(tree_count(&snapshot), COUNT);
+	tree_fini(&snapshot);
+	tree_check_order(&tree);
+	assert_digest_is_of_content(&tree);
+	tree_fini(&tree);
+}
+
 static struct id digest_of(const char *const *values, size_t count)
 {
 	struct tree tree = {0};
@@ -546,6 +573,7 @@ int main(void)
 		cmocka_unit_test(random_steps_by_rank_with_snapshots),
 		cmocka_unit_test(filled_in_order_and_emptied_from_either_end),
 		cmocka_unit_test(ascending_keys_fill_their_leaves),
+		cmocka_unit_test(a_snapshot_releases_what_was_read_while_its_tree_changes),
 		cmocka_unit_test(only_leaves_that_are_summed_again_cache_hashes),
 		cmocka_unit_test(digest_is_that_of_earlier_versions),
 		cmocka_unit_test(digest_tells_order_count_and_borders_apart),

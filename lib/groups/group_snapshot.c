@@ -30,10 +30,11 @@ static uint64_t index_of(const struct frozen_image *image)
 	return snapshot_meta(image->snapshot)->index;
 }
 
+/* Finds an image that can be served. One for the disk may have the same index. */
 static struct frozen_image *image_at(struct group *group, uint64_t index)
 {
 	for (size_t i = 0; i < GROUP_IMAGES_MAX; i++) {
-		if (group->image[i].snapshot != NULL && index_of(&group->image[i]) == index)
+		if (group->image[i].snapshot != NULL && !group->image[i].to_store && index_of(&group->image[i]) == index)
 			return &group->image[i];
 	}
 	return NULL;
@@ -228,7 +229,7 @@ void group_snapshot_agreed(struct group *group, uint64_t index, const struct id 
 {
 	struct frozen_image *image = image_at(group, index);
 
-	if (image == NULL || image->to_store)
+	if (image == NULL)
 		return;
 	image->has_expected = true;
 	image->expected = *root;
@@ -357,7 +358,7 @@ static void freeze_alone(struct group *group)
 		freeze(group, false);
 		image = image_at(group, group->replica.index);
 	}
-	if (image == NULL || image->to_store || image->alone)
+	if (image == NULL || image->alone)
 		return;
 	image->alone = true;
 	if (snapshot_is_whole(image->snapshot))
@@ -394,7 +395,7 @@ static void receive_chunk_ask(struct group *group, const struct group_peer *peer
 		.number = ask->number};
 	struct blob *chunk = NULL;
 
-	if (image != NULL && !image->to_store && snapshot_is_whole(image->snapshot)
+	if (image != NULL && snapshot_is_whole(image->snapshot)
 		&& id_equal(&snapshot_meta(image->snapshot)->root, &ask->root)
 		&& ask->number < snapshot_meta(image->snapshot)->chunks) {
 		chunk = snapshot_chunk(image->snapshot, (uint32_t)ask->number);

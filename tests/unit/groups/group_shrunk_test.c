@@ -118,11 +118,50 @@ static void a_log_that_grew_during_a_snapshot_is_compacted_without_another_write
 	cluster_fini(&c);
 }
 
+/* Lets the disk finish its snapshot at once. The next snapshot takes time again. */
+static void finish_snapshot(struct cluster *c, size_t n)
+{
+	uint64_t before = c->node[n].disk.meta.index;
+
+	c->node[n].disk_delay = 0;
+	c->node[n].stored_at = c->now;
+	for (int step = 0; step < 5000 && c->node[n].disk.meta.index == before; step++) {
+		cluster_pull(c, n);
+		if (!cluster_store(c, n))
+			group_tick(c->node[n].group, c->now);
+	}
+	c->node[n].disk_delay = 10;
+	c->node[n].stored_at = c->now + 10;
+}
+
+/* The leader starts a snapshot for its disk at the index of the one that it has frozen for the joiner. */
+static void a_snapshot_for_the_disk_does_not_delay_a_joiner(void **unused)
+{
+	(void)unused;
+	for (msec finish_after = 20; finish_after < 62; finish_after += 9) {
+		struct cluster c;
+
+		fill(&c);
+		size_t leader = cluster_leader(&c);
+		cluster_run(&c, 300);
+		c.delay = 5;
+		c.node[leader].disk_delay = 100000;
+		for (int i = 0; i < 45; i++)
+			put(&c, leader, ENTRIES, 10);
+		cluster_start(&c, MEMBERS);
+		cluster_run(&c, finish_after);
+		finish_snapshot(&c, leader);
+		CLUSTER_UNTIL(&c, c.node[MEMBERS].facts[GROUP_RESTORED] == 1, 1000);
+		cluster_fini(&c);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(one_command_that_empties_a_state_empties_the_disk),
 		cmocka_unit_test(a_member_without_a_disk_cuts_its_log_no_more_often),
+		cmocka_unit_test(a_snapshot_for_the_disk_does_not_delay_a_joiner),
 		cmocka_unit_test(a_log_that_grew_during_a_snapshot_is_compacted_without_another_write),
 	};
 

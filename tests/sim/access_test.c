@@ -8,13 +8,13 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "base/rng.h"
+#include "tests/sim/seed_runner.h"
 #include "tests/sim/sim.h"
 
 #include <inttypes.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include <cmocka.h>
 
@@ -572,7 +572,7 @@ static void destroy(struct world *world)
 	memory_free(world);
 }
 
-static const char *run_seed(uint64_t seed, uint64_t count[COUNTERS])
+static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 {
 	struct world *world = memory_new(sizeof *world);
 
@@ -591,56 +591,27 @@ static const char *run_seed(uint64_t seed, uint64_t count[COUNTERS])
 	}
 	if (!world->failure)
 		settle(world);
+	if (is_verbose)
+		printf("seed %" PRIu64 ": %zu hosts, %zu policies, %" PRIu64 " connections\n", seed, world->hosts,
+			world->policies, world->connections);
 	const char *failure = world->failure;
 	destroy(world);
 	return failure;
 }
 
-static int run_seeds(int argc, char **argv)
-{
-	uint64_t first = 1, seeds = SEEDS, failures = 0, count[COUNTERS] = {0};
-	bool stops = false;
-
-	for (int i = 1; i < argc; i++) {
-		if (strcmp(argv[i], "--stop") == 0) {
-			stops = true;
-		} else if (i + 1 < argc && strcmp(argv[i], "--first") == 0) {
-			first = strtoull(argv[++i], NULL, 10);
-		} else if (i + 1 < argc && strcmp(argv[i], "--seeds") == 0) {
-			seeds = strtoull(argv[++i], NULL, 10);
-		} else {
-			fprintf(stderr, "usage: access_test [--first N] [--seeds N] [--stop]\n");
-			return 2;
-		}
-	}
-	for (uint64_t seed = first; seed < first + seeds && !(stops && failures > 0); seed++) {
-		const char *failure = run_seed(seed, count);
-
-		if (failure)
-			printf("FAILED seed %" PRIu64 ": %s; replay: %s --first %" PRIu64 " --seeds 1\n", seed, failure,
-				argv[0], seed);
-		failures += failure != NULL;
-	}
-	for (size_t i = 0; i < COUNTERS; i++) {
-		bool is_missing = count[i] == 0 && seeds >= SEEDS && failures == 0;
-
-		printf("%s%s: %" PRIu64 "\n", is_missing ? "FAILED, never occurred: " : "", counter_name[i], count[i]);
-		failures += is_missing;
-	}
-	return failures > 0;
-}
+static const struct seed_runner runner = {run_seed, SEEDS, counter_name, COUNTERS};
 
 static void the_default_seeds_pass(void **state)
 {
 	char name[] = "access_test", *argv[] = {name, NULL};
 
 	(void)state;
-	assert_int_equal(run_seeds(1, argv), 0);
+	assert_int_equal(seed_runner_main(&runner, 1, argv), 0);
 }
 
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(the_default_seeds_pass)};
 
-	return argc > 1 ? run_seeds(argc, argv) : cmocka_run_group_tests(tests, NULL, NULL);
+	return argc > 1 ? seed_runner_main(&runner, argc, argv) : cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -19,6 +19,7 @@
 #include "base/memory.h"
 #include "client/group_client.h"
 #include "replica/log_state.h"
+#include "tests/sim/seed_runner.h"
 #include "tests/sim/sim.h"
 
 #define SEEDS 40
@@ -552,7 +553,7 @@ static void play(struct run *run)
 }
 
 /* Returns the violated check, or NULL. */
-static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t count[COUNTERS])
+static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 {
 	struct run *run = memory_new(sizeof *run);
 	struct sim_options options = sim_defaults;
@@ -582,53 +583,19 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t count[COUNT
 	return failure;
 }
 
-static int run_seeds(int argc, char **argv)
-{
-	uint64_t first = 1, seeds = SEEDS, failures = 0, count[COUNTERS] = {0};
-	bool stops = false, is_verbose = false;
-
-	for (int i = 1; i < argc; i++) {
-		if (strcmp(argv[i], "--stop") == 0) {
-			stops = true;
-		} else if (strcmp(argv[i], "--verbose") == 0) {
-			is_verbose = true;
-		} else if (i + 1 < argc && strcmp(argv[i], "--first") == 0) {
-			first = strtoull(argv[++i], NULL, 10);
-		} else if (i + 1 < argc && strcmp(argv[i], "--seeds") == 0) {
-			seeds = strtoull(argv[++i], NULL, 10);
-		} else {
-			fprintf(stderr, "usage: client_test [--first N] [--seeds N] [--stop] [--verbose]\n");
-			return 2;
-		}
-	}
-	for (uint64_t seed = first; seed < first + seeds && !(stops && failures > 0); seed++) {
-		const char *failure = run_seed(seed, is_verbose, count);
-
-		if (failure)
-			printf("FAILED seed %" PRIu64 ": %s; replay: %s --first %" PRIu64 " --seeds 1 --verbose\n", seed,
-				failure, argv[0], seed);
-		failures += failure != NULL;
-	}
-	for (size_t i = 0; i < COUNTERS; i++) {
-		bool is_missing = count[i] == 0 && seeds >= SEEDS && failures == 0;
-
-		printf("%s%s: %" PRIu64 "\n", is_missing ? "FAILED, never occurred: " : "", counter_name[i], count[i]);
-		failures += is_missing;
-	}
-	return failures > 0;
-}
+static const struct seed_runner runner = {run_seed, SEEDS, counter_name, COUNTERS};
 
 static void the_default_seeds_pass(void **state)
 {
 	char name[] = "client_test", *argv[] = {name, NULL};
 
 	(void)state;
-	assert_int_equal(run_seeds(1, argv), 0);
+	assert_int_equal(seed_runner_main(&runner, 1, argv), 0);
 }
 
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(the_default_seeds_pass)};
 
-	return argc > 1 ? run_seeds(argc, argv) : cmocka_run_group_tests(tests, NULL, NULL);
+	return argc > 1 ? seed_runner_main(&runner, argc, argv) : cmocka_run_group_tests(tests, NULL, NULL);
 }

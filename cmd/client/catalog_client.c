@@ -219,6 +219,23 @@ bool catalog_client_fetch(struct catalog_client *client)
 	return false;
 }
 
+bool catalog_client_fetch_until(struct catalog_client *client, msec until)
+{
+	enum catalog_client_event event;
+	struct node_fact fact;
+
+	do {
+		while ((event = catalog_client_next(client, &fact)) != CATALOG_CLIENT_NONE)
+			if (event == CATALOG_CLIENT_FETCHED)
+				return true;
+		if (client->over == 0 && catalog_client_now(client) >= until) {
+			client->fetch.failure = ERROR_TIMEOUT;
+			catalog_client_cancel(client, EXIT_UNAVAILABLE);
+		}
+	} while (catalog_client_wait(client, true, until));
+	return false;
+}
+
 static void ask_listed_servers(struct catalog_client *client, struct id_table *asked)
 {
 	const struct catalog_peer *peer;

@@ -58,6 +58,8 @@ _Noreturn void catalog_client_fail(const struct catalog_client *client, int stat
 
 /* Blocks until the next response has updated the catalog. Returns false if the client is cancelled; `over` has the reason. */
 bool catalog_client_fetch(struct catalog_client *client);
+/* The same for the first response only. Nodes that are still silent at `until` count as unavailable. */
+bool catalog_client_fetch_until(struct catalog_client *client, msec until);
 /*
  * After a response: adds the catalogs of all other seeds, and of the servers that they list. A node that is cut off lists
  * only its side, so a command that judges the whole network must not rely on one. Blocks for at most CATALOG_MERGE_WAIT.

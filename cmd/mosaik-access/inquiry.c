@@ -177,25 +177,6 @@ static void ask_all_nodes(struct ca_inquiry *inquiry, msec timeout)
 		consult_witness(inquiry, round_time(inquiry));
 }
 
-static bool fetch_catalog(struct ca_inquiry *inquiry)
-{
-	struct catalog_client *client = &inquiry->client;
-	msec until = msec_max(deadline_of(inquiry), client->fetch.retry_until);
-	enum catalog_client_event event;
-	struct node_fact fact;
-
-	do {
-		while ((event = catalog_client_next(client, &fact)) != CATALOG_CLIENT_NONE)
-			if (event == CATALOG_CLIENT_FETCHED)
-				return true;
-		if (client->over == 0 && now_of(inquiry) >= until) {
-			client->fetch.failure = ERROR_TIMEOUT;
-			catalog_client_cancel(client, EXIT_UNAVAILABLE);
-		}
-	} while (catalog_client_wait(client, true, until));
-	return false;
-}
-
 static void prepare_access(struct ca_inquiry *inquiry, const struct census_goal *goal)
 {
 	struct buffer blank = {0};
@@ -235,7 +216,7 @@ void inquiry_open(struct ca_inquiry *inquiry, const char *path, const struct com
 	catalog_client_open(client);
 	node_watch_lists(client->node, (struct exchange_watcher){on_listed, inquiry});
 	inquiry->survey = survey_new(client, PARTS, &ops, inquiry);
-	if (fetch_catalog(inquiry)) {
+	if (catalog_client_fetch_until(&inquiry->client, msec_max(deadline_of(inquiry), inquiry->client.fetch.retry_until))) {
 		catalog_client_merge_all(client);
 		ask_all_nodes(inquiry, common->has_timeout ? inquiry->patience : ROUND_MAX);
 	}

@@ -31,25 +31,6 @@ static void on_end(void *self, const struct id *peer, bool is_complete)
 	overview_end_report(&screen->overview, peer, is_complete);
 }
 
-/* Like catalog_client_fetch, but frozen nodes count as unavailable after a fixed time. */
-static bool fetch_catalog(struct catalog_client *client)
-{
-	msec until = client->common.has_timeout ? MSEC_NEVER : catalog_client_now(client) + CATALOG_TIMEOUT;
-	enum catalog_client_event event;
-	struct node_fact fact;
-
-	do {
-		while ((event = catalog_client_next(client, &fact)) != CATALOG_CLIENT_NONE)
-			if (event == CATALOG_CLIENT_FETCHED)
-				return true;
-		if (client->over == 0 && catalog_client_now(client) >= until) {
-			client->fetch.failure = ERROR_TIMEOUT;
-			catalog_client_cancel(client, EXIT_UNAVAILABLE);
-		}
-	} while (catalog_client_wait(client, true, until));
-	return false;
-}
-
 static void want_nodes(struct survey *survey, const struct overview *overview, bool servers)
 {
 	for (size_t i = 0; i < overview->nodes.count; i++)
@@ -113,7 +94,8 @@ int main(int argc, char **argv)
 		if (argv[i][0] == '\0')
 			usage_error("a store's name cannot be empty");
 	catalog_client_open(&client);
-	if (fetch_catalog(&client))
+	msec until = client.common.has_timeout ? MSEC_NEVER : catalog_client_now(&client) + CATALOG_TIMEOUT;
+	if (catalog_client_fetch_until(&client, until))
 		status = show(&client, argv + first, (size_t)(argc - first));
 	status = catalog_client_close_or_fail(&client, status);
 	options_free(&command, &settings);

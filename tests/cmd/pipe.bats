@@ -228,7 +228,7 @@ law() {
 	# What comes after that was not read by anybody.
 	exec 8<>feed
 	background mosaik-produce -F raw more <feed
-	background bash -c 'set -o pipefail; mosaik-consume -F raw -e more | { head -c 3; touch gone; }'
+	background bash -c 'set -o pipefail; mosaik-consume -F raw -e more | { head -c 3; exec <&-; touch gone; }'
 	consumer=$pid
 	printf abc >&8
 	eventually test -e gone

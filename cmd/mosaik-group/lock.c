@@ -15,6 +15,7 @@
 #include "cmd/mosaik-group/subcommands.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/group_name.h"
+#include "cmd/session/host_access.h"
 #include "cmd/session/refusal.h"
 
 #define NAME_SIZE 300
@@ -22,6 +23,7 @@
 
 static const char
 	no_keeper[] = "--expect requires a lock across hosts, but no lock server is known: name one with -p";
+static const char enforced[] = "this network enforces host certificates, so a lock needs a lock server: name one with -p";
 static const char silent_keeper[] = "a lock server of this host or LAN does not answer, or a local node reaches none of its peers";
 
 /* GROUP[/NAME]; text: of NAME_SIZE bytes, kept by the lock. */
@@ -53,16 +55,19 @@ static void warn_if_others_are_uncovered(enum lock_servers_found found)
 		warn("this lock covers this host only: --discover found no lock server; --expect 2 waits for one");
 }
 
-/* Returns false if this host decides alone. Who says with --expect that others ask as well is not let in by the kernel. */
+/*
+ * Returns false if this host decides alone. Who says with --expect that others ask as well is not let in by the kernel.
+ * Nor is a host of an enforcing network: it cannot tell a network without lock servers from one that has revoked it.
+ */
 static bool find_keepers(struct lock_request *lock, struct texts *texts)
 {
 	enum lock_servers_found found;
-	bool is_told = false;
+	bool is_told = false, is_enforcing = access_is_enforcing(host_access_peek(&lock->common));
 
 	while (!has_servers(found = lock_server_list_find(&lock->common, texts))) {
-		const char *reason = found == LOCK_SERVERS_UNREACHABLE ? silent_keeper : no_keeper;
+		const char *reason = found == LOCK_SERVERS_UNREACHABLE ? silent_keeper : is_enforcing ? enforced : no_keeper;
 
-		if (found != LOCK_SERVERS_UNREACHABLE && lock->settings->expect <= 1) {
+		if (found != LOCK_SERVERS_UNREACHABLE && lock->settings->expect <= 1 && !is_enforcing) {
 			warn_if_others_are_uncovered(found);
 			return false;
 		}

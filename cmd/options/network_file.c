@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -122,6 +123,15 @@ static bool has_command(const char *list)
 	return false;
 }
 
+static bool has_host_file(const char *path)
+{
+	const char *variable = getenv("MOSAIK_HOST_FILE");
+	char name[PATH_MAX];
+
+	return (variable && *variable) ||
+		(snprintf(name, sizeof name, "%s.host", path) < (int)sizeof name && access(name, F_OK) == 0);
+}
+
 void network_file_peers(const char *path, struct buffer *out)
 {
 	char name[PATH_MAX];
@@ -129,8 +139,7 @@ void network_file_peers(const char *path, struct buffer *out)
 	bool is_comment = false;
 
 	/* Without a host file, a file of this name belongs to the user's own scripts. */
-	if (snprintf(name, sizeof name, "%s.host", path) >= (int)sizeof name || access(name, F_OK) != 0 ||
-		snprintf(name, sizeof name, "%s" PEERS_FILE_SUFFIX, path) >= (int)sizeof name)
+	if (!has_host_file(path) || snprintf(name, sizeof name, "%s" PEERS_FILE_SUFFIX, path) >= (int)sizeof name)
 		return;
 	read_peers(name, &text);
 	struct bytes list = text.size > 0 ? one_line(text.data, text.size) : buffer_bytes(&text);

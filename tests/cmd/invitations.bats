@@ -38,6 +38,9 @@ on_guest() { MOSAIK_RUNTIME_DIR=$PWD/guest/run XDG_STATE_HOME=$PWD/guest/state "
 	chmod 644 edited
 	mv edited guest/net.peers
 	[ "$(on_guest mosaik-map get conf a --network-file guest/net)" = 1 ]
+	mv guest/net.host guest/moved
+	[ "$(MOSAIK_HOST_FILE=guest/moved on_guest mosaik-map get conf a --network-file guest/net)" = 1 ]
+	mv guest/moved guest/net.host
 	run -69 on_guest mosaik-map get conf a --network-file guest/net -p "$(free_address)" -W 1
 	run -69 mosaik-access join again <invitation
 	[[ $output == *"used or expired"* ]]

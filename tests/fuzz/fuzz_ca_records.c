@@ -18,7 +18,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	memcpy(ca.byte, data, ID_SIZE);
 	enum error error = ca_records_parse(bytes_of(data + ID_SIZE, size - ID_SIZE), &ca, &records, &line);
-	ASSERT(line <= size);
+	ASSERT((error == OK || error == ERROR_BAD_TEXT) && line <= size);
 	ca_records_put(&records, &text);
 	error = ca_records_parse(buffer_bytes(&text), &ca, &again, &line);
 	ASSERT(error == OK && again.count <= records.count);

@@ -104,6 +104,8 @@ static void on_report(struct survey *survey, const struct report_fact *fact)
 
 	if (!asked || asked->link != fact->link)
 		return;
+	if (fact->reason != OK && survey->ops->on_failure)
+		survey->ops->on_failure(survey->self, &fact->peer, fact->reason);
 	if (fact->reason != OK || report_decode(blob_bytes(fact->message), &message) != OK) {
 		drop_peer(survey, &fact->peer, asked);
 		return;

@@ -19,6 +19,7 @@ struct survey;
 struct survey_ops {
 	void (*on_item)(void *self, const struct id *peer, const struct report_item *item);
 	void (*on_end)(void *self, const struct id *peer, bool is_complete);     /* a report has ended; may be NULL */
+	void (*on_failure)(void *self, const struct id *peer, enum error reason);   /* its link has failed; may be NULL */
 	msec (*deadline_for)(void *self, const struct id *peer);   /* ends the wait for this peer early; may be NULL */
 };
 

@@ -18,6 +18,17 @@ static const char *mode_of(const struct access_policy *policy)
 	return policy->is_enforcing ? "enforcing" : "permissive";
 }
 
+static bool has_second_ca(const struct census *census, bool must_enforce)
+{
+	for (size_t i = 0; i < census->nodes.count; i++) {
+		const struct census_node *node = census->nodes.slot[i].value;
+
+		if (node->certificate && (must_enforce ? node->has_other_enforcing_ca : node->has_other_ca))
+			return true;
+	}
+	return false;
+}
+
 /* ---- delivery ---- */
 
 static const char *problem_of(const struct census_node *node, enum census_state state)
@@ -26,12 +37,14 @@ static const char *problem_of(const struct census_node *node, enum census_state 
 		return "has no host file of this CA, so it admits revoked hosts";
 	if (state == CENSUS_UNSTORED)
 		return "applies the policy, but has not stored it; see its log";
+	if (state == CENSUS_SILENT && node->has_refused)
+		return "refuses this CA, so it seems to trust only another one";
 	if (state == CENSUS_SILENT && !node->is_listed)
 		return "is a voter that is down; if it is gone for good, run 'mosaik node remove'";
 	return state == CENSUS_SILENT ? "did not answer" : "has not confirmed the policy";
 }
 
-static void report_incomplete(const struct ca_inquiry *inquiry, size_t missing)
+static void report_incomplete(const struct ca_inquiry *inquiry, size_t missing, size_t refusing)
 {
 	const char *failure = inquiry_failure(inquiry);
 
@@ -41,6 +54,13 @@ static void report_incomplete(const struct ca_inquiry *inquiry, size_t missing)
 		report("not-delivered", NULL, "the nodes list more entries than a catalog holds, so some nodes may be hidden");
 	else if (missing == 0)
 		report("no-answer", NULL, "no node with a valid certificate listed the network; name one with -p");
+	if (refusing > 0)
+		report("not-delivered", NULL,
+			"a node that 'mosaik access hosts' of the new CA shows as current, and whose host file no longer has "
+			"this CA, needs no policy of this CA. "
+			"Make the same change in the new CA if it applies there, and finish the replacement");
+	if (refusing > 0 && refusing == missing)
+		return;
 	report("not-delivered", NULL,
 		"policy %" PRIu64
 		" is recorded, but not confirmed by every node. Run this command again, or append '%s/policy' to "
@@ -71,10 +91,37 @@ static size_t report_awaited(const struct ca_inquiry *inquiry)
 	return count;
 }
 
+/* Such a node may have ended for good, so it cannot decide the exit status. */
+static void warn_of_unconfirmed(const struct ca_inquiry *inquiry)
+{
+	const struct census *census = &inquiry->census;
+	struct census_serials reported = {0};
+	struct ca_directory ca;
+
+	ca_directory_open(&ca, inquiry->path, inquiry->common);
+	ca_directory_unlock(&ca);
+	for (size_t i = 0; i < census->nodes.count; i++) {
+		const struct census_node *node = census->nodes.slot[i].value;
+		const struct ca_record *record = census_record_of(census, node, &ca.records);
+
+		if (record && census_is_missing(census, census_state(census, node, &inquiry->policy), &inquiry->policy))
+			reported.has[record->serial] = true;
+	}
+	for (size_t i = 0; i < ca.records.count; i++) {
+		const struct ca_record *record = &ca.records.record[i];
+
+		if (record->is_unconfirmed && !reported.has[record->serial])
+			warn("host '%s' (serial %" PRIu32 ") ran a node that has not confirmed the policy. If that node still "
+			     "runs, it may admit revoked hosts; stop it, or append '%s/policy' to its host file and restart it",
+				record->name, record->serial, inquiry->path);
+	}
+	ca_directory_close(&ca);
+}
+
 static int report_delivery(const struct ca_inquiry *inquiry)
 {
 	const struct census *census = &inquiry->census;
-	size_t current = 0, missing = 0;
+	size_t current = 0, missing = 0, refusing = 0;
 
 	if (inquiry->decision.has_conflict)
 		warn("the policies of the nodes and of '%s' were in conflict, and have been merged", inquiry->path);
@@ -90,16 +137,18 @@ static int report_delivery(const struct ca_inquiry *inquiry)
 		if (!census_is_missing(census, state, &inquiry->policy))
 			continue;
 		missing++;
+		refusing += state == CENSUS_SILENT && node->has_refused;
 		inquiry_label(inquiry, node, label);
 		report("not-delivered", NULL, "%s %s", label, problem_of(node, state));
 	}
 	if (missing == 0)
 		missing = report_awaited(inquiry);
+	warn_of_unconfirmed(inquiry);
 	printf("policy %" PRIu64 " (%s) is stored on %zu node%s\n", inquiry->policy.version, mode_of(&inquiry->policy), current,
 		current == 1 ? "" : "s");
 	if (missing == 0 && census_is_complete(census, &inquiry->policy))
 		return EXIT_YES;
-	report_incomplete(inquiry, missing);
+	report_incomplete(inquiry, missing, refusing);
 	return EXIT_UNAVAILABLE;
 }
 
@@ -122,7 +171,12 @@ static int report_unknown_name(const struct ca_inquiry *inquiry)
 	return EXIT_USAGE;
 }
 
-static void print_revoked(const struct ca_inquiry *inquiry)
+static const char *verb_for(const struct access_policy *before, uint32_t serial)
+{
+	return access_policy_revokes(before, serial) ? "already revoked" : "revoked";
+}
+
+static void print_revoked(const struct ca_inquiry *inquiry, const struct access_policy *before)
 {
 	const struct census_goal *goal = &inquiry->census.goal;
 	struct ca_directory ca;
@@ -135,12 +189,16 @@ static void print_revoked(const struct ca_inquiry *inquiry)
 		if (access_policy_revokes(&ca.policy, record->serial) &&
 			(goal->name ? ca_records_find(&ca.records, record->serial, goal->name) != NULL
 				    : record->serial == goal->serial))
-			printf("revoked %s, serial %" PRIu32 "\n", record->name, record->serial);
+			printf("%s %s, serial %" PRIu32 "\n", verb_for(before, record->serial), record->name, record->serial);
 	}
+	if (goal->name && !ca_records_revoked_since(&ca.records, goal->name, before, &ca.policy))
+		warn("nothing new was revoked. If '%s' was restored from a backup, it may lack a later certificate of '%s'; "
+		     "revoke that one with --serial",
+			inquiry->path, goal->name);
 	if (!goal->name && !ca_records_find(&ca.records, goal->serial, NULL)) {
 		warn("no certificate with serial %" PRIu32 " is known; check the number with 'mosaik access hosts'",
 			goal->serial);
-		printf("revoked serial %" PRIu32 "\n", goal->serial);
+		printf("%s serial %" PRIu32 "\n", verb_for(before, goal->serial), goal->serial);
 	}
 	ca_directory_close(&ca);
 }
@@ -239,15 +297,7 @@ static void warn_of_quorums(const struct ca_inquiry *inquiry)
 
 static void warn_of_other_ways_in(const struct ca_inquiry *inquiry)
 {
-	const struct census *census = &inquiry->census;
-	bool has_other_ca = false;
-
-	for (size_t i = 0; i < census->nodes.count; i++) {
-		const struct census_node *node = census->nodes.slot[i].value;
-
-		has_other_ca |= node->has_other_ca && node->certificate;
-	}
-	if (has_other_ca)
+	if (has_second_ca(&inquiry->census, false))
 		warn("some nodes also trust a second CA; if the host has a certificate of that CA, revoke it there too");
 	if (!inquiry->policy.is_enforcing)
 		warn("the policy is permissive, so the host can still connect without its certificate; "
@@ -313,11 +363,12 @@ int revoke_run(const struct access_settings *settings, char **operand)
 	if (goal.name && !host_name_is_valid(bytes_of_text(goal.name)))
 		usage_error("invalid host name '%s'; 'mosaik access hosts' lists the names", goal.name);
 	inquiry_open(&inquiry, operand[0], &settings->common, &goal);
+	const struct access_policy before = inquiry.census.known;
 	inquiry_decide(&inquiry);
 	if (inquiry.decision.matches == 0)
 		return inquiry_close(&inquiry, report_shared_serial(&inquiry) ? EXIT_DATA : report_unknown_name(&inquiry));
 	inquiry_deliver(&inquiry);
-	print_revoked(&inquiry);
+	print_revoked(&inquiry, &before);
 	warn_of_quorums(&inquiry);
 	warn_of_other_ways_in(&inquiry);
 	int status = report_delivery(&inquiry);
@@ -379,6 +430,18 @@ static bool would_lock_out(const struct ca_inquiry *inquiry)
 	return nodes + report_recent_peers(inquiry) > 0;
 }
 
+static void warn_of_undo(const struct ca_inquiry *inquiry)
+{
+	bool has_revoked = false;
+
+	for (uint32_t serial = 1; serial <= HOST_SERIAL_MAX; serial++)
+		has_revoked |= access_policy_revokes(&inquiry->policy, serial);
+	if (has_revoked)
+		warn("in permissive mode, revoked hosts regain full access by omitting their certificates");
+	if (has_second_ca(&inquiry->census, true))
+		warn("some nodes also trust a second CA that is enforcing, so they still refuse peers without a certificate");
+}
+
 int enforce_run(const struct access_settings *settings, char **operand)
 {
 	struct census_goal goal = {.mode = settings->undo ? CENSUS_PERMIT : CENSUS_ENFORCE};
@@ -395,5 +458,7 @@ int enforce_run(const struct access_settings *settings, char **operand)
 	if (is_checked && inquiry_failure(&inquiry))
 		warn("peers without a certificate could not be looked for; --undo withdraws the change");
 	inquiry_deliver(&inquiry);
+	if (settings->undo)
+		warn_of_undo(&inquiry);
 	return inquiry_close(&inquiry, printed(report_delivery(&inquiry)));
 }

@@ -66,6 +66,14 @@ static void on_end(void *self, const struct id *peer, bool is_complete)
 	census_answer(&inquiry->census, peer, survey_certificate(inquiry->survey, peer));
 }
 
+static void on_failure(void *self, const struct id *peer, enum error reason)
+{
+	struct ca_inquiry *inquiry = self;
+	struct census_node *node = id_table_get(&inquiry->census.nodes, peer);
+
+	node->has_refused |= reason == ERROR_NO_CERTIFICATE;
+}
+
 static void on_listed(void *self, const struct id *member, const struct id *peer)
 {
 	struct ca_inquiry *inquiry = self;
@@ -200,7 +208,10 @@ static bool is_signalled(const struct ca_inquiry *inquiry)
 
 void inquiry_open(struct ca_inquiry *inquiry, const char *path, const struct common *common, const struct census_goal *goal)
 {
-	static const struct survey_ops ops = {.on_item = on_item, .on_end = on_end, .deadline_for = deadline_for};
+	static const struct survey_ops ops = {.on_item = on_item,
+		.on_end = on_end,
+		.on_failure = on_failure,
+		.deadline_for = deadline_for};
 	struct catalog_client *client = &inquiry->client;
 
 	options_require_network(common);

@@ -34,6 +34,7 @@ struct invite {
 	char local_peer[INVITATION_ADDRESSES_SIZE];
 	struct buffer certificate, policy;
 	uint32_t serial;
+	struct access_policy first_policy; /* the CA's, when the invitation was made */
 };
 
 /* Lists a few addresses. Loopback is of use only if there is no other. */
@@ -125,6 +126,14 @@ static void issue(struct invite *invite, const struct bare_event *event)
 
 	invite->request.key = event->peer;
 	ca_directory_open(&ca, invite->ca_path, invite->common);
+	if (ca_records_revoked_since(&ca.records, invite->request.name, &invite->first_policy, &ca.policy)) {
+		ca_directory_close(&ca);
+		bare_links_close(invite->links, FLUSH_TIMEOUT);
+		fail(EXIT_REFUSED, "invitation", NULL,
+			"a certificate of '%s' was revoked while this invitation waited, so none was issued; "
+			"invite the host again if it should have access",
+			invite->request.name);
+	}
 	invite->serial = ca_directory_issue(&ca, &invite->request, &invite->certificate);
 	buffer_append(&invite->policy, buffer_bytes(&ca.encoded_policy));
 	ca_directory_close(&ca);
@@ -210,6 +219,7 @@ int invite_run(const struct access_settings *settings, char **operand)
 	ca_directory_open(&ca, invite.ca_path, invite.common);
 	(void)ca_directory_next_serial(&ca);
 	invite.inviter.network = ca.policy.network;
+	invite.first_policy = ca.policy;
 	ca_directory_close(&ca);
 	choose_peers(&invite);
 	key_random(&identity);

@@ -105,6 +105,19 @@ uint32_t ca_records_next_serial(const struct ca_records *records, const struct a
 	return serial <= HOST_SERIAL_MAX ? serial : 0;
 }
 
+bool ca_records_revoked_since(const struct ca_records *records, const char *name, const struct access_policy *before,
+	const struct access_policy *now)
+{
+	for (size_t i = 0; i < records->count; i++) {
+		const struct ca_record *record = &records->record[i];
+
+		if (strcmp(record->name, name) == 0 && access_policy_revokes(now, record->serial) &&
+			!access_policy_revokes(before, record->serial))
+			return true;
+	}
+	return false;
+}
+
 static void format_checksum(const struct ca_records *records, char out[ID_TEXT_SIZE])
 {
 	struct hash hash;
@@ -112,10 +125,11 @@ static void format_checksum(const struct ca_records *records, char out[ID_TEXT_S
 	hash_init(&hash);
 	for (size_t i = 0; i < records->count; i++) {
 		const struct ca_record *record = &records->record[i];
+		uint32_t flags = (uint32_t)record->is_awaited << 31 | (uint32_t)record->is_unconfirmed << 30;
 		uint8_t head[8];
 
 		bytes_put_be32(head, record->serial);
-		bytes_put_be32(head + 4, (uint32_t)record->certificate.size | (uint32_t)record->is_awaited << 31);
+		bytes_put_be32(head + 4, (uint32_t)record->certificate.size | flags);
 		hash_update(&hash, bytes_of(head, sizeof head));
 		hash_update(&hash, bytes_of(record->name, strlen(record->name) + 1));
 		hash_update(&hash, buffer_bytes(&record->certificate));
@@ -143,6 +157,9 @@ void ca_records_put(const struct ca_records *records, struct buffer *out)
 		buffer_append(out, bytes_of_text(line));
 		(void)snprintf(line, sizeof line, "awaited %" PRIu32 " %s\n", record->serial, record->name);
 		if (record->is_awaited)
+			buffer_append(out, bytes_of_text(line));
+		(void)snprintf(line, sizeof line, "unconfirmed %" PRIu32 " %s\n", record->serial, record->name);
+		if (record->is_unconfirmed)
 			buffer_append(out, bytes_of_text(line));
 	}
 	format_checksum(records, checksum);
@@ -207,7 +224,7 @@ static bool read_reported(struct bytes number, struct bytes text, struct ca_reco
 }
 
 /* The line follows that of its record. */
-static bool read_awaited(struct bytes number, struct bytes name, struct ca_records *records)
+static bool read_mark(struct bytes number, struct bytes name, bool is_replica, struct ca_records *records)
 {
 	struct ca_record *last = records->count > 0 ? &records->record[records->count - 1] : NULL;
 	uint64_t serial;
@@ -215,7 +232,8 @@ static bool read_awaited(struct bytes number, struct bytes name, struct ca_recor
 	if (!last || !read_number(number, HOST_SERIAL_MAX, &serial) || serial != last->serial ||
 		!bytes_equal(name, bytes_of_text(last->name)))
 		return false;
-	last->is_awaited = true;
+	last->is_awaited |= is_replica;
+	last->is_unconfirmed |= !is_replica;
 	return true;
 }
 
@@ -233,7 +251,9 @@ static bool read_line(const struct record_words *words, const struct id *ca, str
 	if (is_line_of(words, "reported", 3))
 		return read_reported(words->word[1], words->word[2], records);
 	if (is_line_of(words, "awaited", 3))
-		return read_awaited(words->word[1], words->word[2], records);
+		return read_mark(words->word[1], words->word[2], true, records);
+	if (is_line_of(words, "unconfirmed", 3))
+		return read_mark(words->word[1], words->word[2], false, records);
 	format_checksum(records, checksum);
 	*has_ended = is_line_of(words, "end", 2) && bytes_equal(words->word[1], bytes_of_text(checksum));
 	return *has_ended;

@@ -5,8 +5,9 @@
  * accepted.
  *
  *     certificate BASE64   # web1, serial 1
- *     reported 5 laptop
  *     awaited 1 web1
+ *     reported 5 laptop
+ *     unconfirmed 5 laptop
  *     end CHECKSUM
  *
  * A CA that was restored from a backup has forgotten its latest certificates. A `reported` record holds the serial number and
@@ -24,6 +25,7 @@ struct ca_record {
 	char name[HOST_NAME_LENGTH_MAX + 1];
 	struct buffer certificate; /* encoded; empty for a reported record */
 	bool is_awaited; /* a replica with this certificate has not confirmed a policy */
+	bool is_unconfirmed; /* the same for a node that ran no replica */
 };
 
 /* Ordered by serial number, which a restored CA may have used twice. A zero-initialised one is empty and valid. */
@@ -42,6 +44,9 @@ bool ca_records_add_reported(struct ca_records *records, uint32_t serial, const 
 const struct ca_record *ca_records_find(const struct ca_records *records, uint32_t serial, const char *name);
 /* Returns the first number above all certificates that is neither revoked nor reported; 0: none is left. */
 uint32_t ca_records_next_serial(const struct ca_records *records, const struct access_policy *policy);
+/* Whether `now` revokes a certificate with this name that `before` did not. */
+bool ca_records_revoked_since(const struct ca_records *records, const char *name, const struct access_policy *before,
+	const struct access_policy *now);
 
 void ca_records_put(const struct ca_records *records, struct buffer *out);
 /*

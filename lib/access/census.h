@@ -26,7 +26,7 @@ struct census_goal {
 	enum { CENSUS_KEEP_MODE, CENSUS_ENFORCE, CENSUS_PERMIT } mode;
 };
 
-/* A peer that a node has seen in the last day. */
+/* A peer that a node has seen in the last day, and since it started. */
 struct census_sighting {
 	const struct census_node *reporter;
 	uint32_t serial; /* 0: it had no certificate */
@@ -55,6 +55,7 @@ struct census_node {
 	bool has_sent_catalog;
 	bool has_replicas; /* set by the caller if its catalog entry lists a group */
 	bool has_answered;
+	bool has_refused; /* set by the caller if it refused the CA's certificate; unsigned, so only for messages */
 	bool is_witness; /* see census_add_witness */
 	bool has_other_ca, has_other_enforcing_ca;
 	const struct host_certificate *certificate; /* borrowed; NULL: none of this CA */
@@ -123,8 +124,8 @@ struct census_decision {
  * Updates the CA's records and policy. It can be repeated, and then changes nothing unless there are new findings. The signer
  * recreates forgotten certificates that nodes have presented. ERROR_FULL: no higher version is left.
  *
- * A name does not revoke a shared serial number. A goal marks the records of replicas that lack the policy as awaited, until a
- * node with that certificate has stored the policy or the certificate is revoked.
+ * A name does not revoke a shared serial number. A goal marks the records of nodes that lack the policy, as awaited for
+ * replicas and as unconfirmed for others, until a node with that certificate has stored the policy or it is revoked.
  */
 MUST_CHECK enum error census_decide(struct census *census, const struct access_signer *signer, struct ca_records *records,
 	struct access_policy *policy, struct census_decision *out);

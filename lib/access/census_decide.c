@@ -82,11 +82,11 @@ static size_t revoke_matches(struct census *census, const struct ca_records *rec
 	return matches;
 }
 
-/* A replica that is down leaves the catalog, and no other node may report it as a voter. Only the records remember it. */
+/* A node that is cut off leaves the catalog, and no other node may report it as a voter. Only the records remember it. */
 static bool update_awaited(const struct census *census, const struct access_policy *policy, struct ca_records *records)
 {
 	struct confirmation {
-		bool has_confirmed, has_missing_replica;
+		bool has_confirmed, has_missing_replica, has_missing_other;
 	} *progress = memory_new((records->count + 1) * sizeof *progress);
 	bool has_changed = false;
 
@@ -100,13 +100,17 @@ static bool update_awaited(const struct census *census, const struct access_poli
 		struct confirmation *of_record = &progress[record - records->record];
 		of_record->has_confirmed |= state == CENSUS_CURRENT;
 		of_record->has_missing_replica |= node->has_replicas && census_is_missing(census, state, policy);
+		of_record->has_missing_other |= !node->has_replicas && census_is_missing(census, state, policy);
 	}
 	for (size_t i = 0; i < records->count; i++) {
 		struct ca_record *record = &records->record[i];
 		bool is_awaited = !access_policy_revokes(policy, record->serial) &&
 			(progress[i].has_missing_replica || (record->is_awaited && !progress[i].has_confirmed));
+		bool is_unconfirmed = !access_policy_revokes(policy, record->serial) &&
+			(progress[i].has_missing_other || (record->is_unconfirmed && !progress[i].has_confirmed));
 
-		has_changed |= is_awaited != record->is_awaited;
+		has_changed |= is_awaited != record->is_awaited || is_unconfirmed != record->is_unconfirmed;
+		record->is_unconfirmed = is_unconfirmed;
 		record->is_awaited = is_awaited;
 	}
 	memory_free(progress);

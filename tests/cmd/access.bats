@@ -146,7 +146,9 @@ peers_of() { on "$1" mosaik-catalog -p "${address[$2]}" peers; }
 	run -77 peers_of laptop a
 	run -77 peers_of laptop b
 	run -0 via a revoke --serial 1
-	[ "${lines[1]}" = "policy 2 (enforcing) is stored on 2 nodes" ]
+	[ "$output" = $'already revoked laptop, serial 1\npolicy 2 (enforcing) is stored on 2 nodes' ]
+	run -0 via a revoke laptop
+	[[ $output == *"nothing new was revoked"*"--serial"* ]]
 	[ "$(via a hosts -j | jq -sc 'map([.name, .state, .sync, .permissions])')" = \
 		'[["laptop","revoked",null,["all"]],["a","valid","current",["all"]],["b","valid","current",["all"]]]' ]
 }
@@ -192,20 +194,23 @@ peers_of() { on "$1" mosaik-catalog -p "${address[$2]}" peers; }
 	[[ $output == *"policy 2 (enforcing) is stored on 1 node"* ]]
 }
 
-@test "a sole replica that has missed a revocation is awaited, and a host that may run one is named" {
+@test "a replica that has missed a revocation is awaited, and other unconfirmed hosts are named" {
 	mosaik-access init ca --enforce
 	network a
-	issue solo laptop spare
+	issue solo laptop spare plain
+	start plain -p "${address[a]}"
 	start solo -p "${address[a]}" --serve 'map conf --expect 1 --lan'
 	eventually on a mosaik-map len conf -p "${address[a]}"
-	mv solo.state kept && touch solo.state # it cannot store the policy
+	eventually lists a 3
+	for name in solo plain; do mv "$name.state" "$name.kept" && touch "$name.state"; done # they cannot store the policy
 	run -69 via a revoke laptop -W "$(scaled 1)"
 	stop solo
+	stop plain
 	eventually lists a 1
 	run -69 via a revoke laptop
 	[[ $output == *"host 'solo' (serial 2) ran a replica"* ]]
 	run -0 via a revoke solo
-	[[ $output == *"no node of theirs answered: spare."* ]]
+	[[ $output == *"no node of theirs answered: spare, plain."* && $output == *"'plain' (serial 5) ran a node"* ]]
 }
 
 @test "a replacement CA without --enforce does not open the network" {
@@ -220,6 +225,9 @@ peers_of() { on "$1" mosaik-catalog -p "${address[$2]}" peers; }
 	start a
 	run -0 via a hosts
 	[[ $output == *"other CA is enforcing"* ]]
+	run -0 via a revoke --serial 9
+	run -0 via a enforce --undo
+	[[ $output == *"revoked hosts regain full access"* && $output == *"second CA that is enforcing"* ]]
 	stop a
 	cat new >a.host
 	run -78 on a mosaik-bootstrap --check
@@ -227,6 +235,18 @@ peers_of() { on "$1" mosaik-catalog -p "${address[$2]}" peers; }
 	run -69 mosaik-access enforce ca
 	cat new ca/policy | iconv -t UTF-16 >a.host
 	on a mosaik-bootstrap --check
+}
+
+@test "revoke in the old CA names a node that trusts only the new one" {
+	mosaik-access init ca --enforce
+	mosaik-access init new --enforce
+	issue a laptop
+	for name in a b; do mosaik-access issue new "$name" --allow all >>"$name.host"; done
+	start a
+	start b -p "${address[a]}"
+	eventually lists a 2
+	run -69 via a revoke laptop -W "$(scaled 1)"
+	[[ $output == *"of host 'b' refuses this CA"* && $output != *append* ]]
 }
 
 @test "a frozen host does not delay its revocation" {

@@ -111,3 +111,16 @@ on_guest() { MOSAIK_RUNTIME_DIR=$PWD/guest/run XDG_STATE_HOME=$PWD/guest/state "
 	run ! mosaik-catalog peers -n "$secret" -p "$address" -W 1
 	run -0 mosaik-access join guest/net <invitation
 }
+
+@test "revoking a name cancels its pending invitation, but not a later one" {
+	mosaik-access issue ca laptop --allow all >old.host
+	invite
+	run -69 mosaik-access revoke ca laptop --network-file net --no-local
+	run -69 mosaik-access join guest/net -W "$(scaled 1)" <invitation
+	status_of "$inviter"
+	[ "$exit_status" = 77 ]
+	grep -q 'revoked while this invitation waited' invite.err
+	invite
+	run -0 mosaik-access join guest/net <invitation
+	[[ $output == *"serial 2,"* ]]
+}

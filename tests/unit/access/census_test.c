@@ -385,6 +385,26 @@ static void test_an_unconfirmed_replica_is_awaited_until_it_confirms(void **stat
 	assert_false(ca_records_find(&ca.records, 3, NULL)->is_awaited);
 }
 
+static void test_any_other_unconfirmed_node_is_remembered_until_it_confirms(void **state)
+{
+	(void)state;
+	begin((struct census_goal){.serial = 1});
+	see(2, (struct census_sighting){.serial = 3, .name = "h3", .peer = peer(3)});
+	list_by(2, 3);
+	answer(2, ca.policy);
+	expect_policy(2, ENFORCING, 1 << 1);
+	assert_true(ca.decision.has_new_records);
+	begin((struct census_goal){.serial = 1});
+	answer(2, ca.policy);
+	expect_policy(2, ENFORCING, 1 << 1);
+	assert_true(ca_records_find(&ca.records, 3, NULL)->is_unconfirmed);
+	assert_false(ca_records_find(&ca.records, 3, NULL)->is_awaited);
+	assert_false(ca_records_find(&ca.records, 2, NULL)->is_unconfirmed);
+	answer(3, ca.policy);
+	expect_policy(2, ENFORCING, 1 << 1);
+	assert_false(ca_records_find(&ca.records, 3, NULL)->is_unconfirmed);
+}
+
 static void test_uncertified_peers_are_listed_once_and_migrated_nodes_not_at_all(void **state)
 {
 	struct census_sightings recent = {0};
@@ -453,13 +473,14 @@ static void test_records_are_read_back_whole_or_refused(void **state)
 	(void)state;
 	assert_true(ca_records_add_reported(&ca.records, 9, "cron"));
 	ca.records.record[1].is_awaited = true;
+	ca.records.record[2].is_unconfirmed = true;
 	ca_records_put(&ca.records, &text);
 	for (size_t size = 0; size <= text.size; size++) {
 		struct ca_records read = {0};
 		enum error error = ca_records_parse(bytes_of(text.data, size), &ca.key.public_key, &read, &line);
 
 		assert_int_equal(error, size + 1 >= text.size ? OK : ERROR_BAD_TEXT);
-		assert_true(error != OK || (read.count == 4 && read.record[1].is_awaited));
+		assert_true(error != OK || (read.count == 4 && read.record[1].is_awaited && read.record[2].is_unconfirmed));
 		ca_records_fini(&read);
 	}
 	buffer_fini(&text);
@@ -486,6 +507,7 @@ int main(void)
 		TEST(test_forgotten_certificates_are_revoked_by_name_and_their_numbers_not_reused),
 		TEST(test_a_name_does_not_revoke_a_serial_number_that_another_host_has),
 		TEST(test_an_unconfirmed_replica_is_awaited_until_it_confirms),
+		TEST(test_any_other_unconfirmed_node_is_remembered_until_it_confirms),
 		TEST(test_uncertified_peers_are_listed_once_and_migrated_nodes_not_at_all),
 		TEST(test_a_quorum_is_lost_only_without_a_majority_of_other_running_voters),
 		TEST(test_serial_numbers_skip_revoked_ones_and_end_at_the_limit),

@@ -198,6 +198,7 @@ peers_of() { on "$1" mosaik-catalog -p "${address[$2]}" peers; }
 	mosaik-access init ca --enforce
 	network a
 	issue solo laptop spare plain
+	address[plain]=127.0.0.1:0 # with a fixed port it would run a replica of the lock group
 	start plain -p "${address[a]}"
 	start solo -p "${address[a]}" --serve 'map conf --expect 1 --lan'
 	eventually on a mosaik-map len conf -p "${address[a]}"

@@ -101,7 +101,9 @@ class Internet:
 
     def add_nat(self, name: str, placement: str) -> Interface:
         nat = self.add_site(name, {4}, SYSCTLS + FORWARDING)
-        inside = f"dnat to 192.168.{nat.site}.{FIRST}"
+        # After a renumbering, packets for the old address arrive until the router's ARP entry expires. Translating one would
+        # tie its flow to that address for good.
+        inside = f"fib daddr type local dnat to 192.168.{nat.site}.{FIRST}"
         inbound = {"one-to-one": inside, "cloud": inside, "home": f"udp dport {RELAY_PORT} {inside}"}.get(placement, "accept")
         ports = "fully-random" if placement == "symmetric" else ""
         ip(name, "link add lan up type bridge", f"addr add 192.168.{nat.site}.1/24 dev lan")

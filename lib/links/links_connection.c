@@ -322,8 +322,9 @@ void links_connection_closed(struct connection *connection, const struct quic_en
 	/* The first release has no better word for a hello of a later one. */
 	enum error reason = is_refused && end->reason == ERROR_MALFORMED ? ERROR_OLDER_RELEASE : end->reason;
 
-	/* If only one direction has failed, the peer replaces the connection first, and its close still arrives. */
-	if (end->by_peer && end->application && reason == ERROR_UNEXPECTED_CLOSE && links_redial_has_successor(connection))
+	/* The peer may replace the connection first. Its close then arrives, or a stateless reset, which has the code 0. */
+	if (end->by_peer && (end->application || end->code == 0) && reason == ERROR_UNEXPECTED_CLOSE &&
+		links_redial_has_successor(connection))
 		reason = ERROR_STALE;
 	connection->quic = NULL;
 	if (is_refused)

@@ -146,6 +146,25 @@ static void a_connection_that_the_dialler_has_forgotten_is_replaced(void **state
 	scene_fini(&scene);
 }
 
+/* The peer has replaced the connection, but its close was lost. Its stateless reset arrives instead. */
+static void a_reset_after_a_newer_connection_is_a_replacement(void **state)
+{
+	struct scene scene;
+
+	(void)state;
+	scene_init(&scene);
+	pair_run(&scene.pair, 20);
+	struct connection *old = LIST_OF(scene.server->links->connections.next, struct connection, node);
+	const struct note *next = note_of(scene.client, connect_to(scene.client, PROTOCOL_GROUPS, &scene.through));
+	UNTIL(&scene.pair, next->linked);
+	scene.client->links->tuning.silent_max = 60000;   /* the newer connection counts for so long */
+	quic_connection_lost(old->quic, ERROR_IDLE);
+	links_send(scene.client->links, scene.out->id, message_of(100));
+	UNTIL(&scene.pair, scene.out->unlinked);
+	assert_int_equal(scene.out->reason, ERROR_STALE);
+	scene_fini(&scene);
+}
+
 static void silence_alone_closes_nothing(void **state)
 {
 	struct scene scene;
@@ -334,6 +353,7 @@ int main(void)
 		cmocka_unit_test(an_address_that_is_learned_later_is_dialled),
 		cmocka_unit_test(a_peer_whose_silence_began_later_also_closes),
 		cmocka_unit_test(a_connection_that_the_dialler_has_forgotten_is_replaced),
+		cmocka_unit_test(a_reset_after_a_newer_connection_is_a_replacement),
 		cmocka_unit_test(silence_alone_closes_nothing),
 		cmocka_unit_test(a_handshake_is_retried_after_a_nat_change),
 		cmocka_unit_test(a_connection_that_fails_to_migrate_after_a_nat_change_is_replaced),

@@ -176,9 +176,10 @@ static void store(const struct join_state *join, const struct invitation_message
 	secret[ID_TEXT_SIZE - 1] = '\n';
 	if (id_is_zero(&join->network))
 		write_file(join, "", bytes_of(secret, sizeof secret));
+	buffer_append(&peers, bytes_of_text(PEERS_FILE_HEADER));
 	for (size_t i = 0; i < grant->peer_count; i++)
 		put_peer(&peers, grant->peer[i], inviter);
-	if (peers.size > 0)
+	if (grant->peer_count > 0)
 		write_file(join, PEERS_FILE_SUFFIX, buffer_bytes(&peers));
 	write_file(join, ".host", buffer_bytes(&host));
 	memory_wipe(secret, sizeof secret);

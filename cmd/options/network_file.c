@@ -132,14 +132,27 @@ static bool has_host_file(const char *path)
 		(snprintf(name, sizeof name, "%s.host", path) < (int)sizeof name && access(name, F_OK) == 0);
 }
 
+static bool has_header(const char *name)
+{
+	const struct bytes header = bytes_of_text(PEERS_FILE_HEADER);
+	struct buffer start = {0};
+	struct stat about;
+	bool has = stat(name, &about) == 0 && S_ISREG(about.st_mode) && file_read_path(name, header.size, &start) == 0 &&
+		bytes_equal(buffer_bytes(&start), header);
+
+	buffer_fini(&start);
+	return has;
+}
+
 void network_file_peers(const char *path, struct buffer *out)
 {
 	char name[PATH_MAX];
 	struct buffer text = {0};
 	bool is_comment = false;
 
-	/* Without a host file, a file of this name belongs to the user's own scripts. */
-	if (!has_host_file(path) || snprintf(name, sizeof name, "%s" PEERS_FILE_SUFFIX, path) >= (int)sizeof name)
+	/* Without a host file or our header, a file of this name belongs to the user's own scripts. */
+	if (snprintf(name, sizeof name, "%s" PEERS_FILE_SUFFIX, path) >= (int)sizeof name ||
+		(!has_host_file(path) && !has_header(name)))
 		return;
 	read_peers(name, &text);
 	struct bytes list = text.size > 0 ? one_line(text.data, text.size) : buffer_bytes(&text);

@@ -16,9 +16,10 @@
 struct id network_file_read(const char *path, bool *is_word);
 
 #define PEERS_FILE_SUFFIX ".peers"
+#define PEERS_FILE_HEADER "# mosaik peers\n"
 /*
  * Appends the peers that `mosaik access join` stored beside a network file, as a NUL-terminated list in the form of MOSAIK_PEERS.
- * Appends nothing if the peers file or the host file is missing. Ends the process with 78 if the peers file is unreadable,
+ * The file applies only with a host file or with its header. Ends the process with 78 if the peers file is unreadable,
  * can be changed by other users, or contains an exec: command.
  */
 void network_file_peers(const char *path, struct buffer *out);

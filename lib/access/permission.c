@@ -55,10 +55,26 @@ static bool is_printable(struct bytes text)
 	return true;
 }
 
+/* Whether a comma or a space in the name is followed by VERB: */
+static bool has_second_permission(struct bytes name)
+{
+	for (size_t i = 0; i < name.size; i++) {
+		struct bytes rest = bytes_of(name.data + i + 1, name.size - i - 1), word;
+		size_t index;
+
+		if ((name.data[i] == ',' || name.data[i] == ' ') && split(&rest, ':', &word) &&
+			find_word(word, verbs, sizeof verbs / sizeof verbs[0], &index))
+			return true;
+	}
+	return false;
+}
+
 static const char *parse_name(struct bytes name, struct permission *out)
 {
 	if (name.size == 0)
 		return "the name is missing; * stands for every name";
+	if (has_second_permission(name))
+		return "this is a list; repeat the option for each permission";
 	out->is_prefix = name.data[name.size - 1] == '*';
 	out->name = bytes_of(name.data, name.size - out->is_prefix);
 	for (size_t i = 0; i < out->name.size; i++)

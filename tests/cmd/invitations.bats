@@ -34,6 +34,9 @@ on_guest() { MOSAIK_RUNTIME_DIR=$PWD/guest/run XDG_STATE_HOME=$PWD/guest/state "
 	[ "$(cd guest && stat -c '%n %a' net* | xargs)" = "net 600 net.host 600 net.peers 600" ]
 	cmp net guest/net
 	run -0 on_guest mosaik-map put conf a 1 --network-file guest/net -w "$(scaled 20)"
+	cp -p guest/net bare
+	cp -p guest/net.peers bare.peers
+	MOSAIK_RUNTIME_DIR=$PWD/bare.run XDG_STATE_HOME=$PWD/bare.state run -77 mosaik-group lock g --network-file bare -- true
 	printf '\xef\xbb\xbf# edited\r\n%s # the server\r\n' "$(cat guest/net.peers)" >edited
 	chmod 644 edited
 	mv edited guest/net.peers
@@ -74,7 +77,7 @@ on_guest() { MOSAIK_RUNTIME_DIR=$PWD/guest/run XDG_STATE_HOME=$PWD/guest/state "
 	rmdir guest/net.peers
 	run -0 mosaik-access join guest/net <invitation
 	[[ $output == *"serial 1,"* ]]
-	[ "$(cat guest/net.peers)" = db.example.org:6677 ]
+	[ "$(tail -n +2 guest/net.peers)" = db.example.org:6677 ]
 	[ ! -e guest/net.joining ]
 }
 

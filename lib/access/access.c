@@ -340,6 +340,21 @@ static const struct host_certificate *verify(const struct access *access, struct
 	return serial == HOST_SERIAL_CA ? &ca->command : &remember(ca, encoded)->certificate;
 }
 
+/* Processes of one host share a key. Signing is deterministic and takes a third of the time of a verification. */
+static bool is_own_signature(const struct access *access, const struct trusted_ca *ca, const struct id *key, struct bytes proof,
+	const struct signature *signature)
+{
+	struct signature own;
+
+	if (!id_equal(key, &ca->host_key.public_key))
+		return false;
+	access->crypto->sign(&ca->host_key, proof, &own);
+	struct id ours = id_hash(bytes_of(own.byte, sizeof own.byte));
+	struct id theirs = id_hash(bytes_of(signature->byte, sizeof signature->byte));
+	memory_wipe(&own, sizeof own);
+	return id_equal_secret(&ours, &theirs);
+}
+
 /* Returns false if the item is forged. A certificate of an unknown CA counts as none. */
 static bool check_credential(struct access *access, const struct id *binding, const struct credential *item,
 	struct access_peer *peer)
@@ -356,7 +371,11 @@ static bool check_credential(struct access *access, const struct id *binding, co
 	const struct host_certificate **presented = &peer->presented[ca - access->ca];
 	const struct host_certificate *verified = verify(access, ca, certificate.serial, item->certificate);
 	memcpy(signature.byte, item->signature.data, sizeof signature.byte);
-	if (*presented || !verified || !access->crypto->verify(&certificate.key, proof_of(binding, proof), &signature))
+	struct bytes message = proof_of(binding, proof);
+	if (*presented || !verified)
+		return false;
+	if (!is_own_signature(access, ca, &certificate.key, message, &signature) &&
+		!access->crypto->verify(&certificate.key, message, &signature))
 		return false;
 	*presented = verified;
 	return true;

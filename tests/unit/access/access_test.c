@@ -109,6 +109,23 @@ static void a_certificate_carries_its_known_permissions(void **state)
 	access_free(foreign);
 }
 
+static void a_process_of_the_same_host_needs_a_fresh_signature(void **state)
+{
+	struct access *node = open_host(1, 1), *client = open_host(1, 1);
+	struct buffer credentials = {0};
+	struct access_peer peer;
+
+	(void)state;
+	access_present(client, &binding, &credentials);
+	assert_int_equal(access_admit(node, &binding, buffer_bytes(&credentials), &peer), OK);
+	assert_int_equal(access_admit(node, &(struct id){{3}}, buffer_bytes(&credentials), &peer), ERROR_BAD_CERTIFICATE);
+	credentials.data[credentials.size - 1] ^= 1;
+	assert_int_equal(access_admit(node, &binding, buffer_bytes(&credentials), &peer), ERROR_BAD_CERTIFICATE);
+	buffer_fini(&credentials);
+	access_free(node);
+	access_free(client);
+}
+
 /* A changed policy may be ignored as old or foreign, but the certificate and the signature must be exact. */
 static void changed_credentials_never_grant_more(void **state)
 {
@@ -239,6 +256,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_certificate_carries_its_known_permissions),
+		cmocka_unit_test(a_process_of_the_same_host_needs_a_fresh_signature),
 		cmocka_unit_test(changed_credentials_never_grant_more),
 		cmocka_unit_test(a_ca_command_is_admitted_after_every_host_was_revoked),
 		cmocka_unit_test(an_oversized_certificate_is_not_signed),

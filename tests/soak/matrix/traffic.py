@@ -12,7 +12,7 @@ RULES = """table inet traffic {
     set ipv6 { type ipv6_addr . inet_proto . inet_service; flags dynamic; }
     chain record {
         type filter hook prerouting priority -300;
-        meta l4proto { icmp, ipv6-icmp, igmp } accept
+        meta l4proto { 1, 58, 2 } accept comment "ICMP, ICMPv6, IGMP; a minimal system has no /etc/protocols"
         add @ipv4 { ip daddr . meta l4proto . th dport }
         add @ipv6 { ip6 daddr . meta l4proto . th dport }
     }

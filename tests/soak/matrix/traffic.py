@@ -1,5 +1,6 @@
 """Records the destination of every packet at the router and at each NAT, and finds those that belong to no node."""
 import json
+import socket
 import subprocess
 from collections.abc import Iterator
 
@@ -28,8 +29,8 @@ def start_recording(internet: Internet) -> None:
         nft(namespace, RULES)
 
 
-def destinations(namespace: str) -> Iterator[tuple[str, str, int]]:
-    listing = subprocess.check_output([*enter(namespace), "nft", "-j", "list", "table", "inet", "traffic"])
+def destinations(namespace: str) -> Iterator[tuple[str, int, int]]:
+    listing = subprocess.check_output([*enter(namespace), "nft", "-j", "--numeric-protocol", "list", "table", "inet", "traffic"])
     for item in json.loads(listing)["nftables"]:
         for element in item.get("set", {}).get("elem", []):
             address, protocol, port = element["concat"]
@@ -41,5 +42,6 @@ def violations(internet: Internet) -> list[str]:
     oracle = Oracle(internet.cell, False)
     if not seen and any(map(oracle.reaches_named_peer, internet.cell.hosts)):
         return ["no packet was recorded"]
-    return [f"a {protocol} packet went to {address} port {port}, which is no node" for address, protocol, port in sorted(seen)
-            if address not in internet.addresses or protocol != "udp" or port < 1024 or port == MDNS_PORT]
+    return [f"a packet of protocol {protocol} went to {address} port {port}, which is no node"
+            for address, protocol, port in sorted(seen)
+            if address not in internet.addresses or protocol != socket.IPPROTO_UDP or port < 1024 or port == MDNS_PORT]

@@ -30,7 +30,8 @@ def start_recording(internet: Internet) -> None:
 
 
 def destinations(namespace: str) -> Iterator[tuple[str, int, int]]:
-    listing = subprocess.check_output([*enter(namespace), "nft", "-j", "--numeric-protocol", "list", "table", "inet", "traffic"])
+    # -p prints protocols as numbers.
+    listing = subprocess.check_output([*enter(namespace), "nft", "-j", "-p", "list", "table", "inet", "traffic"])
     for item in json.loads(listing)["nftables"]:
         for element in item.get("set", {}).get("elem", []):
             address, protocol, port = element["concat"]

@@ -43,6 +43,6 @@ def violations(internet: Internet) -> list[str]:
     oracle = Oracle(internet.cell, False)
     if not seen and any(map(oracle.reaches_named_peer, internet.cell.hosts)):
         return ["no packet was recorded"]
-    return [f"a packet of protocol {protocol} went to {address} port {port}, which is no node"
+    return [f"a packet went to {address} port {port} (protocol {protocol}), which is no node"
             for address, protocol, port in sorted(seen)
             if address not in internet.addresses or protocol != socket.IPPROTO_UDP or port < 1024 or port == MDNS_PORT]

@@ -9,6 +9,7 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/memory.h"
 #include "keys/key.h"
 #include "wire/frame.h"
@@ -41,6 +42,42 @@ struct id unix_handshake_secret(const struct id *node_nonce, const struct id *cl
 	return id_derive(node_nonce, bytes_of(client_nonce->byte, ID_SIZE));
 }
 
+static void set_secret(struct unix_session *session, const struct id *node_nonce, const struct id *client_nonce)
+{
+	const struct id fresh = unix_handshake_secret(node_nonce, client_nonce);
+
+	session->secret = session->is_resumed ? id_keyed(&session->secret, bytes_of(fresh.byte, ID_SIZE)) : fresh;
+}
+
+void unix_handshake_remember(struct unix_recent *recent, msec now, const struct id *peer, const struct unix_session *session)
+{
+	ASSERT(session->decision == OK);
+	if (session->is_resumed || !session->admission.proven.certificate)
+		return;
+	recent->ring[recent->count++ % UNIX_RECENT_MAX] = (struct unix_resumable){.peer = *peer,
+		.secret = session->secret,
+		.admission = session->admission,
+		.generation = access_generation(session->admission.access),
+		.until = now + UNIX_RESUME_WITHIN};
+}
+
+bool unix_handshake_resume(const struct unix_recent *recent, msec now, const struct id *peer, size_t *cursor,
+	struct unix_session *out)
+{
+	while (*cursor < recent->count && *cursor < UNIX_RECENT_MAX) {
+		const struct unix_resumable *first = &recent->ring[(recent->count - ++*cursor) % UNIX_RECENT_MAX];
+
+		if (now < first->until && id_equal(&first->peer, peer) &&
+			first->generation == access_generation(first->admission.access)) {
+			*out = (struct unix_session){.secret = first->secret,
+				.admission = first->admission,
+				.is_resumed = true};
+			return true;
+		}
+	}
+	return false;
+}
+
 struct hello_speaker unix_handshake_speaker(const struct id *secret, enum hello_role role, const struct id *peer)
 {
 	struct hello_speaker out = {.role = role, .peer = *peer};
@@ -53,7 +90,7 @@ struct blob *unix_handshake_hello(const struct unix_identity *self, struct unix_
 {
 	struct hello_speaker us = unix_handshake_speaker(&session->secret, role, &self->id);
 	struct blob *sealed = hello_seal(&self->keys, &us, buffer_bytes(self->entry)), *encoded;
-	struct blob *credentials = peer_access_present(&session->admission, &self->keys, &us);
+	struct blob *credentials = session->is_resumed ? NULL : peer_access_present(&session->admission, &self->keys, &us);
 
 	encoded = hello_encode(&(struct hello){.speaks = {HELLO_LOWEST, HELLO_HIGHEST},
 		.proof = hello_proof(&self->keys, &us),
@@ -81,7 +118,10 @@ enum error unix_handshake_verify(const struct unix_identity *self, const struct 
 	if (decoded.speaks.highest < HELLO_CREDENTIALS)
 		decoded.credentials.size = 0;
 	session->is_decided = true;
-	session->decision = peer_access_decide(&session->admission, &self->keys, peer, decoded.credentials);
+	if (session->is_resumed)
+		session->decision = peer_access_review(&session->admission);
+	else
+		session->decision = peer_access_decide(&session->admission, &self->keys, peer, decoded.credentials);
 	return session->decision;
 }
 
@@ -94,6 +134,14 @@ enum error unix_handshake_decode(struct bytes frame, struct unix_request *out)
 	memcpy(out->peer.byte, frame.data + 1 + ID_SIZE, ID_SIZE);
 	out->hello = bytes_of(frame.data + REQUEST_HEAD_SIZE, frame.size - REQUEST_HEAD_SIZE);
 	return OK;
+}
+
+enum error unix_handshake_accept(const struct unix_identity *self, const struct id *node_nonce,
+	const struct unix_request *request, struct unix_session *session)
+{
+	set_secret(session, node_nonce, &request->nonce);
+	const struct hello_speaker client = unix_handshake_speaker(&session->secret, HELLO_DIALER, &request->peer);
+	return unix_handshake_verify(self, &client, request->hello, session);
 }
 
 /* ---- client side ---- */
@@ -166,7 +214,7 @@ int unix_handshake_dial(const struct unix_identity *self, const struct unix_targ
 		return -1;
 	key_entropy(&ours, sizeof ours);
 	if (receive(fd, &theirs, sizeof theirs)) {
-		session->secret = unix_handshake_secret(&theirs, &ours);
+		set_secret(session, &theirs, &ours);
 		node = unix_handshake_speaker(&session->secret, HELLO_ACCEPTOR, &target->peer);
 		if (send_request(fd, target, &ours, self, session) && receive_hello(fd, self, &node, session))
 			return fd;

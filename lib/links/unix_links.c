@@ -22,6 +22,7 @@
 #define BACKLOG 128
 #define PENDING_MAX 64                    /* unfinished handshakes; beyond this, the oldest is closed */
 #define UNIX_LINKS_MAX 1024
+#define TIMEOUT_NS (UNIX_HANDSHAKE_TIMEOUT * 1000000ull)
 #define FIRST_ID ((link_id)1 << 62 | 1)   /* odd, like all inbound links; outside the range of links.c */
 
 struct unix_link {
@@ -48,6 +49,7 @@ struct unix_link {
 struct unix_links {
 	struct unix_links_options options;
 	struct unix_identity self;
+	struct unix_recent recent;
 	uv_pipe_t listener;
 	struct list open, pending;
 	size_t open_count, pending_count;
@@ -66,6 +68,11 @@ struct unix_write {
 	uint8_t head[FRAME_PREFIX_SIZE + 1];
 };
 
+static msec now_of(const struct unix_links *links)
+{
+	return (msec)uv_now(links->options.loop);
+}
+
 /* ---- closing ---- */
 
 static void free_when_closed(struct unix_links *links)
@@ -74,6 +81,7 @@ static void free_when_closed(struct unix_links *links)
 		return;
 	number_table_fini(&links->table);
 	memory_wipe(&links->self.keys, sizeof links->self.keys);
+	memory_wipe(&links->recent, sizeof links->recent);
 	memory_free(links);
 }
 
@@ -235,8 +243,8 @@ static void add(struct unix_link *link)
 	char peer[ID_SHORT_SIZE];
 
 	id_format_short(&link->peer, peer);
-	log_event(links->options.log, LOG_DEBUG, (msec)uv_now(links->options.loop), "host", "open peer=%s alpn=%s dialled=%d",
-		peer, protocol_alpn(link->protocol), link->rtt_us > 0);
+	log_event(links->options.log, LOG_DEBUG, now_of(links), "host", "open peer=%s alpn=%s dialled=%d", peer,
+		protocol_alpn(link->protocol), link->rtt_us > 0);
 	link->is_open = true;
 	frame_reader_init(&link->reader, frame_max(link, true));
 	number_table_put(&links->table, link->id, link);
@@ -255,12 +263,26 @@ static void notify_linked(const struct unix_link *link)
 	options->ops->linked(options->self, link->protocol, &opened);
 }
 
+/* A request does not name the handshake that it resumes. Its proof matches only with the secret of that handshake. */
+static enum error verify_request(struct unix_link *link, const struct unix_request *request)
+{
+	struct unix_links *links = link->links;
+
+	for (size_t at = 0; unix_handshake_resume(&links->recent, now_of(links), &request->peer, &at, &link->session);) {
+		enum error error = unix_handshake_accept(&links->self, &link->nonce, request, &link->session);
+		if (error != ERROR_DIFFERENT_NETWORK)
+			return error;
+		buffer_fini(&link->session.entry);
+	}
+	link->session = (struct unix_session){.admission.access = links->options.access};
+	return unix_handshake_accept(&links->self, &link->nonce, request, &link->session);
+}
+
 /* A client that is rejected here falls back to QUIC, which reports the reason. */
 static enum error on_request(struct unix_link *link, struct bytes frame)
 {
 	struct unix_links *links = link->links;
 	const struct unix_links_options *options = &links->options;
-	struct hello_speaker client;
 	struct unix_request request;
 	struct unix_session *session = &link->session;
 	enum error error = unix_handshake_decode(frame, &request);
@@ -270,9 +292,7 @@ static enum error on_request(struct unix_link *link, struct bytes frame)
 	if (!is_client_protocol(request.protocol) || id_equal(&request.peer, &options->id) ||
 		options->is_listed(options->self, &request.peer))
 		return ERROR_NOT_ALLOWED;
-	session->secret = unix_handshake_secret(&link->nonce, &request.nonce);
-	client = unix_handshake_speaker(&session->secret, HELLO_DIALER, &request.peer);
-	error = unix_handshake_verify(&links->self, &client, request.hello, session);
+	error = verify_request(link, &request);
 	report_check(links, &request.peer, session, session->entry.size == 0);
 	if (error == OK && session->entry.size > 0)
 		error = ERROR_NOT_ALLOWED;
@@ -286,6 +306,7 @@ static enum error on_request(struct unix_link *link, struct bytes frame)
 	links->next += 2;
 	add(link);
 	send_frame(link, UNIX_FRAME_HELLO, unix_handshake_hello(&links->self, session, HELLO_ACCEPTOR));
+	unix_handshake_remember(&links->recent, now_of(links), &link->peer, session);
 	notify_linked(link);
 	return OK;
 }
@@ -399,7 +420,6 @@ static struct unix_link *link_new(struct unix_links *links)
 	struct unix_link *link = memory_new(sizeof *link);
 
 	link->links = links;
-	link->session.admission.access = links->options.access;
 	list_init(&link->node);
 	uv_pipe_init(links->options.loop, &link->pipe, 0);
 	link->pipe.data = link;
@@ -504,20 +524,26 @@ bool unix_links_connect(struct unix_links *links, enum protocol protocol, link_i
 	uint64_t begun = uv_hrtime(), took;
 	struct unix_session session = {.is_decided = false};
 	struct unix_link *link;
-	int fd;
+	int fd = -1;
 
 	if (!links || links->is_disabled || !is_client_protocol(protocol) || id_is_zero(&dial->peer))
 		return false;
 	target.network = links->options.network;
-	session.admission.access = links->options.access;
-	fd = unix_handshake_dial(&links->self, &target, &session);
+	if (unix_handshake_resume(&links->recent, now_of(links), &dial->peer, &(size_t){0}, &session))
+		fd = unix_handshake_dial(&links->self, &target, &session);
+	if (fd < 0 && uv_hrtime() - begun < TIMEOUT_NS) {
+		buffer_fini(&session.entry);
+		session = (struct unix_session){.admission.access = links->options.access};
+		fd = unix_handshake_dial(&links->self, &target, &session);
+	}
 	took = uv_hrtime() - begun;
 	report_check(links, &dial->peer, &session, false);
 	if (fd < 0) {
-		links->is_disabled = took >= UNIX_HANDSHAKE_TIMEOUT * 1000000ull;
+		links->is_disabled = took >= TIMEOUT_NS;
 		buffer_fini(&session.entry);
 		return false;
 	}
+	unix_handshake_remember(&links->recent, now_of(links), &dial->peer, &session);
 	link = link_new(links);
 	link->id = id;
 	link->protocol = protocol;

@@ -399,6 +399,182 @@ static void nothing_is_delivered_between_adoption_and_review(void **state)
 	assert_int_equal(self.reason, ERROR_PEER_REVOKED);
 }
 
+/* ---- resumption ---- */
+
+static bool is_readable(int fd)
+{
+	uint8_t byte;
+
+	return read(fd, &byte, 1) == 1;
+}
+
+/* In the child. Returns the socket, or -1. A handshake that timed out on a busy machine is repeated. */
+static int dial_session(const struct unix_session *wanted, const struct id *id, struct unix_session *out)
+{
+	const struct unix_identity identity = {hello_keys(&network), *id, &no_entry};
+	const struct unix_target target = {network, node_id, PROTOCOL_GROUPS};
+
+	for (size_t i = 0; i < DIALS_MAX; i++) {
+		uint64_t begun = uv_hrtime();
+
+		*out = *wanted;
+		int fd = unix_handshake_dial(&identity, &target, out);
+		if (fd >= 0 || uv_hrtime() - begun < UNIX_HANDSHAKE_TIMEOUT * 1000000ull / 2)
+			return fd;
+	}
+	return -1;
+}
+
+static int dial_first(struct unix_session *resumed)
+{
+	struct unix_recent recent = {0};
+	struct unix_session first;
+	int fd = dial_session(&(struct unix_session){.admission.access = peer.access}, &client_id, &first);
+
+	ASSERT(fd >= 0);
+	unix_handshake_remember(&recent, 0, &node_id, &first);
+	bool is_resumed = unix_handshake_resume(&recent, 0, &node_id, &(size_t){0}, resumed);
+	ASSERT(is_resumed);
+	return fd;
+}
+
+static bool is_accepted(const struct unix_session *wanted, const struct id *id)
+{
+	struct unix_session session;
+
+	return dial_session(wanted, id, &session) >= 0;
+}
+
+static void on_child_exit(uv_signal_t *handle, int number)
+{
+	(void)number;
+	++*(size_t *)handle->data;
+}
+
+/* Serves a child until it exits. `first`, if not NULL, runs when the first link is open. */
+static void serve_peer(bool (*child)(void), void (*first)(void))
+{
+	static uv_signal_t watcher;
+	size_t exits = 0;
+
+	open_self(&node_id);
+	unix_links_listen(self.links);
+	uv_signal_init(&self.loop, &watcher);
+	watcher.data = &exits;
+	uv_signal_start(&watcher, on_child_exit, SIGCHLD);
+	if (fork_peer(&ca))
+		_exit(!child());
+	run_until_set(&self.linked);
+	if (first)
+		first();
+	run_until_set(&exits);
+	uv_close((uv_handle_t *)&watcher, NULL);
+	expect_peer_success();
+}
+
+/* On a busy machine, the first handshake may expire. */
+static bool resume_honestly(void)
+{
+	struct unix_session resumed;
+
+	for (size_t i = 0; i < DIALS_MAX; i++) {
+		close(dial_first(&resumed));
+		if (is_accepted(&resumed, &client_id))
+			return true;
+	}
+	return false;
+}
+
+static void a_resumed_link_has_the_certificate_of_the_first(void **state)
+{
+	(void)state;
+	serve_peer(resume_honestly, NULL);
+	assert_true(self.linked >= 2);
+	assert_string_equal(self.certificate->name, "host2");
+}
+
+static bool resume_without_the_right(void)
+{
+	struct unix_session resumed, guessed, uncertified = {.is_resumed = false};
+
+	(void)dial_first(&resumed);
+	guessed = resumed;
+	guessed.secret.byte[0] ^= 1;
+	return !is_accepted(&guessed, &client_id) && !is_accepted(&uncertified, &client_id) &&
+		!is_accepted(&resumed, &(struct id){{8}});
+}
+
+static void only_the_client_of_a_handshake_can_resume_it(void **state)
+{
+	(void)state;
+	serve_peer(resume_without_the_right, NULL);
+}
+
+static void adopt_a_policy(void)
+{
+	assert_int_equal(access_adopt(self.access, ca_revoke(&ca, 9)), ADOPTION_DONE);
+	unix_links_review_access(self.links);
+}
+
+static bool resume_after_a_policy(void)
+{
+	struct unix_session resumed;
+	int fd = dial_first(&resumed);
+
+	return is_readable(fd) && !is_accepted(&resumed, &client_id);
+}
+
+static void a_node_with_a_new_policy_does_not_resume(void **state)
+{
+	(void)state;
+	serve_peer(resume_after_a_policy, adopt_a_policy);
+}
+
+static size_t count_resumable(const struct unix_recent *recent, msec now)
+{
+	struct unix_session session;
+	size_t count = 0;
+
+	for (size_t at = 0; unix_handshake_resume(recent, now, &client_id, &at, &session);)
+		count++;
+	return count;
+}
+
+static void only_recent_full_handshakes_of_certified_peers_are_resumed(void **state)
+{
+	struct unix_session session = {.admission.access = self.access};
+	struct unix_recent recent = {0};
+
+	(void)state;
+	unix_handshake_remember(&recent, 0, &client_id, &session);
+	session.admission.proven.certificate = access_self(self.access);
+	session.is_resumed = true;
+	unix_handshake_remember(&recent, 0, &client_id, &session);
+	assert_int_equal(count_resumable(&recent, 0), 0);
+	session.is_resumed = false;
+	for (size_t i = 0; i <= UNIX_RECENT_MAX; i++)
+		unix_handshake_remember(&recent, 0, &client_id, &session);
+	assert_int_equal(count_resumable(&recent, UNIX_RESUME_WITHIN - 1), UNIX_RECENT_MAX);
+	assert_int_equal(count_resumable(&recent, UNIX_RESUME_WITHIN), 0);
+	assert_int_equal(access_adopt(self.access, ca_revoke(&ca, 9)), ADOPTION_DONE);
+	assert_int_equal(count_resumable(&recent, 0), 0);
+}
+
+/* The fake node never resumes, so its answer to the first attempt has the wrong proof. */
+static void a_client_repeats_the_full_handshake_if_it_cannot_resume(void **state)
+{
+	bool is_open = false;
+
+	(void)state;
+	start_fake_node(&ca, HONEST);
+	for (size_t i = 0; i < DIALS_MAX / 4 && !is_open; i++)
+		is_open = dial_until_checked() &&
+			unix_links_connect(self.links, PROTOCOL_REPORT, 4, &(struct dial){.peer = node_id});
+	stop_fake_node();
+	assert_true(is_open);
+	assert_true(self.checks == 2 && self.outcome == OK);
+}
+
 int main(void)
 {
 #define WITH_CA(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
@@ -408,6 +584,11 @@ int main(void)
 		WITH_CA(a_client_closes_its_link_to_a_revoked_node),
 		WITH_CA(a_node_sends_policies_and_closes_a_revoked_link),
 		WITH_CA(nothing_is_delivered_between_adoption_and_review),
+		WITH_CA(a_resumed_link_has_the_certificate_of_the_first),
+		WITH_CA(only_the_client_of_a_handshake_can_resume_it),
+		WITH_CA(a_node_with_a_new_policy_does_not_resume),
+		WITH_CA(only_recent_full_handshakes_of_certified_peers_are_resumed),
+		WITH_CA(a_client_repeats_the_full_handshake_if_it_cannot_resume),
 	};
 
 	signal(SIGPIPE, SIG_IGN);

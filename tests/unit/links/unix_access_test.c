@@ -17,6 +17,7 @@
 
 #include <cmocka.h>
 
+#include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/wait.h>
@@ -401,13 +402,6 @@ static void nothing_is_delivered_between_adoption_and_review(void **state)
 
 /* ---- resumption ---- */
 
-static bool is_readable(int fd)
-{
-	uint8_t byte;
-
-	return read(fd, &byte, 1) == 1;
-}
-
 /* In the child. Returns the socket, or -1. A handshake that timed out on a busy machine is repeated. */
 static int dial_session(const struct unix_session *wanted, const struct id *id, struct unix_session *out)
 {
@@ -451,8 +445,8 @@ static void on_child_exit(uv_signal_t *handle, int number)
 	++*(size_t *)handle->data;
 }
 
-/* Serves a child until it exits. `first`, if not NULL, runs when the first link is open. */
-static void serve_peer(bool (*child)(void), void (*first)(void))
+/* Serves a child until it exits. `on_message`, if not NULL, runs after its first message. */
+static void serve_peer(bool (*child)(void), void (*on_message)(void))
 {
 	static uv_signal_t watcher;
 	size_t exits = 0;
@@ -464,9 +458,10 @@ static void serve_peer(bool (*child)(void), void (*first)(void))
 	uv_signal_start(&watcher, on_child_exit, SIGCHLD);
 	if (fork_peer(&ca))
 		_exit(!child());
-	run_until_set(&self.linked);
-	if (first)
-		first();
+	if (on_message) {
+		run_until_set(&self.received);
+		on_message();
+	}
 	run_until_set(&exits);
 	uv_close((uv_handle_t *)&watcher, NULL);
 	expect_peer_success();
@@ -519,9 +514,12 @@ static void adopt_a_policy(void)
 static bool resume_after_a_policy(void)
 {
 	struct unix_session resumed;
-	int fd = dial_first(&resumed);
+	struct buffer out = {0};
 
-	return is_readable(fd) && !is_accepted(&resumed, &client_id);
+	peer.fd = dial_first(&resumed);
+	put_typed(&out, UNIX_FRAME_MESSAGE, bytes_of_text("connected"));
+	send_all(&out);
+	return poll(&(struct pollfd){.fd = peer.fd, .events = POLLIN}, 1, -1) == 1 && !is_accepted(&resumed, &client_id);
 }
 
 static void a_node_with_a_new_policy_does_not_resume(void **state)

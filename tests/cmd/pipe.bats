@@ -296,7 +296,8 @@ law() {
 	eventually eval "ps -o stat= -p $consumer | grep -q T"
 	kill -KILL "$pid"
 	status_of "$pid"
-	ready mosaik-consume -i key -b "$address" other 2>other.err
+	# In another network, so that its catalog entry cannot end the subscription before the reset does.
+	ready mosaik-consume -n "$MOSAIK_NETWORK-other" -i key -b "$address" other 2>other.err
 	kill -CONT "$consumer"
 	eventually grep -q 'source-lost .*reason=unexpected-close' consumer.err
 	kill "$pid"

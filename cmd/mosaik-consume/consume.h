@@ -13,6 +13,8 @@
 #include "cmd/session/session.h"
 #include "cmd/io/stats.h"
 
+#define RECONNECT_WITHIN 10000 /* msec for which the exit waits for a producer whose path has failed */
+
 /* One STREAM of the command line. */
 struct consume_source {
 	const char *name;
@@ -48,6 +50,7 @@ struct consume {
 	bool done;                /* accept no more records: finish what is pending, then exit with `status` */
 	int status;
 	msec last_record_at;
+	msec confirm_by;  /* at the exit: deadline for producers to confirm that they have the last acknowledgement */
 	msec catalog_due; /* with --to: deadline for the first catalog exchange before the exit; MSEC_NEVER: not set yet */
 };
 

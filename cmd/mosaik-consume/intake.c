@@ -8,7 +8,6 @@
 
 #define PENDING_MAX ((size_t)512 * 1024) /* bytes pending for stdout at which backpressure starts */
 #define TURN_BATCHES 64                  /* facts handled in one turn, before the network is served again */
-#define RECONNECT_WITHIN 10000           /* msec for which -e waits for a producer whose path has failed */
 
 static struct consume_source *source_of(struct consume *consume, const struct consumer *consumer)
 {

@@ -88,6 +88,28 @@ static void conclude_receipts(struct consume *consume)
 		acks_conclude(&consume->acks, &consume->readings, pending + unread, pending);
 }
 
+/* Keeps the node running until every producer has confirmed the acknowledgement of its end marker. */
+static bool await_confirmations(void *self, msec now, bool takes_facts)
+{
+	struct consume *consume = self;
+	size_t unconfirmed = 0;
+
+	(void)takes_facts;
+	for (size_t i = 0; i < consume->source_count; i++)
+		unconfirmed += consumer_unconfirmed(consume->source[i].consumer);
+	if (unconfirmed > 0 && now < consume->confirm_by && !consume->session.was_signalled)
+		return true;
+	for (size_t i = 0; i < consume->source_count; i++)
+		node_stop_consuming(consume_node(consume), now, consume->source[i].consumer);
+	consume->source_count = 0;
+	return false;
+}
+
+static msec confirmation_deadline(void *self)
+{
+	return ((const struct consume *)self)->confirm_by;
+}
+
 static void leave(struct consume *consume, int status)
 {
 	msec now = runtime_now(consume->session.runtime);
@@ -97,11 +119,10 @@ static void leave(struct consume *consume, int status)
 		print_stats(consume, now);
 	conclude_receipts(consume);
 	readings_part(&consume->readings, consume_node(consume), &why);
-	for (size_t i = 0; i < consume->source_count; i++) {
+	for (size_t i = 0; i < consume->source_count; i++)
 		node_part_all(consume_node(consume), consume->source[i].consumer, &why);
-		node_stop_consuming(consume_node(consume), now, consume->source[i].consumer);
-	}
-	consume->source_count = 0;
+	consume->confirm_by = msec_min(now + RECONNECT_WITHIN, consume->session.deadline);
+	consume->session.linger = (struct session_linger){await_confirmations, confirmation_deadline, consume};
 	output_close(consume->output);
 	consume->output = NULL;
 	progress_end(&consume->progress);
@@ -463,7 +484,7 @@ static void on_signal(void *self, int number)
 {
 	struct consume *consume = self;
 
-	if (number == SIGPIPE && may_reader_leave(consume))
+	if (consume->session.leaving || (number == SIGPIPE && may_reader_leave(consume)))
 		return;
 	if (number == SIGUSR1) {
 		print_stats(consume, runtime_now(consume->session.runtime));

@@ -158,7 +158,7 @@ void node_answer(struct node *node, link_id link, uint64_t sequence, struct byte
 void node_request(struct node *node, link_id link);    /* consumer_ask */
 void node_acknowledge(struct node *node, link_id link);
 void node_part(struct node *node, link_id link, const struct parting *parting);
-void node_part_all(struct node *node, struct consumer *consumer, const struct parting *why);   /* consumer_leave */
+void node_part_all(struct node *node, struct consumer *consumer, const struct parting *why);   /* consumer_leave and _stop */
 void node_stop_consuming(struct node *node, msec now, struct consumer *consumer);
 
 /* How many producers of the stream the catalog lists now that the consumer wants. */

@@ -152,6 +152,7 @@ void node_part(struct node *node, link_id link, const struct parting *parting)
 void node_part_all(struct node *node, struct consumer *consumer, const struct parting *why)
 {
 	consumer_leave(node->streams, consumer, why, node_outbox(node, PROTOCOL_STREAMS));
+	consumer_stop(node->streams, consumer, node_outbox(node, PROTOCOL_STREAMS));
 }
 
 static struct node_consumer **place_of(struct node *node, const struct consumer *consumer)

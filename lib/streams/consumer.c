@@ -32,18 +32,51 @@ struct consumer *consumer_new(struct streams *streams, msec now, const struct co
 	return consumer;
 }
 
+static void close_link(struct streams *streams, const struct source *source, struct outbox *out)
+{
+	/* The last message on its way must still arrive; a reset would overtake it. */
+	bool has_ended = source->state == SOURCE_ENDED && source->end.step != END_DUE;
+
+	if (source->link != NULL)
+		streams_close_link(streams, source->link, has_ended ? OK : ERROR_CANCELLED, out);
+}
+
+static bool is_unconfirmed(const struct source *source)
+{
+	return source->end.is_acknowledged && source->end.step != END_CONFIRMED;
+}
+
+void consumer_stop(struct streams *streams, struct consumer *consumer, struct outbox *out)
+{
+	ASSERT(consumer->streams == streams);
+	consumer->is_stopped = true;
+	for (size_t i = consumer->sources.count; i-- > 0;) {
+		struct source *source = source_at(consumer, i);
+
+		if (is_unconfirmed(source))
+			continue;
+		close_link(streams, source, out);
+		source_drop(source);
+	}
+	facts_forget(&streams->facts, NULL, consumer);
+}
+
+size_t consumer_unconfirmed(const struct consumer *consumer)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < consumer->sources.count; i++)
+		count += is_unconfirmed(source_at(consumer, i));
+	return count;
+}
+
 void consumer_free(struct streams *streams, struct consumer *consumer, struct outbox *out)
 {
 	if (consumer == NULL)
 		return;
 	ASSERT(consumer->streams == streams);
-	for (size_t i = 0; i < consumer->sources.count; i++) {
-		const struct source *source = source_at(consumer, i);
-
-		/* The last message on its way must still arrive; a reset would overtake it. */
-		if (source->link != NULL)
-			streams_close_link(streams, source->link, source->state == SOURCE_ENDED ? OK : ERROR_CANCELLED, out);
-	}
+	for (size_t i = 0; i < consumer->sources.count; i++)
+		close_link(streams, source_at(consumer, i), out);
 	facts_forget(&streams->facts, NULL, consumer);
 	consumer_drop(consumer);
 }

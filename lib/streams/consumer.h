@@ -173,7 +173,10 @@ void consumer_status(struct streams *streams, link_id link, uint64_t sequence, u
 void consumer_answer(struct streams *streams, link_id link, uint64_t sequence, struct bytes answer, struct outbox *out);
 void consumer_ask(struct streams *streams, link_id link, struct outbox *out);      /* there is room again */
 
-/* The reader has safely got everything of this subscription up to its END: sends END_ACK. A link that is gone is fine. */
+/*
+ * The reader has safely got everything of this subscription up to its END: sends END_ACK. A link that is gone is fine. If the path
+ * fails before the producer confirms it, a plain consumer sends it again on a new link, without a fact.
+ */
 void consumer_acknowledge(struct streams *streams, link_id link, struct outbox *out);
 
 /*
@@ -192,5 +195,8 @@ void consumer_part(struct streams *streams, link_id link, const struct parting *
  * subscriptions, such as those whose facts the owner has not read yet. Only `content` and `stopped` of `why` are used.
  */
 void consumer_leave(struct streams *streams, struct consumer *consumer, const struct parting *why, struct outbox *out);
+/* Optional, after consumer_leave: acts as consumer_free, except that unconfirmed END_ACKs are still delivered. */
+void consumer_stop(struct streams *streams, struct consumer *consumer, struct outbox *out);
+size_t consumer_unconfirmed(const struct consumer *consumer);   /* producers that may lack an END_ACK */
 
 #endif

@@ -25,6 +25,9 @@ static void check_source(const struct source *source, const struct consumer *con
 	ASSERT(source->state != SOURCE_RUNNING || source->knows_next);
 	ASSERT(source->state != SOURCE_ABSENT || source->knows_next != source->end_seen);
 	ASSERT(!source->end_seen || source->state == SOURCE_ABSENT);
+	ASSERT(source->end.step == END_CONFIRMED || source->end.step == END_DUE || source->link != NULL);
+	ASSERT(source->end.step == END_CONFIRMED || source->state == SOURCE_ENDING || source->state == SOURCE_ENDED ||
+		source->end_seen);
 	ASSERT(!source->doubted || source->unlisted);
 	ASSERT(!source->unlisted || source->state == SOURCE_RUNNING || source->state == SOURCE_ENDING ||
 		source->state == SOURCE_ENDED);

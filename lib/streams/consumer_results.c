@@ -56,8 +56,12 @@ static void note_acknowledged(const struct target *target, uint64_t next, struct
 
 static void send_acknowledged(const struct target *target, uint64_t next, struct outbox *out)
 {
+	const struct source *source = target->read->source;
+
 	if (target->is_member)
 		dedup_log_report(&target->read->dedup, out);
+	else if (source != NULL && source_end_takes_progress(source))
+		outbox_send(out, source->link->id, stream_wire_taken(next));
 	else if (target->source != NULL && target->source->remembers)
 		outbox_send(out, target->source->link->id, stream_wire_taken(next));
 }
@@ -77,6 +81,7 @@ static void send_parted(struct source *source, const struct parting *parting, st
 		outbox_send(out, link, stream_wire_parted(parting->next, parting->content, parting->stopped));
 	else
 		outbox_send(out, link, stream_wire_left(parting->next, parting->content));
+	source->end.step = END_CONFIRMED;
 	source_finish(source);
 }
 
@@ -145,18 +150,17 @@ void consumer_ask(struct streams *streams, link_id id, struct outbox *out)
 void consumer_acknowledge(struct streams *streams, link_id id, struct outbox *out)
 {
 	struct target target = target_of(streams, id);
+	struct source *source;
 
 	if (target.link == NULL)
 		return;
 	note_acknowledged(&target, target.is_member ? UINT64_MAX : target.link->end, out);
-	if (!target.is_current) {
+	source = target.read->source;
+	ASSERT(!target.is_current || source->state == SOURCE_ENDING);
+	if (target.is_current || (source != NULL && source->end.link == id && source_is_repeating_end(source)))
+		source_end_acknowledge(source, out);
+	else
 		send_acknowledged(&target, target.link->end, out);
-		return;
-	}
-	ASSERT(target.source->state == SOURCE_ENDING);
-	outbox_send(out, id, stream_wire_end_ack(target.source->verified && !target.read->has_skipped));
-	target.read->has_skipped = false;
-	source_finish(target.source);
 }
 
 void consumer_part(struct streams *streams, link_id id, const struct parting *parting, struct outbox *out)

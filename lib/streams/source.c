@@ -193,8 +193,12 @@ static void rest_after_end(struct source *source, msec now)
 	struct streams *streams = streams_of(source);
 
 	source->state = SOURCE_ENDED;
-	if (source->consumer->options.rejoins && source->has_accounting && stream_run_is_persistent(source->read->run))
+	if (source->end.step == END_DUE) {
+		stream_timer_set(streams, &source->timer, now + rng_jitter(&streams->rng, source->retry, RETRY_JITTER));
+		source->retry = backoff_next(&retry_backoff, source->retry);
+	} else if (source->consumer->options.rejoins && source->has_accounting && stream_run_is_persistent(source->read->run)) {
 		stream_timer_set(streams, &source->timer, now + rng_jitter(&streams->rng, CONSUMER_REJOIN_EVERY, RETRY_JITTER));
+	}
 }
 
 static void after_loss(struct source *source, msec now, bool was_running, enum error reason)
@@ -244,25 +248,35 @@ void source_drop(struct source *source)
 	memory_free(source);
 }
 
-void source_connect(struct source *source, msec now, struct outbox *out)
+static bool wants_records(const struct source *source)
+{
+	return !source->read->is_complete && !source->consumer->is_stopped;
+}
+
+static void open_link(struct source *source, struct outbox *out)
 {
 	struct dial dial = {.peer = source->peer, .count = 0};   /* the driver knows the addresses */
-	struct streams *streams = streams_of(source);
 
+	source->link = streams_add_link(streams_of(source), outbox_connect(out, &dial), &source->peer, LINK_SOURCE);
+	source->link->source = source;
+}
+
+void source_connect(struct source *source, msec now, struct outbox *out)
+{
 	ASSERT(now >= 0);
 	ASSERT(source->link == NULL);
 	if (source->state == SOURCE_ABSENT)
 		source->consumer->absent_count--;
 	list_remove(&source->absent);
-	stream_timer_set(streams, &source->timer, MSEC_NEVER);
+	stream_timer_set(streams_of(source), &source->timer, MSEC_NEVER);
 	source->renewed = source->was_cut_off = false;
-	if (source->read->is_complete) {
+	source->end = (struct source_end){.step = END_CONFIRMED};
+	if (!wants_records(source)) {
 		source->state = SOURCE_ENDED;
 		return;
 	}
 	source->state = SOURCE_CONNECTING;
-	source->link = streams_add_link(streams, outbox_connect(out, &dial), &source->peer, LINK_SOURCE);
-	source->link->source = source;
+	open_link(source, out);
 }
 
 void source_peer_restarted(struct source *source, msec now, struct outbox *out)
@@ -357,52 +371,21 @@ void source_suspect(struct source *source, msec now, struct outbox *out)
 		source_leave(source, now, out);
 }
 
-/* Who does not remember us is only told what we read, and sends what is written from then on. */
-static struct blob *say_what_we_want(const struct source *source)
+static void abandon_end(struct source *source, msec now, struct outbox *out)
 {
-	const struct consumer_options *options = &source->consumer->options;
-	struct reader_claim reader = {.key = source->consumer->key};
-
-	if (options->room > 0)
-		return stream_wire_join(&(struct stream_message){.stream = options->stream, .criteria = options->criteria,
-			.name = options->crew, .reader = reader, .room = options->room,
-			.answers = options->answers});
-	if (!source->remembers)
-		return stream_wire_subscribe(&options->stream, options->criteria);
-	if (source->knows_next || stream_run_is_persistent(source->read->run)) {
-		reader.run = source->read->run;
-		reader.next = source->next;
-	}
-	return stream_wire_attach(&options->stream, options->criteria, &reader);
-}
-
-/* Ages go over the network, and no times: clocks differ. */
-static struct blob *say_where_we_begin(const struct consumer *consumer, msec now)
-{
-	struct origin from = consumer->options.from;
-
-	if (from.kind == ORIGIN_AGE)
-		from.value += (uint64_t)(now - consumer->since);
-	return stream_wire_since(from);
-}
-
-static struct blob *make_intro(const struct source *source, msec now)
-{
-	const struct consumer_options *options = &source->consumer->options;
-	const struct read_state *read = source->read;
-	struct stream_intro intro = {.uptime = now - source->consumer->since, .record_max = options->record_max,
-		.wants_stamps = options->wants_stamps, .runs_commands = options->runs_commands, .to = options->to,
-		.run = read->run, .first = read->first, .acknowledged = read->acknowledged, .next = read->next};
-
-	if (options->label != NULL)
-		intro.label = bytes_of_text(options->label);
-	if (options->to.kind == LIMIT_END && read->limit <= INT64_MAX)
-		intro.to = (struct stream_limit){LIMIT_OFFSET, read->limit};
-	return stream_wire_intro(&intro);
+	close_link(source, ERROR_CANCELLED, out);
+	source_unlinked(source, now, ERROR_CANCELLED);
 }
 
 void source_linked(struct source *source, msec now, struct outbox *out)
 {
+	if (source_is_repeating_end(source)) {
+		if (source->remembers)
+			source_send_request(source, now, out);
+		else
+			source_refuse(source, now, out);
+		return;
+	}
 	ASSERT(source->state == SOURCE_CONNECTING);
 	source->state = SOURCE_SUBSCRIBING;
 	/* It would send everything to each of the crew. */
@@ -414,25 +397,25 @@ void source_linked(struct source *source, msec now, struct outbox *out)
 		give_up(source, now, ERROR_OLDER_RELEASE, out);
 		return;
 	}
-	if (source->has_accounting)
-		outbox_send(out, source->link->id, make_intro(source, now));
-	if (source->remembers && source->consumer->options.from.kind != ORIGIN_USUAL)
-		outbox_send(out, source->link->id, say_where_we_begin(source->consumer, now));
-	outbox_send(out, source->link->id, say_what_we_want(source));
+	source_send_request(source, now, out);
 	stream_timer_set(streams_of(source), &source->timer, msec_after(now, STREAM_HANDSHAKE_MAX));
 }
 
 void source_refuse(struct source *source, msec now, struct outbox *out)
 {
-	give_up(source, now, ERROR_NO_PERMISSION, out);
+	if (source_is_repeating_end(source))
+		abandon_end(source, now, out);
+	else
+		give_up(source, now, ERROR_NO_PERMISSION, out);
 }
 
 void source_unlinked(struct source *source, msec now, enum error reason)
 {
 	bool was_running = source->state == SOURCE_RUNNING;
 
-	/* After END it does not matter how the link ends: everything was received. */
+	/* After END the owner is not told how the link ends: everything was received. */
 	if (source->state == SOURCE_ENDING || source->state == SOURCE_ENDED) {
+		source_end_unlinked(source, reason);
 		let_go(source);
 		source->state = SOURCE_ENDED;
 		if (source->doubted)
@@ -443,6 +426,8 @@ void source_unlinked(struct source *source, msec now, enum error reason)
 			rest_after_end(source, now);
 		return;
 	}
+	if (reason == OK)
+		reason = ERROR_UNEXPECTED_CLOSE;
 	put_lost(source, now, reason);
 	let_go(source);
 	after_loss(source, now, was_running, reason);
@@ -451,6 +436,11 @@ void source_unlinked(struct source *source, msec now, enum error reason)
 void source_tick(struct source *source, msec now, struct outbox *out)
 {
 	ASSERT(source->state == SOURCE_WAITING || source->state == SOURCE_SUBSCRIBING || source->state == SOURCE_ENDED);
+	if (source->end.step == END_DUE) {
+		stream_timer_set(streams_of(source), &source->timer, MSEC_NEVER);
+		open_link(source, out);
+		return;
+	}
 	if (source->state == SOURCE_ENDED && source->was_cut_off)
 		source->knows_next = true;
 	if (source->state != SOURCE_SUBSCRIBING)
@@ -635,6 +625,8 @@ static enum error take_end(struct source *source, msec now, const struct stream_
 	if (source->state != SOURCE_RUNNING)
 		return ERROR_MALFORMED;
 	source->state = SOURCE_ENDING;
+	source->retry = CONSUMER_RETRY_MIN;
+	source_end_begin(source);
 	source->knows_next = false;   /* whatever follows is counted anew */
 	source->read->is_complete = source->consumer->options.to.kind != LIMIT_NONE;
 	source->verified = stream_tally_matches(&source->tally, &message->sum);
@@ -646,8 +638,26 @@ static enum error take_end(struct source *source, msec now, const struct stream_
 	return OK;
 }
 
+/* A producer that has restarted has no use for the repeated END_ACK, and treats the request as a new subscription. */
+static enum error take_repeated(struct source *source, msec now, const struct stream_message *message, struct outbox *out)
+{
+	if (message->kind != STREAM_PLACED || source->end.step != END_DUE || message->run == source->read->run)
+		return source_end_receive(source, message, out);
+	if (!wants_records(source)) {
+		abandon_end(source, now, out);
+		return OK;
+	}
+	source->end = (struct source_end){.step = END_CONFIRMED};
+	source->unlisted = source->doubted = false;
+	source->state = SOURCE_SUBSCRIBING;
+	stream_timer_set(streams_of(source), &source->timer, msec_after(now, STREAM_HANDSHAKE_MAX));
+	return take_started(source, now, message, out);
+}
+
 enum error source_receive(struct source *source, msec now, const struct arrival *arrival, struct outbox *out)
 {
+	if (source_is_repeating_end(source))
+		return take_repeated(source, now, arrival->message, out);
 	switch (arrival->message->kind) {
 	case STREAM_STARTED:
 	case STREAM_PLACED:

@@ -16,6 +16,7 @@ struct consumer {
 	struct list place;         /* in streams.consumers */
 	uint64_t key;              /* random; see struct reader_claim */
 	msec since;                /* creation time */
+	bool is_stopped;           /* see consumer_stop */
 	struct read_states reads;
 };
 
@@ -30,6 +31,19 @@ enum source_state {
 	SOURCE_ABSENT         /* not in the catalog; only `next` or `end_seen` is kept, in case the peer returns */
 };
 
+/* The acknowledgement of END; see source_end.c. */
+struct source_end {
+	enum {
+		END_CONFIRMED, /* the producer has it, or no longer needs it */
+		END_RECEIVED,  /* END has arrived on the current link */
+		END_DUE,       /* that link has failed, and no other has been placed yet */
+		END_PLACED     /* the producer has accepted a new link */
+	} step;
+	link_id link;         /* of the first END, which the owner names; 0: none has arrived */
+	bool is_acknowledged; /* by the owner */
+	bool is_verified;     /* the field of END_ACK */
+};
+
 struct source {
 	struct consumer *consumer;
 	struct id peer;
@@ -37,7 +51,7 @@ struct source {
 	struct stream_link *link;        /* NULL: none */
 	struct stream_timer timer;       /* SUBSCRIBING: for the answer; WAITING, ENDED: for the next attempt */
 	struct stream_tally tally;
-	msec retry;                      /* the next backoff, before jitter */
+	msec retry;		      /* the next backoff, before jitter */
 	msec started;                    /* RUNNING: start time */
 	uint64_t missed;                 /* records in gaps, over all links */
 	bool was_cut_off;                /* ENDED without an end marker: it reconnects if the producer stays listed */
@@ -54,12 +68,13 @@ struct source {
 	bool has_accounting;             /* the peer supports INTRO */
 	struct blob *refusal;            /* the REFUSED message received on this link; NULL: none */
 	struct peer_lack lack;           /* decoded from `refusal` */
-	bool failed;                     /* an attempt failed since it last ran */
+	bool failed;		     /* an attempt failed since it last ran */
 	bool verified;                   /* ENDING: the received records match the totals in END */
 	bool renewed;                    /* a newer incarnation appeared while a link to an older one may still be open */
 	bool unlisted;                   /* RUNNING, ENDING, ENDED: gone from the catalog; dropped when the link ends */
 	bool doubted;                    /* unlisted because of a suspected crash, so an end of stream must be remembered */
 	bool end_seen;                   /* ABSENT: the stream had ended, and no restart was observed */
+	struct source_end end;
 	struct list absent;              /* in consumer.absent */
 };
 
@@ -67,18 +82,18 @@ struct source *source_new(struct consumer *consumer, const struct id *peer);
 void source_drop(struct source *source);                                  /* frees it, but not its link */
 void source_connect(struct source *source, msec now, struct outbox *out);
 void source_found(struct source *source, msec now, struct outbox *out);   /* the catalog lists the peer, possibly again */
-void source_forget_end(struct source *source);                            /* discards the remembered end of the peer's stream */
+void source_forget_end(struct source *source); /* discards the remembered end of the peer's stream */
 void source_peer_restarted(struct source *source, msec now, struct outbox *out); /* the peer has a newer incarnation */
 void source_suspect(struct source *source, msec now, struct outbox *out); /* the peer may have crashed */
-void source_leave(struct source *source, msec now, struct outbox *out);   /* the peer is no longer listed */
+void source_leave(struct source *source, msec now, struct outbox *out); /* the peer is no longer listed */
 void source_linked(struct source *source, msec now, struct outbox *out);
-void source_refuse(struct source *source, msec now, struct outbox *out);   /* in place of source_linked: it lacks `write` */
+void source_refuse(struct source *source, msec now, struct outbox *out); /* in place of source_linked: it lacks `write` */
 void source_unlinked(struct source *source, msec now, enum error reason);
 void source_tick(struct source *source, msec now, struct outbox *out);
-void source_finish(struct source *source);                           /* END_ACK or PARTED was sent, and nothing may follow it */
+void source_finish(struct source *source); /* END_ACK or PARTED was sent, and nothing may follow it */
 struct arrival {
-	struct blob *blob;                                                /* borrowed */
-	const struct stream_message *message;                             /* decoded from it */
+	struct blob *blob; /* borrowed */
+	const struct stream_message *message; /* decoded from it */
 };
 enum error source_receive(struct source *source, msec now, const struct arrival *arrival, struct outbox *out);
 /* Handles BATCH, PICKED and GIVEN (source_records.c). */
@@ -88,8 +103,18 @@ void source_put_gap(struct source *source, msec now, struct range missed);
 void source_put_oversized(struct source *source, uint64_t offset, uint64_t size);
 /* Reports a gap before the offsets that the message covers. Returns false if some of them were received before. */
 bool source_check_gap(struct source *source, msec now, const struct stream_message *message);
-void source_advance(struct source *source, uint64_t next);   /* the current link has covered the offsets up to `next` */
-void consumer_drop(struct consumer *consumer);               /* frees it and its sources, but not the links */
-void consumer_check(const struct consumer *consumer);        /* asserts the invariants of a consumer and its sources */
+void source_advance(struct source *source, uint64_t next); /* the current link has covered the offsets up to `next` */
+void source_send_request(const struct source *source, msec now, struct outbox *out); /* source_request.c */
+
+/* source_end.c */
+void source_end_begin(struct source *source); /* END has arrived for the first time */
+void source_end_acknowledge(struct source *source, struct outbox *out); /* the owner has processed every record */
+void source_end_unlinked(struct source *source, enum error reason); /* call it before the link is detached */
+bool source_is_repeating_end(const struct source *source); /* the link of the first END is lost, and END_ACK is still owed */
+bool source_end_takes_progress(const struct source *source); /* TAKEN can be sent on the new link */
+enum error source_end_receive(struct source *source, const struct stream_message *message, struct outbox *out);
+
+void consumer_drop(struct consumer *consumer); /* frees it and its sources, but not the links */
+void consumer_check(const struct consumer *consumer); /* asserts the invariants of a consumer and its sources */
 
 #endif

@@ -220,7 +220,7 @@ static void unlinked(void *self, msec now, link_id id, enum error reason, struct
 	if (is_replaced)
 		reason = ERROR_IDLE;
 	/* A link ends well only after END was acknowledged, and then it is ours to close. */
-	if (reason == OK)
+	if (reason == OK && link->role != LINK_SOURCE)
 		reason = ERROR_UNEXPECTED_CLOSE;
 	if (link->role == LINK_SUBSCRIBER) {
 		struct producer *producer = link->subscription->producer;

@@ -101,6 +101,28 @@ signal.pause()' "$port" >silent
 	eventually are_at 10.98.0.12 10.98.0.13
 }
 
+@test "the end of a stream is acknowledged although both hosts move while the last record is processed" {
+	[ "$(id -u)" = 0 ] && command -v ip >/dev/null && host 1 || skip "needs root and ip netns"
+	host 2
+	host 3
+	ready on 1 6677 mosaik-bootstrap >printed
+	export MOSAIK_PEERS=10.98.0.1:6677
+	mkfifo finish
+	background on 3 0 mosaik-consume -vv -e logs -- sh -c 'cat >out; read -r _ <finish' 2>consumer.err
+	consumer=$pid
+	background on 2 0 mosaik-produce -m 1 logs 2>producer.err
+	producer=$pid
+	eventually grep -q source-ended consumer.err
+	move 3 3 13
+	move 2 2 12
+	echo >finish
+	status_of "$consumer"
+	[ "$exit_status" = 0 ]
+	status_of "$producer"
+	[ "$exit_status" = 0 ]
+	[ "$(cat out)" = 1 ]
+}
+
 @test "a producer calls a consumer unreachable if --max-stall ends during an outage" {
 	[ "$(id -u)" = 0 ] && command -v ip >/dev/null && host 1 || skip "needs root and ip netns"
 	host 2

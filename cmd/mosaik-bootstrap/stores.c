@@ -43,6 +43,7 @@ struct served_store {
 	enum store_phase phase;
 	bool must_join;              /* it had a history, so an empty directory must not bootstrap another */
 	bool has_failed;             /* STORE_OVER: it ended with an error */
+	bool is_denied;              /* STORE_CLOSED: the last attempt to open it lacked a permission */
 	bool is_configured;          /* a current --serve line lists it */
 	bool is_drained;             /* a drain has made it leave */
 	bool differs;                /* that line differs from `line` */
@@ -93,8 +94,8 @@ static void set_trouble(const struct served_store *store, struct session *sessio
 	char text[ENTRY_NAME_MAX + 1] = "";
 
 	if (store->phase == STORE_CLOSED && store->backoff > 0)
-		snprintf(text, sizeof text, "%s '%s' is not served: its data cannot be used", store->line.kind,
-			store->line.name);
+		snprintf(text, sizeof text, "%s '%s' is not served: %s", store->line.kind, store->line.name,
+			store->is_denied ? "the host certificate does not allow it" : "its data cannot be used");
 	else if (store->phase == STORE_TAKEN_OVER)
 		snprintf(text, sizeof text, "%s '%s' is not served: another key owns its data, and no leader was found",
 			store->line.kind, store->line.name);
@@ -276,6 +277,7 @@ static void opened(void *self, int status)
 	struct session *session = store->stores->session;
 	msec now = runtime_now(session->runtime);
 
+	store->is_denied = status == EXIT_REFUSED;
 	if (status != EXIT_YES) {
 		retry_later(store, now);
 		return;

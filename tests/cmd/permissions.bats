@@ -75,6 +75,7 @@ lacks() { refused "error[not-allowed]: host 'web1' lacks $1" web1 "${@:2}"; }
 	on web1 ready mosaik-bootstrap -b "$(free_address)" --data web1.data --serve 'map conf --lan' >/dev/null 2>web1.err
 	eventually grep -F "lacks serve:map/conf" web1.err
 	eventually grep -F "runs no lock server" web1.err
+	eventually eval "on server mosaik-status | grep -F 'not served: the host certificate does not allow it'"
 	on laptop mosaik-group lock g -- true
 }
 

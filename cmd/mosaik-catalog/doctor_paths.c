@@ -94,10 +94,10 @@ static void check_names(struct doctor *doctor, const struct dial *ours)
 
 		if (!diagnosis_is_shared_name(text) || resolve(doctor, text, &peer) || !diagnosis_is_this_host(ours, &peer))
 			continue;
-		/* A relay that dials nobody waits for the other hosts. Only a node that dials its own name looks for them. */
+		/* A relay without named peers waits for the other hosts. Only a node that dials its own name looks for them. */
 		if (doctor->has_self_seed)
 			doctor_say(doctor, DOCTOR_WARN, "name",
-				"%s resolves only to this host, whose node dials only itself: if the name stands for all "
+				"%s resolves only to this host, whose node dials only itself: if the name is meant for all "
 				"hosts, add them to its DNS records (in Kubernetes, set publishNotReadyAddresses) and check "
 				"/etc/hosts; otherwise no other host has joined yet, and this node needs no -p",
 				text);

@@ -56,8 +56,8 @@ static void warn_if_others_are_uncovered(enum lock_servers_found found)
 }
 
 /*
- * Returns false if this host decides alone. Who says with --expect that others ask as well is not let in by the kernel.
- * Nor is a host of an enforcing network: it cannot tell a network without lock servers from one that has revoked it.
+ * Returns false if this host decides alone. That is not allowed with --expect, which says that other hosts compete,
+ * or in an enforcing network, where a host cannot tell a network without lock servers from one that has revoked it.
  */
 static bool find_keepers(struct lock_request *lock, struct texts *texts)
 {

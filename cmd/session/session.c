@@ -353,7 +353,7 @@ static bool hear_refusal(struct session *session, enum error reason)
 	return false;
 }
 
-/* Whether a refusal may be the true cause of this status. A replica's timeout may stand for a write with an unknown outcome. */
+/* Whether a refusal may be the true cause of this status. A replica's timeout may mean that a write has an unknown outcome. */
 static bool may_hide_refusal(const struct session *session, int status)
 {
 	struct node_refusal refusal = node_refusal(runtime_node(session->runtime));

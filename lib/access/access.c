@@ -24,7 +24,7 @@ struct trusted_ca {
 	const struct verified *own;
 	struct access_policy policy;
 	struct buffer encoded_policy;         /* empty until the first is adopted */
-	struct host_certificate command;      /* stands for every temporary certificate, because each command has a new one */
+	struct host_certificate command;      /* represents every temporary certificate, because each command has a new one */
 	struct verified *bucket[BUCKETS];     /* by serial number; only the CA can add to them */
 };
 

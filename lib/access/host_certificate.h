@@ -33,7 +33,7 @@ MUST_CHECK enum error host_certificate_sign(const struct host_certificate *certi
 MUST_CHECK enum error host_certificate_decode(struct bytes encoded, struct host_certificate *out);
 bool host_certificate_verify(const struct crypto *crypto, const struct id *ca, struct bytes encoded);
 
-/* NULL stands for a peer that was admitted without a certificate, which may do everything. */
+/* NULL means a peer that was admitted without a certificate, which may do everything. */
 bool host_may(const struct host_certificate *certificate, enum access_verb verb, const struct access_target *target);
 
 #endif

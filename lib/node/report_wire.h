@@ -23,7 +23,7 @@
  *      UNCERTIFIED [16, IP address, is client, age]                          the same, without a certificate
  *      REFUSALS    [17, sent, received]                                      connections; only with a host file, or if not 0
  *
- * CERTIFICATE stands for five fields: CA, host key, serial, name, and the permissions as lines of one text.
+ * CERTIFICATE is five fields: CA, host key, serial, name, and the permissions as lines of one text.
  *
  * Older versions end NODE before the version, and GROUP before the health.
  */

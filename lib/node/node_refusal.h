@@ -5,7 +5,7 @@
  * has no neighbour. It is forgotten when a peer gossips with the node, or when it is not repeated. NODE_REFUSED follows if it
  * outlasts the grace time. Meanwhile no group bootstraps, but the node serves everyone who connects.
  *
- * A node that is cut off records that in its catalog entry. The other processes of its host would otherwise see a network without
+ * A node that is cut off records that in its catalog entry. Other processes of its host would otherwise see a network without
  * stores, streams or lock servers, and take that for the truth.
  */
 #ifndef NODE_NODE_REFUSAL_H

@@ -71,8 +71,8 @@ static void fill_params(const struct quic *quic, const struct quic_birth *birth,
 {
 	ngtcp2_transport_params_default(out);
 	out->initial_max_data = WINDOW_UNPROVEN;
-	out->initial_max_stream_data_bidi_local = WINDOW_LINK;
-	out->initial_max_stream_data_bidi_remote = WINDOW_LINK;
+	out->initial_max_stream_data_bidi_local = QUIC_WINDOW_FIRST;
+	out->initial_max_stream_data_bidi_remote = QUIC_WINDOW_FIRST;
 	/* One stream for the dialer's hello; all others wait for the proofs. */
 	out->initial_max_streams_bidi = birth->dial ? 0 : 1;
 	out->initial_max_streams_uni = 0;

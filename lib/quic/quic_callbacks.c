@@ -133,11 +133,11 @@ static int on_stream_data(ngtcp2_conn *conn, uint32_t flags, int64_t id, uint64_
 
 	(void)conn;
 	(void)id;
-	(void)offset;
 	if (!stream || !stream->owner) {
 		quic_credit(connection, size);
 		return 0;
 	}
+	quic_stream_received(stream, offset, size);
 	bool last = (flags & NGTCP2_STREAM_DATA_FLAG_FIN) != 0;
 	connection->hurry |= last;
 	quic->options.ops->data(quic->options.self, stream, bytes_of(data, size), last);

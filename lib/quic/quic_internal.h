@@ -37,6 +37,7 @@
 #define QUIC_IDS_MAX 3                  /* that a peer holds ready for us: one in use, others for where we may move */
 #define QUIC_RESET_TOKENS_MAX 8         /* for the peer's ids in use, on all paths */
 #define QUIC_WAYS_MAX 3
+#define QUIC_WINDOW_FIRST (256u * 1024) /* bytes of a new stream's window; see quic_stream_received */
 
 struct quic_detour {
 	const struct detour_ops *ops;
@@ -226,6 +227,7 @@ void quic_repeat_close(struct quic_connection *connection);
 /* quic_stream.c */
 struct quic_stream *quic_stream_new(struct quic_connection *connection, int64_t id, bool announced);
 void quic_stream_free(struct quic_stream *stream);
+void quic_stream_received(struct quic_stream *stream, uint64_t offset, size_t size);   /* data arrived, in order */
 void quic_stream_unpark(struct quic_stream *stream);
 bool quic_stream_wants(const struct quic_stream *stream);       /* it has something to put into a packet */
 

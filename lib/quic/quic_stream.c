@@ -11,7 +11,8 @@
 #include "quic/quic_internal.h"
 #include "wire/limits.h"
 
-#define CREDIT_BATCH (WINDOW_LINK / 16)   /* as for a connection: holding back a sixteenth stalls nobody */
+#define CREDIT_BATCH (QUIC_WINDOW_FIRST / 2)   /* ngtcp2 0.12 would not send less */
+#define WIDEN_AT (QUIC_WINDOW_FIRST / 8)       /* bytes; a stream that stays shorter needs no window update */
 
 bool quic_stream_wants(const struct quic_stream *stream)
 {
@@ -45,6 +46,19 @@ void quic_stream_free(struct quic_stream *stream)
 	list_remove(&stream->sending_node);
 	send_queue_fini(&stream->queue);
 	memory_free(stream);
+}
+
+/*
+ * ngtcp2 withholds credit until it exceeds half of a stream's initial window (a quarter in 1.x). If that were WINDOW_LINK,
+ * the sender would lack up to half of its window, which it needs on a long path while it repairs a loss. So a stream starts
+ * with a small window, and gets the rest here.
+ */
+void quic_stream_received(struct quic_stream *stream, uint64_t offset, size_t size)
+{
+	if (offset >= WIDEN_AT || offset + size < WIDEN_AT)
+		return;
+	ngtcp2_conn_extend_max_stream_offset(stream->connection->conn, stream->id, WINDOW_LINK - QUIC_WINDOW_FIRST);
+	quic_mark_dirty(stream->connection);
 }
 
 void quic_stream_unpark(struct quic_stream *stream)

@@ -147,6 +147,23 @@ static void back_pressure_holds_and_releases(void **state)
 	pair_fini(&pair);
 }
 
+/* A sender on a long path needs its whole window, so credit must not wait until half of it is due. */
+static void an_eighth_of_the_window_is_credited_at_once(void **state)
+{
+	struct pair pair;
+	const size_t size = 10000, count = 500, part = WINDOW_LINK / 8;
+
+	(void)state;
+	struct side *a, *b;
+	send_to_a_hoarder(&pair, &a, &b, size, count);
+	UNTIL(&pair, b->note_count == 1 && b->note[0].received_bytes > WINDOW_LINK - 2 * size);
+	b->note[0].unconsumed -= part;
+	links_consumed(b->links, b->note[0].id, part);
+	UNTIL(&pair, b->note[0].received_bytes > WINDOW_LINK + part - 2 * size);
+	assert_true(b->note[0].received_bytes <= WINDOW_LINK + part);
+	pair_fini(&pair);
+}
+
 /* Also one whose messages are larger than the window: one of them is here, and no other before it was taken. */
 static void back_pressure_holds_large_messages(void **state)
 {
@@ -576,6 +593,7 @@ int main(void)
 		cmocka_unit_test(a_small_message_passes_a_long_queue),
 		cmocka_unit_test(a_large_message_passes),
 		cmocka_unit_test(back_pressure_holds_and_releases),
+		cmocka_unit_test(an_eighth_of_the_window_is_credited_at_once),
 		cmocka_unit_test(back_pressure_holds_large_messages),
 		cmocka_unit_test(credit_survives_the_ends_of_links),
 		cmocka_unit_test(many_links_share_a_connection_both_ways),

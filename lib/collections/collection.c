@@ -588,17 +588,17 @@ enum error collection_add_item(void *self, struct bytes item)
 	struct buffer packed = {0};
 	struct bytes value;
 	struct cbor in;
+	size_t count;
 
 	cbor_init(&in, item);
-	if (cbor_array(&in, PARTS) == PARTS && cbor_peek(&in) == CBOR_NULL)
+	count = cbor_array(&in, PARTS);
+	if (count == PARTS && cbor_peek(&in) == CBOR_NULL)
 		return restore_beside(collection, &in);
-	cbor_init(&in, item);
-	cbor_array_of(&in, parts_count(parts.mask));
 	for (unsigned part = 0; part < PARTS; part++) {
 		if (parts.mask & PART_BIT(part))
 			parts.part[part] = cbor_bytes(&in);
 	}
-	if (cbor_end(&in) != OK || !may_follow(collection, &parts))
+	if (count != parts_count(parts.mask) || cbor_end(&in) != OK || !may_follow(collection, &parts))
 		return ERROR_MALFORMED;
 	value = parts.part[PART_VALUE];
 	if (parts.mask & WITH_PRIORITY) {
@@ -654,6 +654,7 @@ static const struct state_ops ops = {
 	.items = staging_items,
 	.forget = forget,
 	.thaw = free_collection,
+	.defragment = staging_defragment,
 	.clear = clear,
 	.restore = staging_add_item,
 	.hash = staging_hash,

@@ -175,6 +175,7 @@ uint64_t staging_content_needs(const void *self);
 bool staging_due(void *self, msec now, struct buffer *command);
 msec staging_due_at(const void *self);
 void staging_idle(void *self);
+bool staging_defragment(void *self);
 
 /* In lease.c. */
 struct lease;

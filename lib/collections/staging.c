@@ -476,3 +476,12 @@ void staging_idle(void *self)
 		staging->expires_at = 0;
 	hold_idle(self);
 }
+
+/* The staging area only grows, so it has no gaps. */
+bool staging_defragment(void *self)
+{
+	struct collection *collection = self;
+
+	return tree_defragment(&collection->tree) || tree_defragment(&collection->order) || tree_defragment(&collection->holds) ||
+		tree_defragment(&collection->due) || tree_defragment(&collection->by_due);
+}

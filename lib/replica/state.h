@@ -88,6 +88,8 @@ struct state_ops {
 	/* The items before `cursor` will not be requested again, so their memory may be released. May be NULL. */
 	void (*forget)(void *frozen, uint64_t cursor);
 	void (*thaw)(void *frozen);
+	/* Does a short step of freeing unused memory, without changing the content. true: more steps follow. May be NULL. */
+	bool (*defragment)(void *self);
 
 	/*
 	 * `clear` empties the state. Then `restore` gets every item in canonical order. ERROR_MALFORMED:

@@ -22,6 +22,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "tree/tree_pool.h"
 
 #include <string.h>
 
@@ -29,35 +30,17 @@
 
 /* --- entries --- */
 
-static struct tree_entry *entry_new(struct bytes key, struct bytes value)
+static struct tree_entry *entry_new(struct tree *tree, struct bytes key, struct bytes value)
 {
-	struct tree_entry *entry;
-
-	ASSERT(key.size <= UINT32_MAX && value.size <= UINT32_MAX);
-	entry = memory_resize(NULL, sizeof *entry + key.size + value.size);
-	entry->references = 1;
-	entry->key_size = (uint32_t)key.size;
-	entry->value_size = (uint32_t)value.size;
-	if (key.size > 0)
-		memcpy(entry->data, key.data, key.size);
-	if (value.size > 0)
-		memcpy(entry->data + key.size, value.data, value.size);
-	return entry;
+	if (tree->pool == NULL && tree_count(tree) >= TREE_POOL_COUNT_MIN)
+		tree->pool = tree_pool_new();
+	return tree_pool_entry(tree->pool, key, value);
 }
 
 static void entry_keep(struct tree_entry *entry)
 {
 	ASSERT(entry->references > 0 && entry->references < UINT32_MAX);
 	entry->references++;
-}
-
-void tree_entry_drop(struct tree_entry *entry)
-{
-	if (entry == NULL)
-		return;
-	ASSERT(entry->references > 0);
-	if (--entry->references == 0)
-		memory_free(entry);
 }
 
 /* --- nodes --- */
@@ -241,8 +224,13 @@ static struct tree_node *own(struct tree_node **place)
 static size_t child_of(const struct tree_node *node, uint64_t *rank)
 {
 	const struct tree_branch *branch = (const struct tree_branch *)node;
+	uint64_t before_last = node->count - branch->count[node->used - 1];
 	size_t at = 0;
 
+	if (*rank >= before_last) {      /* a short cut for appending */
+		*rank -= before_last;
+		return node->used - 1u;
+	}
 	while (at + 1 < node->used && *rank >= branch->count[at])
 		*rank -= branch->count[at++];
 	return at;
@@ -407,6 +395,7 @@ static struct tree_entry *take(struct tree_node **place, uint64_t rank)
 	size_t at;
 
 	ASSERT(rank < node->count);
+	at = node->height > 0 ? child_of(node, &rank) : 0;
 	node->count--;
 	node->summed = false;
 	if (node->height == 0) {
@@ -414,7 +403,6 @@ static struct tree_entry *take(struct tree_node **place, uint64_t rank)
 		close_slot(node, (size_t)rank);
 		return entry;
 	}
-	at = child_of(node, &rank);
 	entry = take(&tree_branch_of(node)->child[at], rank);
 	child = tree_branch_of(node)->child[at];
 	refresh_child(node, at);
@@ -533,7 +521,8 @@ static uint64_t find(const struct tree *tree, struct bytes key, bool past, const
 void tree_fini(struct tree *tree)
 {
 	node_drop(tree->root);
-	tree->root = NULL;
+	tree_pool_drop(tree->pool);
+	*tree = (struct tree){0};
 }
 
 struct tree tree_snapshot(const struct tree *tree)
@@ -542,6 +531,8 @@ struct tree tree_snapshot(const struct tree *tree)
 		ASSERT(tree->root->references < UINT32_MAX);
 		tree->root->references++;
 	}
+	if (tree->pool != NULL)
+		tree->pool->trees++;
 	return *tree;
 }
 
@@ -576,7 +567,7 @@ const struct tree_entry *tree_get(const struct tree *tree, struct bytes key)
 
 struct tree_entry *tree_put(struct tree *tree, struct bytes key, struct bytes value)
 {
-	struct tree_entry *entry = entry_new(key, value);
+	struct tree_entry *entry = entry_new(tree, key, value);
 	const struct tree_entry *old;
 	uint64_t rank = find(tree, key, false, &old);
 
@@ -632,7 +623,7 @@ const struct tree_entry *tree_at(const struct tree *tree, uint64_t rank)
 void tree_insert_at(struct tree *tree, uint64_t rank, struct bytes key, struct bytes value)
 {
 	ASSERT(rank <= tree_count(tree));
-	insert_entry(tree, rank, entry_new(key, value));
+	insert_entry(tree, rank, entry_new(tree, key, value));
 }
 
 struct tree_entry *tree_remove_at(struct tree *tree, uint64_t rank)

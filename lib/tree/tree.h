@@ -7,7 +7,7 @@
  *
  * A snapshot shares everything with its tree until one of the two changes; then only the path to the change is copied.
  * Every call costs O(log n) unless stated otherwise. Recursion is as deep as the tree, at most TREE_DEPTH_MAX. An entry
- * costs about 50 bytes beside its key and its value, and up to 100 if its leaf caches hashes (tree_digest.c). Keys and
+ * costs about 45 bytes beside its key and its value, and up to 100 if its leaf caches hashes (tree_digest.c). Keys and
  * values are shorter than 4 GiB.
  */
 #ifndef BASE_TREE_H
@@ -18,10 +18,12 @@
 #define TREE_DEPTH_MAX 20
 
 struct tree_node;
+struct tree_pool;
 
 /* A zero-initialised tree is empty and valid. Copy it only with tree_snapshot. */
 struct tree {
 	struct tree_node *root;
+	struct tree_pool *pool;                  /* shared with its snapshots; NULL while the tree is small */
 };
 
 /* Reference-counted and immutable; shared by a tree and its snapshots. */
@@ -29,6 +31,7 @@ struct tree_entry {
 	uint32_t references;
 	uint32_t key_size;
 	uint32_t value_size;
+	uint16_t slab_offset;                    /* bytes from the start of its slab (tree_pool.h); 0: it is from malloc */
 	uint8_t data[];                          /* key, then value */
 };
 
@@ -52,6 +55,11 @@ uint64_t tree_count(const struct tree *tree);                      /* O(1) */
  * Afterwards the tree allows only tree_count, tree_fini, this call, and reading by rank from `rank` on.
  */
 void tree_forget_before(struct tree *tree, uint64_t rank);
+/*
+ * Moves up to 1024 entries, to free the memory between them. Returns true if it should be called again. Does nothing, in O(1),
+ * if little would be freed or a snapshot exists. Invalidates borrowed entries and cursors, like a change.
+ */
+bool tree_defragment(struct tree *tree);
 
 /* By key. The entry is borrowed until the tree changes; NULL: absent. */
 const struct tree_entry *tree_get(const struct tree *tree, struct bytes key);

@@ -18,6 +18,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "tree/tree_hash.h"
 
 #include <string.h>
 
@@ -41,26 +42,24 @@ static uint32_t multiply_add(uint32_t a, uint32_t b, uint32_t c)
 	return reduce((uint64_t)a * b + c);
 }
 
-static void hash_entry(const struct tree_entry *entry, struct tree_hash *out)
+/* Sets *out[i] to the hash of entry[i], for at most TREE_FANOUT entries. */
+static void hash_entries(const struct tree_entry *const *entry, size_t count, struct tree_hash *const *out)
 {
-	uint8_t sizes[8];
-	struct hash hash;
-	struct id id;
+	struct id id[TREE_FANOUT];
 
-	bytes_put_be32(sizes, entry->key_size);
-	bytes_put_be32(sizes + 4, entry->value_size);
-	hash_init(&hash);
-	hash_update(&hash, bytes_of(sizes, sizeof sizes));
-	hash_update(&hash, bytes_of(entry->data, (size_t)entry->key_size + entry->value_size));
-	id = hash_final(&hash);
-	for (size_t lane = 0; lane < TREE_DIGEST_LANES; lane++)
-		out->lane[lane] = reduce(bytes_get_be32(id.byte + 4 * lane));
+	ASSERT(count <= TREE_FANOUT);
+	tree_hash_entries(entry, count, id);
+	for (size_t i = 0; i < count; i++) {
+		for (size_t lane = 0; lane < TREE_DIGEST_LANES; lane++) {
+			const uint8_t *at = id[i].byte + 4 * lane;   /* bytes_get_be32, without a call for each lane */
+
+			out[i]->lane[lane] = reduce((uint32_t)at[0] << 24 | (uint32_t)at[1] << 16 | (uint32_t)at[2] << 8 | at[3]);
+		}
+	}
 }
 
-static void add_entry(struct tree_node *node, const struct tree_entry *entry, struct tree_hash *hash)
+static void add_entry(struct tree_node *restrict node, const struct tree_hash *restrict hash)
 {
-	if (hash->lane[0] == TREE_UNHASHED)
-		hash_entry(entry, hash);
 	for (size_t lane = 0; lane < TREE_DIGEST_LANES; lane++) {
 		node->sum[lane] = multiply_add(node->sum[lane], bases[lane], hash->lane[lane]);
 		node->power[lane] = multiply_add(node->power[lane], bases[lane], 0);
@@ -117,8 +116,7 @@ void tree_digest_replace(struct tree_leaf *leaf, size_t at, const struct tree_en
 		return;
 	}
 	leaf->replaced++;
-	hash_entry(leaf->entry[at], &before);
-	hash_entry(entry, &after);
+	hash_entries((const struct tree_entry *[]){leaf->entry[at], entry}, 2, (struct tree_hash *[]){&before, &after});
 	for (size_t lane = 0; lane < TREE_DIGEST_LANES; lane++)
 		change[lane] = reduce((uint64_t)after.lane[lane] + PRIME - before.lane[lane]);
 	for (size_t i = at + 1; i < node->used; i++) {
@@ -140,14 +138,31 @@ static bool is_large(const struct tree_leaf *leaf)
 
 static void add_entries(struct tree_leaf *leaf)
 {
+	struct tree_hash uncached[TREE_FANOUT], *hash, *missing[TREE_FANOUT];
+	const struct tree_entry *entry[TREE_FANOUT];
+	size_t count = 0;
+
 	if (leaf->hash == NULL && (leaf->was_summed || is_large(leaf)))
 		tree_digest_add_cache(leaf);
 	leaf->was_summed = true;
+	hash = leaf->hash != NULL ? leaf->hash : uncached;
 	for (size_t i = 0; i < leaf->head.used; i++) {
-		struct tree_hash uncached = {{TREE_UNHASHED}};
-
-		add_entry(&leaf->head, leaf->entry[i], leaf->hash != NULL ? &leaf->hash[i] : &uncached);
+		if (leaf->hash != NULL && hash[i].lane[0] != TREE_UNHASHED)
+			continue;
+		entry[count] = leaf->entry[i];
+		missing[count++] = &hash[i];
 	}
+	if (count > 0)
+		hash_entries(entry, count, missing);
+	for (size_t i = 0; i < leaf->head.used; i++)
+		add_entry(&leaf->head, &hash[i]);
+}
+
+/* Requests the entries of a leaf that was never summed, so that they arrive while the leaf before it is hashed. */
+static void prefetch_entries(const struct tree_leaf *leaf)
+{
+	for (size_t i = 0; !leaf->head.summed && !leaf->was_summed && i < leaf->head.used; i++)
+		__builtin_prefetch(leaf->entry[i]);
 }
 
 static void sum_up(struct tree_node *node)
@@ -163,6 +178,8 @@ static void sum_up(struct tree_node *node)
 	if (node->height == 0)
 		add_entries(tree_leaf_of(node));
 	for (size_t i = 0; node->height > 0 && i < node->used; i++) {
+		if (node->height == 1 && i + 1 < node->used)
+			prefetch_entries(tree_leaf_of(tree_branch_of(node)->child[i + 1]));
 		sum_up(tree_branch_of(node)->child[i]);
 		add_child(node, tree_branch_of(node)->child[i]);
 	}

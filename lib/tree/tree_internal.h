@@ -64,12 +64,13 @@ void tree_digest_replace(struct tree_leaf *leaf, size_t at, const struct tree_en
 /* Returns the 8 bytes of a key after the first `skip`, as a number that sorts like them. */
 static inline uint64_t tree_key_head(struct bytes key, size_t skip)
 {
-	uint8_t text[8] = {0};
-	size_t left = key.size > skip ? key.size - skip : 0;
+	uint64_t head = 0;
 
-	if (left > 0)
-		memcpy(text, key.data + skip, left < sizeof text ? left : sizeof text);
-	return bytes_get_be64(text);
+	if (key.size >= skip + sizeof head)
+		return bytes_get_be64(key.data + skip);
+	for (size_t i = skip; i < key.size; i++)
+		head |= (uint64_t)key.data[i] << (56 - 8 * (i - skip));
+	return head;
 }
 
 static inline struct tree_leaf *tree_leaf_of(struct tree_node *node)

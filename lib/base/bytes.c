@@ -193,8 +193,25 @@ static bool begins_with_ascii(struct bytes text)
 	return (word & UINT64_C(0x8080808080808080)) == 0;
 }
 
+/* Most texts are ASCII. The last word may overlap the one before it. */
+static bool is_long_ascii(struct bytes text)
+{
+	uint64_t word, all;
+
+	if (text.size < sizeof word)
+		return false;
+	memcpy(&all, text.data + text.size - sizeof all, sizeof all);
+	for (size_t at = 0; at + sizeof word < text.size; at += sizeof word) {
+		memcpy(&word, text.data + at, sizeof word);
+		all |= word;
+	}
+	return (all & UINT64_C(0x8080808080808080)) == 0;
+}
+
 bool bytes_are_utf8(struct bytes text)
 {
+	if (is_long_ascii(text))
+		return true;
 	while (text.size > 0) {
 		size_t size = begins_with_ascii(text) ? sizeof(uint64_t) : utf8_sequence(text);
 

@@ -23,6 +23,7 @@
 #include "store/store_commit.h"
 #include "store/store_directory.h"
 #include "store/store_judge.h"
+#include "store/store_read_ahead.h"
 #include "store/store_survey.h"
 
 #define FULL_RETRY 500   /* msec */
@@ -33,6 +34,7 @@
  * up the start, or every request that comes in meanwhile, so then only much is given back, and little copied.
  */
 #define START_WASTE_MIN ((size_t)4 << 20)
+#define START_WASTE_TIMES 2              /* as many as there are pages in use, if those are more than LATER_COPY_MAX */
 #define LATER_WASTE_MIN ((size_t)16 << 20)
 #define LATER_WASTE_TIMES 4              /* as many as there are pages in use */
 #define LATER_COPY_MAX ((size_t)64 << 20)
@@ -50,6 +52,9 @@ struct store {
 	int lock;
 	struct store_file file;
 	uint64_t streamed_index;         /* of the snapshot that the image reads on demand */
+	uint32_t streamed_chunks;
+	uint32_t next_chunk;             /* the one after the last that was requested */
+	struct store_read_ahead *ahead;  /* owns `file` unless it is NULL */
 	int stream_error;                /* why a chunk of it could not be read */
 	uv_work_t work;
 	uv_timer_t retry;                /* while the disk is full; otherwise for COMMIT_DELAY */
@@ -104,14 +109,33 @@ static int memory_for(size_t size)
 	return 0;
 }
 
+static void stop_reading_ahead(struct store *store)
+{
+	int error = store_read_ahead_stop(store->ahead);
+
+	store->ahead = NULL;
+	if (store->stream_error == 0)
+		store->stream_error = error;
+}
+
+/* Chunks are read ahead while they are requested in order from the first. */
 static struct blob *stream_chunk(void *source, uint32_t number)
 {
 	struct store *store = source;
 	struct blob *chunk = NULL;
 
 	ASSERT(!store->working);
-	if (store->stream_error == 0)
-		store->stream_error = store_file_read_chunk(&store->file, store->streamed_index, number, &chunk);
+	if (number != store->next_chunk)
+		stop_reading_ahead(store);
+	if (store->stream_error != 0)
+		return NULL;
+	if (number == 0)
+		store->ahead = store_read_ahead_start(&store->file, store->streamed_index, store->streamed_chunks);
+	store->stream_error = store->ahead ? store_read_ahead_next(store->ahead, &chunk) :
+		store_file_read_chunk(&store->file, store->streamed_index, number, &chunk);
+	store->next_chunk = number + 1;
+	if (store->next_chunk == store->streamed_chunks)
+		stop_reading_ahead(store);
 	return chunk;
 }
 
@@ -123,9 +147,16 @@ static int read_records(struct store *store, struct image *image, enum store_rea
 		return store_file_read(&store->file, &store->options.group, &store->options.peer, image, out);
 	error = store_file_read_log(&store->file, &store->options.group, &store->options.peer, image, out);
 	store->streamed_index = image->meta.index;
+	store->streamed_chunks = image->meta.chunks;
 	image->read_chunk = stream_chunk;
 	image->source = store;
 	return error;
+}
+
+/* The next snapshot needs as many free pages as are in use, so a long copy has to free more than that. */
+static bool is_worth_compacting(const struct store_size *size)
+{
+	return size->unused >= START_WASTE_MIN && size->unused / (size->used > LATER_COPY_MAX ? START_WASTE_TIMES : 1) >= size->used;
 }
 
 static int read_image(struct store *store, struct image *image)
@@ -134,7 +165,7 @@ static int read_image(struct store *store, struct image *image)
 	struct store_size size;
 	int error = store_file_size(&store->file, &size);
 
-	if (error == 0 && size.unused >= START_WASTE_MIN && size.unused >= size.used)
+	if (error == 0 && is_worth_compacting(&size))
 		error = store_file_compact(&store->file, &store->options.group, &store->options.peer);
 	if (error == 0 && !store->file.env)
 		error = ENOSPC;
@@ -234,6 +265,7 @@ enum store_trouble store_stream_trouble(const struct store *store)
 void store_attach(struct store *store, struct uv_loop_s *loop)
 {
 	needs_threads();
+	stop_reading_ahead(store);
 	store->options.loop = loop;
 	uv_timer_init(loop, &store->retry);
 	store->retry.data = store;
@@ -364,6 +396,7 @@ void store_put(struct store *store, struct persist *request)
 	struct requests *waiting = &store->waiting;
 
 	ASSERT(!store->closing);
+	stop_reading_ahead(store);
 	waiting->request = memory_grow(waiting->request, &waiting->capacity, waiting->count + 1, sizeof(struct persist *));
 	waiting->request[waiting->count++] = request;
 	if (!store->failed)
@@ -424,6 +457,7 @@ void store_close(struct store *store)
 	if (!store || store->closing)
 		return;
 	store->closing = true;
+	stop_reading_ahead(store);
 	if (!store->options.loop) {
 		store_file_close(&store->file);
 		store_free(store);

@@ -152,6 +152,53 @@ static void a_streamed_chunk_is_checked_at_the_start_and_when_it_is_read(void **
 	bench_fini(&bench);
 }
 
+static void reading_ahead_stops_at_a_damaged_chunk(void **state)
+{
+	struct bench bench;
+
+	(void)state;
+	fill(&bench);
+	bench.streams_snapshot = true;
+	bench_again(&bench);
+	damage_chunk(&bench, CHUNKS / 2);
+	for (uint32_t i = 0; i < CHUNKS / 2; i++) {
+		struct blob *chunk = image_chunk(&bench.image, i);
+
+		assert_chunk(chunk, i);
+		blob_drop(chunk);
+	}
+	assert_null(image_chunk(&bench.image, CHUNKS / 2));
+	assert_int_equal(store_stream_trouble(bench.store), STORE_FAILED);
+	assert_int_equal(errno, EIO);
+	bench_again(&bench);
+	assert_int_equal(bench.found.state, STORE_SET_ASIDE);
+	bench_fini(&bench);
+}
+
+static void reading_ahead_may_be_abandoned(void **state)
+{
+	static const uint32_t order[] = {0, 1, CHUNKS - 2, 0, 0, 1};
+	struct bench bench;
+
+	(void)state;
+	fill(&bench);
+	bench.streams_snapshot = true;
+	for (uint64_t written = 0; written < 2; written++) {
+		bench_again(&bench);
+		for (size_t i = 0; i < sizeof order / sizeof order[0]; i++) {
+			struct blob *chunk = image_chunk(&bench.image, order[i]);
+
+			assert_chunk(chunk, order[i]);
+			blob_drop(chunk);
+		}
+		if (written)
+			put_entries(&bench, 31, 32, 1);
+	}
+	bench_again(&bench);
+	assert_int_equal(bench.image.count, 22);
+	bench_fini(&bench);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -159,6 +206,8 @@ int main(void)
 		cmocka_unit_test(pages_are_released_after_a_snapshot_is_replaced),
 		cmocka_unit_test(a_snapshot_is_read_on_demand),
 		cmocka_unit_test(a_streamed_chunk_is_checked_at_the_start_and_when_it_is_read),
+		cmocka_unit_test(reading_ahead_stops_at_a_damaged_chunk),
+		cmocka_unit_test(reading_ahead_may_be_abandoned),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

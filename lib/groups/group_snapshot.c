@@ -11,6 +11,9 @@
 #include "base/memory.h"
 #include "wire/cbor.h"
 
+#define LOG_SHARE 16          /* the log may take this fraction of the stored snapshot's size in memory */
+#define LOG_ENTRY_COST 160    /* bytes of memory for a log entry beside its payload */
+
 /* ---- images ---- */
 
 static void image_drop(struct frozen_image *image)
@@ -279,13 +282,22 @@ void group_snapshot_kept(struct group *group, const struct snapshot_meta *meta)
 	group->kept_chunks = meta->chunks;
 }
 
+/* A snapshot costs time in proportion to its size, so a larger one is written less often. */
+static bool has_log_grown(const struct group *group)
+{
+	bool is_scaled = group->options.durable && group->options.compact_entries == 0;
+	uint64_t share = is_scaled ? (uint64_t)group->kept_chunks * SNAPSHOT_CHUNK_SIZE / LOG_SHARE : 0;
+	uint64_t size = group->log_size - group->compacted_size, entries = group->replica.index - group->compacted_index;
+
+	return (size >= GROUP_COMPACT_SIZE || entries >= compact_entries(group)) && size + entries * LOG_ENTRY_COST >= share;
+}
+
 void group_compact(struct group *group)
 {
 	struct snapshot_meta meta;
 	uint64_t first;
 
-	if (!group->compact_now && !has_shrunk(group) && group->log_size - group->compacted_size < GROUP_COMPACT_SIZE
-		&& group->replica.index - group->compacted_index < compact_entries(group))
+	if (!group->compact_now && !has_shrunk(group) && !has_log_grown(group))
 		return;
 	if (group->options.durable) {
 		if (is_storing(group) || raft_is_installing(group->raft))
@@ -441,6 +453,7 @@ static void drop_old(struct group *group)
 
 bool group_snapshots_turn(struct group *group)
 {
+	const struct state *state = &group->replica.state;
 	bool moved = false;
 
 	if (group->halted)
@@ -453,6 +466,9 @@ bool group_snapshots_turn(struct group *group)
 	}
 	moved = group_fetch_turn(group) || moved;
 	drop_old(group);
+	/* A snapshot that was released leaves gaps where it held replaced items. */
+	if (state->ops->defragment != NULL && state->ops->defragment(state->self))
+		group->more = true;
 	return moved;
 }
 

@@ -5,6 +5,7 @@
 
 #include "collections/collection.h"
 #include "collections/map_wire.h"
+#include "groups/group_internal.h"
 
 #define MEMBERS 3            /* with disks; one more comes without */
 #define ENTRIES 60
@@ -156,6 +157,66 @@ static void a_snapshot_for_the_disk_does_not_delay_a_joiner(void **unused)
 	}
 }
 
+static void start_alone(struct cluster *c, struct state (*new_state)(void))
+{
+	cluster_init_empty(c, 1);
+	c->new_state = new_state;
+	c->node[0].durable = true;
+	cluster_start(c, 0);
+	CLUSTER_UNTIL(c, cluster_has_voters(c, 1), 20000);
+}
+
+static void overwrite(struct cluster *c, unsigned mebibytes)
+{
+	for (unsigned i = 0; i < 2 * mebibytes; i++)
+		put(c, 0, 0, 512u << 10);
+	cluster_run(c, 100);
+}
+
+static void a_large_state_is_stored_less_often(void **unused)
+{
+	struct cluster c;
+
+	(void)unused;
+	start_alone(&c, new_map);
+	c.node[0].group->kept_chunks = (320u << 20) / SNAPSHOT_CHUNK_SIZE;   /* the log may grow to 20 MiB instead of 16 */
+	overwrite(&c, 19);
+	assert_int_equal(c.node[0].disk.meta.index, 0);
+	overwrite(&c, 2);
+	assert_int_not_equal(c.node[0].disk.meta.index, 0);
+	cluster_fini(&c);
+}
+
+static unsigned steps_left;
+
+static bool count_step(void *self)
+{
+	(void)self;
+	return steps_left > 0 && --steps_left > 0;
+}
+
+static struct state new_fragmented_map(void)
+{
+	static struct state_ops ops;
+	struct state state = new_map();
+
+	ops = *state.ops;
+	ops.defragment = count_step;
+	return (struct state){.ops = &ops, .self = state.self};
+}
+
+static void defragmentation_finishes_without_another_write(void **unused)
+{
+	struct cluster c;
+
+	(void)unused;
+	start_alone(&c, new_fragmented_map);
+	steps_left = 200;
+	put(&c, 0, 1, 10);
+	CLUSTER_UNTIL(&c, steps_left == 0, 300);
+	cluster_fini(&c);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -163,6 +224,8 @@ int main(void)
 		cmocka_unit_test(a_member_without_a_disk_cuts_its_log_no_more_often),
 		cmocka_unit_test(a_snapshot_for_the_disk_does_not_delay_a_joiner),
 		cmocka_unit_test(a_log_that_grew_during_a_snapshot_is_compacted_without_another_write),
+		cmocka_unit_test(a_large_state_is_stored_less_often),
+		cmocka_unit_test(defragmentation_finishes_without_another_write),
 	};
 
 	return cmocka_run_group_tests_name("group_shrunk", tests, NULL, NULL);

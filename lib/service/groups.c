@@ -437,6 +437,7 @@ static void hosted_free(struct hosted *hosted)
 		bond_free(hosted->bonds.slot[0].value);
 	id_table_fini(&hosted->bonds);
 	history_fini(&hosted->history);
+	prefix_index_fini(&hosted->parked);
 	groups_timer_set(hosted->groups, &hosted->timer, MSEC_NEVER);
 	id_table_remove(&hosted->groups->hosted, &hosted->id);
 	group_free(hosted->group);
@@ -483,6 +484,8 @@ enum error groups_add(struct groups *groups, msec now, struct group *group, cons
 	*hosted = (struct hosted){.groups = groups, .group = group, .id = *id, .proof_key = bond_wire_key(key),
 		.hello_version = group_hello_version(group), .history.floor = status.position, .timer.kind = TIMER_GROUP};
 	list_init(&hosted->clients);
+	list_init(&hosted->feeding);
+	list_init(&hosted->follows);
 	id_table_put(&groups->hosted, id, hosted);
 	/* What the group wants to say from the start goes out at the next tick, which is due at once. */
 	groups_timer_set(groups, &hosted->timer, now);

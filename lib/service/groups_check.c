@@ -68,12 +68,19 @@ static void check_served(const struct served *served, const struct hosted *hoste
 	}
 	ASSERT(count == served->request_count && count <= SERVED_REQUESTS_MAX);
 	ASSERT(bytes == served->waiting_bytes && bytes <= SERVED_WAITING_MAX);
+	ASSERT(list_is_linked(&served->feeding_place) == !list_is_empty(&served->waiting));
+	ASSERT(!served->drowned || hosted->has_drowned);
 	ASSERT(served->follow_count <= FOLLOWS_MAX);
+	for (size_t i = 0; i < served->follow_count; i++) {
+		ASSERT(served->follow[i].served == served && list_is_linked(&served->follow[i].entry.place));
+		ASSERT(!served->follow[i].is_parked || !served->follow[i].lost);
+	}
 }
 
 static void check_hosted(const struct hosted *hosted)
 {
 	const struct history *history = &hosted->history;
+	size_t clients = 0, pinned = 0;
 
 	for (size_t i = 0; i < hosted->bonds.count; i++) {
 		const struct bond *bond = hosted->bonds.slot[i].value;
@@ -81,8 +88,12 @@ static void check_hosted(const struct hosted *hosted)
 		ASSERT(id_equal(&bond->peer, &hosted->bonds.slot[i].key));
 		check_bond(bond, hosted);
 	}
-	LIST_EACH(place, &hosted->clients)
+	LIST_EACH(place, &hosted->clients) {
 		check_served(LIST_OF(place, struct served, place), hosted);
+		pinned += LIST_OF(place, struct served, place)->access > CLIENT_ANY_HISTORY;
+		clients++;
+	}
+	ASSERT(clients == hosted->client_count && pinned == hosted->pinned_count);
 	ASSERT(history->first <= history->next && history->next - history->first <= HISTORY_EVENTS_MAX);
 	ASSERT(!hosted->touched);   /* every entry point settles what it touched */
 	group_check(hosted->group);

@@ -32,6 +32,7 @@
 #include "service/client_wire.h"
 #include "service/groups.h"
 #include "service/history.h"
+#include "service/prefix_index.h"
 #include "service/request_table.h"
 #include "service/unit.h"
 
@@ -119,7 +120,14 @@ struct hosted {
 	bool hello_due;                      /* bonds that came up since may not know it */
 	struct id_table bonds;               /* struct bond, by peer */
 	struct list clients;                 /* struct served */
+	size_t client_count;
+	size_t pinned_count;                 /* clients that address one history */
+	struct list feeding;                 /* struct served: those with commands that wait for room */
+	bool has_drowned;                    /* a client has drowned since the last sweep */
 	struct history history;
+	struct list follows;                 /* struct follow, unless it is parked */
+	struct prefix_index parked;          /* struct follow */
+	bool has_news;                       /* the history has changed since the follows were pumped */
 	bool status_changed;                 /* clients that follow the status should be told, */
 	msec status_after;                   /* but not before this */
 	uint64_t status_position;            /* the one that they were told */
@@ -204,6 +212,9 @@ bool bond_proof_holds(const struct id *key, const struct groups_link *link, cons
 #define FOLLOW_AHEAD_MAX (1u << 20)          /* bytes of events on their way to it */
 
 struct follow {
+	struct served *served;
+	struct prefix_entry entry;           /* in hosted->follows or hosted->parked */
+	bool is_parked;                      /* see serve_follow.c */
 	uint64_t ticket;
 	enum follow_what what;
 	struct blob *filter;
@@ -222,6 +233,7 @@ struct served {
 	size_t request_count;
 	struct list waiting;                 /* requests PROPOSE whose commands wait for room */
 	size_t waiting_bytes;
+	struct list feeding_place;           /* in hosted->feeding while `waiting` is not empty */
 	struct unit unit;                    /* commands that wait for the rest of their unit */
 	struct follow follow[FOLLOWS_MAX];
 	size_t follow_count;

@@ -32,6 +32,7 @@ static void reply(struct served *served, const struct client_reply *reply, struc
 	if (served->link->outstanding <= SERVED_OUTSTANDING_MAX)
 		return;
 	served->drowned = true;   /* dropped at the next settling: callers are in the middle of something */
+	served->hosted->has_drowned = true;
 	groups_touch(served->hosted);
 }
 
@@ -106,6 +107,8 @@ static void ask_to_propose(struct served *served, msec now, const struct client_
 	}
 	request->message = blob_keep(message);
 	request->command = asked->bytes;
+	if (list_is_empty(&served->waiting))
+		list_append(&served->hosted->feeding, &served->feeding_place);
 	list_append(&served->waiting, &request->waiting_place);
 	served->waiting_bytes += asked->bytes.size;
 }
@@ -281,44 +284,29 @@ void served_answer(struct groups *groups, const struct group_fact *fact, struct 
 	request_free(request);
 }
 
-static bool feed_one(struct served *served, msec now, struct outbox *out)
+/* Proposes the client's oldest waiting command. If it has more, it goes to the end of the line. */
+static void feed_one(struct served *served, msec now, struct outbox *out)
 {
-	struct request *request;
+	struct request *request = LIST_OF(served->waiting.next, struct request, waiting_place);
+	struct blob *message = request->message;
 
-	if (list_is_empty(&served->waiting))
-		return false;
-	request = LIST_OF(served->waiting.next, struct request, waiting_place);
 	list_remove(&request->waiting_place);
 	served->waiting_bytes -= request->command.size;
-	struct blob *message = request->message;
+	list_remove(&served->feeding_place);
+	if (!list_is_empty(&served->waiting))
+		list_append(&served->hosted->feeding, &served->feeding_place);
 	request->message = NULL;
 	propose(request, now, request->command, out);
 	blob_drop(message);
-	return true;
 }
 
 void served_feed(struct hosted *hosted, msec now, struct outbox *out)
 {
-	bool any = true;
-
-	while (any) {
-		any = false;
-		LIST_EACH(place, &hosted->clients)
-			if (group_has_room(hosted->group))
-				any |= feed_one(LIST_OF(place, struct served, place), now, out);
-	}
+	while (!list_is_empty(&hosted->feeding) && group_has_room(hosted->group))
+		feed_one(LIST_OF(hosted->feeding.next, struct served, feeding_place), now, out);
 }
 
 /* ---- coming and going ---- */
-
-static size_t clients_of(const struct hosted *hosted)
-{
-	size_t count = 0;
-
-	LIST_EACH(place, &hosted->clients)
-		count++;
-	return count;
-}
 
 static bool admits(const struct hosted *hosted, uint64_t access)
 {
@@ -339,7 +327,7 @@ void served_accept(struct hosted *hosted, struct groups_link *link, const struct
 		groups_close_link(hosted->groups, link, ERROR_NOT_LEADER, out);
 		return;
 	}
-	if (clients_of(hosted) >= GROUP_CLIENTS_MAX) {
+	if (hosted->client_count >= GROUP_CLIENTS_MAX) {
 		groups_close_link(hosted->groups, link, ERROR_NO_CAPACITY, out);
 		return;
 	}
@@ -353,7 +341,10 @@ void served_accept(struct hosted *hosted, struct groups_link *link, const struct
 	served->may_serve = permit_allows(hosted, link, ACCESS_SERVE);
 	list_init(&served->requests);
 	list_init(&served->waiting);
+	list_init(&served->feeding_place);
 	list_append(&hosted->clients, &served->place);
+	hosted->client_count++;
+	hosted->pinned_count += served->access > CLIENT_ANY_HISTORY;
 	groups_timer_set(hosted->groups, &link->timer, MSEC_NEVER);
 	link->role = LINK_SERVED;
 	link->served = served;
@@ -373,6 +364,7 @@ void served_drop(struct served *served)
 	}
 	for (size_t i = 0; i < served->follow_count; i++) {
 		served->hosted->status_followers -= served->follow[i].what == FOLLOW_STATUS;
+		list_remove(&served->follow[i].entry.place);
 		blob_drop(served->follow[i].filter);
 	}
 	group_view_fini(&served->view);
@@ -380,14 +372,22 @@ void served_drop(struct served *served)
 	served->hosted->watchers -= served->follow_count > 0;
 	served->hosted->groups->watchers -= served->follow_count > 0;
 	served->link->served = NULL;
+	served->hosted->client_count--;
+	served->hosted->pinned_count -= served->access > CLIENT_ANY_HISTORY;
+	list_remove(&served->feeding_place);
 	list_remove(&served->place);
 	memory_free(served);
 }
 
 void served_sweep(struct hosted *hosted, msec now, struct outbox *out)
 {
-	if (!group_refuses_clients(hosted->group))
+	bool refuses = group_refuses_clients(hosted->group);
+
+	if (!refuses)
 		hosted->served_at = now;
+	if (!refuses && !hosted->has_drowned && hosted->pinned_count == 0 && !group_redirects(hosted->group))
+		return;
+	hosted->has_drowned = false;
 	LIST_EACH_SAFE(place, after, &hosted->clients) {
 		struct served *served = LIST_OF(place, struct served, place);
 		struct groups_link *link = served->link;

@@ -9,6 +9,9 @@
  * (RESET). A plain log is its own state: there, records that are gone from the history are read from the state, and
  * nothing is missed except what a base stands for (log_base.h).
  *
+ * A follow of changes with a prefix is parked while it is up to date: it waits in an index of prefixes, and its number is not
+ * advanced. The first change that may concern it wakes it. So a write costs nothing for the watchers of other keys.
+ *
  * A follow of a plain log with a filter that is not empty requests origins. Each record is then sent as a change, in the form of
  * log_origin_encode. Version 0.2 ignores the filter and sends plain records.
  */
@@ -23,6 +26,68 @@
 #define STATUS_EVERY 100   /* msec */
 #define KEPT_AT_ONCE 256   /* records read from a state */
 
+/* ---- parked follows ---- */
+
+static struct follow *follow_of(struct list *node)
+{
+	return LIST_OF(node, struct follow, entry.place);
+}
+
+/*
+ * A change is an array whose second item is the key, as bytes or as text. Returns false for a change without a key, such as a
+ * clear, which concerns every key.
+ */
+static bool key_of(const struct blob *change, struct bytes *key)
+{
+	struct cbor in;
+
+	cbor_init(&in, blob_bytes(change));
+	cbor_array(&in, SIZE_MAX);
+	cbor_skip(&in);
+	if (cbor_peek(&in) == CBOR_BYTES)
+		*key = cbor_bytes(&in);
+	else if (cbor_peek(&in) == CBOR_TEXT)
+		*key = cbor_text(&in);
+	else
+		return false;
+	return true;
+}
+
+static void pass_event(struct follow *follow, const struct history_event *event)
+{
+	follow->position = event->position + (event->kind == EVENT_RECORD);
+}
+
+static void park_if_idle(struct hosted *hosted, struct follow *follow)
+{
+	if (follow->what == FOLLOW_LOG || blob_size(follow->filter) == 0 || follow->lost || follow->next < hosted->history.next)
+		return;
+	follow->is_parked = true;
+	list_remove(&follow->entry.place);
+	prefix_index_add(&hosted->parked, &follow->entry, blob_bytes(follow->filter));
+}
+
+/* Wakes the follows that a change may concern, before it enters the history. change: NULL wakes all. */
+static void wake(struct hosted *hosted, const struct blob *change)
+{
+	const struct history *history = &hosted->history;
+	struct list *last = hosted->follows.prev;
+	struct bytes key;
+
+	if (change && key_of(change, &key))
+		prefix_index_take(&hosted->parked, key, &hosted->follows);
+	else
+		prefix_index_take_all(&hosted->parked, &hosted->follows);
+	for (struct list *node = last->next; node != &hosted->follows; node = node->next) {
+		struct follow *follow = follow_of(node);
+
+		if (follow->next < history->next)
+			pass_event(follow, history_at(history, history->next - 1));
+		follow->next = history->next;
+		follow->is_parked = false;
+	}
+}
+
 /* ---- the history ---- */
 
 static void add(struct hosted *hosted, enum client_event kind, const struct group_fact *fact)
@@ -30,20 +95,21 @@ static void add(struct hosted *hosted, enum client_event kind, const struct grou
 	struct history_event event = {.kind = kind, .position = fact->position, .term = fact->term,
 		.bytes = fact->bytes ? blob_keep(fact->bytes) : NULL};
 
+	if (kind == EVENT_CHANGE && fact->bytes)
+		wake(hosted, fact->bytes);
 	history_add(&hosted->history, &event);
+	hosted->has_news = true;
 }
 
 /* The state was replaced by another, and nothing up to `floor` was told to anybody. */
 static void begin_anew(struct hosted *hosted, uint64_t floor)
 {
+	wake(hosted, NULL);
 	history_clear(&hosted->history, floor);
-	LIST_EACH(place, &hosted->clients) {
-		struct served *served = LIST_OF(place, struct served, place);
-
-		for (size_t i = 0; i < served->follow_count; i++) {
-			served->follow[i].lost = true;
-			served->follow[i].is_anew = served->follow[i].is_anew || floor == 0;
-		}
+	hosted->has_news = true;
+	LIST_EACH(node, &hosted->follows) {
+		follow_of(node)->lost = true;
+		follow_of(node)->is_anew = follow_of(node)->is_anew || floor == 0;
 	}
 }
 
@@ -120,7 +186,8 @@ bool follow_begin(struct served *served, const struct client_request *request, s
 		return false;
 	follow = &served->follow[served->follow_count++];
 	*follow = (struct follow){.ticket = request->ticket, .what = request->what, .filter = blob_copy(request->bytes),
-		.next = history->next, .changed = true};
+		.next = history->next, .changed = true, .served = served};
+	list_append(&served->hosted->follows, &follow->entry.place);
 	served->hosted->status_followers += follow->what == FOLLOW_STATUS;
 	if (request->position > 0) {
 		follow->next = history_find(history, request->position);
@@ -132,25 +199,13 @@ bool follow_begin(struct served *served, const struct client_request *request, s
 	return true;
 }
 
-/*
- * A change is an array whose second item is the key, as bytes or as text. A change without a key, such as a
- * clear, concerns every key.
- */
 static bool passes(const struct follow *follow, const struct history_event *event)
 {
 	struct bytes filter = blob_bytes(follow->filter), key;
-	struct cbor in;
 
 	if (filter.size == 0 || !event->bytes)
 		return filter.size == 0;
-	cbor_init(&in, blob_bytes(event->bytes));
-	cbor_array(&in, SIZE_MAX);
-	cbor_skip(&in);
-	if (cbor_peek(&in) == CBOR_BYTES)
-		key = cbor_bytes(&in);
-	else if (cbor_peek(&in) == CBOR_TEXT)
-		key = cbor_text(&in);
-	else
+	if (!key_of(event->bytes, &key))
 		return true;
 	return key.size >= filter.size && bytes_equal(bytes_of(key.data, filter.size), filter);
 }
@@ -298,9 +353,10 @@ static void pump_events(struct served *served, struct follow *follow, struct out
 			const struct history_event *event = history_at(history, follow->next++);
 
 			tell_event(served, follow, event, out);
-			follow->position = event->position + (event->kind == EVENT_RECORD);
+			pass_event(follow, event);
 		}
 	}
+	park_if_idle(served->hosted, follow);
 }
 
 static void pump_status(struct served *served, struct follow *follow, struct outbox *out)
@@ -323,7 +379,7 @@ void follow_pump(struct served *served, struct outbox *out)
 
 		if (follow->what == FOLLOW_STATUS)
 			pump_status(served, follow, out);
-		else
+		else if (!follow->is_parked)
 			pump_events(served, follow, out);
 	}
 }
@@ -367,12 +423,24 @@ msec follow_deadline(const struct hosted *hosted)
 void follow_pump_all(struct hosted *hosted, msec now, struct outbox *out)
 {
 	bool changed = status_is_due(hosted, now);
+	struct list due;
 
-	LIST_EACH(place, &hosted->clients) {
-		struct served *served = LIST_OF(place, struct served, place);
+	/* A follow that only lacks room continues when its link has sent something. */
+	if (!changed && !hosted->has_news)
+		return;
+	hosted->has_news = false;
+	/* Pumping a client may park any of its follows, so hosted->follows cannot be iterated. */
+	list_init(&due);
+	LIST_EACH_SAFE(node, after, &hosted->follows) {
+		follow_of(node)->changed |= changed;
+		list_remove(node);
+		list_append(&due, node);
+	}
+	while (!list_is_empty(&due)) {
+		struct follow *follow = follow_of(due.next);
 
-		for (size_t i = 0; i < served->follow_count; i++)
-			served->follow[i].changed |= changed;
-		follow_pump(served, out);
+		list_remove(&follow->entry.place);
+		list_append(&hosted->follows, &follow->entry.place);
+		follow_pump(follow->served, out);
 	}
 }

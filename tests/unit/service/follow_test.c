@@ -134,6 +134,58 @@ static void what_is_about_every_key_passes_every_filter(void **state)
 	shop_free(&shop);
 }
 
+static void expect_change(struct shop *shop, uint64_t position)
+{
+	struct client_fact fact = next(shop);
+
+	assert_int_equal(fact.event, EVENT_CHANGE);
+	assert_int_equal(fact.position, position);
+	blob_drop(fact.message);
+}
+
+static void changes_of_other_keys_do_not_reset_a_watcher(void **state)
+{
+	struct shop shop = shop_open();
+	uint64_t position = 0;
+
+	(void)state;
+	follow(&shop, FOLLOW_CHANGES, 0, "ab");
+	while (position < HISTORY_EVENTS_MAX + 10)
+		change(&shop, ++position, "b");
+	change(&shop, ++position, "abc");
+	run(&shop, 100);
+	expect_change(&shop, position);
+	expect_nothing(&shop);
+	shop_free(&shop);
+}
+
+static void each_follow_of_a_client_gets_its_changes_in_every_turn(void **state)
+{
+	struct shop shop = shop_open();
+
+	(void)state;
+	follow(&shop, FOLLOW_CHANGES, 0, "a");
+	assert_int_equal(client_ask(shop.client, shop.mesh->now,
+				 &(struct client_request){.kind = REQUEST_FOLLOW,
+					 .ticket = 51,
+					 .what = FOLLOW_CHANGES,
+					 .bytes = bytes_of_text("ab")},
+				 shop.out),
+		OK);
+	run(&shop, 100);
+	for (uint64_t position = 1; position < 10; position += 3) {
+		change(&shop, position, "abc");
+		change(&shop, position + 1, "b");
+		change(&shop, position + 2, "ac");
+		run(&shop, 100);
+		expect_change(&shop, position);
+		expect_change(&shop, position + 2);
+		expect_change(&shop, position);
+		expect_nothing(&shop);
+	}
+	shop_free(&shop);
+}
+
 /* Returns the position of the first event after an optional change at position 1 and a plain one at position 2. */
 static uint64_t first_of_two_changes(enum follow_what what)
 {
@@ -324,6 +376,8 @@ int main(void)
 		cmocka_unit_test(what_is_gone_of_a_log_comes_from_its_state),
 		cmocka_unit_test(changes_are_filtered_by_key),
 		cmocka_unit_test(what_is_about_every_key_passes_every_filter),
+		cmocka_unit_test(changes_of_other_keys_do_not_reset_a_watcher),
+		cmocka_unit_test(each_follow_of_a_client_gets_its_changes_in_every_turn),
 		cmocka_unit_test(optional_changes_are_sent_only_on_request),
 		cmocka_unit_test(a_command_that_replaces_the_content_is_a_reset_for_every_filter),
 		cmocka_unit_test(the_status_is_followed_at_a_bounded_rate),

@@ -369,19 +369,21 @@ static void run(struct produce *produce, msec now)
 		spool_stop_importing(&produce->spool);
 }
 
-static size_t counted_consumers(const struct produce *produce)
+static size_t counted_consumers(const struct produce *produce, size_t max)
 {
 	struct peer_rule rule = rule_of(&produce->counted);
 
-	return producer_subscribers_of(produce->producer, runtime_now(produce->session->runtime), &rule);
+	return producer_subscribers_of(produce->producer, runtime_now(produce->session->runtime), &rule, max);
 }
 
 static bool enough_consumers(const struct produce *produce)
 {
-	size_t consumers = counted_consumers(produce);
+	size_t needed = (size_t)produce->settings.min_consumers;
 
 	/* At the start, as many are needed as the user asked for. Later one is enough: the user was told that the others left. */
-	return consumers >= produce->settings.min_consumers || (produce->phase == RUNNING && consumers > 0);
+	if (produce->phase == RUNNING && needed > 1)
+		needed = 1;
+	return counted_consumers(produce, needed) == needed;
 }
 
 static void no_consumer(const struct produce *produce)
@@ -392,8 +394,8 @@ static void no_consumer(const struct produce *produce)
 	options_network_words(&produce->settings.common, words);
 	snprintf(start, sizeof start, "to start one: mosaik-consume %s %s", words, produce->stream);
 	report("no-consumer", (const char *const[]){start, "--min-consumers 0 does not wait for consumers", NULL},
-		"%zu of %llu consumers of stream '%s' on network '%s' connected within the wait (-w)", counted_consumers(produce),
-		(unsigned long long)produce->settings.min_consumers, produce->stream, network);
+		"%zu of %llu consumers of stream '%s' on network '%s' connected within the wait (-w)",
+		counted_consumers(produce, SIZE_MAX), (unsigned long long)produce->settings.min_consumers, produce->stream, network);
 }
 
 /*

@@ -20,9 +20,9 @@ static const char *name_of(const struct group_backlog *group, char out[GROUP_TEX
 
 static const char *group_name(const struct streams_fact *fact, msec now, char out[GROUP_TEXT_SIZE])
 {
-	struct group_backlog group;
+	struct group_backlog group = {.crew = NULL};
 
-	for (size_t n = 0; producer_group_backlog(fact->producer, now, n, &group); n++)
+	while (producer_next_backlog(fact->producer, now, &group))
 		if (id_equal(&group.name, &fact->group))
 			return name_of(&group, out);
 	return name_of(&(struct group_backlog){.name = fact->group}, out);
@@ -164,10 +164,10 @@ static void warn_exempt(const struct messages *messages, msec now, const struct 
 	const struct stream_outcome *outcome)
 {
 	const char *data = messages->settings->data;
-	struct group_backlog group;
+	struct group_backlog group = {.crew = NULL};
 	char name[GROUP_TEXT_SIZE];
 
-	for (size_t n = 0; settings_keep(messages->settings) && producer_group_backlog(producer, now, n, &group); n++)
+	while (settings_keep(messages->settings) && producer_next_backlog(producer, now, &group))
 		if (group.records > 0 && !id_is_zero(&group.name))
 			warn("consumer group '%s' has a backlog of %" PRIu64 " records%s", name_of(&group, name), group.records,
 				data ? "; they stay until the group acknowledges them or is deleted" : "");

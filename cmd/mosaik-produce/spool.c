@@ -391,12 +391,12 @@ static void delete_segments(struct spool *spool, msec now, struct deletion_limit
 
 void spool_measure(struct spool *spool, msec now)
 {
-	struct group_backlog group;
+	struct group_backlog group = {.crew = NULL};
 
-	for (size_t n = 0; spool->journal && producer_group_backlog(spool->producer, now, n, &group); n++) {
+	while (spool->journal && producer_next_backlog(spool->producer, now, &group)) {
 		struct journal_extent extent = journal_measure(spool->journal, group.offset);
 
-		producer_set_backlog_size(spool->producer, n,
+		producer_set_backlog_size(spool->producer, &group,
 			(struct backlog_size){extent.bytes, extent.wall > 0 ? now - (wall_of(spool) - extent.wall) : now});
 	}
 }

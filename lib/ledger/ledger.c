@@ -6,6 +6,7 @@
  */
 #include "ledger/ledger.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -235,27 +236,72 @@ void ledger_expire(struct ledger *ledger, uint64_t first)
 	ledger->first = first;
 }
 
-void ledger_only_copy(const struct ledger *ledger, const struct account *group, struct ranges *out)
+static void add_backlog(const struct account *group, uint64_t next, struct ranges *set)
 {
-	struct ranges elsewhere = {.range = NULL};
+	struct ranges backlog = {.range = NULL};
 
-	ASSERT(out->count == 0 && group->is_group);
 	LIST_EACH (node, &group->open)
-		ranges_add(out, open_record_of(node)->offset, open_record_of(node)->offset + 1);
-	ranges_add(out, group->cursor, ledger->next);
-	ranges_remove(out, 0, ledger->first);
-	ranges_subtract(out, &ledger->acknowledged);
-	if (out->count == 0)
-		return;
-	LIST_EACH (node, &ledger->accounts) {
-		const struct account *other = account_of(node);
+		ranges_add(&backlog, open_record_of(node)->offset, open_record_of(node)->offset + 1);
+	ranges_add(&backlog, group->cursor, next);
+	ranges_unite(set, &backlog);
+	ranges_fini(&backlog);
+}
 
-		if (other != group &&
-			(account_has_all(other) || (!other->has_gaps && criteria_equal(other->criteria, group->criteria))))
-			account_add_done(other, &elsewhere);
+/* An element of the array that ledger_only_copies sorts. */
+struct filtered {
+	struct bytes filter;
+	const struct account *account;
+};
+
+static int compare_filters(const void *a, const void *b)
+{
+	return bytes_compare(((const struct filtered *)a)->filter, ((const struct filtered *)b)->filter);
+}
+
+/* Adds the backlogs of accounts that have the same filter, without the records that one of them has acknowledged. */
+static void add_only_copies(const struct ledger *ledger, enum presence presence, const struct filtered *same, size_t count,
+	struct ranges *set)
+{
+	struct ranges backlog = {.range = NULL}, done = {.range = NULL};
+
+	for (size_t i = 0; i < count; i++)
+		if (same[i].account->is_group && same[i].account->presence >= presence)
+			add_backlog(same[i].account, ledger->next, &backlog);
+	for (size_t i = 0; i < count && backlog.count > 0; i++)
+		if (!same[i].account->has_gaps)
+			account_add_done(same[i].account, &done);
+	ranges_subtract(&backlog, &done);
+	ranges_unite(set, &backlog);
+	ranges_fini(&backlog);
+	ranges_fini(&done);
+}
+
+void ledger_only_copies(const struct ledger *ledger, enum presence presence, struct ranges *out)
+{
+	struct ranges done = {.range = NULL};
+	struct filtered *sorted = NULL;
+	size_t count = 0, capacity = 0;
+
+	ASSERT(out->count == 0);
+	LIST_EACH (node, &ledger->accounts) {
+		sorted = memory_grow(sorted, &capacity, count + 1, sizeof *sorted);
+		sorted[count++] = (struct filtered){criteria_bytes(account_of(node)->criteria), account_of(node)};
 	}
-	ranges_subtract(out, &elsewhere);
-	ranges_fini(&elsewhere);
+	if (count > 0)
+		qsort(sorted, count, sizeof *sorted, compare_filters);
+	for (size_t first = 0, end = 0; first < count; first = end) {
+		while (end < count && bytes_equal(sorted[end].filter, sorted[first].filter))
+			end++;
+		add_only_copies(ledger, presence, sorted + first, end - first, out);
+	}
+	memory_free(sorted);
+	LIST_EACH (node, &ledger->accounts)
+		if (out->count > 0 && account_has_all(account_of(node)))
+			account_add_done(account_of(node), &done);
+	ranges_subtract(out, &done);
+	ranges_subtract(out, &ledger->acknowledged);
+	ranges_remove(out, 0, ledger->first);
+	ranges_fini(&done);
 }
 
 uint64_t ledger_lowest(const struct ledger *ledger, enum presence presence)

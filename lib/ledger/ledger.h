@@ -142,8 +142,9 @@ void ledger_expire(struct ledger *ledger, uint64_t first);
 /* Sets *out, which must be empty, to the retained records that no reader has finished. */
 void ledger_unfinished(const struct ledger *ledger, struct ranges *out);
 uint64_t ledger_first_unfinished(const struct ledger *ledger); /* `next` if there is none */
-/* Sets *out, which must be empty, to the group's retained backlog without the records that another reader acknowledged. */
-void ledger_only_copy(const struct ledger *ledger, const struct account *group, struct ranges *out);
+/* Sets *out, which must be empty, to the retained backlogs of the groups whose presence is `presence` or worse, without
+ * the records that a reader with no filter, or with the group's filter, has acknowledged. */
+void ledger_only_copies(const struct ledger *ledger, enum presence presence, struct ranges *out);
 /* The lowest offset of the accounts whose presence is `presence` or better; UINT64_MAX if there is none. */
 uint64_t ledger_lowest(const struct ledger *ledger, enum presence presence);
 

@@ -27,7 +27,7 @@
 #define SUCCESSION_FIELDS 4
 #define FORMAT_1_FIELDS 2
 #define FORMAT_1_GROUP_FIELDS 6
-#define GROUPS_MAX (STREAM_NAMES_MAX + STREAM_SUBSCRIBERS_MAX)
+#define GROUPS_MAX SIZE_MAX /* connected and absent groups have limits, but awaited ones have none */
 #define RANGE_SIZE 16
 #define RUN_SIZE 26
 

@@ -328,9 +328,9 @@ static void add_streams(struct builder *builder)
 
 static void add_backlog(struct builder *builder, const struct producer *producer)
 {
-	struct group_backlog backlog;
+	struct group_backlog backlog = {.crew = NULL};
 
-	for (size_t n = 0; producer_group_backlog(producer, builder->now, n, &backlog); n++) {
+	while (producer_next_backlog(producer, builder->now, &backlog)) {
 		struct bytes label = bytes_of_text(backlog.label ? backlog.label : "");
 
 		add_item(builder,

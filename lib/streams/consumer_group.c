@@ -21,14 +21,25 @@ bool crew_is_done(const struct crew *crew)
 	return account_backlog(crew->account, crew->producer->next) == 0;
 }
 
+/* With a disk, a group without members can read from there later. */
+static bool is_served_from_memory(const struct crew *crew)
+{
+	return crew->account->presence != PRESENCE_ABSENT && (crew->producer->past == NULL || crew->workers > 0);
+}
+
+void crew_note_cursor(struct crew *crew)
+{
+	if (is_served_from_memory(crew))
+		heap_set(&crew->producer->cursors, &crew->cursor_node, crew->account->cursor);
+	else
+		heap_remove(&crew->producer->cursors, &crew->cursor_node);
+}
+
 uint64_t crews_behind(const struct producer *producer)
 {
-	uint64_t slowest = UINT64_MAX;
+	const struct heap_node *slowest = heap_first(&producer->cursors);
 
-	LIST_EACH (node, &producer->crews)
-		if (crew_of(node)->account->cursor < slowest && (producer->past == NULL || crew_of(node)->workers > 0))
-			slowest = crew_of(node)->account->cursor;
-	return slowest;
+	return slowest != NULL ? slowest->key : UINT64_MAX;
 }
 
 bool crews_are_full(const struct producer *producer)
@@ -81,6 +92,7 @@ static struct crew *crew_new(struct producer *producer, msec now, struct account
 	crew->pace = pace_new(producer->options.rate, now);
 	crew->size.written_at = now;
 	crew->timer.kind = TIMER_CREW;
+	list_init(&crew->members);
 	list_init(&crew->unloaded);
 	list_init(&crew->ready);
 	list_init(&crew->resting);
@@ -99,6 +111,8 @@ static void crew_free(struct crew *crew)
 	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
 		LIST_EACH_SAFE (node, after, lists[i])
 			list_remove(node);
+	ASSERT(list_is_empty(&crew->members));
+	heap_remove(&crew->producer->cursors, &crew->cursor_node);
 	crew->producer->absent_count -= crew->account->presence == PRESENCE_ABSENT;
 	stream_timer_set(crew->producer->streams, &crew->timer, MSEC_NEVER);
 	list_remove(&crew->place);
@@ -124,6 +138,7 @@ static void await_members(struct crew *crew, msec now)
 
 	ASSERT(crew->workers == 0);
 	crew->account->presence = PRESENCE_AWAITED;
+	crew_note_cursor(crew);
 	stream_timer_set(producer->streams, &crew->timer, msec_after(now, readers_patience(producer)));
 }
 
@@ -152,6 +167,7 @@ static void stop_waiting(struct crew *crew)
 		producer->counts.vanished += producer->ended && producer->counts.lost > lost;
 	}
 	crew->account->presence = PRESENCE_ABSENT;
+	crew_note_cursor(crew);
 	list_remove(&crew->place);
 	list_append(&producer->absent, &crew->place);
 	if (++producer->absent_count > STREAM_NAMES_MAX)
@@ -260,6 +276,8 @@ void crew_join(struct subscription *worker, msec now, const struct wish *wish)
 	crew->account->presence = PRESENCE_CONNECTED;
 	account_set_label(crew->account, bytes_of_text(wish->label));
 	crew->workers++;
+	list_append(&crew->members, &worker->member_place);
+	crew_note_cursor(crew);
 	criteria_free(worker->criteria);
 	worker->criteria = NULL;
 	worker->crew = crew;
@@ -282,6 +300,7 @@ uint64_t crew_leave(struct subscription *worker, msec now, const struct departur
 	left = worker->held_count;
 	crew_take_back(worker, now, how);
 	outcome_count_departure(worker, how);
+	list_remove(&worker->member_place);
 	if (--crew->workers == 0)
 		await_members(crew, now);
 	return left;
@@ -291,14 +310,9 @@ uint64_t crew_leave(struct subscription *worker, msec now, const struct departur
 
 static void disconnect_members(struct crew *crew, msec now, struct outbox *out)
 {
-	struct producer *producer = crew->producer;
-
-	for (size_t i = producer->subscriptions.count; i-- > 0;) {
-		struct subscription *worker = subscription_at(producer, i);
-
-		if (worker->crew == crew)
-			subscription_close(worker, now, (struct departure){.reason = ERROR_CANCELLED, .is_ours = true}, out);
-	}
+	while (!list_is_empty(&crew->members))
+		subscription_close(crew_member_of(crew->members.prev), now,
+			(struct departure){.reason = ERROR_CANCELLED, .is_ours = true}, out);
 }
 
 bool producer_change_group(struct streams *streams, msec now, struct producer *producer, const struct group_change *change,
@@ -318,6 +332,7 @@ bool producer_change_group(struct streams *streams, msec now, struct producer *p
 		record_cursor_fini(&crew->fresh);
 		crew->asks = false;
 		crew->account->epoch = new_epoch(producer);
+		crew_note_cursor(crew);
 	}
 	window_update(producer);
 	producer_admit(producer, now, out);
@@ -330,6 +345,7 @@ void crews_fini(struct producer *producer)
 		crew_free(crew_of(producer->crews.next));
 	while (!list_is_empty(&producer->absent))
 		crew_free(crew_of(producer->absent.next));
+	heap_fini(&producer->cursors);
 }
 
 static size_t length_of(const struct list *list)
@@ -357,6 +373,8 @@ static void check_crew(const struct crew *crew)
 	ASSERT(account->open_count ==
 		held + length_of(&crew->unloaded) + length_of(&crew->ready) + length_of(&crew->resting) +
 			length_of(&crew->dead));
+	ASSERT(workers == length_of(&crew->members) && (crew->cursor_node.place != 0) == is_served_from_memory(crew));
+	ASSERT(crew->cursor_node.place == 0 || crew->cursor_node.key == account->cursor);
 	ASSERT(account->cursor >= producer_first(producer));
 	ASSERT(record_cursor_is_empty(&crew->fresh) || crew->fresh.offset == account->cursor);
 }

@@ -167,9 +167,8 @@ static void refuse_oversized(struct subscription *worker, msec now, struct open_
 	struct crew *crew = worker->crew;
 
 	worker->turn = ++crew->turns;
-	for (size_t i = 0; i < crew->producer->subscriptions.count; i++) {
-		if (subscription_at(crew->producer, i)->crew == crew &&
-			!is_oversized(subscription_at(crew->producer, i), record)) {
+	LIST_EACH (node, &crew->members) {
+		if (!is_oversized(crew_member_of(node), record)) {
 			schedule_retry(crew, record, now + retry_backoff.min);
 			return;
 		}
@@ -233,10 +232,10 @@ static struct subscription *next_worker(const struct crew *crew)
 {
 	struct subscription *best = NULL;
 
-	for (size_t i = 0; i < crew->producer->subscriptions.count; i++) {
-		struct subscription *worker = subscription_at(crew->producer, i);
+	LIST_EACH (node, &crew->members) {
+		struct subscription *worker = crew_member_of(node);
 
-		if (worker->crew != crew || worker->ended || worker->is_busy || !has_room(worker))
+		if (worker->ended || worker->is_busy || !has_room(worker))
 			continue;
 		if (best == NULL || worker->held_count < best->held_count ||
 			(worker->held_count == best->held_count && worker->turn < best->turn))
@@ -252,9 +251,9 @@ static msec deliver(struct crew *crew, msec now, struct outbox *out)
 
 	if (crew->producer->is_paused || !crew_load(crew))
 		return MSEC_NEVER;
-	for (size_t i = 0; i < crew->producer->subscriptions.count; i++) {
-		worker = subscription_at(crew->producer, i);
-		if (worker->crew == crew && worker->reclaims && !worker->ended)
+	LIST_EACH (node, &crew->members) {
+		worker = crew_member_of(node);
+		if (worker->reclaims && !worker->ended)
 			reassign_held(worker, now, out);
 	}
 	if (awaits_holders(crew, now))
@@ -274,10 +273,12 @@ static void send_gap_and_end(struct crew *crew, msec now, struct outbox *out)
 {
 	bool has_ended = crew->producer->ended && crew_is_done(crew);
 
-	for (size_t i = 0; (crew->account->missed > 0 || has_ended) && i < crew->producer->subscriptions.count; i++) {
-		struct subscription *worker = subscription_at(crew->producer, i);
+	if (crew->account->missed == 0 && !has_ended)
+		return;
+	LIST_EACH (node, &crew->members) {
+		struct subscription *worker = crew_member_of(node);
 
-		if (worker->crew != crew || worker->ended)
+		if (worker->ended)
 			continue;
 		if (crew->account->missed > 0) {
 			worker->reached += crew->account->missed;
@@ -297,6 +298,7 @@ void crew_feed(struct crew *crew, msec now, struct outbox *out)
 	while (!list_is_empty(&crew->resting) && crew_record_of(crew->resting.next)->due <= now)
 		crew_make_ready(crew, crew_record_of(crew->resting.next));
 	due = deliver(crew, now, out);
+	crew_note_cursor(crew);
 	window_update(crew->producer);
 	send_gap_and_end(crew, now, out);
 	if (!list_is_empty(&crew->resting))

@@ -96,6 +96,7 @@ static uint64_t skip(struct crew *crew, struct range range)
 	if (account->cursor >= range.first && account->cursor < range.end) {
 		count += range.end - account->cursor;
 		account->cursor = range.end;
+		crew_note_cursor(crew);
 		record_cursor_fini(&crew->fresh);
 	}
 	if (crew->wanted >= range.first && crew->wanted < range.end)

@@ -47,20 +47,13 @@ static struct leftovers leftovers_of(const struct producer *producer)
 
 	if (producer->options.keep == 0)
 		return left;
-	LIST_EACH (node, &ledger->accounts) {
-		struct ranges only_copy = {.range = NULL};
-
-		if (!account_of(node)->is_group)
-			continue;
-		/* An in-memory backlog is lost at exit, even if another reader has the records. */
-		if (producer->past == NULL)
-			left.of_groups += account_backlog(account_of(node), producer->next);
-		ledger_only_copy(ledger, account_of(node), &only_copy);
-		ranges_unite(&of_groups, &only_copy);
-		ranges_fini(&only_copy);
-	}
+	ledger_only_copies(ledger, PRESENCE_CONNECTED, &of_groups);
 	if (producer->past != NULL)
 		left.of_groups = ranges_size(&of_groups);
+	/* An in-memory backlog is lost at exit, even if another reader has the records. */
+	LIST_EACH (node, &ledger->accounts)
+		if (producer->past == NULL && account_of(node)->is_group)
+			left.of_groups += account_backlog(account_of(node), producer->next);
 	ledger_unfinished(ledger, &unfinished);
 	ranges_subtract(&unfinished, &of_groups);
 	left.excused = ranges_size(&unfinished);
@@ -121,14 +114,6 @@ bool producer_was_left(const struct producer *producer)
 }
 
 /* ---- the backlog ---- */
-
-static struct crew *crew_at(const struct producer *producer, size_t n)
-{
-	for (struct crew *crew = crew_after(producer, NULL); crew != NULL; crew = crew_after(producer, crew))
-		if (n-- == 0)
-			return crew;
-	return NULL;
-}
 
 static struct backlog_size size_in_memory(const struct producer *producer, msec now, uint64_t offset)
 {
@@ -192,21 +177,21 @@ static struct group_backlog backlog_without_group(const struct producer *produce
 	return backlog;
 }
 
-bool producer_group_backlog(const struct producer *producer, msec now, size_t n, struct group_backlog *out)
+bool producer_next_backlog(const struct producer *producer, msec now, struct group_backlog *backlog)
 {
-	const struct crew *crew = crew_at(producer, n);
+	struct crew *crew = crew_after(producer, backlog->crew);
 
-	if (crew == NULL && n > 0)
+	if (backlog->has_begun && (crew == NULL || backlog->crew == NULL))
 		return false;
-	*out = crew != NULL ? backlog_of_group(crew, now) : backlog_without_group(producer, now);
+	*backlog = crew != NULL ? backlog_of_group(crew, now) : backlog_without_group(producer, now);
+	backlog->crew = crew;
+	backlog->has_begun = true;
 	return true;
 }
 
-void producer_set_backlog_size(struct producer *producer, size_t n, struct backlog_size size)
+void producer_set_backlog_size(struct producer *producer, const struct group_backlog *backlog, struct backlog_size size)
 {
-	struct crew *crew = crew_at(producer, n);
-
-	*(crew != NULL ? &crew->size : &producer->unfinished_size) = size;
+	*(backlog->crew != NULL ? &backlog->crew->size : &producer->unfinished_size) = size;
 }
 
 struct stream_backlog producer_backlog(const struct producer *producer, msec now)
@@ -214,7 +199,7 @@ struct stream_backlog producer_backlog(const struct producer *producer, msec now
 	struct group_backlog backlog = backlog_without_group(producer, now);
 	struct stream_backlog largest = {backlog.records, backlog.bytes};
 
-	for (size_t n = 0; producer_group_backlog(producer, now, n, &backlog); n++)
+	for (backlog = (struct group_backlog){.crew = NULL}; producer_next_backlog(producer, now, &backlog);)
 		if (backlog.records >= largest.records)
 			largest = (struct stream_backlog){backlog.records, backlog.bytes};
 	return largest;

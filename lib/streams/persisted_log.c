@@ -63,19 +63,21 @@ void producer_note_damage(struct producer *producer, uint64_t first, uint64_t co
 	ranges_add(&producer->ledger.finished, first, end);
 }
 
-/* Returns the first offset that a spool must retain for this account. */
-static uint64_t needed_by(const struct producer *producer, const struct account *account)
+/* Returns the first offset that a spool must retain for its accounts. */
+static uint64_t needed_by_accounts(const struct producer *producer)
 {
-	struct ranges only_copy = {.range = NULL};
+	struct ranges only_copies = {.range = NULL};
 	uint64_t needed;
 
-	if (!account->is_group)
-		return producer->options.on_slow == SLOW_BLOCK ? account->cursor : UINT64_MAX;
-	if (account->presence != PRESENCE_ABSENT)
-		return account_offset(account);
-	ledger_only_copy(&producer->ledger, account, &only_copy);
-	needed = ranges_lowest(&only_copy, UINT64_MAX);
-	ranges_fini(&only_copy);
+	ledger_only_copies(&producer->ledger, PRESENCE_ABSENT, &only_copies);
+	needed = ranges_lowest(&only_copies, UINT64_MAX);
+	ranges_fini(&only_copies);
+	LIST_EACH (node, &producer->ledger.accounts) {
+		const struct account *account = account_of(node);
+
+		if (account->is_group ? account->presence != PRESENCE_ABSENT : producer->options.on_slow == SLOW_BLOCK)
+			needed = u64_min(needed, account_offset(account));
+	}
 	return needed;
 }
 
@@ -91,8 +93,7 @@ struct deletion_limits producer_deletion_limits(const struct producer *producer,
 		return (struct deletion_limits){u64_min(needed, held), u64_min(needed, held)};
 	}
 	needed = u64_min(ledger_first_unfinished(ledger), held);
-	LIST_EACH (node, &ledger->accounts)
-		needed = u64_min(needed, needed_by(producer, account_of(node)));
+	needed = u64_min(needed, needed_by_accounts(producer));
 	if (now - producer->started_at < STREAM_STARTUP || producer->is_gathering)
 		return (struct deletion_limits){needed, u64_min(needed, ledger->first)};
 	return (struct deletion_limits){needed, u64_min(needed, ledger_lowest(ledger, PRESENCE_ABSENT))};

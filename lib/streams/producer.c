@@ -59,6 +59,7 @@ struct producer *producer_new(struct streams *streams, msec now, const struct pr
 	list_init(&producer->readers);
 	list_init(&producer->crews);
 	list_init(&producer->absent);
+	list_init(&producer->lagging);
 	producer->slowest = producer->counts.complete_at = UINT64_MAX;
 	producer->started_at = now;
 	producer->run = UINT64_C(1) << 63 | rng_next(&streams->keys);   /* not stream_run_is_persistent */
@@ -265,11 +266,11 @@ size_t producer_away(const struct producer *producer)
 	return producer->away + crews_away(producer);
 }
 
-size_t producer_subscribers_of(const struct producer *producer, msec now, const struct peer_rule *rule)
+size_t producer_subscribers_of(const struct producer *producer, msec now, const struct peer_rule *rule, size_t max)
 {
 	size_t count = 0;
 
-	for (size_t i = 0; i < producer->subscriptions.count; i++)
+	for (size_t i = 0; i < producer->subscriptions.count && count < max; i++)
 		count += !subscription_at(producer, i)->ended &&
 			peer_rule_judge(rule, now, producer->streams->catalog, &subscription_at(producer, i)->link->peer).allowed;
 	return count;
@@ -284,10 +285,12 @@ size_t producer_behind(const struct producer *producer)
 {
 	uint64_t unsent = producer->next;
 
-	for (size_t i = 0; i < producer->subscriptions.count; i++)
-		if (subscription_at(producer, i)->lags && !subscription_at(producer, i)->ended &&
-			subscription_at(producer, i)->unsent < unsent)
-			unsent = subscription_at(producer, i)->unsent;
+	LIST_EACH(node, &producer->lagging) {
+		const struct subscription *subscription = LIST_OF(node, struct subscription, lagging_place);
+
+		if (!subscription->ended && subscription->unsent < unsent)
+			unsent = subscription->unsent;
+	}
 	return backlog_bytes_from(&producer->backlog, unsent);
 }
 

@@ -73,8 +73,8 @@ size_t producer_subscribers(const struct producer *producer);
 size_t producer_waiting(const struct producer *producer);     /* in line */
 /* Subscribers that lost their links, or died, and for which, or for whose successors, records are kept. */
 size_t producer_away(const struct producer *producer);
-/* How many subscribers the rule allows, as the catalog knows them now, without those that have reached their limit. */
-size_t producer_subscribers_of(const struct producer *producer, msec now, const struct peer_rule *rule);
+/* How many subscribers the rule allows, as the catalog knows them now, without those that have reached their limit; at most `max`. */
+size_t producer_subscribers_of(const struct producer *producer, msec now, const struct peer_rule *rule, size_t max);
 
 /* Every plain consumer has received all records, and every group with a member is done. */
 bool producer_is_drained(const struct producer *producer);
@@ -148,6 +148,8 @@ void producer_judge(struct streams *streams, msec now, struct producer *producer
 
 /* The unfinished records of one consumer group. */
 struct group_backlog {
+	struct crew *crew;                 /* internal: the position of the iteration */
+	bool has_begun;                    /* internal */
 	struct id name;                    /* zero: the producer knows no group, and these are its unacknowledged records */
 	const char *label;                 /* borrowed; NULL: no member has sent the name */
 	uint64_t offset;                   /* of the first unfinished record */
@@ -159,15 +161,18 @@ struct group_backlog {
 	uint64_t members;                  /* connected now */
 };
 
-/* The n-th group, connected or absent. Returns false if there are not so many. */
-bool producer_group_backlog(const struct producer *producer, msec now, size_t n, struct group_backlog *out);
+/*
+ * Replaces *backlog, which is zero at first, with that of the next group, connected or absent. Returns false after the last one.
+ * No group may be created or deleted during an iteration.
+ */
+bool producer_next_backlog(const struct producer *producer, msec now, struct group_backlog *backlog);
 
-/* With options.past, only the owner can measure a backlog. It does so about once a second; n is as above. */
+/* With options.past, only the owner can measure a backlog. It does so about once a second. */
 struct backlog_size {
 	uint64_t bytes;
 	msec written_at;                   /* of the first unfinished record, on the clock of `now` */
 };
-void producer_set_backlog_size(struct producer *producer, size_t n, struct backlog_size size);
+void producer_set_backlog_size(struct producer *producer, const struct group_backlog *backlog, struct backlog_size size);
 
 struct subscription_stats {
 	struct id peer;

@@ -154,7 +154,7 @@ static bool step(struct subscription *subscription, struct outbox *out)
 		record_cursor_fini(&subscription->excerpt);
 		subscription_queue_end(subscription);
 	} else if (subscription->unsent == producer->next) {
-		subscription->lags = false;
+		subscription_set_lags(subscription, false);
 		if (producer->ended)
 			subscription_queue_end(subscription);
 	} else if (producer->is_paused) {
@@ -194,7 +194,7 @@ void producer_catch_up(struct subscription *subscription, msec now, uint64_t nex
 	bool was_full = subscription_holds_up(subscription);
 
 	ASSERT(!subscription->lags || next == subscription->unsent);
-	subscription->lags = true;
+	subscription_set_lags(subscription, true);
 	subscription->unsent = next;
 	(void)pace_allows(&subscription->pace, now);
 	producer_follow_up(subscription, out);

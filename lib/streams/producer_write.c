@@ -66,7 +66,7 @@ static bool write_to_all(struct producer *producer, msec now, const struct recor
 		bool accepted;
 
 		if (subscription->crew == NULL && !subscription->lags && falls_behind(subscription, batch)) {
-			subscription->lags = true;
+			subscription_set_lags(subscription, true);
 			subscription->unsent = batch->sequence;
 		}
 		if (subscription->crew != NULL || subscription->lags) {

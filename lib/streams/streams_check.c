@@ -71,6 +71,7 @@ static void check_subscription(const struct subscription *subscription, const st
 	ASSERT(subscription->tally.bytes >= subscription->tally.count);
 	check_queue(subscription);
 	ASSERT(subscription->ended == producer->ended || subscription->lags || (producer->ended && subscription->crew != NULL));
+	ASSERT(subscription->lags == list_is_linked(&subscription->lagging_place));
 	ASSERT(!subscription->lags || (subscription->crew == NULL && subscription->unsent <= producer->next));
 	ASSERT(record_cursor_is_empty(&subscription->excerpt) || (subscription->lags && subscription->excerpt.offset == subscription->unsent));
 	/* Whatever has a time limit has a running timer. */

@@ -170,6 +170,8 @@ struct producer {
 	struct list crews;                     /* struct crew, connected or awaited; see consumer_group.c */
 	struct list absent;                    /* the other groups, the longest absent first */
 	size_t absent_count;
+	struct heap cursors;                   /* struct crew, by cursor: those that are served from memory */
+	struct list lagging;                   /* struct subscription: those that lag */
 	uint64_t slowest;                      /* the first record that has to stay in memory; UINT64_MAX: there is none */
 	struct backlog backlog;                /* from there on, at least */
 	bool is_unread;                        /* something was written while nobody was subscribed */
@@ -202,6 +204,7 @@ struct subscription {
 	uint64_t key;                          /* of a subscriber that remembers: see struct reader_claim */
 	struct account *account;               /* its own, or its group's */
 	struct crew *crew;                     /* NULL: it shares with nobody */
+	struct list member_place;              /* in crew.members */
 	struct list held;                      /* crew: struct open_record, as they were given */
 	size_t held_count;
 	size_t held_bytes;
@@ -233,6 +236,7 @@ struct subscription {
 	bool lags;                             /* it is not sent what is written, but what is kept, */
 	uint64_t unsent;                       /* from this record on, as its link has room; */
 	bool asks;                             /* that one is not in memory, and the owner was asked for it */
+	struct list lagging_place;             /* in producer.lagging; see subscription_set_lags */
 	uint64_t joined_at;                    /* the producer's `next` when a plain consumer that remembers connected */
 	struct record_cursor excerpt;                /* lags: empty, or the records from `unsent` on */
 	struct pace pace;
@@ -399,7 +403,9 @@ struct crew {
 	struct record_cursor fresh;                  /* empty, or the records from the account's cursor on */
 	bool asks;                             /* the owner was asked to read */
 	uint64_t wanted;                       /* this record */
-	size_t workers;
+	struct heap_node cursor_node;          /* in producer.cursors; see crew_note_cursor */
+	struct list members;                   /* struct subscription */
+	size_t workers;                        /* their number */
 	size_t held;                           /* records, by all workers */
 	uint64_t turns;                        /* messages with records so far */
 	struct pace pace;
@@ -414,6 +420,11 @@ static inline struct crew *crew_of(struct list *node)
 	return LIST_OF(node, struct crew, place);
 }
 
+static inline struct subscription *crew_member_of(struct list *node)
+{
+	return LIST_OF(node, struct subscription, member_place);
+}
+
 /* Iterates over all groups, the absent ones last. previous: NULL for the first group. Returns NULL after the last. */
 struct crew *crew_after(const struct producer *producer, const struct crew *previous);
 
@@ -425,6 +436,7 @@ static inline struct open_record *crew_record_of(struct list *node)
 void crews_restore(struct producer *producer, msec now);       /* makes a crew of each group in the ledger */
 struct crew *crew_find(const struct producer *producer, const struct id *name); /* NULL: unknown */
 bool crew_is_done(const struct crew *crew);
+void crew_note_cursor(struct crew *crew);                      /* its cursor or its presence has changed */
 /* false: the crew wants other records, or the producer and the subscriber disagree about answers. */
 bool crew_accepts(const struct producer *producer, const struct wish *wish);
 /* Makes a subscriber, which is in the producer's table, a member of its group. Its criteria are freed. */
@@ -468,6 +480,7 @@ void outcome_count_return(struct producer *producer, uint64_t key);
 /* The criteria of the wish are taken. */
 struct subscription *subscription_new(struct producer *producer, msec now, struct stream_link *link, const struct wish *wish);
 void subscription_drop(struct subscription *subscription);
+void subscription_set_lags(struct subscription *subscription, bool lags);
 bool subscription_is_full(const struct subscription *subscription);
 bool subscription_holds_up(const struct subscription *subscription);   /* it is full, and what is written would have to wait */
 /* message: taken. */

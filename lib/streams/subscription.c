@@ -71,6 +71,8 @@ struct subscription *subscription_new(struct producer *producer, msec now, struc
 	subscription->since = subscription->quiet_since = now;
 	subscription->timer.kind = TIMER_SUBSCRIPTION;
 	list_init(&subscription->held);
+	list_init(&subscription->member_place);
+	list_init(&subscription->lagging_place);
 	stream_tally_init(&subscription->tally);
 	link->role = LINK_SUBSCRIBER;
 	link->subscription = subscription;
@@ -84,6 +86,8 @@ void subscription_drop(struct subscription *subscription)
 	ASSERT(subscription->link->subscription == subscription);
 	LIST_EACH_SAFE(node, after, &subscription->held)
 		list_remove(node);
+	list_remove(&subscription->member_place);
+	list_remove(&subscription->lagging_place);
 	record_cursor_fini(&subscription->excerpt);
 	stamp_drop(&subscription->stamp);
 	stream_timer_set(subscription->producer->streams, &subscription->pace_timer, MSEC_NEVER);
@@ -94,6 +98,14 @@ void subscription_drop(struct subscription *subscription)
 	queue_fini(&subscription->queue);
 	criteria_free(subscription->criteria);
 	memory_free(subscription);
+}
+
+void subscription_set_lags(struct subscription *subscription, bool lags)
+{
+	subscription->lags = lags;
+	list_remove(&subscription->lagging_place);
+	if (lags)
+		list_append(&subscription->producer->lagging, &subscription->lagging_place);
 }
 
 bool subscription_is_full(const struct subscription *subscription)

@@ -6,8 +6,10 @@
 
 #include <cmocka.h>
 
+#include "base/rng.h"
 #include "ledger/ledger.h"
 #include "wire/cbor.h"
+#include "wire/limits.h"
 
 static const struct bytes none = {0};
 
@@ -22,14 +24,19 @@ static struct account *group_at(struct ledger *ledger, const char *name, uint64_
 	return group;
 }
 
-static void give_filter(struct account *account)
+static void give_prefix(struct account *account, const char *text)
 {
-	struct criterion prefix = {.kind = CRITERION_PREFIX, .value = bytes_of_text("a")};
+	struct criterion prefix = {.kind = CRITERION_PREFIX, .value = bytes_of_text(text)};
 	struct buffer encoded = {0};
 
 	assert_int_equal(criteria_encode(&prefix, 1, &encoded), OK);
 	assert_int_equal(criteria_new(buffer_bytes(&encoded), &account->criteria), OK);
 	buffer_fini(&encoded);
+}
+
+static void give_filter(struct account *account)
+{
+	give_prefix(account, "a");
 }
 
 static uint64_t unfinished(const struct ledger *ledger)
@@ -44,12 +51,12 @@ static uint64_t unfinished(const struct ledger *ledger)
 	return size;
 }
 
-static uint64_t only_copy(const struct ledger *ledger, const struct account *group)
+static uint64_t only_copies(const struct ledger *ledger)
 {
 	struct ranges set = {.range = NULL};
 	uint64_t size;
 
-	ledger_only_copy(ledger, group, &set);
+	ledger_only_copies(ledger, PRESENCE_CONNECTED, &set);
 	size = ranges_size(&set);
 	ranges_fini(&set);
 	return size;
@@ -64,11 +71,11 @@ static void an_open_record_is_unfinished_until_any_reader_finishes_it(void **sta
 	ledger_init(&ledger, 0, 100);
 	group = group_at(&ledger, "crew", 0, 60);
 	account_open(group, 7, none);
-	assert_true(unfinished(&ledger) == 41 && ledger_first_unfinished(&ledger) == 7 && only_copy(&ledger, group) == 41);
+	assert_true(unfinished(&ledger) == 41 && ledger_first_unfinished(&ledger) == 7 && only_copies(&ledger) == 41);
 	plain = ledger_open_account(&ledger, 5, NULL);
 	plain->cursor = 70;
 	ledger_close_account(&ledger, plain);
-	assert_true(unfinished(&ledger) == 30 && only_copy(&ledger, group) == 30);
+	assert_true(unfinished(&ledger) == 30 && only_copies(&ledger) == 30);
 	assert_true(account_offset(group) == 7 && account_backlog(group, ledger.next) == 41);
 	group->cursor = 71;
 	account_open(group, 70, bytes_of("\x41x", 2)); /* the group's copy outlives the retention */
@@ -86,10 +93,99 @@ static void a_filtered_reader_does_not_cover_a_group_with_another_filter(void **
 	ledger_init(&ledger, 0, 100);
 	give_filter(group_at(&ledger, "errors", 0, 100));
 	absent = group_at(&ledger, "archive", 0, 10);
-	assert_true(unfinished(&ledger) == 0 && only_copy(&ledger, absent) == 90);
+	assert_true(unfinished(&ledger) == 0 && only_copies(&ledger) == 90);
 	give_filter(absent);
-	assert_true(only_copy(&ledger, absent) == 0);
+	assert_true(only_copies(&ledger) == 0);
 	ledger_fini(&ledger);
+}
+
+static bool is_open(const struct account *account, uint64_t offset)
+{
+	LIST_EACH (node, &account->open)
+		if (open_record_of(node)->offset == offset)
+			return true;
+	return false;
+}
+
+/* The definition, for one record and one group. */
+static bool is_only_copy(const struct ledger *ledger, const struct account *group, uint64_t offset)
+{
+	if (offset < ledger->first || ranges_skip(&ledger->acknowledged, offset) != offset)
+		return false;
+	LIST_EACH (node, &ledger->accounts) {
+		const struct account *other = account_of(node);
+
+		if (!other->has_gaps && (other->criteria == NULL || criteria_equal(other->criteria, group->criteria)) &&
+			offset >= other->first && offset < other->cursor && !is_open(other, offset))
+			return false;
+	}
+	return offset >= group->cursor || is_open(group, offset);
+}
+
+static void add_random_account(struct ledger *ledger, struct rng *rng)
+{
+	uint64_t first = rng_below(rng, ledger->next), filter = rng_below(rng, 3);
+	struct account *account = ledger_open_account(ledger, first, NULL);
+
+	account->cursor += rng_below(rng, ledger->next - first + 1);
+	account->is_group = rng_below(rng, 4) > 0;
+	account->has_gaps = !account->is_group && rng_below(rng, 3) == 0;
+	account->presence = (enum presence)rng_below(rng, account->is_group ? 3 : 2);
+	if (filter > 0)
+		give_prefix(account, filter == 1 ? "a" : "b");
+	for (uint64_t offset = first; account->is_group && offset < account->cursor; offset++)
+		if (rng_below(rng, 4) == 0)
+			account_open(account, offset, none);
+	if (rng_below(rng, 8) == 0)
+		ledger_close_account(ledger, account);
+}
+
+static void only_copies_are_those_of_each_group_in_random_ledgers(void **state)
+{
+	struct rng rng;
+
+	(void)state;
+	rng_init(&rng, 1);
+	for (int round = 0; round < 2000; round++) {
+		enum presence presence = (enum presence)rng_below(&rng, 3);
+		struct ranges set = {.range = NULL};
+		struct ledger ledger;
+
+		ledger_init(&ledger, rng_below(&rng, 5), 30);
+		for (uint64_t n = rng_below(&rng, 8); n > 0; n--)
+			add_random_account(&ledger, &rng);
+		ledger_only_copies(&ledger, presence, &set);
+		for (uint64_t offset = 0; offset < ledger.next; offset++) {
+			bool expected = false;
+
+			LIST_EACH (node, &ledger.accounts)
+				expected |= account_of(node)->is_group && account_of(node)->presence >= presence &&
+					is_only_copy(&ledger, account_of(node), offset);
+			assert_int_equal(ranges_skip(&set, offset) != offset, expected);
+		}
+		ranges_fini(&set);
+		ledger_fini(&ledger);
+	}
+}
+
+/* A crash can leave awaited groups in addition to as many connected and absent ones as a producer allows. */
+static void more_groups_than_can_be_connected_and_absent_are_read(void **state)
+{
+	struct ledger ledger, read;
+	struct buffer stored = {0};
+	struct id last;
+
+	(void)state;
+	ledger_init(&ledger, 0, 100);
+	for (uint64_t n = 0; n <= STREAM_SUBSCRIBERS_MAX + STREAM_NAMES_MAX; n++)
+		last = group_at(&ledger, "group", 0, 7)->name = id_hash(bytes_of(&n, sizeof n));
+	ledger_encode(&ledger, &stored);
+	ledger_init(&read, 0, 100);
+	assert_true(ledger_decode(&read, buffer_bytes(&stored)));
+	assert_int_equal(ledger_find_group(&read, &last)->cursor, 7);
+	ledger_fini(&read);
+	ledger_fini(&ledger);
+	buffer_fini(&stored);
 }
 
 static void a_rewound_group_owes_its_records_again_and_they_are_marked(void **state)
@@ -101,7 +197,7 @@ static void a_rewound_group_owes_its_records_again_and_they_are_marked(void **st
 	ledger_init(&ledger, 0, 100);
 	group = group_at(&ledger, "crew", 0, 60);
 	ledger_rewind(&ledger, group, 20);
-	assert_true(only_copy(&ledger, group) == 80);
+	assert_true(only_copies(&ledger) == 80);
 	group->cursor = 61;
 	assert_true(account_open(group, 59, none)->is_marked);
 	assert_false(account_open(group, 60, none)->is_marked);
@@ -254,6 +350,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(an_open_record_is_unfinished_until_any_reader_finishes_it),
 		cmocka_unit_test(a_filtered_reader_does_not_cover_a_group_with_another_filter),
+		cmocka_unit_test(only_copies_are_those_of_each_group_in_random_ledgers),
+		cmocka_unit_test(more_groups_than_can_be_connected_and_absent_are_read),
 		cmocka_unit_test(a_rewound_group_owes_its_records_again_and_they_are_marked),
 		cmocka_unit_test(the_stored_form_keeps_attempts_marks_and_filters),
 		cmocka_unit_test(a_successor_skips_what_was_done_before_it_started_also_after_a_restart),

@@ -3,8 +3,11 @@
  */
 #include "runtime/spin.h"
 
+#include "base/minmax.h"
+
 #define NEAR_MOST (2 * SPIN_EARNED)   /* leaves a reserve, so that one delayed turn does not end the polling */
 #define MISSED 4                      /* near turns lost for one that was not: one poll in five may be in vain */
+#define BACKOFF 4                     /* factor by which the pause after a crowd grows */
 #define MEMORY 8                      /* turns over which their length is averaged */
 
 /* SPIN_NEAR and SPIN_FAR, as they are for this host. */
@@ -50,6 +53,8 @@ nsec spin_rest(struct spin *spin, nsec now)
 
 	if (now - spin->woke_at <= SPIN_NEAR_MAX)   /* a longer one had other work, or lost its processor */
 		spin->work = (spin->work * (MEMORY - 1) + now - spin->woke_at) / MEMORY;
+	if (span > 0 && ++spin->calm > SPIN_CALM)
+		spin->pause = 0;
 	spin->rested_at = spin->looked_at = now;
 	spin->until = now + span;
 	return span;
@@ -58,7 +63,9 @@ nsec spin_rest(struct spin *spin, nsec now)
 bool spin_looks(struct spin *spin, nsec now)
 {
 	if (now - spin->looked_at > far_of(spin)) {
-		spin->not_before = now + SPIN_CROWDED;
+		spin->pause = spin->pause == 0 ? SPIN_CROWDED : u64_min(BACKOFF * spin->pause, SPIN_CROWDED_MAX);
+		spin->calm = 0;
+		spin->not_before = now + spin->pause;
 		return false;
 	}
 	spin->looked_at = now;

@@ -16,7 +16,7 @@
  * On a slow host every hop takes longer, and so does waking up. There both limits grow with the time that our own turns take.
  *
  * Where other processes want the processors all the time, a process that yields waits long until it runs again. There
- * nobody polls.
+ * nobody polls. Each attempt to poll again delays a message by a time slice, so the attempts back off exponentially.
  *
  * This is a machine: time comes from outside.
  */
@@ -41,6 +41,8 @@
 #define SPIN_TRIAL NSEC_PER_MSEC
 #define SPIN_LIGHT 4096                     /* most bytes in and out in a light turn */
 #define SPIN_CROWDED (50 * NSEC_PER_MSEC)   /* no polling for this long after others had the processor for SPIN_FAR */
+#define SPIN_CROWDED_MAX (64 * SPIN_CROWDED) /* that pause grows up to this, */
+#define SPIN_CALM 64                        /* unless polling was undisturbed for this many rests in between */
 #define SPIN_EARNED 8                       /* turns in a row that must be near, or not far */
 
 struct spin {             /* starts as all zeros */
@@ -52,6 +54,8 @@ struct spin {             /* starts as all zeros */
 	nsec looked_at;   /* the last poll of this rest */
 	nsec until;       /* when the polling of this rest ends */
 	nsec not_before;
+	nsec pause;       /* the last one after a crowd; 0: none, or it was calm since */
+	unsigned calm;    /* rests with polling since that pause */
 };
 
 /* A turn begins. bytes: what went in and out since the previous turn began. */

@@ -181,6 +181,34 @@ static void in_a_crowd_nobody_looks(void **state)
 	assert_int_equal(turns(&spin, &now, 1, 20 * USEC), SPIN_NEAR);
 }
 
+/* Loses the processor while it polls. Returns the time until it polls again. */
+static nsec pause_after_a_crowd(struct spin *spin, nsec *now)
+{
+	nsec crowded = *now += SPIN_FAR + 1;
+
+	assert_false(spin_looks(spin, crowded));
+	while (*now - crowded <= SPIN_CROWDED_MAX && turns(spin, now, 1, 20 * USEC) == 0)
+		continue;
+	return *now - crowded;
+}
+
+static void polling_backs_off_while_a_crowd_lasts(void **state)
+{
+	struct spin spin = {0};
+	nsec now = START;
+
+	(void)state;
+	turns(&spin, &now, 50, 20 * USEC);
+	assert_int_equal(pause_after_a_crowd(&spin, &now), SPIN_CROWDED);
+	assert_int_equal(pause_after_a_crowd(&spin, &now), 4 * SPIN_CROWDED);
+	turns(&spin, &now, SPIN_CALM - 1, 20 * USEC);
+	assert_int_equal(pause_after_a_crowd(&spin, &now), 16 * SPIN_CROWDED);
+	assert_int_equal(pause_after_a_crowd(&spin, &now), SPIN_CROWDED_MAX);
+	assert_int_equal(pause_after_a_crowd(&spin, &now), SPIN_CROWDED_MAX);
+	turns(&spin, &now, SPIN_CALM, 20 * USEC);
+	assert_int_equal(pause_after_a_crowd(&spin, &now), SPIN_CROWDED);
+}
+
 /* ---- in a runtime ---- */
 
 #define BUSY_TURNS_MAX 100000
@@ -279,6 +307,7 @@ int main(void)
 		cmocka_unit_test(who_moves_much_sleeps),
 		cmocka_unit_test(who_looks_gives_up_when_its_time_is_over),
 		cmocka_unit_test(in_a_crowd_nobody_looks),
+		cmocka_unit_test(polling_backs_off_while_a_crowd_lasts),
 		cmocka_unit_test(a_runtime_looks_while_it_is_kept_busy_and_not_at_rest),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -24,7 +24,7 @@
 #define MTU 1500
 #define PACKETS_MAX 65536 /* under way in one direction */
 #define SECOND 1000000000u
-#define TICK 250000u /* nanoseconds; the link handles packets in batches, which keeps its CPU time low */
+#define TICK 250000u /* nanoseconds; the link delivers packets in batches, which keeps its CPU time low */
 
 struct link {
 	uint64_t bits_per_second;
@@ -82,17 +82,17 @@ static void take_packets(const struct link *link, struct direction *direction, u
 	}
 }
 
-/* Returns whether packets are still under way. */
-static bool deliver_packets(struct direction *direction, uint64_t now)
+/* Returns the time until the next packet is due, at most a second. */
+static uint64_t deliver_packets(struct direction *direction, uint64_t now)
 {
 	for (; direction->first < direction->end; direction->first++) {
 		const struct packet *packet = &direction->packet[direction->first % PACKETS_MAX];
 
 		if (packet->arrives_at > now)
-			return true;
+			return u64_min(packet->arrives_at - now, SECOND);
 		(void)!write(direction->to, packet->data, packet->size); /* fails only while the device is down */
 	}
-	return false;
+	return SECOND;
 }
 
 int main(int argc, char **argv)
@@ -117,16 +117,14 @@ int main(int argc, char **argv)
 	if (puts("") < 0 || fflush(stdout) != 0)
 		fail("lossy_link: stdout");
 	for (;;) {
-		uint64_t now = latency_now();
-		bool is_busy = false;
+		uint64_t now = latency_now(), wait = SECOND;
 
 		for (size_t i = 0; i < 2; i++) {
 			take_packets(&link, &direction[i], now);
-			is_busy |= deliver_packets(&direction[i], now);
+			wait = u64_min(wait, deliver_packets(&direction[i], now));
 		}
-		if (is_busy)
-			nanosleep(&(struct timespec){.tv_nsec = TICK}, NULL);
-		else if (poll(device, 2, -1) < 0)
+		wait = u64_max(wait, TICK);
+		if (ppoll(device, 2, &(struct timespec){(time_t)(wait / SECOND), (long)(wait % SECOND)}, NULL) < 0)
 			fail("lossy_link: poll");
 	}
 }

@@ -341,6 +341,8 @@ static void insert_entry(struct tree *tree, uint64_t rank, struct tree_entry *en
 
 	if (tree->root == NULL)
 		tree->root = node_new(0);
+	if (rank == tree->root->count && rank >= TREE_DIGEST_EAGER_MIN && rank % TREE_DIGEST_EAGER_STEP == 0)
+		tree_digest_appended(tree->root);
 	right = insert(&tree->root, rank, entry);
 	if (right == NULL)
 		return;

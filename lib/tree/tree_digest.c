@@ -186,6 +186,28 @@ static void sum_up(struct tree_node *node)
 	node->summed = true;
 }
 
+/* Sums the leaves that hold the entries from `far` to `near` places before the end of the node. */
+static void sum_near_end(struct tree_node *node, uint64_t near, uint64_t far)
+{
+	struct tree_branch *branch = tree_branch_of(node);
+	uint64_t after = 0;
+
+	if (node->height == 0) {
+		sum_up(node);
+		return;
+	}
+	for (size_t at = node->used; at-- > 0 && after < far; after += branch->count[at]) {
+		if (after + branch->count[at] > near)
+			sum_near_end(branch->child[at], near > after ? near - after : 0, far - after);
+	}
+}
+
+/* Otherwise the first digest after a bulk load would block for a time that grows with the load. */
+void tree_digest_appended(struct tree_node *root)
+{
+	sum_near_end(root, TREE_DIGEST_EAGER_STEP, (uint64_t)2 * TREE_DIGEST_EAGER_STEP);
+}
+
 struct id tree_digest(const struct tree *tree)
 {
 	uint8_t text[8 + 4 * TREE_DIGEST_LANES] = {0};

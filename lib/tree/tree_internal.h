@@ -13,6 +13,8 @@
 
 #define TREE_DIGEST_LANES 8
 #define TREE_UNHASHED UINT32_MAX             /* no lane of a hash is that large */
+#define TREE_DIGEST_EAGER_MIN (1u << 20)     /* entries; a tree of this size hashes what is appended to it, */
+#define TREE_DIGEST_EAGER_STEP 256           /* this many entries at a time */
 
 /* The bases of tree_digest.c, each of order 2^31 - 2 modulo 2^31 - 1. */
 #define TREE_DIGEST_BASES \
@@ -60,6 +62,8 @@ void tree_digest_copy(struct tree_leaf *to, const struct tree_leaf *from);
 void tree_digest_move(struct tree_leaf *to, size_t to_at, const struct tree_leaf *from, size_t from_at, size_t n);
 /* Call before the entry of a slot is replaced. Corrects the sum of the leaf, or marks it as not summed. */
 void tree_digest_replace(struct tree_leaf *leaf, size_t at, const struct tree_entry *entry);
+/* Sums the leaves of the last step but one of appended entries, which further appending does not change. */
+void tree_digest_appended(struct tree_node *root);
 
 /* Returns the 8 bytes of a key after the first `skip`, as a number that sorts like them. */
 static inline uint64_t tree_key_head(struct bytes key, size_t skip)

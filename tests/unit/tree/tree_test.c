@@ -449,6 +449,37 @@ static void only_leaves_that_are_summed_again_cache_hashes(void **state)
 	tree_fini(&tree);
 }
 
+static uint64_t unsummed_of(struct tree_node *node)
+{
+	uint64_t count = node->height == 0 && !node->summed ? node->count : 0;
+
+	for (size_t i = 0; node->height > 0 && i < node->used; i++)
+		count += unsummed_of(tree_branch_of(node)->child[i]);
+	return count;
+}
+
+static void a_large_tree_hashes_what_is_appended(void **state)
+{
+	enum { COUNT = TREE_DIGEST_EAGER_MIN + 50000 };
+	struct tree tree = {0}, backwards = {0};
+	struct id one, other;
+	uint8_t text[4];
+
+	(void)state;
+	for (uint32_t i = 0; i < COUNT; i++) {
+		tree_insert_at(&tree, i, bytes_of(NULL, 0), number(i, text));
+		tree_insert_at(&backwards, 0, bytes_of(NULL, 0), number(COUNT - 1 - i, text));
+	}
+	assert_in_range(unsummed_of(tree.root), 0, TREE_DIGEST_EAGER_MIN + TREE_DIGEST_EAGER_STEP);
+	tree_check(&tree);
+	one = tree_digest(&tree);
+	other = tree_digest(&backwards);
+	assert_memory_equal(&one, &other, sizeof one);
+	assert_int_equal(caches_of(tree.root), 0);
+	tree_fini(&tree);
+	tree_fini(&backwards);
+}
+
 /* Replicas of different versions compare digests. This one was computed by version 0.2. */
 static void digest_is_that_of_earlier_versions(void **state)
 {
@@ -575,6 +606,7 @@ int main(void)
 		cmocka_unit_test(ascending_keys_fill_their_leaves),
 		cmocka_unit_test(a_snapshot_releases_what_was_read_while_its_tree_changes),
 		cmocka_unit_test(only_leaves_that_are_summed_again_cache_hashes),
+		cmocka_unit_test(a_large_tree_hashes_what_is_appended),
 		cmocka_unit_test(digest_is_that_of_earlier_versions),
 		cmocka_unit_test(digest_tells_order_count_and_borders_apart),
 		cmocka_unit_test(bases_of_the_digest_have_full_order),

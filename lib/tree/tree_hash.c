@@ -178,9 +178,17 @@ __attribute__((target("avx2"))) static void hash_lanes_avx2(const struct hash_ba
 	hash_lanes(batch);
 }
 
+/* The vectors are no wider, but there are more registers and an instruction that rotates. */
+__attribute__((target("avx512f,avx512vl"))) static void hash_lanes_avx512(const struct hash_batch *batch)
+{
+	hash_lanes(batch);
+}
+
 static void hash_in_parallel(const struct hash_batch *batch)
 {
-	if (CPU_FEATURE_ACTIVE(AVX2))
+	if (CPU_FEATURE_ACTIVE(AVX512F) && CPU_FEATURE_ACTIVE(AVX512VL))
+		hash_lanes_avx512(batch);
+	else if (CPU_FEATURE_ACTIVE(AVX2))
 		hash_lanes_avx2(batch);
 	else
 		hash_lanes(batch);

@@ -11,11 +11,14 @@
 #include "base/list.h"
 #include "base/memory.h"
 
-#define SLAB_SIZE 65536 /* bytes; offsets in a slab have 16 bits */
+/* Bytes. With malloc's header a slab takes 64 KiB, so four of them fill the gap that a chunk of a snapshot leaves. */
+#define SLAB_SIZE (65536 - 16)
 #define SLOT_STEP 16    /* bytes between two size classes */
 #define CLASSES 64
 #define UNUSED_SHARE 16 /* a pass begins when a further sixteenth of the pool is unused */
 #define FILL_STEPS 4
+
+_Static_assert(SLAB_SIZE <= UINT16_MAX, "an entry stores its offset in 16 bits");
 
 struct tree_class {
 	struct list open; /* slabs with a free slot */

@@ -102,6 +102,7 @@ static inline void fake_send(struct group *group, const struct id *to, enum raft
 
 static inline void fake_say(struct group *group, const struct group_fact *fact)
 {
+	assert_true(group->facts < FAKE_QUEUE);
 	group->fact[group->facts++] = *fact;
 }
 

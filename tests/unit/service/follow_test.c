@@ -145,13 +145,15 @@ static void expect_change(struct shop *shop, uint64_t position)
 
 static void changes_of_other_keys_do_not_reset_a_watcher(void **state)
 {
+	static char large[HISTORY_BYTES_MAX / 16];
 	struct shop shop = shop_open();
 	uint64_t position = 0;
 
 	(void)state;
+	memset(large, 'b', sizeof large - 1);
 	follow(&shop, FOLLOW_CHANGES, 0, "ab");
-	while (position < HISTORY_EVENTS_MAX + 10)
-		change(&shop, ++position, "b");
+	while (position < 20)
+		change(&shop, ++position, large);
 	change(&shop, ++position, "abc");
 	run(&shop, 100);
 	expect_change(&shop, position);

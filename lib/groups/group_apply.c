@@ -6,6 +6,8 @@
 #include "base/check.h"
 #include "wire/cbor.h"
 
+#define APPLY_SIZE_MAX (2u << 20)   /* bytes applied in one go; a bulk command may queue thousands of facts */
+
 static void tell_command(struct group *group, const struct state_moment *moment, struct bytes command, uint64_t ticket)
 {
 	struct group_fact *fact = group_tell(group, GROUP_APPLIED);
@@ -124,7 +126,7 @@ static bool apply_one(struct group *group, const struct log_entry *entry, struct
 /* Each call applies at least one entry, however many commands it has: otherwise a large one would never have its turn. */
 bool group_apply(struct group *group)
 {
-	uint64_t start = group->replica.index, budget = GROUP_APPLY_MAX;
+	uint64_t start = group->replica.index, budget = GROUP_APPLY_MAX, size_max = group->log_size + APPLY_SIZE_MAX;
 	struct buffer changes = {0};
 	bool goes_on = !group->restoring && !group->halted;
 
@@ -134,7 +136,7 @@ bool group_apply(struct group *group)
 		const struct log_entry *entry = raft_entry(group->raft, group->replica.index + 1);
 
 		ASSERT(entry != NULL);   /* never compacted before it was applied */
-		if (group->replica.index > start && budget <= entry->head.commands) {
+		if (group->replica.index > start && (budget <= entry->head.commands || group->log_size >= size_max)) {
 			group->more = true;
 			break;
 		}

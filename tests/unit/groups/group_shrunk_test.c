@@ -173,6 +173,35 @@ static void overwrite(struct cluster *c, unsigned mebibytes)
 	cluster_run(c, 100);
 }
 
+static unsigned this_turn, most_per_turn;   /* commands applied */
+
+static void count_command(void *self, const struct state_moment *moment, struct bytes command, struct buffer *result,
+	struct buffer *changes)
+{
+	(void)self, (void)moment, (void)command, (void)result, (void)changes;
+	if (++this_turn > most_per_turn)
+		most_per_turn = this_turn;
+}
+
+/* The group asks for defragmentation once after each step of applying. */
+static bool end_turn(void *self)
+{
+	(void)self;
+	this_turn = 0;
+	return false;
+}
+
+static struct state new_counting_map(void)
+{
+	static struct state_ops ops;
+	struct state state = new_map();
+
+	ops = *state.ops;
+	ops.apply = count_command;
+	ops.defragment = end_turn;
+	return (struct state){.ops = &ops, .self = state.self};
+}
+
 static void a_large_state_is_stored_less_often(void **unused)
 {
 	struct cluster c;
@@ -184,6 +213,24 @@ static void a_large_state_is_stored_less_often(void **unused)
 	assert_int_equal(c.node[0].disk.meta.index, 0);
 	overwrite(&c, 2);
 	assert_int_not_equal(c.node[0].disk.meta.index, 0);
+	cluster_fini(&c);
+}
+
+static void a_log_of_large_entries_is_replayed_in_steps(void **unused)
+{
+	struct cluster c;
+	uint64_t last;
+
+	(void)unused;
+	start_alone(&c, new_map);
+	overwrite(&c, 10);
+	last = c.node[0].group->replica.index;
+	cluster_stop(&c, 0);
+	most_per_turn = 0;
+	c.new_state = new_counting_map;
+	cluster_start(&c, 0);
+	CLUSTER_UNTIL(&c, c.node[0].group->replica.index >= last, 20000);
+	assert_in_range(most_per_turn, 1, 5);
 	cluster_fini(&c);
 }
 
@@ -225,6 +272,7 @@ int main(void)
 		cmocka_unit_test(a_snapshot_for_the_disk_does_not_delay_a_joiner),
 		cmocka_unit_test(a_log_that_grew_during_a_snapshot_is_compacted_without_another_write),
 		cmocka_unit_test(a_large_state_is_stored_less_often),
+		cmocka_unit_test(a_log_of_large_entries_is_replayed_in_steps),
 		cmocka_unit_test(defragmentation_finishes_without_another_write),
 	};
 

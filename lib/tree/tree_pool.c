@@ -15,7 +15,7 @@
 #define SLAB_SIZE (65536 - 16)
 #define SLOT_STEP 16    /* bytes between two size classes */
 #define CLASSES 64
-#define UNUSED_SHARE 16 /* a pass begins when a further sixteenth of the pool is unused */
+#define UNUSED_SHARE 32 /* a pass begins when this further fraction of the pool is unused */
 #define FILL_STEPS 4
 
 _Static_assert(SLAB_SIZE <= UINT16_MAX, "an entry stores its offset in 16 bits");

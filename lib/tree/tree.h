@@ -7,7 +7,7 @@
  *
  * A snapshot shares everything with its tree until one of the two changes; then only the path to the change is copied.
  * Every call costs O(log n) unless stated otherwise. Recursion is as deep as the tree, at most TREE_DEPTH_MAX. An entry
- * costs about 45 bytes beside its key and its value, and up to 100 if its leaf caches hashes (tree_digest.c). Keys and
+ * costs about 40 bytes beside its key and its value, and up to 100 if its leaf caches hashes (tree_digest.c). Keys and
  * values are shorter than 4 GiB.
  */
 #ifndef BASE_TREE_H

@@ -482,6 +482,7 @@ bool staging_defragment(void *self)
 {
 	struct collection *collection = self;
 
-	return tree_defragment(&collection->tree) || tree_defragment(&collection->order) || tree_defragment(&collection->holds) ||
-		tree_defragment(&collection->due) || tree_defragment(&collection->by_due);
+	return tree_defragment(&collection->tree) || tree_defragment(&collection->order) ||
+		tree_defragment(&collection->holds) || tree_defragment(&collection->due) ||
+		tree_defragment(&collection->by_due);
 }

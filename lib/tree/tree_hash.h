@@ -6,7 +6,7 @@
 
 #include "tree/tree.h"
 
-/* Sets out[i] to the digest of entry[i]. Short entries are hashed in parallel, so one call for many is faster than many calls. */
+/* Sets out[i] to the digest of entry[i]. Short entries are hashed in parallel, so pass many in one call. */
 void tree_hash_entries(const struct tree_entry *const *entry, size_t count, struct id *out);
 
 #endif

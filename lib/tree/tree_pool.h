@@ -2,7 +2,7 @@
  * tree_pool.h - a slab allocator for the short entries of a large tree and its snapshots.
  *
  * While a snapshot holds replaced entries, their successors need new memory. Releasing the snapshot then leaves gaps between
- * live entries, which malloc cannot return to the kernel. A pool knows which slabs are sparse, so entries can be moved out of them.
+ * live entries, which malloc cannot return to the kernel. A pool knows which slabs are sparse, so they can be emptied.
  */
 #ifndef TREE_TREE_POOL_H
 #define TREE_TREE_POOL_H

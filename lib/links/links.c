@@ -225,37 +225,42 @@ static enum way way_of(const struct connection *connection)
 	return address_is_through(&named) ? WAY_RELAYED : WAY_PIPED;
 }
 
+static bool is_heard_later(const struct connection *connection, const struct connection *last)
+{
+	return connection->proven && (!last || quic_heard_at(connection->quic) > quic_heard_at(last->quic));
+}
+
 static const struct connection *last_heard(const struct links *links, const struct id *peer)
 {
 	const struct connection *last = NULL;
 
 	LIST_EACH(node, &links->connections) {
 		const struct connection *connection = LIST_OF(node, struct connection, node);
-		if (connection->proven && id_equal(&connection->peer, peer) &&
-			(!last || quic_heard_at(connection->quic) > quic_heard_at(last->quic)))
+		if (id_equal(&connection->peer, peer) && is_heard_later(connection, last))
 			last = connection;
 	}
 	return last;
 }
 
-struct address links_relay_to(const struct links *links, const struct id *peer)
+void links_index_by_peer(const struct links *links, struct id_table *out)
 {
-	const struct connection *last = last_heard(links, peer);
-	struct address remote = {.port = 0};
-
-	if (last && way_of(last) == WAY_RELAYED)
-		remote = quic_remote(last->quic);
-	return relay_advertised(&remote);
+	LIST_EACH(node, &links->connections) {
+		struct connection *connection = LIST_OF(node, struct connection, node);
+		if (is_heard_later(connection, id_table_get(out, &connection->peer)))
+			id_table_put(out, &connection->peer, connection);
+	}
 }
 
-enum way links_way(const struct links *links, const struct id *peer, uint64_t *rtt_us)
+struct links_path links_path_to(const struct links *links, const struct id_table *index, const struct id *peer)
 {
-	const struct connection *last = last_heard(links, peer);
+	const struct connection *last = index ? id_table_get(index, peer) : last_heard(links, peer);
+	struct links_path path = {.way = last ? way_of(last) : WAY_NONE, .rtt_us = last ? quic_rtt_us(last->quic) : 0};
+	struct address remote = {.port = 0};
 
-	if (!last)
-		return WAY_NONE;
-	*rtt_us = quic_rtt_us(last->quic);
-	return way_of(last);
+	if (path.way == WAY_RELAYED)
+		remote = quic_remote(last->quic);
+	path.relay = relay_advertised(&remote);
+	return path;
 }
 
 const struct udp_counters *links_traffic(const struct links *links)

@@ -139,13 +139,18 @@ void links_close(struct links *links, link_id link, enum error reason);
 /* Writes every packet that may leave now. The runtime calls it once per turn, just before the loop would block. */
 void links_flush(struct links *links);
 
-/*
- * How we reach this peer, and the smoothed round-trip time in microseconds, over the proven connection on which it was heard last. WAY_NONE: there
- * is none, and *rtt_us is untouched.
- */
-enum way links_way(const struct links *links, const struct id *peer, uint64_t *rtt_us);
-/* The relay of that connection, as from address_through; all zero unless it is WAY_RELAYED. */
-struct address links_relay_to(const struct links *links, const struct id *peer);
+struct id_table;
+
+/* Describes the proven connection on which a peer was heard last. */
+struct links_path {
+	enum way way;           /* WAY_NONE: there is no such connection */
+	uint64_t rtt_us;        /* smoothed; 0 with WAY_NONE */
+	struct address relay;   /* as from address_through; all zero unless the way is WAY_RELAYED */
+};
+/* index: NULL, which costs a walk over all connections, or from links_index_by_peer. */
+struct links_path links_path_to(const struct links *links, const struct id_table *index, const struct id *peer);
+/* Fills an empty table, which the caller finishes. It is valid until a connection ends. */
+void links_index_by_peer(const struct links *links, struct id_table *out);
 
 const struct udp_counters *links_traffic(const struct links *links);   /* see udp.h */
 /* Whether no peer on another host has been heard for half the time after which a connection counts as silent. */

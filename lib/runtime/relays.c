@@ -308,9 +308,7 @@ enum runtime_view runtime_seen_by(const struct runtime *runtime, const struct id
 
 enum way runtime_way(const struct runtime *runtime, const struct id *peer)
 {
-	uint64_t rtt_us;
-
-	return links_way(runtime->links, peer, &rtt_us);
+	return links_path_to(runtime->links, NULL, peer).way;
 }
 
 void relays_add_own(const struct runtime *runtime, struct dial *own)

@@ -58,13 +58,13 @@ msec runtime_wall(struct runtime *runtime)
 
 /* ---- events from links ---- */
 
-static void note_way(struct runtime *runtime, const struct id *peer)
+static void note_way(struct runtime *runtime, const struct id_table *index, const struct id *peer)
 {
-	uint64_t rtt_us = unix_links_rtt(runtime->unix_links, peer);
-	const struct address relay = links_relay_to(runtime->links, peer);
+	const struct links_path path = links_path_to(runtime->links, index, peer);
+	uint64_t local_us = unix_links_rtt(runtime->unix_links, peer), rtt_us = local_us > 0 ? local_us : path.rtt_us;
 
-	node_set_relay(runtime->node, peer, &relay);
-	node_set_way(runtime->node, peer, rtt_us > 0 ? WAY_DIRECT : links_way(runtime->links, peer, &rtt_us));
+	node_set_relay(runtime->node, peer, &path.relay);
+	node_set_way(runtime->node, peer, local_us > 0 ? WAY_DIRECT : path.way);
 	if (rtt_us > 0)
 		node_set_rtt(runtime->node, peer, rtt_us);
 }
@@ -80,7 +80,7 @@ static void on_met(void *self, const struct id *peer, const struct address *from
 	node_met(runtime->node, runtime_now(runtime), peer, &where, hello);
 	relays_on_met(runtime, runtime_now(runtime), peer, &where);
 	runtime->has_met_relay |= (catalog_skills(node_catalog(runtime->node), peer) & SKILL_RELAYING) != 0;
-	note_way(runtime, peer);
+	note_way(runtime, NULL, peer);
 }
 
 static void on_linked(void *self, enum protocol protocol, const struct link *link)
@@ -230,10 +230,13 @@ static void refresh_ways(struct runtime *runtime)
 {
 	const struct catalog *catalog = node_catalog(runtime->node);
 	const struct catalog_peer *peer;
+	struct id_table index = {.count = 0};
 	size_t at = 0;
 
+	links_index_by_peer(runtime->links, &index);
 	while ((peer = catalog_next(catalog, &at)) != NULL)
-		note_way(runtime, &peer->entry->card.peer);
+		note_way(runtime, &index, &peer->entry->card.peer);
+	id_table_fini(&index);
 }
 
 /*

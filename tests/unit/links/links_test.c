@@ -239,9 +239,13 @@ static void many_links_share_a_connection_both_ways(void **state)
 		UNTIL(&pair, b->note[i].unlinked && b->note[i].reason == OK);
 	}
 	assert_int_equal(links_handshakes(a->links), 1);
-	uint64_t rtt_us = 0;
-	assert_int_equal(links_way(a->links, &b->keys.public_key, &rtt_us), WAY_DIRECT);
-	assert_true(rtt_us > 0);
+	struct links_path path = links_path_to(a->links, NULL, &b->keys.public_key);
+	assert_true(path.way == WAY_DIRECT && path.rtt_us > 0);
+	struct id_table index = {.count = 0};
+	links_index_by_peer(a->links, &index);
+	assert_int_equal(links_path_to(a->links, &index, &b->keys.public_key).rtt_us, path.rtt_us);
+	assert_int_equal(links_path_to(a->links, &index, &a->keys.public_key).way, WAY_NONE);
+	id_table_fini(&index);
 	pair_fini(&pair);
 }
 

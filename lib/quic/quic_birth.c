@@ -69,15 +69,17 @@ static void fill_settings(const struct quic *quic, const struct quic_birth *birt
 static void fill_params(const struct quic *quic, const struct quic_birth *birth, const ngtcp2_cid *source,
 	ngtcp2_transport_params *out)
 {
+	bool is_local = quic->jumbo && within_host(birth);
+
 	ngtcp2_transport_params_default(out);
 	out->initial_max_data = WINDOW_UNPROVEN;
-	out->initial_max_stream_data_bidi_local = QUIC_WINDOW_FIRST;
-	out->initial_max_stream_data_bidi_remote = QUIC_WINDOW_FIRST;
+	out->initial_max_stream_data_bidi_local = is_local ? WINDOW_LINK : QUIC_WINDOW_FIRST;
+	out->initial_max_stream_data_bidi_remote = out->initial_max_stream_data_bidi_local;
 	/* One stream for the dialer's hello; all others wait for the proofs. */
 	out->initial_max_streams_bidi = birth->dial ? 0 : 1;
 	out->initial_max_streams_uni = 0;
 	out->active_connection_id_limit = QUIC_IDS_MAX;
-	out->disable_active_migration = quic->jumbo && within_host(birth);
+	out->disable_active_migration = is_local;
 	out->max_idle_timeout = IDLE_MAX;
 	if (birth->dial)
 		return;

@@ -51,11 +51,11 @@ void quic_stream_free(struct quic_stream *stream)
 /*
  * ngtcp2 withholds credit until it exceeds half of a stream's initial window (a quarter in 1.x). If that were WINDOW_LINK,
  * the sender would lack up to half of its window, which it needs on a long path while it repairs a loss. So a stream starts
- * with a small window, and gets the rest here.
+ * with a small window, and gets the rest here. Within one host, more window updates gain nothing, so it starts with all of it.
  */
 void quic_stream_received(struct quic_stream *stream, uint64_t offset, size_t size)
 {
-	if (offset >= WIDEN_AT || offset + size < WIDEN_AT)
+	if (stream->connection->is_local || offset >= WIDEN_AT || offset + size < WIDEN_AT)
 		return;
 	ngtcp2_conn_extend_max_stream_offset(stream->connection->conn, stream->id, WINDOW_LINK - QUIC_WINDOW_FIRST);
 	quic_mark_dirty(stream->connection);

@@ -4,6 +4,7 @@
 #include "service/ticket_wire.h"
 #include "net/udp.h"
 #include "pair.h"
+#include "quic/quic_internal.h"
 
 #include "tests/unit/net/faults.h"
 
@@ -155,7 +156,13 @@ static void an_eighth_of_the_window_is_credited_at_once(void **state)
 
 	(void)state;
 	struct side *a, *b;
-	send_to_a_hoarder(&pair, &a, &b, size, count);
+	pair_init_two(&pair, NULL, &a, &b);
+	a->links->quic->jumbo = b->links->quic->jumbo = false;   /* as between two hosts */
+	b->hoard = true;
+	struct dial dial = dial_to(b);
+	link_id id = connect_to(a, PROTOCOL_STREAMS, &dial);
+	for (size_t i = 0; i < count; i++)
+		links_send(a->links, id, message_of(size));
 	UNTIL(&pair, b->note_count == 1 && b->note[0].received_bytes > WINDOW_LINK - 2 * size);
 	b->note[0].unconsumed -= part;
 	links_consumed(b->links, b->note[0].id, part);

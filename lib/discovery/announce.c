@@ -22,6 +22,8 @@
 #define SLEPT 2000                       /* msec without any call: this process was not running */
 #define FLOOD 32                         /* pieces of news: eight neighbours that name as many reach BROADCAST_MISSING_MAX */
 #define FLOOD_SPAN 1000                  /* msec: about what asking by name takes per hop */
+#define WAVE_MAX 22500                   /* msec between two waves of refreshes */
+#define WAVE_NODES 128                   /* a larger network has more waves, so that each takes little time to verify */
 #define FACTS_MAX 1024                   /* the owner pulls them after each call */
 
 /* --- small things --- */
@@ -64,17 +66,72 @@ static msec interval_of(const struct announce *announce)
 	return msec_min(interval, ANNOUNCE_INTERVAL_MAX);
 }
 
-static unsigned jitter_percent(msec interval)
+/* Returns the msec until the wall clock is at `phase` of a cycle. */
+static msec until_phase(msec wall, msec phase, msec cycle)
 {
-	msec most = ANNOUNCE_JITTER_MAX * 100 / interval;
+	return (phase + cycle - wall % cycle) % cycle;
+}
 
-	return most < ANNOUNCE_JITTER_PERCENT ? (unsigned)most : ANNOUNCE_JITTER_PERCENT;
+static msec cycle_of(const struct announce *announce)
+{
+	return (interval_of(announce) + ANNOUNCE_INTERVAL - 1) / ANNOUNCE_INTERVAL * ANNOUNCE_INTERVAL;
+}
+
+/* Returns the msec between two waves, which divides the cycle. */
+static msec wave_of(const struct announce *announce)
+{
+	msec cycle = cycle_of(announce);
+
+	return cycle / ((cycle + WAVE_MAX - 1) / WAVE_MAX + (msec)announce->catalog->live / WAVE_NODES);
+}
+
+/*
+ * Plans the next refresh in a large network, at least `pause` msec after the last version. Our id selects its time in the
+ * cycle, which spreads out the nodes. One wave before that time, choose_refresh decides.
+ */
+static void plan_refresh(struct announce *announce, msec pause)
+{
+	msec cycle = cycle_of(announce);
+	msec phase = (msec)bytes_get_be32(announce->card.peer.byte) * cycle >> 32;
+	msec earliest = announce->signed_at + pause;
+
+	announce->refresh_at = msec_min(earliest + until_phase(wall_now(announce) + (earliest - announce->now), phase, cycle),
+		announce->signed_at + interval_of(announce) + ANNOUNCE_JITTER_MAX);
+	announce->announce_at = msec_max(announce->refresh_at - wave_of(announce), earliest);
+	announce->plan = PLAN_OPEN;
+}
+
+/* Called when announce_at is due. May move it. */
+static void choose_refresh(struct announce *announce)
+{
+	/* The first round shapes the tree. In a network that has turned out to be large, only pilots do that. */
+	if (announce->plan == PLAN_SMALL && announce_calm_is_large(announce) &&
+		!announce_gossip_is_pilot(announce, &announce->card.peer))
+		plan_refresh(announce, CATALOG_SETTLE);
+	if (announce->plan != PLAN_OPEN || announce->announce_at > announce->now)
+		return;
+	announce->plan = PLAN_FINAL;
+	announce->announce_at = announce->refresh_at;
+	/* A wave shares packets. A tree with cycles must not get one: concurrent pilots would cut each cycle in several places. */
+	if (announce->is_calm)
+		announce->announce_at = msec_min(announce->refresh_at, announce->now + until_phase(wall_now(announce), 0, wave_of(announce)));
+}
+
+/* Two versions within CATALOG_SETTLE would make digests differ. A wave may have come before our time, which is then skipped. */
+static void schedule_refresh(struct announce *announce)
+{
+	if (announce_calm_is_large(announce)) {
+		plan_refresh(announce, CATALOG_SETTLE + (announce->plan == PLAN_FINAL ? wave_of(announce) : 0));
+		return;
+	}
+	announce->plan = PLAN_SMALL;
+	announce->announce_at = announce->now + rng_jitter(&announce->rng, ANNOUNCE_INTERVAL, ANNOUNCE_JITTER_PERCENT);
 }
 
 static void sign(struct announce *announce)
 {
 	struct version *version = &announce->card.version;
-	msec wall = wall_now(announce), interval = interval_of(announce);
+	msec wall = wall_now(announce);
 
 	ASSERT(speaks(announce));
 	/* A clock that stands still or is set back must not stop our news. */
@@ -84,8 +141,8 @@ static void sign(struct announce *announce)
 	catalog_put_self(announce->catalog, announce->now, announce->entry);
 	announce->signed_at = announce->now;
 	announce->sign_at = MSEC_NEVER;
-	/* A node that starts knows nobody, so its next announcement is soon: that first round of all nodes shapes the tree. */
-	announce->announce_at = announce->now + rng_jitter(&announce->rng, interval, jitter_percent(interval));
+	/* A node that starts knows nobody, so its next announcement is soon. */
+	schedule_refresh(announce);
 	announce->unsent = true;
 	announce_put_fact(
 		announce, &(struct announce_fact){.kind = ANNOUNCE_ENTRY_SIGNED, .peer = announce->card.peer});
@@ -120,6 +177,7 @@ void announce_greet(struct announce *announce, struct announce_link *link, struc
 {
 	msec age = announce->now - announce->signed_at;
 
+	announce_calm_disturb(announce);
 	if (announce->departed) {
 		tell_goodbye(announce, link, out);
 		return;
@@ -172,6 +230,7 @@ static enum error dispatch(struct announce *announce, struct announce_link *link
 	link->has_spoken_last = false;
 	switch (message->kind) {
 	case ANNOUNCE_GOSSIP:
+	case ANNOUNCE_REFRESH:
 	case ANNOUNCE_IHAVE:
 	case ANNOUNCE_GRAFT:
 	case ANNOUNCE_PRUNE:
@@ -183,6 +242,9 @@ static enum error dispatch(struct announce *announce, struct announce_link *link
 	case ANNOUNCE_SHUFFLE:
 	case ANNOUNCE_SHUFFLE_REPLY:
 		announce_views_receive(announce, link, message, out);
+		return OK;
+	case ANNOUNCE_RELAX:
+		link->they_relax = message->flag;
 		return OK;
 	case ANNOUNCE_PING:
 	case ANNOUNCE_PROBE:
@@ -232,8 +294,11 @@ static void on_tick(void *self, msec now, struct outbox *out)
 
 	advance(announce, now);
 	announce_links_tick(announce, out);
+	announce_calm_tick(announce, out);
 	announce_doubts_tick(announce, out);
 	if (speaks(announce)) {
+		if (announce->announce_at <= announce->now)
+			choose_refresh(announce);
 		if (announce->announce_at <= announce->now)
 			sign(announce);
 		else if (announce->sign_at <= announce->now)
@@ -256,6 +321,7 @@ static msec on_deadline(const void *self)
 	due = msec_min(due, broadcast_deadline(&announce->broadcast));
 	due = msec_min(due, announce_doubts_deadline(announce));
 	due = msec_min(due, announce_links_deadline(announce));
+	due = msec_min(due, announce_calm_deadline(announce));
 	due = msec_min(due, announce_strangers_deadline(announce));
 	if (announce->neighbours.count > 0)
 		due = msec_min(due, announce->shuffle_at);
@@ -421,6 +487,7 @@ static bool is_flood(struct announce *announce)
 
 bool announce_spread_from(struct announce *announce, const struct id *from, struct entry *news, struct outbox *out)
 {
+	announce_calm_disturb(announce);
 	announce_doubts_on_news(announce, from, news);
 	if (announce->options.guest)
 		return true;

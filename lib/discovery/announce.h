@@ -20,10 +20,8 @@
  *
  * Our own entry is signed anew when the card has changed (changes within 20 ms make one version), and from time to time, so
  * that other catalogs do not purge it after 300 s: every 15 s +- 50 % in a small network; in a larger one the period grows with
- * its size, up to 135 s +- 11 %. Neighbours notice a crash within seconds, so the periodic announcement is needed for nothing
- * else, and it is the main cost: each version is one message to everybody, and digests differ until it has arrived everywhere.
- * A signed heartbeat instead would save half of its bytes, but need a second kind of truth about liveness, which anti-entropy
- * does not carry. The longer period saves five sixths and needs nothing.
+ * its size, up to 135 s. There, nodes refresh in waves by the wall clock, so that their refreshes share packets, and send them
+ * in a compact form (refresh.h). A large network in which nothing changes also pings less (announce_calm.c).
  * An announcement whose clock is more than 10 s off ours is named in the log and not passed on. Anti-entropy still
  * carries it, so that clock skew never empties a catalog.
  */
@@ -44,6 +42,8 @@
 #define ANNOUNCE_QUIET 1300            /* msec of silence until the side that did not speak last pings */
 #define ANNOUNCE_QUIET_JITTER 2        /* +- per cent */
 #define ANNOUNCE_QUIET_SPOKE 60        /* msec later, the side that spoke last pings: beyond the jitter of the other */
+#define ANNOUNCE_QUIET_RELAXED 18000   /* ANNOUNCE_QUIET of a relaxed link; below QUIC's keep-alive interval, which it replaces */
+#define ANNOUNCE_CALM_AFTER 25000      /* msec without a disturbance; longer than the time between two waves of refreshes */
 #define ANNOUNCE_ANSWER 300            /* msec from a ping until silence becomes a doubt */
 #define ANNOUNCE_JITTER_PERCENT 50
 #define ANNOUNCE_JITTER_MAX 15000      /* msec */
@@ -147,5 +147,7 @@ struct announce_counters {
 struct announce_counters announce_count(const struct announce *announce);
 
 size_t announce_neighbours(const struct announce *announce);
+/* Whether the network is large, and nothing but refreshes has happened for ANNOUNCE_CALM_AFTER. */
+bool announce_is_calm(const struct announce *announce);
 
 #endif

@@ -55,15 +55,24 @@ void announce_doubts_dial_failed(struct announce *announce, const struct id *pee
 	answer_askers(announce, peer, false, out);
 }
 
+void announce_doubts_stagger(struct announce *announce, struct announce_link *link)
+{
+	if (announce_calm_is_large(announce))
+		link->early = (msec)rng_below(&announce->rng, ANNOUNCE_QUIET - ANNOUNCE_ANSWER);
+}
+
 static msec ping_at(const struct announce_link *link)
 {
-	return link->heard_at + link->quiet + (link->has_spoken_last ? ANNOUNCE_QUIET_SPOKE : 0);
+	msec at = link->heard_at + link->quiet + (link->has_spoken_last ? ANNOUNCE_QUIET_SPOKE : 0);
+
+	return link->we_relax && link->they_relax ? at + ANNOUNCE_QUIET_RELAXED - ANNOUNCE_QUIET : at - link->early;
 }
 
 static void ping(struct announce *announce, struct announce_link *link, struct outbox *out)
 {
 	if (link->ping_due != 0)
 		return;
+	link->early = 0;
 	link->ping_due = announce->now + ANNOUNCE_ANSWER;
 	announce_links_tell(announce, link, &(struct announce_message){.kind = ANNOUNCE_PING}, out);
 }
@@ -99,6 +108,7 @@ void announce_doubts_begin(struct announce *announce, const struct id *peer, str
 	if (!suspicion_doubt(&announce->suspicion, announce->now, peer, &known->entry->card.version, asked))
 		return;
 	announce->counters.doubts++;
+	announce_calm_disturb(announce);
 	ask_others(announce, peer, asked, out);
 	if (!is_neighbour && !announce_contacts_dial_now(announce, peer, true, out))
 		suspicion_denied(&announce->suspicion, announce->now, peer);
@@ -147,6 +157,7 @@ static void refute(struct announce *announce, const struct version *version)
 	if (own == NULL || announce->departed || version_compare(version, &own->card.version) != 0)
 		return;
 	announce->counters.refutations++;
+	announce->plan = PLAN_FINAL;   /* a refutation waits for no wave */
 	announce->announce_at = msec_min(announce->announce_at, announce->signed_at + REFUTE_INTERVAL);
 }
 
@@ -210,6 +221,11 @@ void announce_doubts_greet(struct announce *announce, struct announce_link *link
 void announce_doubts_receive(struct announce *announce, struct announce_link *link,
 	const struct announce_message *message, struct outbox *out)
 {
+	if (message->kind == ANNOUNCE_PING) {
+		link->early = 0;
+		return;
+	}
+	announce_calm_disturb(announce);
 	if (message->kind == ANNOUNCE_PROBE) {
 		receive_probe(announce, link, &message->id.peer, out);
 	} else if (message->kind == ANNOUNCE_PROBED) {
@@ -218,6 +234,7 @@ void announce_doubts_receive(struct announce *announce, struct announce_link *li
 		else
 			suspicion_denied(&announce->suspicion, announce->now, &message->id.peer);
 	} else if (message->kind == ANNOUNCE_SUSPECT) {
+		announce_doubts_stagger(announce, link);
 		receive_suspicion(announce, link, &message->id, out);
 	}
 }
@@ -251,8 +268,11 @@ static void decide(struct announce *announce, struct outbox *out)
 void announce_doubts_tick(struct announce *announce, struct outbox *out)
 {
 	/* While we were not running, messages of others piled up unread. Nothing is decided before they are read. */
-	if (announce->has_slept)
-		suspicion_put_off(&announce->suspicion, announce->now);
+	if (announce->has_slept) {
+		/* In a large network we may be the only node that pings the peer. */
+		suspicion_put_off(&announce->suspicion, announce->now, announce_calm_is_large(announce));
+		announce_calm_disturb(announce);
+	}
 	announce->has_slept = false;
 	decide(announce, out);
 	for (size_t i = 0; i < announce->neighbours.count; i++) {

@@ -3,12 +3,14 @@
  *
  *     GOSSIP  news      --> catalog --> broadcast_news        (whole to eager branches, named to lazy ones)
  *             known     --> broadcast_duplicate               (PRUNE)
+ *     REFRESH --> the whole entry is rebuilt, and treated like GOSSIP; without its previous version: WANT
  *     IHAVE   would be news --> broadcast_named               (later: GRAFT)
  *     GRAFT, WANT --> the newest entry that the catalog has of that peer
  */
 #include "base/check.h"
 #include "base/memory.h"
 #include "discovery/announce_internal.h"
+#include "discovery/refresh.h"
 #include "wire/limits.h"
 
 #include <inttypes.h>
@@ -20,6 +22,8 @@
 /* msec. A new neighbour may have missed news that went round before its link was up; a join with lost packets takes so long. */
 #define RECENT 3000
 #define RECENT_MAX ANNOUNCE_GOSSIP_MAX   /* one frame; with more recent news, the exchange repeats less */
+
+#define PILOT_BITS 5   /* 32 pilots: their refreshes are 4 s apart at the longest interval */
 
 #define BUNDLE_TARGET (48u * KIB)   /* fuller bundles would hardly be fewer */
 #define WHOLE_OVERHEAD 8   /* a round and the head of a byte string */
@@ -98,6 +102,24 @@ static bool is_news(const struct announce *announce, const struct message_id *id
 	return result == CATALOG_NEW || result == CATALOG_UPDATED || result == CATALOG_LEFT;
 }
 
+/* The pilots (broadcast.h) of a large network are the first listed peer in each range of ids. They refresh in id order. */
+bool announce_gossip_is_pilot(const struct announce *announce, const struct id *peer)
+{
+	const struct id first = {{(uint8_t)(peer->byte[0] >> (8 - PILOT_BITS) << (8 - PILOT_BITS))}};
+	size_t at = peer_table_lower(&announce->catalog->peers, &first);
+	const struct catalog_peer *pilot = announce_calm_is_large(announce) ? catalog_next(announce->catalog, &at) : NULL;
+
+	return pilot != NULL && id_equal(&pilot->entry->card.peer, peer);
+}
+
+/* Is the newest entry of this peer a refresh that leaves the tree as it is? */
+static bool is_passive(const struct announce *announce, const struct id *peer)
+{
+	const struct catalog_peer *known = peer_table_get(&announce->catalog->peers, peer);
+
+	return known != NULL && known->is_refresh && announce_calm_is_large(announce) && !announce_gossip_is_pilot(announce, peer);
+}
+
 /* --- sending --- */
 
 static const struct catalog_peer *may_be_sent(const struct announce *announce, const struct id *peer)
@@ -144,20 +166,29 @@ static void parcel_put(struct announce *announce, struct parcel *parcel, const s
 	parcel->size += whole->signed_bytes.size + WHOLE_OVERHEAD;
 }
 
-/* Sends the newest entry of each peer. */
+/* Sends the newest entry of each peer. A large network sends refreshes in their compact form. */
 static void send_bundle(struct announce *announce, struct announce_link *link, const struct broadcast_action *action,
 	struct outbox *out)
 {
 	struct parcel parcel = {.link = link, .message.kind = ANNOUNCE_GOSSIP};
+	struct parcel compact = {.link = link, .message.kind = ANNOUNCE_REFRESH};
+	uint8_t refresh[ANNOUNCE_GOSSIP_MAX][REFRESH_SIZE];
+	bool may_compact = announce_calm_is_large(announce) && announce_calm_is_supported(announce, link);
 
+	ASSERT(action->have_count <= ANNOUNCE_GOSSIP_MAX);
 	for (size_t i = 0; i < action->have_count; i++) {
-		const struct catalog_peer *known = may_be_sent(announce, &action->have[i].id.peer);
+		const struct announce_have *have = &action->have[i];
+		const struct catalog_peer *known = may_be_sent(announce, &have->id.peer);
 
-		if (known != NULL)
-			parcel_put(announce, &parcel, &(struct announce_whole){action->have[i].round,
-				blob_bytes(known->entry->signed_bytes)}, out);
+		if (known == NULL)
+			continue;
+		if (may_compact && have->is_refresh && refresh_encode(known, refresh[i]))
+			parcel_put(announce, &compact, &(struct announce_whole){have->round, bytes_of(refresh[i], REFRESH_SIZE)}, out);
+		else
+			parcel_put(announce, &parcel, &(struct announce_whole){have->round, blob_bytes(known->entry->signed_bytes)}, out);
 	}
 	parcel_send(announce, &parcel, out);
+	parcel_send(announce, &compact, out);
 }
 
 /*
@@ -223,6 +254,8 @@ static void carry_out(struct announce *announce, struct announce_link *link, con
 		announce->counters.prunes++;
 		break;
 	}
+	if (action->kind != BROADCAST_IHAVE)
+		announce_calm_disturb(announce);
 	announce_links_tell(announce, link, &message, out);
 }
 
@@ -263,6 +296,9 @@ void announce_gossip_spread(struct announce *announce, struct entry *news, unsig
 {
 	struct announce_have have = {.id = id_of(news), .round = round, .is_refresh = is_refresh(announce, news)};
 
+	have.is_unnamed = have.is_refresh && is_passive(announce, &news->card.peer);
+	if (!have.is_refresh)
+		announce_calm_disturb(announce);
 	broadcast_news(&announce->broadcast, announce->now, &have, from);
 	if (!announce->is_unbundling)
 		announce_gossip_carry_out(announce, out);
@@ -298,11 +334,12 @@ static enum error receive_entry(struct announce *announce, struct announce_link 
 		if (!is_news(announce, &id)) {
 			announce->counters.duplicates++;
 			/* A peer may always send us its own entry: such a greeting does not mean that there is a second way. */
-			if (!id_equal(&head.peer, &from))
+			if (!id_equal(&head.peer, &from) && !is_passive(announce, &head.peer))
 				(void)broadcast_duplicate(&announce->broadcast, announce->now, &id, whole->round, &from);
 			if (!id_equal(&head.peer, &announce->catalog->self))
 				return OK;
 		} else if (!is_timely(announce, &id)) {
+			announce_calm_disturb(announce);   /* anti-entropy has to carry it */
 			if (!head.is_goodbye)
 				name_skew(announce, link, &head.peer, drift_of(announce, &head.version));
 			return OK;
@@ -318,6 +355,24 @@ static enum error receive_entry(struct announce *announce, struct announce_link 
 	return OK;
 }
 
+static enum error receive_refresh(struct announce *announce, struct announce_link *link, const struct announce_whole *compact,
+	struct outbox *out)
+{
+	const struct catalog_peer *known = refresh_find(announce->catalog, compact->signed_bytes.data);
+	struct blob *whole = known != NULL ? refresh_expand(known->entry, compact->signed_bytes.data) : NULL;
+	enum error error;
+
+	if (whole == NULL) {
+		announce_calm_disturb(announce);   /* anti-entropy brings an unknown peer */
+		if (known != NULL)
+			announce_links_tell(announce, link, &(struct announce_message){.kind = ANNOUNCE_WANT, .id = id_of(known->entry)}, out);
+		return OK;
+	}
+	error = receive_entry(announce, link, &(struct announce_whole){compact->round, blob_bytes(whole)}, out);
+	blob_drop(whole);
+	return error;
+}
+
 /* The news of a bundle is passed on in bundles, after all of it was read. */
 static enum error receive_bundle(struct announce *announce, struct announce_link *link,
 	const struct announce_message *message, struct outbox *out)
@@ -326,8 +381,10 @@ static enum error receive_bundle(struct announce *announce, struct announce_link
 
 	announce->is_unbundling = true;
 	for (size_t i = 0; i < message->whole_count && error == OK && link->state == LINK_UP; i++)
-		error = receive_entry(announce, link, &message->whole[i], out);
+		error = (message->kind == ANNOUNCE_REFRESH ? receive_refresh : receive_entry)(announce, link, &message->whole[i], out);
 	announce->is_unbundling = false;
+	if (announce->is_calm)
+		announce_doubts_stagger(announce, link);
 	announce_gossip_carry_out(announce, out);
 	return error;
 }
@@ -336,10 +393,12 @@ static void receive_names(struct announce *announce, const struct announce_link 
 	const struct announce_message *message)
 {
 	for (size_t i = 0; i < message->have_count; i++) {
-		const struct announce_have *have = &message->have[i];
+		struct announce_have have = message->have[i];
 
-		if (is_news(announce, &have->id) && is_timely(announce, &have->id))
-			broadcast_named(&announce->broadcast, announce->now, have, &link->link.peer);
+		if (!is_news(announce, &have.id) || !is_timely(announce, &have.id))
+			continue;
+		have.is_pilot = announce_gossip_is_pilot(announce, &have.id.peer);
+		broadcast_named(&announce->broadcast, announce->now, &have, &link->link.peer);
 	}
 }
 
@@ -347,11 +406,14 @@ enum error announce_gossip_receive(struct announce *announce, struct announce_li
 	const struct announce_message *message, struct outbox *out)
 {
 	ASSERT(link->state == LINK_UP);
-	if (message->kind == ANNOUNCE_GOSSIP)
+	if (message->kind == ANNOUNCE_GOSSIP || message->kind == ANNOUNCE_REFRESH)
 		return receive_bundle(announce, link, message, out);
 	if (message->kind == ANNOUNCE_IHAVE) {
 		receive_names(announce, link, message);
-	} else if (message->kind == ANNOUNCE_WANT) {
+		return OK;
+	}
+	announce_calm_disturb(announce);
+	if (message->kind == ANNOUNCE_WANT) {
 		send_newest(announce, link, &message->id.peer, 0, out);
 	} else if (message->kind == ANNOUNCE_GRAFT) {
 		broadcast_grafted(&announce->broadcast, &link->link.peer);

@@ -5,6 +5,7 @@
  *     announce_gossip.c     entries and goodbyes of others: Plumtree, with broadcast.[ch]
  *     announce_views.c      joining, random walks, priorities: HyParView, with membership.[ch]
  *     announce_doubts.c     pings, probes, suspicions, with suspicion.[ch]
+ *     announce_calm.c       fewer pings while nothing changes
  *     announce_links.c      links and neighbours
  *     announce_contacts.c   whom to dial, and when
  *     announce_names.c      host names with several addresses
@@ -52,6 +53,9 @@ struct announce_link {
 	msec heard_at;
 	msec quiet;              /* msec after heard_at until a ping is due; ANNOUNCE_QUIET_SPOKE more if we spoke last */
 	bool has_spoken_last;    /* as far as we know, we did: the peer acknowledged our message after its own last one */
+	msec early;              /* msec by which the next ping is advanced */
+	bool we_relax;           /* our last RELAX was an offer */
+	bool they_relax;         /* the peer's was */
 	msec ping_due;           /* when our ping must be answered; 0: none is open; MSEC_NEVER: in doubt already */
 	bool has_spoken;         /* the peer's first word, JOIN or NEIGHBOR, was heard */
 	bool has_joined;         /* it was JOIN: the peer knows nobody */
@@ -81,6 +85,8 @@ struct announce {
 	msec signed_at;
 	msec sign_at;            /* when a pending change is signed; MSEC_NEVER: there is none */
 	msec announce_at;                /* when the next periodic version is signed */
+	enum { PLAN_SMALL, PLAN_OPEN, PLAN_FINAL } plan;   /* announce_at was chosen for a small network; may move; stays */
+	msec refresh_at;         /* PLAN_OPEN: the latest time to which it may move */
 	bool unsent;             /* signed without an outbox at hand: flooded at the next chance */
 	bool departed;
 
@@ -109,6 +115,8 @@ struct announce {
 	struct announce_asker asker[ASKERS_MAX];
 	size_t asker_count;
 	msec shuffle_at;
+	msec calm_at;                    /* ANNOUNCE_CALM_AFTER after the last disturbance */
+	bool is_calm;
 	msec flood_at;                   /* when the current FLOOD_SPAN began */
 	uint64_t flood_count;            /* news that anti-entropy has brought since then */
 	bool is_unbundling;              /* more news of the same message follows */
@@ -127,6 +135,7 @@ void announce_gossip_spread(struct announce *announce, struct entry *news, unsig
 void announce_gossip_offer(struct announce *announce, struct entry *news, const struct id *from, struct outbox *out);
 void announce_gossip_greet(struct announce *announce, struct announce_link *link, struct outbox *out);   /* recent news */
 bool announce_gossip_is_young(const struct announce *announce, const struct version *version);   /* by its clock */
+bool announce_gossip_is_pilot(const struct announce *announce, const struct id *peer);   /* see broadcast.h */
 void announce_gossip_carry_out(struct announce *announce, struct outbox *out);   /* sends what broadcast wants sent */
 enum error announce_gossip_receive(struct announce *announce, struct announce_link *link,
 	const struct announce_message *message, struct outbox *out);
@@ -140,6 +149,8 @@ void announce_views_tick(struct announce *announce, struct outbox *out);
 
 /* announce_doubts.c */
 void announce_doubts_heard(struct announce *announce, struct announce_link *link, struct outbox *out);
+/* A flood or a wave restarts the timers of many links at once. Advances the next ping at random, which finds a crash sooner. */
+void announce_doubts_stagger(struct announce *announce, struct announce_link *link);
 void announce_doubts_begin(struct announce *announce, const struct id *peer, struct outbox *out);
 void announce_doubts_dial_failed(struct announce *announce, const struct id *peer, struct outbox *out);
 void announce_doubts_receive(struct announce *announce, struct announce_link *link,
@@ -149,6 +160,13 @@ void announce_doubts_greet(struct announce *announce, struct announce_link *link
 void announce_doubts_on_news(struct announce *announce, const struct id *from, const struct entry *news);
 void announce_doubts_tick(struct announce *announce, struct outbox *out);
 msec announce_doubts_deadline(const struct announce *announce);
+
+/* announce_calm.c */
+bool announce_calm_is_large(const struct announce *announce);   /* the network has more than ANNOUNCE_SMALL nodes */
+bool announce_calm_is_supported(const struct announce *announce, const struct announce_link *link);   /* by the peer */
+void announce_calm_disturb(struct announce *announce);
+void announce_calm_tick(struct announce *announce, struct outbox *out);
+msec announce_calm_deadline(const struct announce *announce);
 
 /* announce_links.c; announce_links_flood sends to every neighbour except `from` and `owner` (borrowed, may be NULL). */
 void announce_links_dial(struct announce *announce, struct contact *contact, struct outbox *out);

@@ -78,6 +78,7 @@ static void neighbour_down(struct announce *announce, struct announce_link *link
 	struct announce_link *gone = id_table_remove(&announce->neighbours, &link->link.peer);
 
 	ASSERT(gone == link);
+	announce_calm_disturb(announce);
 	broadcast_peer_down(&announce->broadcast, &link->link.peer);
 	/* HyParView, DISCONNECT: a peer whose link ended in good order is still there, and may be asked another time. */
 	if (reason == ERROR_CANCELLED || reason == ERROR_NO_CAPACITY)

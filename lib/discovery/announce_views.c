@@ -195,6 +195,6 @@ void announce_views_tick(struct announce *announce, struct outbox *out)
 		return;
 	announce->shuffle_at =
 		announce->now + rng_jitter(&announce->rng, ANNOUNCE_SHUFFLE_INTERVAL, ANNOUNCE_JITTER_PERCENT);
-	if (announce->neighbours.count > 0)
+	if (announce->neighbours.count > 0 && !announce->is_calm)   /* in a calm network, the passive view stays valid */
 		shuffle(announce, out);
 }

@@ -5,6 +5,7 @@
 #include "discovery/announce_wire.h"
 
 #include "base/check.h"
+#include "discovery/refresh.h"
 #include "wire/cbor.h"
 #include "wire/limits.h"
 
@@ -55,12 +56,14 @@ static size_t items_of(const struct announce_message *message)
 {
 	switch (message->kind) {
 	case ANNOUNCE_GOSSIP:
+	case ANNOUNCE_REFRESH:
 		return 1 + 2 * message->whole_count;
 	case ANNOUNCE_JOIN:
 	case ANNOUNCE_PRUNE:
 	case ANNOUNCE_PING:
 		return 1;
 	case ANNOUNCE_NEIGHBOR:
+	case ANNOUNCE_RELAX:
 	case ANNOUNCE_IHAVE:
 	case ANNOUNCE_PROBE:
 		return 2;
@@ -83,6 +86,7 @@ static void put_rest(struct buffer *out, const struct announce_message *message)
 {
 	switch (message->kind) {
 	case ANNOUNCE_GOSSIP:
+	case ANNOUNCE_REFRESH:
 		put_whole(out, message);
 		break;
 	case ANNOUNCE_FORWARD_JOIN:
@@ -90,6 +94,7 @@ static void put_rest(struct buffer *out, const struct announce_message *message)
 		cbor_put_id(out, &message->id.peer);
 		break;
 	case ANNOUNCE_NEIGHBOR:
+	case ANNOUNCE_RELAX:
 		cbor_put_bool(out, message->flag);
 		break;
 	case ANNOUNCE_SHUFFLE:
@@ -169,6 +174,8 @@ static void get_whole(struct cbor *in, struct announce_message *out)
 	for (size_t i = 0; i < out->whole_count; i++) {
 		out->whole[i].round = get_round(in);
 		out->whole[i].signed_bytes = cbor_bytes(in);
+		if (out->kind == ANNOUNCE_REFRESH && out->whole[i].signed_bytes.size != REFRESH_SIZE)
+			cbor_fail(in);
 	}
 }
 
@@ -187,6 +194,7 @@ static void get_rest(struct cbor *in, struct announce_message *out)
 {
 	switch (out->kind) {
 	case ANNOUNCE_GOSSIP:
+	case ANNOUNCE_REFRESH:
 		get_whole(in, out);
 		break;
 	case ANNOUNCE_FORWARD_JOIN:
@@ -194,6 +202,7 @@ static void get_rest(struct cbor *in, struct announce_message *out)
 		out->id.peer = cbor_id(in);
 		break;
 	case ANNOUNCE_NEIGHBOR:
+	case ANNOUNCE_RELAX:
 		out->flag = cbor_bool(in);
 		break;
 	case ANNOUNCE_SHUFFLE:
@@ -240,11 +249,12 @@ enum error announce_wire_get(struct bytes data, struct announce_message *out)
 	cbor_init(&in, data);
 	items = cbor_array(&in, 1 + 2 * ANNOUNCE_GOSSIP_MAX);
 	kind = cbor_uint(&in);
-	if (kind < ANNOUNCE_GOSSIP || kind > ANNOUNCE_WANT)
+	if (kind < ANNOUNCE_GOSSIP || kind > ANNOUNCE_RELAX)
 		return ERROR_MALFORMED;
 	message.kind = (enum announce_kind)kind;
-	message.whole_count = kind == ANNOUNCE_GOSSIP ? items / 2 : 0;
-	if (items != items_of(&message) || (kind == ANNOUNCE_GOSSIP && message.whole_count == 0))
+	bool is_bundle = kind == ANNOUNCE_GOSSIP || kind == ANNOUNCE_REFRESH;
+	message.whole_count = is_bundle ? items / 2 : 0;
+	if (items != items_of(&message) || (is_bundle && message.whole_count == 0))
 		return ERROR_MALFORMED;
 	get_rest(&in, &message);
 	if (cbor_end(&in) != OK)

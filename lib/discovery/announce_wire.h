@@ -15,6 +15,8 @@
  *     probed         [12, peer, alive?]
  *     suspect        [13, peer, start, update]                this life of the peer is thought to be over
  *     want           [14, peer, start, update, goodbye?]      asks for the message; the tree stays as it is
+ *     refresh        [15, round, refresh, ...]                like gossip, in the form of refresh.h; needs SKILL_CALM
+ *     relax          [16, offered?]                           offers to ping this link rarely, or withdraws that; the same
  *
  * A message id is (peer, version, kind). Two messages with the same id never differ in what they say.
  */
@@ -42,27 +44,29 @@ bool message_id_equal(const struct message_id *a, const struct message_id *b);
 enum announce_kind {
 	ANNOUNCE_GOSSIP = 1, ANNOUNCE_JOIN, ANNOUNCE_FORWARD_JOIN, ANNOUNCE_NEIGHBOR, ANNOUNCE_SHUFFLE,
 	ANNOUNCE_SHUFFLE_REPLY, ANNOUNCE_IHAVE, ANNOUNCE_GRAFT, ANNOUNCE_PRUNE, ANNOUNCE_PING, ANNOUNCE_PROBE,
-	ANNOUNCE_PROBED, ANNOUNCE_SUSPECT, ANNOUNCE_WANT
+	ANNOUNCE_PROBED, ANNOUNCE_SUSPECT, ANNOUNCE_WANT, ANNOUNCE_REFRESH, ANNOUNCE_RELAX
 };
 
 struct announce_have {
 	struct message_id id;
 	unsigned round;
 	bool is_refresh;         /* the card is the same as before; not on the wire */
+	bool is_pilot;           /* see broadcast.h; not on the wire */
+	bool is_unnamed;         /* lazy branches are not told of it; not on the wire */
 };
 
 /* An entry or a goodbye, and the hops it has made. */
 struct announce_whole {
 	unsigned round;
-	struct bytes signed_bytes;       /* borrowed */
+	struct bytes signed_bytes;       /* borrowed; in a REFRESH, the REFRESH_SIZE bytes of the compact form */
 };
 
 /* Fields that a kind does not carry are zero. */
 struct announce_message {
 	enum announce_kind kind;
-	bool flag;                       /* urgent?, wanted?, alive? */
+	bool flag;                       /* urgent?, wanted?, alive?, offered? */
 	unsigned round;                  /* FORWARD_JOIN: hops left */
-	struct announce_whole whole[ANNOUNCE_GOSSIP_MAX];   /* GOSSIP: at least one */
+	struct announce_whole whole[ANNOUNCE_GOSSIP_MAX];   /* GOSSIP, REFRESH: at least one */
 	size_t whole_count;
 	struct message_id id;            /* GRAFT, WANT; FORWARD_JOIN, PROBE, PROBED: its peer; SUSPECT: peer and version */
 	struct id way[ANNOUNCE_WAY_MAX];

@@ -29,6 +29,7 @@ struct branch {
 /* A name whose news has not come: the newest name of its peer. */
 struct missing {
 	struct message_id id;
+	bool is_pilot;
 	msec due;                        /* when to ask for it next */
 	struct missing_source {
 		struct id peer;
@@ -106,6 +107,7 @@ void broadcast_named(struct broadcast *broadcast, msec now, const struct announc
 		if (broadcast->missing.count >= BROADCAST_MISSING_MAX)
 			return;
 		missing = missing_new(broadcast, now, &have->id);
+		missing->is_pilot = have->is_pilot;
 	} else if (!is_answered_by(&have->id, &missing->id)) {
 		/* This name is newer still. Neighbours that named the older one may not have it. */
 		missing->id = have->id;
@@ -123,7 +125,7 @@ void broadcast_named(struct broadcast *broadcast, msec now, const struct announc
 /* Tree repair: asks the first neighbour that named it. Every BROADCAST_GRAFT_EVERY-th time, its branch becomes eager, too. */
 static void ask(struct broadcast *broadcast, msec now, struct missing *missing)
 {
-	bool is_graft = broadcast->asked++ % BROADCAST_GRAFT_EVERY == 0;
+	bool is_graft = broadcast->asked++ % BROADCAST_GRAFT_EVERY == 0 || missing->is_pilot;
 	const struct id source = missing->source[0].peer;
 	struct broadcast_action *action;
 
@@ -230,7 +232,8 @@ void broadcast_news(struct broadcast *broadcast, msec now, const struct announce
 {
 	struct announce_have next = *news;
 	bool is_beside = news->round == 0;
-	size_t lazy = 0, turn = whose_turn(broadcast);
+	bool is_named = !news->is_unnamed && !(broadcast->is_stable && now < broadcast->name_at);
+	size_t lazy = 0, turn = is_named ? whose_turn(broadcast) : SIZE_MAX;
 
 	missing_answered(broadcast, news);
 	remember(broadcast, &news->id, from, is_beside);
@@ -244,8 +247,10 @@ void broadcast_news(struct broadcast *broadcast, msec now, const struct announce
 		if ((from != NULL && id_equal(peer, from)) || id_equal(peer, &news->id.peer))
 			continue;
 		if (branch->is_lazy) {
-			if (!next.is_refresh || lazy++ == turn)
+			if (!next.is_refresh || lazy++ == turn) {
 				push_lazily(broadcast, now, peer, &next);
+				broadcast->name_at = now + BROADCAST_NAME_INTERVAL;
+			}
 			continue;
 		}
 		push_whole(broadcast, now, peer, &next);

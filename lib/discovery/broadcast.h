@@ -18,6 +18,9 @@
  *     A name without news mostly means that the way over the tree is long for this source, not that it is broken. A GRAFT
  *     would close a circle, which the late copy would cut again somewhere. So a node mostly just asks for the news, and the
  *     answer (round 0) neither makes a branch nor cuts one. A branch that is broken is grafted a few messages later.
+ *     In a large network, refreshes are so frequent that their cuts would break the tree as fast as grafts repair it. So only
+ *     the refreshes of a few PILOTS are named and cut branches. They travel one at a time, and follow the paper: a missing
+ *     one is always grafted.
  *     The paper's optimization, which swaps branches for shorter ones by hop counts, is left out: each source would want
  *     another tree.
  *
@@ -38,6 +41,7 @@
 #define BROADCAST_LAZY_DELAY 20      /* msec that an IHAVE may wait for company */
 #define BROADCAST_REFRESH_DELAY 2000 /* the same for mere refreshes, which are then still asked for within CATALOG_SETTLE */
 #define BROADCAST_REFRESH_COMPANY 2  /* this many names in a row go to the same lazy branch, in one message */
+#define BROADCAST_NAME_INTERVAL 10000 /* msec between two names of refreshes, with is_stable */
 #define BROADCAST_MISSING_FIRST 300  /* msec from the first IHAVE until we ask for the news: the tree is usually just slower */
 #define BROADCAST_MISSING_NEXT 200   /* msec until we ask the next neighbour that named it */
 #define BROADCAST_CUT_INTERVAL 400   /* msec between two cuts of ours, +- 50 % */
@@ -69,6 +73,8 @@ struct broadcast {
 	struct id_table branches;        /* neighbour -> struct branch */
 	struct broadcast_recent recent[BROADCAST_RECENT_MAX];   /* by the first bits of the peer's id */
 	uint64_t spread;                 /* news so far */
+	bool is_stable;                  /* set by the owner: an occasional name suffices to check the tree */
+	msec name_at;                    /* with is_stable, no refresh is named before then */
 	msec cut_at;                     /* we cut no branch before then */
 	msec calm_until;                 /* until then we refuse PRUNEs */
 	uint64_t asked;                  /* questions so far */

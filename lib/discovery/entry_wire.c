@@ -393,6 +393,28 @@ enum error entry_wire_get_head(const struct entry_wire *wire, struct entry_label
 	return OK;
 }
 
+struct blob *entry_wire_renew(struct bytes signed_bytes, uint64_t update, const struct signature *signature)
+{
+	struct entry_wire wire;
+	struct entry_label head = {0};
+	struct buffer body = {0};
+	uint8_t number[CBOR_HEAD_MAX];
+	struct cbor in;
+	enum error error = entry_wire_open(signed_bytes, &wire);
+
+	ASSERT(error == OK && !wire.is_goodbye);
+	cbor_init(&in, wire.body);
+	get_head(&in, &head);
+	ASSERT(!in.failed);
+	/* The head ends with `update`. A number is as long as the head of a byte string of that length. */
+	buffer_append(&body, bytes_of(wire.body.data, in.at - cbor_bytes_head(number, head.version.update)));
+	cbor_put_uint(&body, update);
+	buffer_append(&body, bytes_of(wire.body.data + in.at, wire.body.size - in.at));
+	struct blob *renewed = entry_wire_close(&(struct entry_wire){.body = buffer_bytes(&body), .signature = *signature});
+	buffer_fini(&body);
+	return renewed;
+}
+
 enum error entry_wire_get_body(const struct entry_wire *wire, struct card *out)
 {
 	struct entry_label head = {.is_goodbye = wire->is_goodbye};

@@ -15,6 +15,8 @@ struct entry_wire {
 
 MUST_CHECK enum error entry_wire_open(struct bytes signed_bytes, struct entry_wire *out);
 struct blob *entry_wire_close(const struct entry_wire *wire);
+/* Returns a copy of a valid entry with another `update` and signature. Keys of newer versions are preserved. */
+struct blob *entry_wire_renew(struct bytes signed_bytes, uint64_t update, const struct signature *signature);
 
 /* Appends what is signed: "mosaik card" || kind byte || body. */
 void entry_wire_message(const struct entry_wire *wire, struct buffer *out);

@@ -32,7 +32,9 @@ static msec next_round(struct exchange *exchange)
 	uint64_t spread = EXCHANGE_INTERVAL_MAX - EXCHANGE_INTERVAL_MIN + 1;
 
 	/* Drawn anew each time: otherwise nodes that started together would ask together for ever. */
-	return exchange->now + EXCHANGE_INTERVAL_MIN + (msec)rng_below(&exchange->rng, spread);
+	msec interval = EXCHANGE_INTERVAL_MIN + (msec)rng_below(&exchange->rng, spread);
+
+	return exchange->now + (exchange->is_calm ? EXCHANGE_CALM_SLOWER * interval : interval);
 }
 
 void exchange_put_fact(struct exchange *exchange, const struct exchange_fact *fact)
@@ -442,6 +444,15 @@ void exchange_hurry(struct exchange *exchange, msec now)
 	advance(exchange, now);
 	for (size_t i = 0; i < exchange->neighbours.count; i++)
 		set_due(exchange, exchange->neighbours.slot[i].value, exchange->now + EXCHANGE_HURRY);
+}
+
+void exchange_set_calm(struct exchange *exchange, msec now, bool is_calm)
+{
+	if (is_calm == exchange->is_calm)
+		return;
+	advance(exchange, now);
+	exchange->is_calm = is_calm;
+	exchange->round_at = msec_min(exchange->round_at, next_round(exchange));
 }
 
 link_id exchange_with(struct exchange *exchange, msec now, const struct dial *dial, struct outbox *out)

@@ -159,17 +159,21 @@ void suspicion_await(struct suspicion *suspicion, msec now, const struct suspici
 	doubt->due = now + SUSPICION_REFUTE;
 }
 
-void suspicion_put_off(struct suspicion *suspicion, msec now)
+void suspicion_put_off(struct suspicion *suspicion, msec now, bool keeps_doubts)
 {
 	/* Downwards: a removal moves only slots that were looked at already. */
 	for (size_t i = suspicion->doubts.count; i-- > 0;) {
 		struct doubt *doubt = suspicion->doubts.slot[i].value;
 		struct id peer = suspicion->doubts.slot[i].key;
 
-		if (doubt->is_told)
+		if (doubt->is_told) {
 			doubt->due = now + SUSPICION_REFUTE;
-		else
+		} else if (keeps_doubts) {
+			doubt->due = now + SUSPICION_DOUBT;
+			doubt->open = 0;
+		} else {
 			doubt_end(suspicion, &peer);
+		}
 	}
 }
 

@@ -48,8 +48,11 @@ bool suspicion_holds(const struct suspicion *suspicion, const struct id *peer);
 /* The peer signed `version`: ends any doubt about an older one. */
 void suspicion_refuted(struct suspicion *suspicion, const struct id *peer, const struct version *version);
 
-/* We were not running, and may have missed what the accused said. Ends our own doubts; the suspected get their time again. */
-void suspicion_put_off(struct suspicion *suspicion, msec now);
+/*
+ * We were not running, and may have missed what the accused said. The suspected get their time again. Our own doubts end,
+ * unless `keeps_doubts`: then they get their full time again too.
+ */
+void suspicion_put_off(struct suspicion *suspicion, msec now, bool keeps_doubts);
 
 struct suspicion_verdict {
 	enum { SUSPICION_TELL, SUSPICION_DEAD } kind;

@@ -120,13 +120,13 @@ static void on_confirm(struct alarm *alarm, nsec now)
 
 /* ---- replacing ---- */
 
-/* Links of catalog-sync and of reports may be idle for many seconds. */
+/* Links of discovery and of reports may be idle for many seconds. */
 static bool is_busy(const struct connection *connection)
 {
 	LIST_EACH (node, &connection->open) {
 		enum protocol protocol = LIST_OF(node, struct net_link, node)->protocol;
 
-		if (protocol != PROTOCOL_CATALOG_SYNC && protocol != PROTOCOL_REPORT)
+		if (protocol != PROTOCOL_ANNOUNCE && protocol != PROTOCOL_CATALOG_SYNC && protocol != PROTOCOL_REPORT)
 			return true;
 	}
 	return false;

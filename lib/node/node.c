@@ -66,7 +66,7 @@ struct node *node_new(const struct node_options *options, msec now, msec wall)
 	node->group_seed = rng_next(&rng);
 	node->reports = reports_new(node);
 	node->started_at = now;
-	announce_card(node->announce)->skills |= SKILL_REPORTING | SKILL_HEALTH | SKILL_LOCK_LIST |
+	announce_card(node->announce)->skills |= SKILL_REPORTING | SKILL_HEALTH | SKILL_LOCK_LIST | SKILL_CALM |
 		(options->relays ? SKILL_RELAYING : 0) | (options->shares ? SKILL_ONE_CONNECTION : 0);
 	card_set_host(announce_card(node->announce), options->host);
 	return node;
@@ -482,6 +482,11 @@ bool node_ask_again(struct node *node, msec now)
 const struct catalog *node_catalog(const struct node *node)
 {
 	return &node->catalog;
+}
+
+bool node_is_calm(const struct node *node)
+{
+	return announce_is_calm(node->announce);
 }
 
 size_t node_neighbours(const struct node *node)

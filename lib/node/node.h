@@ -116,6 +116,7 @@ void node_watch_lists(struct node *node, struct exchange_watcher watcher);   /* 
 const struct catalog *node_catalog(const struct node *node);
 const struct access *node_access(const struct node *node);   /* NULL without a host file */
 size_t node_neighbours(const struct node *node);
+bool node_is_calm(const struct node *node); /* see announce_is_calm */
 
 /* Counted since the start. */
 struct node_counters {

@@ -422,6 +422,7 @@ static bool settle_exchange(struct node *node, msec now)
 void node_settle(struct node *node, msec now)
 {
 	node->now = now;
+	exchange_set_calm(node->exchange, now, announce_is_calm(node->announce));
 	while (settle_announce(node, now) || settle_exchange(node, now) || settle_rival(node, now) || settle_catalog(node, now))
 		;
 	settle_lost_events(node, now);

@@ -77,7 +77,7 @@ int main(int argc, char **argv)
 	options.loss_percent = argc > 2 ? (unsigned)strtoul(argv[2], NULL, 10) : 5;
 	options.latency_min = 10;
 	options.latency_max = 100;
-	options.check_every = 1000;
+	options.check_every = 10 * options.places;   /* a check reads a whole catalog */
 	if (options.places < 2 || options.loss_percent > 90 || quiet < 1000) {
 		fprintf(stderr, "usage: big [NODES [LOSS_PERCENT [IDLE]]]\n");
 		return 64;

@@ -117,7 +117,7 @@ static inline void say(struct solo *solo, link_id link, const struct announce_me
 
 struct counts {
 	unsigned connects, sends, closes;   /* sends: gossip only */
-	unsigned of_kind[ANNOUNCE_WANT + 1];
+	unsigned of_kind[ANNOUNCE_RELAX + 1];
 	struct announce_message last;       /* its signed bytes have been freed */
 	link_id connected, sent_to, closed;
 	enum error reason;

@@ -8,7 +8,7 @@
 #include "fake.h"
 
 #define WALL 1700000000000
-#define KINDS (ANNOUNCE_WANT + 1)
+#define KINDS (ANNOUNCE_RELAX + 1)
 
 struct solo {
 	struct catalog catalog;

@@ -10,6 +10,7 @@
 #include "discovery/announce_wire.h"
 #include "discovery/entry.h"
 #include "discovery/exchange_wire.h"
+#include "discovery/refresh.h"
 #include "groups/group_wire.h"
 #include "links/hello.h"
 #include "node/report.h"
@@ -99,14 +100,20 @@ static enum error read_reply(struct bytes message)
 
 /* ---- what is said ---- */
 
-static void say_announce(const struct entry *entry)
+static void say_announce(struct entry *entry)
 {
-	for (unsigned kind = ANNOUNCE_GOSSIP; kind <= ANNOUNCE_WANT; kind++) {
+	for (unsigned kind = ANNOUNCE_GOSSIP; kind <= ANNOUNCE_RELAX; kind++) {
 		struct message_id id = {named("peer"), {1000, 70000}, true};
 		struct announce_message message = {.kind = (enum announce_kind)kind, .flag = true, .round = 3, .id = id,
 			.whole = {{2, blob_bytes(entry->signed_bytes)}}, .whole_count = 1, .way = {named("way")}, .way_count = 1,
 			.sample = {named("a"), named("b")}, .sample_count = 2, .have = {{id, 4, false}}, .have_count = 1};
+		struct catalog_peer refreshed = {.entry = entry, .is_refresh = true, .before = 1000};
+		uint8_t refresh[REFRESH_SIZE];
 
+		if (kind == ANNOUNCE_REFRESH) {
+			assert_true(refresh_encode(&refreshed, refresh));
+			message.whole[0].signed_bytes = bytes_of(refresh, sizeof refresh);
+		}
 		say("announce", kind, announce_wire_put(&message), read_announce);
 	}
 }

@@ -5,9 +5,10 @@
  *
  *     start   NODES processes that know the first one, until each has listed all others
  *     join    JOINS times one more: from its fork until the last of the others has listed it
- *     idle    30 s for the start to calm down, then IDLE seconds: bytes on the wire, with IP and UDP or TCP headers; processor time; memory at the end
+ *     idle    75 s for the start to calm down, then IDLE seconds: bytes on the wire, with IP and UDP or TCP headers; processor
+ *             time; memory at the end. IDLE must cover a refresh of every node, which takes up to 135 s
  *     stop    STOPS times SIGSTOP, half a second, SIGCONT to one of them: nobody may take it for dead
- *     kill    KILLS times SIGKILL to one of them: until the last of the others has noticed
+ *     kill    KILLS times SIGKILL to one of them: until the last of the others has noticed. With IDLE, each kill hits an idle network
  *
  * What a node knows is read from its own log, the moment the line arrives; both contestants log each peer that comes or
  * goes. The herd lives in a network namespace of its own where the system lets it: then the kernel's counters show its traffic
@@ -36,7 +37,7 @@
 #define NAME_SIZE 16
 #define ID_SHORT 10              /* digits of a peer's id in our logs */
 #define STOPPED 0.5              /* seconds */
-#define CALM 30.0
+#define CALM 75.0
 #define SETTLED 1.5              /* seconds between two events */
 
 struct node {
@@ -56,6 +57,7 @@ struct contestant {
 	bool lists_itself;
 	void (*exec)(size_t at);
 	double patience;         /* seconds until something that should happen has failed */
+	double rest;             /* seconds after an event until failure detection has its idle pace again */
 };
 
 static struct node herd[HERD_MAX];
@@ -103,9 +105,9 @@ static void exec_serf(size_t at)
 }
 
 static const struct contestant contestants[] = {
-	{"mosaik", "catalog: new peer=", "catalog: dead peer=", false, exec_mosaik, 60},
+	{"mosaik", "catalog: new peer=", "catalog: dead peer=", false, exec_mosaik, 60, 45},
 	/* What its gossip has missed, an agent learns when it compares all it knows with another one: in a large herd after minutes. */
-	{"serf", "EventMemberJoin: ", "EventMemberFailed: ", true, exec_serf, 400},
+	{"serf", "EventMemberJoin: ", "EventMemberFailed: ", true, exec_serf, 400, SETTLED},
 };
 
 /* --- processes --- */
@@ -437,7 +439,7 @@ static void stop_and_go(size_t times)
 		printf("  %-34s %" PRIu64 " after %zu stops of %.1f s\n", "stopped nodes taken for dead", gone_lines - gone, times, STOPPED);
 }
 
-static void kill_some(size_t times)
+static void kill_some(size_t times, double rest)
 {
 	double seconds[HERD_MAX];
 
@@ -445,11 +447,11 @@ static void kill_some(size_t times)
 		struct node *node = any_but_the_first();
 		double start_time;
 
+		pass(rest);
 		await(contestant->gone, node->name);
 		start_time = now();
 		end(node, SIGKILL);
 		seconds[i] = until(all_know, start_time, "a killed node was not noticed by all");
-		pass(SETTLED);
 	}
 	print_times("a killed node is known to be dead", seconds, times);
 }
@@ -506,7 +508,7 @@ int main(int argc, char **argv)
 	idle((double)number(argv, argc, 6));
 	stop_and_go(number(argv, argc, 5));
 	dead_by_mistake = gone_lines;
-	kill_some(number(argv, argc, 4));
+	kill_some(number(argv, argc, 4), number(argv, argc, 6) > 0 ? contestant->rest : SETTLED);
 	for (size_t i = 0; i < count; i++)
 		if (herd[i].pid != 0)
 			end(&herd[i], SIGKILL);

@@ -53,9 +53,10 @@ static bool key_of(const struct blob *change, struct bytes *key)
 	return true;
 }
 
+/* The changes of a command come after its record, so a record completes its position only for a follow of the log. */
 static void pass_event(struct follow *follow, const struct history_event *event)
 {
-	follow->position = event->position + (event->kind == EVENT_RECORD);
+	follow->position = event->position + (follow->what == FOLLOW_LOG && event->kind == EVENT_RECORD);
 }
 
 static void park_if_idle(struct hosted *hosted, struct follow *follow)

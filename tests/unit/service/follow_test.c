@@ -225,6 +225,22 @@ static void a_command_that_replaces_the_content_is_a_reset_for_every_filter(void
 	shop_free(&shop);
 }
 
+/* A group reports a command before its changes, and both have the same position. */
+static void a_watcher_gets_the_reset_that_follows_its_command(void **state)
+{
+	struct shop shop = shop_open();
+
+	(void)state;
+	follow(&shop, FOLLOW_CHANGES, 0, "prefix");
+	apply(&shop, 7, "commit");
+	fake_say(shop.group,
+		&(struct group_fact){.kind = GROUP_CHANGED, .position = 7, .bytes = blob_copy(STATE_CHANGE_RESET)});
+	run(&shop, 100);
+	expect_event(&shop, EVENT_RESET, 7, "");
+	expect_nothing(&shop);
+	shop_free(&shop);
+}
+
 static unsigned status_events(struct shop *shop, uint64_t *position)
 {
 	struct client_status status;
@@ -382,6 +398,7 @@ int main(void)
 		cmocka_unit_test(each_follow_of_a_client_gets_its_changes_in_every_turn),
 		cmocka_unit_test(optional_changes_are_sent_only_on_request),
 		cmocka_unit_test(a_command_that_replaces_the_content_is_a_reset_for_every_filter),
+		cmocka_unit_test(a_watcher_gets_the_reset_that_follows_its_command),
 		cmocka_unit_test(the_status_is_followed_at_a_bounded_rate),
 		cmocka_unit_test(a_follower_that_does_not_read_costs_little),
 		cmocka_unit_test(who_asks_and_does_not_read_is_dropped),

@@ -182,7 +182,8 @@ static void on_signal(void *self, int number)
 {
 	struct session *session = self;
 
-	session->was_signalled |= number != SIGUSR1;
+	/* SIGPIPE is no request to stop: the reader of a byte stream may exit before the end marker. */
+	session->was_signalled |= number != SIGUSR1 && number != SIGPIPE;
 	if (session->program->signal)
 		session->program->signal(session->player, number);
 }

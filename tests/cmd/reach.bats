@@ -123,6 +123,33 @@ signal.pause()' "$port" >silent
 	[ "$(cat out)" = 1 ]
 }
 
+@test "the end of a byte stream is acknowledged after a path failure, although its reader has left" {
+	[ "$(id -u)" = 0 ] && command -v ip >/dev/null && host 1 || skip "needs root and ip netns"
+	host 2
+	host 3
+	ready on 1 6677 mosaik-bootstrap >printed
+	export MOSAIK_PEERS=10.98.0.1:6677
+	mkfifo input output
+	consume() { on 3 0 mosaik-consume -vv -e --framing raw logs >output; }
+	produce() { on 2 0 mosaik-produce --framing raw logs <input; }
+	background consume 2>consumer.err
+	consumer=$pid
+	background produce 2>producer.err
+	producer=$pid
+	exec 8>input
+	echo 1 >&8
+	[ "$(head -n 1 output)" = 1 ]
+	ip -n "mosaik-$$-3" neigh replace 10.98.0.2 lladdr 02:00:00:00:00:99 dev eth0   # END arrives, but END_ACK does not
+	exec 8>&-
+	eventually grep -q source-ended consumer.err
+	move 3 3 13
+	move 2 2 12
+	status_of "$consumer"
+	[ "$exit_status" = 0 ]
+	status_of "$producer"
+	[ "$exit_status" = 0 ]
+}
+
 @test "a producer calls a consumer unreachable if --max-stall ends during an outage" {
 	[ "$(id -u)" = 0 ] && command -v ip >/dev/null && host 1 || skip "needs root and ip netns"
 	host 2

@@ -23,7 +23,9 @@ static uint64_t move_below(struct tree_pool *pool, struct tree_node *node, uint6
 	struct tree_branch *branch = tree_branch_of(node);
 	uint64_t first = 0;
 
-	ASSERT(node->references == 1 && rank < node->count);
+	ASSERT(rank < node->count);
+	if (node->references > 1) /* shared with a snapshot that is older than the pool, so no entry is in a slab */
+		return node->count;
 	if (node->height == 0) {
 		move_entries(pool, tree_leaf_of(node));
 		return node->count;

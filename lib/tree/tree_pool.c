@@ -234,9 +234,9 @@ struct tree_entry *tree_pool_move(struct tree_pool *pool, struct tree_entry *ent
 {
 	struct tree_entry *copy;
 
-	ASSERT(entry->references == 1);
 	if (entry->slab_offset == 0 || !slab_of(entry)->is_draining)
 		return entry;
+	ASSERT(entry->references == 1);
 	copy = tree_pool_entry(pool, tree_entry_key(entry), tree_entry_value(entry));
 	tree_entry_drop(entry);
 	return copy;

@@ -12,7 +12,7 @@
 #define TREE_POOL_COUNT_MIN 16384 /* entries; a smaller tree has no pool */
 
 struct tree_pool {
-	uint32_t trees;          /* references */
+	uint32_t trees;          /* references; a snapshot that is older than the pool holds none */
 	uint64_t size;           /* bytes of all slots */
 	uint64_t used;           /* bytes of the slots that hold an entry */
 	uint64_t unused_least;   /* the least that size - used has been since the last pass */
@@ -30,7 +30,7 @@ struct tree_entry *tree_pool_entry(struct tree_pool *pool, struct bytes key, str
 
 /* If enough memory is unused, selects the slabs to be emptied and begins a pass. Returns whether it did. */
 bool tree_pool_begin_pass(struct tree_pool *pool);
-/* Takes an entry with one reference. Returns it, or its copy if its slab is to be emptied. */
+/* Returns the entry, or replaces it with a copy if its slab is to be emptied. An entry in a slab must have one reference. */
 struct tree_entry *tree_pool_move(struct tree_pool *pool, struct tree_entry *entry);
 void tree_pool_end_pass(struct tree_pool *pool);
 

@@ -165,6 +165,35 @@ static void changes_and_snapshots_may_interrupt_a_pass(void **state)
 	tree_fini(&tree);
 }
 
+/* Such a snapshot shares nodes and entries with the tree, but the pool does not count it. */
+static void a_snapshot_may_be_older_than_the_pool(void **state)
+{
+	static uint16_t size[COUNT], frozen[COUNT];
+	struct tree tree = {0}, snapshot = {0};
+	uint64_t before;
+
+	(void)state;
+	for (uint32_t i = 0; i < COUNT; i++) {
+		if (i == TREE_POOL_COUNT_MIN - 100) {
+			snapshot = tree_snapshot(&tree);
+			memcpy(frozen, size, sizeof frozen);
+		}
+		put(&tree, i, size[i] = 100);
+	}
+	assert_null(snapshot.pool);
+	for (uint32_t i = TREE_POOL_COUNT_MIN / 2; i < COUNT; i += 2) {
+		tree_entry_drop(take(&tree, i));
+		size[i] = 0;
+	}
+	before = tree.pool->size;
+	defragment(&tree);
+	assert_in_range(tree.pool->size, 1, before * 55 / 100);
+	assert_content(&tree, size);
+	assert_content(&snapshot, frozen);
+	tree_fini(&snapshot);
+	tree_fini(&tree);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -172,6 +201,7 @@ int main(void)
 		cmocka_unit_test(scattered_removals_free_their_memory),
 		cmocka_unit_test(a_removed_entry_outlives_its_tree),
 		cmocka_unit_test(changes_and_snapshots_may_interrupt_a_pass),
+		cmocka_unit_test(a_snapshot_may_be_older_than_the_pool),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

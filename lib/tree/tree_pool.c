@@ -11,6 +11,13 @@
 #include "base/list.h"
 #include "base/memory.h"
 
+#ifdef TREE_POOL_POISONS
+#include <sanitizer/asan_interface.h>
+#else
+#define ASAN_POISON_MEMORY_REGION(start, size) ((void)(start), (void)(size))
+#define ASAN_UNPOISON_MEMORY_REGION(start, size) ((void)(start), (void)(size))
+#endif
+
 /* Bytes. With malloc's header a slab takes 64 KiB, so four of them fill the gap that a chunk of a snapshot leaves. */
 #define SLAB_SIZE (65536 - 16)
 #define SLOT_STEP 16    /* bytes between two size classes */
@@ -106,17 +113,19 @@ static struct tree_slab *open_slab(struct tree_pool *pool, size_t size)
 		.slots = (uint32_t)((SLAB_SIZE - sizeof *slab) / size),
 		.fresh = sizeof *slab,
 	};
+	ASAN_POISON_MEMORY_REGION(slab + 1, SLAB_SIZE - sizeof *slab);
 	list_append(&class->open, &slab->link);
 	pool->size += (uint64_t)slab->slots * size;
 	return slab;
 }
 
-static struct tree_entry *take_slot(struct tree_slab *slab)
+static struct tree_entry *take_slot(struct tree_slab *slab, size_t size)
 {
 	uint32_t offset = slab->freed != 0 ? slab->freed : slab->fresh;
 	struct tree_entry *entry = (struct tree_entry *)(void *)((char *)slab + offset);
 
 	ASSERT(offset >= sizeof *slab && offset <= SLAB_SIZE - slab->slot_size);
+	ASAN_UNPOISON_MEMORY_REGION(entry, size);
 	if (slab->freed != 0) {
 		ASSERT(entry->references == 0);
 		slab->freed = entry->key_size;
@@ -138,6 +147,7 @@ static void free_slot(struct tree_entry *entry)
 	ASSERT(slab->used > 0);
 	entry->key_size = slab->freed;
 	slab->freed = entry->slab_offset;
+	ASAN_POISON_MEMORY_REGION(entry, slab->slot_size);
 	pool->used -= slab->slot_size;
 	if (slab->used-- == slab->slots)
 		list_append(&class_of(pool, slab->slot_size)->open, &slab->link);
@@ -158,7 +168,7 @@ struct tree_entry *tree_pool_entry(struct tree_pool *pool, struct bytes key, str
 
 	ASSERT(key.size <= UINT32_MAX && value.size <= UINT32_MAX);
 	if (pool != NULL && size <= (size_t)CLASSES * SLOT_STEP) {
-		entry = take_slot(open_slab(pool, size));
+		entry = take_slot(open_slab(pool, size), size);
 	} else {
 		entry = memory_resize(NULL, size > sizeof *entry ? size : sizeof *entry);
 		entry->slab_offset = 0;

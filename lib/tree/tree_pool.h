@@ -11,6 +11,15 @@
 
 #define TREE_POOL_COUNT_MIN 16384 /* entries; a smaller tree has no pool */
 
+/* AddressSanitizer sees a slab as one allocation, so the bytes outside of its entries are poisoned by hand. */
+#if defined(__SANITIZE_ADDRESS__)
+#define TREE_POOL_POISONS
+#elif defined(__has_feature)
+#if __has_feature(address_sanitizer)
+#define TREE_POOL_POISONS
+#endif
+#endif
+
 struct tree_pool {
 	uint32_t trees;          /* references; a snapshot that is older than the pool holds none */
 	uint64_t size;           /* bytes of all slots */

@@ -12,6 +12,10 @@
 
 #include <cmocka.h>
 
+#ifdef TREE_POOL_POISONS
+#include <sanitizer/asan_interface.h>
+#endif
+
 #define COUNT (3 * TREE_POOL_COUNT_MIN)
 #define STEP 7919 /* coprime to COUNT */
 #define LONGEST 1100
@@ -194,6 +198,23 @@ static void a_snapshot_may_be_older_than_the_pool(void **state)
 	tree_fini(&tree);
 }
 
+#ifdef TREE_POOL_POISONS
+static void the_address_sanitizer_sees_the_bounds_of_entries(void **state)
+{
+	struct tree tree = filled(5);
+	struct tree_entry *entry = take(&tree, COUNT - 1);
+	const uint8_t *end = entry->data + entry->key_size + entry->value_size;
+
+	(void)state;
+	assert_false(__asan_address_is_poisoned(end - 1));
+	assert_true(__asan_address_is_poisoned(end));
+	tree_entry_drop(entry);
+	assert_true(__asan_address_is_poisoned(entry));
+	assert_true(__asan_address_is_poisoned(end - 1));
+	tree_fini(&tree);
+}
+#endif
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -202,6 +223,9 @@ int main(void)
 		cmocka_unit_test(a_removed_entry_outlives_its_tree),
 		cmocka_unit_test(changes_and_snapshots_may_interrupt_a_pass),
 		cmocka_unit_test(a_snapshot_may_be_older_than_the_pool),
+#ifdef TREE_POOL_POISONS
+		cmocka_unit_test(the_address_sanitizer_sees_the_bounds_of_entries),
+#endif
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

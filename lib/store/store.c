@@ -29,16 +29,6 @@
 #define FULL_RETRY 500   /* msec */
 #define COMMIT_DELAY 200 /* msec from store_note_commit until the file is written */
 
-/*
- * When free pages are given back. A store that is written to always has some: snapshots take turns in them. Copying holds
- * up the start, or every request that comes in meanwhile, so then only much is given back, and little copied.
- */
-#define START_WASTE_MIN ((size_t)4 << 20)
-#define START_WASTE_TIMES 2              /* as many as there are pages in use, if those are more than LATER_COPY_MAX */
-#define LATER_WASTE_MIN ((size_t)16 << 20)
-#define LATER_WASTE_TIMES 4              /* as many as there are pages in use */
-#define LATER_COPY_MAX ((size_t)64 << 20)
-
 struct requests {
 	struct persist **request;
 	size_t count;
@@ -153,19 +143,13 @@ static int read_records(struct store *store, struct image *image, enum store_rea
 	return error;
 }
 
-/* The next snapshot needs as many free pages as are in use, so a long copy has to free more than that. */
-static bool is_worth_compacting(const struct store_size *size)
-{
-	return size->unused >= START_WASTE_MIN && size->unused / (size->used > LATER_COPY_MAX ? START_WASTE_TIMES : 1) >= size->used;
-}
-
 static int read_image(struct store *store, struct image *image)
 {
 	enum store_read read = STORE_READ_DAMAGED;
 	struct store_size size;
 	int error = store_file_size(&store->file, &size);
 
-	if (error == 0 && is_worth_compacting(&size))
+	if (error == 0 && store_compacts_at_start(&size))
 		error = store_file_compact(&store->file, &store->options.group, &store->options.peer);
 	if (error == 0 && !store->file.env)
 		error = ENOSPC;
@@ -279,8 +263,7 @@ static int give_back(struct store *store)
 {
 	struct store_size size;
 
-	if (!store->file.env || store_file_size(&store->file, &size) != 0 || size.unused < LATER_WASTE_MIN ||
-		size.unused / LATER_WASTE_TIMES < size.used || size.used > LATER_COPY_MAX)
+	if (!store->file.env || store_file_size(&store->file, &size) != 0 || !store_compacts_while_running(&size))
 		return 0;
 	return store_file_compact(&store->file, &store->options.group, &store->options.peer);
 }

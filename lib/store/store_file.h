@@ -96,6 +96,9 @@ struct store_size {
 	size_t used, unused;             /* bytes of pages with records, and of free ones */
 };
 int store_file_size(const struct store_file *file, struct store_size *out);
+/* Whether store_file_compact frees enough to be worth its time: at a start, or after a snapshot, when requests wait for it. */
+bool store_compacts_at_start(const struct store_size *size);
+bool store_compacts_while_running(const struct store_size *size);
 
 /*
  * Copies what the file holds into one without free pages, and puts that in its place. At any moment one of the two is whole

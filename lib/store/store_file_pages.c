@@ -160,3 +160,26 @@ int store_file_size(const struct store_file *file, struct store_size *out)
 		*out = (struct store_size){(info.me_last_pgno + 1 - free_pages) * about.ms_psize, free_pages * about.ms_psize};
 	return error;
 }
+
+/* ---- when to compact ---- */
+
+/*
+ * When free pages are given back. A store that is written to always has some: snapshots take turns in them. Copying holds
+ * up the start, or every request that comes in meanwhile, so then only much is given back, and little copied.
+ */
+#define START_WASTE_MIN ((size_t)4 << 20)
+#define START_WASTE_TIMES 2              /* as many as there are pages in use, if those are more than LATER_COPY_MAX */
+#define LATER_WASTE_MIN ((size_t)16 << 20)
+#define LATER_WASTE_TIMES 4              /* as many as there are pages in use */
+#define LATER_COPY_MAX ((size_t)64 << 20)
+
+/* The next snapshot needs as many free pages as are in use, so a long copy has to free more than that. */
+bool store_compacts_at_start(const struct store_size *size)
+{
+	return size->unused >= START_WASTE_MIN && size->unused / (size->used > LATER_COPY_MAX ? START_WASTE_TIMES : 1) >= size->used;
+}
+
+bool store_compacts_while_running(const struct store_size *size)
+{
+	return size->unused >= LATER_WASTE_MIN && size->unused / LATER_WASTE_TIMES >= size->used && size->used <= LATER_COPY_MAX;
+}

@@ -8,10 +8,13 @@
 #include <stdatomic.h>
 #include <sys/syscall.h>
 
+#include "store/store_file.h"
+
 #define ENTRIES 400
 #define SOME (32 * 1024)      /* bytes of an entry: deleted, they are given back at the next start, */
 #define MUCH (64 * 1024)      /* or at once */
 #define STEPS_MAX 200
+#define MIB ((size_t)1 << 20)
 
 /* ---- the system: these take the place of those in libc, for LMDB too; some of LMDB's calls come from a thread ---- */
 
@@ -227,12 +230,42 @@ static void a_snapshot_that_leaves_little_gives_disk_back_at_once(void **state)
 	bench_fini(&bench);
 }
 
+static void a_start_compacts_a_small_file_if_half_is_free(void **state)
+{
+	(void)state;
+	assert_false(store_compacts_at_start(&(struct store_size){.used = MIB, .unused = 4 * MIB - 1}));
+	assert_true(store_compacts_at_start(&(struct store_size){.used = MIB, .unused = 4 * MIB}));
+	assert_false(store_compacts_at_start(&(struct store_size){.used = 64 * MIB, .unused = 64 * MIB - 1}));
+	assert_true(store_compacts_at_start(&(struct store_size){.used = 64 * MIB, .unused = 64 * MIB}));
+}
+
+static void a_start_compacts_a_large_file_if_two_thirds_are_free(void **state)
+{
+	(void)state;
+	assert_false(store_compacts_at_start(&(struct store_size){.used = 64 * MIB + 1, .unused = 100 * MIB}));
+	assert_false(store_compacts_at_start(&(struct store_size){.used = 5000 * MIB, .unused = 10000 * MIB - 1}));
+	assert_true(store_compacts_at_start(&(struct store_size){.used = 5000 * MIB, .unused = 10000 * MIB}));
+}
+
+static void a_running_store_compacts_only_if_the_copy_is_short(void **state)
+{
+	(void)state;
+	assert_false(store_compacts_while_running(&(struct store_size){.used = MIB, .unused = 16 * MIB - 1}));
+	assert_true(store_compacts_while_running(&(struct store_size){.used = MIB, .unused = 16 * MIB}));
+	assert_false(store_compacts_while_running(&(struct store_size){.used = 64 * MIB, .unused = 256 * MIB - 1}));
+	assert_true(store_compacts_while_running(&(struct store_size){.used = 64 * MIB, .unused = 256 * MIB}));
+	assert_false(store_compacts_while_running(&(struct store_size){.used = 64 * MIB + 1, .unused = 5000 * MIB}));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_kill_at_any_step_leaves_a_whole_store),
 		cmocka_unit_test(a_disk_that_is_full_from_any_step_on_leaves_a_whole_store),
 		cmocka_unit_test(a_snapshot_that_leaves_little_gives_disk_back_at_once),
+		cmocka_unit_test(a_start_compacts_a_small_file_if_half_is_free),
+		cmocka_unit_test(a_start_compacts_a_large_file_if_two_thirds_are_free),
+		cmocka_unit_test(a_running_store_compacts_only_if_the_copy_is_short),
 	};
 
 	return cmocka_run_group_tests_name("store compact", tests, NULL, NULL);

@@ -488,7 +488,7 @@ static bool is_flood(struct announce *announce)
 bool announce_spread_from(struct announce *announce, const struct id *from, struct entry *news, struct outbox *out)
 {
 	announce_calm_disturb(announce);
-	announce_doubts_on_news(announce, from, news);
+	announce_doubts_on_news(announce, from, news, out);
 	if (announce->options.guest)
 		return true;
 	/* Neighbours would mistake an old entry for a skewed clock. The exchange brings it to them. */

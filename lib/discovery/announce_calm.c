@@ -63,7 +63,7 @@ void announce_calm_tick(struct announce *announce, struct outbox *out)
 msec announce_calm_deadline(const struct announce *announce)
 {
 	if (announce->is_calm)
-		return announce->calm_at > announce->now ? announce->now : MSEC_NEVER;
+		return announce->calm_at > announce->now || !announce_calm_is_large(announce) ? announce->now : MSEC_NEVER;
 	return announce_calm_is_large(announce) && announce->neighbours.count > 0 ? announce->calm_at : MSEC_NEVER;
 }
 

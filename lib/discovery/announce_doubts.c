@@ -184,18 +184,37 @@ static void receive_suspicion(struct announce *announce, const struct announce_l
 }
 
 /*
+ * An entry that was signed before we lost the peer ends every suspicion, but proves nothing. Without a link, or with
+ * a ping that is still unanswered, no further ping would follow. So the peer is probed again.
+ */
+static bool needs_another_probe(const struct announce *announce, const struct entry *news)
+{
+	const struct announce_link *link = id_table_get(&announce->neighbours, &news->card.peer);
+	msec since = suspicion_ours_since(&announce->suspicion, &news->card.peer);
+
+	if (since == MSEC_NEVER || (link != NULL && link->ping_due != MSEC_NEVER))
+		return false;
+	return news->card.version.update <= (uint64_t)msec_max(announce->wall + (since - announce->wall_at), 0);
+}
+
+/*
  * The time to refute protects a listed peer from a false departure. A stranger is not listed, so it stays hidden until it
  * refutes. Otherwise each new node would list all recently crashed peers during its first second.
  */
-void announce_doubts_on_news(struct announce *announce, const struct id *from, const struct entry *news)
+void announce_doubts_on_news(struct announce *announce, const struct id *from, const struct entry *news, struct outbox *out)
 {
 	const struct id *peer = &news->card.peer;
 	bool is_second_hand = from != NULL && !id_equal(from, peer) && id_table_get(&announce->neighbours, peer) == NULL;
+	bool is_late = needs_another_probe(announce, news);
 
 	if (suspicion_take_stranger(&announce->suspicion, peer, &news->card.version) && is_second_hand &&
 		catalog_suspect(announce->catalog, announce->now, peer, &news->card.version))
 		announce->counters.deaths++;
 	suspicion_refuted(&announce->suspicion, peer, &news->card.version);
+	if (is_late && !suspicion_holds(&announce->suspicion, peer)) {
+		announce_doubts_begin(announce, peer, out);
+		suspicion_mark_repeated(&announce->suspicion, peer);
+	}
 }
 
 /* A new neighbour gets the entries of dead peers like all others. We tell it of them, as nobody suspects them a second time. */

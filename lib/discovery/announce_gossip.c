@@ -3,7 +3,7 @@
  *
  *     GOSSIP  news      --> catalog --> broadcast_news        (whole to eager branches, named to lazy ones)
  *             known     --> broadcast_duplicate               (PRUNE)
- *     REFRESH --> the whole entry is rebuilt, and treated like GOSSIP; without its previous version: WANT
+ *     REFRESH --> the whole entry is rebuilt, and treated like GOSSIP; if that fails: WANT
  *     IHAVE   would be news --> broadcast_named               (later: GRAFT)
  *     GRAFT, WANT --> the newest entry that the catalog has of that peer
  */
@@ -318,6 +318,7 @@ static enum error strike(const struct announce *announce, struct announce_link *
 	return ++link->bad > ANNOUNCE_BAD_MAX ? ERROR_MALFORMED : OK;
 }
 
+/* Returns ERROR_MALFORMED for an entry that is malformed, badly signed or of another network. */
 static enum error receive_entry(struct announce *announce, struct announce_link *link,
 	const struct announce_whole *whole, struct outbox *out)
 {
@@ -347,30 +348,30 @@ static enum error receive_entry(struct announce *announce, struct announce_link 
 	}
 	if (catalog_put_signed(announce->catalog, announce->now, whole->signed_bytes, &result, &entry) != OK ||
 		result == CATALOG_FOREIGN)
-		return strike(announce, link);
+		return ERROR_MALFORMED;
 	if (entry == NULL)
 		return OK;
 	announce_gossip_spread(announce, entry, whole->round, &from, out);
-	announce_doubts_on_news(announce, NULL, entry);
+	announce_doubts_on_news(announce, NULL, entry, out);
 	return OK;
 }
 
-static enum error receive_refresh(struct announce *announce, struct announce_link *link, const struct announce_whole *compact,
+/* A bad signature is not held against the sender: its previous version may differ from ours, as in a key that we do not know. */
+static void receive_refresh(struct announce *announce, struct announce_link *link, const struct announce_whole *compact,
 	struct outbox *out)
 {
 	const struct catalog_peer *known = refresh_find(announce->catalog, compact->signed_bytes.data);
 	struct blob *whole = known != NULL ? refresh_expand(known->entry, compact->signed_bytes.data) : NULL;
-	enum error error;
+	struct announce_message want = {.kind = ANNOUNCE_WANT};
 
-	if (whole == NULL) {
+	if (known != NULL)
+		want.id = id_of(known->entry);
+	if (whole == NULL || receive_entry(announce, link, &(struct announce_whole){compact->round, blob_bytes(whole)}, out) != OK) {
 		announce_calm_disturb(announce);   /* anti-entropy brings an unknown peer */
 		if (known != NULL)
-			announce_links_tell(announce, link, &(struct announce_message){.kind = ANNOUNCE_WANT, .id = id_of(known->entry)}, out);
-		return OK;
+			announce_links_tell(announce, link, &want, out);
 	}
-	error = receive_entry(announce, link, &(struct announce_whole){compact->round, blob_bytes(whole)}, out);
 	blob_drop(whole);
-	return error;
 }
 
 /* The news of a bundle is passed on in bundles, after all of it was read. */
@@ -380,8 +381,12 @@ static enum error receive_bundle(struct announce *announce, struct announce_link
 	enum error error = OK;
 
 	announce->is_unbundling = true;
-	for (size_t i = 0; i < message->whole_count && error == OK && link->state == LINK_UP; i++)
-		error = (message->kind == ANNOUNCE_REFRESH ? receive_refresh : receive_entry)(announce, link, &message->whole[i], out);
+	for (size_t i = 0; i < message->whole_count && error == OK && link->state == LINK_UP; i++) {
+		if (message->kind == ANNOUNCE_REFRESH)
+			receive_refresh(announce, link, &message->whole[i], out);
+		else if (receive_entry(announce, link, &message->whole[i], out) != OK)
+			error = strike(announce, link);
+	}
 	announce->is_unbundling = false;
 	if (announce->is_calm)
 		announce_doubts_stagger(announce, link);

@@ -157,7 +157,7 @@ void announce_doubts_receive(struct announce *announce, struct announce_link *li
 	const struct announce_message *message, struct outbox *out);
 void announce_doubts_greet(struct announce *announce, struct announce_link *link, struct outbox *out);
 /* The catalog has taken `news`. from: the peer that sent it by anti-entropy; NULL: it is fresh, from a hello or from gossip. */
-void announce_doubts_on_news(struct announce *announce, const struct id *from, const struct entry *news);
+void announce_doubts_on_news(struct announce *announce, const struct id *from, const struct entry *news, struct outbox *out);
 void announce_doubts_tick(struct announce *announce, struct outbox *out);
 msec announce_doubts_deadline(const struct announce *announce);
 

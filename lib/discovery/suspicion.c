@@ -10,6 +10,8 @@ struct doubt {
 	struct version version;   /* the version that is doubted */
 	bool is_told;             /* SUSPECTED: everybody was told; else our own DOUBT */
 	bool is_of_stranger;      /* no entry of the peer has arrived yet */
+	bool is_repeated;         /* it follows a doubt that a late entry ended */
+	msec ours_since;          /* when we lost the peer ourselves; MSEC_NEVER: we were only told */
 	size_t open;              /* answers still to come */
 	unsigned awaited;         /* how often we waited for that version */
 	msec due;
@@ -20,6 +22,7 @@ static struct doubt *doubt_new(struct suspicion *suspicion, const struct id *pee
 	struct doubt *doubt = memory_new(sizeof(*doubt));
 
 	doubt->version = *version;
+	doubt->ours_since = MSEC_NEVER;
 	id_table_put(&suspicion->doubts, peer, doubt);
 	return doubt;
 }
@@ -32,14 +35,32 @@ static void doubt_end(struct suspicion *suspicion, const struct id *peer)
 bool suspicion_doubt(
 	struct suspicion *suspicion, msec now, const struct id *peer, const struct version *version, size_t asked)
 {
-	struct doubt *doubt;
+	struct doubt *doubt = id_table_get(&suspicion->doubts, peer);
 
-	if (id_table_get(&suspicion->doubts, peer) != NULL || suspicion->doubts.count >= SUSPICION_MAX)
+	if (doubt != NULL)
+		doubt->ours_since = now;
+	if (doubt != NULL || suspicion->doubts.count >= SUSPICION_MAX)
 		return false;
 	doubt = doubt_new(suspicion, peer, version);
+	doubt->ours_since = now;
 	doubt->open = asked + 1;
 	doubt->due = now + SUSPICION_DOUBT;
 	return true;
+}
+
+msec suspicion_ours_since(const struct suspicion *suspicion, const struct id *peer)
+{
+	const struct doubt *doubt = id_table_get(&suspicion->doubts, peer);
+
+	return doubt != NULL && !doubt->is_repeated ? doubt->ours_since : MSEC_NEVER;
+}
+
+void suspicion_mark_repeated(struct suspicion *suspicion, const struct id *peer)
+{
+	struct doubt *doubt = id_table_get(&suspicion->doubts, peer);
+
+	if (doubt != NULL)
+		doubt->is_repeated = true;
 }
 
 void suspicion_denied(struct suspicion *suspicion, msec now, const struct id *peer)

@@ -32,6 +32,10 @@ void suspicion_fini(struct suspicion *suspicion);
 /* Begins a doubt of our own, which we and `asked` others will answer. false: there is one already, or no room. */
 bool suspicion_doubt(
 	struct suspicion *suspicion, msec now, const struct id *peer, const struct version *version, size_t asked);
+/* When suspicion_doubt was last called for the open doubt. MSEC_NEVER: it was not, or the doubt is marked as repeated. */
+msec suspicion_ours_since(const struct suspicion *suspicion, const struct id *peer);
+/* Marks the open doubt, if any. A doubt is repeated only once, because all refutations of a slow clock look late. */
+void suspicion_mark_repeated(struct suspicion *suspicion, const struct id *peer);
 /* One of those who were asked found nobody. With the last such answer the doubt is due. */
 void suspicion_denied(struct suspicion *suspicion, msec now, const struct id *peer);
 /* We heard from the peer: ends our own doubt, but not a suspicion that everybody was told of. */

@@ -120,6 +120,22 @@ static void unusable_refreshes_change_nothing(void **state)
 	solo_fini(&solo);
 }
 
+/* The sender cannot know that our previous version differs from its own, for example in a key of a newer release. */
+static void a_refresh_that_does_not_verify_is_fetched_whole(void **state)
+{
+	uint8_t refresh[REFRESH_SIZE];
+	struct solo solo;
+
+	(void)state;
+	start(&solo);
+	encode(FAR, WALL + 900, 900, refresh);
+	refresh[REFRESH_SIZE - sizeof(struct signature)] ^= 1;
+	for (unsigned i = 0; i < 2 * ANNOUNCE_BAD_MAX; i++)
+		assert_int_equal(receive(&solo, refresh).of_kind[ANNOUNCE_WANT], 1);
+	assert_int_equal(update_of(&solo, FAR), WALL);
+	solo_fini(&solo);
+}
+
 /* Runs for `span` msec, in which the neighbours acknowledge everything. Returns the messages of one kind on one link. */
 static unsigned run(struct solo *solo, msec span, link_id link, enum announce_kind kind)
 {
@@ -182,6 +198,89 @@ static void a_stall_does_not_end_a_probe(void **state)
 	solo_fini(&solo);
 }
 
+/* Ends the link to NEW at WALL + 1000, and waits until NEW is suspected. */
+static void lose_neighbour(struct solo *solo)
+{
+	start(solo);
+	link_down(solo, link_to(NEW), ERROR_REFUSED);
+	assert_int_equal(run(solo, SUSPICION_DOUBT + 100, link_to(THIRD), ANNOUNCE_SUSPECT), 1);
+}
+
+/* Delivers an entry of NEW through THIRD. Returns whether NEW is still listed after another probe and suspicion. */
+static bool survives(struct solo *solo, uint64_t update)
+{
+	const struct id peer = fake_pair(NEW).public_key;
+
+	assert_int_equal(hear(solo, link_to(THIRD), entry_of(NEW, update)), OK);
+	run(solo, SUSPICION_DOUBT + SUSPICION_REFUTE + 200, link_to(THIRD), ANNOUNCE_SUSPECT);
+	return catalog_find(&solo->catalog, &peer) != NULL;
+}
+
+static void a_late_entry_does_not_keep_a_crashed_peer_listed(void **state)
+{
+	struct solo solo;
+
+	(void)state;
+	lose_neighbour(&solo);
+	assert_false(survives(&solo, WALL + 900));
+	solo_fini(&solo);
+}
+
+static void a_silent_neighbour_is_probed_again_after_a_late_entry(void **state)
+{
+	struct solo solo;
+
+	(void)state;
+	start(&solo);
+	while (announce_count(solo.announce).doubts == 0) {
+		solo.now += 50;
+		assert_in_range(solo.now, 0, 5000);
+		for (unsigned number = OLD; number <= THIRD; number++)
+			say(&solo, link_to(number), &(struct announce_message){.kind = ANNOUNCE_PING});
+		tick(&solo);
+	}
+	assert_int_equal(hear(&solo, link_to(THIRD), entry_of(NEW, WALL + 1)), OK);
+	assert_int_equal(announce_count(solo.announce).doubts, 2);
+	drain(&solo);
+	solo_fini(&solo);
+}
+
+static void a_network_that_expiry_made_small_is_not_calm(void **state)
+{
+	struct solo solo;
+
+	(void)state;
+	start(&solo);
+	run(&solo, ANNOUNCE_CALM_AFTER + 1000, link_to(NEW), ANNOUNCE_PING);
+	assert_true(announce_is_calm(solo.announce));
+	for (unsigned number = ANNOUNCE_SMALL; number <= PEERS; number++) {
+		const struct id peer = fake_pair(number).public_key;
+
+		catalog_forget(&solo.catalog, solo.now, &peer);
+	}
+	for (int i = 0; i < 2; i++) {
+		run(&solo, 50, link_to(NEW), ANNOUNCE_PING);
+		assert_false(announce_is_calm(solo.announce));
+	}
+	solo_fini(&solo);
+}
+
+static void a_refutation_ends_the_suspicion(void **state)
+{
+	struct solo solo;
+
+	(void)state;
+	lose_neighbour(&solo);
+	assert_true(survives(&solo, WALL + 1450));
+	solo_fini(&solo);
+
+	/* With a slow clock, every refutation looks late. */
+	lose_neighbour(&solo);
+	assert_int_equal(hear(&solo, link_to(THIRD), entry_of(NEW, WALL + 1)), OK);
+	assert_true(survives(&solo, WALL + 2));
+	solo_fini(&solo);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -190,6 +289,11 @@ int main(void)
 		cmocka_unit_test(unusable_refreshes_change_nothing),
 		cmocka_unit_test(a_link_is_relaxed_only_while_both_ends_offer_it),
 		cmocka_unit_test(a_stall_does_not_end_a_probe),
+		cmocka_unit_test(a_refresh_that_does_not_verify_is_fetched_whole),
+		cmocka_unit_test(a_late_entry_does_not_keep_a_crashed_peer_listed),
+		cmocka_unit_test(a_silent_neighbour_is_probed_again_after_a_late_entry),
+		cmocka_unit_test(a_network_that_expiry_made_small_is_not_calm),
+		cmocka_unit_test(a_refutation_ends_the_suspicion),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -21,6 +21,7 @@
 #include "cmd/options/rules.h"
 #include "cmd/options/shared_key.h"
 #include "cmd/session/refusal.h"
+#include "local/local.h"
 
 #define IDLE_AFTER 100       /* msec without a response, after which remote_check_member checks */
 #define CHECK_TIMEOUT 3000   /* msec */
@@ -334,6 +335,8 @@ static struct group_client_options options_of(const struct remote_wanted *wanted
 		options.access = client_one_history(&history);
 		options.query.skills = SKILL_HISTORIES; /* an older member would answer for any history */
 	}
+	options.query.is_on_this_host = common->no_local ? NULL : local_has_node;
+	options.query.network = &common->network;
 	options.key = group_key(common, wanted->kind, wanted->name, wanted->key_path);
 	return options;
 }

@@ -15,7 +15,7 @@
 #define OLDER_NAMED 3 /* members; three of the longest names fit FIND_OLDER_SIZE */
 
 /* The member with the highest sum is preferred. */
-enum { RANK_ANY = 1, RANK_NEAREST = 2, RANK_CURRENT = 4, RANK_MACHINE = 8 };
+enum { RANK_ANY = 1, RANK_THIS_HOST = 2, RANK_NEAREST = 4, RANK_CURRENT = 8, RANK_MACHINE = 16 };
 
 struct find_search {
 	const struct find_query *query;
@@ -112,6 +112,7 @@ static void consider(struct find_search *search, const struct card *card, const 
 	group->skills &= card->skills | query->assumed;
 	rank |= has_machine ? RANK_MACHINE : 0;
 	rank |= id_equal(&card->peer, query->nearest) ? RANK_NEAREST : 0;
+	rank |= query->is_on_this_host && query->is_on_this_host(query->network, &card->peer) ? RANK_THIS_HOST : 0;
 	/* A member of an older version may be excluded from its group. */
 	rank |= (card->skills & SKILL_HISTORIES) != 0 ? RANK_CURRENT : 0;
 	if (rank <= group->rank || id_table_get(query->tried, &card->peer) || (query->skills & ~card->skills) != 0)

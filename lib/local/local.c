@@ -379,15 +379,37 @@ void local_lead(const struct local *local, enum local_rank rank)
 		(void)unlink(temporary);
 }
 
-bool local_leader(const struct id *network, enum local_rank rank, struct dial *out)
+/* Returns -1 if the network's directory is missing or unsafe. */
+static int open_existing(const struct id *network)
 {
-	char path[LOCAL_PATH_SIZE], name[ID_TEXT_SIZE + 1];
-	ssize_t size = -1;
-	bool is_there;
-	int folder;
+	char path[LOCAL_PATH_SIZE];
 
 	local_path(network, path);
-	folder = is_safe(path) ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW) : -1;
+	return is_safe(path) ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW) : -1;
+}
+
+bool local_has_node(const struct id *network, const struct id *peer)
+{
+	int folder = open_existing(network);
+	char name[ID_TEXT_SIZE];
+	struct dial dial;
+	bool is_there;
+
+	if (folder < 0)
+		return false;
+	id_format(peer, name);
+	is_there = read_live(folder, name, &dial);
+	close(folder);
+	return is_there;
+}
+
+bool local_leader(const struct id *network, enum local_rank rank, struct dial *out)
+{
+	int folder = open_existing(network);
+	char name[ID_TEXT_SIZE + 1];
+	ssize_t size = -1;
+	bool is_there;
+
 	if (folder < 0)
 		return false;
 	size = readlinkat(folder, leader_link[rank], name, sizeof name - 1);

@@ -96,3 +96,15 @@ three_hosts() {
 	[ "$exit_status" = 0 ]
 	[ "$(mosaik-map get m a -k own.key)" = 2 ]
 }
+
+@test "a client that asks its host's daemon prefers the replica on that host" {
+	address=$(free_address)
+	ready mosaik-bootstrap -b "$address" >/dev/null 2>hub.err
+	for name in a b; do echo "$(mosaik-key gen "$name.key") $name"; done | sort >ids
+	read -r _ remote <ids   # the first in the catalog, which would win a tie
+	read -r id near < <(tail -n 1 ids)
+	background mosaik-map -q -i "$remote.key" --no-local -p "$address" serve m --lan --expect 2 </dev/null
+	background mosaik-map -q -i "$near.key" serve m --lan --expect 2 </dev/null
+	mosaik-map put m k v -w "$(scaled 20)"
+	eventually eval "mosaik-map -vv get m k 2>&1 | grep -m 1 alpn=/mosaik/groups | grep peer=${id:0:10}"
+}

@@ -203,6 +203,31 @@ static void a_group_with_untried_members_is_preferred(void **unused)
 	fixture_fini(&fixture);
 }
 
+/* The test passes the one local peer in place of the network. */
+static bool is_same_id(const struct id *network, const struct id *other)
+{
+	return id_equal(network, other);
+}
+
+static void a_member_on_this_host_is_preferred_to_other_unconnected_ones(void **unused)
+{
+	struct fixture fixture = fixture_new();
+	struct id local;
+
+	(void)unused;
+	fixture.query.is_on_this_host = is_same_id;
+	fixture.query.network = &local;
+	for (unsigned i = 1; i <= 3; i++)
+		list(&fixture, i, "jobs", "");
+	for (unsigned i = 1; i <= 3; i++) {
+		local = peer(i);
+		assert_int_equal(pick(&fixture, "group", "jobs", NULL), i);
+	}
+	fixture.nearest = peer(1);
+	assert_int_equal(pick(&fixture, "group", "jobs", NULL), 1);
+	fixture_fini(&fixture);
+}
+
 static void a_member_with_the_state_machine_is_preferred(void **unused)
 {
 	struct fixture fixture = fixture_new();
@@ -301,6 +326,7 @@ int main(void)
 		cmocka_unit_test(types_distinguish_stores_of_the_same_name),
 		cmocka_unit_test(the_id_distinguishes_groups_of_the_same_name),
 		cmocka_unit_test(a_group_with_untried_members_is_preferred),
+		cmocka_unit_test(a_member_on_this_host_is_preferred_to_other_unconnected_ones),
 		cmocka_unit_test(a_member_with_the_state_machine_is_preferred),
 		cmocka_unit_test(a_similar_name_is_suggested),
 		cmocka_unit_test(the_types_are_those_of_the_picked_member),

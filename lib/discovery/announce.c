@@ -141,7 +141,7 @@ static void sign(struct announce *announce)
 	catalog_put_self(announce->catalog, announce->now, announce->entry);
 	announce->signed_at = announce->now;
 	announce->sign_at = MSEC_NEVER;
-	/* A node that starts knows nobody, so its next announcement is soon. */
+	/* The catalog of a new node is still small, so its first refresh is early. */
 	schedule_refresh(announce);
 	announce->unsent = true;
 	announce_put_fact(

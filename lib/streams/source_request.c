@@ -3,7 +3,7 @@
  */
 #include "streams/source.h"
 
-/* A producer that cannot resume is told only the stream and the filter, and sends what is written from then on. */
+/* The request to a producer that cannot resume has only the stream and the filter. That producer sends only new records. */
 static struct blob *make_request(const struct source *source)
 {
 	const struct consumer_options *options = &source->consumer->options;

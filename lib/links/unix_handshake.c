@@ -148,7 +148,7 @@ enum error unix_handshake_accept(const struct unix_identity *self, const struct 
 
 static int connect_to(const struct unix_target *target)
 {
-	const struct timeval timeout = {.tv_usec = UNIX_HANDSHAKE_TIMEOUT * 1000};
+	const struct timeval timeout = {.tv_sec = target->timeout / 1000, .tv_usec = target->timeout % 1000 * 1000};
 	struct sockaddr_un name;
 	socklen_t size = unix_handshake_address(&target->network, &target->peer, &name);
 	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -208,8 +208,9 @@ int unix_handshake_dial(const struct unix_identity *self, const struct unix_targ
 {
 	struct id theirs, ours;
 	struct hello_speaker node;
-	int fd = connect_to(target);
 
+	ASSERT(target->timeout > 0);
+	int fd = connect_to(target);
 	if (fd < 0)
 		return -1;
 	key_entropy(&ours, sizeof ours);

@@ -103,11 +103,11 @@ MUST_CHECK enum error unix_handshake_accept(const struct unix_identity *self, co
 	const struct unix_request *request, struct unix_session *session);
 
 /* unix_handshake_dial runs the client side, blocking. It returns a connected socket, or -1 if the node is absent, rejects the
- * client, is refused, or takes more than UNIX_HANDSHAKE_TIMEOUT msec for a step. */
-#define UNIX_HANDSHAKE_TIMEOUT 100
+ * client, is refused, or takes longer than the timeout for a step. */
 struct unix_target {
 	struct id network, peer;
 	enum protocol protocol;
+	msec timeout; /* more than 0 */
 };
 int unix_handshake_dial(const struct unix_identity *self, const struct unix_target *target, struct unix_session *session);
 

@@ -22,7 +22,6 @@
 #define BACKLOG 128
 #define PENDING_MAX 64                    /* unfinished handshakes; beyond this, the oldest is closed */
 #define UNIX_LINKS_MAX 1024
-#define TIMEOUT_NS (UNIX_HANDSHAKE_TIMEOUT * 1000000ull)
 #define FIRST_ID ((link_id)1 << 62 | 1)   /* odd, like all inbound links; outside the range of links.c */
 
 struct unix_link {
@@ -460,6 +459,8 @@ struct unix_links *unix_links_open(const struct unix_links_options *options)
 	struct unix_links *links = memory_new(sizeof *links);
 
 	links->options = *options;
+	if (options->handshake_timeout == 0)
+		links->options.handshake_timeout = UNIX_HANDSHAKE_TIMEOUT;
 	links->self = (struct unix_identity){.keys = hello_keys(&options->network), .id = options->id, .entry = options->entry};
 	links->next = FIRST_ID;
 	list_init(&links->open);
@@ -529,9 +530,11 @@ bool unix_links_connect(struct unix_links *links, enum protocol protocol, link_i
 	if (!links || links->is_disabled || !is_client_protocol(protocol) || id_is_zero(&dial->peer))
 		return false;
 	target.network = links->options.network;
+	target.timeout = links->options.handshake_timeout;
+	const uint64_t timeout_ns = (uint64_t)target.timeout * 1000000;
 	if (unix_handshake_resume(&links->recent, now_of(links), &dial->peer, &(size_t){0}, &session))
 		fd = unix_handshake_dial(&links->self, &target, &session);
-	if (fd < 0 && uv_hrtime() - begun < TIMEOUT_NS) {
+	if (fd < 0 && uv_hrtime() - begun < timeout_ns) {
 		buffer_fini(&session.entry);
 		session = (struct unix_session){.admission.access = links->options.access};
 		fd = unix_handshake_dial(&links->self, &target, &session);
@@ -539,7 +542,7 @@ bool unix_links_connect(struct unix_links *links, enum protocol protocol, link_i
 	took = uv_hrtime() - begun;
 	report_check(links, &dial->peer, &session, false);
 	if (fd < 0) {
-		links->is_disabled = took >= TIMEOUT_NS;
+		links->is_disabled = took >= timeout_ns;
 		buffer_fini(&session.entry);
 		return false;
 	}

@@ -14,6 +14,8 @@
 
 #include "links/links.h"
 
+#define UNIX_HANDSHAKE_TIMEOUT 100 /* msec */
+
 struct unix_links;
 
 struct unix_links_options {
@@ -27,6 +29,7 @@ struct unix_links_options {
 	struct access *access;     /* this and the next: as in links_options */
 	peer_check_sink *on_peer_check;
 	const struct log *log;     /* borrowed */
+	msec handshake_timeout;    /* for each step of a client's handshake; 0: UNIX_HANDSHAKE_TIMEOUT */
 };
 
 struct unix_links *unix_links_open(const struct unix_links_options *options);
@@ -34,7 +37,7 @@ struct unix_links *unix_links_open(const struct unix_links_options *options);
 void unix_links_listen(struct unix_links *links);
 void unix_links_close(struct unix_links *links);   /* no callbacks; the loop must run once more; accepts NULL */
 
-/* Client side. Returns false if the link must use QUIC. An unresponsive node costs UNIX_HANDSHAKE_TIMEOUT, but only once. On
+/* Client side. Returns false if the link must use QUIC. An unresponsive node costs the handshake timeout, but only once. On
  * success, linked() is called later, never from inside this call. */
 bool unix_links_connect(struct unix_links *links, enum protocol protocol, link_id id, const struct dial *dial);
 /* These return false if the link is not a Unix link, or if `links` is NULL. */

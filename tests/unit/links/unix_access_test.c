@@ -24,6 +24,7 @@
 #include <unistd.h>
 
 #define TIMEOUT_S 20 /* reached only when a test fails */
+#define TIMEOUT_MS ((msec)TIMEOUT_S * 1000)
 #define DIALS_MAX 100
 
 enum hello_kind { HONEST, VERSION_3, COPIED_SIGNATURE };
@@ -110,7 +111,8 @@ static void open_self(const struct id *id)
 		.credit_at_once = always_at_once,
 		.is_listed = never_listed,
 		.access = self.access,
-		.on_peer_check = on_peer_check});
+		.on_peer_check = on_peer_check,
+		.handshake_timeout = TIMEOUT_MS});
 }
 
 static int set_up(void **state)
@@ -295,17 +297,12 @@ static void a_node_admits_only_a_valid_certificate(void **state)
 	assert_string_equal(self.certificate->name, "host2");
 }
 
-/* A handshake that takes too long on a busy machine ends without a check, and is repeated. */
-static bool dial_until_checked(void)
+static bool dial_and_check(void)
 {
-	bool is_open = false;
-
 	self.checks = 0;
-	for (size_t i = 0; i < DIALS_MAX && self.checks == 0; i++) {
-		unix_links_close(self.links);
-		open_self(&client_id);
-		is_open = unix_links_connect(self.links, PROTOCOL_GROUPS, 2, &(struct dial){.peer = node_id});
-	}
+	unix_links_close(self.links);
+	open_self(&client_id);
+	bool is_open = unix_links_connect(self.links, PROTOCOL_GROUPS, 2, &(struct dial){.peer = node_id});
 	assert_int_equal(self.checks, 1);
 	return is_open;
 }
@@ -337,7 +334,7 @@ static void a_client_admits_only_a_valid_certificate(void **state)
 	(void)state;
 	for (size_t i = 0; i < sizeof hellos / sizeof *hellos; i++) {
 		start_fake_node(hellos[i].issuer, hellos[i].kind);
-		bool is_open = dial_until_checked();
+		bool is_open = dial_and_check();
 		stop_fake_node();
 		assert_int_equal(self.outcome, hellos[i].outcome);
 		assert_int_equal(is_open, hellos[i].outcome == OK);
@@ -350,7 +347,7 @@ static void a_client_closes_its_link_to_a_revoked_node(void **state)
 {
 	(void)state;
 	start_fake_node(&ca, HONEST);
-	assert_true(dial_until_checked());
+	assert_true(dial_and_check());
 	assert_int_equal(access_adopt(self.access, ca_revoke(&ca, 2)), ADOPTION_DONE);
 	unix_links_review_access(self.links);
 	run_until_set(&self.unlinked);
@@ -402,21 +399,14 @@ static void nothing_is_delivered_between_adoption_and_review(void **state)
 
 /* ---- resumption ---- */
 
-/* In the child. Returns the socket, or -1. A handshake that timed out on a busy machine is repeated. */
+/* In the child. Returns the socket, or -1. */
 static int dial_session(const struct unix_session *wanted, const struct id *id, struct unix_session *out)
 {
 	const struct unix_identity identity = {hello_keys(&network), *id, &no_entry};
-	const struct unix_target target = {network, node_id, PROTOCOL_GROUPS};
+	const struct unix_target target = {network, node_id, PROTOCOL_GROUPS, TIMEOUT_MS};
 
-	for (size_t i = 0; i < DIALS_MAX; i++) {
-		uint64_t begun = uv_hrtime();
-
-		*out = *wanted;
-		int fd = unix_handshake_dial(&identity, &target, out);
-		if (fd >= 0 || uv_hrtime() - begun < UNIX_HANDSHAKE_TIMEOUT * 1000000ull / 2)
-			return fd;
-	}
-	return -1;
+	*out = *wanted;
+	return unix_handshake_dial(&identity, &target, out);
 }
 
 static int dial_first(struct unix_session *resumed)
@@ -561,13 +551,9 @@ static void only_recent_full_handshakes_of_certified_peers_are_resumed(void **st
 /* The fake node never resumes, so its answer to the first attempt has the wrong proof. */
 static void a_client_repeats_the_full_handshake_if_it_cannot_resume(void **state)
 {
-	bool is_open = false;
-
 	(void)state;
 	start_fake_node(&ca, HONEST);
-	for (size_t i = 0; i < DIALS_MAX / 4 && !is_open; i++)
-		is_open = dial_until_checked() &&
-			unix_links_connect(self.links, PROTOCOL_REPORT, 4, &(struct dial){.peer = node_id});
+	bool is_open = dial_and_check() && unix_links_connect(self.links, PROTOCOL_REPORT, 4, &(struct dial){.peer = node_id});
 	stop_fake_node();
 	assert_true(is_open);
 	assert_true(self.checks == 2 && self.outcome == OK);

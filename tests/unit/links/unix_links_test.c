@@ -37,7 +37,7 @@ struct party {
 	struct unix_links *links;
 	struct buffer entry;
 	struct id binding;
-	bool is_node, is_stalled;
+	bool is_node, is_stalled, has_default_timeout;
 	size_t met, linked, unlinked, received_bytes, sent_bytes;
 	struct buffer last;
 	enum error reason;
@@ -167,7 +167,8 @@ static void open_party(struct party *party, const struct id *id)
 		.network = network(),
 		.entry = &party->entry,
 		.credit_at_once = never_at_once,
-		.is_listed = is_listed});
+		.is_listed = is_listed,
+		.handshake_timeout = party->has_default_timeout ? 0 : TIMEOUT_MS});
 }
 
 static void close_party(struct party *party)
@@ -398,7 +399,10 @@ static void wrong_network_secret_is_rejected(void **state)
 
 	(void)state;
 	assert_int_equal(unix_handshake_dial(&self,
-				 &(struct unix_target){.network = right, .peer = node_id, .protocol = PROTOCOL_GROUPS},
+				 &(struct unix_target){.network = right,
+					 .peer = node_id,
+					 .protocol = PROTOCOL_GROUPS,
+					 .timeout = TIMEOUT_MS},
 				 &session),
 		-1);
 }
@@ -426,7 +430,7 @@ static void another_user_goes_over_the_network(void **state)
 /* The kernel accepts the connection, but the stopped process never replies. */
 static void a_stopped_node_delays_once(void **state)
 {
-	struct party client = {0};
+	struct party client = {.has_default_timeout = true};
 	uint64_t begun;
 
 	(void)state;

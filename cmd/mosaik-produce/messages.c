@@ -95,14 +95,16 @@ static void warn_refusal(struct messages *messages, const struct streams_fact *f
 	id_format_short(&fact->peer, peer);
 	if (fact->verdict.lacks)
 		rule_words(&fact->verdict, words);
+	else if (fact->lacks_space)
+		snprintf(words, sizeof words, "the disk is too full to store a new consumer group");
+	else if (fact->reason == ERROR_NO_CAPACITY)
+		snprintf(words, sizeof words, "--max-consumers and --max-waiting are both reached");
 	else
 		snprintf(words, sizeof words,
 			"--replies needs consumers with --reply, and a group's members need the same filter");
 	/* A refused consumer keeps retrying, so warn only once unless -v is given. */
 	if (messages->refused++ == 0 || messages->settings->common.verbose > 0)
-		warn("consumer %s is refused: %s (%" PRIu64 ")", peer,
-			fact->reason == ERROR_NO_CAPACITY ? "--max-consumers and --max-waiting are both reached" : words,
-			error_close_code(fact->reason));
+		warn("consumer %s is refused: %s (%" PRIu64 ")", peer, words, error_close_code(fact->reason));
 }
 
 static void warn_lost(const struct messages *messages, msec now, const struct streams_fact *fact)

@@ -370,6 +370,15 @@ static void store_ledger(struct spool *spool, bool is_forced)
 	spool->offsets = offsets;
 }
 
+/* A group that is not stored would start anew after a restart, and miss records. Without preallocated space there is no limit,
+ * because a new group may be the only way to free the disk. */
+static void limit_groups(struct spool *spool)
+{
+	bool is_tight = spool->space <= SPACE_MARGIN || journal_is_full(spool->journal);
+
+	producer_limit_offsets(spool->producer, is_tight ? journal_offsets_reserved(spool->journal) : 0);
+}
+
 /* A run without --keep deletes only finished records, even if the journal has a stored retention. */
 static struct deletion_limits limits_at(const struct spool *spool, msec now)
 {
@@ -465,6 +474,7 @@ void spool_maintain(struct spool *spool, msec now)
 	read_inbox(spool, now);
 	measure_space(spool);         /* other programs use the disk too */
 	store_ledger(spool, false);   /* before the deletion, so that no stored offset is below the first segment */
+	limit_groups(spool);
 	delete_segments(spool, now, limits_at(spool, now));
 	spool_measure(spool, now);
 	ranges_remove(&spool->sole_copies, 0, journal_synced(spool->journal));
@@ -542,7 +552,8 @@ struct spool_closed spool_close(struct spool *spool, msec now, struct deletion_l
 	if (closed.error != 0 && closed.error != ENOSPC && closed.error != EDQUOT)
 		report_failure(spool, closed.error);
 	else if (!closed.has_offsets)
-		warn("the disk of '%s' is too full to store the offsets; the next run may redeliver records",
+		warn("the disk of '%s' is too full to store the offsets; the next run may redeliver records, "
+		     "and may not know the newest consumer groups",
 			spool->settings->data);
 	result.has_failed = spool->has_failed;
 	spool->journal = NULL;

@@ -241,6 +241,7 @@ enum store_trouble journal_open(const struct journal_options *options, struct jo
 	uv_timer_init(options->loop, &journal->checkpoint);
 	journal->retry.data = journal->checkpoint.data = journal;
 	journal->open_timers = 2;
+	journal->offsets_capacity = journal_offsets_capacity(journal->directory);
 	journal_write_start(journal);
 	*found = (struct journal_found){.first = journal_table_at(journal, 0)->first,
 		.next = journal->next,

@@ -76,6 +76,8 @@ int journal_error(const struct journal *journal);          /* errno of a fatal e
 
 /* Replaces the consumer offsets, which are opaque to the journal. They are stored within one or two syncs. */
 void journal_put_offsets(struct journal *journal, struct bytes offsets);
+/* The bytes of consumer offsets that can be stored on a full disk. 0: no space is preallocated for them. */
+size_t journal_offsets_reserved(const struct journal *journal);
 /* Each journal_put_offsets increments the version, from 0 in each run. These return the latest and the last synced one. */
 uint64_t journal_offsets_version(const struct journal *journal);
 uint64_t journal_offsets_synced(const struct journal *journal);
@@ -133,10 +135,10 @@ int journal_peek_offsets(const char *directory, const struct id *stream, struct 
 /* ---- notices ---- */
 
 enum journal_notice_kind {
-	JOURNAL_TAIL_CUT,      /* `bytes` after the last recorded sync were truncated from `file`; the next offset is `first` */
-	JOURNAL_DAMAGED,       /* `count` records from `first` on are unreadable; sent once per run. count 0: the file header */
-	JOURNAL_OFFSETS_LOST,  /* `file` is damaged or missing; all records are retained until the retention is replaced */
-	JOURNAL_CLOCK_JUMPED   /* forward by `count` msec; expiry ignores that for an hour */
+	JOURNAL_TAIL_CUT, /* `bytes` after the last recorded sync were truncated from `file`; the next offset is `first` */
+	JOURNAL_DAMAGED, /* `count` records from `first` on are unreadable; sent once per run. count 0: the file header */
+	JOURNAL_OFFSETS_LOST, /* `file` is damaged or missing; all records are retained until the retention is replaced */
+	JOURNAL_CLOCK_JUMPED /* forward by `count` msec; expiry ignores that for an hour */
 };
 
 struct journal_notice {
@@ -150,9 +152,9 @@ bool journal_next_notice(struct journal *journal, struct journal_notice *out);
 /* ---- closing ---- */
 
 struct journal_closed {
-	int error;          /* errno if something was not stored; ENOSPC or EDQUOT: it did not fit */
-	uint64_t next;      /* offset after the last synced record */
-	bool has_offsets;   /* the latest consumer offsets were stored */
+	int error; /* errno if something was not stored; ENOSPC or EDQUOT: it did not fit */
+	uint64_t next; /* offset after the last synced record */
+	bool has_offsets; /* the latest consumer offsets were stored */
 };
 
 /* Blocks until pending batches (as far as they fit), deletions and offsets are stored. The memory and the lock are released

@@ -39,6 +39,7 @@ struct journal_job {
 
 	size_t written; /* batches that were synced */
 	int offsets_error, batches_error;
+	size_t offsets_capacity; /* after the offsets file was written; see journal_offsets_capacity */
 };
 
 struct journal_reading {
@@ -97,6 +98,7 @@ struct journal {
 	struct queue stored;              /* struct journal_batch: synced, not returned yet */
 	struct queue to_delete;           /* uint64_t: segments that are still to be deleted */
 	uint64_t offsets_version, offsets_in_job, offsets_synced;
+	size_t offsets_capacity;
 	bool is_dirty;                    /* the offsets file is out of date, and is written when `checkpoint` fires */
 	bool is_urgent;                   /* the offsets file is written with the next job */
 	bool is_run_stored;               /* the stored offsets file lists this run */

@@ -248,6 +248,21 @@ int journal_offsets_write(int directory, struct bytes file)
 	return 0;
 }
 
+static size_t allocated_size(int directory, const char *name)
+{
+	struct stat info;
+
+	return fstatat(directory, name, &info, 0) == 0 ? (size_t)info.st_blocks * S_BLKSIZE : 0;
+}
+
+size_t journal_offsets_capacity(int directory)
+{
+	size_t current = allocated_size(directory, JOURNAL_OFFSETS_NAME), spare = allocated_size(directory, SPARE_NAME);
+	size_t capacity = current < spare ? current : spare;
+
+	return capacity >= RESERVE ? capacity : 0;
+}
+
 int journal_peek_offsets(const char *directory, const struct id *stream, struct buffer *offsets)
 {
 	char id[ID_TEXT_SIZE], path[STORE_PATH_MAX];

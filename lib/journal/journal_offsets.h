@@ -47,5 +47,7 @@ MUST_CHECK int journal_offsets_decode(struct bytes file, const struct id *stream
 
 MUST_CHECK int journal_offsets_read(int directory, const struct id *stream, struct journal_offsets *out); /* also ENOENT */
 MUST_CHECK int journal_offsets_write(int directory, struct bytes file);   /* atomic and synced */
+/* The size in bytes up to which versions can be written without free space. 0: the files have no preallocated space. */
+size_t journal_offsets_capacity(int directory);
 
 #endif

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "journal/journal_internal.h"
 
+#define METADATA_GROWTH 1024 /* bytes of the offsets file that are left for new segments and runs */
 #define PENDING_MAX (8u * 1024 * 1024)   /* bytes of memory in batches that wait for the disk */
 #define FULL_RETRY 500                   /* msec */
 #define CHECKPOINT_DELAY 900             /* msec from a sync until `places` records it */
@@ -97,6 +98,7 @@ void journal_write_collect(struct journal *journal)
 	int batches_full = classify_error(journal, job->batches_error);
 
 	if (job->offsets.size > 0) {
+		journal->offsets_capacity = job->offsets_capacity;
 		journal->offsets_full = classify_error(journal, job->offsets_error);
 		journal->is_urgent = journal->is_urgent || job->offsets_error != 0;
 		if (job->offsets_error == 0) {
@@ -245,6 +247,18 @@ void journal_put_offsets(struct journal *journal, struct bytes offsets)
 	journal->offsets_version++;
 	journal->is_urgent = true;
 	journal_write_start(journal);
+}
+
+size_t journal_offsets_reserved(const struct journal *journal)
+{
+	struct buffer file = {0};
+
+	if (journal->offsets_capacity == 0)
+		return 0;
+	journal_offsets_encode(&journal->state, &journal->options.stream, &file);
+	size_t metadata = file.size - journal->state.offsets.size + METADATA_GROWTH;
+	buffer_fini(&file);
+	return journal->offsets_capacity > metadata ? journal->offsets_capacity - metadata : 1;
 }
 
 uint64_t journal_offsets_version(const struct journal *journal)

@@ -30,6 +30,8 @@
 #define GROUPS_MAX SIZE_MAX /* connected and absent groups have limits, but awaited ones have none */
 #define RANGE_SIZE 16
 #define RUN_SIZE 26
+#define NEW_GROUP_SIZE 80            /* bytes, at most, without the label and the criteria */
+#define GROUP_GROWTH (RUN_SIZE + 16) /* bytes: one run of open records, and longer numbers */
 
 /* ---- writing ---- */
 
@@ -144,6 +146,19 @@ void ledger_encode(const struct ledger *ledger, struct buffer *out)
 	if (has_laggard)
 		put_laggards(out, &ledger->laggards);
 	ledger_fini(&closed);
+}
+
+bool ledger_fits_new_group(const struct ledger *ledger, const char *label, const struct criteria *criteria, size_t limit)
+{
+	size_t size = NEW_GROUP_SIZE + bytes_of_text(label).size + criteria_bytes(criteria).size + GROUP_GROWTH;
+	struct buffer encoded = {0};
+
+	ledger_encode(ledger, &encoded);
+	size += encoded.size;
+	buffer_fini(&encoded);
+	LIST_EACH (node, &ledger->accounts)
+		size += account_of(node)->is_group ? GROUP_GROWTH : 0;
+	return size <= limit;
 }
 
 /* ---- reading ---- */

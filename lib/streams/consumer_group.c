@@ -224,6 +224,12 @@ bool crew_accepts(const struct producer *producer, const struct wish *wish)
 	return crew == NULL || crew->workers == 0 || criteria_equal(crew->account->criteria, wish->criteria);
 }
 
+bool crew_can_be_stored(const struct producer *producer, const struct wish *wish)
+{
+	return wish->room == 0 || producer->offsets_limit == 0 || crew_find(producer, &wish->name) != NULL ||
+		ledger_fits_new_group(&producer->ledger, wish->label, wish->criteria, producer->offsets_limit);
+}
+
 static struct crew *create_group(const struct subscription *worker, msec now, const struct wish *wish)
 {
 	struct producer *producer = worker->producer;

@@ -312,6 +312,11 @@ void producer_encode_offsets(const struct producer *producer, struct buffer *out
 	ledger_encode(&producer->ledger, out);
 }
 
+void producer_limit_offsets(struct producer *producer, size_t bytes)
+{
+	producer->offsets_limit = bytes;
+}
+
 bool persisted_offsets_are_valid(struct bytes offsets)
 {
 	struct ledger ledger;

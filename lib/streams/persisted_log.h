@@ -37,6 +37,8 @@ struct past {
 
 /* Appends the ledger for the next start. It changes with every acknowledgement. */
 void producer_encode_offsets(const struct producer *producer, struct buffer *out);
+/* A new group that would make that output longer than `bytes` is refused with ERROR_NO_CAPACITY. 0: no limit, as at first. */
+void producer_limit_offsets(struct producer *producer, size_t bytes);
 bool persisted_offsets_are_valid(struct bytes offsets);
 /* Finds the group with the id *name, or else with this label, and stores its id in *name. Returns false if there is none. */
 bool persisted_log_find_group(struct bytes offsets, const char *label, struct id *name);
@@ -60,10 +62,10 @@ void producer_note_damage(struct producer *producer, uint64_t first, uint64_t co
 
 /* Answers PRODUCER_WANTED with a batch that contains the requested record. */
 struct supply {
-	struct blob *blob;            /* as for producer_write; ownership is transferred. NULL: these records cannot be read */
+	struct blob *blob; /* as for producer_write; ownership is transferred. NULL: these records cannot be read */
 	uint64_t count;
-	uint64_t sequence;            /* offset of the first record */
-	const struct queue *stamps;   /* borrowed; struct stamp_span, ascending. NULL: none */
+	uint64_t sequence; /* offset of the first record */
+	const struct queue *stamps; /* borrowed; struct stamp_span, ascending. NULL: none */
 };
 void producer_supply(struct streams *streams, msec now, struct producer *producer, struct supply batch, struct outbox *out);
 

@@ -79,6 +79,7 @@ struct producer *producer_new(struct streams *streams, msec now, const struct pr
 struct refusal {
 	enum error reason;
 	const struct peer_verdict *verdict;
+	bool lacks_space;
 };
 
 static void refuse(struct producer *producer, msec now, struct stream_link *link, struct refusal why, struct outbox *out)
@@ -89,6 +90,7 @@ static void refuse(struct producer *producer, msec now, struct stream_link *link
 	log_peer(producer, now, "subscriber-refused", link, why.reason);
 	fact = put_fact(producer, PRODUCER_REFUSED, link);
 	fact->reason = why.reason;
+	fact->lacks_space = why.lacks_space;
 	if (why.verdict != NULL)
 		fact->verdict = *why.verdict;
 	if (why.verdict != NULL && (why.verdict->lacks->kind == PEER_HAS_TICKET || why.verdict->lacks->kind == PEER_RTT_WITHIN)) {
@@ -97,6 +99,11 @@ static void refuse(struct producer *producer, msec now, struct stream_link *link
 	} else {
 		streams_close_link(producer->streams, link, why.reason, out);
 	}
+}
+
+static void refuse_new_group(struct producer *producer, msec now, struct stream_link *link, struct outbox *out)
+{
+	refuse(producer, now, link, (struct refusal){.reason = ERROR_NO_CAPACITY, .lacks_space = true}, out);
 }
 
 /* ---- the line of those who wait for a place ---- */
@@ -195,6 +202,11 @@ void producer_admit(struct producer *producer, msec now, struct outbox *out)
 		struct stream_link *link = first_in_line(producer);
 		struct wish wish = link->wish;
 
+		if (!crew_can_be_stored(producer, &wish)) {
+			producer_unqueue(link);
+			refuse_new_group(producer, now, link, out);
+			continue;
+		}
 		link->wish.criteria = NULL;
 		producer_unqueue(link);
 		start(producer, now, link, &wish, out);
@@ -385,7 +397,7 @@ static void judge_link(struct producer *producer, msec now, struct stream_link *
 		stream_timer_set(producer->streams, &link->timer, verdict->until);
 	} else if (link->role == LINK_WAITING) {
 		producer_unqueue(link);
-		refuse(producer, now, link, (struct refusal){ERROR_NOT_ALLOWED, verdict}, out);
+		refuse(producer, now, link, (struct refusal){.reason = ERROR_NOT_ALLOWED, .verdict = verdict}, out);
 	} else {
 		subscription_close(link->subscription, now, (struct departure){.reason = ERROR_NOT_ALLOWED, .verdict = verdict}, out);
 	}
@@ -513,6 +525,11 @@ void producer_accept(struct producer *producer, msec now, struct stream_link *li
 	}
 	if (verdict.allowed && producer_seek(producer, now, link, wish))
 		return;
+	if (verdict.allowed && crew_accepts(producer, wish) && !crew_can_be_stored(producer, wish)) {
+		criteria_free(wish->criteria);
+		refuse_new_group(producer, now, link, out);
+		return;
+	}
 	if (verdict.allowed && wish->remembers)
 		replace_link(producer, now, link, wish->reader.key, out);
 	if (!verdict.allowed || !crew_accepts(producer, wish))
@@ -529,7 +546,7 @@ void producer_accept(struct producer *producer, msec now, struct stream_link *li
 		return;
 	}
 	criteria_free(wish->criteria);
-	refuse(producer, now, link, (struct refusal){refusal, verdict.allowed ? NULL : &verdict}, out);
+	refuse(producer, now, link, (struct refusal){.reason = refusal, .verdict = verdict.allowed ? NULL : &verdict}, out);
 }
 
 void producer_depart(struct producer *producer, msec now, struct subscription *subscription, struct departure how)

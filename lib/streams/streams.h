@@ -102,7 +102,7 @@ enum streams_fact_kind {
 	PRODUCER_EXPIRED,          /* producer, group, missed: records were deleted before this group had them */
 	PRODUCER_EVICTED,          /* producer, group, untaken: more than STREAM_NAMES_MAX groups are absent, so this one is deleted */
 	PRODUCER_QUEUED,           /* producer, peer, link: waits in line; SUBSCRIBED may follow */
-	PRODUCER_REFUSED,          /* producer, peer, link, reason */
+	PRODUCER_REFUSED,          /* producer, peer, link, reason, lacks_space */
 	/*
 	 * producer, sequence, count, picked, message, records, ticket; only with tell_undelivered. Nobody was subscribed to these
 	 * records, nobody wanted them, or nobody took them before leaving
@@ -165,6 +165,7 @@ struct streams_fact {
 	bool is_awaited;           /* UNSUBSCRIBED: its records are kept for it, or for the next one: FORGOT may follow */
 	bool returns;              /* UNSUBSCRIBED: its SUBSCRIBED on another link follows at once */
 	bool is_ours;              /* UNSUBSCRIBED: the producer stops, or has moved or deleted the group */
+	bool lacks_space;          /* REFUSED: its new group could not be stored; see producer_limit_offsets */
 	bool has_lingered;         /* UNSUBSCRIBED: it had received the end, and acknowledged nothing for options.linger */
 	uint64_t lost;             /* LOST: records. Of a subscriber that does not acknowledge, those that did not reach its host */
 	bool is_excused;           /* LOST: a plain consumer chose to leave them, so the outcome is not affected */

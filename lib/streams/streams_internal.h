@@ -170,6 +170,7 @@ struct producer {
 	struct list crews;                     /* struct crew, connected or awaited; see consumer_group.c */
 	struct list absent;                    /* the other groups, the longest absent first */
 	size_t absent_count;
+	size_t offsets_limit;                  /* see producer_limit_offsets */
 	struct heap cursors;                   /* struct crew, by cursor: those that are served from memory */
 	struct list lagging;                   /* struct subscription: those that lag */
 	uint64_t slowest;                      /* the first record that has to stay in memory; UINT64_MAX: there is none */
@@ -439,6 +440,8 @@ bool crew_is_done(const struct crew *crew);
 void crew_note_cursor(struct crew *crew);                      /* its cursor or its presence has changed */
 /* false: the crew wants other records, or the producer and the subscriber disagree about answers. */
 bool crew_accepts(const struct producer *producer, const struct wish *wish);
+/* false: the wish would create a group for which the owner's disk has no room. */
+bool crew_can_be_stored(const struct producer *producer, const struct wish *wish);
 /* Makes a subscriber, which is in the producer's table, a member of its group. Its criteria are freed. */
 void crew_join(struct subscription *worker, msec now, const struct wish *wish);
 /* Its subscription ends. Returns how many records it gives back. */

@@ -93,6 +93,34 @@ starts_on_full_disk() {
 	starts_on_full_disk --as g
 }
 
+@test "a full disk refuses a new group that a restart would forget" {
+	local producer group=0
+	small_disk 1m
+	seq 3 | store --keep all
+	ready mosaik-produce --data d --keep all --linger inf s </dev/null 2>producer.err
+	producer=$pid
+	fill_disk
+	is_answered() { [ -s out ] || grep -q 10509 consumer.err; }
+	while [ "$group" -lt 200 ]; do
+		rm -f out consumer.err
+		background mosaik-consume --as "$(printf 'g%0249d' "$group")" --from begin -c 1 s >out 2>consumer.err
+		eventually is_answered
+		[ -s out ] || break
+		exits 0 "$pid"
+		group=$((group + 1))
+	done
+	[ "$group" -gt 30 ]
+	eventually grep -q 'too full to store a new consumer group' producer.err
+	stop "$pid"
+	[ "$(mosaik-consume --as "$(printf 'g%0249d' 0)" -c 1 s)" = 2 ]
+	stop "$producer"
+	run ! grep -q 'store the offsets' producer.err
+	rm disk/filler
+	ready mosaik-produce --data d --keep all --linger inf s </dev/null 2>producer.err
+	has_all_groups() { [ "$(mosaik-catalog -o group backlog s | grep -c '^g')" = "$group" ]; }
+	eventually has_all_groups
+}
+
 @test "a spool that has filled its disk drains when a consumer connects, and the input resumes" {
 	small_disk 3m
 	serve --data d

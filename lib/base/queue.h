@@ -17,9 +17,11 @@
 #include "base/check.h"
 #include "base/memory.h"
 
+#define QUEUE_KEPT_MAX (4u << 20) /* bytes */
+
 /* Zero-initialised is empty and valid. All items have the same size, which is passed to every call. */
 struct queue {
-	void *item;		    /* item[first .. count) are waiting */
+	void *item;      /* item[first .. count) are waiting */
 	size_t first;
 	size_t count;
 	size_t capacity;
@@ -65,6 +67,13 @@ static inline void queue_fini(struct queue *queue)
 {
 	memory_free(queue->item);
 	*queue = (struct queue){0};
+}
+
+/* Frees the array of an empty queue if a burst has grown it beyond QUEUE_KEPT_MAX. */
+static inline void queue_trim(struct queue *queue, size_t size)
+{
+	if (queue_is_empty(queue) && queue->capacity * size > QUEUE_KEPT_MAX)
+		queue_fini(queue);
 }
 
 #endif

@@ -17,7 +17,10 @@ bool group_next_fact(struct group *group, struct group_fact *out)
 {
 	if (group->dirty)
 		group_turn(group);
-	return queue_take(&group->facts, out, sizeof *out);
+	if (!queue_take(&group->facts, out, sizeof *out))
+		return false;
+	queue_trim(&group->facts, sizeof *out); /* a bulk write has one fact for each change */
+	return true;
 }
 
 static void put_effect(struct group *group, const struct group_effect *effect)

@@ -7,7 +7,7 @@
 #include <time.h>
 
 #define IDLE_MAX 20  /* msec of CPU time between two calls */
-#define WORK_MIN 200 /* msec of CPU time between two trims */
+#define WORK_MIN 50  /* msec of CPU time between two trims */
 
 /* 64 KiB blobs come and go at a high rate. By default, glibc would return their pages and fault them in again. */
 void allocator_tune(void)

@@ -46,7 +46,10 @@ static struct groups_fact *put_fact(struct hosted *hosted, unsigned kind)
 
 bool groups_next_fact(struct groups *groups, struct groups_fact *out)
 {
-	return queue_take(&groups->facts, out, sizeof *out);
+	if (!queue_take(&groups->facts, out, sizeof *out))
+		return false;
+	queue_trim(&groups->facts, sizeof *out);
+	return true;
 }
 
 bool groups_has_fact(const struct groups *groups)

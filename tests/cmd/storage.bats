@@ -166,6 +166,17 @@ make_refusals() {
 	small
 }
 
+@test "a replica returns its memory after a bulk deletion" {
+	[ -z "$SANITIZED" ] || skip "sanitizers keep freed memory"
+	ready mosaik-map -q --lan serve big --expect 1 --data d </dev/null
+	local replica=$pid
+	seq 300000 | awk '{ printf "{\"key\":\"%d\",\"value\":\"\"}\n", $1 }' | mosaik-map load big -q
+	seq 300000 | mosaik-map del big -
+	[ "$(mosaik-map len big)" = 0 ]
+	is_small() { [ "$(awk '/^RssAnon/ { print $2 }' "/proc/$replica/status")" -lt $((40 * 1024)) ]; }
+	eventually is_small
+}
+
 @test "a parent that ignores how its children end changes nothing" {
 	env --ignore-signal=CHLD true 2>/dev/null || skip "needs env --ignore-signal"
 	filled

@@ -58,11 +58,31 @@ static void slots_are_reused(void **state)
 	}
 }
 
+static void only_a_large_empty_array_is_trimmed(void **state)
+{
+	struct queue queue = {0};
+	uint64_t number;
+
+	(void)state;
+	put(&queue, 1);
+	assert_true(queue_take(&queue, &number, sizeof number));
+	queue_trim(&queue, sizeof number);
+	assert_true(queue.capacity > 0);
+	for (uint64_t i = 0; i <= QUEUE_KEPT_MAX / sizeof number; i++)
+		put(&queue, i);
+	for (uint64_t i = 0; i <= QUEUE_KEPT_MAX / sizeof number; i++) {
+		assert_true(queue_take(&queue, &number, sizeof number) && number == i);
+		queue_trim(&queue, sizeof number);
+	}
+	assert_int_equal(queue.capacity, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_oldest_comes_first),
 		cmocka_unit_test(slots_are_reused),
+		cmocka_unit_test(only_a_large_empty_array_is_trimmed),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -49,9 +49,10 @@ bool tree_defragment(struct tree *tree)
 
 	if (pool == NULL || pool->trees > 1 || (!pool->is_in_pass && !tree_pool_begin_pass(pool)))
 		return false;
-	if (pool->pass_rank < tree_count(tree))
+	if (pool->pass_rank < tree_count(tree)) {
 		pool->pass_rank = move_below(pool, tree->root, pool->pass_rank);
-	else
-		tree_pool_end_pass(pool);
-	return pool->is_in_pass;
+		return true;
+	}
+	tree_pool_end_pass(pool);
+	return tree_pool_begin_pass(pool);
 }

@@ -232,6 +232,7 @@ bool tree_pool_begin_pass(struct tree_pool *pool)
 	if (unused - pool->unused_least <= pool->size / UNUSED_SHARE)
 		return false;
 	pool->unused_least = unused;
+	pool->used_at_begin = pool->used;
 	pool->pass_rank = 0;
 	for (size_t i = 0; i < CLASSES; i++) {
 		select_slabs(&pool->class[i]);
@@ -252,13 +253,24 @@ struct tree_entry *tree_pool_move(struct tree_pool *pool, struct tree_entry *ent
 	return copy;
 }
 
-/* A removal during the pass shifts ranks, so the pass may have missed entries. Their slabs stay. */
+/*
+ * Removals during the pass leave new gaps. They also shift ranks, so the pass may have missed entries, whose slabs stay. Both
+ * count towards the next pass. Without a change they do not, so passes end.
+ */
 void tree_pool_end_pass(struct tree_pool *pool)
 {
+	uint64_t unused = pool->size - pool->used;
+	uint64_t left = pool->used < pool->used_at_begin ? pool->used_at_begin - pool->used : 0;
+
 	for (size_t i = 0; i < CLASSES; i++) {
-		LIST_EACH_SAFE (link, after, &pool->class[i].draining)
-			set_draining(LIST_OF(link, struct tree_slab, link), false);
+		LIST_EACH_SAFE (link, after, &pool->class[i].draining) {
+			struct tree_slab *slab = LIST_OF(link, struct tree_slab, link);
+
+			if (pool->used != pool->used_at_begin)
+				left += (uint64_t)(slab->slots - slab->used) * slab->slot_size;
+			set_draining(slab, false);
+		}
 	}
 	pool->is_in_pass = false;
-	pool->unused_least = pool->size - pool->used;
+	pool->unused_least = unused > left ? unused - left : 0;
 }

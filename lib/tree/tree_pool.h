@@ -25,6 +25,7 @@ struct tree_pool {
 	uint64_t size;           /* bytes of all slots */
 	uint64_t used;           /* bytes of the slots that hold an entry */
 	uint64_t unused_least;   /* the least that size - used has been since the last pass */
+	uint64_t used_at_begin;  /* of the last pass */
 	uint64_t pass_rank;      /* where the defragmentation pass continues */
 	bool is_in_pass;
 	struct tree_class *class;

@@ -120,6 +120,24 @@ static void scattered_removals_free_their_memory(void **state)
 	tree_fini(&tree);
 }
 
+static void removals_during_a_pass_cause_another(void **state)
+{
+	struct tree tree = filled(180);
+	uint64_t before = tree.pool->size;
+
+	(void)state;
+	for (uint32_t i = 0; i < COUNT * 9 / 10; i++) {
+		tree_entry_drop(take(&tree, i * STEP % COUNT));
+		if (i == COUNT / 10)
+			assert_true(tree_defragment(&tree));
+	}
+	defragment(&tree);
+	assert_in_range(tree.pool->size, 1, before * 12 / 100);
+	assert_int_equal(defragment(&tree), 0);
+	tree_check(&tree);
+	tree_fini(&tree);
+}
+
 static void a_removed_entry_outlives_its_tree(void **state)
 {
 	struct tree tree = filled(5);
@@ -220,6 +238,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(scattered_writes_during_a_snapshot_leave_no_gaps),
 		cmocka_unit_test(scattered_removals_free_their_memory),
+		cmocka_unit_test(removals_during_a_pass_cause_another),
 		cmocka_unit_test(a_removed_entry_outlives_its_tree),
 		cmocka_unit_test(changes_and_snapshots_may_interrupt_a_pass),
 		cmocka_unit_test(a_snapshot_may_be_older_than_the_pool),

@@ -172,6 +172,7 @@ struct producer *spool_produce(struct spool *spool, struct session *session, con
 		past.is_spool = settings->keep == 0 && !spool->has_retention;
 		options->keep = CACHE_BYTES;
 		options->past = &past;
+		options->stores_groups = true;
 	}
 	spool->producer = node_produce(node_of(spool), runtime_now(session->runtime), stream, options);
 	options->past = NULL;
@@ -368,6 +369,24 @@ static void store_ledger(struct spool *spool, bool is_forced)
 		journal_put_offsets(spool->journal, buffer_bytes(&offsets));
 	buffer_fini(&spool->offsets);
 	spool->offsets = offsets;
+	spool->groups.encoded = producer_groups_created(spool->producer);
+}
+
+/* Starts the delivery to new groups once they are synced. If they do not fit, it starts anyway, because that may free the disk. */
+static void release_groups(struct spool *spool, msec now)
+{
+	struct new_groups *groups = &spool->groups;
+
+	while (groups->released < groups->encoded) {
+		if (groups->awaited == groups->released) {
+			groups->awaited = groups->encoded;
+			groups->version = journal_offsets_version(spool->journal);
+		}
+		if (journal_offsets_synced(spool->journal) < groups->version && !journal_offsets_are_blocked(spool->journal))
+			return;
+		groups->released = groups->awaited;
+		node_groups_stored(node_of(spool), now, spool->producer, groups->released);
+	}
 }
 
 /* A group that is not stored would start anew after a restart, and miss records. Without preallocated space there is no limit,
@@ -472,8 +491,8 @@ void spool_maintain(struct spool *spool, msec now)
 	if (!spool->journal)
 		return;
 	read_inbox(spool, now);
-	measure_space(spool);         /* other programs use the disk too */
-	store_ledger(spool, false);   /* before the deletion, so that no stored offset is below the first segment */
+	measure_space(spool); /* other programs use the disk too */
+	store_ledger(spool, false); /* before the deletion, so that no stored offset is below the first segment */
 	limit_groups(spool);
 	delete_segments(spool, now, limits_at(spool, now));
 	spool_measure(spool, now);
@@ -517,6 +536,7 @@ bool spool_turn(struct spool *spool, msec now)
 			journal_error(spool->journal) != 0 ? journal_error(spool->journal) : inbox_error(spool->inbox));
 	else if (now >= spool->due)
 		spool_maintain(spool, now);
+	release_groups(spool, now);
 	return !spool->has_failed;
 }
 

@@ -13,6 +13,14 @@
 struct inbox;
 struct journal;
 
+/* Counts of the consumer groups that this run has created, in the stages of being stored. */
+struct new_groups {
+	uint64_t encoded;  /* given to the journal */
+	uint64_t awaited;  /* contained in `version` of the offsets */
+	uint64_t released; /* reported to the producer */
+	uint64_t version;
+};
+
 struct spool {
 	const struct produce_settings *settings;
 	struct session *session;
@@ -21,12 +29,13 @@ struct spool {
 	struct journal *journal;     /* NULL: no --data */
 	struct inbox *inbox;
 	struct buffer offsets;       /* the consumer offsets as last given to the journal */
+	struct new_groups groups;
 	struct ranges sole_copies;   /* unsynced records that neither the inbox nor another producer has */
 	uint64_t unsynced;           /* bytes */
 	uint64_t space;              /* bytes that are known to be free for further records */
 	size_t other_streams;        /* that this process stores on the same disk */
 	int key_lock;
-	msec due;		    /* of the next maintenance: ledger, deletion, inbox */
+	msec due;      /* of the next maintenance: ledger, deletion, inbox */
 	bool is_over;                /* consumers need more than the retention allows, so the input waits */
 	bool lacks_space;            /* only a small reserve is free, so the input waits */
 	bool has_retention;

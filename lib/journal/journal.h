@@ -81,6 +81,7 @@ size_t journal_offsets_reserved(const struct journal *journal);
 /* Each journal_put_offsets increments the version, from 0 in each run. These return the latest and the last synced one. */
 uint64_t journal_offsets_version(const struct journal *journal);
 uint64_t journal_offsets_synced(const struct journal *journal);
+bool journal_offsets_are_blocked(const struct journal *journal); /* the last attempt to store them did not fit on the disk */
 
 /* ---- deleting ---- */
 

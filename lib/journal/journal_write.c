@@ -266,6 +266,11 @@ uint64_t journal_offsets_version(const struct journal *journal)
 	return journal->offsets_version;
 }
 
+bool journal_offsets_are_blocked(const struct journal *journal)
+{
+	return journal->offsets_full != 0;
+}
+
 uint64_t journal_offsets_synced(const struct journal *journal)
 {
 	return journal->offsets_synced;

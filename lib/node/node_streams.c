@@ -47,6 +47,11 @@ void node_sought(struct node *node, msec now, link_id link, uint64_t sequence)
 	producer_sought(node->streams, now, link, sequence, node_outbox(node, PROTOCOL_STREAMS));
 }
 
+void node_groups_stored(struct node *node, msec now, struct producer *producer, uint64_t count)
+{
+	producer_groups_stored(node->streams, now, producer, count, node_outbox(node, PROTOCOL_STREAMS));
+}
+
 void node_reach_end(struct node *node, msec now, struct producer *producer)
 {
 	producer_reach_end(node->streams, now, producer, node_outbox(node, PROTOCOL_STREAMS));

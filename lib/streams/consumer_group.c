@@ -240,7 +240,10 @@ static struct crew *create_group(const struct subscription *worker, msec now, co
 	account->name = wish->name;
 	account->missed = begin.missed;
 	account->exposed = begin.again;
-	return crew_new(producer, now, account);
+	struct crew *crew = crew_new(producer, now, account);
+	if (producer->options.stores_groups)
+		crew->number = ++producer->groups_created;
+	return crew;
 }
 
 /* The first member of an empty group sets the filter. Open records that do not match it are finished. */

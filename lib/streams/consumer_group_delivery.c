@@ -249,7 +249,7 @@ static msec deliver(struct crew *crew, msec now, struct outbox *out)
 {
 	struct subscription *worker;
 
-	if (crew->producer->is_paused || !crew_load(crew))
+	if (crew->producer->is_paused || crew->number > crew->producer->groups_stored || !crew_load(crew))
 		return MSEC_NEVER;
 	LIST_EACH (node, &crew->members) {
 		worker = crew_member_of(node);

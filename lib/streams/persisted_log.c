@@ -317,6 +317,18 @@ void producer_limit_offsets(struct producer *producer, size_t bytes)
 	producer->offsets_limit = bytes;
 }
 
+uint64_t producer_groups_created(const struct producer *producer)
+{
+	return producer->groups_created;
+}
+
+void producer_groups_stored(struct streams *streams, msec now, struct producer *producer, uint64_t count, struct outbox *out)
+{
+	ASSERT(producer->streams == streams && count >= producer->groups_stored && count <= producer->groups_created);
+	producer->groups_stored = count;
+	crews_feed(producer, now, out);
+}
+
 bool persisted_offsets_are_valid(struct bytes offsets)
 {
 	struct ledger ledger;

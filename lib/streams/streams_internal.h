@@ -170,6 +170,7 @@ struct producer {
 	struct list crews;                     /* struct crew, connected or awaited; see consumer_group.c */
 	struct list absent;                    /* the other groups, the longest absent first */
 	size_t absent_count;
+	uint64_t groups_created, groups_stored; /* in this run; counted only with options.stores_groups */
 	size_t offsets_limit;                  /* see producer_limit_offsets */
 	struct heap cursors;                   /* struct crew, by cursor: those that are served from memory */
 	struct list lagging;                   /* struct subscription: those that lag */
@@ -402,6 +403,7 @@ struct crew {
 	struct list resting;                   /* failed, by the time of the next attempt */
 	struct list dead;                      /* failed for good; the owner has not stored the dead letter yet. By ticket */
 	struct record_cursor fresh;                  /* empty, or the records from the account's cursor on */
+	uint64_t number;                       /* producer.groups_created when it was created; 0: it is from an earlier run */
 	bool asks;                             /* the owner was asked to read */
 	uint64_t wanted;                       /* this record */
 	struct heap_node cursor_node;          /* in producer.cursors; see crew_note_cursor */

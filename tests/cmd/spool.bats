@@ -425,6 +425,23 @@ is_deleted() { ! is_stored "$1"; }
 
 # ---- restarts ----
 
+@test "a new group that has received a record survives a crash" {
+	local tracer
+	needs_strace
+	seq 3 | store --keep all
+	drain
+	background strace -f -o /dev/null -e trace=fdatasync -e inject=fdatasync:delay_enter=300ms \
+		sh -c 'echo $$ >producer; exec mosaik-produce --data d --keep all --linger inf s' </dev/null 2>producer.err
+	tracer=$pid
+	background mosaik-consume --as g --from begin s >first 2>consumer.err
+	eventually test -s first
+	kill -KILL "$(cat producer)" "$pid"
+	status_of "$pid"
+	status_of "$tracer"
+	ready mosaik-produce --data d --keep all --linger inf s </dev/null 2>producer.err
+	[ "$(mosaik-catalog -o group backlog s | grep -cx g)" = 1 ]
+}
+
 # stop_before_slow_reader OPTION...: a plain consumer has a backlog when the producer stops, and is then paused. Sets $slow.
 stop_before_slow_reader() {
 	wide 1 20000 >input

@@ -372,7 +372,7 @@ static void store_ledger(struct spool *spool, bool is_forced)
 	spool->groups.encoded = producer_groups_created(spool->producer);
 }
 
-/* Starts the delivery to new groups once they are synced. If they do not fit, it starts anyway, because that may free the disk. */
+/* Starts the delivery to new groups once they are synced. If they do not fit, it starts anyway: that may free the disk. */
 static void release_groups(struct spool *spool, msec now)
 {
 	struct new_groups *groups = &spool->groups;

@@ -39,8 +39,8 @@ struct past {
 void producer_encode_offsets(const struct producer *producer, struct buffer *out);
 /* A new group that would make that output longer than `bytes` is refused with ERROR_NO_CAPACITY. 0: no limit, as at first. */
 void producer_limit_offsets(struct producer *producer, size_t bytes);
-/* With options.stores_groups: the number of groups that this run has created. When offsets that include the first `count` of them
- * are synced, the owner calls producer_groups_stored. So a crash cannot forget a group that has received records. */
+/* With options.stores_groups: the number of groups that this run has created. When offsets that include the first `count` of
+ * them are synced, the owner calls producer_groups_stored. So a crash cannot forget a group that has received records. */
 uint64_t producer_groups_created(const struct producer *producer);
 void producer_groups_stored(struct streams *streams, msec now, struct producer *producer, uint64_t count, struct outbox *out);
 bool persisted_offsets_are_valid(struct bytes offsets);

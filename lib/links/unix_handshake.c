@@ -3,6 +3,7 @@
  */
 #include "links/unix_handshake.h"
 
+#include <errno.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
@@ -146,6 +147,12 @@ enum error unix_handshake_accept(const struct unix_identity *self, const struct 
 
 /* ---- client side ---- */
 
+/* With a socket timeout, the kernel never restarts a call: it fails after a signal, a stop, or deferred work of io_uring. */
+static bool was_interrupted(ssize_t result)
+{
+	return result < 0 && errno == EINTR;
+}
+
 static int connect_to(const struct unix_target *target)
 {
 	const struct timeval timeout = {.tv_sec = target->timeout / 1000, .tv_usec = target->timeout % 1000 * 1000};
@@ -157,7 +164,11 @@ static int connect_to(const struct unix_target *target)
 		return -1;
 	(void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
 	(void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
-	if (connect(fd, (const struct sockaddr *)&name, size) == 0 && unix_handshake_is_same_user(fd))
+	int result;
+	do
+		result = connect(fd, (const struct sockaddr *)&name, size);
+	while (was_interrupted(result));
+	if (result == 0 && unix_handshake_is_same_user(fd))
 		return fd;
 	close(fd);
 	return -1;
@@ -165,7 +176,16 @@ static int connect_to(const struct unix_target *target)
 
 static bool receive(int fd, void *out, size_t size)
 {
-	return recv(fd, out, size, MSG_WAITALL) == (ssize_t)size;
+	for (size_t at = 0; at < size;) {
+		ssize_t part = recv(fd, (char *)out + at, size - at, MSG_WAITALL);
+
+		if (was_interrupted(part))
+			continue;
+		if (part <= 0)
+			return false;
+		at += (size_t)part;
+	}
+	return true;
 }
 
 static bool send_request(int fd, const struct unix_target *target, const struct id *nonce, const struct unix_identity *self,

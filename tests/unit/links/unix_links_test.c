@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -445,6 +446,26 @@ static void a_stopped_node_delays_once(void **state)
 	close_party(&client);
 }
 
+static void continue_node(int number)
+{
+	(void)number;
+	kill(node_process, SIGCONT);
+}
+
+static void a_signal_does_not_end_the_handshake(void **state)
+{
+	struct party client = {0};
+
+	(void)state;
+	kill(node_process, SIGSTOP);
+	assert_int_equal(waitpid(node_process, NULL, WUNTRACED), node_process);
+	open_party(&client, &client_id);
+	assert_int_equal(sigaction(SIGALRM, &(struct sigaction){.sa_handler = continue_node}, NULL), 0);
+	assert_int_equal(setitimer(ITIMER_REAL, &(struct itimerval){.it_value.tv_usec = 20000}, NULL), 0);
+	assert_true(dial_node(&client, 2));
+	close_party(&client);
+}
+
 int main(void)
 {
 #define WITH_NODE(test) cmocka_unit_test_setup_teardown(test, start_node, stop_node)
@@ -459,6 +480,7 @@ int main(void)
 		WITH_NODE(wrong_network_secret_is_rejected),
 		WITH_NODE(another_user_goes_over_the_network),
 		WITH_NODE(a_stopped_node_delays_once),
+		WITH_NODE(a_signal_does_not_end_the_handshake),
 	};
 
 	signal(SIGPIPE, SIG_IGN);

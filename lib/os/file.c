@@ -5,7 +5,10 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/stat.h>
 #include <stdio.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/minmax.h"
@@ -84,4 +87,19 @@ int file_replace_at(int directory, const struct file_replacement *file)
 		return error;
 	}
 	return file->is_synced && fsync(directory) != 0 ? errno : 0;
+}
+
+int file_inode_at(int fd, const char *path, struct file_inode *out)
+{
+	const unsigned wanted = STATX_INO | STATX_SIZE;
+	struct statx extended;
+	struct stat plain;
+
+	if (syscall(SYS_statx, fd, path, AT_EMPTY_PATH, wanted, &extended) == 0 && (extended.stx_mask & wanted) == wanted)
+		*out = (struct file_inode){.number = extended.stx_ino, .size = (off_t)extended.stx_size};
+	else if (fstatat(fd, path, &plain, AT_EMPTY_PATH) == 0) /* some containers forbid statx */
+		*out = (struct file_inode){.number = plain.st_ino, .size = plain.st_size};
+	else
+		return errno;
+	return 0;
 }

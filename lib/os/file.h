@@ -13,6 +13,15 @@ int file_read(int fd, size_t most, struct buffer *out);
 int file_read_path(const char *path, size_t most, struct buffer *out);
 int file_write(int fd, struct bytes data);
 
+struct file_inode {
+	ino_t number;
+	off_t size; /* bytes */
+};
+
+/* Describes `path` relative to the directory `fd`, or `fd` itself if `path` is "". Unlike stat(), it does not request the
+ * timestamps. After such a request, Linux 6.13 and later update them on the next write, which can double the time to sync it. */
+int file_inode_at(int fd, const char *path, struct file_inode *out);
+
 struct file_replacement {
 	const char *name, *temporary; /* relative to the directory */
 	mode_t mode;

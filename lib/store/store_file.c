@@ -14,6 +14,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "os/file.h"
 #include "wire/cbor.h"
 
 #define ROOM_MIN (256 * 1024)   /* bytes; a disk with less than this is full */
@@ -323,13 +324,13 @@ static bool is_for_room(const struct store_file *file, int error)
 static int inode_of(const char *directory, ino_t *out)
 {
 	char path[PATH_MAX];
-	struct stat about;
+	struct file_inode inode = {0};
+	int error;
 
 	snprintf(path, sizeof path, "%s/" STORE_DATA, directory);
-	if (stat(path, &about) != 0)
-		return errno;
-	*out = about.st_ino;
-	return 0;
+	error = file_inode_at(AT_FDCWD, path, &inode);
+	*out = inode.number;
+	return error;
 }
 
 /* cp(1) overwrites a file in place, so a restored copy has the same inode. */

@@ -8,7 +8,6 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -141,6 +140,16 @@ static int path_of(const char *directory, char out[PATH_MAX])
 	return snprintf(out, PATH_MAX, "%s/" STORE_WAL_FILE, directory) >= PATH_MAX ? ENAMETOOLONG : 0;
 }
 
+/* The log is read before every append. A new access time would make each sync write the inode too. */
+static int open_log(const char *path, int flags)
+{
+	int fd = open(path, flags | O_RDWR | O_CLOEXEC, 0600);
+
+	if (fd >= 0)
+		(void)fcntl(fd, F_SETFL, O_NOATIME);   /* only the file's owner may set it */
+	return fd;
+}
+
 /* Reads the first `size` bytes into the empty buffer, or fewer if the file is shorter. */
 static int read_start(int fd, size_t size, struct buffer *out)
 {
@@ -177,7 +186,7 @@ int store_wal_create(const char *directory, uint64_t salt, struct store_wal *out
 	ASSERT(salt != 0);
 	if (error != 0)
 		return error;
-	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	fd = open_log(path, O_CREAT);
 	if (fd < 0)
 		return errno;
 	error = format(fd, salt);
@@ -203,7 +212,7 @@ int store_wal_open(const char *directory, uint64_t salt, uint64_t transaction, s
 	*is_damaged = true;
 	if (error != 0)
 		return error;
-	wal.fd = open(path, O_RDWR | O_CLOEXEC);
+	wal.fd = open_log(path, 0);
 	if (wal.fd < 0)
 		return errno == ENOENT ? 0 : errno;
 	error = read_start(wal.fd, STORE_WAL_SIZE, &file);
@@ -231,11 +240,12 @@ void store_wal_close(struct store_wal *wal)
 
 bool store_wal_is_in_place(const struct store_wal *wal, const char *directory)
 {
-	struct stat named, opened;
+	struct file_inode named, opened;
 	char path[PATH_MAX];
 
-	return path_of(directory, path) == 0 && stat(path, &named) == 0 && fstat(wal->fd, &opened) == 0 &&
-		named.st_ino == opened.st_ino && opened.st_size == (off_t)STORE_WAL_SIZE;
+	return path_of(directory, path) == 0 && file_inode_at(AT_FDCWD, path, &named) == 0 &&
+		file_inode_at(wal->fd, "", &opened) == 0 && named.number == opened.number &&
+		opened.size == (off_t)STORE_WAL_SIZE;
 }
 
 bool store_wal_was_rewound(const struct store_wal *wal)

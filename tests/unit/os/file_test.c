@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -51,10 +52,28 @@ static void a_file_is_replaced_completely_or_not_at_all(void **state)
 	directory_remove(top);
 }
 
+static void an_inode_is_found_by_path_and_by_descriptor(void **state)
+{
+	char path[] = "/tmp/file_test.XXXXXX";
+	struct file_inode named, opened;
+	int fd = mkstemp(path);
+
+	(void)state;
+	assert_int_equal(file_write(fd, bytes_of_text("five!")), 0);
+	assert_int_equal(file_inode_at(AT_FDCWD, path, &named), 0);
+	assert_int_equal(unlink(path), 0);
+	assert_int_equal(file_inode_at(fd, "", &opened), 0);
+	assert_int_equal(named.number, opened.number);
+	assert_int_equal(opened.size, 5);
+	assert_int_equal(file_inode_at(AT_FDCWD, path, &named), ENOENT);
+	close(fd);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_file_is_replaced_completely_or_not_at_all),
+		cmocka_unit_test(an_inode_is_found_by_path_and_by_descriptor),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

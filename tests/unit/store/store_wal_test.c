@@ -428,6 +428,23 @@ static void random_requests_and_kills_lose_no_acknowledged_entry(void **state)
 	}
 }
 
+static void appending_does_not_change_the_access_time(void **state)
+{
+	const struct timespec times[2] = {{.tv_sec = 1}, {.tv_nsec = UTIME_OMIT}};
+	struct bench bench;
+	struct stat after;
+	char path[256];
+
+	(void)state;
+	begin(&bench, 3);
+	file_path(&bench, STORE_WAL_FILE, path);
+	assert_int_equal(utimensat(AT_FDCWD, path, times, 0), 0);
+	put_plain(&bench, 11, 1, "recent");
+	assert_int_equal(stat(path, &after), 0);
+	assert_int_equal(after.st_atime, 1);
+	bench_fini(&bench);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -442,6 +459,7 @@ int main(void)
 		cmocka_unit_test(a_log_that_cannot_be_created_is_not_referred_to),
 		cmocka_unit_test(a_clean_stop_leaves_the_first_format),
 		cmocka_unit_test(an_entry_that_needs_a_new_capability_raises_the_format_permanently),
+		cmocka_unit_test(appending_does_not_change_the_access_time),
 		cmocka_unit_test(a_full_log_is_checkpointed_and_reused),
 		cmocka_unit_test(random_requests_and_kills_lose_no_acknowledged_entry),
 	};

@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "base/checksum.h"
+#include "base/minmax.h"
 #include "os/directory.h"
 #include "os/file.h"
 #include "store/store_directory.h"
@@ -19,6 +20,8 @@
 #define SECTORS (STORE_WAL_SIZE / STORE_WAL_SECTOR)
 #define PAYLOAD (STORE_WAL_SECTOR - STORE_WAL_HEADER)   /* bytes of a record in one sector */
 #define SUM_SIZE 8
+/* Bytes. The kernel caches one large write as one large folio, and then visits all its blocks for every small append. */
+#define FORMAT_STEP 16384
 
 _Static_assert(SECTORS <= UINT16_MAX, "a header has two bytes for the number of a sector");
 
@@ -156,12 +159,16 @@ static int read_start(int fd, size_t size, struct buffer *out)
 	return lseek(fd, 0, SEEK_SET) == 0 ? file_read(fd, size, out) : errno;
 }
 
-static int write_sectors(int fd, size_t first, struct bytes sectors)
+/* Writes the sectors with at most `step` bytes for each system call, and syncs them. */
+static int write_sectors(int fd, size_t first, struct bytes sectors, size_t step)
 {
-	ssize_t written = pwrite(fd, sectors.data, sectors.size, (off_t)(first * STORE_WAL_SECTOR));
+	for (size_t at = 0; at < sectors.size; at += step) {
+		size_t size = u64_min(step, sectors.size - at);
+		ssize_t written = pwrite(fd, sectors.data + at, size, (off_t)(first * STORE_WAL_SECTOR + at));
 
-	if (written != (ssize_t)sectors.size)
-		return written < 0 ? errno : ENOSPC;
+		if (written != (ssize_t)size)
+			return written < 0 ? errno : ENOSPC;
+	}
 	return fdatasync(fd) == 0 ? 0 : errno;
 }
 
@@ -173,7 +180,7 @@ static int format(int fd, uint64_t salt)
 	for (size_t number = 0; number < SECTORS; number++)
 		append_sector(&sectors, &(struct wal_record){.salt = salt}, number, (struct bytes){0});
 	if (error == 0)
-		error = write_sectors(fd, 0, buffer_bytes(&sectors));
+		error = write_sectors(fd, 0, buffer_bytes(&sectors), FORMAT_STEP);
 	buffer_fini(&sectors);
 	return error;
 }
@@ -281,7 +288,7 @@ int store_wal_append(struct store_wal *wal, struct bytes record)
 		append_sector(&sectors, &header, wal->used + at / PAYLOAD,
 			bytes_of(record.data + at, left < PAYLOAD ? left : PAYLOAD));
 	}
-	error = write_sectors(wal->fd, wal->used, buffer_bytes(&sectors));
+	error = write_sectors(wal->fd, wal->used, buffer_bytes(&sectors), sectors.size);
 	buffer_fini(&sectors);
 	if (error == 0)
 		wal->used += sectors_for(record.size);

@@ -46,9 +46,29 @@ void buffer_clear(struct buffer *buffer)
 	buffer->size = 0;
 }
 
+/* Not inlined, so that callers save no registers when the buffer has room. */
+__attribute__((noinline)) static uint8_t *grow_and_extend(struct buffer *buffer, size_t size)
+{
+	ASSERT(size <= SIZE_MAX - buffer->size);
+	if (!buffer->data)
+		buffer->data = memory_grow(NULL, &buffer->capacity, size > BUFFER_FIRST ? size : BUFFER_FIRST, 1);
+	else
+		buffer->data = memory_grow(buffer->data, &buffer->capacity, buffer->size + size, 1);
+	buffer->size += size;
+	return buffer->data + buffer->size - size;
+}
+
+static inline uint8_t *extend(struct buffer *buffer, size_t size)
+{
+	if (!buffer->data || size > buffer->capacity - buffer->size)
+		return grow_and_extend(buffer, size);
+	buffer->size += size;
+	return buffer->data + buffer->size - size;
+}
+
 void buffer_append(struct buffer *buffer, struct bytes tail)
 {
-	uint8_t *at = buffer_extend(buffer, tail.size);
+	uint8_t *at = extend(buffer, tail.size);
 
 	ASSERT(tail.data != NULL || tail.size == 0);
 	if (tail.size > 0)
@@ -57,16 +77,7 @@ void buffer_append(struct buffer *buffer, struct bytes tail)
 
 uint8_t *buffer_extend(struct buffer *buffer, size_t size)
 {
-	uint8_t *at;
-
-	ASSERT(size <= SIZE_MAX - buffer->size);
-	if (!buffer->data)
-		buffer->data = memory_grow(NULL, &buffer->capacity, size > BUFFER_FIRST ? size : BUFFER_FIRST, 1);
-	else if (size > buffer->capacity - buffer->size)
-		buffer->data = memory_grow(buffer->data, &buffer->capacity, buffer->size + size, 1);
-	at = buffer->data + buffer->size;
-	buffer->size += size;
-	return at;
+	return extend(buffer, size);
 }
 
 void buffer_drop_front(struct buffer *buffer, size_t size)

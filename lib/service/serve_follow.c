@@ -75,6 +75,8 @@ static void wake(struct hosted *hosted, const struct blob *change)
 	struct list *last = hosted->follows.prev;
 	struct bytes key;
 
+	if (hosted->parked.depth == 0)   /* no follow was ever parked */
+		return;
 	if (change && key_of(change, &key))
 		prefix_index_take(&hosted->parked, key, &hosted->follows);
 	else

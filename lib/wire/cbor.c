@@ -167,6 +167,10 @@ static inline size_t read_head(struct bytes data, uint64_t *argument)
 		*argument = info;
 		return 1;
 	}
+	if (info == INFO_1 && data.size >= 2) {   /* frequent enough to avoid the loop */
+		*argument = data.data[1];
+		return *argument >= INFO_1 ? 2 : 0;
+	}
 	if (info > INFO_8)
 		return 0;
 	size = 1 + ((size_t)1 << (info - INFO_1));
@@ -482,6 +486,37 @@ static inline struct cbor_item next_plain(struct cbor *in, enum cbor_kind kind)
 	return item;
 }
 
+/* next_of for arrays. Most have a one-byte head, are not empty and are not in a map, and need only these steps. */
+static inline struct cbor_item next_array(struct cbor *in)
+{
+	struct cbor_level *level = top(in);
+	size_t count = in->at < in->data.size ? in->data.data[in->at] ^ MAJOR_ARRAY : 0;
+
+	if (count == 0 || count >= INFO_1 || count >= in->data.size - in->at)
+		return next_of(in, CBOR_ARRAY);
+	if (in->failed || (level ? level->is_map : in->items > 0) || in->items >= CBOR_ITEMS_MAX || in->depth == CBOR_DEPTH_MAX)
+		return next_of(in, CBOR_ARRAY);
+	in->items++;
+	in->at++;
+	if (level)
+		level->left--;
+	in->level[in->depth++] = (struct cbor_level){.left = count};
+	return (struct cbor_item){.kind = CBOR_ARRAY, .argument = count};
+}
+
+/* Consumes one head, and its string if it has one. */
+static void skip_head(struct cbor *in)
+{
+	enum cbor_kind kind = in->at < in->data.size ? (enum cbor_kind)(in->data.data[in->at] >> 5) : CBOR_NOTHING;
+
+	if (kind == CBOR_UINT || kind == CBOR_BYTES)
+		next_plain(in, kind);
+	else if (kind == CBOR_ARRAY)
+		next_array(in);
+	else
+		next(in);
+}
+
 /* --- reader --- */
 
 void cbor_init(struct cbor *in, struct bytes data)
@@ -556,19 +591,17 @@ struct id cbor_id(struct cbor *in)
 	return id;
 }
 
-static size_t count_of(struct cbor *in, enum cbor_kind kind, size_t most)
+static size_t at_most(struct cbor *in, uint64_t count, size_t most)
 {
-	struct cbor_item item = next_of(in, kind);
-
-	if (item.argument <= most)
-		return (size_t)item.argument;
+	if (count <= most)
+		return (size_t)count;
 	in->failed = true;
 	return 0;
 }
 
 size_t cbor_array(struct cbor *in, size_t most)
 {
-	return count_of(in, CBOR_ARRAY, most);
+	return at_most(in, next_array(in).argument, most);
 }
 
 void cbor_array_of(struct cbor *in, size_t exactly)
@@ -579,7 +612,7 @@ void cbor_array_of(struct cbor *in, size_t exactly)
 
 size_t cbor_map(struct cbor *in, size_t most)
 {
-	return count_of(in, CBOR_MAP, most);
+	return at_most(in, next_of(in, CBOR_MAP).argument, most);
 }
 
 void cbor_skip(struct cbor *in)
@@ -588,7 +621,7 @@ void cbor_skip(struct cbor *in)
 
 	/* The end of the item may close levels around it too, so the depth can end up lower than it began. */
 	do   /* every round consumes at least one byte or fails */
-		next(in);
+		skip_head(in);
 	while (!in->failed && in->depth > depth);
 }
 

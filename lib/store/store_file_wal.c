@@ -124,6 +124,8 @@ int store_find_recent(struct store_file *file)
 void store_close_recent(struct store_file *file)
 {
 	store_wal_close(&file->wal);
+	buffer_fini(&file->record);
+	buffer_fini(&file->entry);
 	buffer_fini(&file->recent.records);
 	file->recent = (struct store_wal_legacy){0};
 }
@@ -189,20 +191,16 @@ bool store_next_recent(struct bytes *in, size_t *index, struct bytes *value)
 
 bool store_append_recent(struct store_file *file, struct persist *const *request, size_t count)
 {
-	struct buffer body = {0}, entry = {0};
-	bool is_written;
-
 	if (!file->wal.is_open)
 		return false;
+	buffer_clear(&file->record);
 	for (size_t i = 0; i < count; i++)
 		for (size_t n = 0; n < request[i]->count; n++) {
-			store_entry_put(&request[i]->entry[n], &entry);
-			put_entry(&body, request[i]->entry[n].head.index, buffer_bytes(&entry));
+			store_entry_put(&request[i]->entry[n], &file->entry);
+			put_entry(&file->record, request[i]->entry[n].head.index, buffer_bytes(&file->entry));
 		}
-	is_written = store_wal_has_room(&file->wal, body.size) && store_wal_append(&file->wal, buffer_bytes(&body)) == 0;
-	buffer_fini(&entry);
-	buffer_fini(&body);
-	return is_written;
+	return store_wal_has_room(&file->wal, file->record.size) &&
+		store_wal_append(&file->wal, buffer_bytes(&file->record)) == 0;
 }
 
 int store_take_recent(MDB_txn *txn, const struct store_file *file)

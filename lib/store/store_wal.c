@@ -242,6 +242,7 @@ void store_wal_close(struct store_wal *wal)
 {
 	if (wal->is_open)
 		close(wal->fd);
+	buffer_fini(&wal->sectors);
 	*wal = (struct store_wal){0};
 }
 
@@ -278,18 +279,17 @@ int store_wal_append(struct store_wal *wal, struct bytes record)
 		.checksum = checksum64(record),
 		.size = (uint32_t)record.size,
 		.first = (uint16_t)wal->used};
-	struct buffer sectors = {0};
 	int error;
 
 	ASSERT(record.size > 0 && wal->transaction > 0 && store_wal_has_room(wal, record.size));
+	buffer_clear(&wal->sectors);
 	for (size_t at = 0; at < record.size; at += PAYLOAD) {
 		size_t left = record.size - at;
 
-		append_sector(&sectors, &header, wal->used + at / PAYLOAD,
+		append_sector(&wal->sectors, &header, wal->used + at / PAYLOAD,
 			bytes_of(record.data + at, left < PAYLOAD ? left : PAYLOAD));
 	}
-	error = write_sectors(wal->fd, wal->used, buffer_bytes(&sectors), sectors.size);
-	buffer_fini(&sectors);
+	error = write_sectors(wal->fd, wal->used, buffer_bytes(&wal->sectors), wal->sectors.size);
 	if (error == 0)
 		wal->used += sectors_for(record.size);
 	return error;
@@ -302,6 +302,8 @@ int store_wal_read(const struct store_wal *wal, struct buffer *out)
 
 	if (wal->used == 0)
 		return 0;
+	buffer_extend(out, wal->used * PAYLOAD);   /* grow once */
+	out->size -= wal->used * PAYLOAD;
 	error = read_start(wal->fd, wal->used * STORE_WAL_SECTOR, &file);
 	if (error == 0 && scan_records(wal, buffer_bytes(&file), out) != wal->used)
 		error = EIO;

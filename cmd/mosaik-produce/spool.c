@@ -389,8 +389,8 @@ static void release_groups(struct spool *spool, msec now)
 	}
 }
 
-/* A group that is not stored would start anew after a restart, and miss records. Without preallocated space there is no limit,
- * because a new group may be the only way to free the disk. */
+/* A group that is not stored would be created again after a restart, and miss records. Without preallocated space there is no
+ * limit, because a new group may be the only way to free the disk. */
 static void limit_groups(struct spool *spool)
 {
 	bool is_tight = spool->space <= SPACE_MARGIN || journal_is_full(spool->journal);

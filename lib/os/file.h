@@ -19,7 +19,7 @@ struct file_inode {
 };
 
 /* Describes `path` relative to the directory `fd`, or `fd` itself if `path` is "". Unlike stat(), it does not request the
- * timestamps. After such a request, Linux 6.13 and later update them on the next write, which can double the time to sync it. */
+ * timestamps. After such a request, Linux 6.13 and later update them on the next write, which makes its sync slower. */
 int file_inode_at(int fd, const char *path, struct file_inode *out);
 
 struct file_replacement {

@@ -56,8 +56,11 @@ static void on_stored(void *self, uint64_t token, enum error status)
 
 	if (!participant->group)
 		return;
-	if (status != OK)
-		report("storage", NULL, "cannot write to '%s': %s", participant->options.data, strerror(errno));
+	if (status != OK) {
+		report("storage", NULL, "cannot write to '%s': %s", participant->options.data,
+			errno == ESTALE ? "its files were overwritten or replaced" : strerror(errno));
+		participant_disk_update_members(participant);
+	}
 	node_group_persisted(node_of(participant), runtime_now(participant->session->runtime), &participant->id, token, status);
 	runtime_again(participant->session->runtime);
 }

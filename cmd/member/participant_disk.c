@@ -43,6 +43,13 @@ static void report_change(const struct participant *participant, enum member_con
 	}
 }
 
+void participant_disk_update_members(struct participant *participant)
+{
+	struct group_member second;
+
+	store_set_replicated(participant->store, group_member_at(participant->group, 1, &second));
+}
+
 void participant_disk_turn(struct participant *participant, msec now)
 {
 	struct group_disk disk;
@@ -56,6 +63,7 @@ void participant_disk_turn(struct participant *participant, msec now)
 	/* Measuring a stalled disk could block the event loop. */
 	is_stalled = participant->told_disk == CONDITION_DISK_STALLED && !disk.is_missing;
 	if (is_full != disk.is_full || (now >= participant->measure_at && !is_stalled)) {
+		participant_disk_update_members(participant);
 		disk.is_full = is_full;
 		/* The replica keeps running until a write fails, because its memory may hold the last copy. */
 		disk.is_missing = store_is_missing(participant->store);

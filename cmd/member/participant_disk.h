@@ -9,5 +9,7 @@
 
 void participant_disk_turn(struct participant *participant, msec now);   /* before node_group_turn */
 void participant_disk_close(struct participant *participant);            /* withdraws the fault */
+/* Tells the store whether the group has other members. Both must be open. */
+void participant_disk_update_members(struct participant *participant);
 
 #endif

@@ -58,9 +58,11 @@ struct store {
 	bool writes_commit;
 	bool working;
 	bool is_thrifty;                 /* the next work begins by giving back disk, if there is much to give */
-	int broken;                      /* why that closed the file: the answer to the next request */
+	bool saves_wal;                  /* the next work begins by moving the write-ahead log's entries to LMDB */
+	int broken;                      /* why one of these two failed: the answer to the next request */
 	bool full;
 	bool is_missing;                 /* the last result of store_is_missing */
+	bool is_replicated;
 	bool failed;
 	bool closing;
 };
@@ -268,10 +270,21 @@ static int give_back(struct store *store)
 	return store_file_compact(&store->file, &store->options.group, &store->options.peer);
 }
 
+/* With an earlier copy of its files, a member would vote against writes that it acknowledged. A sole member restores a backup. */
+static int mark_if_overwritten(struct store *store, int error)
+{
+	if (error == ESTALE && store->is_replicated)
+		store_file_mark_overwritten(&store->file);
+	return error;
+}
+
 static void in_thread(uv_work_t *work)
 {
 	struct store *store = work->data;
 
+	if (store->saves_wal && store->broken == 0 && store_file_settle(&store->file) != 0)
+		store->broken = ENOENT;
+	store->saves_wal = false;
 	if (store->is_thrifty && store->broken == 0)
 		store->broken = give_back(store);
 	store->is_thrifty = false;
@@ -335,8 +348,8 @@ static void closed(uv_handle_t *handle)
 {
 	struct store *store = handle->data;
 
-	if (!store->failed)
-		(void)store_file_settle(&store->file);   /* if it cannot, the next start finds them where they are */
+	if (!store->failed)   /* if it cannot settle, the next start finds the entries where they are */
+		mark_if_overwritten(store, store_file_settle(&store->file));
 	if (!store->failed && store->has_commit)
 		store_commit_write(store->path, &store->commit);
 	store_file_close(&store->file);
@@ -366,6 +379,7 @@ static void after_thread(uv_work_t *work, int status)
 	}
 	if (store->working)
 		return;   /* done() asked for more */
+	mark_if_overwritten(store, store->result);
 	if (store->closing)
 		finish_close(store);
 	else if (store->full)
@@ -411,10 +425,21 @@ bool store_is_full(const struct store *store)
 	return store->full;
 }
 
+void store_set_replicated(struct store *store, bool is_replicated)
+{
+	store->is_replicated = is_replicated;
+}
+
 bool store_is_missing(struct store *store)
 {
-	if (!store->working)
-		store->is_missing = store_file_check_in_place(&store->file) != 0;
+	if (store->working)
+		return store->is_missing;
+	store->is_missing = mark_if_overwritten(store, store_file_check_in_place(&store->file)) != 0 || store->broken == ENOENT;
+	if (!store->is_missing && !store->failed && !store->full && !store->closing && store->options.loop && !store->ahead &&
+		store->broken == 0 && store_file_wal_is_displaced(&store->file)) {
+		store->saves_wal = true;
+		start_work(store);
+	}
 	return store->is_missing;
 }
 

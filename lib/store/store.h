@@ -81,7 +81,12 @@ void store_put(struct store *store, struct persist *request);    /* taken; answe
 /* Sets image.committed for the next start. It is written within 200 ms and at close, but not synced (store_commit.h). */
 void store_note_commit(struct store *store, const struct chain *chain);
 bool store_is_full(const struct store *store);                   /* true while it waits for room on the disk */
-/* Whether its files were removed or replaced. During a write, which checks that itself, the previous result is returned. */
+/* While other members exist, a store whose files are overwritten with an earlier copy is damaged at its next start. */
+void store_set_replicated(struct store *store, bool is_replicated);
+/*
+ * Whether its files were removed or replaced. During a write, which checks that itself, the previous result is returned.
+ * If only the write-ahead log is gone, this starts to save its entries from the open file, and returns true if that failed.
+ */
 bool store_is_missing(struct store *store);
 /* Measures the bytes that the store's files occupy, and those available on their file system. false: that failed. */
 bool store_measure(const struct store *store, uint64_t *used, uint64_t *available);

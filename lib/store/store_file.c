@@ -357,6 +357,11 @@ int store_file_check_in_place(const struct store_file *file)
 	return was_rewound(file) ? ESTALE : 0;
 }
 
+bool store_file_wal_is_displaced(const struct store_file *file)
+{
+	return file->wal.is_open && !store_wal_is_in_place(&file->wal, file->directory);
+}
+
 static int open_again(struct store_file *file)
 {
 	struct store_file again;
@@ -445,6 +450,8 @@ int store_file_settle(struct store_file *file)
 {
 	if (file->is_wal_lost)
 		return MDB_CORRUPTED;
+	if (store_file_check_in_place(file) == ESTALE)
+		return ESTALE;
 	return file->env && file->salt != 0 ? write_or_grow(file, NULL, 0, 0) : 0;
 }
 

@@ -50,6 +50,10 @@ int store_file_open(const char *directory, struct store_file *out);   /* the dir
 void store_file_close(struct store_file *file);
 /* Returns 0, or the error of the next write: ENOENT if LMDB's file was removed or replaced, ESTALE if it was overwritten. */
 int store_file_check_in_place(const struct store_file *file);
+/* Makes every later store_file_open set is_wal_lost, until a write accepts the loss. */
+void store_file_mark_overwritten(const struct store_file *file);
+/* Whether the open write-ahead log was removed, replaced or truncated. store_file_settle then saves its entries, or fails. */
+bool store_file_wal_is_displaced(const struct store_file *file);
 
 /*
  * Writes all of `request[0 .. count)` in one transaction, or to the write-ahead log if they are only a few entries. Grows the map

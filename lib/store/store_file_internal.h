@@ -19,6 +19,7 @@
 #define STORE_MAP_USES_MAX 32            /* transactions or chunk reads between two releases of the mapped pages */
 #define STORE_FREE_TABLE 0               /* LMDB's own: transaction -> pages that it freed */
 #define STORE_DATA "data.mdb"            /* LMDB's name for the file in its directory */
+#define STORE_OVERWRITTEN "overwritten"  /* an empty file; see store_file_mark_overwritten */
 #define STORE_COPY "data.mdb.compact"    /* see store_file_compact.c */
 
 #define STORE_KEY_OWNER "owner"

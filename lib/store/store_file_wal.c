@@ -6,12 +6,14 @@
  */
 #include "store/store_file_internal.h"
 
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include "base/memory.h"
 #include "keys/key.h"
+#include "os/directory.h"
 
 #define ENTRY_HEAD 12
 #define WAL_WRITE_MAX ((size_t)64 << 10)   /* bytes; larger writes go straight to LMDB, as writing them twice gains little */
@@ -92,9 +94,28 @@ uint64_t store_needs_after(const struct store_file *file, struct persist *const 
 	return needs;
 }
 
+/* ---- overwritten files ---- */
+
+static bool marker_path(const struct store_file *file, char out[PATH_MAX])
+{
+	return snprintf(out, PATH_MAX, "%s/" STORE_OVERWRITTEN, file->directory) < PATH_MAX;
+}
+
+/* An earlier copy is valid in itself, so only the process that wrote the later entries can tell that they are gone. */
+void store_file_mark_overwritten(const struct store_file *file)
+{
+	char path[PATH_MAX];
+	int fd = marker_path(file, path) ? open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600) : -1;
+
+	if (fd < 0)
+		return;
+	close(fd);
+	(void)directory_sync(file->directory);
+}
+
 /* ---- entries ---- */
 
-int store_find_recent(struct store_file *file)
+static int open_recent(struct store_file *file)
 {
 	struct store_owner owner;
 	MDB_txn *txn;
@@ -118,6 +139,16 @@ int store_find_recent(struct store_file *file)
 		return store_wal_open(file->directory, owner.salt, transaction, &file->wal, &file->is_wal_lost);
 	error = store_wal_legacy_read(file->directory, owner.salt, transaction, &file->recent);
 	file->is_wal_lost = file->recent.is_damaged;
+	return error;
+}
+
+int store_find_recent(struct store_file *file)
+{
+	char path[PATH_MAX];
+	int error = open_recent(file);
+
+	if (marker_path(file, path) && access(path, F_OK) == 0)
+		file->is_wal_lost = true;
 	return error;
 }
 
@@ -227,6 +258,8 @@ void store_begin_recent(struct store_file *file, uint64_t salt, uint64_t transac
 
 	if (salt != file->salt && snprintf(path, sizeof path, "%s/" STORE_WAL_LEGACY_FILE, file->directory) < (int)sizeof path)
 		(void)unlink(path);   /* an earlier version may have left it */
+	if (file->is_wal_lost && marker_path(file, path) && unlink(path) == 0)
+		(void)directory_sync(file->directory);
 	file->salt = salt;
 	file->is_wal_lost = false;
 	if (salt == 0)

@@ -30,3 +30,19 @@ refuses_after_overwrite() {
 	cp -a d backup
 	refuses_after_overwrite
 }
+
+@test "a member with other replicas quarantines the overwritten files at its next start, and fetches the store" {
+	replicas map bank a b c -- --data d%NAME
+	replicas_vote a b c
+	mosaik-map put bank first 1
+	cp -a da backup
+	mosaik-map put bank second 2
+	eventually grep -rqa second da
+	cp -a backup/. da/
+	eventually compgen -G 'da/*/overwritten'
+	kill -KILL "$pid_a" || true # a write may have ended it
+	status_of "$pid_a"
+	replica map bank a --expect 3 --data da
+	eventually grep -q 'error.damaged' a.err
+	[ "$(mosaik-map get bank second -w "$(scaled 20)")" = 2 ]
+}

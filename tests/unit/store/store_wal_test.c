@@ -225,6 +225,59 @@ static void a_log_that_is_removed_while_in_use_is_replaced(void **state)
 	bench_fini(&bench);
 }
 
+static void an_idle_store_saves_the_entries_of_a_removed_log(void **state)
+{
+	struct bench bench;
+
+	(void)state;
+	begin(&bench, 4);
+	remove_file(&bench, STORE_WAL_FILE);
+	assert_false(store_is_missing(bench.store));
+	uv_run(&bench.loop, UV_RUN_DEFAULT);
+	assert_false(store_is_missing(bench.store));
+	bench_kill(&bench);
+	expect_intact(&bench, 10);
+	bench_fini(&bench);
+}
+
+static void an_idle_store_reports_a_truncated_log(void **state)
+{
+	struct bench bench;
+	char path[256];
+
+	(void)state;
+	begin(&bench, 4);
+	file_path(&bench, STORE_WAL_FILE, path);
+	assert_int_equal(truncate(path, 0), 0);
+	(void)store_is_missing(bench.store);
+	uv_run(&bench.loop, UV_RUN_DEFAULT);
+	assert_true(store_is_missing(bench.store));
+	bench_fini(&bench);
+}
+
+static void a_log_that_was_overwritten_while_in_use_is_damage_at_the_next_start(void **state)
+{
+	static uint8_t earlier[STORE_WAL_SIZE];
+
+	(void)state;
+	for (int is_polled = 0; is_polled <= 1; is_polled++) {
+		struct bench bench;
+
+		begin(&bench, 4);
+		store_set_replicated(bench.store, true);
+		read_wal(&bench, 0, earlier, sizeof earlier);
+		put_plain(&bench, 11, 1, "lost");
+		write_wal(&bench, 0, earlier, sizeof earlier);
+		if (is_polled)
+			assert_true(store_is_missing(bench.store));
+		bench_close(&bench);
+		reopen(&bench);
+		assert_int_equal(bench.found.state, STORE_SET_ASIDE);
+		assert_true(bench.found.is_wal_lost);
+		bench_fini(&bench);
+	}
+}
+
 static void a_store_whose_data_file_is_removed_acknowledges_nothing(void **state)
 {
 	struct persist *persist;
@@ -455,6 +508,9 @@ int main(void)
 		cmocka_unit_test(the_log_of_an_earlier_run_is_damage),
 		cmocka_unit_test(a_missing_data_file_is_damage),
 		cmocka_unit_test(a_log_that_is_removed_while_in_use_is_replaced),
+		cmocka_unit_test(an_idle_store_saves_the_entries_of_a_removed_log),
+		cmocka_unit_test(an_idle_store_reports_a_truncated_log),
+		cmocka_unit_test(a_log_that_was_overwritten_while_in_use_is_damage_at_the_next_start),
 		cmocka_unit_test(a_store_whose_data_file_is_removed_acknowledges_nothing),
 		cmocka_unit_test(a_log_that_cannot_be_created_is_not_referred_to),
 		cmocka_unit_test(a_clean_stop_leaves_the_first_format),

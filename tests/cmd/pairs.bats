@@ -4,6 +4,12 @@ load helper
 load collections
 
 # Each of two replicas in turn is killed, and another one takes its place.
+# Running nodes create their files again, which would make a plain rm -r fail.
+remove_runtime_directory() {
+	mv "$MOSAIK_RUNTIME_DIR" removed
+	rm -rf removed || true
+}
+
 @test "of two replicas of a map either one may be killed, again and again: nothing is lost" {
 	replicas map m a b
 	for round in 1 2 3 4; do
@@ -31,7 +37,7 @@ pair() {
 
 @test "of a pair whose folder was removed one is killed: the other one goes on" {
 	pair
-	rm -rf "$MOSAIK_RUNTIME_DIR"
+	remove_runtime_directory
 	crash a
 	mosaik-map put m k new -w "$(scaled 20)" -W "$(scaled 20)"
 }
@@ -40,7 +46,7 @@ pair() {
 	pair
 	kill -STOP "$pid_a"
 	mosaik-map put m k new -w "$(scaled 20)" -W "$(scaled 20)"
-	rm -rf "$MOSAIK_RUNTIME_DIR"
+	remove_runtime_directory
 	kill -STOP "$pid_b"
 	kill -CONT "$pid_a"
 	run ! mosaik-map get m k -q -W 6   # it has "old"
@@ -51,7 +57,7 @@ pair() {
 
 @test "after the folder of a pair was removed, its survivor and a new replica are a pair" {
 	pair
-	rm -rf "$MOSAIK_RUNTIME_DIR"
+	remove_runtime_directory
 	crash a
 	mosaik-map put m k new -w "$(scaled 20)" -W "$(scaled 20)"
 	replica map m a

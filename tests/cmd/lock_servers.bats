@@ -151,8 +151,8 @@ has_voters() { [ "$(on hub mosaik-group members --locks | grep -cE 'voter|leader
 	server c -p "$at_hub" --data c.data
 	eventually has_voters 3
 	for name in b c; do
-		# shellcheck disable=SC2034  # used in eval
-		last=$(on hub mosaik-group status --locks -o log_last)
+		# The status fails while the leader changes.
+		eventually eval 'last=$(on hub mosaik-group status --locks -o log_last)'
 		rm -r "$name.data"
 		eventually grep "runs again" "$name.err"
 		eventually eval '[ "$(on hub mosaik-group status --locks -o log_last)" -gt "$last" ]'

@@ -105,7 +105,8 @@ try() {
 	examples "$@" | sed "s/192\.0\.2\.10/$host_a/g" >examples
 	[ -s examples ] || { echo "no examples: $*"; return 1; }
 	while IFS=$'\t' read -r kind who text <&7; do
-		[ "$kind" != either ] || eventually is_settled "$who" "$text" || { echo "not shown: $text"; return 1; }
+		[ "$kind" != either ] || eventually is_settled "$who" "$text" ||
+			{ echo "not shown: $text"; tail -n 20 "${screen[$who]}"; return 1; }
 		if [ "$kind" = typed ] || { [ "$kind" = either ] && wants_more "$who"; }; then
 			type_line "$who" "$text" || return 1
 		else

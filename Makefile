@@ -17,6 +17,7 @@
 #   make clean           remove build/
 #
 #   V=1 prints commands; WERROR=1 forbids warnings; CC=clang; SAN=address,undefined builds and tests with sanitizers.
+#   LTO=0 skips link-time optimisation, which takes half a minute after every change to lib/.
 #   PKG_CONFIG_PATH=DIR finds libraries outside the system's directories; PKG_CONFIG=PROGRAM replaces pkg-config.
 
 VERSION := $(shell sed -n 's/^.define MOSAIK_VERSION "\(.*\)"/\1/p' lib/node/version.h)
@@ -241,6 +242,20 @@ $B/blake3/%.o: $(BLAKE3_SOURCES)/%.S
 	$(BLAKE3_CC)
 endif
 
+# Link-time optimisation takes a minute of CPU time for each link, so it runs once, on the code that all nodes share.
+# Sources that need LMDB, libmicrohttpd or libtasn1 stay out, or every program would load those libraries.
+# --unique keeps static functions of one name in separate sections, so that --gc-sections can drop each of them.
+LTO ?= $(if $(SAN)$(filter-out __clang__,$(call predefined,__clang__)),0,1)
+CORE := $(if $(filter 1,$(LTO)),$B/core.o)
+CORE_SRC := $(filter-out lib/store/% lib/backup/% lib/tdx/% %/http_server.c %/lazy_load.c %_avx2.c,$(LIB_SRC)) \
+	$(wildcard cmd/formats/*.c cmd/io/*.c cmd/session/*.c)
+$B/lto/%.o: %.c
+	@mkdir -p $(@D)
+	$Q$(CC) $(ALL_CFLAGS) -flto -MMD -MP -c -o $@ $<
+$B/core.o: $(CORE_SRC:%.c=$B/lto/%.o)
+	$(if $(V),,@echo "  lto   core.o")
+	$Q$(CC) $(HARDEN) $(LEAN) $(CFLAGS) -flto=auto -flinker-output=nolto-rel -r -Wl,--unique -o $@ $^
+
 $B/lazy_load.o: $(patsubst %.c,$B/%.o,$(wildcard lib/keys/*.c lib/quic/*.c)) lib/quic/lazy_load.awk
 	$Q{ nm -D --defined-only $(foreach m,$(LAZY),$(call shared_object,$m)) && nm -u $(filter %.o,$^); } | \
 		awk -v library=$(LAZY_SONAME) -f lib/quic/lazy_load.awk >$(@:.o=.S)
@@ -255,7 +270,8 @@ $B/%.a:
 
 LINK = $Q$(CC) $(ALL_LDFLAGS) -o $@ $^
 define PROGRAM_RULE
-$B/bin/$1: $(patsubst %.c,$B/%.o,$(wildcard cmd/$1/*.c)) $(if $(LAZY),$(if $(filter mosaik-tdx,$1),,$B/lazy_load.o)) $(COMMON) $(LIB)
+$B/bin/$1: $(patsubst %.c,$B/%.o,$(wildcard cmd/$1/*.c)) $(if $(LAZY),$(if $(filter mosaik-tdx,$1),,$B/lazy_load.o)) \
+		$(if $(filter mosaik mosaik-key mosaik-tdx,$1),,$(CORE)) $(COMMON) $(LIB)
 	@mkdir -p $$(@D)
 	$(if $(V),,@echo "  link  $1")
 	$$(LINK) $$(PROGRAM_LDLIBS)
@@ -270,7 +286,7 @@ $(SIM): %: %.o $B/libsim.a $(LIB)
 	$(LINK) $(LDLIBS)
 $(FUZZ): %: %.o $B/tests/fuzz/replay.o $(COMMON) $(LIB)
 	$(LINK) $(LDLIBS)
-$(TOOLS): %: %.o $(COMMON) $(LIB)
+$(TOOLS): %: %.o $(CORE) $(COMMON) $(LIB)
 	$(LINK) $(LDLIBS)
 $B/tests/fuzz/explore_%: $B/tests/fuzz/fuzz_%.o $(COMMON) $(LIB)
 	$(LINK) -fsanitize=fuzzer $(LDLIBS)

@@ -11,6 +11,18 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+int directory_join(const char *directory, const char *name, char out[PATH_MAX])
+{
+	size_t head = strlen(directory), tail = strlen(name);
+
+	if (head + 1 + tail >= PATH_MAX)
+		return ENAMETOOLONG;
+	memcpy(out, directory, head + 1);
+	out[head] = '/';
+	memcpy(out + head + 1, name, tail + 1);
+	return 0;
+}
+
 int directory_make(const char *path)
 {
 	return mkdir(path, 0700) == 0 || errno == EEXIST ? 0 : errno;

@@ -4,6 +4,10 @@
 #ifndef OS_DIRECTORY_H
 #define OS_DIRECTORY_H
 
+#include <limits.h>
+
+/* Writes "directory/name", or returns ENAMETOOLONG. Cheaper than snprintf, for checks before each write. */
+int directory_join(const char *directory, const char *name, char out[PATH_MAX]);
 int directory_make(const char *path); /* succeeds if it exists */
 /* Also creates missing parents, and syncs each new name. A parent that cannot be synced is no error. */
 int directory_make_all(const char *path);

@@ -14,6 +14,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
+#include "os/directory.h"
 #include "os/file.h"
 #include "wire/cbor.h"
 
@@ -325,10 +326,10 @@ static int inode_of(const char *directory, ino_t *out)
 {
 	char path[PATH_MAX];
 	struct file_inode inode = {0};
-	int error;
+	int error = directory_join(directory, STORE_DATA, path);
 
-	snprintf(path, sizeof path, "%s/" STORE_DATA, directory);
-	error = file_inode_at(AT_FDCWD, path, &inode);
+	if (error == 0)
+		error = file_inode_at(AT_FDCWD, path, &inode);
 	*out = inode.number;
 	return error;
 }

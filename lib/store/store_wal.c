@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -140,7 +139,15 @@ static bool has_damage(const struct store_wal *wal, struct bytes file)
 
 static int path_of(const char *directory, char out[PATH_MAX])
 {
-	return snprintf(out, PATH_MAX, "%s/" STORE_WAL_FILE, directory) >= PATH_MAX ? ENAMETOOLONG : 0;
+	return directory_join(directory, STORE_WAL_FILE, out);
+}
+
+/* Returns 0 on failure, so that the log counts as replaced. */
+static uint64_t inode_of(int fd)
+{
+	struct file_inode inode;
+
+	return file_inode_at(fd, "", &inode) == 0 ? inode.number : 0;
 }
 
 /* The log is read before every append. A new access time would make each sync write the inode too. */
@@ -204,7 +211,7 @@ int store_wal_create(const char *directory, uint64_t salt, struct store_wal *out
 		(void)unlink(path);
 		return error;
 	}
-	*out = (struct store_wal){.is_open = true, .fd = fd, .salt = salt};
+	*out = (struct store_wal){.is_open = true, .fd = fd, .inode = inode_of(fd), .salt = salt};
 	return 0;
 }
 
@@ -222,6 +229,7 @@ int store_wal_open(const char *directory, uint64_t salt, uint64_t transaction, s
 	wal.fd = open_log(path, 0);
 	if (wal.fd < 0)
 		return errno == ENOENT ? 0 : errno;
+	wal.inode = inode_of(wal.fd);
 	error = read_start(wal.fd, STORE_WAL_SIZE, &file);
 	if (error == 0) {
 		wal.used = scan_records(&wal, buffer_bytes(&file), NULL);
@@ -248,22 +256,23 @@ void store_wal_close(struct store_wal *wal)
 
 bool store_wal_is_in_place(const struct store_wal *wal, const char *directory)
 {
-	struct file_inode named, opened;
+	struct file_inode named;
 	char path[PATH_MAX];
 
-	return path_of(directory, path) == 0 && file_inode_at(AT_FDCWD, path, &named) == 0 &&
-		file_inode_at(wal->fd, "", &opened) == 0 && named.number == opened.number &&
-		opened.size == (off_t)STORE_WAL_SIZE;
+	return path_of(directory, path) == 0 && file_inode_at(AT_FDCWD, path, &named) == 0 && named.number == wal->inode &&
+		named.size == (off_t)STORE_WAL_SIZE;
 }
 
 bool store_wal_was_rewound(const struct store_wal *wal)
 {
 	uint8_t sector[STORE_WAL_SECTOR];
+	ssize_t size;
 
 	if (!wal->is_open || wal->used == 0)
 		return false;
-	if (pread(wal->fd, sector, sizeof sector, (off_t)((wal->used - 1) * STORE_WAL_SECTOR)) != (ssize_t)sizeof sector)
-		return false; /* store_wal_is_in_place and store_wal_read report that */
+	size = pread(wal->fd, sector, sizeof sector, (off_t)((wal->used - 1) * STORE_WAL_SECTOR));
+	if (size != (ssize_t)sizeof sector)
+		return size >= 0; /* cp(1) truncates the file before it writes; store_wal_read reports I/O errors */
 	return bytes_get_be64(sector + 8) != wal->salt || bytes_get_be64(sector + 16) != wal->transaction;
 }
 

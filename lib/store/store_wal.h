@@ -30,6 +30,7 @@
 struct store_wal {
 	bool is_open;
 	int fd;
+	uint64_t inode;         /* of fd */
 	uint64_t salt;          /* random, never 0; also stored in LMDB's owner record */
 	uint64_t transaction;   /* id of the LMDB transaction that the current records follow */
 	size_t used;            /* sectors that hold current records */
@@ -51,7 +52,7 @@ void store_wal_close(struct store_wal *wal);
 
 /* Returns false if the open file was removed, replaced or resized. */
 bool store_wal_is_in_place(const struct store_wal *wal, const char *directory);
-/* Returns whether another process has overwritten the last record, for example with an older copy of the file. */
+/* Returns whether another process has overwritten or cut off the last record, for example with an older copy of the file. */
 bool store_wal_was_rewound(const struct store_wal *wal);
 bool store_wal_has_room(const struct store_wal *wal, size_t record_size);
 

@@ -278,6 +278,32 @@ static void a_log_that_was_overwritten_while_in_use_is_damage_at_the_next_start(
 	}
 }
 
+static void a_write_while_an_earlier_log_is_being_copied_leads_to_quarantine(void **state)
+{
+	static uint8_t earlier[STORE_WAL_SIZE];
+	struct persist *persist;
+	struct bench bench;
+	char path[256];
+
+	(void)state;
+	begin(&bench, 4);
+	store_set_replicated(bench.store, true);
+	read_wal(&bench, 0, earlier, sizeof earlier);
+	put_plain(&bench, 11, 1, "lost");
+	file_path(&bench, STORE_WAL_FILE, path);
+	assert_int_equal(truncate(path, 0), 0);
+	persist = request(&bench);
+	append(persist, 12, 1, "refused");
+	store_put(bench.store, persist);
+	uv_run(&bench.loop, UV_RUN_DEFAULT);
+	assert_int_equal(bench.status, ERROR_SYSTEM);
+	bench_close(&bench);
+	write_wal(&bench, 0, earlier, sizeof earlier);
+	reopen(&bench);
+	assert_int_equal(bench.found.state, STORE_SET_ASIDE);
+	bench_fini(&bench);
+}
+
 static void a_store_whose_data_file_is_removed_acknowledges_nothing(void **state)
 {
 	struct persist *persist;
@@ -511,6 +537,7 @@ int main(void)
 		cmocka_unit_test(an_idle_store_saves_the_entries_of_a_removed_log),
 		cmocka_unit_test(an_idle_store_reports_a_truncated_log),
 		cmocka_unit_test(a_log_that_was_overwritten_while_in_use_is_damage_at_the_next_start),
+		cmocka_unit_test(a_write_while_an_earlier_log_is_being_copied_leads_to_quarantine),
 		cmocka_unit_test(a_store_whose_data_file_is_removed_acknowledges_nothing),
 		cmocka_unit_test(a_log_that_cannot_be_created_is_not_referred_to),
 		cmocka_unit_test(a_clean_stop_leaves_the_first_format),

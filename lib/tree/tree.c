@@ -427,9 +427,12 @@ static struct tree_entry *replace(struct tree *tree, uint64_t rank, struct tree_
 		place = &tree_branch_of(node)->child[slot[depth++]];
 	}
 	old = tree_leaf_of(node)->entry[rank];
+	if (tree_count(tree) <= TREE_DIGEST_CACHED_MAX)
+		node->summed = false;
 	tree_digest_replace(tree_leaf_of(node), (size_t)rank, entry);
 	set_entry(node, (size_t)rank, entry);
-	set_head(node, (size_t)rank);
+	if (!bytes_equal(tree_entry_key(old), tree_entry_key(entry)))
+		set_head(node, (size_t)rank);
 	while (depth-- > 0)
 		refresh_child(path[depth], slot[depth]);
 	return old;
@@ -450,25 +453,23 @@ static int compare(const struct tree_entry *entry, struct bytes key, bool past)
 /* Narrows the slots to compare with a key: all before *low are smaller, all from *high on are greater. */
 static void narrow(const struct tree_node *node, struct bytes key, size_t *low, size_t *high)
 {
-	const struct tree_entry *first = slot_entry(node, 0);
+	const struct tree_entry *sample;
 	uint64_t head = tree_key_head(key, node->skip);
-	size_t from = 0, to = node->used;
+	size_t from = 0, to;
 
 	*low = 0;
 	*high = node->used;
-	if (key.size < node->skip || (node->skip > 0 && memcmp(first->data, key.data, node->skip) != 0))
-		return;
-	while (from < to) {
-		size_t middle = (from + to) / 2;
-
-		if (node->key_head[middle] < head)
-			from = middle + 1;
-		else
-			to = middle;
-	}
-	*low = from;
+	/* Unlike a binary search, a scan loads its cache lines in parallel and mispredicts no comparison. */
+	for (size_t i = 0; i < node->used; i++)
+		from += node->key_head[i] < head;
+	to = from;
 	while (to < node->used && node->key_head[to] == head)
 		to++;
+	/* Every entry has the node's prefix. Prefer the entry that the caller compares next, which saves a cache miss. */
+	sample = slot_entry(node, from < to ? from : 0);
+	if (key.size < node->skip || (node->skip > 0 && memcmp(sample->data, key.data, node->skip) != 0))
+		return;
+	*low = from;
 	*high = to;
 }
 

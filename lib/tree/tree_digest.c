@@ -13,6 +13,7 @@
  * The hashes of a leaf's entries take more memory than the rest of the leaf, so most leaves do not keep them. Replacing
  * entry i adds (new h - old h) R^(n-1-i) to the sum, which needs no other hash. A leaf gets a cache of hashes when it has
  * to be summed a second time: after an insertion, a removal or frequent replacements. A leaf of large entries gets one at once.
+ * In a small tree, every replacement counts as frequent: the caches take little memory, and hashing in batches is faster.
  */
 #include "tree/tree_internal.h"
 

@@ -13,6 +13,7 @@
 
 #define TREE_DIGEST_LANES 8
 #define TREE_UNHASHED UINT32_MAX             /* no lane of a hash is that large */
+#define TREE_DIGEST_CACHED_MAX (1u << 15)    /* entries; up to this size, a replacement gives a leaf a cache of hashes */
 #define TREE_DIGEST_EAGER_MIN (1u << 20)     /* entries; a tree of this size hashes what is appended to it, */
 #define TREE_DIGEST_EAGER_STEP 256           /* this many entries at a time */
 

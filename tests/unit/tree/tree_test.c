@@ -432,7 +432,7 @@ static void only_leaves_that_are_summed_again_cache_hashes(void **state)
 	for (uint32_t round = 0; round < 5; round++) {
 		struct tree snapshot = round % 2 ? tree_snapshot(&tree) : (struct tree){0};
 
-		for (uint32_t i = 0; i < 2000; i++)
+		for (uint32_t i = 0; i < TREE_DIGEST_CACHED_MAX + 100; i++)
 			put_number(&tree, i, i * round);
 		assert_digest_is_of_content(&tree);
 		assert_digest_is_of_content(&snapshot);
@@ -446,6 +446,20 @@ static void only_leaves_that_are_summed_again_cache_hashes(void **state)
 	tree_entry_drop(tree_remove(&tree, number(1000, text)));
 	assert_digest_is_of_content(&tree);
 	assert_int_equal(caches_of(tree.root), 2);
+	tree_fini(&tree);
+}
+
+static void a_small_tree_caches_the_hashes_of_a_leaf_after_one_replacement(void **state)
+{
+	struct tree tree = {0};
+
+	(void)state;
+	for (uint32_t i = 0; i < 2000; i++)
+		put_number(&tree, i, 0);
+	assert_digest_is_of_content(&tree);
+	put_number(&tree, 7, 1);
+	assert_digest_is_of_content(&tree);
+	assert_int_equal(caches_of(tree.root), 1);
 	tree_fini(&tree);
 }
 
@@ -606,6 +620,7 @@ int main(void)
 		cmocka_unit_test(ascending_keys_fill_their_leaves),
 		cmocka_unit_test(a_snapshot_releases_what_was_read_while_its_tree_changes),
 		cmocka_unit_test(only_leaves_that_are_summed_again_cache_hashes),
+		cmocka_unit_test(a_small_tree_caches_the_hashes_of_a_leaf_after_one_replacement),
 		cmocka_unit_test(a_large_tree_hashes_what_is_appended),
 		cmocka_unit_test(digest_is_that_of_earlier_versions),
 		cmocka_unit_test(digest_tells_order_count_and_borders_apart),

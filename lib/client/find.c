@@ -112,14 +112,23 @@ static void consider(struct find_search *search, const struct card *card, const 
 	group->skills &= card->skills | query->assumed;
 	rank |= has_machine ? RANK_MACHINE : 0;
 	rank |= id_equal(&card->peer, query->nearest) ? RANK_NEAREST : 0;
-	rank |= query->is_on_this_host && query->is_on_this_host(query->network, &card->peer) ? RANK_THIS_HOST : 0;
 	/* A member of an older version may be excluded from its group. */
 	rank |= (card->skills & SKILL_HISTORIES) != 0 ? RANK_CURRENT : 0;
+	/* The check reads a file, so skip it for a member that cannot be the best. */
+	if ((rank | RANK_THIS_HOST) > group->rank && query->is_on_this_host &&
+		query->is_on_this_host(query->network, &card->peer))
+		rank |= RANK_THIS_HOST;
 	if (rank <= group->rank || id_table_get(query->tried, &card->peer) || (query->skills & ~card->skills) != 0)
 		return;
 	group->rank = rank;
 	group->peer = card->peer;
 	snprintf(group->types, sizeof group->types, "%s", types);
+}
+
+static void consider_peer(struct find_search *search, const struct card *card)
+{
+	for (size_t i = 0; i < card->groups.count; i++)
+		consider(search, card, &card->groups.id[i]);
 }
 
 /* Chooses among the groups that still have an untried member. */
@@ -149,16 +158,15 @@ static void choose(struct find_search *search)
 void find_member(const struct catalog *catalog, const struct find_query *query, struct find_result *out)
 {
 	struct find_search search = {.query = query, .result = out, .near = near_to(query->name)};
-	const struct catalog_peer *one;
+	const struct catalog_peer *one, *nearest = catalog_find(catalog, query->nearest);
 	size_t at = 0;
 
 	*out = (struct find_result){.outcome = FIND_NONE};
-	while ((one = catalog_next(catalog, &at)) != NULL) {
-		const struct card *card = &one->entry->card;
-
-		for (size_t i = 0; i < card->groups.count; i++)
-			consider(&search, card, &card->groups.id[i]);
-	}
+	if (nearest) /* usually the best, which spares the others the check for this host */
+		consider_peer(&search, &nearest->entry->card);
+	while ((one = catalog_next(catalog, &at)) != NULL)
+		if (one != nearest)
+			consider_peer(&search, &one->entry->card);
 	/* The usual case is a single group. */
 	if (search.count > 0)
 		out->group = *search.group[0];

@@ -58,7 +58,7 @@ struct unix_links {
 	bool is_disabled;            /* a handshake timed out; all later dials use QUIC */
 	bool has_events;             /* a link is new or aborted */
 	bool is_shut;
-	char piece[READ_SIZE];
+	char piece[];                /* READ_SIZE bytes, not cleared: short commands touch only the first page */
 };
 
 struct unix_write {
@@ -456,8 +456,9 @@ static void on_connection(uv_stream_t *listener, int status)
 
 struct unix_links *unix_links_open(const struct unix_links_options *options)
 {
-	struct unix_links *links = memory_new(sizeof *links);
+	struct unix_links *links = memory_resize(NULL, sizeof *links + READ_SIZE);
 
+	memset(links, 0, sizeof *links);
 	links->options = *options;
 	if (options->handshake_timeout == 0)
 		links->options.handshake_timeout = UNIX_HANDSHAKE_TIMEOUT;

@@ -12,6 +12,7 @@
 #include "quic/relay_internal.h"
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "quic/quic_internal.h"
 
 #include <string.h>
@@ -85,7 +86,7 @@ static void on_timer(struct alarm *alarm, nsec now)
 /* Returns NULL if the peer has no entry, or its entry has expired. */
 static struct punch *punch_of(struct quic *quic, const uint8_t *peer)
 {
-	for (size_t i = 0; i < PUNCH_PEERS_MAX; i++) {
+	for (size_t i = 0; quic->punching.punch && i < PUNCH_PEERS_MAX; i++) {
 		struct punch *punch = &quic->punching.punch[i];
 
 		if (punch->since != 0 && quic->now < punch->since + PUNCH_PERIOD &&
@@ -98,6 +99,8 @@ static struct punch *punch_of(struct quic *quic, const uint8_t *peer)
 /* Returns NULL if the table is full. */
 static struct punch *punch_new(struct quic *quic, const uint8_t *peer)
 {
+	if (!quic->punching.punch)
+		quic->punching.punch = memory_new(PUNCH_PEERS_MAX * sizeof *quic->punching.punch);
 	for (size_t i = 0; i < PUNCH_PEERS_MAX; i++) {
 		struct punch *punch = &quic->punching.punch[i];
 
@@ -205,4 +208,9 @@ void hole_punch_init(struct quic *quic)
 {
 	quic->punching.quic = quic;
 	quic->punching.alarm.fire = on_timer;
+}
+
+void hole_punch_fini(struct quic *quic)
+{
+	memory_free(quic->punching.punch);
 }

@@ -355,6 +355,7 @@ void quic_free(struct quic *quic)
 	tls_close(quic->tls);
 	routes_fini(&quic->routes);
 	relay_fini(quic);
+	hole_punch_fini(quic);
 	sources_fini(&quic->sources);
 	allowances_fini(&quic->guesses);
 	allowances_fini(&quic->refusals);

@@ -132,10 +132,11 @@ struct punch {
 struct hole_punch {
 	struct quic *quic;
 	struct alarm alarm;
-	struct punch punch[PUNCH_PEERS_MAX];
+	struct punch *punch;   /* [PUNCH_PEERS_MAX]; NULL until the first is needed, which spares short commands its page faults */
 };
 
 void hole_punch_init(struct quic *quic);
+void hole_punch_fini(struct quic *quic);
 void hole_punch_on_address(struct quic *quic, const struct relay_peer *relay, const uint8_t *peer,
 	struct address at);            /* RELAY_PEER_ADDRESS */
 void hole_punch_on_packet(struct quic *quic, const struct udp_packet *packet);   /* RELAY_PUNCH, not yet verified */

@@ -145,7 +145,7 @@ static inline void check(const struct end *end)
 {
 	const struct quic *quic = links_endpoint(end->links);
 
-	for (size_t i = 0; i < PUNCH_PEERS_MAX; i++) {
+	for (size_t i = 0; quic->punching.punch && i < PUNCH_PEERS_MAX; i++) {
 		const struct punch *punch = &quic->punching.punch[i];
 
 		ASSERT(punch->tried_count <= PUNCH_HOSTS_MAX && punch->left <= 4);

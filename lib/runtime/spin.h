@@ -42,7 +42,7 @@
 #define SPIN_LIGHT 4096                     /* most bytes in and out in a light turn */
 #define SPIN_CROWDED (50 * NSEC_PER_MSEC)   /* no polling for this long after others had the processor for SPIN_FAR */
 #define SPIN_CROWDED_MAX (64 * SPIN_CROWDED) /* that pause grows up to this, */
-#define SPIN_CALM 64                        /* unless polling was undisturbed for this many rests in between */
+#define SPIN_CALM 16                        /* unless polling was undisturbed for this many rests in between */
 #define SPIN_EARNED 8                       /* turns in a row that must be near, or not far */
 
 struct spin {             /* starts as all zeros */

@@ -15,6 +15,7 @@
 
 /* Small enough for a pair of links, large enough that a byte buffer does not crawl through 1, 2, 4, 8. */
 #define FIRST_CAPACITY 16
+#define CACHED_MAX 1024 /* bytes of the largest block in glibc's per-thread cache */
 
 /* malloc(0) may give NULL, which callers must never see. */
 static size_t at_least_one(size_t size)
@@ -22,12 +23,15 @@ static size_t at_least_one(size_t size)
 	return size > 0 ? size : 1;
 }
 
+/* Before glibc 2.41, calloc bypasses the per-thread cache and takes the arena's lock. */
 void *memory_new(size_t size)
 {
-	void *data = calloc(1, at_least_one(size));
+	void *data = size <= CACHED_MAX ? malloc(at_least_one(size)) : calloc(1, size);
 
 	if (!data)
 		check_refused("allocate memory", ENOMEM);
+	if (size <= CACHED_MAX)
+		memory_wipe(data, size); /* the compiler would merge malloc and memset into calloc */
 	return data;
 }
 

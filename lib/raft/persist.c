@@ -9,14 +9,6 @@
 
 #include <string.h>
 
-static void put_number(struct hash *hash, uint64_t number)
-{
-	uint8_t byte[8];
-
-	bytes_put_be64(byte, number);
-	hash_update(hash, bytes_of(byte, sizeof(byte)));
-}
-
 bool chain_equal(const struct chain *a, const struct chain *b)
 {
 	return memcmp(a->byte, b->byte, sizeof(a->byte)) == 0;
@@ -24,17 +16,17 @@ bool chain_equal(const struct chain *a, const struct chain *b)
 
 struct chain chain_extend(const struct chain *previous, const struct entry_head *head, struct bytes payload)
 {
+	const uint64_t number[] = {head->index, head->term, head->kind, head->commands, head->position};
+	uint8_t encoded[sizeof number];
 	struct chain chain;
 	struct hash hash;
 	struct id whole;
 
+	for (size_t i = 0; i < sizeof number / sizeof *number; i++)
+		bytes_put_be64(encoded + i * sizeof *number, number[i]);
 	hash_init(&hash);
 	hash_update(&hash, bytes_of(previous->byte, sizeof(previous->byte)));
-	put_number(&hash, head->index);
-	put_number(&hash, head->term);
-	put_number(&hash, head->kind);
-	put_number(&hash, head->commands);
-	put_number(&hash, head->position);
+	hash_update(&hash, bytes_of(encoded, sizeof encoded));
 	hash_update(&hash, payload);
 	whole = hash_final(&hash);
 	memcpy(chain.byte, whole.byte, sizeof(chain.byte));

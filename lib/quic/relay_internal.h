@@ -132,7 +132,7 @@ struct punch {
 struct hole_punch {
 	struct quic *quic;
 	struct alarm alarm;
-	struct punch *punch;   /* [PUNCH_PEERS_MAX]; NULL until the first is needed, which spares short commands its page faults */
+	struct punch *punch;   /* [PUNCH_PEERS_MAX]; NULL until it is needed, which saves page faults at the start */
 };
 
 void hole_punch_init(struct quic *quic);

@@ -463,6 +463,38 @@ static void a_small_tree_caches_the_hashes_of_a_leaf_after_one_replacement(void 
 	tree_fini(&tree);
 }
 
+/* Replacements update the hash differently on each side of the limit. */
+static void random_changes_across_the_cache_limit_keep_the_digest(void **state)
+{
+	enum { KEYS = TREE_DIGEST_CACHED_MAX + 20 };
+	struct tree tree = {0};
+	struct rng rng;
+	uint8_t text[4];
+
+	(void)state;
+	rng_init(&rng, 1);
+	for (uint32_t i = 0; i < KEYS; i++)
+		put_number(&tree, 2 * i, 0);
+	for (uint32_t round = 0; round < 12; round++) {
+		struct tree snapshot = round % 3 ? tree_snapshot(&tree) : (struct tree){0};
+		uint64_t target = round % 2 ? KEYS : TREE_DIGEST_CACHED_MAX - 20;
+
+		while (tree_count(&tree) != target) {
+			uint32_t key = (uint32_t)rng_below(&rng, 2 * KEYS);
+			struct tree_entry *old = tree_count(&tree) > target ? tree_remove(&tree, number(key, text)) : NULL;
+
+			if (old)
+				tree_entry_drop(old);
+			else
+				put_number(&tree, tree_count(&tree) > target ? key & ~1u : key, round);
+		}
+		assert_digest_is_of_content(&tree);
+		assert_digest_is_of_content(&snapshot);
+		tree_fini(&snapshot);
+	}
+	tree_fini(&tree);
+}
+
 static uint64_t unsummed_of(struct tree_node *node)
 {
 	uint64_t count = node->height == 0 && !node->summed ? node->count : 0;
@@ -621,6 +653,7 @@ int main(void)
 		cmocka_unit_test(a_snapshot_releases_what_was_read_while_its_tree_changes),
 		cmocka_unit_test(only_leaves_that_are_summed_again_cache_hashes),
 		cmocka_unit_test(a_small_tree_caches_the_hashes_of_a_leaf_after_one_replacement),
+		cmocka_unit_test(random_changes_across_the_cache_limit_keep_the_digest),
 		cmocka_unit_test(a_large_tree_hashes_what_is_appended),
 		cmocka_unit_test(digest_is_that_of_earlier_versions),
 		cmocka_unit_test(digest_tells_order_count_and_borders_apart),

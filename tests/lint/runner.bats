@@ -30,11 +30,12 @@ verdict() { [ "${lines[-1]}" = "$1" ] || { echo "$output"; return 1; }; }
 	verdict "3 passed, 0 failed, 1 skipped"
 }
 
-@test "a failed test is shown in full" {
+@test "a failed test is shown in full, and again in a summary" {
 	unit a 'echo 1..2; echo ok 1 - x; echo not ok 2 - y; echo "# 1 != 2"; exit 1'
 	unit b 'echo 1..1; echo ok 1 - z'
 	run -1 "$runner" B
 	[[ $output == *"FAIL  unit base/a (1 passed, 1 failed)"*"not ok 2 - y"*"# 1 != 2"* ]]
+	[[ $output == *"ok    unit base/b"*"Summary of failures:"*"FAIL  unit base/a"*"not ok 2 - y"* ]]
 	verdict "2 passed, 1 failed"
 }
 
@@ -74,6 +75,17 @@ verdict() { [ "${lines[-1]}" = "$1" ] || { echo "$output"; return 1; }; }
 	[[ $output == *"FAIL  lint bad"*"offender"* && $output == *"FAIL  corpus two"*"nothing to replay"* ]]
 	[[ $output == *"skipped: no tool here"* ]]
 	verdict "2 passed, 2 failed, 1 skipped"
+}
+
+@test "a background lint takes no job slot, and its failure counts" {
+	mkfifo meeting
+	printf '#!/bin/sh\necho 1\n' >B/bin/nproc
+	printf '#!/bin/sh\n# tests/run: background\ntimeout 60 cat meeting\nexit 1\n' >tests/lint/long
+	chmod +x B/bin/nproc tests/lint/long
+	unit a 'echo 1..1; echo ok 1 - met | timeout 60 tee meeting'
+	run -1 "$runner" B
+	[[ $output == *"FAIL  lint long"* ]]
+	verdict "1 passed, 1 failed"
 }
 
 @test "command tests: a world of their own" {

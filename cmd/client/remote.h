@@ -102,6 +102,11 @@ void remote_ask_troubles(struct remote *remote, const struct id *peer, size_t co
 int remote_histories(struct remote *remote, struct client_histories *out);
 /* Prints an error unless `reason` is OK. Returns the exit status. */
 int remote_outcome(const struct remote *remote, enum error reason);
+/*
+ * Like remote_outcome, after a part of the input was applied. EXIT_TEMPORARY promises that the command is safe to repeat, so
+ * it becomes EXIT_DEADLINE unless is_idempotent.
+ */
+int remote_partial_outcome(const struct remote *remote, enum error reason, bool is_idempotent);
 /* Like remote_outcome, for a malformed response. */
 int remote_malformed(void);
 

@@ -168,7 +168,8 @@ static void report_older_member(const struct remote *remote)
 		count > 0 ? "upgrade " : "look for a voter that is down with 'mosaik status'", older);
 }
 
-static int report_outcome(const struct remote *remote, enum error reason)
+/* effect: what a refusal means for a write. */
+static int report_failure(const struct remote *remote, enum error reason, const char *effect)
 {
 	const char *kind = remote->wanted.kind, *name = remote->wanted.name;
 
@@ -180,7 +181,7 @@ static int report_outcome(const struct remote *remote, enum error reason)
 		return EXIT_YES;
 	case ERROR_NOT_LEADER:
 		report("no-leader", NULL, "%s '%s' has no leader now: %s%s", kind, name,
-			remote->client.writes ? "nothing was changed" : "a quorum of its voters must be up",
+			remote->client.writes ? effect : "a quorum of its voters must be up",
 			remote->client.is_redirected ? "; it has conflicting histories, which status lists" : "");
 		return remote->client.writes ? EXIT_TEMPORARY : EXIT_UNAVAILABLE;
 	case ERROR_TIMEOUT:
@@ -204,10 +205,24 @@ static int report_outcome(const struct remote *remote, enum error reason)
 		report_older_member(remote);
 		return EXIT_PROTOCOL;
 	default:
-		report(error_name(reason), NULL, "%s '%s': the contacted member %s%s", kind, name, error_text(reason),
-			remote->client.writes ? "; nothing was changed" : "");
+		report(error_name(reason), NULL, "%s '%s': the contacted member %s%s%s", kind, name, error_text(reason),
+			remote->client.writes ? "; " : "", remote->client.writes ? effect : "");
 		return EXIT_TEMPORARY;
 	}
+}
+
+static int report_outcome(const struct remote *remote, enum error reason)
+{
+	return report_failure(remote, reason, "nothing was changed");
+}
+
+int remote_partial_outcome(const struct remote *remote, enum error reason, bool is_idempotent)
+{
+	int status = remote->catalog.over;
+
+	if (status == 0)
+		status = report_failure(remote, reason, "only a part of the input was applied");
+	return status == EXIT_TEMPORARY && !is_idempotent ? EXIT_DEADLINE : status;
 }
 
 int remote_outcome(const struct remote *remote, enum error reason)

@@ -67,6 +67,7 @@ struct loader {
 	bool removes;                /* the keys are to be removed */
 	bool has_pending;            /* the entry in `part` is not in a batch yet */
 	bool ended;                  /* nothing more is read */
+	bool has_stored;             /* at least one batch */
 	bool has_failed;             /* a batch failed, so nothing is sent */
 	bool is_rejected;            /* the store rejected a batch, which is final */
 	bool resends;                /* some of `batches` are still to be sent again */
@@ -123,7 +124,8 @@ static uint64_t propose(struct loader *loader, const struct buffer *command)
 
 	if (remote_is_cancelled(loader->remote))
 		return 0;
-	ticket = remote_send(loader->remote, &(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(command)});
+	ticket = remote_send(loader->remote,
+		&(struct client_request){.kind = REQUEST_PROPOSE, .is_chained = true, .bytes = buffer_bytes(command)});
 	loader->in_flight += ticket != 0;
 	return ticket;
 }
@@ -211,6 +213,15 @@ static void stop_reading(struct loader *loader, int status)
 		loader->status = status;
 }
 
+/* Prints the error and returns the exit status. A second load would append values again, or bring back finished jobs. */
+static int report_load_failure(const struct loader *loader, enum error reason)
+{
+	bool appends = loader->shape.kind == COLLECTION_VEC || (loader->shape.kind == COLLECTION_PQUEUE && !loader->removes);
+
+	return loader->has_stored ? remote_partial_outcome(loader->remote, reason, !appends)
+				  : remote_outcome(loader->remote, reason);
+}
+
 static bool has_ttl(const struct loader *loader)
 {
 	return loader->shape.kind != COLLECTION_PQUEUE && loader->state.left > 0;
@@ -255,7 +266,7 @@ static void probe_job_states(struct loader *loader)
 		     "delayed and failed jobs are loaded as ready, without attempts",
 			loader->invocation->store);
 	else
-		stop_reading(loader, remote_outcome(loader->remote, error));
+		stop_reading(loader, report_load_failure(loader, error));
 }
 
 static void add_entry(struct loader *loader)
@@ -404,6 +415,7 @@ static void on_result(struct loader *loader, const struct client_fact *fact)
 	batch->outcome = is_unknown ? BATCH_UNKNOWN : BATCH_NOT_STORED;
 	if (fact->reason == OK && was_applied(loader, batch, fact->bytes)) {
 		batch->outcome = BATCH_STORED;
+		loader->has_stored = true;
 		settle(loader);
 		return;
 	}
@@ -427,7 +439,7 @@ static bool retry_batches(struct loader *loader)
 		return true;
 	}
 	if (loader->status == EXIT_YES)
-		stop_reading(loader, remote_outcome(loader->remote, loader->reason));
+		stop_reading(loader, report_load_failure(loader, loader->reason));
 	return false;
 }
 
@@ -459,7 +471,7 @@ static int load(struct loader *loader)
 		if (loader->ended && send_batch(loader) && list_is_empty(&loader->batches))
 			return loader->status;
 	} while (remote_wait(loader->remote, true, MSEC_NEVER));
-	return remote_outcome(loader->remote, ERROR_CANCELLED);
+	return report_load_failure(loader, ERROR_CANCELLED);
 }
 
 /* ---- the report after a failure ---- */

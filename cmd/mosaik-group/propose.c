@@ -112,6 +112,7 @@ static bool send_next(struct propose *propose)
 	unconfirmed->ticket = remote_send(propose->remote,
 		&(struct client_request){.kind = REQUEST_PROPOSE,
 			.feed = propose->settings->feed && !propose->settings->print_index,
+			.is_chained = !propose->is_text,
 			.unit = propose->settings->atomic ? unit_position(unconfirmed->number, propose->records) : 0,
 			.bytes = bytes_of(unconfirmed->command, unconfirmed->size)});
 	if (unconfirmed->ticket == 0)
@@ -264,6 +265,13 @@ static const char *outcome_of_unit(const struct propose *propose)
 	return "no command is in the log";
 }
 
+/* Prints the error and returns the exit status. */
+static int report_propose_failure(const struct propose *propose, enum error reason)
+{
+	return propose->confirmed > 0 ? remote_partial_outcome(propose->remote, reason, false)
+				      : remote_outcome(propose->remote, reason);
+}
+
 /* Called when nothing is in flight and a command has failed. Retries only if no command after the first failed one was
  * confirmed, since the log would otherwise be out of order. Returns the exit status, or EXIT_YES to continue. */
 static int fail_or_retry(struct propose *propose)
@@ -276,7 +284,7 @@ static int fail_or_retry(struct propose *propose)
 	if ((propose->settings->atomic ? first == 1 && propose->confirmed == 0 : propose->confirmed < first) &&
 		remote_retry(propose->remote, propose->reason))
 		return EXIT_YES;
-	status = remote_outcome(propose->remote, propose->reason);
+	status = report_propose_failure(propose, propose->reason);
 	if (propose->settings->atomic) {
 		warn("--atomic: %s", outcome_of_unit(propose));
 		return propose->confirmed > 0 ? EXIT_DEADLINE : status;
@@ -318,7 +326,7 @@ static int run_loop(struct propose *propose)
 		if (list_is_empty(&propose->unconfirmed) && !propose->feed && output_pending(propose->output) == 0)
 			return propose->status == EXIT_YES && propose->is_refused ? EXIT_DATA : propose->status;
 	} while (remote_wait(propose->remote, true, MSEC_NEVER));
-	return remote_outcome(propose->remote, ERROR_CANCELLED);
+	return report_propose_failure(propose, ERROR_CANCELLED);
 }
 
 int propose_run(const struct invocation *invocation)

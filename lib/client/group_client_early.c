@@ -18,6 +18,8 @@ struct client_request group_client_adapt(const struct group_client *client, cons
 
 	if (!(skills & SKILL_SNAPSHOT_READS))
 		adapted.snapshot = SNAPSHOT_NONE;
+	if (!(skills & SKILL_CHAINS))
+		adapted.is_chained = false;
 	if (adapted.kind == REQUEST_HEALTH && !(skills & SKILL_HEALTH))
 		adapted.kind = REQUEST_STATUS;
 	return adapted;

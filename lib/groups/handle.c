@@ -521,8 +521,10 @@ void handle_reborn(struct handle *handle, bool is_complete)
 
 void handle_refuse(struct handle *handle, msec before, enum error reason)
 {
+	if (handle_waiting_since(handle) >= before)
+		return;
 	LIST_EACH_SAFE(node, after, &handle->batches) {
-		if (batch_of(node)->sequence == 0 && batch_of(node)->since < before)
+		if (batch_of(node)->sequence == 0)
 			fail(handle, batch_of(node), reason);
 	}
 }

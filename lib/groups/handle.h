@@ -93,7 +93,7 @@ bool handle_was_withheld(const struct handle *handle, size_t number, struct byte
 void handle_restored(struct handle *handle, const struct sessions *sessions);
 /* This history is over. is_complete: we have applied all of it, so what is in flight was certainly not carried out. */
 void handle_reborn(struct handle *handle, bool is_complete);
-/* Fails, for this reason, the commands that were never sent and came before the instant `before`. */
+/* Fails all unsent commands if the oldest arrived before `before`. A newer one must not be applied without its predecessor. */
 void handle_refuse(struct handle *handle, msec before, enum error reason);
 /* When the oldest command that was never sent arrived; MSEC_NEVER: there is none. */
 msec handle_waiting_since(const struct handle *handle);

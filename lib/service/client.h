@@ -5,6 +5,7 @@
  * One link, after the handshake of groups.h with role client:
  *
  *     C -> M  PROPOSE [1, ticket, command, feed]               in order; pipelined. In a unit (unit.h): also number, count
+ *             PROPOSE [1, ticket, command, feed, true]         chained; needs SKILL_CHAINS
  *     C -> M  QUERY   [2, ticket, level, position, wait, query]     wait: msec until it is answered with a timeout, at
  *                                                              most 10 min; 0: 10 min
  *     C -> M  QUERY   [2, ticket, level, position, wait, query, snapshot]     snapshot: enum client_snapshot, not 0
@@ -120,6 +121,7 @@ struct client_request {
 	enum query_level level;              /* QUERY */
 	enum client_snapshot snapshot;       /* QUERY */
 	bool feed;                           /* PROPOSE: answered when the member has begun with the command, which may still be lost */
+	bool is_chained;                     /* PROPOSE outside a unit: refused if an earlier chained one on the link was */
 	uint64_t position;                   /* QUERY: awaited. FOLLOW: the first one; 0: from now on */
 	uint64_t unit;                       /* PROPOSE: unit_position (unit.h); 0: a command of its own */
 	uint64_t wait;                       /* QUERY: msec until ERROR_TIMEOUT; 0: the longest that the member allows */

@@ -53,15 +53,18 @@ struct blob *client_wire_request(const struct client_request *request)
 {
 	bool has_snapshot = request->kind == REQUEST_QUERY && request->snapshot != SNAPSHOT_NONE;
 	bool has_unit = request->kind == REQUEST_PROPOSE && request->unit != 0;
+	bool is_chained = request->kind == REQUEST_PROPOSE && request->is_chained && !has_unit;
 	struct buffer out = {0};
 
-	cbor_put_array(&out, request_fields(request->kind) + has_snapshot + (has_unit ? 2 : 0));
+	cbor_put_array(&out, request_fields(request->kind) + has_snapshot + is_chained + (has_unit ? 2 : 0));
 	cbor_put_uint(&out, request->kind);
 	cbor_put_uint(&out, request->ticket);
 	switch (request->kind) {
 	case REQUEST_PROPOSE:
 		cbor_put_bytes(&out, request->bytes);
 		cbor_put_bool(&out, request->feed);
+		if (is_chained)
+			cbor_put_bool(&out, true);
 		if (has_unit) {
 			cbor_put_uint(&out, unit_number(request->unit));
 			cbor_put_uint(&out, unit_count(request->unit));
@@ -145,18 +148,21 @@ enum error client_wire_decode_request(struct bytes message, struct client_reques
 	uint64_t kind = cbor_uint(&in);
 	bool has_snapshot = kind == REQUEST_QUERY && fields == request_fields(kind) + 1;
 	bool has_unit = kind == REQUEST_PROPOSE && fields == request_fields(kind) + 2;
-	if (fields == 0 || fields != request_fields(kind) + has_snapshot + (has_unit ? 2 : 0))
+	bool is_chained = kind == REQUEST_PROPOSE && fields == request_fields(kind) + 1;
+	if (fields == 0 || fields != request_fields(kind) + has_snapshot + is_chained + (has_unit ? 2 : 0))
 		return ERROR_MALFORMED;
 	read.kind = (enum client_request_kind)kind;
 	read.ticket = cbor_uint(&in);
 	if (read.ticket == 0)
 		cbor_fail(&in);
 	decode_fields(&in, &read);
+	if (is_chained)
+		read.is_chained = cbor_bool(&in);
 	if (has_unit)
 		read.unit = decode_unit(&in);
 	if (has_snapshot)
 		read.snapshot = (enum client_snapshot)cbor_uint_up_to(&in, SNAPSHOT_CONTINUE);
-	if (cbor_end(&in) != OK || has_snapshot != (read.snapshot != SNAPSHOT_NONE))
+	if (cbor_end(&in) != OK || has_snapshot != (read.snapshot != SNAPSHOT_NONE) || is_chained != read.is_chained)
 		return ERROR_MALFORMED;
 	*out = read;
 	return OK;

@@ -239,6 +239,7 @@ struct served {
 	size_t follow_count;
 	uint64_t access;                     /* the number of its handshake: see client.h */
 	struct group_view view;              /* its snapshot: see enum client_snapshot */
+	enum error chain_refusal;            /* why the first chained command was refused; OK: none was */
 	bool may_write, may_serve;           /* by its certificate; every client may read */
 	bool drowned;                        /* it does not read, and is to be dropped */
 };
@@ -252,6 +253,7 @@ struct request {
 	struct request_node node;            /* our ticket; 0: none yet */
 	uint64_t theirs;
 	bool feed;                           /* PROPOSE: answered when the group has it */
+	bool is_chained;                     /* PROPOSE: see struct client_request */
 	struct blob *message;                /* holds the command while that waits */
 	struct bytes command;
 };

@@ -9,6 +9,9 @@
  * Everything is bounded: the requests and waiting bytes of one client (then it gets BUSY), the bytes that it has not
  * read (then its link is closed), and the number of clients. If a client is gone, its requests stay until the group
  * has answered, because their commands may still be applied.
+ *
+ * A client that pipelines a sequence learns of a refusal too late to hold back the next commands. So once a chained command is
+ * refused, all later chained commands of that link are refused too, and the applied ones have no gap.
  */
 #include "service/groups_internal.h"
 
@@ -39,6 +42,23 @@ static void reply(struct served *served, const struct client_reply *reply, struc
 static void answer(struct served *served, uint64_t ticket, enum error outcome, struct outbox *out)
 {
 	reply(served, &(struct client_reply){.kind = REPLY_RESULT, .ticket = ticket, .outcome = outcome}, out);
+}
+
+/* Takes the outcome of a chained command. Only an outcome after which the client may retry breaks the chain. */
+static void track_chain(struct served *served, enum error outcome)
+{
+	bool is_refusal = outcome == ERROR_BUSY || outcome == ERROR_NOT_LEADER || outcome == ERROR_FROZEN ||
+		outcome == ERROR_NOT_ALLOWED || outcome == ERROR_OLDER_MEMBER || outcome == ERROR_NO_PERMISSION;
+
+	if (is_refusal && served->chain_refusal == OK)
+		served->chain_refusal = outcome;
+}
+
+static void refuse(struct served *served, const struct client_request *asked, enum error reason, struct outbox *out)
+{
+	if (asked->is_chained)
+		track_chain(served, reason);
+	answer(served, asked->ticket, reason, out);
 }
 
 /* ---- requests ---- */
@@ -87,6 +107,11 @@ static void disown(struct request *request)
 
 static void propose(struct request *request, msec now, struct bytes command, struct outbox *out)
 {
+	if (request->is_chained && request->served->chain_refusal != OK) {
+		answer(request->served, request->theirs, request->served->chain_refusal, out);
+		request_free(request);
+		return;
+	}
 	group_propose(request->hosted->group, now, number_request(request), command);
 	groups_touch(request->hosted);
 	if (!request->feed)
@@ -101,6 +126,7 @@ static void ask_to_propose(struct served *served, msec now, const struct client_
 	struct request *request = request_new(served, asked);
 
 	request->feed = asked->feed;
+	request->is_chained = asked->is_chained;
 	if (list_is_empty(&served->waiting) && group_has_room(served->hosted->group)) {
 		propose(request, now, asked->bytes, out);
 		return;
@@ -218,7 +244,7 @@ enum error served_receive(struct served *served, msec now, struct blob *message,
 	if (client_wire_decode_request(blob_bytes(message), &asked) != OK)
 		return ERROR_MALFORMED;
 	if (!permit_allows_request(served, &asked)) {
-		answer(served, asked.ticket, ERROR_NO_PERMISSION, out);
+		refuse(served, &asked, ERROR_NO_PERMISSION, out);
 		return OK;
 	}
 	if (asked.kind == REQUEST_PROPOSE && asked.unit != 0) {
@@ -229,11 +255,11 @@ enum error served_receive(struct served *served, msec now, struct blob *message,
 		return error;
 	}
 	if (served->request_count >= SERVED_REQUESTS_MAX || served->waiting_bytes + asked.bytes.size > SERVED_WAITING_MAX) {
-		answer(served, asked.ticket, ERROR_BUSY, out);
+		refuse(served, &asked, ERROR_BUSY, out);
 		return OK;
 	}
 	if ((served->hosted->groups->refuses_clients || turns_away(served->hosted, served->access)) && (asked.kind == REQUEST_PROPOSE || asked.kind == REQUEST_QUERY)) {
-		answer(served, asked.ticket, ERROR_NOT_LEADER, out);
+		refuse(served, &asked, ERROR_NOT_LEADER, out);
 		return OK;
 	}
 	switch (asked.kind) {
@@ -277,6 +303,8 @@ void served_answer(struct groups *groups, const struct group_fact *fact, struct 
 	request = LIST_OF(node, struct request, node);
 	group_view_take(request->served ? &request->served->view : &unwanted, request->hosted->group, fact);
 	group_view_fini(&unwanted);
+	if (request->served && request->is_chained)
+		track_chain(request->served, fact->reason);
 	if (request->served)
 		reply(request->served, &(struct client_reply){.kind = REPLY_RESULT, .ticket = request->theirs,
 			.outcome = fact->reason, .position = fact->position,

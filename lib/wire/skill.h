@@ -26,6 +26,7 @@ enum skill {
 	SKILL_HEALTH = 1 << 19,           /* groups/group_health.c: the HEALTH message and request */
 	SKILL_TICKETS = 1 << 20,          /* service/client.h: the TICKETS message */
 	SKILL_CALM = 1 << 21,             /* discovery/announce_wire.h: the messages REFRESH and RELAX */
+	SKILL_CHAINS = 1 << 22,           /* service/client.h: chained commands */
 };
 
 /* Capabilities for groups that every version with host certificates has. Never add to this list. */

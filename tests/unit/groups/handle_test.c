@@ -256,8 +256,11 @@ static void only_what_was_never_sent_is_refused(void **unused)
 	assert_int_equal(handle_waiting_since(&handle), 5);
 	handle_refuse(&handle, 5, ERROR_NOT_LEADER);
 	assert_false(handle_next_outcome(&handle, &(struct handle_outcome){0}));
+	handle.starts_batch = true;
+	handle_propose(&handle, 9, 3, bytes_of_text("must not overtake"));
 	handle_refuse(&handle, 6, ERROR_NOT_LEADER);
 	expect_outcome(&handle, 2, ERROR_NOT_LEADER, 0);
+	expect_outcome(&handle, 3, ERROR_NOT_LEADER, 0);
 	assert_int_equal(handle.flight, 1);
 	drop(sent, 1);
 	handle_fini(&handle);

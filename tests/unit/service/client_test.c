@@ -77,6 +77,54 @@ static void a_unit_is_proposed_whole_or_not_at_all(void **state)
 	shop_free(&shop);
 }
 
+static void propose_chained(struct shop *shop, uint64_t ticket)
+{
+	const struct client_request request = {.kind = REQUEST_PROPOSE, .ticket = ticket, .is_chained = true};
+	enum error error = client_ask(shop->client, shop->mesh->now, &request, shop->out);
+
+	assert_int_equal(error, OK);
+	run(shop, 200);
+}
+
+static void no_chained_command_is_proposed_after_a_refused_one(void **state)
+{
+	struct shop shop = shop_open();
+
+	(void)state;
+	shop.group->room = 2;
+	propose_chained(&shop, 1);
+	answer(&shop, 0, ERROR_BAD_TEXT, "");   /* it is in the log, so the chain continues */
+	propose_chained(&shop, 2);
+	propose_chained(&shop, 3);   /* waits for room */
+	shop.group->room = 5;
+	answer(&shop, 1, ERROR_NOT_LEADER, "");
+	propose_chained(&shop, 4);   /* still in transit at the refusal */
+	expect_result(&shop, 1, ERROR_BAD_TEXT, "");
+	for (uint64_t ticket = 2; ticket <= 4; ticket++)
+		expect_result(&shop, ticket, ERROR_NOT_LEADER, "");
+	assert_int_equal(shop.group->commands, 2);
+	propose(&shop, 5, "independent");
+	run(&shop, 200);
+	assert_int_equal(shop.group->commands, 3);
+	shop_free(&shop);
+}
+
+static void a_short_disk_fault_breaks_the_chain(void **state)
+{
+	struct shop shop = shop_open();
+
+	(void)state;
+	propose_chained(&shop, 1);
+	shop.group->refuses_clients = true;
+	propose_chained(&shop, 2);
+	shop.group->refuses_clients = false;
+	propose_chained(&shop, 3);
+	expect_result(&shop, 2, ERROR_NOT_LEADER, "");
+	expect_result(&shop, 3, ERROR_NOT_LEADER, "");
+	assert_int_equal(shop.group->commands, 1);
+	shop_free(&shop);
+}
+
 static void commands_wait_for_room(void **state)
 {
 	struct shop shop = shop_open();
@@ -540,6 +588,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(commands_keep_their_order),
 		cmocka_unit_test(a_unit_is_proposed_whole_or_not_at_all),
+		cmocka_unit_test(no_chained_command_is_proposed_after_a_refused_one),
+		cmocka_unit_test(a_short_disk_fault_breaks_the_chain),
 		cmocka_unit_test(commands_wait_for_room),
 		cmocka_unit_test(a_member_with_a_disk_fault_gives_open_requests_some_time_and_then_ends_the_link),
 		cmocka_unit_test(a_member_that_redirects_answers_open_requests_and_then_refuses_clients),

@@ -336,6 +336,7 @@ static struct group_client_options options_of(const struct remote_wanted *wanted
 		options.query.skills = SKILL_HISTORIES; /* an older member would answer for any history */
 	}
 	options.query.is_on_this_host = common->no_local ? NULL : local_has_node;
+	options.query.is_nearest_chosen = wanted->prefers_seed && common->no_local;
 	options.query.network = &common->network;
 	options.key = group_key(common, wanted->kind, wanted->name, wanted->key_path);
 	return options;

@@ -15,7 +15,7 @@
 #define OLDER_NAMED 3 /* members; three of the longest names fit FIND_OLDER_SIZE */
 
 /* The member with the highest sum is preferred. */
-enum { RANK_ANY = 1, RANK_THIS_HOST = 2, RANK_NEAREST = 4, RANK_CURRENT = 8, RANK_MACHINE = 16 };
+enum { RANK_ANY = 1, RANK_THIS_HOST = 2, RANK_NEAREST = 4, RANK_CURRENT = 8, RANK_CHOSEN = 16, RANK_MACHINE = 32 };
 
 struct find_search {
 	const struct find_query *query;
@@ -111,7 +111,8 @@ static void consider(struct find_search *search, const struct card *card, const 
 	group->machines += has_machine;
 	group->skills &= card->skills | query->assumed;
 	rank |= has_machine ? RANK_MACHINE : 0;
-	rank |= id_equal(&card->peer, query->nearest) ? RANK_NEAREST : 0;
+	if (id_equal(&card->peer, query->nearest))
+		rank |= query->is_nearest_chosen ? RANK_CHOSEN : RANK_NEAREST;
 	/* A member of an older version may be excluded from its group. */
 	rank |= (card->skills & SKILL_HISTORIES) != 0 ? RANK_CURRENT : 0;
 	/* The check reads a file, so skip it for a member that cannot be the best. */

@@ -26,6 +26,7 @@ struct find_query {
 	uint64_t skills;                /* enum skill: members that lack one of these are not picked */
 	uint64_t assumed;               /* enum skill: an entry that lacks these does not lower found_group.skills */
 	bool needs_machine;             /* if any member runs the state machine, select only such a member */
+	bool is_nearest_chosen;         /* the user has named `nearest`, so it is preferred even if its version is older */
 	/* A member on this host is preferred next, because no network failure can strand a write there. NULL: no preference. */
 	bool (*is_on_this_host)(const struct id *network, const struct id *peer);
 	const struct id *network;

@@ -116,6 +116,21 @@ static void kind_and_name_select_the_group(void **unused)
 	fixture_fini(&fixture);
 }
 
+static void an_older_member_is_preferred_only_if_the_user_chose_it(void **unused)
+{
+	struct fixture fixture = fixture_new();
+
+	(void)unused;
+	list(&fixture, 1, "jobs", "");
+	fixture.skills = SKILL_HISTORIES;
+	list(&fixture, 2, "jobs", "");
+	fixture.nearest = peer(1);
+	assert_int_equal(pick(&fixture, "group", "jobs", NULL), 2);
+	fixture.query.is_nearest_chosen = true;
+	assert_int_equal(pick(&fixture, "group", "jobs", NULL), 1);
+	fixture_fini(&fixture);
+}
+
 static void the_nearest_untried_member_is_picked(void **unused)
 {
 	struct fixture fixture = fixture_new();
@@ -322,6 +337,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(kind_and_name_select_the_group),
+		cmocka_unit_test(an_older_member_is_preferred_only_if_the_user_chose_it),
 		cmocka_unit_test(the_nearest_untried_member_is_picked),
 		cmocka_unit_test(types_distinguish_stores_of_the_same_name),
 		cmocka_unit_test(the_id_distinguishes_groups_of_the_same_name),

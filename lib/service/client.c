@@ -23,7 +23,7 @@
 #include "wire/protocol.h"
 #include "wire/skill.h"
 
-#define ASKS_MAX 4096
+#define ASKS_MAX 4095   /* one below SERVED_REQUESTS_MAX, or the member would answer a health check with BUSY */
 /* Bytes of unanswered requests. Even with one more of the largest kind, this is less than a member holds back for a client. */
 #define OPEN_MAX (4u << 20)
 

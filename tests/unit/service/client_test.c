@@ -125,6 +125,27 @@ static void a_short_disk_fault_breaks_the_chain(void **state)
 	shop_free(&shop);
 }
 
+static void a_full_pipeline_leaves_room_for_a_health_check(void **state)
+{
+	struct shop shop = shop_open();
+	struct client_request request = {.kind = REQUEST_PROPOSE, .ticket = 1};
+	struct client_fact fact;
+
+	(void)state;
+	shop.group->room = 0;
+	while (client_ask(shop.client, shop.mesh->now, &request, shop.out) == OK)
+		if (request.ticket++ % 64 == 0)
+			run(&shop, 100);
+	request.kind = REQUEST_STATUS;
+	assert_int_equal(client_ask(shop.client, shop.mesh->now, &request, shop.out), OK);
+	run(&shop, 200);
+	fact = next(&shop);
+	assert_int_equal(fact.ticket, request.ticket);
+	assert_int_equal(fact.reason, OK);
+	blob_drop(fact.message);
+	shop_free(&shop);
+}
+
 static void commands_wait_for_room(void **state)
 {
 	struct shop shop = shop_open();
@@ -231,13 +252,16 @@ static void too_many_open_commands_are_busy(void **state)
 
 	(void)state;
 	shop.group->room = 0;
-	for (uint64_t ticket = 1; ticket <= SERVED_REQUESTS_MAX; ticket++)
+	for (uint64_t ticket = 1; ticket < SERVED_REQUESTS_MAX; ticket++)
 		propose(&shop, ticket, "x");
 	run(&shop, 500);
 	expect_nothing(&shop);
-	/* Its own bound is the same: what a client of another make may do is said by hand. */
+	/* Our client stops one below the member's limit, so the last two requests bypass it. */
 	request.ticket = 5000;
 	assert_int_equal(client_ask(shop.client, shop.mesh->now, &request, shop.out), ERROR_FULL);
+	outbox_send(&caller->out, client_link(shop.client), client_wire_request(&request));
+	run(&shop, 200);
+	expect_nothing(&shop);
 	request.ticket = 1;
 	outbox_send(&caller->out, client_link(shop.client), client_wire_request(&request));
 	run(&shop, 200);
@@ -590,6 +614,7 @@ int main(void)
 		cmocka_unit_test(a_unit_is_proposed_whole_or_not_at_all),
 		cmocka_unit_test(no_chained_command_is_proposed_after_a_refused_one),
 		cmocka_unit_test(a_short_disk_fault_breaks_the_chain),
+		cmocka_unit_test(a_full_pipeline_leaves_room_for_a_health_check),
 		cmocka_unit_test(commands_wait_for_room),
 		cmocka_unit_test(a_member_with_a_disk_fault_gives_open_requests_some_time_and_then_ends_the_link),
 		cmocka_unit_test(a_member_that_redirects_answers_open_requests_and_then_refuses_clients),

@@ -289,13 +289,27 @@ static int fail_or_retry(struct propose *propose)
 		warn("--atomic: %s", outcome_of_unit(propose));
 		return propose->confirmed > 0 ? EXIT_DEADLINE : status;
 	}
-	if (!propose->is_text && propose->last_unknown > 0)
-		warn("commands %" PRIu64 " to %" PRIu64 " may be in the log, even if they were not confirmed", first,
-			propose->last_unknown);
-	if (!propose->is_text)
-		report("stopped", NULL, "command %" PRIu64 " was not confirmed%s", first,
-			propose->confirmed > first ? ", but some after it were" : ", nor was any later command");
 	return status;
+}
+
+/* Reports where a sequence of commands has stopped. A command that is still in flight has an unknown outcome. */
+static void report_unconfirmed(const struct propose *propose)
+{
+	uint64_t first = propose->confirmed + 1, last_unknown = propose->last_unknown;
+
+	LIST_EACH (place, &propose->unconfirmed) {
+		const struct unconfirmed *one = LIST_OF(place, struct unconfirmed, place);
+
+		if (one->number < first)
+			first = one->number;
+		if (one->ticket != 0 && one->number > last_unknown)
+			last_unknown = one->number;
+	}
+	if (last_unknown > 0)
+		warn("commands %" PRIu64 " to %" PRIu64 " may be in the log, even if they were not confirmed", first,
+			last_unknown);
+	report("stopped", NULL, "command %" PRIu64 " was not confirmed%s", first,
+		propose->confirmed > first ? ", but some after it were" : ", nor was any later command");
 }
 
 /* ---- main loop ---- */
@@ -357,6 +371,8 @@ int propose_run(const struct invocation *invocation)
 	else
 		propose.feed = feed_open(runtime_loop(remote_runtime(propose.remote)), common.framing, GROUP_COMMAND_MAX);
 	status = run_loop(&propose);
+	if (!propose.is_text && !settings->atomic && (!list_is_empty(&propose.unconfirmed) || status == EXIT_IO))
+		report_unconfirmed(&propose);
 	end_reading(&propose);
 	(void)output_flush(propose.output);    /* prints what was confirmed before a deadline or a signal */
 	output_close(propose.output);

@@ -70,3 +70,11 @@ interrupt() {
 	eventually is_complete
 	mosaik-vec ls s | tail -n +2 | cmp - values
 }
+
+@test "a propose that cannot print its indexes reports where it stopped" {
+	background mosaik-group -q join s --lan <>silence >/dev/null
+	eventually status_is group online yes
+	seq 50000 >commands
+	run -74 sh -c 'mosaik-group propose s - <commands >/dev/full'
+	[[ $output == *"error[stopped]: command "*" was not confirmed"* ]]
+}

@@ -44,7 +44,7 @@ struct remote_wanted {          /* borrowed until remote_free */
 	bool needs_machine;     /* the member must run the state machine, to answer queries and return command results */
 	bool waits;             /* wait indefinitely for the group to appear, regardless of -w */
 	bool is_local;          /* -L: accept the member's local state, even if it has no leader */
-	bool prefers_seed;      /* the user gave -L, so --no-local -p names the member to read from */
+	bool prefers_seed;      /* status or -L: --no-local -p names the member to read from */
 	bool writes;            /* the caller will write; if no request is ever sent, the failure is reported as definite */
 	bool administers;       /* it needs the permission `serve`; otherwise `write` with `writes`, and else `read` */
 	bool is_brief;          /* only a few small messages, so the catalog and the group share one connection */

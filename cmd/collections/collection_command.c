@@ -242,7 +242,7 @@ struct remote *collection_find(const struct collection_invocation *invocation, s
 	wanted.key_path = settings->key_path;
 	wanted.types = settings->types;
 	wanted.is_local = wanted.is_local || settings->local;
-	wanted.prefers_seed = settings->local;
+	wanted.prefers_seed |= settings->local;
 	remote = remote_find(&wanted);
 	snprintf(listed, sizeof listed, "%s %s %s", wanted.kind, wanted.name, wanted.types);
 	if (values_read_listed(bytes_of_text(listed), shape, &name) == OK)

@@ -19,6 +19,7 @@ int collection_status_run(const struct collection_invocation *invocation)
 	status_check(&wish);
 	remote = collection_find(invocation,
 		(struct remote_wanted){.is_local = true,
+			.prefers_seed = true,
 			.is_brief = true,
 			.is_persistent = true,
 			.access = REMOTE_PREFER_SERVING},

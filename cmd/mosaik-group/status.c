@@ -23,11 +23,13 @@ static int show(const struct invocation *invocation, enum status_shown shown)
 			.history = settings->history,
 			.missing = "no lock server can be reached",
 			.is_local = true,
+			.prefers_seed = true,
 			.is_brief = true,
 			.is_persistent = true});
 	else
 		remote = invocation_find(invocation,
 			(struct remote_wanted){.is_local = true,
+				.prefers_seed = true,
 				.access = REMOTE_PREFER_SERVING,
 				.is_persistent = true,
 				.is_brief = true});

@@ -260,7 +260,7 @@ static const char *outcome_of_unit(const struct propose *propose)
 {
 	if (propose->confirmed > 0 && (!propose->settings->feed || propose->settings->print_index))
 		return "all commands are in the log, but not all results were received";
-	if (propose->confirmed > 0 || propose->last_unknown > 0)
+	if (propose->confirmed > 0 || propose->last_unknown > 0 || propose->in_flight > 0)
 		return "either all commands are in the log, or none";
 	return "no command is in the log";
 }
@@ -285,11 +285,7 @@ static int fail_or_retry(struct propose *propose)
 		remote_retry(propose->remote, propose->reason))
 		return EXIT_YES;
 	status = report_propose_failure(propose, propose->reason);
-	if (propose->settings->atomic) {
-		warn("--atomic: %s", outcome_of_unit(propose));
-		return propose->confirmed > 0 ? EXIT_DEADLINE : status;
-	}
-	return status;
+	return propose->settings->atomic && propose->confirmed > 0 ? EXIT_DEADLINE : status;
 }
 
 /* Reports where a sequence of commands has stopped. A command that is still in flight has an unknown outcome. */
@@ -371,6 +367,8 @@ int propose_run(const struct invocation *invocation)
 	else
 		propose.feed = feed_open(runtime_loop(remote_runtime(propose.remote)), common.framing, GROUP_COMMAND_MAX);
 	status = run_loop(&propose);
+	if (settings->atomic && !list_is_empty(&propose.unconfirmed))
+		warn("--atomic: %s", outcome_of_unit(&propose));
 	if (!propose.is_text && !settings->atomic && (!list_is_empty(&propose.unconfirmed) || status == EXIT_IO))
 		report_unconfirmed(&propose);
 	end_reading(&propose);

@@ -78,3 +78,13 @@ interrupt() {
 	run -74 sh -c 'mosaik-group propose s - <commands >/dev/full'
 	[[ $output == *"error[stopped]: command "*" was not confirmed"* ]]
 }
+
+@test "an atomic propose that is stopped reports the unit in flight" {
+	# This state machine never replies.
+	background mosaik-group -q join s --lan -- sh -c 'cat >applied; true' <>silence >/dev/null
+	background mosaik-group propose s - --atomic -w "$(scaled 30)" <<<$'first\nsecond' 2>errors
+	eventually grep -q first applied
+	kill -TERM "$pid"
+	status_of "$pid"
+	grep -q 'either all commands are in the log, or none' errors
+}

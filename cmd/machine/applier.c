@@ -12,16 +12,9 @@
 #include "cmd/io/command.h"
 #include "cmd/machine/coprocess.h"
 #include "replica/log_state.h"
+#include "replica/reply_timer.h"
 
 #define PENDING_MAX (1024 * 1024)      /* bytes waiting for stdout or CMD above which it gets no more */
-/*
- * How long CMD has to answer an apply, in msec since its last reply; after that it had nothing to say. If a CMD has
- * never answered any apply, though it had that time, its replies are no longer awaited. If it answers only some, it
- * gets less time for the others, depending on how fast it was.
- */
-#define REPLY_WITHIN 2000
-#define SELECTIVE_WITHIN 250
-#define SELECTIVE_TIMES 8              /* times its slowest reply */
 #define SNAPSHOT_SIZE (16u << 20)      /* bytes of commands that call for a snapshot, however few the commands are */
 
 /* A reply that CMD still has to give. */
@@ -48,15 +41,11 @@ struct applier {
 	struct applier_options options;
 	struct coprocess *machine; /* NULL: CMD is not running */
 	struct queue expected;     /* struct expected, in the order of the log */
+	struct reply_timer timer;
 	struct questions questions;
 	bool awaits_snapshot;      /* a snapshot was requested, and CMD has not answered */
 	bool no_snapshots;         /* CMD refused a snapshot */
 	bool behind;               /* the state has commands, or a base, that were not passed on yet */
-	msec replied_at;           /* when CMD last replied */
-	bool is_silent;            /* CMD missed a deadline and has never replied */
-	bool is_selective;         /* CMD left an apply unanswered */
-	msec slowest;              /* longest time that a reply took */
-	uint64_t given_up;         /* the last apply whose reply did not come in time */
 	uint64_t applied;          /* position of the newest command that was passed on */
 	bool told_broken;
 	int start_status;          /* of a restart for another history, until applier_turn has reported it */
@@ -86,26 +75,12 @@ static struct expected *first_expected(const struct applier *applier)
 	return queue_first(&applier->expected, sizeof(struct expected));
 }
 
-static msec settle_at(const struct applier *applier, const struct expected *one)
+static void expire_replies(struct applier *applier, msec now)
 {
-	if (applier->is_silent)
-		return one->since;
-	return msec_max(one->since, applier->replied_at) +
-		(!applier->is_selective ? REPLY_WITHIN
-					: msec_min(REPLY_WITHIN, SELECTIVE_WITHIN + SELECTIVE_TIMES * applier->slowest));
-}
+	struct expected one;
 
-/* Applies before `position`, and those that have waited long enough, have no reply. */
-static void settle(struct applier *applier, msec now, uint64_t position)
-{
-	struct expected *next, one;
-
-	while ((next = first_expected(applier)) != NULL && (next->position < position || settle_at(applier, next) <= now)) {
-		queue_take(&applier->expected, &one, sizeof one);
-		if (one.position >= position)
-			applier->given_up = one.position;
-		applier->is_silent = applier->replied_at == 0;
-		applier->is_selective = true;
+	while (applier_deadline(applier) <= now && queue_take(&applier->expected, &one, sizeof one)) {
+		reply_timer_on_timeout(&applier->timer, one.position);
 		answer(applier, one.ticket, OK, (struct bytes){0});
 	}
 }
@@ -135,7 +110,6 @@ static void take_snapshot(struct applier *applier, msec now, const struct coproc
 
 static void replied(struct applier *applier, msec now, const struct coprocess_reply *reply)
 {
-	msec before = applier->replied_at;
 	struct expected *next, one;
 
 	if (reply->to == REPLY_QUERY) {
@@ -146,16 +120,17 @@ static void replied(struct applier *applier, msec now, const struct coprocess_re
 		take_snapshot(applier, now, reply);
 		return;
 	}
-	if (reply->id == applier->given_up && !applier->is_silent)
-		applier->slowest = REPLY_WITHIN;      /* so CMD was only slow */
-	applier->replied_at = now;
-	applier->is_silent = false;
-	settle(applier, now, reply->id);
-	next = first_expected(applier);
-	if (!next || next->position != reply->id)
+	while ((next = first_expected(applier)) != NULL && next->position < reply->id) {
+		queue_take(&applier->expected, &one, sizeof one);
+		reply_timer_on_skip(&applier->timer);
+		answer(applier, one.ticket, OK, (struct bytes){0});
+	}
+	if (!next || next->position != reply->id) {
+		reply_timer_on_reply(&applier->timer, now, reply->id, now);
 		return;
+	}
 	queue_take(&applier->expected, &one, sizeof one);
-	applier->slowest = msec_max(applier->slowest, now - msec_max(one.since, before));
+	reply_timer_on_reply(&applier->timer, now, reply->id, one.since);
 	answer(applier, one.ticket, reply->ok ? OK : ERROR_BAD_TEXT, reply->text);
 }
 
@@ -280,9 +255,8 @@ static void drop_expectations(struct applier *applier)
 		blob_drop(questions->one[questions->count - 1].bytes);
 	}
 	questions->waiting = 0;
-	applier->awaits_snapshot = applier->no_snapshots = applier->is_silent = applier->is_selective = false;
-	applier->replied_at = applier->slowest = 0;
-	applier->given_up = 0;
+	applier->awaits_snapshot = applier->no_snapshots = false;
+	applier->timer = (struct reply_timer){.pattern = REPLIES_ALWAYS};
 }
 
 static void set_id(const char *variable, const struct id *id)
@@ -434,7 +408,7 @@ static void talk(struct applier *applier, msec now)
 		replied(applier, now, &reply);
 	if (coprocess_goes_on(applier->machine))
 		runtime_again(runtime_of(applier));
-	settle(applier, now, 0);
+	expire_replies(applier, now);
 	ask_for_snapshot(applier);
 	if (coprocess_is_broken(applier->machine) && !applier->told_broken) {
 		warn("'%s' printed a line of more than 4 MiB, or a snapshot of more than %zu bytes: stopping it",
@@ -471,5 +445,5 @@ msec applier_deadline(const struct applier *applier)
 {
 	const struct expected *next = first_expected(applier);
 
-	return next ? settle_at(applier, next) : MSEC_NEVER;
+	return next ? reply_timer_deadline(&applier->timer, next->since) : MSEC_NEVER;
 }

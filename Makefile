@@ -2,7 +2,8 @@
 #
 #   make                 build every program into build/release/bin, and the guides into build/release/man
 #   make demo            install what is missing, build, run the main job on real input
-#   make check           install what is missing, build, run every lint and test; T=WORD: only those named like it
+#   make check           install what is missing, build, run every lint and test, and repeat the main ones with sanitizers
+#   make quick           for the edit loop: unit tests and fuzz corpora, without sanitizers or link-time optimisation
 #   make install         programs, man pages, completions below $(DESTDIR)$(PREFIX); uninstall takes them away
 #   make dist            the sources as build/mosaik-VERSION.tar.gz
 #   make deb             a package for this Debian in build/deb/, with a systemd unit; deb-deps: what that needs
@@ -16,7 +17,8 @@
 #   make bench           measure against socat, nats, etcd, redis, serf; see tests/README.md
 #   make clean           remove build/
 #
-#   V=1 prints commands; WERROR=1 forbids warnings; CC=clang; SAN=address,undefined builds and tests with sanitizers.
+#   T='WORD -WORD ...' makes check or quick run the tests with any WORD in their name, except those with a -WORD.
+#   V=1 prints commands; WERROR=1 forbids warnings; CC=clang; SAN=address,undefined or SAN=thread runs all tests with sanitizers.
 #   LTO=0 skips link-time optimisation, which takes half a minute after every change to lib/.
 #   PKG_CONFIG_PATH=DIR finds libraries outside the system's directories; PKG_CONFIG=PROGRAM replaces pkg-config.
 
@@ -34,7 +36,11 @@ FIRST ?= 1
 Q := $(if $(V),,@)
 comma := ,
 IS_CLANG := $(findstring clang,$(CC))
-B := build/$(if $(SAN),san-$(subst $(comma),-,$(SAN)),release)$(if $(IS_CLANG),-clang)
+build_directory = build/$(if $1,san-$(subst $(comma),-,$1),release)$(if $(IS_CLANG),-clang)
+B := $(call build_directory,$(SAN))
+# The second build of make check. With SAN or TEST_WRAPPER, the first build is already checked.
+CHECK_SAN := $(if $(SAN)$(TEST_WRAPPER),,address$(comma)undefined)
+CHECK_B := $(call build_directory,$(CHECK_SAN))
 
 PROGRAMS := $(patsubst cmd/%/main.c,%,$(wildcard cmd/mosaik*/main.c))
 BINARIES := $(PROGRAMS:%=$B/bin/%)
@@ -56,6 +62,8 @@ TEST_MODULES := cmocka=libcmocka-dev
 STYLE_TOOLS := clang-format-19=clang-format-19 clang-tidy-19=clang-tidy-19
 missing_torrent = $(if $(wildcard /usr/lib/python3/dist-packages/libtorrent*),,python3-libtorrent)
 ANALYZE_TOOLS := clang=clang clang-tidy=clang-tidy cppcheck=cppcheck
+# Clang's sanitizers and libFuzzer. GCC's sanitizers are installed with the compiler.
+missing_clang_runtime = $(if $(wildcard /usr/lib/llvm-*/lib/clang/*/lib/linux/libclang_rt.fuzzer-*.a),,libclang-rt-dev)
 DEB_TOOLS := dpkg-buildpackage=dpkg-dev dh=debhelper fakeroot=fakeroot
 BENCH_TOOLS := socat=socat openssl=openssl
 # Contestants: whoever is absent is left out of its table.
@@ -74,12 +82,12 @@ missing_tests = $(call missing_tools,$(TEST_TOOLS)) $(call missing_modules,$(TES
 names = $(foreach p,$1,$(firstword $(subst =, ,$p)))
 packages = $(sort $(foreach p,$1,$(lastword $(subst =, ,$p))))
 
-.PHONY: library-packages all tests dist deb deps deb-deps analyze-deps bench-deps demo check run-tests sim sim-groups mutants rewrite analyze bench install uninstall clean help
+.PHONY: library-packages all tests dist deb deps deb-deps analyze-deps bench-deps demo check quick run-tests sim sim-groups mutants rewrite analyze bench install uninstall clean help
 .DEFAULT_GOAL := all
 .SECONDARY:
 
 # Goals that only arrange work need no compiler. What they call is a second make, which sees what was just installed.
-OUTER := library-packages dist deb deps deb-deps analyze-deps bench-deps demo check uninstall clean help fuzz-%
+OUTER := library-packages dist deb deps deb-deps analyze-deps bench-deps demo check quick uninstall clean help fuzz-%
 INNER := $(filter-out $(OUTER),$(or $(MAKECMDGOALS),all))
 SUBMAKE = $(MAKE) --no-print-directory $(if $(findstring -j,$(MAKEFLAGS)),,-j$(shell nproc))
 
@@ -101,12 +109,11 @@ define OFFER
 endef
 
 deps:
-	$(call INSTALL,$(call packages,$(missing_build) $(missing_tests)))
+	$(call INSTALL,$(call packages,$(missing_build) $(missing_tests)) $(if $(IS_CLANG),$(missing_clang_runtime)))
 	$(if $(filter demo,$(MAKECMDGOALS)),,$(call OFFER,$(call packages,$(call missing_tools,$(STYLE_TOOLS)))))
 	$(if $(filter demo,$(MAKECMDGOALS)),,$(call OFFER,$(missing_torrent)))
 analyze-deps: deps
-	$(call INSTALL,$(call packages,$(call missing_tools,$(ANALYZE_TOOLS))) \
-		$(if $(wildcard /usr/lib/llvm-*/lib/clang/*/lib/linux/libclang_rt.fuzzer-*.a),,libclang-rt-dev))
+	$(call INSTALL,$(call packages,$(call missing_tools,$(ANALYZE_TOOLS))) $(missing_clang_runtime))
 deb-deps:
 	$(call INSTALL,$(call packages,$(missing_build) $(call missing_tools,$(DEB_TOOLS))))
 bench-deps: deps
@@ -117,8 +124,12 @@ bench-deps: deps
 library-packages:
 	@echo $(call packages,$(BUILD_MODULES) $(TEST_MODULES))
 
+# Sanitizers cause false warnings that vary with the compiler, so only the build without them has -Werror.
 check: deps
-	+@$(SUBMAKE) WERROR=1 run-tests
+	+@$(if $(CHECK_SAN),$(SUBMAKE) SAN=$(CHECK_SAN) B=$(CHECK_B) all tests)
+	+@$(SUBMAKE) $(if $(SAN),,WERROR=1) RUN_OPTIONS='$(if $(CHECK_SAN),--sanitized $(CHECK_B))' run-tests
+quick: deps
+	+@$(SUBMAKE) WERROR=1 LTO=0 B=$B-quick T='$(or $(T),unit corpus -sim/)' run-tests
 demo: deps
 	+@$(SUBMAKE) all
 	@tests/demo $B
@@ -183,15 +194,18 @@ WARN := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion -Wstric
 	-Wwrite-strings -Wpointer-arith -Wredundant-decls $(if $(WERROR),-Werror) $(if $(IS_CLANG),-Wimplicit-fallthrough, \
 	-Wimplicit-fallthrough=5 -Wduplicated-cond -Wduplicated-branches -Wlogical-op)
 OPTIMISE ?= $(if $(SAN),-O1,-O2)
-CFLAGS ?= $(OPTIMISE) -g
+# Line tables suffice for the stack traces of sanitizers, and are faster to link.
+CFLAGS ?= $(OPTIMISE) $(if $(SAN),-g1,-g)
 HARDEN := $(if $(SAN),,-D_FORTIFY_SOURCE=2) -fstack-protector-strong -fPIE
 # Calls go straight to their library, and a program has only the functions that it uses.
 LEAN := -fno-plt -ffunction-sections -fdata-sections
 SANFLAGS := $(if $(SAN),-fsanitize=$(SAN) -fno-sanitize-recover=all -fno-omit-frame-pointer)
+# GCC's shared UBSan library ignores log_path when ASan is loaded too. Static libraries also let tests use LD_PRELOAD.
+SANLIBS := $(if $(SAN),$(if $(IS_CLANG),,-static-libasan -static-libubsan -static-libtsan))
 override CPPFLAGS += -D_GNU_SOURCE -Ilib -I. \
 	$(if $(LIBBLAKE3),,-isystem $(BLAKE3_SOURCES)) $(patsubst -I%,-isystem %,$(shell $(pkg_config) --cflags $(MODULES)))
 export ALL_CFLAGS := -std=c17 $(CPPFLAGS) $(WARN) $(HARDEN) $(LEAN) $(SANFLAGS) $(CFLAGS)
-ALL_LDFLAGS = -pie -Wl,-z,relro,-z,now -Wl,--as-needed,--gc-sections $(SANFLAGS) $(LDFLAGS)
+ALL_LDFLAGS = -pie -Wl,-z,relro,-z,now -Wl,--as-needed,--gc-sections $(SANFLAGS) $(SANLIBS) $(LDFLAGS)
 # libc comes first, because most of what the loader looks for is there: it asks one library after the other for each symbol.
 libraries = -lc $(shell $(pkg_config) --libs $1) -lm
 LDLIBS := $(call libraries,$(MODULES))
@@ -292,7 +306,7 @@ $B/tests/fuzz/explore_%: $B/tests/fuzz/fuzz_%.o $(COMMON) $(LIB)
 	$(LINK) -fsanitize=fuzzer $(LDLIBS)
 
 run-tests: all tests
-	@CC='$(CC)' SAN='$(SAN)' tests/run $B $(T)
+	@CC='$(CC)' SAN='$(SAN)' tests/run $(RUN_OPTIONS) $B $(T)
 sim: $(SIM)
 	$B/tests/sim/swarm $(if $(SEED),--seed $(SEED) --verbose,--first $(FIRST) --seeds $(SEEDS))
 sim-groups: $(SIM)

@@ -99,7 +99,6 @@ has_socket() { find "/proc/$1/fd" -lname 'socket:*' | grep -q .; }
 ahead() { LD_PRELOAD=$BATS_TEST_TMPDIR/ahead.so exec "$@"; }
 
 make_ahead() {
-	[ -z "$SANITIZED" ] || skip "sanitizers want to be the first library"
 	cat >ahead.c <<-'EOF'
 		#include <sys/syscall.h>
 		#include <time.h>

@@ -90,7 +90,6 @@ uptime_exceeds() { [ "$(uptime_ms)" -gt "$1" ]; }
 # Waits until the running producer has passed its next periodic write of offsets and deletion of segments.
 after_housekeeping() { eventually uptime_exceeds $(($(uptime_ms) + 1200)); }
 
-now_ms() { date +%s%3N; }
 time_is_past() { [ "$(now_ms)" -gt "$1" ]; }
 
 # is FILE TEXT: the file holds exactly these lines.
@@ -123,8 +122,3 @@ small_disk() {
 }
 
 fill_disk() { ! cat /dev/zero >disk/filler 2>/dev/null; }
-
-needs_strace() {
-	strace -o /dev/null true 2>/dev/null || skip "needs strace and permission to trace"
-	export ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}detect_leaks=0    # the leak check cannot run under ptrace
-}

@@ -4,16 +4,51 @@
 # background or ready are killed and reaped by teardown. Nothing sleeps for luck: tests wait on --ready-fd or poll.
 
 bats_require_minimum_version 1.5.0
+# shellcheck source=tests/sanitizers.bash
+source "${BASH_SOURCE[0]%/*}/../sanitizers.bash"
 
 # Seconds that a bounded wait may take, longer under sanitizers and valgrind.
 scaled() { echo $(($1 * ${TEST_TIME_FACTOR:-1})); }
+
+# The pause between two checks of a condition. Tests use it through eventually.
+poll_interval() { read -r -t 0.02 <> <(:) || true; } # poll
+
+# is_running PID: it is a live process of this test. Process ids wrap around within a minute on a busy machine, so the id of a
+# child that has exited may now belong to another test.
+is_running() {
+	local stat
+	read -r stat 2>/dev/null <"/proc/$1/stat" && [[ ${stat##*) } != Z* ]] || return
+	[[ ${stat##*) } == ?" $$ "* ]] || grep -qszxF "BATS_RUN_TMPDIR=$BATS_RUN_TMPDIR" "/proc/$1/environ"
+}
+
+# is_asleep PID: its main thread is blocked, so it has handled all input that it is willing to read. A process that only lacks
+# CPU time is runnable, not asleep.
+is_asleep() {
+	local stat
+	read -r stat <"/proc/$1/stat" && [[ ${stat##*) } == S* ]]
+}
 
 setup_network() {
 	export MOSAIK_NETWORK="test-$BATS_SUITE_TEST_NUMBER-$$-$RANDOM"
 	export MOSAIK_RUNTIME_DIR="$BATS_TEST_TMPDIR/run" XDG_STATE_HOME="$BATS_TEST_TMPDIR/state"
 	export MOSAIK_BIND="${MOSAIK_BIND:-127.0.0.1:0}"
 	children=()
+	[ -z "${SANITIZER_LOG:-}" ] || sanitizers_report_to "$SANITIZER_LOG.test-$BATS_SUITE_TEST_NUMBER"
 	cd "$BATS_TEST_TMPDIR" || return 1
+}
+
+# stop_programs: ends the children that run a program of this build with SIGTERM, so that the sanitizers check their shutdown.
+# Returns after 5 s at the latest, because a program may rightly wait for a peer that the test has frozen.
+stop_programs() {
+	local child programs=() deadline=$((SECONDS + 5))
+	for child in "${children[@]}"; do
+		if is_running "$child" && [[ $(readlink "/proc/$child/exe") == "${MOSAIK_BIN%/bin}"/* ]]; then programs+=("$child"); fi
+	done
+	kill -TERM "${programs[@]}" 2>/dev/null || true
+	kill -CONT "${programs[@]}" 2>/dev/null || true
+	for child in "${programs[@]}"; do
+		while is_running "$child" && [ "$SECONDS" -lt "$deadline" ]; do poll_interval; done
+	done
 }
 
 # What the children of a failed test had to say is the first thing one wants to read.
@@ -24,11 +59,14 @@ teardown_network() {
 			[ ! -s "$file" ] || { echo "--- the end of $file:" && tail -n 10 "$file"; }
 		done
 	fi
+	[ -z "${SANITIZED:-}" ] || stop_programs
 	for child in "${children[@]}"; do
+		is_running "$child" || continue
 		kill -CONT "$child" 2>/dev/null || true
 		kill -KILL "$child" 2>/dev/null || true
 		wait "$child" 2>/dev/null || true
 	done
+	[ -z "${SANITIZER_LOG:-}" ] || ! sanitizers_take_reports "$SANITIZER_LOG"
 }
 
 setup() { setup_network; }
@@ -59,18 +97,18 @@ ready_before() {
 	MOSAIK_READY_FD=9 "$@" 9>"$fifo" <&0 3>&- 4>&- 8>&- &
 	pid=$!
 	children+=("$pid")
-	read -r -t "$(scaled 10)" _ <"$fifo" || { echo "not ready: $*" >&2; return 1; }
+	read -r -t "$(scaled 60)" _ <"$fifo" || { echo "not ready: $*" >&2; return 1; }
 }
 
 # status_of PID: waits for a child of this shell, bounded, and sets $exit_status.
 status_of() {
-	local deadline=$((SECONDS + $(scaled "${2:-40}"))) stat
-	while read -r stat 2>/dev/null <"/proc/$1/stat" && [[ ${stat##*) } != Z* ]]; do
+	local deadline=$((SECONDS + $(scaled "${2:-40}")))
+	while is_running "$1"; do
 		if [ "$SECONDS" -ge "$deadline" ]; then
 			echo "still running: $(ps -o args= -p "$1")" >&2
 			return 1
 		fi
-		read -r -t 0.02 <> <(:) || true
+		poll_interval
 	done
 	exit_status=0
 	# shellcheck disable=SC2034  # used by the tests
@@ -85,7 +123,7 @@ eventually() {
 			echo "never true: $*" >&2
 			return 1
 		fi
-		read -r -t 0.02 <> <(:) || true
+		poll_interval
 	done
 }
 
@@ -102,6 +140,30 @@ free_address() {
 	done
 	echo "cannot reserve a port in $reserved" >&2
 	return 1
+}
+
+now_ms() { date +%s%3N; }
+
+# request_stats PID...: sends SIGUSR1. It would end a program that has just been started, so this first waits for the handler.
+request_stats() {
+	local program
+	for program; do
+		eventually catches_usr1 "$program" && kill -USR1 "$program" || return
+	done
+}
+
+catches_usr1() { # PID
+	local status
+	[[ $(</proc/"$1"/comm) == mosaik* ]] && status=$(<"/proc/$1/status") || return
+	[[ $status =~ SigCgt:[[:space:]]*([0-9a-f]+) ]] && ((16#${BASH_REMATCH[1]} & 0x200))
+}
+
+# LeakSanitizer needs to start a process and to trace the program.
+without_leak_check() { export ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}detect_leaks=0; }
+
+needs_strace() {
+	strace -o /dev/null true 2>/dev/null || skip "needs strace and permission to trace"
+	without_leak_check
 }
 
 resident_kib() { awk '/^VmHWM/ { print $2 }' "/proc/$1/status"; }

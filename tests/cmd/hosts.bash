@@ -3,8 +3,10 @@ load helper
 
 setup() { setup_network; names=(); }
 teardown() {
-	teardown_network
+	local verdict=0
+	teardown_network || verdict=$?
 	for name in "${names[@]}"; do ip netns del "$name"; done
+	return "$verdict"
 }
 
 # host NAME [NUMBER]: a namespace with the address 10.98.0.NUMBER, which is the name, too, if it is left out; host 1 has the bridge between them

@@ -83,6 +83,7 @@ confined() {
 	local count=$1
 	shift
 	exit_status=0
+	without_leak_check
 	setpriv --reuid 64321 --regid 64321 --clear-groups --inh-caps=+dac_override --ambient-caps=+dac_override \
 		bash -c 'ulimit -c 0; ulimit -u "$0" && exec "$@"' "$count" "$@" <silence 2>err 3>&- 4>&- || exit_status=$?
 	echo "$count processes: $exit_status, $(cat err)"

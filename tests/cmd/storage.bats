@@ -57,7 +57,6 @@ start() { "$@" mosaik-map -q --lan serve bank --data d </dev/null; }
 refuses() { start env LD_PRELOAD="$BATS_TEST_TMPDIR/$1.so"; }
 
 make_refusals() {
-	[ -z "$SANITIZED" ] || skip "sanitizers want to be the first library"
 	cat >flock.c <<-'EOF'
 		#include <errno.h>
 		int flock(int fd, int what) { (void)fd, (void)what; errno = ENOLCK; return -1; }
@@ -89,7 +88,6 @@ make_refusals() {
 }
 
 @test "Ctrl-C ends a program that is still looking through its data" {
-	[ -z "$SANITIZED" ] || skip "sanitizers want to be the first library"
 	filled
 	cat >look.c <<-'EOF'
 		#include <fcntl.h>

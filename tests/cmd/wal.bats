@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # A store that has lost its write-ahead log or its directory never acts as an intact one.
+# tests/run: sanitized
 load helper
 load collections
 
@@ -78,7 +79,7 @@ lose_wal() {
 }
 
 @test "the parents of a new data directory are synced" {
-	strace -o probe true || skip "strace does not work here"
+	needs_strace
 	mkfifo silence
 	run strace -f -y -e trace=fsync -o trace mosaik-map -q serve bank --lan --data new/d -W 0.2 <>silence
 	grep -q "fsync(.*<$PWD>" trace

@@ -129,6 +129,18 @@ END
 	verdict "1 passed, 0 failed"
 }
 
+@test "teardown does not signal a process that has only inherited the id of a child" {
+	mkfifo hold
+	cat <>hold >/dev/null 3>&- &
+	stranger=$!
+	printf 'load %s\n@test "x" {\n\tchildren+=(%d)\n}\n' "${runner%/run}/cmd/helper" "$stranger" >tests/cmd/a.bats
+	run "$runner" B
+	kill -TERM "$stranger"
+	wait "$stranger" || ended=$?
+	[ "$ended" = 143 ]
+	verdict "1 passed, 0 failed"
+}
+
 @test "a process that is left behind is seen and ended" {
 	cp "$(command -v sleep)" B/bin/mosaik-x     # poll: stands for a daemon
 	printf '@test "leaves one" {\n\tsetsid mosaik-x 60 >/dev/null 2>&1 3>&- 4>&- &\n}\n' >tests/cmd/a.bats
@@ -140,16 +152,112 @@ END
 @test "a test that waits for ever fails, and its file goes on" {
 	cp "$(command -v sleep)" B/bin/mosaik-x     # poll: stands for a program that hangs
 	printf '@test "hangs" {\n\trun mosaik-x 60\n\t[ "$status" = 0 ]\n}\n@test "next" {\n\ttrue\n}\n' >tests/cmd/a.bats
-	sed 's/^test_limit=.*/test_limit=1/' "$runner" >run
+	sed 's/^\ttest_limit=.*/test_limit=1/' "$runner" >run
+	cp "${runner%/run}/sanitizers.bash" .
 	chmod +x run
 	run -1 ./run B
 	[[ $output == *"no result for 1 s"*"not ok 1 hangs"* ]]
 	verdict "2 passed, 1 failed"     # the second one passes, and nothing is left behind
 }
 
-@test "a word chooses" {
+@test "words select jobs, and a word with a minus excludes them" {
 	unit a 'echo 1..1; echo ok 1 - x'
 	unit b 'echo 1..1; echo not ok 1 - x; exit 1'
+	unit c 'echo 1..1; echo ok 1 - x'
 	run -0 "$runner" B base/a
 	verdict "1 passed, 0 failed"
+	run -0 "$runner" B base/a base/c
+	verdict "2 passed, 0 failed"
+	run -0 "$runner" B unit -base/b
+	verdict "2 passed, 0 failed"
+	run -0 "$runner" B -base/b -base/c
+	verdict "1 passed, 0 failed"
+}
+
+@test "a sanitized build repeats unit tests and marked files, with one verdict" {
+	unit a 'echo 1..1; echo "ok 1 - $0 [$SANITIZED]" | tee -a ran'
+	cp -r B S
+	printf '@test "x" {\n\techo "a ${MOSAIK_BIN#"$PWD"/} [$SANITIZED]" >>ran\n}\n' >tests/cmd/a.bats
+	{ echo '# tests/run: sanitized' && sed 's/"a /"b /' tests/cmd/a.bats; } >tests/cmd/b.bats
+	run -0 "$runner" --sanitized S B
+	verdict "5 passed, 0 failed"
+	diff <(sort ran) - <<-END
+		a B/bin []
+		b B/bin []
+		b S/bin [address,undefined]
+		ok 1 - B/tests/unit/base/a_test []
+		ok 1 - S/tests/unit/base/a_test [address,undefined]
+	END
+	run -0 "$runner" --sanitized S B sanitized
+	verdict "2 passed, 0 failed"
+}
+
+# Builds S/bin/mosaik-x with the Makefile's rule for programs. It has the fault that its argument names, or none.
+make_faulty_program() {
+	local flags
+	mkdir -p S/bin
+	cat >faulty.c <<-'END'
+		#include <limits.h>
+		#include <signal.h>
+		#include <stdio.h>
+		#include <stdlib.h>
+		#include <string.h>
+		#include <sys/wait.h>
+		#include <unistd.h>
+		static void leak(void) { for (int i = 0; i < 100; i++) *(volatile char *)malloc(1) = 0; }
+		int main(int argc, char **argv)
+		{
+			char *volatile freed = malloc(1);
+			volatile int number = INT_MAX;
+			sigset_t term;
+			int received;
+
+			free(freed);
+			if (strcmp(argv[1], "child") == 0)
+				return fork() == 0 ? *freed : wait(NULL) < 0;
+			if (strcmp(argv[1], "overflow") == 0)
+				number += argc;
+			if (strcmp(argv[1], "assert") == 0)
+				abort();
+			sigemptyset(&term);
+			sigaddset(&term, SIGTERM);
+			sigprocmask(SIG_BLOCK, &term, NULL);
+			fclose(fopen("started", "w"));
+			sigwait(&term, &received);
+			if (strcmp(argv[1], "leak") == 0)
+				leak();
+			return strcmp(argv[1], "shutdown") == 0 ? *freed : 0;
+		}
+	END
+	# shellcheck disable=SC2016  # make expands it
+	flags=$(env -u MAKEFLAGS make -s -C "${runner%/tests/run}" CC="${CC:-gcc}" SAN=address,undefined \
+		--eval 'flags: ; @echo $(ALL_LDFLAGS)' flags)
+	# shellcheck disable=SC2086  # one word for each flag
+	${CC:-gcc} -w -fPIE $flags -o S/bin/mosaik-x faulty.c
+}
+
+@test "a sanitizer report fails the test whose background process or child wrote it" {
+	make_faulty_program
+	{ echo '# tests/run: sanitized' && echo "load ${runner%/run}/cmd/helper" && sed 's/^TEST/@test/'; } >tests/cmd/a.bats <<'END'
+TEST "child" { mosaik-x child 2>/dev/null; }
+TEST "overflow" { background mosaik-x overflow 2>/dev/null; status_of "$pid"; }
+TEST "assert" { background mosaik-x assert 2>/dev/null; status_of "$pid"; }
+TEST "shutdown" { background mosaik-x shutdown 2>/dev/null; eventually test -e started; }
+TEST "leak" { background mosaik-x leak 2>/dev/null; eventually test -e started; }
+TEST "clean" { background mosaik-x clean 2>/dev/null; eventually test -e started; }
+END
+	run -1 "$runner" --sanitized S B sanitized
+	verdict "1 passed, 5 failed"
+	[[ $output == *"not ok 1 child"*heap-use-after-free*"not ok 2 overflow"*"signed integer overflow"*"not ok 3 assert"*ABRT* ]]
+	[[ $output == *"not ok 4 shutdown"*heap-use-after-free*"not ok 5 leak"*"detected memory leaks"* ]]
+}
+
+@test "a sanitizer report fails a job whose tests all pass" {
+	make_faulty_program
+	mkdir -p S/tests/unit/base
+	unit a 'echo 1..1; S/bin/mosaik-x child 2>/dev/null; echo ok 1 - x'
+	cp B/tests/unit/base/a_test S/tests/unit/base
+	run -1 "$runner" --sanitized S B sanitized
+	[[ $output == *"FAIL  sanitized unit base/a"*heap-use-after-free* ]]
+	verdict "1 passed, 1 failed"
 }

@@ -3,19 +3,17 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <stdlib.h>
 #include <cmocka.h>
 
 #include "tests/sim/group_swarm.h"
+#include "tests/sim/seed_runner.h"
 
 #define SEEDS 300
-#define SEEDS_SANITIZED 40         /* where every event costs ten times as much */
 #define EVENTS 10000
 
 static void hundreds_of_faulty_groups_lose_nothing(void **unused)
 {
-	const char *sanitized = getenv("SANITIZED");
-	struct group_runs runs = {.first = 1, .seeds = sanitized && *sanitized ? SEEDS_SANITIZED : SEEDS, .events = EVENTS,
+	struct group_runs runs = {.first = 1, .seeds = seed_runner_affordable(SEEDS), .events = EVENTS,
 		.twice_every = 100, .workers = 1};
 
 	(void)unused;

@@ -5,19 +5,17 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <stdlib.h>
 #include <cmocka.h>
 
 #include "tests/sim/group_swarm.h"
+#include "tests/sim/seed_runner.h"
 
 #define SEEDS 40
-#define SEEDS_SANITIZED 10
 
 static void hundreds_of_clients_never_overlap_or_starve(void **unused)
 {
-	const char *sanitized = getenv("SANITIZED");
 	struct group_runs runs = {.first = 1,
-		.seeds = sanitized && *sanitized ? SEEDS_SANITIZED : SEEDS,
+		.seeds = seed_runner_affordable(SEEDS),
 		.events = 10000,
 		.twice_every = 20,
 		.state = "locks",

@@ -6,19 +6,20 @@
 
 #include <cmocka.h>
 
+#include "tests/sim/seed_runner.h"
 #include "tests/sim/sim_split.h"
 #include "tests/sim/sim_spread.h"
 
 static void test_splits_heal(void **state)
 {
 	(void)state;
-	assert_int_equal(split_run_many(1, 12, false), 0);
+	assert_int_equal(split_run_many(1, seed_runner_affordable(12), false), 0);
 }
 
 static void test_changes_spread(void **state)
 {
 	(void)state;
-	assert_int_equal(spread_run_many(1, 5, false), 0);
+	assert_int_equal(spread_run_many(1, seed_runner_affordable(5), false), 0);
 }
 
 int main(void)

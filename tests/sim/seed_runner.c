@@ -47,3 +47,10 @@ int seed_runner_main(const struct seed_runner *runner, int argc, char **argv)
 	memory_free(count);
 	return failures > 0;
 }
+
+uint64_t seed_runner_affordable(uint64_t seeds)
+{
+	const char *sanitizers = getenv("SANITIZED");
+
+	return sanitizers && *sanitizers ? (seeds + 7) / 8 : seeds;
+}

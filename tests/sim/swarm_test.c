@@ -6,12 +6,13 @@
 
 #include <cmocka.h>
 
+#include "tests/sim/seed_runner.h"
 #include "tests/sim/sim_swarm.h"
 
 static void test_seeds(void **state)
 {
 	(void)state;
-	assert_int_equal(swarm_run_many(1, 200, false), 0);
+	assert_int_equal(swarm_run_many(1, seed_runner_affordable(200), false), 0);
 }
 
 /* Each showed a fault of the library once; what it was stands in the commit that mended it. */

@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any
 
 TIME_FACTOR = int(os.environ.get("TEST_TIME_FACTOR", "1"))
+SANITIZER_OPTIONS = {name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS")}
 TIMEOUT = 60 * TIME_FACTOR      # seconds for any command or event that has no limit of its own
 POLL_INTERVAL = 0.25            # seconds
 HOST_NAMES = "a b c d e f g h i app1 app2".split()
@@ -126,7 +127,7 @@ class Host:
                      "MOSAIK_RUNTIME_DIR": f"{self.directory}/run", "MOSAIK_SERVICE_DIR": f"{self.directory}/service"}
         if self.daemon is None:
             variables |= {"MOSAIK_NETWORK_FILE": str(self.network.secret), "MOSAIK_PEERS": " ".join(self.network.peers())}
-        return variables
+        return variables | SANITIZER_OPTIONS
 
     def run(self, *words: str, stdin: str = "") -> Result:
         try:

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from matrix.cells import CROWDED_NODES
 from matrix.internet import CROWD, Internet, enter
-from testbed import TIMEOUT, require
+from testbed import SANITIZER_OPTIONS, TIMEOUT, require
 
 Process = subprocess.Popen[str]
 
@@ -54,7 +54,7 @@ class Nodes:
         home = self.directory / host
         home.mkdir(exist_ok=True)
         return {"PATH": os.environ["PATH"], "LC_ALL": "C", "HOME": str(home), "MOSAIK_RUNTIME_DIR": f"/run/mosaik-{host}",
-                "MOSAIK_NAME": host, "MOSAIK_NETWORK": self.secret, "MOSAIK_PEERS": " ".join(peers)}
+                "MOSAIK_NAME": host, "MOSAIK_NETWORK": self.secret, "MOSAIK_PEERS": " ".join(peers)} | SANITIZER_OPTIONS
 
     def spawn(self, host: str, role: str, words: list[str], is_command: bool = False) -> Process:
         """Standard input and output are pipes. Standard error is appended to HOST-ROLE.log."""

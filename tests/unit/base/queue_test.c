@@ -61,7 +61,7 @@ static void slots_are_reused(void **state)
 static void only_a_large_empty_array_is_trimmed(void **state)
 {
 	struct queue queue = {0};
-	uint64_t number;
+	uint64_t number = 0;
 
 	(void)state;
 	put(&queue, 1);

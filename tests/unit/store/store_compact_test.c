@@ -180,6 +180,8 @@ static void at_every_step(bool is_full)
 
 	if (getenv("TEST_EMULATED"))
 		skip();   /* qemu-user 7.2 aborts when the fork of a threaded process starts a thread */
+	if (getenv("SANITIZED") && strstr(getenv("SANITIZED"), "thread"))
+		skip();   /* so does ThreadSanitizer */
 	fill(&bench);
 	bench_close(&bench);
 	snprintf(before, sizeof before, "%s.before", bench.directory);

@@ -99,10 +99,8 @@ static bool await_confirmations(void *self, msec now, bool takes_facts)
 		unconfirmed += consumer_unconfirmed(consume->source[i].consumer);
 	if (unconfirmed > 0 && now < consume->confirm_by && !consume->session.was_signalled)
 		return true;
-	for (size_t i = 0; i < consume->source_count; i++) {
+	for (size_t i = 0; i < consume->source_count; i++)
 		node_stop_consuming(consume_node(consume), now, consume->source[i].consumer);
-		id_table_fini(&consume->source[i].denying);
-	}
 	consume->source_count = 0;
 	return false;
 }
@@ -568,6 +566,8 @@ int main(int argc, char **argv)
 	buffer_fini(&consume.criteria);
 	rule_free(&consume.rule);
 	runner_free(consume.runner);
+	for (int i = 0; i < last - first; i++)
+		id_table_fini(&consume.source[i].denying);
 	memory_free(consume.source);
 	options_free(&command, &consume.settings);
 	return status;

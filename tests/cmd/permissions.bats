@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Messages and exit statuses of programs whose host lacks a permission, is revoked or has no certificate.
+# tests/run: sanitized
 load helper
 
 setup() {

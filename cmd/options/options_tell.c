@@ -143,6 +143,24 @@ static void tell(const char *slug, const char *const *hints, const char *format,
 			put_line(true, "  %s\n", hints[i]);
 }
 
+/*
+ * fail and usage_error exit without returning to the callers that own memory. Whether LeakSanitizer still finds a pointer to
+ * that memory depends on the compiler, so its check is skipped for these exits.
+ */
+static bool is_exiting_early;
+
+int __lsan_is_turned_off(void);
+int __lsan_is_turned_off(void)
+{
+	return is_exiting_early;
+}
+
+static _Noreturn void exit_early(int status)
+{
+	is_exiting_early = true;
+	exit(status);
+}
+
 void fail(int status, const char *slug, const char *const *hints, const char *format, ...)
 {
 	va_list arguments;
@@ -150,7 +168,7 @@ void fail(int status, const char *slug, const char *const *hints, const char *fo
 	va_start(arguments, format);
 	tell(slug, hints, format, arguments);
 	va_end(arguments);
-	exit(status);
+	exit_early(status);
 }
 
 void report(const char *slug, const char *const *hints, const char *format, ...)
@@ -237,8 +255,8 @@ void usage_error(const char *format, ...)
 	va_end(arguments);
 	if (speaker.place) {
 		put_line(true, "try: man mosaik.conf\n");
-		exit(speaker.usage_status);
+		exit_early(speaker.usage_status);
 	}
 	put_line(true, "try: %s -h\n", speaker_name());
-	exit(EXIT_USAGE);
+	exit_early(EXIT_USAGE);
 }

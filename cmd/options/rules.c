@@ -184,6 +184,7 @@ static struct ticket_rule *keys_rule_of(const char *path, const char *name, cons
 {
 	static const char *const hints[] = {"list public keys: one in hex on each line (mosaik-key pub), or as PEM blocks", NULL};
 	struct ticket_rule *rule;
+	const char *cause;
 	enum error error;
 	size_t line;
 
@@ -194,8 +195,10 @@ static struct ticket_rule *keys_rule_of(const char *path, const char *name, cons
 	error = issuer_keys_open(rule, path, &line);
 	if (error == OK)
 		return rule;
+	cause = strerror(errno);
+	ticket_rule_free(rule);
 	if (error == ERROR_SYSTEM)
-		fail(EXIT_CONFIG, "issuer", NULL, "key list '%s': %s", path, strerror(errno));
+		fail(EXIT_CONFIG, "issuer", NULL, "key list '%s': %s", path, cause);
 	if (error == ERROR_FULL || error == ERROR_FRAME_TOO_LARGE)
 		fail(EXIT_CONFIG, "issuer", NULL, "key list '%s' is too long: the limits are %d keys and 64 KiB", path, KEY_LIST_MAX);
 	if (line == 0)

@@ -11,6 +11,13 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
+static struct bytes without_byte_order_mark(struct bytes record)
+{
+	bool has_mark = record.size >= 3 && bytes_equal(bytes_of(record.data, 3), bytes_of_text("\xEF\xBB\xBF"));
+
+	return has_mark ? bytes_of(record.data + 3, record.size - 3) : record;
+}
+
 /* What was encoded is read back, and asks the same. */
 static void round_trip(struct bytes path, struct bytes value, struct bytes record)
 {
@@ -22,7 +29,7 @@ static void round_trip(struct bytes path, struct bytes value, struct bytes recor
 		enum error error = criteria_new(buffer_bytes(&encoded), &criteria);
 
 		ASSERT(error == OK);
-		ASSERT(criteria_match(criteria, record) == json_field_equals(record, path, value));
+		ASSERT(criteria_match(criteria, record) == json_field_equals(without_byte_order_mark(record), path, value));
 		criteria_free(criteria);
 	}
 	buffer_fini(&encoded);

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Bootstrap nodes, the catalog, and how nodes find each other.
+# tests/run: sanitized
 load helper
 
 @test "bootstrap prints one line, its token, and leaves with 0" {

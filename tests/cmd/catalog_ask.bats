@@ -27,17 +27,14 @@ load helper
 	[ "$exit_status" = 0 ]
 }
 
-@test "wait: returns when it becomes true, not at the next look" {
+@test "wait: returns when the condition becomes true, and not only at its deadline" {
 	ready mosaik-bootstrap -b 127.0.0.1:0 >/dev/null
-	background mosaik-catalog wait --tag last -W 20s
+	background mosaik-catalog wait --tag last -W 1h
 	waiter=$pid
+	eventually is_asleep "$waiter"
 	ready mosaik-consume -t last s >/dev/null
-	from=${EPOCHREALTIME/./}
 	status_of "$waiter"
 	[ "$exit_status" = 0 ]
-	took=$(((${EPOCHREALTIME/./} - from) / 1000))
-	echo "# wait: $took ms after the last one was ready" >&3
-	[ "$took" -le "$(scaled 5000)" ]
 }
 
 @test "ping: a peer by id, token or address, N round trips" {

@@ -29,24 +29,20 @@ all_know() {
 	for name in "${waiters[@]}"; do wait "$name" || return 1; done
 }
 
-@test "D1: ten nodes that know one bootstrap node list each other" {
+@test "ten nodes that know one bootstrap node list each other" {
 	node hub
-	from=${EPOCHREALTIME/./}
 	for n in 1 2 3 4 5 6 7 8 9 10; do
 		mosaik-bootstrap --no-local -q -b 127.0.0.1:0 -p "$(cat hub)" --write-addr "node$n" >/dev/null 3>&- &
 		children+=($!)
 	done
 	for n in 1 2 3 4 5 6 7 8 9 10; do eventually test -s "node$n"; done
-	started=${EPOCHREALTIME/./}
 	all_know 11 node1 node2 node3 node4 node5 node6 node7 node8 node9 node10
-	took=$(((${EPOCHREALTIME/./} - started) / 1000))
-	echo "# D1: ten nodes started in $(((started - from) / 1000)) ms, all listed by all $took ms later" >&3
 	ids_at hub >all
 	[ "$(wc -l <all)" = 11 ]
 	for n in 1 5 10; do [ "$(ids_at "node$n")" = "$(cat all)" ]; done
 }
 
-@test "D2: two nodes that know nobody know each other once one who knows both has met them" {
+@test "two isolated nodes list each other after a third node contacts both" {
 	node one
 	node two
 	[ "$(ids_at one)" = "$(cut -d@ -f1 one)" ]
@@ -56,7 +52,7 @@ all_know() {
 	[ "$(ids_at one)" = "$(ids_at two)" ]
 }
 
-@test "D3: nodes of two networks that dial each other keep to their own" {
+@test "nodes of two networks that dial each other stay separate" {
 	node a1
 	node b1 -n "other-$MOSAIK_NETWORK"
 	node a2 -p "$(cat a1)" -p "$(cat b1)"
@@ -69,7 +65,7 @@ all_know() {
 	[ "$(ids_at b1)" = "$(cut -d@ -f1 b1 b2 b3 | sort)" ]
 }
 
-@test "D4: a node that was silent for too long is dropped, and back with its next word" {
+@test "a silent node is purged, and listed again after its next announcement" {
 	run -64 mosaik-bootstrap --purge-after 10ms
 	node one --purge-after 2s
 	ready mosaik-catalog --no-local -p "$(cat one)" watch >events
@@ -81,7 +77,7 @@ all_know() {
 	[ "$(ids_at two | wc -l)" = 2 ]
 }
 
-@test "D5: a node that leaves in good order is a peer-leave at the others" {
+@test "a clean shutdown causes a peer-leave event at the other nodes" {
 	node one
 	node two -p "$(cat one)"
 	node three -p "$(cat one)"
@@ -90,10 +86,8 @@ all_know() {
 	for name in one two; do
 		ready mosaik-catalog --no-local -p "$(cat "$name")" watch >"events.$name"
 	done
-	from=${EPOCHREALTIME/./}
 	kill "$leaver"
 	for name in one two; do eventually grep -q "^peer-leave.$(cut -d@ -f1 three)" "events.$name"; done
-	echo "# D5: seen by both others $(((${EPOCHREALTIME/./} - from) / 1000)) ms after the signal" >&3
 }
 
 @test "one key, two processes: both name both addresses, the newer one leaves, the older one stays listed" {

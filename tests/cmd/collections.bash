@@ -28,7 +28,7 @@ replicas_vote() {
 	for one; do
 		local voter="pid_$one"
 		: >"$one.err"
-		kill -USR1 "${!voter}"
+		request_stats "${!voter}"
 		eventually grep -q " voters=" "$one.err"
 		grep -q " voters=$# voters_up=$# changing=0 " "$one.err" || return 1
 	done

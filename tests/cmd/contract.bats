@@ -85,9 +85,7 @@ without_reader() {
 		program=mosaik-${words%% *}
 		read -r -a arguments <<<"${words#* }"
 		background "$program" "${arguments[@]}" <>silence >out 2>err
-		catches() { (($((16#$(awk '/^SigCgt/ { print $2 }' "/proc/$pid/status"))) & 0x200)); }
-		eventually catches
-		asked() { kill -USR1 "$pid" && grep -q "^$program: stats .*peers=[0-9]* .*seconds=" err; }
+		asked() { request_stats "$pid" && grep -q "^$program: stats .*peers=[0-9]* .*seconds=" err; }
 		eventually asked
 		kill -KILL "$pid"
 		wait "$pid" || true

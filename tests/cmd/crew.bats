@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Consumers that share the work: mosaik-consume --as.
+# tests/run: sanitized
 load helper
 
 # worker FILE COMMAND...: one of the crew, in the background.

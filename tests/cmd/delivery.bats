@@ -403,14 +403,15 @@ abandoned_queue() {
 
 # ---- --rate ----
 
-# is_paced FILE: it holds records 1 to 30, and they took most of the 1.45 s that 20 a second need.
+# is_paced FILE: it holds records 1 to 30. The last arrived at least 1 s after $began; at 20 a second they need 1.45 s.
 is_paced() {
 	is <(jq -r .data "$1") "$(seq 30)"
-	[ "$(jq -s '.[-1].ts - .[0].ts' "$1")" -ge 1000 ]
+	[ "$(jq -s '.[-1].ts' "$1")" -ge $((began + 1000)) ]
 }
 
 @test "--rate limits a plain consumer's backlog, and a short --linger does not cut it off" {
 	seq 30 | store
+	began=$(now_ms)
 	drain -j -- --rate 20/s --linger 0.5
 	[ "$produced $consumed" = '0 0' ]
 	is_paced out
@@ -420,6 +421,7 @@ is_paced() {
 	seq 30 | store
 	ready mosaik-consume -e -j --as g s >other
 	other=$pid
+	began=$(now_ms)
 	drain -j --as g -- --rate 20/s --linger 0.5 --min-consumers 2
 	[ "$produced $consumed" = '0 0' ]
 	exits 0 "$other"

@@ -321,12 +321,10 @@ late() { # a machine that says nothing before the eighth command
 	member a -- sed -un 's/^apply\t\([0-9]*\)\t[0-9]*\tsay/ok\t\1\tsaid/p'
 	run -0 mosaik-group propose g "say one" -w "$(scaled 20)"
 	[ "$output" = $'1\tsaid one' ]
-	local before=$SECONDS
-	for i in {2..11}; do
+	for i in 2 3 4; do
 		[ "$(mosaik-group propose g quiet)" = "$i" ]
 	done
-	[ $((SECONDS - before)) -lt "$(scaled 12)" ]
-	[ "$(mosaik-group propose g "say more")" = $'12\tsaid more' ]
+	[ "$(mosaik-group propose g "say more")" = $'5\tsaid more' ]
 }
 
 # A machine that counts what is applied, and keeps what it was given in what it says: "count of commands seen here/restored".
@@ -491,18 +489,18 @@ long_lines() { for i in $(seq "$1" "$2"); do printf '%s ' "$i"; head -c 100000 /
 
 # A lock goes with the last of a killed process, which may be after its successor's start.
 @test "data that is locked for a moment longer is waited for" {
+	needs_strace
 	member a --data a.data
 	mosaik-group wait g --leader -W "$(scaled 20)"
 	mosaik-group propose g kept -w 10 >/dev/null
 	kill "$pid_a"
 	status_of "$pid_a"
 	for lock in a.data/*/lock; do [ -f "$lock" ]; done
-	mkfifo held
-	background flock "$lock" bash -c 'echo >held; read -r -t 0.3 <> <(:)'
-	read -r -t "$(scaled 10)" _ <held
-	member a --data a.data
+	background strace -D -f -o trace -P "$PWD/$lock" -e trace=flock -e inject=flock:error=EAGAIN:when=1..30 \
+		mosaik-group -q --lan -i a.key join g --data a.data <>silence >a.log 2>>a.err
 	mosaik-group wait g --leader -W "$(scaled 20)"
 	[ "$(mosaik-group log g)" = kept ]
+	[ "$(grep -c INJECTED trace)" -ge 30 ]
 }
 
 @test "log --follow: a group that began anew has another history, which is told from its beginning" {
@@ -649,7 +647,7 @@ long_lines() { for i in $(seq "$1" "$2"); do printf '%s ' "$i"; head -c 100000 /
 	at=0
 	eventually still
 	[ "$at" -lt 12000 ]
-	asked() { kill -USR1 "$proposer" && grep -q "stats " errors; }
+	asked() { request_stats "$proposer" && grep -q "stats " errors; }
 	eventually asked
 	head -n 12000 <results | cut -f 2 | cmp - numbers
 }

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # What members of a group see of each other, and that their values agree, not only their positions.
 # A replica's value is what its machine wrote last into NAME.total.
+# tests/run: sanitized
 load helper
 load group_helper
 
@@ -26,7 +27,7 @@ adders() { # NAME...
 }
 total() { [ "$(cat "$1.total")" = "$2" ]; }   # NAME VALUE
 
-@test "G1: members of three groups list each other, all and only those" {
+@test "each of three groups lists exactly its own members" {
 	for group in one two three; do
 		for name in a b c; do
 			[ "$group$name" != onec ] || continue
@@ -41,7 +42,7 @@ total() { [ "$(cat "$1.total")" = "$2" ]; }   # NAME VALUE
 	done
 }
 
-@test "G2: storage does not make another group, another machine does" {
+@test "a different state machine makes a different group, and different storage does not" {
 	member a --expect 2 --sm-id sums
 	member b --expect 2 --sm-id sums --data b.data
 	mosaik-group wait g --leader --members 2 -W "$(scaled 20)"
@@ -53,7 +54,7 @@ total() { [ "$(cat "$1.total")" = "$2" ]; }   # NAME VALUE
 	[ ! -s other.log ]
 }
 
-@test "G3: one that joins after four commands reaches the same value, and follows" {
+@test "a member that joins after four commands reaches the same value, and applies later ones" {
 	adders a
 	for one in 0 1 2 3; do mosaik-group propose g "$one" >/dev/null; done
 	adder b
@@ -64,7 +65,7 @@ total() { [ "$(cat "$1.total")" = "$2" ]; }   # NAME VALUE
 	total a 8
 }
 
-@test "G4: 200 commands are replayed, and 200 more; a second late one has the same" {
+@test "two late members replay 200 and 400 commands, and reach the same value" {
 	adders a
 	run -0 mosaik-group -W "$(scaled 20)" propose g - < <(seq 0 199)
 	[ "${lines[199]}" = $'200\t19900' ]
@@ -78,7 +79,7 @@ total() { [ "$(cat "$1.total")" = "$2" ]; }   # NAME VALUE
 	total a 39800
 }
 
-@test "G5, G6: local reads agree after a commit, strong ones reflect it at once" {
+@test "local reads converge after a commit, and linearizable reads reflect it at once" {
 	adders a b c
 	for n in 1 2 3 4 5 6 7 8 9 10; do
 		mosaik-group propose g 3 >/dev/null
@@ -90,7 +91,7 @@ total() { [ "$(cat "$1.total")" = "$2" ]; }   # NAME VALUE
 	[ "$output" = "30 at 10" ]
 }
 
-@test "G7, G8, G9: many at once: commands, batches, questions" {
+@test "concurrent commands, batches and queries give consistent results" {
 	adders a b
 	for n in $(seq 25); do background mosaik-group propose g 3 >"one.$n"; done
 	for child in "${children[@]:2}"; do status_of "$child"; [ "$exit_status" = 0 ]; done
@@ -109,7 +110,7 @@ total() { [ "$(cat "$1.total")" = "$2" ]; }   # NAME VALUE
 	eventually total b 125
 }
 
-@test "G10: commands that are fed get the indices in order, and reach everybody" {
+@test "fed commands get consecutive indices, and reach every member" {
 	adders a b
 	mosaik-group propose g 1 --feed
 	mosaik-group wait g --committed 1
@@ -123,7 +124,7 @@ total() { [ "$(cat "$1.total")" = "$2" ]; }   # NAME VALUE
 	[ "$(jq -c '[.index, .data]' <<<"$output" | paste -sd' ')" = '[1,"1"] [2,"2"] [3,"3"] [4,"4"] [5,"5"]' ]
 }
 
-@test "G11: one alone leads; who joins agrees; when it dies the rest agree on another, also with who comes later" {
+@test "members agree on the first leader and on its successor, also with a member that joins later" {
 	member a
 	mosaik-group wait g --leader -W "$(scaled 20)"
 	[ "$(mosaik-group leader g)" = "$(mosaik-key pub a.key)" ]
@@ -164,7 +165,7 @@ they_meet() {
 
 one_history() { [ "$(mosaik-group -j -o voters,split status g | jq -c '[.voters, .split]')" = '[3,"no"]' ]; }
 
-@test "G12: three that led alone, with nothing in their logs, become one group" {
+@test "three single-member groups with empty logs merge into one" {
 	rivals a b c
 	they_meet a b c
 	eventually one_history
@@ -173,7 +174,7 @@ one_history() { [ "$(mosaik-group -j -o voters,split status g | jq -c '[.voters,
 	for name in a b c; do eventually eval "[ \"\$(cat $name.log)\" = first ]"; done
 }
 
-@test "G13: of three histories the longest stays; all end with the same log, byte for byte" {
+@test "the longest of three histories wins, and all members end with identical logs" {
 	rivals a b c
 	for text in one two three; do MOSAIK_RUNTIME_DIR=$PWD/run.a mosaik-group propose g "a $text" >/dev/null; done
 	MOSAIK_RUNTIME_DIR=$PWD/run.b mosaik-group propose g "b one" >/dev/null

@@ -91,7 +91,7 @@ has_members() { [ "$(mosaik-map members conf | wc -l)" = "$1" ]; }
 	fill old 3
 	eventually replicas_vote a b c
 	history=$(mosaik-map status conf -o lineage)
-	kill -USR1 "$pid_c"
+	request_stats "$pid_c"
 	eventually grep -q ' committed=3 ' c.err
 	crash a b c
 	rm -rf a b c/*/commit

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Strangers, liars and broken peers: the exact close code or alert, no crash, nobody else disturbed.
+# tests/run: sanitized
 load helper
 
 setup() {

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # mosaik-access invite and join.
+# tests/run: sanitized
 load helper
 
 setup() {

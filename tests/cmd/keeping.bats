@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Producers that keep their records for consumers that come later.
+# tests/run: sanitized
 load helper
 
 @test "--keep: a late consumer reads from where it asks; what nobody came for is told" {

@@ -19,7 +19,7 @@ hold() {
 		echo "begin $1 $MOSAIK_LOCK_TOKEN" >>log
 		for _ in $(seq 3000); do
 			[ ! -e "$1.go" ] || break
-			read -r -t 0.02 <> <(:)
+			read -r -t 0.02 <> <(:)    # poll
 		done
 		echo "end $1" >>log
 		exit "${2:-0}"
@@ -55,6 +55,7 @@ locker() { # NAME [STATUS] [OPTION...]: on a host of that name
 says() { grep -qx "$1" log; }
 ends_with() { status_of "$1" 60 && [ "$exit_status" = "$2" ]; }
 waits() { grep -q "waiting for the lock: " "$1.err"; }   # the keepers know that it wants the lock
+has_waiters() { [ "$(on observer mosaik-group locks -o waiters)" = "$1" ]; }
 
 no_overlap() {
 	run ! grep OVERLAP log
@@ -93,13 +94,12 @@ no_overlap() {
 		eventually waits waiter
 		kill "-${pair%:*}" "$pid_waiter"
 		ends_with "$pid_waiter" "${pair#*:}"
+		has_waiters 0
 	done
 	locker last
 	touch holder.go last.go
 	ends_with "$pid_holder" 5
-	before=$SECONDS
 	ends_with "$pid_last" 0
-	[ $((SECONDS - before)) -lt "$(scaled 5)" ]
 	no_overlap
 }
 
@@ -216,7 +216,7 @@ no_overlap() {
 
 @test "a command that nobody can end keeps the next one waiting, until an operator says that it is over" {
 	keeper 1
-	on a background mosaik-group -q lock l --grace inf -- bash -c 'trap "" TERM; : >runs; while [ ! -e go ]; do read -r -t 0.05 <> <(:); done'
+	on a background mosaik-group -q lock l --grace inf -- bash -c 'trap "" TERM; : >runs; while [ ! -e go ]; do read -r -t 0.05 <> <(:); done'    # poll
 	pid_a=$pid
 	eventually test -e runs
 	on c run -1 mosaik-group declare-dead l
@@ -258,7 +258,6 @@ no_overlap() {
 sleeper() { LD_PRELOAD=$BATS_TEST_TMPDIR/sleeper.so exec env --default-signal "$@"; }
 
 make_sleeper() {
-	[ -z "$SANITIZED" ] || skip "sanitizers want to be the first library"
 	cat >sleeper.c <<-'EOF'
 		#include <fcntl.h>
 		#include <sys/syscall.h>
@@ -300,13 +299,13 @@ make_sleeper() {
 	ends_with "$pid_a" 0
 	kill -STOP "$keeper_1"
 	kill -CONT "$pid_b"
-	read -r -t 0.2 <> <(:) || true     # it hears that the lock is its own, and sends the renewal that its lease begins with
+	eventually is_asleep "$pid_b"    # it has received the grant, and sent the renewal that starts its lease
 	kill -STOP "$pid_b"
 	kill -CONT "$keeper_1"
 	TEST_TIME_FACTOR=3 eventually says 'begin c .*'
 	echo 9 >slept
 	kill -CONT "$pid_b"
-	read -r -t 1 <> <(:) || true
+	eventually has_waiters 1    # it has discarded the reply to that renewal, and queued again
 	touch c.go b.go
 	ends_with "$pid_c" 0
 	ends_with "$pid_b" 0

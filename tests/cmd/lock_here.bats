@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # mosaik-group lock on one host: the kernel decides, whatever session, cleaner or clock there is.
+# tests/run: sanitized
 load helper
 
 setup() { setup_network; }
@@ -11,7 +12,7 @@ hold() {
 		echo "begin $1 $MOSAIK_LOCK_TOKEN" >>log
 		for _ in $(seq 3000); do
 			[ ! -e "$1.go" ] || break
-			read -r -t 0.02 <> <(:)
+			read -r -t 0.02 <> <(:)    # poll
 		done
 		echo "end $1" >>log
 		exit "${2:-0}"
@@ -182,7 +183,6 @@ tidy() { rm -r "$(mosaik-catalog -v peers 2>&1 | grep -o "/tmp/mosaik-$(id -u)/[
 }
 
 @test "the token grows although the clock goes back" {
-	[ -z "$SANITIZED" ] || skip "sanitizers want to be the first library"
 	cat >late.c <<-'END'
 		#include <sys/syscall.h>
 		#include <time.h>
@@ -205,8 +205,8 @@ tidy() { rm -r "$(mosaik-catalog -v peers 2>&1 | grep -o "/tmp/mosaik-$(id -u)/[
 @test "what CMD leaves running gets a TERM before the lock is given back, and that is said" {
 	cat >deploy <<-'END'
 		#!/bin/bash
-		bash -c 'trap "echo asked >>log; exit" TERM; echo up >>log; while :; do read -r -t 0.05 <> <(:); done' &
-		until grep -qs up log; do read -r -t 0.02 <> <(:); done
+		bash -c 'trap "echo asked >>log; exit" TERM; echo up >>log; while :; do read -r -t 0.05 <> <(:); done' &    # poll
+		until grep -qs up log; do read -r -t 0.02 <> <(:); done    # poll
 		exit 0
 	END
 	chmod +x deploy

@@ -76,7 +76,7 @@ setup() {
 # has_voters_up NAME COUNT
 has_voters_up() {
 	local member=pid_$1
-	kill -USR1 "${!member}"
+	request_stats "${!member}"
 	grep ' voters=' "$1.err" | tail -n 1 | grep -q " voters=3 voters_up=$2 "
 }
 

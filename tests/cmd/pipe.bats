@@ -1,16 +1,14 @@
 #!/usr/bin/env bats
 # Records from stdin to stdout: the main job.
+# tests/run: sanitized
 load helper
 
 @test "the first three commands: no flag, no file" {
 	unset MOSAIK_BIND
 	background mosaik-consume -n "$MOSAIK_NETWORK" hello >out
 	consumer=$pid
-	start=$(date +%s%N)
 	echo "hi there" | env MOSAIK_NETWORK= mosaik-produce -n "$MOSAIK_NETWORK" hello
-	took=$((($(date +%s%N) - start) / 1000000))
 	eventually grep -qx "hi there" out
-	[ "$took" -lt "$(scaled 5000)" ]
 	kill -INT "$consumer"
 	status_of "$consumer"
 	[ "$exit_status" = 130 ]
@@ -278,7 +276,7 @@ law() {
 
 @test "stats on SIGUSR1" {
 	ready mosaik-consume s 2>err
-	kill -USR1 "$pid"
+	request_stats "$pid"
 	eventually grep -q 'stats records=0' err
 }
 

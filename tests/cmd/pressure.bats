@@ -11,7 +11,7 @@ load helper
 	eventually grown "$consumer"
 	kill -STOP "$consumer"
 	producer=$(pgrep -P $$ -f "mosaik-produce -F raw big" | head -n 1)
-	eventually quiet "$producer"
+	eventually is_held_back "$producer"
 	[ "$(resident_kib "$producer")" -lt 32768 ] || [ -n "$SANITIZED" ]
 	[ "$(resident_kib "$consumer")" -lt 32768 ] || [ -n "$SANITIZED" ]
 	kill -CONT "$consumer"
@@ -27,13 +27,14 @@ load helper
 # Some data has passed.
 grown() { [ "$(awk '/^wchar/ { print $2 }' "/proc/$1/io")" -gt 50000000 ]; }
 
-# Reads nothing from its input for a moment.
-quiet() {
-	local before after
-	before=$(awk '/^rchar/ { print $2 }' "/proc/$1/io")
-	read -r -t 0.3 <> <(:) || true
-	after=$(awk '/^rchar/ { print $2 }' "/proc/$1/io")
-	[ "$before" = "$after" ]
+# is_held_back PID: it sleeps although its standard input is readable.
+is_held_back() { read -r -t 0 <"/proc/$1/fd/0" && is_idle "$1"; }
+
+# is_idle PID: for eventually. The process sleeps, and has not run since the previous call.
+is_idle() {
+	local before=${switches:-}
+	switches=$(grep ctxt_switches "/proc/$1/status")
+	is_asleep "$1" && [ "$switches" = "$before" ]
 }
 
 @test "a killed producer: consume -e exits 74" {
@@ -139,38 +140,49 @@ unlisted() {
 	[ "$exit_status" = 0 ]
 }
 
-ticks() { awk '{ print $14 + $15 }' "/proc/$1/stat"; }
+# uptime_ms PID FILE: the process's own clock, from the statistics that it writes to FILE.
+uptime_ms() {
+	local seconds before
+	before=$(grep -c ' stats records=' "$2") || true
+	has_new_totals() { [ "$(grep -c ' stats records=.* seconds=' "$1")" -gt "$before" ]; }
+	request_stats "$1"
+	eventually has_new_totals "$2" || return
+	seconds=$(sed -n 's/.* stats records=.* seconds=\([0-9.]*\).*/\1/p' "$2" | tail -n 1)
+	echo $((10#${seconds/./}))
+}
 
-# Uses next to no processor for two seconds: whoever comes round for nothing uses most of one.
-rests() {
-	local before
-	before=$(ticks "$1")
-	read -r -t 2 <> <(:) || true
-	[ $(($(ticks "$1") - before)) -lt 20 ]
+# timer_has_expired PID FILE MILLISECONDS: waits until any timer of that length that the process has started is due.
+timer_has_expired() {
+	local started
+	started=$(uptime_ms "$1" "$2")
+	uptime_exceeds() { [ "$(uptime_ms "$1" "$2")" -gt "$3" ]; }
+	eventually uptime_exceeds "$1" "$2" $((started + $3))
 }
 
 # says PID FILE WORD: its statistics say so.
-says() { kill -USR1 "$1" && grep -q "$3" "$2"; }
+says() { request_stats "$1" && grep -q "$3" "$2"; }
 
 @test "who waits for the first record rests, also when -w has passed" {
 	mkfifo feed
 	exec 8<>feed
 	ready mosaik-produce s <feed 2>err
 	producer=$pid
-	background mosaik-consume -w 1s s >out
+	background mosaik-consume -w 1s s >out 2>consumer.err
 	eventually says "$producer" err consumers=1
-	rests "$pid"
+	timer_has_expired "$pid" consumer.err 1000
+	eventually is_idle "$pid"
 }
 
 @test "who waits for a command to end rests, also when --for has passed" {
 	mkfifo feed gate
 	exec 8<>feed
 	background mosaik-produce s <feed
-	background mosaik-consume --for 1s s -- sh -c 'touch began; read -r line <gate'
+	background mosaik-consume --for 1s s -- sh -c 'touch began; read -r line <gate' 2>consumer.err
 	consumer=$pid
 	echo one >&8
 	eventually test -e began
-	rests "$consumer"
+	timer_has_expired "$consumer" consumer.err 1000
+	eventually is_idle "$consumer"
 	echo go >gate
 	status_of "$consumer"
 	[ "$exit_status" = 0 ]
@@ -184,7 +196,8 @@ says() { kill -USR1 "$1" && grep -q "$3" "$2"; }
 	seq 1000 >&8
 	mosaik-consume -c 1 s
 	eventually grep -q "waiting for one" err
-	rests "$producer"
+	timer_has_expired "$producer" err 200
+	eventually is_idle "$producer"
 }
 
 @test "stdout that takes nothing, or little: -W and --for still count" {
@@ -209,14 +222,15 @@ says() { kill -USR1 "$1" && grep -q "$3" "$2"; }
 	background mosaik-produce s <feed 2>err
 	producer=$pid
 	# shellcheck disable=SC2016
-	background mosaik-consume --idle 500ms s -- sh -c 'read -r x; touch "began.$x"; read -r go <"gate.$x"; echo "$x" >>out'
+	background mosaik-consume --idle 500ms s -- sh -c 'read -r x; touch "began.$x"; read -r go <"gate.$x"; echo "$x" >>out' \
+		2>consumer.err
 	consumer=$pid
 	echo one >&8
 	eventually test -e began.one
 	echo two >&8
 	eventually says "$producer" err records=2    # a batch each: one is in hand, the next waits
 	echo three >&8
-	read -r -t 1 <> <(:) || true
+	timer_has_expired "$consumer" consumer.err 500
 	for x in one two three; do echo go >"gate.$x"; done 3>&- &
 	children+=($!)
 	status_of "$consumer"
@@ -229,7 +243,7 @@ says() { kill -USR1 "$1" && grep -q "$3" "$2"; }
 	exec 7<>aside
 	background mosaik-produce --min-consumers 0 --undelivered aside s < <(seq 2000000)
 	producer=$pid
-	eventually quiet "$producer"
+	eventually is_held_back "$producer"
 	[ "$(resident_kib "$producer")" -lt 32768 ] || [ -n "$SANITIZED" ]
 	cat aside >got 3>&- 7>&- &
 	children+=($!)

@@ -20,7 +20,7 @@ recovered() { # NAME
 }
 
 # The replica a has that version.
-has_committed() { kill -USR1 "$pid_a" && grep -q "committed=$1 " a.err; }
+has_committed() { request_stats "$pid_a" && grep -q "committed=$1 " a.err; }
 
 log_is() { [ "$(mosaik-group log g)" = "$1" ]; }
 told() { cat -- "$@" | grep -q 'ours lost, and its [0-9]* commands are archived'; }

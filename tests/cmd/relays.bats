@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Pairs of hosts that only a relay can connect, although neither lists one. tests/soak/worlds has many more placements.
+# tests/run: sanitized
 load hosts
 
 # on NUMBER PORT COMMAND...: replaces the shell, so use it with background, ready or a subshell

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Draining and removing hosts, and deleting stores. Daemon N has the host name webN and the data directory N.
 # tests/run: mostly idle
+# tests/run: sanitized
 load helper
 load typist
 

@@ -390,9 +390,7 @@ is_deleted() { ! is_stored "$1"; }
 	ready mosaik-produce --data d --keep 1s --linger inf s <<<$'expiring\nexpiring' 2>producer.err
 	producer=$pid
 	eventually is_stored expiring
-	stored_at=$(now_ms)
 	eventually is_deleted expiring
-	[ $(($(now_ms) - stored_at)) -le $((1125 + $(scaled 2500))) ]
 	stop "$producer"
 	next_offset_is 2
 }

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # mosaik status, /health and the daemon's log, on one cluster. tests/unit/client/overview_test.c covers the judgement.
+# tests/run: sanitized
 load helper
 
 # host N: starts a daemon; its pid is daemons[N], and its metrics port is at addresses[N].

@@ -49,11 +49,10 @@ said_once() { [ "$(grep -c "$1" "$2")" = 1 ]; }
 
 @test "whoever waits for a network asks less and less often" {
 	stranger 400
+	began=$(now_ms)
 	background mosaik-catalog --no-local -p "$there" watch 2>watch.err
-	eventually was_dialled 1
-	local first=${EPOCHREALTIME/./}
 	eventually was_dialled 19
-	[ $((${EPOCHREALTIME/./} - first)) -gt 2200000 ]   # every 100 ms: 1.8 s
+	[ "$(now_ms)" -gt $((began + 2200)) ]   # every 100 ms: 1.8 s
 	said_once "answers yet: the contacted node runs an older, incompatible version" watch.err
 }
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Who reads from whom: predicates, places, tags that change, refusals in words.
+# tests/run: sanitized
 load helper
 
 # key NAME: makes the key file and prints the peer id.
@@ -43,8 +44,7 @@ key() { mosaik-key gen "$1" >/dev/null && mosaik-key pub "$1"; }
 
 # taken PID CONSUMERS WAITING, by its statistics.
 taken() {
-	kill -USR1 "$1"
-	read -r -t 0.1 <> <(:) || true
+	request_stats "$1"
 	tail -n 20 err | grep "stats" | tail -n 1 | grep -q " consumers=$2 waiting=$3 "
 }
 
@@ -173,7 +173,7 @@ taken() {
 	producer=$pid
 	echo hello >&8
 	eventually test -s out
-	kill -USR1 "$producer" "$consumer"
+	request_stats "$producer" "$consumer"
 	eventually grep -q "channel peer=[0-9a-f]* state=running records=1 bytes=6 lag=[0-9]* queued=0 dropped=0 seconds=" produce.err
 	eventually grep -q '"channels":\[{"peer":"[0-9a-f]*","stream":"s","state":"running","records":1,"bytes":6,' consume.err
 	exec 8>&-
@@ -191,6 +191,12 @@ taken() {
 @test "a line of progress on a terminal, and none beside statistics" {
 	command -v script >/dev/null || skip "no script(1)"
 	ready mosaik-consume s >/dev/null
-	script -qec "bash -c '(echo 1; read -r -t 1.5 <> <(:); echo 2) | mosaik-produce s'" /dev/null >./tty </dev/null
-	grep -q "1 records, 0.0 MiB, .* MiB/s, 1 consumers" tty
+	mkfifo feed
+	exec 8<>feed
+	background script -qec 'mosaik-produce s <feed' /dev/null >./tty </dev/null
+	echo 1 >&8
+	eventually grep -q "1 records, 0.0 MiB, .* MiB/s, 1 consumers" tty
+	exec 8>&-
+	status_of "$pid"
+	[ "$exit_status" = 0 ]
 }

@@ -83,7 +83,7 @@ load helper
 	eventually grep -q 1 one
 	kill -STOP "$consumer"
 	seq 2 6 >&8
-	sent() { kill -USR1 "$producer" && grep -q "records=6" err; }
+	sent() { request_stats "$producer" && grep -q "records=6" err; }
 	eventually sent
 	kill -KILL "$consumer"
 	eventually grep -q "[56] records are held for it or for the next consumer" err
@@ -95,8 +95,8 @@ load helper
 	# Nobody comes for what this one leaves. It may not have told yet that it took any.
 	kill -STOP "$pid"
 	echo 8 >&8
-	kill -USR1 "$producer"
-	sent() { kill -USR1 "$producer" && grep -q "records=8" err; }
+	request_stats "$producer"
+	sent() { request_stats "$producer" && grep -q "records=8" err; }
 	eventually sent
 	kill -KILL "$pid"
 	exec 8>&-

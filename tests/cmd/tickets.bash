@@ -55,7 +55,7 @@ writer() {
 		status=0
 		map put "k$n" "$n" 2>>writer.err || status=$?
 		echo "k$n $status" >>writes
-		read -r -t 0.03 <> <(:) || true
+		poll_interval
 	done
 }
 has_writes() { [ "$(wc -l <writes)" -ge "$1" ]; }

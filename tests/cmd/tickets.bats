@@ -116,12 +116,12 @@ expired() { [ "$(date +%s)" -ge "$(cut -d. -f2 "$1" | tr '_-' '/+' | base64 -d 2
 }
 
 
-# tick: a record every 50 ms to descriptor 8 until the file "over" is there, 60 s at most.
+# tick: a record every 20 ms to descriptor 8 until the file "over" is there, 60 s at most.
 tick() {
 	local end=$((SECONDS + 60))
 	while [ ! -e over ] && [ "$SECONDS" -lt "$end" ]; do
 		date +%s.%N >&8
-		read -r -t 0.05 <> <(:) || true
+		poll_interval
 	done
 }
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Types the examples of the README, mosaik(1), mosaik-key(1) and the tutorial in order, and checks their output.
+# tests/run: sanitized
 load helper
 load typist
 

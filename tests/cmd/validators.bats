@@ -13,8 +13,8 @@ read -r peer action expiry nonce
 echo "$PPID $MOSAIK_TICKET_PEER $action $nonce" >>runs
 [ "$peer" = "$MOSAIK_TICKET_PEER" ] || { echo "another peer"; exit 1; }
 case $action in
-hang) echo $$ >>hung; read -r -t 60 <>never ;;
-wait) for _ in {1..200}; do [ -e go ] || read -r -t 0.02 <>never; done ;;
+hang) echo $$ >>hung; read -r -t 60 <>never ;;    # poll: stands for a validator that hangs
+wait) for _ in {1..200}; do [ -e go ] || read -r -t 0.02 <>never; done ;;    # poll
 crash) echo "$expiry"; kill -SEGV $$ ;;
 garbage) echo "valid until $expiry"; exit 0 ;;
 flood) exec yes "$expiry" ;;
@@ -112,7 +112,7 @@ serve() {
 		! grep -q 'no result within 5 s' a.err b.err || break
 		[ "$(pgrep -c -P "$leader")" -le 4 ]
 		as c mosaik-map put m k v
-		read -r -t 0.2 <>never || true
+		read -r -t 0.2 <>never || true    # poll
 	done
 	grep -q 'no result within 5 s' a.err b.err
 	for client in "${clients[@]}"; do

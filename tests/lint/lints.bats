@@ -207,6 +207,25 @@ long_function() { # NAME LINES, at least 3
 	sees banned 'tests/cmd/a.bats:1'
 }
 
+@test "banned: tests do not pause with read, and do not measure elapsed time" {
+	printf '%s\n' 'read -r -t "$(scaled 10)" line <&8' 'read -r -t 0 <input' 'read -r -t 0.02 <>never # poll' >tests/cmd/a.bats
+	passes banned
+	for line in 'read -r -t 0.3 <>never' 'read -rt 2' 'read -t "$pause" <> <(:)' '[ $((SECONDS - before)) -lt 5 ]' \
+		'took=$(($(now_ms) - before))' 'took=$((${EPOCHREALTIME/./} - before))'; do
+		echo "$line" >tests/cmd/a.bats
+		sees banned 'tests/cmd/a.bats:1'
+	done
+}
+
+@test "sanitized: every program is in a marked file" {
+	mkdir -p cmd/mosaik-x
+	printf 'mosaik-x serve\n' >tests/cmd/a.bats
+	printf '# tests/run: sanitized\n# mosaik-x is only named here\n' >tests/cmd/b.bats
+	sees sanitized 'mosaik-x: no file'
+	printf '# tests/run: sanitized\n' >>tests/cmd/a.bats
+	passes sanitized
+}
+
 @test "shell: scripts parse" {
 	printf '#!/bin/sh\necho ok\n' >tests/good
 	printf '#!/usr/bin/env bats\n@test "a (b) {c}" {\n\ttrue\n}\n' >tests/cmd/a.bats

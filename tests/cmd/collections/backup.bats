@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # mosaik-backup save and list.
+# tests/run: sanitized
 load ../helper
 load ../collections
 
@@ -18,6 +19,7 @@ fill() { seq -f $'%0100g\t0' 30000 | mosaik-map load "$1"; }
 	printf '\0\377' | mosaik-cell set flag -
 	mosaik-pqueue push jobs 1 job x
 	umask 0
+	began=$(date +%s)
 	mosaik-backup save all
 	[ "$(stat -c %a all)" = 600 ]
 	mosaik-backup list all -o name,kind,types,capacity,entries | tr '\t' ' ' >listed
@@ -31,7 +33,8 @@ fill() { seq -f $'%0100g\t0' 30000 | mosaik-map load "$1"; }
 	END
 	[ "$(mosaik-backup save - jobs flag | mosaik-backup list - -j | jq -r .name | xargs)" = "flag jobs" ]
 	saved=$(date -d "$(mosaik-backup list all -o saved | head -1)" +%s)
-	[ $(($(date +%s) - saved)) -lt 600 ]
+	[ "$saved" -ge "$began" ]
+	[ "$saved" -le "$(date +%s)" ]
 }
 
 @test "save tries each key, names the stores that it leaves out, and then keeps the old file" {

@@ -30,12 +30,6 @@ says() {
 	[ "$output" = "$2" ] || { echo "it said: $output" >&2; return 1; }
 }
 
-milliseconds() { # COMMAND...: how long it takes, in $took
-	local before=${EPOCHREALTIME/./}
-	"$@" || true
-	took=$(((${EPOCHREALTIME/./} - before) / 1000))
-}
-
 @test "map: put, get, has, del, cas, len, keys, values, ls, clear over three replicas" {
 	serve 3 map users -T str:u64
 	says 0 "" mosaik-map put users alice 17
@@ -214,7 +208,7 @@ milliseconds() { # COMMAND...: how long it takes, in $took
 	says 0 "" mosaik-map put s300 first 1 -w "$(scaled 20)" -W "$(scaled 20)"
 	all_online() {
 		: >c.err
-		kill -USR1 "$pid"
+		request_stats "$pid"
 		eventually eval '[ "$(grep -c " seconds=" c.err)" = 300 ]'
 		[ "$(grep -c 'online=1 .*voters=3 voters_up=3' c.err)" = 300 ]
 	}
@@ -240,7 +234,7 @@ milliseconds() { # COMMAND...: how long it takes, in $took
 		says 0 $'a\t1' mosaik-map ls a
 		says 0 $'b\t1\nboth\t2' mosaik-map ls b
 		says 0 1 mosaik-map len c
-		kill -USR1 "$server"
+		request_stats "$server"
 		told() { [ "$(grep -c "stats store=[abc] online=1 " err)" -eq $((3 * round)) ]; }
 		eventually told
 		kill "$server"
@@ -282,10 +276,9 @@ milliseconds() { # COMMAND...: how long it takes, in $took
 @test "types are inferred; others, another key and another name are told in one line, at once" {
 	serve 1 map users -T str:u64
 	mosaik-map put users a 1
-	milliseconds run mosaik-map get users a -T str:str
+	run timeout "$(scaled 60)" mosaik-map get users a -T str:str -W 1h
 	[ "$status" -eq 69 ]
 	[ "$output" = "mosaik-map: error[types]: map 'users' on network '$MOSAIK_NETWORK' has types str:u64, not str:str" ]
-	[ -n "$SANITIZED" ] || [ "$took" -lt 5000 ]
 	mosaik-key gen other.key
 	says 77 "mosaik-map: error[wrong-key]: the members of map 'users' use a different key" mosaik-map get users a -k other.key
 	run -69 mosaik-map -v get user a

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # load reads CSV, and refuses input that it could misread.
+# tests/run: sanitized
 load ../helper
 load ../collections
 

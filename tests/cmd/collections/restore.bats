@@ -12,7 +12,7 @@ agree() {
 	for name; do
 		pid_of="pid_$name"
 		: >"$name.err"
-		kill -USR1 "${!pid_of}"
+		request_stats "${!pid_of}"
 		eventually grep -q state_hash= "$name.err"
 	done
 	[ "$(grep -ho 'state_hash=[0-9a-f]*' "${@/%/.err}" | uniq | wc -l)" = 1 ]

@@ -159,16 +159,16 @@ static void a_dead_port_refuses_at_once(void **state)
 {
 	struct pair pair;
 	struct dial dial = {.count = 1};
+	struct links_tuning tuning = links_tuning_default;
 	int fd = refusing_socket(&dial.address[0]);
 
 	(void)state;
+	tuning.handshake_max = 2 * PATIENCE_MS;   /* the test fails before this deadline */
 	pair_init(&pair);
-	struct side *a = pair_add(&pair, "a", "net", "0.0.0.0:0", NULL);
-	uint64_t start = uv_hrtime();
+	struct side *a = pair_add(&pair, "a", "net", "0.0.0.0:0", &tuning);
 	link_id id = connect_to(a, PROTOCOL_STREAMS, &dial);
 	UNTIL(&pair, note_of(a, id)->unlinked);
 	assert_int_equal(note_of(a, id)->reason, ERROR_REFUSED);
-	assert_true(uv_hrtime() - start < 2 * NSEC_PER_SEC);   /* the deadline would take five */
 	close(fd);
 	pair_fini(&pair);
 }

@@ -432,17 +432,15 @@ static void another_user_goes_over_the_network(void **state)
 static void a_stopped_node_delays_once(void **state)
 {
 	struct party client = {.has_default_timeout = true};
-	uint64_t begun;
 
 	(void)state;
 	kill(node_process, SIGSTOP);
 	assert_int_equal(waitpid(node_process, NULL, WUNTRACED), node_process);
 	open_party(&client, &client_id);
 	assert_false(dial_node(&client, 2));
-	begun = uv_hrtime();
+	kill(node_process, SIGCONT); /* a further attempt would now succeed */
 	for (link_id id = 4; id < 100; id += 2)
 		assert_false(dial_node(&client, id));
-	assert_true(uv_hrtime() - begun < UNIX_HANDSHAKE_TIMEOUT * 10 * UINT64_C(1000000));
 	close_party(&client);
 }
 

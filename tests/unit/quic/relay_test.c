@@ -243,11 +243,10 @@ static void unreachable_peer_fails_without_a_timeout(void **state)
 		struct dial dial = dial_through(scene.relay, scene.b);
 		if (relays)
 			dial.address[0].ip[15] ^= 1;
-		uint64_t from = uv_hrtime();
+		scene.a->links->tuning.handshake_max = 2 * PATIENCE_MS; /* the test fails before this deadline */
 		link_id link = connect_to(scene.a, PROTOCOL_ANNOUNCE, &dial);
 		UNTIL(&scene.pair, note_of(scene.a, link)->unlinked);
 		assert_int_equal(note_of(scene.a, link)->reason, ERROR_UNREACHABLE);
-		assert_true(uv_hrtime() - from < (uint64_t)links_tuning_default.handshake_max * NSEC_PER_MSEC);
 		assert_int_equal(relay_forwarded(links_endpoint(scene.relay->links)), 0);
 		pair_fini(&scene.pair);
 	}

@@ -36,7 +36,7 @@ void raft_leader_begin(struct raft *raft)
 	raft->autopilot_at = raft->now + AUTOPILOT_FIRST;
 	raft->changed_at = 0;
 	raft->shrinking_since = MSEC_NEVER;
-	raft->tell_at = raft->bundle_at = MSEC_NEVER;
+	raft->tell_at = raft->bundle_at = raft->knock_at = MSEC_NEVER;
 	raft->urgent = 0;   /* the NOOP below sets it */
 	raft->transfer_to = raft->deaf = (struct member){0};
 	raft->transfer_failed = false;

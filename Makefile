@@ -294,6 +294,7 @@ $(foreach p,$(PROGRAMS),$(eval $(call PROGRAM_RULE,$p)))
 # Only this program links libtasn1, and it always needs GnuTLS.
 $B/bin/mosaik-tdx: PROGRAM_LDLIBS := $(LDLIBS)
 
+$(BINARIES) $(UNIT) $(TOOLS): $(if $(SANLIBS),$(if $(findstring address,$(SAN)),$B/tests/asan_fork.o))
 $(UNIT): %: %.o $B/libsim.a $(COMMON) $(LIB)
 	$(LINK) $(TEST_LDLIBS) $(LDLIBS)
 $(SIM): %: %.o $B/libsim.a $(LIB)

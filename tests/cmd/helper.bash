@@ -44,8 +44,9 @@ stop_programs() {
 	for child in "${children[@]}"; do
 		if is_running "$child" && [[ $(readlink "/proc/$child/exe") == "${MOSAIK_BIN%/bin}"/* ]]; then programs+=("$child"); fi
 	done
-	kill -TERM "${programs[@]}" 2>/dev/null || true
+	# SIGCONT comes first. During the exit it would cancel the SIGSTOP that the leak check waits for.
 	kill -CONT "${programs[@]}" 2>/dev/null || true
+	kill -TERM "${programs[@]}" 2>/dev/null || true
 	for child in "${programs[@]}"; do
 		while is_running "$child" && [ "$SECONDS" -lt "$deadline" ]; do poll_interval; done
 	done

@@ -231,6 +231,7 @@ static enum text_status fail(struct text_in *text, const char *problem)
 }
 
 static const char too_long[] = "the record that begins here is longer than the maximum";
+static const char open_string[] = "a JSON string is not closed on its line";
 static const char open_quote[] = "a quote opens a field and is never closed";
 
 static size_t left(const struct text_in *text)
@@ -365,8 +366,8 @@ static enum text_status scan_value(struct text_in *text)
 
 		if (scan->is_word && (scan->at > 0 || text->is_passing) && is_one_of(byte, " \t\r\n,]"))
 			return TEXT_RECORD;
-		if (scan->in_string && byte == '\n')
-			return fail(text, "a JSON string is not closed on its line");
+		if (scan->in_string && byte == '\n') /* with shorter reads, the size would have failed first */
+			return fail(text, scan->at > text->record_max && !text->is_passing ? too_long : open_string);
 		scan->at++;
 		if (!scan->is_word && scan_byte(scan, byte))
 			return TEXT_RECORD;

@@ -23,7 +23,9 @@ static void compare_again(const struct entry *entry)
 	ASSERT(version_compare(&back->card.version, &entry->card.version) == 0);
 	/* Names may have made room for the longer wire version or unknown keys that were not kept. */
 	ASSERT(back->card.name_count <= entry->card.name_count);
-	if (back->card.name_count == entry->card.name_count)
+	ASSERT(id_equal(&back->card.peer, &entry->card.peer) && id_equal(&back->card.network, &entry->card.network));
+	/* The decoder accepts optional fields in a goodbye, but the encoder writes none. */
+	if (!entry->is_goodbye && back->card.name_count == entry->card.name_count)
 		ASSERT(card_equal(&back->card, &entry->card));
 	entry_drop(back);
 	entry_drop(again);

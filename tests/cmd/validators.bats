@@ -13,7 +13,7 @@ read -r peer action expiry nonce
 echo "$PPID $MOSAIK_TICKET_PEER $action $nonce" >>runs
 [ "$peer" = "$MOSAIK_TICKET_PEER" ] || { echo "another peer"; exit 1; }
 case $action in
-hang) echo $$ >>hung; read -r -t 60 <>never ;;    # poll: stands for a validator that hangs
+hang) echo $$ >>hung; read -r -t 60 <>never ;;    # poll: simulates a hung validator
 wait) for _ in {1..200}; do [ -e go ] || read -r -t 0.02 <>never; done ;;    # poll
 crash) echo "$expiry"; kill -SEGV $$ ;;
 garbage) echo "valid until $expiry"; exit 0 ;;

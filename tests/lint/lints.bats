@@ -173,11 +173,11 @@ long_function() { # NAME LINES, at least 3
 	sees functions 'six: 6 parameters, more than 5'
 }
 
-@test "functions: seven hundred lines a file" {
-	seq 700 | sed 's/.*/int a;/' >lib/base/a.c
+@test "functions: a thousand lines a file" {
+	seq 1000 | sed 's/.*/int a;/' >lib/base/a.c
 	passes functions
 	echo 'int a;' >>lib/base/a.c
-	sees functions '701 lines, more than 700'
+	sees functions '1001 lines, more than 1000'
 }
 
 @test "ifdef: guards pass, conditions do not" {
@@ -249,12 +249,12 @@ long_function() { # NAME LINES, at least 3
 	sees width 'lib/base/a.c:1: 129 columns'
 }
 
-@test "directories: at most 45 files, and a row in lib/README.md" {
+@test "directories: at most 60 files, and a row in lib/README.md" {
 	cp "$lint/../../lib/README.md" lib/
-	touch lib/base/{1..45}.c
+	touch lib/base/{1..60}.c
 	passes directories
-	touch lib/base/46.c
-	sees directories 'lib/base: 46 files'
+	touch lib/base/61.c
+	sees directories 'lib/base: 61 files'
 	mkdir lib/attic
 	sees directories 'lib/attic: lib/README.md has no row'
 }

@@ -378,6 +378,9 @@ try_item() {
 		end TERM "$n"
 	done
 	eventually is_watched after
+	# The holder checks its servers when it connects. It may have moved to daemon 4 while most of them were still members.
+	end TERM 4
+	start 4
 	eventually grep -q 'the lock is still held.*update -p' holder.err
 	run -75 mosaik-group -p "${at[4]}" lock l --no-local --try -- true
 	echo >release

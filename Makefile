@@ -20,12 +20,14 @@
 #   T='WORD -WORD ...' makes check or quick run the tests with any WORD in their name, except those with a -WORD.
 #   V=1 prints commands; WERROR=1 forbids warnings; CC=clang; SAN=address,undefined or SAN=thread runs all tests with sanitizers.
 #   LTO=0 skips link-time optimisation, which takes half a minute after every change to lib/.
+#   STRIP=PROGRAM replaces strip in make install; STRIP=true keeps the debug information.
 #   PKG_CONFIG_PATH=DIR finds libraries outside the system's directories; PKG_CONFIG=PROGRAM replaces pkg-config.
 
 VERSION := $(shell sed -n 's/^.define MOSAIK_VERSION "\(.*\)"/\1/p' lib/node/version.h)
 PREFIX ?= /usr/local
 ZSH_FUNCTIONS ?= share/zsh/site-functions
 CC = gcc
+STRIP ?= $(shell $(CC) -print-prog-name=strip)
 PKG_CONFIG ?= pkg-config
 pkg_config = PKG_CONFIG_PATH='$(PKG_CONFIG_PATH)' $(PKG_CONFIG)
 SECONDS ?= 60
@@ -42,7 +44,9 @@ B := $(call build_directory,$(SAN))
 CHECK_SAN := $(if $(SAN)$(TEST_WRAPPER),,address$(comma)undefined)
 CHECK_B := $(call build_directory,$(CHECK_SAN))
 
-PROGRAMS := $(patsubst cmd/%/main.c,%,$(wildcard cmd/mosaik*/main.c))
+# cmd/mosaik-collections is built as mosaik-map. Its other names are hard links to that file.
+PROGRAMS := $(subst mosaik-collections,mosaik-map,$(patsubst cmd/%/main.c,%,$(wildcard cmd/mosaik*/main.c)))
+LINKS := $(addprefix bin/,$(filter-out mosaik-map,$(file <cmd/mosaik-collections/names)))
 BINARIES := $(PROGRAMS:%=$B/bin/%)
 GUIDES := $(patsubst %.md,$B/%,$(wildcard man/*.[1-8].md))
 
@@ -166,7 +170,7 @@ INSTALLED := $(foreach p,$(PROGRAMS),$B/bin/$p=bin/$p) \
 	$(foreach f,$(wildcard completions/fish/functions/*),$f=share/fish/vendor_functions.d/$(notdir $f))
 target = $(DESTDIR)$(PREFIX)/$(lastword $(subst =, ,$1))
 uninstall:
-	rm -f $(foreach f,$(INSTALLED),$(call target,$f))
+	rm -f $(foreach f,$(INSTALLED) $(LINKS),$(call target,$f))
 
 # ---- everything below needs the tools ----
 ifneq ($(INNER),)
@@ -229,7 +233,7 @@ UNIT := $(patsubst %.c,$B/%,$(wildcard tests/unit/*/*_test.c tests/sim/*_test.c 
 FUZZ := $(patsubst %.c,$B/%,$(wildcard tests/fuzz/fuzz_*.c))
 TOOLS := $(patsubst %.c,$B/%,$(wildcard tests/net/hostile*.c tests/net/group_*.c tests/net/dht_*.c tests/net/tdx_*.c tests/bench/*.c))
 
-all: $(BINARIES) $(GUIDES)
+all: $(BINARIES) $(LINKS:%=$B/%) $(GUIDES)
 tests: $(UNIT) $(FUZZ) $(TOOLS) $(SIM)
 
 $B/man/%: man/%.md cmd/package/guide
@@ -284,13 +288,16 @@ $B/%.a:
 
 LINK = $Q$(CC) $(ALL_LDFLAGS) -o $@ $^
 define PROGRAM_RULE
-$B/bin/$1: $(patsubst %.c,$B/%.o,$(wildcard cmd/$1/*.c)) $(if $(LAZY),$(if $(filter mosaik-tdx,$1),,$B/lazy_load.o)) \
+$B/bin/$1: $(patsubst %.c,$B/%.o,$(wildcard cmd/$(1:mosaik-map=mosaik-collections)/*.c)) \
+		$(if $(LAZY),$(if $(filter mosaik-tdx,$1),,$B/lazy_load.o)) \
 		$(if $(filter mosaik mosaik-key mosaik-tdx,$1),,$(CORE)) $(COMMON) $(LIB)
 	@mkdir -p $$(@D)
 	$(if $(V),,@echo "  link  $1")
 	$$(LINK) $$(PROGRAM_LDLIBS)
 endef
 $(foreach p,$(PROGRAMS),$(eval $(call PROGRAM_RULE,$p)))
+$(LINKS:%=$B/%): $B/bin/mosaik-map
+	$Qln -f $< $@
 # Only this program links libtasn1, and it always needs GnuTLS.
 $B/bin/mosaik-tdx: PROGRAM_LDLIBS := $(LDLIBS)
 
@@ -322,7 +329,9 @@ bench: all tests
 	@tests/bench/run $B $(T)
 
 install: all
-	$Q$(foreach f,$(INSTALLED),install -D -m $(if $(filter $B/bin/%,$f),755,644) $(firstword $(subst =, ,$f)) $(call target,$f) &&) :
+	$Q$(foreach f,$(INSTALLED),install -D -m $(if $(filter $B/bin/%,$f),755 -s --strip-program=$(STRIP),644) \
+		$(firstword $(subst =, ,$f)) $(call target,$f) &&) :
+	$Q$(foreach f,$(LINKS),ln -f $(call target,bin/mosaik-map) $(call target,$f) &&) :
 
 -include $(shell find $B -name '*.d' 2>/dev/null)
 endif

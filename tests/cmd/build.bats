@@ -1,8 +1,11 @@
 #!/usr/bin/env bats
-# The Makefile's checks of the platform. Nothing is built: make only prints its commands.
+# The Makefile's checks of the platform, and the installation. Nothing is built.
 load helper
 
 plan() { env -u MAKEFLAGS make -n -C "$BATS_TEST_DIRNAME/../.." B="$PWD/build" SAN= "$@" "$PWD/build/bin/mosaik-key"; }
+
+# staged GOAL: runs install or uninstall with the build under test, and ./usr as the prefix.
+staged() { env -u MAKEFLAGS make -s -C "$BATS_TEST_DIRNAME/../.." -o all B="${MOSAIK_BIN%/bin}" DESTDIR="$PWD" PREFIX=/usr "$1"; }
 
 # module NAME VERSION: describes a library in a private prefix.
 module() { printf 'Name: %s\nDescription: test\nVersion: %s\nCflags: -I%s/include\nLibs: -L%s/lib -l%s\n' \
@@ -32,4 +35,35 @@ module() { printf 'Name: %s\nDescription: test\nVersion: %s\nCflags: -I%s/includ
 	version=$(mosaik -V)
 	[[ $version =~ ^mosaik\ [0-9]+\.[0-9]+\.[0-9]+$ ]]
 	env -u MAKEFLAGS make -n -C "$BATS_TEST_DIRNAME/../.." dist | grep -qF "build/${version/ /-}.tar.gz"
+}
+
+@test "make install strips the programs and links the collections to one file, and make uninstall removes everything" {
+	local kind
+	staged install
+	staged install
+	for kind in map set vec cell once pqueue; do
+		[ "usr/bin/mosaik-$kind" -ef usr/bin/mosaik-map ]
+		[[ $(usr/bin/mosaik "$kind" -h) == "usage: mosaik-$kind "* ]]
+	done
+	readelf -SW usr/bin/* >sections
+	run -1 grep -E '\.(symtab|debug_info)' sections
+	staged uninstall
+	[ -z "$(find usr ! -type d)" ]
+}
+
+@test "the installed programs take at most 15 MB" {
+	[[ $MOSAIK_BIN == */release/bin && $(uname -m) == x86_64 ]] || skip "needs the release build for x86-64"
+	staged install
+	du -ab usr/bin
+	[ "$(du -sb usr/bin | cut -f 1)" -le 15000000 ]
+}
+
+@test "a collection program runs through any symbolic link, and as a copy whose name contains its own" {
+	ln -s "$MOSAIK_BIN/mosaik-pqueue" queue
+	[[ $(./queue -h) == "usage: mosaik-pqueue "* ]]
+	cp "$MOSAIK_BIN/mosaik-set" mosaik-set.old
+	[[ $(./mosaik-set.old -h) == "usage: mosaik-set "* ]]
+	mv mosaik-set.old members
+	run -64 ./members -h
+	[[ $output == *"the name of this file must contain mosaik-map, "* ]]
 }

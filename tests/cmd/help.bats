@@ -10,7 +10,7 @@ verbs_of() { "$1" --list-options | sed -n 's/^subcommand //p'; }
 	local path listing program verb page all option
 	for path in "$MOSAIK_BIN"/mosaik-*; do
 		program=${path##*/}
-		[ -f "$BATS_TEST_DIRNAME/../../cmd/$program/main.c" ] || continue
+		[ -f "$files/bash/$program" ] || continue
 		: >texts
 		for verb in $(verbs_of "$program"); do
 			page=$("$program" "$verb" --help)

@@ -5,9 +5,8 @@
  *
  *     lines -> entries -> batches of BATCH_BYTES -> commands, pipelined up to the member's limit -> results
  *
- * A batch is one atomic command. After a failed batch nothing more is sent. If all batches from that one on were refused, they
- * may go to another member. Otherwise stderr reports which lines are stored, which are not, and which may be. A batch whose
- * outcome is unknown is never resent, even to a map: a frozen member could apply its copy later, over newer values.
+ * A batch is one atomic command in a pipeline (client/write_pipeline.h). If a batch fails and cannot be retried, stderr reports
+ * which lines are stored, which are not, and which may be.
  *
  * A key with a TTL is a batch of its own. Jobs with a state need another command, which is used from the first such job on.
  */
@@ -15,9 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/check.h"
-#include "base/list.h"
-#include "base/memory.h"
+#include "client/write_pipeline.h"
 #include "cmd/collections/collection_command.h"
 #include "cmd/values/collection_input.h"
 #include "collections/cell_wire.h"
@@ -32,17 +29,16 @@
 #define BATCH_BYTES (128u * 1024)
 #define JOB_STATE_MAX 20   /* bytes that pqueue_job_put adds for the state */
 
-/* BATCH_UNKNOWN includes a batch in flight. */
-enum batch_outcome { BATCH_NOT_STORED, BATCH_UNKNOWN, BATCH_STORED };
+/* Appends the command for a batch: a sequence of entries or keys, or the value of a cell or once. */
+typedef void batch_encoder(struct buffer *out, struct bytes batch);
 
-/* A command that was sent. */
-struct load_batch {
-	struct list link;               /* in send order */
-	uint64_t ticket;
-	uint64_t first_line, last_line;
-	uint64_t entries;
-	struct buffer command;
-	enum batch_outcome outcome;
+static batch_encoder *const entry_encoders[COLLECTION_KINDS] = {
+	[COLLECTION_MAP] = map_put_many,
+	[COLLECTION_VEC] = vec_extend,
+	[COLLECTION_SET] = set_add_many,
+	[COLLECTION_CELL] = cell_set,
+	[COLLECTION_ONCE] = once_set,
+	[COLLECTION_PQUEUE] = pqueue_push_many,
 };
 
 struct loader {
@@ -52,13 +48,10 @@ struct loader {
 	struct collection_input *input;
 	struct buffer part[PARTS];   /* of the last entry */
 	struct buffer sequence;      /* of the batch that is being filled */
-	struct buffer command;       /* encoded, but not sent yet; empty: none */
-	uint64_t first_line;         /* of the first entry in `sequence` or `command` */
-	uint64_t line;               /* of the last entry in a batch */
-	uint64_t entries;            /* in `sequence` or `command` */
-	struct list batches;
-	size_t in_flight;            /* commands without an answer */
-	uint64_t stored_lines;       /* lines that are known to be stored */
+	uint64_t first_line, last_line, entries; /* of that batch */
+	struct buffer command;       /* scratch space for its encoding */
+	batch_encoder *encode;
+	struct write_pipeline pipeline;
 	uint64_t refused;            /* entries that a full queue rejected */
 	uint64_t leased;             /* keys that were skipped */
 	enum { JOB_STATES_UNTRIED, JOB_STATES_KEPT, JOB_STATES_DROPPED } job_states;
@@ -67,129 +60,51 @@ struct loader {
 	bool removes;                /* the keys are to be removed */
 	bool has_pending;            /* the entry in `part` is not in a batch yet */
 	bool ended;                  /* nothing more is read */
-	bool has_stored;             /* at least one batch */
-	bool has_failed;             /* a batch failed, so nothing is sent */
-	bool is_rejected;            /* the store rejected a batch, which is final */
-	bool resends;                /* some of `batches` are still to be sent again */
-	enum error reason;           /* of the first failed batch, or of one whose outcome is unknown */
 	int status;
 };
 
 /* ---- sending ---- */
 
-static void encode_removal(struct loader *loader)
-{
-	struct bytes keys = buffer_bytes(&loader->sequence);
-
-	if (loader->shape.kind == COLLECTION_MAP)
-		map_remove_many(&loader->command, keys);
-	else if (loader->shape.kind == COLLECTION_SET)
-		set_remove_many(&loader->command, keys);
-	else
-		pqueue_remove_many(&loader->command, keys);
-}
-
-static void encode(struct loader *loader)
-{
-	struct bytes sequence = buffer_bytes(&loader->sequence);
-
-	switch (loader->shape.kind) {
-	case COLLECTION_MAP:
-		map_put_many(&loader->command, sequence);
-		break;
-	case COLLECTION_VEC:
-		vec_extend(&loader->command, sequence);
-		break;
-	case COLLECTION_SET:
-		set_add_many(&loader->command, sequence);
-		break;
-	case COLLECTION_PQUEUE:
-		(loader->job_states == JOB_STATES_KEPT ? pqueue_push_jobs : pqueue_push_many)(&loader->command, sequence);
-		break;
-	case COLLECTION_CELL:
-		cell_set(&loader->command, buffer_bytes(&loader->part[PART_VALUE]));
-		break;
-	case COLLECTION_ONCE:
-		once_set(&loader->command, buffer_bytes(&loader->part[PART_VALUE]));
-		break;
-	case COLLECTION_KINDS:
-		break;
-	}
-}
-
-/* Returns the ticket, or 0 if there is no room now. */
-static uint64_t propose(struct loader *loader, const struct buffer *command)
-{
-	uint64_t ticket;
-
-	if (remote_is_cancelled(loader->remote))
-		return 0;
-	ticket = remote_send(loader->remote,
-		&(struct client_request){.kind = REQUEST_PROPOSE, .is_chained = true, .bytes = buffer_bytes(command)});
-	loader->in_flight += ticket != 0;
-	return ticket;
-}
-
-/* Returns false if there is no room for all refused batches now. */
-static bool resend_batches(struct loader *loader)
-{
-	LIST_EACH (link, &loader->batches) {
-		struct load_batch *batch = LIST_OF(link, struct load_batch, link);
-
-		if (batch->outcome != BATCH_NOT_STORED)
-			continue;
-		batch->ticket = propose(loader, &batch->command);
-		if (batch->ticket == 0)
-			return false;
-		batch->outcome = BATCH_UNKNOWN;
-	}
-	loader->resends = false;
-	return true;
-}
-
-/* Returns false if the command cannot be sent now. */
-static bool send_command(struct loader *loader)
-{
-	struct load_batch *batch;
-	uint64_t ticket;
-
-	if (loader->has_failed || (loader->resends && !resend_batches(loader)))
-		return false;
-	if (loader->command.size == 0)
-		return true;
-	if (loader->in_flight == 0)
-		remote_check_member(loader->remote);
-	ticket = propose(loader, &loader->command);
-	if (ticket == 0)
-		return false;
-	batch = memory_new(sizeof *batch);
-	*batch = (struct load_batch){.ticket = ticket,
-		.first_line = loader->first_line,
-		.last_line = loader->line,
-		.entries = loader->entries,
-		.command = loader->command,
-		.outcome = BATCH_UNKNOWN};
-	list_append(&loader->batches, &batch->link);
-	loader->command = (struct buffer){0};
-	loader->entries = 0;
-	return true;
-}
-
-static bool send_batch(struct loader *loader)
-{
-	if (loader->entries > 0 && loader->command.size == 0) {
-		(loader->removes ? encode_removal : encode)(loader);
-		buffer_clear(&loader->sequence);
-	}
-	return send_command(loader);
-}
-
-/* ---- entries ---- */
-
 static bool is_single(const struct loader *loader)
 {
 	return loader->shape.kind == COLLECTION_CELL || loader->shape.kind == COLLECTION_ONCE;
 }
+
+/* Returns false if a batch has failed, or cannot be sent now. */
+static bool send_queued(struct loader *loader)
+{
+	const struct pipeline_write *batch;
+	struct client_request request;
+	uint64_t ticket;
+
+	while ((batch = write_pipeline_next(&loader->pipeline, &request)) != NULL) {
+		if (loader->pipeline.in_flight == 0 && batch->ticket == 0)
+			remote_check_member(loader->remote);
+		ticket = remote_is_cancelled(loader->remote) ? 0 : remote_send(loader->remote, &request);
+		if (ticket == 0)
+			break;
+		write_pipeline_sent(&loader->pipeline, ticket);
+	}
+	return write_pipeline_wants_input(&loader->pipeline);
+}
+
+/* Ends the batch that is being filled. Returns the result of send_queued. */
+static bool send_batch(struct loader *loader)
+{
+	if (loader->entries > 0) {
+		if (loader->command.size == 0) /* a key with a TTL is already encoded */
+			loader->encode(&loader->command,
+				buffer_bytes(is_single(loader) ? &loader->part[PART_VALUE] : &loader->sequence));
+		write_pipeline_add(&loader->pipeline, loader->first_line, loader->last_line, loader->entries,
+			buffer_bytes(&loader->command));
+		buffer_clear(&loader->sequence);
+		buffer_clear(&loader->command);
+		loader->entries = 0;
+	}
+	return send_queued(loader);
+}
+
+/* ---- entries ---- */
 
 static bool has_part(const struct loader *loader, enum part part)
 {
@@ -218,8 +133,9 @@ static int report_load_failure(const struct loader *loader, enum error reason)
 {
 	bool appends = loader->shape.kind == COLLECTION_VEC || (loader->shape.kind == COLLECTION_PQUEUE && !loader->removes);
 
-	return loader->has_stored ? remote_partial_outcome(loader->remote, reason, !appends)
-				  : remote_outcome(loader->remote, reason);
+	if (write_pipeline_last(&loader->pipeline, WRITE_STORED) == 0)
+		return remote_outcome(loader->remote, reason);
+	return remote_partial_outcome(loader->remote, reason, !appends);
 }
 
 static bool has_ttl(const struct loader *loader)
@@ -259,6 +175,7 @@ static void probe_job_states(struct loader *loader)
 			&(struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&command)}, &answer);
 	buffer_fini(&command);
 	loader->job_states = error == OK ? JOB_STATES_KEPT : JOB_STATES_DROPPED;
+	loader->encode = error == OK ? pqueue_push_jobs : pqueue_push_many;
 	if (error == OK)
 		remote_require(loader->remote, SKILL_RESTORE);
 	else if (error == ERROR_OLDER_MEMBER)
@@ -287,9 +204,9 @@ static void add_entry(struct loader *loader)
 			if (has_part(loader, (enum part)i) && !is_single(loader))
 				sequence_put(&loader->sequence, buffer_bytes(&loader->part[i]));
 	}
-	loader->line = collection_input_line(loader->input);
+	loader->last_line = collection_input_line(loader->input);
 	if (loader->entries++ == 0)
-		loader->first_line = loader->line;
+		loader->first_line = loader->last_line;
 }
 
 /* Puts the entry into the batch or, if that is full, into the next one. Returns false if there is no room for it now. */
@@ -299,7 +216,7 @@ static bool batch_entry(struct loader *loader)
 
 	if ((!fits || has_ttl(loader) || needs_probe(loader)) && !send_batch(loader))
 		return false;
-	if (needs_probe(loader) && loader->in_flight > 0)
+	if (needs_probe(loader) && loader->pipeline.in_flight > 0)
 		return false;
 	loader->has_pending = false;
 	if (needs_probe(loader))
@@ -309,14 +226,16 @@ static bool batch_entry(struct loader *loader)
 	if (loader->ended)
 		return false;
 	add_entry(loader);
-	if (is_single(loader) || loader->sequence.size >= BATCH_BYTES)
+	if (is_single(loader) || has_ttl(loader) || loader->sequence.size >= BATCH_BYTES)
 		return send_batch(loader);
 	return true;
 }
 
 static void read_entries(struct loader *loader)
 {
-	while (!loader->ended && send_command(loader)) {
+	if (loader->ended || !send_queued(loader))
+		return;
+	while (!loader->ended) {
 		if (loader->has_pending) {
 			if (!batch_entry(loader))
 				return;
@@ -345,102 +264,33 @@ static void read_entries(struct loader *loader)
 
 /* ---- results ---- */
 
-static void drop_batch(struct load_batch *batch)
+/* Checks the store's result for a committed batch. Returns the reason for write_pipeline_on_result. */
+static enum error check_result(struct loader *loader, const struct client_fact *fact)
 {
-	list_remove(&batch->link);
-	buffer_fini(&batch->command);
-	memory_free(batch);
-}
-
-static struct load_batch *find_batch(struct loader *loader, uint64_t ticket)
-{
-	LIST_EACH (link, &loader->batches) {
-		struct load_batch *batch = LIST_OF(link, struct load_batch, link);
-
-		if (batch->ticket == ticket)
-			return batch;
-	}
-	return NULL;
-}
-
-/* Removes the completed batches at the front, and advances stored_lines. */
-static void settle(struct loader *loader)
-{
-	while (!list_is_empty(&loader->batches)) {
-		struct load_batch *batch = LIST_OF(loader->batches.next, struct load_batch, link);
-
-		if (batch->outcome != BATCH_STORED)
-			return;
-		loader->stored_lines = batch->last_line;
-		drop_batch(batch);
-	}
-}
-
-/* Returns true if the batch was applied, false if it was refused as a whole. */
-static bool was_applied(struct loader *loader, struct load_batch *batch, struct bytes bytes)
-{
+	const struct pipeline_write *batch = write_pipeline_find(&loader->pipeline, fact->ticket);
 	bool pushes = loader->shape.kind == COLLECTION_PQUEUE && !loader->removes;
 	struct result result;
 
-	if (result_decode(bytes, &result) != OK) {
+	if (result_decode(fact->bytes, &result) != OK) {
 		stop_reading(loader, remote_malformed());
-		batch->outcome = BATCH_UNKNOWN;
-		return false;
+		return ERROR_INDETERMINATE;
 	}
 	if (result.outcome == OUTCOME_MISMATCH) {
 		report("set-before", NULL, "%s '%s' is already set", collection_kind_name(loader->shape.kind),
 			loader->invocation->store);
 		stop_reading(loader, EXIT_NO);
-		return false;
+		return ERROR_BAD_TEXT;
 	}
 	/* FULL: the queue had room for no entry of this batch. Later entries may have higher priorities. */
 	if (outcome_is_refusal(result.outcome) && !(pushes && result.outcome == OUTCOME_FULL)) {
-		report("refused", NULL, "the batch that ends at line %" PRIu64 " was refused: %s", batch->last_line,
+		report("refused", NULL, "the batch that ends at line %" PRIu64 " was refused: %s", batch->range.last,
 			outcome_name(result.outcome));
 		stop_reading(loader, EXIT_DATA);
-		return false;
+		return ERROR_BAD_TEXT;
 	}
 	if (pushes && result.count < batch->entries)
 		loader->refused += batch->entries - result.count;
-	return true;
-}
-
-static void on_result(struct loader *loader, const struct client_fact *fact)
-{
-	struct load_batch *batch = find_batch(loader, fact->ticket);
-	bool is_unknown = fact->reason == ERROR_INDETERMINATE || fact->reason == ERROR_TIMEOUT;
-
-	ASSERT(batch);
-	loader->in_flight--;
-	batch->outcome = is_unknown ? BATCH_UNKNOWN : BATCH_NOT_STORED;
-	if (fact->reason == OK && was_applied(loader, batch, fact->bytes)) {
-		batch->outcome = BATCH_STORED;
-		loader->has_stored = true;
-		settle(loader);
-		return;
-	}
-	loader->has_failed = true;
-	loader->is_rejected |= fact->reason == OK;
-	if (loader->reason == OK || is_unknown)
-		loader->reason = fact->reason;
-}
-
-/* Call it after a failure, when nothing is in flight. Returns whether the load continues; otherwise sets the exit status. */
-static bool retry_batches(struct loader *loader)
-{
-	bool keeps_order = !loader->is_rejected;
-
-	LIST_EACH (link, &loader->batches)
-		keeps_order &= LIST_OF(link, struct load_batch, link)->outcome == BATCH_NOT_STORED;
-	if (keeps_order && remote_retry(loader->remote, loader->reason)) {
-		loader->has_failed = false;
-		loader->resends = true;
-		loader->reason = OK;
-		return true;
-	}
-	if (loader->status == EXIT_YES)
-		stop_reading(loader, report_load_failure(loader, loader->reason));
-	return false;
+	return OK;
 }
 
 /* ---- the main loop ---- */
@@ -456,19 +306,25 @@ static int await_leader(struct remote *remote)
 
 static int load(struct loader *loader)
 {
+	struct write_pipeline *pipeline = &loader->pipeline;
 	struct client_fact fact;
 
 	do {
-		while (!(loader->has_failed && loader->in_flight == 0) && remote_take(loader->remote, &fact))
+		while (!write_pipeline_is_stopped(pipeline) && remote_take(loader->remote, &fact))
 			if (fact.kind == CLIENT_RESULT)
-				on_result(loader, &fact);
-		if (loader->has_failed && loader->in_flight == 0 && !retry_batches(loader))
-			return loader->status;
+				write_pipeline_on_result(pipeline, fact.ticket,
+					fact.reason == OK ? check_result(loader, &fact) : fact.reason);
+		if (write_pipeline_is_stopped(pipeline)) {
+			if (!write_pipeline_can_retry(pipeline) || !remote_retry(loader->remote, pipeline->reason))
+				return loader->status != EXIT_YES ? loader->status
+								  : report_load_failure(loader, pipeline->reason);
+			write_pipeline_rewind(pipeline);
+		}
 		read_entries(loader);
 		/* Hold back a partial batch only while another is in flight: stdin may stay idle for hours. */
-		if (!loader->ended && list_is_empty(&loader->batches))
+		if (loader->ended || write_pipeline_is_empty(pipeline))
 			(void)send_batch(loader);
-		if (loader->ended && send_batch(loader) && list_is_empty(&loader->batches))
+		if (loader->ended && write_pipeline_is_empty(pipeline))
 			return loader->status;
 	} while (remote_wait(loader->remote, true, MSEC_NEVER));
 	return report_load_failure(loader, ERROR_CANCELLED);
@@ -477,39 +333,33 @@ static int load(struct loader *loader)
 /* ---- the report after a failure ---- */
 
 /* Appends a clause such as "lines 3 to 7 are in map 'm'". */
-static void put_range(const struct loader *loader, const struct load_batch *range, struct buffer *text)
+static void put_range(const struct loader *loader, const struct write_range *range, struct buffer *text)
 {
 	static const char *const stored[] = {"are not in", "may or may not be in", "are in"};
 	static const char *const removed[] = {"were not taken out of", "may or may not be in", "are no longer in"};
 	char clause[ENTRY_NAME_MAX + 128];
 
 	snprintf(clause, sizeof clause, "%slines %" PRIu64 " to %" PRIu64 " %s %s '%s'", text->size > 0 ? "; " : "",
-		range->first_line, range->last_line, (loader->removes ? removed : stored)[range->outcome],
+		range->first, range->last, (loader->removes ? removed : stored)[range->outcome],
 		collection_kind_name(loader->shape.kind), loader->invocation->store);
 	buffer_append(text, bytes_of_text(clause));
-	if (range->outcome == BATCH_STORED && loader->refused > 0)
+	if (range->outcome == WRITE_STORED && loader->refused > 0)
 		buffer_append(text, bytes_of_text(", except those that the full queue refused"));
 }
 
 static void report_progress(const struct loader *loader)
 {
-	struct load_batch range = {.first_line = 1, .last_line = loader->stored_lines, .outcome = BATCH_STORED};
+	struct queue ranges = {0};
+	struct write_range range;
 	struct buffer text = {0};
-	bool is_prefix = true;   /* the stored lines are exactly those up to stored_lines */
+	bool is_prefix = true;   /* the stored lines are exactly the first ones */
 
-	LIST_EACH (link, &loader->batches) {
-		const struct load_batch *batch = LIST_OF(link, struct load_batch, link);
-
-		is_prefix &= batch->outcome == BATCH_NOT_STORED;
-		if (batch->outcome != range.outcome) {
-			if (range.last_line > 0)
-				put_range(loader, &range, &text);
-			range = (struct load_batch){.first_line = batch->first_line, .outcome = batch->outcome};
-		}
-		range.last_line = batch->last_line;
-	}
-	if (range.outcome != BATCH_NOT_STORED && range.last_line > 0)
+	write_pipeline_ranges(&loader->pipeline, &ranges);
+	while (queue_take(&ranges, &range, sizeof range) && !(range.outcome == WRITE_REFUSED && queue_is_empty(&ranges))) {
+		is_prefix &= range.outcome == WRITE_STORED;
 		put_range(loader, &range, &text);
+	}
+	queue_fini(&ranges);
 	if (!is_prefix)
 		buffer_append(&text, bytes_of_text(loader->removes ? "; no later line was taken out" : "; no later line is"));
 	if (text.size > 0)
@@ -529,7 +379,9 @@ int collection_load_run(const struct collection_invocation *invocation)
 
 	if (invocation->count > 0)
 		usage_error("unexpected operand '%s': entries are read from stdin", invocation->operand[0]);
-	list_init(&loader.batches);
+	write_pipeline_init(&loader.pipeline, PIPELINE_CHAIN);
+	loader.encode = loader.has_keys ? verb_find(invocation->kind, invocation->verb)->part
+					: entry_encoders[invocation->kind];
 	loader.removes = loader.has_keys && strcmp(invocation->verb, "add") != 0;
 	loader.remote = collection_find(invocation, (struct remote_wanted){.writes = true, .limits_silence = true},
 		&loader.shape);
@@ -558,8 +410,7 @@ int collection_load_run(const struct collection_invocation *invocation)
 		collection_input_close(loader.input);
 	}
 	status = remote_free(loader.remote, status);
-	while (!list_is_empty(&loader.batches))
-		drop_batch(LIST_OF(loader.batches.next, struct load_batch, link));
+	write_pipeline_fini(&loader.pipeline);
 	for (unsigned i = 0; i < PARTS; i++)
 		buffer_fini(&loader.part[i]);
 	buffer_fini(&loader.sequence);

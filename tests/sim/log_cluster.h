@@ -1,0 +1,34 @@
+/*
+ * log_cluster.h - a replicated log named "log" on whole nodes with disks, and its faults, for the simulations of clients.
+ */
+#ifndef SIM_LOG_CLUSTER_H
+#define SIM_LOG_CLUSTER_H
+
+#include "tests/sim/sim.h"
+
+#define LOG_CLUSTER_MEMBERS_MAX 5
+
+struct log_host {
+	struct group *group;   /* NULL: crashed */
+	struct image disk;     /* the log must stay too short for snapshots */
+	size_t capacity;
+};
+
+/* The caller sets `sim` and `members`. The members use the first places, and the clients all others. */
+struct log_cluster {
+	struct sim *sim;
+	size_t members;
+	struct id group;
+	struct log_host host[LOG_CLUSTER_MEMBERS_MAX];
+};
+
+struct id log_cluster_key(void);
+/* Ends every partition, and starts the members that do not run. The first call creates the group. */
+void log_cluster_repair(struct log_cluster *cluster);
+/* Causes a crash, a pause, a partition or a change of leader, or repairs the cluster. No pause lasts beyond `until`. */
+void log_cluster_cause_fault(struct log_cluster *cluster, msec until);
+/* Handles a NODE_GROUP_PERSIST. */
+void log_cluster_persist(struct log_cluster *cluster, struct sim_node *node, const struct node_fact *fact);
+void log_cluster_fini(struct log_cluster *cluster); /* after sim_free */
+
+#endif

@@ -6,20 +6,10 @@
 #include <stdio.h>
 
 #include "base/memory.h"
-#include "client/diagnosis.h"
-#include "client/overview.h"
-#include "cmd/client/survey.h"
+#include "cmd/client/view.h"
 
 #define REPORT_TIMEOUT 500 /* msec */
 #define POLL_EVERY 50      /* msec; a second response is no event */
-
-/* The peers of -p of another node. */
-struct reported_seeds {
-	struct dial node;
-	bool has_reached;
-	bool has_missed;
-	struct diagnosis_seed missed; /* the first one */
-};
 
 static const char *find_cause(const struct dial *ours, const struct dial *named, size_t count)
 {
@@ -56,28 +46,21 @@ bool isolation_check(const struct catalog_client *client, char out[ISOLATION_TEX
 	return is_isolated;
 }
 
-static void on_item(void *self, const struct id *peer, const struct report_item *item)
+/* Returns the first peer of -p that the node has missed, or NULL if it has reached any. */
+static const struct diagnosis_seed *find_missed(const struct overview_node *node, const struct dial *addresses)
 {
-	struct reported_seeds *seeds = self;
-	struct diagnosis_seed seed = {.is_missed = item->is_missed, .failure = item->failure};
-	char text[ADDRESS_TEXT_SIZE];
-	enum diagnosis_seed_state state;
+	const struct diagnosis_seed *missed = NULL;
 
-	(void)peer;
-	if (item->kind != REPORT_SEED)
-		return;
-	if (item->text.size > 0) {
-		snprintf(text, sizeof text, "%.*s", (int)item->text.size, (const char *)item->text.data);
-		if (address_parse(text, &seed.address) != OK)
-			return;
+	for (size_t i = 0; node && i < node->seeds; i++) {
+		/* With SIZE_MAX nodes listed, only a peer on another host counts as missed. */
+		enum diagnosis_seed_state state = diagnosis_of_seed(addresses, SIZE_MAX, &node->seed[i]);
+
+		if (!node->seed[i].is_missed || state == DIAGNOSIS_SEED_SELF)
+			return NULL;
+		if (state == DIAGNOSIS_SEED_MISSED && !missed)
+			missed = &node->seed[i];
 	}
-	/* With SIZE_MAX nodes listed, only a peer on another host counts as missed. */
-	state = diagnosis_of_seed(&seeds->node, SIZE_MAX, &seed);
-	seeds->has_reached |= !seed.is_missed || state == DIAGNOSIS_SEED_SELF;
-	if (state == DIAGNOSIS_SEED_MISSED && !seeds->has_missed) {
-		seeds->has_missed = true;
-		seeds->missed = seed;
-	}
+	return missed;
 }
 
 static bool is_server(const struct card *card)
@@ -101,29 +84,28 @@ static const struct card *choose_witness(const struct catalog_client *client)
 
 static bool ask_witness(struct catalog_client *client, char out[ISOLATION_TEXT_SIZE])
 {
-	static const struct survey_ops ops = {.on_item = on_item};
 	const struct card *witness = choose_witness(client);
 	char id[ID_SHORT_SIZE], address[ADDRESS_TEXT_SIZE] = "in -p";
-	struct reported_seeds seeds = {.has_missed = false};
-	struct survey *survey;
 
 	if (!witness)
 		return false;
-	seeds.node = diagnosis_addresses(witness);
-	if (diagnosis_lists_other_host(catalog_client_catalog(client), &seeds.node))
+	const struct dial node = diagnosis_addresses(witness);
+	if (diagnosis_lists_other_host(catalog_client_catalog(client), &node))
 		return false;
-	survey = survey_new(client, REPORT_OF_SEEDS, &ops, &seeds);
-	if (survey_want(survey, &seeds.node.peer))
-		survey_ask(survey, REPORT_TIMEOUT);
-	survey_free(survey);
-	if (!seeds.has_missed || seeds.has_reached)
-		return false;
-	id_format_short(&seeds.node.peer, id);
-	if (seeds.missed.address.port != 0)
-		address_format(&seeds.missed.address, address);
-	snprintf(out, ISOLATION_TEXT_SIZE, "node %s has joined no other host, and has not reached its peer %s: %s", id, address,
-		diagnosis_seed_text(&seeds.node, &seeds.missed, false));
-	return true;
+	struct network_view view = view_open(client, REPORT_OF_SEEDS);
+	if (survey_want(view.survey, &node.peer))
+		view_ask(&view, REPORT_TIMEOUT);
+	const struct diagnosis_seed *missed = find_missed(id_table_get(&view.overview.nodes, &node.peer), &node);
+	bool is_isolated = missed != NULL;
+	if (is_isolated) {
+		id_format_short(&node.peer, id);
+		if (missed->address.port != 0)
+			address_format(&missed->address, address);
+		snprintf(out, ISOLATION_TEXT_SIZE, "node %s has joined no other host, and has not reached its peer %s: %s", id,
+			address, diagnosis_seed_text(&node, missed, false));
+	}
+	view_close(&view);
+	return is_isolated;
 }
 
 bool isolation_examine(struct catalog_client *client, char out[ISOLATION_TEXT_SIZE])

@@ -11,7 +11,7 @@
 #include "base/memory.h"
 #include "client/removal.h"
 #include "cmd/client/leader_link.h"
-#include "cmd/client/survey.h"
+#include "cmd/client/view.h"
 #include "cmd/options/group_key.h"
 #include "cmd/options/group_name.h"
 #include "cmd/session/refusal.h"
@@ -42,7 +42,6 @@ struct remove_run {
 	const struct remote_wanted *named; /* declare-dead: the store as the user named it; otherwise NULL */
 	bool is_single;         /* declare-dead */
 	msec deadline;
-	bool is_answering;      /* a named node has sent a report */
 };
 
 static struct remove_target *group_at(const struct remove_run *run, size_t n)
@@ -183,17 +182,6 @@ static void find_leaders(struct remove_run *run)
 
 /* ---- the peers ---- */
 
-static void on_item(void *self, const struct id *peer, const struct report_item *item)
-{
-	struct remove_run *run = self;
-
-	if (item->kind == REPORT_MEMBER && id_table_get(&run->groups, &item->group))
-		removal_learn(&run->removal, &item->peer, item->text);
-	run->is_answering |= id_table_get(&run->removal.named, peer) != NULL;
-}
-
-static const struct survey_ops survey_ops = {.on_item = on_item};
-
 static void learn_peers(struct remove_run *run)
 {
 	const struct catalog_peer *peer;
@@ -215,13 +203,16 @@ static void learn_peers(struct remove_run *run)
 /* A node may have lost its vote already, to a replacement or together with another dead voter. */
 static void learn_former_members(struct remove_run *run)
 {
-	struct survey *survey = survey_new(run->search.client, REPORT_OF_HOSTS, &survey_ops, run);
+	struct network_view view = view_open(run->search.client, REPORT_OF_HOSTS);
 
 	for (size_t i = 0; i < run->removal.hosts.count; i++)
 		if (catalog_find(catalog_client_catalog(run->search.client), &run->removal.hosts.slot[i].key))
-			(void)survey_want(survey, &run->removal.hosts.slot[i].key);
-	survey_ask(survey, REPORT_TIMEOUT);
-	survey_free(survey);
+			(void)survey_want(view.survey, &run->removal.hosts.slot[i].key);
+	view_ask(&view, REPORT_TIMEOUT);
+	for (struct survey_cursor at = {.kind = REPORT_MEMBER}; survey_next(view.survey, &at);)
+		if (id_table_get(&run->groups, &at.item.group))
+			removal_learn(&run->removal, &at.item.peer, at.item.text);
+	view_close(&view);
 }
 
 static int refuse_ambiguous(const struct remove_run *run)
@@ -242,7 +233,7 @@ static int refuse_ambiguous(const struct remove_run *run)
 static bool is_answering(struct remove_run *run)
 {
 	const struct catalog *catalog = catalog_client_catalog(run->search.client);
-	struct survey *survey = survey_new(run->search.client, REPORT_OF_NODE, &survey_ops, run);
+	struct network_view view = view_open(run->search.client, REPORT_OF_NODE);
 
 	for (size_t i = 0; i < run->removal.named.count; i++) {
 		const struct id *id = &run->removal.named.slot[i].key;
@@ -250,11 +241,12 @@ static bool is_answering(struct remove_run *run)
 
 		/* For declare-dead, a node that no longer serves the store is dead. */
 		if (peer && (!run->is_single || id_set_has(&peer->entry->card.groups, &group_at(run, 0)->link.group)))
-			(void)survey_want(survey, id);
+			(void)survey_want(view.survey, id);
 	}
-	survey_ask(survey, REPORT_TIMEOUT);
-	survey_free(survey);
-	return run->is_answering;
+	view_ask(&view, REPORT_TIMEOUT);
+	bool has_item = survey_next(view.survey, &(struct survey_cursor){0});
+	view_close(&view);
+	return has_item;
 }
 
 /* Returns a group whose leader reports the named member as up, or NULL. */

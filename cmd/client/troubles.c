@@ -7,27 +7,28 @@
 #include <string.h>
 
 #include "base/memory.h"
-#include "cmd/client/survey.h"
+#include "cmd/client/view.h"
 
 #define TIMEOUT 500        /* msec; a suspended node never responds */
 #define SMALL_NETWORK 64   /* up to this many nodes, all are queried; above it, only bootstrap nodes */
 
-struct collecting {
-	struct troubles *troubles;
-	const struct catalog *catalog;
-	char prefix[ENTRY_NAME_MAX + 16];    /* of the faults of this store: "map 'conf' " */
-};
-
-void troubles_add(struct troubles *troubles, const struct catalog *catalog, const struct id *peer, struct bytes text)
+void troubles_add(struct troubles *troubles, const struct network_view *view, const char *prefix)
 {
-	const struct catalog_peer *known = catalog_find(catalog, peer);
-	char node[ID_SHORT_SIZE], line[ENTRY_HOST_MAX + ENTRY_NAME_MAX + 4];
+	char id[ID_SHORT_SIZE], line[ENTRY_HOST_MAX + ENTRY_NAME_MAX + 4];
+	size_t size = strlen(prefix);
 
-	id_format_short(peer, node);
-	snprintf(line, sizeof line, "%s: %.*s", known && known->entry->card.host ? known->entry->card.host : node,
-		(int)text.size, (const char *)text.data);
-	troubles->line = memory_grow(troubles->line, &troubles->capacity, troubles->count + 1, sizeof *troubles->line);
-	troubles->line[troubles->count++] = memory_copy_text(line);
+	for (struct survey_cursor at = {.kind = REPORT_TROUBLE}; survey_next(view->survey, &at);) {
+		const struct overview_node *node = id_table_get(&view->overview.nodes, &at.from->peer);
+		struct bytes text = at.item.text;
+
+		if (text.size <= size || memcmp(text.data, prefix, size) != 0)
+			continue;
+		id_format_short(&at.from->peer, id);
+		snprintf(line, sizeof line, "%s: %.*s", node && node->host[0] ? node->host : id, (int)text.size,
+			(const char *)text.data);
+		troubles->line = memory_grow(troubles->line, &troubles->capacity, troubles->count + 1, sizeof *troubles->line);
+		troubles->line[troubles->count++] = memory_copy_text(line);
+	}
 }
 
 void troubles_clear(struct troubles *troubles)
@@ -36,15 +37,6 @@ void troubles_clear(struct troubles *troubles)
 		memory_free(troubles->line[i]);
 	memory_free(troubles->line);
 	*troubles = (struct troubles){.count = 0};
-}
-
-static void on_item(void *self, const struct id *peer, const struct report_item *item)
-{
-	const struct collecting *collecting = self;
-	size_t size = strlen(collecting->prefix);
-
-	if (item->kind == REPORT_TROUBLE && item->text.size > size && memcmp(item->text.data, collecting->prefix, size) == 0)
-		troubles_add(collecting->troubles, collecting->catalog, peer, item->text);
 }
 
 static bool is_queried(const struct catalog *catalog, const struct card *card, const struct troubles_about *about)
@@ -58,17 +50,18 @@ static bool is_queried(const struct catalog *catalog, const struct card *card, c
 
 void troubles_ask(struct troubles *troubles, struct catalog_client *guest, const struct troubles_about *about)
 {
-	static const struct survey_ops ops = {.on_item = on_item};
-	struct collecting collecting = {.troubles = troubles, .catalog = catalog_client_catalog(guest)};
-	struct survey *survey = survey_new(guest, REPORT_OF_NODE, &ops, &collecting);
+	const struct catalog *catalog = catalog_client_catalog(guest);
+	struct network_view view = view_open(guest, REPORT_OF_NODE);
+	char prefix[ENTRY_NAME_MAX + 16];
 	const struct catalog_peer *peer;
 
-	snprintf(collecting.prefix, sizeof collecting.prefix, "%s '%s' ", about->kind, about->name);
+	snprintf(prefix, sizeof prefix, "%s '%s' ", about->kind, about->name);
 	for (size_t i = 0; about->peer && i < about->count; i++)
-		(void)survey_want(survey, &about->peer[i]);
-	for (size_t at = 0; (peer = catalog_next(collecting.catalog, &at)) != NULL;)
-		if (is_queried(collecting.catalog, &peer->entry->card, about))
-			(void)survey_want(survey, &peer->entry->card.peer);
-	survey_ask(survey, TIMEOUT);
-	survey_free(survey);
+		(void)survey_want(view.survey, &about->peer[i]);
+	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
+		if (is_queried(catalog, &peer->entry->card, about))
+			(void)survey_want(view.survey, &peer->entry->card.peer);
+	view_ask(&view, TIMEOUT);
+	troubles_add(troubles, &view, prefix);
+	view_close(&view);
 }

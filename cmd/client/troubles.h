@@ -11,8 +11,10 @@ struct troubles {
 	size_t count, capacity;
 };
 
-/* Adds a peer's fault, prefixed with its host name or, if it has none, its short id. */
-void troubles_add(struct troubles *troubles, const struct catalog *catalog, const struct id *peer, struct bytes text);
+struct network_view;
+
+/* Adds the faults that start with `prefix`, each after its node's host name or short id. */
+void troubles_add(struct troubles *troubles, const struct network_view *view, const char *prefix);
 void troubles_clear(struct troubles *troubles);   /* also frees the memory */
 
 /* Queries these peers about one store, concurrently and with a short timeout; `peer` NULL: the nodes that serve stores. The

@@ -7,7 +7,7 @@
 
 #include <stdio.h>
 
-#include "cmd/metrics/backlogs.h"
+#include "client/backlogs.h"
 
 struct exposed;
 struct exposition {                 /* zero-initialised: empty */

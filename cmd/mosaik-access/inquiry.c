@@ -46,32 +46,22 @@ static void add_sighting(struct census *census, const struct id *peer, const str
 	census_add_sighting(census, peer, &sighting);
 }
 
-static void on_item(void *self, const struct id *peer, const struct report_item *item)
+static void add_report(struct census *census, const struct survey_report *ended)
 {
-	struct ca_inquiry *inquiry = self;
+	struct census_node *node = id_table_get(&census->nodes, &ended->peer);
+	struct report_item item;
 
-	if (item->kind == REPORT_ACCESS)
-		census_add_policy(&inquiry->census, peer, item->policy, item->stored_version);
-	else if (item->kind == REPORT_CERTIFIED || item->kind == REPORT_UNCERTIFIED)
-		add_sighting(&inquiry->census, peer, item);
-	else if (item->kind == REPORT_MEMBER && item->is_voter)
-		census_add_voter(&inquiry->census, peer, &item->group, &item->peer, item->text);
-}
-
-static void on_end(void *self, const struct id *peer, bool is_complete)
-{
-	struct ca_inquiry *inquiry = self;
-
-	(void)is_complete;
-	census_answer(&inquiry->census, peer, survey_certificate(inquiry->survey, peer));
-}
-
-static void on_failure(void *self, const struct id *peer, enum error reason)
-{
-	struct ca_inquiry *inquiry = self;
-	struct census_node *node = id_table_get(&inquiry->census.nodes, peer);
-
-	node->has_refused |= reason == ERROR_NO_CERTIFICATE;
+	node->has_refused |= ended->failure == ERROR_NO_CERTIFICATE;
+	if (ended->failure != OK)
+		return;
+	for (struct bytes rest = ended->items; report_take_item(&rest, &item);)
+		if (item.kind == REPORT_ACCESS)
+			census_add_policy(census, &ended->peer, item.policy, item.stored_version);
+		else if (item.kind == REPORT_CERTIFIED || item.kind == REPORT_UNCERTIFIED)
+			add_sighting(census, &ended->peer, &item);
+		else if (item.kind == REPORT_MEMBER && item.is_voter)
+			census_add_voter(census, &ended->peer, &item.group, &item.peer, item.text);
+	census_answer(census, &ended->peer, ended->certificate);
 }
 
 static void on_listed(void *self, const struct id *member, const struct id *peer)
@@ -83,15 +73,21 @@ static void on_listed(void *self, const struct id *member, const struct id *peer
 }
 
 /* A silent host must not delay its own revocation, and neither must the nodes that only it lists. */
-static msec deadline_for(void *self, const struct id *peer)
+static msec shorten_timeout(const struct ca_inquiry *inquiry, msec timeout)
 {
-	const struct ca_inquiry *inquiry = self;
 	const struct census *census = &inquiry->census;
-	enum census_state state = census_state(census, id_table_get(&census->nodes, peer), &census->known);
+	const struct survey_report *asked;
+	msec longest = 0;
 
-	if (state == CENSUS_ABSENT)
-		return inquiry->asked_at + ROUND_MAX;
-	return state == CENSUS_REVOKED ? inquiry->asked_at + REVOKED_ROUND_MAX : MSEC_NEVER;
+	for (size_t n = 0; longest < timeout && (asked = survey_at(inquiry->survey, n)) != NULL; n++) {
+		if (asked->phase == SURVEY_IDLE)
+			continue;
+		enum census_state state = census_state(census, id_table_get(&census->nodes, &asked->peer), &census->known);
+		if (state != CENSUS_ABSENT && state != CENSUS_REVOKED)
+			return timeout;
+		longest = msec_max(longest, state == CENSUS_ABSENT ? ROUND_MAX : REVOKED_ROUND_MAX);
+	}
+	return msec_min(longest, timeout);
 }
 
 static void ask(struct ca_inquiry *inquiry, const struct census_node *node)
@@ -103,8 +99,14 @@ static void ask(struct ca_inquiry *inquiry, const struct census_node *node)
 
 static void collect_answers(struct ca_inquiry *inquiry, msec timeout)
 {
-	inquiry->asked_at = now_of(inquiry);
-	survey_ask(inquiry->survey, timeout);
+	const struct survey_report *ended;
+	msec asked_at = now_of(inquiry);
+
+	do {
+		while ((ended = view_poll(&inquiry->client, inquiry->survey)) != NULL)
+			add_report(&inquiry->census, ended);
+		timeout = shorten_timeout(inquiry, timeout);
+	} while (view_wait(&inquiry->client, inquiry->survey, asked_at + timeout));
 	/* A hello may have brought a policy from a node that did not report. */
 	census_add_policy(&inquiry->census, &(struct id){{0}}, access_encoded_policy(inquiry->access, 0), 0);
 }
@@ -208,10 +210,6 @@ static bool is_signalled(const struct ca_inquiry *inquiry)
 
 void inquiry_open(struct ca_inquiry *inquiry, const char *path, const struct common *common, const struct census_goal *goal)
 {
-	static const struct survey_ops ops = {.on_item = on_item,
-		.on_end = on_end,
-		.on_failure = on_failure,
-		.deadline_for = deadline_for};
 	struct catalog_client *client = &inquiry->client;
 
 	options_require_network(common);
@@ -226,7 +224,7 @@ void inquiry_open(struct ca_inquiry *inquiry, const char *path, const struct com
 	client->common.access = inquiry->access;
 	catalog_client_open(client);
 	node_watch_lists(client->node, (struct exchange_watcher){on_listed, inquiry});
-	inquiry->survey = survey_new(client, PARTS, &ops, inquiry);
+	inquiry->survey = survey_new(client->node, PARTS);
 	if (catalog_client_fetch_until(&inquiry->client, msec_max(deadline_of(inquiry), inquiry->client.fetch.retry_until))) {
 		catalog_client_merge_all(client);
 		ask_all_nodes(inquiry, common->has_timeout ? inquiry->patience : ROUND_MAX);

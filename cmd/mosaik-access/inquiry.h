@@ -9,7 +9,7 @@
 
 #include "access/access.h"
 #include "access/census.h"
-#include "cmd/client/survey.h"
+#include "cmd/client/view.h"
 #include "cmd/mosaik-access/ca_directory.h"
 
 #define INQUIRY_LABEL_SIZE (ENTRY_HOST_MAX + HOST_NAME_LENGTH_MAX + 48)
@@ -22,7 +22,6 @@ struct ca_inquiry {
 	struct access *access;
 	struct catalog_client client;
 	struct survey *survey;
-	msec asked_at; /* when the survey's current round began */
 	struct census census;
 	struct id_table asked; /* the nodes that have had their first full round */
 	struct access_policy policy; /* the CA's, as of the last inquiry_decide */

@@ -6,7 +6,7 @@
 #include <inttypes.h>
 
 #include "backup/backup_restore.h"
-#include "cmd/client/survey.h"
+#include "cmd/client/view.h"
 #include "cmd/options/exit.h"
 
 #define SURVEY_TIMEOUT 2000  /* msec; a suspended node never responds */
@@ -19,18 +19,9 @@ struct inquiry {
 	enum { COUNT_SHORT, REPORT_SHORT, COUNT_BEHIND, REPORT_FULL } task;
 	uint64_t size, unmeasured, version;
 	msec delay;
-	const struct catalog *catalog;
 	size_t short_of_space, behind;
 	bool has_reported_quorum;
 };
-
-static const char *host_of(const struct catalog *catalog, const struct id *peer, char short_id[ID_SHORT_SIZE])
-{
-	const struct catalog_peer *known = catalog_find(catalog, peer);
-
-	id_format_short(peer, short_id);
-	return known && known->entry->card.host ? known->entry->card.host : short_id;
-}
 
 static void report_quorum(struct inquiry *inquiry, const struct group_status *status)
 {
@@ -42,56 +33,54 @@ static void report_quorum(struct inquiry *inquiry, const struct group_status *st
 	inquiry->has_reported_quorum = true;
 }
 
-static void on_item(void *self, const struct id *peer, const struct report_item *item)
+static void examine(struct inquiry *inquiry, const struct overview_replica *replica)
 {
-	struct inquiry *inquiry = self;
+	const struct report_item *group = &replica->report;
 	const char *kind = collection_kind_name(inquiry->store->shape.kind), *name = inquiry->store->name;
 	char short_id[ID_SHORT_SIZE];
+	const char *host = replica->node->host[0] ? replica->node->host : short_id;
 	uint64_t needed;
 
-	if (!id_equal(&item->group, &inquiry->store->id))
+	id_format_short(&replica->node->peer, short_id);
+	if (!replica->has_report)
 		return;
 	if (inquiry->task == COUNT_BEHIND) {
-		inquiry->behind += item->kind == REPORT_GROUP && item->status.position < inquiry->version;
+		inquiry->behind += group->status.position < inquiry->version;
 		return;
 	}
 	if (inquiry->task == REPORT_FULL) {
-		if (item->kind == REPORT_GROUP && inquiry->version == 0)
-			report_quorum(inquiry, &item->status);
-		if (item->kind != REPORT_MEMBER || !id_equal(&item->peer, peer) || item->condition != CONDITION_DISK_FULL)
+		if (inquiry->version == 0)
+			report_quorum(inquiry, &group->status);
+		if (replica->condition != CONDITION_DISK_FULL)
 			return;
-		report("disk-full", NULL, "%s has a full disk, which affects %s '%s'; %s",
-			host_of(inquiry->catalog, peer, short_id), kind, name,
+		report("disk-full", NULL, "%s has a full disk, which affects %s '%s'; %s", host, kind, name,
 			inquiry->version > 0 ? "the store is restored, but that host needs free space"
 					     : "free some space on that host, and restore again");
 		inquiry->short_of_space++;
 		return;
 	}
-	if (item->kind != REPORT_GROUP || item->status.health.is_estimate || item->disk_free == UINT64_MAX)
+	if (group->status.health.is_estimate || group->disk_free == UINT64_MAX)
 		return;
-	needed = backup_restore_space(inquiry->size, item->disk_used);
-	if (item->disk_free >= needed && item->disk_free - needed >= inquiry->unmeasured)
+	needed = backup_restore_space(inquiry->size, group->disk_used);
+	if (group->disk_free >= needed && group->disk_free - needed >= inquiry->unmeasured)
 		return;
 	inquiry->short_of_space++;
 	if (inquiry->task == REPORT_SHORT)
 		report("no-space", NULL,
-			"%s needs %" PRIu64 " MiB of free disk space to restore %s '%s', and has %" PRIu64 " MiB",
-			host_of(inquiry->catalog, peer, short_id), needed / MIB + (needed % MIB != 0), kind, name,
-			item->disk_free / MIB);
+			"%s needs %" PRIu64 " MiB of free disk space to restore %s '%s', and has %" PRIu64 " MiB", host,
+			needed / MIB + (needed % MIB != 0), kind, name, group->disk_free / MIB);
 }
 
 static void ask_replicas(struct catalog_client *client, struct inquiry *inquiry)
 {
-	static const struct survey_ops ops = {.on_item = on_item};
-	struct survey *survey = survey_new(client, REPORT_OF_GROUPS | REPORT_OF_MEMBERS, &ops, inquiry);
-	const struct catalog_peer *peer;
+	struct network_view view = view_open(client, REPORT_OF_GROUPS | REPORT_OF_MEMBERS);
+	const struct overview_store *store = id_table_get(&view.overview.stores, &inquiry->store->id);
 
-	inquiry->catalog = catalog_client_catalog(client);
-	for (size_t at = 0; (peer = catalog_next(inquiry->catalog, &at)) != NULL;)
-		if (id_set_has(&peer->entry->card.groups, &inquiry->store->id))
-			(void)survey_want(survey, &peer->entry->card.peer);
-	survey_ask(survey, SURVEY_TIMEOUT);
-	survey_free(survey);
+	survey_want_replicas(view.survey, &inquiry->store->id);
+	view_ask(&view, SURVEY_TIMEOUT);
+	for (size_t i = 0; store && i < store->replicas.count; i++)
+		examine(inquiry, store->replicas.slot[i].value);
+	view_close(&view);
 }
 
 static void await_version(struct catalog_client *client, struct inquiry inquiry)

@@ -8,9 +8,8 @@
 
 #include "base/memory.h"
 #include "base/table.h"
-#include "client/overview.h"
 #include "cmd/client/isolation.h"
-#include "cmd/client/survey.h"
+#include "cmd/client/view.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/group_key.h"
 #include "cmd/options/rules.h"
@@ -18,11 +17,6 @@
 
 #define SEARCH_INTERVAL 100   /* msec */
 #define SURVEY_TIMEOUT 2000   /* msec; a suspended node never responds */
-
-struct unserved_search {
-	const struct listed_stores *stores;
-	size_t found;
-};
 
 static int compare(const void *first, const void *second)
 {
@@ -164,29 +158,19 @@ static bool has_namesake(const struct listed_stores *stores, const struct backup
 	return false;
 }
 
-static void note_protected(void *protected, const struct id *peer, const struct report_item *item)
-{
-	(void)peer;
-	if (item->kind == REPORT_GROUP && overview_is_protected(item))
-		id_table_put(protected, &item->group, protected);
-}
-
 /* Asks the replicas of stores that share their name whether they require tickets. */
 static void find_protected(struct catalog_client *client, const struct listed_stores *stores, struct id_table *out)
 {
-	static const struct survey_ops ops = {.on_item = note_protected};
-	struct survey *survey = survey_new(client, REPORT_OF_GROUPS, &ops, out);
-	const struct catalog_peer *peer;
+	struct network_view view = view_open(client, REPORT_OF_GROUPS);
 
-	for (size_t i = 0; i < stores->count; i++) {
-		if (!has_namesake(stores, &stores->store[i]))
-			continue;
-		for (size_t at = 0; (peer = catalog_next(catalog_client_catalog(client), &at)) != NULL;)
-			if (id_set_has(&peer->entry->card.groups, &stores->store[i].id))
-				(void)survey_want(survey, &peer->entry->card.peer);
-	}
-	survey_ask(survey, SURVEY_TIMEOUT);
-	survey_free(survey);
+	for (size_t i = 0; i < stores->count; i++)
+		if (has_namesake(stores, &stores->store[i]))
+			survey_want_replicas(view.survey, &stores->store[i].id);
+	view_ask(&view, SURVEY_TIMEOUT);
+	for (struct survey_cursor at = {.kind = REPORT_GROUP}; survey_next(view.survey, &at);)
+		if (overview_is_protected(&at.item))
+			id_table_put(out, &at.item.group, out);
+	view_close(&view);
 }
 
 struct listed_stores stores_find(const struct backup_settings *settings, const struct texts *names)
@@ -236,46 +220,45 @@ bool stores_have(const struct listed_stores *stores, const char *operand)
 	return false;
 }
 
-static void on_item(void *self, const struct id *peer, const struct report_item *item)
+/* Prints an error and returns true if the fault names an unserved collection that is not among `stores`. */
+static bool report_if_missing(const struct listed_stores *stores, const struct id *peer, struct bytes fault)
 {
-	struct unserved_search *search = self;
 	enum collection_kind kind;
 	struct group_name name;
 	char id[ID_SHORT_SIZE];
 
-	if (item->kind != REPORT_TROUBLE || !overview_read_unserved(item->text, &name) ||
-		collection_kind_from_name(name.kind, &kind) != OK)
-		return;
-	for (size_t i = 0; i < search->stores->count; i++)
-		if (search->stores->store[i].shape.kind == kind &&
-			bytes_equal(bytes_of_text(search->stores->store[i].name), name.name))
-			return;
+	if (!overview_read_unserved(fault, &name) || collection_kind_from_name(name.kind, &kind) != OK)
+		return false;
+	for (size_t i = 0; i < stores->count; i++)
+		if (stores->store[i].shape.kind == kind && bytes_equal(bytes_of_text(stores->store[i].name), name.name))
+			return false;
 	id_format_short(peer, id);
-	report("not-served", NULL, "a store is not in the backup; node %s reports: %.*s", id, (int)item->text.size,
-		(const char *)item->text.data);
-	search->found++;
+	report("not-served", NULL, "a store is not in the backup; node %s reports: %.*s", id, (int)fault.size,
+		(const char *)fault.data);
+	return true;
 }
 
 size_t stores_report_unserved(const struct backup_settings *settings, const struct listed_stores *stores)
 {
-	static const struct survey_ops ops = {.on_item = on_item};
 	struct catalog_client client = {.common = settings->common};
-	struct unserved_search search = {.stores = stores};
+	size_t found = 0;
 
 	client.common.has_wait = false;
 	catalog_client_open(&client);
 	if (catalog_client_fetch(&client)) {
-		struct survey *survey = survey_new(&client, REPORT_OF_NODE, &ops, &search);
+		struct network_view view = view_open(&client, REPORT_OF_NODE);
 		const struct catalog_peer *peer;
 
 		for (size_t at = 0; (peer = catalog_next(catalog_client_catalog(&client), &at)) != NULL;)
 			if (overview_is_daemon(&peer->entry->card))
-				(void)survey_want(survey, &peer->entry->card.peer);
-		survey_ask(survey, SURVEY_TIMEOUT);
-		survey_free(survey);
+				(void)survey_want(view.survey, &peer->entry->card.peer);
+		view_ask(&view, SURVEY_TIMEOUT);
+		for (struct survey_cursor at = {.kind = REPORT_TROUBLE}; survey_next(view.survey, &at);)
+			found += report_if_missing(stores, &at.from->peer, at.item.text);
+		view_close(&view);
 	}
 	(void)catalog_client_close(&client, EXIT_YES);
-	return search.found;
+	return found;
 }
 
 struct id store_key_fingerprint(const struct backup_settings *settings, const char *path)

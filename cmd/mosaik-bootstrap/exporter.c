@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/memory.h"
+#include "client/survey.h"
 #include "cmd/options/exit.h"
 #include "cmd/metrics/exposition.h"
 #include "cmd/options/options.h"
@@ -17,97 +18,27 @@
 
 #define POLL_EVERY 2000          /* msec; also the timeout for a producer's response */
 
-struct polled_producer {
-	link_id link;
-	bool is_pending;          /* the response is not complete yet */
-	struct backlogs arriving;
-	struct backlogs latest;   /* the last complete response */
-};
-
 struct exporter {
 	struct runtime *runtime;
 	exporter_check *check;
 	void *self;   /* for check */
 	struct http_server *http_server;
-	struct id_table producers;   /* struct polled_producer */
+	struct survey *producers; /* of this host */
 	msec poll_at;
 };
-
-/* ---- polling the producers of this host ---- */
-
-static void drop_producer(struct exporter *exporter, struct id peer)
-{
-	struct polled_producer *producer = id_table_remove(&exporter->producers, &peer);
-
-	node_report_end(runtime_node(exporter->runtime), producer->link);
-	backlogs_fini(&producer->arriving);
-	backlogs_fini(&producer->latest);
-	memory_free(producer);
-}
-
-static bool is_polled(const struct catalog *catalog, const struct catalog_peer *peer)
-{
-	const struct catalog_peer *own = catalog_find(catalog, &catalog->self);
-
-	return own && peer && (peer->entry->card.skills & SKILL_REPORTING) != 0 &&
-		backlogs_is_producer_on(&peer->entry->card, own->entry->card.host);
-}
-
-static void request_backlog(struct exporter *exporter, const struct id *peer)
-{
-	struct polled_producer *producer = id_table_get(&exporter->producers, peer);
-
-	if (!producer) {
-		producer = memory_new(sizeof *producer);
-		id_table_put(&exporter->producers, peer, producer);
-	}
-	producer->link = node_report_ask(runtime_node(exporter->runtime), peer, producer->link, REPORT_OF_BACKLOG);
-	producer->is_pending = true;
-}
 
 /* The metrics of a producer that missed a poll are dropped, so that stale values are never served. */
 static void poll_producers(struct exporter *exporter)
 {
 	const struct catalog *catalog = node_catalog(runtime_node(exporter->runtime));
-	const struct catalog_peer *peer;
-	size_t at = 0;
+	const struct catalog_peer *own = catalog_find(catalog, &catalog->self);
 
-	for (size_t i = exporter->producers.count; i-- > 0;) {
-		const struct polled_producer *producer = exporter->producers.slot[i].value;
-		struct id id = exporter->producers.slot[i].key;
-
-		if (producer->is_pending || !is_polled(catalog, catalog_find(catalog, &id)))
-			drop_producer(exporter, id);
-	}
-	while ((peer = catalog_next(catalog, &at)) != NULL)
-		if (is_polled(catalog, peer))
-			request_backlog(exporter, &peer->entry->card.peer);
+	survey_expire(exporter->producers);
+	if (own && own->entry->card.host)
+		survey_want_producers(exporter->producers, own->entry->card.host);
+	survey_drop_idle(exporter->producers);
+	(void)survey_send(exporter->producers, SIZE_MAX);
 }
-
-static void receive(struct exporter *exporter, const struct report_fact *fact)
-{
-	struct polled_producer *producer = id_table_get(&exporter->producers, &fact->peer);
-	struct report_message message;
-	struct report_item item;
-
-	if (!producer || producer->link != fact->link)
-		return;
-	if (fact->reason != OK || !producer->is_pending || report_decode(blob_bytes(fact->message), &message) != OK) {
-		drop_producer(exporter, fact->peer);
-		return;
-	}
-	while (report_next_item(&message, &item))
-		if (item.kind == REPORT_BACKLOG)
-			backlogs_add(&producer->arriving, &fact->peer, &item);
-	if (message.rest == REPORT_MORE)
-		return;
-	backlogs_fini(&producer->latest);
-	producer->latest = producer->arriving;
-	producer->arriving = (struct backlogs){.count = 0};
-	producer->is_pending = false;
-}
-
-/* ---- answering a scrape ---- */
 
 static void render(void *self, struct buffer *out)
 {
@@ -120,11 +51,9 @@ static void render(void *self, struct buffer *out)
 	FILE *file = open_memstream(&text, &size);
 
 	runtime_report(exporter->runtime, exposition_add, &exposition);
-	for (size_t i = 0; i < exporter->producers.count; i++) {
-		const struct polled_producer *producer = exporter->producers.slot[i].value;
-
-		backlogs_append(&exposition.backlogs, &producer->latest);
-	}
+	for (struct survey_cursor at = {.kind = REPORT_BACKLOG}; survey_next(exporter->producers, &at);)
+		if (at.from->failure == OK)
+			exposition_add(&exposition, &at.from->peer, &at.item);
 	if (own)
 		exposition_print(&exposition, catalog, &own->entry->card, file);
 	fclose(file);
@@ -165,6 +94,7 @@ struct exporter *exporter_start(struct runtime *runtime, const char *text, expor
 	char whole[ADDRESS_TEXT_SIZE];
 
 	exporter->runtime = runtime;
+	exporter->producers = survey_new(runtime_node(runtime), REPORT_OF_BACKLOG);
 	options.at = exporter_address(text);
 	address_format(&options.at, whole);
 	exporter->check = check;
@@ -180,9 +110,7 @@ void exporter_close(struct exporter *exporter)
 	if (!exporter)
 		return;
 	http_server_close(exporter->http_server);
-	while (exporter->producers.count > 0)
-		drop_producer(exporter, exporter->producers.slot[0].key);
-	id_table_fini(&exporter->producers);
+	survey_free(exporter->producers);
 	memory_free(exporter);
 }
 
@@ -190,8 +118,8 @@ bool exporter_on_fact(struct exporter *exporter, const struct node_fact *fact)
 {
 	if (!exporter || fact->kind != NODE_REPORT)
 		return false;
-	receive(exporter, &fact->report);
-	blob_drop(fact->report.message);
+	if (!survey_on_fact(exporter->producers, runtime_now(exporter->runtime), fact))
+		blob_drop(fact->report.message);
 	return true;
 }
 

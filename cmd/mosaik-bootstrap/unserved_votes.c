@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "base/memory.h"
+#include "client/survey.h"
 #include "discovery/group_name.h"
 #include "store/store_survey.h"
 
@@ -21,10 +22,8 @@ struct known_store {
 	bool is_examined, has_history; /* on this node's disk, under its key */
 };
 
-/* In a report, the members of a group follow that group. The last four fields describe the group that is being read. */
-struct asked_replica {
-	link_id link;
-	msec ask_at;
+/* In a report, the members of a group follow that group. This is the group that is being read. */
+struct reported_voters {
 	struct known_store *store; /* NULL: none */
 	bool is_leader, names_voters, names_us;
 };
@@ -34,7 +33,8 @@ struct unserved_votes {
 	struct id self;
 	const char *data;
 	struct id_table stores; /* struct known_store */
-	struct id_table asked;  /* struct asked_replica, by peer */
+	struct survey *replicas;
+	msec polled_at, ask_at; /* the last unserved_votes_survey; the next round of requests */
 };
 
 static struct known_store *store_of(struct unserved_votes *votes, const struct id *group)
@@ -82,44 +82,29 @@ struct unserved_votes *unserved_votes_new(struct node *node, const struct id *se
 	struct unserved_votes *votes = memory_new(sizeof *votes);
 
 	*votes = (struct unserved_votes){.node = node, .self = *self, .data = data};
+	votes->replicas = survey_new(node, REPORT_OF_GROUPS | REPORT_OF_MEMBERS);
 	find_on_disk(votes);
 	return votes;
 }
 
 void unserved_votes_hang_up(struct unserved_votes *votes)
 {
-	for (size_t i = 0; votes && i < votes->asked.count; i++) {
-		const struct asked_replica *asked = votes->asked.slot[i].value;
-
-		node_report_end(votes->node, asked->link);
-	}
+	if (!votes)
+		return;
+	survey_expire(votes->replicas);
+	survey_drop_idle(votes->replicas);
 }
 
 void unserved_votes_free(struct unserved_votes *votes)
 {
 	if (!votes)
 		return;
-	id_table_free_all(&votes->asked);
+	survey_free(votes->replicas);
 	id_table_free_all(&votes->stores);
 	memory_free(votes);
 }
 
 /* ---- asking the replicas ---- */
-
-static void ask(struct unserved_votes *votes, msec now, const struct id *peer)
-{
-	struct asked_replica *asked = id_table_get(&votes->asked, peer);
-
-	if (!asked) {
-		asked = memory_new(sizeof *asked);
-		*asked = (struct asked_replica){.ask_at = now};
-		id_table_put(&votes->asked, peer, asked);
-	}
-	if (now < asked->ask_at)
-		return;
-	asked->ask_at = now + ASK_EVERY;
-	asked->link = node_report_ask(votes->node, peer, asked->link, REPORT_OF_GROUPS | REPORT_OF_MEMBERS);
-}
 
 static void ask_replicas(struct unserved_votes *votes, msec now)
 {
@@ -134,57 +119,53 @@ static void ask_replicas(struct unserved_votes *votes, msec now)
 
 			if (listed)
 				set_name(store, group_name_read(listed).kind, group_name_read(listed).name);
-			if (!store->is_served && (card->skills & SKILL_REPORTING) != 0)
-				ask(votes, now, &card->peer);
+			if (!store->is_served && (now >= votes->ask_at || !survey_find(votes->replicas, &card->peer)))
+				(void)survey_want(votes->replicas, &card->peer);
 		}
 	}
+	(void)survey_send(votes->replicas, SIZE_MAX);
+	votes->polled_at = now;
+	if (now >= votes->ask_at)
+		votes->ask_at = now + ASK_EVERY;
 }
 
 /* An older version, and a replica that has no history yet, name no voters. */
-static void end_group(struct asked_replica *asked)
+static void end_group(const struct reported_voters *voters)
 {
-	struct known_store *store = asked->store;
+	struct known_store *store = voters->store;
 
-	asked->store = NULL;
-	if (!store || !asked->names_voters || (store->source == VOTERS_FROM_LEADER && !asked->is_leader))
+	if (!store || !voters->names_voters || (store->source == VOTERS_FROM_LEADER && !voters->is_leader))
 		return;
-	store->has_vote = asked->names_us || (store->has_vote && !asked->is_leader);
-	store->source = asked->is_leader ? VOTERS_FROM_LEADER : VOTERS_FROM_FOLLOWER;
+	store->has_vote = voters->names_us || (store->has_vote && !voters->is_leader);
+	store->source = voters->is_leader ? VOTERS_FROM_LEADER : VOTERS_FROM_FOLLOWER;
 }
 
-static void read_item(struct unserved_votes *votes, struct asked_replica *asked, const struct report_item *item)
+static void read_item(struct unserved_votes *votes, struct reported_voters *voters, const struct report_item *item)
 {
 	if (item->kind == REPORT_GROUP) {
-		end_group(asked);
-		asked->store = id_table_get(&votes->stores, &item->group);
-		asked->is_leader = item->status.role == RAFT_IS_LEADER && item->status.online && !item->status.joint &&
+		end_group(voters);
+		voters->store = id_table_get(&votes->stores, &item->group);
+		voters->is_leader = item->status.role == RAFT_IS_LEADER && item->status.online && !item->status.joint &&
 			!item->status.frozen;
-		asked->names_voters = asked->names_us = false;
+		voters->names_voters = voters->names_us = false;
 	} else if (item->kind == REPORT_MEMBER && item->is_voter) {
-		asked->names_voters = true;
-		asked->names_us |= id_equal(&item->peer, &votes->self);
+		voters->names_voters = true;
+		voters->names_us |= id_equal(&item->peer, &votes->self);
 	}
 }
 
 bool unserved_votes_on_fact(struct unserved_votes *votes, const struct node_fact *fact)
 {
-	struct asked_replica *asked = votes && fact->kind == NODE_REPORT ? id_table_get(&votes->asked, &fact->report.peer)
-									 : NULL;
-	struct report_message message;
+	const struct survey_report *answer = votes ? survey_on_fact(votes->replicas, votes->polled_at, fact) : NULL;
+	struct reported_voters voters = {.store = NULL};
 	struct report_item item;
 
-	if (!asked || asked->link != fact->report.link)
-		return false;
-	if (fact->report.reason == OK && report_decode(blob_bytes(fact->report.message), &message) == OK) {
-		while (report_next_item(&message, &item))
-			read_item(votes, asked, &item);
-		if (message.rest == REPORT_COMPLETE)
-			end_group(asked);
-	} else {
-		node_report_end(votes->node, asked->link);
-		*asked = (struct asked_replica){.ask_at = asked->ask_at};
-	}
-	blob_drop(fact->report.message);
+	if (!answer || answer->phase != SURVEY_IDLE || answer->failure != OK)
+		return answer != NULL;
+	for (struct bytes rest = answer->items; report_take_item(&rest, &item);)
+		read_item(votes, &voters, &item);
+	if (answer->answer == SURVEY_COMPLETE)
+		end_group(&voters);
 	return true;
 }
 

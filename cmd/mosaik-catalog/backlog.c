@@ -5,25 +5,17 @@
  */
 #include "cmd/mosaik-catalog/backlog.h"
 
-#include "base/memory.h"
-#include "cmd/client/survey.h"
+#include "cmd/client/view.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
 
 #define TIMEOUT 2000              /* msec */
 
-enum backlog_answer { ANSWER_NONE, ANSWER_OLDER, ANSWER_TRUNCATED, ANSWER_WHOLE };
-
-struct queried_producer {
-	enum backlog_answer answer;
-	char *host;                  /* NULL: not published */
-};
-
 struct backlog_query {
 	const char *name;            /* of the stream; NULL: all streams */
 	struct id stream;
-	struct id_table producers;   /* struct queried_producer */
-	struct backlogs backlogs;
+	struct id_table producers;   /* struct overview_node, borrowed from the view */
+	struct network_view view;
 };
 
 enum { STREAM, GROUP, PRODUCER, HOST, MEMBERS, OFFSET, RECORDS, BYTES, OLDEST, IN_FLIGHT, FAILED };
@@ -35,56 +27,22 @@ static const struct column columns[] = {{"stream", COLUMN_NAME}, {"group", COLUM
 
 /* ---- querying ---- */
 
-static void on_item(void *self, const struct id *peer, const struct report_item *item)
-{
-	struct backlog_query *query = self;
-
-	if (item->kind == REPORT_BACKLOG && (!query->name || id_equal(&item->stream, &query->stream)))
-		backlogs_add(&query->backlogs, peer, item);
-}
-
-static void on_end(void *self, const struct id *peer, bool is_whole)
-{
-	const struct backlog_query *query = self;
-	struct queried_producer *producer = id_table_get(&query->producers, peer);
-
-	producer->answer = is_whole ? ANSWER_WHOLE : ANSWER_TRUNCATED;
-}
-
 static void query_producers(struct backlog_query *query, struct catalog_client *guest)
 {
-	static const struct survey_ops ops = {.on_item = on_item, .on_end = on_end};
-	struct survey *survey = survey_new(guest, REPORT_OF_BACKLOG, &ops, query);
 	const struct catalog_peer *peer;
-	size_t at = 0;
 
-	while ((peer = catalog_next(catalog_client_catalog(guest), &at)) != NULL) {
+	query->view = view_open(guest, REPORT_OF_BACKLOG);
+	for (size_t at = 0; (peer = catalog_next(catalog_client_catalog(guest), &at)) != NULL;) {
 		const struct card *card = &peer->entry->card;
-		struct queried_producer *producer;
 
 		if (query->name ? !id_set_has(&card->streams, &query->stream) : card->streams.count == 0)
 			continue;
-		producer = memory_new(sizeof *producer);
-		producer->host = card->host ? memory_copy_text(card->host) : NULL;
-		id_table_put(&query->producers, &card->peer, producer);
-		if ((card->skills & SKILL_ACCOUNTING) == 0 || !survey_want(survey, &card->peer))
-			producer->answer = ANSWER_OLDER;
+		id_table_put(&query->producers, &card->peer, id_table_get(&query->view.overview.nodes, &card->peer));
+		if ((card->skills & SKILL_ACCOUNTING) != 0)
+			(void)survey_want(query->view.survey, &card->peer);
 	}
-	survey_ask(survey, TIMEOUT);
-	survey_free(survey);
-	backlogs_sort(&query->backlogs);
-}
-
-static void query_fini(struct backlog_query *query)
-{
-	for (size_t i = 0; i < query->producers.count; i++) {
-		struct queried_producer *producer = query->producers.slot[i].value;
-
-		memory_free(producer->host);
-		memory_free(producer);
-	}
-	id_table_fini(&query->producers);
-	backlogs_fini(&query->backlogs);
+	view_ask(&query->view, TIMEOUT);
+	backlogs_sort(&query->view.overview.backlogs);
 }
 
 /* ---- printing ---- */
@@ -98,15 +56,17 @@ static int print_rows(const struct backlog_query *query, const struct catalog_cl
 {
 	struct listing *listing = listing_open(&guest->common, columns);
 
-	for (size_t i = 0; i < query->backlogs.count; i++) {
-		const struct backlog_row *row = &query->backlogs.row[i];
-		const struct queried_producer *producer = id_table_get(&query->producers, &row->producer);
+	for (size_t i = 0; i < query->view.overview.backlogs.count; i++) {
+		const struct backlog_row *row = &query->view.overview.backlogs.row[i];
+		const struct overview_node *producer = id_table_get(&query->producers, &row->producer);
 		const char *name = query->name ? query->name : backlogs_stream_name(catalog_client_catalog(guest), row);
 
+		if (query->name && !id_equal(&row->stream, &query->stream))
+			continue;
 		listing_name(listing, STREAM, &row->stream, bytes_of_text(name ? name : ""));
 		backlog_print_group(listing, GROUP, row);
 		listing_id(listing, PRODUCER, &row->producer);
-		if (producer->host)
+		if (producer->host[0])
 			listing_text(listing, HOST, bytes_of_text(producer->host));
 		listing_number(listing, MEMBERS, row->members);
 		listing_number(listing, OFFSET, row->offset);
@@ -123,20 +83,21 @@ static int print_rows(const struct backlog_query *query, const struct catalog_cl
 /* Prints an error for each producer whose rows are missing. Returns whether there is one. */
 static bool report_missing(const struct backlog_query *query)
 {
-	static const char *const reasons[] = {[ANSWER_NONE] = "did not answer, so its backlog is not listed",
-		[ANSWER_OLDER] = "runs an older version that does not report its backlog; upgrade it",
-		[ANSWER_TRUNCATED] = "has more groups than fit in a report, so some are not listed"};
 	bool is_missing = false;
 
 	for (size_t i = 0; i < query->producers.count; i++) {
-		const struct queried_producer *producer = query->producers.slot[i].value;
+		const struct overview_node *producer = query->producers.slot[i].value;
+		const char *reason = "did not answer, so its backlog is not listed";
 		char id[ID_SHORT_SIZE];
 
-		if (producer->answer == ANSWER_WHOLE)
+		if (producer->answer == SURVEY_COMPLETE)
 			continue;
+		if (!survey_find(query->view.survey, &producer->peer))
+			reason = "runs an older version that does not report its backlog; upgrade it";
+		else if (producer->answer == SURVEY_TRUNCATED)
+			reason = "has more groups than fit in a report, so some are not listed";
 		id_format_short(&query->producers.slot[i].key, id);
-		report("no-answer", NULL, "producer %s%s%s %s", id, producer->host ? " on " : "",
-			producer->host ? producer->host : "", reasons[producer->answer]);
+		report("no-answer", NULL, "producer %s%s%s %s", id, producer->host[0] ? " on " : "", producer->host, reason);
 		is_missing = true;
 	}
 	return is_missing;
@@ -156,6 +117,7 @@ int backlog_run(const struct catalog_settings *settings, int count, char **opera
 	status = print_rows(&query, &guest);
 	if (report_missing(&query) && (status == EXIT_YES || status == EXIT_NO))
 		status = EXIT_UNAVAILABLE;
-	query_fini(&query);
+	id_table_fini(&query.producers);
+	view_close(&query.view);
 	return catalog_client_close_or_fail(&guest, status);
 }

@@ -4,7 +4,7 @@
 #ifndef CATALOG_BACKLOG_H
 #define CATALOG_BACKLOG_H
 
-#include "cmd/metrics/backlogs.h"
+#include "client/backlogs.h"
 #include "cmd/io/listing.h"
 
 /* Sets a COLUMN_NAME cell to the group's name, its id if the name is unknown, or "-" if the producer has no group. */

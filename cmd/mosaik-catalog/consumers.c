@@ -11,9 +11,8 @@
 
 #define TIMEOUT 1000              /* msec */
 
-static void on_item(void *self, const struct id *peer, const struct report_item *item)
+static void add_item(struct consumers *consumers, const struct id *peer, const struct report_item *item)
 {
-	struct consumers *consumers = self;
 	struct stream_consumer *last = consumers->count > 0 ? &consumers->consumer[consumers->count - 1] : NULL;
 
 	if ((item->kind != REPORT_CONSUMER && item->kind != REPORT_CHANNEL) ||
@@ -40,32 +39,22 @@ static int compare(const void *a, const void *b)
 	return order != 0 ? order : id_compare(&left->channel.peer, &right->channel.peer);
 }
 
-static void on_end(void *self, const struct id *peer, bool is_complete)
-{
-	struct consumers *consumers = self;
-
-	(void)peer;
-	consumers->silent -= is_complete && consumers->silent > 0;
-}
-
 void consumers_open(struct consumers *consumers, struct catalog_client *guest, const struct id *stream)
 {
-	static const struct survey_ops ops = {.on_item = on_item, .on_end = on_end};
-
-	*consumers = (struct consumers){.guest = guest, .survey = survey_new(guest, REPORT_OF_STREAMS, &ops, consumers)};
+	*consumers = (struct consumers){.view = view_open(guest, REPORT_OF_STREAMS)};
 	if (stream)
 		consumers->stream = *stream;
 }
 
 void consumers_query(struct consumers *consumers)
 {
-	const struct catalog_peer *peer;
-	size_t at = 0;
+	const struct survey *survey = consumers->view.survey;
 
-	consumers->count = consumers->silent = 0;
-	while ((peer = catalog_next(catalog_client_catalog(consumers->guest), &at)) != NULL)
-		consumers->silent += survey_want(consumers->survey, &peer->entry->card.peer);
-	survey_ask(consumers->survey, TIMEOUT);
+	view_ask_all(&consumers->view, TIMEOUT);
+	consumers->silent = survey_count(survey, SURVEY_SILENT) + survey_count(survey, SURVEY_TRUNCATED);
+	consumers->count = 0;
+	for (struct survey_cursor at = {0}; survey_next(survey, &at);)
+		add_item(consumers, &at.from->peer, &at.item);
 	if (consumers->count > 0)
 		qsort(consumers->consumer, consumers->count, sizeof *consumers->consumer, compare);
 }
@@ -81,7 +70,7 @@ size_t consumers_peer_count(const struct consumers *consumers)
 
 void consumers_close(struct consumers *consumers)
 {
-	survey_free(consumers->survey);
+	view_close(&consumers->view);
 	memory_free(consumers->consumer);
 }
 

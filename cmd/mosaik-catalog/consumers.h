@@ -4,7 +4,7 @@
 #ifndef CATALOG_CONSUMERS_H
 #define CATALOG_CONSUMERS_H
 
-#include "cmd/client/survey.h"
+#include "cmd/client/view.h"
 
 struct stream_consumer {
 	struct id stream;
@@ -18,8 +18,7 @@ struct consumers {
 	size_t count, capacity;
 	struct id stream;                   /* filter; zero: all streams */
 	size_t silent;                      /* nodes that did not answer the last query */
-	struct catalog_client *guest;
-	struct survey *survey;
+	struct network_view view;
 };
 
 /* stream: NULL for all streams. The client must already have received the catalog. */

@@ -4,8 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "client/policy_census.h"
-#include "cmd/client/survey.h"
+#include "cmd/client/view.h"
 #include "cmd/mosaik-catalog/doctor.h"
 
 #define REPORT_TIMEOUT 1000 /* msec */
@@ -27,11 +26,6 @@ bool doctor_report_refusal(struct doctor *doctor, const char *token, enum error 
 		doctor_say(doctor, DOCTOR_FAIL, "access", "%s: %s: the node %s; %s", token, error_name(failure),
 			error_text(failure), advice);
 	return advice != NULL;
-}
-
-static void on_item(void *self, const struct id *peer, const struct report_item *item)
-{
-	policy_census_add(self, peer, item);
 }
 
 static void say_certificates(struct doctor *doctor, const struct access *access)
@@ -73,21 +67,17 @@ static void say_findings(struct doctor *doctor, const struct catalog_client *cli
 
 static void compare_policies(struct doctor *doctor)
 {
-	static const struct survey_ops ops = {.on_item = on_item};
-	struct policy_census census = {0};
 	struct catalog_client client;
 
 	if (doctor_open_source(doctor, &client)) {
-		struct survey *survey = survey_new(&client, REPORT_OF_ACCESS, &ops, &census);
+		struct network_view view = view_open(&client, REPORT_OF_ACCESS);
 
-		survey_want_all(survey);
-		survey_ask(survey, REPORT_TIMEOUT);
-		survey_free(survey);
-		policy_census_add_own(&census, runtime_access(client.session.runtime));
-		say_findings(doctor, &client, &census);
+		view_ask_all(&view, REPORT_TIMEOUT);
+		policy_census_add_own(&view.overview.census, runtime_access(client.session.runtime));
+		say_findings(doctor, &client, &view.overview.census);
+		view_close(&view);
 	}
 	(void)catalog_client_close(&client, EXIT_YES);
-	policy_census_fini(&census);
 }
 
 void doctor_access(struct doctor *doctor)

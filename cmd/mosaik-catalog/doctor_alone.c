@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "client/diagnosis.h"
-#include "cmd/client/survey.h"
+#include "cmd/client/view.h"
 #include "cmd/mosaik-catalog/doctor.h"
 #include "locate/small_probe.h"
 #include "locate/tunnel.h"
@@ -21,43 +21,26 @@ struct lone_member {
 	size_t seed_count;
 };
 
-static void on_item(void *self, const struct id *peer, const struct report_item *item)
-{
-	struct lone_member *member = self;
-	struct diagnosis_seed seed = {.is_missed = item->is_missed, .failure = item->failure};
-	char text[ADDRESS_TEXT_SIZE];
-
-	(void)peer;
-	if (item->kind != REPORT_SEED || member->seed_count == SEEDS_MAX)
-		return;
-	if (item->text.size > 0) {
-		snprintf(text, sizeof text, "%.*s", (int)item->text.size, (const char *)item->text.data);
-		if (address_parse(text, &seed.address) != OK)
-			return;
-	}
-	member->seed[member->seed_count++] = seed;
-}
-
 /* Returns false if the member lists a node of another host. */
 static bool examine(struct catalog_client *client, struct lone_member *member)
 {
-	static const struct survey_ops ops = {.on_item = on_item};
 	const struct catalog *catalog = catalog_client_catalog(client);
 	const struct catalog_peer *peer = catalog_find(catalog, &client->fetch.member);
 	struct lone_member fresh = {.listed = 0};
-	struct survey *survey;
 
 	if (!peer)
 		return false;
 	fresh.addresses = diagnosis_addresses(&peer->entry->card);
 	if (diagnosis_lists_other_host(catalog, &fresh.addresses))
 		return false;
-	for (size_t at = 0; catalog_next(catalog, &at) != NULL;)
-		fresh.listed++;
-	survey = survey_new(client, REPORT_OF_SEEDS, &ops, &fresh);
-	if (survey_want(survey, &fresh.addresses.peer))
-		survey_ask(survey, REPORT_TIMEOUT);
-	survey_free(survey);
+	struct network_view view = view_open(client, REPORT_OF_SEEDS);
+	if (survey_want(view.survey, &fresh.addresses.peer))
+		view_ask(&view, REPORT_TIMEOUT);
+	const struct overview_node *node = id_table_get(&view.overview.nodes, &fresh.addresses.peer);
+	for (size_t i = 0; node && i < node->seeds && i < SEEDS_MAX; i++)
+		fresh.seed[fresh.seed_count++] = node->seed[i];
+	fresh.listed = view.overview.nodes.count;
+	view_close(&view);
 	/* The client's timeout may have cut the report short. */
 	if (fresh.seed_count > 0 || fresh.listed != member->listed)
 		*member = fresh;

@@ -5,64 +5,59 @@
 
 #include "base/memory.h"
 #include "client/skew.h"
-#include "cmd/client/survey.h"
+#include "cmd/client/view.h"
 #include "cmd/mosaik-catalog/doctor.h"
 
 #define UPTIME_TIMEOUT 2000 /* msec for the reports */
 
-struct clocks {
-	struct catalog_client client;
-	struct id_table evidence; /* struct skew_evidence */
-};
-
-static void collect_claims(struct clocks *clocks, const struct doctor *doctor)
+static void collect_claims(struct id_table *table, const struct doctor *doctor)
 {
 	for (size_t i = 0; i < doctor->claim_count; i++) {
 		const struct doctor_claim *claim = &doctor->claim[i];
-		struct skew_evidence *evidence = id_table_get(&clocks->evidence, &claim->peer);
+		struct skew_evidence *evidence = id_table_get(table, &claim->peer);
 
 		if (!evidence) {
 			evidence = memory_new(sizeof *evidence);
 			evidence->by_entry = claim->skew;
-			id_table_put(&clocks->evidence, &claim->peer, evidence);
+			id_table_put(table, &claim->peer, evidence);
 		}
 		evidence->by_entry = msec_max(evidence->by_entry, claim->skew);
 	}
 }
 
-static void on_item(void *self, const struct id *peer, const struct report_item *item)
+static void add_uptime(const struct id_table *table, const struct catalog_client *client, const struct survey_cursor *at)
 {
-	struct clocks *clocks = self;
-	const struct catalog_peer *listed = catalog_find(catalog_client_catalog(&clocks->client), peer);
-	struct skew_evidence *evidence = id_table_get(&clocks->evidence, peer);
+	const struct catalog_peer *listed = catalog_find(catalog_client_catalog(client), &at->from->peer);
+	struct skew_evidence *evidence = id_table_get(table, &at->from->peer);
+	msec wall = runtime_wall(client->runtime) - (catalog_client_now(client) - at->from->answered_at);
 
-	if (item->kind != REPORT_NODE || !listed || !evidence)
+	if (!listed || !evidence)
 		return;
 	evidence->has_uptime = true;
-	evidence->by_uptime = (msec)(listed->entry->card.version.start + (uint64_t)item->span -
-		(uint64_t)runtime_wall(clocks->client.runtime));
+	evidence->by_uptime = (msec)(listed->entry->card.version.start + (uint64_t)at->item.span - (uint64_t)wall);
 }
 
-static void collect_uptimes(struct clocks *clocks, struct doctor *doctor)
+static void collect_uptimes(struct id_table *table, struct doctor *doctor)
 {
-	static const struct survey_ops ops = {.on_item = on_item};
-	const struct id_table *table = &clocks->evidence;
+	struct catalog_client client;
 	bool is_needed = false;
 
 	for (size_t i = 0; i < table->count; i++)
 		is_needed |= skew_needs_uptime(table->slot[i].value, table->count);
 	if (!is_needed)
 		return;
-	if (doctor_open_source(doctor, &clocks->client)) {
-		struct survey *survey = survey_new(&clocks->client, REPORT_OF_NODE, &ops, clocks);
+	if (doctor_open_source(doctor, &client)) {
+		struct network_view view = view_open(&client, REPORT_OF_NODE);
 
 		for (size_t i = 0; i < table->count; i++)
 			if (skew_needs_uptime(table->slot[i].value, table->count))
-				(void)survey_want(survey, &table->slot[i].key);
-		survey_ask(survey, UPTIME_TIMEOUT);
-		survey_free(survey);
+				(void)survey_want(view.survey, &table->slot[i].key);
+		view_ask(&view, UPTIME_TIMEOUT);
+		for (struct survey_cursor at = {.kind = REPORT_NODE}; survey_next(view.survey, &at);)
+			add_uptime(table, &client, &at);
+		view_close(&view);
 	}
-	(void)catalog_client_close(&clocks->client, EXIT_YES); /* doctor_paths reports the nodes that do not answer */
+	(void)catalog_client_close(&client, EXIT_YES); /* doctor_paths reports the nodes that do not answer */
 }
 
 static void print_skews(struct doctor *doctor, const struct id_table *table)
@@ -94,10 +89,10 @@ static void print_skews(struct doctor *doctor, const struct id_table *table)
 
 void doctor_clocks(struct doctor *doctor)
 {
-	struct clocks clocks = {.evidence = {0}};
+	struct id_table evidence = {0}; /* struct skew_evidence */
 
-	collect_claims(&clocks, doctor);
-	collect_uptimes(&clocks, doctor);
-	print_skews(doctor, &clocks.evidence);
-	id_table_free_all(&clocks.evidence);
+	collect_claims(&evidence, doctor);
+	collect_uptimes(&evidence, doctor);
+	print_skews(doctor, &evidence);
+	id_table_free_all(&evidence);
 }

@@ -5,7 +5,7 @@
 
 #include "base/memory.h"
 #include "client/diagnosis.h"
-#include "cmd/client/survey.h"
+#include "cmd/client/view.h"
 #include "cmd/mosaik-catalog/doctor.h"
 #include "local/local.h"
 #include "locate/resolve.h"
@@ -111,21 +111,6 @@ static void check_names(struct doctor *doctor, const struct dial *ours)
 
 /* ---- nodes of the catalog ---- */
 
-static void on_item(void *self, const struct id *peer, const struct report_item *item)
-{
-	(void)self;
-	(void)peer;
-	(void)item;
-}
-
-static void on_end(void *self, const struct id *peer, bool is_complete)
-{
-	struct paths *paths = self;
-
-	(void)is_complete;
-	id_set_remove(&paths->silent, peer);
-}
-
 static bool is_relay(const struct card *card)
 {
 	return (card->skills & SKILL_RELAYING) != 0;
@@ -152,9 +137,8 @@ static bool has_failed_already(const struct doctor *doctor, const struct dial *n
 /* Returns whether the catalog lists a node of another host. */
 static bool dial_nodes(struct paths *paths)
 {
-	static const struct survey_ops ops = {.on_item = on_item, .on_end = on_end};
 	const struct catalog *catalog = catalog_client_catalog(&paths->client);
-	struct survey *survey = survey_new(&paths->client, REPORT_OF_NODE, &ops, paths);
+	struct network_view view = view_open(&paths->client, REPORT_OF_NODE);
 	const struct catalog_peer *peer;
 	bool has_other_host = false;
 
@@ -166,17 +150,20 @@ static bool dial_nodes(struct paths *paths)
 			if (priority_of(card) != priority || diagnosis_is_this_host(&paths->ours, &theirs))
 				continue;
 			has_other_host = true;
-			if (has_failed_already(paths->doctor, &theirs) || survey_want(survey, &card->peer))
+			if (has_failed_already(paths->doctor, &theirs) || survey_want(view.survey, &card->peer))
 				id_set_add(&paths->silent, &card->peer);
 		}
 	}
 	paths->dialled = paths->silent.count;
-	survey_ask(survey, limited(paths->doctor, PATH_TIMEOUT));
+	view_ask(&view, limited(paths->doctor, PATH_TIMEOUT));
 	/* A node that is connected has a path, even if it sent no report. */
-	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
-		if (runtime_way(paths->client.runtime, &peer->entry->card.peer) != WAY_NONE)
-			id_set_remove(&paths->silent, &peer->entry->card.peer);
-	survey_free(survey);
+	for (size_t i = 0; i < view.overview.nodes.count; i++) {
+		const struct overview_node *node = view.overview.nodes.slot[i].value;
+
+		if (node->answer != SURVEY_SILENT || runtime_way(paths->client.runtime, &node->peer) != WAY_NONE)
+			id_set_remove(&paths->silent, &node->peer);
+	}
+	view_close(&view);
 	return has_other_host;
 }
 

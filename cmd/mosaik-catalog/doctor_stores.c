@@ -6,18 +6,17 @@
 
 #define PATIENCE 4000 /* msec for the catalog and the reports */
 
-static void check_store(void *self, const struct id *id, const char *name, const struct group_status *status)
+static void check_store(struct doctor *doctor, const struct overview_store *store)
 {
-	struct doctor *doctor = self;
+	struct report_item group;
+	const struct group_status *status = &group.status;
 	char short_id[ID_SHORT_SIZE];
 
-	id_format_short(id, short_id);
-	if (name == NULL)
-		name = short_id;
-	if (status == NULL || status->health.level == HEALTH_GOOD)
+	if (store->listed_replicas == 0 || !overview_freshest(store, &group) || status->health.level == HEALTH_GOOD)
 		return;
+	id_format_short(&store->id, short_id);
 	doctor_say(doctor, status->health.level == HEALTH_DOWN ? DOCTOR_FAIL : DOCTOR_WARN, "store",
-		"%s is %s, with %u of %u voters up: run mosaik status", name,
+		"%s is %s, with %u of %u voters up: run mosaik status", store->listed ? store->listed : short_id,
 		status->health.level == HEALTH_DOWN ? "down" : "degraded", status->voters_up, status->voters);
 }
 
@@ -34,7 +33,11 @@ void doctor_stores(struct doctor *doctor)
 	catalog_client_open(&guest);
 	if (catalog_client_fetch(&guest)) {
 		catalog_client_merge_all(&guest);
-		groups_visit(&guest, check_store, doctor);
+		struct network_view view = view_open(&guest, REPORT_OF_GROUPS);
+		groups_query(&view);
+		for (size_t i = 0; i < view.overview.stores.count; i++)
+			check_store(doctor, view.overview.stores.slot[i].value);
+		view_close(&view);
 	}
 	(void)catalog_client_close(&guest, EXIT_YES); /* the other checks have reported the nodes that do not answer */
 	doctor->worst = worst;                        /* scripts use the exit status as a test of connectivity */

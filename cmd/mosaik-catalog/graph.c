@@ -10,7 +10,7 @@
 #include <time.h>
 
 #include "base/memory.h"
-#include "cmd/client/survey.h"
+#include "cmd/client/view.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
 #include "cmd/options/printed.h"
@@ -62,29 +62,19 @@ static void add_edge(struct graph *graph, const struct id *a, const struct id *b
 
 /* ---- asking ---- */
 
-static struct graph_member *member_of(const struct graph *graph, const struct id *peer)
+static void add_links(struct graph *graph, struct graph_member *member, const struct survey_report *answer)
 {
-	size_t i = 0;
+	struct report_item item;
 
-	while (!id_equal(&graph->member[i].peer, peer))
-		i++;
-	return &graph->member[i];   /* only those are asked */
-}
-
-static void told(void *self, const struct id *peer, const struct report_item *item)
-{
-	struct graph *graph = self;
-
-	if (item->kind != REPORT_LINK || id_equal(peer, &item->peer))
+	if (!answer || answer->answer == SURVEY_SILENT)
 		return;
-	member_of(graph, peer)->has_links = true;
-	add_edge(graph, peer, &item->peer, &(struct edge){.rtt_us = item->rtt_us, .way = item->way});
-}
-
-static void ended(void *self, const struct id *peer, bool is_whole)
-{
-	(void)is_whole;
-	member_of(self, peer)->has_answered = true;
+	member->has_answered = true;
+	for (struct bytes rest = answer->items; report_take_item(&rest, &item);) {
+		if (item.kind != REPORT_LINK || id_equal(&member->peer, &item.peer))
+			continue;
+		member->has_links = true;
+		add_edge(graph, &member->peer, &item.peer, &(struct edge){.rtt_us = item.rtt_us, .way = item.way});
+	}
 }
 
 static void add_members(struct graph *graph, const struct catalog *catalog)
@@ -108,16 +98,16 @@ static void add_members(struct graph *graph, const struct catalog *catalog)
 
 static void ask_all(struct graph *graph)
 {
-	static const struct survey_ops ops = {.on_item = told, .on_end = ended};
 	struct catalog_client guest = {.common = graph->settings->common};
 	const struct catalog *catalog = subcommand_connect(&guest);
-	struct survey *survey = survey_new(&guest, REPORT_OF_LINKS, &ops, graph);
+	struct network_view view = view_open(&guest, REPORT_OF_LINKS);
 	int status;
 
 	add_members(graph, catalog);
-	survey_want_all(survey);
-	survey_ask(survey, WITHIN);
-	survey_free(survey);
+	view_ask_all(&view, WITHIN);
+	for (size_t i = 0; i < graph->members; i++)
+		add_links(graph, &graph->member[i], survey_find(view.survey, &graph->member[i].peer));
+	view_close(&view);
 	status = catalog_client_close_or_fail(&guest, EXIT_YES);
 	if (status != EXIT_YES)
 		exit(status);

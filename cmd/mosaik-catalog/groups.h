@@ -4,12 +4,9 @@
 #ifndef CMD_MOSAIK_CATALOG_GROUPS_H
 #define CMD_MOSAIK_CATALOG_GROUPS_H
 
-#include "cmd/client/catalog_client.h"
+#include "cmd/client/view.h"
 
-/* name: NULL if no member publishes one. status: NULL if no member answered. Both are borrowed. */
-typedef void groups_visitor(void *self, const struct id *id, const char *name, const struct group_status *status);
-
-/* Calls `visit` for each group in the catalog, which the client must have fetched. Takes at most two seconds. */
-void groups_visit(struct catalog_client *guest, groups_visitor *visit, void *self);
+/* Asks enough replicas for overview_freshest of each listed group. The view has REPORT_OF_GROUPS. Takes at most 2 s. */
+void groups_query(struct network_view *view);
 
 #endif

@@ -9,38 +9,12 @@
 #include <unistd.h>
 
 #include "client/peer_name.h"
-#include "cmd/client/survey.h"
+#include "cmd/client/view.h"
 #include "cmd/mosaik-catalog/subcommands.h"
 #include "cmd/metrics/exposition.h"
 #include "cmd/options/printed.h"
 
 #define TIMEOUT 2000              /* msec */
-
-struct node_metrics {
-	struct id peer;
-	struct exposition exposition;
-	bool has_answered;
-	bool is_truncated; /* the report of the node or of a producer */
-};
-
-static void on_item(void *self, const struct id *peer, const struct report_item *item)
-{
-	struct node_metrics *node_metrics = self;
-
-	if (item->kind == REPORT_BACKLOG || id_equal(peer, &node_metrics->peer))
-		exposition_add(&node_metrics->exposition, peer, item);
-}
-
-static void on_end(void *self, const struct id *peer, bool is_whole)
-{
-	struct node_metrics *node_metrics = self;
-
-	node_metrics->is_truncated |= !is_whole;
-	if (id_equal(peer, &node_metrics->peer))
-		node_metrics->has_answered = true;
-}
-
-/* ---- selecting the node ---- */
 
 static bool is_better(const struct card *a, const struct card *b)
 {
@@ -66,26 +40,36 @@ static const struct card *choose(const struct catalog *catalog, const char *pref
 	return chosen;
 }
 
-static void select_producers(struct survey *survey, const struct catalog *catalog, const char *host)
+static int print_reports(const struct survey *survey, const struct catalog *catalog, const struct card *card)
 {
-	const struct catalog_peer *peer;
-	size_t at = 0;
+	struct exposition exposition = {.count = 0};
 
-	while ((peer = catalog_next(catalog, &at)) != NULL)
-		if (backlogs_is_producer_on(&peer->entry->card, host))
-			(void)survey_want(survey, &peer->entry->card.peer);
+	if (!survey_has_answer(survey, &card->peer)) {
+		report("no-answer", NULL, "the node did not report its metrics: it does not answer, or runs an older version");
+		return EXIT_UNAVAILABLE;
+	}
+	for (struct survey_cursor at = {0}; survey_next(survey, &at);)
+		if (at.item.kind == REPORT_BACKLOG || id_equal(&at.from->peer, &card->peer))
+			exposition_add(&exposition, &at.from->peer, &at.item);
+	exposition_print(&exposition, catalog, card, stdout);
+	exposition_fini(&exposition);
+	if (survey_count(survey, SURVEY_TRUNCATED) == 0)
+		return printed(EXIT_YES);
+	report("no-answer", NULL,
+		"a node has more stores, streams or groups than fit in a report, so some metrics are missing");
+	return printed(EXIT_UNAVAILABLE);
 }
 
 static int print_metrics(struct catalog_client *guest, const char *prefix)
 {
 	static const char *const hints[] = {
 		"mosaik-catalog metrics PEER queries another node; mosaik-catalog peers lists the nodes", NULL};
-	static const struct survey_ops ops = {.on_item = on_item, .on_end = on_end};
 	const char *name = guest->common.host_name;
-	struct node_metrics node_metrics = {.has_answered = false};
 	char host[ENTRY_HOST_MAX + 1] = "";
 	const struct card *card;
-	struct survey *survey;
+	struct network_view view;
+	struct card chosen; /* a late response may replace the catalog's card */
+	int status;
 
 	if (name)
 		snprintf(host, sizeof host, "%s", name);
@@ -98,25 +82,16 @@ static int print_metrics(struct catalog_client *guest, const char *prefix)
 			prefix ? prefix : host);
 		return EXIT_UNAVAILABLE;
 	}
-	node_metrics.peer = card->peer;
-	survey = survey_new(guest, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS | REPORT_OF_BACKLOG | REPORT_OF_ACCESS,
-		&ops, &node_metrics);
+	card_copy(&chosen, card);
+	view = view_open(guest, REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS | REPORT_OF_BACKLOG | REPORT_OF_ACCESS);
 	if (!prefix)
-		select_producers(survey, catalog_client_catalog(guest), host);
-	if (survey_want(survey, &card->peer))
-		survey_ask(survey, TIMEOUT);
-	survey_free(survey);
-	if (node_metrics.has_answered)
-		exposition_print(&node_metrics.exposition, catalog_client_catalog(guest), card, stdout);
-	else
-		report("no-answer", NULL, "the node did not report its metrics: it does not answer, or runs an older version");
-	exposition_fini(&node_metrics.exposition);
-	if (!node_metrics.has_answered)
-		return EXIT_UNAVAILABLE;
-	if (node_metrics.is_truncated)
-		report("no-answer", NULL,
-			"a node has more stores, streams or groups than fit in a report, so some metrics are missing");
-	return printed(node_metrics.is_truncated ? EXIT_UNAVAILABLE : EXIT_YES);
+		survey_want_producers(view.survey, host);
+	if (survey_want(view.survey, &chosen.peer))
+		view_ask(&view, TIMEOUT);
+	status = print_reports(view.survey, catalog_client_catalog(guest), &chosen);
+	view_close(&view);
+	card_fini(&chosen);
+	return status;
 }
 
 int metrics_run(const struct catalog_settings *settings, int count, char **operand)

@@ -30,8 +30,7 @@ static const struct column node_columns[] = {{"node", COLUMN_ID}, {"host", COLUM
 
 static void put_node(struct listing *listing, const struct overview_node *node)
 {
-	static const char *const states[] =
-		{[OVERVIEW_SILENT] = "silent", [OVERVIEW_TRUNCATED] = "up", [OVERVIEW_ANSWERED] = "up"};
+	static const char *const states[] = {[SURVEY_SILENT] = "silent", [SURVEY_TRUNCATED] = "up", [SURVEY_COMPLETE] = "up"};
 
 	listing_id(listing, NODE_ID, &node->peer);
 	put_text(listing, NODE_HOST, node->host);
@@ -69,7 +68,7 @@ static struct id_table_slot *sorted(const struct id_table *table, int (*compare)
 
 static void put_nodes(const struct screen *screen, struct listing *listing, bool json)
 {
-	const struct id_table *nodes = &screen->overview.nodes;
+	const struct id_table *nodes = &screen->overview->nodes;
 	struct id_table_slot *slot = sorted(nodes, compare_nodes);
 
 	for (size_t i = 0; i < nodes->count; i++)
@@ -138,11 +137,11 @@ static int compare_stores(const void *a, const void *b)
 
 static void put_stores(const struct screen *screen, struct listing *listing, bool json)
 {
-	struct id_table_slot *slot = sorted(&screen->overview.stores, compare_stores);
+	struct id_table_slot *slot = sorted(&screen->overview->stores, compare_stores);
 
 	(void)json;
-	for (size_t i = 0; i < screen->overview.stores.count; i++)
-		put_store(&screen->overview, listing, slot[i].value);
+	for (size_t i = 0; i < screen->overview->stores.count; i++)
+		put_store(screen->overview, listing, slot[i].value);
 	memory_free(slot);
 }
 
@@ -156,8 +155,8 @@ static const struct column group_columns[] = {{"stream", COLUMN_NAME}, {"group",
 static void put_groups(const struct screen *screen, struct listing *listing, bool json)
 {
 	(void)json;
-	for (size_t i = 0; i < screen->backlogs.count; i++) {
-		const struct backlog_row *row = &screen->backlogs.row[i];
+	for (size_t i = 0; i < screen->overview->backlogs.count; i++) {
+		const struct backlog_row *row = &screen->overview->backlogs.row[i];
 		const char *stream = backlogs_stream_name(screen->catalog, row);
 
 		listing_name(listing, STREAM, &row->stream, bytes_of_text(stream ? stream : ""));
@@ -180,7 +179,7 @@ static const struct column access_columns[] = {{"ca", COLUMN_ID}, {"mode", COLUM
 
 static void put_access(const struct screen *screen, struct listing *listing, bool json)
 {
-	const struct id_table *newest = &screen->overview.census.newest;
+	const struct id_table *newest = &screen->overview->census.newest;
 
 	(void)json;
 	for (size_t i = 0; i < newest->count; i++) {
@@ -211,8 +210,8 @@ static const struct column problem_columns[] = {{"problem", COLUMN_TEXT}, {"seve
 static void put_problems(const struct screen *screen, struct listing *listing, bool json)
 {
 	(void)json;
-	for (size_t i = 0; i < screen->overview.problems; i++) {
-		const struct overview_problem *problem = &screen->overview.problem[i];
+	for (size_t i = 0; i < screen->overview->problems; i++) {
+		const struct overview_problem *problem = &screen->overview->problem[i];
 
 		put_text(listing, PROBLEM, problem->word);
 		put_text(listing, SEVERITY, verdicts[problem->verdict]);
@@ -230,10 +229,10 @@ static const struct column note_columns[] = {{"note", COLUMN_TEXT}, {"text", COL
 static void put_notes(const struct screen *screen, struct listing *listing, bool json)
 {
 	(void)json;
-	for (size_t i = 0; i < screen->overview.notes; i++) {
-		put_text(listing, NOTE, screen->overview.note[i].word);
-		put_text(listing, NOTE_TEXT, screen->overview.note[i].text);
-		put_text(listing, NOTE_ADVICE, screen->overview.note[i].advice);
+	for (size_t i = 0; i < screen->overview->notes; i++) {
+		put_text(listing, NOTE, screen->overview->note[i].word);
+		put_text(listing, NOTE_TEXT, screen->overview->note[i].text);
+		put_text(listing, NOTE_ADVICE, screen->overview->note[i].advice);
 		listing_end_row(listing);
 	}
 }
@@ -276,7 +275,7 @@ static void print_array(const struct screen *screen, const struct column *column
 
 static void print_json(const struct screen *screen)
 {
-	printf("{\"status\":\"%s\",\"problems\":", verdicts[screen->overview.verdict]);
+	printf("{\"status\":\"%s\",\"problems\":", verdicts[screen->overview->verdict]);
 	print_array(screen, problem_columns, put_problems);
 	fputs(",\"notes\":", stdout);
 	print_array(screen, note_columns, put_notes);
@@ -286,20 +285,20 @@ static void print_json(const struct screen *screen)
 	print_array(screen, store_columns, put_stores);
 	fputs(",\"consumer_groups\":", stdout);
 	print_array(screen, group_columns, put_groups);
-	if (screen->overview.census.count > 0) {
+	if (screen->overview->census.count > 0) {
 		fputs(",\"access\":", stdout);
 		print_array(screen, access_columns, put_access);
 	}
-	if (screen->overview.locks == OVERVIEW_UNKNOWN)
+	if (screen->overview->locks == OVERVIEW_UNKNOWN)
 		fputs(",\"locks\":null}\n", stdout);
 	else
-		printf(",\"locks\":%" PRIu64 "}\n", screen->overview.locks);
+		printf(",\"locks\":%" PRIu64 "}\n", screen->overview->locks);
 }
 
 /* The problems come last, where they stay visible if the tables scroll. */
 static void print_text(const struct screen *screen)
 {
-	const struct overview *overview = &screen->overview;
+	const struct overview *overview = screen->overview;
 	size_t hidden = overview->nodes.count - print_table(screen, node_columns, NULL, put_nodes);
 
 	if (hidden > 0)

@@ -5,13 +5,11 @@
 #define STATUS_SCREEN_H
 
 #include "client/overview.h"
-#include "cmd/metrics/backlogs.h"
 
 struct screen {
 	const struct catalog *catalog;   /* borrowed */
 	const struct access *access;     /* borrowed; NULL: this host has no host file */
-	struct overview overview;        /* after overview_judge */
-	struct backlogs backlogs;        /* after backlogs_sum */
+	const struct overview *overview; /* borrowed; after overview_judge and backlogs_sum */
 };
 
 /* Writes to stdout. The caller checks for write errors. */

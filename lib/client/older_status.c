@@ -18,15 +18,3 @@ void older_status_correct(const struct catalog *catalog, struct client_status *s
 	}
 	health_limit(&status->status, voters_up);
 }
-
-void older_status_limit(const struct catalog *catalog, const struct id *group, struct group_status *status)
-{
-	const struct catalog_peer *peer;
-	size_t listed = 0;
-
-	if (!status->health.is_estimate)
-		return;
-	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
-		listed += id_set_has(&peer->entry->card.groups, group);
-	health_limit(status, listed);
-}

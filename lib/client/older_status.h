@@ -10,7 +10,5 @@
 
 /* Marks the members that the catalog does not list as silent. */
 void older_status_correct(const struct catalog *catalog, struct client_status *status);
-/* For a report, which names no members: counts no more voters as up than the catalog lists members of the group. */
-void older_status_limit(const struct catalog *catalog, const struct id *group, struct group_status *status);
 
 #endif

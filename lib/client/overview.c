@@ -45,6 +45,8 @@ static void add_member(struct overview_replica *replica, const struct report_ite
 {
 	struct overview_voter *voter;
 
+	if (id_equal(&item->peer, &replica->node->peer))
+		replica->condition = item->condition;
 	if (!item->is_voter)
 		return;
 	replica->voter = memory_grow(replica->voter, &replica->voter_capacity, replica->voters + 1, sizeof *replica->voter);
@@ -58,6 +60,18 @@ static void add_fault(struct overview_node *node, struct bytes text)
 	node->fault = memory_grow(node->fault, &node->fault_capacity, node->faults + 1, sizeof *node->fault);
 	node->fault[node->faults] = memory_new(text.size + 1);
 	keep_text(node->fault[node->faults++], text.size + 1, text);
+}
+
+static void add_seed(struct overview_node *node, const struct report_item *item)
+{
+	struct diagnosis_seed seed = {.is_missed = item->is_missed, .failure = item->failure};
+	char text[ADDRESS_TEXT_SIZE];
+
+	keep_text(text, sizeof text, item->text);
+	if (text[0] && address_parse(text, &seed.address) != OK)
+		return;
+	node->seed = memory_grow(node->seed, &node->seed_capacity, node->seeds + 1, sizeof seed);
+	node->seed[node->seeds++] = seed;
 }
 
 static void store_free(struct overview_store *store)
@@ -78,6 +92,7 @@ static void node_drop(struct overview_node *node)
 	for (size_t i = 0; i < node->faults; i++)
 		memory_free(node->fault[i]);
 	memory_free(node->fault);
+	memory_free(node->seed);
 	memory_free(node);
 }
 
@@ -91,12 +106,33 @@ void overview_fini(struct overview *overview)
 		memory_free(overview->problem[i].text);
 	for (size_t i = 0; i < overview->notes; i++)
 		memory_free(overview->note[i].text);
+	backlogs_fini(&overview->backlogs);
 	policy_census_fini(&overview->census);
 	id_table_fini(&overview->stores);
 	id_table_fini(&overview->nodes);
 	memory_free(overview->problem);
 	memory_free(overview->note);
 	*overview = (struct overview){.problems = 0};
+}
+
+void overview_reset(struct overview *overview, const struct catalog *catalog)
+{
+	const struct catalog_peer *peer;
+
+	overview_fini(overview);
+	for (size_t at = 0; (peer = catalog_next(catalog, &at)) != NULL;)
+		overview_add_node(overview, &peer->entry->card);
+}
+
+void overview_add_report(struct overview *overview, const struct survey_report *report)
+{
+	struct report_item item;
+
+	if (report->failure != OK || report->answer == SURVEY_SILENT)
+		return;
+	for (struct bytes rest = report->items; report_take_item(&rest, &item);)
+		overview_add_item(overview, &report->peer, &item);
+	overview_end_report(overview, &report->peer, report->answer == SURVEY_COMPLETE);
 }
 
 void overview_add_node(struct overview *overview, const struct card *card)
@@ -114,6 +150,7 @@ void overview_add_node(struct overview *overview, const struct card *card)
 
 		if (name && !store->listed)
 			store->listed = memory_copy_text(name);
+		store->listed_replicas++;
 		(void)replica_of(overview, node, &store->id);
 	}
 }
@@ -128,6 +165,10 @@ void overview_add_item(struct overview *overview, const struct id *peer, const s
 		keep_text(node->version, sizeof node->version, item->version);
 	} else if (item->kind == REPORT_TROUBLE) {
 		add_fault(node, item->text);
+	} else if (item->kind == REPORT_SEED) {
+		add_seed(node, item);
+	} else if (item->kind == REPORT_BACKLOG) {
+		backlogs_add(&overview->backlogs, peer, item);
 	} else if (item->kind == REPORT_ACCESS) {
 		policy_census_add(&overview->census, peer, item);
 	} else if (item->kind == REPORT_MEMBER) {
@@ -150,7 +191,23 @@ void overview_end_report(struct overview *overview, const struct id *peer, bool 
 	struct overview_node *node = id_table_get(&overview->nodes, peer);
 
 	if (node)
-		node->answer = is_complete ? OVERVIEW_ANSWERED : OVERVIEW_TRUNCATED;
+		node->answer = is_complete ? SURVEY_COMPLETE : SURVEY_TRUNCATED;
+}
+
+bool overview_freshest(const struct overview_store *store, struct report_item *out)
+{
+	bool is_found = false;
+
+	for (size_t i = 0; i < store->replicas.count; i++) {
+		const struct overview_replica *replica = store->replicas.slot[i].value;
+
+		if (!replica->has_report || (is_found && !health_is_fresher(&replica->report.status, &out->status)))
+			continue;
+		is_found = true;
+		*out = replica->report;
+		health_limit(&out->status, store->listed_replicas);
+	}
+	return is_found;
 }
 
 bool overview_is_protected(const struct report_item *report)

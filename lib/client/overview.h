@@ -1,32 +1,33 @@
 /*
- * overview.h - judges the health of a whole network from its catalog and the reports of its nodes.
+ * overview.h - the nodes, stores, voters and backlogs of a network, from its catalog and the reports of its nodes.
  *
- *      overview_add_node       for each card of the catalog
- *      overview_add_item       for each item of each report
- *      overview_end_report     for each report that has ended
- *      overview_judge          once; fills in the summary of each store, and the problems
+ *      overview_reset          lists the nodes and stores of the catalog
+ *      overview_add_report     for each report of a survey
+ *      overview_judge          optional, once; fills in the summary of each store, and the problems
  */
 #ifndef CLIENT_OVERVIEW_H
 #define CLIENT_OVERVIEW_H
 
+#include "client/backlogs.h"
+#include "client/diagnosis.h"
 #include "client/policy_census.h"
+#include "client/survey.h"
 #include "discovery/group_name.h"
-#include "node/node.h"
 
 #define OVERVIEW_UNKNOWN UINT64_MAX
 #define OVERVIEW_TICKET_FAULT "is not served: this node's ticket"   /* in the fault of a replica whose own tickets fail */
 #define OVERVIEW_TICKET_FILE "so the previous ticket stays in force" /* in the fault of a node whose ticket file is invalid */
-
-enum overview_answer { OVERVIEW_SILENT, OVERVIEW_TRUNCATED, OVERVIEW_ANSWERED };
 
 struct overview_node {
 	struct id peer;
 	char host[ENTRY_HOST_MAX + 1];      /* empty: not published */
 	char version[ENTRY_NAME_MAX + 1];   /* empty: not reported */
 	bool is_daemon, is_replica, is_lock_server, is_producer;
-	enum overview_answer answer;
+	enum survey_answer answer;
 	char **fault;
 	size_t faults, fault_capacity;
+	struct diagnosis_seed *seed; /* its peers of -p */
+	size_t seeds, seed_capacity;
 };
 
 struct overview_voter {
@@ -39,6 +40,7 @@ struct overview_replica {
 	const struct overview_node *node;
 	bool has_report;
 	struct report_item report;   /* REPORT_GROUP */
+	enum member_condition condition; /* of its own entry among the members, voter or not */
 	struct overview_voter *voter;   /* as this replica sees them; older versions report none */
 	size_t voters, voter_capacity;
 	uint64_t key_count; /* of the issuer keys that it accepts; 0: not reported */
@@ -49,6 +51,7 @@ struct overview_store {
 	struct id id;
 	char *listed;                /* see group_name.h; NULL: not published */
 	struct id_table replicas;    /* struct overview_replica, by peer */
+	size_t listed_replicas; /* those whose card lists the store */
 	/* The summary. */
 	const struct overview_replica *source;   /* has the most authoritative report; NULL: no replica has answered */
 	struct group_status status;         /* of that report, corrected by the others */
@@ -70,6 +73,7 @@ struct overview_problem {
 struct overview {      /* zero-initialised: empty */
 	struct id_table nodes;       /* struct overview_node */
 	struct id_table stores;      /* struct overview_store, including the lock group */
+	struct backlogs backlogs; /* the owner sorts or sums them */
 	struct policy_census census; /* of the nodes; the owner may add its own policies */
 	const char *isolation;       /* set by the owner if the catalog covers only one host: the cause; borrowed */
 	struct overview_problem *problem;   /* the most severe first */
@@ -82,7 +86,10 @@ struct overview {      /* zero-initialised: empty */
 
 void overview_fini(struct overview *overview);
 
-/* The card and the item are borrowed. Items of a peer that was not added are ignored. */
+/* Arguments are borrowed. A report with a failure is ignored, and so is that of a peer that was not listed. */
+void overview_reset(struct overview *overview, const struct catalog *catalog);
+void overview_add_report(struct overview *overview, const struct survey_report *report);
+/* The steps of these two functions. */
 void overview_add_node(struct overview *overview, const struct card *card);
 void overview_add_item(struct overview *overview, const struct id *peer, const struct report_item *item);
 void overview_end_report(struct overview *overview, const struct id *peer, bool is_complete);
@@ -90,6 +97,8 @@ void overview_end_report(struct overview *overview, const struct id *peer, bool 
 /* required: the stores that must exist, each as NAME, "KIND NAME" or at least 10 digits of its id. */
 void overview_judge(struct overview *overview, char *const *required, size_t count);
 
+/* Copies the store's most recent report; see health_is_fresher. Returns false if no replica has answered. */
+bool overview_freshest(const struct overview_store *store, struct report_item *out);
 /* Whether a REPORT_GROUP is of a group that requires tickets. Such a report has nothing that is computed from the content. */
 bool overview_is_protected(const struct report_item *report);
 bool overview_is_daemon(const struct card *card);

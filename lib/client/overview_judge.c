@@ -404,7 +404,7 @@ static bool is_running(const struct overview *overview, const struct id *peer)
 {
 	const struct overview_node *node = id_table_get(&overview->nodes, peer);
 
-	return node && node->answer != OVERVIEW_SILENT;
+	return node && node->answer != SURVEY_SILENT;
 }
 
 /* Recovery is advised only if nothing shows that a quorum of the voters still exists. */
@@ -574,7 +574,7 @@ static bool is_host_up(const struct overview *overview, const char *host)
 	for (size_t i = 0; host[0] && i < overview->nodes.count; i++) {
 		const struct overview_node *node = overview->nodes.slot[i].value;
 
-		if (node->answer != OVERVIEW_SILENT && strcmp(node->host, host) == 0)
+		if (node->answer != SURVEY_SILENT && strcmp(node->host, host) == 0)
 			return true;
 	}
 	return false;
@@ -609,9 +609,9 @@ static void judge_node(const struct judgement *judgement, const struct overview_
 	char who[LABEL_SIZE];
 
 	node_label(&node->peer, node->host, who);
-	if (node->answer == OVERVIEW_SILENT && overview_is_server(node) && !impaired)
+	if (node->answer == SURVEY_SILENT && overview_is_server(node) && !impaired)
 		add_problem(judgement->overview, &silent, "%s does not answer", who);
-	if (node->answer == OVERVIEW_TRUNCATED)
+	if (node->answer == SURVEY_TRUNCATED)
 		add_problem(judgement->overview, &truncated, "the report of %s is too long, and is incomplete", who);
 	for (size_t i = 0; i < node->faults; i++)
 		if (!has_disk_problem || !strstr(node->fault[i], "' cannot write: "))

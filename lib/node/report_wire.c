@@ -494,3 +494,14 @@ bool report_next_item(struct report_message *message, struct report_item *out)
 	}
 	return false;
 }
+
+bool report_take_item(struct bytes *items, struct report_item *out)
+{
+	struct cbor in;
+
+	cbor_init(&in, *items);
+	if (items->size == 0 || !get_item(&in, out))
+		return false;
+	*items = bytes_of(items->data + in.at, items->size - in.at);
+	return true;
+}

@@ -144,5 +144,7 @@ MUST_CHECK enum error report_decode(struct bytes message, struct report_message 
 
 /* Reads the next item of a known kind. Returns false if there is none left. */
 bool report_next_item(struct report_message *message, struct report_item *out);
+/* Reads and removes the first of the valid items that report_put_item has appended. Returns false if there is none left. */
+bool report_take_item(struct bytes *items, struct report_item *out);
 
 #endif

@@ -1,7 +1,7 @@
 /*
  * backlogs_test.c - backlog rows from several producers are labelled, sorted and summed.
  */
-#include "cmd/metrics/backlogs.h"
+#include "client/backlogs.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,19 +1,13 @@
 /*
  * backlogs.c - see backlogs.h.
  */
-#include "cmd/metrics/backlogs.h"
+#include "client/backlogs.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "base/memory.h"
-
-static void put(struct backlogs *backlogs, const struct backlog_row *row)
-{
-	backlogs->row = memory_grow(backlogs->row, &backlogs->capacity, backlogs->count + 1, sizeof *backlogs->row);
-	backlogs->row[backlogs->count++] = *row;
-}
 
 static bool is_same_group(const struct backlog_row *a, const struct backlog_row *b)
 {
@@ -77,13 +71,8 @@ void backlogs_add(struct backlogs *backlogs, const struct id *producer, const st
 				memcmp(item->text.data, COLLECTOR_LABEL, strlen(COLLECTOR_LABEL)) == 0))
 			memcpy(row.label, item->text.data, item->text.size);
 	}
-	put(backlogs, &row);
-}
-
-void backlogs_append(struct backlogs *backlogs, const struct backlogs *more)
-{
-	for (size_t i = 0; i < more->count; i++)
-		put(backlogs, &more->row[i]);
+	backlogs->row = memory_grow(backlogs->row, &backlogs->capacity, backlogs->count + 1, sizeof row);
+	backlogs->row[backlogs->count++] = row;
 }
 
 void backlogs_sort(struct backlogs *backlogs)
@@ -115,9 +104,4 @@ const char *backlogs_stream_name(const struct catalog *catalog, const struct bac
 	const struct catalog_peer *peer = catalog_find(catalog, &row->producer);
 
 	return peer ? card_name(&peer->entry->card, &row->stream) : NULL;
-}
-
-bool backlogs_is_producer_on(const struct card *card, const char *host)
-{
-	return card->streams.count > 0 && host && card->host && strcmp(card->host, host) == 0;
 }

@@ -30,7 +30,8 @@ enum store_phase {
 	STORE_TAKEN_OVER,   /* another key owns its data: see takeover.h */
 	STORE_SERVED,
 	STORE_LEAVING,
-	STORE_OVER          /* to be closed, and then reopened or removed */
+	STORE_OVER,         /* to be closed, and then reopened or removed */
+	STORE_HALTED        /* the same after an error, so it is reopened with backoff */
 };
 
 struct served_store {
@@ -42,7 +43,6 @@ struct served_store {
 	struct supervisor *machine;  /* NULL: the store is closed, or has no CMD */
 	enum store_phase phase;
 	bool must_join;              /* it had a history, so an empty directory must not bootstrap another */
-	bool has_failed;             /* STORE_OVER: it ended with an error */
 	bool is_denied;              /* STORE_CLOSED: the last attempt to open it lacked a permission */
 	bool is_configured;          /* a current --serve line lists it */
 	bool is_drained;             /* a drain has made it leave */
@@ -82,9 +82,8 @@ static void over(void *self, int status)
 {
 	struct served_store *store = self;
 
-	store->has_failed = status != EXIT_YES;   /* the error was already printed */
 	store->must_join |= status == EXIT_IO;
-	store->phase = STORE_OVER;
+	store->phase = status == EXIT_YES ? STORE_OVER : STORE_HALTED;   /* the error was already printed */
 }
 
 /* Sets or clears the store's fault in the node's health report. */
@@ -506,8 +505,9 @@ void stores_turn(struct stores *stores, msec now)
 
 	while (slot && *slot) {
 		struct served_store *store = *slot;
+		bool has_failed = store->phase == STORE_HALTED;
 
-		if (store->phase == STORE_OVER) {
+		if (store->phase == STORE_OVER || has_failed) {
 			end_takeover(store);
 			close_machine(store);
 			if (store->participant.session)
@@ -523,7 +523,7 @@ void stores_turn(struct stores *stores, msec now)
 				memory_free(store);
 				continue;
 			}
-			if (store->has_failed)
+			if (has_failed)
 				retry_later(store, now);
 		}
 		store_turn(store, now);

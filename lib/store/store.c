@@ -35,6 +35,14 @@ struct requests {
 	size_t capacity;
 };
 
+enum writer_phase {
+	WRITER_IDLE,
+	WRITER_WORKING,                  /* in the thread pool */
+	WRITER_FULL,                     /* the disk is full: `busy` waits for the timer */
+	WRITER_RETRYING,                 /* in the thread pool again; the disk still counts as full */
+	WRITER_FAILED                    /* final: further requests are not answered */
+};
+
 struct store {
 	struct store_options options;
 	char *directory;
@@ -46,26 +54,29 @@ struct store {
 	uint32_t next_chunk;             /* the one after the last that was requested */
 	struct store_read_ahead *ahead;  /* owns `file` unless it is NULL */
 	int stream_error;                /* why a chunk of it could not be read */
+	enum writer_phase phase;
 	uv_work_t work;
 	uv_timer_t retry;                /* while the disk is full; otherwise for COMMIT_DELAY */
 	struct requests waiting;
-	struct requests busy;            /* belong to the thread while `working` */
+	struct requests busy;            /* belong to the thread while is_working */
 	int result;                      /* of the last transaction: 0, errno or an error of LMDB */
 	struct chain commit;             /* the latest of store_note_commit */
 	struct chain busy_commit;        /* what the thread writes if `writes_commit` */
 	bool has_commit;                 /* store_note_commit was called */
 	bool is_commit_due;
 	bool writes_commit;
-	bool working;
 	bool is_thrifty;                 /* the next work begins by giving back disk, if there is much to give */
 	bool saves_wal;                  /* the next work begins by moving the write-ahead log's entries to LMDB */
 	int broken;                      /* why one of these two failed: the answer to the next request */
-	bool full;
 	bool is_missing;                 /* the last result of store_is_missing */
 	bool is_replicated;
-	bool failed;
-	bool closing;
+	bool closing;                    /* in any phase; it takes effect when the thread has finished */
 };
+
+static bool is_working(const struct store *store)
+{
+	return store->phase == WRITER_WORKING || store->phase == WRITER_RETRYING;
+}
 
 /* ---- start ---- */
 
@@ -116,7 +127,7 @@ static struct blob *stream_chunk(void *source, uint32_t number)
 	struct store *store = source;
 	struct blob *chunk = NULL;
 
-	ASSERT(!store->working);
+	ASSERT(!is_working(store));
 	if (number != store->next_chunk)
 		stop_reading_ahead(store);
 	if (store->stream_error != 0)
@@ -299,7 +310,8 @@ static void after_thread(uv_work_t *work, int status);
 
 static void start_work(struct store *store)
 {
-	store->working = true;
+	ASSERT(store->phase == WRITER_IDLE || store->phase == WRITER_FULL);
+	store->phase = store->phase == WRITER_FULL ? WRITER_RETRYING : WRITER_WORKING;
 	store->writes_commit = store->is_commit_due;
 	store->busy_commit = store->commit;
 	store->is_commit_due = false;
@@ -310,7 +322,7 @@ static void start_waiting(struct store *store)
 {
 	struct requests none = store->busy;
 
-	if (store->working || store->full || (store->waiting.count == 0 && !store->is_thrifty && !store->is_commit_due))
+	if (store->phase != WRITER_IDLE || (store->waiting.count == 0 && !store->is_thrifty && !store->is_commit_due))
 		return;
 	ASSERT(none.count == 0);
 	store->busy = store->waiting;
@@ -329,6 +341,7 @@ static void again(uv_timer_t *timer)
 static void answer_all(struct store *store)
 {
 	struct requests answered = store->busy;
+	bool failed = store->phase == WRITER_FAILED;
 
 	store->busy = (struct requests){0};
 	for (size_t i = 0; i < answered.count; i++)
@@ -337,9 +350,9 @@ static void answer_all(struct store *store)
 		uint64_t token = answered.request[i]->token;
 
 		persist_free(answered.request[i]);
-		errno = store->failed ? (store->result > 0 ? store->result : EIO) : 0;
+		errno = failed ? (store->result > 0 ? store->result : EIO) : 0;
 		if (!store->closing) /* the owner may be freed */
-			store->options.done(store->options.self, token, store->failed ? ERROR_SYSTEM : OK);
+			store->options.done(store->options.self, token, failed ? ERROR_SYSTEM : OK);
 	}
 	memory_free(answered.request);
 }
@@ -348,9 +361,9 @@ static void closed(uv_handle_t *handle)
 {
 	struct store *store = handle->data;
 
-	if (!store->failed)   /* if it cannot settle, the next start finds the entries where they are */
+	if (store->phase != WRITER_FAILED)   /* if it cannot settle, the next start finds the entries where they are */
 		mark_if_overwritten(store, store_file_settle(&store->file));
-	if (!store->failed && store->has_commit)
+	if (store->phase != WRITER_FAILED && store->has_commit)
 		store_commit_write(store->path, &store->commit);
 	store_file_close(&store->file);
 	store_free(store);
@@ -371,20 +384,20 @@ static void after_thread(uv_work_t *work, int status)
 	struct store *store = work->data;
 
 	(void)status;
-	store->working = false;
-	store->full = store->result == ENOSPC || store->result == EDQUOT;
-	if (!store->full) {
-		store->failed = store->result != 0;
+	if (store->result == ENOSPC || store->result == EDQUOT) {
+		store->phase = WRITER_FULL;
+	} else {
+		store->phase = store->result == 0 ? WRITER_IDLE : WRITER_FAILED;
 		answer_all(store);
 	}
-	if (store->working)
+	if (is_working(store))
 		return;   /* done() asked for more */
 	mark_if_overwritten(store, store->result);
 	if (store->closing)
 		finish_close(store);
-	else if (store->full)
+	else if (store->phase == WRITER_FULL)
 		uv_timer_start(&store->retry, again, FULL_RETRY, 0);
-	else if (!store->failed)
+	else
 		start_waiting(store);
 }
 
@@ -396,8 +409,7 @@ void store_put(struct store *store, struct persist *request)
 	stop_reading_ahead(store);
 	waiting->request = memory_grow(waiting->request, &waiting->capacity, waiting->count + 1, sizeof(struct persist *));
 	waiting->request[waiting->count++] = request;
-	if (!store->failed)
-		start_waiting(store);
+	start_waiting(store);
 }
 
 static void commit_due(uv_timer_t *timer)
@@ -405,8 +417,7 @@ static void commit_due(uv_timer_t *timer)
 	struct store *store = timer->data;
 
 	store->is_commit_due = true;
-	if (!store->failed)
-		start_waiting(store);
+	start_waiting(store);
 }
 
 void store_note_commit(struct store *store, const struct chain *chain)
@@ -422,7 +433,7 @@ void store_note_commit(struct store *store, const struct chain *chain)
 
 bool store_is_full(const struct store *store)
 {
-	return store->full;
+	return store->phase == WRITER_FULL || store->phase == WRITER_RETRYING;
 }
 
 void store_set_replicated(struct store *store, bool is_replicated)
@@ -432,10 +443,10 @@ void store_set_replicated(struct store *store, bool is_replicated)
 
 bool store_is_missing(struct store *store)
 {
-	if (store->working)
+	if (is_working(store))
 		return store->is_missing;
 	store->is_missing = mark_if_overwritten(store, store_file_check_in_place(&store->file)) != 0 || store->broken == ENOENT;
-	if (!store->is_missing && !store->failed && !store->full && !store->closing && store->options.loop && !store->ahead &&
+	if (!store->is_missing && store->phase == WRITER_IDLE && !store->closing && store->options.loop && !store->ahead &&
 		store->broken == 0 && store_file_wal_is_displaced(&store->file)) {
 		store->saves_wal = true;
 		start_work(store);
@@ -469,7 +480,7 @@ void store_close(struct store *store)
 	if (!store->options.loop) {
 		store_file_close(&store->file);
 		store_free(store);
-	} else if (!store->working) {
+	} else if (!is_working(store)) {
 		finish_close(store);
 	}
 }

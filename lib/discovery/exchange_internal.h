@@ -23,6 +23,13 @@ enum session_state {
 	SESSION_CLOSING
 };
 
+/* The sending half of SESSION_SWAPPING. */
+enum giving_phase {
+	GIVING_DONE,
+	GIVING_AWAITS_WANT,  /* theirs: the asker has not yet requested its entries */
+	GIVING_ENTRIES       /* entries remain to be sent */
+};
+
 /* One link. The side that opened it asks, the other answers. */
 struct exchange_session {
 	struct link link;              /* peer: zero while connecting to whoever answers */
@@ -35,9 +42,8 @@ struct exchange_session {
 	bool is_guests;                /* theirs: the asker is a guest, who is told only of the living */
 	bool has_differed;             /* ours: a list came in this round, or in the last one */
 	bool list_more;                /* another list follows this one */
-	bool want_awaited;             /* theirs: what the asker wants is not here yet */
 	bool taking;                   /* entries are still to come */
-	bool giving;                   /* entries are still to go */
+	enum giving_phase giving;
 	uint64_t cut;                  /* the round's, see catalog_digest */
 	uint64_t their_count;          /* theirs: how many entries they had when they asked */
 	struct exchange_scope scope;   /* the ids that lists are about */

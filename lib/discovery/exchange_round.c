@@ -110,7 +110,7 @@ static void send_entries(struct exchange *exchange, struct exchange_session *ses
 {
 	struct exchange_frame frame = {.kind = EXCHANGE_GIVE};
 
-	ASSERT(session->state == SESSION_SWAPPING && session->giving);
+	ASSERT(session->state == SESSION_SWAPPING && session->giving == GIVING_ENTRIES);
 	for (; session->give_at < session->give_count; session->give_at++) {
 		/* An entry that was purged since is left out; if there is a newer version by now, that one is given. */
 		struct entry *entry = session->give[session->give_at];
@@ -120,10 +120,10 @@ static void send_entries(struct exchange *exchange, struct exchange_session *ses
 			break;
 		entry_drop(entry);
 	}
-	session->giving = session->give_at < session->give_count;
-	if (!session->giving)
+	session->giving = session->give_at < session->give_count ? GIVING_ENTRIES : GIVING_DONE;
+	if (session->giving == GIVING_DONE)
 		exchange_round_give_nothing(session);
-	send(exchange, session, exchange_wire_close(&frame, session->giving), out);
+	send(exchange, session, exchange_wire_close(&frame, session->giving == GIVING_ENTRIES), out);
 }
 
 /* The first place from `at` on whose id is in scope. */
@@ -194,8 +194,8 @@ static void send_list(struct exchange *exchange, struct exchange_session *sessio
 	}
 	session->list_more = at < peers->count;   /* only a full frame ends the walk before its end */
 	session->state = SESSION_SWAPPING;
-	session->want_awaited = session->taking = true;
-	session->giving = false;
+	session->taking = true;
+	session->giving = GIVING_AWAITS_WANT;
 	send(exchange, session, exchange_wire_close(&frame, session->list_more), out);
 }
 
@@ -206,12 +206,13 @@ static void start_over(struct exchange_session *session)
 	exchange_round_give_nothing(session);
 	session->scope = (struct exchange_scope){0};
 	session->has_after = session->list_more = session->has_differed = false;
-	session->want_awaited = session->taking = session->giving = false;
+	session->taking = false;
+	session->giving = GIVING_DONE;
 }
 
 static void advance(struct exchange *exchange, struct exchange_session *session, struct outbox *out)
 {
-	if (session->state != SESSION_SWAPPING || session->giving || session->taking || session->want_awaited)
+	if (session->state != SESSION_SWAPPING || session->giving != GIVING_DONE || session->taking)
 		return;
 	if (session_is_ours(session)) {
 		session->state = session->list_more ? SESSION_ASKED : SESSION_IDLE;
@@ -228,7 +229,7 @@ void exchange_round_pump(struct exchange *exchange, struct exchange_session *ses
 {
 	while (session->state == SESSION_SERVING && session->outstanding < WINDOW)
 		serve_entries(exchange, session, out);
-	while (session->state == SESSION_SWAPPING && session->giving && session->outstanding < WINDOW)
+	while (session->state == SESSION_SWAPPING && session->giving == GIVING_ENTRIES && session->outstanding < WINDOW)
 		send_entries(exchange, session, out);
 	advance(exchange, session, out);
 }
@@ -503,7 +504,8 @@ static enum error on_list(struct exchange *exchange, struct exchange_session *se
 		list->more);
 	session->list_more = list->more;
 	session->state = SESSION_SWAPPING;
-	session->taking = session->giving = true;
+	session->taking = true;
+	session->giving = GIVING_ENTRIES;
 	send(exchange, session, exchange_wire_close(&want, false), out);
 	exchange_round_pump(exchange, session, out);
 	return OK;
@@ -512,7 +514,7 @@ static enum error on_list(struct exchange *exchange, struct exchange_session *se
 static enum error on_want(struct exchange *exchange, struct exchange_session *session, const struct exchange_message *message,
 	struct outbox *out)
 {
-	if (session->state != SESSION_SWAPPING || !session->want_awaited)
+	if (session->state != SESSION_SWAPPING || session->giving != GIVING_AWAITS_WANT)
 		return ERROR_MALFORMED;
 	ASSERT(!session_is_ours(session) && session->give_count == 0);
 	for (size_t i = 0; i < message->item_count; i++) {
@@ -521,8 +523,7 @@ static enum error on_want(struct exchange *exchange, struct exchange_session *se
 		if (peer != NULL)
 			give_later(session, peer->entry);
 	}
-	session->want_awaited = false;
-	session->giving = true;
+	session->giving = GIVING_ENTRIES;
 	exchange_round_pump(exchange, session, out);
 	return OK;
 }
@@ -651,7 +652,7 @@ void exchange_round_check(const struct exchange_session *session)
 		ASSERT(!is_ours);
 	/* A round in this state waits for something, or it would be over. */
 	if (session->state == SESSION_SWAPPING)
-		ASSERT(session->taking || session->giving || session->want_awaited);
-	if (session->want_awaited)
+		ASSERT(session->taking || session->giving != GIVING_DONE);
+	if (session->giving == GIVING_AWAITS_WANT)
 		ASSERT(!is_ours);
 }

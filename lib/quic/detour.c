@@ -24,7 +24,7 @@ void detour_cut(struct quic *quic, uint16_t detour)
 	LIST_EACH_SAFE (node, after, &quic->connections) {
 		struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
 		if (connection->state == QUIC_LIVE && quic_remote(connection).detour == detour)
-			quic_connection_lost(connection, connection->complete ? ERROR_IDLE : ERROR_UNREACHABLE);
+			quic_connection_lost(connection, connection->trust != QUIC_ANONYMOUS ? ERROR_IDLE : ERROR_UNREACHABLE);
 	}
 }
 

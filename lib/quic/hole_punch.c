@@ -33,7 +33,7 @@ static struct quic_connection *next_relayed(struct quic *quic, const struct quic
 		struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
 		const struct address remote = quic_remote(connection);
 
-		if (connection->state == QUIC_LIVE && connection->proven && remote.detour == RELAY_DETOUR &&
+		if (connection->state == QUIC_LIVE && connection->trust == QUIC_PROVEN && remote.detour == RELAY_DETOUR &&
 			memcmp(remote.ip + RELAY_PREFIX_SIZE, peer, RELAY_PREFIX_SIZE) == 0 &&
 			(!relay || memcmp(remote.ip, relay, RELAY_PREFIX_SIZE) == 0))
 			return connection;

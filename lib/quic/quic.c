@@ -117,7 +117,7 @@ static bool is_genuine(const struct quic *quic, const struct address *to, struct
 {
 	LIST_EACH(node, &quic->connections) {
 		const struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
-		if (connection->complete && leads_to(connection, to) && quic_is_quoted(connection, quoted))
+		if (connection->trust != QUIC_ANONYMOUS && leads_to(connection, to) && quic_is_quoted(connection, quoted))
 			return true;
 	}
 	return false;
@@ -135,7 +135,7 @@ void quic_on_unreachable(void *self, const struct address *to, enum error reason
 
 	LIST_EACH_SAFE(node, after, &quic->connections) {
 		struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
-		if (leads_to(connection, to) && (connection->complete ? is_gone : connection->dialled))
+		if (leads_to(connection, to) && (connection->trust != QUIC_ANONYMOUS ? is_gone : connection->dialled))
 			quic_connection_lost(connection, reason);
 	}
 }

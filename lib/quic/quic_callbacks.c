@@ -108,7 +108,7 @@ static int on_handshake_completed(ngtcp2_conn *conn, void *self)
 	/* The verify function checked this key already. Check again, so that nothing depends on GnuTLS having called it. */
 	if (tls_peer(&connection->tls, &connection->peer) != OK || tls_alpn(&connection->tls).size == 0)
 		return NGTCP2_ERR_CALLBACK_FAILURE;
-	connection->complete = true;
+	connection->trust = QUIC_IDENTIFIED;
 	quic->options.ops->ready(quic->options.self, connection);
 	return 0;
 }
@@ -280,7 +280,7 @@ static int on_encrypted(uint8_t *out, const ngtcp2_crypto_aead *aead, const ngtc
 	if (failed || !NEEDS_SCREEN)
 		return failed;
 	memcpy(&connection, out - OWNER_ROOM, sizeof connection);
-	if (!connection->proven && !quic_screen_passes(&connection->screen, bytes_of(header, header_size),
+	if (connection->trust != QUIC_PROVEN && !quic_screen_passes(&connection->screen, bytes_of(header, header_size),
 			bytes_of(out, size - aead->max_overhead)))
 		return NGTCP2_ERR_DECRYPT;   /* the packet is dropped, and not acknowledged */
 	return 0;

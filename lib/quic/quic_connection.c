@@ -111,7 +111,7 @@ void quic_connection_lost(struct quic_connection *connection, enum error reason)
 void quic_connection_fail(struct quic_connection *connection, int failure)
 {
 	ngtcp2_ccerr *error = &connection->close_error;
-	struct quic_end why = {.reason = connection->complete ? ERROR_MALFORMED : ERROR_HANDSHAKE};
+	struct quic_end why = {.reason = connection->trust != QUIC_ANONYMOUS ? ERROR_MALFORMED : ERROR_HANDSHAKE};
 
 	if (failure == NGTCP2_ERR_CRYPTO) {
 		ngtcp2_ccerr_set_tls_alert(error, ngtcp2_conn_get_tls_alert(connection->conn), NULL, 0);
@@ -150,7 +150,7 @@ void quic_connection_give_up(struct quic_connection *connection, enum error reas
 {
 	struct quic_end why = {.reason = reason, .application = true};
 
-	if (!connection->complete) {
+	if (connection->trust == QUIC_ANONYMOUS) {
 		quic_connection_lost(connection, reason);
 		return;
 	}
@@ -165,7 +165,7 @@ static void on_deadline(struct alarm *alarm, nsec now)
 	struct quic_connection *connection = ALARM_OF(alarm, struct quic_connection, deadline);
 
 	(void)now;
-	if (!connection->proven) {
+	if (connection->trust != QUIC_PROVEN) {
 		quic_connection_give_up(connection, ERROR_NO_ANSWER);
 		return;
 	}
@@ -251,7 +251,7 @@ static void drain(struct quic_connection *connection)
 	if (why.application)
 		why.reason = error_from_close_code(why.code);
 	else
-		why.reason = transport_reason(why.code, connection->complete);
+		why.reason = transport_reason(why.code, connection->trust != QUIC_ANONYMOUS);
 	/* OK as a reason would claim that every link was finished. The peer has only left, in good order. */
 	if (why.reason == OK)
 		why.reason = ERROR_GRACEFUL;
@@ -277,7 +277,8 @@ static void answer(struct quic_connection *connection, size_t size)
 	if (connection->unanswered == 0)
 		connection->answer_by = quic->now + ANSWER_LATE;
 	connection->unanswered += size;
-	if (!connection->proven || connection->hurry || connection->unanswered >= ANSWER_BYTES || quic->now >= connection->answer_by ||
+	if (connection->trust != QUIC_PROVEN || connection->hurry || connection->unanswered >= ANSWER_BYTES ||
+			quic->now >= connection->answer_by ||
 			!list_is_empty(&connection->sending)) {
 		quic_mark_dirty(connection);
 		return;
@@ -362,7 +363,7 @@ void *quic_owner(const struct quic_connection *connection)
 
 const struct id *quic_peer(const struct quic_connection *connection)
 {
-	ASSERT(connection->complete);
+	ASSERT(connection->trust != QUIC_ANONYMOUS);
 	return &connection->peer;
 }
 
@@ -409,7 +410,7 @@ void quic_tell_asked(struct quic_connection *connection)
 {
 	const struct quic_options *options = &connection->quic->options;
 
-	if (connection->proven && connection->owner && options->ops->asked)
+	if (connection->trust == QUIC_PROVEN && connection->owner && options->ops->asked)
 		options->ops->asked(options->self, connection);
 }
 
@@ -425,8 +426,8 @@ bool quic_export(const struct quic_connection *connection, const char *label, ui
 
 void quic_prove(struct quic_connection *connection, nsec keep_alive)
 {
-	ASSERT(connection->state == QUIC_LIVE && connection->complete && !connection->proven);
-	connection->proven = true;
+	ASSERT(connection->state == QUIC_LIVE && connection->trust == QUIC_IDENTIFIED);
+	connection->trust = QUIC_PROVEN;
 	timers_cancel(connection->quic->timers, &connection->deadline);
 	leave_half_open(connection);
 	ngtcp2_conn_extend_max_offset(connection->conn, WINDOW_CONNECTION - WINDOW_UNPROVEN);

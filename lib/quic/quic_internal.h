@@ -80,6 +80,13 @@ enum quic_state {
 	QUIC_DRAINING                   /* the peer closed: we send nothing more */
 };
 
+/* How far the peer is authenticated. It only advances, and is kept when the connection closes. */
+enum quic_trust {
+	QUIC_ANONYMOUS,                 /* during the handshake */
+	QUIC_IDENTIFIED,                /* the handshake is complete, and `peer` is known */
+	QUIC_PROVEN                     /* the owner has accepted the peer's proof */
+};
+
 /* A path as ngtcp2 sees it: a label stands in place of our port. See quic_path.c. */
 struct quic_way {
 	struct sockaddr_in6 local, remote;
@@ -94,9 +101,8 @@ struct quic_connection {
 	struct quic *quic;
 	void *owner;
 	enum quic_state state;
+	enum quic_trust trust;
 	bool dialled;
-	bool complete;                  /* handshake done, peer known */
-	bool proven;
 	bool unpaced;                   /* large packets within the host: everything that the windows allow leaves at once */
 	struct id peer;
 	struct list node;

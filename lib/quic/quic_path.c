@@ -129,7 +129,7 @@ void quic_path_try(struct quic_connection *connection, const struct udp_packet *
 	const struct quic_way seen = {.local = sockaddr_plain(&packet->to), .remote = sockaddr_plain(&packet->from)};
 	struct quic_way *way;
 
-	if (!connection->dialled || !connection->proven || connection->unpaced)
+	if (!connection->dialled || connection->trust != QUIC_PROVEN || connection->unpaced)
 		return;
 	way = side_way(connection, &seen);
 	ngtcp2_path path = quic_path(&way->local, &way->remote);
@@ -156,7 +156,7 @@ bool quic_path_enter(struct quic_connection *connection, const struct udp_packet
 		connection->copies_left = 0;
 		return true;
 	}
-	if (!connection->proven || connection->unpaced)
+	if (connection->trust != QUIC_PROVEN || connection->unpaced)
 		return false;
 	if (!connection->dialled && memcmp(&usual_local(current)->sin6_addr, &out->local.sin6_addr, sizeof out->local.sin6_addr) == 0) {
 		if (looks_back(connection))
@@ -197,7 +197,7 @@ static bool move(struct quic_connection *connection, const struct address *ours)
 	struct sockaddr_in6 local = sockaddr_plain(ours), remote;
 	ngtcp2_path path = quic_path(&local, &remote);
 
-	if (!connection->dialled || !connection->proven || connection->unpaced)
+	if (!connection->dialled || connection->trust != QUIC_PROVEN || connection->unpaced)
 		return false;
 	memcpy(&remote, current->remote.addr, sizeof remote);
 	local.sin6_port = next_label(connection);
@@ -218,9 +218,10 @@ void quic_path_review(struct quic_connection *connection)
 	if (memcmp(best.ip, ours.ip, sizeof ours.ip) == 0 || (!is_within_host && move(connection, &best)) || udp_has(udp, &ours))
 		return;
 	/* An acceptor cannot move. But whoever dialled us hears us from our new address, and comes after us. */
-	connection->is_uprooted = !connection->dialled && connection->proven && !connection->unpaced && !is_within_host;
+	connection->is_uprooted = !connection->dialled && connection->trust == QUIC_PROVEN && !connection->unpaced &&
+		!is_within_host;
 	if (!connection->is_uprooted)
-		quic_connection_lost(connection, connection->complete ? ERROR_IDLE : ERROR_UNREACHABLE);
+		quic_connection_lost(connection, connection->trust != QUIC_ANONYMOUS ? ERROR_IDLE : ERROR_UNREACHABLE);
 }
 
 int quic_path_judged(struct quic_connection *connection, const ngtcp2_path *path, bool is_good)

@@ -65,7 +65,7 @@ static void on_resume(struct alarm *alarm, nsec now)
 
 void quic_path_works(struct quic_connection *connection)
 {
-	if (connection->state != QUIC_LIVE || !connection->proven || connection->is_local ||
+	if (connection->state != QUIC_LIVE || connection->trust != QUIC_PROVEN || connection->is_local ||
 		!is_outage(connection, quic_stalled_since(connection)))
 		return;
 	connection->resume.fire = on_resume;
@@ -78,7 +78,7 @@ static void check_blockage(struct quic_connection *connection)
 	msec now = (msec)(connection->heard_at / NSEC_PER_MSEC);
 	struct blockage_path path = {.stall_min = (msec)(connection->quic->options.blocked_after / NSEC_PER_MSEC)};
 
-	if (path.stall_min == 0 || !connection->proven || connection->is_local ||
+	if (path.stall_min == 0 || connection->trust != QUIC_PROVEN || connection->is_local ||
 		(connection->blockage.since == 0 && now < connection->blockage.heard_at + BLOCKAGE_INTERVAL))
 		return;
 	nsec since = quic_stalled_since(connection);

@@ -71,7 +71,7 @@ struct quic_stream *quic_stream_open(struct quic_connection *connection)
 {
 	int64_t id;
 
-	ASSERT(connection->state == QUIC_LIVE && connection->complete);
+	ASSERT(connection->state == QUIC_LIVE && connection->trust != QUIC_ANONYMOUS);
 	if (ngtcp2_conn_open_bidi_stream(connection->conn, &id, NULL) != 0)
 		return NULL;
 	struct quic_stream *stream = quic_stream_new(connection, id, false);
@@ -106,7 +106,7 @@ void quic_stream_send_raw(struct quic_stream *stream, struct bytes data)
 
 void quic_stream_make_urgent(struct quic_stream *stream)
 {
-	ASSERT(stream->connection->proven && !stream->connection->urgent);
+	ASSERT(stream->connection->trust == QUIC_PROVEN && !stream->connection->urgent);
 	stream->connection->urgent = stream;
 }
 

@@ -159,7 +159,7 @@ static nsec next_call(struct quic_connection *connection)
 	 * Before a round trip was measured, pacing relies on a guess and would delay the second packet of a handshake
 	 * by milliseconds. We let it be: ten packets need no pacing.
 	 */
-	if (!connection->complete)
+	if (connection->trust == QUIC_ANONYMOUS)
 		return quic_expiry(connection);
 	if (!list_is_empty(&connection->sending) && !connection->unpaced) {
 		ngtcp2_conn_update_pkt_tx_time(conn, quic_timestamp(connection));
@@ -210,14 +210,14 @@ static void on_stall(struct alarm *alarm, nsec now)
  */
 static bool is_all(const struct quic_connection *connection, size_t last, size_t room)
 {
-	return connection->proven && !connection->expired && list_is_empty(&connection->sending) && last + FRAME_ROOM <= room &&
-	       last + FRAME_ROOM <= ngtcp2_conn_get_path_max_tx_udp_payload_size(connection->conn);
+	return connection->trust == QUIC_PROVEN && !connection->expired && list_is_empty(&connection->sending) &&
+	       last + FRAME_ROOM <= room && last + FRAME_ROOM <= ngtcp2_conn_get_path_max_tx_udp_payload_size(connection->conn);
 }
 
 /* ngtcp2 0.12 pads the first packets to all the room that it is given. Within a host that would be much to encrypt and to screen. */
 static size_t packet_max(const struct quic_connection *connection)
 {
-	if (connection->unpaced && !connection->proven)
+	if (connection->unpaced && connection->trust != QUIC_PROVEN)
 		return NGTCP2_MAX_UDP_PAYLOAD_SIZE;
 	if (black_hole_is_capped(&connection->black_hole, now_of(connection)))
 		return BLACK_HOLE_CAP;   /* ngtcp2 splits lost frames to fit */

@@ -58,7 +58,7 @@ static void add_connection(struct relay *relay, const struct routes *before, con
 	struct relay_source *source, *rival;
 	uint8_t room[ADDRESS_KEY_SIZE];
 
-	if (!connection->proven || address.detour == RELAY_DETOUR)
+	if (connection->trust != QUIC_PROVEN || address.detour == RELAY_DETOUR)
 		return;
 	if (!entry) {
 		entry = &relay->entry[relay->count++];
@@ -356,7 +356,8 @@ bool relay_is_refused(struct quic *quic, const struct address *to, struct bytes 
 	quoted = bytes_of(quoted.data + RELAY_HEAD_SIZE, quoted.size - RELAY_HEAD_SIZE);
 	LIST_EACH (node, &quic->connections) {
 		const struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
-		if (connection->complete && goes_through(connection, relay->prefix) && quic_is_quoted(connection, quoted))
+		if (connection->trust != QUIC_ANONYMOUS && goes_through(connection, relay->prefix) &&
+			quic_is_quoted(connection, quoted))
 			return true;
 	}
 	return false;
@@ -410,7 +411,7 @@ void relay_give_up(struct quic *quic, const struct id *peer)
 	}
 	LIST_EACH_SAFE (node, after, &quic->connections) {
 		struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
-		if (connection->dialled && !connection->complete && goes_through(connection, peer->byte))
+		if (connection->dialled && connection->trust == QUIC_ANONYMOUS && goes_through(connection, peer->byte))
 			quic_connection_lost(connection, ERROR_UNREACHABLE);
 	}
 }
@@ -557,7 +558,7 @@ void relay_review(struct quic *quic, const struct id *held, size_t count)
 	}
 	LIST_EACH (node, &quic->connections) {
 		struct quic_connection *connection = LIST_OF(node, struct quic_connection, node);
-		if (connection->state != QUIC_LIVE || !connection->proven)
+		if (connection->state != QUIC_LIVE || connection->trust != QUIC_PROVEN)
 			continue;
 		const struct relay_peer *peer = known_peer(quic, connection->peer.byte);
 		set_watch(connection, peer ? peer->keep_alive : 0);

@@ -28,10 +28,9 @@ static void check_source(const struct source *source, const struct consumer *con
 	ASSERT(source->end.step == END_CONFIRMED || source->end.step == END_DUE || source->link != NULL);
 	ASSERT(source->end.step == END_CONFIRMED || source->state == SOURCE_ENDING || source->state == SOURCE_ENDED ||
 		source->end_seen);
-	ASSERT(!source->doubted || source->unlisted);
-	ASSERT(!source->unlisted || source->state == SOURCE_RUNNING || source->state == SOURCE_ENDING ||
+	ASSERT(source->listing == LISTING_PRESENT || source->state == SOURCE_RUNNING || source->state == SOURCE_ENDING ||
 		source->state == SOURCE_ENDED);
-	ASSERT(!source->unlisted || source->link != NULL);
+	ASSERT(source->listing == LISTING_PRESENT || source->link != NULL);
 }
 
 void consumer_check(const struct consumer *consumer)

@@ -172,7 +172,7 @@ static void become_absent(struct source *source)
 /* The peer is not listed any more: all that we keep is which record would come next. */
 static void forget(struct source *source)
 {
-	source->unlisted = source->doubted = false;
+	source->listing = LISTING_PRESENT;
 	if (source->knows_next)
 		become_absent(source);
 	else
@@ -182,7 +182,8 @@ static void forget(struct source *source)
 /* The producer has ended, and is thought to have crashed. If it comes back, it still has ended. */
 static void remember_end(struct source *source)
 {
-	source->unlisted = source->doubted = source->knows_next = false;
+	source->listing = LISTING_PRESENT;
+	source->knows_next = false;
 	source->end_seen = true;
 	become_absent(source);
 }
@@ -203,7 +204,7 @@ static void rest_after_end(struct source *source, msec now)
 
 static void after_loss(struct source *source, msec now, bool was_running, enum error reason)
 {
-	if (source->unlisted)
+	if (source->listing != LISTING_PRESENT)
 		forget(source);
 	else
 		recover(source, now, was_running, reason);
@@ -287,12 +288,12 @@ void source_peer_restarted(struct source *source, msec now, struct outbox *out)
 	case SOURCE_SUBSCRIBING:
 	case SOURCE_QUEUED:
 	case SOURCE_RUNNING:
-		source->unlisted = source->doubted = false;
+		source->listing = LISTING_PRESENT;
 		source->renewed = true;
 		break;   /* the link goes to the new incarnation already, or is about to be lost with the old one */
 	case SOURCE_ENDING:
 	case SOURCE_ENDED:
-		source->unlisted = source->doubted = false;
+		source->listing = LISTING_PRESENT;
 		if (source->read->is_complete)
 			break;
 		close_link(source, ERROR_CANCELLED, out);
@@ -314,12 +315,13 @@ void source_peer_restarted(struct source *source, msec now, struct outbox *out)
 
 void source_found(struct source *source, msec now, struct outbox *out)
 {
-	bool unlisted = source->unlisted, doubted = source->doubted;
+	enum source_listing was = source->listing;
 
-	source->unlisted = source->doubted = false;
+	source->listing = LISTING_PRESENT;
 	if (source->state != SOURCE_ABSENT) {
 		/* It was doubted, or had left, so this may be a new incarnation. An end stands if its producer was only doubted. */
-		if (unlisted && !(doubted && (source->state == SOURCE_ENDING || source->state == SOURCE_ENDED)))
+		if (was == LISTING_GONE ||
+			(was == LISTING_SUSPECTED && source->state != SOURCE_ENDING && source->state != SOURCE_ENDED))
 			source_peer_restarted(source, now, out);
 		return;
 	}
@@ -337,8 +339,8 @@ void source_forget_end(struct source *source)
 {
 	if (source->end_seen)
 		source_drop(source);
-	else
-		source->doubted = false;
+	else if (source->listing == LISTING_SUSPECTED)
+		source->listing = LISTING_GONE;
 }
 
 void source_leave(struct source *source, msec now, struct outbox *out)
@@ -348,8 +350,7 @@ void source_leave(struct source *source, msec now, struct outbox *out)
 		return;
 	}
 	if (source->link != NULL && (source->state == SOURCE_ENDING || source->state == SOURCE_ENDED)) {
-		source->unlisted = true;   /* the acknowledgement still has to get through; source_unlinked drops the source */
-		source->doubted = false;
+		source->listing = LISTING_GONE;   /* the acknowledgement still has to get through; source_unlinked drops the source */
 		return;
 	}
 	if (source->state == SOURCE_RUNNING || source->state == SOURCE_SUBSCRIBING || source->state == SOURCE_QUEUED)
@@ -366,7 +367,7 @@ void source_suspect(struct source *source, msec now, struct outbox *out)
 	if (has_ended && source->link == NULL)
 		remember_end(source);
 	else if (has_ended || source->state == SOURCE_RUNNING)
-		source->unlisted = source->doubted = true;
+		source->listing = LISTING_SUSPECTED;
 	else
 		source_leave(source, now, out);
 }
@@ -418,9 +419,9 @@ void source_unlinked(struct source *source, msec now, enum error reason)
 		source_end_unlinked(source, reason);
 		let_go(source);
 		source->state = SOURCE_ENDED;
-		if (source->doubted)
+		if (source->listing == LISTING_SUSPECTED)
 			remember_end(source);
-		else if (source->unlisted)
+		else if (source->listing == LISTING_GONE)
 			source_drop(source);
 		else
 			rest_after_end(source, now);
@@ -648,7 +649,7 @@ static enum error take_repeated(struct source *source, msec now, const struct st
 		return OK;
 	}
 	source->end = (struct source_end){.step = END_CONFIRMED};
-	source->unlisted = source->doubted = false;
+	source->listing = LISTING_PRESENT;
 	source->state = SOURCE_SUBSCRIBING;
 	stream_timer_set(streams_of(source), &source->timer, msec_after(now, STREAM_HANDSHAKE_MAX));
 	return take_started(source, now, message, out);

@@ -31,6 +31,13 @@ enum source_state {
 	SOURCE_ABSENT         /* not in the catalog; only `next` or `end_seen` is kept, in case the peer returns */
 };
 
+/* Whether the catalog lists the producer. Only a source that is RUNNING, ENDING or ENDED keeps its link if it does not. */
+enum source_listing {
+	LISTING_PRESENT,
+	LISTING_GONE,     /* the source is dropped when the link ends */
+	LISTING_SUSPECTED /* gone because of a suspected crash, so an end of stream must be remembered */
+};
+
 /* The acknowledgement of END; see source_end.c. */
 struct source_end {
 	enum {
@@ -71,8 +78,7 @@ struct source {
 	bool failed;		     /* an attempt failed since it last ran */
 	bool verified;                   /* ENDING: the received records match the totals in END */
 	bool renewed;                    /* a newer incarnation appeared while a link to an older one may still be open */
-	bool unlisted;                   /* RUNNING, ENDING, ENDED: gone from the catalog; dropped when the link ends */
-	bool doubted;                    /* unlisted because of a suspected crash, so an end of stream must be remembered */
+	enum source_listing listing;
 	bool end_seen;                   /* ABSENT: the stream had ended, and no restart was observed */
 	struct source_end end;
 	struct list absent;              /* in consumer.absent */

@@ -42,7 +42,7 @@ void data_label_of(const struct participant_options *options, struct store_label
 	size_t size = strcspn(types, " ");
 
 	*out = (struct store_label){0};
-	if (options->is_common)
+	if (options->is_lock_group)
 		return;
 	store_label_set(out, STORE_LABEL_KIND, bytes_of_text(options->kind));
 	store_label_set(out, STORE_LABEL_NAME, bytes_of_text(options->name));

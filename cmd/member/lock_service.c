@@ -309,9 +309,7 @@ static const struct participant_options member = {.kind = LOCK_GROUP_KIND,
 	.opened = on_reopened,
 	.lan = true,
 	.tell_changes = true,
-	.keeps_no_locks = true,
-	.is_common = true,
-	.quiet = true};
+	.is_lock_group = true};
 
 static struct participant_options options_of(struct lock_service *lock_service)
 {

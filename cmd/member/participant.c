@@ -104,6 +104,8 @@ static void keep_identity(struct participant *participant, const struct common *
 {
 	struct id group = participant_group(common, &participant->options);
 
+	if (!participant_has_data(&participant->options, &group))
+		data_label_check(&participant->options, &group);   /* a refused store leaves no key behind */
 	participant_keep_identity(&participant->options, &group, out, &participant->key_lock);
 }
 
@@ -129,7 +131,7 @@ static void prepare(struct participant *participant, msec now, struct async_open
 	struct group_options options = {.state = wanted->state(wanted->self), .external = wanted->external,
 		.preference = wanted->preference, .expect = wanted->expect, .join_only = wanted->join_only,
 		.tell_applied = wanted->tell_applied, .tell_changes = wanted->tell_changes, .observers_read = wanted->observers_read,
-		.always_merges = strcmp(wanted->kind, LOCK_GROUP_KIND) == 0,
+		.always_merges = wanted->is_lock_group,
 		.durable = wanted->data != NULL, .incarnation = participant_random(), .seed = participant_random()};
 
 	options.terms = participant_terms(participant->session->common, wanted);
@@ -159,9 +161,9 @@ static int take_part(struct participant *participant, msec now, const struct asy
 	}
 	if (error == OK)
 		error = node_group_adopt(node_of(participant), now, &(struct node_group){.name = wanted->listed,
-			.permit = {target_of(wanted), strcmp(wanted->kind, LOCK_GROUP_KIND) == 0 ? lock_command_is_of_server : NULL},
+			.permit = {target_of(wanted), wanted->is_lock_group ? lock_command_is_of_server : NULL},
 			.checks_name = wanted->key_path != NULL, .policy = wanted->policy,
-			.is_common = wanted->is_common, .options = &opening->options, .has_machine = wanted->has_machine}, opening->group);
+			.is_common = wanted->is_lock_group, .options = &opening->options, .has_machine = wanted->has_machine}, opening->group);
 	if (error == OK) {
 		participant->group = opening->group;
 		if (wanted->reluctance > 0)
@@ -186,7 +188,7 @@ static int join(struct participant *participant, msec now)
 
 static bool keeps_locks(const struct participant_options *options, const struct common *common)
 {
-	return options->data && !options->keeps_no_locks && !options->join_only && options->preference == PREFER_NORMAL &&
+	return options->data && !options->is_lock_group && !options->join_only && options->preference == PREFER_NORMAL &&
 		lock_service_has_port(common);
 }
 
@@ -288,7 +290,7 @@ void participant_open(struct participant *participant, struct session *session, 
 			&(struct lock_service_options){.above = options->data, .expect = options->expect / 2 + 1});
 	if (!options->over)
 		data_label_warn_missing(options->data);
-	if (!options->data && !options->quiet && !session->common->quiet)
+	if (!options->data && !options->is_lock_group && !session->common->quiet)
 		warn("%s '%s' is kept in memory only: use --data DIR to store it on disk", options->kind, options->name);
 }
 

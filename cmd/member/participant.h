@@ -38,9 +38,7 @@ struct participant_options {
 	bool wan;                        /* raft_timing_wan */
 	unsigned reluctance;             /* see raft_tuning.h; 0: the default */
 	bool observers_read;             /* as in group.h */
-	bool keeps_no_locks;             /* see participant_open */
-	bool is_common;                  /* as in node.h */
-	bool quiet;                      /* do not warn that the data is in memory only */
+	bool is_lock_group;              /* the group of the network's lock servers; it is common, as in node.h */
 	msec lease_span;                 /* participant_recover: how long a lease of the lost history can last; 0: it has none */
 	enum preference preference;
 	uint8_t expect;

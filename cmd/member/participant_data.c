@@ -11,7 +11,6 @@
 
 #include "base/memory.h"
 #include "cmd/member/data_key.h"
-#include "cmd/member/data_label.h"
 #include "cmd/options/group_key.h"
 #include "cmd/options/key_file.h"
 #include "keys/key.h"
@@ -115,7 +114,6 @@ void participant_keep_identity(const struct participant_options *options, const 
 	char key[STORE_PATH_MAX];
 
 	if (!participant_has_data(options, group)) {
-		data_label_check(options, group);   /* a refused store leaves no key behind */
 		path_of(options, group, ".key", key);
 	} else if (!find_key(options, group, key)) {
 		if (!exists(options, group, ".key"))

@@ -271,8 +271,7 @@ struct participant_options store_line_options(struct store_line *line)
 		.has_machine = line->argv != NULL,
 		.expect = line->expect,
 		.preference = line->preference,
-		.join_only = line->join_only,
-		.keeps_no_locks = true};
+		.join_only = line->join_only};
 }
 
 bool store_line_group(struct store_line *line, const struct common *common, struct id *out)

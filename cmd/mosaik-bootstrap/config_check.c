@@ -10,21 +10,25 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/memory.h"
 #include "cmd/mosaik-bootstrap/advertise.h"
 #include "cmd/mosaik-bootstrap/exporter.h"
-#include "cmd/mosaik-bootstrap/serve_check.h"
 #include "cmd/mosaik-bootstrap/store_line.h"
 #include "cmd/options/discover.h"
 #include "cmd/options/key_file.h"
 #include "cmd/options/options_words.h"
 #include "cmd/options/state_directory.h"
 #include "cmd/session/refusal.h"
+#include "keys/key.h"
 #include "locate/resolve.h"
 #include "locate/tunnel.h"
 #include "os/host.h"
+#include "os/program_path.h"
+#include "runtime/bearer.h"
+#include "runtime/validators.h"
 
 #define PLACE_SIZE 1024
 #define NO_BREAK_SPACE "\xC2\xA0"
@@ -37,12 +41,88 @@ struct config_checker {
 	const struct word_list *words;
 	enum config_occasion occasion;
 	const struct common *common;   /* complete, after options_parse; NULL before that */
-	struct serve_check serve;      /* only with `common` */
+	const struct bootstrap_settings *settings; /* only with `common` */
+	const struct bearer *bearer;   /* NULL: the daemon has no tickets */
 	struct id_table stores;        /* of the serve lines so far, by kind and name */
 	struct id_table keyed;         /* those with a key, by the id of their group */
 	unsigned line;                 /* that `place` names; 0: none */
 	char place[PLACE_SIZE];
 };
+
+/* ---- valid serve lines whose store would not be served ---- */
+
+/* Returns false if the daemon has no key yet. */
+static bool find_own_id(const struct bootstrap_settings *settings, struct id *out)
+{
+	const char *identity = settings->common.identity_path;
+	char path[STATE_PATH_SIZE] = "";
+	struct keypair pair;
+	bool is_found = true;
+
+	if (settings->data)
+		snprintf(path, sizeof path, "%s/bootstrap.key", settings->data);
+	else
+		(void)state_path(&settings->common.network, "bootstrap.key", path);
+	if (settings->seed)
+		key_from_seed_text(settings->seed, &pair);
+	else
+		is_found = key_load(identity ? identity : path, &pair) == OK;
+	if (is_found)
+		*out = pair.public_key;
+	memory_wipe(&pair, sizeof pair);
+	return is_found;
+}
+
+static void collect_tickets(const struct config_checker *checker, struct ticket_set *out)
+{
+	struct bytes data;
+
+	for (size_t i = 0; checker->bearer && (data = bearer_ticket(checker->bearer, i)).size > 0; i++)
+		out->ticket[out->count++] = (struct card_ticket){
+			ticket_id(i < checker->settings->common.tickets.count ? TICKET_JWT : TICKET_RAW, data), blob_copy(data)};
+}
+
+static void check_rules(const struct config_checker *checker, const struct store_line *line)
+{
+	msec wall = (msec)time(NULL) * 1000;
+	struct id network = node_public_network(&checker->settings->common.network);
+	struct admission admission = {0};
+	char words[POLICY_WORDS_SIZE];
+	struct id self = {{0}};
+	bool has_key = find_own_id(checker->settings, &self);
+
+	collect_tickets(checker, &admission.tickets);
+	/* Each validator may take 5 s, which a reload cannot wait for. */
+	if (admission_review(&admission, line->policy, &self, wall) == ADMISSION_PENDING && checker->settings->only_check &&
+		has_key) {
+		validators_run_queue(&network, wall);
+		(void)admission_review(&admission, line->policy, &self, wall);
+	}
+	if (admission.state == ADMISSION_REFUSED) {
+		admission_words(&admission, line->policy, "this node's", words);
+		warn("%s '%s' would not be served: %s", line->kind, line->name, words);
+	}
+	admission_fini(&admission);
+}
+
+static void check_command(const char *name)
+{
+	char found[PATH_MAX];
+
+	if (!strchr(name, '/') && !program_path_search(name, found))
+		warn("the command '%s' is not in PATH", name);
+	else if (strchr(name, '/') && !program_path_is_executable(name))
+		warn("cannot run the command '%s': %s", name, strerror(errno));
+}
+
+/* These are warnings, because a ticket and a missing CMD can both be repaired while the daemon runs. */
+static void warn_if_unserved(const struct config_checker *checker, const struct store_line *line)
+{
+	if (line->policy)
+		check_rules(checker, line);
+	if (line->argv)
+		check_command(line->argv[0]);
+}
 
 /* ---- places ---- */
 
@@ -247,7 +327,7 @@ static void check_store(void *self, const struct store_line *taken)
 		id_table_put(&checker->keyed, &id, checker);
 	}
 	if (checker->common)
-		serve_check_line(&checker->serve, &line);
+		warn_if_unserved(checker, &line);
 	store_line_fini(&line);
 }
 
@@ -373,7 +453,8 @@ void config_check_settings(const char *path, const struct word_list *words, cons
 	check_host_files(&checker, settings);
 	at_line(&checker, 0);
 	bearer = session_check_tickets(&settings->common);
-	checker.serve = (struct serve_check){settings, bearer, settings->only_check};
+	checker.settings = settings;
+	checker.bearer = bearer;
 	check_values(&checker, settings);
 	bearer_close(bearer);
 }

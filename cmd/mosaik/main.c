@@ -15,24 +15,9 @@
 #include "cmd/options/exit.h"
 #include "base/near.h"
 #include "os/core_dump.h"
+#include "os/program_path.h"
 
 #define NAME_MAX_SIZE 64   /* of a command's name */
-
-/* Builds the path of a program beside this one: "/usr/bin/mosaik-produce". Returns false if our own path is unknown. */
-static bool path_beside(const char *program, char out[PATH_MAX])
-{
-	ssize_t size = readlink("/proc/self/exe", out, PATH_MAX - 1);
-	char *slash;
-
-	if (size <= 0)
-		return false;
-	out[size] = '\0';
-	slash = strrchr(out, '/');
-	if (!slash || (size_t)(slash + 1 - out) + strlen(program) + 1 > PATH_MAX)
-		return false;
-	memcpy(slash + 1, program, strlen(program) + 1);
-	return true;
-}
 
 /* Returns only if the program could not be run. */
 static void run(const char *program, char **argv)
@@ -40,7 +25,7 @@ static void run(const char *program, char **argv)
 	char path[PATH_MAX];
 
 	core_dump_restore();
-	if (path_beside(program, path) && access(path, X_OK) == 0)
+	if (program_path_beside_us(program, path))
 		execv(path, argv);
 	execvp(program, argv);
 }

@@ -36,8 +36,6 @@ void options_assign_variable(const struct option_row *row, void *settings, const
 /* Whether the variable is there and says yes. What it says is checked where an option has it. */
 bool options_has_flag(const char *variable);
 
-/* Takes the network from --network-file or, if not `from_file`, from -n. is_said: that stands on the command line. */
-void options_take_network(struct common *common, bool from_file, bool is_said);
 void options_drop_network(struct common *common);
 
 /* Returns the subcommand with this name or synonym; NULL if there is none, or if `word` is NULL. */

@@ -1,5 +1,5 @@
 /*
- * pqueue_internal.h - shared by pqueue.c and pqueue_query.c.
+ * pqueue_internal.h - shared by pqueue.c and pqueue_lease.c.
  */
 #ifndef COLLECTIONS_PQUEUE_INTERNAL_H
 #define COLLECTIONS_PQUEUE_INTERNAL_H
@@ -7,7 +7,6 @@
 #include "collections/collection_internal.h"
 #include "collections/pqueue_wire.h"
 
-extern query_function *const pqueue_queries[PQUEUE_QUERIES];
 extern command_function *const pqueue_hold_commands[HOLD_OPS_END - HOLD_PUT];          /* pqueue_lease.c */
 void pqueue_pushes_jobs(struct call *call);                                            /* the complete command */
 void pqueue_query_held(const struct collection *self, struct cbor *in, struct buffer *answer);

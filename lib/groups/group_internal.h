@@ -1,7 +1,7 @@
 /*
  * group_internal.h - what the group_*.c files share.
  *
- *      group.c            creation, requests, time
+ *      group.c            creation, requests, time, queues of effects and facts
  *      group_turn.c       what follows from an input: raft's outputs, proposals, outcomes, until nothing moves
  *      group_intake.c     what a leader takes into the log
  *      group_apply.c      committed entries into the replica
@@ -16,7 +16,6 @@
  *      group_life.c       beginnings and ends: genesis, a new incarnation, leaving
  *      group_conflict.c    other histories: merges and conflicts
  *      group_archive.c    the archive that is written before a store is erased
- *      group_out.c        queues of effects and facts
  *      group_health.c     the condition of members, and the health of the group
  *      group_look.c       status, members, invariants
  */
@@ -292,7 +291,7 @@ struct group {
 	msec leave_by;
 };
 
-/* ---- group_out.c ---- */
+/* ---- group.c: effects and facts ---- */
 
 struct group_fact *group_tell(struct group *group, enum group_fact_kind kind);    /* the caller fills it in */
 void group_send(struct group *group, const struct id *peer, enum raft_lane lane, struct blob *payload);   /* taken */
@@ -402,7 +401,6 @@ void group_snapshots_drop(struct group *group);
 void group_snapshot_kept(struct group *group, const struct snapshot_meta *meta);
 void group_store_chunk(struct group *group, uint64_t index, uint32_t number, struct blob *chunk);
 void group_compact(struct group *group);
-struct snapshot_meta group_meta(const struct group *group);    /* of the replica as it stands; no chunks */
 
 /* ---- group_fetch.c ---- */
 

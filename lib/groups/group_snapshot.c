@@ -43,7 +43,8 @@ static struct frozen_image *image_at(struct group *group, uint64_t index)
 	return NULL;
 }
 
-struct snapshot_meta group_meta(const struct group *group)
+/* of the replica as it stands; no chunks */
+static struct snapshot_meta group_meta(const struct group *group)
 {
 	const struct replica *replica = &group->replica;
 	struct snapshot_meta meta = {.index = replica->index, .term = replica->term, .position = replica->position};

@@ -4,7 +4,6 @@
  *      quic.c              sockets and handles, packets to connections, the order of a flush
  *      quic_accept.c       packets of no connection: accept, Retry, version negotiation, stateless reset
  *      quic_connection.c   life and death of a connection
- *      quic_birth.c        parameters of a new connection
  *      quic_path.c         from which addresses a connection takes packets
  *      quic_callbacks.c    callbacks of ngtcp2; one decrypts, and has quic_screen.c look at what strangers sent
  *      quic_write.c        writing packets
@@ -201,8 +200,6 @@ struct quic_birth {
 	size_t initial_size;
 	const ngtcp2_cid *retried;              /* the destination id before our Retry, if the client answered it; or NULL */
 };
-/* In quic_birth.c: creates connection->conn. Returns 0 or an ngtcp2 error. source: our first id. */
-int quic_birth_conn(struct quic_connection *connection, const struct quic_birth *birth, const ngtcp2_cid *source);
 
 enum error quic_connection_new(struct quic *quic, const struct quic_birth *birth, struct quic_connection **out);
 void quic_connection_free(struct quic_connection *connection);   /* tells neither owner nor peer */

@@ -20,6 +20,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "links/links.h"
+#include "os/log_queue.h"
 #include "quic/relay.h"
 #include "net/udp.h"
 #include "local/arbiter.h"
@@ -38,12 +39,12 @@
 #include "locate/named_peers.h"
 #include "runtime/spin.h"
 #include "os/stdio.h"
-#include "runtime/tell.h"
 #include "wire/limits.h"
 
 #define ROUNDS_A_TURN 8          /* of effects and what follows from them, before the loop polls again */
 #define HOUSEKEEPING 1000        /* msec between updates of round-trip times, tickets and the rendezvous */
 #define GIVE_BACK 10000          /* msec between returns of unused memory */
+#define LINE_SIZE 1280           /* a program name, and a line of base/log.h */
 
 msec runtime_now(struct runtime *runtime)
 {
@@ -533,6 +534,37 @@ static void open_guest_links(struct runtime *runtime)
 	runtime->unix_links = unix_links_open(&options);
 	if (!runtime->options.guest)
 		unix_links_listen(runtime->unix_links);
+}
+
+/* Skips the time and the node, which nobody looks for in a warning. */
+static struct bytes words_of(struct bytes line)
+{
+	for (int word = 0; word < 2; word++) {
+		const uint8_t *space = memchr(line.data, ' ', line.size);
+
+		if (!space)
+			break;
+		line = bytes_of(space + 1, line.size - (size_t)(space + 1 - line.data));
+	}
+	return line;
+}
+
+/*
+ * A sink for struct log. context: the struct runtime_options. Warnings are for the program's user and look like the program's
+ * own. Everything else is for people who asked for more, and is printed line by line as it was logged.
+ */
+static void tell_log(void *context, enum log_level level, const char *line, size_t size)
+{
+	const struct runtime_options *options = context;
+	struct bytes words = words_of(bytes_of(line, size));
+	char text[LINE_SIZE];
+
+	if (level == LOG_WARN && options->warn) {
+		options->warn("%.*s", (int)words.size, (const char *)words.data);
+		return;
+	}
+	snprintf(text, sizeof text, "%s: %.*s\n", options->program_name, (int)size, line);
+	log_queue_write(bytes_of_text(text), level == LOG_ERROR);
 }
 
 enum error runtime_open(const struct runtime_options *options, struct runtime **out, const char **what)

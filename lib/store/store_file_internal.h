@@ -20,7 +20,7 @@
 #define STORE_FREE_TABLE 0               /* LMDB's own: transaction -> pages that it freed */
 #define STORE_DATA "data.mdb"            /* LMDB's name for the file in its directory */
 #define STORE_OVERWRITTEN "overwritten"  /* an empty file; see store_file_mark_overwritten */
-#define STORE_COPY "data.mdb.compact"    /* see store_file_compact.c */
+#define STORE_COPY "data.mdb.compact"    /* see store_file_compact */
 
 #define STORE_KEY_OWNER "owner"
 #define STORE_KEY_HARD "hard"
@@ -36,9 +36,6 @@ bool store_checked(MDB_dbi table, const MDB_val *key, const MDB_val *stored, str
 int store_put_checked(MDB_txn *txn, MDB_dbi table, MDB_val *key, struct bytes value, unsigned flags);
 void store_entry_put(const struct log_entry *entry, struct buffer *out);   /* replaces what is in `out` */
 int store_last_index(MDB_txn *txn, MDB_dbi table, size_t *out);      /* *out: 0 if the log is empty */
-/* Opens the environment in `path`, which is a file. Returns 0, errno or an error of LMDB, as the next one does. */
-int store_file_open_at(const char *path, struct store_file *out);
-int store_file_write_tail(struct store_file *file);                  /* in a transaction of its own */
 
 /* ---- store_file_wal.c ---- */
 

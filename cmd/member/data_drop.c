@@ -11,7 +11,7 @@
 #include "cmd/options/exit.h"
 #include "cmd/options/group_name.h"
 #include "cmd/session/refusal.h"
-#include "store/store_drop.h"
+#include "store/store_survey.h"
 
 struct drop_search {
 	const struct data_drop *drop;
@@ -53,7 +53,7 @@ static int drop_in(const struct data_drop *drop, const char *directory)
 
 	store_label_set(&name, STORE_LABEL_KIND, bytes_of_text(drop->kind));
 	store_label_set(&name, STORE_LABEL_NAME, bytes_of_text(drop->name));
-	error = store_drop_find(directory, &name, on_store, &search);
+	error = store_survey_find(directory, &name, on_store, &search);
 	if (error != 0)
 		return error;
 	if (search.count > 1) {
@@ -64,9 +64,9 @@ static int drop_in(const struct data_drop *drop, const char *directory)
 			id[0], id[1]);
 	}
 	if (search.count == 1)
-		return store_drop(directory, &search.group[0]);
+		return store_survey_drop(directory, &search.group[0]);
 	/* A store of an earlier version has no label. With a key, the id does not depend on the name. */
-	return drop->id || drop->key_path ? ENOENT : store_drop(directory, &drop->unlabelled);
+	return drop->id || drop->key_path ? ENOENT : store_survey_drop(directory, &drop->unlabelled);
 }
 
 void data_drop(const struct data_drop *drop)

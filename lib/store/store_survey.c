@@ -9,8 +9,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "os/directory_move.h"
 #include "store/store_directory.h"
 #include "store/store_judge.h"
+
+#define DROPPED "dropped" /* prefix of a store that is being deleted */
 
 static bool path_of(const char *directory, const struct id *group, const char *file, char out[STORE_PATH_MAX])
 {
@@ -117,15 +120,60 @@ size_t store_survey_unlabelled(const char *directory, struct id *example)
 	return count;
 }
 
-int store_survey_quarantine(const char *directory, const struct id *group, char out[STORE_PATH_MAX])
+int store_survey_find(const char *directory, const struct store_label *name,
+	void (*each)(void *self, const struct id *group, const struct store_label *label), void *self)
+{
+	DIR *listing = opendir(directory);
+	struct store_label label;
+	struct id group;
+
+	if (!listing)
+		return errno;
+	while (next_id(listing, &group))
+		if (read_label(directory, &group, &label) && store_label_same_name(&label, name))
+			each(self, &group, &label);
+	closedir(listing);
+	return 0;
+}
+
+static int set_aside(const char *directory, const struct id *group, const char *word, char out[STORE_PATH_MAX])
 {
 	char path[STORE_PATH_MAX], stem[ID_TEXT_SIZE];
 	int lock, error = path_of(directory, group, "", path) ? store_directory_lock(path, &lock) : ENAMETOOLONG;
 
 	if (error != 0)
 		return error;
-	store_directory_stem("replaced", group, stem);
+	store_directory_stem(word, group, stem);
 	error = store_directory_set_aside(directory, path, stem, out);
 	store_directory_unlock(lock);
 	return error;
+}
+
+int store_survey_quarantine(const char *directory, const struct id *group, char out[STORE_PATH_MAX])
+{
+	return set_aside(directory, group, "replaced", out);
+}
+
+static int remove_renamed(const char *directory, const char *stem)
+{
+	char path[STORE_PATH_MAX];
+
+	while (store_directory_find_aside(directory, stem, path)) {
+		directory_remove(path);
+		if (access(path, F_OK) == 0)
+			return rmdir(path) == 0 ? 0 : errno;
+	}
+	return 0;
+}
+
+int store_survey_drop(const char *directory, const struct id *group)
+{
+	char stem[ID_TEXT_SIZE], renamed[STORE_PATH_MAX];
+	int error;
+
+	store_directory_stem(DROPPED, group, stem);
+	error = remove_renamed(directory, stem);
+	if (error == 0)
+		error = set_aside(directory, group, DROPPED, renamed);
+	return error != 0 ? error : remove_renamed(directory, stem);
 }

@@ -1,5 +1,5 @@
 /*
- * store_survey.h - examines the stores of a data directory without opening them for use.
+ * store_survey.h - examines and removes the stores of a data directory without opening them for use.
  *
  * All functions block, for up to a second on each store that another process has locked.
  */
@@ -36,5 +36,15 @@ size_t store_survey_unlabelled(const char *directory, struct id *example);
 
 /* Renames the store to "replaced-ID-N" in the same directory, and returns that path in `out`. Returns 0 or an errno value. */
 int store_survey_quarantine(const char *directory, const struct id *group, char out[STORE_PATH_MAX]);
+
+/* Calls `each` for every store whose label has this kind and name. Returns 0 or errno. */
+int store_survey_find(const char *directory, const struct store_label *name,
+	void (*each)(void *self, const struct id *group, const struct store_label *label), void *self);
+
+/*
+ * Deletes the store. It is renamed first, so a crash never leaves half a store; the next call deletes what a crash left.
+ * Returns 0 or errno. ENOENT: there is no such store. EBUSY: a process has it open.
+ */
+int store_survey_drop(const char *directory, const struct id *group);
 
 #endif

@@ -15,9 +15,7 @@
 #include "cmd/member/lock_service.h"
 #include "cmd/member/async_open.h"
 #include "cmd/member/participant_data.h"
-#include "cmd/member/participant_disk.h"
 #include "cmd/member/participant_log.h"
-#include "cmd/member/participant_tickets.h"
 #include "cmd/session/awaited.h"
 #include "cmd/options/group_name.h"
 #include "cmd/options/key_file.h"
@@ -59,7 +57,7 @@ static void on_stored(void *self, uint64_t token, enum error status)
 	if (status != OK) {
 		report("storage", NULL, "cannot write to '%s': %s", participant->options.data,
 			errno == ESTALE ? "its files were overwritten or replaced" : strerror(errno));
-		participant_disk_update_members(participant);
+		participant_faults_update_members(participant);
 	}
 	node_group_persisted(node_of(participant), runtime_now(participant->session->runtime), &participant->id, token, status);
 	runtime_again(participant->session->runtime);
@@ -169,7 +167,7 @@ static int take_part(struct participant *participant, msec now, const struct asy
 		if (wanted->reluctance > 0)
 			group_role_set_reluctance(participant->group, wanted->reluctance);
 		participant->log = participant_log_new(participant, now);
-		participant_history_open(participant, now);
+		participant_faults_open(participant, now);
 		return EXIT_YES;
 	}
 	report("storage", NULL, "the data in '%s' does not belong to this %s: %s",
@@ -312,9 +310,7 @@ static void quit(struct participant *participant, msec now)
 {
 	note_commit(participant);
 	if (participant->group) {
-		participant_disk_close(participant);
-		participant_tickets_close(participant);
-		participant_history_close(participant);
+		participant_faults_close(participant);
 		node_group_quit(node_of(participant), now, participant->group);
 	}
 	participant->group = NULL;
@@ -348,7 +344,7 @@ static void on_fact(struct participant *participant, msec now, const struct grou
 		end(participant, participant->session->status);
 		break;
 	default:
-		participant_history_fact(participant, now, fact);
+		participant_faults_fact(participant, now, fact);
 		break;
 	}
 }
@@ -461,12 +457,11 @@ void participant_turn(struct participant *participant, msec now)
 {
 	if (!participant->options.over && session_stats_due(participant->session, now))
 		participant_stats(participant);
-	participant_disk_turn(participant, now);
-	participant_history_turn(participant, now);
+	participant_faults_turn(participant, now);
 	participant_log_turn(participant->log, now);
 	look_for_others(participant);
-	participant_tickets_turn(participant);
-	if (participant->group && !participant->is_online && !participant->is_leaving && !participant_tickets_fail(participant))
+	if (participant->group && !participant->is_online && !participant->is_leaving &&
+		!participant_faults_lacks_ticket(participant))
 		awaited_turn(participant->session, now, &(struct awaited){AWAITED_MEMBER, participant->options.kind, participant->options.name,
 			&participant->id, participant->options.expect, group_role(participant->group).has_entries});
 	lock_service_turn(participant->keeper, now);

@@ -4,7 +4,7 @@
 #ifndef CMD_PARTICIPANT_H
 #define CMD_PARTICIPANT_H
 
-#include "cmd/member/participant_history.h"
+#include "cmd/member/participant_faults.h"
 #include "cmd/session/session.h"
 
 struct async_job;

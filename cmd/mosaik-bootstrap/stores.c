@@ -11,7 +11,7 @@
 #include "base/backoff.h"
 #include "base/memory.h"
 #include "cmd/member/data_label.h"
-#include "cmd/member/participant_tickets.h"
+#include "cmd/member/participant_faults.h"
 #include "cmd/mosaik-bootstrap/store_line.h"
 #include "cmd/mosaik-bootstrap/supervisor.h"
 #include "cmd/mosaik-bootstrap/takeover.h"
@@ -570,7 +570,7 @@ static void survey_served(const struct served_store *store, msec now, struct dra
 {
 	enum drain_state state = drain_state_of(store, now, survey->is_forced);
 
-	if (state != DRAIN_DONE && state != DRAIN_CONFLICT && participant_tickets_fail(&store->participant))
+	if (state != DRAIN_DONE && state != DRAIN_CONFLICT && participant_faults_lacks_ticket(&store->participant))
 		drain_survey_add_no_ticket(survey, store->line.kind, store->line.name);
 	else
 		drain_survey_add(survey, store->line.kind, store->line.name, state);
@@ -624,7 +624,7 @@ static const char *obstacle_of(const struct served_store *store)
 
 	if (store->phase != STORE_SERVED || !store->participant.group)
 		return "is not served";
-	if (participant_tickets_fail(&store->participant))
+	if (participant_faults_lacks_ticket(&store->participant))
 		return "is not served: this node has no valid ticket";
 	if (supervisor_is_down(store->machine))
 		return "has no running state machine";

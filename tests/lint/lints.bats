@@ -559,3 +559,27 @@ program() { # LISTING
 	sed -i 's/make all/make/' man/mosaik-a.7.md
 	sees examples "exactly one sh block with 'make all'"
 }
+
+@test "booleans: a struct has at most nine, and its exception may only shrink" {
+	cat >lib/base/a.h <<-'END'
+		struct small { bool a; };
+		struct door {   /* a comment */
+		  bool a, b, c,
+		    d; /* not these; bool x, y; */
+		  bool e, f, g, *pointer, array[2];
+		  bool (*callback)(bool x, bool y);
+		  struct { bool h; bool i; } inner;
+		};
+	END
+	passes booleans
+	echo 'door 10' >tests/lint/boolean-exceptions
+	sees booleans 'door needs no exception'
+	sed -i 's/bool i;/bool i, j;/' lib/base/a.h
+	passes booleans
+	echo 'door 11' >tests/lint/boolean-exceptions
+	sees booleans 'door may shrink to 10'
+	sed -i 's/bool i,/bool i, k, l,/' lib/base/a.h
+	sees booleans 'struct door has 12 booleans, more than 11'
+	: >tests/lint/boolean-exceptions
+	sees booleans 'lib/base/a.h:2: struct door has 12 booleans, more than 9'
+}

@@ -79,7 +79,8 @@ static void collect_tickets(const struct config_checker *checker, struct ticket_
 
 	for (size_t i = 0; checker->bearer && (data = bearer_ticket(checker->bearer, i)).size > 0; i++)
 		out->ticket[out->count++] = (struct card_ticket){
-			ticket_id(i < checker->settings->common.tickets.count ? TICKET_JWT : TICKET_RAW, data), blob_copy(data)};
+			ticket_id(i < checker->settings->common.tickets.count ? TICKET_JWT : TICKET_RAW, data),
+			blob_copy(data)};
 }
 
 static void check_rules(const struct config_checker *checker, const struct store_line *line)

@@ -210,8 +210,8 @@ static void learn_former_members(struct remove_run *run)
 			(void)survey_want(view.survey, &run->removal.hosts.slot[i].key);
 	view_ask(&view, REPORT_TIMEOUT);
 	for (struct survey_cursor at = {.kind = REPORT_MEMBER}; survey_next(view.survey, &at);)
-		if (id_table_get(&run->groups, &at.item.group))
-			removal_learn(&run->removal, &at.item.peer, at.item.text);
+		if (id_table_get(&run->groups, &at.item.member.group))
+			removal_learn(&run->removal, &at.item.member.peer, at.item.member.host);
 	view_close(&view);
 }
 

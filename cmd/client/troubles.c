@@ -19,7 +19,7 @@ void troubles_add(struct troubles *troubles, const struct network_view *view, co
 
 	for (struct survey_cursor at = {.kind = REPORT_TROUBLE}; survey_next(view->survey, &at);) {
 		const struct overview_node *node = id_table_get(&view->overview.nodes, &at.from->peer);
-		struct bytes text = at.item.text;
+		struct bytes text = at.item.trouble;
 
 		if (text.size <= size || memcmp(text.data, prefix, size) != 0)
 			continue;

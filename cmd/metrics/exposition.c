@@ -12,10 +12,11 @@
 
 struct exposed {
 	struct report_item item;
+	struct id subject; /* the group, stream or CA in its labels */
 	uint64_t parts;              /* REPORT_NODE: faults. REPORT_CONSUMER: producers that it reads from */
 	uint64_t uptime;             /* seconds */
-	uint64_t online, leads, voters, voters_up, disk_fault, survives; /* from item.status */
-	uint64_t policy_version, is_enforcing;                           /* from item.policy, which is not kept */
+	uint64_t online, leads, voters, voters_up, disk_fault, survives; /* from item.group.status */
+	uint64_t policy_version, is_enforcing;                           /* from item.access.policy, which is not kept */
 };
 
 /* ---- metrics ---- */
@@ -31,21 +32,21 @@ struct metric {
 /* Names that end with _total are counters; the others are gauges. */
 static const struct metric metrics[] = {
 	{REPORT_NODE, "mosaik_uptime_seconds", "Time since the node started.", FIELD(uptime)},
-	{REPORT_NODE, "mosaik_peers", "Nodes in the catalog, including this node.", FIELD(item.peers)},
-	{REPORT_NODE, "mosaik_neighbours", "Gossip neighbours of this node.", FIELD(item.neighbours)},
-	{REPORT_NODE, "mosaik_sent_bytes_total", "UDP payload bytes sent.", FIELD(item.sent)},
-	{REPORT_NODE, "mosaik_received_bytes_total", "UDP payload bytes received.", FIELD(item.received)},
+	{REPORT_NODE, "mosaik_peers", "Nodes in the catalog, including this node.", FIELD(item.node.peers)},
+	{REPORT_NODE, "mosaik_neighbours", "Gossip neighbours of this node.", FIELD(item.node.neighbours)},
+	{REPORT_NODE, "mosaik_sent_bytes_total", "UDP payload bytes sent.", FIELD(item.node.sent)},
+	{REPORT_NODE, "mosaik_received_bytes_total", "UDP payload bytes received.", FIELD(item.node.received)},
 	{REPORT_COUNTS, "mosaik_connections_total", "Connections that were opened, by either side.",
 		FIELD(item.counted[COUNT_CONNECTIONS])},
-	{REPORT_NODE, "mosaik_discovery_messages_total", "Discovery messages sent.", FIELD(item.messages)},
+	{REPORT_NODE, "mosaik_discovery_messages_total", "Discovery messages sent.", FIELD(item.node.messages)},
 	{REPORT_COUNTS, "mosaik_comparisons_total", "Catalog comparisons that found a difference.",
 		FIELD(item.counted[COUNT_COMPARISONS])},
-	{REPORT_NODE, "mosaik_news_total", "Announcements received.", FIELD(item.news)},
+	{REPORT_NODE, "mosaik_news_total", "Announcements received.", FIELD(item.node.news)},
 	{REPORT_COUNTS, "mosaik_peers_discovered_total", "Nodes that joined.", FIELD(item.counted[COUNT_DISCOVERED])},
 	{REPORT_COUNTS, "mosaik_peers_updated_total", "Updates of catalog entries.", FIELD(item.counted[COUNT_UPDATED])},
 	{REPORT_COUNTS, "mosaik_peers_departed_total", "Nodes that left or were lost.", FIELD(item.counted[COUNT_DEPARTED])},
 	{REPORT_NODE, "mosaik_refused_entries_total", "Catalog entries refused as malformed or badly signed.",
-		FIELD(item.refused)},
+		FIELD(item.node.refused)},
 	{REPORT_COUNTS, "mosaik_member_messages_sent_total", "Messages sent to other store members.",
 		FIELD(item.counted[COUNT_MEMBER_MESSAGES_SENT])},
 	{REPORT_COUNTS, "mosaik_member_messages_received_total", "Messages received from other store members.",
@@ -58,36 +59,37 @@ static const struct metric metrics[] = {
 		FIELD(parts)},
 	{REPORT_ACCESS, "mosaik_access_policy_version", "Version of the access policy in force.", FIELD(policy_version)},
 	{REPORT_ACCESS, "mosaik_access_stored_policy_version", "Version of the access policy that survives a restart.",
-		FIELD(item.stored_version)},
+		FIELD(item.access.stored_version)},
 	{REPORT_ACCESS, "mosaik_access_enforcing", "Whether the policy refuses peers without a certificate.",
 		FIELD(is_enforcing)},
-	{REPORT_REFUSALS, "mosaik_access_refusals_sent_total", "Connections that this node refused.", FIELD(item.sent)},
+	{REPORT_REFUSALS, "mosaik_access_refusals_sent_total", "Connections that this node refused.",
+		FIELD(item.refusals.sent)},
 	{REPORT_REFUSALS, "mosaik_access_refusals_received_total", "Links that ended because a peer refused this host.",
-		FIELD(item.received)},
+		FIELD(item.refusals.received)},
 	{REPORT_GROUP, "mosaik_store_online", "Whether this member is the leader or is in contact with one.", FIELD(online)},
 	{REPORT_GROUP, "mosaik_store_leads", "Whether this node is the store's leader.", FIELD(leads)},
 	{REPORT_GROUP, "mosaik_store_voters", "Members that vote.", FIELD(voters)},
 	{REPORT_GROUP, "mosaik_store_voters_up", "Voters that are up.", FIELD(voters_up)},
-	{REPORT_GROUP, "mosaik_store_members", "Members.", FIELD(item.members)},
-	{REPORT_GROUP, "mosaik_store_members_up", "Members that are up.", FIELD(item.members_up)},
-	{REPORT_GROUP, "mosaik_store_term", "Raft term; grows with every election.", FIELD(item.status.term)},
+	{REPORT_GROUP, "mosaik_store_members", "Members.", FIELD(item.group.members)},
+	{REPORT_GROUP, "mosaik_store_members_up", "Members that are up.", FIELD(item.group.members_up)},
+	{REPORT_GROUP, "mosaik_store_term", "Raft term; grows with every election.", FIELD(item.group.status.term)},
 	{REPORT_GROUP, "mosaik_store_version", "Commands that were committed and applied on this node.",
-		FIELD(item.status.position)},
-	{REPORT_GROUP, "mosaik_store_entries", "Entries of the collection.", FIELD(item.entries)},
+		FIELD(item.group.status.position)},
+	{REPORT_GROUP, "mosaik_store_entries", "Entries of the collection.", FIELD(item.group.entries)},
 	{REPORT_GROUP, "mosaik_store_crashes_tolerated", "Further voters that may fail without a loss of quorum.",
 		FIELD(survives)},
 	{REPORT_GROUP, "mosaik_store_disk_fault", "Whether the disk of this replica is full or stalled.", FIELD(disk_fault)},
-	{REPORT_GROUP, "mosaik_store_disk_used_bytes", "Size of the files of this replica.", FIELD(item.disk_used)},
+	{REPORT_GROUP, "mosaik_store_disk_used_bytes", "Size of the files of this replica.", FIELD(item.group.disk_used)},
 	{REPORT_GROUP, "mosaik_store_disk_free_bytes", "Space available on the file system of this replica.",
-		FIELD(item.disk_free)},
-	{REPORT_GROUP, "mosaik_store_jobs_ready", "Jobs that a worker can take now.", FIELD(item.jobs_ready)},
-	{REPORT_GROUP, "mosaik_store_jobs_running", "Jobs that workers hold.", FIELD(item.jobs_running)},
-	{REPORT_GROUP, "mosaik_store_jobs_failed", "Jobs that reached the retry limit.", FIELD(item.jobs_failed)},
-	{REPORT_GROUP, "mosaik_store_locks_held", "Network-wide locks that have a holder.", FIELD(item.locks_held)},
+		FIELD(item.group.disk_free)},
+	{REPORT_GROUP, "mosaik_store_jobs_ready", "Jobs that a worker can take now.", FIELD(item.group.jobs_ready)},
+	{REPORT_GROUP, "mosaik_store_jobs_running", "Jobs that workers hold.", FIELD(item.group.jobs_running)},
+	{REPORT_GROUP, "mosaik_store_jobs_failed", "Jobs that reached the retry limit.", FIELD(item.group.jobs_failed)},
+	{REPORT_GROUP, "mosaik_store_locks_held", "Network-wide locks that have a holder.", FIELD(item.group.locks_held)},
 	{REPORT_PRODUCER, "mosaik_produced_records_total", "Records written to the stream, whether consumed or not.",
-		FIELD(item.records)},
-	{REPORT_PRODUCER, "mosaik_produced_consumers", "Connected consumers.", FIELD(item.subscribers)},
-	{REPORT_PRODUCER, "mosaik_produced_waiting", "Consumers that wait for a free slot.", FIELD(item.waiting)},
+		FIELD(item.producer.records)},
+	{REPORT_PRODUCER, "mosaik_produced_consumers", "Connected consumers.", FIELD(item.producer.subscribers)},
+	{REPORT_PRODUCER, "mosaik_produced_waiting", "Consumers that wait for a free slot.", FIELD(item.producer.waiting)},
 	{REPORT_CONSUMER, "mosaik_consumed_producers", "Producers that the stream is read from.", FIELD(parts)},
 };
 
@@ -113,38 +115,54 @@ static uint64_t backlog_value(const struct backlog_row *row, size_t n)
 	return values[n];
 }
 
+static struct exposed exposed_group(const struct report_group *group)
+{
+	const struct group_status *status = &group->status;
+
+	return (struct exposed){.subject = group->id,
+		.online = status->online,
+		.leads = status->role == RAFT_IS_LEADER,
+		.disk_fault = status->health.is_estimate ? UINT64_MAX : condition_is_disk_fault(status->health.own),
+		.survives = status->health.survives,
+		.voters = status->voters,
+		.voters_up = status->voters_up};
+}
+
 /* Faults and channels are only counted, in the item that precedes them. */
 void exposition_add(void *self, const struct id *peer, const struct report_item *item)
 {
 	struct exposition *exposition = self;
 	struct exposed *last = exposition->count > 0 ? &exposition->item[exposition->count - 1] : NULL;
-	struct access_policy policy = {0};
+	struct exposed added = {.parts = 0};
+	struct access_policy policy;
 
-	if (item->kind == REPORT_ACCESS && access_policy_decode(item->policy, &policy) != OK)
-		return;
 	if (item->kind == REPORT_BACKLOG) {
-		backlogs_add(&exposition->backlogs, peer, item);
+		backlogs_add(&exposition->backlogs, peer, &item->backlog);
 		return;
 	}
 	if (item->kind == REPORT_TROUBLE || item->kind == REPORT_CHANNEL) {
 		if (last)
-			last->parts += item->kind == REPORT_TROUBLE || item->state == CHANNEL_RUNNING;
+			last->parts += item->kind == REPORT_TROUBLE || item->channel.state == CHANNEL_RUNNING;
 		return;
 	}
-	if (item->kind == REPORT_SUBSCRIBER)
+	if (item->kind == REPORT_NODE)
+		added.uptime = (uint64_t)(item->node.uptime / 1000);
+	else if (item->kind == REPORT_GROUP)
+		added = exposed_group(&item->group);
+	else if (item->kind == REPORT_PRODUCER)
+		added.subject = item->producer.stream;
+	else if (item->kind == REPORT_CONSUMER)
+		added.subject = item->consumed_stream;
+	else if (item->kind == REPORT_ACCESS && access_policy_decode(item->access.policy, &policy) == OK)
+		added = (struct exposed){.subject = policy.ca,
+			.policy_version = policy.version,
+			.is_enforcing = policy.is_enforcing};
+	else if (item->kind != REPORT_COUNTS && item->kind != REPORT_REFUSALS)
 		return;
+	added.item = *item;
 	exposition->item = memory_grow(exposition->item, &exposition->capacity, exposition->count + 1,
 		sizeof *exposition->item);
-	exposition->item[exposition->count++] = (struct exposed){.item = *item,
-		.uptime = (uint64_t)(item->span / 1000),
-		.policy_version = policy.version,
-		.is_enforcing = policy.is_enforcing,
-		.online = item->status.online,
-		.leads = item->status.role == RAFT_IS_LEADER,
-		.disk_fault = item->status.health.is_estimate ? UINT64_MAX : condition_is_disk_fault(item->status.health.own),
-		.survives = item->status.health.survives,
-		.voters = item->status.voters,
-		.voters_up = item->status.voters_up};
+	exposition->item[exposition->count++] = added;
 }
 
 void exposition_fini(struct exposition *exposition)
@@ -168,16 +186,15 @@ static void print_label(const char *name, struct bytes value, FILE *out)
 }
 
 /* Uses the short id if there is no name, as with --no-names. */
-static void print_labels(const struct card *card, const struct report_item *item, FILE *out)
+static void print_labels(const struct card *card, enum report_kind kind, const struct id *id, FILE *out)
 {
-	const struct id *id = item->kind == REPORT_GROUP ? &item->group : &item->stream;
 	const char *name = card_name(card, id);
 	char short_id[ID_SHORT_SIZE];
 
-	id_format_short(item->kind == REPORT_ACCESS ? &item->ca : id, short_id);
-	if (item->kind == REPORT_ACCESS) {
+	id_format_short(id, short_id);
+	if (kind == REPORT_ACCESS) {
 		print_label("{ca", bytes_of_text(short_id), out);
-	} else if (item->kind == REPORT_GROUP) {
+	} else if (kind == REPORT_GROUP) {
 		struct group_name read = group_name_read(name ? name : short_id);
 
 		print_label("{kind", read.kind, out);
@@ -191,11 +208,11 @@ static void print_labels(const struct card *card, const struct report_item *item
 /* Label sets must be unique, so of stores that differ only in their types or keys, only the first is printed. */
 static bool is_duplicate(const struct exposition *exposition, const struct card *card, size_t at)
 {
-	const char *name = card_name(card, &exposition->item[at].item.group), *other;
+	const char *name = card_name(card, &exposition->item[at].subject), *other;
 	struct group_name read = group_name_read(name ? name : ""), earlier;
 
 	for (size_t i = 0; name && i < at; i++) {
-		other = exposition->item[i].item.kind == REPORT_GROUP ? card_name(card, &exposition->item[i].item.group) : NULL;
+		other = exposition->item[i].item.kind == REPORT_GROUP ? card_name(card, &exposition->item[i].subject) : NULL;
 		earlier = group_name_read(other ? other : "");
 		if (other && bytes_equal(read.kind, earlier.kind) && bytes_equal(read.name, earlier.name))
 			return true;
@@ -222,7 +239,7 @@ static void print_metric(const struct exposition *exposition, const struct metri
 		is_first = false;
 		fputs(metric->name, out);
 		if (item->kind != REPORT_NODE && item->kind != REPORT_COUNTS && item->kind != REPORT_REFUSALS)
-			print_labels(card, item, out);
+			print_labels(card, item->kind, &exposition->item[i].subject, out);
 		fprintf(out, " %" PRIu64 "\n", value);
 	}
 }

@@ -34,14 +34,16 @@ static msec round_time(const struct ca_inquiry *inquiry)
 
 static void add_sighting(struct census *census, const struct id *peer, const struct report_item *item)
 {
-	struct census_sighting sighting = {.address = item->address, .is_client = item->is_client, .age = item->span};
+	const struct report_sighting *seen = &item->sighting;
+	struct census_sighting sighting = {.address = seen->address, .is_client = seen->is_client, .age = seen->age};
 
 	if (item->kind == REPORT_CERTIFIED) {
-		if (item->serial == HOST_SERIAL_CA || !id_equal(&item->ca, &census->known.ca))
+		if (seen->certificate.serial == HOST_SERIAL_CA || !id_equal(&seen->certificate.ca, &census->known.ca))
 			return;
-		sighting.serial = item->serial;
-		sighting.peer = item->peer;
-		(void)snprintf(sighting.name, sizeof sighting.name, "%.*s", (int)item->text.size, item->text.data);
+		sighting.serial = seen->certificate.serial;
+		sighting.peer = seen->peer;
+		(void)snprintf(sighting.name, sizeof sighting.name, "%.*s", (int)seen->certificate.name.size,
+			seen->certificate.name.data);
 	}
 	census_add_sighting(census, peer, &sighting);
 }
@@ -56,11 +58,11 @@ static void add_report(struct census *census, const struct survey_report *ended)
 		return;
 	for (struct bytes rest = ended->items; report_take_item(&rest, &item);)
 		if (item.kind == REPORT_ACCESS)
-			census_add_policy(census, &ended->peer, item.policy, item.stored_version);
+			census_add_policy(census, &ended->peer, item.access.policy, item.access.stored_version);
 		else if (item.kind == REPORT_CERTIFIED || item.kind == REPORT_UNCERTIFIED)
 			add_sighting(census, &ended->peer, &item);
-		else if (item.kind == REPORT_MEMBER && item.is_voter)
-			census_add_voter(census, &ended->peer, &item.group, &item.peer, item.text);
+		else if (item.kind == REPORT_MEMBER && item.member.is_voter)
+			census_add_voter(census, &ended->peer, &item.member.group, &item.member.peer, item.member.host);
 	census_answer(census, &ended->peer, ended->certificate);
 }
 

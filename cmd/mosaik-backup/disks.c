@@ -35,7 +35,7 @@ static void report_quorum(struct inquiry *inquiry, const struct group_status *st
 
 static void examine(struct inquiry *inquiry, const struct overview_replica *replica)
 {
-	const struct report_item *group = &replica->report;
+	const struct report_group *group = &replica->report;
 	const char *kind = collection_kind_name(inquiry->store->shape.kind), *name = inquiry->store->name;
 	char short_id[ID_SHORT_SIZE];
 	const char *host = replica->node->host[0] ? replica->node->host : short_id;

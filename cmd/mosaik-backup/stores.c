@@ -168,8 +168,8 @@ static void find_protected(struct catalog_client *client, const struct listed_st
 			survey_want_replicas(view.survey, &stores->store[i].id);
 	view_ask(&view, SURVEY_TIMEOUT);
 	for (struct survey_cursor at = {.kind = REPORT_GROUP}; survey_next(view.survey, &at);)
-		if (overview_is_protected(&at.item))
-			id_table_put(out, &at.item.group, out);
+		if (overview_is_protected(&at.item.group))
+			id_table_put(out, &at.item.group.id, out);
 	view_close(&view);
 }
 
@@ -254,7 +254,7 @@ size_t stores_report_unserved(const struct backup_settings *settings, const stru
 				(void)survey_want(view.survey, &peer->entry->card.peer);
 		view_ask(&view, SURVEY_TIMEOUT);
 		for (struct survey_cursor at = {.kind = REPORT_TROUBLE}; survey_next(view.survey, &at);)
-			found += report_if_missing(stores, &at.from->peer, at.item.text);
+			found += report_if_missing(stores, &at.from->peer, at.item.trouble);
 		view_close(&view);
 	}
 	(void)catalog_client_close(&client, EXIT_YES);

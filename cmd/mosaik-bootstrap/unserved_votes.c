@@ -144,13 +144,13 @@ static void read_item(struct unserved_votes *votes, struct reported_voters *vote
 {
 	if (item->kind == REPORT_GROUP) {
 		end_group(voters);
-		voters->store = id_table_get(&votes->stores, &item->group);
-		voters->is_leader = item->status.role == RAFT_IS_LEADER && item->status.online && !item->status.joint &&
-			!item->status.frozen;
+		voters->store = id_table_get(&votes->stores, &item->group.id);
+		voters->is_leader = item->group.status.role == RAFT_IS_LEADER && item->group.status.online &&
+			!item->group.status.joint && !item->group.status.frozen;
 		voters->names_voters = voters->names_us = false;
-	} else if (item->kind == REPORT_MEMBER && item->is_voter) {
+	} else if (item->kind == REPORT_MEMBER && item->member.is_voter) {
 		voters->names_voters = true;
-		voters->names_us |= id_equal(&item->peer, &votes->self);
+		voters->names_us |= id_equal(&item->member.peer, &votes->self);
 	}
 }
 
@@ -175,7 +175,7 @@ static void note_served(void *self, const struct id *peer, const struct report_i
 {
 	(void)peer;
 	if (item->kind == REPORT_GROUP)
-		store_of(self, &item->group)->is_served = true;
+		store_of(self, &item->group.id)->is_served = true;
 }
 
 /* It blocks, so it is done once, and only if no replica has answered. */

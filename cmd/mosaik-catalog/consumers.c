@@ -13,20 +13,22 @@
 
 static void add_item(struct consumers *consumers, const struct id *peer, const struct report_item *item)
 {
+	const struct id *stream = item->kind == REPORT_CHANNEL ? &item->channel.stream : &item->consumed_stream;
 	struct stream_consumer *last = consumers->count > 0 ? &consumers->consumer[consumers->count - 1] : NULL;
 
 	if ((item->kind != REPORT_CONSUMER && item->kind != REPORT_CHANNEL) ||
-		(!id_is_zero(&consumers->stream) && !id_equal(&item->stream, &consumers->stream)))
+		(!id_is_zero(&consumers->stream) && !id_equal(stream, &consumers->stream)))
 		return;
 	/* A consumer's first channel completes its row; each further channel adds a row. */
 	if (item->kind == REPORT_CONSUMER || !last || last->has_channel || !id_equal(&last->peer, peer)) {
 		consumers->consumer = memory_grow(consumers->consumer, &consumers->capacity, consumers->count + 1,
 			sizeof *consumers->consumer);
 		last = &consumers->consumer[consumers->count++];
-		*last = (struct stream_consumer){.stream = item->stream, .peer = *peer};
+		*last = (struct stream_consumer){.stream = *stream, .peer = *peer};
 	}
 	last->has_channel = item->kind == REPORT_CHANNEL;
-	last->channel = *item;
+	if (last->has_channel)
+		last->channel = item->channel;
 }
 
 static int compare(const void *a, const void *b)
@@ -104,7 +106,7 @@ static void print_consumer(struct listing *listing, const struct catalog *catalo
 		listing_number(listing, RECORDS, consumer->channel.records);
 		listing_number(listing, BYTES, consumer->channel.bytes);
 		listing_number(listing, MISSED, consumer->channel.missed);
-		listing_real(listing, SINCE, (double)consumer->channel.span / 1000);
+		listing_real(listing, SINCE, (double)consumer->channel.age / 1000);
 	}
 	listing_end_row(listing);
 }

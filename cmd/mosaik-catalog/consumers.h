@@ -10,7 +10,7 @@ struct stream_consumer {
 	struct id stream;
 	struct id peer;
 	bool has_channel;            /* a producer was found; `channel` has its id and the state of the subscription */
-	struct report_item channel;
+	struct report_channel channel;
 };
 
 struct consumers {

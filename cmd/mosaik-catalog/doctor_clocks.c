@@ -34,7 +34,7 @@ static void add_uptime(const struct id_table *table, const struct catalog_client
 	if (!listed || !evidence)
 		return;
 	evidence->has_uptime = true;
-	evidence->by_uptime = (msec)(listed->entry->card.version.start + (uint64_t)at->item.span - (uint64_t)wall);
+	evidence->by_uptime = (msec)(listed->entry->card.version.start + (uint64_t)at->item.node.uptime - (uint64_t)wall);
 }
 
 static void collect_uptimes(struct id_table *table, struct doctor *doctor)

@@ -8,7 +8,7 @@
 
 static void check_store(struct doctor *doctor, const struct overview_store *store)
 {
-	struct report_item group;
+	struct report_group group;
 	const struct group_status *status = &group.status;
 	char short_id[ID_SHORT_SIZE];
 

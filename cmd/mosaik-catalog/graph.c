@@ -70,10 +70,10 @@ static void add_links(struct graph *graph, struct graph_member *member, const st
 		return;
 	member->has_answered = true;
 	for (struct bytes rest = answer->items; report_take_item(&rest, &item);) {
-		if (item.kind != REPORT_LINK || id_equal(&member->peer, &item.peer))
+		if (item.kind != REPORT_LINK || id_equal(&member->peer, &item.link.peer))
 			continue;
 		member->has_links = true;
-		add_edge(graph, &member->peer, &item.peer, &(struct edge){.rtt_us = item.rtt_us, .way = item.way});
+		add_edge(graph, &member->peer, &item.link.peer, &(struct edge){.rtt_us = item.link.rtt_us, .way = item.link.way});
 	}
 }
 

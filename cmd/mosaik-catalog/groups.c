@@ -20,7 +20,7 @@ static const struct column columns[] = {{"name", COLUMN_NAME}, {"id", COLUMN_ID}
 /* The member may be cut off from the others, or run a version that does not notice every fault. */
 static bool is_in_doubt(const struct overview_store *store)
 {
-	struct report_item group;
+	struct report_group group;
 
 	return !overview_freshest(store, &group) || group.status.health.level == HEALTH_DOWN || group.status.health.is_estimate;
 }
@@ -45,7 +45,7 @@ void groups_query(struct network_view *view)
 
 /* ---- printing ---- */
 
-static void print_health(struct listing *listing, const struct report_item *report)
+static void print_health(struct listing *listing, const struct report_group *report)
 {
 	const struct group_status *status = &report->status;
 
@@ -64,7 +64,7 @@ static int print(struct listing *listing, const struct id_table *groups)
 {
 	for (size_t i = 0; i < groups->count; i++) {
 		const struct overview_store *store = groups->slot[i].value;
-		struct report_item group;
+		struct report_group group;
 
 		if (store->listed_replicas == 0)
 			continue;

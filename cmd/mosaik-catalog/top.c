@@ -31,8 +31,8 @@ struct top_stream {
 /* The figures of one round. A rate is the difference between two samples. */
 struct top_sample {
 	msec polled_at;
-	struct id_table nodes;   /* struct report_item */
-	struct id_table groups;  /* struct report_item */
+	struct id_table nodes;   /* struct report_node */
+	struct id_table groups;  /* struct report_group */
 	struct id_table streams; /* struct top_stream */
 };
 
@@ -63,7 +63,7 @@ static void sample_fini(struct top_sample *sample)
 static void take_sample(struct top *top)
 {
 	const struct id_table *stores = &top->view.overview.stores;
-	struct report_item group;
+	struct report_group group;
 
 	sample_fini(&top->before);
 	top->before = top->now;
@@ -75,15 +75,15 @@ static void take_sample(struct top *top)
 			id_table_put(&top->now.groups, &stores->slot[i].key, memory_copy(&group, sizeof group));
 	for (struct survey_cursor at = {0}; survey_next(top->view.survey, &at);) {
 		if (at.item.kind == REPORT_NODE) {
-			struct report_item *node = row_of(&top->now.nodes, &at.from->peer, sizeof *node);
+			struct report_node *node = row_of(&top->now.nodes, &at.from->peer, sizeof *node);
 
-			*node = at.item;
+			*node = at.item.node;
 		} else if (at.item.kind == REPORT_PRODUCER) {
-			struct top_stream *stream = row_of(&top->now.streams, &at.item.stream, sizeof *stream);
+			struct top_stream *stream = row_of(&top->now.streams, &at.item.producer.stream, sizeof *stream);
 
 			stream->producers++;
-			stream->consumers += at.item.subscribers;
-			stream->records += at.item.records;
+			stream->consumers += at.item.producer.subscribers;
+			stream->records += at.item.producer.records;
 		}
 	}
 }
@@ -136,11 +136,11 @@ static const struct column node_columns[] = {{"node", COLUMN_ID}, {"host", COLUM
 static void put_node(const struct top *top, struct listing *listing, size_t n)
 {
 	const struct id *id = &top->now.nodes.slot[n].key;
-	const struct report_item *node = top->now.nodes.slot[n].value, *before = id_table_get(&top->before.nodes, id);
+	const struct report_node *node = top->now.nodes.slot[n].value, *before = id_table_get(&top->before.nodes, id);
 
 	listing_id(listing, 0, id);
 	listing_text(listing, 1, bytes_of_text(host_of(top, id)));
-	listing_number(listing, 2, (uint64_t)node->span / 1000);
+	listing_number(listing, 2, (uint64_t)node->uptime / 1000);
 	listing_number(listing, 3, node->neighbours);
 	if (before) {
 		put_rate(listing, 4, top, node->sent, before->sent);
@@ -155,7 +155,7 @@ static const struct column group_columns[] = {{"store", COLUMN_NAME}, {"health",
 static void put_group(const struct top *top, struct listing *listing, size_t n)
 {
 	const struct id *id = &top->now.groups.slot[n].key;
-	const struct report_item *group = top->now.groups.slot[n].value, *before = id_table_get(&top->before.groups, id);
+	const struct report_group *group = top->now.groups.slot[n].value, *before = id_table_get(&top->before.groups, id);
 	const struct group_status *status = &group->status;
 
 	listing_name(listing, 0, id, print_name_of(catalog_client_catalog(&top->guest), id));

@@ -48,7 +48,7 @@ void backlogs_fini(struct backlogs *backlogs)
 	*backlogs = (struct backlogs){.count = 0};
 }
 
-void backlogs_add(struct backlogs *backlogs, const struct id *producer, const struct report_item *item)
+void backlogs_add(struct backlogs *backlogs, const struct id *producer, const struct report_backlog *item)
 {
 	struct backlog_row row = {.stream = item->stream,
 		.group = item->group,
@@ -59,17 +59,17 @@ void backlogs_add(struct backlogs *backlogs, const struct id *producer, const st
 		.bytes = item->bytes,
 		.in_flight = item->in_flight,
 		.failed = item->failed,
-		.oldest_age = item->span};
+		.oldest_age = item->oldest_age};
 
-	ASSERT(item->kind == REPORT_BACKLOG && item->text.size < sizeof row.label);
-	if (item->text.size > 0) {
-		struct id named = id_hash(item->text);
+	ASSERT(item->label.size < sizeof row.label);
+	if (item->label.size > 0) {
+		struct id named = id_hash(item->label);
 
 		/* A collector's group is derived from its key, so its label cannot be verified. */
 		if (id_equal(&named, &item->group) ||
-			(item->text.size > strlen(COLLECTOR_LABEL) &&
-				memcmp(item->text.data, COLLECTOR_LABEL, strlen(COLLECTOR_LABEL)) == 0))
-			memcpy(row.label, item->text.data, item->text.size);
+			(item->label.size > strlen(COLLECTOR_LABEL) &&
+				memcmp(item->label.data, COLLECTOR_LABEL, strlen(COLLECTOR_LABEL)) == 0))
+			memcpy(row.label, item->label.data, item->label.size);
 	}
 	backlogs->row = memory_grow(backlogs->row, &backlogs->capacity, backlogs->count + 1, sizeof row);
 	backlogs->row[backlogs->count++] = row;

@@ -26,7 +26,7 @@ struct backlogs {        /* zero-initialised: empty */
 void backlogs_fini(struct backlogs *backlogs);       /* leaves it empty and valid */
 
 /* Copies a REPORT_BACKLOG item. A label that does not hash to the group's id is omitted, unless it is a collector's. */
-void backlogs_add(struct backlogs *backlogs, const struct id *producer, const struct report_item *item);
+void backlogs_add(struct backlogs *backlogs, const struct id *producer, const struct report_backlog *item);
 /* Sorts by stream, group and producer. A label from one producer is copied to the other rows of that group. */
 void backlogs_sort(struct backlogs *backlogs);
 /*

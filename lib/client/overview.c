@@ -41,18 +41,18 @@ static struct overview_replica *replica_of(struct overview *overview, struct ove
 	return replica;
 }
 
-static void add_member(struct overview_replica *replica, const struct report_item *item)
+static void add_member(struct overview_replica *replica, const struct report_member *member)
 {
 	struct overview_voter *voter;
 
-	if (id_equal(&item->peer, &replica->node->peer))
-		replica->condition = item->condition;
-	if (!item->is_voter)
+	if (id_equal(&member->peer, &replica->node->peer))
+		replica->condition = member->condition;
+	if (!member->is_voter)
 		return;
 	replica->voter = memory_grow(replica->voter, &replica->voter_capacity, replica->voters + 1, sizeof *replica->voter);
 	voter = &replica->voter[replica->voters++];
-	*voter = (struct overview_voter){.peer = item->peer, .condition = item->condition};
-	keep_text(voter->host, sizeof voter->host, item->text);
+	*voter = (struct overview_voter){.peer = member->peer, .condition = member->condition};
+	keep_text(voter->host, sizeof voter->host, member->host);
 }
 
 static void add_fault(struct overview_node *node, struct bytes text)
@@ -62,12 +62,12 @@ static void add_fault(struct overview_node *node, struct bytes text)
 	keep_text(node->fault[node->faults++], text.size + 1, text);
 }
 
-static void add_seed(struct overview_node *node, const struct report_item *item)
+static void add_seed(struct overview_node *node, const struct report_seed *reported)
 {
-	struct diagnosis_seed seed = {.is_missed = item->is_missed, .failure = item->failure};
+	struct diagnosis_seed seed = {.is_missed = reported->is_missed, .failure = reported->failure};
 	char text[ADDRESS_TEXT_SIZE];
 
-	keep_text(text, sizeof text, item->text);
+	keep_text(text, sizeof text, reported->address);
 	if (text[0] && address_parse(text, &seed.address) != OK)
 		return;
 	node->seed = memory_grow(node->seed, &node->seed_capacity, node->seeds + 1, sizeof seed);
@@ -162,27 +162,27 @@ void overview_add_item(struct overview *overview, const struct id *peer, const s
 	if (!node)
 		return;
 	if (item->kind == REPORT_NODE) {
-		keep_text(node->version, sizeof node->version, item->version);
+		keep_text(node->version, sizeof node->version, item->node.version);
 	} else if (item->kind == REPORT_TROUBLE) {
-		add_fault(node, item->text);
+		add_fault(node, item->trouble);
 	} else if (item->kind == REPORT_SEED) {
-		add_seed(node, item);
+		add_seed(node, &item->seed);
 	} else if (item->kind == REPORT_BACKLOG) {
-		backlogs_add(&overview->backlogs, peer, item);
+		backlogs_add(&overview->backlogs, peer, &item->backlog);
 	} else if (item->kind == REPORT_ACCESS) {
 		policy_census_add(&overview->census, peer, item);
 	} else if (item->kind == REPORT_MEMBER) {
-		add_member(replica_of(overview, node, &item->group), item);
+		add_member(replica_of(overview, node, &item->member.group), &item->member);
 	} else if (item->kind == REPORT_KEYS) {
-		struct overview_replica *replica = replica_of(overview, node, &item->group);
+		struct overview_replica *replica = replica_of(overview, node, &item->keys.group);
 
-		replica->key_count = item->key_count;
-		replica->key_digest = item->key_digest;
+		replica->key_count = item->keys.count;
+		replica->key_digest = item->keys.digest;
 	} else if (item->kind == REPORT_GROUP) {
-		struct overview_replica *replica = replica_of(overview, node, &item->group);
+		struct overview_replica *replica = replica_of(overview, node, &item->group.id);
 
 		replica->has_report = true;
-		replica->report = *item;
+		replica->report = item->group;
 	}
 }
 
@@ -194,7 +194,7 @@ void overview_end_report(struct overview *overview, const struct id *peer, bool 
 		node->answer = is_complete ? SURVEY_COMPLETE : SURVEY_TRUNCATED;
 }
 
-bool overview_freshest(const struct overview_store *store, struct report_item *out)
+bool overview_freshest(const struct overview_store *store, struct report_group *out)
 {
 	bool is_found = false;
 
@@ -210,7 +210,7 @@ bool overview_freshest(const struct overview_store *store, struct report_item *o
 	return is_found;
 }
 
-bool overview_is_protected(const struct report_item *report)
+bool overview_is_protected(const struct report_group *report)
 {
 	return report->entries == UINT64_MAX && id_is_zero(&report->status.state_hash);
 }

@@ -39,7 +39,7 @@ struct overview_voter {
 struct overview_replica {
 	const struct overview_node *node;
 	bool has_report;
-	struct report_item report;   /* REPORT_GROUP */
+	struct report_group report;
 	enum member_condition condition; /* of its own entry among the members, voter or not */
 	struct overview_voter *voter;   /* as this replica sees them; older versions report none */
 	size_t voters, voter_capacity;
@@ -98,9 +98,9 @@ void overview_end_report(struct overview *overview, const struct id *peer, bool 
 void overview_judge(struct overview *overview, char *const *required, size_t count);
 
 /* Copies the store's most recent report; see health_is_fresher. Returns false if no replica has answered. */
-bool overview_freshest(const struct overview_store *store, struct report_item *out);
+bool overview_freshest(const struct overview_store *store, struct report_group *out);
 /* Whether a REPORT_GROUP is of a group that requires tickets. Such a report has nothing that is computed from the content. */
-bool overview_is_protected(const struct report_item *report);
+bool overview_is_protected(const struct report_group *report);
 bool overview_is_daemon(const struct card *card);
 /* Returns whether a fault is of the form "KIND 'NAME' is not served: ...". *out borrows from it, and has no types. */
 bool overview_read_unserved(struct bytes fault, struct group_name *out);

@@ -314,7 +314,7 @@ static void summarise(struct overview_store *store)
 	}
 	for (size_t i = 0; i < store->replicas.count; i++) {
 		const struct overview_replica *replica = store->replicas.slot[i].value;
-		const struct report_item *report = &replica->report;
+		const struct report_group *report = &replica->report;
 
 		if (!replica->has_report)
 			continue;

@@ -54,7 +54,7 @@ static void add(struct policy_census *census, const struct id *peer, struct byte
 void policy_census_add(struct policy_census *census, const struct id *peer, const struct report_item *item)
 {
 	if (item->kind == REPORT_ACCESS)
-		add(census, peer, item->policy, item->stored_version);
+		add(census, peer, item->access.policy, item->access.stored_version);
 }
 
 void policy_census_add_own(struct policy_census *census, const struct access *access)

@@ -60,17 +60,17 @@ static void add_node(struct builder *builder)
 
 	add_item(builder,
 		&(struct report_item){.kind = REPORT_NODE,
-			.span = builder->now - node->started_at,
-			.neighbours = node_neighbours(node),
-			.peers = node->catalog.live,
-			.sent = node->traffic.sent,
-			.received = node->traffic.received,
-			.messages = count.announce.messages_sent + count.exchange.messages_sent,
-			.news = count.announce.gossip_received,
-			.refused = count.entries_refused,
-			.version = bytes_of_text(MOSAIK_VERSION)});
+			.node = {.uptime = builder->now - node->started_at,
+				.neighbours = node_neighbours(node),
+				.peers = node->catalog.live,
+				.sent = node->traffic.sent,
+				.received = node->traffic.received,
+				.messages = count.announce.messages_sent + count.exchange.messages_sent,
+				.news = count.announce.gossip_received,
+				.refused = count.entries_refused,
+				.version = bytes_of_text(MOSAIK_VERSION)}});
 	for (const struct node_trouble *trouble = node->troubles; trouble; trouble = trouble->next)
-		add_item(builder, &(struct report_item){.kind = REPORT_TROUBLE, .text = bytes_of_text(trouble->text)});
+		add_item(builder, &(struct report_item){.kind = REPORT_TROUBLE, .trouble = bytes_of_text(trouble->text)});
 }
 
 /* Returns the first address of the dial that is on another host, or NULL. */
@@ -100,9 +100,9 @@ static void add_seed(struct builder *builder, size_t number)
 		address_format(foreign ? foreign : &seed->dial.address[0], text);
 	add_item(builder,
 		&(struct report_item){.kind = REPORT_SEED,
-			.text = bytes_of_text(text),
-			.is_missed = is_only_self || node_misses_bootstrap(node, number),
-			.failure = seed->failure});
+			.seed = {.address = bytes_of_text(text),
+				.is_missed = is_only_self || node_misses_bootstrap(node, number),
+				.failure = seed->failure}});
 }
 
 static void add_seeds(struct builder *builder)
@@ -112,7 +112,7 @@ static void add_seeds(struct builder *builder)
 	for (size_t number = 0; number < node->bootstraps; number++)
 		add_seed(builder, number);
 	for (size_t unresolved = node->bootstraps; unresolved < node->options.named_peers; unresolved++)
-		add_item(builder, &(struct report_item){.kind = REPORT_SEED, .is_missed = true});
+		add_item(builder, &(struct report_item){.kind = REPORT_SEED, .seed = {.is_missed = true}});
 }
 
 static void add_counts(struct builder *builder)
@@ -165,9 +165,9 @@ static void add_links(struct builder *builder)
 		if (peer->way != WAY_NONE)
 			add_item(builder,
 				&(struct report_item){.kind = REPORT_LINK,
-					.peer = peer->entry->card.peer,
-					.way = (enum way)peer->way,
-					.rtt_us = peer->rtt_us});
+					.link = {.peer = peer->entry->card.peer,
+						.way = (enum way)peer->way,
+						.rtt_us = peer->rtt_us}});
 }
 
 /* ---- groups ---- */
@@ -189,30 +189,30 @@ static void add_group(struct builder *builder, const struct group *group)
 	else if (!is_protected && state->ops->count)
 		figures.entries = state->ops->count(state->self);
 	item = (struct report_item){.kind = REPORT_GROUP,
-		.group = *group_id(group),
-		.entries = figures.entries,
-		.disk_used = disk->is_measured ? disk->used : UINT64_MAX,
-		.disk_free = disk->is_measured ? disk->free : UINT64_MAX,
-		.jobs_ready = figures.jobs_ready,
-		.jobs_running = figures.jobs_running,
-		.jobs_failed = figures.jobs_failed,
-		.locks_held = figures.locks_held};
-	group_status(group, &item.status);
+		.group = {.id = *group_id(group),
+			.entries = figures.entries,
+			.disk_used = disk->is_measured ? disk->used : UINT64_MAX,
+			.disk_free = disk->is_measured ? disk->free : UINT64_MAX,
+			.jobs_ready = figures.jobs_ready,
+			.jobs_running = figures.jobs_running,
+			.jobs_failed = figures.jobs_failed,
+			.locks_held = figures.locks_held}};
+	group_status(group, &item.group.status);
 	/* This tells a reader which of two histories does not serve clients. */
-	if (group_redirects(group) && item.status.health.own == CONDITION_OK)
-		item.status.health.own = CONDITION_OTHER;
+	if (group_redirects(group) && item.group.status.health.own == CONDITION_OK)
+		item.group.status.health.own = CONDITION_OTHER;
 	if (is_protected)
-		item.status.state_hash = (struct id){{0}};
+		item.group.status.state_hash = (struct id){{0}};
 	/* Even a sole voter, which still leads, serves no client. */
 	if (is_protected && own->state != ADMISSION_GRANTED) {
-		item.status.online = false;
-		item.status.voters_up = 0;
-		item.status.health.level = HEALTH_DOWN;
-		item.status.health.survives = 0;
+		item.group.status.online = false;
+		item.group.status.voters_up = 0;
+		item.group.status.health.level = HEALTH_DOWN;
+		item.group.status.health.survives = 0;
 	}
-	while (group_member_at(group, item.members, &member)) {
-		item.members++;
-		item.members_up += member.condition == CONDITION_OK;
+	while (group_member_at(group, item.group.members, &member)) {
+		item.group.members++;
+		item.group.members_up += member.condition == CONDITION_OK;
 	}
 	add_item(builder, &item);
 }
@@ -224,21 +224,21 @@ static void add_members(struct builder *builder, const struct group *group)
 	for (size_t n = 0; group_member_at(group, n, &member); n++)
 		add_item(builder,
 			&(struct report_item){.kind = REPORT_MEMBER,
-				.group = *group_id(group),
-				.peer = member.member.peer,
-				.is_voter = member.voter,
-				.is_leader = member.leader,
-				.condition = member.condition,
-				.text = bytes_of_text(member.host)});
+				.member = {.group = *group_id(group),
+					.peer = member.member.peer,
+					.is_voter = member.voter,
+					.is_leader = member.leader,
+					.condition = member.condition,
+					.host = bytes_of_text(member.host)}});
 }
 
 static void add_keys(struct builder *builder, const struct id *group)
 {
 	const struct ticket_policy *policy = admit_policy(builder->node->groups, group);
-	struct report_item item = {.kind = REPORT_KEYS, .group = *group};
+	struct report_item item = {.kind = REPORT_KEYS, .keys = {.group = *group}};
 
-	item.key_count = policy ? ticket_policy_keys(policy, &item.key_digest) : 0;
-	if (item.key_count > 0)
+	item.keys.count = policy ? ticket_policy_keys(policy, &item.keys.digest) : 0;
+	if (item.keys.count > 0)
 		add_item(builder, &item);
 }
 
@@ -257,14 +257,15 @@ static void add_groups(struct builder *builder, bool with_members)
 
 static void add_hosts(struct builder *builder)
 {
-	struct report_item item = {.kind = REPORT_MEMBER, .condition = CONDITION_OTHER};
+	struct report_item item = {.kind = REPORT_MEMBER, .member = {.condition = CONDITION_OTHER}};
 	const struct id *id;
 	const char *host;
 
 	for (size_t n = 0; (id = groups_at(builder->node->groups, n)) != NULL; n++) {
-		item.group = *id;
-		for (size_t i = 0; (host = group_host_at(groups_find(builder->node->groups, id), i, &item.peer)) != NULL; i++) {
-			item.text = bytes_of_text(host);
+		item.member.group = *id;
+		for (size_t i = 0; (host = group_host_at(groups_find(builder->node->groups, id), i, &item.member.peer)) != NULL;
+			i++) {
+			item.member.host = bytes_of_text(host);
 			add_item(builder, &item);
 		}
 	}
@@ -280,40 +281,40 @@ static msec since(const struct builder *builder, msec at)
 static void add_producer(struct builder *builder, const struct producer *producer)
 {
 	struct report_item item = {.kind = REPORT_PRODUCER,
-		.stream = producer_stream(producer),
-		.records = producer_written(producer),
-		.subscribers = producer_subscribers(producer),
-		.waiting = producer_waiting(producer)};
+		.producer = {.stream = producer_stream(producer),
+			.records = producer_written(producer),
+			.subscribers = producer_subscribers(producer),
+			.waiting = producer_waiting(producer)}};
 	struct subscription_stats stats;
 
 	add_item(builder, &item);
 	for (size_t n = 0; producer_subscription(producer, n, &stats); n++)
 		add_item(builder,
 			&(struct report_item){.kind = REPORT_SUBSCRIBER,
-				.stream = item.stream,
-				.peer = stats.peer,
-				.records = stats.records,
-				.bytes = stats.bytes,
-				.queued = stats.queued,
-				.missed = stats.dropped,
-				.span = since(builder, stats.since)});
+				.subscriber = {.stream = item.producer.stream,
+					.peer = stats.peer,
+					.records = stats.records,
+					.bytes = stats.bytes,
+					.queued = stats.queued,
+					.dropped = stats.dropped,
+					.age = since(builder, stats.since)}});
 }
 
 static void add_consumer(struct builder *builder, const struct node_consumer *one)
 {
 	struct channel_stats stats;
 
-	add_item(builder, &(struct report_item){.kind = REPORT_CONSUMER, .stream = one->stream});
+	add_item(builder, &(struct report_item){.kind = REPORT_CONSUMER, .consumed_stream = one->stream});
 	for (size_t n = 0; consumer_channel(one->consumer, n, &stats); n++)
 		add_item(builder,
 			&(struct report_item){.kind = REPORT_CHANNEL,
-				.stream = one->stream,
-				.peer = stats.peer,
-				.state = stats.state,
-				.records = stats.records,
-				.bytes = stats.bytes,
-				.missed = stats.missed,
-				.span = stats.state == CHANNEL_RUNNING ? since(builder, stats.since) : 0});
+				.channel = {.stream = one->stream,
+					.peer = stats.peer,
+					.state = stats.state,
+					.records = stats.records,
+					.bytes = stats.bytes,
+					.missed = stats.missed,
+					.age = stats.state == CHANNEL_RUNNING ? since(builder, stats.since) : 0}});
 }
 
 static void add_streams(struct builder *builder)
@@ -335,16 +336,17 @@ static void add_backlog(struct builder *builder, const struct producer *producer
 
 		add_item(builder,
 			&(struct report_item){.kind = REPORT_BACKLOG,
-				.stream = producer_stream(producer),
-				.group = backlog.name,
-				.text = card_is_name(label) ? label : bytes_of_text(""),
-				.members = backlog.members,
-				.offset = backlog.offset,
-				.records = backlog.records,
-				.bytes = backlog.bytes,
-				.in_flight = backlog.in_flight,
-				.failed = backlog.failed,
-				.span = backlog.oldest_age > 0 ? msec_min(backlog.oldest_age, REPORT_SPAN_MAX) : 0});
+				.backlog = {.stream = producer_stream(producer),
+					.group = backlog.name,
+					.label = card_is_name(label) ? label : bytes_of_text(""),
+					.members = backlog.members,
+					.offset = backlog.offset,
+					.records = backlog.records,
+					.bytes = backlog.bytes,
+					.in_flight = backlog.in_flight,
+					.failed = backlog.failed,
+					.oldest_age = backlog.oldest_age > 0 ? msec_min(backlog.oldest_age, REPORT_SPAN_MAX)
+									     : 0}});
 	}
 }
 
@@ -360,6 +362,7 @@ static void add_backlogs(struct builder *builder)
 
 static void add_certificate(struct builder *builder, const struct host_certificate *certificate, struct report_item *item)
 {
+	struct report_certificate *out = item->kind == REPORT_ACCESS ? &item->access.certificate : &item->sighting.certificate;
 	struct buffer lines = {0};
 
 	for (size_t i = 0; i < certificate->permission_count; i++) {
@@ -368,11 +371,11 @@ static void add_certificate(struct builder *builder, const struct host_certifica
 		buffer_append(&lines, certificate->permission[i]);
 		buffer_append(&lines, bytes_of_text("\n"));
 	}
-	item->ca = certificate->ca;
-	item->key = certificate->key;
-	item->serial = certificate->serial;
-	item->text = bytes_of_text(certificate->name);
-	item->permissions = buffer_bytes(&lines);
+	out->ca = certificate->ca;
+	out->key = certificate->key;
+	out->serial = certificate->serial;
+	out->name = bytes_of_text(certificate->name);
+	out->permissions = buffer_bytes(&lines);
 	add_item(builder, item);
 	buffer_fini(&lines);
 }
@@ -382,15 +385,14 @@ static void add_access(struct builder *builder)
 	const struct node *node = builder->node;
 	const struct access *access = node->options.access;
 	const struct report_item refusals = {.kind = REPORT_REFUSALS,
-		.sent = node->refusals_sent,
-		.received = node->refusals_received};
+		.refusals = {.sent = node->refusals_sent, .received = node->refusals_received}};
 
 	for (size_t i = 0; access && i < access_ca_count(access); i++)
 		add_certificate(builder, access_own_certificate(access, i),
 			&(struct report_item){.kind = REPORT_ACCESS,
-				.policy = access_encoded_policy(access, i),
-				.stored_version = node->stored_policy[i]});
-	if (access || refusals.received > 0)
+				.access = {.policy = access_encoded_policy(access, i),
+					.stored_version = node->stored_policy[i]}});
+	if (access || node->refusals_received > 0)
 		add_item(builder, &refusals);
 }
 
@@ -399,12 +401,12 @@ static void add_sightings(struct builder *builder, const struct sighting_list *l
 	for (size_t i = 0; i < list->count; i++) {
 		const struct sighting *seen = &list->item[i];
 		struct report_item item = {.kind = seen->certificate ? REPORT_CERTIFIED : REPORT_UNCERTIFIED,
-			.peer = seen->peer,
-			.address = seen->address,
-			.is_client = seen->is_client,
-			.span = since(builder, seen->at)};
+			.sighting = {.peer = seen->peer,
+				.address = seen->address,
+				.is_client = seen->is_client,
+				.age = since(builder, seen->at)}};
 
-		if (item.span > SIGHTING_AGE_MAX)
+		if (item.sighting.age > SIGHTING_AGE_MAX)
 			continue;
 		if (seen->certificate)
 			add_certificate(builder, seen->certificate, &item);

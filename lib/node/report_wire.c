@@ -1,5 +1,5 @@
 /*
- * report_wire.c - see report_wire.h.
+ * report_wire.c - see report_wire.h. One table lists the fields of each kind, for both the encoder and the decoder.
  */
 #include "node/report_wire.h"
 
@@ -12,42 +12,100 @@
 #include "wire/limits.h"
 
 #define FIELDS_MAX 64          /* per item, including fields that later versions add */
-#define GROUP_EXTRAS 7         /* fields of GROUP from the health on */
+#define LAYOUT_MAX 12 /* fields that this version knows, without the kind */
+#define IP_SIZE sizeof((struct address){0}.ip)
 
-/* The number of fields that every version sends for each kind, including the kind itself. */
-static const uint8_t known_fields[REPORT_KINDS] = {[REPORT_NODE] = 9,
-	[REPORT_GROUP] = 6,
-	[REPORT_PRODUCER] = 5,
-	[REPORT_SUBSCRIBER] = 8,
-	[REPORT_CONSUMER] = 2,
-	[REPORT_CHANNEL] = 8,
-	[REPORT_TROUBLE] = 2,
-	[REPORT_COUNTS] = 1 + COUNTS,
-	[REPORT_LINK] = 4,
-	[REPORT_BACKLOG] = 11,
-	[REPORT_MEMBER] = 7,
-	[REPORT_SEED] = 4,
-	[REPORT_KEYS] = 4,
-	[REPORT_ACCESS] = 8,
-	[REPORT_CERTIFIED] = 10,
-	[REPORT_UNCERTIFIED] = 4,
-	[REPORT_REFUSALS] = 3};
+enum report_encoding {
+	AS_NUMBER = 1,
+	AS_FIGURE, /* null for UINT64_MAX */
+	AS_SERIAL,
+	AS_SPAN,
+	AS_BOOL,
+	AS_ID,
+	AS_BYTES,
+	AS_TEXT,
+	AS_HOST_NAME,
+	AS_LINES,
+	AS_OPTIONAL_TEXT, /* null if it is empty */
+	AS_IP,
+	AS_STATUS,
+	AS_HEALTH,
+	AS_STATE,
+	AS_WAY,
+	AS_CONDITION,
+	AS_ERROR, /* its word; null for OK */
+};
 
-/* The number of optional fields that an item has. */
-static size_t extra_fields(const struct report_item *item)
+/* FIELD selects the encoding by the member's type. */
+#define FIELD_AS(encoding, member) {encoding, offsetof(struct report_item, member)}
+#define FIELD(member) \
+	FIELD_AS(_Generic(((struct report_item *)NULL)->member, \
+			uint64_t: AS_NUMBER, \
+			uint32_t: AS_SERIAL, \
+			msec: AS_SPAN, \
+			bool: AS_BOOL, \
+			struct id: AS_ID, \
+			struct bytes: AS_TEXT, \
+			struct address: AS_IP, \
+			struct group_status: AS_STATUS, \
+			struct health: AS_HEALTH), \
+		member)
+
+static const struct report_field {
+	enum report_encoding encoding; /* 0: no more fields */
+	size_t offset;
+} layouts[REPORT_KINDS][LAYOUT_MAX] = {
+	[REPORT_NODE] = {FIELD(node.uptime), FIELD(node.neighbours), FIELD(node.peers), FIELD(node.sent), FIELD(node.received),
+		FIELD(node.messages), FIELD(node.news), FIELD(node.refused), FIELD(node.version)},
+	[REPORT_GROUP] = {FIELD(group.id), FIELD(group.status), FIELD(group.members), FIELD(group.members_up),
+		FIELD_AS(AS_FIGURE, group.entries), FIELD(group.status.health), FIELD_AS(AS_FIGURE, group.disk_used),
+		FIELD_AS(AS_FIGURE, group.disk_free), FIELD_AS(AS_FIGURE, group.jobs_ready),
+		FIELD_AS(AS_FIGURE, group.jobs_running), FIELD_AS(AS_FIGURE, group.jobs_failed),
+		FIELD_AS(AS_FIGURE, group.locks_held)},
+	[REPORT_PRODUCER] = {FIELD(producer.stream), FIELD(producer.records), FIELD(producer.subscribers),
+		FIELD(producer.waiting)},
+	[REPORT_SUBSCRIBER] = {FIELD(subscriber.stream), FIELD(subscriber.peer), FIELD(subscriber.records),
+		FIELD(subscriber.bytes), FIELD(subscriber.queued), FIELD(subscriber.dropped), FIELD(subscriber.age)},
+	[REPORT_CONSUMER] = {FIELD(consumed_stream)},
+	[REPORT_CHANNEL] = {FIELD(channel.stream), FIELD(channel.peer), FIELD_AS(AS_STATE, channel.state),
+		FIELD(channel.records), FIELD(channel.bytes), FIELD(channel.missed), FIELD(channel.age)},
+	[REPORT_TROUBLE] = {FIELD(trouble)},
+	[REPORT_COUNTS] = {FIELD(counted[0]), FIELD(counted[1]), FIELD(counted[2]), FIELD(counted[3]), FIELD(counted[4]),
+		FIELD(counted[5]), FIELD(counted[6]), FIELD(counted[7]), FIELD(counted[8])},
+	[REPORT_LINK] = {FIELD(link.peer), FIELD_AS(AS_WAY, link.way), FIELD(link.rtt_us)},
+	[REPORT_BACKLOG] = {FIELD(backlog.stream), FIELD(backlog.group), FIELD_AS(AS_OPTIONAL_TEXT, backlog.label),
+		FIELD(backlog.members), FIELD(backlog.offset), FIELD(backlog.records), FIELD(backlog.bytes),
+		FIELD(backlog.in_flight), FIELD(backlog.failed), FIELD(backlog.oldest_age)},
+	[REPORT_MEMBER] = {FIELD(member.group), FIELD(member.peer), FIELD(member.is_voter), FIELD(member.is_leader),
+		FIELD_AS(AS_CONDITION, member.condition), FIELD_AS(AS_OPTIONAL_TEXT, member.host)},
+	[REPORT_SEED] = {FIELD_AS(AS_OPTIONAL_TEXT, seed.address), FIELD(seed.is_missed), FIELD_AS(AS_ERROR, seed.failure)},
+	[REPORT_KEYS] = {FIELD(keys.group), FIELD(keys.count), FIELD(keys.digest)},
+	[REPORT_ACCESS] = {FIELD(access.certificate.ca), FIELD(access.certificate.key), FIELD(access.certificate.serial),
+		FIELD_AS(AS_HOST_NAME, access.certificate.name), FIELD_AS(AS_LINES, access.certificate.permissions),
+		FIELD_AS(AS_BYTES, access.policy), FIELD(access.stored_version)},
+	[REPORT_CERTIFIED] = {FIELD(sighting.certificate.ca), FIELD(sighting.certificate.key),
+		FIELD(sighting.certificate.serial), FIELD_AS(AS_HOST_NAME, sighting.certificate.name),
+		FIELD_AS(AS_LINES, sighting.certificate.permissions), FIELD(sighting.peer), FIELD(sighting.address),
+		FIELD(sighting.is_client), FIELD(sighting.age)},
+	[REPORT_UNCERTIFIED] = {FIELD(sighting.address), FIELD(sighting.is_client), FIELD(sighting.age)},
+	[REPORT_REFUSALS] = {FIELD(refusals.sent), FIELD(refusals.received)},
+};
+_Static_assert(COUNTS == 9, "the layout of REPORT_COUNTS lists every counter");
+
+/* Older versions omit this many fields at the end of a layout. */
+static const uint8_t optional_fields[REPORT_KINDS] = {[REPORT_NODE] = 1, [REPORT_GROUP] = 7};
+
+static size_t layout_size(enum report_kind kind)
 {
-	if (item->kind == REPORT_NODE)
-		return item->version.size > 0;
-	return item->kind == REPORT_GROUP && !item->status.health.is_estimate ? GROUP_EXTRAS : 0;
+	size_t count = 0;
+
+	ASSERT(kind > 0 && kind < REPORT_KINDS);
+	while (count < LAYOUT_MAX && layouts[kind][count].encoding != 0)
+		count++;
+	return count;
 }
 
 /* ---- encoding ---- */
-
-static void put_numbers(struct buffer *out, const uint64_t *number, size_t count)
-{
-	for (size_t i = 0; i < count; i++)
-		cbor_put_uint(out, number[i]);
-}
 
 static void put_figure(struct buffer *out, uint64_t figure)
 {
@@ -65,126 +123,77 @@ static void put_optional_text(struct buffer *out, struct bytes text)
 		cbor_put_text(out, text);
 }
 
-static void put_member(struct buffer *out, const struct report_item *item)
+static void put_field(struct buffer *out, const struct report_field *field, const struct report_item *item)
 {
-	cbor_put_id(out, &item->group);
-	cbor_put_id(out, &item->peer);
-	cbor_put_bool(out, item->is_voter);
-	cbor_put_bool(out, item->is_leader);
-	cbor_put_uint(out, item->condition);
-	put_optional_text(out, item->text);
-}
+	const void *value = (const char *)item + field->offset;
 
-static void put_seed(struct buffer *out, const struct report_item *item)
-{
-	put_optional_text(out, item->text);
-	cbor_put_bool(out, item->is_missed);
-	put_optional_text(out, bytes_of_text(item->failure == OK ? "" : error_name(item->failure)));
-}
-
-static void put_keys(struct buffer *out, const struct report_item *item)
-{
-	cbor_put_id(out, &item->group);
-	cbor_put_uint(out, item->key_count);
-	cbor_put_id(out, &item->key_digest);
-}
-
-static void put_group(struct buffer *out, const struct report_item *item)
-{
-	const uint64_t figures[] = {item->disk_used, item->disk_free, item->jobs_ready, item->jobs_running, item->jobs_failed,
-		item->locks_held};
-
-	cbor_put_id(out, &item->group);
-	client_wire_put_status(out, &item->status);
-	cbor_put_uint(out, item->members);
-	cbor_put_uint(out, item->members_up);
-	put_figure(out, item->entries);
-	if (extra_fields(item) == 0)
-		return;
-	client_wire_put_health(out, &item->status.health);
-	for (size_t i = 0; i < sizeof figures / sizeof *figures; i++)
-		put_figure(out, figures[i]);
-}
-
-static void put_backlog(struct buffer *out, const struct report_item *item)
-{
-	const uint64_t numbers[] = {item->members, item->offset, item->records, item->bytes, item->in_flight, item->failed,
-		(uint64_t)item->span};
-
-	cbor_put_id(out, &item->group);
-	put_optional_text(out, item->text);
-	put_numbers(out, numbers, sizeof numbers / sizeof *numbers);
-}
-
-/* The kinds from REPORT_ACCESS on. */
-static void put_access(struct buffer *out, const struct report_item *item)
-{
-	if (item->kind == REPORT_ACCESS || item->kind == REPORT_CERTIFIED) {
-		cbor_put_id(out, &item->ca);
-		cbor_put_id(out, &item->key);
-		cbor_put_uint(out, item->serial);
-		cbor_put_text(out, item->text);
-		cbor_put_text(out, item->permissions);
-	}
-	if (item->kind == REPORT_ACCESS) {
-		cbor_put_bytes(out, item->policy);
-		cbor_put_uint(out, item->stored_version);
-	} else if (item->kind == REPORT_REFUSALS) {
-		cbor_put_uint(out, item->sent);
-		cbor_put_uint(out, item->received);
-	} else {
-		if (item->kind == REPORT_CERTIFIED)
-			cbor_put_id(out, &item->peer);
-		cbor_put_bytes(out, bytes_of(item->address.ip, sizeof item->address.ip));
-		cbor_put_bool(out, item->is_client);
-		cbor_put_uint(out, (uint64_t)item->span);
+	switch (field->encoding) {
+	case AS_NUMBER:
+		cbor_put_uint(out, *(const uint64_t *)value);
+		break;
+	case AS_FIGURE:
+		put_figure(out, *(const uint64_t *)value);
+		break;
+	case AS_SERIAL:
+		cbor_put_uint(out, *(const uint32_t *)value);
+		break;
+	case AS_SPAN:
+		ASSERT(*(const msec *)value >= 0);
+		cbor_put_uint(out, (uint64_t)*(const msec *)value);
+		break;
+	case AS_BOOL:
+		cbor_put_bool(out, *(const bool *)value);
+		break;
+	case AS_ID:
+		cbor_put_id(out, value);
+		break;
+	case AS_BYTES:
+		cbor_put_bytes(out, *(const struct bytes *)value);
+		break;
+	case AS_TEXT:
+	case AS_HOST_NAME:
+	case AS_LINES:
+		cbor_put_text(out, *(const struct bytes *)value);
+		break;
+	case AS_OPTIONAL_TEXT:
+		put_optional_text(out, *(const struct bytes *)value);
+		break;
+	case AS_IP:
+		cbor_put_bytes(out, bytes_of(((const struct address *)value)->ip, IP_SIZE));
+		break;
+	case AS_STATUS:
+		client_wire_put_status(out, value);
+		break;
+	case AS_HEALTH:
+		client_wire_put_health(out, value);
+		break;
+	case AS_STATE:
+		cbor_put_uint(out, *(const enum channel_state *)value);
+		break;
+	case AS_WAY:
+		cbor_put_uint(out, *(const enum way *)value);
+		break;
+	case AS_CONDITION:
+		cbor_put_uint(out, *(const enum member_condition *)value);
+		break;
+	case AS_ERROR:
+		put_optional_text(out,
+			bytes_of_text(*(const enum error *)value == OK ? "" : error_name(*(const enum error *)value)));
+		break;
 	}
 }
 
 void report_put_item(struct buffer *out, const struct report_item *item)
 {
-	const uint64_t node[] = {(uint64_t)item->span, item->neighbours, item->peers, item->sent, item->received,
-		item->messages, item->news, item->refused};
-	const uint64_t producer[] = {item->records, item->subscribers, item->waiting};
-	const uint64_t subscriber[] = {item->records, item->bytes, item->queued, item->missed, (uint64_t)item->span};
-	const uint64_t channel[] = {item->state, item->records, item->bytes, item->missed, (uint64_t)item->span};
-	const uint64_t link[] = {item->way, item->rtt_us};
+	size_t count = layout_size(item->kind);
 
-	ASSERT(item->kind > 0 && item->kind < REPORT_KINDS && item->span >= 0);
-	cbor_put_array(out, known_fields[item->kind] + extra_fields(item));
+	if ((item->kind == REPORT_NODE && item->node.version.size == 0) ||
+		(item->kind == REPORT_GROUP && item->group.status.health.is_estimate))
+		count -= optional_fields[item->kind];
+	cbor_put_array(out, 1 + count);
 	cbor_put_uint(out, item->kind);
-	if (item->kind == REPORT_NODE)
-		put_numbers(out, node, sizeof node / sizeof *node);
-	else if (item->kind == REPORT_GROUP)
-		put_group(out, item);
-	else if (item->kind == REPORT_TROUBLE)
-		cbor_put_text(out, item->text);
-	else if (item->kind == REPORT_COUNTS)
-		put_numbers(out, item->counted, COUNTS);
-	else if (item->kind == REPORT_MEMBER)
-		put_member(out, item);
-	else if (item->kind == REPORT_SEED)
-		put_seed(out, item);
-	else if (item->kind == REPORT_KEYS)
-		put_keys(out, item);
-	else if (item->kind >= REPORT_ACCESS)
-		put_access(out, item);
-	else if (item->kind != REPORT_LINK)
-		cbor_put_id(out, &item->stream);
-	if (item->kind == REPORT_SUBSCRIBER || item->kind == REPORT_CHANNEL || item->kind == REPORT_LINK)
-		cbor_put_id(out, &item->peer);
-	if (item->kind == REPORT_PRODUCER)
-		put_numbers(out, producer, sizeof producer / sizeof *producer);
-	else if (item->kind == REPORT_SUBSCRIBER)
-		put_numbers(out, subscriber, sizeof subscriber / sizeof *subscriber);
-	else if (item->kind == REPORT_CHANNEL)
-		put_numbers(out, channel, sizeof channel / sizeof *channel);
-	else if (item->kind == REPORT_LINK)
-		put_numbers(out, link, sizeof link / sizeof *link);
-	else if (item->kind == REPORT_BACKLOG)
-		put_backlog(out, item);
-	else if (item->kind == REPORT_NODE && extra_fields(item) > 0)
-		cbor_put_text(out, item->version);
+	for (size_t i = 0; i < count; i++)
+		put_field(out, &layouts[item->kind][i], item);
 }
 
 struct blob *report_encode_ask(uint64_t parts)
@@ -211,11 +220,6 @@ struct blob *report_encode_tell(enum report_rest rest, size_t count, struct byte
 
 /* ---- decoding ---- */
 
-static msec get_span(struct cbor *in)
-{
-	return (msec)cbor_uint_up_to(in, REPORT_SPAN_MAX);
-}
-
 static uint64_t get_figure(struct cbor *in)
 {
 	if (cbor_peek(in) != CBOR_NULL)
@@ -225,11 +229,11 @@ static uint64_t get_figure(struct cbor *in)
 }
 
 /* The text is printed without escaping, so it must be safe on a terminal. */
-static struct bytes get_text(struct cbor *in)
+static struct bytes get_text(struct cbor *in, bool (*is_valid)(struct bytes))
 {
 	struct bytes text = cbor_text(in);
 
-	if (!card_is_name(text))
+	if (!is_valid(text))
 		cbor_fail(in);
 	return text;
 }
@@ -237,217 +241,148 @@ static struct bytes get_text(struct cbor *in)
 static struct bytes get_optional_text(struct cbor *in)
 {
 	if (cbor_peek(in) != CBOR_NULL)
-		return get_text(in);
+		return get_text(in, card_is_name);
 	cbor_null(in);
 	return bytes_of(NULL, 0);
 }
 
-static void get_node(struct cbor *in, size_t fields, struct report_item *item)
+static bool are_lines(struct bytes text)
 {
-	item->span = get_span(in);
-	item->neighbours = cbor_uint(in);
-	item->peers = cbor_uint(in);
-	item->sent = cbor_uint(in);
-	item->received = cbor_uint(in);
-	item->messages = cbor_uint(in);
-	item->news = cbor_uint(in);
-	item->refused = cbor_uint(in);
-	if (fields > known_fields[REPORT_NODE] && cbor_peek(in) == CBOR_TEXT)
-		item->version = get_text(in);
-}
-
-static void get_member(struct cbor *in, struct report_item *item)
-{
-	item->group = cbor_id(in);
-	item->peer = cbor_id(in);
-	item->is_voter = cbor_bool(in);
-	item->is_leader = cbor_bool(in);
-	item->condition = condition_of_number(cbor_uint(in));
-	item->text = get_optional_text(in);
-}
-
-static void get_seed(struct cbor *in, struct report_item *item)
-{
-	struct bytes word;
-
-	item->text = get_optional_text(in);
-	item->is_missed = cbor_bool(in);
-	word = get_optional_text(in);
-	for (int error = OK + 1; error < ERROR_COUNT; error++)
-		if (bytes_equal(word, bytes_of_text(error_name((enum error)error))))
-			item->failure = (enum error)error;
-}
-
-static void get_keys(struct cbor *in, struct report_item *item)
-{
-	item->group = cbor_id(in);
-	item->key_count = cbor_uint(in);
-	item->key_digest = cbor_id(in);
-}
-
-static void get_group(struct cbor *in, size_t fields, struct report_item *item)
-{
-	uint64_t *figures[] = {&item->disk_used, &item->disk_free, &item->jobs_ready, &item->jobs_running, &item->jobs_failed,
-		&item->locks_held};
-	bool has_extras = fields >= known_fields[REPORT_GROUP] + (size_t)GROUP_EXTRAS;
-
-	item->group = cbor_id(in);
-	item->status = client_wire_get_status(in);
-	item->members = cbor_uint(in);
-	item->members_up = cbor_uint(in);
-	item->entries = get_figure(in);
-	if (has_extras)
-		item->status.health = client_wire_get_health(in);
-	for (size_t i = 0; i < sizeof figures / sizeof *figures; i++)
-		*figures[i] = has_extras ? get_figure(in) : UINT64_MAX;
-}
-
-static void get_counts(struct cbor *in, struct report_item *item)
-{
-	for (size_t i = 0; i < COUNTS; i++)
-		item->counted[i] = cbor_uint(in);
-}
-
-static void get_link(struct cbor *in, struct report_item *item)
-{
-	item->peer = cbor_id(in);
-	item->way = (enum way)cbor_uint_up_to(in, WAY_PIPED);
-	item->rtt_us = cbor_uint(in);
-}
-
-static void get_backlog(struct cbor *in, struct report_item *item)
-{
-	item->stream = cbor_id(in);
-	item->group = cbor_id(in);
-	item->text = get_optional_text(in);
-	item->members = cbor_uint(in);
-	item->offset = cbor_uint(in);
-	item->records = cbor_uint(in);
-	item->bytes = cbor_uint(in);
-	item->in_flight = cbor_uint(in);
-	item->failed = cbor_uint(in);
-	item->span = get_span(in);
-}
-
-static void get_stream(struct cbor *in, struct report_item *item)
-{
-	item->stream = cbor_id(in);
-	if (item->kind == REPORT_SUBSCRIBER || item->kind == REPORT_CHANNEL)
-		item->peer = cbor_id(in);
-	if (item->kind == REPORT_CHANNEL)
-		item->state = (enum channel_state)cbor_uint_up_to(in, CHANNEL_WAITING);
-	if (item->kind == REPORT_CONSUMER)
-		return;
-	item->records = cbor_uint(in);
-	if (item->kind == REPORT_PRODUCER) {
-		item->subscribers = cbor_uint(in);
-		item->waiting = cbor_uint(in);
-		return;
-	}
-	item->bytes = cbor_uint(in);
-	if (item->kind == REPORT_SUBSCRIBER)
-		item->queued = cbor_uint(in);
-	item->missed = cbor_uint(in);
-	item->span = get_span(in);
-}
-
-static struct bytes get_lines(struct cbor *in)
-{
-	struct bytes text = cbor_text(in);
 	size_t start = 0;
 
-	for (size_t i = 0; i < text.size; i++) {
+	for (size_t i = 0; i < text.size; i++)
 		if (text.data[i] == '\n' && card_is_name(bytes_of(text.data + start, i - start)))
 			start = i + 1;
-	}
-	if (start < text.size)
-		cbor_fail(in);
-	return text;
+	return start == text.size;
 }
 
-static void get_certificate(struct cbor *in, struct report_item *item)
+static enum error get_error(struct cbor *in)
 {
-	item->ca = cbor_id(in);
-	item->key = cbor_id(in);
-	item->serial = (uint32_t)cbor_uint_up_to(in, HOST_SERIAL_MAX);
-	item->text = cbor_text(in);
-	item->permissions = get_lines(in);
-	if (!host_name_is_valid(item->text))
-		cbor_fail(in);
+	struct bytes word = get_optional_text(in);
+
+	for (int error = ERROR_COUNT - 1; error > OK; error--)
+		if (bytes_equal(word, bytes_of_text(error_name((enum error)error))))
+			return (enum error)error;
+	return OK;
 }
 
-static void get_policy(struct cbor *in, struct report_item *item)
+static struct address get_ip(struct cbor *in)
+{
+	struct bytes ip = cbor_bytes(in);
+	struct address address = {0};
+
+	if (ip.size == IP_SIZE)
+		memcpy(address.ip, ip.data, ip.size);
+	else
+		cbor_fail(in);
+	return address;
+}
+
+static void get_field(struct cbor *in, const struct report_field *field, struct report_item *item)
+{
+	void *value = (char *)item + field->offset;
+
+	switch (field->encoding) {
+	case AS_NUMBER:
+		*(uint64_t *)value = cbor_uint(in);
+		break;
+	case AS_FIGURE:
+		*(uint64_t *)value = get_figure(in);
+		break;
+	case AS_SERIAL:
+		*(uint32_t *)value = (uint32_t)cbor_uint_up_to(in, HOST_SERIAL_MAX);
+		break;
+	case AS_SPAN:
+		*(msec *)value = (msec)cbor_uint_up_to(in, REPORT_SPAN_MAX);
+		break;
+	case AS_BOOL:
+		*(bool *)value = cbor_bool(in);
+		break;
+	case AS_ID:
+		*(struct id *)value = cbor_id(in);
+		break;
+	case AS_BYTES:
+		*(struct bytes *)value = cbor_bytes(in);
+		break;
+	case AS_TEXT:
+		*(struct bytes *)value = get_text(in, card_is_name);
+		break;
+	case AS_HOST_NAME:
+		*(struct bytes *)value = get_text(in, host_name_is_valid);
+		break;
+	case AS_LINES:
+		*(struct bytes *)value = get_text(in, are_lines);
+		break;
+	case AS_OPTIONAL_TEXT:
+		*(struct bytes *)value = get_optional_text(in);
+		break;
+	case AS_IP:
+		*(struct address *)value = get_ip(in);
+		break;
+	case AS_STATUS:
+		*(struct group_status *)value = client_wire_get_status(in);
+		break;
+	case AS_HEALTH:
+		*(struct health *)value = client_wire_get_health(in);
+		break;
+	case AS_STATE:
+		*(enum channel_state *)value = (enum channel_state)cbor_uint_up_to(in, CHANNEL_WAITING);
+		break;
+	case AS_WAY:
+		*(enum way *)value = (enum way)cbor_uint_up_to(in, WAY_PIPED);
+		break;
+	case AS_CONDITION:
+		*(enum member_condition *)value = condition_of_number(cbor_uint(in));
+		break;
+	case AS_ERROR:
+		*(enum error *)value = get_error(in);
+		break;
+	}
+}
+
+/* sent: the fields after the kind. Returns how many were read. The optional ones count only if all of them are present. */
+static size_t get_fields(struct cbor *in, size_t sent, struct report_item *item)
+{
+	const struct report_field *field = layouts[item->kind];
+	size_t all = layout_size(item->kind), required = all - optional_fields[item->kind];
+
+	if (sent < required)
+		cbor_fail(in);
+	for (size_t i = 0; i < required; i++)
+		get_field(in, &field[i], item);
+	bool has_optional = sent >= all && (item->kind != REPORT_NODE || cbor_peek(in) == CBOR_TEXT);
+	for (size_t i = required; i < all; i++)
+		if (has_optional)
+			get_field(in, &field[i], item);
+		else if (field[i].encoding == AS_FIGURE)
+			memcpy((char *)item + field[i].offset, &(uint64_t){UINT64_MAX}, sizeof(uint64_t));
+	return has_optional ? all : required;
+}
+
+static bool has_valid_policy(const struct report_access *access)
 {
 	struct access_policy policy;
 
-	item->policy = cbor_bytes(in);
-	item->stored_version = cbor_uint_up_to(in, ACCESS_VERSION_MAX);
-	if (access_policy_decode(item->policy, &policy) != OK || !id_equal(&policy.ca, &item->ca))
-		cbor_fail(in);
-}
-
-static void get_sighting(struct cbor *in, struct report_item *item)
-{
-	struct bytes ip = cbor_bytes(in);
-
-	if (ip.size == sizeof item->address.ip)
-		memcpy(item->address.ip, ip.data, ip.size);
-	else
-		cbor_fail(in);
-	item->is_client = cbor_bool(in);
-	item->span = get_span(in);
-}
-
-static void get_access(struct cbor *in, struct report_item *item)
-{
-	if (item->kind == REPORT_ACCESS || item->kind == REPORT_CERTIFIED)
-		get_certificate(in, item);
-	if (item->kind == REPORT_ACCESS) {
-		get_policy(in, item);
-	} else if (item->kind == REPORT_REFUSALS) {
-		item->sent = cbor_uint(in);
-		item->received = cbor_uint(in);
-	} else {
-		if (item->kind == REPORT_CERTIFIED)
-			item->peer = cbor_id(in);
-		get_sighting(in, item);
-	}
+	return access->stored_version <= ACCESS_VERSION_MAX && access_policy_decode(access->policy, &policy) == OK &&
+		id_equal(&policy.ca, &access->certificate.ca);
 }
 
 /* Returns whether the item is valid and of a known kind. */
 static bool get_item(struct cbor *in, struct report_item *item)
 {
-	size_t fields = cbor_array(in, FIELDS_MAX), known;
+	size_t fields = cbor_array(in, FIELDS_MAX), read = 1;
 	uint64_t kind = cbor_uint(in);
 	bool is_known = kind > 0 && kind < REPORT_KINDS;
 
-	known = is_known ? known_fields[kind] : 1;
-	if (fields < known)
+	memset(item, 0, sizeof *item);
+	item->kind = is_known ? (enum report_kind)kind : REPORT_KINDS;
+	if (fields == 0)
 		cbor_fail(in);
-	*item = (struct report_item){.kind = is_known ? (enum report_kind)kind : REPORT_KINDS};
-	if (kind == REPORT_NODE)
-		get_node(in, fields, item);
-	else if (kind == REPORT_GROUP)
-		get_group(in, fields, item);
-	else if (kind == REPORT_TROUBLE)
-		item->text = get_text(in);
-	else if (kind == REPORT_COUNTS)
-		get_counts(in, item);
-	else if (kind == REPORT_LINK)
-		get_link(in, item);
-	else if (kind == REPORT_BACKLOG)
-		get_backlog(in, item);
-	else if (kind == REPORT_MEMBER)
-		get_member(in, item);
-	else if (kind == REPORT_SEED)
-		get_seed(in, item);
-	else if (kind == REPORT_KEYS)
-		get_keys(in, item);
-	else if (is_known && kind >= REPORT_ACCESS)
-		get_access(in, item);
 	else if (is_known)
-		get_stream(in, item);
-	for (size_t i = known + extra_fields(item); !in->failed && i < fields; i++)
+		read += get_fields(in, fields - 1, item);
+	if (kind == REPORT_ACCESS && !has_valid_policy(&item->access))
+		cbor_fail(in);
+	for (; !in->failed && read < fields; read++)
 		cbor_skip(in);
 	return is_known && !in->failed;
 }

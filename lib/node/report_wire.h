@@ -70,59 +70,129 @@ enum report_count {
 	COUNTS
 };
 
-struct report_item {
-	enum report_kind kind;
-	msec span;         /* NODE: uptime. SUBSCRIBER, CHANNEL: running time; 0: not running */
-	/* NODE */
+/* In all items, texts and bytes are borrowed, and texts are safe on a terminal (card_is_name). */
+
+struct report_node {
+	msec uptime;
 	uint64_t neighbours;
-	uint64_t peers;                  /* in its catalog, including itself */
-	uint64_t sent, received;         /* bytes, all protocols */
-	uint64_t messages;               /* discovery messages sent */
-	uint64_t news;                   /* announcements received */
-	uint64_t refused;                /* invalid catalog entries */
-	struct bytes version;            /* safe on a terminal; borrowed; empty: an older version */
-	/* GROUP */
-	struct id group;
+	uint64_t peers;          /* in its catalog, including itself */
+	uint64_t sent, received; /* bytes, all protocols */
+	uint64_t messages;       /* discovery messages sent */
+	uint64_t news;           /* announcements received */
+	uint64_t refused;        /* invalid catalog entries */
+	struct bytes version;    /* empty: an older version */
+};
+
+struct report_group {
+	struct id id;
 	struct group_status status;
 	uint64_t members, members_up;
-	uint64_t entries;                /* items in the store; UINT64_MAX: unknown */
+	uint64_t entries; /* items in the store; UINT64_MAX: unknown */
 	/* If status.health.is_estimate, the next six are not sent. UINT64_MAX: unknown, or the figure does not apply. */
-	uint64_t disk_used, disk_free;   /* bytes; see struct group_disk */
+	uint64_t disk_used, disk_free; /* bytes; see struct group_disk */
 	uint64_t jobs_ready, jobs_running, jobs_failed;
 	uint64_t locks_held;
-	/* MEMBER also uses group, peer and text (the host name, or empty). */
+};
+
+struct report_producer {
+	struct id stream;
+	uint64_t records;              /* written */
+	uint64_t subscribers, waiting; /* consumers that have a slot, and that wait for one */
+};
+
+struct report_subscriber {
+	struct id stream, peer;
+	uint64_t records, bytes;  /* sent */
+	uint64_t queued, dropped; /* records */
+	msec age;
+};
+
+struct report_channel {
+	struct id stream, peer;
+	enum channel_state state;
+	uint64_t records, bytes; /* received */
+	uint64_t missed;         /* records */
+	msec age;                /* 0: not running */
+};
+
+struct report_connection {
+	struct id peer;
+	enum way way;
+	uint64_t rtt_us;
+};
+
+struct report_backlog {
+	struct id stream, group;
+	struct bytes label; /* may be empty */
+	uint64_t members, offset, records, bytes, in_flight, failed;
+	msec oldest_age;
+};
+
+struct report_member {
+	struct id group, peer;
 	bool is_voter, is_leader;
 	enum member_condition condition;
-	/* SEED also uses text: the address, or empty for an exec: command and for a name that has no address. */
-	bool is_missed;                  /* the node has not reached it */
-	enum error failure;              /* OK: no dial has failed yet, or the word is unknown */
-	/* KEYS also uses group. See ticket_policy_keys. */
-	uint64_t key_count;
-	struct id key_digest;
-	/* other kinds */
-	struct id stream;
-	struct id peer;                  /* SUBSCRIBER, CHANNEL, LINK: the remote end */
-	uint64_t records;                /* PRODUCER: written. SUBSCRIBER: sent. CHANNEL: received */
-	uint64_t bytes;
-	uint64_t subscribers, waiting;   /* PRODUCER: consumers that have a slot, and that wait for one */
-	uint64_t queued;                 /* SUBSCRIBER: records queued for it */
-	uint64_t missed;                 /* SUBSCRIBER: records dropped because it was slow. CHANNEL: records missed */
-	enum channel_state state;        /* CHANNEL */
-	struct bytes text;               /* TROUBLE: safe on a terminal (card_is_name); borrowed */
-	uint64_t counted[COUNTS];        /* COUNTS */
-	enum way way;                    /* LINK */
-	uint64_t rtt_us;                 /* LINK */
-	/* BACKLOG also uses stream, group, members, records, bytes, span (oldest record's age) and text (label, or empty). */
-	uint64_t offset, in_flight, failed;
-	/* ACCESS: the node's own certificate. CERTIFIED: a peer's. Both use text (its name). There is no signature. */
+	struct bytes host; /* may be empty */
+};
+
+struct report_seed {
+	struct bytes address; /* empty for an exec: command, and for a name that has no address */
+	bool is_missed;       /* the node has not reached it */
+	enum error failure;   /* OK: no dial has failed yet, or the word is unknown */
+};
+
+/* See ticket_policy_keys. */
+struct report_keys {
+	struct id group, digest;
+	uint64_t count;
+};
+
+/* There is no signature. */
+struct report_certificate {
 	struct id ca, key;
 	uint32_t serial;
-	struct bytes permissions; /* each is safe on a terminal and ends with a newline; borrowed */
-	struct bytes policy; /* ACCESS: encoded and well-formed, but the signature is not checked; borrowed */
-	uint64_t stored_version; /* ACCESS: of the policy that the node would have after a restart */
-	/* CERTIFIED and UNCERTIFIED use span (age), and CERTIFIED peer (zero: a client). REFUSALS: sent, received. */
-	struct address address; /* without a port; zero: the Unix socket, a relay or a tunnel */
+	struct bytes name;
+	struct bytes permissions; /* each ends with a newline */
+};
+
+struct report_access {
+	struct report_certificate certificate; /* the node's own */
+	struct bytes policy;                   /* encoded and well-formed, but the signature is not checked */
+	uint64_t stored_version;               /* of the policy that the node would have after a restart */
+};
+
+struct report_sighting {
+	struct report_certificate certificate; /* only CERTIFIED */
+	struct id peer;			/* only CERTIFIED; zero: a client */
+	struct address address;                /* without a port; zero: the Unix socket, a relay or a tunnel */
 	bool is_client;
+	msec age;
+};
+
+struct report_refusals {
+	uint64_t sent, received;
+};
+
+struct report_item {
+	enum report_kind kind;
+	union {
+		struct report_node node;
+		struct report_group group;
+		struct report_producer producer;
+		struct report_subscriber subscriber;
+		struct id consumed_stream; /* CONSUMER */
+		struct report_channel channel;
+		struct bytes trouble;
+		uint64_t counted[COUNTS];
+		struct report_connection link;
+		struct report_backlog backlog;
+		struct report_member member;
+		struct report_seed seed;
+		struct report_keys keys;
+		struct report_access access;
+		struct report_sighting sighting; /* CERTIFIED and UNCERTIFIED */
+		struct report_refusals refusals;
+	};
 };
 
 void report_put_item(struct buffer *out, const struct report_item *item);

@@ -13,16 +13,15 @@
 static void add(struct backlogs *backlogs, uint8_t producer, const char *group, const char *label, uint64_t number)
 {
 	backlogs_add(backlogs, &(struct id){{producer}},
-		&(struct report_item){.kind = REPORT_BACKLOG,
-			.stream = {{9}},
+		&(struct report_backlog){.stream = {{9}},
 			.group = group ? id_hash(bytes_of_text(group)) : (struct id){{0}},
-			.text = bytes_of_text(label),
+			.label = bytes_of_text(label),
 			.members = number,
 			.records = number,
 			.bytes = number,
 			.in_flight = number,
 			.failed = number,
-			.span = (msec)number});
+			.oldest_age = (msec)number});
 }
 
 static void a_label_that_does_not_name_the_group_is_dropped(void **state)

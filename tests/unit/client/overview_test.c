@@ -18,7 +18,7 @@ struct network {
 		enum member_condition condition;   /* as all hosts report it */
 		const char *fault;
 		const char *keys; /* one letter for each issuer key; NULL: none */
-		struct report_item report;   /* for both groups */
+		struct report_group report;   /* for both groups */
 	} host[HOSTS];
 	bool has_frozen_consumer;
 	char *required[2];
@@ -38,8 +38,7 @@ static struct network healthy(void)
 	struct network network = {.has_frozen_consumer = false};
 
 	for (unsigned n = 0; n < HOSTS; n++)
-		network.host[n].report = (struct report_item){.kind = REPORT_GROUP,
-			.disk_used = 1000 * (n + 1),
+		network.host[n].report = (struct report_group){.disk_used = 1000 * (n + 1),
 			.locks_held = 2,
 			.status = {.lineage = fake_id("history"),
 				.role = n == 0 ? RAFT_IS_LEADER : RAFT_FOLLOWER,
@@ -81,29 +80,29 @@ static void add_card(struct network *network, unsigned n)
 
 static void add_report(struct network *network, unsigned n)
 {
-	struct report_item report = network->host[n].report;
+	struct report_group report = network->host[n].report;
 	struct id from = peer(n);
 
 	if (network->host[n].fault)
 		overview_add_item(&network->overview, &from,
-			&(struct report_item){.kind = REPORT_TROUBLE, .text = bytes_of_text(network->host[n].fault)});
+			&(struct report_item){.kind = REPORT_TROUBLE, .trouble = bytes_of_text(network->host[n].fault)});
 	for (size_t i = 0; i < 2 && !network->host[n].serves_nothing; i++) {
-		report.group = fake_id(groups[i]);
-		overview_add_item(&network->overview, &from, &report);
+		report.id = fake_id(groups[i]);
+		overview_add_item(&network->overview, &from, &(struct report_item){.kind = REPORT_GROUP, .group = report});
 		if (network->host[n].keys)
 			overview_add_item(&network->overview, &from,
 				&(struct report_item){.kind = REPORT_KEYS,
-					.group = report.group,
-					.key_count = strlen(network->host[n].keys),
-					.key_digest = fake_id(network->host[n].keys)});
+					.keys = {.group = report.id,
+						.count = strlen(network->host[n].keys),
+						.digest = fake_id(network->host[n].keys)}});
 		for (unsigned m = 0; m < HOSTS && !report.status.health.is_estimate; m++)
 			overview_add_item(&network->overview, &from,
 				&(struct report_item){.kind = REPORT_MEMBER,
-					.group = report.group,
-					.peer = peer(m),
-					.is_voter = true,
-					.condition = network->host[m].condition,
-					.text = bytes_of_text(hosts[m])});
+					.member = {.group = report.id,
+						.peer = peer(m),
+						.is_voter = true,
+						.condition = network->host[m].condition,
+						.host = bytes_of_text(hosts[m])}});
 	}
 	overview_end_report(&network->overview, &from, !network->host[n].is_truncated);
 }
@@ -493,21 +492,23 @@ static void without_a_leader_a_voter_outweighs_a_standby(void **state)
 		struct id group = fake_id(CONF);
 
 		for (unsigned n = 0; n < HOSTS; n++) {
-			struct report_item *report = &network.host[n].report;
+			struct report_group *report = &network.host[n].report;
 			struct id from = peer(n);
 
 			add_card(&network, n);
 			lose_leader(&network, n, CONDITION_OK);
-			report->group = group;
+			report->id = group;
 			report->status.voters_up = n == intact;
-			overview_add_item(&network.overview, &from, report);
+			overview_add_item(&network.overview, &from,
+				&(struct report_item){.kind = REPORT_GROUP, .group = *report});
 			for (unsigned m = 0; m < HOSTS; m++)
 				overview_add_item(&network.overview, &from,
 					&(struct report_item){.kind = REPORT_MEMBER,
-						.group = group,
-						.peer = peer(m == intact ? m : HOSTS + m),
-						.is_voter = true,
-						.condition = m == intact && n == intact ? CONDITION_OK : CONDITION_SILENT});
+						.member = {.group = group,
+							.peer = peer(m == intact ? m : HOSTS + m),
+							.is_voter = true,
+							.condition = m == intact && n == intact ? CONDITION_OK
+												: CONDITION_SILENT}});
 			overview_end_report(&network.overview, &from, true);
 		}
 		overview_judge(&network.overview, NULL, 0);

@@ -32,10 +32,10 @@ static struct policy_census census_of(const struct reported *node, size_t count)
 		encoded.data[encoded.size - 1] ^= node[i].is_forged;
 		report_put_item(&items,
 			&(struct report_item){.kind = REPORT_ACCESS,
-				.ca = key.public_key,
-				.text = bytes_of_text("web1"),
-				.policy = buffer_bytes(&encoded),
-				.stored_version = node[i].stored});
+				.access = {.certificate.ca = key.public_key,
+					.certificate.name = bytes_of_text("web1"),
+					.policy = buffer_bytes(&encoded),
+					.stored_version = node[i].stored}});
 		struct blob *tell = report_encode_tell(REPORT_COMPLETE, 1, buffer_bytes(&items));
 		assert_int_equal(report_decode(blob_bytes(tell), &message), OK);
 		assert_true(report_next_item(&message, &item));

@@ -95,7 +95,7 @@ static bool tell(struct rig *rig, enum report_rest rest, size_t count)
 	struct buffer items = {0};
 
 	for (size_t i = 0; i < count; i++)
-		report_put_item(&items, &(struct report_item){.kind = REPORT_TROUBLE, .text = bytes_of_text("a fault")});
+		report_put_item(&items, &(struct report_item){.kind = REPORT_TROUBLE, .trouble = bytes_of_text("a fault")});
 	fact.report.message = report_encode_tell(rest, count, buffer_bytes(&items));
 	buffer_fini(&items);
 	if (survey_on_fact(rig->survey, rig->world->now, &fact))
@@ -117,7 +117,7 @@ static void the_reports_give_nodes_groups_members_and_backlogs(void **state)
 {
 	struct rig *rig = *state;
 	struct overview overview = {0};
-	struct report_item group;
+	struct report_group group;
 
 	overview_reset(&overview, node_catalog(rig->world->node[CLIENT].node));
 	assert_true(overview.nodes.count == NODES && overview.stores.count == 1);

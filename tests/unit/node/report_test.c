@@ -86,27 +86,27 @@ static void a_node_reports_its_status(void **state)
 	node_set_trouble(world->node[0].node, "fan", NULL);
 	message = ask(world, 0, &link, ALL);
 	item = next(&message, REPORT_NODE);
-	assert_int_equal(item.peers, 2);
-	assert_int_equal(item.neighbours, 1);
-	assert_int_equal(item.sent, 17);
-	assert_true(item.span >= 8000 && item.messages > 0);
+	assert_int_equal(item.node.peers, 2);
+	assert_int_equal(item.node.neighbours, 1);
+	assert_int_equal(item.node.sent, 17);
+	assert_true(item.node.uptime >= 8000 && item.node.messages > 0);
 	item = next(&message, REPORT_TROUBLE);
-	assert_true(bytes_equal(item.text, bytes_of_text("it is full")));
+	assert_true(bytes_equal(item.trouble, bytes_of_text("it is full")));
 	item = next(&message, REPORT_COUNTS);
 	assert_int_equal(item.counted[COUNT_CONNECTIONS], 3);
 	assert_int_equal(item.counted[COUNT_DISCOVERED], 1);
 	assert_int_equal(item.counted[COUNT_DEPARTED], 0);
 	item = next(&message, REPORT_GROUP);
-	assert_true(item.status.online && item.status.voters == 1);
-	assert_int_equal(item.members, 1);
-	assert_int_equal(item.members_up, 1);
+	assert_true(item.group.status.online && item.group.status.voters == 1);
+	assert_int_equal(item.group.members, 1);
+	assert_int_equal(item.group.members_up, 1);
 	item = next(&message, REPORT_PRODUCER);
-	assert_true(id_equal(&item.stream, &stream));
-	assert_int_equal(item.records, 10);
-	assert_int_equal(item.subscribers, 1);
+	assert_true(id_equal(&item.producer.stream, &stream));
+	assert_int_equal(item.producer.records, 10);
+	assert_int_equal(item.producer.subscribers, 1);
 	item = next(&message, REPORT_SUBSCRIBER);
-	assert_true(id_equal(&item.peer, world_id(world, 1)));
-	assert_int_equal(item.records, 10);
+	assert_true(id_equal(&item.subscriber.peer, world_id(world, 1)));
+	assert_int_equal(item.subscriber.records, 10);
 	assert_false(report_next_item(&message, &item));
 	node_set_trouble(world->node[0].node, "disk", NULL);
 	message = ask(world, 0, &link, REPORT_OF_NODE);                /* on the same link */
@@ -134,10 +134,10 @@ static void a_node_reports_the_peers_that_it_was_given(void **state)
 	(void)node_add_bootstrap(world->node[1].node, world->now, &absent);
 	world_run(world, 20000);
 	message = ask(world, 1, &link, REPORT_OF_SEEDS);
-	assert_false(next(&message, REPORT_SEED).is_missed);
+	assert_false(next(&message, REPORT_SEED).seed.is_missed);
 	item = next(&message, REPORT_SEED);
-	assert_true(item.is_missed && bytes_equal(item.text, bytes_of_text("192.0.2.99:6677")));
-	assert_int_not_equal(item.failure, OK);
+	assert_true(item.seed.is_missed && bytes_equal(item.seed.address, bytes_of_text("192.0.2.99:6677")));
+	assert_int_not_equal(item.seed.failure, OK);
 	assert_false(report_next_item(&message, &item));
 	world_free(world);
 }
@@ -156,9 +156,9 @@ static void a_node_reports_its_connections(void **state)
 	node_set_rtt(world->node[0].node, world_id(world, 1), 4321);
 	message = ask(world, 0, &link, REPORT_OF_LINKS);
 	item = next(&message, REPORT_LINK);
-	assert_true(id_equal(&item.peer, world_id(world, 1)));
-	assert_int_equal(item.way, WAY_RELAYED);
-	assert_int_equal(item.rtt_us, 4321);
+	assert_true(id_equal(&item.link.peer, world_id(world, 1)));
+	assert_int_equal(item.link.way, WAY_RELAYED);
+	assert_int_equal(item.link.rtt_us, 4321);
 	node_set_way(world->node[0].node, world_id(world, 1), WAY_NONE);
 	message = ask(world, 0, &link, REPORT_OF_LINKS);
 	assert_false(report_next_item(&message, &item));
@@ -176,9 +176,9 @@ static void a_consumer_reports_its_producers(void **state)
 	message = ask(world, 1, &link, REPORT_OF_STREAMS);
 	next(&message, REPORT_CONSUMER);
 	item = next(&message, REPORT_CHANNEL);
-	assert_true(id_equal(&item.peer, world_id(world, 0)));
-	assert_int_equal(item.state, CHANNEL_RUNNING);
-	assert_int_equal(item.records, 10);
+	assert_true(id_equal(&item.channel.peer, world_id(world, 0)));
+	assert_int_equal(item.channel.state, CHANNEL_RUNNING);
+	assert_int_equal(item.channel.records, 10);
 	assert_false(report_next_item(&message, &item));
 	node_report_end(world->node[GUEST].node, link);
 	world_run(world, 100);
@@ -209,15 +209,15 @@ static void a_producer_reports_the_backlog_of_a_group(void **state)
 	world_run(world, 1000);
 	message = ask(world, 0, &link, REPORT_OF_BACKLOG);
 	item = next(&message, REPORT_BACKLOG);
-	assert_true(id_equal(&item.stream, &stream) && id_equal(&item.group, &group));
-	assert_int_equal(item.members, 1);
-	assert_int_equal(item.offset, 0);
-	assert_int_equal(item.records, 10);
-	assert_int_equal(item.in_flight, 3);
-	assert_true(bytes_equal(item.text, bytes_of_text("workers")));
-	assert_true(item.bytes > 0);
-	assert_in_range(item.span, 1000, 1100);
-	assert_int_equal(item.failed, 0);
+	assert_true(id_equal(&item.backlog.stream, &stream) && id_equal(&item.backlog.group, &group));
+	assert_int_equal(item.backlog.members, 1);
+	assert_int_equal(item.backlog.offset, 0);
+	assert_int_equal(item.backlog.records, 10);
+	assert_int_equal(item.backlog.in_flight, 3);
+	assert_true(bytes_equal(item.backlog.label, bytes_of_text("workers")));
+	assert_true(item.backlog.bytes > 0);
+	assert_in_range(item.backlog.oldest_age, 1000, 1100);
+	assert_int_equal(item.backlog.failed, 0);
 	assert_false(report_next_item(&message, &item));
 	world_free(world);
 }
@@ -240,34 +240,37 @@ static void a_backlog_item_keeps_every_field(void **state)
 	(void)state;
 	for (size_t i = 0; i < 2; i++) {
 		struct report_item sent = {.kind = REPORT_BACKLOG,
-			.stream = {{1}},
-			.group = {{2}},
-			.text = bytes_of_text(labels[i]),
-			.members = 3,
-			.offset = 4,
-			.records = 5,
-			.bytes = 6,
-			.in_flight = 7,
-			.failed = 8,
-			.span = REPORT_SPAN_MAX};
+			.backlog = {.stream = {{1}},
+				.group = {{2}},
+				.label = bytes_of_text(labels[i]),
+				.members = 3,
+				.offset = 4,
+				.records = 5,
+				.bytes = 6,
+				.in_flight = 7,
+				.failed = 8,
+				.oldest_age = REPORT_SPAN_MAX}};
 		struct report_message message;
 		struct report_item item;
 		struct blob *blob;
 
 		assert_int_equal(round_trip(&sent, &blob, &message), OK);
 		item = next(&message, REPORT_BACKLOG);
-		assert_true(id_equal(&item.stream, &sent.stream) && id_equal(&item.group, &sent.group));
-		assert_true(bytes_equal(item.text, sent.text));
-		assert_true(item.members == 3 && item.offset == 4 && item.records == 5 && item.bytes == 6);
-		assert_true(item.in_flight == 7 && item.failed == 8 && item.span == REPORT_SPAN_MAX);
+		assert_true(id_equal(&item.backlog.stream, &sent.backlog.stream) &&
+			id_equal(&item.backlog.group, &sent.backlog.group));
+		assert_true(bytes_equal(item.backlog.label, sent.backlog.label));
+		assert_true(item.backlog.members == 3 && item.backlog.offset == 4 && item.backlog.records == 5 &&
+			item.backlog.bytes == 6);
+		assert_true(
+			item.backlog.in_flight == 7 && item.backlog.failed == 8 && item.backlog.oldest_age == REPORT_SPAN_MAX);
 		blob_drop(blob);
 	}
 }
 
 static void an_unprintable_label_or_age_is_malformed(void **state)
 {
-	const struct report_item items[] = {{.kind = REPORT_BACKLOG, .text = bytes_of_text("two\nlines")},
-		{.kind = REPORT_BACKLOG, .span = REPORT_SPAN_MAX + 1}};
+	const struct report_item items[] = {{.kind = REPORT_BACKLOG, .backlog = {.label = bytes_of_text("two\nlines")}},
+		{.kind = REPORT_BACKLOG, .backlog = {.oldest_age = REPORT_SPAN_MAX + 1}}};
 
 	(void)state;
 	for (size_t i = 0; i < 2; i++) {
@@ -302,7 +305,7 @@ static void unknown_items_and_fields_are_skipped(void **state)
 	assert_int_equal(error, OK);
 	assert_int_equal(message.rest, REPORT_TRUNCATED);
 	item = next(&message, REPORT_CONSUMER);
-	assert_int_equal(item.stream.byte[0], 7);
+	assert_int_equal(item.consumed_stream.byte[0], 7);
 	assert_false(report_next_item(&message, &item));
 	blob->end--;
 	error = report_decode(blob_bytes(blob), &message);
@@ -389,12 +392,13 @@ static void a_node_reports_the_peers_of_the_last_day(void **state)
 		&(struct sighting){.certificate = &web, .peer = {{7}}, .address = {.ip = {9}, .detour = 1}, .at = world->now});
 	struct report_message message = ask(world, 0, &link, REPORT_OF_ACCESS | REPORT_OF_SIGHTINGS);
 	item = next(&message, REPORT_UNCERTIFIED);
-	assert_true(item.is_client && address_equal(&item.address, &(struct address){.ip = {9}}));
-	assert_in_range(item.span, 5000, 5100);
+	assert_true(item.sighting.is_client && address_equal(&item.sighting.address, &(struct address){.ip = {9}}));
+	assert_in_range(item.sighting.age, 5000, 5100);
 	item = next(&message, REPORT_CERTIFIED);
-	assert_true(!item.is_client && item.serial == 3 && item.peer.byte[0] == 7 && item.address.ip[0] == 0);
-	assert_true(bytes_equal(item.text, bytes_of_text("web1")));
-	assert_true(bytes_equal(item.permissions, bytes_of_text("read:map/a b\nwrite:stream/logs\n")));
+	assert_true(!item.sighting.is_client && item.sighting.certificate.serial == 3 && item.sighting.peer.byte[0] == 7 &&
+		item.sighting.address.ip[0] == 0);
+	assert_true(bytes_equal(item.sighting.certificate.name, bytes_of_text("web1")));
+	assert_true(bytes_equal(item.sighting.certificate.permissions, bytes_of_text("read:map/a b\nwrite:stream/logs\n")));
 	assert_false(report_next_item(&message, &item));
 	world_free(world);
 }
@@ -431,8 +435,8 @@ static void an_unprintable_permission_is_malformed(void **state)
 
 		report_put_item(&items,
 			&(struct report_item){.kind = REPORT_CERTIFIED,
-				.text = bytes_of_text("a"),
-				.permissions = bytes_of_text(texts[i])});
+				.sighting = {.certificate.name = bytes_of_text("a"),
+					.certificate.permissions = bytes_of_text(texts[i])}});
 		struct blob *tell = report_encode_tell(REPORT_COMPLETE, 1, buffer_bytes(&items));
 		assert_int_equal(report_decode(blob_bytes(tell), &message), i == 0 ? OK : ERROR_MALFORMED);
 		blob_drop(tell);

@@ -347,58 +347,46 @@ static void say_item(const struct report_item *item)
 
 static void say_reports(void)
 {
-	struct report_item item = {.span = 1,
-		.neighbours = 2,
-		.peers = 3,
-		.sent = 4,
-		.received = 5,
-		.messages = 6,
-		.news = 7,
-		.refused = 8,
-		.group = named("group"),
-		.status.health.is_estimate = true, /* as older versions send it */
-		.members = 9,
-		.members_up = 10,
-		.entries = 11,
-		.stream = named("stream"),
-		.peer = named("peer"),
-		.records = 12,
-		.bytes = 13,
-		.subscribers = 14,
-		.waiting = 15,
-		.queued = 16,
-		.missed = 17,
-		.state = CHANNEL_RUNNING,
-		.text = bytes_of_text("trouble"),
-		.counted = {18, 19, 20, 21, 22, 23, 24, 25, 26},
-		.way = WAY_RELAYED,
-		.rtt_us = 27,
-		.offset = 28,
-		.in_flight = 29,
-		.failed = 30};
+	const struct id group = named("group"), stream = named("stream"), peer = named("peer");
+	const struct bytes text = bytes_of_text("trouble");
+	const struct report_item items[] = {
+		{REPORT_NODE, .node = {.uptime = 1, .neighbours = 2, .peers = 3, .sent = 4, .received = 5, .messages = 6,
+			.news = 7, .refused = 8}},
+		{REPORT_GROUP, .group = {.id = group, .members = 9, .members_up = 10, .entries = 11,
+			.status.health.is_estimate = true}}, /* as older versions send it */
+		{REPORT_PRODUCER, .producer = {.stream = stream, .records = 12, .subscribers = 14, .waiting = 15}},
+		{REPORT_SUBSCRIBER, .subscriber = {.stream = stream, .peer = peer, .records = 12, .bytes = 13, .queued = 16,
+			.dropped = 17, .age = 1}},
+		{REPORT_CONSUMER, .consumed_stream = stream},
+		{REPORT_CHANNEL, .channel = {.stream = stream, .peer = peer, .state = CHANNEL_RUNNING, .records = 12,
+			.bytes = 13, .missed = 17, .age = 1}},
+		{REPORT_TROUBLE, .trouble = text},
+		{REPORT_COUNTS, .counted = {18, 19, 20, 21, 22, 23, 24, 25, 26}},
+		{REPORT_LINK, .link = {.peer = peer, .way = WAY_RELAYED, .rtt_us = 27}},
+		{REPORT_BACKLOG, .backlog = {.stream = stream, .group = group, .label = text, .members = 9, .offset = 28,
+			.records = 12, .bytes = 13, .in_flight = 29, .failed = 30, .oldest_age = 1}},
+		{REPORT_MEMBER, .member = {.group = group, .peer = peer, .host = text}}};
 
 	say("report", REPORT_ASK, report_encode_ask(REPORT_OF_NODE | REPORT_OF_GROUPS | REPORT_OF_STREAMS), read_report);
-	for (unsigned kind = REPORT_NODE; kind <= REPORT_MEMBER; kind++) {
-		item.kind = (enum report_kind)kind;
-		say_item(&item);
-	}
-	say_item(&(struct report_item){.kind = REPORT_NODE, .version = bytes_of_text("1.2.3")});
+	for (size_t i = 0; i < sizeof items / sizeof *items; i++)
+		say_item(&items[i]);
+	say_item(&(struct report_item){.kind = REPORT_NODE, .node = {.version = bytes_of_text("1.2.3")}});
 	say_item(&(struct report_item){.kind = REPORT_GROUP,
-		.status.health = {HEALTH_WEAK, 1, CONDITION_DISK_FULL, false},
-		.disk_used = 31,
-		.disk_free = 32,
-		.jobs_ready = 33,
-		.jobs_running = 34,
-		.jobs_failed = 35,
-		.locks_held = UINT64_MAX});
+		.group = {.status.health = {HEALTH_WEAK, 1, CONDITION_DISK_FULL, false},
+			.disk_used = 31,
+			.disk_free = 32,
+			.jobs_ready = 33,
+			.jobs_running = 34,
+			.jobs_failed = 35,
+			.locks_held = UINT64_MAX}});
 	say_item(&(struct report_item){.kind = REPORT_SEED,
-		.text = bytes_of_text("192.0.2.1:6677"),
-		.is_missed = true,
-		.failure = ERROR_REFUSED});
+		.seed = {.address = bytes_of_text("192.0.2.1:6677"),
+			.is_missed = true,
+			.failure = ERROR_REFUSED}});
 	say_item(&(struct report_item){.kind = REPORT_KEYS,
-		.group = named("group"),
-		.key_count = 2,
-		.key_digest = named("keys")});
+		.keys = {.group = named("group"),
+			.count = 2,
+			.digest = named("keys")}});
 }
 
 static void the_bytes_of_version_2_stay_as_they_are(void **state)

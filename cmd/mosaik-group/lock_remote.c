@@ -26,6 +26,13 @@
 #define WARN_AFTER 2000          /* msec before the reason for waiting is printed */
 #define REASON_SIZE (LOCK_QUORUM_MISSING_SIZE + 256)
 
+/* The search for a server. It begins at a failure, and ends when a command is answered. */
+enum search_phase {
+	SEARCH_IDLE,
+	SEARCH_ACTIVE,
+	SEARCH_NO_QUORUM   /* in this search, a member had no leader or did not answer a command */
+};
+
 struct remote_lock {
 	struct lock_request *lock;
 	struct lock_client lock_client;
@@ -39,9 +46,8 @@ struct remote_lock {
 	uint64_t request_id;   /* of the last request */
 	bool is_untrusted;     /* the last server replied, but failed the quorum check or had no leader */
 	char missing[LOCK_QUORUM_MISSING_SIZE]; /* the named servers that are not in its group; "": it only lacks a leader */
-	bool lacks_quorum; /* in this search, a member had no leader or did not answer a command */
 	char bad_disk[ENTRY_HOST_MAX + 1];   /* in this search, the host of a voter that cannot write; "": none */
-	bool is_searching; /* no command has been answered since searching_since */
+	enum search_phase search;
 	msec searching_since;
 	msec introduce_at; /* servers that fail the check may not have discovered each other */
 	bool is_labelled; /* the label was sent since the last check */
@@ -54,6 +60,19 @@ struct remote_lock {
 static msec now_of(const struct remote_lock *run)
 {
 	return remote_now(run->remote);
+}
+
+static bool is_waiting(const struct remote_lock *run)
+{
+	return run->lock_client.phase == LOCK_PHASE_WAITING;
+}
+
+static void advance_search(struct remote_lock *run, enum search_phase phase)
+{
+	if (run->search == SEARCH_IDLE)
+		run->searching_since = now_of(run);
+	if (phase > run->search)
+		run->search = phase;
 }
 
 /* Releases the lock, or leaves the queue. */
@@ -88,7 +107,7 @@ static void send_label(struct remote_lock *run)
 	char text[LOCK_NAME_MAX];
 	struct buffer encoded = {0};
 
-	if (run->is_labelled || !run->guardian || !run->lock_client.is_trusted || lock->settings->key_path)
+	if (run->is_labelled || !run->guardian || run->lock_client.check != LOCK_CHECK_PASSED || lock->settings->key_path)
 		return;
 	snprintf(text, sizeof text, "%s%s%s", lock->group, lock->name[0] ? "/" : "", lock->name);
 	lock_list_encode_label(&lock->id, &run->lock_client.options.owner, text, &encoded);
@@ -123,7 +142,7 @@ static void explain(const struct remote_lock *run, const char *otherwise, char o
 	if (run->missing[0])
 		snprintf(out, REASON_SIZE,
 			"%smore than half of the named lock servers must be in the lock group, and %s %s not%s",
-			run->lacks_quorum ? "there is no quorum: " : "", run->missing,
+			run->search == SEARCH_NO_QUORUM ? "there is no quorum: " : "", run->missing,
 			strstr(run->missing, ", ") ? "are" : "is", retirement_advice(run->lock));
 	else
 		snprintf(out, REASON_SIZE, "%s", otherwise);
@@ -135,7 +154,7 @@ static void report_no_quorum(struct remote_lock *run)
 	msec waited = now_of(run) - remote_started(run->remote);
 	bool gives_up = run->lock->settings->try && !run->guardian && waited >= WARN_AFTER &&
 		waited >= (common->has_wait ? common->wait : 0);
-	const char *advice = run->lacks_quorum ? RECOVER_TEXT : "";
+	const char *advice = run->search == SEARCH_NO_QUORUM ? RECOVER_TEXT : "";
 	char reason[REASON_SIZE], disks[ENTRY_HOST_MAX + 128];
 
 	explain(run, "the lock group has no quorum", reason);
@@ -157,22 +176,21 @@ static void report_no_quorum(struct remote_lock *run)
 /* The server timed out or failed the quorum check. */
 static void fail_over(struct remote_lock *run)
 {
-	if (!run->is_searching)
-		run->searching_since = now_of(run);
-	run->is_searching = true;
-	if (run->lock_client.is_trusted) {
+	advance_search(run, SEARCH_ACTIVE);
+	if (run->lock_client.check == LOCK_CHECK_PASSED) {
 		/* A standby can report a leader that has stepped down, so only an answered command proves a quorum. */
-		run->lacks_quorum = true;
+		advance_search(run, SEARCH_NO_QUORUM);
 		run->missing[0] = '\0';
 	}
 	lock_client_failed_over(&run->lock_client, guardian_clock(), remote_move(run->remote));
-	if (!(run->is_untrusted && run->lock_client.must_rediscover) && now_of(run) - run->searching_since < ROUND_MAX)
+	if (!(run->is_untrusted && run->lock_client.check == LOCK_CHECK_ALL_FAILED) &&
+		now_of(run) - run->searching_since < ROUND_MAX)
 		return;
 	if (run->missing[0] && !run->guardian && now_of(run) >= run->introduce_at) {
 		lock_server_list_introduce(&run->lock->common, &run->signal);
 		run->introduce_at = now_of(run) + INTRODUCE_AGAIN;
 	}
-	if (run->lock_client.release_by == MSEC_NEVER)   /* a failed release must not replace the command's status */
+	if (run->lock_client.phase != LOCK_PHASE_RELEASING)   /* a failed release must not replace the command's status */
 		report_no_quorum(run);
 }
 
@@ -185,7 +203,7 @@ static void run_actions(struct remote_lock *run)
 		lock_client_cannot_stop(&run->lock_client);
 	while ((action = lock_client_next(&run->lock_client, guardian_clock(), &proposal)) != LOCK_CLIENT_WAIT) {
 		if (action == LOCK_CLIENT_GET_STATUS) {
-			bool wants_cause = run->is_searching && !run->guardian;
+			bool wants_cause = run->search != SEARCH_IDLE && !run->guardian;
 
 			send_request(run, &(struct client_request){.kind = wants_cause ? REQUEST_HEALTH : REQUEST_STATUS});
 		} else if (action == LOCK_CLIENT_PROPOSE) {
@@ -269,7 +287,8 @@ static void on_status(struct remote_lock *run, const struct client_fact *fact)
 		return;
 	}
 	is_stalled = note_disks(run, &status);
-	run->lacks_quorum |= !status.status.online || is_stalled;
+	if (!status.status.online || is_stalled)
+		advance_search(run, SEARCH_NO_QUORUM);
 	is_trusted = accepts(run, &status) && !is_stalled;
 	if (is_trusted)
 		run->is_labelled = false;
@@ -299,8 +318,8 @@ static void too_early(struct remote_lock *run, const struct lock_standing *stand
 
 static void warn_wait(struct remote_lock *run, const struct lock_standing *standing)
 {
-	if (run->warned_wait || run->lock_client.has_run || run->lock_client.release_by != MSEC_NEVER ||
-		standing->wait <= LOCK_CLIENT_TRY_WAIT_MAX || standing->wait >= LOCK_ENDLESS)
+	if (run->warned_wait || !is_waiting(run) || standing->wait <= LOCK_CLIENT_TRY_WAIT_MAX ||
+		standing->wait >= LOCK_ENDLESS)
 		return;
 	run->warned_wait = !standing->is_open || run->lock_client.is_ours;
 	if (!standing->is_open)
@@ -327,7 +346,7 @@ static void on_reply(struct remote_lock *run, const struct client_fact *fact)
 	bool is_known = fact->reason == OK && lock_standing_decode(fact->bytes, &standing) == OK;
 
 	if (is_known) {
-		run->is_searching = run->lacks_quorum = false;
+		run->search = SEARCH_IDLE;
 		run->bad_disk[0] = '\0';
 	}
 	switch (lock_client_on_reply(&run->lock_client, guardian_clock(), is_known ? &standing : NULL)) {
@@ -365,7 +384,7 @@ static void on_reply(struct remote_lock *run, const struct client_fact *fact)
 
 static void on_fact(struct remote_lock *run, const struct client_fact *fact)
 {
-	bool is_status = !run->lock_client.is_trusted;
+	bool is_status = run->lock_client.check != LOCK_CHECK_PASSED;
 
 	if (fact->kind == CLIENT_UP) {
 		lock_client_connected(&run->lock_client);
@@ -410,8 +429,8 @@ static void report_expired(const struct remote_lock *run)
 	char reason[REASON_SIZE];
 
 	explain(run,
-		run->lacks_quorum ? "the lock group had no quorum, or could not be reached"
-				  : "no lock server answered in time, or this process was suspended",
+		run->search == SEARCH_NO_QUORUM ? "the lock group had no quorum, or could not be reached"
+						: "no lock server answered in time, or this process was suspended",
 		reason);
 	report("lost", NULL, "the lock was lost: '%s' was stopped, because the lease was not renewed for %d s: %s",
 		run->lock->argv[0], LOCK_CLIENT_LEASE / 1000, reason);
@@ -458,9 +477,8 @@ static msec to_loop_time(const struct remote_lock *run, msec at)
 static msec next_deadline(const struct remote_lock *run)
 {
 	msec at = to_loop_time(run, lock_client_deadline(&run->lock_client, guardian_clock()));
-	bool waits = !run->guardian && run->lock_client.release_by == MSEC_NEVER;
 
-	return waits ? msec_min(at, to_loop_time(run, run->lock->deadline)) : at;
+	return is_waiting(run) ? msec_min(at, to_loop_time(run, run->lock->deadline)) : at;
 }
 
 static void step(struct remote_lock *run)
@@ -468,7 +486,7 @@ static void step(struct remote_lock *run)
 	handle_signal(run);
 	if (run->guardian) {
 		watch_command(run);
-	} else if (run->lock_client.release_by == MSEC_NEVER && guardian_clock() >= run->lock->deadline) {
+	} else if (is_waiting(run) && guardian_clock() >= run->lock->deadline) {
 		report("deadline", NULL, "the lock was not acquired within the timeout");
 		end(run, EXIT_DEADLINE);
 	} else {
@@ -554,7 +572,7 @@ int lock_remote_run(struct lock_request *lock)
 		while (remote_take(run.remote, &fact))
 			on_fact(&run, &fact);
 		step(&run);
-	} while (!run.lock_client.is_over && remote_wait(run.remote, true, next_deadline(&run)));
+	} while (run.lock_client.phase != LOCK_PHASE_OVER && remote_wait(run.remote, true, next_deadline(&run)));
 	if (run.guardian && remote_is_denied(run.remote))
 		stop_after_denial(&run);
 	lock_quorum_close(run.quorum);

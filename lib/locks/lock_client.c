@@ -25,7 +25,7 @@ void lock_client_init(struct lock_client *lock_client, msec now, const struct lo
 
 static enum lock_verb next_verb(const struct lock_client *lock_client)
 {
-	if (lock_client->release_by != MSEC_NEVER)
+	if (lock_client->phase == LOCK_PHASE_RELEASING)
 		return LOCK_RELEASE;
 	if (lock_client->is_ours)
 		return LOCK_RENEW;
@@ -53,21 +53,21 @@ static struct lock_command next_proposal(struct lock_client *lock_client, msec n
 enum lock_client_action lock_client_next(struct lock_client *lock_client, msec now, struct lock_command *proposal)
 {
 	if (now >= lock_client->release_by)
-		lock_client->is_over = true;
-	if (lock_client->is_over)
+		lock_client->phase = LOCK_PHASE_OVER;
+	if (lock_client->phase == LOCK_PHASE_OVER)
 		return LOCK_CLIENT_WAIT;
-	if (lock_client->must_fail_over || (lock_client->in_flight && now >= lock_client->sent_at + REPLY_TIMEOUT))
+	if (lock_client->check == LOCK_CHECK_FAILED || (lock_client->in_flight && now >= lock_client->sent_at + REPLY_TIMEOUT))
 		return LOCK_CLIENT_FAIL_OVER;
 	if (lock_client->in_flight || now < lock_client->send_at)
 		return LOCK_CLIENT_WAIT;
 	lock_client->send_at = now + RETRY_DELAY;   /* in case the send fails */
-	if (lock_client->must_rediscover) {
-		lock_client->must_rediscover = false;
+	if (lock_client->check == LOCK_CHECK_ALL_FAILED) {
+		lock_client->check = LOCK_CHECK_DUE;
 		return LOCK_CLIENT_REDISCOVER;
 	}
 	lock_client->in_flight = true;
 	lock_client->sent_at = now;
-	if (!lock_client->is_trusted)
+	if (lock_client->check == LOCK_CHECK_DUE)
 		return LOCK_CLIENT_GET_STATUS;
 	*proposal = next_proposal(lock_client, now);
 	return LOCK_CLIENT_PROPOSE;
@@ -78,8 +78,7 @@ msec lock_client_deadline(const struct lock_client *lock_client, msec now)
 	msec at = msec_min(lock_client->release_by,
 		lock_client->in_flight ? lock_client->sent_at + REPLY_TIMEOUT : lock_client->send_at);
 
-	if (lock_client->is_running || lock_client->release_by != MSEC_NEVER || !lock_client->is_ours ||
-		lock_client->run_at <= now)
+	if (lock_client->phase != LOCK_PHASE_WAITING || !lock_client->is_ours || lock_client->run_at <= now)
 		return at;
 	return msec_min(at, lock_client->run_at);
 }
@@ -93,20 +92,22 @@ void lock_client_send_failed(struct lock_client *lock_client)
 
 void lock_client_connected(struct lock_client *lock_client)
 {
-	lock_client->is_trusted = lock_client->in_flight = false;
-	lock_client->send_at = lock_client->is_lost ? MSEC_NEVER : 0;
+	if (lock_client->check == LOCK_CHECK_PASSED)
+		lock_client->check = LOCK_CHECK_DUE;
+	lock_client->in_flight = false;
+	lock_client->send_at = lock_client->phase == LOCK_PHASE_LOST ? MSEC_NEVER : 0;
 }
 
 void lock_client_failed_over(struct lock_client *lock_client, msec now, bool is_another)
 {
-	lock_client->is_trusted = lock_client->in_flight = lock_client->must_fail_over = false;
+	lock_client->in_flight = false;
 	lock_client->send_at = (is_another ? now : lock_client->sent_at) + RETRY_DELAY;   /* no extra delay after a timeout */
-	lock_client->must_rediscover = !is_another;
+	lock_client->check = is_another ? LOCK_CHECK_DUE : LOCK_CHECK_ALL_FAILED;
 }
 
 void lock_client_woken(struct lock_client *lock_client)
 {
-	if (lock_client->is_ours || lock_client->is_lost)
+	if (lock_client->is_ours || lock_client->phase == LOCK_PHASE_LOST)
 		return;
 	lock_client->woken = true;
 	lock_client->send_at = 0;
@@ -151,11 +152,10 @@ bool lock_client_trusts(const struct id *named, size_t count, const struct group
 void lock_client_on_status(struct lock_client *lock_client, bool is_trusted)
 {
 	lock_client->in_flight = false;
-	lock_client->is_trusted = is_trusted;
-	lock_client->must_fail_over = !is_trusted;
+	lock_client->check = is_trusted ? LOCK_CHECK_PASSED : LOCK_CHECK_FAILED;
 	lock_client->send_at = 0;
 	/* This may be a new history, where a renewal could take the lock ahead of a holder whose command is running. */
-	lock_client->is_ours = lock_client->is_ours && lock_client->is_running;
+	lock_client->is_ours = lock_client->is_ours && lock_client->phase == LOCK_PHASE_RUNNING;
 }
 
 void lock_client_on_version(struct lock_client *lock_client, bool has_old_server)
@@ -173,7 +173,8 @@ bool lock_client_on_history(struct lock_client *lock_client, const struct id *hi
 
 static bool is_too_early(const struct lock_client *lock_client, const struct lock_standing *standing)
 {
-	if (!lock_client->options.is_try || lock_client->is_running || standing->wait <= LOCK_CLIENT_TRY_WAIT_MAX)
+	if (!lock_client->options.is_try || lock_client->phase == LOCK_PHASE_RUNNING ||
+		standing->wait <= LOCK_CLIENT_TRY_WAIT_MAX)
 		return false;
 	return !lock_client->has_old_server || standing->wait >= LOCK_ENDLESS;
 }
@@ -202,7 +203,7 @@ static enum lock_client_event held(struct lock_client *lock_client, msec now, co
 	}
 	lock_client->lease_until = lock_client->sent_at + LOCK_CLIENT_LEASE;
 	lock_client->send_at = lock_client->sent_at + RENEW_EVERY;
-	if (lock_client->is_running)
+	if (lock_client->phase == LOCK_PHASE_RUNNING)
 		return LOCK_CLIENT_RENEWED;
 	if (!standing->is_open) {
 		lock_client->lease_until = lock_client->run_at = 0;   /* a holder of another history may still run */
@@ -218,9 +219,9 @@ static enum lock_client_event held(struct lock_client *lock_client, msec now, co
 static enum lock_client_event lost(struct lock_client *lock_client)
 {
 	lock_client->is_ours = false;
-	if (!lock_client->is_running)
+	if (lock_client->phase == LOCK_PHASE_WAITING)
 		return LOCK_CLIENT_NO_EVENT;   /* expired before the command started: queue again */
-	lock_client->is_lost = true;
+	lock_client->phase = LOCK_PHASE_LOST;
 	lock_client->may_be_queued = false;    /* nothing to release */
 	lock_client->send_at = MSEC_NEVER;
 	return LOCK_CLIENT_LOST;
@@ -246,7 +247,7 @@ static enum lock_client_event refused(struct lock_client *lock_client, const str
 {
 	if (!standing->is_open)
 		return LOCK_CLIENT_NO_EVENT;   /* not open yet: running holders reclaim their locks first */
-	lock_client->is_over = true;
+	lock_client->phase = LOCK_PHASE_OVER;
 	return LOCK_CLIENT_REFUSED;
 }
 
@@ -255,11 +256,11 @@ enum lock_client_event lock_client_on_reply(struct lock_client *lock_client, mse
 	lock_client->in_flight = false;
 	lock_client->send_at = now + RETRY_DELAY;
 	if (!standing) {
-		lock_client->is_trusted = false;
+		lock_client->check = LOCK_CHECK_DUE;
 		return LOCK_CLIENT_NO_EVENT;
 	}
-	if (lock_client->release_by != MSEC_NEVER) {
-		lock_client->is_over = true;
+	if (lock_client->phase == LOCK_PHASE_RELEASING) {
+		lock_client->phase = LOCK_PHASE_OVER;
 		return LOCK_CLIENT_NO_EVENT;
 	}
 	if (standing->held && id_equal(&standing->holder, &lock_client->options.owner))
@@ -275,15 +276,15 @@ enum lock_client_event lock_client_on_reply(struct lock_client *lock_client, mse
 
 msec lock_client_lease(const struct lock_client *lock_client, msec now)
 {
-	bool may_run = lock_client->is_ours && !lock_client->is_running && lock_client->release_by == MSEC_NEVER &&
-		now >= lock_client->run_at;
+	bool may_run = lock_client->is_ours && lock_client->phase == LOCK_PHASE_WAITING && now >= lock_client->run_at;
 
 	return may_run ? msec_max(lock_client->lease_until - now, 0) : 0;
 }
 
 void lock_client_started(struct lock_client *lock_client)
 {
-	lock_client->is_running = lock_client->has_run = true;
+	lock_client->phase = LOCK_PHASE_RUNNING;
+	lock_client->has_run = true;
 }
 
 void lock_client_cannot_stop(struct lock_client *lock_client)
@@ -294,7 +295,7 @@ void lock_client_cannot_stop(struct lock_client *lock_client)
 /* A second call, as after a signal, only shortens the time. */
 static msec release_deadline(const struct lock_client *lock_client, msec now)
 {
-	if (lock_client->release_by != MSEC_NEVER || !lock_client->is_running)
+	if (lock_client->phase != LOCK_PHASE_RUNNING)
 		return msec_min(lock_client->release_by, now + RELEASE_TIMEOUT);
 	return msec_max(now + RELEASE_TIMEOUT, msec_min(now + RELEASE_HELD_TIMEOUT, lock_client->lease_until));
 }
@@ -302,8 +303,7 @@ static msec release_deadline(const struct lock_client *lock_client, msec now)
 void lock_client_end(struct lock_client *lock_client, msec now, bool unknown)
 {
 	lock_client->release_by = release_deadline(lock_client, now);
-	lock_client->is_running = false;
 	lock_client->send_at = 0;
 	lock_client->in_flight = false;            /* ignore the reply to the request in flight */
-	lock_client->is_over = unknown || !lock_client->may_be_queued;
+	lock_client->phase = unknown || !lock_client->may_be_queued ? LOCK_PHASE_OVER : LOCK_PHASE_RELEASING;
 }

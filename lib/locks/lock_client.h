@@ -37,29 +37,40 @@ struct lock_client_options {
 	bool is_try;         /* fail instead of queueing */
 };
 
+enum lock_phase {
+	LOCK_PHASE_WAITING,     /* for the lock, or for the end of an earlier holder's command */
+	LOCK_PHASE_RUNNING,     /* the command runs under the lease */
+	LOCK_PHASE_LOST,        /* the lease is lost, and the command has not ended yet */
+	LOCK_PHASE_RELEASING,
+	LOCK_PHASE_OVER         /* no request is left to send */
+};
+
+enum lock_check {               /* the quorum check of the current server */
+	LOCK_CHECK_DUE,
+	LOCK_CHECK_PASSED,
+	LOCK_CHECK_FAILED,      /* the client must fail over */
+	LOCK_CHECK_ALL_FAILED   /* no untried server is left, so the search restarts */
+};
+
 struct lock_client {            /* private, except for the fields marked "readable" */
 	struct lock_client_options options;
+	enum lock_phase phase;  /* readable */
+	enum lock_check check;  /* readable */
 	msec began_at;
 	bool in_flight;         /* a request awaits its reply */
 	msec sent_at;           /* of the last request */
 	msec send_at;           /* of the next request */
-	bool is_trusted;        /* the current server passed the quorum check */
-	bool must_rediscover;   /* readable: every server has failed, so the search restarts */
-	bool must_fail_over;
 	bool may_be_queued;     /* the servers may list us as holder or waiter */
 	bool has_old_server;    /* a lock server has an older version, which never clears a wait */
 	bool woken;             /* a grant was announced since the last request */
-	bool is_ours;
-	bool is_running;        /* the command */
+	bool is_ours;           /* readable: the servers list us as the holder */
 	bool has_run;           /* the command was started, so all earlier holders' commands have ended */
-	bool is_lost;           /* the lease was lost while the command ran */
 	struct id offered;      /* the history of the current server */
 	struct id history;      /* the one that last confirmed our lease; zero: none */
 	uint64_t token;         /* readable: the command's fencing token, once it may run */
 	msec lease_until;       /* readable */
 	msec run_at;            /* when an expired holder's command has certainly ended */
 	msec release_by;        /* MSEC_NEVER: not releasing yet */
-	bool is_over;           /* readable: no request is left to send */
 };
 
 void lock_client_init(struct lock_client *lock_client, msec now, const struct lock_client_options *options);

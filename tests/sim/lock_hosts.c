@@ -234,7 +234,8 @@ void lock_host_step(struct lockers *lockers, size_t number)
 
 	if (!host->is_up)
 		return;
-	if (host->lock_client.is_running && !host->job.is_running)
+	if ((host->lock_client.phase == LOCK_PHASE_RUNNING || host->lock_client.phase == LOCK_PHASE_LOST) &&
+		!host->job.is_running)
 		lock_client_end(&host->lock_client, now, false);
 	if (host->server_id == LOCK_NONE) {
 		host->failed = 0;
@@ -244,7 +245,7 @@ void lock_host_step(struct lockers *lockers, size_t number)
 	if (lease > 0)
 		run_job(lockers, number, lease);
 	run_actions(lockers, number);
-	if (host->lock_client.is_over)
+	if (host->lock_client.phase == LOCK_PHASE_OVER)
 		finish(lockers, number);
 	else
 		arm(lockers, number);
@@ -298,7 +299,7 @@ void lock_host_on_reply(struct lockers *lockers, const struct lock_message *mess
 		lock_client_end(&host->lock_client, now, false);
 	else if (event == LOCK_CLIENT_RENEWED && !host->job.is_ended)
 		host->job.until = host->lock_client.lease_until;
-	else if (host->lock_client.is_lost && host->job.is_running && !host->job.is_ended)
+	else if (host->lock_client.phase == LOCK_PHASE_LOST && host->job.is_running && !host->job.is_ended)
 		host->job.until = now;
 	host->is_forgotten = host->is_forgotten && host->lock_client.is_ours;
 	if (host->job.is_running)

@@ -79,7 +79,7 @@ static void only_a_renewal_starts_the_lease(void **unused)
 	assert_int_equal(proposal.renewals, 0);
 	assert_int_equal(lock_client_on_reply(&lock_client, 3100, &(struct lock_standing){.is_open = true}),
 		LOCK_CLIENT_NO_EVENT);
-	assert_true(lock_client.is_over);
+	assert_int_equal(lock_client.phase, LOCK_PHASE_OVER);
 }
 
 /* Servers that start a new history during the wait have no other source for the fencing token. */
@@ -210,7 +210,7 @@ static void a_release_fails_over_while_the_lease_lasts(void **unused)
 	reconnect(&lock_client, 3600, &proposal);
 	assert_int_equal(proposal.verb, LOCK_RELEASE);
 	assert_int_equal(lock_client_next(&lock_client, 8000, &proposal), LOCK_CLIENT_WAIT);
-	assert_true(lock_client.is_over);
+	assert_int_equal(lock_client.phase, LOCK_PHASE_OVER);
 	lock_client_end(&late, LOCK_CLIENT_LEASE, false);
 	assert_int_equal(late.release_by, LOCK_CLIENT_LEASE + 2000);
 	lock_client_end(&interrupted, 1500, false);
@@ -262,7 +262,7 @@ static void a_lost_lease_stops_the_command_and_sends_no_release(void **unused)
 	lock_client_connected(&lock_client);
 	assert_int_equal(lock_client_next(&lock_client, 90000, &proposal), LOCK_CLIENT_WAIT);
 	lock_client_end(&lock_client, 90000, false);
-	assert_true(lock_client.is_over);
+	assert_int_equal(lock_client.phase, LOCK_PHASE_OVER);
 }
 
 static void a_majority_of_named_servers_must_be_in_the_group(void **unused)

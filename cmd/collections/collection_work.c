@@ -1,5 +1,5 @@
 /*
- * collection_work.c - `work`: connects jobs/job_pool.h to a remote, and runs each job under its own guardian.
+ * collection_work.c - `work`: a job pool (jobs/job_pool.h) that outlasts outages, and runs each job under its own guardian.
  */
 #include <inttypes.h>
 #include <signal.h>
@@ -9,25 +9,17 @@
 #include "base/memory.h"
 #include "cmd/collections/collection_command.h"
 #include "cmd/collections/job_command.h"
-#include "cmd/lease/job_claim.h"
 #include "cmd/options/notice.h"
-#include "jobs/job_pool.h"
 #include "os/stdio.h"
 
 /* A job needs up to three descriptors, and a guardian closes only the first 1024 of those that it inherits. */
 #define PARALLEL_MAX 256
 
-struct work_process {
-	struct guardian *guardian;      /* NULL: none */
-	msec stop_at;                   /* the deadline that the guardian has */
-};
-
 struct work {
 	const struct collection_invocation *invocation;
 	struct remote *remote;
-	struct job_claim identity;      /* supplies the host name, a random holder and the warning about older replicas */
-	struct job_pool pool;
-	struct work_process *process;   /* one for each slot */
+	struct job_claim claim;
+	struct lease_supervisor *command;     /* one for each slot */
 	msec drain_at;                  /* -W, by the remote's clock */
 	int signal;       /* received, and not yet handled */
 	bool was_signalled;
@@ -41,7 +33,7 @@ static void log_job(const struct work *work, const struct job_slot *slot, const 
 	struct buffer key = {0};
 	char shown[VALUES_SHOWN_SIZE];
 
-	type_print(work->pool.options.shape.type[PART_KEY], buffer_bytes(&slot->part[PART_KEY]), &key);
+	type_print(work->claim.pool.options.shape.type[PART_KEY], buffer_bytes(&slot->part[PART_KEY]), &key);
 	values_quote(buffer_bytes(&key), shown);
 	warn("job '%s', attempt %" PRIu64 ": %s", shown, slot->attempt, event);
 	buffer_fini(&key);
@@ -51,7 +43,7 @@ static void stop_without_reader(struct work *work)
 {
 	if (work->died_of == 0)
 		work->died_of = SIGPIPE;
-	job_pool_drain(&work->pool);
+	job_pool_drain(&work->claim.pool);
 }
 
 /* A worker that is already stopping keeps its exit status, unless a job fails. */
@@ -59,32 +51,16 @@ static void on_reader_gone(void *self)
 {
 	struct work *work = self;
 
-	if (work->pool.phase == JOB_POOL_WORKING)
+	if (work->claim.pool.phase == JOB_POOL_WORKING)
 		stop_without_reader(work);
 	runtime_again(remote_runtime(work->remote));
 }
 
 /* ---- commands ---- */
 
-static void start_job(struct work *work, struct job_slot *slot, struct work_process *process)
-{
-	struct job_command job = {.argv = work->invocation->command,
-		.shape = &work->pool.options.shape,
-		.entry = {buffer_bytes(&slot->part[PART_PRIORITY]), buffer_bytes(&slot->part[PART_KEY]),
-			buffer_bytes(&slot->part[PART_VALUE])},
-		.attempt = slot->attempt,
-		.token = slot->version,
-		.stop_at = lease_client_stop_at(&slot->timing)};
-
-	process->stop_at = job.stop_at;
-	process->guardian = job_command_start(work->remote, &job);
-	if (!process->guardian)
-		job_pool_on_exit(&work->pool, guardian_clock(), slot, JOB_EXIT_NOT_STARTED);
-}
-
 static void log_failure(const struct work *work, const struct job_slot *slot, int status)
 {
-	uint32_t tries_max = work->pool.options.take.tries_max;
+	uint32_t tries_max = work->claim.pool.options.take.tries_max;
 	char event[96];
 
 	if (tries_max > 0 && slot->attempt >= tries_max)
@@ -97,19 +73,13 @@ static void log_failure(const struct work *work, const struct job_slot *slot, in
 
 static void on_exit_of(struct work *work, struct job_slot *slot, const struct guardian_end *end)
 {
-	enum job_exit how = end->status == 0 ? JOB_EXIT_SUCCESS : JOB_EXIT_FAILURE;
+	enum job_exit how = end->status != 0 && end->lease_was_over ? JOB_EXIT_LEASE_OVER : job_command_exit(end);
 
-	if (how == JOB_EXIT_FAILURE && end->lease_was_over)
-		how = JOB_EXIT_LEASE_OVER;
-	else if (end->was_not_started)
-		how = JOB_EXIT_NOT_STARTED;
-	else if (how == JOB_EXIT_FAILURE && job_command_has_lost_reader())
-		how = JOB_EXIT_NO_READER;
-	job_pool_on_exit(&work->pool, guardian_clock(), slot, how);
+	job_pool_on_exit(&work->claim.pool, guardian_clock(), slot, how);
 	if (how == JOB_EXIT_NOT_STARTED && end->status != EXIT_WRAPPER) {
 		work->status = end->status;   /* CMD is missing or not executable, so no other job could run either */
-		job_pool_drain(&work->pool);
-	} else if (how == JOB_EXIT_LEASE_OVER && work->pool.phase != JOB_POOL_ABORTING) {
+		job_pool_drain(&work->claim.pool);
+	} else if (how == JOB_EXIT_LEASE_OVER && work->claim.pool.phase != JOB_POOL_ABORTING) {
 		log_job(work, slot,
 			slot->timing.is_lost ? "stopped, because it was changed or removed, or its lease has expired"
 					     : "stopped, because its lease could not be renewed in time");
@@ -121,56 +91,25 @@ static void on_exit_of(struct work *work, struct job_slot *slot, const struct gu
 	}
 }
 
-static void supervise(struct work *work, struct job_slot *slot, struct work_process *process)
+static void supervise(struct work *work, struct job_slot *slot, struct lease_supervisor *command)
 {
-	msec stop_at = work->pool.phase == JOB_POOL_ABORTING ? msec_min(process->stop_at, guardian_clock())
-							     : lease_client_stop_at(&slot->timing);
-	struct guardian_end end;
-
-	if (stop_at != process->stop_at)
-		guardian_renew(process->guardian, stop_at);
-	process->stop_at = stop_at;
-	if (guardian_has_ended(process->guardian, &end))
-		on_exit_of(work, slot, &end);
-}
-
-static void sweep(struct work *work, struct job_slot *slot, struct work_process *process)
-{
-	if (process->guardian && !guardian_dismiss(process->guardian, slot->verdict == JOB_DONE))
+	if (slot->state == JOB_RUNNING) {
+		lease_supervisor_renew(command, job_pool_stop_at(&work->claim.pool, slot));
+		if (lease_supervisor_turn(command))
+			on_exit_of(work, slot, &command->end);
+	}
+	if (slot->state != JOB_SWEEPING || !lease_supervisor_dismiss(command, slot->verdict == JOB_DONE))
 		return;
-	guardian_free(process->guardian);
-	process->guardian = NULL;
-	if (slot->verdict == JOB_LOST && !slot->was_changed)   /* a job may reschedule or remove itself */
+	lease_supervisor_close(command);
+	if (slot->verdict == JOB_LOST && slot->outcome != OUTCOME_MISMATCH)   /* a job may reschedule or remove itself */
 		log_job(work, slot, "succeeded, but it had been changed or removed, or its lease had expired");
 	job_pool_on_swept(slot);
 }
 
 /* ---- requests ---- */
 
-static void send_request(struct work *work, struct job_slot *slot)
-{
-	struct buffer text = {0};
-	enum job_request kind = job_pool_request(&work->pool, guardian_clock(), slot, &text);
-	struct client_request request = {.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(&text)};
-
-	if (kind == JOB_REQUEST_QUERY) {
-		request.kind = REQUEST_QUERY;
-		request.level = QUERY_STRONG;
-	}
-	if (kind != JOB_REQUEST_NONE)
-		job_pool_sent(&work->pool, guardian_clock(), slot, remote_send(work->remote, &request));
-	if (slot->state == JOB_CLAIMING && !slot->is_claim)
-		fallback_activate(&work->identity.renewer.fallback);
-	buffer_fini(&text);
-}
-
 static void on_answer(struct work *work, const struct client_fact *fact)
 {
-	job_pool_on_answer(&work->pool, guardian_clock(),
-		&(struct job_answer){.ticket = fact->ticket,
-			.version = fact->position,
-			.reason = fact->reason,
-			.result = fact->bytes});
 	if (fact->reason == ERROR_OLDER_MEMBER || fact->reason == ERROR_BUSY)
 		return;
 	if (fact->reason != OK && work->refusal == OK)
@@ -183,22 +122,19 @@ static void on_answer(struct work *work, const struct client_fact *fact)
 /* The list of members is as old as the last failover. Members refuse a claim if it is outdated. */
 static void check_members(struct work *work)
 {
-	work->pool.can_claim = remote_members_have(work->remote, SKILL_JOBS) && remote_member_has(work->remote, SKILL_JOBS);
+	work->claim.pool.can_claim = remote_members_have(work->remote, SKILL_JOBS) &&
+		remote_member_has(work->remote, SKILL_JOBS);
 }
 
 static void receive(struct work *work)
 {
 	struct client_fact fact;
 
-	while (remote_take(work->remote, &fact)) {
-		if (fact.kind == CLIENT_UP) {
+	while (job_claim_receive(&work->claim, &fact)) {
+		if (fact.kind == CLIENT_UP)
 			check_members(work);
-			job_pool_on_failover(&work->pool, guardian_clock());
-		} else if (fact.kind == CLIENT_EVENT) {
-			job_pool_on_change(&work->pool, fact.bytes);
-		} else if (fact.kind == CLIENT_RESULT) {
+		else if (fact.kind == CLIENT_RESULT)
 			on_answer(work, &fact);
-		}
 	}
 }
 
@@ -208,68 +144,61 @@ static void check_stop(struct work *work)
 {
 	if (work->signal != 0 && work->was_signalled) {
 		work->died_of = work->signal;
-		job_pool_abort(&work->pool);
+		job_pool_abort(&work->claim.pool, guardian_clock());
 	} else if (work->signal != 0) {
 		work->was_signalled = true;
-		job_pool_drain(&work->pool);
+		job_pool_drain(&work->claim.pool);
 		runtime_forget_signals(remote_runtime(work->remote));
 	}
 	work->signal = 0;
-	if (work->pool.phase == JOB_POOL_WORKING && remote_now(work->remote) >= work->drain_at) {
+	if (work->claim.pool.phase == JOB_POOL_WORKING && remote_now(work->remote) >= work->drain_at) {
 		report("deadline", NULL, "the timeout has expired; no more jobs are started");
 		work->status = EXIT_DEADLINE;
-		job_pool_drain(&work->pool);
+		job_pool_drain(&work->claim.pool);
 	}
 }
 
 /* Requests come last, because the end of one slot's job may allow another slot to start or to claim. */
 static void step(struct work *work)
 {
-	struct job_pool *pool = &work->pool;
+	struct job_pool *pool = &work->claim.pool;
 
-	for (size_t i = 0; i < pool->options.slots; i++) {
-		if (pool->slot[i].state == JOB_RUNNING)
-			supervise(work, &pool->slot[i], &work->process[i]);
-		if (pool->slot[i].state == JOB_SWEEPING)
-			sweep(work, &pool->slot[i], &work->process[i]);
-	}
+	for (size_t i = 0; i < pool->options.slots; i++)
+		supervise(work, &pool->slot[i], &work->command[i]);
 	for (size_t i = 0; i < pool->options.slots; i++) {
 		if (!job_pool_start(pool, guardian_clock(), &pool->slot[i]))
 			continue;
-		start_job(work, &pool->slot[i], &work->process[i]);
-		runtime_again(remote_runtime(work->remote));   /* the next step reads the guardian's first report */
+		job_command_start(&work->command[i], &work->claim, &pool->slot[i], work->invocation->command);
+		supervise(work, &pool->slot[i], &work->command[i]);
 	}
-	for (size_t i = 0; i < pool->options.slots; i++)
-		send_request(work, &pool->slot[i]);
+	job_claim_send(&work->claim);
 }
 
 /* Returns false if the client was cancelled, for example because the store now has another key. */
 static bool await_event(struct work *work)
 {
-	msec due = job_pool_deadline(&work->pool);
-	msec until = due == MSEC_NEVER ? due : remote_now(work->remote) + msec_max(due - guardian_clock(), 0);
+	msec until = lease_supervisor_loop_time(work->remote, job_pool_deadline(&work->claim.pool));
 
-	return remote_wait(work->remote, true, work->pool.phase == JOB_POOL_WORKING ? msec_min(until, work->drain_at) : until);
+	return remote_wait(work->remote, true,
+		work->claim.pool.phase == JOB_POOL_WORKING ? msec_min(until, work->drain_at) : until);
 }
 
-/* Frees the guardians that are left, and returns the exit status. */
+/* Ends the commands that are left, and returns the exit status. */
 static int finish(struct work *work)
 {
-	for (size_t i = 0; i < work->pool.options.slots; i++)
-		if (work->process[i].guardian)
-			guardian_renew(work->process[i].guardian, 0);
-	for (size_t i = 0; i < work->pool.options.slots; i++) {
-		guardian_free(work->process[i].guardian);
-		if (work->pool.slot[i].state != JOB_ACKNOWLEDGING)
+	for (size_t i = 0; i < work->claim.pool.options.slots; i++)
+		lease_supervisor_stop(&work->command[i]);
+	for (size_t i = 0; i < work->claim.pool.options.slots; i++) {
+		lease_supervisor_close(&work->command[i]);
+		if (work->claim.pool.slot[i].state != JOB_ACKNOWLEDGING)
 			continue;
-		log_job(work, &work->pool.slot[i], "succeeded, but the acknowledgement was not answered; it may run again");
+		log_job(work, &work->claim.pool.slot[i],
+			"succeeded, but the acknowledgement was not answered; it may run again");
 		work->status = EXIT_DEADLINE;
 	}
 	if (remote_is_cancelled(work->remote))
 		return remote_outcome(work->remote, ERROR_CANCELLED);
-	if (work->pool.fault != OK)
-		return work->pool.fault == ERROR_OLDER_MEMBER ? job_claim_too_large() : remote_malformed();
-	return work->status;
+	return work->claim.pool.fault != OK ? job_claim_fault(&work->claim) : work->status;
 }
 
 static int run_pool(struct work *work, const struct collection_shape *shape)
@@ -278,28 +207,23 @@ static int run_pool(struct work *work, const struct collection_shape *shape)
 	struct job_pool_options options = {.shape = *shape,
 		.slots = settings->parallel > 0 ? settings->parallel : 1,
 		.jobs_max = settings->count,
-		.take = {.highest = settings->highest, .tries_max = job_command_attempts(settings->retries)}};
+		.take = job_command_take(settings)};
 	struct reader_watch *reader;
 	int status;
 
-	job_claim_init(&work->identity, work->remote, shape);
-	lease_renewer_begin(&work->identity.renewer, true);
-	options.take.holder = work->identity.renewer.holder;
-	options.take.host = bytes_of_text(work->identity.renewer.host);
-	job_pool_init(&work->pool, &options);
-	work->process = memory_new(options.slots * sizeof *work->process);
+	job_claim_init_pool(&work->claim, work->remote, options);
+	work->command = memory_new(options.slots * sizeof *work->command);
 	check_members(work);
 	reader = reader_watch_open(runtime_loop(remote_runtime(work->remote)), STDOUT_FILENO, on_reader_gone, work);
 	do {
 		receive(work);
 		check_stop(work);
 		step(work);
-	} while (!job_pool_is_over(&work->pool, guardian_clock()) && await_event(work));
+	} while (!job_pool_is_over(&work->claim.pool, guardian_clock()) && await_event(work));
 	reader_watch_close(reader);
 	status = finish(work);
-	memory_free(work->process);
-	job_pool_fini(&work->pool);
-	job_claim_fini(&work->identity);
+	memory_free(work->command);
+	job_claim_fini(&work->claim);
 	return status;
 }
 

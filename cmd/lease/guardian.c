@@ -1,12 +1,5 @@
 /*
  * guardian.c - see guardian.h.
- *
- *     caller  --orders-->   guardian  --fork, exec-->  command (its own process group)
- *             <--reports--
- *
- * An order renews the lease, passes on a signal, or spares the rest of the group. A report announces that the command has
- * started, could not be executed, was stopped on the terminal, cannot be signalled, or has ended. Each is one struct, written
- * to a pipe in one call, which is atomic for so few bytes.
  */
 #include "cmd/lease/guardian.h"
 
@@ -23,48 +16,16 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/check.h"
-#include "base/memory.h"
 #include "cmd/io/command.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/options.h"
 #include "os/core_dump.h"
 #include "os/descendants.h"
-#include "os/stdio.h"
 #include "os/terminal.h"
 
 #define DEAD_WITHIN 10000   /* msec after SIGKILL; any process still in the group by then is an unreaped zombie */
 #define KILL_INTERVAL 50    /* msec between SIGKILLs for descendants that have left the group */
 #define OWN_FD_MAX 1024     /* the descriptors that this program opens have low numbers */
-
-struct order {
-	msec lease_until;        /* by guardian_clock; 0: unchanged */
-	int signal;              /* 0: none */
-	bool spares;
-};
-
-enum guardian_event { GUARDIAN_STARTED, GUARDIAN_EXEC_FAILED, GUARDIAN_STOPPED, GUARDIAN_CANNOT_END, GUARDIAN_ENDED };
-
-struct report {
-	enum guardian_event event;
-	int detail;              /* STARTED: the command's process group. STOPPED: the signal */
-	struct guardian_end end; /* ENDED */
-};
-
-struct guardian {
-	pid_t pid;
-	pid_t command;           /* 0: not started yet */
-	int orders;              /* -1: dismissed */
-	int reports;
-	struct input *input;
-	struct guardian_end end;
-	bool readable;
-	bool ended;
-	bool exec_failed;
-	bool cannot_end;
-};
-
-/* ---- the guardian's side ---- */
 
 struct guard {
 	const struct guardian_options *options;
@@ -97,7 +58,7 @@ msec guardian_clock(void)
 	return (msec)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-static void send_report(const struct guard *guard, const struct report *report)
+static void send_report(const struct guard *guard, const struct guardian_report *report)
 {
 	(void)!write(guard->reports, report, sizeof *report);
 }
@@ -122,7 +83,7 @@ _Noreturn static void exec_command(const struct guard *guard, pid_t guardian, bo
 	int status;
 
 	setpgid(0, 0);
-	send_report(guard, &(struct report){.event = GUARDIAN_STARTED, .detail = getpid()});
+	send_report(guard, &(struct guardian_report){.event = GUARDIAN_STARTED, .detail = getpid()});
 	if (is_foreground)
 		terminal_give(getpid());
 	for (int number = 1; number < NSIG; number++)
@@ -139,7 +100,7 @@ _Noreturn static void exec_command(const struct guard *guard, pid_t guardian, bo
 	core_dump_restore();
 	execvp(options->argv[0], options->argv);
 	status = command_failed(options->argv[0]);
-	send_report(guard, &(struct report){.event = GUARDIAN_EXEC_FAILED});
+	send_report(guard, &(struct guardian_report){.event = GUARDIAN_EXEC_FAILED});
 	_exit(status);
 }
 
@@ -151,7 +112,7 @@ static bool group_exists(struct guard *guard)
 	if (errno != EPERM)
 		return false;
 	if (!guard->cannot_end)
-		send_report(guard, &(struct report){.event = GUARDIAN_CANNOT_END});
+		send_report(guard, &(struct guardian_report){.event = GUARDIAN_CANNOT_END});
 	guard->cannot_end = true;
 	return true;
 }
@@ -210,13 +171,13 @@ static void kill_group(struct guard *guard, msec now)
 
 static void read_order(struct guard *guard, msec now)
 {
-	struct order order;
+	struct guardian_order order;
 	ssize_t size = read(guard->orders, &order, sizeof order);
 
 	if (size < 0 && (errno == EINTR || errno == EAGAIN))
 		return;
 	if (size != (ssize_t)sizeof order) {
-		guard->orders = -1; /* the caller has died, or has freed the guardian */
+		guard->orders = -1; /* the caller has died, or has dismissed the guardian */
 		expire_lease(guard, now);
 		return;
 	}
@@ -233,7 +194,7 @@ static void read_order(struct guard *guard, msec now)
 static void command_stopped(const struct guard *guard, int signal_number)
 {
 	if (!guard->lease_was_over)
-		send_report(guard, &(struct report){.event = GUARDIAN_STOPPED, .detail = signal_number});
+		send_report(guard, &(struct guardian_report){.event = GUARDIAN_STOPPED, .detail = signal_number});
 }
 
 /* Reaps the command and its orphaned descendants; see PR_SET_CHILD_SUBREAPER. */
@@ -291,7 +252,7 @@ static void handle_leftovers(struct guard *guard, msec now)
 {
 	if (guard->options->may_spare && guard->status == 0) {
 		guard->awaits_verdict = true;
-		send_report(guard, &(struct report){.event = GUARDIAN_ENDED});
+		send_report(guard, &(struct guardian_report){.event = GUARDIAN_ENDED});
 		return;
 	}
 	guard->left_others = true;
@@ -392,7 +353,7 @@ _Noreturn static void guardian_main(const struct guardian_options *options, int 
 		.reports = reports};
 	bool is_foreground = guard.shares_terminal && terminal_is_ours();
 	pid_t job = getpgrp();
-	struct report report = {.event = GUARDIAN_ENDED};
+	struct guardian_report report = {.event = GUARDIAN_ENDED};
 
 	setpgid(0, 0);
 	prctl(PR_SET_NAME, "mosaik-guardian"); /* killing the caller by name must not kill the guardian */
@@ -412,18 +373,8 @@ _Noreturn static void guardian_main(const struct guardian_options *options, int 
 	_exit(0);
 }
 
-/* ---- the caller's side ---- */
-
-static void on_report(void *self)
+enum error guardian_start(const struct guardian_options *options, struct guardian *out)
 {
-	struct guardian *guardian = self;
-
-	guardian->readable = true;
-}
-
-enum error guardian_start(struct uv_loop_s *loop, const struct guardian_options *options, struct guardian **out)
-{
-	struct guardian *guardian;
 	int orders[2], reports[2];
 	sigset_t all, before;
 	pid_t pid;
@@ -453,133 +404,6 @@ enum error guardian_start(struct uv_loop_s *loop, const struct guardian_options 
 	}
 	if (options->host_lock)
 		local_lock_close(options->host_lock);
-	guardian = memory_new(sizeof *guardian);
-	guardian->pid = pid;
-	guardian->orders = orders[1];
-	guardian->reports = reports[0];
-	guardian->readable = true;
-	guardian->input = input_open(loop, guardian->reports, on_report, guardian);
-	*out = guardian;
+	*out = (struct guardian){.pid = pid, .orders = orders[1], .reports = reports[0]};
 	return OK;
-}
-
-static void send_order(struct guardian *guardian, const struct order *order)
-{
-	/* The write fails if the guardian has just exited; its report is then already in the pipe. */
-	if (!guardian->ended)
-		(void)!write(guardian->orders, order, sizeof *order);
-}
-
-void guardian_renew(struct guardian *guardian, msec lease_until)
-{
-	send_order(guardian, &(struct order){.lease_until = msec_max(lease_until, 1)});
-}
-
-void guardian_signal(struct guardian *guardian, int signal_number)
-{
-	send_order(guardian, &(struct order){.signal = signal_number});
-}
-
-static void handle_report(struct guardian *guardian, const struct report *report)
-{
-	switch (report->event) {
-	case GUARDIAN_STARTED:
-		guardian->command = report->detail;
-		break;
-	case GUARDIAN_EXEC_FAILED:
-		guardian->exec_failed = true;
-		break;
-	case GUARDIAN_STOPPED:
-		if (terminal_command_stopped(guardian->command, report->detail))
-			guardian_signal(guardian, SIGCONT);
-		break;
-	case GUARDIAN_CANNOT_END:
-		guardian->cannot_end = true;
-		break;
-	case GUARDIAN_ENDED:
-		guardian->ended = true;
-		guardian->end = report->end;
-		guardian->end.was_not_started |= guardian->exec_failed;
-		break;
-	}
-}
-
-/* Repeats what the kill switch does, for kernels without O_ASYNC on pipes. */
-static void guardian_died(struct guardian *guardian)
-{
-	if (guardian->command > 0)
-		(void)kill(-guardian->command, SIGKILL);
-	guardian->ended = true;
-	guardian->end = (struct guardian_end){.status = EXIT_WRAPPER, .unknown = true};
-}
-
-bool guardian_has_ended(struct guardian *guardian, struct guardian_end *out)
-{
-	size_t size = 0;
-
-	while (!guardian->ended && guardian->readable) {
-		struct report report = {0};
-
-		switch (input_read(guardian->input, (uint8_t *)&report, sizeof report, &size)) {
-		case STDIO_OK:
-			if (size == sizeof report)
-				handle_report(guardian, &report);
-			else
-				guardian_died(guardian);
-			break;
-		case STDIO_AGAIN:
-			guardian->readable = false;
-			break;
-		case STDIO_END:
-		case STDIO_FAILED:
-			guardian_died(guardian);
-			break;
-		}
-	}
-	if (guardian->ended)
-		*out = guardian->end;
-	return guardian->ended;
-}
-
-bool guardian_cannot_end(const struct guardian *guardian)
-{
-	return guardian->cannot_end;
-}
-
-void guardian_spare(struct guardian *guardian)
-{
-	ASSERT(guardian->ended);
-	(void)!write(guardian->orders, &(struct order){.spares = true}, sizeof(struct order));
-}
-
-bool guardian_dismiss(struct guardian *guardian, bool spares)
-{
-	enum stdio_status status;
-	struct report report;
-	size_t size;
-
-	ASSERT(guardian->ended);
-	if (guardian->orders >= 0) {
-		if (spares)
-			guardian_spare(guardian);
-		close(guardian->orders);
-		guardian->orders = -1;
-	}
-	do
-		status = input_read(guardian->input, (uint8_t *)&report, sizeof report, &size);
-	while (status == STDIO_OK);
-	return status != STDIO_AGAIN;
-}
-
-void guardian_free(struct guardian *guardian)
-{
-	if (!guardian)
-		return;
-	input_close(guardian->input);
-	if (guardian->orders >= 0)
-		close(guardian->orders); /* ends the lease of processes that were not spared */
-	close(guardian->reports);
-	while (waitpid(guardian->pid, NULL, 0) < 0 && errno == EINTR)
-		continue;
-	memory_free(guardian);
 }

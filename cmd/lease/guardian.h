@@ -1,24 +1,29 @@
 /*
- * guardian.h - the supervisor of every command that may run only under a lease: a lock's command and a queue's job.
+ * guardian.h - enforces the lease of a command that may run only under one: a lock's command and a queue's job.
  *
  * The calling process may be stopped, hang or be killed. So a separate small process, the guardian, starts the command in a new
  * process group and enforces the lease by itself. When the lease expires or the caller dies, the guardian sends SIGTERM to the
  * group, and SIGKILL after the grace period. When the command exits, the rest of its group is ended in the same way.
  * Descendants that have left the group (descendants.h) count as part of it after a signal or once the lease has expired, and
  * always with `may_spare`. If the guardian is killed, the kernel sends SIGKILL to the group, but not to those descendants.
+ *
+ *     caller  --orders-->   guardian  --fork, exec-->  command (its own process group)
+ *             <--reports--
+ *
+ * An order renews the lease, passes on a signal, or spares the rest of the group. A report announces that the command has
+ * started, could not be executed, was stopped on the terminal, cannot be signalled, or has ended. Each is one struct, written
+ * to a pipe in one call, which is atomic for so few bytes. lease_supervisor.h is the caller's side.
  */
 #ifndef CMD_GUARDIAN_H
 #define CMD_GUARDIAN_H
 
 #include <stdbool.h>
+#include <sys/types.h>
 
 #include "base/bytes.h"
 #include "base/error.h"
 #include "base/time.h"
 #include "local/local_lock.h"
-
-struct uv_loop_s;
-struct guardian;
 
 /* The clock of leases. Unlike the event loop's clock, it advances while the host is suspended. */
 msec guardian_clock(void);
@@ -32,20 +37,13 @@ struct guardian_options {            /* pointers are borrowed */
 	bool has_strict_grace;
 	/*
 	 * If the command exits with status 0, the rest of its group keeps running under the lease. The caller then decides:
-	 * guardian_spare releases these processes, and guardian_free without it ends them.
+	 * the order `spares` releases these processes, and closing the pipe without it ends them.
 	 */
 	bool may_spare;
 	const char *token;           /* the command's MOSAIK_LOCK_TOKEN; NULL: none */
 	/* The guardian takes over this lock, and releases it when the command's group is empty. NULL: none. */
 	struct local_lock *host_lock;
 };
-
-/* ERROR_SYSTEM: nothing runs, and errno has the reason. If the lease has already expired, the command is not started. */
-MUST_CHECK enum error guardian_start(struct uv_loop_s *loop, const struct guardian_options *options, struct guardian **out);
-/* Moves the end of the lease, by guardian_clock. A time in the past ends the lease now. An expired lease stays expired. */
-void guardian_renew(struct guardian *guardian, msec lease_until);
-/* Sends a signal to the command's group. */
-void guardian_signal(struct guardian *guardian, int signal_number);
 
 struct guardian_end {
 	int status;                  /* of the command: 0 to 255, or 128 + signal; 125 to 127 if it was not started */
@@ -54,21 +52,28 @@ struct guardian_end {
 	bool left_others;            /* other processes of its group outlived the command, and were ended */
 	bool unknown;                /* the guardian died, so the status is unknown; the group was sent SIGKILL */
 };
-/*
- * Returns whether the command has ended and its group is empty, except as `may_spare` allows. The event loop wakes when
- * that happens. If the command was stopped from a terminal that it shares with the caller, this call stops the caller too.
- */
-bool guardian_has_ended(struct guardian *guardian, struct guardian_end *out);
-/* Returns whether the command runs as another user, and so cannot be signalled. Known soon after the first renewal. */
-bool guardian_cannot_end(const struct guardian *guardian);
-/* After the command has ended: lets the processes that `may_spare` kept run on without a lease. */
-void guardian_spare(struct guardian *guardian);
-/*
- * After the command has ended: spares or ends the rest of its group, without blocking. Returns whether the guardian has exited,
- * so that guardian_free will not wait. The event loop wakes when that happens; call it again then.
- */
-bool guardian_dismiss(struct guardian *guardian, bool spares);
-/* Ends the lease, and blocks until the guardian has exited. The loop must run once more. Accepts NULL. */
-void guardian_free(struct guardian *guardian);
+
+struct guardian_order {
+	msec lease_until;        /* by guardian_clock; 0: unchanged */
+	int signal;              /* 0: none */
+	bool spares;
+};
+
+enum guardian_event { GUARDIAN_STARTED, GUARDIAN_EXEC_FAILED, GUARDIAN_STOPPED, GUARDIAN_CANNOT_END, GUARDIAN_ENDED };
+
+struct guardian_report {
+	enum guardian_event event;
+	int detail;              /* STARTED: the command's process group. STOPPED: the signal */
+	struct guardian_end end; /* ENDED */
+};
+
+struct guardian {      /* the caller must close both pipes and reap the process */
+	pid_t pid;
+	int orders;    /* closing it ends the lease */
+	int reports;
+};
+
+/* ERROR_SYSTEM: nothing runs, and errno has the reason. If the lease has already expired, the command is not started. */
+MUST_CHECK enum error guardian_start(const struct guardian_options *options, struct guardian *out);
 
 #endif

@@ -3,150 +3,147 @@
  */
 #include "cmd/lease/job_claim.h"
 
-#include "cmd/options/exit.h"
 #include "cmd/lease/guardian.h"
+#include "cmd/options/exit.h"
 #include "cmd/options/options.h"
+
+void job_claim_init_pool(struct job_claim *claim, struct remote *remote, struct job_pool_options options)
+{
+	*claim = (struct job_claim){.remote = remote,
+		.fallback = {.consequence = "a job that is changed while it runs may start on a second worker at once"}};
+	lease_holder_init(&claim->holder, remote_session(remote)->common->host_name);
+	options.take.holder = claim->holder.id;
+	options.take.host = bytes_of_text(claim->holder.host);
+	job_pool_init(&claim->pool, &options);
+}
 
 void job_claim_init(struct job_claim *claim, struct remote *remote, const struct collection_shape *shape)
 {
-	*claim = (struct job_claim){.shape = shape};
-	lease_renewer_init(&claim->renewer, remote, "a job that is changed while it runs may start on a second worker at once");
+	job_claim_init_pool(claim, remote, (struct job_pool_options){.shape = *shape, .slots = 1});
 }
 
 void job_claim_fini(struct job_claim *claim)
 {
-	lease_renewer_fini(&claim->renewer);
-	buffer_fini(&claim->priority);
-	buffer_fini(&claim->value);
+	job_pool_fini(&claim->pool);
 }
 
-int job_claim_return(struct job_claim *claim, uint32_t delay, bool undone, struct lease_renewer_answer *out)
+/* Returns false if no request is due. *out borrows from `text`. */
+static bool next_request(struct job_claim *claim, struct job_slot *slot, struct buffer *text, struct client_request *out)
 {
-	struct buffer command = {0};
+	enum job_request kind = job_pool_request(&claim->pool, guardian_clock(), slot, text);
 
-	lease_requeue(&command, buffer_bytes(&claim->renewer.key), &claim->renewer.holder, delay, undone);
-	return lease_renewer_propose(&claim->renewer, &command, out);
+	*out = (struct client_request){.kind = REQUEST_PROPOSE, .bytes = buffer_bytes(text)};
+	if (kind == JOB_REQUEST_QUERY) {
+		out->kind = REQUEST_QUERY;
+		out->level = QUERY_STRONG;
+	}
+	if (slot->state == JOB_CLAIMING && !slot->is_claim)
+		fallback_activate(&claim->fallback);
+	return kind != JOB_REQUEST_NONE;
 }
 
-int job_claim_too_large(void)
+static void on_answer(struct job_claim *claim, const struct client_fact *fact, bool was_repeated)
 {
+	job_pool_on_answer(&claim->pool, guardian_clock(),
+		&(struct job_answer){.ticket = fact->ticket,
+			.version = fact->position,
+			.reason = fact->reason,
+			.result = fact->bytes,
+			.was_repeated = was_repeated});
+}
+
+void job_claim_send(struct job_claim *claim)
+{
+	for (size_t i = 0; i < claim->pool.options.slots; i++) {
+		struct job_slot *slot = &claim->pool.slot[i];
+		struct buffer text = {0};
+		struct client_request request;
+
+		if (next_request(claim, slot, &text, &request))
+			job_pool_sent(&claim->pool, guardian_clock(), slot, remote_send(claim->remote, &request));
+		buffer_fini(&text);
+	}
+}
+
+bool job_claim_receive(struct job_claim *claim, struct client_fact *fact)
+{
+	if (!remote_take(claim->remote, fact))
+		return false;
+	if (fact->kind == CLIENT_UP)
+		job_pool_on_failover(&claim->pool, guardian_clock());
+	else if (fact->kind == CLIENT_EVENT)
+		job_pool_on_change(&claim->pool, fact->bytes);
+	else if (fact->kind == CLIENT_RESULT)
+		on_answer(claim, fact, false);
+	return true;
+}
+
+int job_claim_fault(const struct job_claim *claim)
+{
+	if (claim->pool.fault != ERROR_OLDER_MEMBER)
+		return claim->pool.fault == OK ? EXIT_YES : remote_malformed();
 	report("refused", (const char *const[]){"upgrade and start all replicas, or remove the job with rm", NULL},
 		"the next job is larger than %u KiB, which an older version cannot take", STATE_RESULT_MAX / 1024);
 	return EXIT_DATA;
 }
 
-static int store_job(struct job_claim *claim, const struct result *result)
+int job_claim_take(struct job_claim *claim)
 {
-	struct buffer *part[PARTS] = {&claim->priority, &claim->renewer.key, &claim->value};
+	struct job_pool *pool = &claim->pool;
+	int status = EXIT_YES;
 
-	if (result->outcome == OUTCOME_LARGE)
-		return job_claim_too_large();
-	if (result->outcome != OUTCOME_DONE || result->values != PARTS)
-		return remote_malformed();
-	for (unsigned i = 0; i < PARTS; i++) {
-		if (!type_holds(claim->shape->type[i], result->value[i]))
-			return remote_malformed();
-		buffer_clear(part[i]);
-		buffer_append(part[i], result->value[i]);
+	job_pool_on_change(pool, bytes_of(NULL, 0));   /* the caller does not pass on changes */
+	while (status == EXIT_YES && !job_pool_start(pool, guardian_clock(), pool->slot)) {
+		pool->can_claim = remote_has_capabilities(claim->remote, SKILL_JOBS);
+		status = job_claim_ask(claim, pool->slot->state == JOB_WAITING);
 	}
-	return EXIT_YES;
-}
-
-/* EXIT_LOST: a job was taken, but was changed or lost before it could be read. */
-static int take_once(struct job_claim *claim, const struct job_choice *choice)
-{
-	struct lease_renewer *renewer = &claim->renewer;
-	struct lease_take take = {.highest = choice->highest,
-		.tries_max = choice->attempts_max,
-		.host = bytes_of_text(renewer->host)};
-	struct buffer newer = {0}, older = {0}, query = {0};
-	struct lease_renewer_answer answer;
-	int status;
-
-	lease_renewer_begin(renewer, true);
-	if (take.tries_max > 0)
-		lease_client_require_renewal(&renewer->timing);
-	take.holder = renewer->holder;
-	lease_claim(&newer, &take, choice->last_key);
-	lease_take(&older, &take);
-	status = lease_renewer_propose_either(renewer, &newer, &older, &answer);
-	if (status != EXIT_YES || answer.result.outcome == OUTCOME_NOTHING)
-		return status != EXIT_YES ? status : EXIT_NO;
-	claim->attempt = answer.result.count;
-	claim->version = answer.version;
-	if (answer.result.left_out) {
-		lease_get_claimed(&query, &renewer->holder);
-		status = lease_renewer_query(renewer, &query, &answer);
-		if (status != EXIT_YES || answer.result.outcome == OUTCOME_NOTHING)
-			return status != EXIT_YES ? status : EXIT_LOST;
-	}
-	return store_job(claim, &answer.result);
-}
-
-/* Renews a lease that needs it before the job starts, for example after a long wait for a leader.
- * EXIT_LOST: the lease could not be renewed. */
-static int refresh(struct job_claim *claim)
-{
-	struct lease_renewer *renewer = &claim->renewer;
-
-	while (!lease_client_may_begin(&renewer->timing, guardian_clock())) {
-		struct buffer command = {0};
-		struct lease_renewer_answer answer;
-		int status;
-
-		lease_client_init(&renewer->timing, true, guardian_clock());
-		lease_renew(&command, buffer_bytes(&renewer->key), &renewer->holder);
-		remote_set_idempotent(renewer->remote, true);
-		status = lease_renewer_propose(renewer, &command, &answer);
-		remote_set_idempotent(renewer->remote, false);
-		if (status != EXIT_YES)
-			return status;
-		if (answer.result.outcome != OUTCOME_DONE) {
-			status = job_claim_return(claim, 0, true, &answer);      /* ends a revoked claim */
-			return status != EXIT_YES ? status : EXIT_LOST;
-		}
-	}
-	return EXIT_YES;
-}
-
-int job_claim_take(struct job_claim *claim, const struct job_choice *choice)
-{
-	int status;
-
-	do {
-		status = take_once(claim, choice);
-		if (status == EXIT_YES)
-			status = refresh(claim);
-	} while (status == EXIT_LOST);
 	return status;
+}
+
+int job_claim_ask(struct job_claim *claim, bool is_idempotent)
+{
+	struct job_slot *slot = claim->pool.slot;
+	struct buffer text = {0};
+	struct client_request request;
+	struct client_fact answer;
+	enum error error;
+
+	if (!next_request(claim, slot, &text, &request))
+		return EXIT_NO;
+	remote_set_idempotent(claim->remote, is_idempotent);
+	error = remote_ask(claim->remote, &request, &answer);
+	buffer_fini(&text);
+	/* If an older member refuses a claim, the pool falls back to lease_take. */
+	if (error != OK && !(error == ERROR_OLDER_MEMBER && slot->state == JOB_CLAIMING && slot->is_claim))
+		return remote_outcome(claim->remote, error);
+	answer.ticket = UINT64_MAX;   /* the remote has already matched the answer to the request */
+	job_pool_sent(&claim->pool, guardian_clock(), slot, answer.ticket);
+	on_answer(claim, &answer, is_idempotent && remote_was_repeated(claim->remote));
+	return job_claim_fault(claim);
 }
 
 int job_claim_remove(struct job_claim *claim, bool highest, struct buffer *result, uint64_t *version)
 {
-	struct lease_renewer_answer answer;
+	struct job_slot *slot = claim->pool.slot;
+	struct result job = {.outcome = OUTCOME_DONE, .values = PARTS};
 
-	claim->renewer.fallback.has_warned = true;      /* store_job explains the only consequence */
-	for (;;) {
-		struct buffer command = {0};
-		int status = job_claim_take(claim, &(struct job_choice){.highest = highest, .last_key = true});
+	claim->pool.options.take.highest = highest;
+	claim->pool.options.last_key = true;
+	claim->fallback.has_warned = true;      /* job_claim_fault explains the only consequence */
+	do {
+		int status = job_claim_take(claim);
 
 		if (status != EXIT_YES)
 			return status;
-		lease_end(&command, buffer_bytes(&claim->renewer.key), &claim->renewer.holder);
-		status = lease_renewer_propose(&claim->renewer, &command, &answer);
-		if (status == EXIT_YES && answer.result.outcome == OUTCOME_DONE)
-			break;
-		if (status == EXIT_YES)
-			status = job_claim_return(claim, 0, true, &answer);
+		job_pool_on_exit(&claim->pool, guardian_clock(), slot, JOB_EXIT_SUCCESS);
+		status = job_claim_ask(claim, false);
 		if (status != EXIT_YES)
 			return status;
-	}
-	*version = answer.version;
-	result_put(result,
-		&(struct result){.outcome = OUTCOME_DONE,
-			.value = {buffer_bytes(&claim->priority), buffer_bytes(&claim->renewer.key),
-				buffer_bytes(&claim->value)},
-			.values = PARTS},
-		SIZE_MAX);
+		job_pool_on_swept(slot);
+	} while (slot->verdict != JOB_DONE);
+	*version = slot->answer_version;
+	for (unsigned part = 0; part < PARTS; part++)
+		job.value[part] = buffer_bytes(&slot->part[part]);
+	result_put(result, &job, SIZE_MAX);
 	return EXIT_YES;
 }

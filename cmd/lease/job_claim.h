@@ -1,35 +1,38 @@
 /*
- * job_claim.h - takes a job of any size from a pqueue under a lease, and returns it. Functions return an exit status, and
- * report failures to the user.
+ * job_claim.h - connects a job pool (jobs/job_pool.h) to a remote. Functions that return an exit status report their failures.
  */
 #ifndef CMD_JOB_CLAIM_H
 #define CMD_JOB_CLAIM_H
 
-#include "cmd/lease/lease_renewer.h"
-#include "collections/collection.h"
+#include "cmd/lease/fallback.h"
+#include "cmd/lease/lease_holder.h"
+#include "jobs/job_pool.h"
 
 struct job_claim {
-	struct lease_renewer renewer;
-	const struct collection_shape *shape;    /* borrowed */
-	struct buffer priority, value;           /* in stored form; the key is in the renewer */
-	uint64_t attempt;                        /* from 1 */
-	uint64_t version;                        /* of the store when the job was taken */
+	struct remote *remote;   /* borrowed */
+	struct job_pool pool;
+	struct lease_holder holder;
+	struct fallback fallback;
 };
 
-void job_claim_init(struct job_claim *claim, struct remote *remote, const struct collection_shape *shape);
+/* Fills in the holder and the host of options.take. */
+void job_claim_init_pool(struct job_claim *claim, struct remote *remote, struct job_pool_options options);
+void job_claim_init(struct job_claim *claim, struct remote *remote, const struct collection_shape *shape); /* one slot */
 void job_claim_fini(struct job_claim *claim);
 
-struct job_choice {
-	bool highest, last_key;                  /* as for lease_claim */
-	uint32_t attempts_max;                   /* 0: no limit */
-};
-/* Takes a job whose lease has enough time left to start the work. EXIT_NO: the queue is empty. */
-int job_claim_take(struct job_claim *claim, const struct job_choice *choice);
-/* Reports that older replicas cannot lease the next job. */
-int job_claim_too_large(void);
-/* Returns the job to the queue; see lease_requeue. */
-int job_claim_return(struct job_claim *claim, uint32_t delay, bool undone, struct lease_renewer_answer *out);
+/* Sends the requests that are due, without waiting. */
+void job_claim_send(struct job_claim *claim);
+/* Like remote_take, and passes the fact to the pool. */
+bool job_claim_receive(struct job_claim *claim, struct client_fact *fact);
+/* Returns the exit status for the pool's fault; EXIT_YES: it has none. */
+int job_claim_fault(const struct job_claim *claim);
 
+/* ---- a pool with one slot: requests block, and fail as those of any other verb ---- */
+
+/* Sends requests until the slot is RUNNING. EXIT_NO: the queue is empty. */
+int job_claim_take(struct job_claim *claim);
+/* Sends the request that is due, and waits for its answer. is_idempotent: see remote_set_idempotent. EXIT_NO: none is due. */
+int job_claim_ask(struct job_claim *claim, bool is_idempotent);
 /*
  * `take` without CMD, for a job that is too large for the result of a command: claims, reads and removes it. Appends the
  * result that pqueue_take_min or pqueue_take_max would have had. *version: of the removal.

@@ -3,8 +3,6 @@
  */
 #include "cmd/mosaik-group/leader_command.h"
 
-#include "cmd/io/command.h"
-#include "cmd/lease/guardian.h"
 #include "cmd/machine/applier.h"
 
 #define LEASE 3000      /* msec for which the command outlives a member that hangs */
@@ -16,14 +14,12 @@ static bool should_run(const struct leader_command *self, const struct participa
 		!group_redirects(participant->group);
 }
 
-static void revoke_lease(struct leader_command *self)
+static bool has_lease(const struct leader_command *self)
 {
-	if (self->guardian && !self->is_revoked)
-		guardian_renew(self->guardian, 0);
-	self->is_revoked = true;
+	return self->command.phase == LEASE_SUPERVISOR_RUNNING && !self->command.is_stopped;
 }
 
-static bool start(struct leader_command *self, const struct participant *participant, msec now)
+static void start(struct leader_command *self, const struct participant *participant, msec now)
 {
 	const struct bytes no_input = bytes_of_text("");
 	const struct guardian_options options = {.argv = self->argv,
@@ -32,19 +28,20 @@ static bool start(struct leader_command *self, const struct participant *partici
 		.grace = self->grace};
 
 	applier_set_environment(participant);
-	self->is_revoked = false;
 	self->renew_at = now + RENEW_EVERY;
-	return guardian_start(runtime_loop(participant->session->runtime), &options, &self->guardian) == OK;
+	lease_supervisor_start(&self->command, runtime_loop(participant->session->runtime), &options);
 }
 
 bool leader_command_turn(struct leader_command *self, const struct participant *participant, msec now, int *status)
 {
-	struct guardian_end end;
+	struct lease_supervisor *command = &self->command;
 
-	if (self->guardian && guardian_has_ended(self->guardian, &end)) {
-		leader_command_close(self);
-		if (!self->is_revoked && !end.lease_was_over) {
-			*status = end.unknown ? EXIT_WRAPPER : end.status;
+	if (command->phase == LEASE_SUPERVISOR_IDLE && should_run(self, participant))
+		start(self, participant, now);
+	if (lease_supervisor_turn(command)) {
+		lease_supervisor_close(command);
+		if (!command->is_stopped && !command->end.lease_was_over) {
+			*status = command->end.status;
 			self->is_over = true;
 			return true;
 		}
@@ -52,13 +49,9 @@ bool leader_command_turn(struct leader_command *self, const struct participant *
 			warn("'%s' was stopped, because this member lost its leadership or was suspended", self->argv[0]);
 	}
 	if (!should_run(self, participant)) {
-		revoke_lease(self);
-	} else if (!self->guardian && !start(self, participant, now)) {
-		*status = command_failed(self->argv[0]);
-		self->is_over = true;
-		return true;
-	} else if (!self->is_revoked && now >= self->renew_at) {
-		guardian_renew(self->guardian, guardian_clock() + LEASE);
+		lease_supervisor_stop(command);
+	} else if (has_lease(self) && now >= self->renew_at) {
+		lease_supervisor_renew(command, guardian_clock() + LEASE);
 		self->renew_at = now + RENEW_EVERY;
 	}
 	return false;
@@ -66,23 +59,22 @@ bool leader_command_turn(struct leader_command *self, const struct participant *
 
 bool leader_command_is_due(const struct leader_command *self, const struct participant *participant)
 {
-	return should_run(self, participant) ? !self->guardian : self->guardian && !self->is_revoked;
+	return should_run(self, participant) ? self->command.phase == LEASE_SUPERVISOR_IDLE : has_lease(self);
 }
 
 msec leader_command_deadline(const struct leader_command *self)
 {
-	return self->guardian && !self->is_revoked ? self->renew_at : MSEC_NEVER;
+	return has_lease(self) ? self->renew_at : MSEC_NEVER;
 }
 
 bool leader_command_stop(struct leader_command *self)
 {
 	self->is_over = true;
-	revoke_lease(self);
-	return !self->guardian;
+	lease_supervisor_stop(&self->command);
+	return self->command.phase == LEASE_SUPERVISOR_IDLE;
 }
 
 void leader_command_close(struct leader_command *self)
 {
-	guardian_free(self->guardian);
-	self->guardian = NULL;
+	lease_supervisor_close(&self->command);
 }

@@ -7,16 +7,14 @@
 #ifndef GROUP_LEADER_COMMAND_H
 #define GROUP_LEADER_COMMAND_H
 
+#include "cmd/lease/lease_supervisor.h"
 #include "cmd/member/participant.h"
-
-struct guardian;
 
 struct leader_command {            /* the owner sets the first two members, and zeroes the others */
 	char *const *argv;         /* borrowed; NULL: there is no command, and all functions do nothing */
 	msec grace;                /* from SIGTERM to SIGKILL */
-	struct guardian *guardian; /* NULL: the command is not running */
+	struct lease_supervisor command;
 	msec renew_at;
-	bool is_revoked;           /* the running command is being stopped */
 	bool is_over;              /* it is not started again */
 };
 

@@ -20,11 +20,6 @@
 #include "os/host.h"
 #include "runtime/runtime.h"
 
-struct local_run {
-	struct guardian *guardian;
-	bool was_signalled;
-};
-
 /* The host lock is unusable. error: from local_lock_acquire; errno is set for ERROR_SYSTEM. */
 _Noreturn static void fail_local(const struct common *common, enum error error)
 {
@@ -39,14 +34,6 @@ _Noreturn static void fail_local(const struct common *common, enum error error)
 			strerror(reason));
 	fail(EXIT_SYSTEM, "lock", hints, "locks need the directory '%s', which %s", path,
 		fault ? fault : "failed a safety check");
-}
-
-void lock_warn_killed(const struct guardian_end *end, const char *what)
-{
-	if (end->left_others)
-		warn("'%s' has exited, and its remaining processes were killed; use setsid(1) for a process "
-		     "that must outlive it",
-			what);
 }
 
 /* ---- waiting ---- */
@@ -106,14 +93,14 @@ void lock_local_acquire(struct lock_request *lock)
 
 static void on_signal(void *self, int number)
 {
-	struct local_run *run = self;
+	struct lease_supervisor *supervisor = self;
 
 	if (number == SIGUSR1)
 		return;                   /* a host lock has no statistics */
-	if (run->was_signalled)
+	if (supervisor->forwarded != 0)
 		runtime_die_of(number);   /* the guardian stops the command */
-	run->was_signalled = true;
-	guardian_signal(run->guardian, number);
+	supervisor->signal = number;
+	(void)lease_supervisor_turn(supervisor);
 }
 
 uint64_t lock_next_token(const struct lock_request *lock)
@@ -126,25 +113,36 @@ uint64_t lock_next_token(const struct lock_request *lock)
 	return count;
 }
 
+void lock_start_command(struct lock_request *lock, struct uv_loop_s *loop, uint64_t token, msec lease_until)
+{
+	char text[24];
+	struct guardian_options options = {.argv = lock->argv,
+		.lease_until = lease_until,
+		.grace = lock->settings->grace,
+		.token = text,
+		.host_lock = &lock->here};
+
+	snprintf(text, sizeof text, "%" PRIu64, token);
+	lease_supervisor_start(&lock->command, loop, &options);
+}
+
+void lock_close_command(struct lock_request *lock)
+{
+	lease_supervisor_close(&lock->command);
+	if (lock->command.end.left_others)
+		warn("'%s' has exited, and its remaining processes were killed; use setsid(1) for a process "
+		     "that must outlive it",
+			lock->argv[0]);
+}
+
 int lock_local_run(struct lock_request *lock)
 {
-	char token[24];
-	struct guardian_options options = {.argv = lock->argv,
-		.lease_until = MSEC_NEVER,
-		.grace = lock->settings->grace,
-		.token = token,
-		.host_lock = &lock->here};
-	struct guardian_end end;
-	struct local_run run = {.guardian = NULL};
-	struct bare_loop *loop = bare_loop_open(on_signal, &run);
+	struct bare_loop *loop = bare_loop_open(on_signal, &lock->command);
 
-	snprintf(token, sizeof token, "%" PRIu64, lock_next_token(lock));
-	if (guardian_start(bare_loop_of(loop), &options, &run.guardian) != OK)
-		fail(EXIT_WRAPPER, "command", NULL, "cannot run '%s': %s", lock->argv[0], strerror(errno));
-	while (!guardian_has_ended(run.guardian, &end))
+	lock_start_command(lock, bare_loop_of(loop), lock_next_token(lock), MSEC_NEVER);
+	while (!lease_supervisor_turn(&lock->command))
 		bare_loop_wait(loop);
-	guardian_free(run.guardian);
+	lock_close_command(lock);
 	bare_loop_close(loop);
-	lock_warn_killed(&end, lock->argv[0]);
-	return end.status;
+	return lock->command.end.status;
 }

@@ -6,7 +6,7 @@
 #define GROUP_LOCK_LOCAL_H
 
 #include "cmd/mosaik-group/settings.h"
-#include "cmd/lease/guardian.h"
+#include "cmd/lease/lease_supervisor.h"
 
 struct lock_request {
 	const struct group_settings *settings;
@@ -19,6 +19,7 @@ struct lock_request {
 	struct id id;                    /* from lock_id */
 	msec deadline;                   /* -W, in guardian_clock time; MSEC_NEVER: none */
 	struct local_lock here;
+	struct lease_supervisor command;
 };
 
 /* Returns the id of a lock, which also depends on the group key. It names the lock file, as in earlier versions. */
@@ -32,7 +33,9 @@ int lock_local_run(struct lock_request *lock);
 /* Returns a fencing token above all earlier ones of this user and host, and at least the wall clock. Exits on failure. */
 uint64_t lock_next_token(const struct lock_request *lock);
 _Noreturn void lock_fail_timeout(void);
-/* Warns if processes left behind by the command were killed. */
-void lock_warn_killed(const struct guardian_end *end, const char *what);
+/* Starts the command as lease_supervisor_start does, and hands the host lock over to its guardian. */
+void lock_start_command(struct lock_request *lock, struct uv_loop_s *loop, uint64_t token, msec lease_until);
+/* Closes the supervisor of a command that has ended. Warns if processes that it left behind were killed. */
+void lock_close_command(struct lock_request *lock);
 
 #endif

@@ -5,21 +5,17 @@
  */
 #include "cmd/mosaik-group/lock_remote.h"
 
-#include <errno.h>
 #include <inttypes.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
-#include "base/memory.h"
+#include "cmd/lease/lease_holder.h"
 #include "cmd/member/lock_service.h"
 #include "cmd/mosaik-group/lock_server_list.h"
 #include "cmd/mosaik-group/lock_quorum.h"
 #include "cmd/options/notice.h"
 #include "locks/lock_client.h"
 #include "locks/lock_list.h"
-#include "keys/key.h"
 
 #define INTRODUCE_AGAIN 30000    /* msec */
 #define ROUND_MAX 15000          /* msec; the remote restarts its round when a dial fails, so the round may never end */
@@ -38,8 +34,6 @@ struct remote_lock {
 	struct lock_client lock_client;
 	struct remote *remote;
 	struct lock_quorum *quorum;
-	struct guardian *guardian;   /* NULL: CMD is not running */
-	int signal;                  /* received and not yet forwarded */
 	int died_of;                 /* a signal that arrived before CMD started; 0: none */
 	int status;
 
@@ -65,6 +59,11 @@ static msec now_of(const struct remote_lock *run)
 static bool is_waiting(const struct remote_lock *run)
 {
 	return run->lock_client.phase == LOCK_PHASE_WAITING;
+}
+
+static bool is_running(const struct remote_lock *run)
+{
+	return run->lock->command.phase == LEASE_SUPERVISOR_RUNNING;
 }
 
 static void advance_search(struct remote_lock *run, enum search_phase phase)
@@ -107,7 +106,7 @@ static void send_label(struct remote_lock *run)
 	char text[LOCK_NAME_MAX];
 	struct buffer encoded = {0};
 
-	if (run->is_labelled || !run->guardian || run->lock_client.check != LOCK_CHECK_PASSED || lock->settings->key_path)
+	if (run->is_labelled || !is_running(run) || run->lock_client.check != LOCK_CHECK_PASSED || lock->settings->key_path)
 		return;
 	snprintf(text, sizeof text, "%s%s%s", lock->group, lock->name[0] ? "/" : "", lock->name);
 	lock_list_encode_label(&lock->id, &run->lock_client.options.owner, text, &encoded);
@@ -152,7 +151,7 @@ static void report_no_quorum(struct remote_lock *run)
 {
 	const struct common *common = &run->lock->common;
 	msec waited = now_of(run) - remote_started(run->remote);
-	bool gives_up = run->lock->settings->try && !run->guardian && waited >= WARN_AFTER &&
+	bool gives_up = run->lock->settings->try && !is_running(run) && waited >= WARN_AFTER &&
 		waited >= (common->has_wait ? common->wait : 0);
 	const char *advice = run->search == SEARCH_NO_QUORUM ? RECOVER_TEXT : "";
 	char reason[REASON_SIZE], disks[ENTRY_HOST_MAX + 128];
@@ -168,7 +167,7 @@ static void report_no_quorum(struct remote_lock *run)
 		run->status = EXIT_UNAVAILABLE;
 		lock_client_end(&run->lock_client, guardian_clock(), true);
 	} else if (!run->warned_quorum && waited >= WARN_AFTER) {
-		warn("%s: %s%s", run->guardian ? "cannot renew the lease yet" : "waiting", reason, advice);
+		warn("%s: %s%s", is_running(run) ? "cannot renew the lease yet" : "waiting", reason, advice);
 		run->warned_quorum = true;
 	}
 }
@@ -186,8 +185,8 @@ static void fail_over(struct remote_lock *run)
 	if (!(run->is_untrusted && run->lock_client.check == LOCK_CHECK_ALL_FAILED) &&
 		now_of(run) - run->searching_since < ROUND_MAX)
 		return;
-	if (run->missing[0] && !run->guardian && now_of(run) >= run->introduce_at) {
-		lock_server_list_introduce(&run->lock->common, &run->signal);
+	if (run->missing[0] && !is_running(run) && now_of(run) >= run->introduce_at) {
+		lock_server_list_introduce(&run->lock->common, &run->lock->command.signal);
 		run->introduce_at = now_of(run) + INTRODUCE_AGAIN;
 	}
 	if (run->lock_client.phase != LOCK_PHASE_RELEASING)   /* a failed release must not replace the command's status */
@@ -199,11 +198,11 @@ static void run_actions(struct remote_lock *run)
 	struct lock_command proposal;
 	enum lock_client_action action;
 
-	if (run->guardian && guardian_cannot_end(run->guardian))
+	if (is_running(run) && run->lock->command.cannot_end)
 		lock_client_cannot_stop(&run->lock_client);
 	while ((action = lock_client_next(&run->lock_client, guardian_clock(), &proposal)) != LOCK_CLIENT_WAIT) {
 		if (action == LOCK_CLIENT_GET_STATUS) {
-			bool wants_cause = run->search != SEARCH_IDLE && !run->guardian;
+			bool wants_cause = run->search != SEARCH_IDLE && !is_running(run);
 
 			send_request(run, &(struct client_request){.kind = wants_cause ? REQUEST_HEALTH : REQUEST_STATUS});
 		} else if (action == LOCK_CLIENT_PROPOSE) {
@@ -362,14 +361,14 @@ static void on_reply(struct remote_lock *run, const struct client_fact *fact)
 		run->warned_queue = true;
 		break;
 	case LOCK_CLIENT_RENEWED:
-		guardian_renew(run->guardian, run->lock_client.lease_until);
+		lease_supervisor_renew(&run->lock->command, run->lock_client.lease_until);
 		break;
 	case LOCK_CLIENT_LOST:
 		report("lost", NULL, "the lock '%s%s%s' was lost: %s", lock->group, slash, lock->name,
 			standing.held ? "the lock servers have granted it to another client"
 				      : "the lock servers no longer have its lease");
 		run->status = EXIT_LOST;
-		guardian_renew(run->guardian, 0);
+		lease_supervisor_stop(&run->lock->command);
 		break;
 	case LOCK_CLIENT_BLOCKED:
 		warn("the command of the last holder may still run, and cannot be stopped from here; if it has "
@@ -402,26 +401,16 @@ static void on_fact(struct remote_lock *run, const struct client_fact *fact)
 
 static void run_command(struct remote_lock *run)
 {
-	char token[24];
+	msec now = guardian_clock(), lease = lock_client_lease(&run->lock_client, now);
 	uint64_t above;
-	msec now = guardian_clock();
-	struct guardian_options options = {.argv = run->lock->argv,
-		.lease_until = now + lock_client_lease(&run->lock_client, now),
-		.grace = run->lock->settings->grace,
-		.token = token,
-		.host_lock = &run->lock->here};
 
-	if (options.lease_until == now)
+	if (lease == 0)
 		return;
-	snprintf(token, sizeof token, "%" PRIu64, run->lock_client.token);
 	if (local_next_counter(&run->lock->common.network, run->lock_client.token, &above) != OK)
 		above = 0; /* harmless: the lock servers also track the token */
-	if (guardian_start(runtime_loop(remote_runtime(run->remote)), &options, &run->guardian) == OK) {
+	lock_start_command(run->lock, runtime_loop(remote_runtime(run->remote)), run->lock_client.token, now + lease);
+	if (is_running(run))
 		lock_client_started(&run->lock_client);
-		return;
-	}
-	report("command", NULL, "cannot run '%s': %s", run->lock->argv[0], strerror(errno));
-	end(run, EXIT_WRAPPER);
 }
 
 static void report_expired(const struct remote_lock *run)
@@ -436,62 +425,39 @@ static void report_expired(const struct remote_lock *run)
 		run->lock->argv[0], LOCK_CLIENT_LEASE / 1000, reason);
 }
 
-static void watch_command(struct remote_lock *run)
+static void on_command_end(struct remote_lock *run, const struct guardian_end *last)
 {
-	struct guardian_end last;
-
-	if (!guardian_has_ended(run->guardian, &last))
-		return;
-	guardian_free(run->guardian);
-	run->guardian = NULL;
-	if (last.lease_was_over && run->status != EXIT_LOST)
+	lock_close_command(run->lock);
+	if (last->lease_was_over && run->status != EXIT_LOST)
 		report_expired(run);
-	lock_warn_killed(&last, run->lock->argv[0]);
-	run->status = last.lease_was_over || run->status == EXIT_LOST ? EXIT_LOST : last.status;
-	lock_client_end(&run->lock_client, guardian_clock(), last.unknown);
-}
-
-static void handle_signal(struct remote_lock *run)
-{
-	int number = run->signal;
-
-	run->signal = 0;
-	if (number == 0)
-		return;
-	if (run->guardian) {
-		guardian_signal(run->guardian, number);
-		return;
-	}
-	run->died_of = number;
-	end(run, 128 + number);
+	run->status = last->lease_was_over || run->status == EXIT_LOST ? EXIT_LOST : last->status;
+	lock_client_end(&run->lock_client, guardian_clock(), last->unknown);
 }
 
 /* ---- main loop ---- */
 
-/* Converts guardian time to loop time. The loop's clock stops during suspend, so the offset is recomputed each time. */
-static msec to_loop_time(const struct remote_lock *run, msec at)
-{
-	return at == MSEC_NEVER ? MSEC_NEVER : now_of(run) + at - guardian_clock();
-}
-
 static msec next_deadline(const struct remote_lock *run)
 {
-	msec at = to_loop_time(run, lock_client_deadline(&run->lock_client, guardian_clock()));
+	msec at = lock_client_deadline(&run->lock_client, guardian_clock());
 
-	return is_waiting(run) ? msec_min(at, to_loop_time(run, run->lock->deadline)) : at;
+	return lease_supervisor_loop_time(run->remote, is_waiting(run) ? msec_min(at, run->lock->deadline) : at);
 }
 
 static void step(struct remote_lock *run)
 {
-	handle_signal(run);
-	if (run->guardian) {
-		watch_command(run);
+	struct lease_supervisor *supervisor = &run->lock->command;
+
+	if (supervisor->signal != 0 && !is_running(run)) {
+		run->died_of = supervisor->signal;
+		end(run, 128 + supervisor->signal);
 	} else if (is_waiting(run) && guardian_clock() >= run->lock->deadline) {
 		report("deadline", NULL, "the lock was not acquired within the timeout");
 		end(run, EXIT_DEADLINE);
 	} else {
 		run_command(run);
 	}
+	if (lease_supervisor_turn(supervisor))
+		on_command_end(run, &supervisor->end);
 	run_actions(run);
 	send_label(run);
 }
@@ -516,17 +482,11 @@ static struct remote *find_server(const struct lock_request *lock, bool waits, s
 
 static struct id new_owner(const struct common *common)
 {
-	char host[ENTRY_HOST_MAX + 1] = "";
-	struct keypair pair;
-	struct id owner;
+	struct lease_holder holder;
 
-	key_random(&pair);
-	owner = pair.public_key;
-	memory_wipe(&pair, sizeof pair);
-	if (!common->hides_host)
-		(void)!gethostname(host, ENTRY_HOST_MAX);
-	lock_list_mark_owner(&owner, common->host_name ? common->host_name : host);
-	return owner;
+	lease_holder_init(&holder, common->hides_host && !common->host_name ? "" : common->host_name);
+	lock_list_mark_owner(&holder.id, holder.host);
+	return holder.id;
 }
 
 static void open_client(struct remote_lock *run)
@@ -539,24 +499,10 @@ static void open_client(struct remote_lock *run)
 			.is_try = run->lock->settings->try});
 	run->remote = find_server(run->lock, !run->lock->settings->try, (struct client_request){.kind = REQUEST_STATUS});
 	remote_deadline(run->remote, MSEC_NEVER);
-	remote_capture_signals(run->remote, &run->signal);
+	remote_capture_signals(run->remote, &run->lock->command.signal);
 	run->quorum = lock_quorum_open(run->remote, &run->lock->common);
 	follow(run);
 	run_actions(run); /* claims the prefetched status before any fact is read */
-}
-
-/* The lease cannot be renewed, so the command must end before this process does. */
-static void stop_after_denial(struct remote_lock *run)
-{
-	struct guardian_end last;
-
-	remote_set_supervising(run->remote, true);
-	guardian_renew(run->guardian, 0);
-	while (!guardian_has_ended(run->guardian, &last))
-		(void)remote_wait(run->remote, false, MSEC_NEVER);
-	guardian_free(run->guardian);
-	run->guardian = NULL;
-	lock_warn_killed(&last, run->lock->argv[0]);
 }
 
 int lock_remote_run(struct lock_request *lock)
@@ -573,8 +519,10 @@ int lock_remote_run(struct lock_request *lock)
 			on_fact(&run, &fact);
 		step(&run);
 	} while (run.lock_client.phase != LOCK_PHASE_OVER && remote_wait(run.remote, true, next_deadline(&run)));
-	if (run.guardian && remote_is_denied(run.remote))
-		stop_after_denial(&run);
+	if (is_running(&run) && remote_is_denied(run.remote)) {
+		lease_supervisor_run(&lock->command, run.remote, NULL, NULL); /* stops the command, which must not outlive us */
+		lock_close_command(lock);
+	}
 	lock_quorum_close(run.quorum);
 	run.status = remote_free(run.remote, run.status);
 	local_lock_release(&lock->here);

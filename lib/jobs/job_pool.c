@@ -9,7 +9,6 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "collections/change.h"
-#include "collections/result.h"
 
 #define START_PAUSE 1000   /* msec without a claim after a command could not be started */
 
@@ -18,7 +17,8 @@ static const struct backoff retry_backoff = {.min = 1000, .max = 300000, .growth
 void job_pool_init(struct job_pool *pool, const struct job_pool_options *options)
 {
 	ASSERT(options->slots > 0);
-	*pool = (struct job_pool){.options = *options, .may_have_jobs = true, .give_up_at = MSEC_NEVER};
+	*pool = (struct job_pool){.options = *options, .may_have_jobs = true};
+	pool->aborted_at = pool->give_up_at = MSEC_NEVER;
 	pool->slot = memory_new(options->slots * sizeof *pool->slot);
 }
 
@@ -79,7 +79,7 @@ static void begin_claim(struct job_pool *pool, msec now, struct job_slot *slot, 
 		lease_client_require_renewal(&slot->timing);
 	pool->may_have_jobs = false;
 	if (slot->is_claim)
-		lease_claim(out, &take, false);
+		lease_claim(out, &take, pool->options.last_key);
 	else
 		lease_take(out, &take);
 }
@@ -197,16 +197,16 @@ static void on_job(struct job_pool *pool, struct job_slot *slot, const struct re
 
 static void on_result(struct job_pool *pool, msec now, struct job_slot *slot, const struct result *result)
 {
-	/* While the lease cannot have expired, only an earlier copy of the acknowledgement can have ended it. */
+	/* While the lease cannot have expired, only an earlier copy of the acknowledgement or return can have ended it. */
 	bool was_ended = result->outcome == OUTCOME_NOTHING && slot->was_repeated &&
 		lease_client_phase(&slot->timing, now) == LEASE_CLIENT_RUN;
 
 	slot->ticket = 0;
-	slot->was_changed = result->outcome == OUTCOME_MISMATCH;
+	slot->outcome = was_ended ? OUTCOME_DONE : result->outcome;
 	if (slot->state == JOB_CLAIMING || slot->state == JOB_FETCHING)
 		on_job(pool, slot, result);
 	else if (slot->state == JOB_ACKNOWLEDGING)
-		conclude(slot, result->outcome == OUTCOME_DONE || was_ended ? JOB_DONE : JOB_LOST, JOB_SWEEPING);
+		conclude(slot, slot->outcome == OUTCOME_DONE ? JOB_DONE : JOB_LOST, JOB_SWEEPING);
 	else if (slot->state == JOB_RETURNING)
 		enter(slot, JOB_FREE);
 	else
@@ -223,6 +223,8 @@ void job_pool_on_answer(struct job_pool *pool, msec now, const struct job_answer
 			slot = &pool->slot[i];
 	if (!slot)
 		return;
+	slot->was_repeated |= answer->was_repeated;
+	slot->answer_version = answer->version;
 	if (slot->state == JOB_CLAIMING) {
 		pool->was_refused = answer->reason == ERROR_OLDER_MEMBER;
 		slot->version = answer->reason == OK ? answer->version : 0;
@@ -284,6 +286,11 @@ bool job_pool_start(struct job_pool *pool, msec now, struct job_slot *slot)
 	return true;
 }
 
+msec job_pool_stop_at(const struct job_pool *pool, const struct job_slot *slot)
+{
+	return msec_min(lease_client_stop_at(&slot->timing), pool->aborted_at);
+}
+
 void job_pool_on_exit(struct job_pool *pool, msec now, struct job_slot *slot, enum job_exit how)
 {
 	bool counts = how == JOB_EXIT_FAILURE && pool->phase != JOB_POOL_ABORTING;
@@ -318,8 +325,9 @@ void job_pool_drain(struct job_pool *pool)
 		pool->phase = JOB_POOL_DRAINING;
 }
 
-void job_pool_abort(struct job_pool *pool)
+void job_pool_abort(struct job_pool *pool, msec now)
 {
+	pool->aborted_at = msec_min(pool->aborted_at, now);
 	pool->phase = JOB_POOL_ABORTING;
 }
 

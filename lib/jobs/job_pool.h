@@ -1,5 +1,5 @@
 /*
- * job_pool.h - the decisions of a worker that runs several jobs of a pqueue at once, each under a lease.
+ * job_pool.h - the decisions of a worker that runs one or more jobs of a pqueue at once, each under a lease.
  *
  * The inputs are answers, changes, exits of commands and the time, by a clock that advances during suspend. The driver sends
  * the requests and runs the commands. Each slot has at most one request in flight, and goes through these states:
@@ -16,6 +16,7 @@
 #include "collections/collection.h"
 #include "collections/lease.h"
 #include "collections/lease_client.h"
+#include "collections/result.h"
 
 #define JOB_POOL_PATIENCE 5000   /* msec that a stopping pool waits for answers after its last command has ended */
 
@@ -45,10 +46,11 @@ struct job_slot {      /* the driver may read every field */
 	uint64_t attempt;            /* from 1 */
 	uint64_t version;            /* of the claim, which is the fencing token; 0: the claim was not answered */
 	enum job_verdict verdict;    /* from SWEEPING on */
+	enum outcome outcome;        /* of the last answer. MISMATCH: the lease held, but the job was changed or removed */
+	uint64_t answer_version;     /* of the store at the last answer */
 	uint64_t ticket;             /* of the request in flight; 0: none */
 	msec send_at;                /* when the request of this state is due */
 	bool is_claim;               /* the lease is from lease_claim, not from lease_take */
-	bool was_changed;            /* JOB_LOST: the lease still held, but the job had been changed or removed */
 	bool was_repeated;           /* an earlier copy of the request may have been applied */
 };
 
@@ -57,6 +59,7 @@ struct job_pool_options {
 	size_t slots;
 	uint64_t jobs_max;           /* the pool drains after it has started this many; 0: no limit */
 	struct lease_take take;      /* `holder` is a random seed; `host` is borrowed */
+	bool last_key;               /* see lease_claim */
 };
 
 struct job_pool {      /* the driver may read every field */
@@ -68,7 +71,7 @@ struct job_pool {      /* the driver may read every field */
 	msec claim_at;
 	uint64_t claims, started;
 	enum { JOB_POOL_WORKING, JOB_POOL_DRAINING, JOB_POOL_ABORTING } phase;
-	msec give_up_at;
+	msec aborted_at, give_up_at;
 	enum error fault; /* why it drains by itself. ERROR_MALFORMED; ERROR_OLDER_MEMBER: the next job is too large */
 };
 
@@ -86,6 +89,7 @@ struct job_answer {
 	uint64_t ticket, version;
 	enum error reason; /* ERROR_TIMEOUT, ERROR_INDETERMINATE: the outcome is unknown. Other errors: no effect */
 	struct bytes result; /* borrowed */
+	bool was_repeated; /* the driver has sent the request more than once */
 };
 void job_pool_on_answer(struct job_pool *pool, msec now, const struct job_answer *answer);
 /* The requests in flight will not be answered, and changes may have been missed. */
@@ -95,8 +99,10 @@ void job_pool_on_change(struct job_pool *pool, struct bytes change);
 
 /* ---- commands ---- */
 
-/* Returns true if the slot has entered RUNNING. The driver starts the command, with the deadline lease_client_stop_at. */
+/* Returns true if the slot has entered RUNNING. The driver starts the command. */
 bool job_pool_start(struct job_pool *pool, msec now, struct job_slot *slot);
+/* Returns when the slot's command must get SIGTERM. SIGKILL must follow within LEASE_CLIENT_GRACE. */
+msec job_pool_stop_at(const struct job_pool *pool, const struct job_slot *slot);
 
 enum job_exit {
 	JOB_EXIT_SUCCESS,
@@ -114,7 +120,7 @@ uint32_t job_backoff(uint64_t attempt);
 /* ---- stopping ---- */
 
 void job_pool_drain(struct job_pool *pool); /* starts no more jobs */
-void job_pool_abort(struct job_pool *pool); /* also: the driver ends the commands, so their failures do not count */
+void job_pool_abort(struct job_pool *pool, msec now); /* also: the commands must stop now, and their failures do not count */
 /* Returns whether a stopping pool has finished, or has waited JOB_POOL_PATIENCE. Then no command runs. */
 bool job_pool_is_over(struct job_pool *pool, msec now);
 msec job_pool_deadline(const struct job_pool *pool);

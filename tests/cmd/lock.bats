@@ -318,3 +318,14 @@ make_sleeper() {
 	on a ready mosaik-set -q -b "$(free_address)" serve s --data data </dev/null
 	[ "$(find data -maxdepth 1 -name 'locks-*' | wc -l)" = 2 ]
 }
+
+@test "a lock with a key watches for the end of CMD at once, and not only from its next renewal" {
+	needs_strace
+	keeper 1
+	(umask 077 && printf '%064d\n' 1 >key)
+	on a strace -y -o trace -e 'trace=pipe2,read,/^epoll_p?wait' mosaik-group -q lock l -k key -- true
+	# The last pipe carries the guardian's reports. The event loop watches it only after a first read.
+	awk -F '[(<>]' '$1 == "pipe2" { pipe = $3; first = "" }
+		first == "" && ($1 ~ /^epoll/ || ($1 == "read" && $3 == pipe)) { first = $1 }
+		END { exit first != "read" }' trace
+}

@@ -270,6 +270,51 @@ static void a_draining_worker_gives_up_on_a_silent_queue(void **state)
 	world_close(&w);
 }
 
+static void an_abort_stops_the_command_and_its_failure_does_not_count(void **state)
+{
+	struct world w;
+	struct job_pool *pool = &w.pool[0];
+
+	(void)state;
+	world_open(&w, 1, 1, true);
+	push(&w, 0);
+	exchange(&w, pool, pool->slot, false);
+	assert_true(job_pool_start(pool, w.now, pool->slot));
+	job_pool_abort(pool, 100);
+	job_pool_abort(pool, 200);
+	assert_int_equal(job_pool_stop_at(pool, pool->slot), 100);
+	job_pool_on_exit(pool, 300, pool->slot, JOB_EXIT_FAILURE);
+	assert_int_equal(pool->slot->verdict, JOB_UNDONE);
+	world_close(&w);
+}
+
+static void a_missing_lease_counts_as_ended_only_if_the_driver_repeated_the_request(void **state)
+{
+	(void)state;
+	for (unsigned variant = 0; variant < 4; variant++) {
+		struct job_answer answer = {.ticket = 100, .was_repeated = variant % 2 == 1};
+		struct world w;
+		struct job_pool *pool = &w.pool[0];
+
+		world_open(&w, 1, 1, true);
+		push(&w, 0);
+		exchange(&w, pool, pool->slot, false);
+		assert_true(job_pool_start(pool, w.now, pool->slot));
+		job_pool_on_exit(pool, w.now, pool->slot, variant < 2 ? JOB_EXIT_SUCCESS : JOB_EXIT_FAILURE);
+		if (pool->slot->state == JOB_SWEEPING)
+			job_pool_on_swept(pool->slot);
+		for (int copy = 0; copy < 2; copy++) {
+			assert_int_equal(job_pool_request(pool, w.now, pool->slot, &w.queue.command), JOB_REQUEST_COMMAND);
+			replicas_do(&w.queue);
+		}
+		answer.result = buffer_bytes(&w.queue.answer);
+		job_pool_sent(pool, w.now, pool->slot, answer.ticket);
+		job_pool_on_answer(pool, w.now, &answer);
+		assert_int_equal(pool->slot->outcome, answer.was_repeated ? OUTCOME_DONE : OUTCOME_NOTHING);
+		world_close(&w);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -280,6 +325,8 @@ int main(void)
 		cmocka_unit_test(a_job_with_one_attempt_runs_after_an_outage_at_any_point_before_its_start),
 		cmocka_unit_test(a_crash_after_the_start_uses_up_the_attempt),
 		cmocka_unit_test(a_draining_worker_gives_up_on_a_silent_queue),
+		cmocka_unit_test(an_abort_stops_the_command_and_its_failure_does_not_count),
+		cmocka_unit_test(a_missing_lease_counts_as_ended_only_if_the_driver_repeated_the_request),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,500 @@
+/*
+ * job_pool_test.c - several job pools (jobs/job_pool.h) against the real state machine of a pqueue; see "Jobs" in README.md.
+ *
+ * A worker runs only after an event or at its pool's deadline. Its guardians also run while it is paused or dead.
+ */
+#include "jobs/job_pool.h"
+
+#include <inttypes.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "base/check.h"
+#include "base/memory.h"
+#include "base/rng.h"
+#include "collections/change.h"
+#include "collections/pqueue_wire.h"
+#include "tests/sim/seed_runner.h"
+#include "wire/cbor.h"
+
+#define SEEDS 200
+#define WORKERS_MAX 4
+#define SLOTS_MAX 3
+#define JOBS 8
+#define MESSAGES_MAX 1024
+#define STEP 50               /* msec, as are the next two */
+#define FAULTS_UNTIL 120000
+#define SETTLED_BY 600000     /* allows for the longest backoff */
+
+enum counter { COMPLETED, DEAD_LETTERED, FETCHED, STOPPED, LOST, FAILOVERS, CRASHES, EXITS, COUNTERS };
+
+static const char *const counter_name[COUNTERS] = {"completed jobs", "dead-lettered jobs", "fetched jobs", "stopped commands",
+	"refused acknowledgements", "failovers", "crashes", "worker exits"};
+
+struct queued_job {
+	uint64_t revision;    /* the number of pushes, which is also in the value */
+	uint64_t succeeded;   /* the last revision whose command has succeeded */
+	uint64_t token;       /* of the last attempt */
+	bool has_failed;
+};
+
+struct job_attempt {   /* a command, its child processes and its guardian */
+	enum { ATTEMPT_GONE, ATTEMPT_RUNNING, ATTEMPT_CHILDREN_LEFT } phase;
+	uint8_t job;
+	uint64_t revision, token;
+	msec ends_at, stop_at;
+	enum job_exit how;
+	bool was_acknowledged;
+};
+
+struct pool_worker {
+	struct job_pool pool;
+	struct job_attempt attempt[SLOTS_MAX];
+	bool is_up, is_woken;
+	uint64_t link;   /* 0: disconnected */
+	msec paused_until, cut_until, slow_until;
+	msec last_arrival;   /* keeps the messages of the link in order */
+};
+
+enum pool_message_kind { POOL_COMMAND, POOL_QUERY, POOL_ANSWER, POOL_CHANGE };
+
+struct pool_message {
+	enum pool_message_kind kind;
+	struct pool_worker *worker;
+	uint64_t link;
+	msec arrives_at;
+	struct job_answer answer;
+	struct buffer bytes;
+};
+
+struct pool_world {
+	struct rng rng;
+	msec now, leaderless_until;
+	struct state queue;
+	uint64_t position, last_id;
+	struct queued_job job[JOBS];
+	struct pool_worker worker[WORKERS_MAX];
+	struct pool_message message[MESSAGES_MAX];
+	size_t workers, messages;
+	uint64_t *count;
+	bool is_verbose;
+	const char *failure;
+};
+
+static const struct collection_shape shape = {.kind = COLLECTION_PQUEUE, .type = {TYPE_BYTES, TYPE_BYTES, TYPE_BYTES}};
+
+static void require(struct pool_world *world, bool holds, const char *failure)
+{
+	if (!holds && !world->failure)
+		world->failure = failure;
+}
+
+static void trace(const struct pool_world *world, const struct pool_worker *worker, const char *event, uint64_t detail)
+{
+	if (world->is_verbose)
+		printf("%" PRId64 " worker %td: %s %" PRIu64 "\n", world->now, worker - world->worker, event, detail);
+}
+
+static bool has_fault(struct pool_world *world, uint64_t one_in)
+{
+	return world->now < FAULTS_UNTIL && rng_below(&world->rng, one_in) == 0;
+}
+
+static msec within(struct pool_world *world, uint64_t span)
+{
+	return world->now + (msec)rng_below(&world->rng, span);
+}
+
+static struct pool_message *post(struct pool_world *world, struct pool_worker *worker, enum pool_message_kind kind,
+	struct bytes bytes)
+{
+	struct pool_message *message;
+
+	ASSERT(world->messages < MESSAGES_MAX);
+	message = &world->message[world->messages++];
+	worker->last_arrival = msec_max(worker->last_arrival, within(world, world->now < worker->slow_until ? 6000 : 200));
+	*message = (struct pool_message){.kind = kind,
+		.worker = worker,
+		.link = worker->link,
+		.arrives_at = worker->last_arrival};
+	buffer_append(&message->bytes, bytes);
+	return message;
+}
+
+/* ---- the queue ---- */
+
+static void on_completed(struct pool_world *world, const struct queued_job *job)
+{
+	world->count[COMPLETED]++;
+	require(world, job->succeeded == job->revision, "a job was removed although its latest value had not been processed");
+	for (size_t i = 0; i < world->workers; i++)
+		for (size_t n = 0; n < SLOTS_MAX; n++)
+			world->worker[i].attempt[n].was_acknowledged |= world->worker[i].attempt[n].token == job->token;
+}
+
+static void publish(struct pool_world *world, struct bytes encoded)
+{
+	struct change change;
+	enum error error = change_decode(encoded, &change);
+
+	ASSERT(error == OK);
+	if (change.op == CHANGE_DONE)
+		on_completed(world, &world->job[change.key.data[0]]);
+	world->job[change.key.data[0]].has_failed = change.op == CHANGE_FAILED;
+	world->count[DEAD_LETTERED] += change.op == CHANGE_FAILED;
+	for (size_t i = 0; i < world->workers && !change_is_outcome(change.op); i++)
+		if (world->worker[i].link != 0)
+			post(world, &world->worker[i], POOL_CHANGE, encoded);
+}
+
+/* Replaces the command by its result. */
+static void apply(struct pool_world *world, struct buffer *command)
+{
+	struct state_moment moment = {.position = ++world->position, .term = 1};
+	struct buffer result = {0}, changes = {0};
+	struct cbor in;
+
+	world->queue.ops->apply(world->queue.self, &moment, buffer_bytes(command), &result, &changes);
+	cbor_init(&in, buffer_bytes(&changes));
+	for (size_t from = 0; from < changes.size; from = in.at) {
+		cbor_skip(&in);
+		publish(world, bytes_of(changes.data + from, in.at - from));
+	}
+	buffer_fini(&changes);
+	buffer_fini(command);
+	*command = result;
+}
+
+static void push(struct pool_world *world, uint8_t job)
+{
+	size_t size = has_fault(world, 20) ? STATE_RESULT_MAX : sizeof(uint64_t);
+	uint8_t *value = memory_new(size);
+	struct buffer command = {0};
+
+	bytes_put_be64(value, ++world->job[job].revision);
+	world->job[job].has_failed = false;
+	pqueue_push(&command, &(struct pqueue_entry){bytes_of_text("1"), bytes_of(&job, 1), bytes_of(value, size)});
+	apply(world, &command);
+	buffer_fini(&command);
+	memory_free(value);
+}
+
+/* The leader expires leases, an operator pushes failed jobs again, and a client adds or changes jobs. */
+static void run_queue(struct pool_world *world)
+{
+	struct buffer command = {0};
+
+	while (world->queue.ops->due(world->queue.self, world->now, &command)) {
+		apply(world, &command);
+		buffer_clear(&command);
+	}
+	buffer_fini(&command);
+	for (uint8_t job = 0; job < JOBS; job++)
+		if (world->job[job].revision == 0 || world->job[job].has_failed || has_fault(world, 400))
+			push(world, job);
+}
+
+/* A request is executed even if its link has ended since. */
+static void serve(struct pool_world *world, struct pool_message *request)
+{
+	struct job_answer answer = request->answer;
+
+	if (world->now < world->leaderless_until || has_fault(world, 30)) {
+		answer.reason = has_fault(world, 2) ? ERROR_INDETERMINATE : ERROR_NOT_LEADER;
+	} else if (request->kind == POOL_QUERY) {
+		struct buffer result = {0};
+
+		answer.reason = world->queue.ops->query(world->queue.self, buffer_bytes(&request->bytes), &result);
+		buffer_fini(&request->bytes);
+		request->bytes = result;
+		world->count[FETCHED]++;
+	} else {
+		apply(world, &request->bytes);
+		answer.reason = has_fault(world, 30) ? ERROR_INDETERMINATE : OK;
+	}
+	answer.version = world->position;
+	if (request->link == request->worker->link)
+		post(world, request->worker, POOL_ANSWER, buffer_bytes(&request->bytes))->answer = answer;
+}
+
+static void receive(struct pool_world *world, struct pool_message *message)
+{
+	message->worker->is_woken = true;
+	message->answer.result = buffer_bytes(&message->bytes);
+	if (message->kind == POOL_ANSWER)
+		job_pool_on_answer(&message->worker->pool, world->now, &message->answer);
+	else
+		job_pool_on_change(&message->worker->pool, buffer_bytes(&message->bytes));
+}
+
+static void deliver(struct pool_world *world)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < world->messages; i++) {
+		struct pool_message message = world->message[i];
+		bool is_request = message.kind == POOL_COMMAND || message.kind == POOL_QUERY;
+
+		if (world->now < message.arrives_at || (!is_request && world->now < message.worker->paused_until)) {
+			world->message[kept++] = message;
+			continue;
+		}
+		if (is_request)
+			serve(world, &message);
+		else if (message.link == message.worker->link)
+			receive(world, &message);
+		buffer_fini(&message.bytes);
+	}
+	world->messages = kept;
+}
+
+/* ---- commands ---- */
+
+/* Children may outlive an acknowledged job. If its key is pushed again, that is another job. */
+static bool occupies(const struct job_attempt *attempt, uint8_t job)
+{
+	return attempt->job == job &&
+		(attempt->phase == ATTEMPT_RUNNING || (attempt->phase == ATTEMPT_CHILDREN_LEFT && !attempt->was_acknowledged));
+}
+
+static void start_attempt(struct pool_world *world, struct pool_worker *worker, size_t number)
+{
+	const struct job_slot *slot = &worker->pool.slot[number];
+	uint8_t job = slot->part[PART_KEY].data[0];
+
+	trace(world, worker, "starts job", job);
+	for (size_t i = 0; i < world->workers; i++)
+		for (size_t n = 0; n < SLOTS_MAX; n++)
+			require(world, !occupies(&world->worker[i].attempt[n], job), "two attempts of a job overlap");
+	require(world, slot->version > world->job[job].token, "a fencing token did not increase");
+	require(world, worker->pool.options.jobs_max == 0 || worker->pool.started == 1, "a pool for one job started another");
+	world->job[job].token = slot->version;
+	worker->attempt[number] = (struct job_attempt){.phase = ATTEMPT_RUNNING,
+		.job = job,
+		.revision = bytes_get_be64(slot->part[PART_VALUE].data),
+		.token = slot->version,
+		.ends_at = within(world, has_fault(world, 3) ? 30000 : 3000),
+		.stop_at = job_pool_stop_at(&worker->pool, slot),
+		.how = JOB_EXIT_LEASE_OVER};
+}
+
+/* All processes ignore SIGTERM. The children of a successful command run until they are spared or killed. */
+static void run_guardian(struct pool_world *world, struct pool_worker *worker, struct job_attempt *attempt)
+{
+	bool exits = attempt->phase == ATTEMPT_RUNNING && world->now >= attempt->ends_at;
+
+	if (!worker->is_up)
+		attempt->stop_at = msec_min(attempt->stop_at, world->now);
+	if (attempt->phase != ATTEMPT_GONE && world->now >= attempt->stop_at + LEASE_CLIENT_GRACE) {
+		trace(world, worker, "kills the processes of job", attempt->job);
+		world->count[STOPPED] += attempt->phase == ATTEMPT_RUNNING;
+		attempt->phase = ATTEMPT_GONE;
+		worker->is_woken = true;
+	} else if (exits && has_fault(world, 5)) {
+		trace(world, worker, "fails job", attempt->job);
+		attempt->how = has_fault(world, 4) ? JOB_EXIT_NOT_STARTED : JOB_EXIT_FAILURE;
+		attempt->phase = ATTEMPT_GONE;
+	} else if (exits) {
+		trace(world, worker, "finishes job", attempt->job);
+		attempt->how = JOB_EXIT_SUCCESS;
+		attempt->phase = ATTEMPT_CHILDREN_LEFT;
+		world->job[attempt->job].succeeded = attempt->revision;
+	}
+	worker->is_woken |= exits;
+}
+
+static void supervise(struct pool_world *world, struct job_pool *pool, struct job_slot *slot, struct job_attempt *attempt)
+{
+	if (slot->state == JOB_RUNNING && attempt->phase != ATTEMPT_RUNNING)
+		job_pool_on_exit(pool, world->now, slot, attempt->how);
+	if (slot->state == JOB_RUNNING && world->now < attempt->stop_at)
+		attempt->stop_at = job_pool_stop_at(pool, slot);
+	if (slot->state != JOB_SWEEPING)
+		return;
+	attempt->stop_at = msec_min(attempt->stop_at, world->now);
+	if (slot->verdict == JOB_DONE) {
+		require(world, attempt->was_acknowledged, "a job was reported as done, but the queue had not removed it");
+		attempt->phase = ATTEMPT_GONE;
+	}
+	if (attempt->phase == ATTEMPT_GONE) {
+		world->count[LOST] += slot->verdict == JOB_LOST;
+		job_pool_on_swept(slot);
+	}
+}
+
+/* ---- workers ---- */
+
+/* A third of the workers run a single job, as `take -- CMD` does. */
+static void start_worker(struct pool_world *world, struct pool_worker *worker)
+{
+	struct job_pool_options options = {.shape = shape, .jobs_max = rng_below(&world->rng, 3) == 0};
+
+	options.slots = options.jobs_max == 1 ? 1 : 1 + rng_below(&world->rng, SLOTS_MAX);
+	options.take.tries_max = (uint32_t)rng_below(&world->rng, 3);
+	bytes_put_be64(options.take.holder.byte, rng_next(&world->rng));
+	*worker = (struct pool_worker){.is_up = true, .link = ++world->last_id};
+	job_pool_init(&worker->pool, &options);
+	worker->pool.can_claim = true;
+	trace(world, worker, "starts; slots:", options.slots);
+}
+
+static void end_worker(struct pool_world *world, struct pool_worker *worker, enum counter reason)
+{
+	trace(world, worker, reason == CRASHES ? "crashes; jobs:" : "exits; jobs:", worker->pool.started);
+	world->count[reason]++;
+	job_pool_fini(&worker->pool);
+	worker->is_up = false;
+	worker->link = 0;
+}
+
+static void send_request(struct pool_world *world, struct pool_worker *worker, struct job_slot *slot)
+{
+	struct buffer text = {0};
+	enum job_request kind = job_pool_request(&worker->pool, world->now, slot, &text);
+	uint64_t ticket = worker->link != 0 ? ++world->last_id : 0;
+
+	if (kind == JOB_REQUEST_NONE)
+		return;
+	trace(world, worker, "sends a request in state", slot->state);
+	if (ticket != 0)
+		post(world, worker, kind == JOB_REQUEST_QUERY ? POOL_QUERY : POOL_COMMAND, buffer_bytes(&text))
+			->answer.ticket = ticket;
+	job_pool_sent(&worker->pool, world->now, slot, ticket);
+	buffer_fini(&text);
+}
+
+static void run_worker(struct pool_world *world, struct pool_worker *worker)
+{
+	struct job_pool *pool = &worker->pool;
+
+	if (worker->link == 0 && world->now >= worker->cut_until) {
+		worker->link = ++world->last_id;
+		worker->last_arrival = 0;
+		trace(world, worker, "fails over to link", worker->link);
+		world->count[FAILOVERS]++;
+		job_pool_on_failover(pool, world->now);
+	} else if (!worker->is_woken && world->now < job_pool_deadline(pool)) {
+		return;
+	}
+	worker->is_woken = false;
+	for (size_t n = 0; n < pool->options.slots; n++)
+		supervise(world, pool, &pool->slot[n], &worker->attempt[n]);
+	for (size_t n = 0; n < pool->options.slots; n++)
+		if (job_pool_start(pool, world->now, &pool->slot[n]))
+			start_attempt(world, worker, n);
+	for (size_t n = 0; n < pool->options.slots; n++)
+		send_request(world, worker, &pool->slot[n]);
+	if (job_pool_is_over(pool, world->now))
+		end_worker(world, worker, EXITS);
+}
+
+static void inject_fault(struct pool_world *world, struct pool_worker *worker)
+{
+	msec until = within(world, has_fault(world, 2) ? 20000 : 2000);
+	uint64_t draw = rng_below(&world->rng, 12);
+
+	trace(world, worker, "fault", draw);
+	worker->is_woken = true;
+	if (draw < 4) {
+		worker->link = 0;
+		worker->cut_until = until;
+	} else if (draw < 6) {
+		worker->paused_until = until;
+	} else if (draw < 8) {
+		worker->slow_until = until;
+	} else if (draw == 8) {
+		world->leaderless_until = until;
+		world->queue.ops->idle(world->queue.self);
+	} else if (draw == 9) {
+		job_pool_drain(&worker->pool);
+	} else if (draw == 10) {
+		job_pool_abort(&worker->pool, world->now);
+	} else {
+		end_worker(world, worker, CRASHES);
+	}
+}
+
+static void run_host(struct pool_world *world, struct pool_worker *worker)
+{
+	bool has_processes = false;
+
+	for (size_t n = 0; n < SLOTS_MAX; n++) {
+		run_guardian(world, worker, &worker->attempt[n]);
+		has_processes |= worker->attempt[n].phase != ATTEMPT_GONE;
+	}
+	if (!worker->is_up && !has_processes)
+		start_worker(world, worker);
+	if (worker->is_up && has_fault(world, 300))
+		inject_fault(world, worker);
+	if (worker->is_up && world->now >= worker->paused_until)
+		run_worker(world, worker);
+}
+
+/* ---- seeds ---- */
+
+static bool is_settled(const struct pool_world *world)
+{
+	for (size_t i = 0; i < world->workers; i++) {
+		const struct job_pool *pool = &world->worker[i].pool;
+
+		if (!world->worker[i].is_up || pool->phase != JOB_POOL_WORKING || job_pool_deadline(pool) != MSEC_NEVER)
+			return false;
+		for (size_t n = 0; n < pool->options.slots; n++)
+			if (pool->slot[n].state != JOB_FREE)
+				return false;
+	}
+	return world->queue.ops->count(world->queue.self) == 0;
+}
+
+static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
+{
+	struct pool_world *world = memory_new(sizeof *world);
+	const char *failure;
+
+	rng_init(&world->rng, seed);
+	world->queue = collection_new(&shape);
+	world->workers = 2 + rng_below(&world->rng, WORKERS_MAX - 1);
+	world->count = count;
+	world->is_verbose = is_verbose;
+	while (!world->failure && (world->now < FAULTS_UNTIL || !is_settled(world))) {
+		world->now += STEP;
+		if (world->now >= world->leaderless_until)
+			run_queue(world);
+		deliver(world);
+		for (size_t i = 0; i < world->workers; i++)
+			run_host(world, &world->worker[i]);
+		require(world, world->now < SETTLED_BY, "after the faults, a job remains or a worker is not idle");
+	}
+	for (size_t job = 0; job < JOBS; job++)
+		require(world, world->job[job].succeeded == world->job[job].revision, "a job was lost");
+	collection_check(&world->queue);
+	for (size_t i = 0; i < world->workers; i++)
+		if (world->worker[i].is_up)
+			job_pool_fini(&world->worker[i].pool);
+	for (size_t i = 0; i < world->messages; i++)
+		buffer_fini(&world->message[i].bytes);
+	world->queue.ops->free(world->queue.self);
+	failure = world->failure;
+	memory_free(world);
+	return failure;
+}
+
+static const struct seed_runner runner = {run_seed, SEEDS, counter_name, COUNTERS};
+
+static void the_default_seeds_pass(void **state)
+{
+	char name[] = "job_pool_test", *argv[] = {name, NULL};
+
+	(void)state;
+	assert_int_equal(seed_runner_main(&runner, 1, argv), 0);
+}
+
+int main(int argc, char **argv)
+{
+	const struct CMUnitTest tests[] = {cmocka_unit_test(the_default_seeds_pass)};
+
+	return argc > 1 ? seed_runner_main(&runner, argc, argv) : cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -13,29 +13,22 @@
 
 #define VARIABLE_SIZE_MAX (128u * 1024)      /* bytes of NAME=TEXT with the final NUL */
 
-struct field {
-	bool is_there;
-	enum type type;
-	struct bytes stored;
-	const char *name;            /* the name in JSON */
-};
-
 /* Fills in the columns that have a type: from CHANGE_KEY on. */
-static void fields_of(const struct collection_shape *shape, const struct change *change, struct field field[CHANGE_COLUMNS])
+static void fields_of(const struct collection_shape *shape, const struct change *change, struct row_field field[CHANGE_COLUMNS])
 {
 	bool is_vec = shape->kind == COLLECTION_VEC;
 
-	field[CHANGE_KEY] = (struct field){change->has_key, is_vec ? TYPE_U64 : shape->type[PART_KEY], change->key,
+	field[CHANGE_KEY] = (struct row_field){change->has_key, is_vec ? TYPE_U64 : shape->type[PART_KEY], change->key,
 		!is_vec ? "key" : change->op == CHANGE_TRUNCATE ? "length" : "index"};
-	field[CHANGE_VALUE] = (struct field){change->has_value, change->op == CHANGE_SWAP ? TYPE_U64 : shape->type[PART_VALUE],
+	field[CHANGE_VALUE] = (struct row_field){change->has_value, change->op == CHANGE_SWAP ? TYPE_U64 : shape->type[PART_VALUE],
 		change->value, change->op == CHANGE_SWAP ? "other" : "value"};
-	field[CHANGE_PRIORITY] = (struct field){change->has_priority, shape->type[PART_PRIORITY], change->priority, "priority"};
+	field[CHANGE_PRIORITY] = (struct row_field){change->has_priority, shape->type[PART_PRIORITY], change->priority, "priority"};
 }
 
 /* Brings keys and priorities into the form in which they are printed. */
-static void show_fields(struct field field[CHANGE_COLUMNS], struct buffer *key, struct buffer *priority)
+static void show_fields(struct row_field field[CHANGE_COLUMNS], struct buffer *key, struct buffer *priority)
 {
-	struct field *of_key = &field[CHANGE_KEY], *of_priority = &field[CHANGE_PRIORITY];
+	struct row_field *of_key = &field[CHANGE_KEY], *of_priority = &field[CHANGE_PRIORITY];
 
 	if (of_key->is_there)
 		of_key->stored = values_shown(PART_KEY, of_key->type, of_key->stored, key);
@@ -45,7 +38,7 @@ static void show_fields(struct field field[CHANGE_COLUMNS], struct buffer *key, 
 
 bool change_text_is_sound(const struct collection_shape *shape, const struct change *change)
 {
-	struct field field[CHANGE_COLUMNS];
+	struct row_field field[CHANGE_COLUMNS];
 
 	fields_of(shape, change, field);
 	for (size_t i = CHANGE_KEY; i < CHANGE_COLUMNS; i++)
@@ -93,76 +86,21 @@ static struct columns all_columns(enum collection_kind kind)
 
 /* ---- lines ---- */
 
-static void put_number(const char *before, uint64_t number, struct buffer *out)
-{
-	char text[48];
-
-	snprintf(text, sizeof text, "%s%" PRIu64, before, number);
-	buffer_append(out, bytes_of_text(text));
-}
-
-static void put_json(const struct columns *columns, const struct field field[CHANGE_COLUMNS], const struct change_told *told,
-	struct buffer *out)
-{
-	const char *before = "{";
-
-	for (size_t i = 0; i < columns->count; i++) {
-		size_t column = columns->one[i];
-
-		if (column >= CHANGE_KEY && !field[column].is_there)
-			continue;
-		buffer_append(out, bytes_of_text(before));
-		before = ",";
-		if (column == CHANGE_VERSION) {
-			put_number("\"version\":", told->version, out);
-		} else if (column == CHANGE_OP) {
-			buffer_append(out, bytes_of_text("\"op\":\""));
-			buffer_append(out, bytes_of_text(op_of(told)));
-			buffer_append(out, bytes_of_text("\""));
-		} else {
-			values_member(field[column].name, field[column].type, field[column].stored, out);
-		}
-	}
-	buffer_append(out, bytes_of_text(*before == '{' ? "{}\n" : "}\n"));
-}
-
-static void put_line(const struct change_form *form, const struct field field[CHANGE_COLUMNS], const struct change_told *told,
-	struct buffer *out)
-{
-	struct bytes between = bytes_of(form->form == VERB_NUL ? "\0" : "\t", 1);
-	bool raw = form->form == VERB_NUL || form->columns.count == 1;
-
-	for (size_t i = 0; i < form->columns.count; i++) {
-		size_t column = form->columns.one[i];
-
-		if (i > 0)
-			buffer_append(out, between);
-		if (column == CHANGE_VERSION)
-			put_number("", told->version, out);
-		else if (column == CHANGE_OP)
-			buffer_append(out, bytes_of_text(op_of(told)));
-		else if (field[column].is_there)
-			(raw ? type_print : values_field)(field[column].type, field[column].stored, out);
-	}
-	buffer_append(out, bytes_of(form->form == VERB_NUL ? "\0" : "\n", 1));
-}
-
 void change_text_put(const struct collection_shape *shape, const struct change_form *form, const struct change_told *told,
 	struct buffer *out)
 {
 	static const struct change nothing;
-	struct change_form full = *form;
-	struct field field[CHANGE_COLUMNS];
+	struct columns columns = form->columns.count > 0 ? form->columns : all_columns(shape->kind);
+	uint8_t version[TYPE_NUMBER_SIZE];
+	struct row_field field[CHANGE_COLUMNS];
 	struct buffer key = {0}, priority = {0};
 
 	fields_of(shape, told->change ? told->change : &nothing, field);
 	show_fields(field, &key, &priority);
-	if (full.columns.count == 0)
-		full.columns = all_columns(shape->kind);
-	if (full.form == VERB_JSON)
-		put_json(&full.columns, field, told, out);
-	else
-		put_line(&full, field, told, out);
+	type_put_u64(told->version, version);
+	field[CHANGE_VERSION] = (struct row_field){true, TYPE_U64, bytes_of(version, sizeof version), "version"};
+	field[CHANGE_OP] = (struct row_field){true, TYPE_STR, bytes_of_text(op_of(told)), "op"};
+	verb_put_row(form->form, &columns, field, out);
 	buffer_fini(&key);
 	buffer_fini(&priority);
 }
@@ -176,7 +114,7 @@ static void set_variable(const char *name, const struct buffer *text)
 		setenv(name, (const char *)text->data, 1);
 }
 
-static void set_field(const char *name, const char *name_base64, const struct field *field)
+static void set_field(const char *name, const char *name_base64, const struct row_field *field)
 {
 	struct buffer text = {0};
 
@@ -212,7 +150,7 @@ void change_text_environment(const struct collection_shape *shape, const struct 
 
 void change_text_entry_environment(const struct collection_shape *shape, const struct change *change, struct buffer *value)
 {
-	struct field field[CHANGE_COLUMNS];
+	struct row_field field[CHANGE_COLUMNS];
 	struct buffer key = {0}, priority = {0};
 
 	fields_of(shape, change, field);

@@ -309,13 +309,13 @@ enum error collection_fetch(struct remote *remote, const struct collection_setti
 	return error;
 }
 
-static enum error fetch_page(struct remote *remote, const struct collection_settings *settings, bool is_first,
+static enum error fetch_page(struct remote *remote, const struct collection_settings *settings, const struct collection_pages *pages,
 	struct buffer *query, struct client_fact *answer)
 {
 	struct client_request request = collection_query(settings, buffer_bytes(query));
 	enum error error;
 
-	request.snapshot = is_first ? SNAPSHOT_BEGIN : SNAPSHOT_CONTINUE;
+	request.snapshot = pages->is_live ? SNAPSHOT_NONE : pages->asked ? SNAPSHOT_CONTINUE : SNAPSHOT_BEGIN;
 	error = remote_ask(remote, &request, answer);
 	buffer_fini(query);
 	return error;
@@ -329,11 +329,11 @@ int collection_read_page(struct remote *remote, const struct collection_settings
 
 	if (!pages_ask(pages, &text))
 		return EXIT_NO;
-	error = fetch_page(remote, settings, !pages->asked, &text, &answer);
+	error = fetch_page(remote, settings, pages, &text, &answer);
 	if (error == ERROR_MALFORMED && pages->with_states && !remote_member_has(remote, SKILL_SNAPSHOT_READS)) {
 		pages->with_states = false;
 		pages_ask_again(pages, &text);
-		error = fetch_page(remote, settings, !pages->asked, &text, &answer);
+		error = fetch_page(remote, settings, pages, &text, &answer);
 	}
 	if (error != OK)
 		return remote_outcome(remote, error);

@@ -26,10 +26,12 @@ static void encode(const struct collection_pages *pages, struct buffer *query)
 	}
 	switch (pages->shape->kind) {
 	case COLLECTION_MAP:
-		map_list(query, &(struct map_list){.prefix = pages->prefix, .resumes = pages->resumes, .after = after, .parts = MAP_PAIRS});
+		map_list(query, &(struct map_list){.prefix = pages->prefix, .resumes = pages->resumes, .after = after,
+			.limit = pages->limit, .parts = pages->only_keys ? MAP_KEYS : MAP_PAIRS});
 		break;
 	case COLLECTION_SET:
-		set_list(query, &(struct set_list){.prefix = pages->prefix, .resumes = pages->resumes, .after = after});
+		set_list(query, &(struct set_list){.prefix = pages->prefix, .resumes = pages->resumes, .after = after,
+			.limit = pages->limit});
 		break;
 	case COLLECTION_VEC:
 		vec_list(query, pages->index, 0);
@@ -42,7 +44,7 @@ static void encode(const struct collection_pages *pages, struct buffer *query)
 		break;
 	case COLLECTION_PQUEUE:
 		pqueue_list(query, &(struct pqueue_list){.resumes = pages->resumes, .after_key = after,
-			.after_priority = buffer_bytes(&pages->after_priority)});
+			.after_priority = buffer_bytes(&pages->after_priority), .descending = pages->descending});
 		break;
 	case COLLECTION_KINDS:
 		break;
@@ -78,9 +80,11 @@ static void remember(struct buffer *after, struct bytes part)
 	buffer_append(after, part);
 }
 
-static bool next_entry(const struct collection_shape *shape, struct bytes *rest, struct bytes part[PARTS])
+static bool next_entry(const struct collection_pages *pages, struct bytes *rest, struct bytes part[PARTS])
 {
-	for (unsigned i = 0; i < PARTS; i++)
+	const struct collection_shape *shape = pages->shape;
+
+	for (unsigned i = 0; i <= (pages->only_keys ? PART_KEY : PART_VALUE); i++)
 		if (collection_has(shape->kind, (enum part)i) && (!sequence_next(rest, &part[i]) || !type_holds(shape->type[i], part[i])))
 			return false;
 	return true;
@@ -108,7 +112,7 @@ static enum error read_page(struct collection_pages *pages, struct bytes rest, s
 	bool any = false;
 
 	while (rest.size > 0) {
-		if (!next_entry(pages->shape, &rest, part) || (pages->list != PAGES_READY && !next_lease(pages, &rest)))
+		if (!next_entry(pages, &rest, part) || (pages->list != PAGES_READY && !next_lease(pages, &rest)))
 			return ERROR_MALFORMED;
 		if (!next_state(pages, &states))
 			return ERROR_MALFORMED;

@@ -20,6 +20,10 @@ struct collection_pages {
 	const struct collection_shape *shape;
 	struct bytes prefix;             /* of keys, in stored form; empty: all */
 	uint64_t from;                   /* vec: the first index */
+	uint64_t limit;                  /* map, set: entries on a page; 0: as many as fit */
+	bool only_keys;                  /* map: request no values */
+	bool descending;                 /* pqueue */
+	bool is_live;                    /* collection_read_page reads each page from the current state, not from a snapshot */
 	enum pages_list list, last_list; /* pqueue: the first and the last list to read; `list` advances */
 	bool with_states;                /* map, set, pqueue: request `state`; only for snapshot reads */
 	/* Called for each entry, with the parts that the shape has. index: for a vec. */

@@ -112,7 +112,8 @@ static int handle_answer(struct remote *remote, const struct collection_settings
 		collection_explain_full(remote, settings, call->shape);
 	if (status != EXIT_YES || output->size < PRINT_AT)
 		return status;
-	return verb_is_list(call->verb) && call->resumes ? collection_print_page(remote, output) : collection_print(output);
+	return verb_is_list(call->verb) && call->pages.resumes ? collection_print_page(remote, output)
+							       : collection_print(output);
 }
 
 static struct client_request request_of(const struct collection_settings *settings, const struct verb_call *call,
@@ -123,7 +124,7 @@ static struct client_request request_of(const struct collection_settings *settin
 	if (call->verb->writes)
 		request = (struct client_request){.kind = REQUEST_PROPOSE, .bytes = request.bytes};
 	if (verb_is_list(call->verb))
-		request.snapshot = call->resumes ? SNAPSHOT_CONTINUE : SNAPSHOT_BEGIN;
+		request.snapshot = call->pages.resumes ? SNAPSHOT_CONTINUE : SNAPSHOT_BEGIN;
 	return request;
 }
 
@@ -145,7 +146,7 @@ int collection_ask(struct remote *remote, const struct collection_settings *sett
 		} else if ((error = remote_ask(remote, &request, &answer)) != OK) {
 			last = remote_outcome(remote, error);
 		} else {
-			first_version = call->resumes ? first_version : answer.position;
+			first_version = call->pages.resumes ? first_version : answer.position;
 			version = answer.position;
 			last = handle_answer(remote, settings, call, &answer, output);
 		}

@@ -25,26 +25,9 @@ static struct bytes prefix_of(const struct verb_call *call)
 	return call->options->prefix ? bytes_of_text(call->options->prefix) : bytes_of(NULL, 0);
 }
 
-static void list_map(const struct verb_call *call, struct buffer *out)
+static void list(const struct verb_call *call, struct buffer *out)
 {
-	map_list(out, &(struct map_list){.prefix = prefix_of(call), .resumes = call->resumes, .after = buffer_bytes(&call->after_key),
-		.parts = strcmp(call->verb->name, "keys") == 0 ? MAP_KEYS : MAP_PAIRS});
-}
-
-static void list_set(const struct verb_call *call, struct buffer *out)
-{
-	set_list(out, &(struct set_list){.prefix = prefix_of(call), .resumes = call->resumes, .after = buffer_bytes(&call->after_key)});
-}
-
-static void list_vec(const struct verb_call *call, struct buffer *out)
-{
-	vec_list(out, call->after_index, 0);
-}
-
-static void list_pqueue(const struct verb_call *call, struct buffer *out)
-{
-	pqueue_list(out, &(struct pqueue_list){.descending = call->options->descending, .resumes = call->resumes,
-		.after_priority = buffer_bytes(&call->after_priority), .after_key = buffer_bytes(&call->after_key)});
+	pages_ask_again(&call->pages, out);
 }
 
 static void swap(const struct verb_call *call, struct buffer *out)
@@ -141,9 +124,9 @@ static const struct verb map_verbs[] = {
 	{"has", "KEY", "k", false, false, true, SHOWN_NOTHING, .part = map_get},
 	{"ttl", "KEY", "k", false, false, true, SHOWN_TTL, .part = lease_get_ttl},
 	{"len", "", "", false, false, true, SHOWN_COUNT, .part = map_len},
-	{"keys", "", "", false, false, true, SHOWN_ENTRIES, .other = list_map},
-	{"values", "", "", false, false, true, SHOWN_ENTRIES, .other = list_map},
-	{"ls", "", "", false, false, true, SHOWN_ENTRIES, .other = list_map},
+	{"keys", "", "", false, false, true, SHOWN_ENTRIES, .other = list},
+	{"values", "", "", false, false, true, SHOWN_ENTRIES, .other = list},
+	{"ls", "", "", false, false, true, SHOWN_ENTRIES, .other = list},
 	{"clear", "", "", false, true, false, SHOWN_NOTHING, .bare = map_clear},
 	{"cas", "KEY", "k", false, true, true, SHOWN_NOTHING, .other = swap},
 	{"incr", "KEY", "k", false, true, true, SHOWN_VALUE, .next = add},
@@ -156,7 +139,7 @@ static const struct verb set_verbs[] = {
 	{"has", "KEY", "k", false, false, true, SHOWN_NOTHING, .part = set_has},
 	{"ttl", "KEY", "k", false, false, true, SHOWN_TTL, .part = lease_get_ttl},
 	{"len", "", "", false, false, true, SHOWN_COUNT, .part = set_len},
-	{"ls", "", "", false, false, true, SHOWN_ENTRIES, .other = list_set},
+	{"ls", "", "", false, false, true, SHOWN_ENTRIES, .other = list},
 	{"clear", "", "", false, true, false, SHOWN_NOTHING, .bare = set_clear},
 	{0},
 };
@@ -173,7 +156,7 @@ static const struct verb vec_verbs[] = {
 	{"truncate", "LENGTH", "n", false, true, false, SHOWN_NOTHING, .number = vec_truncate},
 	{"index-of", "VALUE", "v", false, false, true, SHOWN_COUNT, .part = vec_index_of},
 	{"len", "", "", false, false, true, SHOWN_COUNT, .bare = vec_len},
-	{"ls", "", "", false, false, true, SHOWN_ENTRIES, .other = list_vec},
+	{"ls", "", "", false, false, true, SHOWN_ENTRIES, .other = list},
 	{"clear", "", "", false, true, false, SHOWN_NOTHING, .bare = vec_clear},
 	{0},
 };
@@ -198,7 +181,7 @@ static const struct verb pqueue_verbs[] = {
 	{"min", "", "", false, false, true, SHOWN_ENTRIES, .bare = pqueue_min},
 	{"max", "", "", false, false, true, SHOWN_ENTRIES, .bare = pqueue_max},
 	{"take", "", "", false, true, true, SHOWN_ENTRIES, .other = take},
-	{"ls", "", "", false, false, true, SHOWN_ENTRIES, .other = list_pqueue},
+	{"ls", "", "", false, false, true, SHOWN_ENTRIES, .other = list},
 	{"len", "", "", false, false, true, SHOWN_COUNT, .bare = pqueue_len},
 	{"reprio", "KEY PRIORITY", "kp", false, true, true, SHOWN_NOTHING, .parts = pqueue_set_priority},
 	{"set", "KEY VALUE|-", "kv", false, true, true, SHOWN_NOTHING, .parts = pqueue_set_value},
@@ -238,7 +221,7 @@ const struct verb *verb_find(enum collection_kind kind, const char *name)
 
 bool verb_is_list(const struct verb *verb)
 {
-	return verb->other == list_map || verb->other == list_set || verb->other == list_vec || verb->other == list_pqueue;
+	return verb->other == list;
 }
 
 bool verb_takes(const struct verb *verb, size_t count)
@@ -373,7 +356,7 @@ bool verb_next(struct verb_call *call, struct buffer *request)
 {
 	size_t requests = call->verb->repeats && !call->verb->writes ? call->count : 1;
 
-	if (call->ended || (!call->resumes && call->asked == requests))
+	if (call->ended || (!call->pages.resumes && call->asked == requests))
 		return false;
 	call->problem[0] = '\0';
 	if (call->verb->next) {
@@ -381,11 +364,14 @@ bool verb_next(struct verb_call *call, struct buffer *request)
 		call->ended = true;
 		return false;
 	}
-	if (!call->resumes && !read_operands(call)) {
+	if (!call->pages.resumes && !read_operands(call)) {
 		call->ended = true;
 		return false;
 	}
-	if (!call->resumes)
+	if (call->asked == 0)
+		call->pages = (struct collection_pages){.shape = call->shape, .prefix = prefix_of(call),
+			.only_keys = strcmp(call->verb->name, "keys") == 0, .descending = call->options->descending};
+	if (!call->pages.resumes)
 		call->asked++;
 	encode(call, request);
 	return true;
@@ -398,6 +384,5 @@ void verb_fini(struct verb_call *call)
 	buffer_fini(&call->many);
 	buffer_fini(&call->from);
 	buffer_fini(&call->to);
-	buffer_fini(&call->after_priority);
-	buffer_fini(&call->after_key);
+	pages_fini(&call->pages);
 }

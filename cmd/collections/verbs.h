@@ -9,6 +9,7 @@
 #ifndef CMD_VERBS_H
 #define CMD_VERBS_H
 
+#include "cmd/collections/collection_pages.h"
 #include "cmd/values/values.h"
 #include "cmd/formats/columns.h"
 #include "collections/collection.h"
@@ -26,6 +27,16 @@ enum verb_column { COLUMN_OF_PRIORITY = PART_PRIORITY, COLUMN_OF_KEY = PART_KEY,
 
 /* Returns false if this kind of collection has no such column; see columns.h. */
 bool verb_columns_read(enum collection_kind kind, const char *text, struct columns *out, const char **unknown);
+
+struct row_field {
+	bool is_there;
+	enum type type;
+	struct bytes stored;
+	const char *name;            /* the name in JSON */
+};
+
+/* Appends one row of an entry or a change. The columns are indices into `field`. */
+void verb_put_row(enum verb_form form, const struct columns *columns, const struct row_field *field, struct buffer *out);
 
 struct verb_options {
 	const char *from, *to;       /* cas; NULL: not given */
@@ -101,9 +112,7 @@ struct verb_call {
 	/* State of the call. */
 	bool ended;
 	size_t asked;                /* how many requests were made */
-	bool resumes;                /* the next page begins after the entry below */
-	struct buffer after_priority, after_key;
-	uint64_t after_index;
+	struct collection_pages pages;   /* of a list */
 
 	/* Tells the user what is wrong: after verb_next with an operand, after verb_answer with the command. */
 	char problem[VALUES_PROBLEM_SIZE];

@@ -9,7 +9,6 @@
 #include "base/check.h"
 #include "cmd/values/values.h"
 #include "cmd/options/exit.h"
-#include "collections/sequence.h"
 
 #define MASK(part) (1u << (part))
 
@@ -55,65 +54,54 @@ static struct columns default_columns(const struct verb_call *call, unsigned mas
 	return columns;
 }
 
-static void show_index(uint64_t index, const char *before, struct buffer *out)
-{
-	char text[40];
-
-	snprintf(text, sizeof text, "%s%llu", before, (unsigned long long)index);
-	buffer_append(out, bytes_of_text(text));
-}
-
-static void show_json(const struct verb_call *call, const struct columns *columns, const struct shown *shown, struct buffer *out)
+static void put_json(const struct columns *columns, const struct row_field *field, struct buffer *out)
 {
 	const char *before = "{";
 
 	for (size_t i = 0; i < columns->count; i++) {
-		size_t column = columns->one[i];
+		const struct row_field *one = &field[columns->one[i]];
 
-		if (column != COLUMN_OF_INDEX && !(shown->mask & MASK(column)))
+		if (!one->is_there)
 			continue;
 		buffer_append(out, bytes_of_text(before));
-		if (column == COLUMN_OF_INDEX)
-			show_index(shown->index, "\"index\":", out);
-		else
-			values_member(column_names[column], call->shape->type[column], shown->part[column], out);
+		values_member(one->name, one->type, one->stored, out);
 		before = ",";
 	}
-	buffer_append(out, bytes_of_text(*before == '{' ? "{}" : "}"));
-	end_line(call, out);
+	buffer_append(out, bytes_of_text(*before == '{' ? "{}\n" : "}\n"));
 }
 
 /* A single column is written unescaped, as `keys` prints it. */
-static void show_text(const struct verb_call *call, const struct columns *columns, const struct shown *shown, struct buffer *out)
+void verb_put_row(enum verb_form form, const struct columns *columns, const struct row_field *field, struct buffer *out)
 {
-	bool raw = columns->count == 1 || call->options->form == VERB_NUL;
+	bool raw = columns->count == 1 || form == VERB_NUL;
 
-	for (size_t i = 0; i < columns->count; i++) {
-		size_t column = columns->one[i];
-
-		if (i > 0 && !raw)
-			buffer_append(out, bytes_of_text("\t"));
-		if (column == COLUMN_OF_INDEX)
-			show_index(shown->index, "", out);
-		else if (shown->mask & MASK(column))
-			(raw ? type_print : values_field)(call->shape->type[column], shown->part[column], out);
-		if (call->options->form == VERB_NUL)
-			end_line(call, out);
+	if (form == VERB_JSON) {
+		put_json(columns, field, out);
+		return;
 	}
-	if (call->options->form != VERB_NUL)
-		end_line(call, out);
+	for (size_t i = 0; i < columns->count; i++) {
+		const struct row_field *one = &field[columns->one[i]];
+
+		if (one->is_there)
+			(raw ? type_print : values_field)(one->type, one->stored, out);
+		buffer_append(out, bytes_of(form == VERB_NUL ? "\0" : i + 1 < columns->count ? "\t" : "\n", 1));
+	}
 }
 
-static void show(const struct verb_call *call, const struct shown *stored, struct buffer *out)
+static void show(const struct verb_call *call, const struct shown *shown, struct buffer *out)
 {
 	struct buffer room[PARTS] = {{0}};
-	struct columns columns = call->options->columns.count > 0 ? call->options->columns : default_columns(call, stored->mask);
-	struct shown shown = *stored;
+	struct columns columns = call->options->columns.count > 0 ? call->options->columns : default_columns(call, shown->mask);
+	struct row_field field[PARTS + 1] = {{0}};
+	uint8_t index[TYPE_NUMBER_SIZE];
 
+	type_put_u64(shown->index, index);
+	field[COLUMN_OF_INDEX] = (struct row_field){true, TYPE_U64, bytes_of(index, sizeof index), column_names[COLUMN_OF_INDEX]};
 	for (unsigned i = 0; i < PARTS; i++)
-		if (shown.mask & MASK(i))
-			shown.part[i] = values_shown((enum part)i, call->shape->type[i], stored->part[i], &room[i]);
-	(call->options->form == VERB_JSON ? show_json : show_text)(call, &columns, &shown, out);
+		if (shown->mask & MASK(i))
+			field[i] = (struct row_field){true, call->shape->type[i],
+				values_shown((enum part)i, call->shape->type[i], shown->part[i], &room[i]), column_names[i]};
+	verb_put_row(call->options->form, &columns, field, out);
 	for (unsigned i = 0; i < PARTS; i++)
 		buffer_fini(&room[i]);
 }
@@ -177,79 +165,42 @@ static void show_ttl(const struct verb_call *call, uint64_t left, struct buffer 
 
 /* ---- entries ---- */
 
-/*
- * Returns the parts that an answer contains. Not all of them are shown: `values` also asks for the keys, to go on
- * after the last one.
- */
-static unsigned told_mask(const struct verb_call *call)
+struct page_printer {
+	const struct verb_call *call;
+	unsigned mask;
+	struct buffer *out;
+};
+
+static void show_listed(void *self, uint64_t index, const struct bytes part[PARTS])
 {
-	return strcmp(call->verb->name, "keys") == 0 ? MASK(PART_KEY) : stored_mask(call->shape->kind);
+	const struct page_printer *printer = self;
+	struct shown shown = {.mask = printer->mask, .index = index};
+
+	memcpy(shown.part, part, sizeof shown.part);
+	show(printer->call, &shown, printer->out);
 }
 
-static unsigned shown_mask(const struct verb_call *call)
+/* Returns false if the answer is malformed. `values` also receives the keys, to resume after the last one. */
+static bool show_page(struct verb_call *call, struct bytes answer, struct buffer *out)
 {
-	return strcmp(call->verb->name, "values") == 0 ? MASK(PART_VALUE) : told_mask(call);
-}
+	struct page_printer printer = {call, call->pages.only_keys ? MASK(PART_KEY) : stored_mask(call->shape->kind), out};
+	enum error error;
 
-static void remember(struct verb_call *call, const struct shown *shown)
-{
-	buffer_clear(&call->after_priority);
-	buffer_clear(&call->after_key);
-	if (shown->mask & MASK(PART_PRIORITY))
-		buffer_append(&call->after_priority, shown->part[PART_PRIORITY]);
-	if (shown->mask & MASK(PART_KEY))
-		buffer_append(&call->after_key, shown->part[PART_KEY]);
-}
-
-static bool is_sound(const struct verb_call *call, const struct shown *shown)
-{
-	for (unsigned i = 0; i < PARTS; i++) {
-		if ((shown->mask & MASK(i)) && !type_holds(call->shape->type[i], shown->part[i]))
-			return false;
-	}
-	return true;
-}
-
-static bool next_entry(struct bytes *rest, struct shown *shown)
-{
-	for (unsigned i = 0; i < PARTS; i++) {
-		if ((shown->mask & MASK(i)) && !sequence_next(rest, &shown->part[i]))
-			return false;
-	}
-	return true;
-}
-
-/* Returns false if the member's answer makes no sense. */
-static bool show_page(struct verb_call *call, const struct result *result, struct buffer *out)
-{
-	struct shown shown = {.mask = told_mask(call)};
-	struct bytes rest = result->value[0];
-	bool any = false;
-
-	while (rest.size > 0) {
-		shown.index = call->after_index;
-		shown.mask = told_mask(call);
-		if (!next_entry(&rest, &shown) || !is_sound(call, &shown))
-			return false;
-		any = true;
-		call->after_index++;
-		remember(call, &shown);
-		shown.mask = shown_mask(call);
-		show(call, &shown, out);
-	}
-	call->resumes = result->count > 0;
-	return any || !call->resumes;      /* otherwise an empty page that promises more would go on for ever */
+	if (strcmp(call->verb->name, "values") == 0)
+		printer.mask = MASK(PART_VALUE);
+	call->pages.entry = show_listed;
+	call->pages.self = &printer;
+	error = pages_answer(&call->pages, 0, answer);
+	call->pages.self = NULL;
+	return error == OK;
 }
 
 static bool show_entry(struct verb_call *call, const struct result *result, struct buffer *out)
 {
-	struct shown shown = {.mask = told_mask(call)};
-
 	for (unsigned i = 0; i < PARTS; i++)
-		shown.part[i] = result->value[i];
-	if (!is_sound(call, &shown))
-		return false;
-	show(call, &shown, out);
+		if (collection_has(call->shape->kind, (enum part)i) && !type_holds(call->shape->type[i], result->value[i]))
+			return false;
+	verb_show_entry(call, 0, result->value, out);
 	return true;
 }
 
@@ -283,7 +234,7 @@ static int nonsense(struct verb_call *call)
 /* After a compare-and-swap or a once that did nothing, shows the value that is there. */
 static int answer_no(struct verb_call *call, const struct result *result, struct buffer *out)
 {
-	call->resumes = false;
+	call->pages.resumes = false;
 	if (result->outcome == OUTCOME_NOTHING)
 		return call->verb->minds ? EXIT_NO : EXIT_YES;
 	if (result->outcome != OUTCOME_MISMATCH)
@@ -326,7 +277,7 @@ int verb_answer(struct verb_call *call, struct bytes answer, struct buffer *outp
 		show_value(call, buffer_bytes(&call->part[PART_VALUE]), 0, output);
 		break;
 	case SHOWN_ENTRIES:
-		is_shown = is_list ? show_page(call, &result, output) : result.values == PARTS && show_entry(call, &result, output);
+		is_shown = is_list ? show_page(call, answer, output) : result.values == PARTS && show_entry(call, &result, output);
 		break;
 	}
 	return is_shown && !result.left_out ? EXIT_YES : nonsense(call);

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/base64.h"
+#include "base/check.h"
 #include "cmd/formats/jsontext.h"
 #include "values/document.h"
 #include "collections/result.h"
@@ -81,11 +82,11 @@ static void escape(struct bytes text, struct buffer *out)
 
 void values_field(enum type type, struct bytes stored, struct buffer *out)
 {
-	struct buffer text = {0};
-
-	type_print(type, stored, &text);
-	escape(buffer_bytes(&text), out);
-	buffer_fini(&text);
+	ASSERT(type_holds(type, stored));
+	if (type_size(type) == 0)
+		escape(stored, out);
+	else
+		type_print(type, stored, out);
 }
 
 /* ---- writing JSON ---- */
@@ -112,19 +113,24 @@ static void put_base64(struct bytes data, struct buffer *out)
 void values_member(const char *name, enum type type, struct bytes stored, struct buffer *out)
 {
 	bool is_binary = type == TYPE_BYTES && !bytes_are_utf8(stored);
-	struct buffer text = {0};
 
+	ASSERT(type_holds(type, stored));
 	buffer_append(out, bytes_of_text("\""));
 	buffer_append(out, bytes_of_text(name));
 	buffer_append(out, bytes_of_text(is_binary ? "_b64\":" : "\":"));
-	type_print(type, stored, &text);
-	if (is_binary)
+	if (is_binary) {
 		put_base64(stored, out);
-	else if (type == TYPE_JSON || type == TYPE_BOOL || is_safe_number(type, stored))
-		buffer_append(out, buffer_bytes(&text));
-	else
-		jsontext_quote(out, buffer_bytes(&text));
-	buffer_fini(&text);
+	} else if (type == TYPE_BYTES || type == TYPE_STR) {
+		jsontext_quote(out, stored);
+	} else if (type == TYPE_JSON) {
+		buffer_append(out, stored);
+	} else {
+		struct bytes quote = bytes_of_text(type == TYPE_BOOL || is_safe_number(type, stored) ? "" : "\"");
+
+		buffer_append(out, quote);
+		type_print(type, stored, out);
+		buffer_append(out, quote);
+	}
 }
 
 void values_entry(const struct collection_shape *shape, const struct bytes part[PARTS], struct buffer *out)

@@ -7,8 +7,8 @@
 #include <inttypes.h>
 
 #include "base/table.h"
-#include "cmd/collections/collection_command.h"
 #include "cmd/collections/collection_pages.h"
+#include "cmd/collections/subcommands.h"
 #include "collections/lease.h"
 #include "collections/sequence.h"
 
@@ -68,9 +68,7 @@ static int finish(struct bulk_change *batch, int status, const char *done)
 	if (status == EXIT_YES && batch->settings->print_version && batch->version > 0)
 		collection_put_version(batch->version, &output);
 	buffer_fini(&batch->keys);
-	status = collection_end(batch->remote, &output, status);
-	buffer_fini(&output);
-	return status;
+	return collection_end(batch->remote, &output, status);
 }
 
 /* ---- del --prefix ---- */

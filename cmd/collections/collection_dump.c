@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cmd/collections/collection_command.h"
 #include "cmd/collections/collection_pages.h"
+#include "cmd/collections/subcommands.h"
 #include "cmd/values/values_state.h"
 #include "cmd/member/archive_load.h"
 #include "cmd/options/printed.h"

@@ -15,7 +15,7 @@
 #include <string.h>
 
 #include "client/write_pipeline.h"
-#include "cmd/collections/collection_command.h"
+#include "cmd/collections/subcommands.h"
 #include "cmd/values/collection_input.h"
 #include "collections/cell_wire.h"
 #include "collections/lease.h"

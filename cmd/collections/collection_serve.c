@@ -9,6 +9,7 @@
 
 #include "base/memory.h"
 #include "cmd/collections/serve_lines.h"
+#include "cmd/collections/subcommands.h"
 #include "cmd/values/values.h"
 #include "cmd/member/data_label.h"
 #include "cmd/member/participant.h"

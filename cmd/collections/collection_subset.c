@@ -2,8 +2,8 @@
  * collection_subset.c - `subset`: exits with status 0 if a second set contains every key of the first, otherwise with 1. It
  * reads the whole first set, and then queries the second in batches. The reads are not one snapshot.
  */
-#include "cmd/collections/collection_command.h"
 #include "cmd/collections/collection_pages.h"
+#include "cmd/collections/subcommands.h"
 #include "collections/result.h"
 #include "collections/sequence.h"
 #include "collections/set_wire.h"

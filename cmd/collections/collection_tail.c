@@ -5,8 +5,8 @@
  *
  * After a gap in the changes (a reset), everything beyond the last known length is printed.
  */
-#include "cmd/collections/collection_command.h"
 #include "cmd/collections/collection_pages.h"
+#include "cmd/collections/subcommands.h"
 #include "collections/change.h"
 #include "collections/result.h"
 #include "collections/vec_wire.h"
@@ -147,7 +147,5 @@ int collection_tail_run(const struct collection_invocation *invocation)
 		if (status == EXIT_YES)
 			status = print_end(&tail, remote, &version);
 	}
-	status = collection_end(remote, &tail.output, status);
-	buffer_fini(&tail.output);
-	return status;
+	return collection_end(remote, &tail.output, status);
 }

@@ -12,8 +12,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "cmd/collections/collection_command.h"
 #include "cmd/collections/collection_line.h"
+#include "cmd/collections/subcommands.h"
 #include "cmd/values/values.h"
 #include "cmd/formats/text_in.h"
 #include "collections/lease.h"
@@ -215,6 +215,5 @@ int collection_txn_run(const struct collection_invocation *invocation)
 	text_in_free(text);
 	buffer_fini(&transaction.steps);
 	buffer_fini(&transaction.conditions);
-	buffer_fini(&output);
 	return status;
 }

@@ -16,8 +16,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/collections/collection_command.h"
 #include "cmd/collections/collection_value.h"
+#include "cmd/collections/subcommands.h"
 #include "cmd/lease/fallback.h"
 #include "cmd/values/values.h"
 #include "cmd/io/command.h"
@@ -68,11 +68,6 @@ static void close_from(struct updater *updater)
 	updater->pipes[1] = -1;
 }
 
-static void on_pipe(void *self)
-{
-	(void)self;   /* only wakes the loop; run_command does the I/O */
-}
-
 /* Returns the exit status. */
 static int start_command(struct updater *updater)
 {
@@ -86,8 +81,8 @@ static int start_command(struct updater *updater)
 	updater->child = command_start_piped(runtime, updater->invocation->command, updater->pipes, &status);
 	if (!updater->child)
 		return status;
-	updater->to = output_open(runtime_loop(runtime), updater->pipes[0], on_pipe, updater);
-	updater->from = input_open(runtime_loop(runtime), updater->pipes[1], on_pipe, updater);
+	updater->to = output_open(runtime_loop(runtime), updater->pipes[0], printed_wake, NULL);
+	updater->from = input_open(runtime_loop(runtime), updater->pipes[1], printed_wake, NULL);
 	if (updater->was_there)
 		type_print(updater->shape.type[PART_VALUE], buffer_bytes(&updater->before), &text);
 	output_put(updater->to, buffer_bytes(&text));

@@ -4,20 +4,17 @@
  * The meaning of the operands depends on the store's types, which come from a member. So only their number is checked before a
  * member is connected. stdin is read first, so that -W counts from its end.
  */
-#include <errno.h>
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/check.h"
-#include "cmd/collections/collection_command.h"
+#include "cmd/collections/subcommands.h"
 #include "cmd/lease/job_claim.h"
 #include "cmd/values/values.h"
 #include "cmd/formats/text_in.h"
 #include "collections/lease.h"
 
 #define PRINT_AT (64u * 1024)     /* bytes of output that are collected before they are written */
-#define READ_SIZE (64u * 1024)
 
 /* A value of type bytes or str is stdin, byte for byte. Any other is text, which an editor may have saved with a byte-order
  * mark or as UTF-16. */
@@ -53,14 +50,23 @@ static void report_too_large(const struct verb_call *call)
 		report("too-large", NULL, "%s", limit);
 }
 
-void collection_put_version(uint64_t version, struct buffer *output)
+/* pop does not count, so that consecutive pops into one file form lines. */
+static bool shows_one_value(const struct verb_call *call)
 {
-	struct buffer stored = {0};
+	const struct verb *verb = call->verb;
 
-	type_put_u64(version, buffer_extend(&stored, TYPE_NUMBER_SIZE));
-	type_print(TYPE_U64, buffer_bytes(&stored), output);
-	buffer_append(output, bytes_of_text("\n"));
-	buffer_fini(&stored);
+	if (call->options->form != VERB_TEXT || call->options->columns.count > 0 || call->count > strlen(verb->spec))
+		return false;
+	return strcmp(verb->name, "cas") == 0 || verb->shown == SHOWN_STANDING || (verb->shown == SHOWN_VALUE && !verb->writes);
+}
+
+/* A single value of type bytes or str goes to a file or pipe unchanged, so this removes its line feed. */
+static void end_value(const struct verb_call *call, struct buffer *output)
+{
+	enum type type = call->shape->type[PART_VALUE];
+
+	if (output->size > 0 && (type == TYPE_BYTES || type == TYPE_STR) && shows_one_value(call) && !isatty(STDOUT_FILENO))
+		output->size--;
 }
 
 /* Handles the answer to a request. Returns the exit status. */
@@ -74,7 +80,7 @@ static int show_answer(const struct collection_settings *settings, struct verb_c
 	else if (settings->print_version && status == EXIT_YES)
 		collection_put_version(version, output);
 	else if (!settings->print_version && output->size > 0)
-		collection_end_value(call, output);
+		end_value(call, output);
 	return status;
 }
 
@@ -128,7 +134,8 @@ static struct client_request request_of(const struct collection_settings *settin
 	return request;
 }
 
-int collection_ask(struct remote *remote, const struct collection_settings *settings, struct verb_call *call,
+/* Sends the requests of the call in turn. Returns the exit status; *output is still to be printed. */
+static int run_call(struct remote *remote, const struct collection_settings *settings, struct verb_call *call,
 	struct buffer *output)
 {
 	struct buffer text = {0};
@@ -163,23 +170,6 @@ int collection_ask(struct remote *remote, const struct collection_settings *sett
 
 /* ---- the command line ---- */
 
-bool collection_read_stdin(size_t size_max, struct buffer *input)
-{
-	ssize_t size;
-
-	do {
-		uint8_t *room = buffer_extend(input, READ_SIZE);
-
-		size = read(STDIN_FILENO, room, READ_SIZE);
-		input->size -= READ_SIZE - (size > 0 ? (size_t)size : 0);
-		if (input->size > size_max)
-			return false;
-	} while (size > 0 || (size < 0 && errno == EINTR));
-	if (size < 0)
-		fail(EXIT_IO, "stdin", NULL, "cannot read stdin: %s", strerror(errno));
-	return true;
-}
-
 struct prediction {
 	const struct collection_invocation *invocation;
 	const struct verb_call *call;   /* not begun yet */
@@ -193,12 +183,9 @@ static bool predict(void *self, const char *types, struct client_request *out)
 	const struct collection_invocation *invocation = prediction->invocation;
 	struct verb_call call = *prediction->call;
 	struct collection_shape shape;
-	char listed[ENTRY_NAME_MAX + 1];
-	struct bytes name;
 	bool is_valid;
 
-	snprintf(listed, sizeof listed, "%s %s %s", collection_kind_name(invocation->kind), invocation->store, types);
-	if (values_read_listed(bytes_of_text(listed), &shape, &name) != OK)
+	if (!collection_listed_shape(invocation->kind, invocation->store, types, &shape))
 		return false;
 	call.shape = &shape;
 	buffer_clear(&prediction->text);
@@ -261,7 +248,7 @@ int collection_verb_run(const struct collection_invocation *invocation)
 		return remote_free(remote, EXIT_PROTOCOL);
 	if (options.input)
 		whole = input_of(shape.type[PART_VALUE], &input);
-	status = collection_ask(remote, settings, &call, &output);
+	status = run_call(remote, settings, &call, &output);
 	if (output.size > 0)
 		printed = collection_print(&output);
 	if (printed != EXIT_YES && status == EXIT_YES && verb->writes && !settings->print_version)
@@ -271,4 +258,54 @@ int collection_verb_run(const struct collection_invocation *invocation)
 	buffer_fini(&output);
 	buffer_fini(&input);
 	return status;
+}
+
+/* ---- blocking reads: `take -w DUR` of a pqueue, and `get -w DUR` of a once ---- */
+
+/* Waits for a change. Drains all pending changes, so that they cause only one request. */
+static bool await_change(struct remote *remote, msec until)
+{
+	struct client_fact fact;
+
+	if (!remote_next(remote, until, &fact))
+		return false;
+	while (remote_take(remote, &fact))
+		;
+	return true;
+}
+
+/*
+ * The follow precedes the request on the same link, so no change is missed. A take in flight is always awaited, because it may
+ * have removed a job: -w ends the program only between two takes.
+ */
+int collection_patient_run(const struct collection_invocation *invocation)
+{
+	const struct collection_settings *settings = invocation->settings;
+	struct common common = settings->common;
+	const struct verb *verb = verb_find(invocation->kind, invocation->verb);
+	struct verb_options options = collection_verb_options(settings);
+	struct collection_shape shape;
+	struct buffer output = {0};
+	struct remote *remote;
+	msec until, deadline;
+	int status;
+
+	if (invocation->count > 0)
+		usage_error("unexpected operand '%s'", invocation->operand[0]);
+	if (!common.has_timeout)
+		common.timeout = MSEC_NEVER;                                        /* -w is the limit */
+	remote = collection_find(invocation,
+		(struct remote_wanted){.common = &common, .writes = verb->writes, .is_persistent = true}, &shape);
+	until = common.wait == MSEC_NEVER ? MSEC_NEVER : remote_started(remote) + common.wait;
+	deadline = until == MSEC_NEVER ? MSEC_NEVER : until + COLLECTION_TIMEOUT;   /* for a request still in flight */
+	if (!common.has_timeout)
+		remote_deadline(remote, deadline);
+	remote_follow(remote, FOLLOW_CHANGES, 0, bytes_of(NULL, 0));
+	do {
+		struct verb_call call = {.shape = &shape, .verb = verb, .options = &options};
+
+		status = run_call(remote, settings, &call, &output);
+		verb_fini(&call);
+	} while (status == EXIT_NO && await_change(remote, until));
+	return collection_end(remote, &output, status);
 }

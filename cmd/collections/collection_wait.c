@@ -5,8 +5,8 @@
  *     follow the key's changes, and query -> false -> a change arrives -> query again -> ... -> true: exit 0
  */
 #include "cmd/client/status.h"
-#include "cmd/collections/collection_command.h"
 #include "cmd/collections/collection_value.h"
+#include "cmd/collections/subcommands.h"
 #include "cmd/values/values.h"
 #include "values/document.h"
 #include "collections/lease.h"

@@ -9,9 +9,9 @@
  * A watch of a single value needs no reset: the value is read again, and printed if it differs from the last one printed.
  */
 #include "base/check.h"
-#include "cmd/collections/collection_command.h"
 #include "cmd/collections/collection_events.h"
 #include "cmd/collections/collection_pages.h"
+#include "cmd/collections/subcommands.h"
 #include "cmd/values/values.h"
 #include "collections/lease.h"
 #include "collections/sequence.h"

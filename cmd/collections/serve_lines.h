@@ -10,7 +10,7 @@
 #ifndef CMD_SERVE_LINES_H
 #define CMD_SERVE_LINES_H
 
-#include "cmd/collections/collection_command.h"
+#include "cmd/collections/collection_client.h"
 
 struct serve_lines;
 struct runtime;

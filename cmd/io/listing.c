@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "cmd/formats/columns.h"
+#include "cmd/formats/json_put.h"
 #include "cmd/formats/jsontext.h"
 #include "cmd/options/options.h"
 
@@ -285,27 +286,36 @@ static void print_tsv_row(struct listing *listing)
 
 static const char *boolean_of(const struct buffer *cell)
 {
-	if (bytes_equal(buffer_bytes(cell), bytes_of_text("null")))
+	if (cell->size == 0)
 		return "null";
 	return bytes_equal(buffer_bytes(cell), bytes_of_text("\"yes\"")) ? "true" : "false";
 }
 
 static void print_json_row(struct listing *listing)
 {
+	struct buffer row = {0};
+	char flag[64];
+
+	json_put_open(&row, NULL, '{');
 	for (size_t i = 0; i < listing->shown.count; i++) {
 		const struct column *column = &listing->columns[listing->shown.one[i]];
-		struct buffer *cell = &listing->cell[listing->shown.one[i]];
-		bool many = is_many(column->kind);
+		const struct buffer *cell = &listing->cell[listing->shown.one[i]];
 
-		if (cell->size == 0 && !many)
-			put_text(cell, "null");
-		fprintf(listing->file, "%s\"%s\":%s", i == 0 ? "{" : ",", column->name, many ? "[" : "");
-		fwrite(cell->size > 0 ? cell->data : (const uint8_t *)"", 1, cell->size, listing->file);
-		fputs(many ? "]" : "", listing->file);
-		if (column->kind == COLUMN_YES_NO)
-			fprintf(listing->file, ",\"is_%s\":%s", column->name, boolean_of(cell));
+		if (is_many(column->kind)) {
+			json_put_open(&row, column->name, '[');
+			buffer_append(&row, buffer_bytes(cell));
+			json_put_close(&row, "]");
+		} else {
+			json_put_raw(&row, column->name, buffer_bytes(cell));
+		}
+		if (column->kind == COLUMN_YES_NO) {
+			snprintf(flag, sizeof flag, "is_%s", column->name);
+			json_put_raw(&row, flag, bytes_of_text(boolean_of(cell)));
+		}
 	}
-	fputs("}\n", listing->file);
+	json_put_close(&row, "}\n");
+	fwrite(row.data, 1, row.size, listing->file);
+	buffer_fini(&row);
 }
 
 void listing_end_row(struct listing *listing)

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "cmd/formats/json_put.h"
 #include "cmd/formats/jsontext.h"
 #include "cmd/io/foreground.h"
 #include "cmd/options/options.h"
@@ -34,12 +35,14 @@ static void add(struct stats *stats, const char *format, ...)
 
 struct stats stats_begin(const char *program, bool is_json)
 {
-	struct stats stats = {.program = program, .is_json = is_json, .has_field = is_json};
+	struct stats stats = {.program = program, .is_json = is_json};
 
-	if (is_json)
-		add(&stats, "{\"program\":\"%s\"", program);
-	else
+	if (is_json) {
+		json_put_open(&stats.text, NULL, '{');
+		json_put_text(&stats.text, "program", program);
+	} else {
 		add(&stats, "%s: stats", program);
+	}
 	return stats;
 }
 
@@ -47,10 +50,9 @@ struct stats stats_begin(const char *program, bool is_json)
 static void name_field(struct stats *stats, const char *name)
 {
 	if (stats->is_json)
-		add(stats, "%s\"%s\":", stats->has_field ? "," : "", name);
+		json_put_name(&stats->text, name);
 	else
 		add(stats, " %s=", name);
-	stats->has_field = true;
 }
 
 void stats_number(struct stats *stats, const char *name, uint64_t value)
@@ -79,19 +81,24 @@ void stats_channel(struct stats *stats, const struct id *peer)
 	char text[ID_TEXT_SIZE];
 
 	id_format(peer, text);
+	if (stats->is_json && stats->in_channels)
+		json_put_close(&stats->text, "}");
+	else if (stats->is_json)
+		json_put_open(&stats->text, "channels", '[');
 	if (stats->is_json)
-		add(stats, "%s", stats->in_channels ? "},{" : ",\"channels\":[{");
+		json_put_open(&stats->text, NULL, '{');
 	else
 		add(stats, "\n%s: channel", stats->program);
 	stats->in_channels = true;
-	stats->has_field = false;
 	stats_word(stats, "peer", text);
 }
 
 void stats_print(struct stats *stats)
 {
+	if (stats->is_json && !stats->in_channels)
+		json_put_open(&stats->text, "channels", '[');
 	if (stats->is_json)
-		add(stats, "%s", stats->in_channels ? "}]}" : ",\"channels\":[]}");
+		json_put_close(&stats->text, stats->in_channels ? "}]}" : "]}");
 	add(stats, "\n");
 	options_tell_clear();
 	log_queue_write(buffer_bytes(&stats->text), false);

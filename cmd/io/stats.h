@@ -21,7 +21,6 @@ struct stats {
 	const char *program;
 	bool is_json;
 	bool in_channels;
-	bool has_field;              /* the line or object being written has a field already */
 };
 
 struct stats stats_begin(const char *program, bool is_json);

@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 
+#include "cmd/formats/json_put.h"
 #include "cmd/values/values.h"
 #include "os/stdio.h"
 
@@ -12,31 +13,31 @@
 
 static void put_origin(const struct log_origin *origin, bool is_json, struct buffer *out)
 {
-	const char *unknown = is_json ? "null" : "-", *quote = is_json ? "\"" : "";
-	char proposer[16], session[24], text[ORIGIN_TEXT_SIZE];
+	char proposer[2 * LOG_PROPOSER_SIZE + 1] = "-", session[24] = "", text[ORIGIN_TEXT_SIZE];
 
-	_Static_assert(LOG_PROPOSER_SIZE == 3, "the format below");
-	snprintf(proposer, sizeof proposer, "%s%02x%02x%02x%s", quote, origin->proposer[0], origin->proposer[1],
-		origin->proposer[2], quote);
-	snprintf(session, sizeof session, "%llu", (unsigned long long)origin->session);
-	snprintf(text, sizeof text, is_json ? "\"proposer\":%s,\"session\":%s," : "%s\t%s\t",
-		origin->has_proposer ? proposer : unknown, origin->session != 0 ? session : unknown);
+	if (origin->has_proposer)
+		bytes_put_hex(proposer, bytes_of(origin->proposer, LOG_PROPOSER_SIZE));
+	if (origin->session != 0)
+		snprintf(session, sizeof session, "%llu", (unsigned long long)origin->session);
+	if (is_json) {
+		json_put_text(out, "proposer", origin->has_proposer ? proposer : NULL);
+		json_put_raw(out, "session", bytes_of_text(session));
+		return;
+	}
+	snprintf(text, sizeof text, "%s\t%s\t", proposer, session[0] ? session : "-");
 	buffer_append(out, bytes_of_text(text));
 }
 
-static void put_json(struct output *output, const struct log_place *place, struct bytes data)
+void entries_json(const struct log_place *place, const char *name, struct bytes data, struct buffer *out)
 {
-	struct buffer line = {0};
-	char head[80];
-
-	snprintf(head, sizeof head, "{\"index\":%llu,\"term\":%llu,", (unsigned long long)place->index, (unsigned long long)place->term);
-	buffer_append(&line, bytes_of_text(head));
+	json_put_open(out, NULL, '{');
+	json_put_number(out, "index", place->index);
+	json_put_number(out, "term", place->term);
 	if (place->origin)
-		put_origin(place->origin, true, &line);
-	values_member("data", TYPE_BYTES, data, &line);
-	buffer_append(&line, bytes_of_text("}\n"));
-	output_put(output, buffer_bytes(&line));
-	buffer_fini(&line);
+		put_origin(place->origin, true, out);
+	json_put_name(out, NULL);
+	values_member(name, TYPE_BYTES, data, out);
+	json_put_close(out, "}\n");
 }
 
 enum error entries_put(struct output *output, enum framing framing, const struct log_place *place, struct bytes data)
@@ -45,7 +46,9 @@ enum error entries_put(struct output *output, enum framing framing, const struct
 	enum error error;
 
 	if (framing == FRAMING_JSON) {
-		put_json(output, place, data);
+		entries_json(place, "data", data, &record);
+		output_put(output, buffer_bytes(&record));
+		buffer_fini(&record);
 		return OK;
 	}
 	if (place->origin) {

@@ -14,6 +14,8 @@ struct log_place {
 	const struct log_origin *origin; /* printed before the data; NULL: not wanted */
 };
 
+/* Appends an entry's JSON line. name: of the member that holds the data. */
+void entries_json(const struct log_place *place, const char *name, struct bytes data, struct buffer *out);
 /* ERROR_BAD_TEXT: this framing cannot hold the data (a NUL inside, framing null). */
 MUST_CHECK enum error entries_put(struct output *output, enum framing framing, const struct log_place *place, struct bytes data);
 

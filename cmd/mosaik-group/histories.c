@@ -1,8 +1,8 @@
 /*
  * histories.c - resolve, which ends a conflict between two histories of a group, and dump, which prints an archive.
  */
-#include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/memory.h"
 #include "cmd/client/resolve.h"
@@ -10,7 +10,6 @@
 #include "cmd/mosaik-group/entries.h"
 #include "cmd/mosaik-group/subcommands.h"
 #include "cmd/options/printed.h"
-#include "cmd/values/values.h"
 #include "replica/log_state.h"
 
 #define SIGNATURE "log" /* followed by the text of --sm-id */
@@ -44,13 +43,11 @@ static bool make_state(void *self, struct bytes signature, struct state *out)
 
 static void print_line(const struct log_place *place, const char *name, struct bytes data)
 {
-	struct buffer member = {0};
+	struct buffer line = {0};
 
-	values_member(name, TYPE_BYTES, data, &member);
-	printf("{\"index\":%" PRIu64 ",\"term\":%" PRIu64 ",", place->index, place->term);
-	fwrite(member.data, 1, member.size, stdout);
-	puts("}");
-	buffer_fini(&member);
+	entries_json(place, name, data, &line);
+	fwrite(line.data, 1, line.size, stdout);
+	buffer_fini(&line);
 }
 
 static void print_base(const struct log_base *base)

@@ -1,12 +1,12 @@
 /*
  * query.c - sends a query, through one member, to the state machine that the members run as CMD.
  */
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "cmd/client/remote.h"
+#include "cmd/formats/json_put.h"
 #include "cmd/mosaik-group/subcommands.h"
 #include "cmd/io/feed.h"
 #include "cmd/options/printed.h"
@@ -36,13 +36,12 @@ static void print(bool in_json, const char *name, const struct client_fact *fact
 {
 	struct bytes answer = fact->bytes;
 	struct buffer line = {0};
-	char index[40];
 
 	if (in_json) {
-		buffer_append(&line, bytes_of_text("{"));
+		json_put_open(&line, NULL, '{');
 		values_member(name, TYPE_BYTES, answer, &line);
-		snprintf(index, sizeof index, ",\"index\":%" PRIu64 "}\n", fact->position);
-		buffer_append(&line, bytes_of_text(index));
+		json_put_number(&line, "index", fact->position);
+		json_put_close(&line, "}\n");
 	} else {
 		buffer_append(&line, answer);
 		if (answer.size > 0 && answer.data[answer.size - 1] != '\n')

@@ -16,7 +16,7 @@
 #include "base/crypto.h"
 #include "base/memory.h"
 #include "base/one_line.h"
-#include "cmd/formats/jsontext.h"
+#include "cmd/formats/json_put.h"
 #include "cmd/mosaik-key/settings.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/key_file.h"
@@ -128,50 +128,38 @@ static void load(const char *path, struct keypair *pair)
 
 /* ---- tickets ---- */
 
-static void put(struct buffer *out, const char *text)
-{
-	buffer_append(out, bytes_of_text(text));
-}
-
-static void put_name(struct buffer *out, const char *name)
+static void put_name(struct buffer *out, const char *claim, const char *name)
 {
 	if (*name == '\0' || !bytes_are_utf8(bytes_of_text(name)))
 		usage_error("--iss and --aud need a non-empty UTF-8 name");
-	jsontext_quote(out, bytes_of_text(name));
+	json_put_text(out, claim, name);
 }
 
 static void put_audiences(struct buffer *out, const struct texts *audiences)
 {
-	if (audiences->count == 0)
-		return;
-	put(out, audiences->count == 1 ? ",\"aud\":" : ",\"aud\":[");
-	for (size_t i = 0; i < audiences->count; i++) {
-		if (i > 0)
-			put(out, ",");
-		put_name(out, audiences->text[i]);
-	}
 	if (audiences->count > 1)
-		put(out, "]");
+		json_put_open(out, "aud", '[');
+	for (size_t i = 0; i < audiences->count; i++)
+		put_name(out, audiences->count > 1 ? NULL : "aud", audiences->text[i]);
+	if (audiences->count > 1)
+		json_put_close(out, "]");
 }
 
 static void print_ticket(const struct key_settings *settings, const struct keypair *issuer, const struct id *subject)
 {
 	struct buffer claims = {0}, token = {0};
-	char text[ID_TEXT_SIZE], times[96];
+	char text[ID_TEXT_SIZE];
 	time_t now = time(NULL);
 
-	put(&claims, "{");
-	if (settings->issuer) {
-		put(&claims, "\"iss\":");
-		put_name(&claims, settings->issuer);
-		put(&claims, ",");
-	}
+	json_put_open(&claims, NULL, '{');
+	if (settings->issuer)
+		put_name(&claims, "iss", settings->issuer);
 	id_format(subject, text);
-	put(&claims, "\"sub\":");
-	put_name(&claims, text);
+	json_put_text(&claims, "sub", text);
 	put_audiences(&claims, &settings->audiences);
-	snprintf(times, sizeof times, ",\"iat\":%lld,\"exp\":%lld}", (long long)now, (long long)now + (long long)settings->expires / 1000);
-	put(&claims, times);
+	json_put_number(&claims, "iat", (uint64_t)now);
+	json_put_number(&claims, "exp", (uint64_t)(now + settings->expires / 1000));
+	json_put_close(&claims, "}");
 	jwt_sign(issuer, buffer_bytes(&claims), &token);
 	if (token.size > ENTRY_TICKET_MAX)
 		usage_error("the ticket is larger than the %u bytes that a peer can present", ENTRY_TICKET_MAX);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/memory.h"
+#include "cmd/formats/json_put.h"
 #include "cmd/io/listing.h"
 
 #define NODES_SHOWN 10   /* with more nodes, the table has only the servers */
@@ -254,7 +255,8 @@ static size_t print_table(const struct screen *screen, const struct column *colu
 	return rows;
 }
 
-static void print_array(const struct screen *screen, const struct column *columns, put_rows *put)
+static void put_array(const struct screen *screen, const char *name, const struct column *columns, put_rows *put,
+	struct buffer *out)
 {
 	const char *unknown = NULL;
 	char *lines = NULL;
@@ -266,33 +268,33 @@ static void print_array(const struct screen *screen, const struct column *column
 	(void)!listing_finish(listing, &rows);   /* cannot fail: writes to memory */
 	listing_free(listing);
 	fclose(file);
-	putchar('[');
-	for (size_t i = 0; i + 1 < size; i++)
-		putchar(lines[i] == '\n' ? ',' : lines[i]);
-	putchar(']');
+	json_put_open(out, name, '[');
+	for (size_t at = 0; at < size; at += strcspn(lines + at, "\n") + 1)
+		json_put_raw(out, NULL, bytes_of(lines + at, strcspn(lines + at, "\n")));
+	json_put_close(out, "]");
 	free(lines);
 }
 
 static void print_json(const struct screen *screen)
 {
-	printf("{\"status\":\"%s\",\"problems\":", verdicts[screen->overview->verdict]);
-	print_array(screen, problem_columns, put_problems);
-	fputs(",\"notes\":", stdout);
-	print_array(screen, note_columns, put_notes);
-	fputs(",\"nodes\":", stdout);
-	print_array(screen, node_columns, put_nodes);
-	fputs(",\"stores\":", stdout);
-	print_array(screen, store_columns, put_stores);
-	fputs(",\"consumer_groups\":", stdout);
-	print_array(screen, group_columns, put_groups);
-	if (screen->overview->census.count > 0) {
-		fputs(",\"access\":", stdout);
-		print_array(screen, access_columns, put_access);
-	}
+	struct buffer out = {0};
+
+	json_put_open(&out, NULL, '{');
+	json_put_text(&out, "status", verdicts[screen->overview->verdict]);
+	put_array(screen, "problems", problem_columns, put_problems, &out);
+	put_array(screen, "notes", note_columns, put_notes, &out);
+	put_array(screen, "nodes", node_columns, put_nodes, &out);
+	put_array(screen, "stores", store_columns, put_stores, &out);
+	put_array(screen, "consumer_groups", group_columns, put_groups, &out);
+	if (screen->overview->census.count > 0)
+		put_array(screen, "access", access_columns, put_access, &out);
 	if (screen->overview->locks == OVERVIEW_UNKNOWN)
-		fputs(",\"locks\":null}\n", stdout);
+		json_put_null(&out, "locks");
 	else
-		printf(",\"locks\":%" PRIu64 "}\n", screen->overview->locks);
+		json_put_number(&out, "locks", screen->overview->locks);
+	json_put_close(&out, "}\n");
+	fwrite(out.data, 1, out.size, stdout);
+	buffer_fini(&out);
 }
 
 /* The problems come last, where they stay visible if the tables scroll. */

@@ -85,10 +85,10 @@ static void warn_of_silence(struct catalog_client *client, msec now)
 {
 	bool has_peers = client->common.peers.count > 0;
 
-	if (client->has_warned || client->is_silent || client->fetch.answers > 0 ||
+	if (client->is_silent || client->fetch.answers > 0 ||
 		now - client->session.started_at < (has_peers ? ALONE_FOR : AWAITED_FOR))
 		return;
-	client->has_warned = true;
+	client->is_silent = true;
 	if (has_peers)
 		catalog_client_warn(client);
 	else
@@ -340,15 +340,15 @@ void catalog_client_open(struct catalog_client *client)
 			.program = &program,
 			.self = client,
 			.guest = true,
-			.shares = !client->is_bulky,
-			.brief = !client->is_bulky && !client->is_persistent});
+			.shares = client->traffic != TRAFFIC_BULK,
+			.brief = client->traffic == TRAFFIC_BRIEF});
 	client->runtime = client->session.runtime;
 	client->node = runtime_node(client->runtime);
 	client->fetch = (struct catalog_fetch){.node = client->node,
 		.started_at = client->session.started_at,
 		.retry_until = client->retries || wait == MSEC_NEVER ? MSEC_NEVER : client->session.started_at + wait,
-		.is_persistent = client->is_persistent};
-	if (client->is_persistent)
+		.is_persistent = client->traffic == TRAFFIC_REPEATED};
+	if (client->traffic == TRAFFIC_REPEATED)
 		node_stay(client->node);
 }
 

@@ -15,13 +15,18 @@
 #include "client/catalog_fetch.h"
 #include "cmd/session/session.h"
 
+enum catalog_traffic {
+	TRAFFIC_BRIEF,      /* a few small messages, which share one connection */
+	TRAFFIC_REPEATED,   /* the same, but the link stays open, so that later fetches are incremental */
+	TRAFFIC_BULK        /* group members get dedicated connections with large packets */
+};
+
 struct catalog_client {
 	/* Filled in by the caller. */
 	struct common common;   /* a copy, so that one client can use other peers than the rest of the program */
 	bool retries;           /* if no node is found or responds, retry until -W expires */
-	bool is_bulky;          /* for bulk traffic: group members get dedicated connections with large packets */
-	bool is_persistent;     /* keep the link open, so that later fetches are incremental */
-	bool is_silent;         /* do not warn while no node responds; the caller does */
+	enum catalog_traffic traffic;
+	bool is_silent;         /* do not warn while no node responds; set after the first warning */
 	bool lists_peers;       /* if no node responds, the error message lists the peers of -p */
 	const char *named_by;   /* the source of those peers, if not -p; may be NULL */
 	int *signalled;         /* if not NULL, INT, TERM and HUP are stored here and do not cancel the client */
@@ -37,7 +42,6 @@ struct catalog_client {
 	struct id merged;          /* the last node that responded to such a request */
 	const char *cause;         /* why the peers of -p are silent, if their addresses show it; otherwise NULL */
 	bool is_refused;           /* it was cancelled because of host certificates, and has printed that */
-	bool has_warned;           /* the warning that no node responds was printed */
 
 	/* Wait state. */
 	int over;             /* why the client was cancelled: EXIT_DEADLINE, 128 + a signal, ...; 0: not cancelled */

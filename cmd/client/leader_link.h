@@ -10,7 +10,6 @@
 struct leader_search {
 	struct catalog_client *client;
 	struct id_table silent; /* peers that did not answer, which are tried last; the caller releases it */
-	struct client_refusal refusal; /* by the last member that was asked */
 };
 
 struct leader_link {
@@ -25,15 +24,12 @@ struct leader_link {
 	struct client_refusal refusal; /* by a member in the last leader_link_status; empty: none */
 };
 
-/*
- * Updates `status` from the leader. ERROR_BOND_PROOF: no key fits. ERROR_BOND_NOT_ALLOWED: the members refuse our tickets.
- * ERROR_NOT_LEADER: no leader answered. ERROR_NO_PERMISSION: every member that answered lacks a permission, or says that we do.
- */
+/* Updates `status` from the leader. The errors are those of group_client_init_direct. */
 MUST_CHECK enum error leader_link_status(struct leader_search *search, struct leader_link *link);
 /* Sends a request to the member that `status` is from, and returns its outcome. */
-enum error leader_link_send(struct leader_search *search, const struct leader_link *link, struct client_request request);
+enum error leader_link_send(struct leader_search *search, struct leader_link *link, struct client_request request);
 /* Returns whether the peer has shown a host certificate without `serve` on the group. */
-bool leader_link_is_barred(struct leader_search *search, const struct leader_link *link, const struct id *peer);
+bool leader_link_is_barred(struct leader_search *search, struct leader_link *link, const struct id *peer);
 void leader_link_fini(struct leader_link *link);
 
 #endif

@@ -12,8 +12,8 @@
 #include <string.h>
 
 #include "base/memory.h"
+#include "base/queue.h"
 #include "cmd/client/isolation.h"
-#include "cmd/client/remote_internal.h"
 #include "cmd/options/group_key.h"
 #include "cmd/options/group_name.h"
 #include "cmd/options/history_text.h"
@@ -23,8 +23,337 @@
 #include "cmd/session/refusal.h"
 #include "local/local.h"
 
-#define IDLE_AFTER 100       /* msec without a response, after which remote_check_member checks */
-#define CHECK_TIMEOUT 3000   /* msec */
+#define HINTS 4    /* further faults that are printed */
+
+struct remote {
+	struct remote_wanted wanted;
+	struct catalog_client catalog;
+	struct group_client client;
+	struct blob *message;   /* of the fact that the caller has borrowed */
+	struct queue events;    /* struct client_fact: those that arrived during remote_ask */
+	struct group_call call; /* of the last remote_ask */
+	bool is_idempotent;     /* see remote_set_idempotent */
+	bool has_more_keys;     /* a wrong key is no error yet */
+	bool has_reported;      /* the reason for the cancellation was printed */
+};
+
+/* ---- error messages and exit statuses ---- */
+
+static void report_ambiguous(const struct remote *remote)
+{
+	const struct remote_wanted *wanted = &remote->wanted;
+	const struct found_group *one = &remote->client.found.group, *other = &remote->client.found.other;
+	const char *network = remote->catalog.common.network_text;
+	size_t size = strcspn(one->types, " ");
+	char id[2][ID_SHORT_SIZE];
+
+	id_format_short(&one->id, id[0]);
+	id_format_short(&other->id, id[1]);
+	/* A capacity may follow the types, and -T does not mention it. */
+	if (size == strcspn(other->types, " ") && memcmp(one->types, other->types, size) == 0)
+		report("ambiguous", NULL,
+			"%s '%s' on network '%s' is ambiguous: it matches %s%s%s and %s%s%s; choose one with --id",
+			wanted->kind, wanted->name, network, id[0], *one->types ? " of types " : "", one->types, id[1],
+			*other->types ? " of types " : "", other->types);
+	else
+		report("types", NULL,
+			"%s '%s' on network '%s' is ambiguous: it exists with types %s and with types %s; choose one with -T",
+			wanted->kind, wanted->name, network, one->types, other->types);
+}
+
+/* There is a group of this name, but not the wanted one. */
+static void report_other(const struct remote *remote)
+{
+	const struct remote_wanted *wanted = &remote->wanted;
+	const char *network = remote->catalog.common.network_text;
+
+	if (wanted->types && !group_name_types_match(remote->client.found.other_types, wanted->types))
+		report("types", NULL, "%s '%s' on network '%s' has types %s, not %s", wanted->kind, wanted->name, network,
+			remote->client.found.other_types, wanted->types);
+	else
+		report("id", NULL, "no %s '%s' on network '%s' has an id that begins with '%s'", wanted->kind, wanted->name,
+			network, wanted->id);
+}
+
+/* If a node fails to serve the group, prints its fault instead of the advice to start a node. */
+static bool report_faults(struct remote *remote)
+{
+	const char *hints[HINTS + 1] = {NULL};
+	struct troubles troubles = {.count = 0};
+	bool has_faults;
+
+	remote_ask_troubles(remote, NULL, 0, &troubles);
+	for (size_t i = 1; i < troubles.count && i <= HINTS; i++)
+		hints[i - 1] = troubles.line[i];
+	has_faults = troubles.count > 0;
+	if (has_faults)
+		report("not-served", hints, "network '%s': %s", remote->catalog.common.network_text, troubles.line[0]);
+	troubles_clear(&troubles);
+	return has_faults;
+}
+
+static void report_unlisted(const struct remote *remote)
+{
+	const struct remote_wanted *wanted = &remote->wanted;
+	const struct common *common = &remote->catalog.common;
+	char looked[160], near[ENTRY_NAME_MAX + 64] = "", type_this[512], network[OPTIONS_NETWORK_SIZE];
+	const char *hints[5] = {looked, type_this, "use -w 10s to wait for one", NULL, NULL};
+	bool plain = strcmp(wanted->kind, "group") == 0;
+
+	snprintf(looked, sizeof looked, "searched the catalog entries of %zu peers",
+		catalog_client_catalog(&remote->catalog)->live);
+	options_network_words(common, network);
+	snprintf(type_this, sizeof type_this, "to start one: mosaik-%s %s %s %s", wanted->kind, network,
+		plain ? "join" : "serve", wanted->name);
+	if (remote->client.found.near[0] != '\0') {
+		snprintf(near, sizeof near, "did you mean '%s'?", remote->client.found.near);
+		hints[3] = near;
+	}
+	report(plain ? "no-group" : "no-replica", hints, "no live %s of %s '%s' on network '%s'", plain ? "member" : "replica",
+		wanted->kind, wanted->name, common->network_text);
+}
+
+static void report_not_found(struct remote *remote)
+{
+	const struct remote_wanted *wanted = &remote->wanted;
+	const char *network = remote->catalog.common.network_text;
+	char isolation[ISOLATION_TEXT_SIZE];
+
+	if (!wanted->missing && report_faults(remote))
+		return;
+	if (isolation_examine(&remote->catalog, isolation))
+		report("no-answer", NULL, "%s '%s' was not found on network '%s': %s", wanted->kind, wanted->name, network,
+			isolation);
+	else if (wanted->missing)
+		report("missing", NULL, "network '%s': %s", network, wanted->missing);
+	else
+		report_unlisted(remote);
+}
+
+static void report_redirected(const struct remote *remote)
+{
+	const struct remote_wanted *wanted = &remote->wanted;
+
+	if (wanted->history)
+		report("no-history", NULL,
+			"no member of %s '%s' that runs this version is in history %s; status lists the histories",
+			wanted->kind, wanted->name, wanted->history);
+	else
+		report("conflict", NULL,
+			"%s '%s' has conflicting histories, and no member of the one that serves clients answered; "
+			"status lists them",
+			wanted->kind, wanted->name);
+}
+
+static void report_missing(struct remote *remote, int status)
+{
+	const struct remote_wanted *wanted = &remote->wanted;
+	const char *cause = catalog_client_path_cause(&remote->catalog, &remote->client.member, remote->client.failure);
+
+	if (status == EXIT_REFUSED)
+		report("wrong-key", (const char *const[]){"use -k FILE with the key that the members were started with", NULL},
+			"the members of %s '%s' use a different key", wanted->kind, wanted->name);
+	else if (remote->client.found.outcome == FIND_AMBIGUOUS)
+		report_ambiguous(remote);
+	else if (remote->client.found.has_other && remote->client.found.group.members == 0)
+		report_other(remote);
+	else if (remote->client.found.group.members > 0 &&
+		(remote->client.is_redirected || (wanted->history && remote->client.failure == OK)))
+		report_redirected(remote);
+	else if (remote->client.is_turned_away)
+		report("no-answer", (const char *const[]){"name the other members with -p, and run mosaik status", NULL},
+			"a member of %s '%s' cannot reach its leader or write to its disk, and no other member answered",
+			wanted->kind, wanted->name);
+	else if (remote->client.found.group.members > 0)
+		report("no-answer", NULL, "no member of %s '%s' answered: %s%s%s", wanted->kind, wanted->name,
+			error_text(remote->client.failure), *cause ? "; " : "", cause);
+	else
+		report_not_found(remote);
+}
+
+int remote_malformed(void)
+{
+	report("malformed", NULL, "the member sent a malformed response");
+	return EXIT_PROTOCOL;
+}
+
+static void report_older_member(const struct remote *remote)
+{
+	char older[FIND_OLDER_SIZE];
+	size_t count = find_older_members(remote_catalog(remote), &remote->client.last_group, older);
+
+	report("older-member",
+		(const char *const[]){"upgrade all members; until then, only the commands of the older version work",
+			"a voter that is down counts as older until the other members have seen its version", NULL},
+		"a member of %s '%s' runs an older version, which does not support this command; nothing was changed; %s%s",
+		remote->wanted.kind, remote->wanted.name,
+		count > 0 ? "upgrade " : "look for a voter that is down with 'mosaik status'", older);
+}
+
+/* effect: what a refusal means for a write. */
+static int report_failure(const struct remote *remote, enum error reason, const char *effect)
+{
+	const char *kind = remote->wanted.kind, *name = remote->wanted.name;
+
+	/* The read timed out at the member while it had no leader. */
+	if (reason == ERROR_TIMEOUT && !remote->client.writes && remote->client.leaderless_since != 0)
+		reason = ERROR_NOT_LEADER;
+	switch ((int)reason) {
+	case OK:
+		return EXIT_YES;
+	case ERROR_NOT_LEADER:
+		report("no-leader", NULL, "%s '%s' has no leader now: %s%s", kind, name,
+			remote->client.writes ? effect : "a quorum of its voters must be up",
+			remote->client.is_redirected ? "; it has conflicting histories, which status lists" : "");
+		return remote->client.writes ? EXIT_TEMPORARY : EXIT_UNAVAILABLE;
+	case ERROR_TIMEOUT:
+		report("deadline", NULL, "%s '%s' did not answer in time", kind, name);
+		return EXIT_DEADLINE;
+	case ERROR_INDETERMINATE:
+		report("indeterminate", NULL, "%s '%s': the outcome is unknown; the write may or may not have been applied",
+			kind, name);
+		return EXIT_DEADLINE;
+	case ERROR_MALFORMED:
+		report("malformed", NULL, "%s '%s' rejected the request as malformed", kind, name);
+		return EXIT_PROTOCOL;
+	case ERROR_NOT_ALLOWED:
+		report("not-allowed", NULL, "%s '%s': only read-only members can be reached", kind, name);
+		return EXIT_REFUSED;
+	case ERROR_BOND_NOT_ALLOWED:
+		report("ticket-refused", NULL, "%s '%s': a ticket of this client or of its member is no longer valid", kind,
+			name);
+		return EXIT_REFUSED;
+	case ERROR_OLDER_MEMBER:
+		report_older_member(remote);
+		return EXIT_PROTOCOL;
+	default:
+		report(error_name(reason), NULL, "%s '%s': the contacted member %s%s%s", kind, name, error_text(reason),
+			remote->client.writes ? "; " : "", remote->client.writes ? effect : "");
+		return EXIT_TEMPORARY;
+	}
+}
+
+static int report_outcome(const struct remote *remote, enum error reason)
+{
+	return report_failure(remote, reason, "nothing was changed");
+}
+
+int remote_partial_outcome(const struct remote *remote, enum error reason, bool is_idempotent)
+{
+	int status = remote->catalog.over;
+
+	if (status == 0)
+		status = report_failure(remote, reason, "only a part of the input was applied");
+	return status == EXIT_TEMPORARY && !is_idempotent ? EXIT_DEADLINE : status;
+}
+
+int remote_outcome(const struct remote *remote, enum error reason)
+{
+	return remote->catalog.over != 0 ? remote->catalog.over : report_outcome(remote, reason);
+}
+
+static int report_refusal(const struct remote *remote)
+{
+	static const char *const hints[] = {"give a valid ticket with --ticket FILE, and the key that it names with -i FILE",
+		NULL};
+	const struct client_refusal *refusal = &remote->client.refusal;
+	const char *kind = remote->wanted.kind, *name = remote->wanted.name;
+
+	if (refusal->is_of_client)
+		report("ticket-refused", hints, "%s '%s' refused this client: %s", kind, name, refusal->words);
+	else
+		report("ticket-refused", NULL, "no member of %s '%s' was accepted: %s", kind, name, refusal->words);
+	return remote->client.has_unknown_write ? report_outcome(remote, ERROR_INDETERMINATE) : EXIT_REFUSED;
+}
+
+/* A write that a member may have applied before the refusal keeps its own status. */
+static int refused_status(const struct remote *remote)
+{
+	const struct group_client *client = &remote->client;
+	bool is_pending = client->kind == REQUEST_PROPOSE && client->in_flight > 0 && client->delivery != DELIVERY_NONE;
+
+	if (remote->catalog.supervises || strcmp(remote->wanted.kind, "locks") == 0)
+		return EXIT_REFUSED;   /* the write concerned a lease, which expires */
+	if (client->has_unknown_write || (is_pending && client->denial != ERROR_NO_PERMISSION))
+		return report_outcome(remote, ERROR_INDETERMINATE);
+	return EXIT_REFUSED;
+}
+
+static int report_denial(struct remote *remote)
+{
+	const struct access *access = node_access(remote->catalog.node);
+	const struct access_target target = {remote->wanted.kind, remote->wanted.name};
+	const struct group_client *client = &remote->client;
+
+	if (access_is_revoked(access) || error_refuses_us(client->denial))
+		refusal_report(&remote->catalog.common, access, client->denial);
+	else if (client->denial != OK)
+		refusal_report_denied(access, client->kind == REQUEST_PROPOSE ? ACCESS_WRITE : remote->wanted.permission,
+			&target);
+	else
+		refusal_report_barred(client->bar, &target);
+	remote->catalog.is_refused = true;
+	return refused_status(remote);
+}
+
+static void report_timeout(const struct remote *remote)
+{
+	const char *cause = catalog_client_path_cause(&remote->catalog, &remote->client.member, remote->client.failure);
+	char isolation[ISOLATION_TEXT_SIZE];
+
+	if (!*cause && isolation_check(&remote->catalog, isolation))
+		cause = isolation;
+	if (remote->client.in_flight == 0 && remote->client.connections > 0)
+		report("deadline", NULL,
+			remote->client.writes ? "the command did not finish within the timeout; no write is pending"
+					      : "the condition was not met within the timeout");
+	else if (remote->client.in_flight == 0)
+		report("deadline", NULL, "no member of %s '%s' was found within the timeout%s%s", remote->wanted.kind,
+			remote->wanted.name, *cause ? "; " : "", cause);
+	else
+		report("deadline", NULL, "no answer within the timeout%s",
+			remote->client.writes && !remote->wanted.knows_outcome ? ": the outcome is unknown" : "");
+}
+
+/* Prints why the client was cancelled, unless it was by a signal, and corrects the exit status. */
+static void report_cancelled(struct remote *remote)
+{
+	struct catalog_client *catalog = &remote->catalog;
+
+	if (catalog->is_refused) {
+		catalog->over = refused_status(remote);
+		return;
+	}
+	if (catalog->over == EXIT_DEADLINE && remote->client.state != MEMBER_CONNECTED && !remote->client.is_refused &&
+		(remote->client.denial != OK || (remote->client.bar != OK && remote->client.connections == 0))) {
+		catalog->over = report_denial(remote);
+		return;
+	}
+	if (catalog->over == EXIT_DEADLINE && remote->client.is_refused) {
+		catalog->over = report_refusal(remote);
+		return;
+	}
+	if (catalog->over == EXIT_DEADLINE && remote->client.is_key_wrong && remote->client.options.awaits_key &&
+		remote->client.connections == 0) {
+		catalog->over = EXIT_REFUSED;
+		report_missing(remote, EXIT_REFUSED);
+		return;
+	}
+	if (catalog->over == EXIT_DEADLINE && group_client_is_leaderless(&remote->client))
+		catalog->over = report_outcome(remote, ERROR_NOT_LEADER);
+	else if (catalog->over == EXIT_DEADLINE && catalog->fetch.answers > 0)
+		report_timeout(remote);
+	else if (catalog->over == EXIT_UNAVAILABLE && catalog->fetch.answers > 0)
+		report("no-answer", NULL, "%s '%s': all members have stopped answering", remote->wanted.kind,
+			remote->wanted.name);
+	if (catalog->over == EXIT_UNAVAILABLE && remote->client.kind == REQUEST_PROPOSE && remote->client.in_flight > 0 &&
+		remote->client.delivery == DELIVERY_PINNED)
+		catalog->over = report_outcome(remote, ERROR_INDETERMINATE);
+	if (catalog->over == EXIT_DEADLINE && remote->client.writes && remote->client.delivery == DELIVERY_NONE) {
+		catalog->over = EXIT_UNAVAILABLE;   /* nothing was written */
+		catalog->fetch.failure = ERROR_NO_ANSWER;
+	}
+}
 
 /* ---- the event loop ---- */
 
@@ -62,22 +391,22 @@ static void run_action(struct remote *remote)
 		tell_full(remote, action == GROUP_CLIENT_FULL);
 	} else if (action == GROUP_CLIENT_REFUSED) {
 		remote->has_reported = true;
-		catalog_client_cancel(&remote->catalog, remote_report_refusal(remote));
+		catalog_client_cancel(&remote->catalog, report_refusal(remote));
 	} else if (action == GROUP_CLIENT_DENIED) {
 		remote->has_reported = true;
 		if (!remote_is_cancelled(remote))
-			catalog_client_cancel(&remote->catalog, remote_report_denial(remote));
+			catalog_client_cancel(&remote->catalog, report_denial(remote));
 	} else if (action == GROUP_CLIENT_NO_LEADER) {
 		catalog_client_cancel(&remote->catalog, EXIT_DEADLINE);
 	} else if (action != GROUP_CLIENT_WAIT) {
 		if (status != EXIT_REFUSED || !remote->has_more_keys)
-			remote_report_missing(remote, status);
+			report_missing(remote, status);
 		remote->has_reported = true;
 		catalog_client_cancel(&remote->catalog, status);
 	}
 }
 
-/* Feeds the machine until it returns a fact for the caller. */
+/* Feeds the machine until it returns a fact for the caller, or the call is done. */
 static bool take(struct remote *remote, struct client_fact *fact)
 {
 	struct node_fact input;
@@ -94,6 +423,8 @@ static bool take(struct remote *remote, struct client_fact *fact)
 			remote->message = fact->message;
 			if (group_client_on_fact(&remote->client, remote_now(remote), input.client, fact))
 				return true;
+			if (group_client_done_call(&remote->client))
+				return false;
 		}
 		run_action(remote);
 	}
@@ -120,7 +451,7 @@ bool remote_wait(struct remote *remote, bool wakes_on_fact, msec until)
 	if (catalog_client_wait(&remote->catalog, wakes_on_fact, until))
 		return true;
 	if (!remote->has_reported)
-		remote_report_cancelled(remote);
+		report_cancelled(remote);
 	remote->has_reported = true;
 	return false;
 }
@@ -162,56 +493,65 @@ void remote_deadline(struct remote *remote, msec at)
 
 /* ---- requests ---- */
 
-enum error remote_ask(struct remote *remote, const struct client_request *request, struct client_fact *answer)
+static enum error await_call(struct remote *remote, struct client_fact *answer)
 {
-	group_client_call(&remote->client, remote_now(remote), request);
 	do {
-		while (take(remote, answer)) {
+		while (remote->call.state != CALL_DONE && take(remote, answer)) {
 			if (answer->kind == CLIENT_EVENT) {
 				*(struct client_fact *)queue_put(&remote->events, sizeof *answer) = *answer;
 				remote->message = NULL;
-			} else if (group_client_call_ends(&remote->client, remote_now(remote), answer)) {
-				return answer->reason;
 			}
 		}
-	} while (remote_wait(remote, true, MSEC_NEVER));
-	return ERROR_CANCELLED;
+	} while (remote->call.state != CALL_DONE && remote_wait(remote, true, MSEC_NEVER));
+	bool is_done = remote->call.state == CALL_DONE;
+
+	*answer = group_client_end_call(&remote->client, &remote->call);
+	blob_drop(remote->message);
+	remote->message = answer->message;
+	return is_done ? answer->reason : ERROR_CANCELLED;
+}
+
+enum error remote_ask(struct remote *remote, const struct client_request *request, struct client_fact *answer)
+{
+	remote->call = (struct group_call){.request = *request, .deadline = MSEC_NEVER};
+	remote->call.request.is_idempotent |= remote->is_idempotent;
+	group_client_call(&remote->client, remote_now(remote), &remote->call);
+	return await_call(remote, answer);
 }
 
 uint64_t remote_send(struct remote *remote, const struct client_request *request)
 {
-	return group_client_send(&remote->client, remote_now(remote), request);
+	struct client_request sent = *request;
+
+	sent.is_idempotent |= remote->is_idempotent;
+	return group_client_send(&remote->client, remote_now(remote), &sent);
 }
 
 void remote_check_member(struct remote *remote)
 {
-	struct client_request read = {.kind = REQUEST_QUERY, .level = QUERY_STRONG, .wait = CHECK_TIMEOUT};
 	struct client_fact answer;
-	enum error ignored;   /* the write will report the cause */
 
-	if (remote_now(remote) < remote->client.waits_from + IDLE_AFTER)
+	if (!group_client_check_member(&remote->client, remote_now(remote), &remote->call))
 		return;
-	remote->client.options.keeps_catalog = true;
-	ignored = remote_ask(remote, &read, &answer);
-	remote->client.options.keeps_catalog = false;
-	(void)ignored;
+	(void)await_call(remote, &answer);   /* the write will report the cause */
 	while (take(remote, &answer))   /* the link may have ended */
 		continue;
 }
 
 void remote_set_idempotent(struct remote *remote, bool repeats)
 {
-	remote->client.options.is_idempotent = repeats;
+	remote->is_idempotent = repeats;
 }
 
 void remote_set_supervising(struct remote *remote, bool supervises)
 {
-	remote->client.options.awaits_ticket = remote->catalog.supervises = supervises;
+	group_client_await_ticket(&remote->client, supervises);
+	remote->catalog.supervises = supervises;
 }
 
 bool remote_was_repeated(const struct remote *remote)
 {
-	return remote->client.call.was_repeated;
+	return remote->call.sends > 1;
 }
 
 bool remote_move(struct remote *remote)
@@ -283,7 +623,7 @@ bool remote_member_has(const struct remote *remote, uint64_t skills)
 
 void remote_require(struct remote *remote, uint64_t skills)
 {
-	remote->client.options.query.skills |= skills;
+	group_client_require(&remote->client, skills);
 }
 
 bool remote_check_capability(struct remote *remote, uint64_t skill)
@@ -306,10 +646,18 @@ static void warn_of_shared_key(const struct remote *remote)
 		shared_key_warn(&(struct shared_key){catalog, &remote->client.group, listed, remote->wanted.key_path});
 }
 
-static struct group_client_options options_of(const struct remote_wanted *wanted)
+static enum group_client_target target_of(const struct remote_wanted *wanted)
+{
+	if (wanted->target == TARGET_SEED && !wanted->common->no_local)
+		return TARGET_LOCAL;
+	return wanted->target == TARGET_ANY && wanted->common->has_wait ? TARGET_QUORUM : wanted->target;
+}
+
+static struct group_client_options options_of(const struct remote_wanted *wanted, bool awaits_key)
 {
 	const struct common *common = wanted->common;
-	struct group_client_options options = {
+	struct group_client_options options = {.target = target_of(wanted),
+		.waiting = wanted->waiting,
 		.query = {wanted->kind, wanted->name, wanted->types, wanted->id, .needs_machine = wanted->needs_machine},
 		.is_key_public = !wanted->key_path,
 		.connects_early = wanted->is_brief,
@@ -319,13 +667,10 @@ static struct group_client_options options_of(const struct remote_wanted *wanted
 		.policy = rule_policy(common),
 		.falls_back = wanted->access == REMOTE_PREFER_SERVING,
 		.wait = common->has_wait ? common->wait : 0,
-		.awaits_group = wanted->waits,
-		.needs_leader = common->has_wait && !wanted->is_local,
 		.has_deadline = common->has_timeout || common->timeout != MSEC_NEVER,
 		.warns = wanted->missing,
-		.is_local = wanted->is_local,
-		.limits_silence = wanted->limits_silence,
-		.is_persistent = wanted->is_persistent};
+		.awaits_key = awaits_key,
+		.writes = wanted->permission != ACCESS_READ};
 
 	if (wanted->id && wanted->id[strspn(wanted->id, "0123456789abcdef")] != '\0')
 		usage_error("--id '%s': an id consists of the digits 0 to 9 and a to f", wanted->id);
@@ -336,15 +681,9 @@ static struct group_client_options options_of(const struct remote_wanted *wanted
 		options.query.skills = SKILL_HISTORIES; /* an older member would answer for any history */
 	}
 	options.query.is_on_this_host = common->no_local ? NULL : local_has_node;
-	options.query.is_nearest_chosen = wanted->prefers_seed && common->no_local;
 	options.query.network = &common->network;
 	options.key = group_key(common, wanted->kind, wanted->name, wanted->key_path);
 	return options;
-}
-
-enum access_verb remote_verb(const struct remote_wanted *wanted)
-{
-	return wanted->administers ? ACCESS_SERVE : wanted->writes ? ACCESS_WRITE : ACCESS_READ;
 }
 
 /* Frees the remote, unless our own certificate allows what it is for. */
@@ -352,7 +691,7 @@ static bool check_permission(struct remote *remote)
 {
 	const struct remote_wanted *wanted = &remote->wanted;
 
-	if (refusal_check(node_access(remote->catalog.node), remote_verb(wanted),
+	if (refusal_check(node_access(remote->catalog.node), wanted->permission,
 		    &(struct access_target){wanted->kind, wanted->name}))
 		return true;
 	(void)catalog_client_close(&remote->catalog, EXIT_REFUSED);
@@ -362,16 +701,15 @@ static bool check_permission(struct remote *remote)
 
 static struct remote *connect_to(struct remote_wanted *wanted, bool has_more_keys, bool awaits_key, int *status)
 {
-	struct group_client_options options = options_of(wanted);
+	struct group_client_options options = options_of(wanted, awaits_key);
 	struct remote *remote = memory_new(sizeof *remote);
 	struct client_fact fact;
 
-	options.awaits_key = awaits_key;
 	remote->wanted = *wanted;
 	remote->has_more_keys = has_more_keys;
 	remote->catalog = (struct catalog_client){.common = *wanted->common,
-		.retries = wanted->waits,
-		.is_bulky = !wanted->is_brief,
+		.retries = wanted->waiting == WAITS_FOR_GROUP,
+		.traffic = wanted->is_brief ? TRAFFIC_BRIEF : TRAFFIC_BULK,
 		.lists_peers = wanted->missing,
 		.named_by = wanted->named_by};
 	catalog_client_open(&remote->catalog);
@@ -385,7 +723,6 @@ static struct remote *connect_to(struct remote_wanted *wanted, bool has_more_key
 		catalog_fetch_widen(&remote->catalog.fetch, catalog_client_now(&remote->catalog));
 	group_client_init(&remote->client, &remote->catalog.fetch, &options);
 	memory_wipe(&options.key, sizeof options.key);
-	remote->client.writes = wanted->writes;
 	while (!take(remote, &fact)) { /* CLIENT_UP */
 		if (!remote_wait(remote, true, MSEC_NEVER)) {
 			wanted->is_ticket_refused = remote_is_denied(remote) ||

@@ -18,6 +18,7 @@
 #ifndef CMD_REMOTE_H
 #define CMD_REMOTE_H
 
+#include "client/group_client.h"
 #include "cmd/client/catalog_client.h"
 #include "cmd/client/troubles.h"
 
@@ -41,16 +42,12 @@ struct remote_wanted {          /* borrowed until remote_free */
 	const char *id;         /* --id: use only a group whose id has this prefix; NULL: any */
 	const char *history;    /* --history: use only the history whose id has this prefix; NULL: see `access` */
 	enum remote_access access;
+	enum group_client_target target;     /* TARGET_ANY, TARGET_LOCAL, or TARGET_SEED, which applies with --no-local */
+	enum group_client_waiting waiting;   /* beyond -w; -W always applies */
+	enum access_verb permission;         /* that the requests need; with any but ACCESS_READ, the caller will write */
 	bool needs_machine;     /* the member must run the state machine, to answer queries and return command results */
-	bool waits;             /* wait indefinitely for the group to appear, regardless of -w */
-	bool is_local;          /* -L: accept the member's local state, even if it has no leader */
-	bool prefers_seed;      /* status or -L: --no-local -p names the member to read from */
-	bool writes;            /* the caller will write; if no request is ever sent, the failure is reported as definite */
-	bool administers;       /* it needs the permission `serve`; otherwise `write` with `writes`, and else `read` */
 	bool is_brief;          /* only a few small messages, so the catalog and the group share one connection */
 	bool was_listed;        /* an earlier catalog listed the group, so every seed is asked before it counts as missing */
-	bool limits_silence;    /* writes fail with ERROR_INDETERMINATE if the member is silent for 5 s plus -w */
-	bool is_persistent;     /* if the member is lost, wait for another until -W expires, instead of a few seconds */
 	bool hides_wrong_key;   /* remote_try prints nothing if no key opens the group */
 	bool is_ticket_refused; /* set by remote_try: it failed because of a ticket or a certificate, and has printed that */
 	bool knows_outcome;     /* the caller reports whether a write that timed out has had an effect */

@@ -486,7 +486,8 @@ int remove_from_group(struct remote_wanted wanted, const char *peer)
 	struct remote *remote;
 	struct id group, *key;
 
-	wanted.writes = wanted.administers = wanted.is_brief = true;
+	wanted.permission = ACCESS_SERVE;
+	wanted.is_brief = true;
 	remote = remote_find(&wanted);
 	key = memory_new(sizeof *key);
 	*key = group_key(wanted.common, wanted.kind, wanted.name, wanted.key_path);

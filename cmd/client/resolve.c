@@ -140,7 +140,9 @@ int resolve_discard(struct remote_wanted wanted, const char *discard)
 	if (!common.has_timeout)
 		common.timeout = TIMEOUT;
 	wanted.common = &common;
-	wanted.is_local = wanted.is_brief = wanted.writes = wanted.administers = true;
+	wanted.target = TARGET_LOCAL;
+	wanted.permission = ACCESS_SERVE;
+	wanted.is_brief = true;
 	wanted.access = REMOTE_ANY_HISTORY;
 	resolution.remote = remote_find(&wanted);
 	if (!remote_member_has(resolution.remote, SKILL_HISTORIES))

@@ -27,10 +27,9 @@ int collection_status_run(const struct collection_invocation *invocation)
 
 	status_check(&wish);
 	remote = collection_find(invocation,
-		(struct remote_wanted){.is_local = true,
-			.prefers_seed = true,
+		(struct remote_wanted){.target = TARGET_SEED,
 			.is_brief = true,
-			.is_persistent = true,
+			.waiting = WAITS_FOR_FAILOVER,
 			.access = REMOTE_PREFER_SERVING},
 		&shape);
 	return remote_free(remote, status_show(&wish, remote));

@@ -97,8 +97,8 @@ int collection_delete_prefix_run(const struct collection_invocation *invocation)
 		usage_error("--prefix is empty; use 'clear' to delete all keys");
 	if (batch.settings->prefixes.count > 1)
 		usage_error("%s takes only one --prefix; run it once for each prefix", invocation->verb);
-	batch.remote = collection_find(invocation, (struct remote_wanted){.writes = true, .limits_silence = true},
-		&batch.shape);
+	batch.remote = collection_find(invocation,
+		(struct remote_wanted){.permission = ACCESS_WRITE, .waiting = WAITS_WHILE_RESPONSIVE}, &batch.shape);
 	if (batch.shape.type[PART_KEY] != TYPE_BYTES && batch.shape.type[PART_KEY] != TYPE_STR) {
 		report("usage", NULL, "%s --prefix needs keys of type str or bytes, but those of %s '%s' have type %s",
 			invocation->verb, collection_kind_name(invocation->kind), invocation->store,
@@ -175,8 +175,8 @@ int collection_retry_run(const struct collection_invocation *invocation)
 
 	if (batch.settings->all == (invocation->count > 0))
 		usage_error("retry takes STORE, and either KEY... or --all");
-	batch.remote = collection_find(invocation, (struct remote_wanted){.writes = true, .limits_silence = true},
-		&batch.shape);
+	batch.remote = collection_find(invocation,
+		(struct remote_wanted){.permission = ACCESS_WRITE, .waiting = WAITS_WHILE_RESPONSIVE}, &batch.shape);
 	status = remote_check_capability(batch.remote, SKILL_RESTORE) ? read_keys(&batch, invocation) : EXIT_PROTOCOL;
 	if (status == EXIT_YES)
 		status = retry_failed(&batch);

@@ -69,8 +69,7 @@ struct remote *collection_find(const struct collection_invocation *invocation, s
 	wanted.name = wanted.name ? wanted.name : invocation->store;
 	wanted.key_path = settings->key_path;
 	wanted.types = settings->types;
-	wanted.is_local = wanted.is_local || settings->local;
-	wanted.prefers_seed |= settings->local;
+	wanted.target = settings->local ? TARGET_SEED : wanted.target;
 	remote = remote_find(&wanted);
 	if (collection_listed_shape(invocation->kind, wanted.name, wanted.types, shape))
 		return remote;

@@ -95,7 +95,7 @@ int collection_dump_run(const struct collection_invocation *invocation)
 	int status;
 
 	dumper_init(&dumper, invocation->kind, invocation->settings->prefix);
-	dumper.remote = collection_find(invocation, (struct remote_wanted){.is_persistent = true}, &dumper.shape);
+	dumper.remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_FAILOVER}, &dumper.shape);
 	if (invocation->kind == COLLECTION_PQUEUE && !remote_has_capabilities(dumper.remote, SKILL_HOLDING))
 		dumper.pages.last_list = PAGES_READY;
 	do

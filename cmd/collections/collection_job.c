@@ -129,7 +129,8 @@ int collection_job_run(const struct collection_invocation *invocation)
 	if (common.has_wait && !common.has_timeout)
 		common.timeout = MSEC_NEVER;                                     /* -w is the limit */
 	worker.remote = collection_find(invocation,
-		(struct remote_wanted){.common = &common, .writes = true, .is_persistent = true}, &options.shape);
+		(struct remote_wanted){.common = &common, .permission = ACCESS_WRITE, .waiting = WAITS_FOR_FAILOVER},
+		&options.shape);
 	if (common.has_wait)
 		until = common.wait == MSEC_NEVER ? MSEC_NEVER : remote_started(worker.remote) + common.wait;
 	job_claim_init_pool(&worker.claim, worker.remote, options);

@@ -72,7 +72,7 @@ int collection_held_run(const struct collection_invocation *invocation)
 
 	if (invocation->count != 0 || (settings->taken && settings->failed))
 		usage_error("%s takes STORE and at most one of --taken and --failed", invocation->verb);
-	remote = collection_find(invocation, (struct remote_wanted){.is_persistent = false}, &list.shape);
+	remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_RESULT}, &list.shape);
 	if (!remote_check_capability(remote, SKILL_HOLDING))
 		return remote_free(remote, EXIT_PROTOCOL);
 	while (status == EXIT_YES && (status = collection_read_page(remote, settings, &list.pages)) == EXIT_YES)

@@ -383,8 +383,8 @@ int collection_load_run(const struct collection_invocation *invocation)
 	loader.encode = loader.has_keys ? verb_find(invocation->kind, invocation->verb)->part
 					: entry_encoders[invocation->kind];
 	loader.removes = loader.has_keys && strcmp(invocation->verb, "add") != 0;
-	loader.remote = collection_find(invocation, (struct remote_wanted){.writes = true, .limits_silence = true},
-		&loader.shape);
+	loader.remote = collection_find(invocation,
+		(struct remote_wanted){.permission = ACCESS_WRITE, .waiting = WAITS_WHILE_RESPONSIVE}, &loader.shape);
 	status = await_leader(loader.remote);
 	if (status == EXIT_YES) {
 		loader.input = collection_input_open(

@@ -31,7 +31,7 @@ static struct bytes take_batch(struct bytes *keys)
 static int read_first(const struct collection_invocation *invocation, struct buffer *keys, enum type *type)
 {
 	struct collection_shape shape;
-	struct remote *remote = collection_find(invocation, (struct remote_wanted){.is_persistent = true}, &shape);
+	struct remote *remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_FAILOVER}, &shape);
 	struct collection_pages pages = {.shape = &shape, .entry = on_entry, .self = keys};
 	int status;
 
@@ -62,7 +62,7 @@ static int check_second(const struct collection_invocation *invocation, struct b
 {
 	struct collection_shape shape;
 	struct remote *remote = collection_find(invocation,
-		(struct remote_wanted){.name = invocation->operand[0], .is_persistent = true}, &shape);
+		(struct remote_wanted){.name = invocation->operand[0], .waiting = WAITS_FOR_FAILOVER}, &shape);
 	int status = EXIT_YES;
 
 	if (shape.type[PART_KEY] != type) {

@@ -133,7 +133,7 @@ int collection_tail_run(const struct collection_invocation *invocation)
 	uint64_t version;
 	int status;
 
-	remote = collection_find(invocation, (struct remote_wanted){.is_persistent = true}, &tail.shape);
+	remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_FAILOVER}, &tail.shape);
 	runtime_mind_reader(remote_runtime(remote));
 	status = read_length(&tail, remote, true);
 	if (status == EXIT_YES)

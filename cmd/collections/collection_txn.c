@@ -205,7 +205,7 @@ int collection_txn_run(const struct collection_invocation *invocation)
 		usage_error("txn takes only STORE; the steps are read from stdin");
 	collection_require(invocation, true);
 	text = read_lines();
-	remote = collection_find(invocation, (struct remote_wanted){.writes = true}, &shape);
+	remote = collection_find(invocation, (struct remote_wanted){.permission = ACCESS_WRITE}, &shape);
 	status = make_steps(&transaction, text);
 	if (status == EXIT_YES)
 		status = remote_check_capability(remote, invocation->settings->ttl > 0 ? SKILL_JOBS : SKILL_TRANSACTIONS)

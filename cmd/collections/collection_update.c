@@ -336,7 +336,8 @@ int collection_update_run(const struct collection_invocation *invocation)
 		usage_error("%s takes STORE%s%s", invocation->verb, has_key ? " KEY" : "", updater.verb ? "" : " -- CMD");
 	updater.call = (struct verb_call){.shape = &updater.shape, .verb = updater.verb, .options = &options};
 	updater.remote = collection_find(invocation,
-		(struct remote_wanted){.is_brief = true, .is_persistent = true, .writes = true}, &updater.shape);
+		(struct remote_wanted){.is_brief = true, .waiting = WAITS_FOR_FAILOVER, .permission = ACCESS_WRITE},
+		&updater.shape);
 	status = remote_free(updater.remote, update(&updater));
 	verb_fini(&updater.call);
 	buffer_fini(&updater.before);

@@ -200,7 +200,7 @@ static struct remote *find_store(const struct collection_invocation *invocation,
 {
 	struct prediction prediction = {.invocation = invocation, .call = call};
 	struct remote *remote = collection_find(invocation,
-		(struct remote_wanted){.writes = call->verb->writes,
+		(struct remote_wanted){.permission = call->verb->writes ? ACCESS_WRITE : ACCESS_READ,
 			.is_brief = true,
 			.predict = call->verb->writes || call->options->input ? NULL : predict,
 			.predict_self = &prediction},
@@ -295,7 +295,10 @@ int collection_patient_run(const struct collection_invocation *invocation)
 	if (!common.has_timeout)
 		common.timeout = MSEC_NEVER;                                        /* -w is the limit */
 	remote = collection_find(invocation,
-		(struct remote_wanted){.common = &common, .writes = verb->writes, .is_persistent = true}, &shape);
+		(struct remote_wanted){.common = &common,
+			.permission = verb->writes ? ACCESS_WRITE : ACCESS_READ,
+			.waiting = WAITS_FOR_FAILOVER},
+		&shape);
 	until = common.wait == MSEC_NEVER ? MSEC_NEVER : remote_started(remote) + common.wait;
 	deadline = until == MSEC_NEVER ? MSEC_NEVER : until + COLLECTION_TIMEOUT;   /* for a request still in flight */
 	if (!common.has_timeout)

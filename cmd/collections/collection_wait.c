@@ -122,7 +122,7 @@ int collection_wait_run(const struct collection_invocation *invocation)
 	int status;
 
 	check(invocation);
-	remote = collection_find(invocation, (struct remote_wanted){.waits = true, .is_persistent = true}, &awaited.shape);
+	remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_GROUP}, &awaited.shape);
 	if (invocation->settings->members > 0)
 		return remote_free(remote,
 			status_await(&(struct status_condition){.members = invocation->settings->members}, remote));

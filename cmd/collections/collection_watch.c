@@ -270,7 +270,7 @@ int collection_watch_run(const struct collection_invocation *invocation)
 	int status;
 
 	check(invocation);
-	watcher.remote = collection_find(invocation, (struct remote_wanted){.is_persistent = true}, &watcher.shape);
+	watcher.remote = collection_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_FAILOVER}, &watcher.shape);
 	if (settings->outcomes && !remote_check_capability(watcher.remote, SKILL_JOBS))
 		return remote_free(watcher.remote, EXIT_PROTOCOL);
 	watcher.events = events_new(&(struct collection_events_options){.runtime = remote_runtime(watcher.remote),

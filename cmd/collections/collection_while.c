@@ -157,7 +157,8 @@ int collection_while_run(const struct collection_invocation *invocation)
 	notice_never_block();
 	if (!invocation->command || invocation->count != wanted)
 		usage_error("%s --while takes STORE KEY%s -- CMD", invocation->verb, wanted == 2 ? " VALUE" : "");
-	entry.remote = collection_find(invocation, (struct remote_wanted){.writes = true, .is_persistent = true}, &entry.shape);
+	entry.remote = collection_find(invocation,
+		(struct remote_wanted){.permission = ACCESS_WRITE, .waiting = WAITS_FOR_FAILOVER}, &entry.shape);
 	entry.fallback.consequence = "if several processes hold this key, it is removed when the newest one ends";
 	status = remote_free(entry.remote, hold_while_running(&entry));
 	buffer_fini(&entry.key);

@@ -231,7 +231,8 @@ int collection_work_run(const struct collection_invocation *invocation)
 {
 	const struct collection_settings *settings = invocation->settings;
 	struct work work = {.invocation = invocation};
-	struct remote_wanted wanted = {.writes = true, .is_persistent = true, .waits = !settings->common.has_wait};
+	struct remote_wanted wanted = {.permission = ACCESS_WRITE,
+		.waiting = settings->common.has_wait ? WAITS_FOR_FAILOVER : WAITS_FOR_GROUP};
 	struct collection_shape shape;
 	char missing[ENTRY_NAME_MAX + 64];
 	int status;
@@ -242,7 +243,7 @@ int collection_work_run(const struct collection_invocation *invocation)
 	if (settings->parallel > PARALLEL_MAX)
 		usage_error("-P: a worker can run at most %d jobs at once", PARALLEL_MAX);
 	snprintf(missing, sizeof missing, "no replica of pqueue '%s' was found", invocation->store);
-	wanted.missing = wanted.waits ? missing : NULL;
+	wanted.missing = wanted.waiting == WAITS_FOR_GROUP ? missing : NULL;
 	work.remote = collection_find(invocation, wanted, &shape);
 	if (!remote_check_capability(work.remote, SKILL_HOLDING))
 		return remote_free(work.remote, EXIT_PROTOCOL);

@@ -219,7 +219,7 @@ void inquiry_open(struct ca_inquiry *inquiry, const char *path, const struct com
 	inquiry->patience = common->has_timeout && common->timeout > 0 ? common->timeout : PATIENCE_DEFAULT;
 	prepare_access(inquiry, goal);
 	/* is_bulky selects QUIC even on this host. -W must not cancel the client before the policy is recorded. */
-	*client = (struct catalog_client){.common = *common, .is_bulky = true, .is_silent = true};
+	*client = (struct catalog_client){.common = *common, .traffic = TRAFFIC_BULK, .is_silent = true};
 	client->common.timeout = MSEC_NEVER;
 	client->common.has_timeout = false;
 	client->common.ignores_host_file = true;

@@ -49,7 +49,7 @@ static void check_names(const struct backup_request *request, const char *path)
 /* An id implies the key, so only a store that is not in the backup has to be asked. */
 static void learn_key(const struct job *job, struct backup_target *target)
 {
-	struct store_link link = {.wanted = {.is_local = true, .hides_wrong_key = true}};
+	struct store_link link = {.wanted = {.target = TARGET_LOCAL, .hides_wrong_key = true}};
 	struct remote *remote;
 	int status;
 
@@ -246,8 +246,10 @@ static int restore_into(const struct common *common, struct remote *remote, cons
 /* Returns the exit status. */
 static int replace_content(struct job *job, const struct backup_store *saved, const struct backup_target *target)
 {
-	struct store_link link = {
-		.wanted = {.needs_machine = true, .writes = true, .is_persistent = true, .knows_outcome = true}};
+	struct store_link link = {.wanted = {.needs_machine = true,
+					  .permission = ACCESS_WRITE,
+					  .waiting = WAITS_FOR_FAILOVER,
+					  .knows_outcome = true}};
 	struct remote *remote;
 	uint64_t version = 0;
 	int status;

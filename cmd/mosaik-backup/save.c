@@ -121,7 +121,7 @@ static int save_store(struct saver *saver, const struct backup_target *store)
 {
 	const struct texts *keys = &saver->settings->keys;
 	struct backup_save save = {.writer = &saver->writer, .store = {.shape = store->shape, .id = store->id}};
-	struct store_link link = {.wanted = {.is_persistent = true, .hides_wrong_key = true}};
+	struct store_link link = {.wanted = {.waiting = WAITS_FOR_FAILOVER, .hides_wrong_key = true}};
 	int status = EXIT_YES;
 	struct remote *remote = store_open(saver->settings, store, &link, &status);
 

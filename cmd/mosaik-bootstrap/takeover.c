@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/memory.h"
+#include "client/group_client.h"
 #include "os/directory.h"
 #include "cmd/member/data_key.h"
 #include "cmd/member/participant_data.h"
@@ -15,7 +16,7 @@
 #include "store/store_directory.h"
 #include "store/store_survey.h"
 
-#define POLL_EVERY 1000   /* msec between two status requests */
+#define POLL_EVERY 1000   /* msec between two searches for the leader */
 #define TIMEOUT 5000      /* msec until the next member is tried */
 
 /* ---- adopting the key ---- */
@@ -72,13 +73,11 @@ void takeover_key(const struct common *common, const struct texts *lines, const 
 struct takeover {
 	struct session *session;
 	struct participant_options options;
-	struct client_options client_options;
-	struct id lineage;       /* of the old copy; zero: it has no history */
-	struct client *client;   /* NULL: no request is in flight */
-	size_t next_index;       /* index of the next member to query, round-robin */
-	msec due;
-	bool has_answer;
-	bool has_leader;
+	struct group_client_options client_options;
+	struct id lineage;   /* of the old copy; zero: it has no history */
+	struct group_client client;   /* zeroed between searches */
+	struct client_status status;
+	msec retry_at;
 	bool has_warned;
 };
 
@@ -98,12 +97,15 @@ struct takeover *takeover_new(struct session *session, const struct participant_
 	takeover = memory_new(sizeof *takeover);
 	*takeover = (struct takeover){.session = session,
 		.options = *options,
-		.client_options = {.group = group,
-			.target = {options->kind, options->name},
+		.client_options = {.target = TARGET_LEADER,
+			.query = {options->kind, options->name},
+			.key = participant_terms(session->common, options).key,
 			.policy = options->policy,
-			.key = participant_terms(session->common, options).key},
-		.lineage = summary.lineage,
-		.has_leader = id_is_zero(&summary.lineage)};
+			.wait = TIMEOUT,
+			.group = group,
+			.status = &takeover->status,
+			.history = &takeover->lineage},
+		.lineage = summary.lineage};
 	warn("%s '%s' belongs to the key in '%s': this node joins as a new member when it finds the store's "
 	     "leader. If there is "
 	     "no other member, serve the store with -i '%s'",
@@ -111,78 +113,24 @@ struct takeover *takeover_new(struct session *session, const struct participant_
 	return takeover;
 }
 
-static void disconnect(struct takeover *takeover)
-{
-	if (takeover->client)
-		node_client_free(runtime_node(takeover->session->runtime), takeover->client);
-	takeover->client = NULL;
-}
-
 void takeover_free(struct takeover *takeover)
 {
 	if (!takeover)
 		return;
-	disconnect(takeover);
+	group_client_fini(&takeover->client);
+	client_status_fini(&takeover->status);
 	memory_wipe(takeover, sizeof *takeover);
 	memory_free(takeover);
 }
 
-/* Returns the next peer that lists the group, or NULL if there is none. */
-static const struct id *next_member(struct takeover *takeover, const struct catalog *catalog)
-{
-	const struct id *first = NULL;
-	const struct catalog_peer *peer;
-	size_t at = 0, count = 0;
-
-	while ((peer = catalog_next(catalog, &at)) != NULL) {
-		const struct card *card = &peer->entry->card;
-
-		if (!id_set_has(&card->groups, &takeover->client_options.group))
-			continue;
-		if (count++ == takeover->next_index) {
-			takeover->next_index++;
-			return &card->peer;
-		}
-		first = first ? first : &card->peer;
-	}
-	takeover->next_index = 1;
-	return first;
-}
-
-static void request_status(struct takeover *takeover, msec now)
-{
-	struct node *node = runtime_node(takeover->session->runtime);
-	const struct id *peer = next_member(takeover, node_catalog(node));
-
-	disconnect(takeover);
-	takeover->due = now + POLL_EVERY;
-	if (!peer)
-		return;
-	takeover->client = node_client(node, now, &takeover->client_options, &(struct dial){.peer = *peer});
-	if (node_client_ask(node, takeover->client, &(struct client_request){.kind = REQUEST_STATUS, .ticket = 1}) == OK)
-		takeover->due = now + TIMEOUT;
-}
-
-static void on_status(struct takeover *takeover, struct bytes bytes)
-{
-	struct client_status answer;
-
-	if (client_status_decode(bytes, &answer) != OK)
-		return;
-	takeover->has_leader = answer.status.online && id_equal(&answer.status.lineage, &takeover->lineage);
-	client_status_fini(&answer);
-}
-
 bool takeover_on_fact(struct takeover *takeover, const struct node_fact *fact)
 {
-	const struct client_fact *event = &fact->client_fact;
+	struct client_fact event = fact->client_fact;
 
-	if (fact->kind != NODE_CLIENT || fact->client != takeover->client)
+	if (fact->kind != NODE_CLIENT || fact->client != takeover->client.link)
 		return false;
-	if (event->kind == CLIENT_RESULT && event->reason == OK)
-		on_status(takeover, event->bytes);
-	takeover->has_answer |= event->kind == CLIENT_RESULT;
-	blob_drop(event->message);
+	(void)group_client_on_fact(&takeover->client, runtime_now(takeover->session->runtime), fact->client, &event);
+	blob_drop(fact->client_fact.message);
 	return true;
 }
 
@@ -203,16 +151,23 @@ static bool quarantine(struct takeover *takeover)
 
 bool takeover_turn(struct takeover *takeover, msec now)
 {
-	if (takeover->has_leader && quarantine(takeover))
-		return true;
-	takeover->has_leader = false;
-	if (takeover->has_answer) {
-		takeover->has_answer = false;
-		takeover->due = now + POLL_EVERY;
-		disconnect(takeover);
+	bool has_history = takeover_had_history(takeover);
+
+	if (!takeover->client.node) {
+		if (now < takeover->retry_at)
+			return false;
+		if (has_history)
+			group_client_init_direct(&takeover->client, now, runtime_node(takeover->session->runtime),
+				&takeover->client_options);
+	} else {
+		group_client_tick(&takeover->client, now);
 	}
-	if (now >= takeover->due)
-		request_status(takeover, now);
+	if (takeover->client.state == MEMBER_DIALLING)
+		return false;
+	if ((!has_history || takeover->client.state == MEMBER_CONNECTED) && quarantine(takeover))
+		return true;
+	group_client_fini(&takeover->client);
+	takeover->retry_at = now + POLL_EVERY;
 	return false;
 }
 
@@ -223,5 +178,5 @@ bool takeover_had_history(const struct takeover *takeover)
 
 msec takeover_deadline(const struct takeover *takeover)
 {
-	return takeover->due;
+	return takeover->client.node ? group_client_deadline(&takeover->client) : takeover->retry_at;
 }

@@ -317,7 +317,7 @@ void doctor_check_named(struct doctor *doctor, const char *token, const struct d
 
 bool doctor_open_source(struct doctor *doctor, struct catalog_client *client)
 {
-	*client = (struct catalog_client){.common = doctor->common, .is_persistent = true, .is_silent = true};
+	*client = (struct catalog_client){.common = doctor->common, .traffic = TRAFFIC_REPEATED, .is_silent = true};
 	/* A node that has just started may answer first, with an incomplete catalog. */
 	catalog_client_pin(client, &doctor->source);
 	client->common.has_wait = false;

@@ -118,7 +118,7 @@ static void open_to(struct catalog_client *guest, const struct catalog_settings 
 		open_to_id(guest, settings, *operand);
 		return;
 	}
-	guest->is_persistent = true;
+	guest->traffic = TRAFFIC_REPEATED;
 	catalog_client_pin(guest, operand);
 	catalog_client_open(guest);
 }

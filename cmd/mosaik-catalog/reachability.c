@@ -73,7 +73,7 @@ static void find_targets(const struct common *common, struct targets *out)
 /* Returns whether the member responded. */
 static bool probe(const struct common *common, char *token, struct reachability *out)
 {
-	struct catalog_client guest = {.common = *common, .is_persistent = true};
+	struct catalog_client guest = {.common = *common, .traffic = TRAFFIC_REPEATED};
 	enum runtime_view view = RUNTIME_UNSEEN;
 	msec until;
 

@@ -294,7 +294,7 @@ static bool pause_until(struct top *top, msec until)
 
 int top_run(const struct catalog_settings *settings, int count, char **operand)
 {
-	struct top top = {.guest = {.common = settings->common, .is_persistent = true}};
+	struct top top = {.guest = {.common = settings->common, .traffic = TRAFFIC_REPEATED}};
 	uint64_t shown = 0;
 	int status;
 

@@ -179,7 +179,7 @@ static bool poll_catalog(struct catalog_waiting *waiting, struct catalog_client 
 /* Replaces the client with one that asks only the named peers, and has the same deadline. */
 static void reopen_without_local(struct catalog_client *guest)
 {
-	struct catalog_client named = {.common = guest->common, .retries = true, .is_persistent = true};
+	struct catalog_client named = {.common = guest->common, .retries = true, .traffic = TRAFFIC_REPEATED};
 	int status;
 
 	named.common.no_local = true;
@@ -195,7 +195,7 @@ static void reopen_without_local(struct catalog_client *guest)
 int wait_run(const struct catalog_settings *settings, int count, char **operand)
 {
 	struct catalog_waiting waiting = {.for_absence = settings->absent};
-	struct catalog_client guest = {.common = settings->common, .retries = true, .is_persistent = true};
+	struct catalog_client guest = {.common = settings->common, .retries = true, .traffic = TRAFFIC_REPEATED};
 	const char *network = settings->common.network_text;
 	int status;
 

@@ -258,7 +258,7 @@ int watch_run(const struct catalog_settings *settings, int count, char **operand
 {
 	char **argv = options_command_words(&settings->common, count, operand, 1);
 	struct watch watch = {.settings = settings, .silent_since = MSEC_NEVER,
-		.guest = {.common = settings->common, .retries = true, .is_persistent = true, .is_silent = true}};
+		.guest = {.common = settings->common, .retries = true, .traffic = TRAFFIC_REPEATED, .is_silent = true}};
 	int status, failure = 0;
 
 	hook_check(argv, settings->retries, settings->settle);

@@ -17,7 +17,7 @@
 struct named_server {
 	struct id key;               /* zero: unknown */
 	struct id listed;            /* the peer whose entry listed the address; kept after the entry expires */
-	struct client *probe;        /* NULL: none */
+	struct group_client probe;
 	msec probe_at;
 };
 
@@ -36,16 +36,10 @@ struct lock_quorum *lock_quorum_open(struct remote *remote, const struct common 
 	return quorum;
 }
 
-static struct node *node_of(const struct lock_quorum *quorum)
-{
-	return runtime_node(remote_runtime(quorum->remote));
-}
-
 void lock_quorum_close(struct lock_quorum *quorum)
 {
 	for (size_t i = 0; i < quorum->common->peers.count; i++)
-		if (quorum->server[i].probe)
-			node_client_free(node_of(quorum), quorum->server[i].probe);
+		group_client_fini(&quorum->server[i].probe);
 	memory_free(quorum);
 }
 
@@ -111,17 +105,18 @@ static void probe(struct lock_quorum *quorum, size_t number)
 	struct named_server *server = &quorum->server[number];
 	struct dial dial = runtime_named_peer(remote_runtime(quorum->remote), number);
 	msec now = remote_now(quorum->remote);
-	struct client_options options;
+	struct group_client_options options;
 
 	if (dial.count == 0 || now < server->probe_at)
 		return;
-	if (server->probe)
-		node_client_free(node_of(quorum), server->probe);
-	options = (struct client_options){.group = lock_service_group(quorum->common),
-		.target = LOCK_TARGET,
-		.key = group_key(quorum->common, LOCK_GROUP_KIND, LOCK_GROUP_NAME, NULL)};
+	group_client_fini(&server->probe);
 	dial.peer = (struct id){{0}};   /* another server may have taken over the address */
-	server->probe = node_client(node_of(quorum), now, &options, &dial);
+	options = (struct group_client_options){.target = TARGET_PEER,
+		.query = {LOCK_GROUP_KIND, LOCK_GROUP_NAME},
+		.key = group_key(quorum->common, LOCK_GROUP_KIND, LOCK_GROUP_NAME, NULL),
+		.group = lock_service_group(quorum->common),
+		.peer = dial};
+	group_client_init_direct(&server->probe, now, runtime_node(remote_runtime(quorum->remote)), &options);
 	server->probe_at = now + PROBE_AGAIN;
 	memory_wipe(&options, sizeof options);
 }

@@ -473,9 +473,8 @@ static struct remote *find_server(const struct lock_request *lock, bool waits, s
 			"; if servers were retired, update -p or MOSAIK_PEERS"
 								  : NO_SERVER_TEXT,
 		.named_by = lock->settings->common.peers.count == 0 ? lock->remembered : NULL,
-		.waits = waits,
+		.waiting = waits ? WAITS_FOR_GROUP : WAITS_FOR_FAILOVER,
 		.is_brief = true,
-		.is_persistent = true,
 		.predict = remote_predict_fixed,
 		.predict_self = &first});
 }

@@ -131,7 +131,7 @@ int log_run(const struct invocation *invocation)
 	struct remote *remote;
 	int status;
 
-	remote = invocation_find(invocation, (struct remote_wanted){.is_local = settings->local, .is_persistent = true});
+	remote = invocation_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_FAILOVER});
 	runtime_mind_reader(remote_runtime(remote));
 	reading.output = output_open(runtime_loop(remote_runtime(remote)), STDOUT_FILENO, printed_wake, NULL);
 	status = print_log(&reading, remote);

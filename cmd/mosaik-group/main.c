@@ -42,7 +42,7 @@ struct remote *invocation_find(const struct invocation *invocation, struct remot
 	wanted.key_path = settings->key_path;
 	wanted.id = settings->id;
 	wanted.history = settings->history;
-	wanted.prefers_seed |= settings->local;
+	wanted.target = settings->local ? TARGET_SEED : wanted.target;
 	return remote_find(&wanted);
 }
 

@@ -96,15 +96,13 @@ static int send_query(struct remote *remote, const struct invocation *invocation
 
 int query_run(const struct invocation *invocation)
 {
-	const struct group_settings *settings = invocation->settings;
 	struct buffer query = {0};
 	struct remote *remote;
 	int status = EXIT_YES;
 
 	if (invocation->count != 1)
 		usage_error("query needs one TEXT, or - to read it from stdin");
-	remote = invocation_find(invocation,
-		(struct remote_wanted){.needs_machine = true, .is_brief = true, .is_local = settings->local});
+	remote = invocation_find(invocation, (struct remote_wanted){.needs_machine = true, .is_brief = true});
 	if (strcmp(invocation->operand[0], "-") == 0)
 		status = read_query(remote, &query);
 	else

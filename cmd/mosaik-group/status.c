@@ -22,16 +22,14 @@ static int show(const struct invocation *invocation, enum status_shown shown)
 			.name = LOCK_GROUP_NAME,
 			.history = settings->history,
 			.missing = "no lock server can be reached",
-			.is_local = true,
-			.prefers_seed = true,
+			.target = TARGET_SEED,
 			.is_brief = true,
-			.is_persistent = true});
+			.waiting = WAITS_FOR_FAILOVER});
 	else
 		remote = invocation_find(invocation,
-			(struct remote_wanted){.is_local = true,
-				.prefers_seed = true,
+			(struct remote_wanted){.target = TARGET_SEED,
 				.access = REMOTE_PREFER_SERVING,
-				.is_persistent = true,
+				.waiting = WAITS_FOR_FAILOVER,
 				.is_brief = true});
 	return remote_free(remote, status_show(&request, remote));
 }
@@ -62,6 +60,6 @@ int wait_run(const struct invocation *invocation)
 
 	if (!settings->leader && !settings->leader_is && settings->members == 0 && settings->committed == 0)
 		usage_error("wait needs a condition: --leader, --leader-is PEER, --members N or --committed INDEX");
-	remote = invocation_find(invocation, (struct remote_wanted){.waits = true, .is_persistent = true, .is_brief = true});
+	remote = invocation_find(invocation, (struct remote_wanted){.waiting = WAITS_FOR_GROUP, .is_brief = true});
 	return remote_free(remote, status_await(&awaited, remote));
 }

@@ -6,19 +6,23 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "client/group_client_internal.h"
+#include "node/node_refusal.h"
 
 /* All times are in msec. */
 #define SEARCH_INTERVAL 100
 #define SEARCH_INTERVAL_SLOW 1000   /* after the warning */
 #define WARN_AFTER 2000
 #define DIAL_TIMEOUT 1000           /* until another member is dialled */
+#define REVISIT_INTERVAL 500
+#define IDLE_AFTER 100              /* without a response, after which group_client_check_member checks */
+#define CHECK_TIMEOUT 3000          /* of that check */
 #define PROBE_TIMEOUT 1000          /* for a quorum to confirm the leader */
 #define GRACE 5000                  /* to replace a lost member */
 #define CHECK_INTERVAL 500          /* between health checks while a request is in flight */
 #define FOLLOW_CHECK_INTERVAL 3000  /* the same while following; also the timeout of that check */
 #define LEADERLESS_MAX 5000         /* longer than an election */
-#define SILENCE_MAX 5000            /* see limits_silence; the default timeout of a single write */
-#define OUTAGE_MAX 30000            /* see limits_silence; longer than several elections or a restart */
+#define SILENCE_MAX 5000            /* see WAITS_WHILE_RESPONSIVE; the default timeout of a single write */
+#define OUTAGE_MAX 30000            /* see WAITS_WHILE_RESPONSIVE; longer than several elections or a restart */
 #define STANDBY_MAX 1500            /* how long a scout's report of a leader is trusted */
 
 #define REROUTES_MAX 4
@@ -26,7 +30,56 @@
 #define TICKET_HEALTH UINT64_MAX
 #define TICKET_PROBE (UINT64_MAX - 1)
 
+static bool is_persistent(const struct group_client *client)
+{
+	return client->options.waiting == WAITS_FOR_FAILOVER || client->options.waiting == WAITS_FOR_GROUP;
+}
+
+bool group_client_is_local(const struct group_client *client)
+{
+	return client->options.target == TARGET_LOCAL || client->options.target == TARGET_SEED;
+}
+
 /* ---- links ---- */
+
+static void remove_slow(struct group_client *client, size_t index)
+{
+	group_client_close(client, &client->slow[index].link);
+	client->slow_count--;
+	for (size_t i = index; i < client->slow_count; i++)
+		client->slow[i] = client->slow[i + 1];
+}
+
+static void close_slow(struct group_client *client)
+{
+	while (client->slow_count > 0)
+		remove_slow(client, 0);
+}
+
+/* Closes the current dial, and continues with a slow one. */
+static void resume_slow(struct group_client *client, size_t index)
+{
+	group_client_close(client, &client->link);
+	client->link = client->slow[index].link;
+	client->member = client->slow[index].member;
+	client->slow[index].link = NULL;
+	remove_slow(client, index);
+	if (client->leader != LEADER_MISSING)   /* otherwise revisit is due */
+		client->check_at = MSEC_NEVER;
+}
+
+/* Only dials that may take seconds to fail are left. The scout asks a member that had no leader again at intervals. */
+static void revisit(struct group_client *client, msec now)
+{
+	bool revisits = client->probe == PROBE_ONLY_GROUP && client->leader == LEADER_MISSING;
+
+	client->check_at = revisits ? now + REVISIT_INTERVAL : MSEC_NEVER;
+	if (!revisits || client->scout || id_equal(&client->leaderless, &client->member))
+		return;
+	id_table_remove(&client->tried, &client->leaderless);
+	client->scout = group_client_dial(client, now, &client->scouted);
+	id_table_put(&client->tried, &client->leaderless, client);
+}
 
 /* Dials an untried member beside the current dial, which becomes the last slow one. Returns false if there is none. */
 static bool dial_beside(struct group_client *client, msec now)
@@ -34,7 +87,7 @@ static bool dial_beside(struct group_client *client, msec now)
 	struct client *link;
 
 	if (client->slow_count == GROUP_CLIENT_SLOW_MAX)
-		group_client_remove_slow(client, 0);
+		remove_slow(client, 0);
 	client->slow[client->slow_count].link = client->link;
 	client->slow[client->slow_count++].member = client->member;
 	link = group_client_dial(client, now, &client->member);
@@ -49,13 +102,14 @@ static bool dial_beside(struct group_client *client, msec now)
 
 void group_client_disconnect(struct group_client *client)
 {
-	group_client_close_slow(client);
+	close_slow(client);
 	group_client_close(client, &client->scout);
 	group_client_close(client, &client->link);
 	client->state = MEMBER_SEARCHING;
 	client->health = HEALTH_RESPONSIVE;
 	client->in_flight = 0;
 	client->standby_until = 0;
+	group_client_recall(client);
 	if (client->follow.state != FOLLOW_OFF)
 		client->follow.state = FOLLOW_PENDING;
 }
@@ -90,7 +144,7 @@ uint64_t group_client_ask(struct group_client *client, struct client *link, stru
 
 	if (request.ticket == 0)
 		request.ticket = ++client->ticket;
-	error = node_client_ask(client->fetch->node, link, &request);
+	error = node_client_ask(client->node, link, &request);
 	ASSERT(error == OK);
 	return request.ticket;
 }
@@ -126,7 +180,7 @@ static bool reports_stalled_leader(const struct client_fact *fact)
 	return group_client_read_status(fact, &status) && status.online && status.health.level == HEALTH_DOWN;
 }
 
-/* ---- the search for a member ---- */
+/* ---- refusals ---- */
 
 static void fail(struct group_client *client, enum group_client_action action)
 {
@@ -134,12 +188,94 @@ static void fail(struct group_client *client, enum group_client_action action)
 	client->action = action;
 }
 
+static void warn_once(struct group_client *client, enum group_client_action warning)
+{
+	if (!(client->warnings & (1U << warning)))
+		client->action = warning;
+	client->warnings |= 1U << warning;
+}
+
+/* A peer that may not be a member is barred: the search treats it as unlisted, so that it hides no true member. */
+static void note_denial(struct group_client *client, const struct client *link, const struct id *member, enum error reason)
+{
+	if (error_refuses_peer(reason) || (reason == ERROR_NO_PERMISSION && !client_refusal(link)->is_of_client)) {
+		id_table_put(&client->barred, member, client);
+		client->bar = reason;
+	} else if (error_refuses_us(reason) || reason == ERROR_NO_PERMISSION) {
+		client->denial = reason;
+		client->denials++;
+	}
+}
+
+/* Records why a member has refused the current dial or a slow one. Other reasons have no effect. */
+static void note_refusal(struct group_client *client, const struct client *link, const struct id *member, enum error reason)
+{
+	note_denial(client, link, member, reason);
+	/* Only this member is ignored from now on, so a false member cannot hide the true ones of its group. */
+	if (reason == ERROR_BOND_NOT_ALLOWED && ticket_refusal_is_unprotected(client_refusal(link))) {
+		struct id listing = find_listing(member, &client->group);
+
+		id_table_put(&client->unprotected, &listing, client);
+		return;
+	}
+	if (reason == ERROR_BOND_NOT_ALLOWED && !(client->is_refused && client->refusal.is_of_client))
+		client->refusal = *client_refusal(link);
+	client->is_refused |= reason == ERROR_BOND_NOT_ALLOWED;
+	client->is_key_wrong |= reason == ERROR_BOND_PROOF;
+	client->is_redirected |= reason == ERROR_CONFLICT;
+	client->is_turned_away |= reason == ERROR_NOT_LEADER;
+	client->is_full |= reason == ERROR_NO_CAPACITY;
+}
+
+/* The group is not listed because the node that answered lacks a certificate, as this host does. */
+static bool is_hidden(const struct group_client *client)
+{
+	const struct catalog_fetch *fetch = client->fetch;
+
+	return client->found.group.members == 0 && client->connections == 0 && !node_access(fetch->node) &&
+		node_cut_off_reason(node_catalog(fetch->node), &fetch->member) == ERROR_NO_CERTIFICATE &&
+		!catalog_fetch_has_open_requests(fetch);
+}
+
+/*
+ * After all members were tried: returns whether the client has failed. A close code that refuses this host is not signed. It
+ * ends the search only if every listed member sends one, or if no time is left.
+ */
+static bool ends_denied(struct group_client *client)
+{
+	if (is_hidden(client)) {
+		client->denial = ERROR_NO_CERTIFICATE;
+		fail(client, GROUP_CLIENT_DENIED);
+		return true;
+	}
+	if (client->denials > 0 && client->denials >= client->found.group.members) {
+		fail(client, GROUP_CLIENT_DENIED);
+		return true;
+	}
+	if (client->denials == 0)
+		client->denial = OK;
+	if (client->barred.count == 0 || client->found.group.members > 0)
+		client->bar = OK;
+	client->denials = 0;
+	id_table_fini(&client->barred); /* a peer may restart with another certificate */
+	return false;
+}
+
+static enum group_client_action final_action(const struct group_client *client)
+{
+	if (client->is_refused)
+		return GROUP_CLIENT_REFUSED;
+	return client->denial != OK || client->bar != OK ? GROUP_CLIENT_DENIED : GROUP_CLIENT_NO_MEMBER;
+}
+
+/* ---- the search for a member ---- */
+
 static bool may_wait(const struct group_client *client, msec now)
 {
 	const struct group_client_options *options = &client->options;
 
-	return options->wait == MSEC_NEVER || options->awaits_group || (client->connections > 0 && options->is_persistent) ||
-		now < client->waits_from + options->wait;
+	return options->wait == MSEC_NEVER || options->waiting == WAITS_FOR_GROUP ||
+		(client->connections > 0 && is_persistent(client)) || now < client->waits_from + options->wait;
 }
 
 static void search(struct group_client *client, msec now);
@@ -154,9 +290,7 @@ static void on_all_full(struct group_client *client, msec now)
 		return;
 	}
 	client->fetch->ask_at = now + SEARCH_INTERVAL_SLOW;
-	if (!client->has_warned_full)
-		client->action = GROUP_CLIENT_WARN_FULL;
-	client->has_warned_full = true;
+	warn_once(client, GROUP_CLIENT_WARN_FULL);
 }
 
 /* A group of the same name with the client's key may still be starting. */
@@ -169,16 +303,14 @@ static void on_wrong_key(struct group_client *client, msec now)
 		return;
 	}
 	client->fetch->ask_at = msec_min(now + SEARCH_INTERVAL_SLOW, until);
-	if (!client->has_warned_key && now >= client->waits_from + WARN_AFTER) {
-		client->action = GROUP_CLIENT_WARN_KEY;
-		client->has_warned_key = true;
-	}
+	if (now >= client->waits_from + WARN_AFTER)
+		warn_once(client, GROUP_CLIENT_WARN_KEY);
 }
 
 /* Even a persistent client waits for a new ticket only as long as the user has asked. */
 static void on_refused(struct group_client *client, msec now)
 {
-	msec until = client->options.awaits_ticket ? MSEC_NEVER : msec_after(client->waits_from, client->options.wait);
+	msec until = client->awaits_ticket ? MSEC_NEVER : msec_after(client->waits_from, client->options.wait);
 
 	if (now >= until)
 		fail(client, GROUP_CLIENT_REFUSED);
@@ -191,7 +323,7 @@ static void on_all_tried(struct group_client *client, msec now)
 	bool is_unlisted = client->found.group.members == 0;
 	bool is_overdue = client->options.warns && is_unlisted && now >= client->waits_from + WARN_AFTER;
 
-	if (group_client_ends_denied(client))
+	if (ends_denied(client))
 		return;
 	id_table_fini(&client->with_leader);
 	id_table_fini(&client->tried);
@@ -209,14 +341,13 @@ static void on_all_tried(struct group_client *client, msec now)
 	} else if (may_wait(client, now) || now < client->fetch->grace_until ||
 		(is_unlisted && catalog_fetch_is_new(client->fetch, now))) {
 		client->fetch->ask_at = now + (is_overdue ? SEARCH_INTERVAL_SLOW : SEARCH_INTERVAL);
-		if (is_overdue && !client->has_warned)
-			client->action = GROUP_CLIENT_WARN;
-		client->has_warned |= is_overdue;
+		if (is_overdue)
+			warn_once(client, GROUP_CLIENT_WARN);
 	} else if (client->leader == LEADER_MISSING) {
 		client->leader = LEADER_WAIVED; /* a member will report the missing leader to the caller */
 		search(client, now);
 	} else {
-		fail(client, group_client_final_action(client));
+		fail(client, final_action(client));
 	}
 }
 
@@ -246,7 +377,7 @@ static void choose_group(struct group_client *client, msec now)
 /* A waiting client probes even a single group, because it may be the remains of an older group with other types. */
 static void search(struct group_client *client, msec now)
 {
-	bool probes = client->options.needs_leader && client->connections == 0 && client->leader != LEADER_WAIVED;
+	bool probes = client->options.target == TARGET_QUORUM && client->connections == 0 && client->leader != LEADER_WAIVED;
 
 	group_client_disconnect(client);
 	client->probe = probes ? PROBE_ONLY_GROUP : PROBE_NONE;
@@ -258,22 +389,49 @@ static void search(struct group_client *client, msec now)
 		on_all_tried(client, now);
 }
 
+/*
+ * A member that has answered, if only with a refusal, shows that the slow ones do not just lack a direct path. But if its own
+ * ticket has failed, a slow one may be the true member, whose validator is still running.
+ */
+static bool keeps_slow(const struct group_client *client, enum error reason)
+{
+	if (client->slow_count == 0)
+		return false;
+	if (error_refuses_peer(reason) || error_refuses_us(reason))
+		return true;
+	if (reason == ERROR_BOND_NOT_ALLOWED || reason == ERROR_NO_PERMISSION)
+		return !client_refusal(client->link)->is_of_client;
+	return reason == ERROR_REFUSED || reason == ERROR_UNREACHABLE || reason == ERROR_NO_ANSWER;
+}
+
+static void on_slow_fact(struct group_client *client, const struct client *link, const struct client_fact *fact)
+{
+	for (size_t i = client->slow_count; i-- > 0;) {
+		if (link == client->slow[i].link && fact->kind == CLIENT_UP) {
+			resume_slow(client, i);
+		} else if (link == client->slow[i].link && fact->kind == CLIENT_DOWN) {
+			note_refusal(client, link, &client->slow[i].member, fact->reason);
+			remove_slow(client, i);
+		}
+	}
+}
+
 static void on_down(struct group_client *client, msec now, enum error reason)
 {
 	client->failure = reason;
-	group_client_note_refusal(client, client->link, &client->member, reason);
+	note_refusal(client, client->link, &client->member, reason);
 	client->follow.was_accepted |= client->follow.state == FOLLOW_ACTIVE && reason != ERROR_NO_CAPACITY;
 	if (client->state == MEMBER_CONNECTED)
 		client->fetch->grace_until = now + GRACE;
 	if (client->state == MEMBER_CONNECTED && client->is_refused && client->refusal.is_of_client)
 		client->waits_from = now; /* the wait for a new ticket begins */
 	exclude_member(client);
-	if (!group_client_keeps_slow(client, reason))
+	if (!keeps_slow(client, reason))
 		search(client, now);
 	else if (dial_beside(client, now))
-		group_client_remove_slow(client, client->slow_count - 1);
+		remove_slow(client, client->slow_count - 1);
 	else
-		group_client_resume_slow(client, client->slow_count - 1);
+		resume_slow(client, client->slow_count - 1);
 }
 
 /* ---- health checks ---- */
@@ -289,13 +447,13 @@ static void postpone_check(struct group_client *client, msec now)
 /* Whether another member could take over the requests in flight, or the follow. */
 static bool can_move(const struct group_client *client)
 {
-	return client->state == MEMBER_CONNECTED && !client->options.is_local &&
+	return client->state == MEMBER_CONNECTED && !group_client_is_local(client) &&
 		(client->in_flight > 0 ? client->delivery == DELIVERY_MOVABLE : client->follow.ticket != 0);
 }
 
 static bool has_pinned_write(const struct group_client *client)
 {
-	return client->state == MEMBER_CONNECTED && client->in_flight > 0 && client->proposes &&
+	return client->state == MEMBER_CONNECTED && client->in_flight > 0 && client->kind == REQUEST_PROPOSE &&
 		client->delivery == DELIVERY_PINNED;
 }
 
@@ -303,7 +461,7 @@ static bool has_pinned_write(const struct group_client *client)
 static bool is_idle_follower(const struct group_client *client)
 {
 	return client->state == MEMBER_CONNECTED && client->follow.ticket != 0 && client->in_flight == 0 &&
-		client->options.is_persistent;
+		is_persistent(client);
 }
 
 bool group_client_is_leaderless(const struct group_client *client)
@@ -322,7 +480,7 @@ static void send_scout(struct group_client *client, msec now)
 	/* The catalog may list new members by now, and the tried ones may have a leader again. */
 	id_table_fini(&client->tried);
 	exclude_member(client);
-	if (client->options.keeps_catalog)
+	if (client->check)
 		return;
 	if (can_move(client))
 		client->fetch->retry_until = MSEC_NEVER; /* the request stays in flight even if no node sends the catalog */
@@ -349,9 +507,9 @@ static void on_health(struct group_client *client, msec now, const struct client
 	if (group_client_is_leaderless(client) && client->follow.ticket == 0 && !options->has_deadline &&
 		now - client->leaderless_since - LEADERLESS_MAX >= options->wait)
 		fail(client, GROUP_CLIENT_NO_LEADER);
-	else if (has_pinned_write(client) && options->limits_silence && !options->has_deadline &&
+	else if (has_pinned_write(client) && options->waiting == WAITS_WHILE_RESPONSIVE && !options->has_deadline &&
 		now - client->leaderless_since - OUTAGE_MAX >= options->wait)
-		node_client_hang_up(client->fetch->node, client->link); /* the results and CLIENT_DOWN follow */
+		node_client_hang_up(client->node, client->link); /* the results and CLIENT_DOWN follow */
 	else
 		send_scout(client, now);
 }
@@ -361,24 +519,31 @@ static msec check_due_at(const struct group_client *client)
 	bool is_checked = is_idle_follower(client) || can_move(client) || has_pinned_write(client);
 
 	is_checked |= client->state == MEMBER_VETTING;
-	return client->state == MEMBER_DIALLING || is_checked ? client->check_at : MSEC_NEVER;
+	return client->state == MEMBER_DIALLING || (is_checked && client->fetch) ? client->check_at : MSEC_NEVER;
 }
 
 msec group_client_deadline(const struct group_client *client)
 {
-	return msec_min(check_due_at(client), client->state == MEMBER_CONNECTED ? client->roster.check_at : MSEC_NEVER);
+	msec due = msec_min(check_due_at(client), client->calls_due);
+
+	return client->state == MEMBER_CONNECTED ? msec_min(due, client->roster.check_at) : due;
 }
 
 void group_client_tick(struct group_client *client, msec now)
 {
-	if (client->state == MEMBER_CONNECTED)
+	group_client_expire_calls(client, now);
+	if (client->state == MEMBER_CONNECTED && client->fetch)
 		roster_tick(&client->roster, now, client->fetch, client->link);
 	if (now < check_due_at(client))
 		return;
+	if (!client->fetch) {
+		group_client_direct_on_failure(client, now, ERROR_NO_ANSWER);
+		return;
+	}
 	if (client->state == MEMBER_DIALLING) {
 		exclude_member(client);
 		if (!dial_beside(client, now))
-			group_client_revisit(client, now);
+			revisit(client, now);
 		return;
 	}
 	if (client->state == MEMBER_VETTING) {
@@ -391,8 +556,9 @@ void group_client_tick(struct group_client *client, msec now)
 	}
 	/* Intervals are counted, because the clock also advances while this process is suspended. */
 	client->silence += CHECK_INTERVAL;
-	if (has_pinned_write(client) && client->options.limits_silence && client->silence - SILENCE_MAX >= client->options.wait)
-		node_client_hang_up(client->fetch->node, client->link); /* the results and CLIENT_DOWN follow */
+	if (has_pinned_write(client) && client->options.waiting == WAITS_WHILE_RESPONSIVE &&
+		client->silence - SILENCE_MAX >= client->options.wait)
+		node_client_hang_up(client->node, client->link); /* the results and CLIENT_DOWN follow */
 	else if (client->health == HEALTH_SUSPECT && can_move(client))
 		send_scout(client, now);
 	else if (client->health == HEALTH_RESPONSIVE)
@@ -416,9 +582,9 @@ static bool on_connected(struct group_client *client, msec now, struct client_fa
 	client->last_group = client->group;
 	id_table_fini(&client->with_leader);
 	client->fetch->grace_until = 0;
-	if (client->options.is_persistent)
+	if (is_persistent(client))
 		client->fetch->retry_until = MSEC_NEVER;
-	client->roster.check_at = client->options.is_persistent ? now + ROSTER_INTERVAL : MSEC_NEVER;
+	client->roster.check_at = is_persistent(client) ? now + ROSTER_INTERVAL : MSEC_NEVER;
 	postpone_check(client, now);
 	if (client->follow.state == FOLLOW_PENDING)
 		group_client_start_follow(client);
@@ -497,6 +663,16 @@ static bool on_follow_busy(struct group_client *client, msec now)
 	return false;
 }
 
+/* Only the request that was denied is known to have had no effect. */
+static bool on_denial(struct group_client *client, const struct client_fact *fact)
+{
+	(void)group_client_on_call_result(client, fact);
+	group_client_recall(client);
+	client->denial = ERROR_NO_PERMISSION;
+	fail(client, GROUP_CLIENT_DENIED);
+	return false;
+}
+
 static bool on_message(struct group_client *client, msec now, struct client_fact *fact)
 {
 	bool is_result = fact->kind == CLIENT_RESULT;
@@ -506,7 +682,7 @@ static bool on_message(struct group_client *client, msec now, struct client_fact
 	if (client->follow.state == FOLLOW_ACTIVE && (fact->kind == CLIENT_EVENT || fact->ticket == TICKET_HEALTH))
 		client->follow.was_accepted = true;
 	if (is_result && fact->reason == ERROR_NO_PERMISSION)
-		return group_client_on_denial(client);
+		return on_denial(client, fact);
 	if (is_result && fact->ticket == TICKET_HEALTH) {
 		on_health(client, now, fact);
 		return false;
@@ -531,36 +707,19 @@ static bool on_message(struct group_client *client, msec now, struct client_fact
 	return true;
 }
 
-static bool is_call_denied(const struct group_client *client, const struct client_fact *fact)
-{
-	return fact->kind == CLIENT_RESULT && fact->ticket == client->call.ticket && fact->reason == ERROR_NO_PERMISSION;
-}
-
-/* A reset or a refused follow closes the link. If a call's write was in flight, it must not be sent to the next member. */
-static bool on_connected_fact(struct group_client *client, msec now, struct client_fact *fact)
-{
-	bool is_pending = client->call.state == CALL_SENT && !is_call_denied(client, fact);
-	bool is_at_risk = is_pending && client->writes && client->delivery == DELIVERY_PINNED;
-	bool is_for_caller = on_message(client, now, fact);
-
-	if (!is_at_risk || client->state == MEMBER_CONNECTED)
-		return is_for_caller;
-	client->delivery = DELIVERY_PINNED;
-	*fact = (struct client_fact){.kind = CLIENT_RESULT, .ticket = client->call.ticket, .reason = ERROR_INDETERMINATE};
-	return true;
-}
-
-bool group_client_on_fact(struct group_client *client, msec now, const struct client *link, struct client_fact *fact)
+static bool dispatch(struct group_client *client, msec now, const struct client *link, struct client_fact *fact)
 {
 	if (client->state == MEMBER_FAILED || group_client_drops_prefetch(client, fact))
 		return false;
+	if (!client->fetch)
+		return link == client->link && group_client_direct_on_fact(client, now, fact);
 	if (group_client_is_vet_result(fact) || client->state == MEMBER_VETTING) {
 		if (group_client_vet_on_fact(client, now, link, fact))
 			return on_connected(client, now, fact);
 		if (link != client->link || fact->kind != CLIENT_DOWN)
 			return false;
 	}
-	group_client_on_slow_fact(client, link, fact);
+	on_slow_fact(client, link, fact);
 	if (link != client->link)
 		return link == client->scout && on_scout(client, now, fact);
 	if (fact->kind == CLIENT_DOWN) {
@@ -572,17 +731,28 @@ bool group_client_on_fact(struct group_client *client, msec now, const struct cl
 		return false;
 	}
 	if (client->state == MEMBER_CONNECTED)
-		return on_connected_fact(client, now, fact);
+		return on_message(client, now, fact);
 	if (client->state == MEMBER_PROBING)
 		return fact->kind == CLIENT_RESULT && on_probe(client, now, fact);
 	ASSERT(client->state == MEMBER_DIALLING && fact->kind == CLIENT_UP);
-	group_client_close_slow(client);
+	close_slow(client);
 	group_client_close(client, &client->scout);
 	if (client->probe == PROBE_NONE)
 		return !group_client_vet_begin(client, now) && on_connected(client, now, fact);
 	client->state = MEMBER_PROBING;
 	request_health(client, client->link);
 	return false;
+}
+
+bool group_client_on_fact(struct group_client *client, msec now, const struct client *link, struct client_fact *fact)
+{
+	bool is_of_call;
+
+	if (!dispatch(client, now, link, fact))
+		return false;
+	is_of_call = fact->kind == CLIENT_RESULT && group_client_on_call_result(client, fact);
+	group_client_advance_calls(client, now);
+	return !is_of_call;
 }
 
 void group_client_on_catalog(struct group_client *client, msec now)
@@ -604,9 +774,20 @@ enum group_client_action group_client_next(struct group_client *client)
 
 /* ---- requests ---- */
 
-uint64_t group_client_send(struct group_client *client, msec now, const struct client_request *request)
+void group_client_note_request(struct group_client *client, const struct client_request *request)
 {
 	bool is_linearizable_read = request->kind == REQUEST_QUERY && request->level == QUERY_STRONG;
+
+	if (!list_is_empty(&client->calls[CALL_PINNED]))
+		return;
+	if (request->kind != REQUEST_HISTORIES)
+		client->writes = request->kind == REQUEST_PROPOSE || request->kind == REQUEST_ADMIN;
+	client->delivery = request->is_idempotent || is_linearizable_read ? DELIVERY_MOVABLE : DELIVERY_PINNED;
+	client->kind = request->kind;
+}
+
+uint64_t group_client_send(struct group_client *client, msec now, const struct client_request *request)
+{
 	struct client_request sent = group_client_adapt(client, &client->member, request);
 	uint64_t prefetched;
 
@@ -614,19 +795,25 @@ uint64_t group_client_send(struct group_client *client, msec now, const struct c
 		return 0;
 	sent.ticket = client->ticket + 1;
 	prefetched = group_client_claim_prefetch(client, &sent);
-	if (prefetched == 0 && node_client_ask(client->fetch->node, client->link, &sent) != OK)
+	if (prefetched == 0 && node_client_ask(client->node, client->link, &sent) != OK)
 		return 0;
-	if (request->kind != REQUEST_HISTORIES)
-		client->writes = request->kind == REQUEST_PROPOSE || request->kind == REQUEST_ADMIN;
-	client->delivery = client->options.is_idempotent || is_linearizable_read ? DELIVERY_MOVABLE : DELIVERY_PINNED;
-	if (client->options.is_idempotent)
+	group_client_note_request(client, request);
+	if (request->is_idempotent || (request->kind == REQUEST_PROPOSE && client->in_flight == 0))
 		postpone_check(client, now); /* the member had no reason to send anything */
-	else if (request->kind == REQUEST_PROPOSE && client->in_flight == 0)
-		postpone_check(client, now);
-	client->proposes = request->kind == REQUEST_PROPOSE;
 	client->sent_at = now;
 	client->in_flight++;
 	return prefetched != 0 ? prefetched : ++client->ticket;
+}
+
+bool group_client_check_member(struct group_client *client, msec now, struct group_call *call)
+{
+	if (now < client->waits_from + IDLE_AFTER)
+		return false;
+	call->request = (struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG, .wait = CHECK_TIMEOUT};
+	call->deadline = MSEC_NEVER;
+	client->check = call;
+	group_client_call(client, now, call);
+	return true;
 }
 
 bool group_client_move(struct group_client *client, msec now)
@@ -634,7 +821,7 @@ bool group_client_move(struct group_client *client, msec now)
 	exclude_member(client);
 	if (!dial_next(client, now))
 		return false;
-	if (!client->options.is_persistent || client->follow.is_exact)
+	if (!is_persistent(client) || client->follow.is_exact)
 		client->check_at = MSEC_NEVER; /* a slow member is not skipped */
 	return true;
 }
@@ -645,7 +832,7 @@ bool group_client_move(struct group_client *client, msec now)
  */
 static bool reroute(struct group_client *client, msec now)
 {
-	if (!client->proposes || client->delivery != DELIVERY_PINNED || client->reroutes == REROUTES_MAX)
+	if (client->kind != REQUEST_PROPOSE || client->delivery != DELIVERY_PINNED || client->reroutes == REROUTES_MAX)
 		return false;
 	exclude_member(client);
 	if (now < client->standby_until) {
@@ -661,6 +848,8 @@ static bool reroute(struct group_client *client, msec now)
 
 bool group_client_retry(struct group_client *client, msec now, enum error reason)
 {
+	if (!client->fetch)
+		return false;
 	if (reason == ERROR_NOT_ALLOWED)
 		return group_client_move(client, now); /* this member is read-only */
 	if ((reason == ERROR_BOND_NOT_ALLOWED || error_refuses_us(reason) || error_refuses_peer(reason)) && client->link) {
@@ -669,7 +858,8 @@ bool group_client_retry(struct group_client *client, msec now, enum error reason
 	}
 	if (reason == ERROR_NOT_LEADER && reroute(client, now))
 		return true;
-	if (!group_client_is_retryable(reason) || !may_wait(client, now) || (client->options.is_local && is_refusal(reason)))
+	if (!group_client_is_retryable(reason) || !may_wait(client, now) ||
+		(group_client_is_local(client) && is_refusal(reason)))
 		return false;
 	client->delivery = DELIVERY_NONE;
 	exclude_member(client);
@@ -678,13 +868,49 @@ bool group_client_retry(struct group_client *client, msec now, enum error reason
 	return true;
 }
 
+void group_client_require(struct group_client *client, uint64_t skills)
+{
+	client->options.query.skills |= skills;
+}
+
+void group_client_await_ticket(struct group_client *client, bool awaits)
+{
+	client->awaits_ticket = awaits;
+}
+
+static void init(struct group_client *client, struct node *node, const struct group_client_options *options)
+{
+	*client = (struct group_client){.options = *options,
+		.node = node,
+		.policy = options->policy,
+		.member = options->peer.peer,
+		.writes = options->writes,
+		.roster.check_at = MSEC_NEVER,
+		.calls_due = MSEC_NEVER};
+	for (size_t state = 0; state < CALL_STATES; state++)
+		list_init(&client->calls[state]);
+}
+
 void group_client_init(struct group_client *client, struct catalog_fetch *fetch, const struct group_client_options *options)
 {
-	*client = (struct group_client){.options = *options, .fetch = fetch, .waits_from = fetch->started_at};
+	ASSERT(options->target != TARGET_LEADER && options->target != TARGET_PEER);
+	init(client, fetch->node, options);
+	client->fetch = fetch;
+	client->waits_from = fetch->started_at;
+}
+
+void group_client_init_direct(struct group_client *client, msec now, struct node *node,
+	const struct group_client_options *options)
+{
+	ASSERT(options->target == TARGET_LEADER || options->target == TARGET_PEER);
+	init(client, node, options);
+	group_client_direct_search(client, now);
 }
 
 void group_client_fini(struct group_client *client)
 {
+	if (!client->node)
+		return;
 	group_client_disconnect(client);
 	group_client_close(client, &client->early.link);
 	buffer_fini(&client->follow.filter);
@@ -692,5 +918,5 @@ void group_client_fini(struct group_client *client)
 	id_table_fini(&client->with_leader);
 	id_table_fini(&client->unprotected);
 	id_table_fini(&client->barred);
-	memory_wipe(&client->options.key, sizeof client->options.key);
+	memory_wipe(client, sizeof *client);
 }

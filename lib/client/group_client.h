@@ -21,7 +21,7 @@
  * While CONNECTED:
  *
  *      health   RESPONSIVE -- silence --> SUSPECT -- any message --> CHECKING -- status --> RESPONSIVE
- *      call     IDLE --> BLOCKED -- room --> SENT -- result --> IDLE;  SENT -- no effect --> REFUSED -- next member --> SENT
+ *      call     WAITING -- room --> SENT or PINNED -- result --> DONE;  -- no effect --> REFUSED -- next member --> WAITING
  *      follow   PENDING --> CHECKING_HISTORY -- the member lags --> CHECKING_END --> ACTIVE -- failover --> PENDING
  *
  * A member without a leader holds a linearizable read, although another member may reach the quorum. So if a member is SUSPECT
@@ -39,6 +39,7 @@
 #ifndef CLIENT_GROUP_CLIENT_H
 #define CLIENT_GROUP_CLIENT_H
 
+#include "base/list.h"
 #include "client/catalog_fetch.h"
 #include "client/find.h"
 #include "client/resume.h"
@@ -47,8 +48,29 @@
 
 #define GROUP_CLIENT_SLOW_MAX 8
 
+/* Which member the client uses. */
+enum group_client_target {
+	TARGET_ANY,      /* any member; one with a leader is preferred */
+	TARGET_QUORUM,   /* the same, but while `wait` lasts, the first member must prove that it has a quorum */
+	TARGET_LOCAL,    /* any member, whose local state suffices */
+	TARGET_SEED,     /* the same, but the node that sent the catalog is preferred even if its version is older */
+	TARGET_LEADER,   /* the leader itself; see group_client_init_direct */
+	TARGET_PEER      /* only `peer`; likewise */
+};
+
+/* What the client waits for beyond `wait`. */
+enum group_client_waiting {
+	WAITS_FOR_RESULT,        /* the result of a pinned write, as long as its link is open */
+	WAITS_WHILE_RESPONSIVE,  /* the same, unless the member is silent or its leader stalls for 5 s, or, without a
+				  * deadline, it has no leader for 30 s; the write then ends as indeterminate */
+	WAITS_FOR_FAILOVER,      /* a result, and indefinitely for a member that replaces a lost one */
+	WAITS_FOR_GROUP          /* both, and indefinitely for the first member */
+};
+
 struct group_client_options {
-	struct find_query query;   /* kind, name, types, id, skills and needs_machine; more skills may be added later */
+	enum group_client_target target;
+	enum group_client_waiting waiting;
+	struct find_query query;   /* kind, name, types, id, skills and needs_machine */
 	struct id key;             /* of the group */
 	bool is_key_public;        /* see client.h */
 	bool connects_early;       /* open an early link; it should share the connection of the catalog request */
@@ -62,18 +84,45 @@ struct group_client_options {
 	uint64_t access;           /* see client.h */
 	bool falls_back;           /* use any history if no member of the serving one is reachable */
 	msec wait;                 /* how long to search and retry after the last response; MSEC_NEVER: indefinitely */
-	bool awaits_group;         /* search indefinitely, regardless of `wait` */
-	bool needs_leader;         /* while `wait` lasts, the first member must have a quorum */
 	bool has_deadline;         /* the driver ends a read; otherwise it fails after a few seconds without a leader */
 	bool warns;                /* GROUP_CLIENT_WARN is wanted */
-	bool is_local;             /* the member's local state suffices */
-	bool is_persistent;        /* wait indefinitely to replace a lost member */
 	bool awaits_key;           /* while `wait` lasts, a group with another key does not end the search */
-	bool awaits_ticket;        /* wait indefinitely for a refused ticket to be renewed; may be changed at any time */
-	bool limits_silence;       /* pinned writes end as indeterminate if the member is silent or its leader stalls for
-				    * 5 s plus `wait`; without a deadline, also if it has no leader for 30 s plus `wait` */
-	bool keeps_catalog;        /* the scout tries only the members that are listed already; may be changed at any time */
-	bool is_idempotent;        /* requests may be executed twice; may be changed at any time */
+	bool writes;               /* the first request will be a write */
+
+	/* Only for TARGET_LEADER and TARGET_PEER. The pointers are borrowed. */
+	struct id group;
+	struct dial peer;               /* TARGET_PEER */
+	struct client_status *status;   /* TARGET_LEADER: replaced by each member's answer; its leader is tried first */
+	const struct id *history;       /* TARGET_LEADER: leaders of other histories are skipped; NULL: any */
+	struct id_table *silent;        /* peers that did not answer, which are tried last; updated; may be NULL */
+};
+
+/* PINNED: a write that must not be repeated is in flight. SENT: any other request is. */
+enum group_call_state { CALL_WAITING, CALL_SENT, CALL_PINNED, CALL_REFUSED, CALL_DONE, CALL_STATES };
+
+struct group_call {
+	/* Filled in by the caller. */
+	struct client_request request;   /* not a follow */
+	msec deadline;                   /* MSEC_NEVER: none */
+
+	enum group_call_state state;
+	struct list place;
+	uint64_t ticket;
+	size_t sends;                    /* after several, the result may be that of a duplicate */
+	struct client_fact result;
+};
+
+struct group_follow {
+	enum { FOLLOW_OFF, FOLLOW_PENDING, FOLLOW_CHECKING_HISTORY, FOLLOW_CHECKING_END, FOLLOW_ACTIVE } state;
+	enum follow_what what;
+	struct buffer filter;
+	bool was_accepted; /* by any member so far */
+	bool is_exact; /* `resume` is in use */
+	struct resume resume;
+	uint64_t ticket, check_ticket;
+	struct id reset_by; /* the first member that lacked the next event; zero: none */
+	struct id history; /* zero: not known yet */
+	uint64_t seen; /* the highest position that this history is known to have */
 };
 
 enum group_client_action {
@@ -91,7 +140,9 @@ enum group_client_action {
 
 struct group_client {                  /* the driver may read every field */
 	struct group_client_options options;
-	struct catalog_fetch *fetch;
+	struct node *node;
+	struct catalog_fetch *fetch;   /* NULL: the target is the leader or one peer */
+	const struct ticket_policy *policy;   /* for new links */
 	enum group_client_action action;
 	enum { MEMBER_SEARCHING, MEMBER_DIALLING, MEMBER_PROBING, MEMBER_VETTING, MEMBER_CONNECTED, MEMBER_FAILED } state;
 	struct client *link, *scout;   /* NULL: none */
@@ -115,7 +166,8 @@ struct group_client {                  /* the driver may read every field */
 	size_t denials;                /* how many members in `tried` did */
 	msec waits_from;               /* the start of options.wait */
 	enum error failure;            /* why the last member failed */
-	bool has_warned, has_warned_full, has_warned_key;
+	unsigned warnings;             /* the set of warning actions that were returned */
+	bool awaits_ticket;
 	bool is_full;                  /* a member in `tried` is at its limit of watchers, clients or connections */
 	bool is_key_wrong;             /* a member has rejected the key */
 	bool is_refused;               /* since the last connection, a link has ended because of a ticket */
@@ -129,7 +181,7 @@ struct group_client {                  /* the driver may read every field */
 	msec silence;                  /* the sum of the check intervals since the member's last message */
 	struct id standby;             /* another member that reported a leader */
 	msec standby_until;            /* when that report is too old */
-	struct roster roster;          /* CONNECTED, with is_persistent */
+	struct roster roster;          /* CONNECTED, if the client waits for a failover */
 
 	struct {
 		struct client *link;
@@ -146,39 +198,34 @@ struct group_client {                  /* the driver may read every field */
 		struct blob *message;  /* the encoded request; NULL: it can no longer be claimed */
 	} prefetch;
 
-	/* Requests. */
+	/* Requests. While a call is PINNED, it counts as the last request. */
 	uint64_t ticket;               /* the last one used */
 	size_t in_flight;
-	bool writes;                   /* the last request is a write; the driver may set this before the first */
+	bool writes;                   /* the last request is a write */
 	bool has_unknown_write;        /* a write was indeterminate, and no request has succeeded since */
-	bool proposes;                 /* the last request is a REQUEST_PROPOSE */
+	enum client_request_kind kind; /* of the last request */
 	msec sent_at;                  /* of the last request */
 	unsigned reroutes;             /* of refused writes, since the last success */
 	enum { DELIVERY_NONE, DELIVERY_PINNED, DELIVERY_MOVABLE } delivery; /* of the last request; NONE: no member has it */
-	struct {
-		enum { CALL_IDLE, CALL_BLOCKED, CALL_SENT, CALL_REFUSED } state;
-		const struct client_request *request;
-		uint64_t ticket;
-		bool was_repeated;
-	} call;
-
-	struct {
-		enum { FOLLOW_OFF, FOLLOW_PENDING, FOLLOW_CHECKING_HISTORY, FOLLOW_CHECKING_END, FOLLOW_ACTIVE } state;
-		enum follow_what what;
-		struct buffer filter;
-		bool was_accepted; /* by any member so far */
-		bool is_exact; /* `resume` is in use */
-		struct resume resume;
-		uint64_t ticket, check_ticket;
-		struct id reset_by; /* the first member that lacked the next event; zero: none */
-		struct id history; /* zero: not known yet */
-		uint64_t seen; /* the highest position that this history is known to have */
-	} follow;
+	struct list calls[CALL_STATES];
+	msec calls_due;                /* no call has an earlier deadline */
+	const struct group_call *check;   /* of group_client_check_member; NULL: none */
+	struct group_follow follow;
 };
 
-/* fetch: borrowed. */
+/* fetch: borrowed. The client must not be moved afterwards. */
 void group_client_init(struct group_client *client, struct catalog_fetch *fetch, const struct group_client_options *options);
-void group_client_fini(struct group_client *client);
+/*
+ * For TARGET_LEADER and TARGET_PEER, which administer a group and carry no data. The client tries each listed member once, or
+ * the peer, for `wait` each. It never fetches the catalog, retries or follows. If it fails, `failure` has the reason. For the
+ * leader, that is ERROR_BOND_PROOF for a wrong key, ERROR_BOND_NOT_ALLOWED or ERROR_NO_PERMISSION if there were only refusals
+ * (see `refusal`), and otherwise ERROR_NOT_LEADER.
+ */
+void group_client_init_direct(struct group_client *client, msec now, struct node *node,
+	const struct group_client_options *options);
+void group_client_fini(struct group_client *client);   /* end all calls first; zeroes the client, and accepts a zeroed one */
+void group_client_require(struct group_client *client, uint64_t skills);   /* members without them are no longer dialled */
+void group_client_await_ticket(struct group_client *client, bool awaits);  /* indefinitely, if it is refused */
 
 void group_client_on_hello(struct group_client *client, msec now, const struct id *peer);   /* for NODE_GREETED */
 /* Call group_client_next after each of these three inputs. */
@@ -189,10 +236,19 @@ void group_client_tick(struct group_client *client, msec now);
 enum group_client_action group_client_next(struct group_client *client);
 msec group_client_deadline(const struct group_client *client);
 
-/* Sends a request, with retries. *request is borrowed until group_client_call_ends returns true. */
-void group_client_call(struct group_client *client, msec now, const struct client_request *request);
-/* Takes each fact for the caller, except events. Returns true if *fact is now the call's result. */
-bool group_client_call_ends(struct group_client *client, msec now, struct client_fact *fact);
+/*
+ * Sends a request, and repeats it where that is safe. Any number of calls may be open; they take effect in any order. *call and
+ * the bytes of its request are borrowed until group_client_end_call. Calls stay open when the client fails.
+ */
+void group_client_call(struct group_client *client, msec now, struct group_call *call);
+/* Starts a call that replaces a silent or leaderless member by a listed one. Returns false if the member has just answered. */
+bool group_client_check_member(struct group_client *client, msec now, struct group_call *call);
+struct group_call *group_client_done_call(const struct group_client *client);   /* the oldest one; NULL: none */
+/*
+ * Returns the CLIENT_RESULT, whose message is taken by the caller. A call that is not done, or whose deadline has passed, ends
+ * with ERROR_INDETERMINATE if it may have an effect, and otherwise with ERROR_CANCELLED. Its late result is an ordinary fact.
+ */
+struct client_fact group_client_end_call(struct group_client *client, struct group_call *call);
 /* Whether a read is in flight at a member that reports no leader. */
 bool group_client_is_leaderless(const struct group_client *client);
 

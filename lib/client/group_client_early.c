@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "access/access.h"
+#include "base/memory.h"
 #include "discovery/group_name.h"
 #include "service/client_wire.h"
 
@@ -13,7 +14,7 @@
 struct client_request group_client_adapt(const struct group_client *client, const struct id *member,
 	const struct client_request *request)
 {
-	uint64_t skills = catalog_skills(node_catalog(client->fetch->node), member);
+	uint64_t skills = catalog_skills(node_catalog(client->node), member);
 	struct client_request adapted = *request;
 
 	if (!(skills & SKILL_SNAPSHOT_READS))
@@ -31,10 +32,12 @@ struct client *group_client_open(struct group_client *client, msec now, const st
 		.target = {client->options.query.kind, client->options.query.name},
 		.is_key_public = client->options.is_key_public,
 		.access = client->options.access,
-		.policy = client->options.policy,
+		.policy = client->policy,
 		.group = *group};
-	struct client *link = node_client(client->fetch->node, now, &options, &(struct dial){.peer = *member});
+	struct dial dial = client->options.target == TARGET_PEER ? client->options.peer : (struct dial){.peer = *member};
+	struct client *link = node_client(client->node, now, &options, &dial);
 
+	memory_wipe(&options.key, sizeof options.key);
 	group_client_vet_ask(client, link);
 	return link;
 }
@@ -52,7 +55,7 @@ static struct client *open_with_prefetch(struct group_client *client, msec now, 
 	struct client *link = group_client_open(client, now, &found->id, &found->peer);
 	struct client_request request;
 
-	if (!options->predict || options->needs_leader || client->connections > 0 || client->slow_count > 0 ||
+	if (!options->predict || options->target == TARGET_QUORUM || client->connections > 0 || client->slow_count > 0 ||
 		!options->predict(options->predict_self, found->types, &request) || !client_is_read(request.kind))
 		return link;
 	request = group_client_adapt(client, &found->peer, &request);
@@ -72,7 +75,7 @@ void group_client_close(struct group_client *client, struct client **link)
 		forget_prefetch(client);
 		client->prefetch.link = NULL;
 	}
-	node_client_free(client->fetch->node, *link);
+	node_client_free(client->node, *link);
 	*link = NULL;
 }
 
@@ -86,7 +89,8 @@ void group_client_on_hello(struct group_client *client, msec now, const struct i
 		return;
 	query.tried = &client->tried;
 	query.nearest = peer;
-	find_member(node_catalog(client->fetch->node), &query, &found);
+	query.is_nearest_chosen = client->options.target == TARGET_SEED;
+	find_member(node_catalog(client->node), &query, &found);
 	if (found.outcome != FIND_MEMBER || !id_equal(&found.group.peer, peer))
 		return;
 	client->early.group = found.group.id;
@@ -130,10 +134,11 @@ struct client *group_client_dial(struct group_client *client, msec now, struct i
 	query.present = client->link || client->probe == PROBE_ONE_OF_TWO ? &client->group : NULL;
 	query.tried = &client->tried;
 	query.nearest = client->early.link ? &client->early.member : &client->fetch->member;
+	query.is_nearest_chosen = client->options.target == TARGET_SEED;
 	query.ignored = &client->unprotected;
 	query.barred = &client->barred;
-	query.assumed = access_is_enforcing(node_access(client->fetch->node)) ? SKILLS_OF_CERTIFIED : 0;
-	find_member(node_catalog(client->fetch->node), &query, &client->found);
+	query.assumed = access_is_enforcing(node_access(client->node)) ? SKILLS_OF_CERTIFIED : 0;
+	find_member(node_catalog(client->node), &query, &client->found);
 	note_unprotected(client);
 	if (client->found.outcome != FIND_MEMBER)
 		return NULL;
@@ -146,7 +151,7 @@ struct client *group_client_dial(struct group_client *client, msec now, struct i
 
 void group_client_fix_types(struct group_client *client)
 {
-	const struct catalog_peer *member = catalog_find(node_catalog(client->fetch->node), &client->member);
+	const struct catalog_peer *member = catalog_find(node_catalog(client->node), &client->member);
 	const char *listed = member ? card_name(&member->entry->card, &client->group) : NULL;
 
 	if (listed)

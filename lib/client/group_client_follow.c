@@ -53,7 +53,7 @@ bool group_client_on_history(struct group_client *client, struct client_fact *fa
 	client->follow.history = status.lineage;
 	if (!id_is_zero(&known) && !id_equal(&status.lineage, &known))
 		return reset_follow(client, 0, fact);
-	if (id_is_zero(&known) || status.position >= client->follow.seen || client->options.is_local) {
+	if (id_is_zero(&known) || status.position >= client->follow.seen || group_client_is_local(client)) {
 		group_client_send_follow(client);
 		return false;
 	}

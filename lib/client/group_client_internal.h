@@ -10,17 +10,20 @@ void group_client_disconnect(struct group_client *client);
 /* Returns the ticket. */
 uint64_t group_client_ask(struct group_client *client, struct client *link, struct client_request request);
 bool group_client_read_status(const struct client_fact *fact, struct group_status *out);
+bool group_client_is_local(const struct group_client *client);
+void group_client_note_request(struct group_client *client, const struct client_request *request);   /* as the last request */
 
-/* group_client_call.c: whether the request definitely had no effect, and may succeed later. */
-bool group_client_is_retryable(enum error reason);
+/* group_client_call.c */
+bool group_client_is_retryable(enum error reason);   /* the request definitely had no effect, and may succeed later */
+bool group_client_on_call_result(struct group_client *client, const struct client_fact *fact);   /* false: not of a call */
+void group_client_advance_calls(struct group_client *client, msec now);   /* retries and sends those that can proceed */
+void group_client_expire_calls(struct group_client *client, msec now);
+void group_client_recall(struct group_client *client);   /* the calls in flight will get no result */
 
-/* group_client_denial.c */
-void group_client_note_denial(struct group_client *client, const struct client *link, const struct id *member,
-	enum error reason);
-/* After all members were tried. Returns whether the client has failed; otherwise the next round begins. */
-bool group_client_ends_denied(struct group_client *client);
-bool group_client_on_denial(struct group_client *client);   /* for the result ERROR_NO_PERMISSION; returns false */
-enum group_client_action group_client_final_action(const struct group_client *client);   /* when no time is left */
+/* group_client_direct.c */
+void group_client_direct_search(struct group_client *client, msec now);
+void group_client_direct_on_failure(struct group_client *client, msec now, enum error reason);   /* of the current member */
+bool group_client_direct_on_fact(struct group_client *client, msec now, struct client_fact *fact);
 
 /* group_client_early.c */
 struct client *group_client_open(struct group_client *client, msec now, const struct id *group, const struct id *member);
@@ -36,23 +39,6 @@ struct client_request group_client_adapt(const struct group_client *client, cons
 uint64_t group_client_claim_prefetch(struct group_client *client, const struct client_request *request);
 /* Returns whether the fact is the result of a prefetched read that was not claimed. */
 bool group_client_drops_prefetch(struct group_client *client, const struct client_fact *fact);
-
-/* group_client_slow.c */
-/*
- * Only dials that may take seconds to fail are left. A member that had no leader may have one by now, so the scout asks it
- * again at intervals. Sets `check_at`.
- */
-void group_client_revisit(struct group_client *client, msec now);
-void group_client_remove_slow(struct group_client *client, size_t index);
-void group_client_close_slow(struct group_client *client);
-void group_client_resume_slow(struct group_client *client, size_t index);   /* closes the current dial, and takes its place */
-/* Records why a member has refused the current dial or a slow one. Other reasons have no effect. */
-void group_client_note_refusal(struct group_client *client, const struct client *link, const struct id *member,
-	enum error reason);
-/* Whether the slow dials continue after the current one has failed for this reason. */
-bool group_client_keeps_slow(const struct group_client *client, enum error reason);
-/* If `link` is a slow dial, resumes it when it is up, and removes it when it has failed. */
-void group_client_on_slow_fact(struct group_client *client, const struct client *link, const struct client_fact *fact);
 
 /* group_client_vet.c */
 void group_client_vet_ask(struct group_client *client, struct client *link);   /* for each new link */

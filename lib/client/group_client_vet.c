@@ -15,13 +15,13 @@
 #define TICKET_VET_STATUS (UINT64_MAX - 3)
 #define TICKET_VET_READ (UINT64_MAX - 4)
 
-/* With needs_leader, the probe does this job. With a key file or a policy, the status would cost a round trip. */
+/* For TARGET_QUORUM, the probe does this job. With a key file or a policy, the status would cost a round trip. */
 static bool vets(const struct group_client *client)
 {
 	const struct group_client_options *options = &client->options;
 
-	return client->writes && client->connections == 0 && !options->needs_leader && !options->is_local &&
-		options->access == 0 && options->is_key_public && !options->policy;
+	return client->writes && client->connections == 0 && options->target == TARGET_ANY && options->access == 0 &&
+		options->is_key_public && !options->policy;
 }
 
 void group_client_vet_ask(struct group_client *client, struct client *link)
@@ -61,7 +61,7 @@ static void look_around(struct group_client *client, msec now)
 			.wait = LOOK_TIME});
 	id_table_put(&client->tried, &client->member, client);
 	send_scout(client, now);
-	if (client->scout || client->options.keeps_catalog)
+	if (client->scout)
 		return;
 	catalog_fetch_widen(client->fetch, now);
 	client->fetch->ask_at = now;

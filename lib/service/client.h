@@ -122,6 +122,7 @@ struct client_request {
 	enum client_snapshot snapshot;       /* QUERY */
 	bool feed;                           /* PROPOSE: answered when the member has begun with the command, which may still be lost */
 	bool is_chained;                     /* PROPOSE outside a unit: refused if an earlier chained one on the link was */
+	bool is_idempotent;                  /* it may be executed twice; only for the client's own retries, and not sent */
 	uint64_t position;                   /* QUERY: awaited. FOLLOW: the first one; 0: from now on */
 	uint64_t unit;                       /* PROPOSE: unit_position (unit.h); 0: a command of its own */
 	uint64_t wait;                       /* QUERY: msec until ERROR_TIMEOUT; 0: the longest that the member allows */

@@ -29,6 +29,8 @@ struct command {
 	const char *key;     /* as with -k; NULL: the members' key, which is then public */
 	bool has_second_seed;                     /* requests after the first also go to FIRST */
 	msec wait;				/* as with -w */
+	const struct group_client_options *direct;   /* replace the client once the catalog has arrived; NULL: do not */
+	msec timeout;                             /* of the call; 0: none */
 	msec catalog_lag;                         /* added to the arrival of the catalog */
 };
 
@@ -39,6 +41,8 @@ struct outcome {
 	enum group_client_action failure;
 	size_t member;          /* the place that answered */
 	msec took;
+	struct find_result found;
+	bool is_redirected;
 	uint64_t disclosed;     /* messages that contained SECRET */
 };
 
@@ -47,6 +51,9 @@ struct world {
 	struct sim_event timer, catalog;
 	struct catalog_fetch fetch;
 	struct group_client client;
+	struct group_call call;
+	bool is_calling;
+	struct id group;        /* of the member that was started last */
 	struct id source;       /* of the catalog that is held back */
 	struct command command;
 	struct outcome outcome;
@@ -69,12 +76,37 @@ static bool predict(void *self, const char *types, struct client_request *out)
 	return true;
 }
 
+static struct client_fact end_call(struct world *world)
+{
+	struct client_fact result = group_client_end_call(&world->client, &world->call);
+
+	blob_drop(result.message);
+	world->is_calling = false;
+	return result;
+}
+
+static void take_result(struct world *world, msec now)
+{
+	struct client_fact result;
+
+	if (!group_client_done_call(&world->client))
+		return;
+	result = end_call(world);
+	world->outcome = (struct outcome){.has_result = true,
+		.reason = result.reason,
+		.position = result.position,
+		.member = sim_place_of(world->sim, &world->client.member),
+		.took = now - world->fetch.started_at};
+	world->is_running = false;
+}
+
 static void on_timer(struct sim *sim, void *subject)
 {
 	struct world *world = subject;
 	msec due;
 
 	group_client_tick(&world->client, sim->now);
+	take_result(world, sim->now);
 	world->outcome.failure = group_client_next(&world->client);
 	world->is_running &= world->outcome.failure == GROUP_CLIENT_WAIT;
 	if (!world->is_running)
@@ -96,7 +128,12 @@ static void on_catalog(struct sim *sim, void *subject)
 	struct world *world = subject;
 
 	assert_true(catalog_fetch_on_response(&world->fetch, sim->now, &world->source));
-	group_client_on_catalog(&world->client, sim->now);
+	if (world->command.direct) {
+		group_client_fini(&world->client);
+		group_client_init_direct(&world->client, sim->now, world->fetch.node, world->command.direct);
+	} else {
+		group_client_on_catalog(&world->client, sim->now);
+	}
 	sim_at(sim, &world->timer, sim->now);
 }
 
@@ -105,17 +142,13 @@ static void on_client_fact(struct world *world, msec now, const struct client *l
 	if (!group_client_on_fact(&world->client, now, link, &fact))
 		return;
 	assert_true(world->fetch.answers > 0);
-	if (world->client.call.state == CALL_IDLE) {
-		assert_int_equal(fact.kind, CLIENT_UP);
-		group_client_call(&world->client, now, world->command.request);
-	} else if (group_client_call_ends(&world->client, now, &fact)) {
-		world->outcome = (struct outcome){.has_result = true,
-			.reason = fact.reason,
-			.position = fact.position,
-			.member = sim_place_of(world->sim, &world->client.member),
-			.took = now - world->fetch.started_at};
-		world->is_running = false;
-	}
+	assert_int_equal(fact.kind, CLIENT_UP);
+	if (world->is_calling)
+		return;
+	world->is_calling = true;
+	world->call = (struct group_call){.request = *world->command.request,
+		.deadline = world->command.timeout > 0 ? now + world->command.timeout : MSEC_NEVER};
+	group_client_call(&world->client, now, &world->call);
 }
 
 static void on_fact(struct sim *sim, struct sim_node *node, const struct node_fact *fact)
@@ -153,10 +186,10 @@ static void begin(struct world *world, struct command command)
 			.is_key_public = !command.key,
 			.connects_early = true,
 			.wait = command.wait,
-			.needs_leader = command.wait > 0,
+			.target = command.wait > 0 ? TARGET_QUORUM : TARGET_ANY,
+			.writes = command.request->kind == REQUEST_PROPOSE,
 			.predict = predict,
 			.predict_self = &world->command});
-	world->client.writes = command.request->kind == REQUEST_PROPOSE;
 	sim_at(sim, &world->timer, sim->now);
 }
 
@@ -171,6 +204,12 @@ static struct outcome finish(struct world *world)
 	assert_false(world->is_running);
 	sim_cancel(world->sim, &world->timer);
 	sim_cancel(world->sim, &world->catalog);
+	if (world->is_calling)
+		(void)end_call(world);
+	if (!world->outcome.has_result)
+		world->outcome.reason = world->client.failure;
+	world->outcome.found = world->client.found;
+	world->outcome.is_redirected = world->client.is_redirected;
 	group_client_fini(&world->client);
 	sim_crash(world->sim, GUEST, false);
 	world->outcome.disclosed = world->sim->count.watched_sent;
@@ -201,6 +240,7 @@ static void start_member(struct world *world, enum place place, uint8_t voters_c
 	sim_start(sim, place, false);
 	options = node_group_options(sim->node[place].node, &options);
 	assert_int_equal(group_new(&options, NULL, sim->now, &group), OK);
+	world->group = *group_id(group);
 	assert_int_equal(node_group_adopt(sim->node[place].node, sim->now,
 				 &(struct node_group){.name = "log", .options = &options, .permit.target = {"group", "log"}},
 				 group),
@@ -337,7 +377,7 @@ static void two_groups_with_leaders_are_ambiguous_although_one_has_answered(void
 				.catalog_lag = i & 2 ? 5 * TRIP : 0});
 		assert_false(outcome.has_result);
 		assert_int_equal(outcome.failure, GROUP_CLIENT_NO_MEMBER);
-		assert_int_equal(world->client.found.outcome, FIND_AMBIGUOUS);
+		assert_int_equal(world->outcome.found.outcome, FIND_AMBIGUOUS);
 		assert_int_equal(outcome.disclosed, i & 1);
 	}
 }
@@ -365,7 +405,7 @@ static void of_two_conflicting_histories_only_the_serving_one_answers(void **sta
 			expect_result(run(world, (struct command){.seed = seed, .request = &read_request, .catalog_lag = lag}),
 				FIRST, 1);
 	expect_result(run(world, (struct command){.seed = SECOND, .request = &write_request}), FIRST, 2);
-	assert_true(world->client.is_redirected);
+	assert_true(world->outcome.is_redirected);
 }
 
 static void an_early_link_that_has_ended_is_dialled_again(void **state)
@@ -493,6 +533,73 @@ static void a_waiting_client_returns_to_a_member_that_had_no_leader(void **state
 	assert_in_range(outcome.took, 1000, 4500);
 }
 
+/* ---- deadlines ---- */
+
+static void a_deadline_cancels_a_read_and_makes_a_write_indeterminate(void **state)
+{
+	struct outcome read = run(*state,
+		(struct command){.seed = FIRST, .request = &read_request, .key = "the key", .timeout = 1});
+	struct outcome write = run(*state, (struct command){.seed = FIRST, .request = &write_request, .timeout = 1});
+
+	assert_int_equal(read.reason, ERROR_CANCELLED);
+	assert_int_equal(write.reason, ERROR_INDETERMINATE);
+	assert_int_equal(write.took, 3 * TRIP + 1);
+}
+
+/* ---- the leader and one peer ---- */
+
+static struct group_client_options direct_options(const struct world *world, enum group_client_target target)
+{
+	return (struct group_client_options){.target = target,
+		.query = {"group", "log"},
+		.key = key_of(NULL),
+		.wait = 1000,
+		.group = world->group};
+}
+
+static struct outcome read_direct(struct world *world, const struct group_client_options *options)
+{
+	return run(world, (struct command){.seed = BOOTSTRAP, .request = &read_request, .direct = options});
+}
+
+static void the_leader_is_found_despite_a_silent_member_and_a_wrong_hint(void **state)
+{
+	struct world *world = *state;
+	struct group_client_options options = direct_options(world, TARGET_LEADER);
+	struct client_status status = {.member_count = 0};
+	struct id_table silent = {0};
+
+	form_three_on_a_lan(world);
+	options.status = &status;
+	options.silent = &silent;
+	sim_cut(world->sim, GUEST, THIRD, true);
+	for (enum place hint = SECOND; hint <= THIRD; hint++) {
+		status.status.leader = world->sim->node[hint].identity.public_key;
+		expect_result(read_direct(world, &options), FIRST, 1);
+		assert_int_equal(status.member_count, 3);
+	}
+	assert_int_equal(silent.count, 1);
+	assert_int_equal(sim_place_of(world->sim, &silent.slot[0].key), THIRD);
+	options.history = &options.key;   /* the id of no history */
+	assert_int_equal(read_direct(world, &options).reason, ERROR_NOT_LEADER);
+	options.key = key_of("another key");
+	assert_int_equal(read_direct(world, &options).reason, ERROR_BOND_PROOF);
+	client_status_fini(&status);
+	id_table_fini(&silent);
+}
+
+static void a_client_of_one_peer_does_not_fail_over(void **state)
+{
+	struct world *world = *state;
+	struct group_client_options options = direct_options(world, TARGET_PEER);
+
+	form_three_on_a_lan(world);
+	options.peer.peer = world->sim->node[THIRD].identity.public_key;
+	expect_result(read_direct(world, &options), THIRD, 1);
+	sim_cut(world->sim, GUEST, THIRD, true);
+	assert_int_equal(read_direct(world, &options).reason, ERROR_NO_ANSWER);
+}
+
 /* ---- permissions ---- */
 
 #define CERTIFICATE(text) \
@@ -558,6 +665,9 @@ int main(void)
 		SCENARIO(the_refusal_of_a_slow_dial_is_reported),
 		SCENARIO(a_member_without_serve_causes_no_conflict_and_gets_no_request),
 		SCENARIO(a_group_of_the_same_name_without_serve_causes_no_ambiguity),
+		SCENARIO(a_deadline_cancels_a_read_and_makes_a_write_indeterminate),
+		SCENARIO(the_leader_is_found_despite_a_silent_member_and_a_wrong_hint),
+		SCENARIO(a_client_of_one_peer_does_not_fail_over),
 		SCENARIO(a_client_with_read_cannot_write),
 		SCENARIO(a_write_avoids_a_member_without_a_leader),
 		SCENARIO(a_waiting_client_returns_to_a_member_that_had_no_leader),

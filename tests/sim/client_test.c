@@ -26,6 +26,7 @@
 #define MEMBERS_MAX 5
 #define CLIENTS 4
 #define PIPELINE 4          /* writes in flight */
+#define CALLS 4             /* open calls of a concurrent client */
 #define WRITES_MAX 4096
 #define SILENCE_MAX 5100     /* msec, in addition to the wait */
 #define FAULTS_FROM 10000    /* msec; the group has formed by then */
@@ -49,6 +50,8 @@ enum counter {
 	PIPELINED_WRITES,
 	SILENT_MEMBERS,
 	STANDBY_FAILOVERS,
+	CONCURRENT_CALLS,
+	EXPIRED_CALLS,
 	GIVE_UPS,
 	LEADER_CHANGES,
 	COUNTERS
@@ -56,12 +59,20 @@ enum counter {
 
 static const char *const counter_name[COUNTERS] = {"acknowledged writes", "refused writes", "unknown writes", "reads", "events",
 	"resends", "prefetched reads", "failovers", "follower failovers", "scout failovers", "catalog failovers",
-	"pipelined writes", "silent members", "standby failovers", "give-ups", "leader changes"};
+	"pipelined writes", "silent members", "standby failovers", "concurrent calls", "expired calls", "give-ups",
+	"leader changes"};
 
 struct replica_host {
 	struct group *group;   /* NULL: crashed */
 	struct image disk;     /* the log is too short for snapshots */
 	size_t capacity;
+};
+
+struct user_call {
+	struct group_call call;
+	msec called_at;          /* 0: the slot is free */
+	uint64_t write;          /* the number being written; 0: a read */
+	uint64_t read_floor;     /* the highest position that any client had seen when the read began */
 };
 
 struct user {
@@ -73,10 +84,8 @@ struct user {
 	bool follows, calls, pipelines;
 	enum { USER_IDLE, USER_CALLING, USER_PIPELINING, USER_FAILED, USER_DONE } state;
 	msec next_at;            /* of the next call */
-	msec called_at;
-	struct client_request request;
-	uint64_t write;          /* the number being written; 0: a read */
-	uint64_t read_floor;     /* the highest position that any client had seen when the read began */
+	struct user_call call[CALLS];
+	size_t open, open_max;   /* calls */
 	uint64_t next_event;
 	struct {
 		uint64_t write, ticket;   /* ticket 0: not in flight */
@@ -212,9 +221,10 @@ static void start_user(struct user *user)
 		.connects_early = draw(run, 4) > 0,
 		.predict = predict_read,
 		.wait = wait,
-		.needs_leader = wait > 0,
-		.limits_silence = user->pipelines,
-		.is_persistent = user->follows};
+		.target = wait > 0 ? TARGET_QUORUM : TARGET_ANY,
+		.waiting = user->pipelines ? WAITS_WHILE_RESPONSIVE
+			: user->follows    ? WAITS_FOR_FAILOVER
+					   : WAITS_FOR_RESULT};
 
 	if (user->node->node)
 		group_client_fini(&user->client);
@@ -231,52 +241,80 @@ static void start_user(struct user *user)
 	if (user->follows)
 		group_client_follow(&user->client, FOLLOW_LOG, user->next_event, bytes_of(NULL, 0));
 	user->state = USER_IDLE;
+	user->open_max = user->pipelines || draw(run, 2) == 0 ? 1 : CALLS;
+}
+
+static bool may_call(const struct user *user, msec now)
+{
+	return user->calls &&
+		(user->state == USER_IDLE ||
+			(user->state == USER_CALLING && user->open < user->open_max && now < FAULTS_UNTIL));
 }
 
 static void begin_call(struct user *user, msec now)
 {
 	struct run *run = user->run;
+	struct user_call *own = user->call;
 
-	user->write = now < FAULTS_UNTIL && draw(run, 2) == 0 ? 0 : ++run->writes;
+	while (own->called_at != 0)
+		own++;
+	own->write = now < FAULTS_UNTIL && draw(run, 2) == 0 ? 0 : ++run->writes;
 	ASSERT(run->writes < WRITES_MAX);
-	user->read_floor = run->observed;
-	user->request = (struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG};
-	if (user->write != 0)
-		user->request = (struct client_request){.kind = REQUEST_PROPOSE,
-			.bytes = bytes_of(&user->write, sizeof user->write)};
+	own->read_floor = run->observed;
+	own->called_at = now;
+	own->call.request = (struct client_request){.kind = REQUEST_QUERY, .level = QUERY_STRONG};
+	if (own->write != 0)
+		own->call.request = (struct client_request){.kind = REQUEST_PROPOSE,
+			.bytes = bytes_of(&own->write, sizeof own->write)};
+	own->call.deadline = user->open_max > 1 && draw(run, 2) == 0 ? now + 1 + (msec)draw(run, 3000) : MSEC_NEVER;
+	run->count[CONCURRENT_CALLS] += user->open++ > 0;
 	user->state = USER_CALLING;
-	user->called_at = now;
-	group_client_call(&user->client, now, &user->request);
+	user->next_at = now + (msec)draw(run, 100);
+	group_client_call(&user->client, now, &own->call);
 }
 
-static void record_write(struct user *user, enum outcome outcome)
+static void record_write(struct user *user, uint64_t write, enum outcome outcome)
 {
-	user->run->outcome[user->write] = outcome;
+	user->run->outcome[write] = outcome;
 	user->run->count[outcome == ACKNOWLEDGED ? ACKNOWLEDGED_WRITES
 			: outcome == UNKNOWN     ? UNKNOWN_WRITES
 						 : REFUSED_WRITES]++;
 }
 
 /* A client is done when a write that began after the faults has been acknowledged. */
-static void end_call(struct user *user, msec now, const struct client_fact *result)
+static void end_call(struct user *user, msec now, struct user_call *own)
 {
 	struct run *run = user->run;
-	bool is_unknown = result->reason == ERROR_INDETERMINATE || result->reason == ERROR_TIMEOUT;
+	struct client_fact result = group_client_end_call(&user->client, &own->call);
+	bool is_unknown = result.reason == ERROR_INDETERMINATE || result.reason == ERROR_TIMEOUT;
 
-	run->count[RESENDS] += user->client.call.was_repeated;
-	user->state = result->reason == OK && user->called_at >= FAULTS_UNTIL ? USER_DONE : USER_IDLE;
+	run->count[RESENDS] += own->call.sends > 1;
+	run->count[EXPIRED_CALLS] += now == own->call.deadline;
+	expect(run, now <= own->call.deadline, "a call outlived its deadline");
+	blob_drop(result.message);
+	if (--user->open == 0)
+		user->state = result.reason == OK && own->called_at >= FAULTS_UNTIL ? USER_DONE : USER_IDLE;
+	own->called_at = 0;
 	user->next_at = now + 1 + (msec)draw(run, 600);
-	if (user->write != 0)
-		record_write(user, result->reason == OK ? ACKNOWLEDGED : is_unknown ? UNKNOWN : NOT_APPLIED);
-	if (result->reason != OK)
+	if (own->write != 0)
+		record_write(user, own->write, result.reason == OK ? ACKNOWLEDGED : is_unknown ? UNKNOWN : NOT_APPLIED);
+	if (result.reason != OK)
 		return;
-	run->count[READS] += user->write == 0;
-	if (user->write != 0)
-		expect(run, run->applied_at[user->write] == result->position, "an acknowledged write is not at its position");
+	run->count[READS] += own->write == 0;
+	if (own->write != 0)
+		expect(run, run->applied_at[own->write] == result.position, "an acknowledged write is not at its position");
 	else
-		expect(run, result->position >= user->read_floor, "a linearizable read is stale");
-	if (result->position > run->observed)
-		run->observed = result->position;
+		expect(run, result.position >= own->read_floor, "a linearizable read is stale");
+	if (result.position > run->observed)
+		run->observed = result.position;
+}
+
+static void end_done_calls(struct user *user, msec now)
+{
+	struct group_call *call;
+
+	while ((call = group_client_done_call(&user->client)) != NULL)
+		end_call(user, now, LIST_OF(call, struct user_call, call));
 }
 
 static void begin_pipeline(struct user *user, msec now)
@@ -305,10 +343,10 @@ static void on_piped_result(struct user *user, msec now, const struct client_fac
 		i++;
 	ASSERT(i < PIPELINE);
 	user->piped[i].ticket = 0;
-	user->write = user->piped[i].write;
-	record_write(user, result->reason == OK ? ACKNOWLEDGED : is_unknown ? UNKNOWN : NOT_APPLIED);
+	record_write(user, user->piped[i].write, result->reason == OK ? ACKNOWLEDGED : is_unknown ? UNKNOWN : NOT_APPLIED);
 	if (result->reason == OK)
-		expect(run, run->applied_at[user->write] == result->position, "an acknowledged write is not at its position");
+		expect(run, run->applied_at[user->piped[i].write] == result->position,
+			"an acknowledged write is not at its position");
 	else if (!is_unknown)
 		user->refusal = result->reason;
 	run->count[PIPELINED_WRITES]++;
@@ -329,8 +367,13 @@ static void check_pipeline(struct user *user, msec now)
 /* With no request in flight, the programs report that no write is pending. */
 static void give_up(struct user *user, msec now)
 {
-	if (user->state == USER_CALLING && user->write != 0)
-		record_write(user, user->client.in_flight == 0 ? NOT_APPLIED : UNKNOWN);
+	for (struct user_call *own = user->call; own < user->call + CALLS; own++) {
+		if (own->called_at == 0)
+			continue;
+		expect(user->run, own->call.state != CALL_PINNED || user->client.in_flight > 0,
+			"a pending write is not counted");
+		end_call(user, now, own);
+	}
 	user->run->count[GIVE_UPS]++;
 	user->state = USER_FAILED;
 	user->next_at = now + 500;
@@ -388,9 +431,7 @@ static void on_client_fact(struct user *user, msec now, const struct client *lin
 		on_event(user, &fact, is_injected);
 	else if (user->state == USER_PIPELINING && fact.kind == CLIENT_RESULT)
 		on_piped_result(user, now, &fact);
-	else if (user->state == USER_CALLING && group_client_call_ends(&user->client, now, &fact))
-		end_call(user, now, &fact);
-	count[PREFETCHED_READS] += prefetched != 0 && user->client.call.ticket == prefetched;
+	count[PREFETCHED_READS] += prefetched != 0 && user->call[0].call.ticket == prefetched;
 }
 
 static void on_user_fact(struct user *user, msec now, const struct node_fact *fact)
@@ -409,6 +450,7 @@ static void on_user_fact(struct user *user, msec now, const struct node_fact *fa
 		user->run->count[CATALOG_FAILOVERS] += user->fetch.answers > 1 && !id_equal(&source, &fact->peer);
 		group_client_on_catalog(&user->client, now);
 	}
+	end_done_calls(user, now);
 	if (group_client_next(&user->client) != GROUP_CLIENT_WAIT)
 		give_up(user, now);
 	sim_at(user->run->sim, &user->timer, now);
@@ -419,12 +461,13 @@ static void on_timer(struct sim *sim, void *subject)
 {
 	struct user *user = subject;
 	struct dial seed = {.count = 1, .address = {sim_address(user->node->place % user->run->members)}};
-	msec now = sim->now, due = user->next_at;
+	msec now = sim->now, due;
 
 	if (user->state == USER_FAILED && now >= user->next_at)
 		start_user(user);
 	if (user->state != USER_FAILED)
 		group_client_tick(&user->client, now);
+	end_done_calls(user, now);
 	if (group_client_next(&user->client) != GROUP_CLIENT_WAIT)
 		give_up(user, now);
 	if (user->state == USER_FAILED) {
@@ -434,14 +477,13 @@ static void on_timer(struct sim *sim, void *subject)
 	if (user->state == USER_IDLE && user->pipelines && now >= user->next_at && now < FAULTS_UNTIL &&
 		user->client.state == MEMBER_CONNECTED)
 		begin_pipeline(user, now);
-	if (user->state == USER_IDLE && user->calls && now >= user->next_at)
+	if (may_call(user, now) && now >= user->next_at)
 		begin_call(user, now);
 	if (catalog_fetch_next(&user->fetch, now) == CATALOG_FETCH_ASK_SEEDS) {
 		node_ask(user->node->node, now, &seed);
 		catalog_fetch_ask_peers(&user->fetch, now);
 	}
-	if (user->state != USER_IDLE || !user->calls)
-		due = MSEC_NEVER;
+	due = may_call(user, now) ? user->next_at : MSEC_NEVER;
 	due = msec_min(due, msec_min(group_client_deadline(&user->client), catalog_fetch_deadline(&user->fetch)));
 	if (due != MSEC_NEVER)
 		sim_at(sim, &user->timer, msec_max(due, now));

@@ -12,6 +12,7 @@
 #include "cmd/collections/subcommands.h"
 #include "cmd/values/values.h"
 #include "cmd/member/data_label.h"
+#include "cmd/member/lock_service.h"
 #include "cmd/member/participant.h"
 #include "cmd/options/group_name.h"
 #include "cmd/options/rules.h"
@@ -39,6 +40,7 @@ struct serve {
 	const struct collection_invocation *invocation;
 	struct collection_shape shape;
 	struct session session;
+	struct lock_service *locks;   /* NULL: this node is no lock server */
 	struct store_replica *replica;
 	size_t count;
 	struct serve_lines *lines;         /* NULL: stdin is not read */
@@ -122,7 +124,7 @@ static void pull_facts(struct serve *serve, msec now)
 	struct group_fact group;
 
 	while (node_next_fact(runtime_node(serve->session.runtime), &fact)) {
-		bool is_ours = false;
+		bool is_ours = lock_service_on_fact(serve->locks, now, &fact);
 
 		for (size_t i = 0; i < serve->count && !is_ours; i++) {
 			is_ours = participant_fact(&serve->replica[i].participant, now, &fact, &group);
@@ -171,6 +173,7 @@ static void turn(void *self, msec now)
 	}
 	if (serve->lines)
 		turn_lines(serve, now);
+	lock_service_turn(serve->locks, now);
 	for (size_t i = 0; i < serve->count; i++) {
 		ask_if_ready(&serve->replica[i], now);
 		participant_turn(&serve->replica[i].participant, now);
@@ -202,6 +205,7 @@ static void closing(void *self)
 {
 	struct serve *serve = self;
 
+	lock_service_close(serve->locks);
 	for (size_t i = 0; i < serve->count; i++)
 		participant_close(&serve->replica[i].participant);
 	serve_lines_close(serve->lines);
@@ -232,6 +236,8 @@ static void join(struct store_replica *replica, const struct session_options *ho
 		.expect = (uint8_t)settings->expect, .observers_read = true,
 		.preference = settings->reader ? PREFER_OBSERVER : PREFER_NORMAL, .join_only = settings->reader});
 	buffer_fini(&listed);
+	if (how)
+		serve->locks = lock_service_open_beside(&replica->participant);
 }
 
 static void start(struct serve *serve, bool reads_lines)

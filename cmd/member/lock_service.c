@@ -419,6 +419,17 @@ struct lock_service *lock_service_open(struct session *session, const struct ses
 	return lock_service;
 }
 
+struct lock_service *lock_service_open_beside(const struct participant *first)
+{
+	const struct participant_options *options = &first->options;
+
+	if (!options->data || options->join_only || options->preference != PREFER_NORMAL ||
+		!lock_service_has_port(first->session->common) || !lock_service_is_allowed(first->session))
+		return NULL;
+	return lock_service_open(first->session, NULL,
+		&(struct lock_service_options){.above = options->data, .expect = options->expect / 2 + 1});
+}
+
 bool lock_service_on_fact(struct lock_service *lock_service, msec now, const struct node_fact *fact)
 {
 	struct group_fact group_fact;

@@ -15,6 +15,7 @@
 #define LOCK_TARGET ((struct access_target){LOCK_GROUP_KIND, LOCK_GROUP_NAME})
 
 struct lock_service;
+struct participant;
 
 struct lock_service_options {
 	const char *data;      /* directory, copied; NULL: a restart loses all lock state */
@@ -35,6 +36,11 @@ struct state lock_service_state(void *self); /* for participant_options.state; i
 /* how: NULL if the session is already open. Exits if the data cannot be used. */
 struct lock_service *lock_service_open(struct session *session, const struct session_options *how,
 	const struct lock_service_options *options);
+/*
+ * Opens a lock server in the data directory of the program's first participant. Returns NULL unless that is an ordinary member
+ * with data and a fixed port, on a host that may serve locks.
+ */
+struct lock_service *lock_service_open_beside(const struct participant *first);
 /* Call for every fact of the node. Returns whether it concerned the lock group. Here and below, the service may be NULL. */
 bool lock_service_on_fact(struct lock_service *lock_service, msec now, const struct node_fact *fact);
 void lock_service_turn(struct lock_service *lock_service, msec now);

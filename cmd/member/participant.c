@@ -12,7 +12,6 @@
 
 #include "base/memory.h"
 #include "cmd/member/data_label.h"
-#include "cmd/member/lock_service.h"
 #include "cmd/member/async_open.h"
 #include "cmd/member/participant_data.h"
 #include "cmd/member/participant_log.h"
@@ -184,12 +183,6 @@ static int join(struct participant *participant, msec now)
 	return take_part(participant, now, &opening);
 }
 
-static bool keeps_locks(const struct participant_options *options, const struct common *common)
-{
-	return options->data && !options->is_lock_group && !options->join_only && options->preference == PREFER_NORMAL &&
-		lock_service_has_port(common);
-}
-
 static void begin(struct participant *participant, struct session *session, const struct participant_options *options)
 {
 	*participant = (struct participant){.session = session, .options = *options, .key_lock = -1};
@@ -283,9 +276,6 @@ void participant_open(struct participant *participant, struct session *session, 
 	status = join(participant, runtime_now(session->runtime));
 	if (status != EXIT_YES)
 		exit(status);
-	if (how && keeps_locks(options, common) && lock_service_is_allowed(session))
-		participant->keeper = lock_service_open(session, NULL,
-			&(struct lock_service_options){.above = options->data, .expect = options->expect / 2 + 1});
 	if (!options->over)
 		data_label_warn_missing(options->data);
 	if (!options->data && !options->is_lock_group && !session->common->quiet)
@@ -367,8 +357,6 @@ static void on_other_name(struct participant *participant, msec now, enum error 
 bool participant_fact(struct participant *participant, msec now, const struct node_fact *fact, struct group_fact *out)
 {
 	*out = (struct group_fact){.kind = GROUP_ROOM};
-	if (lock_service_on_fact(participant->keeper, now, fact))
-		return false;
 	if (fact->kind == NODE_GROUP_NAME && id_equal(&fact->group, &participant->id)) {
 		on_other_name(participant, now, fact->reason);
 		return true;
@@ -464,7 +452,6 @@ void participant_turn(struct participant *participant, msec now)
 		!participant_faults_lacks_ticket(participant))
 		awaited_turn(participant->session, now, &(struct awaited){AWAITED_MEMBER, participant->options.kind, participant->options.name,
 			&participant->id, participant->options.expect, group_role(participant->group).has_entries});
-	lock_service_turn(participant->keeper, now);
 	if (participant->group)
 		node_group_turn(node_of(participant), now, &participant->id);
 	note_commit(participant);
@@ -486,7 +473,6 @@ void participant_leave(struct participant *participant, msec now, int status)
 
 void participant_close(struct participant *participant)
 {
-	lock_service_close(participant->keeper);
 	async_job_abandon(participant->errand);
 	quit(participant, runtime_now(participant->session->runtime));
 	close_store(participant);

@@ -8,7 +8,6 @@
 #include "cmd/session/session.h"
 
 struct async_job;
-struct lock_service;
 struct participant_log;
 struct store;
 
@@ -51,7 +50,6 @@ struct participant {
 	struct group *group;             /* NULL before it is opened and after it has ended */
 	struct store *store;             /* NULL: in memory */
 	struct async_job *errand;           /* reads the data; NULL: that is over */
-	struct lock_service *keeper;           /* NULL: we keep no locks */
 	struct participant_log *log;     /* NULL: changes of leader and voters are not logged */
 	char *listed;                    /* a copy of the one in the options */
 	char *aside;                     /* where damaged data of the group lies, found now or earlier; NULL: there is none */
@@ -74,8 +72,7 @@ struct participant {
 /*
  * Opens the session and joins the group, or ends the process with one line. Without -i the key is kept with the data,
  * because the promises stored there belong to one identity. Warns once if nothing is kept on disk, unless -q was
- * given. how: NULL if another participant has already opened the session. The first one that has data and a fixed port, at which
- * others know us, also keeps the locks of the network (lock_service.h), in the same directory.
+ * given. how: NULL if another participant has already opened the session.
  */
 void participant_open(struct participant *participant, struct session *session, const struct session_options *how,
 	const struct participant_options *options);

@@ -14,6 +14,7 @@
 
 #include "cmd/machine/applier.h"
 #include "cmd/member/data_drop.h"
+#include "cmd/member/lock_service.h"
 #include "cmd/member/log_retention.h"
 #include "cmd/member/participant_data.h"
 #include "cmd/mosaik-group/entries.h"
@@ -29,6 +30,7 @@
 struct join {
 	const struct group_settings *settings;
 	struct session session;
+	struct lock_service *locks;   /* NULL: this node is no lock server */
 	struct participant participant;
 	struct log_retention keep;              /* without CMD */
 	struct feed *feed;                 /* NULL: stdin has ended */
@@ -99,7 +101,7 @@ static void pull_facts(struct join *join, msec now)
 	while (node_next_fact(node_of(join), &fact)) {
 		if (session_hear(&join->session, &fact))
 			stop(join, EXIT_REFUSED);
-		if (!participant_fact(&join->participant, now, &fact, &group))
+		if (lock_service_on_fact(join->locks, now, &fact) || !participant_fact(&join->participant, now, &fact, &group))
 			continue;
 		if (join->participant.group && group.kind == GROUP_RESULT)
 			on_result(join, &group);
@@ -183,6 +185,7 @@ static void turn(void *self, msec now)
 		stop(join, EXIT_DEADLINE);
 	}
 	propose(join, now);
+	lock_service_turn(join->locks, now);
 	participant_turn(&join->participant, now);
 	if (log_retention_turn(&join->keep, join->participant.group, now))
 		participant_turn(&join->participant, now);
@@ -217,6 +220,7 @@ static void closing(void *self)
 	struct join *join = self;
 
 	leader_command_close(&join->leading);
+	lock_service_close(join->locks);
 	participant_close(&join->participant);
 	applier_free(join->applier);
 	join->applier = NULL;
@@ -254,6 +258,7 @@ static void start(struct join *join, const char *group)
 	options.preference = settings->observer ? PREFER_OBSERVER : settings->reluctant ? PREFER_RELUCTANT : PREFER_NORMAL;
 	participant_open(&join->participant, &join->session, &(struct session_options){.common = &settings->common, .program = &program,
 		.self = join, .closing = closing}, &options);
+	join->locks = lock_service_open_beside(&join->participant);
 	join->applier = applier_new(&(struct applier_options){.participant = &join->participant, .argv = join->argv,
 		.snapshot_every = settings->snapshot_every, .print = print, .pending = pending, .self = join});
 	if (join->argv) {

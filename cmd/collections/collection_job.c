@@ -3,7 +3,7 @@
  *
  * Unlike `work`, it gives up when a request before or after CMD fails, forwards signals to CMD, and exits with CMD's status.
  */
-#include "cmd/collections/collection_command.h"
+#include "cmd/collections/subcommands.h"
 #include "cmd/collections/job_command.h"
 #include "cmd/options/notice.h"
 

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "cmd/collections/collection_command.h"
+#include "cmd/collections/subcommands.h"
 #include "cmd/collections/collection_pages.h"
 #include "cmd/values/values.h"
 #include "collections/lease.h"

@@ -4,7 +4,7 @@
  * CMD does not depend on the lease, so it runs without a guardian. If the lease is lost, CMD keeps running, and the entry is
  * written again when a member can be reached.
  */
-#include "cmd/collections/collection_command.h"
+#include "cmd/collections/subcommands.h"
 #include "cmd/lease/fallback.h"
 #include "cmd/lease/lease_holder.h"
 #include "cmd/lease/lease_supervisor.h"

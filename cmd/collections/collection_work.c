@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/memory.h"
-#include "cmd/collections/collection_command.h"
+#include "cmd/collections/subcommands.h"
 #include "cmd/collections/job_command.h"
 #include "cmd/options/notice.h"
 #include "os/stdio.h"

@@ -184,9 +184,15 @@ __attribute__((target("avx512f,avx512vl"))) static void hash_lanes_avx512(const 
 	hash_lanes(batch);
 }
 
+/* This feature is bit 31, for which CPU_FEATURE_ACTIVE of glibc 2.36 overflows a signed shift. */
+static bool has_avx512vl(void)
+{
+	return __x86_get_cpuid_feature_leaf(CPUID_INDEX_7)->active_array[cpuid_register_index_ebx] >> 31;
+}
+
 static void hash_in_parallel(const struct hash_batch *batch)
 {
-	if (CPU_FEATURE_ACTIVE(AVX512F) && CPU_FEATURE_ACTIVE(AVX512VL))
+	if (CPU_FEATURE_ACTIVE(AVX512F) && has_avx512vl())
 		hash_lanes_avx512(batch);
 	else if (CPU_FEATURE_ACTIVE(AVX2))
 		hash_lanes_avx2(batch);

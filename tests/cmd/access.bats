@@ -204,7 +204,11 @@ peers_of() { on "$1" mosaik-catalog -p "${address[$2]}" peers; }
 	eventually on a mosaik-map len conf -p "${address[a]}"
 	eventually lists a 3
 	for name in solo plain; do mv "$name.state" "$name.kept" && touch "$name.state"; done # they cannot store the policy
-	run -69 via a revoke laptop -W "$(scaled 1)"
+	has_seen_both() {
+		run via a revoke laptop -W "$(scaled 1)"
+		[[ $status == 69 && $output == *solo* && $output == *plain* ]]
+	}
+	eventually has_seen_both
 	stop solo
 	stop plain
 	eventually lists a 1

@@ -49,7 +49,8 @@ stalled() {
 	exec 6<pipe 7>&-
 	background mosaik-consume "$@" s >pipe 6<&- 2>consume.err
 	consumer=$pid
-	eventually pipe_is_full
+	is_stalled() { pipe_is_full || grep -qF 'error[deadline]' consume.err; } # -W can expire before the first check
+	eventually is_stalled
 }
 
 @test "a signal while the pipe is full leaves whole lines, and the next consumer continues after them" {
@@ -80,6 +81,7 @@ stalled() {
 	status_of "$consumer"
 	[ "$exit_status" = 124 ]
 	cat <&6 >first
+	[ -s first ]
 	drain
 	cmp <(grep ^1 in) <({ cat first && rest; } | grep ^1)
 }

@@ -78,7 +78,8 @@ told() { grep -q "$2\$" "$1"; }
 	run -69 mosaik-map update m k --no-local -p "$(cat address)" -W 500ms -- cat
 	run --separate-stderr -69 mosaik-map put m k v --no-local -p 127.0.0.1:1 -w 10 -W 300ms
 	[ "$(wc -l <<<"$stderr")" -lt 6 ]
-	run -124 mosaik-map get m k --no-local -p "$(cat address)" -W 500ms
+	# The stopped replica may have left the catalog by now.
+	run -124 mosaik-map get m k --no-local -p "$(cat address)" -w 1h -W 500ms
 	kill -CONT "$pid_a"
 	run -1 mosaik-map get m k -w 10
 }

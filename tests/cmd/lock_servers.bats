@@ -28,6 +28,8 @@ has_voters() { [ "$(on hub mosaik-group members --locks | grep -cE 'voter|leader
 
 @test "visitors leave the lock group and are not remembered; a named server keeps its vote" {
 	server hub
+	# A slow visitor can bootstrap before it reaches the hub. A history that has granted a lock then prevails.
+	on hub run -0 mosaik-group lock l -- true
 	server daemon -p "$at_hub"
 	on replica ready mosaik-map -b "$(free_address)" -p "$at_hub" serve m --data data </dev/null 2>replica.err
 	replica=$pid

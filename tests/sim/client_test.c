@@ -18,12 +18,11 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "client/group_client.h"
-#include "replica/log_state.h"
+#include "tests/sim/log_cluster.h"
 #include "tests/sim/seed_runner.h"
 #include "tests/sim/sim.h"
 
 #define SEEDS 40
-#define MEMBERS_MAX 5
 #define CLIENTS 4
 #define PIPELINE 4          /* writes in flight */
 #define CALLS 4             /* open calls of a concurrent client */
@@ -62,12 +61,6 @@ static const char *const counter_name[COUNTERS] = {"acknowledged writes", "refus
 	"pipelined writes", "silent members", "standby failovers", "concurrent calls", "expired calls", "give-ups",
 	"leader changes"};
 
-struct replica_host {
-	struct group *group;   /* NULL: crashed */
-	struct image disk;     /* the log is too short for snapshots */
-	size_t capacity;
-};
-
 struct user_call {
 	struct group_call call;
 	msec called_at;          /* 0: the slot is free */
@@ -96,9 +89,7 @@ struct user {
 
 struct run {
 	struct sim *sim;
-	size_t members;
-	struct id group;
-	struct replica_host host[MEMBERS_MAX];
+	struct log_cluster cluster;
 	struct user user[CLIENTS];
 	uint64_t writes, position, observed, term;
 	enum outcome outcome[WRITES_MAX];   /* by number */
@@ -129,53 +120,7 @@ static uint64_t number_of(struct bytes command)
 	return number;
 }
 
-static struct id group_secret(void)
-{
-	return id_hash(bytes_of_text("the key"));
-}
-
 /* ---- members ---- */
-
-static void store(struct replica_host *host, const struct persist *persist)
-{
-	struct image *disk = &host->disk;
-
-	ASSERT(persist->chunk_of == 0 && (!persist->has_meta || persist->meta.index == 0));
-	if (persist->has_hard)
-		disk->hard = persist->hard;
-	while (persist->truncate_from > 0 && disk->count > 0 &&
-		disk->entry[disk->count - 1].head.index >= persist->truncate_from)
-		blob_drop(disk->entry[--disk->count].payload);
-	for (size_t i = 0; i < persist->count; i++) {
-		disk->entry = memory_grow(disk->entry, &host->capacity, disk->count + 1, sizeof *disk->entry);
-		disk->entry[disk->count++] = (struct log_entry){persist->entry[i].head, blob_keep(persist->entry[i].payload)};
-	}
-}
-
-static void start_member(struct run *run, size_t place)
-{
-	struct replica_host *host = &run->host[place];
-	struct group_options options = {.terms = {.key = group_secret(), .timing = raft_timing_default},
-		.state = log_state_new(),
-		.incarnation = place + 1,
-		.expect = (uint8_t)run->members,
-		.durable = true,
-		.tell_applied = true,
-		.seed = draw(run, UINT32_MAX)};
-	struct node_group join = {.name = "log", .options = &options};
-	enum error error;
-
-	sim_start(run->sim, place, true);
-	options = node_group_options(run->sim->node[place].node, &options);
-	error = group_new(&options, host->disk.count > 0 ? &host->disk : NULL, run->sim->now, &host->group);
-	ASSERT(error == OK);
-	error = node_group_adopt(run->sim->node[place].node, run->sim->now, &join, host->group);
-	ASSERT(error == OK);
-	run->group = *group_id(host->group);
-	for (size_t other = 0; other < run->members; other++)
-		if (other != place)
-			sim_bootstrap(run->sim, place, other);
-}
 
 static void on_group_fact(struct run *run, const struct group_fact *fact)
 {
@@ -216,7 +161,7 @@ static void start_user(struct user *user)
 	struct sim *sim = run->sim;
 	msec wait = waits[draw(run, 3)];
 	struct group_client_options options = {.query = {.kind = "group", .name = "log"},
-		.key = group_secret(),
+		.key = log_cluster_key(),
 		.is_key_public = draw(run, 4) > 0,
 		.connects_early = draw(run, 4) > 0,
 		.predict = predict_read,
@@ -460,7 +405,7 @@ static void on_user_fact(struct user *user, msec now, const struct node_fact *fa
 static void on_timer(struct sim *sim, void *subject)
 {
 	struct user *user = subject;
-	struct dial seed = {.count = 1, .address = {sim_address(user->node->place % user->run->members)}};
+	struct dial seed = {.count = 1, .address = {sim_address(user->node->place % user->run->cluster.members)}};
 	msec now = sim->now, due;
 
 	if (user->state == USER_FAILED && now >= user->next_at)
@@ -495,57 +440,11 @@ static void on_fact(struct sim *sim, struct sim_node *node, const struct node_fa
 	struct run *run = sim->observer;
 
 	if (node->is_guest) {
-		on_user_fact(&run->user[node->place - run->members], sim->now, fact);
+		on_user_fact(&run->user[node->place - run->cluster.members], sim->now, fact);
 	} else if (fact->kind == NODE_GROUP) {
 		on_group_fact(run, &fact->group_fact);
 	} else if (fact->kind == NODE_GROUP_PERSIST) {
-		store(&run->host[node->place], fact->persist);
-		node_group_persisted(node->node, sim->now, &fact->group, fact->persist->token, OK);
-	}
-}
-
-/* ---- faults ---- */
-
-static void cut_both_ways(struct sim *sim, size_t one, size_t other)
-{
-	sim_cut(sim, one, other, true);
-	sim_cut(sim, other, one, true);
-}
-
-static void repair(struct run *run)
-{
-	sim_heal(run->sim);
-	for (size_t place = 0; place < run->members; place++)
-		if (!run->host[place].group)
-			start_member(run, place);
-}
-
-static void cause_fault(struct run *run)
-{
-	struct sim *sim = run->sim;
-	size_t place = (size_t)draw(run, run->members);
-	uint64_t kind = draw(run, 8);
-
-	if (draw(run, 2) == 0)
-		for (size_t i = 0; i < run->members; i++)
-			place = run->host[i].group && group_leads(run->host[i].group) ? i : place;
-	if (kind >= 5 || !run->host[place].group) {
-		repair(run);
-	} else if (kind == 0) {
-		sim_crash(sim, place, draw(run, 2) == 0);
-		run->host[place].group = NULL;
-	} else if (kind == 1) {
-		sim_pause(sim, place, msec_min(500 + (msec)draw(run, 10000), FAULTS_UNTIL - sim->now));
-	} else if (kind == 2) {
-		for (size_t other = 0; other < run->members; other++)   /* clients still reach it */
-			if (other != place)
-				cut_both_ways(sim, place, other);
-	} else if (kind == 3) {
-		cut_both_ways(sim, place, run->members + (size_t)draw(run, CLIENTS));
-	} else if (sim->node[place].paused_until <= sim->now) {
-		group_transfer(run->host[place].group, sim->now);
-		node_group_turn(sim->node[place].node, sim->now, &run->group);
-		sim_turn(sim, &sim->node[place]);
+		log_cluster_persist(&run->cluster, node, fact);
 	}
 }
 
@@ -563,14 +462,13 @@ static void play(struct run *run)
 {
 	struct sim *sim = run->sim;
 
-	for (size_t place = 0; place < run->members; place++)
-		start_member(run, place);
+	log_cluster_repair(&run->cluster);
 	sim_run_until(sim, FAULTS_FROM);
 	for (size_t i = 0; i < CLIENTS; i++) {
 		struct user *user = &run->user[i];
 
 		*user = (struct user){.run = run,
-			.node = &sim->node[run->members + i],
+			.node = &sim->node[run->cluster.members + i],
 			.timer = {.happen = on_timer, .subject = user},
 			.follows = i < 2,
 			.calls = i > 0,
@@ -582,9 +480,9 @@ static void play(struct run *run)
 	}
 	while (sim->now < FAULTS_UNTIL && !run->failure) {
 		sim_run_until(sim, msec_min(sim->now + 200 + (msec)draw(run, 3000), FAULTS_UNTIL));
-		cause_fault(run);
+		log_cluster_cause_fault(&run->cluster, FAULTS_UNTIL);
 	}
-	repair(run);
+	log_cluster_repair(&run->cluster);
 	while (!is_finished(run) && sim->now < FAULTS_UNTIL + FINISH_WITHIN && !run->failure)
 		sim_run_until(sim, sim->now + 100);
 	expect(run, is_finished(run), "a client did not finish after the faults");
@@ -601,14 +499,14 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 	struct sim_options options = sim_defaults;
 	const char *failure;
 
-	run->members = seed % 4 == 0 ? MEMBERS_MAX : 3;
+	run->cluster.members = seed % 4 == 0 ? LOG_CLUSTER_MEMBERS_MAX : 3;
 	run->count = count;
 	options.seed = seed;
-	options.places = run->members + CLIENTS;
+	options.places = run->cluster.members + CLIENTS;
 	options.check_every = 64;
 	options.events_max = 2000000;
 	options.log = is_verbose ? stdout : NULL;
-	run->sim = sim_new(&options);
+	run->sim = run->cluster.sim = sim_new(&options);
 	run->sim->fact = on_fact;
 	run->sim->observer = run;
 	play(run);
@@ -618,8 +516,7 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 	}
 	run->sim->fact = NULL;
 	sim_free(run->sim);
-	for (size_t place = 0; place < run->members; place++)
-		image_fini(&run->host[place].disk);
+	log_cluster_fini(&run->cluster);
 	failure = run->failure;
 	memory_free(run);
 	return failure;

@@ -35,9 +35,9 @@ static struct node *node_of(const struct collector *collector)
 
 /* The group's name derives from the identity and the stream, so each collector gets everything and resumes after a restart. */
 void collector_open(struct collector *collector, struct spool *spool, struct session *session,
-	const struct produce_settings *settings)
+	const struct produce_settings *settings, const char *stream)
 {
-	struct id both[2] = {session->identity.public_key, spool->stream};
+	struct id both[2] = {session->identity.public_key, spool_journal_id(settings, stream)};
 	struct consumer_options options = {.record_max = settings->max_record,
 		.crew = id_hash(bytes_of(both, sizeof both)),
 		.room = IN_FLIGHT_MAX,
@@ -160,7 +160,7 @@ void collector_turn(struct collector *collector, msec now)
 		if (batch.count > 0) {
 			collector->records += batch.count;
 			collector->bytes += blob_size(batch.records);
-			spool_write(collector->spool, now, batch.records, batch.count, &batch.stamp);
+			spool_write(collector->spool, now, (struct spool_batch){batch.records, batch.count, batch.stamp});
 		}
 		if (link && batch.count > 0)
 			link->written = batch.received;

@@ -22,7 +22,7 @@ struct collector {
 };
 
 void collector_open(struct collector *collector, struct spool *spool, struct session *session,
-	const struct produce_settings *settings);
+	const struct produce_settings *settings, const char *stream);
 void collector_on_fact(struct collector *collector, const struct streams_fact *fact); /* CONSUMER_*; drops its message */
 void collector_turn(struct collector *collector, msec now);   /* writes what has arrived, and acknowledges what is synced */
 void collector_stop(struct collector *collector);             /* writes nothing more */

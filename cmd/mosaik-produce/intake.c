@@ -92,9 +92,11 @@ size_t intake_queued(const struct record_intake *intake)
 	return intake->queue.size - intake->queue_at;
 }
 
-bool intake_has_failed(const struct record_intake *intake)
+enum publisher_input intake_state(const struct record_intake *intake)
 {
-	return intake->queue_end == STDIO_FAILED && intake_queued(intake) == 0 && record_reader_is_empty(intake->reader);
+	if (!record_reader_is_empty(intake->reader))
+		return PUBLISHER_INPUT_BUFFERED;
+	return intake->queue_end == STDIO_FAILED && intake_queued(intake) == 0 ? PUBLISHER_INPUT_FAILED : PUBLISHER_INPUT_EMPTY;
 }
 
 static enum stdio_status read_queue(struct record_intake *intake, size_t most, size_t *work)

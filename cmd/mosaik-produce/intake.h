@@ -8,6 +8,7 @@
 
 #include "cmd/mosaik-produce/aside.h"
 #include "cmd/mosaik-produce/settings.h"
+#include "publisher/publisher.h"
 
 struct record_intake {
 	const struct produce_settings *settings;
@@ -34,7 +35,7 @@ void intake_open(struct record_intake *intake, struct uv_loop_s *loop, const str
 void intake_open_routed(struct record_intake *intake, const struct produce_settings *settings);
 void intake_put(struct record_intake *intake, struct bytes record);
 void intake_put_end(struct record_intake *intake, bool is_complete); /* only the first call counts */
-bool intake_has_failed(const struct record_intake *intake); /* every record was taken, and the input is incomplete */
+enum publisher_input intake_state(const struct record_intake *intake);
 size_t intake_queued(const struct record_intake *intake);           /* bytes */
 
 void intake_close(struct record_intake *intake); /* stops reading; the records that were read can still be taken */

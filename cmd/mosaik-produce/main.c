@@ -1,18 +1,11 @@
 /*
- * mosaik-produce - turns stdin into a stream.
- *
- *     waiting    until --min-consumers are attached; stdin is not read, as opening a FIFO waits
- *     running    read, frame, write, as long as every consumer has room; without any consumer it waits again
- *     ending     everything was read: the end record is out, consumers acknowledge
- *     broken     the input failed: what was read before still gets there, and no end record follows it
- *     leaving    goodbye
+ * mosaik-produce - turns stdin into a stream. This file connects a publisher (publisher/publisher.h) to the input and outputs.
  *
  * The program buffers only one batch at a time: what a consumer cannot take stays in the pipe. Records also go to
  * --tee and --undelivered, and reading waits for both.
  */
 #include <errno.h>
 #include <signal.h>
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -27,9 +20,6 @@
 #include "cmd/session/refusal.h"
 
 #define TURN_BYTES (1024 * 1024)   /* bytes read in one turn, before the network gets its share */
-#define PAUSE_AFTER 1000           /* msec after a signal until delivery from --data pauses, so that acknowledgements can arrive */
-#define LINGER_WARNING_AFTER 6000   /* msec after the end of the input; longer than the default of --linger */
-#define HINT_SIZE 512
 
 static struct node *node_of(struct produce *produce)
 {
@@ -47,13 +37,13 @@ void produce_print_stats(struct produce *produce, msec now)
 	struct stream_backlog backlog = {0, 0};
 	struct subscription_stats channel;
 
-	spool_measure(&produce->spool, now);
+	spool_measure(&produce->publisher.spool, now);
 	if (produce->producer)
 		backlog = producer_backlog(produce->producer, now);
 	if (produce->router)
 		stats_word(&stats, "stream", produce->stream);
-	stats_number(&stats, "records", produce->records + produce->hub.records);
-	stats_number(&stats, "bytes", produce->bytes + produce->hub.bytes);
+	stats_number(&stats, "records", produce->publisher.records + produce->hub.records);
+	stats_number(&stats, "bytes", produce->publisher.bytes + produce->hub.bytes);
 	stats_number(&stats, "consumers", produce->producer ? producer_subscribers(produce->producer) : 0);
 	stats_number(&stats, "waiting", produce->producer ? producer_waiting(produce->producer) : 0);
 	stats_number(&stats, "refused", produce->messages.refused);
@@ -128,8 +118,7 @@ void produce_on_fact(struct produce *produce, const struct streams_fact *fact)
 		on_answered(produce, fact);
 	if (kind == PRODUCER_ANSWER)
 		replies_append(&produce->replies, fact);
-	if (!produce->messages.is_closing)
-		spool_on_fact(&produce->spool, fact);
+	publisher_on_fact(&produce->publisher, runtime_now(produce->session->runtime), fact);
 	blob_drop(fact->message);
 }
 
@@ -151,91 +140,66 @@ static bool pull_facts(struct produce *produce)
 
 /* ---- leaving ---- */
 
-/* Records that were read and not yet sent go to --data or to --undelivered. Returns how many of them are not in --data. */
-static uint64_t put_unsent_aside(struct produce *produce, msec now)
+static void pull_last_facts(void *self)
 {
-	uint64_t unsent = 0, count;
-	struct blob *batch;
-
-	while ((produce->has_run || produce->router) && (batch = intake_take_rest(&produce->intake, &count)) != NULL) {
-		struct record_origin origin = origin_at(produce, spool_written(&produce->spool) + unsent);
-
-		if (produce->settings.data && !produce->spool.has_failed && spool_has_room(&produce->spool, true)) {
-			spool_write(&produce->spool, now, batch, count, NULL);
-			continue;
-		}
-		dead_letters_put(&produce->dead_letters, &(struct record_batch){batch, blob_bytes(batch), count}, &origin, 0);
-		blob_drop(batch);
-		unsent += count;
-	}
-	return unsent;
+	(void)pull_facts(self);
 }
 
-/* Stores everything, and returns the exit status. status: as for messages_print_outcome. */
-static int close_stream(struct produce *produce, msec now, int status)
+static bool take_rest(void *self, struct spool_batch *out)
 {
-	struct deletion_limits limits = spool_last_limits(&produce->spool);
-	struct stream_outcome outcome;
-	struct spool_closed closed;
-	uint64_t unsent;
-	bool is_stored;
+	struct produce *produce = self;
 
-	produce->messages.is_closing = true;
-	node_shut_down_producer(node_of(produce), now, produce->producer);
-	(void)pull_facts(produce);
-	unsent = put_unsent_aside(produce, now);
-	intake_close(&produce->intake);
-	is_stored = dead_letters_close(&produce->dead_letters);
-	node_dead_letters_stored(node_of(produce), now, produce->producer, produce->dead_letters.stored);
-	closed = spool_close(&produce->spool, now, limits);
-	(void)pull_facts(produce);
-	collector_close(&produce->hub, now, closed.synced);
-	closed.unwritten.lost += produce->dead_letters.unwritable + (is_stored && produce->settings.undelivered ? 0 : unsent);
-	closed.unwritten.lost += produce->replies.unwritable;
-	outcome = producer_outcome(produce->producer, closed.unwritten);
-	if (status == EXIT_YES && (closed.has_failed || !is_stored))
-		status = EXIT_IO;
-	return messages_print_outcome(&produce->messages, now, produce->producer, &outcome, status);
+	out->records = intake_take_rest(&produce->intake, &out->count);
+	out->stamp = (struct stamp){.produced = runtime_wall(produce->session->runtime)};
+	return out->records != NULL;
 }
 
-static void leave(struct produce *produce, int status)
+static bool dead_letter(void *self, struct spool_batch batch, uint64_t offset)
 {
-	msec now = runtime_now(produce->session->runtime);
+	struct produce *produce = self;
+	struct record_origin origin = origin_at(produce, offset);
 
+	dead_letters_put(&produce->dead_letters, &(struct record_batch){batch.records, blob_bytes(batch.records), batch.count}, &origin, 0);
+	return produce->settings.undelivered != NULL;
+}
+
+static bool sync_dead_letters(void *self, uint64_t *ticket)
+{
+	struct produce *produce = self;
+	bool is_stored = dead_letters_close(&produce->dead_letters);
+
+	*ticket = produce->dead_letters.stored;
+	return is_stored;
+}
+
+static void leave(struct produce *produce, msec now, enum publisher_cause cause)
+{
+	const int status_of[] = {[PUBLISHER_DONE] = EXIT_YES, [PUBLISHER_STOPPED] = 128 + produce->session->died_of,
+		[PUBLISHER_TIMED_OUT] = EXIT_DEADLINE, [PUBLISHER_NO_CONSUMER] = produce->status, [PUBLISHER_BAD_INPUT] = EXIT_DATA,
+		[PUBLISHER_IO_ERROR] = EXIT_IO, [PUBLISHER_REFUSED] = EXIT_REFUSED};
+
+	if (cause == PUBLISHER_TIMED_OUT && produce->session->died_of == 0)
+		report("deadline", NULL, "the timeout (-W) expired");
 	too_long_print_total(produce->intake.reader);
 	if (session_stats_last(produce->session))
 		produce_print_stats(produce, now);
 	progress_end(&produce->progress);
-	status = close_stream(produce, now, status == EXIT_YES && produce->session->died_of ? 128 + produce->session->died_of : status);
+	produce->messages.is_closing = true;
+	struct publisher_closed closed = publisher_close(&produce->publisher, now, cause);
+	if (produce->key_lock >= 0)
+		close(produce->key_lock);
+	intake_close(&produce->intake);
+	collector_close(&produce->hub, now, closed.synced);
+	closed.unwritten.lost += produce->dead_letters.unwritable + produce->replies.unwritable;
+	struct stream_outcome outcome = producer_outcome(produce->producer, closed.unwritten);
+	produce->status = messages_print_outcome(&produce->messages, now, produce->producer, &outcome, status_of[closed.cause]);
 	node_stop_producing(node_of(produce), now, produce->producer);
 	produce->producer = NULL;
 	if (aside_flush(&produce->out) == STDIO_OK && produce->settings.replies && produce->out.is_blocked)
 		report("output", NULL, "cannot write the last replies: stdout is blocked");
 	aside_close(&produce->out);
-	produce->status = status;
 	if (!produce->router)
-		session_leave(produce->session, status);
-}
-
-/* What was sent is valid, and consumers still get it. But nobody may take it for everything, so no end record follows. */
-static void break_off(struct produce *produce, int status)
-{
-	if (produce->phase == BROKEN)
-		return;
-	intake_close(&produce->intake);
-	collector_stop(&produce->hub);
-	spool_stop_importing(&produce->spool);
-	produce->phase = BROKEN;
-	produce->broken = status;
-	runtime_again(produce->session->runtime);
-}
-
-/* With --data, delivering more would only produce results that cannot be stored. */
-static void storage_failed(struct produce *produce, msec now)
-{
-	if (produce->settings.data)
-		produce->pause_at = msec_min(produce->pause_at, now);
-	break_off(produce, EXIT_IO);
+		session_leave(produce->session, produce->status);
 }
 
 /* Handles facts and writes what follows from them. Returns false if the program has left. */
@@ -244,90 +208,50 @@ static bool serve_outputs(struct produce *produce, msec now)
 	enum stdio_status out, letters;
 
 	if (!pull_facts(produce)) {
-		leave(produce, EXIT_REFUSED);
+		leave(produce, now, PUBLISHER_REFUSED);
 		return false;
 	}
 	out = aside_flush(&produce->out);
 	if (out == STDIO_FAILED) {
 		report("output", NULL, "cannot write to stdout: %s", strerror(errno));
 		aside_close(&produce->out);
-		break_off(produce, EXIT_IO);
+		publisher_fail(&produce->publisher, now, PUBLISHER_IO_ERROR);
 	}
 	letters = dead_letters_turn(&produce->dead_letters);
 	if (letters == STDIO_FAILED)
-		storage_failed(produce, now);
+		publisher_fail_storage(&produce->publisher, now);
 	node_dead_letters_stored(node_of(produce), now, produce->producer, produce->dead_letters.stored);
 	if (out != STDIO_END && letters != STDIO_END)
 		return true;
 	produce->session->died_of = SIGPIPE;
-	leave(produce, 128 + SIGPIPE);
+	leave(produce, now, PUBLISHER_STOPPED);
 	return false;
 }
 
 /* ---- records ---- */
 
-static void end_stream(struct produce *produce, msec now)
-{
-	produce->phase = ENDING;
-	produce->warn_at = now + LINGER_WARNING_AFTER;
-	spool_stop_importing(&produce->spool);
-	node_end(node_of(produce), now, produce->producer);
-	runtime_again(produce->session->runtime);
-}
-
-/* Every record of the input was taken. Returns whether the inbox is imported and the producer has everything. */
-static bool is_all_written(struct produce *produce)
-{
-	if (produce->session->died_of != 0)
-		spool_stop_importing(&produce->spool);
-	else if (produce->settings.follow)
-		return false;
-	if (!produce->has_scanned) {
-		produce->has_scanned = true;
-		spool_scan(&produce->spool);
-		runtime_again(produce->session->runtime);
-	}
-	return spool_is_done(&produce->spool);   /* otherwise a turn follows when the disk has more */
-}
-
-static void conclude(struct produce *produce, msec now)
-{
-	if (!is_all_written(produce))
-		return;
-	intake_warn_of_cut(&produce->intake);
-	if (produce->intake.is_cut)
-		break_off(produce, 128 + produce->session->died_of);
-	else
-		end_stream(produce, now);
-}
-
 /* Sends the whole records that were read. Returns true if that was all of them, so that more can be read. */
 static bool send_batches(struct produce *produce, msec now)
 {
-	bool is_urgent = produce->settings.data && produce->session->died_of != 0;
-	struct blob *batch;
-	uint64_t count;
+	struct publisher *publisher = &produce->publisher;
+	struct spool_batch batch;
 
-	while (spool_has_room(&produce->spool, is_urgent)) {
-		uint64_t most = is_urgent ? UINT64_MAX : pace_allows(&produce->pace, now);
+	for (;;) {
+		uint64_t most = publisher_admits(publisher, now);
 
-		produce->is_held = most == 0;
-		if (produce->settings.replies && replies_allow(&produce->replies, produce->records) < most)
-			most = replies_allow(&produce->replies, produce->records);
+		if (produce->settings.replies && replies_allow(&produce->replies, publisher->records) < most)
+			most = replies_allow(&produce->replies, publisher->records);
 		if (most == 0)
 			return false;
-		if (!intake_take(&produce->intake, most, &batch, &count)) {
-			break_off(produce, EXIT_DATA);
+		if (!intake_take(&produce->intake, most, &batch.records, &batch.count)) {
+			publisher_fail(publisher, now, PUBLISHER_BAD_INPUT);
 			return false;
 		}
-		if (!batch)
+		if (!batch.records)
 			return true;
-		pace_spend(&produce->pace, is_urgent ? 0 : count);
-		produce->records += count;
-		produce->bytes += blob_size(batch);
-		spool_write(&produce->spool, now, batch, count, NULL);
+		batch.stamp = (struct stamp){.produced = runtime_wall(produce->session->runtime)};
+		publisher_write(publisher, now, batch);
 	}
-	return false;
 }
 
 /* Returns how many bytes may be read now. */
@@ -337,161 +261,87 @@ static size_t may_read(struct produce *produce)
 		return SIZE_MAX;
 	if (aside_is_full(&produce->out) || dead_letters_are_full(&produce->dead_letters))
 		return 0;
-	if (produce->session->died_of != 0 || !produce->intake.is_readable)
+	if (!produce->intake.is_readable)
 		return SIZE_MAX;
-	return spool_may_read(&produce->spool, record_reader_is_empty(produce->intake.reader));
+	return publisher_may_read(&produce->publisher, record_reader_is_empty(produce->intake.reader));
 }
 
-static void run(struct produce *produce, msec now)
+static enum publisher_fed feed(void *self, msec now)
 {
-	uint64_t imported = spool_import(&produce->spool);
+	struct produce *produce = self;
 	enum stdio_status status = STDIO_OK;
 	size_t work = 0;
 
-	produce->has_run = true;
-	producer_gather(produce->producer, false);
-	produce->records += imported;
+	collector_turn(&produce->hub, now);
 	while (status == STDIO_OK && work < TURN_BYTES) {
 		size_t most = send_batches(produce, now) ? may_read(produce) : 0;
 
 		status = most > 0 ? intake_read(&produce->intake, now, most, &work) : STDIO_AGAIN;
 	}
 	if (status == STDIO_FAILED)
-		break_off(produce, EXIT_IO);
-	else if (status == STDIO_OK || imported > 0)
+		publisher_fail(&produce->publisher, now, PUBLISHER_IO_ERROR);
+	else if (status == STDIO_OK)
 		runtime_again(produce->session->runtime);
-	if (produce->phase != RUNNING)
-		return;
 	/* The end does not have to wait for room: the disk may be full, or the rate used up. */
 	if (status == STDIO_END || (produce->settings.data && !produce->settings.message && intake_is_exhausted(&produce->intake)))
-		conclude(produce, now);
-	else if (produce->session->died_of != 0 && record_reader_is_empty(produce->intake.reader))
-		spool_stop_importing(&produce->spool);
+		return produce->intake.is_cut ? PUBLISHER_FED_CUT : PUBLISHER_FED_ALL;
+	return PUBLISHER_FED_SOME;
 }
 
-static size_t counted_consumers(const struct produce *produce, size_t max)
+static enum publisher_input input(void *self)
 {
-	struct peer_rule rule = rule_of(&produce->counted);
-
-	return producer_subscribers_of(produce->producer, runtime_now(produce->session->runtime), &rule, max);
+	return intake_state(&((struct produce *)self)->intake);
 }
 
-static bool enough_consumers(const struct produce *produce)
+static bool is_exhausted(void *self)
 {
-	size_t needed = (size_t)produce->settings.min_consumers;
-
-	/* At the start, as many are needed as the user asked for. Later one is enough: the user was told that the others left. */
-	if (produce->phase == RUNNING && needed > 1)
-		needed = 1;
-	return counted_consumers(produce, needed) == needed;
+	return intake_is_exhausted(&((struct produce *)self)->intake);
 }
 
-static void no_consumer(const struct produce *produce)
+static bool is_flushed(void *self)
 {
-	const char *network = produce->settings.common.network_text;
-	char start[HINT_SIZE], words[OPTIONS_NETWORK_SIZE];
-
-	options_network_words(&produce->settings.common, words);
-	snprintf(start, sizeof start, "to start one: mosaik-consume %s %s", words, produce->stream);
-	report("no-consumer", (const char *const[]){start, "--min-consumers 0 does not wait for consumers", NULL},
-		"%zu of %llu consumers of stream '%s' on network '%s' connected within the wait (-w)",
-		counted_consumers(produce, SIZE_MAX), (unsigned long long)produce->settings.min_consumers, produce->stream, network);
+	return aside_is_empty(&((struct produce *)self)->out);
 }
 
-/*
- * Everything was sent to a consumer that will not come back, and another one would only be told that the stream has ended; or what
- * that one did not take waits for the next, which has until --linger to come.
- */
-static bool is_through(struct produce *produce)
+static void notify(void *self, msec now, enum publisher_event event)
 {
-	return produce->records > 0 && producer_was_left(produce->producer) && intake_is_exhausted(&produce->intake) &&
-		is_all_written(produce);
-}
+	struct produce *produce = self;
 
-static void wait_for_consumers(struct produce *produce, msec now)
-{
-	if (is_through(produce)) {
-		end_stream(produce, now);
-		return;
-	}
-	if (produce->router && intake_has_failed(&produce->intake)) {
-		break_off(produce, EXIT_IO);
-		return;
-	}
-	if (produce->phase == RUNNING) {
-		produce->phase = WAITING;
-		produce->waiting_since = now;
-		warn("no consumer is left: waiting for one");
-	}
-	if (common_waits_bounded(produce->session->common) && now - produce->waiting_since >= produce->session->common->wait) {
-		if (!session_report_refusal(produce->session))
-			no_consumer(produce);
-		break_off(produce, session_found_nobody(produce->session));
-	} else {
+	switch (event) {
+	case PUBLISHER_NEEDS_TURN:
+		runtime_again(produce->session->runtime);
+		break;
+	case PUBLISHER_AWAITS_CONSUMERS:
+		collector_turn(&produce->hub, now);
 		awaited_turn(produce->session, now, &(struct awaited){AWAITED_CONSUMER, .thing = "stream", .name = produce->stream});
-	}
-}
-
-/* When the program can leave after the end, or after a failure; MSEC_NEVER: it waits for an event. */
-static msec leaves_at(const struct produce *produce)
-{
-	const struct produce_settings *settings = &produce->settings;
-	bool is_archive = settings->keep > 0 && settings->linger == MSEC_NEVER;
-
-	if (!aside_is_empty(&produce->out))
-		return MSEC_NEVER;
-	if (produce->phase == BROKEN && produce->drained_at != MSEC_NEVER && producer_is_acknowledged(produce->producer))
-		return 0;
-	if (produce->phase == BROKEN)
-		return produce->drained_at == MSEC_NEVER || settings->linger == MSEC_NEVER ? MSEC_NEVER :
-			produce->drained_at + settings->linger;
-	/* After a signal, records in --data need not wait for a consumer that may come. */
-	if (produce->session->died_of != 0 && settings->data &&
-		(producer_subscribers(produce->producer) == 0 || (produce->is_paused && producer_is_acknowledged(produce->producer))))
-		return 0;
-	return is_archive ? MSEC_NEVER : producer_finishes_at(produce->producer);
-}
-
-static void finish(struct produce *produce, msec now)
-{
-	if (now >= produce->warn_at && producer_subscribers(produce->producer) == 0) {
-		produce->warn_at = MSEC_NEVER;
-		if (produce->settings.keep == 0)
-			messages_warn_lingering(produce->producer);
-	}
-	if (produce->phase == BROKEN && produce->drained_at == MSEC_NEVER &&
-		(produce->is_paused || (spool_is_done(&produce->spool) && producer_is_drained(produce->producer))))
-		produce->drained_at = now;
-	if (now < leaves_at(produce))
-		return;
-	if (produce->phase == ENDING)
-		spool_maintain(&produce->spool, now);   /* a command in the inbox may have rewound a group */
-	if (now >= leaves_at(produce))
-		leave(produce, produce->phase == BROKEN ? produce->broken : EXIT_YES);
-}
-
-static void move(struct produce *produce, msec now)
-{
-	produce->is_held = false;
-	if (now >= produce->pause_at && !produce->is_paused) {
-		produce->is_paused = true;
-		producer_pause(produce->producer);
-	}
-	if (session_is_late(produce->session, now)) {
-		if (produce->session->died_of == 0)
-			report("deadline", NULL, "the timeout (-W) expired");
-		leave(produce, EXIT_DEADLINE);
-	} else if (produce->phase == BROKEN || produce->phase == ENDING) {
-		finish(produce, now);
-	} else if (enough_consumers(produce) || (produce->session->died_of != 0 && produce->settings.data)) {
-		produce->phase = RUNNING;
+		break;
+	case PUBLISHER_LOST_CONSUMERS:
+		warn("no consumer is left: waiting for one");
+		break;
+	case PUBLISHER_WAIT_EXPIRED:
 		collector_turn(&produce->hub, now);
-		run(produce, now);
-	} else {
-		collector_turn(&produce->hub, now);
-		wait_for_consumers(produce, now);
+		if (!session_report_refusal(produce->session))
+			messages_report_no_consumer(&produce->settings, produce->stream,
+				producer_subscribers_of(produce->producer, now, &produce->publisher.options.counted, SIZE_MAX));
+		produce->status = session_found_nobody(produce->session);
+		break;
+	case PUBLISHER_WROTE_ALL:
+		intake_warn_of_cut(&produce->intake);
+		break;
+	case PUBLISHER_LINGERS:
+		messages_warn_lingering(produce->producer);
+		break;
+	case PUBLISHER_BROKE:
+		intake_close(&produce->intake);
+		collector_stop(&produce->hub);
+		break;
 	}
 }
+
+static const struct publisher_ops ops = {feed, input, is_exhausted, is_flushed, notify, pull_last_facts, take_rest, dead_letter,
+	sync_dead_letters};
+
+/* ---- the program ---- */
 
 static void turn(void *self, msec now)
 {
@@ -499,13 +349,12 @@ static void turn(void *self, msec now)
 
 	if (!serve_outputs(produce, now))
 		return;
-	if (!spool_turn(&produce->spool, now))
-		storage_failed(produce, now);
 	if (!produce->router && session_stats_due(produce->session, now))
 		produce_print_stats(produce, now);
-	progress_show(&produce->progress, now, &(struct progress_now){produce->records + produce->hub.records,
-		produce->bytes + produce->hub.bytes, producer_subscribers(produce->producer), "consumers"});
-	move(produce, now);
+	progress_show(&produce->progress, now, &(struct progress_now){produce->publisher.records + produce->hub.records,
+		produce->publisher.bytes + produce->hub.bytes, producer_subscribers(produce->producer), "consumers"});
+	if (!publisher_turn(&produce->publisher, now))
+		leave(produce, now, produce->publisher.cause);
 	/* Records just written may have had no consumer, and records just read must be passed on. */
 	if (produce->producer)
 		(void)serve_outputs(produce, now);
@@ -514,21 +363,12 @@ static void turn(void *self, msec now)
 static msec deadline(void *self)
 {
 	const struct produce *produce = self;
-	msec due = session_deadline(produce->session);
+	msec now = runtime_now(produce->session->runtime);
+	msec due = msec_min(session_deadline(produce->session), publisher_deadline(&produce->publisher, now));
 
-	if (produce->phase == WAITING && common_waits_bounded(produce->session->common))
-		due = msec_min(due, produce->waiting_since + produce->session->common->wait);
-	if (produce->is_held)
-		due = msec_min(due, pace_due(&produce->pace));
-	if (produce->producer && (produce->phase == ENDING || produce->phase == BROKEN))
-		due = msec_min(due, leaves_at(produce));
-	if (produce->intake.stop_by > runtime_now(produce->session->runtime))
+	if (produce->intake.stop_by > now)
 		due = msec_min(due, produce->intake.stop_by);
-	if (produce->warn_at > runtime_now(produce->session->runtime))
-		due = msec_min(due, produce->warn_at);
-	if (!produce->is_paused)
-		due = msec_min(due, produce->pause_at);
-	return msec_min(msec_min(due, spool_due(&produce->spool)), produce->progress.due);
+	return msec_min(due, produce->progress.due);
 }
 
 static void on_signal(void *self, int number)
@@ -542,14 +382,13 @@ static void on_signal(void *self, int number)
 	}
 	/* On a signal, what was accepted is still sent, with an end record, for a limited time. */
 	produce->session->died_of = number;
+	produce->messages.is_inbox_quiet = true;
 	produce->session->deadline = msec_min(produce->session->deadline, now + INTERRUPT_WITHIN);
-	if (produce->settings.data)
-		produce->pause_at = msec_min(produce->pause_at, now + PAUSE_AFTER);
 	collector_stop(&produce->hub);
-	if (produce->phase == RUNNING || (produce->phase == WAITING && (produce->has_run || produce->router) && produce->settings.data))
+	if (!publisher_stop(&produce->publisher, now, produce->session->deadline))
+		leave(produce, now, produce->publisher.cause);
+	else if (produce->publisher.phase == PUBLISHER_WAITING || produce->publisher.phase == PUBLISHER_RUNNING)
 		intake_stop(&produce->intake, now);
-	else if (produce->phase == WAITING)
-		leave(produce, 128 + number);
 }
 
 const struct program produce_program = {turn, deadline, on_signal};
@@ -581,8 +420,13 @@ static void open_producer(struct produce *produce)
 	rule_add_tickets(&produce->accept, &settings->tickets);
 	rule_add_tags(&produce->counted, &settings->consumer_tags);
 	options.accept = rule_of(&produce->accept);
-	produce->producer = spool_produce(&produce->spool, produce->session, produce->stream, &options);
-	producer_gather(produce->producer, settings->data && settings->min_consumers > 1);
+	publisher_init(&produce->publisher, produce->router ? runtime_now(produce->session->runtime) : produce->session->started_at,
+		&(struct publisher_options){.ops = &ops, .self = produce, .consumers_min = (size_t)settings->min_consumers,
+			.counted = rule_of(&produce->counted), .wait = settings->common.has_wait ? settings->common.wait : MSEC_NEVER,
+			.linger = settings->linger, .deadline = produce->session->deadline, .rate = settings->rate,
+			.follows = settings->follow, .is_read_ahead = produce->router != NULL},
+		spool_open(produce->session->runtime, produce->stream, options, &produce->messages, &produce->files));
+	produce->producer = produce->publisher.spool.producer;
 }
 
 void produce_open(struct produce *produce)
@@ -591,14 +435,11 @@ void produce_open(struct produce *produce)
 
 	produce->messages.settings = settings;
 	produce->messages.runtime = produce->session->runtime;
-	produce->drained_at = produce->warn_at = produce->pause_at = MSEC_NEVER;
-	produce->waiting_since = produce->router ? runtime_now(produce->session->runtime) : produce->session->started_at;
-	produce->pace = pace_new(settings->rate, produce->waiting_since);
 	produce->progress = produce->router || settings->message || (settings->tee && isatty(STDOUT_FILENO)) ? progress_none() :
 		progress_begin(&settings->common, STDIN_FILENO, produce->session->started_at);
 	open_asides(produce);
 	open_producer(produce);
-	collector_open(&produce->hub, &produce->spool, produce->session, settings);
+	collector_open(&produce->hub, &produce->publisher.spool, produce->session, settings, produce->stream);
 	if (produce->router)
 		intake_open_routed(&produce->intake, settings);
 	else
@@ -607,6 +448,7 @@ void produce_open(struct produce *produce)
 
 void produce_free(struct produce *produce)
 {
+	publisher_fini(&produce->publisher);
 	rule_free(&produce->accept);
 	intake_free(&produce->intake);
 	replies_free(&produce->replies);
@@ -618,7 +460,7 @@ static void start(struct produce *produce)
 	struct keypair own;
 
 	session_open(produce->session, &(struct session_options){.common = &settings->common, .program = &produce_program,
-		.identity = spool_identity(&produce->spool, settings, produce->stream, &own),
+		.identity = spool_identity(settings, produce->stream, &own, &produce->key_lock),
 		.data = settings->data, .self = produce, .record_max = settings->max_record, .shares = settings->message && !settings_keep(settings)});
 	memory_wipe(&own, sizeof own);
 	produce_open(produce);

@@ -3,12 +3,14 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "cmd/options/exit.h"
 #include "cmd/options/rules.h"
 #include "runtime/runtime_recovery.h"
 
 #define GROUP_TEXT_SIZE (ENTRY_NAME_MAX + 1)
+#define HINT_SIZE 512
 
 static const char *name_of(const struct group_backlog *group, char out[GROUP_TEXT_SIZE])
 {
@@ -148,6 +150,75 @@ void messages_on_fact(struct messages *messages, msec now, const struct streams_
 		warn("a plain consumer did not reconnect after the restart: %" PRIu64
 		     " records that it had not acknowledged are no longer held for it; a consumer with --as keeps its backlog",
 			fact->untaken);
+}
+
+void messages_on_journal(const struct journal_notice *notice)
+{
+	switch (notice->kind) {
+	case JOURNAL_TAIL_CUT:
+		warn("cut %" PRIu64 " bytes from the end of '%s': the last run did not finish writing them", notice->bytes,
+			notice->file);
+		break;
+	case JOURNAL_DAMAGED:
+		if (notice->count == 0)
+			report("damaged", NULL, "'%s' is damaged, but no record in it is known to be lost", notice->file);
+		else if (notice->first == UINT64_MAX)
+			report("damaged", NULL, "'%s' is damaged: %" PRIu64 " records cannot be imported", notice->file,
+				notice->count);
+		else
+			report("damaged", NULL,
+				"'%s' is damaged or incomplete: %" PRIu64 " records from offset %" PRIu64 " are skipped",
+				notice->file, notice->count, notice->first);
+		break;
+	case JOURNAL_OFFSETS_LOST:
+		report("damaged", NULL,
+			"'%s' is damaged or missing: offsets and retention are lost, so all records "
+			"are redelivered, and are retained until --keep is given",
+			notice->file);
+		break;
+	case JOURNAL_CLOCK_JUMPED:
+		warn("the clock jumped forward by %" PRIu64
+		     " s, more than the retention time; expiry ignores that for one hour",
+			notice->count / 1000);
+		break;
+	}
+}
+
+void messages_on_spool(void *self, struct spool_notice notice)
+{
+	struct messages *messages = self;
+	const char *data = messages->settings->data;
+	const char *hint = "; acknowledged records stay until the retention ends, so free space or lower --keep";
+	char name[ID_TEXT_SIZE];
+
+	if (notice.kind == SPOOL_NOTICE_FULL) {
+		warn("the disk of '%s' is full: the input waits until there is room%s", data,
+			messages->has_retention ? hint : "");
+	} else if (notice.kind == SPOOL_NOTICE_STALE_OFFSETS) {
+		warn("the disk of '%s' is too full to store the offsets; the next run may redeliver records, "
+		     "and may not know the newest consumer groups",
+			data);
+	} else if (notice.kind == SPOOL_NOTICE_FAILED) {
+		report("storage", NULL, "cannot read or write the files in '%s': %s", data, strerror(notice.error));
+	} else if (notice.kind == SPOOL_NOTICE_UNKNOWN_GROUP) {
+		id_format(&notice.group, name);
+		warn("a command in the inbox is ignored: there is no consumer group %s", name);
+	} else if (notice.kind == SPOOL_NOTICE_NOT_IMPORTED && !messages->is_inbox_quiet) {
+		warn("records were enqueued after the input ended; they wait for the next start "
+		     "(--follow imports them at once)");
+		messages->is_inbox_quiet = true;
+	}
+}
+
+void messages_report_no_consumer(const struct produce_settings *settings, const char *stream, size_t connected)
+{
+	char start[HINT_SIZE], words[OPTIONS_NETWORK_SIZE];
+
+	options_network_words(&settings->common, words);
+	snprintf(start, sizeof start, "to start one: mosaik-consume %s %s", words, stream);
+	report("no-consumer", (const char *const[]){start, "--min-consumers 0 does not wait for consumers", NULL},
+		"%zu of %" PRIu64 " consumers of stream '%s' on network '%s' connected within the wait (-w)", connected,
+		settings->min_consumers, stream, settings->common.network_text);
 }
 
 void messages_warn_lingering(const struct producer *producer)

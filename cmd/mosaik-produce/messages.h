@@ -1,10 +1,12 @@
 /*
- * messages.h - prints the warnings about consumers and the outcome of mosaik-produce. streams/outcome.h decides the outcome.
+ * messages.h - prints the warnings and the outcome of mosaik-produce. streams/outcome.h decides the outcome.
  */
 #ifndef PRODUCE_MESSAGES_H
 #define PRODUCE_MESSAGES_H
 
 #include "cmd/mosaik-produce/settings.h"
+#include "journal/journal.h"
+#include "publisher/spool.h"
 
 struct runtime;
 
@@ -13,10 +15,15 @@ struct messages {
 	const struct produce_settings *settings;
 	uint64_t refused; /* refused subscription attempts */
 	bool is_closing;  /* the producer is disconnecting its consumers */
+	bool has_retention; /* of the journal */
+	bool is_inbox_quiet; /* the warning about late records in the inbox was printed, or a signal made it pointless */
 };
 
 /* Prints a warning if the fact needs one. */
 void messages_on_fact(struct messages *messages, msec now, const struct streams_fact *fact);
+void messages_on_journal(const struct journal_notice *notice);
+void messages_on_spool(void *self, struct spool_notice notice); /* self: a struct messages */
+void messages_report_no_consumer(const struct produce_settings *settings, const char *stream, size_t connected);
 
 /*
  * Prints the outcome and returns the exit status. status: EXIT_YES if the work is over, so that the outcome decides; otherwise

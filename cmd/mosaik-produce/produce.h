@@ -14,44 +14,31 @@
 
 struct router;
 
-enum produce_phase { WAITING, RUNNING, ENDING, BROKEN };
-
 struct produce {
 	struct produce_settings settings;
 	struct session *session;
 	struct router *router;       /* NULL: this is the only stream, and it reads stdin */
-	int status;                  /* the exit status, once `producer` is NULL */
+	int status;                  /* the exit status, once `producer` is NULL or the wait for consumers has expired */
 	const char *stream;
 	struct producer *producer;
 	struct rule accept;
 	struct rule counted;         /* --consumer-tag */
 	struct record_intake intake;
-	struct pace pace;
-	bool is_held;                /* only the rate keeps us from sending */
-	struct spool spool;
+	struct publisher publisher;
+	struct journal_spool files;
+	int key_lock;                /* see spool_identity */
 	struct collector hub;
 	struct replies replies;
 	struct aside out;            /* --replies or --tee */
 	struct dead_letters dead_letters;
 	struct progress progress;
 	struct messages messages;
-	enum produce_phase phase;
-	bool has_run;                /* the phase was RUNNING at some time */
-	bool has_scanned;            /* the inbox, after the end of the input */
-	int broken;                  /* BROKEN: the exit status */
-	msec drained_at;             /* BROKEN: since when only acknowledgements are missing; MSEC_NEVER: more is */
-	msec pause_at;               /* when delivery pauses; MSEC_NEVER: it does not */
-	bool is_paused;
-	msec warn_at;                /* ENDING: when to say why the producer still runs; MSEC_NEVER: it was said */
-	msec waiting_since;
-	uint64_t records;
-	uint64_t bytes;
 };
 
 /* Its functions take a struct produce, and may be called only while `producer` is set. */
 extern const struct program produce_program;
 
-/* Starts the producer in an open session. `settings`, `session`, `router`, `stream` and `spool` must be set. */
+/* Starts the producer in an open session. `settings`, `session`, `router`, `stream` and `key_lock` must be set. */
 void produce_open(struct produce *produce);
 void produce_free(struct produce *produce);
 void produce_on_fact(struct produce *produce, const struct streams_fact *fact); /* takes fact->message */

@@ -77,8 +77,8 @@ static struct lane *open_lane(struct router *router, const char *name, const str
 	lane->produce = (struct produce){.settings = *router->settings,
 		.session = &router->session,
 		.router = router,
+		.key_lock = -1,
 		.stream = lane->name};
-	spool_init(&lane->produce.spool, &lane->produce.settings, name);
 	produce_open(&lane->produce);
 	return lane;
 }
@@ -202,13 +202,14 @@ static size_t may_read(struct router *router)
 
 		if (queued >= QUEUE_MAX || !produce->producer)
 			return 0;
-		pending += queued + produce->spool.unsynced;
+		pending += queued + produce->publisher.spool.unsynced;
 		if (!record_reader_is_empty(produce->intake.reader)) /* an upper bound for what it has taken from the queue */
 			pending += QUEUE_MAX + router->settings->max_record;
 	}
 	if (router->count == 0)
 		return SIZE_MAX;
-	return spool_may_read_shared(&router->lane[0]->produce.spool, pending, record_reader_is_empty(router->reader));
+	return spool_may_read_shared(&router->lane[0]->produce.publisher.spool, pending,
+		record_reader_is_empty(router->reader));
 }
 
 /* Reads at most `most` bytes. Returns whether there were any. */
@@ -273,7 +274,8 @@ static bool turn_lanes(struct router *router, msec now)
 		report_as(router->current = router->lane[i]);
 		if (produce->producer)
 			produce_program.turn(produce, now);
-		if (!router->cause && (produce->producer ? produce->phase == BROKEN : produce->status != EXIT_YES))
+		if (!router->cause &&
+			(produce->producer ? produce->publisher.phase == PUBLISHER_BROKEN : produce->status != EXIT_YES))
 			router->cause = router->lane[i];
 		runs |= produce->producer != NULL;
 	}
@@ -362,17 +364,16 @@ int router_run(struct produce_settings *settings, char *const *stream, size_t co
 {
 	static const struct program program = {turn, deadline, on_signal};
 	struct router router = {.settings = settings, .is_fixed = count > 0, .is_readable = true};
-	struct spool key;
 	struct keypair own;
 	struct id id;
-	int status;
+	int status, key_lock;
 
 	check(settings, stream, count);
 	settings_read(settings);
 	session_open(&router.session,
 		&(struct session_options){.common = &settings->common,
 			.program = &program,
-			.identity = spool_identity(&key, settings, KEY_NAME, &own),
+			.identity = spool_identity(settings, KEY_NAME, &own, &key_lock),
 			.self = &router,
 			.data = settings->data,
 			.record_max = settings->max_record});
@@ -381,7 +382,7 @@ int router_run(struct produce_settings *settings, char *const *stream, size_t co
 		if (id_from_text(stream[i], &id) == OK && !find_lane(&router, &id))
 			(void)open_lane(&router, stream[i], &id);
 	for (size_t i = 0; i < router.count; i++)
-		router.lane[i]->produce.spool.other_streams = router.count - 1;
+		router.lane[i]->produce.publisher.spool.other_streams = router.count - 1;
 	router.reader = record_reader_new(FRAMING_JSON, settings->max_record);
 	record_reader_on_long(router.reader, settings->on_long);
 	record_reader_collect_streams(router.reader, &router.names);
@@ -395,7 +396,7 @@ int router_run(struct produce_settings *settings, char *const *stream, size_t co
 	}
 	record_reader_free(router.reader);
 	buffer_fini(&router.names);
-	if (key.key_lock >= 0)
-		close(key.key_lock);
+	if (key_lock >= 0)
+		close(key_lock);
 	return status;
 }

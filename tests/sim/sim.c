@@ -132,7 +132,7 @@ void sim_turn(struct sim *sim, struct sim_node *node)
 		node_set_wall(node->node, sim->now, wall_of(node));
 		if (node_deadline(node->node) <= sim->now)
 			node_tick(node->node, sim->now);
-		moved = pull_facts(sim, node);
+		moved = sim->program ? sim->program(sim, node) : pull_facts(sim, node);
 		refresh_hello(node);
 		moved = carry_out(sim, node) || moved;
 	}

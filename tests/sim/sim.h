@@ -126,7 +126,9 @@ struct sim {
 	struct bytes watch;               /* borrowed; messages that contain it are counted */
 	/* Called for every fact of every node, which is borrowed; NULL: nobody wants them. */
 	void (*fact)(struct sim *sim, struct sim_node *node, const struct node_fact *fact);
-	void *observer;                   /* for `fact` */
+	/* If set, it pulls the facts in each turn, instead of `fact` and the workload. Returns true to be called again. */
+	bool (*program)(struct sim *sim, struct sim_node *node);
+	void *observer;                   /* for `fact` and `program` */
 };
 
 struct sim *sim_new(const struct sim_options *options);

@@ -4,7 +4,7 @@ load helper
 load delivery
 
 # A job that logs its start, blocks at the gate if its record starts with "slow", and logs its result with the mark.
-JOB='read -r job rest; echo "$job" >>started; case $job in slow*) flock -s gate true ;; esac
+JOB='job=$(cut -d " " -f 1); echo "$job" >>started; case $job in slow*) flock -s gate true ;; esac
 	echo "$job${MOSAIK_AGAIN:+ again}" >>finished'
 
 # worker OPTION...: a member of the group "g" that runs JOB. Sets $worker.

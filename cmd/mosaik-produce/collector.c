@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/memory.h"
-#include "cmd/metrics/backlogs.h"
+#include "client/backlogs.h"
 
 #define IN_FLIGHT_MAX 4096 /* maximum number of records in flight from one producer */
 

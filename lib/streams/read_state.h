@@ -22,7 +22,7 @@ struct read_state {
 	struct list links;       /* struct read_link, the oldest first */
 	uint64_t run;            /* of the last PLACED; 0: none */
 	uint64_t next;           /* one above the highest offset received */
-	uint64_t marked_end;     /* offsets below this one were received before the producer's data was restored */
+	uint64_t marked_end;     /* lower offsets may have been delivered to a predecessor, or before a restore */
 	uint64_t limit;          /* of the first SESSION; UINT64_MAX: none */
 	bool is_complete;        /* a subscription with a limit has ended */
 	/* Plain consumers: */

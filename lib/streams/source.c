@@ -575,6 +575,9 @@ static enum error take_started(struct source *source, msec now, const struct str
 		source_put_gap(source, now, (struct range){source->next, message->sequence});
 	source->knows_next = true;
 	move_to(source, message->sequence);
+	/* The producer does not repeat this offset when a plain consumer resumes. */
+	if (!is_crew && message->again > source->read->marked_end)
+		source->read->marked_end = message->again;
 	/* The last acknowledgement may have been lost with its link, or made while there was none. */
 	if (source->remembers && is_same && source->read->acknowledged > source->read->first)
 		outbox_send(out, source->link->id, stream_wire_taken(source->read->acknowledged));

@@ -6,6 +6,11 @@
  */
 #include <errno.h>
 #include <inttypes.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
 
 #include "publisher/publisher.h"
 #include "tests/sim/seed_runner.h"
@@ -116,8 +121,7 @@ static void check_delivery(struct world *world, uint64_t offset, uint32_t number
 	struct id name = group;
 
 	world->count[REDELIVERIES] += fate->is_processed;
-	/* A plain consumer that reconnects in the middle of a redelivery loses the marks of the rest. */
-	expect(world, !fate->is_processed || is_marked || !world->is_group, "a redelivery is not marked", number);
+	expect(world, !fate->is_processed || is_marked, "a redelivery is not marked", number);
 	if (!world->is_durable)
 		return;
 	expect(world, fate->is_synced && world->journal.number[offset] == number, "an unsynced record is delivered", number);
@@ -626,9 +630,28 @@ static const char *run_seed(uint64_t seed, bool is_verbose, uint64_t *count)
 	return world.failure;
 }
 
+static const struct seed_runner runner = {run_seed, 120, counter_name, COUNTERS};
+
+static void the_default_seeds_pass(void **state)
+{
+	char name[] = "publisher_test", *argv[] = {name, NULL};
+
+	(void)state;
+	assert_int_equal(seed_runner_main(&runner, 1, argv), 0);
+}
+
+static void a_redelivery_stays_marked_after_a_reconnection(void **state)
+{
+	uint64_t count[COUNTERS] = {0};
+
+	(void)state;
+	assert_null(run_seed(234, false, count));
+}
+
 int main(int argc, char **argv)
 {
-	const struct seed_runner runner = {run_seed, seed_runner_affordable(120), counter_name, COUNTERS};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(the_default_seeds_pass),
+		cmocka_unit_test(a_redelivery_stays_marked_after_a_reconnection)};
 
-	return seed_runner_main(&runner, argc, argv);
+	return argc > 1 ? seed_runner_main(&runner, argc, argv) : cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -33,21 +33,20 @@ static void run(struct catalog_client *catalog, struct group_client *client, con
 	} while (is_busy(client, call) && catalog_client_wait(catalog, true, group_client_deadline(client)));
 }
 
-/* peer: NULL for the leader. The caller releases *client. */
-static enum error connect_to(struct leader_search *search, struct leader_link *link, const struct id *peer,
-	struct group_client *client)
+/* peer: only for TARGET_PEER. The caller releases *client. */
+static enum error connect_to(struct leader_search *search, struct leader_link *link, enum group_client_target target,
+	struct id peer, struct group_client *client)
 {
-	struct group_client_options options = {.target = peer ? TARGET_PEER : TARGET_LEADER,
+	struct group_client_options options = {.target = target,
 		.query = {link->target.kind, link->target.name},
 		.key = link->key[link->key_at],
 		.policy = rule_policy(&search->client->common),
 		.wait = TIMEOUT,
 		.group = link->group,
+		.peer.peer = peer,
 		.status = &link->status,
 		.silent = &search->silent};
 
-	if (peer)
-		options.peer.peer = *peer;
 	group_client_init_direct(client, catalog_client_now(search->client), search->client->node, &options);
 	memory_wipe(&options.key, sizeof options.key);
 	run(search->client, client, NULL);
@@ -60,7 +59,7 @@ enum error leader_link_status(struct leader_search *search, struct leader_link *
 	struct group_client client;
 
 	for (size_t i = 0; i < link->key_count && error == ERROR_BOND_PROOF; i++) {
-		error = connect_to(search, link, NULL, &client);
+		error = connect_to(search, link, TARGET_LEADER, (struct id){{0}}, &client);
 		link->refusal = client.refusal;
 		group_client_fini(&client);
 		if (error == ERROR_BOND_PROOF)
@@ -74,7 +73,7 @@ enum error leader_link_send(struct leader_search *search, struct leader_link *li
 	struct client_fact result = {.reason = ERROR_NOT_LEADER};
 	struct group_client client;
 
-	if (connect_to(search, link, &link->status.peer, &client) == OK) {
+	if (connect_to(search, link, TARGET_PEER, link->status.peer, &client) == OK) {
 		msec now = catalog_client_now(search->client);
 		struct group_call call = {.request = request, .deadline = now + TIMEOUT};
 
@@ -90,7 +89,8 @@ enum error leader_link_send(struct leader_search *search, struct leader_link *li
 bool leader_link_is_barred(struct leader_search *search, struct leader_link *link, const struct id *peer)
 {
 	struct group_client client;
-	bool is_barred = connect_to(search, link, peer, &client) == ERROR_NO_PERMISSION && !client.refusal.is_of_client;
+	bool is_barred = connect_to(search, link, TARGET_PEER, *peer, &client) == ERROR_NO_PERMISSION &&
+		!client.refusal.is_of_client;
 
 	group_client_fini(&client);
 	return is_barred;

@@ -130,7 +130,6 @@ static void log_refusal(const struct buffer *reasons)
 static void forget_request(struct drain *drain)
 {
 	drain->began_at = drain->decide_by = 0;
-	unserved_votes_hang_up(drain->unserved);
 	unserved_votes_free(drain->unserved);
 	drain->unserved = NULL;
 }

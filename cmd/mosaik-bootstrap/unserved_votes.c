@@ -87,14 +87,6 @@ struct unserved_votes *unserved_votes_new(struct node *node, const struct id *se
 	return votes;
 }
 
-void unserved_votes_hang_up(struct unserved_votes *votes)
-{
-	if (!votes)
-		return;
-	survey_expire(votes->replicas);
-	survey_drop_idle(votes->replicas);
-}
-
 void unserved_votes_free(struct unserved_votes *votes)
 {
 	if (!votes)

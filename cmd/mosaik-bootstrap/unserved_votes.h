@@ -14,8 +14,7 @@ struct unserved_votes;
 
 /* One search per drain. data: the directory of the stores, borrowed. */
 struct unserved_votes *unserved_votes_new(struct node *node, const struct id *self, const char *data);
-/* In the next three functions, votes may be NULL. Freeing also hangs up, so the node must still exist. */
-void unserved_votes_hang_up(struct unserved_votes *votes);
+/* In the next two functions, votes may be NULL. Freeing also hangs up, so the node must still exist. */
 void unserved_votes_free(struct unserved_votes *votes);
 
 /* Returns true if the fact was taken. */

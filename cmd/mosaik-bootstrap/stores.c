@@ -87,7 +87,7 @@ static void over(void *self, int status)
 }
 
 /* Sets or clears the store's fault in the node's health report. */
-static void set_trouble(const struct served_store *store, struct session *session)
+static void set_trouble(const struct served_store *store)
 {
 	const char *aside = store->participant.aside, *slash = aside ? strrchr(aside, '/') : NULL;
 	char text[ENTRY_NAME_MAX + 1] = "";
@@ -103,11 +103,11 @@ static void set_trouble(const struct served_store *store, struct session *sessio
 	else if (aside)
 		snprintf(text, sizeof text, "%s '%s' restarted empty: its damaged data is in '%s'", store->line.kind,
 			store->line.name, slash ? slash + 1 : aside);
-	node_set_trouble(runtime_node(session->runtime), store->line.listed, text[0] ? text : NULL);
+	node_set_trouble(runtime_node(store->stores->session->runtime), store->line.listed, text[0] ? text : NULL);
 }
 
 /* Clears the fault once the operator has removed or renamed the quarantined directory. */
-static void check_quarantine(struct served_store *store, struct session *session, msec now)
+static void check_quarantine(struct served_store *store, msec now)
 {
 	struct participant *participant = &store->participant;
 
@@ -118,7 +118,7 @@ static void check_quarantine(struct served_store *store, struct session *session
 		return;
 	memory_free(participant->aside);
 	participant->aside = NULL;
-	set_trouble(store, session);
+	set_trouble(store);
 }
 
 static bool is_empty(const struct served_store *store)
@@ -237,7 +237,7 @@ static void retry_later(struct served_store *store, msec now)
 	store->phase = STORE_CLOSED;
 	store->backoff = backoff_next(&open_backoff, store->backoff);
 	store->retry_at = now + store->backoff;
-	set_trouble(store, store->stores->session);
+	set_trouble(store);
 	warn("%s '%s' is not served: retrying in %lld s; other stores are not affected", store->line.kind, store->line.name,
 		(long long)store->backoff / 1000);
 }
@@ -253,7 +253,7 @@ static bool begin_takeover(struct served_store *store)
 	if (!store->takeover)
 		return false;
 	store->phase = STORE_TAKEN_OVER;
-	set_trouble(store, session);
+	set_trouble(store);
 	return true;
 }
 
@@ -273,8 +273,7 @@ static void warn_of_new_options(const struct served_store *store)
 static void opened(void *self, int status)
 {
 	struct served_store *store = self;
-	struct session *session = store->stores->session;
-	msec now = runtime_now(session->runtime);
+	msec now = runtime_now(store->stores->session->runtime);
 
 	store->is_denied = status == EXIT_REFUSED;
 	if (status != EXIT_YES) {
@@ -287,7 +286,7 @@ static void opened(void *self, int status)
 	store->phase = STORE_SERVED;
 	store->machine = supervisor_new(&store->participant, &store->line);
 	store->check_at = now + QUARANTINE_POLL;
-	set_trouble(store, session);
+	set_trouble(store);
 	if (store->backoff > 0)
 		warn("%s '%s' is served again", store->line.kind, store->line.name);
 	if (!store->is_configured)
@@ -461,7 +460,7 @@ static void correct_line(struct served_store *store, msec now)
 	store->corrected = (struct store_line){0};
 	store->phase = STORE_CLOSED;
 	store->retry_at = now;
-	set_trouble(store, store->stores->session);
+	set_trouble(store);
 }
 
 static void store_turn(struct served_store *store, msec now)
@@ -477,10 +476,10 @@ static void store_turn(struct served_store *store, msec now)
 		end_takeover(store);
 		store->phase = STORE_CLOSED;
 	}
-	check_quarantine(store, store->stores->session, now);
+	check_quarantine(store, now);
 	drain_store(store, now);
 	if (supervisor_turn(store->machine, now))
-		set_trouble(store, store->stores->session);
+		set_trouble(store);
 	if (is_open(store))
 		participant_turn(&store->participant, now);
 	if (is_open(store) && store->participant.is_online)
@@ -496,7 +495,7 @@ static void close_machine(struct served_store *store)
 	supervisor_free(store->machine);
 	store->machine = NULL;
 	if (was_down)
-		set_trouble(store, store->stores->session);
+		set_trouble(store);
 }
 
 void stores_turn(struct stores *stores, msec now)

@@ -70,13 +70,10 @@ static const struct command command = {.name = "mosaik-bootstrap --serve",
 static char *listed_name(const struct collection_shape *shape, const char *name)
 {
 	struct buffer listed = {0};
-	char *copy;
 
 	values_listed(shape, bytes_of_text(name), &listed);
 	buffer_append(&listed, bytes_of("\0", 1));
-	copy = memory_copy_text((const char *)listed.data);
-	buffer_fini(&listed);
-	return copy;
+	return (char *)listed.data;
 }
 
 static void read_rules(const struct texts *rules, struct store_line *line)
@@ -91,8 +88,7 @@ static void read_rules(const struct texts *rules, struct store_line *line)
 		buffer_append(&all, bytes_of_text(rules->text[i]));
 		buffer_append(&all, bytes_of(i + 1 < rules->count ? "\n" : "", 1));
 	}
-	line->rules = memory_copy_text((const char *)all.data);
-	buffer_fini(&all);
+	line->rules = (char *)all.data;
 }
 
 static char **copy_words(char *const *word)

@@ -11,7 +11,6 @@
 
 #include "base/memory.h"
 #include "base/minmax.h"
-#include "client/overview_keys.h"
 
 #define TEXT_SIZE 1024
 #define LABEL_SIZE (ENTRY_NAME_MAX + ID_SHORT_SIZE + 8)
@@ -511,10 +510,67 @@ static void judge_namesakes(struct overview *overview, const struct overview_sto
 	}
 }
 
+static size_t replicas_with(const struct overview_store *store, const struct id *key_digest)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < store->replicas.count; i++) {
+		const struct overview_replica *replica = store->replicas.slot[i].value;
+
+		count += id_equal(&replica->key_digest, key_digest);
+	}
+	return count;
+}
+
+/*
+ * Returns a replica with the most common set of keys, or NULL if none reports keys. Of equally common sets it picks the
+ * smallest, because a larger one may still contain a retired key.
+ */
+static const struct overview_replica *usual_keys(const struct overview_store *store)
+{
+	const struct overview_replica *usual = NULL;
+	size_t most = 0;
+
+	for (size_t i = 0; i < store->replicas.count; i++) {
+		const struct overview_replica *replica = store->replicas.slot[i].value;
+		size_t count;
+
+		if (replica->key_count == 0)
+			continue;
+		count = replicas_with(store, &replica->key_digest);
+		if (!usual || count > most || (count == most && replica->key_count < usual->key_count)) {
+			usual = replica;
+			most = count;
+		}
+	}
+	return usual;
+}
+
+/* Returns whether both replicas report keys, and not the same ones. */
+static bool have_other_keys(const struct overview_replica *a, const struct overview_replica *b)
+{
+	return a->key_count > 0 && b->key_count > 0 && !id_equal(&a->key_digest, &b->key_digest);
+}
+
+/* Returns the number of stores in which this peer's keys differ from the usual ones. */
+static size_t count_unusual_stores(const struct overview *overview, const struct id *peer)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < overview->stores.count; i++) {
+		const struct overview_store *store = overview->stores.slot[i].value;
+		const struct overview_replica *replica = id_table_get(&store->replicas, peer);
+		const struct overview_replica *usual = usual_keys(store);
+
+		count += replica && usual && have_other_keys(replica, usual);
+	}
+	return count;
+}
+
 static void note_keys(struct overview *overview, const struct overview_store *store, const struct overview_replica *replica,
 	const struct overview_replica *usual)
 {
-	size_t stores = overview_keys_unusual_stores(overview, &replica->node->peer);
+	size_t stores = count_unusual_stores(overview, &replica->node->peer);
 	char who[LABEL_SIZE], other[LABEL_SIZE], label[LABEL_SIZE], more[64] = "";
 
 	if (stores > 1)
@@ -532,12 +588,12 @@ static void judge_keys(struct overview *overview)
 
 	for (size_t i = 0; i < overview->stores.count; i++) {
 		const struct overview_store *store = overview->stores.slot[i].value;
-		const struct overview_replica *usual = overview_keys_usual(store);
+		const struct overview_replica *usual = usual_keys(store);
 
 		for (size_t n = 0; usual && n < store->replicas.count; n++) {
 			struct overview_replica *replica = store->replicas.slot[n].value;
 
-			if (!overview_keys_differ(replica, usual) || id_table_get(&noted, &replica->node->peer))
+			if (!have_other_keys(replica, usual) || id_table_get(&noted, &replica->node->peer))
 				continue;
 			id_table_put(&noted, &replica->node->peer, replica);
 			note_keys(overview, store, replica, usual);

@@ -54,11 +54,6 @@ static const struct column status_columns[] = {{"member", COLUMN_ID}, {"role", C
 	{"lineage", COLUMN_ID}, {"state_hash", COLUMN_ID}, [STATUS_TROUBLES] = {"troubles", COLUMN_TEXTS},
 	[STATUS_CONFLICTS] = {"conflicts", COLUMN_TEXTS}, {.name = NULL}};
 
-static const char *yes_no(bool yes)
-{
-	return yes ? "yes" : "no";
-}
-
 /* Members that are down are queried too: their node may run without serving the store. Skipped when following, which needs the
  * link. */
 static struct troubles find_troubles(const struct status_view *status_view, const struct client_status *answer)
@@ -113,12 +108,12 @@ static int print_object(const struct status_view *status_view, const struct clie
 	listing_number(listing, at++, status->voters);
 	listing_number(listing, at++, status->voters_up);
 	listing_number(listing, at++, status->health.survives);
-	listing_text(listing, at++, bytes_of_text(yes_no(status->online)));
+	listing_yes_no(listing, at++, status->online);
 	if (status_view->wants_barrier)
-		listing_text(listing, at, bytes_of_text(yes_no(status_view->confirmed)));
+		listing_yes_no(listing, at, status_view->confirmed);
 	at++;
-	listing_text(listing, at++, bytes_of_text(yes_no(status->joint)));
-	listing_text(listing, at++, bytes_of_text(yes_no(status->frozen)));
+	listing_yes_no(listing, at++, status->joint);
+	listing_yes_no(listing, at++, status->frozen);
 	listing_id(listing, at++, &status->lineage);
 	listing_id(listing, at, &status->state_hash);
 	if (listing_shows(listing, STATUS_TROUBLES))
@@ -158,7 +153,7 @@ static int print_fields(const struct status_view *status_view, const struct clie
 	number("committed", status->position);
 	printf("voters\t%u (%u up)\n", status->voters, status->voters_up);
 	printf("survives\t%u crash%s\n", status->health.survives, status->health.survives == 1 ? "" : "es");
-	field("online", yes_no(status->online));
+	field("online", status->online ? "yes" : "no");
 	if (status_view->wants_barrier && !status_view->confirmed)
 		field("confirmed", "no");
 	if (status->joint)
@@ -210,7 +205,7 @@ static int print_members(const struct status_view *status_view, const struct cli
 					: member->voter                         ? "voter"
 					: member->preference == PREFER_OBSERVER ? "observer"
 										: "standby"));
-		listing_text(listing, MEMBER_UP, bytes_of_text(yes_no(member->condition == CONDITION_OK)));
+		listing_yes_no(listing, MEMBER_UP, member->condition == CONDITION_OK);
 		listing_text(listing, MEMBER_PREFERENCE, bytes_of_text(preference[member->preference]));
 		listing_number(listing, MEMBER_INCARNATION, member->member.incarnation);
 		if (member->match > 0)

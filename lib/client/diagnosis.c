@@ -190,25 +190,20 @@ const char *diagnosis_text(enum diagnosis diagnosis)
 	return texts[diagnosis];
 }
 
-bool diagnosis_is_this_host(const struct dial *ours, const struct dial *peer)
-{
-	for (size_t i = 0; i < peer->count; i++) {
-		bool is_ours = !is_routable(&peer->address[i]);
-
-		for (size_t j = 0; j < ours->count; j++)
-			is_ours |= address_same_host(&peer->address[i], &ours->address[j]);
-		if (!is_ours)
-			return false;
-	}
-	return true;
-}
-
 static bool has_host(const struct dial *dial, const struct address *address)
 {
 	for (size_t i = 0; i < dial->count; i++)
 		if (address_same_host(&dial->address[i], address))
 			return true;
 	return false;
+}
+
+bool diagnosis_is_this_host(const struct dial *ours, const struct dial *peer)
+{
+	for (size_t i = 0; i < peer->count; i++)
+		if (is_routable(&peer->address[i]) && !has_host(ours, &peer->address[i]))
+			return false;
+	return true;
 }
 
 /* Bridges for containers and virtual machines have the same address on every host, such as 172.17.0.1. */

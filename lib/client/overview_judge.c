@@ -153,13 +153,6 @@ static const char *node_label(const struct id *peer, const char *host, char out[
 
 /* ---- stores ---- */
 
-static bool has_answered(const struct overview_store *store, const struct id *peer)
-{
-	const struct overview_replica *replica = id_table_get(&store->replicas, peer);
-
-	return replica && replica->has_report;
-}
-
 /* Returns the replica's own status, or NULL if it has not answered. */
 static const struct group_status *status_of(const struct overview_store *store, const struct id *peer)
 {
@@ -239,12 +232,12 @@ static void limit_hearsay(struct overview_store *store)
 	size_t quorum = store->status.voters / 2u + 1, confirmed = 0;
 
 	store->is_hearsay = health->level != HEALTH_DOWN && !health->is_estimate && store->status.role != RAFT_IS_LEADER &&
-		!has_answered(store, &store->status.leader);
+		!status_of(store, &store->status.leader);
 	if (!store->is_hearsay)
 		return;
 	for (size_t i = 0; i < store->source->voters; i++)
 		confirmed += store->source->voter[i].condition == CONDITION_OK &&
-			has_answered(store, &store->source->voter[i].peer);
+			status_of(store, &store->source->voter[i].peer);
 	health->level = HEALTH_WEAK;
 	health->survives = (uint8_t)u64_min(health->survives, confirmed > quorum ? confirmed - quorum : 0);
 }

@@ -10,9 +10,7 @@
 
 void removal_fini(struct removal *removal)
 {
-	for (size_t i = 0; i < removal->hosts.count; i++)
-		memory_free(removal->hosts.slot[i].value);
-	id_table_fini(&removal->hosts);
+	id_table_free_all(&removal->hosts);
 	id_table_fini(&removal->named);
 }
 

@@ -168,12 +168,7 @@ void find_member(const struct catalog *catalog, const struct find_query *query, 
 	while ((one = catalog_next(catalog, &at)) != NULL)
 		if (one != nearest)
 			consider_peer(&search, &one->entry->card);
-	/* The usual case is a single group. */
-	if (search.count > 0)
-		out->group = *search.group[0];
-	out->outcome = out->group.rank > 0 ? FIND_MEMBER : FIND_NONE;
-	if (search.count > 1 || query->needs_machine)
-		choose(&search);
+	choose(&search);
 	id_table_free_all(&search.by_id);
 	memory_free(search.group);
 }

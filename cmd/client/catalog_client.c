@@ -181,6 +181,16 @@ enum catalog_client_event catalog_client_next(struct catalog_client *client, str
 	return on_failure(client, now, ERROR_UNREACHABLE);
 }
 
+void catalog_client_drop_events(struct catalog_client *client)
+{
+	enum catalog_client_event event;
+	struct node_fact fact;
+
+	while ((event = catalog_client_next(client, &fact)) != CATALOG_CLIENT_NONE)
+		if (event == CATALOG_CLIENT_FACT)
+			blob_drop(fact.report.message);
+}
+
 bool catalog_client_wait(struct catalog_client *client, bool wakes_on_fact, msec until)
 {
 	struct session *session = &client->session;
@@ -204,19 +214,9 @@ bool catalog_client_wait(struct catalog_client *client, bool wakes_on_fact, msec
 
 bool catalog_client_fetch(struct catalog_client *client)
 {
-	struct node_fact fact;
-	enum catalog_client_event event;
-
 	if (client->fetch.state == CATALOG_FETCH_IDLE && client->fetch.ask_at == MSEC_NEVER)
 		client->fetch.ask_at = runtime_now(client->runtime);
-	do {
-		while ((event = catalog_client_next(client, &fact)) != CATALOG_CLIENT_NONE)
-			if (event == CATALOG_CLIENT_FETCHED)
-				return true;
-			else if (event == CATALOG_CLIENT_FACT)
-				blob_drop(fact.report.message);      /* a late report */
-	} while (catalog_client_wait(client, true, MSEC_NEVER));
-	return false;
+	return catalog_client_fetch_until(client, MSEC_NEVER);
 }
 
 bool catalog_client_fetch_until(struct catalog_client *client, msec until)
@@ -228,6 +228,8 @@ bool catalog_client_fetch_until(struct catalog_client *client, msec until)
 		while ((event = catalog_client_next(client, &fact)) != CATALOG_CLIENT_NONE)
 			if (event == CATALOG_CLIENT_FETCHED)
 				return true;
+			else if (event == CATALOG_CLIENT_FACT)
+				blob_drop(fact.report.message); /* a late report */
 		if (client->over == 0 && catalog_client_now(client) >= until) {
 			client->fetch.failure = ERROR_TIMEOUT;
 			catalog_client_cancel(client, EXIT_UNAVAILABLE);
@@ -256,14 +258,12 @@ void catalog_client_merge_all(struct catalog_client *client)
 	/* Most of a short -W is left for the command itself. */
 	msec until = now + msec_min(CATALOG_MERGE_WAIT, (client->session.deadline - now) / 4);
 	struct id_table asked = {0};
-	struct node_fact fact;
 
 	client->is_merging = true;
 	id_table_put(&asked, &client->fetch.member, client);
 	(void)runtime_ask(client->runtime);
 	do {
-		while (catalog_client_next(client, &fact) != CATALOG_CLIENT_NONE)
-			blob_drop(fact.report.message);
+		catalog_client_drop_events(client);
 		ask_listed_servers(client, &asked);
 	} while ((catalog_fetch_has_open_requests(&client->fetch) || runtime_is_resolving(client->runtime)) &&
 		catalog_client_now(client) < until && catalog_client_wait(client, true, until));
@@ -272,14 +272,11 @@ void catalog_client_merge_all(struct catalog_client *client)
 
 bool catalog_client_merge_from(struct catalog_client *client, const struct id *peer, msec until)
 {
-	struct node_fact fact;
-
 	client->is_merging = true;
 	client->merged = (struct id){{0}};
 	runtime_ask_peer(client->runtime, peer);
 	do {
-		while (catalog_client_next(client, &fact) != CATALOG_CLIENT_NONE)
-			blob_drop(fact.report.message);
+		catalog_client_drop_events(client);
 	} while (node_awaits_answer(client->node) && catalog_client_now(client) < until &&
 		catalog_client_wait(client, true, until));
 	return id_equal(&client->merged, peer);

@@ -93,6 +93,7 @@ enum catalog_client_event { CATALOG_CLIENT_NONE, CATALOG_CLIENT_FETCHED, CATALOG
 
 /* Returns the next event without blocking. *fact is filled in for CATALOG_CLIENT_FACT. */
 enum catalog_client_event catalog_client_next(struct catalog_client *client, struct node_fact *fact);
+void catalog_client_drop_events(struct catalog_client *client); /* all that are pending */
 /* Blocks until there may be an event, or until `until`. With `wakes_on_fact`, an unread fact also ends the wait. Returns false
  * if the client is cancelled. */
 bool catalog_client_wait(struct catalog_client *client, bool wakes_on_fact, msec until);

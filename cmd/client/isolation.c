@@ -118,11 +118,9 @@ void isolation_await_peers(struct catalog_client *client, msec timeout)
 	msec now = catalog_client_now(client);
 	msec until = now + msec_min(timeout, (client->session.deadline - now) / 2);
 	char text[ISOLATION_TEXT_SIZE];
-	struct node_fact fact;
 
 	while (isolation_check(client, text) && catalog_client_now(client) < until &&
 		(catalog_fetch_has_open_requests(&client->fetch) || runtime_is_resolving(client->runtime)) &&
 		catalog_client_wait(client, true, msec_min(until, catalog_client_now(client) + POLL_EVERY)))
-		while (catalog_client_next(client, &fact) != CATALOG_CLIENT_NONE)
-			blob_drop(fact.report.message);
+		catalog_client_drop_events(client);
 }

@@ -294,11 +294,8 @@ static size_t ask_pending(struct ca_inquiry *inquiry)
 
 static void pause_until(struct ca_inquiry *inquiry, msec until)
 {
-	struct node_fact fact;
-
 	do {
-		while (catalog_client_next(&inquiry->client, &fact) != CATALOG_CLIENT_NONE)
-			blob_drop(fact.report.message);
+		catalog_client_drop_events(&inquiry->client);
 	} while (now_of(inquiry) < until && catalog_client_wait(&inquiry->client, true, until));
 }
 

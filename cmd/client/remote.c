@@ -686,22 +686,10 @@ static struct group_client_options options_of(const struct remote_wanted *wanted
 	return options;
 }
 
-/* Frees the remote, unless our own certificate allows what it is for. */
-static bool check_permission(struct remote *remote)
-{
-	const struct remote_wanted *wanted = &remote->wanted;
-
-	if (refusal_check(node_access(remote->catalog.node), wanted->permission,
-		    &(struct access_target){wanted->kind, wanted->name}))
-		return true;
-	(void)catalog_client_close(&remote->catalog, EXIT_REFUSED);
-	memory_free(remote);
-	return false;
-}
-
 static struct remote *connect_to(struct remote_wanted *wanted, bool has_more_keys, bool awaits_key, int *status)
 {
 	struct group_client_options options = options_of(wanted, awaits_key);
+	const struct access_target target = {wanted->kind, wanted->name};
 	struct remote *remote = memory_new(sizeof *remote);
 	struct client_fact fact;
 
@@ -713,7 +701,9 @@ static struct remote *connect_to(struct remote_wanted *wanted, bool has_more_key
 		.lists_peers = wanted->missing,
 		.named_by = wanted->named_by};
 	catalog_client_open(&remote->catalog);
-	if (!check_permission(remote)) {
+	if (!refusal_check(node_access(remote->catalog.node), wanted->permission, &target)) {
+		(void)catalog_client_close(&remote->catalog, EXIT_REFUSED);
+		memory_free(remote);
 		memory_wipe(&options.key, sizeof options.key);
 		wanted->is_ticket_refused = true;
 		*status = EXIT_REFUSED;

@@ -95,8 +95,3 @@ bool leader_link_is_barred(struct leader_search *search, struct leader_link *lin
 	group_client_fini(&client);
 	return is_barred;
 }
-
-void leader_link_fini(struct leader_link *link)
-{
-	client_status_fini(&link->status);
-}

@@ -20,7 +20,7 @@ struct leader_link {
 	struct access_target target; /* borrowed: members need `serve` on it */
 
 	size_t key_at;               /* the candidate in use */
-	struct client_status status; /* of the last member that answered; it has no members if none did */
+	struct client_status status; /* of the last member that answered; no members if none did; the caller releases it */
 	struct client_refusal refusal; /* by a member in the last leader_link_status; empty: none */
 };
 
@@ -30,6 +30,5 @@ MUST_CHECK enum error leader_link_status(struct leader_search *search, struct le
 enum error leader_link_send(struct leader_search *search, struct leader_link *link, struct client_request request);
 /* Returns whether the peer has shown a host certificate without `serve` on the group. */
 bool leader_link_is_barred(struct leader_search *search, struct leader_link *link, const struct id *peer);
-void leader_link_fini(struct leader_link *link);
 
 #endif

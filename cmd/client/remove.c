@@ -40,7 +40,6 @@ struct remove_run {
 	struct id_table groups; /* struct remove_target */
 	const char *peer;
 	const struct remote_wanted *named; /* declare-dead: the store as the user named it; otherwise NULL */
-	bool is_single;         /* declare-dead */
 	msec deadline;
 };
 
@@ -240,7 +239,7 @@ static bool is_answering(struct remove_run *run)
 		const struct catalog_peer *peer = catalog_find(catalog, id);
 
 		/* For declare-dead, a node that no longer serves the store is dead. */
-		if (peer && (!run->is_single || id_set_has(&peer->entry->card.groups, &group_at(run, 0)->link.group)))
+		if (peer && (!run->named || id_set_has(&peer->entry->card.groups, &group_at(run, 0)->link.group)))
 			(void)survey_want(view.survey, id);
 	}
 	view_ask(&view, REPORT_TIMEOUT);
@@ -258,8 +257,7 @@ static struct remove_target *find_alive(const struct remove_run *run)
 		struct remove_target *group = group_at(run, i);
 		enum removal_verdict verdict = removal_judge(&run->removal, &group->link.status, &peer);
 
-		if (group->state == STORE_PENDING &&
-			(verdict == REMOVAL_ALIVE || (verdict == REMOVAL_STANDBY && !run->is_single)))
+		if (group->state == STORE_PENDING && (verdict == REMOVAL_ALIVE || (verdict == REMOVAL_STANDBY && !run->named)))
 			return group;
 	}
 	return NULL;
@@ -351,7 +349,7 @@ static int report_group(const struct remove_run *run, const struct remove_target
 		report("no-leader", NULL,
 			"%s was skipped, because it has no quorum: start its voters, or run recover on a survivor",
 			group->title);
-		return run->is_single ? EXIT_TEMPORARY : EXIT_UNAVAILABLE;
+		return run->named ? EXIT_TEMPORARY : EXIT_UNAVAILABLE;
 	case STORE_ALIVE:
 		report("alive", NULL, "'%s' has come back, and remains a voter of %s", run->peer, group->title);
 		return EXIT_TEMPORARY;
@@ -388,7 +386,7 @@ static int refuse_unknown(struct remove_run *run)
 		"no member has the host name '%s', or an id that begins with it (%d digits or more); "
 		"members lists them",
 		run->peer, REMOVAL_PREFIX_MIN);
-	return status != EXIT_YES ? status : run->is_single ? EXIT_USAGE : EXIT_UNAVAILABLE;
+	return status != EXIT_YES ? status : run->named ? EXIT_USAGE : EXIT_UNAVAILABLE;
 }
 
 static bool is_all_denied(const struct remove_run *run)
@@ -421,7 +419,7 @@ static int remove_peer(struct remove_run *run)
 			choice = REMOVAL_AMBIGUOUS;
 	if (choice != REMOVAL_CHOSEN)
 		return choice == REMOVAL_UNKNOWN ? refuse_unknown(run) : refuse_ambiguous(run);
-	if (run->is_single && group_at(run, 0)->state == STORE_PENDING &&
+	if (run->named && group_at(run, 0)->state == STORE_PENDING &&
 		removal_judge(&run->removal, &group_at(run, 0)->link.status, &(struct id){{0}}) == REMOVAL_STANDBY)
 		return EXIT_NO;
 	status = refuse_if_alive(run);
@@ -431,9 +429,9 @@ static int remove_peer(struct remove_run *run)
 	status = run->search.client->over != 0 ? run->search.client->over : report_groups(run);
 	for (size_t i = 0; i < run->groups.count; i++)
 		had_vote |= group_at(run, i)->had_vote;
-	if (status == EXIT_YES && !had_vote && !run->is_single)
+	if (status == EXIT_YES && !had_vote && !run->named)
 		warn("'%s' has no vote in any listed store", run->peer);
-	return status == EXIT_YES && !had_vote && run->is_single ? EXIT_NO : status;
+	return status == EXIT_YES && !had_vote && run->named ? EXIT_NO : status;
 }
 
 /* keys: taken. */
@@ -451,7 +449,7 @@ static int run_removal(struct remove_run *run, const struct id *only, struct id 
 	for (size_t i = 0; i < run->groups.count; i++) {
 		struct remove_target *group = group_at(run, i);
 
-		leader_link_fini(&group->link);
+		client_status_fini(&group->link.status);
 		memory_wipe(group->key, group->link.key_count * sizeof *group->key);
 		memory_free(group->key);
 		memory_free(group);
@@ -482,7 +480,7 @@ int remove_everywhere(const struct common *common, const struct texts *key_paths
 
 int remove_from_group(struct remote_wanted wanted, const char *peer)
 {
-	struct remove_run run = {.peer = peer, .named = &wanted, .is_single = true};
+	struct remove_run run = {.peer = peer, .named = &wanted};
 	struct remote *remote;
 	struct id group, *key;
 

@@ -4,6 +4,7 @@
 #include "cmd/client/view.h"
 
 #define IN_FLIGHT_MAX 64 /* peers; each costs a handshake */
+#define STORES_TIMEOUT 1000 /* msec for each round of view_ask_stores */
 
 struct network_view view_open(struct catalog_client *client, uint64_t parts)
 {
@@ -37,6 +38,32 @@ void view_ask_all(struct network_view *view, msec timeout)
 		(void)survey_want(view->survey, &view->overview.nodes.slot[i].key);
 	survey_drop_idle(view->survey);
 	view_ask(view, timeout);
+}
+
+/* The member may be cut off from the others, or run a version that does not notice every fault. */
+static bool is_in_doubt(const struct overview_store *store)
+{
+	struct report_group group;
+
+	return !overview_freshest(store, &group) || group.status.health.level == HEALTH_DOWN || group.status.health.is_estimate;
+}
+
+void view_ask_stores(struct network_view *view)
+{
+	const struct id_table *stores = &view->overview.stores;
+
+	for (size_t i = 0; i < stores->count; i++) {
+		const struct overview_store *store = stores->slot[i].value;
+
+		for (size_t n = 0; n < store->replicas.count; n++)
+			if (survey_want(view->survey, &store->replicas.slot[n].key))
+				break;
+	}
+	view_ask(view, STORES_TIMEOUT);
+	for (size_t i = 0; i < stores->count; i++)
+		if (is_in_doubt(stores->slot[i].value))
+			survey_want_replicas(view->survey, &stores->slot[i].key);
+	view_ask(view, STORES_TIMEOUT);
 }
 
 const struct survey_report *view_poll(struct catalog_client *client, struct survey *survey)

@@ -23,6 +23,8 @@ void view_close(struct network_view *view);
 void view_ask(struct network_view *view, msec timeout);
 /* Replaces the view with the current catalog and the reports of all its nodes. */
 void view_ask_all(struct network_view *view, msec timeout);
+/* Asks enough replicas for overview_freshest of each listed group. The view has REPORT_OF_GROUPS. Takes at most 2 s. */
+void view_ask_stores(struct network_view *view);
 
 /* The two steps of view_ask, for a caller whose deadline depends on the answers. */
 /* Returns the next report with a new answer or failure, or NULL. Does not block. */

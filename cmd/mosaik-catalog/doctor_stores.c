@@ -1,8 +1,8 @@
 /*
  * doctor_stores.c - reports the groups and stores that are not healthy.
  */
+#include "cmd/client/view.h"
 #include "cmd/mosaik-catalog/doctor.h"
-#include "cmd/mosaik-catalog/groups.h"
 
 #define PATIENCE 4000 /* msec for the catalog and the reports */
 
@@ -34,7 +34,7 @@ void doctor_stores(struct doctor *doctor)
 	if (catalog_client_fetch(&guest)) {
 		catalog_client_merge_all(&guest);
 		struct network_view view = view_open(&guest, REPORT_OF_GROUPS);
-		groups_query(&view);
+		view_ask_stores(&view);
 		for (size_t i = 0; i < view.overview.stores.count; i++)
 			check_store(doctor, view.overview.stores.slot[i].value);
 		view_close(&view);

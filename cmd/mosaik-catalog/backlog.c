@@ -3,8 +3,6 @@
  *
  * A missing producer would look like an empty backlog, so each one that does not report is an error.
  */
-#include "cmd/mosaik-catalog/backlog.h"
-
 #include "cmd/client/view.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
@@ -47,11 +45,6 @@ static void query_producers(struct backlog_query *query, struct catalog_client *
 
 /* ---- printing ---- */
 
-void backlog_print_group(struct listing *listing, size_t column, const struct backlog_row *row)
-{
-	listing_name(listing, column, &row->group, bytes_of_text(id_is_zero(&row->group) ? "-" : row->label));
-}
-
 static int print_rows(const struct backlog_query *query, const struct catalog_client *guest)
 {
 	struct listing *listing = listing_open(&guest->common, columns);
@@ -64,7 +57,7 @@ static int print_rows(const struct backlog_query *query, const struct catalog_cl
 		if (query->name && !id_equal(&row->stream, &query->stream))
 			continue;
 		listing_name(listing, STREAM, &row->stream, bytes_of_text(name ? name : ""));
-		backlog_print_group(listing, GROUP, row);
+		listing_name(listing, GROUP, &row->group, bytes_of_text(backlogs_group_name(row)));
 		listing_id(listing, PRODUCER, &row->producer);
 		if (producer->host[0])
 			listing_text(listing, HOST, bytes_of_text(producer->host));

@@ -13,7 +13,6 @@
 #include "base/memory.h"
 #include "cmd/client/troubles.h"
 #include "cmd/client/view.h"
-#include "cmd/mosaik-catalog/backlog.h"
 #include "cmd/mosaik-catalog/print.h"
 #include "cmd/mosaik-catalog/subcommands.h"
 #include "cmd/options/printed.h"
@@ -194,7 +193,7 @@ static void put_backlog(const struct top *top, struct listing *listing, size_t n
 	const struct backlog_row *row = &top->view.overview.backlogs.row[n];
 
 	listing_name(listing, 0, &row->stream, print_name_of(catalog_client_catalog(&top->guest), &row->stream));
-	backlog_print_group(listing, 1, row);
+	listing_name(listing, 1, &row->group, bytes_of_text(backlogs_group_name(row)));
 	listing_number(listing, 2, row->members);
 	listing_number(listing, 3, row->records);
 	listing_number(listing, 4, (uint64_t)row->oldest_age / 1000);

@@ -105,3 +105,8 @@ const char *backlogs_stream_name(const struct catalog *catalog, const struct bac
 
 	return peer ? card_name(&peer->entry->card, &row->stream) : NULL;
 }
+
+const char *backlogs_group_name(const struct backlog_row *row)
+{
+	return id_is_zero(&row->group) ? "-" : row->label;
+}

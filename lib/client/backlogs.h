@@ -37,5 +37,7 @@ void backlogs_sum(struct backlogs *backlogs);
 
 /* Returns the name of the row's stream, borrowed from the catalog, or NULL if the producer does not publish it. */
 const char *backlogs_stream_name(const struct catalog *catalog, const struct backlog_row *row);
+/* Returns the row's label, which is empty if it is unknown, or "-" if the producer has no group. */
+const char *backlogs_group_name(const struct backlog_row *row);
 
 #endif

@@ -43,9 +43,7 @@ static int compare(const void *a, const void *b)
 
 void consumers_open(struct consumers *consumers, struct catalog_client *guest, const struct id *stream)
 {
-	*consumers = (struct consumers){.view = view_open(guest, REPORT_OF_STREAMS)};
-	if (stream)
-		consumers->stream = *stream;
+	*consumers = (struct consumers){.stream = *stream, .view = view_open(guest, REPORT_OF_STREAMS)};
 }
 
 void consumers_query(struct consumers *consumers)

@@ -21,7 +21,7 @@ struct consumers {
 	struct network_view view;
 };
 
-/* stream: NULL for all streams. The client must already have received the catalog. */
+/* stream: zero for all streams. The client must already have received the catalog. */
 void consumers_open(struct consumers *consumers, struct catalog_client *guest, const struct id *stream);
 void consumers_query(struct consumers *consumers);                /* replaces the previous result */
 size_t consumers_peer_count(const struct consumers *consumers);   /* distinct peers, with or without a producer */

@@ -286,8 +286,10 @@ static void check_advertised(struct doctor *doctor, const struct dial *relay)
 	id_format_short(&relay->peer, id);
 	address_format(&relay->address[0], address);
 	doctor_say(doctor, DOCTOR_WARN, "advertise",
-		"relay %s is up, but does not answer at %s, the first address that it lists: %s", id, address,
-		diagnosis_misadvertised_text());
+		"relay %s is up, but does not answer at %s, the first address that it lists: if the address of its "
+		"--advertise name has just changed, wait: the relay resolves the name again within 30 s; "
+		"otherwise correct its --advertise or the DNS record, or forward and open that UDP port",
+		id, address);
 }
 
 void doctor_check_named(struct doctor *doctor, const char *token, const struct dial *listed, bool is_relay)

@@ -365,12 +365,6 @@ bool diagnosis_is_misadvertised(const struct dial *relay, bool answers_at_others
 	return has_neighbour || (!is_private(first) && (has_public || !answers_at_others));
 }
 
-const char *diagnosis_misadvertised_text(void)
-{
-	return "if the address of its --advertise name has just changed, wait: the relay resolves the name again within 30 s; "
-	       "otherwise correct its --advertise or the DNS record, or forward and open that UDP port";
-}
-
 bool diagnosis_lacks_advertise(const struct dial *named, const struct dial *relay)
 {
 	if (families_of(named) == 0 || families_of(relay) == 0)

@@ -89,8 +89,6 @@ bool diagnosis_is_isolated(const struct catalog *catalog, const struct dial *our
 bool diagnosis_can_test_advertised(const struct dial *ours, const struct dial *relay);
 /* For a live relay that is silent at its first address. Returns false if a correct set-up explains that too. */
 bool diagnosis_is_misadvertised(const struct dial *relay, bool answers_at_others);
-/* Returns the causes and remedies for such a relay, as a static text. */
-const char *diagnosis_misadvertised_text(void);
 /* For a relay that has answered at one of `named`. Returns whether it lists none of them, and no public address first. */
 bool diagnosis_lacks_advertise(const struct dial *named, const struct dial *relay);
 /* Returns whether the name of --advertise, HOST:PORT, has only loopback addresses without being localhost. */

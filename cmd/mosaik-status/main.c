@@ -29,7 +29,8 @@ static int show(struct catalog_client *client, char *const *stores, size_t count
 	struct network_view view;
 	struct screen screen = {.overview = &view.overview,
 		.catalog = catalog_client_catalog(client),
-		.access = runtime_access(client->session.runtime)};
+		.access = runtime_access(client->session.runtime),
+		.is_json = client->common.json};
 	char isolation[ISOLATION_TEXT_SIZE];
 	int status;
 
@@ -48,7 +49,7 @@ static int show(struct catalog_client *client, char *const *stores, size_t count
 		policy_census_add_own(&view.overview.census, screen.access);
 		overview_judge(&view.overview, stores, count);
 		backlogs_sum(&view.overview.backlogs);
-		screen_print(&screen, client->common.json);
+		screen_print(&screen);
 		status = printed(exit_statuses[view.overview.verdict]);
 	}
 	view_close(&view);

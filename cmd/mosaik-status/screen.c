@@ -67,13 +67,13 @@ static struct id_table_slot *sorted(const struct id_table *table, int (*compare)
 	return slot;
 }
 
-static void put_nodes(const struct screen *screen, struct listing *listing, bool json)
+static void put_nodes(const struct screen *screen, struct listing *listing)
 {
 	const struct id_table *nodes = &screen->overview->nodes;
 	struct id_table_slot *slot = sorted(nodes, compare_nodes);
 
 	for (size_t i = 0; i < nodes->count; i++)
-		if (json || nodes->count <= NODES_SHOWN || overview_is_server(slot[i].value))
+		if (screen->is_json || nodes->count <= NODES_SHOWN || overview_is_server(slot[i].value))
 			put_node(listing, slot[i].value);
 	memory_free(slot);
 }
@@ -136,11 +136,10 @@ static int compare_stores(const void *a, const void *b)
 	return order != 0 ? order : id_compare(&left->id, &right->id);
 }
 
-static void put_stores(const struct screen *screen, struct listing *listing, bool json)
+static void put_stores(const struct screen *screen, struct listing *listing)
 {
 	struct id_table_slot *slot = sorted(&screen->overview->stores, compare_stores);
 
-	(void)json;
 	for (size_t i = 0; i < screen->overview->stores.count; i++)
 		put_store(screen->overview, listing, slot[i].value);
 	memory_free(slot);
@@ -153,9 +152,8 @@ enum { STREAM, GROUP, MEMBERS, RECORDS, OLDEST, FAILED };
 static const struct column group_columns[] = {{"stream", COLUMN_NAME}, {"group", COLUMN_NAME}, {"members", COLUMN_NUMBER},
 	{"lag", COLUMN_NUMBER}, {"oldest_s", COLUMN_NUMBER}, {"failed", COLUMN_NUMBER}, {.name = NULL}};
 
-static void put_groups(const struct screen *screen, struct listing *listing, bool json)
+static void put_groups(const struct screen *screen, struct listing *listing)
 {
-	(void)json;
 	for (size_t i = 0; i < screen->overview->backlogs.count; i++) {
 		const struct backlog_row *row = &screen->overview->backlogs.row[i];
 		const char *stream = backlogs_stream_name(screen->catalog, row);
@@ -178,11 +176,10 @@ enum { CA, MODE, POLICY, OWN_NAME, OWN_SERIAL };
 static const struct column access_columns[] = {{"ca", COLUMN_ID}, {"mode", COLUMN_TEXT}, {"policy", COLUMN_NUMBER},
 	{"this_host", COLUMN_TEXT}, {"serial", COLUMN_NUMBER}, {.name = NULL}};
 
-static void put_access(const struct screen *screen, struct listing *listing, bool json)
+static void put_access(const struct screen *screen, struct listing *listing)
 {
 	const struct id_table *newest = &screen->overview->census.newest;
 
-	(void)json;
 	for (size_t i = 0; i < newest->count; i++) {
 		const struct access_policy *policy = newest->slot[i].value;
 
@@ -208,9 +205,8 @@ enum { PROBLEM, SEVERITY, TEXT, ADVICE };
 static const struct column problem_columns[] = {{"problem", COLUMN_TEXT}, {"severity", COLUMN_TEXT}, {"text", COLUMN_TEXT},
 	{"advice", COLUMN_TEXT}, {.name = NULL}};
 
-static void put_problems(const struct screen *screen, struct listing *listing, bool json)
+static void put_problems(const struct screen *screen, struct listing *listing)
 {
-	(void)json;
 	for (size_t i = 0; i < screen->overview->problems; i++) {
 		const struct overview_problem *problem = &screen->overview->problem[i];
 
@@ -227,9 +223,8 @@ enum { NOTE, NOTE_TEXT, NOTE_ADVICE };
 static const struct column note_columns[] = {{"note", COLUMN_TEXT}, {"text", COLUMN_TEXT}, {"advice", COLUMN_TEXT},
 	{.name = NULL}};
 
-static void put_notes(const struct screen *screen, struct listing *listing, bool json)
+static void put_notes(const struct screen *screen, struct listing *listing)
 {
-	(void)json;
 	for (size_t i = 0; i < screen->overview->notes; i++) {
 		put_text(listing, NOTE, screen->overview->note[i].word);
 		put_text(listing, NOTE_TEXT, screen->overview->note[i].text);
@@ -240,17 +235,18 @@ static void put_notes(const struct screen *screen, struct listing *listing, bool
 
 /* ---- the whole ---- */
 
-typedef void put_rows(const struct screen *screen, struct listing *listing, bool json);
+typedef void put_rows(const struct screen *screen, struct listing *listing);
 
 /* Returns the number of rows. shown: the names of the columns; NULL: all. */
-static size_t print_table(const struct screen *screen, const struct column *columns, const char *shown, put_rows *put)
+static size_t print_rows(const struct screen *screen, FILE *file, const struct column *columns, const char *shown,
+	put_rows *put)
 {
 	const char *unknown = NULL;
-	struct listing *listing = listing_new(stdout, LISTING_TABLE, columns, shown, &unknown);
+	struct listing *listing = listing_new(file, screen->is_json ? LISTING_JSON : LISTING_TABLE, columns, shown, &unknown);
 	size_t rows = 0;
 
-	put(screen, listing, false);
-	(void)!listing_finish(listing, &rows);   /* stdout keeps the error */
+	put(screen, listing);
+	(void)!listing_finish(listing, &rows);   /* the file keeps the error */
 	listing_free(listing);
 	return rows;
 }
@@ -258,15 +254,11 @@ static size_t print_table(const struct screen *screen, const struct column *colu
 static void put_array(const struct screen *screen, const char *name, const struct column *columns, put_rows *put,
 	struct buffer *out)
 {
-	const char *unknown = NULL;
 	char *lines = NULL;
-	size_t size = 0, rows = 0;
+	size_t size = 0;
 	FILE *file = open_memstream(&lines, &size);
-	struct listing *listing = listing_new(file, LISTING_JSON, columns, NULL, &unknown);
 
-	put(screen, listing, true);
-	(void)!listing_finish(listing, &rows);   /* cannot fail: writes to memory */
-	listing_free(listing);
+	(void)print_rows(screen, file, columns, NULL, put);
 	fclose(file);
 	json_put_open(out, name, '[');
 	for (size_t at = 0; at < size; at += strcspn(lines + at, "\n") + 1)
@@ -301,16 +293,16 @@ static void print_json(const struct screen *screen)
 static void print_text(const struct screen *screen)
 {
 	const struct overview *overview = screen->overview;
-	size_t hidden = overview->nodes.count - print_table(screen, node_columns, NULL, put_nodes);
+	size_t hidden = overview->nodes.count - print_rows(screen, stdout, node_columns, NULL, put_nodes);
 
 	if (hidden > 0)
 		printf("%zu producers, consumers and other nodes are not shown; -j lists them\n", hidden);
 	putchar('\n');
-	if (print_table(screen, store_columns, "store,kind,health,leader,voters,up,survives,lag,disk", put_stores) > 0)
+	if (print_rows(screen, stdout, store_columns, "store,kind,health,leader,voters,up,survives,lag,disk", put_stores) > 0)
 		putchar('\n');
-	if (print_table(screen, group_columns, NULL, put_groups) > 0)
+	if (print_rows(screen, stdout, group_columns, NULL, put_groups) > 0)
 		putchar('\n');
-	if (print_table(screen, access_columns, NULL, put_access) > 0)
+	if (print_rows(screen, stdout, access_columns, NULL, put_access) > 0)
 		putchar('\n');
 	if (overview->locks != OVERVIEW_UNKNOWN)
 		printf("locks held: %" PRIu64 "\n", overview->locks);
@@ -321,9 +313,9 @@ static void print_text(const struct screen *screen)
 		printf("note: %s: %s; %s\n", overview->note[i].word, overview->note[i].text, overview->note[i].advice);
 }
 
-void screen_print(const struct screen *screen, bool json)
+void screen_print(const struct screen *screen)
 {
-	if (json)
+	if (screen->is_json)
 		print_json(screen);
 	else
 		print_text(screen);

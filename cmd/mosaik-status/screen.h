@@ -10,9 +10,10 @@ struct screen {
 	const struct catalog *catalog;   /* borrowed */
 	const struct access *access;     /* borrowed; NULL: this host has no host file */
 	const struct overview *overview; /* borrowed; after overview_judge and backlogs_sum */
+	bool is_json;
 };
 
 /* Writes to stdout. The caller checks for write errors. */
-void screen_print(const struct screen *screen, bool json);
+void screen_print(const struct screen *screen);
 
 #endif

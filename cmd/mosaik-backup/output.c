@@ -22,6 +22,7 @@
 #include "base/memory.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/printed.h"
+#include "os/file.h"
 
 #define FILE_MODE 0600
 #define NAME_TRIES 100
@@ -140,29 +141,18 @@ struct backup_output *backup_output_open(const char *path)
 	return output;
 }
 
-static bool write_all(int fd, struct bytes data)
-{
-	while (data.size > 0) {
-		ssize_t wrote = write(fd, data.data, data.size);
-
-		if (wrote < 0 && errno != EINTR)
-			return false;
-		if (wrote > 0)
-			data = bytes_of(data.data + wrote, data.size - (size_t)wrote);
-	}
-	return true;
-}
-
 int backup_output_write(struct backup_output *output, struct remote *remote, struct buffer *data)
 {
 	int status;
 
-	if (output->fd >= 0)
-		status = write_all(output->fd, buffer_bytes(data)) ? EXIT_YES : report_failure(output);
-	else if (remote)
+	if (output->fd >= 0) {
+		errno = file_write(output->fd, buffer_bytes(data));
+		status = errno == 0 ? EXIT_YES : report_failure(output);
+	} else if (remote) {
 		status = remote_print(remote, buffer_bytes(data));
-	else
+	} else {
 		status = printed_at_once(buffer_bytes(data)) ? EXIT_YES : printed_not(errno);
+	}
 	buffer_clear(data);
 	return status;
 }

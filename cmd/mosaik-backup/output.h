@@ -17,9 +17,9 @@ int backup_output_write(struct backup_output *output, struct remote *remote, str
 int backup_output_compare(const struct backup_output *output, const struct backup *saved);
 /* A backup that lacks stores does not replace an existing one: it gets the suffix ".partial", which is reported. */
 int backup_output_commit(struct backup_output *output, bool lacks_stores);
-/* Discards a file that was not committed. */
 /* After a complete backup is committed, removes FILE.partial, unless that has data which `saved` lacks. */
 void backup_output_remove_partial(const struct backup_output *output, const struct backup *saved);
+/* Discards a file that was not committed. */
 void backup_output_free(struct backup_output *output);
 
 #endif

@@ -8,25 +8,6 @@
 #include "cmd/mosaik-backup/subcommands.h"
 #include "cmd/options/printed.h"
 
-static const struct {
-	const char *name;
-	subcommand_run *run;
-} routes[] = {
-	{"save", save_run},
-	{"list", list_run},
-	{"restore", restore_run},
-};
-
-static subcommand_run *route_of(const char *name)
-{
-	size_t i = 0;
-
-	while (i < sizeof routes / sizeof routes[0] && strcmp(routes[i].name, name) != 0)
-		i++;
-	ASSERT(i < sizeof routes / sizeof routes[0]);
-	return routes[i].run;
-}
-
 /* As in the store commands, the variable is one path, which may contain blanks and commas. */
 static int run(const char *name, struct backup_settings settings, const char *path, const struct texts *names)
 {
@@ -34,7 +15,12 @@ static int run(const char *name, struct backup_settings settings, const char *pa
 
 	if (settings.keys.count == 0 && key_path != NULL && *key_path != '\0')
 		settings.keys = (struct texts){&key_path, 1};
-	return route_of(name)(&settings, path, names);
+	if (strcmp(name, "save") == 0)
+		return save_run(&settings, path, names);
+	if (strcmp(name, "list") == 0)
+		return list_run(&settings, path, names);
+	ASSERT(strcmp(name, "restore") == 0);
+	return restore_run(&settings, path, names);
 }
 
 int main(int argc, char **argv)

@@ -25,28 +25,24 @@ static const struct access_route {
 	{"revoke", revoke_run, 1, 2, "a CA directory"},
 };
 
-static const struct access_route *route_of(const char *name)
+/* Returns NULL if the word is not a subcommand. */
+static const struct access_route *route_of(const char *word)
 {
-	size_t i = 0;
-
-	while (i < sizeof routes / sizeof routes[0] && strcmp(routes[i].name, name) != 0)
-		i++;
-	ASSERT(i < sizeof routes / sizeof routes[0]);
-	return &routes[i];
+	for (size_t i = 0; i < sizeof routes / sizeof routes[0]; i++)
+		if (strcmp(routes[i].name, word) == 0)
+			return &routes[i];
+	return NULL;
 }
 
 /* The environment may already name the network file that join is about to create, so join must not read it. */
 static void ignore_network_if_joining(char **argv)
 {
-	for (char **word = argv + 1; *word; word++) {
-		for (size_t i = 0; i < sizeof routes / sizeof routes[0]; i++) {
-			if (strcmp(*word, routes[i].name) != 0)
-				continue;
-			if (routes[i].run == join_run)
-				unsetenv("MOSAIK_NETWORK_FILE");
-			return;
-		}
-	}
+	const struct access_route *route = NULL;
+
+	for (char **word = argv + 1; *word && !route; word++)
+		route = route_of(*word);
+	if (route && route->run == join_run)
+		unsetenv("MOSAIK_NETWORK_FILE");
 }
 
 int main(int argc, char **argv)
@@ -59,6 +55,7 @@ int main(int argc, char **argv)
 	char **operand = argv + first + 1;
 	int count = argc - first - 1;
 
+	ASSERT(route != NULL);
 	if (count < route->operands_min || (count > 0 && operand[0][0] == '\0'))
 		usage_error("'%s' needs %s", route->name, route->needs);
 	if (count > route->operands_max)

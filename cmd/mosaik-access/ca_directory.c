@@ -219,16 +219,17 @@ void ca_directory_open(struct ca_directory *ca, const char *path, const struct c
 			common->network_text);
 }
 
-void ca_directory_unlock(struct ca_directory *ca)
+void ca_directory_read(struct ca_directory *ca, const char *path, const struct common *common)
 {
-	if (ca->fd >= 0)
-		close(ca->fd);
+	ca_directory_open(ca, path, common);
+	close(ca->fd);
 	ca->fd = -1;
 }
 
 void ca_directory_close(struct ca_directory *ca)
 {
-	ca_directory_unlock(ca);
+	if (ca->fd >= 0)
+		close(ca->fd);
 	ca_records_fini(&ca->records);
 	buffer_fini(&ca->encoded_policy);
 	memory_wipe(ca, sizeof *ca);

@@ -29,7 +29,8 @@ struct ca_request {
 void ca_directory_create(const char *path, const struct common *common, bool is_enforcing);
 /* Waits for the lock. If `common` names a network, it must be the CA's. */
 void ca_directory_open(struct ca_directory *ca, const char *path, const struct common *common);
-void ca_directory_unlock(struct ca_directory *ca); /* for a caller that only reads from now on */
+/* The same for a caller that changes nothing: the lock is released before it returns. */
+void ca_directory_read(struct ca_directory *ca, const char *path, const struct common *common);
 void ca_directory_close(struct ca_directory *ca); /* wipes the key */
 
 /* Exits with status 64 unless the name and the permissions fit into a certificate. The key is not used. */

@@ -74,8 +74,7 @@ static size_t report_awaited(const struct ca_inquiry *inquiry)
 	struct ca_directory ca;
 	size_t count = 0;
 
-	ca_directory_open(&ca, inquiry->path, inquiry->common);
-	ca_directory_unlock(&ca);
+	ca_directory_read(&ca, inquiry->path, inquiry->common);
 	for (size_t i = 0; i < ca.records.count; i++) {
 		const struct ca_record *record = &ca.records.record[i];
 
@@ -98,8 +97,7 @@ static void warn_of_unconfirmed(const struct ca_inquiry *inquiry)
 	struct census_serials reported = {0};
 	struct ca_directory ca;
 
-	ca_directory_open(&ca, inquiry->path, inquiry->common);
-	ca_directory_unlock(&ca);
+	ca_directory_read(&ca, inquiry->path, inquiry->common);
 	for (size_t i = 0; i < census->nodes.count; i++) {
 		const struct census_node *node = census->nodes.slot[i].value;
 		const struct ca_record *record = census_record_of(census, node, &ca.records);
@@ -160,8 +158,7 @@ static int report_unknown_name(const struct ca_inquiry *inquiry)
 	struct near near = near_to(name);
 	struct ca_directory ca;
 
-	ca_directory_open(&ca, inquiry->path, inquiry->common);
-	ca_directory_unlock(&ca);
+	ca_directory_read(&ca, inquiry->path, inquiry->common);
 	for (size_t i = 0; i < ca.records.count; i++)
 		near_offer(&near, ca.records.record[i].name);
 	report("unknown-host", NULL, "'%s' has no certificate named '%s'%s; nothing was revoked%s%s%s", ca.path, name,
@@ -181,8 +178,7 @@ static void print_revoked(const struct ca_inquiry *inquiry, const struct access_
 	const struct census_goal *goal = &inquiry->census.goal;
 	struct ca_directory ca;
 
-	ca_directory_open(&ca, inquiry->path, inquiry->common);
-	ca_directory_unlock(&ca);
+	ca_directory_read(&ca, inquiry->path, inquiry->common);
 	for (size_t i = 0; i < ca.records.count; i++) {
 		const struct ca_record *record = &ca.records.record[i];
 
@@ -331,8 +327,7 @@ static void warn_of_absent_servers(const struct ca_inquiry *inquiry)
 		if (node->certificate)
 			answered.has[node->certificate->serial] = true;
 	}
-	ca_directory_open(&ca, inquiry->path, inquiry->common);
-	ca_directory_unlock(&ca);
+	ca_directory_read(&ca, inquiry->path, inquiry->common);
 	for (size_t i = 0; i < ca.records.count && count <= NAMES_MAX; i++) {
 		const struct ca_record *record = &ca.records.record[i];
 

@@ -163,8 +163,7 @@ static int print_hosts(const struct ca_inquiry *inquiry)
 	struct ca_directory ca;
 	size_t rows;
 
-	ca_directory_open(&ca, inquiry->path, inquiry->common);
-	ca_directory_unlock(&ca);
+	ca_directory_read(&ca, inquiry->path, inquiry->common);
 	struct usage *usage = memory_new((ca.records.count + 1) * sizeof *usage);
 	find_usage(&inquiry->census, &ca, usage);
 	for (size_t i = 0; i < ca.records.count; i++)

@@ -22,11 +22,6 @@ static msec now_of(const struct ca_inquiry *inquiry)
 	return catalog_client_now(&inquiry->client);
 }
 
-static msec deadline_of(const struct ca_inquiry *inquiry)
-{
-	return inquiry->patience == MSEC_NEVER ? MSEC_NEVER : now_of(inquiry) + inquiry->patience;
-}
-
 static msec round_time(const struct ca_inquiry *inquiry)
 {
 	return msec_min(inquiry->patience, ROUND_MAX);
@@ -218,7 +213,7 @@ void inquiry_open(struct ca_inquiry *inquiry, const char *path, const struct com
 	*inquiry = (struct ca_inquiry){.path = path, .common = common};
 	inquiry->patience = common->has_timeout && common->timeout > 0 ? common->timeout : PATIENCE_DEFAULT;
 	prepare_access(inquiry, goal);
-	/* is_bulky selects QUIC even on this host. -W must not cancel the client before the policy is recorded. */
+	/* TRAFFIC_BULK selects QUIC even on this host. -W must not cancel the client before the policy is recorded. */
 	*client = (struct catalog_client){.common = *common, .traffic = TRAFFIC_BULK, .is_silent = true};
 	client->common.timeout = MSEC_NEVER;
 	client->common.has_timeout = false;
@@ -227,7 +222,8 @@ void inquiry_open(struct ca_inquiry *inquiry, const char *path, const struct com
 	catalog_client_open(client);
 	node_watch_lists(client->node, (struct exchange_watcher){on_listed, inquiry});
 	inquiry->survey = survey_new(client->node, PARTS);
-	if (catalog_client_fetch_until(&inquiry->client, msec_max(deadline_of(inquiry), inquiry->client.fetch.retry_until))) {
+	if (catalog_client_fetch_until(client,
+		    msec_max(msec_after(now_of(inquiry), inquiry->patience), client->fetch.retry_until))) {
 		catalog_client_merge_all(client);
 		ask_all_nodes(inquiry, common->has_timeout ? inquiry->patience : ROUND_MAX);
 	}
@@ -301,7 +297,7 @@ static void pause_until(struct ca_inquiry *inquiry, msec until)
 
 static void deliver_to_admitted(struct ca_inquiry *inquiry)
 {
-	msec until = deadline_of(inquiry);
+	msec until = msec_after(now_of(inquiry), inquiry->patience);
 
 	for (msec pause = PAUSE_MIN; inquiry->client.over == 0; pause = msec_min(2 * pause, PAUSE_MAX)) {
 		(void)access_adopt(inquiry->access, buffer_bytes(&inquiry->encoded_policy));

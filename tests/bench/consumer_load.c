@@ -101,7 +101,7 @@ int main(int argc, char **argv)
 		usage_error("expected GROUP and STREAM");
 	load.group = argv[first];
 	load.first = load.records = argc - first == 3 ? strtoull(argv[first + 2], NULL, 10) : 0;
-	load.guest = (struct catalog_client){.common = common, .retries = true, .is_bulky = true};
+	load.guest = (struct catalog_client){.common = common, .retries = true, .traffic = TRAFFIC_BULK};
 	status = run(&load, argv[first + 1]);
 	options_free(&command, &common);
 	return status;

@@ -244,7 +244,7 @@ int main(int argc, char **argv)
 	load.store = argv[first];
 	load.random = 0x9e3779b97f4a7c15u;
 	memset(load.value, 'v', sizeof load.value);
-	load.guest = (struct catalog_client){.common = settings.common, .retries = true, .is_bulky = true};   /* so it goes over QUIC */
+	load.guest = (struct catalog_client){.common = settings.common, .retries = true, .traffic = TRAFFIC_BULK};   /* so it goes over QUIC */
 	status = run(&load);
 	getrusage(RUSAGE_SELF, &usage);
 	if (status == EXIT_YES)

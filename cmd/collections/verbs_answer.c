@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cmd/formats/json_put.h"
 #include "cmd/values/values.h"
 #include "cmd/options/exit.h"
 
@@ -18,11 +19,6 @@ struct shown {
 	struct bytes part[PARTS];
 	uint64_t index;
 };
-
-static void end_line(const struct verb_call *call, struct buffer *out)
-{
-	buffer_append(out, bytes_of(call->options->form == VERB_NUL ? "\0" : "\n", 1));
-}
 
 /* ---- columns ---- */
 
@@ -140,27 +136,35 @@ void verb_show_entry(const struct verb_call *call, uint64_t index, const struct 
 	show(call, &shown, output);
 }
 
+/* name: of the member in JSON. number: NULL if there is none. */
+static void show_number(const struct verb_call *call, const char *name, const uint64_t *number, struct buffer *out)
+{
+	bool is_json = call->options->form == VERB_JSON;
+	char text[24];
+
+	if (number)
+		snprintf(text, sizeof text, "%llu", (unsigned long long)*number);
+	if (is_json) {
+		buffer_append(out, bytes_of_text("{"));
+		json_put_raw(out, name, bytes_of_text(number ? text : "null"));
+		json_put_close(out, "}\n");
+	} else {
+		buffer_append(out, bytes_of_text(number ? text : "none"));
+		buffer_append(out, bytes_of(call->options->form == VERB_NUL ? "\0" : "\n", 1));
+	}
+}
+
 void verb_show_count(const struct verb_call *call, uint64_t count, struct buffer *output)
 {
-	char text[40];
-
-	snprintf(text, sizeof text, call->options->form == VERB_JSON ? "{\"count\":%llu}" : "%llu", (unsigned long long)count);
-	buffer_append(output, bytes_of_text(text));
-	end_line(call, output);
+	show_number(call, "count", &count, output);
 }
 
 /* left: msec; 0: the key has no TTL. Text has whole seconds, rounded up. */
 static void show_ttl(const struct verb_call *call, uint64_t left, struct buffer *out)
 {
-	bool is_json = call->options->form == VERB_JSON;
-	char text[40];
+	uint64_t shown = call->options->form == VERB_JSON ? left : left / 1000 + (left % 1000 > 0);
 
-	if (left == 0)
-		snprintf(text, sizeof text, "%s", is_json ? "{\"ttl_ms\":null}" : "none");
-	else
-		snprintf(text, sizeof text, is_json ? "{\"ttl_ms\":%llu}" : "%llu", (unsigned long long)(is_json ? left : (left - 1) / 1000 + 1));
-	buffer_append(out, bytes_of_text(text));
-	end_line(call, out);
+	show_number(call, "ttl_ms", left > 0 ? &shown : NULL, out);
 }
 
 /* ---- entries ---- */

@@ -10,12 +10,12 @@
  * With --atomic, nothing is sent before the input has ended, and all commands form one unit (service/unit.h).
  */
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "client/write_pipeline.h"
 #include "cmd/client/remote.h"
+#include "cmd/formats/json_put.h"
 #include "cmd/machine/coprocess.h"
 #include "cmd/mosaik-group/subcommands.h"
 #include "cmd/io/feed.h"
@@ -134,35 +134,25 @@ static void propose_all(struct propose *propose)
 
 /* ---- replies ---- */
 
-static void print(const struct propose *propose, const struct client_fact *fact)
+/* reply: NULL prints only the index. */
+static void print(const struct propose *propose, uint64_t index, const struct client_fact *reply)
 {
-	bool is_refused = fact->reason != OK, in_json = propose->settings->common.json;
+	bool in_json = propose->settings->common.json;
 	struct buffer line = {0};
-	char index[40];
 
-	if (propose->settings->feed)
-		return;
-	snprintf(index, sizeof index, in_json ? "{\"index\":%" PRIu64 "," : "%" PRIu64, fact->position);
-	buffer_append(&line, bytes_of_text(index));
-	if (in_json) {
-		values_member(is_refused ? "error" : "result", TYPE_BYTES, fact->bytes, &line);
-		buffer_append(&line, bytes_of_text("}"));
-	} else if (!is_refused && fact->bytes.size > 0) {
+	if (in_json)
+		json_put_open(&line, NULL, '{');
+	json_put_number(&line, in_json ? "index" : NULL, index);
+	if (reply && in_json) {
+		json_put_name(&line, NULL);
+		values_member(reply->reason == OK ? "result" : "error", TYPE_BYTES, reply->bytes, &line);
+	} else if (reply && reply->reason == OK && reply->bytes.size > 0) {
 		buffer_append(&line, bytes_of_text("\t"));
-		coprocess_escape(fact->bytes, &line);
+		coprocess_escape(reply->bytes, &line);
 	}
-	buffer_append(&line, bytes_of_text("\n"));
+	buffer_append(&line, bytes_of_text(in_json ? "}\n" : "\n"));
 	output_put(propose->output, buffer_bytes(&line));
 	buffer_fini(&line);
-}
-
-static void print_last_index(const struct propose *propose)
-{
-	char line[40];
-
-	snprintf(line, sizeof line, propose->settings->common.json ? "{\"index\":%" PRIu64 "}\n" : "%" PRIu64 "\n",
-		propose->last_index);
-	output_put(propose->output, bytes_of_text(line));
 }
 
 /* CMD answered err. */
@@ -180,7 +170,8 @@ static void on_result(struct propose *propose, const struct client_fact *fact)
 	if (fact->reason == ERROR_BAD_TEXT)
 		report_refused(propose, fact);
 	if (is_logged) {
-		print(propose, fact);
+		if (!propose->settings->feed)
+			print(propose, fact->position, fact);
 		propose->last_index = fact->position > propose->last_index ? fact->position : propose->last_index;
 	}
 	write_pipeline_on_result(&propose->pipeline, fact->ticket, is_logged ? OK : fact->reason);
@@ -251,7 +242,7 @@ static int run_loop(struct propose *propose)
 			propose_all(propose);
 			if (propose->settings->print_index && propose->last_index > 0 && !propose->feed &&
 				write_pipeline_is_empty(&propose->pipeline)) {
-				print_last_index(propose);
+				print(propose, propose->last_index, NULL);
 				propose->last_index = 0;
 			}
 			status = printed_output(propose->output);

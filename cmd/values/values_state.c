@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cmd/formats/json_put.h"
 #include "collections/lease.h"
 #include "values/document.h"
 
@@ -19,23 +20,21 @@ static const char *const job_states[] = {[ENTRY_PLAIN] = "\"ready\"",
 
 void values_state_add(enum collection_kind kind, const struct entry_state *state, struct buffer *out)
 {
-	char members[128], delay[40] = "";
-
 	if (state->phase == ENTRY_PLAIN && state->attempts == 0 && state->left == 0)
 		return;
-	if (state->phase == ENTRY_DELAYED)
-		snprintf(delay, sizeof delay, ",\"delay_ms\":%" PRIu64, state->left);
-	if (kind == COLLECTION_PQUEUE)
-		snprintf(members, sizeof members, "\"state\":%s,\"attempts\":%" PRIu32 "%s", job_states[state->phase],
-			state->attempts, delay);
-	else if (state->phase == ENTRY_LEASED)
-		snprintf(members, sizeof members, "\"state\":" LEASED);
-	else
-		snprintf(members, sizeof members, "\"ttl_ms\":%" PRIu64, state->left);
 	out->size--; /* remove the closing brace */
-	buffer_append(out, bytes_of_text(",\"mosaik\":{"));
-	buffer_append(out, bytes_of_text(members));
-	buffer_append(out, bytes_of_text("}}"));
+	json_put_open(out, "mosaik", '{');
+	if (kind == COLLECTION_PQUEUE) {
+		json_put_raw(out, "state", bytes_of_text(job_states[state->phase]));
+		json_put_number(out, "attempts", state->attempts);
+		if (state->phase == ENTRY_DELAYED)
+			json_put_number(out, "delay_ms", state->left);
+	} else if (state->phase == ENTRY_LEASED) {
+		json_put_raw(out, "state", bytes_of_text(LEASED));
+	} else {
+		json_put_number(out, "ttl_ms", state->left);
+	}
+	json_put_close(out, "}}");
 }
 
 /* An absent member leaves *out unchanged. */

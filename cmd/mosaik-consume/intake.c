@@ -2,7 +2,6 @@
 #include "cmd/mosaik-consume/intake.h"
 
 #include "base/memory.h"
-#include "cmd/mosaik-consume/losses.h"
 #include "cmd/session/refusal.h"
 #include "node/node_refusal.h"
 
@@ -149,7 +148,27 @@ static void on_ended(struct consume *consume, const struct streams_fact *fact, c
 	note_data_error(consume, "the received data does not match the hash in the end marker");
 }
 
-static void on_subscribed(struct consume *consume, const struct streams_fact *fact)
+/* An offset in --from or --to is valid for one producer only, so a second producer is a usage error. */
+static void check_single_producer(struct consume *consume, const struct streams_fact *fact, const char *peer)
+{
+	const struct consume_settings *settings = &consume->settings;
+	bool is_from = settings->from.kind == ORIGIN_RECORD;
+	char first[ID_SHORT_SIZE];
+
+	if ((!is_from && settings->to.kind != LIMIT_OFFSET) || id_equal(&consume->counted, &fact->peer))
+		return;
+	if (id_is_zero(&consume->counted)) {
+		consume->counted = fact->peer;
+		return;
+	}
+	id_format_short(&consume->counted, first);
+	report("producers", (const char *const[]){"--producer PEER reads from one of them", NULL},
+		"%s %llu is an offset of one producer, but there are two: %s and %s", is_from ? "--from" : "--to",
+		(unsigned long long)(is_from ? settings->from.value : settings->to.offset), first, peer);
+	consume_finish(consume, EXIT_USAGE);
+}
+
+static void on_subscribed(struct consume *consume, const struct streams_fact *fact, const char *peer)
 {
 	readings_begin(&consume->readings, fact);
 	if (fact->resumes)
@@ -161,10 +180,12 @@ static void on_subscribed(struct consume *consume, const struct streams_fact *fa
 	forget_denial(source_of(consume, fact->consumer), &fact->peer);
 	if (fact->is_older) {
 		consume->data_error = "a producer was restored from an older copy of its data";
-		losses_warn_restored(fact);
+		/* Its later records are gone, and their offsets will be reused. */
+		warn("producer %s was restored from an older copy of its data: some records"
+		     " may be missing, and others may be redelivered",
+			peer);
 	}
-	if (!losses_check_producer(&consume->counted, &consume->settings, fact))
-		consume_finish(consume, EXIT_USAGE);
+	check_single_producer(consume, fact, peer);
 }
 
 /* A connection that timed out, was replaced or was reset does not show that the producer has stopped. */
@@ -195,6 +216,24 @@ static bool is_denied(struct consume *consume, const struct streams_fact *fact)
 	return true;
 }
 
+/* Warns that an active subscription ended: the producer left, or our rule no longer allows it. */
+static void warn_lost(const struct consume *consume, const struct streams_fact *lost, const char *peer)
+{
+	const struct catalog *catalog = node_catalog(consume_node(consume));
+	struct peer_rule judged = rule_of(&consume->rule);
+	struct peer_verdict verdict = peer_rule_judge(&judged, runtime_now(consume->session.runtime), catalog, &lost->peer);
+	char lack[RULE_WORDS_SIZE];
+
+	if (lost->reason == ERROR_CANCELLED && !verdict.allowed && catalog_find(catalog, &lost->peer)) {
+		rule_words(&verdict, lack);
+		warn("producer %s is no longer read: %s", peer, lack);
+	} else if (lost->reason == ERROR_GRACEFUL) {
+		warn("producer %s left without an end marker: it may have had more to send", peer);
+	} else {
+		warn("producer %s: %s", peer, error_text(lost->reason));
+	}
+}
+
 static void on_lost(struct consume *consume, const struct streams_fact *fact, const char *peer)
 {
 	bool was_active = readings_lose(&consume->readings, fact->link);
@@ -218,7 +257,7 @@ static void on_lost(struct consume *consume, const struct streams_fact *fact, co
 	if (fact->was_there && is_path_failure(fact->reason))
 		consume->awaits_lost_until = runtime_now(consume->session.runtime) + RECONNECT_WITHIN;
 	if (!refusals_hear(&consume->refusals, fact) && was_active)
-		losses_warn(consume_node(consume), runtime_now(consume->session.runtime), &consume->rule, fact);
+		warn_lost(consume, fact, peer);
 	blob_drop(fact->message);
 }
 
@@ -228,7 +267,7 @@ static void on_event(struct consume *consume, const struct streams_fact *fact)
 
 	id_format_short(&fact->peer, peer);
 	if (fact->kind == CONSUMER_SUBSCRIBED)
-		on_subscribed(consume, fact);
+		on_subscribed(consume, fact, peer);
 	else if (fact->kind == CONSUMER_QUEUED)
 		warn("producer %s has reached its --max-consumers: waiting for admission", peer);
 	else if (fact->kind == CONSUMER_GAP)

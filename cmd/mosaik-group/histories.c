@@ -1,10 +1,12 @@
 /*
- * histories.c - resolve, which ends a conflict between two histories of a group, and dump, which prints an archive.
+ * histories.c - the repair of a group. resolve ends a conflict between two histories, and dump prints an archive. With
+ * declare-dead, an operator declares that a voter is permanently gone, or that the command of a lost lock has ended.
  */
 #include <stdio.h>
 #include <string.h>
 
 #include "base/memory.h"
+#include "cmd/client/remove.h"
 #include "cmd/client/resolve.h"
 #include "cmd/member/archive_load.h"
 #include "cmd/mosaik-group/entries.h"
@@ -14,16 +16,29 @@
 
 #define SIGNATURE "log" /* followed by the text of --sm-id */
 
-int resolve_run(const struct invocation *invocation)
+static struct remote_wanted group_of(const struct invocation *invocation)
 {
 	const struct group_settings *settings = invocation->settings;
 
-	return resolve_discard((struct remote_wanted){.common = &settings->common,
-				       .kind = "group",
-				       .name = invocation->group,
-				       .key_path = settings->key_path,
-				       .id = settings->id},
-		settings->discard);
+	return (struct remote_wanted){.common = &settings->common,
+		.kind = "group",
+		.name = invocation->group,
+		.key_path = settings->key_path,
+		.id = settings->id};
+}
+
+int resolve_run(const struct invocation *invocation)
+{
+	return resolve_discard(group_of(invocation), invocation->settings->discard);
+}
+
+int declare_dead_run(const struct invocation *invocation)
+{
+	if (invocation->count == 0)
+		return lock_free_run(invocation);
+	if (invocation->count != 1)
+		usage_error("declare-dead needs the host name or id of one voter; 'mosaik-group members GROUP' lists them");
+	return remove_from_group(group_of(invocation), invocation->operand[0]);
 }
 
 static bool make_state(void *self, struct bytes signature, struct state *out)

@@ -17,6 +17,29 @@
 
 _Static_assert(DHT_RECORD_SIZE == DHT_RECORD_NONCE_SIZE + PLAIN_SIZE + SEAL_SIZE, "a note is what is in it");
 
+void dht_record_put(uint8_t *at, const struct dht_record *record)
+{
+	size_t count = record->dial.count < DHT_RECORD_ADDRESSES_MAX ? record->dial.count : DHT_RECORD_ADDRESSES_MAX;
+
+	bytes_put_be64(at, (uint64_t)record->written);
+	memcpy(at + 8, record->dial.peer.byte, ID_SIZE);
+	at[8 + ID_SIZE] = (uint8_t)count;
+	for (size_t i = 0; i < count; i++)
+		address_wire_put(at + HEAD_SIZE + i * ADDRESS_WIRE_SIZE, &record->dial.address[i]);
+}
+
+bool dht_record_get(const uint8_t *at, struct dht_record *out)
+{
+	out->written = (msec)bytes_get_be64(at);
+	memcpy(out->dial.peer.byte, at + 8, ID_SIZE);
+	out->dial.count = at[8 + ID_SIZE];
+	if (out->written < 0 || out->dial.count == 0 || out->dial.count > DHT_RECORD_ADDRESSES_MAX)
+		return false;
+	for (size_t i = 0; i < out->dial.count; i++)
+		out->dial.address[i] = address_wire_get(at + HEAD_SIZE + i * ADDRESS_WIRE_SIZE);
+	return true;
+}
+
 /* use: the label for key derivation. */
 static struct id key_of(const struct id *network, int64_t day, const char *use)
 {
@@ -47,35 +70,27 @@ void dht_record_seal(const struct id *network, int64_t day, const uint8_t nonce[
 	const struct dht_record *record, uint8_t out[DHT_RECORD_SIZE])
 {
 	struct id key = seal_of(network, day, nonce);
-	uint8_t plain[PLAIN_SIZE] = {0}, *at = plain + HEAD_SIZE;
-	size_t count = record->dial.count < DHT_RECORD_ADDRESSES_MAX ? record->dial.count : DHT_RECORD_ADDRESSES_MAX;
+	uint8_t plain[PLAIN_SIZE] = {0};
 
-	bytes_put_be64(plain, (uint64_t)record->written);
-	memcpy(plain + 8, record->dial.peer.byte, ID_SIZE);
-	plain[8 + ID_SIZE] = (uint8_t)count;
-	for (size_t i = 0; i < count; i++, at += ADDRESS_WIRE_SIZE)
-		address_wire_put(at, &record->dial.address[i]);
+	dht_record_put(plain, record);
 	memcpy(out, nonce, DHT_RECORD_NONCE_SIZE);
 	crypto_seal(&key, bytes_of(plain, sizeof plain), out + DHT_RECORD_NONCE_SIZE);
 }
 
 static bool read_plain(const uint8_t *plain, struct dht_record *out)
 {
-	struct dht_record record = {.written = (msec)bytes_get_be64(plain)};
-	size_t count = plain[8 + ID_SIZE];
-	const uint8_t *at = plain + HEAD_SIZE;
+	struct dht_record record = {0};
 
-	memcpy(record.dial.peer.byte, plain + 8, ID_SIZE);
-	if (record.written < 0 || count == 0 || count > DHT_RECORD_ADDRESSES_MAX || !crypto_key_is_usable(&record.dial.peer))
+	if (!dht_record_get(plain, &record) || !crypto_key_is_usable(&record.dial.peer))
 		return false;
-	for (size_t i = 0; i < count; i++, at += ADDRESS_WIRE_SIZE) {
-		struct address address = address_wire_get(at);
+	struct dial distinct = {.peer = record.dial.peer};
 
-		if (address.port == 0 || address_is_wildcard(&address))
+	for (size_t i = 0; i < record.dial.count; i++) {
+		if (record.dial.address[i].port == 0 || address_is_wildcard(&record.dial.address[i]))
 			return false;
-		dial_add(&record.dial, &address);
+		dial_add(&distinct, &record.dial.address[i]);
 	}
-	*out = record;
+	*out = (struct dht_record){.written = record.written, .dial = distinct};
 	return true;
 }
 

@@ -14,7 +14,8 @@
 
 #define DHT_RECORD_ADDRESSES_MAX 4
 #define DHT_RECORD_NONCE_SIZE 16
-#define DHT_RECORD_SIZE (DHT_RECORD_NONCE_SIZE + 8 + ID_SIZE + 1 + 18 * DHT_RECORD_ADDRESSES_MAX + SEAL_SIZE)
+#define DHT_RECORD_PLAIN_SIZE (8 + ID_SIZE + 1 + 18 * DHT_RECORD_ADDRESSES_MAX)
+#define DHT_RECORD_SIZE (DHT_RECORD_NONCE_SIZE + DHT_RECORD_PLAIN_SIZE + SEAL_SIZE)
 #define DHT_DAY (24 * 3600000)   /* msec */
 
 struct dht_record {
@@ -22,6 +23,9 @@ struct dht_record {
 	struct dial dial;   /* addresses beyond DHT_RECORD_ADDRESSES_MAX are omitted */
 };
 
+/* The unencrypted form, of DHT_RECORD_PLAIN_SIZE bytes. The caller zeroes the destination. */
+void dht_record_put(uint8_t *at, const struct dht_record *record);
+bool dht_record_get(const uint8_t *at, struct dht_record *out); /* false: invalid time or address count */
 /* day: days since 1970, in UTC. */
 void dht_record_key(const struct crypto *crypto, const struct id *network, int64_t day, struct keypair *out);
 /* nonce: random. All records have the same size. */

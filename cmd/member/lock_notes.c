@@ -7,7 +7,7 @@
 
 #include "cmd/member/lock_service.h"
 #include "cmd/options/group_name.h"
-#include "node/node_note.h"
+#include "node/node_card.h"
 
 #define VISITOR "lock server: visitor"
 #define HISTORY "lock server: history"

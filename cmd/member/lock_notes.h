@@ -1,7 +1,7 @@
 /*
  * lock_notes.h - what a lock server publishes in its catalog entry, for other lock servers and for lock clients.
  *
- * The notes (node/node_note.h) need no quorum, so they also work before the first election and across histories.
+ * The notes (node/node_card.h) need no quorum, so they also work before the first election and across histories.
  */
 #ifndef CMD_MEMBER_LOCK_NOTES_H
 #define CMD_MEMBER_LOCK_NOTES_H

@@ -3,6 +3,8 @@
  */
 #include "node/node_card.h"
 
+#include <string.h>
+
 #include "node/node_internal.h"
 
 static bool is_among(const struct id *id, const char *const *tag, size_t count)
@@ -40,5 +42,16 @@ void node_card_set_machine(struct node *node, msec now, const struct id *group, 
 		id_set_add(&card->machines, group);
 	else
 		id_set_remove(&card->machines, group);
+	announce_changed(node->announce, now);
+}
+
+void node_note_set(struct node *node, msec now, const struct id *id, const char *text)
+{
+	struct card *card = announce_card(node->announce);
+	const char *before = card_name(card, id);
+
+	if (before && text ? strcmp(before, text) == 0 : before == text)
+		return;
+	card_set_name(card, id, text);
 	announce_changed(node->announce, now);
 }

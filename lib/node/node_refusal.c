@@ -7,7 +7,7 @@
 
 #include "discovery/announce_reach.h"
 #include "node/node_internal.h"
-#include "node/node_note.h"
+#include "node/node_card.h"
 
 #define HINTS_MAX 256
 

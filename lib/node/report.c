@@ -143,6 +143,12 @@ bool reports_held_peer(const struct reports *reports, link_id link, struct id *o
 
 /* ---- links ---- */
 
+static void close_incoming(struct report_link *link, link_id id, enum error reason, struct outbox *out)
+{
+	link->idle_at = MSEC_NEVER;
+	outbox_close(out, id, reason);
+}
+
 static void accept(struct reports *reports, msec now, const struct link *opened, struct outbox *out)
 {
 	struct report_link *link = memory_new(sizeof *link);
@@ -150,10 +156,8 @@ static void accept(struct reports *reports, msec now, const struct link *opened,
 	*link = (struct report_link){.peer = opened->peer, .keepalive_at = MSEC_NEVER, .idle_at = now + REPORT_IDLE};
 	number_table_put(&reports->links, opened->id, link);
 	reports->accepted++;
-	if (reports->accepted <= REPORT_LINKS_MAX)
-		return;
-	link->idle_at = MSEC_NEVER;
-	outbox_close(out, opened->id, ERROR_NO_CAPACITY);
+	if (reports->accepted > REPORT_LINKS_MAX)
+		close_incoming(link, opened->id, ERROR_NO_CAPACITY, out);
 }
 
 static void linked(void *self, msec now, const struct link *opened, struct outbox *out)
@@ -200,8 +204,7 @@ static void answer(struct reports *reports, msec now, link_id id, uint64_t parts
 		return;
 	if (parts != 0 && !link->is_reader) {
 		if (reports->readers == REPORT_READERS_MAX) {
-			link->idle_at = MSEC_NEVER;
-			outbox_close(out, id, ERROR_NO_CAPACITY);
+			close_incoming(link, id, ERROR_NO_CAPACITY, out);
 			return;
 		}
 		link->is_reader = true;
@@ -209,10 +212,8 @@ static void answer(struct reports *reports, msec now, link_id id, uint64_t parts
 	}
 	link->idle_at = now + REPORT_IDLE;
 	link->outstanding += report_send(reports->node, now, parts, id, out);
-	if (link->outstanding <= (link->is_reader ? OUTSTANDING_MAX : OUTSTANDING_HELD_MAX))
-		return;
-	link->idle_at = MSEC_NEVER;
-	outbox_close(out, id, ERROR_TOO_SLOW);
+	if (link->outstanding > (link->is_reader ? OUTSTANDING_MAX : OUTSTANDING_HELD_MAX))
+		close_incoming(link, id, ERROR_TOO_SLOW, out);
 }
 
 static enum error receive(void *self, msec now, link_id id, struct blob *blob, struct outbox *out)
@@ -258,10 +259,8 @@ static void tick(void *self, msec now, struct outbox *out)
 			link->keepalive_at = now + REPORT_KEEPALIVE;
 			outbox_send(out, reports->links.slot[i].key, report_encode_ask(0));
 		}
-		if (link->idle_at > now)
-			continue;
-		link->idle_at = MSEC_NEVER;
-		outbox_close(out, reports->links.slot[i].key, OK);
+		if (link->idle_at <= now)
+			close_incoming(link, reports->links.slot[i].key, OK, out);
 	}
 }
 

@@ -160,7 +160,7 @@ static void stop_output(struct consume *consume)
 static void report_output(struct consume *consume, int error)
 {
 	if (!consume->output_failed)
-		report("stdout", NULL, "cannot write to stdout: %s", strerror(error));
+		report("stdout", NULL, "cannot write to stdout: %s", error == ENOENT ? "the file was deleted" : strerror(error));
 	consume->output_failed = true;
 	consume->done = true;
 	consume->status = EXIT_IO;
@@ -521,6 +521,7 @@ static void start(struct consume *consume, int count, char **stream, char **argv
 		.self = consume, .record_max = settings->max_record});
 	consume->last_record_at = consume->session.started_at;
 	consume->output = output_open(runtime_loop(consume->session.runtime), STDOUT_FILENO, on_output, consume);
+	output_require_name(consume->output);
 	consume->writable = true;
 	consume->catalog_due = MSEC_NEVER;
 	if (argv) {

@@ -17,6 +17,7 @@ static void on_ready(void *self)
 void aside_open(struct aside *aside, struct uv_loop_s *loop)
 {
 	aside->output = output_open(loop, STDOUT_FILENO, on_ready, aside);
+	output_require_name(aside->output);
 }
 
 void aside_close(struct aside *aside)

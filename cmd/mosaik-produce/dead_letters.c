@@ -10,6 +10,7 @@
 #include "cmd/options/exit.h"
 #include "cmd/options/options.h"
 #include "node/node.h"
+#include "os/file.h"
 
 #define PENDING_MAX (512 * 1024)
 
@@ -19,13 +20,35 @@ static void on_ready(void *self)
 	(void)self;
 }
 
+static void close_file(struct dead_letters *letters)
+{
+	output_close(letters->output);
+	letters->output = NULL;
+	close(letters->fd);
+}
+
+/* Replaces the open file, if there is one. Returns 0 or errno. */
+static int open_file(struct dead_letters *letters)
+{
+	int fd = open(letters->path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0666);
+
+	if (fd < 0)
+		return errno;
+	if (letters->output)
+		close_file(letters);
+	letters->fd = fd;
+	letters->output = output_open(letters->loop, fd, on_ready, letters);
+	letters->is_syncing = false;
+	output_require_name(letters->output);
+	return 0;
+}
+
 void dead_letters_open(struct dead_letters *letters, struct uv_loop_s *loop, const char *path, enum framing framing)
 {
-	*letters = (struct dead_letters){.path = path, .framing = framing};
-	letters->fd = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0666);
-	if (letters->fd < 0)
-		fail(EXIT_IO, "undelivered", NULL, "cannot open '%s': %s", path, strerror(errno));
-	letters->output = output_open(loop, letters->fd, on_ready, letters);
+	*letters = (struct dead_letters){.path = path, .framing = framing, .loop = loop};
+	int error = open_file(letters);
+	if (error != 0)
+		fail(EXIT_IO, "undelivered", NULL, "cannot open '%s': %s", path, strerror(error));
 }
 
 static int64_t size_of(int fd)
@@ -33,13 +56,6 @@ static int64_t size_of(int fd)
 	struct stat about;
 
 	return fstat(fd, &about) == 0 && S_ISREG(about.st_mode) ? about.st_size : -1;
-}
-
-static void close_file(struct dead_letters *letters)
-{
-	output_close(letters->output);
-	letters->output = NULL;
-	close(letters->fd);
 }
 
 /* Only the null framing can refuse a record, and it does not need `origin`. */
@@ -67,11 +83,30 @@ static void warn_of_line_feed(struct dead_letters *letters, struct bytes rest)
 	}
 }
 
+/* Call it with nothing pending. The next sync confirms all earlier tickets, so the old file is synced first. */
+static void follow_rotation(struct dead_letters *letters)
+{
+	int error;
+
+	if (size_of(letters->fd) < 0 || file_check_name(letters->fd, AT_FDCWD, letters->path) != ENOENT)
+		return;
+	error = output_flush(letters->output) == STDIO_FAILED ? errno : stdio_sync(letters->fd);
+	if (error == 0)
+		error = open_file(letters);
+	if (error == 0)
+		return;
+	report("output", NULL, "cannot reopen %s after its rotation: %s", letters->path, strerror(error));
+	letters->has_failed = true;
+	close_file(letters);
+}
+
 void dead_letters_put(struct dead_letters *letters, const struct record_batch *batch, const struct record_origin *origin,
 	uint64_t ticket)
 {
 	size_t before;
 
+	if (letters->output && output_pending(letters->output) == 0)
+		follow_rotation(letters);
 	if (!letters->output)
 		return;
 	warn_of_line_feed(letters, batch->records);

@@ -11,6 +11,7 @@
 struct dead_letters {
 	const char *path;
 	enum framing framing;
+	struct uv_loop_s *loop;
 	int fd;
 	struct output *output;   /* NULL: closed, also after a failure */
 	uint64_t records;        /* given to the file */
@@ -20,7 +21,7 @@ struct dead_letters {
 	 * synced. */
 	uint64_t put, syncing, stored;
 	bool has_split;          /* a record with a line feed was written as lines */
-	bool has_failed;         /* because of needs_all */
+	bool has_failed;         /* in dead_letters_put */
 	bool is_syncing;
 	bool is_dirty;           /* records were put since the last sync began */
 	int64_t whole_size;      /* of the file before the pending records; negative: it is not a regular file */
@@ -29,7 +30,7 @@ struct dead_letters {
 
 /* Exits with status 74 if the file cannot be opened. path: borrowed. */
 void dead_letters_open(struct dead_letters *letters, struct uv_loop_s *loop, const char *path, enum framing framing);
-/* ticket: 0 for records that the producer never had. */
+/* Reopens the path if the file was rotated. ticket: 0 for records that the producer never had. */
 void dead_letters_put(struct dead_letters *letters, const struct record_batch *batch, const struct record_origin *origin,
 	uint64_t ticket);
 bool dead_letters_are_full(const struct dead_letters *letters); /* backpressure: the input should wait */

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "journal/journal_internal.h"
+#include "os/file.h"
 
 bool journal_job_is_full(int error)
 {
@@ -97,6 +98,15 @@ static void write_offsets(struct journal_job *job)
 		remove_marker(job);
 }
 
+/* The next start would not find records in a segment that was deleted or renamed. */
+static int sync_tail(const struct journal_job *job)
+{
+	char name[JOURNAL_NAME_SIZE];
+
+	journal_segment_name(job->tail.first, name);
+	return fdatasync(job->tail.fd) == 0 ? file_check_name(job->tail.fd, job->directory, name) : errno;
+}
+
 /* Syncs as many whole batches as fit. The rest is truncated, so that a later sync cannot make it look stored. */
 static int write_batches(struct journal_job *job)
 {
@@ -106,15 +116,15 @@ static int write_batches(struct journal_job *job)
 
 	if (error != 0 && ftruncate(tail->fd, (off_t)tail->size) != 0)
 		error = errno;
-	if (job->written == 0 || fdatasync(tail->fd) == 0)
+	int sync_error = job->written > 0 ? sync_tail(job) : 0;
+	if (sync_error == 0)
 		return error;
-	error = errno;
 	job->written = 0;
 	tail->size = before;
 	if (ftruncate(tail->fd, (off_t)before) != 0)
 		return errno;
 	(void)fdatasync(tail->fd);
-	return error;
+	return sync_error;
 }
 
 void journal_job_run(struct journal_job *job)

@@ -91,15 +91,27 @@ int file_replace_at(int directory, const struct file_replacement *file)
 
 int file_inode_at(int fd, const char *path, struct file_inode *out)
 {
-	const unsigned wanted = STATX_INO | STATX_SIZE;
+	const unsigned wanted = STATX_INO | STATX_SIZE | STATX_NLINK;
 	struct statx extended;
 	struct stat plain;
 
 	if (syscall(SYS_statx, fd, path, AT_EMPTY_PATH, wanted, &extended) == 0 && (extended.stx_mask & wanted) == wanted)
-		*out = (struct file_inode){.number = extended.stx_ino, .size = (off_t)extended.stx_size};
+		*out = (struct file_inode){.number = extended.stx_ino,
+			.size = (off_t)extended.stx_size,
+			.links = extended.stx_nlink};
 	else if (fstatat(fd, path, &plain, AT_EMPTY_PATH) == 0) /* some containers forbid statx */
-		*out = (struct file_inode){.number = plain.st_ino, .size = plain.st_size};
+		*out = (struct file_inode){.number = plain.st_ino, .size = plain.st_size, .links = plain.st_nlink};
 	else
 		return errno;
 	return 0;
+}
+
+int file_check_name(int fd, int directory, const char *path)
+{
+	struct file_inode opened = {0}, named = {0};
+	int error = file_inode_at(fd, "", &opened);
+
+	if (error == 0)
+		error = file_inode_at(directory, path, &named);
+	return error == 0 && opened.number != named.number ? ENOENT : error;
 }

@@ -16,11 +16,14 @@ int file_write(int fd, struct bytes data);
 struct file_inode {
 	ino_t number;
 	off_t size; /* bytes */
+	nlink_t links;
 };
 
 /* Describes `path` relative to the directory `fd`, or `fd` itself if `path` is "". Unlike stat(), it does not request the
  * timestamps. After such a request, Linux 6.13 and later update them on the next write, which makes its sync slower. */
 int file_inode_at(int fd, const char *path, struct file_inode *out);
+/* ENOENT if `path`, relative to `directory`, is no longer a name of the open file. */
+int file_check_name(int fd, int directory, const char *path);
 
 struct file_replacement {
 	const char *name, *temporary; /* relative to the directory */

@@ -24,6 +24,7 @@
 #include "base/check.h"
 #include "base/list.h"
 #include "base/memory.h"
+#include "os/file.h"
 #include "os/needs.h"
 
 #define PIPE_SIZE_WANTED (1024 * 1024)   /* for fewer, larger reads and writes; silently refused above the system's limit */
@@ -73,6 +74,7 @@ struct output {
 	struct blob *spare;       /* one recycled copy buffer */
 	bool is_pipe;
 	bool is_file;             /* what it takes has to be synced */
+	bool needs_name;          /* see output_require_name */
 	bool is_unsettled;        /* something was written since the last sync began */
 	bool has_settled;         /* a sync has ended that nobody has asked about yet */
 	int lost;                 /* errno of a sync that failed; 0: none */
@@ -246,6 +248,18 @@ struct output *output_open(uv_loop_t *loop, int fd, stdio_ready *ready, void *se
 	return output;
 }
 
+static bool is_deleted(const struct output *output)
+{
+	struct file_inode inode;
+
+	return file_inode_at(output->watch.fd, "", &inode) == 0 && inode.links == 0;
+}
+
+void output_require_name(struct output *output)
+{
+	output->needs_name = output->is_file && !is_deleted(output);
+}
+
 static void piece_free(struct output *output, struct piece *piece)
 {
 	list_remove(&piece->place);
@@ -389,6 +403,10 @@ enum stdio_status output_flush(struct output *output)
 			vector[count++] = (struct iovec){piece->blob->data + piece->at, piece->end - piece->at};
 		}
 		put = writev(output->watch.fd, vector, count);
+		if (put >= 0 && output->needs_name && is_deleted(output)) {
+			errno = ENOENT;
+			return STDIO_FAILED;
+		}
 		if (put >= 0) {
 			output->is_unsettled = output->is_file;
 			output_written(output, (size_t)put);

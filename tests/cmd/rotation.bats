@@ -1,0 +1,79 @@
+#!/usr/bin/env bats
+# A file counts as written only while it has its name.
+# tests/run: sanitized
+load helper
+load delivery
+
+@test "a consumer does not acknowledge records that it writes to a deleted file" {
+	serve --data d
+	ready mosaik-consume --as g s >>log 2>archive.err 8>&-
+	archive=$pid
+	echo first >&8
+	eventually grep -qx first log
+	rm log
+	echo second >&8
+	exits 74 "$archive"
+	grep -q 'the file was deleted' archive.err
+	stop "$producer"
+	drain --as g
+	is out second
+}
+
+@test "a consumer may write to a temporary file that has no name" {
+	echo one | store
+	exec 5>anonymous
+	exec 6<anonymous
+	rm anonymous
+	serve --data d
+	mosaik-consume -c 1 s >&5
+	[ "$(cat <&6)" = one ]
+}
+
+# fail_first: a running producer has dead-lettered the record "first" to letters/failed.
+fail_first() {
+	mkdir letters
+	ready_before mosaik-consume --as g s -- false 2>worker.err
+	worker=$pid
+	serve --data d --retry 1 --undelivered letters/failed
+	echo first >&8
+	eventually grep -qx first letters/failed
+}
+
+@test "dead letters follow a rotation and a deletion of their file" {
+	fail_first
+	mv letters/failed rotated
+	: >letters/failed
+	echo second >&8
+	eventually grep -qx second letters/failed
+	rm letters/failed
+	echo third >&8
+	eventually grep -qx third letters/failed
+	is rotated first
+}
+
+@test "a dead letter stays in the spool if its file cannot be reopened" {
+	fail_first
+	rm -r letters
+	echo second >&8
+	exits 74 "$producer"
+	grep -q 'cannot reopen letters/failed' producer.err
+	kill "$worker" || true
+	status_of "$worker"
+	drain --as g
+	grep -qx second out
+}
+
+@test "a producer fails if its segment was replaced, and leaves the old file as it was" {
+	ready mosaik-consume --as g s >got 2>archive.err
+	serve --data d
+	echo first >&8
+	eventually grep -qx first got
+	segment=$(segments)
+	mv "$segment" rotated
+	cp rotated "$segment"
+	echo second >&8
+	exits 74 "$producer"
+	grep -q 'error\[storage\]' producer.err
+	grep -q '1 record.* lost' producer.err
+	cmp rotated "$segment"
+}

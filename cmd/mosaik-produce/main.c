@@ -473,6 +473,7 @@ static int write_to_inbox(const struct produce_settings *settings, const char *s
 
 	if (settings->keep_text)
 		warn("--keep has no effect here; give it to the producer that serves '%s'", settings->data);
+	spool_become_owner(settings, &journal);
 	return settings->enqueue ? enqueue_run(settings, &journal) : group_command_run(settings, stream, &journal);
 }
 

@@ -2,8 +2,10 @@
 #include "cmd/mosaik-produce/spool.h"
 
 #include <errno.h>
+#include <grp.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -159,4 +161,22 @@ struct spool spool_open(struct runtime *runtime, const char *stream, struct prod
 	}
 	spool.producer = node_produce(spool.node, runtime_now(runtime), stream, &options);
 	return spool;
+}
+
+void spool_become_owner(const struct produce_settings *settings, const struct id *stream)
+{
+	char path[STORE_PATH_MAX], id[ID_TEXT_SIZE];
+	struct stat about;
+
+	id_format(stream, id);
+	if (geteuid() != 0 || snprintf(path, sizeof path, "%s/%s", settings->data, id) >= STORE_PATH_MAX)
+		return;
+	if (stat(path, &about) != 0) {
+		if (settings->enqueue && stat(settings->data, &about) == 0 && about.st_uid != 0)
+			warn("'%s' belongs to user %u, but this stream is new there, so only root can run its producer",
+				settings->data, about.st_uid);
+	} else if (about.st_uid != 0 && (setgroups(0, NULL) != 0 || setgid(about.st_gid) != 0 || setuid(about.st_uid) != 0)) {
+		fail(EXIT_IO, "storage", NULL, "cannot write as user %u, who owns '%s': %s; run this command as that user",
+			about.st_uid, path, strerror(errno));
+	}
 }

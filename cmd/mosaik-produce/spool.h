@@ -24,4 +24,10 @@ const struct keypair *spool_identity(const struct produce_settings *settings, co
 struct spool spool_open(struct runtime *runtime, const char *stream, struct producer_options options, struct messages *messages,
 	struct journal_spool *files);
 
+/*
+ * For writers of the inbox, whose files only their owner can read: root becomes the owner of the stream's directory.
+ * Exits with status 74 if that fails. stream: the id of the journal.
+ */
+void spool_become_owner(const struct produce_settings *settings, const struct id *stream);
+
 #endif

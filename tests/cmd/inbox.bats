@@ -7,6 +7,19 @@ enqueue() { mosaik-produce --data d --enqueue "$@" s; }
 
 # ---- --enqueue ----
 
+@test "root enqueues as the owner of the stream's directory, and warns if it creates one" {
+	[ "$(id -u)" = 0 ] || skip "needs root"
+	[ -z "$SANITIZED" ] || skip "LeakSanitizer cannot trace a process that has changed its user"
+	enqueue -m first
+	chmod a+x .
+	chown -R 65534:65534 d
+	enqueue -m second
+	[ "$(find d -name '*.records' | wc -l)" = 2 ]
+	[ -z "$(find d ! -uid 65534)" ]
+	run -0 mosaik-produce --data d --enqueue -m one other
+	[[ $output == *"only root can run its producer"* ]]
+}
+
 @test "--enqueue needs no running producer, and the next one imports the files once and in order" {
 	for part in $(seq 0 11); do
 		seq $((part * 5 + 1)) $((part * 5 + 5)) | enqueue

@@ -11,7 +11,8 @@ load clean_helper
 	consumer=$pid
 	seq 20000 >in
 	"${checked[@]}" mosaik-produce -p "$(cat token)" s <in
-	run -0 "${checked[@]}" mosaik-catalog peers -W "$(scaled 10)"
+	# On a busy machine, a handshake under valgrind can time out. With -w, the client tries again.
+	run -0 "${checked[@]}" mosaik-catalog peers -w "$(scaled 10)" -W "$(scaled 20)"
 	status_of "$consumer"
 	[ "$exit_status" = 0 ]
 	cmp in out

@@ -77,3 +77,14 @@ fail_first() {
 	grep -q '1 record.* lost' producer.err
 	cmp rotated "$segment"
 }
+
+@test "a producer fails if the file of --tee was deleted" {
+	ready mosaik-consume s >got 2>archive.err
+	serve --tee >copy
+	echo first >&8
+	eventually grep -qx first copy
+	rm copy
+	echo second >&8
+	exits 74 "$producer"
+	grep -q 'error\[output\]' producer.err
+}

@@ -223,8 +223,9 @@ int main(int argc, char **argv)
 	const struct collection_program *program = program_named(program_invocation_short_name);
 	char path[PATH_MAX] = "";
 
-	/* A user's symbolic link can have any name. */
-	if (!program && readlink("/proc/self/exe", path, sizeof path - 1) > 0)
+	/* A user's symbolic link can have any name, such as mosaik-settings. */
+	if ((!program || strcmp(program->name, program_invocation_short_name) != 0) &&
+		readlink("/proc/self/exe", path, sizeof path - 1) > 0)
 		program = program_named(basename(path));
 	if (!program)
 		usage_error("the name of this file must contain mosaik-map, mosaik-set, mosaik-vec, mosaik-cell, mosaik-once "

@@ -142,3 +142,8 @@ expect_options() {
 	}
 	expect_options in_zsh
 }
+
+@test "a symbolic link runs its target, even if its name contains that of another collection program" {
+	ln -s "$MOSAIK_BIN/mosaik-map" "$BATS_TEST_TMPDIR/mosaik-settings"
+	[ "$("$BATS_TEST_TMPDIR/mosaik-settings" -V)" = "$(mosaik-map -V)" ]
+}

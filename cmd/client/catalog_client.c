@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "client/diagnosis.h"
+#include "cmd/options/host_config.h"
 #include "cmd/session/awaited.h"
 #include "cmd/session/refusal.h"
 #include "cmd/session/session_stats.h"
@@ -83,7 +84,7 @@ const char *catalog_client_path_cause(const struct catalog_client *client, const
 
 static void warn_of_silence(struct catalog_client *client, msec now)
 {
-	bool has_peers = client->common.peers.count > 0;
+	bool has_peers = client->common.peers.count + options_contacts(&client->common).count > 0;
 
 	if (client->is_silent || client->fetch.answers > 0 ||
 		now - client->session.started_at < (has_peers ? ALONE_FOR : AWAITED_FOR))
@@ -396,6 +397,9 @@ void catalog_client_write_tried(const struct texts *peers, char out[TRIED_SIZE])
 _Noreturn void catalog_client_fail(const struct catalog_client *client, int status)
 {
 	const struct common *common = &client->common;
+	const struct texts contacts = options_contacts(common);
+	const char *source = contacts.count > 0 ? common->host_config->path : client->named_by;
+	bool lists_peers = client->lists_peers || contacts.count > 0;
 	char where[LOCAL_PATH_SIZE], tried[TRIED_SIZE], looked[TRIED_SIZE + LOCAL_PATH_SIZE + 32];
 	char named[TRIED_SIZE + LOCAL_PATH_SIZE + 32], detail[sizeof named + CAUSE_SIZE];
 	const char *const hints[] = {looked,
@@ -406,10 +410,9 @@ _Noreturn void catalog_client_fail(const struct catalog_client *client, int stat
 	if (client->is_refused)
 		exit(EXIT_REFUSED);
 	local_path(&common->network, where);
-	catalog_client_write_tried(&common->peers, tried);
-	snprintf(named, sizeof named, "%s%s%s", tried, client->named_by ? ", from " : "",
-		client->named_by ? client->named_by : "");
-	snprintf(detail, sizeof detail, "%s%s%s%s", client->lists_peers ? "; " : "", client->lists_peers ? named : "",
+	catalog_client_write_tried(contacts.count > 0 ? &contacts : &common->peers, tried);
+	snprintf(named, sizeof named, "%s%s%s", tried, source ? ", from " : "", source ? source : "");
+	snprintf(detail, sizeof detail, "%s%s%s%s", lists_peers ? "; " : "", lists_peers ? named : "",
 		client->cause ? "; " : "", client->cause ? client->cause : "");
 	if (common->no_local)
 		snprintf(looked, sizeof looked, "%s; --no-local is set", tried);

@@ -152,14 +152,6 @@ static void at_line(struct config_checker *checker, unsigned line)
 	options_tell_place(line ? checker->place : NULL, checker->occasion == CONFIG_START ? EXIT_USAGE : EXIT_CONFIG);
 }
 
-/* Returns the value if the word is --NAME=VALUE, otherwise NULL. */
-static const char *value_of(const char *word, const char *name)
-{
-	size_t size = strlen(name);
-
-	return strncmp(word + 2, name, size) == 0 && word[2 + size] == '=' ? word + 3 + size : NULL;
-}
-
 /* Moves to the last line that gives the option this value. Returns whether the value is there at all. */
 static bool at_option(struct config_checker *checker, const char *name, const char *value)
 {
@@ -167,7 +159,7 @@ static bool at_option(struct config_checker *checker, const char *name, const ch
 	unsigned line = 0;
 
 	for (int i = 1; value && i < words->count; i++) {
-		const char *found = words->line[i] > 0 ? value_of(words->owned[i], name) : NULL;
+		const char *found = words->line[i] > 0 ? words_value(words->owned[i], name) : NULL;
 
 		if (found && strcmp(found, value) == 0)
 			line = words->line[i];
@@ -235,7 +227,7 @@ static void warn_of_line(const char *word)
 
 	if (!equals || tunnel_is_command(equals + 1))
 		return;
-	surprise = value_of(word, "serve") ? surprise_in_serve(equals + 1) : surprise_in(equals + 1);
+	surprise = words_value(word, "serve") ? surprise_in_serve(equals + 1) : surprise_in(equals + 1);
 	if (surprise)
 		warn("%.*s: %s", (int)(equals - word - 2), word + 2, surprise);
 }
@@ -356,7 +348,7 @@ static void check_stores(struct config_checker *checker, const struct texts *ser
 	int at = 1;
 
 	for (size_t i = 0; i < serve->count; i++, at++) {
-		while (at < words->count && words->line[at] > 0 && !value_of(words->owned[at], "serve"))
+		while (at < words->count && words->line[at] > 0 && !words_value(words->owned[at], "serve"))
 			at++;
 		at_line(checker, at < words->count ? words->line[at] : 0);
 		store_line_read(serve->text[i], check_store, checker);
@@ -373,8 +365,8 @@ static void check_ranges(struct config_checker *checker, const struct bootstrap_
 	unsigned relay_line = 0, purge_line = 0;
 
 	for (int i = 1; i < words->count && words->line[i] > 0; i++) {
-		relay_line = value_of(words->owned[i], "relay") ? words->line[i] : relay_line;
-		purge_line = value_of(words->owned[i], "purge-after") ? words->line[i] : purge_line;
+		relay_line = words_value(words->owned[i], "relay") ? words->line[i] : relay_line;
+		purge_line = words_value(words->owned[i], "purge-after") ? words->line[i] : purge_line;
 	}
 	relay.relay = settings->relay;
 	purge.purge_after = settings->purge_after;
@@ -403,7 +395,7 @@ static void check_one_bind(struct config_checker *checker)
 	int i;
 
 	for (i = 1; i < words->count && words->line[i] > 0; i++) {
-		const char *address = value_of(words->owned[i], "bind");
+		const char *address = words_value(words->owned[i], "bind");
 
 		at_line(checker, words->line[i]);
 		if (address && first && strcmp(address, first) != 0)

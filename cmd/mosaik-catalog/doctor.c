@@ -142,12 +142,15 @@ static size_t check_local(struct doctor *doctor)
 
 static void check_members(struct doctor *doctor)
 {
+	const struct texts contacts = options_contacts(&doctor->settings->common);
 	size_t count = 0;
 
 	for (size_t i = 0; i < doctor->settings->common.peers.count; i++)
 		doctor_probe(doctor, doctor->settings->common.peers.text[i]);
 	if (!doctor->common.no_local)
 		count = check_local(doctor);
+	for (size_t i = 0, wanted = doctor->answers == 0 ? contacts.count : 0; i < wanted; i++, count++)
+		doctor_probe(doctor, contacts.text[i]);
 	count += doctor_lan(doctor) + doctor_dht(doctor);
 	if (count + doctor->settings->common.peers.count == 0)
 		doctor_say(doctor, DOCTOR_FAIL, "members", "no node of network '%s' is known: none runs on this host, and -p is not given (--discover mdns searches this LAN, dht the Internet)",

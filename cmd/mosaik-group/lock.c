@@ -15,10 +15,12 @@
 #include "cmd/mosaik-group/subcommands.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/group_name.h"
+#include "cmd/options/host_config.h"
 #include "cmd/session/host_access.h"
 #include "cmd/session/refusal.h"
 
 #define NAME_SIZE 300
+#define REASON_SIZE 1024
 #define LOOK_AGAIN 1000          /* msec between looks for keepers */
 
 static const char
@@ -46,29 +48,55 @@ static bool has_servers(enum lock_servers_found found)
 	return found == LOCK_SERVERS_NAMED || found == LOCK_SERVERS_LISTED;
 }
 
-static void warn_if_others_are_uncovered(enum lock_servers_found found)
+static void warn_if_others_are_uncovered(const struct common *common, enum lock_servers_found found)
 {
 	if (found == LOCK_SERVERS_NONE_FOR_HOSTS)
 		warn("this lock covers this host only: the network has other hosts, but no lock server; "
 		     "run mosaik-bootstrap and name it with -p");
 	else if (found == LOCK_SERVERS_NONE_DISCOVERED)
 		warn("this lock covers this host only: --discover found no lock server; --expect 2 waits for one");
+	else if (host_config_membership(&common->network) == HOST_PROBABLY_OUTSIDE)
+		warn("this lock covers this host only: %s", host_config_get()->problem);
 }
 
 /*
- * Returns false if this host decides alone. That is not allowed with --expect, which says that other hosts compete,
+ * For a search that found no server. Returns why one may exist all the same, or NULL. The result may be in `text`.
+ * Exits if this user cannot learn the servers of the host, because waiting would not help.
+ */
+static const char *why_servers_may_exist(const struct common *common, enum lock_servers_found found, char text[REASON_SIZE])
+{
+	enum host_membership membership = host_config_membership(&common->network);
+
+	if (membership == HOST_MEMBER) {
+		snprintf(text, REASON_SIZE, "'%s' names this network, so a lock needs a lock server, and none answers: "
+			"start the daemon, or name the servers in peer lines or with -p", host_config_path());
+		return text;
+	}
+	if (found == LOCK_SERVERS_UNREACHABLE)
+		return silent_keeper;
+	if (membership == HOST_HIDDEN_MEMBER)
+		fail(EXIT_UNAVAILABLE, "no-keeper", NULL, "this host may share its locks with others, but no lock server is known: %s; "
+			"name the servers with -p, or set MOSAIK_HOST_CONFIG=/dev/null for a lock on this host only", host_config_get()->problem);
+	return NULL;
+}
+
+/*
+ * Returns false if this host decides alone. That is also not allowed with --expect, which says that other hosts compete,
  * or in an enforcing network, where a host cannot tell a network without lock servers from one that has revoked it.
  */
 static bool find_keepers(struct lock_request *lock, struct texts *texts)
 {
 	enum lock_servers_found found;
 	bool is_told = false, is_enforcing = access_is_enforcing(host_access_peek(&lock->common));
+	char text[REASON_SIZE];
 
 	while (!has_servers(found = lock_server_list_find(&lock->common, texts))) {
-		const char *reason = found == LOCK_SERVERS_UNREACHABLE ? silent_keeper : is_enforcing ? enforced : no_keeper;
+		const char *reason = why_servers_may_exist(&lock->common, found, text);
 
-		if (found != LOCK_SERVERS_UNREACHABLE && lock->settings->expect <= 1 && !is_enforcing) {
-			warn_if_others_are_uncovered(found);
+		if (!reason && (is_enforcing || lock->settings->expect > 1))
+			reason = is_enforcing ? enforced : no_keeper;
+		if (!reason) {
+			warn_if_others_are_uncovered(&lock->common, found);
 			return false;
 		}
 		if (lock->settings->try)
@@ -120,6 +148,7 @@ int lock_free_run(const struct invocation *invocation)
 	char name[NAME_SIZE], remembered[LOCK_SERVERS_SOURCE_SIZE];
 	struct texts found;
 	enum lock_servers_found outcome;
+	char text[REASON_SIZE];
 	int status = EXIT_NO;
 
 	read_name(invocation, name, &lock);
@@ -127,8 +156,9 @@ int lock_free_run(const struct invocation *invocation)
 	lock_server_list_source(&lock.common, remembered);
 	lock.remembered = remembered;
 	outcome = lock_server_list_find(&lock.common, &found);
-	if (outcome == LOCK_SERVERS_UNREACHABLE)
-		fail(EXIT_UNAVAILABLE, "no-keeper", NULL, "%s", silent_keeper);
+	const char *reason = has_servers(outcome) ? NULL : why_servers_may_exist(&lock.common, outcome, text);
+	if (reason)
+		fail(EXIT_UNAVAILABLE, "no-keeper", NULL, "%s", reason);
 	if (has_servers(outcome))
 		status = lock_remote_declare_dead(&lock);
 	else

@@ -311,7 +311,7 @@ static enum lock_servers_found query_catalog(const struct common *common, struct
 	bool has_nodes = !common->no_local && local_find(&common->network, NULL, &dial, 1) > 0;
 	enum lock_servers_found found = common->ways != 0 ? LOCK_SERVERS_NONE_DISCOVERED : LOCK_SERVERS_NONE;
 
-	if (!has_service && !has_nodes && common->ways == 0)
+	if (!has_service && !has_nodes && common->ways == 0 && options_contacts(common).count == 0)
 		return LOCK_SERVERS_NONE;
 	catalog_client_open(&guest);
 	/* A DHT record outlives its node, but an mDNS answer does not. */

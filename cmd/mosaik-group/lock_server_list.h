@@ -2,7 +2,7 @@
  * lock_server_list.h - finds the lock servers (cmd/member/lock_service.h) of a lock client, and remembers them on this host.
  *
  * They are the peers of -p, or else the remembered servers, or else the permanent servers in the catalog. The catalog comes
- * from a node of this host or from --discover. A remembered server counts even if it is unreachable.
+ * from a node of this host, its contacts or --discover. A remembered server counts even if it is unreachable.
  */
 #ifndef GROUP_LOCK_SERVER_LIST_H
 #define GROUP_LOCK_SERVER_LIST_H

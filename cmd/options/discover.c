@@ -17,7 +17,7 @@ static const struct {
 	unsigned way;
 } ways[] = {{"mdns", DISCOVER_MDNS}, {"dht", DISCOVER_DHT}, {"none", 0}};
 
-unsigned discover_read(const char *text)
+const char *discover_parse(const char *text, unsigned *out)
 {
 	const char *at = text;
 	unsigned found = 0;
@@ -28,10 +28,21 @@ unsigned discover_read(const char *text)
 		while (i < sizeof ways / sizeof *ways && (strlen(ways[i].name) != size || memcmp(ways[i].name, at, size) != 0))
 			i++;
 		if (i == sizeof ways / sizeof *ways)
-			usage_error("--discover: '%.*s' is not mdns, dht or none", (int)size, at);
+			return at;
 		found |= ways[i].way;
 		at = at[size] ? at + size + 1 : NULL;
 	}
+	*out = found;
+	return NULL;
+}
+
+unsigned discover_read(const char *text)
+{
+	unsigned found = 0;
+	const char *unknown = discover_parse(text, &found);
+
+	if (unknown)
+		usage_error("--discover: '%.*s' is not mdns, dht or none", (int)strcspn(unknown, ","), unknown);
 	return found;
 }
 

@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cmd/options/options.h"
+#include "cmd/options/host_config.h"
 #include "os/file.h"
 
 #define DEFAULT_DIRECTORY "/run/mosaik"
@@ -54,7 +54,7 @@ const char *host_service_network(void)
 {
 	static char path[PATH_SIZE];
 
-	if (!directory() || snprintf(path, sizeof path, "%s/network", directory()) >= PATH_SIZE || access(path, R_OK) != 0)
+	if (!directory() || snprintf(path, sizeof path, "%s/network", directory()) >= PATH_SIZE)
 		return NULL;
 	return path;
 }
@@ -102,11 +102,11 @@ const char *host_service_data(const struct id *network)
 	return is_read ? data : NULL;
 }
 
-bool host_service_is_host_file(const char *path)
+const char *host_service_host_file(void)
 {
-	size_t size = directory() ? strlen(directory()) : 0;
+	static char path[PATH_SIZE];
 
-	return size > 0 && strncmp(path, directory(), size) == 0 && strcmp(path + size, "/" HOST_FILE_NAME) == 0;
+	return directory() && snprintf(path, sizeof path, "%s/" HOST_FILE_NAME, directory()) < PATH_SIZE ? path : NULL;
 }
 
 /* ---- for the service ---- */
@@ -144,6 +144,7 @@ void host_service_publish(const struct id *network, const struct dial *self)
 
 	if (!where)
 		return;
+	host_config_record(network);
 	token_name(network, name);
 	local_format_token(&near, token);
 	id_format(network, text);

@@ -14,14 +14,13 @@
 
 #include "local/local.h"
 
-/* Returns the path of the file with the network secret, valid until the next call, or NULL if it is not readable. */
+/* These return where the service publishes the secret and the users' host file while it runs. NULL in the service itself. */
 const char *host_service_network(void);
+const char *host_service_host_file(void);
 /* Reads the address of the service. Returns false if the service is not in this network. */
 bool host_service_token(const struct id *network, char out[LOCAL_TOKEN_SIZE]);
 /* Returns the data directory of the service, valid until the next call, or NULL if the service is not in this network. */
 const char *host_service_data(const struct id *network);
-/* Returns whether the path is that of the host file that the service publishes. */
-bool host_service_is_host_file(const char *path);
 
 /* For the service, before it parses its options: with $RUNTIME_DIRECTORY set, it reads no published files. */
 void host_service_claim(void);

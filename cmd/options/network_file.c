@@ -68,28 +68,52 @@ static bool has_id_inside(const char *name)
 	}
 }
 
+/* Returns NULL, or why the text is no secret. name: zeroed room for FILE_SIZE_MAX + 1 bytes, which the caller wipes. */
+static const char *parse_secret(struct bytes line, char *name, struct id *out, bool *is_word)
+{
+	if (line.size == 0)
+		return "it is empty";
+	memcpy(name, line.data, line.size);
+	if (strlen(name) < line.size)
+		return "it is not plain text: it contains a NUL byte";
+	if (strpbrk(name, "\r\n"))
+		return "it has several lines, but must contain only the network secret";   /* a comment in front would be a name that others guess */
+	*is_word = id_from_hex(name, out) != OK;
+	if (*is_word && id_from_text(name, out) != OK)
+		return "a hexadecimal network secret must have exactly 64 digits";
+	if (*is_word && has_id_inside(name))
+		return "it contains other text, such as quotes, around the 64 digits of the network secret";
+	return NULL;
+}
+
 struct id network_file_read(const char *path, bool *is_word)
 {
 	uint8_t text[FILE_SIZE_MAX];
-	struct bytes line = one_line(text, read_whole(path, text));
 	char name[FILE_SIZE_MAX + 1] = "";
 	struct id id;
+	const char *why = parse_secret(one_line(text, read_whole(path, text)), name, &id, is_word);
 
-	if (line.size == 0)
-		refuse(path, "it is empty");
-	memcpy(name, line.data, line.size);
-	if (strlen(name) < line.size)
-		refuse(path, "it is not plain text: it contains a NUL byte");
-	if (strpbrk(name, "\r\n"))
-		refuse(path, "it has several lines, but must contain only the network secret");   /* a comment in front would be a name that others guess */
-	*is_word = id_from_hex(name, &id) != OK;
-	if (*is_word && id_from_text(name, &id) != OK)
-		refuse(path, "a hexadecimal network secret must have exactly 64 digits");
-	if (*is_word && has_id_inside(name))
-		refuse(path, "it contains other text, such as quotes, around the 64 digits of the network secret");
+	if (why)
+		refuse(path, why);
 	memory_wipe(text, sizeof text);
 	memory_wipe(name, sizeof name);
 	return id;
+}
+
+const char *network_file_try(const char *path, struct id *out, bool *is_word)
+{
+	char name[FILE_SIZE_MAX + 1] = "";
+	struct buffer text = {0};
+	struct stat about;
+
+	if (stat(path, &about) == 0 && (!S_ISREG(about.st_mode) || about.st_size >= FILE_SIZE_MAX))
+		return S_ISREG(about.st_mode) ? "it is too large for a network secret" : "it is not a regular file";
+	int error = file_read_path(path, FILE_SIZE_MAX, &text);
+	const char *why = error != 0 ? strerror(error) : parse_secret(one_line(text.data, text.size), name, out, is_word);
+	memory_wipe(text.data, text.size);
+	memory_wipe(name, sizeof name);
+	buffer_fini(&text);
+	return why;
 }
 
 _Noreturn static void refuse_peers(const char *path, const char *why)

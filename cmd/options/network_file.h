@@ -14,6 +14,8 @@
  * it. Warns if everybody on this host may read or change the file. A FIFO (<(command) of a shell) is as good as a file.
  */
 struct id network_file_read(const char *path, bool *is_word);
+/* The same for a regular file only, without a warning or an exit. Returns NULL, or why the file is unusable. */
+const char *network_file_try(const char *path, struct id *out, bool *is_word);
 
 #define PEERS_FILE_SUFFIX ".peers"
 #define PEERS_FILE_HEADER "# mosaik peers\n"

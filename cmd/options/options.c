@@ -22,6 +22,7 @@
 #include "base/memory.h"
 #include "cmd/options/discover.h"
 #include "cmd/options/exit.h"
+#include "cmd/options/host_config.h"
 #include "cmd/options/host_service.h"
 #include "cmd/options/network_file.h"
 #include "base/near.h"
@@ -232,7 +233,9 @@ void options_network_words(const struct common *common, char out[OPTIONS_NETWORK
 	bool is_file = text == common->network_file;
 	bool is_whole = !common->network_name && is_plain_word(text) && strlen(text) < OPTIONS_NETWORK_SIZE - sizeof "--network-file ";
 
-	if (is_file)
+	if (common->host_config && text == common->host_config->path)
+		snprintf(out, OPTIONS_NETWORK_SIZE, "--network-file FILE");
+	else if (is_file)
 		snprintf(out, OPTIONS_NETWORK_SIZE, "--network-file %s", is_whole ? text : "FILE");
 	else
 		snprintf(out, OPTIONS_NETWORK_SIZE, "-n %s", is_whole ? text : "NAME");
@@ -566,10 +569,17 @@ void options_refuse_link_local(const char *option, const char *text)
 			usage_error("%s '%s' is a link-local address, which other hosts cannot use: give another address of that host", option, text);
 }
 
+struct texts options_contacts(const struct common *common)
+{
+	return common->host_config && common->peers.count == 0 ? common->host_config->contacts : (struct texts){0};
+}
+
 void options_require_network(const struct common *common)
 {
-	if (!common->has_network)
-		usage_error("no network given: use --network-file FILE or -n NAME, or set MOSAIK_NETWORK");
+	if (common->has_network)
+		return;
+	const char *problem = host_config_get()->problem;
+	usage_error("no network given: use --network-file FILE or -n NAME, or set MOSAIK_NETWORK%s%s", *problem ? "; " : "", problem);
 }
 
 /* The variable applies to all programs at once, so a program that does not know this framing ignores it. */
@@ -604,25 +614,53 @@ static void settle_framing(const struct parse *parse, struct common *common)
 	common->framing = said;
 }
 
+/* A daemon reads only the file that it is given. The remote end of a tunnel is a command like any other. */
+static const struct host_config *find_host_config(const struct parse *parse)
+{
+	for (size_t i = 0; i < parse->rows.own; i++)
+		if (strcmp(parse->rows.row[i]->name, "stdio") == 0 && parse->given[i] == BY_NOBODY)
+			return NULL;
+	return host_config_get()->state == HOST_CONFIG_READ ? host_config_get() : NULL;
+}
+
+/* Takes the network of the running service, or else that of its configuration file. Returns false if there is neither. */
+static bool take_host_network(struct common *common, const struct host_config *config)
+{
+	const char *published = host_service_network();
+
+	if (published && !network_file_try(published, &common->network, &common->network_is_word)) {
+		common->network_text = common->network_file = published;
+		hand_on(published);
+		return true;
+	}
+	if (config) {
+		common->network = config->network;
+		common->network_is_word = config->network_is_word;
+		common->network_text = config->path;
+		common->network_file = NULL;
+	}
+	return config != NULL;
+}
+
 /* A name that is said beats a file in the environment, and the other way round. In the environment the name counts. */
-static void settle_network(const struct parse *parse, struct common *common)
+static void settle_network(const struct parse *parse, struct common *common, bool takes_network)
 {
 	enum given name = given(parse, "network"), file = given(parse, "network-file");
+	const struct host_config *config = takes_network ? find_host_config(parse) : NULL;
+	const char *published = host_service_network();
+	bool from_file = file == BY_LINE || name == BY_NOBODY;
 
 	if (name == BY_LINE && file == BY_LINE)
 		usage_error("-n and --network-file cannot be used together");
 	common->has_network = name != BY_NOBODY || file != BY_NOBODY;
-	if (common->has_network)
-		options_take_network(common, file == BY_LINE || name == BY_NOBODY, name == BY_LINE);
-}
-
-/* Nobody says which network: then it is that of the host's service, if we may know it. */
-static void take_host_network(struct common *common)
-{
-	common->network_file = host_service_network();
-	common->has_network = common->network_file != NULL;
-	if (common->has_network)
-		options_take_network(common, true, false);
+	/* A child command inherits the path of the published secret, which disappears when the service stops. */
+	bool wants_host = !common->has_network || (from_file && published && strcmp(common->network_file, published) == 0);
+	if (takes_network && wants_host && take_host_network(common, config))
+		common->has_network = true;
+	else if (common->has_network)
+		options_take_network(common, from_file, name == BY_LINE);
+	if (config && id_equal(&config->network, &common->network))
+		common->host_config = config;
 }
 
 /* The peers that an invitation brought apply if the user names none. */
@@ -642,7 +680,11 @@ static void take_invited_peers(const struct parse *parse, const struct common *c
 
 static void settle_discovery(struct common *common)
 {
+	char token[LOCAL_TOKEN_SIZE];
+
 	common->ways = discover_read(common->discover);
+	if (common->host_config && !common->discover && common->peers.count == 0 && !host_service_token(&common->network, token))
+		common->ways = common->host_config->ways;
 	if ((common->ways & DISCOVER_DHT) && common->has_network && common->network_is_word)
 		usage_error("--discover dht: the secret of network '%s' can be guessed, and the DHT is public; "
 			    "create a secret with mosaik-key network", common->network_text);
@@ -671,9 +713,7 @@ static void settle(const struct parse *parse, struct common *common)
 	const struct command *command = parse->command;
 	bool takes_network = command->common && options_has_word(command->common, "network");
 
-	settle_network(parse, common);
-	if (!common->has_network && takes_network)
-		take_host_network(common);
+	settle_network(parse, common, takes_network);
 	if (common->network_file && common->network_text == common->network_file)
 		take_invited_peers(parse, common);
 	common->has_timeout = given(parse, "timeout") != BY_NOBODY;

@@ -54,6 +54,7 @@ struct option_row {
 		0 * sizeof(char[__builtin_types_compatible_p(type, __typeof__(((settings *)0)->field)) ? 1 : -1]))
 
 struct access;
+struct host_config;
 
 /* Settings shared by every program; the first member of its own settings struct. */
 struct common {
@@ -62,6 +63,7 @@ struct common {
 	char *network_name;          /* a long name of -n; released by options_free; NULL: it is short, or in a file */
 	struct id network;           /* of -n or --network-file */
 	bool network_is_word;        /* a name that people choose, and others guess */
+	const struct host_config *host_config;   /* NULL unless it names this network; see host_config.h */
 	const char *host_file;       /* the daemon's --host-file; NULL: see host_access.h */
 	bool ignores_host_file;      /* set by a program: the session reads no host file, stores no policy, and uses `access` */
 	struct access *access;       /* borrowed by the session; NULL: it presents no certificate */
@@ -158,6 +160,8 @@ void options_free(const struct command *command, void *settings);   /* frees the
  */
 char **options_command_words(const struct common *common, int count, char **operand, int own);
 
+/* Returns the contacts of the host's configuration file, borrowed. There are none if the command has -p. */
+struct texts options_contacts(const struct common *common);
 /* For commands with network_optional, to be called once it is clear that a network is needed. */
 void options_require_network(const struct common *common);
 /*

@@ -142,13 +142,15 @@ static bool add_line(struct word_list *words, struct bytes line, unsigned number
 }
 
 /* Any CR ends a line. Otherwise a comment or a value would swallow the lines after it. */
-static bool add_lines(struct word_list *words, struct bytes text, unsigned *number)
+static bool add_lines(struct word_list *words, struct bytes text, unsigned *number, unsigned *first_bad)
 {
 	for (;;) {
 		const uint8_t *end = text.size > 0 ? memchr(text.data, '\r', text.size) : NULL;
 		size_t size = end ? (size_t)(end - text.data) : text.size;
 
-		if (!add_line(words, bytes_of(text.data, size), ++*number))
+		if (!add_line(words, bytes_of(text.data, size), ++*number) && *first_bad == 0)
+			*first_bad = *number;
+		if (*first_bad > 0 && !words->skips_invalid)
 			return false;
 		if (size + 1 >= text.size)
 			return true;
@@ -161,16 +163,23 @@ unsigned words_of_file(struct word_list *words, struct bytes text)
 	struct text_in *input = text_in_new(TEXT_LINES, 2 * text.size + 1);
 	enum text_status status;
 	struct bytes line;
-	unsigned number = 0;
+	unsigned number = 0, first_bad = 0;
 
 	text_in_put(input, text);
 	text_in_end(input);
-	while ((status = text_in_next(input, &line)) == TEXT_RECORD && add_lines(words, line, &number))
+	while ((status = text_in_next(input, &line)) == TEXT_RECORD && add_lines(words, line, &number, &first_bad))
 		continue;
-	if (status == TEXT_BAD) {
+	if (status == TEXT_BAD && first_bad == 0) {
 		words->problem = "the text is neither UTF-8 nor valid UTF-16; save the file as UTF-8";
-		number++;
+		first_bad = number + 1;
 	}
 	text_in_free(input);
-	return status == TEXT_END ? 0 : number;
+	return first_bad;
+}
+
+const char *words_value(const char *word, const char *name)
+{
+	size_t size = strlen(name);
+
+	return strncmp(word + 2, name, size) == 0 && word[2 + size] == '=' ? word + 3 + size : NULL;
 }

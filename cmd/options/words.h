@@ -18,6 +18,7 @@ struct word_list {
 	size_t line_capacity;
 	const char *problem; /* why words_of_file failed */
 	bool has_text;       /* the file has a line that is not blank */
+	bool skips_invalid;  /* set by the caller: words_of_file continues after an invalid line */
 };
 
 void words_begin(struct word_list *words, const char *program);
@@ -32,5 +33,7 @@ bool words_split(struct word_list *words, const char *line);
  * lines that start with # are ignored. The text is UTF-8, or UTF-16 with a byte-order mark; lines end with LF, CR LF or CR.
  * Returns 0, or the number of the first invalid line. */
 unsigned words_of_file(struct word_list *words, struct bytes text);
+/* Returns the value, borrowed, if a word of a file is --NAME=VALUE. Otherwise NULL. */
+const char *words_value(const char *word, const char *name);
 
 #endif

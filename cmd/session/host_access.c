@@ -14,6 +14,7 @@
 #include "base/memory.h"
 #include "base/one_line.h"
 #include "cmd/options/exit.h"
+#include "cmd/options/host_config.h"
 #include "cmd/options/host_service.h"
 #include "cmd/options/state_directory.h"
 #include "keys/key.h"
@@ -44,11 +45,52 @@ static void export_absolute(const char *path)
 		setenv(VARIABLE, absolute, 1);
 }
 
+static bool is_same_path(const char *path, const char *other)
+{
+	return path && other && strcmp(path, other) == 0;
+}
+
+/* Returns the host file that the host's configuration provides for this user, or NULL. */
+static const char *find_users_file(const struct common *common)
+{
+	const struct host_config *config = common->host_config;
+	const char *published = host_service_host_file();
+
+	if (!config || !config->users_host_file)
+		return NULL;
+	if (access(config->users_host_file, R_OK) == 0)
+		return config->users_host_file;
+	if (published && access(published, R_OK) == 0)
+		return published;
+	return common->network_text == config->path ? config->users_host_file : NULL; /* the read reports the cause */
+}
+
+/* Returns whether there is a host file beside the network file. If not, `out` is where one was expected, or empty. */
+static bool find_beside_secret(const struct common *common, char out[PATH_SIZE])
+{
+	struct stat about;
+
+	if (!common->network_file || common->network_text != common->network_file)
+		return false;
+	snprintf(out, PATH_SIZE, "%s.host", common->network_file);
+	/* A dangling symbolic link is a host file that cannot be read. */
+	return lstat(out, &about) == 0 || (errno != ENOENT && errno != ENOTDIR && errno != ENAMETOOLONG);
+}
+
+/* The published file can disappear at any moment, and the one beside the service's secret is for the daemon's user. */
+static bool belongs_to_service(const struct common *common, const char *path)
+{
+	struct stat about;
+
+	return is_same_path(path, host_service_host_file()) ||
+		(is_same_path(common->network_file, common->host_config->network_file) && stat(path, &about) == 0 &&
+			about.st_uid != geteuid());
+}
+
 /* Returns whether there is a host file to read. Otherwise `out` is where one was expected, or empty. */
 static bool find_host_file(const struct common *common, char out[PATH_SIZE])
 {
 	const char *variable = getenv(VARIABLE);
-	struct stat about;
 
 	out[0] = '\0';
 	if (common->host_file || (variable && *variable)) {
@@ -57,20 +99,23 @@ static bool find_host_file(const struct common *common, char out[PATH_SIZE])
 			export_absolute(out);
 		return true;
 	}
-	if (!common->network_file || common->network_text != common->network_file)
-		return false;
-	snprintf(out, PATH_SIZE, "%s.host", common->network_file);
-	/* A dangling symbolic link is a host file that cannot be read. */
-	return lstat(out, &about) == 0 || (errno != ENOENT && errno != ENOTDIR && errno != ENAMETOOLONG);
+	const char *users = find_users_file(common);
+	if (find_beside_secret(common, out) && !(users && belongs_to_service(common, out)))
+		return true;
+	if (users)
+		snprintf(out, PATH_SIZE, "%s", users);
+	return users != NULL;
 }
 
 /* systemd and the host's daemon own the files that they provide, and grant access through an ACL or the group. */
-static bool is_provided(const char *path)
+static bool is_provided(const struct common *common, const char *path)
 {
 	const char *credentials = getenv("CREDENTIALS_DIRECTORY");
 	size_t size = credentials ? strlen(credentials) : 0;
 
-	return (size > 0 && strncmp(path, credentials, size) == 0 && path[size] == '/') || host_service_is_host_file(path);
+	return (size > 0 && strncmp(path, credentials, size) == 0 && path[size] == '/') ||
+		is_same_path(path, host_service_host_file()) ||
+		(common->host_config && is_same_path(path, common->host_config->users_host_file));
 }
 
 /* ---- reading it ---- */
@@ -205,7 +250,7 @@ static void load_source(const struct common *common, struct host_source *out)
 	out->is_loaded = true;
 	if (!find_host_file(common, out->path))
 		return;
-	read_text(out->path, is_provided(out->path), &text);
+	read_text(out->path, is_provided(common, out->path), &text);
 	parse_text(common, out->path, buffer_bytes(&text), &out->file);
 	memory_wipe(text.data, text.size);
 	buffer_fini(&text);

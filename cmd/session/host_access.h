@@ -1,8 +1,9 @@
 /*
  * host_access.h - finds and loads the host file and the stored policies, or exits with a message that names the file.
  *
- * The host file is common.host_file, else $MOSAIK_HOST_FILE, else the network file's path plus ".host". Only the last may be
- * missing, and only while no enforcing policy is stored. A process reads it once, even if it opens several sessions.
+ * The host file is common.host_file, else $MOSAIK_HOST_FILE, else the network file's path plus ".host". The fallback is the
+ * users' host file of host_config.h. A process may have none only while no enforcing policy is stored. It reads the file once,
+ * even if it opens several sessions.
  */
 #ifndef CMD_HOST_ACCESS_H
 #define CMD_HOST_ACCESS_H

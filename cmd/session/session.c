@@ -211,11 +211,29 @@ static const char *name_host(const struct common *common, char out[ENTRY_HOST_MA
 
 static const struct program around = {turn, deadline, on_signal};
 
+static void add_host_peers(struct session *session, struct runtime_options *wanted)
+{
+	const struct common *common = session->common;
+	const struct texts contacts = options_contacts(common);
+	bool is_served = !common->no_local && host_service_token(&common->network, session->service);
+
+	if (wanted->guest) {
+		wanted->service = is_served ? session->service : NULL;
+		wanted->contact = contacts.text;
+		wanted->contact_count = contacts.count;
+	} else if (common->peers.count == 0) {
+		wanted->peer = session->default_peers = memory_new((contacts.count + 1) * sizeof *contacts.text);
+		if (is_served)
+			session->default_peers[wanted->peer_count++] = session->service;
+		for (size_t i = 0; i < contacts.count; i++)
+			session->default_peers[wanted->peer_count++] = contacts.text[i];
+	}
+}
+
 static void open_runtime(struct session *session, const struct session_options *options)
 {
 	const struct common *common = options->common;
 	char host[ENTRY_HOST_MAX + 1];
-	bool is_served = !common->no_local && host_service_token(&common->network, session->service);
 	struct runtime_options wanted = {.network = common->network, .identity = &session->identity,
 		.bind = common->bind_text ? common->bind_text : options->bind, .peer = common->peers.text,
 		.peer_count = common->peers.count, .tag = common->tags.text, .tag_count = common->tags.count, .bearer = open_bearer(session),
@@ -230,13 +248,7 @@ static void open_runtime(struct session *session, const struct session_options *
 	const char *what = "";
 	enum error error;
 
-	if (is_served && options->guest) {
-		wanted.service = session->service;
-	} else if (is_served && common->peers.count == 0) {
-		session->service_peer = session->service;
-		wanted.peer = &session->service_peer;
-		wanted.peer_count = 1;
-	}
+	add_host_peers(session, &wanted);
 	error = runtime_open(&wanted, &session->runtime, &what);
 	if (error == OK)
 		return;
@@ -290,6 +302,7 @@ int session_run(struct session *session)
 	host_access_close(&session->host);
 	memory_wipe(&session->identity, sizeof session->identity);
 	memory_free(session->told);
+	memory_free(session->default_peers);
 	if (session->died_of != 0)
 		runtime_die_of(session->died_of);
 	return session->status;

@@ -24,7 +24,8 @@ struct session_linger {
 };
 
 struct session {
-	char service[LOCAL_TOKEN_SIZE], *service_peer;    /* see host_service.h */
+	char service[LOCAL_TOKEN_SIZE];    /* see host_service.h */
+	char **default_peers;        /* of a member without -p: the service, and the host's contacts */
 	struct runtime *runtime;
 	struct keypair identity;
 	struct host_access host;     /* zero without a host file */

@@ -56,6 +56,8 @@ struct runtime_options {
 	bool shares;                        /* one connection to a peer for all protocols: see links_options, node_options */
 	bool brief;                         /* guests: a few small questions, which a node of this host gets without a network */
 	const char *service;                /* guests: token of a node that is asked first if the rendezvous has none; NULL: none */
+	char *const *contact;               /* clients without `peer`: valid addresses, used if the first local node is not enough */
+	size_t contact_count;
 	bool lan;                           /* finds nodes of this LAN, and is found by them: see mdns.h */
 	const char *dht_routers;            /* HOST:PORT,...: finds nodes anywhere, and is found by them: see dht_loop.h. NULL: does not */
 	msec timeout;                       /* the user's -W, which extends the wait for a silent DHT; 0: not given */

@@ -3,6 +3,7 @@
  */
 #include "runtime/runtime_internal.h"
 
+#include "base/check.h"
 #include "links/links.h"
 #include "local/arbiter.h"
 #include "os/netmon.h"
@@ -271,7 +272,7 @@ enum error runtime_open_peers(struct runtime *runtime, const char **what)
 	return named_peers_open(&(struct named_peers_options){.loop = &runtime->loop,
 					.endpoint = links_endpoint(runtime->links),
 					.log = &runtime->log,
-					.warn = runtime->options.warn,
+					.warn = runtime->options.contact_count > 0 ? NULL : runtime->options.warn,
 					.text = runtime->options.peer,
 					.count = runtime->options.peer_count,
 					.found = on_peer,
@@ -491,18 +492,35 @@ void runtime_discover(struct runtime *runtime, msec now)
 	dial_mdns_peer(runtime, now, &runtime->mdns_found[(size_t)(now / MDNS_REDIAL) % known]);
 }
 
+/* The contacts become the named peers only now, so that a query that the host's daemon answers costs no DNS lookup. */
+static void open_contacts(struct runtime *runtime)
+{
+	struct runtime_options *options = &runtime->options;
+	const char *what;
+
+	if (options->contact_count == 0 || options->peer_count > 0)
+		return;
+	named_peers_close(runtime->named_peers);
+	options->peer = options->contact;
+	options->peer_count = options->contact_count;
+	enum error error = runtime_open_peers(runtime, &what);
+	ASSERT(error == OK);
+}
+
 static size_t ask_all(struct runtime *runtime)
 {
 	msec now = runtime_now(runtime);
 	const struct dial *dial;
 	size_t count = 0;
 
+	open_contacts(runtime);
 	/* all: any named peer may be the only live one */
 	for (; (dial = named_peers_dial(runtime->named_peers, count)) != NULL; count++)
 		ask_named(runtime, count, dial, node_ask);
 	if (runtime->asking)
 		named_peers_resolve_all(runtime->named_peers);
-	count += ask_local(runtime, count < ASK_AT_ONCE ? ASK_AT_ONCE - count : 0);
+	size_t chosen = runtime->options.contact_count > 0 ? 0 : count; /* only the user's own peers displace local nodes */
+	count += ask_local(runtime, chosen < ASK_AT_ONCE ? ASK_AT_ONCE - chosen : 0);
 	for (size_t i = 0; i < runtime->mdns_count && i < RUNTIME_MDNS_MAX; i++, count++)
 		node_ask(runtime->node, now, &(struct dial){.count = 1, .address = {runtime->mdns_found[i]}});
 	for (size_t i = 0; i < runtime->dht_count && i < RUNTIME_DHT_PEERS_MAX; i++, count++)

@@ -10,7 +10,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct word_list options, split;
+	struct word_list options, split, lenient;
 	unsigned bad_line;
 
 	words_begin(&options, "program");
@@ -22,6 +22,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		ASSERT(options.line[i] > options.line[i - 1] && (bad_line == 0 || options.line[i] < bad_line));
 		(void)words_split(&split, options.word[i]);
 	}
+	words_begin(&lenient, "program");
+	lenient.skips_invalid = true;
+	ASSERT(words_of_file(&lenient, bytes_of(data, size)) == bad_line && lenient.count >= options.count);
+	words_fini(&lenient);
 	words_fini(&split);
 	words_fini(&options);
 	return 0;

@@ -124,6 +124,7 @@ class Host:
     def environment(self) -> dict[str, str]:
         """A host with a daemon needs no settings. Other hosts get the secret and the addresses of the daemons."""
         variables = {"PATH": f"{self.build}/bin:{os.environ['PATH']}", "HOME": str(self.directory), "LC_ALL": "C",
+                     "MOSAIK_HOST_CONFIG": "/dev/null",
                      "MOSAIK_RUNTIME_DIR": f"{self.directory}/run", "MOSAIK_SERVICE_DIR": f"{self.directory}/service"}
         if self.daemon is None:
             variables |= {"MOSAIK_NETWORK_FILE": str(self.network.secret), "MOSAIK_PEERS": " ".join(self.network.peers())}

@@ -54,6 +54,7 @@ class Nodes:
         home = self.directory / host
         home.mkdir(exist_ok=True)
         return {"PATH": os.environ["PATH"], "LC_ALL": "C", "HOME": str(home), "MOSAIK_RUNTIME_DIR": f"/run/mosaik-{host}",
+                "MOSAIK_HOST_CONFIG": "/dev/null",
                 "MOSAIK_NAME": host, "MOSAIK_NETWORK": self.secret, "MOSAIK_PEERS": " ".join(peers)} | SANITIZER_OPTIONS
 
     def spawn(self, host: str, role: str, words: list[str], is_command: bool = False) -> Process:

@@ -1,0 +1,137 @@
+#!/usr/bin/env bats
+# The host's configuration file as the default of its commands, and its effect on locks.
+# tests/run: sanitized
+load helper
+
+setup() {
+	setup_network
+	unset MOSAIK_NETWORK
+	export MOSAIK_HOST_CONFIG=$PWD/conf MOSAIK_SERVICE_DIR=$PWD/service
+	mosaik-key network net >/dev/null
+	own=$(free_address) other=$(free_address)
+	printf '%s\n' "network-file $PWD/net" "bind $own" >conf
+}
+
+# start_other [OPTION...]: the daemon of another host.
+start_other() {
+	MOSAIK_RUNTIME_DIR=$PWD/other.run ready mosaik-bootstrap --network-file net --no-local --data other -b "$other" \
+		--name other "$@" >/dev/null 2>other.err
+}
+
+start_service() {
+	mkdir -p service
+	RUNTIME_DIRECTORY=$PWD/service MOSAIK_RUNTIME_DIR=$PWD/service.run ready mosaik-bootstrap --config conf >/dev/null 2>service.err
+}
+
+lists_other() { "$@" mosaik-catalog peers -o host | grep -qx other; }
+
+@test "clients, members and locks use the peers while the daemon is stopped" {
+	echo "peer $other" >>conf
+	start_other --serve 'map conf --lan'
+	mosaik-map put conf key value -w "$(scaled 30)"
+	[ "$(mosaik-map -n "$(cat net)" get conf key)" = value ]
+	run -69 mosaik-map -n another get conf key
+	run -69 mosaik-map -p "$own" get conf key
+	background mosaik-consume -q logs
+	mosaik-catalog wait --consumers logs --no-local -p "$other" -W "$(scaled 30)"
+	# The inner client has another host lock, so only the lock server can refuse it.
+	run -75 mosaik-group lock backup -W "$(scaled 60)" -- \
+		env MOSAIK_RUNTIME_DIR="$PWD/second" mosaik-group lock backup --try -- true
+	[[ $output == *"another client holds the lock"* ]]
+}
+
+@test "commands survive the files of a killed daemon, and an inherited path to files that are gone" {
+	echo "peer $other" >>conf
+	start_other
+	start_service
+	kill -KILL "$pid"
+	status_of "$pid"
+	lists_other
+	rm -r service
+	lists_other env MOSAIK_NETWORK_FILE="$PWD/service/network"
+}
+
+@test "commands skip the lines that they cannot use, and name a secret that they cannot read" {
+	start_other
+	printf '%s\r\n' $'\xef\xbb\xbf[section]' 'new-option 1' 'serve "' 'peer no address' 'peer exec:touch ran' 'discover magic' \
+		'identity /missing' "bind $own" "network = $(cat net)" "peer $other" >conf
+	run -0 mosaik-catalog peers -o host
+	[ "$output" = other ]
+	[ ! -e ran ]
+	run -64 mosaik-bootstrap
+	echo "network-file $PWD/missing" >conf
+	run -64 mosaik-catalog peers
+	[[ $output == *"no network given"*"'$PWD/missing' of '$PWD/conf': No such file"* ]]
+	run -69 mosaik-group --network-file net lock backup -- true
+}
+
+@test "local nodes are found although no peer of the file is up" {
+	printf 'peer %s\n' "$other" "$(free_address)" "$(free_address)" >>conf
+	run -69 mosaik-catalog peers
+	[[ $output == *"tried $other, "*"$own, from $PWD/conf"* ]]
+	ready mosaik-consume -q --name other logs
+	lists_other
+}
+
+@test "commands present the users' host file, and not the daemon's" {
+	mosaik-access init ca --enforce
+	mosaik-access issue ca server --allow all >net.host
+	mosaik-access issue ca users --allow all >users.host
+	chmod 640 users.host
+	printf '%s\n' "peer $other" "users-host-file $PWD/users.host" >>conf
+	start_other
+	presents() { [ "$(mosaik-status -j "${@:2}" | jq -r '.access[0].this_host')" = "$1" ]; }
+	presents users
+	presents users -n "$(cat net)"
+	presents server --network-file "$PWD/net"
+	if chown 12345 net.host 2>/dev/null; then presents users --network-file "$PWD/net"; fi
+	rm users.host
+	run -78 mosaik-status
+	[[ $output == *"cannot read host file '$PWD/users.host'"* ]]
+}
+
+@test "without peer lines, a lock waits for the daemon, but not in another network" {
+	for option in -q --no-local --forget-keepers; do
+		run -69 mosaik-group lock backup --try "$option" -- touch ran
+		[[ $output == *"error[no-keeper]: '$PWD/conf' names this network"* ]]
+	done
+	run -69 mosaik-group declare-dead backup
+	run -0 mosaik-group -n another lock backup -- true
+	[ "$output" = "" ]
+	MOSAIK_HOST_CONFIG=$BATS_TEST_DIRNAME/../../cmd/package/mosaik.conf mosaik-group --network-file net lock backup -- true
+	background mosaik-group lock backup -- touch ran 2>lock.err
+	eventually grep -q 'still waiting' lock.err
+	[ ! -e ran ]
+	start_service
+	eventually test -e ran
+}
+
+# outsider COMMAND...: sees ./etc as /etc and ./state as /var/lib, and has no privilege that overrides a file's mode.
+outsider() {
+	unshare -rm sh -c 'mount --bind state /var/lib && mount --bind etc /etc &&
+		exec env -u MOSAIK_HOST_CONFIG XDG_STATE_HOME="$PWD/own" setpriv --bounding-set=-all --inh-caps=-all "$@"' - "$@"
+}
+
+@test "a user who cannot read the file gets a local lock only outside the service's network" {
+	mkdir -p etc/mosaik state
+	install -m 0 conf etc/mosaik/mosaik.conf
+	outsider true || skip "needs user and mount namespaces"
+	lock_in() { outsider mosaik-group -n "$1" lock backup -- true; }
+	run -0 lock_in another
+	[[ $output == *"covers this host only: cannot read '/etc/mosaik/mosaik.conf'"* ]]
+	touch etc/mosaik/network
+	run -69 lock_in sample
+	[[ $output == *"error[no-keeper]"*"Permission denied"* ]]
+
+	echo sample >net
+	umask 077
+	start_service
+	kill "$pid"
+	status_of "$pid"
+	rm -r service etc/mosaik/network
+	[ "$(stat -c %a state/mosaik/.network-hash)" = 644 ]
+	cmp state/mosaik/.network-hash "$BATS_TEST_DIRNAME/../stores/network-hash-1"
+	run -69 lock_in sample
+	run -0 lock_in another
+	[ "$output" = "" ]
+}

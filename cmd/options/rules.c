@@ -18,6 +18,7 @@
 
 #define SECRET_PREFIX "hs256:"
 #define KEYS_PREFIX "keys:"
+#define KEY_TYPES "Ed25519, P-256, or RSA with 2048, 3072 or 4096 bits"
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 #define UNSEEN_MAX 16   /* bytes of a secret's file that are dropped, besides half of it in UTF-16: see key_load_secret */
 #define POINT_DIGITS (2 + 2 * P256_POINT_SIZE)   /* SEC 1, uncompressed: 04 x y */
@@ -160,10 +161,8 @@ static void read_public(const char *path, struct jwt_rule *jwt)
 	if (error == ERROR_SYSTEM)
 		fail(EXIT_CONFIG, "issuer", hints, "key file '%s': %s", path, strerror(errno));
 	if (error != OK)
-		fail(EXIT_CONFIG, "issuer", hints, "'%s' contains no Ed25519 or P-256 public key in PEM format", path);
-	jwt->algorithm = key.kind == PUBLIC_KEY_P256 ? JWT_ES256 : JWT_EDDSA;
-	jwt->key = key.ed25519;
-	jwt->point = key.p256;
+		fail(EXIT_CONFIG, "issuer", hints, "'%s' contains no public key in PEM format (" KEY_TYPES "); for a JWKS, use keys:FILE", path);
+	issuer_keys_assign(jwt, &key);
 }
 
 static void read_secret(const char *path, struct buffer *secret, struct jwt_rule *jwt)
@@ -182,7 +181,7 @@ static void read_secret(const char *path, struct buffer *secret, struct jwt_rule
 
 static struct ticket_rule *keys_rule_of(const char *path, const char *name, const struct jwt_rule *jwt)
 {
-	static const char *const hints[] = {"list public keys: one in hex on each line (mosaik-key pub), or as PEM blocks", NULL};
+	static const char *const hints[] = {"list public keys: one in hex on each line (mosaik-key pub), as PEM blocks, or as a JWKS", NULL};
 	struct ticket_rule *rule;
 	const char *cause;
 	enum error error;
@@ -202,8 +201,20 @@ static struct ticket_rule *keys_rule_of(const char *path, const char *name, cons
 	if (error == ERROR_FULL || error == ERROR_FRAME_TOO_LARGE)
 		fail(EXIT_CONFIG, "issuer", NULL, "key list '%s' is too long: the limits are %d keys and 64 KiB", path, KEY_LIST_MAX);
 	if (line == 0)
-		fail(EXIT_CONFIG, "issuer", hints, "key list '%s' contains no key", path);
-	fail(EXIT_CONFIG, "issuer", hints, "key list '%s', line %zu: not an Ed25519 or P-256 public key", path, line);
+		fail(EXIT_CONFIG, "issuer", hints, "key list '%s' contains no key that can verify tickets (" KEY_TYPES ")", path);
+	fail(EXIT_CONFIG, "issuer", hints, "key list '%s', line %zu: not a public key (" KEY_TYPES ") or key set", path, line);
+}
+
+/* RFC 7519 section 4.1.3 would refuse such tickets, but existing rules rely on their acceptance. */
+static struct ticket_rule *check_audience(struct ticket_rule *rule)
+{
+	static bool has_warned;
+
+	if (!ticket_rule_jwt(rule)->audience && !has_warned) {
+		warn("--require-ticket: a rule without aud= also accepts the issuer's tickets for other services; add ,aud=NAME");
+		has_warned = true;
+	}
+	return rule;
 }
 
 static struct ticket_rule *ticket_of(char *text)
@@ -226,7 +237,7 @@ static struct ticket_rule *ticket_of(char *text)
 	if (*parts.key == '\0')
 		usage_error("--require-ticket: the issuer's key is missing");
 	if (strncmp(parts.key, KEYS_PREFIX, strlen(KEYS_PREFIX)) == 0)
-		return keys_rule_of(parts.key + strlen(KEYS_PREFIX), parts.name, &jwt);
+		return check_audience(keys_rule_of(parts.key + strlen(KEYS_PREFIX), parts.name, &jwt));
 	if (strncmp(parts.key, SECRET_PREFIX, strlen(SECRET_PREFIX)) == 0)
 		read_secret(parts.key + strlen(SECRET_PREFIX), &secret, &jwt);
 	else if (is_hex(parts.key) && strlen(parts.key) >= ID_SIZE)
@@ -239,7 +250,7 @@ static struct ticket_rule *ticket_of(char *text)
 	if (secret.size > 0)
 		memory_wipe(secret.data, secret.size);
 	buffer_fini(&secret);
-	return made;
+	return check_audience(made);
 }
 
 void rule_add_tickets(struct rule *rule, const struct texts *tickets)

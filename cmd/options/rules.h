@@ -22,7 +22,7 @@ void rule_add_peers(struct rule *rule, const struct texts *peers);   /* 64 hex d
 void rule_add_rtt(struct rule *rule, msec most);                     /* MSEC_NEVER: any */
 /*
  * KEY[,iss=NAME][,aud=NAME][,leeway=DUR][,id=NAME]. KEY: an Ed25519 key as 64 hex digits, a point of P-256 as 130, a PEM file
- * with either, hs256:FILE with a secret, or keys:FILE with a list of keys. Exits with 77 if others can read the secret, and with 78 if a file is
+ * with either or an RSA key, hs256:FILE with a secret, or keys:FILE with a list of keys. Exits with 77 if others can read the secret, and with 78 if a file is
  * missing or holds no such key. KEY may also be cmd:PATH or tdx:FILE (validator_rule.h).
  */
 void rule_add_tickets(struct rule *rule, const struct texts *tickets);

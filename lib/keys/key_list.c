@@ -4,6 +4,7 @@
 #include "keys/key_list.h"
 
 #include "base/crypto.h"
+#include "keys/jwks.h"
 
 #include <string.h>
 
@@ -109,6 +110,15 @@ static enum error read_keys(struct bytes rest, struct key_list *out, size_t *sta
 	return out->count > 0 ? OK : ERROR_BAD_TEXT;
 }
 
+static bool is_json(struct bytes rest)
+{
+	struct bytes line = {0};
+
+	while (rest.size > 0 && line.size == 0)
+		line = next_line(&rest);
+	return starts_with(line, "{");
+}
+
 enum error key_list_parse(struct bytes text, struct key_list *out, size_t *line)
 {
 	struct key_list list = {.count = 0};
@@ -117,7 +127,8 @@ enum error key_list_parse(struct bytes text, struct key_list *out, size_t *line)
 
 	*line = 0;
 	decode(text, &plain);
-	error = read_keys(buffer_bytes(&plain), &list, line);
+	text = buffer_bytes(&plain);
+	error = is_json(text) ? jwks_parse(text, &list, line) : read_keys(text, &list, line);
 	buffer_fini(&plain);
 	if (error == OK)
 		*out = list;

@@ -1,8 +1,8 @@
 /*
  * key_list.h - parses a list of issuers' public keys.
  *
- * A key is a line of 64 hex digits (Ed25519) or 130 (an uncompressed point of P-256), or a PEM block with either. '#' starts a
- * comment. Blank lines, CRLF, a byte-order mark and UTF-16 are accepted.
+ * A key is a line of 64 hex digits (Ed25519) or 130 (an uncompressed point of P-256), or a PEM block. '#' starts a comment.
+ * The whole text may instead be a key set (jwks.h). Blank lines, CRLF, a byte-order mark and UTF-16 are accepted.
  */
 #ifndef KEYS_KEY_LIST_H
 #define KEYS_KEY_LIST_H

@@ -28,6 +28,20 @@ static bool put_number(uint8_t *out, size_t size, const gnutls_datum_t *number)
 	return true;
 }
 
+static enum error take_rsa(gnutls_pubkey_t key, struct public_key *out)
+{
+	gnutls_datum_t n, e;
+	bool is_usable;
+
+	if (gnutls_pubkey_export_rsa_raw(key, &n, &e) != 0)
+		return ERROR_BAD_KEY;
+	out->kind = PUBLIC_KEY_RSA;
+	is_usable = rsa_key_init(&out->rsa, bytes_of(n.data, n.size), bytes_of(e.data, e.size));
+	free(n.data);
+	free(e.data);
+	return is_usable ? OK : ERROR_BAD_KEY;
+}
+
 static enum error take(gnutls_pubkey_t key, struct public_key *out)
 {
 	gnutls_datum_t x = {NULL, 0}, y = {NULL, 0};
@@ -59,7 +73,7 @@ enum error public_key_parse(struct bytes pem, struct public_key *out)
 	if (pem.size > UINT32_MAX || gnutls_pubkey_init(&key) != 0)
 		return ERROR_BAD_TEXT;
 	if (gnutls_pubkey_import(key, &data, GNUTLS_X509_FMT_PEM) == 0)
-		error = take(key, out);
+		error = gnutls_pubkey_get_pk_algorithm(key, NULL) == GNUTLS_PK_RSA ? take_rsa(key, out) : take(key, out);
 	gnutls_pubkey_deinit(key);
 	return error;
 }

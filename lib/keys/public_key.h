@@ -5,11 +5,13 @@
 #define NET_PUBLIC_KEY_H
 
 #include "base/p256.h"
+#include "base/rsa.h"
 
 struct public_key {
-	enum { PUBLIC_KEY_ED25519, PUBLIC_KEY_P256 } kind;
+	enum { PUBLIC_KEY_ED25519, PUBLIC_KEY_P256, PUBLIC_KEY_RSA } kind;
 	struct id ed25519;
 	struct p256_point p256;
+	struct rsa_key rsa;
 };
 
 /* ERROR_BAD_TEXT: not the PEM of a public key. ERROR_BAD_KEY: a key of another kind, or a point that is not usable. */

@@ -34,18 +34,30 @@ static void release(void *self)
 	memory_free(file);
 }
 
+void issuer_keys_assign(struct jwt_rule *jwt, const struct public_key *key)
+{
+	static const enum jwt_algorithm algorithms[] = {
+		[PUBLIC_KEY_ED25519] = JWT_EDDSA,
+		[PUBLIC_KEY_P256] = JWT_ES256,
+		[PUBLIC_KEY_RSA] = JWT_RS256,
+	};
+
+	jwt->algorithm = algorithms[key->kind];
+	jwt->key = key->ed25519;
+	jwt->point = key->p256;
+	jwt->rsa = key->rsa;
+}
+
 static enum error apply(struct ticket_rule *rule, struct bytes text, size_t *line)
 {
-	struct jwt_rule key[KEY_LIST_MAX];
+	struct jwt_rule key[KEY_LIST_MAX] = {0};
 	struct key_list list;
 	enum error error = key_list_parse(text, &list, line);
 
 	if (error != OK)
 		return error;
 	for (size_t i = 0; i < list.count; i++)
-		key[i] = (struct jwt_rule){.algorithm = list.key[i].kind == PUBLIC_KEY_P256 ? JWT_ES256 : JWT_EDDSA,
-			.key = list.key[i].ed25519,
-			.point = list.key[i].p256};
+		issuer_keys_assign(&key[i], &list.key[i]);
 	ticket_rule_set_keys(rule, key, list.count);
 	return OK;
 }

@@ -9,8 +9,12 @@
 #define RUNTIME_ISSUER_KEYS_H
 
 #include "base/log.h"
+#include "keys/public_key.h"
 #include "node/node.h"
 #include "tickets/ticket.h"
+
+/* Sets the key of a rule, and the algorithm that it implies. */
+void issuer_keys_assign(struct jwt_rule *jwt, const struct public_key *key);
 
 /*
  * Reads the file into a named JWT rule, and follows it until the rule is freed. ERROR_SYSTEM: errno says why.

@@ -17,6 +17,7 @@
 #define PART_MAX BASE64URL_DECODED_MAX(ENTRY_TICKET_MAX)
 
 _Static_assert(SECONDS_MAX <= INT64_MAX / SECOND, "the latest time is a time");
+_Static_assert(JSON_MEMBERS_MAX >= PART_MAX / 5 && JSON_DEPTH_MAX >= PART_MAX / 2, "only a ticket's size limits its claims");
 
 /* The three parts as they are written in the token. */
 struct jwt_parts {
@@ -26,7 +27,7 @@ struct jwt_parts {
 
 /* The second name of EdDSA with this curve is that of RFC 9864 section 2.2. */
 static const char *const algorithm_names[][2] = {[JWT_EDDSA] = {"EdDSA", "Ed25519"}, [JWT_ES256] = {"ES256", NULL},
-	[JWT_HS256] = {"HS256", NULL}};
+	[JWT_HS256] = {"HS256", NULL}, [JWT_RS256] = {"RS256", NULL}};
 
 const char *jwt_fault_text(enum jwt_fault fault)
 {
@@ -105,6 +106,8 @@ static bool is_signed(const struct jwt_rule *rule, struct bytes input, const uin
 	struct signature signature;
 	struct id code, ours;
 
+	if (rule->algorithm == JWT_RS256)
+		return rsa_key_verify(&rule->rsa, input, bytes_of(byte, size));
 	if (rule->algorithm == JWT_HS256) {
 		ASSERT(rule->secret.size >= JWT_SECRET_MIN);
 		if (size != sizeof(code.byte))
@@ -267,6 +270,8 @@ bool jwt_is_cut_off(struct bytes token)
 
 	if (!split(token, &parts) || !base64url_decode(parts.signature, scratch, &size))
 		return true;
+	if (check_header(&(struct jwt_rule){.algorithm = JWT_RS256}, parts.header) == JWT_FINE)
+		return size == 0 || size % RSA_SIZE_STEP != 0;
 	for (enum jwt_algorithm algorithm = JWT_EDDSA; algorithm <= JWT_HS256; algorithm++)
 		if (check_header(&(struct jwt_rule){.algorithm = algorithm}, parts.header) == JWT_FINE)
 			return size < signature_size[algorithm];

@@ -12,18 +12,20 @@
 #define TICKETS_JWT_H
 
 #include "base/p256.h"
+#include "base/rsa.h"
 #include "base/time.h"
 #include "wire/limits.h"
 
 #define JWT_SECRET_MIN 32          /* RFC 7518 section 3.2: no shorter than the hash */
 #define JWT_SECRET_MAX 1024
 
-enum jwt_algorithm { JWT_EDDSA, JWT_ES256, JWT_HS256 };   /* EdDSA: RFC 8037, with Ed25519 only; or named so (RFC 9864) */
+enum jwt_algorithm { JWT_EDDSA, JWT_ES256, JWT_HS256, JWT_RS256 };   /* EdDSA: RFC 8037, with Ed25519 only; or named so (RFC 9864) */
 
 struct jwt_rule {
 	enum jwt_algorithm algorithm;
 	struct id key;                 /* EDDSA: the issuer's public key */
 	struct p256_point point;       /* ES256: the same */
+	struct rsa_key rsa;            /* RS256: the same */
 	struct bytes secret;           /* HS256, borrowed: JWT_SECRET_MIN to _MAX bytes */
 	const char *issuer;            /* borrowed; NULL: any */
 	const char *audience;          /* borrowed; NULL: any */

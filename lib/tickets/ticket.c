@@ -180,6 +180,7 @@ void ticket_rule_set_keys(struct ticket_rule *rule, const struct jwt_rule *key, 
 		rule->key[i].algorithm = key[i].algorithm;
 		rule->key[i].key = key[i].key;
 		rule->key[i].point = key[i].point;
+		rule->key[i].rsa = key[i].rsa;
 	}
 	rule->key_count = count;
 	forget(rule);
@@ -201,8 +202,24 @@ static void put_key(struct buffer *out, const char *kind, struct bytes key)
 	cbor_put_id(out, &hash);
 }
 
+static struct bytes key_bytes(const struct jwt_rule *jwt)
+{
+	switch (jwt->algorithm) {
+	case JWT_EDDSA:
+		return bytes_of(jwt->key.byte, sizeof jwt->key.byte);
+	case JWT_ES256:
+		return bytes_of(jwt->point.byte, sizeof jwt->point.byte);
+	case JWT_RS256:
+		return bytes_of(&jwt->rsa, sizeof jwt->rsa);
+	case JWT_HS256:
+		break;
+	}
+	return jwt->secret;
+}
+
 struct id ticket_rule_digest(const struct ticket_rule *rule)
 {
+	static const char *const kinds[] = {[JWT_EDDSA] = "EdDSA", [JWT_ES256] = "ES256", [JWT_HS256] = "HS256", [JWT_RS256] = "RS256"};
 	const struct jwt_rule *jwt = &rule->jwt;
 	struct buffer text = {0};
 	struct id digest;
@@ -211,12 +228,8 @@ struct id ticket_rule_digest(const struct ticket_rule *rule)
 	cbor_put_text(&text, bytes_of_text("mosaik rule 1"));
 	if (rule->name != NULL)
 		put_key(&text, "id", bytes_of_text(rule->name));
-	else if (jwt->algorithm == JWT_EDDSA)
-		put_key(&text, "EdDSA", bytes_of(jwt->key.byte, sizeof(jwt->key.byte)));
-	else if (jwt->algorithm == JWT_ES256)
-		put_key(&text, "ES256", bytes_of(jwt->point.byte, sizeof(jwt->point.byte)));
 	else
-		put_key(&text, "HS256", jwt->secret);
+		put_key(&text, kinds[jwt->algorithm], key_bytes(jwt));
 	put_optional_text(&text, jwt->issuer);
 	put_optional_text(&text, jwt->audience);
 	digest = id_hash(buffer_bytes(&text));
@@ -229,9 +242,7 @@ void ticket_rule_list_keys(const struct ticket_rule *rule, struct id_set *out)
 	struct id digest = ticket_rule_digest(rule);
 
 	for (size_t i = 0; i < rule->key_count && rule->key[i].algorithm != JWT_HS256; i++) {
-		const struct jwt_rule *key = &rule->key[i];
-		struct id hash = id_derive(&digest, key->algorithm == JWT_EDDSA ? bytes_of(key->key.byte, sizeof(key->key.byte)) :
-			bytes_of(key->point.byte, sizeof(key->point.byte)));
+		struct id hash = id_derive(&digest, key_bytes(&rule->key[i]));
 
 		id_set_add(out, &hash);
 	}

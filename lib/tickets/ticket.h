@@ -69,7 +69,7 @@ void ticket_rule_on_free(struct ticket_rule *rule, void (*release)(void *self), 
 
 /*
  * Replaces the keys of a named JWT rule with 1 to TICKET_KEYS_MAX others, of which a ticket must match one. Only `algorithm`,
- * `key` and `point` are read. The caller then calls node_rules_changed.
+ * `key`, `point` and `rsa` are read. The caller then calls node_rules_changed.
  */
 void ticket_rule_set_keys(struct ticket_rule *rule, const struct jwt_rule *key, size_t count);
 

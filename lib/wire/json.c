@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "wire/json_scan.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 /* ---- strings ---- */
@@ -52,8 +53,6 @@ static bool is_at(const struct json_scan *scan, const char *one_of)
 	return scan->at < scan->end && *scan->at != '\0' && strchr(one_of, *scan->at) != NULL;
 }
 
-static bool skip_value(struct json_scan *scan, unsigned depth);
-
 static bool skip_name(struct json_scan *scan)
 {
 	struct json_reading reading = {.same = false};
@@ -61,42 +60,40 @@ static bool skip_name(struct json_scan *scan)
 	return json_take(scan, '"') && read_string(scan, &reading) && json_take(scan, ':');
 }
 
-/* Begins behind the opening bracket. The recursion ends at JSON_DEPTH_MAX. */
-static bool skip_inside(struct json_scan *scan, uint8_t closing, unsigned depth)
-{
-	if (depth >= JSON_DEPTH_MAX)
-		return false;
-	if (json_take(scan, closing))
-		return true;
-	do {
-		if (closing == '}' && !skip_name(scan))
-			return false;
-		json_skip_space(scan);
-		if (!skip_value(scan, depth + 1))
-			return false;
-	} while (json_take(scan, ','));
-	return json_take(scan, closing);
-}
-
-static bool skip_value(struct json_scan *scan, unsigned depth)
+static bool skip_scalar(struct json_scan *scan)
 {
 	struct json_reading reading = {.same = false};
 
-	if (scan->at == scan->end)
-		return false;
-	switch (*scan->at) {
-	case '"':
-		scan->at++;
+	if (json_take_here(scan, '"'))
 		return read_string(scan, &reading);
-	case '{':
-		scan->at++;
-		return skip_inside(scan, '}', depth);
-	case '[':
-		scan->at++;
-		return skip_inside(scan, ']', depth);
-	default:
-		return json_word(scan) || json_number(scan) == NULL;
-	}
+	return scan->at < scan->end && (json_word(scan) || json_number(scan) == NULL);
+}
+
+static bool skip_value(struct json_scan *scan)
+{
+	uint8_t closing[JSON_DEPTH_MAX]; /* for each open bracket */
+	size_t depth = 0;
+
+	do {
+		if (depth > 0 && closing[depth - 1] == '}' && !skip_name(scan))
+			return false;
+		json_skip_space(scan);
+		if (is_at(scan, "{[")) {
+			if (depth == JSON_DEPTH_MAX)
+				return false;
+			closing[depth] = *scan->at++ == '{' ? '}' : ']';
+			if (!json_take(scan, closing[depth])) {
+				depth++;
+				continue;
+			}
+		} else if (!skip_scalar(scan)) {
+			return false;
+		}
+		while (depth > 0 && !json_take(scan, ','))
+			if (!json_take(scan, closing[--depth]))
+				return false;
+	} while (depth > 0);
+	return true;
 }
 
 static enum json_kind kind_of(uint8_t first)
@@ -128,12 +125,18 @@ static bool take_string(struct json_scan *scan, uint8_t *text, struct bytes *out
 	return true;
 }
 
-static bool has_name(const struct json_object *object, struct bytes name)
+static int compare_names(const void *a, const void *b)
 {
-	for (size_t i = 0; i < object->count; i++)
-		if (bytes_equal(object->member[i].name, name))
-			return true;
-	return false;
+	return bytes_compare(((const struct json_member *)a)->name, ((const struct json_member *)b)->name);
+}
+
+static bool has_unique_names(struct json_object *object)
+{
+	qsort(object->member, object->count, sizeof *object->member, compare_names);
+	for (size_t i = 1; i < object->count; i++)
+		if (bytes_equal(object->member[i - 1].name, object->member[i].name))
+			return false;
+	return true;
 }
 
 static bool read_member(struct json_scan *scan, uint8_t *text, struct json_object *out)
@@ -143,7 +146,7 @@ static bool read_member(struct json_scan *scan, uint8_t *text, struct json_objec
 
 	if (out->count == JSON_MEMBERS_MAX || !json_take(scan, '"') || !take_string(scan, text, &member->name))
 		return false;
-	if (has_name(out, member->name) || !json_take(scan, ':'))
+	if (!json_take(scan, ':'))
 		return false;
 	json_skip_space(scan);
 	if (is_at(scan, "\"")) {
@@ -153,7 +156,7 @@ static bool read_member(struct json_scan *scan, uint8_t *text, struct json_objec
 			return false;
 	} else {
 		from = scan->at;
-		if (!skip_value(scan, 1))
+		if (!skip_value(scan))
 			return false;
 		member->value.kind = kind_of(*from);
 		member->value.text = bytes_of(from, (size_t)(scan->at - from));
@@ -178,7 +181,7 @@ bool json_read(uint8_t *text, size_t size, struct json_object *out)
 			return false;
 	}
 	json_skip_space(&scan);
-	return scan.at == scan.end;
+	return scan.at == scan.end && has_unique_names(out);
 }
 
 const struct json_value *json_find(const struct json_object *object, const char *name)
@@ -196,25 +199,30 @@ bool json_is_text(const struct json_value *value, struct bytes text)
 
 bool json_array_has(const struct json_value *value, struct bytes text)
 {
-	struct json_scan scan;
-
 	if (value == NULL || value->kind != JSON_ARRAY)
 		return false;
-	scan = (struct json_scan){value->text.data + 1, value->text.data + value->text.size};
-	while (!json_take(&scan, ']')) {
+	for (struct bytes rest = value->text, item; json_array_next(&rest, &item);) {
+		struct json_scan scan = {item.data, item.data + item.size};
 		struct json_reading reading = {.wanted = text, .same = true};
 
-		json_skip_space(&scan);
-		if (is_at(&scan, "\"")) {
-			scan.at++;
-			if (!read_string(&scan, &reading))
-				return false;
-			if (reading.same && reading.size == text.size)
-				return true;
-		} else if (!skip_value(&scan, 1)) {
-			return false;
-		}
-		(void)json_take(&scan, ',');
+		if (json_take_here(&scan, '"') && read_string(&scan, &reading) && reading.same && reading.size == text.size)
+			return true;
 	}
 	return false;
+}
+
+bool json_array_next(struct bytes *rest, struct bytes *item)
+{
+	struct json_scan scan = {rest->data, rest->data + rest->size};
+	const uint8_t *from;
+
+	if (!json_take(&scan, '[') && !json_take(&scan, ','))
+		return false;
+	json_skip_space(&scan);
+	from = scan.at;
+	if (!skip_value(&scan))
+		return false;
+	*item = bytes_of(from, (size_t)(scan.at - from));
+	*rest = bytes_of(scan.at, (size_t)(scan.end - scan.at));
+	return true;
 }

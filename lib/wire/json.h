@@ -9,8 +9,8 @@
 
 #include "base/bytes.h"
 
-#define JSON_MEMBERS_MAX 64
-#define JSON_DEPTH_MAX 8           /* of nested values */
+#define JSON_MEMBERS_MAX 1280
+#define JSON_DEPTH_MAX 4096        /* of nested values */
 
 enum json_kind { JSON_STRING, JSON_NUMBER, JSON_LITERAL, JSON_ARRAY, JSON_OBJECT };
 
@@ -23,7 +23,7 @@ struct json_object {
 	struct json_member {
 		struct bytes name;     /* decoded */
 		struct json_value value;
-	} member[JSON_MEMBERS_MAX];
+	} member[JSON_MEMBERS_MAX];   /* sorted by name */
 	size_t count;
 };
 
@@ -38,5 +38,7 @@ const struct json_value *json_find(const struct json_object *object, const char 
 bool json_is_text(const struct json_value *value, struct bytes text);                     /* it is exactly this string */
 /* True if the value is an array that contains the string `text`; other items do not matter. */
 bool json_array_has(const struct json_value *value, struct bytes text);
+/* Takes the next item, as written, off *rest, which starts as the text of an array from json_read. Returns false at the end. */
+bool json_array_next(struct bytes *rest, struct bytes *item);
 
 #endif

@@ -163,17 +163,17 @@ ended_in_time() { # OUTPUT TICKET
 }
 
 @test "a ticket that is renewed keeps the connection, one that is taken away ends it" {
-	ticket issuer "$reader" --expires "$(scaled 6)s" >short.jwt
+	ticket issuer "$reader" --aud s --expires "$(scaled 6)s" >short.jwt
 	cp short.jwt now.jwt
 	feed
-	ready mosaik-produce --require-ticket "$issuer" s <feed 2>produce.err
+	ready mosaik-produce --require-ticket "$issuer,aud=s" s <feed 2>produce.err
 	ready mosaik-consume -i reader.key --ticket now.jwt s >out 2>err
 	echo before >&8
 	eventually grep -q before out
 	echo "half a tick" >new.jwt
 	mv new.jwt now.jwt
 	eventually grep -q 'unusable file="now.jwt"' err
-	ticket issuer "$reader" --expires 1h >new.jwt
+	ticket issuer "$reader" --aud s --expires 1h >new.jwt
 	mv new.jwt now.jwt
 	eventually expired short.jwt
 	echo after >&8

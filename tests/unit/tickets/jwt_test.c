@@ -217,7 +217,7 @@ static const struct {
 	{"a header and more", "{\"alg\":\"EdDSA\"}x", GOOD, EDWARDS, JWT_EDDSA, JWT_MALFORMED},
 	{"claims that are no object", ED, "null", EDWARDS, JWT_EDDSA, JWT_MALFORMED},
 	{"no claims", ED, "", EDWARDS, JWT_EDDSA, JWT_MALFORMED},
-	{"claims nested too deep", ED, "{\"sub\":\"@\",\"exp\":1800003600,\"x\":[[[[[[[[[[]]]]]]]]]]}", EDWARDS, JWT_EDDSA, JWT_MALFORMED},
+	{"deeply nested claims", ED, "{\"sub\":\"@\",\"exp\":1800003600,\"x\":[[[[[[[[[[]]]]]]]]]]}", EDWARDS, JWT_EDDSA, JWT_FINE},
 };
 
 static struct jwt_rule rule_of(enum jwt_algorithm algorithm)

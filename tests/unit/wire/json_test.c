@@ -62,8 +62,7 @@ static void what_is_no_such_object_is_refused(void **state)
 		"{\"a\":\"\\ud800\\u0041\"}", "{\"a\":\"\xFF\"}", "{\"a\":\"\xED\xA0\x80\"}", "\xEF\xBB\xBF{}", "{\"a\":1/**/}",
 		/* a name twice, however it is written */
 		"{\"a\":1,\"a\":1}", "{\"a\":1,\"b\":2,\"\\u0061\":3}", "{\"\":1,\"\":2}",
-		/* nine deep */
-		"{\"a\":[[[[[[[[1]]]]]]]]}",
+		"{\"a\":[{\"b\":[1}]]}", "{\"a\":[[],]}", "{\"a\":{\"b\":{},2}}",
 	};
 
 	(void)state;
@@ -102,6 +101,19 @@ static void members_are_bounded(void **state)
 	assert_false(is_object(text));
 }
 
+static void depth_is_bounded(void **state)
+{
+	(void)state;
+	for (size_t depth = JSON_DEPTH_MAX; depth <= JSON_DEPTH_MAX + 1; depth++) {
+		char text[2 * JSON_DEPTH_MAX + 16] = "{\"a\":";
+
+		memset(text + 5, '[', depth);
+		memset(text + 5 + depth, ']', depth);
+		text[5 + 2 * depth] = '}';
+		assert_int_equal(is_object(text), depth == JSON_DEPTH_MAX);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -109,6 +121,7 @@ int main(void)
 		cmocka_unit_test(what_is_no_such_object_is_refused),
 		cmocka_unit_test(a_nul_is_refused_and_an_escaped_one_is_a_byte),
 		cmocka_unit_test(members_are_bounded),
+		cmocka_unit_test(depth_is_bounded),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -33,6 +33,7 @@ static void print_quote(const struct tdx_quote *quote, const struct tdx_chain *c
 	print_hex("attributes", quote->body + TDX_BODY_ATTRIBUTES, TDX_ATTRIBUTES_SIZE);
 	for (size_t i = 0; i < TDX_REGISTER_COUNT; i++)
 		print_hex(tdx_quote_register(i)->name, quote->body + tdx_quote_register(i)->offset, TDX_MEASUREMENT_SIZE);
+	print_hex("mrservicetd", quote->service_td, sizeof quote->service_td);
 	print_hex("report_data", quote->body + TDX_BODY_REPORT_DATA, TDX_REPORT_DATA_SIZE);
 }
 

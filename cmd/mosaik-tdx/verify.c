@@ -138,6 +138,8 @@ static int report_refusal(const struct tdx_result *result, const char *collatera
 	}
 	if (result->fault == TDX_TCB_STATUS)
 		printf("%s: %s, %s\n", word, text, tdx_status_name(result->status));
+	else if (result->fault == TDX_ATTRIBUTES)
+		printf("%s: %s: bit %d\n", word, text, __builtin_ctzll(result->wrong_attributes));
 	else
 		printf("%s: %s\n", word, text);
 	return result->fault == TDX_EARLY ? EXIT_TEMPORARY : EXIT_NO;

@@ -21,6 +21,8 @@ static const struct {
 	[TDX_BAD_SIGNATURE] = {"bad-signature", "the quote is not signed by its attestation key"},
 	[TDX_FOREIGN_QE] = {"foreign-qe", "the quoting enclave is not Intel's"},
 	[TDX_DEBUG] = {"debug", "the trust domain runs in debug mode, so its host can read its memory"},
+	[TDX_ATTRIBUTES] = {"attributes", "the trust domain lacks a required attribute, or has one that is not allowed"},
+	[TDX_SERVICE_TD] = {"service-td", "a service trust domain is bound, and no mrservicetd line of the policy allows it"},
 	[TDX_OTHER_REPORT_DATA] = {"report-data", "the quote was made for another peer id, network or time"},
 	[TDX_LIFETIME] = {"lifetime", "the ticket's lifetime is longer than the policy allows"},
 	[TDX_EARLY] = {"early", "the ticket was issued in the future; check the clocks"},

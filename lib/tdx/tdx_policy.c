@@ -15,11 +15,16 @@
 #define DAY INT64_C(86400)
 #define LIFETIME_MAX (366 * DAY)
 #define BLANKS " \t\r"
+#define BIT(number) (UINT64_C(1) << (number))
+
+/* Bits of the attributes. Without SEPT_VE_DISABLE, the host can inject exceptions at accesses to private memory. */
+enum { ATTRIBUTE_LASS = 27, ATTRIBUTE_SEPT_VE_DISABLE = 28, ATTRIBUTE_PKS = 30, ATTRIBUTE_KEY_LOCKER = 31 };
 
 struct policy_reader {
 	struct tdx_policy *policy;
 	struct tdx_policy_problem *problem;
 	size_t capacity;
+	uint64_t listed_attributes;
 	bool has_collateral, has_lifetime;
 };
 
@@ -27,6 +32,14 @@ static bool reject(struct policy_reader *reader, const char *keyword, const char
 {
 	(void)snprintf(reader->problem->text, sizeof reader->problem->text, "'%.32s' %s", keyword, text);
 	return false;
+}
+
+static bool read_measurement(struct policy_reader *reader, const char *keyword, const char *value, uint8_t *out)
+{
+	if (strncasecmp(value, "0x", 2) == 0)
+		value += 2;
+	return (strlen(value) == (size_t)2 * TDX_MEASUREMENT_SIZE && bytes_get_hex(bytes_of_text(value), out)) ||
+		reject(reader, keyword, "needs 96 hex digits");
 }
 
 static bool read_register(struct policy_reader *reader, size_t index, const char *value)
@@ -46,12 +59,8 @@ static bool read_register(struct policy_reader *reader, size_t index, const char
 	set = &policy->set[policy->set_count - 1];
 	if (set->given & 1u << index)
 		return reject(reader, name, "appears twice in one set; start the next set with an mrtd line");
-	if (strncasecmp(value, "0x", 2) == 0)
-		value += 2;
-	if (strlen(value) != 2 * sizeof set->value[index] || !bytes_get_hex(bytes_of_text(value), set->value[index]))
-		return reject(reader, name, "needs 96 hex digits");
 	set->given |= 1u << index;
-	return true;
+	return read_measurement(reader, name, value, set->value[index]);
 }
 
 static bool read_lifetime(struct policy_reader *reader, const char *value)
@@ -90,6 +99,24 @@ static bool read_statuses(struct policy_reader *reader, char *value)
 	return true;
 }
 
+static bool read_attribute(struct policy_reader *reader, const char *value)
+{
+	struct tdx_policy *policy = reader->policy;
+	char *end;
+	long number = strtol(value, &end, 10);
+	const char *word = end + strspn(end, BLANKS);
+	bool is_required = strcasecmp(word, "require") == 0, is_allowed = is_required || strcasecmp(word, "allow") == 0;
+
+	if (number < 1 || number > 63 || (!is_allowed && strcasecmp(word, "refuse") != 0))
+		return reject(reader, "attribute", "needs a bit from 1 to 63, and then require, allow or refuse");
+	if (reader->listed_attributes & BIT(number))
+		return reject(reader, "attribute", "appears twice for this bit");
+	reader->listed_attributes |= BIT(number);
+	policy->required_attributes = (policy->required_attributes & ~BIT(number)) | (is_required ? BIT(number) : 0);
+	policy->allowed_attributes = (policy->allowed_attributes & ~BIT(number)) | (is_allowed ? BIT(number) : 0);
+	return true;
+}
+
 static bool read_setting(struct policy_reader *reader, const char *keyword, char *value)
 {
 	struct tdx_policy *policy = reader->policy;
@@ -97,6 +124,10 @@ static bool read_setting(struct policy_reader *reader, const char *keyword, char
 	for (size_t i = 0; i < TDX_REGISTER_COUNT; i++)
 		if (strcasecmp(keyword, tdx_quote_register(i)->name) == 0)
 			return read_register(reader, i, value);
+	if (strcasecmp(keyword, "mrservicetd") == 0)
+		return read_measurement(reader, keyword, value, buffer_extend(&policy->service_tds, TDX_MEASUREMENT_SIZE));
+	if (strcasecmp(keyword, "attribute") == 0)
+		return read_attribute(reader, value);
 	if (strcasecmp(keyword, "lifetime") == 0)
 		return read_lifetime(reader, value);
 	if (strcasecmp(keyword, "allow") == 0)
@@ -108,7 +139,8 @@ static bool read_setting(struct policy_reader *reader, const char *keyword, char
 		return true;
 	}
 	if (strcasecmp(keyword, "collateral") != 0)
-		return reject(reader, keyword, "is not a keyword; use mrtd, rtmr0 to rtmr3, collateral, lifetime or allow");
+		return reject(reader, keyword,
+			"is not a keyword; use mrtd, rtmr0 to rtmr3, collateral, lifetime, allow or attribute");
 	if (reader->has_collateral)
 		return reject(reader, keyword, "appears twice");
 	reader->has_collateral = true;
@@ -171,6 +203,9 @@ bool tdx_policy_parse(struct bytes file, struct tdx_policy *out, struct tdx_poli
 	char *rest;
 
 	*out = (struct tdx_policy){.lifetime = DAY, .statuses = 1u << TDX_UP_TO_DATE};
+	out->required_attributes = BIT(ATTRIBUTE_SEPT_VE_DISABLE);
+	out->allowed_attributes = out->required_attributes | BIT(ATTRIBUTE_LASS) | BIT(ATTRIBUTE_PKS) |
+		BIT(ATTRIBUTE_KEY_LOCKER);
 	*problem = (struct tdx_policy_problem){0};
 	buffer_append(&copy, file);
 	*buffer_extend(&copy, 1) = '\0';
@@ -197,6 +232,7 @@ bool tdx_policy_parse(struct bytes file, struct tdx_policy *out, struct tdx_poli
 void tdx_policy_fini(struct tdx_policy *policy)
 {
 	memory_free(policy->set);
+	buffer_fini(&policy->service_tds);
 	memory_free(policy->collateral);
 	memory_free(policy->root);
 	*policy = (struct tdx_policy){0};
@@ -217,4 +253,19 @@ bool tdx_policy_matches(const struct tdx_policy *policy, const struct tdx_quote 
 		if (set_matches(&policy->set[i], quote))
 			return true;
 	return false;
+}
+
+uint64_t tdx_policy_wrong_attributes(const struct tdx_policy *policy, const struct tdx_quote *quote)
+{
+	return (quote->attributes & ~policy->allowed_attributes) | (policy->required_attributes & ~quote->attributes);
+}
+
+bool tdx_policy_allows_service_td(const struct tdx_policy *policy, const struct tdx_quote *quote)
+{
+	static const uint8_t none[TDX_MEASUREMENT_SIZE];
+
+	for (size_t at = 0; at < policy->service_tds.size; at += TDX_MEASUREMENT_SIZE)
+		if (memcmp(quote->service_td, policy->service_tds.data + at, TDX_MEASUREMENT_SIZE) == 0)
+			return true;
+	return memcmp(quote->service_td, none, TDX_MEASUREMENT_SIZE) == 0;
 }

@@ -19,6 +19,8 @@ struct tdx_measurements {
 struct tdx_policy {
 	struct tdx_measurements *set;
 	size_t set_count;
+	uint64_t required_attributes, allowed_attributes; /* bit masks; the second includes the first */
+	struct buffer service_tds; /* the allowed values of MRSERVICETD besides zero, one after another */
 	int64_t lifetime;  /* of a ticket, in seconds */
 	unsigned statuses; /* the allowed ones, as bits 1 << enum tdx_status */
 	char *collateral;  /* a path as written; NULL: none */
@@ -35,5 +37,8 @@ bool tdx_policy_parse(struct bytes file, struct tdx_policy *out, struct tdx_poli
 void tdx_policy_fini(struct tdx_policy *policy);
 
 bool tdx_policy_matches(const struct tdx_policy *policy, const struct tdx_quote *quote);
+/* Returns the attribute bits that the quote has but must not have, or lacks but must have. */
+uint64_t tdx_policy_wrong_attributes(const struct tdx_policy *policy, const struct tdx_quote *quote);
+bool tdx_policy_allows_service_td(const struct tdx_policy *policy, const struct tdx_quote *quote);
 
 #endif

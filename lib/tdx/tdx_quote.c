@@ -114,6 +114,10 @@ enum tdx_fault tdx_quote_parse(struct bytes input, struct tdx_quote *out)
 	signature_data = take(&in, take_number(&in, 4));
 	if (in.is_short)
 		return TDX_TRUNCATED;
+	out->attributes = tdx_quote_number(out->body + TDX_BODY_ATTRIBUTES, 4) |
+		(uint64_t)tdx_quote_number(out->body + TDX_BODY_ATTRIBUTES + 4, 4) << 32;
+	if (body_type == BODY_TYPE_1_5)
+		memcpy(out->service_td, out->body + TDX_BODY_SERVICE_TD, sizeof out->service_td);
 	out->whole = bytes_of(input.data, input.size - in.rest.size);
 	return parse_signature_data(signature_data, out) ? TDX_OK : TDX_MALFORMED;
 }

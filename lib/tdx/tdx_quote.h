@@ -24,7 +24,8 @@ enum tdx_body_offset {
 	TDX_BODY_MODULE_SIGNER = 64,
 	TDX_BODY_MODULE_ATTRIBUTES = 112,
 	TDX_BODY_ATTRIBUTES = 120,
-	TDX_BODY_REPORT_DATA = 520
+	TDX_BODY_REPORT_DATA = 520,
+	TDX_BODY_SERVICE_TD = 600 /* only in the body of TDX 1.5 */
 };
 
 enum tdx_qe_offset {
@@ -51,6 +52,8 @@ struct tdx_quote {
 	struct bytes whole;       /* without the bytes after the declared length */
 	struct bytes signed_part; /* header and body */
 	const uint8_t *body;
+	uint64_t attributes;
+	uint8_t service_td[TDX_MEASUREMENT_SIZE]; /* MRSERVICETD; zero if the body has none */
 	struct signature signature;
 	struct p256_point attestation_key;
 	const uint8_t *qe_report;

@@ -8,6 +8,7 @@
 #define INTEL_QE_SIGNER "dc9e2a7c6f948f17474e34a7fc43ed030f7c1563f1babddf6340c82e0e54a8c5"
 #define INTEL_QE_PRODUCT 2
 #define QE_ATTRIBUTE_DEBUG 0x02
+#define DEBUG_ATTRIBUTES 0xff /* bit 0, and the bits for other features that expose the trust domain */
 
 struct quote_claim {
 	const uint8_t *report_data;
@@ -57,7 +58,7 @@ static enum tdx_fault check_signatures(const struct tdx_quote *quote, const stru
 	return p256_verify(&quote->attestation_key, quote->signed_part, &quote->signature) ? TDX_OK : TDX_BAD_SIGNATURE;
 }
 
-static enum tdx_fault check_attributes(const struct tdx_quote *quote)
+static enum tdx_fault check_attributes(const struct tdx_policy *policy, const struct tdx_quote *quote, uint64_t *wrong)
 {
 	struct id signer = constant(INTEL_QE_SIGNER);
 
@@ -65,8 +66,10 @@ static enum tdx_fault check_attributes(const struct tdx_quote *quote)
 		tdx_quote_number(quote->qe_report + TDX_QE_PRODUCT, 2) != INTEL_QE_PRODUCT ||
 		(quote->qe_report[TDX_QE_ATTRIBUTES] & QE_ATTRIBUTE_DEBUG) != 0)
 		return TDX_FOREIGN_QE;
-	/* Bit 0 is the debug bit. The rest of this byte is reserved for other features that expose the trust domain. */
-	return quote->body[TDX_BODY_ATTRIBUTES] == 0 ? TDX_OK : TDX_DEBUG;
+	*wrong = tdx_policy_wrong_attributes(policy, quote);
+	if (*wrong != 0)
+		return (*wrong & quote->attributes & DEBUG_ATTRIBUTES) != 0 ? TDX_DEBUG : TDX_ATTRIBUTES;
+	return tdx_policy_allows_service_td(policy, quote) ? TDX_OK : TDX_SERVICE_TD;
 }
 
 static enum tdx_fault check_claim(const struct tdx_verifier *verifier, const struct tdx_quote *quote,
@@ -115,7 +118,7 @@ static struct tdx_result verify(const struct tdx_verifier *verifier, struct byte
 	if (fault == TDX_OK)
 		fault = check_signatures(&quote, chain.certificate[TDX_LEAF]);
 	if (fault == TDX_OK)
-		fault = check_attributes(&quote);
+		fault = check_attributes(verifier->policy, &quote, &result.wrong_attributes);
 	if (fault == TDX_OK)
 		fault = check_claim(verifier, &quote, claim);
 	if (fault == TDX_OK && verifier->collateral)

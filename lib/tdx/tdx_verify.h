@@ -20,6 +20,7 @@ struct tdx_verifier {
 /* Members are zero unless the checks got as far as to find them. */
 struct tdx_result {
 	enum tdx_fault fault;
+	uint64_t wrong_attributes; /* TDX_ATTRIBUTES: a bit mask */
 	int64_t expires;              /* of the ticket */
 	struct tdx_platform platform;
 	enum tdx_status status;       /* the worst that the policy does not allow, or else the worst */

@@ -192,6 +192,7 @@ static inline struct fake_quote fake_quote_of(unsigned version, const uint8_t re
 
 	memset(quote.body, 5, 16);
 	quote.body[1] = 1;
+	quote.body[123] = 0x10; /* SEPT_VE_DISABLE */
 	memset(quote.body + 136, 0x11, 48);
 	for (size_t i = 0; i < 4; i++)
 		memset(quote.body + 328 + 48 * i, 0x20 + (int)i, 48);

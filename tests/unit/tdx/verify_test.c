@@ -172,6 +172,51 @@ static void refuses_foreign_certificates(void **state)
 	assert_fault(fault(), TDX_FOREIGN_ROOT);
 }
 
+static enum tdx_fault fault_with_flipped_attribute(unsigned bit)
+{
+	uint8_t *byte = &parts.body[120 + bit / 8];
+
+	return fault_with(byte, (uint8_t)(*byte ^ 1u << bit % 8));
+}
+
+static void every_attribute_is_required_allowed_or_refused(void **state)
+{
+	static const char *const invalid[] = {"attribute 0 allow", "attribute 64 allow", "attribute 28", "attribute allow",
+		"attribute 9 allow\nattribute 9 refuse"};
+
+	(void)state;
+	for (unsigned bit = 0; bit < 8; bit++)
+		assert_fault(fault_with_flipped_attribute(bit), TDX_DEBUG);
+	for (unsigned bit = 8; bit < 64; bit++)
+		assert_fault(fault_with_flipped_attribute(bit), bit == 27 || bit == 30 || bit == 31 ? TDX_OK : TDX_ATTRIBUTES);
+	use_policy(POLICY "attribute 28 allow\nattribute 63 allow\nattribute 30 refuse\n");
+	assert_fault(fault_with_flipped_attribute(28), TDX_OK);
+	assert_fault(fault_with_flipped_attribute(63), TDX_OK);
+	assert_fault(fault_with_flipped_attribute(30), TDX_ATTRIBUTES);
+	use_policy(POLICY "attribute 29 require\n");
+	assert_int_equal(result_from(&platform).wrong_attributes, 1u << 29);
+	assert_fault(fault_with_flipped_attribute(29), TDX_OK);
+	for (size_t i = 0; i < sizeof invalid / sizeof *invalid; i++) {
+		struct tdx_policy_problem problem;
+
+		tdx_policy_fini(&policy);
+		assert_false(tdx_policy_parse(bytes_of_text(invalid[i]), &policy, &problem));
+		assert_non_null(strstr(problem.text, "'attribute'"));
+	}
+}
+
+static void a_service_td_needs_a_line_in_the_policy(void **state)
+{
+	(void)state;
+	parts = fake_quote_of(5, report_data);
+	assert_fault(fault_with(&parts.body[647], 1), TDX_SERVICE_TD);
+	use_policy(POLICY "mrservicetd " REGISTER("44") "\nmrservicetd " REGISTER("55") "\n");
+	assert_fault(fault(), TDX_OK);
+	memset(parts.body + 600, 0x55, TDX_MEASUREMENT_SIZE);
+	assert_fault(fault(), TDX_OK);
+	assert_fault(fault_with(&parts.body[600], 0x44), TDX_SERVICE_TD);
+}
+
 static void refuses_signed_but_unwanted_content(void **state)
 {
 	(void)state;
@@ -316,6 +361,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(refuses_every_truncation, setup, teardown),
 		cmocka_unit_test_setup_teardown(refuses_a_changed_bit_in_each_part, setup, teardown),
 		cmocka_unit_test_setup_teardown(refuses_foreign_certificates, setup, teardown),
+		cmocka_unit_test_setup_teardown(every_attribute_is_required_allowed_or_refused, setup, teardown),
+		cmocka_unit_test_setup_teardown(a_service_td_needs_a_line_in_the_policy, setup, teardown),
 		cmocka_unit_test_setup_teardown(refuses_signed_but_unwanted_content, setup, teardown),
 		cmocka_unit_test_setup_teardown(binds_a_ticket_to_its_peer_network_and_times, setup, teardown),
 		cmocka_unit_test_setup_teardown(refuses_revoked_certificates, setup, teardown),

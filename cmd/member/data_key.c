@@ -8,13 +8,14 @@
 #include <string.h>
 
 #include "base/memory.h"
+#include "cmd/options/key_file.h"
 #include "keys/key.h"
 
 static bool holds_key(const char *data, const char *name, const struct id *owner, char path[STORE_PATH_MAX])
 {
 	struct keypair pair;
-	bool is_owner = snprintf(path, STORE_PATH_MAX, "%s/%s", data, name) < STORE_PATH_MAX && key_load(path, &pair) == OK &&
-		id_equal(&pair.public_key, owner);
+	bool is_owner = snprintf(path, STORE_PATH_MAX, "%s/%s", data, name) < STORE_PATH_MAX &&
+		key_file_read(path, &pair) == OK && id_equal(&pair.public_key, owner);
 
 	memory_wipe(&pair, sizeof pair);
 	return is_owner;

@@ -22,6 +22,7 @@
 #include "cmd/options/exit.h"
 #include "cmd/options/network_file.h"
 #include "cmd/options/notice.h"
+#include "cmd/options/key_file.h"
 #include "keys/key.h"
 #include "local/local.h"
 #include "locate/resolve.h"
@@ -102,8 +103,11 @@ static void take_key(struct join_state *join)
 				strerror(errno));
 		join->keeps_key = true;
 	}
-	join->key_lock = open(join->key_path, O_RDONLY | O_CLOEXEC);
-	if (join->key_lock < 0 || flock(join->key_lock, LOCK_EX | LOCK_NB) != 0)
+	join->key_lock = key_file_lock(join->key_path);
+	if (join->key_lock < 0 && errno != EWOULDBLOCK && errno != ENOENT)
+		fail(EXIT_IO, "storage", NULL, "cannot lock '%s' on its file system: %s; the invitation was not used",
+			join->key_path, strerror(errno));
+	if (join->key_lock < 0)
 		fail(EXIT_TEMPORARY, "invitation", NULL, "another join is writing '%s'", join->path);
 	if (key_load(join->key_path, &join->key) != OK)
 		fail(EXIT_CONFIG, "invitation", NULL, "'%s' of an earlier join is damaged or not private; delete it",

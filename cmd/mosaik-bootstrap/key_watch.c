@@ -6,10 +6,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #include "base/memory.h"
+#include "cmd/options/key_file.h"
 #include "keys/key.h"
 
 #define CHECK_EVERY 1000 /* msec */
@@ -29,10 +29,9 @@ static bool rewrite(struct key_watch *watch)
 		return false;
 	}
 	warn("the key file '%s' was removed, and has been written again", watch->path);
-	lock = open(watch->path, O_RDONLY | O_CLOEXEC);
+	lock = key_file_lock(watch->path);
 	if (lock >= 0) {
 		close(*watch->lock);
-		(void)flock(lock, LOCK_EX | LOCK_NB);
 		*watch->lock = lock;
 	}
 	return true;

@@ -60,7 +60,7 @@ static bool find_current(const struct common *common, const char *above, char ou
 
 	if (common->identity_path)
 		key_file_load(common->identity_path, &pair);
-	else if (snprintf(path, sizeof path, "%s/bootstrap.key", above) >= (int)sizeof path || key_load(path, &pair) != OK)
+	else if (snprintf(path, sizeof path, "%s/bootstrap.key", above) >= (int)sizeof path || key_file_read(path, &pair) != OK)
 		return false;
 	is_found = lock_directory_path(above, &pair.public_key, out) && has_record(out);
 	memory_wipe(&pair, sizeof pair);

@@ -26,4 +26,9 @@ bool key_file_keep(const char *path, struct keypair *out, int *lock);
 /* For `fail`, after an errno of key_save or key_file_keep: what to do about it, or NULL. */
 const char *const *key_file_hints(int reason);
 
+/* As key_load, but first restores mode 0600, with a warning, if mounting a volume has opened the file to the volume's group. */
+enum error key_file_read(const char *path, struct keypair *out);
+/* Returns a descriptor with an exclusive lock, or -1 with errno set. EWOULDBLOCK: it is held. ENOLCK: there are no locks. */
+int key_file_lock(const char *path);
+
 #endif

@@ -19,7 +19,7 @@
 
 #define CONNECTIONS_MAX 64u
 #define DISPLACED_MAX 16u                     /* connections that are shut down and not closed yet */
-#define CONNECTION_MEMORY ((size_t)8 << 10)   /* for the request headers */
+#define CONNECTION_MEMORY ((size_t)64 << 10)  /* for the request headers, which proxies fill with cookies */
 #define IDLE_TIMEOUT 10u                      /* seconds */
 #define BACKLOG 128
 

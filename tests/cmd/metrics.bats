@@ -134,3 +134,10 @@ daemon() { # OPTION...
 	fetch 'GET /metrics'
 	promtool check metrics <body
 }
+
+@test "/health answers a request with 30 KB of headers" {
+	daemon
+	exec 7<>"/dev/tcp/127.0.0.1/$port"
+	printf 'GET /health HTTP/1.0\r\nAuthorization: Bearer %020000d\r\nCookie: a=%09000d\r\n\r\n' 0 0 >&7
+	grep '^HTTP/1.[01] 200 OK' <&7
+}

@@ -14,6 +14,8 @@
  *
  * Two groups of nodes must also meet when a distant switch joins them. Browsers repeat their query when a cached record reaches
  * 80 % of its TTL (RFC 6762 section 5.2), so the short TTL of the PTR record causes a query about every 10 s.
+ *
+ * Avahi caches every record on the LAN, and ignores new ones while its cache is full. The browsing server is then replaced too.
  */
 #include "locate/mdns.h"
 
@@ -41,7 +43,8 @@
 #define TTL 120            /* seconds; RFC 6762 section 10, for host names */
 #define PTR_TTL 12         /* seconds; see above */
 #define RESOLVERS_MAX 16   /* LAN input is untrusted and may be a flood */
-#define CACHE_MAX 256      /* records per interface */
+#define CACHE_MAX 1024     /* records per interface */
+#define CACHE_SPARE 64     /* a cache with less room counts as full */
 #define DIALS_MAX 32       /* different addresses per minute */
 #define HOST_DIALS_MAX 4   /* addresses of one node, per family */
 #define LINKS_MAX 256      /* published addresses */
@@ -56,7 +59,7 @@
 	CALL(avahi_server_add) CALL(avahi_s_entry_group_new) CALL(avahi_s_entry_group_reset) CALL(avahi_s_entry_group_commit) \
 	CALL(avahi_s_service_browser_new) CALL(avahi_s_service_resolver_new) CALL(avahi_s_service_resolver_free) \
 	CALL(avahi_record_new_full) CALL(avahi_record_unref) CALL(avahi_string_list_add) CALL(avahi_strdup) \
-	CALL(avahi_server_errno) CALL(avahi_strerror) CALL(avahi_free) CALL(avahi_set_log_function) \
+	CALL(avahi_server_errno) CALL(avahi_strerror) CALL(avahi_free) CALL(avahi_set_log_function) CALL(avahi_server_dump) \
 	CALL(avahi_key_new) CALL(avahi_key_unref) CALL(avahi_s_record_browser_new) CALL(avahi_s_record_browser_free)
 /* clang-format on */
 
@@ -82,7 +85,7 @@ struct mdns {
 	uv_timer_t timer;
 	AvahiServer *server;       /* publishes; NULL: browse only */
 	AvahiServer *browser;      /* NULL: its restart failed */
-	msec query_at;
+	msec query_at, cache_check_at;
 	AvahiSEntryGroup *group;   /* our records; NULL: browse only */
 	char name[NAME_SIZE], instance[RECORD_NAME_SIZE], host[RECORD_NAME_SIZE];
 	struct host_link published[LINKS_MAX]; /* the addresses in those records */
@@ -376,6 +379,33 @@ static void stop_browsing(struct mdns *mdns)
 	memset(mdns->addresses, 0, sizeof mdns->addresses);
 }
 
+/* The dump has a line for each record, and a comment line before the cache of each interface. */
+static void count_record(const char *line, void *self)
+{
+	size_t *count = self;
+
+	if (*count < CACHE_MAX - CACHE_SPARE)
+		*count = *line == ';' ? 0 : *count + 1;
+}
+
+static bool needs_new_browser(struct mdns *mdns, msec now)
+{
+	size_t count = 0;
+
+	if (now < mdns->query_at || !mdns->options.is_alone)
+		return false;
+	if (!mdns->browser || mdns->options.is_alone(mdns->options.self))
+		return true;
+	if (now < mdns->cache_check_at)
+		return false;
+	mdns->cache_check_at = now + QUERY_EVERY;
+	(void)avahi.avahi_server_dump(mdns->browser, count_record, &count);
+	if (count < CACHE_MAX - CACHE_SPARE)
+		return false;
+	log_event(mdns->options.log, LOG_DEBUG, now, "mdns", "clearing the full cache");
+	return true;
+}
+
 static void on_tick(uv_timer_t *timer)
 {
 	struct mdns *mdns = timer->data;
@@ -386,7 +416,7 @@ static void on_tick(uv_timer_t *timer)
 	for (size_t i = 0; i < (size_t)2 * RESOLVERS_MAX; i++)
 		if (now >= mdns->addresses[i].until)
 			stop_addresses(&mdns->addresses[i]);
-	if (now < mdns->query_at || !mdns->options.is_alone || (mdns->browser && !mdns->options.is_alone(mdns->options.self)))
+	if (!needs_new_browser(mdns, now))
 		return;
 	stop_browsing(mdns);
 	if (!start_browsing(mdns, &error))

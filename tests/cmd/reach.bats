@@ -218,6 +218,28 @@ speaks_mdns() { ip netns exec "mosaik-$$-$1" ss -Hlun 'sport = :5353' | grep -q 
 	[ "$(wc -l <peers)" = 1 ]
 }
 
+# Announces 1,500 devices from host 2.
+flood_mdns() {
+	ip netns exec "mosaik-$$-2" python3 - <<-'END'
+		import socket, struct
+		out = socket.socket(type=socket.SOCK_DGRAM)
+		out.bind(("10.98.0.2", 5353))
+		for first in range(0, 1500, 30):
+		    names = [b"\5d%04d\5local\0" % n for n in range(first, first + 30)]
+		    records = b"".join(name + struct.pack("!HHIHI", 1, 1, 4500, 4, 1) for name in names)
+		    out.sendto(struct.pack("!6H", 0, 0x8400, 0, 30, 0, 0) + records, ("224.0.0.251", 5353))
+	END
+}
+
+@test "mDNS clears a cache that other devices have filled, also on a node that has peers" {
+	[ "$(id -u)" = 0 ] && command -v ip >/dev/null && host 1 || skip "needs root and ip netns"
+	host 2
+	ready on 1 0 mosaik-consume -q logs
+	MOSAIK_LOG=debug ready on 1 6677 mosaik-bootstrap --discover mdns >token 2>log
+	flood_mdns
+	TEST_TIME_FACTOR=$(scaled 2) eventually grep 'clearing the full cache' log
+}
+
 # strays: how many packets host 2 has sent to others than the two members
 strays() { ip netns exec "mosaik-$$-2" nft list counter inet spy strays | sed -n 's/.*packets \([0-9]*\).*/\1/p'; }
 

@@ -97,6 +97,7 @@ _Noreturn static void exec_command(const struct guard *guard, pid_t guardian, bo
 		(void)fcntl(options->host_lock->file, F_SETFD, 0);   /* keeps the lock held if the command outlives us */
 	if (options->token)
 		setenv("MOSAIK_LOCK_TOKEN", options->token, 1);
+	unsetenv("NOTIFY_SOCKET");
 	core_dump_restore();
 	execvp(options->argv[0], options->argv);
 	status = command_failed(options->argv[0]);

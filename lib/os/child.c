@@ -14,6 +14,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <stdint.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -133,6 +134,7 @@ _Noreturn static void become(const struct child_options *options, pid_t parent, 
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
 	core_dump_restore();
+	unsetenv("NOTIFY_SOCKET"); /* only the main process of a service may notify its manager */
 	prctl(PR_SET_PDEATHSIG, SIGTERM);
 	if (getppid() != parent)
 		_exit(128 + SIGTERM);   /* the parent died before we asked for its death signal */

@@ -112,10 +112,19 @@ define OFFER
 	DEBIAN_FRONTEND=noninteractive apt-get -qq -y -o Dpkg::Use-Pty=0 install --no-install-recommends $1 >/dev/null; } || true
 endef
 
+# On Debian 12, promtool is part of a package that starts a server, so the program is only unpacked.
+define UNPACK_PROMTOOL
+@test -x build/tools/promtool || ( mkdir -p build/tools && cd build/tools && \
+	{ apt-get -qq download promtool || apt-get -qq download prometheus; } && \
+	dpkg-deb --fsys-tarfile prom*.deb | tar -x --strip-components=3 ./usr/bin/promtool && rm prom*.deb ) 2>/dev/null || \
+	echo "  promtool is not available: the tests of the alert rules will be skipped"
+endef
+
 deps:
 	$(call INSTALL,$(call packages,$(missing_build) $(missing_tests)) $(if $(IS_CLANG),$(missing_clang_runtime)))
 	$(if $(filter demo,$(MAKECMDGOALS)),,$(call OFFER,$(call packages,$(call missing_tools,$(STYLE_TOOLS)))))
 	$(if $(filter demo,$(MAKECMDGOALS)),,$(call OFFER,$(missing_torrent)))
+	$(if $(filter demo,$(MAKECMDGOALS)),,$(if $(call missing_tools,promtool),$(UNPACK_PROMTOOL)))
 analyze-deps: deps
 	$(call INSTALL,$(call packages,$(call missing_tools,$(ANALYZE_TOOLS))) $(missing_clang_runtime))
 deb-deps:

@@ -102,13 +102,14 @@ static const struct backlog_metric {
 	{"mosaik_backlog_in_flight_records", "Records that the group's members hold."},
 	{"mosaik_backlog_failed_records", "Records that reached the retry limit; falls when a producer exits."},
 	{"mosaik_backlog_members", "Connected members of the group."},
+	{"mosaik_backlog_archive", "1 if the stream is retained and has no consumer group."},
 };
 
 /* n: an index into backlog_metrics. */
 static uint64_t backlog_value(const struct backlog_row *row, size_t n)
 {
 	const uint64_t values[] = {row->records, row->bytes, (uint64_t)row->oldest_age / 1000, row->in_flight, row->failed,
-		row->members};
+		row->members, row->is_archive};
 
 	_Static_assert(sizeof values / sizeof *values == sizeof backlog_metrics / sizeof *backlog_metrics,
 		"one value for each metric");

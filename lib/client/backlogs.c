@@ -36,6 +36,7 @@ static void add_up(struct backlog_row *sum, const struct backlog_row *row)
 	sum->bytes += row->bytes;
 	sum->in_flight += row->in_flight;
 	sum->failed += row->failed;
+	sum->is_archive &= row->is_archive;
 	if (row->members > sum->members)
 		sum->members = row->members;
 	if (row->oldest_age > sum->oldest_age)
@@ -59,6 +60,7 @@ void backlogs_add(struct backlogs *backlogs, const struct id *producer, const st
 		.bytes = item->bytes,
 		.in_flight = item->in_flight,
 		.failed = item->failed,
+		.is_archive = item->is_archive,
 		.oldest_age = item->oldest_age};
 
 	ASSERT(item->label.size < sizeof row.label);

@@ -16,6 +16,7 @@ struct backlog_row {
 	char label[ENTRY_NAME_MAX + 1];    /* the group's name; empty: unknown */
 	uint64_t members, offset, records, bytes, in_flight, failed;
 	msec oldest_age;
+	bool is_archive;
 };
 
 struct backlogs {        /* zero-initialised: empty */

@@ -345,6 +345,7 @@ static void add_backlog(struct builder *builder, const struct producer *producer
 					.bytes = backlog.bytes,
 					.in_flight = backlog.in_flight,
 					.failed = backlog.failed,
+					.is_archive = backlog.is_archive,
 					.oldest_age = backlog.oldest_age > 0 ? msec_min(backlog.oldest_age, REPORT_SPAN_MAX)
 									     : 0}});
 	}

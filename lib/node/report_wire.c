@@ -75,7 +75,7 @@ static const struct report_field {
 	[REPORT_LINK] = {FIELD(link.peer), FIELD_AS(AS_WAY, link.way), FIELD(link.rtt_us)},
 	[REPORT_BACKLOG] = {FIELD(backlog.stream), FIELD(backlog.group), FIELD_AS(AS_OPTIONAL_TEXT, backlog.label),
 		FIELD(backlog.members), FIELD(backlog.offset), FIELD(backlog.records), FIELD(backlog.bytes),
-		FIELD(backlog.in_flight), FIELD(backlog.failed), FIELD(backlog.oldest_age)},
+		FIELD(backlog.in_flight), FIELD(backlog.failed), FIELD(backlog.oldest_age), FIELD(backlog.is_archive)},
 	[REPORT_MEMBER] = {FIELD(member.group), FIELD(member.peer), FIELD(member.is_voter), FIELD(member.is_leader),
 		FIELD_AS(AS_CONDITION, member.condition), FIELD_AS(AS_OPTIONAL_TEXT, member.host)},
 	[REPORT_SEED] = {FIELD_AS(AS_OPTIONAL_TEXT, seed.address), FIELD(seed.is_missed), FIELD_AS(AS_ERROR, seed.failure)},
@@ -93,7 +93,7 @@ static const struct report_field {
 _Static_assert(COUNTS == 9, "the layout of REPORT_COUNTS lists every counter");
 
 /* Older versions omit this many fields at the end of a layout. */
-static const uint8_t optional_fields[REPORT_KINDS] = {[REPORT_NODE] = 1, [REPORT_GROUP] = 7};
+static const uint8_t optional_fields[REPORT_KINDS] = {[REPORT_NODE] = 1, [REPORT_GROUP] = 7, [REPORT_BACKLOG] = 1};
 
 static size_t layout_size(enum report_kind kind)
 {
@@ -188,6 +188,7 @@ void report_put_item(struct buffer *out, const struct report_item *item)
 	size_t count = layout_size(item->kind);
 
 	if ((item->kind == REPORT_NODE && item->node.version.size == 0) ||
+		(item->kind == REPORT_BACKLOG && !item->backlog.is_archive) ||
 		(item->kind == REPORT_GROUP && item->group.status.health.is_estimate))
 		count -= optional_fields[item->kind];
 	cbor_put_array(out, 1 + count);

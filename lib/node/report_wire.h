@@ -15,6 +15,7 @@
  *      LINK        [9, peer, way, rtt us]                                    a connected peer; way: see base/address.h
  *      BACKLOG     [10, stream, group, label or null, members, offset, records, bytes, in flight, failed, age of the oldest]
  *                  Uptime and ages are in msec. BACKLOG describes one consumer group; see struct group_backlog.
+ *                  For an archive, a last field `true` follows.
  *      MEMBER      [11, group, peer, is voter, is leader, condition, host or null] of the preceding GROUP, in this node's view
  *      SEED        [12, address or null, is missed, error word or null]      a peer of -p, and why its last dial failed
  *      KEYS        [13, group, number of keys, digest]                       the issuer keys that the preceding GROUP accepts
@@ -126,6 +127,7 @@ struct report_backlog {
 	struct bytes label; /* may be empty */
 	uint64_t members, offset, records, bytes, in_flight, failed;
 	msec oldest_age;
+	bool is_archive; /* sent only if true */
 };
 
 struct report_member {

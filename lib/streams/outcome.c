@@ -158,6 +158,7 @@ static struct group_backlog backlog_without_group(const struct producer *produce
 	struct group_backlog backlog = {.offset = producer->next, .members = producer->subscriptions.count};
 	struct ranges unfinished = {.range = NULL};
 
+	backlog.is_archive = producer->options.keep > 0 && !(producer->past != NULL && producer->past->is_spool);
 	if (producer->options.keep > 0)
 		ledger_unfinished(&producer->ledger, &unfinished);
 	LIST_EACH (node, &producer->readers) {

@@ -150,6 +150,7 @@ void producer_judge(struct streams *streams, msec now, struct producer *producer
 /* The unfinished records of one consumer group. */
 struct group_backlog {
 	struct crew *crew;                 /* internal: the position of the iteration */
+	bool is_archive; /* the producer has retention and no group, so no reader is expected */
 	bool has_begun;                    /* internal */
 	struct id name;                    /* zero: the producer knows no group, and these are its unacknowledged records */
 	const char *label;                 /* borrowed; NULL: no member has sent the name */

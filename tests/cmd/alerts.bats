@@ -1,0 +1,71 @@
+#!/usr/bin/env bats
+# The alert rules of mosaik-operations(7), evaluated by promtool.
+load helper
+
+setup() {
+	setup_network
+	command -v promtool || skip "needs promtool"
+	awk '/^```/ { inside = $0 == "```yaml"; next } inside' "$BATS_TEST_DIRNAME/../../man/mosaik-operations.7.md" >rules.yml
+}
+
+# fires 'ALERT...' 'SERIES=VALUES'...: exactly these alerts fire after 30 minutes. There is one value for each minute.
+fires() {
+	jq -n --arg alerts "$1" '{
+		rule_files: ["rules.yml"],
+		tests: [{
+			interval: "1m",
+			input_series: [$ARGS.positional[] | capture("(?<series>.*)=(?<values>.*)")],
+			promql_expr_test: [{
+				expr: "group by (alertname) (ALERTS{alertstate=\"firing\"})",
+				eval_time: "30m",
+				exp_samples: [$alerts | split(" ")[] | {labels: "{alertname=\"Mosaik\(.)\"}", value: 1}]
+			}]
+		}]
+	}' --args "${@:2}" >test.yml
+	promtool test rules test.yml
+}
+
+online='mosaik_store_online{store="conf"}=1+0x30'
+
+# Prints the backlog series of a running producer's stream, as if the backlog grew and aged for half an hour.
+unread_series() {
+	mosaik-catalog metrics "$(mosaik-catalog backlog "$1" -o producer)" |
+		awk '/^mosaik_backlog_/ { print $1 "=" $2 ($1 ~ /backlog_(records|oldest)/ ? "+60x30" : "+0x30") }'
+}
+
+@test "each fault of a node or store fires its alert, and a healthy store fires none" {
+	fires '' "$online" 'up{job="mosaik"}=1+0x30' mosaik_store_voters{,_up}=3+0x30 mosaik_store_disk_free_bytes=2e9+0x30 \
+		mosaik_{troubles,store_disk_fault,store_jobs_failed,backlog_failed_records}=0+0x30
+	fires 'NodeDown StoreMissing' 'up{job="mosaik"}=0+0x30'
+	fires VoterDown "$online" mosaik_store_voters=3+0x30 mosaik_store_voters_up=2+0x30
+	fires 'StoreOffline NoQuorum VoterDown' "${online/=1/=0}" mosaik_store_voters=3+0x30 mosaik_store_voters_up=1+0x30
+	fires TooFewVoters "$online" mosaik_store_voters{,_up}=1+0x30
+	fires 'DiskLow DiskFault Fault JobsFailed' "$online" mosaik_{troubles,store_{disk_fault,disk_free_bytes,jobs_failed}}=1+0x30
+}
+
+@test "dead letters fire an alert for ten minutes, also before the first scrape and after a restart" {
+	fires DeadLetters "$online" 'mosaik_backlog_failed_records=0+0x25 1+0x5'
+	fires DeadLetters "$online" 'mosaik_backlog_failed_records=_x25 3+0x5'
+	fires DeadLetters "$online" 'mosaik_backlog_failed_records=9+0x25 0 1+0x5'
+	fires '' "$online" 'mosaik_backlog_failed_records=0 3+0x30'
+}
+
+@test "an unread collector fires no alert, but an unread spool and the source of a stopped collector do" {
+	local series collector
+	ready mosaik-produce --data collected --keep 7d --collect logs all-logs
+	collector=$pid
+	ready mosaik-produce --data source --keep 1G --follow -m line logs
+	ready mosaik-produce --data spool --follow -m job jobs
+	has_record() { [ "$(mosaik-catalog backlog "$1" -o records)" = 1 ]; }
+	eventually has_record all-logs
+	eventually has_record jobs
+	mapfile -t series < <(unread_series all-logs)
+	[[ ${series[*]} == *mosaik_backlog_records* ]]
+	fires '' "$online" "${series[@]}"
+	kill "$collector"
+	status_of "$collector"
+	for stream in jobs logs; do
+		mapfile -t series < <(unread_series $stream)
+		fires 'BacklogGrowing BacklogOld' "$online" "${series[@]}"
+	done
+}

@@ -188,8 +188,10 @@ void catalog_client_drop_events(struct catalog_client *client)
 	struct node_fact fact;
 
 	while ((event = catalog_client_next(client, &fact)) != CATALOG_CLIENT_NONE)
-		if (event == CATALOG_CLIENT_FACT)
+		if (event == CATALOG_CLIENT_FACT) {
 			blob_drop(fact.report.message);
+			blob_drop(fact.client_fact.message);
+		}
 }
 
 bool catalog_client_wait(struct catalog_client *client, bool wakes_on_fact, msec until)

@@ -519,6 +519,22 @@ void lock_service_survey(const struct lock_service *lock_service, msec now, stru
 	}
 }
 
+const char *lock_service_obstacle(const struct lock_service *lock_service)
+{
+	struct group_status status;
+
+	if (!lock_service || lock_service->is_drained || has_departed(lock_service))
+		return NULL;
+	if (!lock_service->participant.group)
+		return "the lock server has not opened its data";
+	group_status(lock_service->participant.group, &status);
+	if (condition_is_disk_fault(status.health.own))
+		return "the lock server cannot write to its disk";
+	if (status.health.level == HEALTH_DOWN)
+		return "the lock group has no quorum";
+	return group_refuses_clients(lock_service->participant.group) ? "the lock server cannot reach its leader" : NULL;
+}
+
 bool lock_service_stop(struct lock_service *lock_service, msec now)
 {
 	if (!lock_service || !lock_service->participant.group || has_departed(lock_service))

@@ -45,6 +45,8 @@ struct lock_service *lock_service_open_beside(const struct participant *first);
 bool lock_service_on_fact(struct lock_service *lock_service, msec now, const struct node_fact *fact);
 void lock_service_turn(struct lock_service *lock_service, msec now);
 msec lock_service_deadline(const struct lock_service *lock_service);
+/* Returns why this server cannot grant locks now. NULL if it can, or if it has been drained. */
+const char *lock_service_obstacle(const struct lock_service *lock_service);
 /* Call it in every turn. During a drain, the server leaves the group as soon as that is safe. DRAIN_OFF makes it rejoin. */
 void lock_service_drain(struct lock_service *lock_service, msec now, enum drain_mode mode);
 void lock_service_survey(const struct lock_service *lock_service, msec now, struct drain_survey *survey);

@@ -12,6 +12,7 @@
 #include "cmd/mosaik-bootstrap/config.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -693,7 +694,7 @@ static void skip_destructors(void)
 	_exit(EXIT_CONFIG);
 }
 
-static void try_reload(struct config_source *source)
+static void check_in_daemon_child(struct config_source *source)
 {
 	struct word_list words;
 
@@ -706,7 +707,29 @@ static void try_reload(struct config_source *source)
 	collect(source, &words);
 	words_add(&words, bytes_of_text("--ready-fd=2")); /* the real one was closed after the start */
 	check_settings(source->path, &words);
+}
+
+static void try_reload(struct config_source *source)
+{
+	check_in_daemon_child(source);
 	configure_stores(source);
+}
+
+pid_t config_start_check(const char *path, int argc, char **argv)
+{
+	struct buffer text = {0};
+	pid_t child = fork();
+
+	if (child != 0)
+		return child > 0 ? child : 0;
+	int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
+	if (null < 0 || dup2(null, STDERR_FILENO) < 0)
+		raise(SIGKILL); /* a lack of descriptors is no fault of the file */
+	alarm(RELOAD_CHECK_MAX);
+	if (!read_file(path, &text))
+		_exit(EXIT_CONFIG);
+	check_in_daemon_child(&(struct config_source){.path = path, .argc = argc, .argv = argv, .text = buffer_bytes(&text)});
+	_exit(EXIT_YES);
 }
 
 /* An editor that is saving the file may have written only a byte-order mark so far. */

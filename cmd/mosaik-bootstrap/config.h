@@ -4,6 +4,8 @@
 #ifndef BOOTSTRAP_CONFIG_H
 #define BOOTSTRAP_CONFIG_H
 
+#include <sys/types.h>
+
 #include "cmd/mosaik-bootstrap/stores.h"
 #include "cmd/options/words.h"
 
@@ -15,6 +17,8 @@ void config_read(const char *path, int argc, char **argv, struct word_list *out)
 bool config_wants_check(int argc, char **argv);
 /* Checks the file, if there is one, with the command line and the environment. Returns the exit status: 0 or 78. */
 int config_check(const char *path, int argc, char **argv);
+/* For a running daemon: starts the same check in a silent child process, which the caller reaps. Returns 0 if fork fails. */
+pid_t config_start_check(const char *path, int argc, char **argv);
 /* Reloads the file and applies its serve and tag lines. If the file is invalid, prints a warning and changes nothing. */
 void config_reload(const char *path, int argc, char **argv, struct stores *stores, struct runtime *runtime);
 /* Publishes these tags, or "bootstrap" if there are none. */

@@ -77,10 +77,7 @@ static bool check_health(void *self, struct buffer *out)
 {
 	const struct exporter *exporter = self;
 
-	if (!exporter->check(exporter->self, out))
-		return false;
-	buffer_append(out, bytes_of_text("ok\n"));
-	return true;
+	return exporter->check(exporter->self, out);
 }
 
 struct exporter *exporter_start(struct runtime *runtime, const char *text, exporter_check *check, void *self)

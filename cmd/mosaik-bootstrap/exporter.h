@@ -13,8 +13,8 @@ struct exporter;
 
 /* Parses [HOST:]PORT. Exits the process if the text has another form. */
 struct address exporter_address(const char *text);
-/* Returns whether /health reports success. Otherwise it appends one line for each reason. */
-typedef bool exporter_check(void *self, struct buffer *reasons);
+/* Appends the body of /health, and returns whether its status is success. */
+typedef bool exporter_check(void *self, struct buffer *body);
 
 /* text: [HOST:]PORT. Exits the process if it cannot listen on that address. */
 struct exporter *exporter_start(struct runtime *runtime, const char *text, exporter_check *check, void *self);

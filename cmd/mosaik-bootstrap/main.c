@@ -15,6 +15,7 @@
 #include "base/memory.h"
 #include "cmd/mosaik-bootstrap/advertise.h"
 #include "cmd/mosaik-bootstrap/config.h"
+#include "cmd/mosaik-bootstrap/config_watch.h"
 #include "cmd/mosaik-bootstrap/drain.h"
 #include "cmd/mosaik-bootstrap/exporter.h"
 #include "cmd/mosaik-bootstrap/key_watch.h"
@@ -56,6 +57,7 @@ struct bootstrap {
 	char data[STATE_PATH_SIZE];  /* where they are kept; "": nowhere */
 	char key[STATE_PATH_SIZE];   /* and our key */
 	const char *config;          /* the file that SIGHUP reads again; NULL: none */
+	struct config_watch *config_watch;
 	int argc;                    /* as the program was called, without what the file says */
 	char **argv;
 	struct buffer users_host_file;   /* its text, until it is published */
@@ -119,6 +121,7 @@ static void turn(void *self, msec now)
 	key_watch_turn(&bootstrap->key_watch, now);
 	lock_service_turn(bootstrap->keeper, now);
 	stores_turn(bootstrap->stores, now);
+	config_watch_turn(bootstrap->config_watch, now);
 	exporter_turn(bootstrap->metrics, now);
 	open_outpost(bootstrap, now);
 	tell_ready(bootstrap);
@@ -145,6 +148,7 @@ static msec deadline(void *self)
 		due = msec_min(due, drain_deadline(bootstrap->drain));
 	due = msec_min(due, key_watch_deadline(&bootstrap->key_watch));
 	due = msec_min(due, outpost_deadline(bootstrap));
+	due = msec_min(due, config_watch_deadline(bootstrap->config_watch));
 	due = msec_min(due, exporter_deadline(bootstrap->metrics));
 	return msec_min(due, stores_deadline(bootstrap->stores));
 }
@@ -155,6 +159,7 @@ static void serve_anew(struct bootstrap *bootstrap)
 	if (!bootstrap->stores)
 		bootstrap->stores = stores_new(&bootstrap->session, bootstrap->data, &bootstrap->key_watch);
 	stores_drain(bootstrap->stores, drain_mode(bootstrap->drain));
+	config_watch_request(bootstrap->config_watch);
 	config_reload(bootstrap->config, bootstrap->argc, bootstrap->argv, bootstrap->stores, bootstrap->session.runtime);
 }
 
@@ -184,6 +189,8 @@ static void closing(void *self)
 	struct bootstrap *bootstrap = self;
 
 	tunnel_server_close(bootstrap->outpost);
+	config_watch_close(bootstrap->config_watch);
+	bootstrap->config_watch = NULL;
 	advertise_stop(bootstrap->advertise);
 	exporter_close(bootstrap->metrics);
 	bootstrap->metrics = NULL;
@@ -210,6 +217,23 @@ static bool can_serve(void *self, struct buffer *reasons)
 		buffer_append(reasons, bytes_of_text("\n"));
 	}
 	return !reason && stores_can_serve(bootstrap->stores, reasons) && !refusal;
+}
+
+/* Locks do not change the status, so that a load balancer keeps using a node whose stores work. */
+static bool check_health(void *self, struct buffer *body)
+{
+	const struct bootstrap *bootstrap = self;
+	const char *obstacle = lock_service_obstacle(bootstrap->keeper);
+	bool is_serving = can_serve(self, body);
+
+	if (is_serving)
+		buffer_append(body, bytes_of_text("ok\n"));
+	if (obstacle) {
+		buffer_append(body, bytes_of_text("locks: "));
+		buffer_append(body, bytes_of_text(obstacle));
+		buffer_append(body, bytes_of_text("\n"));
+	}
+	return is_serving;
 }
 
 static const struct program program = {turn, deadline, on_signal};
@@ -301,10 +325,12 @@ static bool has_lasting_key(const struct bootstrap *bootstrap)
 	return bootstrap->settings.seed || bootstrap->settings.common.identity_path || bootstrap->key_lock >= 0;
 }
 
-static void watch_key(struct bootstrap *bootstrap)
+static void watch_files(struct bootstrap *bootstrap)
 {
 	struct key_watch *watch = &bootstrap->key_watch;
 
+	bootstrap->config_watch = config_watch_open(runtime_node(bootstrap->session.runtime), bootstrap->config, bootstrap->argc,
+		bootstrap->argv);
 	watch->session = &bootstrap->session;
 	if (bootstrap->key_lock >= 0) {
 		watch->path = bootstrap->key;
@@ -479,12 +505,12 @@ int main(int argc, char **argv)
 	if (bootstrap.name)
 		bootstrap.advertise = advertise_start(bootstrap.session.runtime, bootstrap.name);
 	if (bootstrap.settings.metrics)
-		bootstrap.metrics = exporter_start(bootstrap.session.runtime, bootstrap.settings.metrics, can_serve, &bootstrap);
+		bootstrap.metrics = exporter_start(bootstrap.session.runtime, bootstrap.settings.metrics, check_health, &bootstrap);
 	memory_wipe(&chosen, sizeof chosen);
 	if (!bootstrap.settings.stdio)
 		notice_enable();
 	notice_never_block();
-	watch_key(&bootstrap);
+	watch_files(&bootstrap);
 	open_drain(&bootstrap);
 	keep_locks(&bootstrap);
 	config_set_tags(bootstrap.session.runtime, &bootstrap.settings.common.tags);

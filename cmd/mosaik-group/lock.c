@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "cmd/member/lock_service.h"
-#include "cmd/mosaik-group/lock_server_list.h"
+#include "cmd/locks/lock_server_list.h"
 #include "cmd/mosaik-group/lock_server_child.h"
 #include "cmd/mosaik-group/lock_remote.h"
 #include "cmd/mosaik-group/subcommands.h"

@@ -11,8 +11,8 @@
 
 #include "cmd/lease/lease_holder.h"
 #include "cmd/member/lock_service.h"
-#include "cmd/mosaik-group/lock_server_list.h"
-#include "cmd/mosaik-group/lock_quorum.h"
+#include "cmd/locks/lock_server_list.h"
+#include "cmd/locks/lock_quorum.h"
 #include "cmd/options/notice.h"
 #include "locks/lock_client.h"
 #include "locks/lock_list.h"
@@ -499,7 +499,7 @@ static void open_client(struct remote_lock *run)
 	run->remote = find_server(run->lock, !run->lock->settings->try, (struct client_request){.kind = REQUEST_STATUS});
 	remote_deadline(run->remote, MSEC_NEVER);
 	remote_capture_signals(run->remote, &run->lock->command.signal);
-	run->quorum = lock_quorum_open(run->remote, &run->lock->common);
+	run->quorum = lock_quorum_open(remote_runtime(run->remote), remote_catalog(run->remote), &run->lock->common);
 	follow(run);
 	run_actions(run); /* claims the prefetched status before any fact is read */
 }

@@ -3,6 +3,7 @@
  */
 #include "cmd/client/isolation.h"
 #include "cmd/client/view.h"
+#include "cmd/mosaik-status/lock_check.h"
 #include "cmd/mosaik-status/screen.h"
 #include "cmd/mosaik-status/settings.h"
 #include "cmd/options/printed.h"
@@ -48,6 +49,7 @@ static int show(struct catalog_client *client, char *const *stores, size_t count
 	if (status == 0) {
 		policy_census_add_own(&view.overview.census, screen.access);
 		overview_judge(&view.overview, stores, count);
+		lock_check(&view);
 		backlogs_sum(&view.overview.backlogs);
 		screen_print(&screen);
 		status = printed(exit_statuses[view.overview.verdict]);

@@ -173,6 +173,8 @@ void overview_add_item(struct overview *overview, const struct id *peer, const s
 		policy_census_add(&overview->census, peer, item);
 	} else if (item->kind == REPORT_MEMBER) {
 		add_member(replica_of(overview, node, &item->member.group), &item->member);
+	} else if (item->kind == REPORT_EXPECT) {
+		replica_of(overview, node, &item->expect.group)->expect = item->expect.count;
 	} else if (item->kind == REPORT_KEYS) {
 		struct overview_replica *replica = replica_of(overview, node, &item->keys.group);
 
@@ -192,6 +194,31 @@ void overview_end_report(struct overview *overview, const struct id *peer, bool 
 
 	if (node)
 		node->answer = is_complete ? SURVEY_COMPLETE : SURVEY_TRUNCATED;
+}
+
+/* An older version does not report its voters, so each of its listed replicas may be one. */
+struct group_member *overview_members(const struct overview_store *store, size_t *count)
+{
+	const struct overview_replica *source = store->source;
+	struct group_member *member = memory_new((source->voters + store->replicas.count) * sizeof *member);
+
+	for (size_t i = 0; i < source->voters; i++)
+		member[i] = (struct group_member){.member.peer = source->voter[i].peer,
+			.voter = true,
+			.up = condition_is_alive(source->voter[i].condition)};
+	*count = source->voters;
+	for (size_t i = 0; i < store->replicas.count; i++) {
+		const struct overview_replica *replica = store->replicas.slot[i].value;
+		const struct group_status *status = &replica->report.status;
+		bool is_added = replica->has_report ? status->online && id_equal(&status->lineage, &store->status.lineage)
+						    : source->voters == 0;
+
+		for (size_t n = 0; n < source->voters; n++)
+			is_added &= !id_equal(&source->voter[n].peer, &replica->node->peer);
+		if (is_added)
+			member[(*count)++] = (struct group_member){.member.peer = replica->node->peer, .up = true, .match = 1};
+	}
+	return member;
 }
 
 bool overview_freshest(const struct overview_store *store, struct report_group *out)

@@ -45,6 +45,7 @@ struct overview_replica {
 	size_t voters, voter_capacity;
 	uint64_t key_count; /* of the issuer keys that it accepts; 0: not reported */
 	struct id key_digest;
+	uint64_t expect; /* its --expect; 0: at most 1, or not reported */
 };
 
 struct overview_store {
@@ -96,6 +97,11 @@ void overview_end_report(struct overview *overview, const struct id *peer, bool 
 
 /* required: the stores that must exist, each as NAME, "KIND NAME" or at least 10 digits of its id. */
 void overview_judge(struct overview *overview, char *const *required, size_t count);
+/* After overview_judge, for a store with a source: its voters, and the replicas that follow its leader. The caller frees them. */
+struct group_member *overview_members(const struct overview_store *store, size_t *count);
+/* After overview_judge: the reasons why a lock client on this host would get no lock. servers: those that the group lacks. */
+void overview_add_no_majority(struct overview *overview, const char *servers, bool are_remembered);
+void overview_add_no_lock_server(struct overview *overview);
 
 /* Copies the store's most recent report; see health_is_fresher. Returns false if no replica has answered. */
 bool overview_freshest(const struct overview_store *store, struct report_group *out);

@@ -13,6 +13,7 @@
 #include "base/minmax.h"
 
 #define TEXT_SIZE 1024
+#define VOTERS_CAP 5 /* the default of raft_options.voters_cap; further replicas are standbys */
 #define LABEL_SIZE (ENTRY_NAME_MAX + ID_SHORT_SIZE + 8)
 
 struct problem_kind {
@@ -68,6 +69,13 @@ static const struct problem_kind silent = {"silent", OVERVIEW_DEGRADED, "check t
 static const struct problem_kind fault = {"fault", OVERVIEW_DEGRADED, "read the log of that node"};
 static const struct problem_kind truncated = {"truncated", OVERVIEW_DEGRADED,
 	"check its stores with their 'status' subcommand"};
+static const struct problem_kind no_majority = {"no-majority", OVERVIEW_DEGRADED,
+	"start those servers, or if they were retired, update -p or MOSAIK_PEERS"};
+static const struct problem_kind no_remembered_majority = {"no-majority", OVERVIEW_DEGRADED,
+	"start those servers, or if they were retired, run 'mosaik group lock' once with --forget-keepers"};
+static const struct problem_kind no_lock_server = {"no-lock-server", OVERVIEW_HEALTHY, GUIDE("Lock servers")};
+static const struct problem_kind below_expect = {"below-expect", OVERVIEW_HEALTHY,
+	"start more replicas, so that an odd number of them is running, or lower --expect"};
 static const struct problem_kind keys_differ = {"keys-differ", OVERVIEW_HEALTHY,
 	"unless you are changing the key lists now, make them equal: a retired key works while one replica lists it"};
 static const struct problem_kind ticket_file = {"ticket-file", OVERVIEW_HEALTHY,
@@ -484,6 +492,20 @@ static void judge_store(struct judgement *judgement, const struct overview_store
 		add_problem(overview, &split, "%s has more than one history", label);
 }
 
+/* A replica that stops cleanly gives up its vote, so the store is healthy but survives fewer crashes than was planned. */
+static void judge_size(struct overview *overview, const struct overview_store *store)
+{
+	unsigned voters = store->status.voters;
+	uint64_t expect = 0;
+	char label[LABEL_SIZE];
+
+	for (size_t i = 0; i < store->replicas.count; i++)
+		expect = u64_max(expect, ((const struct overview_replica *)store->replicas.slot[i].value)->expect);
+	if (voters > 0 && voters < u64_min(expect, VOTERS_CAP) && !overview_is_lock_group(store))
+		add_problem(overview, &below_expect, "%s has %u voter%s, but --expect is %llu", store_label(store, label),
+			voters, voters == 1 ? "" : "s", (unsigned long long)expect);
+}
+
 static void judge_namesakes(struct overview *overview, const struct overview_store *store)
 {
 	char label[LABEL_SIZE], who[LABEL_SIZE];
@@ -705,6 +727,7 @@ void overview_judge(struct overview *overview, char *const *required, size_t cou
 		const struct overview_store *store = overview->stores.slot[i].value;
 
 		judge_store(&judgement, store);
+		judge_size(overview, store);
 		if (overview_is_lock_group(store) && store->status.online)
 			overview->locks = store->source->report.locks_held;
 	}
@@ -717,4 +740,16 @@ void overview_judge(struct overview *overview, char *const *required, size_t cou
 	judge_keys(overview);
 	judge_policies(overview);
 	id_table_free_all(&judgement.impaired);
+}
+
+void overview_add_no_majority(struct overview *overview, const char *servers, bool are_remembered)
+{
+	add_problem(overview, are_remembered ? &no_remembered_majority : &no_majority,
+		"this client gets no lock: more than half of its %s lock servers must be in the lock group, which lacks %s",
+		are_remembered ? "remembered" : "named", servers);
+}
+
+void overview_add_no_lock_server(struct overview *overview)
+{
+	add_problem(overview, &no_lock_server, "this client gets no lock, because no lock server is running");
 }

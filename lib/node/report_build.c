@@ -232,6 +232,15 @@ static void add_members(struct builder *builder, const struct group *group)
 					.host = bytes_of_text(member.host)}});
 }
 
+static void add_expect(struct builder *builder, const struct id *group)
+{
+	struct group_hello hello;
+
+	group_hello(groups_find(builder->node->groups, group), &hello);
+	if (hello.expect > 1)
+		add_item(builder, &(struct report_item){.kind = REPORT_EXPECT, .expect = {*group, hello.expect}});
+}
+
 static void add_keys(struct builder *builder, const struct id *group)
 {
 	const struct ticket_policy *policy = admit_policy(builder->node->groups, group);
@@ -252,6 +261,7 @@ static void add_groups(struct builder *builder, bool with_members)
 			continue;
 		add_members(builder, groups_find(builder->node->groups, id));
 		add_keys(builder, id);
+		add_expect(builder, id);
 	}
 }
 

@@ -23,6 +23,7 @@
  *      CERTIFIED   [15, CERTIFICATE, peer, IP address, is client, age]       a peer that was seen; see sightings.h
  *      UNCERTIFIED [16, IP address, is client, age]                          the same, without a certificate
  *      REFUSALS    [17, sent, received]                                      connections; only with a host file, or if not 0
+ *      EXPECT      [19, group, count]                                        the --expect of the preceding GROUP, if above 1
  *
  * CERTIFICATE is five fields: CA, host key, serial, name, and the permissions as lines of one text.
  *
@@ -55,6 +56,7 @@ enum report_kind {
 	REPORT_CERTIFIED,
 	REPORT_UNCERTIFIED,
 	REPORT_REFUSALS,
+	REPORT_EXPECT = 19,
 	REPORT_KINDS
 };
 
@@ -143,6 +145,11 @@ struct report_seed {
 	enum error failure;   /* OK: no dial has failed yet, or the word is unknown */
 };
 
+struct report_expect {
+	struct id group;
+	uint64_t count;
+};
+
 /* See ticket_policy_keys. */
 struct report_keys {
 	struct id group, digest;
@@ -191,6 +198,7 @@ struct report_item {
 		struct report_member member;
 		struct report_seed seed;
 		struct report_keys keys;
+		struct report_expect expect;
 		struct report_access access;
 		struct report_sighting sighting; /* CERTIFIED and UNCERTIFIED */
 		struct report_refusals refusals;

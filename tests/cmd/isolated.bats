@@ -41,7 +41,8 @@ is_isolated() {
 	at 1 mosaik status -p 127.0.0.1:9
 	at 1 mosaik-catalog wait --absent --group conf -p 127.0.0.1:9
 	ready ip netns exec "mosaik-$$-1" mosaik-bootstrap -b '*:6677' >/dev/null
-	eventually at 1 mosaik status -p 10.97.0.1:6677 -p 10.98.0.1:6677
+	lacks_only_locks() { at 1 mosaik status -j "$@" | jq -e '[.problems[].problem] == ["no-majority"]'; }
+	eventually lacks_only_locks -p 10.97.0.1:6677 -p 10.98.0.1:6677
 	at 1 mosaik-catalog wait --absent --group conf -p 10.97.0.1:6677 -p 10.98.0.1:6677
 }
 

@@ -75,6 +75,50 @@ logs() { grep -E "^20[0-9-]{8}T[0-9:]{8}Z mosaik-bootstrap: $2" "web$1.err"; }
 	[[ $output == *"error[no-answer]"* ]]
 }
 
+@test "status applies the majority check of lock to named and to remembered servers" {
+	local up down
+	up=$(free_address) down=$(free_address)
+	ready mosaik-bootstrap -q -b "$up" >/dev/null
+	eventually reports 0 '.locks == 0' -p "$up" -p "localhost:${up#*:}"
+	eventually reports 1 '[.problems[] | .problem, (.text | endswith("lacks '"$down"'"))] == ["no-majority", true]' -p "$up" -p "$down"
+	echo "$up" >"$(echo run/*/)keepers"
+	eventually reports 0 '.notes == []'
+	echo "$down" >>"$(echo run/*/)keepers"
+	eventually reports 1 '.problems[0].advice | contains("--forget-keepers")'
+	kill "$pid"
+	status_of "$pid"
+	ready mosaik-consume -q logs
+	eventually reports 0 '[.notes[].note] == ["no-lock-server"]'
+}
+
+@test "/health stays 200 without a lock quorum, and adds a line" {
+	local second
+	addresses[1]=$(free_address) second=$(free_address)
+	ready mosaik-bootstrap -q -b "${addresses[1]}" --metrics "${addresses[1]}" -p "${addresses[1]}" -p "$second" >/dev/null
+	eventually health_is 1 200 'locks: the lock group has no quorum'
+	grep -x ok answer
+	ready mosaik-bootstrap -q -b "$second" --data second -p "${addresses[1]}" >/dev/null
+	eventually eval 'health_is 1 200 ok && ! grep locks answer'
+}
+
+@test "status notes a store that has fewer voters than --expect" {
+	for _ in 1 2 3; do background mosaik-map -q serve conf --lan --expect 3; done
+	eventually reports 0 '.stores[0].voters == 3 and .notes == []'
+	kill "$pid"
+	eventually reports 0 '[.notes[].note] == ["below-expect"]'
+}
+
+@test "an invalid configuration file is a fault without a reload, until it is repaired" {
+	echo 'name web1' >conf
+	ready mosaik-bootstrap --config conf >/dev/null 2>web1.err
+	echo 'serve mapp conf' >>conf
+	eventually logs 1 "warning: 'conf': the configuration file is invalid"
+	eventually reports 1 '.problems[0] | .problem == "fault" and (.text | contains("configuration file"))'
+	sed -i s/mapp/map/ conf
+	eventually logs 1 "notice: 'conf' is valid again"
+	eventually reports 0 '.stores == []'
+}
+
 @test "the daemon logs no time to journald, and no notices with -q" {
 	touch journal
 	JOURNAL_STREAM=$(stat -c %d:%i journal) ready mosaik-bootstrap -b 127.0.0.1:0 >/dev/null 2>>journal

@@ -5,12 +5,13 @@ load helper
 load tickets
 
 # The checks of "Rotate an issuer's key" in mosaik-security(7).
-status_is_clean() { mosaik-status >report && ! grep note: report; }
+# Two replicas may have only one voter, which is noted.
+status_is_clean() { mosaik-status >report && ! grep note: report | grep -v below-expect; }
 reads_with() { issue trial "$1" && mosaik-map get prices eth -i trial.key --ticket trial.jwt; }
 
 # list NAME KEY...
 list() { printf '%s\n' "${@:2}" >"$1.tmp" && mv "$1.tmp" "$1.keys"; }
-notes() { mosaik-status -j >report && [ "$(jq -r '[.status, (.notes[] | .note)] | join(" ")' report)" = "healthy $1" ]; }
+notes() { mosaik-status -j >report && [ "$(jq -r '[.status, .notes[].note] - ["below-expect"] | join(" ")' report)" = "healthy $1" ]; }
 
 validator() {
 	# shellcheck disable=SC2016
@@ -80,7 +81,7 @@ validator() {
 	first_write
 	rule=$issuer,aud=prices,id=typo member c --expect 2
 	eventually status_says "map 'prices' on c .*; give that node the same --require-ticket rules"
-	run -1 status_says --expect
+	run -1 status_says "as many replicas as --expect"
 }
 
 @test "node remove without a ticket does not advise recovery just after a crash" {

@@ -17,6 +17,7 @@ struct network {
 		bool is_silent, is_unlisted, is_truncated, serves_nothing;
 		enum member_condition condition;   /* as all hosts report it */
 		const char *fault;
+		uint64_t expect;
 		const char *keys; /* one letter for each issuer key; NULL: none */
 		struct report_group report;   /* for both groups */
 	} host[HOSTS];
@@ -89,6 +90,8 @@ static void add_report(struct network *network, unsigned n)
 	for (size_t i = 0; i < 2 && !network->host[n].serves_nothing; i++) {
 		report.id = fake_id(groups[i]);
 		overview_add_item(&network->overview, &from, &(struct report_item){.kind = REPORT_GROUP, .group = report});
+		overview_add_item(&network->overview, &from,
+			&(struct report_item){.kind = REPORT_EXPECT, .expect = {report.id, network->host[n].expect}});
 		if (network->host[n].keys)
 			overview_add_item(&network->overview, &from,
 				&(struct report_item){.kind = REPORT_KEYS,
@@ -521,6 +524,25 @@ static void without_a_leader_a_voter_outweighs_a_standby(void **state)
 	}
 }
 
+static void fewer_voters_than_any_replica_expects_are_noted(void **state)
+{
+	static const struct {
+		uint8_t voters, expect, notes;
+	} cases[] = {{3, 0, 0}, {3, 3, 0}, {1, 2, 1}, {3, 5, 1}, {5, 9, 0}};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		struct network network = healthy();
+
+		for (unsigned n = 0; n < HOSTS; n++)
+			network.host[n].report.status.voters = network.host[n].report.status.voters_up = cases[i].voters;
+		network.host[2].expect = cases[i].expect;
+		judge(&network, OVERVIEW_HEALTHY, "");
+		assert_int_equal(network.overview.notes, cases[i].notes); /* none for the lock group */
+		overview_fini(&network.overview);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -540,6 +562,7 @@ int main(void)
 		cmocka_unit_test(a_running_node_that_cannot_open_a_store_is_not_to_be_removed),
 		cmocka_unit_test(an_expired_ticket_is_blamed_on_neither_the_host_nor_the_network),
 		cmocka_unit_test(other_issuer_keys_are_one_note_for_each_unusual_node),
+		cmocka_unit_test(fewer_voters_than_any_replica_expects_are_noted),
 		cmocka_unit_test(the_lock_group_has_its_own_recovery),
 		cmocka_unit_test(a_leader_that_has_stepped_down_outweighs_its_follower),
 		cmocka_unit_test(voters_that_answer_are_partitioned_and_not_down),

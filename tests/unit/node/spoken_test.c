@@ -387,6 +387,7 @@ static void say_reports(void)
 		.keys = {.group = named("group"),
 			.count = 2,
 			.digest = named("keys")}});
+	say_item(&(struct report_item){.kind = REPORT_EXPECT, .expect = {named("group"), 3}});
 }
 
 static void the_bytes_of_version_2_stay_as_they_are(void **state)

@@ -1,7 +1,7 @@
 /*
  * lock_server_list.c - see lock_server_list.h.
  */
-#include "cmd/mosaik-group/lock_server_list.h"
+#include "cmd/locks/lock_server_list.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -68,7 +68,7 @@ void lock_server_list_forget(const struct common *common)
 		warn("cannot remove '%s': %s", path, strerror(errno));
 }
 
-static void read_remembered(const struct common *common, struct texts *out)
+void lock_server_list_read(const struct common *common, struct texts *out)
 {
 	char path[PATH_SIZE], line[LOCAL_TOKEN_SIZE + 256];
 	FILE *file;
@@ -336,7 +336,7 @@ enum lock_servers_found lock_server_list_find(struct common *common, struct text
 	if (common->peers.count > 0)
 		return LOCK_SERVERS_NAMED;
 	if (!common->no_local)
-		read_remembered(common, found);
+		lock_server_list_read(common, found);
 	if (found->count == 0)
 		outcome = query_catalog(common, found);
 	common->peers = *found;

@@ -4,8 +4,8 @@
  * A named peer is identified by the key in its token, or by the key that answered at its address. Until one has answered, the
  * only catalog entry that lists the address stands in for it.
  */
-#ifndef GROUP_LOCK_QUORUM_H
-#define GROUP_LOCK_QUORUM_H
+#ifndef CMD_LOCK_QUORUM_H
+#define CMD_LOCK_QUORUM_H
 
 #include "cmd/client/remote.h"
 
@@ -13,8 +13,8 @@
 
 struct lock_quorum;
 
-/* remote: found with common->peers. Both are borrowed until lock_quorum_close, which must precede remote_free. */
-struct lock_quorum *lock_quorum_open(struct remote *remote, const struct common *common);
+/* runtime: opened with common->peers. All are borrowed until lock_quorum_close, which must precede the runtime's close. */
+struct lock_quorum *lock_quorum_open(struct runtime *runtime, const struct catalog *catalog, const struct common *common);
 void lock_quorum_close(struct lock_quorum *quorum);
 
 /* Returns whether more than half of the named servers are in the group that a member reports. Named nodes that are up but are

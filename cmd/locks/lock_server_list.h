@@ -4,8 +4,8 @@
  * They are the peers of -p, or else the remembered servers, or else the permanent servers in the catalog. The catalog comes
  * from a node of this host, its contacts or --discover. A remembered server counts even if it is unreachable.
  */
-#ifndef GROUP_LOCK_SERVER_LIST_H
-#define GROUP_LOCK_SERVER_LIST_H
+#ifndef CMD_LOCK_SERVER_LIST_H
+#define CMD_LOCK_SERVER_LIST_H
 
 #include "cmd/client/remote.h"
 
@@ -21,6 +21,8 @@ enum lock_servers_found {
 /* For NAMED and LISTED, puts the servers into common->peers, which borrows them from *found. */
 enum lock_servers_found lock_server_list_find(struct common *common, struct texts *found);
 void lock_server_list_free(struct texts *found);                            /* frees the result of lock_server_list_find */
+/* Appends the remembered servers. The caller frees them in the same way. */
+void lock_server_list_read(const struct common *common, struct texts *out);
 /* Remembers common->peers for clients without -p. With a status, only those that it shows as permanent, if there are any. */
 void lock_server_list_remember(const struct common *common, const struct client_status *status);
 /* Remembers the group's permanent members instead. status: has passed the quorum check for common->peers.

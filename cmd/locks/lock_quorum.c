@@ -1,7 +1,7 @@
 /*
  * lock_quorum.c - see lock_quorum.h.
  */
-#include "cmd/mosaik-group/lock_quorum.h"
+#include "cmd/locks/lock_quorum.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -22,16 +22,18 @@ struct named_server {
 };
 
 struct lock_quorum {
-	struct remote *remote;
+	struct runtime *runtime;
+	const struct catalog *catalog;
 	const struct common *common;
 	struct named_server server[];
 };
 
-struct lock_quorum *lock_quorum_open(struct remote *remote, const struct common *common)
+struct lock_quorum *lock_quorum_open(struct runtime *runtime, const struct catalog *catalog, const struct common *common)
 {
 	struct lock_quorum *quorum = memory_new(sizeof *quorum + common->peers.count * sizeof quorum->server[0]);
 
-	quorum->remote = remote;
+	quorum->runtime = runtime;
+	quorum->catalog = catalog;
 	quorum->common = common;
 	return quorum;
 }
@@ -83,7 +85,7 @@ static bool is_taken(const struct lock_quorum *quorum, const struct id *key)
 /* A catalog entry is unverified, so it never maps two named peers to the same server. */
 static void identify(struct lock_quorum *quorum)
 {
-	const struct runtime *runtime = remote_runtime(quorum->remote);
+	const struct runtime *runtime = quorum->runtime;
 
 	for (size_t i = 0; i < quorum->common->peers.count; i++)
 		quorum->server[i].key = runtime_named_peer(runtime, i).peer;
@@ -93,7 +95,7 @@ static void identify(struct lock_quorum *quorum)
 
 		if (!id_is_zero(&server->key))
 			continue;
-		find_listed(server, &dial, remote_catalog(quorum->remote));
+		find_listed(server, &dial, quorum->catalog);
 		if (!is_taken(quorum, &server->listed))
 			server->key = server->listed;
 	}
@@ -103,8 +105,8 @@ static void identify(struct lock_quorum *quorum)
 static void probe(struct lock_quorum *quorum, size_t number)
 {
 	struct named_server *server = &quorum->server[number];
-	struct dial dial = runtime_named_peer(remote_runtime(quorum->remote), number);
-	msec now = remote_now(quorum->remote);
+	struct dial dial = runtime_named_peer(quorum->runtime, number);
+	msec now = runtime_now(quorum->runtime);
 	struct group_client_options options;
 
 	if (dial.count == 0 || now < server->probe_at)
@@ -116,7 +118,7 @@ static void probe(struct lock_quorum *quorum, size_t number)
 		.key = group_key(quorum->common, LOCK_GROUP_KIND, LOCK_GROUP_NAME, NULL),
 		.group = lock_service_group(quorum->common),
 		.peer = dial};
-	group_client_init_direct(&server->probe, now, runtime_node(remote_runtime(quorum->remote)), &options);
+	group_client_init_direct(&server->probe, now, runtime_node(quorum->runtime), &options);
 	server->probe_at = now + PROBE_AGAIN;
 	memory_wipe(&options, sizeof options);
 }
@@ -153,7 +155,7 @@ static bool is_listed(const struct client_status *status, const struct id *peer)
 /* A server whose key is not known could be any member. */
 bool lock_quorum_has_retired(const struct lock_quorum *quorum, const struct client_status *status)
 {
-	const struct catalog *catalog = remote_catalog(quorum->remote);
+	const struct catalog *catalog = quorum->catalog;
 
 	for (size_t i = 0; i < quorum->common->peers.count; i++) {
 		const struct id *key = &quorum->server[i].key;
@@ -171,7 +173,7 @@ bool lock_quorum_is_elsewhere(const struct lock_quorum *quorum, const struct cli
 
 	for (size_t i = 0; i < quorum->common->peers.count; i++) {
 		const struct id *key = &quorum->server[i].key;
-		const struct catalog_peer *peer = catalog_find(remote_catalog(quorum->remote), key);
+		const struct catalog_peer *peer = catalog_find(quorum->catalog, key);
 
 		if (is_member(status, key))
 			here++;
@@ -194,7 +196,7 @@ static void add_missing(char list[LOCK_QUORUM_MISSING_SIZE], const char *named)
 
 bool lock_quorum_holds(struct lock_quorum *quorum, struct client_status *status, char missing[LOCK_QUORUM_MISSING_SIZE])
 {
-	const struct catalog *catalog = remote_catalog(quorum->remote);
+	const struct catalog *catalog = quorum->catalog;
 	const struct texts *named = &quorum->common->peers;
 	struct id *counted = memory_new((named->count + 1) * sizeof *counted);
 	const char **text = memory_new((named->count + 1) * sizeof *text);

@@ -1,0 +1,12 @@
+/*
+ * lock_check.h - applies the majority check of a lock client to the overview, with the servers that `lock` would use.
+ */
+#ifndef STATUS_LOCK_CHECK_H
+#define STATUS_LOCK_CHECK_H
+
+#include "cmd/client/view.h"
+
+/* Call it after overview_judge, to which it adds its result. Takes no lock. Blocks for a second if the check fails. */
+void lock_check(struct network_view *view);
+
+#endif

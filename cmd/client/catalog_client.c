@@ -62,9 +62,8 @@ void catalog_client_warn(const struct catalog_client *client)
 {
 	const char *cause = find_cause(client);
 
-	warn("no node of network '%s' answers yet: %s%s%s%s", client->common.network_text,
-		error_is_of_release(client->fetch.failure) ? "the contacted node " : "", error_text(client->fetch.failure),
-		cause ? "; " : "", cause ? cause : "");
+	warn("no node of network '%s' answers yet: the contacted node %s%s%s", client->common.network_text,
+		error_text(client->fetch.failure), cause ? "; " : "", cause ? cause : "");
 }
 
 const char *catalog_client_path_cause(const struct catalog_client *client, const struct id *peer, enum error failure)
@@ -432,7 +431,7 @@ _Noreturn void catalog_client_fail(const struct catalog_client *client, int stat
 		fail(status, error_name(client->fetch.failure), NULL,
 			"the contacted node %s: it is not in network '%s', or its peer id differs from the one in -p",
 			error_text(client->fetch.failure), common->network_text);
-	fail(status, "no-answer", hints, "no node of network '%s' answered: %s%s", common->network_text,
+	fail(status, "no-answer", hints, "no node of network '%s' answered: the contacted node %s%s", common->network_text,
 		error_text(client->fetch.failure), detail);
 }
 

@@ -165,8 +165,8 @@ static void report_missing(struct remote *remote, int status)
 			"a member of %s '%s' cannot reach its leader or write to its disk, and no other member answered",
 			wanted->kind, wanted->name);
 	else if (remote->client.found.group.members > 0)
-		report("no-answer", NULL, "no member of %s '%s' answered: %s%s%s", wanted->kind, wanted->name,
-			error_text(remote->client.failure), *cause ? "; " : "", cause);
+		report("no-answer", NULL, "no member of %s '%s' answered: the contacted member %s%s%s", wanted->kind,
+			wanted->name, error_text(remote->client.failure), *cause ? "; " : "", cause);
 	else
 		report_not_found(remote);
 }

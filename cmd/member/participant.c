@@ -169,8 +169,8 @@ static int take_part(struct participant *participant, msec now, const struct asy
 		participant_faults_open(participant, now);
 		return EXIT_YES;
 	}
-	report("storage", NULL, "the data in '%s' does not belong to this %s: %s",
-		wanted->data, wanted->kind, error_text(error));
+	report("storage", NULL, "the data in '%s' does not belong to this %s (%s)",
+		wanted->data, wanted->kind, error_name(error));
 	return EXIT_DATA;
 }
 

@@ -343,7 +343,9 @@ const char *inquiry_failure(const struct ca_inquiry *inquiry)
 
 	if (client->fetch.answers > 0)
 		return NULL;
-	return client->found_no_peer ? "none was found; use -p HOST:PORT" : error_text(client->fetch.failure);
+	static char text[160];
+	snprintf(text, sizeof text, "the contacted node %s", error_text(client->fetch.failure));
+	return client->found_no_peer ? "none was found; use -p HOST:PORT" : text;
 }
 
 void inquiry_label(const struct ca_inquiry *inquiry, const struct census_node *node, char out[INQUIRY_LABEL_SIZE])

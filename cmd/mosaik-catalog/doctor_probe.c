@@ -72,7 +72,7 @@ void doctor_report_failure(struct doctor *doctor, const char *token, enum error 
 			token, cause ? cause : "check whether the host is down, and open the UDP port");
 		break;
 	default:
-		doctor_say(doctor, DOCTOR_FAIL, "reach", "%s: %s", token, error_text(failure));
+		doctor_say(doctor, DOCTOR_FAIL, "reach", "%s: the node %s", token, error_text(failure));
 	}
 }
 

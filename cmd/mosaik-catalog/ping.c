@@ -136,8 +136,8 @@ int ping_run(const struct catalog_settings *settings, int count, char **operand)
 	ping = measure(&guest, settings->count > 0 ? settings->count : ROUNDS);
 	status = catalog_client_close(&guest, EXIT_YES);
 	if (ping.count == 0 && (status == EXIT_UNAVAILABLE || status == EXIT_DEADLINE))
-		fail(EXIT_UNAVAILABLE, "no-answer", NULL, "'%s' does not answer: %s", operand[1],
-			status == EXIT_DEADLINE ? "no response within the timeout (-W)" : error_text(guest.fetch.failure));
+		fail(EXIT_UNAVAILABLE, "no-answer", NULL, "'%s' %s", operand[1],
+			status == EXIT_DEADLINE ? "does not answer within the timeout (-W)" : error_text(guest.fetch.failure));
 	if (ping.count == 0 && (status == EXIT_REFUSED || status == EXIT_PROTOCOL))
 		catalog_client_fail(&guest, status);
 	if (ping.count == 0)

@@ -230,7 +230,7 @@ static void warn_lost(const struct consume *consume, const struct streams_fact *
 	} else if (lost->reason == ERROR_GRACEFUL) {
 		warn("producer %s left without an end marker: it may have had more to send", peer);
 	} else {
-		warn("producer %s: %s", peer, error_text(lost->reason));
+		warn("producer %s %s", peer, error_text(lost->reason));
 	}
 }
 

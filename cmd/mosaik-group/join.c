@@ -88,7 +88,7 @@ static void on_result(struct join *join, const struct group_fact *fact)
 		warn("record %" PRIu64 " of stdin was refused: %.*s", fact->ticket, (int)text.size, (const char *)text.data);
 		return;
 	}
-	report(error_name(fact->reason), NULL, "record %" PRIu64 " of stdin was not committed: %s", fact->ticket,
+	report(error_name(fact->reason), NULL, "record %" PRIu64 " of stdin is not confirmed: this member %s", fact->ticket,
 		error_text(fact->reason));
 	stop(join, fact->reason == ERROR_INDETERMINATE ? EXIT_DEADLINE : EXIT_TEMPORARY);
 }

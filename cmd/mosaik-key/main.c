@@ -88,7 +88,7 @@ static bool generate(const char *path, const char *lost, struct keypair *pair)
 		fail(EXIT_IO, "exists", (const char *const[]){lost, NULL}, "'%s' exists, and was not overwritten", path);
 	if (error != OK)
 		fail(EXIT_IO, "key", error == ERROR_SYSTEM ? key_file_hints(errno) : NULL, "cannot write '%s': %s", path,
-			error == ERROR_SYSTEM ? strerror(errno) : error_text(error));
+			error == ERROR_SYSTEM ? strerror(errno) : error_name(error));
 	return true;
 }
 

@@ -106,7 +106,7 @@ static void warn_of(const struct streams_fact *fact)
 		warn("producer %s %s", peer,
 			fact->was_there ? "says that this host lacks the permission work" : "lacks the permission write");
 	else if (fact->kind == CONSUMER_LOST && !fact->retry_failed)
-		warn("producer %s: %s", peer, error_text(fact->reason));
+		warn("producer %s %s", peer, error_text(fact->reason));
 	else if (fact->kind == CONSUMER_SUBSCRIBED && fact->is_older)
 		warn("producer %s was restored from an older copy; records that may repeat are marked as redelivered", peer);
 }

@@ -32,16 +32,16 @@ static const char *group_name(const struct streams_fact *fact, msec now, char ou
 
 static void warn_awaited(const char *peer, const struct streams_fact *fact)
 {
-	const char *why = fact->reason == ERROR_CANCELLED ? "it stopped reading" : error_text(fact->reason);
+	const char *why = fact->reason == ERROR_CANCELLED ? "stopped reading" : error_text(fact->reason);
 
 	if (!id_is_zero(&fact->group))
-		warn("consumer %s is gone: %s; %" PRIu64 " records that it had not acknowledged return to its group", peer, why,
-			fact->untaken);
+		warn("consumer %s is gone: it %s; %" PRIu64 " records that it had not acknowledged return to its group", peer,
+			why, fact->untaken);
 	else if (fact->untaken > 0)
-		warn("consumer %s is gone: %s; %" PRIu64 " records are held for it or for the next consumer", peer, why,
+		warn("consumer %s is gone: it %s; %" PRIu64 " records are held for it or for the next consumer", peer, why,
 			fact->untaken);
 	else if (fact->reason != ERROR_READER_STOPPED)
-		warn("consumer %s is gone: %s", peer, why);
+		warn("consumer %s is gone: it %s", peer, why);
 }
 
 static const char *stall_cause(const struct messages *messages, const struct streams_fact *fact)
@@ -85,7 +85,7 @@ static void warn_departure(const struct messages *messages, const struct streams
 	} else if (fact->is_awaited) {
 		warn_awaited(peer, fact);
 	} else if (!is_orderly) {
-		warn("consumer %s is gone: %s; it left %" PRIu64 " records unacknowledged", peer, error_text(fact->reason),
+		warn("consumer %s is gone: it %s; it left %" PRIu64 " records unacknowledged", peer, error_text(fact->reason),
 			fact->untaken);
 	}
 }

@@ -256,7 +256,7 @@ static void open_runtime(struct session *session, const struct session_options *
 		fail(EXIT_SYSTEM, "bind", errno == EADDRINUSE ? bind_hints : NULL, "cannot open a UDP socket on %s: %s", what, strerror(errno));
 	if (error == ERROR_BAD_TEXT)
 		usage_error("'%s' is not an address (HOST:PORT, or PEERID@HOST:PORT for a peer)", what);
-	fail(EXIT_SYSTEM, error_name(error), NULL, "cannot start: %s", error_text(error));
+	fail(EXIT_SYSTEM, error_name(error), NULL, "cannot start: this node %s", error_text(error));
 }
 
 void session_open(struct session *session, const struct session_options *options)

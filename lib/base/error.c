@@ -1,8 +1,8 @@
 /*
  * error.c - names, texts and close codes of errors, in one table.
  *
- * Where a peer is to blame, the text completes "peer X ..."; elsewhere it stands alone, so that a program can append it
- * to whatever it was doing. Close codes below 1000 concern the whole connection, 1xxxx streams, 3xxxx groups.
+ * Every text completes "peer X ...", and every caller puts the peer before it.
+ * Close codes below 1000 concern the whole connection, 1xxxx streams, 3xxxx groups.
  */
 #include "base/error.h"
 
@@ -54,24 +54,24 @@ static const struct error_row rows[ERROR_COUNT] = {
 	[ERROR_WRONG_PEER] = {"wrong-peer", "answered with an unexpected peer id", 0},
 	[ERROR_HANDSHAKE] = {"handshake", "failed the handshake", 0},
 	[ERROR_NO_ANSWER] = {"no-answer", "does not answer", 0},
-	[ERROR_REFUSED] = {"refused", "no process listens on that port", 0},
+	[ERROR_REFUSED] = {"refused", "is not listening on that port", 0},
 	[ERROR_UNREACHABLE] = {"unreachable", "cannot be reached at any known address", 0},
 	[ERROR_IDLE] = {"idle", "stopped responding", 0},
 	[ERROR_READER_STOPPED] = {"reader-stopped", "was stopped before it finished reading", 0},
 	[ERROR_READER_FAILED] = {"reader-failed", "failed before it processed all records", 0},
-	[ERROR_NEAR_HEX] = {"near-hex", "looks like a mistyped id: an id is 64 hex digits", 0},
-	[ERROR_BAD_TEXT] = {"bad-text", "is not of the expected form", 0},
-	[ERROR_BAD_SIGNATURE] = {"bad-signature", "has a signature that does not match", 0},
-	[ERROR_BAD_KEY] = {"bad-key", "is not a usable Ed25519 key", 0},
-	[ERROR_STALE] = {"stale", "is out of date", 0},
+	[ERROR_NEAR_HEX] = {"near-hex", "gave a mistyped id: an id is 64 hex digits", 0},
+	[ERROR_BAD_TEXT] = {"bad-text", "gave input of an unexpected form", 0},
+	[ERROR_BAD_SIGNATURE] = {"bad-signature", "sent a signature that does not match", 0},
+	[ERROR_BAD_KEY] = {"bad-key", "has no usable Ed25519 key", 0},
+	[ERROR_STALE] = {"stale", "has outdated data", 0},
 	[ERROR_FULL] = {"full", "would exceed a limit", 0},
-	[ERROR_SYSTEM] = {"system", "a system call failed", 0},
+	[ERROR_SYSTEM] = {"system", "had a system call fail", 0},
 	[ERROR_NOT_LEADER] = {"no-leader", "has no leader for the request", 30503},
 	[ERROR_BUSY] = {"busy", "has too many requests in flight", 0},
 	[ERROR_FROZEN] = {"frozen", "does not serve clients while the group has two histories", 0},
 	[ERROR_TIMEOUT] = {"timeout", "did not answer before the deadline", 0},
 	[ERROR_INDETERMINATE] = {"indeterminate", "may or may not have applied the write", 0},
-	[ERROR_OLDER_MEMBER] = {"older-member", "has a member of an older version, which does not support that command", 0},
+	[ERROR_OLDER_MEMBER] = {"older-member", "is in a group with a member of an older version, which does not support that command", 0},
 };
 
 static const struct error_row *row_of(enum error error)

@@ -240,7 +240,7 @@ without_reader() {
 
 @test "a host that nobody knows is no reason to wait for the deadline" {
 	run -69 mosaik-catalog -q -p nobody.invalid:5 peers
-	[ "$output" = "mosaik-catalog: error[no-answer]: no node of network '$MOSAIK_NETWORK' answered: cannot be reached at any known address" ]
+	[ "$output" = "mosaik-catalog: error[no-answer]: no node of network '$MOSAIK_NETWORK' answered: the contacted node cannot be reached at any known address" ]
 	run -69 mosaik-map -q -p nobody.invalid:5 get s k -w 200ms
 	ready mosaik-bootstrap -b 127.0.0.1:0 >token
 	known=127.0.0.1
@@ -296,7 +296,7 @@ without_reader() {
 		read -r -a arguments <<<"$words"
 		run --separate-stderr "mosaik-${arguments[0]}" --no-local -p 127.0.0.1:1 -w inf -W 2 "${arguments[@]:1}"
 		[ "$status" = 124 ]
-		[[ ${stderr_lines[0]} == "mosaik-${arguments[0]}: warning: no node of network '$MOSAIK_NETWORK' answers yet: no process listens on that port" ]]
+		[[ ${stderr_lines[0]} == "mosaik-${arguments[0]}: warning: no node of network '$MOSAIK_NETWORK' answers yet: the contacted node is not listening on that port" ]]
 	done
 	run --separate-stderr -124 mosaik-consume -q --no-local -p 127.0.0.1:1 -W 2 s
 	[[ $stderr != *warning* ]]

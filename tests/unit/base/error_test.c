@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include <stdio.h>
 #include <string.h>
 
 static void names_are_kebab_case_and_unique(void **state)
@@ -71,9 +72,25 @@ static void private_errors_travel_as_unexpected_close(void **state)
 	assert_int_equal(error_from_close_code(65536 + 204), ERROR_UNEXPECTED_CLOSE);
 }
 
+static void every_text_starts_with_a_verb_whose_subject_is_the_peer(void **state)
+{
+	static const char verbs[] = " is was has had does did cannot may would runs requires says sent gave read shut ";
+
+	(void)state;
+	for (int i = 0; i < ERROR_COUNT; i++) {
+		const char *text = error_text((enum error)i);
+		char first[32];
+
+		snprintf(first, sizeof first, " %.*s ", (int)strcspn(text, " "), text);
+		if (!strstr(verbs, first) && !strstr(first, "ed "))
+			fail_msg("'the peer %s' does not have a known verb", text);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(every_text_starts_with_a_verb_whose_subject_is_the_peer),
 		cmocka_unit_test(names_are_kebab_case_and_unique),
 		cmocka_unit_test(close_codes_are_the_documented_ones),
 		cmocka_unit_test(who_is_called_older_hears_of_a_newer_one),

@@ -248,8 +248,13 @@ static bool begin_takeover(struct served_store *store)
 	struct session *session = store->stores->session;
 	struct id group;
 
-	if (store->is_configured && store_line_group(&store->line, session->common, &group))
-		store->takeover = takeover_new(session, &options);
+	if (!store->is_configured || !store_line_group(&store->line, session->common, &group))
+		return false;
+	if (takeover_must_wait(session, &options)) {
+		retry_later(store, runtime_now(session->runtime));
+		return true;
+	}
+	store->takeover = takeover_new(session, &options);
 	if (!store->takeover)
 		return false;
 	store->phase = STORE_TAKEN_OVER;

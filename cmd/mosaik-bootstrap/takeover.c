@@ -3,6 +3,8 @@
  */
 #include "cmd/mosaik-bootstrap/takeover.h"
 
+#include <errno.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -80,6 +82,25 @@ struct takeover {
 	msec retry_at;
 	bool has_warned;
 };
+
+bool takeover_must_wait(const struct session *session, const struct participant_options *options)
+{
+	char path[STORE_PATH_MAX], name[ID_TEXT_SIZE];
+	int lock;
+
+	if (!data_key_has_other(options->data, &session->identity.public_key))
+		return false;
+	const struct id group = participant_group(session->common, options);
+	id_format(&group, name);
+	int error = snprintf(path, sizeof path, "%s/%s", options->data, name) < STORE_PATH_MAX
+		? store_directory_lock(path, &lock)
+		: ENAMETOOLONG;
+	if (error == 0)
+		store_directory_unlock(lock);
+	else if (error == EBUSY)
+		(void)participant_tell_trouble(options, STORE_IN_USE);
+	return error == EBUSY;
+}
 
 struct takeover *takeover_new(struct session *session, const struct participant_options *options)
 {

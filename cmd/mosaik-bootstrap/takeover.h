@@ -16,6 +16,9 @@
  */
 void takeover_key(const struct common *common, const struct texts *lines, const char *data, const char *key);
 
+/* Returns whether a `serve` or `join` still has the store open, so that its owner cannot be read yet. Reports that. */
+bool takeover_must_wait(const struct session *session, const struct participant_options *options);
+
 struct takeover;
 
 /*

@@ -157,6 +157,15 @@ patiently() { "$@" -w "$(scaled 20)" -W "$(scaled 20)"; }
 	patiently mosaik-set has users alice
 }
 
+@test "a daemon that starts before serve has stopped waits for the store, and reports no lost key" {
+	replicas set users a -- --data d
+	background mosaik-bootstrap --data d --serve 'set users --lan' >token 2>daemon.err
+	eventually test -s token
+	stop "$pid_a"
+	eventually grep -q "set 'users' belongs to the key in" daemon.err
+	run -1 grep -F 'error[identity]' daemon.err
+}
+
 @test "with several keys, the daemon quarantines an old copy only after it has found that history's leader" {
 	replicas set users a b c -- --data %NAME.d
 	eventually replicas_vote a b c

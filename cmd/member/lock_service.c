@@ -17,6 +17,7 @@
 #include "os/copy_stamp.h"
 #include "os/directory_move.h"
 #include "locks/lock_server.h"
+#include "cmd/options/host_config.h"
 #include "groups/group_role.h"
 #include "os/host.h"
 
@@ -31,6 +32,7 @@ struct lock_service {
 	struct participant participant;   /* its session is NULL while it is closed */
 	struct lock_server server;
 	uint8_t expect;
+	bool may_bootstrap;
 	msec reopen_at; /* after a storage failure; MSEC_NEVER: there was none, or the store is being read */
 	msec reopen_delay;
 	msec check_at;
@@ -311,6 +313,17 @@ static const struct participant_options member = {.kind = LOCK_GROUP_KIND,
 	.tell_changes = true,
 	.is_lock_group = true};
 
+/* On a configured host, a command that bootstraps while the daemons are out of reach would grant their locks again. */
+static bool may_bootstrap(const struct lock_service *lock_service, const struct session_options *how)
+{
+	const struct common *common = how ? how->common : lock_service->session->common;
+
+	if ((!how && lock_service->session->is_daemon) || (common->peers.count > 0 && lock_service->expect > 1))
+		return true;
+	enum host_membership membership = host_config_membership(&common->network);
+	return membership == HOST_OUTSIDE || membership == HOST_PROBABLY_OUTSIDE;
+}
+
 static struct participant_options options_of(struct lock_service *lock_service)
 {
 	struct participant_options options = member;
@@ -319,6 +332,7 @@ static struct participant_options options_of(struct lock_service *lock_service)
 	options.data = lock_service->data;
 	options.expect = lock_service->expect;
 	lock_server_prepare(&lock_service->server, &options.preference, &options.join_only);
+	options.join_only |= !lock_service->may_bootstrap;
 	return options;
 }
 
@@ -397,6 +411,7 @@ struct lock_service *lock_service_open(struct session *session, const struct ses
 
 	lock_service->session = session;
 	lock_service->expect = options->expect;
+	lock_service->may_bootstrap = may_bootstrap(lock_service, how);
 	lock_service->reopen_at = MSEC_NEVER;
 	lock_service->directory_fd = -1;
 	if (options->above)

@@ -97,7 +97,7 @@ void overview_end_report(struct overview *overview, const struct id *peer, bool 
 
 /* required: the stores that must exist, each as NAME, "KIND NAME" or at least 10 digits of its id. */
 void overview_judge(struct overview *overview, char *const *required, size_t count);
-/* After overview_judge, for a store with a source: its voters, and the replicas that follow its leader. The caller frees them. */
+/* After overview_judge, for a store with a source: a list of its voters and its leader's followers. The caller frees it. */
 struct group_member *overview_members(const struct overview_store *store, size_t *count);
 /* After overview_judge: the reasons why a lock client on this host would get no lock. servers: those that the group lacks. */
 void overview_add_no_majority(struct overview *overview, const char *servers, bool are_remembered);

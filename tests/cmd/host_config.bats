@@ -106,6 +106,12 @@ lists_other() { "$@" mosaik-catalog peers -o host | grep -qx other; }
 	eventually test -e ran
 }
 
+@test "a command that is a lock server does not bootstrap the lock group of a configured host" {
+	run -124 mosaik-group lock backup --expect 1 -b "$other" -W 6 -- true
+	start_service
+	mosaik-group lock backup --expect 1 -b "$other" -W "$(scaled 60)" -- true
+}
+
 # outsider COMMAND...: sees ./etc as /etc and ./state as /var/lib, and has no privilege that overrides a file's mode.
 outsider() {
 	unshare -rm sh -c 'mount --bind state /var/lib && mount --bind etc /etc &&

@@ -171,7 +171,7 @@ int enqueue_run(const struct produce_settings *settings, const struct id *stream
 	record_reader_on_long(enqueue.reader, settings->on_long);
 	status = store_all(&enqueue, stream);
 	if (status == 0)
-		too_long_print_total(enqueue.reader);
+		too_long_print_total(record_reader_long(enqueue.reader));
 	inbox_writer_close(enqueue.writer);
 	record_reader_free(enqueue.reader);
 	close(enqueue.signals);

@@ -56,12 +56,12 @@ void intake_open(struct record_intake *intake, struct uv_loop_s *loop, const str
 	*intake = (struct record_intake){.settings = settings,
 		.tee = tee,
 		.stop_by = MSEC_NEVER,
-		.is_readable = !settings->collect};
+		.is_readable = !settings->collect && settings->files.count == 0};
 	intake->reader = record_reader_new(settings->message ? FRAMING_WHOLE : settings->common.framing, settings->max_record);
 	record_reader_on_long(intake->reader, settings->on_long);
 	if (settings->message)
 		take_message(intake, settings->message);
-	else if (!settings->collect)
+	else if (intake->is_readable)
 		intake->input = input_open(loop, STDIN_FILENO, on_input, intake);
 }
 

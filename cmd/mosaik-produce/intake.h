@@ -28,7 +28,7 @@ struct record_intake {
 	uint64_t long_warned;   /* see too_long_next_batch */
 };
 
-/* With --collect there is no input, and it ends only through intake_stop. tee: borrowed; NULL: none. */
+/* With --collect or --file there is no input, and it ends only through intake_stop. tee: borrowed; NULL: none. */
 void intake_open(struct record_intake *intake, struct uv_loop_s *loop, const struct produce_settings *settings,
 	struct aside *tee);
 /* An input that a router fills with intake_put. Its records have already been read from stdin, so a stop keeps them. */

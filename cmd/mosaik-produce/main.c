@@ -31,6 +31,11 @@ static const char *state_of(const struct subscription_stats *channel)
 	return channel->ended ? "ended" : channel->queued > 0 ? "behind" : "running";
 }
 
+static struct long_records long_records_of(const struct produce *produce)
+{
+	return produce->settings.files.count > 0 ? produce->file_input.long_lines : record_reader_long(produce->intake.reader);
+}
+
 void produce_print_stats(struct produce *produce, msec now)
 {
 	struct stats stats = stats_begin("mosaik-produce", produce->settings.common.json);
@@ -48,8 +53,8 @@ void produce_print_stats(struct produce *produce, msec now)
 	stats_number(&stats, "waiting", produce->producer ? producer_waiting(produce->producer) : 0);
 	stats_number(&stats, "refused", produce->messages.refused);
 	stats_number(&stats, "undelivered", produce->dead_letters.records);
-	stats_number(&stats, "skipped", record_reader_long(produce->intake.reader).skipped);
-	stats_number(&stats, "cut", record_reader_long(produce->intake.reader).cut);
+	stats_number(&stats, "skipped", long_records_of(produce).skipped);
+	stats_number(&stats, "cut", long_records_of(produce).cut);
 	stats_number(&stats, "backlog", backlog.records);
 	stats_number(&stats, "backlog_bytes", backlog.bytes);
 	stats_seconds(&stats, "seconds", now - produce->session->started_at);
@@ -180,7 +185,8 @@ static void leave(struct produce *produce, msec now, enum publisher_cause cause)
 
 	if (cause == PUBLISHER_TIMED_OUT && produce->session->died_of == 0)
 		report("deadline", NULL, "the timeout (-W) expired");
-	too_long_print_total(produce->intake.reader);
+	file_input_close(&produce->file_input);
+	too_long_print_total(long_records_of(produce));
 	if (session_stats_last(produce->session))
 		produce_print_stats(produce, now);
 	progress_end(&produce->progress);
@@ -273,6 +279,8 @@ static enum publisher_fed feed(void *self, msec now)
 	size_t work = 0;
 
 	collector_turn(&produce->hub, now);
+	if (!produce->intake.has_ended && !dead_letters_are_full(&produce->dead_letters))
+		file_input_feed(&produce->file_input, now);
 	while (status == STDIO_OK && work < TURN_BYTES) {
 		size_t most = send_batches(produce, now) ? may_read(produce) : 0;
 
@@ -349,6 +357,7 @@ static void turn(void *self, msec now)
 
 	if (!serve_outputs(produce, now))
 		return;
+	file_input_turn(&produce->file_input, now);
 	if (!produce->router && session_stats_due(produce->session, now))
 		produce_print_stats(produce, now);
 	progress_show(&produce->progress, now, &(struct progress_now){produce->publisher.records + produce->hub.records,
@@ -368,6 +377,7 @@ static msec deadline(void *self)
 
 	if (produce->intake.stop_by > now)
 		due = msec_min(due, produce->intake.stop_by);
+	due = msec_min(due, file_input_deadline(&produce->file_input));
 	return msec_min(due, produce->progress.due);
 }
 
@@ -429,6 +439,15 @@ static void open_producer(struct produce *produce)
 	produce->producer = produce->publisher.spool.producer;
 }
 
+static void open_files(struct produce *produce)
+{
+	struct id stream = spool_journal_id(&produce->settings, produce->stream);
+
+	produce->file_input = (struct file_input){.settings = &produce->settings, .runtime = produce->session->runtime,
+		.publisher = &produce->publisher, .journal = produce->files.journal};
+	file_input_open(&produce->file_input, &stream);
+}
+
 void produce_open(struct produce *produce)
 {
 	const struct produce_settings *settings = &produce->settings;
@@ -440,6 +459,8 @@ void produce_open(struct produce *produce)
 	open_asides(produce);
 	open_producer(produce);
 	collector_open(&produce->hub, &produce->publisher.spool, produce->session, settings, produce->stream);
+	if (settings->files.count > 0)
+		open_files(produce);
 	if (produce->router)
 		intake_open_routed(&produce->intake, settings);
 	else
@@ -498,6 +519,8 @@ int main(int argc, char **argv)
 		options_free(&command, &produce.settings);
 		return status;
 	}
+	if (first < argc - 1 && produce.settings.files.count > 0)
+		usage_error("unexpected operand '%s': quote the pattern of --file, or the shell expands it", argv[first]);
 	if (first != argc - 1)
 		usage_error(first == argc ? "missing operand: STREAM" : "unexpected operand '%s': several streams need -j", argv[argc - 1]);
 	options_id("stream", argv[first]);

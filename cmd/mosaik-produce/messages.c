@@ -159,6 +159,11 @@ void messages_on_journal(const struct journal_notice *notice)
 		warn("cut %" PRIu64 " bytes from the end of '%s': the last run did not finish writing them", notice->bytes,
 			notice->file);
 		break;
+	case JOURNAL_POSITIONS_CUT:
+		warn("cut %" PRIu64
+		     " unreadable bytes from the end of '%s'; unless a crash left them, --file repeats some lines",
+			notice->bytes, notice->file);
+		break;
 	case JOURNAL_DAMAGED:
 		if (notice->count == 0)
 			report("damaged", NULL, "'%s' is damaged, but no record in it is known to be lost", notice->file);

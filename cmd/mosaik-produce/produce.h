@@ -7,6 +7,7 @@
 #include "cmd/io/stats.h"
 #include "cmd/mosaik-produce/collector.h"
 #include "cmd/mosaik-produce/dead_letters.h"
+#include "cmd/mosaik-produce/file_input.h"
 #include "cmd/mosaik-produce/intake.h"
 #include "cmd/mosaik-produce/messages.h"
 #include "cmd/mosaik-produce/replies.h"
@@ -24,6 +25,7 @@ struct produce {
 	struct rule accept;
 	struct rule counted;         /* --consumer-tag */
 	struct record_intake intake;
+	struct file_input file_input;
 	struct publisher publisher;
 	struct journal_spool files;
 	int key_lock;                /* see spool_identity */

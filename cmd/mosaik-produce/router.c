@@ -123,7 +123,7 @@ static void stop_reading(struct router *router, bool is_complete)
 		return;
 	input_close(router->input);
 	router->input = NULL;
-	too_long_print_total(router->reader);
+	too_long_print_total(record_reader_long(router->reader));
 	for (size_t i = 0; i < router->count; i++)
 		intake_put_end(&router->lane[i]->produce.intake, is_complete);
 	runtime_again(router->session.runtime);
@@ -345,7 +345,7 @@ static void check(const struct produce_settings *settings, char *const *stream, 
 	} single[] = {{settings->message != NULL, "-m"}, {settings->tee, "--tee"}, {settings->replies, "--replies"},
 		{settings->undelivered != NULL, "--undelivered"}, {settings->collect != NULL, "--collect"},
 		{settings->enqueue, "--enqueue"}, {settings->rewind != NULL, "--rewind"},
-		{settings->delete_group != NULL, "--delete-group"}};
+		{settings->delete_group != NULL, "--delete-group"}, {settings->files.count > 0, "--file"}};
 
 	for (size_t i = 0; i < sizeof single / sizeof single[0]; i++)
 		if (single[i].is_given)

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #define FIELD(member, type) OPTION_FIELD(struct produce_settings, member, type)
 
@@ -26,12 +27,12 @@ static const struct option_row rows[] = {
 		"wait for N consumers (1; 0 with --keep or --data)"},
 	{0, "max-consumers", OPTION_POSITIVE, FIELD(max_consumers, uint64_t), "N", "MOSAIK_MAX_CONSUMERS",
 		"serve at most N consumers; further ones wait"},
-	{0, "accept-tag", OPTION_TEXTS, FIELD(accept_tags, struct texts), "TAG", "MOSAIK_ACCEPT_TAGS",
-		"refuse consumers without TAG"},
+	{0, "accept-tag", OPTION_TEXTS, FIELD(accept_tags, struct texts), "TAG", "MOSAIK_ACCEPT_TAGS", NULL},
 	{0, "on-slow", OPTION_TEXT, FIELD(on_slow_text, const char *), "POLICY", "MOSAIK_ON_SLOW",
 		"slow consumers: block (default), disconnect, drop"},
 	{0, "keep", OPTION_TEXT, FIELD(keep_text, const char *), "SIZE", "MOSAIK_KEEP", "retain records for consumers that connect later"},
 	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "store records in DIR, and resume after a restart"},
+	{0, "file", OPTION_TEXTS, FIELD(files, struct texts), "PATTERN", NULL, "follow these files instead of stdin; needs --data"},
 	{0, "collect", OPTION_TEXT, FIELD(collect, const char *), "STREAM", NULL, NULL},
 	{0, "enqueue", OPTION_FLAG, FIELD(enqueue, bool), NULL, NULL, "add records to --data DIR, and exit"},
 	{0, "follow", OPTION_FLAG, FIELD(follow, bool), NULL, NULL, NULL},
@@ -140,6 +141,29 @@ static void check_inbox(const struct produce_settings *settings)
 		usage_error("--rewind and --delete-group send no record, so -m does not apply");
 }
 
+static void check_files(const struct produce_settings *settings)
+{
+	const struct common *common = &settings->common;
+	struct stat about;
+
+	if (settings->files.count == 0)
+		return;
+	if (!settings->data)
+		usage_error("--file needs --data DIR, where it stores its positions");
+	if (settings->message || settings->tee || settings->collect || settings->enqueue || settings->rewind || settings->delete_group)
+		usage_error("--file cannot be used with -m, --tee, --collect, --enqueue, --rewind or --delete-group");
+	if (common->framing != FRAMING_LINES || common->null || common->json)
+		usage_error("--file sends each line unchanged, so it cannot be used with -0, -j or another framing");
+	for (size_t i = 0; i < settings->files.count; i++) {
+		const char *pattern = settings->files.text[i];
+
+		if (!*pattern || pattern[strlen(pattern) - 1] == '/' || (stat(pattern, &about) == 0 && !S_ISREG(about.st_mode)))
+			usage_error("--file: '%s' is not a regular file; give a file, or a pattern such as 'logs/*.log'", pattern);
+		if (strstr(pattern, "**/"))
+			usage_error("--file: '%s': ** is not supported; repeat --file with one * for each level of directories", pattern);
+	}
+}
+
 /* A maximum above the limit does no harm, but a minimum above it could never be met. */
 static void check_consumers(const struct produce_settings *settings)
 {
@@ -156,6 +180,7 @@ static void check(const void *of)
 	const struct produce_settings *settings = of;
 
 	check_inbox(settings);
+	check_files(settings);
 	check_consumers(settings);
 	if (settings->max_record == 0 || settings->max_record > RECORD_SIZE_LIMIT)
 		usage_error("--max-record must be between 1 and 1G");
@@ -192,7 +217,7 @@ const struct produce_settings settings_defaults = {
 };
 
 static const char *const examples[] = {
-	"tail -f app.log | mosaik-produce -n demo logs     send each line as a record",
+	"mosaik-produce -n demo --data d --file log logs   follow a log file",
 	"mosaik-produce -n demo -m 'hi there' hello        send one record",
 	"mosaik-produce -n demo -F raw backup < disk.img   send a byte stream",
 	"mosaik-produce -n demo --keep 64M logs            retain the last 64 MiB",

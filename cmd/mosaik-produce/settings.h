@@ -16,6 +16,7 @@ struct produce_settings {
 	msec keep_for;                 /* and: for this long */
 	const char *data;              /* directory; NULL: in memory only */
 	const char *collect;           /* the stream whose records we send; NULL: stdin */
+	struct texts files;            /* --file: patterns of the files to follow instead of stdin */
 	bool enqueue;                  /* write the input to the inbox of `data`, and exit */
 	bool follow;                   /* import the inbox also after the input has ended */
 	const char *rewind;            /* NAME=WHERE; NULL: none */

@@ -6,10 +6,12 @@
 
 #include "cmd/formats/framing.h"
 
+extern const char *const too_long_hints[]; /* for the error */
+
 /* Calls record_reader_batch and prints its warnings. Returns false if the input is invalid, after printing an error that ends
  * with `suffix`. *warned: initially 0; limits the number of warnings. */
 MUST_CHECK bool too_long_next_batch(struct record_reader *reader, uint64_t *warned, const char *suffix, struct blob **batch,
 	uint64_t *count);
-void too_long_print_total(const struct record_reader *reader);
+void too_long_print_total(struct long_records found);
 
 #endif

@@ -35,6 +35,7 @@ complete -c mosaik-produce -l on-slow -x -a 'block disconnect drop' -d 'choose t
 complete -c mosaik-produce -l buffer -x -d 'queue up to N records for a slow consumer'
 complete -c mosaik-produce -l keep -x -a 'all none' -d 'retain records for consumers that connect later'
 complete -c mosaik-produce -l data -r -F -d 'store records on disk, and resume after a restart'
+complete -c mosaik-produce -l file -r -F -d 'follow the files that match this pattern'
 complete -c mosaik-produce -l enqueue -d 'store the input in the inbox of --data and exit'
 complete -c mosaik-produce -l follow -d 'keep importing the inbox after the input ends'
 complete -c mosaik-produce -l rewind -x -d 'move a consumer group to another offset: NAME=WHERE'

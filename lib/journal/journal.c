@@ -78,6 +78,8 @@ bool journal_next_notice(struct journal *journal, struct journal_notice *out)
 	*out = (struct journal_notice){.kind = event.kind, .first = event.first, .count = event.count, .bytes = event.bytes};
 	if (event.kind == JOURNAL_TAIL_CUT || event.kind == JOURNAL_DAMAGED)
 		journal_segment_name(event.segment, name);
+	else if (event.kind == JOURNAL_POSITIONS_CUT)
+		snprintf(name, sizeof name, JOURNAL_POSITIONS_NAME);
 	id_format(&journal->options.stream, id);
 	snprintf(out->file, sizeof out->file, "%s/%s/%s", journal->options.directory, id, name);
 	return true;
@@ -113,6 +115,8 @@ static void journal_free(struct journal *journal)
 	journal_part_fini(&journal->reading.part);
 	for (size_t i = 0; i < sizeof queue / sizeof queue[0]; i++)
 		queue_fini(queue[i]);
+	buffer_fini(&journal->recovered_positions);
+	buffer_fini(&journal->positions);
 	journal_offsets_fini(&journal->state);
 	uv_sem_destroy(&journal->writer.done);
 	uv_sem_destroy(&journal->reader.done);
@@ -152,6 +156,21 @@ bool journal_task_end(struct journal *journal, struct journal_task *task)
 	return false;
 }
 
+static void finish_job(struct journal *journal)
+{
+	if (!journal->writer.is_running)
+		return;
+	wait_for(&journal->writer);
+	journal_write_collect(journal);
+}
+
+void journal_sync(struct journal *journal)
+{
+	finish_job(journal);
+	journal_write_now(journal);
+	journal_write_start(journal);
+}
+
 /* ---- opening ---- */
 
 static int open_directory(struct journal *journal)
@@ -167,6 +186,20 @@ static int open_directory(struct journal *journal)
 	return error;
 }
 
+static int load_positions(struct journal *journal)
+{
+	struct positions_limit limit = {journal->state.next, journal->state.run, journal->state.runs};
+	struct positions_found found;
+	int error = journal_positions_recover(journal->directory, limit, &found);
+
+	journal->recovered_positions = found.changes;
+	journal->job.has_positions = found.end > found.first;
+	journal->snapshot_end = UINT64_MAX;
+	if (found.unreadable > 0)
+		journal_notify(journal, (struct journal_event){.kind = JOURNAL_POSITIONS_CUT, .bytes = found.unreadable});
+	return error;
+}
+
 /* Reads the offsets file and the segments, and removes the clean-shutdown file. */
 static int load(struct journal *journal, bool *was_clean)
 {
@@ -179,6 +212,8 @@ static int load(struct journal *journal, bool *was_clean)
 	if (offsets_error != 0 && offsets_error != ENOENT && offsets_error != EBADMSG)
 		return offsets_error;
 	error = journal_recover(journal, offsets_error != 0);
+	if (error == 0)
+		error = load_positions(journal);
 	if (error != 0)
 		return error;
 	is_new = offsets_error == ENOENT && state->next == 0;
@@ -295,10 +330,7 @@ struct journal_closed journal_close(struct journal *journal)
 	ASSERT(!journal->is_closed);
 	journal->is_closed = true;
 	wait_for(&journal->reader);
-	if (journal->writer.is_running) {
-		wait_for(&journal->writer);
-		journal_write_collect(journal);
-	}
+	finish_job(journal);
 	journal->is_urgent = journal->is_urgent || (journal->is_dirty && queue_is_empty(&journal->waiting));
 	journal_write_now(journal);
 	if (journal->error != 0)

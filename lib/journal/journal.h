@@ -4,6 +4,7 @@
  *      lock
  *      places                     the offsets file: runs, retention, segments, synced end, consumer offsets (journal_offsets.h)
  *      places.spare               preallocated space for the next version of `places`
+ *      positions                  how far the input was read (journal_positions.h); exists only if it is used
  *      clean                      empty; exists only after a clean shutdown
  *      00000000000000000000       segments (journal_segment.h), each named by the offset of its first record
  *      00000000000000093812
@@ -83,6 +84,20 @@ uint64_t journal_offsets_version(const struct journal *journal);
 uint64_t journal_offsets_synced(const struct journal *journal);
 bool journal_offsets_are_blocked(const struct journal *journal); /* the last attempt to store them did not fit on the disk */
 
+/* ---- positions in the input ---- */
+
+struct journal_positions {
+	struct bytes changes; /* opaque; borrowed */
+	bool is_snapshot; /* they replace all earlier changes */
+	uint64_t end; /* the next start recovers them only if it has every record before this offset */
+};
+
+/* Call it before the last record below `end` is appended; the changes are then stored atomically with that record. */
+void journal_put_positions(struct journal *journal, const struct journal_positions *positions);
+/* The changes that earlier runs stored, concatenated from the last snapshot on. Borrowed until journal_put_positions. */
+struct bytes journal_recovered_positions(const struct journal *journal);
+void journal_sync(struct journal *journal); /* blocks until everything is stored, as far as it fits */
+
 /* ---- deleting ---- */
 
 struct journal_needs {
@@ -139,6 +154,7 @@ enum journal_notice_kind {
 	JOURNAL_TAIL_CUT, /* `bytes` after the last recorded sync were truncated from `file`; the next offset is `first` */
 	JOURNAL_DAMAGED, /* `count` records from `first` on are unreadable; sent once per run. count 0: the file header */
 	JOURNAL_OFFSETS_LOST, /* `file` is damaged or missing; all records are retained until the retention is replaced */
+	JOURNAL_POSITIONS_CUT, /* `bytes` at the end of `file` were torn or damaged, and were truncated */
 	JOURNAL_CLOCK_JUMPED /* forward by `count` msec; expiry ignores that for an hour */
 };
 

@@ -18,6 +18,7 @@
 
 #include "journal/journal.h"
 #include "journal/journal_offsets.h"
+#include "journal/journal_positions.h"
 #include "journal/journal_scan.h"
 
 #define JOURNAL_CURSORS 16       /* cached read positions, so that sequential reads need no search */
@@ -30,14 +31,18 @@ struct journal_job {
 	int directory;
 	struct journal_file tail;   /* the last segment; fd -1: not open yet, and to be created if `size` is 0 */
 	uint64_t marker;            /* the offset in the name of the marker file; 0: there is none */
+	bool has_positions;         /* the file `positions` has entries */
 
 	struct buffer offsets;    /* the encoded offsets file to write; empty: none */
 	struct queue to_delete;   /* uint64_t: segments to delete */
 	uint64_t first;           /* the first offset that remains after that */
 	struct queue batches;     /* struct journal_batch, borrowed from `waiting` */
+	struct buffer positions;  /* encoded entries, which are synced before the batches */
+	uint64_t compact_below;   /* see journal_positions_compact; UINT64_MAX: no compaction is due */
 	bool needs_offsets;       /* batches may be written only after the offsets file */
 
 	size_t written; /* batches that were synced */
+	size_t positions_written; /* bytes */
 	int offsets_error, batches_error;
 	size_t offsets_capacity; /* after the offsets file was written; see journal_offsets_capacity */
 };
@@ -105,6 +110,9 @@ struct journal {
 	bool is_deleting;
 	int offsets_full, batches_full;   /* ENOSPC or EDQUOT if the last attempt did not fit, else 0 */
 	bool may_retry;
+	struct buffer recovered_positions;
+	struct buffer positions;          /* encoded entries that are not synced yet */
+	uint64_t snapshot_end;            /* of a snapshot of positions that awaits a compaction; UINT64_MAX: none */
 	struct journal_job job;
 	struct journal_task writer;
 	uv_timer_t retry, checkpoint;

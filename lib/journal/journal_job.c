@@ -1,5 +1,5 @@
 /*
- * journal_job.c - one round of the writer thread: the last segment's header, the offsets file, deletions, batches.
+ * journal_job.c - one round of the writer thread: the last segment's header, the offsets file, deletions, positions, batches.
  *
  * The offsets file is written before segments are deleted, so that a missing segment always means damage. If the disk has no
  * room for it, an empty marker file records the deletion instead. Deletions precede batches, because they make room.
@@ -127,12 +127,32 @@ static int write_batches(struct journal_job *job)
 	return sync_error;
 }
 
+static int write_positions(struct journal_job *job)
+{
+	int error = journal_positions_append(job->directory, buffer_bytes(&job->positions), !job->has_positions);
+
+	if (error != 0)
+		return error;
+	job->has_positions = true;
+	job->positions_written = job->positions.size;
+	if (job->compact_below != UINT64_MAX)
+		error = journal_positions_compact(job->directory, job->compact_below);
+	return journal_job_is_full(error) ? 0 : error; /* the next snapshot causes another attempt */
+}
+
+static int write_input(struct journal_job *job)
+{
+	int error = job->positions.size > 0 ? write_positions(job) : 0;
+
+	return error != 0 || queue_is_empty(&job->batches) ? error : write_batches(job);
+}
+
 void journal_job_run(struct journal_job *job)
 {
 	/* The new segment comes first: older versions refuse it before any change, and it preserves the next offset. */
 	int tail_error = prepare_tail(job);
 
-	job->written = 0;
+	job->written = job->positions_written = 0;
 	job->offsets_error = 0;
 	if (job->offsets.size > 0)
 		write_offsets(job);
@@ -143,12 +163,12 @@ void journal_job_run(struct journal_job *job)
 		if (journal_job_is_full(tail_error))
 			tail_error = prepare_tail(job);
 	}
-	if (queue_is_empty(&job->batches))
+	if (queue_is_empty(&job->batches) && job->positions.size == 0)
 		job->batches_error = journal_job_is_full(tail_error) ? 0 : tail_error;
 	else if (tail_error != 0)
 		job->batches_error = tail_error;
 	else if (job->needs_offsets && job->offsets_error != 0)
 		job->batches_error = job->offsets_error;
 	else
-		job->batches_error = write_batches(job);
+		job->batches_error = write_input(job);
 }

@@ -47,20 +47,32 @@ static void choose_batches(struct journal *journal)
 		*(struct journal_batch *)queue_put(&journal->job.batches, sizeof *batch) = batch[i];
 }
 
+static void choose_positions(struct journal *journal)
+{
+	bool compacts = journal->positions.size > 0 && journal->snapshot_end <= journal->state.next;
+
+	buffer_append(&journal->job.positions, buffer_bytes(&journal->positions));
+	journal->job.compact_below = compacts ? journal->state.next : UINT64_MAX;
+	if (compacts)
+		journal->snapshot_end = UINT64_MAX;
+}
+
 /* Fills in the job. false: there is nothing to do now. */
 static bool plan(struct journal *journal)
 {
 	struct journal_job *job = &journal->job;
 	bool deletes = !queue_is_empty(&journal->to_delete), retries = journal->may_retry || deletes;
-	bool has_batches = !queue_is_empty(&journal->waiting) &&
+	bool has_input = (!queue_is_empty(&journal->waiting) || journal->positions.size > 0) &&
 		(retries || (journal->batches_full == 0 && journal->is_run_stored));
 	bool has_offsets = deletes || (journal->is_urgent && (retries || journal->offsets_full == 0));
 	struct queue empty = job->to_delete;
 
-	if (journal->error != 0 || (!has_batches && !has_offsets))
+	if (journal->error != 0 || (!has_input && !has_offsets))
 		return false;
 	ASSERT(queue_is_empty(&job->batches) && queue_is_empty(&job->to_delete) && job->offsets.size == 0);
-	if (has_batches)
+	if (has_input)
+		choose_positions(journal);
+	if (has_input && !queue_is_empty(&journal->waiting))
 		choose_batches(journal);
 	if (job->tail.first != journal_table_last(journal)->first) {
 		if (job->tail.fd >= 0)
@@ -106,8 +118,11 @@ void journal_write_collect(struct journal *journal)
 			journal->is_run_stored = true;
 		}
 	}
-	if (!queue_is_empty(&job->batches))
+	if (!queue_is_empty(&job->batches) || job->positions.size > 0)
 		journal->batches_full = batches_full;
+	if (job->positions_written > 0)
+		buffer_drop_front(&journal->positions, job->positions_written);
+	buffer_fini(&job->positions);
 	/* While a job without batches ran, journal_trim may have begun another segment. */
 	if (journal_table_last(journal)->first == job->tail.first)
 		journal_table_last(journal)->size = job->tail.size;
@@ -166,17 +181,19 @@ static void in_thread(uv_work_t *work)
 static void after_thread(uv_work_t *work, int status)
 {
 	struct journal *journal = work->data;
+	bool has_result = journal->writer.is_running; /* journal_sync may have collected it */
 
 	(void)status;
 	if (!journal_task_end(journal, &journal->writer))
 		return;
-	journal_write_collect(journal);
+	if (has_result)
+		journal_write_collect(journal);
 	journal_write_start(journal);
 }
 
 void journal_write_start(struct journal *journal)
 {
-	if (!journal->writer.is_running && plan(journal))
+	if (!journal->writer.is_queued && plan(journal))
 		journal_task_start(journal, &journal->writer, in_thread, after_thread);
 	if (journal->error != 0)
 		return;
@@ -247,6 +264,22 @@ void journal_put_offsets(struct journal *journal, struct bytes offsets)
 	journal->offsets_version++;
 	journal->is_urgent = true;
 	journal_write_start(journal);
+}
+
+void journal_put_positions(struct journal *journal, const struct journal_positions *positions)
+{
+	ASSERT(!journal->is_closed && positions->end >= journal->next);
+	journal_positions_encode(positions, journal->state.run[journal->state.runs - 1].number, &journal->positions);
+	buffer_fini(&journal->recovered_positions);
+	if (positions->is_snapshot && journal->snapshot_end == UINT64_MAX)
+		journal->snapshot_end = positions->end;
+	if (positions->end == journal->next)
+		journal_write_start(journal);
+}
+
+struct bytes journal_recovered_positions(const struct journal *journal)
+{
+	return buffer_bytes(&journal->recovered_positions);
 }
 
 size_t journal_offsets_reserved(const struct journal *journal)

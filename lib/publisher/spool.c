@@ -94,7 +94,7 @@ void spool_write(struct spool *spool, msec now, struct spool_batch batch)
 	uint64_t first = spool_written(spool), size = blob_size(batch.records);
 	spool->unsynced += size;
 	spool->space -= spool->space < size ? spool->space : size;
-	if (!batch.stamp.origin)
+	if (!batch.stamp.origin && !spool->can_reread)
 		ranges_add(&spool->sole_copies, first, first + batch.count);
 	spool->ops->append(spool->journal, batch);
 }

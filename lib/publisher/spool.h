@@ -48,6 +48,7 @@ struct spool {
 	void *listener;
 	enum deletion_rule rule;
 	size_t other_streams; /* that this process stores on the same disk */
+	bool can_reread; /* the next run reads unsynced records again, so they are not lost */
 
 	enum spool_phase phase;
 	struct buffer offsets; /* the consumer offsets as last given to the journal */

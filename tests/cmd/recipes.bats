@@ -29,11 +29,11 @@ stop() { # SIGNAL PID
 	status_of "$2"
 }
 
-# rotate FIRST LAST: enqueues a log file with these lines, and deletes it.
+# rotate FIRST LAST: rotates the log file, and writes these lines to the new one.
 rotate() {
-	seq "$1" "$2" >app.log.1
-	finish '--enqueue logs'
-	rm app.log.1
+	mkdir -p log
+	[ ! -e log/app.log ] || mv log/app.log "log/app.log-$((20260000 + $1))"
+	seq "$1" "$2" >log/app.log
 }
 
 has_lines() { [ "$(sort -u "$1" | wc -l)" -ge "$2" ]; }
@@ -54,7 +54,7 @@ END
 
 @test "log recipe: every line is archived once across graceful restarts" {
 	rotate 1 1000
-	start '--follow logs'
+	start --file
 	local producer=$pid
 	start '--as archive'
 	local archive=$pid
@@ -63,7 +63,7 @@ END
 	rotate 1001 2000
 	stop TERM "$producer"
 	rotate 2001 3000
-	start '--follow logs'
+	start --file
 	start '--as archive'
 	rotate 3001 4000
 	eventually has_lines all.log 4000
@@ -73,7 +73,7 @@ END
 
 @test "log recipe: no line is lost when either side is killed" {
 	local producer archive round
-	start '--follow logs'
+	start --file
 	producer=$pid
 	start '--as archive'
 	archive=$pid
@@ -82,7 +82,7 @@ END
 		eventually has_lines all.log "$((round * 20000 + 1))"
 		stop KILL "$producer"
 		[ "$round" != 1 ] || stop KILL "$archive"
-		start '--follow logs'
+		start --file
 		producer=$pid
 		[ "$round" != 1 ] || start '--as archive'
 	done
@@ -97,10 +97,10 @@ END
 @test "log recipe: the collector retains the lines after their producer has gone" {
 	start '--collect logs'
 	local collector=$pid
-	start '--follow logs'
+	start --file
 	local producer=$pid
-	printf '%s\n' 'INFO one' 'ERROR two' >app.log.1
-	finish '--enqueue logs'
+	mkdir log
+	printf '%s\n' 'INFO one' 'ERROR two' >log/app.log
 	collected() { [ "$(mosaik-consume --from begin --to end -W 5 all-logs | wc -l)" = 2 ]; }
 	eventually collected
 	stop TERM "$producer"
@@ -108,18 +108,6 @@ END
 	start '--collect logs'
 	finish '--from -1h' >errors
 	[ "$(cat errors)" = 'ERROR two' ]
-}
-
-@test "log recipe: tail sends lines as they are written" {
-	echo 'an old line' >app.log
-	mkfifo lines
-	# Each side of the pipeline is a child of the test, so that teardown ends both.
-	background bash -c "exec $(recipe 'tail -n 0' | cut -d '|' -f 1) >lines"
-	background bash -c "exec $(recipe 'tail -n 0' | cut -d '|' -f 2) <lines" 2>>recipe.err
-	start '--as archive'
-	is_following() { echo 'a new line' >>app.log && [ -s all.log ]; }
-	eventually is_following
-	[ "$(head -n 1 all.log)" = 'a new line' ]
 }
 
 @test "queue recipe: every job is done once although the worker and the producer are stopped" {

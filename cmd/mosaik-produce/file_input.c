@@ -1,0 +1,199 @@
+/* file_input.c - see file_input.h. */
+#include "cmd/mosaik-produce/file_input.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "cmd/mosaik-produce/too_long.h"
+#include "cmd/options/exit.h"
+
+#define READS_PER_TURN 16 /* before the network gets its share */
+
+/* ---- messages ---- */
+
+static void on_long_line(struct file_input *input, const struct follower_notice *notice)
+{
+	enum long_action action = input->settings->on_long;
+
+	if (action == LONG_FAIL) {
+		report("framing", too_long_hints, "'%s', byte %" PRIu64 ": a line is over the maximum of %" PRIu64 " bytes",
+			notice->path, notice->offset, input->settings->max_record);
+		return;
+	}
+	uint64_t count = action == LONG_CUT ? ++input->long_lines.cut : ++input->long_lines.skipped, leading = count;
+	while (leading % 10 == 0)
+		leading /= 10;
+	if (leading == 1)
+		warn("'%s', byte %" PRIu64 ": a line is over the maximum of %" PRIu64 " bytes: it is %s (%" PRIu64
+		     " such records so far)",
+			notice->path, notice->offset, input->settings->max_record, action == LONG_CUT ? "truncated" : "skipped",
+			count);
+}
+
+static void on_notice(void *listener, const struct follower_notice *notice)
+{
+	switch (notice->kind) {
+	case FOLLOWER_NO_MATCH:
+		warn("no regular file matches '%s'; waiting for one", notice->path);
+		break;
+	case FOLLOWER_UNREADABLE:
+		warn("cannot read '%s': %s; trying again", notice->path, strerror(notice->error));
+		break;
+	case FOLLOWER_COMPRESSED:
+		warn("'%s' is compressed and is not read; if its lines are missing, unpack it into --enqueue", notice->path);
+		break;
+	case FOLLOWER_VANISHED:
+		warn("'%s' was deleted, compressed or moved away: any lines after byte %" PRIu64 " were not read", notice->path,
+			notice->offset);
+		break;
+	case FOLLOWER_TRUNCATED:
+		warn("'%s' was truncated or rewritten, and has no uncompressed copy: any old lines after byte %" PRIu64
+		     " were not read",
+			notice->path, notice->offset);
+		break;
+	case FOLLOWER_LONG_LINE:
+		on_long_line(listener, notice);
+		break;
+	}
+}
+
+/* ---- opening ---- */
+
+/* Stored names must not depend on the working directory, or on "./" and "//". */
+static char *absolute_pattern(const char *pattern)
+{
+	char directory[PATH_MAX] = "";
+	struct buffer out = {0};
+
+	if (pattern[0] != '/' && !getcwd(directory, sizeof directory))
+		fail(EXIT_IO, "storage", NULL, "cannot find the directory of '%s': %s", pattern, strerror(errno));
+	for (const char *at = strcmp(directory, "/") == 0 ? "" : directory; *at; at++) {
+		if (strchr("*?[\\", *at))
+			buffer_append(&out, bytes_of_text("\\"));
+		buffer_append(&out, bytes_of(at, 1));
+	}
+	while (*pattern) {
+		size_t size = strcspn(pattern, "/");
+
+		if (size > 0 && strncmp(pattern, "./", 2) != 0) {
+			buffer_append(&out, bytes_of_text("/"));
+			buffer_append(&out, bytes_of(pattern, size));
+		}
+		pattern += size + (pattern[size] == '/');
+	}
+	buffer_append(&out, bytes_of("", 1));
+	return (char *)out.data;
+}
+
+/* A wide pattern must not publish the producer's key, or feed its output back into the stream. */
+static void exclude_own_files(const struct file_input *input, const struct id *stream)
+{
+	static const char *const suffix[] = {"", ".key"};
+	char id[ID_TEXT_SIZE], path[PATH_MAX];
+
+	id_format(stream, id);
+	for (size_t i = 0; i < sizeof suffix / sizeof suffix[0]; i++)
+		if (snprintf(path, sizeof path, "%s/%s%s", input->settings->data, id, suffix[i]) < (int)sizeof path)
+			watched_files_exclude(input->files, path);
+	if (input->settings->undelivered)
+		watched_files_exclude(input->files, input->settings->undelivered);
+}
+
+/* count: of the records that the caller appends next. */
+static void store_positions(const struct file_input *input, uint64_t count)
+{
+	struct journal_positions positions = {.end = journal_written(input->journal) + count};
+
+	positions.changes = follower_take_changes(input->follower, &positions.is_snapshot);
+	if (positions.changes.size > 0)
+		journal_put_positions(input->journal, &positions);
+}
+
+void file_input_open(struct file_input *input, const struct id *stream)
+{
+	static const enum follower_long on_long[] =
+		{[LONG_FAIL] = FOLLOWER_LONG_FAIL, [LONG_SKIP] = FOLLOWER_LONG_SKIP, [LONG_CUT] = FOLLOWER_LONG_CUT};
+	const struct produce_settings *settings = input->settings;
+
+	input->pattern = memory_new(settings->files.count * sizeof *input->pattern);
+	for (size_t i = 0; i < settings->files.count; i++)
+		input->pattern[i] = absolute_pattern(settings->files.text[i]);
+	input->files = watched_files_open(runtime_loop(input->runtime), &input->follower);
+	exclude_own_files(input, stream);
+	struct follower_options options = {.ops = &watched_files_ops,
+		.files = input->files,
+		.notify = on_notice,
+		.listener = input,
+		.pattern = (const char *const *)input->pattern,
+		.patterns = settings->files.count,
+		.line_max = settings->max_record,
+		.on_long = on_long[settings->on_long],
+		.headroom = BATCH_HEADROOM};
+	input->follower = follower_new(&options, journal_recovered_positions(input->journal));
+	if (!input->follower)
+		fail(EXIT_DATA, "damaged", NULL,
+			"the stored positions in '%s' are malformed; remove its file 'positions' to read the files again",
+			settings->data);
+	input->publisher->spool.can_reread = true;
+	/* If a crash lost the first scan, the next start would skip the files that were rotated meanwhile. */
+	file_input_turn(input, runtime_now(input->runtime));
+	journal_sync(input->journal);
+}
+
+void file_input_close(struct file_input *input)
+{
+	if (!input->follower)
+		return;
+	follower_free(input->follower);
+	input->follower = NULL;
+	watched_files_close(input->files);
+	for (size_t i = 0; i < input->settings->files.count; i++)
+		memory_free(input->pattern[i]);
+	memory_free(input->pattern);
+}
+
+/* ---- reading ---- */
+
+void file_input_turn(struct file_input *input, msec now)
+{
+	if (!input->follower)
+		return;
+	follower_turn(input->follower, now);
+	store_positions(input, 0);
+}
+
+void file_input_feed(struct file_input *input, msec now)
+{
+	struct publisher *publisher = input->publisher;
+
+	for (int reads = 0; input->follower && follower_has_input(input->follower); reads++) {
+		struct follower_limit limit = {publisher_admits(publisher, now), publisher_may_read(publisher, false)};
+		struct follower_batch batch;
+
+		if (limit.lines == 0 || limit.bytes < FOLLOWER_READ_MIN)
+			return;
+		if (reads == READS_PER_TURN) {
+			runtime_again(input->runtime);
+			return;
+		}
+		enum follower_status status = follower_read(input->follower, now, limit, &batch);
+		store_positions(input, batch.count);
+		if (batch.records)
+			publisher_write(publisher, now,
+				(struct spool_batch){.records = batch.records,
+					.count = batch.count,
+					.stamp.produced = runtime_wall(input->runtime)});
+		if (status == FOLLOWER_FAILED) {
+			publisher_fail(publisher, now, PUBLISHER_BAD_INPUT);
+			return;
+		}
+	}
+}
+
+msec file_input_deadline(const struct file_input *input)
+{
+	return input->follower ? follower_deadline(input->follower) : MSEC_NEVER;
+}

@@ -1,0 +1,32 @@
+/* file_input.h - --file: connects a follower (follow/follower.h) to the publisher and the journal, and prints its warnings. */
+#ifndef PRODUCE_FILE_INPUT_H
+#define PRODUCE_FILE_INPUT_H
+
+#include "cmd/mosaik-produce/settings.h"
+#include "journal/journal.h"
+#include "publisher/publisher.h"
+#include "runtime/runtime.h"
+#include "watch/watched_files.h"
+
+/* The caller sets the first four fields, which are borrowed. While it is not open, the functions do nothing. */
+struct file_input {
+	const struct produce_settings *settings;
+	struct runtime *runtime;
+	struct publisher *publisher;
+	struct journal *journal;
+
+	struct follower *follower;
+	struct watched_files *files;
+	char **pattern; /* absolute */
+	struct long_records long_lines;
+};
+
+/* Finds the files and syncs their positions, or exits. stream: the id of the journal. */
+void file_input_open(struct file_input *input, const struct id *stream);
+void file_input_close(struct file_input *input); /* call it before the journal is closed */
+
+void file_input_turn(struct file_input *input, msec now);
+void file_input_feed(struct file_input *input, msec now); /* for publisher_ops.feed */
+msec file_input_deadline(const struct file_input *input);
+
+#endif

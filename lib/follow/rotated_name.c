@@ -1,0 +1,84 @@
+/* rotated_name.c - see rotated_name.h. */
+#include "follow/rotated_name.h"
+
+#include <string.h>
+
+#include "base/memory.h"
+
+#define DIGITS "0123456789"
+#define SEPARATORS ".-_"
+#define DATE_DIGITS_MIN 6 /* with fewer, as in worker-2.log, the name is that of another log */
+
+static const char *file_name(const char *path)
+{
+	const char *slash = strrchr(path, '/');
+
+	return slash ? slash + 1 : path;
+}
+
+bool rotated_name_is_compressed(const char *path)
+{
+	static const char *const suffix[] = {".gz", ".bz2", ".xz", ".zst", ".lz4", ".zip", ".Z"};
+	const char *dot = strrchr(file_name(path), '.');
+
+	for (size_t i = 0; dot && i < sizeof suffix / sizeof suffix[0]; i++)
+		if (strcmp(dot, suffix[i]) == 0)
+			return true;
+	return false;
+}
+
+static bool is_number_or_date(const char *text, size_t size)
+{
+	size_t digits = 0;
+
+	if (size < 2 || !strchr(SEPARATORS, text[0]) || !strchr(DIGITS, text[1]) || strspn(text, DIGITS SEPARATORS "T:") < size)
+		return false;
+	for (size_t i = 0; i < size; i++)
+		digits += strchr(DIGITS, text[i]) != NULL;
+	return digits >= DATE_DIGITS_MIN || (text[0] == '.' && digits == size - 1);
+}
+
+char *rotated_name_origin(const char *path, size_t n)
+{
+	char *origin = memory_copy_text(path), *name = origin + (file_name(path) - path);
+
+	if (rotated_name_is_compressed(name))
+		*strrchr(name, '.') = '\0';
+	char *end = name + strlen(name), *extension = strrchr(name, '.');
+	if (extension && !strchr(DIGITS, end[-1]))
+		end = extension;
+	for (char *at = end; at > name; at--) {
+		if (is_number_or_date(at, (size_t)(end - at)) && n-- == 0) {
+			memmove(at, end, strlen(end) + 1);
+			return origin;
+		}
+	}
+	memory_free(origin);
+	return NULL;
+}
+
+bool rotated_name_derives(const char *path, const char *origin)
+{
+	const char *name = file_name(path), *base = file_name(origin), *extension = strrchr(base, '.');
+	size_t size = strlen(name), base_size = strlen(base), stem = extension ? (size_t)(extension - base) : base_size;
+
+	if (size <= base_size || strncmp(name, base, stem) != 0)
+		return false;
+	if (strncmp(name, base, base_size) == 0 && (name[base_size] == '.' || (extension && strchr("-_~", name[base_size]))))
+		return true;
+	return is_number_or_date(name + stem, size - base_size) && strcmp(name + stem + size - base_size, base + stem) == 0;
+}
+
+int rotated_name_compare(const char *a, const char *b)
+{
+	size_t at = 0;
+
+	while (a[at] && a[at] == b[at])
+		at++;
+	while (at > 0 && strchr(DIGITS, a[at - 1]))
+		at--;
+	size_t a_digits = strspn(a + at, DIGITS), b_digits = strspn(b + at, DIGITS);
+	if (at == 0 || a[at - 1] != '.' || a_digits > 3 || b_digits > 3)
+		return strcmp(a, b);
+	return a_digits == b_digits ? strcmp(b, a) : a_digits > b_digits ? -1 : 1;
+}

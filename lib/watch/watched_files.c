@@ -1,0 +1,403 @@
+/* watched_files.c - see watched_files.h. */
+#include "watch/watched_files.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <linux/magic.h>
+#include <stdio.h>
+#include <sys/inotify.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+#include <uv.h>
+
+#define FILE_EVENTS (IN_MODIFY | IN_ATTRIB | IN_MOVE_SELF)
+#define DIRECTORY_EVENTS (IN_CREATE | IN_DELETE | IN_MOVE | IN_ATTRIB | IN_MOVE_SELF | IN_ONLYDIR)
+#define EVENT_BYTES 16384 /* read in one turn */
+#define DESCRIPTORS_SHARE 4 /* one descriptor in this many is left for the journal and the consumers */
+#define NANOSECONDS 1000000000u
+
+struct file_watch {
+	int id; /* of inotify; several entries may share it */
+	int fd; /* -1: a directory */
+	char *names; /* a pattern for the names that matter in a directory; NULL: all */
+	bool needs_polling;
+};
+
+struct excluded_file {
+	char *path;
+	struct file_facts facts;
+};
+
+struct watched_files {
+	uv_poll_t poll;
+	int inotify; /* -1: not available */
+	struct follower *const *follower;
+	struct queue open, directories; /* struct file_watch */
+	struct queue excluded; /* struct excluded_file */
+};
+
+/* A directory that a listing has yet to visit. */
+struct pattern_step {
+	char *directory; /* ends with a slash */
+	const char *rest; /* of the pattern */
+};
+
+/* ---- watches ---- */
+
+static bool is_remote(const char *path)
+{
+	static const uint32_t remote[] = {NFS_SUPER_MAGIC, CIFS_SUPER_MAGIC, SMB2_SUPER_MAGIC, FUSE_SUPER_MAGIC,
+		CEPH_SUPER_MAGIC, V9FS_MAGIC, AFS_FS_MAGIC, OCFS2_SUPER_MAGIC};
+	struct statfs system;
+
+	if (statfs(path, &system) != 0)
+		return false;
+	for (size_t i = 0; i < sizeof remote / sizeof remote[0]; i++)
+		if ((uint32_t)system.f_type == remote[i])
+			return true;
+	return false;
+}
+
+static void watch_directory(struct watched_files *files, const char *path, const char *names)
+{
+	struct file_watch watch = {.fd = -1, .names = names ? memory_copy_text(names) : NULL};
+
+	watch.id = inotify_add_watch(files->inotify, path, DIRECTORY_EVENTS);
+	watch.needs_polling = watch.id >= 0 ? is_remote(path)
+					    : errno != ENOENT && errno != ENOTDIR && (errno != EACCES || !names);
+	*(struct file_watch *)queue_put(&files->directories, sizeof watch) = watch;
+}
+
+static void release_watch(const struct watched_files *files, struct file_watch watch, const struct queue *remaining)
+{
+	const struct file_watch *other = remaining->item;
+
+	memory_free(watch.names);
+	for (size_t i = 0; i < remaining->count; i++)
+		if (other[i].id == watch.id)
+			return;
+	(void)inotify_rm_watch(files->inotify, watch.id);
+}
+
+static void dispatch(const struct watched_files *files, const struct inotify_event *event)
+{
+	const struct file_watch *file = files->open.item, *directory = files->directories.item;
+	bool is_rename = event->len == 0 && !(event->mask & IN_MODIFY) && !(event->mask & IN_IGNORED);
+
+	for (size_t i = 0; (event->mask & IN_MODIFY) && i < files->open.count; i++)
+		if (file[i].id == event->wd)
+			follower_on_write(*files->follower, file[i].fd);
+	for (size_t i = 0; event->len > 0 && i < files->directories.count && !is_rename; i++)
+		is_rename = directory[i].id == event->wd &&
+			(!directory[i].names || fnmatch(directory[i].names, event->name, 0) == 0);
+	if (is_rename)
+		follower_on_rename(*files->follower);
+}
+
+static void on_events(uv_poll_t *poll, int status, int events)
+{
+	const struct watched_files *files = poll->data;
+	_Alignas(struct inotify_event) char data[EVENT_BYTES];
+	ssize_t size = read(files->inotify, data, sizeof data);
+
+	(void)status;
+	(void)events;
+	for (ssize_t at = 0; at < size;) {
+		const struct inotify_event *event = (const struct inotify_event *)(data + at);
+
+		dispatch(files, event);
+		at += (ssize_t)(sizeof *event + event->len);
+	}
+}
+
+static bool has_polled(const struct queue *watches)
+{
+	const struct file_watch *watch = watches->item;
+
+	for (size_t i = 0; i < watches->count; i++)
+		if (watch[i].needs_polling)
+			return true;
+	return false;
+}
+
+static bool needs_polling(void *self)
+{
+	const struct watched_files *files = self;
+
+	return has_polled(&files->open) || has_polled(&files->directories);
+}
+
+/* ---- files ---- */
+
+static uint64_t nanoseconds_of(struct statx_timestamp time)
+{
+	return (uint64_t)time.tv_sec * NANOSECONDS + time.tv_nsec;
+}
+
+/* EISDIR: it is not a regular file, but *out is set. */
+static int describe_at(int fd, const char *path, struct file_facts *out)
+{
+	struct statx about;
+
+	if (statx(fd, path, AT_EMPTY_PATH | AT_NO_AUTOMOUNT, STATX_BASIC_STATS | STATX_BTIME, &about) != 0)
+		return errno;
+	*out = (struct file_facts){.device = (uint64_t)about.stx_dev_major << 32 | about.stx_dev_minor,
+		.inode = about.stx_ino,
+		.born = about.stx_mask & STATX_BTIME ? nanoseconds_of(about.stx_btime) : 0,
+		.modified = nanoseconds_of(about.stx_mtime),
+		.size = about.stx_size,
+		.is_deleted = about.stx_nlink == 0};
+	return S_ISREG(about.stx_mode) ? 0 : EISDIR;
+}
+
+static int describe(void *self, int handle, struct file_facts *out)
+{
+	(void)self;
+	return describe_at(handle, "", out);
+}
+
+static int open_file(void *self, const char *path, int *handle)
+{
+	struct watched_files *files = self;
+	struct rlimit limit;
+	char link[sizeof "/proc/self/fd/-2147483648"];
+
+	if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && files->open.count >= limit.rlim_cur - limit.rlim_cur / DESCRIPTORS_SHARE)
+		return EMFILE;
+	int fd = open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+	if (fd < 0)
+		return errno;
+	snprintf(link, sizeof link, "/proc/self/fd/%d", fd); /* `path` may already name another file */
+	int id = inotify_add_watch(files->inotify, link, FILE_EVENTS);
+	*(struct file_watch *)queue_put(&files->open, sizeof(struct file_watch)) = (struct file_watch){id, fd, NULL,
+		id < 0 || is_remote(link)};
+	*handle = fd;
+	return 0;
+}
+
+static void close_file(void *self, int handle)
+{
+	struct watched_files *files = self;
+	struct file_watch *watch = files->open.item;
+	size_t at = 0;
+
+	while (at < files->open.count && watch[at].fd != handle)
+		at++;
+	ASSERT(at < files->open.count);
+	struct file_watch closed = watch[at];
+	watch[at] = watch[--files->open.count];
+	release_watch(files, closed, &files->open);
+	close(handle);
+}
+
+static int read_file(void *self, int handle, uint64_t offset, size_t size, struct buffer *out)
+{
+	(void)self;
+	buffer_clear(out);
+	(void)buffer_extend(out, size);
+	for (out->size = 0; out->size < size;) {
+		ssize_t got = pread(handle, out->data + out->size, size - out->size, (off_t)(offset + out->size));
+
+		if (got < 0 && errno == EINTR)
+			continue;
+		if (got <= 0)
+			return got < 0 ? errno : 0;
+		out->size += (size_t)got;
+	}
+	return 0;
+}
+
+static uint64_t hole_size(void *self, int handle)
+{
+	off_t data = lseek(handle, 0, SEEK_DATA);
+
+	(void)self;
+	return data > 0 ? (uint64_t)data : 0;
+}
+
+/* ---- listings ---- */
+
+static char *join(const char *directory, const char *name, const char *suffix)
+{
+	size_t size = strlen(directory) + strlen(name) + strlen(suffix) + 1;
+	char *path = memory_new(size);
+
+	snprintf(path, size, "%s%s%s", directory, name, suffix);
+	return path;
+}
+
+static bool is_excluded(const struct watched_files *files, const struct file_facts *facts)
+{
+	const struct excluded_file *excluded = files->excluded.item;
+
+	for (size_t i = 0; facts->inode != 0 && i < files->excluded.count; i++)
+		if (excluded[i].facts.inode == facts->inode && excluded[i].facts.device == facts->device)
+			return true;
+	return false;
+}
+
+static void list_file(const struct watched_files *files, const char *directory, const char *name, struct queue *out)
+{
+	struct listed_file file = {.path = join(directory, name, "")};
+
+	file.error = describe_at(AT_FDCWD, file.path, &file.facts);
+	if (file.error == EISDIR || is_excluded(files, &file.facts))
+		memory_free(file.path);
+	else
+		*(struct listed_file *)queue_put(out, sizeof file) = file;
+}
+
+static void add_step(struct queue *steps, const char *directory, const char *name, const char *rest)
+{
+	*(struct pattern_step *)queue_put(steps,
+		sizeof(struct pattern_step)) = (struct pattern_step){join(directory, name, "/"), rest};
+}
+
+/* Lists the files if `names` is NULL, and otherwise adds a step for each name that matches. */
+static int read_directory(const struct watched_files *files, struct pattern_step step, const char *names, struct queue *out)
+{
+	DIR *directory = opendir(step.directory);
+	struct file_facts facts = {0};
+	int error = 0;
+
+	if (!directory)
+		return errno == ENOENT || errno == ENOTDIR ? 0 : errno;
+	(void)describe_at(dirfd(directory), "", &facts);
+	while (!is_excluded(files, &facts)) {
+		errno = 0;
+		const struct dirent *entry = readdir(directory);
+		if (!entry) {
+			error = errno;
+			break;
+		}
+		if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
+			continue;
+		if (!names)
+			list_file(files, step.directory, entry->d_name, out);
+		else if (entry->d_type != DT_REG && fnmatch(names, entry->d_name, FNM_PERIOD) == 0)
+			add_step(out, step.directory, entry->d_name, step.rest + strlen(names) + 1);
+	}
+	closedir(directory);
+	return error;
+}
+
+/* The watch is added before the directory is read, so that no change is missed. */
+static void visit(struct watched_files *files, struct pattern_step step, struct queue *steps, struct queue *out)
+{
+	const char *slash = strchr(step.rest, '/');
+	char *names = slash ? memory_copy_text(step.rest) : NULL;
+	int error = 0;
+
+	if (names)
+		names[slash - step.rest] = '\0';
+	watch_directory(files, step.directory, names);
+	if (names && !strpbrk(names, "*?[\\"))
+		add_step(steps, step.directory, names, slash + 1);
+	else
+		error = read_directory(files, step, names, names ? steps : out);
+	if (error != 0)
+		*(struct listed_file *)queue_put(out, sizeof(struct listed_file)) = (struct listed_file){
+			memory_copy_text(step.directory), .error = error, .is_directory = true};
+	memory_free(names);
+}
+
+/* Whether an earlier pattern differs from the n-th only in its file name, and so reaches the same directories. */
+static bool repeats_directories(const char *const *pattern, size_t n)
+{
+	size_t size = (size_t)(strrchr(pattern[n], '/') - pattern[n]) + 1;
+
+	for (size_t i = 0; i < n; i++)
+		if (strncmp(pattern[i], pattern[n], size) == 0 && !strchr(pattern[i] + size, '/'))
+			return true;
+	return false;
+}
+
+static void list(void *self, const char *const *pattern, size_t count, struct queue *out)
+{
+	struct watched_files *files = self;
+	struct excluded_file *excluded = files->excluded.item;
+	struct queue before = files->directories, steps = {0};
+	struct pattern_step step;
+	struct file_watch watch;
+
+	for (size_t i = 0; i < files->excluded.count; i++) {
+		excluded[i].facts.inode = 0;
+		(void)describe_at(AT_FDCWD, excluded[i].path, &excluded[i].facts);
+	}
+	files->directories = (struct queue){0};
+	for (size_t i = 0; i < count; i++) {
+		ASSERT(pattern[i][0] == '/');
+		if (!repeats_directories(pattern, i))
+			add_step(&steps, "", "", pattern[i] + 1);
+	}
+	while (queue_take(&steps, &step, sizeof step)) {
+		visit(files, step, &steps, out);
+		memory_free(step.directory);
+	}
+	while (queue_take(&before, &watch, sizeof watch))
+		release_watch(files, watch, &files->directories);
+	queue_fini(&before);
+	queue_fini(&steps);
+}
+
+/* ---- the interface ---- */
+
+const struct file_system_ops watched_files_ops = {list, open_file, close_file, describe, read_file, hole_size, needs_polling};
+
+struct watched_files *watched_files_open(uv_loop_t *loop, struct follower *const *follower)
+{
+	struct watched_files *files = memory_new(sizeof *files);
+	struct rlimit limit;
+
+	if (getrlimit(RLIMIT_NOFILE, &limit) == 0)
+		(void)setrlimit(RLIMIT_NOFILE, &(struct rlimit){limit.rlim_max, limit.rlim_max});
+	files->follower = follower;
+	files->inotify = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+	if (files->inotify >= 0 && uv_poll_init(loop, &files->poll, files->inotify) != 0) {
+		close(files->inotify);
+		files->inotify = -1;
+	}
+	files->poll.data = files;
+	if (files->inotify >= 0)
+		uv_poll_start(&files->poll, UV_READABLE, on_events);
+	return files;
+}
+
+void watched_files_exclude(struct watched_files *files, const char *path)
+{
+	*(struct excluded_file *)queue_put(&files->excluded, sizeof(struct excluded_file)) = (struct excluded_file){
+		.path = memory_copy_text(path)};
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+	struct watched_files *files = handle->data;
+
+	close(files->inotify);
+	memory_free(files);
+}
+
+void watched_files_close(struct watched_files *files)
+{
+	struct excluded_file excluded;
+	struct file_watch watch;
+
+	if (!files)
+		return;
+	ASSERT(queue_is_empty(&files->open));
+	while (queue_take(&files->excluded, &excluded, sizeof excluded))
+		memory_free(excluded.path);
+	while (queue_take(&files->directories, &watch, sizeof watch))
+		memory_free(watch.names);
+	queue_fini(&files->excluded);
+	queue_fini(&files->directories);
+	queue_fini(&files->open);
+	if (files->inotify >= 0)
+		uv_close((uv_handle_t *)&files->poll, on_closed);
+	else
+		memory_free(files);
+}

@@ -1,0 +1,149 @@
+#!/usr/bin/env bats
+# mosaik-produce --file. logrotate.bats rotates the files under load.
+# tests/run: sanitized
+load helper
+
+start() { # OPTION...
+	ready mosaik-produce --data data "$@" logs 2>>producer.err
+	producer=$pid
+}
+
+stop() { # SIGNAL
+	kill "-$1" "$producer"
+	status_of "$producer"
+}
+
+archive() { ready mosaik-consume --as archive logs >>out 2>consumer.err; }
+has() { printf '%s\n' "$@" | cmp - out; }
+
+@test "lines stay byte for byte, and a restart continues inside an unfinished line" {
+	printf '\xef\xbb\xbfone\r\n\n\0\xff two\nthr' >app.log
+	archive
+	start --file app.log
+	eventually grep -qa two out
+	stop TERM
+	[ "$exit_status" = 143 ]
+	echo ee >>app.log
+	start --file "$PWD//./app.log"
+	eventually cmp app.log out
+}
+
+@test "files and directories that appear later are followed, but not the producer's own" {
+	archive
+	start --file 'hosts/*/log/*.log' --file 'data/*' --file 'data/*/*'
+	grep -F "no regular file matches '$(pwd -P)/hosts/*/log/*.log'" producer.err
+	mkdir -p hosts/a/log
+	echo one >hosts/a/log/app.log
+	eventually has one
+	mosaik-produce --data data --enqueue -m two logs
+	eventually has one two
+	echo three >target
+	ln -s "$PWD/target" hosts/a/log/link.log
+	eventually has one two three
+	echo four >>target
+	eventually has one two three four
+}
+
+@test "an unreadable file is named and tried again" {
+	local unprivileged=()
+	[ "$(id -u)" != 0 ] || unprivileged=(setpriv '--bounding-set=-dac_override,-dac_read_search')
+	echo one >app.log
+	chmod 0 app.log
+	"${unprivileged[@]}" test ! -r app.log -a -x "$MOSAIK_BIN/mosaik-produce" || skip "cannot make only the log unreadable"
+	archive
+	ready "${unprivileged[@]}" mosaik-produce --data data --file app.log logs 2>producer.err
+	grep "cannot read '.*/app.log': Permission denied" producer.err
+	chmod 600 app.log
+	eventually has one
+}
+
+@test "the position survives the deletion of all segments and a crash" {
+	seq 3 >app.log
+	start --keep 1s --file app.log
+	eventually test ! -e data/*/00000000000000000000
+	stop KILL
+	echo 4 >>app.log
+	start --keep all --file app.log
+	run -0 --separate-stderr mosaik-consume --from begin -c 1 logs
+	[ "$output" = 4 ]
+}
+
+@test "a file that was compressed while the producer was stopped is reported" {
+	echo one >app.log
+	archive
+	start --file app.log
+	eventually has one
+	stop TERM
+	echo two >>app.log
+	mv app.log app.log.1
+	echo three >app.log
+	gzip app.log.1
+	start --file app.log
+	eventually grep "app.log' was .* after byte 4 were not read" producer.err
+	eventually has one three
+}
+
+@test "a long line names its file, and --on-long continues there" {
+	printf '%s\n' one 'much too long' two >app.log
+	run -65 mosaik-produce --data data --file app.log --max-record 4 --linger 0 logs
+	[[ $output == *"app.log', byte 4: a line is over the maximum of 4 bytes"* ]]
+	archive
+	start --file app.log --max-record 4 --on-long cut --rate 100/s
+	eventually has one much two
+	stop TERM
+	grep '1 were truncated' producer.err
+}
+
+@test "a stop on a full disk loses no line" {
+	unshare -rm mount -t tmpfs none . 2>/dev/null || skip "needs a mount namespace"
+	seq -f '%0100g' 10000 >app.log
+	mkdir small
+	background unshare -rm bash -c 'mount -t tmpfs -o size=400k none small
+		mosaik-produce --data small --file app.log -W 10m logs & echo $! >pid; wait; cp -r small data' 2>producer.err
+	eventually grep -q full producer.err
+	eventually test -s pid
+	kill "$(<pid)"
+	status_of "$pid"
+	run ! grep lost producer.err
+	archive
+	start --file app.log
+	eventually cmp app.log out
+}
+
+@test "100 idle files cause no system call" {
+	local n before
+	needs_strace
+	mkdir idle
+	for n in {1..100}; do echo "$n" >"idle/$n.log"; done
+	ready strace -D -y -o trace -e trace=%file,%desc,%statfs mosaik-produce --data data --file 'idle/*.log' --stats=100ms logs 2>stats
+	has_reports() { [ "$(grep -c "records=$1 " stats)" -ge "$2" ]; }
+	eventually has_reports 100 10
+	before=$(grep -c /idle trace)
+	eventually has_reports 100 $(($(wc -l <stats) + 25))
+	[ "$(grep -c /idle trace)" = "$before" ]
+	echo more >>idle/57.log
+	eventually has_reports 101 1
+	[ "$(grep /idle trace | tail -n "+$((before + 1))" | grep -o '/idle[^>"]*' | sort -u)" = /idle/57.log ]
+}
+
+@test "positions of format 1 are opened" {
+	tar -xf "$BATS_TEST_DIRNAME/../stores/positions-1.tar.gz"
+	unshare -rm mount --bind logs /var/log 2>/dev/null || skip "needs a mount namespace"
+	export MOSAIK_NETWORK=stored
+	run -0 --separate-stderr unshare -rm bash -c 'mount --bind logs /var/log
+		mosaik-produce --data data --file /var/log/app.log logs >&2 &
+		mosaik-consume --from begin -c 1004 -W 2m logs; kill $!; wait' 3>&-
+	[ "$output" = "$(seq 1004)" ]
+}
+
+@test "options that cannot work with --file are refused" {
+	local options
+	run -64 mosaik-produce --file app.log logs
+	[[ $output == *'needs --data'* ]]
+	for options in '-m x' --tee --enqueue '--collect other' -j -0 '-F raw' '--file .' '--file /dev/null' b.log; do
+		# shellcheck disable=SC2086  # several words
+		run -64 mosaik-produce --data data --file app.log $options logs
+		[[ $output == *--file* ]]
+	done
+	[ ! -e data ]
+}

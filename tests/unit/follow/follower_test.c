@@ -1,0 +1,403 @@
+/* follower_test.c - single cases of following files. tests/sim/follower_test.c covers races and crashes. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <errno.h>
+#include <stdio.h>
+
+#include "follow/rotated_name.h"
+#include "records/records.h"
+#include "tests/sim/sim_files.h"
+
+#define LOG "/log/app.log"
+#define LONG_LINE 200000
+
+static struct {
+	struct sim_files files;
+	const char *pattern;
+	struct follower_options options;
+	struct follower *follower;
+	struct buffer stored, output; /* each line ends with '|', and notices are in angle brackets */
+	msec now;
+} scene;
+
+static void on_notice(void *listener, const struct follower_notice *notice)
+{
+	static const char *const kind[] = {"no match", "unreadable", "compressed", "vanished", "truncated", "long"};
+	char text[128];
+
+	(void)listener;
+	snprintf(text, sizeof text, "<%s %s %llu>", kind[notice->kind], notice->path, (unsigned long long)notice->offset);
+	buffer_append(&scene.output, bytes_of_text(text));
+}
+
+static void stop(void)
+{
+	follower_free(scene.follower);
+	scene.follower = NULL;
+}
+
+static int set_up(void **state)
+{
+	(void)state;
+	memset(&scene, 0, sizeof scene);
+	scene.pattern = LOG;
+	scene.options = (struct follower_options){&sim_files_ops, &scene.files, on_notice, NULL, &scene.pattern, 1,
+		.line_max = LONG_LINE};
+	return 0;
+}
+
+static int tear_down(void **state)
+{
+	(void)state;
+	stop();
+	sim_files_fini(&scene.files);
+	buffer_fini(&scene.stored);
+	buffer_fini(&scene.output);
+	return 0;
+}
+
+static struct sim_file *put(const char *path, const char *text)
+{
+	struct sim_file *file = sim_files_find(&scene.files, path);
+
+	file = file ? file : sim_files_create(&scene.files, path);
+	sim_files_append(&scene.files, file, bytes_of_text(text));
+	return file;
+}
+
+static void move(const char *from, const char *to)
+{
+	sim_files_rename(&scene.files, sim_files_find(&scene.files, from), to);
+}
+
+static void resize(size_t size)
+{
+	sim_files_resize(&scene.files, put(LOG, ""), size);
+}
+
+static void turn(void)
+{
+	enum follower_status status = FOLLOWER_BUSY;
+	struct follower_batch batch;
+	bool is_snapshot;
+
+	follower_turn(scene.follower, scene.now);
+	while (status == FOLLOWER_BUSY) {
+		status = follower_read(scene.follower, scene.now, (struct follower_limit){1, SIZE_MAX}, &batch);
+		struct bytes rest = batch.records ? blob_bytes(batch.records) : bytes_of(NULL, 0), line;
+		while (records_next(&rest, &line)) {
+			buffer_append(&scene.output, line);
+			buffer_append(&scene.output, bytes_of_text("|"));
+		}
+		blob_drop(batch.records);
+	}
+	struct bytes changes = follower_take_changes(scene.follower, &is_snapshot);
+	if (is_snapshot)
+		buffer_clear(&scene.stored);
+	buffer_append(&scene.stored, changes);
+}
+
+/* Starts the follower if it is stopped. Returns its output, which is valid until the next call. */
+static const char *run_for(msec span)
+{
+	msec end = scene.now + span;
+
+	if (!scene.follower)
+		scene.follower = follower_new(&scene.options, buffer_bytes(&scene.stored));
+	buffer_clear(&scene.output);
+	sim_files_send_events(&scene.files, scene.follower);
+	for (; scene.now < end; scene.now = msec_min(end, msec_max(scene.now + 1, follower_deadline(scene.follower))))
+		turn();
+	buffer_append(&scene.output, bytes_of("", 1));
+	return (const char *)scene.output.data;
+}
+
+#define EXPECT(output) assert_string_equal(run_for(500), output)
+#define EXPECT_LATER(output) assert_string_equal(run_for((msec)3 * FOLLOWER_QUIET), output)
+
+static void a_last_line_waits_for_its_line_feed_until_the_rotation(void **state)
+{
+	(void)state;
+	put(LOG, "one\r\n\ntw");
+	EXPECT_LATER("one\r||");
+	stop();
+	put(LOG, "o\nthr");
+	EXPECT_LATER("two|");
+	move(LOG, LOG ".1");
+	put(LOG, "");
+	EXPECT("");
+	put(LOG ".1", "ee");
+	EXPECT_LATER("three|");
+	stop();
+	EXPECT_LATER("");
+}
+
+static void only_files_rotated_after_the_first_start_are_read_and_in_order(void **state)
+{
+	(void)state;
+	put(LOG ".1", "old\n");
+	put(LOG, "1\n");
+	EXPECT("1|");
+	stop();
+	put(LOG, "2\n");
+	move(LOG ".1", LOG ".4");
+	move(LOG, LOG ".3");
+	put(LOG ".2", "3\n4\n");
+	put(LOG ".1", "5\n");
+	put(LOG, "6\n");
+	put("/log/app-2.log", "another log\n");
+	EXPECT_LATER("2|3|4|5|6|");
+}
+
+static void equal_files_are_all_read(void **state)
+{
+	(void)state;
+	scene.pattern = "/log/*.log";
+	put(LOG, "same\n");
+	put("/log/app-2.log", "same\n");
+	EXPECT("same|same|");
+	stop();
+	move(LOG, LOG ".2");
+	put(LOG ".1", "same\n");
+	put(LOG, "same\n");
+	EXPECT("same|same|");
+}
+
+static void a_reused_inode_is_read_from_its_start(void **state)
+{
+	(void)state;
+	scene.files.lacks_birth_times = true;
+	const struct sim_file *first = put(LOG, "head\none\n");
+	EXPECT("head|one|");
+	stop();
+	move(LOG, "");
+	assert_ptr_equal(put(LOG, "head\ntwo\nthree\n"), first);
+	EXPECT("head|two|three|<truncated " LOG " 9>");
+}
+
+static void a_file_that_is_replaced_by_a_longer_copy_continues(void **state)
+{
+	(void)state;
+	put(LOG, "1\n");
+	EXPECT("1|");
+	move(LOG, "");
+	put(LOG, "1\n2\n");
+	EXPECT("2|");
+	stop();
+	move(LOG, "");
+	put(LOG, "1\n2\n3\n");
+	EXPECT_LATER("3|");
+}
+
+static void a_copy_may_have_any_suffix_and_overwrite_the_last_one(void **state)
+{
+	(void)state;
+	put(LOG, "1\n");
+	EXPECT("1|");
+	struct sim_file *copy = put(LOG ".bak", "1\n2\n");
+	resize(0);
+	put(LOG, "3\n");
+	EXPECT("2|3|");
+	sim_files_resize(&scene.files, copy, 0);
+	put(LOG ".bak", "3\n4\n");
+	resize(0);
+	EXPECT_LATER("4|");
+}
+
+static void a_copy_is_read_if_the_original_is_truncated_before_its_first_line(void **state)
+{
+	(void)state;
+	put(LOG, "unfinished");
+	EXPECT("");
+	put(LOG ".1", "unfinished");
+	EXPECT_LATER("");
+	resize(0);
+	EXPECT_LATER("unfinished|");
+}
+
+static void truncate_after_calls(void *context)
+{
+	if (scene.files.calls != *(const uint64_t *)context)
+		return;
+	resize(FOLLOWER_READ_MIN + 1);
+	put(LOG, "a longer line\n");
+}
+
+static void a_truncation_during_a_read_splits_no_line_after_a_common_header(void **state)
+{
+	char header[FOLLOWER_READ_MIN + 2] = {[FOLLOWER_READ_MIN] = '\n'};
+
+	memset(header, '#', FOLLOWER_READ_MIN);
+	for (uint64_t calls = 1; calls < 20; calls++) {
+		put(LOG, header);
+		put(LOG, "short\n");
+		scene.files.interrupt = truncate_after_calls;
+		scene.files.context = &calls;
+		assert_non_null(strstr(run_for(500), "|a longer line|"));
+		tear_down(state);
+		set_up(state);
+	}
+}
+
+static void a_deleted_file_is_read_to_its_end_and_closed(void **state)
+{
+	(void)state;
+	const struct sim_file *file = put(LOG, "");
+	EXPECT("");
+	put(LOG, "1\n2");
+	move(LOG, "");
+	EXPECT_LATER("1|<no match " LOG " 0>2|");
+	assert_int_equal(file->handles, 0);
+	resize(100);
+	EXPECT("");
+	move(LOG, "");
+	EXPECT_LATER("<no match " LOG " 0>");
+	assert_int_equal(file->handles, 0);
+}
+
+static void a_missing_file_is_reported_once_and_continues_when_it_returns(void **state)
+{
+	(void)state;
+	put(LOG, "1\n");
+	EXPECT("1|");
+	stop();
+	put(LOG, "2\n");
+	move(LOG, "/away");
+	EXPECT_LATER("<no match " LOG " 0><vanished " LOG " 2>");
+	stop();
+	EXPECT_LATER("<no match " LOG " 0>");
+	move("/away", LOG);
+	EXPECT("2|");
+}
+
+static void a_compressed_copy_of_an_unread_file_is_reported(void **state)
+{
+	(void)state;
+	put(LOG ".2.gz", "old\n");
+	put(LOG, "");
+	EXPECT("");
+	stop();
+	put(LOG ".1.gz", "new\n");
+	EXPECT("<compressed " LOG ".1.gz 0>");
+}
+
+static void errors_are_reported_once_and_keep_the_position(void **state)
+{
+	(void)state;
+	put(LOG, "1\n");
+	EXPECT("1|");
+	struct sim_file *file = put(LOG, "2\n");
+	file->read_error = EIO;
+	EXPECT_LATER("<unreadable " LOG " 0>");
+	stop();
+	file->open_error = EACCES;
+	EXPECT_LATER("<unreadable " LOG " 0>");
+	file->open_error = file->read_error = 0;
+	EXPECT_LATER("2|");
+}
+
+static void positions_survive_a_run_with_other_patterns(void **state)
+{
+	(void)state;
+	put(LOG, "1\n");
+	put("/log/other.log", "a\n");
+	EXPECT("1|");
+	stop();
+	put(LOG, "2\n");
+	scene.pattern = "/log/other.log";
+	EXPECT_LATER("a|");
+	stop();
+	scene.pattern = "/log/*.log";
+	EXPECT_LATER("2|");
+}
+
+static void long_lines_fail_or_are_cut_or_skipped(void **state)
+{
+	static char line[LONG_LINE + 1];
+
+	(void)state;
+	memset(line, 'x', LONG_LINE);
+	put(LOG, line);
+	put(LOG, "\n");
+	assert_int_equal(strspn(run_for(1), "x"), LONG_LINE);
+	stop();
+	scene.options.line_max = 4;
+	put(LOG, "abcd\nabc\xc3\xa4\n");
+	EXPECT("abcd|<long " LOG " 200006>");
+	stop();
+	scene.options.on_long = FOLLOWER_LONG_CUT;
+	EXPECT("<long " LOG " 200006>abc|");
+	put(LOG, line);
+	EXPECT("");
+	stop();
+	scene.options.on_long = FOLLOWER_LONG_SKIP;
+	put(LOG, "x\nend\n");
+	EXPECT("<long " LOG " 200012>end|");
+}
+
+static void idle_files_cost_no_call(void **state)
+{
+	char path[SIM_PATH_SIZE];
+
+	(void)state;
+	scene.pattern = "/log/*";
+	for (int i = 0; i < 100; i++) {
+		snprintf(path, sizeof path, "/log/%d", i);
+		put(path, "a\nunfinished");
+	}
+	assert_int_equal(strlen(run_for(1)), 200);
+	scene.files.calls = 0;
+	EXPECT_LATER("");
+	assert_int_equal(scene.files.calls, 0);
+	assert_true(follower_deadline(scene.follower) == MSEC_NEVER);
+}
+
+static void rotated_names_have_a_number_or_a_date(void **state)
+{
+	static const char *const rotated[] = {"/a.log.1", "/a.log.12", "/a.log-20260131", "/a.log.2026-01-31", "/a.1.log",
+		"/a-2026-01-31.log", "/a_20260131.log"};
+	static const char *const other[] = {"/a.log", "/a-2.log", "/a2.log", "/b.1/a", "/.1", "/.gz", "/"};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof rotated / sizeof rotated[0]; i++) {
+		char *origin = rotated_name_origin(rotated[i], 0);
+
+		assert_string_equal(origin, "/a.log");
+		assert_true(rotated_name_derives(rotated[i], "/a.log"));
+		memory_free(origin);
+	}
+	for (size_t i = 0; i < sizeof other / sizeof other[0]; i++)
+		assert_true(!rotated_name_origin(other[i], 0) && !rotated_name_derives(other[i], "/a.log"));
+	assert_true(rotated_name_compare("a.10", "a.9") < 0 && rotated_name_compare("a.2", "a.1") < 0);
+	assert_true(rotated_name_compare("a.2026-01-30", "a.2026-01-31") < 0);
+}
+
+#define TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(a_last_line_waits_for_its_line_feed_until_the_rotation),
+		TEST(only_files_rotated_after_the_first_start_are_read_and_in_order),
+		TEST(equal_files_are_all_read),
+		TEST(a_reused_inode_is_read_from_its_start),
+		TEST(a_file_that_is_replaced_by_a_longer_copy_continues),
+		TEST(a_copy_may_have_any_suffix_and_overwrite_the_last_one),
+		TEST(a_copy_is_read_if_the_original_is_truncated_before_its_first_line),
+		TEST(a_truncation_during_a_read_splits_no_line_after_a_common_header),
+		TEST(a_deleted_file_is_read_to_its_end_and_closed),
+		TEST(a_missing_file_is_reported_once_and_continues_when_it_returns),
+		TEST(a_compressed_copy_of_an_unread_file_is_reported),
+		TEST(errors_are_reported_once_and_keep_the_position),
+		TEST(positions_survive_a_run_with_other_patterns),
+		TEST(long_lines_fail_or_are_cut_or_skipped),
+		TEST(idle_files_cost_no_call),
+		TEST(rotated_names_have_a_number_or_a_date),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

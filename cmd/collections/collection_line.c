@@ -10,122 +10,117 @@
 
 #include "cmd/options/options.h"
 
-/* Appends one word of the line, unescaped and ended by NUL. Returns false for an invalid escape or a NUL. */
-static bool add_word(struct buffer *text, struct bytes word)
-{
-	size_t start = text->size;
-	bool is_valid = values_unescape(word, text);
+enum line_option { LINE_FROM, LINE_TO, LINE_PREFIX, LINE_MAX_FIRST, LINE_DESC, LINE_ABSENT, LINE_DELETE, LINE_OPERAND };
 
-	buffer_append(text, bytes_of("\0", 1));
-	return is_valid && start + strlen((const char *)text->data + start) + 1 == text->size;
+static const struct {
+	const char *name;
+	const char *verbs;
+	enum part value;   /* PARTS: it has none */
+} line_options[LINE_OPERAND] = {
+	[LINE_FROM] = {"--from", "cas", PART_VALUE},
+	[LINE_TO] = {"--to", "cas", PART_VALUE},
+	[LINE_PREFIX] = {"--prefix", "len keys values ls", PART_KEY},
+	[LINE_MAX_FIRST] = {"--max", "take", PARTS},
+	[LINE_DESC] = {"--desc", "ls", PARTS},
+	[LINE_ABSENT] = {"--absent", "cas", PARTS},
+	[LINE_DELETE] = {"--delete", "cas", PARTS},
+};
+
+static enum line_option option_at(const struct line_words *words, size_t n)
+{
+	enum line_option option = 0;
+
+	while (option < LINE_OPERAND && !line_words_is(words, n, line_options[option].name))
+		option++;
+	return option;
 }
 
-/* Appends the words, each ended by NUL. Between blanks there are no empty words; between TABs there are. */
-static bool split(struct bytes record, struct buffer *text, size_t *count)
+static bool applies(enum line_option option, enum collection_kind kind, const struct verb *verb)
 {
-	bool by_tab = record.size > 0 && memchr(record.data, '\t', record.size);
-
-	for (size_t at = 0; at <= record.size;) {
-		const uint8_t *end = at < record.size ? memchr(record.data + at, by_tab ? '\t' : ' ', record.size - at) : NULL;
-		size_t size = (end ? (size_t)(end - record.data) : record.size) - at;
-
-		if (size > 0 || by_tab) {
-			if (!add_word(text, bytes_of(record.data + at, size)))
-				return false;
-			++*count;
-		}
-		at += size + 1;
-	}
-	return true;
-}
-
-/* Takes one option off the words and moves *at to the next word. Returns false if the option lacks its value. */
-static bool take_option(struct collection_line *line, char **word, size_t count, size_t *at)
-{
-	const struct {
-		const char *name;
-		const char **value;
-		bool *flag;
-	} known[] = {
-		{"--from", &line->options.from, NULL}, {"--to", &line->options.to, NULL}, {"--prefix", &line->options.prefix, NULL},
-		{"--max", NULL, &line->options.highest}, {"--desc", NULL, &line->options.descending},
-		{"--absent", NULL, NULL}, {"--delete", NULL, NULL},
-	};
-
-	for (size_t i = 0; i < sizeof known / sizeof known[0]; i++) {
-		if (strcmp(word[*at], known[i].name) != 0)
-			continue;
-		++*at;
-		if (known[i].flag)
-			*known[i].flag = true;
-		if (!known[i].value)
-			return true;
-		if (*at == count)
-			return false;
-		*known[i].value = word[(*at)++];
-		return true;
-	}
-	line->operand[line->count++] = word[(*at)++];
-	return true;
-}
-
-static bool sort_words(enum collection_kind kind, char **word, size_t count, struct collection_line *line,
-	const char **problem)
-{
-	line->verb = verb_find(kind, word[0]);
-	if (!line->verb && options_synonym(word[0]))
-		line->verb = verb_find(kind, options_synonym(word[0]));
-	if (!line->verb) {
-		*problem = "unknown verb";
+	if (option == LINE_PREFIX && kind != COLLECTION_MAP && kind != COLLECTION_SET)
 		return false;
+	return (option != LINE_DESC || kind == COLLECTION_PQUEUE) && options_has_word(line_options[option].verbs, verb->name);
+}
+
+static enum part next_part(const struct collection_line *line)
+{
+	size_t at = line->verb->repeats ? 0 : line->count;
+	int letter = at < strlen(line->verb->spec) ? line->verb->spec[at] : 0;
+
+	return letter == 'k' ? PART_KEY : letter == 'v' ? PART_VALUE : letter == 'p' ? PART_PRIORITY : PARTS;
+}
+
+static bool read_verb(struct line_words *words, struct collection_line *line)
+{
+	const char *name;
+	size_t needed;
+
+	if (!line_words_read(words, 0, PARTS, &line->text))
+		return false;
+	name = (const char *)line->text.data;
+	line->verb = verb_find(words->shape->kind, name);
+	if (!line->verb && options_synonym(name))
+		line->verb = verb_find(words->shape->kind, options_synonym(name));
+	if (!line->verb)
+		return line_words_refuse(words, 0, "is an unknown verb");
+	needed = 1 + strlen(line->verb->spec);
+	for (size_t n = 1; words->has_tabs && n < words->count; n++) {
+		enum line_option option = option_at(words, n);
+
+		if (option != LINE_OPERAND)
+			needed += line_options[option].value == PARTS ? 1 : 2;
 	}
-	for (size_t at = 1; at < count;) {
-		if (!take_option(line, word, count, &at)) {
-			*problem = "the last option needs a value";
-			return false;
+	line_words_trim(words, needed, line->verb->repeats);
+	return true;
+}
+
+/* The text moves while it grows, so the results are offsets into it. An option that is not given keeps the offset 0. */
+static bool read_rest(struct line_words *words, struct collection_line *line, size_t given[LINE_OPERAND], size_t *operand)
+{
+	for (size_t n = 1; n < words->count; n++) {
+		enum line_option option = option_at(words, n);
+		enum part part = option == LINE_OPERAND ? next_part(line) : line_options[option].value;
+
+		if (option == LINE_OPERAND) {
+			operand[line->count++] = line->text.size;
+		} else {
+			if (!applies(option, words->shape->kind, line->verb))
+				return line_words_refuse(words, n, "is not an option of this verb in batch input");
+			given[option] = line->text.size;
+			if (part == PARTS)
+				continue;
+			if (++n == words->count)
+				return line_words_refuse(words, n - 1, "needs a value");
 		}
+		if (!line_words_read(words, n, part, &line->text))
+			return false;
 	}
-	if (!verb_takes(line->verb, line->count))
-		*problem = "wrong number of operands for this verb";
-	else if (strcmp(line->verb->name, "cas") == 0 && !line->options.from && !line->options.to)
-		*problem = "cas needs --from V or --to V";
-	return *problem == NULL;
+	return true;
 }
 
-bool collection_line_is_blank(struct bytes record)
+static char *text_at(const struct collection_line *line, size_t offset)
 {
-	size_t at = 0;
-
-	while (at < record.size && (record.data[at] == ' ' || record.data[at] == '\t'))
-		at++;
-	return at == record.size;
+	return offset > 0 ? (char *)line->text.data + offset : NULL;
 }
 
-bool collection_words(struct bytes record, struct buffer *text, char *word[LINE_OPERANDS_MAX], size_t *count, const char **problem)
+bool collection_line_read(struct line_words *words, struct bytes record, struct collection_line *line)
 {
-	size_t at = 0;
-
-	*problem = NULL;
-	*count = 0;
-	if (!split(record, text, count))
-		*problem = "the line contains a NUL byte or an invalid escape; the escapes are \\\\, \\t, \\n and \\r";
-	else if (*count == 0 || *count > LINE_OPERANDS_MAX)
-		*problem = "a line must have 1 to 64 words";
-	for (size_t i = 0; !*problem && i < *count; i++) {
-		word[i] = (char *)text->data + at;
-		at += strlen(word[i]) + 1;
-	}
-	return *problem == NULL;
-}
-
-bool collection_line_read(enum collection_kind kind, struct bytes record, struct collection_line *line,
-	const char **problem)
-{
-	char *word[LINE_OPERANDS_MAX];
-	size_t count;
+	size_t given[LINE_OPERAND] = {0}, operand[LINE_WORDS_MAX] = {0};
 
 	*line = (struct collection_line){.count = 0};
-	return collection_words(record, &line->text, word, &count, problem) && sort_words(kind, word, count, line, problem);
+	if (!line_words_split(words, record) || !read_verb(words, line) || !read_rest(words, line, given, operand))
+		return false;
+	if (!verb_takes(line->verb, line->count))
+		return line_words_refuse(words, 0, "has the wrong number of operands; if one has spaces, separate the words with TABs");
+	if (strcmp(line->verb->name, "cas") == 0 && !given[LINE_FROM] && !given[LINE_TO])
+		return line_words_refuse(words, 0, "needs --from V or --to V");
+	if ((given[LINE_FROM] && given[LINE_ABSENT]) || (given[LINE_TO] && given[LINE_DELETE]))
+		return line_words_refuse(words, 0, "takes either --from or --absent, and either --to or --delete");
+	for (size_t i = 0; i < line->count; i++)
+		line->operand[i] = text_at(line, operand[i]);
+	line->options = (struct verb_options){.from = text_at(line, given[LINE_FROM]), .to = text_at(line, given[LINE_TO]),
+		.prefix = text_at(line, given[LINE_PREFIX]), .highest = given[LINE_MAX_FIRST] > 0, .descending = given[LINE_DESC] > 0};
+	return true;
 }
 
 void collection_line_fini(struct collection_line *line)

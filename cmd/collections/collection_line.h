@@ -11,31 +11,21 @@
 #define CMD_COLLECTION_LINE_H
 
 #include "cmd/collections/verbs.h"
-
-#define LINE_OPERANDS_MAX 64
+#include "cmd/values/line_words.h"
 
 struct collection_line {
 	const struct verb *verb;
 	struct verb_options options;           /* from the line; the caller sets form */
-	char *operand[LINE_OPERANDS_MAX];      /* borrowed from text */
+	char *operand[LINE_WORDS_MAX];      /* borrowed from text */
 	size_t count;
 	struct buffer text;
 };
 
 /*
- * Splits one line into words, ended by NUL in *text, which the caller releases. false: *problem tells the user why; it is borrowed.
- */
-bool collection_words(struct bytes record, struct buffer *text, char *word[LINE_OPERANDS_MAX], size_t *count, const char **problem);
-
-/*
- * Reads one line. On false, *problem tells the user why; it is borrowed. `line` does not refer to the record. Call
+ * Reads one line with `words`, which then has the doubts or, on false, the problem. `line` does not refer to the record. Call
  * collection_line_fini in any case.
  */
-bool collection_line_read(enum collection_kind kind, struct bytes record, struct collection_line *line,
-	const char **problem);
+bool collection_line_read(struct line_words *words, struct bytes record, struct collection_line *line);
 void collection_line_fini(struct collection_line *line);
-
-/* Returns whether the line is empty or has only blanks and TABs. Such a line is skipped. */
-bool collection_line_is_blank(struct bytes record);
 
 #endif

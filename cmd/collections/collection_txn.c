@@ -12,9 +12,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "cmd/collections/collection_line.h"
 #include "cmd/collections/subcommands.h"
-#include "cmd/values/values.h"
+#include "cmd/values/line_words.h"
 #include "cmd/formats/text_in.h"
 #include "collections/lease.h"
 #include "collections/map_wire.h"
@@ -55,10 +54,10 @@ static struct text_in *read_lines(void)
 	return text;
 }
 
-static const struct step_verb *verb_of(const char *name)
+static const struct step_verb *verb_of(const struct line_words *words)
 {
 	for (size_t i = 0; i < sizeof step_verbs / sizeof step_verbs[0]; i++)
-		if (strcmp(step_verbs[i].name, name) == 0)
+		if (line_words_is(words, 0, step_verbs[i].name))
 			return &step_verbs[i];
 	return NULL;
 }
@@ -86,54 +85,73 @@ static bool add_step(struct transaction *transaction, enum map_step_kind kind, c
 	return wrong == PARTS;
 }
 
-/* Returns NULL, or why the line is invalid. */
-static const char *add_words(struct transaction *transaction, char *const *word, size_t count,
-	char problem[VALUES_PROBLEM_SIZE])
+static void add_condition(struct buffer *conditions, const struct step_verb *verb, const char *key, const char *value)
 {
-	const struct step_verb *verb = verb_of(word[0]);
+	buffer_append(conditions, bytes_of_text(verb->name));
+	buffer_append(conditions, bytes_of_text("\t"));
+	values_field(TYPE_BYTES, bytes_of_text(key), conditions);
+	if (value) {
+		buffer_append(conditions, bytes_of_text("\t"));
+		values_field(TYPE_BYTES, bytes_of_text(value), conditions);
+	}
+	buffer_append(conditions, bytes_of("\n", 2));
+}
 
-	if (!verb)
-		return "a line must begin with is, has, absent, put or del";
-	if (verb->has_value ? count != 3 : count < 2)
+/* Adds the step whose key is word `n`. */
+static bool read_step(struct transaction *transaction, const struct step_verb *verb, struct line_words *words, size_t n)
+{
+	struct buffer key = {0}, value = {0};
+	bool is_valid = line_words_read(words, n, PART_KEY, &key) &&
+		(!verb->has_value || line_words_read(words, n + 1, PART_VALUE, &value)) &&
+		add_step(transaction, verb->kind, (const char *)key.data, (const char *)value.data, words->problem);
+
+	if (is_valid && !transaction->changes)
+		add_condition(&transaction->conditions, verb, (const char *)key.data, (const char *)value.data);
+	buffer_fini(&key);
+	buffer_fini(&value);
+	return is_valid;
+}
+
+/* Returns NULL, or why the line is invalid. */
+static const char *add_words(struct transaction *transaction, struct line_words *words)
+{
+	const struct step_verb *verb = verb_of(words);
+
+	if (!verb) {
+		(void)line_words_refuse(words, 0, "is not a step: a line must begin with is, has, absent, put or del");
+		return words->problem;
+	}
+	line_words_trim(words, verb->has_value ? 3 : 2, !verb->has_value);
+	if (verb->has_value ? words->count != 3 : words->count < 2)
 		return verb->has_value ? "'is' and 'put' take KEY VALUE; if these contain spaces, separate the words with TABs"
 				       : "'has', 'absent' and 'del' take KEY...";
 	if (!map_step_changes(verb->kind) && transaction->changes)
 		return "conditions must come before changes";
 	transaction->changes = map_step_changes(verb->kind);
-	for (size_t i = 1; i < count; i += verb->has_value ? 2 : 1) {
-		const char *value = verb->has_value ? word[i + 1] : NULL;
-
-		if (!add_step(transaction, verb->kind, word[i], value, problem))
-			return problem;
-		if (transaction->changes)
-			continue;
-		buffer_append(&transaction->conditions, bytes_of_text(verb->name));
-		buffer_append(&transaction->conditions, bytes_of_text("\t"));
-		values_field(TYPE_BYTES, bytes_of_text(word[i]), &transaction->conditions);
-		if (value) {
-			buffer_append(&transaction->conditions, bytes_of_text("\t"));
-			values_field(TYPE_BYTES, bytes_of_text(value), &transaction->conditions);
-		}
-		buffer_append(&transaction->conditions, bytes_of("\n", 2));
-	}
+	for (size_t n = 1; n < words->count; n += verb->has_value ? 2 : 1)
+		if (!read_step(transaction, verb, words, n))
+			return words->problem;
 	return NULL;
 }
 
 /* Returns EXIT_YES, or EXIT_DATA if a line is invalid. */
 static int make_steps(struct transaction *transaction, struct text_in *text)
 {
-	char problem[VALUES_PROBLEM_SIZE], *word[LINE_OPERANDS_MAX];
+	struct line_words words = {.shape = transaction->shape};
 	const char *wrong = NULL;
 	struct bytes record;
-	size_t count;
+	unsigned warned = 0;
 
 	while (!wrong && text_in_next(text, &record) == TEXT_RECORD) {
-		struct buffer words = {0};
-
-		if (!collection_line_is_blank(record) && collection_words(record, &words, word, &count, &wrong))
-			wrong = add_words(transaction, word, count, problem);
-		buffer_fini(&words);
+		if (line_words_is_blank(record))
+			continue;
+		words.is_foreign = text_in_is_foreign(text);
+		wrong = line_words_split(&words, record) ? add_words(transaction, &words) : words.problem;
+		if (!wrong)
+			field_warn(text_in_line(text), words.doubts, &warned);
 	}
+	if (!wrong)
+		wrong = text_in_problem(text);
 	if (wrong)
 		report("line", NULL, "line %" PRIu64 " of stdin: %s; nothing was changed", text_in_line(text), wrong);
 	else if (transaction->steps.size == 0)

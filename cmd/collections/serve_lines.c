@@ -39,6 +39,7 @@ struct serve_lines {
 	struct line *next;                 /* was read but not begun; NULL: none */
 	uint64_t number;
 	uint64_t ticket;
+	unsigned warned;                   /* see field_warn */
 };
 
 struct serve_lines *serve_lines_open(const struct serve_lines_options *options)
@@ -126,19 +127,20 @@ static void put_next(struct serve_lines *lines, struct line *line, struct group 
 /* Parses a record into `next`. If it is invalid, reports that and skips it. */
 static void read_line(struct serve_lines *lines, struct bytes record)
 {
+	struct line_words words = {.shape = &lines->options.shape, .is_foreign = text_in_is_foreign(text_feed_text(lines->feed))};
 	struct line *line;
-	const char *problem;
 
 	lines->number++;
-	if (collection_line_is_blank(record))
+	if (line_words_is_blank(record))
 		return;
 	line = memory_new(sizeof *line);
 	line->number = lines->number;
-	if (!collection_line_read(lines->options.shape.kind, record, &line->text, &problem)) {
-		complain(line, problem);
+	if (!collection_line_read(&words, record, &line->text)) {
+		complain(line, words.problem);
 		line_free(line);
 		return;
 	}
+	field_warn(line->number, words.doubts, &lines->warned);
 	line->text.options.form = collection_verb_options(lines->options.invocation->settings).form;
 	line->call = (struct verb_call){.shape = &lines->options.shape, .verb = line->text.verb, .options = &line->text.options,
 		.operand = line->text.operand, .count = line->text.count};

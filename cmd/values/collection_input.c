@@ -15,7 +15,8 @@
 
 #include "backup/backup_file.h"
 #include "base/memory.h"
-#include "cmd/values/values.h"
+#include "cmd/values/field.h"
+#include "cmd/values/unused_members.h"
 #include "cmd/values/values_csv.h"
 #include "cmd/values/values_members.h"
 #include "cmd/values/values_state.h"
@@ -26,15 +27,14 @@
 #include "collections/result.h"
 
 #define LINE_MAX_BYTES (8u << 20)
+#define WHOLE_INPUT "'set STORE -' stores the whole input"
 
 enum form { FORM_OPEN, FORM_COLUMNS, FORM_CSV, FORM_JSON, FORM_LIST };
 
 /* What is taken as it stands, although it may be a mistake. Each is told once. */
 enum input_doubt {
-	DOUBT_ENCODING,
-	DOUBT_CONTROL,
-	DOUBT_BLANKS,
-	DOUBT_QUOTES,
+	DOUBT_COLUMNS,
+	DOUBT_SEVERAL,
 	DOUBT_EMPTY,
 	DOUBT_NAMES,
 	DOUBT_ARRAY,
@@ -62,6 +62,10 @@ struct collection_input {
 	uint64_t bare;    /* the first entry's line, if that has a key and an empty value; 0: it has not */
 	bool has_quotes;  /* a number stood in quotes, so they are a spreadsheet's */
 	bool is_told[DOUBTS];
+	unsigned warned;  /* see field_warn */
+	struct unused_members unused;
+	struct buffer object; /* of the last JSON entry; see values_read_object */
+	uint64_t held;    /* the line of a once's value, which waits for the end of the input; 0: none */
 	struct entry_state state; /* of the last entry */
 };
 
@@ -89,6 +93,8 @@ void collection_input_close(struct collection_input *input)
 		return;
 	feed_close(input->feed);
 	text_feed_close(input->text);
+	unused_members_fini(&input->unused);
+	buffer_fini(&input->object);
 	memory_free(input);
 }
 
@@ -162,29 +168,6 @@ static void tell(struct collection_input *input, enum input_doubt doubt, const c
 	input->is_told[doubt] = true;
 }
 
-/* A cell of a spreadsheet may have several lines; the other control characters have no business in a text. */
-static bool has_control(struct bytes line)
-{
-	for (size_t i = 0; i < line.size; i++) {
-		bool ends_line =
-			line.data[i] == '\n' || (line.data[i] == '\r' && i + 1 < line.size && line.data[i + 1] == '\n');
-
-		if ((line.data[i] < 0x20 && line.data[i] != '\t' && !ends_line) || line.data[i] == 0x7F)
-			return true;
-	}
-	return false;
-}
-
-static bool has_blank_end(struct bytes text)
-{
-	return text.size > 0 && (text.data[0] == ' ' || text.data[text.size - 1] == ' ');
-}
-
-static bool is_quoted(struct bytes text)
-{
-	return text.size > 1 && text.data[0] == '"' && text.data[text.size - 1] == '"';
-}
-
 static bool is_text(const struct collection_input *input, enum part part)
 {
 	enum type type = input->shape.type[part];
@@ -210,15 +193,6 @@ static bool looks_like_entry(struct bytes line)
 	return line.size > strlen(head) && memcmp(line.data, head, strlen(head)) == 0;
 }
 
-/* Returns whether a part may be any bytes. */
-static bool takes_bytes(const struct collection_input *input)
-{
-	for (unsigned i = 0; i < PARTS; i++)
-		if (collection_has(input->shape.kind, (enum part)i) && input->shape.type[i] == TYPE_BYTES)
-			return true;
-	return false;
-}
-
 static bool is_blank(struct bytes line, bool *has_tab)
 {
 	*has_tab = false;
@@ -241,14 +215,40 @@ static void doubt_title(struct collection_input *input, struct bytes value)
 			input->bare);
 }
 
+static void doubt_fields(struct collection_input *input, struct bytes line, const struct buffer part[PARTS])
+{
+	unsigned doubts = field_doubts_of_line(line);
+
+	for (unsigned i = 0; i < PARTS; i++)
+		if (collection_has(input->shape.kind, (enum part)i))
+			doubts |= field_doubts_of_text((enum part)i, input->shape.type[i], buffer_bytes(&part[i]));
+	if (input->form == FORM_CSV)
+		doubts &= ~(unsigned)(FIELD_QUOTES | FIELD_ESCAPE);
+	if (is_alone(input) || input->has_quotes || text_in_is_foreign(text_feed_text(input->text)))
+		doubts &= ~(unsigned)FIELD_ESCAPE;
+	field_warn(input->line, doubts, &input->warned);
+}
+
+/* A header may also follow a title, or come from a second file that was appended to the first. */
+static bool looks_like_header(const struct collection_input *input, struct bytes key, struct bytes value)
+{
+	bool is_first = input->count == 0 && !input->format.has_header && !input->csv.has_names;
+
+	if (is_alone(input))
+		return is_first && !input->has_keys && (is_word(key, "key") || is_word(value, "value"));
+	if (is_word(key, "value"))
+		return is_first || is_word(value, "key");
+	return (is_first && is_word(value, "key")) || (is_word(key, "key") && is_word(value, "value"));
+}
+
 static void doubt(struct collection_input *input, struct bytes line, const struct buffer part[PARTS])
 {
 	struct bytes key = buffer_bytes(&part[PART_KEY]), value = buffer_bytes(&part[PART_VALUE]);
 	bool has_key = is_text(input, PART_KEY), has_value = is_text(input, PART_VALUE) && !is_alone(input);
-	bool is_binary = has_control(line), has_tab;
+	bool has_tab;
 
-	if (input->count == 0 && has_key && has_value && !input->format.has_header && is_word(key, "key") && is_word(value, "value"))
-		tell(input, DOUBT_NAMES, "looks like a header but is loaded as an entry; --header skips it");
+	if (looks_like_header(input, key, value))
+		tell(input, DOUBT_NAMES, "looks like a header but is loaded as an entry; --header skips a first line");
 	if (has_key && has_value)
 		doubt_title(input, value);
 	if (is_alone(input) && is_text(input, first_part(input)) && looks_like_array(line))
@@ -257,18 +257,7 @@ static void doubt(struct collection_input *input, struct bytes line, const struc
 		tell(input, DOUBT_ENTRY, "looks like a line of dump: the whole line is used as the key");
 	if (input->shape.kind == COLLECTION_VEC && is_text(input, PART_VALUE) && is_blank(line, &has_tab))
 		tell(input, DOUBT_EMPTY, "is blank: it is loaded as a value");
-	if (is_binary && takes_bytes(input))
-		return; /* nobody takes it for a text */
-	if (!bytes_are_utf8(line))
-		tell(input, DOUBT_ENCODING, "is not valid UTF-8: its bytes are used unchanged");
-	if (is_binary)
-		tell(input, DOUBT_CONTROL, "has control characters: they are used unchanged");
-	if (has_key && has_blank_end(key))
-		tell(input, DOUBT_BLANKS, "has a key that begins or ends with whitespace: the whitespace is part of the key");
-	if (input->form == FORM_CSV)
-		return;
-	if ((has_key && is_quoted(key)) || (has_value && is_quoted(value) && memmem(value.data, value.size, "\"\"", 2)))
-		tell(input, DOUBT_QUOTES, "has a field in quotes: the quotes are part of the data");
+	doubt_fields(input, line, part);
 }
 
 /* ---- blank lines ---- */
@@ -284,7 +273,7 @@ static bool is_nothing(struct collection_input *input, struct bytes line)
 	if (type_size(type) > 0 || type == TYPE_JSON)
 		return true;
 	if (is_alone(input))
-		return input->shape.kind == COLLECTION_SET && line.size == 0 && input->count > 0;
+		return input->shape.kind != COLLECTION_VEC && line.size == 0 && input->count > 0;
 	return !has_tab || input->count > 0;
 }
 
@@ -453,14 +442,18 @@ static enum feed_status read_json(struct collection_input *input, struct bytes r
 	enum part first = first_part(input);
 	enum error error = is_alone(input) && record.size > 0 && record.data[0] != '{'
 				   ? values_read_alone(&input->shape, first, record, &part[first], problem)
-				   : values_read_entry(&input->shape, record, part, problem);
+				   : values_read_object(&input->shape, record, part, &input->object, problem);
 
 	if (error != OK && may_be_ls(input))
 		return refuse_with_advice(input, problem, "if ls printed these lines, use --format ls");
 	if (error != OK)
 		return refuse(input, problem);
-	if (check_members(input, record))
+	if (check_members(input, record)) {
+		unused_members_warn(&input->unused, &(struct json_entry){.kind = input->kind, .object = buffer_bytes(&input->object),
+			.line = input->line, .index = input->count});
+		buffer_clear(&input->object);
 		return read_state(input, record);
+	}
 	snprintf(problem, sizeof problem, "it has members besides \"%s\", so it could come from ls or from dump",
 		values_part_name(first));
 	return refuse_with_advice(input, problem, "--format ls keeps the whole line, --format dump only that member");
@@ -507,6 +500,12 @@ static enum feed_status take(struct collection_input *input, struct bytes record
 		report("entry", NULL, "line %" PRIu64 ": %s", input->line, limit);
 		return FEED_BAD;
 	}
+	if (input->count > 0 && input->kind == COLLECTION_ONCE) {
+		report("entry", NULL, "line %" PRIu64 " is a second value, but a once holds one value; " WHOLE_INPUT, input->line);
+		return FEED_BAD;
+	}
+	if (input->count > 0 && input->kind == COLLECTION_CELL)
+		tell(input, DOUBT_SEVERAL, "is a second value, but a cell holds one value: only the last remains; " WHOLE_INPUT);
 	input->count++;
 	return FEED_RECORD;
 }
@@ -572,13 +571,31 @@ static bool find_separator(struct collection_input *input, struct bytes row)
 	return false;
 }
 
-/* A first line of columns that names the parts is a header if --header says so, or if `ls` cannot have printed it. */
-static bool has_tab_header(const struct collection_input *input, struct bytes row)
+/* A first line of columns that names the parts is a header, unless it can be an entry and leaves the columns as they are. */
+static bool has_tab_header(struct collection_input *input, struct bytes row)
 {
-	struct values_csv csv = values_csv_new(&input->shape, '\t');
+	struct values_csv plain = values_csv_new(&input->shape, '\t'), named = plain;
+	char unused[VALUES_SHOWN_SIZE];
 
-	return input->format.kind == INPUT_DETECT && !input->has_rows && !is_alone(input) &&
-	       (input->format.has_header || !has_only_texts(input)) && values_csv_use_header(&csv, row);
+	if (input->format.kind != INPUT_DETECT || is_alone(input) || !values_csv_use_header(&named, row))
+		return false;
+	if (input->format.has_header || !has_only_texts(input) || values_csv_find_unused(&named, row, unused))
+		return true;
+	if (!values_csv_has_misplaced_name(&plain, row))
+		return false;
+	warn("line %" PRIu64 " is read as a header, which selects the columns: --header confirms that, and --format ls "
+	     "loads it as an entry", input->line);
+	return true;
+}
+
+static void doubt_columns(struct collection_input *input, struct bytes row)
+{
+	char unused[VALUES_SHOWN_SIZE], text[VALUES_PROBLEM_SIZE];
+
+	if (input->is_told[DOUBT_COLUMNS] || !values_csv_find_unused(&input->csv, row, unused))
+		return;
+	snprintf(text, sizeof text, "has columns that are not loaded: %s", unused);
+	tell(input, DOUBT_COLUMNS, text);
 }
 
 /* A title above a table fills only its first column. */
@@ -586,8 +603,11 @@ static void doubt_header(struct collection_input *input, struct bytes row)
 {
 	struct csv_fields fields = {.rest = row, .separator = input->form == FORM_CSV ? input->csv.separator : '\t'};
 	struct buffer text = {0};
+	struct values_csv plain = values_csv_new(&input->shape, fields.separator);
 	size_t names = 0;
 
+	if (values_csv_has_misplaced_name(&plain, row))
+		tell(input, DOUBT_NAMES, "is a header with names in another order, but the columns are read by position");
 	while (csv_next_field(&fields, &text))
 		names += text.size > 0;
 	buffer_fini(&text);
@@ -601,7 +621,7 @@ static enum row_step sort_row(struct collection_input *input, struct bytes row)
 {
 	bool is_header = input->format.has_header && !input->has_rows;
 
-	if (input->form == FORM_COLUMNS && has_tab_header(input, row)) {
+	if (input->form == FORM_COLUMNS && !input->has_rows && has_tab_header(input, row)) {
 		input->form = FORM_CSV;
 		input->csv.separator = '\t';
 	}
@@ -619,6 +639,8 @@ static enum row_step sort_row(struct collection_input *input, struct bytes row)
 	}
 	if (is_header && !input->csv.has_names)
 		doubt_header(input, row);
+	if (input->csv.has_names)
+		doubt_columns(input, row);
 	input->has_rows |= is_header;
 	return is_header ? ROW_SKIP : ROW_TAKE;
 }
@@ -648,12 +670,10 @@ static enum feed_status next_key(struct collection_input *input, struct buffer p
 	return refuse(input, problem);
 }
 
-enum feed_status collection_input_next(struct collection_input *input, struct buffer part[PARTS])
+static enum feed_status next_entry(struct collection_input *input, struct buffer part[PARTS])
 {
 	struct bytes record;
 
-	if (input->feed)
-		return next_key(input, part);
 	for (;;) {
 		enum feed_status status = input->form == FORM_LIST ? decide_list(input) : FEED_RECORD;
 		enum row_step step;
@@ -691,4 +711,25 @@ enum feed_status collection_input_next(struct collection_input *input, struct bu
 		}
 		return take(input, record, part);
 	}
+}
+
+/* A once cannot be corrected, so its value is returned only when no second one can follow. */
+static enum feed_status next_sole_entry(struct collection_input *input, struct buffer part[PARTS])
+{
+	enum feed_status status;
+
+	while ((status = next_entry(input, part)) == FEED_RECORD)
+		input->held = input->line;
+	if (status != FEED_END || input->held == 0)
+		return status;
+	input->line = input->held;
+	input->held = 0;
+	return FEED_RECORD;
+}
+
+enum feed_status collection_input_next(struct collection_input *input, struct buffer part[PARTS])
+{
+	if (input->feed)
+		return next_key(input, part);
+	return input->kind == COLLECTION_ONCE ? next_sole_entry(input, part) : next_entry(input, part);
 }

@@ -29,7 +29,10 @@ struct collection_input_options {
 struct collection_input *collection_input_open(const struct collection_input_options *options);
 void collection_input_close(struct collection_input *input); /* the loop must run once more; NULL is fine */
 
-/* As feed_next. FEED_RECORD: the parts are there, in stored form. FEED_BAD: the user was told why. */
+/*
+ * As feed_next. FEED_RECORD: the parts are there, in stored form. FEED_BAD: the user was told why. After FEED_WAIT, pass the
+ * same parts again, unchanged.
+ */
 enum feed_status collection_input_next(struct collection_input *input, struct buffer part[PARTS]);
 /* Returns the state (values_state.h) of the last one. */
 struct entry_state collection_input_state(const struct collection_input *input);

@@ -33,8 +33,6 @@ struct bytes values_shown(enum part part, enum type type, struct bytes stored, s
 const char *values_part_name(enum part part);
 
 void values_field(enum type type, struct bytes stored, struct buffer *out);
-/* Appends the text of such a field without its escapes. Returns false for an invalid escape. */
-bool values_unescape(struct bytes field, struct buffer *out);
 void values_member(const char *name, enum type type, struct bytes stored, struct buffer *out);
 
 /* Appends the parts that the shape has as one object, without a newline. */
@@ -51,6 +49,9 @@ void values_entry(const struct collection_shape *shape, const struct bytes part[
  */
 MUST_CHECK enum error values_read_entry(const struct collection_shape *shape, struct bytes line, struct buffer part[PARTS],
 	char problem[VALUES_PROBLEM_SIZE]);
+/* The same, and replaces *object with the line in the form of document.h. It may be left empty if there are no other members. */
+MUST_CHECK enum error values_read_object(const struct collection_shape *shape, struct bytes line, struct buffer part[PARTS],
+	struct buffer *object, char problem[VALUES_PROBLEM_SIZE]);
 /* Reads a JSON value that stands for one part alone: a string says what a text would say. */
 MUST_CHECK enum error values_read_alone(const struct collection_shape *shape, enum part which, struct bytes json,
 	struct buffer *out, char problem[VALUES_PROBLEM_SIZE]);

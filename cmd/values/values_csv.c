@@ -89,6 +89,46 @@ bool values_csv_use_header(struct values_csv *csv, struct bytes row)
 	return true;
 }
 
+bool values_csv_has_misplaced_name(const struct values_csv *csv, struct bytes row)
+{
+	struct csv_fields fields = {.rest = row, .separator = csv->separator};
+	struct buffer text = {0};
+	bool is_found = false;
+
+	for (size_t column = 0; csv_next_field(&fields, &text); column++)
+		for (unsigned part = 0; part < PARTS; part++)
+			is_found |= has_part(csv, part) && csv->column[part] != column && names_part(buffer_bytes(&text), part);
+	buffer_fini(&text);
+	return is_found;
+}
+
+static bool is_used(const struct values_csv *csv, size_t column)
+{
+	for (unsigned part = 0; part < PARTS; part++)
+		if (has_part(csv, part) && csv->column[part] == column)
+			return true;
+	return false;
+}
+
+bool values_csv_find_unused(const struct values_csv *csv, struct bytes row, char shown[VALUES_SHOWN_SIZE])
+{
+	struct csv_fields fields = {.rest = row, .separator = csv->separator};
+	struct buffer text = {0}, list = {0};
+
+	if (csv->columns == values_csv_new(csv->shape, csv->separator).columns)
+		return false;
+	for (size_t column = 0; csv_next_field(&fields, &text); column++) {
+		if (text.size == 0 || is_used(csv, column))
+			continue;
+		buffer_append(&list, bytes_of_text(list.size > 0 ? ", " : ""));
+		buffer_append(&list, buffer_bytes(&text));
+	}
+	values_quote(buffer_bytes(&list), shown);
+	buffer_fini(&text);
+	buffer_fini(&list);
+	return shown[0] != '\0';
+}
+
 /* ---- rows ---- */
 
 static enum error check_width(const struct values_csv *csv, struct bytes row, char problem[VALUES_PROBLEM_SIZE])

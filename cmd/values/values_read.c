@@ -121,16 +121,16 @@ static enum error read_member(struct bytes object, enum part part, enum type typ
 	return ERROR_BAD_TEXT;
 }
 
-enum error values_read_entry(const struct collection_shape *shape, struct bytes line, struct buffer part[PARTS],
-	char problem[VALUES_PROBLEM_SIZE])
+enum error values_read_object(const struct collection_shape *shape, struct bytes line, struct buffer part[PARTS],
+	struct buffer *object, char problem[VALUES_PROBLEM_SIZE])
 {
 	struct document_fault fault = {0};
-	struct buffer object = {0};
 	enum error status = OK;
 
+	buffer_clear(object);
 	if (values_line_read(shape, line, part))
 		return OK;
-	if (!document_read(line, DOCUMENT_AS_GIVEN, &object, &fault) || object.data[0] != '{') {
+	if (!document_read(line, DOCUMENT_AS_GIVEN, object, &fault) || object->data[0] != '{') {
 		snprintf(problem, VALUES_PROBLEM_SIZE, "it is not a JSON object%s%s", fault.what ? ": " : "",
 			fault.what ? fault.what : "");
 		status = ERROR_MALFORMED;
@@ -138,8 +138,17 @@ enum error values_read_entry(const struct collection_shape *shape, struct bytes 
 	for (unsigned i = 0; i < PARTS && status == OK; i++) {
 		buffer_clear(&part[i]);
 		if (collection_has(shape->kind, (enum part)i))
-			status = read_member(buffer_bytes(&object), (enum part)i, shape->type[i], &part[i], problem);
+			status = read_member(buffer_bytes(object), (enum part)i, shape->type[i], &part[i], problem);
 	}
+	return status;
+}
+
+enum error values_read_entry(const struct collection_shape *shape, struct bytes line, struct buffer part[PARTS],
+	char problem[VALUES_PROBLEM_SIZE])
+{
+	struct buffer object = {0};
+	enum error status = values_read_object(shape, line, part, &object, problem);
+
 	buffer_fini(&object);
 	return status;
 }

@@ -441,25 +441,31 @@ void document_print(struct bytes stored, struct buffer *out)
 	}
 }
 
+bool document_next_member(struct bytes *rest, struct bytes *name, struct bytes *value)
+{
+	size_t quoted, at;
+
+	if (rest->size < 2 || (rest->data[0] != '{' && rest->data[0] != ',') || rest->data[1] != '"')
+		return false;
+	quoted = string_size(bytes_of(rest->data + 1, rest->size - 1));
+	at = quoted + 2;
+	if (quoted < 2 || at > rest->size)
+		return false;
+	*name = bytes_of(rest->data + 2, quoted - 2);
+	*value = bytes_of(rest->data + at, value_size(bytes_of(rest->data + at, rest->size - at)));
+	*rest = bytes_of(value->data + value->size, rest->size - at - value->size);
+	return true;
+}
+
 bool document_member(struct bytes object, const char *name, struct bytes *value)
 {
-	size_t at = 1, name_size = strlen(name);
+	struct bytes wanted = bytes_of_text(name), found, content;
 
-	if (object.size == 0 || object.data[0] != '{')
-		return false;
-	while (at < object.size && object.data[at] == '"') {
-		size_t quoted = string_size(bytes_of(object.data + at, object.size - at)), size;
-		bool is_it = quoted == name_size + 2 && memcmp(object.data + at + 1, name, name_size) == 0;
-
-		at += quoted + 1;
-		if (at > object.size)
-			return false;
-		size = value_size(bytes_of(object.data + at, object.size - at));
-		if (is_it) {
-			*value = bytes_of(object.data + at, size);
+	while (document_next_member(&object, &found, &content)) {
+		if (bytes_equal(found, wanted)) {
+			*value = content;
 			return true;
 		}
-		at += size + 1;
 	}
 	return false;
 }

@@ -38,6 +38,8 @@ bool document_same(struct bytes a, struct bytes b);
 void document_print(struct bytes stored, struct buffer *out);
 /* Finds a member of an object; *value is part of it. Returns false if there is none, or if it is no object. */
 bool document_member(struct bytes object, const char *name, struct bytes *value);
+/* Takes the next member off an object; *rest is the whole object at first. *name lacks its quotes, but keeps its escapes. */
+bool document_next_member(struct bytes *rest, struct bytes *name, struct bytes *value);
 /* Takes the next element off an array; *rest is the whole array at first. Returns false after the last, or if it is
  * none. */
 bool document_element(struct bytes *rest, struct bytes *element);

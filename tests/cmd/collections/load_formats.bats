@@ -24,7 +24,7 @@ refuses() {
 	loads '"a, ""b""",17\r\nc\\d,4\r\n' "$listing"
 	loads '\xef\xbb\xbf"a, ""b""";17;;\n;;;\nc\\d;4;;' "$listing"
 	loads 'sep=|\r\na, "b"|17\r\nc\\d|4\r\n' "$listing"
-	loads 'Value,Note,Key\n17,,"a, ""b"""\n4,x,c\\d\n' "$listing"
+	loads 'Value,Note,Key\n17,,"a, ""b"""\n4,x,c\\d\n' "$listing" -q
 	loads 'name,age\n"a, ""b""",17\nc\\d,4\n' "$listing" --header
 	loads 'name\tage\r\na, "b"\t17\r\nc\\d\t4\r\n' "$listing" --header --separator tab
 	loads 'name\tage\nb\t4\n' $'b\t4' --header
@@ -91,6 +91,55 @@ refuses() {
 	[ "$(mosaik-vec ls v)" = 21 ]
 	replicas set s b -- -T str
 	run -65 mosaik-set load s <<<'{"key":"a","owner":"b"}'
+}
+
+# warns VERB TEXT MESSAGE LISTING [OPTION...]
+warns() {
+	mosaik-map clear m
+	run -0 mosaik-map "$1" m "${@:5}" < <(printf '%b' "$2")
+	[[ $output = *"$3"* ]]
+	[ "$(mosaik-map ls m)" = "$4" ]
+}
+
+@test "load names the headers, columns, members and escapes that change what it stores" {
+	replicas map m a
+	warns load 'value\tkey\n1\ta\n' 'read as a header' $'a\t1'
+	loads 'value\tkey\n' $'value\tkey' --format ls
+	warns load 'value,name\n1,a\n' 'names in another order' $'1\ta' --header
+	warns load 'key\tttl\tvalue\tnote\na\t5\t1\t\n' 'not loaded: ttl, note' $'a\t1'
+	warns load 'key,value,\na,1,x\n' 'line 2 has columns that are not loaded: x' $'a\t1'
+	warns load 'key,value\na,1\nkey,value\n' 'line 3 looks like a header' $'a\t1\nkey\tvalue'
+	warns load '{"key":"a","value":"0","x":1}\n{"key":"a","value":"1","x":1,"ttl":9}' 'line 2 has the member "ttl"' $'a\t1'
+	[ "${#lines[@]}" = 2 ]
+	warns load '[{"key":"a","value":"1","mosaik":{"expires":9}}]' 'member "expires"' $'a\t1'
+	warns load 'a\tD:\\\x74mp\n' 'read as an escape' $'a\tD:\\tmp'
+	warns load 'a\t"x, y"\n' 'field in quotes' $'a\t"x, y"'
+}
+
+@test "of several values, a cell keeps the last and warns, and a once stores none" {
+	mkfifo silence
+	replica once o b
+	replicas cell c a
+	run -0 mosaik-cell load c <<<$'one\ntwo\n'
+	[[ $output = *"line 2 is a second value"* ]]
+	[ "$(mosaik-cell get c)" = two ]
+	run -65 mosaik-once load o -w "$(scaled 20)" <<<$'one\ntwo'
+	[[ $output = *"line 2 is a second value"* ]]
+	mosaik-once load o <<<$'three\n'
+	[ "$(mosaik-once get o)" = three ]
+}
+
+@test "txn commits no line that it may have misread without a message" {
+	replicas map m a
+	run -65 mosaik-map txn m <<<$'absent "a"\nput a 1'
+	[[ $output = *"line 1"*"in quotes"* ]]
+	run -65 mosaik-map txn m < <(printf 'put a 1\nput b 2\n' | iconv -t UTF-16 | head -c -3)
+	[[ $output = *"line 2"*"ends inside a character"* ]]
+	[ "$(mosaik-map len m)" = 0 ]
+	warns txn 'put a D:\\\x74mp' 'read as an escape' $'a\tD:\\tmp'
+	warns txn 'del --prefix a' 'looks like an option' ''
+	printf 'absent\ta\t\r\nput\ta\t"x, ""y"""\r\n' | mosaik-map txn m
+	[ "$(mosaik-map get m a)" = 'x, "y"' ]
 }
 
 @test "txn skips lines of blanks" {

@@ -12,20 +12,20 @@
 
 static bool take(enum collection_kind kind, const char *text, struct collection_line *line)
 {
-	const char *problem;
-	bool taken = collection_line_read(kind, bytes_of_text(text), line, &problem);
+	struct line_words words = {.shape = &(struct collection_shape){.kind = kind}};
+	bool taken = collection_line_read(&words, bytes_of_text(text), line);
 
-	assert_true(taken == (problem == NULL));
+	assert_true(taken == (words.problem[0] == '\0'));
 	return taken;
 }
 
 static void refuses(enum collection_kind kind, struct bytes record)
 {
 	struct collection_line line;
-	const char *problem;
+	struct line_words words = {.shape = &(struct collection_shape){.kind = kind}};
 
-	assert_false(collection_line_read(kind, record, &line, &problem));
-	assert_non_null(problem);
+	assert_false(collection_line_read(&words, record, &line));
+	assert_string_not_equal(words.problem, "");
 	collection_line_fini(&line);
 }
 
@@ -102,10 +102,66 @@ static void what_is_no_verb_is_refused(void **unused)
 	refuses(COLLECTION_MAP, bytes_of("put a b\0c", 9));
 	refuses(COLLECTION_MAP, bytes_of("put a \\\0", 8));
 	buffer_append(&many, bytes_of_text("get"));
-	for (size_t i = 0; i < LINE_OPERANDS_MAX; i++)
+	for (size_t i = 0; i < LINE_WORDS_MAX; i++)
 		buffer_append(&many, bytes_of_text(" k"));
 	refuses(COLLECTION_MAP, buffer_bytes(&many));
 	buffer_fini(&many);
+}
+
+static void shell_quotes_and_options_of_other_verbs_are_refused(void **unused)
+{
+	(void)unused;
+	refuses_text(COLLECTION_MAP, "del \"a\"");
+	refuses_text(COLLECTION_MAP, "del b 'a'");
+	refuses_text(COLLECTION_MAP, "get \u201ca\u201d");
+	refuses_text(COLLECTION_MAP, "ls --prefix \"a\"");
+	refuses_text(COLLECTION_VEC, "push \"two words\"");
+	refuses_text(COLLECTION_MAP, "clear --prefix a");
+	refuses_text(COLLECTION_VEC, "ls --prefix a");
+	refuses_text(COLLECTION_VEC, "push a --max");
+	refuses_text(COLLECTION_MAP, "cas a --from 1 --to 2 --delete");
+	refuses_text(COLLECTION_MAP, "put a\tb");
+}
+
+static void a_word_is_read_as_intended_or_has_a_doubt(void **unused)
+{
+	static const struct {
+		const char *text, *last;
+		unsigned doubts;
+		enum type type;
+		bool is_foreign;
+	} cases[] = {
+		{"put a \"b\"", "\"b\"", FIELD_QUOTES, TYPE_STR, false},
+		{"del\t\"a\"", "\"a\"", FIELD_QUOTES, TYPE_STR, false},
+		{"put \"a\" \"b\"", "\"b\"", 0, TYPE_JSON, false},
+		{"put\t1\t\"b\"", "\"b\"", 0, TYPE_JSON, true},
+		{"put\t1\t\"[\"\"b\"\"]\"", "[\"b\"]", 0, TYPE_JSON, true},
+		{"put\ta\t\"b\tc\\n\"", "b\tc\\n", 0, TYPE_STR, true},
+		{"\"del\"\t\"a\"\t\"\"", "a", 0, TYPE_STR, false},
+		{"put\ta\t\"b", "\"b", FIELD_OPEN_QUOTE, TYPE_STR, true},
+		{"put a dir\\new", "dir\new", FIELD_ESCAPE, TYPE_STR, true},
+		{"put a \\\\host", "\\host", FIELD_ESCAPE, TYPE_STR, false},
+		{"put a dir\\\\new", "dir\\new", 0, TYPE_STR, false},
+		{"del a # old", "old", FIELD_SYNTAX, TYPE_STR, false},
+		{"del\ta\t", "", FIELD_PADDING | FIELD_EMPTY_KEY, TYPE_STR, false},
+		{"del\ta\t", "a", 0, TYPE_STR, true},
+		{"del\ta ", "a ", FIELD_BLANKS, TYPE_STR, false},
+		{"\tput a it's\t", "it's", 0, TYPE_STR, false},
+		{"cas\ta\t--to\t\t", "a", 0, TYPE_STR, true},
+		{"del \xfc", "\xfc", FIELD_ENCODING, TYPE_BYTES, false},
+	};
+
+	(void)unused;
+	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+		struct collection_shape shape = {.kind = COLLECTION_MAP, .type = {TYPE_U64, cases[i].type, cases[i].type}};
+		struct line_words words = {.shape = &shape, .is_foreign = cases[i].is_foreign};
+		struct collection_line line;
+
+		assert_true(collection_line_read(&words, bytes_of_text(cases[i].text), &line));
+		assert_string_equal(line.operand[line.count - 1], cases[i].last);
+		assert_int_equal(words.doubts, cases[i].doubts);
+		collection_line_fini(&line);
+	}
 }
 
 int main(void)
@@ -115,6 +171,8 @@ int main(void)
 		cmocka_unit_test(in_a_line_with_a_tab_blanks_belong_to_words),
 		cmocka_unit_test(options_are_taken_off),
 		cmocka_unit_test(what_is_no_verb_is_refused),
+		cmocka_unit_test(shell_quotes_and_options_of_other_verbs_are_refused),
+		cmocka_unit_test(a_word_is_read_as_intended_or_has_a_doubt),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

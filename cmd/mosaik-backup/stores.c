@@ -10,6 +10,7 @@
 #include "base/table.h"
 #include "cmd/client/isolation.h"
 #include "cmd/client/view.h"
+#include "cmd/mosaik-backup/absent.h"
 #include "cmd/options/exit.h"
 #include "cmd/options/group_key.h"
 #include "cmd/options/rules.h"
@@ -246,15 +247,16 @@ size_t stores_report_unserved(const struct backup_settings *settings, const stru
 	client.common.has_wait = false;
 	catalog_client_open(&client);
 	if (catalog_client_fetch(&client)) {
-		struct network_view view = view_open(&client, REPORT_OF_NODE);
+		struct network_view view = view_open(&client, REPORT_OF_NODE | REPORT_OF_KNOWN_STORES);
 		const struct catalog_peer *peer;
 
 		for (size_t at = 0; (peer = catalog_next(catalog_client_catalog(&client), &at)) != NULL;)
-			if (overview_is_daemon(&peer->entry->card))
+			if (overview_is_daemon(&peer->entry->card) || peer->entry->card.groups.count > 0)
 				(void)survey_want(view.survey, &peer->entry->card.peer);
 		view_ask(&view, SURVEY_TIMEOUT);
 		for (struct survey_cursor at = {.kind = REPORT_TROUBLE}; survey_next(view.survey, &at);)
 			found += report_if_missing(stores, &at.from->peer, at.item.trouble);
+		absent_warn(settings, catalog_client_now(&client), view.survey, stores);
 		view_close(&view);
 	}
 	(void)catalog_client_close(&client, EXIT_YES);

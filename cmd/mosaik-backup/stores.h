@@ -19,7 +19,10 @@ struct listed_stores {
  */
 struct listed_stores stores_find(const struct backup_settings *settings, const struct texts *names);
 bool stores_have(const struct listed_stores *stores, const char *operand);
-/* Prints an error for each daemon that cannot serve a collection which is not among `stores`. Returns their number. */
+/*
+ * Prints an error for each node that cannot serve a collection which is not among `stores`, and returns their number.
+ * Also prints the warnings of absent.h.
+ */
 size_t stores_report_unserved(const struct backup_settings *settings, const struct listed_stores *stores);
 
 /* Returns the fingerprint of a key file, or zero for NULL. If the file is unusable, prints an error and exits. */

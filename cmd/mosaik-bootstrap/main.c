@@ -19,6 +19,7 @@
 #include "cmd/mosaik-bootstrap/drain.h"
 #include "cmd/mosaik-bootstrap/exporter.h"
 #include "cmd/mosaik-bootstrap/key_watch.h"
+#include "cmd/mosaik-bootstrap/known_stores_file.h"
 #include "cmd/mosaik-bootstrap/settings.h"
 #include "cmd/mosaik-bootstrap/takeover.h"
 #include "cmd/member/lock_service.h"
@@ -43,6 +44,7 @@ struct bootstrap {
 	struct lock_service *keeper;       /* NULL: we keep no locks */
 	int key_lock;                /* descriptor of the locked key file; -1: none */
 	struct key_watch key_watch;
+	struct known_stores_file known;
 	const char *name;            /* --advertise, if it names a host; NULL: it does not */
 	struct advertise *advertise; /* NULL: none */
 	struct stores *stores;       /* NULL: none */
@@ -118,6 +120,8 @@ static void turn(void *self, msec now)
 	}
 	if (!bootstrap->session.leaving)
 		drain_turn(bootstrap->drain, now, bootstrap->stores, bootstrap->keeper);
+	if (!bootstrap->session.leaving && !bootstrap->is_stopping)
+		known_stores_file_turn(&bootstrap->known, now);
 	key_watch_turn(&bootstrap->key_watch, now);
 	lock_service_turn(bootstrap->keeper, now);
 	stores_turn(bootstrap->stores, now);
@@ -196,6 +200,7 @@ static void closing(void *self)
 	bootstrap->metrics = NULL;
 	lock_service_close(bootstrap->keeper);
 	stores_close(bootstrap->stores);
+	known_stores_file_close(&bootstrap->known);
 	drain_close(bootstrap->drain);
 	bootstrap->drain = NULL;
 	if (bootstrap->has_started)
@@ -512,6 +517,7 @@ int main(int argc, char **argv)
 	notice_never_block();
 	watch_files(&bootstrap);
 	open_drain(&bootstrap);
+	known_stores_file_open(&bootstrap.known, &bootstrap.session, bootstrap.drain ? bootstrap.home : "");
 	keep_locks(&bootstrap);
 	config_set_tags(bootstrap.session.runtime, &bootstrap.settings.common.tags);
 	if (bootstrap.settings.serve.count > 0)

@@ -79,6 +79,7 @@ void node_free(struct node *node)
 	reports_free(node->reports);
 	memory_free(node->seed);
 	sightings_fini(&node->sightings);
+	known_stores_fini(&node->known_stores);
 	while (node->troubles)
 		node_set_trouble(node, node->troubles->about, NULL);
 	node_free_groups(node);

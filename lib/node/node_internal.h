@@ -7,6 +7,7 @@
 #include "access/access.h"
 #include "base/queue.h"
 #include "base/rng.h"
+#include "node/known_stores.h"
 #include "node/node.h"
 #include "node/sightings.h"
 
@@ -66,6 +67,7 @@ struct node {
 	struct reports *reports;
 	struct node_traffic traffic;
 	struct node_trouble *troubles;
+	struct known_stores known_stores;
 	struct sightings sightings;
 	uint64_t refusals_sent, refusals_received;
 	uint64_t stored_policy[ACCESS_CAS_MAX];   /* versions */

@@ -31,7 +31,8 @@ enum report_part {
 	REPORT_OF_HOSTS = 64,              /* MEMBER items with only a host name, also of former members; ignored likewise */
 	REPORT_OF_SEEDS = 128,             /* older versions ignore it */
 	REPORT_OF_ACCESS = 256,            /* ACCESS and REFUSALS; a version without access control ignores it */
-	REPORT_OF_SIGHTINGS = 512          /* CERTIFIED and UNCERTIFIED; ignored likewise */
+	REPORT_OF_SIGHTINGS = 512,         /* CERTIFIED and UNCERTIFIED; ignored likewise */
+	REPORT_OF_KNOWN_STORES = 1024      /* older versions ignore it */
 };
 
 struct node;

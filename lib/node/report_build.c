@@ -281,6 +281,20 @@ static void add_hosts(struct builder *builder)
 	}
 }
 
+static void add_known_stores(struct builder *builder)
+{
+	const struct id_table *stores = &builder->node->known_stores.stores;
+	msec wall = catalog_wall(&builder->node->catalog, builder->now);
+
+	for (size_t i = 0; i < stores->count; i++) {
+		const struct known_store *store = stores->slot[i].value;
+
+		add_item(builder,
+			&(struct report_item){.kind = REPORT_KNOWN_STORE,
+				.known = {stores->slot[i].key, bytes_of_text(store->listed), known_stores_age(store, wall)}});
+	}
+}
+
 /* ---- streams ---- */
 
 static msec since(const struct builder *builder, msec at)
@@ -438,6 +452,8 @@ static void add_parts(struct builder *builder, uint64_t parts)
 		add_groups(builder, (parts & REPORT_OF_MEMBERS) != 0);
 	if (parts & REPORT_OF_HOSTS)
 		add_hosts(builder);
+	if (parts & REPORT_OF_KNOWN_STORES)
+		add_known_stores(builder);
 	if (parts & REPORT_OF_STREAMS)
 		add_streams(builder);
 	if (parts & REPORT_OF_LINKS)

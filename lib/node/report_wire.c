@@ -90,6 +90,7 @@ static const struct report_field {
 		FIELD(sighting.is_client), FIELD(sighting.age)},
 	[REPORT_UNCERTIFIED] = {FIELD(sighting.address), FIELD(sighting.is_client), FIELD(sighting.age)},
 	[REPORT_REFUSALS] = {FIELD(refusals.sent), FIELD(refusals.received)},
+	[REPORT_KNOWN_STORE] = {FIELD(known.group), FIELD(known.listed), FIELD(known.age)},
 };
 _Static_assert(COUNTS == 9, "the layout of REPORT_COUNTS lists every counter");
 

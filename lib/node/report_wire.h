@@ -23,6 +23,7 @@
  *      CERTIFIED   [15, CERTIFICATE, peer, IP address, is client, age]       a peer that was seen; see sightings.h
  *      UNCERTIFIED [16, IP address, is client, age]                          the same, without a certificate
  *      REFUSALS    [17, sent, received]                                      connections; only with a host file, or if not 0
+ *      KNOWN_STORE [18, group, listed name, age]                             see known_stores.h; age 0: a node lists it
  *      EXPECT      [19, group, count]                                        the --expect of the preceding GROUP, if above 1
  *
  * CERTIFICATE is five fields: CA, host key, serial, name, and the permissions as lines of one text.
@@ -56,7 +57,8 @@ enum report_kind {
 	REPORT_CERTIFIED,
 	REPORT_UNCERTIFIED,
 	REPORT_REFUSALS,
-	REPORT_EXPECT = 19,
+	REPORT_KNOWN_STORE,
+	REPORT_EXPECT,
 	REPORT_KINDS
 };
 
@@ -182,6 +184,12 @@ struct report_refusals {
 	uint64_t sent, received;
 };
 
+struct report_known_store {
+	struct id group;
+	struct bytes listed;
+	msec age;
+};
+
 struct report_item {
 	enum report_kind kind;
 	union {
@@ -202,6 +210,7 @@ struct report_item {
 		struct report_access access;
 		struct report_sighting sighting; /* CERTIFIED and UNCERTIFIED */
 		struct report_refusals refusals;
+		struct report_known_store known;
 	};
 };
 

@@ -18,7 +18,7 @@
 #define COLLECTION_HELP_STATUS {"status", "STORE", NULL}, {"members", "STORE [-f]", "show health; list replicas (-f: follow changes)"}
 /* The options that all six programs have. */
 #define COLLECTION_OPTIONS "types key format separator header data from-survivors new-key discard history archive expect reader lan id " \
-	"wan local min-version print-version initial retry settle from count value absent follow members"
+	"keep-vote wan local min-version print-version initial retry settle from count value absent follow members"
 
 struct collection_program {
 	enum collection_kind kind;

@@ -18,6 +18,7 @@
 #include "cmd/options/rules.h"
 #include "cmd/options/timing.h"
 #include "cmd/session/refusal.h"
+#include "node/known_stores.h"
 #include "os/needs.h"
 
 #define READY_AGAIN 100                /* msec until the group is asked again whether we have everything */
@@ -165,6 +166,7 @@ static void print_stats(struct serve *serve)
 static void turn(void *self, msec now)
 {
 	struct serve *serve = self;
+	struct node *node = runtime_node(serve->session.runtime);
 
 	pull_facts(serve, now);
 	if (!serve->session.leaving && session_is_late(&serve->session, now)) {
@@ -174,6 +176,7 @@ static void turn(void *self, msec now)
 	if (serve->lines)
 		turn_lines(serve, now);
 	lock_service_turn(serve->locks, now);
+	known_stores_observe(node_known_stores(node), now, node_catalog(node));
 	for (size_t i = 0; i < serve->count; i++) {
 		ask_if_ready(&serve->replica[i], now);
 		participant_turn(&serve->replica[i].participant, now);
@@ -187,9 +190,11 @@ static msec deadline(void *self)
 	const struct serve *serve = self;
 	msec due = session_deadline(&serve->session);
 
-	for (size_t i = 0; i < serve->count; i++)
+	for (size_t i = 0; i < serve->count; i++) {
+		due = msec_min(due, participant_deadline(&serve->replica[i].participant));
 		if (will_ask(&serve->replica[i]))
 			due = msec_min(due, serve->replica[i].ask_at);
+	}
 	return due;
 }
 
@@ -234,7 +239,8 @@ static void join(struct store_replica *replica, const struct session_options *ho
 		.data = settings->data, .state = make_state, .over = on_over, .self = replica,
 		.tell_changes = true, .lan = settings->lan, .wan = settings->wan,
 		.expect = (uint8_t)settings->expect, .observers_read = true,
-		.preference = settings->reader ? PREFER_OBSERVER : PREFER_NORMAL, .join_only = settings->reader});
+		.on_stop = settings->vote.is_kept ? STOP_KEEPS_VOTE : STOP_LEAVES,
+		.preference = settings->vote.never ? PREFER_OBSERVER : PREFER_NORMAL, .join_only = settings->vote.never});
 	buffer_fini(&listed);
 	if (how)
 		serve->locks = lock_service_open_beside(&replica->participant);

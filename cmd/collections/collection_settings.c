@@ -15,7 +15,8 @@ static const struct option_row rows[] = {
 		"read the store key from FILE (mosaik-key gen)"},
 	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "use DIR as the data directory"},
 	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap a new store with N replicas (default 1)"},
-	{0, "reader", OPTION_FLAG, FIELD(reader, bool), NULL, NULL, "run a read-only replica, which never votes"},
+	{0, "keep-vote", OPTION_FLAG, FIELD(vote.is_kept, bool), NULL, NULL, "remain a voter after a clean stop; needs --data"},
+	{0, "reader", OPTION_FLAG, FIELD(vote.never, bool), NULL, NULL, "run a read-only replica, which never votes"},
 	{0, "capacity", OPTION_POSITIVE, FIELD(capacity, uint64_t), "N", NULL, "limit the queue to N entries"},
 	{0, "lan", OPTION_FLAG, FIELD(lan, bool), NULL, NULL, "use short Raft timeouts"},
 	{0, "wan", OPTION_FLAG, FIELD(wan, bool), NULL, NULL, "use long Raft timeouts, for slow links"},
@@ -67,7 +68,7 @@ _Static_assert(ROWS < COLLECTION_ROWS_MAX, "the table and its end");
 
 const struct scope collection_settings_scopes[] = {
 	{"data lan capacity", "serve recover drop"},
-	{"expect reader wan", "serve"},
+	{"expect keep-vote reader wan", "serve"},
 	{"from-survivors", "recover"},
 	{"new-key", "recover"},
 	{"discard", "resolve"},

@@ -8,6 +8,7 @@
 #include "cmd/collections/change_text.h"
 #include "cmd/collections/verbs.h"
 #include "cmd/options/options.h"
+#include "cmd/options/vote_settings.h"
 
 #define COLLECTION_TIMEOUT 5000   /* msec for a whole one-shot, unless -W is given */
 #define COLLECTION_ROWS_MAX 48
@@ -22,7 +23,7 @@ struct collection_settings {
 	const char *data;              /* NULL: in memory */
 	uint64_t expect;
 	uint64_t capacity;             /* pqueue; 0: no limit */
-	bool reader;
+	struct vote_settings vote;
 	bool lan;
 	const char *new_key;           /* recover */
 	bool wan;

@@ -33,6 +33,8 @@ void async_open_run(struct async_open *async_open)
 		state->ops->free(state->self);
 		return;
 	}
+	if (async_open->found.aside[0] && !async_open->options.always_merges)
+		async_open->options.join_only = true; /* see participant_quarantine.h */
 	async_open->error = group_new(&async_open->options, &image, async_open->now, &async_open->group);
 	image_fini(&image);
 	if (async_open->error != OK && async_open->store)
@@ -55,8 +57,7 @@ int async_open_report(const struct async_open *async_open, const struct particip
 	if (found->is_wal_lost)
 		report("damaged", NULL,
 			"the write-ahead log of %s '%s' is missing or damaged. If no other member has the data, "
-			"stop this node before "
-			"clients write, and run recover on '%s'",
+			"stop this node and run recover on '%s'",
 			options->kind, options->name, options->data);
 	if (found->lacks_recent)
 		warn("the file recent.log of %s '%s' in '%s' is missing or shortened. If it was removed after a "

@@ -14,6 +14,7 @@
 #include "cmd/member/data_label.h"
 #include "cmd/member/async_open.h"
 #include "cmd/member/participant_data.h"
+#include "cmd/member/participant_handover.h"
 #include "cmd/member/participant_log.h"
 #include "cmd/session/awaited.h"
 #include "cmd/options/group_name.h"
@@ -60,18 +61,6 @@ static void on_stored(void *self, uint64_t token, enum error status)
 	}
 	node_group_persisted(node_of(participant), runtime_now(participant->session->runtime), &participant->id, token, status);
 	runtime_again(participant->session->runtime);
-}
-
-/* Said at every start, and whatever -q silences: until somebody has looked, what lies there may be all that there is. */
-static void tell_aside(const struct participant *participant, const struct store_found *found)
-{
-	const struct participant_options *options = &participant->options;
-
-	report("damaged", NULL,
-		"%s of %s '%s' in '%s' %s damaged and is quarantined in '%s'. Data that other members have is fetched again; "
-		"restore any other data from a backup. Then remove or rename that directory",
-		found->state == STORE_SET_ASIDE ? "the data" : "earlier data", options->kind, options->name, options->data,
-		found->state == STORE_SET_ASIDE ? "is" : "was", found->aside);
 }
 
 static void end_now(int number)
@@ -152,10 +141,6 @@ static int take_part(struct participant *participant, msec now, const struct asy
 	participant->store = opening->store;
 	if (participant->store)
 		store_attach(participant->store, runtime_loop(participant->session->runtime));
-	if (opening->found.aside[0]) {
-		participant->aside = memory_copy_text(opening->found.aside);
-		tell_aside(participant, &opening->found);
-	}
 	if (error == OK)
 		error = node_group_adopt(node_of(participant), now, &(struct node_group){.name = wanted->listed,
 			.permit = {target_of(wanted), wanted->is_lock_group ? lock_command_is_of_server : NULL},
@@ -167,6 +152,7 @@ static int take_part(struct participant *participant, msec now, const struct asy
 			group_role_set_reluctance(participant->group, wanted->reluctance);
 		participant->log = participant_log_new(participant, now);
 		participant_faults_open(participant, now);
+		participant_quarantine_open(participant, now, &opening->found);
 		return EXIT_YES;
 	}
 	report("storage", NULL, "the data in '%s' does not belong to this %s (%s)",
@@ -270,6 +256,8 @@ void participant_open(struct participant *participant, struct session *session, 
 
 	if (status != EXIT_YES)
 		exit(status);
+	if (options->on_stop == STOP_KEEPS_VOTE && !options->data)
+		usage_error("--keep-vote needs --data DIR: a replica in memory loses its vote when it stops");
 	begin(participant, session, options);
 	if (how)
 		open_session(participant, how);
@@ -448,13 +436,27 @@ void participant_turn(struct participant *participant, msec now)
 	participant_faults_turn(participant, now);
 	participant_log_turn(participant->log, now);
 	look_for_others(participant);
+	if (participant->group && participant->is_leaving && participant->options.on_stop == STOP_KEEPS_VOTE &&
+		participant_handover_turn(participant, now)) {
+		quit(participant, now);
+		end(participant, participant->session->status);
+	}
+	if (participant->group)
+		participant_quarantine_turn(participant, now);
 	if (participant->group && !participant->is_online && !participant->is_leaving &&
-		!participant_faults_lacks_ticket(participant))
+		!participant_faults_lacks_ticket(participant) && participant->quarantine.phase != QUARANTINE_WAITING)
 		awaited_turn(participant->session, now, &(struct awaited){AWAITED_MEMBER, participant->options.kind, participant->options.name,
 			&participant->id, participant->options.expect, group_role(participant->group).has_entries});
 	if (participant->group)
 		node_group_turn(node_of(participant), now, &participant->id);
 	note_commit(participant);
+}
+
+msec participant_deadline(const struct participant *participant)
+{
+	if (!participant->group)
+		return MSEC_NEVER;
+	return msec_min(participant_quarantine_deadline(participant), participant_handover_deadline(participant));
 }
 
 void participant_leave(struct participant *participant, msec now, int status)
@@ -463,7 +465,9 @@ void participant_leave(struct participant *participant, msec now, int status)
 		return;
 	participant->is_leaving = true;
 	participant->session->status = status;
-	if (participant->group) {
+	if (participant->group && participant->options.on_stop == STOP_KEEPS_VOTE) {
+		runtime_again(participant->session->runtime);   /* a turn may free the group, which the caller may be using */
+	} else if (participant->group) {
 		group_leave(participant->group, now);
 		participant_turn(participant, now);
 	} else {
@@ -480,5 +484,4 @@ void participant_close(struct participant *participant)
 		close(participant->key_lock);
 	participant_log_free(participant->log);
 	memory_free(participant->listed);
-	memory_free(participant->aside);
 }

@@ -5,6 +5,7 @@
 #define CMD_PARTICIPANT_H
 
 #include "cmd/member/participant_faults.h"
+#include "cmd/member/participant_quarantine.h"
 #include "cmd/session/session.h"
 
 struct async_job;
@@ -39,6 +40,7 @@ struct participant_options {
 	bool observers_read;             /* as in group.h */
 	bool is_lock_group;              /* the group of the network's lock servers; it is common, as in node.h */
 	msec lease_span;                 /* participant_recover: how long a lease of the lost history can last; 0: it has none */
+	enum { STOP_LEAVES, STOP_KEEPS_VOTE } on_stop;   /* what participant_leave does; a vote can be kept only with `data` */
 	enum preference preference;
 	uint8_t expect;
 	uint8_t copies_min;
@@ -52,7 +54,8 @@ struct participant {
 	struct async_job *errand;           /* reads the data; NULL: that is over */
 	struct participant_log *log;     /* NULL: changes of leader and voters are not logged */
 	char *listed;                    /* a copy of the one in the options */
-	char *aside;                     /* where damaged data of the group lies, found now or earlier; NULL: there is none */
+	struct participant_quarantine quarantine;
+	msec handover_by;                /* see participant_handover.h; 0: it has not begun */
 	struct id id;
 	int key_lock;                    /* descriptor that locks the key kept with the data; -1: none */
 	bool is_leaving;
@@ -97,7 +100,9 @@ bool participant_fact(struct participant *participant, msec now, const struct no
 void participant_stats(struct participant *participant);
 /* To be called once per turn, and after any verb of group.h. */
 void participant_turn(struct participant *participant, msec now);
-/* Leaves the group in good order. When that is done, the session is left with `status`. */
+/* When participant_turn is due at the latest. */
+msec participant_deadline(const struct participant *participant);
+/* Leaves the group in good order, or only stops: see on_stop. When that is done, the session is left with `status`. */
 void participant_leave(struct participant *participant, msec now, int status);
 /* For session_options.closing: closes whatever is still open. */
 void participant_close(struct participant *participant);

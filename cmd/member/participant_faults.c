@@ -19,8 +19,7 @@
 /* The faults about the histories of one store. The archives follow these. */
 enum { FAULT_CONFLICT, FAULT_ARCHIVING, FAULT_FIRST_ARCHIVE };
 
-/* text: follows the kind and name of the store; NULL withdraws the fault. */
-static void set_fault(const struct participant *participant, const char *topic, const char *text)
+void participant_faults_set(const struct participant *participant, const char *topic, const char *text)
 {
 	char key[ID_TEXT_SIZE + 32], group[ID_TEXT_SIZE], line[ENTRY_NAME_MAX + 1];
 
@@ -37,7 +36,7 @@ static void set_history_fault(const struct participant *participant, size_t numb
 	char topic[30];
 
 	snprintf(topic, sizeof topic, "history %zu", number);
-	set_fault(participant, topic, text);
+	participant_faults_set(participant, topic, text);
 }
 
 /* ---- archives ---- */
@@ -176,18 +175,18 @@ static void report_disk(const struct participant *participant, enum member_condi
 
 	if (fault == CONDITION_DISK_FULL) {
 		warn("%s '%s' cannot write: the disk of '%s' is full: waiting for free space", kind, name, data);
-		set_fault(participant, "disk", "cannot write: its disk is full. Free some space");
+		participant_faults_set(participant, "disk", "cannot write: its disk is full. Free some space");
 	} else if (fault == CONDITION_DISK_STALLED && group_disk(participant->group)->is_missing) {
 		warn("the files of %s '%s' in '%s' were removed or replaced: the next write will fail", kind, name, data);
-		set_fault(participant, "disk", "has lost its files, which were removed or replaced");
+		participant_faults_set(participant, "disk", "has lost its files, which were removed or replaced");
 	} else if (fault == CONDITION_DISK_STALLED) {
 		warn("%s '%s' cannot write: a write to '%s' has not finished in %d s: check the disk", kind, name, data,
 			HEALTH_PATIENCE / 1000);
-		set_fault(participant, "disk", "cannot write: its disk does not respond. Check the disk");
+		participant_faults_set(participant, "disk", "cannot write: its disk does not respond. Check the disk");
 	} else {
 		warn("%s '%s' can write: the disk of '%s' %s again", kind, name, data,
 			participant->told_disk == CONDITION_DISK_FULL ? "has free space" : "responds");
-		set_fault(participant, "disk", NULL);
+		participant_faults_set(participant, "disk", NULL);
 	}
 }
 
@@ -363,8 +362,9 @@ void participant_faults_turn(struct participant *participant, msec now)
 
 void participant_faults_close(struct participant *participant)
 {
+	participant_faults_set(participant, "quarantine", NULL);
 	if (participant->told_disk != CONDITION_OK)
-		set_fault(participant, "disk", NULL);
+		participant_faults_set(participant, "disk", NULL);
 	if (participant->is_ticket_refused)
 		set_ticket_fault(participant, NULL);
 	if (participant->refused_peers > 0)

@@ -27,6 +27,8 @@ void participant_faults_turn(struct participant *participant, msec now);
 /* Withdraws the faults. Call it when the node leaves the group. */
 void participant_faults_close(struct participant *participant);
 
+/* Replaces the store's fault on this topic. text: follows the kind and name of the store; NULL withdraws the fault. */
+void participant_faults_set(const struct participant *participant, const char *topic, const char *text);
 /* Tells the store whether the group has other members. Both must be open. */
 void participant_faults_update_members(struct participant *participant);
 /* Whether the member takes no part, because its tickets are refused or still being validated. */

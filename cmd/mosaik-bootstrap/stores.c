@@ -3,24 +3,23 @@
  */
 #include "cmd/mosaik-bootstrap/stores.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/backoff.h"
 #include "base/memory.h"
 #include "cmd/member/data_label.h"
 #include "cmd/member/participant_faults.h"
+#include "cmd/member/participant_handover.h"
 #include "cmd/mosaik-bootstrap/store_line.h"
 #include "cmd/mosaik-bootstrap/supervisor.h"
 #include "cmd/mosaik-bootstrap/takeover.h"
 #include "cmd/options/notice.h"
+#include "groups/group_removal.h"
 #include "groups/group_role.h"
 #include "os/needs.h"
 
 #define OPENING_MAX 16         /* stores that are opened concurrently */
-#define QUARANTINE_POLL 5000   /* msec between checks whether quarantined data still exists */
 
 static const struct backoff open_backoff = {.min = 1000, .max = 300000, .growth_percent = 100};
 
@@ -50,7 +49,7 @@ struct served_store {
 	bool has_other_rules;        /* than that line */
 	struct store_line corrected; /* replaces `line` before the next attempt to open the store; kind NULL: none */
 	msec backoff, retry_at;
-	msec check_at;               /* when to check for quarantined data again */
+	struct group_removal removal; /* STORE_SERVED, but not configured */
 };
 
 struct stores {
@@ -89,7 +88,6 @@ static void over(void *self, int status)
 /* Sets or clears the store's fault in the node's health report. */
 static void set_trouble(const struct served_store *store)
 {
-	const char *aside = store->participant.aside, *slash = aside ? strrchr(aside, '/') : NULL;
 	char text[ENTRY_NAME_MAX + 1] = "";
 
 	if (store->phase == STORE_CLOSED && store->backoff > 0)
@@ -100,25 +98,10 @@ static void set_trouble(const struct served_store *store)
 			store->line.kind, store->line.name);
 	else if (supervisor_is_down(store->machine))
 		snprintf(text, sizeof text, "%s '%s' has no running state machine", store->line.kind, store->line.name);
-	else if (aside)
-		snprintf(text, sizeof text, "%s '%s' restarted empty: its damaged data is in '%s'", store->line.kind,
-			store->line.name, slash ? slash + 1 : aside);
+	else if (store->removal.phase == REMOVAL_BLOCKED)
+		snprintf(text, sizeof text, "%s '%s' has no serve line, and is served only until the daemon restarts",
+			store->line.kind, store->line.name);
 	node_set_trouble(runtime_node(store->stores->session->runtime), store->line.listed, text[0] ? text : NULL);
-}
-
-/* Clears the fault once the operator has removed or renamed the quarantined directory. */
-static void check_quarantine(struct served_store *store, msec now)
-{
-	struct participant *participant = &store->participant;
-
-	if (!participant->aside || now < store->check_at)
-		return;
-	store->check_at = now + QUARANTINE_POLL;
-	if (access(participant->aside, F_OK) == 0 || errno != ENOENT)
-		return;
-	memory_free(participant->aside);
-	participant->aside = NULL;
-	set_trouble(store);
 }
 
 static bool is_empty(const struct served_store *store)
@@ -128,55 +111,45 @@ static bool is_empty(const struct served_store *store)
 	return store->line.is_log ? group_role(store->participant.group).position == 0 : state->ops->count(state->self) == 0;
 }
 
-/* Whether the replica is empty, or cannot serve because it lacks a quorum. A sole voter is about to elect itself. */
-static bool is_of_no_use(const struct served_store *store)
-{
-	const struct group *group = store->participant.group;
-	struct group_member member;
-	size_t members = 0, up = 0;
-
-	if (group_role(group).is_online)
-		return is_empty(store);
-	for (; group_member_at(group, members, &member); members++)
-		up += member.up;
-	return members > 1 && up == 1;
-}
-
-/* Returns false if this member may have the only copy of the data. */
-static bool may_leave(const struct served_store *store)
-{
-	struct group_member member;
-	size_t others = 0;
-
-	if (!store->participant.group)
-		return true;
-	for (size_t n = 0; group_member_at(store->participant.group, n, &member); n++)
-		others += member.up && !id_equal(&member.member.peer, &store->participant.session->identity.public_key);
-	return others > 0 || is_empty(store) || is_of_no_use(store) || store->line.preference == PREFER_OBSERVER;
-}
-
 static void log_removal(const struct served_store *store)
 {
-	if (!store->is_configured)
-		notice("leaving %s '%s', because the configuration no longer has it", store->line.kind, store->line.name);
+	notice("leaving %s '%s', because the configuration no longer has it", store->line.kind, store->line.name);
 }
 
-static void leave(struct served_store *store, msec now)
+static void warn_still_served(const struct served_store *store)
 {
+	bool is_last = store->removal.drain == DRAIN_ONLY_COPY;
+
+	warn("%s '%s' is still served: %s%s. Restore its serve line, or see 'Delete a store' in mosaik-operations(7)",
+		store->line.kind, store->line.name, is_last ? "no other member has its data on disk" : "it ",
+		is_last ? "" : group_drain_text(store->removal.drain));
+}
+
+/* Advances the removal of a store that is no longer configured. One that is being opened leaves afterwards. */
+static void remove_store(struct served_store *store, msec now)
+{
+	enum removal_phase before = store->removal.phase;
+
 	if (store->phase == STORE_CLOSED || store->phase == STORE_TAKEN_OVER) {
 		log_removal(store);
 		store->phase = STORE_OVER;
-		return;
 	}
-	if (store->phase != STORE_SERVED)
-		return;                  /* a store that is being opened leaves afterwards */
-	if (!may_leave(store)) {
-		warn("%s '%s' is still served: no other member has its data", store->line.kind, store->line.name);
+	if (store->phase != STORE_SERVED || !store->participant.group)
 		return;
+	group_removal_turn(&store->removal, now, store->participant.group, store->line.preference, is_empty(store));
+	if (store->removal.phase == before)
+		return;
+	set_trouble(store);
+	if (store->removal.phase == REMOVAL_BLOCKED)
+		warn_still_served(store);
+	if (store->removal.phase == REMOVAL_NO_QUORUM)
+		warn("%s '%s' has no quorum, so it is closed without a handover: its copy in '%s' may be the last one",
+			store->line.kind, store->line.name, store->stores->data);
+	if (store->removal.phase == REMOVAL_DONE || store->removal.phase == REMOVAL_NO_QUORUM) {
+		log_removal(store);
+		store->phase = STORE_LEAVING;
+		participant_leave(&store->participant, now, EXIT_YES);
 	}
-	log_removal(store);
-	store->phase = STORE_LEAVING;
-	participant_leave(&store->participant, now, EXIT_YES);
 }
 
 /* Whether a drain keeps the store from being opened. */
@@ -194,7 +167,7 @@ static enum drain_state drain_state_of(const struct served_store *store, msec no
 	return group_drain_state(store->participant.group, now, &terms);
 }
 
-/* Advances a drain, or undoes one that was cancelled. */
+/* Advances a drain, or undoes a drain or removal that was cancelled. */
 static void drain_store(struct served_store *store, msec now)
 {
 	struct group *group = store->participant.group;
@@ -290,12 +263,9 @@ static void opened(void *self, int status)
 	store_line_fini(&store->corrected);
 	store->phase = STORE_SERVED;
 	store->machine = supervisor_new(&store->participant, &store->line);
-	store->check_at = now + QUARANTINE_POLL;
 	set_trouble(store);
 	if (store->backoff > 0)
 		warn("%s '%s' is served again", store->line.kind, store->line.name);
-	if (!store->is_configured)
-		leave(store, now);
 }
 
 static void open_store(struct served_store *store)
@@ -410,29 +380,15 @@ void stores_apply(struct stores *stores)
 	for (struct served_store *store = stores->first; store; store = store->next) {
 		count++;
 		set_rules_fault(store);
-		if (!store->is_configured)
-			leave(store, now);
-		else if (store->differs && !store->corrected.kind)
+		store->removal = (struct group_removal){0};
+		if (store->phase == STORE_SERVED)
+			set_trouble(store);
+		if (store->is_configured && store->differs && !store->corrected.kind)
 			warn_of_new_options(store);
 		store->differs = false;
 	}
 	needs_stores(count);
 	stores_turn(stores, now);
-}
-
-/* Returns whether this node leads a store in which another voter could take over. */
-static bool leads_any(const struct stores *stores)
-{
-	struct group_status status;
-
-	for (const struct served_store *store = stores->first; store; store = store->next) {
-		if (store->phase != STORE_SERVED || !store->participant.group)
-			continue;
-		group_status(store->participant.group, &status);
-		if (status.role == RAFT_IS_LEADER && status.voters_up > 1)
-			return true;
-	}
-	return false;
 }
 
 /* ---- the node ---- */
@@ -472,8 +428,6 @@ static void store_turn(struct served_store *store, msec now)
 {
 	if (store->corrected.kind && (store->phase == STORE_CLOSED || store->phase == STORE_TAKEN_OVER))
 		correct_line(store, now);
-	if (!store->is_configured && store->phase == STORE_SERVED && store->participant.group && is_of_no_use(store))
-		leave(store, now);
 	if (store->phase == STORE_CLOSED && !stays_closed(store) && now >= store->retry_at && may_open(store->stores))
 		open_store(store);
 	if (store->phase == STORE_TAKEN_OVER && takeover_turn(store->takeover, now)) {
@@ -481,8 +435,8 @@ static void store_turn(struct served_store *store, msec now)
 		end_takeover(store);
 		store->phase = STORE_CLOSED;
 	}
-	check_quarantine(store, now);
-	drain_store(store, now);
+	if (store->is_configured)
+		drain_store(store, now);
 	if (supervisor_turn(store->machine, now))
 		set_trouble(store);
 	if (is_open(store))
@@ -511,6 +465,8 @@ void stores_turn(struct stores *stores, msec now)
 		struct served_store *store = *slot;
 		bool has_failed = store->phase == STORE_HALTED;
 
+		if (!store->is_configured)
+			remove_store(store, now);
 		if (store->phase == STORE_OVER || has_failed) {
 			end_takeover(store);
 			close_machine(store);
@@ -542,23 +498,21 @@ void stores_turn(struct stores *stores, msec now)
 bool stores_stop(struct stores *stores, msec now)
 {
 	struct node *node = stores ? runtime_node(stores->session->runtime) : NULL;
-	struct group_status status;
+	bool is_done = true;
 
 	if (!stores || now >= stores->stop_at)
 		return true;
 	if (stores->stop_at == MSEC_NEVER) {
-		stores->stop_at = now + STORES_STOP;
+		stores->stop_at = now + HANDOVER_MAX;
 		node_refuse_clients(node, now);
-		for (struct served_store *store = stores->first; store; store = store->next) {
-			if (store->phase != STORE_SERVED || !store->participant.group)
-				continue;
-			group_status(store->participant.group, &status);
-			if (status.role == RAFT_IS_LEADER && status.voters > 1)
-				group_transfer(store->participant.group, now);
-			participant_turn(&store->participant, now);
-		}
 	}
-	return node_has_answered(node) && !leads_any(stores);
+	for (struct served_store *store = stores->first; store; store = store->next) {
+		if (store->phase != STORE_SERVED || !store->participant.group)
+			continue;
+		is_done &= participant_handover_turn(&store->participant, now);
+		participant_turn(&store->participant, now);
+	}
+	return is_done && node_has_answered(node);
 }
 
 void stores_drain(struct stores *stores, enum drain_mode mode)
@@ -586,7 +540,8 @@ void stores_survey(const struct stores *stores, msec now, struct drain_survey *s
 		const struct store_line *line = &store->line;
 
 		if (store->phase == STORE_SERVED && store->participant.group) {
-			group_drain_probe(store->participant.group, now, survey->began_at);
+			if (store->is_configured) /* a removal sends its own probes */
+				group_drain_probe(store->participant.group, now, survey->began_at);
 			survey_served(store, now, survey);
 		} else if (!store->is_drained) {
 			drain_survey_add_closed(survey, line->kind, line->name);
@@ -605,8 +560,10 @@ msec stores_deadline(const struct stores *stores)
 			due = msec_min(due, store->retry_at);
 		else if (store->phase == STORE_TAKEN_OVER)
 			due = msec_min(due, takeover_deadline(store->takeover));
-		else if (store->participant.aside)
-			due = msec_min(due, store->check_at);
+		else if (store->phase == STORE_SERVED && store->participant.group && !store->is_configured)
+			due = msec_min(due, store->removal.due);
+		else
+			due = msec_min(due, participant_deadline(&store->participant));
 	for (const struct served_store *store = stores ? stores->first : NULL; store; store = store->next)
 		due = msec_min(due, supervisor_deadline(store->machine));
 	return due;
@@ -630,6 +587,8 @@ static const char *obstacle_of(const struct served_store *store)
 		return "is not served";
 	if (participant_faults_lacks_ticket(&store->participant))
 		return "is not served: this node has no valid ticket";
+	if (store->participant.quarantine.phase == QUARANTINE_WAITING)
+		return "is not served: its data is damaged";
 	if (supervisor_is_down(store->machine))
 		return "has no running state machine";
 	group_status(store->participant.group, &status);

@@ -21,7 +21,7 @@ struct stores;
 struct stores *stores_new(struct session *session, const char *data, struct key_watch *key);
 /* Replaces the configuration with these --serve lines. An invalid line exits the process. */
 void stores_configure(struct stores *stores, const struct texts *lines);
-/* Opens the configured stores, each in its own thread, and leaves the groups of those that are no longer configured. */
+/* Opens the configured stores, each in its own thread, and starts to remove the others (groups/group_removal.h). */
 void stores_apply(struct stores *stores);
 /* Returns whether the first attempt to open each configured store has finished. */
 bool stores_are_tried(const struct stores *stores);
@@ -33,8 +33,7 @@ void stores_drain(struct stores *stores, enum drain_mode mode);
 void stores_survey(const struct stores *stores, msec now, struct drain_survey *survey);
 msec stores_deadline(const struct stores *stores);
 /* Starts a graceful shutdown: transfers leadership and answers pending client requests. Call it once per turn until it returns
- * true, which takes at most STORES_STOP msec. */
-#define STORES_STOP 1000
+ * true, which takes at most HANDOVER_MAX msec. */
 bool stores_stop(struct stores *stores, msec now);
 /* Returns whether this node can serve all its configured stores now. Otherwise appends one line for each obstacle. */
 bool stores_can_serve(const struct stores *stores, struct buffer *obstacles);

@@ -166,7 +166,8 @@ static void talk(struct join *join, msec now)
 
 	if (applier_turn(join->applier, now, &status)) {
 		if (!join->is_stopping)
-			warn("'%s' exited with status %d: this member leaves the group", join->argv[0], status);
+			warn("'%s' exited with status %d: this member %s", join->argv[0], status,
+				join->settings->vote.is_kept ? "stops" : "leaves the group");
 		stop(join, status);
 	}
 	if (leader_command_turn(&join->leading, &join->participant, now, &status) || join->is_stopping)
@@ -198,6 +199,7 @@ static msec deadline(void *self)
 	const struct join *join = self;
 	msec due = msec_min(session_deadline(&join->session), leader_command_deadline(&join->leading));
 
+	due = msec_min(due, participant_deadline(&join->participant));
 	return join->applier ? msec_min(due, applier_deadline(join->applier)) : due;
 }
 
@@ -252,10 +254,11 @@ static void start(struct join *join, const char *group)
 	options.external = options.tell_applied = true;
 	options.has_machine = join->argv != NULL;
 	options.join_only = settings->join_only;
+	options.on_stop = settings->vote.is_kept ? STOP_KEEPS_VOTE : STOP_LEAVES;
 	options.wan = settings->wan;
 	options.reluctance = timing_reluctance(settings->reluctant);
 	options.expect = (uint8_t)settings->expect;
-	options.preference = settings->observer ? PREFER_OBSERVER : settings->reluctant ? PREFER_RELUCTANT : PREFER_NORMAL;
+	options.preference = settings->vote.never ? PREFER_OBSERVER : settings->reluctant ? PREFER_RELUCTANT : PREFER_NORMAL;
 	participant_open(&join->participant, &join->session, &(struct session_options){.common = &settings->common, .program = &program,
 		.self = join, .closing = closing}, &options);
 	join->locks = lock_service_open_beside(&join->participant);

@@ -12,7 +12,8 @@ static const struct option_row rows[] = {
 	{'k', "key", OPTION_TEXT, FIELD(key_path, const char *), "FILE", "MOSAIK_GROUP_KEY", "read the group key from FILE (mosaik-key gen)"},
 	{0, "data", OPTION_TEXT, FIELD(data, const char *), "DIR", NULL, "use DIR as the data directory"},
 	{0, "expect", OPTION_POSITIVE, FIELD(expect, uint64_t), "N", NULL, "bootstrap a new group with N members (default 1)"},
-	{0, "observer", OPTION_FLAG, FIELD(observer, bool), NULL, NULL, "replicate the log, but never vote"},
+	{0, "keep-vote", OPTION_FLAG, FIELD(vote.is_kept, bool), NULL, NULL, "remain a voter after a clean stop; needs --data"},
+	{0, "observer", OPTION_FLAG, FIELD(vote.never, bool), NULL, NULL, "replicate the log, but never vote"},
 	{0, "reluctant", OPTION_TEXT, FIELD(reluctant, const char *), "[=N]", NULL, "lead only if no other member can"},
 	{0, "join-only", OPTION_FLAG, FIELD(join_only, bool), NULL, NULL, "never bootstrap the group"},
 	{0, "lan", OPTION_FLAG, FIELD(lan, bool), NULL, NULL, "use short Raft timeouts"},
@@ -55,11 +56,11 @@ static void check(const void *of)
 {
 	const struct group_settings *settings = of;
 
-	if (settings->observer && settings->reluctant)
+	if (settings->vote.never && settings->reluctant)
 		usage_error("--observer and --reluctant exclude each other: an observer never votes");
 	(void)timing_reluctance(settings->reluctant);
 	timing_check(settings->lan, settings->wan);
-	if (settings->observer && settings->while_leader)
+	if (settings->vote.never && settings->while_leader)
 		usage_error("--observer and --while-leader exclude each other: an observer never leads");
 	if (settings->print_index && !settings->feed)
 		usage_error("--print-index needs --feed; without it, propose prints every index");
@@ -102,7 +103,7 @@ static const struct scope scopes[] = {
 	{"history", "log status members leader"},
 	{"archive", "dump"},
 	{"lan", "join lock recover drop"},
-	{"observer reluctant join-only snapshot-every keep wan while-leader", "join"},
+	{"observer reluctant join-only keep-vote snapshot-every keep wan while-leader", "join"},
 	{"sm-id", "join recover"},
 	{"id", "propose query log status members leader wait declare-dead resolve drop"},
 	{"require-ticket", "join recover propose query log status members leader wait declare-dead resolve drop"},

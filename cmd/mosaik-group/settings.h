@@ -5,6 +5,7 @@
 #define GROUP_SETTINGS_H
 
 #include "cmd/options/options.h"
+#include "cmd/options/vote_settings.h"
 
 #define TIMEOUT_DEFAULT 5000   /* msec for a whole question, unless -W is given */
 
@@ -22,7 +23,7 @@ struct group_settings {
 	uint64_t members;              /* wait */
 	uint64_t committed;            /* wait */
 	msec grace;                    /* lock */
-	bool observer;
+	struct vote_settings vote;
 	const char *reluctant;         /* the factor; "": the default; NULL: not given */
 	const char *leader_is;         /* wait; NULL: not given */
 	bool while_leader;             /* join */

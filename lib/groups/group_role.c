@@ -28,6 +28,14 @@ void group_role_prefer(struct group *group, msec now, enum preference preference
 	group->dirty = true;
 }
 
+void group_role_allow_bootstrap(struct group *group, msec now)
+{
+	group->now = group->genesis.started_at = group->genesis.changed_at = now;
+	group->options.join_only = group->genesis.options.self.join_only = false;
+	group->hello_version++;
+	group->dirty = true;
+}
+
 void group_role_set_reluctance(struct group *group, unsigned factor)
 {
 	group->reluctance = factor;

@@ -106,6 +106,7 @@ int store_directory_set_aside(const char *directory, const char *path, const cha
 bool store_directory_find_aside(const char *directory, const char *stem, char out[STORE_PATH_MAX])
 {
 	DIR *folder = opendir(directory);
+	int error = folder ? 0 : errno;
 	size_t size = strlen(stem);
 	struct dirent *entry;
 	int newest = 0;
@@ -121,6 +122,7 @@ bool store_directory_find_aside(const char *directory, const char *stem, char ou
 	}
 	if (folder)
 		closedir(folder);
+	errno = error;
 	return newest > 0;
 }
 

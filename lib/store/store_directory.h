@@ -23,7 +23,7 @@ int store_directory_lock(const char *path, int *out);
 void store_directory_unlock(int lock);
 /* Moves `path` to "<directory>/<stem>-<number>", with the first number that is free. */
 int store_directory_set_aside(const char *directory, const char *path, const char *stem, char out[STORE_PATH_MAX]);
-/* Finds the newest "<directory>/<stem>-<number>". */
+/* Finds the newest "<directory>/<stem>-<number>". Sets errno: 0, or why the directory cannot be opened. */
 bool store_directory_find_aside(const char *directory, const char *stem, char out[STORE_PATH_MAX]);
 /* What an error of this file, of store_judge.h or store_file.h means to who opens a store. Sets errno. */
 enum store_trouble store_trouble_of(int error);

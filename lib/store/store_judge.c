@@ -160,9 +160,12 @@ static bool is_absent_or_empty(const char *path, const char *file)
 /* LMDB would create its file again. The other files of a store are only created after LMDB's first transaction. */
 static bool has_lost_data_file(const char *path)
 {
+	char label[STORE_PATH_MAX + 16];
+
+	snprintf(label, sizeof label, "%s/" STORE_LABEL_FILE, path);   /* written atomically, so even an empty one counts */
 	return is_absent_or_empty(path, "data.mdb") &&
 		!(is_absent_or_empty(path, STORE_WAL_FILE) && is_absent_or_empty(path, STORE_WAL_LEGACY_FILE) &&
-			is_absent_or_empty(path, STORE_LABEL_FILE));
+			access(label, F_OK) != 0);
 }
 
 static int examine(const char *path, const struct id *group, const struct id *peer, enum store_read *out, struct store_summary *summary)

@@ -114,8 +114,12 @@ static enum store_recovered when_locked(const char *path, const struct store_rec
 	enum store_recovered done;
 
 	store_directory_stem("damaged", &recovery->group, stem);
-	if (!store_directory_find_aside(recovery->directory, stem, quarantined) || !prefers_quarantined(path, quarantined, recovery))
+	if (!store_directory_find_aside(recovery->directory, stem, quarantined))
 		return recover_at(path, recovery, out);
+	if (!prefers_quarantined(path, quarantined, recovery)) {
+		done = recover_at(path, recovery, out);
+		return done == STORE_RECOVER_EMPTY ? STORE_RECOVER_DAMAGED : done;
+	}
 	done = recover_at(quarantined, recovery, out);
 	snprintf(out->quarantined, sizeof out->quarantined, "%s", quarantined);
 	if (done != STORE_RECOVERED || recovery->is_trial)

@@ -88,7 +88,7 @@ health() { mosaik-catalog groups -j | jq -r "select(.name == \"$1\") | \"\(.heal
 }
 
 @test "a damaged file is named until somebody has looked, and the other stores serve" {
-	local id said="map 'two' restarted empty: its damaged data is in"
+	local id said="map 'two' is not served: its damaged data is in"
 	printf '%s\n' "data $PWD/data" 'serve map one two three --lan' >conf.1
 	host 1
 	for store in one two three; do mosaik-map put $store key value -w "$(scaled 20)"; done
@@ -99,7 +99,8 @@ health() { mosaik-catalog groups -j | jq -r "select(.name == \"$1\") | \"\(.heal
 	host 1
 	grep -q "damaged and is quarantined in" host1.err
 	for store in one three; do says 0 value mosaik-map get $store key -w "$(scaled 20)"; done
-	mosaik-map status two -w "$(scaled 20)" | grep -F "trouble	host1: $said"
+	run -1 mosaik-map status two
+	[[ $output == *"trouble	host1: $said"* ]]
 	[[ "$(mosaik-map status two -j | jq -r '.troubles[0]')" == "host1: $said"* ]]
 	says 0 "" mosaik-map status one -o troubles
 	mosaik-catalog top -c 1 | grep -F "host1: $said"

@@ -138,7 +138,8 @@ make_refusals() {
 	truncate -s 12288 d/*/data.mdb
 	for _ in 1 2; do
 		: >a.err
-		replicas map bank a -- --data d
+		replica map bank a --data d
+		eventually grep -q 'is quarantined' a.err
 		aside=$(find d -name 'damaged-*')
 		grep -q "damaged and is quarantined in '$aside'" a.err
 		kill -TERM "$pid_a"

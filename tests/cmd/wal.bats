@@ -45,8 +45,8 @@ lose_wal() {
 
 @test "recover finds such a store after a start has quarantined it" {
 	lose_wal
-	replicas map bank a -- --data d
-	run -1 mosaik-map get bank first
+	replica map bank a --data d
+	eventually grep -q 'is quarantined' a.err
 	crash a
 	run -64 mosaik-map recover bank --lan --data d
 	[ -d "$(echo d/damaged-*)" ]
@@ -60,9 +60,12 @@ lose_wal() {
 
 @test "recover prefers a store with commands to a quarantined one" {
 	lose_wal
-	replicas map bank a -- --data d
-	mosaik-map put bank newer 4
+	replica map bank a --data d
+	eventually grep -q 'is quarantined' a.err
+	mv d/damaged-* .
+	mosaik-map put bank newer 4 -w "$(scaled 20)"
 	crash a
+	mv damaged-* d
 	mosaik-map recover bank --lan --data d --from-survivors
 	replicas map bank a -- --data d
 	[ "$(mosaik-map keys bank)" = newer ]

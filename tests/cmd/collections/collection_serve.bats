@@ -156,7 +156,7 @@ says() {
 	answered() { [ "$(tail -n 1 out)" = 3 ]; }
 	eventually answered
 	[ "$(cat out)" = $'before\na\t1\nthere\tbefore\ntwo words\tx\\ny\n2\n3' ]
-	[ "$(cat err)" = "mosaik-map: error[line]: line 5 of stdin: unknown verb" ]
+	[ "$(cat err)" = "mosaik-map: error[line]: line 5 of stdin: 'nonsense' is an unknown verb" ]
 	exec {in}>&-
 	says 0 2 mosaik-map get m a
 }

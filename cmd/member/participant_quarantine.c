@@ -1,0 +1,71 @@
+/*
+ * participant_quarantine.c - see participant_quarantine.h.
+ */
+#include "cmd/member/participant_quarantine.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cmd/member/participant.h"
+#include "groups/group_role.h"
+#include "store/store_directory.h"
+
+#define CHECK_EVERY 1000 /* msec */
+
+static void report_fault(struct participant *participant, const char *path)
+{
+	bool has_joined = group_role(participant->group).has_entries;
+	char text[ENTRY_NAME_MAX];
+
+	participant->quarantine.phase = has_joined ? QUARANTINE_JOINED : QUARANTINE_WAITING;
+	snprintf(text, sizeof text, "%s: its damaged data is in '%.40s'%s", has_joined ? "restarted empty" : "is not served",
+		strrchr(path, '/') + 1,
+		has_joined ? ". Check the store's content, then remove that directory"
+			   : ", and no intact replica is up. To start empty, move that directory away");
+	participant_faults_set(participant, "quarantine", text);
+}
+
+void participant_quarantine_open(struct participant *participant, msec now, const struct store_found *found)
+{
+	const struct participant_options *options = &participant->options;
+	bool is_new = found->state == STORE_SET_ASIDE;
+
+	if (found->aside[0] == '\0')
+		return;
+	report("damaged", NULL, "%s of %s '%s' in '%s' %s damaged and is quarantined in '%s'. %s",
+		is_new ? "the data" : "earlier data", options->kind, options->name, options->data, is_new ? "is" : "was",
+		found->aside,
+		options->is_lock_group ? "Check the disk, then remove that directory"
+				       : "This replica fetches the data from an intact one. It bootstraps no empty store until "
+					 "that directory is moved away; see 'A store is damaged' in mosaik-operations(7)");
+	if (options->is_lock_group)
+		return;
+	participant->quarantine.check_at = now + CHECK_EVERY;
+	report_fault(participant, found->aside);
+}
+
+void participant_quarantine_turn(struct participant *participant, msec now)
+{
+	char stem[ID_TEXT_SIZE], path[STORE_PATH_MAX];
+
+	if (now < participant_quarantine_deadline(participant))
+		return;
+	participant->quarantine.check_at = now + CHECK_EVERY;
+	if (participant->told_disk == CONDITION_DISK_STALLED)
+		return; /* reading the directory could block the event loop */
+	store_directory_stem("damaged", &participant->id, stem);
+	if (store_directory_find_aside(participant->options.data, stem, path)) {
+		report_fault(participant, path);
+	} else if (errno == 0) {
+		participant->quarantine.phase = QUARANTINE_NONE;
+		participant_faults_set(participant, "quarantine", NULL);
+		if (!participant->options.join_only)
+			group_role_allow_bootstrap(participant->group, now);
+	}
+}
+
+msec participant_quarantine_deadline(const struct participant *participant)
+{
+	return participant->quarantine.phase == QUARANTINE_NONE ? MSEC_NEVER : participant->quarantine.check_at;
+}

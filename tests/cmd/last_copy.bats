@@ -1,0 +1,111 @@
+#!/usr/bin/env bats
+# Damage, a reload, a clean stop or a backup never loses a store or a vote without a message.
+# tests/run: sanitized
+load helper
+load collections
+
+stop() { # PID
+	kill "$1"
+	status_of "$1"
+	[ "$exit_status" = 0 ]
+}
+
+has_voters() { [ "$("mosaik-$1" status m -o voters,voters_up | xargs)" = "$2" ]; } # KIND 'ALL UP'
+has_faults() { [ "$(mosaik-map status m -j | jq -r '.troubles[]' | grep -c "$2")" = "$1" ]; } # COUNT PATTERN
+
+@test "damaged replicas bootstrap only after their quarantined copies were moved away" {
+	replicas map m a b -- --data %NAME.d
+	mosaik-map put m k v
+	crash a b
+	rm a.d/*/data.mdb
+	truncate -s 0 b.d/*/*
+	for name in a b; do replica map m $name --expect 2 --data %NAME.d; done
+	eventually has_faults 2 'is not served: its damaged data'
+	mv a.d/damaged-* first
+	eventually has_faults 1 damaged
+	run ! mosaik-map len m -w 2
+	stop "$pid_b"
+	run -65 mosaik-map recover m --lan --data b.d --from-survivors
+	[[ $output = *'error[damaged]'* ]]
+	replica map m b --expect 2 --data b.d
+	eventually has_faults 1 damaged
+	mv b.d/damaged-* second
+	[ "$(mosaik-map len m -w "$(scaled 20)")" = 0 ]
+	eventually has_faults 0 damaged
+}
+
+@test "a replica with --keep-vote remains a voter, and fetches the data again if it returns damaged" {
+	run -64 mosaik-map serve m --keep-vote
+	replicas map m a b c -- --data %NAME.d --keep-vote
+	eventually replicas_vote a b c
+	stop "$pid_a"
+	eventually has_voters map '3 2'
+	eventually mosaik-map put m k v
+	crash b
+	replica map m a --data a.d --keep-vote
+	[ "$(mosaik-map get m k -w "$(scaled 20)")" = v ]
+	rm b.d/*/data.mdb
+	replica map m b --data b.d --keep-vote
+	eventually has_faults 1 'restarted empty'
+	eventually has_voters map '3 3'
+}
+
+@test "the leader of a group keeps its vote, also beside a lock server" {
+	local -A member
+	for n in 1 2 3; do
+		id=$(mosaik-key gen $n.key)
+		background mosaik-group join m -q --lan --expect 3 -i $n.key --data $n --keep-vote -b "$(free_address)" </dev/null
+		member[$id]=$pid
+	done
+	eventually has_voters group '3 3'
+	stop "${member[$(mosaik-group status m -o leader -w "$(scaled 20)")]}"
+	eventually has_voters group '3 2'
+}
+
+@test "one replica remains if all daemons reload without the store, and the others return with its line" {
+	local daemons=()
+	echo 'serve map m --lan --expect 3' | tee good >conf
+	for n in 1 2 3; do
+		ready mosaik-bootstrap --config conf --data $n >/dev/null 2>>log
+		daemons+=("$pid")
+	done
+	mosaik-map put m k v -w "$(scaled 20)"
+	eventually has_voters map '3 3'
+	echo '# nothing' >conf
+	kill -HUP "${daemons[@]}"
+	eventually eval '[ "$(grep -c "leaving map" log)" = 2 ]'
+	eventually has_faults 1 'has no serve line'
+	[ "$(mosaik-map get m k -w "$(scaled 20)")" = v ]
+	cp good conf
+	kill -HUP "${daemons[@]}"
+	eventually has_voters map '3 3'
+	eventually has_faults 0 .
+}
+
+warns_of() { mosaik-backup save - "${@:2}" 2>said >/dev/null && grep -q "warning: $1 .* is not in the backup" said; }
+
+@test "a backup warns of a store that a replica has seen, until it is forced" {
+	replicas map m a
+	replicas set gone b
+	mosaik-catalog wait --group gone
+	stop "$pid_b"
+	eventually warns_of "set 'gone'"
+	run ! warns_of "set 'gone'" m
+	eventually eval "warns_of \"set 'gone'\" --force; ! warns_of \"set 'gone'\""
+	[ ! -s said ]
+	replicas set gone b
+	stop "$pid_b"
+	eventually warns_of "set 'gone'"
+}
+
+@test "a daemon remembers stores across restarts, also from the stored sample" {
+	export MOSAIK_NETWORK=sample
+	mkdir -m 700 d
+	cp "$BATS_TEST_DIRNAME/../stores/known-stores-1" d/known-stores
+	ready mosaik-bootstrap -q --data d --serve 'set gone --lan' >/dev/null
+	eventually grep -qa gone d/known-stores
+	stop "$pid"
+	ready mosaik-bootstrap -q --data d --serve 'map m --lan' >/dev/null
+	eventually warns_of "set 'gone'"
+	grep -q "map 'kept'" said
+}
